@@ -19,11 +19,13 @@ const (
 	// fenced, so that the master gets its lock soon after it expires. The Perl stack
 	// has no such rounds.
 	fencingRoundTime = 2
-	// quorumWait is the pause without quorum or work, in seconds. A slave tries for the
-	// lock for as long.
+	// quorumWait is the pause without quorum or work, in seconds. A slave of the Perl
+	// stack tries for the lock for as long.
 	quorumWait = 5
 	// eventWait is the same when the CRM relies on events.
 	eventWait = 10
+	// retryWait is the pause of a slave while the manager lock may expire, in seconds.
+	retryWait = 1
 	// idleRounds is after how many full rounds without a configured service the master
 	// releases lock and watchdog: a quarter of an hour. The LRM waits for less, so no
 	// LRM is left without a master.
@@ -148,8 +150,8 @@ func (c *CRM) Iterate() (alive bool, err error) {
 	case ha.CRMSlave:
 		if c.lockHeldElsewhere() {
 			c.sleepUntil(c.env.Monotonic() + eventWait)
-		} else {
-			c.tendDevices()
+		} else if c.cfg.native() { // otherwise the tries for the lock were the pause
+			c.sleepUntil(c.env.Monotonic() + retryWait)
 		}
 		return true, nil
 	case ha.CRMMaster:

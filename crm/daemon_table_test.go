@@ -10,7 +10,6 @@ import (
 
 	"pveha/internal/golden"
 	"pveha/internal/ha"
-	"pveha/internal/lease"
 )
 
 // daemonFacts make each fact true that a round of the daemon depends on. All
@@ -106,9 +105,10 @@ func daemonOutcome(t *testing.T, state ha.CRMState, facts map[string]string) str
 			strings.HasPrefix(line, "info: status change"), strings.Contains(line, "adding new service"),
 			strings.HasPrefix(line, "err: could not read manager status"):
 		case line == "manager lock: no":
-			tries++
-			if tries == lease.MaxTries {
-				did = append(did, fmt.Sprintf("%d tries for the manager lock", tries))
+			if tries++; tries == 1 {
+				did = append(did, line)
+			} else {
+				did[len(did)-1] = fmt.Sprintf("%d tries for the manager lock", tries)
 			}
 		case isLog(line):
 			_, text, _ := strings.Cut(line, ": ")

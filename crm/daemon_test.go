@@ -94,11 +94,12 @@ func TestServiceConfigThatCannotBeReadIsNoWork(t *testing.T) {
 	require.Equal(t, slices.Repeat([]string{"err: could not read service config: connection refused"}, 2), f.taken())
 }
 
-func TestLockIsTriedSixTimesASecondApart(t *testing.T) {
+func TestMasterTriesItsLockSixTimesASecondApart(t *testing.T) {
 	f := newFake("node1")
 	tries := 0
 	f.managerLock = func() bool { tries++; return tries == 6 }
 	c := New(f, f.config())
+	c.state = ha.CRMMaster
 	f.taken()
 	require.True(t, c.takeLock())
 	require.Equal(t, []string{
@@ -126,7 +127,9 @@ func TestLockIsNotTriedForLongerThanFiveSeconds(t *testing.T) {
 			f.now += test.seconds
 			return false
 		}
-		require.False(t, New(f, f.config()).takeLock())
+		c := New(f, f.config())
+		c.state = ha.CRMMaster
+		require.False(t, c.takeLock())
 		require.Equalf(t, test.want, tries, "tries of %d seconds", test.seconds)
 	}
 }

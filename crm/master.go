@@ -86,7 +86,7 @@ func (c *CRM) resign() {
 // newLease returns the manager lock with its watchdog.
 func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
-		Refresh: c.env.ManagerLock, Hopeless: c.lockHeldElsewhere, Exempt: c.needsNoWatchdog, Negotiate: c.cfg.native(),
+		Refresh: c.env.ManagerLock, Hopeless: c.oneTryIsEnough, Exempt: c.needsNoWatchdog, Negotiate: c.cfg.native(),
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },
 	})
 }
@@ -106,6 +106,13 @@ func (c *CRM) takeLock() bool {
 // yieldTime is for how long a node without a working watchdog does not try for the
 // lock again, in seconds. The others try every second.
 const yieldTime = 5
+
+// oneTryIsEnough reports whether a round gives up on the lock after the first refusal. A CRM
+// that waits for the lock tries again in its next round, and watches the master in between.
+func (c *CRM) oneTryIsEnough() bool {
+	waiting := c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave
+	return c.cfg.native() && waiting || c.lockHeldElsewhere()
+}
 
 // lockHeldElsewhere reports whether another node holds the manager lock and refreshes it.
 // Then the CRM need not try for it before an event or its next round. It turns false

@@ -56,7 +56,7 @@ func TestMasterWithoutAWatchdogLeavesTheLockToOthers(t *testing.T) {
 	mustIterate(t, c)
 	require.Equal(t, []string{
 		"manager lock: yes", "err: giving up the manager lock - connection refused",
-		"release manager lock: yes", "sleep 5", "info: status change wait_for_quorum => slave",
+		"release manager lock: yes", "sleep 5", "info: status change wait_for_quorum => slave", "sleep until +1",
 	}, f.taken())
 
 	f.fault = nil

@@ -91,7 +91,7 @@ func TestSlaveTriesOnceWhileAnotherNodeKeepsTheLock(t *testing.T) {
 
 		f.lockKept = false
 		mustIterate(t, c)
-		require.Equal(t, 3+lease.MaxTries, tries)
+		require.Equal(t, []string{"manager lock: no", "sleep until +1"}, f.taken())
 		f.lockKept = true
 		c.RequestShutdown()
 		alive, err := c.Iterate()

@@ -36,6 +36,13 @@ var withBMCs = setup{"default", Native, Native, hacfg.FencingHardware, true}
 
 // start returns a cluster whose guests run.
 func (s setup) start(t *testing.T) fenceBed {
+	b := s.boot(t)
+	b.pass(2 * time.Minute)
+	return b
+}
+
+// boot returns a cluster whose nodes were just switched on.
+func (s setup) boot(t *testing.T) fenceBed {
 	h := calm(time.Hour)
 	devices := "device bmc fence_storm kind=bmc\n"
 	for i, node := range h.NodeNames() {
@@ -52,7 +59,6 @@ func (s setup) start(t *testing.T) fenceBed {
 	b.config.Devices, err = hacfg.ParseFenceStrictly("", []byte(devices))
 	require.NoError(t, err)
 	c.loop.After(time.Second, c.everySecond)
-	b.pass(2 * time.Minute)
 	return b
 }
 
@@ -138,6 +144,20 @@ func TestSecondsToTheProof(t *testing.T) {
 		}
 	}
 	golden.Section(t, "../../docs/fencing.md", "proofs", table.String())
+}
+
+// A slave that has not yet seen a refresh tries for the manager lock every second. It must
+// keep watching meanwhile.
+func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
+	for age := time.Second; age < 9*time.Second; age += 700 * time.Millisecond {
+		b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.boot(t)
+		b.until("=> master")
+		b.pass(age)
+		b.master().cutPower(time.Hour)
+		sinceRefresh := age.Seconds() + b.until("=> master")
+		const look = 2 // seconds between two looks at the lock
+		require.LessOrEqual(t, sinceRefresh, float64(ha.DefaultTimeouts.Promise()+fence.Margin+look), "lost after %s", age)
+	}
 }
 
 // Writes hang on all nodes while corosync drops one.
