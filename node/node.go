@@ -102,7 +102,7 @@ func (n *Node) linksChanged() {
 func (n *Node) clusterAddresses() []netip.Addr {
 	var addresses []netip.Addr
 	if raw, err := n.Read(pmxcfsio.CorosyncFile); err == nil {
-		addresses = linkwatch.CorosyncAddresses(string(raw), n.cfg.Node)
+		addresses = hacfg.ParseCorosync(raw).Addresses[n.cfg.Node]
 	}
 	if members, err := n.Files.Members(n.ctx); err == nil {
 		if a, err := netip.ParseAddr(members.Nodes[n.cfg.Node].IP); err == nil {

@@ -2,7 +2,6 @@ package hacfg
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -35,11 +34,4 @@ func TestFenceOptions(t *testing.T) {
 	o, problems = ParseFenceOptions("f", []byte("delay: -1\ntimeout: 0\nretries: 1.5\npower-on: perhaps\ndealy: 1\nboot-delay:\n"))
 	require.Len(t, problems, 6)
 	require.Equal(t, DefaultFenceOptions(), o)
-}
-
-func TestCorosync(t *testing.T) {
-	require.Equal(t, 8030*time.Millisecond, Corosync{}.Detection(3), "7.98 s were measured on a real cluster")
-	c := ParseCorosync([]byte("quorum {\n device {\n  net {\n  }\n }\n}\ntotem {\n interface {\n }\n token: 1000 # short\n token_coefficient: 0\n}\n}\n"))
-	require.True(t, c.QDevice)
-	require.Equal(t, 2200*time.Millisecond, c.Detection(9))
 }

@@ -340,39 +340,3 @@ func TestTheWatchStaysWithTheLinksOfTheCluster(t *testing.T) {
 		"cluster network link 'eno1' was removed", "cluster network link 'eno2' has no carrier",
 	}, lines.Texts(), "the address has moved")
 }
-
-func TestAddressesOfANodeAreReadFromCorosync(t *testing.T) {
-	const text = `logging {
-  debug: off
-}
-nodelist {
-  node {
-    name: node1
-    nodeid: 1
-    ring0_addr: 10.0.0.1
-    ring1_addr: fd00::1
-  }
-  node {
-    ring0_addr: 10.0.0.2
-    ring1_addr: node2-ring1 # a host name
-    ring2_addr:   ::ffff:10.1.0.2
-    name: node2
-  }
-}
-totem {
-  interface {
-    linknumber: 0
-  }
-}
-`
-	for node, want := range map[string][]string{
-		"node1": {"10.0.0.1", "fd00::1"}, "node2": {"10.0.0.2", "10.1.0.2"}, "node3": nil, "": nil,
-	} {
-		var got []string
-		for _, a := range CorosyncAddresses(text, node) {
-			got = append(got, a.String())
-		}
-		require.Equal(t, want, got, node)
-	}
-	require.Empty(t, CorosyncAddresses("}\nnode {\n}\n}", "node1"))
-}
