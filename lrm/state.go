@@ -163,17 +163,9 @@ func (l *LRM) releaseLock() error {
 	return nil
 }
 
-// lockGrace is how long the watchdog is updated after the last refresh of the lock, in
-// seconds. So a node survives if its cluster file system hangs for a minute: the last
-// refresh is up to 10 seconds older, and the multiplexer waits for 60. With the 10 seconds
-// of the device the node is dead 90 seconds after the refresh, 30 before another can take
-// its lock. The multiplexer refuses devices with more than 20. The Perl stack has no grace
-// period, and its node is reset within the minute.
-const lockGrace = 20
-
 // newLease returns the agent lock with its watchdog.
 func (l *LRM) newLease() *lease.Lease {
-	grace := ha.Epoch(lockGrace)
+	grace := ha.DefaultTimeouts.Grace
 	if !l.cfg.native() {
 		grace = 0
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pveha/internal/errno"
+	"pveha/internal/ha"
 )
 
 // How a lock of pmxcfs works. A lock is a folder in priv/lock.
@@ -21,9 +22,8 @@ import (
 //     the last refresh was more than 120 seconds ago, the folder is gone on all nodes some
 //     milliseconds later. Without such a request a lock never expires.
 
-// LockLifetime is the time from the last refresh of a lock until it expires
-// (CFS_LOCK_TIMEOUT of pmxcfs).
-const LockLifetime = 120 * time.Second
+// LockLifetime is the time from the last refresh of a lock until it expires.
+const LockLifetime = ha.LockLifetime * time.Second
 
 // lockFolder has a folder for each lock.
 const lockFolder = "priv/lock"

@@ -2,10 +2,6 @@ package sim
 
 import "pveha/internal/ha"
 
-// lockLifetime is how long a lock of the cluster file system is valid after its last
-// refresh, in seconds.
-const lockLifetime = 120
-
 const (
 	managerLock  = "ha_manager_lock"
 	takeoverLock = "ha_takeover_lock"
@@ -26,7 +22,7 @@ func (e *env) take(name string) bool {
 	locks := e.cluster.cfs.locks
 	held := locks[name]
 	switch {
-	case held == nil || e.now-held.since > lockLifetime:
+	case held == nil || e.now-held.since > ha.LockLifetime:
 		e.info("got lock '" + name + "'")
 	case held.holder != e.node.name:
 		return false
@@ -46,7 +42,7 @@ func (e *env) release(name string) bool {
 	switch {
 	case held == nil:
 		return false
-	case e.now-held.since > lockLifetime:
+	case e.now-held.since > ha.LockLifetime:
 		return true
 	case held.holder != e.node.name:
 		return false

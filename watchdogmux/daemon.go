@@ -157,12 +157,12 @@ func remarks(info watchdog.Info) []string {
 // checkMargin refuses a device timeout with which services could still run on this
 // machine when another one starts them.
 func checkMargin(device time.Duration) error {
-	margin := LockLifetime - ClientTimeout - device
+	margin := ha.LockLifetime*time.Second - ClientTimeout - device
 	if margin >= MinMargin {
 		return nil
 	}
 	return fmt.Errorf("refusing to arm the watchdog: client timeout %d s and device timeout %d s leave %d s of the lock's %d s, and %d s are needed",
-		int(ClientTimeout.Seconds()), int(device.Seconds()), int(margin.Seconds()), int(LockLifetime.Seconds()), int(MinMargin.Seconds()))
+		int(ClientTimeout.Seconds()), int(device.Seconds()), int(margin.Seconds()), ha.LockLifetime, int(MinMargin.Seconds()))
 }
 
 // newServer creates the server. If the device was refused but cannot be stopped, the

@@ -3,17 +3,16 @@ package watchdogmux
 import (
 	"strconv"
 	"time"
+
+	"pveha/internal/ha"
 )
 
 // Times of the protocol, the same as in the C daemon.
 const (
 	// ClientTimeout is how long a client may be silent, unless it has negotiated less.
-	ClientTimeout = 60 * time.Second
+	ClientTimeout = ha.DefaultClientTimeout * time.Second
 	// DeviceTimeout is the timeout requested from the device by default.
-	DeviceTimeout = 10 * time.Second
-	// LockLifetime is how long a lock of the cluster file system is valid after its
-	// last refresh. It applies to the lock of the manager and of every agent.
-	LockLifetime = 120 * time.Second
+	DeviceTimeout = ha.DefaultDeviceTimeout * time.Second
 	// MinMargin is the minimum time between the reset of this machine and the moment
 	// when another one can take over its locks, assuming that every keep-alive came
 	// right after a refresh of the lock. A client may send one up to 20 seconds after

@@ -14,10 +14,21 @@ type Timeouts struct {
 	Device Epoch // from the last keep-alive of the multiplexer until the reset
 }
 
+// The default timeouts, in seconds.
+const (
+	// DefaultGrace lets a node survive if its cluster file system hangs for a minute: the
+	// last refresh is up to 10 seconds older, and the multiplexer waits for 60. The Perl
+	// stack has no grace period, and its node is reset within the minute.
+	DefaultGrace = 20
+	// DefaultClientTimeout and DefaultDeviceTimeout are those of the C multiplexer.
+	DefaultClientTimeout = 60
+	DefaultDeviceTimeout = 10
+)
+
 // The profiles.
 var (
 	// DefaultTimeouts let a node survive an outage of about a minute.
-	DefaultTimeouts = Timeouts{Grace: 20, Client: 60, Device: 10}
+	DefaultTimeouts = Timeouts{Grace: DefaultGrace, Client: DefaultClientTimeout, Device: DefaultDeviceTimeout}
 	// FastTimeouts let a node of a small cluster survive the 8 seconds in which writes
 	// hang after the loss of another node, and not much more.
 	FastTimeouts = Timeouts{Grace: 0, Client: 15, Device: 5}

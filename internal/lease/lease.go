@@ -3,7 +3,7 @@
 // before another node can take the lock.
 //
 // A lock expires 120 seconds after its last refresh. The watchdog is updated for at most
-// [FeedLimit] seconds after it. The multiplexer then waits for 60 seconds, and the device
+// 20 seconds after it. The multiplexer then waits for 60 seconds, and the device
 // for 10. A node may have shorter timeouts ([ha.Timeouts]). The lease learns them from the
 // multiplexer, keeps to them, and says what the daemon may promise to other nodes.
 package lease
@@ -13,15 +13,6 @@ import (
 
 	"pveha/internal/ha"
 )
-
-// FeedLimit is the greatest age of the last refresh, in seconds, at which the watchdog may
-// be updated. The age counts from before the call that refreshed the lock, as that call may
-// take long. This is the default, as is [Period].
-const FeedLimit = 20
-
-// Period is the time between refreshes within a long round, in seconds. It equals the time
-// between full rounds.
-const Period = 10
 
 // MaxTries is how often a round tries to take the lock, one second apart.
 const MaxTries = 6
@@ -46,8 +37,8 @@ type Config struct {
 	Refresh func() bool
 	// Grace is the grace period in seconds: if the lock cannot be refreshed, the watchdog
 	// is still updated for this time after the last refresh. The cluster file system may be
-	// away for so much longer. It must not exceed [FeedLimit]. Zero: the watchdog is
-	// updated only after a refresh, as in the Perl stack.
+	// away for so much longer. The node's own grace period limits it. Zero: the watchdog
+	// is updated only after a refresh, as in the Perl stack.
 	Grace ha.Epoch
 	// Negotiate makes the lease use the timeouts of the node, which may also shorten Grace.
 	// The Perl stack knows only the defaults.
@@ -89,7 +80,7 @@ func New(env Env, cfg Config) *Lease {
 			*f = never
 		}
 	}
-	return &Lease{env: env, cfg: cfg, refreshed: -FeedLimit, timeouts: ha.DefaultTimeouts}
+	return &Lease{env: env, cfg: cfg, refreshed: -ha.DefaultGrace, timeouts: ha.DefaultTimeouts}
 }
 
 // Armed reports whether a watchdog is open.
@@ -184,7 +175,7 @@ func (l *Lease) Confirm() bool {
 // one refresh in each full round is not enough, so it refreshes the lock while it waits.
 func (l *Lease) SleepUntil(end ha.Epoch) (woken bool) {
 	period := l.timeouts.Period()
-	if period >= Period {
+	if period >= ha.DefaultTimeouts.Period() {
 		return l.env.SleepUntil(end)
 	}
 	for {

@@ -19,6 +19,9 @@ const (
 	lockLifetime = 120
 )
 
+// period is the time between two refreshes, in seconds.
+const period = 10
+
 // world is a lock server and a watchdog that are slow, fail and hang.
 type world struct {
 	*rand.Rand
@@ -111,7 +114,7 @@ func TestTheMachineIsDeadBeforeTheLockIsFree(t *testing.T) {
 		w := &world{Rand: rand.New(rand.NewPCG(seed, 1))}
 		l := lease.New(w, lease.Config{
 			Refresh:  w.refresh,
-			Grace:    ha.Epoch(w.IntN(2)) * lease.FeedLimit,
+			Grace:    ha.Epoch(w.IntN(2)) * ha.DefaultGrace,
 			InUse:    func() bool { return w.IntN(2) == 0 },
 			Hopeless: func() bool { return w.IntN(4) == 0 },
 			Complain: func(string, ...any) {},
@@ -150,10 +153,10 @@ func TestALongRoundKeepsLockAndWatchdog(t *testing.T) {
 		l := lease.New(w, lease.Config{Refresh: w.refresh})
 		require.NoError(t, l.Take())
 		for w.now < 3600 {
-			w.pass(ha.Epoch(w.IntN(lease.Period)))
+			w.pass(ha.Epoch(w.IntN(period)))
 			l.Progress()
-			require.Less(t, w.now-w.fed, 2*ha.Epoch(lease.Period))
-			require.Less(t, w.now-w.refreshed, 2*ha.Epoch(lease.Period))
+			require.Less(t, w.now-w.fed, ha.Epoch(2*period))
+			require.Less(t, w.now-w.refreshed, ha.Epoch(2*period))
 		}
 		require.False(t, l.Lapsed())
 	}
@@ -161,7 +164,7 @@ func TestALongRoundKeepsLockAndWatchdog(t *testing.T) {
 
 // The cluster file system may be away for as long as the grace period.
 func TestTheWatchdogIsUpdatedInTheGracePeriod(t *testing.T) {
-	for _, grace := range []ha.Epoch{0, lease.FeedLimit} {
+	for _, grace := range []ha.Epoch{0, ha.DefaultGrace} {
 		w, there := &world{Rand: rand.New(rand.NewPCG(1, 3)), calm: true}, true
 		l := lease.New(w, lease.Config{Refresh: func() bool { return there && w.refresh() }, Grace: grace})
 		require.NoError(t, l.Take())
@@ -182,7 +185,7 @@ func TestTheWatchdogIsUpdatedInTheGracePeriod(t *testing.T) {
 // before it, and not once more when the lock comes at once.
 func TestTheWatchdogIsUpdatedBeforeATryThatMayHang(t *testing.T) {
 	w, hang := &world{Rand: rand.New(rand.NewPCG(1, 5)), calm: true}, ha.Epoch(0)
-	l := lease.New(w, lease.Config{Grace: lease.FeedLimit, Refresh: func() bool {
+	l := lease.New(w, lease.Config{Grace: ha.DefaultGrace, Refresh: func() bool {
 		if hang > 0 {
 			require.Equal(t, w.now, w.fed, "updated before")
 		}
@@ -192,13 +195,13 @@ func TestTheWatchdogIsUpdatedBeforeATryThatMayHang(t *testing.T) {
 	}})
 	require.NoError(t, l.Take())
 	for range 10 {
-		w.pass(lease.Period)
+		w.pass(period)
 		before := w.updates
 		require.NoError(t, l.Take())
 		require.Equal(t, before+1, w.updates)
 	}
 	hang = 55
-	w.pass(lease.Period)
+	w.pass(period)
 	require.NoError(t, l.Take())
 	require.Equal(t, w.now, w.fed, "and after one that took long")
 }
@@ -215,7 +218,7 @@ func TestALockThatNeedsNoWatchdog(t *testing.T) {
 }
 
 func negotiated(t *testing.T, w *world) *lease.Lease {
-	l := lease.New(w, lease.Config{Refresh: w.refresh, Grace: lease.FeedLimit, Negotiate: true, Complain: func(string, ...any) {}})
+	l := lease.New(w, lease.Config{Refresh: w.refresh, Grace: ha.DefaultGrace, Negotiate: true, Complain: func(string, ...any) {}})
 	require.Zero(t, l.Promise(), "without a watchdog")
 	w.calm = true
 	require.NoError(t, l.Take())
