@@ -60,7 +60,7 @@ nodes:
 	unshare --mount --pid --fork --kill-child testbed/e2e/bed/root.sh $(NODES) $(SUITE)
 
 .PHONY: e2e
-e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents and sbd)
+e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents, sbd, snmp and snmpd)
 	$(GO) test -c -tags e2e -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,50m) -test.parallel 64
 

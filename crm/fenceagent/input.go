@@ -17,7 +17,11 @@ type input struct {
 	meta    *Metadata
 	options map[string]string // by their name on standard input
 	secrets []string
-	files   []*os.File // see hideFromIPMITool
+
+	// See hideSecrets.
+	files    []*os.File
+	wrappers map[helper]int // the descriptors of the scripts
+	folder   string         // to remove in the end; "" for none
 }
 
 var (
@@ -36,7 +40,7 @@ type UnknownParameterError struct{ Key string }
 func (e *UnknownParameterError) Error() string { return fmt.Sprintf("unknown parameter '%s'", e.Key) }
 
 // Option translates one argument of fence.cfg. An unknown one is an error: the agent would
-// skip it, and might then switch another outlet.
+// skip it, and might then switch another outlet. So is a secret that cannot be hidden.
 func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 	key, value, hasValue := strings.Cut(arg, "=")
 	switch p = m.Parameter(key); {
@@ -50,14 +54,18 @@ func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 		return nil, "", fmt.Errorf("parameter '%s' needs a value", p.Name)
 	case !hasValue:
 		value = "1"
+	case p.Name == bmcKey:
+		_, err = quoteBMCKey(value)
+	case m.Name == "fence_vmware" && strings.HasPrefix(p.Name, "password"):
+		err = errors.New("this agent would show the password to all users: use fence_vmware_rest or fence_vmware_soap")
 	}
-	return p, value, nil
+	return p, value, err
 }
 
 // newInput translates a call. Of two arguments the later counts, so a connection overrides
 // its device. An action in fence.cfg is replaced by that of the call.
 func newInput(meta *Metadata, call fence.Call) (*input, error) {
-	in := &input{meta: meta, options: map[string]string{}}
+	in := &input{meta: meta, options: map[string]string{}, wrappers: map[helper]int{}}
 	for _, arg := range call.Args {
 		p, value, err := meta.Option(arg)
 		if err != nil {
@@ -76,8 +84,8 @@ func newInput(meta *Metadata, call fence.Call) (*input, error) {
 
 // text returns the standard input for the agent with this process ID.
 func (in *input) text(pid int) string {
-	if in.files != nil {
-		in.options[ipmitoolPath] = wrapperPath(pid)
+	for h, fd := range in.wrappers {
+		in.options[h.parameter] = fmt.Sprintf("%s/proc/%d/fd/%d", h.prefix, pid, fd)
 	}
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(in.options)) {
@@ -94,4 +102,5 @@ func (in *input) close() {
 	for _, f := range in.files {
 		_ = f.Close() // it exists only in memory
 	}
+	_ = os.RemoveAll(in.folder) // it has only a link
 }

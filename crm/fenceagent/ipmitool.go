@@ -1,76 +1,54 @@
 package fenceagent
 
 import (
-	"cmp"
+	"bytes"
 	"context"
-	"fmt"
-	"os"
-	"strings"
-
-	"golang.org/x/sys/unix"
+	"encoding/hex"
+	"errors"
 
 	"pveha/cfgparse"
 )
 
-// fence_ipmilan, and the agents for iDRAC, iLO and IMM that are the same program, pass the
-// password to ipmitool as an argument. Every user can read it in /proc until ipmitool has
-// overwritten it. So these agents get a placeholder, and a wrapper in place of ipmitool that
-// adds "-f FILE" with the real password. Wrapper and password are files in memory, which
-// the agent has open as descriptors 3 and 4. Only root can read them.
-
+// Parameters of fence_ipmilan. The agents for iDRAC, iLO and IMM are the same program.
 const (
-	ipmitoolPath = "ipmitool_path" // the parameter of these agents
-	placeholder  = "see-file"
-	wrapper      = "#!/bin/sh\nexec %s \"$@\" -f \"${0%%/*}/4\"\n"
+	ipmitoolPath = "ipmitool_path"
+	bmcKey       = "hexadecimal_kg"
 )
 
-func wrapperPath(agent int) string { return fmt.Sprintf("/proc/%d/fd/3", agent) }
-
-// hideFromIPMITool keeps the password out of the arguments of ipmitool.
-func (in *input) hideFromIPMITool(ctx context.Context) error {
-	tool := in.meta.Parameter(ipmitoolPath)
-	if tool == nil {
-		return nil
-	}
-	password, err := in.password(ctx)
-	if err != nil || password == "" {
+// wrapIPMITool gives ipmitool the password in a file. It takes the key of a BMC from no file,
+// but from its environment, which only root can read.
+func (in *input) wrapIPMITool(ctx context.Context) error {
+	password, err := in.takeSecret(ctx, "password")
+	if err != nil {
 		return err
 	}
-	path := cmp.Or(in.options[ipmitoolPath], tool.Content.Default, "/usr/bin/ipmitool")
-	if _, err := os.Stat(path); err != nil {
-		return fmt.Errorf("it needs the package ipmitool: %w", err)
+	script := `exec "$helper" "$@"`
+	if password != "" {
+		script += ` -f "$secrets"` // overrides the placeholder
 	}
-	if path, err = cfgparse.QuoteWord(path); err != nil {
-		return fmt.Errorf("%s: %w", ipmitoolPath, err)
+	if text := in.options[bmcKey]; text != "" {
+		key, err := quoteBMCKey(text)
+		if err != nil {
+			return err
+		}
+		delete(in.options, bmcKey)
+		script = "export IPMI_KGKEY=" + key + "\n" + script + " -K"
 	}
-	in.secrets, in.options["password"] = append(in.secrets, password), placeholder
-	delete(in.options, "password_script")
-	return cmp.Or(in.addFile(fmt.Sprintf(wrapper, path)), in.addFile(password+"\n"))
+	return in.wrap(helper{parameter: ipmitoolPath, pkg: "ipmitool"}, script, password+"\n")
 }
 
-// password returns the password that the agent would use.
-func (in *input) password(ctx context.Context) (string, error) {
-	script := in.options["password_script"]
-	if script == "" {
-		return in.options["password"], nil
-	}
-	result, err := program{path: "/bin/sh", input: func(int) string { return script }}.run(ctx)
-	if err == nil && result.status != 0 {
-		err = fmt.Errorf("exit status %d", result.status) // its output may have the password
-	}
-	if err != nil {
-		return "", fmt.Errorf("password_script: %w", err)
-	}
-	return strings.TrimRight(result.stdout, " \t\r\n"), nil
-}
+// maxBMCKey is the length of the key Kg in bytes (IPMI 2.0). Shorter ones are padded with zeros.
+const maxBMCKey = 20
 
-func (in *input) addFile(content string) error {
-	fd, err := unix.MemfdCreate("ipmitool", unix.MFD_CLOEXEC)
-	if err != nil {
-		return os.NewSyscallError("memfd_create", err)
+// quoteBMCKey returns the bytes of a hexadecimal key as a word for the shell.
+func quoteBMCKey(text string) (string, error) {
+	key, err := hex.DecodeString(text)
+	if err != nil || len(key) > maxBMCKey {
+		return "", errors.New("'" + bmcKey + "' must be up to 20 pairs of hexadecimal digits")
 	}
-	f := os.NewFile(uintptr(fd), "file for ipmitool")
-	in.files = append(in.files, f)
-	_, err = f.WriteString(content)
-	return err
+	word, err := cfgparse.QuoteWord(string(bytes.TrimRight(key, "\x00")))
+	if err != nil {
+		return "", errors.New("'" + bmcKey + "' has a zero byte, so ipmitool would show it to all users: give the BMC another key")
+	}
+	return word, nil
 }

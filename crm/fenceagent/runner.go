@@ -61,7 +61,7 @@ func act(ctx context.Context, meta *Metadata, call fence.Call) (off bool, err er
 		return false, err
 	}
 	defer in.close()
-	if err := in.hideFromIPMITool(ctx); err != nil {
+	if err := in.hideSecrets(ctx); err != nil {
 		return false, err
 	}
 	result, err := program{path: meta.path, files: in.files, input: in.text}.run(ctx)

@@ -1,9 +1,11 @@
 package fenceagent
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -88,11 +90,44 @@ func TestIPMIToolGetsThePasswordFromAFile(t *testing.T) {
 		in, err := newInput(meta, call(fence.Off, arg, "ipmitool_path=/bin/sh"))
 		require.NoError(t, err)
 		t.Cleanup(in.close)
-		require.NoError(t, in.hideFromIPMITool(t.Context()))
+		require.NoError(t, in.hideSecrets(t.Context()))
 		require.NotContains(t, in.text(1), "secret")
-		agent := `eval "$(cat)"; $ipmitool_path -c 'echo $0; cat $1'; exit`
-		result, err := program{path: "/bin/sh", args: []string{"-c", agent}, files: in.files, input: in.text}.run(t.Context())
+		require.Equal(t, "-f\ntop secret\n", throughIPMITool(t, in, "echo $0; cat $1"))
+	}
+}
+
+func TestIPMIToolGetsEveryByteOfAKey(t *testing.T) {
+	meta := &Metadata{Parameters: []Parameter{{Name: ipmitoolPath}, {Name: bmcKey}}}
+	var all []byte
+	for b := range byte(255) {
+		all = append(all, b+1)
+	}
+	for key := range slices.Chunk(all, maxBMCKey-1) {
+		in, err := newInput(meta, call(fence.Off, fmt.Sprintf("hexadecimal_kg=%x00", key), "ipmitool_path=/bin/sh"))
 		require.NoError(t, err)
-		require.Equal(t, "-f\ntop secret\n", result.stdout, result.stderr)
+		t.Cleanup(in.close)
+		require.NoError(t, in.hideSecrets(t.Context()))
+		require.NotContains(t, in.text(1), bmcKey)
+		require.Equal(t, "-K"+string(key), throughIPMITool(t, in, `printf %s "$0$IPMI_KGKEY"`))
+	}
+}
+
+// throughIPMITool runs an agent that calls its ipmitool, which is a shell, with a command.
+func throughIPMITool(t *testing.T, in *input, command string) string {
+	agent := `eval "$(cat)"; $ipmitool_path -c "$0"; exit`
+	result, err := program{path: "/bin/sh", args: []string{"-c", agent, command}, files: in.files, input: in.text}.run(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, result.stderr)
+	return result.stdout
+}
+
+func TestASecretThatCannotBeHiddenIsRefused(t *testing.T) {
+	meta := &Metadata{Name: "fence_vmware", Parameters: []Parameter{{Name: "password"}, {Name: bmcKey}}}
+	for arg, want := range map[string]string{
+		"password=1234": "use fence_vmware_rest", "hexadecimal_kg=12340056": "another key", "hexadecimal_kg=12345": "pairs",
+	} {
+		_, _, err := meta.Option(arg)
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, err.Error(), "1234")
 	}
 }

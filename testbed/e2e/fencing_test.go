@@ -52,7 +52,8 @@ func (c *fenced) addBMCs() map[string]*bed.BMC {
 
 // device returns the lines of fence.cfg for a device.
 func device(name, password string, bmcs map[string]*bed.BMC) string {
-	text := fmt.Sprintf("device %s fence_ipmilan ip=%s lanplus cipher=3 username=%s password='%s'\n", name, bed.BMCAddress, bed.BMCUser, password)
+	text := fmt.Sprintf("device %s fence_ipmilan ip=%s lanplus cipher=3 username=%s password='%s' hexadecimal_kg=%s\n",
+		name, bed.BMCAddress, bed.BMCUser, password, bed.BMCKey)
 	for node, bmc := range bmcs {
 		text += fmt.Sprintf("connect %s node=%s ipport=%d\n", name, node, bmc.Port)
 	}

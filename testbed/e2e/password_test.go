@@ -15,6 +15,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/pmxcfsio"
+	"pveha/testbed/e2e/bed"
 )
 
 // newPassword returns a password that is in no program, with characters that need quotes.
@@ -49,7 +50,7 @@ func (c *fenced) requireNoPassword() {
 const spy = `#!/bin/sh
 {
 	cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ
-	setpriv --reuid=65534 --regid=65534 --clear-groups sh -c "cat /proc/$PPID/fd/4"
+	setpriv --reuid=65534 --regid=65534 --clear-groups sh -c "cat /proc/$PPID/fd/3 /proc/$PPID/fd/4"
 	echo "core limit $(ulimit -H -c), filter $(cat /proc/self/coredump_filter)"
 } >>/var/tmp/spy 2>&1
 exec /usr/bin/ipmitool.real "$@"
@@ -67,6 +68,7 @@ func TestDevicePasswordStaysSecret(t *testing.T) {
 	seen := c.run(master, "cat", "/var/tmp/spy")
 	require.Contains(t, seen, "chassis\x00power\x00off", "the spy has seen the arguments")
 	require.NotContains(t, seen, c.password)
+	require.NotContains(t, seen, bed.BMCKey)
 	// The agents inherit both settings from the CRM, and from ha-manager.
 	require.Equal(t, strings.Count(seen, "core limit"), strings.Count(seen, "core limit 0, filter 00000000"))
 	require.Equal(t, "00000000\n", c.run(master, "cat", "/proc/"+c.pid(master, "pve-ha-crm")+"/coredump_filter"))

@@ -36,6 +36,7 @@ type BMC struct {
 const (
 	BMCAddress = "10.99.0.100"
 	BMCUser    = "fence"
+	BMCKey     = "81ff270a5c2224c3a90188207e60d14b" // Kg, with bytes that a shell treats specially
 )
 
 const (
@@ -50,6 +51,7 @@ startlan 1
   priv_limit admin
   allowed_auths_admin md5
   guid 0123456789abcdef0123456789abcdef
+  bmc_key ` + BMCKey + `
 endlan
 chassis_control "./` + standInChassis + ` socket"
 user 2 true "%s" "%s" admin 60 md5
