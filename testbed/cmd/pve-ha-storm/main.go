@@ -152,6 +152,9 @@ func processorTime() time.Duration {
 
 // keepShortest saves one reduced history for each broken invariant.
 func (o *options) keepShortest(w storm.Profile, broken []storm.Outcome, stdout io.Writer) error {
+	if err := os.MkdirAll(o.keep, 0o755); err != nil {
+		return err
+	}
 	done := map[string]bool{}
 	for _, out := range broken {
 		invariant := out.Violation.Number()
