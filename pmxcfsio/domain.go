@@ -97,12 +97,18 @@ func (d domain) try(ctx context.Context, limit time.Duration) error {
 	})
 }
 
-// requestExpiry asks pmxcfs to remove the lock if it has expired. That call always fails.
+// requestExpiry asks pmxcfs to remove the lock if it has expired. A process that has waited
+// for the same holder for longer than that removes it itself, see overdueAfter. The next try
+// shows the result.
 func (d domain) requestExpiry(ctx context.Context) {
-	m := d.fs.mount
-	_ = m.do(ctx, func() error {
-		return m.whileMounted(func() error { return m.Utime(d.path(), 0) })
-	}, nil)
+	l := d.fs.NodeLock(d.id) // it keeps what earlier tries have seen
+	_ = l.exclusive(ctx, func(*leaseState, time.Duration) error {
+		_ = d.fs.mount.Utime(l.path, 0) // always fails, even if pmxcfs then removes the lock
+		if l.refreshedElsewhere() || !l.overdue() {
+			return nil
+		}
+		return l.removeOverdue()
+	})
 }
 
 // release gives the lock back, even if the caller's context has ended. It does not remove a

@@ -193,6 +193,18 @@ func TestAFastMasterSurvivesACommandThatDiedWithItsLock(t *testing.T) {
 	require.NotContains(t, b.story(), "goes off")
 }
 
+// pmxcfs lets a lock expire by the wall clock of the first node. A master that waits for the
+// lock of the configuration fences no node.
+func TestTheLockOfACommandEndsThoughTheClockIsSetBack(t *testing.T) {
+	b := withBMCs.start(t)
+	n := b.slave()
+	require.NoError(t, n.emu.Mkdir(pmxcfsio.LockPath("domain-ha")))
+	require.NoError(t, n.emu.Write(pmxcfsio.CommandsFile, []byte("stop vm:100 0\n")))
+	b.pass(10 * time.Second)
+	b.nodes[0].step(-time.Hour)
+	require.Greater(t, 10+b.until("got crm command"), float64(ha.LockLifetime))
+}
+
 func TestARestartOfPmxcfsIsNotFenced(t *testing.T) {
 	b := withBMCs.start(t)
 	b.slave().endFiles(2*time.Second, true)
