@@ -61,6 +61,21 @@ func TestNoVMMovesToALRMThatEnds(t *testing.T) {
 	}
 }
 
+// A restart waits for every move to its node. A reboot gives up after a while.
+func TestAVMMovesInTheEndToAnLRMThatWaitsForIt(t *testing.T) {
+	for waits, want := range map[ha.Epoch]ha.ExitCode{1000: ha.ExitSuccess, 290: ha.ExitError} {
+		w, l := moving(t, ha.Native)
+		begin := w.now
+		for w.written.Results["b"].SID == "" {
+			w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart, Timestamp: min(w.now, begin+waits)}
+			w.round(l)
+			require.Less(t, w.now-begin, ha.Epoch(400))
+		}
+		require.Equal(t, want, w.written.Results["b"].ExitCode)
+		require.GreaterOrEqual(t, w.now-begin, ha.Epoch(300))
+	}
+}
+
 func TestAMoveFailsWhoseTargetStaysWithoutALock(t *testing.T) {
 	w, l := moving(t, ha.Native)
 	begin := w.now

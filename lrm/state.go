@@ -113,12 +113,21 @@ func (l *LRM) countIdle() error {
 		return nil
 	}
 	l.idle++
-	if l.idle <= idleRounds {
+	if l.idle <= idleRounds || l.cfg.native() && !l.announceIdle() {
 		return nil
 	}
 	l.idle = 0
 	l.log(ha.LevelInfo, "", "node had no service configured for %d rounds, going idle.", idleRounds)
 	return l.releaseLock()
+}
+
+// announceIdle writes the status of an LRM without a lock, and reports whether no service has
+// come meanwhile. Other LRMs send a running VM as long as they read that this one is active.
+// Messages of the cluster arrive in order, so after the write this node sees all such moves.
+func (l *LRM) announceIdle() bool {
+	status := l.status()
+	status.State, status.Promise = ha.LRMWaitForAgentLock, 0
+	return l.publishAs(status) && l.readManager() && !l.hasServices()
 }
 
 // stayInMaintenance keeps lock and watchdog until the last service has left, or the

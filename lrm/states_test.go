@@ -288,11 +288,11 @@ func TestStaysActiveForSixtyRoundsWithoutAService(t *testing.T) {
 	w.take()
 	w.round(l)
 	require.Equal(t, []string{
-		"watchdog update", "lock",
+		"watchdog update", "lock", "write wait_for_agent_lock active",
 		"info: node had no service configured for 60 rounds, going idle.",
 		"release lock", "watchdog close",
 		"info: status change active => wait_for_agent_lock",
-		"write wait_for_agent_lock active", "sleep until 1620",
+		"sleep until 1620",
 	}, w.take())
 
 	w.assign("vm:100", ha.Started, "c")

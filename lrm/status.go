@@ -116,20 +116,22 @@ func (l *LRM) status() *ha.LRMStatus {
 func (l *LRM) content() []byte { return l.status().Encode() }
 
 // publish writes the status. It returns false if that failed.
-func (l *LRM) publish() bool {
+func (l *LRM) publish() bool { return l.publishAs(l.status()) }
+
+func (l *LRM) publishAs(status *ha.LRMStatus) bool {
 	if !l.env.Quorate() {
 		return false
 	}
 	l.written = lastStatus{}
 	now := l.env.Monotonic()
-	status := l.status()
+	content := status.Encode()
 	status.Timestamp = l.env.Now()
 	ahead := status.Timestamp - now
 	if err := l.env.WriteLRMStatus(status); err != nil {
 		l.complain(ha.LevelErr, "", "unable to write lrm status file - %v", err)
 		return false
 	}
-	l.written = lastStatus{content: l.content(), at: now, ahead: ahead}
+	l.written = lastStatus{content: content, at: now, ahead: ahead}
 	return true
 }
 

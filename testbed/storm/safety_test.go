@@ -134,14 +134,14 @@ var damages = []damage{
 		name: "guest moves to a node without protection", profile: severe, seed: 655,
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
 		edit: edit{
-			"lrm/arrival.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance):",
-			`case runs || status.State != "":`,
+			"lrm/arrival.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
+			`case runs || status.State != "",`,
 		},
 	},
 	{
 		name: "node with services rests", profile: severe, seed: 1,
 		rule: "An LRM gives lock and watchdog back for want of work only when no service is on its node.",
-		edit: edit{"lrm/state.go", "\tif l.hasServices() {\n\t\tl.idle = 0\n\t\treturn nil\n\t}\n", ""},
+		edit: edit{"lrm/status.go", "hasServices() bool {\n", "hasServices() bool {\n\treturn false\n"},
 	},
 	{
 		name: "restart does not wait for the master", profile: severe, seed: 18,
