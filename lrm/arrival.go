@@ -36,8 +36,11 @@ type pendingMove struct {
 // differ, a status that has changed counts as new too. An LRM that is about to end does not
 // protect the VM, but see restartTimeout.
 func (l *LRM) targetIsReady(o Order) bool {
-	if _, done := l.orders.results[o.UID]; !l.cfg.native() || done || o.State != ha.Migrate || l.orders.queue[o.SID] != nil {
+	if _, done := l.orders.results[o.UID]; !l.cfg.native() || done || o.State != ha.Migrate {
 		return true
+	}
+	if j := l.orders.queue[o.SID]; j != nil && j.order.UID == o.UID {
+		return true // the target was ready when this order was queued
 	}
 	if o.Target == "" || o.Target == l.env.NodeName() {
 		return true // it is not a move

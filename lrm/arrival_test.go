@@ -61,6 +61,19 @@ func TestNoVMMovesToALRMThatEnds(t *testing.T) {
 	}
 }
 
+// The stop that the reboot has queued must not be replaced with the migration.
+func TestARebootSendsNoRunningVMToANodeWithoutItsLock(t *testing.T) {
+	w, l := moving(t, ha.Native)
+	w.round(l)
+	w.shutdown, w.reboot = true, true
+	l.RequestShutdown()
+	w.round(l)
+	require.NotContains(t, w.written.Results, "b")
+	require.False(t, w.guests.running["vm:100"], "it is stopped first")
+	w.round(l)
+	require.Equal(t, ha.ExitSuccess, w.written.Results["b"].ExitCode)
+}
+
 // A restart waits for every move to its node. A reboot gives up after a while.
 func TestAVMMovesInTheEndToAnLRMThatWaitsForIt(t *testing.T) {
 	for waits, want := range map[ha.Epoch]ha.ExitCode{1000: ha.ExitSuccess, 290: ha.ExitError} {
