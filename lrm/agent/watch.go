@@ -45,11 +45,15 @@ type Watcher struct {
 
 // watched is the state of a guest.
 type watched struct {
-	armed   bool            // it runs, and its end will be noticed
+	armed   bool            // it runs, and its end counts
+	arming  bool            // of an armed container: its control group is not watched yet
 	absent  bool            // it did not run at the last check
 	vm      *process.Handle // of an armed VM
 	trouble string          // the last logged reason why it cannot be watched
 }
+
+// alive reports whether the guest runs and its end will be noticed.
+func (g *watched) alive() bool { return g.armed && !g.arming }
 
 // NewWatcher returns a watcher for guests of an agent with this configuration. It watches
 // none yet.
@@ -92,11 +96,11 @@ func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
 	if g == nil {
 		return false, false
 	}
-	if !g.armed && !w.slow {
+	if !g.alive() && !w.slow {
 		w.await(w.pass)
 	}
 	// If the check hangs, an old result is not valid any more.
-	return g.armed, g.armed || g.absent && !w.slow
+	return g.alive(), g.alive() || g.absent && !w.slow
 }
 
 // await waits until all pending guests have been checked, at most for lookWait. The caller
@@ -163,7 +167,7 @@ func (w *Watcher) want(sid ha.SID) *watched {
 		g = &watched{}
 		w.guests[sid] = g
 	}
-	if !g.armed {
+	if !g.alive() {
 		w.pending[sid] = true
 		notify(w.poke)
 	}
@@ -272,7 +276,7 @@ func (w *Watcher) arm(sid ha.SID, vm *process.Handle) bool {
 	if g.armed {
 		return false
 	}
-	g.armed, g.absent, g.vm = true, false, vm
+	g.armed, g.arming, g.absent, g.vm = true, vm == nil, false, vm
 	if vm != nil {
 		w.loops.Go(func() {
 			if vm.Wait() == nil {
@@ -329,7 +333,9 @@ func (w *Watcher) takeUpContainer(sid ha.SID) (absent bool, err error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.guests[sid] == nil { // forgotten meanwhile
+	if g := w.guests[sid]; g != nil {
+		g.arming = false
+	} else { // forgotten meanwhile
 		groups.Remove(sid)
 	}
 	return false, nil
