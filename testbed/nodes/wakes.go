@@ -3,6 +3,7 @@ package nodes
 import (
 	"context"
 	"math"
+	"regexp"
 	"runtime"
 	"sync"
 	"testing"
@@ -24,13 +25,16 @@ func Run(t testing.TB, run func(context.Context)) {
 	t.Cleanup(func() {
 		cancel()
 		loop.Wait()
-		stacks := make([]byte, 1<<20)
-		stacks = stacks[:runtime.Stack(stacks, true)]
-		for _, left := range []string{"node.(*Node)", "linkwatch.(*Watch)", "pmxcfsio.(*Watcher)"} {
-			require.NotContains(t, string(stacks), left)
-		}
+		// A goroutine that has reported its end is still listed until it has returned.
+		await.True(t, "no goroutine of the watch is left", func() bool {
+			stacks := make([]byte, 1<<20)
+			return !watchFrame.Match(stacks[:runtime.Stack(stacks, true)])
+		})
 	})
 }
+
+// watchFrame matches the stack of a goroutine that belongs to a watch.
+var watchFrame = regexp.MustCompile(`node\.\(\*Node\)|linkwatch\.\(\*Watch\)|pmxcfsio\.\(\*Watcher\)`)
 
 // Wakes observes what wakes a daemon.
 type Wakes struct {
