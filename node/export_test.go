@@ -1,12 +1,17 @@
 package node
 
-import "time"
+import (
+	"time"
+
+	"pveha/internal/await"
+)
 
 // EmptyRereads is how often an empty status is read again.
 const EmptyRereads = emptyRereads
 
 // SetLinksDown sets which network links are down, and since when.
 func (n *Node) SetLinksDown(links map[string]time.Time) {
+	n.WaitForDisk(await.Limit) // a write in the background calls the old function
 	n.linksDown = func() map[string]time.Time { return links }
 	n.linksChanged()
 }
