@@ -274,7 +274,8 @@ func (a *audit) look() {
 			if !managed {
 				continue
 			}
-			if late > 0 || since == a.armed && n.trouble.begin < since+rearmDelay {
+			rearmed := min(since, n.guests[sid].since) <= a.armed // an order to move does not change that
+			if late > 0 || rearmed && n.trouble.begin < a.armed+rearmDelay {
 				since = max(since, n.trouble.end) // it could not take the lock, or read that the stack is armed again
 			}
 			if late > 0 {
