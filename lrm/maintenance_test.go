@@ -167,7 +167,34 @@ func TestTheEndOfMaintenanceWithoutTheLock(t *testing.T) {
 	w.maintenance(false)
 	w.lockTaken = false
 	w.round(l)
-	require.Equal(t, ha.LRMLostAgentLock, l.State())
+	require.Equal(t, ha.LRMWaitForAgentLock, l.State(), "it had no lock to lose")
+}
+
+// An LRM of the Perl stack sends a running VM whether or not the target has its lock.
+func TestAVMThatComesToAnEmptyNodeInMaintenanceIsGuarded(t *testing.T) {
+	for name, trouble := range map[string]func(*world){
+		"the lock is refused":   func(w *world) { w.assign("vm:100", ha.Started, "c") },
+		"the maintenance ends":  func(w *world) { w.maintenance(false) },
+		"the node is fenced":    func(w *world) { w.assign("vm:100", ha.Fence, "c") },
+		"the quorum is lost":    func(w *world) { w.quorate = false },
+		"the file system hangs": func(w *world) { w.readErr, w.refresh = errBroken, false },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.watched = true
+			l := w.inMaintenance()
+			w.assign("vm:100", ha.Started, "b").Node = elsewhere
+			delete(w.guests.running, "vm:100")
+			w.round(l)
+			require.Contains(t, w.take(), "watchdog close")
+
+			w.guests.running["vm:100"], w.lockTaken = true, false
+			trouble(w)
+			w.round(l)
+			require.Equal(t, []string{"watchdog open"}, w.only("watchdog"))
+			require.Equal(t, ha.LRMWaitForAgentLock, l.State())
+		})
+	}
 }
 
 // Services that cannot move to any other node would keep the node in

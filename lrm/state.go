@@ -50,7 +50,7 @@ func (l *LRM) changeState() error {
 	case ha.LRMMaintenance:
 		if fenced {
 			l.log(ha.LevelErr, "", "node needs to be fenced during maintenance mode - releasing agent_lock")
-			l.enter(ha.LRMLostAgentLock)
+			l.loseLock()
 			return nil
 		}
 		return l.stayInMaintenance()
@@ -59,13 +59,32 @@ func (l *LRM) changeState() error {
 	return nil
 }
 
-// activate makes the LRM active if it gets the lock, and otherwise enters lost_agent_lock.
+// activate makes the LRM active if it gets the lock.
 func (l *LRM) activate() {
 	if l.takeLock() {
 		l.enter(ha.LRMActive)
 	} else {
-		l.enter(ha.LRMLostAgentLock)
+		l.loseLock()
 	}
+}
+
+// loseLock enters the state of an LRM that cannot have its lock. State lost_agent_lock
+// relies on the open watchdog. An LRM that has closed it for maintenance waits for the lock
+// instead, because that state protects guests that come meanwhile.
+func (l *LRM) loseLock() {
+	if !l.releasedForMaintenance() {
+		l.enter(ha.LRMLostAgentLock)
+		return
+	}
+	l.enter(ha.LRMWaitForAgentLock)
+	l.armForGuests()
+}
+
+// releasedForMaintenance reports whether a native LRM in maintenance has released lock and
+// watchdog. A VM may still come: a master of the Perl stack takes a node that returns for
+// online until its next round, and sends the node's services back.
+func (l *LRM) releasedForMaintenance() bool {
+	return l.cfg.native() && l.state == ha.LRMMaintenance && !l.lock.Armed()
 }
 
 // stayActive refreshes the lock and looks for reasons to leave the state.
@@ -158,7 +177,7 @@ func (l *LRM) stayInMaintenance() error {
 
 func (l *LRM) keepLock() {
 	if (l.round.full || !l.lock.Armed()) && !l.takeLock() {
-		l.enter(ha.LRMLostAgentLock)
+		l.loseLock()
 	}
 }
 
