@@ -152,15 +152,10 @@ func (l *LRM) runRound() (alive bool, err error) {
 		l.endRound()
 		return !l.stopping, nil
 	}
-	if l.viewMayBeOld() && l.state == ha.LRMWaitForAgentLock {
-		l.armForGuests() // first, as the calls below may hang
+	l.armIfCutOff() // first, as the calls below may hang
+	if !l.readManager() {
+		l.armIfCutOff() // a guest may have come while the read hung
 	}
-	if l.releasedForMaintenance() && (l.viewMayBeOld() || !l.env.Quorate()) {
-		if l.armForGuests(); l.lock.Armed() {
-			l.enter(ha.LRMWaitForAgentLock) // in maintenance, an open watchdog stands for the lock
-		}
-	}
-	l.readManager()
 	if !l.round.full && l.holdsLock() && (!l.round.consistent || !l.env.Quorate()) {
 		// Only a full round may decide that the lock is lost. An event must not make the
 		// node give up earlier.

@@ -88,6 +88,20 @@ func (l *LRM) protectGuests() {
 // of the cluster file system is not consistent, or the last write of its own has failed.
 func (l *LRM) viewMayBeOld() bool { return !l.round.consistent || l.written.content == nil }
 
+// armIfCutOff calls armForGuests if the LRM has no lock and may have missed a move to this
+// node.
+func (l *LRM) armIfCutOff() {
+	switch {
+	case l.state == ha.LRMWaitForAgentLock && l.viewMayBeOld():
+		l.armForGuests()
+	case l.releasedForMaintenance() && (l.viewMayBeOld() || !l.env.Quorate()):
+		l.armForGuests()
+		if l.lock.Armed() {
+			l.enter(ha.LRMWaitForAgentLock) // in maintenance, an open watchdog stands for the lock
+		}
+	}
+}
+
 // armForGuests arms the watchdog if guests run here and the cluster cannot be asked for the
 // lock. A live migration from an LRM of the Perl stack may have brought them. As with the
 // lock, the node is reset unless the cluster answers in time.
