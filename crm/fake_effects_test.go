@@ -157,12 +157,13 @@ func (f *fake) Notify(n nodestate.FenceNotification) { f.note("notify: %s: %s", 
 
 // Promises and fence devices need a whole cluster. They are tested in testbed/storm.
 
-func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)  { return ha.Timeouts{}, false }
-func (*fake) Fencing() (fence.Config, error)          { return fence.Config{}, nil }
-func (*fake) AgentLockStamp(string) (ha.Epoch, error) { return 0, nil }
-func (*fake) ManagerLockStamp() (ha.Epoch, error)     { return 0, nil }
-func (*fake) BreakAgentLock(string, ha.Epoch) bool    { panic("no proof") }
-func (*fake) BreakManagerLock(ha.Epoch) bool          { panic("no proof") }
-func (*fake) TakeoverLock() bool                      { panic("no proof") }
-func (*fake) ReleaseTakeoverLock()                    { panic("not held") }
-func (*fake) StartAgent(fence.Call) fence.Run         { panic("no device") }
+func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)                  { return ha.Timeouts{}, false }
+func (*fake) Fencing() (fence.Config, error)                          { return fence.Config{}, nil }
+func (*fake) AgentLockStamp(string) (stamp, seen ha.Epoch, err error) { return 0, 0, nil }
+func (*fake) ManagerLockStamp() (stamp, seen ha.Epoch, err error)     { return 0, 0, nil }
+
+func (*fake) BreakAgentLock(string, ha.Epoch) bool { panic("no proof") }
+func (*fake) BreakManagerLock(ha.Epoch) bool       { panic("no proof") }
+func (*fake) TakeoverLock() bool                   { panic("no proof") }
+func (*fake) ReleaseTakeoverLock()                 { panic("not held") }
+func (*fake) StartAgent(fence.Call) fence.Run      { panic("no device") }

@@ -116,7 +116,9 @@ func (t *timekeeper) Boot() time.Duration { return t.clock.Boot() }
 func (t *timekeeper) Now() ha.Epoch { return ha.Epoch(t.clock.Now().Unix()) }
 
 // Monotonic is Boot in whole seconds.
-func (t *timekeeper) Monotonic() ha.Epoch { return ha.Epoch(t.clock.Boot() / time.Second) }
+func (t *timekeeper) Monotonic() ha.Epoch { return wholeSeconds(t.clock.Boot()) }
+
+func wholeSeconds(d time.Duration) ha.Epoch { return ha.Epoch(d / time.Second) }
 
 // Sleep waits for the whole time, unless the environment is closed.
 func (t *timekeeper) Sleep(seconds int64) {

@@ -60,7 +60,9 @@ type FS struct {
 	mount *bounded
 	tmp   tmpNames
 	ipc   ipcState
-	locks sync.Map // by name: *Lock
+
+	locks  sync.Map // by name: *Lock
+	stamps stamps
 
 	members parseCache[Members]
 	guests  parseCache[Guests]
@@ -97,10 +99,12 @@ func New(cfg Config) (*FS, error) {
 	cfg.ReadTimeout = orDefault(cfg.ReadTimeout, defaultReadTimeout)
 	cfg.WriteTimeout = orDefault(cfg.WriteTimeout, defaultWriteTimeout)
 	cfg.MaxHanging = orDefault(cfg.MaxHanging, defaultMaxHanging)
-	return &FS{
-		cfg: cfg, clock: cfg.Clock, mount: newBounded(cfg), domainHold: DomainHold, pollInterval: journaledInterval,
+	f := &FS{
+		cfg: cfg, clock: cfg.Clock, stamps: stamps{byPath: map[string]sighting{}}, domainHold: DomainHold, pollInterval: journaledInterval,
 		members: parseCache[Members]{read: parseMembers}, guests: parseCache[Guests]{read: parseGuests},
-	}, nil
+	}
+	f.mount = newBounded(cfg, f.watchStamps)
+	return f, nil
 }
 
 func orDefault[T comparable](v, def T) T {

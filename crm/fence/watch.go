@@ -9,10 +9,12 @@ import (
 )
 
 // Locks shows the stamps of locks. A stamp is the wall clock of the holder at its last
-// refresh, and is 0 for a free lock. Every refresh changes it.
+// refresh, and is 0 for a free lock. Every refresh changes it. seen is when this process
+// first saw the stamp, by Monotonic. That may be before the call: a node keeps looking while
+// the CRM waits for a write.
 type Locks interface {
-	AgentLockStamp(node string) (ha.Epoch, error)
-	ManagerLockStamp() (ha.Epoch, error)
+	AgentLockStamp(node string) (stamp, seen ha.Epoch, err error)
+	ManagerLockStamp() (stamp, seen ha.Epoch, err error)
 }
 
 // WatchEnv is the environment of a Watch.
@@ -61,12 +63,8 @@ func (w *Watch) Forget() {
 	w.manager = Sighting{}
 }
 
-// quietTime is for how long after a refresh no look at the lock is needed, in seconds. The
-// next one is due after ten. A node that refreshes more often gets a look when it leaves.
-const quietTime = 8
-
-// Update notes which nodes are online, and looks at the locks that may have changed. It
-// reports whether a node has joined or left.
+// Update notes which nodes are online, and looks at their locks. It reports whether a node
+// has joined or left.
 func (w *Watch) Update(members map[string]nodestate.Member) (changed bool) {
 	maps.DeleteFunc(w.nodes, func(node string, _ *presence) bool {
 		_, configured := members[node]
@@ -75,7 +73,7 @@ func (w *Watch) Update(members map[string]nodestate.Member) (changed bool) {
 	for node, m := range members {
 		changed = changed || w.nodes[node] == nil || w.nodes[node].online != m.Online
 	}
-	w.look(&w.manager, changed, w.env.ManagerLockStamp)
+	w.look(&w.manager, w.env.ManagerLockStamp)
 	for _, node := range slices.Sorted(maps.Keys(members)) {
 		p, online := w.nodes[node], members[node].Online
 		if p == nil || online && !p.online {
@@ -83,7 +81,7 @@ func (w *Watch) Update(members map[string]nodestate.Member) (changed bool) {
 			w.nodes[node], w.met[node] = p, w.met[node] || online
 		}
 		if node != w.env.NodeName() {
-			w.look(&p.lock, !online, func() (ha.Epoch, error) { return w.env.AgentLockStamp(node) })
+			w.look(&p.lock, func() (ha.Epoch, ha.Epoch, error) { return w.env.AgentLockStamp(node) })
 		}
 		if p.online && !online {
 			p.online, p.lost, p.left = false, true, w.env.Monotonic()
@@ -92,13 +90,13 @@ func (w *Watch) Update(members map[string]nodestate.Member) (changed bool) {
 	return changed
 }
 
-func (w *Watch) look(s *Sighting, urgent bool, read func() (ha.Epoch, error)) {
-	if !urgent && s.refreshed && w.env.Monotonic()-s.Since < quietTime {
-		return
-	}
-	// A look that fails is like one that was left out.
-	if stamp, err := read(); err == nil && (!s.known || stamp != s.Stamp) {
-		*s = Sighting{Stamp: stamp, Since: w.env.Monotonic(), known: true, refreshed: s.known}
+func (w *Watch) look(s *Sighting, read func() (stamp, seen ha.Epoch, err error)) {
+	switch stamp, seen, err := read(); {
+	case err != nil: // like a look that was left out
+	case !s.known: // what was seen before a gap in the watch does not count
+		*s = Sighting{Stamp: stamp, Since: w.env.Monotonic(), known: true}
+	case stamp != s.Stamp:
+		*s = Sighting{Stamp: stamp, Since: seen, known: true, refreshed: true}
 	}
 }
 

@@ -54,6 +54,16 @@ func TestWhenAPromiseHolds(t *testing.T) {
 	}
 }
 
+func TestAnEarlierSightingCountsOnlyWhileWatching(t *testing.T) {
+	for steps, want := range map[string]ha.Epoch{"join": 7, "leave": 0, "": 0} {
+		watch, w := watched(steps)
+		w.stamps["b"], w.now, w.seenFor = w.now, w.now+10, 7
+		watch.Update(members())
+		lock, _ := watch.AgentLock("b", w.stamps["b"])
+		require.Equal(t, want, w.now-lock.Since, steps)
+	}
+}
+
 func TestWhoseManagerLockItIs(t *testing.T) {
 	lostWith := func(steps, master string, written, promise ha.Epoch) bool {
 		watch, _ := watched(steps)

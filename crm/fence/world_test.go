@@ -15,6 +15,7 @@ import (
 type world struct {
 	now     ha.Epoch
 	stamps  map[string]ha.Epoch // by node; under "" that of the manager lock
+	seenFor ha.Epoch            // how long ago they were first seen
 	running []*run
 }
 
@@ -27,12 +28,16 @@ type run struct {
 func (r *run) Answer() (Answer, bool) { return *cmp.Or(r.answer, &Answer{}), r.answer != nil }
 func (r *run) Cancel()                { r.cancelled = true }
 
-func (w *world) NodeName() string                             { return "a" }
-func (w *world) Now() ha.Epoch                                { return w.now }
-func (w *world) Monotonic() ha.Epoch                          { return w.now }
-func (w *world) Log(ha.Entry)                                 {}
-func (w *world) AgentLockStamp(node string) (ha.Epoch, error) { return w.stamps[node], nil }
-func (w *world) ManagerLockStamp() (ha.Epoch, error)          { return w.stamps[""], nil }
+func (w *world) NodeName() string    { return "a" }
+func (w *world) Now() ha.Epoch       { return w.now }
+func (w *world) Monotonic() ha.Epoch { return w.now }
+func (w *world) Log(ha.Entry)        {}
+
+func (w *world) AgentLockStamp(node string) (stamp, seen ha.Epoch, err error) {
+	return w.stamps[node], w.now - w.seenFor, nil
+}
+
+func (w *world) ManagerLockStamp() (stamp, seen ha.Epoch, err error) { return w.AgentLockStamp("") }
 
 func (w *world) StartAgent(call Call) Run {
 	w.running = append(w.running, &run{Call: call})

@@ -170,13 +170,14 @@ func (w *world) Fencing() (fence.Config, error) {
 	return w.fenceConfig, nil
 }
 
-func (w *world) AgentLockStamp(string) (ha.Epoch, error) { return 0, nil }
-func (w *world) ManagerLockStamp() (ha.Epoch, error)     { return 0, nil }
-func (w *world) BreakAgentLock(string, ha.Epoch) bool    { return false }
-func (w *world) BreakManagerLock(ha.Epoch) bool          { return false }
-func (w *world) TakeoverLock() bool                      { return false }
-func (w *world) ReleaseTakeoverLock()                    {}
-func (w *world) StartAgent(fence.Call) fence.Run         { return fence.Answered{Err: errors.ErrUnsupported} }
+func (w *world) AgentLockStamp(string) (stamp, seen ha.Epoch, err error) { return 0, 0, nil }
+func (w *world) ManagerLockStamp() (stamp, seen ha.Epoch, err error)     { return 0, 0, nil }
+
+func (w *world) BreakAgentLock(string, ha.Epoch) bool { return false }
+func (w *world) BreakManagerLock(ha.Epoch) bool       { return false }
+func (w *world) TakeoverLock() bool                   { return false }
+func (w *world) ReleaseTakeoverLock()                 {}
+func (w *world) StartAgent(fence.Call) fence.Run      { return fence.Answered{Err: errors.ErrUnsupported} }
 
 func (w *world) OpenWatchdog() (ha.Watchdog, error) { return quietWatchdog{}, nil }
 

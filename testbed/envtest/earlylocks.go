@@ -8,12 +8,16 @@ import (
 	"pveha/internal/ha"
 )
 
-// breaks checks a lock that one daemon takes, and another node looks at and breaks.
-func breaks(t testing.TB, w World, take func() bool, look func() (ha.Epoch, error), breakLock func(ha.Epoch) bool) {
+// breaks checks a lock that one daemon takes, and another node looks at and breaks. clock is
+// that of the other node.
+func breaks(t testing.TB, w World, clock ha.Clock, take func() bool, look func() (stamp, seen ha.Epoch, err error), breakLock func(ha.Epoch) bool) {
 	t.Helper()
-	stamp := func() ha.Epoch {
-		s, err := look()
+	var seen ha.Epoch
+	stamp := func() (s ha.Epoch) {
+		var err error
+		s, seen, err = look()
 		require.NoError(t, err)
+		require.LessOrEqual(t, seen, clock.Monotonic())
 		return s
 	}
 	require.Zero(t, stamp(), "a free lock")
@@ -22,23 +26,26 @@ func breaks(t testing.TB, w World, take func() bool, look func() (ha.Epoch, erro
 	require.NotZero(t, old)
 	w.Advance(2)
 	require.Equal(t, old, stamp(), "without a refresh")
+	beforeRefresh := clock.Monotonic()
 	require.True(t, take())
 	require.False(t, breakLock(old), "the holder has refreshed it since")
 	require.True(t, take(), "the holder keeps it")
-	require.True(t, breakLock(stamp()))
+	last := stamp()
+	require.GreaterOrEqual(t, seen, beforeRefresh, "a promise must not count from before the refresh")
+	require.True(t, breakLock(last))
 	require.False(t, take(), "the holder has lost it")
 }
 
 var earlyLockClauses = []Clause{
 	{Name: "an agent lock is broken only with its last stamp", Check: func(t testing.TB, w World) {
 		master, node := w.CRM(w.Nodes()[0]), w.Nodes()[1]
-		breaks(t, w, w.LRM(node).TakeAgentLock,
-			func() (ha.Epoch, error) { return master.AgentLockStamp(node) },
+		breaks(t, w, master, w.LRM(node).TakeAgentLock,
+			func() (ha.Epoch, ha.Epoch, error) { return master.AgentLockStamp(node) },
 			func(stamp ha.Epoch) bool { return master.BreakAgentLock(node, stamp) })
 	}},
 	{Name: "the manager lock is broken only with its last stamp", Check: func(t testing.TB, w World) {
 		slave := w.CRM(w.Nodes()[1])
-		breaks(t, w, w.CRM(w.Nodes()[0]).ManagerLock, slave.ManagerLockStamp, slave.BreakManagerLock)
+		breaks(t, w, slave, w.CRM(w.Nodes()[0]).ManagerLock, slave.ManagerLockStamp, slave.BreakManagerLock)
 		require.True(t, slave.ManagerLock())
 	}},
 	{Name: "one node holds the takeover lock", Check: func(t testing.TB, w World) {

@@ -15,6 +15,7 @@ import (
 	"pveha/internal/golden"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
+	"pveha/testbed/storm/vtime"
 )
 
 // fenceBed is a cluster of four nodes that a test drives by hand.
@@ -93,6 +94,34 @@ func (b fenceBed) isolate(n *node) { b.setLinks([]string{strconv.Itoa(n.id)}) }
 
 const acknowledged = "fencing: acknowledged"
 
+// lookInterval is the time between two looks of a CRM at the locks, in seconds.
+const lookInterval = 2
+
+// lastRefresh returns when a node last refreshed its agent lock.
+func (b fenceBed) lastRefresh(n *node) time.Duration {
+	at, held := b.locks.agentLock(n)
+	require.True(b.t, held, n.name)
+	return at
+}
+
+// awaitRefresh runs the cluster until a node has refreshed its agent lock.
+func (b fenceBed) awaitRefresh(n *node) {
+	before := b.lastRefresh(n)
+	b.runFor(time.Minute, func() bool { return b.lastRefresh(n) != before })
+}
+
+// requirePromiseProvesInTime cuts the power of a node. It must be fenced when its promise has run
+// out, and at most one look later. The second on top is for the calls of the master.
+func (b fenceBed) requirePromiseProvesInTime(n *node, why string, args ...any) {
+	b.t.Helper()
+	n.cutPower(time.Hour)
+	refreshed := b.lastRefresh(n)
+	b.until(acknowledged)
+	took, promise := (b.loop.Now() - refreshed).Seconds(), float64(n.watchdog.Promise())
+	require.True(b.t, took > promise && took <= promise+fence.Margin+lookInterval+1,
+		"%s: fenced %.1f s after its last refresh\n%s", fmt.Sprintf(why, args...), took, b.story())
+}
+
 // prove cuts a node off, and checks the estimate against what the daemons then do.
 func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	n := victim(b)
@@ -103,10 +132,10 @@ func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	e := b.config.Estimate(n.name, b.audit.status, status)
 
 	b.isolate(n)
-	// The last refresh is up to a round old, and a look or a round of the master may be as late.
-	sooner, later := 11.0, 11.0
+	// The last refresh is up to a round old. The master sees it, or the free lock, up to a look late.
+	sooner, later := 11.0, lookInterval+1.0
 	if b.history.CRM[0] == Perl {
-		later += 10 // one round asks pmxcfs to expire the lock, and the next one takes it
+		later = 21 // one round asks pmxcfs to expire the lock, and the next one takes it
 	}
 	if e.Proof == fence.ByDevice || e.Proof == fence.ByBoth {
 		later = 2 + 4*2*agentTime.Seconds() // four calls for a lost master
@@ -155,8 +184,41 @@ func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 		b.pass(age)
 		b.master().cutPower(time.Hour)
 		sinceRefresh := age.Seconds() + b.until("=> master")
-		const look = 2 // seconds between two looks at the lock
-		require.LessOrEqual(t, sinceRefresh, float64(ha.DefaultTimeouts.Promise()+fence.Margin+look), "lost after %s", age)
+		require.LessOrEqual(t, sinceRefresh, float64(ha.DefaultTimeouts.Promise()+fence.Margin+lookInterval), "lost after %s", age)
+	}
+}
+
+// A node may refresh its lock and die right after the master has looked. The master's next
+// write then hangs for 8 seconds, which must not delay the proof. That was seen in one of
+// twenty runs of BenchmarkFailover. Here it happens at each call of a round in turn.
+func TestARefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
+	for call := 1; call <= trapInterval; call++ {
+		b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
+		n, master := b.slave(), b.master().crm
+		manager := b.locks.held[pmxcfsio.LockPath(pmxcfsio.ManagerLock)]
+		b.pass((manager.fresh + 19*time.Second - b.loop.Now()) % (10 * time.Second)) // a second before a round
+		suspended, resumed := false, false
+		master.trap(call, func(p *process) {
+			suspended = true
+			p.Wait(vtime.Never, func() bool { return resumed })
+		})
+		b.runFor(time.Minute, func() bool { return suspended })
+		require.True(t, suspended)
+		b.awaitRefresh(n)
+		resumed = true
+		b.requirePromiseProvesInTime(n, "at call %d of the master", call)
+	}
+}
+
+// A fast node refreshes its locks every other second. The CRMs must not miss the last time.
+func TestAFastNodeIsFencedInTime(t *testing.T) {
+	for _, victim := range []func(fenceBed) *node{fenceBed.slave, fenceBed.master} {
+		for offset := time.Duration(0); offset < 10*time.Second; offset += 700 * time.Millisecond {
+			b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
+			b.pass(offset)
+			b.awaitRefresh(victim(b))
+			b.requirePromiseProvesInTime(victim(b), "%s after %s", victim(b).name, offset)
+		}
 	}
 }
 
