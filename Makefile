@@ -65,9 +65,9 @@ e2e: build nodes ## test the daemons on clusters of containers with systemd (nee
 	$(call run-clusters,testbed/e2e,50m) -test.parallel 64
 
 .PHONY: measure
-measure: build nodes ## measure the daemons on such a cluster (needs the same as e2e)
+measure: build nodes ## measure the daemons on such a cluster; BENCH=name chooses what (needs the same as e2e)
 	$(GO) test -c -tags e2e -o $(NODES)/ ./testbed/e2e
-	$(call run-clusters,testbed/e2e,50m) -test.run '^$$' -test.bench . -test.benchtime 1x
+	$(call run-clusters,testbed/e2e,50m) -test.run '^$$' -test.bench '$(or $(BENCH),.)' -test.benchtime 1x
 
 .PHONY: deb
 deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>' is the contact for them
