@@ -106,7 +106,7 @@ var damages = []damage{
 		edit: edit{"crm/nodestate/fence.go", "\tif !got {\n", "\tif !got && false {\n"},
 	},
 	{
-		name: "master has no lock", profile: severe, seed: 8,
+		name: "master has no lock", profile: severe, seed: 26,
 		rule: "Master is who holds the manager lock.",
 		edit: edit{"crm/daemon.go", "\tif c.takeLock() {\n", "\tif c.takeLock() || true {\n"},
 	},
