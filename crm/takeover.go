@@ -33,7 +33,7 @@ func (c *CRM) replaceLostMaster() {
 	}
 	c.takeover.locked = true
 	c.look() // the last holder of that lock may have replaced the master
-	if again, same := c.lostMaster(); same != proof || again.node != h.node || again.lock != h.lock {
+	if again, same := c.lostMaster(); same != proof || again.node != h.node || again.lock.Stamp != h.lock.Stamp {
 		return
 	}
 	c.takeover.master = h.node
@@ -41,13 +41,39 @@ func (c *CRM) replaceLostMaster() {
 		if !p.devices.Begun(h.node) {
 			p.devices.Begin(h.node, p.config, !h.active)
 		}
-		if p.devices.Off(h.node) != fence.Confirmed || !c.env.TakeoverLock() {
+		if p.devices.Off(h.node) != fence.Confirmed {
 			return
 		}
 	}
-	if c.env.BreakManagerLock(h.lock.Stamp) {
+	if c.mayBreakManagerLock(h.lock) && c.env.BreakManagerLock(h.lock.Stamp) {
 		c.log(ha.LevelNotice, fmt.Sprintf("took the manager lock from lost master '%s' before it expired (proof: %s)", h.node, proof))
 	}
+}
+
+// Limits for breaking the manager lock, in seconds.
+const (
+	// maxViewAge is how long the last refresh of the takeover lock may take. It takes a
+	// millisecond, which may fall into the next whole second.
+	maxViewAge = 1
+	// expiryMargin is how long the lock must still last. It covers calls that are late, and
+	// wall clocks that differ.
+	expiryMargin = 10
+)
+
+// mayBreakManagerLock refreshes the takeover lock, and reports whether the lock of the dead
+// master may be broken now.
+//
+// Any CRM takes an expired lock without the takeover lock. If it does so between the check of
+// the stamp and the removal, this node removes the new master's lock, and there are two
+// masters. So a lock that may expire soon is left alone. And the check counts only if the
+// refresh was quick: this node has the messages up to when it began, and may lack later ones.
+func (c *CRM) mayBreakManagerLock(lock fence.Sighting) bool {
+	begin := c.env.Monotonic()
+	if !c.env.TakeoverLock() {
+		return false
+	}
+	now := c.env.Monotonic()
+	return now-begin <= maxViewAge && now+expiryMargin <= lock.Expires
 }
 
 // lostMaster returns the master if it was lost with its lock, and the proof that is due

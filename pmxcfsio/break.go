@@ -13,7 +13,7 @@ const breakWindow = time.Second
 // Break takes the lock before it has expired, if it still has this [Lock.Stamp]. Otherwise
 // it returns [ErrHeld].
 //
-// The caller must have proof that the holder is dead, and no other node may break the same
+// The caller must have proof that the holder is dead, and no other node may break or take the
 // lock meanwhile. After it got the proof, it must have refreshed a lock of its own: messages
 // of the cluster arrive in order, so this node has then received every earlier refresh.
 func (l *Lock) Break(ctx context.Context, stamp int64) error {

@@ -102,12 +102,12 @@ func (d domain) try(ctx context.Context, limit time.Duration) error {
 // shows the result.
 func (d domain) requestExpiry(ctx context.Context) {
 	l := d.fs.NodeLock(d.id) // it keeps what earlier tries have seen
-	_ = l.exclusive(ctx, func(*leaseState, time.Duration) error {
+	_ = l.exclusive(ctx, func(_ *leaseState, requested time.Duration) error {
 		_ = d.fs.mount.Utime(l.path, 0) // always fails, even if pmxcfs then removes the lock
 		if l.refreshedElsewhere() || !l.overdue() {
 			return nil
 		}
-		return l.removeOverdue()
+		return l.removeOverdue(requested)
 	})
 }
 

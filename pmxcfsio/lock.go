@@ -298,9 +298,10 @@ func (l *Lock) acquire(s *leaseState, now time.Duration, takeOver lockCall) erro
 	if takeOver(s, now) == nil {
 		return nil
 	}
+	requested := l.fs.clock.Boot()
 	_ = l.fs.mount.Utime(l.path, 0) // always fails, even if pmxcfs then removes the lock
 	if l.overdue() {
-		if err := l.removeOverdue(); err != nil {
+		if err := l.removeOverdue(requested); err != nil {
 			return err
 		}
 		return l.create(s, l.fs.clock.Boot())

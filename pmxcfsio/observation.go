@@ -78,14 +78,15 @@ func (l *Lock) overdue() bool {
 }
 
 // removeOverdue removes the lock if it is still overdue. Call it after a request to pmxcfs
-// to remove the lock: messages of the cluster arrive in order, so this node has then
-// received every refresh that was sent before.
-func (l *Lock) removeOverdue() error {
+// to remove the lock, with the time before that request. Messages of the cluster arrive in
+// order, so this node has received everything that was sent until then. If that is long ago,
+// another node may have replaced the lock unseen.
+func (l *Lock) removeOverdue(requested time.Duration) error {
 	valid, err := l.observe(l.fs.mount.Fresh)
 	switch {
 	case err != nil:
 		return err
-	case valid || !l.overdue():
+	case valid || !l.overdue() || l.fs.clock.Boot()-requested > breakWindow:
 		return syscall.EEXIST
 	}
 	return l.fs.mount.Rmdir(l.path)

@@ -37,6 +37,20 @@ func TestALockOfLongAgoIsNotTaken(t *testing.T) {
 	}
 }
 
+// Another node may have replaced the lock, and this one would not know yet.
+func TestAnOverdueLockIsNotRemovedWhileMessagesAreLate(t *testing.T) {
+	e, f, m := faulty(t)
+	holder, _ := e.inline("node2")
+	require.NoError(t, holder.NodeLock("x").Take(ctx))
+	require.NoError(t, e.StepClock("node1", -time.Hour)) // so pmxcfs does not let it expire
+	m.stalls(e, "utime", 2*time.Second)
+	for range 100 {
+		require.ErrorIs(t, f.NodeLock("x").Take(ctx), pmxcfsio.ErrHeld)
+	}
+	m.set(nil)
+	require.NoError(t, f.NodeLock("x").Take(ctx))
+}
+
 // What a master was about to write before it stood still is not what the next
 // one has written since.
 func TestAFileIsNotReplacedByAProcessThatStoodStill(t *testing.T) {

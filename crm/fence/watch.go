@@ -10,8 +10,8 @@ import (
 
 // Locks shows the stamps of locks. A stamp is the wall clock of the holder at its last
 // refresh, and is 0 for a free lock. Every refresh changes it. seen is when this process
-// first saw the stamp, by Monotonic. That may be before the call: a node keeps looking while
-// the CRM waits for a write.
+// first saw the stamp, by Monotonic. That may be before the call: the environment keeps
+// looking while the CRM waits for a write.
 type Locks interface {
 	AgentLockStamp(node string) (stamp, seen ha.Epoch, err error)
 	ManagerLockStamp() (stamp, seen ha.Epoch, err error)
@@ -21,6 +21,7 @@ type Locks interface {
 type WatchEnv interface {
 	Locks
 	NodeName() string
+	Now() ha.Epoch
 	Monotonic() ha.Epoch
 }
 
@@ -47,7 +48,11 @@ type presence struct {
 type Sighting struct {
 	Stamp ha.Epoch
 	Since ha.Epoch // when that stamp was first seen: the last refresh was not later
+	// Expires is when the lock expires. The looks before and after the refresh limit this
+	// estimate, but it uses the wall clocks, and so must never serve as proof of a death.
+	Expires ha.Epoch
 
+	looked    ha.Epoch // start of the last look that succeeded
 	known     bool
 	refreshed bool // the stamp has replaced another
 }
@@ -91,13 +96,20 @@ func (w *Watch) Update(members map[string]nodestate.Member) (changed bool) {
 }
 
 func (w *Watch) look(s *Sighting, read func() (stamp, seen ha.Epoch, err error)) {
-	switch stamp, seen, err := read(); {
-	case err != nil: // like a look that was left out
-	case !s.known: // what was seen before a gap in the watch does not count
-		*s = Sighting{Stamp: stamp, Since: w.env.Monotonic(), known: true}
-	case stamp != s.Stamp:
-		*s = Sighting{Stamp: stamp, Since: seen, known: true, refreshed: true}
+	start := w.env.Monotonic()
+	stamp, seen, err := read()
+	if err != nil {
+		return // like a look that was left out
 	}
+	byWallClocks := start - max(0, w.env.Now()-stamp) // the time of the refresh
+	switch {
+	case !s.known: // what was seen before a gap in the watch does not count
+		*s = Sighting{Stamp: stamp, Since: w.env.Monotonic(), Expires: byWallClocks + ha.LockLifetime, known: true}
+	case stamp != s.Stamp:
+		expires := min(max(byWallClocks, s.looked), seen) + ha.LockLifetime
+		*s = Sighting{Stamp: stamp, Since: seen, Expires: expires, known: true, refreshed: true}
+	}
+	s.looked = start
 }
 
 // Busy reports whether the cluster has a master, so that there are refreshes to observe.

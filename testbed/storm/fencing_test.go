@@ -104,6 +104,10 @@ func (b fenceBed) lastRefresh(n *node) time.Duration {
 	return at
 }
 
+func (b fenceBed) lastManagerRefresh() time.Duration {
+	return b.locks.held[pmxcfsio.LockPath(pmxcfsio.ManagerLock)].fresh
+}
+
 // awaitRefresh runs the cluster until a node has refreshed its agent lock.
 func (b fenceBed) awaitRefresh(n *node) {
 	before := b.lastRefresh(n)
@@ -195,8 +199,7 @@ func TestARefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
 	for call := 1; call <= trapInterval; call++ {
 		b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 		n, master := b.slave(), b.master().crm
-		manager := b.locks.held[pmxcfsio.LockPath(pmxcfsio.ManagerLock)]
-		b.pass((manager.fresh + 19*time.Second - b.loop.Now()) % (10 * time.Second)) // a second before a round
+		b.pass((b.lastManagerRefresh() + 19*time.Second - b.loop.Now()) % (10 * time.Second)) // a second before a round
 		suspended, resumed := false, false
 		master.trap(call, func(p *process) {
 			suspended = true
@@ -219,6 +222,32 @@ func TestAFastNodeIsFencedInTime(t *testing.T) {
 			b.awaitRefresh(victim(b))
 			b.requirePromiseProvesInTime(victim(b), "%s after %s", victim(b).name, offset)
 		}
+	}
+}
+
+// In both cases another node might take the lock between the check and the removal.
+func TestTheManagerLockIsLeftToExpire(t *testing.T) {
+	for name, test := range map[string]struct {
+		device  bool
+		after   time.Duration // the last refresh
+		trouble func(*node)
+	}{
+		"shortly before it does": {false, 92 * time.Second, func(n *node) { n.crm.Freeze(22 * time.Second) }},
+		"if messages are late":   {true, 10 * time.Second, func(n *node) { n.lag(3 * time.Second) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := setup{"default", Native, Native, hacfg.FencingHardware, test.device}.start(t)
+			master, refreshed := b.master(), b.lastManagerRefresh()
+			master.cutPower(time.Hour)
+			b.pass(refreshed + test.after - b.loop.Now())
+			for _, n := range b.nodes {
+				if n != master {
+					test.trouble(n)
+				}
+			}
+			b.until("=> master")
+			require.Greater(t, b.loop.Now()-refreshed, pmxcfsio.LockLifetime, b.story())
+		})
 	}
 }
 
