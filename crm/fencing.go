@@ -20,7 +20,7 @@ type fencing struct {
 // The lock proves nothing when the LRM of the node released it to disarm and has not
 // come back since. No watchdog resets that node, so its guests may still run, and a
 // second start elsewhere would corrupt their disks. The same is true when the LRM
-// died or hung without its lock.
+// died or hung without its lock, or had not taken it yet for a guest that may run.
 func (r *round) lost(node string) bool {
 	subject := "the loss of " + node
 	if !r.nodes.OfflineForLongOrStartClock(node) && !r.lostEarly(node) {
@@ -36,7 +36,7 @@ func (r *round) lost(node string) bool {
 	case mode == ha.ModeDisarm:
 	case r.lrm(node).unguarded:
 		why = "its LRM had died without its lock"
-	case r.lrm(node).gotVM: // an LRM of the Perl stack has no watchdog then
+	case r.lrm(node).gotGuest:
 		why = "its LRM did not have its lock yet"
 	default:
 		return true

@@ -23,7 +23,7 @@ type lrm struct {
 	mode       ha.LRMMode // as read last, "" for never
 	unreadable bool       // its status could not be read the last time
 	unguarded  bool       // no watchdog resets its node, see watchUnguarded
-	gotVM      bool       // a running VM has arrived while it waited for its lock
+	gotGuest   bool       // it still waits for its lock, and a guest may run there, see handOver
 }
 
 // lrm returns what is known of the LRM of a node.
@@ -147,7 +147,8 @@ func (m *Manager) silent(node string) bool {
 func (r *round) watchUnguarded() {
 	for node, withoutLock := range r.waiting {
 		l := r.lrm(node)
-		l.gotVM = l.gotVM && withoutLock
+		disarmed := r.modes[node] == ha.ModeDisarm // its guests run on, and it will take them back
+		l.gotGuest = (l.gotGuest || disarmed) && withoutLock && ha.CountActiveServices(r.services, node) > 0
 		seen, known := r.fencing.seenBefore[node]
 		diedBefore := known && seen-l.changedAt > SilentAfter // under the last master
 		switch {
@@ -157,6 +158,15 @@ func (r *round) watchUnguarded() {
 		case withoutLock && (r.nodes.Online(node) || diedBefore):
 			l.unguarded = true
 		}
+	}
+}
+
+// handOver notes that the LRM of a node gets a guest that may be running already: one that
+// was migrated there, unfrozen, or added to HA. An LRM of the Perl stack takes its lock and
+// opens its watchdog only after that. Until its status says so, its free lock proves nothing.
+func (r *round) handOver(node string) {
+	if r.waiting[node] {
+		r.lrm(node).gotGuest = true
 	}
 }
 

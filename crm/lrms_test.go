@@ -93,6 +93,46 @@ func TestTheLockOfANodeWhoseLRMDiedWithoutItProvesNothing(t *testing.T) {
 	}
 }
 
+// An LRM of the Perl stack takes its lock only when it has read that it has a service.
+func TestAGuestThatMayRunWithoutAWatchdogIsNotRecovered(t *testing.T) {
+	waits := ha.LRMStatus{Mode: ha.ModeActive, State: ha.LRMWaitForAgentLock}
+	for name, test := range map[string]struct {
+		service *ha.ServiceStatus
+		mode    ha.LRMMode // in the first round
+	}{
+		"added":       {nil, ha.ModeActive},
+		"unfrozen":    {&ha.ServiceStatus{State: ha.Freeze, Node: "node2"}, ha.ModeActive},
+		"armed again": {started("node2"), ha.ModeDisarm},
+	} {
+		for _, getsLock := range []bool{false, true} {
+			f, m := managing(t, nil)
+			f.agentLock = func(string) bool { return true }
+			f.guest("vm:1", "node2", ha.RequestStarted)
+			if test.service != nil {
+				m.services["vm:1"] = new(*test.service)
+			}
+			f.lrms["node2"] = &ha.LRMStatus{Mode: test.mode, State: waits.State}
+			f.rounds(t, m, 1)
+			f.lrms["node2"] = new(waits)
+			if getsLock {
+				f.lrms["node2"].State = ha.LRMActive
+			}
+			f.members["node2"] = false
+			f.rounds(t, m, 30)
+			require.Equal(t, getsLock, m.services["vm:1"].Node != "node2", name)
+		}
+	}
+}
+
+func TestAGuestOfADeadNodeIsRecoveredWhenItIsAdded(t *testing.T) {
+	f, m := managing(t, nil)
+	f.agentLock = func(string) bool { return true }
+	f.lrms["node2"].State, f.members["node2"] = ha.LRMWaitForAgentLock, false
+	f.guest("vm:1", "node2", ha.RequestStarted)
+	f.rounds(t, m, 30)
+	require.NotEqual(t, "node2", m.services["vm:1"].Node)
+}
+
 // A file that cannot be read says nothing about the lock, so the last known status counts.
 func TestANodeThatDiesWithAnUnreadableStatusIsFenced(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node2")})

@@ -145,8 +145,8 @@ func (s *service) stepMoving() error {
 	if s.result != nil {
 		switch s.result.ExitCode {
 		case ha.ExitSuccess:
-			if s.State == ha.Migrate && s.waiting[s.Target] {
-				s.lrm(s.Target).gotVM = true
+			if s.State == ha.Migrate {
+				s.handOver(s.Target)
 			}
 			return s.move(s.wanted(), onNode(s.Target))
 		case ha.ExitWrongNode:
@@ -217,6 +217,7 @@ func (s *service) stepFreeze() error {
 		// lock proves nothing.
 		return nil
 	}
+	s.handOver(s.Node)
 	return s.move(s.wanted())
 }
 
