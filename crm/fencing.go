@@ -23,7 +23,7 @@ type fencing struct {
 // died or hung without its lock, or had not taken it yet for a guest that may run.
 func (r *round) lost(node string) bool {
 	subject := "the loss of " + node
-	if !r.nodes.OfflineForLongOrStartClock(node) && !r.lostEarly(node) {
+	if !r.nodes.OfflineForLongOrStartClock(node) && !r.lostEarly(node) || r.isBack(node) {
 		delete(r.logged.problems, subject)
 		return false
 	}
@@ -48,6 +48,16 @@ func (r *round) lost(node string) bool {
 		})
 	}
 	return false
+}
+
+// isBack reports whether a node has joined again since this round read the members. A round
+// that was held up must not begin to fence it. The Perl stack does not ask again.
+func (r *round) isBack(node string) bool {
+	if !r.native() || r.env.Monotonic() == r.began || r.nodes.State(node) == ha.NodeFence {
+		return false
+	}
+	members, err := r.env.Members()
+	return err == nil && members[node].Online
 }
 
 // fenceNodes tries to fence every node that has to be fenced, and moves the services

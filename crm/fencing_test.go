@@ -58,6 +58,21 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 	require.Equal(t, ha.Freeze, f.manager.ServiceStatus["vm:5"].State, "frozen ones stay")
 }
 
+func TestANodeThatReturnsWhileARoundHangsIsNotFenced(t *testing.T) {
+	for _, returns := range []bool{false, true} {
+		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node3")})
+		f.members["node3"] = false
+		f.rounds(t, m, 4)
+		f.takes = func(call string) {
+			if call == "Services" { // after the members were read
+				f.now, f.members["node3"] = f.now+30, returns
+			}
+		}
+		f.rounds(t, m, 1)
+		require.Equal(t, !returns, f.manager.NodeStatus["node3"] == ha.NodeFence)
+	}
+}
+
 func TestLocksThatARestartCannotRemoveAreKept(t *testing.T) {
 	for _, lock := range []string{"backup", "mounted", "migrate", "clone", "rollback", "snapshot", "snapshot-delete", "suspending", "suspended"} {
 		require.Contains(t, removableLocks, lock)

@@ -49,7 +49,7 @@ func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
 		Config:   cfg,
 		env:      env,
 		lock:     lock,
-		nodes:    nodestate.New(nodestate.Config{Now: env.Monotonic, Log: env.Log}, old.NodeStatus),
+		nodes:    nodestate.New(nodestate.Config{Now: env.Monotonic, Log: env.Log, DiscountPauses: cfg.native()}, old.NodeStatus),
 		services: old.ServiceStatus,
 		status: &ha.ManagerStatus{
 			MasterNode:  env.NodeName(),

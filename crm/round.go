@@ -12,7 +12,8 @@ import (
 // phases are methods.
 type round struct {
 	*Manager
-	extra bool // an event brought it, see Manager.ExtraRound
+	extra bool     // an event brought it, see Manager.ExtraRound
+	began ha.Epoch // by the monotonic clock
 
 	modes   map[string]ha.LRMMode // of the LRMs, by node
 	waiting map[string]bool       // nodes whose LRM waits for its lock, or cannot be asked
@@ -42,6 +43,7 @@ func (m *Manager) ExtraRound() error {
 }
 
 func (r *round) run() error {
+	r.began = r.env.Monotonic()
 	members, err := r.env.Members()
 	if err != nil {
 		return err

@@ -88,6 +88,7 @@ func stepOutcome(t *testing.T, state ha.ServiceState, facts map[string]string) s
 	}
 	if f.manager.NodeStatus["node1"] == "" {
 		f.manager.NodeStatus["node1"] = ha.NodeUnknown
+		f.members["node1"] = false
 	}
 	m := f.master(t)
 	if facts["node"] == "lost for long" {

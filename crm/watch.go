@@ -45,8 +45,9 @@ func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
 		c.forgetNodes()
 		return nil, false
 	}
-	c.seenUpdated = now
+	c.seen.DiscountPause(c.seenUpdated, now)
 	c.seen.Update(members, now)
+	c.seenUpdated = now
 	return members, c.prover.observe(members)
 }
 

@@ -72,6 +72,12 @@ var nativeKinds = []kind{
 		native: "crm: .*state changed from '.*' (to|=>) 'fence'",
 	},
 	{
+		name: "pause of the master",
+		ours: "if a node leaves while the master hangs or skips rounds, at most 20 seconds of that pause count towards the fence delay",
+		why:  "after a long pause the Perl stack fences a node in the second in which it leaves",
+		perl: "crm: service '.*': state changed from '.*' to 'fence'", after: "crm: temporary inconsistent cluster state",
+	},
+	{
 		name:   "frozen guests",
 		ours:   "the LRM takes its lock before it tells the master that it is active",
 		why:    "from then on the master treats a free lock as proof that the node is dead",

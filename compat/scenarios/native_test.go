@@ -29,6 +29,8 @@ type kind struct {
 	// patterns: a line that only the Perl stack writes, or writes earlier; or a line
 	// that only ours writes, or writes earlier.
 	perl, native string
+	// after is a text that both logs must have before that difference; "" for none.
+	after string
 	// words matches log texts that only ours has for this kind.
 	words string
 
@@ -68,7 +70,8 @@ func TestRecordingsPlayedNatively(t *testing.T) {
 		if perl == native {
 			continue
 		}
-		name := kindOf(kinds, perl, native)
+		before, _, _ := strings.Cut(string(logs[i].perl), perl)
+		name := kindOf(kinds, before, perl, native)
 		assert.NotEmptyf(t, name, "%s: a difference of no listed kind:\n-%s\n+%s", c.Name, perl, native)
 		found[name]++
 		for wording, line := range logs[i].said {
@@ -102,10 +105,13 @@ func differences(t *testing.T) []kind {
 
 // kindOf returns the name of the kind to which the first difference belongs. The
 // difference is the line with the earlier time; if the times are equal, it may be
-// either line.
-func kindOf(kinds []kind, perl, native string) string {
+// either line. before is the log up to there.
+func kindOf(kinds []kind, before, perl, native string) string {
 	order := cmp.Compare(timeOf(perl), timeOf(native))
 	for _, k := range kinds {
+		if !strings.Contains(before, k.after) {
+			continue
+		}
 		if order <= 0 && matches(k.perlRE, perl) || order >= 0 && matches(k.nativeRE, native) {
 			return k.name
 		}

@@ -43,6 +43,9 @@ type Config struct {
 	// too early or too late.
 	Now func() ha.Epoch
 	Log func(ha.Entry)
+	// DiscountPauses keeps a pause of the master from counting as the absence of a node
+	// that leaves meanwhile, see [Sightings.DiscountPause]. The Perl stack counts it.
+	DiscountPauses bool
 }
 
 // Member is a node that is configured in the cluster.
@@ -58,7 +61,8 @@ type Tracker struct {
 	// it was first checked. It is not part of the manager status. A new master
 	// gives every node the full delay again, unless Remember adds an earlier
 	// time.
-	lastOnline map[string]ha.Epoch
+	lastOnline Sightings
+	updated    ha.Epoch // by the last Update; 0 before the first
 }
 
 // New returns a Tracker that starts with the given states, usually those of the
@@ -67,7 +71,7 @@ func New(cfg Config, initial map[string]ha.NodeState) *Tracker {
 	t := &Tracker{
 		cfg:        cfg,
 		states:     make(map[string]ha.NodeState, len(initial)),
-		lastOnline: map[string]ha.Epoch{},
+		lastOnline: Sightings{},
 	}
 	maps.Copy(t.states, initial)
 	return t
@@ -100,6 +104,21 @@ func (s Sightings) Update(members map[string]Member, now ha.Epoch) {
 		_, ok := members[node]
 		return !ok
 	})
+}
+
+// usualPause is the longest time between two updates if all is well, in seconds: a round of
+// the master, and a write that hangs until corosync has dropped a node.
+const usualPause = 20
+
+// DiscountPause is called before an update, with the time of the one before. Nodes that were
+// online then may have left only just now. So however long the process was held up, they
+// count as online until usualPause ago.
+func (s Sightings) DiscountPause(updated, now ha.Epoch) {
+	for node, at := range s {
+		if at == updated {
+			s[node] = max(at, now-usualPause)
+		}
+	}
 }
 
 // State returns the state of a node, or NodeUnknown if it has none.
@@ -182,12 +201,17 @@ func (t *Tracker) offlineFor(node string, delay ha.Epoch) bool {
 // the nodes whose current state is invalid. They keep it, and all other nodes
 // are updated.
 func (t *Tracker) Update(members map[string]Member, modes map[string]ha.LRMMode) error {
+	now := t.cfg.Now()
+	if t.cfg.DiscountPauses && t.updated != 0 {
+		t.lastOnline.DiscountPause(t.updated, now)
+	}
+	t.updated = now
 	var errs []error
 	for _, node := range slices.Sorted(maps.Keys(members)) {
 		if !members[node].Online {
 			continue
 		}
-		t.lastOnline[node] = t.cfg.Now()
+		t.lastOnline[node] = now
 		errs = append(errs, t.updateOnline(node, modes[node]))
 	}
 	for _, node := range t.Nodes() {
