@@ -45,6 +45,35 @@ func TestADisarmedNodeRestsWithServicesThatAreActive(t *testing.T) {
 	require.Contains(t, w.take(), "watchdog close")
 }
 
+// The watchdog is only updated if the node is known to be part of the cluster.
+func TestTheWatchdogStaysOpenIfTheStackIsArmedDuringTheRelease(t *testing.T) {
+	for name, c := range map[string]struct {
+		released bool
+		node     ha.NodeState
+		want     []string
+	}{
+		"released":     {true, ha.NodeOnline, []string{"watchdog update"}},
+		"not released": {false, ha.NodeOnline, nil},
+		"to be fenced": {true, ha.NodeFence, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			l := w.active()
+			w.disarm(true)
+			w.manager.Disarm.Mode = ha.DisarmIgnore
+			w.onRelease = func() bool {
+				w.take()
+				w.disarm(false)
+				w.manager.NodeStatus[here] = c.node
+				return c.released
+			}
+			w.round(l)
+			require.Equal(t, ha.LRMWaitForAgentLock, l.State())
+			require.Equal(t, c.want, w.only("watchdog"))
+		})
+	}
+}
+
 func TestADisarmedNodeWaitsForItsWorkers(t *testing.T) {
 	w := newWorld(t)
 	w.workers = 1

@@ -49,6 +49,8 @@ type world struct {
 	lockTime  int64  // of one try, in seconds
 	onLock    func() // before a try
 
+	onRelease func() bool // while the lock is released; false: that fails
+
 	openErr, updateErr, closeErr error
 	onUpdate                     func() // of the watchdog
 
@@ -271,7 +273,7 @@ func (w *world) TakeAgentLock() bool {
 
 func (w *world) ReleaseAgentLock() bool {
 	w.add("release lock")
-	return true
+	return w.onRelease == nil || w.onRelease()
 }
 
 func (w *world) OpenWatchdog() (ha.Watchdog, error) {

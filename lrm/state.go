@@ -17,7 +17,7 @@ func (l *LRM) changeState() error {
 			l.armForGuests()
 			return nil // an open watchdog is not updated, so it resets the node in time
 		}
-		if l.mode == ha.ModeDisarm && !l.defersDisarm() || l.activeServices() == 0 && !l.frozenWithoutLock() {
+		if !l.needsLock() {
 			l.refusedWith = statusID{}
 			if l.cfg.native() && l.viewMayBeOld() {
 				return nil // a guest may have come here unnoticed, see armForGuests
@@ -57,6 +57,15 @@ func (l *LRM) changeState() error {
 	case ha.LRMStartup:
 	}
 	return nil
+}
+
+// needsLock reports whether the master's status has a service for which this node must hold
+// lock and watchdog.
+func (l *LRM) needsLock() bool {
+	if l.mode == ha.ModeDisarm && !l.defersDisarm() {
+		return false
+	}
+	return l.activeServices() > 0 || l.frozenWithoutLock()
 }
 
 // activate makes the LRM active if it gets the lock.
@@ -182,10 +191,18 @@ func (l *LRM) keepLock() {
 }
 
 // releaseLock releases lock and watchdog. Nothing may run here that they protect.
+//
+// The writes that lead here can be slow, and the master may arm the stack again or send a
+// service meanwhile. Then the watchdog stays open, and the next round takes the lock.
 func (l *LRM) releaseLock() error {
-	l.env.ReleaseAgentLock()
-	if err := l.closeWatchdog(); err != nil {
-		return err
+	released := l.env.ReleaseAgentLock()
+	switch {
+	case !l.cfg.native() || !l.readManager() || !l.needsLock():
+		if err := l.closeWatchdog(); err != nil {
+			return err
+		}
+	case released && !l.fenceRequested(): // the cluster has just answered
+		l.protectGuests()
 	}
 	l.enter(ha.LRMWaitForAgentLock)
 	return nil
