@@ -178,6 +178,9 @@ func (a *audit) written(p *process, name string, data []byte) {
 	}
 	if a.status != nil && a.status.Disarm != nil && status.Disarm == nil {
 		a.armed = a.c.loop.Now()
+		for _, n := range a.c.nodes {
+			n.armed = a.armed + n.delay
+		}
 	}
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
@@ -280,6 +283,9 @@ func (a *audit) look() {
 			}
 			if late > 0 {
 				since = max(since, a.expiryBegan())
+			}
+			if rearmed {
+				since = max(since, n.armed)
 			}
 			since = max(since, n.guests[sid].since)
 			if n.guests[sid].unchecked {

@@ -29,6 +29,7 @@ type node struct {
 	noFiles   time.Duration // when pmxcfs was last not running
 	delay     time.Duration // of messages to this node
 	slow      time.Duration // when messages were last delayed
+	armed     time.Duration // when the status that last armed the stack reached this node
 	leftOpen  bool          // the Perl stack's LRM has exited and left its watchdog open
 	processes []*process
 	mux       *mux
