@@ -51,7 +51,7 @@ linters:
           pkg: ^math/rand(/v2)?$
           msg: take random values from the environment, so that a run can be replayed
 
-    # The same limit is held by the tests at the root of the repository.
+    # The same limit is held by the tests in testbed/house.
     funlen:
       lines: 90
       statements: -1

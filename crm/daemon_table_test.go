@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/golden"
 )
 
 // daemonFacts make each fact true that a round of the daemon depends on. All

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/golden"
 )
 
 // stepFacts are the facts that one step of a service depends on, apart from its

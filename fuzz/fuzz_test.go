@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse"
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 )
 
 // addVectors seeds f with the recorded inputs of one kind.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/golden"
 	"pveha/watchdogmux/wdconfig"
 )
 

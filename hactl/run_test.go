@@ -12,8 +12,8 @@ import (
 
 	"pveha/crm"
 	"pveha/hactl/whatif"
-	"pveha/internal/golden"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/golden"
 )
 
 func TestPermissionsAndEnvironment(t *testing.T) {

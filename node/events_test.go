@@ -9,13 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
 	"pveha/lrm/pve"
 	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/recorder"
 	"pveha/testbed/nodes"
 )
 

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 )
 
 // EmptyRereads is how often an empty status is read again.

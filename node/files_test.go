@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
 	"pveha/node"
+	"pveha/testbed/kit/recorder"
 	"pveha/testbed/nodes"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
 
 // maxProgram is how large a program may be, in bytes.

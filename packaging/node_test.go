@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
 
 // oneNode is a cluster of one node with one guest.

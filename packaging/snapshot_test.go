@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
 
 // snapshotScript prints everything about the HA stack of a node that is visible to an

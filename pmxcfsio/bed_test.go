@@ -15,12 +15,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/fusemount"
 	"pveha/testbed/cfsemu/ipcserve"
+	"pveha/testbed/kit/await"
 )
 
 // bed is an emulated cluster of three nodes behind real mounts, and the IPC

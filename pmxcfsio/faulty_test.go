@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/await"
 )
 
 // faultyMount fails or hangs in calls of a mount.

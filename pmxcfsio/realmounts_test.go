@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio"
 	"pveha/testbed/envtest"
+	"pveha/testbed/kit/await"
 )
 
 // realMounts is the variable with the folders, separated by commas, where the

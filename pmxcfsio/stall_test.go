@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/await"
 )
 
 // stalls lets the process, or its machine, stand still in calls of one kind.

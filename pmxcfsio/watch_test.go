@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/await"
 )
 
 // often is the interval of watchers in tests.

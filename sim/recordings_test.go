@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/golden"
 )
 
 // unprovable are recordings in which a node does something it must not do, with the

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/await"
 	"pveha/watchdogmux/wdclient"
 	"pveha/watchdogmux/wdconfig"
 )

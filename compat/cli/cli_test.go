@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse"
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
 
 // recordedFiles returns the files with recordings and the number of calls in each.

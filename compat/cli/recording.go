@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"pveha/internal/corpus"
+	"pveha/testbed/kit/corpus"
 )
 
 // recording is one call of the Perl command.

@@ -15,9 +15,9 @@ import (
 
 	"pveha/compat/formats"
 	"pveha/compat/scenarios"
-	"pveha/internal/corpus"
 	"pveha/internal/release"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
 )
 
 // test is a published test, with its result here.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/corpus"
-	"pveha/internal/golden"
 	"pveha/internal/release"
+	"pveha/testbed/kit/corpus"
+	"pveha/testbed/kit/golden"
 )
 
 const rules = "node-affinity: a\n\tnodes node1\n\tresources vm:101\n"

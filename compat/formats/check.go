@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sort"
 
-	"pveha/internal/corpus"
+	"pveha/testbed/kit/corpus"
 )
 
 // vector is one recording.

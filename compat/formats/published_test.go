@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
 
 func TestPublishedExpectations(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/corpus"
-	"pveha/internal/golden"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
+	"pveha/testbed/kit/golden"
 )
 
 // BenchmarkRecorded runs all scenarios in the repository once, on one processor.

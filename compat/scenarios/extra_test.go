@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/corpus"
-	"pveha/internal/golden"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
+	"pveha/testbed/kit/golden"
 )
 
 // soonerMatters are the scenarios in which extra rounds change the order of events,

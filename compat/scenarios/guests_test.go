@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
 	"pveha/sim"
+	"pveha/testbed/kit/golden"
 )
 
 // When the LRM checks its guests, it intentionally behaves differently from the Perl

@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pveha/internal/corpus"
-	"pveha/internal/golden"
 	"pveha/internal/ha"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
+	"pveha/testbed/kit/golden"
 )
 
 // kind is one way in which the decisions of a real node differ from those of the Perl

@@ -10,9 +10,9 @@ import (
 	"runtime"
 	"sync"
 
-	"pveha/internal/corpus"
 	"pveha/internal/ha"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
 )
 
 // Expectation is the file of a scenario with the recorded log.

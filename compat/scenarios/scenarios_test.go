@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
-	"pveha/internal/corpus"
-	"pveha/internal/golden"
 	"pveha/internal/ha"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
+	"pveha/testbed/kit/golden"
 )
 
 // testdata has the scenarios recorded from the Perl stack.

@@ -13,10 +13,10 @@ import (
 
 	"pveha/crm"
 	"pveha/hactl/whatif"
-	"pveha/internal/corpus"
-	"pveha/internal/golden"
 	"pveha/internal/ha"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
+	"pveha/testbed/kit/golden"
 )
 
 // The number of rounds, of ten seconds each, for the cluster to settle before the

@@ -15,11 +15,11 @@ import (
 	"pveha/crm/pve"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
 	"pveha/node"
 	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/recorder"
 	"pveha/testbed/nodes"
 )
 

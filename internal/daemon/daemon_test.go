@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 )
 
 func TestStartPutsTheDaemonIntoTheBackground(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/await"
 )
 
 // If this variable is set, the test binary runs as the daemon, in the folder that it

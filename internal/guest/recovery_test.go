@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/guest/guesttest"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/guesttest"
 )
 
 var removable = []string{"backup", "mounted", "migrate", "clone", "rollback", "snapshot", "snapshot-delete", "suspending", "suspended"}

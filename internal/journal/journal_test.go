@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 )
 
 // listenDatagrams simulates the journal: it returns a socket that receives what is sent

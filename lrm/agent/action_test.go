@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/testbed/kit/await"
 )
 
 // api is the action program over stand-ins for the API.

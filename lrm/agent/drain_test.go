@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 )
 
 // The agent reads late, as it may on a busy machine.

@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/guest"
-	"pveha/internal/guest/guesttest"
 	"pveha/internal/ha"
 	"pveha/lrm"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/guesttest"
 )
 
 var (

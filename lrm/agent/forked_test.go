@@ -17,9 +17,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
 	"pveha/internal/process"
+	"pveha/testbed/kit/await"
 )
 
 // server is a fork server that has loaded everything.

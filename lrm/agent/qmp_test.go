@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 
 	"github.com/stretchr/testify/require"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
-	"pveha/internal/guest/guesttest"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/guesttest"
 )
 
 // vmProcess starts a process that looks like a VM's, and its pid file.

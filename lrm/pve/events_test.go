@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/await"
 	"pveha/testbed/nodes"
 )
 

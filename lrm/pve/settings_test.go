@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
 	"pveha/lrm/pve"
+	"pveha/testbed/kit/recorder"
 	"pveha/testbed/nodes"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/testbed/kit/await"
 )
 
 // killedDaemon starts a job from another process and kills that without

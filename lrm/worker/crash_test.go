@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/testbed/kit/await"
 )
 
 // appendLine adds a line to a file, whole or not at all.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
 	"pveha/internal/process"
 	"pveha/lrm"
+	"pveha/testbed/kit/await"
 )
 
 // The test program is also the child, and a daemon that can be killed.

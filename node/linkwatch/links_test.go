@@ -19,9 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/recorder"
 )
 
 var recordNetlink = flag.Bool("record-netlink", false, "record the kernel's messages of testdata/netlink.txt anew")

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/nodestate"
-	"pveha/internal/await"
-	"pveha/internal/golden"
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/recorder"
 )
 
 // helperProgram returns the program that the package installs.

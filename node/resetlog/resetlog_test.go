@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"pveha/internal/await"
 	"pveha/internal/ownfile"
-	"pveha/internal/recorder"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/recorder"
 
 	"github.com/stretchr/testify/require"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
-	"pveha/node/systemd/systemdtest"
+	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/systemdtest"
 )
 
 // busOnly returns a manager that cannot use systemctl.

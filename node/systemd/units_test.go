@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"pveha/node/systemd/systemdtest"
+	"pveha/testbed/kit/systemdtest"
 
 	"github.com/stretchr/testify/require"
 )

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio/ipcc/qb"
+	"pveha/testbed/kit/await"
 )
 
 var names atomic.Int32

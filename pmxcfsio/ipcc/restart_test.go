@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio/ipcc/qb"
+	"pveha/testbed/kit/await"
 )
 
 // restarting is a client's configuration while the flag says that pmxcfs

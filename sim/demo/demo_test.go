@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
 	"pveha/internal/ha"
 	"pveha/sim"
+	"pveha/testbed/kit/golden"
 )
 
 // terminal is a simple terminal emulation that shows what the demo draws.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/await"
 )
 
 // visitLarge opens the page of a cluster with 20 nodes and 1,000 guests, which all have

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/compat/scenarios"
-	"pveha/internal/corpus"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
 )
 
 // wall is a clock that tests set by hand.

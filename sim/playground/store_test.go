@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
 
 // tree reads all files in a folder.

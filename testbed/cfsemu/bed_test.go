@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
 )
 
 var start = time.Unix(1_795_295_841, 0)

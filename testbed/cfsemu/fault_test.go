@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
 )
 
 func (b *bed) inject(f cfsemu.Fault) int {

@@ -18,7 +18,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 )
 
 // pduConfig makes snmpd a MasterSwitch of APC with one outlet, which is named n1 and is on.

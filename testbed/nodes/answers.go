@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/recorder"
 	"pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
+	"pveha/testbed/kit/recorder"
 )
 
 // Answers are the answers of a pmxcfs over IPC. Fields that are not set mean that the

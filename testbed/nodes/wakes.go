@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/node"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
 )
 
 // Run runs the watch of an environment until the test ends. The test fails if the watch

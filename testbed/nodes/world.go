@@ -18,18 +18,18 @@ import (
 	"pveha/crm"
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
-	"pveha/internal/recorder"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
 	"pveha/node"
 	"pveha/node/linkwatch"
-	"pveha/node/systemd/systemdtest"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/fusemount"
 	"pveha/testbed/cfsemu/ipcserve"
 	"pveha/testbed/envtest"
+	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/systemdtest"
 )
 
 // Epoch is the time at which a world begins.

@@ -12,9 +12,9 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
-	"pveha/internal/golden"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/golden"
 	"pveha/testbed/storm/vtime"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/term"
 
-	"pveha/internal/corpus"
 	"pveha/sim"
 	"pveha/sim/demo"
+	"pveha/testbed/kit/corpus"
 )
 
 // runDemo shows a cluster that fails over, in a random scenario from a seed or in a

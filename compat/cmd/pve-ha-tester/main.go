@@ -14,8 +14,8 @@ import (
 	"pveha/compat/drift"
 	"pveha/compat/formats"
 	"pveha/compat/scenarios"
-	"pveha/internal/corpus"
 	"pveha/sim"
+	"pveha/testbed/kit/corpus"
 )
 
 const usage = `usage: pve-ha-tester PATH                      play a scenario and print its log

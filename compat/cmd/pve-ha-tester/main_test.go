@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/corpus"
+	"pveha/testbed/kit/corpus"
 )
 
 // testdata has the recordings of the Perl stack.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 
 	"github.com/stretchr/testify/require"
 )

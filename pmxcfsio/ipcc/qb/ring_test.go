@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"pveha/internal/await"
+	"pveha/testbed/kit/await"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"

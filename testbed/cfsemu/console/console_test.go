@@ -14,11 +14,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/console"
 	"pveha/testbed/cfsemu/fusemount"
 	"pveha/testbed/cfsemu/ipcserve"
+	"pveha/testbed/kit/await"
 )
 
 func newConsole(t *testing.T) *console.Console {

@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/fusemount"
+	"pveha/testbed/kit/await"
 )
 
 const noError = syscall.Errno(0)

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
 )
 
 // waits starts a call that has to wait for the clock of the cluster.

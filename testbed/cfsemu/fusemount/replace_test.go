@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
 )
 
 // Facts 6.3 and 1.4: if a process of the node has the target open, the target is

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/fusemount"
+	"pveha/testbed/kit/await"
 )
 
 // mountsAt lists the mounts at a path from /proc/self/mountinfo, without the fields

@@ -14,10 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/ipcserve"
+	"pveha/testbed/kit/await"
 )
 
 var start = time.Unix(1_795_295_841, 0)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/testbed/cfsemu/nsthread"
+	"pveha/testbed/kit/await"
 )
 
 // namespace opens a namespace of a process that has its own.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/await"
 	"pveha/lrm/agent"
+	"pveha/testbed/kit/await"
 )
 
 func TestMain(m *testing.M) {

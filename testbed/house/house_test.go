@@ -1,7 +1,7 @@
-// Package pveha_test checks the rules of this repository: which package may import
+// Package house_test checks the rules of this repository: which package may import
 // which, where third-party modules may be used, and what committed files may look like.
-// The rules are data in house_rules_test.go. ARCHITECTURE.md explains them.
-package pveha_test
+// The rules are data in rules_test.go. ARCHITECTURE.md explains them.
+package house_test
 
 import (
 	"encoding/json"
@@ -17,8 +17,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
+
+// root is the checkout, seen from this folder.
+const root = "../.."
 
 func TestForbiddenImports(t *testing.T) {
 	report(t, checkBans(goSources(t), bans))
@@ -46,7 +49,7 @@ func TestPackagesAreDocumented(t *testing.T) {
 }
 
 func TestPackagesAreOnTheMap(t *testing.T) {
-	text, err := os.ReadFile("ARCHITECTURE.md")
+	text, err := os.ReadFile(root + "/ARCHITECTURE.md")
 	require.NoError(t, err)
 	report(t, checkMap(string(text), goSources(t)))
 }
@@ -85,12 +88,12 @@ type file struct {
 // cached result of these tests is outdated.
 func repositoryFiles(t *testing.T) []file {
 	t.Helper()
-	ignore, err := os.ReadFile(".gitignore")
+	ignore, err := os.ReadFile(root + "/.gitignore")
 	require.NoError(t, err)
 	patterns := strings.Fields(string(ignore))
 
 	var files []file
-	err = fs.WalkDir(os.DirFS("."), ".", func(name string, entry fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -101,7 +104,7 @@ func repositoryFiles(t *testing.T) []file {
 		case name == ".git": // a linked worktree has a file with this name
 			return nil
 		}
-		data, err := os.ReadFile(name)
+		data, err := os.ReadFile(path.Join(root, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil // a temporary file of an editor
 		}
@@ -160,6 +163,7 @@ type listed struct {
 func listPackages(t *testing.T, cgo string) []listed {
 	t.Helper()
 	cmd := exec.Command("go", "list", "-deps", "-test", "-json=ImportPath,Name,ForTest,Deps,CgoFiles,Module", "./...")
+	cmd.Dir = root
 	cmd.Env = append(os.Environ(), cgo)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr

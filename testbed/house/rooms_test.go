@@ -1,4 +1,4 @@
-package pveha_test
+package house_test
 
 import (
 	"fmt"
@@ -11,14 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/golden"
+	"pveha/testbed/kit/golden"
 )
 
 // The diagram in ARCHITECTURE.md is generated from the code; -update writes it.
 func TestRooms(t *testing.T) {
 	uses := roomUses(goSources(t))
 	report(t, checkRooms(uses, rooms))
-	golden.Section(t, "ARCHITECTURE.md", "rooms", drawRooms(uses))
+	golden.Section(t, root+"/ARCHITECTURE.md", "rooms", drawRooms(uses))
 }
 
 // uses has, for each room and each other room that it uses, one import as an example.
@@ -50,7 +50,7 @@ func checkRooms(all uses, order [][]string) []string {
 	var findings []string
 	for _, room := range slices.Sorted(maps.Keys(all)) {
 		if placeOf(room) < 0 {
-			findings = append(findings, room+" has no place: give it one in house_rules_test.go")
+			findings = append(findings, room+" has no place: give it one in rules_test.go")
 			continue
 		}
 		for _, other := range slices.Sorted(maps.Keys(all[room])) {
@@ -129,7 +129,7 @@ func TestCheckRooms(t *testing.T) {
 		"a test":   {source: imports("ground/a_test.go", "pveha/roof")},
 		"up":       {imports("left/b/a.go", "pveha/roof"), "left/b imports roof: roof is not below left"},
 		"beside":   {imports("left/a.go", "pveha/right/b"), "left imports right/b: right is not below left"},
-		"homeless": {imports("shed/a.go", "pveha/ground"), "shed has no place: give it one in house_rules_test.go"},
+		"homeless": {imports("shed/a.go", "pveha/ground"), "shed has no place: give it one in rules_test.go"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			requireFinding(t, test.want, checkRooms(roomUses([]source{test.source}), order))

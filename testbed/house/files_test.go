@@ -1,4 +1,4 @@
-package pveha_test
+package house_test
 
 import (
 	"bytes"
@@ -104,7 +104,7 @@ func checkWaits(sources []source, excepted []pattern) []string {
 			continue
 		}
 		for _, w := range s.waits {
-			findings = append(findings, fmt.Sprintf("%s:%d: %s in an assertion: no machine is fast enough for every limit; wait for the event with internal/await, "+
+			findings = append(findings, fmt.Sprintf("%s:%d: %s in an assertion: no machine is fast enough for every limit; wait for the event with testbed/kit/await, "+
 				"or assert a count, a ratio or an order, and leave the time to a benchmark", s.path, w.line, w.call))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"pveha/internal/corpus"
+	"pveha/testbed/kit/corpus"
 )
 
 var update = flag.Bool("update", false, "write golden files anew instead of comparing with them")

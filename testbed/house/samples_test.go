@@ -1,4 +1,4 @@
-package pveha_test
+package house_test
 
 import (
 	"bytes"
@@ -77,7 +77,7 @@ func TestRulesOfTheHouse(t *testing.T) {
 		imports("lrm/a.go", "os/exec"),
 		imports("crm/a.go", "net"),
 		imports("internal/ha/a.go", "golang.org/x/text/cases"),
-		imports("hactl/a.go", "pveha/internal/golden"),
+		imports("hactl/a.go", "pveha/testbed/kit/golden"),
 		imports("sim/a.go", "testing"),
 		imports("compat/a_test.go", "pveha/crm/cmd/pve-ha-crm"),
 		imports("pmxcfsio/ipcc/a_test.go", "C"),
@@ -90,8 +90,8 @@ func TestRulesOfTheHouse(t *testing.T) {
 		imports("crm/cmd/pve-ha-crm/main.go", "os", "pveha/crm/pve", "pveha/crm"),
 		imports("crm/a.go", "fmt", "pveha/internal/ha", "pveha/crm/rules"),
 		imports("lrm/agent/a.go", "os/exec", "pveha/internal/ha"),
-		imports("crm/a_test.go", "os", "pveha/internal/golden", "pveha/sim"),
-		imports("testbed/envtest/a.go", "testing", "pveha/internal/golden", "pveha/crm", "pveha/lrm"),
+		imports("crm/a_test.go", "os", "pveha/testbed/kit/golden", "pveha/sim"),
+		imports("testbed/envtest/a.go", "testing", "pveha/testbed/kit/golden", "pveha/crm", "pveha/lrm"),
 	}, bans))
 }
 
@@ -104,7 +104,7 @@ func TestCheckHomes(t *testing.T) {
 		"at home":        {source: imports("stop/a.go", "example.org/bus/v5", "example.org/bus/v5/wheel", "os", "pveha/crm")},
 		"in a test":      {source: imports("crm/a_test.go", "example.org/bus/v5")},
 		"away":           {imports("crm/a.go", "example.org/bus/v5/wheel"), "crm/a.go imports example.org/bus/v5/wheel, whose home is [stop]: one stop"},
-		"without a home": {imports("stop/a.go", "example.org/bus"), "stop/a.go imports example.org/bus, which has no home: name one in house_rules_test.go"},
+		"without a home": {imports("stop/a.go", "example.org/bus"), "stop/a.go imports example.org/bus, which has no home: name one in rules_test.go"},
 	} {
 		t.Run(name, func(t *testing.T) { requireFinding(t, test.want, checkHomes([]source{test.source}, homes)) })
 	}

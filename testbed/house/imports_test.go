@@ -1,4 +1,4 @@
-package pveha_test
+package house_test
 
 import (
 	"fmt"
@@ -154,7 +154,7 @@ func checkHomes(sources []source, homes []home) []string {
 			})
 			switch {
 			case i < 0:
-				findings = append(findings, fmt.Sprintf("%s imports %s, which has no home: name one in house_rules_test.go", s.path, imp))
+				findings = append(findings, fmt.Sprintf("%s imports %s, which has no home: name one in rules_test.go", s.path, imp))
 			case !matchesAny(homes[i].packages, s.folder()):
 				findings = append(findings, fmt.Sprintf("%s imports %s, whose home is %s: %s", s.path, imp, homes[i].packages, homes[i].why))
 			}

@@ -1,4 +1,4 @@
-package pveha_test
+package house_test
 
 import (
 	"fmt"
@@ -30,7 +30,7 @@ func TestDocuments(t *testing.T) {
 	}
 	readme := r.documents["README.md"]
 	require.LessOrEqual(t, strings.Count(readme, "\n"), maxReadmeLines, "README.md is for a first look")
-	changelog, err := os.ReadFile("packaging/changelog")
+	changelog, err := os.ReadFile(root + "/packaging/changelog")
 	require.NoError(t, err)
 	version := regexp.MustCompile(`\((.+)\)`).FindSubmatch(changelog)
 	require.Contains(t, readme, "**Status:** "+string(version[1])+",")

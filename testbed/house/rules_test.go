@@ -1,4 +1,4 @@
-package pveha_test
+package house_test
 
 // A pattern matches packages by their folder in this repository, or by the import path
 // of other packages. "*" stands for one element, "/..." at the end for everything below
@@ -27,7 +27,8 @@ var commands = []pattern{"*/cmd/..."}
 var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "lrm/pve", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
-	"internal/await", "internal/golden", "internal/recorder", "internal/guest/guesttest", "node/systemd/systemdtest", "testbed/envtest", "testbed/nodes",
+	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/systemdtest",
+	"testbed/envtest", "testbed/nodes",
 }
 
 var bans = []ban{
@@ -91,7 +92,7 @@ var homes = []home{
 		why: "only what draws on a terminal asks about it",
 	},
 	{
-		module: "github.com/godbus/dbus/v5", packages: []pattern{"node/systemd/..."},
+		module: "github.com/godbus/dbus/v5", packages: []pattern{"node/systemd", "testbed/kit/systemdtest"},
 		why: "only systemd is called over D-Bus",
 	},
 	{
@@ -107,7 +108,7 @@ var homes = []home{
 		why: "only the emulated pmxcfs serves a file system",
 	},
 	{
-		module: "github.com/rogpeppe/go-internal", packages: []pattern{"internal/corpus"},
+		module: "github.com/rogpeppe/go-internal", packages: []pattern{"testbed/kit/corpus"},
 		why: "the archive format and the diff of recorded cases",
 	},
 	{
