@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -128,6 +129,7 @@ func (m *nodeMount) Started() error {
 // Otherwise a process that looks up a name before the node runs would wait, and block
 // all other lookups.
 func (m *nodeMount) mount() error {
+	defer withoutForks()()
 	fd, err := unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("/dev/fuse: %w", err)
@@ -209,6 +211,7 @@ func (m *nodeMount) Stopped(clean bool) error {
 // calls fail with ECONNABORTED, all others with ENOTCONN. A forced unmount does this.
 // The mount itself stays, because an open descriptor prevents the rest of the unmount.
 func (m *nodeMount) abort() error {
+	defer withoutForks()()
 	fd, err := unix.Open(m.dir, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("mount of %s: %w", m.node.Name(), err)
@@ -221,6 +224,14 @@ func (m *nodeMount) abort() error {
 		return fmt.Errorf("cut the connection of %s: %w", m.dir, err)
 	}
 	return nil
+}
+
+// withoutForks keeps this process from starting children until end is called. A child has
+// a copy of every descriptor until it executes its program. A copy of one in the mount
+// would keep the mount busy, and the next start would fail.
+func withoutForks() (end func()) {
+	syscall.ForkLock.RLock()
+	return syscall.ForkLock.RUnlock
 }
 
 // wait waits until the last server has ended.

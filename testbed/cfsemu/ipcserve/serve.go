@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
+	"time"
 
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
@@ -158,12 +160,7 @@ func (s *nodeServer) socket() string {
 func (s *nodeServer) Started() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := inNetNS(s.netNS, func() (err error) {
-		s.server, err = ipcc.Listen(ipcc.ServerConfig{
-			Name: s.socket(), ShmDir: s.shmDir, ReadOnlyGroup: cfsemu.GroupID, Handler: handler{s.node},
-		})
-		return err
-	})
+	err := inNetNS(s.netNS, s.listen)
 	if err != nil {
 		return fmt.Errorf("IPC of %s: %w", s.node.Name(), err)
 	}
@@ -174,6 +171,22 @@ func (s *nodeServer) Started() error {
 		_ = os.Remove(s.flag) // exists only if pmxcfs was stopped
 	}
 	return nil
+}
+
+// releaseTime is how long the name of a closed socket may stay in use.
+const releaseTime = 30 * time.Second
+
+// listen takes the name of the socket. After a restart it may have to wait: a child that
+// this process was starting has a copy of the old socket until it executes its program.
+func (s *nodeServer) listen() (err error) {
+	for end := time.Now().Add(releaseTime); ; time.Sleep(time.Millisecond) {
+		s.server, err = ipcc.Listen(ipcc.ServerConfig{
+			Name: s.socket(), ShmDir: s.shmDir, ReadOnlyGroup: cfsemu.GroupID, Handler: handler{s.node},
+		})
+		if restart := s.served != nil; !restart || !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(end) {
+			return err
+		}
+	}
 }
 
 // Stopped implements cfsemu.Frontend.
