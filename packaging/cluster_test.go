@@ -4,8 +4,6 @@ package packaging
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,7 +35,7 @@ func newClusterWith(t *testing.T, perl, manager string, nodes []string, places m
 	c := &cluster{Cluster: inner, t: t, places: places}
 	t.Cleanup(func() {
 		if t.Failed() {
-			c.explain()
+			t.Log(c.Report())
 		}
 		require.NoError(t, c.Close())
 	})
@@ -147,21 +145,4 @@ func (c *cluster) judge() {
 		require.Zero(c.t, n.WatchdogFired(), "watchdog of %s", n.Name)
 	}
 	require.NoError(c.t, c.Problems())
-}
-
-// explain saves the logs of a cluster if the test failed.
-func (c *cluster) explain() {
-	dir := os.Getenv("PVEHA_DEB_LOGS")
-	for _, n := range c.Nodes() {
-		text, err := n.Log()
-		if err != nil {
-			c.t.Log(err)
-			continue
-		}
-		if dir != "" {
-			_ = os.WriteFile(filepath.Join(dir, c.t.Name()+"-"+n.Name+".log"), []byte(text), 0o644)
-		}
-		lines := strings.Split(text, "\n")
-		c.t.Logf("the last of %s:\n%s", n.Name, strings.Join(lines[max(0, len(lines)-60):], "\n"))
-	}
 }

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -43,4 +44,34 @@ func TestTheBedCutsABoot(t *testing.T) {
 	}
 	node.PowerCut()
 	require.NoError(t, c.Boot("n3"))
+}
+
+// A report must come, and tell the cause, also from nodes that are off or hang.
+func TestTheBedTellsWhyATestHangs(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, map[string]string{"vm:100": "n1"})
+	c.Node("n3").PowerCut()
+	c.run("n1", "systemctl", "kill", "-s", "STOP", "--kill-who=main", "pve-ha-lrm")
+	c.run("n2", "systemd-run", "--no-block", "--unit=never-ready", "--service-type=oneshot", "sleep", "infinity")
+
+	parts := map[string]string{}
+	for part := range strings.SplitSeq(c.Report(), "\n---- ") {
+		title, text, _ := strings.Cut(part, "\n")
+		parts[title] = text
+	}
+	for title, wants := range map[string][]string{
+		"ledger":                             {`vm:100 \w+ on n1`},
+		"n1: status files":                   {`"master_node"`, `nodes/n1/lrm_status: .*"mode":"active"`, `ha_agent_n1_lock: refreshed at`},
+		"n1: processes":                      {` T .*pve-ha-lrm start`},
+		"n1: journal":                        {`systemd\[1\]: Started`, `starting service vm:100`},
+		"n1: goroutines":                     {`pveha/lrm\.\(\*LRM\)\.Iterate`, `pveha/crm\.\(\*CRM\)\.Iterate`, `pveha/watchdogmux\.`},
+		"n2: jobs and failed units":          {`never-ready.service +start +running`},
+		"n3":                                 {`power on: false`},
+		"n3: journal":                        {`starting server`},
+		"goroutines of the test environment": {`fusemount`},
+	} {
+		for _, want := range wants {
+			require.Regexp(t, want, parts[title], title)
+		}
+	}
 }

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -50,7 +49,7 @@ func bootCluster(t testing.TB, datacenter ...string) *cluster {
 	c := &cluster{Cluster: inner, t: t}
 	t.Cleanup(func() {
 		if t.Failed() {
-			c.explain()
+			t.Log(c.Report())
 		}
 		require.NoError(t, c.Close())
 	})
@@ -230,23 +229,4 @@ func (c *cluster) judge() {
 	require.NoError(c.t, err)
 	require.Empty(c.t, screams, "a guest ran twice")
 	require.NoError(c.t, c.Problems())
-}
-
-// explain prints all information about a failure.
-func (c *cluster) explain() {
-	status, err := c.status()
-	text, _ := json.MarshalIndent(status, "", " ") // this struct can always be encoded
-	c.t.Logf("manager status (%v): %s", err, text)
-	notes, err := c.Ledger.Notes()
-	c.t.Logf("ledger (%v):", err)
-	for _, n := range notes {
-		c.t.Logf("  %s %s %s on %s, process %d", n.At.Format("15:04:05.000"), n.Guest, n.What, n.Node, n.PID)
-	}
-	for _, n := range c.Nodes() {
-		log, err := n.Log()
-		lines := strings.Split(log, "\n")
-		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, " systemd[1]: ") })
-		c.t.Logf("log of %s (%v), power on: %t, watchdog fired: %v\n%s",
-			n.Name, err, n.On(), n.WatchdogFired(), strings.Join(lines[max(0, len(lines)-120):], "\n"))
-	}
 }

@@ -181,14 +181,7 @@ func (c *Cluster) boot(n *Node) error {
 // bootOnce starts a node and its part of the cluster file system.
 func (c *Cluster) bootOnce(n *Node) error {
 	if state := c.Files.Node(n.Name).State(); state != cfsemu.StateRunning && state != cfsemu.StateStarting {
-		err := c.Files.PowerOn(n.Name)
-		if err != nil && !c.closing() {
-			c.log("FAULT OF THE MACHINE, the file system of %s is started once more: %v", n.Name, err)
-			_ = c.Files.PowerOff(n.Name) // it may be off already
-			time.Sleep(time.Second)
-			err = c.Files.PowerOn(n.Name)
-		}
-		if err != nil {
+		if err := c.Files.PowerOn(n.Name); err != nil {
 			return err
 		}
 	}
@@ -246,6 +239,7 @@ func (c *Cluster) Problems() error {
 // Close removes everything, and makes room for another cluster.
 func (c *Cluster) Close() error {
 	defer c.lab.capacity.leave()
+	c.lab.track(c, false)
 	c.down.Store(true)
 	problems := []error{c.removeBMCs()}
 	for _, n := range c.nodes {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -23,6 +24,9 @@ type Lab struct {
 	dir      string // for all clusters
 	capacity *capacity
 	lateness *lateness
+
+	mu   sync.Mutex
+	open map[*Cluster]bool // the clusters that exist
 }
 
 // Main is called by TestMain. If the binary was started under the name of a program
@@ -42,14 +46,47 @@ func (l *Lab) Main(tests func() int) {
 	if err := l.prepare(); err != nil {
 		os.Exit(complain("%v", err))
 	}
+	l.reportBeforeTimeout()
 	os.Exit(tests())
+}
+
+// reportTime is how long before the limit of the test binary the reports begin.
+const reportTime = 2 * time.Minute
+
+// reportBeforeTimeout prints the report of every cluster that is left shortly before
+// -timeout, and fails. That limit ends the process without any clean-up of its tests.
+func (l *Lab) reportBeforeTimeout() {
+	limit, err := time.ParseDuration(flag.Lookup("test.timeout").Value.String())
+	if err != nil || limit <= reportTime {
+		return
+	}
+	time.AfterFunc(limit-reportTime, func() {
+		l.mu.Lock() // for good: no cluster comes or goes any more
+		var reports sync.WaitGroup
+		for c := range l.open {
+			reports.Go(func() { complain("==== %s has not ended%s", filepath.Base(c.dir), c.Report()) })
+		}
+		reports.Wait()
+		os.Exit(complain("FAIL: the tests have not ended within %s", limit-reportTime))
+	})
+}
+
+// track records whether a cluster exists.
+func (l *Lab) track(c *Cluster, exists bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if exists {
+		l.open[c] = true
+	} else {
+		delete(l.open, c)
+	}
 }
 
 func (l *Lab) prepare() (err error) {
 	if l.dir, err = enter(l.run); err != nil {
 		return err
 	}
-	l.capacity, l.lateness = newCapacity(), newLateness()
+	l.capacity, l.lateness, l.open = newCapacity(), newLateness(), map[*Cluster]bool{}
 	layer, err := NewLayer(l.layer())
 	if err != nil {
 		return err
@@ -74,10 +111,12 @@ func (l *Lab) Boot(test string, nodes []string, log func(format string, args ...
 		l.capacity.booted(0)
 		return nil, errors.Join(err, c.Close())
 	}
+	l.track(c, true)
 	began := time.Now()
 	err = c.PowerOn()
 	log("booted in %.1f s, as one of %d clusters", time.Since(began).Seconds(), l.capacity.booted(time.Since(began)))
 	if err != nil {
+		log("%s", c.Report())
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil

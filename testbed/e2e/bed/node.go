@@ -43,6 +43,9 @@ type Node struct {
 	// database is the write-ahead log of pmxcfs's database on the node's disk.
 	database *os.File
 
+	// ended is how systemd-nspawn ended the last time, or nil.
+	ended atomic.Pointer[os.ProcessState]
+
 	booting sync.Mutex // locked from power on until the end of the boot
 	mu      sync.Mutex
 	machine *machine // nil while the power is off
@@ -214,6 +217,7 @@ func (n *Node) start() (*machine, error) {
 func (n *Node) follow(m *machine) {
 	_ = m.command.Wait() // the exit status is read below
 	m.status = m.command.ProcessState.ExitCode()
+	n.ended.Store(m.command.ProcessState)
 	if m.status == 0 || m.status == rebootStatus {
 		n.cluster.shutDown(n)
 	} else {
