@@ -23,26 +23,32 @@ build: ## build every command into bin/ (the default)
 demo: build ## simulate a failover; SEED=n and SCENARIO=path choose which
 	$(TESTER) demo $(if $(SEED),--seed $(SEED)) $(DEMOFLAGS) $(SCENARIO)
 
-# The limits of go test are for hangs: its usual ten minutes are too few for a
-# package on a busy machine.
+# Long tests play a fixed sample of their cases, and with FULL=1 all of them. -trimpath
+# is that of build, so that nothing is compiled twice. The limits of go test are for
+# hangs: its usual ten minutes are too few for a package on a busy machine.
+SHORT := $(if $(FULL),,-short)
+
 .PHONY: test
-test: ## vet and run every test; TESTFLAGS=-v shows each
-	$(GO) vet -tags '$(TAGS)' ./...
-	$(GO) test -timeout 30m $(TESTFLAGS) ./...
+test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLAGS=-v shows each
+	$(GO) test -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
+
+# Packages in which goroutines share nothing, or take turns on a virtual clock.
+SEQUENTIAL := cfgparse.*|compat/.*|crm|crm/(fence|nodestate|rules|usage.*)|fuzz|lrm|sim|sim/demo|testbed/(house|storm)
 
 .PHONY: race
 race: export CGO_ENABLED = 1
-race: ## run every test under the race detector (needs gcc)
-	$(GO) test -race -timeout 60m $(TESTFLAGS) ./...
+race: ## the same under the race detector, where goroutines run; FULL=1 everywhere (needs gcc)
+	$(GO) test -trimpath -vet=off -race -timeout 60m $(SHORT) $(TESTFLAGS) \
+		$(if $(FULL),./...,$$($(GO) list ./... | grep -vxE 'pveha/($(SEQUENTIAL))'))
 
 .PHONY: vm
 vm: ## test watchdog-mux with a real kernel in virtual machines (needs Debian and qemu-system-x86)
 	watchdogmux/vmtest/kernel.sh bin/vm
-	PVEHA_VM_KERNEL=$(CURDIR)/bin/vm $(GO) test -count=1 -timeout 60m -tags vm -ldflags '-s -w' $(TESTFLAGS) ./watchdogmux/vmtest
+	PVEHA_VM_KERNEL=$(CURDIR)/bin/vm $(GO) test -trimpath -count=1 -timeout 60m -tags vm -ldflags '-s -w' $(TESTFLAGS) ./watchdogmux/vmtest
 
 .PHONY: browser
 browser: ## test the simulator in a real browser (needs chromium)
-	$(GO) test -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/playground/... ./sim/cmd/pve-ha-simulator
+	$(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/playground/... ./sim/cmd/pve-ha-simulator
 
 # Clusters of containers, with the Debian of Proxmox VE 8; SUITE=trixie has that of 9.
 SUITE ?= bookworm
@@ -61,12 +67,12 @@ nodes:
 
 .PHONY: e2e
 e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents, sbd, snmp and snmpd)
-	$(GO) test -c -tags e2e -o $(NODES)/ ./testbed/e2e
+	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,50m) -test.parallel 64
 
 .PHONY: measure
 measure: build nodes ## measure the daemons on such a cluster; BENCH=name chooses what (needs the same as e2e)
-	$(GO) test -c -tags e2e -o $(NODES)/ ./testbed/e2e
+	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,50m) -test.run '^$$' -test.bench '$(or $(BENCH),.)' -test.benchtime 1x
 
 .PHONY: deb
@@ -75,7 +81,7 @@ deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>
 
 .PHONY: package-test
 package-test: $(NFPM) nodes ## test the package on containers with systemd (needs the same as e2e)
-	$(GO) test -c -tags deb -o $(NODES)/ ./packaging
+	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging
 	$(call run-clusters,packaging,50m) -test.parallel 64
 
 $(NFPM):
@@ -83,7 +89,8 @@ $(NFPM):
 	mv bin/tools/nfpm $@
 
 .PHONY: lint
-lint: $(LINT) ## run the linters and check the formatting
+lint: $(LINT) ## run go vet and the linters, and check the formatting
+	$(GO) vet -trimpath -tags '$(TAGS)' ./...
 	$(LINT) run
 
 .PHONY: fmt
@@ -96,7 +103,7 @@ $(LINT):
 
 .PHONY: bench
 bench: ## run the benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./...
+	$(GO) test -trimpath -run '^$$' -bench . -benchmem ./...
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target of the module for FUZZTIME (10s)
@@ -128,7 +135,7 @@ storm: build ## run the real daemons in simulated clusters with random faults; H
 
 .PHONY: damage
 damage: ## remove each safety rule from the daemons, and check that a storm fails; SEED=1 searches for a seed
-	$(GO) test -count=1 -timeout 120m -tags damage -run Damage $(TESTFLAGS) ./testbed/storm $(if $(SEED),-seed $(SEED))
+	$(GO) test -trimpath -count=1 -timeout 120m -tags damage -run Damage $(TESTFLAGS) ./testbed/storm $(if $(SEED),-seed $(SEED))
 
 .PHONY: clean
 clean: ## remove everything that was built, including bin/tools

@@ -11,6 +11,7 @@ import (
 
 	"pveha/crm/usage"
 	"pveha/internal/ha"
+	"pveha/testbed/kit/sample"
 )
 
 // history is a short sequence of events in a small cluster in which a master
@@ -133,10 +134,11 @@ func TestFailureOfAnyCallIsMadeUpFor(t *testing.T) {
 	want := undisturbed.end()
 	require.Equal(t, historyMoves, undisturbed.moves)
 	const parts = 4
+	stride := len(undisturbed.calls) / sample.Size(len(undisturbed.calls))
 	for part := range parts {
 		t.Run(fmt.Sprint(part), func(t *testing.T) {
 			t.Parallel()
-			for i := part; i < len(undisturbed.calls); i += parts {
+			for i := part * stride; i < len(undisturbed.calls); i += parts * stride {
 				name := undisturbed.calls[i]
 				for _, after := range []bool{false, true} {
 					if after && !slices.Contains(callsWithEffect, name) {

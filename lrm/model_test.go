@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/testbed/kit/sample"
 )
 
 // Times outside of the LRM, in seconds.
@@ -46,10 +47,7 @@ const historyBatches = 8
 // After the last fault, services that are active here have an active LRM, and
 // run.
 func TestRandomHistories(t *testing.T) {
-	each := 250
-	if testing.Short() {
-		each = 25
-	}
+	each := sample.Size(250)
 	seen := make([]map[string]int, historyBatches)
 	t.Run("histories", func(t *testing.T) {
 		for batch := range historyBatches {

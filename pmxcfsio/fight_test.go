@@ -17,6 +17,7 @@ import (
 	"pveha/internal/clock"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/sample"
 )
 
 // fight is a simulation of nodes that want one lock. Processes are coroutines
@@ -381,7 +382,7 @@ func fightOps(t testing.TB) int {
 		require.NoError(t, err)
 		return n
 	}
-	return defaultFightOps
+	return max(sample.Size(defaultFightOps), 50_000) // fewer meet too few faults
 }
 
 func TestNodesThatFightForALockNeverBothHoldIt(t *testing.T) {

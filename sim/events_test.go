@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"testing"
+
+	"pveha/testbed/kit/sample"
 )
 
 // Events may wake the daemons at any time: each may have extra rounds after its own,
@@ -13,7 +15,7 @@ import (
 func TestRandomEvents(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // there are many small clusters
 	ended := uint64(0)
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+sample.Size(*seeds); seed++ {
 		files := generate(seed)
 		rnd := rand.New(rand.NewPCG(seed, 3))
 		log, err := playWoken(files, Options{Extra: func() int { return rnd.IntN(3) }}, func(c *Cluster) error {
@@ -26,8 +28,8 @@ func TestRandomEvents(t *testing.T) {
 			t.Fatalf("seed %d: %v\n%s\nlog:\n%s", seed, err, files[fileCommands], log)
 		}
 	}
-	if ended > *seeds/20 {
-		t.Errorf("%d of %d scenarios came to no end", ended, *seeds)
+	if played := sample.Size(*seeds); ended > played/20 {
+		t.Errorf("%d of %d scenarios came to no end", ended, played)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/testbed/kit/sample"
 )
 
 var (
@@ -23,7 +24,7 @@ var (
 // with -run Random -seed N -seeds 1.
 func TestRandomScenarios(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // there are many small clusters
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+sample.Size(*seeds); seed++ {
 		files := generate(seed)
 		log, err := playWatched(files, Options{})
 		if err != nil {

@@ -2,6 +2,8 @@ package sim
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 
@@ -9,6 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/sample"
 )
 
 // unprovable are recordings in which a node does something it must not do, with the
@@ -22,7 +25,7 @@ var unprovable = map[string]string{
 // guest from a node that is not known to be dead. In some recordings the Perl stack
 // does this.
 func TestRecordingsKeepGuestsSafe(t *testing.T) {
-	cases := golden.Cases(t, "../compat/testdata")
+	cases := sample.Of(golden.Cases(t, "../compat/testdata"), slices.Collect(maps.Keys(unprovable))...)
 	var mu sync.Mutex
 	unsafe := map[ha.Stack]int{}
 	t.Run("all", func(t *testing.T) {

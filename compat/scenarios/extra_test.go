@@ -2,6 +2,8 @@ package scenarios
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -11,7 +13,7 @@ import (
 
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
-	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/sample"
 )
 
 // soonerMatters are the scenarios in which extra rounds change the order of events,
@@ -61,17 +63,19 @@ func bySource(log []byte) map[string]string {
 // make things happen sooner: every daemon must log the same lines in the same order. So
 // extra rounds must not count as rounds, use up retries, or repeat warnings.
 func TestExtraRoundsChangeNothingButTheTime(t *testing.T) {
-	cases := golden.Cases(t, testdata)
+	all, runs := recordings(t)
+	cases := sample.Of(all, slices.Collect(maps.Keys(soonerMatters))...)
 	var mu sync.Mutex
 	differs := map[string]string{}
 	parallel(len(cases), func(i int) {
 		c := cases[i]
-		var with, without bytes.Buffer
-		if Play(c, &without, sim.Options{}) != nil {
+		without := runs[c.Path].native()
+		if without.err != nil {
 			return // a recording that ends with an error
 		}
+		var with bytes.Buffer
 		assert.NoError(t, Play(c, &with, sim.Options{Extra: func() int { return 2 }}), c.Name)
-		want, got := bySource(without.Bytes()), bySource(with.Bytes())
+		want, got := bySource(without.log), bySource(with.Bytes())
 		mu.Lock()
 		defer mu.Unlock()
 		for from := range want {
@@ -80,7 +84,7 @@ func TestExtraRoundsChangeNothingButTheTime(t *testing.T) {
 			}
 		}
 	})
-	require.Greater(t, len(cases), 50*len(soonerMatters), "a handful of exceptions")
+	require.Greater(t, len(all), 50*len(soonerMatters), "a handful of exceptions")
 	for name, diff := range differs {
 		assert.NotEmpty(t, soonerMatters[name], diff)
 	}

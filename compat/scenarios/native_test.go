@@ -13,8 +13,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pveha/internal/ha"
-	"pveha/sim"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/golden"
 )
@@ -46,7 +44,7 @@ func matches(re *regexp.Regexp, line string) bool { return re.String() != "" && 
 // differences may be consequences of it; but log texts that the Perl stack does not
 // have must also belong to a listed kind.
 func TestRecordingsPlayedNatively(t *testing.T) {
-	cases := golden.Cases(t, testdata)
+	cases, runs := recordings(t)
 	kinds := differences(t)
 	type played struct {
 		perl, native []byte
@@ -54,10 +52,9 @@ func TestRecordingsPlayedNatively(t *testing.T) {
 	}
 	logs := make([]played, len(cases))
 	parallel(len(cases), func(i int) {
-		var perl, native bytes.Buffer
-		_ = Play(cases[i], &perl, sim.Options{Stack: ha.Perl}) // an error is in the log
-		assert.NoError(t, Play(cases[i], &native, sim.Options{}), cases[i].Name)
-		logs[i] = played{perl.Bytes(), native.Bytes(), wordings(perl.Bytes()), wordings(native.Bytes())}
+		perl, native := runs[cases[i].Path].perl(), runs[cases[i].Path].native() // an error of the first is in its log
+		assert.NoError(t, native.err, cases[i].Name)
+		logs[i] = played{perl.log, native.log, wordings(perl.log), wordings(native.log)}
 	})
 	known := map[string]string{}
 	for _, l := range logs {

@@ -95,19 +95,24 @@ func parallel(n int, work func(i int)) {
 
 // check returns the difference of the log of a case, or "".
 func check(c corpus.Case, opts sim.Options) string {
+	var got bytes.Buffer
+	opts.Stack = ha.Perl
+	err := Play(c, &got, opts)
+	return compare(c, got.Bytes(), err)
+}
+
+// compare is check for a case that was played, with the log and the error of [Play].
+func compare(c corpus.Case, got []byte, err error) string {
 	want, ok := c.Files[Expectation]
 	if !ok {
 		return fmt.Sprintf("%s: no %s to compare with\n", c.Path, Expectation)
 	}
-	var got bytes.Buffer
-	opts.Stack = ha.Perl
-	err := Play(c, &got, opts)
 	var input *InputError
 	if errors.As(err, &input) {
 		return err.Error() + "\n"
 	}
-	if bytes.Equal(withoutAccidents(want), withoutAccidents(got.Bytes())) {
+	if bytes.Equal(withoutAccidents(want), withoutAccidents(got)) {
 		return ""
 	}
-	return corpus.Diff(c.Path+"/"+Expectation, c.Path+"/log", want, got.Bytes())
+	return corpus.Diff(c.Path+"/"+Expectation, c.Path+"/log", want, got)
 }

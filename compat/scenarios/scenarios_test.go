@@ -3,8 +3,8 @@ package scenarios
 import (
 	"bytes"
 	"io"
+	"maps"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -15,6 +15,7 @@ import (
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/sample"
 )
 
 // testdata has the scenarios recorded from the Perl stack.
@@ -30,52 +31,56 @@ func published(t *testing.T) []string {
 	}
 }
 
-func checkAllEqual(t *testing.T, opts sim.Options, paths ...string) {
-	t.Helper()
+func TestRecordedScenarios(t *testing.T) {
+	cases, runs := recordings(t)
+	parallel(len(cases), func(i int) {
+		r := runs[cases[i].Path].perl()
+		assert.Empty(t, compare(cases[i], r.log, r.err))
+	})
+	t.Logf("%d scenarios", len(cases))
+}
+
+func TestPublishedScenarios(t *testing.T) {
 	var report strings.Builder
-	passed, failed, err := Check(paths, &report, opts)
+	passed, failed, err := Check(published(t), &report, sim.Options{})
 	require.NoError(t, err)
 	require.Zero(t, failed, report.String())
 	require.NotZero(t, passed)
 	t.Logf("%d scenarios", passed)
 }
 
-func TestRecordedScenarios(t *testing.T) {
-	checkAllEqual(t, sim.Options{}, testdata)
-}
-
-func TestPublishedScenarios(t *testing.T) {
-	checkAllEqual(t, sim.Options{}, published(t)...)
-}
-
 // On a real cluster, daemons communicate only through files. If the text form of a
 // status file lost anything, a log would change.
 func TestRecordedScenariosOverTheWire(t *testing.T) {
-	checkAllEqual(t, sim.Options{Wire: true}, testdata)
+	cases, _ := recordings(t)
+	reports := CheckAll(sample.Of(cases), sim.Options{Wire: true})
+	require.NotEmpty(t, reports)
+	require.Empty(t, strings.Join(reports, ""))
 }
 
 // Two runs of a scenario must give the same bytes, and the recorded ones without any
 // exceptions. The test also checks that the scenarios use every edge of the lifecycle,
 // so the table has no edge that never occurs in a log of the Perl stack.
 func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
-	cases := golden.Cases(t, testdata)
-	taken := map[[2]ha.ServiceState]string{}
-	var mu sync.Mutex
-	parallel(len(cases), func(i int) {
-		c := cases[i]
-		note := func(_ ha.SID, from, to ha.ServiceState) {
-			mu.Lock()
-			defer mu.Unlock()
-			taken[[2]ha.ServiceState{from, to}] = c.Name
-		}
-		var first, second bytes.Buffer
-		assert.NoError(t, Play(c, &first, sim.Options{Stack: ha.Perl, OnChange: note}), c.Name)
+	cases, runs := recordings(t)
+	twice := sample.Of(cases)
+	parallel(len(twice), func(i int) {
+		c := twice[i]
+		var second bytes.Buffer
 		assert.NoError(t, Play(c, &second, sim.Options{Stack: ha.Perl}), c.Name)
-		golden.Equal(t, c.Name+" again", first.Bytes(), second.Bytes())
-		if strings.Contains(c.Path, "/replay/") {
-			golden.Equal(t, c.Name, c.Files[Expectation], first.Bytes())
-		}
+		golden.Equal(t, c.Name+" again", runs[c.Path].perl().log, second.Bytes())
 	})
+	taken := map[[2]ha.ServiceState]string{}
+	for _, c := range cases {
+		first := runs[c.Path].perl()
+		assert.NoError(t, first.err, c.Name)
+		if strings.Contains(c.Path, "/replay/") {
+			golden.Equal(t, c.Name, c.Files[Expectation], first.log)
+		}
+		for edge := range first.edges {
+			taken[edge] = c.Name
+		}
+	}
 	for _, e := range crm.Lifecycle {
 		by := taken[[2]ha.ServiceState{e.From, e.To}]
 		assert.NotEmpty(t, by, "no scenario takes the edge from %q to %q", e.From, e.To)
@@ -86,7 +91,7 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 // The limits for balancing are percentages. Setting the defaults explicitly, as the web
 // interface does, must not change anything.
 func TestDefaultLimitsMayBeGiven(t *testing.T) {
-	cases := golden.Cases(t, testdata)
+	cases, runs := recordings(t)
 	balanced := 0
 	for _, c := range cases {
 		settings := string(c.Files["datacenter.cfg"])
@@ -94,12 +99,14 @@ func TestDefaultLimitsMayBeGiven(t *testing.T) {
 		if !strings.Contains(settings, enabled) || strings.Contains(settings, "threshold") || strings.Contains(settings, "margin") {
 			continue
 		}
-		var given, not bytes.Buffer
-		require.NoError(t, Play(c, &not, sim.Options{}), c.Name)
+		not := runs[c.Path].native()
+		require.NoError(t, not.err, c.Name)
+		var given bytes.Buffer
+		c.Files = maps.Clone(c.Files)
 		c.Files["datacenter.cfg"] = []byte(strings.Replace(settings, enabled,
 			enabled+`, "ha-auto-rebalance-threshold": 30, "ha-auto-rebalance-margin": "10"`, 1))
 		require.NoError(t, Play(c, &given, sim.Options{}), c.Name)
-		golden.Equal(t, c.Name, not.Bytes(), given.Bytes())
+		golden.Equal(t, c.Name, not.log, given.Bytes())
 		balanced += strings.Count(given.String(), "auto rebalance - ")
 	}
 	require.Greater(t, balanced, 20)

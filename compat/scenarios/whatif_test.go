@@ -17,6 +17,7 @@ import (
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/sample"
 )
 
 // The number of rounds, of ten seconds each, for the cluster to settle before the
@@ -29,15 +30,15 @@ const (
 // TestSimulatedFailureAgrees predicts, in every recorded scenario that loses a node,
 // the effect of the loss. Then it really removes the node and compares.
 func TestSimulatedFailureAgrees(t *testing.T) {
-	require.Greater(t, compareFailures(t, testdata), 300, "the recordings lose nodes")
+	cases, _ := recordings(t)
+	require.Greater(t, compareFailures(t, sample.Of(cases)), sample.Size(300), "the recordings lose nodes")
 }
 
 func TestSimulatedFailureAgreesInPublishedScenarios(t *testing.T) {
-	require.Greater(t, compareFailures(t, published(t)...), 20)
+	require.Greater(t, compareFailures(t, golden.Cases(t, published(t)...)), 20)
 }
 
-func compareFailures(t *testing.T, paths ...string) (count int) {
-	cases := golden.Cases(t, paths...)
+func compareFailures(t *testing.T, cases []corpus.Case) (count int) {
 	verdicts := make([]string, len(cases))
 	compared := make([]bool, len(cases))
 	parallel(len(cases), func(i int) { compared[i], verdicts[i] = compareFailure(cases[i]) })
@@ -235,7 +236,14 @@ func disagreement(lost string, r *whatif.Report, asked, got sim.View, log string
 // TestExplainedRefusalsAgree predicts, before every recorded command that moves a
 // service, whether the master will refuse it, and compares.
 func TestExplainedRefusalsAgree(t *testing.T) {
-	cases := golden.Cases(t, testdata)
+	all, _ := recordings(t)
+	var refusing []string // too rare for a sample
+	for _, c := range all {
+		if strings.Contains(string(c.Files[Expectation]), "' error - ") {
+			refusing = append(refusing, c.Name)
+		}
+	}
+	cases := sample.Of(all, refusing...)
 	var mu sync.Mutex
 	answers := map[bool]int{}
 	parallel(len(cases), func(i int) {
@@ -248,7 +256,7 @@ func TestExplainedRefusalsAgree(t *testing.T) {
 	})
 	t.Logf("%d refused, %d taken", answers[true], answers[false])
 	require.Greater(t, answers[true], 30)
-	require.Greater(t, answers[false], 200)
+	require.Greater(t, answers[false], sample.Size(200))
 }
 
 // answer is the actual and the expected result of a command.

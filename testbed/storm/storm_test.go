@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/testbed/kit/sample"
 )
 
 // calm returns a history of four nodes without any events.
@@ -42,7 +43,7 @@ func TestGuestsRunWhereNothingHappens(t *testing.T) {
 
 func TestTheSameHistoryIsTheSameRun(t *testing.T) {
 	for _, mode := range Modes {
-		for seed := range uint64(3) {
+		for seed := range sample.Size(uint64(3)) {
 			h := Profile{Mode: mode}.Random(seed)
 			require.Equal(t, run(t, h).Story(), run(t, h).Story(), "%s, seed %d", mode, seed)
 		}
