@@ -18,6 +18,8 @@ ha\-manager \- Proxmox VE HA manager command line
 .I COMMAND
 .RI [ ARGUMENTS ]
 .RI [ OPTIONS ]
+.br
+.B ha\-manager \-\-version
 .SH DESCRIPTION
 .B ha\-manager
 shows and changes the resources that the HA stack looks after, the rules that say where they run, and sends commands

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
+	"pveha/internal/version"
 )
 
 // Machine is where a command runs.
@@ -57,6 +58,9 @@ func (p *Program) Main(m Machine, args []string) int {
 	c := command{Program: p, Machine: m}
 	if files := takeBackground(m.Getenv); files != nil {
 		return c.becomeDaemon(files)
+	}
+	if version.Answer(p.Name, args, m.Stdout) {
+		return exitOK
 	}
 	if len(args) == 0 {
 		return c.usage("no command specified")

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/internal/version"
 )
 
 // Documents may only mention what exists: files, make targets, commands and their
@@ -32,8 +33,8 @@ func TestDocuments(t *testing.T) {
 	require.LessOrEqual(t, strings.Count(readme, "\n"), maxReadmeLines, "README.md is for a first look")
 	changelog, err := os.ReadFile(root + "/packaging/changelog")
 	require.NoError(t, err)
-	version := regexp.MustCompile(`\((.+)\)`).FindSubmatch(changelog)
-	require.Contains(t, readme, "**Status:** "+string(version[1])+",")
+	require.True(t, strings.HasPrefix(string(changelog), "pve-ha-go ("+version.Number+")"), "the changelog begins with this version")
+	require.Contains(t, readme, "**Status:** "+version.Number+",")
 }
 
 // reference has everything that documents may mention.

@@ -14,6 +14,7 @@ import (
 	"pveha/compat/drift"
 	"pveha/compat/formats"
 	"pveha/compat/scenarios"
+	"pveha/internal/version"
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
 )
@@ -24,6 +25,7 @@ const usage = `usage: pve-ha-tester PATH                      play a scenario an
        pve-ha-tester check cli FILE...         compare ha-manager with recorded calls
        pve-ha-tester drift [--index] DIR       compare a checkout of pve-ha-manager
        pve-ha-tester demo [--seed N] [PATH]    watch a cluster fail over
+       pve-ha-tester --version
 
 PATH is the folder of a scenario or a .txtar archive of one; check scenarios
 also takes folders full of them, and of scenarios with the same name those from
@@ -49,6 +51,9 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
 // run runs the command and returns the exit status.
 func run(args []string, stdout, stderr io.Writer) int {
+	if version.Answer("pve-ha-tester", args, stdout) {
+		return exitOK
+	}
 	switch {
 	case len(args) == 0:
 		fmt.Fprint(stderr, usage)

@@ -8,9 +8,13 @@ import (
 	"path/filepath"
 
 	"pveha/hactl"
+	"pveha/internal/version"
 )
 
 func main() {
+	if version.Answer("ha-manager-docs", os.Args[1:], os.Stdout) {
+		return
+	}
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "usage: ha-manager-docs FOLDER")
 		os.Exit(2)

@@ -15,6 +15,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/whatif"
 	"pveha/internal/process"
+	"pveha/internal/version"
 	hanode "pveha/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -30,6 +31,9 @@ func main() { os.Exit(run()) }
 const heapGrowth = 1000
 
 func run() int {
+	if version.Answer("ha-manager", os.Args[1:], os.Stdout) {
+		return 0
+	}
 	debug.SetGCPercent(heapGrowth)
 	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"pveha/internal/daemon"
+	"pveha/internal/version"
 	"pveha/packaging/handover"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -36,6 +37,7 @@ const usage = `usage: pve-ha-switch COMMAND
   check [--force]  check whether this node can switch to the Go stack
   go [--force]     switch to the Go stack
   perl             switch back to the Perl stack
+  --version        print the version
 
 Guests keep running during a switch. --force only accepts a pve-ha-manager that is
 newer than the release this package was compared with and has new modules.
@@ -68,6 +70,9 @@ const (
 )
 
 func run(args []string, out, diag io.Writer) int {
+	if version.Answer("pve-ha-switch", args, out) {
+		return exitOK
+	}
 	// The switch must continue even if the terminal is closed.
 	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGPIPE)
 	if err := os.Setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin"); err != nil {

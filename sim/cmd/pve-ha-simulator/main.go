@@ -17,10 +17,15 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/version"
 	"pveha/sim/playground"
 )
 
-const usage = `usage: pve-ha-simulator [--listen ADDRESS] [--no-browser] [DIR]
+// name is that of the program in messages. It is installed as pve-ha-go-simulator, because
+// the simulator of the Perl stack has this one.
+var name = "pve-ha-simulator"
+
+const usage = `usage: %s [--listen ADDRESS] [--no-browser] [DIR]
 
 Shows a simulated cluster in the browser. DIR is a scenario, a working folder of
 the original's simulator, or the folder of an earlier session; it is made when it
@@ -30,6 +35,7 @@ is made for a fresh cluster of three nodes and six guests.
   --listen ADDRESS   host and port to listen on (default 127.0.0.1:0: this
                      machine alone, and a free port)
   --no-browser       only print the address
+  --version          print the version
 `
 
 // Exit statuses.
@@ -39,7 +45,10 @@ const (
 	exitUsage  = 2
 )
 
-func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
+func main() {
+	name = filepath.Base(os.Args[0])
+	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
+}
 
 type options struct {
 	dir, listen string
@@ -48,26 +57,29 @@ type options struct {
 
 // run runs the command and returns the exit status.
 func run(args []string, stdout, stderr io.Writer) int {
+	if version.Answer(name, args, stdout) {
+		return exitOK
+	}
 	opts, err := parse(args)
 	if errors.Is(err, flag.ErrHelp) {
-		fmt.Fprint(stdout, usage)
+		fmt.Fprintf(stdout, usage, name)
 		return exitOK
 	}
 	if err != nil {
-		fmt.Fprintf(stderr, "pve-ha-simulator: %v (see pve-ha-simulator --help)\n", err)
+		fmt.Fprintf(stderr, "%s: %v (see %[1]s --help)\n", name, err)
 		return exitUsage
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	if err := serve(ctx, opts, stdout); err != nil {
-		fmt.Fprintln(stderr, "pve-ha-simulator:", err)
+		fmt.Fprintln(stderr, name+":", err)
 		return exitFailed
 	}
 	return exitOK
 }
 
 func parse(args []string) (options, error) {
-	flags := flag.NewFlagSet("pve-ha-simulator", flag.ContinueOnError)
+	flags := flag.NewFlagSet(name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard) // it would print more than one line
 	listen := flags.String("listen", "127.0.0.1:0", "")
 	quiet := flags.Bool("no-browser", false, "")

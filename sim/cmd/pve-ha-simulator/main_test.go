@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -176,7 +177,7 @@ func TestMisuse(t *testing.T) {
 	}
 	var stdout, stderr bytes.Buffer
 	require.Equal(t, exitOK, run([]string{"--help"}, &stdout, &stderr))
-	require.Equal(t, usage, stdout.String())
+	require.Equal(t, fmt.Sprintf(usage, "pve-ha-simulator"), stdout.String())
 }
 
 // Other machines can reach it only if this was requested.

@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/version"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/console"
 	"pveha/testbed/cfsemu/fusemount"
@@ -44,6 +45,7 @@ line, "ok ..." or "error: ...". DIR must exist.
   --shm DIR             folder of the IPC's shared memory, /dev/shm unless given;
                         made if missing, and shown to containers by "expose"
   --restart-flag PATH   file that a clean stop leaves for IPC clients, with {node}
+  --version             print the version
 
 A container sees a node as its /etc/pve when DIR/NODE is bound there, until
 pmxcfs is started anew, or after the command "expose NODE PID" for good; "expose"
@@ -159,6 +161,9 @@ func pairs(l list) map[string]string {
 
 // run runs the command and returns the exit status.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	if version.Answer("cfsemu", args, stdout) {
+		return exitOK
+	}
 	o, err := parse(args)
 	if errors.Is(err, errHelp) {
 		fmt.Fprint(stdout, usage)

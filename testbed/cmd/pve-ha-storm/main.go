@@ -15,11 +15,13 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/version"
 	"pveha/testbed/storm"
 )
 
 const usage = `usage: pve-ha-storm [OPTION...]      play random histories
        pve-ha-storm replay FILE...   play histories that were kept, and tell them
+       pve-ha-storm --version
 
 Options:
   --hours N     how long all clusters live together (100)
@@ -58,6 +60,9 @@ type options struct {
 }
 
 func run(args []string, stdout, stderr io.Writer) int {
+	if version.Answer("pve-ha-storm", args, stdout) {
+		return exitOK
+	}
 	if len(args) > 1 && args[0] == "replay" {
 		return replay(args[1:], stdout, stderr)
 	}

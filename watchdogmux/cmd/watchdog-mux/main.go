@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/clock"
 	"pveha/internal/journal"
+	"pveha/internal/version"
 	"pveha/watchdogmux"
 	"pveha/watchdogmux/watchdog"
 	"pveha/watchdogmux/wdconfig"
@@ -17,8 +18,11 @@ import (
 func main() { os.Exit(run()) }
 
 func run() int {
+	if version.Answer("watchdog-mux", os.Args[1:], os.Stdout) {
+		return 0
+	}
 	if len(os.Args) > 1 {
-		fmt.Fprintln(os.Stderr, "usage: watchdog-mux (it takes no arguments)")
+		fmt.Fprintln(os.Stderr, "usage: watchdog-mux [--version]")
 		return 2
 	}
 	// One processor for the clients, one for the journal. More would only use memory on

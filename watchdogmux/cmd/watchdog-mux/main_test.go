@@ -36,9 +36,9 @@ func TestBinaryIsSmallAndStatic(t *testing.T) {
 
 func TestArgumentsAreRefused(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "watchdog-mux")
-	out, err := exec.Command("go", "build", "-o", path, ".").CombinedOutput()
+	out, err := exec.Command("go", "build", "-trimpath", "-o", path, ".").CombinedOutput()
 	require.NoError(t, err, string(out))
 	out, err = exec.Command(path, "--help").CombinedOutput()
 	require.Error(t, err)
-	require.Equal(t, "usage: watchdog-mux (it takes no arguments)\n", string(out))
+	require.Equal(t, "usage: watchdog-mux [--version]\n", string(out))
 }
