@@ -19,6 +19,23 @@ NFPM         := bin/tools/nfpm-$(NFPM_VERSION)
 build: ## build every command into bin/ (the default)
 	$(GO) build -trimpath -o bin/ $(addprefix ./,$(COMMANDS))
 
+PREFIX ?= /usr/local
+BINDIR  = $(DESTDIR)$(PREFIX)/bin
+MANDIR  = $(DESTDIR)$(PREFIX)/share/man/man1
+
+# The simulator gets the name that it has in its package. Root may have no Go, as in
+# 'make && sudo make install': then what was built is installed.
+.PHONY: install
+install: $(if $(shell command -v $(GO)),build) ## install simulator and tester below PREFIX (/usr/local); DESTDIR comes before it
+	mkdir -p "$(BINDIR)" "$(MANDIR)"
+	install -m 755 bin/pve-ha-simulator "$(BINDIR)/pve-ha-go-simulator"
+	install -m 755 $(TESTER) "$(BINDIR)"
+	install -m 644 packaging/man/*.1 "$(MANDIR)"
+
+.PHONY: uninstall
+uninstall: ## remove them again
+	for name in pve-ha-go-simulator pve-ha-tester; do rm -f "$(BINDIR)/$$name" "$(MANDIR)/$$name.1"; done
+
 .PHONY: demo
 demo: build ## simulate a failover; SEED=n and SCENARIO=path choose which
 	$(TESTER) demo $(if $(SEED),--seed $(SEED)) $(DEMOFLAGS) $(SCENARIO)
@@ -80,7 +97,7 @@ deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>
 	GO=$(GO) NFPM=$(NFPM) packaging/build.sh amd64 arm64
 
 .PHONY: package-test
-package-test: $(NFPM) nodes ## test the package on containers with systemd (needs the same as e2e)
+package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e)
 	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging
 	$(call run-clusters,packaging,50m) -test.parallel 64
 

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# build.sh ARCH...: makes dist/pve-ha-go_VERSION_ARCH.deb for each architecture,
-# the same bytes from the same commit wherever it is built. Runs from the root of
-# the repository, and needs Go, git, gzip and nfpm ($NFPM). $MAINTAINER is the contact
-# for the package, as in 'Jane Doe <jane@example.org>'.
+# build.sh ARCH...: makes dist/pve-ha-go_VERSION_ARCH.deb and
+# dist/pve-ha-go-simulator_VERSION_ARCH.deb for each architecture, the same bytes from
+# the same commit wherever they are built. Runs from the root of the repository, and
+# needs Go, git, gzip and nfpm ($NFPM). $MAINTAINER is the contact for the packages, as
+# in 'Jane Doe <jane@example.org>'.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 : "${NFPM:?is to name the program nfpm: run make deb}" "${OUT:=dist}"
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
-VERSION=${VERSION:-$(sed -n '1s/.*(\(.*\)).*/\1/p' packaging/changelog)}
+VERSION=${VERSION:-$(sed -n 's/^var Number = "\(.*\)"$/\1/p' internal/version/version.go)}
 address='^[^][<>@,[:cntrl:]]*[^][<>@,[:cntrl:][:space:]] <[^<>@,[:cntrl:][:space:]]+@[^<>@,[:cntrl:][:space:]]+\.[^<>@,[:cntrl:][:space:]]+>$'
 if [ -z "${MAINTAINER:-}" ]; then
     MAINTAINER='The pveha developers <pveha@localhost>'
@@ -28,23 +29,30 @@ trap 'rm -rf "$STAGE"' EXIT
 # stage ARCH creates all files that are not in the repository.
 stage() {
     rm -rf "$STAGE"
-    mkdir -p "$STAGE"/{sbin,libexec,docs,man8}
-    local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -buildvcs=false -trimpath -ldflags '-s -w -buildid=')
+    mkdir -p "$STAGE"/{bin,sbin,libexec,docs,man1,man8}
+    local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -buildvcs=false -trimpath
+        -ldflags "-s -w -buildid= -X pveha/internal/version.Number=$VERSION")
     "${build[@]}" -o "$STAGE/libexec/" ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm ./hactl/cmd/ha-manager ./watchdogmux/cmd/watchdog-mux
     "${build[@]}" -o "$STAGE/sbin/" ./packaging/cmd/pve-ha-switch
+    "${build[@]}" -o "$STAGE/bin/" ./sim/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
+    mv "$STAGE"/bin/pve-ha-{,go-}simulator # the package of the Perl stack has the first name
     cp lrm/agent/action/guest-action node/notify/helper/notify "$STAGE/libexec/"
-    "${GO:-go}" run ./hactl/cmd/ha-manager-docs "$STAGE/docs"
+    "${GO:-go}" run -trimpath ./hactl/cmd/ha-manager-docs "$STAGE/docs"
     cp packaging/man/pve-ha-{crm,lrm}.8 "$STAGE/docs/"
     cp packaging/man/{pve-ha-switch,watchdog-mux}.8 "$STAGE/man8/"
+    cp packaging/man/*.1 "$STAGE/man1/"
     cat packaging/copyright LICENSE >"$STAGE/copyright"
     cp packaging/changelog "$STAGE/changelog"
-    compress "$STAGE"/docs/*.[18] "$STAGE"/man8/* "$STAGE/changelog"
+    compress "$STAGE"/docs/*.[18] "$STAGE"/man[18]/* "$STAGE/changelog"
 }
 
 mkdir -p "$OUT"
 for ARCH in "$@"; do
     export ARCH
     stage "$ARCH"
-    "$NFPM" package --config packaging/nfpm.yaml --packager deb --target "$OUT/pve-ha-go_${VERSION}_$ARCH.deb" >&2
-    echo "$OUT/pve-ha-go_${VERSION}_$ARCH.deb"
+    for part in '' -simulator; do
+        deb=$OUT/pve-ha-go${part}_${VERSION}_$ARCH.deb
+        "$NFPM" package --config "packaging/nfpm$part.yaml" --packager deb --target "$deb" >&2
+        echo "$deb"
+    done
 done

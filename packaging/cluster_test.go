@@ -20,6 +20,21 @@ type cluster struct {
 	places map[string]string // guest: its node
 }
 
+// bootCluster boots nodes without any package.
+func bootCluster(t *testing.T, nodes []string) *cluster {
+	t.Helper()
+	inner, err := lab.Boot(t.Name(), nodes, t.Logf)
+	require.NoError(t, err)
+	c := &cluster{Cluster: inner, t: t}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(c.Report())
+		}
+		require.NoError(t, c.Close())
+	})
+	return c
+}
+
 // newCluster boots nodes, installs the stand-in on them, and starts the guests.
 func newCluster(t *testing.T, nodes []string, places map[string]string) *cluster {
 	t.Helper()
@@ -30,15 +45,8 @@ func newCluster(t *testing.T, nodes []string, places map[string]string) *cluster
 // pve-manager that the nodes publish.
 func newClusterWith(t *testing.T, perl, manager string, nodes []string, places map[string]string) *cluster {
 	t.Helper()
-	inner, err := lab.Boot(t.Name(), nodes, t.Logf)
-	require.NoError(t, err)
-	c := &cluster{Cluster: inner, t: t, places: places}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(c.Report())
-		}
-		require.NoError(t, c.Close())
-	})
+	c := bootCluster(t, nodes)
+	c.places = places
 	files := c.Files.Node(nodes[0])
 	c.eventually("quorum", func() (bool, error) { return files.Quorate(), nil })
 	for _, n := range nodes {

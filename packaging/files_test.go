@@ -19,9 +19,16 @@ import (
 // maxProgram is how large a program may be, in bytes.
 const maxProgram = 15 << 20
 
-var packagePrograms = []string{
-	"usr/sbin/pve-ha-switch",
-	"usr/libexec/pveha/ha-manager", "usr/libexec/pveha/pve-ha-crm", "usr/libexec/pveha/pve-ha-lrm", "usr/libexec/pveha/watchdog-mux",
+// packages are the programs of each package, and the beginning of its golden file's name.
+var packages = map[string]struct {
+	golden   string
+	programs []string
+}{
+	"pve-ha-go": {"contents-", []string{
+		"usr/sbin/pve-ha-switch",
+		"usr/libexec/pveha/ha-manager", "usr/libexec/pveha/pve-ha-crm", "usr/libexec/pveha/pve-ha-lrm", "usr/libexec/pveha/watchdog-mux",
+	}},
+	"pve-ha-go-simulator": {"contents-simulator-", []string{"usr/bin/pve-ha-go-simulator", "usr/bin/pve-ha-tester"}},
 }
 
 var machines = map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
@@ -39,26 +46,28 @@ func TestTwoBuildsAreEqual(t *testing.T) {
 	}
 	require.NoError(t, buildOurs(second, firstOurs, "arm64", "amd64"))
 	for architecture := range machines {
-		name := "pve-ha-go_" + firstOurs + "_" + architecture + ".deb"
-		one, err := os.ReadFile(filepath.Join(first, name))
-		require.NoError(t, err)
-		two, err := os.ReadFile(filepath.Join(second, name))
-		require.NoError(t, err)
-		require.True(t, string(one) == string(two), "%s differs", name)
-		t.Logf("MEASURED %s: %d bytes", name, len(one))
-		checkPrograms(t, filepath.Join(first, name), architecture)
-		checkContents(t, filepath.Join(first, name), architecture)
+		for pkg, has := range packages {
+			name := pkg + "_" + firstOurs + "_" + architecture + ".deb"
+			one, err := os.ReadFile(filepath.Join(first, name))
+			require.NoError(t, err)
+			two, err := os.ReadFile(filepath.Join(second, name))
+			require.NoError(t, err)
+			require.True(t, string(one) == string(two), "%s differs", name)
+			t.Logf("MEASURED %s: %d bytes", name, len(one))
+			checkPrograms(t, filepath.Join(first, name), architecture, has.programs)
+			checkContents(t, filepath.Join(first, name), has.golden+architecture)
+		}
 	}
 }
 
 // checkPrograms checks that the programs of a package are static, stripped, small, and
 // of the right architecture.
-func checkPrograms(t *testing.T, deb, architecture string) {
+func checkPrograms(t *testing.T, deb, architecture string, programs []string) {
 	t.Helper()
 	dir := t.TempDir()
 	out, err := exec.Command("dpkg-deb", "-x", deb, dir).CombinedOutput()
 	require.NoError(t, err, string(out))
-	for _, name := range packagePrograms {
+	for _, name := range programs {
 		checkProgram(t, filepath.Join(dir, name), architecture)
 	}
 }
@@ -86,7 +95,7 @@ func checkProgram(t *testing.T, path, architecture string) {
 
 // checkContents compares the list of files, with their modes, and the metadata of the
 // package.
-func checkContents(t *testing.T, deb, architecture string) {
+func checkContents(t *testing.T, deb, name string) {
 	t.Helper()
 	out, err := exec.Command("dpkg-deb", "-c", deb).Output()
 	require.NoError(t, err)
@@ -97,5 +106,5 @@ func checkContents(t *testing.T, deb, architecture string) {
 	}
 	control, err := exec.Command("dpkg-deb", "-f", deb, "Package", "Architecture", "Maintainer", "Depends", "Conflicts").Output()
 	require.NoError(t, err)
-	golden.Golden(t, filepath.Join("testdata", "contents-"+architecture+".golden"), append(control, list.String()...))
+	golden.Golden(t, filepath.Join("testdata", name+".golden"), append(control, list.String()...))
 }

@@ -17,7 +17,7 @@ func TestManPagesRenderWithoutWarnings(t *testing.T) {
 		}
 		t.Skip(err)
 	}
-	pages, err := filepath.Glob("man/*.8")
+	pages, err := filepath.Glob("man/*.[18]")
 	require.NoError(t, err)
 	require.NotEmpty(t, pages)
 	for _, page := range pages {
