@@ -15,6 +15,7 @@ import (
 
 	"pveha/compat/scenarios"
 	"pveha/sim"
+	"pveha/testbed/kit/released"
 )
 
 // speed sets the speed of the simulation on the page.
@@ -253,4 +254,16 @@ func TestPersonMakesAPowerBoardLie(t *testing.T) {
 	value[bool](p, `document.querySelector('#sheet').close(), true`)
 	p.click("#tab-log")
 	p.stepUntil(`document.querySelector('#log').innerText.includes('but the node is still on')`)
+}
+
+func TestThePageNamesASessionOfAnEarlierRelease(t *testing.T) {
+	browser := newBrowser(t)
+	released.Folders(t, "simulator/decided-otherwise", func(t *testing.T, dir string) {
+		s := serve(t, dir)
+		p := browser.visit(t, s.address, 1280, 720)
+		p.waitFor(`document.body.innerText.includes('begun with an earlier release')`)
+		p.picture("earlier")
+		require.NoError(t, s.Back(1))
+		p.waitFor(`document.querySelector('#notes').hidden`)
+	})
 }

@@ -5,5 +5,6 @@
 //
 // A session consists of a start, which is the files of a scenario, and of the actions
 // since then with their times. Together they are a scenario again: the recording, which
-// pve-ha-tester replays byte for byte. Opening a session replays it as well.
+// pve-ha-tester replays byte for byte. Opening a session replays it as well, with the
+// decisions of today's release.
 package playground

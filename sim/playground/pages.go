@@ -30,6 +30,7 @@ type beginning struct {
 	Base   *Frame   `json:"base"`
 	Frames []*Frame `json:"frames"`
 	Clock  Clock    `json:"clock"`
+	Notes  []string `json:"notes,omitempty"` // about the whole session
 }
 
 // watch adds a page. Its first event has the complete history.
@@ -51,7 +52,7 @@ func (s *Session) unwatch(p *page) {
 func (s *Session) beginning() event {
 	s.tick()
 	h := s.play.history
-	return event{eventStart, encode(beginning{Base: h.base.whole(), Frames: h.frames, Clock: s.clock})}
+	return event{eventStart, encode(beginning{Base: h.base.whole(), Frames: h.frames, Clock: s.clock, Notes: s.notes})}
 }
 
 // encode cannot fail, because pages only receive text and numbers.

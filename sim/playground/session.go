@@ -11,6 +11,7 @@ import (
 
 	"pveha/crm"
 	"pveha/internal/ha"
+	"pveha/internal/version"
 	"pveha/sim"
 )
 
@@ -45,6 +46,7 @@ type Session struct {
 	mu    sync.Mutex
 	store *store
 	play  *play
+	notes []string // about a session that another release began
 	clock Clock
 	since time.Time // real time at which clock.Time was
 	wake  chan struct{}
@@ -91,7 +93,12 @@ func (s *Session) open() error {
 	if n := len(k.actions); n > 0 { // it may have been saved before the clock was
 		k.at.Rounds = max(k.at.Rounds, k.actions[n-1].Rounds)
 	}
-	if err := p.replay(k.actions, k.at.Rounds); err != nil {
+	if k.release == version.Number {
+		err = p.replay(k.actions, k.at.Rounds)
+	} else {
+		s.notes, err = p.replayOfAnother(k.release, k.actions, k.at.Rounds)
+	}
+	if err != nil {
 		return fmt.Errorf("%s/%s: %w", folderSession, nameJournal, err)
 	}
 	if err := s.store.resume(k.journal); err != nil {
@@ -118,7 +125,7 @@ func (s *Session) begin(start Files, actions []Action, rounds int) error {
 	if err := s.store.begin(start, actions, at); err != nil {
 		return fmt.Errorf("cannot keep the session: %w", err)
 	}
-	s.play, s.since = p, s.now()
+	s.play, s.since, s.notes = p, s.now(), nil
 	s.clock.Time, s.clock.Over, s.clock.Unkept = s.within(0), "", ""
 	return nil
 }

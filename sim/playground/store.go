@@ -10,6 +10,8 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"pveha/internal/version"
 )
 
 // Names in the folder of a session. Nothing else in the folder is ever written.
@@ -20,6 +22,7 @@ const (
 	nameStart        = "start.txtar"
 	nameJournal      = "journal"
 	nameClock        = "clock"
+	nameRelease      = "release" // the version that began the session; 0.9.0 did not write it
 )
 
 // storeVersion is the format version of a saved session.
@@ -75,7 +78,8 @@ type kept struct {
 	start   Files // nil: none
 	actions []Action
 	at      saved
-	journal int64 // length of the journal up to its last complete line
+	release string // that began it; "": not known
+	journal int64  // length of the journal up to its last complete line
 }
 
 // read reads the session in the folder.
@@ -110,6 +114,10 @@ func (s *store) read() (k kept, err error) {
 	if err != nil {
 		return k, fmt.Errorf("%s/%s: %w", folder, nameClock, err)
 	}
+	if data, err = s.root.ReadFile(folder + "/" + nameRelease); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return k, err
+	}
+	k.release = string(bytes.TrimSpace(data))
 	return k, nil
 }
 
@@ -172,7 +180,9 @@ func (s *store) begin(start Files, actions []Action, at saved) error {
 	if err := s.root.Mkdir(folderNew+".tmp", 0o755); err != nil {
 		return err
 	}
-	for name, data := range map[string][]byte{nameStart: archive, nameJournal: journal.Bytes(), nameClock: at.encode()} {
+	for name, data := range map[string][]byte{
+		nameStart: archive, nameJournal: journal.Bytes(), nameClock: at.encode(), nameRelease: []byte(version.Number + "\n"),
+	} {
 		if err := s.writeSynced(folderNew+".tmp/"+name, data); err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ var commands = []pattern{"*/cmd/..."}
 var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "lrm/pve", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
-	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/sample", "testbed/kit/systemdtest",
+	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
 	"testbed/envtest", "testbed/nodes",
 }
 

@@ -125,6 +125,8 @@ function connect() {
     told.clear();
     setClock(d.clock);
     $('offline').hidden = true;
+    $('notes').hidden = !d.notes;
+    $('notestext').textContent = d.notes?.join(' ') ?? '';
     app.live();
   });
   source.addEventListener('frame', (e) => {

@@ -1,0 +1,42 @@
+package worker
+
+import (
+	"encoding/json"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm"
+	"pveha/testbed/kit/released"
+)
+
+// After an upgrade, the daemon finds the records of the release before.
+func TestReleasedRecords(t *testing.T) {
+	released.Folders(t, "workers", func(t *testing.T, dir string) {
+		stored := records(t, dir)
+		for _, number := range stored {
+			data, err := os.ReadFile(recordFile(dir, number))
+			require.NoError(t, err)
+			r, err := readRecord(recordFile(dir, number))
+			require.NoError(t, err)
+			again, err := json.Marshal(r)
+			require.NoError(t, err)
+			released.Whole(t, data, again)
+		}
+
+		p, log := open(t, dir)
+		require.Len(t, p.Adopted(), len(stored))
+		results := map[ha.SID]lrm.Outcome{}
+		for _, f := range p.Finished() {
+			results[f.SID] = f.Result
+		}
+		require.Len(t, results, len(stored))
+		require.Equal(t, lrm.Outcome{}, results["vm:100"])
+		require.Equal(t, lrm.Outcome{Code: ha.ExitError}, results["ct:200"])
+		require.Equal(t, ha.ExitNotRun, results["vm:101"].Code)
+		require.Error(t, results["vm:101"].Err)
+		require.Empty(t, log.all())
+	})
+}

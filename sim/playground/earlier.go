@@ -1,0 +1,56 @@
+package playground
+
+import (
+	"fmt"
+
+	"pveha/internal/version"
+)
+
+// A folder has the commands of a session and not their results, so a release that opens
+// it makes its own decisions. If another release has written it, a node may now be up
+// that was down: then a round takes another second, or a command is not possible.
+
+// maxLeftOut is how many commands that were left out the page names.
+const maxLeftOut = 5
+
+// replayOfAnother is replay for the actions of another release, "" for one that did not
+// record itself. Each command runs as close to its time as it can, or is left out. It
+// returns what the page has to say about that.
+func (p *play) replayOfAnother(release string, actions []Action, rounds int) (notes []string, err error) {
+	by := "an earlier release"
+	if release != "" {
+		by = "release " + release
+	}
+	notes = []string{fmt.Sprintf(
+		"This session was begun with %s. It was played again with the decisions of %s, so it may differ from what you saw then.", by, version.Number)}
+	leftOut := 0
+	for _, a := range actions {
+		commands, err := parseCommands(a.Commands)
+		if err != nil {
+			return nil, fmt.Errorf("commands at %d after %d rounds: %w", a.At, a.Rounds, err)
+		}
+		if err := p.forwardUnlessHalted(a.Rounds); err != nil {
+			return nil, err
+		}
+		for i := range commands {
+			if done, err := p.execute(a.At, commands[i:i+1]); done == 0 {
+				if leftOut++; leftOut <= maxLeftOut {
+					notes = append(notes, fmt.Sprintf("Left out at %d s: %v.", a.At, err))
+				}
+			}
+		}
+		p.history.add(p.frame())
+	}
+	if leftOut > maxLeftOut {
+		notes = append(notes, fmt.Sprintf("%d more commands were left out.", leftOut-maxLeftOut))
+	}
+	return notes, p.forwardUnlessHalted(rounds)
+}
+
+// forwardUnlessHalted is forward, but accepts a simulation that ends before that round.
+func (p *play) forwardUnlessHalted(rounds int) error {
+	if err := p.forward(rounds); err != nil && p.halted == "" && p.cluster.Now() < p.limit {
+		return err
+	}
+	return nil
+}

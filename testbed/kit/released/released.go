@@ -1,0 +1,86 @@
+// Package released is the test kit for the two promises to users: a program that was
+// written against a release keeps working, and what a release stored opens whole.
+//
+// testdata has a folder for each format version: v1 for commit 07a80df, and v2 for
+// b2b34f8, which is 0.9.0. Records were written by the code of that commit; settings,
+// calls and requests were accepted by it. Nothing in these folders is ever changed, and
+// -update does not touch them. The tests are in the packages that read the data, in files
+// named released_test.go.
+package released
+
+import (
+	"embed"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+//go:embed testdata
+var data embed.FS
+
+// each runs a subtest for everything that matches the pattern in the folder of any version.
+func each(t *testing.T, pattern string, test func(t *testing.T, name string)) {
+	t.Helper()
+	names, err := fs.Glob(data, path.Join("testdata", "*", pattern))
+	require.NoError(t, err)
+	require.NotEmpty(t, names, "no release has %s", pattern)
+	for _, name := range names {
+		t.Run(strings.TrimPrefix(name, "testdata/"), func(t *testing.T) { test(t, name) })
+	}
+}
+
+// Files runs a subtest with each file that matches the pattern.
+func Files(t *testing.T, pattern string, test func(t *testing.T, stored []byte)) {
+	t.Helper()
+	each(t, pattern, func(t *testing.T, name string) {
+		stored, err := data.ReadFile(name)
+		require.NoError(t, err)
+		test(t, stored)
+	})
+}
+
+// Folders runs a subtest with a copy of each folder that matches the pattern.
+func Folders(t *testing.T, pattern string, test func(t *testing.T, dir string)) {
+	t.Helper()
+	each(t, pattern, func(t *testing.T, name string) {
+		folder, err := fs.Sub(data, name)
+		require.NoError(t, err)
+		dir := t.TempDir()
+		require.NoError(t, os.CopyFS(dir, folder))
+		test(t, dir)
+	})
+}
+
+// Lines returns the lines of a text that are neither empty nor comments.
+func Lines(text []byte) []string {
+	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
+}
+
+// recordVariable is the environment variable with the absolute path of the folder of a new
+// release. Offered writes today's lists there.
+const recordVariable = "PVEHA_RELEASE"
+
+// Offered fails the test for each line in a release's list that today's list lacks.
+func Offered(t *testing.T, list string, today []string) {
+	t.Helper()
+	if dir := os.Getenv(recordVariable); dir != "" {
+		text := strings.Join(slices.Compact(slices.Sorted(slices.Values(today))), "\n") + "\n"
+		require.NoError(t, os.WriteFile(filepath.Join(dir, list), []byte(text), 0o644))
+	}
+	Files(t, list, func(t *testing.T, stored []byte) {
+		for _, line := range missing(Lines(stored), today) {
+			t.Errorf("was released, and is gone or has changed: %s", line)
+		}
+	})
+}
+
+// missing returns the lines that are not among today's.
+func missing(then, today []string) []string {
+	return slices.DeleteFunc(slices.Clone(then), func(line string) bool { return slices.Contains(today, line) })
+}

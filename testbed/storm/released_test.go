@@ -1,0 +1,22 @@
+package storm
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/kit/released"
+)
+
+// Whether a history breaks an invariant depends on today's daemons, and is no promise.
+func TestReleasedHistories(t *testing.T) {
+	released.Files(t, "storm/*.storm", func(t *testing.T, stored []byte) {
+		h, err := Decode(bytes.NewReader(stored))
+		require.NoError(t, err)
+		var again bytes.Buffer
+		require.NoError(t, h.Encode(&again))
+		require.Subset(t, released.Lines(again.Bytes()), released.Lines(stored))
+		require.Contains(t, run(t, h).Story(), h.Events[0].String())
+	})
+}
