@@ -18,7 +18,7 @@ ha\-manager \- Proxmox VE HA manager command line
 .I COMMAND
 .RI [ ARGUMENTS ]
 .RI [ OPTIONS ]
-.br
+.PP
 .B ha\-manager \-\-version
 .SH DESCRIPTION
 .B ha\-manager
