@@ -303,7 +303,11 @@ func (r *reference) checkGoTest(words []string) string {
 			continue
 		}
 		wanted := regexp.MustCompile(name)
-		if !slices.ContainsFunc(r.functions[folder], func(f string) bool { return strings.HasPrefix(f, kind) && wanted.MatchString(f) }) {
+		functions := r.functions[folder]
+		if folder == "..." {
+			functions = slices.Concat(slices.Collect(maps.Values(r.functions))...)
+		}
+		if !slices.ContainsFunc(functions, func(f string) bool { return strings.HasPrefix(f, kind) && wanted.MatchString(f) }) {
 			return fmt.Sprintf("no %s of %s matches '%s'", strings.ToLower(kind), folder, name)
 		}
 	}
@@ -364,6 +368,8 @@ func TestCheckDocuments(t *testing.T) {
 		"`TestRound`":                            "",
 		"`TestNone`":                             "README.md:1: there is no TestNone",
 		"`X=1 go test -run none -bench R ./crm`": "",
+		"`go test -run Round ./...`":             "",
+		"`go test -run None ./...`":              "README.md:1: no test of ... matches 'None'",
 		"`go test -bench None ./crm`":            "README.md:1: no benchmark of crm matches 'None'",
 		"`pve-ha-crm: lost lock of node 'a' - because`": "",
 		"`pve-ha-crm: lost lock`":                       "README.md:1: no daemon says 'lost lock'",
