@@ -55,9 +55,10 @@ const reportTime = 2 * time.Minute
 
 // reportBeforeTimeout prints the report of every cluster that is left shortly before
 // -timeout, and fails. That limit ends the process without any clean-up of its tests.
+// It does not apply to benchmarks.
 func (l *Lab) reportBeforeTimeout() {
 	limit, err := time.ParseDuration(flag.Lookup("test.timeout").Value.String())
-	if err != nil || limit <= reportTime {
+	if err != nil || limit <= reportTime || flag.Lookup("test.bench").Value.String() != "" {
 		return
 	}
 	time.AfterFunc(limit-reportTime, func() {
