@@ -52,6 +52,8 @@ func (r *round) obey(cmd ha.Command, line string) {
 		r.requestDisarm(cmd.Mode)
 	case ha.CommandArm:
 		r.arm()
+	case ha.CommandConfirm:
+		r.confirm(cmd.Node, cmd.Confirmation, line)
 	}
 }
 

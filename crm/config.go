@@ -87,9 +87,6 @@ func (r *round) syncServices() error {
 			return err
 		}
 		r.services[sid], r.sorted = s.ServiceStatus, nil
-		if r.nodes.Operational(cfg.Node) { // a guest of a dead node is added to have it recovered
-			r.handOver(cfg.Node)
-		}
 	}
 	// In reverse order, as in the only recorded log with two of them. The Perl
 	// stack uses the order of a hash, which differs between its runs.

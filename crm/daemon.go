@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"maps"
 
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
@@ -255,7 +254,6 @@ func (c *CRM) takeOver() (*Manager, error) {
 	m.fencing.returned, m.prover = c.returned, c.prover
 	if c.env.Monotonic()-c.seenUpdated <= maxSeenGap {
 		m.nodes.Remember(c.seen)
-		m.fencing.seenBefore = maps.Clone(c.seen)
 	}
 	return m, nil
 }

@@ -61,6 +61,7 @@ func (r *round) arm() {
 	if d.Mode == ha.DisarmIgnore {
 		r.followManualMoves()
 	}
+	r.renewOrders()
 	r.status.Disarm = nil
 }
 
@@ -111,6 +112,7 @@ func (r *round) disarm() (done bool, err error) {
 	}
 	// It stays disarmed: an LRM that comes back disarms by itself.
 	r.fullyDisarmed = d.State == ha.Disarmed
+	r.reportWaiting()
 	return true, r.writeStatus()
 }
 

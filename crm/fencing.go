@@ -1,53 +1,22 @@
 package crm
 
 import (
-	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
 // fencing is what the master knows about the death of nodes.
 type fencing struct {
 	masterSince ha.Epoch            // when this master took over
-	seenBefore  nodestate.Sightings // when nodes were online last before that
 	since       map[string]ha.Epoch // when this master began to fence a node
 	returned    map[string]bool     // shared with the CRM, see CRM.returned
+	switching   map[string]bool     // the devices of a node are at work for a service that is not guarded
+	retryAt     map[string]ha.Epoch // when they are tried again
 }
 
-// lost reports whether the services of a node have to be fenced and recovered: the
-// node has been offline for long enough, and its agent lock can prove that it is
-// dead. The first call for a node starts its fence delay.
-//
-// The lock proves nothing when the LRM of the node released it to disarm and has not
-// come back since. No watchdog resets that node, so its guests may still run, and a
-// second start elsewhere would corrupt their disks. The same is true when the LRM
-// died or hung without its lock, or had not taken it yet for a guest that may run.
+// lost reports whether a node has been offline for long enough to be fenced. The first call
+// for a node starts its fence delay.
 func (r *round) lost(node string) bool {
-	subject := "the loss of " + node
-	if !r.nodes.OfflineForLongOrStartClock(node) && !r.lostEarly(node) || r.isBack(node) {
-		delete(r.logged.problems, subject)
-		return false
-	}
-	why := "was disarmed"
-	switch mode := r.modes[node]; {
-	case !r.native():
-		return true
-	case mode == ha.ModeUnknown: // the status of its LRM cannot be read, see lastMode
-		why = "may have been disarmed"
-	case mode == ha.ModeDisarm:
-	case r.lrm(node).unguarded:
-		why = "its LRM had died without its lock"
-	case r.lrm(node).gotGuest:
-		why = "its LRM did not have its lock yet"
-	default:
-		return true
-	}
-	if r.logged.problems[subject] == "" { // once, even if the reason changes
-		r.logProblem(subject, ha.Entry{
-			Level: ha.LevelWarning, Node: node,
-			Text: "node '" + node + "' is lost, but " + why + ": its services may still run, and are not recovered until it is back",
-		})
-	}
-	return false
+	return (r.nodes.OfflineForLongOrStartClock(node) || r.lostEarly(node)) && !r.isBack(node)
 }
 
 // isBack reports whether a node has joined again since this round read the members. A round

@@ -75,6 +75,7 @@ var Lifecycle = []Edge{
 
 	{From: ha.Freeze, To: ha.Started, Why: "its LRM is active again, wanted started"},
 	{From: ha.Freeze, To: ha.RequestStop, Why: "its LRM is active again, no longer wanted started"},
+	{From: ha.Freeze, To: ha.Fence, Why: "its node is lost, and proven to be off"},
 
 	{From: ha.Error, To: ha.Stopped, Why: "disabled by a person"},
 	{From: ha.Error, To: ha.Fence, Why: "found on the wrong node when that node was already lost"},
@@ -109,9 +110,9 @@ func onNode(node string) param         { return param{"node", node} }
 func toTarget(node string) param       { return param{"target", node} }
 func withTimeout(seconds string) param { return param{"timeout", seconds} }
 
-// move changes the state of a service. It keeps only its node, failed nodes and
-// maintenance node, and sets what the params give, which must be in the order of
-// their keys.
+// move changes the state of a service. It keeps only its node, failed nodes,
+// maintenance node and guard, and sets what the params give, which must be in the
+// order of their keys.
 func (s *service) move(to ha.ServiceState, ps ...param) error {
 	from := s.State
 	next := ha.ServiceStatus{
@@ -132,6 +133,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 		}
 		shown = append(shown, p.key+" = "+p.value)
 	}
+	next.Guarded = s.staysGuarded(&next)
 	if err := s.enter(next); err != nil {
 		return err
 	}

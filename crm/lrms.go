@@ -22,8 +22,6 @@ type lrm struct {
 	promise    ha.Epoch   // in the status, see [ha.LRMStatus]
 	mode       ha.LRMMode // as read last, "" for never
 	unreadable bool       // its status could not be read the last time
-	unguarded  bool       // no watchdog resets its node, see watchUnguarded
-	gotGuest   bool       // it still waits for its lock, and a guest may run there, see handOver
 }
 
 // lrm returns what is known of the LRM of a node.
@@ -38,7 +36,7 @@ func (m *Manager) lrm(node string) *lrm {
 
 // readLRMs reads the results and modes of the LRMs of all known nodes.
 func (r *round) readLRMs() error {
-	r.results, r.modes, r.waiting = map[string]ha.Result{}, map[string]ha.LRMMode{}, map[string]bool{}
+	r.results, r.modes, r.statuses = map[string]ha.Result{}, map[string]ha.LRMMode{}, map[string]*ha.LRMStatus{}
 	for _, node := range r.nodes.Nodes() {
 		status, err := r.readLRM(node)
 		if err != nil {
@@ -46,11 +44,10 @@ func (r *round) readLRMs() error {
 		}
 		r.lock.Progress()
 		if status == nil {
-			r.modes[node], r.waiting[node] = r.lastMode(node), true
+			r.modes[node] = r.lastMode(node)
 			continue
 		}
-		r.modes[node] = status.Mode
-		r.waiting[node] = status.State == ha.LRMWaitForAgentLock
+		r.modes[node], r.statuses[node] = status.Mode, status
 		if status.Mode == "" {
 			r.modes[node] = ha.ModeActive
 		}
@@ -138,36 +135,6 @@ func (m *Manager) silent(node string) bool {
 	}
 	l := m.lrm(node)
 	return !l.known || l.unreadable || l.readAt-l.changedAt > SilentAfter
-}
-
-// watchUnguarded marks nodes whose LRM fell silent while it had no lock, and so no
-// watchdog. A VM may have moved there while running, before the silence was noticed.
-// It goes on running when the node is cut off. The agent lock of that node is always
-// free, and proves nothing.
-func (r *round) watchUnguarded() {
-	for node, withoutLock := range r.waiting {
-		l := r.lrm(node)
-		disarmed := r.modes[node] == ha.ModeDisarm // its guests run on, and it will take them back
-		l.gotGuest = (l.gotGuest || disarmed) && withoutLock && ha.CountActiveServices(r.services, node) > 0
-		seen, known := r.fencing.seenBefore[node]
-		diedBefore := known && seen-l.changedAt > SilentAfter // under the last master
-		switch {
-		case l.unreadable: // the file does not tell whether it has the lock
-		case !r.silent(node):
-			l.unguarded = false
-		case withoutLock && (r.nodes.Online(node) || diedBefore):
-			l.unguarded = true
-		}
-	}
-}
-
-// handOver notes that the LRM of a node gets a guest that may be running already: one that
-// was migrated there, unfrozen, or added to HA. An LRM of the Perl stack takes its lock and
-// opens its watchdog only after that. Until its status says so, its free lock proves nothing.
-func (r *round) handOver(node string) {
-	if r.waiting[node] {
-		r.lrm(node).gotGuest = true
-	}
 }
 
 // targets returns the nodes that can take a service which is on the node current.

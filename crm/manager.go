@@ -60,10 +60,15 @@ func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
 		written:   writtenStatus{nodes: old.NodeStatus, locked: map[string]bool{}},
 		recovered: map[ha.SID]bool{},
 		lrms:      map[string]*lrm{},
-		fencing:   fencing{masterSince: env.Monotonic(), since: map[string]ha.Epoch{}},
-		prover:    newProver(env),
-		groups:    groupMigration{wait: groupFirstTry},
-		logged:    logged{complaints: complaints{}, problems: map[string]string{}},
+		fencing: fencing{
+			masterSince: env.Monotonic(), since: map[string]ha.Epoch{}, switching: map[string]bool{}, retryAt: map[string]ha.Epoch{},
+		},
+		prover: newProver(env),
+		groups: groupMigration{wait: groupFirstTry},
+		logged: logged{complaints: complaints{}, problems: map[string]string{}},
+	}
+	if cfg.native() {
+		m.status.Proofs = old.Proofs
 	}
 	if m.services == nil {
 		m.services = map[ha.SID]*ha.ServiceStatus{}

@@ -21,8 +21,11 @@ func (r *round) agentLockHolder(node string) holder {
 }
 
 // lostEarly reports whether a node is to be fenced before the usual delay is over, because
-// it is dead by its promise, or has fence devices.
+// it is dead by its promise or by the word of a person, or has fence devices.
 func (r *round) lostEarly(node string) bool {
+	if r.confirmed(node) {
+		return true
+	}
 	if _, absent := r.prover.watch.Absent(node); !absent || r.nodes.Online(node) {
 		return false
 	}
@@ -34,7 +37,13 @@ func (r *round) lostEarly(node string) bool {
 // ends with the agent lock in the hands of the master; proveDead reports whether it is.
 func (r *round) proveDead(node string) (proven bool) {
 	h := r.agentLockHolder(node)
-	switch devices := r.switchOff(h); {
+	devices := fence.Failed
+	if !r.confirmed(node) {
+		devices = r.switchOff(h)
+	}
+	switch {
+	case r.confirmed(node):
+		proven = r.breakAgentLock(h, fence.ByPerson)
 	case h.plan.NeedsBoth() && devices == fence.Pending:
 		return false
 	case h.plan.OffSuffices && devices == fence.Confirmed:
@@ -82,9 +91,10 @@ func (r *round) breakAgentLock(h holder, proof fence.Proof) bool {
 // anything newer. The write at the end of the round logs an error.
 func (r *round) announceFence() bool { return r.lock.Confirm() && r.writeStatus() == nil }
 
-// fences reports whether a node is in state fence, here or in the written status.
+// fences reports whether a node is in state fence, here or in the written status, or is
+// being switched off for a service that is not guarded.
 func (m *Manager) fences(node string) bool {
-	return m.nodes.State(node) == ha.NodeFence || m.written.nodes[node] == ha.NodeFence
+	return m.nodes.State(node) == ha.NodeFence || m.written.nodes[node] == ha.NodeFence || m.fencing.switching[node]
 }
 
 // inheritRecords returns the fence records of the last master. Its agents ended with it.

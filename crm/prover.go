@@ -80,10 +80,15 @@ func (p *prover) promiseRanOut(h holder) bool {
 	return h.lostWith && h.plan.Silence > 0 && p.reached(h.lock.Since+h.plan.Silence)
 }
 
+// devicesSoon reports whether the holder has devices, and their delay is not over yet.
+func (p *prover) devicesSoon(h holder) bool {
+	since, absent := p.watch.Absent(h.node)
+	return len(h.plan.Levels) > 0 && absent && !p.reached(since+p.config.DeviceDelay(h.lostWith && h.active))
+}
+
 // devicesDue reports whether the holder is to be switched off now.
 func (p *prover) devicesDue(h holder, records map[string]ha.FenceRecord) bool {
-	since, absent := p.watch.Absent(h.node)
-	if len(h.plan.Levels) == 0 || !absent || !p.reached(since+p.config.DeviceDelay(h.lostWith && h.active)) {
+	if _, absent := p.watch.Absent(h.node); len(h.plan.Levels) == 0 || !absent || p.devicesSoon(h) {
 		return false
 	}
 	brake := p.config.Brake(h.node, p.watch, records)

@@ -19,6 +19,12 @@ func (s *service) stepRecovery() error {
 		s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, fenced, s.config.Node)
 		return s.move(s.wanted(), onNode(s.config.Node))
 	}
+	if !s.provable() { // the one check that every theft of a configuration has to pass
+		if s.members[fenced].Online {
+			return s.move(s.wanted()) // the guest may run there, so it stays
+		}
+		return nil
+	}
 	node := s.choose(best)
 	if node == "" {
 		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)
@@ -47,12 +53,15 @@ func (s *service) stepRecovery() error {
 		cfg.Node = node
 		s.configured[s.sid] = cfg
 	}
-	return s.move(s.wanted(), onNode(node))
+	return s.place(node)
 }
 
 // moveGuest moves the guest's configuration from the fenced node to another,
 // without the locks that would prevent its start there.
 func (s *service) moveGuest(from, to string) error {
+	if s.lock.Progress(); s.native() && s.lock.Lapsed() {
+		return errLockLost // another master may know better
+	}
 	lock, err := s.env.RemoveLocks(s.sid, removableLocks, from)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package crm
 import (
 	"slices"
 
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -15,9 +16,13 @@ type round struct {
 	extra bool     // an event brought it, see Manager.ExtraRound
 	began ha.Epoch // by the monotonic clock
 
-	modes   map[string]ha.LRMMode // of the LRMs, by node
-	waiting map[string]bool       // nodes whose LRM waits for its lock, or cannot be asked
-	results map[string]ha.Result  // of all LRMs, by the UID of the order
+	members  map[string]nodestate.Member
+	statuses map[string]*ha.LRMStatus // of the LRMs, by node; nil if it cannot be read
+	modes    map[string]ha.LRMMode    // of the LRMs, by node
+	results  map[string]ha.Result     // of all LRMs, by the UID of the order
+
+	off      map[string]fence.Outcome // by node, see proveOff
+	unproven map[ha.SID]bool          // services for which there is no proof
 
 	configured map[ha.SID]ha.ServiceConfig
 	usage      usage.Usage     // of the nodes that are online
@@ -48,6 +53,7 @@ func (r *round) run() error {
 	if err != nil {
 		return err
 	}
+	r.members, r.off, r.unproven = members, map[string]fence.Outcome{}, map[ha.SID]bool{}
 	if r.nodes.Changed(members) {
 		r.rules = nil
 	}
@@ -57,7 +63,8 @@ func (r *round) run() error {
 	if err := r.updateNodes(members); err != nil {
 		return err
 	}
-	r.watchUnguarded()
+	r.adoptGuards()
+	r.expireProofs()
 	if err := r.readNewLRMs(); err != nil {
 		return err
 	}
@@ -73,6 +80,7 @@ func (r *round) run() error {
 		return err
 	}
 	r.lock.Progress() // the commands may have waited for the lock of the configuration
+	r.updateGuards()
 	if r.status.Disarm != nil {
 		done, err := r.disarm()
 		if done || err != nil {
@@ -85,6 +93,7 @@ func (r *round) run() error {
 	if err := r.settle(); err != nil {
 		return err
 	}
+	r.reportWaiting()
 	return r.writeStatus()
 }
 

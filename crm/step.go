@@ -89,8 +89,7 @@ func (s *service) wanted() ha.ServiceState {
 func (s *service) stepStopped() error {
 	if s.Node != s.config.Node {
 		// When a node is fenced during a migration, the guest may be on either.
-		s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
-		s.Node = s.config.Node
+		s.fixLocation()
 	}
 	if s.Cmd != nil {
 		moved, err := s.obey()
@@ -103,7 +102,7 @@ func (s *service) stepStopped() error {
 		// and again, in case no CRM is active.
 		return nil
 	}
-	if s.lost(s.Node) && s.nodes.State(s.Node) != ha.NodeMaintenance {
+	if s.lost(s.Node) && s.nodes.State(s.Node) != ha.NodeMaintenance && s.provable() {
 		return s.move(ha.Fence)
 	}
 	switch s.config.State {
@@ -145,8 +144,8 @@ func (s *service) stepMoving() error {
 	if s.result != nil {
 		switch s.result.ExitCode {
 		case ha.ExitSuccess:
-			if s.State == ha.Migrate {
-				s.handOver(s.Target)
+			if s.State != ha.Migrate {
+				return s.place(s.Target)
 			}
 			return s.move(s.wanted(), onNode(s.Target))
 		case ha.ExitWrongNode:
@@ -182,8 +181,7 @@ func (s *service) followGuest() bool {
 		return false
 	}
 	if s.config.Node != s.Node {
-		s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
-		s.Node, s.Running = s.config.Node, false
+		s.fixLocation()
 		s.updateUsage()
 	}
 	return true
@@ -201,24 +199,24 @@ func (s *service) stepRequestStop() error {
 }
 
 func (s *service) fenceIfLost() error {
-	if !s.lost(s.Node) {
+	if !s.lost(s.Node) || !s.provable() {
 		return nil
 	}
 	return s.move(ha.Fence)
 }
 
+// stepFreeze thaws a service when its LRM is active. A node that announced a restart or
+// maintenance is waited for, unless a person says that it is off.
 func (s *service) stepFreeze() error {
-	if s.modes[s.Node] != ha.ModeActive {
+	switch mode := s.modes[s.Node]; {
+	case mode == ha.ModeActive:
+		return s.move(s.wanted())
+	case !s.native() || s.members[s.Node].Online:
+		return nil
+	case (mode == ha.ModeRestart || mode == ha.ModeMaintenance) && !s.confirmed(s.Node):
 		return nil
 	}
-	if s.waiting[s.Node] && !s.nodes.Operational(s.Node) {
-		// Its LRM was cut off before it had its lock. The service may still run
-		// without a watchdog. If it were unfrozen it would be fenced, and the free
-		// lock proves nothing.
-		return nil
-	}
-	s.handOver(s.Node)
-	return s.move(s.wanted())
+	return s.fenceIfLost()
 }
 
 // freezeFirst freezes a service whose LRM restarts before anything else is decided

@@ -58,7 +58,7 @@ func (s *service) leaveLostNode() (gone bool, err error) {
 	if s.nodes.Online(s.Node) {
 		return false, nil
 	}
-	if s.lost(s.Node) {
+	if s.lost(s.Node) && s.provable() {
 		if err := s.move(ha.Fence); err != nil {
 			return true, err
 		}

@@ -306,15 +306,6 @@ func (l *LRM) workLost() (alive bool, err error) {
 	return true, nil
 }
 
-// mayCloseWatchdog reports whether the LRM may close the watchdog and end although the lock
-// is lost. Frozen services run on without it. If they are frozen for a restart, the master
-// knows that this LRM ends. If they are frozen by a disarm, the LRM has to write its status
-// first. Otherwise the master would take the free lock for the death of the node once the
-// stack is armed again.
-func (l *LRM) mayCloseWatchdog() bool {
-	return !l.cfg.native() || l.mode != ha.ModeDisarm || l.frozenServices() == 0 || l.publish()
-}
-
 // workMaintenance carries out the moves of services until the node has none.
 func (l *LRM) workMaintenance() (alive bool, err error) {
 	if !l.readManager() {

@@ -27,6 +27,7 @@ func (l *LRM) manageServices() (int, error) {
 	maps.DeleteFunc(l.retries.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
 	maps.DeleteFunc(l.retries.failedStarts, func(sid ha.SID, _ int) bool { return l.services[sid] == nil })
 	l.deliverDelayed()
+	l.announceGuards()
 	for sid, s := range l.services {
 		if s.Node != l.env.NodeName() || s.UID == "" || s.Node == "" {
 			continue

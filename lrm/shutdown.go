@@ -2,6 +2,8 @@ package lrm
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"pveha/internal/ha"
 )
@@ -170,4 +172,37 @@ func (l *LRM) announceShutdown(policy ha.ShutdownPolicy, plan ha.LRMMode, reboot
 	if !manual {
 		l.mode = plan
 	}
+}
+
+// endWithoutLock ends an LRM that waits for its lock. If the watchdog protects guests and
+// the node goes down, it stops them first. If only the LRM ends, it first waits for the
+// lock, so that the master can freeze these guests.
+func (l *LRM) endWithoutLock() (alive bool, err error) {
+	if alive, err = l.finishStops(); alive || err != nil || !l.lock.Armed() {
+		return alive, err
+	}
+	if l.failedStops > 0 {
+		return false, nil // with the watchdog open, as guests may still run
+	}
+	if l.shutdown == nil && len(l.guests(true)) > 0 || l.shutdown != nil && l.stopArrived() {
+		l.endRound()
+		return true, nil
+	}
+	return false, l.closeWatchdog()
+}
+
+// guests returns the managed guests that run here. With unknown it includes those of which
+// that is not known.
+func (l *LRM) guests(unknown bool) []ha.SID {
+	var here []ha.SID
+	for _, sid := range slices.Sorted(maps.Keys(l.services)) {
+		s := l.services[sid]
+		if s.Node != l.env.NodeName() && s.Target != l.env.NodeName() {
+			continue
+		}
+		if alive, known := l.env.GuestAlive(sid); known && alive || !known && unknown {
+			here = append(here, sid)
+		}
+	}
+	return here
 }

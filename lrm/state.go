@@ -89,13 +89,6 @@ func (l *LRM) loseLock() {
 	l.armForGuests()
 }
 
-// releasedForMaintenance reports whether a native LRM in maintenance has released lock and
-// watchdog. A VM may still come: a master of the Perl stack takes a node that returns for
-// online until its next round, and sends the node's services back.
-func (l *LRM) releasedForMaintenance() bool {
-	return l.cfg.native() && l.state == ha.LRMMaintenance && !l.lock.Armed()
-}
-
 // stayActive refreshes the lock and looks for reasons to leave the state.
 func (l *LRM) stayActive() error {
 	switch {
@@ -147,15 +140,6 @@ func (l *LRM) countIdle() error {
 	l.idle = 0
 	l.log(ha.LevelInfo, "", "node had no service configured for %d rounds, going idle.", idleRounds)
 	return l.releaseLock()
-}
-
-// announceIdle writes the status of an LRM without a lock, and reports whether no service has
-// come meanwhile. Other LRMs send a running VM as long as they read that this one is active.
-// Messages of the cluster arrive in order, so after the write this node sees all such moves.
-func (l *LRM) announceIdle() bool {
-	status := l.status()
-	status.State, status.Promise = ha.LRMWaitForAgentLock, 0
-	return l.publishAs(status) && l.readManager() && !l.hasServices()
 }
 
 // stayInMaintenance keeps lock and watchdog until the last service has left, or the

@@ -53,7 +53,9 @@ func (l *LRM) complainAboutStatus(err error) {
 
 // lastStatus is the last status that was written.
 type lastStatus struct {
-	content []byte   // without its timestamp; nil: unknown
+	content []byte // without its timestamp; nil: unknown
+	mode    ha.LRMMode
+	guards  []string
 	at      ha.Epoch // on the monotonic clock
 	ahead   ha.Epoch // wall clock minus monotonic clock
 }
@@ -75,13 +77,6 @@ func (l *LRM) announce() bool {
 	}
 	l.cfg.Process.statusWritten = l.publish()
 	return l.cfg.Process.statusWritten
-}
-
-// frozenWithoutLock reports whether frozen services are here and the LRM does not hold its
-// lock. Its status must not be written then: the master would unfreeze them, and they would
-// run without protection.
-func (l *LRM) frozenWithoutLock() bool {
-	return l.cfg.native() && l.mode == ha.ModeActive && !l.holdsLock() && l.frozenServices() > 0
 }
 
 // statusRefresh is the greatest age of an unchanged status, in seconds. It is written again
@@ -110,7 +105,7 @@ func (l *LRM) writeStatus() {
 }
 
 func (l *LRM) status() *ha.LRMStatus {
-	return &ha.LRMStatus{State: l.state, Mode: l.mode, Promise: l.promise(), Results: maps.Clone(l.orders.results)}
+	return &ha.LRMStatus{State: l.state, Mode: l.mode, Promise: l.promise(), Guards: l.guards(), Results: maps.Clone(l.orders.results)}
 }
 
 func (l *LRM) content() []byte { return l.status().Encode() }
@@ -131,7 +126,7 @@ func (l *LRM) publishAs(status *ha.LRMStatus) bool {
 		l.complain(ha.LevelErr, "", "unable to write lrm status file - %v", err)
 		return false
 	}
-	l.written = lastStatus{content: content, at: now, ahead: ahead}
+	l.written = lastStatus{content: content, mode: status.Mode, guards: status.Guards, at: now, ahead: ahead}
 	return true
 }
 

@@ -53,10 +53,12 @@ func (j *job) switchOff() Outcome {
 	return Pending
 }
 
+func (j *job) spent() bool { return j.offFailures/len(j.levels) > j.options.Retries }
+
 // nextOffStep takes one step, and returns false if none is possible now.
 func (j *job) nextOffStep() bool {
 	if j.runs == nil {
-		if j.offFailures/len(j.levels) > j.options.Retries || j.env.Monotonic() < j.notBefore {
+		if j.spent() || j.env.Monotonic() < j.notBefore {
 			return false
 		}
 		j.device = j.levels[j.offFailures%len(j.levels)]

@@ -26,6 +26,7 @@ const (
 	ByPromise Proof = "promise"         // its lock was not refreshed for as long as it promised
 	ByDevice  Proof = "device"          // a fence device has confirmed that it is off
 	ByBoth    Proof = "device and lock" // its lock has expired, and a device was used too
+	ByPerson  Proof = "person"          // a person has stated that it is off
 )
 
 // Plan says what proves that the holder of a lock is dead, beside the expiry of the lock.

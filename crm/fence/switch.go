@@ -58,6 +58,9 @@ func (s *Switch) Begun(node string) bool { return s.jobs[node] != nil && s.jobs[
 // off, so the caller can check before each step that this is still right.
 func (s *Switch) Off(node string) Outcome { return s.jobs[node].switchOff() }
 
+// Spent reports whether every try to switch off a node has failed since Begin.
+func (s *Switch) Spent(node string) bool { return s.Begun(node) && s.jobs[node].spent() }
+
 // Halt stops switching off a node, and drops what its devices have confirmed.
 func (s *Switch) Halt(node string) {
 	if !s.Begun(node) {

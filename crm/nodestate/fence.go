@@ -44,10 +44,20 @@ func (t *Tracker) FenceNode(node string, fencer Fencer) (bool, error) {
 	return true, nil
 }
 
+// NotifyWaiting tells the log and the administrators that services of a lost node are not
+// recovered without a further proof.
+func (t *Tracker) NotifyWaiting(node string, fencer Fencer) {
+	text := fmt.Sprintf("node '%s' is lost, and guests may still run there without a watchdog. "+
+		"Switch it off, then recover them with '%s'", node, ha.ConfirmCommand(node))
+	t.log(ha.LevelWarning, node, "%s", text)
+	t.notify(fencer, node, prefixWaiting, text)
+}
+
 // The prefixes of the subject of a notification.
 const (
 	prefixStart   = "FENCE"
 	prefixSuccess = "SUCCEED"
+	prefixWaiting = "WAITING"
 )
 
 // NotificationTemplate is the name of the template for a FenceNotification in
@@ -57,7 +67,7 @@ const NotificationTemplate = "fencing"
 // FenceNotification says that a node is being fenced or was fenced. Its JSON
 // form is the data of the template.
 type FenceNotification struct {
-	Prefix     string         `json:"fence-prefix"` // "FENCE", or "SUCCEED" when it is done
+	Prefix     string         `json:"fence-prefix"` // "FENCE", "SUCCEED" when it is done, or "WAITING"
 	Subject    string         `json:"fence-status"` // one line
 	Success    bool           `json:"is-success"`
 	FailedNode string         `json:"failed-node"`

@@ -2,6 +2,7 @@ package ha
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -17,6 +18,7 @@ const (
 	CommandDisableMaintenance CommandKind = "disable-node-maintenance" // take a node back into use
 	CommandDisarm             CommandKind = "disarm-ha"                // suspend the HA stack
 	CommandArm                CommandKind = "arm-ha"                   // resume the HA stack
+	CommandConfirm            CommandKind = "fence-confirm"            // state that a node is off; the Perl stack does not know it
 )
 
 // Command is one line of ha/crm_commands. Kind says which of the other fields
@@ -24,9 +26,11 @@ const (
 type Command struct {
 	Kind    CommandKind
 	SID     SID        // of Migrate, Relocate and Stop
-	Node    string     // of Migrate and Relocate: where to; of the maintenance commands
+	Node    string     // of Migrate and Relocate: where to; of the maintenance commands and Confirm
 	Timeout string     // of Stop: seconds, as given
 	Mode    DisarmMode // of Disarm
+
+	Confirmation Confirmation // of Confirm
 }
 
 // String returns the line for the command, without a newline.
@@ -40,6 +44,8 @@ func (c Command) String() string {
 		return fmt.Sprintf("%s %s", c.Kind, c.Node)
 	case CommandDisarm:
 		return fmt.Sprintf("%s %s", c.Kind, c.Mode)
+	case CommandConfirm:
+		return fmt.Sprintf("%s %s %s %d", c.Kind, c.Node, c.Confirmation.By, c.Confirmation.Time)
 	case CommandArm:
 	}
 	return string(c.Kind)
@@ -67,6 +73,12 @@ func ParseCommand(line string) (Command, error) {
 	case c.Kind == CommandDisarm && len(args) == 1 &&
 		(args[0] == string(DisarmFreeze) || args[0] == string(DisarmIgnore)):
 		c.Mode = DisarmMode(args[0])
+	case c.Kind == CommandConfirm && len(args) == 3:
+		given, err := strconv.ParseInt(args[2], 10, 64)
+		if err != nil || given < 0 {
+			return Command{}, unknown
+		}
+		c.Node, c.Confirmation = args[0], Confirmation{By: args[1], Time: Epoch(given)}
 	case c.Kind == CommandArm && len(args) == 0:
 	default:
 		return Command{}, unknown

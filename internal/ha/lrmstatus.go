@@ -3,6 +3,7 @@ package ha
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 )
 
 // LRMStatus is the content of nodes/NODE/lrm_status, written by the LRM of
@@ -22,6 +23,10 @@ type LRMStatus struct {
 	// HardwareFencing means that the cluster is set to use fence devices, and that this
 	// node would use them as master. The Perl stack ignores this key and Promise.
 	HardwareFencing bool
+	// Guards has the UIDs of orders that the LRM has read with its watchdog open, or whose guest
+	// it has found stopped. Orders of guarded services are left out. It is nil for an LRM of the
+	// Perl stack or of a release before 0.11, and never for a later one.
+	Guards []string
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }
@@ -38,6 +43,7 @@ type Result struct {
 // Clone returns a copy that shares nothing with l.
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
+	c.Guards = slices.Clone(l.Guards)
 	c.Results = maps.Clone(l.Results)
 	for uid, r := range c.Results {
 		r.Extra = maps.Clone(r.Extra)

@@ -25,6 +25,8 @@ type ManagerStatus struct {
 	// Fencing has a record for each node whose fence devices were used. A master of the
 	// Perl stack drops this key and Promise.
 	Fencing map[string]FenceRecord
+	// Proofs is nil if the master does not keep [ServiceStatus.Guarded].
+	Proofs *Proofs
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }
@@ -57,6 +59,9 @@ type ServiceStatus struct {
 	FailedNodes     []string // nodes on which the start failed, in order; nil for none
 	MaintenanceNode string   // node to return to after its maintenance
 	Timeout         string   // seconds of a stop command, as it was given; "" for none
+	// Guarded means that the guest does not run on Node, or runs under the watchdog of Node.
+	// Only then is the lock of that node proof that the guest may start elsewhere.
+	Guarded bool
 
 	Extra map[string]json.RawMessage // keys this version does not know
 	// Raw is the original entry if this version cannot read it, else nil. With Raw, all
@@ -84,6 +89,9 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 	}
 	c.Fencing = maps.Clone(m.Fencing)
 	c.Extra = maps.Clone(m.Extra)
+	if m.Proofs != nil {
+		c.Proofs = &Proofs{Confirmed: maps.Clone(m.Proofs.Confirmed), Waiting: slices.Clone(m.Proofs.Waiting)}
+	}
 	if m.Imbalance != nil {
 		c.Imbalance = new(*m.Imbalance)
 	}

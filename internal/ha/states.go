@@ -37,6 +37,17 @@ func (s ServiceState) DefersDisarm() bool {
 	return false
 }
 
+// KeepsWatchdog reports whether this state is an order that an LRM carries out with its watchdog
+// open. It does not close the watchdog over the guest until it has read another state.
+func (s ServiceState) KeepsWatchdog() bool {
+	switch s {
+	case Started, RequestStop, RequestStartBalance, Migrate, Relocate:
+		return true
+	case Stopped, RequestStart, Fence, Recovery, Freeze, Error:
+	}
+	return false
+}
+
 // RequestState is the state that a person requested for a service in resources.cfg.
 type RequestState string
 

@@ -120,6 +120,9 @@ func (p *statusParser) managerKey(m *ManagerStatus, key string) bool {
 	case "promise":
 		m.Promise = p.promise()
 		return false
+	case "proofs":
+		m.Proofs = p.proofs()
+		return false
 	case "fencing":
 		m.Fencing = p.fenceRecords()
 		return false
@@ -160,6 +163,22 @@ func (p *statusParser) fenceRecords() (records map[string]FenceRecord) {
 		return nil
 	}
 	return records
+}
+
+// proofs reads the key of that name. In an unknown form it counts as missing.
+func (p *statusParser) proofs() (proofs *Proofs) {
+	var raw map[string]json.RawMessage
+	p.Extra(&raw, "proofs")
+	if json.Unmarshal(raw["proofs"], &proofs) != nil || proofs == nil {
+		return nil
+	}
+	if len(proofs.Confirmed) == 0 {
+		proofs.Confirmed = nil
+	}
+	if len(proofs.Waiting) == 0 {
+		proofs.Waiting = nil
+	}
+	return proofs
 }
 
 func (p *statusParser) nodeStatus() map[string]NodeState {
@@ -265,6 +284,9 @@ func (p *statusParser) service() *ServiceStatus {
 			s.Cmd = p.Strings("words of a command")
 		case "running":
 			s.Running = p.Bool("a truth value")
+		case "guarded": // only the value that we write counts
+			var value string
+			s.Guarded = p.Attempt(func() { value = p.Scalar("a truth value") }) == nil && value == "1"
 		case "failed_nodes":
 			s.FailedNodes = p.Strings("names of nodes")
 		case "maintenance_node":
@@ -290,6 +312,11 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 		return false
 	case "hardware_fencing":
 		p.Attempt(func() { l.HardwareFencing = p.Bool("a truth value") })
+		return false
+	case "guards":
+		if p.Attempt(func() { l.Guards = p.Strings("UIDs") }) != nil {
+			l.Guards = nil
+		}
 		return false
 	case "release":
 		l.Release = p.Scalar("a release")

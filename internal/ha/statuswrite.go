@@ -38,6 +38,10 @@ func (m *ManagerStatus) Encode() []byte {
 	w.Key("node_status")
 	perljson.Map(w, m.NodeStatus, func(state NodeState) { w.Text(string(state)) })
 	writeSeconds(w, "promise", m.Promise)
+	if m.Proofs != nil {
+		w.Key("proofs")
+		m.Proofs.write(w)
+	}
 	w.Key("service_status")
 	perljson.Map(w, m.ServiceStatus, func(s *ServiceStatus) { s.write(w) })
 	writeSeconds(w, "timestamp", m.Timestamp)
@@ -50,6 +54,7 @@ func (m *ManagerStatus) Encode() []byte {
 func (l *LRMStatus) Encode() []byte {
 	w := &perljson.Writer{Out: make([]byte, 0, 128+128*len(l.Results))}
 	w.Open(l.Extra)
+	w.Strings("guards", l.Guards)
 	w.Flag("hardware_fencing", l.HardwareFencing)
 	w.Optional("mode", string(l.Mode))
 	writeSeconds(w, "promise", l.Promise)
@@ -76,6 +81,7 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 	w.Open(s.Extra)
 	w.Strings("cmd", s.Cmd)
 	w.Strings("failed_nodes", s.FailedNodes)
+	w.Flag("guarded", s.Guarded)
 	w.Optional("maintenance_node", s.MaintenanceNode)
 	w.Optional("node", s.Node)
 	w.Flag("running", s.Running)
@@ -93,6 +99,25 @@ func (r FenceRecord) write(w *perljson.Writer) {
 	w.Optional("error", r.Error)
 	w.Optional("step", string(r.Step))
 	writeSeconds(w, "time", r.Time)
+	w.Close()
+}
+
+func (p *Proofs) write(w *perljson.Writer) {
+	w.Open(nil)
+	if len(p.Confirmed) > 0 {
+		w.Key("confirmed")
+		perljson.Map(w, p.Confirmed, func(c Confirmation) {
+			w.Open(nil)
+			w.Optional("by", c.By)
+			writeSeconds(w, "time", c.Time)
+			w.Close()
+		})
+	}
+	var waiting []string
+	for _, sid := range p.Waiting {
+		waiting = append(waiting, string(sid))
+	}
+	w.Strings("waiting", waiting)
 	w.Close()
 }
 

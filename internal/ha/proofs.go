@@ -1,0 +1,34 @@
+package ha
+
+import "slices"
+
+// Proofs is the part of the manager status about lost nodes that need more than a lock or a
+// promise as proof. A master that keeps [ServiceStatus.Guarded] always writes it, and any
+// other master drops it.
+type Proofs struct {
+	// Confirmed has the lost nodes that a person has declared to be off.
+	Confirmed map[string]Confirmation `json:"confirmed"`
+	// Waiting has the services that are on a lost node and not guarded, sorted.
+	Waiting []SID `json:"waiting"`
+}
+
+// Confirmation is the statement of a person that a node is off.
+type Confirmation struct {
+	By   string `json:"by"`   // user and node, as in "root@node1"
+	Time Epoch  `json:"time"` // by the wall clock of that node
+}
+
+// Guarded reports whether the lock of a service's node is proof for that service. Without
+// Proofs the flag of an entry may be out of date, and does not count.
+func (m *ManagerStatus) Guarded(sid SID) bool {
+	return m.Proofs != nil && m.ServiceStatus[sid] != nil && m.ServiceStatus[sid].Guarded
+}
+
+// WaitsForProof reports whether a service stays on its lost node until a fence device or a
+// person proves that the node is off, or until the node is back.
+func (m *ManagerStatus) WaitsForProof(sid SID) bool {
+	return m.Proofs != nil && slices.Contains(m.Proofs.Waiting, sid)
+}
+
+// ConfirmCommand returns the command line with which a person states that a node is off.
+func ConfirmCommand(node string) string { return "ha-manager fence confirm " + node }
