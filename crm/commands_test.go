@@ -158,6 +158,7 @@ func TestCommandOfAService(t *testing.T) {
 			f.commands = test.command
 			require.Equal(t, append([]string{"info: got crm command: " + test.command}, test.want...), f.rounds(t, m, 1))
 			test.after.UID = f.manager.ServiceStatus["vm:1"].UID
+			test.after.Guarded = test.state == ha.Stopped
 			require.Equal(t, &test.after, f.manager.ServiceStatus["vm:1"])
 			wanted := ha.RequestStarted
 			if test.state == ha.Stopped || test.after.State == ha.RequestStop {
@@ -189,7 +190,7 @@ func TestCommandThatCameTooLate(t *testing.T) {
 					f.want("vm:1", ha.RequestStopped)
 				}
 				require.Equal(t, []string{"info: node 'node3': state changed from 'online' => 'unknown'", test.want}, f.rounds(t, m, 1))
-				require.Equal(t, &ha.ServiceStatus{State: state, Node: "node1"}, f.manager.ServiceStatus["vm:1"])
+				require.Equal(t, &ha.ServiceStatus{State: state, Node: "node1", Guarded: state == ha.Stopped}, f.manager.ServiceStatus["vm:1"])
 			})
 		}
 	}

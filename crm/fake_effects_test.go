@@ -155,6 +155,14 @@ func (f *fake) DynamicNodes() (map[string]usage.NodeStats, error) {
 
 func (f *fake) Notify(n nodestate.FenceNotification) { f.note("notify: %s: %s", n.Prefix, n.Subject) }
 
+// BreakAgentLock is for the word of a person, the only early proof that this cluster has.
+func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
+	if _, confirmed := f.manager.Proofs.Confirmed[node]; !confirmed {
+		panic("no proof")
+	}
+	return f.AgentLock(node)
+}
+
 // Promises and fence devices need a whole cluster. They are tested in testbed/storm.
 
 func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)                  { return ha.Timeouts{}, false }
@@ -162,8 +170,7 @@ func (*fake) Fencing() (fence.Config, error)                          { return f
 func (*fake) AgentLockStamp(string) (stamp, seen ha.Epoch, err error) { return 0, 0, nil }
 func (*fake) ManagerLockStamp() (stamp, seen ha.Epoch, err error)     { return 0, 0, nil }
 
-func (*fake) BreakAgentLock(string, ha.Epoch) bool { panic("no proof") }
-func (*fake) BreakManagerLock(ha.Epoch) bool       { panic("no proof") }
-func (*fake) TakeoverLock() bool                   { panic("no proof") }
-func (*fake) ReleaseTakeoverLock()                 { panic("not held") }
-func (*fake) StartAgent(fence.Call) fence.Run      { panic("no device") }
+func (*fake) BreakManagerLock(ha.Epoch) bool  { panic("no proof") }
+func (*fake) TakeoverLock() bool              { panic("no proof") }
+func (*fake) ReleaseTakeoverLock()            { panic("not held") }
+func (*fake) StartAgent(fence.Call) fence.Run { panic("no device") }

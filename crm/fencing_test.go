@@ -10,6 +10,9 @@ import (
 	"pveha/internal/ha"
 )
 
+const node3Waits = "warning: node 'node3' is lost, and guests may still run there without a watchdog. " +
+	"Switch it off, then recover them with 'ha-manager fence confirm node3'"
+
 func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
 		"ct:2": {State: ha.RequestStop, Node: "node3", UID: "b"}, "vm:1": {State: ha.Started, Node: "node3", UID: "a", Running: true},
@@ -18,7 +21,7 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 	f.want("ct:2", ha.RequestStopped)
 	f.want("vm:3", ha.RequestStopped)
 	f.want("vm:4", ha.RequestDisabled)
-	f.setMode("node3", ha.ModeShutdown) // so that the frozen service stays frozen
+	f.setMode("node3", ha.ModeShutdown) // so that the frozen service is not thawed
 	f.members["node3"] = false
 	require.Equal(t, []string{"info: node 'node3': state changed from 'online' => 'unknown'"}, f.rounds(t, m, 6), "for 50 seconds")
 	require.Equal(t, []string{
@@ -26,6 +29,7 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 		"info: service 'vm:1': state changed from 'started' to 'fence'",
 		"info: service 'vm:3': state changed from 'stopped' to 'fence'",
 		"info: node 'node3': state changed from 'unknown' => 'fence'",
+		node3Waits, // for the frozen one
 	}, f.rounds(t, m, 1))
 	require.Empty(t, f.rounds(t, m, 5), "without the lock nothing happens")
 
@@ -60,7 +64,7 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 
 func TestANodeThatReturnsWhileARoundHangsIsNotFenced(t *testing.T) {
 	for _, returns := range []bool{false, true} {
-		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node3")})
+		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node3")})
 		f.members["node3"] = false
 		f.rounds(t, m, 4)
 		f.takes = func(call string) {
@@ -303,6 +307,6 @@ func TestLostDisarmedNodeIsToldOnce(t *testing.T) {
 	f.members["node3"] = false
 	require.Equal(t, []string{
 		"info: node 'node3': state changed from 'online' => 'unknown'",
-		"warning: node 'node3' is lost, but was disarmed: its services may still run, and are not recovered until it is back",
+		node3Waits,
 	}, f.rounds(t, m, 20))
 }

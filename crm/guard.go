@@ -110,7 +110,8 @@ func (r *round) adoptGuards() {
 	}
 }
 
-// wasGuarded is the evidence in an entry of such a master, with the status of its LRM.
+// wasGuarded reports whether an entry of a master that keeps no flags counts as guarded, given
+// the status of the LRM of its node.
 func wasGuarded(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 	if lrm == nil || lrm.Timestamp == 0 || lrm.Mode == ha.ModeDisarm {
 		return false

@@ -78,7 +78,10 @@ func TestTheLockOfANodeWhoseLRMDiedWithoutItProvesNothing(t *testing.T) {
 		f.silent = map[string]bool{"node2": true}
 		f.lrms["node2"] = &ha.LRMStatus{Mode: ha.ModeActive, State: state, Timestamp: f.Now()}
 		f.guest("vm:1", "node2", ha.RequestStarted)
-		f.manager = &ha.ManagerStatus{ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": started("node2")}}
+		f.manager = &ha.ManagerStatus{
+			NodeStatus:    map[string]ha.NodeState{"node2": ha.NodeOnline},
+			ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")},
+		}
 		f.agentLock = func(string) bool { return true }
 		c := New(f, f.config())
 		run := func(seconds ha.Epoch) {
@@ -110,12 +113,14 @@ func TestAGuestThatMayRunWithoutAWatchdogIsNotRecovered(t *testing.T) {
 			f.guest("vm:1", "node2", ha.RequestStarted)
 			if test.service != nil {
 				m.services["vm:1"] = new(*test.service)
+				m.services["vm:1"].UID = "o"
 			}
 			f.lrms["node2"] = &ha.LRMStatus{Mode: test.mode, State: waits.State}
 			f.rounds(t, m, 1)
 			f.lrms["node2"] = new(waits)
 			if getsLock {
 				f.lrms["node2"].State = ha.LRMActive
+				f.report("node2", m.services["vm:1"].UID, ha.ExitSuccess)
 			}
 			f.members["node2"] = false
 			f.rounds(t, m, 30)
@@ -124,18 +129,22 @@ func TestAGuestThatMayRunWithoutAWatchdogIsNotRecovered(t *testing.T) {
 	}
 }
 
-func TestAGuestOfADeadNodeIsRecoveredWhenItIsAdded(t *testing.T) {
+// Nothing tells that node from one that is cut off and runs the guest.
+func TestAGuestThatIsAddedOnALostNodeNeedsAConfirmation(t *testing.T) {
 	f, m := managing(t, nil)
 	f.agentLock = func(string) bool { return true }
 	f.lrms["node2"].State, f.members["node2"] = ha.LRMWaitForAgentLock, false
 	f.guest("vm:1", "node2", ha.RequestStarted)
 	f.rounds(t, m, 30)
+	require.Equal(t, "node2", m.services["vm:1"].Node)
+	f.confirm("node2")
+	f.rounds(t, m, 1)
 	require.NotEqual(t, "node2", m.services["vm:1"].Node)
 }
 
 // A file that cannot be read says nothing about the lock, so the last known status counts.
 func TestANodeThatDiesWithAnUnreadableStatusIsFenced(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node2")})
+	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
 	f.agentLock = func(string) bool { return true }
 	f.rounds(t, m, 1)
 	f.unreadable = brokenStatus()

@@ -72,7 +72,7 @@ func TestEverythingOfAServiceButWhatIsNamedIsForgottenWhenItsStateChanges(t *tes
 	f.report("node1", "o", ha.ExitSuccess)
 	f.rounds(t, m, 1)
 	require.Equal(t, &ha.ServiceStatus{
-		State: ha.Stopped, Node: "node1", UID: "stopped-1", FailedNodes: []string{"node3"}, MaintenanceNode: "node2",
+		State: ha.Stopped, Node: "node1", UID: "stopped-1", FailedNodes: []string{"node3"}, MaintenanceNode: "node2", Guarded: true,
 	}, f.manager.ServiceStatus["vm:1"])
 }
 

@@ -20,7 +20,7 @@ func following(t *testing.T, stack ha.Stack) (*fake, *CRM) {
 	f.manager = &ha.ManagerStatus{
 		MasterNode:    "node2",
 		NodeStatus:    map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline, "node3": ha.NodeOnline},
-		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": started("node3")},
+		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node3")},
 	}
 	f.managerLock = func() bool { return false }
 	cfg := f.config()

@@ -21,8 +21,8 @@ var stepFacts = map[string][]string{
 }
 
 const stepTableHead = `One step of a service on node1, for every state it can be in and all
-combinations of the facts, while no LRM restarts. The nodes node2 and node3 are
-online and without services; a service that moves goes to node2.
+combinations of the facts, while no LRM restarts. The service is guarded. The nodes
+node2 and node3 are online and without services; a service that moves goes to node2.
 
   wanted  the state in its configuration
   node    of node1: online, in maintenance, or lost, for 60 seconds and more
@@ -75,7 +75,7 @@ func stepOutcome(t *testing.T, state ha.ServiceState, facts map[string]string) s
 	const sid = "vm:1"
 	f := newFake("node1", "node2", "node3")
 	f.guest(sid, "node1", ha.RequestState(facts["wanted"]))
-	before := &ha.ServiceStatus{State: state, Node: "node1", UID: "order", Running: state == ha.Started}
+	before := &ha.ServiceStatus{State: state, Node: "node1", UID: "order", Running: state == ha.Started, Guarded: true}
 	if slices.Contains([]ha.ServiceState{ha.Migrate, ha.Relocate, ha.RequestStartBalance}, state) {
 		before.Target = "node2"
 	}

@@ -195,7 +195,7 @@ func TestStartThatSucceededIsOrderedAgain(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Started, Node: "node1", UID: "mine"}})
 	f.report("node1", "mine", ha.ExitSuccess)
 	require.Empty(t, f.rounds(t, m, 1))
-	require.Equal(t, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "started-1", Running: true}, f.manager.ServiceStatus["vm:1"])
+	require.Equal(t, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "started-1", Running: true, Guarded: true}, f.manager.ServiceStatus["vm:1"])
 	f.rounds(t, m, 1)
 	require.Equal(t, "started-1", f.manager.ServiceStatus["vm:1"].UID, "as long as that is not reported on")
 }
@@ -271,7 +271,7 @@ func TestStoppedServiceIsFoundWhereItsGuestIs(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node1", UID: "o"}})
 	f.guest("vm:1", "node2", ha.RequestStopped)
 	require.Equal(t, []string{"info: fixup service 'vm:1' location (node1 => node2)"}, f.rounds(t, m, 1))
-	require.Equal(t, &ha.ServiceStatus{State: ha.Stopped, Node: "node2", UID: "o"}, f.manager.ServiceStatus["vm:1"])
+	require.Equal(t, &ha.ServiceStatus{State: ha.Stopped, Node: "node2", UID: "stopped-1"}, f.manager.ServiceStatus["vm:1"])
 }
 
 func TestServiceLeavesANodeInMaintenanceAndComesBack(t *testing.T) {
@@ -381,22 +381,12 @@ func TestOnChangeIsCalledForEveryChange(t *testing.T) {
 
 // After its return, an LRM reports that it is active before it has its lock. If
 // the node is cut off in between, its guests run on without a watchdog.
-func TestServicesOfANodeThatWasCutOffBeforeItsLRMHadItsLockStayFrozen(t *testing.T) {
-	for name, c := range map[string]struct {
-		online bool
-		state  ha.LRMState
-		want   ha.ServiceState
-	}{
-		"online, without the lock": {true, ha.LRMWaitForAgentLock, ha.Started},
-		"away, without the lock":   {false, ha.LRMWaitForAgentLock, ha.Freeze},
-		"away, with the lock":      {false, ha.LRMActive, ha.Started},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Freeze, Node: "node2"}})
-			f.members["node2"] = c.online
-			f.lrms["node2"].State = c.state
-			f.rounds(t, m, 2)
-			require.Equal(t, c.want, f.manager.ServiceStatus["vm:1"].State)
-		})
+func TestServicesOfANodeThatWasCutOffBeforeItsLRMHadItsLockAreNotRecovered(t *testing.T) {
+	for _, state := range []ha.LRMState{ha.LRMWaitForAgentLock, ha.LRMActive} {
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Freeze, Node: "node2"}})
+		f.members["node2"], f.lrms["node2"].State = false, state
+		f.rounds(t, m, 30)
+		require.Equal(t, "node2", f.services["vm:1"].Node, state)
+		require.True(t, f.manager.WaitsForProof("vm:1"), state)
 	}
 }

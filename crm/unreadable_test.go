@@ -66,11 +66,11 @@ func TestANodeOfWhichNothingIsKnownIsNotTakenForDead(t *testing.T) {
 	f.agentLock = func(string) bool { return true }
 	log := f.rounds(t, m, 60)
 	require.Equal(t, "node2", m.services["vm:1"].Node)
-	require.Len(t, about(log, "may have been disarmed"), 1)
+	require.Len(t, about(log, "fence confirm node2"), 1)
 
-	f.unreadable = nil // the file was removed or repaired
+	f.unreadable, f.lrms["node2"] = nil, nil // the file was removed
 	f.rounds(t, m, 30)
-	require.NotEqual(t, "node2", m.services["vm:1"].Node)
+	require.Equal(t, "node2", m.services["vm:1"].Node)
 }
 
 func TestAFileSystemThatIsAwayEndsTheRound(t *testing.T) {

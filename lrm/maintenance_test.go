@@ -34,13 +34,14 @@ func TestMaintenanceMovesTheServicesAndThenGivesBackTheLock(t *testing.T) {
 	w.assign("vm:100", ha.Migrate, "b").Target = elsewhere
 	w.round(l)
 	require.Equal(t, []string{
-		"watchdog update", "lock", "agent migrate vm:100 node2", "write maintenance maintenance", "sleep until 1020",
+		"watchdog update", "lock", "write maintenance maintenance",
+		"agent migrate vm:100 node2", "write maintenance maintenance", "sleep until 1020",
 	}, w.take())
 
 	w.drop("vm:100")
 	w.round(l)
 	require.Equal(t, []string{
-		"watchdog close", "release lock", "sleep until 1025",
+		"watchdog close", "release lock", "write maintenance maintenance", "sleep until 1025",
 	}, w.take())
 	w.round(l)
 	require.Equal(t, []string{"release lock", "sleep until 1030"}, w.take())

@@ -91,10 +91,10 @@ func TestLooksForWorkersEverySecondForEightSeconds(t *testing.T) {
 	w.assign("vm:101", ha.Started, "b")
 	w.round(l)
 	require.Equal(t, []string{
-		"watchdog update", "lock", "worker vm:101 started b",
+		"watchdog update", "lock", "write active active", "worker vm:101 started b",
 		"sleep until 1011", "sleep until 1012", "sleep until 1013", "sleep until 1014", "sleep until 1015",
 		"sleep until 1016", "sleep until 1017", "sleep until 1018", "sleep until 1019",
-		"write active active", "sleep until 1020",
+		"sleep until 1020",
 	}, w.take())
 }
 
@@ -107,7 +107,7 @@ func TestARoundEndsWithItsLastWorker(t *testing.T) {
 	w.assign("vm:102", ha.Started, "c")
 	w.round(l)
 	require.Equal(t, []string{
-		"watchdog update", "lock",
+		"watchdog update", "lock", "write active active",
 		"worker vm:101 started b", "sleep until 1011",
 		"worker vm:102 started c", "sleep until 1012",
 		"write active active", "sleep until 1020",
@@ -190,7 +190,7 @@ func TestAStartThatFailsEndsTheLookForWorkers(t *testing.T) {
 	w.startErr = errBroken
 	w.round(l)
 	require.Equal(t, []string{
-		"watchdog update", "lock",
+		"watchdog update", "lock", "write active active",
 		"err: forking worker failed - cfs connection refused",
 		"sleep until 1020",
 	}, w.take())
@@ -409,7 +409,7 @@ func TestOrdersAreCarriedOutInTheRoundWithoutWorkers(t *testing.T) {
 		w.round(l)
 		require.Equal(t, []string{
 			"write wait_for_agent_lock active", "lock", "watchdog open",
-			"info: status change wait_for_agent_lock => active",
+			"info: status change wait_for_agent_lock => active", "write active active",
 			"info: starting service vm:101", "agent start vm:101",
 			"err: cfs connection refused", "warning: unable to start service vm:101",
 			"warning: restart policy: retry number 1 for service 'vm:101'",

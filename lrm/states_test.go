@@ -35,6 +35,7 @@ func TestBecomesActiveForAnActiveService(t *testing.T) {
 		"write wait_for_agent_lock active",
 		"lock", "watchdog open",
 		"info: status change wait_for_agent_lock => active",
+		"write active active",
 		"info: starting service vm:100", "agent start vm:100", "info: service status vm:100 started",
 		"write active active",
 		"sleep until 1010",
@@ -202,7 +203,7 @@ func TestGoesOnWhenTheWatchdogFails(t *testing.T) {
 	w.assign("vm:101", ha.Started, "b")
 	w.round(l)
 	require.Equal(t, []string{
-		"err: watchdog update failed - cfs connection refused", "lock",
+		"err: watchdog update failed - cfs connection refused", "lock", "write active active",
 		"info: starting service vm:101", "agent start vm:101", "info: service status vm:101 started",
 		"write active active", "sleep until 1020",
 	}, w.take())
@@ -354,7 +355,7 @@ func TestSkipsARoundWhileTheClusterFileSystemIsInconsistent(t *testing.T) {
 	require.Equal(t, []string{
 		"watchdog update", "lock",
 		"notice: temporary inconsistent cluster state (cfs restart?), skip round",
-		"sleep until 1020",
+		"write active active", "sleep until 1020",
 	}, w.take())
 }
 
@@ -362,7 +363,7 @@ func TestDoesNothingActiveWithoutItsOrders(t *testing.T) {
 	w := newWorld(t)
 	l := w.active()
 	w.readErr = errBroken
-	w.assign("vm:101", ha.Started, "b")
+	w.assign("vm:101", ha.Started, "b").Guarded = true
 	w.round(l)
 	require.Equal(t, []string{
 		"err: updating service status from manager failed: cfs connection refused",

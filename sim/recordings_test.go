@@ -2,8 +2,6 @@ package sim
 
 import (
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"testing"
 
@@ -14,18 +12,15 @@ import (
 	"pveha/testbed/kit/sample"
 )
 
-// unprovable are recordings in which a node does something it must not do, with the
-// reason why this cannot be avoided yet.
-var unprovable = map[string]string{
-	"rnd-01334-plain": "a guest that runs on a node without lock and watchdog becomes a service while the node is cut off," +
-		" and the free lock is taken for the death of the node",
-}
+// addedOnCutOffNode is the recording in which a running guest becomes a service while its node
+// is cut off. Every sample has it.
+const addedOnCutOffNode = "rnd-01334-plain"
 
 // In no recording may a node run a guest that also runs on another node, or take a
 // guest from a node that is not known to be dead. In some recordings the Perl stack
 // does this.
 func TestRecordingsKeepGuestsSafe(t *testing.T) {
-	cases := sample.Of(golden.Cases(t, "../compat/testdata"), slices.Collect(maps.Keys(unprovable))...)
+	cases := sample.Of(golden.Cases(t, "../compat/testdata"), addedOnCutOffNode)
 	var mu sync.Mutex
 	unsafe := map[ha.Stack]int{}
 	t.Run("all", func(t *testing.T) {
@@ -39,7 +34,7 @@ func TestRecordingsKeepGuestsSafe(t *testing.T) {
 						if wrong == nil {
 							continue
 						}
-						if stack == ha.Native && unprovable[cases[i].Name] == "" {
+						if stack == ha.Native {
 							t.Errorf("%s: %v", cases[i].Name, wrong)
 						}
 						mu.Lock()
@@ -50,8 +45,7 @@ func TestRecordingsKeepGuestsSafe(t *testing.T) {
 			})
 		}
 	})
-	require.Equal(t, len(unprovable), unsafe[ha.Native], "one is safe now, or another is not")
-	require.Greater(t, unsafe[ha.Perl], len(unprovable), "the guard sees little")
+	require.Greater(t, unsafe[ha.Perl], 1, "the guard sees little")
 	t.Logf("%d of %d recordings are unsafe with the Perl stack", unsafe[ha.Perl], len(cases))
 }
 

@@ -1,13 +1,17 @@
 package scenarios
 
+// waits matches what our master says about a service that is not guarded.
+const waits = "guests may still run there without a watchdog|state changed from 'recovery' to '(started|request_stop)'\\s*$"
+
 // nativeKinds are all kinds of decisions that differ between a real node and the Perl
 // stack. The first one that matches is used.
 var nativeKinds = []kind{
 	{
-		name:   "disarmed node is lost",
-		ours:   "its guests are not recovered until it is back, although its lock has expired",
-		why:    "nothing resets a disarmed node, so its guests may still be running",
-		native: "is lost, but was disarmed", words: "is lost, but was disarmed",
+		name: "guest that is not guarded",
+		ours: "if its node is lost, it waits for a fence device, for `ha-manager fence confirm`, or for the node",
+		why: "it was added, thawed, armed or migrated there, and the LRM has not answered since. It may run without a watchdog, " +
+			"so the free lock [proves nothing](fencing.md#guarded-services)",
+		native: waits, words: waits,
 	},
 	{
 		name:   "disarmed node goes down",
@@ -51,7 +55,7 @@ var nativeKinds = []kind{
 		name: "groups that cannot be replaced",
 		ours: "an attempt to convert groups into rules is logged only when its result differs from the last one",
 		why:  "the master retries while the cluster has an older node, and would fill the journal",
-		perl: "crm: start ha group migration",
+		perl: "crm: start ha group migration", words: "ha groups migration: lrm .* is in state",
 	},
 	{
 		name: "proof of death",
@@ -80,7 +84,7 @@ var nativeKinds = []kind{
 	{
 		name:   "frozen guests",
 		ours:   "the LRM takes its lock before it tells the master that it is active",
-		why:    "from then on the master treats a free lock as proof that the node is dead",
+		why:    "from then on a Perl master treats a free lock as proof that the node is dead",
 		native: "lrm: got lock 'ha_agent_",
 	},
 	{

@@ -269,10 +269,23 @@ func (im *importer) hardware() {
 	im.out[fileCommands] = [][]string{power}
 	if im.manager != nil {
 		im.manager.Timestamp = 0
+		im.assumeGuards()
 		im.raw[fileManager] = im.manager.Encode()
 	}
 	if im.out[fileDatacenter] == nil {
 		im.out[fileDatacenter] = datacenterJSON(&hacfg.Datacenter{})
+	}
+}
+
+// assumeGuards sets the flags of a status whose master has not kept them. Our master would go by
+// the status of the LRMs, which start anew here. A node that stays off runs no guest.
+func (im *importer) assumeGuards() {
+	if im.manager.Proofs != nil {
+		return
+	}
+	im.manager.Proofs = &ha.Proofs{}
+	for _, s := range im.manager.ServiceStatus {
+		s.Guarded = s.Raw == nil && s.State != ha.Freeze && s.State != ha.Error && (s.Running || s.State == ha.Stopped || !im.online(s.Node))
 	}
 }
 

@@ -1,0 +1,66 @@
+package lrm_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm"
+)
+
+func TestTheLRMSaysThatItProtectsAGuestBeforeItStartsIt(t *testing.T) {
+	w := newWorld(t)
+	l := w.lrm()
+	s := w.assign("vm:100", ha.Started, "a")
+	w.round(l)
+	trace := w.take()
+	written := slices.Index(trace, "write active active")
+	require.Less(t, slices.Index(trace, "watchdog open"), written)
+	require.Less(t, written, slices.Index(trace, "agent start vm:100"))
+	require.Equal(t, []string{"a"}, w.written.Guards)
+
+	s.Guarded = true
+	w.round(l)
+	require.Equal(t, []string{}, w.written.Guards, "the master has taken note")
+}
+
+func TestWithoutALockOnlyStoppedGuestsAreVouchedFor(t *testing.T) {
+	w := newWorld(t)
+	w.watched = true
+	w.assign("vm:100", ha.Stopped, "a")
+	w.assign("vm:101", ha.Stopped, "b")
+	w.assign("vm:102", ha.Error, "c")
+	w.guests.running["vm:101"] = true
+	l := w.lrm()
+	w.round(l)
+	require.Equal(t, ha.LRMWaitForAgentLock, w.written.State)
+	require.Equal(t, []string{"a"}, w.written.Guards)
+}
+
+func TestAnLRMThatEndsVouchesForNothing(t *testing.T) {
+	w := newWorld(t)
+	l := w.active()
+	require.NotEmpty(t, w.written.Guards)
+	l.RequestShutdown()
+	require.Empty(t, w.written.Guards)
+}
+
+func TestThePerlStackWritesNoGuards(t *testing.T) {
+	w := newWorld(t)
+	w.assign("vm:100", ha.Started, "a")
+	w.round(lrm.New(w, &w.guests, lrm.Config{Stack: ha.Perl}))
+	require.Nil(t, w.written.Guards)
+}
+
+// A status that says "active" may be from before a reset of the target.
+func TestATargetThatWritesGuardsMustNameTheMove(t *testing.T) {
+	w, l := moving(t, ha.Native)
+	w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.now, Guards: []string{}}
+	w.round(l)
+	require.False(t, w.moved())
+	w.target.Guards = []string{"b"}
+	w.round(l)
+	require.True(t, w.moved())
+}
