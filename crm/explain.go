@@ -40,6 +40,8 @@ type Explanation struct {
 	// Fencing is how the death of Node would be proven; nil if that is not known, or the
 	// stack is disarmed.
 	Fencing *fence.Estimate `json:"fencing"`
+	// WaitingForProof means that Node is lost, and that the service is not guarded.
+	WaitingForProof bool `json:"waiting_for_proof,omitempty"`
 }
 
 // Verdict is what speaks for and against one node.
@@ -109,6 +111,7 @@ func Explain(env Env, sid ha.SID) (*Explanation, error) {
 	}
 	e := x.explain()
 	e.Notes, e.Fencing = view.notes, EstimateFencing(env, e.Node)
+	x.explainGuard(e)
 	return e, nil
 }
 

@@ -229,3 +229,18 @@ func TestConfirmationsThatDoNotCount(t *testing.T) {
 	f.rounds(t, f.master(t), 30) // it has not watched for a minute
 	require.Equal(t, "node2", f.services["vm:1"].Node)
 }
+
+func TestExplainSaysThatAServiceWaitsForProof(t *testing.T) {
+	f, _ := stranded(t)
+	e, err := Explain(f, "vm:1")
+	require.NoError(t, err)
+	require.True(t, e.WaitingForProof)
+	require.Equal(t, []string{"'node2' is lost, and the guest may still run there without a watchdog: it waits for proof that the node is off"}, e.Because)
+	require.Equal(t, "'ha-manager fence confirm node2', once that node is off", e.Moves[0])
+	require.Nil(t, e.Fencing)
+
+	e, err = Explain(f, "vm:2")
+	require.NoError(t, err)
+	require.False(t, e.WaitingForProof)
+	require.Empty(t, e.Notes)
+}

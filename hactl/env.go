@@ -69,6 +69,8 @@ type Cluster interface {
 	Quorate(ctx context.Context) (bool, error)
 	// Nodes returns the names of the cluster's nodes, sorted.
 	Nodes(ctx context.Context) ([]string, error)
+	// Online tells whether a node is a member of this node's partition.
+	Online(ctx context.Context, node string) (bool, error)
 	// Guests returns all guests of the cluster by ID.
 	Guests(ctx context.Context) (map[string]Guest, error)
 	// Published returns what a node has published in the cluster under a key, such

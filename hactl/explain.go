@@ -63,7 +63,11 @@ func explain(ctx context.Context, q *Query, p params) error {
 // explanationText formats an explanation for people.
 func explanationText(e *crm.Explanation, o cmdline.TableOptions) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s on %s, requested: %s\n", e.SID, e.State, cmp.Or(e.Node, "---"), e.Request)
+	state := string(e.State)
+	if e.WaitingForProof {
+		state = waitingForProof
+	}
+	fmt.Fprintf(&b, "%s: %s on %s, requested: %s\n", e.SID, state, cmp.Or(e.Node, "---"), e.Request)
 	if e.Target != "" {
 		fmt.Fprintf(&b, "on its way to %s\n", e.Target)
 	}

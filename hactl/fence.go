@@ -51,6 +51,11 @@ type nodeFencing struct {
 	Devices []string        `json:"devices"` // by priority
 	Step    string          `json:"step,omitempty"`
 	Last    *ha.FenceRecord `json:"last,omitempty"`
+	// Unguarded are the services for which only a device or a person is proof. Waiting are those
+	// of them whose node is lost.
+	Unguarded []ha.SID         `json:"unguarded,omitempty"`
+	Waiting   []ha.SID         `json:"waiting_for_proof,omitempty"`
+	Confirmed *ha.Confirmation `json:"confirmed,omitempty"`
 }
 
 // fenceStatus is the command "fence status".
@@ -68,7 +73,7 @@ func fenceStatus(ctx context.Context, q *Query, p params) error {
 		return err
 	}
 	r := fenceReport{Mode: c.Mode, Nodes: []nodeFencing{}, Notes: s.fenceNotes(c)}
-	for _, node := range nodes {
+	for _, node := range s.withWaiting(nodes) {
 		r.Nodes = append(r.Nodes, s.nodeFencing(c, node))
 	}
 	if p.Flag("json") {
@@ -91,6 +96,7 @@ func (s *clusterState) nodeFencing(c fence.Config, node string) nodeFencing {
 	if record, ok := s.manager.Fencing[node]; ok {
 		n.Last = &record
 	}
+	n.Unguarded, n.Waiting, n.Confirmed = s.unguarded(node), s.waitingByNode()[node], s.confirmation(node)
 	return n
 }
 
@@ -127,7 +133,7 @@ func (s *clusterState) fenceNotes(c fence.Config) []string {
 // fenceText formats a report for people.
 func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 	var rows []cmdline.Row
-	var steps, results []string
+	var steps, results, exposed []string
 	for _, n := range r.Nodes {
 		row := cmdline.Row{
 			"node": n.Node, "promise": "none", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
@@ -140,6 +146,9 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 		if n.Step != "" {
 			steps = append(steps, n.Node+": "+n.Step)
 		}
+		if len(n.Unguarded) > 0 && !s.isDisarmed() {
+			exposed = append(exposed, n.Node+": "+someOf(n.Unguarded))
+		}
 		if last := n.Last; last != nil {
 			results = append(results, fmt.Sprintf("%s: %s ('%s', by %s, %s)", n.Node, last.Step, last.Device, last.By, s.time(last.Time)))
 			if last.Error != "" {
@@ -151,6 +160,7 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 	fmt.Fprintf(&b, "fencing: %s\n", r.Mode)
 	b.WriteString(cmdline.Table([]string{"node", "promise", "devices", "proof", "after", "fallback"}, rows, o))
 	section(&b, "Under way", steps)
+	section(&b, "Not guarded, so that only a device or a person is proof", exposed)
 	section(&b, "Last results of devices", results)
 	section(&b, "Notes", r.Notes)
 	return b.String()
@@ -163,8 +173,8 @@ func (s *clusterState) fenceLines() (lines []statusLine) {
 	if devices {
 		lines = append(lines, statusLine{"fence", fmt.Sprintf("mode %s (%s)", s.settings.Fencing, s.hardwareMasters())})
 	}
-	for _, node := range s.nodes() {
-		if step := s.fenceStep(node); step != "" && (devices || s.manager.Promise != 0) {
+	for _, node := range s.withWaiting(s.nodes()) {
+		if step := s.fenceStep(node); step != "" && (devices || s.manager.Promise != 0 || s.waitStep(node) != "") {
 			lines = append(lines, statusLine{"fence", fmt.Sprintf("%s (%s)", node, step)})
 		}
 	}
@@ -195,6 +205,8 @@ func (s *clusterState) fenceStep(node string) string {
 	switch record := s.manager.Fencing[node]; {
 	case record.Step.UnderWay():
 		return fmt.Sprintf("device '%s': %s", record.Device, record.Step)
+	case s.waitStep(node) != "":
+		return s.waitStep(node)
 	case s.manager.NodeStatus[node] != ha.NodeFence:
 		return ""
 	case record.Time > s.lrm[node].Timestamp: // not from an earlier fencing

@@ -93,6 +93,14 @@ func (l *live) Nodes(ctx context.Context) ([]string, error) {
 	return nodes, nil
 }
 
+func (l *live) Online(ctx context.Context, node string) (bool, error) {
+	members, err := l.cfg.FS.Members(ctx)
+	if err != nil {
+		return false, err
+	}
+	return members.Nodes[node].Online, nil
+}
+
 func (l *live) Guests(ctx context.Context) (map[string]Guest, error) {
 	list, err := l.cfg.FS.Guests(ctx)
 	if err != nil {

@@ -19,6 +19,7 @@ type Memory struct {
 	NotRoot    bool
 	HasQuorum  bool
 	NodeNames  []string
+	Offline    []string // those of NodeNames that are not members
 	GuestList  map[string]Guest
 	Versions   map[string]string // of pve-manager, by node
 	Files      map[string]string // by name
@@ -77,6 +78,11 @@ func (m *Memory) Quorate(context.Context) (bool, error) { return m.HasQuorum, ni
 // Nodes implements Cluster.
 func (m *Memory) Nodes(context.Context) ([]string, error) {
 	return slices.Sorted(slices.Values(m.NodeNames)), nil
+}
+
+// Online implements Cluster.
+func (m *Memory) Online(_ context.Context, node string) (bool, error) {
+	return slices.Contains(m.NodeNames, node) && !slices.Contains(m.Offline, node), nil
 }
 
 // Guests implements Cluster.

@@ -346,6 +346,7 @@ type serviceLine struct {
 	sid    ha.SID
 	node   string // "" if unknown
 	state  string
+	waits  bool             // for proof that its node is off
 	status ha.ServiceStatus // record of the manager, empty if there is none
 	config *ha.ServiceConfig
 }
@@ -386,6 +387,9 @@ func (s *clusterState) service(sid ha.SID) serviceLine {
 	line.state = verboseState(line.status, line.config)
 	if s.isDisarmed() && s.manager.Disarm.Mode == ha.DisarmIgnore {
 		line.state = "ignore"
+	}
+	if line.waits = s.manager.WaitsForProof(sid); line.waits {
+		line.state = waitingForProof
 	}
 	return line
 }

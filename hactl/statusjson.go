@@ -89,6 +89,11 @@ type ServiceReport struct {
 	MaxRestart      int      `json:"max_restart"`
 	MaxRelocate     int      `json:"max_relocate"`
 	Comment         string   `json:"comment,omitempty"`
+	// Guarded tells whether the lock of its node is proof for it; absent if the master does not
+	// keep that.
+	Guarded         *bool  `json:"guarded,omitempty"`
+	WaitingForProof bool   `json:"waiting_for_proof,omitempty"`
+	ConfirmCommand  string `json:"confirm_command,omitempty"` // ends that wait
 }
 
 // statusJSON is "status --json".
@@ -134,7 +139,11 @@ func (s *clusterState) report(resources *hacfg.Resources) *StatusReport {
 		r.Nodes = append(r.Nodes, s.nodeReport(node))
 	}
 	for _, line := range s.serviceList() {
-		r.Services = append(r.Services, line.report(resources.ByID[line.sid]))
+		service := line.report(resources.ByID[line.sid])
+		if s.manager.Proofs != nil {
+			service.Guarded = new(s.manager.Guarded(line.sid))
+		}
+		r.Services = append(r.Services, service)
 	}
 	slices.SortFunc(r.Services, func(a, b ServiceReport) int { return cmp.Compare(a.SID, b.SID) })
 	return r
@@ -182,6 +191,9 @@ func (l serviceLine) report(resource *hacfg.Resource) ServiceReport {
 		r.RequestState, r.Group, r.Failback = string(l.config.State), l.config.Group, l.config.Failback
 		r.AutoRebalance = l.config.AutoRebalance
 		r.MaxRestart, r.MaxRelocate = l.config.MaxRestart, l.config.MaxRelocate
+	}
+	if l.waits {
+		r.WaitingForProof, r.ConfirmCommand = true, ha.ConfirmCommand(l.node)
 	}
 	if resource != nil {
 		r.Comment = resource.Comment

@@ -108,6 +108,15 @@ var ownCommands = []cmdline.Command{
 			" Exit status 1 means that a device has failed or gave a wrong answer, or that there is none.",
 	},
 	{
+		Words: "fence confirm", Family: familyOwn, New: true, Action: writer(fenceConfirm), Args: []string{"node"},
+		Options: with([]cmdline.Option{
+			nodeArg(nodeHelp, completeNode),
+			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."},
+		}, waitOptions),
+		Help: "State that a lost node is off, so that its resources are recovered at once, also those that wait for proof." +
+			" If it is not off, guests run twice and destroy their disks. It holds until the node is seen again.",
+	},
+	{
 		Words: "lint", Family: familyOwn, New: true, Action: reader(lint),
 		Help: "Check all files of the HA stack and list every problem with its file and line." +
 			" Exit status 1: there are problems.",

@@ -24,7 +24,7 @@ const (
 	VerbReboot      Verb = "reboot"              // NODE
 	VerbShutdown    Verb = "shutdown"            // NODE
 	VerbRestartLRM  Verb = "restart-lrm"         // NODE
-	VerbCRM         Verb = "crm"                 // NODE stop|start|enable-node-maintenance|disable-node-maintenance|disarm-ha MODE|arm-ha
+	VerbCRM         Verb = "crm"                 // NODE stop|start|enable-node-maintenance|disable-node-maintenance|disarm-ha MODE|arm-ha|fence-confirm
 	VerbService     Verb = "service"             // SID ACTION ...
 	VerbDelay       Verb = "delay"               // SECONDS
 	VerbSkipRound   Verb = "skip-round"          // crm|lrm [ROUNDS]
@@ -57,8 +57,10 @@ func (c Command) extends() bool {
 		return true
 	case VerbService:
 		return c.Action == actionSet || c.Action == actionFail
+	case VerbCRM:
+		return c.Action == string(ha.CommandConfirm)
 	case VerbPower, VerbNetwork, VerbCFS, VerbVersion, VerbReboot, VerbShutdown,
-		VerbRestartLRM, VerbCRM, VerbDelay, VerbSkipRound:
+		VerbRestartLRM, VerbDelay, VerbSkipRound:
 	}
 	return false
 }
@@ -184,7 +186,7 @@ func checkNodeAction(c Command) error {
 		}
 	case VerbCRM:
 		err = oneOf("action", c.Action, "stop", "start",
-			"enable-node-maintenance", "disable-node-maintenance", "disarm-ha", "arm-ha")
+			"enable-node-maintenance", "disable-node-maintenance", "disarm-ha", "arm-ha", string(ha.CommandConfirm))
 		if err == nil && c.Action == "disarm-ha" {
 			names = []string{"mode"}
 			err = oneOf("mode", c.arg(0), string(ha.DisarmFreeze), string(ha.DisarmIgnore))

@@ -97,6 +97,7 @@ type GuestDetail struct {
 	MaxCPU        float64         `json:"maxcpu"`
 	Mem           float64         `json:"mem"`
 	MaxMem        float64         `json:"maxmem"`
+	WaitsForProof bool            `json:"waitsForProof,omitempty"` // that its lost node is off
 }
 
 // Detail returns the state of the cluster.
@@ -195,6 +196,7 @@ func (c *Cluster) guestDetail(sid ha.SID) GuestDetail {
 	}
 	if s := c.cfs.manager.ServiceStatus[sid]; s != nil {
 		d.State, d.Target, d.Home = s.State, s.Target, s.MaintenanceNode
+		d.WaitsForProof = c.cfs.manager.WaitsForProof(sid)
 		d.Failed, d.Command = slices.Clone(s.FailedNodes), strings.Join(s.Cmd, " ")
 	}
 	for _, name := range c.names {

@@ -260,3 +260,27 @@ func TestExplainIsQuiet(t *testing.T) {
 	_, err = l.Explain("vm:999")
 	require.ErrorIs(t, err, crm.ErrNotManaged)
 }
+
+// A guest that is added on a lost node waits, and says so, until a person confirms.
+func TestAConfirmationEndsTheWaitForProof(t *testing.T) {
+	s, err := folder{fileCommands: `[
+		["at 0", "power node1 on", "power node2 on", "power node3 on"],
+		["at 100", "power node3 off", "service vm:900 add node3 started"],
+		["at 400", "crm node3 fence-confirm"],
+		["at 500", "end"]
+	]`}.parse()
+	require.NoError(t, err)
+	c, err := New(s, Options{})
+	require.NoError(t, err)
+	guest := func(at ha.Epoch) GuestDetail {
+		for c.Now() < at {
+			_, err := c.Loop()
+			require.NoError(t, err)
+		}
+		return c.guestDetail("vm:900")
+	}
+	require.True(t, guest(350).WaitsForProof)
+	require.Empty(t, guest(350).Runs)
+	require.False(t, guest(470).WaitsForProof)
+	require.Len(t, guest(470).Runs, 1)
+}

@@ -5,6 +5,8 @@ import "io"
 // Stdio connects a program with its caller.
 type Stdio struct {
 	Out, Err io.Writer
+	// In has the answers to questions; nil: there are none.
+	In io.Reader
 	// Getenv returns an environment variable; nil: no variable is set.
 	Getenv func(name string) string
 	// Terminal is the terminal that Out writes to, or nil.

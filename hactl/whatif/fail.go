@@ -173,8 +173,8 @@ func (w *world) run() (ha.Epoch, error) {
 
 // fencing reports whether a failed node is not yet known to be dead.
 func (w *world) fencing() bool {
-	for _, s := range w.status.ServiceStatus {
-		if w.down[s.Node] && s.State != ha.Recovery && s.State != ha.Error && s.State != ha.Freeze && s.State != ha.Stopped {
+	for sid, s := range w.status.ServiceStatus {
+		if w.down[s.Node] && !w.status.WaitsForProof(sid) && s.State != ha.Recovery && s.State != ha.Error && s.State != ha.Freeze && s.State != ha.Stopped {
 			return true
 		}
 	}
@@ -271,6 +271,9 @@ func (w *world) blocked(sid ha.SID) ([]string, error) {
 	e, err := crm.Explain(w, sid)
 	if err != nil {
 		return nil, err
+	}
+	if e.WaitingForProof {
+		return e.Because, nil
 	}
 	var blocked []string
 	for _, v := range e.Nodes {

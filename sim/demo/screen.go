@@ -128,6 +128,9 @@ func (s *screen) table(v sim.View, news string) []row {
 			colour = ansiAmber
 		}
 		state := orDash(string(g.State))
+		if g.WaitsForProof {
+			state = "waiting for proof"
+		}
 		if g.Target != "" {
 			state += " to " + g.Target
 		}

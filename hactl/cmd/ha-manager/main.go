@@ -44,7 +44,7 @@ func run() int {
 		return 1
 	}
 	defer end()
-	stdio := hactl.Stdio{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}
+	stdio := hactl.Stdio{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}
 	if term.IsTerminal(int(os.Stdout.Fd())) {
 		stdio.Terminal = terminal{}
 	}

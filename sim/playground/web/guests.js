@@ -23,7 +23,7 @@ function paint(r, g, s, app) {
   if (r.guest !== g || r.nodes !== s.nodes.size) {
     r.guest = g; r.nodes = s.nodes.size;
     if (document.activeElement !== r.wanted || r.wanted.value !== g.wanted) r.wanted.value = g.wanted;
-    put(r.state, `${g.state}|${g.wanted}|${(g.runs ?? []).length}`, () => statePill(g));
+    put(r.state, `${g.state}|${g.waitsForProof}|${g.wanted}|${(g.runs ?? []).length}`, () => statePill(g));
     put(r.place, `${g.node}|${g.target}|${g.runs}|${s.nodes.size}`, () => placeOf(s, g));
     const list = remarks(g), words = list.map((l) => l[2]).join('; ');
     if (put(r.remarks, words, () => list.map(([kind, name, text]) => h('span', { class: 'remark ' + kind }, icon(name), text)))) r.remarks.title = words;

@@ -20,6 +20,7 @@ const states = {
 
 export function statePill(g) {
   const [kind, name] = states[g.state] ?? ['', 'question'];
+  if (g.waitsForProof) return pill('bad', 'question', 'waiting for proof');
   if (g.state === 'started' && !(g.runs ?? []).length) return pill('info', 'clock', 'starting up');
   return pill(kind, name, g.state || (g.wanted === 'ignored' ? 'ignored' : 'not taken in'));
 }
@@ -28,6 +29,7 @@ export function remarks(g) {
   const list = [];
   const add = (kind, iconName, text) => list.push([kind, iconName, text]);
   if ((g.runs ?? []).length > 1) add('bad', 'warn', 'runs on ' + g.runs.join(' and '));
+  if (g.waitsForProof) add('bad', 'warn', `ha-manager fence confirm ${g.node}: open the node to run it`);
   if ((g.failed ?? []).length) add('bad', 'x', 'failed on ' + g.failed.join(', '));
   if (g.lock) add('warn', 'lock', 'locked: ' + g.lock);
   for (const [action, tries] of Object.entries(g.fail ?? {})) add('warn', 'warn', `${action} fails${tries > 0 ? ` ${tries}×` : ''}`);

@@ -1,0 +1,190 @@
+package hactl
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"pveha/internal/ha"
+)
+
+// fenceConfirm is the command "fence confirm".
+func fenceConfirm(ctx context.Context, e *Edit, p params) error {
+	if err := checkWait(p); err != nil {
+		return err
+	}
+	node := p.Get("node")
+	s, err := e.confirmable(ctx, node)
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(e.Stdio.Out, s.stakes(node))
+	if !p.Flag("yes") {
+		if !e.agrees(ctx, fmt.Sprintf("Have you made sure that node '%s' is off? Type 'yes': ", node)) {
+			return errors.New("not confirmed: nothing was changed (scripts pass --yes)")
+		}
+		if s, err = e.confirmable(ctx, node); err != nil { // the answer may have taken long
+			return err
+		}
+	}
+	given := ha.Confirmation{By: e.user() + "@" + e.Host.Node(), Time: ha.Epoch(e.Clock.Now().Unix())}
+	command := ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: given}
+	if err := e.queue(ctx, command); err != nil {
+		return err
+	}
+	fmt.Fprintf(e.Stdio.Out, "Passed to the master on %s, in the name of %s. It holds until node '%s' is seen again.\n",
+		s.manager.MasterNode, given.By, node)
+	if p.Flag("wait") {
+		return e.waitForRecovery(ctx, command, p)
+	}
+	return nil
+}
+
+// confirmable returns the state of the cluster, or why a confirmation for a node is refused.
+func (q *Query) confirmable(ctx context.Context, node string) (*clusterState, error) {
+	s, err := q.quietly().state(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if s.manager.NodeStatus[node] == "" && len(s.stuckOn(node)) == 0 { // a deleted node may still have services
+		if err := q.checkNode(ctx, node); err != nil {
+			return nil, err
+		}
+	}
+	member, err := q.Cluster.Online(ctx, node)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("cannot list the nodes: %w", err)
+	case member:
+		return nil, fmt.Errorf("node '%s' is a member of the cluster, so it is not off", node)
+	case !s.quorate || !s.isManaged():
+		return nil, fmt.Errorf("cannot confirm now: %s", s.noManager())
+	case s.manager.Proofs == nil:
+		return nil, fmt.Errorf("a confirmation has no effect: the master on %s runs the Perl stack, or a release before 0.11, "+
+			"and goes by the lock of node '%s'", s.manager.MasterNode, node)
+	}
+	return s, nil
+}
+
+// stuckOn returns the services that the master has on a node.
+func (s *clusterState) stuckOn(node string) []serviceLine {
+	return slices.DeleteFunc(s.serviceList(), func(l serviceLine) bool { return l.status.Node != node })
+}
+
+// staysOnLostNode returns why the master does not recover a service, or "".
+func (s *clusterState) staysOnLostNode(l serviceLine) string {
+	switch {
+	case l.status.State == ha.Error:
+		return "in state error, until it is disabled and started"
+	case l.status.State != ha.Stopped:
+		return ""
+	case l.config == nil || l.config.State == ha.RequestDisabled:
+		return "disabled"
+	case s.manager.NodeStatus[l.node] == ha.NodeMaintenance:
+		return "stopped, and its node is in maintenance"
+	}
+	return ""
+}
+
+// stakes says what a confirmation recovers, and what a false one does.
+func (s *clusterState) stakes(node string) string {
+	var recovered, left []string
+	for _, l := range s.stuckOn(node) {
+		if why := s.staysOnLostNode(l); why != "" {
+			left = append(left, fmt.Sprintf("%s (%s)", l.sid, why))
+		} else {
+			recovered = append(recovered, fmt.Sprintf("%s (%s)", l.sid, l.state))
+		}
+	}
+	title := "These services will be recovered on other nodes"
+	if s.isDisarmed() {
+		title += ", once HA is armed again"
+	}
+	if recovered == nil {
+		recovered = []string{"none now, but any that is added on this node later"}
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "Node '%s' is not a member of the cluster. That does not prove that it is off.\n", node)
+	section(&b, title, recovered)
+	section(&b, "These stay", left)
+	b.WriteString("\nIf the node still runs one of these guests, the guest will run twice and destroy\n" +
+		"its disks. Cut the power of the node first, or see for yourself that it is off.\n\n")
+	return b.String()
+}
+
+// agrees asks a question, and reports whether the answer is yes.
+func (q *Query) agrees(ctx context.Context, question string) bool {
+	if q.Stdio.In == nil {
+		return false
+	}
+	fmt.Fprint(q.Stdio.Err, question)
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(q.Stdio.In).ReadString('\n') // the end of the input ends the line
+		answer <- line
+	}()
+	select {
+	case line := <-answer:
+		if !strings.HasSuffix(line, "\n") {
+			fmt.Fprintln(q.Stdio.Err)
+		}
+		return strings.EqualFold(strings.TrimSpace(line), "yes")
+	case <-ctx.Done():
+		fmt.Fprintln(q.Stdio.Err)
+		return false
+	}
+}
+
+// maxUserName is the length of a user name on Linux, at most.
+const maxUserName = 32
+
+// user returns who runs the command, as one word.
+func (q *Query) user() string {
+	name := ""
+	if q.Stdio.Getenv != nil {
+		name = cmp.Or(q.Stdio.Getenv("SUDO_USER"), q.Stdio.Getenv("LOGNAME"))
+	}
+	letters := []rune(cmp.Or(name, "root"))
+	for i, r := range letters {
+		if unicode.IsSpace(r) || !unicode.IsPrint(r) {
+			letters[i] = '_'
+		}
+	}
+	return string(letters[:min(len(letters), maxUserName)])
+}
+
+// waitForRecovery waits until the master has accepted a confirmation, and the services have
+// left the node.
+func (e *Edit) waitForRecovery(ctx context.Context, command ha.Command, p params) error {
+	node, accepted, unread := command.Node, false, time.Duration(0)
+	return e.wait(ctx, p, func(s *clusterState, waited time.Duration) verdict {
+		var v verdict
+		if s.manager.Proofs != nil && s.manager.Proofs.Confirmed[node] == command.Confirmation {
+			accepted = true
+		}
+		switch {
+		case accepted:
+			for _, l := range s.stuckOn(node) {
+				if s.staysOnLostNode(l) == "" {
+					v.lines = append(v.lines, fmt.Sprintf("%s: %s on %s", l.sid, l.state, node))
+				}
+			}
+		case e.pending(ctx, command):
+			v.lines, unread = []string{"the CRM has not taken the command yet"}, waited
+		case waited-unread < waitGrace:
+			v.lines = []string{"the CRM has taken the command"}
+		default:
+			v.err = fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.manager.MasterNode)
+		}
+		if v.blockers = v.lines; accepted && v.lines == nil {
+			return verdict{lines: []string{fmt.Sprintf("no service waits for node %s any more", node)}, done: true}
+		}
+		return v
+	})
+}
