@@ -11,6 +11,7 @@ func (x *explainer) explainGuard(e *Explanation) {
 	if x.status.Proofs == nil || x.Guarded {
 		return
 	}
+	e.Unguarded = true
 	confirm := fmt.Sprintf("'%s', once that node is off", ha.ConfirmCommand(e.Node))
 	switch e.WaitingForProof = x.status.WaitsForProof(x.sid); {
 	case e.WaitingForProof:
@@ -18,7 +19,5 @@ func (x *explainer) explainGuard(e *Explanation) {
 		e.Moves, e.Fencing = []string{confirm, "a fence device that confirms that the node is off"}, nil
 	case e.State == ha.Freeze && !x.nodes.Online(e.Node):
 		e.Moves = append(e.Moves, confirm)
-	case e.State != ha.Freeze && e.State != ha.Error:
-		e.Notes = append(e.Notes, fmt.Sprintf("it is not guarded: if '%s' is lost now, only a fence device or a person can prove that it is off", e.Node))
 	}
 }

@@ -242,5 +242,5 @@ func TestExplainSaysThatAServiceWaitsForProof(t *testing.T) {
 	e, err = Explain(f, "vm:2")
 	require.NoError(t, err)
 	require.False(t, e.WaitingForProof)
-	require.Empty(t, e.Notes)
+	require.False(t, e.Unguarded)
 }

@@ -74,6 +74,9 @@ func explanationText(e *crm.Explanation, o cmdline.TableOptions) string {
 	fmt.Fprintf(&b, "best node now: %s (%s load)\n", cmp.Or(e.Choice, "none"), e.Scheduler)
 	if e.Fencing != nil {
 		fmt.Fprintf(&b, "if %s fails: fenced %s\n", e.Node, e.Fencing)
+		if e.Unguarded {
+			b.WriteString("it is not guarded: only a fence device or a person would be proof for it\n")
+		}
 	}
 	section(&b, "Why it is there", e.Because)
 	rows := make([]cmdline.Row, len(e.Nodes))

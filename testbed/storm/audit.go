@@ -14,9 +14,6 @@ import (
 	"pveha/testbed/cfsemu"
 )
 
-// numberLength is the length of the number at the start of an invariant's text.
-const numberLength = len("I1")
-
 // Violation is a broken invariant.
 type Violation struct {
 	Invariant string
@@ -25,7 +22,12 @@ type Violation struct {
 }
 
 // Number returns the number of the invariant, such as "I3".
-func (v *Violation) Number() string { return v.Invariant[:numberLength] }
+func (v *Violation) Number() string { return number(v.Invariant) }
+
+func number(invariant string) string {
+	n, _, _ := strings.Cut(invariant, " ")
+	return n
+}
 
 // Error makes it an error.
 func (v *Violation) Error() string {
@@ -43,6 +45,8 @@ const (
 	Readable   = "I7 every file can be read by the original"
 	NoReset    = "I8 no node is reset while it could keep its promises"
 	Braked     = "I9 no node switches itself off, and only the holder of a lock switches off others"
+	Guarded    = "I10 a guarded guest does not run without the watchdog of its node"
+	InTime     = "I11 a guarded guest of a lost node is recovered in time, without help"
 	NoDefect   = "I0 no daemon has a defect"
 )
 
@@ -75,6 +79,9 @@ type audit struct {
 	status *ha.ManagerStatus // the last one written
 	active map[ha.SID]active
 	armed  time.Duration // when the stack was last armed
+	limit  string        // why the history has ended without a violation, see broken
+
+	fencedByPerl map[ha.SID]bool // a master of the Perl stack has put it into state fence
 
 	recovery recovery
 }
@@ -86,7 +93,7 @@ type active struct {
 }
 
 func (a *audit) violated(invariant, format string, args ...any) {
-	if a.found == nil && !slices.Contains(a.c.history.Ignored, invariant[:numberLength]) {
+	if a.found == nil && a.limit == "" && !slices.Contains(a.c.history.Ignored, number(invariant)) {
 		a.found = &Violation{invariant, a.c.loop.Now(), fmt.Sprintf(format, args...)}
 		a.c.note("!!!", "%s: %s", invariant, a.found.Text)
 	}
@@ -132,7 +139,8 @@ func (a *audit) moved(p *process, sid ha.SID, old, to string) {
 	if p.name == nameCRM {
 		p.log("takes %s from %s to %s", sid, from.name, to)
 		if from.guests[sid] != nil {
-			a.violated(NotTwice, "%s is taken from %s, where it runs", sid, from.name)
+			a.takes(p, sid)
+			a.broken(from, sid, NotTwice, "%s is taken from %s, where it runs", sid, from.name)
 		}
 	}
 }
@@ -144,9 +152,10 @@ func (a *audit) lockTaken(p *process, path string) {
 			continue
 		}
 		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-			if s := a.serviceOn(sid, n); s != nil && s.State != ha.Freeze && s.State != ha.Error {
+			if s := a.serviceOn(sid, n); s != nil && a.proves(p, sid, s) {
 				master := a.c.loop.Now() - a.c.locks.master
-				a.violated(HolderDead, "%s, master for %.0f s, has the agent lock of %s, where %s runs",
+				a.takes(p, sid)
+				a.broken(n, sid, HolderDead, "%s, master for %.0f s, has the agent lock of %s, where %s runs",
 					p.node.name, master.Seconds(), n.name, sid)
 			}
 		}
@@ -182,9 +191,10 @@ func (a *audit) written(p *process, name string, data []byte) {
 			n.armed = a.armed + n.delay
 		}
 	}
+	a.noteFences(p, status)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
-		if s.State == ha.Error && a.c.history.CRM[p.node.id-1] == Perl && !a.was(sid, ha.Error) {
+		if s.State == ha.Error && p.node.stacks[nameCRM] == Perl && !a.was(sid, ha.Error) {
 			a.c.mayFail[sid] = false
 		}
 		where := cmp.Or(s.Target, s.Node)
@@ -206,58 +216,6 @@ func (a *audit) was(sid ha.SID, state ha.ServiceState) bool {
 	return a.status != nil && a.status.ServiceStatus[sid] != nil && a.status.ServiceStatus[sid].State == state
 }
 
-// tolerable is how long a node may lose quorum or the cluster file system, or have a
-// suspended daemon, without being reset. Several such periods with less than
-// pauseOfTrouble between them count as one.
-const (
-	tolerable      = 40 * time.Second
-	pauseOfTrouble = 25 * time.Second
-)
-
-// trouble is a period in which a node could not refresh its lock or watchdog.
-type trouble struct {
-	begin, end time.Duration
-	fatal      time.Duration // end of the last period that was more than tolerable; 0: none
-}
-
-// lookForTrouble records the periods in which a node cannot refresh its lock or
-// watchdog. This includes the time without a running LRM, because a killed LRM of the
-// Perl stack is not restarted.
-func (n *node) lookForTrouble() {
-	now := n.c.loop.Now()
-	dead := n.lrm == nil && n.c.history.LRM[n.id-1] == Perl
-	if n.lrm == nil || n.lrm.Frozen() || !n.lrm.informed {
-		n.noLRM = now
-	}
-	if !n.power || n.emu.State() != cfsemu.StateRunning {
-		n.noFiles = now
-	}
-	if n.delay > 0 {
-		n.slow = now
-	}
-	if n.power && n.mux != nil && n.emu.Quorate() && !n.emu.Blocked() && max(n.stalledUntil, n.hangsUntil) <= now && !dead &&
-		n.emu.State() == cfsemu.StateRunning && (n.crm == nil || !n.crm.Frozen()) && (n.lrm == nil || !n.lrm.Frozen()) {
-		return
-	}
-	if now-n.trouble.end > pauseOfTrouble {
-		n.trouble.begin = now
-	}
-	n.trouble.end = now
-	if now-n.trouble.begin > tolerable {
-		n.trouble.fatal = now
-	}
-}
-
-// reset is called when a node is about to be reset. If an LRM of the Perl stack shuts
-// down and a guest has just moved away, it counts the stop of that guest as failed and
-// leaves its watchdog open (shutdown_errors in its LRM.pm).
-func (a *audit) reset(n *node, why string) {
-	excused := n.leftOpen || n.trouble.fatal > 0 && a.c.loop.Now()-n.trouble.fatal < resetDeadline
-	if a.c.history.Benign && !excused {
-		a.violated(NoReset, "%s is %s", n.name, why)
-	}
-}
-
 // look checks the invariants that must hold at all times.
 func (a *audit) look() {
 	now := a.c.loop.Now()
@@ -267,14 +225,16 @@ func (a *audit) look() {
 		if len(n.guests) == 0 {
 			continue
 		}
+		a.lookForFalseGuard(n)
 		var late time.Duration
-		if a.c.history.LRM[n.id-1] == Perl {
+		if n.stacks[nameLRM] == Perl {
 			late = perlWait
 		}
 		fresh, held := a.c.locks.agentLock(n)
 		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
 			since, managed := a.managed(sid, n)
 			if !managed {
+				a.lookForExposure(n.guests[sid])
 				continue
 			}
 			rearmed := min(since, n.guests[sid].since) <= a.armed // an order to move does not change that
@@ -290,6 +250,10 @@ func (a *audit) look() {
 			since = max(since, n.guests[sid].since)
 			if n.guests[sid].unchecked {
 				since = max(since, n.noLRM)
+			}
+			if m := n.guests[sid]; m.exposed { // nothing can be done until its LRM reads of it
+				since = max(since, n.trouble.end, n.noLRM, n.slow)
+				m.exposed = now-since <= armDelay+late
 			}
 			if now-since > armDelay+late && !n.mux.armed(nameLRM) && !a.exempt(n, sid) {
 				a.violated(Watched, "%s runs on %s, which no watchdog resets", sid, n.name)
@@ -309,7 +273,7 @@ func (a *audit) look() {
 // that its own node holds.
 func (a *audit) lookForOwnLock(n *node) {
 	refreshed, held := a.c.locks.agentLock(n)
-	waits := held && n.lrm != nil && !n.lrm.stopping && a.c.history.LRM[n.id-1] == Native
+	waits := held && n.lrm != nil && !n.lrm.stopping && n.stacks[nameLRM] == Native
 	if !waits || a.status == nil || a.status.NodeStatus[n.name] != ha.NodeOnline { // a node that is to be fenced must not get it
 		return
 	}
@@ -328,12 +292,8 @@ func (a *audit) lookForOwnLock(n *node) {
 // status that the node itself can read. If messages are delayed, other nodes have a new
 // status before its writer knows that it was written.
 func (a *audit) exempt(n *node, sid ha.SID) bool {
-	text, err := n.emu.Config(pmxcfsio.ManagerStatusFile)
-	if err != nil {
-		return false
-	}
-	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, text)
-	if err != nil {
+	status := n.view()
+	if status == nil {
 		return false
 	}
 	s := status.ServiceStatus[sid]
@@ -358,7 +318,7 @@ func (a *audit) expiryBegan() time.Duration {
 // has no counterpart).
 func (a *audit) guarded(n *node) bool {
 	h := a.c.locks.held[pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name))]
-	return h != nil && h.owner != n && a.c.history.CRM[h.owner.id-1] == Perl && n.mux.armed(nameLRM)
+	return h != nil && h.owner != n && h.owner.stacks[nameCRM] == Perl && n.mux.armed(nameLRM)
 }
 
 // recovery measures how long the cluster takes until every wanted guest runs.
@@ -442,7 +402,7 @@ func (a *audit) settled() {
 			state = s.State
 		}
 		runs, files := a.runsOn(sid), a.filesOn(sid)
-		if len(runs) != 1 || !slices.Equal(runs, files) {
+		if (len(runs) != 1 || !slices.Equal(runs, files)) && !a.awaitsPerson(sid) {
 			a.violated(Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
 				sid, strings.Join(runs, " "), strings.Join(files, " "), state)
 		}

@@ -3,9 +3,11 @@ package storm
 import (
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"math/rand/v2"
 	"time"
 
+	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/storm/vtime"
@@ -13,20 +15,24 @@ import (
 
 // Cluster is a simulated cluster that runs a history.
 type Cluster struct {
-	history  *History
-	loop     *vtime.Loop
-	emu      *cfsemu.Cluster
-	nodes    []*node // by ID
-	byName   map[string]*node
-	cut      map[[2]int]bool // broken links, by the lower and the higher ID
-	flaps    int
-	lives    int
-	isCalm   bool            // there are no faults, and an administrator repairs the cluster
-	mayFail  map[ha.SID]bool // services that may end in state error, see clearErrors
-	locks    locks
-	notifier notifier
-	audit    audit
-	journal  []Line
+	history   *History
+	loop      *vtime.Loop
+	emu       *cfsemu.Cluster
+	nodes     []*node // by ID
+	byName    map[string]*node
+	cut       map[[2]int]bool // broken links, by the lower and the higher ID
+	flaps     int
+	lives     int
+	isCalm    bool            // there are no faults, and an administrator repairs the cluster
+	mayFail   map[ha.SID]bool // services that may end in state error, see clearErrors
+	inHand    map[ha.SID]bool // guests on which a person acts
+	fencing   fence.Config
+	cue       *cue // nil: none
+	changedAt int  // calls of the cue until the last change of a status
+	locks     locks
+	notifier  notifier
+	audit     audit
+	journal   []Line
 }
 
 // Line is a line of the journal of all nodes.
@@ -93,6 +99,7 @@ func (c clusterClock) Wait(until time.Time, changed <-chan struct{}) {
 func newCluster(h *History) (*Cluster, error) {
 	c := &Cluster{history: h, loop: &vtime.Loop{}, byName: map[string]*node{}, cut: map[[2]int]bool{}, mayFail: map[ha.SID]bool{}}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
+	c.inHand, c.audit.fencedByPerl, c.fencing = map[ha.SID]bool{}, map[ha.SID]bool{}, h.fenceConfig()
 	var err error
 	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: cfsemu.MeasuredTiming()})
 	if err != nil {
@@ -102,6 +109,8 @@ func newCluster(h *History) (*Cluster, error) {
 		dice := c.dice("clock", i)
 		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name), rate: 1 + (2*dice.Float64()-1)*maxRateError}
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}
+		n.stacks, n.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
+		n.installed = maps.Clone(n.stacks)
 		c.nodes, c.byName[name] = append(c.nodes, n), n
 	}
 	if err := c.fill(); err != nil {

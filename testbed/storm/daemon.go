@@ -31,8 +31,9 @@ type iterator interface {
 }
 
 const (
-	nameCRM = "crm"
-	nameLRM = "lrm"
+	nameCRM    = "crm"
+	nameLRM    = "lrm"
+	namePerson = "person"
 )
 
 // errorPause is the pause after a round that failed before its own wait.
@@ -75,22 +76,26 @@ func (d *daemon) wake() {
 func (d *daemon) entry(e ha.Entry) { d.log("%s %s", e.Level, e.Text) }
 
 func (n *node) startCRM() {
-	n.startDaemon(&n.crm, nameCRM, n.c.history.CRM, (*daemon).nativeCRM, (*daemon).perlCRM, n.crmEnded)
+	n.startDaemon(&n.crm, nameCRM, (*daemon).nativeCRM, (*daemon).perlCRM, n.crmEnded)
 }
 
 func (n *node) startLRM() {
-	n.startDaemon(&n.lrm, nameLRM, n.c.history.LRM, (*daemon).nativeLRM, (*daemon).perlLRM, n.lrmEnded)
+	n.startDaemon(&n.lrm, nameLRM, (*daemon).nativeLRM, (*daemon).perlLRM, n.lrmEnded)
 }
 
 // startDaemon starts a daemon that is not running, like systemd.
-func (n *node) startDaemon(slot **daemon, name string, stacks []Stack, native, perl func(*daemon) iterator, ended func(*daemon)) {
-	if *slot != nil || n.shutdown != "" {
+func (n *node) startDaemon(slot **daemon, name string, native, perl func(*daemon) iterator, ended func(*daemon)) {
+	if *slot != nil || n.shutdown != "" || n.c.loop.Now() < n.stoppedUntil[name] {
 		return
 	}
+	if name == nameLRM && n.stacks[name] != n.installed[name] {
+		n.orders = newOrders(n) // the results of the other stack are lost
+	}
+	n.stacks[name] = n.installed[name]
 	d := &daemon{}
 	*slot = d
 	open := native
-	if stacks[n.id-1] == Perl {
+	if n.stacks[name] == Perl {
 		open = perl
 	}
 	d.process = n.start(name, func(*process) { d.run(open) })
@@ -110,12 +115,12 @@ func (n *node) crmEnded(d *daemon) {
 
 func (n *node) lrmEnded(d *daemon) {
 	n.lrm = nil
-	n.leftOpen = n.shutdown != "" && n.c.history.LRM[n.id-1] == Perl && n.mux.watches(d.process)
+	n.leftOpen = n.shutdown != "" && n.stacks[nameLRM] == Perl && n.mux.watches(d.process)
 	n.c.note(n.name+"/lrm", "ended")
 	switch {
 	case n.shutdown != "":
 		n.stopCRM()
-	case d.stopping || n.c.history.LRM[n.id-1] != Perl: // the unit of the Perl stack has no Restart=
+	case d.stopping || n.stacks[nameLRM] != Perl: // the unit of the Perl stack has no Restart=
 		n.ifAlive(restartDelay, n.startLRM)
 	}
 }

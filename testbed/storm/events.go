@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"pveha/internal/ha"
 )
 
 // verb is a kind of event: its arguments and its action.
@@ -18,13 +20,15 @@ type verb struct {
 type args struct {
 	node   *node
 	daemon string
+	sid    ha.SID
 	number int
 	d      time.Duration
 	words  []string
 }
 
 // verbs are all kinds of events. A usage consists of NODE, DAEMON (NODE/crm or
-// NODE/lrm), N, SECONDS and WORD. After "..." the action parses the arguments itself.
+// NODE/lrm), GUEST, N, SECONDS, WORD and choices such as "off|cut". After
+// "..." the action parses the arguments itself.
 var verbs = map[string]verb{
 	"cut":     {"...", func(c *Cluster, a args) { c.setLinks(a.words) }},
 	"stall":   {"NODE SECONDS", func(_ *Cluster, a args) { a.node.stall(a.d) }},
@@ -55,7 +59,28 @@ var verbs = map[string]verb{
 	"command":      {"...", func(c *Cluster, a args) { c.person(a.words, queueCommand) }},
 	"set":          {"...", func(c *Cluster, a args) { c.person(a.words, setState) }},
 	"write":        {"...", func(c *Cluster, a args) { c.person(a.words, writeFile) }},
-	"calm":         {"", func(c *Cluster, _ args) { c.calm() }},
+	"stop":         {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.stopDaemon(a.daemon, a.d) }},
+	"switch":       {"NODE native|perl", func(_ *Cluster, a args) { a.node.switchStack(Stack(a.words[0])) }},
+	"stops-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
+	"writes-fail":  {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
+	"guest-crash": {"GUEST", func(c *Cluster, a args) {
+		for _, n := range c.nodes {
+			n.end(a.sid, "crashes")
+		}
+	}},
+	"hand-start": {"GUEST", func(c *Cluster, a args) { c.startByHand(a.sid) }},
+	"hand-move":  {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
+	// The next three take a node away until "revive". After "fail" its guests must be recovered in time.
+	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},
+	"leave-at": {"NODE N off|cut nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},
+	"fail": {"NODE off|cut", func(c *Cluster, a args) {
+		c.audit.expectRecovery(a.node)
+		a.node.leave(a.words[0])
+	}},
+	"revive":    {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
+	"confirm":   {"NODE", func(_ *Cluster, a args) { a.node.confirm() }},
+	"recovered": {"", func(c *Cluster, _ args) { c.audit.recovered() }},
+	"calm":      {"", func(c *Cluster, _ args) { c.calm() }},
 	"settled": {"", func(c *Cluster, _ args) {
 		c.isCalm = false
 		c.audit.settled()
@@ -97,6 +122,12 @@ func (c *Cluster) arguments(usage string, given []string) (a args, err error) {
 			a.words = append(a.words, given[i])
 		case "N":
 			a.number, err = strconv.Atoi(given[i])
+		case "GUEST":
+			a.sid, err = ha.ParseSID(given[i])
+		default:
+			if a.words = append(a.words, given[i]); !slices.Contains(strings.Split(what, "|"), given[i]) {
+				err = fmt.Errorf("%q is no choice", given[i])
+			}
 		}
 		if err != nil {
 			return a, err
@@ -121,8 +152,7 @@ func (a args) on(do func(*daemon)) {
 // VMs there. They run twice when the node is cut off, which our LRMs cannot prevent. Our
 // master has to prevent it.
 func (p *process) crash() {
-	h := p.node.c.history
-	if p.name == nameLRM && h.LRM[p.node.id-1] == Perl && !slices.Contains(h.CRM, Native) && !p.node.mux.watches(p) {
+	if p.name == nameLRM && p.node.stacks[nameLRM] == Perl && !slices.Contains(p.node.c.history.CRM, Native) && !p.node.mux.watches(p) {
 		return
 	}
 	p.log("crashes")
@@ -199,7 +229,8 @@ func (c *Cluster) calm() {
 		for _, p := range n.processes {
 			p.traps = nil // they would cause new faults
 		}
-		n.stalledUntil = 0
+		n.stalledUntil, n.stopsFailUntil, n.writesFailUntil = 0, 0, 0
+		clear(n.stoppedUntil)
 		clear(n.devices.faults)
 		n.lag(0)
 		if !n.power {
@@ -211,9 +242,7 @@ func (c *Cluster) calm() {
 		}
 		n.fsEnds++
 		_ = c.emu.Start(n.name) // it may be running
-		if n.lrm == nil {
-			n.startLRM()
-		}
+		n.startDaemons()
 	}
 	c.loop.After(repairDelay, func() {
 		for _, n := range c.nodes {

@@ -20,6 +20,10 @@ type machine struct {
 	// LRM do not check whether the LRM of the target is alive (manage_resources in its
 	// LRM.pm).
 	unchecked bool
+	// exposed means that it has run outside the care of HA, and that its LRM has not had the time to
+	// protect it since.
+	exposed  bool
+	beliedBy string // the device whose false "off" has made it guarded
 }
 
 // run starts a guest on the node.
@@ -92,6 +96,9 @@ func (a agent) Handles(serviceType string) bool { return serviceType == "vm" || 
 // Running implements [lrm.Agent].
 func (a agent) Running(sid ha.SID) (bool, error) {
 	a.Pause(a.upTo(lookTime))
+	for a.node.c.inHand[sid] && a.name != namePerson { // the task of a person has locked it
+		a.Pause(time.Second)
+	}
 	return a.node.guests[sid] != nil, nil
 }
 
@@ -138,6 +145,10 @@ func (a agent) Shutdown(sid ha.SID, _ string) error {
 		return err
 	}
 	a.take(stopTime)
+	if a.node.c.loop.Now() < a.node.stopsFailUntil { // as with a process that hangs in its storage
+		a.node.c.mayFail[sid] = false
+		return nil
+	}
 	a.node.end(sid, "is stopped")
 	return nil
 }
@@ -158,7 +169,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err 
 	running := a.node.guests[sid] != nil
 	online = online && running && sid.Type() == "vm"
 	if running && !online {
-		if err := a.Shutdown(sid, ""); err != nil {
+		if err := a.Shutdown(sid, ""); err != nil || a.node.guests[sid] != nil {
 			return false, err
 		}
 	}
@@ -184,7 +195,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err 
 	if online {
 		to.run(sid)
 		if m := to.guests[sid]; m != nil {
-			m.unchecked = a.node.c.history.LRM[a.node.id-1] == Perl
+			m.unchecked = a.node.stacks[nameLRM] == Perl
 		}
 	}
 	a.take(cleanupTime)

@@ -33,7 +33,7 @@ func (m mount) call(do func() error) error {
 	if m.Dead() {
 		return errDead
 	}
-	m.point()
+	m.enter()
 	if m.node.stalledUntil > m.node.c.loop.Now() {
 		m.node.hangsUntil = m.node.stalledUntil
 		m.Wait(m.node.stalledUntil, nil)
@@ -110,6 +110,9 @@ func (m mount) ReadDir(name string) (names []string, err error) {
 // Create implements [pmxcfsio.Mount].
 func (m mount) Create(name string, data []byte) error {
 	return m.call(func() error {
+		if m.node.c.loop.Now() < m.node.writesFailUntil {
+			return syscall.ENOSPC // pmxcfs has reached the limit of its size, or of its number of files
+		}
 		if err := m.node.emu.Create(name); err != nil {
 			return err
 		}

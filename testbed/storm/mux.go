@@ -179,7 +179,7 @@ func (m *mux) watches(p *process) bool {
 // openWatchdog returns the watchdog of a daemon, with the same client that real daemons
 // use.
 func (p *process) openWatchdog() (*wdclient.Client, error) {
-	p.point()
+	p.enter()
 	client, err := wdclient.Open(wdclient.Config{
 		Dial:  func() (net.Conn, error) { return p.node.mux.dial(p) },
 		Clock: p.node.up,

@@ -26,13 +26,18 @@ func (c *Cluster) setLinks(down []string) {
 			c.cut[[2]int{min(a, n.id), max(a, n.id)}] = true
 		}
 	}
+	c.relink()
+}
+
+// relink makes corosync follow a change of the links.
+func (c *Cluster) relink() {
 	c.flaps++
 	c.form(c.flaps, 0)
 }
 
 // reaches reports whether there is a link between two nodes.
 func (c *Cluster) reaches(a, b *node) bool {
-	return a == b || !c.cut[[2]int{min(a.id, b.id), max(a.id, b.id)}]
+	return a == b || !a.isolated && !b.isolated && !c.cut[[2]int{min(a.id, b.id), max(a.id, b.id)}]
 }
 
 // form makes corosync form rings. It begins with a different node every time.

@@ -35,6 +35,16 @@ type node struct {
 	mux       *mux
 	orders    *orders
 
+	stacks       map[string]Stack         // by daemon: of the one that runs, or ran last
+	installed    map[string]Stack         // of the one that starts next
+	stoppedUntil map[string]time.Duration // by a person
+
+	dead, isolated                  bool    // its power or its network stays away
+	setBack                         bool    // its wall clock was
+	confirmed                       bool    // a person has stated that it is off
+	absence                         trouble // see lookForAbsence
+	stopsFailUntil, writesFailUntil time.Duration
+
 	watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
 	devices  devices
 	promise  ha.Epoch // that its LRM has published since the boot
@@ -77,14 +87,16 @@ func (n *node) wall() time.Time { return epoch.Add(n.c.loop.Now() + n.skew) }
 // step changes the wall clock.
 func (n *node) step(d time.Duration) {
 	n.skew += d
+	n.setBack = n.setBack || d < 0
 	n.c.must(n.c.emu.StepClock(n.name, d))
 }
 
 // switchOn starts a machine that is off.
 func (n *node) switchOn() {
-	if n.power {
+	if n.power || n.dead {
 		return
 	}
+	clear(n.stoppedUntil)
 	dice := n.c.dice("boot", n.id, n.boots)
 	n.power, n.shutdown, n.leftOpen = true, "", false
 	n.devices.cut = [2]bool{} // whoever switches it on gives it power
@@ -138,6 +150,11 @@ func (n *node) switchOff(why string) {
 	n.guests = map[ha.SID]*machine{}
 	n.c.must(n.c.emu.PowerOff(n.name))
 	running := n.processes
+	for _, p := range running {
+		if p.name == namePerson {
+			delete(n.c.inHand, p.guest)
+		}
+	}
 	n.processes = nil
 	var self *process
 	for _, p := range running {

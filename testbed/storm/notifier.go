@@ -57,6 +57,9 @@ func (w *notifier) isNews(name string, data []byte) bool {
 		w.last = map[string]string{}
 	}
 	w.last[name] = text
+	if w.c.cue != nil {
+		w.c.changedAt = w.c.cue.calls + 1
+	}
 	return true
 }
 

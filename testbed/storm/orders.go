@@ -57,7 +57,7 @@ func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) e
 	x := &order{Order: wanted, claimed: true, outcome: lrm.Outcome{Code: ha.ExitNotRun, Signal: int(syscall.SIGKILL)}}
 	o.all = append(o.all, x)
 	execute := lrm.Execute
-	if o.node.c.history.LRM[o.node.id-1] == Perl {
+	if o.node.stacks[nameLRM] == Perl {
 		execute = lrm.ExecuteAsPerl
 	}
 	x.worker = o.node.start("worker", func(p *process) {
@@ -66,6 +66,7 @@ func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) e
 			p.log("err %v", x.outcome.Err)
 		}
 	})
+	x.worker.guest = wanted.SID
 	x.worker.closers = append(x.worker.closers, func() {
 		x.worker = nil
 		if o.node.lrm != nil {

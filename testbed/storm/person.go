@@ -22,7 +22,7 @@ func (c *Cluster) person(words []string, do func(ctx context.Context, fs *pmxcfs
 	if n == nil {
 		return
 	}
-	n.start("person", func(p *process) {
+	n.start(namePerson, func(p *process) {
 		fs, begun := p.client(), c.loop.Now()
 		for c.loop.Now()-begun < patience {
 			err := fs.Domain(context.Background(), pmxcfsio.HADomain, nil, func(ctx context.Context) error {

@@ -66,10 +66,7 @@ func (w Profile) Random(seed uint64) *History {
 	p.at = quietStart
 	for p.at < longest-bound {
 		p.trouble(p.at + p.between(time.Minute, 25*time.Minute))
-		p.event("calm")
-		p.at += bound
-		p.event("settled")
-		p.at += time.Second
+		p.settle()
 	}
 	p.h.End = p.at
 	p.addFencing()
@@ -186,7 +183,7 @@ func (p *planner) kinds() []kind {
 		{3, func() { p.event("command", "relocate", p.sid(), p.node()) }},
 		{2, p.stopAndStart},
 		{2, p.maintain},
-		{p.disarms(), p.disarm},
+		{2, p.disarm},
 		{3, func() { p.event("reboot", p.node()) }},
 		{2, func() { p.event("shutdown", p.node()) }},
 		{3, func() { p.event("restart", p.daemon()) }},
@@ -198,7 +195,7 @@ func (p *planner) kinds() []kind {
 		{4, func() { p.event("halt-at", p.daemon(), p.call(), p.length(30*time.Second, 200*time.Second)) }},
 		{4, func() { p.event("off", p.node(), p.off()) }},
 	}
-	if p.Benign {
+	if kinds = append(kinds, p.people()...); p.Benign {
 		return kinds
 	}
 	kinds = append(kinds,
@@ -288,23 +285,16 @@ func (p *planner) maintain() {
 	p.eventAt(p.at+p.between(time.Second, 300*time.Second), "command", "disable-node-maintenance", node)
 }
 
-// disarms returns how often the stack is disarmed. With a master of the Perl stack this
-// is safe only as long as no node is lost. If the stack is armed again while a disarmed
-// node has no network, such a master treats the node's free lock as proof that it is
-// dead (fence_node in NodeStatus.pm). But no watchdog has reset the node, so its guests
-// run twice. No other node can prevent this.
-func (p *planner) disarms() int {
-	if p.Benign || p.Mode == AllNative {
-		return 1
-	}
-	return 0
-}
-
 func (p *planner) disarm() {
 	mode := ha.DisarmFreeze
 	if p.one(2) {
 		mode = ha.DisarmIgnore
 	}
 	p.event("command", "disarm-ha", string(mode))
-	p.eventAt(p.at+p.between(time.Second, 300*time.Second), "command", "arm-ha")
+	lasts := p.between(time.Second, 300*time.Second)
+	if mode == ha.DisarmIgnore {
+		p.handle(p.sid(), lasts)
+	}
+	p.eventAt(p.at+lasts, "command", "arm-ha")
+	p.strike(p.at + lasts)
 }

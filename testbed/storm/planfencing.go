@@ -22,8 +22,7 @@ var watchdogProfiles = map[string]ha.Timeouts{
 func pick[T any](p *planner, from ...T) T { return from[p.IntN(len(from))] }
 
 // addFencing gives a finished history promises, fence devices and their faults. Short
-// timeouts and a short fence delay cost a node after a short outage, so benign histories
-// have neither.
+// timeouts cost a node after a short outage, so benign histories have none.
 func (p *planner) addFencing() {
 	profiles := []string{"perl", "default", "default", "slow"}
 	if !p.Benign && p.one(2) {
@@ -71,7 +70,7 @@ func (p *planner) addDevices(mode hacfg.FencingMode) {
 	}
 	delay := pick(p, 0, 5, 5, 20)
 	if p.Benign {
-		delay = 60
+		delay = pick(p, 5, 5, 60)
 	}
 	options := fmt.Sprintf("delay: %d\npower-on: %d\nboot-delay: %d\n", delay, pick(p, 0, 1, 1), pick(p, 0, 300))
 	datacenter := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == pmxcfsio.DatacenterFile })

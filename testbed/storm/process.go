@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"pveha/internal/ha"
 	"pveha/testbed/storm/vtime"
 )
 
@@ -19,7 +20,8 @@ type process struct {
 	traps   []trap
 	closers []func() // called when the process has ended, like the kernel closing its files
 
-	informed bool // it has read the manager status
+	informed bool   // it has read the manager status
+	guest    ha.SID // on which a worker acts
 }
 
 // trap is an action that happens to a process at one of its next calls.
@@ -86,6 +88,14 @@ func (p *process) point() {
 	case draw%oneIn == 0:
 		p.Pause(p.upTo(callDelay))
 	}
+}
+
+// enter is point at the begin of a call.
+func (p *process) enter() {
+	if !p.Dead() {
+		p.node.c.count(p)
+	}
+	p.point()
 }
 
 // upTo returns a random duration below d.

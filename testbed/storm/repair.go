@@ -13,6 +13,7 @@ import (
 const (
 	repairDelay = 2 * time.Minute
 	repairTimes = 5
+	helpTimes   = 2 // the last ones, in which a person also sees to nodes that stay away
 )
 
 // repair simulates an administrator of a cluster that does not recover by itself. It
@@ -22,6 +23,9 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 		return
 	}
 	c.clearErrors()
+	if times <= helpTimes {
+		c.helpStranded(times == helpTimes)
+	}
 	for _, n := range c.nodes {
 		if n.power && n.deadlocked() {
 			c.note(n.name, "its LRM never ends: a person switches it off")
@@ -32,10 +36,29 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 	c.loop.After(repairDelay, func() { c.repair(begun, times-1) })
 }
 
+// helpStranded simulates an administrator who finds services on a node that stays away, and
+// confirms that it is off. Under a master of the Perl stack only a repair of the node helps.
+func (c *Cluster) helpStranded(first bool) {
+	if first {
+		c.audit.recovered()
+	}
+	for _, n := range c.nodes {
+		switch {
+		case !n.dead && !n.isolated || c.audit.status == nil:
+		case !slices.ContainsFunc(c.history.Guests, func(g Guest) bool { return c.audit.serviceOn(g.SID, n) != nil }):
+		case c.audit.status.Proofs == nil:
+			n.revive()
+		default:
+			n.confirm()
+		}
+	}
+}
+
 // clearErrors simulates an administrator who resets services in state error. Both
 // stacks give up on a service whose action was killed. A master of the Perl stack also
 // does so if a node was reset before it could report the end of a move (EWRONG_NODE in
-// next_state_migrate_relocate of its Manager.pm). Help is allowed in no other case.
+// next_state_migrate_relocate of its Manager.pm). So does a stop that fails. Help is allowed
+// in no other case.
 func (c *Cluster) clearErrors() {
 	if c.audit.status == nil {
 		return
@@ -60,7 +83,7 @@ func (c *Cluster) clearErrors() {
 // "restart" in work of its LRM.pm), while the master waits for the result of the move.
 // Its unit has no timeout.
 func (n *node) deadlocked() bool {
-	if n.lrm == nil || !n.lrm.stopping || n.c.history.LRM[n.id-1] != Perl || n.c.audit.status == nil {
+	if n.lrm == nil || !n.lrm.stopping || n.stacks[nameLRM] != Perl || n.c.audit.status == nil {
 		return false
 	}
 	if slices.ContainsFunc(n.orders.all, func(x *order) bool { return x.worker != nil }) {

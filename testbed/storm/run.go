@@ -17,6 +17,10 @@ type Result struct {
 	// Recovery has the time from the end of all faults until every wanted guest ran,
 	// for each period without faults.
 	Recovery []time.Duration
+	// Limit is the documented limit at which the history has ended early, or "".
+	Limit string
+
+	calls int // of a cue until the last change of a status
 }
 
 // Run runs a history until its end, or until an invariant breaks.
@@ -37,11 +41,14 @@ func Run(h *History) (*Result, error) {
 		})
 	}
 	c.loop.After(time.Second, c.everySecond)
-	c.loop.Run(h.End, func() bool { return c.audit.found != nil })
+	c.loop.Run(h.End, func() bool { return c.audit.found != nil || c.audit.limit != "" })
 	if defect := c.loop.Defect(); defect != nil {
 		c.audit.found = &Violation{NoDefect, c.loop.Now(), fmt.Sprintf("%s: %v\n%s", defect.Process, defect.Value, defect.Stack)}
 	}
-	return &Result{Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took}, nil
+	return &Result{
+		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
+		Limit: c.audit.limit, calls: c.changedAt,
+	}, nil
 }
 
 // everySecond does the regular checks that no event triggers.

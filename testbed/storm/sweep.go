@@ -65,6 +65,7 @@ type Tally struct {
 	Time      time.Duration
 	Recovery  []time.Duration // see [Result]
 	Broken    []Outcome
+	Limits    map[string]int // histories that ended early, by [Result.Limit]
 }
 
 // Add adds an outcome.
@@ -72,6 +73,12 @@ func (t *Tally) Add(o Outcome) {
 	t.Histories++
 	t.Time += o.Time
 	t.Recovery = append(t.Recovery, o.Recovery...)
+	if o.Limit != "" {
+		if t.Limits == nil {
+			t.Limits = map[string]int{}
+		}
+		t.Limits[o.Limit]++
+	}
 	if o.Violation != nil {
 		t.Broken = append(t.Broken, o)
 	}

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -20,6 +21,7 @@ import (
 )
 
 const usage = `usage: pve-ha-storm [OPTION...]      play random histories
+       pve-ha-storm --systematic     play each operation with a fault at each call
        pve-ha-storm replay FILE...   play histories that were kept, and tell them
        pve-ha-storm --version
 
@@ -54,6 +56,7 @@ type options struct {
 	seed           uint64
 	mode           string
 	benign, severe bool
+	systematic     bool
 	jobs           int
 	keep           string
 	ignore         string
@@ -74,6 +77,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.StringVar(&o.mode, "mode", "", "")
 	flags.BoolVar(&o.benign, "benign", false, "")
 	flags.BoolVar(&o.severe, "severe", false, "")
+	flags.BoolVar(&o.systematic, "systematic", false, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
 	flags.StringVar(&o.keep, "keep", ".", "")
 	flags.StringVar(&o.ignore, "ignore", "", "")
@@ -89,6 +93,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return misuse(stderr, "unknown mode %q", o.mode)
 	}
 	debug.SetGCPercent(1000) // clusters are small, and many run one after the other
+	if o.systematic {
+		return o.playTrials(stdout, stderr)
+	}
 	return o.sweep(stdout, stderr)
 }
 
@@ -136,6 +143,9 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 			"after trouble all guests ran within %.0f s (half), %.0f s (99 %%), %.0f s (all)\n",
 			w, t.Time.Hours(), t.Histories, o.seed, len(t.Broken), t.Time.Hours()/took.Minutes(),
 			t.RecoveredWithin(0.5).Seconds(), t.RecoveredWithin(0.99).Seconds(), t.RecoveredWithin(1).Seconds())
+		for _, limit := range slices.Sorted(maps.Keys(t.Limits)) {
+			fmt.Fprintf(stdout, "%s: %d ended at a known limit: %s\n", w, t.Limits[limit], limit)
+		}
 		if len(t.Broken) > 0 {
 			status = exitBroken
 			if err := o.keepShortest(w, t.Broken, stdout); err != nil {
@@ -198,10 +208,13 @@ func replay(names []string, stdout, stderr io.Writer) int {
 			return misuse(stderr, "%s: %v", name, err)
 		}
 		fmt.Fprint(stdout, r.Story())
-		if r.Violation != nil {
+		switch {
+		case r.Violation != nil:
 			fmt.Fprintf(stdout, "%s: %v\n", name, r.Violation)
 			status = exitBroken
-		} else {
+		case r.Limit != "":
+			fmt.Fprintf(stdout, "%s: it ended at a known limit: %s\n", name, r.Limit)
+		default:
 			fmt.Fprintf(stdout, "%s: nothing was broken\n", name)
 		}
 	}

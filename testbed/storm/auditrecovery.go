@@ -1,0 +1,120 @@
+package storm
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// What comes on top of the seconds that "ha-manager fence status" gives. docs/fencing.md names each.
+const (
+	lookSlack  = 5 * time.Second   // a CRM looks every other second, and both lock and status have to be written
+	agentSlack = 3 * 2 * agentTime // the three calls of a device
+	perlRounds = 25 * time.Second  // until a master of the Perl stack notices the proof
+	perlMaster = 75 * time.Second  // such a master begins the fence delay anew when it takes over
+	// startSlack is the time for a start, which may be slow and fail, on a node whose LRM was idle.
+	startSlack = 4 * time.Minute
+)
+
+// fenceConfig returns the fencing configuration of the history.
+func (h *History) fenceConfig() fence.Config {
+	text := func(name string) []byte {
+		if i := slices.IndexFunc(h.Files, func(f File) bool { return f.Name == name }); i >= 0 {
+			return []byte(h.Files[i].Text)
+		}
+		return nil
+	}
+	datacenter, _ := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, text(pmxcfsio.DatacenterFile))
+	c := fence.Config{Mode: cmp.Or(datacenter.Fencing, hacfg.FencingWatchdog), Corosync: hacfg.ParseCorosync(nil)}
+	c.FenceOptions, _ = hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text(pmxcfsio.FenceOptionsFile))
+	c.Devices, _ = hacfg.ParseFenceStrictly(pmxcfsio.FenceFile, text(pmxcfsio.FenceFile)) // nil if it is unusable
+	return c
+}
+
+// hasDevices reports whether a master of ours uses devices to fence a node.
+func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, 0).Levels) > 0 }
+
+// expectRecovery is called when a node of a settled cluster is about to fail. Its guests must
+// leave it in the time that "ha-manager fence status" gives now, and then run, without help.
+func (a *audit) expectRecovery(n *node) {
+	text, err := n.emu.Config(pmxcfsio.LRMStatusFile(n.name))
+	if err != nil || a.status == nil {
+		return
+	}
+	lrm, err := ha.ParseLRMStatus("lrm_status", text)
+	a.c.must(err)
+	estimate := a.c.fencing.Estimate(n.name, a.status, lrm)
+	if n.setBack { // its stamps may be ahead of its status, and then no promise counts
+		estimate.Proof, estimate.Seconds, estimate.Fallback = fence.ByLock, ha.LockLifetime, ha.LockLifetime
+	}
+	within := time.Duration(estimate.Seconds)*time.Second + a.slack(n)
+	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
+		if s := a.serviceOn(sid, n); s == nil || s.State != ha.Started || !s.Running {
+			continue
+		}
+		if a.status.Proofs != nil && !a.status.Guarded(sid) {
+			a.violated(InTime, "%s runs on %s of a settled cluster, and is not guarded", sid, n.name)
+		}
+		a.c.loop.After(within, func() {
+			if a.c.quorate() == nil || slices.Contains(a.filesOn(sid), n.name) {
+				a.violated(InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.name, within.Seconds(), estimate)
+			}
+		})
+		a.c.loop.After(within+startSlack, func() {
+			if a.runsOn(sid) == nil {
+				a.violated(InTime, "%s has left %s, and does not run", sid, n.name)
+			}
+		})
+	}
+}
+
+// slack returns how much later than estimated the guests of a node may be taken from it.
+func (a *audit) slack(n *node) time.Duration {
+	slack, master := lookSlack, a.c.master()
+	if n.hasDevices() {
+		slack += agentSlack
+	}
+	switch {
+	case n == master && a.c.hasPerlCRM():
+		return slack + perlMaster + perlRounds
+	case n == master && n.hasDevices():
+		return slack + agentSlack // first for the manager lock, then for that of the LRM
+	case master.stacks[nameCRM] == Perl:
+		return slack + perlRounds
+	}
+	return slack
+}
+
+// recovered checks that no guarded guest is left on a node that has been away for long. Nobody
+// has helped so far.
+func (a *audit) recovered() {
+	if a.status == nil || a.status.Disarm != nil {
+		return
+	}
+	for _, sid := range slices.Sorted(maps.Keys(a.status.ServiceStatus)) {
+		s := a.status.ServiceStatus[sid]
+		n := a.c.byName[s.Node]
+		switch {
+		case n == nil || !n.dead && !n.isolated, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error:
+		case a.status.Proofs == nil || s.Guarded:
+			a.violated(InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
+		case !a.status.WaitsForProof(sid):
+			a.violated(InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)
+		}
+	}
+}
+
+// awaitsPerson reports whether a service rightly waits for a confirmation that was not given.
+func (a *audit) awaitsPerson(sid ha.SID) bool {
+	if !a.status.WaitsForProof(sid) {
+		return false
+	}
+	n := a.c.byName[a.status.ServiceStatus[sid].Node]
+	return !n.confirmed && !n.hasDevices() && (!n.power || n.isolated)
+}

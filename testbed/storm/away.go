@@ -1,0 +1,121 @@
+package storm
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The ways in which a node stays away.
+const (
+	powerLoss   = "off"
+	networkLoss = "cut"
+)
+
+// leave takes power or network from a node until revive. Neither calm nor a device brings it back.
+func (n *node) leave(how string) {
+	if how == networkLoss {
+		n.isolated = true
+		n.c.relink()
+		return
+	}
+	n.dead = true
+	n.switchOff("it stays off")
+}
+
+// revive gives a node its power and network back.
+func (n *node) revive() {
+	if n.isolated {
+		n.isolated = false
+		n.c.relink()
+	}
+	n.dead, n.confirmed = false, false
+	n.switchOn()
+}
+
+// walkTime is how long a person takes from the power switch to the keyboard. The cluster has
+// dropped the node by then.
+const walkTime = 20 * time.Second
+
+// confirm is a person who cuts the power of a node, and runs "ha-manager fence confirm" on the
+// master.
+func (n *node) confirm() {
+	n.leave(powerLoss)
+	n.confirmed = true
+	n.c.loop.After(walkTime, func() {
+		n.c.person([]string{"confirm", n.name}, func(ctx context.Context, fs *pmxcfsio.FS, _ []string) error {
+			master := n.c.master()
+			if master == nil || !n.dead {
+				return nil
+			}
+			given := ha.Confirmation{By: "root@" + master.name, Time: ha.Epoch(master.wall().Unix())}
+			return queueCommand(ctx, fs, []string{ha.Command{Kind: ha.CommandConfirm, Node: n.name, Confirmation: given}.String()})
+		})
+	})
+}
+
+// master returns the node that wrote the manager status last, or nil.
+func (c *Cluster) master() *node {
+	if c.audit.status == nil {
+		return nil
+	}
+	return c.byName[c.audit.status.MasterNode]
+}
+
+// cue is an action at one of the next calls of a node's daemons and workers, or of the master.
+type cue struct {
+	node  *node
+	calls int // since it was set
+	at    int
+	what  func()
+}
+
+// count is called before every call of a process to pmxcfs or to the watchdog.
+func (c *Cluster) count(p *process) {
+	q := c.cue
+	if q == nil || p.name == namePerson || p.node != q.node && (p.name != nameCRM || p.node != c.master()) {
+		return
+	}
+	if q.calls++; q.calls == q.at {
+		q.what()
+	}
+}
+
+// What may follow a fault at a call.
+const (
+	thenNothing = "nothing"
+	thenLRM     = nameLRM // a node that is cut off restarts its LRM; one that is off boots
+	thenCRM     = nameCRM // the master restarts its CRM
+)
+
+// When they follow: after the LRM has lost its lock, and after the fence delay.
+const (
+	lrmRestartDelay = 30 * time.Second
+	crmRestartDelay = 75 * time.Second
+)
+
+// leaveAt makes a node leave at a call, and restarts a daemon afterwards.
+func (n *node) leaveAt(call int, how, then string) {
+	c := n.c
+	c.cue = &cue{node: n, at: call, what: func() {
+		c.note(n.name, "leaves at call %s: %s", strconv.Itoa(call), how)
+		switch {
+		case then == thenCRM:
+			c.loop.After(crmRestartDelay, func() { args{node: c.master(), daemon: nameCRM}.on((*daemon).terminate) })
+		case then == thenLRM && how == networkLoss:
+			c.loop.After(lrmRestartDelay, func() { args{node: n, daemon: nameLRM}.on((*daemon).terminate) })
+		case then == thenLRM:
+			c.loop.After(time.Second, n.revive)
+		}
+		n.leave(how) // last, as it may end the calling process
+	}}
+}
+
+// hasPerlCRM reports whether any node runs the CRM of the Perl stack.
+func (c *Cluster) hasPerlCRM() bool {
+	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.stacks[nameCRM] == Perl })
+}

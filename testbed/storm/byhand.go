@@ -1,0 +1,106 @@
+package storm
+
+import (
+	"slices"
+	"time"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+	"pveha/testbed/cfsemu"
+)
+
+// view returns the manager status as a node reads it, or nil.
+func (n *node) view() *ha.ManagerStatus {
+	if n.emu.State() != cfsemu.StateRunning { // a call would wait
+		return nil
+	}
+	text, err := n.emu.Config(pmxcfsio.ManagerStatusFile)
+	if err != nil {
+		return nil
+	}
+	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, text)
+	if err != nil {
+		return nil
+	}
+	return status
+}
+
+// byHand lets a person act on a guest that HA leaves alone, on the node that has it. qm and pct
+// pass any other guest on to ha-manager (vm_is_ha_managed), and need quorum.
+func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
+	if c.quorate() == nil || c.inHand[sid] {
+		return
+	}
+	for _, name := range c.audit.filesOn(sid) {
+		n := c.byName[name]
+		status := n.view()
+		if !n.power || n.mux == nil || n.shutdown != "" || !n.emu.Quorate() || status == nil {
+			return
+		}
+		ignored := status.Disarm != nil && status.Disarm.Mode == ha.DisarmIgnore
+		busy := slices.ContainsFunc(n.processes, func(p *process) bool { return p.guest == sid })
+		if status.ServiceStatus[sid] != nil && !ignored || busy {
+			return
+		}
+		c.inHand[sid] = true
+		p := n.start(namePerson, do)
+		p.guest = sid
+		p.closers = append(p.closers, func() { delete(c.inHand, sid) })
+	}
+}
+
+// startByHand starts a guest without the HA stack.
+func (c *Cluster) startByHand(sid ha.SID) {
+	c.byHand(sid, func(p *process) {
+		if name, _ := guest.ConfigName(sid, p.node.name); p.node.has(name) {
+			p.node.run(sid)
+		}
+	})
+}
+
+// has reports whether a node sees a file.
+func (n *node) has(name string) bool {
+	_, err := n.emu.Config(name)
+	return err == nil
+}
+
+// moveByHand migrates a guest without the HA stack.
+func (c *Cluster) moveByHand(sid ha.SID, to *node) {
+	c.byHand(sid, func(p *process) {
+		if p.node == to {
+			return
+		}
+		if moved, _ := (agent{p}).Migrate(sid, to.name, true); moved && to.guests[sid] != nil { // it has logged an error
+			to.guests[sid].exposed = true
+		}
+	})
+}
+
+// stopDaemon stops a daemon, and starts it again after d.
+func (n *node) stopDaemon(name string, d time.Duration) {
+	n.stoppedUntil[name] = n.c.loop.Now() + d
+	args{node: n, daemon: name}.on((*daemon).terminate)
+	n.ifAlive(d, n.startDaemons)
+}
+
+// startDaemons starts the daemons that do not run.
+func (n *node) startDaemons() {
+	if n.mux != nil {
+		n.startCRM()
+		n.startLRM()
+	}
+}
+
+// switchStack restarts both daemons with a stack, as pve-ha-switch does. That refuses to work
+// without quorum, while HA is disarmed, and on a node that is not online.
+func (n *node) switchStack(to Stack) {
+	status := n.view()
+	if !n.power || !n.emu.Quorate() || status == nil || status.Disarm != nil || status.NodeStatus[n.name] != ha.NodeOnline {
+		return
+	}
+	for _, name := range []string{nameLRM, nameCRM} {
+		n.installed[name] = to
+		args{node: n, daemon: name}.on((*daemon).terminate)
+	}
+}

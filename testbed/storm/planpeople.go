@@ -1,0 +1,91 @@
+package storm
+
+import (
+	"strconv"
+	"time"
+
+	"pveha/internal/ha"
+)
+
+// people returns what people and guests do, beside the commands of the HA stack.
+func (p *planner) people() []kind {
+	kinds := []kind{
+		{3, p.unmanage},
+		{2, func() { p.event("guest-crash", p.sid()) }},
+		{2, func() { p.event("stop", p.daemon(), p.length(200*time.Second, 300*time.Second)) }},
+	}
+	if p.Mode == Mixed {
+		kinds = append(kinds, kind{3, func() { p.event("switch", p.node(), string(pick(p, Native, Perl))) }})
+	}
+	if p.Benign {
+		return kinds
+	}
+	return append(kinds,
+		kind{3, p.meddle},
+		kind{2, func() { p.event("stops-fail", p.node(), p.length(0, 200*time.Second)) }},
+		kind{2, func() { p.event("writes-fail", p.node(), p.length(0, 200*time.Second)) }},
+	)
+}
+
+// unmanage takes a guest out of HA, handles it by hand, and adds it again while it runs.
+func (p *planner) unmanage() {
+	sid, lasts := p.sid(), p.between(time.Second, 300*time.Second)
+	p.event("set", sid, string(ha.RequestIgnored))
+	p.handle(sid, lasts)
+	p.eventAt(p.at+lasts, "set", sid, string(ha.RequestStarted))
+	p.strike(p.at + lasts)
+}
+
+// handle starts or moves a guest by hand, within some time from now.
+func (p *planner) handle(sid string, within time.Duration) {
+	if p.one(2) {
+		p.eventAt(p.at+p.between(0, within), "hand-start", sid)
+	}
+	if p.one(2) {
+		p.eventAt(p.at+p.between(0, within), "hand-move", sid, p.node())
+	}
+}
+
+// strike sometimes cuts a node off just as guests are handed to HA. Chance alone hardly ever does.
+func (p *planner) strike(at time.Duration) {
+	if !p.Benign && p.one(3) {
+		p.cutAndMeddle(max(p.at, at+p.between(-10*time.Second, 3*time.Second)))
+	}
+}
+
+// meddle is a person who tries to save a node that is cut off from its reset.
+func (p *planner) meddle() { p.cutAndMeddle(p.at) }
+
+// cutAndMeddle cuts a node off, and restarts or stops a daemon there.
+func (p *planner) cutAndMeddle(at time.Duration) {
+	i := p.IntN(len(p.h.CRM))
+	daemon, soon := nodeName(i)+"/"+pick(p, nameLRM, nameLRM, nameCRM), at+p.between(0, 50*time.Second)
+	p.eventAt(at, "cut", strconv.Itoa(i+1))
+	if p.one(2) {
+		p.eventAt(soon, "restart", daemon)
+	} else {
+		p.eventAt(soon, "stop", daemon, seconds(p.between(time.Second, 200*time.Second)))
+	}
+	p.eventAt(at+p.between(time.Minute, 300*time.Second), "cut")
+}
+
+// failureTime is how long a node that fails in a settled cluster stays away.
+const failureTime = 9 * time.Minute
+
+// settle ends a period of faults. Sometimes a node stays away through it, or fails afterwards.
+func (p *planner) settle() {
+	node, how, leaves := p.node(), pick(p, powerLoss, networkLoss), p.one(3)
+	if leaves {
+		p.eventAt(p.at-p.between(0, time.Minute), "leave", node, how)
+	}
+	p.event("calm")
+	p.at += bound
+	p.event("settled")
+	p.at += time.Second
+	if !leaves && p.one(2) {
+		p.event("fail", node, how)
+		p.at += failureTime
+	}
+	p.event("revive", node)
+	p.at += time.Second
+}
