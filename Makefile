@@ -9,7 +9,7 @@ SHARED   ?= $(or $(PVEHA_SHARED),../shared)
 
 COMMANDS     := $(wildcard */cmd/*)
 TESTER       := bin/pve-ha-tester
-TAGS         := vm browser e2e deb damage
+TAGS         := vm browser e2e deb damage model
 LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
@@ -149,6 +149,14 @@ drift: build ## compare with a checkout of the original; PVE_HA_MANAGER=DIR is i
 .PHONY: storm
 storm: build ## run the real daemons in simulated clusters with random faults; HOURS=n, SEED=n
 	bin/pve-ha-storm --hours $(or $(HOURS),1000) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
+
+.PHONY: systematic
+systematic: build ## the same daemons, with a cut or a power loss at each call of each operation
+	bin/pve-ha-storm --systematic --jobs $$(nproc) $(STORMFLAGS)
+
+.PHONY: model
+model: ## check the model of the rule for guarded services, and that each clause is needed (needs spin and gcc)
+	$(GO) test -trimpath -count=1 -tags model $(TESTFLAGS) ./crm/model
 
 .PHONY: damage
 damage: ## remove each safety rule from the daemons, and check that a storm fails; SEED=1 searches for a seed

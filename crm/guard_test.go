@@ -244,3 +244,12 @@ func TestExplainSaysThatAServiceWaitsForProof(t *testing.T) {
 	require.False(t, e.WaitingForProof)
 	require.False(t, e.Unguarded)
 }
+
+// A live migration was reported as failed, but had moved the guest.
+func TestAGuestIsNotRelocatedToWhereItRuns(t *testing.T) {
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+	f.guest("vm:1", "node3", ha.RequestStarted)
+	f.commands = "relocate vm:1 node3\n"
+	require.Len(t, about(f.rounds(t, m, 1), "already on node 'node3'"), 1)
+	require.False(t, f.manager.Guarded("vm:1"))
+}

@@ -26,6 +26,9 @@ func (s *service) stepStarted() error {
 		return nil
 	}
 	if s.Cmd != nil {
+		if s.native() && s.config.Node != s.Node {
+			s.fixLocation() // else a relocation could succeed by finding the guest running at its target
+		}
 		_, err := s.obey()
 		return err
 	}

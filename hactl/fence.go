@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"pveha/cfgparse/hacfg"
@@ -118,6 +119,8 @@ func (s *clusterState) fenceNotes(c fence.Config) []string {
 		notes = append(notes, "there is no active master")
 	case s.manager.Promise == 0:
 		notes = append(notes, fmt.Sprintf("the master on %s goes by the lock alone", s.manager.MasterNode))
+	case !slices.ContainsFunc(s.nodes(), func(node string) bool { return node != s.manager.MasterNode && s.runsOurs(node) }):
+		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.manager.MasterNode))
 	}
 	switch {
 	case c.Devices == nil:
@@ -128,6 +131,12 @@ func (s *clusterState) fenceNotes(c fence.Config) []string {
 		notes = append(notes, "no device is used without 'fencing: hardware' or 'both' in datacenter.cfg")
 	}
 	return notes
+}
+
+// runsOurs reports whether the LRM of a node writes any key that the Perl stack does not have.
+func (s *clusterState) runsOurs(node string) bool {
+	lrm := s.lrm[node]
+	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
 }
 
 // fenceText formats a report for people.

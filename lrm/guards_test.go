@@ -37,6 +37,12 @@ func TestWithoutALockOnlyStoppedGuestsAreVouchedFor(t *testing.T) {
 	w.round(l)
 	require.Equal(t, ha.LRMWaitForAgentLock, w.written.State)
 	require.Equal(t, []string{"a"}, w.written.Guards)
+
+	w.assign("vm:103", ha.Started, "d")
+	w.lockTaken = false
+	w.round(l)
+	require.Equal(t, ha.LRMWaitForAgentLock, w.written.State)
+	require.Equal(t, []string{"a"}, w.written.Guards)
 }
 
 func TestAnLRMThatEndsVouchesForNothing(t *testing.T) {

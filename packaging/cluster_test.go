@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/testbed/cfsemu"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -92,7 +93,14 @@ func (c *cluster) eventually(what string, ask func() (bool, error)) {
 }
 
 func (c *cluster) status() (*ha.ManagerStatus, error) {
-	data, err := c.Files.Nodes()[0].Read("ha/manager_status")
+	files := c.Files.Nodes()[0]
+	for _, n := range c.Files.Nodes() {
+		if n.State() == cfsemu.StateRunning && n.Quorate() {
+			files = n
+			break
+		}
+	}
+	data, err := files.Read("ha/manager_status")
 	if err != nil {
 		return nil, err
 	}

@@ -253,7 +253,7 @@ func (a *audit) look() {
 			}
 			if m := n.guests[sid]; m.exposed { // nothing can be done until its LRM reads of it
 				since = max(since, n.trouble.end, n.noLRM, n.slow)
-				m.exposed = now-since <= armDelay+late
+				m.exposed = now-since <= armDelay+late || !held
 			}
 			if now-since > armDelay+late && !n.mux.armed(nameLRM) && !a.exempt(n, sid) {
 				a.violated(Watched, "%s runs on %s, which no watchdog resets", sid, n.name)

@@ -50,7 +50,11 @@ func (a *audit) expectRecovery(n *node) {
 	lrm, err := ha.ParseLRMStatus("lrm_status", text)
 	a.c.must(err)
 	estimate := a.c.fencing.Estimate(n.name, a.status, lrm)
-	if n.setBack { // its stamps may be ahead of its status, and then no promise counts
+	if slices.ContainsFunc(slices.Collect(maps.Values(n.devices.faults)), func(fault string) bool { return fault != deviceWorks }) {
+		estimate.Seconds = estimate.Fallback
+	}
+	// After a step back of its clock, its stamps may be ahead of its status, and no promise counts.
+	if n.setBack || n == a.c.master() && a.c.hasPerlCRM() {
 		estimate.Proof, estimate.Seconds, estimate.Fallback = fence.ByLock, ha.LockLifetime, ha.LockLifetime
 	}
 	within := time.Duration(estimate.Seconds)*time.Second + a.slack(n)

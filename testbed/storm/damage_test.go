@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -28,9 +29,13 @@ const damageHours = "1000"
 func TestStormFindsDamage(t *testing.T) {
 	played := histories{}
 	t.Run("with", func(t *testing.T) {
-		for _, d := range damages {
+		for _, d := range allDamages() {
 			t.Run(d.name, func(t *testing.T) {
 				t.Parallel()
+				if d.history != "" || d.test != "" {
+					t.Logf("%s\n%s", d.rule, d.aim(t))
+					return
+				}
 				from := d.seed
 				if *first > 0 {
 					from = *first
@@ -69,8 +74,25 @@ func (p *histories) add(w Profile, first, last uint64) (hours float64) {
 	return hours
 }
 
-// build builds the storm command without the safety rule, and returns its path.
-func (d damage) build(t *testing.T) string {
+// aim runs the saved history or the test of a damage, and returns what it found. That both pass
+// with the rule is checked by "make test".
+func (d damage) aim(t *testing.T) string {
+	t.Helper()
+	cmd, finding := (*exec.Cmd)(nil), regexp.MustCompile(`\.storm: at [0-9.]+: I[1-9].*`)
+	if pkg, name, isTest := strings.Cut(d.test, " "); isTest {
+		cmd = exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", d.overlay(t), "-run", "^"+name+"$", pkg)
+		cmd.Dir, finding = root, regexp.MustCompile(`--- FAIL: `+name)
+	} else {
+		cmd = exec.CommandContext(t.Context(), d.build(t), "replay", d.historyFile())
+	}
+	said, err := cmd.CombinedOutput()
+	require.Error(t, err, "%s", said)
+	require.Regexp(t, finding, string(said))
+	return finding.FindString(string(said))
+}
+
+// overlay returns the file that makes the go command use the code without the safety rule.
+func (d damage) overlay(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	original, err := filepath.Abs(filepath.Join(root, d.edit.file))
@@ -80,8 +102,14 @@ func (d damage) build(t *testing.T) string {
 	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: damaged}})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(overlay, list, 0o600))
-	binary := filepath.Join(dir, "storm")
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-overlay", overlay, "-o", binary, "./testbed/cmd/pve-ha-storm")
+	return overlay
+}
+
+// build builds the storm command without the safety rule, and returns its path.
+func (d damage) build(t *testing.T) string {
+	t.Helper()
+	binary := filepath.Join(t.TempDir(), "storm")
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-overlay", d.overlay(t), "-o", binary, "./testbed/cmd/pve-ha-storm")
 	build.Dir = root
 	said, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", said)

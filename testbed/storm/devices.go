@@ -23,6 +23,7 @@ var outlets = map[string]int{"left": 0, "right": 1}
 // The faults of a device. The test clusters show the first three with the real
 // fence_ipmilan.
 const (
+	deviceWorks   = "works"
 	deviceFails   = "fails"   // wrong password
 	deviceHangs   = "hangs"   // it cannot be reached
 	deviceIgnores = "ignores" // it accepts commands and does nothing

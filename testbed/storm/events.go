@@ -77,8 +77,13 @@ var verbs = map[string]verb{
 		c.audit.expectRecovery(a.node)
 		a.node.leave(a.words[0])
 	}},
-	"revive":    {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
-	"confirm":   {"NODE", func(_ *Cluster, a args) { a.node.confirm() }},
+	"revive":  {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
+	"confirm": {"NODE", func(_ *Cluster, a args) { a.node.confirm() }},
+	"must-run": {"GUEST", func(c *Cluster, a args) {
+		if c.audit.runsOn(a.sid) == nil {
+			c.audit.violated(Runs, "%s does not run", a.sid)
+		}
+	}},
 	"recovered": {"", func(c *Cluster, _ args) { c.audit.recovered() }},
 	"calm":      {"", func(c *Cluster, _ args) { c.calm() }},
 	"settled": {"", func(c *Cluster, _ args) {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -177,5 +178,5 @@ func (h *History) line(text string) (err error) {
 
 func parseSeconds(text string) (time.Duration, error) {
 	s, err := strconv.ParseFloat(text, 64)
-	return time.Duration(s * float64(time.Second)), err
+	return time.Duration(math.Round(s * float64(time.Second))), err
 }

@@ -35,7 +35,7 @@ func (p *planner) addFencing() {
 		}
 	}
 	mode := pick(p, hacfg.FencingWatchdog, hacfg.FencingWatchdog, hacfg.FencingHardware, hacfg.FencingHardware, hacfg.FencingBoth)
-	faults := []string{"works", "works", deviceFails, deviceHangs, deviceIgnores, deviceLate}
+	faults := []string{deviceWorks, deviceWorks, deviceFails, deviceHangs, deviceIgnores, deviceLate}
 	if mode == hacfg.FencingBoth {
 		faults = append(faults, deviceLies, deviceLies)
 	}

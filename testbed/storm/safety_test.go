@@ -3,6 +3,7 @@ package storm
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,7 +21,14 @@ type damage struct {
 	// profile and seed are of a history that breaks without the rule.
 	profile Profile
 	seed    uint64
+	// history is a saved one that breaks, for a rule that chance hardly ever reaches. test is the
+	// package and the name of a test that fails, for one that no history reaches.
+	history, test string
 }
+
+func (d damage) historyFile() string { return filepath.Join("testdata", d.history+".storm") }
+
+func allDamages() []damage { return slices.Concat(damages, guardDamages) }
 
 // edit replaces a text that occurs exactly once in a file.
 type edit struct{ file, old, new string }
@@ -37,11 +45,14 @@ func (e edit) apply(t *testing.T) string {
 // If a safety rule is changed, its damage must be changed too.
 func TestDamagesFitTheCode(t *testing.T) {
 	names := map[string]bool{}
-	for _, d := range damages {
+	for _, d := range allDamages() {
 		t.Run(d.name, func(t *testing.T) {
 			require.False(t, names[d.name])
 			names[d.name] = true
 			require.NotEmpty(t, d.rule)
+			if d.history != "" {
+				require.FileExists(t, d.historyFile())
+			}
 			require.NotEmpty(t, d.edit.apply(t))
 		})
 	}
@@ -91,11 +102,6 @@ var damages = []damage{
 		edit: edit{crmFencing, "const minAway = 100", "const minAway = 0"},
 	},
 	{
-		name: "disarmed node is fenced", profile: severe, seed: 100,
-		rule: "The free lock of a disarmed node proves nothing: no watchdog resets it.",
-		edit: edit{crmFencing, "\tcase mode == ha.ModeDisarm:\n", "\tcase mode == ha.ModeDisarm:\n\t\treturn true\n"},
-	},
-	{
 		name: "services are taken before the fence", profile: severe, seed: 3,
 		rule: "Services leave a lost node only when it is fenced.",
 		edit: edit{crmFencing, "\t\tif !done {\n\t\t\tcontinue\n\t\t}\n", ""},
@@ -131,10 +137,10 @@ var damages = []damage{
 		edit: edit{lrmDaemon, "\tdone := false\n\tif l.activeServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
 	{
-		name: "guest moves to a node without protection", profile: severe, seed: 655,
+		name: "guest moves to a node without protection", history: "status-from-before-the-reset",
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
 		edit: edit{
-			"lrm/arrival.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
+			"lrm/perlmaster.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
 			`case runs || status.State != "",`,
 		},
 	},

@@ -1,0 +1,239 @@
+/* The rule of crm/guard.go as a model for spin. README.md ties each step to the code.
+ *
+ * One guest, two nodes, and a master on a third. Everything can happen to node A. Node B stands
+ * for all others: it only sends and receives the guest, and may die. The steps are atomic, and
+ * any step that is possible may come next.
+ *
+ * model_test.go defines PERL and every NO_<CLAUSE> as 0 or 1. PERL makes the LRM one of the Perl
+ * stack, and NO_<CLAUSE> takes a clause out of the rule. */
+
+#define A 0
+#define B 1
+
+mtype = {
+  NONE, STOPPED, STARTED, STOPPING, MIGRATE, RELOCATE, FREEZE, ERROR, FENCE, RECOVERY, /* of the service */
+  ARRIVING,                    /* in the view of the LRM: a move from B */
+  ARMED, DISARM_FREEZE, DISARM_IGNORE,
+  UP, CUT, OFF,                /* node A */
+  OK, FAILED                   /* result of an order */
+};
+
+typedef Status { mtype state = NONE; bit node; bit guarded; mtype disarm = ARMED };
+
+Status file;        /* manager_status */
+Status mem;         /* the same in the memory of the master */
+bit unwritten;      /* mem has an order, and so a UID, that file has not */
+bit hasLock;        /* the master holds the lock of A */
+bit confirmed;      /* a device or a person has said that A is off */
+bit readVouch; mtype readResult = NONE;  /* what the master has read of A's answer to the order in mem */
+byte seen;          /* while disarmed: 1 the master has seen that A is a member, 2 and has written since */
+
+bit config;         /* the node that has the guest's configuration */
+bit runsA, runsB;
+bit movedByB;       /* B has carried out the move that file orders */
+
+mtype link = UP;
+bit watchdog;       /* open. The LRM opens it with its lock, and it stays open if the LRM ends, or is killed */
+bit alive = 1;
+mtype view = NONE; bit viewDisarmed;     /* what the LRM read last, however long ago */
+mtype job = NONE;                        /* the order that a worker carries out */
+mtype result = NONE;                     /* not written yet */
+/* UIDs are not modelled. These bits and results are dropped when a new order is written. */
+bit viewCurrent, jobCurrent;
+bit lrmVouch; mtype lrmResult = NONE;   /* lrm_status of A */
+
+#define keepsWatchdog(s) (s == STARTED || s == STOPPING || s == MIGRATE || s == RELOCATE)
+#define moves(s)         (s == MIGRATE || s == RELOCATE)
+#define fenced(s)        (s == FENCE || s == RECOVERY)
+#define busy(s)          (keepsWatchdog(s) || fenced(s) || s == ARRIVING)
+#define stepped          (mem.disarm == ARMED || moves(mem.state) || fenced(mem.state))
+#define noOldStart       (view != STARTED && job != STARTED)
+#define leftAlone        (file.state == NONE || file.disarm == DISARM_IGNORE && mem.disarm == DISARM_IGNORE)
+
+#define provable (mem.guarded || NO_CHECK)
+
+/* A counterexample prints the names of its steps. */
+#define step(name) printf(name); printf("\n")
+
+/* ---- The master */
+
+inline copy(from, to) { to.state = from.state; to.node = from.node; to.guarded = from.guarded; to.disarm = from.disarm }
+
+inline newUID() { unwritten = 1; readVouch = 0; readResult = NONE }
+
+inline move(to) {
+  mem.guarded = mem.guarded && (to != FREEZE || NO_FREEZE) && (to != ERROR || NO_ERROR);
+  mem.state = to; newUID()
+}
+
+inline arrive(to, guard) { mem.node = to; move(STARTED); mem.guarded = guard }
+
+inline dropGuards() {
+  mem.guarded = mem.guarded && (NO_DISARM ||
+    fenced(mem.state) && (mem.disarm == DISARM_FREEZE || mem.node == B || link != UP || NO_BY_HAND))
+}
+
+inline masterReads() {
+  if :: !unwritten && mem.node == A -> readVouch = lrmVouch; readResult = lrmResult :: else fi;
+  if :: mem.disarm != ARMED -> dropGuards(); seen = (link == UP && seen == 0 -> 1 : seen) :: else fi
+}
+
+inline updateGuards() {
+  if
+  :: mem.disarm == ARMED && !NO_ANSWER &&
+     (readVouch || readResult != NONE && keepsWatchdog(mem.state) || readResult == OK && mem.state == STOPPED) -> mem.guarded = 1
+  :: else
+  fi
+}
+
+inline masterWrites() {
+  if
+  :: unwritten -> viewCurrent = 0; jobCurrent = 0; result = NONE; movedByB = 0;
+     if :: !NO_CURRENT_UID -> lrmVouch = 0; lrmResult = NONE :: else fi
+  :: else
+  fi;
+  copy(mem, file); unwritten = 0; hasLock = 0;
+  seen = (mem.disarm == ARMED -> 0 : (seen == 1 -> 2 : seen))
+}
+
+inline newMaster() {
+  copy(file, mem); mem.guarded = mem.guarded && !NO_FILE;
+  unwritten = 0; hasLock = 0; readVouch = 0; readResult = NONE; seen = (seen == 1 -> 0 : seen)
+}
+
+#define mayFence (mem.node == A && link != UP && stepped && !NO_FENCING && (provable || confirmed) && \
+  (keepsWatchdog(mem.state) || mem.state == STOPPED || mem.state == FREEZE && confirmed))
+inline fence() { mem.guarded = mem.guarded || confirmed; move(FENCE) }
+
+/* Time is this one condition: an open watchdog has reset its node before the master gets the lock. */
+#define mayTakeLock (mem.state == FENCE && mem.node == A && !watchdog)
+inline takeLock() { hasLock = 1; move(RECOVERY) }
+
+#define mayRecover (mem.state == RECOVERY && mem.node == A && (config == B || provable || confirmed))
+inline recover() {
+  if
+  :: config == B -> arrive(B, 0)
+  :: else -> assert(!runsA && job != STARTED); /* SAFETY: the guest is not taken from where it runs */
+     config = B; arrive(B, 1)
+  fi
+}
+
+/* ---- The LRM of A. It has none of the rules in lrm/perlmaster.go. */
+
+inline lrmReads() {
+  view = (file.node == A -> file.state : (moves(file.state) -> ARRIVING : NONE));
+  viewDisarmed = (file.disarm != ARMED); viewCurrent = 1
+}
+
+#define mayLock (alive && link == UP && !watchdog && !hasLock && busy(view) && view != FENCE)
+inline lrmLocks() { watchdog = 1; lrmReads() }
+
+#define mayWork (alive && watchdog && job == NONE && (keepsWatchdog(view) || view == STOPPED))
+inline beginJob() { job = (view == STOPPED -> STOPPING : view); jobCurrent = viewCurrent }
+
+inline endJob(how) { result = (jobCurrent -> how : result); job = NONE; jobCurrent = 0 }
+
+inline lrmWrites() {
+  lrmVouch = !PERL && viewCurrent &&
+    (keepsWatchdog(view) && (watchdog || NO_WATCHDOG_FIRST) || view == STOPPED && (!runsA && job == NONE || NO_FOUND_STOPPED));
+  lrmResult = result
+}
+
+inline lrmEnds() { alive = 0; view = NONE; viewDisarmed = 0; viewCurrent = 0; result = NONE }
+
+active proctype cluster() {
+end:
+  do
+  /* Faults */
+  :: d_step { link == UP -> step("A is cut off"); link = CUT; seen = 0 }
+  :: d_step { link == CUT -> step("A is back"); link = UP }
+  :: d_step { link != OFF -> step("A goes off"); link = OFF; runsA = 0; watchdog = 0; job = NONE; jobCurrent = 0; seen = 0; lrmEnds() }
+  :: d_step { link == OFF && !(confirmed && unwritten) -> step("A boots"); link = UP; confirmed = confirmed && NO_EXPIRY }
+  :: d_step { alive -> step("the LRM is killed"); lrmEnds() }
+  :: d_step { runsA -> step("the guest crashes"); runsA = 0 }
+  :: d_step { step("another master takes over"); newMaster() }
+
+  /* People and devices */
+  :: d_step { link == OFF -> step("a device or a person confirms that A is off"); confirmed = 1 }
+  :: d_step { leftAlone && config == A && link == UP && (!fenced(file.state) || seen == 2) -> step("the guest is started by hand"); runsA = 1 }
+  :: d_step { leftAlone && (file.state != NONE || mem.state == NONE) && config == B && link == UP && (!fenced(file.state) || seen == 2) ->
+       step("the guest is migrated to A by hand"); config = A; runsA = runsB; runsB = 0 }
+
+  /* The LRM of A and its workers */
+  :: d_step { !alive && !watchdog && link != OFF -> step("the LRM starts"); alive = 1 }
+  :: d_step { alive && link == UP -> step("the LRM reads"); lrmReads() }
+  :: d_step { alive && link == UP -> step("the LRM writes"); lrmWrites() }
+  :: d_step { mayLock -> step("the LRM takes its lock"); lrmLocks() }
+  :: d_step { mayWork -> step("a worker begins"); beginJob() }
+  :: d_step { job != NONE -> step("the worker fails"); endJob(FAILED) }
+  :: d_step { job == STARTED && config == A -> step("the worker starts the guest"); assert(!runsB); runsA = 1; endJob(OK) }
+  :: d_step { job == STOPPING -> step("the worker stops the guest"); runsA = 0; endJob(OK) }
+  :: d_step { moves(job) && config == A && link == UP ->
+       step("the worker moves the guest to B"); config = B; runsB = runsA && job == MIGRATE; runsA = 0; endJob(OK) }
+  :: d_step { alive && watchdog && job == NONE && !busy(view) ->
+       step("the LRM closes its watchdog: idle, in maintenance, or to restart"); watchdog = 0 }
+  :: d_step { alive && watchdog && job == NONE && viewDisarmed && !fenced(view) ->
+       step("the LRM closes its watchdog to disarm"); watchdog = 0 }
+  :: d_step { alive && watchdog && job == NONE && !runsA -> step("the LRM ends for a shutdown"); watchdog = 0; lrmEnds() }
+
+  /* Node B */
+  :: d_step { file.node == B && file.state == STARTED && config == B -> step("B starts the guest"); assert(!runsA); runsB = 1 }
+  :: d_step { file.node == B && mem.node == B && moves(file.state) && moves(mem.state) && !unwritten && link == UP && noOldStart ->
+       step("B moves the guest to A, or finds it there"); movedByB = 1;
+       if :: config == B -> config = A; runsA = runsB && file.state == MIGRATE; runsB = 0 :: else fi }
+
+  /* The master. It may be held up, fail to write, or be replaced between any two steps. */
+  :: d_step { step("the master reads"); masterReads() }
+  :: d_step { step("the master notes the answer"); updateGuards() }
+  :: d_step { step("the master writes"); masterWrites() }
+  :: d_step { mem.disarm == ARMED && mem.state == NONE && file.state == NONE -> step("the master adds the service"); arrive(config, NO_ADD) }
+  :: d_step { mem.disarm == ARMED && mem.state != NONE -> step("the master removes the service"); move(NONE); mem.guarded = 0; mem.node = A }
+  :: d_step { mem.disarm == ARMED && mem.state == STARTED && mem.node == A -> step("the master orders a stop"); move(STOPPING) }
+  :: d_step { mem.disarm == ARMED && mem.state == STOPPED -> step("the master orders a start"); move(STARTED) }
+  :: d_step { mem.disarm == ARMED && (mem.state == STARTED || mem.state == STOPPED) -> step("the master orders a migration"); move(MIGRATE) }
+  :: d_step { mem.disarm == ARMED && (mem.state == STARTED || mem.state == STOPPED) && (config == mem.node || NO_RELOCATION) ->
+       step("the master orders a relocation"); move(RELOCATE) }
+  :: d_step { mem.disarm == ARMED && mem.state == FENCE -> step("A died in maintenance, and the master still orders a move"); move(MIGRATE) }
+  :: d_step { mem.disarm == ARMED && mem.state == STOPPING && readResult == OK -> step("the master sees the guest stopped"); move(STOPPED) }
+  :: d_step { mem.disarm == ARMED && (mem.state == STARTED || mem.state == STOPPING) && readResult == FAILED ->
+       step("the master enters state error"); move(ERROR) }
+  :: d_step { mem.disarm == ARMED && mem.state == ERROR -> step("the master ends state error"); move(STOPPED) }
+  :: d_step { moves(mem.state) && (mem.node == B || readResult == FAILED) -> step("the master sees the move fail"); move(STARTED) }
+  :: d_step { moves(mem.state) && mem.node == A && readResult == OK -> step("the master sees the guest on B"); arrive(B, 0) }
+  :: d_step { mem.state == MIGRATE && mem.node == B && movedByB && !unwritten -> step("the master sees the migration end"); arrive(A, NO_MIGRATION) }
+  :: d_step { mem.state == RELOCATE && mem.node == B && movedByB && !unwritten -> step("the master sees the relocation end"); arrive(A, 1) }
+  :: d_step { stepped && mem.state != NONE && mem.state != FENCE && config != mem.node ->
+       step("the master finds the guest elsewhere"); arrive(config, NO_ELSEWHERE) }
+  :: d_step { mem.node == A && mem.disarm != DISARM_IGNORE &&
+       (mem.state == STARTED || mem.state == STOPPING || mem.state == STOPPED) -> step("the master freezes"); move(FREEZE) }
+  :: d_step { mem.disarm == ARMED && mem.state == FREEZE -> step("the master thaws"); move(STARTED) }
+  :: d_step { mem.disarm == ARMED && file.disarm == ARMED -> step("the master disarms, to freeze"); mem.disarm = DISARM_FREEZE; dropGuards() }
+  :: d_step { mem.disarm == ARMED && file.disarm == ARMED -> step("the master disarms, to ignore"); mem.disarm = DISARM_IGNORE; dropGuards() }
+  :: d_step { mem.disarm != ARMED -> step("the master arms"); dropGuards(); mem.disarm = ARMED;
+       if :: !NO_NEW_UID -> newUID() :: else fi;
+       if :: mem.state != NONE && !fenced(mem.state) && mem.node != config -> arrive(config, 0) :: else fi }
+  :: d_step { mayFence -> step("the master begins to fence"); fence() }
+  :: d_step { mayTakeLock -> step("the master gets the lock of A"); takeLock() }
+  :: d_step { mayRecover -> step("the master recovers the guest to B"); recover() }
+  :: d_step { mem.state == RECOVERY && mem.node == A && link == UP -> step("the master leaves the guest on A"); move(STARTED) }
+  :: d_step { stepped && mem.state != NONE && mem.node == B && config == B && !unwritten && noOldStart ->
+       step("B dies, and the master recovers the guest to A"); runsB = 0; config = A; arrive(A, 1) }
+
+  /* PROGRESS. From every state in which it applies, the steps that daemons take by themselves must
+   * reach the goal. They are steps from above, in a row. */
+  :: d_step { link == OFF && file.disarm == ARMED && file.node == A && file.guarded && (keepsWatchdog(file.state) || fenced(file.state)) ->
+       step("A stays dead, and a new master does its rounds");
+       newMaster(); masterReads(); updateGuards();
+       if :: mayFence -> fence(); masterWrites() :: else fi;
+       if :: mayTakeLock -> takeLock() :: else fi;
+       if :: mayRecover -> recover() :: else fi;
+       assert(config == B && mem.node == B) /* a guarded guest of a dead node is recovered */ }
+  :: d_step { link == UP && alive && job == NONE && !unwritten && mem.disarm == ARMED && mem.node == A && mem.state == STARTED && config == A ->
+       step("nothing fails for a round of each daemon");
+       masterWrites(); lrmReads();
+       if :: mayLock -> lrmLocks() :: else fi;
+       if :: PERL -> beginJob(); runsA = 1; endJob(OK) :: else fi;
+       lrmWrites(); masterReads(); updateGuards();
+       assert(mem.guarded) /* a guest on a working node becomes guarded */ }
+  od
+}

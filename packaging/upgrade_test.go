@@ -1,0 +1,134 @@
+//go:build deb
+
+package packaging
+
+import (
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+)
+
+// lastRelease is the commit of the last release, and the version that its package gets here.
+const (
+	lastRelease        = "b2b34f8"
+	lastReleaseVersion = "0.8.0"
+)
+
+// buildLastRelease builds the package of the last release from the history of this repository.
+func buildLastRelease(t *testing.T) []byte {
+	t.Helper()
+	source, out := t.TempDir(), t.TempDir()
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec",
+		`git clone -q .. "$1"; cd "$1"; git checkout -q "$2"; packaging/build.sh "$3"`, "sh", source, lastRelease, architecture())
+	cmd.Env = append(os.Environ(), "OUT="+out, "VERSION="+lastReleaseVersion)
+	said, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", said)
+	deb, err := os.ReadFile(filepath.Join(out, filepath.Base(oursFile(lastReleaseVersion))))
+	require.NoError(t, err)
+	return deb
+}
+
+// Halfway through an upgrade from the last release a node loses its network. Its guest is
+// recovered once, whichever release the master and that node have.
+func TestRollingUpgradeFromTheLastRelease(t *testing.T) {
+	deb := buildLastRelease(t) // before the other tests run, which a busy machine would disturb
+	t.Parallel()
+	for name, test := range map[string]struct{ newMaster, masterFails bool }{
+		"old master, new node fails": {},
+		"new master, old node fails": {newMaster: true},
+		"old master fails":           {masterFails: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := []string{"n1", "n2", "n3"}
+			c := newCluster(t, nodes, map[string]string{"vm:100": "n1", "vm:101": "n2", "vm:102": "n3"})
+			for _, n := range nodes {
+				require.NoError(t, os.WriteFile(c.Node(n).Disk("/root/last.deb"), deb, 0o600))
+				c.run(n, "dpkg", "-i", "/root/last.deb")
+				c.settle()
+			}
+			old := c.activeMaster().MasterNode
+			upgraded := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == old })
+			for _, n := range upgraded {
+				c.run(n, "dpkg", "-i", oursFile(secondOurs))
+				c.settle()
+			}
+			victim := upgraded[0]
+			if test.newMaster || test.masterFails {
+				victim = old
+			}
+			if test.newMaster {
+				c.run(old, "systemctl", "stop", "pve-ha-crm")
+				c.awaitGuards()
+				c.run(old, "systemctl", "start", "pve-ha-crm")
+			}
+			require.Equal(t, test.newMaster, c.activeMaster().Proofs != nil)
+			c.judge()
+
+			c.loses(victim)
+			c.run(old, "dpkg", "-i", oursFile(secondOurs))
+			c.settle()
+			c.awaitGuards()
+		})
+	}
+}
+
+// activeMaster returns the manager status once a master has written it anew, and knows that
+// every guest runs.
+func (c *cluster) activeMaster() (status *ha.ManagerStatus) {
+	c.t.Helper()
+	first, err := c.status()
+	require.NoError(c.t, err)
+	c.eventually("a master", func() (bool, error) {
+		if status, err = c.status(); err != nil {
+			return false, err
+		}
+		starting := slices.ContainsFunc(slices.Collect(maps.Values(status.ServiceStatus)), func(s *ha.ServiceStatus) bool { return !s.Running })
+		return status.Timestamp > first.Timestamp && !starting, nil
+	})
+	return status
+}
+
+// awaitGuards waits until a master of this release has every service guarded.
+func (c *cluster) awaitGuards() {
+	c.t.Helper()
+	c.eventually("guarded services", func() (bool, error) {
+		status, err := c.status()
+		unguarded := func(guest string) bool { return !status.Guarded(ha.SID(guest)) }
+		return err == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(c.places)), unguarded), err
+	})
+}
+
+// loses cuts a node off until its guests run elsewhere, and then brings it back.
+func (c *cluster) loses(node string) {
+	c.t.Helper()
+	require.NoError(c.t, c.Cut(node))
+	for guest, place := range c.places {
+		c.eventually(guest+" on another node than "+node, func() (bool, error) {
+			now, err := c.Ledger.Place(guest)
+			c.places[guest] = now
+			return now != "" && now != node, err
+		})
+		starts, err := c.Ledger.Starts(guest)
+		require.NoError(c.t, err)
+		require.Equal(c.t, map[bool]int{false: 1, true: 2}[place == node], starts, guest)
+	}
+	require.NotZero(c.t, c.Node(node).WatchdogFired())
+	require.NoError(c.t, c.Mend(node))
+	require.NoError(c.t, c.Boot(node))
+	c.eventually("the return of "+node, func() (bool, error) {
+		status, err := c.status()
+		return err == nil && status.NodeStatus[node] == ha.NodeOnline, err
+	})
+	c.settle()
+	screams, err := c.Ledger.Screams()
+	require.NoError(c.t, err)
+	require.Empty(c.t, screams, "a guest ran twice")
+}

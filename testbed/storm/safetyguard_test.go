@@ -1,0 +1,123 @@
+package storm
+
+// Files with several clauses.
+const (
+	crmGuard     = "crm/guard.go"
+	crmUnguarded = "crm/unguarded.go"
+	lrmGuards    = "lrm/guards.go"
+)
+
+// guardDamages are the clauses of the rule for guarded services, as in crm/model, and what it
+// takes to recover at all.
+var guardDamages = []damage{
+	{
+		name: "master never fences", profile: severe, seed: 1,
+		rule: "The guests of a lost node are recovered.",
+		edit: edit{crmFencing, "return (r.nodes.OfflineForLongOrStartClock(node) ||", "return false && (r.nodes.OfflineForLongOrStartClock(node) ||"},
+	},
+	{
+		name: "promise is not used", profile: severe, seed: 1,
+		rule: "They are recovered in the time that 'fence status' gives.",
+		edit: edit{"crm/prover.go", "return h.lostWith && h.plan.Silence > 0", "return false && h.plan.Silence > 0"},
+	},
+	{
+		name: "guard is not checked", history: "added-on-cut-off-node",
+		rule: "Only a guarded service is fenced and recovered.",
+		edit: edit{crmUnguarded, "case s.Guarded || !s.native():", "case true:"},
+	},
+	{
+		name: "new service is guarded", history: "added-on-cut-off-node",
+		rule: "A new service is not guarded.",
+		edit: edit{"crm/config.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
+	},
+	{
+		name: "frozen service stays guarded", profile: severe, seed: 1,
+		rule: "State freeze ends the guard.",
+		edit: edit{crmGuard, " && next.State != ha.Freeze", ""},
+	},
+	{
+		name: "failed service stays guarded", history: "stop-fails-and-lrm-ends",
+		rule: "State error ends the guard.",
+		edit: edit{crmGuard, " && next.State != ha.Error", ""},
+	},
+	{
+		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs",
+		rule: "A live migration ends the guard.",
+		edit: edit{crmGuard, " && next.Node == s.Node", ""},
+	},
+	{
+		name: "service that is elsewhere stays guarded", test: "./crm TestWhatEndsAGuard",
+		rule: "A guest that is found on another node is not guarded there.",
+		edit: edit{crmGuard, "s.Guarded, s.Running, s.UID = false, false,", "s.Running, s.UID = false,"},
+	},
+	{
+		name: "guest is relocated to where it runs", test: "./crm TestAGuestIsNotRelocatedToWhereItRuns",
+		rule: "A relocation is ordered only from the node that has the guest.",
+		edit: edit{"crm/step_started.go", "if s.native() && s.config.Node != s.Node {", "if false {"},
+	},
+	{
+		name: "disarmed service stays guarded", history: "cut-off-while-disarmed",
+		rule: "A disarm ends the guard.",
+		edit: edit{crmGuard, "func (r *round) dropGuards() {\n", "func (r *round) dropGuards() {\n\treturn\n"},
+	},
+	{
+		name: "service in a person's reach stays guarded", history: "started-by-hand-while-fenced",
+		rule: "A disarm ends it even in state fence, if a person could start the guest.",
+		edit: edit{crmGuard, "&& !byHand", "&& (!byHand || true)"},
+	},
+	{
+		name: "arming keeps the orders", test: "./crm TestWhatEndsAGuard",
+		rule: "Arming renews every order.",
+		edit: edit{crmGuard, "s.Raw == nil {\n\t\t\ts.UID = r.NewUID", "false {\n\t\t\ts.UID = r.NewUID"},
+	},
+	{
+		name: "any answer guards", history: "added-on-cut-off-node",
+		rule: "Only the answer to the current order counts.",
+		edit: edit{crmGuard, "if slices.Contains(lrm.Guards, s.UID) {", "if slices.Contains(lrm.Guards, s.UID) || lrm.Guards != nil {"},
+	},
+	{
+		name: "LRM answers without its watchdog", test: "./lrm TestWithoutALockOnlyStoppedGuestsAreVouchedFor",
+		rule: "An LRM answers only with its watchdog open.",
+		edit: edit{lrmGuards, "return protects && s.State.KeepsWatchdog()", "return s.State.KeepsWatchdog()"},
+	},
+	{
+		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed",
+		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
+		edit: edit{lrmGuards, "known && !alive &&", "(known || alive) &&"},
+	},
+	{
+		name: "LRM acts before it answers", history: "dies-with-lock-before-status",
+		rule: "An LRM says that it protects a guest before it acts on it.",
+		edit: edit{"lrm/queue.go", "\tl.announceGuards()\n", ""},
+	},
+	{
+		name: "confirmation holds for ever", history: "confirmed-and-back",
+		rule: "A confirmation ends when the node is back.",
+		edit: edit{crmUnguarded, "return !r.holds(node, c) })", "return false })"},
+	},
+	{
+		name: "guard is not written", profile: severe, seed: 1,
+		rule: "The flag is in manager_status.",
+		edit: edit{"internal/ha/statuswrite.go", "\tw.Flag(\"guarded\", s.Guarded)\n", ""},
+	},
+	{
+		name: "answer does not guard", profile: severe, seed: 1,
+		rule: "An answer makes the service guarded.",
+		edit: edit{crmGuard, "s.Guarded = s.Guarded || vouches(", "s.Guarded = s.Guarded && vouches("},
+	},
+	{
+		name: "flags of another master are believed", test: "./crm TestEntriesOfOtherMasters",
+		rule: "A flag counts only if the last master has kept it.",
+		edit: edit{crmGuard, "s.Guarded = wasGuarded(", "s.Guarded = s.Guarded || wasGuarded("},
+	},
+	{
+		name: "device is only for guarded services", history: "dies-while-disarmed",
+		rule: "Fence devices are used for every lost node that has services.",
+		edit: edit{crmUnguarded, "outcome = r.switchOff(h)", "outcome = fence.Failed"},
+	},
+	{
+		name: "device has no delay", history: "away-for-less-than-the-delay",
+		rule: "A device switches a node off only when it has been away for the delay.",
+		edit: edit{"crm/fence/plan.go", "return c.Delay\n", "return 0\n"},
+	},
+}

@@ -1,0 +1,41 @@
+package storm
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/kit/sample"
+)
+
+// trialStep is a prime, so that the trials that are played have every fault and what follows it.
+const trialStep = 41
+
+// "make systematic" plays all of them.
+func TestSomeSystematicTrials(t *testing.T) {
+	t.Parallel()
+	trials, err := Systematic()
+	require.NoError(t, err)
+	var some []Trial
+	for i := 0; i < len(trials); i += trialStep {
+		some = append(some, trials[i])
+	}
+	step := len(some) / sample.Size(len(some))
+	for i := 0; i < len(some); i += step {
+		r := run(t, some[i].History)
+		require.Nil(t, r.Violation, "%s\n%s", some[i].Name, r.Story())
+		require.Contains(t, r.Story(), "leaves at call", some[i].Name)
+	}
+}
+
+func TestTheSystematicStormKnowsItsMaster(t *testing.T) {
+	for _, op := range operations {
+		h := op.history("node2", "0", networkLoss, thenNothing)
+		h.End = operatedAt - time.Second
+		story := run(t, h).Story()
+		require.Equal(t, 1, strings.Count(story, "=> master"), op.name)
+		require.Contains(t, story, firstMaster+"/crm: has taken priv/lock/ha_manager_lock", op.name)
+	}
+}
