@@ -15,7 +15,8 @@ func keeping(t *testing.T, services map[ha.SID]*ha.ServiceStatus) (*fake, *Manag
 	f, _ := managing(t, services)
 	f.manager.Proofs = &ha.Proofs{}
 	f.agentLock = func(node string) bool { return !f.members[node] }
-	return f, f.master(t)
+	m := f.master(t)
+	return f, m
 }
 
 // guardedOn returns a started service that is guarded.

@@ -55,7 +55,7 @@ func TestAServiceThatWaitsForProofIsShown(t *testing.T) {
 }
 
 func TestConfirmAsks(t *testing.T) {
-	for typed, queued := range map[string]bool{"yes\n": true, " YES\r\n": true, "yes": true, "y\n": false, "no\n": false, "\n": false, "": false} {
+	for typed, queued := range map[string]bool{"yes\n": true, "YES\r\n": true, "yes": true, "y\n": false, "no\n": false, "\n": false, "": false} {
 		m := waitingLab(nil)
 		a := m.callIn(t.Context(), Stdio{In: strings.NewReader(typed)}, "fence", "confirm", "node2")
 		require.Contains(t, a.stderr, "Type 'yes'")

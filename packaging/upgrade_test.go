@@ -41,9 +41,9 @@ func TestRollingUpgradeFromTheLastRelease(t *testing.T) {
 	deb := buildLastRelease(t) // before the other tests run, which a busy machine would disturb
 	t.Parallel()
 	for name, test := range map[string]struct{ newMaster, masterFails bool }{
-		"old master, new node fails": {},
-		"new master, old node fails": {newMaster: true},
-		"old master fails":           {masterFails: true},
+		"new node fails under old master": {},
+		"old node fails under new master": {newMaster: true},
+		"old master fails":                {masterFails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -94,7 +94,7 @@ func (c *cluster) diesDisarmed(mode ha.DisarmMode) (node string, died time.Time)
 func TestDeathWhileDisarmedIsProven(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []ha.DisarmMode{ha.DisarmFreeze, ha.DisarmIgnore} {
-		t.Run(string(mode)+", by the BMC", func(t *testing.T) {
+		t.Run(string(mode)+" and BMC", func(t *testing.T) {
 			t.Parallel()
 			c := newFenced(t, "hardware", leaveOff, oneBMC)
 			node, died := c.diesDisarmed(mode)
@@ -103,7 +103,7 @@ func TestDeathWhileDisarmedIsProven(t *testing.T) {
 			require.Zero(t, c.crmSaid(ha.ConfirmCommand(node)), "nobody was called")
 			c.settle()
 		})
-		t.Run(string(mode)+", by a person", func(t *testing.T) {
+		t.Run(string(mode)+" and person", func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, spread)
 			node, died := c.diesDisarmed(mode)

@@ -1,7 +1,8 @@
 // Package storm tests clusters with random faults. It runs random histories on
 // simulated machines: faults of the network, of pmxcfs, of clocks, processes and power,
 // while people use the cluster. It checks invariants all the time. A history that
-// breaks one is reduced to the shortest one that still does.
+// breaks one is reduced to the shortest one that still does. [Systematic] puts a fault at
+// each call of each operation instead.
 //
 // The code under test is the same as on real nodes: the CRM and the LRM with their real
 // environments (packages crm/pve and lrm/pve), the real client of the cluster file
