@@ -34,7 +34,8 @@ func waitingLab(change func(*ha.ManagerStatus)) *Memory {
 	}
 	m.Files["ha/manager_status"] = string(status.Encode())
 	for _, node := range m.NodeNames {
-		m.Files["nodes/"+node+"/lrm_status"] = string((&ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now}).Encode())
+		lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}}
+		m.Files["nodes/"+node+"/lrm_status"] = string(lrm.Encode())
 	}
 	return m
 }

@@ -119,7 +119,7 @@ func (s *clusterState) fenceNotes(c fence.Config) []string {
 		notes = append(notes, "there is no active master")
 	case s.manager.Promise == 0:
 		notes = append(notes, fmt.Sprintf("the master on %s goes by the lock alone", s.manager.MasterNode))
-	case !slices.ContainsFunc(s.nodes(), func(node string) bool { return node != s.manager.MasterNode && s.runsOurs(node) }):
+	case len(s.nodes()) > 1 && !slices.ContainsFunc(s.nodes(), func(node string) bool { return node != s.manager.MasterNode && s.runsOurs(node) }):
 		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.manager.MasterNode))
 	}
 	switch {

@@ -85,3 +85,11 @@ connect c node=node2 plug=1
 		require.Contains(t, m.call("lint").stdout, want)
 	}
 }
+
+func TestFenceStatusSaysThatOnlyAPerlMasterCanFollow(t *testing.T) {
+	const note = "if node1 is lost, a master of the Perl stack follows"
+	m := fencedLab(t)
+	require.NotContains(t, m.call("fence", "status").stdout, note)
+	m.Files["nodes/node2/lrm_status"] = m.Files["nodes/node3/lrm_status"]
+	require.Contains(t, m.call("fence", "status").stdout, note)
+}

@@ -59,6 +59,7 @@ type LRM struct {
 
 	services    map[ha.SID]*ha.ServiceStatus // as the master wrote it last
 	nodeState   ha.NodeState                 // of the local node, as the master wrote it last
+	guardsKept  bool                         // the master keeps [ha.ServiceStatus.Guarded]
 	statusError string                       // the last error of the manager status that was logged
 
 	orders  orders

@@ -28,7 +28,7 @@ func TestTheLRMSaysThatItProtectsAGuestBeforeItStartsIt(t *testing.T) {
 
 func TestWithoutALockOnlyStoppedGuestsAreVouchedFor(t *testing.T) {
 	w := newWorld(t)
-	w.watched = true
+	w.watched, w.manager.Proofs = true, &ha.Proofs{}
 	w.assign("vm:100", ha.Stopped, "a")
 	w.assign("vm:101", ha.Stopped, "b")
 	w.assign("vm:102", ha.Error, "c")

@@ -137,3 +137,16 @@ func TestAStatusThatDidNotChangeIsNotParsedAgain(t *testing.T) {
 	require.NoError(t, err)
 	require.Same(t, one, two)
 }
+
+// The status that was damaged may have ended a guard.
+func TestTheGuardsOfAPreviousStatusDoNotCount(t *testing.T) {
+	const file, good = "ha/manager_status", `{"proofs":{},"service_status":{"vm:1":{"guarded":1,"node":"node2"}}}`
+	ipc := &nodes.Answers{Members: nodes.ThreeMembers, Files: map[string]string{}}
+	n, _ := answering(t, ipc)
+	for _, content := range []string{good, good[:30], good} {
+		ipc.Files[file] = content
+		s, err := n.ReadManagerStatus()
+		require.NoError(t, err)
+		require.Equal(t, content == good, s.Guarded("vm:1"), content)
+	}
+}

@@ -90,7 +90,8 @@ func (k *lastKnown) status(n *Node, read *ha.ManagerStatus, err error) (*ha.Mana
 	}
 	k.at = now // no daemon writes such a file, so no newer status was written since
 	if !k.damaged {
-		k.damaged = true
+		k.damaged, k.value = true, k.value.Clone()
+		k.value.Proofs = nil // a later status may have ended a guard, so the flags do not count
 		n.Logf(ha.LevelErr, "%v - using the previous status until the master writes a new one", err)
 	}
 	return k.value, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/testbed/e2e/bed"
 )
 
 // lastRelease is the commit of the last release, and the version that its package gets here.
@@ -36,14 +37,14 @@ func buildLastRelease(t *testing.T) []byte {
 }
 
 // Halfway through an upgrade from the last release a node loses its network. Its guest is
-// recovered once, whichever release the master and that node have.
-func TestRollingUpgradeFromTheLastRelease(t *testing.T) {
+// recovered once, whichever release the master has. The node has the other one, or is the master.
+func TestRollingUpgrade(t *testing.T) {
 	deb := buildLastRelease(t) // before the other tests run, which a busy machine would disturb
 	t.Parallel()
 	for name, test := range map[string]struct{ newMaster, masterFails bool }{
-		"new node fails under old master": {},
-		"old node fails under new master": {newMaster: true},
-		"old master fails":                {masterFails: true},
+		"old master":       {},
+		"new master":       {newMaster: true},
+		"old master fails": {masterFails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -109,6 +110,9 @@ func (c *cluster) awaitGuards() {
 // loses cuts a node off until its guests run elsewhere, and then brings it back.
 func (c *cluster) loses(node string) {
 	c.t.Helper()
+	for _, n := range c.Nodes() { // the program of the package needs the API of Proxmox VE
+		c.run(n.Name, "cp", "/usr/lib/standin", bed.ActionProgram)
+	}
 	require.NoError(c.t, c.Cut(node))
 	for guest, place := range c.places {
 		c.eventually(guest+" on another node than "+node, func() (bool, error) {

@@ -98,7 +98,7 @@ func TestTheRuleHolds(t *testing.T) {
 // The counterexamples are golden files; -update writes them.
 func TestEveryClauseIsNeeded(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("README.md")
+	page, err := os.ReadFile("../../docs/model.md")
 	require.NoError(t, err)
 	for _, clause := range clauses(t) {
 		t.Run(clause, func(t *testing.T) {

@@ -56,6 +56,8 @@ type planner struct {
 	Profile
 	h  *History
 	at time.Duration
+	// struck is when the last fault begins that was planned for later.
+	struck time.Duration
 }
 
 // Random returns the history of a seed. It alternates between a period of faults, and a
@@ -168,7 +170,7 @@ func (p *planner) trouble(until time.Duration) {
 			p.at += p.between(time.Second, 2*mean)
 		}
 	}
-	p.at = max(p.at, until)
+	p.at = max(p.at, until, p.struck)
 }
 
 // kind is a kind of fault.

@@ -60,6 +60,7 @@ func (p *planner) meddle() { p.cutAndMeddle(p.at) }
 func (p *planner) cutAndMeddle(at time.Duration) {
 	i := p.IntN(len(p.h.CRM))
 	daemon, soon := nodeName(i)+"/"+pick(p, nameLRM, nameLRM, nameCRM), at+p.between(0, 50*time.Second)
+	p.struck = max(p.struck, soon)
 	p.eventAt(at, "cut", strconv.Itoa(i+1))
 	if p.one(2) {
 		p.eventAt(soon, "restart", daemon)
