@@ -53,8 +53,14 @@ func (r *round) proveOff(node string) fence.Outcome {
 		outcome = fence.Failed
 	default:
 		outcome = r.switchOff(h)
+		// "fencing: both" distrusts a device that is the only witness, unless it was seen to act.
+		doubted := outcome == fence.Confirmed && h.plan.NeedsBoth() && !r.prover.devices.FoundOn(node)
+		if doubted {
+			r.logNode(ha.LevelNotice, node, "fencing: with 'fencing: both', a device that finds node '"+node+"' off is no proof on its own")
+		}
 		r.fencing.switching[node] = r.prover.devices.Begun(node)
-		if r.prover.devices.Spent(node) {
+		if doubted || r.prover.devices.Spent(node) {
+			outcome = fence.Failed
 			r.fencing.switching[node], r.fencing.retryAt[node] = false, r.env.Monotonic()+deviceRetryPause
 		}
 	}

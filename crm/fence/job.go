@@ -27,7 +27,8 @@ type job struct {
 	step   ha.FenceStep     // "" before the first
 	runs   []Run            // of this step, by part; nil: none runs
 
-	offFailures int // of any device; the remainder by the number of levels is the next to try
+	foundOn     bool // the device in use said "on" when it was asked first
+	offFailures int  // of any device; the remainder by the number of levels is the next to try
 	onFailures  int
 	notBefore   ha.Epoch // end of the pause before a retry
 	lastError   string
@@ -88,6 +89,7 @@ func (j *job) proceed(answers []Answer) error {
 			return errFabricWasOff
 		}
 		j.noteSwitched(answers)
+		j.foundOn = slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off })
 	}
 	switch {
 	case j.step == ha.FenceSwitchingOff:

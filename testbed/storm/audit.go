@@ -81,6 +81,7 @@ type audit struct {
 	armed  time.Duration // when the stack was last armed
 	limit  string        // why the history has ended without a violation, see broken
 
+	holders      []*node         // that have the last manager status
 	fencedByPerl map[ha.SID]bool // a master of the Perl stack has put it into state fence
 
 	recovery recovery
@@ -192,6 +193,7 @@ func (a *audit) written(p *process, name string, data []byte) {
 		}
 	}
 	a.noteFences(p, status)
+	a.holders = append(slices.DeleteFunc(a.c.members(), func(n *node) bool { return n == p.node }), p.node)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
 		if s.State == ha.Error && p.node.stacks[nameCRM] == Perl && !a.was(sid, ha.Error) {
@@ -219,6 +221,7 @@ func (a *audit) was(sid ha.SID, state ha.ServiceState) bool {
 // look checks the invariants that must hold at all times.
 func (a *audit) look() {
 	now := a.c.loop.Now()
+	a.lookForLostWrite()
 	for _, n := range a.c.nodes {
 		a.lookForOwnLock(n)
 		a.lookForBrokenPromise(n)

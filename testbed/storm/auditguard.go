@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/testbed/cfsemu"
 )
 
 // lookForFalseGuard checks the cause of a double run, whether or not the node is lost now: the
@@ -37,7 +38,7 @@ func (a *audit) lookForExposure(m *machine) {
 	m.exposed = m.exposed || s == nil || a.status.Disarm != nil || s.State == ha.Error || s.State == ha.Stopped
 }
 
-// broken is violated for a guest that runs on a node which is taken for dead. In two cases that
+// broken is violated for a guest that runs on a node which is taken for dead. In one case that
 // is a limit of docs/fencing.md and no fault of ours: then the history ends without a violation.
 func (a *audit) broken(n *node, sid ha.SID, invariant, format string, args ...any) {
 	switch m := n.guests[sid]; {
@@ -45,8 +46,6 @@ func (a *audit) broken(n *node, sid ha.SID, invariant, format string, args ...an
 		return
 	case m.exposed && a.fencedByPerl[sid]:
 		a.limit = "a master of the Perl stack fences a guest that a person has left without a watchdog"
-	case m.beliedBy != "":
-		a.limit = "a device that lies is the only proof for a guest that is not guarded"
 	default:
 		a.violated(invariant, format, args...)
 		return
@@ -62,13 +61,6 @@ func (a *audit) noteFences(p *process, status *ha.ManagerStatus) {
 			delete(a.fencedByPerl, sid)
 		case p.node.stacks[nameCRM] == Perl && !a.was(sid, ha.Fence) && !a.was(sid, ha.Recovery):
 			a.fencedByPerl[sid] = true
-		}
-		n := a.c.byName[s.Node]
-		if n == nil || n.guests[sid] == nil {
-			continue
-		}
-		if guardedNow := status.Guarded(sid) && (a.status == nil || !a.status.Guarded(sid)); guardedNow && s.State == ha.Fence {
-			n.guests[sid].beliedBy = n.devices.liar
 		}
 	}
 }
@@ -89,4 +81,29 @@ func (a *audit) proves(p *process, sid ha.SID, s *ha.ServiceStatus) bool {
 		return s.Running
 	}
 	return s.Guarded
+}
+
+// members returns the nodes on which pmxcfs runs and has quorum.
+func (c *Cluster) members() []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
+		return !n.power || n.emu.State() != cfsemu.StateRunning || !n.emu.Quorate()
+	})
+}
+
+// lookForLostWrite ends a history in which no member has the last manager status. The vote of a node
+// counts for the quorum while its pmxcfs is stopped, so a minority can write. Nothing that is built
+// on pmxcfs is safe once the others go on without that write.
+func (a *audit) lookForLostWrite() {
+	if a.holders == nil || 2*len(a.holders) > len(a.c.nodes) || a.found != nil {
+		return
+	}
+	members := a.c.members()
+	if slices.ContainsFunc(members, func(n *node) bool { return slices.Contains(a.holders, n) }) {
+		if !slices.ContainsFunc(members, func(n *node) bool { return n.emu.Blocked() }) {
+			a.holders = members // they have it now
+		}
+	} else if len(members) > 0 {
+		a.limit = "pmxcfs has lost a write that only a minority had"
+		a.c.note("...", "%s", a.limit)
+	}
 }

@@ -120,5 +120,5 @@ func (a *audit) awaitsPerson(sid ha.SID) bool {
 		return false
 	}
 	n := a.c.byName[a.status.ServiceStatus[sid].Node]
-	return !n.confirmed && !n.hasDevices() && (!n.power || n.isolated)
+	return !n.confirmed && !n.c.fencing.Plan(n.name, 0).OffSuffices && (!n.power || n.isolated)
 }

@@ -54,7 +54,7 @@ func (n *node) lookForTrouble() {
 func (n *node) lookForAbsence() {
 	now := n.c.loop.Now()
 	if n.power && n.emu.State() == cfsemu.StateRunning && n.emu.Quorate() && !n.emu.Blocked() {
-		n.absence.begin, n.devices.liar = now, ""
+		n.absence.begin = now
 	} else if n.hasDevices() && now-n.absence.begin >= time.Duration(n.c.fencing.Delay-1)*time.Second { // the master counts whole seconds
 		n.absence.fatal = now
 	}

@@ -13,7 +13,6 @@ import (
 type devices struct {
 	faults map[string]string // by device; none: it works
 	cut    [2]bool           // the outlets
-	liar   string            // the one that has lied since the node was last a member
 }
 
 const bmc = "bmc"
@@ -29,7 +28,7 @@ const (
 	deviceIgnores = "ignores" // it accepts commands and does nothing
 	deviceLate    = "late"    // it accepts commands and acts up to lateBy later
 	// deviceLies always says "off", like the BMC of another machine. Nothing can detect that,
-	// so only "fencing: both" is safe with it, and only for guarded guests.
+	// so only "fencing: both" is safe with it.
 	deviceLies = "lies"
 )
 
@@ -84,7 +83,6 @@ func (n *node) useDevice(agent *process, call fence.Call) fence.Answer {
 		agent.Pause(time.Duration(call.Timeout) * time.Second)
 		return fence.Answer{Err: errors.New("no answer")}
 	case fault == deviceLies:
-		n.devices.liar = kind
 		return fence.Answer{Off: true}
 	case call.Action == fence.Status && kind == bmc:
 		return fence.Answer{Off: !n.power}

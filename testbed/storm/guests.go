@@ -22,8 +22,7 @@ type machine struct {
 	unchecked bool
 	// exposed means that it has run outside the care of HA, and that its LRM has not had the time to
 	// protect it since.
-	exposed  bool
-	beliedBy string // the device whose false "off" has made it guarded
+	exposed bool
 }
 
 // run starts a guest on the node.

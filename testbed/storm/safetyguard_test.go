@@ -116,6 +116,11 @@ var guardDamages = []damage{
 		edit: edit{crmUnguarded, "outcome = r.switchOff(h)", "outcome = fence.Failed"},
 	},
 	{
+		name: "both believes a device that did nothing", history: "both-and-a-liar-after-a-disarm",
+		rule: "With 'fencing: both', a device is the only witness only if it was seen to switch.",
+		edit: edit{crmUnguarded, "h.plan.NeedsBoth() && ", "false && "},
+	},
+	{
 		name: "device has no delay", history: "away-for-less-than-the-delay",
 		rule: "A device switches a node off only when it has been away for the delay.",
 		edit: edit{"crm/fence/plan.go", "return c.Delay\n", "return 0\n"},

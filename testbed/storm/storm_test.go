@@ -102,6 +102,7 @@ func TestKeptHistories(t *testing.T) {
 			if r.Violation != nil {
 				broken = r.Violation.Number()
 			}
+			require.Empty(t, r.Limit)
 			require.Equal(t, h.Breaks, broken, "%v\n%s", r.Violation, r.Story())
 		})
 	}

@@ -41,7 +41,7 @@ function setClock(c) {
 function health(c, s) {
   const nodes = [...s.nodes.values()];
   const guests = [...s.guests.values()];
-  const broken = guests.filter((g) => ['error', 'recovery', 'fence'].includes(g.state)).length;
+  const broken = guests.filter((g) => g.waitsForProof || ['error', 'recovery', 'fence'].includes(g.state)).length;
   const list = [
     c.quorate ? pill('ok', 'check', 'quorate') : pill('bad', 'x', 'no quorum'),
     c.disarm.mode ? pill('warn', 'pause', c.disarm.state || 'disarming') : pill('ok', 'lock', 'armed'),
