@@ -27,7 +27,7 @@ type job struct {
 	step   ha.FenceStep     // "" before the first
 	runs   []Run            // of this step, by part; nil: none runs
 
-	foundOn     bool // the device in use said "on" when it was asked first
+	foundOn     bool // every part of the device in use said "on" when it was asked first
 	offFailures int  // of any device; the remainder by the number of levels is the next to try
 	onFailures  int
 	notBefore   ha.Epoch // end of the pause before a retry
@@ -89,7 +89,7 @@ func (j *job) proceed(answers []Answer) error {
 			return errFabricWasOff
 		}
 		j.noteSwitched(answers)
-		j.foundOn = slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off })
+		j.foundOn = !slices.ContainsFunc(answers, func(a Answer) bool { return a.Off })
 	}
 	switch {
 	case j.step == ha.FenceSwitchingOff:

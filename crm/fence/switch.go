@@ -58,7 +58,7 @@ func (s *Switch) Begun(node string) bool { return s.jobs[node] != nil && s.jobs[
 // off, so the caller can check before each step that this is still right.
 func (s *Switch) Off(node string) Outcome { return s.jobs[node].switchOff() }
 
-// FoundOn reports whether the device that has confirmed "off" said "on" before it switched.
+// FoundOn reports whether every part of the device that has confirmed "off" said "on" at first.
 func (s *Switch) FoundOn(node string) bool { return s.Begun(node) && s.jobs[node].foundOn }
 
 // Spent reports whether every try to switch off a node has failed since Begin.

@@ -121,6 +121,11 @@ var guardDamages = []damage{
 		edit: edit{crmUnguarded, "h.plan.NeedsBoth() && ", "false && "},
 	},
 	{
+		name: "both believes a device of which one part switched", history: "both-and-one-outlet-that-lies",
+		rule: "That holds for each of its parts.",
+		edit: edit{fenceJob, "j.foundOn = !slices.ContainsFunc(answers, func(a Answer) bool { return a.Off })", "j.foundOn = !answers[len(answers)-1].Off"},
+	},
+	{
 		name: "device has no delay", history: "away-for-less-than-the-delay",
 		rule: "A device switches a node off only when it has been away for the delay.",
 		edit: edit{"crm/fence/plan.go", "return c.Delay\n", "return 0\n"},
