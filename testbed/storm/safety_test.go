@@ -97,17 +97,17 @@ var damages = []damage{
 		edit: edit{muxCore, "\t\tcl.used = false\n\t\tc.stopFeeding()\n", "\t\tcl.used = false\n"},
 	},
 	{
-		name: "node gets no time to die", profile: severe, seed: 75,
+		name: "node gets no time to die", profile: severe, seed: 555,
 		rule: "A free lock proves the death of a node only when it has been away for long enough to die.",
 		edit: edit{crmFencing, "const minAway = 100", "const minAway = 0"},
 	},
 	{
-		name: "services are taken before the fence", profile: severe, seed: 3,
+		name: "services are taken before the fence", profile: severe, seed: 5,
 		rule: "Services leave a lost node only when it is fenced.",
 		edit: edit{crmFencing, "\t\tif !done {\n\t\t\tcontinue\n\t\t}\n", ""},
 	},
 	{
-		name: "node is fenced without its lock", profile: severe, seed: 3,
+		name: "node is fenced without its lock", profile: severe, seed: 5,
 		rule: "A node is fenced when its agent lock was taken.",
 		edit: edit{"crm/nodestate/fence.go", "\tif !got {\n", "\tif !got && false {\n"},
 	},
@@ -117,7 +117,7 @@ var damages = []damage{
 		edit: edit{"crm/daemon.go", "\tif c.takeLock() {\n", "\tif c.takeLock() || true {\n"},
 	},
 	{
-		name: "short outage costs a node", profile: benign, seed: 3,
+		name: "short outage costs a node", profile: benign, seed: 6,
 		rule: "A node is fenced only when it has been away for a minute.",
 		edit: edit{"crm/nodestate/tracker.go", "\tFenceDelay = 60\n", "\tFenceDelay = 5\n"},
 	},
@@ -127,12 +127,12 @@ var damages = []damage{
 		edit: edit{"crm/lifecycle.go", "next.UID = s.NewUID(next.State)", "next.UID = string(s.sid)"},
 	},
 	{
-		name: "fence is not obeyed", profile: severe, seed: 15,
+		name: "fence is not obeyed", profile: severe, seed: 17,
 		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",
 		edit: edit{"lrm/status.go", "return l.nodeState == ha.NodeFence || ha.CountFencedServices(l.services, l.env.NodeName()) > 0", "return false"},
 	},
 	{
-		name: "maintenance does not wait for guests", profile: severe, seed: 6,
+		name: "maintenance does not wait for guests", profile: severe, seed: 11,
 		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
 		edit: edit{lrmDaemon, "\tdone := false\n\tif l.activeServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
@@ -150,12 +150,12 @@ var damages = []damage{
 		edit: edit{"lrm/status.go", "hasServices() bool {\n", "hasServices() bool {\n\treturn false\n"},
 	},
 	{
-		name: "restart does not wait for the master", profile: severe, seed: 18,
+		name: "restart does not wait for the master", profile: severe, seed: 19,
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
 		edit: edit{lrmDaemon, "if err != nil || working > 0 || l.activeServices() > 0 && !l.freezeTimedOut() {", "if err != nil || working > 0 {"},
 	},
 	{
-		name: "watchdog is closed when the lock is lost", profile: severe, seed: 77,
+		name: "watchdog is closed when the lock is lost", profile: severe, seed: 79,
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{lrmDaemon, "if n == 0 && l.awaitWorkers() == 0 && l.mayCloseWatchdog() {", "if true {"},
 	},
@@ -168,7 +168,7 @@ var damages = []damage{
 		},
 	},
 	{
-		name: "promise is cut short", profile: severe, seed: 23,
+		name: "promise is cut short", profile: severe, seed: 24,
 		rule: "A promise proves the death of a node only when all of it has passed.",
 		edit: edit{"crm/fence/plan.go", "p.Silence = promise + Margin", "p.Silence = promise * 3 / 4"},
 	},
@@ -188,12 +188,12 @@ var damages = []damage{
 		edit: edit{fenceJob, "j.start(ha.FenceConfirming, Status)", "j.enter(ha.FenceOff)"},
 	},
 	{
-		name: "one power supply is enough", profile: severe, seed: 37,
+		name: "one power supply is enough", profile: severe, seed: 168,
 		rule: "All parts of a device must confirm.",
 		edit: edit{fenceJob, "!slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off })", "answers[0].Off"},
 	},
 	{
-		name: "both means hardware", profile: severe, seed: 58,
+		name: "both means hardware", profile: severe, seed: 63,
 		rule: "With 'fencing: both' a device that says off is not enough.",
 		edit: edit{"crm/fence/plan.go", "c.Mode == hacfg.FencingHardware", "c.Mode != hacfg.FencingWatchdog"},
 	},

@@ -16,7 +16,7 @@ var guardDamages = []damage{
 		edit: edit{crmFencing, "return (r.nodes.OfflineForLongOrStartClock(node) ||", "return false && (r.nodes.OfflineForLongOrStartClock(node) ||"},
 	},
 	{
-		name: "promise is not used", profile: severe, seed: 1,
+		name: "promise is not used", profile: severe, seed: 27,
 		rule: "They are recovered in the time that 'fence status' gives.",
 		edit: edit{"crm/prover.go", "return h.lostWith && h.plan.Silence > 0", "return false && h.plan.Silence > 0"},
 	},
@@ -31,7 +31,7 @@ var guardDamages = []damage{
 		edit: edit{"crm/config.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
 	{
-		name: "frozen service stays guarded", profile: severe, seed: 1,
+		name: "frozen service stays guarded", profile: severe, seed: 6,
 		rule: "State freeze ends the guard.",
 		edit: edit{crmGuard, " && next.State != ha.Freeze", ""},
 	},
@@ -56,7 +56,7 @@ var guardDamages = []damage{
 		edit: edit{"crm/step_started.go", "if s.native() && s.config.Node != s.Node {", "if false {"},
 	},
 	{
-		name: "disarmed service stays guarded", history: "cut-off-while-disarmed",
+		name: "disarmed service stays guarded", history: "started-by-hand-while-fenced",
 		rule: "A disarm ends the guard.",
 		edit: edit{crmGuard, "func (r *round) dropGuards() {\n", "func (r *round) dropGuards() {\n\treturn\n"},
 	},
@@ -96,7 +96,7 @@ var guardDamages = []damage{
 		edit: edit{crmUnguarded, "return !r.holds(node, c) })", "return false })"},
 	},
 	{
-		name: "guard is not written", profile: severe, seed: 1,
+		name: "guard is not written", profile: severe, seed: 12,
 		rule: "The flag is in manager_status.",
 		edit: edit{"internal/ha/statuswrite.go", "\tw.Flag(\"guarded\", s.Guarded)\n", ""},
 	},
