@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/lease"
 )
 
 // keeping is managing for a status whose flags the last master has kept.
@@ -253,4 +254,12 @@ func TestAGuestIsNotRelocatedToWhereItRuns(t *testing.T) {
 	f.commands = "relocate vm:1 node3\n"
 	require.Len(t, about(f.rounds(t, m, 1), "already on node 'node3'"), 1)
 	require.False(t, f.manager.Guarded("vm:1"))
+}
+
+func TestAMasterThatHasLostItsLockTakesNoGuest(t *testing.T) {
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2", Guarded: true}})
+	f.members["node2"] = false
+	m.lock = lease.New(f, lease.Config{Refresh: func() bool { return false }})
+	require.ErrorIs(t, m.Round(), errLockLost)
+	require.Equal(t, "node2", f.services["vm:1"].Node)
 }
