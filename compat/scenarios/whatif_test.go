@@ -173,7 +173,7 @@ func ask(c *sim.Cluster, lost string) (*whatif.Report, error) {
 func misplaced(c *sim.Cluster, view sim.View) string {
 	var differences []string
 	for _, g := range view.Guests {
-		if g.State != ha.Started {
+		if g.State != ha.Started || g.WaitsForProof { // that one does not rest, but cannot leave
 			continue
 		}
 		env, err := c.CRMEnv(view.Master)

@@ -39,11 +39,20 @@ func (c *cluster) returns(guest, node string, since time.Time) time.Time {
 }
 
 // cutAgain disconnects a node to which a guest has just returned. The guest must not
-// run on another node before that node is dead.
+// run on another node before that node is dead. If the cut comes before the LRM has answered,
+// the guest is not guarded yet, and our master waits for a person.
 func (c *cluster) cutAgain(guest, node string) {
 	c.t.Helper()
 	cut := time.Now()
 	require.NoError(c.t, c.Cut(node))
+	c.eventually("the reset of "+node, func() (bool, error) { return !c.Node(node).On(), nil })
+	c.awaitStatus("a recovery, or the wait for proof", func(s *ha.ManagerStatus) bool {
+		place := c.place(guest)
+		return s.WaitsForProof(ha.SID(guest)) || place != "" && place != node
+	})
+	if status, err := c.status(); err == nil && status.WaitsForProof(ha.SID(guest)) {
+		c.run(c.master(), "ha-manager", "fence", "confirm", node, "--yes")
+	}
 	again := c.elsewhere(guest, node, cut)
 	c.judge()
 	require.True(c.t, c.wasReset(node, cut).Before(again), "%s was alive when %s was started elsewhere", node, guest)

@@ -54,7 +54,7 @@ func TestLRMRestartOnANodeThatIsCutOff(t *testing.T) {
 // not reset, and the guest runs on. Not even a new master may start it elsewhere.
 func TestLRMRestartOnANodeThatIsCutOffBeforeItsGuestIsAdded(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, spread)
+	c := newCluster(t, map[string]string{"vm:100": "n1", "vm:101": "n2", "vm:102": "n3"}) // no other guest keeps the watchdog open
 	master, node := c.master(), c.victim(false)
 	guest, before := guestOn(node), c.starts()
 	c.run(master, "ha-manager", "set", guest, "--state", "ignored")
