@@ -72,7 +72,9 @@ func check(t *testing.T, switches ...string) verdict {
 		require.NotContains(t, out, "Search not completed")
 		return v
 	}
-	steps, failure, _ := strings.Cut(run("spin", "-T", "-t", "guard.pml"), "spin: ")
+	// spin warns first if the trail is from the same second as the model.
+	replay := regexp.MustCompile(`spin: warning.*\n`).ReplaceAllString(run("spin", "-T", "-t", "guard.pml"), "")
+	steps, failure, _ := strings.Cut(replay, "spin: ")
 	v.steps = strings.Split(strings.TrimSpace(steps), "\n")
 	for part, property := range properties {
 		if strings.Contains(find(`failed assertion: (.*)`, failure), part) {
