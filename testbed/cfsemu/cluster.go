@@ -34,9 +34,6 @@ type event struct {
 	run func()
 }
 
-// formation is a pending change of the rings by corosync.
-type formation struct{ at time.Time }
-
 // New creates a cluster. All its nodes are running, are in one ring, and have quorum.
 func New(cfg Config) (*Cluster, error) {
 	if err := cfg.complete(); err != nil {
@@ -54,6 +51,7 @@ func New(cfg Config) (*Cluster, error) {
 	for _, n := range c.nodes {
 		n.tree = first.clone()
 		n.load()
+		n.attach()
 	}
 	c.form()
 	return c, nil

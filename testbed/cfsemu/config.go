@@ -32,6 +32,8 @@ type Config struct {
 	Clock Clock
 	// Timing sets how long things take. With the zero value everything happens at once.
 	Timing Timing
+	// Quorum says which rings have quorum. With the zero value, those with most of the nodes.
+	Quorum Quorum
 	// Journal, if set, is called whenever pmxcfs on a node writes its database, that
 	// is, for every change that takes effect there. It is called while the cluster is
 	// locked, so it must neither wait nor call the cluster.
@@ -46,9 +48,15 @@ type Config struct {
 
 // Timing sets how long pmxcfs and corosync take, by the clock of the cluster.
 type Timing struct {
-	// Drop is how long changes block on both sides after a node has disappeared without
-	// signing off, until corosync has formed new rings.
-	Drop time.Duration
+	// Token and TokenCoefficient are the settings of corosync.conf, which shows them. When a
+	// node disappears without signing off, changes block on both sides for a round: the
+	// token timeout, and 1.2 times that for the consensus.
+	Token, TokenCoefficient time.Duration
+	// Vote is how much longer they block with a QDevice, and Heartbeat how long at least.
+	Vote, Heartbeat time.Duration
+	// Reconnect is the time between two tries of pmxcfs to connect to corosync, or to join
+	// its group again.
+	Reconnect time.Duration
 	// Leave is the additional time until pending calls on a node without quorum fail,
 	// except for the first one.
 	Leave time.Duration
@@ -56,7 +64,8 @@ type Timing struct {
 	Heal time.Duration
 	// Join is the time from the start of corosync until the node has quorum.
 	Join time.Duration
-	// Start is how long every call hangs after the start of pmxcfs.
+	// Start is how long every call hangs after the start of pmxcfs. Corosync takes as
+	// long until it accepts a connection.
 	Start time.Duration
 	// Message is how long a message takes to every node, including its sender.
 	Message time.Duration
@@ -65,15 +74,25 @@ type Timing struct {
 	Unlock time.Duration
 }
 
-// MeasuredTiming returns the times measured in a real cluster of three nodes.
+// The defaults of corosync.conf(5).
+const (
+	defaultToken       = 3000 * time.Millisecond
+	defaultCoefficient = 650 * time.Millisecond
+)
+
+// MeasuredTiming returns the times measured in real clusters with the defaults of corosync.
 func MeasuredTiming() Timing {
 	return Timing{
-		Drop:   7980 * time.Millisecond,
-		Leave:  470 * time.Millisecond,
-		Heal:   2300 * time.Millisecond,
-		Join:   3150 * time.Millisecond,
-		Start:  980 * time.Millisecond,
-		Unlock: 5 * time.Millisecond,
+		Token:            defaultToken,
+		TokenCoefficient: defaultCoefficient,
+		Vote:             5 * time.Second,
+		Heartbeat:        12 * time.Second,
+		Reconnect:        6 * time.Second,
+		Leave:            470 * time.Millisecond,
+		Heal:             2300 * time.Millisecond,
+		Join:             3150 * time.Millisecond,
+		Start:            980 * time.Millisecond,
+		Unlock:           5 * time.Millisecond,
 	}
 }
 
@@ -97,7 +116,7 @@ func (cfg *Config) complete() error {
 	if cfg.Clock == nil {
 		cfg.Clock = RealClock{}
 	}
-	return nil
+	return cfg.Quorum.check(cfg.Nodes)
 }
 
 // validNodeName reports whether pmxcfs treats a folder with this name as that of a

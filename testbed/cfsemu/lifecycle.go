@@ -106,7 +106,12 @@ func (c *Cluster) join(n *Node) {
 		c.form()
 		return
 	}
-	n.quorate = n.corosync && 2*len(n.ring) > len(c.nodes)
+	if n.corosync && !n.accepts.After(c.now) {
+		n.attach()
+	} else {
+		n.detach(c.now)
+		n.connectLater()
+	}
 	c.regroup()
 	c.broadcast()
 }
@@ -133,11 +138,11 @@ func (n *Node) load() {
 	n.ips, n.online = map[int]string{}, map[int]bool{}
 	n.rrd, n.rrdText = map[string]rrdEntry{}, nil
 	n.texts = map[string]string{}
-	n.vmlist, n.debug = "", false
+	n.vmlist, n.debug, n.busyOnce = "", false, false
 	n.queue, n.waiting, n.lastDue, n.group = nil, nil, time.Time{}, nil
-	n.clinfo, n.confVersion = 0, 0
+	n.clinfo, n.confVersion, n.knowsNodes = 0, 0, false
 	if !c.cfg.Local {
-		n.clinfo, n.confVersion = 1, uint64(len(c.nodes))
+		n.confVersion = uint64(len(c.nodes))
 		n.readCorosyncConf()
 	}
 	n.log = clusterLog{}
@@ -177,7 +182,8 @@ func (c *Cluster) leave(n *Node, state State) {
 	n.run++
 	n.dropQueue(syscall.ECONNABORTED)
 	n.failWaiting(syscall.ECONNABORTED)
-	n.group = nil
+	n.group, n.status, n.unseen = nil, nil, nil
+	n.link++
 	c.regroup()
 	c.broadcast()
 }

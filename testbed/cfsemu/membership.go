@@ -16,10 +16,33 @@ func (c *Cluster) Partition(names ...string) error {
 			side = max(side, n.side+1)
 		}
 		for _, n := range nodes {
-			n.side = side
+			n.side, n.noQDevice = side, true
 		}
-		c.topologyChanged(c.cfg.Timing.Drop)
+		c.topologyChanged(c.cfg.Timing.Heal)
 	})
+}
+
+// Mute is Partition for a node that can still receive, but no longer send. Corosync delivers
+// a message to its sender without waiting for any other node (exec/totemsrp.c). So for d, the
+// changes of the node succeed there alone. On real corosync d was below a second; a longer one
+// stands for a network that loses messages and still passes the token.
+func (c *Cluster) Mute(name string, d time.Duration) error {
+	return c.relink([]string{name}, func(nodes []*Node) {
+		n := nodes[0]
+		if !n.blocked() {
+			n.flush()
+			n.mutedUntil = c.now.Add(d)
+		}
+		n.side, n.noQDevice = -n.id, true
+		c.topologyChanged(c.cfg.Timing.Heal)
+	})
+}
+
+// Overlook makes the round that is under way end without a node, though it is connected. It is
+// taken in again as after a Heal. Real corosync did that in 3 of 13 rounds during which another
+// node returned. Without a round nothing happens.
+func (c *Cluster) Overlook(name string) error {
+	return c.relink([]string{name}, func(nodes []*Node) { nodes[0].overlooked = nodes[0].blocked() })
 }
 
 // Heal reconnects the named nodes, or all nodes, to those that were never disconnected.
@@ -31,7 +54,7 @@ func (c *Cluster) Heal(names ...string) error {
 	}
 	return c.relink(names, func(nodes []*Node) {
 		for _, n := range nodes {
-			n.side = 0
+			n.side, n.noQDevice = 0, false
 		}
 		c.topologyChanged(c.cfg.Timing.Heal)
 	})
@@ -49,7 +72,6 @@ func (c *Cluster) Split(groups ...[]string) error {
 		all = append(all, group...)
 	}
 	return c.relink(all, func([]*Node) {
-		cut := false
 		for i, n := range c.nodes {
 			side := sides[n.name]
 			if side == 0 {
@@ -57,15 +79,7 @@ func (c *Cluster) Split(groups ...[]string) error {
 			}
 			n.side = side
 		}
-		for _, n := range c.nodes {
-			reach := c.reach(n)
-			cut = cut || slices.ContainsFunc(n.ring, func(m *Node) bool { return !slices.Contains(reach, m) })
-		}
-		if cut {
-			c.topologyChanged(c.cfg.Timing.Drop)
-		} else {
-			c.topologyChanged(c.cfg.Timing.Heal)
-		}
+		c.topologyChanged(c.cfg.Timing.Heal)
 	})
 }
 
@@ -94,7 +108,7 @@ func (c *Cluster) StopCorosync(name string) error {
 		if n := nodes[0]; n.corosync {
 			n.lostCorosync()
 			n.busyOnce = true
-			c.topologyChanged(0)
+			c.signOff(n)
 		}
 	})
 }
@@ -104,7 +118,7 @@ func (c *Cluster) KillCorosync(name string) error {
 	return c.relink([]string{name}, func(nodes []*Node) {
 		if n := nodes[0]; n.corosync {
 			n.lostCorosync()
-			c.topologyChanged(c.cfg.Timing.Drop)
+			c.topologyChanged(0)
 		}
 	})
 }
@@ -113,7 +127,9 @@ func (c *Cluster) KillCorosync(name string) error {
 func (c *Cluster) StartCorosync(name string) error {
 	return c.relink([]string{name}, func(nodes []*Node) {
 		if n := nodes[0]; !n.corosync {
-			n.corosync, n.busyOnce = true, false
+			n.corosync, n.busyOnce, n.waitsForAll = true, false, c.cfg.Quorum.WaitForAll
+			n.accepts = c.now.Add(c.cfg.Timing.Start)
+			n.connectLater()
 			c.topologyChanged(c.cfg.Timing.Join)
 		}
 	})
@@ -121,8 +137,9 @@ func (c *Cluster) StartCorosync(name string) error {
 
 // lostCorosync keeps the member list unchanged; only the quorum is lost.
 func (n *Node) lostCorosync() {
-	n.corosync, n.quorate = false, false
-	n.ring, n.group = nil, nil
+	n.corosync, n.quorate, n.voted = false, false, false
+	n.ring, n.mutedUntil = nil, time.Time{}
+	n.detach(n.c.now.Add(n.c.cfg.Timing.Start))
 	n.dropQueue(syscall.EACCES)
 	n.failWaiting(syscall.EACCES)
 }
@@ -141,88 +158,9 @@ func (c *Cluster) reach(n *Node) []*Node {
 	return found
 }
 
-// blocked reports whether changes of n have to wait, because a node in its ring does
-// not answer and no new ring has been formed yet.
-func (n *Node) blocked() bool {
-	if n.c.forming == nil || !n.corosync {
-		return false
-	}
-	reach := n.c.reach(n)
-	for _, m := range n.ring {
-		if !slices.Contains(reach, m) {
-			return true
-		}
-	}
-	return false
-}
-
-// Blocked reports whether changes by this node have to wait until corosync has formed a
-// new ring.
-func (n *Node) Blocked() bool {
-	n.c.mu.Lock()
-	defer n.c.mu.Unlock()
-	n.c.settle()
-	return n.blocked()
-}
-
-// topologyChanged schedules the forming of new rings. This never happens earlier than
-// already scheduled, and not at all if the topology is the same as before.
-func (c *Cluster) topologyChanged(after time.Duration) {
-	same := true
-	for _, n := range c.nodes {
-		same = same && slices.Equal(n.ring, c.reach(n))
-	}
-	if same {
-		c.forming = nil
-		c.regroup() // all nodes see those that have started in the meantime
-		c.resume()
-		c.broadcast()
-		return
-	}
-	at := c.now.Add(after)
-	if c.forming != nil && c.forming.at.After(at) {
-		at = c.forming.at
-	}
-	f := &formation{at}
-	c.forming = f
-	if !at.After(c.now) {
-		c.form()
-		return
-	}
-	c.schedule(at, func() {
-		if c.forming == f {
-			c.form()
-		}
-	})
-}
-
-// form forms the rings that the network and the processes allow, with all consequences:
-// quorum, groups, synchronization, waiting calls.
-func (c *Cluster) form() {
-	c.forming = nil
-	for _, n := range c.nodes {
-		if c.cfg.Local {
-			n.quorate, n.group = n.state == StateRunning, nil
-			continue
-		}
-		if !n.corosync {
-			continue
-		}
-		n.flush()
-		n.ring = c.reach(n)
-		n.quorate = 2*len(n.ring) > len(c.nodes)
-		if !n.quorate {
-			n.refuseWaiting()
-		}
-	}
-	c.regroup()
-	c.resume()
-	c.broadcast()
-}
-
 // refuseWaiting ends the pending calls on a node that has lost quorum. The first
 // message is delivered and refused. The others never come back, which is noticed when
-// pmxcfs has left its group.
+// pmxcfs has left its group (dcdb_deliver in its dcdb.c).
 func (n *Node) refuseWaiting() {
 	if len(n.waiting) == 0 {
 		return
@@ -230,6 +168,7 @@ func (n *Node) refuseWaiting() {
 	first, others := n.waiting[0], n.waiting[1:]
 	n.waiting = nil
 	first.fail(syscall.EPERM)
+	n.leaveGroup()
 	refuse := func() {
 		for _, call := range others {
 			call.fail(syscall.EBUSY)
@@ -262,7 +201,7 @@ func (n *Node) failWaiting(errno syscall.Errno) {
 func (c *Cluster) resume() {
 	var calls []*call
 	for _, n := range c.nodes {
-		if n.quorate && !n.blocked() {
+		if n.quorate && !n.blocked() && len(n.group) > 0 {
 			calls = append(calls, n.waiting...)
 			n.waiting = nil
 		}
@@ -271,108 +210,4 @@ func (c *Cluster) resume() {
 	for _, call := range calls {
 		c.send(call.messages...)
 	}
-}
-
-// regroup updates the group of each pmxcfs to the members of its ring that run pmxcfs.
-// A node that cannot be reached stays a member until a new ring is formed.
-func (c *Cluster) regroup() {
-	if c.cfg.Local {
-		return
-	}
-	var changed [][]*Node
-	for _, n := range c.nodes {
-		if n.state != StateRunning || !n.corosync {
-			continue
-		}
-		group := n.members()
-		if slices.Equal(group, n.group) {
-			continue
-		}
-		n.flush()
-		n.group = group
-		n.clinfo++
-		n.online = map[int]bool{}
-		for _, m := range group {
-			n.online[m.id] = true
-		}
-		known := slices.ContainsFunc(changed, func(g []*Node) bool { return slices.Equal(g, group) })
-		if !known && !n.blocked() {
-			changed = append(changed, group)
-		}
-	}
-	for _, group := range changed {
-		syncGroup(group)
-	}
-}
-
-func (n *Node) members() []*Node {
-	reach := n.c.reach(n)
-	var group []*Node
-	for _, m := range n.ring {
-		alive := m.state == StateRunning
-		if !slices.Contains(reach, m) {
-			alive = slices.Contains(n.group, m)
-		}
-		if alive {
-			group = append(group, m)
-		}
-	}
-	return group
-}
-
-// syncGroup gives all members the newest files among them, and the status of the
-// others.
-func syncGroup(group []*Node) {
-	leader := group[0]
-	for _, n := range group[1:] {
-		if n.tree.newer(leader.tree) {
-			leader = n
-		}
-	}
-	for _, n := range group {
-		if n.tree.same(leader.tree) {
-			continue
-		}
-		n.tree = leader.tree.clone()
-		n.recordReload()
-		n.guests.rebuild(n.tree)
-		n.restartLocks()
-		n.readCorosyncConf()
-	}
-	var entries []LogEntry
-	for _, n := range group {
-		entries = append(entries, n.log.entries...)
-	}
-	for _, n := range group {
-		if len(group) > 1 {
-			n.log.merge(entries)
-		}
-		for _, m := range group {
-			m.setIP(n)
-			if m != n {
-				m.copyStatus(n)
-			}
-		}
-	}
-}
-
-// setIP records the address of another node.
-func (n *Node) setIP(other *Node) {
-	if n.ips[other.id] != other.ip {
-		n.ips[other.id] = other.ip
-		n.clinfo++
-	}
-}
-
-func (n *Node) copyStatus(other *Node) {
-	for key, e := range other.kv {
-		n.setOther(other, key, e.data)
-	}
-}
-
-func (n *Node) setOther(other *Node, key string, data []byte) {
-	if n.otherKV[other.id] == nil {
-		n.otherKV[other.id] = kvStore{}
-	}
-	n.otherKV[other.id].set(key, data)
 }

@@ -58,7 +58,10 @@ type delivery struct {
 // send sends messages of one node to its whole group, without others in between. If
 // there are no delays, they are delivered before send returns.
 func (c *Cluster) send(messages ...*message) {
-	group := slices.Clone(messages[0].from.group)
+	c.sendTo(slices.Clone(messages[0].from.group), messages)
+}
+
+func (c *Cluster) sendTo(group []*Node, messages []*message) {
 	for _, n := range group {
 		due := c.now.Add(c.cfg.Timing.Message + n.delay)
 		if n.lastDue.After(due) {

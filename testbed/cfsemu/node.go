@@ -28,21 +28,33 @@ type Node struct {
 	frontends []Frontend
 
 	// Corosync and the group of pmxcfs processes.
-	ring     []*Node // the current ring, by ID
-	group    []*Node // nodes of the ring that run pmxcfs
-	quorate  bool
-	busyOnce bool // the first call after a stop of corosync returns EBUSY
-	waiting  []*call
-	leaving  []*call // refused calls, which return a moment later
-	queue    []delivery
-	lastDue  time.Time
-	draining bool
+	ring                               []*Node // the current ring, by ID
+	voted                              bool    // the ring has quorum
+	waitsForAll, noQDevice, overlooked bool
+	accepts                            time.Time // from when on corosync accepts connections
+	mutedUntil                         time.Time
+	unseen                             []*message // that only this node has received
+	link                               int        // changes when pmxcfs gets or loses a connection to corosync
+	detached                           bool       // it has none
+	tried                              time.Time  // when it failed to make one
+	outside                            bool       // it has left the group of the files
+	group                              []*Node    // that of the files
+	status                             []member   // the group of the status
+	unsynced                           bool       // a group has changed, and its members have not compared their data yet
+	quorate                            bool       // as pmxcfs knows it
+	busyOnce                           bool       // the first call after a stop of corosync returns EBUSY
+	waiting                            []*call
+	leaving                            []*call // refused calls, which return a moment later
+	queue                              []delivery
+	lastDue                            time.Time
+	draining                           bool
 
 	// pmxcfs.
 	tree        *tree
 	locks       map[string]lockTimer
 	guests      guestList
 	started     int64
+	knowsNodes  bool // it has been connected to corosync
 	clinfo      uint32
 	confVersion uint64
 	counters    map[string]uint32
@@ -183,12 +195,19 @@ func (n *Node) change(messages ...*message) syscall.Errno {
 		}
 		return syscall.EACCES
 	}
+	if n.outside {
+		return syscall.EBUSY
+	}
 	c.seq++
 	waits := &call{messages: messages, seq: c.seq}
 	last.call = waits
-	if n.blocked() {
+	switch {
+	case n.muted():
+		n.unseen = append(n.unseen, messages...)
+		c.sendTo([]*Node{n}, messages)
+	case n.blocked():
 		n.waiting = append(n.waiting, waits)
-	} else {
+	default:
 		c.send(messages...)
 	}
 	c.wait(time.Time{}, func() bool { return waits.done })

@@ -177,6 +177,8 @@ func TestCorosyncKilled(t *testing.T) {
 	requireMembers(t, b.n1, "12", true)
 	require.NoError(t, b.StartCorosync("node3"))
 	b.seconds(3.15)
+	requireMembers(t, b.n1, "12", true)
+	b.seconds(1.9) // the third try of pmxcfs
 	requireMembers(t, b.n1, "123", true)
 }
 

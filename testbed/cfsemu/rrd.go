@@ -87,7 +87,7 @@ func (n *Node) broadcastStatus(key string, data []byte) syscall.Errno {
 func (n *Node) peers() []*Node {
 	reach := n.c.reach(n)
 	var peers []*Node
-	for _, m := range n.group {
+	for _, m := range n.statusGroup() {
 		if m != n && slices.Contains(reach, m) && m.state == StateRunning {
 			peers = append(peers, m)
 		}

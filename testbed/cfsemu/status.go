@@ -101,7 +101,7 @@ func (n *Node) versionText() string {
 func (n *Node) membersText() string {
 	const usual = 512 // bytes
 	b := fmt.Appendf(make([]byte, 0, usual), "{\n\"nodename\": \"%s\",\n\"version\": %d", n.name, n.clinfo)
-	if n.c.cfg.Local {
+	if !n.knowsNodes { // in local mode, or because corosync has not been running
 		return string(append(b, "\n}\n"...))
 	}
 	b = fmt.Appendf(b, ",\n\"cluster\": { \"name\": \"%s\", \"version\": %d, \"nodes\": %d, \"quorate\": %d },\n",
@@ -171,7 +171,7 @@ func (n *Node) readCorosyncConf() {
 	version, err := strconv.ParseUint(string(found[1]), 10, 64)
 	if err == nil && version > n.confVersion {
 		n.confVersion = version
-		n.clinfo++
+		n.clinfo += uint32(digit(n.knowsNodes))
 	}
 }
 
@@ -180,10 +180,29 @@ func (c *Cluster) corosyncText() string {
 	var b strings.Builder
 	b.WriteString("logging {\n  debug: off\n  to_syslog: yes\n}\n\nnodelist {\n")
 	for _, n := range c.nodes {
-		fmt.Fprintf(&b, "  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: 1\n    ring0_addr: %s\n  }\n", n.name, n.id, n.ip)
+		fmt.Fprintf(&b, "  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: %d\n    ring0_addr: %s\n  }\n", n.name, n.id, n.votes(), n.ip)
 	}
-	b.WriteString("}\n\nquorum {\n  provider: corosync_votequorum\n}\n\n")
+	b.WriteString("}\n\nquorum {\n")
+	q, t := c.cfg.Quorum, c.cfg.Timing
+	if q.QDevice {
+		b.WriteString("  device {\n    model: net\n    net {\n      algorithm: ffsplit\n      host: 10.77.255.1\n      tls: on\n    }\n    votes: 1\n  }\n")
+	}
+	b.WriteString("  provider: corosync_votequorum\n")
+	if q.TwoNode {
+		b.WriteString("  two_node: 1\n")
+	}
+	if q.WaitForAll != q.TwoNode { // two_node switches it on
+		fmt.Fprintf(&b, "  wait_for_all: %d\n", digit(q.WaitForAll))
+	}
+	b.WriteString("}\n\n")
 	fmt.Fprintf(&b, "totem {\n  cluster_name: %s\n  config_version: %d\n  interface {\n    linknumber: 0\n  }\n", c.cfg.Name, len(c.nodes))
-	b.WriteString("  ip_version: ipv4-6\n  link_mode: passive\n  secauth: on\n  version: 2\n}\n")
+	b.WriteString("  ip_version: ipv4-6\n  link_mode: passive\n  secauth: on\n")
+	if t.Token > 0 && t.Token != defaultToken {
+		fmt.Fprintf(&b, "  token: %d\n", t.Token.Milliseconds())
+	}
+	if t.Token > 0 && t.TokenCoefficient != defaultCoefficient {
+		fmt.Fprintf(&b, "  token_coefficient: %d\n", t.TokenCoefficient.Milliseconds())
+	}
+	b.WriteString("  version: 2\n}\n")
 	return b.String()
 }

@@ -1,0 +1,81 @@
+package cfsemu
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Quorum has the settings of votequorum(5). corosync.conf shows them.
+type Quorum struct {
+	// Votes are those of the nodes that have more than one.
+	Votes map[string]int
+	// QDevice adds a vote that goes to one of two halves, as "pvecm qdevice setup" does for an
+	// even number of nodes (the algorithm ffsplit).
+	QDevice bool
+	// TwoNode gives each of two nodes quorum by itself.
+	TwoNode bool
+	// WaitForAll keeps quorum from a corosync that has not yet been in a ring of all nodes.
+	WaitForAll bool
+}
+
+func (q Quorum) check(nodes []string) error {
+	for name, votes := range q.Votes {
+		if !slices.Contains(nodes, name) || votes < 1 {
+			return fmt.Errorf("cfsemu: %q cannot have %d votes: name a node, and give it at least one", name, votes)
+		}
+	}
+	if q.TwoNode && (len(nodes) != 2 || q.QDevice) {
+		return errors.New("cfsemu: two_node needs two nodes and no QDevice")
+	}
+	return nil
+}
+
+func (n *Node) votes() int { return cmp.Or(n.c.cfg.Quorum.Votes[n.name], 1) }
+
+func votesOf(nodes []*Node) (votes int) {
+	for _, n := range nodes {
+		votes += n.votes()
+	}
+	return votes
+}
+
+func (c *Cluster) allVotes() int { return votesOf(c.nodes) + digit(c.cfg.Quorum.QDevice) }
+
+// Majority reports whether these nodes have most of the votes, without that of a QDevice.
+func (c *Cluster) Majority(nodes []*Node) bool { return 2*votesOf(nodes) > c.allVotes() }
+
+// CutQDevice sets whether a node is cut off from the server of the QDevice. It counts from the
+// next change of the network on. Partition, Mute and Heal set it too.
+func (c *Cluster) CutQDevice(name string, cut bool) error {
+	return c.relink([]string{name}, func(nodes []*Node) { nodes[0].noQDevice = cut })
+}
+
+// favourite returns the ring that gets the vote of the QDevice: the largest with at least half
+// of the nodes. Of two halves it is one that has quorum, then that with the lowest ID.
+func (c *Cluster) favourite() []*Node {
+	var best []*Node
+	rank := func(ring []*Node) int {
+		return 2*len(ring) + digit(slices.ContainsFunc(ring, func(m *Node) bool { return m.voted }))
+	}
+	for _, n := range c.nodes {
+		if c.cfg.Quorum.QDevice && !n.noQDevice && 2*len(n.ring) >= len(c.nodes) && rank(n.ring) > rank(best) {
+			best = n.ring
+		}
+	}
+	return best
+}
+
+// countVotes decides which rings have quorum.
+func (c *Cluster) countVotes() {
+	favourite := c.favourite()
+	for _, n := range c.nodes {
+		n.waitsForAll = n.waitsForAll && len(n.ring) < len(c.nodes)
+		votes := votesOf(n.ring) + digit(slices.Contains(favourite, n))
+		n.voted = len(n.ring) > 0 && !n.waitsForAll && (2*votes > c.allVotes() || c.cfg.Quorum.TwoNode)
+		if n.quorate = n.voted && !n.detached; !n.quorate {
+			n.refuseWaiting()
+		}
+	}
+}
