@@ -175,6 +175,9 @@ func (a *audit) serviceOn(sid ha.SID, n *node) *ha.ServiceStatus {
 
 // written is called when a file has been replaced.
 func (a *audit) written(p *process, name string, data []byte) {
+	if p.node.emu.Muted() {
+		return // no other node has it
+	}
 	if name == pmxcfsio.LRMStatusFile(p.node.name) {
 		a.notePromise(p, data)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/testbed/cfsemu"
 )
 
 // lookForFalseGuard checks the cause of a double run, whether or not the node is lost now: the
@@ -86,7 +85,7 @@ func (a *audit) proves(p *process, sid ha.SID, s *ha.ServiceStatus) bool {
 // members returns the nodes on which pmxcfs runs and has quorum.
 func (c *Cluster) members() []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
-		return !n.power || n.emu.State() != cfsemu.StateRunning || !n.emu.Quorate()
+		return !n.emu.Member()
 	})
 }
 
@@ -94,7 +93,7 @@ func (c *Cluster) members() []*node {
 // counts for the quorum while its pmxcfs is stopped, so a minority can write. Nothing that is built
 // on pmxcfs is safe once the others go on without that write.
 func (a *audit) lookForLostWrite() {
-	if a.holders == nil || 2*len(a.holders) > len(a.c.nodes) || a.found != nil {
+	if a.holders == nil || a.c.majority(a.holders) || a.found != nil {
 		return
 	}
 	members := a.c.members()

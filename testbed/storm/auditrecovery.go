@@ -23,18 +23,16 @@ const (
 )
 
 // fenceConfig returns the fencing configuration of the history.
-func (h *History) fenceConfig() fence.Config {
+func (c *Cluster) fenceConfig() fence.Config {
 	text := func(name string) []byte {
-		if i := slices.IndexFunc(h.Files, func(f File) bool { return f.Name == name }); i >= 0 {
-			return []byte(h.Files[i].Text)
-		}
-		return nil
+		data, _ := c.nodes[0].emu.Config(name) // it may be missing
+		return data
 	}
 	datacenter, _ := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, text(pmxcfsio.DatacenterFile))
-	c := fence.Config{Mode: cmp.Or(datacenter.Fencing, hacfg.FencingWatchdog), Corosync: hacfg.ParseCorosync(nil)}
-	c.FenceOptions, _ = hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text(pmxcfsio.FenceOptionsFile))
-	c.Devices, _ = hacfg.ParseFenceStrictly(pmxcfsio.FenceFile, text(pmxcfsio.FenceFile)) // nil if it is unusable
-	return c
+	config := fence.Config{Mode: cmp.Or(datacenter.Fencing, hacfg.FencingWatchdog), Corosync: hacfg.ParseCorosync(text("corosync.conf"))}
+	config.FenceOptions, _ = hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text(pmxcfsio.FenceOptionsFile))
+	config.Devices, _ = hacfg.ParseFenceStrictly(pmxcfsio.FenceFile, text(pmxcfsio.FenceFile)) // nil if it is unusable
+	return config
 }
 
 // hasDevices reports whether a master of ours uses devices to fence a node.

@@ -36,8 +36,8 @@ func (n *node) lookForTrouble() {
 		n.slow = now
 	}
 	n.lookForAbsence()
-	if n.power && n.mux != nil && n.emu.Quorate() && !n.emu.Blocked() && max(n.stalledUntil, n.hangsUntil, n.writesFailUntil) <= now && !dead &&
-		n.emu.State() == cfsemu.StateRunning && (n.crm == nil || !n.crm.Frozen()) && (n.lrm == nil || !n.lrm.Frozen()) {
+	if n.power && n.mux != nil && n.emu.Writable() && max(n.stalledUntil, n.hangsUntil, n.writesFailUntil) <= now && !dead &&
+		(n.crm == nil || !n.crm.Frozen()) && (n.lrm == nil || !n.lrm.Frozen()) {
 		return
 	}
 	if now-n.trouble.end > pauseOfTrouble {

@@ -99,9 +99,10 @@ func (c clusterClock) Wait(until time.Time, changed <-chan struct{}) {
 func newCluster(h *History) (*Cluster, error) {
 	c := &Cluster{history: h, loop: &vtime.Loop{}, byName: map[string]*node{}, cut: map[[2]int]bool{}, mayFail: map[ha.SID]bool{}}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
-	c.inHand, c.audit.fencedByPerl, c.fencing = map[ha.SID]bool{}, map[ha.SID]bool{}, h.fenceConfig()
+	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
 	var err error
-	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: cfsemu.MeasuredTiming()})
+	settings := h.corosync()
+	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: settings.timing(), Quorum: settings.Quorum})
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +117,7 @@ func newCluster(h *History) (*Cluster, error) {
 	if err := c.fill(); err != nil {
 		return nil, err
 	}
+	c.fencing = c.fenceConfig()
 	for _, n := range c.nodes {
 		c.must(c.emu.PowerOff(n.name))
 		c.loop.After(time.Duration(c.dice("first", n.id).Int64N(int64(10*time.Second))), n.switchOn)

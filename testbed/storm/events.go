@@ -30,16 +30,25 @@ type args struct {
 // NODE/lrm), GUEST, N, SECONDS, WORD and choices such as "off|cut". After
 // "..." the action parses the arguments itself.
 var verbs = map[string]verb{
-	"cut":     {"...", func(c *Cluster, a args) { c.setLinks(a.words) }},
-	"stall":   {"NODE SECONDS", func(_ *Cluster, a args) { a.node.stall(a.d) }},
-	"lag":     {"NODE SECONDS", func(_ *Cluster, a args) { a.node.lag(a.d) }},
-	"fs-stop": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.endFiles(a.d, true) }},
-	"fs-kill": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.endFiles(a.d, false) }},
-	"step":    {"NODE SECONDS", func(_ *Cluster, a args) { a.node.step(a.d) }},
-	"off":     {"NODE SECONDS", func(_ *Cluster, a args) { a.node.cutPower(a.d) }},
-	"freeze":  {"DAEMON SECONDS", func(_ *Cluster, a args) { a.on(func(d *daemon) { d.Freeze(a.d) }) }},
-	"kill":    {"DAEMON", func(_ *Cluster, a args) { a.on(func(d *daemon) { d.crash() }) }},
-	"restart": {"DAEMON", func(_ *Cluster, a args) { a.on((*daemon).terminate) }},
+	"cut":             {"...", func(c *Cluster, a args) { c.setLinks(a.words) }},
+	"stall":           {"NODE SECONDS", func(_ *Cluster, a args) { a.node.stall(a.d) }},
+	"lag":             {"NODE SECONDS", func(_ *Cluster, a args) { a.node.lag(a.d) }},
+	"fs-stop":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.endFiles(a.d, true) }},
+	"fs-kill":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.endFiles(a.d, false) }},
+	"corosync-stop":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.endCorosync(a.d, c.emu.StopCorosync) }},
+	"corosync-kill":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.endCorosync(a.d, c.emu.KillCorosync) }},
+	"restart-cluster": {"NODE corosync|pmxcfs|both", func(_ *Cluster, a args) { a.node.restartCluster(a.words[0]) }},
+	// The round of corosync that is under way ends without the node.
+	"overlook": {"NODE", func(c *Cluster, a args) { c.must(c.emu.Overlook(a.node.name)) }},
+	// The node can no longer send, until the next "cut". For the seconds, its changes succeed there alone.
+	"mute": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.mute(a.d) }},
+	// The same, from just before the daemon's next refresh of its lock.
+	"mute-at-refresh": {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.muting = muting{a.node.lockOf(a.daemon), a.d} }},
+	"step":            {"NODE SECONDS", func(_ *Cluster, a args) { a.node.step(a.d) }},
+	"off":             {"NODE SECONDS", func(_ *Cluster, a args) { a.node.cutPower(a.d) }},
+	"freeze":          {"DAEMON SECONDS", func(_ *Cluster, a args) { a.on(func(d *daemon) { d.Freeze(a.d) }) }},
+	"kill":            {"DAEMON", func(_ *Cluster, a args) { a.on(func(d *daemon) { d.crash() }) }},
+	"restart":         {"DAEMON", func(_ *Cluster, a args) { a.on((*daemon).terminate) }},
 	"crash-at": {"DAEMON N", func(_ *Cluster, a args) {
 		a.on(func(d *daemon) { d.trap(a.number, (*process).crash) })
 	}},
@@ -234,6 +243,7 @@ func (c *Cluster) calm() {
 		for _, p := range n.processes {
 			p.traps = nil // they would cause new faults
 		}
+		n.muting = muting{}
 		n.stalledUntil, n.stopsFailUntil, n.writesFailUntil = 0, 0, 0
 		clear(n.stoppedUntil)
 		clear(n.devices.faults)
@@ -247,6 +257,7 @@ func (c *Cluster) calm() {
 		}
 		n.fsEnds++
 		_ = c.emu.Start(n.name) // it may be running
+		c.must(c.emu.StartCorosync(n.name))
 		n.startDaemons()
 	}
 	c.loop.After(repairDelay, func() {
@@ -261,7 +272,7 @@ func (c *Cluster) calm() {
 // quorate returns a node with quorum, or nil.
 func (c *Cluster) quorate() *node {
 	for _, n := range c.nodes {
-		if n.power && n.emu.State() == "running" && n.emu.Quorate() {
+		if n.emu.Member() {
 			return n
 		}
 	}

@@ -34,8 +34,12 @@ type History struct {
 	// Watchdogs are the timeouts of the multiplexers, by node. A node without an entry has
 	// the multiplexer of the Perl stack.
 	Watchdogs map[string]ha.Timeouts
-	Guests    []Guest
-	Files     []File
+	// Drivers are those of the watchdog devices, by node, see driver.go.
+	Drivers map[string]string
+	// Corosync is nil in a history from before there were such settings.
+	Corosync *Corosync
+	Guests   []Guest
+	Files    []File
 	// Benign means that no event may cause the reset of a node.
 	Benign bool
 	// Ignored has the numbers ("I3") of invariants that do not end the run when they
@@ -94,6 +98,12 @@ func (h *History) Encode(w io.Writer) error {
 		if t, ours := h.Watchdogs[nodeName(i)]; ours {
 			fmt.Fprintf(&b, "watchdog %s %s\n", nodeName(i), t)
 		}
+		if driver := h.Drivers[nodeName(i)]; driver != "" {
+			fmt.Fprintf(&b, "driver %s %s\n", nodeName(i), driver)
+		}
+	}
+	if h.Corosync != nil {
+		fmt.Fprintf(&b, "corosync %s\n", h.Corosync)
 	}
 	if h.Benign {
 		b.WriteString("benign\n")
@@ -120,7 +130,7 @@ func (h *History) Encode(w io.Writer) error {
 
 // Decode reads the output of Encode.
 func Decode(r io.Reader) (*History, error) {
-	h := &History{Watchdogs: map[string]ha.Timeouts{}}
+	h := &History{Watchdogs: map[string]ha.Timeouts{}, Drivers: map[string]string{}}
 	lines := bufio.NewScanner(r)
 	for number := 1; lines.Scan(); number++ {
 		text := strings.TrimSpace(lines.Text())
@@ -151,6 +161,10 @@ func (h *History) line(text string) (err error) {
 		h.CRM, h.LRM = append(h.CRM, Stack(fields[1])), append(h.LRM, Stack(fields[2]))
 	case word == "watchdog" && len(fields) > 1:
 		h.Watchdogs[fields[0]], err = ha.ParseTimeouts(strings.Join(fields[1:], " "))
+	case word == "driver" && len(fields) == 2 && drivers[fields[1]] != 0:
+		h.Drivers[fields[0]] = fields[1]
+	case word == "corosync":
+		h.Corosync, err = parseCorosync(fields)
 	case word == "benign":
 		h.Benign = true
 	case word == "ignore":

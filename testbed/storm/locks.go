@@ -80,3 +80,11 @@ func (l *locks) holds(n *node, name string) bool {
 	h := l.held[pmxcfsio.LockPath(name)]
 	return h != nil && h.owner == n
 }
+
+// lockOf returns the path of the lock that a daemon of a node refreshes.
+func (n *node) lockOf(daemon string) string {
+	if daemon == nameCRM {
+		return pmxcfsio.LockPath(pmxcfsio.ManagerLock)
+	}
+	return pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name))
+}

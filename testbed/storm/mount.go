@@ -172,6 +172,9 @@ func (m mount) Rmdir(name string) error {
 // Utime implements [pmxcfsio.Mount].
 func (m mount) Utime(name string, mtime int64) error {
 	return m.call(func() error {
+		if mtime != 0 && name == m.node.muting.lock {
+			m.node.mute(m.node.muting.unseen)
+		}
 		err := m.node.emu.Utime(name, time.Unix(mtime, 0))
 		delete(m.node.attributes, name)
 		if err == nil && mtime != 0 {

@@ -32,7 +32,7 @@ const muxClients = 16
 func newMux(n *node) *mux {
 	m := &mux{node: n, clients: make([]*muxClient, muxClients)}
 	m.timeouts = cmp.Or(n.watchdog, ha.DefaultTimeouts)
-	m.core = watchdogmux.NewCore(watchdogmux.CoreConfig{MaxClients: muxClients, Timeouts: n.watchdog})
+	m.core = watchdogmux.NewCore(watchdogmux.CoreConfig{MaxClients: muxClients, Timeouts: n.believed()})
 	m.tell(watchdogmux.Event{Kind: watchdogmux.Tick})
 	return m
 }
@@ -60,7 +60,7 @@ func (m *mux) handle(e watchdogmux.Event) {
 	}
 	if m.core.Resetting() && !m.starved {
 		m.starved = true
-		m.node.c.loop.After(m.node.lasts(m.timeouts.Device), func() {
+		m.node.c.loop.After(m.node.resetTime(m.timeouts.Device), func() {
 			if m.node.mux == m && m.node.power {
 				m.node.reset("reset by its watchdog")
 			}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pveha/testbed/cfsemu"
 )
 
 // The link between any two nodes can be down. Corosync needs both directions of a link,
@@ -22,15 +24,26 @@ func (c *Cluster) setLinks(down []string) {
 			c.cut[[2]int{min(a, b), max(a, b)}] = true
 			continue
 		}
-		for _, n := range c.nodes {
-			c.cut[[2]int{min(a, n.id), max(a, n.id)}] = true
-		}
+		c.cutOff(a)
 	}
 	c.relink()
 }
 
+// cutOff takes all links of a node down. The one with itself stands for that to a QDevice.
+func (c *Cluster) cutOff(id int) {
+	for _, n := range c.nodes {
+		c.cut[[2]int{min(id, n.id), max(id, n.id)}] = true
+	}
+}
+
+// isCutOff reports whether a node has no network at all.
+func (n *node) isCutOff() bool { return n.isolated || n.c.cut[[2]int{n.id, n.id}] }
+
 // relink makes corosync follow a change of the links.
 func (c *Cluster) relink() {
+	for _, n := range c.nodes {
+		c.must(c.emu.CutQDevice(n.name, n.isCutOff()))
+	}
 	c.flaps++
 	c.form(c.flaps, 0)
 }
@@ -75,11 +88,14 @@ func (c *Cluster) form(flaps, first int) {
 // must stay on a majority of the nodes. If the nodes took turns in running pmxcfs
 // alone, the latest data would be lost.
 func (c *Cluster) needed(without *node) bool {
-	running := 0
-	for _, n := range c.nodes {
-		if n != without && n.power && n.emu.State() == "running" && n.emu.Quorate() {
-			running++
-		}
+	return !c.majority(slices.DeleteFunc(c.members(), func(n *node) bool { return n == without }))
+}
+
+// majority reports whether nodes have most of the votes, so that every quorum has one of them.
+func (c *Cluster) majority(nodes []*node) bool {
+	voters := make([]*cfsemu.Node, len(nodes))
+	for i, n := range nodes {
+		voters[i] = n.emu
 	}
-	return 2*running <= len(c.nodes)
+	return c.emu.Majority(voters)
 }

@@ -52,6 +52,8 @@ type node struct {
 	stalledUntil time.Duration // by pmxcfs
 	hangsUntil   time.Duration // a call that began in a stall, even if calm has ended that
 	fsEnds       int           // number of times pmxcfs has ended, to recognize an outdated start
+	corosyncEnds int           // the same for corosync
+	muting       muting
 	attributes   map[string]attributes
 	guests       map[ha.SID]*machine // that run here
 }
@@ -116,7 +118,11 @@ func (n *node) switchOn() {
 			return
 		}
 		n.mux = newMux(n)
-		n.c.must(n.c.emu.PowerOn(n.name))
+		if n.c.history.Corosync == nil {
+			n.c.must(n.c.emu.PowerOn(n.name)) // both at once
+		} else {
+			n.startCluster()
+		}
 		n.startServices(dice.Int64N)
 	})
 }

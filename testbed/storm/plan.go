@@ -63,7 +63,7 @@ type planner struct {
 // Random returns the history of a seed. It alternates between a period of faults, and a
 // period without faults at whose end everything must have recovered, for about an hour.
 func (w Profile) Random(seed uint64) *History {
-	p := &planner{Rand: rand.New(rand.NewPCG(seed, 16)), Profile: w, h: &History{Seed: seed, Benign: w.Benign, Ignored: w.Ignored}}
+	p := &planner{Rand: rand.New(rand.NewPCG(seed, 16)), Profile: w, h: &History{Seed: seed, Benign: w.Benign, Ignored: w.Ignored, Drivers: map[string]string{}}}
 	p.build()
 	p.at = quietStart
 	for p.at < longest-bound {

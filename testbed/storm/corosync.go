@@ -1,0 +1,136 @@
+package storm
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"pveha/testbed/cfsemu"
+)
+
+// Corosync has the settings of corosync.conf.
+type Corosync struct {
+	Token, Coefficient time.Duration
+	cfsemu.Quorum
+}
+
+// corosync returns the settings of a history. Without any, a round takes 8 seconds with any
+// number of nodes.
+func (h *History) corosync() Corosync {
+	if h.Corosync == nil {
+		return Corosync{Token: 3650 * time.Millisecond}
+	}
+	return *h.Corosync
+}
+
+func (s *Corosync) flags() map[string]*bool {
+	return map[string]*bool{"qdevice": &s.QDevice, "two_node": &s.TwoNode, "wait_for_all": &s.WaitForAll}
+}
+
+// String returns "token=3000 token_coefficient=650 qdevice node2=2" and the like. The last is a
+// node with its votes.
+func (s *Corosync) String() string {
+	text, flags := fmt.Sprintf("token=%d token_coefficient=%d", s.Token.Milliseconds(), s.Coefficient.Milliseconds()), s.flags()
+	for _, name := range slices.Sorted(maps.Keys(flags)) {
+		if *flags[name] {
+			text += " " + name
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(s.Votes)) {
+		text += fmt.Sprintf(" %s=%d", node, s.Votes[node])
+	}
+	return text
+}
+
+// parseCorosync reads what String returns. What is left out has the default of corosync.
+func parseCorosync(words []string) (*Corosync, error) {
+	defaults := cfsemu.MeasuredTiming()
+	s := &Corosync{Token: defaults.Token, Coefficient: defaults.TokenCoefficient}
+	for _, word := range words {
+		key, value, _ := strings.Cut(word, "=")
+		number, err := strconv.ParseUint(value, 10, 20)
+		switch flag := s.flags()[word]; {
+		case flag != nil:
+			*flag = true
+		case err == nil && key == "token" && number > 0:
+			s.Token = time.Duration(number) * time.Millisecond
+		case err == nil && key == "token_coefficient":
+			s.Coefficient = time.Duration(number) * time.Millisecond
+		case err == nil && strings.HasPrefix(key, "node"):
+			if s.Votes == nil {
+				s.Votes = map[string]int{}
+			}
+			s.Votes[key] = int(number)
+		default:
+			return nil, fmt.Errorf("%q is no setting of corosync", word)
+		}
+	}
+	return s, nil
+}
+
+func (s Corosync) timing() cfsemu.Timing {
+	t := cfsemu.MeasuredTiming()
+	t.Token, t.TokenCoefficient = s.Token, s.Coefficient
+	return t
+}
+
+// restartGap is the time between the end of corosync or pmxcfs and its start by systemd.
+const restartGap = 900 * time.Millisecond
+
+// startCluster starts pmxcfs and then corosync, in the order of their units.
+func (n *node) startCluster() {
+	n.fsEnds++
+	_ = n.c.emu.Start(n.name) // it may be running
+	n.startCorosyncAfter(cfsemu.MeasuredTiming().Start)
+}
+
+func (n *node) startCorosyncAfter(d time.Duration) {
+	n.corosyncEnds++
+	ends := n.corosyncEnds
+	n.ifAlive(d, func() {
+		if n.corosyncEnds == ends {
+			n.c.must(n.c.emu.StartCorosync(n.name))
+		}
+	})
+}
+
+// endCorosync stops or kills corosync, and starts it again after d.
+func (n *node) endCorosync(d time.Duration, end func(name string) error) {
+	if n.power && n.mux != nil {
+		n.c.must(end(n.name))
+		n.startCorosyncAfter(d)
+	}
+}
+
+// restartCluster is "systemctl restart" of corosync, of pmxcfs or of both.
+func (n *node) restartCluster(what string) {
+	if what != "pmxcfs" {
+		gap := restartGap
+		if what == "both" {
+			gap += cfsemu.MeasuredTiming().Start // its unit comes after that of pmxcfs
+		}
+		n.endCorosync(gap, n.c.emu.StopCorosync)
+	}
+	if what != "corosync" {
+		n.endFiles(restartGap, true)
+	}
+}
+
+// muting is a one-way cut that waits for its moment.
+type muting struct {
+	lock   string // it begins just before the node refreshes this lock
+	unseen time.Duration
+}
+
+// mute takes the network from a node until the links are set again. For some time its changes
+// still succeed there.
+func (n *node) mute(unseen time.Duration) {
+	n.muting = muting{}
+	n.c.note(n.name, "can no longer send")
+	n.c.must(n.c.emu.Mute(n.name, unseen))
+	n.c.cutOff(n.id)
+	n.c.relink()
+}
