@@ -26,6 +26,8 @@ const (
 	DeviceTimeout = "WATCHDOG_DEVICE_TIMEOUT"
 )
 
+var keys = []string{Module, Profile, Grace, ClientTimeout, DeviceTimeout}
+
 // Settings are the values of the variables.
 type Settings map[string]string
 
@@ -37,18 +39,22 @@ func Read(getenv func(string) string, path string) (Settings, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	s := Settings{}
-	for line := range strings.Lines(string(data)) {
-		if key, value, found := strings.Cut(line, "="); found { // a comment has another key
-			s[strings.TrimSpace(key)] = unquote(strings.TrimSpace(value))
-		}
-	}
-	for _, key := range []string{Module, Profile, Grace, ClientTimeout, DeviceTimeout} {
-		if value := getenv(key); value != "" {
+	s, _ := Parse(data)
+	for _, key := range keys {
+		if value := plainValue(getenv(key)); value != "" {
 			s[key] = value
 		}
 	}
 	return s, err
+}
+
+// plainValue returns a value without its quotes, and without a comment after it, which
+// systemd passes on as a part of the value. No setting has a '#' in its value.
+func plainValue(value string) string {
+	if end := strings.IndexAny(value, "#\r\n"); end >= 0 {
+		value = value[:end]
+	}
+	return strings.Trim(unquote(strings.Trim(value, blanks)), blanks)
 }
 
 // unquote removes one pair of quotes, as systemd and the shell do.
@@ -78,7 +84,7 @@ func (s Settings) timeouts() (ha.Timeouts, error) {
 	case "fast":
 		t = ha.FastTimeouts
 	default:
-		return t, fmt.Errorf("%s is '%s', and must be 'default' or 'fast'", Profile, s[Profile])
+		return t, fmt.Errorf("%s is %+q, and must be 'default' or 'fast'", Profile, s[Profile])
 	}
 	for _, v := range []struct {
 		key   string
@@ -89,7 +95,7 @@ func (s Settings) timeouts() (ha.Timeouts, error) {
 		}
 		seconds, err := strconv.Atoi(s[v.key])
 		if err != nil {
-			return t, fmt.Errorf("%s is '%s', and must be a number of seconds", v.key, s[v.key])
+			return t, fmt.Errorf("%s is %+q, and must be a number of seconds", v.key, s[v.key])
 		}
 		*v.field = ha.Epoch(seconds)
 	}
