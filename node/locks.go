@@ -26,7 +26,9 @@ func (n *Node) Lock(name string, guarded bool) *Lock {
 
 // Take takes the lock or refreshes it.
 func (l *Lock) Take() bool {
+	done := l.node.MayHang("the update of lock '" + l.name + "'")
 	err := l.lock.Take(l.node.ctx)
+	done()
 	got := err == nil
 	switch {
 	case got && !l.held:

@@ -71,6 +71,10 @@ func (n *Node) Context() context.Context { return n.ctx }
 // A daemon calls it once, before anything else.
 func (n *Node) ReportReset() { n.resets.Report() }
 
+// MayHang announces a write to the cluster file system, so that it is named if the node is
+// reset because it hangs. done ends it.
+func (n *Node) MayHang(what string) (done func()) { return n.resets.Call(what) }
+
 // Wake makes the next round of the daemon begin soon. Any goroutine may call it.
 func (n *Node) Wake() { n.waker.Wake() }
 
@@ -138,5 +142,6 @@ func (n *Node) ChangeConfig(change func(ctx context.Context) error) error {
 // or they expire.
 func (n *Node) Close() {
 	n.close()
+	n.resets.Stop()
 	n.resets.Wait(resetLogTimeout)
 }

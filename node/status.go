@@ -54,6 +54,9 @@ func (n *Node) ReadManagerStatus() (*ha.ManagerStatus, error) {
 		return &ha.ManagerStatus{}, nil
 	}
 	status, err := n.managerStatus.parsed(raw, parseManagerStatus)
+	if err == nil {
+		n.resets.Fence(status.NodeStatus[n.cfg.Node] == ha.NodeFence || ha.CountFencedServices(status.ServiceStatus, n.cfg.Node) > 0)
+	}
 	return n.known.status(n, status, err)
 }
 

@@ -37,7 +37,11 @@ func (w *watchdog) Update() error {
 }
 
 // Negotiate asks for the timeouts of the node.
-func (w *watchdog) Negotiate() (ha.Timeouts, bool) { return w.client.Negotiate() }
+func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
+	t, answered := w.client.Negotiate()
+	w.node.resets.Timeout(t.Client)
+	return t, answered
+}
 
 // Close disables the watchdog.
 func (w *watchdog) Close() error {

@@ -13,6 +13,7 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	if dc, err := l.Datacenter(); err == nil { // the key is only shown to people
 		full.HardwareFencing = dc.Fencing.UsesDevices()
 	}
+	defer l.MayHang("the write of the LRM's status")()
 	if err := l.Files.Write(l.Context(), pmxcfsio.LRMStatusFile(l.NodeName()), full.Encode()); err != nil {
 		return err
 	}

@@ -36,6 +36,15 @@ type record struct {
 	LinksDown  map[string]time.Time `json:"links_down,omitempty"` // zero time: start unknown
 	Watchdog   string               `json:"watchdog,omitempty"`   // error of the last update
 	Fed        time.Time            `json:"fed,omitzero"`         // last update that succeeded before the file was written
+	// Fence is when the daemon saw that the master wants this node fenced.
+	Fence time.Time `json:"fence,omitzero"`
+	// Call is a call of the cluster file system that hung, and Hung when it began.
+	Call string    `json:"call,omitempty"`
+	Hung time.Time `json:"hung,omitzero"`
+	// Overdue means that the watchdog was not updated after Fed for most of its timeout.
+	Overdue bool `json:"overdue,omitempty"`
+	// Drill is when a drill began. Its record has nothing else.
+	Drill time.Time `json:"drill,omitzero"`
 }
 
 // Config identifies the record. All fields are needed.
@@ -49,14 +58,19 @@ type Config struct {
 }
 
 // Log keeps the record of one daemon. It writes in the background, so that no round
-// waits for the disk. The watchdog takes a minute to expire, which is long enough for a
-// write.
+// waits for the disk. The watchdog takes 15 seconds or more to expire, which is long enough
+// for a write.
+//
+// A problem that is over stays in the record until the watchdog has been updated in time,
+// because the watchdog may expire, or have expired, all the same.
 type Log struct {
 	config Config
 	path   string
 
 	mu      sync.Mutex
 	record  record
+	still   lasting
+	silence silence
 	active  bool // a watchdog is active
 	dirty   bool
 	writing bool
@@ -65,19 +79,45 @@ type Log struct {
 	failure string // error of the last write, so that the same error is logged only once
 }
 
+// lasting says which problems are not over.
+type lasting struct {
+	quorum, files, lock, fence bool
+	links                      map[string]time.Time
+}
+
 // New returns the log of a daemon. It changes nothing on the disk.
 func New(config Config) *Log {
 	l := &Log{config: config, path: filepath.Join(config.Dir, config.Daemon+"-fence.json")}
 	l.idle = sync.NewCond(&l.mu)
-	if id, err := os.ReadFile(bootIDFile); err == nil {
-		l.record.Boot = strings.TrimSpace(string(id))
-	}
+	l.record.Boot = bootID()
+	l.silence.timeout = defaultTimeout
 	return l
+}
+
+func bootID() string {
+	id, _ := os.ReadFile(bootIDFile) // without it, no reset is reported
+	return strings.TrimSpace(string(id))
 }
 
 // Report logs why the node was reset, if it was, and renames the file.
 func (l *Log) Report() {
-	raw, err := ownfile.Read(l.path)
+	l.report(l.path)
+	if l.config.Daemon == "lrm" { // one daemon is enough
+		l.report(filepath.Join(l.config.Dir, drillFile))
+	}
+}
+
+// drillFile has the record of a drill, during which no daemon has a watchdog.
+const drillFile = "drill-fence.json"
+
+// Drill records that a drill is about to reset the node. forget is for one that did not.
+func Drill(dir string, now time.Time) (forget func() error, err error) {
+	l := &Log{path: filepath.Join(dir, drillFile)}
+	return func() error { return l.put(record{}, false) }, l.put(record{Boot: bootID(), Armed: now, Drill: now}, true)
+}
+
+func (l *Log) report(path string) {
+	raw, err := ownfile.Read(path)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			l.warn("the reason for the last reset cannot be read - %v", err)
@@ -87,13 +127,15 @@ func (l *Log) Report() {
 	var old record
 	switch err := json.Unmarshal(raw, &old); {
 	case err != nil:
-		l.warn("the reason for the last reset cannot be read - %s: %v", l.path, err)
+		l.warn("the reason for the last reset cannot be read - %s: %v", path, err)
 	case old.Boot == l.record.Boot:
 		return // only the daemon was restarted
+	case !old.Drill.IsZero():
+		l.warn("this node went down in the watchdog drill of %s: see 'ha-manager watchdog status'", old.Drill.Format(time.DateTime))
 	default:
 		l.warn("this node went down while its watchdog was active: %s", old.text())
 	}
-	if err := os.Rename(l.path, strings.TrimSuffix(l.path, ".json")+"-last.json"); err != nil {
+	if err := os.Rename(path, strings.TrimSuffix(path, ".json")+"-last.json"); err != nil {
 		l.warn("%v", err)
 	}
 }
@@ -111,6 +153,9 @@ func (r *record) text() string {
 	for _, name := range slices.Sorted(maps.Keys(r.LinksDown)) {
 		add(r.LinksDown[name], "network link '%s' down", name)
 	}
+	if r.Call != "" {
+		add(r.Hung, "%s began to hang", r.Call)
+	}
 	if !r.FilesLost.IsZero() {
 		add(r.FilesLost, "cluster file system lost")
 	}
@@ -120,8 +165,14 @@ func (r *record) text() string {
 	if !r.LockLost.IsZero() {
 		add(r.LockLost, "lock '%s' lost", r.Lock)
 	}
+	if !r.Fence.IsZero() {
+		add(r.Fence, "the master asked for this node to be fenced")
+	}
 	if r.Watchdog != "" {
 		add(time.Time{}, "%s", r.Watchdog)
+	}
+	if len(parts) == 0 && r.Overdue {
+		add(time.Time{}, "the daemon hung or stopped updating its watchdog")
 	}
 	if len(parts) > 0 && !r.Fed.IsZero() {
 		add(r.Fed, "watchdog last updated")
@@ -139,6 +190,11 @@ func (l *Log) Armed(on bool) {
 	l.active = on
 	if on {
 		l.record.Armed = l.config.Now()
+		l.still.links = nil // they are asked for at the next write
+		l.silence.last, l.silence.doubt = l.record.Armed, time.Time{}
+		l.updated() // connecting counts as an update
+	} else {
+		l.silence.stop()
 	}
 	l.store()
 }
@@ -148,45 +204,64 @@ func (l *Log) Armed(on bool) {
 // it has it now.
 func (l *Log) Lock(name string, held, got bool) {
 	l.update(func(r *record) {
-		switch {
-		case got:
-			r.Lock, r.LockLost = "", time.Time{}
-		case held:
-			r.Lock, r.LockLost = name, l.config.Now()
+		if got || held {
+			l.note(&r.LockLost, &l.still.lock, !got)
+		}
+		if held && !got {
+			r.Lock = name
 		}
 	})
 }
 
 // Quorum is called whenever the quorum was checked.
 func (l *Log) Quorum(has bool) {
-	l.update(func(r *record) { r.QuorumLost = l.since(r.QuorumLost, !has) })
+	l.update(func(r *record) { l.note(&r.QuorumLost, &l.still.quorum, !has) })
 }
 
 // Files is called whenever the cluster file system was checked.
 func (l *Log) Files(there bool) {
-	l.update(func(r *record) { r.FilesLost = l.since(r.FilesLost, !there) })
+	l.update(func(r *record) { l.note(&r.FilesLost, &l.still.files, !there) })
+}
+
+// Fence is called whenever the status of the master was read.
+func (l *Log) Fence(requested bool) {
+	l.update(func(r *record) { l.note(&r.Fence, &l.still.fence, requested) })
 }
 
 // Watchdog is called with the error of every update of the watchdog, or nil.
 func (l *Log) Watchdog(err error) {
 	l.update(func(r *record) {
-		if r.Watchdog = ""; err != nil {
-			r.Watchdog = err.Error()
+		if err != nil {
+			// The multiplexer gives up on a broken connection, even if a new one succeeds.
+			r.Watchdog, l.silence.doubt = err.Error(), l.config.Now()
 		} else {
-			r.Fed = l.config.Now()
+			l.updated()
 		}
 	})
 }
 
-// since returns the time since which something has been wrong, or zero if it is not.
-func (l *Log) since(before time.Time, wrong bool) time.Time {
-	switch {
-	case !wrong:
-		return time.Time{}
-	case before.IsZero():
-		return l.config.Now()
+// note records whether something is wrong now, and when it first was.
+func (l *Log) note(since *time.Time, still *bool, wrong bool) {
+	if *still = wrong; wrong && since.IsZero() {
+		*since = l.config.Now()
 	}
-	return before
+}
+
+// forget drops the problems that are over.
+func (l *Log) forget() {
+	r := &l.record
+	drop := func(since *time.Time, still bool) {
+		if !still {
+			*since = time.Time{}
+		}
+	}
+	drop(&r.QuorumLost, l.still.quorum)
+	drop(&r.FilesLost, l.still.files)
+	drop(&r.Fence, l.still.fence)
+	if !l.still.lock {
+		r.Lock, r.LockLost = "", time.Time{}
+	}
+	r.LinksDown, r.Watchdog, r.Call, r.Hung, r.Overdue = l.still.links, "", "", time.Time{}, false
 }
 
 // update changes the record. It writes the file unless only the time of the last
@@ -196,16 +271,15 @@ func (l *Log) update(change func(*record)) {
 	defer l.mu.Unlock()
 	before := l.record
 	change(&l.record)
-	after := l.record
-	before.LinksDown, after.LinksDown = nil, nil
-	if !sameRecord(before, after) {
+	if !sameRecord(before, l.record) {
 		l.store()
 	}
 }
 
 func sameRecord(a, b record) bool {
 	return a.QuorumLost.Equal(b.QuorumLost) && a.FilesLost.Equal(b.FilesLost) && a.LockLost.Equal(b.LockLost) &&
-		a.Lock == b.Lock && a.Watchdog == b.Watchdog
+		a.Lock == b.Lock && a.Watchdog == b.Watchdog && a.Fence.Equal(b.Fence) && a.Call == b.Call && a.Overdue == b.Overdue &&
+		len(a.LinksDown) == len(b.LinksDown)
 }
 
 // LinksChanged is called when a network link went down or came back.
@@ -233,12 +307,18 @@ func (l *Log) write() {
 	defer l.mu.Unlock()
 	for l.dirty {
 		l.dirty = false
+		l.mu.Unlock()
+		down := maps.Clone(l.config.LinksDown())
+		l.mu.Lock()
+		all := map[string]time.Time{} // a new map, because earlier copies of the record share theirs
+		maps.Copy(all, down)
+		maps.Copy(all, l.record.LinksDown)
+		l.still.links, l.record.LinksDown = down, all
 		record, active := l.record, l.active
 		if !active {
 			l.record.Armed = time.Time{}
 		}
 		l.mu.Unlock()
-		record.LinksDown = l.config.LinksDown()
 		err := l.put(record, active)
 		l.mu.Lock()
 		l.warnOnce(err)
@@ -259,7 +339,7 @@ func (l *Log) put(record record, active bool) error {
 	if err != nil {
 		return err
 	}
-	return writeSynced(l.path, append(text, '\n'))
+	return ownfile.WriteSynced(l.path, append(text, '\n'))
 }
 
 // warnOnce logs an error of the disk, unless it is the same as the last time.
@@ -292,32 +372,4 @@ func (l *Log) Wait(limit time.Duration) {
 	for l.writing && !l.timeout {
 		l.idle.Wait()
 	}
-}
-
-// writeSynced replaces a file. Once it returns, the new content survives a reset.
-func writeSynced(path string, data []byte) error {
-	folder := filepath.Dir(path)
-	if err := os.MkdirAll(folder, 0o755); err != nil {
-		return err
-	}
-	tmp := path + ".tmp"
-	ownfile.Clear(tmp)
-	file, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	if _, err = file.Write(data); err == nil {
-		err = file.Sync()
-	}
-	if err := errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(tmp, path); err != nil {
-		return err
-	}
-	dir, err := os.Open(folder)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

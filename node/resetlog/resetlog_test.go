@@ -79,6 +79,7 @@ func TestAResetOutOfTheBlueIsToldAsSuch(t *testing.T) {
 	l.Lock("x", true, false)
 	l.Quorum(true) // no problem any more
 	l.Lock("x", false, true)
+	l.Watchdog(nil)
 	l.Wait(await.Limit)
 	_, lines := start(t, dir, "second", nil)
 	require.Equal(t, []string{

@@ -1,0 +1,109 @@
+package resetlog
+
+import (
+	"time"
+
+	"pveha/internal/ha"
+)
+
+const (
+	defaultTimeout = ha.DefaultClientTimeout * time.Second
+	// outlived is how long after a late update the node is known to have escaped the reset.
+	// The multiplexer accepts no device that takes so long, and tells its clients nothing.
+	outlived = time.Minute
+	// hang is how long a call has to take to be a problem.
+	hang = 2 * time.Second
+)
+
+// silence follows the time between the updates of the watchdog.
+type silence struct {
+	timeout time.Duration // of the client
+	last    time.Time     // the last update
+	doubt   time.Time     // the last update that may have come too late, or has failed
+	timer   *time.Timer   // runs out when an update is overdue
+
+	call  string // under way
+	began time.Time
+}
+
+// limit is the silence after which the watchdog may expire. The client does not send every
+// update, so the multiplexer may have waited for longer.
+func (s *silence) limit() time.Duration { return s.timeout * 5 / 6 }
+
+// Timeout is called with the client timeout that the multiplexer has told, or with 0.
+func (l *Log) Timeout(seconds ha.Epoch) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s, timeout := &l.silence, time.Duration(seconds)*time.Second
+	if timeout == 0 {
+		timeout = defaultTimeout
+	}
+	if s.timeout != timeout {
+		s.timeout = timeout
+		l.awaitUpdate(l.config.Now())
+	}
+}
+
+// updated notes an update of the watchdog. The caller holds mu.
+func (l *Log) updated() {
+	s, now := &l.silence, l.config.Now()
+	if l.active && now.Sub(s.last) >= s.limit() {
+		s.doubt, l.record.Overdue = now, true
+	}
+	s.last = now
+	if now.Sub(s.doubt) >= outlived {
+		l.record.Fed = now
+		l.forget()
+	}
+	l.awaitUpdate(now)
+}
+
+// awaitUpdate sets the timer, because a daemon that hangs calls nothing.
+func (l *Log) awaitUpdate(now time.Time) {
+	s := &l.silence
+	switch left := s.limit() - now.Sub(s.last); {
+	case !l.active:
+	case s.timer == nil:
+		s.timer = time.AfterFunc(left, l.overdue)
+	default:
+		s.timer.Reset(left)
+	}
+}
+
+// Stop is called when the daemon ends. The record stays.
+func (l *Log) Stop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.silence.stop()
+}
+
+func (s *silence) stop() {
+	if s.timer != nil {
+		s.timer.Stop()
+	}
+}
+
+func (l *Log) overdue() {
+	l.update(func(r *record) {
+		r.Overdue = true
+		l.noteHang()
+	})
+}
+
+// Call is called before a call of the cluster file system that may hang, and done after it.
+func (l *Log) Call(what string) (done func()) {
+	l.update(func(*record) { l.silence.call, l.silence.began = what, l.config.Now() })
+	return func() {
+		l.update(func(*record) {
+			l.noteHang()
+			l.silence.call = ""
+		})
+	}
+}
+
+// noteHang records the call that is under way, if it is the first that hangs.
+func (l *Log) noteHang() {
+	if s := &l.silence; s.call != "" && l.record.Call == "" && l.config.Now().Sub(s.began) >= hang {
+		l.record.Call, l.record.Hung = s.call, s.began
+	}
+}
