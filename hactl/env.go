@@ -22,6 +22,8 @@ type Env struct {
 	Editor  Editor
 	Watcher Watcher
 	Agents  Agents
+	// Watchdog is that of this node. If it is nil, the commands "watchdog" do not work.
+	Watchdog Watchdog
 	// Snapshot takes a snapshot of the cluster for "explain" and "simulate". If it is
 	// nil, these commands do not work.
 	Snapshot func(ctx context.Context) (Snapshot, error)

@@ -91,7 +91,7 @@ func (l *linter) run(ctx context.Context) (err error) {
 	}
 	for _, check := range []func(context.Context) error{
 		l.checkResources, l.checkGroups, l.checkRules, l.checkFence, l.checkFenceOptions, l.checkDatacenter,
-		l.checkReleases, l.checkManager, l.checkCommands, l.checkLRMs,
+		l.checkReleases, l.checkManager, l.checkCommands, l.checkLRMs, l.checkWatchdogFiles,
 	} {
 		if err := check(ctx); err != nil {
 			return err

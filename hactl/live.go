@@ -13,6 +13,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/internal/clock"
 	"pveha/pmxcfsio"
+	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -34,7 +35,7 @@ func Live(cfg LiveConfig) Env {
 		cfg.Clock = clock.System{}
 	}
 	l := &live{cfg: cfg}
-	return Env{Clock: cfg.Clock, Host: l, Cluster: l, Editor: l, Watcher: l, Agents: &fenceagent.Runner{}}
+	return Env{Clock: cfg.Clock, Host: l, Cluster: l, Editor: l, Watcher: l, Agents: &fenceagent.Runner{}, Watchdog: liveWatchdog{drill.ThisMachine()}}
 }
 
 type live struct{ cfg LiveConfig }

@@ -30,13 +30,14 @@ type Memory struct {
 	OnSleep    func() // called by Sleep, which advances the clock
 	Watchdog   wdconfig.Settings
 	AgentDirs  []string // with fence agents
+	Dog        Watchdog
 	ChangeFeed <-chan struct{}
 }
 
 // Env returns m as an environment.
 func (m *Memory) Env() Env {
 	agents := &fenceagent.Runner{Dirs: append([]string{}, m.AgentDirs...)} // never those of the machine
-	return Env{Clock: m, Host: m, Cluster: m, Editor: m, Watcher: m, Agents: agents}
+	return Env{Clock: m, Host: m, Cluster: m, Editor: m, Watcher: m, Agents: agents, Watchdog: m.Dog}
 }
 
 // Now implements Clock.

@@ -15,7 +15,7 @@ import (
 func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	q := &Query{
 		Clock: env.Clock, Host: env.Host, Cluster: readOnly{env.Cluster}, Watcher: env.Watcher, Snapshot: env.Snapshot,
-		Agents: env.Agents, Stdio: stdio, warned: map[string]bool{},
+		Agents: env.Agents, Watchdog: env.Watchdog, Stdio: stdio, warned: map[string]bool{},
 	}
 	err := q.run(ctx, env.Editor, args)
 	var exit *exitError
@@ -36,6 +36,7 @@ type Query struct {
 	Cluster  Cluster
 	Watcher  Watcher
 	Agents   Agents
+	Watchdog Watchdog
 	Snapshot func(ctx context.Context) (Snapshot, error)
 	Stdio    Stdio
 

@@ -117,6 +117,16 @@ var ownCommands = []cmdline.Command{
 			" If it is not off, guests run twice and destroy their disks. It holds until the node is seen again.",
 	},
 	{
+		Words: "watchdog status", Family: familyOwn, New: true, Action: reader(watchdogStatus),
+		Help: "Show the watchdog of this node, how soon it is believed to reset the node and why, and the results of its drills.",
+	},
+	{
+		Words: "watchdog drill", Family: familyOwn, New: true, Action: writer(watchdogDrill),
+		Options: []cmdline.Option{{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."}},
+		Help: "Let the watchdog reset this node, without a shutdown, and measure how long that takes. No guest may run here." +
+			" After the boot 'watchdog status' shows the result. If it is slower than expected, the node goes by it.",
+	},
+	{
 		Words: "lint", Family: familyOwn, New: true, Action: reader(lint),
 		Help: "Check all files of the HA stack and list every problem with its file and line." +
 			" Exit status 1: there are problems.",

@@ -15,6 +15,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/journal"
 	"pveha/internal/sdnotify"
+	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/watchdog"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -27,12 +28,13 @@ type Device interface {
 }
 
 // Daemon is the whole multiplexer process. All fields are required, except that the
-// zero values of UID and Settings are correct.
+// zero values of UID, Settings and Drill are correct.
 type Daemon struct {
 	Socket, Marker string
 	UID            uint32 // of the only user who may connect: root
 	Journal        *journal.Journal
 	Settings       wdconfig.Settings
+	Drill          drill.Files // zero: the daemon knows nothing of drills
 	Getenv         func(string) string
 	LoadDevice     func() error           // makes sure that the device exists
 	OpenDevice     func() (Device, error) // opens the device, which starts it
@@ -86,11 +88,16 @@ func (d *Daemon) run() error {
 	if err != nil {
 		return fmt.Errorf("watchdog %w", err)
 	}
-	timeouts, refusal := d.arm(device)
+	armed, refusal := d.arm(device)
 	if refusal != nil && device.Info().NoWayOut != watchdog.Yes {
 		return errors.Join(refusal, device.Disarm())
 	}
-	server, err := d.newServer(device, listener, timeouts, refusal)
+	if refusal == nil && d.Drill.Armed != "" {
+		witness := drill.Publish(d.Drill, armed, d.Clock, d.Journal.Log)
+		defer witness.Close()
+		device = witnessed{device, witness}
+	}
+	server, err := d.newServer(device, listener, armed.Timeouts, refusal)
 	if err != nil {
 		return errors.Join(err, device.Disarm())
 	}
@@ -102,67 +109,20 @@ func (d *Daemon) run() error {
 	return refusal
 }
 
+// witnessed is a device whose last keep-alive a drill can learn.
+type witnessed struct {
+	Device
+	witness *drill.Witness
+}
+
+func (w witnessed) KeepAlive() error { return w.witness.Feed(w.Device.KeepAlive) }
+
 // catchSignals subscribes to the signals of the protocol, and ignores others that would
 // end the daemon and thereby reset the machine. One of these is SIGPIPE, which a
 // journal that has died would cause.
 func (d *Daemon) catchSignals() {
 	signal.Ignore(unix.SIGPIPE, unix.SIGQUIT, unix.SIGUSR1, unix.SIGUSR2, unix.SIGALRM, unix.SIGVTALRM)
 	signal.Notify(d.Signals, unix.SIGHUP, unix.SIGINT, unix.SIGTERM)
-}
-
-// arm sets the timeout of the device and logs its properties. It refuses a device that
-// resets the machine too late. It returns the timeouts of the node, with that of the
-// device as it was read back.
-func (d *Daemon) arm(device Device) (ha.Timeouts, error) {
-	timeouts, err := d.Settings.Timeouts()
-	if err != nil {
-		d.Journal.Log(fmt.Sprintf("%s: %v", wdconfig.File, err))
-	} else if timeouts != ha.DefaultTimeouts {
-		d.Journal.Log(fmt.Sprintf("configured timeouts: %s", timeouts))
-	}
-	wanted := time.Duration(timeouts.Device) * time.Second
-	timeout, err := device.SetTimeout(wanted)
-	timeouts.Device = ha.Epoch(timeout / time.Second)
-	info := device.Info()
-	d.Journal.Log(fmt.Sprintf("Watchdog driver '%s', version %x", info.Identity, info.Firmware))
-	if err != nil {
-		if timeout == 0 {
-			return timeouts, err
-		}
-		d.Journal.Log(err.Error())
-	}
-	if timeout != wanted {
-		d.Journal.Log(fmt.Sprintf("the watchdog has a timeout of %d s", int(timeout.Seconds())))
-	}
-	for _, remark := range remarks(info) {
-		d.Journal.Log(remark)
-	}
-	return timeouts, checkMargin(timeout)
-}
-
-func remarks(info watchdog.Info) []string {
-	var texts []string
-	if info.CausedBoot == watchdog.Yes {
-		texts = append(texts, "the last reset of this machine was caused by this watchdog")
-	}
-	if info.NoWayOut == watchdog.Yes {
-		texts = append(texts, "the watchdog cannot be stopped (nowayout): the machine is reset after the end of watchdog-mux, even a clean one")
-	}
-	if info.StopsOnClose() {
-		texts = append(texts, "the watchdog driver has no magic close: the machine is not reset if watchdog-mux crashes")
-	}
-	return texts
-}
-
-// checkMargin refuses a device timeout with which services could still run on this
-// machine when another one starts them.
-func checkMargin(device time.Duration) error {
-	margin := ha.LockLifetime*time.Second - ClientTimeout - device
-	if margin >= MinMargin {
-		return nil
-	}
-	return fmt.Errorf("refusing to arm the watchdog: client timeout %d s and device timeout %d s leave %d s of the lock's %d s, and %d s are needed",
-		int(ClientTimeout.Seconds()), int(device.Seconds()), int(margin.Seconds()), ha.LockLifetime, int(MinMargin.Seconds()))
 }
 
 // newServer creates the server. If the device was refused but cannot be stopped, the

@@ -2,6 +2,7 @@ package watchdogmux
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"os/signal"
@@ -22,6 +23,7 @@ import (
 type armedDevice struct {
 	testDevice
 	info    watchdog.Info
+	asked   time.Duration
 	timeout time.Duration // fixed timeout; 0: any timeout can be set
 	err     error
 }
@@ -29,6 +31,7 @@ type armedDevice struct {
 func (d *armedDevice) Info() watchdog.Info { return d.info }
 
 func (d *armedDevice) SetTimeout(want time.Duration) (time.Duration, error) {
+	d.asked = want
 	if d.timeout != 0 {
 		return d.timeout, d.err
 	}
@@ -106,6 +109,7 @@ func TestDaemonFromStartToEnd(t *testing.T) {
 	require.NoFileExists(t, d.Socket)
 	require.Equal(t, []string{
 		"Watchdog driver 'Software Watchdog', version 1f",
+		"the watchdog resets the machine within 10 s of its last update: softdog is a timer of the kernel",
 		"cannot lock memory: operation not permitted",
 		"got SIGHUP - ignored",
 		"got terminate request",
@@ -115,6 +119,7 @@ func TestDaemonFromStartToEnd(t *testing.T) {
 
 func TestDaemonDoesNotStart(t *testing.T) {
 	const identity = "Watchdog driver 'Software Watchdog', version 1f"
+	const believed = "the watchdog resets the machine within %d s of its last update: softdog is a timer of the kernel"
 	for name, test := range map[string]struct {
 		prepare  func(*testDaemon, *armedDevice)
 		want     []string
@@ -142,16 +147,16 @@ func TestDaemonDoesNotStart(t *testing.T) {
 			disarmed: true,
 		},
 		"a timeout that leaves too little": {
-			prepare: func(_ *testDaemon, device *armedDevice) { device.timeout = 21 * time.Second },
+			prepare: func(_ *testDaemon, device *armedDevice) { device.timeout = 41 * time.Second },
 			want: []string{
-				identity, "the watchdog has a timeout of 21 s",
-				"refusing to arm the watchdog: client timeout 60 s and device timeout 21 s leave 39 s of the lock's 120 s, and 40 s are needed",
+				identity, "the watchdog has a timeout of 41 s", fmt.Sprintf(believed, 41),
+				"refusing to arm the watchdog: it may take 41 s to reset the machine, and the lock of the node allows 40 s",
 			},
 			disarmed: true,
 		},
 		"no socket": {
 			prepare:  func(d *testDaemon, _ *armedDevice) { d.Socket = filepath.Join(d.dir, "missing", "mux.sock") },
-			want:     []string{identity, "bind DIR/missing/mux.sock: no such file or directory"},
+			want:     []string{identity, fmt.Sprintf(believed, 10), "bind DIR/missing/mux.sock: no such file or directory"},
 			disarmed: true,
 		},
 		"two sockets of systemd": {
@@ -207,20 +212,17 @@ func TestDaemonSaysWhatIsToBeKnownOfTheDevice(t *testing.T) {
 			info: watchdog.Info{NoWayOut: watchdog.No},
 			want: []string{"the watchdog driver has no magic close: the machine is not reset if watchdog-mux crashes"},
 		},
+		"a pretimeout that was switched off": {
+			info: watchdog.Info{Features: watchdog.FeatureMagicClose, OldPretimeout: 9 * time.Second},
+			want: []string{"switched off the pretimeout of 9 s, at which the kernel may panic"},
+		},
+		"ipmi_watchdog, which announces no magic close": {info: watchdog.Info{Identity: "IPMI"}},
 		"ours": {
 			info: watchdog.Info{Features: watchdog.FeatureMagicClose, CausedBoot: watchdog.Yes},
 			want: []string{"the last reset of this machine was caused by this watchdog"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) { require.Equal(t, test.want, remarks(test.info)) })
-	}
-}
-
-func TestMarginUnderTheLock(t *testing.T) {
-	for device, ok := range map[time.Duration]bool{
-		time.Second: true, DeviceTimeout: true, 20 * time.Second: true, 21 * time.Second: false, time.Hour: false,
-	} {
-		require.Equal(t, ok, checkMargin(device) == nil, "%s", device)
 	}
 }
 

@@ -4,6 +4,7 @@ package vmtest
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -126,9 +127,10 @@ func runGuest() {
 	_ = os.Setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
 	g := &guest{dog: os.Getenv("dog")}
 	name := os.Getenv("case")
-	for _, c := range cases {
+	for _, c := range allCases() {
 		if c.name == name {
 			say("BOOTED", "%s on %s", name, g.dog)
+			loadAll(boards[g.dog].modules)
 			c.play(g)
 			say("SURVIVED", "%s", name)
 			off()
@@ -148,18 +150,37 @@ func modprobe(args []string) int {
 	if set := os.Getenv("modoptions"); set != "" {
 		options = append(options, set)
 	}
-	for _, load := range []struct{ name, options string }{{"watchdog", ""}, {args[0], strings.Join(options, " ")}} {
-		f, err := os.Open("/modules/" + load.name + ".ko")
-		if err != nil {
-			return 1
-		}
-		if err := unix.FinitModule(int(f.Fd()), load.options, 0); err != nil && !errors.Is(err, unix.EEXIST) {
-			say("MODPROBE", "%s: %v", load.name, err)
-			return 1
-		}
-		f.Close()
+	if err := loadModule(args[0], strings.Join(options, " ")); err != nil {
+		say("MODPROBE", "%s: %v", args[0], err)
+		return 1
 	}
 	return 0
+}
+
+// loadModule loads a module after those that it needs.
+func loadModule(name, options string) error {
+	f, err := os.Open("/modules/" + name + ".ko")
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	for _, needed := range dependencies(f.Name()) {
+		if err := loadModule(needed, ""); err != nil {
+			return err
+		}
+	}
+	if err := unix.FinitModule(int(f.Fd()), options, 0); !errors.Is(err, unix.EEXIST) {
+		return err
+	}
+	return nil
+}
+
+// dependencies returns the modules that the one in a file needs.
+func dependencies(path string) []string {
+	data, _ := os.ReadFile(path) // loading it reports the error
+	_, rest, _ := bytes.Cut(data, []byte("\x00depends="))
+	list, _, _ := bytes.Cut(rest, []byte{0})
+	return strings.FieldsFunc(string(list), func(r rune) bool { return r == ',' })
 }
 
 // shell replaces the shell for programs that use it to run modprobe.

@@ -73,9 +73,9 @@ func (r *initrd) bytes() []byte {
 	return r.archive.Bytes()
 }
 
-// newInitrd creates the guest from this program and the given watchdog-mux. In the
+// newInitrd creates the guest from this program, watchdog-mux and modules. In the
 // guest, this program also serves as modprobe and journalctl.
-func newInitrd(t *testing.T, kernelDir, mux string) *initrd {
+func newInitrd(t *testing.T, kernelDir, mux string, modules ...string) *initrd {
 	r := &initrd{seen: map[string]bool{}}
 	self, err := os.Executable()
 	require.NoError(t, err)
@@ -86,9 +86,18 @@ func newInitrd(t *testing.T, kernelDir, mux string) *initrd {
 	}
 	r.file(t, "/init", self)
 	r.file(t, "/usr/sbin/watchdog-mux", mux)
-	for _, module := range []string{"watchdog", "softdog", "i6300esb"} {
-		r.file(t, "/modules/"+module+".ko", filepath.Join(kernelDir, module+".ko"))
+	var add func(modules []string)
+	add = func(modules []string) {
+		for _, module := range modules {
+			from := filepath.Join(kernelDir, module+".ko")
+			if name := "/modules/" + module + ".ko"; !r.seen[name] && exists(from) { // or it is built in
+				r.seen[name] = true
+				r.file(t, name, from)
+				add(dependencies(from))
+			}
+		}
 	}
+	add(modules)
 	for _, program := range []string{"/sbin/modprobe", "/bin/journalctl", "/bin/sh", "/bin/client"} {
 		r.link(program, "/init")
 	}

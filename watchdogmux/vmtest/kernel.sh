@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # kernel.sh DIR: downloads Debian's kernel to DIR: vmlinux, and the modules of the
-# watchdogs. Needs apt-get, dpkg-deb, tar and xz.
+# watchdogs and of a disk. Needs apt-get, dpkg-deb, tar and xz.
 set -euo pipefail
 dir=$1
-if [ -e "$dir/vmlinux" ]; then
+if [ -e "$dir/vmlinux" ] && [ -e "$dir/ipmi_watchdog.ko" ]; then
     exit 0
 fi
 mkdir -p "$dir/package"
@@ -15,7 +15,8 @@ if [ -z "$package" ]; then
 fi
 (cd "$dir/package" && apt-get download -q "$package")
 dpkg-deb --fsys-tarfile "$dir/package/$package"_*.deb | tar -x -C "$dir/package" --wildcards \
-    './boot/vmlinuz-*' '*/drivers/watchdog/watchdog.ko*' '*/drivers/watchdog/softdog.ko*' '*/drivers/watchdog/i6300esb.ko*'
+    './boot/vmlinuz-*' '*/drivers/watchdog/*' '*/drivers/char/ipmi/*' '*/drivers/mfd/*' \
+    '*/drivers/*virtio*' '*/fs/ext4/*' '*/fs/jbd2/*' '*/fs/mbcache.ko*' '*/crc*.ko*'
 find "$dir/package" -name '*.ko.xz' -exec xz -d {} +
 find "$dir/package" -name '*.ko' -exec mv -t "$dir" {} +
 

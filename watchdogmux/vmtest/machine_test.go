@@ -25,6 +25,13 @@ import (
 // is counted in instructions, so a busy host does not make the guest late.
 const caseLimit = 10 * time.Minute
 
+// The clocks of a guest. One with a disk cannot skip its idle time, in which it waits for
+// the disk of the host.
+var (
+	skipIdle = []string{"-icount", "shift=2,sleep=off"}
+	keepIdle = []string{"-icount", "shift=2,sleep=on"}
+)
+
 // outcome is the result of a machine.
 type outcome struct {
 	console string
@@ -35,15 +42,16 @@ type outcome struct {
 
 // boot runs a machine until it switches itself off. If it may not reboot, it also ends
 // at a reset.
-func boot(t *testing.T, kernel, initrd string, reboot bool, variables ...string) outcome {
+func boot(t *testing.T, kernel, initrd string, reboot bool, hardware []string, variables ...string) outcome {
 	t.Helper()
 	console := filepath.Join(t.TempDir(), "console")
 	args := []string{
-		"-accel", "tcg", "-icount", "shift=2,sleep=off", "-smp", "1", "-m", "192",
+		"-accel", "tcg", "-smp", "1", "-m", "192",
 		"-nodefaults", "-no-user-config", "-display", "none", "-qmp", "stdio", "-serial", "file:" + console,
-		"-device", "i6300esb", "-action", "watchdog=reset", "-kernel", kernel, "-initrd", initrd,
+		"-action", "watchdog=reset", "-kernel", kernel, "-initrd", initrd,
 		"-append", "console=ttyS0 panic=-1 quiet loglevel=6 random.trust_cpu=on cryptomgr.notests rodata=off " + strings.Join(variables, " "),
 	}
+	args = append(args, hardware...)
 	if !reboot {
 		args = append(args, "-no-reboot")
 	}

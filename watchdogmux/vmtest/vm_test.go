@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,8 +42,8 @@ func TestMachineIsResetWhenPromisedAndOnlyThen(t *testing.T) {
 	kernel, err := kernelDir()
 	require.NoError(t, err)
 	mux := buildMux(t)
-	plain := writeInitrd(t, newInitrd(t, kernel, mux), "plain")
-	r := newInitrd(t, kernel, mux)
+	plain := writeInitrd(t, newInitrd(t, kernel, mux, dogs...), "plain")
+	r := newInitrd(t, kernel, mux, dogs...)
 	addPerl(t, r)
 	perl := writeInitrd(t, r, "perl")
 
@@ -64,7 +65,7 @@ func TestMachineIsResetWhenPromisedAndOnlyThen(t *testing.T) {
 				if c.options != "" {
 					variables = append(variables, `"modoptions=`+c.options+`"`)
 				}
-				o := boot(t, filepath.Join(kernel, "vmlinux"), image, c.reboots, variables...)
+				o := boot(t, filepath.Join(kernel, "vmlinux"), image, c.reboots, slices.Concat(skipIdle, boards[dog].hardware), variables...)
 				judge(t, c, o)
 			})
 		}

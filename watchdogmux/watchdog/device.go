@@ -18,6 +18,8 @@ type Config struct {
 	Path  string // of the device, DefaultPath
 	Sysfs string // folder of the watchdog class, /sys/class/watchdog
 	Proc  string // folder of the processes, /proc
+	// Modules is the folder of the kernel's modules, /sys/module.
+	Modules string
 }
 
 func (c Config) withDefaults() Config {
@@ -29,6 +31,7 @@ func (c Config) withDefaults() Config {
 	set(&c.Path, DefaultPath)
 	set(&c.Sysfs, "/sys/class/watchdog")
 	set(&c.Proc, "/proc")
+	set(&c.Modules, "/sys/module")
 	return c
 }
 
@@ -66,13 +69,18 @@ type Info struct {
 	// CausedBoot means that this device caused the last reset of the machine. Drivers
 	// that cannot remember this report no.
 	CausedBoot Answer
+	// Harmless says why the device may leave the machine running when it expires, or is empty.
+	Harmless string
+	// Pretimeout is how long before the timeout the device interrupts the kernel, which
+	// may panic at that. Open switches it off if it can; OldPretimeout is what it found.
+	Pretimeout, OldPretimeout time.Duration
 }
 
 // StopsOnClose reports whether the device stops when the process that has it open dies.
 // The kernel stops a device without magic close at every close, so after a crash
 // nothing resets the machine.
 func (i Info) StopsOnClose() bool {
-	return !i.Features.Has(FeatureMagicClose) && i.NoWayOut != Yes
+	return !i.Features.Has(FeatureMagicClose) && !i.Driver().ownClose && i.NoWayOut != Yes
 }
 
 // Device is an open, and therefore running, watchdog device.
@@ -132,7 +140,30 @@ func open(config Config, k kernel) (*Device, error) {
 		CausedBoot: d.causedBoot(),
 	}
 	d.info.NoWayOut = noWayOut(config, d.info.Identity)
+	if d.info.Identity == ipmiIdentity {
+		d.info.readIPMI(config)
+	}
+	d.info.OldPretimeout, d.info.Pretimeout = d.endPretimeout()
 	return d, nil
+}
+
+// endPretimeout switches the pretimeout off, and returns it as it was before and after.
+// That of hpwdt is 9 s: with a timeout of 10 s the kernel would panic a second after a
+// keep-alive. The features are not asked, because ipmi_watchdog announces none.
+func (d *Device) endPretimeout() (before, after time.Duration) {
+	read := func() (time.Duration, error) { return d.seconds("read its pretimeout", unix.WDIOC_GETPRETIMEOUT) }
+	before, err := read()
+	if err != nil || before <= 0 {
+		return 0, 0
+	}
+	// ipmi_watchdog reads back the new value even if the BMC has refused it.
+	if d.kernel.set(d.fd, unix.WDIOC_SETPRETIMEOUT, 0) != nil {
+		return before, before
+	}
+	if after, err = read(); err != nil {
+		return before, before
+	}
+	return before, after
 }
 
 func (d *Device) causedBoot() Answer {
@@ -166,7 +197,8 @@ func (d *Device) SetTimeout(want time.Duration) (time.Duration, error) {
 	return got, setErr
 }
 
-// Timeout returns how long after the last keep-alive the machine is reset.
+// Timeout returns the timeout that the driver reports. The reset may take longer, see
+// [Info.Driver].
 func (d *Device) Timeout() (time.Duration, error) {
 	return d.seconds("read its timeout", unix.WDIOC_GETTIMEOUT)
 }

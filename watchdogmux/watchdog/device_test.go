@@ -24,6 +24,9 @@ type fakeKernel struct {
 	fixed      bool // the timeout cannot be set
 	bootStatus int
 	noStatus   bool
+	// pretimeout is 9 in hpwdt from the start. setPretimeout is what a request for 0 does.
+	pretimeout    int
+	setPretimeout func(*fakeKernel) error
 
 	isOpen, running, magic bool
 	fed                    int
@@ -62,6 +65,8 @@ func (k *fakeKernel) get(_ int, request uint) (int, error) {
 	switch {
 	case request == unix.WDIOC_GETTIMEOUT && k.timeout > 0:
 		return k.timeout, nil
+	case request == unix.WDIOC_GETPRETIMEOUT:
+		return k.pretimeout, nil
 	case request == unix.WDIOC_GETBOOTSTATUS && !k.noStatus:
 		return k.bootStatus, nil
 	case request == unix.WDIOC_GETTIMELEFT && k.fed > 0:
@@ -71,8 +76,10 @@ func (k *fakeKernel) get(_ int, request uint) (int, error) {
 	}
 }
 
-func (k *fakeKernel) set(_ int, _ uint, value int) error {
+func (k *fakeKernel) set(_ int, request uint, value int) error {
 	switch {
+	case request == unix.WDIOC_SETPRETIMEOUT:
+		return k.setPretimeout(k)
 	case k.fixed:
 		return unix.EOPNOTSUPP
 	case value > k.max:
@@ -112,7 +119,7 @@ func (k *fakeKernel) close(int) error {
 
 // machine creates the folders of sysfs and of the processes.
 func machine(t *testing.T, k *fakeKernel) Config {
-	config := Config{Path: "/dev/watchdog", Sysfs: t.TempDir(), Proc: t.TempDir()}
+	config := Config{Path: "/dev/watchdog", Sysfs: t.TempDir(), Proc: t.TempDir(), Modules: t.TempDir()}
 	write := func(name, text string) {
 		path := filepath.Join(config.Sysfs, "watchdog0", name)
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))

@@ -11,6 +11,7 @@ import (
 	"pveha/internal/journal"
 	"pveha/internal/version"
 	"pveha/watchdogmux"
+	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/watchdog"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -34,11 +35,15 @@ func run() int {
 	if err != nil {
 		log.Log(err.Error())
 	}
+	for _, problem := range wdconfig.Problems(wdconfig.File) {
+		log.Log(fmt.Sprintf("%s:%d: %s", wdconfig.File, problem.Line, problem.Text))
+	}
 	daemon := watchdogmux.Daemon{
 		Socket:   watchdogmux.DefaultSocket,
 		Marker:   watchdogmux.DefaultMarker,
 		Journal:  log,
 		Settings: settings,
+		Drill:    drill.DefaultFiles,
 		Getenv:   os.Getenv,
 		LoadDevice: func() error {
 			return watchdog.Loader{Path: watchdog.DefaultPath, Module: settings[wdconfig.Module], Log: log.Log}.Load()

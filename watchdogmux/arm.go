@@ -1,0 +1,159 @@
+package watchdogmux
+
+import (
+	"fmt"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/watchdog"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// Limits for a device, in seconds.
+const (
+	// lockBudget is when the node must be dead at the latest, counted from the last refresh
+	// of a lock that the other nodes have seen.
+	lockBudget = ha.LockLifetime - 5
+	// longestAsked is the longest time to the reset that is asked of a device.
+	longestAsked = 20
+	// shortestRest is how long a device that is fed once a second must leave the machine alone.
+	shortestRest = 3
+)
+
+func seconds(d time.Duration) ha.Epoch { return ha.Epoch((d + time.Second - 1) / time.Second) }
+
+func (d *Daemon) logf(format string, args ...any) { d.Journal.Log(fmt.Sprintf(format, args...)) }
+
+// arm sets the timeout of the device, and logs what is believed of it and why. It refuses a
+// device that resets the machine too late, or harms it too early.
+func (d *Daemon) arm(device Device) (drill.Armed, error) {
+	timeouts, err := d.Settings.Timeouts()
+	if err != nil {
+		d.logf("%s: %v", wdconfig.File, err)
+	} else if timeouts != ha.DefaultTimeouts {
+		d.logf("configured timeouts: %s", timeouts)
+	}
+	info := device.Info()
+	d.logf("Watchdog driver '%s', version %x", info.Identity, info.Firmware)
+	timeout, err := d.setTimeout(device, timeouts.Device)
+	if err != nil {
+		return drill.Armed{}, err
+	}
+	for _, remark := range remarks(info) {
+		d.Journal.Log(remark)
+	}
+	if pre := seconds(info.Pretimeout); pre > 0 && timeout-pre < shortestRest {
+		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: its pretimeout of %d s leaves %d s of its timeout, and %d s are needed",
+			pre, timeout-pre, shortestRest)
+	}
+	armed := d.believe(info, timeout)
+	d.logf("the watchdog resets the machine within %d s of its last update: %s", armed.Reset, armed.Why)
+	timeouts.Device = armed.Reset
+	if armed.NoPromise != "" {
+		// The clients get no answer, so they keep the default grace period.
+		d.logf("this node promises nothing: %s", armed.NoPromise)
+		return armed, checkLock(ha.Timeouts{Grace: ha.DefaultGrace, Device: armed.Reset})
+	}
+	armed.Timeouts = fitLock(timeouts)
+	if err := checkLock(armed.Timeouts); err != nil {
+		return drill.Armed{}, err
+	}
+	if armed.Timeouts.Grace != timeouts.Grace {
+		d.logf("the grace period is shortened to %d s, so that the reset comes before the lock expires", armed.Timeouts.Grace)
+	}
+	return armed, nil
+}
+
+// setTimeout returns the timeout of the device as it was read back.
+func (d *Daemon) setTimeout(device Device, wanted ha.Epoch) (ha.Epoch, error) {
+	info := device.Info()
+	wanted = min(wanted, longestAsked/ha.Epoch(info.Driver().Factor))
+	wanted = max(wanted, seconds(info.Pretimeout)+shortestRest)
+	got, err := device.SetTimeout(time.Duration(wanted) * time.Second)
+	switch {
+	case got <= 0 && err != nil:
+		return 0, err
+	case got <= 0:
+		return 0, fmt.Errorf("refusing to arm the watchdog: it reports a timeout of %s", got)
+	case err != nil:
+		d.Journal.Log(err.Error())
+	}
+	if seconds(got) != wanted {
+		d.logf("the watchdog has a timeout of %d s", seconds(got))
+	}
+	return seconds(got), nil
+}
+
+// believe returns the worst that the table of drivers and the drills say of a device.
+func (d *Daemon) believe(info watchdog.Info, timeout ha.Epoch) drill.Armed {
+	const unsafe = ", so its guests may run twice when it is cut off"
+	driver := info.Driver()
+	armed := drill.Armed{Driver: info.Identity, Timeout: timeout, Reset: timeout * ha.Epoch(driver.Factor), Why: driver.Why}
+	results, err := d.Drill.Results()
+	switch {
+	case info.Harmless != "":
+		armed.NoPromise = info.Harmless + unsafe
+	case info.StopsOnClose():
+		armed.NoPromise = "its watchdog stops if watchdog-mux crashes"
+	case err != nil:
+		armed.NoPromise = err.Error()
+	}
+	for i, r := range results {
+		if r.Driver != info.Identity {
+			continue
+		}
+		if i == len(results)-1 {
+			d.logf("last drill: %s", r)
+		}
+		if r.Survived {
+			armed.NoPromise = "the drill of " + r.Date() + " did not reset it" + unsafe
+		} else if reset := r.Reset(timeout); reset > armed.Reset {
+			armed.Reset, armed.Why = reset, "the drill of "+r.Date()+" was slower than expected of this driver"
+		}
+	}
+	return armed
+}
+
+func remarks(info watchdog.Info) []string {
+	var texts []string
+	if info.CausedBoot == watchdog.Yes {
+		texts = append(texts, "the last reset of this machine was caused by this watchdog")
+	}
+	if info.NoWayOut == watchdog.Yes {
+		texts = append(texts, "the watchdog cannot be stopped (nowayout): the machine is reset after the end of watchdog-mux, even a clean one")
+	}
+	if info.StopsOnClose() {
+		texts = append(texts, "the watchdog driver has no magic close: the machine is not reset if watchdog-mux crashes")
+	}
+	if info.Pretimeout > 0 {
+		texts = append(texts, fmt.Sprintf("the pretimeout cannot be switched off: the kernel may panic %d s before the timeout", seconds(info.Pretimeout)))
+	} else if info.OldPretimeout > 0 {
+		texts = append(texts, fmt.Sprintf("switched off the pretimeout of %d s, at which the kernel may panic", seconds(info.OldPretimeout)))
+	}
+	return texts
+}
+
+// lastAlive returns how long the node may live after the last refresh of a lock that the
+// others have seen. One more refresh may have succeeded on this node alone, and any client
+// may have the longest timeout.
+func lastAlive(t ha.Timeouts) ha.Epoch {
+	t.Client = ha.DefaultClientTimeout
+	return t.Period() + t.Promise()
+}
+
+// fitLock shortens the grace period by as much as the device is too slow for the lock.
+func fitLock(t ha.Timeouts) ha.Timeouts {
+	t.Grace = max(0, t.Grace-max(0, lastAlive(t)-lockBudget))
+	return t
+}
+
+// checkLock refuses timeouts with which services could still run on this machine when
+// another one starts them.
+func checkLock(t ha.Timeouts) error {
+	if late := lastAlive(t) - lockBudget; late > 0 {
+		return fmt.Errorf("refusing to arm the watchdog: it may take %d s to reset the machine, and the lock of the node allows %d s",
+			t.Device, t.Device-late)
+	}
+	return nil
+}
