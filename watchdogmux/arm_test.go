@@ -29,7 +29,7 @@ func TestAWatchdogIsBelievedAsFarAsItIsKnown(t *testing.T) {
 	for name, test := range map[string]struct {
 		driver, harmless, record string
 		settings                 wdconfig.Settings
-		fixed, pretimeout, asked time.Duration // in seconds
+		fixed, pretimeout, asked int64 // in seconds
 		want                     ha.Timeouts
 		says, refused            string
 	}{
@@ -61,9 +61,10 @@ func TestAWatchdogIsBelievedAsFarAsItIsKnown(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			device := softwareWatchdog()
-			device.timeout = test.fixed * time.Second
+			device.timeout = time.Duration(test.fixed) * time.Second
 			device.info = watchdog.Info{
-				Identity: cmp.Or(test.driver, softdog), Features: device.info.Features, Harmless: test.harmless, Pretimeout: test.pretimeout * time.Second,
+				Identity: cmp.Or(test.driver, softdog), Features: device.info.Features, Harmless: test.harmless,
+				Pretimeout: time.Duration(test.pretimeout) * time.Second,
 			}
 			d := newTestDaemon(t, device)
 			d.Settings, d.Drill.Record = test.settings, filepath.Join(d.dir, "drills")
@@ -80,7 +81,7 @@ func TestAWatchdogIsBelievedAsFarAsItIsKnown(t *testing.T) {
 			require.Equal(t, test.want, armed.Timeouts)
 			require.Contains(t, d.lines.text.String(), test.says)
 			if test.asked != 0 {
-				require.Equal(t, test.asked*time.Second, device.asked)
+				require.Equal(t, time.Duration(test.asked)*time.Second, device.asked)
 			}
 		})
 	}

@@ -35,8 +35,8 @@ func reason(t *testing.T, timeout ha.Epoch, story func(*Log)) (text string) {
 	return strings.ReplaceAll(strings.TrimPrefix(text, "this node went down while its watchdog was active: "), "2000-01-01 00:", "")
 }
 
-func pass(seconds time.Duration) {
-	time.Sleep(seconds * time.Second)
+func pass(seconds int) {
+	time.Sleep(time.Duration(seconds) * time.Second)
 	synctest.Wait()
 }
 
@@ -60,7 +60,7 @@ func TestAProblemThatIsOverIsKeptWhileItMayResetTheNode(t *testing.T) {
 			l.LinksChanged()
 		},
 	} {
-		outage := func(timeout ha.Epoch, lasts, asleep time.Duration, after int) string {
+		outage := func(timeout ha.Epoch, lasts, asleep, after int) string {
 			return reason(t, timeout, func(l *Log) {
 				pass(1)
 				l.config.LinksDown = func() map[string]time.Time {
@@ -86,7 +86,7 @@ func TestAProblemThatIsOverIsKeptWhileItMayResetTheNode(t *testing.T) {
 
 func TestACallThatHangsIsNamed(t *testing.T) {
 	const want = "a write began to hang at 00:03, watchdog last updated at 00:02"
-	hangs := func(seconds time.Duration, then func(l *Log, done func())) string {
+	hangs := func(seconds int, then func(l *Log, done func())) string {
 		return reason(t, 15, func(l *Log) {
 			pass(2)
 			l.Call("a quick write")()
