@@ -1,0 +1,60 @@
+package node_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/pve"
+	"pveha/pmxcfsio"
+	"pveha/testbed/cfsemu"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/nodes"
+)
+
+func TestWhatTheLRMMeetsIsToldAfterAReset(t *testing.T) {
+	slow := func(w *nodes.World, op cfsemu.Op) {
+		_, err := w.Cluster.Inject(cfsemu.Fault{Node: "node1", Op: op, Kind: cfsemu.FaultDelay, Delay: 4 * time.Second})
+		require.NoError(t, err)
+	}
+	for want, meet := range map[string]func(*nodes.World, *pve.LRM){
+		"the master asked for this node to be fenced at ": func(_ *nodes.World, env *pve.LRM) {
+			status := ha.ManagerStatus{MasterNode: "node2", NodeStatus: map[string]ha.NodeState{"node1": ha.NodeFence}}
+			require.NoError(t, env.Files.Write(t.Context(), pmxcfsio.ManagerStatusFile, status.Encode()))
+			_, err := env.ReadManagerStatus()
+			require.NoError(t, err)
+		},
+		"the update of lock 'ha_agent_node1_lock' began to hang at ": func(w *nodes.World, env *pve.LRM) {
+			slow(w, cfsemu.OpUtime)
+			require.True(t, env.TakeAgentLock())
+		},
+		"the write of the LRM's status began to hang at ": func(w *nodes.World, env *pve.LRM) {
+			slow(w, cfsemu.OpRename)
+			require.NoError(t, env.WriteLRMStatus(&ha.LRMStatus{}))
+		},
+	} {
+		w := nodes.New(t)
+		cfg := w.Config("node1")
+		env, err := pve.New(pve.Config{Config: cfg})
+		require.NoError(t, err)
+		t.Cleanup(env.Close)
+		require.True(t, env.TakeAgentLock())
+		wd, err := env.OpenWatchdog()
+		require.NoError(t, err)
+		meet(w, env)
+		env.WaitForDisk(await.Limit)
+
+		file := filepath.Join(cfg.StateDir, "lrm-fence.json")
+		record, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(file, bytes.Replace(record, []byte(`"boot":"`), []byte(`"boot":"another `), 1), 0o600))
+		env.ReportReset()
+		require.True(t, w.Log.Has(want), "%q is not in %q", want, w.Log.Texts())
+		require.NoError(t, wd.Close())
+	}
+}
