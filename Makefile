@@ -9,7 +9,7 @@ SHARED   ?= $(or $(PVEHA_SHARED),../shared)
 
 COMMANDS     := $(wildcard */cmd/*)
 TESTER       := bin/pve-ha-tester
-TAGS         := vm browser e2e deb damage model
+TAGS         := vm browser e2e deb damage model real
 LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
@@ -73,14 +73,16 @@ NODES := bin/e2e$(patsubst %,-%,$(filter-out bookworm,$(SUITE)))
 
 # The test binary is not started by the go command, so that it notices the end of make
 # and can stop all clusters.
-e2e measure package-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
-e2e measure: export PVEHA_E2E_BIN = $(CURDIR)/bin
+e2e measure real package-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
+e2e measure real: export PVEHA_E2E_BIN = $(CURDIR)/bin
 package-test: export NFPM := $(CURDIR)/$(NFPM)
 run-clusters = cd $(1) && exec $(CURDIR)/$(NODES)/$(notdir $(1)).test -test.timeout $(2) $(subst -test.update,-update,$(patsubst -%,-test.%,$(TESTFLAGS)))
 
+make-nodes = unshare --mount --pid --fork --kill-child testbed/e2e/bed/root.sh $(NODES) $(SUITE)
+
 .PHONY: nodes
 nodes:
-	unshare --mount --pid --fork --kill-child testbed/e2e/bed/root.sh $(NODES) $(SUITE)
+	$(make-nodes)
 
 .PHONY: e2e
 e2e: build nodes ## test the daemons on clusters of containers with systemd (needs root, Debian, mmdebstrap, iproute2, openipmi, fence-agents, sbd, snmp and snmpd)
@@ -91,6 +93,17 @@ e2e: build nodes ## test the daemons on clusters of containers with systemd (nee
 measure: build nodes ## measure the daemons on such a cluster; BENCH=name chooses what (needs the same as e2e)
 	$(GO) test -trimpath -c -tags e2e -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,50m) -test.run '^$$' -test.bench '$(or $(BENCH),.)' -test.benchtime 1x
+
+# These nodes have Debian's corosync. The last -test.run counts, so TESTFLAGS can choose others.
+.PHONY: real
+real: NODES := $(NODES)-real
+real: export PVEHA_PMXCFS := $(abspath $(or $(PMXCFS),$(PVEHA_PMXCFS)))
+real: override TESTFLAGS := -run '^TestReal' $(TESTFLAGS)
+real: build ## test fencing on such clusters with real corosync and pmxcfs; PMXCFS=path is its program (needs the same as e2e, and nftables)
+	@test -f "$$PVEHA_PMXCFS" -a -x "$$PVEHA_PMXCFS" || { echo "PMXCFS must name the program pmxcfs of Proxmox VE, as in: make real PMXCFS=/usr/bin/pmxcfs" >&2; exit 2; }
+	$(make-nodes) corosync
+	$(GO) test -trimpath -c -tags e2e,real -o $(NODES)/ ./testbed/e2e
+	$(call run-clusters,testbed/e2e,90m) -test.parallel 64
 
 .PHONY: deb
 deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>' is the contact for them

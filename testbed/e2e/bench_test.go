@@ -57,7 +57,7 @@ func BenchmarkCluster(b *testing.B) {
 
 // add adds a guest as a service.
 func (c *cluster) add(guest, node string) {
-	require.NoError(c.t, c.Files.Node("n1").Write(configOf(node, guest), nil))
+	require.NoError(c.t, c.Node("n1").Files().Write(configOf(node, guest), nil))
 	c.run("n1", "ha-manager", "add", guest)
 	c.guests = append(c.guests, guest)
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/testbed/cfsemu"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -46,6 +45,12 @@ func bootCluster(t testing.TB, datacenter ...string) *cluster {
 	t.Helper()
 	inner, err := lab.Boot(t.Name(), names, t.Logf)
 	require.NoError(t, err)
+	return adopt(t, inner, datacenter...)
+}
+
+// adopt gives a cluster that has booted to a test, and waits for quorum.
+func adopt(t testing.TB, inner *bed.Cluster, datacenter ...string) *cluster {
+	t.Helper()
 	c := &cluster{Cluster: inner, t: t}
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -54,10 +59,10 @@ func bootCluster(t testing.TB, datacenter ...string) *cluster {
 		require.NoError(t, c.Close())
 	})
 	c.eventually("quorum", func() (bool, error) {
-		return !slices.ContainsFunc(c.Files.Nodes(), func(n *cfsemu.Node) bool { return !n.Quorate() }), nil
+		return !slices.ContainsFunc(c.Nodes(), func(n *bed.Node) bool { return !n.Files().Quorate() }), nil
 	})
 	if len(datacenter) > 0 {
-		require.NoError(t, c.Files.Node("n1").Write("datacenter.cfg", []byte(strings.Join(datacenter, "\n")+"\n")))
+		require.NoError(t, c.Node("n1").Files().Write("datacenter.cfg", []byte(strings.Join(datacenter, "\n")+"\n")))
 	}
 	return c
 }
@@ -68,7 +73,7 @@ func (c *cluster) start(places map[string]string) {
 	t.Helper()
 	c.guests = slices.Sorted(maps.Keys(places))
 	for _, guest := range c.guests {
-		require.NoError(t, c.Files.Node("n1").Write(configOf(places[guest], guest), []byte("name: "+strings.ReplaceAll(guest, ":", "")+"\n")))
+		require.NoError(t, c.Node("n1").Files().Write(configOf(places[guest], guest), []byte("name: "+strings.ReplaceAll(guest, ":", "")+"\n")))
 		c.run("n1", "ha-manager", "add", guest)
 	}
 	c.settle()
@@ -101,10 +106,10 @@ func (c *cluster) eventually(what string, ask func() (bool, error)) {
 }
 
 // files returns the cluster file system of a node with quorum.
-func (c *cluster) files() (*cfsemu.Node, error) {
-	for _, n := range c.Files.Nodes() {
-		if n.State() == cfsemu.StateRunning && n.Quorate() {
-			return n, nil
+func (c *cluster) files() (bed.Files, error) {
+	for _, n := range c.Nodes() {
+		if files := n.Files(); files.Quorate() {
+			return files, nil
 		}
 	}
 	return nil, fmt.Errorf("no node has quorum")
@@ -214,9 +219,9 @@ func (c *cluster) astray(status *ha.ManagerStatus, guest string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		if _, err := files.Stat(configOf(name, guest)); (err == nil) != (name == place) {
-			return fmt.Errorf("%s runs on %q, and looking for its configuration on %s says %w", guest, place, name, err)
+	for _, n := range c.Nodes() {
+		if _, err := files.Read(configOf(n.Name, guest)); (err == nil) != (n.Name == place) {
+			return fmt.Errorf("%s runs on %q, and looking for its configuration on %s says %w", guest, place, n.Name, err)
 		}
 	}
 	return nil

@@ -3,5 +3,6 @@
 // that detect when they run twice. Some clusters have BMCs, and fence with Debian's agents.
 //
 // The tests have the build tag e2e, because they need root and containers: make e2e.
-// They run in real time; several clusters run in parallel.
+// They run in real time; several clusters run in parallel. Those that also have the tag
+// real run on up to seven nodes with real corosync and pmxcfs: make real.
 package e2e

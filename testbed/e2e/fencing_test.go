@@ -30,10 +30,17 @@ const leaveOff = "power-on: 0\n"
 // newFenced boots such a cluster with the guests of spread. devices returns fence.cfg.
 func newFenced(t testing.TB, mode, options string, devices func(*fenced) string) *fenced {
 	t.Helper()
-	c := &fenced{cluster: bootCluster(t, "fencing: "+mode), password: newPassword()}
+	return withDevices(bootCluster(t, "fencing: "+mode), options, devices)
+}
+
+// withDevices gives three nodes without guests their BMCs, and the guests of spread.
+func withDevices(bare *cluster, options string, devices func(*fenced) string) *fenced {
+	t := bare.t
+	t.Helper()
+	c := &fenced{cluster: bare, password: newPassword()}
 	c.bmcs = c.addBMCs()
-	require.NoError(t, c.Files.Node("n1").Write(pmxcfsio.FenceFile, []byte(devices(c))))
-	require.NoError(t, c.Files.Node("n1").Write(pmxcfsio.FenceOptionsFile, []byte(options)))
+	require.NoError(t, c.Node("n1").Files().Write(pmxcfsio.FenceFile, []byte(devices(c))))
+	require.NoError(t, c.Node("n1").Files().Write(pmxcfsio.FenceOptionsFile, []byte(options)))
 	c.start(spread)
 	c.awaitRefreshes()
 	t.Cleanup(c.requireNoPassword)
@@ -281,35 +288,4 @@ func TestFastProfile(t *testing.T) {
 	for _, n := range c.Nodes() {
 		require.Equal(t, n.Name != node, n.On(), n.Name)
 	}
-}
-
-// BenchmarkFailover measures the time from a power cut until a guest runs on another node.
-func BenchmarkFailover(b *testing.B) {
-	for _, setup := range []string{"device", "fast", "default"} {
-		for _, victim := range []string{"node", "master"} {
-			b.Run(setup+"/"+victim, func(b *testing.B) {
-				var c *cluster
-				proof := fence.ByPromise
-				if setup == "device" {
-					c, proof = newFenced(b, "hardware", leaveOff, oneBMC).cluster, fence.ByDevice
-				} else {
-					c = newProfiled(b, setup)
-				}
-				node := c.victim(victim == "master")
-				c.awaitRefreshOf(node) // the worst moment for a promise
-				b.ReportMetric(0, "ns/op")
-				b.ReportMetric(c.recovers(node, losePower, proof).Seconds(), "s")
-			})
-		}
-	}
-}
-
-func (c *cluster) awaitRefreshOf(node string) {
-	files, lock := c.Files.Node(node), pmxcfsio.LockPath(pmxcfsio.AgentLock(node))
-	before, err := files.Stat(lock)
-	require.NoError(c.t, err)
-	c.eventually("a refresh", func() (bool, error) {
-		now, err := files.Stat(lock)
-		return !now.Mtime.Equal(before.Mtime), err
-	})
 }

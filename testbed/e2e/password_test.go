@@ -22,7 +22,8 @@ import (
 func newPassword() string { return rand.Text()[:10] + "$=;" }
 
 // requireNoPassword ends every test with devices. It searches the journals, the manager
-// status, and every file that the nodes have written, whoever may read it.
+// status, and every file that the nodes have written, whoever may read it. The database
+// of pmxcfs is left out: it is where fence.cfg is stored.
 func (c *fenced) requireNoPassword() {
 	secret := []byte(c.password[:10])
 	status, err := c.status()
@@ -32,7 +33,7 @@ func (c *fenced) requireNoPassword() {
 	for _, n := range c.Nodes() {
 		for _, root := range n.Written() {
 			_ = filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
-				if err == nil && e.Type().IsRegular() {
+				if err == nil && e.Type().IsRegular() && !strings.HasPrefix(e.Name(), "config.db") {
 					data, _ := os.ReadFile(path) // files come and go
 					require.False(c.t, bytes.Contains(data, secret), "%s has the password", path)
 					searched++

@@ -17,6 +17,8 @@ import (
 const (
 	boardInside = "/srv/board"
 	boardSocket = "power"
+	// boardDouble is a file beside the socket. It exists if the board counts double.
+	boardDouble = "double"
 )
 
 // boardDisarm is the message from the node that stops its board. Any other byte is a
@@ -28,6 +30,7 @@ const boardDisarm = 0
 type board struct {
 	listener net.Listener
 	cut      func()
+	dir      string
 
 	mu    sync.Mutex
 	timer *time.Timer
@@ -46,7 +49,7 @@ func newBoard(dir string, cut func()) (*board, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &board{listener: listener, cut: cut}
+	b := &board{listener: listener, cut: cut, dir: dir}
 	go b.serve()
 	return b, nil
 }
@@ -83,8 +86,23 @@ func (b *board) take(c byte) {
 		b.timer = nil
 	}
 	if c != boardDisarm && !b.dead {
-		b.timer = time.AfterFunc(time.Duration(c)*time.Second, b.fire)
+		timeout := time.Duration(c) * time.Second
+		if countsDouble(b.dir) {
+			timeout *= 2
+		}
+		b.timer = time.AfterFunc(timeout, b.fire)
 	}
+}
+
+// countDouble makes the board an iTCO_wdt of version 2, which resets at the second expiry
+// of its timer. That was seen with Linux 6.12 on QEMU's q35.
+func (b *board) countDouble() error {
+	return os.WriteFile(filepath.Join(b.dir, boardDouble), nil, 0o644)
+}
+
+func countsDouble(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, boardDouble))
+	return err == nil
 }
 
 func (b *board) fire() {
@@ -134,11 +152,15 @@ func openBoardDevice() (watchdogmux.Device, error) {
 }
 
 func (d *boardDevice) Info() watchdog.Info {
-	return watchdog.Info{
-		Identity: "power board",
+	info := watchdog.Info{
+		Identity: "Software Watchdog",
 		Features: watchdog.FeatureSetTimeout | watchdog.FeatureMagicClose | watchdog.FeatureKeepAlive,
 		NoWayOut: watchdog.No,
 	}
+	if countsDouble(boardInside) {
+		info.Identity, info.Firmware = "iTCO_wdt", 2
+	}
+	return info
 }
 
 func (d *boardDevice) SetTimeout(timeout time.Duration) (time.Duration, error) {

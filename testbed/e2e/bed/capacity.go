@@ -25,12 +25,13 @@ type capacity struct {
 	changed *sync.Cond
 	running int
 	limit   int
+	least   int // the limit counts only above this
 	booting bool
 	first   time.Duration // time for the first boot, 0 before it
 }
 
-func newCapacity() *capacity {
-	c := &capacity{limit: 1}
+func newCapacity(least int) *capacity {
+	c := &capacity{limit: 1, least: least}
 	c.changed = sync.NewCond(&c.mu)
 	return c
 }
@@ -39,7 +40,7 @@ func newCapacity() *capacity {
 func (c *capacity) enter() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for c.booting || c.running >= c.limit || (c.running > 0 && availableMemory() < clusterMemory) {
+	for c.booting || c.running >= max(c.limit, c.least) || (c.running > 0 && availableMemory() < clusterMemory) {
 		c.changed.Wait()
 	}
 	c.running++

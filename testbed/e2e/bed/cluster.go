@@ -3,7 +3,6 @@ package bed
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -12,11 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"pveha/testbed/cfsemu"
-	"pveha/testbed/cfsemu/fusemount"
-	"pveha/testbed/cfsemu/ipcserve"
 )
 
 // Cluster is a set of nodes with the network switch between them, their cluster file
@@ -30,9 +25,8 @@ type Cluster struct {
 	nodes []*Node
 	bmcs  []*BMC
 
-	Files  *cfsemu.Cluster
-	mounts *fusemount.Mounts
-	ipc    *ipcserve.Servers
+	fs     fileSystem
+	Files  *cfsemu.Cluster // nil with a real pmxcfs
 	Ledger *Ledger
 
 	down     atomic.Bool
@@ -62,8 +56,8 @@ func raiseLimits() error {
 
 // newCluster creates a cluster with all nodes off. After an error, the caller must
 // close the incomplete cluster, too.
-func (l *Lab) newCluster(name string, nodes []string, log func(format string, args ...any)) (*Cluster, error) {
-	c := &Cluster{lab: l, dir: filepath.Join(l.dir, name), names: nodes, log: log, tag: fmt.Sprintf("c%d", clusters.Add(1))}
+func (l *Lab) newCluster(name string, nodes []string, fs fileSystem, log func(format string, args ...any)) (*Cluster, error) {
+	c := &Cluster{lab: l, dir: filepath.Join(l.dir, name), names: nodes, fs: fs, log: log, tag: fmt.Sprintf("c%d", clusters.Add(1))}
 	var err error
 	if err := raiseLimits(); err != nil {
 		return c, err
@@ -84,46 +78,8 @@ func (l *Lab) newCluster(name string, nodes []string, log func(format string, ar
 			return c, fmt.Errorf("prepare %s: %w", name, err)
 		}
 	}
-	err = c.mount()
+	err = fs.create(c)
 	return c, err
-}
-
-// mount starts the cluster file system, with a mount and a socket for each node. The
-// folder is a mount itself, so that later mounts in it also appear and disappear inside
-// the nodes.
-func (c *Cluster) mount() error {
-	addresses := map[string]netip.Addr{}
-	for _, n := range c.nodes {
-		addresses[n.Name] = netip.MustParseAddr(n.Address())
-	}
-	files, err := cfsemu.New(cfsemu.Config{
-		Nodes: c.names, Name: "e2e", IPs: addresses, Timing: cfsemu.MeasuredTiming(),
-		Journal: func(node string) { c.Node(node).writeDatabase() },
-	})
-	if err != nil {
-		return err
-	}
-	c.Files = files
-	dir := c.path("pve")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	if err := unix.Mount(dir, dir, "", unix.MS_BIND, ""); err != nil {
-		return fmt.Errorf("mount %s: %w", dir, err)
-	}
-	if err := unix.Mount("", dir, "", unix.MS_SHARED, ""); err != nil {
-		return fmt.Errorf("share %s: %w", dir, err)
-	}
-	c.mounts, err = fusemount.Mount(files, fusemount.Config{Dir: dir, Cache: fusemount.MeasuredCache})
-	if err != nil {
-		return err
-	}
-	namespaces := map[string]string{}
-	for _, n := range c.nodes {
-		namespaces[n.Name] = "/run/netns/" + n.scope()
-	}
-	c.ipc, err = ipcserve.Serve(files, ipcserve.Config{NetNS: namespaces})
-	return err
 }
 
 func (c *Cluster) path(parts ...string) string {
@@ -180,10 +136,8 @@ func (c *Cluster) boot(n *Node) error {
 
 // bootOnce starts a node and its part of the cluster file system.
 func (c *Cluster) bootOnce(n *Node) error {
-	if state := c.Files.Node(n.Name).State(); state != cfsemu.StateRunning && state != cfsemu.StateStarting {
-		if err := c.Files.PowerOn(n.Name); err != nil {
-			return err
-		}
+	if err := c.fs.powerOn(n); err != nil {
+		return err
 	}
 	return n.PowerOn()
 }
@@ -191,34 +145,15 @@ func (c *Cluster) bootOnce(n *Node) error {
 // Boot switches a node on again.
 func (c *Cluster) Boot(name string) error { return c.boot(c.Node(name)) }
 
-// powerLost stops the cluster file system of a node that has lost power.
-func (c *Cluster) powerLost(n *Node) {
-	if err := c.Files.PowerOff(n.Name); err != nil && !c.closing() {
-		c.problem(fmt.Errorf("%s goes off: %w", n.Name, err))
-	}
-}
-
-// shutDown stops the cluster file system of a node that was shut down. It signs off, as
-// when systemd stops it.
-func (c *Cluster) shutDown(n *Node) {
-	err := c.Files.StopCorosync(n.Name)
-	if c.Files.Node(n.Name).State() == cfsemu.StateRunning {
-		err = errors.Join(err, c.Files.Stop(n.Name))
-	}
-	if err != nil && !c.closing() {
-		c.problem(fmt.Errorf("%s shuts down: %w", n.Name, err))
-	}
-}
-
 // Cut disconnects a node from the others, both in the cluster file system and at the
 // network switch.
 func (c *Cluster) Cut(name string) error {
-	return errors.Join(c.Files.Partition(name), c.Node(name).Link(false))
+	return errors.Join(c.fs.cut(c.Node(name)), c.Node(name).Link(false))
 }
 
 // Mend reverses Cut.
 func (c *Cluster) Mend(name string) error {
-	return errors.Join(c.Node(name).Link(true), c.Files.Heal(name))
+	return errors.Join(c.Node(name).Link(true), c.fs.mend(c.Node(name)))
 }
 
 func (c *Cluster) closing() bool { return c.down.Load() }
@@ -245,16 +180,7 @@ func (c *Cluster) Close() error {
 	for _, n := range c.nodes {
 		problems = append(problems, n.remove())
 	}
-	if c.ipc != nil {
-		problems = append(problems, c.ipc.Close())
-	}
-	if c.mounts != nil {
-		problems = append(problems, c.mounts.Close())
-	}
-	if err := unix.Unmount(c.path("pve"), unix.MNT_DETACH); err != nil && !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOENT) {
-		problems = append(problems, err)
-	}
-	problems = append(problems, ip("link del "+c.bridge()), os.RemoveAll(c.dir))
+	problems = append(problems, c.fs.close(), ip("link del "+c.bridge()), os.RemoveAll(c.dir))
 	return errors.Join(problems...)
 }
 
@@ -262,7 +188,7 @@ func (c *Cluster) Close() error {
 func (c *Cluster) Eventually(ask func() (bool, error)) error {
 	var err error
 	limit := c.lab.Patience()
-	for deadline := time.Now().Add(limit); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(limit); ; time.Sleep(c.fs.pause()) {
 		var ok bool
 		if ok, err = ask(); ok && err == nil {
 			return nil

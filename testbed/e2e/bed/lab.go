@@ -19,6 +19,7 @@ type Lab struct {
 	Target    string             // make target that sets the variables
 	Variables []string           // other required environment variables
 	Furnish   func(*Layer) error // adds the software under test to a machine
+	AtOnce    int                // so many clusters may run side by side even on a busy machine
 
 	run      string // see isolate
 	dir      string // for all clusters
@@ -87,7 +88,7 @@ func (l *Lab) prepare() (err error) {
 	if l.dir, err = enter(l.run); err != nil {
 		return err
 	}
-	l.capacity, l.lateness, l.open = newCapacity(), newLateness(), map[*Cluster]bool{}
+	l.capacity, l.lateness, l.open = newCapacity(l.AtOnce), newLateness(), map[*Cluster]bool{}
 	layer, err := NewLayer(l.layer())
 	if err != nil {
 		return err
@@ -106,8 +107,12 @@ func (l *Lab) root(name string) string { return filepath.Join(os.Getenv(rootVari
 // Boot creates the cluster of a test and boots its nodes, as soon as the machine has
 // room for another one. The caller must close it.
 func (l *Lab) Boot(test string, nodes []string, log func(format string, args ...any)) (*Cluster, error) {
+	return l.boot(test, nodes, &emulated{}, log)
+}
+
+func (l *Lab) boot(test string, nodes []string, fs fileSystem, log func(format string, args ...any)) (*Cluster, error) {
 	l.capacity.enter()
-	c, err := l.newCluster(strings.ReplaceAll(test, "/", "-"), nodes, log)
+	c, err := l.newCluster(strings.ReplaceAll(test, "/", "-"), nodes, fs, log)
 	if err != nil {
 		l.capacity.booted(0)
 		return nil, errors.Join(err, c.Close())

@@ -22,11 +22,6 @@ import (
 // reboot.
 const rebootStatus = 133
 
-// pveInside is the path of the mounts of all nodes inside a node. /etc/pve is a link to
-// the node's own mount, because a later mount appears inside a mounted folder but not
-// on top of it.
-const pveInside = "/srv/pve"
-
 // cutTimeout limits how long the kernel may take to end all processes.
 const cutTimeout = 5 * time.Minute
 
@@ -91,12 +86,6 @@ func (n *Node) prepare() error {
 			return err
 		}
 	}
-	if err := os.Symlink(filepath.Join(pveInside, n.Name), n.path("root", "etc/pve")); err != nil {
-		return err
-	}
-	if err := n.openDatabase(); err != nil {
-		return err
-	}
 	if err := n.cluster.plug(n.scope(), n.link(), n.Address()); err != nil {
 		return err
 	}
@@ -120,24 +109,6 @@ func (c *Cluster) plug(ns, link, address string) error {
 		}
 	}
 	return nil
-}
-
-// writeDatabase writes to the database log on the node's disk, as pmxcfs does for every
-// change.
-func (n *Node) writeDatabase() {
-	if _, err := n.database.WriteAt([]byte{0}, 0); err != nil && !n.cluster.closing() {
-		n.cluster.problem(fmt.Errorf("database of %s: %w", n.Name, err))
-	}
-}
-
-// openDatabase creates the database log of pmxcfs.
-func (n *Node) openDatabase() (err error) {
-	dir := n.Disk("var/lib/pve-cluster")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	n.database, err = os.Create(filepath.Join(dir, "config.db-wal"))
-	return err
 }
 
 // Address returns the address of the node in the network of its cluster.
@@ -199,15 +170,15 @@ func (n *Node) start() (*machine, error) {
 	tools := n.cluster.lab.root("nspawn")
 	args := []string{
 		"-q", "-D", n.path("root"), "-M", n.scope(), "--hostname=" + n.Name, "-b", "--register=no", "--keep-unit",
-		"--bind=/dev/shm", "--bind=" + n.path("board") + ":" + boardInside, "--bind=" + n.cluster.path("shared") + ":" + sharedInside,
-		"--bind=" + n.cluster.path("pve") + ":" + pveInside,
+		"--bind=" + n.path("board") + ":" + boardInside, "--bind=" + n.cluster.path("shared") + ":" + sharedInside,
 		"--capability=CAP_IPC_LOCK,CAP_SYS_NICE,CAP_SYS_PTRACE", "--network-namespace-path=/run/netns/" + n.scope(), "--console=pipe",
 	}
+	args = append(args, n.cluster.fs.options()...)
 	command := exec.Command("sh", append([]string{"-c", enter + `exec "$0" "$@"`, filepath.Join(tools, "usr", "bin", "systemd-nspawn")}, args...)...)
 	command.Env = append(os.Environ(), "UNIFIED_CGROUP_HIERARCHY=1",
 		fmt.Sprintf("LD_LIBRARY_PATH=%[1]s/usr/lib/x86_64-linux-gnu/systemd:%[1]s/usr/lib/aarch64-linux-gnu/systemd", tools))
 	command.Stdout, command.Stderr = log, log
-	if err := command.Start(); err != nil {
+	if err := n.cluster.fs.start(n, command); err != nil {
 		return nil, err
 	}
 	return &machine{command: command, over: make(chan struct{})}, nil
@@ -219,9 +190,9 @@ func (n *Node) follow(m *machine) {
 	m.status = m.command.ProcessState.ExitCode()
 	n.ended.Store(m.command.ProcessState)
 	if m.status == 0 || m.status == rebootStatus {
-		n.cluster.shutDown(n)
+		n.cluster.fs.shutDown(n)
 	} else {
-		n.cluster.powerLost(n)
+		n.cluster.fs.powerLost(n)
 	}
 	n.mu.Lock()
 	if n.machine == m {
@@ -316,7 +287,7 @@ func (n *Node) PowerCut() {
 	}
 	_ = n.freeze(false) // after Hang, systemd-nspawn has to see the end; without it, there is nothing to thaw
 	if n.current() == m {
-		n.cluster.powerLost(n)
+		n.cluster.fs.powerLost(n)
 	}
 	select {
 	case <-m.over:
@@ -339,7 +310,7 @@ func (n *Node) PowerCut() {
 // Cluster.Mend lets it join after its next boot.
 func (n *Node) Hang() error {
 	n.board.disarm(true)
-	return errors.Join(n.freeze(true), n.cluster.Files.Partition(n.Name))
+	return errors.Join(n.freeze(true), n.cluster.fs.cut(n))
 }
 
 func (n *Node) freeze(frozen bool) error {

@@ -93,17 +93,10 @@ func (n *Node) powerText() string {
 
 // statusFiles returns the files as this node sees them.
 func (n *Node) statusFiles() string {
-	files := n.cluster.Files.Node(n.Name)
 	var b strings.Builder
-	fmt.Fprintf(&b, "pmxcfs is %s, quorate: %t, online: %v\n", files.State(), files.Quorate(), files.Online())
+	b.WriteString(n.cluster.fs.describe(n))
 	for _, name := range []string{"ha/manager_status", "nodes/" + n.Name + "/lrm_status", "ha/crm_commands"} {
-		fmt.Fprintf(&b, "%s: %s\n", name, orError(files.Read(name)))
-	}
-	locks, _ := files.List("priv/lock") // the lines above have the error
-	for _, name := range locks {
-		if attr, err := files.Stat("priv/lock/" + name); err == nil {
-			fmt.Fprintf(&b, "priv/lock/%s: refreshed at %s\n", name, attr.Mtime.Format(time.TimeOnly))
-		}
+		fmt.Fprintf(&b, "%s: %s\n", name, orError(n.Files().Read(name)))
 	}
 	orders, _ := filepath.Glob(fmt.Sprintf("/proc/%d/root/run/pve-ha-lrm/orders/*", n.Leader())) // the pattern is valid
 	for _, name := range orders {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# root.sh DIR SUITE: creates the base of every node: DIR/root, a small Debian of
-# that suite with systemd, and DIR/nspawn, the program that boots it as a container.
-# Needs mmdebstrap, apt-get and dpkg.
+# root.sh DIR SUITE [PACKAGE]: creates the base of every node: DIR/root, a small Debian of
+# that suite with systemd and that package, and DIR/nspawn, the program that boots it as a
+# container. Needs mmdebstrap, apt-get and dpkg.
 set -euo pipefail
 dir=$1 suite=$2
 mkdir -p "$dir"
@@ -20,7 +20,7 @@ fi
 
 agents=fence-agents-ipmilan
 [ "$suite" != bookworm ] || agents=fence-agents # all in one package
-packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,ipmitool,$agents
+packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,ipmitool,$agents${3:+,$3}
 
 if [ ! -d root ] || ! grep -qsxF "$packages" root.packages; then
     rm -rf root root.part

@@ -1,0 +1,134 @@
+package bed
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Real describes a cluster whose nodes run corosync and pmxcfs themselves. Its lab needs
+// a root with the package corosync, and [Layer.Pmxcfs].
+type Real struct {
+	Nodes []string
+	Totem []string          // more lines for that section of corosync.conf
+	Disk  map[string]string // more files on every node
+	// Double gives every node a watchdog that takes twice the time that it reports.
+	Double bool
+}
+
+// BootReal is [Lab.Boot] for such a cluster. It waits until pmxcfs can be written.
+func (l *Lab) BootReal(test string, setup Real, log func(format string, args ...any)) (*Cluster, error) {
+	c, err := l.boot(test, setup.Nodes, &realFS{setup: setup}, log)
+	if err != nil {
+		return nil, err
+	}
+	// On a real node pvecm updatecerts makes these: PVE/Cluster/Setup.pm, gen_local_dirs.
+	for _, n := range c.nodes {
+		err := c.Eventually(func() (bool, error) {
+			if !n.Files().Quorate() {
+				return false, fmt.Errorf("%s has no quorum", n.Name)
+			}
+			_, err := n.Run("sh", "-c", "cd /etc/pve && mkdir -p priv/lock ha nodes/$0/qemu-server nodes/$0/lxc", n.Name)
+			return true, err
+		})
+		if err != nil {
+			log("%s", c.Report())
+			return nil, errors.Join(err, c.Close())
+		}
+	}
+	return c, nil
+}
+
+// realFS is the real pmxcfs. It needs no news of its nodes, because it runs inside them.
+type realFS struct{ setup Real }
+
+func (r *realFS) create(c *Cluster) error {
+	var problems []error
+	for _, n := range c.nodes {
+		disk := &Layer{dir: n.Disk("")}
+		problems = append(problems,
+			disk.Write("etc/corosync/corosync.conf", corosyncConf(c, r.setup.Totem), 0o644),
+			disk.Write("etc/corosync/authkey", strings.Repeat(c.tag, 256), 0o400),
+		)
+		for name, text := range r.setup.Disk {
+			problems = append(problems, disk.Write(name, text, 0o644))
+		}
+		if r.setup.Double {
+			problems = append(problems, n.board.countDouble())
+		}
+	}
+	return errors.Join(problems...)
+}
+
+func (r *realFS) options() []string {
+	// With CAP_IPC_LOCK each corosync would lock all the buffers that it may ever need.
+	return []string{"--bind=/dev/fuse", "--capability=CAP_NET_ADMIN", "--drop-capability=CAP_IPC_LOCK"}
+}
+
+// start gives the node a boot clock of its own. The daemons wake at its whole seconds,
+// and on real machines those do not coincide.
+func (r *realFS) start(n *Node, container *exec.Cmd) error {
+	offset := time.Second * time.Duration(n.index-1) / time.Duration(len(n.cluster.nodes))
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // for good: the thread ends with this goroutine
+		err := unix.Unshare(unix.CLONE_NEWTIME)
+		if err == nil {
+			err = os.WriteFile(fmt.Sprintf("/proc/%d/timens_offsets", unix.Gettid()), fmt.Appendf(nil, "boottime 0 %d\n", offset), 0)
+		}
+		if err != nil {
+			started <- fmt.Errorf("time namespace: %w", err)
+			return
+		}
+		started <- container.Start()
+	}()
+	return <-started
+}
+
+func (r *realFS) powerOn(*Node) error { return nil }
+func (r *realFS) powerLost(*Node)     {}
+func (r *realFS) shutDown(*Node)      {}
+func (r *realFS) cut(*Node) error     { return nil }
+func (r *realFS) mend(*Node) error    { return nil }
+func (r *realFS) close() error        { return nil }
+
+func (r *realFS) pause() time.Duration { return 250 * time.Millisecond }
+
+func (r *realFS) files(n *Node) Files { return mounted(n.Mount()) }
+
+func (r *realFS) describe(n *Node) string {
+	out, err := n.Run("sh", "-c", "cat /etc/pve/.members; ls -l --full-time /etc/pve/priv/lock")
+	return orError([]byte(out), err) + "\n"
+}
+
+// Mount returns the path, outside the node, of the /etc/pve of a real pmxcfs. It is valid
+// until the power goes off.
+func (n *Node) Mount() string { return fmt.Sprintf("/proc/%d/root/etc/pve", n.Leader()) }
+
+// mounted is the folder of a real pmxcfs.
+type mounted string
+
+// Quorate asks as PVE/Cluster.pm does in check_cfs_quorum.
+func (m mounted) Quorate() bool {
+	info, err := os.Lstat(filepath.Join(string(m), "local"))
+	return err == nil && info.Mode()&0o200 != 0
+}
+
+func (m mounted) Read(name string) ([]byte, error) {
+	return os.ReadFile(filepath.Join(string(m), name))
+}
+
+func (m mounted) Write(name string, data []byte) error {
+	path := filepath.Join(string(m), name)
+	if err := os.WriteFile(path+".tmp", data, 0o640); err != nil {
+		return err
+	}
+	return os.Rename(path+".tmp", path)
+}

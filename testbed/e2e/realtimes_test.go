@@ -1,0 +1,81 @@
+//go:build e2e && real
+
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/testbed/e2e/bed"
+)
+
+// These tests give the figures of docs/measurements.md. They are no benchmarks, because
+// those cannot run side by side. make real runs them only if they are named.
+
+// settings are the ways to set up three nodes.
+var settings = map[string]func(*testing.T) *cluster{
+	"defaults": func(t *testing.T) *cluster { return newReal(t, bed.Real{Nodes: names}) },
+	"fast":     func(t *testing.T) *cluster { return newReal(t, bed.Real{Nodes: names, Disk: fastProfile}) },
+	"fast, short token": func(t *testing.T) *cluster {
+		return newReal(t, bed.Real{Nodes: names, Disk: fastProfile, Totem: shortToken})
+	},
+	"device": func(t *testing.T) *cluster { return newRealFenced(t).cluster },
+}
+
+// TestTimeToFailOver measures from a failure until the last guest of the node runs
+// elsewhere. A device has to switch only if the node still has power.
+func TestTimeToFailOver(t *testing.T) {
+	t.Parallel()
+	measure := func(t *testing.T, setting string, master, powered bool, turn int) {
+		c := settings[setting](t)
+		node := c.pick(master, turn)
+		guests, failed := c.guestsOn(node), time.Now()
+		if powered {
+			require.NoError(t, c.Node(node).Drop(bed.Everything, failed))
+		} else {
+			c.Node(node).PowerCut()
+		}
+		_, last := c.restarted(guests, node, failed)
+		c.measured("%.1f s", last.Sub(failed).Seconds())
+		c.spared(failed, node)
+	}
+	for role, master := range roles {
+		for turn := range 3 {
+			run := func(name, setting string, powered bool) {
+				t.Run(name+"/"+role, func(t *testing.T) {
+					t.Parallel()
+					measure(t, setting, master, powered, turn)
+				})
+			}
+			for setting := range settings {
+				run(setting, setting, false)
+			}
+			run("device that switches", "device", true)
+		}
+	}
+}
+
+// TestTimeSurvived cuts a node off for longer and longer, until it no longer survives.
+func TestTimeSurvived(t *testing.T) {
+	t.Parallel()
+	for setting, lengths := range map[string][]int{
+		"defaults":          {45, 55, 60, 65, 70},
+		"fast":              {10, 13, 16, 19, 22, 25},
+		"fast, short token": {3, 5, 7, 9, 11, 13},
+		"device":            {9, 12, 15, 18, 21, 24},
+	} {
+		for role, master := range roles {
+			t.Run(setting+"/"+role, func(t *testing.T) {
+				t.Parallel()
+				c := settings[setting](t)
+				for turn, seconds := range lengths {
+					if !c.outage(c.pick(master, turn), time.Duration(seconds)*time.Second) {
+						break
+					}
+				}
+			})
+		}
+	}
+}
