@@ -234,7 +234,9 @@ func (c *CRM) enter(state ha.CRMState) {
 	}
 	c.logState(state)
 	c.manager = nil
-	c.prover.haltDevices() // what they confirm counts only for the role that began it
+	// What devices confirm counts only for the role that began it, and for the master that
+	// this round's takeover makes.
+	c.prover.haltDevices(c.takeover.master)
 	if state != ha.CRMMaster {
 		return
 	}

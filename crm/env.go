@@ -114,7 +114,7 @@ type Locks interface {
 // death, and must have refreshed a lock of its own since. A lock is broken only if it still
 // has the given stamp.
 type EarlyLocks interface {
-	fence.Locks
+	fence.Witness
 	// BreakAgentLock takes the agent lock of a node. Only the master may call it.
 	BreakAgentLock(node string, stamp ha.Epoch) bool
 	// BreakManagerLock takes the manager lock. Only the holder of the takeover lock may

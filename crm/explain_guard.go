@@ -8,7 +8,7 @@ import (
 
 // explainGuard corrects the explanation of a service that is not guarded.
 func (x *explainer) explainGuard(e *Explanation) {
-	if x.status.Proofs == nil || x.Guarded {
+	if x.status.Proofs == nil || x.Guarded && !x.status.WaitsForProof(x.sid) {
 		return
 	}
 	e.Unguarded = true

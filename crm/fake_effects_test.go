@@ -165,10 +165,11 @@ func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
 
 // Promises and fence devices need a whole cluster. They are tested in testbed/storm.
 
-func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)                  { return ha.Timeouts{}, false }
-func (*fake) Fencing() (fence.Config, error)                          { return fence.Config{}, nil }
-func (*fake) AgentLockStamp(string) (stamp, seen ha.Epoch, err error) { return 0, 0, nil }
-func (*fake) ManagerLockStamp() (stamp, seen ha.Epoch, err error)     { return 0, 0, nil }
+func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)        { return ha.Timeouts{}, false }
+func (*fake) Fencing() (fence.Config, error)                { return fence.Config{}, nil }
+func (*fake) AgentLockStamp(string) (ha.Epoch, error)       { return 0, nil }
+func (*fake) ManagerLockStamp() (ha.Epoch, error)           { return 0, nil }
+func (*fake) MembersVersion() (fence.MembersVersion, error) { return fence.MembersVersion{}, nil }
 
 func (*fake) BreakManagerLock(ha.Epoch) bool  { panic("no proof") }
 func (*fake) TakeoverLock() bool              { panic("no proof") }

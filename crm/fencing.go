@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"pveha/crm/fence"
 	"pveha/internal/ha"
 )
 
@@ -103,10 +104,10 @@ func (r *round) takeAgentLock(node string) bool {
 }
 
 // minAway is for how long a node must have been away before its free lock proves that
-// it is dead, in seconds. The watchdog of a node that is cut off resets it up to 92
-// seconds after the last refresh of its lock. The lock lives for 120 seconds, so this
-// costs no time. But pmxcfs measures those by the wall clock of one node, and when that
-// clock is set forward the lock is free too early.
+// it is dead, in seconds, unless it promises more. The watchdog of a node that is cut off
+// resets it up to 92 seconds after the last refresh of its lock. The lock lives for 120
+// seconds, so this costs no time. But pmxcfs measures those by the wall clock of one node,
+// and when that clock is set forward the lock is free too early.
 const minAway = 100
 
 // minFencing is the same for a node that came back while it was to be fenced, counted
@@ -121,5 +122,6 @@ func (r *round) mayBeDead(node string) bool {
 	if !known {
 		since = r.fencing.masterSince
 	}
-	return !r.native() || r.nodes.Away(node) >= minAway || r.env.Monotonic()-since >= minFencing
+	away := max(minAway, r.lrm(node).promise.Promise()+fence.Margin)
+	return !r.native() || r.nodes.Away(node) >= away || r.env.Monotonic()-since >= minFencing
 }

@@ -15,13 +15,13 @@ const SilentAfter = 60
 
 // lrm is what the master knows of an LRM from its status file.
 type lrm struct {
-	known      bool       // its status could be read at least once
-	written    ha.Epoch   // time stamp of the status, by the wall clock of its node
-	changedAt  ha.Epoch   // when the time stamp changed last, by our own clock
-	readAt     ha.Epoch   // when the status was read last: a round may take longer than SilentAfter
-	promise    ha.Epoch   // in the status, see [ha.LRMStatus]
-	mode       ha.LRMMode // as read last, "" for never
-	unreadable bool       // its status could not be read the last time
+	known      bool        // its status could be read at least once
+	written    ha.Epoch    // time stamp of the status, by the wall clock of its node
+	changedAt  ha.Epoch    // when the time stamp changed last, by our own clock
+	readAt     ha.Epoch    // when the status was read last: a round may take longer than SilentAfter
+	promise    ha.Timeouts // in the status, see [ha.LRMStatus]
+	mode       ha.LRMMode  // as read last, "" for never
+	unreadable bool        // its status could not be read the last time
 }
 
 // lrm returns what is known of the LRM of a node.
@@ -84,14 +84,14 @@ func (r *round) readLRM(node string) (*ha.LRMStatus, error) {
 	if err == nil {
 		delete(r.logged.problems, subject)
 		r.lrm(node).update(status.Timestamp, r.env)
-		r.lrm(node).promise = status.Promise
+		r.lrm(node).promise = status.Promised()
 		return status, nil
 	}
 	var damaged *ha.StatusError
 	if !r.native() || !errors.As(err, &damaged) {
 		return nil, err
 	}
-	r.lrm(node).unreadable, r.lrm(node).promise = true, 0
+	r.lrm(node).unreadable, r.lrm(node).promise = true, ha.Timeouts{}
 	advice := "restart its LRM, or remove the file if the node is gone"
 	if node == "" || strings.Contains(node, "/") {
 		advice = "it is no name of a node, and is forgotten after an hour"

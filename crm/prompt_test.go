@@ -36,6 +36,7 @@ func following(t *testing.T, stack ha.Stack) (*fake, *CRM) {
 func die(t *testing.T, f *fake, c *CRM, after ha.Epoch) {
 	t.Helper()
 	f.members["node2"], f.members["node3"] = false, false
+	f.members["node4"], f.members["node5"] = true, true // the majority
 	died := f.now
 	f.managerLock = func() bool { return f.now >= died+after }
 	f.agentLock = f.lockOfTheDead(died + after + 5)

@@ -77,9 +77,10 @@ func (r *round) switchOff(h holder) fence.Outcome {
 	return p.devices.Off(h.node)
 }
 
-// breakAgentLock takes the lock of a dead node before it expires.
+// breakAgentLock takes the lock of a dead node before it expires, unless the node may have come
+// back before the announcement.
 func (r *round) breakAgentLock(h holder, proof fence.Proof) bool {
-	if !r.announceFence() || !r.env.BreakAgentLock(h.node, h.lock.Stamp) {
+	if !r.announceFence() || !r.prover.watch.StillCalm() || !r.env.BreakAgentLock(h.node, h.lock.Stamp) {
 		return false
 	}
 	r.logNode(ha.LevelInfo, h.node, fmt.Sprintf("fencing: took the lock of node '%s' before it expired (proof: %s)", h.node, proof))

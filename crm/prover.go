@@ -15,6 +15,8 @@ import (
 type prover struct {
 	env      Env
 	config   fence.Config
+	hangSeen ha.Epoch // when corosync.conf last had config.RecentHang
+	doubt    string   // why no lock is proof, as the log says already
 	watch    *fence.Watch
 	devices  *fence.Switch
 	brakes   map[string]string // by node: why its devices are not used, as the log says already
@@ -34,14 +36,19 @@ func (p *prover) observe(members map[string]nodestate.Member) (changed bool) {
 			p.devices.Halt(node)
 		}
 	}
+	p.devices.ForgetInquiries(func(node string) bool { return !members[node].Online })
 	maps.DeleteFunc(p.brakes, func(node, _ string) bool { return members[node].Online })
 	return changed
 }
 
-func (p *prover) haltDevices() {
+// haltDevices stops the work of all devices, but for one node if it is named.
+func (p *prover) haltDevices(except string) {
 	for _, node := range p.devices.Nodes() {
-		p.devices.Halt(node)
+		if node != except {
+			p.devices.Halt(node)
+		}
 	}
+	p.devices.ForgetInquiries(func(node string) bool { return node == except })
 }
 
 // reached reports whether a time has come. If not, it asks for a round then.
@@ -77,18 +84,34 @@ type holder struct {
 
 // promiseRanOut reports whether the holder is dead by its own promise.
 func (p *prover) promiseRanOut(h holder) bool {
-	return h.lostWith && h.plan.Silence > 0 && p.reached(h.lock.Since+h.plan.Silence)
+	if !h.lostWith || h.plan.Silence == 0 || p.config.Doubt(p.watch.Members()) != "" {
+		return false
+	}
+	from, until := p.watch.Calm()
+	if until-from < h.plan.Silence {
+		p.wakeAt(max(from+h.plan.Silence, p.env.Monotonic()+1))
+		return false
+	}
+	return true
 }
 
-// devicesSoon reports whether the holder has devices, and their delay is not over yet.
-func (p *prover) devicesSoon(h holder) bool {
+// mayAsk reports whether the devices of the holder are asked for its state before their delay
+// is over.
+func (p *prover) mayAsk(h holder, records map[string]ha.FenceRecord) bool {
+	return h.plan.OffSuffices && h.lostWith && h.active && p.config.Brake(h.node, p.watch, records) == ""
+}
+
+// devicesSoon reports whether the holder has devices, and their delay is not over yet. A node
+// that is off already has none.
+func (p *prover) devicesSoon(h holder, records map[string]ha.FenceRecord) bool {
 	since, absent := p.watch.Absent(h.node)
-	return len(h.plan.Levels) > 0 && absent && !p.reached(since+p.config.DeviceDelay(h.lostWith && h.active))
+	return len(h.plan.Levels) > 0 && absent && !p.reached(since+p.config.DeviceDelay(h.lostWith && h.active, p.watch.Members())) &&
+		(!p.mayAsk(h, records) || !p.devices.FindsOff(h.node, p.config))
 }
 
 // devicesDue reports whether the holder is to be switched off now.
 func (p *prover) devicesDue(h holder, records map[string]ha.FenceRecord) bool {
-	if _, absent := p.watch.Absent(h.node); len(h.plan.Levels) == 0 || !absent || p.devicesSoon(h) {
+	if _, absent := p.watch.Absent(h.node); len(h.plan.Levels) == 0 || !absent || p.devicesSoon(h, records) {
 		return false
 	}
 	brake := p.config.Brake(h.node, p.watch, records)
@@ -106,8 +129,18 @@ func (c *CRM) readFencing() {
 		return
 	}
 	if config, err := c.env.Fencing(); err == nil {
-		c.prover.config = config
+		c.prover.configure(config)
 	}
+}
+
+// configure applies a configuration. A lost node may have the timeouts for an earlier
+// corosync.conf, so the longest hang is kept for as long as a lock lives.
+func (p *prover) configure(config fence.Config) {
+	config.RecentHang = p.config.RecentHang
+	if hang, now := config.Corosync.Hang(0), p.env.Monotonic(); hang >= config.RecentHang || now-p.hangSeen > ha.LockLifetime {
+		config.RecentHang, p.hangSeen = hang, now
+	}
+	p.config = config
 }
 
 // tendDevices comes last in a round. It switches on the nodes that need not be off any

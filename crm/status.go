@@ -27,7 +27,7 @@ func (r *round) writeStatus() error {
 	}
 	r.status.NodeStatus = r.nodes.Statuses()
 	r.status.ServiceStatus = r.services
-	r.status.Promise = r.promise()
+	r.status.Promise, r.status.Watchdog = r.promise()
 	r.updateRecords()
 	r.status.Timestamp, r.status.Imbalance = 0, nil // they are no reason to write
 	text := r.status.Encode()

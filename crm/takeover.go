@@ -23,7 +23,7 @@ func (c *CRM) replaceLostMaster() {
 		return
 	}
 	p := c.prover
-	h, proof := c.lostMaster()
+	h, proof, _ := c.lostMaster()
 	if proof == "" {
 		return
 	}
@@ -33,11 +33,15 @@ func (c *CRM) replaceLostMaster() {
 	}
 	c.takeover.locked = true
 	c.look() // the last holder of that lock may have replaced the master
-	if again, same := c.lostMaster(); same != proof || again.node != h.node || again.lock.Stamp != h.lock.Stamp {
+	again, same, records := c.lostMaster()
+	if same != proof || again.node != h.node || again.lock.Stamp != h.lock.Stamp {
 		return
 	}
 	c.takeover.master = h.node
 	if proof == fence.ByDevice {
+		if !p.devicesDue(h, records) {
+			return
+		}
 		if !p.devices.Begun(h.node) {
 			p.devices.Begin(h.node, p.config, !h.active)
 		}
@@ -45,7 +49,7 @@ func (c *CRM) replaceLostMaster() {
 			return
 		}
 	}
-	if c.mayBreakManagerLock(h.lock) && c.env.BreakManagerLock(h.lock.Stamp) {
+	if c.mayBreakManagerLock(h.lock) && p.watch.StillCalm() && c.env.BreakManagerLock(h.lock.Stamp) {
 		c.log(ha.LevelNotice, fmt.Sprintf("took the manager lock from lost master '%s' before it expired (proof: %s)", h.node, proof))
 	}
 }
@@ -76,27 +80,28 @@ func (c *CRM) mayBreakManagerLock(lock fence.Sighting) bool {
 	return now-begin <= maxViewAge && now+expiryMargin <= lock.Expires
 }
 
-// lostMaster returns the master if it was lost with its lock, and the proof that is due
-// now, or "".
-func (c *CRM) lostMaster() (holder, fence.Proof) {
+// lostMaster returns the master if it was lost with its lock, the proof to pursue now or "", and
+// the records of its status. Only the holder of the takeover lock may ask a device: each CRM that
+// finds the node off would switch it on again.
+func (c *CRM) lostMaster() (holder, fence.Proof, map[string]ha.FenceRecord) {
 	p := c.prover
 	status, err := c.env.ReadManagerStatus()
 	if err != nil {
-		return holder{}, ""
+		return holder{}, "", nil
 	}
-	h := holder{node: status.MasterNode, plan: p.config.Plan(status.MasterNode, status.Promise)}
+	h := holder{node: status.MasterNode, plan: p.config.Plan(status.MasterNode, status.Promised())}
 	switch h.lock, h.lostWith = p.watch.ManagerLock(status); {
 	case !h.lostWith:
-		return h, ""
+		return h, "", nil
 	case p.promiseRanOut(h):
-		return h, fence.ByPromise
+		return h, fence.ByPromise, nil
 	}
 	lrm, err := c.env.ReadLRMStatus(h.node)
 	h.active = err == nil && lrm.Mode == ha.ModeActive
-	if h.plan.OffSuffices && fence.MasterNeedsOff(status) && p.devicesDue(h, status.Fencing) {
-		return h, fence.ByDevice
+	if h.plan.OffSuffices && fence.MasterNeedsOff(status) && (p.mayAsk(h, status.Fencing) || p.devicesDue(h, status.Fencing)) {
+		return h, fence.ByDevice, status.Fencing
 	}
-	return h, ""
+	return h, "", nil
 }
 
 // endTakeover releases the takeover lock unless this round has used it. So a new master
@@ -109,25 +114,21 @@ func (c *CRM) endTakeover() {
 	c.takeover.master = ""
 }
 
-// promise returns what the status tells the slaves: this master is dead, or has stepped
-// down, so many seconds after the last refresh of its lock. Without a promise of its
-// watchdog that is the lifetime of the lock. It says even that if it uses promises or
-// devices, which tells it apart from a master of the Perl stack.
-func (r *round) promise() ha.Epoch {
-	switch {
-	case !r.native() || r.status.Disarm != nil: // a disarmed master closes its watchdog
-		return 0
-	case r.lock.Promise() != 0:
-		return r.lock.Promise()
-	case r.prover.config.Mode.UsesDevices():
-		return ha.LockLifetime
+// promise returns what the status tells the slaves: by these timeouts this master is dead, or has
+// stepped down. The key is set even without them if the master uses promises or devices, which
+// tells it apart from a master of the Perl stack.
+func (r *round) promise() (key ha.Epoch, own ha.Timeouts) {
+	if !r.native() || r.status.Disarm != nil { // a disarmed master closes its watchdog
+		return 0, own
+	}
+	own = r.lock.Promise()
+	if key = ha.PromiseKey(own); r.prover.config.Mode.UsesDevices() {
+		key = ha.LockLifetime
 	}
 	for _, l := range r.lrms {
-		if l.promise != 0 {
-			return ha.LockLifetime
-		}
+		key = max(key, ha.PromiseKey(l.promise))
 	}
-	return 0
+	return key, own
 }
 
 // withdrawPromise removes the promise from the status, and reports whether it is gone. The
@@ -141,7 +142,7 @@ func (c *CRM) withdrawPromise() bool {
 		return err == nil
 	}
 	status = status.Clone()
-	status.Promise = 0
+	status.Promise, status.Watchdog = 0, ha.Timeouts{}
 	return c.lock.Confirm() && c.env.WriteManagerStatus(status) == nil
 }
 

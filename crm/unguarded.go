@@ -22,7 +22,7 @@ const deviceRetryPause = 300
 // not, it takes the next step to get another proof.
 func (s *service) provable() bool {
 	switch {
-	case s.Guarded || !s.native():
+	case !s.native() || s.lockProves(s.ServiceStatus):
 		return true
 	case s.config.Node != s.Node: // the guest has left, or a person has moved it
 		s.fixLocation()
@@ -31,11 +31,31 @@ func (s *service) provable() bool {
 	switch s.proveOff(s.Node) {
 	case fence.Confirmed:
 		s.Guarded = true
+		return true
 	case fence.Failed:
 		s.unproven[s.sid] = true
 	case fence.Pending:
 	}
-	return s.Guarded
+	return false
+}
+
+// lockProves reports whether the lock of its node is proof for a service. It is not if that node
+// may have quorum. But a fencing that has begun had another proof, or a sound quorum.
+func (r *round) lockProves(s *ha.ServiceStatus) bool {
+	return s.Guarded && (r.prover.doubt == "" || s.State == ha.Fence || s.State == ha.Recovery)
+}
+
+// checkQuorum notes whether lost nodes may have quorum too, and logs a change.
+func (r *round) checkQuorum() {
+	switch doubt := r.prover.config.Doubt(r.members); {
+	case doubt == r.prover.doubt:
+	case doubt == "":
+		r.log(ha.LevelNotice, "", "fencing: locks and promises count as proof again")
+		r.prover.doubt = ""
+	default:
+		r.log(ha.LevelWarning, "", "fencing: no lock or promise is proof that a node is dead - %s", doubt)
+		r.prover.doubt = doubt
+	}
 }
 
 // proveOff takes the next step to prove that a node is off, once in a round.
@@ -47,7 +67,7 @@ func (r *round) proveOff(node string) fence.Outcome {
 	switch h := r.agentLockHolder(node); {
 	case r.confirmed(node):
 		outcome = fence.Confirmed
-	case r.prover.devicesSoon(h):
+	case r.prover.devicesSoon(h, r.status.Fencing):
 		outcome = fence.Pending
 	case r.env.Monotonic() < r.fencing.retryAt[node]:
 		outcome = fence.Failed
@@ -114,6 +134,7 @@ func (r *round) expireProofs() {
 	maps.DeleteFunc(r.status.Proofs.Confirmed, func(node string, c ha.Confirmation) bool { return !r.holds(node, c) })
 	maps.DeleteFunc(r.fencing.retryAt, func(node string, _ ha.Epoch) bool { return r.members[node].Online })
 	clear(r.fencing.switching)
+	r.checkQuorum()
 }
 
 // reportWaiting puts the services that wait for proof into the status. When the first of a node
@@ -124,7 +145,7 @@ func (r *round) reportWaiting() {
 	}
 	over := func(sid ha.SID) bool {
 		s := r.services[sid]
-		return s == nil || s.Guarded || r.members[s.Node].Online
+		return s == nil || r.lockProves(s) || r.members[s.Node].Online
 	}
 	waiting, told := slices.DeleteFunc(r.status.Proofs.Waiting, over), map[string]bool{}
 	for _, sid := range waiting {

@@ -10,7 +10,7 @@ import (
 // longer pause of the process, a node may have been away without notice.
 const maxSeenGap = 30
 
-// The time between two looks at members and locks while the CRM waits, in seconds. A proof
+// The time between two looks at the members while the CRM waits, in seconds. A proof
 // is late by up to as much.
 const (
 	lookInterval       = 2
@@ -54,7 +54,7 @@ func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
 func (c *CRM) forgetNodes() {
 	clear(c.seen)
 	c.prover.watch.Forget()
-	c.prover.haltDevices()
+	c.prover.haltDevices("")
 }
 
 // sleepUntil ends a round. It waits until a time, an event, or the moment at which a proof

@@ -10,6 +10,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
+	"pveha/crm/nodestate"
 	"pveha/hactl/cmdline"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -48,10 +49,11 @@ type fenceReport struct {
 // nodeFencing is one node in it.
 type nodeFencing struct {
 	fence.Estimate
-	Promise ha.Epoch        `json:"promise"` // seconds; 0: none
-	Devices []string        `json:"devices"` // by priority
-	Step    string          `json:"step,omitempty"`
-	Last    *ha.FenceRecord `json:"last,omitempty"`
+	Promise  ha.Epoch        `json:"promise"`            // seconds; 0: none
+	Timeouts string          `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
+	Devices  []string        `json:"devices"`            // by priority
+	Step     string          `json:"step,omitempty"`
+	Last     *ha.FenceRecord `json:"last,omitempty"`
 	// Unguarded are the services for which only a device or a person is proof. Waiting are those
 	// of them whose node is lost.
 	Unguarded []ha.SID         `json:"unguarded,omitempty"`
@@ -73,7 +75,7 @@ func fenceStatus(ctx context.Context, q *Query, p params) error {
 	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
 		return err
 	}
-	r := fenceReport{Mode: c.Mode, Nodes: []nodeFencing{}, Notes: s.fenceNotes(c)}
+	r := fenceReport{Mode: c.Mode, Nodes: []nodeFencing{}, Notes: append(s.fenceNotes(c), s.timeoutNotes(c)...)}
 	for _, node := range s.withWaiting(nodes) {
 		r.Nodes = append(r.Nodes, s.nodeFencing(c, node))
 	}
@@ -87,6 +89,9 @@ func fenceStatus(ctx context.Context, q *Query, p params) error {
 func (s *clusterState) nodeFencing(c fence.Config, node string) nodeFencing {
 	lrm := cmp.Or(s.lrm[node], &ha.LRMStatus{})
 	n := nodeFencing{Estimate: c.Estimate(node, s.manager, lrm), Promise: lrm.Promise, Devices: []string{}, Step: s.fenceStep(node)}
+	if t := lrm.Promised(); t != (ha.Timeouts{}) {
+		n.Promise, n.Timeouts = t.Promise(), t.String()
+	}
 	for _, level := range c.Levels(node) {
 		var parts []string
 		for _, command := range level.Commands {
@@ -122,6 +127,9 @@ func (s *clusterState) fenceNotes(c fence.Config) []string {
 	case len(s.nodes()) > 1 && !slices.ContainsFunc(s.nodes(), func(node string) bool { return node != s.manager.MasterNode && s.runsOurs(node) }):
 		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.manager.MasterNode))
 	}
+	if s.doubt != "" {
+		notes = append(notes, "recovery is "+s.doubtNote())
+	}
 	switch {
 	case c.Devices == nil:
 		notes = append(notes, "no device is used, because fence.cfg has errors: see 'ha-manager lint'")
@@ -129,6 +137,41 @@ func (s *clusterState) fenceNotes(c fence.Config) []string {
 		notes = append(notes, s.hardwareMasters(), "the seconds do not include the time that a fence agent takes")
 	case len(c.Devices.Devices) > 0:
 		notes = append(notes, "no device is used without 'fencing: hardware' or 'both' in datacenter.cfg")
+	}
+	return notes
+}
+
+// readDoubt finds out whether lost nodes may have quorum, as the master would.
+func (q *Query) readDoubt(ctx context.Context, s *clusterState) error {
+	data, err := q.read(ctx, pmxcfsio.CorosyncFile)
+	members := fence.Members{}
+	for node, state := range s.manager.NodeStatus {
+		members[node] = nodestate.Member{Online: state == ha.NodeOnline || state == ha.NodeMaintenance}
+	}
+	if s.manager.Proofs == nil || len(s.manager.Proofs.Waiting) == 0 {
+		clear(members) // the states may be old, or list deleted nodes
+	}
+	s.doubt = fence.Config{Corosync: hacfg.ParseCorosync(data)}.Doubt(members)
+	return err
+}
+
+// doubtNote says what follows if lost nodes may have quorum.
+func (s *clusterState) doubtNote() string {
+	if s.manager.Proofs == nil {
+		return "unsafe (" + s.doubt + ", and this master would run guests twice)"
+	}
+	return "only by a device or a person (" + s.doubt + ")"
+}
+
+// timeoutNotes says why nodes have longer timeouts than the fast profile begins with.
+func (s *clusterState) timeoutNotes(c fence.Config) (notes []string) {
+	hang := c.Corosync.Hang(0)
+	least := ha.LeastClientTimeout(hang)
+	if slices.ContainsFunc(s.nodes(), func(node string) bool {
+		t := s.lrm[node].Promised()
+		return t.Client == least && t.Grace < ha.DefaultGrace
+	}) {
+		notes = append(notes, fmt.Sprintf("the shortest client timeout is %d s: by corosync.conf, writes can hang for %.0f s", least, hang.Seconds()))
 	}
 	return notes
 }
@@ -146,7 +189,7 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 	for _, n := range r.Nodes {
 		row := cmdline.Row{
 			"node": n.Node, "promise": "none", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
-			"proof": string(n.Proof), "after": fmt.Sprintf("%d s", n.Seconds), "fallback": fmt.Sprintf("%d s", n.Fallback),
+			"proof": string(n.Proof), "after": secondsOrPerson(n.Seconds), "fallback": secondsOrPerson(n.Fallback),
 		}
 		if n.Promise != 0 {
 			row["promise"] = fmt.Sprintf("%d s", n.Promise)
@@ -175,12 +218,23 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 	return b.String()
 }
 
+// secondsOrPerson formats a time of an estimate.
+func secondsOrPerson(seconds ha.Epoch) string {
+	if seconds == 0 {
+		return "a person"
+	}
+	return fmt.Sprintf("%d s", seconds)
+}
+
 // fenceLines returns the lines of "status" about fence devices and nodes being fenced. A
 // cluster that fences as the Perl stack does has none, and so the same output.
 func (s *clusterState) fenceLines() (lines []statusLine) {
 	devices := s.settings != nil && s.settings.Fencing.UsesDevices()
 	if devices {
 		lines = append(lines, statusLine{"fence", fmt.Sprintf("mode %s (%s)", s.settings.Fencing, s.hardwareMasters())})
+	}
+	if s.doubt != "" {
+		lines = append(lines, statusLine{"fence", s.doubtNote()})
 	}
 	for _, node := range s.withWaiting(s.nodes()) {
 		if step := s.fenceStep(node); step != "" && (devices || s.manager.Promise != 0 || s.waitStep(node) != "") {

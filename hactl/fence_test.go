@@ -29,13 +29,16 @@ connect pdu:1 node=node2 plug=on
 connect pdu:2 node=node2 plug=off
 `
 	m.Files["ha/manager_status"] = string((&ha.ManagerStatus{
-		MasterNode: "node1", Timestamp: now, Promise: 92,
-		NodeStatus:    map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeFence, "node3": ha.NodeOnline},
-		ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Started, Node: "node1"}, "vm:101": {State: ha.Fence, Node: "node2"}},
-		Fencing:       map[string]ha.FenceRecord{"node2": {By: "node1", Device: "pdu", Step: ha.FenceConfirming, Time: now, Error: "no answer"}},
+		MasterNode: "node1", Timestamp: now, Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts, Proofs: &ha.Proofs{},
+		NodeStatus: map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeFence, "node3": ha.NodeOnline},
+		ServiceStatus: map[ha.SID]*ha.ServiceStatus{
+			"vm:100": {State: ha.Started, Node: "node1", Guarded: true}, "vm:101": {State: ha.Fence, Node: "node2", Guarded: true},
+		},
+		Fencing: map[string]ha.FenceRecord{"node2": {By: "node1", Device: "pdu", Step: ha.FenceConfirming, Time: now, Error: "no answer"}},
 	}).Encode())
-	for node, promise := range map[string]ha.Epoch{"node1": 92, "node2": 25, "node3": 0} {
-		status := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Promise: promise, HardwareFencing: promise > 0}
+	for node, promise := range map[string]ha.Timeouts{"node1": ha.DefaultTimeouts, "node2": {Client: 26, Device: 5}, "node3": {}} {
+		status := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Promise: ha.PromiseKey(promise), Watchdog: promise}
+		status.HardwareFencing = status.Promise > 0
 		m.Files["nodes/"+node+"/lrm_status"] = string(status.Encode())
 	}
 	return m
@@ -76,7 +79,14 @@ connect c node=node2 plug=1
 		"but there is no device":  func(m *Memory) { delete(m.Files, "ha/fence.cfg") },
 		"set 'fencing: hardware'": func(m *Memory) { delete(m.Files, "datacenter.cfg") },
 		"not a minority":          func(m *Memory) { m.NodeNames = m.NodeNames[:2] },
-		"writes hang for 12 s":    func(m *Memory) { m.NodeNames = append(m.NodeNames, "node4", "node5", "node6") },
+		"even a client timeout of 60 s is too short: writes can hang for 50 s": func(m *Memory) {
+			m.Files["corosync.conf"] = "totem {\n token: 9350\n}\n"
+		},
+		"and 40 s apply: writes can hang for 32 s": func(m *Memory) {
+			m.Files["corosync.conf"] = "totem {\n token: 5250\n}\n"
+			m.Watchdog[wdconfig.ClientTimeout] = "30"
+		},
+		"with a delay of 10 s a healthy node can be switched off": func(m *Memory) { m.Files["ha/fence-options.cfg"] = "delay: 10\n" },
 	} {
 		m := fencedLab(t)
 		m.Watchdog = wdconfig.Settings{wdconfig.Profile: "fast"}
@@ -92,4 +102,20 @@ func TestFenceStatusSaysThatOnlyAPerlMasterCanFollow(t *testing.T) {
 	require.NotContains(t, m.call("fence", "status").stdout, note)
 	m.Files["nodes/node2/lrm_status"] = m.Files["nodes/node3/lrm_status"]
 	require.Contains(t, m.call("fence", "status").stdout, note)
+}
+
+func TestTwoQuorumsAreNamedEverywhere(t *testing.T) {
+	for _, setting := range []string{"two_node: 1", "expected_votes: 1"} {
+		m := fencedLab(t)
+		m.Files["ha/resources.cfg"] = "vm: 100\n"
+		m.Files["corosync.conf"] = "nodelist {\n node {\n name: node1\n }\n node {\n name: node2\n }\n}\nquorum {\n " + setting + "\n}\n"
+		require.Contains(t, m.call("lint").stdout, "/etc/pve/corosync.conf:10: with '"+setting+"'")
+		require.Contains(t, m.call("status").stdout, "fence only by a device or a person (with '"+setting+"'")
+		require.Regexp(t, `node3 .* person .* a person`, m.call("fence", "status").stdout)
+
+		m.Files["ha/manager_status"] = strings.Replace(m.Files["ha/manager_status"], `"proofs":{},`, "", 1)
+		require.Contains(t, m.call("status").stdout, "this master would run guests twice")
+		delete(m.Files, "ha/resources.cfg")
+		require.NotContains(t, m.call("lint").stdout, "corosync.conf:", "without HA it is harmless")
+	}
 }

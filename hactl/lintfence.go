@@ -1,18 +1,15 @@
 package hactl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
-	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/pmxcfsio"
-	"pveha/watchdogmux/wdconfig"
 )
 
 // checkFence checks the fence devices and the watchdog. No finding quotes a value from
@@ -25,7 +22,7 @@ func (l *linter) checkFence(ctx context.Context) error {
 	}
 	l.text(file, data)
 	c, err := l.q.quietly().fenceConfig(ctx)
-	l.checkWatchdog(c)
+	l.checkCorosync(c)
 	if wrong, unusable := errors.AsType[*hacfg.FenceError](err); unusable {
 		for _, line := range wrong.Lines {
 			l.add(file, line.Line, "no device is used: %s", line.Err)
@@ -52,8 +49,8 @@ func (l *linter) checkCoverage(c fence.Config) {
 	case !c.Mode.UsesDevices():
 	case !some:
 		l.add(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode)
-	case !c.Minority(1, len(l.nodes)):
-		l.add(file, 0, "no device is used, because one of %d nodes is not a minority: add a node or a QDevice", len(l.nodes))
+	case l.commonVeto(c) != "":
+		l.add(file, 0, "no device is used: %s", l.commonVeto(c))
 	default:
 		for _, node := range l.nodes {
 			if len(c.Levels(node)) == 0 {
@@ -123,22 +120,4 @@ func argumentProblems(meta *fenceagent.Metadata, args []string) (problems []stri
 func (l *linter) checkFenceOptions(ctx context.Context) error {
 	_, err := lintSettings(ctx, l, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions)
 	return err
-}
-
-// hangReserve is what a node needs to refresh its lock after writes have hung.
-const hangReserve = 2 * time.Second
-
-// checkWatchdog checks the timeouts of this node. While corosync drops a failed node, no
-// other can refresh its lock. A client timeout below that time would reset them all.
-func (l *linter) checkWatchdog(c fence.Config) {
-	settings, readErr := l.q.Host.WatchdogSettings()
-	t, err := settings.Timeouts()
-	if err = cmp.Or(readErr, err); err != nil {
-		l.add(wdconfig.File, 0, "%v", err)
-	}
-	hang := c.Corosync.Detection(len(l.nodes))
-	if time.Duration(t.Client-t.Period())*time.Second < hang+hangReserve {
-		l.add(wdconfig.File, 0, "the client timeout of %d s is too short: writes hang for %.0f s when another node fails,"+
-			" which can reset this one. Raise it, or shorten the token timeout of corosync", t.Client, hang.Seconds())
-	}
 }

@@ -101,6 +101,7 @@ type clusterState struct {
 	settings *hacfg.Datacenter        // nil if not needed
 	lrm      map[string]*ha.LRMStatus // by node, for all nodes in the manager status
 	ignored  []ignoredRule            // rules that are not applied
+	doubt    string                   // why lost nodes may have quorum; "": they have none
 }
 
 // state reads the files that the status uses.
@@ -126,6 +127,9 @@ func (q *Query) state(ctx context.Context) (*clusterState, error) {
 	s.now = q.Clock.Now()
 	if s.hasMaster() {
 		if s.settings, err = config(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter); err != nil {
+			return nil, err
+		}
+		if err := q.readDoubt(ctx, s); err != nil {
 			return nil, err
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/crm/fence"
+	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	hanode "pveha/node"
 	"pveha/node/resetlog"
@@ -135,7 +137,7 @@ func (q *Query) canSpareNode(ctx context.Context) error {
 		return fmt.Errorf("cannot list the nodes: %w", err)
 	}
 	others := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return node == s.node })
-	missing := 1
+	missing, members := 1, fence.Members{s.node: {}}
 	for _, node := range others {
 		online, err := q.Cluster.Online(ctx, node)
 		if err != nil {
@@ -143,9 +145,10 @@ func (q *Query) canSpareNode(ctx context.Context) error {
 		} else if !online {
 			missing++
 		}
+		members[node] = nodestate.Member{Online: online}
 	}
 	c, _ := q.fenceConfig(ctx) // an error is about the devices, or leaves a QDevice uncounted
-	if len(others) > 0 && !c.Minority(missing, len(others)+1) {
+	if len(others) > 0 && !c.Majority(members) {
 		return fmt.Errorf("%d of %d nodes would be missing, so the others could lose quorum and be reset too", missing, len(others)+1)
 	}
 	return nil

@@ -371,6 +371,9 @@ func (l *LRM) endRound() {
 	if l.round.full && !l.holdsLock() && l.state != ha.LRMMaintenance {
 		until = now + l.roundTime() // tries to take the lock may have taken that long already
 	}
+	if l.cfg.native() && l.state == ha.LRMLostAgentLock && !l.fenceRequested() {
+		until = min(until, now+1) // its watchdog is running out
+	}
 	for _, end := range l.retries.notBefore {
 		if end > now {
 			until = min(until, end)

@@ -253,6 +253,7 @@ func TestADisarmedDaemonWithoutItsLockDoesNotEndUnheard(t *testing.T) {
 	require.Equal(t, ha.LRMLostAgentLock, l.State())
 	w.manager.ServiceStatus["vm:100"].State = ha.Freeze
 	w.disarm(true)
+	w.now += ha.DefaultGrace
 	w.round(l)
 	w.request(l, restart)
 	w.take()

@@ -103,3 +103,20 @@ func TestTheWatchdogIsUpdatedBeforeACallThatMayHang(t *testing.T) {
 	w.round(l)
 	require.Equal(t, 1, fed)
 }
+
+func TestALostLockIsTriedAgainEverySecond(t *testing.T) {
+	for stack, pause := range map[ha.Stack]ha.Epoch{ha.Native: 1, ha.Perl: 5} {
+		w := newWorld(t)
+		w.stack = stack
+		l := w.active()
+		w.lockTaken, w.quorate = false, false
+		w.round(l)
+		require.Equal(t, ha.LRMLostAgentLock, l.State())
+		before := w.now
+		w.round(l)
+		require.Equal(t, pause, w.now-before, stack)
+		w.lockTaken, w.quorate = true, true
+		w.round(l)
+		require.Equal(t, ha.LRMActive, l.State())
+	}
+}

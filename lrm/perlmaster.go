@@ -32,7 +32,7 @@ func (l *LRM) mayCloseWatchdog() bool {
 // Messages of the cluster arrive in order, so after the write this node sees all such moves.
 func (l *LRM) announceIdle() bool {
 	status := l.status()
-	status.State, status.Promise = ha.LRMWaitForAgentLock, 0
+	status.State, status.Promise, status.Watchdog = ha.LRMWaitForAgentLock, 0, ha.Timeouts{}
 	return l.publishAs(status) && l.readManager() && !l.hasServices()
 }
 

@@ -6,12 +6,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// promise returns what the status tells the master: this node is dead so many seconds
-// after the last refresh of its lock. An LRM that ends or disarms promises nothing, because
-// it may close its watchdog while guests run.
-func (l *LRM) promise() ha.Epoch {
+// promise returns what the status tells the master: the timeouts by which this node is reset
+// if it cannot refresh its lock. An LRM that ends or disarms promises nothing, because it may
+// close its watchdog while guests run.
+func (l *LRM) promise() ha.Timeouts {
 	if !l.holdsLock() || l.mode != ha.ModeActive && l.mode != ha.ModeMaintenance {
-		return 0
+		return ha.Timeouts{}
 	}
 	return l.lock.Promise()
 }
@@ -23,7 +23,7 @@ func (l *LRM) withdrawPromise() bool {
 	status, err := l.env.ReadLRMStatus(l.env.NodeName())
 	if err == nil && status.Promise != 0 {
 		status = status.Clone()
-		status.Promise = 0
+		status.Promise, status.Watchdog = 0, ha.Timeouts{}
 		err = l.env.WriteLRMStatus(status)
 	}
 	var damaged *ha.StatusError // then the master cannot read a promise either

@@ -472,7 +472,7 @@ func TestARestartWithALockLostForNinetySecondsGivesUp(t *testing.T) {
 	l := w.active()
 	w.lockTaken = false
 	w.round(l)
-	lost := w.now - 5
+	lost := w.now - 1
 	w.request(l, restart)
 	w.now = lost + 85 // the tries take five more
 	w.round(l)
@@ -501,6 +501,7 @@ func TestAShutdownWithALostLockEndsWithoutAService(t *testing.T) {
 	l := w.active()
 	w.lockTaken = false
 	w.round(l)
+	w.now += ha.DefaultGrace
 	w.request(l, restart)
 	w.manager.ServiceStatus["vm:100"].State = ha.Freeze
 	w.take()
@@ -518,6 +519,7 @@ func TestAShutdownWithALostLockWaitsForItsWorkers(t *testing.T) {
 	w.round(l)
 	w.lockTaken = false
 	w.round(l)
+	w.now += ha.DefaultGrace
 	w.request(l, restart)
 	for _, s := range w.manager.ServiceStatus {
 		s.State = ha.Freeze

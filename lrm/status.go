@@ -105,7 +105,11 @@ func (l *LRM) writeStatus() {
 }
 
 func (l *LRM) status() *ha.LRMStatus {
-	return &ha.LRMStatus{State: l.state, Mode: l.mode, Promise: l.promise(), Guards: l.guards(), Results: maps.Clone(l.orders.results)}
+	promise := l.promise()
+	return &ha.LRMStatus{
+		State: l.state, Mode: l.mode, Promise: ha.PromiseKey(promise), Watchdog: promise,
+		Guards: l.guards(), Results: maps.Clone(l.orders.results),
+	}
 }
 
 func (l *LRM) content() []byte { return l.status().Encode() }

@@ -59,11 +59,10 @@ func (l *Lock) Kept() bool { return l.lock.HeldElsewhere() }
 // TakeOver takes the lock from another node.
 func (l *Lock) TakeOver() bool { return l.lock.TakeOver(l.node.ctx) == nil }
 
-// Stamp returns a time that changes with every refresh, or 0 if the lock is free. seen is
-// when this process first saw it, by [Node.Monotonic].
-func (l *Lock) Stamp() (stamp, seen ha.Epoch, err error) {
-	mtime, boot, err := l.lock.Stamp(l.node.ctx)
-	return ha.Epoch(mtime), wholeSeconds(boot), err
+// Stamp returns a time that changes with every refresh, or 0 if the lock is free.
+func (l *Lock) Stamp() (ha.Epoch, error) {
+	stamp, err := l.lock.Stamp(l.node.ctx)
+	return ha.Epoch(stamp), err
 }
 
 // Break takes the lock from a dead holder, see [pmxcfsio.Lock.Break].

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"pveha/cfgparse/hacfg"
@@ -31,6 +32,7 @@ type Node struct {
 	lrmStatus     map[string]*Cached[*ha.LRMStatus] // by node
 	resources     cachedResources
 	datacenter    Cached[*hacfg.Datacenter]
+	corosync      Cached[hacfg.Corosync]
 
 	members   cachedMembers
 	quorum    lastQuorum
@@ -105,8 +107,8 @@ func (n *Node) linksChanged() {
 // configured by host name, only the latter is known.
 func (n *Node) clusterAddresses() []netip.Addr {
 	var addresses []netip.Addr
-	if raw, err := n.Read(pmxcfsio.CorosyncFile); err == nil {
-		addresses = hacfg.ParseCorosync(raw).Addresses[n.cfg.Node]
+	if corosync, err := n.Corosync(); err == nil {
+		addresses = slices.Clone(corosync.Addresses[n.cfg.Node])
 	}
 	if members, err := n.Files.Members(n.ctx); err == nil {
 		if a, err := netip.ParseAddr(members.Nodes[n.cfg.Node].IP); err == nil {
@@ -114,6 +116,11 @@ func (n *Node) clusterAddresses() []netip.Addr {
 		}
 	}
 	return addresses
+}
+
+// Corosync returns the settings of corosync. Callers must not change them.
+func (n *Node) Corosync() (hacfg.Corosync, error) {
+	return n.corosync.Read(n, pmxcfsio.CorosyncFile, hacfg.ParseCorosync)
 }
 
 // NodeName is the name of the local node.

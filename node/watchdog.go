@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"pveha/internal/ha"
 	"pveha/watchdogmux/wdclient"
 )
@@ -9,6 +11,8 @@ import (
 type watchdog struct {
 	client *wdclient.Client
 	node   *Node
+	hang   time.Duration // of writes, by corosync.conf; 0: not read yet
+	logged ha.Timeouts   // the last ones that the log has
 }
 
 // OpenWatchdog connects to the multiplexer. From then on the node is reset unless the
@@ -26,7 +30,12 @@ func (n *Node) OpenWatchdog() (ha.Watchdog, error) {
 	}
 	n.Logf(ha.LevelInfo, "watchdog active")
 	n.resets.Armed(true)
-	return &watchdog{client, n}, nil
+	return n.Watchdog(client), nil
+}
+
+// Watchdog returns the watchdog of this node for a connection to its multiplexer.
+func (n *Node) Watchdog(client *wdclient.Client) ha.Watchdog {
+	return &watchdog{client: client, node: n}
 }
 
 // Update restarts the time after which the node is reset.
@@ -36,10 +45,21 @@ func (w *watchdog) Update() error {
 	return err
 }
 
-// Negotiate asks for the timeouts of the node.
+// Negotiate asks for the timeouts of the node, lengthened to what corosync.conf needs.
 func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
-	t, answered := w.client.Negotiate()
+	if corosync, err := w.node.Corosync(); err == nil {
+		w.hang = corosync.Hang(0)
+	} else if w.hang == 0 {
+		return ha.Timeouts{}, false // the long ones apply until the file can be read
+	}
+	least := ha.LeastClientTimeout(w.hang)
+	t, answered := w.client.Negotiate(least)
 	w.node.resets.Timeout(t.Client)
+	if answered && t != w.logged && (t.Client < ha.DefaultClientTimeout || t.Grace < ha.DefaultGrace) {
+		w.node.Logf(ha.LevelInfo, "watchdog timeouts: %s - by corosync.conf, writes can hang for %.0f s, which needs a client timeout of %d s",
+			t, w.hang.Seconds(), least)
+		w.logged = t
+	}
 	return t, answered
 }
 

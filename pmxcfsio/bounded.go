@@ -15,14 +15,12 @@ type bounded struct {
 	slots       chan struct{}
 	read, write time.Duration // limits of one call
 	inline      bool          // make calls in the caller's goroutine, without limits
-	// duringWrite starts work that goes on for as long as a write does.
-	duringWrite func() (stop func())
 }
 
-func newBounded(cfg Config, duringWrite func() (stop func())) *bounded {
+func newBounded(cfg Config) *bounded {
 	return &bounded{
 		Mount: cfg.Mount, scheduler: schedulerOf(cfg.Clock), slots: newSemaphore(cfg.MaxHanging),
-		read: cfg.ReadTimeout, write: cfg.WriteTimeout, duringWrite: duringWrite,
+		read: cfg.ReadTimeout, write: cfg.WriteTimeout,
 	}
 }
 
@@ -121,11 +119,7 @@ func (b *bounded) do(ctx context.Context, do func() error, late func(error)) err
 	if late != nil {
 		after = func(_ struct{}, err error) { late(err) }
 	}
-	_, err := bound(ctx, b, b.write, func() (struct{}, error) {
-		stop := b.duringWrite()
-		defer stop()
-		return struct{}{}, do()
-	}, after)
+	_, err := bound(ctx, b, b.write, func() (struct{}, error) { return struct{}{}, do() }, after)
 	return err
 }
 

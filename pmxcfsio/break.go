@@ -2,9 +2,29 @@ package pmxcfsio
 
 import (
 	"context"
+	"errors"
 	"syscall"
 	"time"
 )
+
+// Stamp returns the time of the lock's folder in seconds since 1970, or 0 if the lock is
+// free. Every refresh that reaches this node changes it. It comes from the wall clock of the
+// holder, so it does not tell how old the lock is.
+func (l *Lock) Stamp(ctx context.Context) (int64, error) {
+	if err := checkLock(l.path); err != nil {
+		return 0, err
+	}
+	stamp, err := query(ctx, l.fs.mount, l.stamp)
+	return stamp, failure("look at", l.path, err)
+}
+
+func (l *Lock) stamp() (int64, error) {
+	info, err := l.fs.mount.Fresh(l.path)
+	if errors.Is(err, syscall.ENOENT) {
+		return 0, nil
+	}
+	return info.ModTime, err
+}
 
 // breakWindow is how old the check of a stamp may be when the lock is removed. pmxcfs has
 // no call that does both at once.

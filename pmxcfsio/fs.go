@@ -61,8 +61,7 @@ type FS struct {
 	tmp   tmpNames
 	ipc   ipcState
 
-	locks  sync.Map // by name: *Lock
-	stamps stamps
+	locks sync.Map // by name: *Lock
 
 	members parseCache[Members]
 	guests  parseCache[Guests]
@@ -100,10 +99,10 @@ func New(cfg Config) (*FS, error) {
 	cfg.WriteTimeout = orDefault(cfg.WriteTimeout, defaultWriteTimeout)
 	cfg.MaxHanging = orDefault(cfg.MaxHanging, defaultMaxHanging)
 	f := &FS{
-		cfg: cfg, clock: cfg.Clock, stamps: stamps{byPath: map[string]sighting{}}, domainHold: DomainHold, pollInterval: journaledInterval,
+		cfg: cfg, clock: cfg.Clock, domainHold: DomainHold, pollInterval: journaledInterval,
 		members: parseCache[Members]{read: parseMembers}, guests: parseCache[Guests]{read: parseGuests},
 	}
-	f.mount = newBounded(cfg, f.watchStamps)
+	f.mount = newBounded(cfg)
 	return f, nil
 }
 

@@ -13,6 +13,8 @@ type Members struct {
 	Version int64  // changes with every change
 	Cluster *Cluster
 	Nodes   map[string]Member // by name; empty without a cluster
+
+	readOnly bool // there is no Cluster, and the file system cannot be written
 }
 
 // Cluster describes the cluster. A node that is not in a cluster has none.
@@ -30,8 +32,8 @@ type Member struct {
 	IP     string // "" until the node has published it
 }
 
-// Quorate reports whether the local node has quorum. A node without a cluster always has.
-func (m Members) Quorate() bool { return m.Cluster == nil || m.Cluster.Quorate }
+// Quorate reports whether the local node has quorum. A node that stands alone always has.
+func (m Members) Quorate() bool { return !m.readOnly && (m.Cluster == nil || m.Cluster.Quorate) }
 
 // Guests lists all guests of the cluster.
 type Guests struct {
@@ -73,7 +75,14 @@ func (f *FS) Answers(ctx context.Context) error {
 
 // Members returns the membership. Callers must not change it.
 func (f *FS) Members(ctx context.Context) (Members, error) {
-	return generated(ctx, f, membersFile, IPC.ClusterInfo, f.members.parse)
+	m, err := generated(ctx, f, membersFile, IPC.ClusterInfo, f.members.parse)
+	if err != nil || m.Cluster != nil {
+		return m, err
+	}
+	// Until pmxcfs has reached corosync, the text is that of a node that stands alone.
+	info, err := f.local(ctx)
+	m.readOnly = err != nil || info.Mode&writeBit == 0
+	return m, nil //nolint:nilerr // the members are known, and a quorum that is not counts as none
 }
 
 // Guests returns the guest list. Callers must not change it.

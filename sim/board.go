@@ -50,6 +50,11 @@ func (e *env) Fencing() (fence.Config, error) {
 	return config, nil
 }
 
+// MembersVersion counts how often a node has joined or left.
+func (e *env) MembersVersion() (fence.MembersVersion, error) {
+	return fence.MembersVersion{Changes: e.cluster.changes}, nil
+}
+
 // StartAgent uses the board of a node. One that answers does so at once.
 func (e *env) StartAgent(call fence.Call) fence.Run {
 	n := e.cluster.nodes[call.Node]
@@ -62,7 +67,8 @@ func (e *env) StartAgent(call fence.Call) fence.Run {
 		e.cluster.powerCommand(n, false, logBoard)
 	case call.Action == fence.On && !n.power:
 		e.cluster.powerCommand(n, true, logBoard)
-		n.network, n.board.unplugged = !n.board.unplugged, false
+		e.cluster.connect(n, !n.board.unplugged)
+		n.board.unplugged = false
 	}
 	return fence.Answered{Off: !n.power}
 }

@@ -44,6 +44,7 @@ type Cluster struct {
 	scenario *Scenario
 	opts     Options
 	now      ha.Epoch
+	changes  int64    // of the membership
 	limit    ha.Epoch // the simulation is aborted at this time
 	goesOn   bool     // continue after a round that failed or took too long; the Perl stack's simulator aborts
 	muted    bool     // log nothing, because the state is only being inspected
@@ -159,6 +160,14 @@ func (c *Cluster) online() (nodes map[string]bool, quorate bool) {
 	return nodes, true
 }
 
+// connect switches the network of a node.
+func (c *Cluster) connect(n *node, on bool) {
+	if n.network != on {
+		n.network = on
+		c.changes++
+	}
+}
+
 // startCRM and startLRM start a daemon that is not running.
 func (c *Cluster) startCRM(n *node) {
 	if n.crm == nil {
@@ -194,7 +203,8 @@ func (c *Cluster) powerOn(n *node) {
 		n.lrmRestart = false
 		n.cfsRW, n.cfsUpdate = true, true
 	}
-	n.power, n.network, n.shutdown = true, true, ""
+	n.power, n.shutdown = true, ""
+	c.connect(n, true)
 }
 
 // powerOff stops a node immediately, with everything that runs on it.
@@ -211,5 +221,6 @@ func (c *Cluster) powerOff(n *node) {
 		n.watchdogs, n.workers = nil, nil
 		n.running = map[ha.SID]bool{}
 	}
-	n.power, n.network, n.shutdown = false, false, ""
+	n.power, n.shutdown = false, ""
+	c.connect(n, false)
 }

@@ -103,7 +103,7 @@ func (w *world) Set(c envtest.Condition, node string, on bool) error {
 	n := w.nodes[node]
 	switch c {
 	case envtest.CutOff:
-		n.network = !on
+		w.connect(n, !on)
 	case envtest.NoFiles:
 		n.cfsRW = !on
 	case envtest.Stale:

@@ -58,7 +58,7 @@ func (c *Cluster) executeNode(cmd Command, n *node) {
 	case VerbBoard:
 		n.board.state = cmd.Action
 	case VerbNetwork:
-		n.network = on
+		c.connect(n, on)
 	case VerbCFS:
 		works := cmd.arg(0) == "work"
 		if cmd.Action == "rw" {

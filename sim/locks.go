@@ -111,14 +111,10 @@ func (e *env) breakLock(name string, stamp ha.Epoch) bool {
 }
 
 // AgentLockStamp returns the stamp of the lock of a node's LRM.
-func (e *env) AgentLockStamp(node string) (stamp, seen ha.Epoch, err error) {
-	return e.stamp(agentLock(node)), e.Monotonic(), nil
-}
+func (e *env) AgentLockStamp(node string) (ha.Epoch, error) { return e.stamp(agentLock(node)), nil }
 
 // ManagerLockStamp returns the stamp of the lock of the master.
-func (e *env) ManagerLockStamp() (stamp, seen ha.Epoch, err error) {
-	return e.stamp(managerLock), e.Monotonic(), nil
-}
+func (e *env) ManagerLockStamp() (ha.Epoch, error) { return e.stamp(managerLock), nil }
 
 // BreakAgentLock takes the lock of a node's LRM before it expires.
 func (e *env) BreakAgentLock(node string, stamp ha.Epoch) bool {

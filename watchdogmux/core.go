@@ -19,10 +19,10 @@ const (
 // client is a slot for a client.
 type client struct {
 	used       bool
-	warned     bool // its expiry was announced in the log
-	magic      bool // the last byte was magicByte
-	halfClosed bool // it can send no more
-	answered   bool // it was told the timeouts
+	warned     bool     // its expiry was announced in the log
+	magic      bool     // the last byte was magicByte
+	halfClosed bool     // it can send no more
+	told       ha.Epoch // the client timeout in the last answer; 0: it has got none
 	pid        int32
 	lastByte   time.Duration // time of its last byte, or of the connection
 	timeout    time.Duration // how long it may be silent
@@ -163,7 +163,9 @@ func (c *Core) bytes(e Event) {
 	if c.now-c.before > maxGap {
 		sent = c.before
 	}
-	cl.lastByte = max(cl.lastByte, sent)
+	if !e.OnlyAsks {
+		cl.lastByte = max(cl.lastByte, sent)
+	}
 	c.clearWarning(cl)
 	if e.Asks {
 		c.answer(e, cl)
@@ -171,14 +173,16 @@ func (c *Core) bytes(e Event) {
 }
 
 // answer applies the timeouts of the node to a client, and tells it. Clients that do not
-// ask keep their minute, because daemons of the Perl stack send too rarely for less. With
-// a device that stops when this daemon crashes, the node must not promise anything.
+// ask keep their minute, because daemons of the Perl stack send too rarely for less. One that
+// asks again can only get more. With a device that stops when this daemon crashes, the node
+// must not promise anything.
 func (c *Core) answer(e Event, cl *client) {
 	t := c.config.Timeouts
-	if cl.answered || t == (ha.Timeouts{}) || c.config.StopsOnClose {
+	t.Client = max(t.Client, min(ha.Epoch(e.Least), ha.DefaultClientTimeout))
+	if t.Client <= cl.told || c.config.Timeouts == (ha.Timeouts{}) || c.config.StopsOnClose {
 		return
 	}
-	cl.answered, cl.timeout = true, time.Duration(t.Client)*time.Second
+	cl.told, cl.timeout = t.Client, time.Duration(t.Client)*time.Second
 	c.actions = append(c.actions, Action{Kind: Answer, Client: e.Client, Text: t.String() + "\n"})
 	c.promised = true
 }

@@ -1,6 +1,7 @@
 package watchdogmux
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -41,9 +42,20 @@ const (
 // of the kernel's watchdogs.
 const magicByte = 'V'
 
-// askByte is sent by a client that wants the timeouts of the node. The answer is one
-// line. To the C daemon the byte is a keep-alive like any other.
-const askByte = '?'
+// askByte, plus a number of seconds, is sent by a client that wants the timeouts of the node
+// with a client timeout of at least that number. The answer is one line. The question is
+// no keep-alive, as it may come long after the refresh of a lock. The '?' of releases before
+// 0.12 is only a keep-alive: their masters count a promise from too early a time.
+const askByte = 0x80
+
+// Received returns the event for bytes from a client. There must be at least one.
+func Received(id ClientID, data []byte) Event {
+	e := Event{Kind: Bytes, Client: id, Last: data[len(data)-1]}
+	if most := slices.Max(data); most >= askByte {
+		e.Asks, e.Least, e.OnlyAsks = true, most-askByte, slices.Min(data) >= askByte
+	}
+	return e
+}
 
 // ClientID is the number of a client's slot, from 0. The slot is free again after the
 // action CloseClient.
@@ -56,7 +68,7 @@ type EventKind uint8
 const (
 	Connect   EventKind = iota + 1 // a client connected: Client (a free slot), PID, UID
 	Refuse                         // a client was refused because there was no room: PID
-	Bytes                          // a client sent bytes: Client, Last, Asks
+	Bytes                          // a client sent bytes: Client, Last, Asks, Least, OnlyAsks
 	HalfClose                      // a client will send no more, but is still connected: Client
 	HangUp                         // the connection of a client ended, for any reason: Client
 	Tick                           // TickInterval has passed
@@ -67,13 +79,15 @@ const (
 // Event is something that happened. All events of one round of the server have the same
 // time. Their order is: clients, connects, signals, tick.
 type Event struct {
-	Kind   EventKind
-	At     time.Duration // since boot, suspend included; never decreases
-	Client ClientID
-	PID    int32
-	UID    uint32
-	Last   byte // of the bytes sent
-	Asks   bool // one of them is askByte
+	Kind     EventKind
+	At       time.Duration // since boot, suspend included; never decreases
+	Client   ClientID
+	PID      int32
+	UID      uint32
+	Last     byte // of the bytes sent
+	Asks     bool // one of them is an askByte
+	Least    byte // the seconds in that byte
+	OnlyAsks bool // none of them is a keep-alive
 }
 
 // ActionKind says what to do.

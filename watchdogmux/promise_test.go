@@ -63,7 +63,7 @@ func TestTimeoutsAreReadBack(t *testing.T) {
 				client, _ = wdclient.Open(wdclient.Config{Path: d.Socket}) // until the socket is there
 				return false
 			}
-			got, answered = client.Negotiate()
+			got, answered = client.Negotiate(0)
 			return answered
 		})
 		require.Equal(t, want, got)
@@ -72,4 +72,35 @@ func TestTimeoutsAreReadBack(t *testing.T) {
 		require.Zero(t, <-exit)
 		require.Equal(t, profile == "typo", strings.Contains(d.said()[0], "timeouts refused"))
 	}
+}
+
+func TestAClientGetsAtLeastWhatItAsksFor(t *testing.T) {
+	c, _ := asked(CoreConfig{}, false)
+	for _, step := range []struct {
+		least  byte
+		answer ha.Epoch // 0: none
+	}{{3, 15}, {29, 29}, {29, 0}, {20, 0}, {127, 60}} {
+		var want []Action
+		if step.answer != 0 {
+			want = []Action{{Kind: Answer, Text: ha.Timeouts{Client: step.answer, Device: 5}.String() + "\n"}}
+		}
+		require.ElementsMatch(t, want, c.Handle(Received(0, []byte{askByte + step.least})), step)
+	}
+}
+
+func TestAQuestionIsNoKeepAlive(t *testing.T) {
+	for data, expires := range map[string]bool{"\x94": true, "\x00\x94": false} {
+		c, _ := asked(CoreConfig{}, true)
+		c.Handle(Event{Kind: Tick, At: 10 * time.Second})
+		e := Received(0, []byte(data))
+		e.At = 10*time.Second + TickInterval
+		c.Handle(e)
+		c.Handle(Event{Kind: Tick, At: 21 * time.Second})
+		require.Equal(t, expires, c.Resetting(), "%q", data)
+	}
+}
+
+func TestAnEarlierReleaseGetsNoPromise(t *testing.T) {
+	c, _ := asked(CoreConfig{}, false)
+	require.Empty(t, c.Handle(Received(0, []byte("?"))))
 }

@@ -1,7 +1,6 @@
 package watchdogmux
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -216,7 +215,9 @@ func (s *Server) readOnce(now time.Duration, id ClientID, fd int, gone bool) boo
 	n, err := unix.Read(fd, s.buffer[:])
 	switch {
 	case n > 0:
-		s.tell(Event{Kind: Bytes, At: now, Client: id, Last: s.buffer[n-1], Asks: bytes.IndexByte(s.buffer[:n], askByte) >= 0})
+		e := Received(id, s.buffer[:n])
+		e.At = now
+		s.tell(e)
 		return true
 	case errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINTR):
 	case err != nil || gone:

@@ -16,13 +16,15 @@ type FenceOptions struct {
 	PowerOn   bool     // switch a node on again once it is fenced
 	BootDelay ha.Epoch // for this long after its start, a CRM holds back with devices
 	Promises  bool     // take the promise of a node's watchdog as proof
+
+	DelayGiven bool // the file sets Delay; otherwise a slow corosync lengthens it
 }
 
-// DefaultFenceOptions returns the options without a file. The delay is longer than the 3.2
-// seconds that a restart of corosync takes, and the timeout is longer than the 20 seconds
-// after which fence agents give up by themselves.
+// DefaultFenceOptions returns the options without a file. The delay covers a restart of
+// corosync: two tries of pmxcfs to reconnect, and the join. The timeout is longer than the 20
+// questions, a second apart, after which fence agents give up by themselves.
 func DefaultFenceOptions() FenceOptions {
-	return FenceOptions{Delay: 5, Timeout: 30, Retries: 2, PowerOn: true, BootDelay: 300, Promises: true}
+	return FenceOptions{Delay: 15, Timeout: 30, Retries: 2, PowerOn: true, BootDelay: 300, Promises: true}
 }
 
 var fenceOptionProperties = cfgparse.PropertyString{
@@ -46,7 +48,7 @@ func ParseFenceOptions(file string, raw []byte) (FenceOptions, []Problem) {
 		number, _ := strconv.Atoi(text) // checked before
 		switch key {
 		case "delay":
-			o.Delay = ha.Epoch(number)
+			o.Delay, o.DelayGiven = ha.Epoch(number), true
 		case "timeout":
 			o.Timeout = ha.Epoch(number)
 		case "retries":

@@ -15,6 +15,7 @@ func TestReleasedFenceOptions(t *testing.T) {
 		require.Empty(t, problems)
 		want := hacfg.DefaultFenceOptions()
 		want.Delay, want.Timeout, want.Retries, want.BootDelay = 10, 45, 1, 600
+		want.DelayGiven = true
 		want.PowerOn, want.Promises = false, false
 		require.Equal(t, want, got)
 	})

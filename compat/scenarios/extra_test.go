@@ -27,7 +27,6 @@ var soonerMatters = map[string]string{
 	"disarm-ignore-then-everything-changes-then-arm":  "a new service is taken in before another is stopped",
 	"rnd-01141-disarm":                                "a new service is taken in before the frozen ones are thawed",
 	"rnd-01295-disarm":                                "a deleted service is forgotten before an LRM wakes up for it",
-	"post520-09071-disdef":                            "that a node is lost is noticed before the frozen services are thawed",
 	"post520-09148-cmdfb":                             "a service moves on before an LRM starts it",
 	"groups-lrm-restarting":                           "an LRM has restarted before the groups are tried",
 	"rnd-01149-dynamic":                               "a result is read before the next change of the configuration",

@@ -1,10 +1,6 @@
 package fence
 
-import (
-	"fmt"
-
-	"pveha/internal/ha"
-)
+import "pveha/internal/ha"
 
 // retaliationWindow is how soon after fencing another node this one must have been fenced
 // for the two to count as one fight, in seconds.
@@ -13,35 +9,21 @@ const retaliationWindow = 3600
 // Brake returns why this node must not switch off another one now, or "". Brakes prevent
 // that nodes fence each other in turn. While one holds, promise and lock remain as proof.
 func (c Config) Brake(node string, w *Watch, records map[string]ha.FenceRecord) string {
-	self, offline := w.env.NodeName(), 0
-	for _, p := range w.nodes {
-		if !p.online {
-			offline++
-		}
-	}
+	self, veto := w.env.NodeName(), c.Veto(w.Members())
 	booting := w.env.Monotonic()-w.started < c.BootDelay
 	switch _, away := w.Absent(node); {
 	case node == self:
 		return "it is this node"
 	case !away:
 		return "it is not known to be offline" // the quorum may depend on it
-	case !c.Minority(offline, len(w.nodes)):
-		return fmt.Sprintf("%d of %d nodes are offline, which is not a minority", offline, len(w.nodes))
+	case veto != "":
+		return veto
 	case booting && !w.met[node]:
 		return "this CRM has just started and has not seen it online yet"
 	case booting && fencedInTurn(self, records):
 		return "this node has fenced another, was fenced in turn, and has just started"
 	}
 	return ""
-}
-
-// Minority reports whether some of the nodes are less than half of all voters. A quorum
-// usually implies that for the offline ones, but not with two_node or lowered expected votes.
-func (c Config) Minority(some, nodes int) bool {
-	if c.Corosync.QDevice {
-		nodes++
-	}
-	return 2*some < nodes
 }
 
 // fencedInTurn reports whether devices were used on a node soon after it used them on

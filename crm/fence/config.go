@@ -1,6 +1,8 @@
 package fence
 
 import (
+	"time"
+
 	"pveha/cfgparse/hacfg"
 )
 
@@ -11,6 +13,9 @@ type Config struct {
 	Mode     hacfg.FencingMode // "" is watchdog
 	Devices  *hacfg.Fence      // nil: none, or fence.cfg is unusable
 	Corosync hacfg.Corosync
+	// RecentHang is the longest [hacfg.Corosync.Hang] of earlier settings that a lost node may
+	// still have.
+	RecentHang time.Duration
 }
 
 // Levels returns the devices of a node in the order of their priority, even if the mode

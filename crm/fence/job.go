@@ -154,21 +154,32 @@ func (j *job) switchOn() (done bool) {
 // start starts the agents of all parts of the device.
 func (j *job) start(step ha.FenceStep, action Action) {
 	j.enter(step)
-	for _, command := range j.device.Commands {
-		j.runs = append(j.runs, j.env.StartAgent(Call{FenceCommand: command, Node: j.node, Action: action, Timeout: j.options.Timeout}))
-	}
+	j.runs = j.startAgents(j.node, j.device, action, j.options.Timeout)
 }
 
-// collect returns the answers of all parts, once the last agent has ended.
+func (s *Switch) startAgents(node string, device hacfg.FenceLevel, action Action, timeout ha.Epoch) (runs []Run) {
+	for _, command := range device.Commands {
+		runs = append(runs, s.env.StartAgent(Call{FenceCommand: command, Node: node, Action: action, Timeout: timeout}))
+	}
+	return runs
+}
+
+// collect ends a step once its last agent has ended, and returns the answers of all parts.
 func (j *job) collect() (answers []Answer, ended bool) {
-	for _, run := range j.runs {
+	if answers, ended = collect(j.runs); ended {
+		j.runs = nil
+	}
+	return answers, ended
+}
+
+func collect(runs []Run) (answers []Answer, ended bool) {
+	for _, run := range runs {
 		answer, ended := run.Answer()
 		if !ended {
 			return nil, false
 		}
 		answers = append(answers, answer)
 	}
-	j.runs = nil
 	return answers, true
 }
 

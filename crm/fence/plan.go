@@ -1,7 +1,10 @@
 package fence
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"math"
 	"time"
 
 	"pveha/cfgparse/hacfg"
@@ -10,12 +13,8 @@ import (
 )
 
 // Margin is added to a promise, in seconds. One is for the master, which counts whole
-// seconds. One is for a second refresh within the second of the lock's stamp. One is for
-// clocks and watchdog devices that run up to 1 % too slowly.
-const Margin = 3
-
-// minPromise is less than any node can promise with valid timeouts.
-const minPromise = 20
+// seconds. Five are for what we do not know.
+const Margin = 6
 
 // Proof is a way to prove that a node is dead.
 type Proof string
@@ -23,7 +22,7 @@ type Proof string
 // The proofs.
 const (
 	ByLock    Proof = "lock"            // its lock has expired
-	ByPromise Proof = "promise"         // its lock was not refreshed for as long as it promised
+	ByPromise Proof = "promise"         // it has been away for as long as it promised
 	ByDevice  Proof = "device"          // a fence device has confirmed that it is off
 	ByBoth    Proof = "device and lock" // its lock has expired, and a device was used too
 	ByPerson  Proof = "person"          // a person has stated that it is off
@@ -31,8 +30,8 @@ const (
 
 // Plan says what proves that the holder of a lock is dead, beside the expiry of the lock.
 type Plan struct {
-	// Silence is after how many seconds without a refresh the holder is dead. Zero: it has
-	// no promise that counts.
+	// Silence is after how many seconds of absence the holder is dead. Zero: it has no
+	// promise that counts.
 	Silence ha.Epoch
 	// Levels are the fence devices to use.
 	Levels []hacfg.FenceLevel
@@ -40,16 +39,18 @@ type Plan struct {
 	OffSuffices bool
 }
 
-// Plan returns the plan for a node that has made a promise, in seconds; zero for none. With
+// Plan returns the plan for a node that has promised these timeouts; zero for none. It may
+// have lengthened them for a new corosync.conf, and been lost before it could tell. With
 // "fencing: both" a node that has devices gets no shortcut.
-func (c Config) Plan(node string, promise ha.Epoch) Plan {
+func (c Config) Plan(node string, promised ha.Timeouts) Plan {
 	var p Plan
 	if c.Mode.UsesDevices() {
 		p.Levels = c.Levels(node)
 	}
 	p.OffSuffices = len(p.Levels) > 0 && c.Mode == hacfg.FencingHardware
-	if c.Promises && promise >= minPromise && promise < ha.LockLifetime-Margin && !p.NeedsBoth() {
-		p.Silence = promise + Margin
+	silence := promised.Fit(max(c.Corosync.Hang(0), c.RecentHang)).Promise() + Margin
+	if c.Promises && promised != (ha.Timeouts{}) && silence < ha.LockLifetime && !p.NeedsBoth() {
+		p.Silence = silence
 	}
 	return p
 }
@@ -57,21 +58,40 @@ func (c Config) Plan(node string, promise ha.Epoch) Plan {
 // NeedsBoth reports whether the lock counts only after the devices have confirmed, or failed.
 func (p Plan) NeedsBoth() bool { return len(p.Levels) > 0 && !p.OffSuffices }
 
-// DeviceDelay returns for how many seconds a node must have been offline before its devices are
-// used. The short delay is for a node that was lost while its LRM was active and kept its
+// LongDelay is the delay of the Perl stack before it fences a node.
+const LongDelay ha.Epoch = nodestate.FenceDelay
+
+// DeviceDelay returns for how many seconds a node must have been offline before it is switched
+// off. The short delay is for a node that was lost while its LRM was active and kept its
 // lock. Any other node may just be booting or shutting down.
-func (c Config) DeviceDelay(active bool) ha.Epoch {
-	if active {
-		return c.Delay
+func (c Config) DeviceDelay(active bool, members Members) ha.Epoch {
+	delay := LongDelay
+	switch {
+	case !active:
+	case c.DelayGiven:
+		delay = c.Delay
+	default:
+		delay = min(c.SafeDelay(len(members)), delay)
 	}
-	return nodestate.FenceDelay
+	if c.runsSecond(members) {
+		delay += headStart
+	}
+	return delay
+}
+
+// SafeDelay returns for how many seconds a healthy node may be offline: while its corosync
+// restarts, or when corosync has dropped it for a round.
+func (c Config) SafeDelay(nodes int) ha.Epoch {
+	dropped := c.Corosync.Detection(nodes) + hacfg.Reconnect
+	return max(hacfg.DefaultFenceOptions().Delay, ha.Epoch(math.Ceil(dropped.Seconds())))
 }
 
 // Estimate says how the death of a node would be proven. Scripts read its JSON form.
 type Estimate struct {
 	Node  string `json:"node"`
 	Proof Proof  `json:"proof"`
-	// Seconds count from the failure, without the time that fence agents take.
+	// Seconds count from the failure, without the time that fence agents take. They are zero if
+	// only a person can tell.
 	Seconds ha.Epoch `json:"seconds"`
 	// Fallback is the same if all devices fail.
 	Fallback ha.Epoch `json:"fallback_seconds"`
@@ -80,8 +100,13 @@ type Estimate struct {
 // String returns "by promise after 95 s" and the like.
 func (e Estimate) String() string {
 	text := fmt.Sprintf("by %s after %d s", e.Proof, e.Seconds)
-	if e.Fallback != e.Seconds {
-		text += fmt.Sprintf(" (%d s if the devices fail)", e.Fallback)
+	switch {
+	case e.Proof == ByPerson:
+		return "only by a person"
+	case e.Fallback == 0:
+		return text + " (by a person if the devices fail)"
+	case e.Fallback != e.Seconds:
+		return text + fmt.Sprintf(" (%d s if the devices fail)", e.Fallback)
 	}
 	return text
 }
@@ -90,27 +115,28 @@ func (e Estimate) String() string {
 // the master and that of the node's LRM.
 func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatus) Estimate {
 	e := Estimate{Node: node, Proof: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
-	if master.Promise == 0 {
-		return e // a master of the Perl stack, or one of ours that has nothing but the lock
+	members := Without(maps.Keys(master.NodeStatus), node)
+	detection := ha.Epoch(c.Corosync.Detection(len(members)).Round(time.Second).Seconds())
+	p, isMaster := c.Plan(node, lrm.Promised()), node == master.MasterNode
+	silence := p.Silence
+	if own := c.Plan(node, master.Promised()).Silence; isMaster && silence > 0 {
+		silence = max(silence, cmp.Or(own, ha.LockLifetime)) // both of its locks must be taken
 	}
-	promise, isMaster := lrm.Promise, node == master.MasterNode
-	if isMaster && promise != 0 {
-		promise = max(promise, master.Promise) // both of its locks must be taken
+	switch split, _ := c.Corosync.Split(); {
+	case master.Proofs == nil: // a master of the Perl stack, or of an earlier release
+	case split != "":
+		e.Proof, e.Seconds, e.Fallback = ByPerson, 0, 0
+	case silence > 0 && master.Promise != 0 && detection+silence < ha.LockLifetime:
+		e.Proof, e.Seconds, e.Fallback = ByPromise, detection+silence, detection+silence
 	}
-	p := c.Plan(node, promise)
-	if p.Silence > 0 {
-		e.Proof, e.Seconds, e.Fallback = ByPromise, p.Silence, p.Silence
-	}
-	if !c.Minority(1, len(master.NodeStatus)) {
+	if master.Promise == 0 || c.Veto(members) != "" || master.Proofs == nil && c.Doubt(members) != "" {
 		return e
 	}
-	active := lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive
-	detection := c.Corosync.Detection(len(master.NodeStatus)).Round(time.Second)
-	off := ha.Epoch(detection.Seconds()) + c.DeviceDelay(active)
+	off := detection + c.DeviceDelay(lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive, members)
 	switch {
 	case p.NeedsBoth():
-		e.Proof = ByBoth
-	case p.OffSuffices && off < e.Seconds && (!isMaster || MasterNeedsOff(master)):
+		e.Proof, e.Seconds = ByBoth, ha.LockLifetime
+	case p.OffSuffices && (off < e.Seconds || e.Proof == ByPerson) && (!isMaster || MasterNeedsOff(master)):
 		e.Proof, e.Seconds = ByDevice, off
 	}
 	return e

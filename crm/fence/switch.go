@@ -19,9 +19,10 @@ type SwitchEnv interface {
 // Switch switches nodes off with their fence devices, and on again. None of its methods
 // waits: each collects the answers that are there, and starts the next agents.
 type Switch struct {
-	env     SwitchEnv
-	jobs    map[string]*job
-	records map[string]ha.FenceRecord // changed since TakeRecords
+	env       SwitchEnv
+	jobs      map[string]*job
+	inquiries map[string]inquiry
+	records   map[string]ha.FenceRecord // changed since TakeRecords
 }
 
 // Outcome is how far the devices of a node have got.
@@ -36,7 +37,7 @@ const (
 
 // NewSwitch returns a switch that has nothing to do.
 func NewSwitch(env SwitchEnv) *Switch {
-	return &Switch{env: env, jobs: map[string]*job{}, records: map[string]ha.FenceRecord{}}
+	return &Switch{env: env, jobs: map[string]*job{}, inquiries: map[string]inquiry{}, records: map[string]ha.FenceRecord{}}
 }
 
 // Begin prepares to switch off a node, which must have devices. No answer from before
@@ -49,6 +50,7 @@ func (s *Switch) Begin(node string, cfg Config, planned bool) {
 		next.switched = last.switched
 	}
 	s.jobs[node] = next
+	s.endInquiry(node)
 }
 
 // Begun reports whether Begin was called for a node, and neither Halt nor End since.

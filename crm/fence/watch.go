@@ -4,121 +4,179 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
-// Locks shows the stamps of locks. A stamp is the wall clock of the holder at its last
-// refresh, and is 0 for a free lock. Every refresh changes it. seen is when this process
-// first saw the stamp, by Monotonic. That may be before the call: the environment keeps
-// looking while the CRM waits for a write.
-type Locks interface {
-	AgentLockStamp(node string) (stamp, seen ha.Epoch, err error)
-	ManagerLockStamp() (stamp, seen ha.Epoch, err error)
+// MembersVersion changes with every change of the membership, even with one that is undone at
+// once.
+type MembersVersion struct {
+	Start   int64 // of the local pmxcfs, whose restart resets Changes
+	Changes int64
+}
+
+// Witness is what a CRM can learn about lost nodes. A stamp is the wall clock of a lock's holder
+// at the last refresh that reached this node, and is 0 for a free lock.
+type Witness interface {
+	MembersVersion() (MembersVersion, error)
+	AgentLockStamp(node string) (ha.Epoch, error)
+	ManagerLockStamp() (ha.Epoch, error)
 }
 
 // WatchEnv is the environment of a Watch.
 type WatchEnv interface {
-	Locks
+	Witness
 	NodeName() string
 	Now() ha.Epoch
 	Monotonic() ha.Epoch
 }
 
-// Watch observes when other nodes refresh their locks, and when they leave. Every CRM has
-// one, because each may have to replace the master. Its times are from the own monotonic
-// clock and are taken after the look, so a late look only makes a proof later.
+// Watch observes for how long other nodes have been away. Every CRM has one, because each may
+// have to replace the master. Its times are from the own monotonic clock, and are taken so that
+// a late look only makes a proof later.
 type Watch struct {
 	env     WatchEnv
 	started ha.Epoch
 	met     map[string]bool // nodes that were online at some time since then
-	nodes   map[string]*presence
-	manager Sighting
+	members Members
+	away    map[string]*absence
+	calm    calm
+	manager managerLock
 }
 
-// presence is what was seen of one node.
-type presence struct {
-	online bool
-	lost   bool     // it was online before
-	left   ha.Epoch // when it was first seen offline
-	lock   Sighting // of its LRM, since it last joined
+// calm is a time in which the membership has not changed.
+type calm struct {
+	version     MembersVersion
+	known       bool
+	from, until ha.Epoch
 }
 
-// Sighting is what was seen of one lock.
+// absence is what was seen of an offline node.
+type absence struct {
+	since          ha.Epoch // when it was first seen offline
+	lost           bool     // it was online before
+	agent, manager Sighting // of its own lock, and of the manager lock
+}
+
+// Sighting is what was seen of a lock since a node left.
 type Sighting struct {
 	Stamp ha.Epoch
-	Since ha.Epoch // when that stamp was first seen: the last refresh was not later
-	// Expires is when the lock expires. The looks before and after the refresh limit this
-	// estimate, but it uses the wall clocks, and so must never serve as proof of a death.
+	// Expires is a time before which the manager lock does not expire. Until a refresh was seen it
+	// is from the wall clocks, and so must never serve as proof of a death.
 	Expires ha.Epoch
 
-	looked    ha.Epoch // start of the last look that succeeded
-	known     bool
-	refreshed bool // the stamp has replaced another
+	known, changed bool
+}
+
+func (s *Sighting) note(stamp ha.Epoch) {
+	s.Stamp, s.known, s.changed = stamp, true, s.changed || s.known && stamp != s.Stamp
+}
+
+// managerLock is the last look at the manager lock that succeeded.
+type managerLock struct {
+	stamp           ha.Epoch
+	known           bool
+	looked, expires ha.Epoch
 }
 
 // NewWatch returns a watch that has seen nothing.
 func NewWatch(env WatchEnv) *Watch {
-	return &Watch{env: env, started: env.Monotonic(), met: map[string]bool{}, nodes: map[string]*presence{}}
+	return &Watch{env: env, started: env.Monotonic(), met: map[string]bool{}, away: map[string]*absence{}}
 }
 
 // Forget drops all observations. The CRM calls it when it may have missed something.
 func (w *Watch) Forget() {
-	clear(w.nodes)
-	w.manager = Sighting{}
+	clear(w.away)
+	w.members, w.calm, w.manager = nil, calm{}, managerLock{}
 }
 
-// Update notes which nodes are online, and looks at their locks. It reports whether a node
-// has joined or left.
-func (w *Watch) Update(members map[string]nodestate.Member) (changed bool) {
-	maps.DeleteFunc(w.nodes, func(node string, _ *presence) bool {
-		_, configured := members[node]
-		return !configured
+// Update notes which nodes are online, and looks at the locks of the others. It reports whether
+// a node has joined or left.
+func (w *Watch) Update(members Members) (changed bool) {
+	changed = !maps.Equal(w.members, members)
+	maps.DeleteFunc(w.away, func(node string, _ *absence) bool {
+		m, configured := members[node]
+		return m.Online || !configured
 	})
 	for node, m := range members {
-		changed = changed || w.nodes[node] == nil || w.nodes[node].online != m.Online
+		w.met[node] = w.met[node] || m.Online
+		if !m.Online && w.away[node] == nil {
+			w.away[node] = &absence{since: w.env.Monotonic(), lost: w.members[node].Online}
+		}
 	}
-	w.look(&w.manager, w.env.ManagerLockStamp)
-	for _, node := range slices.Sorted(maps.Keys(members)) {
-		p, online := w.nodes[node], members[node].Online
-		if p == nil || online && !p.online {
-			p = &presence{online: online, left: w.env.Monotonic()}
-			w.nodes[node], w.met[node] = p, w.met[node] || online
+	w.members = maps.Clone(members)
+	if changed {
+		w.calm = calm{}
+	}
+	seen := w.lookAtManager()
+	for _, node := range slices.Sorted(maps.Keys(w.away)) {
+		a := w.away[node]
+		if stamp, err := w.env.AgentLockStamp(node); err == nil {
+			a.agent.note(stamp)
 		}
-		if node != w.env.NodeName() {
-			w.look(&p.lock, func() (ha.Epoch, ha.Epoch, error) { return w.env.AgentLockStamp(node) })
+		if seen {
+			a.manager.note(w.manager.stamp)
+			a.manager.Expires = w.manager.expires
 		}
-		if p.online && !online {
-			p.online, p.lost, p.left = false, true, w.env.Monotonic()
-		}
+	}
+	if len(w.away) > 0 {
+		w.StillCalm()
 	}
 	return changed
 }
 
-func (w *Watch) look(s *Sighting, read func() (stamp, seen ha.Epoch, err error)) {
+func (w *Watch) lookAtManager() bool {
 	start := w.env.Monotonic()
-	stamp, seen, err := read()
+	stamp, err := w.env.ManagerLockStamp()
 	if err != nil {
-		return // like a look that was left out
+		return false
 	}
-	byWallClocks := start - max(0, w.env.Now()-stamp) // the time of the refresh
+	m := &w.manager
 	switch {
-	case !s.known: // what was seen before a gap in the watch does not count
-		*s = Sighting{Stamp: stamp, Since: w.env.Monotonic(), Expires: byWallClocks + ha.LockLifetime, known: true}
-	case stamp != s.Stamp:
-		expires := min(max(byWallClocks, s.looked), seen) + ha.LockLifetime
-		*s = Sighting{Stamp: stamp, Since: seen, Expires: expires, known: true, refreshed: true}
+	case !m.known:
+		m.expires = start - max(0, w.env.Now()-stamp) + ha.LockLifetime
+	case stamp != m.stamp:
+		m.expires = m.looked + ha.LockLifetime // the refresh came after the last look
 	}
-	s.looked = start
+	m.stamp, m.known, m.looked = stamp, true, start
+	return true
 }
 
-// Busy reports whether the cluster has a master, so that there are refreshes to observe.
-func (w *Watch) Busy() bool { return w.manager.Stamp != 0 }
+// StillCalm reports whether the membership has not changed since the last look.
+func (w *Watch) StillCalm() bool {
+	start := w.env.Monotonic()
+	version, err := w.env.MembersVersion()
+	switch {
+	case err != nil:
+		return false // like a look that was left out
+	case w.calm.known && version == w.calm.version:
+		w.calm.until = max(start, w.calm.from)
+		return true
+	}
+	now := w.env.Monotonic()
+	w.calm = calm{version: version, known: true, from: now, until: now}
+	return false
+}
+
+// Calm returns the time in which the offline nodes have certainly been away without a break. It
+// begins at the last change of the membership: that may have been the return of any of them, too
+// short to be seen and long enough for a refresh.
+func (w *Watch) Calm() (from, until ha.Epoch) {
+	if !w.calm.known {
+		return w.env.Monotonic(), w.env.Monotonic()
+	}
+	return w.calm.from, w.calm.until
+}
+
+// Members returns the members at the last look.
+func (w *Watch) Members() Members { return w.members }
+
+// Busy reports whether the cluster has a master, so that lost nodes matter.
+func (w *Watch) Busy() bool { return w.manager.stamp != 0 }
 
 // Absent reports whether a node is known to be offline, and since when.
 func (w *Watch) Absent(node string) (since ha.Epoch, absent bool) {
-	if p := w.nodes[node]; p != nil && !p.online {
-		return p.left, true
+	if a := w.away[node]; a != nil {
+		return a.since, true
 	}
 	return 0, false
 }
@@ -131,30 +189,30 @@ const (
 	masterStatusLag = 20
 )
 
-// AgentLock returns what was seen of the lock of a node. lostWith reports that the node was
-// lost while its LRM kept this lock and wrote the status with the given time. Only then
-// does the promise in that status hold. A node that has joined again since its last refresh
-// may have booted, and may have got a running VM before it had a watchdog.
+// AgentLock returns what was seen of the lock of an offline node. lostWith reports that the node
+// was lost while its LRM kept this lock and wrote the status with the given time. Only then
+// does the promise in that status hold.
 func (w *Watch) AgentLock(node string, written ha.Epoch) (s Sighting, lostWith bool) {
-	p := w.nodes[node]
-	if p == nil {
+	a := w.away[node]
+	if a == nil {
 		return Sighting{}, false
 	}
-	return p.lock, p.lock.refreshed && p.lostWith(p.lock) && near(p.lock.Stamp, written, lrmStatusLag)
+	return a.agent, a.lostWith(a.agent, written, lrmStatusLag)
 }
 
 // ManagerLock is the same for the manager lock and the master that wrote a status. pmxcfs
 // does not tell who holds a lock. But a master withdraws its promise before it releases the
 // lock, and a node that takes the lock in any other way gives it a later stamp.
 func (w *Watch) ManagerLock(status *ha.ManagerStatus) (s Sighting, lostWith bool) {
-	p := w.nodes[status.MasterNode]
-	return w.manager, status.Promise != 0 && p != nil && p.lostWith(w.manager) &&
-		near(w.manager.Stamp, status.Timestamp, masterStatusLag)
+	a := w.away[status.MasterNode]
+	if a == nil {
+		return Sighting{}, false
+	}
+	return a.manager, status.Promise != 0 && a.lostWith(a.manager, status.Timestamp, masterStatusLag)
 }
 
-// lostWith reports whether the node was seen to leave, and a lock is as it was then.
-func (p *presence) lostWith(lock Sighting) bool {
-	return p.lost && lock.Stamp != 0 && lock.Since <= p.left
+// lostWith reports whether the node was seen to leave, and a lock is as it was then. A node that
+// is shown as offline and still refreshes it has not really left.
+func (a *absence) lostWith(lock Sighting, written, lag ha.Epoch) bool {
+	return a.lost && lock.Stamp != 0 && !lock.changed && max(lock.Stamp-written, written-lock.Stamp) <= lag
 }
-
-func near(a, b, distance ha.Epoch) bool { return max(a-b, b-a) <= distance }

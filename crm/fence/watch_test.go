@@ -1,9 +1,10 @@
 package fence
 
 import (
-	"math"
+	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -24,8 +25,16 @@ func watched(steps string) (*Watch, *world) {
 			clear(w.stamps)
 		case "leave":
 			offline = []string{"b"}
+			w.version.Changes++
 		case "join":
 			offline = nil
+			w.version.Changes++
+		case "blink": // it joins and leaves between two looks
+			w.version.Changes += 2
+		case "restart": // of the local pmxcfs, which counts up to the same number again
+			w.version.Start++
+		case "blind":
+			w.blind = errors.New("no answer")
 		case "forget":
 			watch.Forget()
 		}
@@ -38,30 +47,39 @@ func TestWhenAPromiseHolds(t *testing.T) {
 	for steps, want := range map[string]bool{
 		"join refresh leave":                    true,
 		"join refresh leave join refresh leave": true,
+		"join refresh leave join leave":         true,
 		"join refresh":                          false,
-		"join leave":                            false,
+		"leave":                                 false, // it may be slow to boot
 		"join refresh release leave":            false,
-		"join refresh leave join leave":         false, // it may have booted
-		"join refresh leave refresh":            false, // another node has the lock
+		"join refresh leave refresh":            false, // it has not really left, or another node has the lock
 		"join refresh leave forget":             false,
 	} {
 		watch, w := watched(steps)
-		lock, holds := watch.AgentLock("b", w.stamps["b"])
+		_, holds := watch.AgentLock("b", w.stamps["b"])
 		require.Equal(t, want, holds, steps)
-		require.GreaterOrEqual(t, lock.Since, w.stamps["b"], "never counted from before the refresh")
 		_, holds = watch.AgentLock("b", w.stamps["b"]-60)
 		require.False(t, holds, "the status is from an earlier LRM")
 	}
 }
 
-func TestAnEarlierSightingCountsOnlyWhileWatching(t *testing.T) {
-	for steps, want := range map[string]ha.Epoch{"join": 7, "leave": 0, "": 0} {
-		watch, w := watched(steps)
-		w.stamps["b"], w.now, w.seenFor = w.now, w.now+10, 7
-		watch.Update(members())
-		lock, _ := watch.AgentLock("b", w.stamps["b"])
-		require.Equal(t, want, w.now-lock.Since, steps)
+func TestAPromiseCountsFromTheLastChangeOfTheMembers(t *testing.T) {
+	for steps, want := range map[string]ha.Epoch{
+		"join refresh wait wait leave":         0, // a later refresh may have gone unseen
+		"join refresh leave wait wait":         20,
+		"join refresh leave wait blink wait":   10,
+		"join refresh leave wait restart wait": 10,
+		"join refresh leave wait forget wait":  10,
+		"join refresh leave wait blind wait":   10,
+		"join refresh blind leave wait wait":   0,
+	} {
+		watch, _ := watched(steps)
+		from, until := watch.Calm()
+		require.Equal(t, want, until-from, steps)
 	}
+	watch, w := watched("join leave wait")
+	require.True(t, watch.StillCalm())
+	w.version.Changes += 2
+	require.False(t, watch.StillCalm())
 }
 
 func TestWhoseManagerLockItIs(t *testing.T) {
@@ -75,15 +93,24 @@ func TestWhoseManagerLockItIs(t *testing.T) {
 	require.False(t, lostWith("join refresh leave", "c", 1020, 25), "the master is online")
 	require.False(t, lostWith("join refresh leave", "b", 900, 25), "its lock had expired")
 	require.False(t, lostWith("join refresh leave refresh", "b", 1020, 25), "it was replaced")
+
+	watch, _ := watched("join refresh leave")
+	lock, _ := watch.ManagerLock(&ha.ManagerStatus{MasterNode: "b"})
+	require.EqualValues(t, 1010+ha.LockLifetime, lock.Expires, "from the last look before the refresh")
 }
 
-func TestOnlyPlausiblePromisesCount(t *testing.T) {
-	c := Config{FenceOptions: hacfg.DefaultFenceOptions()}
-	for promise, want := range map[ha.Epoch]ha.Epoch{-5: 0, 0: 0, 1: 0, 25: 28, 92: 95, 120: 0, math.MaxInt64: 0} {
-		require.Equal(t, want, c.Plan("b", promise).Silence, promise)
+func TestHowLongAPromiseTakes(t *testing.T) {
+	c := configWith("totem {\n token: 1000\n}\n")
+	for promised, want := range map[ha.Timeouts]ha.Epoch{
+		{}: 0, ha.FastTimeouts: 31, ha.DefaultTimeouts: 98, {Grace: 20, Client: 60, Device: 20}: 108, {Grace: 20, Client: 60, Device: 40}: 0,
+	} {
+		require.Equal(t, want, c.Plan("b", promised).Silence, promised)
 	}
+	c.RecentHang = 22 * time.Second
+	require.EqualValues(t, 44, c.Plan("b", ha.FastTimeouts).Silence, "it may still have the timeouts for the old settings")
+	require.EqualValues(t, 76, configWith("totem {\n token: 20000\n}\n").Plan("b", ha.FastTimeouts).Silence, "it may have those for the new ones")
 	c.Promises = false
-	require.Zero(t, c.Plan("b", 92).Silence)
+	require.Zero(t, c.Plan("b", ha.DefaultTimeouts).Silence)
 }
 
 func TestBrakes(t *testing.T) {
@@ -106,8 +133,4 @@ func TestBrakes(t *testing.T) {
 	require.Contains(t, c.Brake("b", watch, nil), "not seen it online")
 	w.now += c.BootDelay
 	require.Empty(t, c.Brake("b", watch, nil))
-
-	require.False(t, c.Minority(1, 2))
-	c.Corosync.QDevice = true
-	require.True(t, c.Minority(1, 2))
 }

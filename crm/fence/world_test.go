@@ -15,7 +15,8 @@ import (
 type world struct {
 	now     ha.Epoch
 	stamps  map[string]ha.Epoch // by node; under "" that of the manager lock
-	seenFor ha.Epoch            // how long ago they were first seen
+	version MembersVersion
+	blind   error // of a look at the version
 	running []*run
 }
 
@@ -33,11 +34,9 @@ func (w *world) Now() ha.Epoch       { return w.now }
 func (w *world) Monotonic() ha.Epoch { return w.now }
 func (w *world) Log(ha.Entry)        {}
 
-func (w *world) AgentLockStamp(node string) (stamp, seen ha.Epoch, err error) {
-	return w.stamps[node], w.now - w.seenFor, nil
-}
-
-func (w *world) ManagerLockStamp() (stamp, seen ha.Epoch, err error) { return w.AgentLockStamp("") }
+func (w *world) MembersVersion() (MembersVersion, error)      { return w.version, w.blind }
+func (w *world) AgentLockStamp(node string) (ha.Epoch, error) { return w.stamps[node], nil }
+func (w *world) ManagerLockStamp() (ha.Epoch, error)          { return w.AgentLockStamp("") }
 
 func (w *world) StartAgent(call Call) Run {
 	w.running = append(w.running, &run{Call: call})

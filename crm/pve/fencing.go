@@ -13,9 +13,8 @@ import (
 // fencingFiles are the files of the fencing configuration. Each is parsed, and its problems
 // are logged, only when it has changed.
 type fencingFiles struct {
-	options  node.Cached[hacfg.FenceOptions]
-	devices  node.Cached[*hacfg.Fence]
-	corosync node.Cached[hacfg.Corosync]
+	options node.Cached[hacfg.FenceOptions]
+	devices node.Cached[*hacfg.Fence]
 }
 
 // Fencing returns how nodes are fenced. It reads fence.cfg, with its passwords, only if the
@@ -26,15 +25,21 @@ func (c *CRM) Fencing() (config fence.Config, err error) {
 		return config, err
 	}
 	config.Mode = dc.Fencing
+	if config.Corosync, err = c.Corosync(); err != nil {
+		return config, err
+	}
 	config.FenceOptions, err = c.fencing.options.Read(c.Node, pmxcfsio.FenceOptionsFile, c.parseFenceOptions)
 	if err != nil || !config.Mode.UsesDevices() {
 		return config, err
 	}
-	if config.Devices, err = c.fencing.devices.Read(c.Node, pmxcfsio.FenceFile, c.parseFence); err != nil {
-		return config, err
-	}
-	config.Corosync, err = c.fencing.corosync.Read(c.Node, pmxcfsio.CorosyncFile, hacfg.ParseCorosync)
+	config.Devices, err = c.fencing.devices.Read(c.Node, pmxcfsio.FenceFile, c.parseFence)
 	return config, err
+}
+
+// MembersVersion returns the counter of pmxcfs for changes of the membership.
+func (c *CRM) MembersVersion() (fence.MembersVersion, error) {
+	v, err := c.Files.Versions(c.Context())
+	return fence.MembersVersion{Start: v.StartTime, Changes: v.Members}, err
 }
 
 func (c *CRM) parseFenceOptions(raw []byte) hacfg.FenceOptions {

@@ -38,13 +38,11 @@ func (c *CRM) ReturnAgentLock(node string) bool {
 	return done
 }
 
-// AgentLockStamp returns the stamp of a node's agent lock, and when it was first seen.
-func (c *CRM) AgentLockStamp(node string) (stamp, seen ha.Epoch, err error) {
-	return c.agent(node).Stamp()
-}
+// AgentLockStamp returns the stamp of a node's agent lock.
+func (c *CRM) AgentLockStamp(node string) (ha.Epoch, error) { return c.agent(node).Stamp() }
 
 // ManagerLockStamp is the same for the manager lock.
-func (c *CRM) ManagerLockStamp() (stamp, seen ha.Epoch, err error) { return c.manager.Stamp() }
+func (c *CRM) ManagerLockStamp() (ha.Epoch, error) { return c.manager.Stamp() }
 
 // BreakAgentLock takes the agent lock of a dead node, if it still has this stamp.
 func (c *CRM) BreakAgentLock(node string, stamp ha.Epoch) bool { return c.agent(node).Break(stamp) }

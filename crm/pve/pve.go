@@ -85,6 +85,7 @@ func (c *CRM) Members() (map[string]nodestate.Member, error) {
 
 // WriteManagerStatus replaces the status as a whole.
 func (c *CRM) WriteManagerStatus(s *ha.ManagerStatus) error {
+	defer c.MayHang("the write of the manager status")()
 	return c.Files.Write(c.Context(), pmxcfsio.ManagerStatusFile, s.Encode())
 }
 

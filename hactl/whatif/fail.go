@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -120,7 +121,7 @@ func (s *Snapshot) estimateFencing(failed []string) (estimates []fence.Estimate,
 			saved = 0
 			continue
 		}
-		estimates, saved = append(estimates, *e), min(saved, ha.LockLifetime-e.Seconds)
+		estimates, saved = append(estimates, *e), min(saved, ha.LockLifetime-cmp.Or(e.Seconds, ha.LockLifetime))
 	}
 	return estimates, saved
 }

@@ -89,8 +89,8 @@ func TestFailMovesServices(t *testing.T) {
 	require.True(t, r.OK())
 	require.True(t, r.Quorate)
 	require.Equal(t, []whatif.Change{{SID: "vm:103", From: "node3", To: "node1", State: ha.Started}}, r.Services)
-	require.Equal(t, []fence.Estimate{{Node: "node3", Proof: fence.ByPromise, Seconds: 95, Fallback: 95}}, r.Fencing)
-	require.EqualValues(t, 97, r.Seconds, "one round after its promise has run out")
+	require.Equal(t, []fence.Estimate{{Node: "node3", Proof: fence.ByPromise, Seconds: 106, Fallback: 106}}, r.Fencing)
+	require.EqualValues(t, 108, r.Seconds, "one round after its promise has run out")
 	require.Len(t, r.Nodes, 2)
 	require.Equal(t, whatif.NodeLoad{
 		Node: "node1", Guests: 2, MemBefore: 4 << 30, MemAfter: 7 << 30, MemSize: 8 << 30,

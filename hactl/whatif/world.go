@@ -170,8 +170,9 @@ func (w *world) Fencing() (fence.Config, error) {
 	return w.fenceConfig, nil
 }
 
-func (w *world) AgentLockStamp(string) (stamp, seen ha.Epoch, err error) { return 0, 0, nil }
-func (w *world) ManagerLockStamp() (stamp, seen ha.Epoch, err error)     { return 0, 0, nil }
+func (w *world) MembersVersion() (fence.MembersVersion, error) { return fence.MembersVersion{}, nil }
+func (w *world) AgentLockStamp(string) (ha.Epoch, error)       { return 0, nil }
+func (w *world) ManagerLockStamp() (ha.Epoch, error)           { return 0, nil }
 
 func (w *world) BreakAgentLock(string, ha.Epoch) bool { return false }
 func (w *world) BreakManagerLock(ha.Epoch) bool       { return false }

@@ -17,11 +17,11 @@ type LRMStatus struct {
 	// the package versions of the node show that well enough, and in a status of the
 	// Perl stack.
 	Release string
-	// Promise is how many seconds after the last refresh of the agent lock the node is
-	// dead, see [Timeouts.Promise]. Zero: it promises nothing.
-	Promise Epoch
+	// Promise and Watchdog are read with [LRMStatus.Promised].
+	Promise  Epoch
+	Watchdog Timeouts
 	// HardwareFencing means that the cluster is set to use fence devices, and that this
-	// node would use them as master. The Perl stack ignores this key and Promise.
+	// node would use them as master. The Perl stack ignores these three keys.
 	HardwareFencing bool
 	// Guards has the UIDs of orders that the LRM has read with its watchdog open, or whose guest
 	// it has found stopped. Orders of guarded services are left out. It is nil for an LRM of the

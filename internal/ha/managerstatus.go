@@ -19,11 +19,12 @@ type ManagerStatus struct {
 	// shows it. It is nil if the master does not report it, like pve-ha-manager up to
 	// 5.2.0.
 	Imbalance *float64
-	// Promise is how many seconds after the last refresh of the manager lock this master
-	// is dead or has stepped down. Zero: it promises nothing, or has released the lock.
-	Promise Epoch
+	// Promise is zero if the master goes by the lock alone, or has released its own. Watchdog is
+	// read with [ManagerStatus.Promised].
+	Promise  Epoch
+	Watchdog Timeouts
 	// Fencing has a record for each node whose fence devices were used. A master of the
-	// Perl stack drops this key and Promise.
+	// Perl stack drops these three keys.
 	Fencing map[string]FenceRecord
 	// Proofs is nil if the master does not keep [ServiceStatus.Guarded].
 	Proofs *Proofs

@@ -120,6 +120,9 @@ func (p *statusParser) managerKey(m *ManagerStatus, key string) bool {
 	case "promise":
 		m.Promise = p.promise()
 		return false
+	case "watchdog":
+		m.Watchdog = p.watchdog()
+		return false
 	case "proofs":
 		m.Proofs = p.proofs()
 		return false
@@ -309,6 +312,9 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 		l.Mode = LRMMode(p.Scalar("a mode of the LRM"))
 	case "promise":
 		l.Promise = p.promise()
+		return false
+	case "watchdog":
+		l.Watchdog = p.watchdog()
 		return false
 	case "hardware_fencing":
 		p.Attempt(func() { l.HardwareFencing = p.Bool("a truth value") })

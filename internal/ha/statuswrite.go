@@ -45,6 +45,7 @@ func (m *ManagerStatus) Encode() []byte {
 	w.Key("service_status")
 	perljson.Map(w, m.ServiceStatus, func(s *ServiceStatus) { s.write(w) })
 	writeSeconds(w, "timestamp", m.Timestamp)
+	writeWatchdog(w, m.Watchdog)
 	w.Close()
 	return w.Out
 }
@@ -69,6 +70,7 @@ func (l *LRMStatus) Encode() []byte {
 	})
 	w.Optional("state", string(l.State))
 	writeSeconds(w, "timestamp", l.Timestamp)
+	writeWatchdog(w, l.Watchdog)
 	w.Close()
 	return w.Out
 }

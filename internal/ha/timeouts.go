@@ -1,6 +1,9 @@
 package ha
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // LockLifetime is the time from the last refresh of a lock until it expires, in seconds
 // (CFS_LOCK_TIMEOUT of pmxcfs).
@@ -11,7 +14,7 @@ const LockLifetime = 120
 type Timeouts struct {
 	Grace  Epoch // the LRM still updates its watchdog for this long after the last refresh
 	Client Epoch // a client of the multiplexer may be silent for this long
-	Device Epoch // from the last keep-alive of the multiplexer until the reset
+	Device Epoch // from the last keep-alive of the multiplexer until the reset, at worst
 }
 
 // The default timeouts, in seconds.
@@ -29,8 +32,8 @@ const (
 var (
 	// DefaultTimeouts let a node survive an outage of about a minute.
 	DefaultTimeouts = Timeouts{Grace: DefaultGrace, Client: DefaultClientTimeout, Device: DefaultDeviceTimeout}
-	// FastTimeouts let a node of a small cluster survive the 8 seconds in which writes
-	// hang after the loss of another node, and not much more.
+	// FastTimeouts are the shortest. Most clusters need a longer client timeout, see
+	// [LeastClientTimeout].
 	FastTimeouts = Timeouts{Grace: 0, Client: 15, Device: 5}
 )
 
@@ -42,6 +45,8 @@ const (
 	resetSlack = 2
 	// refreshesPerTimeout is the ratio of the Perl stack: 60 seconds to 10.
 	refreshesPerTimeout = 6
+	// hangReserve is what a daemon needs to refresh its lock after writes have hung.
+	hangReserve = 2
 )
 
 // FeedLimit returns the age of the last refresh from which on the watchdog must not be
@@ -51,9 +56,36 @@ func (t Timeouts) FeedLimit() Epoch { return max(t.Grace, minFeedLimit) }
 // Period returns the time between two refreshes of a lock.
 func (t Timeouts) Period() Epoch { return t.Client / refreshesPerTimeout }
 
-// Promise returns how long after the last refresh of a lock the node is dead, at the
-// latest.
+// Promise returns how long after the begin of its last successful refresh a node is dead, at
+// the latest. Other nodes may not have seen that refresh. But none begins after they have seen
+// the node leave.
 func (t Timeouts) Promise() Epoch { return t.FeedLimit() + t.Client + t.Device + resetSlack }
+
+// Outlasts reports whether a node survives if it cannot refresh its lock for so long.
+func (t Timeouts) Outlasts(hang time.Duration) bool {
+	return time.Duration(t.Grace+t.Client-t.Period()-hangReserve)*time.Second >= hang
+}
+
+// LeastClientTimeout returns the shortest client timeout that outlasts a hang, or else the
+// longest there is. It does not count on a grace period, in which a call may hang too.
+func LeastClientTimeout(hang time.Duration) Epoch {
+	t := FastTimeouts
+	for t.Client < DefaultClientTimeout && !t.Outlasts(hang) {
+		t.Client++
+	}
+	return t.Client
+}
+
+// Fit returns the timeouts that a node has in a cluster whose writes can hang for so long.
+func (t Timeouts) Fit(hang time.Duration) Timeouts {
+	t.Client = max(t.Client, LeastClientTimeout(hang))
+	return t
+}
+
+// plausible reports whether a multiplexer can have these timeouts.
+func (t Timeouts) plausible() bool {
+	return t.Grace >= 0 && t.Client >= FastTimeouts.Client && t.Device >= 1 && max(t.Grace, t.Client, t.Device) < LockLifetime
+}
 
 // Check returns an error if a timeout is out of range, or contradicts another. The upper
 // limits keep the reset well within the lifetime of a lock, on which a master of the Perl

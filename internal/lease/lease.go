@@ -9,6 +9,7 @@
 package lease
 
 import (
+	"cmp"
 	"errors"
 
 	"pveha/internal/ha"
@@ -43,6 +44,9 @@ type Config struct {
 	// Negotiate makes the lease use the timeouts of the node, which may also shorten Grace.
 	// The Perl stack knows only the defaults.
 	Negotiate bool
+	// Patience limits how long a refresh may take, in seconds, if the watchdog is to be updated
+	// after it. That shortens the promise. Zero: the node's grace period is the limit.
+	Patience ha.Epoch
 	// Hopeless reports that this round need not try again to take the lock. Nil: never.
 	Hopeless func() bool
 	// Exempt reports whether the lock needs no watchdog. It is called while none is open.
@@ -89,13 +93,13 @@ func (l *Lease) Armed() bool { return l.watchdog != nil }
 // Lapsed reports whether the last refresh within a round has failed.
 func (l *Lease) Lapsed() bool { return l.lapsed }
 
-// Promise returns how many seconds after the last refresh of the lock the watchdog resets
-// the node. It is zero if there is no watchdog, or the multiplexer does not tell.
-func (l *Lease) Promise() ha.Epoch {
+// Promise returns the timeouts that the daemon keeps to. They are zero if there is no
+// watchdog, or the multiplexer does not tell.
+func (l *Lease) Promise() ha.Timeouts {
 	if !l.negotiated {
-		return 0
+		return ha.Timeouts{}
 	}
-	return l.timeouts.Promise()
+	return l.timeouts
 }
 
 // fresh reports whether the watchdog may be updated after a refresh that began at this
@@ -135,6 +139,7 @@ func (l *Lease) negotiate() {
 	}
 	var t ha.Timeouts
 	if t, l.negotiated = l.watchdog.Negotiate(); l.negotiated {
+		t.Grace = min(t.Grace, cmp.Or(l.cfg.Patience, t.Grace))
 		l.timeouts = t
 	}
 }
@@ -153,9 +158,21 @@ func (l *Lease) refresh(begin ha.Epoch) bool {
 // it after each step, so that its watchdog does not expire while it works. If a step hangs,
 // the watchdog resets the node.
 func (l *Lease) Progress() {
-	if l.env.Monotonic()-l.tried >= l.timeouts.Period() {
+	if l.env.Monotonic()-l.tried >= l.period() {
 		l.Confirm()
 	}
+}
+
+// short reports whether one refresh in each full round is too few.
+func (l *Lease) short() bool { return l.timeouts.Period() < ha.DefaultTimeouts.Period() }
+
+// period returns the time from one try to the next. Short timeouts leave no time to pause
+// after a failure.
+func (l *Lease) period() ha.Epoch {
+	if l.lapsed && l.short() {
+		return 1
+	}
+	return l.timeouts.Period()
 }
 
 // Confirm tries once to refresh the lock now, and reports whether that succeeded. If not,
@@ -174,13 +191,12 @@ func (l *Lease) Confirm() bool {
 // SleepUntil is [ha.Clock.SleepUntil] for a daemon that holds its lock. With short timeouts
 // one refresh in each full round is not enough, so it refreshes the lock while it waits.
 func (l *Lease) SleepUntil(end ha.Epoch) (woken bool) {
-	period := l.timeouts.Period()
-	if period >= ha.DefaultTimeouts.Period() {
+	if !l.short() {
 		return l.env.SleepUntil(end)
 	}
 	for {
 		l.Progress()
-		next := min(end, l.tried+period)
+		next := min(end, l.tried+l.period())
 		if woken := l.env.SleepUntil(next); woken || next == end {
 			return woken
 		}

@@ -232,7 +232,7 @@ func TestThePromiseIsKept(t *testing.T) {
 		for range 60 {
 			w.calm = w.IntN(3) == 0
 			[]func(){l.Progress, l.UpdateInGrace, func() { l.Confirm() }, func() { l.SleepUntil(w.now + 7) }}[w.IntN(4)]()
-			require.Less(t, w.fed+w.timeouts.Client+w.timeouts.Device, w.refreshed+l.Promise(), "seed %d", seed)
+			require.Less(t, w.fed+w.timeouts.Client+w.timeouts.Device, w.refreshed+l.Promise().Promise(), "seed %d", seed)
 		}
 		require.NoError(t, l.Disarm())
 		require.Zero(t, l.Promise())
@@ -245,6 +245,6 @@ func TestOnlyShortTimeoutsRefreshDuringASleep(t *testing.T) {
 		l := negotiated(t, w)
 		l.SleepUntil(10)
 		require.Equal(t, updates, w.updates, timeouts)
-		require.Equal(t, timeouts.Client == 0, l.Promise() == 0, timeouts)
+		require.Equal(t, timeouts.Client == 0, l.Promise() == ha.Timeouts{}, timeouts)
 	}
 }

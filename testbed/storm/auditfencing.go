@@ -16,7 +16,10 @@ func (a *audit) notePromise(p *process, data []byte) {
 		a.violated(Readable, "%s: %v", p.node.name, err)
 		return
 	}
-	p.node.promise = status.Promise
+	p.node.promise = 0
+	if t := status.Promised(); t != (ha.Timeouts{}) {
+		p.node.promise = t.Promise()
+	}
 }
 
 // lookForBrokenPromise checks a promise by the true time of the cluster, without any margin,

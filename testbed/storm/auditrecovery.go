@@ -36,7 +36,7 @@ func (c *Cluster) fenceConfig() fence.Config {
 }
 
 // hasDevices reports whether a master of ours uses devices to fence a node.
-func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, 0).Levels) > 0 }
+func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, ha.Timeouts{}).Levels) > 0 }
 
 // expectRecovery is called when a node of a settled cluster is about to fail. Its guests must
 // leave it in the time that "ha-manager fence status" gives now, and then run, without help.
@@ -118,5 +118,5 @@ func (a *audit) awaitsPerson(sid ha.SID) bool {
 		return false
 	}
 	n := a.c.byName[a.status.ServiceStatus[sid].Node]
-	return !n.confirmed && !n.c.fencing.Plan(n.name, 0).OffSuffices && (!n.power || n.isolated)
+	return !n.confirmed && !n.c.fencing.Plan(n.name, ha.Timeouts{}).OffSuffices && (!n.power || n.isolated)
 }

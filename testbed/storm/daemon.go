@@ -152,7 +152,10 @@ type crmEnv struct {
 var _ crm.Env = crmEnv{}
 
 // OpenWatchdog implements [crm.WatchdogOpener].
-func (e crmEnv) OpenWatchdog() (ha.Watchdog, error) { return e.openWatchdog() }
+func (e crmEnv) OpenWatchdog() (ha.Watchdog, error) {
+	client, err := e.openWatchdog()
+	return e.CRM.Watchdog(client), err
+}
 
 // StartAgent implements [fence.Agents].
 func (e crmEnv) StartAgent(call fence.Call) fence.Run { return e.startAgent(call) }
@@ -179,7 +182,10 @@ type lrmEnv struct {
 var _ lrm.Env = lrmEnv{}
 
 // OpenWatchdog implements [lrm.WatchdogOpener].
-func (e lrmEnv) OpenWatchdog() (ha.Watchdog, error) { return e.openWatchdog() }
+func (e lrmEnv) OpenWatchdog() (ha.Watchdog, error) {
+	client, err := e.openWatchdog()
+	return e.LRM.Watchdog(client), err
+}
 
 // NodeShutdown implements [lrm.ShutdownPending].
 func (e lrmEnv) NodeShutdown() (down, back bool, err error) {

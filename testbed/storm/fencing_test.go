@@ -56,9 +56,7 @@ func (s setup) boot(t *testing.T) fenceBed {
 	c, err := newCluster(h)
 	require.NoError(t, err)
 	t.Cleanup(c.loop.Close)
-	b := fenceBed{c, t, fence.Config{FenceOptions: hacfg.DefaultFenceOptions(), Mode: s.mode}}
-	b.config.Devices, err = hacfg.ParseFenceStrictly("", []byte(devices))
-	require.NoError(t, err)
+	b := fenceBed{c, t, c.fencing}
 	c.loop.After(time.Second, c.everySecond)
 	return b
 }
@@ -94,7 +92,7 @@ func (b fenceBed) isolate(n *node) { b.setLinks([]string{strconv.Itoa(n.id)}) }
 
 const acknowledged = "fencing: acknowledged"
 
-// lookInterval is the time between two looks of a CRM at the locks, in seconds.
+// lookInterval is the time between two looks of a CRM at the members, in seconds.
 const lookInterval = 2
 
 // lastRefresh returns when a node last refreshed its agent lock.
@@ -114,16 +112,16 @@ func (b fenceBed) awaitRefresh(n *node) {
 	b.runFor(time.Minute, func() bool { return b.lastRefresh(n) != before })
 }
 
-// requirePromiseProvesInTime cuts the power of a node. It must be fenced when its promise has run
-// out, and at most one look later. The second on top is for the calls of the master.
+// requirePromiseProvesInTime cuts the power of a node. It must be fenced when corosync has dropped
+// it and its promise has run out, and at most one look later. The second on top is for the calls
+// of the master.
 func (b fenceBed) requirePromiseProvesInTime(n *node, why string, args ...any) {
 	b.t.Helper()
+	due := b.config.Corosync.Detection(len(b.nodes)).Seconds() + float64(n.promise+fence.Margin)
 	n.cutPower(time.Hour)
-	refreshed := b.lastRefresh(n)
-	b.until(acknowledged)
-	took, promise := (b.loop.Now() - refreshed).Seconds(), float64(n.watchdog.Promise())
-	require.True(b.t, took > promise && took <= promise+fence.Margin+lookInterval+1,
-		"%s: fenced %.1f s after its last refresh\n%s", fmt.Sprintf(why, args...), took, b.story())
+	took := b.until(acknowledged)
+	require.True(b.t, took > due-1 && took <= due+lookInterval+1,
+		"%s: fenced after %.1f s, due after %.1f\n%s", fmt.Sprintf(why, args...), took, due, b.story())
 }
 
 // prove cuts a node off, and checks the estimate against what the daemons then do.
@@ -156,27 +154,49 @@ func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	return fmt.Sprintf("%d %s", e.Seconds, e.Proof)
 }
 
-// The table in docs/fencing.md has the estimate for every combination; -update writes it.
-// Each cell is played on a cluster, in simulated time.
+// The table in docs/fencing.md has the estimate for each case; -update writes it. Every
+// combination is played on a cluster, in simulated time, and must give the cells of its case.
 func TestSecondsToTheProof(t *testing.T) {
-	var table strings.Builder
-	table.WriteString("| multiplexer, profile | LRM | device | `fencing` | our master | our master is the lost node | Perl master |\n|---|---|---|---|---|---|---|\n")
-	words := map[any]string{"default": "ours, default", "fast": "ours, fast", "perl": "C, any", Native: "ours", Perl: "Perl", true: "yes", false: "no"}
-	for _, profile := range []string{"default", "fast", "perl"} {
-		for _, lrm := range []Stack{Native, Perl} {
-			for _, device := range []bool{false, true} {
-				for _, mode := range []hacfg.FencingMode{hacfg.FencingWatchdog, hacfg.FencingHardware, hacfg.FencingBoth} {
-					row := fmt.Sprintf("| %s | %s | %s | %s", words[profile], words[lrm], words[device], mode)
-					t.Run(row, func(t *testing.T) {
-						ours, perl := setup{profile, Native, lrm, mode, device}, setup{profile, Perl, lrm, mode, device}
-						fmt.Fprintf(&table, "%s | %s | %s | %s |\n", row,
-							ours.start(t).prove(fenceBed.slave), ours.start(t).prove(fenceBed.master), perl.start(t).prove(fenceBed.slave))
+	var cases []string
+	cells := map[string]string{}
+	for _, mode := range []hacfg.FencingMode{hacfg.FencingWatchdog, hacfg.FencingHardware, hacfg.FencingBoth} {
+		for _, device := range []bool{false, true} {
+			for _, profile := range []string{"default", "fast", "perl"} {
+				for _, lrm := range []Stack{Native, Perl} {
+					ours, perl := setup{profile, Native, lrm, mode, device}, setup{profile, Perl, lrm, mode, device}
+					t.Run(fmt.Sprint(ours), func(t *testing.T) {
+						row := ours.start(t).prove(fenceBed.slave)
+						require.Equal(t, row, ours.start(t).prove(fenceBed.master), "our master is the lost node")
+						require.Equal(t, "120 lock", perl.start(t).prove(fenceBed.slave), "under a Perl master")
+						if name := ours.proofCase(); cells[name] == "" {
+							cases, cells[name] = append(cases, name), row
+						}
+						require.Equal(t, cells[ours.proofCase()], row)
 					})
 				}
 			}
 		}
 	}
-	golden.Section(t, "../../docs/fencing.md", "proofs", table.String())
+	table := "| devices in use | promise of the node | seconds, proof |\n|---|---|---|\n"
+	for _, name := range cases {
+		table += "| " + name + " | " + cells[name] + " |\n"
+	}
+	golden.Section(t, "../../docs/fencing.md", "proofs", table)
+}
+
+// proofCase returns the first two cells of the row for a setup.
+func (s setup) proofCase() string {
+	promise := s.profile + " timeouts"
+	if s.profile == "perl" || s.lrm == Perl {
+		promise = "none"
+	}
+	switch {
+	case !s.device || !s.mode.UsesDevices():
+		return "none | " + promise
+	case s.mode == hacfg.FencingBoth:
+		return "`fencing: both` | any"
+	}
+	return "`fencing: hardware` | " + promise
 }
 
 // A slave that has not yet seen a refresh tries for the manager lock every second. It must
@@ -187,14 +207,14 @@ func TestAMasterThatIsLostInItsFirstRoundIsReplacedInTime(t *testing.T) {
 		b.until("=> master")
 		b.pass(age)
 		b.master().cutPower(time.Hour)
-		sinceRefresh := age.Seconds() + b.until("=> master")
-		require.LessOrEqual(t, sinceRefresh, float64(ha.DefaultTimeouts.Promise()+fence.Margin+lookInterval), "lost after %s", age)
+		due := b.config.Corosync.Detection(len(b.nodes)).Seconds() + float64(b.audit.status.Promised().Promise()+fence.Margin)
+		require.LessOrEqual(t, b.until("=> master"), due+lookInterval, "lost after %s", age)
 	}
 }
 
 // A node may refresh its lock and die right after the master has looked. The master's next
-// write then hangs for 8 seconds, which must not delay the proof. That was seen in one of
-// twenty runs of BenchmarkFailover. Here it happens at each call of a round in turn.
+// write then hangs until corosync has dropped the node, which must not delay the proof. Here it
+// happens at each call of a round in turn.
 func TestARefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
 	for call := 1; call <= trapInterval; call++ {
 		b := setup{"default", Native, Native, hacfg.FencingWatchdog, false}.start(t)
@@ -213,7 +233,7 @@ func TestARefreshJustBeforeAWriteHangsIsSeenInTime(t *testing.T) {
 	}
 }
 
-// A fast node refreshes its locks every other second. The CRMs must not miss the last time.
+// The time of the last refresh makes no difference.
 func TestAFastNodeIsFencedInTime(t *testing.T) {
 	for _, victim := range []func(fenceBed) *node{fenceBed.slave, fenceBed.master} {
 		for offset := time.Duration(0); offset < 10*time.Second; offset += 700 * time.Millisecond {
@@ -357,4 +377,23 @@ func TestAPromiseEndsWithItsBoot(t *testing.T) {
 	b.isolate(n)
 	b.until(acknowledged)
 	require.NotContains(t, b.story(), "before it expired")
+}
+
+func TestANodeThatIsOffNeedsNoDelay(t *testing.T) {
+	for _, victim := range []func(fenceBed) *node{fenceBed.slave, fenceBed.master} {
+		b := withBMCs.start(t)
+		victim(b).cutPower(time.Hour)
+		took := b.until(acknowledged)
+		require.Less(t, took, b.config.Corosync.Detection(len(b.nodes)).Seconds()+2+2*agentTime.Seconds(), b.story())
+		require.Equal(t, 1, strings.Count(b.story(), "confirms that node"), b.story())
+		require.NotContains(t, b.story(), "switching off")
+	}
+}
+
+func TestALostMasterIsSwitchedOffOnce(t *testing.T) {
+	b := withBMCs.start(t)
+	b.isolate(b.master())
+	b.until("on again")
+	require.Contains(t, b.story(), acknowledged)
+	require.Equal(t, 1, strings.Count(b.story(), "switching off node"), b.story())
 }

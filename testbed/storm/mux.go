@@ -51,7 +51,9 @@ func (m *mux) handle(e watchdogmux.Event) {
 		case watchdogmux.Log:
 			m.node.note("watchdog-mux", "%s", a.Text)
 		case watchdogmux.Answer:
-			m.clients[a.Client].answer, m.clients[a.Client].timeout = a.Text, m.timeouts.Client
+			told, err := ha.ParseTimeouts(a.Text)
+			m.node.c.must(err)
+			m.clients[a.Client].answer, m.clients[a.Client].timeout = a.Text, told.Client
 		case watchdogmux.CloseClient:
 			m.clients[a.Client] = nil
 		case watchdogmux.Feed, watchdogmux.SyncJournal, watchdogmux.MarkActive, watchdogmux.UnmarkActive,
@@ -118,7 +120,7 @@ func (c *muxClient) Write(b []byte) (int, error) {
 	if !c.open || c.process.Dead() {
 		return 0, os.ErrClosed
 	}
-	c.mux.tell(watchdogmux.Event{Kind: watchdogmux.Bytes, Client: c.place, Last: b[len(b)-1], Asks: b[0] == '?'})
+	c.mux.tell(watchdogmux.Received(c.place, b))
 	c.lookLater()
 	return len(b), nil
 }

@@ -170,7 +170,7 @@ var damages = []damage{
 	{
 		name: "promise is cut short", profile: severe, seed: 24,
 		rule: "A promise proves the death of a node only when all of it has passed.",
-		edit: edit{"crm/fence/plan.go", "p.Silence = promise + Margin", "p.Silence = promise * 3 / 4"},
+		edit: edit{"crm/fence/plan.go", "p.Silence = silence", "p.Silence = silence / 2"},
 	},
 	{
 		name: "promise leaves out the device", profile: severe, seed: 1,

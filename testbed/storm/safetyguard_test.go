@@ -18,12 +18,12 @@ var guardDamages = []damage{
 	{
 		name: "promise is not used", profile: severe, seed: 27,
 		rule: "They are recovered in the time that 'fence status' gives.",
-		edit: edit{"crm/prover.go", "return h.lostWith && h.plan.Silence > 0", "return false && h.plan.Silence > 0"},
+		edit: edit{"crm/prover.go", "if !h.lostWith || h.plan.Silence == 0 ||", "if true ||"},
 	},
 	{
 		name: "guard is not checked", history: "added-on-cut-off-node",
 		rule: "Only a guarded service is fenced and recovered.",
-		edit: edit{crmUnguarded, "case s.Guarded || !s.native():", "case true:"},
+		edit: edit{crmUnguarded, "case !s.native() || s.lockProves(s.ServiceStatus):", "case true:"},
 	},
 	{
 		name: "new service is guarded", history: "added-on-cut-off-node",
@@ -128,6 +128,6 @@ var guardDamages = []damage{
 	{
 		name: "device has no delay", history: "away-for-less-than-the-delay",
 		rule: "A device switches a node off only when it has been away for the delay.",
-		edit: edit{"crm/fence/plan.go", "return c.Delay\n", "return 0\n"},
+		edit: edit{"crm/fence/plan.go", "\treturn delay\n", "\treturn 0\n"},
 	},
 }

@@ -117,7 +117,7 @@ func negotiate() (told ha.Timeouts) {
 	keptClient, err = wdclient.Open(wdclient.Config{})
 	must(err, "connect")
 	for range 2 { // the second call takes a late answer
-		told, _ = keptClient.Negotiate()
+		told, _ = keptClient.Negotiate(0)
 		settles()
 	}
 	return told

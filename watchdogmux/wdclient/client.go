@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"pveha/internal/ha"
@@ -38,8 +39,8 @@ const (
 
 const (
 	keepAlive = 0
-	askByte   = '?' // asks for the timeouts of the node
-	magicByte = 'V' // last byte before the connection is closed: the client no longer needs a watchdog
+	askByte   = 0x80 // plus the least client timeout: asks for the timeouts of the node
+	magicByte = 'V'  // last byte before the connection is closed: the client no longer needs a watchdog
 )
 
 // ErrClosed is returned by a client after Close.
@@ -63,11 +64,9 @@ type Client struct {
 	lost   error // why conn can no longer be used
 	closed bool
 
-	asked    bool        // askByte was sent on conn
+	asked    ha.Epoch    // the least client timeout that was asked for on conn; 0: none
 	timeouts ha.Timeouts // the answer; zero: none yet
 }
-
-var _ ha.Watchdog = (*Client)(nil)
 
 // Open connects, which activates the watchdog: if the process ends without Close, the
 // machine is reset.
@@ -96,38 +95,43 @@ func (c *Client) connect() error {
 	}
 	// Connecting counts as a keep-alive.
 	c.conn, c.sent, c.lost = conn, c.config.Clock(), nil
-	c.asked, c.timeouts = false, ha.Timeouts{}
+	c.asked, c.timeouts = 0, ha.Timeouts{}
 	return nil
 }
 
-// Negotiate implements [ha.Watchdog]. The first call also counts as a keep-alive.
-func (c *Client) Negotiate() (ha.Timeouts, bool) {
+// Negotiate asks for the timeouts of the node, with a client timeout of at least so many
+// seconds, up to the default. It returns false while it does not know which ones apply.
+func (c *Client) Negotiate(least ha.Epoch) (ha.Timeouts, bool) {
 	if c.closed || c.lost != nil {
 		return ha.Timeouts{}, false
 	}
-	if c.timeouts.Client == 0 {
-		c.timeouts = c.ask()
+	least = max(min(least, ha.DefaultClientTimeout), c.asked, 1)
+	if c.timeouts.Client < least {
+		c.ask(least)
 	}
-	return c.timeouts, c.timeouts.Client != 0
+	if c.timeouts.Client < least {
+		return ha.Timeouts{}, false
+	}
+	return c.timeouts, true
 }
 
-// ask returns the answer of the multiplexer, or zero. If the connection is broken, the
+// ask notes the answer of the multiplexer, if there is one. If the connection is broken, the
 // next Update reports that.
-func (c *Client) ask() ha.Timeouts {
+func (c *Client) ask(least ha.Epoch) {
 	wait := answerCheck
-	if !c.asked {
-		c.asked, wait = c.write(askByte) == nil, answerWait
+	if c.asked < least && c.write(askByte+byte(least)) == nil {
+		c.asked, wait = least, answerWait
 	}
 	if c.conn.SetReadDeadline(time.Now().Add(wait)) != nil {
-		return ha.Timeouts{}
+		return
 	}
-	var line [128]byte
-	n, err := c.conn.Read(line[:]) // the line is sent in one piece
-	if err != nil {
-		return ha.Timeouts{}
+	var answers [4096]byte // each line is sent in one piece, and late ones may have queued up
+	n, _ := c.conn.Read(answers[:])
+	for line := range strings.Lines(string(answers[:n])) {
+		if t, err := ha.ParseTimeouts(line); err == nil { // an answer that we do not understand is none
+			c.timeouts = t
+		}
 	}
-	t, _ := ha.ParseTimeouts(string(line[:n])) // an answer that we do not understand is none
-	return t
 }
 
 // Update sends a keep-alive, unless the last one was sent less than MinInterval ago. If

@@ -1,0 +1,60 @@
+package hacfg
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// The votes in corosync.conf, as votequorum(5) counts them.
+
+// Votes returns the votes of a node.
+func (c Corosync) Votes(node string) int {
+	if i := slices.IndexFunc(c.nodes, func(n corosyncNode) bool { return n.name == node }); i >= 0 {
+		return c.nodes[i].votes
+	}
+	return 1
+}
+
+// QDeviceVotes returns the votes that the QDevice gives to one part of the cluster.
+func (c Corosync) QDeviceVotes() int {
+	switch {
+	case !c.QDevice:
+		return 0
+	case c.setting(lastManStanding, 0) != 0:
+		return c.setting("quorum.device.votes", max(len(c.nodes)-1, 1))
+	}
+	return c.setting("quorum.device.votes", 1)
+}
+
+// Split returns the setting that lets two parts of the cluster have quorum at the same time,
+// and its line. It is "" for a sound cluster.
+func (c Corosync) Split() (setting string, line int) {
+	if s := c.settings["quorum.two_node"]; s.value != 0 {
+		return fmt.Sprintf("two_node: %d", s.value), s.line
+	}
+	all := c.QDeviceVotes()
+	for _, n := range c.nodes {
+		all += n.votes
+	}
+	if s := c.settings["quorum.expected_votes"]; s.value != 0 && 2*(s.value/2+1) <= all {
+		return fmt.Sprintf("expected_votes: %d", s.value), s.line
+	}
+	return "", 0
+}
+
+// WaitForAll reports whether a node that boots has no quorum until it has seen all others.
+func (c Corosync) WaitForAll() bool {
+	return c.setting("quorum.wait_for_all", c.setting("quorum.two_node", 0)) != 0
+}
+
+// BreaksTies reports whether exactly one of two equal halves keeps its quorum.
+func (c Corosync) BreaksTies() bool { return c.setting("quorum.auto_tie_breaker", 0) != 0 }
+
+// FirstNode returns the node with the lowest ID, or "".
+func (c Corosync) FirstNode() string {
+	if len(c.nodes) == 0 {
+		return ""
+	}
+	return slices.MinFunc(c.nodes, func(a, b corosyncNode) int { return cmp.Compare(a.id, b.id) }).name
+}

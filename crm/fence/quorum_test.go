@@ -1,0 +1,85 @@
+package fence
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/nodestate"
+	"pveha/internal/ha"
+)
+
+func configWith(corosync string) Config {
+	return Config{FenceOptions: hacfg.DefaultFenceOptions(), Corosync: hacfg.ParseCorosync([]byte(corosync))}
+}
+
+// voting returns a cluster with a digit for the votes of each node. A minus follows those that
+// are offline. Semicolons part the lines of the quorum block.
+func voting(votes, quorum string) (Config, Members) {
+	text, members := "nodelist {\n", Members{}
+	for i, field := range strings.Fields(votes) {
+		name := fmt.Sprintf("node%d", i+1)
+		text += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nquorum_votes: %c\n}\n", name, i+1, field[0])
+		members[name] = nodestate.Member{Online: len(field) == 1}
+	}
+	return configWith(text + "}\nquorum {\n" + strings.ReplaceAll(quorum, ";", "\n") + "\n}\n"), members
+}
+
+func TestWhatTheVotesAllow(t *testing.T) {
+	for _, c := range []struct {
+		votes, quorum string
+		lock          bool     // is proof
+		delay         ha.Epoch // before a device switches; 0: it never does
+	}{
+		{"1 1 1-", "", true, 15},
+		{"1 1 1-", "two_node: 0;expected_votes: 3", true, 15},
+		{"2 1-", "", true, 15},
+		{"1 1-", "device {;votes: 1;}", true, 18},
+		{"1 1- 1-", "device {;net {;algorithm: lms;};}", true, 20},
+		{"1 1 1- 1-", "auto_tie_breaker: 1", true, 16},
+		{"1 1-", "two_node: 1", false, 15},
+		{"1- 1", "two_node: 1", false, 45},
+		{"1 1-", "two_node: 1;wait_for_all: 0", false, 0},
+		{"1 1 1-", "expected_votes: 1", false, 0},
+		{"1 1 1-", "expected_votes: 1;wait_for_all: 1", false, 15},
+		{"1 1- 1-", "expected_votes: 1;wait_for_all: 1", false, 0},
+		{"1 1 1 1-", "expected_votes: 3", false, 0},
+		{"1 1- 1-", "", false, 0}, // after "pvecm expected 1"
+		{"1 1-", "", false, 0},
+		{"1 1 3-", "", false, 0},
+	} {
+		config, members := voting(c.votes, c.quorum)
+		require.Equal(t, c.lock, config.Doubt(members) == "", c)
+		require.Equal(t, c.delay != 0, config.Veto(members) == "", c)
+		if c.delay != 0 {
+			require.Equal(t, c.delay, config.DeviceDelay(true, members), c)
+		}
+	}
+}
+
+func TestAGivenDelayIsKept(t *testing.T) {
+	c, members := voting("1 1 1 1 1 1 1-", "")
+	require.EqualValues(t, 20, c.DeviceDelay(true, members))
+	require.Equal(t, LongDelay, c.DeviceDelay(false, members))
+	c.Delay, c.DelayGiven = 7, true
+	require.EqualValues(t, 7, c.DeviceDelay(true, members))
+}
+
+func TestEstimateWithTwoNodes(t *testing.T) {
+	c, _ := voting("1 1", "two_node: 1")
+	master := &ha.ManagerStatus{
+		MasterNode: "node1", Promise: ha.LockLifetime, Proofs: &ha.Proofs{},
+		NodeStatus: map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeOnline},
+	}
+	lrm := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts}
+	require.Equal(t, "only by a person", c.Estimate("node2", master, lrm).String())
+
+	var err error
+	c.Mode = hacfg.FencingHardware
+	c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte("device bmc fence_ipmilan lanplus\nconnect bmc node=node2 ip=192.0.2.2\n"))
+	require.NoError(t, err)
+	require.Equal(t, "by device after 22 s (by a person if the devices fail)", c.Estimate("node2", master, lrm).String())
+}

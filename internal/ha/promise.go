@@ -1,0 +1,61 @@
+package ha
+
+import (
+	"encoding/json"
+
+	"pveha/internal/perljson"
+)
+
+// A status promises through two keys. "watchdog" has the timeouts. "promise" is a number of
+// seconds since the last refresh that other nodes have seen, which masters before 0.12 rely on.
+// A refresh can go unseen, so we write the only number that is true: the lifetime of the lock.
+// Those releases withdraw a promise by removing "promise" alone.
+
+// PromiseKey returns the value of "promise" that goes with these timeouts, which may be zero.
+func PromiseKey(t Timeouts) Epoch {
+	if t == (Timeouts{}) {
+		return 0
+	}
+	return LockLifetime
+}
+
+// Promised returns the timeouts of the watchdog that protects the agent lock; zero for none.
+func (l *LRMStatus) Promised() Timeouts { return promised(l.Promise, l.Watchdog) }
+
+// Promised returns the timeouts after which the master is dead or has stepped down; zero for none.
+func (m *ManagerStatus) Promised() Timeouts { return promised(m.Promise, m.Watchdog) }
+
+func promised(key Epoch, t Timeouts) Timeouts {
+	if key == 0 || !t.plausible() {
+		return Timeouts{}
+	}
+	return t
+}
+
+// watchdog reads the key of that name. In an unknown form, which includes a further timeout,
+// it counts as missing.
+func (p *statusParser) watchdog() Timeouts {
+	var raw map[string]json.RawMessage
+	p.Extra(&raw, "watchdog")
+	var seconds map[string]Epoch
+	if json.Unmarshal(raw["watchdog"], &seconds) != nil {
+		return Timeouts{}
+	}
+	grace, given := seconds["grace"]
+	if t := (Timeouts{grace, seconds["client"], seconds["device"]}); given && len(seconds) == 3 && t.plausible() {
+		return t
+	}
+	return Timeouts{}
+}
+
+func writeWatchdog(w *perljson.Writer, t Timeouts) {
+	if t == (Timeouts{}) {
+		return
+	}
+	w.Key("watchdog")
+	w.Open(nil)
+	w.Int("client", int64(t.Client))
+	w.Int("device", int64(t.Device))
+	w.Int("grace", int64(t.Grace))
+	w.Close()
+}
