@@ -133,11 +133,12 @@ func TestDeviceFences(t *testing.T) {
 	for name, test := range map[string]struct {
 		fail   func(*cluster, string) error
 		master bool
+		offs   int32 // commands to switch off
 	}{
-		"power cut":        {losePower, false},
-		"network cut":      {(*cluster).Cut, false},
-		"kernel hang":      {hang, false},
-		"master partition": {partition, true},
+		"power cut":        {losePower, false, 0},
+		"network cut":      {(*cluster).Cut, false, 1},
+		"kernel hang":      {hang, false, 1},
+		"master partition": {partition, true, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -145,6 +146,7 @@ func TestDeviceFences(t *testing.T) {
 			node := c.victim(test.master)
 			c.recovers(node, test.fail, fence.ByDevice)
 			c.settle()
+			require.Equal(t, test.offs, c.bmcs[node].Offs.Load())
 			for _, name := range names {
 				require.Equal(t, name != node, c.Node(name).On(), name)
 				require.True(t, name == node || c.bmcs[name].Offs.Load() == 0, "%s got an 'off'", name)
@@ -161,8 +163,8 @@ func TestDeviceSwitchesOn(t *testing.T) {
 	require.Equal(t, "ipmi: on\n", c.run(master, "ha-manager", "fence", "test", node))
 	require.Zero(t, c.bmcs[node].Offs.Load())
 	require.Contains(t, c.run(master, "ha-manager", "status"), "fence mode hardware (every node can use devices as master)")
-	require.Contains(t, c.run(master, "ha-manager", "explain", guestOn(node)), "fenced by device after 13 s (95 s if the devices fail)")
-	require.Contains(t, c.run(master, "ha-manager", "simulate", "--fail", node), "fenced by device after 13 s")
+	require.Contains(t, c.run(master, "ha-manager", "explain", guestOn(node)), "fenced by device after 23 s (106 s if the devices fail)")
+	require.Contains(t, c.run(master, "ha-manager", "simulate", "--fail", node), "fenced by device after 23 s")
 
 	c.recovers(node, losePower, fence.ByDevice)
 	c.eventually("the result in the status", func() (bool, error) {
@@ -281,7 +283,7 @@ func TestFastProfile(t *testing.T) {
 	node, cut := c.master(), time.Now()
 	status, err := c.status()
 	require.NoError(t, err)
-	require.Equal(t, ha.FastTimeouts.Promise(), status.Promise)
+	require.Equal(t, ha.Timeouts{Client: 29, Device: 5}, status.Promised(), "what three nodes with the defaults of corosync allow")
 	took := c.recovers(node, (*cluster).Cut, fence.ByPromise)
 	require.True(t, c.wasReset(node, cut).Before(cut.Add(took)), "the node was dead before")
 	c.settle()

@@ -81,13 +81,8 @@ func (c *cluster) muteBeforeRefresh(node, lock string) time.Time {
 		hold   = 2 * time.Second // an idle ring of seven nodes holds its token for 1.2 s
 	)
 	n := c.Node(node)
-	var cut time.Time
-	for try := range 30 {
-		if try%3 == 0 {
-			time.Sleep(2 * hold) // a refresh that hung is off the beat
-			cut = c.nextRefresh(n, lock).Add(-lead)
-		}
-		cut = cut.Add(period)
+	for range 20 {
+		cut := c.nextRefresh(n, lock).Add(period - lead)
 		require.NoError(c.t, n.Drop(bed.Sent, cut))
 		time.Sleep(hold)
 		own, seen := c.stamp(n, lock), time.Time{}
@@ -102,6 +97,7 @@ func (c *cluster) muteBeforeRefresh(node, lock string) time.Time {
 		}
 		c.t.Logf("missed the refresh of %s at %s, all have %s", lock, cut.Format("15:04:05.000"), seen.Format(time.TimeOnly))
 		require.NoError(c.t, n.Pass(time.Now()))
+		time.Sleep(period + 2*hold) // the refresh hangs until the links are up again, and is off the beat
 	}
 	require.FailNow(c.t, "no refresh was seen by its sender only")
 	return time.Time{}
