@@ -49,11 +49,12 @@ type fenceReport struct {
 // nodeFencing is one node in it.
 type nodeFencing struct {
 	fence.Estimate
-	Promise  ha.Epoch        `json:"promise"`            // seconds; 0: none
-	Timeouts string          `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
-	Devices  []string        `json:"devices"`            // by priority
-	Step     string          `json:"step,omitempty"`
-	Last     *ha.FenceRecord `json:"last,omitempty"`
+	Promise  ha.Epoch         `json:"promise"`            // seconds; 0: none
+	Timeouts string           `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
+	Devices  []string         `json:"devices"`            // by priority
+	Unusable []unusableDevice `json:"unusable_devices,omitempty"`
+	Step     string           `json:"step,omitempty"`
+	Last     *ha.FenceRecord  `json:"last,omitempty"`
 	// Unguarded are the services for which only a device or a person is proof. Waiting are those
 	// of them whose node is lost.
 	Unguarded []ha.SID         `json:"unguarded,omitempty"`
@@ -76,8 +77,11 @@ func fenceStatus(ctx context.Context, q *Query, p params) error {
 		return err
 	}
 	r := fenceReport{Mode: c.Mode, Nodes: []nodeFencing{}, Notes: append(s.fenceNotes(c), s.timeoutNotes(c)...)}
+	review := q.reviewDevices(ctx, &c)
 	for _, node := range s.withWaiting(nodes) {
-		r.Nodes = append(r.Nodes, s.nodeFencing(c, node))
+		n := s.nodeFencing(c, node)
+		n.Unusable = review.unusable(node)
+		r.Nodes = append(r.Nodes, n)
 	}
 	if p.Flag("json") {
 		return q.printJSON(r)
@@ -185,7 +189,7 @@ func (s *clusterState) runsOurs(node string) bool {
 // fenceText formats a report for people.
 func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 	var rows []cmdline.Row
-	var steps, results, exposed []string
+	var steps, results, exposed, unusable []string
 	for _, n := range r.Nodes {
 		row := cmdline.Row{
 			"node": n.Node, "promise": "none", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
@@ -195,6 +199,9 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 			row["promise"] = fmt.Sprintf("%d s", n.Promise)
 		}
 		rows = append(rows, row)
+		for _, u := range n.Unusable {
+			unusable = append(unusable, n.Node+": "+u.String())
+		}
 		if n.Step != "" {
 			steps = append(steps, n.Node+": "+n.Step)
 		}
@@ -211,6 +218,7 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "fencing: %s\n", r.Mode)
 	b.WriteString(cmdline.Table([]string{"node", "promise", "devices", "proof", "after", "fallback"}, rows, o))
+	section(&b, "Devices that are not used", unusable)
 	section(&b, "Under way", steps)
 	section(&b, "Not guarded, so that only a device or a person is proof", exposed)
 	section(&b, "Last results of devices", results)
@@ -288,9 +296,13 @@ func fenceTest(ctx context.Context, q *Query, p params) error {
 	if err != nil {
 		return err
 	}
+	unusable := q.reviewDevices(ctx, &c).unusable(node)
 	levels, alive := c.Levels(node), q.seemsAlive(ctx, node)
-	failed := len(levels) == 0
-	if failed {
+	failed := len(levels) == 0 || len(unusable) > 0
+	for _, u := range unusable {
+		fmt.Fprintln(q.Stdio.Out, u)
+	}
+	if len(levels)+len(unusable) == 0 {
 		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, path(pmxcfsio.FenceFile))
 	}
 	for _, level := range levels {
@@ -299,10 +311,12 @@ func fenceTest(ctx context.Context, q *Query, p params) error {
 			switch answer := q.Agents.Status(ctx, command, c.Timeout); {
 			case answer.Err != nil:
 				state, failed = "FAILED: "+answer.Err.Error(), true
-			case answer.Off && alive:
+			case (answer.Off || answer.SeemsOff) && alive:
 				state, failed = "WRONG: off, but the node is running: check address and plug", true
 			case answer.Off:
 				state = "off"
+			case answer.SeemsOff:
+				state = "off (no proof: this agent also says it for other states)"
 			}
 			fmt.Fprintf(q.Stdio.Out, "%s: %s\n", partName(level, command), state)
 		}

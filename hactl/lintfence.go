@@ -3,12 +3,9 @@ package hactl
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
-	"pveha/crm/fenceagent"
 	"pveha/pmxcfsio"
 )
 
@@ -32,11 +29,7 @@ func (l *linter) checkFence(ctx context.Context) error {
 		return err
 	}
 	l.checkCoverage(c)
-	for name, device := range c.Devices.Devices { // the findings are sorted by line
-		for _, part := range device.Parts {
-			l.checkPart(ctx, c.Mode, name, part)
-		}
-	}
+	l.checkDevices(ctx, c)
 	return nil
 }
 
@@ -58,63 +51,6 @@ func (l *linter) checkCoverage(c fence.Config) {
 			}
 		}
 	}
-}
-
-// checkPart checks a part of a device and its connections against the metadata of its agent.
-func (l *linter) checkPart(ctx context.Context, mode hacfg.FencingMode, device string, part *hacfg.FencePart) {
-	report := func(node, format string, args ...any) {
-		l.add(pmxcfsio.FenceFile, part.Line(node), "device '%s': "+format, append([]any{device}, args...)...)
-	}
-	nodes := slices.Sorted(maps.Keys(part.Nodes))
-	if len(nodes) == 0 {
-		report("", "no node is connected to it")
-	}
-	for i, node := range nodes {
-		if !slices.Contains(l.nodes, node) {
-			report(node, "node '%s' is not in the cluster", node)
-		}
-		if same := slices.IndexFunc(nodes[:i], func(n string) bool { return slices.Equal(part.Nodes[n], part.Nodes[node]) }); same >= 0 {
-			report(node, "'%s' has the same arguments as '%s', so the wrong node would be switched off", node, nodes[same])
-		}
-	}
-	meta, err := l.q.Agents.Describe(ctx, part.Agent)
-	if err != nil {
-		report("", "%v", err)
-		return
-	}
-	if meta.LeavesRunning() && mode == hacfg.FencingHardware {
-		report("", "%s does not stop the guests of a node: use it with 'fencing: both'", part.Agent)
-	}
-	for _, problem := range argumentProblems(meta, part.Args) {
-		report("", "%s", problem)
-	}
-	for _, node := range nodes {
-		for _, problem := range argumentProblems(meta, part.Nodes[node]) {
-			report(node, "%s", problem)
-		}
-		for _, name := range meta.Missing(slices.Concat(part.Args, part.Nodes[node])) {
-			report(node, "%s needs the parameter '%s'", part.Agent, name)
-		}
-	}
-}
-
-func argumentProblems(meta *fenceagent.Metadata, args []string) (problems []string) {
-	for _, arg := range args {
-		p, value, err := meta.Option(arg)
-		switch unknown, isUnknown := errors.AsType[*fenceagent.UnknownParameterError](err); {
-		case isUnknown:
-			problems = append(problems, err.Error()+suggest(unknown.Key, meta.Names()))
-		case err != nil:
-			problems = append(problems, err.Error())
-		case p.Withheld():
-			problems = append(problems, "'"+p.Name+"' is not passed on: the agent could log passwords or hide errors")
-		case p.Name == "action" && value != string(fence.Off):
-			problems = append(problems, "'action' has no effect: see 'power-on' in fence-options.cfg")
-		case p.Name == "missing_as_off":
-			problems = append(problems, "with 'missing_as_off' a wrong plug counts as proof that the node is off")
-		}
-	}
-	return problems
 }
 
 func (l *linter) checkFenceOptions(ctx context.Context) error {

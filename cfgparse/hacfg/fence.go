@@ -81,8 +81,8 @@ func ParseFence(file string, raw []byte) (*Fence, []Problem, error) {
 // ParseFenceStrictly reads fence.cfg for use. It differs from [ParseFence] where the Perl
 // stack's reading could fence the wrong node, or half of one. Names may contain hyphens:
 // "pve-1" is not cut to "pve". And a line that is not understood makes the file unusable,
-// because it may be the second power supply of a node. The error is a *FenceError, and
-// quotes no arguments, as they may be passwords.
+// because it may be the second power supply of a node. A comment may end a line. The
+// error is a *FenceError, and quotes no arguments, as they may be passwords.
 func ParseFenceStrictly(file string, raw []byte) (*Fence, error) {
 	fence, _, err := parseFence(file, raw, true)
 	return fence, err
@@ -90,7 +90,7 @@ func ParseFenceStrictly(file string, raw []byte) (*Fence, error) {
 
 var (
 	errFenceLine = errors.New("expected 'device NAME AGENT ARGUMENTS' or 'connect NAME node=NODE ARGUMENTS'," +
-		" with at least one argument and all quotes closed")
+		" with at least one argument")
 	strictDevice = regexp.MustCompile(`^([\w-]+)(?::([0-9]+))?$`)
 	strictTarget = map[string]*regexp.Regexp{
 		"device":  regexp.MustCompile(`^[^=]+$`),
@@ -106,14 +106,10 @@ func parseFence(file string, raw []byte, strict bool) (*Fence, []Problem, error)
 	for number := 1; text != ""; number++ {
 		var line string
 		line, text, _ = strings.Cut(text, "\n")
-		line = trimHorizontal(line)
-		if line == "" || line == "0" || line[0] == '#' {
-			continue
-		}
 		ok, err := true, error(nil)
 		if strict {
 			err = parser.strictLine(number, line)
-		} else {
+		} else if line = trimHorizontal(line); line != "" && line != "0" && line[0] != '#' {
 			ok, err = parser.line(line)
 		}
 		switch {
@@ -157,8 +153,8 @@ func (p *fenceParser) line(line string) (bool, error) {
 
 // strictLine handles one line for [ParseFenceStrictly].
 func (p *fenceParser) strictLine(number int, line string) (err error) {
-	if line == "\r" {
-		return nil
+	if line, err = cleanFenceLine(line); line == "" {
+		return err
 	}
 	command, _, rest := cutField(line)
 	device, _, rest := cutField(rest)

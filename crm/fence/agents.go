@@ -41,6 +41,9 @@ type Run interface {
 type Answer struct {
 	Err error // its text has no passwords
 	Off bool  // after Status: the device says that the node is off
+	// SeemsOff stands in place of Off for an agent that also says "off" for other states. It
+	// is proof only after the device has said "on" and has switched.
+	SeemsOff bool
 	// Fabric means that the device acts through storage or network, and does not switch
 	// power.
 	Fabric bool

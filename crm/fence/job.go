@@ -40,6 +40,7 @@ var (
 	// A poison pill reads as "off" before the node has had the time to take it. A SCSI key
 	// reads as "off" if it was never registered.
 	errFabricWasOff = errors.New("it said 'off' before it was used, which proves nothing for a device that does not switch power")
+	errSeemedOff    = errors.New("it said 'off' before it was used, which this agent also says for other states")
 )
 
 func (j *job) switchOff() Outcome {
@@ -88,13 +89,16 @@ func (j *job) proceed(answers []Answer) error {
 		if slices.ContainsFunc(answers, func(a Answer) bool { return a.Fabric && a.Off }) {
 			return errFabricWasOff
 		}
+		if slices.ContainsFunc(answers, func(a Answer) bool { return a.SeemsOff }) {
+			return errSeemedOff
+		}
 		j.noteSwitched(answers)
 		j.foundOn = !slices.ContainsFunc(answers, func(a Answer) bool { return a.Off })
 	}
 	switch {
 	case j.step == ha.FenceSwitchingOff:
 		j.start(ha.FenceConfirming, Status)
-	case !slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off }):
+	case !slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off && !a.SeemsOff }):
 		j.log(ha.LevelInfo, "fencing: device '%s' confirms that node '%s' is off", j.device.Device, j.node)
 		j.enter(ha.FenceOff)
 	case j.step == ha.FenceAsking:

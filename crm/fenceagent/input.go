@@ -35,17 +35,29 @@ var (
 func (p *Parameter) Withheld() bool { return slices.Contains(withheld, p.Name) }
 
 // UnknownParameterError is returned for an argument KEY=VALUE that the agent does not know.
-type UnknownParameterError struct{ Key string }
+type UnknownParameterError struct {
+	Key   string
+	Known []string
+}
 
 func (e *UnknownParameterError) Error() string { return fmt.Sprintf("unknown parameter '%s'", e.Key) }
+
+var (
+	errDashes = errors.New("options are written without dashes, and with '=' before the value: 'a=ADDRESS' or 'ip=ADDRESS'")
+	errSpaces = errors.New("there must be no space before or after '='")
+)
 
 // Option translates one argument of fence.cfg. An unknown one is an error: the agent would
 // skip it, and might then switch another outlet. So is a secret that cannot be hidden.
 func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 	key, value, hasValue := strings.Cut(arg, "=")
 	switch p = m.Parameter(key); {
+	case strings.IndexAny(key, "-–—") == 0:
+		return nil, "", errDashes
+	case key == "" && hasValue:
+		return nil, "", errSpaces
 	case p == nil && hasValue:
-		return nil, "", &UnknownParameterError{key}
+		return nil, "", &UnknownParameterError{key, m.Names()}
 	case p == nil: // it is not quoted, as it may be the rest of a password
 		return nil, "", errors.New("a word without '=' is not a known flag: a value with spaces needs quotes")
 	case strings.ContainsAny(value, "\r\n\x00"):
@@ -62,19 +74,34 @@ func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 	return p, value, err
 }
 
-// newInput translates a call. Of two arguments the later counts, so a connection overrides
-// its device. An action in fence.cfg is replaced by that of the call.
+// options translates arguments. Of two the later counts, so a connection overrides its device.
+// A flag that is not on is left out, because most agents only look whether it is there.
+func (m *Metadata) options(args []string) (options map[string]string, errs []error) {
+	options = map[string]string{}
+	for _, arg := range args {
+		switch p, value, err := m.Option(arg); {
+		case errors.Is(err, errDashes), errors.Is(err, errSpaces):
+			return options, []error{err} // the words around it are no further mistakes
+		case err != nil:
+			errs = append(errs, err)
+		case p.Withheld(), p.Content.Type == "boolean" && !isOn(value) && !isOn(p.Content.Default):
+			delete(options, p.Name)
+		default:
+			options[p.Name] = value
+		}
+	}
+	return options, errs
+}
+
+// newInput translates a call. An action in fence.cfg is replaced by that of the call.
 func newInput(meta *Metadata, call fence.Call) (*input, error) {
-	in := &input{meta: meta, options: map[string]string{}, wrappers: map[helper]int{}}
-	for _, arg := range call.Args {
-		p, value, err := meta.Option(arg)
-		if err != nil {
-			return nil, err
-		}
-		if !p.Withheld() {
-			in.options[p.Name] = value
-		}
-		if secretName.MatchString(p.Name) {
+	options, errs := meta.options(call.Args)
+	if errs != nil {
+		return nil, errs[0]
+	}
+	in := &input{meta: meta, options: options, wrappers: map[helper]int{}}
+	for name, value := range options {
+		if secretName.MatchString(name) {
 			in.secrets = append(in.secrets, value)
 		}
 	}

@@ -100,7 +100,23 @@ func (r *Runner) find(agent string) (installed, error) {
 			return installed{path, info.ModTime()}, nil
 		}
 	}
-	return installed{}, fmt.Errorf("%s is not installed on this node: see the package fence-agents", agent)
+	return installed{}, fmt.Errorf("%s is not installed on this node: see the package %s (before Debian 13: fence-agents)", agent, debianPackage(agent))
+}
+
+// debianPackage returns the package of an agent. Some agents are other names of one program.
+func debianPackage(agent string) string {
+	name := strings.TrimPrefix(agent, "fence_")
+	switch name {
+	case "idrac", "ilo3", "ilo4", "ilo5", "imm", "ipmilanplus":
+		name = "ipmilan"
+	case "ilo3_ssh", "ilo4_ssh", "ilo5_ssh":
+		name = "ilo_ssh"
+	case "ilo":
+		name = "ilo2"
+	case "tripplite_snmp":
+		name = "apc_snmp"
+	}
+	return "fence-agents-" + strings.ReplaceAll(name, "_", "-")
 }
 
 func (m *Metadata) can(action string) bool {

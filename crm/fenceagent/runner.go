@@ -24,6 +24,7 @@ type Runner struct {
 	Dirs []string // where the agents are; nil: /usr/local/sbin and /usr/sbin
 
 	described sync.Map // by installed: *Metadata
+	asked     sync.Map // by installed: whether Known has begun to describe it
 	running   sync.WaitGroup
 }
 
@@ -43,7 +44,8 @@ func (r *Runner) Run(ctx context.Context, call fence.Call) fence.Answer {
 	if err != nil {
 		err = fmt.Errorf("%s: %w", call.Agent, err)
 	}
-	return fence.Answer{Err: err, Off: off, Fabric: meta.Fabric()}
+	vague := meta.quirk().vague
+	return fence.Answer{Err: err, Off: off && !vague, SeemsOff: off && vague, Fabric: meta.Fabric()}
 }
 
 // Status asks a device for the state of a node. The timeout is in seconds.
@@ -82,13 +84,18 @@ func (r result) meansOff() bool {
 	return strings.Contains(strings.ToUpper(r.stdout), "STATUS: OFF") || r.stdout+r.stderr == ""
 }
 
-// Start runs an agent in the background, and calls ended when its answer is there.
-func (r *Runner) Start(ctx context.Context, call fence.Call, ended func()) fence.Run {
+// Start runs an agent in the background, and calls ended when its answer is there. It
+// runs nothing for a device that is unusable among those of f.
+func (r *Runner) Start(ctx context.Context, f *hacfg.Fence, call fence.Call, ended func()) fence.Run {
 	ctx, cancel := context.WithCancel(ctx)
 	b := &background{cancel: cancel}
 	r.running.Go(func() {
 		defer cancel()
-		b.answer.Store(new(r.Run(ctx, call)))
+		answer := fence.Answer{Err: r.permit(ctx, f, call)}
+		if answer.Err == nil {
+			answer = r.Run(ctx, call)
+		}
+		b.answer.Store(&answer)
 		ended()
 	})
 	return b

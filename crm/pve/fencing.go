@@ -15,6 +15,9 @@ import (
 type fencingFiles struct {
 	options node.Cached[hacfg.FenceOptions]
 	devices node.Cached[*hacfg.Fence]
+
+	written *hacfg.Fence // the last fence.cfg, with its unusable devices
+	faults  []string     // of these, as they were logged
 }
 
 // Fencing returns how nodes are fenced. It reads fence.cfg, with its passwords, only if the
@@ -32,7 +35,10 @@ func (c *CRM) Fencing() (config fence.Config, err error) {
 	if err != nil || !config.Mode.UsesDevices() {
 		return config, err
 	}
-	config.Devices, err = c.fencing.devices.Read(c.Node, pmxcfsio.FenceFile, c.parseFence)
+	written, err := c.fencing.devices.Read(c.Node, pmxcfsio.FenceFile, c.parseFence)
+	if err == nil {
+		config.Devices = c.usableDevices(written)
+	}
 	return config, err
 }
 
@@ -61,5 +67,5 @@ func (c *CRM) parseFence(raw []byte) *hacfg.Fence {
 
 // StartAgent starts a fence agent. It is killed when the environment is closed.
 func (c *CRM) StartAgent(call fence.Call) fence.Run {
-	return c.fenceAgents.Start(c.Context(), call, c.Wake)
+	return c.fenceAgents.Start(c.Context(), c.fencing.written, call, c.Wake)
 }

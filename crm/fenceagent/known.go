@@ -1,0 +1,62 @@
+package fenceagent
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+)
+
+// patience is how long [Runner.Known] waits for agents that it has not seen before.
+const patience = 2 * time.Second
+
+// Known reviews devices as far as their agents have described themselves. It asks each version
+// of an agent once, in the background until ctx ends, and waits only briefly. The devices of an
+// agent that is not known stay: [Runner.Start] judges them before it runs anything.
+func (r *Runner) Known(ctx context.Context, f *hacfg.Fence) Review {
+	over := sync.OnceValue(func() time.Time { return time.Now().Add(patience) })
+	return Check(f, func(agent string) (*Metadata, error) { return r.soon(ctx, agent, over), nil })
+}
+
+// soon returns the metadata of an agent, or nil.
+func (r *Runner) soon(ctx context.Context, agent string, over func() time.Time) *Metadata {
+	version, err := r.find(agent)
+	if err != nil {
+		return nil
+	}
+	if _, asked := r.asked.LoadOrStore(version, true); !asked {
+		done := make(chan struct{})
+		r.running.Go(func() {
+			defer close(done)
+			_, _ = r.Describe(ctx, agent) // a call of the agent asks again, and reports the error
+		})
+		select {
+		case <-done:
+		case <-time.After(time.Until(over())):
+		}
+	}
+	known, _ := r.described.Load(version)
+	m, _ := known.(*Metadata)
+	return m
+}
+
+// permit returns an error unless a call belongs to a usable device. "On" is always permitted: it
+// only undoes an "off".
+func (r *Runner) permit(ctx context.Context, f *hacfg.Fence, call fence.Call) error {
+	if call.Action == fence.On {
+		return nil
+	}
+	own, err := r.Describe(ctx, call.Agent)
+	if err != nil {
+		return err
+	}
+	review := Check(f, func(agent string) (*Metadata, error) {
+		if agent == call.Agent {
+			return own, nil
+		}
+		return r.soon(ctx, agent, time.Now), nil
+	})
+	return review.refuses(f, call.Node, call.FenceCommand)
+}
