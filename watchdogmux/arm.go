@@ -26,7 +26,7 @@ func seconds(d time.Duration) ha.Epoch { return ha.Epoch((d + time.Second - 1) /
 func (d *Daemon) logf(format string, args ...any) { d.Journal.Log(fmt.Sprintf(format, args...)) }
 
 // arm sets the timeout of the device, and logs what is believed of it and why. It refuses a
-// device that resets the machine too late, or harms it too early.
+// device that resets the machine too late or never, or harms it too early.
 func (d *Daemon) arm(device Device) (drill.Armed, error) {
 	timeouts, err := d.Settings.Timeouts()
 	if err != nil {
@@ -47,7 +47,10 @@ func (d *Daemon) arm(device Device) (drill.Armed, error) {
 		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: its pretimeout of %d s leaves %d s of its timeout, and %d s are needed",
 			pre, timeout-pre, shortestRest)
 	}
-	armed := d.believe(info, timeout)
+	armed, err := d.believe(info, timeout)
+	if err != nil {
+		return drill.Armed{}, fmt.Errorf("refusing to arm the watchdog: %w", err)
+	}
 	d.logf("the watchdog resets the machine within %d s of its last update: %s", armed.Reset, armed.Why)
 	timeouts.Device = armed.Reset
 	if armed.NoPromise != "" {
@@ -85,15 +88,18 @@ func (d *Daemon) setTimeout(device Device, wanted ha.Epoch) (ha.Epoch, error) {
 	return seconds(got), nil
 }
 
-// believe returns the worst that the table of drivers and the drills say of a device.
-func (d *Daemon) believe(info watchdog.Info, timeout ha.Epoch) drill.Armed {
-	const unsafe = ", so its guests may run twice when it is cut off"
+// believe returns the worst that the table of drivers and the drills say of a device. The error
+// is for one that never resets the machine: with it, not even the lock is proof.
+func (d *Daemon) believe(info watchdog.Info, timeout ha.Epoch) (drill.Armed, error) {
 	driver := info.Driver()
 	armed := drill.Armed{Driver: info.Identity, Timeout: timeout, Reset: timeout * ha.Epoch(driver.Factor), Why: driver.Why}
 	results, err := d.Drill.Results()
 	switch {
+	case info.Harmless == watchdog.ActionUnknown:
+		armed.NoPromise = info.Harmless + ", so its guests may run twice when it is cut off"
 	case info.Harmless != "":
-		armed.NoPromise = info.Harmless + unsafe
+		return armed, fmt.Errorf("%s, so it does not reset the machine: set 'options ipmi_watchdog action=reset' in /etc/modprobe.d,"+
+			" or choose another module in %s, and reboot", info.Harmless, wdconfig.File)
 	case info.StopsOnClose():
 		armed.NoPromise = "its watchdog stops if watchdog-mux crashes"
 	case err != nil:
@@ -107,12 +113,14 @@ func (d *Daemon) believe(info watchdog.Info, timeout ha.Epoch) drill.Armed {
 			d.logf("last drill: %s", r)
 		}
 		if r.Survived {
-			armed.NoPromise = "the drill of " + r.Date() + " did not reset it" + unsafe
-		} else if reset := r.Reset(timeout); reset > armed.Reset {
+			return armed, fmt.Errorf("the drill of %s did not reset the machine: choose another module in %s, or repair this one"+
+				" and remove %s; then reboot, and repeat the drill", r.Date(), wdconfig.File, d.Drill.Record)
+		}
+		if reset := r.Reset(timeout); reset > armed.Reset {
 			armed.Reset, armed.Why = reset, "the drill of "+r.Date()+" was slower than expected of this driver"
 		}
 	}
-	return armed
+	return armed, nil
 }
 
 func remarks(info watchdog.Info) []string {

@@ -36,7 +36,8 @@ func TestAWatchdogIsBelievedAsFarAsItIsKnown(t *testing.T) {
 		"softdog":              {want: usual(20, 10), asked: 10},
 		"softdog at most":      {settings: long, want: usual(20, 20), asked: 20},
 		"IPMI":                 {driver: "IPMI", want: usual(20, 10)},
-		"IPMI without action":  {driver: "IPMI", harmless: "no action", says: "promises nothing: no action, so its guests may run twice"},
+		"IPMI without action":  {driver: "IPMI", harmless: "no action", refused: "no action, so it does not reset the machine: set"},
+		"IPMI, action unknown": {driver: "IPMI", harmless: watchdog.ActionUnknown, says: "promises nothing: the action"},
 		"iTCO":                 {driver: "iTCO_wdt", want: usual(20, 20), says: "within 20 s of its last update: the chip resets"},
 		"iTCO, fast":           {driver: "iTCO_wdt", settings: fast, want: ha.Timeouts{Client: 15, Device: 10}, asked: 5},
 		"iTCO at most":         {driver: "iTCO_wdt", settings: long, want: usual(20, 20), asked: 10},
@@ -45,7 +46,7 @@ func TestAWatchdogIsBelievedAsFarAsItIsKnown(t *testing.T) {
 		"it insists on 20 s":   {driver: "other", fixed: 20, want: usual(3, 40)},
 		"it insists on 21 s":   {driver: "other", fixed: 21, refused: "may take 42 s to reset the machine, and the lock of the node allows 40 s"},
 		"fast does not help":   {driver: "other", fixed: 21, settings: fast, refused: "allows 40 s"},
-		"no answer, no change": {harmless: "no action", fixed: 24, refused: "allows 23 s"},
+		"no answer, no change": {harmless: watchdog.ActionUnknown, fixed: 24, refused: "allows 23 s"},
 		"a pretimeout":         {pretimeout: 9, want: usual(20, 12), asked: 12, says: "may panic 9 s before"},
 		"it leaves too little": {pretimeout: 9, fixed: 11, refused: "leaves 2 s of its timeout"},
 
@@ -56,7 +57,7 @@ func TestAWatchdogIsBelievedAsFarAsItIsKnown(t *testing.T) {
 		"slower, longer timeout":    {record: drilled(softdog, 15, false), settings: long, want: usual(13, 30)},
 		"too slow a drill":          {record: drilled(softdog, 50, false), refused: "may take 50 s"},
 		"a drill of another driver": {record: drilled("IPMI", 121, true), want: usual(20, 10)},
-		"a drill without a reset":   {record: drilled(softdog, 121, true), says: "promises nothing: the drill of 2026-11-22 03:12:04 did not reset it"},
+		"a drill without a reset":   {record: drilled(softdog, 121, true), refused: "the drill of 2026-11-22 03:12:04 did not reset the machine: choose"},
 		"a damaged record":          {record: drilled(softdog, 29, false)[:40], says: "promises nothing: the record of drills is damaged"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,13 +14,6 @@ const (
 	ClientTimeout = ha.DefaultClientTimeout * time.Second
 	// DeviceTimeout is the timeout requested from the device by default.
 	DeviceTimeout = ha.DefaultDeviceTimeout * time.Second
-	// MinMargin is the minimum time between the reset of this machine and the moment
-	// when another one can take over its locks, assuming that every keep-alive came
-	// right after a refresh of the lock. A client may send one up to 20 seconds after
-	// the refresh, because the answer came late or the file system is unavailable for a
-	// while. The other 20 seconds are for machines that stall, and for rounding to
-	// whole seconds.
-	MinMargin = 40 * time.Second
 )
 
 // Times of the core.

@@ -78,11 +78,10 @@ var boardCases = []boardCase{
 		g.mux.signal(unix.SIGKILL)
 		outlive()
 	}}},
-	{vmCase: vmCase{name: "IPMI without an action promises nothing", dog: "ipmi_watchdog", options: "action=none", play: func(g *guest) {
-		g.startMux(nil)
-		g.mux.said("promises nothing: the action of ipmi_watchdog is 'none'")
-		check(negotiate() == ha.Timeouts{}, "it has promised")
-		time.Sleep(drill.Patience) // and it is right not to
+	{vmCase: vmCase{name: "IPMI without an action is refused", dog: "ipmi_watchdog", options: "action=none", play: func(g *guest) {
+		refused := run(muxPath, nil, func(cmd *exec.Cmd) { cmd.Env = append(os.Environ(), "WATCHDOG_MODULE="+g.dog) }).collect()
+		check(refused.ended() == 1, "another exit code")
+		refused.said("refusing to arm the watchdog: the action of ipmi_watchdog is 'none'")
 	}}},
 	{disk: true, vmCase: vmCase{name: "the drill measures the doubling", dog: "iTCO_wdt", reboots: true, play: playDrill(18, 20, slowITCO)}},
 	{disk: true, vmCase: vmCase{name: "the drill finds IPMI exact", dog: "ipmi_watchdog", reboots: true, play: playDrill(9, 10.1, ha.DefaultTimeouts)}},
@@ -94,9 +93,13 @@ var boardCases = []boardCase{
 		g.mux.signal(unix.SIGKILL)
 		g.mux.ended()
 		must(os.Remove(markerPath), "forget the marker, as a boot does")
+		refused := run(muxPath, nil, nil).collect()
+		check(refused.ended() == 1, "another exit code")
+		refused.said("did not reset the machine")
+		must(os.Remove(drill.DefaultFiles.Record), "remove the record, as the message says")
+		_ = os.Remove(socketPath) // of the one that was killed
 		g.startMux(nil)
-		g.mux.said("did not reset it")
-		check(negotiate() == ha.Timeouts{}, "it has promised")
+		check(negotiate() == ha.DefaultTimeouts, "it promises nothing")
 	}}},
 }
 

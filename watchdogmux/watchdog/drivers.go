@@ -62,8 +62,11 @@ func (i *Info) readIPMI(config Config) {
 	switch action := parameter("action"); action {
 	case "reset", "power_cycle", "power_off": // each ends the guests at once
 	case "":
-		i.Harmless = "the action of ipmi_watchdog cannot be read"
+		i.Harmless = ActionUnknown
 	default:
 		i.Harmless = "the action of ipmi_watchdog is '" + action + "'"
 	}
 }
+
+// ActionUnknown is the one reason in [Info.Harmless] with which the device may well reset the machine.
+const ActionUnknown = "the action of ipmi_watchdog cannot be read"
