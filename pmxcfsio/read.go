@@ -60,32 +60,39 @@ func (f *FS) ask(ctx context.Context, request func(context.Context) ([]byte, err
 	return data, err
 }
 
-// If a process has a file open while it is replaced, its name is missing for up to 5 ms. A
-// listing then shows the old file under a name that FUSE gave it, or at least the temporary
-// file that replaces it.
+// If a process has a file open while it is replaced, FUSE renames it first, and its name is
+// missing until the second rename: mostly for less than 5 ms, but on a busy machine or while
+// writes hang for any time. A listing then shows the temporary file that replaces it.
 const (
 	hiddenPrefix  = ".fuse_hidden"
-	replaceWindow = 100 * time.Millisecond
-	replacePause  = time.Millisecond
+	replaceWindow = 100 * time.Millisecond // in which any sign of a replacement is believed
+	replacePause  = time.Millisecond       // between two tries; longer after the window
+	// abandonedAfter is the age, in seconds, from which a temporary file is left by a crash.
+	abandonedAfter = 60
 )
 
-// readMount reads a file through the mount.
+// readMount reads a file through the mount. If a replacement does not end, that is a timeout.
 func (f *FS) readMount(ctx context.Context, name string) ([]byte, error) {
-	for waited := time.Duration(0); ; waited += replacePause {
-		data, err := f.readWhole(ctx, name)
-		if !errors.Is(err, syscall.ENOENT) || !isKind(err, ErrAbsent) || waited >= replaceWindow {
-			return data, err
+	for waited := time.Duration(0); ; {
+		data, absent := f.readWhole(ctx, name)
+		if !errors.Is(absent, syscall.ENOENT) || !isKind(absent, ErrAbsent) {
+			return data, absent
 		}
-		comes, err2 := f.mayAppear(ctx, name)
-		if err2 != nil {
-			return nil, err2
-		}
-		if !comes {
+		pause, late := replacePause, waited >= replaceWindow
+		switch comes, err := f.mayAppear(ctx, name, late); {
+		case err != nil:
 			return nil, err
+		case !comes:
+			return nil, absent
+		case late && waited >= f.cfg.ReadTimeout:
+			return nil, &kindError{ErrTimeout, nil}
+		case late:
+			pause *= 20
 		}
-		if err := f.clock.Sleep(ctx, replacePause); err != nil {
+		if err := f.clock.Sleep(ctx, pause); err != nil {
 			return nil, timeout(err)
 		}
+		waited += pause
 	}
 }
 
@@ -115,16 +122,28 @@ func (f *FS) readWhole(ctx context.Context, name string) ([]byte, error) {
 	return nil, &kindError{ErrGarbled, nil}
 }
 
-// mayAppear reports whether a missing file is perhaps just being replaced.
-func (f *FS) mayAppear(ctx context.Context, name string) (bool, error) {
-	names, err := query(ctx, f.mount, func() ([]string, error) { return f.mount.ReadDir(path.Dir(name)) })
+// mayAppear reports whether a missing file is perhaps just being replaced. If it is late for
+// that, what a crash or a reader may have left behind does not count.
+func (f *FS) mayAppear(ctx context.Context, name string, late bool) (bool, error) {
+	folder, base := path.Dir(name), path.Base(name)
+	names, err := query(ctx, f.mount, func() ([]string, error) { return f.mount.ReadDir(folder) })
 	if isKind(err, ErrAbsent) {
 		return false, nil
 	}
-	base := path.Base(name)
 	return slices.ContainsFunc(names, func(n string) bool {
-		return n == base || strings.HasPrefix(n, base+tmpMark) || strings.HasPrefix(n, hiddenPrefix)
+		if strings.HasPrefix(n, base+tmpMark) {
+			return !late || !f.abandoned(ctx, path.Join(folder, n))
+		}
+		return n == base || !late && strings.HasPrefix(n, hiddenPrefix)
 	}), err
+}
+
+// abandoned reports whether a temporary file is known to be old. One that is gone has just
+// been renamed.
+func (f *FS) abandoned(ctx context.Context, name string) bool {
+	info, err := f.Stat(ctx, name)
+	age := f.clock.Now().Unix() - info.ModTime
+	return err == nil && max(age, -age) > abandonedAfter
 }
 
 // Exists reports whether a file or folder exists. It does not use the kernel's cache.
