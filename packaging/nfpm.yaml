@@ -23,7 +23,7 @@ depends:
   - dpkg (>= 1.19.5)
   - systemd
 suggests:
-  - fence-agents
+  - fence-agents-ipmilan | fence-agents
   - ipmitool
 conflicts:
   - watchdog
