@@ -66,7 +66,9 @@ func TestAnAgentThatHangsHasFailed(t *testing.T) {
 func TestCancelKillsTheChildrenToo(t *testing.T) {
 	r, pipe, ended := runner(t), filepath.Join(t.TempDir(), "pipe"), false
 	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
-	run := r.Start(t.Context(), call(fence.Off, "plug=hang", "ip="+pipe), func() { ended = true })
+	c := call(fence.Off, "plug=hang", "ip="+pipe)
+	c.Node = "n"
+	run := r.Start(t.Context(), parsed(t, "device d fence_test plug=hang\nconnect d node=n ip="+pipe), c, func() { ended = true })
 	child, err := os.Open(pipe) // waits for the child
 	require.NoError(t, err)
 	defer child.Close()

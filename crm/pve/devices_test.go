@@ -17,7 +17,7 @@ import (
 
 func TestTheMasterLeavesOutUnusableDevices(t *testing.T) {
 	w := nodes.New(t)
-	master := w.CRM("node1")
+	master := w.Machines["node1"].CRM
 	agents, err := filepath.Abs("../fenceagent/testdata")
 	require.NoError(t, err)
 	master.UseAgentsIn(agents)

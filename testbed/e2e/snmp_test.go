@@ -79,7 +79,7 @@ func TestAgentForSNMP(t *testing.T) {
 			}
 			require.Equal(t, fence.Answer{}, call("n1", fence.Status))
 			require.NoError(t, call("n1", fence.Off).Err)
-			require.Equal(t, fence.Answer{Off: true}, call("1", fence.Status))
+			require.Equal(t, fence.Answer{SeemsOff: true}, call("1", fence.Status))
 			require.NoError(t, call("n1", fence.On).Err)
 			require.Error(t, call("9", fence.Status).Err, "an outlet that does not exist is not off")
 		})
