@@ -78,6 +78,7 @@ func TestTwoNodesOnOneTargetHaveNoDevice(t *testing.T) {
 		{"ipmilan ip=2001:db8::1", "redfish ip=[2001:DB8:0::1]"},
 		{"apc ip=pdu plug=1", "apc_snmp ip=PDU port=01", "apc ip=pdu n=7,1 switch=1"},
 		{"apc ip=pdu plug=10"},
+		{"apc ip=pdu"},
 		{"powerman ip=pdu plug=2"},
 		{"own ip=own outlet=1 p=secret", "own ip=own outlet=1 p=other l=other"},
 		{"own ip=own outlet=2"},

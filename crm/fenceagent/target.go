@@ -60,7 +60,7 @@ func (m *Metadata) target(options map[string]string) target {
 	if p := m.Parameter("ipport"); p != nil && t.port == p.Content.Default || slices.Contains(usualPorts, t.port) {
 		t.port = ""
 	}
-	if plug != "" {
+	if m.Parameter("plug") != nil && !m.ignoresPlug() && !isOn(options[portAsIP]) { // a plug that is missing is no other
 		for one := range strings.SplitSeq(plug, cmp.Or(value("plug_separator"), ",")) {
 			t.plugs = append(t.plugs, plain(one))
 		}

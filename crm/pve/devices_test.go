@@ -23,7 +23,7 @@ func TestTheMasterLeavesOutUnusableDevices(t *testing.T) {
 	master.UseAgentsIn(agents)
 	require.NoError(t, master.Files.Write(t.Context(), pmxcfsio.DatacenterFile, []byte("fencing: hardware\n")))
 	require.NoError(t, master.Files.Write(t.Context(), pmxcfsio.FenceFile,
-		[]byte("device d fence_test ip=1\nconnect d node=node1 plug=on\nconnect d node=node2 plug=off\nconnect d node=node3 port=off\n")))
+		[]byte("device d fence_test ip=1\nconnect d node=node1 plug=on\nconnect d node=node2 plug=off\nconnect d node=node3 n=off\n")))
 	_, err = master.Fencing()
 	require.NoError(t, err)
 
