@@ -2,7 +2,6 @@ package fenceagent
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"pveha/cfgparse/hacfg"
@@ -16,12 +15,13 @@ const patience = 2 * time.Second
 // of an agent once, in the background until ctx ends, and waits only briefly. The devices of an
 // agent that is not known stay: [Runner.Start] judges them before it runs anything.
 func (r *Runner) Known(ctx context.Context, f *hacfg.Fence) Review {
-	over := sync.OnceValue(func() time.Time { return time.Now().Add(patience) })
-	return Check(f, func(agent string) (*Metadata, error) { return r.soon(ctx, agent, over), nil })
+	wait, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return Check(f, func(agent string) (*Metadata, error) { return r.soon(ctx, agent, wait.Done()), nil })
 }
 
-// soon returns the metadata of an agent, or nil.
-func (r *Runner) soon(ctx context.Context, agent string, over func() time.Time) *Metadata {
+// soon returns the metadata of an agent, or nil. It waits for a new one until over is closed.
+func (r *Runner) soon(ctx context.Context, agent string, over <-chan struct{}) *Metadata {
 	version, err := r.find(agent)
 	if err != nil {
 		return nil
@@ -34,9 +34,13 @@ func (r *Runner) soon(ctx context.Context, agent string, over func() time.Time) 
 		})
 		select {
 		case <-done:
-		case <-time.After(time.Until(over())):
+		case <-over:
 		}
 	}
+	return r.cached(version)
+}
+
+func (r *Runner) cached(version installed) *Metadata {
 	known, _ := r.described.Load(version)
 	m, _ := known.(*Metadata)
 	return m
@@ -52,11 +56,13 @@ func (r *Runner) permit(ctx context.Context, f *hacfg.Fence, call fence.Call) er
 	if err != nil {
 		return err
 	}
+	// Of other agents, what is known is enough: the description of one that hangs is not awaited.
 	review := Check(f, func(agent string) (*Metadata, error) {
 		if agent == call.Agent {
 			return own, nil
 		}
-		return r.soon(ctx, agent, time.Now), nil
+		version, _ := r.find(agent) // one that is not installed is not known
+		return r.cached(version), nil
 	})
 	return review.refuses(f, call.Node, call.FenceCommand)
 }

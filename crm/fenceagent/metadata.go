@@ -59,8 +59,7 @@ func (r *Runner) Describe(ctx context.Context, agent string) (*Metadata, error) 
 	if err != nil {
 		return nil, err
 	}
-	known, _ := r.described.Load(version)
-	if m, ok := known.(*Metadata); ok {
+	if m := r.cached(version); m != nil {
 		return m, nil
 	}
 	ctx, cancel := withTimeout(ctx, describeTimeout)
