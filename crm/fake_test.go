@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -22,6 +23,9 @@ import (
 // the test, with a clock that advances with every sleep. Every call with an
 // effect is written to the trace, in order and together with the log lines.
 type fake struct {
+	fencing    fence.Config
+	fencingErr error
+
 	now      ha.Epoch
 	wallStep ha.Epoch // how far the wall clock was set
 

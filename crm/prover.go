@@ -15,6 +15,7 @@ import (
 type prover struct {
 	env      Env
 	config   fence.Config
+	unread   bool     // every try to read config has failed
 	hangSeen ha.Epoch // when corosync.conf last had config.RecentHang
 	doubt    string   // why no lock is proof, as the log says already
 	watch    *fence.Watch
@@ -130,6 +131,8 @@ func (c *CRM) readFencing() {
 	}
 	if config, err := c.env.Fencing(); err == nil {
 		c.prover.configure(config)
+	} else if c.prover.config.RecentHang == 0 { // there is no last one
+		c.prover.unread = true
 	}
 }
 
@@ -140,7 +143,7 @@ func (p *prover) configure(config fence.Config) {
 	if hang, now := config.Corosync.Hang(0), p.env.Monotonic(); hang >= config.RecentHang || now-p.hangSeen > ha.LockLifetime {
 		config.RecentHang, p.hangSeen = hang, now
 	}
-	p.config = config
+	p.config, p.unread = config, false
 }
 
 // tendDevices comes last in a round. It switches on the nodes that need not be off any

@@ -47,7 +47,11 @@ func (r *round) lockProves(s *ha.ServiceStatus) bool {
 
 // checkQuorum notes whether lost nodes may have quorum too, and logs a change.
 func (r *round) checkQuorum() {
-	switch doubt := r.prover.config.Doubt(r.members); {
+	doubt := r.prover.config.Doubt(r.members)
+	if r.prover.unread {
+		doubt = "the settings of the quorum cannot be read"
+	}
+	switch {
 	case doubt == r.prover.doubt:
 	case doubt == "":
 		r.log(ha.LevelNotice, "", "fencing: locks and promises count as proof again")

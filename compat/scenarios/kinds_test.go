@@ -65,7 +65,7 @@ var nativeKinds = []kind{
 	},
 	{
 		name:   "promise",
-		ours:   "the lock of a lost node is taken 95 seconds after its last refresh. So is the lock of a lost master",
+		ours:   "the lock of a lost node is taken 98 seconds after it has left the cluster, and that of a lost master no later",
 		why:    "the node has promised that its watchdog resets it within 92 seconds",
 		native: "crm: (got lock 'ha_(agent_|takeover_lock)|fencing: took the lock)", words: "before it expired|got lock 'ha_takeover_lock'",
 	},

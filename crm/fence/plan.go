@@ -97,7 +97,7 @@ type Estimate struct {
 	Fallback ha.Epoch `json:"fallback_seconds"`
 }
 
-// String returns "by promise after 95 s" and the like.
+// String returns "by promise after 106 s" and the like.
 func (e Estimate) String() string {
 	text := fmt.Sprintf("by %s after %d s", e.Proof, e.Seconds)
 	switch {

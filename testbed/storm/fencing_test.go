@@ -397,3 +397,17 @@ func TestALostMasterIsSwitchedOffOnce(t *testing.T) {
 	require.Contains(t, b.story(), acknowledged)
 	require.Equal(t, 1, strings.Count(b.story(), "switching off node"), b.story())
 }
+
+// A node that joins makes the token timeout longer.
+func TestFastTimeoutsGrowWithCorosyncConf(t *testing.T) {
+	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
+	n := b.slave()
+	before := n.promise
+	text, err := n.emu.Config(pmxcfsio.CorosyncFile)
+	require.NoError(t, err)
+	grown := strings.Replace(string(text), "nodelist {", "nodelist {\nnode {\nname: new\nnodeid: 9\n}", 1) + "totem {\ntoken_coefficient: 650\n}\n"
+	require.NoError(t, n.emu.Write(pmxcfsio.CorosyncFile, []byte(grown)))
+	b.pass(25 * time.Second)
+	require.Greater(t, n.promise, before)
+	require.Contains(t, b.story(), fmt.Sprintf("writes can hang for %.0f s, which needs", hacfg.ParseCorosync([]byte(grown)).Hang(0).Seconds()))
+}

@@ -1,0 +1,74 @@
+package crm
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+)
+
+// runFor runs a CRM for so many seconds.
+func (f *fake) runFor(t *testing.T, c *CRM, seconds ha.Epoch) {
+	t.Helper()
+	for end := f.now + seconds; f.now < end; {
+		mustIterate(t, c)
+	}
+}
+
+func TestNoLockIsProofWhereTheLostNodesMayHaveQuorum(t *testing.T) {
+	for reason, doubt := range map[string]func(*fake){
+		"with 'two_node: 1' in corosync.conf":       func(f *fake) { f.fencing.Corosync = hacfg.ParseCorosync([]byte("quorum {\ntwo_node: 1\n}\n")) },
+		"the offline nodes have 2 of 3 votes":       func(f *fake) { f.members["node3"] = false },
+		"the settings of the quorum cannot be read": func(f *fake) { f.fencingErr = errors.New("no answer") },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			f, _ := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+			doubt(f)
+			f.members["node2"] = false
+			c := New(f, f.config())
+			f.runFor(t, c, 600)
+			require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State)
+			require.Equal(t, "node2", f.manager.ServiceStatus["vm:1"].Node)
+			require.True(t, f.manager.WaitsForProof("vm:1"))
+			require.Contains(t, strings.Join(f.taken(), "\n"), "no lock or promise is proof that a node is dead - "+reason)
+
+			f.commands = fmt.Sprintf("fence-confirm node2 root@node1 %d\n", f.Now())
+			f.runFor(t, c, 200)
+			require.NotEqual(t, "node2", f.manager.ServiceStatus["vm:1"].Node, "a person is proof")
+		})
+	}
+}
+
+func TestALockIsProofAgainWithAMajority(t *testing.T) {
+	f, _ := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
+	f.members["node2"], f.members["node3"] = false, false
+	c := New(f, f.config())
+	f.runFor(t, c, 300)
+	require.True(t, f.manager.WaitsForProof("vm:1"))
+	f.members["node3"] = true
+	f.runFor(t, c, 60)
+	require.NotEqual(t, "node2", f.manager.ServiceStatus["vm:1"].Node)
+	require.Empty(t, f.manager.Proofs.Waiting)
+}
+
+func TestTheLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
+	f, _ := keeping(t, nil)
+	p := newProver(f)
+	hangWith := func(token string) time.Duration {
+		p.configure(fence.Config{Corosync: hacfg.ParseCorosync([]byte("totem {\ntoken: " + token + "\n}\n"))})
+		return p.config.RecentHang
+	}
+	short, long := hangWith("1000"), hangWith("5000")
+	require.Greater(t, long, short)
+	f.now += ha.LockLifetime
+	require.Equal(t, long, hangWith("1000"))
+	f.now++
+	require.Equal(t, short, hangWith("1000"))
+}
