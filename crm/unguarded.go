@@ -51,9 +51,9 @@ func (r *round) checkQuorum() {
 	if r.prover.unread {
 		doubt = "the settings of the quorum cannot be read"
 	}
-	switch {
-	case doubt == r.prover.doubt:
-	case doubt == "":
+	switch doubt {
+	case r.prover.doubt:
+	case "":
 		r.log(ha.LevelNotice, "", "fencing: locks and promises count as proof again")
 		r.prover.doubt = ""
 	default:

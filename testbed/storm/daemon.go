@@ -154,7 +154,7 @@ var _ crm.Env = crmEnv{}
 // OpenWatchdog implements [crm.WatchdogOpener].
 func (e crmEnv) OpenWatchdog() (ha.Watchdog, error) {
 	client, err := e.openWatchdog()
-	return e.CRM.Watchdog(client), err
+	return e.Watchdog(client), err
 }
 
 // StartAgent implements [fence.Agents].
@@ -184,7 +184,7 @@ var _ lrm.Env = lrmEnv{}
 // OpenWatchdog implements [lrm.WatchdogOpener].
 func (e lrmEnv) OpenWatchdog() (ha.Watchdog, error) {
 	client, err := e.openWatchdog()
-	return e.LRM.Watchdog(client), err
+	return e.Watchdog(client), err
 }
 
 // NodeShutdown implements [lrm.ShutdownPending].
