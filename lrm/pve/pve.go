@@ -50,6 +50,7 @@ type LRM struct {
 	workers   Workers
 	guests    Guests
 	systemd   *systemd.Manager
+	joining   joining
 	unwritten bool // results of workers are not in the status file yet
 }
 
