@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/fence"
 	"pveha/internal/ha"
 )
 
@@ -129,6 +130,6 @@ func TestANextMasterDoesNotBelieveAFreeLockAtOnce(t *testing.T) {
 	for f.manager.ServiceStatus["vm:1"].Node == "node3" {
 		mustIterate(t, c)
 	}
-	require.InDelta(t, int64(gone+minAway), int64(f.now), masterRoundTime)
-	require.GreaterOrEqual(t, f.now-gone+masterRoundTime, ha.Epoch(minAway))
+	require.InDelta(t, int64(gone+fence.MinAway), int64(f.now), masterRoundTime)
+	require.GreaterOrEqual(t, f.now-gone+masterRoundTime, ha.Epoch(fence.MinAway))
 }

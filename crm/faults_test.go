@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/fence"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/sample"
@@ -46,7 +47,7 @@ func newHistory() *history {
 	f.guestLocks["vm:102"] = "backup"
 	h := &history{lrms: newLRMs(f)}
 	f.agentLock = func(node string) bool {
-		return node == "node2" && !f.members[node] && f.now >= h.died+minAway
+		return node == "node2" && !f.members[node] && f.now >= h.died+fence.MinAway
 	}
 	h.crm = New(f, f.config())
 	return h
@@ -249,6 +250,7 @@ func roundFailing(t *testing.T, kind string, mode SchedulerMode, n int) (*histor
 		h.crm.manager.groups.wait = 10
 		mustIterate(t, h.crm)
 		h.now += 120
+		h.crm.look()
 	}
 	h.commands = "stop vm:105 30\n"
 	h.taken()

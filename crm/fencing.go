@@ -103,14 +103,7 @@ func (r *round) takeAgentLock(node string) bool {
 	return r.env.AgentLock(node)
 }
 
-// minAway is for how long a node must have been away before its free lock proves that
-// it is dead, in seconds, unless it promises more. The watchdog of a node that is cut off
-// resets it up to 92 seconds after the last refresh of its lock. The lock lives for 120
-// seconds, so this costs no time. But pmxcfs measures those by the wall clock of one node,
-// and when that clock is set forward the lock is free too early.
-const minAway = 100
-
-// minFencing is the same for a node that came back while it was to be fenced, counted
+// minFencing is [fence.MinAway] for a node that came back while it was to be fenced, counted
 // from the begin of the fencing: its LRM reads of that within a round.
 const minFencing = 110
 
@@ -122,6 +115,7 @@ func (r *round) mayBeDead(node string) bool {
 	if !known {
 		since = r.fencing.masterSince
 	}
-	away := max(minAway, r.lrm(node).promise.Promise()+fence.Margin)
-	return !r.native() || r.nodes.Away(node) >= away || r.env.Monotonic()-since >= minFencing
+	away := fence.TimeToDie(r.lrm(node).promise)
+	return !r.native() || r.nodes.Away(node) >= away && !r.prover.watch.WasBack(node, away) ||
+		r.env.Monotonic()-since >= minFencing
 }

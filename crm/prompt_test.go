@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
@@ -250,7 +251,7 @@ func TestSlaveThatStoodStillForgetsWhatItSaw(t *testing.T) {
 // A lock can expire too early if the clock of the node that measures its age is
 // set.
 func TestAFreeLockIsNoProofBeforeTheNodeCanBeDead(t *testing.T) {
-	for stack, want := range map[ha.Stack]ha.Epoch{ha.Native: minAway, ha.Perl: nodestate.FenceDelay} {
+	for stack, want := range map[ha.Stack]ha.Epoch{ha.Native: fence.MinAway, ha.Perl: nodestate.FenceDelay} {
 		f, c := following(t, stack)
 		f.managerLock = func() bool { return true }
 		f.agentLock = func(string) bool { return true }

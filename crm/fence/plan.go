@@ -16,6 +16,17 @@ import (
 // seconds. Five are for what we do not know.
 const Margin = 6
 
+// MinAway is for how long a node must have been away before its free lock proves that
+// it is dead, in seconds, unless it promises more. The watchdog of a node that is cut off
+// resets it up to 92 seconds after the last refresh of its lock. The lock lives for 120
+// seconds, so this costs no time. But pmxcfs measures those by the wall clock of one node,
+// and when that clock is set forward the lock is free too early. So it is after a refresh that
+// no other node has seen.
+const MinAway = 100
+
+// TimeToDie returns that time for a node that has promised these timeouts; zero for none.
+func TimeToDie(promised ha.Timeouts) ha.Epoch { return max(MinAway, promised.Promise()+Margin) }
+
 // Proof is a way to prove that a node is dead.
 type Proof string
 
@@ -128,6 +139,9 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 		e.Proof, e.Seconds, e.Fallback = ByPerson, 0, 0
 	case silence > 0 && master.Promise != 0 && detection+silence < ha.LockLifetime:
 		e.Proof, e.Seconds, e.Fallback = ByPromise, detection+silence, detection+silence
+	default:
+		e.Seconds = max(e.Seconds, detection+TimeToDie(lrm.Promised()))
+		e.Fallback = e.Seconds
 	}
 	if master.Promise == 0 || c.Veto(members) != "" || master.Proofs == nil && c.Doubt(members) != "" {
 		return e
@@ -135,7 +149,7 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 	off := detection + c.DeviceDelay(lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive, members)
 	switch {
 	case p.NeedsBoth():
-		e.Proof, e.Seconds = ByBoth, ha.LockLifetime
+		e.Proof, e.Seconds = ByBoth, max(e.Seconds, ha.LockLifetime)
 	case p.OffSuffices && (off < e.Seconds || e.Proof == ByPerson) && (!isMaster || MasterNeedsOff(master)):
 		e.Proof, e.Seconds = ByDevice, off
 	}

@@ -40,6 +40,7 @@ type Watch struct {
 	members Members
 	away    map[string]*absence
 	calm    calm
+	tally   tally
 	manager managerLock
 }
 
@@ -121,6 +122,7 @@ func (w *Watch) Update(members Members) (changed bool) {
 	if len(w.away) > 0 {
 		w.StillCalm()
 	}
+	w.account()
 	return changed
 }
 

@@ -1,0 +1,48 @@
+package fence
+
+import (
+	"maps"
+
+	"pveha/internal/ha"
+)
+
+// A node that returns for a moment may refresh its lock without any other node seeing it. Its lock
+// then expires before its watchdog does. Only the count of the changes tells of such a return.
+
+// tally compares that count with the changes that were seen. It outlasts [Watch.Forget], since
+// pmxcfs goes on counting.
+type tally struct {
+	members Members
+	version MembersVersion
+	gone    map[string]ha.Epoch // by offline node: since when it cannot have been back
+	until   ha.Epoch
+}
+
+// account is called after a look at the members.
+func (w *Watch) account() {
+	t := &w.tally
+	maps.DeleteFunc(t.gone, func(node string, _ ha.Epoch) bool { return w.away[node] == nil })
+	if len(w.away) == 0 || !w.calm.known {
+		return
+	}
+	expected := t.version
+	if !maps.Equal(t.members, w.members) {
+		expected.Changes++
+	}
+	if t.gone == nil || w.calm.version != expected && w.calm.version != t.version {
+		t.gone = map[string]ha.Epoch{}
+	}
+	for node := range w.away {
+		if _, known := t.gone[node]; !known {
+			t.gone[node] = w.env.Monotonic()
+		}
+	}
+	t.members, t.version, t.until = w.members, w.calm.version, w.calm.until
+}
+
+// WasBack reports whether an offline node may have been back within so many seconds, too shortly to
+// be seen. Unlike [Watch.Calm], it is not misled when another node is seen to join or leave.
+func (w *Watch) WasBack(node string, within ha.Epoch) bool {
+	since, offline := w.tally.gone[node]
+	return offline && w.tally.until-since < within
+}
