@@ -47,6 +47,8 @@ const (
 	Braked     = "I9 no node switches itself off, and only the holder of a lock switches off others"
 	Guarded    = "I10 a guarded guest does not run without the watchdog of its node"
 	InTime     = "I11 a guarded guest of a lost node is recovered in time, without help"
+	Spared     = "I12 a node survives what happens to others, and a restart of corosync or pmxcfs"
+	Margin     = "I13 a lock is taken by promise only 5 seconds after the death of its holder"
 	NoDefect   = "I0 no daemon has a defect"
 )
 
@@ -264,7 +266,7 @@ func (a *audit) look() {
 			if now-since > armDelay+late && !n.mux.armed(nameLRM) && !a.exempt(n, sid) {
 				a.violated(Watched, "%s runs on %s, which no watchdog resets", sid, n.name)
 			}
-			if now-max(since, fresh) > resetDeadline+late && !a.guarded(n) && !a.exempt(n, sid) {
+			if now-max(since, fresh) > n.resetDeadline()+late && !a.guarded(n) && !a.exempt(n, sid) {
 				what := "is not held"
 				if held {
 					what = fmt.Sprintf("was refreshed %.0f s ago", (now - fresh).Seconds())

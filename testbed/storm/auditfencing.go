@@ -40,11 +40,30 @@ func (a *audit) lookForBrokenPromise(n *node) {
 // removesLock is called when a process is about to remove a lock. A takeover must not take the
 // manager lock from a CRM that still acts as master.
 func (a *audit) removesLock(p *process, path string, lock *held) {
+	a.lookAtMargin(p, path, lock)
 	if path != pmxcfsio.LockPath(pmxcfsio.ManagerLock) || lock.owner == p.node || !a.c.locks.holds(p.node, pmxcfsio.TakeoverLock) {
 		return
 	}
 	if d := lock.owner.crm; d != nil && d.state != nil && d.state() == string(ha.CRMMaster) && lock.owner.mux.armed(nameCRM) {
 		a.violated(HolderDead, "%s removes the manager lock of %s, which is master", p.node.name, lock.owner.name)
+	}
+}
+
+// margin is what must be left between a death and the use of its promise: 5 seconds, less the
+// drift of two clocks.
+const margin = 5*time.Second - time.Duration(2*maxRateError*float64(pmxcfsio.LockLifetime))
+
+// lookAtMargin checks the removal of a lock of another node. Unless a device or a person has said
+// that the node is off, that rests on its promise.
+func (a *audit) lookAtMargin(p *process, path string, lock *held) {
+	n := lock.owner
+	if n == p.node || path != n.lockOf(lock.by.name) || n.confirmed || n.devices.saidOff > lock.fresh || !p.node.emu.Writable() {
+		return
+	}
+	if lock.doomed() {
+		a.violated(Margin, "%s removes %s, and %s is not dead yet", p.node.name, path, n.name)
+	} else if since := a.c.loop.Now() - lock.died; lock.died > 0 && since < margin {
+		a.violated(Margin, "%s removes %s %.1f s after the death of %s", p.node.name, path, since.Seconds(), n.name)
 	}
 }
 

@@ -15,7 +15,7 @@ func (a *audit) lookForFalseGuard(n *node) {
 		return
 	}
 	views := []*ha.ManagerStatus{n.view()}
-	if other := a.c.quorate(); other != nil && !other.delayedLately() {
+	if other := a.c.quorate(); other != nil && !other.delayedLately() && slices.Contains(a.holders, other) {
 		views = append(views, other.view()) // it is not older than that of the node
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {

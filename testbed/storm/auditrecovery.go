@@ -15,6 +15,7 @@ import (
 // What comes on top of the seconds that "ha-manager fence status" gives. docs/fencing.md names each.
 const (
 	lookSlack  = 5 * time.Second   // a CRM looks every other second, and both lock and status have to be written
+	secondLock = 2 * time.Second   // a lost master has two, and each is taken a look after it was asked to expire
 	agentSlack = 3 * 2 * agentTime // the three calls of a device
 	perlRounds = 25 * time.Second  // until a master of the Perl stack notices the proof
 	perlMaster = 75 * time.Second  // such a master begins the fence delay anew when it takes over
@@ -63,6 +64,10 @@ func (a *audit) expectRecovery(n *node) {
 		if a.status.Proofs != nil && !a.status.Guarded(sid) {
 			a.violated(InTime, "%s runs on %s of a settled cluster, and is not guarded", sid, n.name)
 		}
+		if estimate.Seconds == 0 || estimate.Fallback == 0 && estimate.Proof == fence.ByBoth {
+			a.expectWait(n, sid)
+			continue
+		}
 		a.c.loop.After(within, func() {
 			if a.c.quorate() == nil || slices.Contains(a.filesOn(sid), n.name) {
 				a.violated(InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.name, within.Seconds(), estimate)
@@ -76,6 +81,18 @@ func (a *audit) expectRecovery(n *node) {
 	}
 }
 
+// expectWait is for a guest of a node whose lock is no proof, as with two_node. Unless a device
+// has given one, the guest must stay, and the status must say that it waits for a person. With
+// "fencing: both", a device that finds the node off already gives none.
+func (a *audit) expectWait(n *node, sid ha.SID) {
+	failed := a.c.loop.Now()
+	a.c.loop.After(startSlack, func() {
+		if stays := slices.Contains(a.filesOn(sid), n.name); stays && !a.status.WaitsForProof(sid) || !stays && n.devices.saidOff < failed {
+			a.violated(InTime, "%s does not wait on %s for the word of a person", sid, n.name)
+		}
+	})
+}
+
 // slack returns how much later than estimated the guests of a node may be taken from it.
 func (a *audit) slack(n *node) time.Duration {
 	slack, master := lookSlack, a.c.master()
@@ -87,6 +104,8 @@ func (a *audit) slack(n *node) time.Duration {
 		return slack + perlMaster + perlRounds
 	case n == master && n.hasDevices():
 		return slack + agentSlack // first for the manager lock, then for that of the LRM
+	case n == master:
+		return slack + secondLock
 	case master.stacks[nameCRM] == Perl:
 		return slack + perlRounds
 	}

@@ -36,6 +36,7 @@ func (n *node) lookForTrouble() {
 		n.slow = now
 	}
 	n.lookForAbsence()
+	n.lookAtHealth()
 	if n.power && n.mux != nil && n.emu.Writable() && max(n.stalledUntil, n.hangsUntil, n.writesFailUntil) <= now && !dead &&
 		(n.crm == nil || !n.crm.Frozen()) && (n.lrm == nil || !n.lrm.Frozen()) {
 		return
@@ -64,8 +65,9 @@ func (n *node) lookForAbsence() {
 // down and a guest has just moved away, it counts the stop of that guest as failed and
 // leaves its watchdog open (shutdown_errors in its LRM.pm).
 func (a *audit) reset(n *node, why string) {
+	a.spares(n, why)
 	fatal := max(n.trouble.fatal, n.absence.fatal)
-	excused := n.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < resetDeadline
+	excused := n.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < n.resetDeadline()
 	if a.c.history.Benign && !excused {
 		a.violated(NoReset, "%s is %s", n.name, why)
 	}

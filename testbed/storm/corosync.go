@@ -77,6 +77,21 @@ func (s Corosync) timing() cfsemu.Timing {
 	return t
 }
 
+// round returns the timeouts of token and consensus together.
+func (h *History) round() time.Duration {
+	s := h.corosync()
+	return (s.Token + time.Duration(max(len(h.CRM)-2, 0))*s.Coefficient) * 22 / 10
+}
+
+// hang returns how long changes block for so many rounds.
+func (h *History) hang(rounds time.Duration) time.Duration {
+	s := h.corosync()
+	if t := s.timing(); s.QDevice {
+		return max(rounds*h.round()+t.Vote, t.Heartbeat)
+	}
+	return rounds * h.round()
+}
+
 // restartGap is the time between the end of corosync or pmxcfs and its start by systemd.
 const restartGap = 900 * time.Millisecond
 
@@ -107,6 +122,10 @@ func (n *node) endCorosync(d time.Duration, end func(name string) error) {
 
 // restartCluster is "systemctl restart" of corosync, of pmxcfs or of both.
 func (n *node) restartCluster(what string) {
+	if now := n.c.loop.Now(); now-n.health.restarted < settleTime {
+		n.strike(0)
+	}
+	n.health.restarted = n.c.loop.Now()
 	if what != "pmxcfs" {
 		gap := restartGap
 		if what == "both" {

@@ -11,8 +11,9 @@ import (
 // devices are the fence devices of a node: a BMC, and an outlet for each of its two power
 // supplies. The first argument of a device in fence.cfg says which it is: "kind=bmc".
 type devices struct {
-	faults map[string]string // by device; none: it works
-	cut    [2]bool           // the outlets
+	faults  map[string]string // by device; none: it works
+	cut     [2]bool           // the outlets
+	saidOff time.Duration     // when one last did
 }
 
 const bmc = "bmc"
@@ -53,6 +54,9 @@ func (d *daemon) startAgent(call fence.Call) fence.Run {
 	a.process = d.node.start("agent", func(p *process) {
 		p.Pause(p.upTo(agentTime))
 		answer := target.useDevice(p, call)
+		if answer.Off {
+			target.devices.saidOff = d.node.c.loop.Now()
+		}
 		p.Pause(p.upTo(agentTime))
 		a.answer = &answer
 		d.wake()

@@ -1,5 +1,5 @@
 // Package storm tests clusters with random faults. It runs random histories on
-// simulated machines: faults of the network, of pmxcfs, of clocks, processes and power,
+// simulated machines: faults of the network, corosync, pmxcfs, clocks, processes and power,
 // while people use the cluster. It checks invariants all the time. A history that
 // breaks one is reduced to the shortest one that still does. [Systematic] puts a fault at
 // each call of each operation instead.

@@ -5,25 +5,38 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/watchdogmux/watchdog"
 )
 
-// drivers say after how many times its reported timeout a watchdog device resets the node.
-var drivers = map[string]ha.Epoch{
-	"softdog":  1,
-	"iTCO_wdt": 2, // the chip resets at the second expiry; seen in QEMU
-	"unknown":  2,
+// driver is that of a watchdog device.
+type driver struct {
+	identity string
+	factor   ha.Epoch // the device resets the node after so many times the timeout that it reports
 }
 
-func (n *node) driver() string { return cmp.Or(n.c.history.Drivers[n.name], "softdog") }
+var drivers = map[string]driver{
+	"softdog":  {"Software Watchdog", 1},
+	"iTCO_wdt": {"iTCO_wdt", 2}, // the chip resets at the second expiry; seen in QEMU
+	"unknown":  {"a driver that nobody has read", 2},
+}
+
+func (n *node) driver() driver { return drivers[cmp.Or(n.c.history.Drivers[n.name], "softdog")] }
 
 // resetTime returns how long the device of a node really takes, if it reports these seconds.
 func (n *node) resetTime(reported ha.Epoch) time.Duration {
-	return n.lasts(reported * drivers[n.driver()])
+	return n.lasts(reported * n.driver().factor)
 }
 
-// believed returns the timeouts that the multiplexer of a node tells its clients.
+// believed returns the timeouts that the multiplexer of a node tells its clients, by its own
+// table of drivers.
 func (n *node) believed() ha.Timeouts {
 	t := n.watchdog
-	t.Device *= drivers[n.driver()]
+	t.Device *= ha.Epoch(watchdog.Info{Identity: n.driver().identity}.Driver().Factor)
 	return t
+}
+
+// resetDeadline returns that constant for a node whose device may take longer than it reports.
+func (n *node) resetDeadline() time.Duration {
+	reported := max(n.watchdog.Device, ha.DefaultDeviceTimeout)
+	return resetDeadline + time.Duration(reported*(n.driver().factor-1))*time.Second
 }

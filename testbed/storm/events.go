@@ -33,10 +33,10 @@ var verbs = map[string]verb{
 	"cut":             {"...", func(c *Cluster, a args) { c.setLinks(a.words) }},
 	"stall":           {"NODE SECONDS", func(_ *Cluster, a args) { a.node.stall(a.d) }},
 	"lag":             {"NODE SECONDS", func(_ *Cluster, a args) { a.node.lag(a.d) }},
-	"fs-stop":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.endFiles(a.d, true) }},
-	"fs-kill":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.endFiles(a.d, false) }},
-	"corosync-stop":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.endCorosync(a.d, c.emu.StopCorosync) }},
-	"corosync-kill":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.endCorosync(a.d, c.emu.KillCorosync) }},
+	"fs-stop":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.strike(a.d).endFiles(a.d, true) }},
+	"fs-kill":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.strike(a.d).endFiles(a.d, false) }},
+	"corosync-stop":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.strike(a.d).endCorosync(a.d, c.emu.StopCorosync) }},
+	"corosync-kill":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.strike(a.d).endCorosync(a.d, c.emu.KillCorosync) }},
 	"restart-cluster": {"NODE corosync|pmxcfs|both", func(_ *Cluster, a args) { a.node.restartCluster(a.words[0]) }},
 	// The round of corosync that is under way ends without the node.
 	"overlook": {"NODE", func(c *Cluster, a args) { c.must(c.emu.Overlook(a.node.name)) }},
@@ -243,7 +243,6 @@ func (c *Cluster) calm() {
 		for _, p := range n.processes {
 			p.traps = nil // they would cause new faults
 		}
-		n.muting = muting{}
 		n.stalledUntil, n.stopsFailUntil, n.writesFailUntil = 0, 0, 0
 		clear(n.stoppedUntil)
 		clear(n.devices.faults)

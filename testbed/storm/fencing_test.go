@@ -139,6 +139,9 @@ func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	if b.history.CRM[0] == Perl {
 		later = 21 // one round asks pmxcfs to expire the lock, and the next one takes it
 	}
+	if n == b.master() && e.Proof == fence.ByLock {
+		later += lookInterval + 1 // two locks have to expire, and each is taken a look after it was asked to
+	}
 	if e.Proof == fence.ByDevice || e.Proof == fence.ByBoth {
 		later = 2 + 4*2*agentTime.Seconds() // four calls for a lost master
 	}

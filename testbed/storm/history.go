@@ -161,7 +161,7 @@ func (h *History) line(text string) (err error) {
 		h.CRM, h.LRM = append(h.CRM, Stack(fields[1])), append(h.LRM, Stack(fields[2]))
 	case word == "watchdog" && len(fields) > 1:
 		h.Watchdogs[fields[0]], err = ha.ParseTimeouts(strings.Join(fields[1:], " "))
-	case word == "driver" && len(fields) == 2 && drivers[fields[1]] != 0:
+	case word == "driver" && len(fields) == 2 && drivers[fields[1]] != driver{}:
 		h.Drivers[fields[0]] = fields[1]
 	case word == "corosync":
 		h.Corosync, err = parseCorosync(fields)

@@ -19,6 +19,8 @@ type locks struct {
 type held struct {
 	owner *node
 	fresh time.Duration // last refresh
+	by    *process      // that made it
+	died  time.Duration // when the node went off while it had the watchdog of that process; 0: it did not
 }
 
 // taken is called when a process has created a folder.
@@ -29,7 +31,7 @@ func (l *locks) taken(p *process, path string) {
 	if l.held == nil {
 		l.held = map[string]*held{}
 	}
-	l.held[path] = &held{p.node, l.c.loop.Now()}
+	l.held[path] = &held{owner: p.node, fresh: l.c.loop.Now(), by: p}
 	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) {
 		l.master = l.c.loop.Now()
 	}
@@ -47,7 +49,22 @@ func (l *locks) refreshed(p *process, path string) {
 	if h.owner != p.node {
 		p.log("has taken over %s of %s", path, h.owner.name)
 	}
-	h.owner, h.fresh = p.node, l.c.loop.Now()
+	*h = held{owner: p.node, fresh: l.c.loop.Now(), by: p}
+}
+
+// doomed reports whether the holder of a lock still has its watchdog open.
+func (h *held) doomed() bool {
+	m := h.owner.mux
+	return m != nil && m.watches(h.by)
+}
+
+// dies is called just before a node goes off.
+func (l *locks) dies(n *node) {
+	for _, h := range l.held {
+		if h.owner == n && h.doomed() {
+			h.died = l.c.loop.Now()
+		}
+	}
 }
 
 // removed is called when a process has removed a folder. lock is what was there when it

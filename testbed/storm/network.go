@@ -18,6 +18,9 @@ const flapInterval = 25 * time.Second
 // node1 and node3, "2" means all links of node2.
 func (c *Cluster) setLinks(down []string) {
 	clear(c.cut)
+	for _, n := range c.nodes {
+		n.muting = muting{}
+	}
 	for _, link := range down {
 		var a, b int
 		if n, err := fmt.Sscanf(strings.Replace(link, "-", " ", 1), "%d %d", &a, &b); n == 2 && err == nil {
@@ -43,6 +46,11 @@ func (n *node) isCutOff() bool { return n.isolated || n.c.cut[[2]int{n.id, n.id}
 func (c *Cluster) relink() {
 	for _, n := range c.nodes {
 		c.must(c.emu.CutQDevice(n.name, n.isCutOff()))
+	}
+	for _, n := range c.nodes {
+		if n.hasLinkDown() {
+			n.strike(0) // it may be up again within the second
+		}
 	}
 	c.flaps++
 	c.form(c.flaps, 0)

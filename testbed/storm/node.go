@@ -53,6 +53,7 @@ type node struct {
 	hangsUntil   time.Duration // a call that began in a stall, even if calm has ended that
 	fsEnds       int           // number of times pmxcfs has ended, to recognize an outdated start
 	corosyncEnds int           // the same for corosync
+	health       health
 	muting       muting
 	attributes   map[string]attributes
 	guests       map[ha.SID]*machine // that run here
@@ -62,6 +63,7 @@ type node struct {
 const (
 	bootFrom, bootTo   = 15 * time.Second, 70 * time.Second // from power on until pmxcfs runs
 	serviceDelay       = 8 * time.Second                    // from then until the daemons start, at most
+	filesWait          = 10 * time.Second                   // of an LRM that has started without quorum
 	powerOffDelay      = 10 * time.Second                   // from the end of the daemons, at most
 	crmStopTimeout     = 65 * time.Second                   // TimeoutStopSec of its unit
 	restartDelay       = 2 * time.Second                    // RestartSec of the units
@@ -113,6 +115,9 @@ func (n *node) switchOn() {
 	n.c.note(n.name, "is switched on")
 	boots := n.boots
 	boot := bootFrom + time.Duration(dice.Int64N(int64(bootTo-bootFrom)))
+	if boots == 1 && n.c.history.Corosync == nil {
+		boot -= filesWait // such a history counts on guests that run after 100 seconds
+	}
 	n.c.loop.After(boot, func() {
 		if n.boots != boots || !n.power {
 			return
@@ -151,6 +156,7 @@ func (n *node) switchOff(why string) {
 		return
 	}
 	n.c.note(n.name, "goes off: %s", why)
+	n.c.locks.dies(n)
 	n.power = false
 	n.crm, n.lrm, n.mux = nil, nil, nil
 	n.guests = map[ha.SID]*machine{}

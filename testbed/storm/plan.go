@@ -67,6 +67,11 @@ func (w Profile) Random(seed uint64) *History {
 	p.build()
 	p.at = quietStart
 	for p.at < longest-bound {
+		if p.h.Corosync.TwoNode {
+			p.duel()
+			continue
+		}
+		p.overture()
 		p.trouble(p.at + p.between(time.Minute, 25*time.Minute))
 		p.settle()
 	}
@@ -90,7 +95,8 @@ func (p *planner) eventAt(at time.Duration, verb string, args ...string) {
 
 // build chooses the nodes, guests and configuration.
 func (p *planner) build() {
-	nodes := 3 + min(p.IntN(4), p.IntN(7))
+	nodes := p.size()
+	p.h.Corosync = p.corosync(nodes)
 	for i := range nodes {
 		c, l := Native, Native
 		switch {
@@ -131,7 +137,7 @@ func (p *planner) rules() string {
 	}
 	if len(p.h.Guests) > 2 && p.one(3) {
 		affinity := "negative"
-		if p.one(2) {
+		if p.one(2) || len(p.h.CRM) == 2 { // the last node has to run both
 			affinity = "positive"
 		}
 		fmt.Fprintf(&b, "resource-affinity: two\n\taffinity %s\n\tresources %s,%s\n\n", affinity, p.h.Guests[1].SID, p.h.Guests[2].SID)
@@ -197,7 +203,7 @@ func (p *planner) kinds() []kind {
 		{4, func() { p.event("halt-at", p.daemon(), p.call(), p.length(30*time.Second, 200*time.Second)) }},
 		{4, func() { p.event("off", p.node(), p.off()) }},
 	}
-	if kinds = append(kinds, p.people()...); p.Benign {
+	if kinds = slices.Concat(kinds, p.people(), p.membership()); p.Benign {
 		return kinds
 	}
 	kinds = append(kinds,

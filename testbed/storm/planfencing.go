@@ -28,10 +28,16 @@ func (p *planner) addFencing() {
 	if !p.Benign && p.one(2) {
 		profiles = append(profiles, "medium", "fast", "fast", "fast")
 	}
+	if !p.Benign && p.one(7) {
+		profiles = []string{"fast"}
+	}
 	p.h.Watchdogs = map[string]ha.Timeouts{}
 	for _, node := range p.h.NodeNames() {
 		if name := pick(p, profiles...); name != "perl" {
 			p.h.Watchdogs[node] = watchdogProfiles[name]
+		}
+		if p.one(3) {
+			p.h.Drivers[node] = pick(p, "iTCO_wdt", "unknown")
 		}
 	}
 	mode := pick(p, hacfg.FencingWatchdog, hacfg.FencingWatchdog, hacfg.FencingHardware, hacfg.FencingHardware, hacfg.FencingBoth)
@@ -68,11 +74,11 @@ func (p *planner) addDevices(mode hacfg.FencingMode) {
 			fmt.Fprintf(&b, "connect pdu:1 node=%[1]s plug=1\nconnect pdu:2 node=%[1]s plug=1\n", node)
 		}
 	}
-	delay := pick(p, 0, 5, 5, 20)
+	delay := pick(p, "", "", "delay: 0\n", "delay: 5\n", "delay: 20\n")
 	if p.Benign {
-		delay = pick(p, 5, 5, 60)
+		delay = pick(p, "", "", "delay: 5\n", "delay: 60\n")
 	}
-	options := fmt.Sprintf("delay: %d\npower-on: %d\nboot-delay: %d\n", delay, pick(p, 0, 1, 1), pick(p, 0, 300))
+	options := fmt.Sprintf("%spower-on: %d\nboot-delay: %d\n", delay, pick(p, 0, 1, 1), pick(p, 0, 300))
 	datacenter := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == pmxcfsio.DatacenterFile })
 	p.h.Files[datacenter].Text += "fencing: " + string(mode) + "\n"
 	p.h.Files = append(p.h.Files, File{pmxcfsio.FenceFile, b.String()}, File{pmxcfsio.FenceOptionsFile, options})

@@ -28,7 +28,7 @@ type damage struct {
 
 func (d damage) historyFile() string { return filepath.Join("testdata", d.history+".storm") }
 
-func allDamages() []damage { return slices.Concat(damages, guardDamages) }
+func allDamages() []damage { return slices.Concat(damages, guardDamages, corosyncDamages) }
 
 // edit replaces a text that occurs exactly once in a file.
 type edit struct{ file, old, new string }
@@ -77,17 +77,17 @@ var (
 // damages are the safety rules of the daemons, and how to remove each.
 var damages = []damage{
 	{
-		name: "watchdog is not armed", profile: severe, seed: 1,
+		name: "watchdog is not armed", history: "fast-node-fails",
 		rule: "A lock counts only with an armed watchdog.",
 		edit: edit{leaseLease, "err := l.protect()", "var err error"},
 	},
 	{
-		name: "watchdog is updated without the lock", profile: severe, seed: 1,
+		name: "watchdog is updated without the lock", history: "restart-without-the-lock",
 		rule: "The watchdog is updated only while the lock is refreshed, and for 20 seconds more.",
 		edit: edit{leaseLease, "l.env.Monotonic()-l.refreshed < min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace > 0"},
 	},
 	{
-		name: "silent daemon is waited for", profile: severe, seed: 1,
+		name: "silent daemon is waited for", history: "fast-node-fails",
 		rule: "The multiplexer resets the node when a daemon is silent for 60 seconds.",
 		edit: edit{muxCore, "if silence <= cl.timeout {", "if silence <= 10*ClientTimeout {"},
 	},
@@ -97,17 +97,17 @@ var damages = []damage{
 		edit: edit{muxCore, "\t\tcl.used = false\n\t\tc.stopFeeding()\n", "\t\tcl.used = false\n"},
 	},
 	{
-		name: "node gets no time to die", profile: severe, seed: 555,
+		name: "node gets no time to die", history: "clock-set-forward-in-a-cut",
 		rule: "A free lock proves the death of a node only when it has been away for long enough to die.",
-		edit: edit{crmFencing, "const minAway = 100", "const minAway = 0"},
+		edit: edit{crmFencing, "away := fence.TimeToDie(r.lrm(node).promise)", "away := 0 * fence.TimeToDie(r.lrm(node).promise)"},
 	},
 	{
-		name: "services are taken before the fence", profile: severe, seed: 5,
+		name: "services are taken before the fence", history: "restart-without-the-lock",
 		rule: "Services leave a lost node only when it is fenced.",
 		edit: edit{crmFencing, "\t\tif !done {\n\t\t\tcontinue\n\t\t}\n", ""},
 	},
 	{
-		name: "node is fenced without its lock", profile: severe, seed: 5,
+		name: "node is fenced without its lock", history: "restart-without-the-lock",
 		rule: "A node is fenced when its agent lock was taken.",
 		edit: edit{"crm/nodestate/fence.go", "\tif !got {\n", "\tif !got && false {\n"},
 	},
@@ -155,7 +155,7 @@ var damages = []damage{
 		edit: edit{lrmDaemon, "if err != nil || working > 0 || l.activeServices() > 0 && !l.freezeTimedOut() {", "if err != nil || working > 0 {"},
 	},
 	{
-		name: "watchdog is closed when the lock is lost", profile: severe, seed: 79,
+		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{lrmDaemon, "if n == 0 && l.awaitWorkers() == 0 && l.mayCloseWatchdog() {", "if true {"},
 	},
@@ -168,32 +168,32 @@ var damages = []damage{
 		},
 	},
 	{
-		name: "promise is cut short", profile: severe, seed: 24,
+		name: "promise is cut short", history: "fast-node-fails",
 		rule: "A promise proves the death of a node only when all of it has passed.",
 		edit: edit{"crm/fence/plan.go", "p.Silence = silence", "p.Silence = silence / 2"},
 	},
 	{
-		name: "promise leaves out the device", profile: severe, seed: 1,
+		name: "promise leaves out the device", history: "watchdog-counts-double",
 		rule: "A promise is the sum of all timeouts.",
 		edit: edit{"internal/ha/timeouts.go", "t.Client + t.Device + resetSlack", "t.Client + resetSlack"},
 	},
 	{
-		name: "grace period is not shortened", profile: severe, seed: 4,
+		name: "grace period is not shortened", history: "fast-node-fails",
 		rule: "An LRM keeps to the grace period that its promise counts with.",
 		edit: edit{leaseLease, "min(l.cfg.Grace, l.timeouts.Grace)", "l.cfg.Grace"},
 	},
 	{
-		name: "off is not confirmed", profile: severe, seed: 32,
+		name: "off is not confirmed", history: "device-ignores-off",
 		rule: "Only the power state proves that a device has switched a node off.",
 		edit: edit{fenceJob, "j.start(ha.FenceConfirming, Status)", "j.enter(ha.FenceOff)"},
 	},
 	{
-		name: "one power supply is enough", profile: severe, seed: 168,
+		name: "one power supply is enough", history: "one-outlet-ignores-off",
 		rule: "All parts of a device must confirm.",
-		edit: edit{fenceJob, "!slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off })", "answers[0].Off"},
+		edit: edit{fenceJob, "!slices.ContainsFunc(answers, func(a Answer) bool { return !a.Off && !a.SeemsOff })", "answers[0].Off"},
 	},
 	{
-		name: "both means hardware", profile: severe, seed: 63,
+		name: "both means hardware", history: "both-and-a-liar",
 		rule: "With 'fencing: both' a device that says off is not enough.",
 		edit: edit{"crm/fence/plan.go", "c.Mode == hacfg.FencingHardware", "c.Mode != hacfg.FencingWatchdog"},
 	},

@@ -11,12 +11,12 @@ const (
 // takes to recover at all.
 var guardDamages = []damage{
 	{
-		name: "master never fences", profile: severe, seed: 1,
+		name: "master never fences", history: "fast-node-fails",
 		rule: "The guests of a lost node are recovered.",
 		edit: edit{crmFencing, "return (r.nodes.OfflineForLongOrStartClock(node) ||", "return false && (r.nodes.OfflineForLongOrStartClock(node) ||"},
 	},
 	{
-		name: "promise is not used", profile: severe, seed: 27,
+		name: "promise is not used", history: "fast-node-fails",
 		rule: "They are recovered in the time that 'fence status' gives.",
 		edit: edit{"crm/prover.go", "if !h.lostWith || h.plan.Silence == 0 ||", "if true ||"},
 	},

@@ -1,0 +1,72 @@
+package storm
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// aftermath is how long after a fault of its own a node may be reset or switched off: its
+	// watchdog has to run out, or a device acts late.
+	aftermath = 2 * time.Minute
+	// breather is how long a node must be able to write for two hangs not to count as one.
+	breather = 3 * time.Second
+	// settleTime is how long after a restart of corosync or pmxcfs a second one is a fault.
+	settleTime = 30 * time.Second
+)
+
+// health says whether a node has to survive.
+type health struct {
+	struck    time.Duration // the end of its last own fault, which may lie ahead
+	restarted time.Duration // its corosync or pmxcfs
+	hang      trouble       // in which it could not write
+}
+
+// strike notes a fault of the node itself that lasts for d.
+func (n *node) strike(d time.Duration) *node {
+	n.health.struck = max(n.health.struck, n.c.loop.Now()+d)
+	return n
+}
+
+// explained returns the longest hang that faults of other nodes explain: two rounds of corosync,
+// and the time in which pmxcfs does not try to join again.
+func (h *History) explained() time.Duration { return h.hang(2) + h.corosync().timing().Reconnect }
+
+// lookAtHealth is called every second.
+func (n *node) lookAtHealth() {
+	now := n.c.loop.Now()
+	ails := func(d *daemon) bool { return d == nil || d.stopping || d.Frozen() }
+	if !n.power || n.shutdown != "" || ails(n.crm) || ails(n.lrm) || n.delay > 0 ||
+		max(n.stalledUntil, n.hangsUntil, n.writesFailUntil) > now || n.hasLinkDown() {
+		n.strike(0)
+	}
+	if n.emu.Writable() {
+		return
+	}
+	hang := &n.health.hang
+	if now-hang.end > breather {
+		hang.begin = now
+	}
+	if hang.end = now; now-hang.begin+time.Second > n.c.history.explained() {
+		hang.fatal = now
+	}
+}
+
+// hasLinkDown reports whether a node lacks a link, and that is not the fault of the other end. With
+// two_node, nothing can tell.
+func (n *node) hasLinkDown() bool {
+	either := n.c.history.corosync().TwoNode
+	return n.isCutOff() || len(n.c.cut) > 0 &&
+		slices.ContainsFunc(n.c.nodes, func(m *node) bool { return (either || !m.isCutOff()) && !n.c.reaches(n, m) })
+}
+
+// spares checks a node that is about to be reset or switched off.
+func (a *audit) spares(n *node, why string) {
+	last := max(n.health.struck, n.health.hang.fatal)
+	if a.c.fencing.DelayGiven {
+		last = max(last, n.absence.fatal)
+	}
+	if a.c.loop.Now()-last > aftermath {
+		a.violated(Spared, "%s is %s", n.name, why)
+	}
+}

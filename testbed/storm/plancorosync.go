@@ -1,0 +1,127 @@
+package storm
+
+import (
+	"strconv"
+	"time"
+)
+
+// size returns the number of nodes. Large clusters are rare, because they are slow.
+func (p *planner) size() int {
+	switch {
+	case p.one(16):
+		return 2
+	case p.one(40):
+		return 7 + p.IntN(10)
+	}
+	return 3 + min(p.IntN(4), p.IntN(7))
+}
+
+// corosync chooses its settings: the defaults, those of "pvecm create", or fast ones. No node has
+// so many votes that the others need it.
+func (p *planner) corosync(nodes int) *Corosync {
+	const ms = time.Millisecond
+	s := pick(p, &Corosync{Token: 3000 * ms, Coefficient: 650 * ms}, &Corosync{Token: 3000 * ms, Coefficient: 125 * ms}, &Corosync{Token: 1000 * ms})
+	switch {
+	case nodes == 2 && p.Mode == AllNative && p.one(2):
+		s.TwoNode, s.WaitForAll = true, true
+	case nodes == 2, nodes%2 == 0 && p.one(6):
+		s.QDevice = true
+	case nodes > 3 && p.one(4):
+		s.Votes = map[string]int{nodeName(p.IntN(nodes)): 2}
+	}
+	return s
+}
+
+// membership returns the faults of corosync.
+func (p *planner) membership() []kind {
+	return []kind{
+		{3, p.restartCluster},
+		{3, p.shortCut},
+		{2, p.doubleFailure},
+		{3, p.mute},
+		{1, p.blink},
+		{1, func() { p.event("corosync-stop", p.node(), p.length(30*time.Second, 200*time.Second)) }},
+		{1, func() { p.event("corosync-kill", p.node(), p.length(30*time.Second, 200*time.Second)) }},
+	}
+}
+
+// overture begins a period of faults with one that must cost no other node, and waits to see that.
+// Later in the period, most nodes have had faults of their own.
+func (p *planner) overture() {
+	pick(p, p.restartCluster, p.shortCut, p.shortCut, p.doubleFailure, p.mute)()
+	p.at += p.h.explained() + 30*time.Second
+}
+
+func (p *planner) restartCluster() {
+	p.event("restart-cluster", p.node(), pick(p, "corosync", "corosync", "pmxcfs", "both"))
+}
+
+// withinRound returns a time in the round of corosync that begins now, or shortly after it.
+func (p *planner) withinRound() time.Duration { return p.at + p.between(0, p.h.hang(1)+time.Second) }
+
+// shortCut cuts a node off for less than a round. Its return may make corosync overlook another.
+func (p *planner) shortCut() {
+	back := p.withinRound()
+	p.event("cut", strconv.Itoa(1+p.IntN(len(p.h.CRM))))
+	p.eventAt(back, "cut")
+	if p.one(2) {
+		p.eventAt(back, "overlook", p.node())
+	}
+}
+
+func (p *planner) doubleFailure() {
+	second := p.withinRound()
+	p.struck = max(p.struck, second)
+	p.event("off", p.node(), p.off())
+	p.eventAt(second, "off", p.node(), p.off())
+}
+
+// unseen returns for how long the changes of a muted node succeed.
+func (p *planner) unseen() string {
+	if p.Benign || !p.one(3) {
+		return seconds(p.between(0, time.Second))
+	}
+	return seconds(p.between(time.Second, 25*time.Second))
+}
+
+// mute makes a node unable to send, mostly just before a refresh.
+func (p *planner) mute() {
+	if p.one(4) {
+		p.event("mute", p.node(), p.unseen())
+	} else {
+		p.event("mute-at-refresh", p.daemon(), p.unseen())
+	}
+	lasts := p.between(10*time.Second, 300*time.Second)
+	if p.Benign {
+		lasts = p.between(10*time.Second, 30*time.Second)
+	}
+	p.eventAt(p.at+lasts, "cut")
+}
+
+// blink lets a node that is cut off return for a moment, in which it refreshes its lock unseen.
+func (p *planner) blink() {
+	if p.Benign {
+		return
+	}
+	i, back := p.IntN(len(p.h.CRM)), p.at+p.h.hang(1)+p.between(0, time.Minute)
+	p.struck = max(p.struck, back)
+	p.event("cut", strconv.Itoa(i+1))
+	p.eventAt(back, "cut")
+	p.eventAt(back, "mute-at-refresh", nodeName(i)+"/"+pick(p, nameLRM, nameLRM, nameCRM), p.unseen())
+	p.eventAt(back+p.between(time.Minute, 300*time.Second), "cut")
+}
+
+// duel is a period of faults for a cluster with two_node. Both halves can write, and pmxcfs drops
+// the writes of one when they meet again. So no person acts meanwhile, and there is one fault.
+func (p *planner) duel() {
+	node := p.node()
+	pick(p, p.restartCluster, p.shortCut, p.mute, p.partition, p.partition)()
+	p.at += 6 * time.Minute
+	p.event("calm")
+	p.at += bound
+	p.event("settled")
+	p.event("fail", node, powerLoss)
+	p.at += failureTime
+	p.event("revive", node)
+	p.at += quietStart
+}

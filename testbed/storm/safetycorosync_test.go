@@ -1,0 +1,67 @@
+package storm
+
+// corosyncDamages are the rules that real corosync, pmxcfs and watchdog devices made necessary.
+var corosyncDamages = []damage{
+	{
+		name: "promise counts from the last stamp", history: "unseen-refresh",
+		rule: "A promise counts from when the node left the membership.",
+		edit: fromLastStamp,
+	},
+	{
+		name: "promise of the master counts from the last stamp", history: "unseen-refresh-of-the-master",
+		rule: "That holds for a lost master too.",
+		edit: fromLastStamp,
+	},
+	{
+		name: "changes of the membership are not counted", history: "unseen-refresh-in-a-short-return",
+		rule: "A promise counts again from a change of the membership that no look has shown.",
+		edit: edit{"crm/fence/watch.go", "case w.calm.known && version == w.calm.version:", "case w.calm.known:"},
+	},
+	{
+		name: "lock is proof after a short return", history: "unseen-refresh-in-a-short-return",
+		rule: "So does the time that a node needs to die before its free lock is proof.",
+		edit: edit{crmFencing, " && !r.prover.watch.WasBack(node, away)", ""},
+	},
+	{
+		name: "default delay is five seconds", history: "corosync-restarts",
+		rule: "The default delay of a device outlasts a restart of corosync.",
+		edit: edit{fencePlan, "delay = min(c.SafeDelay(len(members)), delay)", "delay = 5"},
+	},
+	{
+		name: "timeouts do not fit corosync", history: "fast-nodes-and-a-second-round",
+		rule: "A daemon lengthens its timeout to the hang that corosync.conf allows.",
+		edit: edit{"node/watchdog.go", "least := ha.LeastClientTimeout(w.hang)", "least := ha.FastTimeouts.Client"},
+	},
+	{
+		name: "timeouts leave out the pause of pmxcfs", history: "fast-bystander",
+		rule: "That hang includes the six seconds before pmxcfs joins again.",
+		edit: edit{"cfgparse/hacfg/corosync.go", "2*c.Detection(nodes) + Reconnect", "2 * c.Detection(nodes)"},
+	},
+	{
+		name: "master does not fit a promise to corosync", history: "lost-before-it-tells-longer-timeouts",
+		rule: "The master counts with the timeouts that a node may have taken for a new corosync.conf.",
+		edit: edit{fencePlan, "promised.Fit(max(c.Corosync.Hang(0), c.RecentHang)).Promise()", "promised.Promise()"},
+	},
+	{
+		name: "two_node is a quorum like any other", history: "two-node-cut",
+		rule: "Where both halves can have quorum, neither lock nor promise is proof.",
+		edit: edit{"crm/fence/quorum.go", "Doubt(members Members) string {\n", "Doubt(members Members) string {\n\treturn \"\"\n"},
+	},
+	{
+		name: "watchdog is believed", history: "watchdog-counts-double",
+		rule: "The timeout of iTCO_wdt counts double.",
+		edit: edit{"watchdogmux/watchdog/drivers.go", `"iTCO_wdt": {Factor: 2,`, `"iTCO_wdt": {Factor: 1,`},
+	},
+	{
+		name: "LRM believes old files", history: "quorum-before-the-files",
+		rule: "An LRM that has been away gives the pmxcfs of other nodes the time to join.",
+		edit: edit{"lrm/pve/joining.go", "return quorate && j.current", "return quorate"},
+	},
+}
+
+const fencePlan = "crm/fence/plan.go"
+
+var fromLastStamp = edit{
+	"crm/prover.go", "from, until := p.watch.Calm()\n",
+	"from, until := p.watch.Calm()\n\tfrom = p.env.Monotonic() - (p.env.Now() - h.lock.Stamp)\n",
+}
