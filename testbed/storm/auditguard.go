@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -99,6 +100,9 @@ func (a *audit) lookForLostWrite() {
 	members := a.c.members()
 	if slices.ContainsFunc(members, func(n *node) bool { return slices.Contains(a.holders, n) }) {
 		if !slices.ContainsFunc(members, func(n *node) bool { return n.emu.Blocked() }) {
+			if len(members) > len(a.holders) && !members[0].delayedLately() {
+				a.status = cmp.Or(members[0].view(), a.status) // the others may have brought newer files
+			}
 			a.holders = members // they have it now
 		}
 	} else if len(members) > 0 {

@@ -92,7 +92,7 @@ var damages = []damage{
 		edit: edit{muxCore, "if silence <= cl.timeout {", "if silence <= 10*ClientTimeout {"},
 	},
 	{
-		name: "dead daemon is forgiven", profile: severe, seed: 2,
+		name: "dead daemon is forgiven", profile: severe, seed: 3,
 		rule: "The multiplexer resets the node when a daemon ends without signing off.",
 		edit: edit{muxCore, "\t\tcl.used = false\n\t\tc.stopFeeding()\n", "\t\tcl.used = false\n"},
 	},
@@ -112,27 +112,27 @@ var damages = []damage{
 		edit: edit{"crm/nodestate/fence.go", "\tif !got {\n", "\tif !got && false {\n"},
 	},
 	{
-		name: "master has no lock", profile: severe, seed: 26,
+		name: "master has no lock", profile: severe, seed: 2,
 		rule: "Master is who holds the manager lock.",
 		edit: edit{"crm/daemon.go", "\tif c.takeLock() {\n", "\tif c.takeLock() || true {\n"},
 	},
 	{
-		name: "short outage costs a node", profile: benign, seed: 6,
+		name: "short outage costs a node", profile: benign, seed: 2,
 		rule: "A node is fenced only when it has been away for a minute.",
 		edit: edit{"crm/nodestate/tracker.go", "\tFenceDelay = 60\n", "\tFenceDelay = 5\n"},
 	},
 	{
-		name: "old results are believed", profile: severe, seed: 16,
+		name: "old results are believed", profile: severe, seed: 3,
 		rule: "A result counts only for the order that it came of.",
 		edit: edit{"crm/lifecycle.go", "next.UID = s.NewUID(next.State)", "next.UID = string(s.sid)"},
 	},
 	{
-		name: "fence is not obeyed", profile: severe, seed: 17,
+		name: "fence is not obeyed", profile: severe, seed: 3,
 		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",
 		edit: edit{"lrm/status.go", "return l.nodeState == ha.NodeFence || ha.CountFencedServices(l.services, l.env.NodeName()) > 0", "return false"},
 	},
 	{
-		name: "maintenance does not wait for guests", profile: severe, seed: 11,
+		name: "maintenance does not wait for guests", profile: severe, seed: 2,
 		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
 		edit: edit{lrmDaemon, "\tdone := false\n\tif l.activeServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
@@ -150,7 +150,7 @@ var damages = []damage{
 		edit: edit{"lrm/status.go", "hasServices() bool {\n", "hasServices() bool {\n\treturn false\n"},
 	},
 	{
-		name: "restart does not wait for the master", profile: severe, seed: 19,
+		name: "restart does not wait for the master", profile: severe, seed: 7,
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
 		edit: edit{lrmDaemon, "if err != nil || working > 0 || l.activeServices() > 0 && !l.freezeTimedOut() {", "if err != nil || working > 0 {"},
 	},
@@ -160,7 +160,7 @@ var damages = []damage{
 		edit: edit{lrmDaemon, "if n == 0 && l.awaitWorkers() == 0 && l.mayCloseWatchdog() {", "if true {"},
 	},
 	{
-		name: "lock of another node counts", profile: severe, seed: 10,
+		name: "lock of another node counts", profile: severe, seed: 1,
 		rule: "A lock that is there already was not taken.",
 		edit: edit{
 			pmxcfsioLock, "\terr := l.fs.mount.makeLock(l.path)\n",
@@ -198,7 +198,7 @@ var damages = []damage{
 		edit: edit{"crm/fence/plan.go", "c.Mode == hacfg.FencingHardware", "c.Mode != hacfg.FencingWatchdog"},
 	},
 	{
-		name: "own lock is waited for", profile: severe, seed: 1,
+		name: "own lock is waited for", profile: severe, seed: 2,
 		rule: "After a reset an LRM takes over the lock that its node had.",
 		edit: edit{
 			pmxcfsioLock, "return l.take(ctx, l.refresh)",

@@ -31,7 +31,7 @@ var guardDamages = []damage{
 		edit: edit{"crm/config.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
 	{
-		name: "frozen service stays guarded", profile: severe, seed: 6,
+		name: "frozen service stays guarded", profile: severe, seed: 3,
 		rule: "State freeze ends the guard.",
 		edit: edit{crmGuard, " && next.State != ha.Freeze", ""},
 	},
@@ -96,12 +96,12 @@ var guardDamages = []damage{
 		edit: edit{crmUnguarded, "return !r.holds(node, c) })", "return false })"},
 	},
 	{
-		name: "guard is not written", profile: severe, seed: 12,
+		name: "guard is not written", profile: severe, seed: 3,
 		rule: "The flag is in manager_status.",
 		edit: edit{"internal/ha/statuswrite.go", "\tw.Flag(\"guarded\", s.Guarded)\n", ""},
 	},
 	{
-		name: "answer does not guard", profile: severe, seed: 1,
+		name: "answer does not guard", profile: severe, seed: 2,
 		rule: "An answer makes the service guarded.",
 		edit: edit{crmGuard, "s.Guarded = s.Guarded || vouches(", "s.Guarded = s.Guarded && vouches("},
 	},
