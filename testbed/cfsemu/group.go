@@ -43,8 +43,8 @@ func (n *Node) connectLater() {
 		n.attach()
 		return
 	}
-	tries := max(1, (n.accepts.Sub(n.tried)+pause-1)/pause)
-	c.schedule(n.tried.Add(tries*pause), func() {
+	tries := max(1, int((n.accepts.Sub(n.tried)+pause-1)/pause))
+	c.schedule(n.tried.Add(time.Duration(tries)*pause), func() {
 		if n.link == link {
 			n.attach()
 			c.regroup()

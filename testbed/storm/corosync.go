@@ -84,12 +84,12 @@ func (h *History) round() time.Duration {
 }
 
 // hang returns how long changes block for so many rounds.
-func (h *History) hang(rounds time.Duration) time.Duration {
-	s := h.corosync()
+func (h *History) hang(rounds int) time.Duration {
+	s, all := h.corosync(), time.Duration(rounds)*h.round()
 	if t := s.timing(); s.QDevice {
-		return max(rounds*h.round()+t.Vote, t.Heartbeat)
+		return max(all+t.Vote, t.Heartbeat)
 	}
-	return rounds * h.round()
+	return all
 }
 
 // restartGap is the time between the end of corosync or pmxcfs and its start by systemd.
