@@ -18,7 +18,7 @@ import (
 var settings = map[string]func(*testing.T) *cluster{
 	"defaults": func(t *testing.T) *cluster { return newReal(t, bed.Real{Nodes: names}) },
 	"fast":     func(t *testing.T) *cluster { return newReal(t, bed.Real{Nodes: names, Disk: fastProfile}) },
-	"fast, short token": func(t *testing.T) *cluster {
+	"fast with a short token": func(t *testing.T) *cluster {
 		return newReal(t, bed.Real{Nodes: names, Disk: fastProfile, Totem: shortToken})
 	},
 	"device": func(t *testing.T) *cluster { return newRealFenced(t).cluster },
@@ -61,10 +61,10 @@ func TestTimeToFailOver(t *testing.T) {
 func TestTimeSurvived(t *testing.T) {
 	t.Parallel()
 	for setting, lengths := range map[string][]int{
-		"defaults":          {45, 55, 60, 65, 70},
-		"fast":              {10, 13, 16, 19, 22, 25},
-		"fast, short token": {3, 5, 7, 9, 11, 13},
-		"device":            {9, 12, 15, 18, 21, 24},
+		"defaults":                {45, 55, 60, 65, 70},
+		"fast":                    {10, 13, 16, 19, 22, 25},
+		"fast with a short token": {3, 5, 7, 9, 11, 13},
+		"device":                  {9, 12, 15, 18, 21, 24},
 	} {
 		for role, master := range roles {
 			t.Run(setting+"/"+role, func(t *testing.T) {
