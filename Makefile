@@ -109,8 +109,13 @@ real: build ## test fencing on such clusters with real corosync and pmxcfs; PMXC
 deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>' is the contact for them
 	GO=$(GO) NFPM=$(NFPM) packaging/build.sh amd64 arm64
 
+# The tests also build the last release, and have no network to fetch its modules.
+package-test: export PVEHA_LAST_RELEASE := b2b34f8
+
 .PHONY: package-test
 package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e)
+	for end in mod sum; do git show $$PVEHA_LAST_RELEASE:go.$$end >$(NODES)/last.$$end || exit; done
+	$(GO) mod download -modfile $(NODES)/last.mod
 	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging
 	$(call run-clusters,packaging,50m) -test.parallel 64
 

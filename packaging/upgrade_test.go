@@ -16,10 +16,11 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// lastRelease is the commit of the last release, and the version that its package gets here.
+// The environment variable with the commit of the last release, which the Makefile sets, and
+// the version that its package gets here.
 const (
-	lastRelease        = "b2b34f8"
-	lastReleaseVersion = "0.8.0"
+	lastReleaseVariable = "PVEHA_LAST_RELEASE"
+	lastReleaseVersion  = "0.8.0"
 )
 
 // buildLastRelease builds the package of the last release from the history of this repository.
@@ -27,7 +28,7 @@ func buildLastRelease(t *testing.T) []byte {
 	t.Helper()
 	source, out := t.TempDir(), t.TempDir()
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec",
-		`git clone -q .. "$1"; cd "$1"; git checkout -q "$2"; packaging/build.sh "$3"`, "sh", source, lastRelease, architecture())
+		`git clone -q .. "$1"; cd "$1"; git checkout -q "$2"; packaging/build.sh "$3"`, "sh", source, os.Getenv(lastReleaseVariable), architecture())
 	cmd.Env = append(os.Environ(), "OUT="+out, "VERSION="+lastReleaseVersion)
 	said, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", said)

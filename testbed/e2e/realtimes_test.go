@@ -61,10 +61,10 @@ func TestTimeToFailOver(t *testing.T) {
 func TestTimeSurvived(t *testing.T) {
 	t.Parallel()
 	for setting, lengths := range map[string][]int{
-		"defaults":                {45, 55, 60, 65, 70},
-		"fast":                    {10, 13, 16, 19, 22, 25},
-		"fast with a short token": {3, 5, 7, 9, 11, 13},
-		"device":                  {9, 12, 15, 18, 21, 24},
+		"defaults":                {50, 55, 60, 65, 70, 75},
+		"fast":                    {16, 19, 22, 25, 28, 31},
+		"fast with a short token": {7, 9, 11, 13, 15, 17},
+		"device":                  {15, 18, 21, 24, 27, 30},
 	} {
 		for role, master := range roles {
 			t.Run(setting+"/"+role, func(t *testing.T) {
