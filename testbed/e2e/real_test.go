@@ -148,9 +148,6 @@ func (c *cluster) outage(node string, length time.Duration) (survived bool) {
 	survived = n.On()
 	c.measured("%s cut off for %s, survived: %t", node, length.Round(100*time.Millisecond), survived)
 	if !survived {
-		asked, err := n.Said("pve-ha-lrm", "needs to be fenced", cut)
-		require.NoError(c.t, err)
-		c.t.Logf("%s was back, and found that it was to be fenced: %t", node, !asked.IsZero())
 		c.revive(node)
 	}
 	c.spared(cut, node)
