@@ -70,6 +70,7 @@ type Lease struct {
 	updateErr error       // of that update
 	tried     ha.Epoch    // the last try
 	refreshed ha.Epoch    // the begin of the last refresh that succeeded
+	kept      bool        // there was one since the last watchdog was closed
 	lapsed    bool        // the last try in a long round failed
 
 	timeouts   ha.Timeouts
@@ -147,11 +148,22 @@ func (l *Lease) negotiate() {
 // refresh tries once to refresh the lock. begin is the current time.
 func (l *Lease) refresh(begin ha.Epoch) bool {
 	got := l.cfg.Refresh()
+	if got && l.mustBeSeen(begin) {
+		l.env.Sleep(1) // longer than a node holds the token
+		got = l.cfg.Refresh()
+	}
 	l.tried, l.lapsed = begin, !got
 	if got {
-		l.refreshed = begin
+		l.refreshed, l.kept = begin, true
 	}
 	return got
+}
+
+// mustBeSeen reports whether the node would outlive its lock if a refresh reached no other node.
+// That can happen when it returns for a moment, and a master of the Perl stack would not notice.
+// Such a refresh is repeated: a node that cannot send does not get the token again.
+func (l *Lease) mustBeSeen(begin ha.Epoch) bool {
+	return l.cfg.Grace > 0 && l.kept && l.Armed() && begin+l.timeouts.Promise() > l.refreshed+ha.LockLifetime
 }
 
 // Progress refreshes the lock and updates the watchdog within a long round. A round calls
@@ -272,7 +284,7 @@ func (l *Lease) Disarm() error {
 		return nil
 	}
 	watchdog := l.watchdog
-	l.watchdog, l.updateErr = nil, nil
+	l.watchdog, l.updateErr, l.kept = nil, nil, false
 	l.timeouts, l.negotiated = ha.DefaultTimeouts, false
 	return watchdog.Close()
 }

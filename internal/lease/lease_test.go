@@ -248,3 +248,14 @@ func TestOnlyShortTimeoutsRefreshDuringASleep(t *testing.T) {
 		require.Equal(t, timeouts.Client == 0, l.Promise() == ha.Timeouts{}, timeouts)
 	}
 }
+
+func TestALateRefreshCountsOnlyWhenItIsRepeated(t *testing.T) {
+	for pause, want := range map[ha.Epoch]bool{10: true, 28: true, 29: false} {
+		w, answers := &world{timeouts: ha.DefaultTimeouts, calm: true}, 2
+		l := lease.New(w, lease.Config{Refresh: func() bool { answers--; return answers >= 0 }, Grace: ha.DefaultGrace, Negotiate: true})
+		require.NoError(t, l.Take())
+		w.now += pause
+		require.Equal(t, want, l.Confirm(), pause)
+		require.Equal(t, want, w.fed >= pause, pause)
+	}
+}
