@@ -66,8 +66,9 @@ type CRM struct {
 
 	// seen is when each node was online last. It is empty without quorum, and unless the
 	// stack is native.
-	seen        nodestate.Sightings
-	seenUpdated ha.Epoch
+	seen         nodestate.Sightings
+	seenUpdated  ha.Epoch
+	quorateSince ha.Epoch // since when seen has not been empty
 	// returned has the nodes whose agent lock this node has certainly released, see
 	// returnLocks.
 	returned map[string]bool
@@ -179,7 +180,7 @@ func (c *CRM) roundTime() ha.Epoch {
 func (c *CRM) changeState() {
 	switch c.state {
 	case ha.CRMWaitForQuorum, ha.CRMSlave:
-		if c.hasWork() {
+		if !c.awaitsFiles() && c.hasWork() {
 			c.replaceLostMaster()
 			c.becomeMasterOr(ha.CRMSlave)
 		} else {

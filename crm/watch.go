@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
@@ -45,10 +46,20 @@ func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
 		c.forgetNodes()
 		return nil, false
 	}
+	if len(c.seen) == 0 {
+		c.quorateSince = now
+	}
 	c.seen.DiscountPause(c.seenUpdated, now)
 	c.seen.Update(members, now)
 	c.seenUpdated = now
 	return members, c.prover.observe(members)
+}
+
+// awaitsFiles reports whether newer files may still come. Corosync gives quorum before the pmxcfs
+// of the other nodes has joined. A master from that time would write an old status over theirs.
+func (c *CRM) awaitsFiles() bool {
+	p := c.prover
+	return len(c.seen) > 0 && !p.config.HasTheFiles(p.watch.Members()) && !p.reached(c.quorateSince+ha.Epoch(hacfg.JoinTime.Seconds()))
 }
 
 func (c *CRM) forgetNodes() {

@@ -11,13 +11,9 @@ import (
 // boots, and on one that lost quorum during a write. Meanwhile a node that has been away has quorum
 // and old files. Its LRM would start guests that have long been moved, and run elsewhere.
 
-const (
-	// joinTime is how long a pmxcfs may take to follow its corosync, and to pass on its files.
-	joinTime = hacfg.Reconnect + 4*time.Second
-	// longAway is after how long without quorum the files count as old. A node with guests has
-	// been reset by then.
-	longAway = ha.LockLifetime * time.Second
-)
+// longAway is after how long without quorum the files count as old. A node with guests has been
+// reset by then.
+const longAway = ha.LockLifetime * time.Second
 
 // joining is the wait for current files. Its times are by Boot.
 type joining struct {
@@ -38,10 +34,10 @@ func (l *LRM) Quorate() bool {
 	switch {
 	case !quorate:
 		j.current = j.current && now-j.since < longAway
-	case j.current, first && l.mostAreOnline(), now-j.since >= joinTime:
+	case j.current, first && l.mostAreOnline(), now-j.since >= hacfg.JoinTime:
 		j.current = true
 	case changed:
-		l.Logf(ha.LevelInfo, "waiting %.0f s for other nodes, which may have newer files", joinTime.Seconds())
+		l.Logf(ha.LevelInfo, "waiting %.0f s for other nodes, which may have newer files", hacfg.JoinTime.Seconds())
 	}
 	return quorate && j.current
 }
