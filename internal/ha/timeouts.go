@@ -30,7 +30,7 @@ const (
 
 // The profiles.
 var (
-	// DefaultTimeouts let a node survive an outage of about a minute.
+	// DefaultTimeouts let a node survive a cut of about 50 seconds.
 	DefaultTimeouts = Timeouts{Grace: DefaultGrace, Client: DefaultClientTimeout, Device: DefaultDeviceTimeout}
 	// FastTimeouts are the shortest. Most clusters need a longer client timeout, see
 	// [LeastClientTimeout].
