@@ -26,7 +26,7 @@ func (q *Query) releases(ctx context.Context) (release.Cluster, error) {
 				lrm = *status
 			}
 		}
-		known[node] = release.Of(info, lrm.Release)
+		known[node] = release.Of(info, lrm.Daemons())
 	}
 	return known, nil
 }

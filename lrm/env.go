@@ -90,6 +90,8 @@ type Order struct {
 	State   ha.ServiceState // the requested state
 	Target  string          // node to move to; "" for none
 	Timeout string          // seconds for a stop; "" for the default
+	// Options belong to a move.
+	Options ha.MigrateOptions `json:",omitempty"`
 
 	// Only [Execute] uses the fields below.
 
@@ -128,9 +130,12 @@ type Agent interface {
 	// Shutdown stops the guest, by force after timeout seconds; "" is the
 	// agent's default.
 	Shutdown(sid ha.SID, timeout string) error
+	// CheckTarget returns the reason if the guest must not be moved to target. It leaves the
+	// guest as it is.
+	CheckTarget(sid ha.SID, target string, online bool) error
 	// Migrate moves the guest to another node, running if online is set. It
 	// returns false when the guest is still here.
-	Migrate(sid ha.SID, target string, online bool) (moved bool, err error)
+	Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error)
 	// Halt stops the guest even if it is locked.
 	Halt(sid ha.SID) error
 	// Look returns the state of the guest on this node. It first waits for other tasks of

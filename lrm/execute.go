@@ -42,6 +42,13 @@ func Execute(env ExecEnv, agent Agent, o Order, cfg ha.ServiceConfig, configured
 		x.log(ha.LevelWarning, "unable to start service %s", o.SID)
 		return out // the lost worker has tried a start, so the restart policy decides about the next
 	}
+	switch err := x.checkTarget(); {
+	case errors.Is(err, ha.ErrNoResult):
+		return Outcome{Code: ha.ExitNotRun, Err: err}
+	case err != nil:
+		x.logRefusal(err)
+		return Outcome{Code: ha.ExitError}
+	}
 	apiErr := x.act()
 	after, err := agent.Look(o.SID)
 	if err != nil {
@@ -101,6 +108,19 @@ func (x *execution) logSkipped(code ha.ExitCode) {
 	}
 }
 
+// checkTarget returns the reason if the order is a move to a node that must not get the guest.
+// It comes before the guest is stopped.
+func (x *execution) checkTarget() error {
+	if !isMove(x.State) || x.Target == "" {
+		return nil
+	}
+	return x.agent.CheckTarget(x.SID, x.Target, x.State == ha.Migrate)
+}
+
+func (x *execution) logRefusal(reason error) {
+	x.log(ha.LevelErr, "service %s not moved - %v", x.SID, reason)
+}
+
 // act changes the guest, and returns the error of the API.
 func (x *execution) act() error {
 	switch x.State {
@@ -117,7 +137,7 @@ func (x *execution) act() error {
 		if x.Target == "" {
 			return fmt.Errorf("%s '%s' failed - missing target", x.State, x.SID)
 		}
-		_, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate)
+		_, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
 		return err
 	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error: // judge has refused them
 	}

@@ -382,7 +382,7 @@ func (a *agent) Look(sid ha.SID) (ha.Guest, error) {
 	return ha.Guest{Runs: a.running[sid], Here: a.w.services[sid].Node == here, Lock: a.locks[sid]}, a.runningErr
 }
 
-func (a *agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err error) {
+func (a *agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
 	how := "relocate"
 	if online {
 		how = "migrate"
@@ -396,3 +396,6 @@ func (a *agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err
 }
 
 func (watchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
+
+// CheckTarget accepts every node.
+func (a *agent) CheckTarget(ha.SID, string, bool) error { return nil }

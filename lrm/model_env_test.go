@@ -247,9 +247,9 @@ func (h *history) Shutdown(sid ha.SID, timeout string) error {
 	return quiet{h}.Shutdown(sid, timeout)
 }
 
-func (h *history) Migrate(sid ha.SID, target string, online bool) (moved bool, err error) {
+func (h *history) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
 	h.pass(int64(h.rnd.IntN(4)))
-	return quiet{h}.Migrate(sid, target, online)
+	return quiet{h}.Migrate(sid, target, online, "")
 }
 
 // quiet is the agent for workers: their time has already passed.
@@ -271,7 +271,7 @@ func (q quiet) Shutdown(sid ha.SID, _ string) error {
 	})
 }
 
-func (q quiet) Migrate(sid ha.SID, target string, _ bool) (moved bool, err error) {
+func (q quiet) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
 	err = q.act(sid, func() {
 		q.saw("moved out")
 		q.note("%s is moved out", sid)
@@ -283,3 +283,9 @@ func (q quiet) Migrate(sid ha.SID, target string, _ bool) (moved bool, err error
 }
 
 func (*client) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
+
+// CheckTarget accepts every node.
+func (h *history) CheckTarget(ha.SID, string, bool) error { return nil }
+
+// CheckTarget accepts every node.
+func (q quiet) CheckTarget(ha.SID, string, bool) error { return nil }

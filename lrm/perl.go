@@ -97,7 +97,11 @@ func (x *perlExecution) move(cfg ha.ServiceConfig, running bool) (ha.ExitCode, e
 		x.log(ha.LevelInfo, "ignoring rebalance-on-start for service %s - already running", x.SID)
 		return ha.ExitIgnored, nil
 	}
-	moved, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate)
+	if err := x.checkTarget(); err != nil {
+		x.logRefusal(err)
+		return ha.ExitError, nil
+	}
+	moved, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
 	if err != nil {
 		return ha.ExitNotRun, err
 	}

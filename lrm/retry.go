@@ -59,7 +59,7 @@ type delayedResult struct {
 // orderOf returns the master's order for a service. It tells the worker about earlier
 // tries.
 func (l *LRM) orderOf(sid ha.SID, s *ha.ServiceStatus) Order {
-	o := Order{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout}
+	o := Order{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
 	if !l.cfg.native() {
 		return o
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"pveha/internal/ha"
+	"pveha/internal/release"
 )
 
 // readManager reads the status of the master: the orders, and the requested mode of this
@@ -106,10 +107,14 @@ func (l *LRM) writeStatus() {
 
 func (l *LRM) status() *ha.LRMStatus {
 	promise := l.promise()
-	return &ha.LRMStatus{
+	status := &ha.LRMStatus{
 		State: l.state, Mode: l.mode, Promise: ha.PromiseKey(promise), Watchdog: promise,
 		Guards: l.guards(), Results: maps.Clone(l.orders.results),
 	}
+	if l.cfg.native() {
+		status.Release = release.Equal // the packages of the node may be older or newer
+	}
+	return status
 }
 
 func (l *LRM) content() []byte { return l.status().Encode() }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/release"
 	"pveha/lrm"
 )
 
@@ -55,7 +56,7 @@ func TestTheStatusTellsStateModeTimeAndResults(t *testing.T) {
 	l := w.lrm()
 	w.round(l)
 	require.Equal(t, &ha.LRMStatus{
-		State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1000, Guards: []string{"a"},
+		State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1000, Release: release.Equal, Guards: []string{"a"},
 		Results: map[string]ha.Result{"a": {SID: "vm:100", State: ha.Started, ExitCode: ha.ExitSuccess}},
 	}, w.written)
 

@@ -67,7 +67,7 @@ func (a agent) Shutdown(sid ha.SID, _ string) error {
 }
 
 // Migrate moves the guest to another node. A container has to be stopped for it.
-func (a agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err error) {
+func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
 	if a.fails(sid, "migrate") {
 		return false, nil
 	}
@@ -191,3 +191,6 @@ func behaviourOf(sid ha.SID) behaviour {
 		onlyNode:   digit(5),
 	}
 }
+
+// CheckTarget accepts every node.
+func (a agent) CheckTarget(ha.SID, string, bool) error { return nil }

@@ -98,9 +98,9 @@ func TestActionOnAGuestThatIsGone(t *testing.T) {
 	a := agent{c.nodes["node1"].lrmEnv}
 	require.EqualError(t, a.Start("vm:999", false), "no such service 'vm:999'")
 	require.EqualError(t, a.Shutdown("vm:999", ""), "no such service 'vm:999'")
-	_, err := a.Migrate("vm:999", "node2", true)
+	_, err := a.Migrate("vm:999", "node2", true, "")
 	require.EqualError(t, err, "no such service 'vm:999'")
-	_, err = a.Migrate("vm:102", "node3", true)
+	_, err = a.Migrate("vm:102", "node3", true, "")
 	require.EqualError(t, err, "current_node for 'vm:102' does not match (node1 != node2)")
 	require.True(t, a.Handles("vm") && a.Handles("ct") && a.Handles("fa"))
 	require.False(t, a.Handles("dummy"))

@@ -10,7 +10,7 @@ func (c *CRM) NodeRelease(node string) (release.Node, error) {
 	if err != nil {
 		return release.Node{}, err
 	}
-	return c.Packages(node, lrm.Release)
+	return c.Packages(node, lrm.Daemons())
 }
 
 // releases returns the releases of the nodes that may write a configuration file: those

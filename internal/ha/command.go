@@ -30,14 +30,24 @@ type Command struct {
 	Timeout string     // of Stop: seconds, as given
 	Mode    DisarmMode // of Disarm
 
-	Confirmation Confirmation // of Confirm
+	Options      MigrateOptions // of Migrate
+	Confirmation Confirmation   // of Confirm
 }
 
-// String returns the line for the command, without a newline.
+// String returns the line for the command, without a newline. With options it is JSON, which an
+// older master cannot read.
 func (c Command) String() string {
+	if c.Options != "" {
+		return c.jsonLine()
+	}
+	return c.Name()
+}
+
+// Name returns the command as messages show it: the plain line, followed by the options.
+func (c Command) Name() string {
 	switch c.Kind {
 	case CommandMigrate, CommandRelocate:
-		return fmt.Sprintf("%s %s %s", c.Kind, c.SID, c.Node)
+		return strings.TrimSuffix(fmt.Sprintf("%s %s %s %s", c.Kind, c.SID, c.Node, c.Options), " ")
 	case CommandStop:
 		return fmt.Sprintf("%s %s %s", c.Kind, c.SID, c.Timeout)
 	case CommandEnableMaintenance, CommandDisableMaintenance:
@@ -53,9 +63,12 @@ func (c Command) String() string {
 
 // ParseCommand reads a line of ha/crm_commands. Words are separated by white
 // space of any length; there may be none before the first and behind the last
-// one, except a newline at the end.
+// one, except a newline at the end. A line that begins with a brace is JSON.
 func ParseCommand(line string) (Command, error) {
 	text := strings.TrimSuffix(line, "\n")
+	if strings.HasPrefix(text, "{") {
+		return parseJSONCommand(text)
+	}
 	words := strings.FieldsFunc(text, isSpace)
 	unknown := fmt.Errorf("unable to parse crm command: %s", text)
 	if len(words) == 0 || isSpace(rune(text[0])) || isSpace(rune(text[len(text)-1])) {

@@ -13,9 +13,9 @@ type LRMStatus struct {
 	Mode      LRMMode
 	Timestamp Epoch             // time of writing
 	Results   map[string]Result // by the UID of the order
-	// Release is the release of pve-ha-manager that the LRM is equal to. It is "" if
-	// the package versions of the node show that well enough, and in a status of the
-	// Perl stack.
+	// Release is the release of pve-ha-manager that the LRM is equal to. It is "" in
+	// a status of the Perl stack, and of our releases before 0.13 unless the packages of
+	// the node are older. See [LRMStatus.Daemons].
 	Release string
 	// Promise and Watchdog are read with [LRMStatus.Promised].
 	Promise  Epoch
@@ -29,6 +29,18 @@ type LRMStatus struct {
 	Guards []string
 
 	Extra map[string]json.RawMessage // keys this version does not know
+}
+
+// unnamedRelease is the release that our daemons were equal to while they did not always say so.
+const unnamedRelease = "5.2.5"
+
+// Daemons returns the release of pve-ha-manager that the daemons of the node are equal to. It is
+// "" if nothing in the status shows that they are ours.
+func (l *LRMStatus) Daemons() string {
+	if l.Release == "" && (l.Guards != nil || l.Promise != 0 || l.HardwareFencing) {
+		return unnamedRelease
+	}
+	return l.Release
 }
 
 // Result is the outcome of one order of the CRM.

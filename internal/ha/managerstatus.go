@@ -60,6 +60,11 @@ type ServiceStatus struct {
 	FailedNodes     []string // nodes on which the start failed, in order; nil for none
 	MaintenanceNode string   // node to return to after its maintenance
 	Timeout         string   // seconds of a stop command, as it was given; "" for none
+	// CmdOptions belong to the move in Cmd. In the file they are its third part, which is left
+	// out without options, as our releases before 0.13 cannot read it.
+	CmdOptions MigrateOptions
+	// MigrateOptions belong to the move that has begun.
+	MigrateOptions MigrateOptions
 	// Guarded means that the guest does not run on Node, or runs under the watchdog of Node.
 	// Only then is the lock of that node proof that the guest may start elsewhere.
 	Guarded bool

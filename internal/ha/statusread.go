@@ -284,7 +284,9 @@ func (p *statusParser) service() *ServiceStatus {
 		case "target":
 			s.Target = p.Scalar("the name of a node")
 		case "cmd":
-			s.Cmd = p.Strings("words of a command")
+			s.Cmd, s.CmdOptions = p.waitingCommand()
+		case "migrate-options":
+			s.MigrateOptions = readMigrateOptions(p.Reader)
 		case "running":
 			s.Running = p.Bool("a truth value")
 		case "guarded": // only the value that we write counts
@@ -301,6 +303,25 @@ func (p *statusParser) service() *ServiceStatus {
 		}
 	})
 	return s
+}
+
+// waitingCommand reads the task and its argument. A third part is the options of a move.
+func (p *statusParser) waitingCommand() (words []string, options MigrateOptions) {
+	if p.Null() {
+		return nil, ""
+	}
+	words, parts := []string{}, 0
+	p.List("words of a command", func() {
+		switch parts++; {
+		case parts <= 2:
+			words = append(words, p.Scalar("a word of a command"))
+		case parts == 3:
+			options = readMigrateOptions(p.Reader)
+		default:
+			p.Mismatch("the end of a command")
+		}
+	})
+	return words, options
 }
 
 // lrmKey reads the value of one key. It reports whether only this file has such a key.

@@ -81,10 +81,18 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 		return
 	}
 	w.Open(s.Extra)
-	w.Strings("cmd", s.Cmd)
+	if s.CmdOptions != "" {
+		w.StringsAnd("cmd", s.Cmd, []byte(s.CmdOptions))
+	} else {
+		w.Strings("cmd", s.Cmd)
+	}
 	w.Strings("failed_nodes", s.FailedNodes)
 	w.Flag("guarded", s.Guarded)
 	w.Optional("maintenance_node", s.MaintenanceNode)
+	if s.MigrateOptions != "" {
+		w.Key("migrate-options")
+		w.Raw([]byte(s.MigrateOptions))
+	}
 	w.Optional("node", s.Node)
 	w.Flag("running", s.Running)
 	w.Optional("state", string(s.State))

@@ -163,7 +163,7 @@ func (r *Reader) List(what string, read func()) {
 
 func (r *Reader) members(open, end byte, what, unfinished string, read func()) {
 	if r.next() != open {
-		r.mismatch(what)
+		r.Mismatch(what)
 		return
 	}
 	start := r.pos
@@ -185,9 +185,9 @@ func (r *Reader) members(open, end byte, what, unfinished string, read func()) {
 	r.depth--
 }
 
-// mismatch records an error about a value of the wrong type. If the value is not valid
+// Mismatch records an error about a value of the wrong type. If the value is not valid
 // JSON at all, that error is recorded instead.
-func (r *Reader) mismatch(what string) {
+func (r *Reader) Mismatch(what string) {
 	r.next()
 	start := r.pos
 	if strings.IndexByte(`{["tfn-0123456789`, r.peek()) < 0 {

@@ -135,7 +135,7 @@ func (r *Reader) Scalar(what string) string {
 	case c == '-' || c >= '0' && c <= '9':
 		return r.number(what)
 	}
-	r.mismatch(what)
+	r.Mismatch(what)
 	return ""
 }
 

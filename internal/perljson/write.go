@@ -157,7 +157,10 @@ func (w *Writer) Flag(key string, set bool) {
 }
 
 // Strings writes a key with a list, unless that is nil.
-func (w *Writer) Strings(key string, list []string) {
+func (w *Writer) Strings(key string, list []string) { w.StringsAnd(key, list, nil) }
+
+// StringsAnd is Strings with one more element, which is JSON already; nil for none.
+func (w *Writer) StringsAnd(key string, list []string, last json.RawMessage) {
 	if list == nil {
 		return
 	}
@@ -166,6 +169,10 @@ func (w *Writer) Strings(key string, list []string) {
 	for _, text := range list {
 		w.member()
 		w.Text(text)
+	}
+	if last != nil {
+		w.member()
+		w.Raw(last)
 	}
 	w.leave(']')
 }

@@ -19,7 +19,10 @@ import (
 )
 
 // Equal is the release of pve-ha-manager that the daemons of this project are equal to.
-const Equal = "5.2.5"
+const Equal = "5.2.8"
+
+// EqualManager is the release of pve-manager that came with [Equal].
+const EqualManager = "9.3.1"
 
 // Compared is the month in which they were last compared with it.
 const Compared = "2026-12"
@@ -30,7 +33,7 @@ type Node struct {
 	// Manager is the version of pve-manager.
 	Manager string
 	// Daemons is the release of pve-ha-manager that the HA daemons are equal to, if
-	// they report it. Ours do when the packages of the node are older.
+	// they report it, as ours do.
 	Daemons string
 }
 
@@ -90,6 +93,12 @@ var (
 	Avoidance = Feature{
 		Name: "the property 'affinity' of node affinity rules", Manager: "9.2.6",
 		Older: "as master it moves resources to the nodes that they should avoid, and it removes the line when it changes the file",
+	}
+	// MigrateOptions is a command in JSON, and a waiting move of three parts. With pve-manager
+	// 9.2.31, which came with pve-ha-manager 5.2.6, the guests' API begins to pass options.
+	MigrateOptions = Feature{
+		Name: "options of a migration", Manager: "9.2.31", Daemons: "5.2.6",
+		Older: "as master it drops a command that has them",
 	}
 )
 

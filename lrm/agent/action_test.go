@@ -125,7 +125,7 @@ func actionsCallTheAPI(t *testing.T, w way) {
 
 func migrate(sid ha.SID, online bool) func(*Agent) error {
 	return func(a *Agent) error {
-		_, err := a.Migrate(sid, "node-2", online)
+		_, err := a.Migrate(sid, "node-2", online, "")
 		return err
 	}
 }
@@ -144,7 +144,7 @@ func (a *api) withContainers(t *testing.T) string {
 func TestRelocationShutsDownFirst(t *testing.T) {
 	a := newAPI(t, executing, nil)
 	a.withContainers(t)
-	moved, err := a.agent.Migrate("ct:200", "node-2", true)
+	moved, err := a.agent.Migrate("ct:200", "node-2", true, "")
 	require.NoError(t, err)
 	require.True(t, moved)
 	calls := a.recorded(t)
@@ -152,7 +152,7 @@ func TestRelocationShutsDownFirst(t *testing.T) {
 	require.Equal(t, "LXC migrate_vm node=node1 online=0 target=node-2 vmid=200", calls[len(calls)-3])
 
 	a.files.Set("nodes/node1/lxc/200.conf", "")
-	moved, err = a.agent.Migrate("ct:200", "node-2", true)
+	moved, err = a.agent.Migrate("ct:200", "node-2", true, "")
 	require.NoError(t, err)
 	require.False(t, moved, "its configuration is still here")
 }
@@ -162,7 +162,7 @@ func TestAPIRefuses(t *testing.T) {
 		a := newAPI(t, w, map[string]string{"REFUSE": "Parameter verification failed.\ntimeout: a \\ too many"})
 		err := a.agent.Start("vm:100", false)
 		require.EqualError(t, err, "Parameter verification failed.\ntimeout: a \\ too many")
-		moved, err := a.agent.Migrate("vm:100", "node-2", true)
+		moved, err := a.agent.Migrate("vm:100", "node-2", true, "")
 		require.Error(t, err)
 		require.False(t, moved)
 	})

@@ -126,7 +126,7 @@ func (a *Agent) Halt(sid ha.SID) error {
 
 // Migrate moves a guest to another node. A VM is moved live if online is set. Otherwise it
 // is shut down first, as every container is. It returns false if the guest is still here.
-func (a *Agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err error) {
+func (a *Agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
 	how := "online=0"
 	if online && sid.Type() == "vm" {
 		how = "online=1"
@@ -174,3 +174,6 @@ func (a *Agent) Here(sid ha.SID) (bool, error) {
 func (a *Agent) Lock(sid ha.SID) (string, error) {
 	return guest.Lock(context.Background(), a.cfg.Files, sid, a.cfg.Node)
 }
+
+// CheckTarget accepts every node.
+func (a *Agent) CheckTarget(ha.SID, string, bool) error { return nil }

@@ -2,14 +2,13 @@ package pve
 
 import (
 	"pveha/internal/ha"
-	"pveha/internal/release"
 	"pveha/pmxcfsio"
 )
 
 // WriteLRMStatus replaces the status of the local LRM. It contains the results of the
 // workers, which may delete them now.
 func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
-	full := *l.withRelease(s)
+	full := *s
 	if dc, err := l.Datacenter(); err == nil { // the key is only shown to people
 		full.HardwareFencing = dc.Fencing.UsesDevices()
 	}
@@ -25,19 +24,4 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 		}
 	}
 	return nil
-}
-
-// withRelease adds to the status the release of the Perl stack that this LRM equals, if the
-// packages of the node are older.
-func (l *LRM) withRelease(s *ha.LRMStatus) *ha.LRMStatus {
-	packages, err := l.Packages(l.NodeName(), "")
-	if err != nil {
-		return s // the next round writes it again
-	}
-	if knows, told := packages.Knows(release.Disarm); knows || !told {
-		return s
-	}
-	full := *s
-	full.Release = release.Equal
-	return &full
 }

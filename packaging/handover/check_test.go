@@ -80,7 +80,7 @@ func TestCheck(t *testing.T) {
 
 // A release that we are not compared with is checked by its files.
 func TestNewerPerlPackage(t *testing.T) {
-	const news = "pve-ha-manager 5.3.0 is newer than 5.2.5, which this package was compared with"
+	const news = "pve-ha-manager 5.3.0 is newer than 5.2.8, which this package was compared with"
 	w := newWorld(t)
 	w.packages[perlPackage] = "installed 5.3.0"
 	require.True(t, w.node.Check(context.Background()))

@@ -158,7 +158,7 @@ func (a agent) Halt(sid ha.SID) error { return a.Shutdown(sid, "") }
 // Migrate implements [lrm.Agent]. A running VM is copied while it runs. Then its
 // configuration is moved, which determines its node; then the copy starts, and the
 // source cleans up. This is the order of qemu-server's migration.
-func (a agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err error) {
+func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
 	to := a.node.c.byName[target]
 	from, err := guest.ConfigName(sid, a.node.name)
 	if err != nil {
@@ -200,3 +200,6 @@ func (a agent) Migrate(sid ha.SID, target string, online bool) (moved bool, err 
 	a.take(cleanupTime)
 	return true, nil
 }
+
+// CheckTarget accepts every node.
+func (a agent) CheckTarget(ha.SID, string, bool) error { return nil }

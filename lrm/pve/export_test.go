@@ -1,4 +1,0 @@
-package pve
-
-// WithRelease is withRelease.
-var WithRelease = (*LRM).withRelease
