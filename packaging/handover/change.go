@@ -142,7 +142,7 @@ func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 	}
 	all := n.handoverFindings(ctx)
 	if to == Go {
-		if text := n.outgrown(); text != "" {
+		for _, text := range n.outgrown() {
 			all = append(all, found(careful, "package", "%s", text))
 		}
 	}

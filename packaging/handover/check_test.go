@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,8 +23,8 @@ func TestCheck(t *testing.T) {
 	}{
 		"all is well":            {func(*world) {}, true, "ok    master       n2; 1 services here\n"},
 		"the Perl package":       {func(w *world) { delete(w.packages, perlPackage) }, false, "no    package      pve-ha-manager is not installed"},
-		"half of it":             {func(w *world) { w.packages[perlPackage] = "half-configured 5.2.5" }, false, "is half-configured: complete its installation"},
-		"triggers to come":       {func(w *world) { w.packages[perlPackage] = "triggers-pending 5.2.5" }, true, "ok    package      pve-ha-manager 5.2.5\n"},
+		"half of it":             {func(w *world) { w.packages[perlPackage] = "half-configured " + release.Equal }, false, "is half-configured: complete its installation"},
+		"triggers to come":       {func(w *world) { w.packages[perlPackage] = "triggers-pending " + release.Equal }, true, "ok    package      pve-ha-manager " + release.Equal + "\n"},
 		"an old one":             {func(w *world) { w.packages[perlPackage] = "installed 4.0.6" }, false, "has version 4.0.6, and this package works with those from 4.0.7 to before 6\n"},
 		"that of release 8":      {func(w *world) { w.packages[perlPackage] = "installed 4.0.7" }, true, "ok    package      pve-ha-manager 4.0.7\n"},
 		"a coming one":           {func(w *world) { w.packages[perlPackage] = "installed 6.0.0" }, false, "has version 6.0.0"},
@@ -110,11 +111,23 @@ func TestNewerPerlPackage(t *testing.T) {
 	const told = news + ", and has new files: /usr/share/perl5/PVE/HA/Rules/Storage.pm\n"
 	w.out.Reset()
 	require.NoError(t, w.node.Compare())
-	require.Equal(t, "pve-ha-go: "+told, w.out.String())
+	require.Equal(t, "pve-ha-go: "+told+
+		"pve-ha-go: commands and options that our ha-manager does not know go to the Perl program\n"+
+		"pve-ha-go: unknown settings and status fields are passed on, but have no effect in our daemons\n"+
+		"pve-ha-go: a master of ours reports a command that it cannot read, and does not carry it out\n", w.out.String())
 	whole, err := w.node.Status()
 	require.NoError(t, err)
 	require.True(t, whole)
-	require.Contains(t, w.out.String(), "package              "+told)
+	require.Contains(t, w.out.String(), "package              "+told+"package              commands and options ")
+
+	// An older or broken package has nothing new to hand over to.
+	for installed, lines := range map[string]int{"installed 5.2.5": 0, "installed " + release.Equal: 0, "half-configured 5.3.0": 1} {
+		w.packages[perlPackage] = installed
+		w.out.Reset()
+		require.NoError(t, w.node.Compare())
+		require.Equal(t, lines, strings.Count(w.out.String(), "\n"), installed)
+	}
+	w.packages[perlPackage] = "installed 5.3.0"
 	_, err = w.change(Perl)
 	require.NoError(t, err)
 	w.out.Reset()

@@ -75,25 +75,36 @@ func (n *Node) isVersion(version, relation, other string) bool {
 	return err == nil
 }
 
-// outgrown returns a warning about the Perl package while our daemons run, or "". No
-// other check runs when the Perl package is upgraded.
-func (n *Node) outgrown() string {
-	as := *n
-	as.Force = true // they are already running
-	if f := as.checkPackage(); f.verdict != fine {
-		return f.text
-	}
-	return ""
+// meanwhile says what our programs do with the news of a newer release.
+var meanwhile = []string{
+	"commands and options that our ha-manager does not know go to the Perl program",
+	"unknown settings and status fields are passed on, but have no effect in our daemons",
+	"a master of ours reports a command that it cannot read, and does not carry it out",
 }
 
-// Compare returns an error if the Perl package has something that ours does not
-// support. If the daemons of the Perl package run, it returns nil.
+// outgrown returns the lines of a warning about the Perl package while our daemons run,
+// or nil. No other check runs when the Perl package is upgraded.
+func (n *Node) outgrown() []string {
+	as := *n
+	as.Force = true // they are already running
+	switch f := as.checkPackage(); f.verdict {
+	case careful: // only a newer release is
+		return append([]string{f.text}, meanwhile...)
+	case harmful:
+		return []string{f.text}
+	case fine:
+	}
+	return nil
+}
+
+// Compare prints a warning if the Perl package may have something that ours does not
+// support, unless the daemons of the Perl package run.
 func (n *Node) Compare() error {
 	have, err := n.Installed()
 	if err != nil || have == Perl {
 		return err
 	}
-	if text := n.outgrown(); text != "" {
+	for _, text := range n.outgrown() {
 		n.say("%s: %s", packageName, text)
 	}
 	return nil

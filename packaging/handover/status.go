@@ -12,7 +12,7 @@ func (n *Node) Status() (bool, error) {
 	}
 	n.say("%-20s %s", "files", have)
 	if have != Perl {
-		if text := n.outgrown(); text != "" {
+		for _, text := range n.outgrown() {
 			n.say("%-20s %s", "package", text)
 		}
 	}
