@@ -109,7 +109,7 @@ func openPerlCRM() (perlDaemon, error) {
 	if err != nil {
 		return perlDaemon{}, err
 	}
-	d := crm.New(env, crm.Config{Stack: ha.Perl})
+	d := crm.New(ofRelease(env), crm.Config{Stack: ha.Perl})
 	return perlDaemon{d.Iterate, d.RequestShutdown, cfg.Waker}, nil
 }
 

@@ -1,0 +1,106 @@
+package bed
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"pveha/crm"
+	crmpve "pveha/crm/pve"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// InventedRelease is a release of pve-ha-manager that does not exist. It differs from its
+// forerunner in the ways in which 5.2.6 did: an option of migrate, commands in a new form, a
+// new shape of "cmd" and a new key (Manager.pm). Its master knows two more commands:
+//
+//   - A migration with the option not-before waits in "cmd", as an object. Its time never comes.
+//   - The task checkpoint gives the entry of a service the key "checkpoint".
+//
+// Both stay when the service changes its state. The status also has the key "calendar".
+const InventedRelease = "5.9.0"
+
+// releaseVariable is the environment variable with the release of the Perl daemons.
+const releaseVariable = "PERL_STANDIN_RELEASE"
+
+// What the invented master writes. Perl's encoder does not sort keys, and the numbers and the
+// escape do not survive being decoded and encoded again.
+const (
+	inventedMove       = `{"task":"migrate","options":{"not-before":%s},"node":%q}`
+	inventedCheckpoint = `{"label":%q,"depth":1.50,"before":null}`
+	inventedCalendar   = `{"zone":"Europe\/Z\u00fcrich","serial":18446744073709551615,"holidays":[[],{}]}`
+)
+
+// jsonObject is an object whose values stay as they were written.
+type jsonObject map[string]json.RawMessage
+
+// inventedMaster is the environment of the CRM of [InventedRelease]. It edits the text of the
+// status, so what it writes does not depend on what our types can hold.
+type inventedMaster struct {
+	*crmpve.CRM
+	added map[string]jsonObject // by service
+}
+
+// ofRelease returns the environment for the installed release of the Perl stack.
+func ofRelease(env *crmpve.CRM) crm.Env {
+	if os.Getenv(releaseVariable) != InventedRelease {
+		return env
+	}
+	return &inventedMaster{CRM: env, added: map[string]jsonObject{}}
+}
+
+// TakeCommands carries out the new commands, and returns the others.
+func (m *inventedMaster) TakeCommands() (string, error) {
+	queue, err := m.CRM.TakeCommands()
+	var others strings.Builder
+	for line := range strings.Lines(queue) {
+		var c struct {
+			Task, SID, Node, Label string
+			Options                jsonObject
+		}
+		isJSON := json.Unmarshal([]byte(line), &c) == nil
+		switch {
+		case isJSON && c.Task == "migrate" && c.Options["not-before"] != nil:
+			m.add(c.SID, "cmd", fmt.Sprintf(inventedMove, c.Options["not-before"], c.Node))
+		case isJSON && c.Task == "checkpoint":
+			m.add(c.SID, "checkpoint", fmt.Sprintf(inventedCheckpoint, c.Label))
+		default:
+			others.WriteString(line)
+		}
+	}
+	return others.String(), err
+}
+
+func (m *inventedMaster) add(sid, key, value string) {
+	if m.added[sid] == nil {
+		m.added[sid] = jsonObject{}
+	}
+	m.added[sid][key] = json.RawMessage(value)
+}
+
+// WriteManagerStatus writes the status with what the release adds to it.
+func (m *inventedMaster) WriteManagerStatus(s *ha.ManagerStatus) error {
+	var status jsonObject
+	var services map[string]jsonObject
+	if err := json.Unmarshal(s.Encode(), &status); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(status["service_status"], &services); err != nil {
+		return err
+	}
+	for sid, entry := range services {
+		for key, value := range m.added[sid] {
+			entry[key] = value
+		}
+	}
+	entries, failed := json.Marshal(services)
+	status["service_status"], status["calendar"] = entries, json.RawMessage(inventedCalendar)
+	text, err := json.Marshal(status)
+	if err = errors.Join(failed, err); err != nil {
+		return err
+	}
+	return m.Files.Write(m.Context(), pmxcfsio.ManagerStatusFile, text)
+}
