@@ -16,9 +16,6 @@ import (
 
 // fenceConfirm is the command "fence confirm".
 func fenceConfirm(ctx context.Context, e *Edit, p params) error {
-	if err := checkWait(p); err != nil {
-		return err
-	}
 	node := p.Get("node")
 	s, err := e.confirmable(ctx, node)
 	if err != nil {

@@ -111,16 +111,16 @@ func relocate(ctx context.Context, e *Edit, p params) error {
 // move requests the move of a service. It prints which services move along, and
 // fails if a rule forbids the move.
 func (e *Edit) move(ctx context.Context, kind ha.CommandKind, p params) error {
-	if err := checkWait(p); err != nil {
-		return err
-	}
 	sid, err := e.serviceForCommand(ctx, p)
 	if err != nil {
 		return err
 	}
 	node := p.Get("node")
 	command := ha.Command{Kind: kind, SID: sid, Node: node}
-	if err := e.queue(ctx, command); err != nil {
+	if command.Options, err = optionsOfMove(sid, p); err != nil {
+		return err
+	}
+	if command, err = e.queueReadable(ctx, command); err != nil {
 		return err
 	}
 	motion, err := e.motion(ctx, sid, node)
@@ -206,9 +206,6 @@ func (q *Query) checkNode(ctx context.Context, node string) error {
 
 // enableMaintenance is the command "crm-command node-maintenance enable".
 func enableMaintenance(ctx context.Context, e *Edit, p params) error {
-	if err := checkWait(p); err != nil {
-		return err
-	}
 	if err := e.checkNode(ctx, p.Get("node")); err != nil {
 		return err
 	}

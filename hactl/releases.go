@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
 )
@@ -19,16 +18,19 @@ func (q *Query) releases(ctx context.Context) (release.Cluster, error) {
 	}
 	known := release.Cluster{}
 	for _, node := range nodes {
-		info, _ := q.Cluster.Published(ctx, node, "version-info")
-		var lrm ha.LRMStatus
-		if data, err := q.read(ctx, pmxcfsio.LRMStatusFile(node)); err == nil {
-			if status, err := ha.ParseLRMStatus(node, data); err == nil {
-				lrm = *status
-			}
-		}
-		known[node] = release.Of(info, lrm.Daemons())
+		known[node] = q.releaseOf(ctx, node)
 	}
 	return known, nil
+}
+
+// releaseOf returns the release of a node, as far as it is known.
+func (q *Query) releaseOf(ctx context.Context, node string) release.Node {
+	info, _ := q.Cluster.Published(ctx, node, "version-info")
+	lrm, err := q.quietly().lrmStatus(ctx, node)
+	if err != nil {
+		return release.Of(info, "")
+	}
+	return release.Of(info, lrm.Daemons())
 }
 
 // requireFeature fails if a node of the cluster is too old for a feature. Such a

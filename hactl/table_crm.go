@@ -9,7 +9,7 @@ var crmCommands = []cmdline.Command{
 	{
 		Words: "crm-command migrate", Family: familyResources,
 		Help: "Request resource migration (online) to another node.",
-		Args: []string{"sid", "node"}, Options: motionOptions, Action: writer(migrate),
+		Args: []string{"sid", "node"}, Options: with(motionOptions, migrateOptions), Action: writer(migrate),
 	},
 	{
 		Words: "crm-command relocate", Family: familyResources,
@@ -62,12 +62,20 @@ var waitOptions = []cmdline.Option{
 		Help: "Wait until the request is done, and show the progress and what it is waiting for.",
 	},
 	{
-		Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, TypeText: "<seconds>",
+		Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, TypeText: "<seconds>", Needs: "wait",
 		Help: "With --wait: stop waiting after this many seconds. The request itself stays active.",
 	},
 }
 
 var motionOptions = with([]cmdline.Option{sidArg(completeSID), nodeArg("Target node.", completeOtherNode)}, waitOptions)
+
+// migrateOptions are those that "migrate" has and "relocate" has not.
+var migrateOptions = []cmdline.Option{
+	{Name: "resource-type", Kind: cmdline.String, Enum: resourceTypes, Help: "Type of the resource. It follows from the ID, and must agree with it."},
+	boolOption("skip-config-check", "Migrate even if the target cannot parse the configuration of the guest."+
+		" An older target may then drop settings.", "0"),
+	boolOption("with-conntrack-state", "Take the conntrack entries of a running VM along. Not for containers.", "0"),
+}
 
 var jsonOption = cmdline.Option{Name: "json", Kind: cmdline.Boolean, Help: "Print JSON, for programs."}
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"pveha/hactl/cmdline"
 	"pveha/internal/ha"
 )
 
@@ -19,14 +18,6 @@ const (
 	// rounds, which are 10 s apart.
 	waitGrace = 30 * time.Second
 )
-
-// checkWait returns an error for --timeout without --wait.
-func checkWait(p params) error {
-	if p.Has("timeout") && !p.Flag("wait") {
-		return cmdline.Misuse("--timeout needs --wait")
-	}
-	return nil
-}
 
 // verdict is the result of one check.
 type verdict struct {

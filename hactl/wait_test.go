@@ -124,7 +124,7 @@ func TestTimeoutNeedsWait(t *testing.T) {
 	m := lab()
 	a := m.call("migrate", "vm:100", "node2", "--timeout", "5")
 	require.Equal(t, exitFailed, a.exit)
-	require.Equal(t, "400 --timeout needs --wait\nha-manager crm-command migrate <sid> <node>\n", a.stderr)
+	require.Equal(t, "400 --timeout needs --wait\nha-manager crm-command migrate <sid> <node> [OPTIONS]\n", a.stderr)
 	require.NotContains(t, m.Files, "ha/crm_commands")
 }
 

@@ -32,7 +32,7 @@ func Check(paths []string, out io.Writer) (passed, failed int, err error) {
 		if err != nil {
 			return passed, failed, fmt.Errorf("recording %s cannot be replayed: %w", r.ID, err)
 		}
-		differences := list.judge(r.ID, compare(r, o))
+		differences := append(list.judge(r.ID, compare(r, o)), list.unexplained(r, o)...)
 		if len(differences) == 0 {
 			passed++
 			continue

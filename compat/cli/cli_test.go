@@ -155,6 +155,18 @@ func TestExceptions(t *testing.T) {
 	}
 }
 
+// A change excuses itself and nothing else.
+func TestListedChangeIsTakenOut(t *testing.T) {
+	list, err := parseExceptions([]byte(`{"id":"a","field":"stdout","change":"5.2.6: migrate has options"}`))
+	require.NoError(t, err)
+	r := &recording{ID: "a", Stdout: "x migrate <sid> <node>\n\n"}
+	require.Empty(t, list.unexplained(r, outcome{stdout: "x migrate <sid> <node> [OPTIONS]\n\n  --skip-config-check <boolean>\n\n"}))
+	require.Len(t, list.unexplained(r, outcome{stdout: "x migrate <sid> <node> [OPTIONS]\n\n  --other <boolean>\n\n"}), 1)
+
+	_, err = parseExceptions([]byte(`{"id":"a","field":"stdout","change":"none"}`))
+	require.EqualError(t, err, `exceptions.jsonl:1: no change is named "none"`)
+}
+
 func TestFilesThatHoldNoRecordingsAreErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":           "holds no recording",

@@ -8,8 +8,8 @@ import (
 	"fmt"
 )
 
-// exceptionFile lists the cases in which the Perl command does something by accident,
-// one JSON object per line.
+// exceptionFile lists the cases in which the Perl command does something by accident, or
+// has changed since the recording, one JSON object per line.
 //
 //go:embed exceptions.jsonl
 var exceptionFile []byte
@@ -19,6 +19,7 @@ type exception struct {
 	ID     string `json:"id"`
 	Field  field  `json:"field"`
 	Reason string `json:"reason"`
+	Change string `json:"change"` // in place of a reason: a key of changes
 }
 
 // exceptions are the exceptions by recording.
@@ -34,8 +35,11 @@ func parseExceptions(data []byte) (exceptions, error) {
 		}
 		var e exception
 		err := json.Unmarshal(line, &e)
-		if err == nil && (e.ID == "" || e.Reason == "") {
+		if err == nil && (e.ID == "" || e.Reason == "" && e.Change == "") {
 			err = errors.New("an exception needs an id and a reason")
+		}
+		if e.Change != "" && changes[e.Change] == nil {
+			err = fmt.Errorf("no change is named %q", e.Change)
 		}
 		for _, other := range list[e.ID] {
 			if other.Field == e.Field {
@@ -64,6 +68,22 @@ func (list exceptions) judge(id string, differences []difference) []difference {
 	for _, e := range list[id] {
 		if !needed[e.Field] {
 			wrong = append(wrong, difference{field: e.Field, text: fmt.Sprintf("%s: does not differ, but is listed as an exception", e.Field)})
+		}
+	}
+	return wrong
+}
+
+// unexplained returns what still differs in a field without the change that is listed for it.
+func (list exceptions) unexplained(r *recording, o outcome) (wrong []difference) {
+	for _, e := range list[r.ID] {
+		if e.Change == "" {
+			continue
+		}
+		for _, d := range compare(r, changes[e.Change](r, o)) {
+			if d.field == e.Field {
+				d.text = fmt.Sprintf("apart from %q, %s", e.Change, d.text)
+				wrong = append(wrong, d)
+			}
 		}
 	}
 	return wrong

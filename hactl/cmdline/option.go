@@ -37,6 +37,7 @@ type Option struct {
 	// Check is an additional check of the value, or of each item of a list.
 	Check    func(string) error
 	Complete string // what completion proposes: see Program.Complete
+	Needs    string // a boolean option that must be on if this one is given
 	New      bool   // not in the Perl command
 }
 

@@ -101,6 +101,11 @@ func (c *Command) check(p Params) error {
 	if len(problems) > 0 {
 		return &UsageError{Text: "Parameter verification failed.", Problems: problems}
 	}
+	for _, o := range c.Options {
+		if o.Needs != "" && p.Has(o.Name) && !p.Flag(o.Needs) {
+			return Misuse("--" + o.Name + " needs --" + o.Needs)
+		}
+	}
 	return nil
 }
 
