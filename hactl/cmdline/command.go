@@ -127,6 +127,7 @@ type Match struct {
 	Args    []string // the arguments after the words of a command
 
 	words string // those of the group
+	stray bool   // the word after them names nothing, or several things
 }
 
 // Match finds the command at the start of the arguments. Words may be abbreviated as
@@ -145,7 +146,7 @@ func (p *Program) Match(args []string) Match {
 		word, unique, some := p.expand(m.words, args[i])
 		m.Shown += " " + word
 		if !unique {
-			m.Group = some
+			m.Group, m.stray = some, true
 			return m
 		}
 		words := join(m.words, word)

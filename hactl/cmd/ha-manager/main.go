@@ -13,6 +13,7 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl"
+	"pveha/hactl/perlcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/process"
 	"pveha/internal/version"
@@ -24,6 +25,9 @@ import (
 // root is the mount point of the cluster file system. Test builds set a different one.
 var root = pmxcfsio.DefaultRoot
 
+// perlProgram is the command of the Perl package. Test builds set a different one.
+var perlProgram = perlcmd.Diverted
+
 func main() { os.Exit(run()) }
 
 // heapGrowth lets the heap grow to a few dozen MB before the first garbage collection.
@@ -33,6 +37,10 @@ const heapGrowth = 1000
 func run() int {
 	if version.Answer("ha-manager", os.Args[1:], os.Stdout) {
 		return 0
+	}
+	// This comes first, so that the Perl program inherits no signal settings or limits of ours.
+	if note := hactl.HandOver(perlcmd.Program{Path: perlProgram}, os.Args[1:]); note != "" {
+		defer fmt.Fprintln(os.Stderr, note)
 	}
 	debug.SetGCPercent(heapGrowth)
 	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc

@@ -20,7 +20,7 @@ import (
 
 // machine is the compiled command, with a folder that looks like the mount of a
 // cluster.
-type machine struct{ program, root string }
+type machine struct{ program, root, perl string }
 
 // guests is the number of guests in a cluster; all are managed by HA.
 const guests = 1000
@@ -28,8 +28,8 @@ const guests = 1000
 func build(t testing.TB) machine {
 	t.Helper()
 	dir := t.TempDir()
-	m := machine{program: filepath.Join(dir, "ha-manager"), root: filepath.Join(dir, "pve")}
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w -X main.root="+m.root, "-o", m.program, ".")
+	m := machine{program: filepath.Join(dir, "ha-manager"), root: filepath.Join(dir, "pve"), perl: filepath.Join(dir, "perl")}
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w -X main.root="+m.root+" -X main.perlProgram="+m.perl, "-o", m.program, ".")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, string(out))

@@ -1,0 +1,49 @@
+package cmdline
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Reading is what the table of a program makes of a call.
+type Reading struct {
+	// Unknown means that the table refuses a word, an option, a value or the number of arguments.
+	// The name of a group alone is not unknown.
+	Unknown bool
+	// New is a word or an option of the call that the Perl command does not have, or "". An option
+	// that needs another one does not count: alone it is not ours.
+	New string
+
+	Command *Command // nil if the words name none
+	Params  Params   // of Command; empty if the call is unknown
+}
+
+// Read reads a call without printing anything.
+func (p *Program) Read(args []string, charset Charset) Reading {
+	m := p.Match(args)
+	r := Reading{Unknown: m.stray, Command: m.Command}
+	if m.Command == nil {
+		if len(p.following(m.words, false)) == 0 {
+			r.New, _, _ = strings.Cut(m.words, " ")
+		}
+		return r
+	}
+	silent := func(string) {}
+	if params, err := m.Command.Parse(m.Args, charset, silent); err != nil {
+		r.Unknown = true
+	} else {
+		r.Params = params
+	}
+	if m.Command.New {
+		r.New = m.Command.Words
+		return r
+	}
+	g, _ := m.Command.scan(m.Args, silent)
+	for _, name := range slices.Sorted(maps.Keys(g.values)) {
+		if o := m.Command.Option(name); o.New && o.Needs == "" {
+			r.New = "--" + name
+		}
+	}
+	return r
+}
