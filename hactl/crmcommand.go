@@ -204,28 +204,6 @@ func (q *Query) checkNode(ctx context.Context, node string) error {
 	return nil
 }
 
-// enableMaintenance is the command "crm-command node-maintenance enable".
-func enableMaintenance(ctx context.Context, e *Edit, p params) error {
-	if err := e.checkNode(ctx, p.Get("node")); err != nil {
-		return err
-	}
-	if err := e.queue(ctx, ha.Command{Kind: ha.CommandEnableMaintenance, Node: p.Get("node")}); err != nil {
-		return err
-	}
-	if p.Flag("wait") {
-		return e.waitForMaintenance(ctx, p.Get("node"), p)
-	}
-	return nil
-}
-
-// disableMaintenance is the command "crm-command node-maintenance disable".
-func disableMaintenance(ctx context.Context, e *Edit, p params) error {
-	if err := e.checkNode(ctx, p.Get("node")); err != nil {
-		return err
-	}
-	return e.queue(ctx, ha.Command{Kind: ha.CommandDisableMaintenance, Node: p.Get("node")})
-}
-
 // disarm is the command "crm-command disarm-ha".
 func disarm(ctx context.Context, e *Edit, p params) error {
 	if err := e.requireFeature(ctx, release.Disarm); err != nil {

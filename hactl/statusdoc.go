@@ -26,6 +26,7 @@ var statusKeys = []struct{ key, meaning string }{
 	{"nodes.timestamp", "When the LRM wrote its status, in seconds since 1970."},
 	{"nodes.maintenance_requested", "Whether maintenance is requested."},
 	{"nodes.active_services", "Number of services that keep the node busy."},
+	{"nodes.maintenance_request_queued", "Whether a request to enable or disable maintenance has not been read by the CRM yet."},
 	{"nodes.hardware_fencing", "True if the node would use fence devices as master; otherwise absent."},
 	{"nodes.fence_step", "What the master is doing to fence the node; absent if nothing."},
 	{"services", "The services, sorted by ID."},

@@ -65,6 +65,8 @@ type NodeReport struct {
 	Timestamp      int64  `json:"timestamp,omitempty"` // of the LRM's status, in seconds since 1970
 	Maintenance    bool   `json:"maintenance_requested"`
 	ActiveServices int    `json:"active_services"` // that keep the node busy
+	// MaintenanceQueued means that the CRM has not read a request to begin or end it yet.
+	MaintenanceQueued bool `json:"maintenance_request_queued"`
 	// HardwareFencing means that the node would use fence devices as master.
 	HardwareFencing bool   `json:"hardware_fencing,omitempty"`
 	FenceStep       string `json:"fence_step,omitempty"` // while it is being fenced
@@ -112,6 +114,10 @@ func (q *Query) statusJSON(ctx context.Context) error {
 		return err
 	}
 	report.PendingCommands = append(report.PendingCommands, commands...)
+	queued := parseCommands(commands)
+	for i := range report.Nodes {
+		report.Nodes[i].MaintenanceQueued = maintenanceQueued(queued, report.Nodes[i].Node)
+	}
 	data, err := json.MarshalIndent(report, "", "  ")
 	if err != nil {
 		return fmt.Errorf("cannot print the status: %w", err)
