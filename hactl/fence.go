@@ -234,22 +234,26 @@ func secondsOrPerson(seconds ha.Epoch) string {
 	return fmt.Sprintf("%d s", seconds)
 }
 
-// fenceLines returns the lines of "status" about fence devices and nodes being fenced. A
-// cluster that fences as the Perl stack does has none, and so the same output.
+// fenceLines returns the lines of "status" about nodes that are lost. Scripts search the status for
+// words, so a healthy cluster has none, however it is configured.
 func (s *clusterState) fenceLines() (lines []statusLine) {
 	devices := s.settings != nil && s.settings.Fencing.UsesDevices()
-	if devices {
-		lines = append(lines, statusLine{"fence", fmt.Sprintf("mode %s (%s)", s.settings.Fencing, s.hardwareMasters())})
-	}
-	if s.doubt != "" {
+	nodes := s.withWaiting(s.nodes())
+	if s.doubt != "" && slices.ContainsFunc(nodes, s.lost) {
 		lines = append(lines, statusLine{"fence", s.doubtNote()})
 	}
-	for _, node := range s.withWaiting(s.nodes()) {
+	for _, node := range nodes {
 		if step := s.fenceStep(node); step != "" && (devices || s.manager.Promise != 0 || s.waitStep(node) != "") {
 			lines = append(lines, statusLine{"fence", fmt.Sprintf("%s (%s)", node, step)})
 		}
 	}
 	return lines
+}
+
+// lost reports whether the master misses a node, or waits for proof that it is off.
+func (s *clusterState) lost(node string) bool {
+	state := s.manager.NodeStatus[node]
+	return state == ha.NodeUnknown || state == ha.NodeFence || s.waitStep(node) != ""
 }
 
 // hardwareMasters says which nodes could fence by hardware. Those with the Perl stack cannot.

@@ -162,7 +162,7 @@ func TestDeviceSwitchesOn(t *testing.T) {
 	require.Empty(t, c.run(master, "ha-manager", "lint"))
 	require.Equal(t, "ipmi: on\n", c.run(master, "ha-manager", "fence", "test", node))
 	require.Zero(t, c.bmcs[node].Offs.Load())
-	require.Contains(t, c.run(master, "ha-manager", "status"), "fence mode hardware (every node can use devices as master)")
+	require.Contains(t, c.run(master, "ha-manager", "fence", "status"), "every node can use devices as master")
 	require.Contains(t, c.run(master, "ha-manager", "explain", guestOn(node)), "fenced by device after 23 s (106 s if the devices fail)")
 	require.Contains(t, c.run(master, "ha-manager", "simulate", "--fail", node), "fenced by device after 23 s")
 
