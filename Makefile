@@ -147,7 +147,7 @@ fuzz: ## run each fuzz target of the module for FUZZTIME (10s)
 .PHONY: scenarios
 scenarios: build ## run every recorded scenario and compare the logs
 	$(TESTER) check scenarios compat/testdata $(foreach golden,upstream/scenarios replay upstream-newer/scenarios \
-		upstream-newer/scenarios-changed newer/replay newer/replay-changed,$(wildcard $(SHARED)/golden/$(golden)))
+		upstream-newer/scenarios-changed newer/replay newer/replay-changed upstream-5.2.8/scenarios,$(wildcard $(SHARED)/golden/$(golden)))
 
 # The last recording with an ID counts, so the newer ones come last.
 recordings = $(wildcard $(SHARED)/golden/$(1)/*.jsonl compat/testdata/$(1)/*.jsonl $(SHARED)/golden/newer/$(1)/*.jsonl $(SHARED)/golden/newer/$(1)-changed/*.jsonl)

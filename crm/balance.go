@@ -1,7 +1,6 @@
 package crm
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -49,7 +48,8 @@ func (r *round) balance() {
 	}
 	r.log(ha.LevelInfo, sid, "auto rebalance - %s %s to %s (expected change for imbalance from %.1f%% to %.1f%%)",
 		task, sid, target, 100*imbalance, 100*found.Imbalance)
-	r.queueMotion(task, sid, target, fmt.Sprintf("%s %s %s", task, sid, target))
+	cmd := ha.Command{Kind: ha.CommandKind(task), SID: sid, Node: target}
+	r.queueMotion(cmd, cmd.Name())
 }
 
 // candidates returns every bundle of services that can move, with its possible
@@ -61,6 +61,9 @@ func (r *round) candidates() []usage.Candidate {
 		_, preferred := r.rules.NodeAffinity(leader, r.targets(r.services[leader].Node))
 		nodes := r.rules.ResourceAffinity(leader, r.places).KeepApart(preferred)
 		nodes = without(nodes, []string{r.services[leader].Node})
+		nodes = slices.DeleteFunc(nodes, func(node string) bool {
+			return slices.ContainsFunc(bundles[leader], func(sid ha.SID) bool { return r.pauseLeft(sid, node) > 0 })
+		})
 		if len(nodes) == 0 {
 			continue
 		}

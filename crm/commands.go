@@ -1,6 +1,10 @@
 package crm
 
-import "pveha/internal/ha"
+import (
+	"strings"
+
+	"pveha/internal/ha"
+)
 
 // takeCommands empties the queue of CRM commands. Commands for nodes and for the stack
 // take effect here. Those for services wait in the service's status until its next step.
@@ -12,8 +16,12 @@ func (r *round) takeCommands() error {
 	for _, line := range ha.CommandLines(queue) {
 		cmd, err := ha.ParseCommand(line)
 		if err != nil {
-			r.log(ha.LevelErr, "", "unable to parse crm command: %s", line)
+			r.log(ha.LevelErr, "", "%v", err)
+			r.notUnderstood(line)
 			continue
+		}
+		if strings.HasPrefix(line, "{") {
+			line = cmd.Name()
 		}
 		r.obey(cmd, line)
 	}
@@ -35,17 +43,17 @@ func (r *round) obey(cmd ha.Command, line string) {
 	case ha.CommandMigrate, ha.CommandRelocate:
 		switch {
 		case !r.nodes.Online(cmd.Node):
-			r.log(ha.LevelErr, cmd.SID, "crm command error - node not online: %s", line)
+			r.log(ha.LevelErr, cmd.SID, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
 		case s.Node == cmd.Node:
-			r.log(ha.LevelInfo, cmd.SID, "ignore crm command - service already on target node: %s", line)
+			r.log(ha.LevelInfo, cmd.SID, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
 		default:
-			r.queueMotion(string(cmd.Kind), cmd.SID, cmd.Node, line)
+			r.queueMotion(cmd, line)
 		}
 	case ha.CommandStop:
 		r.log(ha.LevelInfo, cmd.SID, "got crm command: %s", line)
-		s.Cmd = []string{taskStop, cmd.Timeout}
+		setCommand(s, taskStop, cmd.Timeout, "")
 	case ha.CommandEnableMaintenance:
-		r.enableMaintenance(cmd.Node, line)
+		r.enableMaintenance(cmd.Node)
 	case ha.CommandDisableMaintenance:
 		r.disableMaintenance(cmd.Node)
 	case ha.CommandDisarm:
@@ -57,20 +65,25 @@ func (r *round) obey(cmd ha.Command, line string) {
 	}
 }
 
-func (r *round) enableMaintenance(node, line string) {
-	state := r.nodes.State(node)
-	switch {
-	case r.status.Disarm != nil:
-		r.logNode(ha.LevelWarning, node,
-			"ignoring maintenance command for node "+node+" - HA stack is disarmed")
-	case state == ha.NodeOnline:
+// setCommand replaces the command that waits for a service, also one of an unknown shape.
+func setCommand(s *ha.ServiceStatus, task, argument string, options ha.MigrateOptions) {
+	s.Cmd, s.CmdOptions = []string{task, argument}, options
+	delete(s.Extra, "cmd")
+}
+
+func (r *round) enableMaintenance(node string) {
+	level := ha.LevelErr
+	reason := r.status.MaintenanceRefusalIn(node, r.nodes.State(node))
+	switch reason {
+	case "":
 		r.requestMaintenance(node, true)
-	case state == ha.NodeMaintenance:
-		r.logNode(ha.LevelInfo, node,
-			"ignoring crm command - node "+node+" is already in maintenance state")
-	default:
-		r.logNode(ha.LevelErr, node, "crm command error - node not online: "+line)
+		return
+	case ha.RefusalDisarmed:
+		level = ha.LevelWarning
+	case ha.RefusalRequested:
+		level = ha.LevelInfo
 	}
+	r.logNode(level, node, "ignoring maintenance mode request for node '"+node+"' - "+reason)
 }
 
 func (r *round) disableMaintenance(node string) {

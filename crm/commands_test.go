@@ -21,9 +21,9 @@ func TestCommands(t *testing.T) {
 
 		"migrate vm:9 node2":  {log: []string{"err: crm command error - no such service: migrate vm:9 node2"}},
 		"stop vm:9 0":         {log: []string{"err: crm command error - no such service: stop vm:9 0"}},
-		"migrate vm:1 node9":  {log: []string{"err: crm command error - node not online: migrate vm:1 node9"}},
-		"relocate vm:1 node3": {log: []string{"err: crm command error - node not online: relocate vm:1 node3"}},
-		"relocate vm:1 node1": {log: []string{"info: ignore crm command - service already on target node: relocate vm:1 node1"}},
+		"migrate vm:1 node9":  {log: []string{"err: ignore crm command 'migrate vm:1 node9' - node 'node9' not online"}},
+		"relocate vm:1 node3": {log: []string{"err: ignore crm command 'relocate vm:1 node3' - node 'node3' not online"}},
+		"relocate vm:1 node1": {log: []string{"info: ignore crm command 'relocate vm:1 node1' - service already on node 'node1'"}},
 
 		"migrate vm:1":                   {log: []string{"err: unable to parse crm command: migrate vm:1"}},
 		"relocate vm:1 node2 now":        {log: []string{"err: unable to parse crm command: relocate vm:1 node2 now"}},
@@ -36,10 +36,10 @@ func TestCommands(t *testing.T) {
 		"enable-node-maintenance":        {log: []string{"err: unable to parse crm command: enable-node-maintenance"}},
 		"disable-node-maintenance a b":   {log: []string{"err: unable to parse crm command: disable-node-maintenance a b"}},
 		"arm-ha":                         {log: []string{"notice: ignoring arm-ha command - HA stack is not disarmed"}},
-		"enable-node-maintenance node3":  {log: []string{"err: crm command error - node not online: enable-node-maintenance node3"}},
-		"enable-node-maintenance node9":  {log: []string{"err: crm command error - node not online: enable-node-maintenance node9"}},
+		"enable-node-maintenance node3":  {log: []string{"err: ignoring maintenance mode request for node 'node3' - node is not online"}},
+		"enable-node-maintenance node9":  {log: []string{"err: ignoring maintenance mode request for node 'node9' - node is not online"}},
 		"enable-node-maintenance node2":  {},
-		"enable-node-maintenance node4":  {log: []string{"info: ignoring crm command - node node4 is already in maintenance state"}},
+		"enable-node-maintenance node4":  {},
 		"disable-node-maintenance node4": {},
 		"disable-node-maintenance node2": {log: []string{"warning: clearing maintenance of node node2 requested, but it's in state online"}},
 		"disable-node-maintenance node9": {log: []string{"warning: clearing maintenance of node node9 requested, but it's in state unknown"}},
@@ -62,7 +62,7 @@ func TestCommands(t *testing.T) {
 			f.members["node3"] = false
 			f.rounds(t, m, 2)
 			f.commands = line + "\n"
-			require.Equal(t, want.log, f.rounds(t, m, 1))
+			require.Equal(t, want.log, withoutNotices(f.rounds(t, m, 1)))
 			require.Equal(t, want.cmd, f.manager.ServiceStatus["vm:1"].Cmd)
 			require.Empty(t, f.commands)
 		})
@@ -105,7 +105,10 @@ func TestCommandOfAService(t *testing.T) {
 		},
 		"stopped, migrate": {
 			state: ha.Stopped, command: migrate,
-			want:  []string{"info: service 'vm:1': state changed from 'stopped' to 'migrate'  (node = node1, target = node2)"},
+			want: []string{
+				"info: migrate service 'vm:1' to node 'node2'",
+				"info: service 'vm:1': state changed from 'stopped' to 'migrate'  (node = node1, target = node2)",
+			},
 			after: ha.ServiceStatus{State: ha.Migrate, Node: "node1", Target: "node2"},
 		},
 		"started, stop within a time": {
@@ -189,7 +192,7 @@ func TestCommandThatCameTooLate(t *testing.T) {
 				if state == ha.Stopped {
 					f.want("vm:1", ha.RequestStopped)
 				}
-				require.Equal(t, []string{"info: node 'node3': state changed from 'online' => 'unknown'", test.want}, f.rounds(t, m, 1))
+				require.Equal(t, []string{"info: node 'node3': state changed from 'online' => 'unknown'", test.want}, withoutNotices(f.rounds(t, m, 1)))
 				require.Equal(t, &ha.ServiceStatus{State: state, Node: "node1", Guarded: state == ha.Stopped}, f.manager.ServiceStatus["vm:1"])
 			})
 		}

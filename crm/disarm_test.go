@@ -159,7 +159,7 @@ func TestArmThawsServicesAndTakesInWhatChanged(t *testing.T) {
 	f.rounds(t, m, 1)
 	f.commands = "enable-node-maintenance node1\ndisarm-ha freeze"
 	require.Equal(t, []string{
-		"warning: ignoring maintenance command for node node1 - HA stack is disarmed",
+		"warning: ignoring maintenance mode request for node 'node1' - HA stack is disarmed",
 		"notice: ignoring disarm-ha command - already in disarm state (disarmed)",
 	}, f.rounds(t, m, 1))
 

@@ -151,7 +151,9 @@ type Stats interface {
 	DynamicNodes() (map[string]usage.NodeStats, error)
 }
 
-// Notifier sends notifications about fencing.
+// Notifier sends notifications to the administrators.
 type Notifier interface {
 	Notify(n nodestate.FenceNotification)
+	// Announce also writes the notice to the cluster log.
+	Announce(n Notice)
 }

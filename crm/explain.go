@@ -230,6 +230,11 @@ func (x *explainer) says(node string) []string {
 		add("it is in state '%s', and takes no services", state)
 	} else if x.silent(node) {
 		add("its LRM is silent: it has not written its status for more than %d seconds, and takes no services", SilentAfter)
+	} else if x.leaving(node) {
+		add("its LRM is in mode '%s', and takes no services", x.modes[node])
+	}
+	if text := x.failures(node); text != "" {
+		add("%s", text)
 	}
 	for _, rule := range x.applied() {
 		switch rule.Type {
@@ -255,6 +260,9 @@ func (x *explainer) refusal(node string) string {
 	}
 	if x.silent(node) {
 		return "its LRM is silent"
+	}
+	if x.modes[node] == ha.ModeShutdown {
+		return "it shuts down"
 	}
 	allowed, _ := x.rules.NodeAffinity(x.sid, x.usage.Nodes())
 	motion := x.motion(x.sid, node)
@@ -343,6 +351,9 @@ func (x *explainer) because(e *Explanation) []string {
 	if text := stateReasons[e.State]; text != "" {
 		add(text, e.Node, e.Target)
 	}
+	if text := x.failures(e.Target); text != "" {
+		add("%s", text)
+	}
 	if e.State != ha.Started {
 		return because
 	}
@@ -352,6 +363,8 @@ func (x *explainer) because(e *Explanation) []string {
 	switch {
 	case e.Choice == "":
 		add("no node may have it: it stays where it runs")
+	case e.Choice != e.Node && x.failures(e.Choice) != "":
+		add("it belongs on '%s', but %s", e.Choice, x.failures(e.Choice))
 	case e.Choice != e.Node:
 		add("it belongs on '%s' and moves there with the master's next round", e.Choice)
 	case x.MaintenanceNode == e.Node:

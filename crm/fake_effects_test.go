@@ -175,3 +175,5 @@ func (*fake) BreakManagerLock(ha.Epoch) bool  { panic("no proof") }
 func (*fake) TakeoverLock() bool              { panic("no proof") }
 func (*fake) ReleaseTakeoverLock()            { panic("not held") }
 func (*fake) StartAgent(fence.Call) fence.Run { panic("no device") }
+
+func (f *fake) Announce(n Notice) { f.note("announce: %s", n.Text) }

@@ -49,7 +49,7 @@ func vouches(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 // its status.
 func hadLock(lrm *ha.LRMStatus) bool {
 	taken := lrm.State == ha.LRMActive || lrm.State == ha.LRMMaintenance || lrm.State == ha.LRMLostAgentLock
-	return taken && lrm.Mode != ha.ModeDisarm
+	return taken && lrm.Mode != ha.ModeDisarm && lrm.Extra["mode"] == nil
 }
 
 // staysGuarded reports whether a service is still guarded as next. An LRM may close its

@@ -110,9 +110,11 @@ func onNode(node string) param         { return param{"node", node} }
 func toTarget(node string) param       { return param{"target", node} }
 func withTimeout(seconds string) param { return param{"timeout", seconds} }
 
-// move changes the state of a service. It keeps only its node, failed nodes,
+func withOptions(options ha.MigrateOptions) param { return param{"migrate-options", string(options)} }
+
+// move changes the state of a service. It keeps only its node, failed nodes and moves,
 // maintenance node and guard, and sets what the params give, which must be in the
-// order of their keys.
+// order of their keys. Unknown keys belong to the old order, as in the Perl stack.
 func (s *service) move(to ha.ServiceState, ps ...param) error {
 	from := s.State
 	next := ha.ServiceStatus{
@@ -130,8 +132,13 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 			next.Target = p.value
 		case "timeout":
 			next.Timeout = p.value
+		case "migrate-options":
+			next.MigrateOptions = ha.MigrateOptions(p.value)
 		}
 		shown = append(shown, p.key+" = "+p.value)
+	}
+	if next.Node == s.Node {
+		next.FailedMoves = s.FailedMoves
 	}
 	next.Guarded = s.staysGuarded(&next)
 	if err := s.enter(next); err != nil {

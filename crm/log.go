@@ -10,6 +10,8 @@ import (
 type logged struct {
 	complaints complaints
 	problems   map[string]string // texts by subject, until the problem is solved
+	notice     string            // the text of the last notice
+	noticeAt   ha.Epoch
 }
 
 // complaints are the texts that were logged since the last full round began.

@@ -48,7 +48,9 @@ func (r *round) readLRMs() error {
 			continue
 		}
 		r.modes[node], r.statuses[node] = status.Mode, status
-		if status.Mode == "" {
+		if status.Extra["mode"] != nil { // in an unknown shape
+			r.modes[node] = r.lastMode(node)
+		} else if status.Mode == "" {
 			r.modes[node] = ha.ModeActive
 		}
 		r.lrm(node).mode = r.modes[node]
@@ -137,14 +139,23 @@ func (m *Manager) silent(node string) bool {
 	return !l.known || l.unreadable || l.readAt-l.changedAt > SilentAfter
 }
 
+// closed reports whether the master sends no service to a node although it is online.
+func (r *round) closed(node string) bool { return r.silent(node) || r.leaving(node) }
+
+// leaving reports whether the LRM of a node is about to end, perhaps with the node. It would not
+// start a service that moved there. The Perl stack does not check this.
+func (r *round) leaving(node string) bool {
+	return r.native() && (r.modes[node] == ha.ModeShutdown || r.modes[node] == ha.ModeRestart)
+}
+
 // targets returns the nodes that can take a service which is on the node current.
 // The service may always stay there.
 func (r *round) targets(current string) []string {
 	nodes := r.usage.Nodes()
-	if r.noneSilent { // as always but after failures, and asked for each service
+	if r.noneClosed { // as always but after failures, and asked for each service
 		return nodes
 	}
-	closed := func(node string) bool { return node != current && r.silent(node) }
+	closed := func(node string) bool { return node != current && r.closed(node) }
 	if !slices.ContainsFunc(nodes, closed) {
 		return nodes
 	}

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -44,6 +45,9 @@ func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
 	if err != nil {
 		return nil, err
 	}
+	if raw := old.Extra["disarm"]; raw != nil { // it must neither arm the stack nor guess the mode
+		return nil, &ha.StatusError{File: "ha/manager_status", Err: fmt.Errorf("the key 'disarm' has an unknown form: %.200s", raw)}
+	}
 	old = old.Clone()
 	m := &Manager{
 		Config:   cfg,
@@ -68,7 +72,7 @@ func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
 		logged: logged{complaints: complaints{}, problems: map[string]string{}},
 	}
 	if cfg.native() {
-		m.status.Proofs = old.Proofs
+		m.status.Proofs, m.status.Extra = old.Proofs, old.Extra
 	}
 	if m.services == nil {
 		m.services = map[ha.SID]*ha.ServiceStatus{}

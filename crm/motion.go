@@ -20,7 +20,8 @@ func (r *round) motion(sid ha.SID, target string) rules.Motion {
 // services that have to stay together with it. When the rules forbid the move it logs
 // every reason instead: the service would not stay there, or services are there from
 // which it is kept apart.
-func (r *round) queueMotion(task string, sid ha.SID, target, line string) {
+func (r *round) queueMotion(cmd ha.Command, line string) {
+	task, sid, target := string(cmd.Kind), cmd.SID, cmd.Node
 	motion := r.motion(sid, target)
 	if motion.Forbidden {
 		r.log(ha.LevelErr, sid, "crm command '%s' error - service '%s' is not allowed on node '%s'", line, sid, target)
@@ -34,7 +35,7 @@ func (r *round) queueMotion(task string, sid ha.SID, target, line string) {
 		return
 	}
 	r.log(ha.LevelInfo, sid, "got crm command: %s", line)
-	r.services[sid].Cmd = []string{task, target}
+	setCommand(r.services[sid], task, target, cmd.Options)
 
 	for _, other := range motion.Along {
 		s := r.services[other]
@@ -44,7 +45,7 @@ func (r *round) queueMotion(task string, sid ha.SID, target, line string) {
 		r.log(ha.LevelInfo, other,
 			"crm command '%s' - %s service '%s' to node '%s' (service '%s' in positive affinity with service '%s')",
 			line, task, other, target, other, sid)
-		s.Cmd = []string{task, target}
+		setCommand(s, task, target, r.optionsAlong(cmd, other))
 	}
 }
 

@@ -27,7 +27,8 @@ type round struct {
 	configured map[ha.SID]ha.ServiceConfig
 	usage      usage.Usage     // of the nodes that are online
 	only       map[ha.SID]bool // the services to work on; nil: all
-	noneSilent bool            // no LRM is silent; false: not known
+	noneClosed bool            // no node is closed; false: not known
+	dropped    []string        // commands that were not understood, quoted
 	groupLog   []ha.Entry      // of the try to migrate groups to rules
 }
 
@@ -68,7 +69,7 @@ func (r *round) run() error {
 	if err := r.readNewLRMs(); err != nil {
 		return err
 	}
-	r.noneSilent = !slices.ContainsFunc(r.nodes.Nodes(), r.silent)
+	r.noneClosed = !slices.ContainsFunc(r.nodes.Nodes(), r.closed)
 	if !r.nodes.Operational(r.env.NodeName()) {
 		r.complain(ha.LevelInfo, "", "master seems offline")
 		return nil
@@ -76,6 +77,7 @@ func (r *round) run() error {
 	if err := r.readConfig(); err != nil {
 		return err
 	}
+	defer r.announceDropped()
 	if err := r.takeCommands(); err != nil {
 		return err
 	}

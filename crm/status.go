@@ -29,6 +29,7 @@ func (r *round) writeStatus() error {
 	r.status.ServiceStatus = r.services
 	r.status.Promise, r.status.Watchdog = r.promise()
 	r.updateRecords()
+	defer r.hideWaitingOptions()()
 	r.status.Timestamp, r.status.Imbalance = 0, nil // they are no reason to write
 	text := r.status.Encode()
 	same := bytes.Equal(r.written.text, text)

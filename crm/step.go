@@ -36,6 +36,12 @@ func (s *service) step() error {
 	if s.Node == "" { // it is configured again, see stepStopped
 		s.Node = s.config.Node
 	}
+	s.checkWaitingCommand()
+	s.forgetFailedMoves()
+	if s.Extra["uid"] != nil && s.State.KeepsWatchdog() { // no LRM of ours could answer this order
+		delete(s.Extra, "uid")
+		s.UID = s.NewUID(s.State)
+	}
 	if result, ok := s.results[s.UID]; ok && s.UID != "" {
 		s.result = &result
 	}
@@ -60,7 +66,7 @@ func (s *service) step() error {
 	case ha.Error:
 		return s.stepError()
 	default: // written by a newer stack
-		s.logProblem("state of "+string(s.sid), ha.Entry{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("unknown service state '%s'", s.State)})
+		s.logProblem("state of "+string(s.sid), ha.Entry{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("unknown service state '%s%.200s'", s.State, s.Extra["state"])})
 		return nil
 	}
 }
@@ -163,7 +169,7 @@ func (s *service) stepMoving() error {
 			fallthrough
 		default:
 			s.log(ha.LevelErr, "service '%s' - migration failed (exit code %d)", s.sid, s.result.ExitCode)
-			return s.move(s.wanted(), onNode(s.Node))
+			return s.moveFailed()
 		}
 	}
 	return s.fenceIfLost()

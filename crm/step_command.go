@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,24 +20,29 @@ const (
 func (s *service) obey() (moved bool, err error) {
 	var command [2]string
 	copy(command[:], s.Cmd)
-	task, arg := command[0], command[1]
-	s.Cmd = nil
+	task, arg, options := command[0], command[1], s.CmdOptions
+	s.Cmd, s.CmdOptions = nil, ""
 	stopped := s.State == ha.Stopped
 	switch {
 	case task == taskMigrate || task == taskRelocate:
 		if !s.canMove(task, arg) {
 			return false, nil
 		}
-		if !stopped {
-			s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
+		s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
+		params := []param{onNode(s.Node), toTarget(arg)}
+		if options != "" {
+			params = slices.Insert(params, 0, withOptions(options))
 		}
-		return true, s.move(ha.ServiceState(task), onNode(s.Node), toTarget(arg))
+		return true, s.move(ha.ServiceState(task), params...)
 	case task == taskStop && stopped:
 		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
 	case task == taskStop:
 		return true, s.obeyStop(arg)
 	default:
 		s.log(ha.LevelErr, "unknown command '%s' for service '%s'", task, s.sid)
+		if task != "" {
+			s.notUnderstood(strings.TrimSpace(task + " " + string(s.sid) + " " + arg))
+		}
 	}
 	return false, nil
 }
@@ -81,6 +87,8 @@ func (s *service) canMove(task, target string) bool {
 		level, why = ha.LevelInfo, "service already on node '"+target+"'"
 	case s.silent(target):
 		why = "the LRM of node '" + target + "' is silent"
+	case s.native() && s.modes[target] == ha.ModeShutdown:
+		why = "node '" + target + "' shuts down"
 	case s.native() && s.modes[s.Node] == ha.ModeRestart:
 		why = "the LRM of node '" + s.Node + "' restarts"
 	default:

@@ -69,6 +69,9 @@ func (s *service) leaveLostNode() (gone bool, err error) {
 	if s.nodes.State(s.Node) != ha.NodeMaintenance {
 		return true, nil
 	}
+	if s.MaintenanceNode != s.Node {
+		s.FailedMoves = nil // there is a new reason to move
+	}
 	s.MaintenanceNode = s.Node // to return to
 	return false, nil
 }
@@ -113,7 +116,7 @@ func (s *service) handleStart() (pref preference, failed bool, err error) {
 // there already, it renews the order if asked to.
 func (s *service) moveOrRenew(pref preference, renew bool) error {
 	node := s.choose(pref)
-	if node != "" && node != s.Node {
+	if node != "" && node != s.Node && (pref == another || s.pauseLeft(s.sid, node) == 0) {
 		s.dropMaintenanceNode(node)
 		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)
 		if s.sid.Type() == "vm" {

@@ -99,6 +99,28 @@ func (l *LRM) armForGuests() {
 	}
 }
 
+// targetGoesDown reports whether an order moves a guest to a node that shuts down, and fails it then.
+// The guest would be stopped for the move, and stay down until that node is fenced. Our master
+// gives no such order, but may have given it just before.
+func (l *LRM) targetGoesDown(o Order) bool {
+	if _, done := l.orders.results[o.UID]; !l.cfg.native() || done || !isMove(o.State) || o.Target == "" {
+		return false
+	}
+	if j := l.orders.queue[o.SID]; j != nil && j.order.UID == o.UID || l.retries.unfinished[attempt{o.SID, o.State}] != nil {
+		return false // it has begun, and only a look at the guest tells how it ends
+	}
+	status, err := l.env.ReadLRMStatus(o.Target)
+	if err != nil || status.Mode != ha.ModeShutdown {
+		return false
+	}
+	if services, _, err := l.env.Services(); err != nil || services[o.SID].Node != l.env.NodeName() {
+		return false // an earlier process may have moved it
+	}
+	l.log(ha.LevelErr, o.SID, "service '%s' not moved: node '%s' shuts down", o.SID, o.Target)
+	l.orders.results[o.UID] = ha.Result{SID: o.SID, State: o.State, ExitCode: ha.ExitError}
+	return true
+}
+
 // targetTimeout is how long a move waits for the LRM of its target, in seconds: until a
 // lock of that node that another one holds has expired, and for a round.
 const targetTimeout = 150

@@ -44,7 +44,7 @@ func (l *LRM) manageServices() (int, error) {
 			ha.Fence, ha.Migrate, ha.Relocate, ha.Error:
 		}
 		o := l.orderOf(sid, s)
-		if l.isDue(o, s.Running) && l.targetIsReady(o) {
+		if l.isDue(o, s.Running) && !l.targetGoesDown(o) && l.targetIsReady(o) {
 			l.enqueue(o)
 		}
 	}

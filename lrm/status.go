@@ -19,7 +19,7 @@ func (l *LRM) readManager() bool {
 	}
 	l.statusError = ""
 	node := l.env.NodeName()
-	l.services, l.guardsKept = ms.ServiceStatus, ms.Proofs != nil
+	l.services, l.guardsKept = l.withOwnGuests(ms.ServiceStatus), ms.Proofs != nil
 	l.nodeState = ms.NodeStatus[node]
 	rearmed := l.mode == ha.ModeDisarm && ms.Disarm == nil && l.holdsLock()
 	if l.stopping && !rearmed {

@@ -41,6 +41,7 @@ contents:
   - {expand: true, src: "${STAGE}/libexec/*", dst: /usr/libexec/pveha/, file_info: {mode: 0755}}
   - {expand: true, src: "${STAGE}/docs/*", dst: /usr/share/pve-ha-go/docs/, file_info: {mode: 0644}}
   - {src: "packaging/units/*", dst: /usr/share/pve-ha-go/units/, file_info: {mode: 0644}}
+  - {src: "node/notify/templates/*", dst: /usr/share/pve-manager/templates/default/, file_info: {mode: 0644}}
   - {dst: /usr/share/pve-ha-go/perl, type: dir}
   - {expand: true, src: "${STAGE}/man8/*", dst: /usr/share/man/man8/, file_info: {mode: 0644}}
   - {src: packaging/completions/pve-ha-switch, dst: /usr/share/bash-completion/completions/pve-ha-switch, file_info: {mode: 0644}}

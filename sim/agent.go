@@ -67,7 +67,7 @@ func (a agent) Shutdown(sid ha.SID, _ string) error {
 }
 
 // Migrate moves the guest to another node. A container has to be stopped for it.
-func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
+func (a agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
 	if a.fails(sid, "migrate") {
 		return false, nil
 	}
@@ -87,6 +87,9 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 	if lock != "" {
 		a.logf(ha.LevelErr, "service '%s' locked (%s), unable to %s!", sid, lock, verb)
 		return false, nil
+	}
+	for name, value := range options.All() {
+		a.logf(ha.LevelInfo, "service %s migration - got option %s=%s", sid, name, value)
 	}
 	if !online && a.node.running[sid] {
 		a.logf(ha.LevelInfo, "stopping service %s (relocate)", sid)
@@ -191,6 +194,3 @@ func behaviourOf(sid ha.SID) behaviour {
 		onlyNode:   digit(5),
 	}
 }
-
-// CheckTarget accepts every node.
-func (a agent) CheckTarget(ha.SID, string, bool) error { return nil }

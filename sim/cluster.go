@@ -172,7 +172,7 @@ func (c *Cluster) connect(n *node, on bool) {
 func (c *Cluster) startCRM(n *node) {
 	if n.crm == nil {
 		n.crm = crm.New(n.crmEnv, crm.Config{
-			NewUID: c.newUID, OnChange: c.opts.OnChange, Stack: c.opts.Stack,
+			NewUID: c.newUID, OnChange: c.opts.OnChange, Stack: c.opts.Stack, MigrateOptions: knownOptions,
 		})
 	}
 }

@@ -206,7 +206,13 @@ func checkServiceAction(c Command) error {
 		return c.wants(nil, 0)
 	case "lock", "unlock":
 		return c.wants([]string{"lock"}, 1)
-	case "migrate", "relocate", "manual-migrate":
+	case "migrate", "relocate": // a relocation ignores the options
+		if err := c.wants([]string{"node", "options"}, 1); err != nil {
+			return err
+		}
+		_, err := parseOptions(c.arg(1))
+		return err
+	case "manual-migrate":
 		return c.wants([]string{"node"}, 0)
 	case "add":
 		if err := c.wants([]string{"node", "state", "whether it runs"}, 2); err != nil {

@@ -98,6 +98,9 @@ func (e *env) Notify(n nodestate.FenceNotification) {
 	e.cluster.logDaemon(e, "email", n.Prefix+": "+n.Subject)
 }
 
+// Announce logs the subject of the notice.
+func (e *env) Announce(n crm.Notice) { e.cluster.logDaemon(e, "email", n.Subject) }
+
 // NodeName returns the name of the node.
 func (e *env) NodeName() string { return e.node.name }
 

@@ -112,7 +112,13 @@ func (c *Cluster) queue(words ...string) {
 
 func (c *Cluster) executeService(cmd Command) error {
 	switch cmd.Action {
-	case "migrate", "relocate", "stop":
+	case "migrate":
+		options, err := parseOptions(cmd.arg(1))
+		if err == nil {
+			c.queue(ha.Command{Kind: ha.CommandMigrate, SID: cmd.SID, Node: cmd.arg(0), Options: options}.String())
+		}
+		return err
+	case "relocate", "stop":
 		c.queue(cmd.Action, string(cmd.SID), cmd.arg(0))
 		return nil
 	case "add":

@@ -138,6 +138,25 @@ var nativeKinds = []kind{
 		words:  "the LRM of node '.*' restarts",
 	},
 	{
+		name:   "command that is not known",
+		ours:   "the journal, the cluster log and a notification name it, with the nodes that have a newer release",
+		why:    "who gave the command was told that it is queued, and does not read the journal of the master",
+		native: "HA command not carried out", words: "HA command not carried out",
+	},
+	{
+		name: "move that keeps failing",
+		ours: "the master repeats it after 10 seconds, and doubles the pause up to 10 minutes. The guest runs on its node meanwhile",
+		why:  "the Perl stack tries in every round, each time with a task and a transfer",
+		perl: `crm: ((auto rebalance - )?(migrate|relocate) |dropping maintenance fallback node|moving service '.*' back to)`, after: "migration failed (exit code",
+	},
+	{
+		name:   "node that goes down",
+		ours:   "the master chooses no node whose LRM shuts down or restarts, and no guest is moved to a node that shuts down",
+		why:    "a guest would be stopped for the move, and stay down until that node is back or fenced",
+		perl:   `crm: ((auto rebalance - )?(migrate|relocate|recover) |dropping maintenance fallback node|moving service '.*' back to|service .*: re-balance selected)`,
+		native: "node '.*' shuts down", words: "node '.*' shuts down", after: " LRM, ",
+	},
+	{
 		name:   "silent LRM",
 		ours:   "no service is sent to a node whose LRM has not written its status for 60 seconds",
 		why:    "that LRM is dead or hangs. It would not start the service, or would run it without a watchdog",

@@ -46,8 +46,9 @@ func (e *InputError) Unwrap() error { return e.Err }
 
 // Check runs every scenario found in paths as [ha.Perl], and writes a unified diff of
 // each log that differs from the recorded one to out. Logs must be equal byte for byte,
-// except for lines whose order is an accident of the recording. It returns an error if
-// a path is wrong or there are no scenarios.
+// except for lines whose order is an accident of the recording, and for what later
+// releases have changed (changes.go). It returns an error if a path is wrong or there are no
+// scenarios.
 func Check(paths []string, out io.Writer, opts sim.Options) (passed, failed int, err error) {
 	cases, err := corpus.Walk(paths...)
 	if err != nil {
@@ -111,6 +112,7 @@ func compare(c corpus.Case, got []byte, err error) string {
 	if errors.As(err, &input) {
 		return err.Error() + "\n"
 	}
+	want, got = validPart(c.Name, Reworded(want), got)
 	if bytes.Equal(withoutAccidents(want), withoutAccidents(got)) {
 		return ""
 	}

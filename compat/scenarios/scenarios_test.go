@@ -28,6 +28,7 @@ func published(t *testing.T) []string {
 		golden.Shared(t, "golden", "upstream", "scenarios"),
 		golden.Shared(t, "golden", "upstream-newer", "scenarios"),
 		golden.Shared(t, "golden", "upstream-newer", "scenarios-changed"),
+		golden.Shared(t, "golden", "upstream-5.2.8", "scenarios"),
 	}
 }
 
@@ -75,7 +76,7 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 		first := runs[c.Path].perl()
 		assert.NoError(t, first.err, c.Name)
 		if strings.Contains(c.Path, "/replay/") {
-			golden.Equal(t, c.Name, c.Files[Expectation], first.log)
+			golden.Equal(t, c.Name, Reworded(c.Files[Expectation]), first.log)
 		}
 		for edge := range first.edges {
 			taken[edge] = c.Name

@@ -1,7 +1,9 @@
 package pve
 
 import (
+	"pveha/internal/ha"
 	"pveha/internal/release"
+	"pveha/pmxcfsio"
 )
 
 // NodeRelease returns what is known of the packages of a node.
@@ -10,7 +12,12 @@ func (c *CRM) NodeRelease(node string) (release.Node, error) {
 	if err != nil {
 		return release.Node{}, err
 	}
-	return c.Packages(node, lrm.Daemons())
+	packages, err := c.Packages(node, lrm.Daemons())
+	if err == nil && packages.Daemons == "" && lrm.Timestamp != 0 {
+		raw, unread := c.Read(pmxcfsio.LRMStatusFile(node))
+		packages.MayBeOurs = unread != nil || ha.InOurForm(raw)
+	}
+	return packages, err
 }
 
 // releases returns the releases of the nodes that may write a configuration file: those

@@ -222,3 +222,4 @@ func (w *world) DynamicNodes() (map[string]usage.NodeStats, error) {
 }
 
 func (w *world) Notify(nodestate.FenceNotification) {}
+func (w *world) Announce(crm.Notice)                {}

@@ -22,10 +22,10 @@ func CountActiveServices(services map[SID]*ServiceStatus, node string) int {
 			continue
 		}
 		switch s.State {
-		case Stopped, Freeze, Error, RequestStart, "":
+		case Stopped, Freeze, Error, RequestStart:
 		case RequestStop, RequestStartBalance, Started, Fence, Recovery, Migrate, Relocate:
 			n++
-		default: // a state of a newer stack: count it, to be safe
+		default: // a state of a newer stack, or none that can be read: count it, to be safe
 			n++
 		}
 	}

@@ -1,6 +1,7 @@
 package ha
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -41,6 +42,13 @@ func (l *LRMStatus) Daemons() string {
 		return unnamedRelease
 	}
 	return l.Release
+}
+
+// InOurForm reports whether the text of an LRM status is as this stack writes it. The Perl stack
+// writes the keys in a random order.
+func InOurForm(text []byte) bool {
+	l, err := ParseLRMStatus("", text)
+	return err == nil && bytes.Equal(l.Encode(), text)
 }
 
 // Result is the outcome of one order of the CRM.

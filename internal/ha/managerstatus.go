@@ -65,12 +65,14 @@ type ServiceStatus struct {
 	CmdOptions MigrateOptions
 	// MigrateOptions belong to the move that has begun.
 	MigrateOptions MigrateOptions
+	// FailedMoves has the failed moves from Node, by target. The Perl stack drops the key.
+	FailedMoves map[string]FailedMove
 	// Guarded means that the guest does not run on Node, or runs under the watchdog of Node.
 	// Only then is the lock of that node proof that the guest may start elsewhere.
 	Guarded bool
 
-	Extra map[string]json.RawMessage // keys this version does not know
-	// Raw is the original entry if this version cannot read it, else nil. With Raw, all
+	Extra map[string]json.RawMessage // keys this version does not know, or whose value it cannot read
+	// Raw is the original entry if this version cannot read its node, else nil. With Raw, all
 	// other fields are empty and the CRM does not touch the service.
 	Raw json.RawMessage
 }
@@ -79,6 +81,7 @@ type ServiceStatus struct {
 func (s *ServiceStatus) Clone() *ServiceStatus {
 	c := *s
 	c.Cmd = slices.Clone(s.Cmd)
+	c.FailedMoves = maps.Clone(s.FailedMoves)
 	c.FailedNodes = slices.Clone(s.FailedNodes)
 	c.Extra = maps.Clone(s.Extra)
 	return &c

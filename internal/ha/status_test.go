@@ -92,7 +92,7 @@ func TestValuesOfAnyShapeAreRead(t *testing.T) {
 		NodeRequest: map[string]NodeRequest{"a": {Maintenance: true}, "b": {}, "c": {}},
 		ServiceStatus: map[SID]*ServiceStatus{
 			"vm:1": {State: Started, Running: true, Timeout: "60", Cmd: []string{"stop", "0"}, Node: "7"},
-			"vm:2": {Extra: map[string]json.RawMessage{"other": json.RawMessage(`{"a":false,"b":[1,2.50,"é\n"]}`)}},
+			"vm:2": {Extra: map[string]json.RawMessage{"other": json.RawMessage(`{"b":[1,2.50,"\u00e9\n"],"a":false}`)}},
 		},
 	}, m)
 
@@ -105,11 +105,11 @@ func TestValuesOfAnyShapeAreRead(t *testing.T) {
 // One invalid entry must not affect the others, and is written back unchanged.
 func TestEntriesThatCannotBeReadAreKept(t *testing.T) {
 	const text = `{"node_request":{"a":[1],"b":{"maintenance":1}},"node_status":{"a":"online"},` +
-		`"service_status":{"":7,"vm:1":{"node":"a","state":["new"]},"vm:2":{"state":"started"},"vm:3":"?"}}`
+		`"service_status":{"":7,"vm:1":{"node":["a"],"state":"started"},"vm:2":{"state":"started"},"vm:3":"?"}}`
 	m, err := ParseManagerStatus("f", []byte(text))
 	require.NoError(t, err)
 	require.Equal(t, &ServiceStatus{State: Started}, m.ServiceStatus["vm:2"])
-	require.Equal(t, &ServiceStatus{Raw: json.RawMessage(`{"node":"a","state":["new"]}`)}, m.ServiceStatus["vm:1"])
+	require.Equal(t, &ServiceStatus{Raw: json.RawMessage(`{"node":["a"],"state":"started"}`)}, m.ServiceStatus["vm:1"])
 	require.Equal(t, NodeRequest{Maintenance: true}, m.NodeRequest["b"])
 	require.Equal(t, text, string(m.Encode()))
 	require.Equal(t, text, string(m.Clone().Encode()))
@@ -132,7 +132,6 @@ func TestUnusableStatusFilesAreErrors(t *testing.T) {
 		"list":              {`[]`, "at byte 0: expected an object with the manager status, found '['"},
 		"foreign":           {`{"mode":"active","state":"active","timestamp":1}`, "at byte 0: expected a manager status, found '{'"},
 		"wrong type":        {`{"service_status":[]}`, "at byte 18: expected an object with service states, found '['"},
-		"no number":         {`{"timestamp":"soon"}`, "at byte 13: expected a time in seconds, found '\"'"},
 		"behind the end":    {`{"node_status":{}}x`, "at byte 18: expected the end of the file, found 'x'"},
 		"missing comma":     {`{"a":1 "b":2}`, "at byte 7: expected ',' or '}', found '\"'"},
 		"not UTF-8":         {"{\"master_node\":\"\xff\"}", "at byte 16: expected a character in UTF-8, found byte 0xff"},

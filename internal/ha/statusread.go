@@ -44,11 +44,11 @@ func (e *StatusError) Unwrap() error { return e.Err }
 
 // ParseManagerStatus reads ha/manager_status, written by this stack or by the Perl
 // stack. file is the name for errors, which are *StatusError: for text that is not
-// complete JSON, for a value of the wrong type, and for JSON without any key of a
+// complete JSON, for service states that are no object, and for JSON without any key of a
 // manager status.
 //
-// Unknown keys are kept in Extra. An entry of a service or node that this version
-// cannot read is kept in Raw.
+// Unknown keys are kept in Extra, and so are known ones whose value has an unknown shape.
+// An entry of a service without a readable node is kept in Raw.
 func ParseManagerStatus(file string, data []byte) (*ManagerStatus, error) {
 	m := &ManagerStatus{}
 	err := parseStatus(file, data, &m.Extra, "a manager status", func(p *statusParser, key string) bool {
@@ -103,18 +103,18 @@ func parseStatus(file string, data []byte, extra *map[string]json.RawMessage, ki
 func (p *statusParser) managerKey(m *ManagerStatus, key string) bool {
 	switch key {
 	case "master_node":
-		m.MasterNode = p.Scalar("the name of the master node")
+		m.MasterNode = field(p, &m.Extra, key, "the name of the master node", p.Scalar)
 	case "timestamp":
-		m.Timestamp = Epoch(p.Int("a time in seconds"))
+		m.Timestamp = Epoch(field(p, &m.Extra, key, "a time in seconds", p.Int))
 		return false
 	case "node_status":
-		m.NodeStatus = p.nodeStatus()
+		m.NodeStatus = field(p, &m.Extra, key, "node states", p.nodeStatus)
 	case "service_status":
 		m.ServiceStatus = p.serviceStatuses()
 	case "node_request":
-		m.NodeRequest = p.nodeRequests()
+		m.NodeRequest = field(p, &m.Extra, key, "node requests", p.nodeRequests)
 	case "disarm":
-		m.Disarm = p.disarm()
+		m.Disarm = field(p, &m.Extra, key, "the disarm request", p.disarm)
 	case "imbalance":
 		p.imbalance(m, key)
 	case "promise":
@@ -184,12 +184,12 @@ func (p *statusParser) proofs() (proofs *Proofs) {
 	return proofs
 }
 
-func (p *statusParser) nodeStatus() map[string]NodeState {
+func (p *statusParser) nodeStatus(what string) map[string]NodeState {
 	if p.Null() {
 		return nil
 	}
 	nodes := map[string]NodeState{}
-	p.Object("node states", func(node string) {
+	p.Object(what, func(node string) {
 		delete(nodes, node)
 		if p.Null() {
 			return
@@ -201,12 +201,12 @@ func (p *statusParser) nodeStatus() map[string]NodeState {
 	return nodes
 }
 
-func (p *statusParser) nodeRequests() map[string]NodeRequest {
+func (p *statusParser) nodeRequests(what string) map[string]NodeRequest {
 	if p.Null() {
 		return nil
 	}
 	requests := map[string]NodeRequest{}
-	p.Object("node requests", func(node string) {
+	p.Object(what, func(node string) {
 		request := NodeRequest{}
 		if !p.Null() {
 			if raw := p.Attempt(func() { p.nodeRequest(&request) }); raw != nil {
@@ -228,17 +228,17 @@ func (p *statusParser) nodeRequest(request *NodeRequest) {
 	})
 }
 
-func (p *statusParser) disarm() *Disarm {
+func (p *statusParser) disarm(what string) *Disarm {
 	if p.Null() {
 		return nil
 	}
 	d := &Disarm{}
-	p.Object("the disarm request", func(key string) {
+	p.Object(what, func(key string) {
 		switch key {
 		case "mode":
-			d.Mode = DisarmMode(p.Scalar("a disarm mode"))
+			d.Mode = DisarmMode(field(p, &d.Extra, key, "a disarm mode", p.Scalar))
 		case "state":
-			d.State = DisarmState(p.Scalar("a disarm state"))
+			d.State = DisarmState(field(p, &d.Extra, key, "a disarm state", p.Scalar))
 		default:
 			p.Extra(&d.Extra, key)
 		}
@@ -246,91 +246,13 @@ func (p *statusParser) disarm() *Disarm {
 	return d
 }
 
-func (p *statusParser) serviceStatuses() map[SID]*ServiceStatus {
-	if p.Null() {
-		return nil
-	}
-	// A service takes at least 60 bytes.
-	services := make(map[SID]*ServiceStatus, p.Left()/100)
-	p.Object("service states", func(sid string) {
-		delete(services, SID(sid))
-		if p.Null() {
-			return
-		}
-		if raw := p.Attempt(func() { services[SID(sid)] = p.service() }); raw != nil {
-			services[SID(sid)] = &ServiceStatus{Raw: raw}
-		}
-	})
-	return services
-}
-
-// serviceBlock is how many services are allocated at once, at most.
-const serviceBlock = 128
-
-func (p *statusParser) service() *ServiceStatus {
-	if len(p.services) == 0 {
-		p.services = make([]ServiceStatus, min(serviceBlock, 1+p.Left()/60))
-	}
-	s := &p.services[0]
-	p.services = p.services[1:]
-	p.Object("the state of a service", func(key string) {
-		switch key {
-		case "state":
-			s.State = ServiceState(p.Scalar("a service state"))
-		case "node":
-			s.Node = p.Scalar("the name of a node")
-		case "uid":
-			s.UID = p.Scalar("a UID")
-		case "target":
-			s.Target = p.Scalar("the name of a node")
-		case "cmd":
-			s.Cmd, s.CmdOptions = p.waitingCommand()
-		case "migrate-options":
-			s.MigrateOptions = readMigrateOptions(p.Reader)
-		case "running":
-			s.Running = p.Bool("a truth value")
-		case "guarded": // only the value that we write counts
-			var value string
-			s.Guarded = p.Attempt(func() { value = p.Scalar("a truth value") }) == nil && value == "1"
-		case "failed_nodes":
-			s.FailedNodes = p.Strings("names of nodes")
-		case "maintenance_node":
-			s.MaintenanceNode = p.Scalar("the name of a node")
-		case "timeout":
-			s.Timeout = p.Scalar("a time in seconds")
-		default:
-			p.Extra(&s.Extra, key)
-		}
-	})
-	return s
-}
-
-// waitingCommand reads the task and its argument. A third part is the options of a move.
-func (p *statusParser) waitingCommand() (words []string, options MigrateOptions) {
-	if p.Null() {
-		return nil, ""
-	}
-	words, parts := []string{}, 0
-	p.List("words of a command", func() {
-		switch parts++; {
-		case parts <= 2:
-			words = append(words, p.Scalar("a word of a command"))
-		case parts == 3:
-			options = readMigrateOptions(p.Reader)
-		default:
-			p.Mismatch("the end of a command")
-		}
-	})
-	return words, options
-}
-
 // lrmKey reads the value of one key. It reports whether only this file has such a key.
 func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	switch key {
 	case "state":
-		l.State = LRMState(p.Scalar("a state of the LRM"))
+		l.State = LRMState(field(p, &l.Extra, key, "a state of the LRM", p.Scalar))
 	case "mode":
-		l.Mode = LRMMode(p.Scalar("a mode of the LRM"))
+		l.Mode = LRMMode(field(p, &l.Extra, key, "a mode of the LRM", p.Scalar))
 	case "promise":
 		l.Promise = p.promise()
 		return false
@@ -346,13 +268,13 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 		}
 		return false
 	case "release":
-		l.Release = p.Scalar("a release")
+		l.Release = field(p, &l.Extra, key, "a release", p.Scalar)
 		return false
 	case "timestamp":
-		l.Timestamp = Epoch(p.Int("a time in seconds"))
+		l.Timestamp = Epoch(field(p, &l.Extra, key, "a time in seconds", p.Int))
 		return false
 	case "results":
-		l.Results = p.results()
+		l.Results = field(p, &l.Extra, key, "results", p.results)
 	default:
 		p.Extra(&l.Extra, key)
 		return false
@@ -360,12 +282,12 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	return true
 }
 
-func (p *statusParser) results() map[string]Result {
+func (p *statusParser) results(what string) map[string]Result {
 	if p.Null() {
 		return nil
 	}
 	results := map[string]Result{}
-	p.Object("results", func(uid string) {
+	p.Object(what, func(uid string) {
 		delete(results, uid)
 		if !p.Null() && p.Attempt(func() { results[uid] = p.result() }) != nil {
 			delete(results, uid)
@@ -379,9 +301,9 @@ func (p *statusParser) result() Result {
 	p.Object("a result", func(key string) {
 		switch key {
 		case "sid":
-			r.SID = SID(p.Scalar("a service ID"))
+			r.SID = SID(field(p, &r.Extra, key, "a service ID", p.Scalar))
 		case "state":
-			r.State = ServiceState(p.Scalar("a service state"))
+			r.State = ServiceState(field(p, &r.Extra, key, "a service state", p.Scalar))
 		case "exit_code":
 			r.ExitCode = ExitCode(p.Int("an exit code"))
 		default:

@@ -86,6 +86,7 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 	} else {
 		w.Strings("cmd", s.Cmd)
 	}
+	writeFailedMoves(w, s.FailedMoves)
 	w.Strings("failed_nodes", s.FailedNodes)
 	w.Flag("guarded", s.Guarded)
 	w.Optional("maintenance_node", s.MaintenanceNode)

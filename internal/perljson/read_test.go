@@ -95,7 +95,7 @@ func TestKnownTypesAreReadLeniently(t *testing.T) {
 	require.Equal(t, []any{
 		"a", "7", "2.50", "1", "0", "", true, false, false, true, false, int64(60), int64(3), int64(0), []string{"a", "1"}, []string(nil),
 	}, got)
-	require.Equal(t, map[string]json.RawMessage{"k": json.RawMessage(`{"a":1,"b":[2.50,"é"]}`)}, extra, "keys are sorted, numbers stay")
+	require.Equal(t, map[string]json.RawMessage{"k": json.RawMessage(`{"b":[2.50,"é"],"a":1}`)}, extra, "only white space is lost")
 }
 
 func TestValueOfTheWrongTypeIsAFailure(t *testing.T) {

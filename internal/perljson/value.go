@@ -1,6 +1,7 @@
 package perljson
 
 import (
+	"bytes"
 	"encoding/json"
 	"math"
 	"strconv"
@@ -187,25 +188,40 @@ func (r *Reader) Attempt(read func()) json.RawMessage {
 	}
 	failure := r.Err
 	r.Err, r.pos, r.depth = nil, start, depth
-	value := r.Value()
+	raw := r.raw()
 	if r.Err != nil {
 		r.Err = failure
+	}
+	return raw
+}
+
+// raw reads any value and returns its bytes, without the white space between its parts; nil after
+// an error.
+func (r *Reader) raw() json.RawMessage {
+	r.next()
+	start := r.pos
+	value := r.Value()
+	if r.Err != nil {
 		return nil
 	}
-	return Compact(value)
+	var out bytes.Buffer
+	if json.Compact(&out, r.data[start:r.pos]) != nil {
+		return Compact(value)
+	}
+	return out.Bytes()
 }
 
 // Extra reads the value of an unknown key, and keeps it in extra in the form in which
 // it will be written.
 func (r *Reader) Extra(extra *map[string]json.RawMessage, key string) {
-	value := r.Value()
+	value := r.raw()
 	if r.Err != nil {
 		return
 	}
 	if *extra == nil {
 		*extra = map[string]json.RawMessage{}
 	}
-	(*extra)[key] = Compact(value)
+	(*extra)[key] = value
 }
 
 // Text returns a value as the Perl stack prints it in a string, "" for null.

@@ -35,6 +35,9 @@ type Node struct {
 	// Daemons is the release of pve-ha-manager that the HA daemons are equal to, if
 	// they report it, as ours do.
 	Daemons string
+	// MayBeOurs means that the status of its LRM has no release, but the form in which our
+	// earlier releases wrote it. One of the Perl stack has that form by chance at times.
+	MayBeOurs bool
 }
 
 // Of returns a node from what it publishes: the value "version-info", and the release

@@ -163,6 +163,9 @@ func (e crmEnv) StartAgent(call fence.Call) fence.Run { return e.startAgent(call
 // Notify implements [crm.Notifier].
 func (e crmEnv) Notify(n nodestate.FenceNotification) { e.log("email %s: %s", n.Prefix, n.Subject) }
 
+// Announce implements [crm.Notifier].
+func (e crmEnv) Announce(n crm.Notice) { e.log("email %s", n.Subject) }
+
 func (d *daemon) nativeCRM() iterator {
 	env, err := crmpve.New(crmpve.Config{Config: d.environment()})
 	if err != nil {

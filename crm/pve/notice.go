@@ -1,0 +1,22 @@
+package pve
+
+import (
+	"pveha/crm"
+	"pveha/internal/ha"
+	"pveha/node/notify"
+)
+
+// noticeTemplate is the template for a notice. The package installs it from node/notify/templates.
+const noticeTemplate = "pve-ha-go-notice"
+
+// Announce writes a notice to the cluster log and sends it as a notification. A failure is logged.
+func (c *CRM) Announce(n crm.Notice) {
+	c.notifications.Send(notify.Message{
+		Template: noticeTemplate, Severity: "error", Data: n,
+		Fields: map[string]string{"type": "ha-command", "hostname": n.Master},
+		Node:   n.Master, Summary: n.Subject,
+	})
+	if err := c.Files.LogError(c.Context(), "pve-ha-crm", n.Text); err != nil {
+		c.Logf(ha.LevelWarning, "%v", err)
+	}
+}

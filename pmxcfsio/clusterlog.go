@@ -1,0 +1,29 @@
+package pmxcfsio
+
+import (
+	"context"
+
+	"pveha/pmxcfsio/ipcc"
+)
+
+// clusterLogger is an [IPC] that can write to the cluster log, as *ipcc.Client can.
+type clusterLogger interface {
+	Log(ctx context.Context, entry ipcc.LogEntry) error
+}
+
+// LogError writes an error to the cluster log, which the web interface shows on all nodes. tag is
+// the name of the program. Without the IPC the error is [ErrNoIPC].
+func (f *FS) LogError(ctx context.Context, tag, text string) error {
+	const priority = 3 // LOG_ERR
+	logger, ok := f.cfg.IPC.(clusterLogger)
+	if !ok {
+		return &Error{Op: "write to", Name: "the cluster log", Kind: ErrNoIPC, Err: errUnanswered}
+	}
+	_, err := f.ask(ctx, func(ctx context.Context) ([]byte, error) {
+		return nil, logger.Log(ctx, ipcc.LogEntry{Priority: priority, Ident: "root@pam", Tag: tag, Message: text})
+	})
+	if err != nil {
+		return failure("write to", "the cluster log", err)
+	}
+	return nil
+}
