@@ -161,8 +161,8 @@ cli: build ## replay every recorded call of the ha-manager command
 	$(TESTER) check cli $(call recordings,cli)
 
 .PHONY: drift
-drift: build ## compare with a checkout of the original; PVE_HA_MANAGER=DIR is its folder
-	$(TESTER) drift $(PVE_HA_MANAGER)
+drift: build ## compare with checkouts of the original: PVE_HA_MANAGER=DIR, QEMU_SERVER=DIR, PVE_CONTAINER=DIR, PVE_MANAGER=DIR
+	$(TESTER) drift $(PVE_HA_MANAGER) $(QEMU_SERVER) $(PVE_CONTAINER) $(PVE_MANAGER)
 
 .PHONY: storm
 storm: build ## run the real daemons in simulated clusters with random faults; HOURS=n, SEED=n

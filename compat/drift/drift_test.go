@@ -133,9 +133,38 @@ func TestFoldersThatAreNoCheckout(t *testing.T) {
 	_, err := Check(dir, &bytes.Buffer{})
 	require.ErrorContains(t, err, "no scenario in "+dir)
 	require.ErrorContains(t, Index(dir+"/gone", &bytes.Buffer{}), "no such file")
-	write(t, dir, "debian/changelog", "pve-manager (9.2.6) trixie; urgency=medium\n")
+	write(t, dir, "debian/changelog", "pve-storage (9.2.6) trixie; urgency=medium\n")
 	_, err = Check(dir, &bytes.Buffer{})
 	require.ErrorContains(t, err, "debian/changelog is not that of pve-ha-manager")
+}
+
+func TestCheckoutOfAPackageThatRunsTheCommand(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "debian/changelog", "pve-manager (9.9.1) trixie; urgency=medium\n")
+	_, err := Check(dir, &bytes.Buffer{})
+	require.ErrorContains(t, err, "no call of ha-manager in "+dir)
+
+	check := func() (bool, string) {
+		var out bytes.Buffer
+		same, err := Check(dir, &out)
+		require.NoError(t, err)
+		return same, out.String()
+	}
+	write(t, dir, "PVE/Report.pm", "my $init_report_cmds = sub {\n    ['date', 'ha-manager status'];\n};\n")
+	same, text := check()
+	require.True(t, same)
+	require.Equal(t, "This is pve-manager 9.9.1.\n\n1 calls of ha-manager are known, 0 are new\n", text)
+
+	write(t, dir, "PVE/Drain.pm", "sub drain {\n    run(['ha-manager', 'drain', $node, '\x1b']);\n}\n")
+	same, text = check()
+	require.False(t, same)
+	require.Equal(t, `This is pve-manager 9.9.1.
+
+Calls that are new:
+  PVE/Drain.pm:2 drain: ha-manager drain * \x1b
+
+1 calls of ha-manager are known, 1 are new
+`, text)
 }
 
 // The saved list can be read and written without changes, and contains the latest

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"pveha/compat/cli"
@@ -23,7 +24,8 @@ const usage = `usage: pve-ha-tester PATH                      play a scenario an
        pve-ha-tester check scenarios PATH...   compare logs with the recorded ones
        pve-ha-tester check formats FILE...     compare file formats with recorded vectors
        pve-ha-tester check cli FILE...         compare ha-manager with recorded calls
-       pve-ha-tester drift [--index] DIR       compare a checkout of pve-ha-manager
+       pve-ha-tester drift DIR...              compare checkouts of Proxmox VE packages
+       pve-ha-tester drift --index DIR         list a checkout of pve-ha-manager
        pve-ha-tester demo [--seed N] [PATH]    watch a cluster fail over
        pve-ha-tester --version
 
@@ -32,9 +34,10 @@ also takes folders full of them, and of scenarios with the same name those from
 the last folder. It plays as the Perl stack decides, mistakes included. A scenario
 that is played alone and the demo show what a node does, and the two may differ.
 
-drift plays the tests that the original is published with, and prints what is new or
-differs since the release that ours equals. --index prints the list that is kept of a
-release, for compat/drift/known.txt.
+drift plays the tests that pve-ha-manager is published with, and prints what is new or
+differs since the release that ours equals. Of qemu-server, pve-container and
+pve-manager it prints the calls of ha-manager that are new. --index prints the list
+that is kept of a release, for compat/drift/known.txt.
 
 Exit status: 0 all is well, 1 something differs, or is new, or the simulation
 failed, 2 wrong usage, or a scenario or checkout that cannot be read.
@@ -108,29 +111,35 @@ func play(path string, stdout, stderr io.Writer) int {
 	}
 }
 
-// runDrift compares a checkout of the original with the release we are equal to.
+// runDrift compares checkouts with the release we are equal to. It returns the worst status.
 func runDrift(args []string, stdout, stderr io.Writer) int {
 	index := len(args) > 0 && args[0] == "--index"
 	if index {
 		args = args[1:]
 	}
-	if len(args) != 1 || strings.HasPrefix(args[0], "-") {
-		return misuse(stderr, "drift wants the folder of one checkout of pve-ha-manager")
+	if len(args) == 0 || index && len(args) > 1 || slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		return misuse(stderr, "drift wants the folders of checkouts, with --index only one")
 	}
-	same, err := true, error(nil)
-	if index {
-		err = drift.Index(args[0], stdout)
-	} else {
-		same, err = drift.Check(args[0], stdout)
+	status := exitOK
+	for i, dir := range args {
+		if i > 0 {
+			fmt.Fprintln(stdout)
+		}
+		same, err := true, error(nil)
+		if index {
+			err = drift.Index(dir, stdout)
+		} else {
+			same, err = drift.Check(dir, stdout)
+		}
+		switch {
+		case err != nil:
+			complain(stderr, err)
+			status = exitUsage
+		case !same:
+			status = max(status, exitFailed)
+		}
 	}
-	switch {
-	case err != nil:
-		complain(stderr, err)
-		return exitUsage
-	case !same:
-		return exitFailed
-	}
-	return exitOK
+	return status
 }
 
 // check compares with recordings and prints the totals at the end.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
@@ -88,9 +89,9 @@ func TestMisuse(t *testing.T) {
 		"check where":      {[]string{"check", "scenarios"}, "check wants to know what to check, scenarios, formats or cli, and where it is" + help},
 		"check the engine": {[]string{"check", "oil", "x"}, `cannot check "oil", only scenarios, formats and cli` + help},
 
-		"drift: no checkout": {[]string{"drift"}, "drift wants the folder of one checkout of pve-ha-manager" + help},
-		"drift: two of them": {[]string{"drift", "a", "b"}, "drift wants the folder of one checkout of pve-ha-manager" + help},
-		"drift: bad option":  {[]string{"drift", "--fast", "a"}, "drift wants the folder of one checkout of pve-ha-manager" + help},
+		"drift: no checkout": {[]string{"drift"}, "drift wants the folders of checkouts, with --index only one" + help},
+		"drift: two of them": {[]string{"drift", "--index", "a", "b"}, "drift wants the folders of checkouts, with --index only one" + help},
+		"drift: bad option":  {[]string{"drift", "--fast", "a"}, "drift wants the folders of checkouts, with --index only one" + help},
 		"drift: none there":  {[]string{"drift", dir + "/gone"}, "cannot read DIR/gone: cannot look for scenarios: stat DIR/gone: no such file or directory"},
 
 		"demo: seed is no number":       {[]string{"demo", "--seed", "x"}, `demo: invalid value "x" for flag -seed: parse error` + help},
@@ -109,6 +110,23 @@ func TestMisuse(t *testing.T) {
 			require.Empty(t, stdout)
 			require.Equal(t, "pve-ha-tester: "+strings.ReplaceAll(test.want, "DIR", dir)+"\n", stderr)
 		})
+	}
+}
+
+func TestDriftOfSeveralCheckoutsEndsWithTheWorstStatus(t *testing.T) {
+	checkout := func(call string) string {
+		dir := t.TempDir()
+		require.NoError(t, os.CopyFS(dir, fstest.MapFS{
+			"debian/changelog": {Data: []byte("pve-manager (9.9.1) trixie; urgency=medium\n")},
+			"PVE/Report.pm":    {Data: []byte("my $init_report_cmds = sub { 'ha-manager " + call + "' };\n")},
+		}))
+		return dir
+	}
+	known, newer := checkout("status"), checkout("status --all")
+	for want, dirs := range map[int][]string{exitOK: {known, known}, exitFailed: {newer, known}, exitUsage: {known + "/gone", newer, known}} {
+		status, stdout, _ := invoke(append([]string{"drift"}, dirs...)...)
+		require.Equal(t, want, status)
+		require.Equal(t, 2, strings.Count(stdout, "This is pve-manager 9.9.1."))
 	}
 }
 
