@@ -176,7 +176,7 @@ func TestSystemdIsToldHowTheDaemonFares(t *testing.T) {
 		told = append(told, next())
 	}
 	require.Equal(t, "RELOADING=1", told[len(told)-2])
-	require.Contains(t, l.log(), "info: received signal HUP\n")
+	require.Contains(t, l.log(), "info: received signal HUP\ninfo: reloaded\n")
 
 	require.NoError(t, cmd.Process.Signal(unix.SIGTERM))
 	rounds := 0

@@ -140,6 +140,8 @@ func (l *testLoop) RequestShutdown() {
 	l.ending = true
 }
 
+func (l *testLoop) Reload() { l.log(ha.Entry{Level: ha.LevelInfo, Text: "reloaded"}) }
+
 func (l *testLoop) Wake() {
 	select {
 	case l.wake <- struct{}{}:

@@ -32,6 +32,7 @@ type Program struct {
 type Parts struct {
 	Environment Environment
 	Start       func() Rounds // creates the daemon, which may log
+	Reload      func()        // see [daemon.Loop]; nil: nothing
 	Close       func()        // ends what else belongs to it; nil: nothing
 }
 
@@ -94,6 +95,13 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	l.watch.Go(func() { l.parts.Environment.Run(ctx) })
 	l.Rounds = l.parts.Start()
 	return l, nil
+}
+
+// Reload drops what the daemon keeps of other packages.
+func (l *launched) Reload() {
+	if l.parts.Reload != nil {
+		l.parts.Reload()
+	}
 }
 
 // Wake ends the wait between two rounds.
