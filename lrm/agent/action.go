@@ -61,7 +61,7 @@ func (a *Agent) act(sid ha.SID, name string, params ...string) error {
 		lines: make(chan said), ended: make(chan error, 1),
 	}
 	if err := x.start(args); err != nil {
-		return fmt.Errorf("%s: %w", x.what, err)
+		return noAPI{fmt.Errorf("%s: %w", x.what, err)}
 	}
 	return x.wait()
 }
@@ -182,14 +182,45 @@ type noResult struct{ error }
 func (e noResult) Is(target error) bool { return target == ha.ErrNoResult }
 func (e noResult) Unwrap() error        { return e.error }
 
+// noAPI is the error of a program that did not get as far as the API.
+type noAPI struct{ error }
+
+func (e noAPI) Is(target error) bool { return errors.Is(ha.ErrNoAPI, target) }
+func (e noAPI) Unwrap() error        { return e.error }
+
+// tooOld is the error of a program of an earlier release, which does not know an action or
+// a parameter. It has done nothing.
+type tooOld struct{ error }
+
+// Exit codes of the program.
+const (
+	exitUsage = 2
+	exitNoAPI = 3
+)
+
+// exitCode returns the exit code in the error of a run, or -1 if it was killed.
+func exitCode(err error) int {
+	var exit interface{ ExitCode() int }
+	if errors.As(err, &exit) {
+		return exit.ExitCode()
+	}
+	return -1
+}
+
 // unescape restores the newlines of a text that was sent in one line.
 var unescape = strings.NewReplacer(`\n`, "\n", `\\`, `\`)
 
 // judge returns the result of the action after the end of the program.
 func (x *action) judge(err error, silent bool) error {
-	switch {
+	switch code := exitCode(err); {
 	case x.done && err == nil:
 		return nil
+	case x.failure != "" && code == exitNoAPI:
+		return noAPI{errors.New(x.failure)}
+	case x.failure == "" && code > 0 && !silent && x.task == "" && !x.done:
+		return noAPI{fmt.Errorf("%s: %w", x.what, err)} // Perl itself could not load the program
+	case code == exitUsage && strings.HasPrefix(x.failure, "unknown "):
+		return tooOld{errors.New(x.failure)}
 	case x.failure != "":
 		return errors.New(x.failure)
 	case err == nil:

@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 )
-
-// defaultShutdown is the default timeout of a shutdown before the guest is stopped by
-// force, in seconds. It is that of the Perl stack.
-const defaultShutdown = "60"
 
 // DefaultSilence is how long the action program may be silent. While a task runs, it
 // reports every 5 seconds. Before, it checks parameters and storages. 10 minutes are far
@@ -65,6 +62,9 @@ type Agent struct {
 	cfg Config
 
 	loading, patience time.Duration // timeouts for the fork server
+
+	mu      sync.Mutex
+	givenUp map[ha.SID]time.Time // when the last wait for the end of a guest was given up
 }
 
 // New returns an agent.
@@ -76,7 +76,7 @@ func New(cfg Config) *Agent {
 	if cfg.Log == nil {
 		cfg.Log = func(ha.Entry) {}
 	}
-	return &Agent{cfg: cfg, loading: loading, patience: patience}
+	return &Agent{cfg: cfg, loading: loading, patience: patience, givenUp: map[ha.SID]time.Time{}}
 }
 
 func (a *Agent) log(level ha.Level, sid ha.SID, format string, args ...any) {
@@ -102,61 +102,6 @@ func (a *Agent) Start(sid ha.SID, ended bool) error {
 	return a.act(sid, "start")
 }
 
-// Shutdown shuts a guest down. A VM is stopped by force after timeout seconds, and any
-// guest at once if timeout is "0". "" is 60 seconds. It waits until the task has ended,
-// which does not prove that the guest is stopped.
-func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
-	if timeout == "" {
-		timeout = defaultShutdown
-	}
-	if timeout == "0" {
-		return a.act(sid, "stop")
-	}
-	return a.act(sid, "shutdown", "timeout="+timeout)
-}
-
-// Halt stops a guest even if it is locked. A VM has the usual time to shut down. The API
-// can only kill a locked container.
-func (a *Agent) Halt(sid ha.SID) error {
-	if sid.Type() == "vm" {
-		return a.act(sid, "shutdown", "timeout="+defaultShutdown, "skiplock=1")
-	}
-	return a.act(sid, "stop", "skiplock=1")
-}
-
-// Migrate moves a guest to another node. A VM is moved live if online is set. Otherwise it
-// is shut down first, as every container is. It returns false if the guest is still here.
-func (a *Agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
-	how := "online=0"
-	if online && sid.Type() == "vm" {
-		how = "online=1"
-	} else if err := a.shutDownToMove(sid); err != nil {
-		return false, err
-	}
-	if err := a.act(sid, "migrate", "target="+target, how); err != nil {
-		return false, err
-	}
-	here, err := a.Here(sid)
-	return !here && err == nil, err
-}
-
-// shutDownToMove shuts a guest down if it runs. If the guest is stopped after that, errors
-// of the API do not matter.
-func (a *Agent) shutDownToMove(sid ha.SID) error {
-	if running, err := a.Running(sid); err != nil || !running {
-		return err
-	}
-	refused := a.Shutdown(sid, "")
-	running, err := a.Running(sid)
-	if err != nil || !running {
-		return err
-	}
-	if refused != nil {
-		return refused
-	}
-	return fmt.Errorf("service %s does not shut down, and cannot be moved", sid)
-}
-
 // Here reports whether the configuration of a guest is on the local node.
 func (a *Agent) Here(sid ha.SID) (bool, error) {
 	name, err := guest.ConfigName(sid, a.cfg.Node)
@@ -174,6 +119,3 @@ func (a *Agent) Here(sid ha.SID) (bool, error) {
 func (a *Agent) Lock(sid ha.SID) (string, error) {
 	return guest.Lock(context.Background(), a.cfg.Files, sid, a.cfg.Node)
 }
-
-// CheckTarget accepts every node.
-func (a *Agent) CheckTarget(ha.SID, string, bool) error { return nil }

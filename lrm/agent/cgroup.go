@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -22,6 +23,9 @@ const (
 	// routine checks notice the end of the container.
 	emptyWait = time.Minute
 )
+
+// errNoGroup means that the control group of a container does not exist.
+var errNoGroup = errors.New("no such control group")
 
 // groups watches the control groups of containers.
 type groups struct {
@@ -65,7 +69,10 @@ func (g *groups) Add(sid ha.SID) error {
 	g.mu.Unlock()
 	if err := g.files.Add(file); err != nil {
 		g.Remove(sid)
-		return err
+		if errors.Is(err, os.ErrNotExist) {
+			err = errNoGroup
+		}
+		return fmt.Errorf("%s: %w", file, err)
 	}
 	g.look(file) // it may have ended before the watch
 	return nil

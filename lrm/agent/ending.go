@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/ownfile"
 	"pveha/internal/process"
 )
 
@@ -33,6 +34,9 @@ const (
 	// appear. Proxmox VE 9.2 shows one at once. Older releases show none until qmeventd has
 	// started the program.
 	firstSign = 250 * time.Millisecond
+	// justNow is how long a wait that was given up is not begun again. One order looks at its
+	// guest several times.
+	justNow = 5 * time.Second
 	// systemdWait is the timeout for systemd.
 	systemdWait = 10 * time.Second
 )
@@ -41,6 +45,7 @@ const (
 type ending struct {
 	what    string // "" for nothing
 	working bool   // a process is known to work on it
+	files   string // if only files say so: their names and times
 }
 
 // settle waits until the clean-up or reboot of a guest is finished, but not too long, and
@@ -60,11 +65,47 @@ func (a *Agent) settle(sid ha.SID, first time.Duration) (runs bool, err error) {
 		case waited >= first:
 			return a.Running(sid) // a reboot may have ended between the two looks
 		}
+		if e.what != "" && a.wasGivenUp(sid, e) {
+			return false, nil
+		}
 		if waited >= workWait || waited >= flagWait && e.what != "" && !e.working {
 			a.log(ha.LevelWarning, sid, "service %s: %s has not ended for %v, not waiting any longer", sid, e.what, waited)
+			a.giveUp(sid, e)
 			return false, nil
 		}
 	}
+}
+
+// staleList returns the file that tells later workers which files of a guest are stale.
+func (a *Agent) staleList(sid ha.SID) string {
+	return filepath.Join(a.cfg.LockDir, sid.Type()+"-"+sid.Name()+".stale")
+}
+
+// giveUp records that the wait for an ending was in vain.
+func (a *Agent) giveUp(sid ha.SID, e ending) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if e.working {
+		a.givenUp[sid] = time.Now()
+	} else if a.cfg.LockDir != "" {
+		ownfile.Clear(a.staleList(sid))
+		_ = os.WriteFile(a.staleList(sid), []byte(e.files), 0o600) // without it the next worker waits again
+	}
+}
+
+// wasGivenUp reports whether the wait for an ending was in vain before: for the same files, or
+// just now for a process.
+func (a *Agent) wasGivenUp(sid ha.SID, e ending) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if e.working {
+		return time.Since(a.givenUp[sid]) < justNow
+	}
+	if a.cfg.LockDir == "" {
+		return false
+	}
+	stale, err := ownfile.Read(a.staleList(sid))
+	return err == nil && string(stale) == e.files
 }
 
 // ending looks for signs of a clean-up or reboot of a guest that does not run.
@@ -72,25 +113,21 @@ func (a *Agent) ending(sid ha.SID) (ending, error) {
 	if sid.Type() == "ct" {
 		return a.containerEnding(sid)
 	}
-	flag := ""
-	for ext, what := range map[string]string{"cleanup": "its clean-up", "reboot": "its reboot"} {
-		there, err := exists(a.cfg.Paths.vmFile(sid, ext))
-		if err != nil {
-			return ending{}, err
-		}
-		if there {
-			flag = what
-		}
-	}
 	cleaning, err := a.cfg.Paths.cleansUp(sid)
 	if err != nil || cleaning {
-		return ending{"its clean-up", true}, err
+		return ending{what: "its clean-up", working: true}, err
 	}
-	held, err := locked(filepath.Join(a.cfg.Paths.Lock, "qemu-server", "lock-"+sid.Name()+".conf"))
+	held, err := locked(a.cfg.Paths.configLock(sid))
 	if err != nil || held {
-		return ending{"a task that has its configuration locked", true}, err
+		return ending{what: "a task that has its configuration locked", working: true}, err
 	}
-	return ending{what: flag}, nil
+	// The flag for the clean-up is made when QEMU starts, also if that is only for a backup.
+	if pid, err := a.cfg.Paths.vmProcess(sid); err != nil || pid != 0 {
+		return ending{}, err
+	}
+	var e ending
+	err = errors.Join(e.add(a.cfg.Paths.vmFile(sid, "cleanup"), "its clean-up"), e.add(a.cfg.Paths.vmFile(sid, "reboot"), "its reboot"))
+	return e, err
 }
 
 // containerEnding is the same for a container. While it reboots, either its unit is busy or
@@ -104,26 +141,36 @@ func (a *Agent) containerEnding(sid ha.SID) (ending, error) {
 			a.log(ha.LevelWarning, sid, "is service %s just being restarted? %v", sid, err)
 		}
 		if busy {
-			return ending{"its systemd unit", true}, nil
+			return ending{what: "its systemd unit", working: true}, nil
 		}
 	}
-	held, err := locked(filepath.Join(a.cfg.Paths.Lock, "lxc", "pve-config-"+sid.Name()+".lock"))
+	held, err := locked(a.cfg.Paths.configLock(sid))
 	if err != nil || held {
-		return ending{"a task that has its configuration locked", true}, err
+		return ending{what: "a task that has its configuration locked", working: true}, err
 	}
-	there, err := exists(filepath.Join(a.cfg.Paths.Containers, sid.Name(), "reboot"))
-	if err != nil || !there {
-		return ending{}, err
-	}
-	return ending{what: "its reboot"}, nil
+	var e ending
+	err = e.add(filepath.Join(a.cfg.Paths.Containers, sid.Name(), "reboot"), "its reboot")
+	return e, err
 }
 
-func exists(name string) (bool, error) {
-	_, err := os.Stat(name)
+// add takes a file for a sign of what still happens, if it exists.
+func (e *ending) add(file, what string) error {
+	info, err := os.Stat(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return nil
 	}
-	return err == nil, err
+	if err == nil {
+		e.what, e.files = what, e.files+fmt.Sprintln(file, info.ModTime().UnixNano())
+	}
+	return err
+}
+
+// configLock returns the file that the API locks while it changes a guest.
+func (p Paths) configLock(sid ha.SID) string {
+	if sid.Type() == "ct" {
+		return filepath.Join(p.Lock, "lxc", "pve-config-"+sid.Name()+".lock")
+	}
+	return filepath.Join(p.Lock, "qemu-server", "lock-"+sid.Name()+".conf")
 }
 
 // cleansUp reports whether `qm cleanup` runs for a VM. It is a child of qmeventd,

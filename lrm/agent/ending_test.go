@@ -227,3 +227,57 @@ func TestLookWaitsForTheActionOfAnother(t *testing.T) {
 		require.FileExists(t, filepath.Join(m.agent.cfg.LockDir, "vm-100.action"))
 	})
 }
+
+// vzdump starts QEMU for the backup of a stopped VM, and that makes the flag for the clean-up
+// (QemuServer.pm, vm_start_nolock).
+func TestTheFlagOfAVMThatExistsIsNoSign(t *testing.T) {
+	m := resting(t)
+	m.process(t, 77, "S", "kvm", "-pidfile", "/var/run/qemu-server/100.pid")
+	put(t, "77\n", m.paths.Run, "qemu-server", "100.pid")
+	put(t, "1", m.paths.Run, "qemu-server", "100.cleanup")
+	e, err := m.agent.ending("vm:100")
+	require.NoError(t, err)
+	require.Empty(t, e)
+
+	require.NoError(t, os.RemoveAll(filepath.Join(m.paths.Proc, "77")))
+	e, err = m.agent.ending("vm:100")
+	require.NoError(t, err)
+	require.Equal(t, "its clean-up", e.what)
+}
+
+// A file stays if `qm cleanup` has died. Each try has a worker of its own.
+func TestAStaleFileIsWaitedForOnce(t *testing.T) {
+	for file, sid := range map[string]ha.SID{"run/qemu-server/100.cleanup": "vm:100", "run/qemu-server/100.reboot": "vm:100", "lxc/200/reboot": "ct:200"} {
+		synctest.Test(t, func(t *testing.T) {
+			m := resting(t)
+			m.agent.cfg.LockDir = t.TempDir()
+			waits := func() time.Duration {
+				began := time.Now()
+				_, err := New(m.agent.cfg).settle(sid, 0)
+				require.NoError(t, err)
+				return time.Since(began)
+			}
+			name := put(t, "", filepath.Dir(m.paths.Run), file)
+			require.Equal(t, flagWait, waits(), file)
+			require.Zero(t, waits(), file)
+			require.NoError(t, os.Chtimes(name, time.Now(), time.Now()))
+			require.Equal(t, flagWait, waits(), "%s of the next end", file)
+		})
+	}
+}
+
+// A start follows a look at the guest, and both wait for its end.
+func TestAnOrderWaitsOnceForAUnitThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := resting(t)
+		signs["the unit of a container that ends or starts"].begin(t, m)
+		for range 2 {
+			began := time.Now()
+			_, err := m.agent.Look("ct:200")
+			require.NoError(t, err)
+			require.EqualError(t, m.agent.Start("ct:200", true), "start ct:200: no program is set for actions")
+			require.Equal(t, workWait, time.Since(began))
+			time.Sleep(10 * time.Second)
+		}
+	})
+}

@@ -26,8 +26,16 @@ const (
 // errVanished means that a process was killed.
 var errVanished = errors.New("died")
 
-// forked is the action program as a process of the fork server. The first lines of
-// action/guest-action describe the protocol.
+// exitStatus is an exit code other than 0. It behaves like that of os/exec.
+type exitStatus int
+
+func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
+
+// ExitCode returns the code.
+func (e exitStatus) ExitCode() int { return int(e) }
+
+// forked is the action program as a process of the fork server. action/README.md describes
+// the protocol.
 type forked struct {
 	conn  *net.UnixConn
 	words *bufio.Reader // from the connection
@@ -133,7 +141,7 @@ func (f *forked) wait() error {
 	case err != nil:
 		return errVanished
 	case code != 0:
-		return fmt.Errorf("exit status %d", code) // as os/exec says it
+		return exitStatus(code)
 	}
 	return nil
 }

@@ -376,33 +376,6 @@ func TestActionOutlivesTheForkServer(t *testing.T) {
 	require.NoError(t, <-result)
 }
 
-func TestForkServerOfReplacedFilesEnds(t *testing.T) {
-	for name, file := range map[string]string{"a module": "PVE/API2/LXC.pm", "the program": "guest-action"} {
-		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
-			require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "perl"))))
-			text, err := os.ReadFile(filepath.Join("action", "guest-action"))
-			require.NoError(t, err)
-			put(t, string(text), dir, "guest-action")
-			t.Setenv("RECORD", filepath.Join(dir, "record"))
-
-			// What was written in the second of its start may be half of an update, and
-			// the kernel's seconds are a few milliseconds late.
-			next := time.Now().Truncate(time.Second).Add(1100 * time.Millisecond)
-			time.Sleep(time.Until(next))
-			s := serve(t, []string{"perl", "-I" + dir, filepath.Join(dir, "guest-action")})
-			require.Empty(t, s.ended)
-			file := filepath.Join(dir, file)
-			text, err = os.ReadFile(file)
-			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(file+".new", text, 0o600))
-			require.NoError(t, os.Rename(file+".new", file))
-			require.NoError(t, <-s.ended)
-			require.Empty(t, s.left(t))
-		})
-	}
-}
-
 func TestForkServerWithoutAllModulesDoesNotServe(t *testing.T) {
 	a := newAPI(t, executing, nil)
 	lib := t.TempDir()

@@ -24,8 +24,11 @@ const (
 	// lookAgain is the time between checks of the socket. Each makes the server fork a
 	// process.
 	lookAgain = 10 * time.Second
-	// tryAgain is the pause after a server has failed.
-	tryAgain = 10 * time.Minute
+	// maxPause is the longest pause after a server has failed. The first is lookAgain, as an
+	// upgrade of packages ends soon.
+	maxPause = 10 * time.Minute
+	// lastWait is how long the daemon waits at its own end for that of the server.
+	lastWait = 5 * time.Second
 	// maxComplaint is how much of the standard error of a failed server is logged, in
 	// bytes.
 	maxComplaint = 1024
@@ -45,14 +48,18 @@ type ForkServerConfig struct {
 
 // ForkServer starts a copy of the action program, which loads the API once and then forks a
 // process for each action. To load the API costs several times as much as an action. The
-// copy ends by itself after ten minutes without an action, and does not need this process.
+// copy ends by itself after ten minutes without an action, and starts its own successor when
+// modules have changed.
 type ForkServer struct {
 	cfg      ForkServerConfig
 	patience time.Duration // timeout for a server that may still load the API
+	lastWait time.Duration
 
 	mu      sync.Mutex
-	notTill time.Time // do not check or start the server before
-	busy    bool      // a server of ours runs, or another is being checked
+	notTill time.Time     // do not check or start the server before
+	busy    bool          // a server of ours runs, or another is being checked
+	pause   time.Duration // after the last failure; 0 if there was none
+	closed  bool
 }
 
 // NewForkServer returns a fork server that is not started.
@@ -63,7 +70,7 @@ func NewForkServer(cfg ForkServerConfig) *ForkServer {
 	if cfg.Log == nil {
 		cfg.Log = func(ha.Entry) {}
 	}
-	return &ForkServer{cfg: cfg, patience: loading}
+	return &ForkServer{cfg: cfg, patience: loading, lastWait: lastWait}
 }
 
 // Announce starts a server if none listens, as an action on a guest is about to begin. The
@@ -73,7 +80,7 @@ func (s *ForkServer) Announce() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.cfg.Now()
-	if s.busy || now.Before(s.notTill) {
+	if s.busy || s.closed || now.Before(s.notTill) {
 		return
 	}
 	s.busy, s.notTill = true, now.Add(lookAgain)
@@ -84,12 +91,53 @@ func (s *ForkServer) Announce() {
 	s.start()
 }
 
-// inspect checks the server of an earlier daemon, and replaces it if it does not work.
+// Retire ends the server, whoever has started it, so that the next action loads the API anew.
+// What the server has forked goes on. Retire does not block.
+func (s *ForkServer) Retire() {
+	if conn := s.retire(); conn != nil {
+		_ = conn.Close() // nothing was written to it
+	}
+}
+
+// Close retires the server for good, and waits a few seconds at most for its end.
+func (s *ForkServer) Close() {
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
+	if conn := s.retire(); conn != nil {
+		defer conn.Close()
+		if conn.SetDeadline(time.Now().Add(s.lastWait)) == nil {
+			_, _ = conn.Read(make([]byte, 1)) // it fails when the server has ended
+		}
+	}
+}
+
+// retire takes the socket from the server, and returns a connection to it, if any. A server of
+// any release ends when it finds its socket gone, and it looks for that when somebody calls.
+// Callers that still wait execute the program.
+func (s *ForkServer) retire() net.Conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.notTill, s.pause = time.Time{}, 0
+	taken := s.cfg.Socket + ".old"
+	if os.Rename(s.cfg.Socket, taken) != nil {
+		return nil // there is no server
+	}
+	defer func() { _ = os.Remove(taken) }() // the next one replaces it otherwise
+	conn, err := net.DialTimeout("unix", taken, s.patience)
+	if err != nil {
+		return nil // it has ended, or does so at its next look
+	}
+	return conn
+}
+
+// inspect checks a server that this process has not started, and replaces it if it does not
+// work.
 func (s *ForkServer) inspect(conn net.Conn) {
 	works := s.answers(conn)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if works {
+	if works || s.closed {
 		s.busy = false
 	} else {
 		s.start()
@@ -115,9 +163,11 @@ func (s *ForkServer) start() {
 func (s *ForkServer) ended(err error) {
 	s.busy = false
 	if err == nil {
+		s.pause = 0
 		return
 	}
-	s.notTill = s.cfg.Now().Add(tryAgain)
+	s.pause = min(max(2*s.pause, lookAgain), maxPause)
+	s.notTill = s.cfg.Now().Add(s.pause)
 	s.cfg.Log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("actions take longer, %v", err)})
 }
 

@@ -85,12 +85,14 @@ func TestForkServerThatRunsIsNotStartedAgain(t *testing.T) {
 
 func TestForkServerThatFailsIsLeftAlone(t *testing.T) {
 	b := newBursts(t, "echo 'no modules here' >&2; exit 3")
-	for range 12 {
-		require.Equal(t, 1, b.announce(t, 50*time.Second))
-	}
+	require.Equal(t, 1, b.announce(t, 0))
 	require.Equal(t, []string{"info actions take longer, sh serve: no modules here (exit status 3)"}, b.log.text())
-	require.Equal(t, 2, b.announce(t, time.Minute))
-	require.Len(t, b.log.text(), 2)
+	for i, pause := range []time.Duration{10, 20, 40, 80, 160, 320, 600, 600} {
+		require.Equal(t, i+1, b.announce(t, (pause-1)*time.Second))
+		require.Equal(t, i+2, b.announce(t, time.Second))
+	}
+	b.Retire()
+	require.Equal(t, 10, b.announce(t, 0), "a reload ends the pause")
 
 	b = newBursts(t, "")
 	b.cfg.Action = []string{"/no/program"}
@@ -141,7 +143,7 @@ func TestForkServerWithALotToSay(t *testing.T) {
 	require.Equal(t, []string{"info actions take longer, sh serve: " + strings.Repeat("x", maxComplaint) + " (exit status 3)"}, b.log.text())
 }
 
-// A new daemon uses the server of the one before.
+// The successor of a server is no child of the daemon.
 func TestForkServerOfAnotherIsUsed(t *testing.T) {
 	a := newAPI(t, executing, nil)
 	b := newBursts(t, "exit 9")
@@ -159,7 +161,7 @@ func TestForkServerOfTheDaemonServes(t *testing.T) {
 	b.Announce()
 	a.agent.cfg.Action, a.agent.cfg.ForkServer = []string{"false"}, b.cfg.Socket
 	require.NoError(t, a.agent.Start("vm:100", false))
-	require.NoError(t, os.Remove(b.cfg.Socket))
+	b.Retire()
 	b.settle(t)
 	require.Empty(t, b.log.text())
 }

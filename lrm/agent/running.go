@@ -119,27 +119,40 @@ func (p Paths) containerRuns(sid ha.SID) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("is %s running? %w", sid, err)
 	}
-	return running[sid.Name()], nil
+	return running[sid.Name()] != "", nil
 }
 
-// containers returns the IDs of all containers that have a monitor. It finds them by the
-// command sockets of the monitors.
-func (p Paths) containers() (map[string]bool, error) {
+// containers returns all containers that have a monitor, by ID. It finds them by the command
+// sockets of the monitors, and gives the inode of the one that listens.
+func (p Paths) containers() (map[string]string, error) {
 	data, err := os.ReadFile(filepath.Join(p.Proc, "net", "unix"))
 	if err != nil {
 		return nil, err
 	}
-	const fieldsWithPath, path = 8, 7
-	running := map[string]bool{}
+	const fieldsWithPath, flags, inode, path, listens = 8, 3, 6, 7, "00010000"
+	running := map[string]string{}
 	for line := range strings.Lines(string(data)) {
 		f := strings.Fields(line)
 		if len(f) != fieldsWithPath {
 			continue
 		}
 		id, isCommand := strings.CutSuffix(f[path], "/command")
-		if id, isLXC := strings.CutPrefix(id, "@/var/lib/lxc/"); isCommand && isLXC {
-			running[id] = true
+		if id, isLXC := strings.CutPrefix(id, "@/var/lib/lxc/"); isCommand && isLXC && (running[id] == "" || f[flags] == listens) {
+			running[id] = f[inode]
 		}
 	}
 	return running, nil
+}
+
+// life names the time from the start of a guest to its end: each start gives another name. It
+// is "" if the guest does not run, or if that cannot be told.
+func (p Paths) life(sid ha.SID) string {
+	if sid.Type() == "ct" {
+		running, _ := p.containers()
+		return running[sid.Name()]
+	}
+	if pid, _ := p.vmProcess(sid); pid != 0 {
+		return strconv.Itoa(pid)
+	}
+	return ""
 }

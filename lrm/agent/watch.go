@@ -18,6 +18,9 @@ const (
 	// socketsFresh is how long the list of running containers is valid, so that a round
 	// reads it once for all containers.
 	socketsFresh = 20 * time.Millisecond
+	// groupWait is how long a container may run without a control group before that is
+	// logged. LXC makes it about two seconds after the command socket.
+	groupWait = 30 * time.Second
 )
 
 // Watcher reports which guests run, and notices at once when one ends: a VM by its process,
@@ -39,8 +42,8 @@ type Watcher struct {
 	pass    chan struct{}   // closed when all of pending have been checked
 	slow    bool            // a check takes longer than lookWait
 
-	containers   map[string]bool // running ones
-	containersAt time.Time       // when the list was read
+	containers   map[string]string // running ones
+	containersAt time.Time         // when the list was read
 }
 
 // watched is the state of a guest.
@@ -50,6 +53,7 @@ type watched struct {
 	absent  bool            // it did not run at the last check
 	vm      *process.Handle // of an armed VM
 	trouble string          // the last logged reason why it cannot be watched
+	noGroup time.Time       // since when a container runs without a control group
 }
 
 // alive reports whether the guest runs and its end will be noticed.
@@ -230,7 +234,12 @@ func (w *Watcher) report(sid ha.SID, absent bool, err error) {
 	}
 	g.absent = absent && !g.armed
 	trouble := ""
-	if err != nil {
+	if !errors.Is(err, errNoGroup) {
+		g.noGroup = time.Time{}
+	} else if g.noGroup.IsZero() {
+		g.noGroup = time.Now()
+	}
+	if err != nil && time.Since(g.noGroup) >= groupWait {
 		trouble = err.Error()
 	}
 	if trouble != "" && trouble != g.trouble {
@@ -353,7 +362,7 @@ func (w *Watcher) containerRuns(sid ha.SID) (bool, error) {
 		}
 		w.containers, w.containersAt = running, time.Now()
 	}
-	return w.containers[sid.Name()], nil
+	return w.containers[sid.Name()] != "", nil
 }
 
 // controlGroups returns the watcher of control groups, and makes it at the first call.

@@ -254,6 +254,18 @@ func TestContainerThatReboots(t *testing.T) {
 func TestContainerWithoutControlGroupIsReportedOnce(t *testing.T) {
 	m, w := emulated(t)
 	require.NoError(t, os.RemoveAll(filepath.Join(m.paths.Cgroup, "lxc")))
+	w.Watch([]ha.SID{"ct:200"})
+	await.True(t, "missed", func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		g := w.guests["ct:200"]
+		missed := !g.noGroup.IsZero()
+		if missed {
+			g.noGroup = g.noGroup.Add(-groupWait)
+		}
+		return missed
+	})
+	require.Empty(t, m.log.text(), "LXC makes it after the command socket")
 	for range 3 {
 		w.Watch([]ha.SID{"ct:200"})
 		await.True(t, "reported", func() bool { return len(m.log.text()) > 0 })
@@ -261,7 +273,7 @@ func TestContainerWithoutControlGroupIsReportedOnce(t *testing.T) {
 	_, known := w.Alive("ct:200")
 	require.False(t, known)
 	require.Len(t, m.log.text(), 1)
-	require.Contains(t, m.log.text()[0], "warning end of 'ct:200' will not be noticed at once: ")
+	require.Contains(t, m.log.text()[0], "warning end of 'ct:200' will not be noticed at once: "+filepath.Join(m.paths.Cgroup, "lxc", "200"))
 }
 
 // cgroup2 returns a new control group for the test.

@@ -61,9 +61,12 @@ func open(cfg node.Config) (launch.Parts, error) {
 	return launch.Parts{
 		Environment: env,
 		Start: func() launch.Rounds {
+			forks.Retire() // that of an LRM that has died, or of an earlier release
 			return lrm.New(env, agent.New(agents), lrm.Config{Adopted: pool.Adopted()})
 		},
+		Reload: forks.Retire,
 		Close: func() { // workers go on
+			forks.Close()
 			_ = guests.Close()
 			_ = pool.Close()
 		},

@@ -16,6 +16,9 @@ package PVE::Recorder;
 #                   else writes it meanwhile has the API die (PVE/RESTEnvironment.pm)
 #     SOCKETS       /proc/net/unix: the containers in it run, and those that are
 #                   started and stopped come and go
+#     REBOOTS       a file with a line for each of the next stops of a container that
+#                   meets a reboot from inside
+#     CONTAINERS    /var/lib/lxc, for that
 
 use strict;
 use warnings;
@@ -26,7 +29,7 @@ sub task_ended { $list_written++ }
 
 sub line {
     my ($text) = @_;
-    open(my $fh, '>>', $ENV{RECORD}) or die "$ENV{RECORD}: $!\n";
+    open(my $fh, '>>:utf8', $ENV{RECORD}) or die "$ENV{RECORD}: $!\n";
     print {$fh} "$text\n";
     close($fh);
 }
@@ -62,11 +65,52 @@ sub set_container {
     my ($id, $runs) = @_;
     open(my $fh, '<', $ENV{SOCKETS}) or die "$ENV{SOCKETS}: $!\n";
     my @lines = grep { !m!\@/var/lib/lxc/$id/command$! } <$fh>;
-    push @lines, "0: 00000002 00000000 00010000 0001 01 1 \@/var/lib/lxc/$id/command\n" if $runs;
+    push @lines, "0: 00000002 00000000 00010000 0001 01 $$ \@/var/lib/lxc/$id/command\n" if $runs;
     open($fh, '>', "$ENV{SOCKETS}.new") or die;
     print {$fh} @lines;
     close($fh);
     rename("$ENV{SOCKETS}.new", $ENV{SOCKETS}) or die;
+}
+
+# Stops a container. If it is going down for a reboot, the task ends well all the same,
+# and the container then comes back with a new monitor; seen with pve-container 6.1.10.
+sub stop_container {
+    my ($id) = @_;
+    my $reboots = -s ($ENV{REBOOTS} // '');
+    return set_container($id, 0) if !$reboots;
+    truncate($ENV{REBOOTS}, $reboots - 1) or die;
+    open(my $flag, '>', "$ENV{CONTAINERS}/$id/reboot") or die;
+    set_container($id, 0);
+    return if fork();
+    POSIX::close($_) for 3 .. 63; # systemd starts it, not the task
+    select(undef, undef, undef, 0.2);
+    set_container($id, 1);
+    unlink("$ENV{CONTAINERS}/$id/reboot");
+    POSIX::_exit(0);
+}
+
+# The options of a migration that the API takes: ha_migrate_json_properties in
+# PVE/API2/Qemu.pm and LXC.pm of Proxmox VE 9.3.
+sub migrate_options {
+    my ($type) = @_;
+    return if $ENV{OLD_PLUGINS};
+    utf8::decode(my $more = $ENV{MORE_OPTIONS} // '');
+    return (map { $_ => { type => 'boolean' } } 'skip-config-check', $type eq 'vm' ? 'with-conntrack-state' : ()),
+        map { $_ => { type => 'string' } } split(/,/, $more);
+}
+
+# A method of the API that moves a guest. It refuses parameters that are not in its
+# schema, and truth values other than 0 and 1 (PVE/JSONSchema.pm).
+sub migrate_method {
+    my ($what, $param, $type) = @_;
+    my %schema = migrate_options($type);
+    $schema{$_} = { type => 'string' } for qw(node vmid target online), $type eq 'vm' ? qw(force with-local-disks) : ();
+    for my $name (sort keys %$param) {
+        die "Parameter verification failed.\n$name: property is not defined in schema\n" if !$schema{$name};
+        die "Parameter verification failed.\n$name: type check ('boolean') failed\n"
+            if $schema{$name}->{type} eq 'boolean' && $param->{$name} !~ m/\A[01]\z/;
+    }
+    return api_method($what, $param);
 }
 
 # A method of the API that starts or stops a container. It refuses in the call
@@ -80,7 +124,7 @@ sub container_method {
         call($what, $param);
         die $runs ? "CT $id already running\n" : "CT $id not running\n";
     }
-    return api_method($what, $param, sub { set_container($id, $runs) });
+    return api_method($what, $param, sub { $runs ? set_container($id, 1) : stop_container($id) });
 }
 
 # A method of the API that starts a task.

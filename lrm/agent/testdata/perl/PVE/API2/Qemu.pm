@@ -1,7 +1,9 @@
 package PVE::API2::Qemu;
+use PVE::HA::Env::PVE2;
 use PVE::Recorder;
-sub vm_start { PVE::Recorder::api_method('Qemu vm_start', $_[1]) }
+use PVE::Storage;
+sub vm_start { PVE::Storage::activate(); PVE::Recorder::api_method('Qemu vm_start', $_[1]) }
 sub vm_shutdown { PVE::Recorder::api_method('Qemu vm_shutdown', $_[1]) }
 sub vm_stop { PVE::Recorder::api_method('Qemu vm_stop', $_[1]) }
-sub migrate_vm { PVE::Recorder::api_method('Qemu migrate_vm', $_[1]) }
+sub migrate_vm { PVE::Recorder::migrate_method('Qemu migrate_vm', $_[1], 'vm') }
 1;

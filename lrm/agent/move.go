@@ -1,0 +1,75 @@
+package agent
+
+import (
+	"errors"
+	"net/url"
+	"strings"
+
+	"pveha/internal/ha"
+)
+
+// maxOptions is the most that the encoded options of a migration may take, in bytes. Linux
+// allows twice as much for one argument of a program.
+const maxOptions = 64 << 10
+
+// CheckTarget returns the reason if the resource plugin of Proxmox VE refuses target for a
+// guest. The error is [ha.ErrNoResult] if the plugin could not be asked.
+func (a *Agent) CheckTarget(sid ha.SID, target string, online bool) error {
+	err := a.act(sid, "check-target", "target="+target, onlineParam(online))
+	if errors.As(err, &tooOld{}) { // the API still refuses the node, after the shutdown
+		a.log(ha.LevelWarning, sid, "service %s: node '%s' is not checked before the move - %v", sid, target, err)
+		return nil
+	}
+	return err
+}
+
+// Migrate moves a guest to another node. A VM is moved live if online is set. Otherwise it
+// is shut down first, as every container is. It returns false if the guest is still here.
+// Options that this node does not know are logged and left out.
+func (a *Agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
+	if online = online && sid.Type() == "vm"; !online {
+		if err := a.shutDownToMove(sid); err != nil {
+			return false, err
+		}
+	}
+	if err := a.migrate(sid, a.encode(sid, options), "target="+target, onlineParam(online)); err != nil {
+		return false, err
+	}
+	here, err := a.Here(sid)
+	return !here && err == nil, err
+}
+
+// migrate calls the action program, with the encoded options if it takes them.
+func (a *Agent) migrate(sid ha.SID, options string, params ...string) error {
+	if options != "" {
+		err := a.act(sid, "migrate", append(params, "options="+options)...)
+		if !errors.As(err, &tooOld{}) {
+			return err
+		}
+		a.log(ha.LevelWarning, sid, "migration options '%s' are left out - the program for actions is too old", options)
+	}
+	return a.act(sid, "migrate", params...)
+}
+
+// encode returns options like the query of a URL, so that no name or value can mean anything
+// to a command line, the fork server or a log.
+func (a *Agent) encode(sid ha.SID, options ha.MigrateOptions) string {
+	var encoded []string
+	size := 0
+	for name, value := range options.All() {
+		option := url.QueryEscape(name) + "=" + url.QueryEscape(value)
+		if size+len(option) >= maxOptions {
+			a.log(ha.LevelWarning, sid, "migration option '%.80s' is left out - it is too long", url.QueryEscape(name))
+			continue
+		}
+		encoded, size = append(encoded, option), size+len(option)+1
+	}
+	return strings.Join(encoded, "&")
+}
+
+func onlineParam(online bool) string {
+	if online {
+		return "online=1"
+	}
+	return "online=0"
+}

@@ -1,0 +1,4 @@
+package PVE::HA::Resources::PVECT;
+use base qw(PVE::HA::Resources);
+sub type { 'ct' }
+1;

@@ -1,0 +1,2 @@
+package PVE::Storage::Plugin;
+1;
