@@ -20,6 +20,8 @@ func TestExecute(t *testing.T) {
 	locked := func(a *agent) { a.locks[sid] = "backup" }
 	fails := func(a *agent) { a.startErr, a.shutdownErr, a.migrateErr = errBroken, errBroken, errBroken }
 	late := func(a *agent) { a.lateErr = errors.New("rename of the task list failed") }
+	refuses := func(a *agent) { a.checkErr = errors.New("too old") }
+	notMoved := []string{"err: service vm:100 not moved - too old"}
 	with := func(o lrm.Order, change func(*lrm.Order)) lrm.Order { change(&o); return o }
 	failed := lrm.Outcome{Code: ha.ExitError}
 	byLock := lrm.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
@@ -110,6 +112,21 @@ func TestExecute(t *testing.T) {
 			want: []string{
 				"agent migrate vm:100 node2", "err: cfs connection refused", "err: service vm:100 not moved (migration error)",
 			},
+		},
+		"migrate with options": {
+			order: with(move(ha.Migrate), func(o *lrm.Order) { o.Options = `{"a":1}` }), want: []string{`agent migrate vm:100 node2{"a":1}`},
+		},
+		"migrate, target refused":  {order: move(ha.Migrate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
+		"relocate, target refused": {order: move(ha.Relocate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
+		"balance, target refused":  {order: move(ha.RequestStartBalance), guest: []func(*agent){refuses}, out: failed, want: notMoved},
+		"migrate, target not checked": {
+			order: move(ha.Migrate), guest: []func(*agent){running, func(a *agent) { a.checkErr = ha.ErrNoAPI }},
+			out: lrm.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
+		},
+		"start without the API": {
+			order: start, guest: []func(*agent){func(a *agent) { a.startErr = ha.ErrNoAPI }},
+			out:  lrm.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
+			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"migrate to nowhere": {
 			order: lrm.Order{State: ha.Migrate}, out: failed,

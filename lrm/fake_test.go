@@ -346,6 +346,7 @@ type agent struct {
 	startTime int64 // of an action, in seconds
 
 	runningErr, startErr, shutdownErr, migrateErr error
+	checkErr                                      error // of the check of a target
 	laterErr                                      error // of the check after an action
 	lateErr                                       error // of an action that still has its effect
 }
@@ -382,12 +383,12 @@ func (a *agent) Look(sid ha.SID) (ha.Guest, error) {
 	return ha.Guest{Runs: a.running[sid], Here: a.w.services[sid].Node == here, Lock: a.locks[sid]}, a.runningErr
 }
 
-func (a *agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
+func (a *agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
 	how := "relocate"
 	if online {
 		how = "migrate"
 	}
-	err = a.act(how+" "+string(sid)+" "+target, a.migrateErr, func() {
+	err = a.act(how+" "+string(sid)+" "+target+string(options), a.migrateErr, func() {
 		delete(a.running, sid)
 		a.w.services[sid] = ha.ServiceConfig{Node: target}
 		moved = true
@@ -397,5 +398,4 @@ func (a *agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOpti
 
 func (watchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
 
-// CheckTarget accepts every node.
-func (a *agent) CheckTarget(ha.SID, string, bool) error { return nil }
+func (a *agent) CheckTarget(ha.SID, string, bool) error { return a.checkErr }

@@ -1,6 +1,7 @@
 package lrm
 
 import (
+	"errors"
 	"maps"
 	"strings"
 	"time"
@@ -21,6 +22,10 @@ const (
 	// maxLockPause.
 	lockPause    = 5
 	maxLockPause = 60
+	// apiLimit is how long an order waits for an API that cannot be loaded, in seconds, as
+	// happens while its packages are upgraded. apiPause is the time between the tries.
+	apiLimit = 300
+	apiPause = activeRoundTime
 )
 
 // lockLimit returns how long an order waits for a locked guest, in seconds. A stop may wait
@@ -48,6 +53,8 @@ type unfinishedOrder struct {
 	since       ha.Epoch // when this lock was first seen
 	pause       ha.Epoch // before the next try
 	loggedAt    ha.Epoch // when the lock was last logged
+	noAPI       bool     // the last try could not load the API
+	noAPISince  ha.Epoch // the first such try in a row
 }
 
 // delayedResult is a result that is reported to the master later.
@@ -66,7 +73,7 @@ func (l *LRM) orderOf(sid ha.SID, s *ha.ServiceStatus) Order {
 	o.Ended = s.State == ha.Started && s.Running
 	if w := l.retries.unfinished[attempt{sid, s.State}]; w != nil {
 		if alive, known := l.env.GuestAlive(sid); alive && known && s.State == ha.Started {
-			w.lostWorkers = 0 // whatever became of its worker
+			w.lostWorkers, w.noAPI = 0, false // whatever became of its worker
 		}
 		o.Lost, o.Lock = w.lostWorkers > 0, w.lock
 	}
@@ -83,7 +90,11 @@ func (l *LRM) recordOutcome(o Order, out Outcome, maxRestart int) {
 		l.retries.unfinished[key] = w
 	}
 	now := l.env.Monotonic()
-	if out.Unknown() && w.lostWorkers < lostWorkerTries {
+	if l.awaitAPI(o, w, out) {
+		l.retries.notBefore[key] = now + apiPause
+		return
+	}
+	if out.Unknown() && !w.noAPI && w.lostWorkers < lostWorkerTries {
 		w.lostWorkers++
 		l.retries.notBefore[key] = now + lostWorkerPause
 		return
@@ -102,7 +113,11 @@ func (l *LRM) recordOutcome(o Order, out Outcome, maxRestart int) {
 		l.retries.notBefore[key] = now + lostWorkerPause
 		return
 	}
-	delete(l.retries.unfinished, key)
+	if w.noAPI && o.State == ha.Started {
+		*w = unfinishedOrder{noAPI: true, noAPISince: w.noAPISince} // a restart does not wait again
+	} else {
+		delete(l.retries.unfinished, key)
+	}
 	l.backOff(o, out.Code)
 	result := ha.Result{SID: o.SID, State: o.State, ExitCode: out.Code}
 	if o.State == ha.Started && out.Code != ha.ExitWrongNode {
@@ -116,6 +131,24 @@ func (l *LRM) recordOutcome(o Order, out Outcome, maxRestart int) {
 	if result.ExitCode != ha.ExitTryAgain {
 		l.orders.delayed[o.UID] = delayedResult{result, now + startPause}
 	}
+}
+
+// awaitAPI reports whether to try again because the API could not be loaded. Nothing was done
+// to the guest, so such a try counts for nothing.
+func (l *LRM) awaitAPI(o Order, w *unfinishedOrder, out Outcome) bool {
+	now, first := l.env.Monotonic(), !w.noAPI
+	if w.noAPI = errors.Is(out.Err, ha.ErrNoAPI); !w.noAPI {
+		return false
+	}
+	if first {
+		w.noAPISince = now
+		l.log(ha.LevelWarning, o.SID, "service '%s' waits for the API of Proxmox VE to load, trying again for up to %s (%s)", o.SID, formatSeconds(apiLimit), o.State)
+	}
+	if waited := now - w.noAPISince; waited >= apiLimit {
+		l.log(ha.LevelErr, o.SID, "service '%s' has waited %s for the API of Proxmox VE to load, giving up (%s)", o.SID, formatSeconds(waited), o.State)
+		return false
+	}
+	return true
 }
 
 // awaitLock reports whether to try again with a locked guest. It logs the lock at once, and

@@ -183,3 +183,35 @@ func TestAGuestThatEndedIsStartedAtOnce(t *testing.T) {
 	})
 	require.Equal(t, []ha.Epoch{0}, w.tries(l, 30))
 }
+
+// While packages are upgraded, the API may not load. Nothing is tried with the guest then.
+func TestAnOrderWaitsForTheAPI(t *testing.T) {
+	noAPI := func(lrm.Order) lrm.Outcome { return lrm.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI} }
+	for _, state := range []ha.ServiceState{ha.Started, ha.RequestStop, ha.Migrate, ha.Relocate, ha.RequestStartBalance} {
+		t.Run(string(state)+", and it comes", func(t *testing.T) {
+			w, l := heeding(t, state)
+			w.services["vm:101"] = ha.ServiceConfig{Node: here} // without a restart
+			w.wake = 1
+			w.worked(noAPI)
+			require.Equal(t, slices.Repeat([]ha.Epoch{10}, 20), pauses(w.tries(l, 225)))
+			require.NotContains(t, w.written.Results, "b")
+			require.Len(t, w.only("warning"), 1)
+			w.worked(func(o lrm.Order) lrm.Outcome {
+				require.False(t, o.Lost, "or a start would not be tried")
+				return lrm.Outcome{}
+			})
+			w.tries(l, 20)
+			require.Equal(t, ha.Result{SID: "vm:101", State: state}, w.written.Results["b"])
+		})
+		t.Run(string(state)+", in vain", func(t *testing.T) {
+			w, l := heeding(t, state)
+			w.worked(noAPI)
+			begin := w.now
+			for w.written.Results["b"].ExitCode != ha.ExitError {
+				require.Less(t, w.now, begin+400, "a restart does not wait again")
+				w.round(l)
+			}
+			require.GreaterOrEqual(t, w.now, begin+300)
+		})
+	}
+}

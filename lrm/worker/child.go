@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -40,7 +41,7 @@ func Child(recordFile string, run func(Job) lrm.Outcome, log func(ha.Entry)) int
 	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock}
 	if outcome.Err != nil {
 		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: outcome.Err.Error()})
-		r.Result.Error = outcome.Err.Error()
+		r.Result.Error, r.Result.NoAPI = outcome.Err.Error(), errors.Is(outcome.Err, ha.ErrNoAPI)
 	}
 	if err := r.write(recordFile); err != nil {
 		fmt.Fprintf(os.Stderr, "result %d of '%s' is lost: %v\n", outcome.Code, r.Order.SID, err)

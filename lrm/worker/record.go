@@ -29,7 +29,14 @@ type result struct {
 	Code  ha.ExitCode
 	Lock  string `json:",omitempty"` // see lrm.Outcome
 	Error string `json:",omitempty"` // why the result is unknown; Code is then invalid
+	NoAPI bool   `json:",omitempty"` // that error is ha.ErrNoAPI
 }
+
+// noAPI is the text of an error that was [ha.ErrNoAPI].
+type noAPI string
+
+func (e noAPI) Error() string { return string(e) }
+func (e noAPI) Unwrap() error { return ha.ErrNoAPI }
 
 // diedLong is the code with which children of an earlier version reported an error.
 const diedLong ha.ExitCode = 255
@@ -37,6 +44,8 @@ const diedLong ha.ExitCode = 255
 // outcome returns the result for the LRM.
 func (r result) outcome() lrm.Outcome {
 	switch {
+	case r.NoAPI:
+		return lrm.Outcome{Code: ha.ExitNotRun, Err: noAPI(r.Error)}
 	case r.Error != "":
 		return lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New(r.Error)}
 	case r.Code == diedLong:

@@ -60,6 +60,8 @@ func play(j Job) lrm.Outcome {
 		return lrm.Outcome{Code: ha.ExitError}
 	case "fail":
 		return lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}
+	case "upgrade": // and names the options
+		return lrm.Outcome{Code: ha.ExitNotRun, Err: fmt.Errorf("%s: %w", j.Order.Options, ha.ErrNoAPI)}
 	case "wait": // for data in the pipe
 		file, err := os.Open(place)
 		if err == nil {
@@ -338,4 +340,18 @@ func TestCommandThatCannotBeStarted(t *testing.T) {
 	finished(t, p)
 	_, err := Open(Config{Dir: dir})
 	require.EqualError(t, err, "no command for workers")
+}
+
+func TestOptionsAndAMissingAPIGoThroughTheRecord(t *testing.T) {
+	p, _ := open(t, t.TempDir())
+	j := job("vm:100", "u1", "upgrade")
+	plain, err := json.Marshal(record{Job: j, Result: &result{}})
+	require.NoError(t, err)
+	require.NotRegexp(t, "Options|NoAPI", string(plain), "as earlier releases write it")
+
+	j.Order.Options = `{"a":"<é\n\"\u0000>"}`
+	require.NoError(t, p.Start(j))
+	err = finished(t, p)[0].Result.Err
+	require.ErrorIs(t, err, ha.ErrNoAPI)
+	require.EqualError(t, err, string(j.Order.Options)+": "+ha.ErrNoAPI.Error())
 }
