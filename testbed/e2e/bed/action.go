@@ -16,7 +16,7 @@ import (
 )
 
 // The guest-action program of a node. It prints the same lines as the real one (see
-// lrm/agent/action/guest-action), and includes the API of Proxmox VE. If the API
+// lrm/agent/action/README.md), and includes the API of Proxmox VE. If the API
 // refuses a call, it returns an error without a task. Everything else happens in a
 // task, which is a process that continues whatever happens to the caller.
 
@@ -51,7 +51,10 @@ func runActionProgram(args []string) int {
 		return runServed(args)
 	default:
 		go endWithCaller(unix.Stdin)
-		loadPerl()
+		if err := loadAPI(); err != nil {
+			fmt.Println("error " + err.Error())
+			return noAPI
+		}
 		return runAction(args)
 	}
 }
@@ -71,6 +74,14 @@ func runAction(args []string) int {
 	o, err := parseOrder(args)
 	if err != nil {
 		return complain("%v", err)
+	}
+	if o.action == checkVerb {
+		if err := o.checkTarget(); err != nil {
+			fmt.Println("error " + err.Error())
+			return 1
+		}
+		fmt.Println("done OK")
+		return 0
 	}
 	lock, err := o.lock()
 	if err == nil {
@@ -135,7 +146,7 @@ func (o order) call() error {
 		}
 	}
 	if o.action == "migrate" {
-		return o.guest.checkLock() // API2/Qemu.pm
+		return errors.Join(o.callMigrate(), o.guest.checkLock()) // API2/Qemu.pm
 	}
 	return nil
 }

@@ -110,6 +110,10 @@ func runCT(args []string) int {
 		return complain("%s: %v", g, err)
 	}
 	reboots := <-signals == unix.SIGINT // as init interprets it
+	if reboots && (order{guest: g}).told() == "linger" {
+		// A stop that comes while it goes down does not undo the reboot; seen with LXC 5.0.2.
+		<-signals
+	}
 	if code := p.end(""); code != 0 || !reboots {
 		return code
 	}
@@ -162,12 +166,18 @@ func stopCT(g guestName) error {
 	if err := g.hook(hookPreStop); err != nil {
 		return err
 	}
+	// The original waits on a connection to the monitor, so not for that of a next life.
 	monitor := func() int { return processOf("/usr/bin/lxc-start", "-F", "-n", g.id) }
+	first := monitor()
 	stopped := awaitEnd(30*time.Second, func() bool {
-		if pid := processOf("/usr/bin/"+standInCT, "-id", g.id); pid != 0 {
+		pid := processOf("/usr/bin/"+standInCT, "-id", g.id)
+		if first == 0 || monitor() != first {
+			return false
+		}
+		if pid != 0 {
 			_ = unix.Kill(pid, unix.SIGTERM) // it may have just ended
 		}
-		return monitor() != 0
+		return true
 	})
 	if !stopped {
 		return errors.New("container did not stop")

@@ -39,12 +39,14 @@ const (
 
 	// NoteAborted is recorded when a clean-up finds the guest running again.
 	NoteAborted = "ABORTED"
+	// NoteOption and NAME=VALUE is recorded when the API takes an option of a migration.
+	NoteOption = "option:"
 )
 
 // Note is a line of the ledger.
 type Note struct {
 	At    time.Time
-	What  string // started, stopped, resumed, TWICE, ABORTED, or a phase of the hook script
+	What  string // started, stopped, resumed, TWICE, ABORTED, an option, or a phase of the hook script
 	Guest string
 	Node  string
 	PID   int
@@ -179,15 +181,20 @@ func (l *Ledger) Beats(guest string) (count int, longest time.Duration, err erro
 
 // Order sets the behaviour of the next actions on a guest. "fail" and "hang" affect the
 // API call, and "late" makes it fail when the task is already running. "slow SECONDS"
-// makes an action take longer, "tail SECONDS" the end of a live migration. An empty
-// order restores the normal behaviour.
+// makes an action take longer, "tail SECONDS" the end of a live migration. With "linger"
+// a container that reboots goes down only when a stop comes. With "storage NAME" a VM needs that
+// storage plugin. An empty order restores the normal behaviour.
 func (l *Ledger) Order(guest, order string) error { return put(l.orderFile(guest), order) }
 
 // Settings that apply to all nodes.
 const (
 	SettingLoad    = "load"    // milliseconds to load the modules of Proxmox VE; "": 1000
-	SettingVersion = "version" // of Proxmox VE: "8", or "" for 9.2
+	SettingVersion = "version" // of Proxmox VE: "8", "9.2", or "" for 9.3
 	SettingServer  = "server"  // "none": no process loads the modules in advance
+
+	SettingUnpacking = "unpacking" // not "": the modules of the API do not load
+	SettingStorage   = "storage"   // the name of an installed storage plugin
+	SettingOldNode   = "old-node"  // a node that is refused as the target of a move
 )
 
 // Set changes a setting. "" restores the default.

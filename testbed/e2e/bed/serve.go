@@ -31,12 +31,16 @@ const (
 )
 
 // serveActions starts a process for every connection, until there are no more callers.
-// Callers may already connect to its standard input while it loads the modules.
+// Callers may already connect to its standard input while it loads the modules. Unlike the
+// real one it does not notice that modules have changed.
 func serveActions(socket string) int {
 	if (&Ledger{dir: sharedInside}).Setting(SettingServer) == "none" {
 		return complain("no server on this bed")
 	}
-	loadPerl()
+	own, _ := os.Lstat(socket) // it may be gone already
+	if err := loadAPI(); err != nil {
+		return complain("%v", err)
+	}
 	l, err := net.FileListener(os.Stdin)
 	if err != nil {
 		return complain("%v", err)
@@ -50,10 +54,10 @@ func serveActions(socket string) int {
 			return complain("%v", err)
 		}
 		conn, err := listener.AcceptUnix()
+		if now, _ := os.Lstat(socket); !os.SameFile(own, now) {
+			break // no new caller can find it any more
+		}
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			if _, err := os.Lstat(socket); err != nil {
-				break // no new caller can find it any more
-			}
 			continue
 		}
 		if err != nil {
@@ -97,7 +101,7 @@ func attend() int {
 	}
 	say(caller, "pid %d", os.Getpid())
 	said := bufio.NewReader(caller)
-	args, env := []string{standInAction}, []string{served + "=1"}
+	args, env := []string{standInAction}, []string{served + "=1", loadedStorage + "=" + os.Getenv(loadedStorage)}
 	for {
 		text, err := said.ReadString(0)
 		if err != nil {

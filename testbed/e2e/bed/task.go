@@ -78,16 +78,14 @@ func (o order) startVM() error {
 	if vmProcess(o.guest.id) != 0 {
 		return fmt.Errorf("VM %s already running", o.guest.id)
 	}
+	if err := o.checkStorage(); err != nil {
+		return err
+	}
 	if err := errors.Join(removeIfThere(vmFile(o.guest.id, "reboot")), o.guest.hook(hookPreStart)); err != nil {
 		return err
 	}
 	if err := startVM(o.guest.id); err != nil {
 		return err
-	}
-	if flagged() {
-		if err := os.WriteFile(vmFile(o.guest.id, "cleanup"), nil, 0o644); err != nil {
-			return err
-		}
 	}
 	return o.guest.hook(hookPostStart)
 }

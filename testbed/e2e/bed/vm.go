@@ -114,6 +114,13 @@ func startVM(id string, more ...string) error {
 	if vmProcess(id) == 0 {
 		return errors.New("the VM died while it started")
 	}
+	// Every QEMU gets the flag for its clean-up at its start, also one for a migration or a
+	// backup: QemuServer.pm, vm_start_nolock.
+	if flagged() {
+		if err := os.WriteFile(vmFile(id, "cleanup"), nil, 0o644); err != nil {
+			return err
+		}
+	}
 	return vm.Process.Release()
 }
 
