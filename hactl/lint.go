@@ -253,6 +253,7 @@ func (l *linter) checkManager(ctx context.Context) error {
 		l.unreadable(file, data, err)
 		return nil
 	}
+	l.checkShapes(file, "the manager", managerKeys, status.Extra)
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
 		if node == "" || strings.Contains(node, "/") {
 			l.add(file, 0, "'%s' is not a valid node name: the master forgets it after an hour", node)
@@ -263,6 +264,7 @@ func (l *linter) checkManager(ctx context.Context) error {
 		if s.Raw != nil {
 			l.add(file, 0, "service '%s' is not managed, because its entry cannot be read: %s", sid, s.Raw)
 		}
+		l.checkShapes(file, "service '"+string(sid)+"'", serviceKeys, s.Extra)
 		if s.State != "" && !slices.Contains(ha.ServiceStates, s.State) {
 			l.add(file, 0, "service '%s' is in the unknown state '%s'", sid, s.State)
 		}
@@ -306,8 +308,10 @@ func (l *linter) checkLRMs(ctx context.Context) error {
 		if len(data) == 0 {
 			continue // an LRM that has never run has no status
 		}
-		if _, err := ha.ParseLRMStatus(path(file), data); err != nil {
+		if status, err := ha.ParseLRMStatus(path(file), data); err != nil {
 			l.unreadable(file, data, err)
+		} else {
+			l.checkShapes(file, "the LRM", lrmKeys, status.Extra)
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ func TestLintFindsEverything(t *testing.T) {
 			"resource-affinity: r4\n\tresources vm:100\n\n",
 		"ha/fence.cfg":              "device ipmi fence_ipmi ip=1\nfoo bar\n",
 		"datacenter.cfg":            "crs: ha=bogus\nnonsense\n",
-		"ha/manager_status":         `{"service_status":{"vm:100":{"state":"error","node":"node1"},"vm:101":{"state":"dancing"},"vm:102":{"state":["new"]}},"node_status":{"":"unknown","node1":"online","node2":"online"}}`,
+		"ha/manager_status":         `{"service_status":{"vm:100":{"state":"error","node":"node1"},"vm:101":{"state":"dancing"},"vm:102":{"state":["new"]},"vm:103":{"node":["new"]}},"node_status":{"":"unknown","node1":"online","node2":"online"}}`,
 		"ha/crm_commands":           "migrate vm:100 node2\nmigrate vm:100\n",
 		"nodes/node1/lrm_status":    "{\"mode\":\n\"active\",]",
 		"nodes/node2/lrm_status":    "",

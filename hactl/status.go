@@ -408,6 +408,8 @@ func verboseState(status ha.ServiceStatus, config *ha.ServiceConfig) string {
 		return "ignored"
 	case config.Node == "":
 		return "not found"
+	case status.Raw != nil, status.Extra["state"] != nil:
+		return "unknown"
 	case status.State == "":
 		return "queued"
 	}

@@ -149,6 +149,9 @@ func (m *move) check(s *clusterState, node string, taken bool, waited time.Durat
 		v.done = false
 		v.blockers = append(v.blockers, where)
 	case line.node == node && taken:
+	case line.status.Extra["state"] != nil, state != "" && !slices.Contains(ha.ServiceStates, state):
+		v.done = false // a newer master may be moving it
+		v.blockers = append(v.blockers, where)
 	case state == ha.Error:
 		v.err = fmt.Errorf("%s is in error state on %s", m.sid, line.place())
 	case m.started:
