@@ -175,8 +175,19 @@ func TestKnownList(t *testing.T) {
 	require.Equal(t, knownText, out.String())
 
 	out.Reset()
-	equal, err := Check(golden.Shared(t, "golden", "upstream-newer"), &out)
+	equal, err := Check(golden.Shared(t, "golden", "upstream-5.2.8"), &out)
 	require.NoError(t, err)
 	require.True(t, equal, out.String())
-	require.Equal(t, "\n40 published tests are equal, 0 differ\n", out.String())
+	require.Equal(t, "\n10 published tests are equal, 0 differ\n", out.String())
+
+	out.Reset()
+	_, err = Check(golden.Shared(t, "golden", "upstream-newer"), &out)
+	require.NoError(t, err)
+	require.Equal(t, `
+Published tests that are new, or differ:
+  equal    changed   scenario test-node-affinity-nonstrict7
+  equal    changed   scenario test-node-affinity-strict7
+
+40 published tests are equal, 0 differ
+`, out.String(), "5.2.8 has changed two tests of 5.2.5")
 }
