@@ -31,6 +31,10 @@ Options may stand anywhere, with one or two dashes, and with their value behind 
 A boolean option without a value is on; its values are 1, on, yes, true and 0, off, no, false.
 An argument that begins with a dash goes behind
 .BR \-\- .
+.PP
+If the installed pve\-ha\-manager is newer than the release that this command equals, a call that it does not know is handed to
+.BR /usr/sbin/ha\-manager.pve\-perl ,
+unless it has a command or an option that is marked as new.
 `)
 	b.WriteString(program.ManCommands())
 	b.WriteString(".SH STATUS AS JSON\n.B status \\-\\-json\nprints one object. Its keys, with a dot before those of inner objects:\n")
