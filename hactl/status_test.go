@@ -113,7 +113,7 @@ func TestStatusFilesThatAreBroken(t *testing.T) {
 	m.Files["ha/manager_status"] = `{"master_node":"node1",`
 	require.Equal(t, answer{stderr: `'"' expected, at character offset 23 (before "(end of string)")` + "\n", exit: exitFailed}, m.call("status"))
 	m.Files["ha/manager_status"] = `{"service_status":["vm:100"]}`
-	require.Equal(t, "cannot read /etc/pve/ha/manager_status: at byte 18: expected service states, found '['\n", m.call("status").stderr)
+	require.Equal(t, "cannot read /etc/pve/ha/manager_status: at byte 18: expected an object with service states, found '['\n", m.call("status").stderr)
 	m.Files["ha/manager_status"] = `{"number":2.50,"text":"é"}`
 	a := m.call("status", "--verbose")
 	require.Equal(t, `quorum OK
