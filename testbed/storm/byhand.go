@@ -71,7 +71,7 @@ func (c *Cluster) moveByHand(sid ha.SID, to *node) {
 		if p.node == to {
 			return
 		}
-		c.mayFail[sid] = false                                                                  // an LRM of the Perl stack gives up on a guest that leaves while it is added
+		c.mayFail[sid] = false                                                                      // an LRM of the Perl stack gives up on a guest that leaves while it is added
 		if moved, _ := (agent{p}).Migrate(sid, to.name, true, ""); moved && to.guests[sid] != nil { // it has logged an error
 			to.guests[sid].exposed = true
 		}
