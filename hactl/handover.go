@@ -50,14 +50,14 @@ func unknownCall(args []string) (unknown bool, ours string) {
 	if len(args) > 0 && (args[0] == "bashcomplete" || args[0] == "verifyapi") {
 		return false, ""
 	}
-	r := program.Read(args, Stdio{}.Charset())
+	r := program.Read(args)
 	switch {
 	case r.Command == nil:
 		return r.Unknown, r.New
 	case r.Command.New:
 		return false, ""
 	case r.Command.Words == "help" && !r.Unknown:
-		topic := program.Read(r.Params.Extra, Stdio{}.Charset())
+		topic := program.Read(r.Params.Extra)
 		return topic.Command == nil && topic.Unknown && !slices.Equal(r.Params.Extra, []string{"new"}), topic.New
 	}
 	return r.Unknown || unknownValue(r.Command, r.Params), r.New

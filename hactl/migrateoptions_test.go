@@ -1,6 +1,8 @@
 package hactl
 
 import (
+	"bytes"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/released"
 )
 
 // labOf93 is a cluster of Proxmox VE 9.3 whose master is of the Perl stack.
@@ -138,6 +141,16 @@ func TestCommandHasAFormThatTheMasterCanRead(t *testing.T) {
 			require.NoError(t, err)
 		})
 	}
+}
+
+func TestReleasedMasterIsKnownWithoutItsOwnKeys(t *testing.T) {
+	released.Files(t, "manager_status", func(t *testing.T, stored []byte) {
+		text := regexp.MustCompile(`"promise":\d+,|"proofs":\{\},`).ReplaceAll(bytes.TrimSpace(stored), nil)
+		status, err := ha.ParseManagerStatus("manager_status", text)
+		require.NoError(t, err)
+		require.Zero(t, status.Promise)
+		require.True(t, writtenByOurs(status, text))
+	})
 }
 
 func TestWaitFindsItsCommandInEitherForm(t *testing.T) {

@@ -19,7 +19,7 @@ var heading = regexp.MustCompile(`^(\S+) \((\S+)\)`)
 // ha-manager, else "".
 func callerIn(dir string) (name, version string) {
 	changelog, _ := os.ReadFile(filepath.Join(dir, "debian", "changelog")) // read reports its errors
-	if m := heading.FindSubmatch(changelog); m != nil && callers.Covers(string(m[1])) {
+	if m := heading.FindSubmatch(changelog); len(m) > 2 && callers.Covers(string(m[1])) {
 		return string(m[1]), string(m[2])
 	}
 	return "", ""

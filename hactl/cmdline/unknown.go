@@ -19,8 +19,9 @@ type Reading struct {
 	Params  Params   // of Command; empty if the call is unknown
 }
 
-// Read reads a call without printing anything.
-func (p *Program) Read(args []string, charset Charset) Reading {
+// Read reads a call without printing anything. It takes the arguments as UTF-8, in which a value
+// is no longer than in any other character set.
+func (p *Program) Read(args []string) Reading {
 	m := p.Match(args)
 	r := Reading{Unknown: m.stray, Command: m.Command}
 	if m.Command == nil {
@@ -30,7 +31,7 @@ func (p *Program) Read(args []string, charset Charset) Reading {
 		return r
 	}
 	silent := func(string) {}
-	if params, err := m.Command.Parse(m.Args, charset, silent); err != nil {
+	if params, err := m.Command.Parse(m.Args, charsetUTF8, silent); err != nil {
 		r.Unknown = true
 	} else {
 		r.Params = params
