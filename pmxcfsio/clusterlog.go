@@ -2,6 +2,7 @@ package pmxcfsio
 
 import (
 	"context"
+	"strings"
 
 	"pveha/pmxcfsio/ipcc"
 )
@@ -20,10 +21,24 @@ func (f *FS) LogError(ctx context.Context, tag, text string) error {
 		return &Error{Op: "write to", Name: "the cluster log", Kind: ErrNoIPC, Err: errUnanswered}
 	}
 	_, err := f.ask(ctx, func(ctx context.Context) ([]byte, error) {
-		return nil, logger.Log(ctx, ipcc.LogEntry{Priority: priority, Ident: "root@pam", Tag: tag, Message: text})
+		return nil, logger.Log(ctx, ipcc.LogEntry{Priority: priority, Ident: "root@pam", Tag: tag, Message: unescaped(text)})
 	})
 	if err != nil {
 		return failure("write to", "the cluster log", err)
 	}
 	return nil
+}
+
+// unescaped returns a text in which pmxcfs has nothing to escape. It puts a message into JSON without
+// escaping a backslash, and cuts a long one even within an escape. Then no node can read the log.
+func unescaped(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == '"':
+			return '\''
+		case r == '\\' || r < ' ' || r > '~':
+			return '?'
+		}
+		return r
+	}, strings.ReplaceAll(text, `\"`, `"`))
 }

@@ -1,6 +1,8 @@
 package pmxcfsio_test
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,4 +17,24 @@ func TestAnErrorReachesTheClusterLogOfAnotherNode(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(log), `"msg": "not carried out"`)
 	require.ErrorIs(t, b.fs(t, "node1", nil).LogError(t.Context(), "pve-ha-crm", "lost"), pmxcfsio.ErrNoIPC)
+}
+
+// One entry that is not JSON makes the whole log unreadable, on every node.
+func TestNoTextDamagesTheClusterLog(t *testing.T) {
+	b := newBed(t, realClock, 0)
+	fs, reader := b.fs(t, "node1", b.client(t, "node1")), b.client(t, "node2")
+	newest := func(text string) string {
+		require.NoError(t, fs.LogError(t.Context(), "pve-ha-crm", text))
+		data, err := reader.ClusterLog(t.Context(), "", 1)
+		require.NoError(t, err)
+		var log struct{ Data []struct{ Msg string } }
+		require.NoError(t, json.Unmarshal([]byte(strings.TrimRight(string(data), "\x00")), &log), "%s", data)
+		return log.Data[0].Msg
+	}
+	require.Equal(t, `command '{'task':'a?b'}'`, newest(`command "{\"task\":\"a\b\"}"`))
+	for _, piece := range []string{`\`, `"`, `\"`, `\\"`, "\u00fc", "\xff", "\n"} {
+		for shift := range 6 { // a long text is cut at any place of an escape
+			require.NotEmpty(t, newest(strings.Repeat("x", shift)+strings.Repeat(piece, 3000)))
+		}
+	}
 }
