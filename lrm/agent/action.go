@@ -185,7 +185,7 @@ func (e noResult) Unwrap() error        { return e.error }
 // noAPI is the error of a program that did not get as far as the API.
 type noAPI struct{ error }
 
-func (e noAPI) Is(target error) bool { return errors.Is(ha.ErrNoAPI, target) }
+func (e noAPI) Is(target error) bool { return target == ha.ErrNoAPI || target == ha.ErrNoResult }
 func (e noAPI) Unwrap() error        { return e.error }
 
 // tooOld is the error of a program of an earlier release, which does not know an action or

@@ -87,8 +87,8 @@ func TestForkServerThatFailsIsLeftAlone(t *testing.T) {
 	b := newBursts(t, "echo 'no modules here' >&2; exit 3")
 	require.Equal(t, 1, b.announce(t, 0))
 	require.Equal(t, []string{"info actions take longer, sh serve: no modules here (exit status 3)"}, b.log.text())
-	for i, pause := range []time.Duration{10, 20, 40, 80, 160, 320, 600, 600} {
-		require.Equal(t, i+1, b.announce(t, (pause-1)*time.Second))
+	for i, pause := range []int{10, 20, 40, 80, 160, 320, 600, 600} {
+		require.Equal(t, i+1, b.announce(t, time.Duration(pause-1)*time.Second))
 		require.Equal(t, i+2, b.announce(t, time.Second))
 	}
 	b.Retire()

@@ -29,7 +29,7 @@ func setting(name string) string { return (&Ledger{dir: sharedInside}).Setting(n
 func loadAPI() error {
 	loadPerl()
 	if setting(SettingUnpacking) != "" {
-		return errors.New("Can't locate PVE/NotYetUnpacked.pm in @INC") //nolint:staticcheck // as Perl says it
+		return errors.New("Can't locate PVE/NotYetUnpacked.pm in @INC")
 	}
 	return os.Setenv(loadedStorage, setting(SettingStorage))
 }
