@@ -96,14 +96,12 @@ func TestActionsWhilePackagesChange(t *testing.T) {
 	crash := happening{guest: "vm:100", begin: tell("KILL")}
 	serves := func() bool { _, err := c.Node("n1").Run("pgrep", "-f", "guest-action serve"); return err == nil }
 	gone := func() { c.eventually("the server has ended", func() (bool, error) { return !serves(), nil }) }
-	reload := func() {
-		c.run("n1", "systemctl", "kill", "--kill-whom=main", "--signal=HUP", "pve-ha-lrm")
-		gone()
-	}
+	reload := func() { c.run("n1", "systemctl", "kill", "--kill-whom=main", "--signal=HUP", "pve-ha-lrm") }
 	require.True(t, serves())
 	require.NoError(t, c.Ledger.Set(bed.SettingStorage, "acme"))
 	require.NoError(t, c.Ledger.Order("vm:100", "storage acme"))
 	reload()
+	c.logged("n1", "received signal HUP")
 	c.comesBack("n1", crash)
 
 	require.True(t, serves())
@@ -127,6 +125,7 @@ func TestActionsWhilePackagesChange(t *testing.T) {
 
 	require.NoError(t, c.Ledger.Set(bed.SettingUnpacking, "yes"))
 	reload()
+	gone()
 	c.run("n1", "ha-manager", "set", "vm:101", "--state", "stopped")
 	crash.begin(c, "n1", "vm:100")
 	c.logged("n1", "service 'vm:100' waits for the API")

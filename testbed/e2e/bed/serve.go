@@ -26,8 +26,9 @@ const (
 	// served is an environment variable that means that the caller waits for the exit
 	// code.
 	served = "GUEST_ACTION_SERVED"
-	// idle is how long a server waits for the next caller.
-	idle = 10 * time.Minute
+	// idle is how long a server waits for the next caller: longer than a test waits for its
+	// end. The real one waits ten minutes.
+	idle = 24 * time.Hour
 )
 
 // serveActions starts a process for every connection, until there are no more callers.
