@@ -2,9 +2,10 @@ package bed
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"pveha/crm"
@@ -26,8 +27,8 @@ const InventedRelease = "5.9.0"
 // releaseVariable is the environment variable with the release of the Perl daemons.
 const releaseVariable = "PERL_STANDIN_RELEASE"
 
-// What the invented master writes. Perl's encoder does not sort keys, and the numbers and the
-// escape do not survive being decoded and encoded again.
+// What the invented master writes. The order of the keys, the numbers and the escapes do
+// not survive being decoded and encoded again.
 const (
 	inventedMove       = `{"task":"migrate","options":{"not-before":%s},"node":%q}`
 	inventedCheckpoint = `{"label":%q,"depth":1.50,"before":null}`
@@ -36,6 +37,16 @@ const (
 
 // jsonObject is an object whose values stay as they were written.
 type jsonObject map[string]json.RawMessage
+
+// encode writes the keys in reverse order. Perl writes them in a random one (HA/Config.pm,
+// json_writer), and a sorted status is taken for that of an early master of ours.
+func (o jsonObject) encode() json.RawMessage {
+	var members []string
+	for _, key := range slices.Backward(slices.Sorted(maps.Keys(o))) {
+		members = append(members, fmt.Sprintf("%q:%s", key, o[key]))
+	}
+	return json.RawMessage("{" + strings.Join(members, ",") + "}")
+}
 
 // inventedMaster is the environment of the CRM of [InventedRelease]. It edits the text of the
 // status, so what it writes does not depend on what our types can hold.
@@ -91,16 +102,11 @@ func (m *inventedMaster) WriteManagerStatus(s *ha.ManagerStatus) error {
 	if err := json.Unmarshal(status["service_status"], &services); err != nil {
 		return err
 	}
+	entries := jsonObject{}
 	for sid, entry := range services {
-		for key, value := range m.added[sid] {
-			entry[key] = value
-		}
+		maps.Copy(entry, m.added[sid])
+		entries[sid] = entry.encode()
 	}
-	entries, failed := json.Marshal(services)
-	status["service_status"], status["calendar"] = entries, json.RawMessage(inventedCalendar)
-	text, err := json.Marshal(status)
-	if err = errors.Join(failed, err); err != nil {
-		return err
-	}
-	return m.Files.Write(m.Context(), pmxcfsio.ManagerStatusFile, text)
+	status["service_status"], status["calendar"] = entries.encode(), json.RawMessage(inventedCalendar)
+	return m.Files.Write(m.Context(), pmxcfsio.ManagerStatusFile, status.encode())
 }
