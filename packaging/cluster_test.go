@@ -39,7 +39,7 @@ func bootCluster(t *testing.T, nodes []string) *cluster {
 // newCluster boots nodes, installs the stand-in on them, and starts the guests.
 func newCluster(t *testing.T, nodes []string, places map[string]string) *cluster {
 	t.Helper()
-	return newClusterWith(t, firstPerl, "9.2.6", nodes, places)
+	return newClusterWith(t, firstPerl, firstManager, nodes, places)
 }
 
 // newClusterWith is newCluster with a release of the stand-in, and the version of
@@ -50,9 +50,7 @@ func newClusterWith(t *testing.T, perl, manager string, nodes []string, places m
 	c.places = places
 	files := c.Files.Node(nodes[0])
 	c.eventually("quorum", func() (bool, error) { return files.Quorate(), nil })
-	for _, n := range nodes {
-		require.NoError(t, c.Files.Node(n).SetStatus("kv/version-info", []byte(`{"release":"`+manager[:3]+`","version":"`+manager+`","repoid":"x"}`+"\x00")))
-	}
+	c.publish(manager)
 	var resources strings.Builder
 	for guest, node := range places {
 		kind, id, _ := strings.Cut(guest, ":")
@@ -69,6 +67,14 @@ func newClusterWith(t *testing.T, perl, manager string, nodes []string, places m
 	}
 	c.settle()
 	return c
+}
+
+// publish lets every node report a version of pve-manager.
+func (c *cluster) publish(manager string) {
+	c.t.Helper()
+	for _, n := range c.Files.Nodes() {
+		require.NoError(c.t, n.SetStatus("kv/version-info", []byte(`{"release":"`+manager[:3]+`","version":"`+manager+`","repoid":"x"}`+"\x00")))
+	}
 }
 
 // run runs a command on a node. The command must succeed.
@@ -92,7 +98,8 @@ func (c *cluster) eventually(what string, ask func() (bool, error)) {
 	}
 }
 
-func (c *cluster) status() (*ha.ManagerStatus, error) {
+// read returns a file of the cluster, from a node with quorum if there is one.
+func (c *cluster) read(name string) ([]byte, error) {
 	files := c.Files.Nodes()[0]
 	for _, n := range c.Files.Nodes() {
 		if n.State() == cfsemu.StateRunning && n.Quorate() {
@@ -100,7 +107,11 @@ func (c *cluster) status() (*ha.ManagerStatus, error) {
 			break
 		}
 	}
-	data, err := files.Read("ha/manager_status")
+	return files.Read(name)
+}
+
+func (c *cluster) status() (*ha.ManagerStatus, error) {
+	data, err := c.read("ha/manager_status")
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,8 @@ const (
 	secondOurs = "0.9.1"
 	firstPerl  = release.Equal
 	secondPerl = release.Equal + ".1"
+	// firstManager is the pve-manager that came with firstPerl.
+	firstManager = "9.3.1"
 )
 
 func oursFile(version string) string {
@@ -61,6 +63,7 @@ func furnish(machine *bed.Layer) error {
 		machine.Perl(),
 		buildOurs(debs, firstOurs, architecture()), buildOurs(debs, secondOurs, architecture()),
 		buildPerl(debs, firstPerl), buildPerl(debs, secondPerl), buildPerl(debs, perlOf8), buildPerl(debs, perlOfTomorrow),
+		buildPerl(debs, perlInvented),
 	)
 }
 

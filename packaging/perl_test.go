@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"pveha/internal/release"
+	"pveha/testbed/e2e/bed"
 )
 
 // perlFiles are the files of the stand-in for the Perl package: their paths and their
@@ -55,6 +56,9 @@ const (
 	// perlOfTomorrow has a new kind of rule.
 	perlOfTomorrow = "5.3.0"
 	ruleOfTomorrow = "/usr/share/perl5/PVE/HA/Rules/Storage.pm"
+	// perlInvented has a new option, new commands and a new property, and its master writes
+	// what ours does not know.
+	perlInvented = bed.InventedRelease
 )
 
 // since5 matches the modules added in pve-ha-manager 5.
@@ -78,6 +82,8 @@ func filesOf(version string) map[string]string {
 		}
 	case perlOfTomorrow:
 		files[ruleOfTomorrow[1:]] = "document"
+	case perlInvented:
+		files["usr/sbin/ha-manager"] = "ha-manager-invented"
 	}
 	return files
 }

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,6 +40,7 @@ func buildLastRelease(t *testing.T) []byte {
 
 // Halfway through an upgrade from the last release a node loses its network. Its guest is
 // recovered once, whichever release the master has. The node has the other one, or is the master.
+// Before that, guests are moved with an option that the last release does not know.
 func TestRollingUpgrade(t *testing.T) {
 	deb := buildLastRelease(t) // before the other tests run, which a busy machine would disturb
 	t.Parallel()
@@ -72,6 +74,12 @@ func TestRollingUpgrade(t *testing.T) {
 				c.run(old, "systemctl", "start", "pve-ha-crm")
 			}
 			require.Equal(t, test.newMaster, c.activeMaster().Proofs != nil)
+			switch {
+			case test.newMaster:
+				c.movesAndWaits(old, upgraded[0], upgraded[1])
+			case !test.masterFails:
+				c.movesWithoutOption(upgraded[0], old)
+			}
 			c.judge()
 
 			c.loses(victim)
@@ -108,12 +116,87 @@ func (c *cluster) awaitGuards() {
 	})
 }
 
+// standInForAPI replaces the program that acts on guests: that of the package needs the API of
+// Proxmox VE.
+func (c *cluster) standInForAPI() {
+	c.t.Helper()
+	for _, n := range c.Nodes() {
+		c.shell(n.Name, "mkdir -p "+filepath.Dir(bed.ActionProgram)+" && cp --remove-destination /usr/lib/standin "+bed.ActionProgram)
+	}
+}
+
+// guestOn returns the only guest of a node.
+func (c *cluster) guestOn(node string) string {
+	c.t.Helper()
+	guests := slices.DeleteFunc(slices.Collect(maps.Keys(c.places)), func(guest string) bool { return c.places[guest] != node })
+	require.Len(c.t, guests, 1)
+	return guests[0]
+}
+
+// arrives waits until a guest runs on another node.
+func (c *cluster) arrives(guest, node string) {
+	c.t.Helper()
+	c.places[guest] = node
+	c.settle()
+	place, err := c.Ledger.Place(guest)
+	require.NoError(c.t, err)
+	require.Equal(c.t, node, place, guest)
+}
+
+// movesWithoutOption moves the guest of an upgraded node as the web interface does, and back. The
+// master is of the last release, although the packages of its node know the option.
+func (c *cluster) movesWithoutOption(node, master string) {
+	c.t.Helper()
+	c.standInForAPI()
+	guest := c.guestOn(node)
+	out := c.run(node, "ha-manager", "migrate", guest, master, "--with-conntrack-state", "1")
+	require.Contains(c.t, out, "with-conntrack-state", "the option that was left out")
+	c.arrives(guest, master)
+	require.Empty(c.t, c.optionsUsed())
+	journal := c.journal(master, "pve-ha-crm")
+	require.Contains(c.t, journal, "got crm command: migrate "+guest+" "+master+"\n")
+	require.NotContains(c.t, journal, "unable to parse")
+	require.Empty(c.t, c.run(node, "ha-manager", "migrate", guest, node))
+	c.arrives(guest, node)
+}
+
+// movesAndWaits orders a second move with options while the guest still leaves the node that has
+// the last release. That release cannot read an entry whose command has three parts, and its LRM
+// would not protect the guest.
+func (c *cluster) movesAndWaits(old, first, second string) {
+	c.t.Helper()
+	c.standInForAPI()
+	guest := c.guestOn(old)
+	entry := func(what string, is func(jsonObject) bool) (found jsonObject) {
+		c.eventually(what, func() (bool, error) {
+			_, services, err := c.rawStatus()
+			found = services[guest]
+			return err == nil && is(found), err
+		})
+		return found
+	}
+	// The first move lasts as long as the lock of an earlier action on the guest is held.
+	lock := "/run/pve-ha-lrm/guests/" + strings.ReplaceAll(guest, ":", "-") + ".action"
+	c.shell(old, "systemd-run --unit earlier-action flock "+lock+" sleep infinity; while flock -n "+lock+" true; do sleep 0.1; done")
+	c.run(second, "ha-manager", "migrate", guest, first, "--with-conntrack-state", "1")
+	entry("the first move", func(e jsonObject) bool { return string(e["state"]) == `"migrate"` })
+	c.run(second, "ha-manager", "migrate", guest, second, "--with-conntrack-state", "1")
+	waiting := entry("the second move", func(e jsonObject) bool { return e["cmd"] != nil })
+	listing := c.run(old, "ha-manager", "status")
+	c.run(old, "systemctl", "stop", "earlier-action")
+
+	require.Equal(c.t, `["migrate","`+second+`"]`, string(waiting["cmd"]))
+	require.Contains(c.t, listing, "service "+guest+" ("+old+", migrate)\n")
+	c.arrives(guest, first) // a change of state drops the waiting command
+	c.run(first, "ha-manager", "migrate", guest, old, "--with-conntrack-state", "1")
+	c.arrives(guest, old)
+	c.awaitGuards()
+}
+
 // loses cuts a node off until its guests run elsewhere, and then brings it back.
 func (c *cluster) loses(node string) {
 	c.t.Helper()
-	for _, n := range c.Nodes() { // the program of the package needs the API of Proxmox VE
-		c.run(n.Name, "cp", "/usr/lib/standin", bed.ActionProgram)
-	}
+	c.standInForAPI()
 	require.NoError(c.t, c.Cut(node))
 	for guest, place := range c.places {
 		c.eventually(guest+" on another node than "+node, func() (bool, error) {
