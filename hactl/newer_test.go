@@ -66,6 +66,7 @@ func TestValueOfAnUnknownShapeCostsOnlyItsField(t *testing.T) {
 			m.Files[pmxcfsio.LRMStatusFile("node2")] = `{"mode":"active","state":"active"}`
 			m.Files[file] = fmt.Sprintf("%s,%q:%s}", strings.TrimSuffix(m.Files[file], "}"), key, shape)
 			require.Contains(t, m.call("status").stdout, "\nservice vm:100 (node1, started)\n", key)
+			require.Equal(t, key == "disarm", strings.Contains(m.call("status").stdout, "\nfencing unknown"), key)
 			for _, form := range []string{"--verbose", "--json"} {
 				require.Zero(t, m.call("status", form).exit, key)
 			}

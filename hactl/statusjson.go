@@ -166,6 +166,8 @@ func (s *clusterState) fencingReport() FencingReport {
 			r.CRMWatchdog = "released"
 		}
 		return r
+	case s.manager.Extra["disarm"] != nil: // in an unknown shape
+		return FencingReport{State: "unknown", CRMWatchdog: "active"}
 	case s.isManaged():
 		return FencingReport{State: "armed", CRMWatchdog: "active"}
 	}
