@@ -11,7 +11,7 @@ import (
 // quorum, a consistent view of the cluster and a readable status, and must not be about
 // to be fenced.
 func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
-	ms, err := c.env.ReadManagerStatus()
+	ms, err := statusToInherit(c.env)
 	if err != nil {
 		c.complainOfStatus(err)
 		return nil, false

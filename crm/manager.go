@@ -1,7 +1,6 @@
 package crm
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -41,12 +40,9 @@ type Manager struct {
 // newManager takes over the status that the last master wrote. lock is the
 // manager lock.
 func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
-	old, err := env.ReadManagerStatus()
+	old, err := statusToInherit(env)
 	if err != nil {
 		return nil, err
-	}
-	if raw := old.Extra["disarm"]; raw != nil { // it must neither arm the stack nor guess the mode
-		return nil, &ha.StatusError{File: "ha/manager_status", Err: fmt.Errorf("the key 'disarm' has an unknown form: %.200s", raw)}
 	}
 	old = old.Clone()
 	m := &Manager{

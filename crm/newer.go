@@ -23,6 +23,16 @@ const (
 	noticePause = 3600
 )
 
+// statusToInherit reads the manager status, and fails if no master of ours may go on from it. With a
+// disarm of an unknown shape it could only arm the stack or guess the mode.
+func statusToInherit(store StatusStore) (*ha.ManagerStatus, error) {
+	status, err := store.ReadManagerStatus()
+	if err == nil && status.Extra["disarm"] != nil {
+		return nil, &ha.StatusError{File: "ha/manager_status", Err: fmt.Errorf("the key 'disarm' has an unknown form: %.200s", status.Extra["disarm"])}
+	}
+	return status, err
+}
+
 // notUnderstood notes a command that this master cannot carry out.
 func (r *round) notUnderstood(command string) {
 	if r.native() && strings.TrimSpace(command) != "" {

@@ -106,8 +106,15 @@ func TestAStateThatCannotBeReadIsLeftAlone(t *testing.T) {
 
 func TestADisarmThatCannotBeReadIsNotEnded(t *testing.T) {
 	f := inheriting(t, `"disarm":["freeze"],`, `{"node":"node1","state":"freeze","uid":"u"}`)
-	_, err := newMaster(f, f.config())
-	require.ErrorContains(t, err, `the key 'disarm' has an unknown form: ["freeze"]`)
+	f.managerLock = func() bool {
+		t.Error("with the lock it would keep away a master that knows the form")
+		return true
+	}
+	c := New(f, f.config())
+	for range 5 {
+		mustIterate(t, c)
+	}
+	require.Len(t, about(f.taken(), `the key 'disarm' has an unknown form: ["freeze"]`), 1)
 }
 
 // The LRM may be disarmed for all that the master knows.

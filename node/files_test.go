@@ -95,7 +95,7 @@ func TestADamagedManagerStatusDoesNotMakeADaemonForget(t *testing.T) {
 	require.ErrorContains(t, err, file, "what was written meanwhile is unknown")
 	_, err = read(good, 0)
 	require.NoError(t, err)
-	_, err = read(`{"node_status":{},"disarm":"fully"}`, 0)
+	_, err = read(`{"node_status":{},"service_status":["vm:100"]}`, 0)
 	require.ErrorContains(t, err, file, "a newer stack is at work")
 }
 

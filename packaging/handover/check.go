@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -260,8 +261,12 @@ func (n *Node) checkFormats(ctx context.Context) finding {
 		return found(harmful, subject, "%v", err)
 	}
 	if ms != nil {
+		if ms.Extra["disarm"] != nil {
+			return found(harmful, subject, "the key 'disarm' has a form that this version does not know: a newer stack manages the cluster")
+		}
 		for _, sid := range slices.Sorted(maps.Keys(ms.ServiceStatus)) {
-			if state := ms.ServiceStatus[sid].State; state != "" && !slices.Contains(ha.ServiceStates, state) {
+			s := ms.ServiceStatus[sid]
+			if state := cmp.Or(s.State, ha.ServiceState(s.Extra["state"])); state != "" && !slices.Contains(ha.ServiceStates, state) {
 				return found(harmful, subject, "service '%s' is in the state '%s', which this version does not know: a newer stack manages the cluster", sid, state)
 			}
 		}

@@ -63,6 +63,12 @@ func TestCheck(t *testing.T) {
 		"a status of tomorrow": {func(w *world) {
 			w.files[pmxcfsio.ManagerStatusFile] = `{"master_node":"n2","timestamp":1700000000,"node_status":{},"service_status":{"vm:1":{"state":"hibernate","node":"n2"}}}`
 		}, false, "no    formats      service 'vm:1' is in the state 'hibernate', which this version does not know"},
+		"a state of a new shape": {func(w *world) {
+			w.files[pmxcfsio.ManagerStatusFile] = `{"node_status":{},"service_status":{"vm:1":{"state":["started"],"node":"n2"}}}`
+		}, false, `no    formats      service 'vm:1' is in the state '["started"]'`},
+		"a disarm of a new shape": {func(w *world) {
+			w.files[pmxcfsio.ManagerStatusFile] = `{"node_status":{},"disarm":"fully"}`
+		}, false, "no    formats      the key 'disarm' has a form"},
 		"a broken status":      {func(w *world) { w.files[pmxcfsio.ManagerStatusFile] = `{` }, false, "no    formats "},
 		"something to look at": {func(w *world) { w.fails[programs+"ha-manager lint"] = "x: rule 'a' names node 'n9'\nmore\n" }, true, "'ha-manager lint' reports: x: rule 'a' names node 'n9'\n"},
 		"no systemd":           {func(w *world) { _ = os.RemoveAll(w.node.at("/run/systemd")) }, false, "no    systemd "},
