@@ -38,8 +38,8 @@ type Config struct {
 	NewUID func(state ha.ServiceState) string
 	// OnChange, when set, is called for every change of a service's state.
 	OnChange func(sid ha.SID, from, to ha.ServiceState)
-	// MigrateOptions are the options of a migration that each type of service knows. Nil: those
-	// of real guests.
+	// MigrateOptions are the options of a migration that each type of service knows. Nil:
+	// [ha.GuestOptions].
 	MigrateOptions map[string][]string
 	// Stack selects whether the CRM decides as the Perl stack does.
 	//

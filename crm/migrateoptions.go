@@ -7,12 +7,6 @@ import (
 	"pveha/internal/release"
 )
 
-// guestOptions are the options of a migration that each type of guest knows in [release.Equal].
-var guestOptions = map[string][]string{
-	"vm": {"skip-config-check", "with-conntrack-state"},
-	"ct": {"skip-config-check"},
-}
-
 // optionsAlong returns the options for a service that moves along with the one of a command. An LRM
 // of the Perl stack passes them to the API as they are, which refuses an unknown one.
 func (r *round) optionsAlong(cmd ha.Command, other ha.SID) ha.MigrateOptions {
@@ -21,7 +15,7 @@ func (r *round) optionsAlong(cmd ha.Command, other ha.SID) ha.MigrateOptions {
 	}
 	known := r.MigrateOptions
 	if known == nil {
-		known = guestOptions
+		known = ha.GuestOptions
 	}
 	return cmd.Options.Only(func(name string) bool { return slices.Contains(known[other.Type()], name) })
 }

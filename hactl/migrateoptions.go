@@ -15,11 +15,16 @@ import (
 )
 
 // passedOn has the options of "migrate" that go to the API of the guest, each with the types of
-// resources that take it. All are booleans.
-var passedOn = map[string][]string{
-	"skip-config-check":    {"ct", "vm"},
-	"with-conntrack-state": {"vm"},
-}
+// resources that take it.
+var passedOn = func() map[string][]string {
+	types := map[string][]string{}
+	for typ, names := range ha.GuestOptions {
+		for _, name := range names {
+			types[name] = append(types[name], typ)
+		}
+	}
+	return types
+}()
 
 // unfitOptions returns the problems with the options of a call that its resource does not take.
 func unfitOptions(sid ha.SID, p params) map[string]string {

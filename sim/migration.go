@@ -14,8 +14,8 @@ import (
 // knownOptions are the options of a migration that each type of guest knows: those of the Perl
 // stack's simulator, and the real ones.
 var knownOptions = map[string][]string{
-	"vm": {"common", "vm-bar", "skip-config-check", "with-conntrack-state"},
-	"ct": {"common", "ct-foo", "skip-config-check"},
+	"vm": append([]string{"common", "vm-bar"}, ha.GuestOptions["vm"]...),
+	"ct": append([]string{"common", "ct-foo"}, ha.GuestOptions["ct"]...),
 	"fa": {"common"},
 }
 

@@ -14,6 +14,13 @@ import (
 // resource plugin on the node of the guest knows which ones exist.
 type MigrateOptions string
 
+// GuestOptions has the options of a migration that each type of guest knows in the release that we
+// are equal to. All are booleans.
+var GuestOptions = map[string][]string{
+	"vm": {"skip-config-check", "with-conntrack-state"},
+	"ct": {"skip-config-check"},
+}
+
 // NewMigrateOptions returns the options with these values, which are JSON.
 func NewMigrateOptions(values map[string]json.RawMessage) MigrateOptions {
 	if len(values) == 0 {
