@@ -1,0 +1,119 @@
+package history
+
+import (
+	"errors"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// File is a new text of a file. A producer gives Text. The record has Edits instead where it has the
+// previous text, see [Files].
+//
+// An LRM records the cluster's files under their names in /etc/pve: ha/manager_status (see
+// [StatusText]), ha/resources.cfg, ha/rules.cfg and ha/groups.cfg without comments, the keys of
+// datacenter.cfg that concern HA, and nodes/NODE/lrm_status with only its state and mode. The names of
+// a master's files begin with "round/".
+type File struct {
+	Name  string `json:"name"`
+	Text  string `json:"text,omitempty"`
+	Edits []Edit `json:"edits,omitempty"`
+	Sum   uint32 `json:"sum,omitempty"` // CRC-32 of the text that Edits give
+}
+
+// Edit is a piece of a new text: Lines lines of the previous one, the first of which has the index
+// From, and then Text.
+type Edit struct {
+	From  int    `json:"from,omitempty"`
+	Lines int    `json:"lines,omitempty"`
+	Text  string `json:"text,omitempty"`
+}
+
+// maxText is the size of a text that edits may give. pmxcfs has no file of more than 1 MiB.
+const maxText = 16 << 20
+
+// Files are the texts of one source at some point of its record, by name.
+type Files map[string]string
+
+// Update stores a new text. It returns how to record it, or false if it has not changed.
+func (f Files) Update(name, text string) (File, bool) {
+	old, known := f[name]
+	if known && old == text {
+		return File{}, false
+	}
+	f[name] = text
+	edits := editsBetween(old, text)
+	if !slices.ContainsFunc(edits, func(e Edit) bool { return e.Lines > 0 }) {
+		return File{Name: name, Text: text}, true
+	}
+	return File{Name: name, Edits: edits, Sum: crc32.ChecksumIEEE([]byte(text))}, true
+}
+
+// ErrNoBase means that the text to which edits belong was lost.
+var ErrNoBase = errors.New("an earlier change of this file is missing")
+
+// Apply stores a recorded text. After [ErrNoBase] the file is unknown until it is recorded whole.
+func (f Files) Apply(change File) error {
+	if change.Edits == nil {
+		f[change.Name] = change.Text
+		return nil
+	}
+	old := slices.Collect(strings.Lines(f[change.Name]))
+	delete(f, change.Name)
+	var text strings.Builder
+	for _, e := range change.Edits {
+		if e.From < 0 || e.Lines < 0 || e.From > len(old) || e.Lines > len(old)-e.From || text.Len() > maxText {
+			return ErrNoBase
+		}
+		for _, line := range old[e.From : e.From+e.Lines] {
+			text.WriteString(line)
+		}
+		text.WriteString(e.Text)
+	}
+	if crc32.ChecksumIEEE([]byte(text.String())) != change.Sum {
+		return ErrNoBase
+	}
+	f[change.Name] = text.String()
+	return nil
+}
+
+// Whole returns all texts, sorted by name, for a part of the record that has to stand alone.
+func (f Files) Whole() []File {
+	files := make([]File, 0, len(f))
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		files = append(files, File{Name: name, Text: f[name]})
+	}
+	return files
+}
+
+// editsBetween returns edits that make text from old, in linear time.
+func editsBetween(old, text string) []Edit {
+	lines := slices.Collect(strings.Lines(old))
+	first := make(map[string]int, len(lines))
+	for i, line := range slices.Backward(lines) {
+		first[line] = i
+	}
+	var edits []Edit
+	var edit Edit
+	var added strings.Builder
+	end := func() {
+		if edit.Text = added.String(); edit != (Edit{}) {
+			edits = append(edits, edit)
+		}
+		added.Reset()
+	}
+	for line := range strings.Lines(text) {
+		next := edit.From + edit.Lines
+		if added.Len() == 0 && next < len(lines) && lines[next] == line {
+			edit.Lines++
+		} else if i, known := first[line]; known {
+			end()
+			edit = Edit{From: i, Lines: 1}
+		} else {
+			added.WriteString(line)
+		}
+	}
+	end()
+	return edits
+}

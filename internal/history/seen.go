@@ -1,0 +1,91 @@
+package history
+
+import "pveha/internal/ha"
+
+// View is the cluster as a node sees it. Without Files nothing else is known.
+type View struct {
+	Files   bool              `json:"files,omitempty"` // the cluster file system answers
+	Quorate bool              `json:"quorate,omitempty"`
+	Nodes   map[string]Member `json:"nodes,omitempty"`
+}
+
+// Member is a node of the cluster.
+type Member struct {
+	Online  bool   `json:"online,omitempty"`
+	Address string `json:"address,omitempty"`
+}
+
+// Link is a network link of the recording node.
+type Link struct {
+	Name string `json:"name"`
+	Up   bool   `json:"up,omitempty"`
+}
+
+// NodeChange is a change of a node's state in the manager status. "" is no state.
+type NodeChange struct {
+	From ha.NodeState `json:"from,omitempty"`
+	To   ha.NodeState `json:"to,omitempty"`
+}
+
+// ServiceChange is a change of an entry of the manager status. The master may have taken several
+// steps between the two. If they are equal, it has given a new order for the same move.
+type ServiceChange struct {
+	From   Entry  `json:"from,omitzero"` // zero: the service is new
+	To     Entry  `json:"to,omitzero"`   // zero: it was removed
+	Master string `json:"master"`
+}
+
+// Entry is what matters of a [ha.ServiceStatus].
+type Entry struct {
+	State           ha.ServiceState `json:"state"`
+	Node            string          `json:"node"`
+	Target          string          `json:"target,omitempty"`
+	Running         bool            `json:"running,omitempty"`
+	FailedNodes     string          `json:"failed_nodes,omitempty"` // separated by commas
+	MaintenanceNode string          `json:"maintenance_node,omitempty"`
+	Cmd             string          `json:"cmd,omitempty"` // task and argument, separated by a space
+}
+
+// Moving reports whether the service is on its way to Target.
+func (e Entry) Moving() bool {
+	return e.State == ha.Migrate || e.State == ha.Relocate || e.State == ha.RequestStartBalance
+}
+
+// Disarm is how far the stack is disarmed. The zero value is an armed stack.
+type Disarm struct {
+	State ha.DisarmState `json:"state,omitempty"`
+	Mode  ha.DisarmMode  `json:"mode,omitempty"`
+}
+
+// Config is a change of one section of a configuration file. It has no comments, and nothing but the
+// name of a file that may hold passwords.
+type Config struct {
+	File    string            `json:"file"`
+	Section string            `json:"section,omitempty"` // its ID; "" for a file without sections
+	Added   bool              `json:"added,omitempty"`
+	Removed bool              `json:"removed,omitempty"`
+	Set     map[string]string `json:"set,omitempty"`
+	Unset   []string          `json:"unset,omitempty"`
+}
+
+// Command is a line of the queue of CRM commands. Each source that meets it has an event: ha-manager
+// when it has queued it, an LRM when it sees it in the queue, and the master when it takes it.
+type Command struct {
+	Line string `json:"line"` // as [ha.Command.Name] gives it
+	// Issuer is who gave it, as in "alice@pve on node1". Only ha-manager knows.
+	Issuer string `json:"issuer,omitempty"`
+	// Refusal is why the master does not carry it out.
+	Refusal string `json:"refusal,omitempty"`
+}
+
+// maxLine is how much of a command is kept that is not understood, in bytes.
+const maxLine = 200
+
+// CommandEvent returns the event for a line of the queue.
+func CommandEvent(line string) Event {
+	cmd, err := ha.ParseCommand(line)
+	if err != nil {
+		return Event{Kind: KindCommand, Command: &Command{Line: line[:min(len(line), maxLine)]}}
+	}
+	return Event{Kind: KindCommand, SID: cmd.SID, Node: cmd.Node, Command: &Command{Line: cmd.Name()}}
+}
