@@ -5,6 +5,7 @@ import (
 
 	"pveha/internal/clock"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/node/linkwatch"
 	"pveha/pmxcfsio"
 )
@@ -19,6 +20,8 @@ type Config struct {
 	Files *pmxcfsio.FS // the cluster file system
 	// Log takes every line for the journal. Nil: none.
 	Log func(ha.Entry)
+	// Record takes the events for the flight recorder. Nil: none.
+	Record history.Sink
 	// Clock is the machine's clock if nil. It must be the same as that of Files.
 	Clock clock.Clock
 	// Waker ends a wait of the daemon, for example after a signal. Nil: only events

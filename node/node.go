@@ -10,6 +10,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/release"
 	"pveha/node/linkwatch"
 	"pveha/node/resetlog"
@@ -82,6 +83,9 @@ func (n *Node) Wake() { n.waker.Wake() }
 
 // Log writes to the journal.
 func (n *Node) Log(e ha.Entry) { n.cfg.Log(e) }
+
+// Record hands an event to the flight recorder.
+func (n *Node) Record(e history.Event) { n.cfg.Record.Record(e) }
 
 // Logf writes a line about no particular service or node.
 func (n *Node) Logf(level ha.Level, format string, args ...any) {
