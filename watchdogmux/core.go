@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/watchdogmux/expiry"
 )
 
 // phase is the state of the core.
@@ -43,6 +44,9 @@ type Core struct {
 	phase    phase
 	config   CoreConfig
 	promised bool // a client was told the timeouts
+	// why and culprit are the first reason to stop feeding. No decision depends on them.
+	why     expiry.Why
+	culprit ClientID
 
 	now, before time.Duration // times of this round and the previous one
 	fed         time.Duration
@@ -79,6 +83,16 @@ func (c *Core) Active() int { return c.active }
 // Resetting reports whether the device is no longer fed, so that the machine will be
 // reset.
 func (c *Core) Resetting() bool { return c.phase != watching }
+
+// Reason returns why the device is no longer fed, and for which client: none if it is negative. The
+// reason is "" while the device is fed, and after a clean exit.
+func (c *Core) Reason() (expiry.Why, ClientID) { return c.why, c.culprit }
+
+func (c *Core) blame(why expiry.Why, id ClientID) {
+	if c.why == "" {
+		c.why, c.culprit = why, id
+	}
+}
 
 // Handle handles an event and returns the resulting actions. The slice is valid until
 // the next call.
@@ -221,6 +235,7 @@ func (c *Core) hangUp(e Event) {
 		c.logClient(textBroken, cl)
 		c.orderFor(CloseClient, e)
 		cl.used = false
+		c.blame(expiry.Died, e.Client)
 		c.stopFeeding()
 	}
 }
@@ -253,8 +268,9 @@ func (c *Core) stopFeeding() {
 func (c *Core) tick() {
 	expired := false
 	for i := range c.clients {
-		if cl := &c.clients[i]; cl.used && c.phase == watching {
-			expired = c.silent(cl) || expired
+		if cl := &c.clients[i]; cl.used && c.phase == watching && c.silent(cl) {
+			expired = true
+			c.blame(expiry.Silent, ClientID(i))
 		}
 	}
 	if expired {
@@ -301,6 +317,7 @@ func (c *Core) terminate() {
 		return
 	}
 	c.log(textExitActive)
+	c.blame(expiry.Terminated, -1)
 	c.stopFeeding()
 	if c.config.StopsOnClose {
 		c.log(fmt.Sprintf("the device would stop with watchdog-mux - staying until the machine is reset, with %d active connections", c.active))

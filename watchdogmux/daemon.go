@@ -16,6 +16,7 @@ import (
 	"pveha/internal/journal"
 	"pveha/internal/sdnotify"
 	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/watchdog"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -25,16 +26,19 @@ type Device interface {
 	Feeder
 	Info() watchdog.Info
 	SetTimeout(time.Duration) (time.Duration, error)
+	// Close closes the device without stopping it. It does nothing after Disarm.
+	Close() error
 }
 
 // Daemon is the whole multiplexer process. All fields are required, except that the
-// zero values of UID, Settings and Drill are correct.
+// zero values of UID, Settings, Drill and Expiry are correct.
 type Daemon struct {
 	Socket, Marker string
 	UID            uint32 // of the only user who may connect: root
 	Journal        *journal.Journal
 	Settings       wdconfig.Settings
 	Drill          drill.Files // zero: the daemon knows nothing of drills
+	Expiry         string      // file for the record of package expiry; "": none
 	Getenv         func(string) string
 	LoadDevice     func() error           // makes sure that the device exists
 	OpenDevice     func() (Device, error) // opens the device, which starts it
@@ -105,8 +109,15 @@ func (d *Daemon) run() error {
 	if err := d.Harden(); err != nil {
 		d.Journal.Log(err.Error())
 	}
+	if d.Expiry != "" {
+		record := expiry.NewWriter(d.Expiry, time.Duration(armed.Reset)*time.Second, d.Journal.Log)
+		defer record.Close(closeTimeout)
+		server.Expired = record.Leave
+	}
 	d.serve(server)
-	return refusal
+	// The kernel feeds a device once more when it is closed. The end of the process would close it
+	// only after a write to a hanging disk has returned.
+	return errors.Join(refusal, device.Close())
 }
 
 // witnessed is a device whose last keep-alive a drill can learn.

@@ -26,6 +26,12 @@ type armedDevice struct {
 	asked   time.Duration
 	timeout time.Duration // fixed timeout; 0: any timeout can be set
 	err     error
+	closed  bool
+}
+
+func (d *armedDevice) Close() error {
+	d.closed = true
+	return nil
 }
 
 func (d *armedDevice) Info() watchdog.Info { return d.info }

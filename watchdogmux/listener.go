@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"pveha/watchdogmux/expiry"
 )
 
 // Paths of the protocol.
@@ -138,7 +140,7 @@ func (s *Server) take(now time.Duration, fd int) {
 		s.complain(&s.accepting, now, fmt.Sprintf("cannot accept client (PID %d)", pid), err)
 		return
 	}
-	s.clients[place] = int32(fd)
+	s.clients[place], s.programs[place] = int32(fd), expiry.Program(pid)
 	s.tell(Event{Kind: Connect, At: now, Client: ClientID(place), PID: pid, UID: uid})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"pveha/internal/journal"
 	"pveha/internal/sdnotify"
+	"pveha/watchdogmux/expiry"
 )
 
 // Limits for the work in one round, so that the next tick is never late.
@@ -46,7 +47,7 @@ type Feeder interface {
 	Disarm() error
 }
 
-// ServerConfig is the configuration of a server. Everything except Listener is
+// ServerConfig is the configuration of a server. Everything except Listener and Expired is
 // required.
 type ServerConfig struct {
 	Core       *Core
@@ -57,6 +58,8 @@ type ServerConfig struct {
 	Journal    *journal.Journal
 	Notify     *sdnotify.Notifier
 	Clock      func() time.Duration // since boot, suspend included
+	// Expired is called when the device is no longer fed. It must return at once.
+	Expired func(why expiry.Why, program string)
 }
 
 // Server passes the events of the socket to the core and carries out its actions. One
@@ -67,6 +70,7 @@ type Server struct {
 	epoll, wake int
 	reserve     int // reserved file descriptor, see refuseOne
 	clients     []int32
+	programs    []string // of the clients, from when they connected
 	events      [maxEvents]unix.EpollEvent
 	buffer      [readSize]byte
 	wakeBuffer  [8]byte
@@ -86,7 +90,7 @@ const noDescriptor = -1
 func NewServer(config ServerConfig) (*Server, error) {
 	s := &Server{
 		ServerConfig: config, epoll: noDescriptor, wake: noDescriptor, reserve: noDescriptor,
-		clients: make([]int32, config.MaxClients),
+		clients: make([]int32, config.MaxClients), programs: make([]string, config.MaxClients),
 	}
 	for i := range s.clients {
 		s.clients[i] = noDescriptor
@@ -265,6 +269,7 @@ func (s *Server) do(now time.Duration, a Action) {
 		s.drop(a.Client)
 	case StopListening:
 		s.stopListening()
+		s.tellReason()
 	case Disarm:
 		if err := s.Device.Disarm(); err != nil {
 			s.Journal.Log(err.Error())
@@ -272,6 +277,17 @@ func (s *Server) do(now time.Duration, a Action) {
 	case Exit:
 		s.Notify.Send("STOPPING=1")
 		s.exit = true
+	}
+}
+
+// tellReason passes on why the device is no longer fed, if that is so.
+func (s *Server) tellReason() {
+	switch why, id := s.Core.Reason(); {
+	case why == "" || s.Expired == nil:
+	case id < 0:
+		s.Expired(why, "")
+	default:
+		s.Expired(why, s.programs[id])
 	}
 }
 

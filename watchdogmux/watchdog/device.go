@@ -255,3 +255,16 @@ func (d *Device) Disarm() error {
 func (d *Device) failed(what string, err error) error {
 	return fmt.Errorf("watchdog %s: cannot %s: %w", d.path, what, err)
 }
+
+// Close closes the device without stopping it, as the end of the process would. It does nothing
+// after Disarm.
+func (d *Device) Close() error {
+	fd := d.fd
+	if d.fd = -1; fd < 0 {
+		return nil
+	}
+	if err := d.kernel.close(fd); err != nil {
+		return d.failed("close it", err)
+	}
+	return nil
+}

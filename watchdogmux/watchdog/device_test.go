@@ -263,8 +263,18 @@ func TestDisarm(t *testing.T) {
 			require.False(t, k.isOpen)
 			require.Equal(t, test.running, k.running)
 			require.ErrorIs(t, d.Disarm(), os.ErrClosed)
+			require.NoError(t, d.Close())
 		})
 	}
+}
+
+func TestCloseLeavesTheDeviceRunning(t *testing.T) {
+	k := softdog()
+	d, err := open(machine(t, k), k)
+	require.NoError(t, err)
+	require.NoError(t, d.Close())
+	require.False(t, k.isOpen)
+	require.True(t, k.running)
 }
 
 func TestOpenFails(t *testing.T) {

@@ -171,7 +171,14 @@ func (d *boardDevice) SetTimeout(timeout time.Duration) (time.Duration, error) {
 func (d *boardDevice) KeepAlive() error { return d.write(byte(d.timeout / time.Second)) }
 
 func (d *boardDevice) Disarm() error {
-	return errors.Join(d.write(boardDisarm), d.conn.Close())
+	return errors.Join(d.write(boardDisarm), d.Close())
+}
+
+func (d *boardDevice) Close() error {
+	if err := d.conn.Close(); !errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	return nil
 }
 
 func (d *boardDevice) write(c byte) error {

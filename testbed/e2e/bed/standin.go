@@ -8,6 +8,7 @@ import (
 	"pveha/internal/clock"
 	"pveha/internal/journal"
 	"pveha/watchdogmux"
+	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -77,6 +78,9 @@ func runMux() int {
 		Harden:     func() error { return nil },
 		Clock:      clock.System{}.Boot,
 		Signals:    make(chan os.Signal, 8),
+	}
+	if filepath.Dir(os.Args[0]) != PerlDir { // the C daemon leaves no record
+		mux.Expiry = expiry.DefaultPath
 	}
 	return mux.Run()
 }

@@ -12,6 +12,7 @@ import (
 	"pveha/internal/version"
 	"pveha/watchdogmux"
 	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/watchdog"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -44,6 +45,7 @@ func run() int {
 		Journal:  log,
 		Settings: settings,
 		Drill:    drill.DefaultFiles,
+		Expiry:   expiry.DefaultPath,
 		Getenv:   os.Getenv,
 		LoadDevice: func() error {
 			return watchdog.Loader{Path: watchdog.DefaultPath, Module: settings[wdconfig.Module], Log: log.Log}.Load()
