@@ -56,13 +56,15 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
 	}
 	links := cfg.Links
+	links.Record = cfg.Record
 	if links.Addresses == nil {
 		links.Addresses = n.clusterAddresses
 	}
 	n.links = linkwatch.New(links, cfg.Clock.Now, cfg.Log, n.linksChanged)
 	n.linksDown = n.links.Down
 	n.resets = resetlog.New(resetlog.Config{
-		Dir: cfg.StateDir, Daemon: d.Name, Now: cfg.Clock.Now, Log: cfg.Log, LinksDown: func() map[string]time.Time { return n.linksDown() },
+		Dir: cfg.StateDir, Daemon: d.Name, Now: cfg.Clock.Now, Log: cfg.Log, Record: cfg.Record,
+		LinksDown: func() map[string]time.Time { return n.linksDown() },
 	})
 	return n, nil
 }

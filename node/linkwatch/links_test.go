@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/recorder"
 )
@@ -321,7 +322,9 @@ func TestWithoutAnAddressTheNetworkCardsAreWatched(t *testing.T) {
 func TestTheWatchStaysWithTheLinksOfTheCluster(t *testing.T) {
 	address := netip.MustParseAddr("10.0.0.1")
 	var lines recorder.Lines
-	w := New(Config{Addresses: func() []netip.Addr { return []netip.Addr{address} }}, time.Now, lines.Log, func() {})
+	var recorded []history.Link
+	record := func(e history.Event) { recorded = append(recorded, *e.Link) }
+	w := New(Config{Addresses: func() []netip.Addr { return []netip.Addr{address} }, Record: record}, time.Now, lines.Log, func() {})
 	table := tableOf(link{Index: 2, Name: "eno2", ether: true}, link{Index: 3, Name: "eno1", ether: true, Up: true})
 	table.addrs[address] = 3
 	w.compare(table)
@@ -339,4 +342,7 @@ func TestTheWatchStaysWithTheLinksOfTheCluster(t *testing.T) {
 	require.Equal(t, []string{
 		"cluster network link 'eno1' was removed", "cluster network link 'eno2' has no carrier",
 	}, lines.Texts(), "the address has moved")
+	table.links[2] = link{Index: 2, Name: "eno2", ether: true, Up: true}
+	w.compare(table)
+	require.Equal(t, []history.Link{{Name: "eno1"}, {Name: "eno2"}, {Name: "eno2", Up: true}}, recorded)
 }

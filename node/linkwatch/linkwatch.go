@@ -18,6 +18,7 @@ import (
 
 	"pveha/internal/clock"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // netlinkOrder is the byte order of netlink messages.
@@ -33,6 +34,8 @@ type Config struct {
 	// NetNS is a file descriptor of the network namespace to watch; 0 means the
 	// namespace of the process.
 	NetNS int
+	// Record takes an event for each change that is logged. Nil: none.
+	Record history.Sink
 }
 
 // retryPause is how long the watch waits after an error.
@@ -180,6 +183,7 @@ func (w *Watch) update(table *linkTable, addresses []netip.Addr, now time.Time) 
 		if _, known := w.known[l.Name]; !known {
 			w.known[l.Name] = linkState{up: l.Up}
 			if !l.Up && exact {
+				w.record(l.Name, false)
 				lines = append(lines, linkLine(ha.LevelWarning, "cluster network link '%s' has no carrier", l.Name))
 			}
 		}
@@ -193,9 +197,11 @@ func (w *Watch) update(table *linkTable, addresses []netip.Addr, now time.Time) 
 		case l.Up == old.up:
 		case l.Up:
 			w.known[name] = linkState{up: true, since: now}
+			w.record(name, true)
 			lines = append(lines, linkLine(ha.LevelNotice, "cluster network link '%s' is back%s", name, after(old.since, now)))
 		default:
 			w.known[name] = linkState{since: now}
+			w.record(name, false)
 			what := "lost its carrier"
 			if !exists {
 				what = "was removed"
@@ -204,6 +210,10 @@ func (w *Watch) update(table *linkTable, addresses []netip.Addr, now time.Time) 
 		}
 	}
 	return lines
+}
+
+func (w *Watch) record(name string, up bool) {
+	w.config.Record.Record(history.Event{Kind: history.KindLink, Link: &history.Link{Name: name, Up: up}})
 }
 
 func linkLine(level ha.Level, format string, args ...any) ha.Entry {

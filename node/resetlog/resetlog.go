@@ -1,6 +1,7 @@
-// Package resetlog logs after a reboot why the watchdog reset the node. A reset leaves
+// Package resetlog tells after a reboot what is known of why the node went down. A reset leaves
 // no time to log anything, so a daemon keeps the current problems in a file while its
-// watchdog is active, and reads the file when it starts.
+// watchdog is active, and reads the file when it starts. Whether the watchdog had expired
+// is in the record of the multiplexer.
 package resetlog
 
 import (
@@ -11,17 +12,14 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/ownfile"
+	"pveha/watchdogmux/expiry"
 )
-
-// bootIDFile has different content after each boot.
-const bootIDFile = "/proc/sys/kernel/random/boot_id"
 
 // record is the content of the file. The file exists while a watchdog is active. A file
 // from an earlier boot means that the node was reset or lost power.
@@ -47,12 +45,13 @@ type record struct {
 	Drill time.Time `json:"drill,omitzero"`
 }
 
-// Config identifies the record. All fields are needed.
+// Config identifies the record. All fields but Record are needed.
 type Config struct {
 	Dir    string // on the local disk
 	Daemon string // "crm" or "lrm"
 	Now    func() time.Time
 	Log    func(ha.Entry)
+	Record history.Sink
 	// LinksDown returns the cluster's network links that are down, and since when.
 	LinksDown func() map[string]time.Time
 }
@@ -89,22 +88,9 @@ type lasting struct {
 func New(config Config) *Log {
 	l := &Log{config: config, path: filepath.Join(config.Dir, config.Daemon+"-fence.json")}
 	l.idle = sync.NewCond(&l.mu)
-	l.record.Boot = bootID()
+	l.record.Boot = expiry.BootID()
 	l.silence.timeout = defaultTimeout
 	return l
-}
-
-func bootID() string {
-	id, _ := os.ReadFile(bootIDFile) // without it, no reset is reported
-	return strings.TrimSpace(string(id))
-}
-
-// Report logs why the node was reset, if it was, and renames the file.
-func (l *Log) Report() {
-	l.report(l.path)
-	if l.config.Daemon == "lrm" { // one daemon is enough
-		l.report(filepath.Join(l.config.Dir, drillFile))
-	}
 }
 
 // drillFile has the record of a drill, during which no daemon has a watchdog.
@@ -113,74 +99,7 @@ const drillFile = "drill-fence.json"
 // Drill records that a drill is about to reset the node. forget is for one that did not.
 func Drill(dir string, now time.Time) (forget func() error, err error) {
 	l := &Log{path: filepath.Join(dir, drillFile)}
-	return func() error { return l.put(record{}, false) }, l.put(record{Boot: bootID(), Armed: now, Drill: now}, true)
-}
-
-func (l *Log) report(path string) {
-	raw, err := ownfile.Read(path)
-	if err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			l.warn("the reason for the last reset cannot be read - %v", err)
-		}
-		return
-	}
-	var old record
-	switch err := json.Unmarshal(raw, &old); {
-	case err != nil:
-		l.warn("the reason for the last reset cannot be read - %s: %v", path, err)
-	case old.Boot == l.record.Boot:
-		return // only the daemon was restarted
-	case !old.Drill.IsZero():
-		l.warn("this node went down in the watchdog drill of %s: see 'ha-manager watchdog status'", old.Drill.Format(time.DateTime))
-	default:
-		l.warn("this node went down while its watchdog was active: %s", old.text())
-	}
-	if err := os.Rename(path, strings.TrimSuffix(path, ".json")+"-last.json"); err != nil {
-		l.warn("%v", err)
-	}
-}
-
-// text returns the reasons in one line.
-func (r *record) text() string {
-	var parts []string
-	add := func(t time.Time, format string, args ...any) {
-		text := fmt.Sprintf(format, args...)
-		if !t.IsZero() {
-			text += " at " + t.Format(time.DateTime)
-		}
-		parts = append(parts, text)
-	}
-	for _, name := range slices.Sorted(maps.Keys(r.LinksDown)) {
-		add(r.LinksDown[name], "network link '%s' down", name)
-	}
-	if r.Call != "" {
-		add(r.Hung, "%s began to hang", r.Call)
-	}
-	if !r.FilesLost.IsZero() {
-		add(r.FilesLost, "cluster file system lost")
-	}
-	if !r.QuorumLost.IsZero() {
-		add(r.QuorumLost, "quorum lost")
-	}
-	if !r.LockLost.IsZero() {
-		add(r.LockLost, "lock '%s' lost", r.Lock)
-	}
-	if !r.Fence.IsZero() {
-		add(r.Fence, "the master asked for this node to be fenced")
-	}
-	if r.Watchdog != "" {
-		add(time.Time{}, "%s", r.Watchdog)
-	}
-	if len(parts) == 0 && r.Overdue {
-		add(time.Time{}, "the daemon hung or stopped updating its watchdog")
-	}
-	if len(parts) > 0 && !r.Fed.IsZero() {
-		add(r.Fed, "watchdog last updated")
-	}
-	if len(parts) == 0 {
-		return "no known problem (power lost, or the daemon died or hung)"
-	}
-	return strings.Join(parts, ", ")
+	return func() error { return l.put(record{}, false) }, l.put(record{Boot: expiry.BootID(), Armed: now, Drill: now}, true)
 }
 
 // Armed is called when the watchdog was opened, and when it was closed.

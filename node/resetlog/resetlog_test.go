@@ -60,7 +60,7 @@ func TestTheReasonOfAResetIsToldAtTheNextStart(t *testing.T) {
 
 	_, lines := start(t, dir, "second", nil)
 	require.Equal(t, []string{
-		"this node went down while its watchdog was active: network link 'eno1' down, " +
+		"this node went down while its watchdog was active: " + unknown + before + "network link 'eno1' down, " +
 			"network link 'eno2' down at 2026-11-22 10:00:00, cluster file system lost at 2026-11-22 10:00:07, " +
 			"quorum lost at 2026-11-22 10:00:01, lock 'ha_agent_node1_lock' lost at 2026-11-22 10:00:07, file already closed, " +
 			"watchdog last updated at 2026-11-22 09:59:57",
@@ -84,7 +84,7 @@ func TestAResetOutOfTheBlueIsToldAsSuch(t *testing.T) {
 	_, lines := start(t, dir, "second", nil)
 	require.Equal(t, []string{
 		"this node went down while its watchdog was active: " +
-			"no known problem (power lost, or the daemon died or hung)",
+			unknown,
 	}, lines.Texts())
 }
 

@@ -14,7 +14,7 @@ import (
 	"pveha/testbed/kit/await"
 )
 
-const noProblem = "no known problem (power lost, or the daemon died or hung)"
+const noProblem = unknown
 
 // reason plays a story that begins at 00:00:00 with a watchdog and ends with the end of the
 // machine. It returns what the next boot says.
@@ -32,7 +32,8 @@ func reason(t *testing.T, timeout ha.Epoch, story func(*Log)) (text string) {
 		require.Len(t, lines.Texts(), 1)
 		text = lines.Texts()[0]
 	})
-	return strings.ReplaceAll(strings.TrimPrefix(text, "this node went down while its watchdog was active: "), "2000-01-01 00:", "")
+	text = strings.TrimPrefix(text, "this node went down while its watchdog was active: ")
+	return strings.ReplaceAll(strings.TrimPrefix(text, unknown+before), "2000-01-01 00:", "")
 }
 
 func pass(seconds int) {
