@@ -31,8 +31,7 @@ const (
 	ChoiceApart     Choice = "apart"     // the others have services from which it is kept apart
 	ChoiceFewest    Choice = "fewest"    // it had the fewest guests
 	ChoiceLoad      Choice = "load"      // it had the best score for its load
-	ChoiceTie       Choice = "tie"       // it is the first by name of those with the best score
-	ChoiceNext      Choice = "next"      // it is the next on which the start has not failed
+	ChoiceReturn    Choice = "return"    // the service had left it for its maintenance
 )
 
 // Reason is why the master sends a service to a node.

@@ -62,7 +62,7 @@ const (
 const (
 	KindView    Kind = "view"    // View: the membership or the quorum has changed
 	KindLink    Kind = "link"    // Link: a network link of the cluster went down or came back
-	KindPlaces  Kind = "places"  // Places: the nodes of the services in the first status that was seen
+	KindPlaces  Kind = "places"  // Places: the nodes of the services in the first status after a start or a time without quorum
 	KindMaster  Kind = "master"  // Node has written the status, and another before
 	KindNode    Kind = "node"    // Node, NodeChange
 	KindService Kind = "service" // SID, ServiceChange
@@ -88,6 +88,13 @@ const (
 	KindReset    Kind = "reset"    // Reset: at a boot, what is known of the end of the last one
 )
 
+// Kinds are all that this release knows.
+var Kinds = []Kind{
+	KindStart, KindStop, KindLoss, KindView, KindLink, KindPlaces, KindMaster, KindNode, KindService, KindGuest, KindDevice, KindConfirm,
+	KindWaiting, KindDisarm, KindMode, KindConfig, KindCommand, KindFile, KindDecision, KindFence, KindTakeover, KindRound, KindAction,
+	KindShutdown, KindReset,
+}
+
 // Event is one entry of the record. The recorder sets Seq, Time and By.
 type Event struct {
 	Seq  uint64 `json:"seq"` // counts the events of By
@@ -97,6 +104,10 @@ type Event struct {
 
 	SID  ha.SID `json:"sid,omitempty"`
 	Node string `json:"node,omitempty"`
+	// Stamp is the time in the manager status that shows the change. It is the same on all nodes.
+	Stamp ha.Epoch `json:"stamp,omitempty"`
+	// Late means that it happened while the node could not see the cluster.
+	Late bool `json:"late,omitempty"`
 
 	Start         *Start            `json:"start,omitempty"`
 	Loss          *Loss             `json:"loss,omitempty"`

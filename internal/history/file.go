@@ -117,3 +117,12 @@ func editsBetween(old, text string) []Edit {
 	end()
 	return edits
 }
+
+// Sum returns a checksum of some of the texts.
+func (f Files) Sum(names []string) uint32 {
+	var sum uint32
+	for _, name := range names {
+		sum = crc32.Update(sum, crc32.IEEETable, []byte(f[name]+"\x00"))
+	}
+	return sum
+}

@@ -25,6 +25,8 @@ type Link struct {
 type NodeChange struct {
 	From ha.NodeState `json:"from,omitempty"`
 	To   ha.NodeState `json:"to,omitempty"`
+	// ByLock means that the master knows no other proof of a death than the lock, as that of the Perl stack.
+	ByLock bool `json:"by_lock,omitempty"`
 }
 
 // ServiceChange is a change of an entry of the manager status. The master may have taken several
@@ -33,6 +35,8 @@ type ServiceChange struct {
 	From   Entry  `json:"from,omitzero"` // zero: the service is new
 	To     Entry  `json:"to,omitzero"`   // zero: it was removed
 	Master string `json:"master"`
+	// Host is the state of From.Node in the new status, unless it is online.
+	Host ha.NodeState `json:"host,omitempty"`
 }
 
 // Entry is what matters of a [ha.ServiceStatus].
@@ -71,10 +75,10 @@ type Config struct {
 // Command is a line of the queue of CRM commands. Each source that meets it has an event: ha-manager
 // when it has queued it, an LRM when it sees it in the queue, and the master when it takes it.
 type Command struct {
-	Line string `json:"line"` // as [ha.Command.Name] gives it
+	Line string `json:"line,omitempty"` // as [ha.Command.Name] gives it
 	// Issuer is who gave it, as in "alice@pve on node1". Only ha-manager knows.
 	Issuer string `json:"issuer,omitempty"`
-	// Refusal is why the master does not carry it out.
+	// Refusal is why the master does not carry out a command that it has taken. Such an event has no Line.
 	Refusal string `json:"refusal,omitempty"`
 }
 

@@ -41,16 +41,23 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 		}
 	}
 	for _, node := range differing(before.NodeStatus, after.NodeStatus) {
-		events = append(events, Event{Kind: KindNode, Node: node, NodeChange: &NodeChange{From: before.NodeStatus[node], To: after.NodeStatus[node]}})
+		change := &NodeChange{From: before.NodeStatus[node], To: after.NodeStatus[node], ByLock: after.Proofs == nil && after.Promise == 0}
+		events = append(events, Event{Kind: KindNode, Node: node, NodeChange: change})
 	}
 	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus) {
 		change := &ServiceChange{From: EntryOf(before.ServiceStatus[sid]), To: EntryOf(after.ServiceStatus[sid]), Master: after.MasterNode}
+		if host := after.NodeStatus[change.From.Node]; host != ha.NodeOnline {
+			change.Host = host
+		}
 		events = append(events, Event{Kind: KindService, SID: sid, ServiceChange: change})
 	}
 	for _, sid := range is.Waiting {
 		if _, waited := slices.BinarySearch(was.Waiting, sid); !waited {
 			events = append(events, Event{Kind: KindWaiting, SID: sid, Node: EntryOf(after.ServiceStatus[sid]).Node})
 		}
+	}
+	for i := range events {
+		events[i].Stamp = after.Timestamp
 	}
 	return events
 }
