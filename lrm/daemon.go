@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/lease"
 )
 
@@ -38,6 +39,8 @@ type Config struct {
 	Stack ha.Stack
 	// Adopted are running orders of an earlier process of this daemon.
 	Adopted []Order
+	// Record takes the results of actions and the shutdown of the node, for the history. Nil: none.
+	Record history.Sink
 }
 
 // native reports whether the LRM decides as our own stack does, and not as the Perl stack.
@@ -62,8 +65,9 @@ type LRM struct {
 	guardsKept  bool                         // the master keeps [ha.ServiceStatus.Guarded]
 	statusError string                       // the last error of the manager status that was logged
 
-	orders  orders
-	retries retries
+	orders   orders
+	retries  retries
+	failures map[ha.SID]history.Action // the last recorded, of orders that failed without an action
 
 	stopping    bool          // RequestShutdown was called
 	failedStops int           // stops that the LRM ordered itself and that failed

@@ -113,7 +113,8 @@ type Outcome struct {
 	Code   ha.ExitCode
 	Lock   string // the lock of the guest that prevented the order, with [ha.ExitTryAgain]
 	Err    error
-	Signal int // number of the signal that killed the worker; 0 for none
+	Signal int  // number of the signal that killed the worker; 0 for none
+	Acted  bool // the guest was not as ordered, and the API was called
 }
 
 // Unknown reports whether the result of the order is unknown.

@@ -63,6 +63,7 @@ func Execute(env ExecEnv, agent Agent, o Order, cfg ha.ServiceConfig, configured
 		return Outcome{Code: ha.ExitNotRun, Err: apiErr} // the action may never have begun
 	}
 	x.report(apiErr, out)
+	out.Acted = true
 	return out
 }
 

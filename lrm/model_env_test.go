@@ -10,23 +10,23 @@ import (
 // The environment of the LRM in a history.
 
 var (
-	_ lrm.Env   = (*history)(nil)
-	_ lrm.Agent = (*history)(nil)
+	_ lrm.Env   = (*modelRun)(nil)
+	_ lrm.Agent = (*modelRun)(nil)
 )
 
 // fails reports whether this call of the cluster file system fails.
-func (h *history) fails() error {
+func (h *modelRun) fails() error {
 	if h.now < h.outageAt && h.one(2) {
 		return errBroken
 	}
 	return nil
 }
 
-func (h *history) Now() ha.Epoch       { return h.now }
-func (h *history) Sleep(seconds int64) { h.pass(seconds) }
+func (h *modelRun) Now() ha.Epoch       { return h.now }
+func (h *modelRun) Sleep(seconds int64) { h.pass(seconds) }
 
 // SleepUntil may end early because of an event, in every second history.
-func (h *history) SleepUntil(t ha.Epoch) (woken bool) {
+func (h *modelRun) SleepUntil(t ha.Epoch) (woken bool) {
 	seconds := int64(t - h.now)
 	if h.events && seconds > 0 && h.one(2) {
 		seconds, woken = h.rnd.Int64N(seconds), true
@@ -34,20 +34,20 @@ func (h *history) SleepUntil(t ha.Epoch) (woken bool) {
 	h.pass(seconds)
 	return woken
 }
-func (h *history) Monotonic() ha.Epoch { return h.now }
+func (h *modelRun) Monotonic() ha.Epoch { return h.now }
 
 // GuestAlive reports deaths only in histories with events.
-func (h *history) GuestAlive(sid ha.SID) (alive, known bool) {
+func (h *modelRun) GuestAlive(sid ha.SID) (alive, known bool) {
 	return h.guests[sid] != nil, h.events && !h.one(10)
 }
-func (h *history) Log(e ha.Entry)   { h.note("%s: %s", e.Level, e.Text) }
-func (h *history) NodeName() string { return here }
-func (h *history) Quorate() bool    { return h.quorate }
-func (h *history) Refresh() bool    { return h.fails() == nil }
+func (h *modelRun) Log(e ha.Entry)   { h.note("%s: %s", e.Level, e.Text) }
+func (h *modelRun) NodeName() string { return here }
+func (h *modelRun) Quorate() bool    { return h.quorate }
+func (h *modelRun) Refresh() bool    { return h.fails() == nil }
 
 // ReadManagerStatus returns the status from the last time that the node had
 // quorum.
-func (h *history) ReadManagerStatus() (*ha.ManagerStatus, error) {
+func (h *modelRun) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	if err := h.fails(); err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (h *history) ReadManagerStatus() (*ha.ManagerStatus, error) {
 
 // ReadLRMStatus returns the status of a migration target. Its LRM is active and
 // waits for its lock in turns.
-func (h *history) ReadLRMStatus(string) (*ha.LRMStatus, error) {
+func (h *modelRun) ReadLRMStatus(string) (*ha.LRMStatus, error) {
 	if err := h.fails(); err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (h *history) ReadLRMStatus(string) (*ha.LRMStatus, error) {
 	return &ha.LRMStatus{State: states[h.now/7%2]}, nil
 }
 
-func (h *history) WriteLRMStatus(s *ha.LRMStatus) error {
+func (h *modelRun) WriteLRMStatus(s *ha.LRMStatus) error {
 	if err := h.fails(); err != nil {
 		return err
 	}
@@ -87,18 +87,18 @@ func (h *history) WriteLRMStatus(s *ha.LRMStatus) error {
 	return nil
 }
 
-func (h *history) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
+func (h *modelRun) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 	return h.configs, "", h.fails()
 }
 
 // place moves the configuration of a guest.
-func (h *history) place(sid ha.SID, node string) {
+func (h *modelRun) place(sid ha.SID, node string) {
 	h.configs = maps.Clone(h.configs)
 	h.configs[sid] = ha.ServiceConfig{Node: node, MaxRestart: ha.DefaultMaxRestart}
 }
 
 // take takes or refreshes the agent lock.
-func (h *history) take(who string) bool {
+func (h *modelRun) take(who string) bool {
 	if h.lock.holder != "" && h.lock.holder != who && h.now-h.lock.since <= lockLifetime {
 		return false
 	}
@@ -106,13 +106,13 @@ func (h *history) take(who string) bool {
 	return true
 }
 
-func (h *history) TakeAgentLock() bool {
+func (h *modelRun) TakeAgentLock() bool {
 	got := h.quorate && h.fails() == nil && h.take(here)
 	h.note("lock: %v", got)
 	return got
 }
 
-func (h *history) TakeOverAgentLock() bool {
+func (h *modelRun) TakeOverAgentLock() bool {
 	got := h.quorate && h.fails() == nil
 	if got {
 		h.lock.holder, h.lock.since = here, h.now
@@ -121,7 +121,7 @@ func (h *history) TakeOverAgentLock() bool {
 	return got
 }
 
-func (h *history) ReleaseAgentLock() bool {
+func (h *modelRun) ReleaseAgentLock() bool {
 	if !h.quorate || h.fails() != nil || h.lock.holder != here {
 		return false
 	}
@@ -131,12 +131,12 @@ func (h *history) ReleaseAgentLock() bool {
 }
 
 type client struct {
-	h       *history
+	h       *modelRun
 	updated ha.Epoch
 	broken  bool
 }
 
-func (h *history) OpenWatchdog() (ha.Watchdog, error) {
+func (h *modelRun) OpenWatchdog() (ha.Watchdog, error) {
 	h.check(h.client == nil, "a second watchdog")
 	if h.storm && h.one(20) {
 		return nil, errBroken
@@ -169,15 +169,15 @@ func (c *client) Close() error {
 	return nil
 }
 
-func (h *history) NodeShutdown() (shutdown, reboots bool, err error) {
+func (h *modelRun) NodeShutdown() (shutdown, reboots bool, err error) {
 	return h.leaving != restart, h.leaving == reboot, h.fails()
 }
 
-func (h *history) ShutdownPolicy() (ha.ShutdownPolicy, error) { return h.policy, h.fails() }
+func (h *modelRun) ShutdownPolicy() (ha.ShutdownPolicy, error) { return h.policy, h.fails() }
 
-func (h *history) MaxWorkers() (int, error) { return h.limit, h.fails() }
+func (h *modelRun) MaxWorkers() (int, error) { return h.limit, h.fails() }
 
-func (h *history) StartWorker(o lrm.Order) error {
+func (h *modelRun) StartWorker(o lrm.Order) error {
 	if h.storm && h.one(30) {
 		return errBroken
 	}
@@ -191,7 +191,7 @@ func (h *history) StartWorker(o lrm.Order) error {
 	return nil
 }
 
-func (h *history) FinishedWorkers() []lrm.Finished {
+func (h *modelRun) FinishedWorkers() []lrm.Finished {
 	ended := h.ended
 	h.ended = nil
 	return ended
@@ -199,11 +199,11 @@ func (h *history) FinishedWorkers() []lrm.Finished {
 
 // The agent. An order that is carried out within the round takes time.
 
-func (h *history) Handles(string) bool { return true }
+func (h *modelRun) Handles(string) bool { return true }
 
-func (h *history) Running(sid ha.SID) (bool, error) { return h.guests[sid] != nil, nil }
+func (h *modelRun) Running(sid ha.SID) (bool, error) { return h.guests[sid] != nil, nil }
 
-func (h *history) Look(sid ha.SID) (ha.Guest, error) {
+func (h *modelRun) Look(sid ha.SID) (ha.Guest, error) {
 	g := ha.Guest{Runs: h.guests[sid] != nil, Here: h.configs[sid].Node == here}
 	if h.locked(sid) {
 		g.Lock = "backup"
@@ -211,12 +211,12 @@ func (h *history) Look(sid ha.SID) (ha.Guest, error) {
 	return g, nil
 }
 
-func (h *history) locked(sid ha.SID) bool {
+func (h *modelRun) locked(sid ha.SID) bool {
 	g := h.guests[sid]
 	return g != nil && h.now < g.lockedTill
 }
 
-func (h *history) Halt(sid ha.SID) error {
+func (h *modelRun) Halt(sid ha.SID) error {
 	if g := h.guests[sid]; g != nil {
 		g.lockedTill = 0
 	}
@@ -224,7 +224,7 @@ func (h *history) Halt(sid ha.SID) error {
 }
 
 // act is an action on a guest: some fail, and some have no effect.
-func (h *history) act(sid ha.SID, do func()) error {
+func (h *modelRun) act(sid ha.SID, do func()) error {
 	if h.locked(sid) {
 		return nil
 	}
@@ -237,23 +237,23 @@ func (h *history) act(sid ha.SID, do func()) error {
 	return nil
 }
 
-func (h *history) Start(sid ha.SID, ended bool) error {
+func (h *modelRun) Start(sid ha.SID, ended bool) error {
 	h.pass(int64(h.rnd.IntN(4)))
 	return quiet{h}.Start(sid, ended)
 }
 
-func (h *history) Shutdown(sid ha.SID, timeout string) error {
+func (h *modelRun) Shutdown(sid ha.SID, timeout string) error {
 	h.pass(int64(h.rnd.IntN(4)))
 	return quiet{h}.Shutdown(sid, timeout)
 }
 
-func (h *history) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
+func (h *modelRun) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
 	h.pass(int64(h.rnd.IntN(4)))
 	return quiet{h}.Migrate(sid, target, online, "")
 }
 
 // quiet is the agent for workers: their time has already passed.
-type quiet struct{ *history }
+type quiet struct{ *modelRun }
 
 func (q quiet) Start(sid ha.SID, _ bool) error {
 	return q.act(sid, func() {
@@ -285,7 +285,7 @@ func (q quiet) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (
 func (*client) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
 
 // CheckTarget accepts every node.
-func (h *history) CheckTarget(ha.SID, string, bool) error { return nil }
+func (h *modelRun) CheckTarget(ha.SID, string, bool) error { return nil }
 
 // CheckTarget accepts every node.
 func (q quiet) CheckTarget(ha.SID, string, bool) error { return nil }

@@ -20,7 +20,7 @@ type master struct {
 	arrivals  map[ha.SID]ha.Epoch // when a guest on its way here arrives
 }
 
-func (h *history) newMaster() {
+func (h *modelRun) newMaster() {
 	h.ms = &ha.ManagerStatus{
 		NodeStatus:    map[string]ha.NodeState{here: ha.NodeOnline},
 		ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
@@ -41,18 +41,18 @@ func (h *history) newMaster() {
 	h.published = h.ms.Clone()
 }
 
-func (h *history) uid() string {
+func (h *modelRun) uid() string {
 	h.uids++
 	return fmt.Sprint("uid", h.uids)
 }
 
 // order gives a service a new state.
-func (h *history) order(sid ha.SID, state ha.ServiceState, node, target string) {
+func (h *modelRun) order(sid ha.SID, state ha.ServiceState, node, target string) {
 	h.note("master: %s %s %s %s", sid, state, node, target)
 	h.ms.ServiceStatus[sid] = &ha.ServiceStatus{State: state, Node: node, Target: target, UID: h.uid()}
 }
 
-func (h *history) masterRound() {
+func (h *modelRun) masterRound() {
 	h.administrator()
 	online := h.up && h.quorate
 	switch {
@@ -78,7 +78,7 @@ func (h *history) masterRound() {
 }
 
 // administrator makes a random request of an administrator.
-func (h *history) administrator() {
+func (h *modelRun) administrator() {
 	if !h.storm {
 		return
 	}
@@ -118,7 +118,7 @@ func recoverable(state ha.ServiceState) bool {
 
 // manageServices takes one step for every service. While the stack is being
 // disarmed, moves are completed, and all other services keep their state.
-func (h *history) manageServices() {
+func (h *modelRun) manageServices() {
 	moving := func(sid ha.SID) bool {
 		state := h.ms.ServiceStatus[sid].State
 		return state == ha.Migrate || state == ha.Relocate || state == ha.Fence
@@ -135,7 +135,7 @@ func (h *history) manageServices() {
 	}
 }
 
-func (h *history) stepService(sid ha.SID, s *ha.ServiceStatus) {
+func (h *modelRun) stepService(sid ha.SID, s *ha.ServiceStatus) {
 	switch {
 	case s.Node != here:
 		h.stepElsewhere(sid, s)
@@ -149,7 +149,7 @@ func (h *history) stepService(sid ha.SID, s *ha.ServiceStatus) {
 
 // stepElsewhere may move a service here. A service that is already moving here
 // arrives even if the node accepts no new ones.
-func (h *history) stepElsewhere(sid ha.SID, s *ha.ServiceStatus) {
+func (h *modelRun) stepElsewhere(sid ha.SID, s *ha.ServiceStatus) {
 	if at, underWay := h.arrivals[sid]; underWay {
 		if h.now < at {
 			return
@@ -177,7 +177,7 @@ func (h *history) stepElsewhere(sid ha.SID, s *ha.ServiceStatus) {
 }
 
 // moveIn completes the moves of guests to this node.
-func (h *history) moveIn() {
+func (h *modelRun) moveIn() {
 	for _, sid := range h.sids {
 		if h.arrivals[sid] == h.now && h.up && h.quorate {
 			h.saw("moved in")
@@ -188,7 +188,7 @@ func (h *history) moveIn() {
 	}
 }
 
-func (h *history) stepHere(sid ha.SID, s *ha.ServiceStatus) {
+func (h *modelRun) stepHere(sid ha.SID, s *ha.ServiceStatus) {
 	result, done := h.written.Results[s.UID]
 	good := done && result.ExitCode == ha.ExitSuccess
 	mode := h.written.Mode
@@ -213,7 +213,7 @@ func (h *history) stepHere(sid ha.SID, s *ha.ServiceStatus) {
 	}
 }
 
-func (h *history) stepStarted(sid ha.SID, done, good bool) {
+func (h *modelRun) stepStarted(sid ha.SID, done, good bool) {
 	leave := h.ms.NodeStatus[here] == ha.NodeMaintenance
 	wish := -1
 	if h.storm {
@@ -240,7 +240,7 @@ func (h *history) stepStarted(sid ha.SID, done, good bool) {
 
 // fence recovers services elsewhere as soon as the agent lock proves that no
 // guest runs here.
-func (h *history) fence() {
+func (h *modelRun) fence() {
 	var lost []ha.SID
 	for _, sid := range h.sids {
 		if s := h.ms.ServiceStatus[sid]; s.Node == here && s.State == ha.Fence {
@@ -275,6 +275,6 @@ func (h *history) fence() {
 // mayBeDead is the check that our CRM makes before it takes the lock, because
 // it may still have the lock from the last time. The Perl CRM relies on the
 // lock alone.
-func (h *history) mayBeDead() bool {
+func (h *modelRun) mayBeDead() bool {
 	return h.stack == ha.Perl || h.offline != 0 && h.now-h.offline >= awayToDie || h.now-h.fenced >= fencedToDie
 }

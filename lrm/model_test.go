@@ -98,8 +98,8 @@ func TestAHistoryRepeats(t *testing.T) {
 	}
 }
 
-// history simulates the life of a node.
-type history struct {
+// modelRun simulates the life of a node.
+type modelRun struct {
 	rnd   *rand.Rand
 	now   ha.Epoch
 	storm bool
@@ -156,8 +156,8 @@ type violation string
 // killed is the panic that ends a daemon whose process was killed.
 type killed struct{}
 
-func newHistory(seed uint64, trail bool) *history {
-	h := &history{
+func newHistory(seed uint64, trail bool) *modelRun {
+	h := &modelRun{
 		rnd:     rand.New(rand.NewPCG(seed, 0)),
 		now:     1000,
 		storm:   true,
@@ -178,7 +178,7 @@ func newHistory(seed uint64, trail bool) *history {
 }
 
 // live runs the history and returns which rule was broken, if any.
-func (h *history) live() (broken string) {
+func (h *modelRun) live() (broken string) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
@@ -206,7 +206,7 @@ func (h *history) live() (broken string) {
 // settled reports whether the state of the LRM suits the services of the node,
 // and whether all guests run that should. An LRM stays in maintenance until the
 // node was empty once.
-func (h *history) settled() bool {
+func (h *modelRun) settled() bool {
 	if ha.CountActiveServices(h.published.ServiceStatus, here) == 0 {
 		return true
 	}
@@ -220,7 +220,7 @@ func (h *history) settled() bool {
 	return busy && h.client != nil
 }
 
-func (h *history) step() {
+func (h *modelRun) step() {
 	if h.daemon == nil {
 		if h.up && h.now >= h.bootAt && h.resetAt == 0 {
 			h.startDaemon()
@@ -247,7 +247,7 @@ func (h *history) step() {
 
 // iterate runs one round of the daemon. dead is true if its process was killed
 // in the round.
-func (h *history) iterate() (alive, dead bool, err error) {
+func (h *modelRun) iterate() (alive, dead bool, err error) {
 	h.inside = true
 	defer func() {
 		h.inside = false
@@ -262,7 +262,7 @@ func (h *history) iterate() (alive, dead bool, err error) {
 }
 
 // betweenRounds delivers signals to the daemon.
-func (h *history) betweenRounds() {
+func (h *modelRun) betweenRounds() {
 	if !h.storm {
 		return
 	}
@@ -282,7 +282,7 @@ func (h *history) betweenRounds() {
 	}
 }
 
-func (h *history) startDaemon() {
+func (h *modelRun) startDaemon() {
 	h.leaving = ""
 	h.told = map[string]bool{}
 	h.ended = nil
@@ -290,14 +290,14 @@ func (h *history) startDaemon() {
 }
 
 // processEnds simulates the end of a process that did not close its watchdog.
-func (h *history) processEnds() {
+func (h *modelRun) processEnds() {
 	if h.client != nil {
 		h.client.broken = true
 		h.resetWithin()
 	}
 }
 
-func (h *history) daemonEnded() {
+func (h *modelRun) daemonEnded() {
 	h.saw("ended " + string(h.leaving))
 	h.note("the daemon has ended")
 	h.check(h.leaving != "", "the daemon ended, and nobody had asked it to")
@@ -310,28 +310,28 @@ func (h *history) daemonEnded() {
 }
 
 // powerOff stops everything on the node at once.
-func (h *history) powerOff(bootAt ha.Epoch) {
+func (h *modelRun) powerOff(bootAt ha.Epoch) {
 	h.up, h.bootAt, h.daemon, h.client, h.resetAt = false, bootAt, nil, nil, 0
 	clear(h.guests)
 	clear(h.workers)
 	h.note("off")
 }
 
-func (h *history) resetWithin() {
+func (h *modelRun) resetWithin() {
 	if h.resetAt == 0 {
 		h.resetAt = h.now + 1 + ha.Epoch(h.rnd.IntN(deviceTimeout))
 	}
 }
 
 // pass advances the time, second by second.
-func (h *history) pass(seconds int64) {
+func (h *modelRun) pass(seconds int64) {
 	for range seconds {
 		h.tick()
 	}
 }
 
 // tick simulates one second.
-func (h *history) tick() {
+func (h *modelRun) tick() {
 	h.now++
 	h.weather()
 	h.endWorkers()
@@ -353,7 +353,7 @@ func (h *history) tick() {
 }
 
 // weather starts and ends random faults.
-func (h *history) weather() {
+func (h *modelRun) weather() {
 	if !h.up && h.now >= h.bootAt {
 		h.up = true
 	}
@@ -393,7 +393,7 @@ func (h *history) weather() {
 }
 
 // calm ends all faults.
-func (h *history) calm() {
+func (h *modelRun) calm() {
 	h.storm = false
 	for _, g := range h.guests {
 		g.lockedTill = 0
@@ -404,7 +404,7 @@ func (h *history) calm() {
 	h.note("calm")
 }
 
-func (h *history) endWorkers() {
+func (h *modelRun) endWorkers() {
 	for _, sid := range h.sids {
 		w := h.workers[sid]
 		if w == nil || w.until > h.now {
@@ -435,9 +435,9 @@ func activeHere(ms *ha.ManagerStatus, sid ha.SID) bool {
 
 // protected reports whether the node would be reset if its LRM had a problem,
 // or will be reset anyway.
-func (h *history) protected() bool { return h.client != nil || h.resetAt != 0 }
+func (h *modelRun) protected() bool { return h.client != nil || h.resetAt != 0 }
 
-func (h *history) checkGuests() {
+func (h *modelRun) checkGuests() {
 	if h.protected() {
 		return
 	}
@@ -446,18 +446,18 @@ func (h *history) checkGuests() {
 	}
 }
 
-func (h *history) check(ok bool, format string, args ...any) {
+func (h *modelRun) check(ok bool, format string, args ...any) {
 	if !ok {
 		panic(violation(fmt.Sprintf("at %d: ", h.now) + fmt.Sprintf(format, args...)))
 	}
 }
 
 // one returns true once in n times on average.
-func (h *history) one(n int) bool { return h.rnd.IntN(n) == 0 }
+func (h *modelRun) one(n int) bool { return h.rnd.IntN(n) == 0 }
 
-func (h *history) saw(what string) { h.seen[what]++ }
+func (h *modelRun) saw(what string) { h.seen[what]++ }
 
-func (h *history) note(format string, args ...any) {
+func (h *modelRun) note(format string, args ...any) {
 	if h.trail {
 		h.trace = append(h.trace, fmt.Sprintf("%5d ", h.now)+fmt.Sprintf(format, args...))
 	}

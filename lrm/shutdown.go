@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // RequestShutdown makes the daemon end. Without services it ends at once. Otherwise that
@@ -49,6 +50,7 @@ func (l *LRM) beginStop() {
 	policy := l.shutdownPolicy()
 	if shutdown {
 		l.log(ha.LevelInfo, "", "got shutdown request with shutdown policy '%s'", policy)
+		l.cfg.Record.Record(history.Event{Kind: history.KindShutdown, Shutdown: &history.Shutdown{Reboot: reboot, Policy: policy}})
 	}
 	plan := l.shutdownMode(policy, reboot)
 	if shutdown {

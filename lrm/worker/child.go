@@ -38,7 +38,7 @@ func Child(recordFile string, run func(Job) lrm.Outcome, log func(ha.Entry)) int
 	defer signal.Stop(ignored)
 
 	outcome := run(r.Job)
-	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock}
+	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock, Acted: outcome.Acted}
 	if outcome.Err != nil {
 		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: outcome.Err.Error()})
 		r.Result.Error, r.Result.NoAPI = outcome.Err.Error(), errors.Is(outcome.Err, ha.ErrNoAPI)

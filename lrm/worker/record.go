@@ -29,6 +29,7 @@ type result struct {
 	Code  ha.ExitCode
 	Lock  string `json:",omitempty"` // see lrm.Outcome
 	Error string `json:",omitempty"` // why the result is unknown; Code is then invalid
+	Acted bool   `json:",omitempty"` // see lrm.Outcome
 	NoAPI bool   `json:",omitempty"` // that error is ha.ErrNoAPI
 }
 
@@ -51,7 +52,7 @@ func (r result) outcome() lrm.Outcome {
 	case r.Code == diedLong:
 		return lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New("an error that its worker has logged")}
 	}
-	return lrm.Outcome{Code: r.Code, Lock: r.Lock}
+	return lrm.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted}
 }
 
 // Folders and file name extensions below a pool's folder.

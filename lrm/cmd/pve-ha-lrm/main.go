@@ -62,7 +62,7 @@ func open(cfg node.Config) (launch.Parts, error) {
 		Environment: env,
 		Start: func() launch.Rounds {
 			forks.Retire() // that of an LRM that has died, or of an earlier release
-			return lrm.New(env, agent.New(agents), lrm.Config{Adopted: pool.Adopted()})
+			return lrm.New(env, agent.New(agents), lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record})
 		},
 		Reload: forks.Retire,
 		Close: func() { // workers go on
