@@ -6,6 +6,7 @@ import (
 
 	"pveha/crm/usage"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // balance starts one migration if the nodes have been loaded unevenly for long
@@ -49,7 +50,7 @@ func (r *round) balance() {
 	r.log(ha.LevelInfo, sid, "auto rebalance - %s %s to %s (expected change for imbalance from %.1f%% to %.1f%%)",
 		task, sid, target, 100*imbalance, 100*found.Imbalance)
 	cmd := ha.Command{Kind: ha.CommandKind(task), SID: sid, Node: target}
-	r.queueMotion(cmd, cmd.Name())
+	r.queueMotion(cmd, cmd.Name(), history.Reason{Cause: history.CauseBalance, Imbalance: []float64{imbalance, found.Imbalance}})
 }
 
 // candidates returns every bundle of services that can move, with its possible

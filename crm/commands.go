@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // takeCommands empties the queue of CRM commands. Commands for nodes and for the stack
@@ -13,10 +14,12 @@ func (r *round) takeCommands() error {
 	if err != nil {
 		return err
 	}
+	r.inputs.Commands = queue
 	for _, line := range ha.CommandLines(queue) {
+		r.Record.Record(history.CommandEvent(line))
 		cmd, err := ha.ParseCommand(line)
 		if err != nil {
-			r.log(ha.LevelErr, "", "%v", err)
+			r.refuse(ha.LevelErr, "", "%v", err)
 			r.notUnderstood(line)
 			continue
 		}
@@ -33,21 +36,21 @@ func (r *round) obey(cmd ha.Command, line string) {
 	switch {
 	case cmd.SID == "": // it is not about a service
 	case s == nil:
-		r.log(ha.LevelErr, cmd.SID, "crm command error - no such service: %s", line)
+		r.refuse(ha.LevelErr, cmd.SID, "crm command error - no such service: %s", line)
 		return
 	case s.Raw != nil:
-		r.log(ha.LevelErr, cmd.SID, "crm command error - status of service '%s' cannot be read: %s", cmd.SID, line)
+		r.refuse(ha.LevelErr, cmd.SID, "crm command error - status of service '%s' cannot be read: %s", cmd.SID, line)
 		return
 	}
 	switch cmd.Kind {
 	case ha.CommandMigrate, ha.CommandRelocate:
 		switch {
 		case !r.nodes.Online(cmd.Node):
-			r.log(ha.LevelErr, cmd.SID, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
+			r.refuse(ha.LevelErr, cmd.SID, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
 		case s.Node == cmd.Node:
-			r.log(ha.LevelInfo, cmd.SID, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
+			r.refuse(ha.LevelInfo, cmd.SID, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
 		default:
-			r.queueMotion(cmd, line)
+			r.queueMotion(cmd, line, history.Reason{Cause: history.CauseCommand})
 		}
 	case ha.CommandStop:
 		r.log(ha.LevelInfo, cmd.SID, "got crm command: %s", line)
@@ -83,7 +86,7 @@ func (r *round) enableMaintenance(node string) {
 	case ha.RefusalRequested:
 		level = ha.LevelInfo
 	}
-	r.logNode(level, node, "ignoring maintenance mode request for node '"+node+"' - "+reason)
+	r.refuseNode(level, node, "ignoring maintenance mode request for node '"+node+"' - "+reason)
 }
 
 func (r *round) disableMaintenance(node string) {

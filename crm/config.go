@@ -20,7 +20,7 @@ func (r *round) readConfig() error {
 	if err != nil {
 		return err
 	}
-	r.configured = maps.Clone(services)
+	r.inputs.Services, r.configured = services, maps.Clone(services)
 	if r.configured == nil {
 		r.configured = map[ha.SID]ha.ServiceConfig{}
 	}
@@ -120,8 +120,10 @@ func (r *round) compileRules(groups *hacfg.Groups, digest string) error {
 	if r.rules != nil && digests == r.compiledFrom {
 		return nil
 	}
-	rules.MigrateGroups(rs, groups, r.configured)
 	nodes := r.nodes.Nodes()
+	r.newRules = r.ruleBook != nil && (digests.rules != r.compiledFrom.rules || digests.groups != r.compiledFrom.groups)
+	r.ruleBook = newRuleBook(rs, groups, r.configured, nodes)
+	rules.MigrateGroups(rs, groups, r.configured)
 	for _, message := range rules.Transform(rs, nodes) {
 		r.complain(ha.LevelInfo, "", "%s", message)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/lease"
 )
 
@@ -38,6 +39,10 @@ type Config struct {
 	NewUID func(state ha.ServiceState) string
 	// OnChange, when set, is called for every change of a service's state.
 	OnChange func(sid ha.SID, from, to ha.ServiceState)
+	// Record takes the decisions, the commands and the proofs of a death, for the history. Nil: none.
+	Record history.Sink
+	// Observer follows the rounds of the master. Nil: none.
+	Observer Observer
 	// MigrateOptions are the options of a migration that each type of service knows. Nil:
 	// [ha.GuestOptions].
 	MigrateOptions map[string][]string

@@ -4,17 +4,18 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/release"
 )
 
 // requestDisarm starts to suspend the HA stack.
 func (r *round) requestDisarm(mode ha.DisarmMode) {
 	if d := r.status.Disarm; d != nil {
-		r.log(ha.LevelNotice, "", "ignoring disarm-ha command - already in disarm state (%s)", d.State)
+		r.refuse(ha.LevelNotice, "", "ignoring disarm-ha command - already in disarm state (%s)", d.State)
 		return
 	}
 	if why := r.cannotDisarm(); why != "" {
-		r.log(ha.LevelErr, "", "crm command 'disarm-ha %s' error - %s", mode, why)
+		r.refuse(ha.LevelErr, "", "crm command 'disarm-ha %s' error - %s", mode, why)
 		return
 	}
 	r.log(ha.LevelInfo, "", "got crm command: disarm-ha %s", mode)
@@ -54,7 +55,7 @@ func (r *round) warnOfOldNodes() {
 func (r *round) arm() {
 	d := r.status.Disarm
 	if d == nil {
-		r.log(ha.LevelNotice, "", "ignoring arm-ha command - HA stack is not disarmed")
+		r.refuse(ha.LevelNotice, "", "ignoring arm-ha command - HA stack is not disarmed")
 		return
 	}
 	r.log(ha.LevelInfo, "", "got crm command: arm-ha")
@@ -77,6 +78,7 @@ func (r *round) followManualMoves() {
 		}
 		r.log(ha.LevelInfo, sid, "service '%s': updating node '%s' => '%s' (changed while disarmed)",
 			sid, s.Node, cfg.Node)
+		r.decided(sid, cfg.Node, history.Reason{Cause: history.CauseFound})
 		s.Node = cfg.Node
 		s.UID = r.NewUID(s.State) // the results of the old node do not count for the new one
 	}

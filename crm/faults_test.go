@@ -15,12 +15,12 @@ import (
 	"pveha/testbed/kit/sample"
 )
 
-// history is a short sequence of events in a small cluster in which a master
+// faultRun is a history: a short sequence of events in a small cluster in which a master
 // does most of its tasks once: groups become rules, one service is moved and
 // one is stopped by command, a node dies and comes back, another one goes into
 // maintenance, the stack is disarmed and armed, and services and a node are
 // added and removed.
-type history struct {
+type faultRun struct {
 	*lrms
 	crm  *CRM
 	died ha.Epoch // when node2 died
@@ -31,7 +31,7 @@ type history struct {
 const historyRounds = 43
 
 // newHistory returns the cluster before its first round.
-func newHistory() *history {
+func newHistory() *faultRun {
 	f := newFake("node1", "node2", "node3")
 	f.guest("vm:101", "node2", ha.RequestStarted)
 	f.guest("vm:102", "node2", ha.RequestStarted)
@@ -45,7 +45,7 @@ func newHistory() *history {
 	f.rules = "resource-affinity: apart\n\tresources vm:101,ct:103\n\taffinity negative\n\n" +
 		"node-affinity: home\n\tresources vm:102\n\tnodes node1,node2\n\tstrict 1\n"
 	f.guestLocks["vm:102"] = "backup"
-	h := &history{lrms: newLRMs(f)}
+	h := &faultRun{lrms: newLRMs(f)}
 	f.agentLock = func(node string) bool {
 		return node == "node2" && !f.members[node] && f.now >= h.died+fence.MinAway
 	}
@@ -55,7 +55,7 @@ func newHistory() *history {
 
 // round simulates one round of the cluster: its events, its master and its
 // LRMs.
-func (h *history) round(n int) {
+func (h *faultRun) round(n int) {
 	switch n {
 	case 3:
 		h.commands = "migrate ct:103 node1\nno such command\n"
@@ -97,7 +97,7 @@ func (h *history) round(n int) {
 }
 
 // play runs all rounds of the history.
-func (h *history) play() *history {
+func (h *faultRun) play() *faultRun {
 	for n := range historyRounds {
 		h.round(n)
 	}
@@ -105,7 +105,7 @@ func (h *history) play() *history {
 }
 
 // end returns the final state of the history without times and UIDs.
-func (h *history) end() string {
+func (h *faultRun) end() string {
 	s := h.manager.Clone()
 	s.Timestamp = 0
 	for _, service := range s.ServiceStatus {
@@ -236,7 +236,7 @@ func TestFailureEndsTheRoundWithAnError(t *testing.T) {
 
 // roundFailing runs one round in which call n fails. In the round, groups are
 // replaced or services are recovered, and a service is stopped by command.
-func roundFailing(t *testing.T, kind string, mode SchedulerMode, n int) (*history, error) {
+func roundFailing(t *testing.T, kind string, mode SchedulerMode, n int) (*faultRun, error) {
 	t.Helper()
 	h := newHistory()
 	h.scheduling.Mode = mode

@@ -17,7 +17,9 @@ type fencing struct {
 // lost reports whether a node has been offline for long enough to be fenced. The first call
 // for a node starts its fence delay.
 func (r *round) lost(node string) bool {
-	return (r.nodes.OfflineForLongOrStartClock(node) || r.lostEarly(node)) && !r.isBack(node)
+	return r.finding(&r.inputs.Lost, node, func(node string) bool {
+		return (r.nodes.OfflineForLongOrStartClock(node) || r.lostEarly(node)) && !r.isBack(node)
+	})
 }
 
 // isBack reports whether a node has joined again since this round read the members. A round
@@ -87,7 +89,9 @@ type fencer struct {
 	round *round
 }
 
-func (f fencer) AgentLock(node string) (bool, error) { return f.round.proveDead(node), nil }
+func (f fencer) AgentLock(node string) (bool, error) {
+	return f.round.finding(&f.round.inputs.Dead, node, f.round.proveDead), nil
+}
 
 // takeAgentLock takes the agent lock of a node if it is free or has expired. Before that, the
 // written status must not call the node online any more, as the status of the last

@@ -135,6 +135,7 @@ func (r *round) releases() (release.Cluster, error) {
 		}
 		nodes[node] = packages
 	}
+	r.inputs.Releases = nodes
 	return nodes, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // The rule: a lock or a promise proves something about a service only if its entry is
@@ -70,6 +71,7 @@ func (s *service) place(node string) error {
 // guest may run there, and nothing that is known of the old node counts.
 func (s *service) fixLocation() {
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
+	s.decided(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
 	s.Node = s.config.Node
 	if s.native() {
 		s.Guarded, s.Running, s.UID = false, false, s.NewUID(s.State)

@@ -85,6 +85,7 @@ func (r *round) readLRM(node string) (*ha.LRMStatus, error) {
 	status, err := r.env.ReadLRMStatus(node)
 	if err == nil {
 		delete(r.logged.problems, subject)
+		note(&r.inputs.LRMs, node, status)
 		r.lrm(node).update(status.Timestamp, r.env)
 		r.lrm(node).promise = status.Promised()
 		return status, nil

@@ -26,6 +26,7 @@ type Manager struct {
 	scheduling   Scheduling      // as read last
 	rules        *rules.Compiled // nil when they have to be compiled again
 	compiledFrom ruleDigests
+	ruleBook     *ruleBook // the same rules as they are configured
 
 	lrms          map[string]*lrm // by node
 	fencing       fencing
@@ -43,6 +44,9 @@ func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
 	old, err := statusToInherit(env)
 	if err != nil {
 		return nil, err
+	}
+	if cfg.Observer != nil {
+		cfg.Observer.TookOver(old)
 	}
 	old = old.Clone()
 	m := &Manager{

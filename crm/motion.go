@@ -3,6 +3,7 @@ package crm
 import (
 	"pveha/crm/rules"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // motion returns what the rules say about moving a service to a node.
@@ -20,14 +21,14 @@ func (r *round) motion(sid ha.SID, target string) rules.Motion {
 // services that have to stay together with it. When the rules forbid the move it logs
 // every reason instead: the service would not stay there, or services are there from
 // which it is kept apart.
-func (r *round) queueMotion(cmd ha.Command, line string) {
+func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 	task, sid, target := string(cmd.Kind), cmd.SID, cmd.Node
 	motion := r.motion(sid, target)
 	if motion.Forbidden {
-		r.log(ha.LevelErr, sid, "crm command '%s' error - service '%s' is not allowed on node '%s'", line, sid, target)
+		r.refuse(ha.LevelErr, sid, "crm command '%s' error - service '%s' is not allowed on node '%s'", line, sid, target)
 	}
 	for _, other := range motion.Apart {
-		r.log(ha.LevelErr, sid,
+		r.refuse(ha.LevelErr, sid,
 			"crm command '%s' error - service '%s' on node '%s' in negative affinity with service '%s'",
 			line, other, target, sid)
 	}
@@ -36,6 +37,8 @@ func (r *round) queueMotion(cmd ha.Command, line string) {
 	}
 	r.log(ha.LevelInfo, sid, "got crm command: %s", line)
 	setCommand(r.services[sid], task, target, cmd.Options)
+	r.decided(sid, target, why)
+	why.Leader = sid
 
 	for _, other := range motion.Along {
 		s := r.services[other]
@@ -46,6 +49,7 @@ func (r *round) queueMotion(cmd ha.Command, line string) {
 			"crm command '%s' - %s service '%s' to node '%s' (service '%s' in positive affinity with service '%s')",
 			line, task, other, target, other, sid)
 		setCommand(s, task, target, r.optionsAlong(cmd, other))
+		r.decided(other, target, why)
 	}
 }
 

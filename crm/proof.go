@@ -6,6 +6,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // A promise or a device proves that a node was dead at some moment. The node may boot again
@@ -54,6 +55,13 @@ func (r *round) proveDead(node string) (proven bool) {
 	if !proven && !r.takeAgentLock(node) {
 		return false
 	}
+	if !proven {
+		proof := fence.ByLock
+		if h.plan.NeedsBoth() && devices == fence.Confirmed {
+			proof = fence.ByBoth
+		}
+		r.recordProof(history.KindFence, node, proof)
+	}
 	r.prover.devices.Halt(node) // the next fencing of this node needs its own confirmation
 	r.written.locked[node] = true
 	delete(r.fencing.returned, node)
@@ -84,6 +92,7 @@ func (r *round) breakAgentLock(h holder, proof fence.Proof) bool {
 		return false
 	}
 	r.logNode(ha.LevelInfo, h.node, fmt.Sprintf("fencing: took the lock of node '%s' before it expired (proof: %s)", h.node, proof))
+	r.recordProof(history.KindFence, h.node, proof)
 	return true
 }
 

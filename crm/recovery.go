@@ -1,6 +1,9 @@
 package crm
 
-import "pveha/internal/ha"
+import (
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
 
 // removableLocks are the guest locks that the reset of a node makes void: the
 // work they protected died with it.
@@ -17,6 +20,7 @@ func (s *service) stepRecovery() error {
 		// The guest had left before its node died, and only the result of that was
 		// lost. Or an earlier master has moved it and died. Nothing is left to do.
 		s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, fenced, s.config.Node)
+		s.decided(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
 		return s.move(s.wanted(), onNode(s.config.Node))
 	}
 	if !s.provable() { // the one check that every theft of a configuration has to pass
@@ -44,8 +48,10 @@ func (s *service) stepRecovery() error {
 		// One guest that cannot be moved must not stop the recovery of the
 		// others. The next round tries again.
 		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
+		note(&s.inputs.Failed, s.sid, true)
 		return nil
 	}
+	s.chose(node, best)
 	if s.status.Disarm != nil {
 		s.recovered[s.sid] = true
 	}

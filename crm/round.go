@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"maps"
 	"slices"
 
 	"pveha/crm/fence"
@@ -30,6 +31,10 @@ type round struct {
 	noneClosed bool            // no node is closed; false: not known
 	dropped    []string        // commands that were not understood, quoted
 	groupLog   []ha.Entry      // of the try to migrate groups to rules
+	newRules   bool            // rules or groups have changed since the last round
+
+	inputs   Inputs // what it has gone by so far
+	replayed bool   // inputs are those of an earlier round, see Replay
 }
 
 // Round is one full round of the master: read, decide, write manager_status.
@@ -38,14 +43,14 @@ type round struct {
 func (m *Manager) Round() error {
 	clear(m.logged.complaints)
 	clear(m.recovered)
-	return (&round{Manager: m}).run()
+	return (&round{Manager: m}).observe()
 }
 
 // ExtraRound is a round that an event brought between two full ones. It decides as
 // they do, but does not count, does not renew orders that were carried out, and
 // does not write an unchanged status.
 func (m *Manager) ExtraRound() error {
-	return (&round{Manager: m, extra: true}).run()
+	return (&round{Manager: m, extra: true}).observe()
 }
 
 func (r *round) run() error {
@@ -55,6 +60,7 @@ func (r *round) run() error {
 		return err
 	}
 	r.members, r.off, r.unproven = members, map[string]fence.Outcome{}, map[ha.SID]bool{}
+	maps.Copy(r.off, r.inputs.Off)
 	if r.nodes.Changed(members) {
 		r.rules = nil
 	}

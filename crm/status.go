@@ -44,6 +44,9 @@ func (r *round) writeStatus() error {
 	if err != nil {
 		return err
 	}
+	if r.Observer != nil && !same {
+		r.Observer.Wrote(r.status)
+	}
 	r.written.text, r.written.nodes = text, r.status.NodeStatus
 	clear(r.written.locked)
 	return nil

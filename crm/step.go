@@ -140,6 +140,7 @@ func (s *service) stepRequestStart() error {
 	if node == s.Node {
 		return s.move(ha.Started, onNode(s.Node))
 	}
+	s.chose(node, best)
 	return s.move(ha.RequestStartBalance, onNode(s.Node), toTarget(node))
 }
 

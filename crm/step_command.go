@@ -60,6 +60,7 @@ func (s *service) obeyStop(timeout string) error {
 	if err := s.env.UpdateServices(map[ha.SID]ServiceChange{s.sid: {State: ha.RequestStopped}}); err != nil {
 		s.complain(ha.LevelErr, "stopping service '%s' failed, trying again: %v", s.sid, err)
 		s.Cmd = []string{taskStop, timeout}
+		note(&s.inputs.Failed, s.sid, true)
 		return nil
 	}
 	return s.move(ha.RequestStop, withTimeout(timeout))
@@ -94,6 +95,6 @@ func (s *service) canMove(task, target string) bool {
 	default:
 		return true
 	}
-	s.log(level, "ignore service '%s' %s request - %s", s.sid, task, why)
+	s.refuse(level, s.sid, "ignore service '%s' %s request - %s", s.sid, task, why)
 	return false
 }

@@ -117,6 +117,7 @@ func (s *service) handleStart() (pref preference, failed bool, err error) {
 func (s *service) moveOrRenew(pref preference, renew bool) error {
 	node := s.choose(pref)
 	if node != "" && node != s.Node && (pref == another || s.pauseLeft(s.sid, node) == 0) {
+		s.chose(node, pref)
 		s.dropMaintenanceNode(node)
 		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)
 		if s.sid.Type() == "vm" {

@@ -5,6 +5,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 // If the lost node was the master, nothing is recovered before another CRM has the manager
@@ -51,6 +52,7 @@ func (c *CRM) replaceLostMaster() {
 	}
 	if c.mayBreakManagerLock(h.lock) && p.watch.StillCalm() && c.env.BreakManagerLock(h.lock.Stamp) {
 		c.log(ha.LevelNotice, fmt.Sprintf("took the manager lock from lost master '%s' before it expired (proof: %s)", h.node, proof))
+		c.cfg.recordProof(history.KindTakeover, h.node, proof)
 	}
 }
 

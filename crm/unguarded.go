@@ -116,9 +116,9 @@ func (r *round) confirm(node string, c ha.Confirmation, line string) {
 	case !r.native():
 		r.log(ha.LevelErr, "", "unable to parse crm command: %s", line)
 	case r.members[node].Online:
-		r.logNode(ha.LevelErr, node, "crm command error - node is a member of the cluster: "+line)
+		r.refuseNode(ha.LevelErr, node, "crm command error - node is a member of the cluster: "+line)
 	case !r.holds(node, c):
-		r.logNode(ha.LevelErr, node, "crm command error - node may have been back since, or the clocks differ: "+line)
+		r.refuseNode(ha.LevelErr, node, "crm command error - node may have been back since, or the clocks differ: "+line)
 	default:
 		if r.status.Proofs.Confirmed == nil {
 			r.status.Proofs.Confirmed = map[string]ha.Confirmation{}

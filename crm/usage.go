@@ -15,7 +15,7 @@ func (r *round) rebuildUsage() error {
 	if err != nil {
 		return err
 	}
-	r.usage = u
+	r.usage, r.inputs.Guests = u, guests
 	for _, sid := range r.sids() {
 		r.add(sid, usage.PlacementOf(r.services[sid], r.usage.Contains))
 	}
@@ -72,6 +72,9 @@ func (r *round) weighted(mode SchedulerMode, services func() (map[ha.SID]usage.S
 		return nil, nil, fmt.Errorf("did not get %s node usage information - %w", mode, err)
 	}
 	u, err := create(r.nodes.OnlineNodes(), stats, guests)
+	if err == nil {
+		r.inputs.Nodes = stats
+	}
 	return u, guests, err
 }
 

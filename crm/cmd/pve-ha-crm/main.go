@@ -8,6 +8,7 @@ import (
 
 	"pveha/crm"
 	"pveha/crm/pve"
+	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/process"
 	"pveha/node"
@@ -30,5 +31,9 @@ func open(cfg node.Config) (launch.Parts, error) {
 	if err != nil {
 		return launch.Parts{}, err
 	}
-	return launch.Parts{Environment: env, Start: func() launch.Rounds { return crm.New(env, crm.Config{}) }}, nil
+	core := crm.Config{Record: cfg.Record}
+	if cfg.Record != nil {
+		core.Observer = replay.NewTape(cfg.Record)
+	}
+	return launch.Parts{Environment: env, Start: func() launch.Rounds { return crm.New(env, core) }}, nil
 }

@@ -1,0 +1,60 @@
+// Package replay records the rounds in which a master has decided something, and plays them through
+// the core again.
+//
+// A round is stored as an event of kind round, after the events for those of its files that have
+// changed. So it stands alone, and costs only what has changed since the last one. What the master
+// has found out by clocks, locks and devices is an input: a replay shows what follows from the death
+// of a node, and not whether it was dead.
+package replay
+
+import (
+	"pveha/crm"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// Tape records the changes of each status that a master writes, and its rounds.
+type Tape struct {
+	sink    history.Sink
+	before  *ha.ManagerStatus // when the round began
+	written *ha.ManagerStatus
+	changed bool // in this round
+	ahead   bool // the master may know more than before has
+}
+
+var _ crm.Observer = (*Tape)(nil)
+
+// NewTape returns a tape that hands its events to a sink.
+func NewTape(sink history.Sink) *Tape { return &Tape{sink: sink} }
+
+// TookOver implements [crm.Observer].
+func (t *Tape) TookOver(status *ha.ManagerStatus) {
+	status = status.Clone()
+	*t = Tape{sink: t.sink, before: status, written: status}
+}
+
+// Wrote implements [crm.Observer].
+func (t *Tape) Wrote(status *ha.ManagerStatus) {
+	for _, e := range history.Changes(t.written, status) {
+		t.sink(e)
+		t.changed = true
+	}
+	t.written = status.Clone()
+}
+
+// RoundEnded implements [crm.Observer].
+func (t *Tape) RoundEnded(in *crm.Inputs, err error) {
+	whole := err == nil && in.Services != nil // without services it has ended before it could write
+	switch {
+	case !t.changed:
+	case !whole:
+		t.sink(roundEvent(round{Unplayable: "it ended with an error"}))
+	case t.ahead:
+		t.sink(roundEvent(round{Unplayable: "the round before it ended with an error"}))
+	default:
+		for _, e := range store(t.before, t.written, in) {
+			t.sink(e)
+		}
+	}
+	t.before, t.changed, t.ahead = t.written, false, !whole
+}
