@@ -29,6 +29,9 @@ type Daemon struct {
 	// RoundSpacing is the time between two rounds as a multiple of what the first one
 	// took, when events never stop.
 	RoundSpacing int
+	// Witness means that it records what changes in the cluster. The other daemon records only the
+	// members that it sees.
+	Witness bool
 }
 
 // The two daemons. The LRMs need many rounds to carry out what the master decides in
@@ -36,7 +39,7 @@ type Daemon struct {
 // next order at once.
 var (
 	CRM = Daemon{Name: "crm", RoundSpacing: 200}
-	LRM = Daemon{Name: "lrm", RoundSpacing: 10}
+	LRM = Daemon{Name: "lrm", RoundSpacing: 10, Witness: true}
 )
 
 // Waker ends the wait of a daemon between two rounds. Any goroutine may use it.

@@ -52,6 +52,7 @@ func (n *Node) Watch(ctx context.Context, cfg pmxcfsio.WatchConfig, sources []So
 func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters func(pmxcfsio.Event) bool) {
 	watcher := n.Files.Watch(ctx, cfg)
 	defer watcher.Close()
+	see := n.observer()
 	for batch := range watcher.Events() {
 		wake := false
 		for _, e := range batch {
@@ -62,6 +63,7 @@ func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters
 		if wake {
 			n.waker.Wake()
 		}
+		see(batch, wake)
 	}
 }
 

@@ -41,6 +41,9 @@ func (n *Node) ClusterMembers() (pmxcfsio.Members, error) {
 	}
 	members, err := n.Files.Members(n.ctx)
 	v.known, v.at, v.members = err == nil, now, members
+	if n.witness != nil && !n.seesFiles {
+		n.witness.View(viewOf(members, err))
+	}
 	return members, err
 }
 

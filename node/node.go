@@ -14,6 +14,7 @@ import (
 	"pveha/internal/release"
 	"pveha/node/linkwatch"
 	"pveha/node/resetlog"
+	"pveha/node/witness"
 	"pveha/pmxcfsio"
 )
 
@@ -40,6 +41,9 @@ type Node struct {
 	links     *linkwatch.Watch
 	linksDown func() map[string]time.Time
 	resets    *resetlog.Log
+
+	witness   *witness.Witness // nil: nothing is recorded
+	seesFiles bool             // see [Daemon.Witness]
 }
 
 // New returns the node of a daemon. It changes nothing on the node or the cluster.
@@ -54,6 +58,9 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		cfg:        cfg,
 		close:      closing,
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
+	}
+	if cfg.Record != nil {
+		n.witness, n.seesFiles = witness.New(cfg.Record), d.Witness
 	}
 	links := cfg.Links
 	links.Record = cfg.Record

@@ -1,0 +1,129 @@
+// Package witness turns what a node reads of the cluster into events for the history. It is told
+// the content of files, compares it with the last, and does no I/O. What is written again without a
+// change gives no event.
+package witness
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// The files of the cluster file system that have a meaning here.
+const (
+	managerStatusFile = "ha/manager_status"
+	commandsFile      = "ha/crm_commands"
+)
+
+// Witness remembers what it was told last. Only one goroutine may use it at a time.
+type Witness struct {
+	sink   history.Sink
+	view   *history.View
+	behind bool // the node has not seen the cluster, and no status since
+
+	status *ha.ManagerStatus
+	lrms   map[string]lrm
+	guests map[ha.SID]string
+	queue  string
+	files  map[string]file
+}
+
+// lrm is what is recorded of the status of an LRM.
+type lrm struct {
+	state ha.LRMState
+	mode  ha.LRMMode
+}
+
+// New returns a witness that has seen nothing.
+func New(sink history.Sink) *Witness {
+	return &Witness{sink: sink, lrms: map[string]lrm{}, files: map[string]file{}}
+}
+
+// View is told the members and the quorum. It reports whether they have changed.
+func (w *Witness) View(v history.View) (changed bool) {
+	if old := w.view; old != nil && old.Files == v.Files && old.Quorate == v.Quorate && maps.Equal(old.Nodes, v.Nodes) {
+		return false
+	}
+	w.view, w.behind = &v, w.behind || !v.Quorate
+	w.sink(history.Event{Kind: history.KindView, View: &v})
+	return true
+}
+
+// Behind reports whether the witness needs the next status, even if that only has another time.
+func (w *Witness) Behind() bool { return w.behind }
+
+// Status is told the manager status, which must not change afterwards. It reports whether it has
+// found a change.
+//
+// A node that comes back reads its own old status until pmxcfs has caught up. Anything may have
+// happened between that and the next one, so only the places of the services are recorded.
+func (w *Witness) Status(status *ha.ManagerStatus) (changed bool) {
+	var events []history.Event
+	back := w.behind && w.view.Quorate && w.status != nil && status.Timestamp != w.status.Timestamp
+	if w.status == nil || back {
+		events = []history.Event{history.PlacesEvent(status)}
+	} else {
+		events = history.Changes(w.status, status)
+	}
+	w.status, w.behind = status, w.behind && !back
+	for _, e := range events {
+		w.sink(e)
+	}
+	if len(events) > 0 {
+		w.text(managerStatusFile, history.StatusText(status))
+	}
+	return len(events) > 0
+}
+
+// LRM is told the status of an LRM.
+func (w *Witness) LRM(node string, status *ha.LRMStatus) {
+	now := lrm{status.State, status.Mode}
+	last, known := w.lrms[node]
+	if known && last == now {
+		return
+	}
+	w.lrms[node] = now
+	if known && last.mode != now.mode {
+		w.sink(history.Event{Kind: history.KindMode, Node: node, Mode: now.mode, Late: w.behind})
+	}
+	w.text("nodes/"+node+"/lrm_status", string((&ha.LRMStatus{State: now.state, Mode: now.mode}).Encode()))
+}
+
+// Guests is told which node has the configuration of each guest, by its VMID.
+func (w *Witness) Guests(nodeOf func(vmid string) string) {
+	if w.status == nil {
+		return
+	}
+	places := make(map[ha.SID]string, len(w.status.ServiceStatus))
+	var moved []ha.SID
+	for sid := range w.status.ServiceStatus {
+		node := nodeOf(sid.Name())
+		places[sid] = node
+		if last := w.guests[sid]; last != node && last != "" && node != "" {
+			moved = append(moved, sid)
+		}
+	}
+	w.guests = places
+	slices.Sort(moved)
+	for _, sid := range moved {
+		w.sink(history.Event{Kind: history.KindGuest, SID: sid, Node: places[sid], Late: w.behind})
+	}
+}
+
+// commands records the lines that were added to the queue.
+func (w *Witness) commands(queue string) {
+	added := strings.TrimPrefix(queue, w.queue)
+	w.queue = queue
+	for _, line := range ha.CommandLines(added) {
+		e := history.CommandEvent(line)
+		e.Late = w.behind
+		w.sink(e)
+	}
+}
+
+func (w *Witness) text(name, text string) {
+	w.sink(history.Event{Kind: history.KindFile, File: &history.File{Name: name, Text: text}})
+}
