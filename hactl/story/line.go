@@ -14,7 +14,9 @@ type What string
 
 // Things that happen to the record, and to the cluster.
 const (
-	Gap      What = "gap" // events may be missing
+	Gap      What = "gap"     // events may be missing
+	Begin    What = "begin"   // of the record of a node
+	Refused  What = "refused" // a command
 	Master   What = "master"
 	Disarm   What = "disarm"
 	Config   What = "config"
@@ -65,6 +67,9 @@ const (
 	CauseDrill    history.Cause = "drill"
 )
 
+// CauseShutdown is the cause of a line [Lost] if the node had announced that it goes down.
+const CauseShutdown history.Cause = "shutdown"
+
 // Line is one thing that happened. Scripts read its JSON form.
 type Line struct {
 	Time time.Time `json:"time"`
@@ -79,7 +84,9 @@ type Line struct {
 	// Text says it all, without the time. It may have any character of a file or a command.
 	Text string `json:"text"`
 	// Until is the end of a gap; zero if it lasts.
-	Until time.Time      `json:"until,omitzero"`
-	By    history.Source `json:"by"` // whose record it is from
+	Until time.Time `json:"until,omitzero"`
+	// FilledBy has the nodes that have recorded during all of a gap.
+	FilledBy []string       `json:"filled_by,omitempty"`
+	By       history.Source `json:"by"` // whose record it is from
 
 }

@@ -1,0 +1,250 @@
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// How long before a move its causes may lie.
+const (
+	// queued is for a command that a master has yet to take. One of the Perl stack does so every ten seconds.
+	queued = 30 * second
+	// waited is for a command that is known to have waited, in the queue or in the entry of a busy service.
+	waited = 3600 * second
+	// stolen is for the move of a guest's configuration by the master that then writes the status.
+	stolen = 5 * second
+)
+
+// linker joins causes and effects that different events have. It goes through the accounts in order.
+type linker struct {
+	decisions map[ha.SID][]*history.Event
+	guests    map[ha.SID][]*history.Event
+
+	commands  map[ha.SID]*account // the last move that was asked for
+	used      map[*account]bool   // commands that have led to a move of their own service
+	moves     map[ha.SID]*account // under way
+	running   map[ha.SID]bool     // the guest has not stopped, so it is no news that it runs
+	announced map[string]bool     // nodes that shut down
+	change    *account            // the last one that may make rules move a service
+}
+
+// link completes the accounts. Those that say nothing new lose their text.
+func link(accounts []*account, events []history.Event) {
+	l := linker{
+		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
+		used: map[*account]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]bool{},
+	}
+	for i := range events {
+		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
+			l.decisions[e.SID] = append(l.decisions[e.SID], e)
+		} else if e.Kind == history.KindGuest && !e.Late {
+			l.guests[e.SID] = append(l.guests[e.SID], e)
+		}
+	}
+	for _, index := range []map[ha.SID][]*history.Event{l.decisions, l.guests} {
+		for _, list := range index {
+			slices.SortStableFunc(list, func(a, b *history.Event) int { return cmp.Compare(a.Time, b.Time) })
+		}
+	}
+	for _, a := range accounts {
+		if a.since == 0 {
+			l.follow(a)
+		}
+	}
+}
+
+func (l *linker) follow(a *account) {
+	switch what := a.What; {
+	case what == Command && a.SID != "" && a.Node != "":
+		l.commands[a.SID] = a
+	case what == Refused && l.commands[a.SID] != nil:
+		l.used[l.commands[a.SID]] = true
+	case what == Config && a.event.Config.File != "ha/fence.cfg":
+		l.change = a
+	case what == Shutdown:
+		l.announced[a.Node] = a.Cause == CauseShutdown
+	case what == Lost && l.announced[a.Node]:
+		a.Text, a.Cause = a.Node+" has left, as it announced", CauseShutdown
+	case what == Joined:
+		l.change = a
+		delete(l.announced, a.Node)
+	case what == Moving:
+		l.begins(a)
+	case what == Moved:
+		l.ends(a)
+	case what == MoveFailed:
+		delete(l.moves, a.SID)
+		l.running[a.SID] = true
+	case what == Thawed:
+		l.running[a.SID] = true
+	case what == Started && a.certainty != done && l.running[a.SID]:
+		a.Text = ""
+		fallthrough
+	case what == Started || what == Stopped || what == StartFailed:
+		delete(l.running, a.SID)
+	}
+}
+
+// between returns the events of a sorted list that lie in a stretch of time.
+func between(list []*history.Event, from, until history.Time) []*history.Event {
+	at := func(t history.Time) int {
+		i, _ := slices.BinarySearchFunc(list, t, func(e *history.Event, t history.Time) int { return cmp.Compare(e.Time, t) })
+		return i
+	}
+	return list[at(from):at(until+1)]
+}
+
+// borrowReason looks for the decision behind a change whose master has not recorded it too. It may have
+// died in between, or an earlier one has accepted the command.
+func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
+	c := a.event.ServiceChange
+	age, anyMaster := apart, c.From.Cmd != ""
+	if anyMaster {
+		age = waited
+	}
+	for _, d := range between(l.decisions[a.SID], a.at-age, a.at+second) {
+		if d.Node == a.Node && d.Reason.From == a.From && fits(d.Reason.Cause) && (anyMaster || d.By.Node() == c.Master) {
+			a.reason, a.Cause = d.Reason, d.Reason.Cause
+		}
+	}
+}
+
+func (l *linker) begins(a *account) {
+	c := a.event.ServiceChange
+	if a.reason == nil {
+		l.borrowReason(a, func(cause history.Cause) bool { return cause != history.CauseRecovery && cause != history.CauseFound })
+	}
+	asked, age := a.SID, queued
+	if a.reason != nil || c.From.Cmd != "" {
+		age = waited
+	}
+	if a.reason != nil {
+		asked = cmp.Or(a.reason.Leader, a.SID)
+	}
+	if cmd := l.commands[asked]; cmd != nil && cmd.Node == a.Node && a.at-cmd.at <= age {
+		// A command comes before all else that a master does with a service.
+		if a.reason == nil && !l.used[cmd] && c.To.State != ha.RequestStartBalance && a.Cause != history.CauseFailedStart {
+			a.Cause = history.CauseCommand
+		}
+		if a.Cause == history.CauseCommand {
+			a.Issuer, l.used[cmd] = cmd.Issuer, true
+		}
+	}
+	verb := "relocates"
+	if c.To.State == ha.Migrate {
+		verb = "migrates"
+	}
+	a.Text = fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, because(a))
+	if a.Cause == history.CauseUnknown && l.change != nil && a.at-l.change.at <= queued {
+		a.Text += fmt.Sprintf(", %s after this: %s", span(a.at-l.change.at), l.change.Text)
+	}
+	l.moves[a.SID] = a
+}
+
+func (l *linker) ends(a *account) {
+	from, begin := a.event.ServiceChange.From, l.moves[a.SID]
+	delete(l.moves, a.SID)
+	l.running[a.SID] = from.State == ha.Migrate && from.Target == a.Node
+	if a.certainty != done && from.Moving() && from.Target == a.Node {
+		a.Text = fmt.Sprintf("%s has moved from %s to %s; cause unknown", a.SID, a.From, a.Node)
+		if begin != nil && begin.Node == a.Node && begin.From == a.From {
+			a.Cause, a.Issuer = begin.Cause, begin.Issuer
+			a.Text = fmt.Sprintf("%s has moved to %s, in %s", a.SID, a.Node, span(a.at-begin.at))
+		}
+		return
+	}
+	if a.certainty != done {
+		// A person may have moved the guest, or it had left before its node died.
+		early := between(l.guests[a.SID], a.at-waited, a.at-stolen)
+		if n := len(early); n > 0 && early[n-1].Node == a.Node {
+			a.Cause = history.CauseUnknown
+		}
+		l.borrowReason(a, func(cause history.Cause) bool { return cause == history.CauseRecovery || cause == history.CauseFound })
+	}
+	switch a.Cause {
+	case history.CauseRecovery:
+		a.Text = fmt.Sprintf("%s recovered from %s to %s%s", a.SID, a.From, a.Node, choiceText(a.reason))
+	case history.CauseFound:
+		a.Text = fmt.Sprintf("%s found on %s instead of %s; this master has not moved it", a.SID, a.Node, a.From)
+	default:
+		a.Text = fmt.Sprintf("%s is on %s instead of %s; cause unknown", a.SID, a.Node, a.From)
+	}
+}
+
+// because returns the end of the sentence about a move that begins.
+func because(a *account) string {
+	var why history.Reason
+	if a.reason != nil {
+		why = *a.reason
+	}
+	along := either(why.Leader != "", ", together with "+string(why.Leader), "")
+	switch a.Cause {
+	case history.CauseCommand:
+		return along + ", by a command" + either(a.Issuer != "", " of "+a.Issuer, "")
+	case history.CauseBalance:
+		if len(why.Imbalance) != 2 {
+			return along + ", for balance"
+		}
+		return fmt.Sprintf("%s, for balance (imbalance from %.0f%% to %.0f%%)", along, 100*why.Imbalance[0], 100*why.Imbalance[1])
+	case history.CauseStart:
+		return choiceText(a.reason) + ", to start there"
+	case history.CauseFailedStart:
+		return choiceText(a.reason) + ", as it did not start on " + a.From
+	case history.CauseMaintenance:
+		return choiceText(a.reason) + ", as " + a.From + " is in maintenance"
+	case history.CauseReturn:
+		return ", which is back from maintenance"
+	case history.CauseRule:
+		return ", as required by " + rulesText(why.Rules)
+	case history.CauseFailback:
+		return ", which has a higher priority in " + rulesText(why.Rules) + " (failback)"
+	case history.CauseUnknown, history.CauseRecovery, history.CauseFound:
+		return "; cause unknown"
+	}
+	return fmt.Sprintf(", with the cause %.40q", a.Cause)
+}
+
+// choiceText returns a clause about the node that was chosen.
+func choiceText(why *history.Reason) string {
+	if why == nil {
+		return ""
+	}
+	switch why.Choice {
+	case history.ChoiceOnly:
+		return ", the only node that could take it"
+	case history.ChoicePreferred:
+		return ", which is preferred by " + rulesText(why.Rules)
+	case history.ChoiceTogether:
+		return ", which has its partner in " + rulesText(why.Rules)
+	case history.ChoiceApart:
+		return ", the only node left by " + rulesText(why.Rules)
+	case history.ChoiceFewest:
+		return ", which had the fewest guests"
+	case history.ChoiceLoad:
+		return ", which had the most room"
+	case history.ChoiceReturn:
+		return ", which it had left for maintenance"
+	}
+	return ""
+}
+
+func rulesText(ids []string) string {
+	switch len(ids) {
+	case 0:
+		return "a rule"
+	case 1:
+		return "rule '" + ids[0] + "'"
+	}
+	return "the rules '" + strings.Join(ids, "', '") + "'"
+}
+
+// span returns a length of time as "43s" or "2h3m0s".
+func span(t history.Time) string {
+	return (time.Duration(t) * time.Millisecond).Round(time.Second).String()
+}

@@ -1,0 +1,118 @@
+package story
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// viewChanged tells who has left or joined. Only a node with quorum can say that of others.
+func (r *reader) viewChanged(e *history.Event) {
+	old, now, self := r.view, e.View, r.by.Node()
+	r.view = now
+	var away []string
+	for _, node := range slices.Sorted(maps.Keys(now.Nodes)) {
+		online := now.Nodes[node].Online
+		if !online {
+			away = append(away, node)
+		}
+		if old == nil || !old.Quorate || !now.Quorate || node == self || old.Nodes[node].Online == online {
+			continue
+		}
+		if online {
+			r.tell(e, Joined, "%s joins", node).Node = node
+		} else {
+			a := r.tell(e, Lost, "%s lost", node)
+			a.Node, a.Cause = node, history.CauseUnknown
+		}
+	}
+	switch {
+	case old == nil:
+	case old.Files && !now.Files:
+		r.own(e, Quorum, "the cluster file system of %s does not answer", self).detail = "files"
+	case old.Quorate && !now.Quorate:
+		r.own(e, Quorum, "%s has no quorum%s", self, either(away != nil, ": it does not see "+strings.Join(away, ", "), "")).detail = "lost"
+	case !old.Quorate && now.Quorate:
+		r.own(e, Quorum, "%s has quorum%s", self, either(away != nil, ", without "+strings.Join(away, ", "), ""))
+	}
+}
+
+func (r *reader) nodeChanged(e *history.Event) {
+	c := e.NodeChange
+	switch {
+	case c.From == ha.NodeFence && c.ByLock:
+		a := r.tell(e, Fenced, "%s fenced %s", e.Node, proofs[fence.ByLock])
+		a.Cause, a.certainty = history.Cause(fence.ByLock), inferred
+	case c.From == ha.NodeFence:
+		r.tell(e, Fenced, "%s fenced; the proof is not known", e.Node).Cause = history.CauseUnknown
+	case c.From == ha.NodeMaintenance && c.To == ha.NodeOnline:
+		r.tell(e, Maintenance, "%s is back from maintenance", e.Node).detail = "over"
+	}
+	switch c.To {
+	case ha.NodeFence:
+		r.tell(e, Fencing, "%s is to be fenced", e.Node)
+	case ha.NodeMaintenance:
+		r.tell(e, Maintenance, "%s is in maintenance", e.Node)
+	case ha.NodeGone:
+		r.tell(e, Removed, "%s was removed from the cluster", e.Node)
+	case ha.NodeOnline, ha.NodeUnknown: // the members have shown that sooner
+	}
+}
+
+var proofs = map[fence.Proof]string{
+	fence.ByLock:    "by its lock, which was free",
+	fence.ByPromise: "by its promise",
+	fence.ByDevice:  "by its fence device",
+	fence.ByBoth:    "by its fence device and its lock",
+	fence.ByPerson:  "by the word of a person",
+}
+
+func (r *reader) proven(e *history.Event) {
+	proof, known := proofs[fence.Proof(e.Fence.Proof)]
+	if !known {
+		proof = fmt.Sprintf("by the proof %.40q", e.Fence.Proof)
+	}
+	var a *account
+	if e.Kind == history.KindTakeover {
+		a = r.tell(e, Takeover, "%s replaces the lost master %s, which is dead %s", r.by.Node(), e.Node, proof)
+	} else {
+		a = r.tell(e, Fenced, "%s fenced %s", e.Node, proof)
+	}
+	a.Cause, a.certainty = history.Cause(e.Fence.Proof), done
+}
+
+func (r *reader) deviceStep(e *history.Event) {
+	d := e.Device
+	if d.Step == ha.FenceAsking || d.Step == ha.FenceConfirming || d.Step == ha.FenceSwitchingOn {
+		return // the next step says how that went
+	}
+	a := r.tell(e, Device, "fence device '%s' of %s: %s%s", d.Device, e.Node, d.Step, either(d.Error != "", " (last error: "+d.Error+")", ""))
+	a.detail = fmt.Sprint(d.Device, d.Step, d.Time)
+}
+
+// modeChanged tells what an LRM has announced. The mode "restart" is that of a reboot too.
+func (r *reader) modeChanged(e *history.Event) {
+	switch e.Mode {
+	case ha.ModeShutdown:
+		r.tell(e, Shutdown, "%s shuts down", e.Node).Cause = CauseShutdown
+	case ha.ModeRestart:
+		r.tell(e, Shutdown, "%s restarts its LRM, or reboots", e.Node).Cause = history.CauseUnknown
+	case ha.ModeActive, ha.ModeMaintenance, ha.ModeDisarm, ha.ModeUnknown: // the manager status shows these
+	}
+}
+
+// endedUnawares is for the start of a daemon that had not recorded its end.
+func (r *reader) endedUnawares(e *history.Event) {
+	switch {
+	case r.boot == "" || e.Start.Boot == "":
+	case r.boot == e.Start.Boot:
+		r.own(e, Daemon, "pve-ha-%s on %s had died, and starts again", r.by.Program(), r.by.Node()).detail = string(r.by)
+	default:
+		r.bootedUnawares(e)
+	}
+}

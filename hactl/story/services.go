@@ -1,0 +1,186 @@
+package story
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// decided keeps a decision until the status shows it. One that was never written is never told.
+func (r *reader) decided(e *history.Event) {
+	if e.Reason.Cause == history.CauseFound {
+		r.found[e.SID] = e.Node
+	} else {
+		r.decisions[e.SID] = e
+	}
+}
+
+// reasonFor returns why this source has sent a service to a node, or nil.
+func (r *reader) reasonFor(sid ha.SID, node string) *history.Reason {
+	d := r.decisions[sid]
+	if d == nil || d.Node != node {
+		return nil
+	}
+	delete(r.decisions, sid)
+	return d.Reason
+}
+
+// service adds an account about a service on a node.
+func (r *reader) service(e *history.Event, what What, node, format string, args ...any) *account {
+	a := r.tell(e, what, "%s %s", e.SID, fmt.Sprintf(format, args...))
+	a.Node = node
+	return a
+}
+
+// serviceChanged tells all that lies between two entries. The texts of moves are left to link.
+func (r *reader) serviceChanged(e *history.Event) {
+	from, to := e.ServiceChange.From, e.ServiceChange.To
+	if to.State == "" {
+		delete(r.places, e.SID)
+		r.service(e, Removed, from.Node, "is no longer managed")
+		return
+	}
+	r.places[e.SID] = to.Node
+	arrived := from.Node != "" && to.Node != "" && from.Node != to.Node
+	goesOn := from != to && to.Moving() && from.State == to.State && from.Target == to.Target && !arrived
+	switch {
+	case from.State == "":
+		r.service(e, Added, to.Node, "is managed from now on, on %s", to.Node)
+	case arrived:
+		r.arrived(e)
+	case from.Moving() && !goesOn && to.State != ha.Error:
+		r.service(e, MoveFailed, from.Target, "was not moved to %s, and stays on %s", from.Target, to.Node).From = to.Node
+	}
+	switch {
+	case to.Moving() && !goesOn:
+		r.leaves(e)
+	case to.State == from.State && !arrived:
+	case to.State == ha.Error:
+		r.service(e, Error, to.Node, "is in state error on %s%s", to.Node, errorText(from, to))
+	case to.State == ha.Recovery:
+		r.service(e, Waiting, to.Node, "cannot be recovered from %s yet: no node can take it", to.Node).detail = "node"
+	case to.State == ha.Freeze:
+		r.service(e, Frozen, to.Node, "is frozen on %s", to.Node)
+	case from.State == ha.Freeze && to.State != ha.Fence && !arrived:
+		r.service(e, Thawed, to.Node, "is no longer frozen on %s", to.Node)
+	case to.State == ha.Stopped && from.State != ha.Stopped:
+		r.service(e, Stopped, to.Node, "is stopped on %s", to.Node)
+	}
+	if to.Running && (!from.Running || arrived) {
+		r.service(e, Started, to.Node, "runs on %s", to.Node)
+	}
+}
+
+func errorText(from, to history.Entry) string {
+	switch {
+	case from.Moving():
+		return ": its guest was not where it should be"
+	case from.State == ha.RequestStop:
+		return ": it could not be stopped"
+	case to.FailedNodes != "":
+		return ": it did not start on " + strings.ReplaceAll(to.FailedNodes, ",", ", ")
+	}
+	return ""
+}
+
+// arrived tells that a service has another node.
+func (r *reader) arrived(e *history.Event) {
+	c := e.ServiceChange
+	a := r.service(e, Moved, c.To.Node, "moved")
+	a.From, a.Cause = c.From.Node, history.CauseUnknown
+	found, decision := r.found[e.SID] == c.To.Node, r.decisions[e.SID]
+	delete(r.found, e.SID)
+	switch {
+	case decision != nil && decision.Node == c.To.Node && decision.Reason.Cause == history.CauseRecovery:
+		a.reason, a.Cause, a.certainty = r.reasonFor(e.SID, c.To.Node), history.CauseRecovery, done
+	case c.From.Moving() && c.From.Target == c.To.Node:
+		a.certainty = inferred // it has the cause of its begin
+	case found:
+		a.Cause, a.certainty = history.CauseFound, done
+	case c.From.State == ha.Fence || c.From.State == ha.Recovery || c.Host == ha.NodeUnknown || c.Host == ha.NodeGone:
+		a.Cause, a.certainty = history.CauseRecovery, inferred
+	}
+}
+
+// leaves tells that a move begins.
+func (r *reader) leaves(e *history.Event) {
+	c := e.ServiceChange
+	from, to := c.From, c.To
+	a := r.service(e, Moving, to.Target, "moves")
+	a.From, a.certainty = to.Node, inferred
+	switch a.reason = r.reasonFor(e.SID, to.Target); {
+	case a.reason != nil:
+		a.Cause, a.certainty = a.reason.Cause, done
+	case to.State == ha.RequestStartBalance:
+		a.Cause = history.CauseStart
+	case len(to.FailedNodes) > len(from.FailedNodes):
+		a.Cause = history.CauseFailedStart
+	case from.Cmd == "" && to.MaintenanceNode == to.Node && to.Node == from.Node && c.Host == ha.NodeMaintenance:
+		a.Cause = history.CauseMaintenance
+	case from.MaintenanceNode == to.Target && to.MaintenanceNode == "":
+		a.Cause = history.CauseReturn
+	default:
+		a.Cause, a.certainty = history.CauseUnknown, seen
+	}
+}
+
+// comparePlaces tells of services that have another node than before a gap.
+func (r *reader) comparePlaces(e *history.Event) {
+	since := r.placesAt
+	if gap := r.lastGap(); gap != nil {
+		since = min(since, gap.from)
+	}
+	for _, sid := range slices.Sorted(maps.Keys(e.Places)) {
+		if last, now := r.places[sid], e.Places[sid]; last != "" && now != "" && last != now {
+			a := r.tell(e, Moved, "%s is on %s, and was on %s before the gap; cause unknown", sid, now, last)
+			a.SID, a.Node, a.From, a.Cause, a.since = sid, now, last, history.CauseUnknown, max(since, 1)
+		}
+	}
+	clear(r.places)
+	maps.Copy(r.places, e.Places)
+}
+
+// acted tells what an LRM has done to a guest. The status shows a move that has succeeded.
+func (r *reader) acted(e *history.Event) {
+	act, node := e.Action, r.by.Node()
+	ok, move := act.Code == ha.ExitSuccess, history.Entry{State: act.Order}.Moving()
+	start, stop := act.Order == ha.Started, act.Order == ha.RequestStop || act.Order == ha.Stopped
+	var a *account
+	switch {
+	case act.Lock != "":
+		a = r.service(e, Waiting, node, "waits on %s, as its guest is locked (%s)", node, act.Lock)
+		a.detail = "lock"
+	case act.Code == ha.ExitTryAgain || act.Code == ha.ExitIgnored || ok && move:
+		return
+	case ok && start && act.Again:
+		a = r.service(e, Restarted, node, "had ended on %s, and was started again", node)
+	case ok && start:
+		a = r.service(e, Started, node, "started on %s", node)
+	case ok && stop:
+		a = r.service(e, Stopped, node, "stopped on %s%s", node, either(act.Own, ", which goes down", ""))
+	case start:
+		a = r.service(e, StartFailed, node, "failed to start on %s%s", node, codeText(act.Code))
+	case stop:
+		a = r.service(e, StopFailed, node, "failed to stop on %s%s", node, codeText(act.Code))
+	case move:
+		a = r.service(e, MoveFailed, act.Target, "failed to move from %s to %s%s", node, act.Target, codeText(act.Code))
+		a.From = node
+	default:
+		return
+	}
+	a.certainty = done
+}
+
+func codeText(code ha.ExitCode) string {
+	if code == ha.ExitWrongNode {
+		return ": its guest is not there"
+	}
+	if code == ha.ExitNotRun {
+		return ": the worker ended without a result"
+	}
+	return ""
+}

@@ -1,0 +1,163 @@
+package story
+
+import (
+	"cmp"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// second is the unit of [history.Time].
+const second history.Time = 1000
+
+// apart is how far the times may differ at which two sources record the same thing. A node may look
+// ten seconds later than another, and their clocks differ.
+const apart = 30 * second
+
+// certainty says which of several accounts of one thing is told.
+type certainty int
+
+const (
+	seen     certainty = iota // it shows in the files
+	inferred                  // so does its cause
+	done                      // the source has done it
+)
+
+// account is a thing that happened, as one source has it.
+type account struct {
+	Line
+	at        history.Time
+	event     *history.Event
+	certainty certainty
+	// detail tells it from other things with the same What, SID and Node.
+	detail string
+	// since is set if it happened at some time between then and at, while its source saw nothing.
+	since history.Time
+
+	reason *history.Reason // of a move, if a master has recorded it
+}
+
+// key is the same for all accounts of a thing.
+type key struct {
+	what         What
+	sid          ha.SID
+	node, detail string
+}
+
+func (a *account) key() key { return key{a.What, a.SID, a.Node, a.detail} }
+
+// voice is a source with one kind of event. It tells no thing twice.
+type voice struct {
+	by   history.Source
+	kind history.Kind
+}
+
+// Tell returns what has happened according to the events of any number of sources. The events of
+// each source must be in their order.
+func Tell(events []history.Event) []Line {
+	readers := map[history.Source]*reader{}
+	var sources []*reader
+	var accounts []*account
+	for i := range events {
+		e := &events[i]
+		r := readers[e.By]
+		if r == nil {
+			r = newReader(e, &accounts)
+			readers[e.By], sources = r, append(sources, r)
+		}
+		r.read(e)
+	}
+	slices.SortStableFunc(accounts, byTime)
+	accounts = withoutKnown(merge(accounts))
+	link(accounts, events)
+	accounts = slices.DeleteFunc(accounts, func(a *account) bool { return a.Text == "" })
+	accounts = append(gaps(sources, accounts), accounts...)
+	slices.SortStableFunc(accounts, byTime)
+	lines := make([]Line, len(accounts))
+	for i, a := range accounts {
+		lines[i] = a.Line
+		lines[i].Time = a.at.Time()
+	}
+	return lines
+}
+
+func byTime(a, b *account) int { return cmp.Compare(a.at, b.at) }
+
+// group is the accounts of one thing.
+type group struct {
+	told   *account
+	voices []voice
+}
+
+// merge leaves one account of each thing: the most certain, at the time of the first. Accounts are
+// paired one to one, so what happens twice within seconds stays twice.
+func merge(accounts []*account) []*account {
+	type stamped struct {
+		key
+		stamp ha.Epoch
+	}
+	recent, byStamp := map[key][]*group{}, map[stamped]*group{}
+	var merged []*account
+	for _, a := range accounts {
+		if a.since != 0 {
+			merged = append(merged, a)
+			continue
+		}
+		k, v := a.key(), voice{a.By, a.event.Kind}
+		groups := recent[k]
+		for len(groups) > 0 && a.at-groups[0].told.at > apart {
+			groups = groups[1:]
+		}
+		lacks := func(g *group) bool { return g != nil && !slices.Contains(g.voices, v) }
+		g := byStamp[stamped{k, a.event.Stamp}] // this holds whatever the clocks say
+		if !lacks(g) {
+			i := slices.IndexFunc(groups, lacks)
+			if i < 0 {
+				i, groups, merged = len(groups), append(groups, &group{told: a}), append(merged, a)
+			}
+			g = groups[i]
+		}
+		recent[k], g.voices = groups, append(g.voices, v)
+		if a.event.Stamp != 0 {
+			byStamp[stamped{k, a.event.Stamp}] = g
+		}
+		if a.certainty > g.told.certainty {
+			a.at = g.told.at
+			*g.told = *a
+		}
+	}
+	return merged
+}
+
+// withoutKnown drops what a source has noticed after a gap, if another has told it meanwhile.
+func withoutKnown(accounts []*account) []*account {
+	times := map[key][]history.Time{}
+	about := func(a *account) key {
+		if a.What == Config { // several changes of a section may have become one
+			return key{what: Config, detail: a.event.Config.File + " " + a.event.Config.Section}
+		}
+		return a.key()
+	}
+	for _, a := range accounts {
+		if a.since != 0 {
+			times[about(a)] = nil
+		}
+	}
+	for _, a := range accounts {
+		if known, wanted := times[about(a)]; wanted && a.since == 0 {
+			times[about(a)] = append(known, a.at)
+		}
+	}
+	return slices.DeleteFunc(accounts, func(a *account) bool {
+		if a.since == 0 {
+			return false
+		}
+		k := about(a)
+		if slices.ContainsFunc(times[k], func(t history.Time) bool { return t >= a.since-apart && t <= a.at+apart }) {
+			return true
+		}
+		times[k] = append(times[k], a.at)
+		return false
+	})
+}
