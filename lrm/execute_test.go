@@ -2,6 +2,8 @@ package lrm_test
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -161,6 +163,9 @@ func TestExecute(t *testing.T) {
 				set(&w.guests)
 			}
 			test.order.SID = sid
+			test.out.Acted = slices.ContainsFunc(test.want, func(line string) bool {
+				return strings.HasPrefix(line, "agent ") || strings.Contains(line, "missing target")
+			}) && test.out.Err == nil
 			require.Equal(t, test.out, lrm.Execute(w, &w.guests, test.order, w.services[sid], true))
 			require.Equal(t, test.want, w.take())
 		})
@@ -195,7 +200,7 @@ func TestExecuteStopsAGuestThatIsNoServiceAnyMore(t *testing.T) {
 	w.services["vm:100"] = ha.ServiceConfig{Node: here} // the node of the guest
 	w.guests.running["vm:100"] = true
 	own := lrm.Order{SID: "vm:100", State: ha.RequestStop}
-	require.Zero(t, lrm.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
+	require.Equal(t, lrm.Outcome{Acted: true}, lrm.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
 	require.False(t, w.guests.running["vm:100"])
 	require.Equal(t, []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"}, w.take())
 
