@@ -1,5 +1,5 @@
 // Package launch is the common main function of the CRM and the LRM. It sets up the
-// journal, the cluster file system and the watch for events, and runs the rounds.
+// journal, the flight recorder, the cluster file system and the watch for events, and runs the rounds.
 package launch
 
 import (
@@ -7,15 +7,19 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/internal/process"
 	"pveha/node"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
+	"pveha/watchdogmux/wdconfig"
 )
 
 // Program describes the differences between the two.
@@ -66,11 +70,12 @@ func Main(p Program) {
 // launched is a running daemon.
 type launched struct {
 	Rounds
-	parts Parts
-	waker *node.Waker
-	ipc   *ipcc.Client
-	stop  context.CancelFunc
-	watch sync.WaitGroup
+	parts  Parts
+	waker  *node.Waker
+	ipc    *ipcc.Client
+	stop   context.CancelFunc
+	watch  sync.WaitGroup
+	record *recorder.Recorder
 }
 
 func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
@@ -86,7 +91,10 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster file system: %w", err)
 	}
-	if l.parts, err = p.Open(node.Config{Node: name, Files: files, Log: log, Waker: l.waker}); err != nil {
+	source := history.SourceOf(name, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
+	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log})
+	if l.parts, err = p.Open(node.Config{Node: name, Files: files, Log: log, Record: l.record.Record, Waker: l.waker}); err != nil {
+		l.record.Close()
 		return nil, err
 	}
 	l.parts.Environment.ReportReset()
@@ -115,5 +123,6 @@ func (l *launched) Close() {
 	if l.parts.Close != nil {
 		l.parts.Close()
 	}
+	l.record.Close()
 	_ = l.ipc.Close() // the process ends
 }

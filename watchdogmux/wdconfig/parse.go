@@ -27,11 +27,11 @@ const blanks = " \t"
 
 var (
 	lineEnd    = regexp.MustCompile(`\r\n|\r|\n`)
-	assignment = regexp.MustCompile(`(?i)WATCHDOG_\w*[ \t]*=`)
+	assignment = regexp.MustCompile(`(?i)(?:WATCHDOG|HISTORY)_\w*[ \t]*=`)
 	// appended finds a setting that ">>" has put at the end of a comment: it follows a word
 	// directly, or another setting that begins the comment. The file that pve-ha-manager
 	// ships ends with such a comment, and without a newline.
-	appended   = regexp.MustCompile(`(?i)(?:[\w.)]|^[#; \t]*WATCHDOG_\w*=.*)(WATCHDOG_\w*)[ \t]*:?=`)
+	appended   = regexp.MustCompile(`(?i)(?:[\w.)]|^[#; \t]*(?:WATCHDOG|HISTORY)_\w*=.*)((?:WATCHDOG|HISTORY)_\w*)[ \t]*:?=`)
 	moduleName = regexp.MustCompile(`^[\w-]+([ \t]|$)`)
 )
 
@@ -99,6 +99,10 @@ func (p *parser) set(key, value string) {
 		p.problem("another setting is read as a part of the value of %s: put each on a line of its own", key)
 	case strings.ContainsAny(value, `"'`):
 		p.problem("the quotes in the value of %s do not enclose it", key)
+	case key == HistorySize:
+		if _, err := p.settings.HistoryBytes(); err != nil {
+			p.problem("%v", err)
+		}
 	case key == Module:
 		if !moduleName.MatchString(value) {
 			p.problem("%s is %+q, and must be the name of a module", key, value)

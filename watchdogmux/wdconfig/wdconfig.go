@@ -26,7 +26,7 @@ const (
 	DeviceTimeout = "WATCHDOG_DEVICE_TIMEOUT"
 )
 
-var keys = []string{Module, Profile, Grace, ClientTimeout, DeviceTimeout}
+var keys = []string{Module, Profile, Grace, ClientTimeout, DeviceTimeout, HistorySize}
 
 // Settings are the values of the variables.
 type Settings map[string]string

@@ -1,0 +1,202 @@
+package recorder
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/version"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// Config describes a recorder.
+type Config struct {
+	Dir    string
+	Source history.Source
+	// Settings is the file that may set the size of the record: [wdconfig.File] on a node. "": none.
+	Settings string
+	// Log takes warnings, and must not block. Nil: none.
+	Log func(ha.Entry)
+	// Now is the machine's clock if nil.
+	Now func() time.Time
+	// Patience is how long Close waits for the disk. Zero: a second.
+	Patience time.Duration
+
+	write func(*os.File, []byte) error // tests have other disks
+}
+
+// The queue has at most maxQueue bytes. An event counts with its texts and eventCost, which also
+// bounds their number.
+const (
+	maxQueue  = 32 << 20
+	eventCost = 512
+)
+
+// Recorder appends to the stream of one source.
+type Recorder struct {
+	cfg    Config
+	wake   chan struct{}
+	done   chan struct{}
+	warned atomic.Bool // of the loss that is going on
+
+	mu     sync.Mutex
+	queue  batch
+	closed bool
+}
+
+// batch is what waits for the writer: events, and then what did not fit.
+type batch struct {
+	events  []history.Event
+	bytes   int
+	dropped hole
+	files   history.Files // the last texts among the dropped events
+}
+
+// hole is a run of events that were not written.
+type hole struct {
+	since, until history.Time
+	events       uint64
+	cause        string
+}
+
+func (h *hole) add(other hole) {
+	if h.events == 0 {
+		*h = other
+	} else if other.events > 0 {
+		h.until, h.events = other.until, h.events+other.events
+	}
+}
+
+// Open starts a recorder. It does not touch the disk. The record of a daemon begins with
+// [history.KindStart].
+func Open(cfg Config) *Recorder {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	if cfg.write == nil {
+		cfg.write = writeSynced
+	}
+	r := &Recorder{cfg: cfg, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	if isDaemon(cfg.Source.Program()) {
+		boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // the event does without
+		r.Record(history.Event{Kind: history.KindStart, Start: &history.Start{Release: version.Number, Boot: strings.TrimSpace(string(boot))}})
+	}
+	go r.run()
+	return r
+}
+
+func isDaemon(p history.Program) bool { return p != history.Manager }
+
+// Record is a [history.Sink]. If too much waits for the disk, the event is dropped, and the record says so.
+func (r *Recorder) Record(e history.Event) {
+	if !r.enqueue(e, false) {
+		r.warn(tooSlow)
+	}
+}
+
+const tooSlow = "the disk hangs or is too slow"
+
+func (r *Recorder) enqueue(e history.Event, last bool) bool {
+	cost := eventCost + len(e.Round) + 64*len(e.Places)
+	if e.File != nil {
+		cost += len(e.File.Text)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return true
+	}
+	defer r.wakeWriter()
+	r.closed = last
+	e.Time, e.By = history.At(r.cfg.Now()), r.cfg.Source
+	q := &r.queue
+	if q.dropped.events == 0 && q.bytes+cost <= maxQueue {
+		q.events, q.bytes = append(q.events, e), q.bytes+cost
+		return true
+	}
+	q.dropped.add(hole{e.Time, e.Time, 1, tooSlow})
+	if e.File != nil {
+		if q.files == nil {
+			q.files = history.Files{}
+		}
+		q.files[e.File.Name] = e.File.Text
+	}
+	return false
+}
+
+func (r *Recorder) wakeWriter() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Close writes what waits, for a daemon with [history.KindStop]. It gives up on a disk that hangs.
+func (r *Recorder) Close() {
+	if isDaemon(r.cfg.Source.Program()) {
+		r.enqueue(history.Event{Kind: history.KindStop}, true)
+	}
+	r.mu.Lock()
+	r.closed = true
+	r.mu.Unlock()
+	r.wakeWriter()
+	select {
+	case <-r.done:
+	case <-time.After(cmp.Or(r.cfg.Patience, time.Second)):
+		r.warn(tooSlow)
+	}
+}
+
+func (r *Recorder) run() {
+	defer close(r.done)
+	w := writer{cfg: &r.cfg, limit: r.limit(), files: history.Files{}}
+	defer w.close()
+	for closed := false; !closed; {
+		<-r.wake
+		var b batch
+		r.mu.Lock()
+		b, r.queue, closed = r.queue, batch{}, r.closed
+		r.mu.Unlock()
+		if w.limit == 0 || len(b.events) == 0 && b.dropped.events == 0 {
+			continue
+		}
+		if err := w.store(b); err != nil {
+			r.warn(err.Error())
+		} else if b.dropped.events == 0 {
+			r.warned.Store(false)
+		}
+	}
+}
+
+// limit returns the size of the record in bytes.
+func (r *Recorder) limit() int64 {
+	settings, err := wdconfig.Read(func(string) string { return "" }, r.cfg.Settings)
+	if err != nil {
+		r.logf("the history has its default size - %v", err)
+	}
+	for _, problem := range wdconfig.Problems(r.cfg.Settings) {
+		if strings.Contains(problem.Text, wdconfig.HistorySize) && !strings.Contains(problem.Text, "WATCHDOG_") {
+			r.logf("%s:%d: %s", r.cfg.Settings, problem.Line, problem.Text)
+		}
+	}
+	size, _ := settings.HistoryBytes() // one of the problems
+	return size
+}
+
+func (r *Recorder) warn(cause string) {
+	if !r.warned.Swap(true) {
+		r.logf("the history loses events - %s", cause)
+	}
+}
+
+func (r *Recorder) logf(format string, args ...any) {
+	if r.cfg.Log != nil {
+		r.cfg.Log(ha.Entry{Level: ha.LevelWarning, Text: fmt.Sprintf(format, args...)})
+	}
+}
