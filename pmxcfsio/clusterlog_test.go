@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
 
@@ -17,6 +18,18 @@ func TestAnErrorReachesTheClusterLogOfAnotherNode(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(log), `"msg": "not carried out"`)
 	require.ErrorIs(t, b.fs(t, "node1", nil).LogError(t.Context(), "pve-ha-crm", "lost"), pmxcfsio.ErrNoIPC)
+}
+
+func TestALineHasThePriorityOfItsLevel(t *testing.T) {
+	b := newBed(t, realClock, 0)
+	client := b.client(t, "node1")
+	fs := b.fs(t, "node1", client)
+	for level, want := range map[ha.Level]string{ha.LevelErr: "3", ha.LevelWarning: "4", ha.LevelNotice: "5", "": "6"} {
+		require.NoError(t, fs.Log(t.Context(), "pve-ha-crm", ha.Entry{Level: level, Text: "a line"}))
+		log, err := client.ClusterLog(t.Context(), "", 1)
+		require.NoError(t, err)
+		require.Contains(t, string(log), `"pri": `+want+",")
+	}
 }
 
 // One entry that is not JSON makes the whole log unreadable, on every node.
