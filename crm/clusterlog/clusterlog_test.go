@@ -97,6 +97,7 @@ func TestErrorsThatTrickleInTakeFewLinesAndHideNoFence(t *testing.T) {
 	require.Contains(t, p.lines[10], "fenced node 'n2'")
 
 	p.pass(longestPause + calm)
+	require.Len(t, p.lines, 12, "the fence, and eleven for the errors")
 	p.lines = nil
 	p.pass(gather, changed(300, ha.Started, ha.Error), changed(301, ha.Started, ha.Error))
 	require.Len(t, p.lines, 2, "after a calm each has its line again")

@@ -27,13 +27,18 @@ func open(cfg node.Config) (launch.Parts, error) {
 	if err := process.NoCoreDumps(); err != nil {
 		cfg.Log(ha.Entry{Level: ha.LevelWarning, Text: fmt.Sprintf("a core dump could show passwords of fence devices - %v", err)})
 	}
+	recorded := cfg.Record != nil
+	endClusterLog, err := addClusterLog(&cfg)
+	if err != nil {
+		return launch.Parts{}, err
+	}
 	env, err := pve.New(pve.Config{Config: cfg})
 	if err != nil {
 		return launch.Parts{}, err
 	}
 	core := crm.Config{Record: cfg.Record}
-	if cfg.Record != nil {
+	if recorded {
 		core.Observer = replay.NewTape(cfg.Record)
 	}
-	return launch.Parts{Environment: env, Start: func() launch.Rounds { return crm.New(env, core) }}, nil
+	return launch.Parts{Environment: env, Start: func() launch.Rounds { return crm.New(env, core) }, Close: endClusterLog}, nil
 }
