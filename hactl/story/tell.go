@@ -69,7 +69,7 @@ func Tell(events []history.Event) []Line {
 		r.read(e)
 	}
 	slices.SortStableFunc(accounts, byTime)
-	accounts = withoutKnown(merge(accounts))
+	accounts = withoutKnown(merge(explainDowns(accounts, events)))
 	link(accounts, events)
 	accounts = slices.DeleteFunc(accounts, func(a *account) bool { return a.Text == "" })
 	accounts = append(gaps(sources, accounts), accounts...)
