@@ -16,6 +16,8 @@ import (
 type takeover struct {
 	master string // the one that this round has tried to replace; "" for none
 	locked bool   // this node holds the takeover lock
+	// step is the last step of the fence devices that was recorded. A slave writes no status that shows it.
+	step ha.FenceRecord
 }
 
 // replaceLostMaster takes the next step to get the manager lock from a lost master.
@@ -46,7 +48,12 @@ func (c *CRM) replaceLostMaster() {
 		if !p.devices.Begun(h.node) {
 			p.devices.Begin(h.node, p.config, !h.active)
 		}
-		if p.devices.Off(h.node) != fence.Confirmed {
+		outcome := p.devices.Off(h.node)
+		if step := p.devices.Untaken(h.node); step.Step != "" && step != c.takeover.step {
+			c.takeover.step = step
+			c.cfg.Record.Record(history.Event{Kind: history.KindDevice, Node: h.node, Device: &step})
+		}
+		if outcome != fence.Confirmed {
 			return
 		}
 	}

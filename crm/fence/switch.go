@@ -92,6 +92,9 @@ func (s *Switch) End(node string) {
 // Nodes returns the nodes from their Begin until they are switched on again, sorted.
 func (s *Switch) Nodes() []string { return slices.Sorted(maps.Keys(s.jobs)) }
 
+// Untaken returns the record of a node that TakeRecords would return, or zero.
+func (s *Switch) Untaken(node string) ha.FenceRecord { return s.records[node] }
+
 // TakeRecords returns the records that have changed since the last call, by node.
 func (s *Switch) TakeRecords() map[string]ha.FenceRecord {
 	records := s.records

@@ -110,6 +110,10 @@ func TestEachEndOfABootHasItsOwnLineAndCause(t *testing.T) {
 	))
 }
 
+func TestAStepOfATakeoverIsToldOnce(t *testing.T) {
+	require.Len(t, Tell(slices.Concat(stepsAt(10, ha.FenceOff)[:1], stepsAt(10, ha.FenceOff))), 1)
+}
+
 func TestDaemonsThatStartFarApartTellOneEnd(t *testing.T) {
 	require.Len(t, downsOf(bootsAt(0, "a", nil, nil), bootsAt(100, "b", nil, nil)[:1], bootsAt(500, "b", nil, nil)[1:]), 1)
 }

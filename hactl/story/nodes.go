@@ -88,6 +88,10 @@ func (r *reader) proven(e *history.Event) {
 
 func (r *reader) deviceStep(e *history.Event) {
 	d := e.Device
+	if r.steps[e.Node] == *d {
+		return // a CRM has recorded it as a slave, and again in its first status
+	}
+	r.steps[e.Node] = *d
 	if d.Step == ha.FenceAsking || d.Step == ha.FenceConfirming || d.Step == ha.FenceSwitchingOn {
 		return // the next step says how that went
 	}

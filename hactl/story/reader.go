@@ -20,12 +20,14 @@ type reader struct {
 	placesAt  history.Time              // until when places were up to date
 	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
 	found     map[ha.SID]string         // where the master has found a guest
+	steps     map[string]ha.FenceRecord // the last of the fence devices, by node
 }
 
 func newReader(first *history.Event, accounts *[]*account) *reader {
 	return &reader{
 		coverage: coverage{by: first.By, first: first}, accounts: accounts,
 		places: map[ha.SID]string{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{},
+		steps: map[string]ha.FenceRecord{},
 	}
 }
 
