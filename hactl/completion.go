@@ -14,6 +14,7 @@ const (
 	completeRule      = "rule"
 	completeNode      = "node"
 	completeOtherNode = "other node"
+	completeSubject   = "resource or node"
 )
 
 // complete returns the proposals of a kind, sorted. A file that cannot be read gives no
@@ -26,6 +27,8 @@ func (q *Query) complete(ctx context.Context, kind string) []string {
 		if resources, err := q.resources(ctx); err == nil {
 			return sortedKeys(resources.ByID)
 		}
+	case completeSubject:
+		return append(q.complete(ctx, completeNode), q.complete(ctx, completeSID)...)
 	case completeNewSID:
 		return q.newSIDs(ctx)
 	case completeGroup:

@@ -67,13 +67,17 @@ func (q *Query) checkServiceState(ctx context.Context, sid ha.SID, asked string)
 
 // queue appends a command for the CRM.
 func (e *Edit) queue(ctx context.Context, command ha.Command) error {
-	return e.locked(ctx, "", func(ctx context.Context) error {
+	err := e.locked(ctx, "", func(ctx context.Context) error {
 		data, err := e.read(ctx, pmxcfsio.CommandsFile)
 		if err != nil {
 			return err
 		}
 		return e.Editor.Write(ctx, pmxcfsio.CommandsFile, append(data, command.String()+"\n"...))
 	})
+	if err == nil && e.Record != nil {
+		e.Record(command.String(), e.user())
+	}
+	return err
 }
 
 // serviceForCommand returns the service of a call, and checks that the CRM accepts

@@ -8,6 +8,7 @@ import (
 	"pveha/crm"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
+	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -27,6 +28,10 @@ type Env struct {
 	// Snapshot takes a snapshot of the cluster for "explain" and "simulate". If it is
 	// nil, these commands do not work.
 	Snapshot func(ctx context.Context) (Snapshot, error)
+	// History is the record of this node. If it is nil, the command "history" does not work.
+	History *chronicle.Machine
+	// Record notes a line that was queued for the CRM, and the user who runs the command. It may be nil.
+	Record func(line, user string)
 }
 
 // Snapshot is the state of a cluster at one moment: a *whatif.Snapshot.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pveha/crm/fenceagent"
+	"pveha/hactl/chronicle"
 	"pveha/internal/clock"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/drill"
@@ -27,6 +28,8 @@ type LiveConfig struct {
 	Root bool   // run by root
 	// Clock is the clock of the machine if nil.
 	Clock Clock
+	// HistoryDir is the folder of the record, and Settings the file with its size. "": there is none.
+	HistoryDir, Settings string
 }
 
 // Live returns the environment of a real node.
@@ -35,7 +38,12 @@ func Live(cfg LiveConfig) Env {
 		cfg.Clock = clock.System{}
 	}
 	l := &live{cfg: cfg}
-	return Env{Clock: cfg.Clock, Host: l, Cluster: l, Editor: l, Watcher: l, Agents: &fenceagent.Runner{}, Watchdog: liveWatchdog{drill.ThisMachine()}}
+	env := Env{Clock: cfg.Clock, Host: l, Cluster: l, Editor: l, Watcher: l, Agents: &fenceagent.Runner{}, Watchdog: liveWatchdog{drill.ThisMachine()}}
+	if cfg.HistoryDir != "" {
+		env.History = &chronicle.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers}
+		env.Record = l.recordCommand
+	}
+	return env
 }
 
 type live struct{ cfg LiveConfig }

@@ -76,6 +76,16 @@ The status of the manager.
 .TP
 .I /etc/pve/ha/crm_commands
 Commands that the manager has not taken yet.
+.TP
+.I /var/lib/pve\-ha/history
+The record of this node, which
+.B history
+tells.
+.TP
+.I /etc/default/pve\-ha\-manager
+Its size:
+.B HISTORY_MAX_SIZE=64M
+by default, from 1M to 1G; 0 switches it off.
 .SH "SEE ALSO"
 .BR pve\-ha\-crm (8),
 .BR pve\-ha\-lrm (8),

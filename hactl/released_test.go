@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"pveha/crm"
+	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/whatif"
 	"pveha/testbed/kit/released"
@@ -53,6 +54,7 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[StatusReport]("status"),
 		released.Keys[crm.Explanation]("explain"),
 		released.Keys[whatif.Report]("simulate"),
+		released.Keys[chronicle.Report]("history"),
 		released.Keys[fenceReport]("fence status"),
 	))
 }

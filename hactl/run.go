@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
 	"pveha/internal/errno"
 )
@@ -15,9 +16,9 @@ import (
 func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	q := &Query{
 		Clock: env.Clock, Host: env.Host, Cluster: readOnly{env.Cluster}, Watcher: env.Watcher, Snapshot: env.Snapshot,
-		Agents: env.Agents, Watchdog: env.Watchdog, Stdio: stdio, warned: map[string]bool{},
+		Agents: env.Agents, Watchdog: env.Watchdog, History: env.History, Stdio: stdio, warned: map[string]bool{},
 	}
-	err := q.run(ctx, env.Editor, args)
+	err := q.run(ctx, &Edit{Query: q, Editor: env.Editor, Record: env.Record}, args)
 	var exit *exitError
 	switch {
 	case err == nil:
@@ -38,6 +39,7 @@ type Query struct {
 	Agents   Agents
 	Watchdog Watchdog
 	Snapshot func(ctx context.Context) (Snapshot, error)
+	History  *chronicle.Machine
 	Stdio    Stdio
 
 	warned map[string]bool // files whose problems have been printed
@@ -50,16 +52,23 @@ type readOnly struct{ Cluster }
 type Edit struct {
 	*Query
 	Editor Editor
+	Record func(line, user string)
 }
 
 // run executes a call. Run prints its error.
-func (q *Query) run(ctx context.Context, editor Editor, args []string) error {
+func (q *Query) run(ctx context.Context, edit *Edit, args []string) error {
 	m := program.Match(args)
 	if m.First == "" || m.First == "0" {
 		return q.misused("no command specified", nil)
 	}
 	if m.Command == nil && m.First == "verifyapi" {
 		return nil // tests verify the table
+	}
+	if m.Command != nil && m.Command.Words == historyWord {
+		if !q.Host.IsRoot() {
+			return errNotRoot
+		}
+		return q.execute(ctx, edit, m)
 	}
 	if err := q.begin(ctx); err != nil {
 		return err
@@ -77,8 +86,10 @@ func (q *Query) run(ctx context.Context, editor Editor, args []string) error {
 	if m.Command == nil {
 		return q.misused("unknown command '"+m.Shown+"'", nil)
 	}
-	return q.execute(ctx, editor, m)
+	return q.execute(ctx, edit, m)
 }
+
+var errNotRoot = errors.New("please run as root")
 
 // begin does the checks that come before any error about arguments: pmxcfs must answer,
 // and the user must be root.
@@ -87,7 +98,7 @@ func (q *Query) begin(ctx context.Context) error {
 		return accessError(err)
 	}
 	if !q.Host.IsRoot() {
-		return errors.New("please run as root")
+		return errNotRoot
 	}
 	return nil
 }
@@ -112,7 +123,7 @@ func (q *Query) misused(problem string, m *cmdline.Match) error {
 	return &exitError{exitFailed}
 }
 
-func (q *Query) execute(ctx context.Context, editor Editor, m cmdline.Match) error {
+func (q *Query) execute(ctx context.Context, edit *Edit, m cmdline.Match) error {
 	warn := func(text string) { fmt.Fprintln(q.Stdio.Err, text) }
 	p, err := m.Command.Parse(m.Args, q.Stdio.Charset(), warn)
 	if err == nil {
@@ -120,7 +131,7 @@ func (q *Query) execute(ctx context.Context, editor Editor, m cmdline.Match) err
 		case reader:
 			err = action(ctx, q, p)
 		case writer:
-			err = action(ctx, &Edit{Query: q, Editor: editor}, p)
+			err = action(ctx, edit, p)
 		default:
 			err = q.showHelp(p)
 		}

@@ -93,6 +93,7 @@ var ownCommands = []cmdline.Command{
 		Help:    "Explain why a resource is on its node, with the result of each rule and the score for every node, and what would move it.",
 		Options: []cmdline.Option{sidArg(completeSID), jsonOption},
 	},
+	historyCommand,
 	{
 		Words: "simulate", Family: familyOwn, New: true, Action: reader(simulate),
 		Help: "Predict what would happen to the resources if nodes failed now: where they would go, what would not fit," +

@@ -83,7 +83,7 @@ func (s *scanner) option(arg string) {
 	}
 	if !inline {
 		value = s.next()
-		if optional && (isOption(value) || o.New && !isBool(value)) {
+		if optional && (isOption(value) || (o.New || s.command.New) && !isBool(value)) {
 			s.args = append([]string{value}, s.args...)
 			value = ""
 		}

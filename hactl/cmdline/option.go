@@ -34,6 +34,7 @@ type Option struct {
 	Natural  bool // an integer >= 0
 	MaxChars int  // maximum number of characters; 0: unlimited
 	List     bool // several values, separated by commas, semicolons or white space
+	Path     bool // the name of a file: its bytes are not converted
 	// Check is an additional check of the value, or of each item of a list.
 	Check    func(string) error
 	Complete string // what completion proposes: see Program.Complete

@@ -77,7 +77,10 @@ func (c *Command) Parse(args []string, charset Charset, warn func(string)) (Para
 		return Params{}, Misuse("too many arguments")
 	}
 	for name, values := range g.values {
-		value := charset.decode(strings.Join(values, ","))
+		value := strings.Join(values, ",")
+		if !c.Option(name).Path {
+			value = charset.decode(value)
+		}
 		if c.Option(name).Kind == Boolean {
 			on, ok := parseBool(value)
 			if !ok && value != "" {

@@ -19,6 +19,8 @@ type Filter struct {
 	Since, Until history.Time
 	// NoReplay leaves out [history.KindFile] and [history.KindRound].
 	NoReplay bool
+	// Only leaves out all other kinds, unless it is "".
+	Only history.Kind
 }
 
 // entry is an event that may not have been decoded yet.
@@ -56,7 +58,7 @@ type sieve struct {
 
 // take is given each event. It copies the JSON that it keeps.
 func (s *sieve) take(e entry) {
-	if s.NoReplay && (e.kind == history.KindFile || e.kind == history.KindRound) {
+	if s.NoReplay && (e.kind == history.KindFile || e.kind == history.KindRound) || s.Only != "" && e.kind != s.Only {
 		return
 	}
 	if s.within || s.Since == 0 || e.time >= s.Since {

@@ -18,12 +18,17 @@ import (
 	"pveha/internal/process"
 	"pveha/internal/version"
 	hanode "pveha/node"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
+	"pveha/watchdogmux/wdconfig"
 )
 
 // root is the mount point of the cluster file system. Test builds set a different one.
 var root = pmxcfsio.DefaultRoot
+
+// historyDir is the folder of the flight recorder. Test builds set a different one.
+var historyDir = recorder.DefaultDir
 
 // perlProgram is the command of the Perl package. Test builds set a different one.
 var perlProgram = perlcmd.Diverted
@@ -76,7 +81,7 @@ func environment() (hactl.Env, func(), error) {
 	if err != nil {
 		return hactl.Env{}, nil, err
 	}
-	env := hactl.Live(hactl.LiveConfig{FS: fs, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0})
+	env := hactl.Live(hactl.LiveConfig{FS: fs, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
 	env.Snapshot = func(context.Context) (hactl.Snapshot, error) { return snapshot(node, fs) }
 	return env, end, nil
 }

@@ -20,7 +20,7 @@ import (
 
 // machine is the compiled command, with a folder that looks like the mount of a
 // cluster.
-type machine struct{ program, root, perl string }
+type machine struct{ program, root, perl, history string }
 
 // guests is the number of guests in a cluster; all are managed by HA.
 const guests = 1000
@@ -29,7 +29,8 @@ func build(t testing.TB) machine {
 	t.Helper()
 	dir := t.TempDir()
 	m := machine{program: filepath.Join(dir, "ha-manager"), root: filepath.Join(dir, "pve"), perl: filepath.Join(dir, "perl")}
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w -X main.root="+m.root+" -X main.perlProgram="+m.perl, "-o", m.program, ".")
+	m.history = filepath.Join(dir, "history")
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w -X main.root="+m.root+" -X main.perlProgram="+m.perl+" -X main.historyDir="+m.history, "-o", m.program, ".")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, string(out))

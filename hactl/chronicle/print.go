@@ -1,0 +1,120 @@
+package chronicle
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf16"
+
+	"pveha/hactl/story"
+)
+
+// ReportVersion changes when a key of [Report] is removed or changes its meaning.
+const ReportVersion = 1
+
+// Report is the output of "history --json".
+type Report struct {
+	Version int          `json:"version"`
+	Node    string       `json:"node"` // where the command ran
+	Lines   []story.Line `json:"lines"`
+	Unasked []Unasked    `json:"unasked"` // sorted by name
+}
+
+type printer struct {
+	Request
+	zone *time.Location
+	day  string // of the last heading
+}
+
+func newPrinter(r Request, now time.Time) *printer { return &printer{Request: r, zone: now.Location()} }
+
+func (p *printer) inZone(l story.Line) story.Line {
+	if l.Time = l.Time.In(p.zone); !l.Until.IsZero() {
+		l.Until = l.Until.In(p.zone)
+	}
+	return l
+}
+
+// lines prints lines as text, or each as an object.
+func (p *printer) lines(lines []story.Line) error {
+	out := bufio.NewWriterSize(p.Out, 64<<10)
+	for _, l := range lines {
+		if l = p.inZone(l); p.JSON {
+			data, err := json.Marshal(l)
+			if err != nil {
+				return fmt.Errorf("cannot print JSON: %w", err)
+			}
+			fmt.Fprintln(out, inertJSON(data))
+			continue
+		}
+		// With the zone in it, a heading also shows where the clocks were changed.
+		if day := l.Time.Format("Mon 2006-01-02 MST"); day != p.day {
+			if p.day != "" {
+				fmt.Fprintln(out)
+			}
+			fmt.Fprintln(out, day)
+			p.day = day
+		}
+		fmt.Fprintln(out, l.Time.Format(time.TimeOnly), inert(l.Text))
+	}
+	return out.Flush()
+}
+
+func (p *printer) report(node string, lines []story.Line, unasked []Unasked) error {
+	report := Report{Version: ReportVersion, Node: node, Lines: make([]story.Line, len(lines)), Unasked: append([]Unasked{}, unasked...)}
+	for i, l := range lines {
+		report.Lines[i] = p.inZone(l)
+	}
+	data, err := json.MarshalIndent(report, "", "  ")
+	if err != nil {
+		return fmt.Errorf("cannot print JSON: %w", err)
+	}
+	_, err = fmt.Fprintln(p.Out, inertJSON(data))
+	return err
+}
+
+func (p *printer) note(text string) { fmt.Fprintln(p.Err, inert(text)) }
+
+func (p *printer) unasked(nodes []Unasked) {
+	for _, u := range nodes {
+		p.note("the record of " + u.Node + " is missing: " + u.Reason)
+	}
+}
+
+// inert returns a text with escapes for the characters that a terminal would act on.
+func inert(text string) string {
+	return escape(strings.ToValidUTF8(text, "\ufffd"), func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
+}
+
+// inertJSON does that for JSON, in which only those below the space are escaped anyway.
+func inertJSON(data []byte) string {
+	return escape(string(data), func(r rune) (escaped string) {
+		if r == '\n' {
+			return "\n"
+		}
+		for _, unit := range utf16.Encode([]rune{r}) {
+			escaped += fmt.Sprintf(`\u%04x`, unit)
+		}
+		return escaped
+	})
+}
+
+func escape(text string, as func(rune) string) string {
+	active := func(r rune) bool { return !unicode.IsGraphic(r) }
+	if !strings.ContainsFunc(text, active) {
+		return text
+	}
+	var b strings.Builder
+	for _, r := range text {
+		if active(r) {
+			b.WriteString(as(r))
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
