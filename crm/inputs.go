@@ -53,7 +53,7 @@ type Inputs struct {
 	Lost   map[string]bool          // nodes that were away for long enough to be fenced
 	Dead   map[string]bool          // nodes for whose death it got proof
 	Off    map[string]fence.Outcome // whether nodes with unguarded services were off
-	Doubt  bool                     // lost nodes might have had quorum
+	Doubt  string                   // why lost nodes might have had quorum
 	Failed map[ha.SID]bool          // services whose configuration could not be moved or changed
 }
 
@@ -91,7 +91,7 @@ func (r *round) observe() error {
 		note(&in.Away, node, r.nodes.Away(node))
 	}
 	err := r.run()
-	in.Members, in.Scheduling, in.Modes, in.Off, in.Doubt = r.members, r.scheduling, r.modes, r.off, r.prover.doubt != ""
+	in.Members, in.Scheduling, in.Modes, in.Off, in.Doubt = r.members, r.scheduling, r.modes, r.off, r.prover.doubt
 	if r.ruleBook != nil {
 		in.Rules, in.Groups = &r.ruleBook.rules, r.ruleBook.groups
 	}

@@ -34,7 +34,7 @@ func Replay(before *ha.ManagerStatus, in *Inputs) (*ha.ManagerStatus, error) {
 		m.lrm(node).mode = mode
 	}
 	maps.Copy(m.recovered, in.Recovered)
-	m.unevenRounds, m.prover.unread = in.Uneven, in.Doubt
+	m.unevenRounds, m.prover.doubt = in.Uneven, in.Doubt
 	m.groups.wait = math.MaxInt // the inputs have rules and groups as they were after a replacement
 	r := &round{Manager: m, extra: in.Extra, replayed: true, inputs: Inputs{Lost: in.Lost, Dead: in.Dead, Off: in.Off}}
 	err = r.run()

@@ -138,7 +138,9 @@ func (r *round) expireProofs() {
 	maps.DeleteFunc(r.status.Proofs.Confirmed, func(node string, c ha.Confirmation) bool { return !r.holds(node, c) })
 	maps.DeleteFunc(r.fencing.retryAt, func(node string, _ ha.Epoch) bool { return r.members[node].Online })
 	clear(r.fencing.switching)
-	r.checkQuorum()
+	if !r.replayed {
+		r.checkQuorum()
+	}
 }
 
 // reportWaiting puts the services that wait for proof into the status. When the first of a node

@@ -56,7 +56,7 @@ var outcomes = []string{fence.Pending: "pending", fence.Confirmed: "confirmed", 
 type settings struct {
 	Master           string            `json:"master"`
 	Nodes            map[string]member `json:"nodes"`
-	Doubt            bool              `json:"doubt,omitempty"`
+	Doubt            string            `json:"doubt,omitempty"`
 	Scheduler        crm.SchedulerMode `json:"scheduler"`
 	RebalanceOnStart bool              `json:"rebalance_on_start,omitempty"`
 	AutoRebalance    autoRebalance     `json:"auto_rebalance"`

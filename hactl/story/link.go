@@ -30,7 +30,7 @@ type linker struct {
 	used      map[*account]bool   // commands that have led to a move of their own service
 	moves     map[ha.SID]*account // under way
 	running   map[ha.SID]bool     // the guest has not stopped, so it is no news that it runs
-	announced map[string]bool     // nodes that shut down
+	announced map[string]*account // nodes that shut down
 	change    *account            // the last one that may make rules move a service
 }
 
@@ -38,7 +38,7 @@ type linker struct {
 func link(accounts []*account, events []history.Event) {
 	l := linker{
 		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
-		used: map[*account]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]bool{},
+		used: map[*account]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{},
 	}
 	for i := range events {
 		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
@@ -67,9 +67,11 @@ func (l *linker) follow(a *account) {
 		l.used[l.commands[a.SID]] = true
 	case what == Config && a.event.Config.File != "ha/fence.cfg":
 		l.change = a
+	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
+		a.Text = "" // a mode may be seen long after the node has told it
 	case what == Shutdown:
-		l.announced[a.Node] = a.Cause == CauseShutdown
-	case what == Lost && l.announced[a.Node]:
+		l.announced[a.Node] = a
+	case what == Lost && l.announced[a.Node] != nil && l.announced[a.Node].Cause == CauseShutdown:
 		a.Text, a.Cause = a.Node+" has left, as it announced", CauseShutdown
 	case what == Joined:
 		l.change = a

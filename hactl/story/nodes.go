@@ -120,3 +120,16 @@ func (r *reader) endedUnawares(e *history.Event) {
 		r.bootedUnawares(e)
 	}
 }
+
+// fencedUnseen tells of a fencing that no status shows. If the lock is free at once, a master of the Perl stack
+// takes it and recovers the services within one round.
+func (r *reader) fencedUnseen(e *history.Event) {
+	c := e.ServiceChange
+	node := c.From.Node
+	if !c.ByLock || c.Host != ha.NodeUnknown || c.From.State != ha.Started || r.fenced[node] == e.Stamp {
+		return
+	}
+	r.fenced[node] = e.Stamp
+	a := r.tell(e, Fenced, "%s fenced %s", node, proofs[fence.ByLock])
+	a.SID, a.Node, a.Cause, a.certainty = "", node, history.Cause(fence.ByLock), inferred
+}

@@ -20,13 +20,14 @@ type reader struct {
 	placesAt  history.Time              // until when places were up to date
 	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
 	found     map[ha.SID]string         // where the master has found a guest
+	fenced    map[string]ha.Epoch       // the stamp of the last fencing that was inferred, by node
 	steps     map[string]ha.FenceRecord // the last of the fence devices, by node
 }
 
 func newReader(first *history.Event, accounts *[]*account) *reader {
 	return &reader{
 		coverage: coverage{by: first.By, first: first}, accounts: accounts,
-		places: map[ha.SID]string{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{},
+		places: map[ha.SID]string{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{}, fenced: map[string]ha.Epoch{},
 		steps: map[string]ha.FenceRecord{},
 	}
 }
@@ -38,7 +39,7 @@ const catchUp = 60 * second
 func (r *reader) tell(e *history.Event, what What, format string, args ...any) *account {
 	a := &account{Line: Line{What: what, SID: e.SID, Node: e.Node, By: e.By, Text: fmt.Sprintf(format, args...)}, at: e.Time, event: e}
 	if gap := r.lastGap(); e.Late && gap != nil && (gap.until == 0 || e.Time-gap.until <= catchUp) {
-		a.since, a.Text = gap.from, a.Text+", at some time in the gap before"
+		a.since, a.Text = gap.from, a.Text+", noticed after a gap"
 	}
 	*r.accounts = append(*r.accounts, a)
 	return a

@@ -90,6 +90,7 @@ func errorText(from, to history.Entry) string {
 // arrived tells that a service has another node.
 func (r *reader) arrived(e *history.Event) {
 	c := e.ServiceChange
+	r.fencedUnseen(e)
 	a := r.service(e, Moved, c.To.Node, "moved")
 	a.From, a.Cause = c.From.Node, history.CauseUnknown
 	found, decision := r.found[e.SID] == c.To.Node, r.decisions[e.SID]

@@ -35,8 +35,10 @@ type ServiceChange struct {
 	From   Entry  `json:"from,omitzero"` // zero: the service is new
 	To     Entry  `json:"to,omitzero"`   // zero: it was removed
 	Master string `json:"master"`
-	// Host is the state of From.Node in the new status, unless it is online.
-	Host ha.NodeState `json:"host,omitempty"`
+	// Host is the state of From.Node in the new status, unless it is online. ByLock goes with it,
+	// and is as in [NodeChange].
+	Host   ha.NodeState `json:"host,omitempty"`
+	ByLock bool         `json:"by_lock,omitempty"`
 }
 
 // Entry is what matters of a [ha.ServiceStatus].

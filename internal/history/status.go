@@ -29,6 +29,8 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 	if now := disarmOf(after); now != disarmOf(before) {
 		events = append(events, Event{Kind: KindDisarm, Disarm: new(now)})
 	}
+	armed := before.Disarm != nil && after.Disarm == nil
+	byLock := after.Proofs == nil && after.Promise == 0
 	was, is := proofsOf(before), proofsOf(after)
 	for _, node := range differing(was.Confirmed, is.Confirmed) {
 		if c, given := is.Confirmed[node]; given {
@@ -41,13 +43,13 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 		}
 	}
 	for _, node := range differing(before.NodeStatus, after.NodeStatus) {
-		change := &NodeChange{From: before.NodeStatus[node], To: after.NodeStatus[node], ByLock: after.Proofs == nil && after.Promise == 0}
+		change := &NodeChange{From: before.NodeStatus[node], To: after.NodeStatus[node], ByLock: byLock}
 		events = append(events, Event{Kind: KindNode, Node: node, NodeChange: change})
 	}
-	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus) {
+	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus, armed) {
 		change := &ServiceChange{From: EntryOf(before.ServiceStatus[sid]), To: EntryOf(after.ServiceStatus[sid]), Master: after.MasterNode}
 		if host := after.NodeStatus[change.From.Node]; host != ha.NodeOnline {
-			change.Host = host
+			change.Host, change.ByLock = host, byLock
 		}
 		events = append(events, Event{Kind: KindService, SID: sid, ServiceChange: change})
 	}
@@ -95,7 +97,8 @@ func differing[V comparable](a, b map[string]V) []string {
 	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return a[key] == b[key] })
 }
 
-func changedServices(before, after map[ha.SID]*ha.ServiceStatus) []ha.SID {
+// changedServices counts a new order for the same move, unless all orders were renewed.
+func changedServices(before, after map[ha.SID]*ha.ServiceStatus, renewed bool) []ha.SID {
 	var sids []ha.SID
 	kept := 0
 	for sid, is := range after {
@@ -103,7 +106,7 @@ func changedServices(before, after map[ha.SID]*ha.ServiceStatus) []ha.SID {
 		if known {
 			kept++
 		}
-		if now := EntryOf(is); now != EntryOf(was) || now.Moving() && is.UID != was.UID {
+		if now := EntryOf(is); now != EntryOf(was) || now.Moving() && !renewed && is.UID != was.UID {
 			sids = append(sids, sid)
 		}
 	}

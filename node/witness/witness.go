@@ -18,11 +18,14 @@ const (
 	commandsFile      = "ha/crm_commands"
 )
 
+// consecutive is the longest time between two statuses of a master that is well, in seconds.
+const consecutive = 12
+
 // Witness remembers what it was told last. Only one goroutine may use it at a time.
 type Witness struct {
 	sink   history.Sink
 	view   *history.View
-	behind bool // the node has not seen the cluster, and no status since
+	behind bool // it has not seen the cluster, and no new status since
 
 	status *ha.ManagerStatus
 	lrms   map[string]lrm
@@ -39,7 +42,7 @@ type lrm struct {
 
 // New returns a witness that has seen nothing.
 func New(sink history.Sink) *Witness {
-	return &Witness{sink: sink, lrms: map[string]lrm{}, files: map[string]file{}}
+	return &Witness{sink: sink, behind: true, lrms: map[string]lrm{}, files: map[string]file{}}
 }
 
 // View is told the members and the quorum. It reports whether they have changed.
@@ -58,17 +61,20 @@ func (w *Witness) Behind() bool { return w.behind }
 // Status is told the manager status, which must not change afterwards. It reports whether it has
 // found a change.
 //
-// A node that comes back reads its own old status until pmxcfs has caught up. Anything may have
-// happened between that and the next one, so only the places of the services are recorded.
+// A node that boots or comes back reads its own old status until pmxcfs has caught up. Anything may have
+// happened between that and the next one, so then only the places of the services are recorded.
 func (w *Witness) Status(status *ha.ManagerStatus) (changed bool) {
 	var events []history.Event
-	back := w.behind && w.view.Quorate && w.status != nil && status.Timestamp != w.status.Timestamp
-	if w.status == nil || back {
+	var age ha.Epoch
+	if w.status != nil {
+		age = status.Timestamp - w.status.Timestamp
+	}
+	if w.status == nil || w.behind && (age < 0 || age > consecutive) {
 		events = []history.Event{history.PlacesEvent(status)}
 	} else {
 		events = history.Changes(w.status, status)
 	}
-	w.status, w.behind = status, w.behind && !back
+	w.status, w.behind = status, w.behind && (age == 0 || w.view == nil || !w.view.Quorate)
 	for _, e := range events {
 		w.sink(e)
 	}
