@@ -27,6 +27,7 @@ const usage = `usage: pve-ha-tester PATH                      play a scenario an
        pve-ha-tester drift DIR...              compare checkouts of Proxmox VE packages
        pve-ha-tester drift --index DIR         list a checkout of pve-ha-manager
        pve-ha-tester demo [--seed N] [PATH]    watch a cluster fail over
+       pve-ha-tester replay FILE               play an exported history through the core
        pve-ha-tester --version
 
 PATH is the folder of a scenario or a .txtar archive of one; check scenarios
@@ -39,8 +40,11 @@ differs since the release that ours equals. Of qemu-server, pve-container and
 pve-manager it prints the calls of ha-manager that are new. --index prints the list
 that is kept of a release, for compat/drift/known.txt.
 
+replay takes a file from 'ha-manager history --export'. It plays each round in which
+a master has decided something, and prints what this release decides differently.
+
 Exit status: 0 all is well, 1 something differs, or is new, or the simulation
-failed, 2 wrong usage, or a scenario or checkout that cannot be read.
+failed, 2 wrong usage, or a scenario, checkout or history that cannot be read.
 `
 
 // Exit statuses.
@@ -68,6 +72,8 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return check(args[1:], stdout, stderr)
 	case args[0] == "drift":
 		return runDrift(args[1:], stdout, stderr)
+	case args[0] == "replay":
+		return runReplay(args[1:], stdout, stderr)
 	case args[0] == "demo":
 		return runDemo(args[1:], stdout, stderr)
 	case strings.HasPrefix(args[0], "-"):
