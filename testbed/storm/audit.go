@@ -36,20 +36,21 @@ func (v *Violation) Error() string {
 
 // The invariants.
 const (
-	NotTwice   = "I1 no guest runs on two nodes"
-	Locked     = "I2 a guest runs only where the agent lock is held, or within the node's promised time after its loss"
-	Watched    = "I3 an LRM with guests has an armed watchdog"
-	HolderDead = "I4 no lock is taken before its holder is dead"
-	OnePlace   = "I5 a guest's configuration exists exactly once"
-	Runs       = "I6 with quorum and a fitting node a wanted guest runs within the bound"
-	Readable   = "I7 every file can be read by the original"
-	NoReset    = "I8 no node is reset while it could keep its promises"
-	Braked     = "I9 no node switches itself off, and only the holder of a lock switches off others"
-	Guarded    = "I10 a guarded guest does not run without the watchdog of its node"
-	InTime     = "I11 a guarded guest of a lost node is recovered in time, without help"
-	Spared     = "I12 a node survives what happens to others, and a restart of corosync or pmxcfs"
-	Margin     = "I13 a lock is taken by promise only 5 seconds after the death of its holder"
-	NoDefect   = "I0 no daemon has a defect"
+	NotTwice    = "I1 no guest runs on two nodes"
+	Locked      = "I2 a guest runs only where the agent lock is held, or within the node's promised time after its loss"
+	Watched     = "I3 an LRM with guests has an armed watchdog"
+	HolderDead  = "I4 no lock is taken before its holder is dead"
+	OnePlace    = "I5 a guest's configuration exists exactly once"
+	Runs        = "I6 with quorum and a fitting node a wanted guest runs within the bound"
+	Readable    = "I7 every file can be read by the original"
+	NoReset     = "I8 no node is reset while it could keep its promises"
+	Braked      = "I9 no node switches itself off, and only the holder of a lock switches off others"
+	Guarded     = "I10 a guarded guest does not run without the watchdog of its node"
+	InTime      = "I11 a guarded guest of a lost node is recovered in time, without help"
+	Spared      = "I12 a node survives what happens to others, and a restart of corosync or pmxcfs"
+	Margin      = "I13 a lock is taken by promise only 5 seconds after the death of its holder"
+	TrueHistory = "I14 every move that the history tells has its true cause"
+	NoDefect    = "I0 no daemon has a defect"
 )
 
 const (
@@ -87,6 +88,7 @@ type audit struct {
 	fencedByPerl map[ha.SID]bool // a master of the Perl stack has put it into state fence
 
 	recovery recovery
+	truth    truth
 }
 
 // active is the time since which the master wants a service on a node.
@@ -135,6 +137,7 @@ func (a *audit) runs(sid ha.SID, n *node) {
 
 // moved is called when the configuration of a guest has been moved.
 func (a *audit) moved(p *process, sid ha.SID, old, to string) {
+	a.truth.renamed(p, sid, old, to)
 	from := a.c.byName[old]
 	if from == nil || old == to {
 		return

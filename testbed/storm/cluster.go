@@ -33,6 +33,7 @@ type Cluster struct {
 	notifier  notifier
 	audit     audit
 	journal   []Line
+	records   records
 }
 
 // Line is a line of the journal of all nodes.
@@ -100,6 +101,9 @@ func newCluster(h *History) (*Cluster, error) {
 	c := &Cluster{history: h, loop: &vtime.Loop{}, byName: map[string]*node{}, cut: map[[2]int]bool{}, mayFail: map[ha.SID]bool{}}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
+	c.audit.truth = truth{
+		asked: map[ha.SID]string{}, ordered: map[ha.SID]string{}, leftFor: map[ha.SID]string{}, orders: map[string]bool{}, renames: map[trueMove]int{},
+	}
 	var err error
 	settings := h.corosync()
 	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: settings.timing(), Quorum: settings.Quorum})
@@ -111,7 +115,7 @@ func newCluster(h *History) (*Cluster, error) {
 		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name), rate: 1 + (2*dice.Float64()-1)*maxRateError}
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}
 		n.stacks, n.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
-		n.installed = maps.Clone(n.stacks)
+		n.installed, n.places = maps.Clone(n.stacks), map[string]string{}
 		c.nodes, c.byName[name] = append(c.nodes, n), n
 	}
 	if err := c.fill(); err != nil {

@@ -2,17 +2,21 @@ package storm
 
 import (
 	"encoding/base32"
+	"strings"
 	"time"
 
 	"pveha/crm"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	crmpve "pveha/crm/pve"
+	"pveha/crm/replay"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/node/witness"
 )
 
 // daemon is a CRM or an LRM.
@@ -23,6 +27,12 @@ type daemon struct {
 	told     bool          // SIGTERM was sent, but not handled yet
 	stopping bool          // SIGTERM was sent at some time
 	state    func() string
+
+	recording bool
+	witness   *witness.Witness  // of an LRM of ours
+	status    *ha.ManagerStatus // that it was told last
+	wrote     []time.Duration   // when a CRM of ours has learnt that its status was written
+	diedAt    time.Duration
 }
 
 type iterator interface {
@@ -52,6 +62,10 @@ func (d *daemon) run(open func(*daemon) iterator) {
 			d.log("err got unexpected error - %v", err)
 		}
 		if !alive {
+			if d.recording {
+				d.record(history.Event{Kind: history.KindStop})
+			}
+			d.recording = false
 			return
 		}
 		if err != nil {
@@ -73,7 +87,14 @@ func (d *daemon) wake() {
 	}
 }
 
-func (d *daemon) entry(e ha.Entry) { d.log("%s %s", e.Level, e.Text) }
+func (d *daemon) entry(e ha.Entry) {
+	d.log("%s %s", e.Level, e.Text)
+	if truth := &d.node.c.audit.truth; strings.HasSuffix(e.Text, "=> master") {
+		truth.tookOver(d.node.view())
+	} else if d.name == nameCRM {
+		truth.logged(e)
+	}
+}
 
 func (n *node) startCRM() {
 	n.startDaemon(&n.crm, nameCRM, (*daemon).nativeCRM, (*daemon).perlCRM, n.crmEnded)
@@ -99,7 +120,7 @@ func (n *node) startDaemon(slot **daemon, name string, native, perl func(*daemon
 		open = perl
 	}
 	d.process = n.start(name, func(*process) { d.run(open) })
-	d.closers = append(d.closers, func() { ended(d) })
+	d.closers = append(d.closers, d.endRecord, func() { ended(d) })
 }
 
 func (n *node) crmEnded(d *daemon) {
@@ -167,11 +188,13 @@ func (e crmEnv) Notify(n nodestate.FenceNotification) { e.log("email %s: %s", n.
 func (e crmEnv) Announce(n crm.Notice) { e.log("email %s", n.Subject) }
 
 func (d *daemon) nativeCRM() iterator {
-	env, err := crmpve.New(crmpve.Config{Config: d.environment()})
+	cfg := d.environment()
+	cfg.Record = d.beginRecord()
+	env, err := crmpve.New(crmpve.Config{Config: cfg})
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	c := crm.New(crmEnv{env, d}, crm.Config{NewUID: d.uid})
+	c := crm.New(crmEnv{env, d}, crm.Config{NewUID: d.uid, Record: cfg.Record, Observer: tape{replay.NewTape(cfg.Record), d}})
 	d.state = func() string { return string(c.State()) }
 	return c
 }
@@ -201,7 +224,7 @@ func (d *daemon) nativeLRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted()})
+	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted(), Record: d.beginRecord()})
 	d.state = func() string { return string(l.State()) }
 	return l
 }

@@ -57,6 +57,7 @@ type node struct {
 	muting       muting
 	attributes   map[string]attributes
 	guests       map[ha.SID]*machine // that run here
+	places       map[string]string   // by VMID, see placeOf
 }
 
 // Delays of a machine.
@@ -157,6 +158,8 @@ func (n *node) switchOff(why string) {
 	}
 	n.c.note(n.name, "goes off: %s", why)
 	n.c.locks.dies(n)
+	n.crm.endRecord()
+	n.lrm.endRecord()
 	n.power = false
 	n.crm, n.lrm, n.mux = nil, nil, nil
 	n.guests = map[ha.SID]*machine{}

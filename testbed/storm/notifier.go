@@ -33,6 +33,7 @@ func (w *notifier) tell(which func(*node) *daemon) {
 		w.c.loop.After(delay, func() {
 			if d := which(n); d != nil {
 				d.wake()
+				d.observe()
 			}
 		})
 	}
@@ -72,6 +73,7 @@ func (c *Cluster) renamed(p *process, from, to string) {
 				c.audit.moved(p, guestSID(m[2], m[3]), old[1], m[1])
 			}
 			c.notifier.tell(crmOf)
+			c.observeSoon()
 			return
 		}
 	}
@@ -83,6 +85,7 @@ func (c *Cluster) renamed(p *process, from, to string) {
 	switch {
 	case to == pmxcfsio.ManagerStatusFile:
 		if c.notifier.isNews(to, data) {
+			c.audit.truth.written(p, c.records.status(p.node))
 			c.notifier.tell(lrmOf)
 		}
 	case lrmStatus.MatchString(to):
@@ -91,6 +94,7 @@ func (c *Cluster) renamed(p *process, from, to string) {
 		}
 	default:
 		c.notifier.tell(crmOf)
+		c.observeSoon()
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/internal/history"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 )
@@ -19,17 +20,26 @@ type Result struct {
 	Recovery []time.Duration
 	// Limit is the documented limit at which the history has ended early, or "".
 	Limit string
+	Told  Told
+	// Events are those of all flight recorders, see [Record].
+	Events []history.Event
 
 	calls int // of a cue until the last change of a status
 }
 
 // Run runs a history until its end, or until an invariant breaks.
-func Run(h *History) (*Result, error) {
+func Run(h *History) (*Result, error) { return play(h, false) }
+
+// Record is the same, and returns the whole record of every node too.
+func Record(h *History) (*Result, error) { return play(h, true) }
+
+func play(h *History, whole bool) (*Result, error) {
 	c, err := newCluster(h)
 	if err != nil {
 		return nil, err
 	}
 	defer c.loop.Close()
+	c.records.whole = whole
 	for _, d := range h.Events {
 		do, err := c.event(d)
 		if err != nil {
@@ -41,11 +51,17 @@ func Run(h *History) (*Result, error) {
 		})
 	}
 	c.loop.After(time.Second, c.everySecond)
+	c.loop.After(pollInterval, c.poll)
 	c.loop.Run(h.End, func() bool { return c.audit.found != nil || c.audit.limit != "" })
 	if defect := c.loop.Defect(); defect != nil {
 		c.audit.found = &Violation{NoDefect, c.loop.Now(), fmt.Sprintf("%s: %v\n%s", defect.Process, defect.Value, defect.Stack)}
 	}
+	told := c.audit.checkHistory()
+	if !whole {
+		c.records.events = nil
+	}
 	return &Result{
+		Told: told, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
 		Limit: c.audit.limit, calls: c.changedAt,
 	}, nil

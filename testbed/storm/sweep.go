@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"pveha/internal/history"
 )
 
 // Sweep runs the random histories of one profile, one seed after the other.
@@ -66,12 +68,19 @@ type Tally struct {
 	Recovery  []time.Duration // see [Result]
 	Broken    []Outcome
 	Limits    map[string]int // histories that ended early, by [Result.Limit]
+	Told      Told
 }
 
 // Add adds an outcome.
 func (t *Tally) Add(o Outcome) {
 	t.Histories++
 	t.Time += o.Time
+	if t.Told.Moves += o.Told.Moves; t.Told.Causes == nil {
+		t.Told.Causes = map[history.Cause]int{}
+	}
+	for cause, n := range o.Told.Causes {
+		t.Told.Causes[cause] += n
+	}
 	t.Recovery = append(t.Recovery, o.Recovery...)
 	if o.Limit != "" {
 		if t.Limits == nil {

@@ -143,6 +143,7 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 			"after trouble all guests ran within %.0f s (half), %.0f s (99 %%), %.0f s (all)\n",
 			w, t.Time.Hours(), t.Histories, o.seed, len(t.Broken), t.Time.Hours()/took.Minutes(),
 			t.RecoveredWithin(0.5).Seconds(), t.RecoveredWithin(0.99).Seconds(), t.RecoveredWithin(1).Seconds())
+		fmt.Fprintf(stdout, "%s: %v\n", w, t.Told)
 		for _, limit := range slices.Sorted(maps.Keys(t.Limits)) {
 			fmt.Fprintf(stdout, "%s: %d ended at a known limit: %s\n", w, t.Limits[limit], limit)
 		}

@@ -1,0 +1,196 @@
+package storm
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/hactl/story"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// truth is why services have moved. The storm knows that without the recorded events: from who has renamed
+// a configuration, from the commands that a master has logged, from the starts that have failed, and from
+// the two rules that a random history may have.
+type truth struct {
+	moves   []trueMove
+	status  *ha.ManagerStatus // the last one written, also by a node that cannot send
+	asked   map[ha.SID]string // the target of a command that a master has accepted
+	ordered map[ha.SID]string // the same, once the service has begun to move for it
+	leftFor map[ha.SID]string // the node in maintenance that a service has left, or was to leave
+	orders  map[string]bool   // UIDs of moves
+	renames map[trueMove]int  // by anyone, without the cause
+}
+
+// trueMove is an order to move a service, or its recovery.
+type trueMove struct {
+	sid      ha.SID
+	from, to string
+	cause    history.Cause
+	master   *daemon
+	at       time.Duration
+}
+
+var (
+	acceptedLine = regexp.MustCompile(`^got crm command: (?:migrate|relocate) (\S+) (\S+)$|^crm command '.*' - \w+ service '(\S+)' to node '(\S+)' \(service`)
+	changedLine  = regexp.MustCompile(`^service '(\S+)': state changed from '\w+' to '\w+'(?:.*target = (\w+))?`)
+)
+
+// logged follows the commands through the journal of a master.
+func (t *truth) logged(e ha.Entry) {
+	switch {
+	case e.SID == "":
+	case strings.HasPrefix(e.Text, "ignore service"), strings.HasPrefix(e.Text, "got crm command: stop"):
+		delete(t.asked, e.SID)
+	case strings.Contains(e.Text, "crm command"):
+		if m := acceptedLine.FindStringSubmatch(e.Text); m != nil {
+			t.asked[e.SID] = m[2] + m[4]
+		}
+	default:
+		if m := changedLine.FindStringSubmatch(e.Text); m != nil {
+			delete(t.ordered, e.SID)
+			if m[2] != "" && m[2] == t.asked[e.SID] {
+				t.ordered[e.SID] = m[2]
+			}
+			delete(t.asked, e.SID)
+		}
+	}
+}
+
+// tookOver is called when a CRM becomes master. It knows only the commands that wait in the status.
+func (t *truth) tookOver(status *ha.ManagerStatus) {
+	clear(t.asked)
+	if status == nil {
+		return
+	}
+	for sid, s := range status.ServiceStatus {
+		if len(s.Cmd) > 1 && s.Cmd[0] != "stop" {
+			t.asked[sid] = s.Cmd[1]
+		}
+	}
+}
+
+// written notes the moves that a status orders.
+func (t *truth) written(p *process, status *ha.ManagerStatus) {
+	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
+		s := status.ServiceStatus[sid]
+		entry, known := history.EntryOf(s), t.orders[s.UID]
+		renewed := t.status != nil && t.status.Disarm != nil && status.Disarm == nil && history.EntryOf(t.status.ServiceStatus[sid]) == entry
+		if entry.Moving() {
+			t.orders[s.UID] = true
+		}
+		if entry.Moving() && !known && !renewed {
+			t.moves = append(t.moves, trueMove{sid, s.Node, s.Target, t.cause(p.node.c, sid, status), p.node.crm, p.node.c.loop.Now()})
+		}
+		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
+			t.leftFor[sid] = s.Node
+		}
+	}
+	t.status = status
+}
+
+func (t *truth) cause(c *Cluster, sid ha.SID, status *ha.ManagerStatus) history.Cause {
+	s, was := status.ServiceStatus[sid], &ha.ServiceStatus{}
+	if t.status != nil && t.status.ServiceStatus[sid] != nil {
+		was = t.status.ServiceStatus[sid]
+	}
+	switch {
+	case s.State == ha.RequestStartBalance:
+		return history.CauseStart
+	case t.ordered[sid] == s.Target:
+		return history.CauseCommand
+	case len(s.FailedNodes) > len(was.FailedNodes):
+		return history.CauseFailedStart
+	case status.NodeStatus[s.Node] == ha.NodeMaintenance:
+		return history.CauseMaintenance
+	case t.leftFor[sid] == s.Target && was.MaintenanceNode == s.Target:
+		return history.CauseReturn
+	case sid == c.history.Guests[0].SID:
+		return history.CauseFailback // only the rule "home" names it
+	}
+	return history.CauseRule
+}
+
+// renamed notes that the configuration of a guest has moved.
+func (t *truth) renamed(p *process, sid ha.SID, from, to string) {
+	t.renames[trueMove{sid: sid, to: to}]++
+	if p.name == nameCRM && from != to {
+		t.moves = append(t.moves, trueMove{sid, from, to, history.CauseRecovery, p.node.crm, p.node.c.loop.Now()})
+	}
+}
+
+// Told counts the moves that the history of a cluster tells.
+type Told struct {
+	Causes map[history.Cause]int // of the moves that have begun, and of the recoveries
+	Moves  int                   // that there were
+}
+
+// String returns the counts in one line.
+func (t Told) String() string {
+	var parts []string
+	for _, cause := range slices.Sorted(maps.Keys(t.Causes)) {
+		parts = append(parts, fmt.Sprint(t.Causes[cause], " ", cause))
+	}
+	return fmt.Sprintf("of %d moves the history tells: %s", t.Moves, strings.Join(parts, ", "))
+}
+
+// checkHistory compares what the records of all nodes tell with the truth. A cause may be unknown only if no
+// master of ours could record it.
+func (a *audit) checkHistory() Told {
+	c, t := a.c, &a.truth
+	were, recorded := map[trueMove]int{}, map[trueMove]int{}
+	for _, m := range t.moves {
+		move := trueMove{sid: m.sid, from: m.from, to: m.to, cause: m.cause}
+		were[move]++
+		if m.master != nil && m.master.wroteAfter(m.at) {
+			recorded[move]++
+		}
+	}
+	told := Told{Causes: map[history.Cause]int{}, Moves: len(t.moves)}
+	begun, ended := map[trueMove]int{}, map[trueMove]int{}
+	for _, line := range story.Tell(c.records.events) {
+		move, counts := trueMove{sid: line.SID, from: line.From, to: line.Node, cause: line.Cause}, ended
+		switch {
+		case line.What != story.Moving && line.What != story.Moved:
+			continue
+		case line.What == story.Moving || line.Cause == history.CauseRecovery:
+			told.Causes[line.Cause]++
+			counts = begun
+		}
+		counts[move]++
+		happened := counts[move] <= were[move]
+		if line.Cause == history.CauseUnknown || line.Cause == history.CauseFound {
+			happened = line.What == story.Moving || t.renames[trueMove{sid: line.SID, to: line.Node}] > 0
+		}
+		if !happened {
+			a.violated(TrueHistory, "%s tells at %.2f: %s (%s); the moves were %s", line.By, line.Time.Sub(epoch).Seconds(), line.Text, line.Cause, t.movesOf(line.SID))
+		}
+	}
+	for _, m := range t.moves {
+		if move := (trueMove{sid: m.sid, from: m.from, to: m.to, cause: m.cause}); begun[move] < recorded[move] {
+			a.violated(TrueHistory, "the move of %s from %s to %s (%s) is told %d times; the moves were %s", m.sid, m.from, m.to, m.cause, begun[move], t.movesOf(m.sid))
+		}
+	}
+	return told
+}
+
+func (t *truth) movesOf(sid ha.SID) string {
+	var moves []string
+	for _, m := range t.moves {
+		if m.sid == sid {
+			moves = append(moves, fmt.Sprintf("%.2f %s>%s %s", m.at.Seconds(), m.from, m.to, m.cause))
+		}
+	}
+	return strings.Join(moves, ", ")
+}
+
+// wroteAfter reports whether a master of ours has learnt that a status was written after a time, and has
+// lived to record it.
+func (d *daemon) wroteAfter(at time.Duration) bool {
+	i, _ := slices.BinarySearch(d.wrote, at)
+	return i < len(d.wrote) && (d.diedAt == 0 || d.diedAt-d.wrote[i] >= unsynced)
+}

@@ -1,0 +1,181 @@
+package storm
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"pveha/crm"
+	"pveha/crm/replay"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/version"
+	"pveha/node/witness"
+	"pveha/pmxcfsio"
+	"pveha/testbed/cfsemu"
+)
+
+// records are the flight recorders of all nodes.
+type records struct {
+	whole  bool // with files and rounds
+	events []history.Event
+	at     []time.Duration // of each event, by the clock of the cluster
+	seq    map[history.Source]uint64
+	parsed map[string]*ha.ManagerStatus // the last few statuses, by their text
+}
+
+// unsynced is how long an event takes to reach the disk, which is about one sync of a hard disk.
+const unsynced = 20 * time.Millisecond
+
+func (d *daemon) source() history.Source {
+	return history.SourceOf(d.node.name, history.Program(d.name))
+}
+
+// record is the sink of a daemon.
+func (d *daemon) record(e history.Event) {
+	r := &d.node.c.records
+	if d.Dead() || !r.whole && (e.Kind == history.KindFile || e.Kind == history.KindRound) {
+		return
+	}
+	if r.seq == nil {
+		r.seq = map[history.Source]uint64{}
+	}
+	e.By, e.Time = d.source(), history.At(d.node.wall())
+	r.seq[e.By]++
+	e.Seq = r.seq[e.By]
+	r.events, r.at = append(r.events, e), append(r.at, d.node.c.loop.Now())
+}
+
+// beginRecord is called when a daemon of ours starts.
+func (d *daemon) beginRecord() history.Sink {
+	d.recording = true
+	d.record(history.Event{Kind: history.KindStart, Start: &history.Start{Release: version.Number, Boot: strconv.Itoa(d.node.boots)}})
+	if d.name == nameLRM {
+		d.witness = witness.New(d.record)
+		d.observe()
+	}
+	return d.record
+}
+
+// endRecord is called when a daemon dies. What it had not written yet is lost.
+func (d *daemon) endRecord() {
+	if d == nil || !d.recording {
+		return
+	}
+	r, now := &d.node.c.records, d.node.c.loop.Now()
+	d.recording, d.diedAt = false, now
+	for i := len(r.events) - 1; i >= 0 && now-r.at[i] < unsynced; i-- {
+		if r.events[i].By == d.source() {
+			r.seq[d.source()]--
+			r.events, r.at = slices.Delete(r.events, i, i+1), slices.Delete(r.at, i, i+1)
+		}
+	}
+}
+
+// observe tells the witness of an LRM what the node sees, as its watch of the files does. That is no
+// call of the daemon, so a history is the same with and without it.
+func (d *daemon) observe() {
+	n := d.node
+	if d.witness == nil || !d.recording || d.Frozen() || n.c.loop.Now() < n.stalledUntil {
+		return
+	}
+	if n.emu.State() != cfsemu.StateRunning {
+		d.witness.View(history.View{})
+		return
+	}
+	view, online := history.View{Files: true, Quorate: n.emu.Quorate(), Nodes: map[string]history.Member{}}, n.emu.Online()
+	for _, other := range n.c.nodes {
+		view.Nodes[other.name] = history.Member{Online: slices.Contains(online, other.name)}
+	}
+	news := d.witness.View(view)
+	for _, name := range witness.Files {
+		raw, _ := n.emu.Config(name) // it may be missing
+		d.witness.File(name, raw)
+	}
+	if status := n.c.records.status(n); status != nil && (status != d.status || d.witness.Behind()) {
+		d.status, news = status, d.witness.Status(status) || news
+	}
+	d.witness.Guests(n.placeOf)
+	for _, other := range n.c.nodes {
+		name := pmxcfsio.LRMStatusFile(other.name)
+		if !news {
+			break
+		} else if raw, err := n.emu.Config(name); err == nil {
+			if status, err := ha.ParseLRMStatus(name, raw); err == nil {
+				d.witness.LRM(other.name, status)
+			}
+		}
+	}
+}
+
+// status returns the manager status as a node has it. All nodes share the work of parsing it.
+func (r *records) status(n *node) *ha.ManagerStatus {
+	raw, err := n.emu.Config(pmxcfsio.ManagerStatusFile)
+	if err != nil {
+		return &ha.ManagerStatus{}
+	}
+	status, known := r.parsed[string(raw)]
+	if !known {
+		if r.parsed == nil || len(r.parsed) > 2*len(n.c.nodes) {
+			r.parsed = map[string]*ha.ManagerStatus{}
+		}
+		status, _ = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw) // the audit reports an error
+		r.parsed[string(raw)] = status
+	}
+	return status
+}
+
+// placeOf returns the node that has the configuration of a guest, as this node sees it.
+func (n *node) placeOf(vmid string) string {
+	has := func(node string) bool {
+		return n.has("nodes/"+node+"/qemu-server/"+vmid+".conf") || n.has("nodes/"+node+"/lxc/"+vmid+".conf")
+	}
+	if last := n.places[vmid]; last != "" && has(last) {
+		return last
+	}
+	for _, other := range n.c.nodes {
+		if has(other.name) {
+			n.places[vmid] = other.name
+			return other.name
+		}
+	}
+	return ""
+}
+
+// tape is that of a master. It stores rounds only if they are kept.
+type tape struct {
+	*replay.Tape
+	master *daemon
+}
+
+// Wrote implements [crm.Observer].
+func (t tape) Wrote(status *ha.ManagerStatus) {
+	t.master.wrote = append(t.master.wrote, t.master.node.c.loop.Now())
+	t.Tape.Wrote(status)
+}
+
+// RoundEnded implements [crm.Observer].
+func (t tape) RoundEnded(in *crm.Inputs, err error) {
+	if t.master.node.c.records.whole {
+		t.Tape.RoundEnded(in, err)
+	}
+}
+
+// observeSoon lets every witness look, as after a change of a file.
+func (c *Cluster) observeSoon() { c.loop.After(newsDelay/2, c.observe) }
+
+func (c *Cluster) observe() {
+	for _, n := range c.nodes {
+		if n.lrm != nil {
+			n.lrm.observe()
+		}
+	}
+}
+
+// pollInterval is the time between two looks of a witness without news.
+const pollInterval = 10 * time.Second
+
+func (c *Cluster) poll() {
+	c.observe()
+	c.loop.After(pollInterval, c.poll)
+}

@@ -1,0 +1,183 @@
+package storm
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/crm/replay"
+	"pveha/hactl/story"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/node/recorder"
+	"pveha/pmxcfsio"
+	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/sample"
+)
+
+func record(t testing.TB, h *History) []history.Event {
+	t.Helper()
+	r, err := Record(h)
+	require.NoError(t, err)
+	require.Nil(t, r.Violation)
+	return r.Events
+}
+
+// Whatever happens to a cluster, the inputs that its masters record lead to their decisions again.
+func TestEveryRecordedRoundReplays(t *testing.T) {
+	played, skipped := 0, 0
+	for seed := range sample.Size(uint64(40)) {
+		profile := Profile{Mode: []Mode{AllNative, Mixed}[seed%2]}
+		for _, round := range replay.Play(record(t, profile.Random(seed))) {
+			require.Empty(t, round.Differences, "%s, seed %d, at %v", profile, seed, round.Time.Time().Sub(epoch))
+			if round.Skipped != nil {
+				skipped++
+			} else {
+				played++
+			}
+		}
+	}
+	t.Logf("%d rounds played, %d not", played, skipped)
+	require.Greater(t, played, 20*skipped)
+}
+
+// night is three nodes, of which one is cut off for a while. Then a person moves a guest, and puts a
+// node into maintenance.
+func night(master Stack) *History {
+	h := &History{Seed: 1, End: 22 * time.Minute, Watchdogs: map[string]ha.Timeouts{}}
+	for i := range 3 {
+		h.CRM, h.LRM = append(h.CRM, master), append(h.LRM, Native)
+		h.Watchdogs[nodeName(i)] = ha.DefaultTimeouts
+	}
+	for i, sid := range []ha.SID{"vm:100", "vm:101", "vm:102", "ct:200", "ct:201"} {
+		h.Guests = append(h.Guests, Guest{sid, nodeName((i + 1) % 3), ha.RequestStarted})
+	}
+	h.Files = []File{{pmxcfsio.RulesFile, "node-affinity: home\n\tnodes node2\n\tresources vm:100\n\tcomment the password is hunter2\n"}}
+	h.Events = []Event{
+		{At: 4 * time.Minute, Verb: "cut", Args: []string{"2"}},
+		{At: 9 * time.Minute, Verb: "cut"},
+		{At: 13 * time.Minute, Verb: "command", Args: []string{"migrate", "vm:102", "node2"}},
+		{At: 15 * time.Minute, Verb: "guest-crash", Args: []string{"vm:101"}},
+		{At: 17 * time.Minute, Verb: "command", Args: []string{"enable-node-maintenance", "node3"}},
+		{At: 19 * time.Minute, Verb: "command", Args: []string{"disable-node-maintenance", "node3"}},
+	}
+	return h
+}
+
+func told(lines []story.Line) string {
+	var text strings.Builder
+	for _, l := range lines {
+		fmt.Fprintf(&text, "%s %s\n", l.Time.UTC().Format(time.TimeOnly), l.Text)
+	}
+	return text.String()
+}
+
+func TestANightIsTold(t *testing.T) {
+	for _, master := range []Stack{Native, Perl} {
+		events := record(t, night(master))
+		lines := story.Tell(events)
+		alone := slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.By.Node() != "node2" })
+		golden.Golden(t, "testdata/night-"+string(master)+".golden", []byte(told(lines)+
+			"\nwhy ct:200\n"+told(story.Why(lines, "ct:200"))+"\nwhy vm:100\n"+told(story.Why(lines, "vm:100"))+
+			"\nvm:100, as node2 alone has it\n"+told(story.About(story.Tell(alone), "vm:100"))))
+	}
+}
+
+// stored puts events through a recorder for each node, and returns what these have, and their sizes.
+func stored(t testing.TB, events []history.Event) (read []history.Event, sizes map[string]int64) {
+	t.Helper()
+	root, sizes := t.TempDir(), map[string]int64{}
+	open, times := map[history.Source]*recorder.Recorder{}, map[history.Source]*time.Time{}
+	for _, e := range events {
+		if e.Kind == history.KindStop {
+			continue
+		}
+		if e.Kind == history.KindStart && open[e.By] != nil {
+			open[e.By].Close()
+		}
+		if e.Kind == history.KindStart {
+			now := new(e.Time.Time())
+			times[e.By] = now
+			open[e.By] = recorder.Open(recorder.Config{Dir: filepath.Join(root, e.By.Node()), Source: e.By, Now: func() time.Time { return *now }, Patience: time.Minute})
+			continue
+		}
+		*times[e.By] = e.Time.Time()
+		open[e.By].Record(e)
+	}
+	for _, r := range open {
+		r.Close()
+	}
+	files, err := filepath.Glob(filepath.Join(root, "*", "*.rec"))
+	require.NoError(t, err)
+	for _, name := range files {
+		info, err := os.Stat(name)
+		require.NoError(t, err)
+		node := filepath.Base(filepath.Dir(name))
+		if sizes[node] == 0 {
+			some, err := recorder.Read(filepath.Dir(name), recorder.Filter{})
+			require.NoError(t, err)
+			read = append(read, some...)
+		}
+		sizes[node] += info.Size()
+	}
+	require.False(t, slices.ContainsFunc(read, func(e history.Event) bool { return e.Kind == history.KindLoss }))
+	return read, sizes
+}
+
+func TestAStoredNightReplaysAndHasNoComment(t *testing.T) {
+	events, _ := stored(t, record(t, night(Native)))
+	var export bytes.Buffer
+	require.NoError(t, recorder.Export(&export, events))
+	require.Contains(t, export.String(), "node-affinity: home")
+	require.NotContains(t, export.String(), "hunter2")
+	rounds := replay.Play(events)
+	require.NotEmpty(t, rounds)
+	for _, round := range rounds {
+		require.NoError(t, round.Skipped)
+		require.Empty(t, round.Differences)
+	}
+}
+
+func since(events []history.Event, d time.Duration) []history.Event {
+	return slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.Time < history.At(epoch.Add(d)) })
+}
+
+// A master of the Perl stack renews every order in every round.
+func TestNothingIsRecordedWhileNothingChanges(t *testing.T) {
+	for _, master := range []Stack{Native, Perl} {
+		h := night(master)
+		h.Events, h.End, h.LRM[0] = nil, 30*time.Minute, master
+		if !testing.Short() {
+			h.End = 24*time.Hour + quietStart
+		}
+		events := record(t, h)
+		require.NotEmpty(t, events)
+		require.Empty(t, since(events, quietStart), master)
+	}
+}
+
+// BenchmarkRecordOfAFailover measures the bytes that the loss of a node with 100 of 300 guests adds.
+func BenchmarkRecordOfAFailover(b *testing.B) {
+	h := night(Native)
+	h.Guests, h.Files, h.Events, h.End = nil, nil, nil, 10*time.Minute
+	for i := range 300 {
+		h.Guests = append(h.Guests, Guest{ha.SID(fmt.Sprint("vm:", 100+i)), nodeName(i % 3), ha.RequestStarted})
+	}
+	for b.Loop() {
+		_, before := stored(b, record(b, h))
+		failed := *h
+		failed.Events, failed.End = []Event{{At: h.End, Verb: "leave", Args: []string{"node2", powerLoss}}}, 2*h.End
+		events, after := stored(b, record(b, &failed))
+		require.Len(b, slices.DeleteFunc(story.Tell(events), func(l story.Line) bool { return l.Cause != history.CauseRecovery }), 100)
+		one, other := after["node1"]-before["node1"], after["node3"]-before["node3"]
+		b.ReportMetric(float64(max(one, other)), "bytes/master")
+		b.ReportMetric(float64(min(one, other)), "bytes/other")
+	}
+}
