@@ -36,7 +36,12 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 	var missing []Unasked
 	for {
 		now := m.Clock.Now()
-		if next := recorder.Stamp(m.Dir); next != stamp || !now.Before(due) {
+		if next := recorder.Stamp(m.Dir); next != stamp {
+			if stamp = next; due.After(now.Add(ripe)) {
+				due = now.Add(ripe)
+			}
+		}
+		if !now.Before(due) {
 			events, unasked, err := g.gather(ctx, r.around())
 			if ctx.Err() != nil {
 				return nil //nolint:nilerr // that is how it ends
@@ -46,10 +51,10 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 			p.unasked(slices.DeleteFunc(slices.Clone(unasked), func(u Unasked) bool {
 				return slices.ContainsFunc(missing, func(known Unasked) bool { return known.Node == u.Node })
 			}))
-			stamp, missing, due = next, unasked, now.Add(askAgain)
+			missing, due = unasked, now.Add(askAgain)
 			lines, _ := r.pick(story.Tell(events))
 			if young := slices.IndexFunc(lines, func(l story.Line) bool { return now.Sub(l.Time).Abs() < ripe }); young >= 0 {
-				lines, due = lines[:young], lines[young].Time.Add(ripe)
+				lines, due = lines[:young], now.Add(ripe)
 			}
 			if err := p.lines(told.add(lines)); err != nil {
 				return err

@@ -39,7 +39,7 @@ func ParseStretch(since, until string, now time.Time) (s Stretch, err error) {
 
 var (
 	timeOfDay  = regexp.MustCompile(`^(\d\d?):(\d\d)(?::(\d\d))?$`)
-	dayAndMore = regexp.MustCompile(`^(today|yesterday|\d{4}-\d\d?-\d\d?)(?:(?: |t| at )(.+))?$`)
+	dayAndMore = regexp.MustCompile(`^(today|yesterday|\d{4}-\d\d?-\d\d?)(?:(?: at | |t)(.+))?$`)
 	amount     = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?([a-z]+) ?`)
 )
 

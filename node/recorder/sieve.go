@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"pveha/internal/ha"
 	"pveha/internal/history"
 )
 
@@ -15,7 +16,7 @@ import (
 type Filter struct {
 	// Since and Until bound the stretch; zero is no bound. The stretch of a source has no holes, even if
 	// its clock was set back. It begins with what it needs from before Since: the last start, stop and
-	// view, the places if they still hold, and all files whole.
+	// view, all files whole, and the places, which are up to date or left out.
 	Since, Until history.Time
 	// NoReplay leaves out [history.KindFile] and [history.KindRound].
 	NoReplay bool
@@ -34,6 +35,12 @@ type entry struct {
 
 func entryOf(e history.Event) entry { return entry{seq: e.Seq, time: e.Time, kind: e.Kind, made: &e} }
 
+func (e *entry) copied() entry {
+	c := *e
+	c.json = bytes.Clone(e.json)
+	return c
+}
+
 // decodeInto decodes the event of a source.
 func (e *entry) decodeInto(event *history.Event, by history.Source) {
 	if e.made != nil {
@@ -48,12 +55,14 @@ func (e *entry) decodeInto(event *history.Event, by history.Source) {
 // sieve applies a filter to the events of one source. It decodes only those that it keeps.
 type sieve struct {
 	Filter
-	by      history.Source
-	kept    []entry
-	within  bool // the stretch has begun
+	by   history.Source
+	kept []entry
+
+	// What came before the stretch.
 	base    map[history.Kind]entry
-	files   []entry // before the stretch
-	skipped uint64  // Seq of the last event before the stretch
+	moves   []entry // changes of services since the places in base
+	files   []entry
+	skipped uint64 // Seq of the last event
 }
 
 // take is given each event. It copies the JSON that it keeps.
@@ -61,10 +70,8 @@ func (s *sieve) take(e entry) {
 	if s.NoReplay && (e.kind == history.KindFile || e.kind == history.KindRound) || s.Only != "" && e.kind != s.Only {
 		return
 	}
-	if s.within || s.Since == 0 || e.time >= s.Since {
-		s.begin()
-		e.json = bytes.Clone(e.json)
-		s.kept = append(s.kept, e)
+	if s.kept != nil || s.Since == 0 || e.time >= s.Since {
+		s.kept = append(s.kept, e.copied())
 		return
 	}
 	s.skipped = max(s.skipped, e.seq)
@@ -72,59 +79,82 @@ func (s *sieve) take(e entry) {
 		s.base = map[history.Kind]entry{}
 	}
 	switch e.kind {
-	case history.KindStart:
-		clear(s.base)
-		fallthrough
-	case history.KindStop, history.KindView, history.KindPlaces:
-		e.json = bytes.Clone(e.json)
-		s.base[e.kind] = e
+	case history.KindStart, history.KindStop:
+		s.base[e.kind] = e.copied()
+	case history.KindView:
+		s.base[e.kind] = e.copied()
+		delete(s.base, history.KindStop)
+	case history.KindPlaces:
+		s.base[e.kind], s.moves = e.copied(), nil
+	case history.KindService:
+		s.moves = append(s.moves, e.copied())
 	case history.KindFile:
-		e.json = bytes.Clone(e.json)
-		s.files = append(s.files, e)
-	case history.KindService, history.KindGuest:
-		delete(s.base, history.KindPlaces)
+		s.files = append(s.files, e.copied())
 	case history.KindLoss:
-		delete(s.base, history.KindPlaces)
-		var event history.Event
-		if e.decodeInto(&event, s.by); event.Loss != nil && event.Loss.Kind == history.LossEnded {
-			s.begin() // it lasts
-			s.kept = append(s.kept, entryOf(event))
+		if event := s.decoded(e); event.Loss != nil && event.Loss.Kind == history.LossEnded {
+			s.kept = append(s.kept, entryOf(event)) // it lasts
+		} else {
+			delete(s.base, history.KindPlaces)
+			s.moves = nil
 		}
 	default:
 	}
 }
 
-// begin starts the stretch with its base.
-func (s *sieve) begin() {
-	if s.within {
+func (s *sieve) decoded(e entry) (event history.Event) {
+	e.decodeInto(&event, s.by)
+	return event
+}
+
+// updatePlaces brings the places up to date if the stretch has others to compare them with.
+func (s *sieve) updatePlaces() {
+	old, known := s.base[history.KindPlaces]
+	delete(s.base, history.KindPlaces)
+	if !slices.ContainsFunc(s.kept, func(e entry) bool { return e.kind == history.KindPlaces }) {
 		return
 	}
-	s.within = true
-	s.kept = slices.SortedFunc(maps.Values(s.base), func(a, b entry) int { return cmp.Or(cmp.Compare(a.seq, b.seq), cmp.Compare(a.kind, b.kind)) })
+	places := history.Event{Kind: history.KindPlaces, Places: map[ha.SID]string{}}
+	if known {
+		maps.Copy(places.Places, s.decoded(old).Places)
+	}
+	for _, move := range s.moves {
+		if e := s.decoded(move); e.ServiceChange != nil {
+			places.Seq, places.Time, places.Node = e.Seq, e.Time, e.ServiceChange.Master
+			if places.Places[e.SID] = e.ServiceChange.To.Node; e.ServiceChange.To.Node == "" {
+				delete(places.Places, e.SID)
+			}
+		}
+	}
+	s.base[history.KindPlaces] = entryOf(places)
+}
+
+// begin puts the base before the stretch.
+func (s *sieve) begin() {
+	if s.moves != nil {
+		s.updatePlaces()
+	}
+	base := slices.SortedFunc(maps.Values(s.base), func(a, b entry) int { return cmp.Or(cmp.Compare(a.seq, b.seq), cmp.Compare(a.kind, b.kind)) })
 	files := history.Files{}
 	for _, e := range s.files {
-		var event history.Event
-		if e.decodeInto(&event, s.by); event.File != nil {
+		if event := s.decoded(e); event.File != nil {
 			_ = files.Apply(*event.File) // without its base the file is left out
 		}
 	}
 	for _, file := range files.Whole() {
-		s.kept = append(s.kept, entryOf(history.Event{Seq: s.skipped, Time: s.Since, Kind: history.KindFile, File: &file}))
+		base = append(base, entryOf(history.Event{Seq: s.skipped, Time: s.Since, Kind: history.KindFile, File: &file}))
 	}
-	s.base, s.files = nil, nil
+	s.kept = slices.Insert(s.kept, 0, base...)
 }
 
 // end ends the stretch after its last event, or after a hole that begins in it.
 func (s *sieve) end() {
-	s.begin()
 	for s.Until != 0 && len(s.kept) > 0 {
 		last := s.kept[len(s.kept)-1]
 		if last.time <= s.Until {
 			return
 		}
 		if last.kind == history.KindLoss {
-			var event history.Event
-			if last.decodeInto(&event, s.by); event.Loss != nil && event.Loss.Since <= s.Until {
+			if event := s.decoded(last); event.Loss != nil && event.Loss.Since <= s.Until {
 				return
 			}
 		}
@@ -136,6 +166,7 @@ func (s *sieve) end() {
 func collect(sieves []*sieve) []history.Event {
 	total := 0
 	for _, s := range sieves {
+		s.begin()
 		s.end()
 		total += len(s.kept)
 	}
