@@ -67,7 +67,7 @@ type LRM struct {
 
 	orders   orders
 	retries  retries
-	failures map[ha.SID]history.Action // the last recorded, of orders that failed without an action
+	failures map[ha.SID]history.Action // of the last order of a service, see recordAction
 
 	stopping    bool          // RequestShutdown was called
 	failedStops int           // stops that the LRM ordered itself and that failed

@@ -18,13 +18,17 @@ func (l *LRM) recordAction(o Order, out Outcome) {
 	last, failed := l.failures[o.SID]
 	delete(l.failures, o.SID)
 	if out.Code != ha.ExitSuccess {
-		maps.DeleteFunc(l.failures, func(sid ha.SID, _ history.Action) bool { return l.services[sid] == nil })
+		if len(l.failures) > len(l.services) {
+			maps.DeleteFunc(l.failures, func(sid ha.SID, _ history.Action) bool { return l.services[sid] == nil })
+		}
 		if l.failures == nil {
 			l.failures = map[ha.SID]history.Action{}
 		}
 		l.failures[o.SID] = action
 	}
-	if out.Acted && o.State != ha.Stopped || (out.Acted || out.Code != ha.ExitSuccess) && (!failed || last != action) {
+	// Each try of an order counts, but for a stopped service, whose stop is tried for ever.
+	repeated := failed && last == action && (!out.Acted || o.State == ha.Stopped)
+	if (out.Acted || out.Code != ha.ExitSuccess) && !repeated {
 		l.cfg.Record(history.Event{Kind: history.KindAction, SID: o.SID, Action: &action})
 	}
 }

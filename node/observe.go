@@ -89,11 +89,8 @@ func (o *observer) seeGuests() {
 // time while nothing happens. So a new mode is seen when the master acts on it.
 func (o *observer) seeLRMs() {
 	for _, node := range o.nodes {
-		name := pmxcfsio.LRMStatusFile(node)
-		if raw, err := o.Read(name); err == nil && len(raw) > 0 {
-			if status, err := ha.ParseLRMStatus(name, raw); err == nil {
-				o.witness.LRM(node, status)
-			}
+		if raw, err := o.Read(pmxcfsio.LRMStatusFile(node)); err == nil {
+			o.witness.LRM(node, raw)
 		}
 	}
 }

@@ -37,6 +37,8 @@ type Options struct {
 	// Extra, if set, returns the number of extra rounds that directly follow a round of
 	// a daemon. It simulates events, which may wake a daemon at any time.
 	Extra func() int
+	// Observer, if set, returns the observer for a CRM that starts.
+	Observer func() crm.Observer
 }
 
 // Cluster is a simulated cluster in virtual time.
@@ -171,9 +173,11 @@ func (c *Cluster) connect(n *node, on bool) {
 // startCRM and startLRM start a daemon that is not running.
 func (c *Cluster) startCRM(n *node) {
 	if n.crm == nil {
-		n.crm = crm.New(n.crmEnv, crm.Config{
-			NewUID: c.newUID, OnChange: c.opts.OnChange, Stack: c.opts.Stack, MigrateOptions: knownOptions,
-		})
+		cfg := crm.Config{NewUID: c.newUID, OnChange: c.opts.OnChange, Stack: c.opts.Stack, MigrateOptions: knownOptions}
+		if c.opts.Observer != nil {
+			cfg.Observer = c.opts.Observer()
+		}
+		n.crm = crm.New(n.crmEnv, cfg)
 	}
 }
 

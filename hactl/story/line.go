@@ -29,6 +29,7 @@ const (
 const (
 	Lost        What = "lost"
 	Joined      What = "joined"
+	Clock       What = "clock"
 	Quorum      What = "quorum"
 	Link        What = "link"
 	Shutdown    What = "shutdown"

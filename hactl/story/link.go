@@ -31,6 +31,7 @@ type linker struct {
 	moves     map[ha.SID]*account // under way
 	running   map[ha.SID]bool     // the guest has not stopped, so it is no news that it runs
 	announced map[string]*account // nodes that shut down
+	lost      map[string]*account // nodes that have not joined since
 	change    *account            // the last one that may make rules move a service
 }
 
@@ -38,7 +39,7 @@ type linker struct {
 func link(accounts []*account, events []history.Event) {
 	l := linker{
 		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
-		used: map[*account]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{},
+		used: map[*account]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
 	}
 	for i := range events {
 		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
@@ -69,13 +70,18 @@ func (l *linker) follow(a *account) {
 		l.change = a
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
 		a.Text = "" // a mode may be seen long after the node has told it
+	case what == Shutdown && a.certainty != done && l.lost[a.Node] != nil:
+		a.Text = "" // its mode was read only when it had left
+		left(l.lost[a.Node], a)
 	case what == Shutdown:
 		l.announced[a.Node] = a
-	case what == Lost && l.announced[a.Node] != nil && l.announced[a.Node].Cause == CauseShutdown:
-		a.Text, a.Cause = a.Node+" has left, as it announced", CauseShutdown
+	case what == Lost:
+		l.lost[a.Node] = a
+		left(a, l.announced[a.Node])
 	case what == Joined:
 		l.change = a
 		delete(l.announced, a.Node)
+		delete(l.lost, a.Node)
 	case what == Moving:
 		l.begins(a)
 	case what == Moved:
@@ -90,6 +96,13 @@ func (l *linker) follow(a *account) {
 		fallthrough
 	case what == Started || what == Stopped || what == StartFailed:
 		delete(l.running, a.SID)
+	}
+}
+
+// left tells the loss of a node as what it is if the node has announced a shutdown.
+func left(lost, announcement *account) {
+	if announcement != nil && announcement.Cause == CauseShutdown {
+		lost.Text, lost.Cause = lost.Node+" has left, as it announced", CauseShutdown
 	}
 }
 
@@ -143,6 +156,9 @@ func (l *linker) begins(a *account) {
 		verb = "migrates"
 	}
 	a.Text = fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, because(a))
+	if a.Node == "" {
+		a.Text = fmt.Sprintf("%s is to start on the best node, and no node can take it", a.SID)
+	}
 	if a.Cause == history.CauseUnknown && l.change != nil && a.at-l.change.at <= queued {
 		a.Text += fmt.Sprintf(", %s after this: %s", span(a.at-l.change.at), l.change.Text)
 	}

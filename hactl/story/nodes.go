@@ -133,3 +133,19 @@ func (r *reader) fencedUnseen(e *history.Event) {
 	a := r.tell(e, Fenced, "%s fenced %s", node, proofs[fence.ByLock])
 	a.SID, a.Node, a.Cause, a.certainty = "", node, history.Cause(fence.ByLock), inferred
 }
+
+// wrongClock is how far a clock may differ from that of the master until it is told.
+const wrongClock = 60 * second
+
+// compareClock tells that the times of a node do not fit those of the others.
+func (r *reader) compareClock(e *history.Event) {
+	ahead := e.Time - history.Time(e.Stamp)*second
+	if e.Stamp == 0 || r.by.Program() != history.LRM || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {
+		return
+	}
+	if r.ahead = ahead; max(ahead, -ahead) > wrongClock {
+		a := r.own(e, Clock, "the clock of %s is %s %s the time in the master's status, so its lines may be out of order",
+			r.by.Node(), span(max(ahead, -ahead)), either(ahead > 0, "ahead of", "behind"))
+		a.SID = ""
+	}
+}

@@ -16,6 +16,7 @@ type reader struct {
 	accounts *[]*account
 
 	view      *history.View
+	ahead     history.Time // of the master's clock, as it was told last
 	places    map[ha.SID]string
 	placesAt  history.Time              // until when places were up to date
 	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
@@ -58,6 +59,7 @@ func (r *reader) read(e *history.Event) {
 		r.endedUnawares(e)
 	}
 	r.follow(e)
+	r.compareClock(e)
 	switch k := e.Kind; {
 	case k == history.KindView && e.View != nil:
 		r.viewChanged(e)

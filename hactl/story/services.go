@@ -52,7 +52,7 @@ func (r *reader) serviceChanged(e *history.Event) {
 		r.service(e, Added, to.Node, "is managed from now on, on %s", to.Node)
 	case arrived:
 		r.arrived(e)
-	case from.Moving() && !goesOn && to.State != ha.Error:
+	case from.Moving() && !goesOn && to.State != ha.Error && from.Target != "":
 		r.service(e, MoveFailed, from.Target, "was not moved to %s, and stays on %s", from.Target, to.Node).From = to.Node
 	}
 	switch {

@@ -38,6 +38,7 @@ type Files map[string]string
 
 // Update stores a new text. It returns how to record it, or false if it has not changed.
 func (f Files) Update(name, text string) (File, bool) {
+	text = strings.ToValidUTF8(text, "?") // as JSON has no other
 	old, known := f[name]
 	if known && old == text {
 		return File{}, false
@@ -122,7 +123,7 @@ func editsBetween(old, text string) []Edit {
 func (f Files) Sum(names []string) uint32 {
 	var sum uint32
 	for _, name := range names {
-		sum = crc32.Update(sum, crc32.IEEETable, []byte(f[name]+"\x00"))
+		sum = crc32.Update(sum, crc32.IEEETable, []byte(strings.ToValidUTF8(f[name], "?")+"\x00"))
 	}
 	return sum
 }

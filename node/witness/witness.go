@@ -4,6 +4,7 @@
 package witness
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"strings"
@@ -84,10 +85,19 @@ func (w *Witness) Status(status *ha.ManagerStatus) (changed bool) {
 	return len(events) > 0
 }
 
-// LRM is told the status of an LRM.
-func (w *Witness) LRM(node string, status *ha.LRMStatus) {
-	now := lrm{status.State, status.Mode}
+// LRM is told the status file of an LRM. It is large and changes all the time, so it is parsed only if it
+// lacks the last state or mode.
+func (w *Witness) LRM(node string, raw []byte) {
 	last, known := w.lrms[node]
+	if known && bytes.Contains(raw, []byte(`"state":"`+last.state+`"`)) && bytes.Contains(raw, []byte(`"mode":"`+last.mode+`"`)) {
+		return
+	}
+	name := "nodes/" + node + "/lrm_status"
+	status, err := ha.ParseLRMStatus(name, raw)
+	if err != nil || status.Mode == "" {
+		return // it is missing or damaged, which the master logs
+	}
+	now := lrm{status.State, status.Mode}
 	if known && last == now {
 		return
 	}
@@ -95,7 +105,7 @@ func (w *Witness) LRM(node string, status *ha.LRMStatus) {
 	if known && last.mode != now.mode {
 		w.sink(history.Event{Kind: history.KindMode, Node: node, Mode: now.mode, Late: w.behind})
 	}
-	w.text("nodes/"+node+"/lrm_status", string((&ha.LRMStatus{State: now.state, Mode: now.mode}).Encode()))
+	w.text(name, string((&ha.LRMStatus{State: now.state, Mode: now.mode}).Encode()))
 }
 
 // Guests is told which node has the configuration of each guest, by its VMID.

@@ -96,15 +96,12 @@ func (d *daemon) observe() {
 		d.status, news = status, d.witness.Status(status) || news
 	}
 	d.witness.Guests(n.placeOf)
+	if !news {
+		return
+	}
 	for _, other := range n.c.nodes {
-		name := pmxcfsio.LRMStatusFile(other.name)
-		if !news {
-			break
-		} else if raw, err := n.emu.Config(name); err == nil {
-			if status, err := ha.ParseLRMStatus(name, raw); err == nil {
-				d.witness.LRM(other.name, status)
-			}
-		}
+		raw, _ := n.emu.Config(pmxcfsio.LRMStatusFile(other.name))
+		d.witness.LRM(other.name, raw)
 	}
 }
 

@@ -1,0 +1,175 @@
+package story
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/node/recorder"
+)
+
+// on returns events as a source records them at a time, from a status of the same second.
+func on(by history.Source, seconds int, events ...history.Event) []history.Event {
+	events = slices.Clone(events)
+	for i := range events {
+		e := &events[i]
+		if e.By, e.Time = by, noon(seconds); e.Stamp == 0 && (e.ServiceChange != nil || e.NodeChange != nil) {
+			e.Stamp = ha.Epoch(e.Time / second)
+		}
+	}
+	return events
+}
+
+func texts(lines []Line) (told []string) {
+	for _, l := range lines {
+		told = append(told, l.Text)
+	}
+	return told
+}
+
+func tellAll(events ...[]history.Event) []Line { return Tell(slices.Concat(events...)) }
+
+func changes(from, to history.Entry) history.Event {
+	return history.Event{Kind: history.KindService, SID: "vm:100", ServiceChange: &history.ServiceChange{From: from, To: to, Master: "n1"}}
+}
+
+func sees(online ...string) history.Event {
+	v := &history.View{Files: true, Quorate: len(online) > 1, Nodes: map[string]history.Member{"n1": {}, "n2": {}, "n3": {}}}
+	for _, node := range online {
+		v.Nodes[node] = history.Member{Online: true}
+	}
+	return history.Event{Kind: history.KindView, View: v}
+}
+
+func decides(cause history.Cause) history.Event {
+	return history.Event{Kind: history.KindDecision, SID: "vm:100", Node: "n3", Reason: &history.Reason{Cause: cause, From: "n2"}}
+}
+
+var (
+	onN2    = history.Entry{State: ha.Started, Node: "n2"}
+	onN3    = history.Entry{State: ha.Started, Node: "n3"}
+	leaving = history.Entry{State: ha.Migrate, Node: "n2", Target: "n3"}
+	starts  = history.Event{Kind: history.KindStart, Seq: 9, Start: &history.Start{Boot: "a"}}
+)
+
+func TestANodeFencedTwiceWithinAMinuteShowsTwice(t *testing.T) {
+	proof := history.Event{Kind: history.KindFence, Node: "n2", Fence: &history.Fence{Proof: "device"}}
+	over := history.Event{Kind: history.KindNode, Node: "n2", NodeChange: &history.NodeChange{From: ha.NodeFence, To: ha.NodeUnknown}}
+	require.Equal(t, []string{"n2 fenced by its fence device", "n2 fenced by its fence device"}, texts(tellAll(
+		on("n3/lrm", 1, over), on("n3/lrm", 21, over), on("n1/crm", 0, proof, over), on("n1/crm", 20, proof, over), on("n1/lrm", 2, over), on("n1/lrm", 22, over),
+	)))
+	require.Equal(t, []string{"n2 fenced; the proof is not known"}, texts(tellAll(on("n3/lrm", 1, over), on("n1/lrm", 2, over))))
+}
+
+func TestAWrongClockTellsNothingTwice(t *testing.T) {
+	move := changes(onN2, leaving)
+	move.Stamp = ha.Epoch(noon(0) / second)
+	require.Equal(t, []string{
+		"the clock of n3 is 2h0m0s behind the time in the master's status, so its lines may be out of order",
+		"vm:100 migrates from n2 to n3, for balance",
+	}, texts(tellAll(on("n1/crm", 0, decides(history.CauseBalance), move), on("n3/lrm", -7200, move))))
+}
+
+func TestTheCauseOfAMove(t *testing.T) {
+	asked := history.CommandEvent("migrate vm:100 n3")
+	given := history.CommandEvent("migrate vm:100 n3")
+	given.Command.Issuer = "alice@pve on n2"
+	refusal := history.Event{Kind: history.KindCommand, SID: "vm:100", Command: &history.Command{Refusal: "no"}}
+	move, lostNode := changes(onN2, leaving), changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)
+	for want, events := range map[string][][]history.Event{
+		"vm:100 migrates from n2 to n3, by a command of alice@pve on n2": {
+			on("n2/ha-manager", 0, given), on("n3/lrm", 1, asked), on("n3/lrm", 9, move),
+		},
+		"vm:100 migrates from n2 to n3, by a command": {on("n1/crm", 0, asked, decides(history.CauseCommand)), on("n1/crm", 900, move)},
+		// The master died after its write.
+		"vm:100 migrates from n2 to n3, for balance": {on("n1/crm", 0, decides(history.CauseBalance)), on("n3/lrm", 1, move)},
+		// Nothing here is why: a decision of another master, and a command that was refused.
+		"vm:100 migrates from n2 to n3; cause unknown": {
+			on("n2/crm", 0, decides(history.CauseBalance)), on("n1/crm", 1, asked, refusal), on("n3/lrm", 2, move),
+		},
+		"vm:100 recovered from n2 to n3": {on("n3/lrm", 60, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}, lostNode)},
+		// A person has moved it while the master waited for the lock.
+		"vm:100 is on n3 instead of n2; cause unknown": {
+			on("n3/lrm", 0, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}), on("n3/lrm", 60, lostNode),
+		},
+	} {
+		told := texts(tellAll(events...))
+		require.Equal(t, want, told[len(told)-1])
+	}
+	require.Empty(t, tellAll(on("n1/crm", 0, decides(history.CauseBalance))), "a decision that was never written")
+}
+
+func TestAGapIsNamedAndFilled(t *testing.T) {
+	places := func(node string) history.Event {
+		return history.Event{Kind: history.KindPlaces, Places: map[ha.SID]string{"vm:100": node}}
+	}
+	cut := slices.Concat(
+		on("n2/lrm", 0, starts, sees("n1", "n2", "n3"), places("n2")), on("n2/lrm", 100, sees("n2")), on("n2/lrm", 400, sees("n1", "n2", "n3"), places("n3")),
+	)
+	other := slices.Concat(on("n3/lrm", 0, starts, sees("n1", "n2", "n3")), on("n3/lrm", 200, changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)))
+	require.Equal(t, []string{
+		"gap in the record of n2, of 5m0s: it had no quorum", "vm:100 is on n3, and was on n2 before the gap; cause unknown",
+	}, texts(About(tellAll(cut), "vm:100")))
+	require.Equal(t, []string{"vm:100 recovered from n2 to n3"}, texts(About(tellAll(cut, other), "vm:100")))
+	require.Contains(t, texts(tellAll(cut, other)), "gap in the record of n2, of 5m0s: it had no quorum; filled from n3")
+	require.Empty(t, About(tellAll(cut), "vm:999"))
+}
+
+func TestWhyNamesWhatMayHideALaterMove(t *testing.T) {
+	loss := history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossDamaged, Events: 3, Since: noon(50), Detail: "lrm-1.rec, byte 80"}}
+	back := history.Entry{State: ha.Migrate, Node: "n3", Target: "n2"}
+	lines := tellAll(
+		on("n3/lrm", 0, changes(onN2, leaving)), on("n3/lrm", 43, changes(leaving, onN3)), on("n3/lrm", 44, changes(onN3, back)),
+		on("n3/lrm", 45, changes(back, onN3)), on("n3/lrm", 60, loss),
+	)
+	require.Equal(t, []string{
+		"vm:100 migrates from n2 to n3; cause unknown", "vm:100 has moved to n3, in 43s",
+		"gap in the record of n3, of 10s: 3 events of its LRM cannot be read (lrm-1.rec, byte 80)",
+	}, texts(Why(lines, "vm:100")))
+	require.Empty(t, Why(lines, "vm:101"))
+}
+
+func TestANodeThatShutsDownIsNotLost(t *testing.T) {
+	mode := history.Event{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown}
+	leaves := slices.Concat(on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 50, sees("n1", "n3")))
+	require.Equal(t, []string{"n2 lost"}, texts(tellAll(leaves)))
+	require.Equal(t, []string{"n2 has left, as it announced"}, texts(tellAll(leaves, on("n1/lrm", 51, mode))))
+	own := on("n2/lrm", 5, history.Event{Kind: history.KindShutdown, Shutdown: &history.Shutdown{Reboot: true, Policy: ha.PolicyMigrate}})
+	require.Equal(t, []string{"n2 reboots, with the shutdown policy 'migrate'", "n2 has left, as it announced"}, texts(tellAll(leaves, own, on("n1/lrm", 51, mode))))
+}
+
+func TestEventsOfANewerRelease(t *testing.T) {
+	require.Equal(t, []string{`n1 has recorded an event that only a newer release knows: "weather"`, `vm:100 migrates from n2 to n3, with the cause "health"`},
+		texts(tellAll(on("n1/crm", 0, history.Event{Kind: "weather"}, decides("health"), changes(onN2, leaving)))))
+	for _, kind := range history.Kinds {
+		require.NotPanics(t, func() { tellAll(on("n1/lrm", 0, history.Event{Kind: kind}, history.Event{Kind: kind})) }, "without its part")
+	}
+}
+
+// An export may come from anywhere, so its events need not make sense.
+func FuzzTell(f *testing.F) {
+	file, err := os.Open("../../crm/replay/testdata/failover.history")
+	require.NoError(f, err)
+	defer file.Close()
+	events, err := recorder.Decode(file, recorder.Filter{NoReplay: true})
+	require.NoError(f, err)
+	for some := range slices.Chunk(events, 20) {
+		text, err := json.Marshal(some)
+		require.NoError(f, err)
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var events []history.Event
+		if json.Unmarshal(text, &events) != nil {
+			return
+		}
+		lines := Tell(events)
+		require.True(t, slices.IsSortedFunc(lines, func(a, b Line) int { return a.Time.Compare(b.Time) }))
+		require.LessOrEqual(t, len(Why(lines, "vm:100"))+len(About(lines, "node2")), 2*len(lines))
+	})
+}
