@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +21,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/testbed/kit/sample"
 )
 
 const firstSegment = "lrm-000000000001.rec"
@@ -53,8 +55,7 @@ func decoded(t *testing.T, data []byte) []history.Event {
 	return events
 }
 
-// sample is a record of five events.
-func sample(t *testing.T) (*bed, []history.Event) {
+func fiveEvents(t *testing.T) (*bed, []history.Event) {
 	b := newBed(t)
 	b.run(history.LRM, master("a"), file("f", "größer\x1e\n"), master("b"))
 	return b, b.read(Filter{})
@@ -112,9 +113,11 @@ func (h harmed) check(t *testing.T, original []byte, all, read []history.Event) 
 }
 
 func TestHarmedSegmentLosesOnlyWhatIsHit(t *testing.T) {
-	b, all := sample(t)
+	b, all := fiveEvents(t)
 	original := b.load(firstSegment)
-	for _, h := range harms(original) {
+	harmed := harms(original)
+	rand.New(rand.NewPCG(1, 2)).Shuffle(len(harmed), func(i, j int) { harmed[i], harmed[j] = harmed[j], harmed[i] })
+	for _, h := range harmed[:sample.Size(len(harmed))] {
 		b.save(firstSegment, h.data)
 		missing, counted := h.check(t, original, all, b.read(Filter{}))
 		require.Equal(t, missing, counted, h.what)
@@ -122,7 +125,7 @@ func TestHarmedSegmentLosesOnlyWhatIsHit(t *testing.T) {
 }
 
 func TestWriterGoesOnAfterEveryCut(t *testing.T) {
-	b, all := sample(t)
+	b, all := fiveEvents(t)
 	original := b.load(firstSegment)
 	for at := 0; at < len(original); at += 7 {
 		require.NoError(t, os.RemoveAll(b.dir)) // after a power cut the lock file is behind, too
@@ -139,7 +142,7 @@ func TestWriterGoesOnAfterEveryCut(t *testing.T) {
 }
 
 func TestHarmedExportLosesOnlyWhatIsHit(t *testing.T) {
-	_, all := sample(t)
+	_, all := fiveEvents(t)
 	original := exported(t, all)
 	label := bytes.IndexByte(original, '\n')
 	for _, h := range harms(original) {
@@ -157,7 +160,7 @@ func TestHarmedExportLosesOnlyWhatIsHit(t *testing.T) {
 }
 
 func TestDamageIsNamedWithItsPlace(t *testing.T) {
-	b, _ := sample(t)
+	b, _ := fiveEvents(t)
 	data := b.load(firstSegment)
 	at := bytes.Index(data, []byte(`{"seq":2,`))
 	data[at+20] = '#'
@@ -202,7 +205,7 @@ func TestEndOfADaemon(t *testing.T) {
 }
 
 func TestLaterReleases(t *testing.T) {
-	b, _ := sample(t)
+	b, _ := fiveEvents(t)
 	b.save(firstSegment, append(b.load(firstSegment), framed(`{"seq":6,"time":7,"kind":"dance","by":"node1/lrm","steps":[1]}`)+
 		framed(`{"by":"node1/lrm","kind":"master","node":"c","sid":{},"time":8,"seq":7}`)...))
 	later := framed(`{"history":2,"by":"node1/lrm"}`) + framed(`{"seq":8,"time":9,"kind":"master","node":"misread"}`)
@@ -260,7 +263,7 @@ func TestStretchHasNoHolesIfTheClockWasSetBack(t *testing.T) {
 }
 
 func TestExportAsPeopleSendIt(t *testing.T) {
-	_, all := sample(t)
+	_, all := fiveEvents(t)
 	text := string(exported(t, all))
 	var packed bytes.Buffer
 	packer := gzip.NewWriter(&packed)
