@@ -72,7 +72,7 @@ func (c completer) ofCommand(m Match) []string {
 	if !c.fresh {
 		at--
 	}
-	if at >= 0 && at < len(m.Command.Args) {
+	if at >= 0 && at < len(m.Command.Args) && (!m.Command.New || !strings.HasPrefix(c.word, "-")) {
 		return c.ofOption(m.Command.Option(m.Command.Args[at]))
 	}
 	if !strings.HasPrefix(c.word, "-") && isOption(c.previous) {

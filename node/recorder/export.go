@@ -144,8 +144,7 @@ func (d *decoder) frame(f *frame) bool {
 }
 
 func (d *decoder) event(f *frame) {
-	e := entry{seq: f.seq, time: f.time, kind: f.kind, json: f.json}
-	by := sourceOf(f)
+	by := f.source()
 	if by != d.by && d.by != "" && d.loss != nil { // it may have hit either
 		loss := *d.loss
 		d.report(d.time)
@@ -153,21 +152,9 @@ func (d *decoder) event(f *frame) {
 	}
 	d.by = by
 	d.report(f.time)
-	d.sieve().take(e)
+	d.sieve().take(f.entry(by))
 	d.time = f.time
 	d.count++
-}
-
-// sourceOf returns the source of an event, if possible without decoding it.
-func sourceOf(f *frame) history.Source {
-	if _, rest, ok := bytes.Cut(f.json, []byte(`,"kind":"`+f.kind+`","by":"`)); ok {
-		if by, _, _ := bytes.Cut(rest, []byte(`"`)); !bytes.Contains(by, []byte(`\`)) {
-			return history.Source(by)
-		}
-	}
-	var event history.Event
-	decode(f.json, &event)
-	return event.By
 }
 
 func (d *decoder) sieve() *sieve {

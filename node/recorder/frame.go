@@ -61,6 +61,8 @@ type frame struct {
 	seq    uint64
 	time   history.Time
 	kind   history.Kind
+	// If the event begins as this release writes it, by is its source and rest has what follows that.
+	by, rest []byte
 }
 
 // scan calls take for each frame until it returns false.
@@ -143,14 +145,27 @@ func (f *frame) peek(text []byte) bool {
 	text, ok1 := bytes.CutPrefix(text, []byte(`{"seq":`))
 	seq, text, ok2 := bytes.Cut(text, []byte(`,"time":`))
 	at, text, ok3 := bytes.Cut(text, []byte(`,"kind":"`))
-	kind, _, ok4 := bytes.Cut(text, []byte(`"`))
-	if !ok1 || !ok2 || !ok3 || !ok4 {
+	kind, text, ok4 := bytes.Cut(text, []byte(`","by":"`))
+	by, rest, ok5 := bytes.Cut(text, []byte(`"`))
+	if !ok1 || !ok2 || !ok3 || !ok4 || !ok5 || bytes.ContainsAny(kind, `"\`) || bytes.IndexByte(by, '\\') >= 0 {
 		return false
 	}
 	number, err1 := strconv.ParseUint(string(seq), 10, 64)
 	millis, err2 := strconv.ParseInt(string(at), 10, 64)
-	f.seq, f.time, f.kind = number, history.Time(millis), history.Kind(kind)
-	return err1 == nil && err2 == nil
+	if err1 != nil || err2 != nil {
+		return false
+	}
+	f.seq, f.time, f.kind, f.by, f.rest = number, history.Time(millis), history.Kind(kind), by, rest
+	return true
+}
+
+// source returns the source of an event.
+func (f *frame) source() history.Source {
+	event := history.Event{By: history.Source(f.by)}
+	if f.by == nil {
+		decode(f.json, &event)
+	}
+	return event.By
 }
 
 // decode reports whether text is JSON. A value of another type than expected is skipped, like an unknown key.

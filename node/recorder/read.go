@@ -117,12 +117,10 @@ func (s *stream) readSegment(seg segment) (torn bool) {
 }
 
 func (s *stream) event(f *frame, seg segment) {
-	e := entry{seq: f.seq, time: f.time, kind: f.kind, json: f.json}
 	if s.by == "" {
-		var event history.Event
-		e.decodeInto(&event, "")
-		s.by = event.By
+		s.by = f.source()
 	}
+	e := f.entry(s.by)
 	if s.loss != nil && s.loss.Kind == history.LossExpired {
 		s.reach(min(seg.first, f.seq), f.time)
 	}

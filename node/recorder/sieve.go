@@ -30,20 +30,33 @@ type entry struct {
 	time history.Time
 	kind history.Kind
 	json []byte
+	rest bool           // json has only what follows the source
 	made *history.Event // instead of json
 }
 
 func entryOf(e history.Event) entry { return entry{seq: e.Seq, time: e.Time, kind: e.Kind, made: &e} }
 
+// entry returns the event in a frame. If it is of the expected source, what is known is not decoded again.
+func (f *frame) entry(by history.Source) entry {
+	e := entry{seq: f.seq, time: f.time, kind: f.kind, json: f.json}
+	if by != "" && string(f.by) == string(by) && bytes.HasPrefix(f.rest, []byte(",")) {
+		e.json, e.rest = f.rest, true
+	}
+	return e
+}
+
+// copied returns an entry that can be decoded after the next frame has been read.
 func (e *entry) copied() entry {
 	c := *e
-	c.json = bytes.Clone(e.json)
+	if c.json = bytes.Clone(e.json); e.rest {
+		c.json[0] = '{'
+	}
 	return c
 }
 
 // decodeInto decodes the event of a source.
 func (e *entry) decodeInto(event *history.Event, by history.Source) {
-	if e.made != nil {
+	if *event = (history.Event{Seq: e.seq, Time: e.time, Kind: e.kind}); e.made != nil {
 		*event = *e.made
 	} else if !decode(e.json, event) {
 		loss := &history.Loss{Kind: history.LossDamaged, Since: e.time, Events: 1, Detail: "it is not JSON"}
@@ -91,7 +104,7 @@ func (s *sieve) take(e entry) {
 	case history.KindFile:
 		s.files = append(s.files, e.copied())
 	case history.KindLoss:
-		if event := s.decoded(e); event.Loss != nil && event.Loss.Kind == history.LossEnded {
+		if event := s.decoded(e.copied()); event.Loss != nil && event.Loss.Kind == history.LossEnded {
 			s.kept = append(s.kept, entryOf(event)) // it lasts
 		} else {
 			delete(s.base, history.KindPlaces)
