@@ -14,6 +14,9 @@ LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
 NFPM         := bin/tools/nfpm-$(NFPM_VERSION)
+AXE_VERSION  := 4.14.1
+AXE_SHA256   := e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
+AXE          := bin/tools/axe-core-$(AXE_VERSION).js
 
 .PHONY: build
 build: ## build every command into bin/ (the default)
@@ -64,8 +67,15 @@ vm: ## test watchdog-mux with a real kernel in virtual machines (needs Debian an
 	PVEHA_VM_KERNEL=$(CURDIR)/bin/vm $(GO) test -trimpath -count=1 -timeout 60m -tags vm -ldflags '-s -w' $(TESTFLAGS) ./watchdogmux/vmtest
 
 .PHONY: browser
-browser: ## test the simulator in a real browser (needs chromium)
-	$(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/playground/... ./sim/cmd/pve-ha-simulator
+browser: $(AXE) ## test the simulator in a real browser (needs chromium and npm)
+	PVEHA_AXE=$(CURDIR)/$(AXE) $(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/playground/... ./sim/cmd/pve-ha-simulator
+
+$(AXE):
+	mkdir -p $(@D)
+	cd $(@D) && npm pack --silent --ignore-scripts axe-core@$(AXE_VERSION)
+	echo '$(AXE_SHA256)  $(@:.js=.tgz)' | sha256sum --check
+	tar -xzOf $(@:.js=.tgz) package/axe.min.js >$@.tmp
+	mv $@.tmp $@
 
 # Clusters of containers, with the Debian of Proxmox VE 8; SUITE=trixie has that of 9.
 SUITE ?= bookworm

@@ -58,6 +58,7 @@ func (e *env) MembersVersion() (fence.MembersVersion, error) {
 // StartAgent uses the board of a node. One that answers does so at once.
 func (e *env) StartAgent(call fence.Call) fence.Run {
 	n := e.cluster.nodes[call.Node]
+	e.woken = true // by the answer
 	switch {
 	case n.board.state == boardHangs, n.board.state == boardNone:
 		return hangingAgent{e, e.now, call.Timeout}

@@ -120,6 +120,7 @@ func (e *env) WriteManagerStatus(s *ha.ManagerStatus) error {
 		return err
 	}
 	f := e.cluster.cfs
+	defer e.cluster.tellLRMs(f.manager)
 	if !f.wire {
 		f.manager = s.Clone()
 		return nil
@@ -146,6 +147,7 @@ func (e *env) WriteLRMStatus(s *ha.LRMStatus) error {
 		return err
 	}
 	f := e.cluster.cfs
+	e.cluster.tellOfLRM(e.node.name, f.lrms[e.node.name], s)
 	if !f.wire {
 		f.lrms[e.node.name] = s.Clone()
 		return nil

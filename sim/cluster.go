@@ -51,6 +51,10 @@ type Cluster struct {
 	goesOn   bool     // continue after a round that failed or took too long; the Perl stack's simulator aborts
 	muted    bool     // log nothing, because the state is only being inspected
 
+	full      bool     // all daemons ran in this round
+	nextFull  ha.Epoch // these two only if events wake the daemons
+	nextEvent ha.Epoch
+
 	roundStart     ha.Epoch
 	scheduling     crm.Scheduling
 	shutdownPolicy ha.ShutdownPolicy
@@ -167,6 +171,7 @@ func (c *Cluster) connect(n *node, on bool) {
 	if n.network != on {
 		n.network = on
 		c.changes++
+		c.wake(daemonCRM, daemonLRM)
 	}
 }
 
@@ -178,6 +183,7 @@ func (c *Cluster) startCRM(n *node) {
 			cfg.Observer = c.opts.Observer()
 		}
 		n.crm = crm.New(n.crmEnv, cfg)
+		n.crmEnv.woken = true
 	}
 }
 
@@ -187,6 +193,7 @@ func (c *Cluster) startLRM(n *node) {
 		if c.asPerl() {
 			cfg.Process = c.lrms
 		}
+		n.lrmEnv.woken = true
 		n.lrm = lrm.New(n.lrmEnv, agent{n.lrmEnv}, cfg)
 	}
 }

@@ -8,5 +8,6 @@
 // own: steps with a time, the end, rules, groups, settings, and actions that fail (see
 // [Verb]). A cluster can run a scenario with Run, or be controlled step by step with
 // Round, EndRound, CutRound and Execute. The latter can be repeated, byte for byte, as
-// a scenario of steps with times.
+// a scenario of steps with times. The daemons take turns, or react to events: see
+// [FileDaemons].
 package sim

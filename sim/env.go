@@ -24,6 +24,9 @@ type env struct {
 	daemon  string // daemonCRM or daemonLRM
 	now     ha.Epoch
 	spent   int64 // seconds that the current round would have taken
+
+	woken bool     // see [FileDaemons]
+	ran   ha.Epoch // when its last round began
 }
 
 var (
@@ -38,6 +41,7 @@ const maxRound = 300
 // round runs one round of the daemon.
 func (e *env) round(iterate func() (bool, error)) (alive bool, err error) {
 	e.sync()
+	e.ran = e.now
 	alive, err = iterate()
 	for n := e.cluster.extra(); n > 0 && alive && err == nil; n-- {
 		alive, err = iterate()
@@ -53,7 +57,9 @@ func (e *env) round(iterate func() (bool, error)) (alive bool, err error) {
 		return alive, fmt.Errorf("loop took too long (%d seconds)", e.spent)
 	}
 	e.spent = 0
-	e.now++ // so that the log shows the order of the rounds
+	if !e.cluster.scenario.byEvents {
+		e.now++ // so that the log shows the order of the rounds
+	}
 	return alive, nil
 }
 
@@ -78,8 +84,12 @@ func (e *env) Monotonic() ha.Epoch { return e.Now() }
 // Sleep makes the round longer.
 func (e *env) Sleep(seconds int64) { e.spent += seconds }
 
-// SleepUntil makes the round last at least until t. There are no events meanwhile.
+// SleepUntil makes the round last at least until t. There are no events meanwhile. Where
+// events wake the daemons, the LRM does not wait: the end of a worker begins its next round.
 func (e *env) SleepUntil(t ha.Epoch) (woken bool) {
+	if e.cluster.scenario.byEvents && e.daemon == daemonLRM {
+		return true
+	}
 	if now := int64(e.now) + e.spent; now < int64(t) {
 		e.spent += int64(t) - now
 	}
@@ -150,6 +160,9 @@ func (e *env) NodeShutdown() (shutdown, reboot bool, err error) {
 	return shutdown || reboot, reboot, nil
 }
 
-// GuestAlive always returns unknown, so the LRM checks every guest in every round, like
-// the Perl stack.
-func (e *env) GuestAlive(ha.SID) (alive, known bool) { return false, false }
+// GuestAlive knows the guests only where events wake the daemons. Otherwise the LRM checks
+// every guest in every round, like the Perl stack.
+func (e *env) GuestAlive(sid ha.SID) (alive, known bool) {
+	known = e.cluster.scenario.byEvents
+	return known && e.node.running[sid], known
+}

@@ -16,6 +16,7 @@ func (c *Cluster) Execute(cmd Command, from string) error {
 	if c.opts.OnExecute != nil && cmd.Verb != VerbAt && cmd.Verb != VerbEnd {
 		c.opts.OnExecute(cmd)
 	}
+	c.wake(daemonCRM, daemonLRM)
 	switch cmd.Verb {
 	case VerbAt, VerbEnd:
 		return nil

@@ -48,13 +48,23 @@ func (e *env) release(name string) bool {
 		return false
 	}
 	delete(locks, name)
+	if name == managerLock {
+		e.cluster.wake(daemonCRM)
+	}
 	return true
 }
 
 // ManagerLock takes or refreshes the lock of the master. A try takes a second.
 func (e *env) ManagerLock() bool {
-	got := e.take(managerLock)
-	e.Sleep(1)
+	return e.try(managerLock)
+}
+
+// try takes a lock. Where events wake the daemons, only a try that fails takes time.
+func (e *env) try(name string) bool {
+	got := e.take(name)
+	if !got || !e.cluster.scenario.byEvents {
+		e.Sleep(1)
+	}
 	return got
 }
 
@@ -67,9 +77,7 @@ func (e *env) ManagerLockKept() bool { return false }
 
 // AgentLock takes the lock of a node's LRM.
 func (e *env) AgentLock(node string) bool {
-	got := e.take(agentLock(node))
-	e.Sleep(1)
-	return got
+	return e.try(agentLock(node))
 }
 
 // ReturnAgentLock releases the lock of another node's LRM.

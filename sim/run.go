@@ -56,14 +56,18 @@ func (c *Cluster) Loop() (done bool, err error) {
 	return c.EndRound()
 }
 
-// Round begins a round: every daemon runs once, for a second each. It does not wait
-// until the next round is due; see EndRound and CutRound.
+// Round begins a round: every daemon runs once, for a second each, unless the scenario has
+// [FileDaemons]. It does not wait until the next round is due; see EndRound and CutRound.
 func (c *Cluster) Round() error {
 	c.roundStart = c.now
 	if !c.asPerl() {
 		// Time has jumped since the last round, and no node may outlive its promise.
 		c.checkWatchdogs(ha.DefaultTimeouts.Promise() - ha.DefaultTimeouts.FeedLimit())
 	}
+	if c.scenario.byEvents {
+		return c.eventRound()
+	}
+	c.full = true
 	for i, name := range c.names {
 		n := c.nodes[name]
 		if err := c.roundCRM(n, i == 0); err != nil {
@@ -74,14 +78,23 @@ func (c *Cluster) Round() error {
 		}
 		c.checkWatchdogs(watchdogTimeout)
 	}
-	for daemon, rounds := range c.skip {
-		c.skip[daemon] = max(rounds-1, 0)
-	}
+	c.countSkips()
 	return nil
 }
 
+func (c *Cluster) countSkips() {
+	for daemon, rounds := range c.skip {
+		c.skip[daemon] = max(rounds-1, 0)
+	}
+}
+
 // RoundEnd returns the end of the current round, unless it is cut short.
-func (c *Cluster) RoundEnd() ha.Epoch { return max(c.now, c.roundStart+loopTime(len(c.names))) }
+func (c *Cluster) RoundEnd() ha.Epoch {
+	if c.scenario.byEvents {
+		return max(c.now, c.nextEvent)
+	}
+	return max(c.now, c.roundStart+loopTime(len(c.names)))
+}
 
 // CutRound advances the time to t, or to the end of the round if that comes first. It
 // does not execute a step of the scenario.
@@ -128,7 +141,7 @@ func (c *Cluster) nextTime() (ha.Epoch, bool) {
 // step executes the next step of the scenario. Steps are some rounds apart, and wait
 // for a delay.
 func (c *Cluster) step() (done bool, err error) {
-	if c.now < c.nextStepAt {
+	if c.now < c.nextStepAt || !c.full {
 		return false, nil
 	}
 	c.loops++
@@ -233,6 +246,7 @@ func (c *Cluster) roundLRM(n *node, first bool) error {
 		if n.crm != nil {
 			n.crmStop = true
 			n.crm.RequestShutdown()
+			n.crmEnv.woken = true
 		}
 	case c.goesOn:
 		c.startLRM(n)

@@ -32,6 +32,7 @@ type Scenario struct {
 	Steps [][]Command // executed one after the other, some rounds apart or at their own times
 
 	extended bool     // has commands that the Perl stack's simulator does not have
+	byEvents bool     // see [FileDaemons]
 	lastTime ha.Epoch // of the last step with a time
 	nodes    map[string]nodeSetup
 	services map[ha.SID]*guest
@@ -93,7 +94,7 @@ func Parse(name string, files map[string][]byte) (*Scenario, error) {
 	}
 	p := parser{files: files, s: s}
 	for _, read := range []func() error{
-		p.hardware, p.services, p.managerStatus, p.configs, p.datacenter, p.statistics, p.guests, p.commands,
+		p.hardware, p.services, p.managerStatus, p.configs, p.datacenter, p.statistics, p.guests, p.daemons, p.commands,
 	} {
 		if err := read(); err != nil {
 			return nil, err

@@ -200,7 +200,7 @@ const barScript = `(async () => {
 	const ratio = (a, b) => { const [x, y] = [light(a), light(b)].sort((p, q) => q - p); return (x + .05) / (y + .05); };
 	const style = getComputedStyle(document.documentElement), get = (n) => style.getPropertyValue(n).trim();
 	const bad = [];
-	for (let i = 0; i < 8; i++) { const c = get('--n' + i); if (ratio(c, inkOn(c)) < 4.5 || ratio(c, get('--card')) < 3) bad.push(c + ' ' + ratio(c, inkOn(c)).toFixed(2) + ' ' + ratio(c, get('--card')).toFixed(2)); }
+	for (let i = 0; i < 32; i++) { const c = get('--n' + i); if (ratio(c, inkOn(c)) < 4.5 || ratio(c, get('--card')) < 3) bad.push(c + ' ' + ratio(c, inkOn(c)).toFixed(2) + ' ' + ratio(c, get('--card')).toFixed(2)); }
 	for (const n of ['--edge', '--bad', '--warn', '--accent']) if (ratio(get(n), get('--card')) < 3) bad.push(n);
 	return bad;
 })()`

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
+	"pveha/sim"
 )
 
 // Limits of a new cluster. More nodes cannot be simulated, because a round of all of
@@ -60,7 +61,7 @@ func Fresh(nodes, guests int) (Files, error) {
 		// The guests have different loads, so that there is something to balance.
 		dynamic[sid] = object{"cpu": 0.5 + float64((i+i/nodes)%4), "mem": (1 + (i+i/nodes)%5) * gibi}
 	}
-	return encodeFiles(map[string]any{
+	files, err := encodeFiles(map[string]any{
 		fileCommands:   [][]string{power},
 		fileHardware:   hardware,
 		fileServices:   services,
@@ -68,6 +69,15 @@ func Fresh(nodes, guests int) (Files, error) {
 		fileDynamic:    dynamic,
 		fileDatacenter: object{"max_workers": freshWorker},
 	})
+	return byEvents(files), err
+}
+
+// byEvents makes the daemons of a start react to events, as those of a node do.
+func byEvents(start Files) Files {
+	if start != nil {
+		start[sim.FileDaemons] = []byte(sim.ByEvents + "\n")
+	}
+	return start
 }
 
 // encodeFiles encodes each value as indented JSON.

@@ -69,7 +69,7 @@ func Import(files Files) (Files, []string, error) {
 		return nil, im.notes, err
 	}
 	maps.Copy(out, im.raw)
-	return out, im.notes, nil
+	return byEvents(out), im.notes, nil
 }
 
 func (im *importer) note(format string, args ...any) {

@@ -31,6 +31,8 @@ type beginning struct {
 	Frames []*Frame `json:"frames"`
 	Clock  Clock    `json:"clock"`
 	Notes  []string `json:"notes,omitempty"` // about the whole session
+	// Shortened means that it is the session that the page has, with less of its past.
+	Shortened bool `json:"shortened,omitempty"`
 }
 
 // watch adds a page. Its first event has the complete history.
@@ -51,8 +53,12 @@ func (s *Session) unwatch(p *page) {
 
 func (s *Session) beginning() event {
 	s.tick()
+	return event{eventStart, encode(s.whole())}
+}
+
+func (s *Session) whole() beginning {
 	h := s.play.history
-	return event{eventStart, encode(beginning{Base: h.base.whole(), Frames: h.frames, Clock: s.clock, Notes: s.notes})}
+	return beginning{Base: h.base.whole(), Frames: h.frames, Clock: s.clock, Notes: s.notes}
 }
 
 // encode cannot fail, because pages only receive text and numbers.
@@ -83,10 +89,16 @@ type framed struct {
 	Clock Clock           `json:"clock"`
 }
 
-// publish sends the changes to every page.
+// publish sends the changes to every page. A page keeps no more of the past than the session does.
 func (s *Session) publish() {
-	data := s.play.history.add(s.play.frame())
-	s.tell(event{eventFrame, encode(framed{data, s.clock})})
+	h := s.play.history
+	cuts := h.cuts
+	s.tell(event{eventFrame, encode(framed{h.add(s.play.frame()), s.clock})})
+	if h.cuts != cuts && len(s.pages) > 0 {
+		rest := s.whole()
+		rest.Shortened = true
+		s.tell(event{eventStart, encode(rest)})
+	}
 }
 
 func (s *Session) publishClock() { s.tell(event{eventClock, encode(s.clock)}) }

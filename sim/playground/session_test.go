@@ -116,7 +116,7 @@ func TestCommandsCutTheRound(t *testing.T) {
 	require.Equal(t, "unknown", string(l.play.history.now.nodes["node3"].State), "the master has looked, too")
 	last := l.play.actions[len(l.play.actions)-1]
 	require.EqualValues(t, []string{"network node3 off"}, last.Commands)
-	require.InDelta(t, 306, float64(last.At), 1, "the daemons had their turns until then")
+	require.InDelta(t, 301, float64(last.At), 1, "the daemons had their turns until then")
 	l.checkRecording()
 	l.wait(60 * time.Second)
 	require.False(t, l.play.history.now.nodes["node3"].Power, "its watchdog has reset it")
@@ -273,6 +273,9 @@ func TestRandomSessionsRepeat(t *testing.T) {
 			p.next()
 			p.history.add(p.frame())
 			require.Empty(t, p.halted, "seed %d", seed)
+			for sid, g := range p.history.now.guests {
+				require.LessOrEqual(t, len(g.Runs), 1, "seed %d: %s", seed, sid)
+			}
 		}
 		_, err = p.recording(p.cluster.RoundEnd())
 		require.NoError(t, err, "seed %d", seed)

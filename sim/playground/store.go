@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"pveha/internal/version"
+	"pveha/sim"
 )
 
 // Names in the folder of a session. Nothing else in the folder is ever written.
@@ -300,7 +301,7 @@ func (s *store) scenario() (Files, error) {
 		name := e.Name()
 		switch name {
 		case fileCommands, fileHardware, fileServices, fileManager, fileRules, fileGroups, fileFence,
-			fileDatacenter, fileStatic, fileDynamic:
+			fileDatacenter, fileStatic, fileDynamic, sim.FileDaemons:
 		case folderSession, folderNew, folderNew + ".tmp", folderRecordings:
 			continue
 		default:
@@ -318,6 +319,8 @@ func (s *store) scenario() (Files, error) {
 		return nil, nil
 	case len(files) == 0:
 		return nil, errNoCluster
+	case files[fileCommands] == nil: // a command list was written for daemons that take turns
+		return byEvents(files), nil
 	}
 	return files, nil
 }

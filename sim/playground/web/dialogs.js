@@ -1,26 +1,27 @@
 // Dialogs: a guest with the explanation of its place, a node, rules, sessions.
-import { h, icon, pill, command, post, get, run, toast, $ } from './dom.js';
+import { h, icon, pill, command, post, get, run, toast, placeMessages, $ } from './dom.js';
 import { nodeColour, nodeKind, sortedNodes, sortedGuests, size } from './model.js';
 import { statePill, placeOf, remarks, conflictList, sentence, nodeWords, kinds } from './parts.js';
 
-function openDialog(dialog, content) {
+export function openDialog(dialog, content) {
   dialog.replaceChildren(content);
   if (!dialog.open) dialog.showModal();
+  placeMessages();
 }
 
 for (const dialog of [$('sheet'), $('form')]) {
   dialog.addEventListener('click', (e) => { if (e.target === dialog) dialog.close(); });
   dialog.addEventListener('close', () => {
-    dialog.replaceChildren();
-    document.body.append($('toasts'));
-    sheet = null; // the browser restores the previous focus
+    if (dialog.open) return; // the event comes late, and it shows something else by now
+    placeMessages();
+    dialog.replaceChildren(); // the browser restores the previous focus
   });
 }
 
-const title = (id, text, dialog, ...more) => h('header', {}, h('h2', { id }, text), ...more,
+export const title = (id, text, dialog, ...more) => h('div', { class: 'title' }, h('h2', { id }, text), ...more,
   h('button', { type: 'button', class: 'close round quiet', 'aria-label': 'Close', onclick: () => dialog.close() }, icon('x')));
 
-const button = (text, act, props = {}) => h('button', { type: 'button', onclick: act, ...props }, text);
+export const button = (text, act, props = {}) => h('button', { type: 'button', onclick: act, ...props }, text);
 
 // --- a guest
 
@@ -94,7 +95,7 @@ export function guestSheet(app, sid, toActions) {
     h('div', { class: 'grid2' }, cpuL, memL, usedL, usedMemL));
   const set = (el, v) => { if (document.activeElement !== el) el.value = v; };
   const paint = (g) => {
-    head.replaceChildren(statePill(g), placeOf(app.view, g), ...remarks(g).map(([k, i, t]) => h('span', { class: 'pill ' + k }, icon(i), t)));
+    head.replaceChildren(statePill(app.view, g), placeOf(app.view, g), ...remarks(g).map(([k, i, t]) => h('span', { class: 'pill ' + k }, icon(i), t)));
     facts.textContent = `wanted: ${g.wanted}. It uses ${g.cpu} of ${g.maxcpu} cores and ${size(g.mem)} of ${size(g.maxmem)}.`;
     if (target.options.length === 0) target.replaceChildren(...names.map((n) => h('option', { value: n, selected: n !== g.node && !target.value }, n)));
     if (!target.dataset.set) { target.value = names.find((n) => n !== g.node) ?? g.node; target.dataset.set = '1'; }
@@ -140,7 +141,7 @@ export function addGuest(app) {
     if (await run(command(`${s} add ${node.value} ${state.value}`, `${s} set-static-stats maxcpu ${cpu.value} maxmem ${mem.value}`, `${s} set-dynamic-stats cpu ${cpu.value / 4} mem ${mem.value / 2}`))) dialog.close();
   } }, title('formtitle', 'Add a guest', dialog),
   h('div', { class: 'grid2' }, h('label', {}, 'Kind', kind), h('label', {}, 'Number', id), h('label', {}, 'Node', node), h('label', {}, 'Wanted', state), h('label', {}, 'Cores', cpu), h('label', {}, 'Memory (MiB)', mem)),
-  h('footer', {}, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Add'))));
+  h('div', { class: 'buttons' }, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Add'))));
   id.select();
 }
 
@@ -149,8 +150,9 @@ export function addGuest(app) {
 export function nodeSheet(app, name) {
   const dialog = $('sheet');
   const n = app.view.nodes.get(name);
+  sheet = null;
   const kind = nodeKind(n);
-  const again = (text) => run(command(text)).then((ok) => { if (ok) setTimeout(() => $('sheet').open && nodeSheet(app, name), 120); });
+  const again = (text) => run(command(text)).then((ok) => { if (ok) setTimeout(() => dialog.open && version.isConnected && nodeSheet(app, name), 120); });
   const version = h('input', { type: 'text', value: n.version, 'aria-label': 'Version of pve-manager', pattern: '[0-9.~]+' });
   const check = (label, on, cmd) => {
     const box = h('input', { type: 'checkbox', checked: on, onchange: () => again(cmd(box.checked)) });
@@ -261,7 +263,7 @@ export function ruleForm(app, old) {
   h('label', { class: 'row' }, 'Name', id),
   h('fieldset', {}, h('legend', {}, 'Guests'), boxes.length > 12 ? filter : null, h('div', { class: 'pick', id: 'ruleguests' }, boxes.map((b) => h('label', {}, b, b.value)))),
   nodePart, preview,
-  h('footer', {}, button('Cancel', () => dialog.close()), save));
+  h('div', { class: 'buttons' }, button('Cancel', () => dialog.close()), save));
   openDialog(dialog, form);
   look();
   (old ? boxes[0] : id)?.focus();
@@ -282,7 +284,7 @@ export function groupForm(app, old) {
   h('p', { class: 'hint' }, 'Groups are the forerunners of rules that choose nodes. A master that sees every node with a version that knows rules turns them into such rules.'),
   h('label', { class: 'row' }, 'Name', id), nodes.el,
   h('label', { class: 'row' }, restricted, 'Restricted: never on any other node'), h('label', { class: 'row' }, nofailback, 'No failback'),
-  h('footer', {}, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Save'))));
+  h('div', { class: 'buttons' }, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Save'))));
   id.focus();
 }
 
@@ -298,7 +300,7 @@ export function newSession() {
   } }, title('formtitle', 'A new cluster', dialog),
   h('div', { class: 'grid2' }, h('label', {}, 'Nodes', nodes), h('label', {}, 'Guests', guests)),
   h('p', { class: 'hint' }, 'What you did until now is put aside as a recording in the session’s folder.'),
-  h('footer', {}, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Begin'))));
+  h('div', { class: 'buttons' }, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Begin'))));
   nodes.select();
 }
 
@@ -311,16 +313,19 @@ export function openSession() {
     if (await run(post('load', { name: f.name, archive: await f.text() }))) { dialog.close(); toast(`${f.name} was played to its end. Move the slider to look at any moment.`); }
   } });
   const take = async (list) => {
-    const files = {};
+    const files = {}, said = [];
     for (const f of list) {
-      if (f.size > 4e6) continue;
-      files[f.webkitRelativePath || f.name] = await f.text();
+      const name = f.webkitRelativePath || f.name;
+      if (f.size > 4e6) said.push(`${name} is too large for a file of HA and was left out`); else files[name] = await f.text();
     }
     let answer;
-    try { answer = await post('import', { files }); } catch { return; }
-    toast('The cluster boots as its files say.');
-    if (!answer.notes.length) { dialog.close(); return; }
-    notes.replaceChildren(h('div', { class: 'preview' }, h('strong', {}, 'Worth knowing'), ...answer.notes.map((n) => h('span', {}, n))));
+    try { answer = await post('import', { files }); } catch { /* post has shown it */ }
+    if (answer) toast('The cluster boots as its files say.');
+    said.push(...answer?.notes ?? []);
+    if (!said.length) { if (answer && notes.isConnected) dialog.close(); return; }
+    notes.replaceChildren(h('div', { class: 'preview', role: 'status' }, h('strong', {}, 'Worth knowing'), said.map((n) => h('span', {}, n))));
+    if (!dialog.open || !notes.isConnected) openDialog(dialog, h('div', { class: 'dlg' }, title('formtitle', 'Open', dialog), notes)); // it was closed meanwhile
+    notes.scrollIntoView({ block: 'nearest' });
   };
   const files = h('input', { type: 'file', multiple: true, id: 'o-files', 'aria-label': 'Files of a cluster', onchange: () => take(files.files) });
   const folder = h('input', { type: 'file', id: 'o-folder', 'aria-label': 'Folder of a cluster', onchange: () => take(folder.files) });

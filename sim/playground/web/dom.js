@@ -38,13 +38,14 @@ export function put(el, key, make) {
 
 export const $ = (id) => document.getElementById(id);
 
+const read = async (response) => response.headers.get('Content-Type')?.startsWith('application/json') ? response.json() : { error: await response.text() };
+
 /** post sends a request and returns the answer; errors are shown and thrown. */
 export async function post(path, body, quiet) {
   let answer;
   try {
     const response = await fetch('api/' + path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
-    const type = response.headers.get('Content-Type') ?? '';
-    answer = type.startsWith('application/json') ? await response.json() : { error: await response.text() };
+    answer = await read(response);
     if (!response.ok) throw new Error(answer.error || response.statusText);
   } catch (e) {
     if (!quiet) toast(e.message, true);
@@ -55,7 +56,7 @@ export async function post(path, body, quiet) {
 
 export const get = async (path) => {
   const response = await fetch('api/' + path);
-  const answer = await response.json();
+  const answer = await read(response);
   if (!response.ok) throw new Error(answer.error);
   return answer;
 };
@@ -66,12 +67,21 @@ export function command(...commands) { return post('commands', { commands }); }
 /** run is for listeners: it ignores errors, which post has already shown. */
 export const run = (promise) => promise.then(() => true, () => false);
 
+const messages = $('messages');
+
+/** placeMessages keeps the messages where they can be seen and heard: a dialog hides everything outside it. */
+export function placeMessages() {
+  const host = [...document.querySelectorAll('dialog[open]')].at(-1) ?? document.body;
+  if (messages.parentElement !== host) host.append(messages);
+}
+
+/** pixels returns a length of the style sheet. */
+export const pixels = (name) => parseFloat(getComputedStyle(document.documentElement).getPropertyValue(name));
+
 export function toast(text, bad) {
   const el = h('div', { class: 'toast' }, icon(bad ? 'warn' : 'check'), h('span', {}, text));
-  const host = document.querySelector('dialog[open]') ?? document.body;
-  const box = $('toasts');
-  if (box.parentElement !== host) host.append(box); // a dialog hides everything outside it
-  box.append(el);
+  placeMessages();
+  $('toasts').append(el);
   if (bad) $('alerts').textContent = text;
   setTimeout(() => el.remove(), bad ? 9000 : 4500);
 }

@@ -1,7 +1,7 @@
 // The guests as a table.
-import { h, icon, put, command, run } from './dom.js';
+import { h, icon, put, command, run, pixels } from './dom.js';
 import { sortedGuests } from './model.js';
-import { statePill, placeOf, remarks } from './parts.js';
+import { isDown, statePill, placeOf, remarks } from './parts.js';
 import { guestSheet } from './dialogs.js';
 
 const rows = new Map();
@@ -14,16 +14,17 @@ function build(sid, app) {
     if (!await run(command(`service ${sid} ${r.wanted.value}`))) r.wanted.value = r.guest.wanted;
   } }, requests.map((v) => h('option', { value: v }, v)));
   r.state = h('td', {}); r.place = h('td', {}); r.remarks = h('td', {});
-  r.act = h('button', { type: 'button', 'aria-label': `Actions for ${sid}`, onclick: () => guestSheet(app, sid, true) }, 'Move');
+  r.act = h('button', { type: 'button', 'aria-label': `Move ${sid}, and other actions`, onclick: () => guestSheet(app, sid, true) }, 'Move');
   r.el = h('tr', { 'data-sid': sid }, h('th', { scope: 'row', class: 'name' }, r.name), h('td', {}, r.wanted), r.state, r.place, r.remarks, h('td', {}, r.act));
   return r;
 }
 
 function paint(r, g, s, app) {
-  if (r.guest !== g || r.nodes !== s.nodes.size) {
-    r.guest = g; r.nodes = s.nodes.size;
+  const down = isDown(s, g);
+  if (r.guest !== g || r.nodes !== s.nodes.size || r.down !== down) {
+    r.guest = g; r.down = down; r.nodes = s.nodes.size;
     if (document.activeElement !== r.wanted || r.wanted.value !== g.wanted) r.wanted.value = g.wanted;
-    put(r.state, `${g.state}|${g.waitsForProof}|${g.wanted}|${(g.runs ?? []).length}`, () => statePill(g));
+    put(r.state, `${g.state}|${down}|${g.waitsForProof}|${g.wanted}|${(g.runs ?? []).length}`, () => statePill(s, g));
     put(r.place, `${g.node}|${g.target}|${g.runs}|${s.nodes.size}`, () => placeOf(s, g));
     const list = remarks(g), words = list.map((l) => l[2]).join('; ');
     if (put(r.remarks, words, () => list.map(([kind, name, text]) => h('span', { class: 'remark ' + kind }, icon(name), text)))) r.remarks.title = words;
@@ -36,7 +37,8 @@ const matches = (g, words) => {
   return words.every((w) => text.includes(w));
 };
 
-const rowHeight = 41, spare = 10; // as in the style sheet; extra rows outside the visible part
+let rowHeight = pixels('--guest-row');
+const spare = 10; // extra rows outside the visible part
 const few = 120; // up to this number, all rows are in the page
 
 const view = { top: 0, height: 430, ready: false };
@@ -45,7 +47,7 @@ const view = { top: 0, height: 430, ready: false };
 function follow(scroller, app) {
   view.ready = true;
   scroller.addEventListener('scroll', () => { view.top = scroller.scrollTop; app.dirty(); }, { passive: true });
-  new ResizeObserver(([e]) => { view.height = e.contentRect.height; app.dirty(); }).observe(scroller);
+  new ResizeObserver(([e]) => { view.height = e.contentRect.height; rowHeight = pixels('--guest-row'); app.dirty(); }).observe(scroller);
 }
 
 function spacer(rows) {
@@ -75,7 +77,7 @@ export function renderGuests(body, s, app, filter) {
     if (r.index !== index) r.el.setAttribute('aria-rowindex', r.index = index);
     return r.el;
   });
-  const key = [first, last, shown.length, parts[0]?.dataset.sid, parts.at(-1)?.dataset.sid].join();
+  const key = [rowHeight, first, last, shown.length, parts[0]?.dataset.sid, parts.at(-1)?.dataset.sid].join();
   if (body.dataset.key !== key || parts.length !== body.querySelectorAll('tr:not(.space)').length || parts.some((el) => !el.parentElement)) {
     body.dataset.key = key;
     table.setAttribute('aria-rowcount', shown.length + 1);

@@ -2,6 +2,7 @@
 // current or an earlier one, is shown.
 import { $, h, icon, pill, put, post, run } from './dom.js';
 import { Model, clock } from './model.js';
+import { isDown } from './parts.js';
 import { renderNodes, tickNodes } from './nodes.js';
 import { renderGuests } from './guests.js';
 import { renderLog, renderRules, renderSettings } from './side.js';
@@ -38,23 +39,25 @@ function setClock(c) {
   app.heard = performance.now();
 }
 
-function health(c, s) {
-  const nodes = [...s.nodes.values()];
-  const guests = [...s.guests.values()];
-  const broken = guests.filter((g) => g.waitsForProof || ['error', 'recovery', 'fence'].includes(g.state)).length;
-  const list = [
-    c.quorate ? pill('ok', 'check', 'quorate') : pill('bad', 'x', 'no quorum'),
-    c.disarm.mode ? pill('warn', 'pause', c.disarm.state || 'disarming') : pill('ok', 'lock', 'armed'),
-    h('span', { class: 'pill' }, `${nodes.filter((n) => n.power && n.network).length}/${nodes.length} nodes`),
-  ];
-  if (broken) list.push(pill('bad', 'bolt', `${broken} in trouble`));
-  if (c.queue.length) list.push(pill('info', 'clock', `${c.queue.length} waiting for a master`));
+/** health returns the state of the whole cluster, as arguments of pill. */
+function health(s) {
+  const c = s.cluster, nodes = [...s.nodes.values()];
+  const broken = [...s.guests.values()].filter((g) => g.waitsForProof || isDown(s, g) || ['error', 'recovery', 'fence'].includes(g.state)).length;
+  const list = [];
+  if (!nodes.some((n) => n.power)) list.push(c.master ? ['bad', 'power', 'dead: every node is off'] : ['', 'power', 'not started']);
+  else if (!c.quorate) list.push(['bad', 'x', 'no quorum']);
+  else if (c.master && s.guests.size && !nodes.some((n) => n.crm === 'master')) list.push(['bad', 'x', 'no master']);
+  else list.push(['ok', 'check', 'quorate'], ...c.disarm.mode ? [] : [['ok', 'lock', 'armed']]);
+  if (c.disarm.mode) list.push(['warn', 'pause', c.disarm.state || 'disarming']);
+  list.push(['', 'net', `${nodes.filter((n) => n.power && n.network).length}/${nodes.length} nodes`]);
+  if (broken) list.push(['bad', 'bolt', `${broken} in trouble`]);
+  if (c.queue.length) list.push(['info', 'clock', `${c.queue.length} waiting for a master`]);
   return list;
 }
 
 function paintHead() {
-  const c = app.clock, s = app.view;
-  put($('health'), JSON.stringify([s.cluster.quorate, s.cluster.disarm, s.cluster.queue.length, [...s.nodes.values()].map((n) => n.power && n.network), [...s.guests.values()].map((g) => ['error', 'recovery', 'fence'].includes(g.state)).filter(Boolean).length]), () => health(s.cluster, s));
+  const c = app.clock, s = app.view, pills = health(s);
+  put($('health'), JSON.stringify(pills), () => pills.map((p) => pill(...p)));
   const stopped = c.paused || c.over !== '';
   if (put($('pause'), String(stopped), () => [icon(stopped ? 'play' : 'pause'), h('span', {}, stopped ? 'Go on' : 'Pause')])) $('pause').setAttribute('aria-pressed', stopped);
   $('pause').disabled = c.over !== '';
@@ -121,13 +124,14 @@ function connect() {
   const source = new EventSource('api/events');
   source.addEventListener('start', (e) => {
     const d = JSON.parse(e.data);
+    const moment = d.shortened && app.past ? app.view.at : null;
     app.model.reset(d);
-    told.clear();
+    if (!d.shortened) told.clear();
     setClock(d.clock);
     $('offline').hidden = true;
     $('notes').hidden = !d.notes;
     $('notestext').textContent = d.notes?.join(' ') ?? '';
-    app.live();
+    if (moment === null) app.live(); else { app.index = app.model.frameAt(moment); app.dirty(); }
   });
   source.addEventListener('frame', (e) => {
     const d = JSON.parse(e.data);

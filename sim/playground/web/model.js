@@ -104,8 +104,10 @@ export function size(bytes) {
   return gib >= 10 ? gib.toFixed(0) + ' GiB' : gib.toFixed(1) + ' GiB';
 }
 
-/** nodeIndex gives every node its colour. */
+export const nodeColours = 32; // as in the style sheet
+
+/** nodeColour gives every node its colour. */
 export function nodeColour(s, name) {
   const i = [...s.nodes.keys()].sort(byName).indexOf(name);
-  return i < 0 ? 'var(--edge)' : `var(--n${i % 8})`;
+  return i < 0 ? 'var(--edge)' : `var(--n${i % nodeColours})`;
 }

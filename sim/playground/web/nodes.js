@@ -64,7 +64,7 @@ function faultsOf(n) {
 }
 
 function paint(c, n, s, app) {
-  const kind = nodeKind(n), master = s.cluster.master === n.name;
+  const kind = nodeKind(n), master = s.cluster.master === n.name && n.crm === 'master';
   c.node = n;
   const cls = 'card ' + kind;
   if (c.el.className !== cls) c.el.className = cls;
@@ -96,10 +96,12 @@ function paint(c, n, s, app) {
 export function tickNodes(s, now) {
   for (const [name, c] of cards) {
     const [lock, dog] = s.pulse[name] ?? [-1, -1];
-    if (lock < 0) c.lock.set(0, 'none'); else {
-      const age = Math.max(0, Math.floor(now - lock));
-      c.lock.set(1 - age / lockLife, age > lockLife ? `lost` : `${age} s old`, age > lockLife ? 'bad' : age > 60 ? 'warn' : '');
-    }
+    const n = c.node, age = Math.max(0, Math.floor(now - lock));
+    if (n.lrm === 'wait_for_agent_lock') c.lock.set(0, 'idle');
+    else if (lock < 0) c.lock.set(0, 'none');
+    else if (n.lock?.holder !== name) c.lock.set(0, 'taken');
+    else if (age > lockLife) c.lock.set(0, n.lrm ? 'lost' : 'expired', n.lrm ? 'bad' : '');
+    else c.lock.set(1 - age / lockLife, `${age} s old`, age > 60 ? 'warn' : '');
     if (dog < 0) c.dog.set(0, 'not open'); else {
       const left = Math.min(watchdogLife, Math.max(0, Math.ceil(watchdogLife - (now - dog))));
       c.dog.set(left / watchdogLife, `${left} s left`, left <= 9 ? 'bad' : left <= 18 ? 'warn' : '');

@@ -18,9 +18,13 @@ const states = {
   relocate: ['info', 'arrow'], freeze: ['warn', 'snow'], error: ['bad', 'x'], '': ['', 'question'],
 };
 
-export function statePill(g) {
+/** isDown reports whether a guest should run, on a node that is off. */
+export const isDown = (s, g) => g.state === 'started' && s.nodes.get(g.node)?.power === false;
+
+export function statePill(s, g) {
   const [kind, name] = states[g.state] ?? ['', 'question'];
   if (g.waitsForProof) return pill('bad', 'question', 'waiting for proof');
+  if (isDown(s, g)) return pill('bad', 'power', 'down');
   if (g.state === 'started' && !(g.runs ?? []).length) return pill('info', 'clock', 'starting up');
   return pill(kind, name, g.state || (g.wanted === 'ignored' ? 'ignored' : 'not taken in'));
 }

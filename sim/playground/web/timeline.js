@@ -1,11 +1,11 @@
 // The timeline: a row with the states of each node and guest, and marks for fences,
 // recoveries and commands. Nodes are distinguished by colours and by the names in the
 // bars, states by patterns.
-import { h } from './dom.js';
-import { clock, sortedNodes, sortedGuests } from './model.js';
+import { h, pixels } from './dom.js';
+import { clock, nodeColours, sortedNodes, sortedGuests } from './model.js';
 
-const rowHeight = 22, axisHeight = 24, labelWidth = 84, barHeight = 15;
-const chartHeight = 306; // as in the style sheet
+const axisHeight = 22, labelWidth = 84, barHeight = 14;
+let rowHeight = pixels('--time-row');
 
 /** looks of a segment: fill pattern, and a word for the read-out. */
 const looks = {
@@ -35,8 +35,14 @@ export class Timeline {
     this.pad = h('div', { class: 'pad', 'aria-hidden': 'true' });
     box.append(this.pad);
     box.addEventListener('scroll', () => { this.top = box.scrollTop; app.dirty(); }, { passive: true });
-    this.width = box.clientWidth; this.top = 0; // reading them later would force a layout of the page
-    new ResizeObserver(() => { this.width = box.clientWidth; app.dirty(); }).observe(box);
+    const measure = () => { // reading them later would force a layout of the page
+      this.width = box.clientWidth;
+      this.height = parseFloat(getComputedStyle(box).maxHeight) || box.clientHeight;
+      rowHeight = pixels('--time-row');
+    };
+    measure();
+    this.top = 0;
+    new ResizeObserver(() => { measure(); app.dirty(); }).observe(box);
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { this.colours = null; app.dirty(); });
     canvas.addEventListener('pointermove', (e) => this.point(e));
     canvas.addEventListener('pointerleave', () => { this.cursor = null; app.dirty(); });
@@ -49,7 +55,7 @@ export class Timeline {
     if (this.colours) return this.colours;
     const style = getComputedStyle(document.documentElement);
     const get = (name) => style.getPropertyValue(name).trim();
-    this.colours = { ink: get('--ink'), soft: get('--soft'), line: get('--line'), card: get('--card'), bad: get('--bad'), warn: get('--warn'), accent: get('--accent'), edge: get('--edge'), n: [0, 1, 2, 3, 4, 5, 6, 7].map((i) => get('--n' + i)) };
+    this.colours = { ink: get('--ink'), soft: get('--soft'), line: get('--line'), card: get('--card'), bad: get('--bad'), warn: get('--warn'), accent: get('--accent'), edge: get('--edge'), n: Array.from({ length: nodeColours }, (_, i) => get('--n' + i)) };
     this.patterns = new Map();
     return this.colours;
   }
@@ -78,7 +84,7 @@ export class Timeline {
     const { app, canvas, ctx } = this, s = app.view, c = this.palette();
     const rows = this.rows = this.rowsOf(s);
     const total = rows.length * rowHeight + axisHeight;
-    const width = this.width, want = Math.min(total, chartHeight);
+    const width = this.width, want = Math.min(total, this.height);
     const ratio = window.devicePixelRatio || 1;
     if (canvas.width !== Math.round(width * ratio) || canvas.height !== Math.round(want * ratio)) {
       canvas.width = Math.round(width * ratio); canvas.height = Math.round(want * ratio);
@@ -94,7 +100,7 @@ export class Timeline {
     const top = this.top;
     const firstRow = Math.max(0, Math.floor((top) / rowHeight)), lastRow = Math.min(rows.length, Math.ceil((top + want) / rowHeight));
     const nodeIndex = new Map(sortedNodes(s).map((n, i) => [n.name, i]));
-    const colourOf = (name) => nodeIndex.has(name) ? c.n[nodeIndex.get(name) % 8] : c.edge;
+    const colourOf = (name) => nodeIndex.has(name) ? c.n[nodeIndex.get(name) % nodeColours] : c.edge;
     const limit = app.past ? app.model.live.at : app.now();
     for (let i = firstRow; i < lastRow; i++) this.drawRow(rows[i], i, axisHeight + i * rowHeight - top, limit, colourOf, width);
     this.drawAxis(t0, t1, width);
@@ -232,7 +238,7 @@ export class Timeline {
     row = Math.min(this.rows.length - 1, Math.max(0, row));
     const y = row * rowHeight;
     if (y < this.box.scrollTop) this.box.scrollTop = y;
-    if (y + rowHeight + axisHeight > this.box.scrollTop + chartHeight) this.box.scrollTop = y + rowHeight + axisHeight - chartHeight;
+    if (y + rowHeight + axisHeight > this.box.scrollTop + this.height) this.box.scrollTop = y + rowHeight + axisHeight - this.height;
     this.set(Math.min(t1, Math.max(t0, t)), row);
   }
 
@@ -245,7 +251,7 @@ export class Timeline {
     const what = !seg || seg.kind === 'gone' ? 'not there'
       : r.node ? (seg.kind === 'cut' ? 'cut off from the network' : seg.kind)
         : `${seg.kind === 'new' ? 'not taken in yet' : seg.kind}${seg.target ? `, to ${seg.target}` : ''}, on ${seg.node}, ${seg.runs ? 'running' : 'not running'}`;
-    this.readout.textContent = `${clock(t)}  ${r.key}: ${what}. Click or press Enter to look at that moment.`;
+    this.readout.title = this.readout.textContent = `${clock(t)}  ${r.key}: ${what}. Click or press Enter to look at that moment.`;
   }
 
   drawLegend(list) {

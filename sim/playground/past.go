@@ -1,0 +1,147 @@
+package playground
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/sim"
+)
+
+// How much of its past a session shows. The rest is still in the recording.
+const (
+	maxHistory = 24 << 20 // bytes of its frames in JSON
+	maxFrames  = 1000
+)
+
+// state is the state of the cluster in a page that has received every frame.
+type state struct {
+	last   *Frame // for its round, its times, its pulse and the cluster view
+	nodes  map[string]sim.NodeDetail
+	guests map[ha.SID]sim.GuestDetail
+}
+
+// history has the frames of a session, in the form in which they are sent to pages.
+type history struct {
+	base   state // state before the first of frames
+	now    state
+	frames []*Frame
+	sizes  []int
+	size   int
+	cuts   int // how often it was shortened
+}
+
+func newHistory(first *Frame) *history {
+	h := &history{}
+	for _, s := range []*state{&h.base, &h.now} {
+		*s = state{nodes: map[string]sim.NodeDetail{}, guests: map[ha.SID]sim.GuestDetail{}}
+		s.apply(first)
+	}
+	return h
+}
+
+func (s *state) apply(f *Frame) {
+	last := *f
+	if last.State == nil && s.last != nil {
+		last.State = s.last.State
+	}
+	if last.Pulse == nil && s.last != nil {
+		last.Pulse = s.last.Pulse
+	}
+	last.Nodes, last.Guests, last.Gone = nil, nil, nil
+	s.last = &last
+	for _, n := range f.Nodes {
+		s.nodes[n.Name] = n
+	}
+	for _, g := range f.Guests {
+		s.guests[g.SID] = g
+	}
+	for _, sid := range f.Gone {
+		delete(s.guests, sid)
+	}
+}
+
+// whole returns a frame with the complete state.
+func (s *state) whole() *Frame {
+	f := *s.last
+	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
+		f.Nodes = append(f.Nodes, s.nodes[name])
+	}
+	for _, sid := range slices.Sorted(maps.Keys(s.guests)) {
+		f.Guests = append(f.Guests, s.guests[sid])
+	}
+	return &f
+}
+
+// add reduces a frame with the complete state to the changes, stores it and returns it
+// as JSON.
+func (h *history) add(f *Frame) []byte {
+	seen := make(map[ha.SID]bool, len(f.Guests))
+	for _, g := range f.Guests {
+		seen[g.SID] = true
+	}
+	for _, sid := range slices.Sorted(maps.Keys(h.now.guests)) {
+		if !seen[sid] {
+			f.Gone = append(f.Gone, sid)
+		}
+	}
+	f.Guests = slices.DeleteFunc(f.Guests, func(g sim.GuestDetail) bool {
+		old, known := h.now.guests[g.SID]
+		return known && reflect.DeepEqual(old, g)
+	})
+	f.Nodes = slices.DeleteFunc(f.Nodes, func(n sim.NodeDetail) bool {
+		return reflect.DeepEqual(h.now.nodes[n.Name], n)
+	})
+	if reflect.DeepEqual(h.now.last.State, f.State) {
+		f.State = nil
+	}
+	if maps.Equal(h.now.last.Pulse, f.Pulse) {
+		f.Pulse = nil
+	}
+	// What is left of the lists must not keep the memory of the whole.
+	f.Guests, f.Nodes = append([]sim.GuestDetail(nil), f.Guests...), append([]sim.NodeDetail(nil), f.Nodes...)
+	h.now.apply(f)
+	data := encodeFrame(f)
+	h.frames, h.sizes, h.size = append(h.frames, f), append(h.sizes, len(data)), h.size+len(data)
+	if h.size > maxHistory || len(h.frames) > maxFrames {
+		h.shorten()
+	}
+	return data
+}
+
+// shorten frees a quarter of the history or more. First go the old frames in which nothing happened,
+// then the oldest.
+func (h *history) shorten() {
+	h.cuts++
+	var frames []*Frame
+	var sizes []int
+	for i, f := range h.frames {
+		if i < len(h.frames)-maxFrames/4 && f.quiet() && (f.Pulse == nil || h.frames[i+1].Pulse != nil) {
+			h.size -= h.sizes[i]
+		} else {
+			frames, sizes = append(frames, f), append(sizes, h.sizes[i])
+		}
+	}
+	for (h.size > maxHistory/4*3 || len(frames) > maxFrames/4*3) && len(frames) > 1 {
+		h.base.apply(frames[0])
+		h.size -= sizes[0]
+		frames, sizes = frames[1:], sizes[1:]
+	}
+	h.frames, h.sizes = slices.Clone(frames), slices.Clone(sizes)
+}
+
+// quiet reports whether only time has passed.
+func (f *Frame) quiet() bool {
+	return f.State == nil && len(f.Nodes)+len(f.Guests)+len(f.Gone)+len(f.Log)+len(f.Marks) == 0
+}
+
+// encodeFrame cannot fail, because a frame has only text and numbers.
+func encodeFrame(f *Frame) []byte {
+	data, err := json.Marshal(f)
+	if err != nil {
+		panic(err)
+	}
+	return data
+}
