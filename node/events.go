@@ -50,9 +50,13 @@ func (n *Node) Watch(ctx context.Context, cfg pmxcfsio.WatchConfig, sources []So
 // watchFiles wakes the daemon for every batch of changes that contains one that
 // matters.
 func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters func(pmxcfsio.Event) bool) {
+	o := n.observer()
+	if o != nil {
+		cfg.Late = o.late
+	}
 	watcher := n.Files.Watch(ctx, cfg)
 	defer watcher.Close()
-	see := n.observer()
+	o.see([]pmxcfsio.Event{{Change: pmxcfsio.MountBack}}, true)
 	for batch := range watcher.Events() {
 		wake := false
 		for _, e := range batch {
@@ -63,7 +67,7 @@ func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters
 		if wake {
 			n.waker.Wake()
 		}
-		see(batch, wake)
+		o.see(batch, wake)
 	}
 }
 

@@ -40,10 +40,8 @@ func (n *Node) ClusterMembers() (pmxcfsio.Members, error) {
 		return v.members, nil
 	}
 	members, err := n.Files.Members(n.ctx)
+	n.seeMembers(v.at, members, err)
 	v.known, v.at, v.members = err == nil, now, members
-	if n.witness != nil && !n.seesFiles {
-		n.witness.View(viewOf(members, err))
-	}
 	return members, err
 }
 

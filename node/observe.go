@@ -1,8 +1,11 @@
 package node
 
 import (
+	"errors"
 	"slices"
 	"strconv"
+	"sync/atomic"
+	"time"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -10,25 +13,37 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// observer returns a function that tells the witness about a batch of changes. It runs in the goroutine
-// of the watch after the daemon was woken, and reads nothing for a status that was only written
-// again: woken says whether the batch had any news for the daemon.
-func (n *Node) observer() func(batch []pmxcfsio.Event, woken bool) {
-	if n.witness == nil || !n.seesFiles {
-		return func([]pmxcfsio.Event, bool) {}
-	}
-	o := &observer{Node: n}
-	o.see([]pmxcfsio.Event{{Change: pmxcfsio.MountBack}}, true)
-	return o.see
-}
-
 // observer reads for the witness. It skips a file that cannot be read, which the rounds log.
 type observer struct {
 	*Node
-	nodes []string
+	nodes  []string
+	paused atomic.Pointer[time.Time] // since when the watch stood still, until the witness knows
 }
 
+// observer returns nil if this daemon is no witness.
+func (n *Node) observer() *observer {
+	if n.witness == nil || !n.seesFiles {
+		return nil
+	}
+	return &observer{Node: n}
+}
+
+func (o *observer) late(by time.Duration) {
+	if by > witness.Pause {
+		o.paused.CompareAndSwap(nil, new(o.clock.Now().Add(-by)))
+	}
+}
+
+// see tells the witness about a batch of changes. It runs in the goroutine of the watch after the daemon
+// was woken, and reads nothing for a status that was only written again: woken says whether the batch
+// had any news for the daemon.
 func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
+	if o == nil {
+		return
+	}
+	if since := o.paused.Swap(nil); since != nil {
+		o.witness.Paused(*since)
+	}
 	has := func(change pmxcfsio.Change, file string) bool {
 		return slices.Contains(batch, pmxcfsio.Event{Change: change, File: file})
 	}
@@ -52,8 +67,12 @@ func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 		if !all && !has(pmxcfsio.FileChanged, name) {
 			continue
 		}
-		if raw, err := o.Read(name); err == nil {
+		switch raw, err := o.Read(name); {
+		case err == nil:
 			o.witness.File(name, raw)
+		case errors.Is(err, pmxcfsio.ErrTimeout): // each further read would keep the daemon from being woken
+			o.witness.View(history.View{})
+			return
 		}
 	}
 	if all || woken && has(pmxcfsio.FileChanged, pmxcfsio.ManagerStatusFile) {
@@ -89,10 +108,23 @@ func (o *observer) seeGuests() {
 // time while nothing happens. So a new mode is seen when the master acts on it.
 func (o *observer) seeLRMs() {
 	for _, node := range o.nodes {
-		if raw, err := o.Read(pmxcfsio.LRMStatusFile(node)); err == nil {
-			o.witness.LRM(node, raw)
+		raw, err := o.Read(pmxcfsio.LRMStatusFile(node))
+		if errors.Is(err, pmxcfsio.ErrTimeout) {
+			return
 		}
+		o.witness.LRM(node, raw)
 	}
+}
+
+// seeMembers is for the daemon that is no witness of the files. last is when it has asked before, by Boot.
+func (n *Node) seeMembers(last time.Duration, members pmxcfsio.Members, err error) {
+	if n.witness == nil || n.seesFiles || n.ctx.Err() != nil {
+		return
+	}
+	if pause := n.clock.Boot() - last; last != 0 && pause > 2*witness.Pause { // a round may wait for a write
+		n.witness.Paused(n.clock.Now().Add(-pause))
+	}
+	n.witness.View(viewOf(members, err))
 }
 
 // viewOf returns an answer about the members as the history has it.

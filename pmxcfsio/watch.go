@@ -51,6 +51,9 @@ type WatchConfig struct {
 	// Interval is the time between two polls. Zero is 400 ms. With a reliable journal it is
 	// at least 10 s.
 	Interval time.Duration
+	// Late, if set, is called before the events of each poll are sent, with the time since the poll was
+	// due. After a long time, changes may have gone unseen.
+	Late func(time.Duration)
 }
 
 // Watcher reports changes of the membership, the guests, and the files of the HA stack.
@@ -58,6 +61,7 @@ type Watcher struct {
 	poller   *poller
 	hints    *hints
 	interval time.Duration
+	late     func(time.Duration)
 	pending  map[Event]bool
 	events   chan []Event
 	stop     context.CancelFunc
@@ -72,6 +76,7 @@ func (f *FS) Watch(ctx context.Context, cfg WatchConfig) *Watcher {
 		poller:   newPoller(f, cfg),
 		hints:    newHints(f),
 		interval: orDefault(cfg.Interval, defaultInterval),
+		late:     cfg.Late,
 		pending:  map[Event]bool{},
 		events:   make(chan []Event),
 		stop:     stop,
@@ -127,6 +132,9 @@ func (w *Watcher) run(ctx context.Context) {
 			}
 			changes := w.poller.poll(ctx, why)
 			took = time.Since(began)
+			if w.late != nil {
+				w.late(time.Since(due))
+			}
 			w.note(changes)
 			w.hints.update(ctx, why, changes)
 			w.poller.journal = w.hints.journal

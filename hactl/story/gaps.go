@@ -81,7 +81,8 @@ func (c *coverage) lose(e *history.Event) {
 	if l.Events > 0 {
 		what = fmt.Sprint(l.Events, either(l.Events == 1, " event", " events"))
 	}
-	what += " of its " + either(c.by.Program() == history.Manager, "ha-manager", strings.ToUpper(string(c.by.Program())))
+	program := either(c.by.Program() == history.Manager, "ha-manager", strings.ToUpper(string(c.by.Program())))
+	what += " of its " + program
 	switch l.Kind {
 	case history.LossEnded:
 		if c.by.Program() == history.LRM {
@@ -90,6 +91,8 @@ func (c *coverage) lose(e *history.Event) {
 		return
 	case history.LossExpired:
 		g.why = "older " + what + " were deleted"
+	case history.LossPaused:
+		g.why = "its " + program + " stood still"
 	case history.LossUnwritten:
 		g.why = what + " could not be written"
 	case history.LossNewer:

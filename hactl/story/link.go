@@ -143,8 +143,9 @@ func (l *linker) begins(a *account) {
 		asked = cmp.Or(a.reason.Leader, a.SID)
 	}
 	if cmd := l.commands[asked]; cmd != nil && cmd.Node == a.Node && a.at-cmd.at <= age {
-		// A command comes before all else that a master does with a service.
-		if a.reason == nil && !l.used[cmd] && c.To.State != ha.RequestStartBalance && a.Cause != history.CauseFailedStart {
+		// A service at rest obeys a command before all else. Any other change of its state drops the command.
+		atRest := c.From.State == ha.Started || c.From.State == ha.Stopped
+		if a.reason == nil && !l.used[cmd] && atRest && c.To.State != ha.RequestStartBalance && a.Cause != history.CauseFailedStart {
 			a.Cause = history.CauseCommand
 		}
 		if a.Cause == history.CauseCommand {

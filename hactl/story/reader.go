@@ -61,6 +61,8 @@ func (r *reader) read(e *history.Event) {
 	r.follow(e)
 	r.compareClock(e)
 	switch k := e.Kind; {
+	case k == history.KindLoss && e.Loss != nil && e.Loss.Kind == history.LossPaused:
+		r.view = nil // who has left meanwhile has not left now
 	case k == history.KindView && e.View != nil:
 		r.viewChanged(e)
 	case k == history.KindLink && e.Link != nil:

@@ -173,3 +173,11 @@ func FuzzTell(f *testing.F) {
 		require.LessOrEqual(t, len(Why(lines, "vm:100"))+len(About(lines, "node2")), 2*len(lines))
 	})
 }
+
+func TestADaemonThatStoodStillTellsNothingAsNew(t *testing.T) {
+	pause := history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossPaused, Since: noon(10)}}
+	require.Equal(t, []string{"gap in the record of n3, of 1m50s: its LRM stood still; filled from n1", "n2 lost"}, texts(tellAll(
+		on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 20, sees("n1", "n3")),
+		on("n3/lrm", 0, sees("n1", "n2", "n3")), on("n3/lrm", 120, pause, sees("n1", "n3")),
+	)))
+}

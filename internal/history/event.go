@@ -165,5 +165,6 @@ const (
 	LossDamaged   LossKind = "damaged"   // they cannot be read
 	LossExpired   LossKind = "expired"   // the record has reached its size, and older events were deleted
 	LossEnded     LossKind = "ended"     // the record ends here without KindStop, and its daemon does not run
+	LossPaused    LossKind = "paused"    // the daemon stood still, and did not look
 	LossNewer     LossKind = "newer"     // a file has a later Format
 )

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -54,6 +55,15 @@ func (w *Witness) View(v history.View) (changed bool) {
 	w.view, w.behind = &v, w.behind || !v.Quorate
 	w.sink(history.Event{Kind: history.KindView, View: &v})
 	return true
+}
+
+// Pause is how long a daemon must have stood still until it has a gap.
+const Pause = 25 * time.Second
+
+// Paused is told that the daemon has not looked at the cluster since a time.
+func (w *Witness) Paused(since time.Time) {
+	w.view, w.behind = nil, true
+	w.sink(history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossPaused, Since: history.At(since)}})
 }
 
 // Behind reports whether the witness needs the next status, even if that only has another time.

@@ -21,7 +21,7 @@ type truth struct {
 	status  *ha.ManagerStatus // the last one written, also by a node that cannot send
 	asked   map[ha.SID]string // the target of a command that a master has accepted
 	ordered map[ha.SID]string // the same, once the service has begun to move for it
-	leftFor map[ha.SID]string // the node in maintenance that a service has left, or was to leave
+	leftFor map[trueMove]bool // a service, and a node that it was on during its maintenance
 	orders  map[string]bool   // UIDs of moves
 	renames map[trueMove]int  // by anyone, without the cause
 }
@@ -87,7 +87,7 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 			t.moves = append(t.moves, trueMove{sid, s.Node, s.Target, t.cause(p.node.c, sid, status), p.node.crm, p.node.c.loop.Now()})
 		}
 		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
-			t.leftFor[sid] = s.Node
+			t.leftFor[trueMove{sid: sid, to: s.Node}] = true
 		}
 	}
 	t.status = status
@@ -107,7 +107,7 @@ func (t *truth) cause(c *Cluster, sid ha.SID, status *ha.ManagerStatus) history.
 		return history.CauseFailedStart
 	case status.NodeStatus[s.Node] == ha.NodeMaintenance:
 		return history.CauseMaintenance
-	case t.leftFor[sid] == s.Target && was.MaintenanceNode == s.Target:
+	case t.leftFor[trueMove{sid: sid, to: s.Target}] && was.MaintenanceNode == s.Target:
 		return history.CauseReturn
 	case sid == c.history.Guests[0].SID:
 		return history.CauseFailback // only the rule "home" names it

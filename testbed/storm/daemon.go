@@ -31,6 +31,7 @@ type daemon struct {
 	recording bool
 	witness   *witness.Witness  // of an LRM of ours
 	status    *ha.ManagerStatus // that it was told last
+	looked    time.Duration     // when that was
 	wrote     []time.Duration   // when a CRM of ours has learnt that its status was written
 	diedAt    time.Duration
 }

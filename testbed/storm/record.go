@@ -76,10 +76,14 @@ func (d *daemon) endRecord() {
 // call of the daemon, so a history is the same with and without it.
 func (d *daemon) observe() {
 	n := d.node
-	if d.witness == nil || !d.recording || d.Frozen() || n.c.loop.Now() < n.stalledUntil {
+	if d.witness == nil || !d.recording || d.Frozen() {
 		return
 	}
-	if n.emu.State() != cfsemu.StateRunning {
+	now := n.c.loop.Now()
+	if pause := now - d.looked; d.looked != 0 && pause > witness.Pause {
+		d.witness.Paused(n.wall().Add(-pause))
+	}
+	if d.looked = now; n.emu.State() != cfsemu.StateRunning || now < n.stalledUntil {
 		d.witness.View(history.View{})
 		return
 	}

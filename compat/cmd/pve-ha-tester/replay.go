@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,9 @@ import (
 	"pveha/internal/history"
 	"pveha/node/recorder"
 )
+
+// harmless are the losses that take nothing from a round.
+var harmless = []history.LossKind{history.LossExpired, history.LossEnded, history.LossPaused}
 
 // runReplay plays the rounds of an exported history through the core.
 func runReplay(args []string, stdout, stderr io.Writer) int {
@@ -28,7 +32,7 @@ func runReplay(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stdout, quoted[1:len(quoted)-1]) // the file may hold any text
 	}
 	for i := range events {
-		if e := &events[i]; e.Loss != nil && e.Loss.Kind != history.LossExpired && e.Loss.Kind != history.LossEnded {
+		if e := &events[i]; e.Loss != nil && !slices.Contains(harmless, e.Loss.Kind) {
 			say(e.Time, e.By, "events are missing (%s) %s", e.Loss.Kind, e.Loss.Detail)
 		}
 	}
