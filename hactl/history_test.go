@@ -50,9 +50,15 @@ func TestHistoryTellsWhoGaveACommand(t *testing.T) {
 	require.Equal(t, 1, strings.Count(a.stdout, `"issuer": "alice on node1"`), a)
 	require.Equal(t, answer{stderr: "no move of vm:100 is recorded\n"}, call("history", "--why", "100"))
 
+	// Nodes of later releases make this call too.
+	a = call(strings.Fields("history --local --export - --brief --since 2026-11-21T21:29:09.000Z --until 2026-11-21T21:29:09.000Z")...)
+	events, err := recorder.Decode(strings.NewReader(a.stdout), recorder.Filter{})
+	require.NoError(t, err, a)
+	require.Len(t, events, 4)
+
 	path := filepath.Join(t.TempDir(), "störung")
 	require.Zero(t, call("history", "--export", path).exit)
-	_, err := os.Stat(path)
+	_, err = os.Stat(path)
 	require.NoError(t, err, "the name is kept in the C locale")
 
 	m.NotRoot = true
