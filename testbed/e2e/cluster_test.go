@@ -29,6 +29,7 @@ type cluster struct {
 	*bed.Cluster
 	t      testing.TB
 	guests []string // guests that must run
+	ssh    bool     // see connectSSH
 }
 
 // newCluster boots three nodes with guests, "vm:100" or "ct:200", on the given nodes,
@@ -58,13 +59,19 @@ func adopt(t testing.TB, inner *bed.Cluster, datacenter ...string) *cluster {
 		}
 		require.NoError(t, c.Close())
 	})
-	c.eventually("quorum", func() (bool, error) {
-		return !slices.ContainsFunc(c.Nodes(), func(n *bed.Node) bool { return !n.Files().Quorate() }), nil
-	})
+	c.awaitQuorum()
 	if len(datacenter) > 0 {
 		require.NoError(t, c.Node("n1").Files().Write("datacenter.cfg", []byte(strings.Join(datacenter, "\n")+"\n")))
 	}
 	return c
+}
+
+// awaitQuorum waits until every node has quorum.
+func (c *cluster) awaitQuorum() {
+	c.t.Helper()
+	c.eventually("quorum", func() (bool, error) {
+		return !slices.ContainsFunc(c.Nodes(), func(n *bed.Node) bool { return !n.Files().Quorate() }), nil
+	})
 }
 
 // start adds the first guests, and waits until they run.

@@ -3,10 +3,14 @@
 package e2e
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/story"
+	"pveha/internal/history"
 )
 
 // spread has a VM on every node, and a container.
@@ -60,8 +64,13 @@ func TestPowerCut(t *testing.T) {
 			c.Node(node).PowerCut()
 			t.Logf("MEASURED power cut %s to restart elsewhere: %.1f s", name, c.elsewhere(guestOn(node), node, cut).Sub(cut).Seconds())
 			c.settle()
+			c.tellsFailover(node, c.proofOf(node))
+			if master {
+				require.True(t, slices.ContainsFunc(c.history(c.master(), node), func(l story.Line) bool { return l.What == story.Takeover }))
+			}
 			require.NoError(t, c.Boot(node))
 			c.settle()
+			c.tellsDown(node, history.CauseUnknown)
 		})
 	}
 }
@@ -81,9 +90,11 @@ func TestNetworkCut(t *testing.T) {
 			t.Logf("MEASURED network cut %s to restart elsewhere: %.1f s", name, started.Sub(cut).Seconds())
 			require.True(t, c.wasReset(node, cut).Before(started), "the node was dead before")
 			c.settle()
+			c.tellsFailover(node, c.proofOf(node))
 			require.NoError(t, c.Mend(node))
 			require.NoError(t, c.Boot(node))
 			c.settle()
+			require.Contains(t, c.tellsDown(node, story.CauseWatchdog), "quorum")
 		})
 	}
 }
@@ -116,6 +127,11 @@ func TestKilledDaemon(t *testing.T) {
 			c.settle()
 			require.NoError(t, c.Boot(node))
 			c.settle()
+			if daemon == "watchdog-mux" { // it cannot leave a record
+				c.tellsDown(node, history.CauseUnknown)
+			} else {
+				require.Contains(t, c.tellsDown(node, story.CauseWatchdog), daemon+" had died")
+			}
 		})
 	}
 }
@@ -132,6 +148,7 @@ func TestKilledSlave(t *testing.T) {
 	require.True(t, c.Node(node).On())
 	c.settle()
 	require.Equal(t, before, c.starts())
+	c.neverTells(node, story.Down, story.Fenced, story.Moved)
 }
 
 // starts returns how often each guest was started.

@@ -11,7 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
+	"pveha/hactl/story"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 	"pveha/pmxcfsio"
 	"pveha/testbed/e2e/bed"
 	"pveha/watchdogmux/wdconfig"
@@ -113,6 +115,7 @@ func (c *cluster) recovers(node string, fail func(*cluster, string) error, proof
 		require.Equal(c.t, early == proof, !said.IsZero(), "proof by %s", early)
 	}
 	c.judge()
+	c.tellsFailover(node, proof)
 	return took
 }
 
@@ -151,6 +154,11 @@ func TestDeviceFences(t *testing.T) {
 				require.Equal(t, name != node, c.Node(name).On(), name)
 				require.True(t, name == node || c.bmcs[name].Offs.Load() == 0, "%s got an 'off'", name)
 			}
+
+			require.NoError(t, c.Mend(node))
+			require.NoError(t, c.Boot(node))
+			c.connectSSH() // only the others have seen what the device did
+			c.tellsDown(node, []history.Cause{history.CauseUnknown, story.CauseDevice}[test.offs])
 		})
 	}
 }
@@ -250,6 +258,9 @@ func TestDeviceNodeComesBack(t *testing.T) {
 	started := c.elsewhere(guestOn(node), node, cut)
 	require.True(t, c.wasReset(node, cut).Before(started), "the node was dead before")
 	c.settle()
+	require.NoError(t, c.Boot(node))
+	c.connectSSH()
+	c.tellsDown(node, story.CauseWatchdog) // and not the device, which did nothing
 }
 
 // The master's node boots again, so that there is quorum for the next master.

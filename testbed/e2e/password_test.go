@@ -5,15 +5,22 @@ package e2e
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/json"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
+	"pveha/hactl/story"
+	"pveha/internal/ha"
+	"pveha/node/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/e2e/bed"
 )
@@ -64,6 +71,7 @@ func TestDevicePasswordStaysSecret(t *testing.T) {
 	c.run(master, "sh", "-ec", `cd /usr/bin; mv ipmitool ipmitool.real; printf %s "$0" >ipmitool; chmod +x ipmitool`, spy)
 
 	require.Equal(t, "ipmi: on\n", c.run(master, "ha-manager", "fence", "test", node))
+	cut := time.Now()
 	c.recovers(node, (*cluster).Cut, fence.ByDevice)
 
 	seen := c.run(master, "cat", "/var/tmp/spy")
@@ -74,4 +82,25 @@ func TestDevicePasswordStaysSecret(t *testing.T) {
 	require.Equal(t, strings.Count(seen, "core limit"), strings.Count(seen, "core limit 0, filter 00000000"))
 	require.Equal(t, "00000000\n", c.run(master, "cat", "/proc/"+c.pid(master, "pve-ha-crm")+"/coredump_filter"))
 	require.Equal(t, "640\n", c.run(master, "stat", "-c", "%a", "/etc/pve/"+pmxcfsio.FenceFile))
+
+	// The search at the end has the recorder's files, which know of a change of the devices and of
+	// their steps. What is read from them is searched here, in case they are encoded.
+	require.NoError(t, c.Node(master).Files().Write(pmxcfsio.FenceFile, []byte(oneBMC(c))))
+	c.eventually("the record of the change", func() (bool, error) {
+		return slices.ContainsFunc(c.history(master), func(l story.Line) bool {
+			return l.What == story.Config && strings.Contains(l.Text, "fence.cfg") && l.Time.After(cut)
+		}), nil
+	})
+	for _, name := range []string{master, other(master, node)} {
+		c.run(name, "ha-manager", "history", "--export", "/var/tmp/export")
+		file, err := os.Open(c.Node(name).Disk("var/tmp/export"))
+		require.NoError(t, err)
+		events, err := recorder.Decode(file, recorder.Filter{})
+		require.NoError(t, errors.Join(err, file.Close()))
+		text, err := json.Marshal(events)
+		require.NoError(t, err)
+		require.Contains(t, string(text), ha.FenceOff)
+		require.NotContains(t, string(text), c.password[:10])
+		require.NotContains(t, string(text), bed.BMCKey)
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/story"
 	"pveha/node/notify"
 )
 
@@ -56,6 +57,8 @@ func TestRebootOfEveryNode(t *testing.T) {
 					c.settle()
 				}
 				require.True(t, c.Node(name).WatchdogFired().IsZero(), "%s was reset", name)
+				c.tells(name, name, "shutdown "+name+" (shutdown)")
+				c.neverTells(name, story.Down, story.Daemon)
 			}
 		})
 	}

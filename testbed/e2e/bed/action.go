@@ -127,7 +127,7 @@ func (o order) told() string {
 // call is the part of the API before the task.
 func (o order) call() error {
 	switch o.told() {
-	case "fail":
+	case "fail", "fail " + o.action:
 		return errors.New("it was told to fail")
 	case "hang":
 		select {}

@@ -20,7 +20,7 @@ import (
 
 const (
 	insideSocket = "inside"
-	remotePort   = "22" // for the other nodes
+	remotePort   = "2222" // for the other nodes; 22 is for the real sshd
 	insideUnit   = `[Unit]
 Description=Remote hands
 DefaultDependencies=no

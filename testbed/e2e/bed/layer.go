@@ -97,6 +97,7 @@ var needless = []string{
 	"apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "fstrim.timer", "systemd-tmpfiles-clean.timer",
 	"ipmievd.service", "e2scrub_all.timer", "e2scrub_reap.service", "console-getty.service", "getty@tty1.service", "getty-static.service",
 	"systemd-pcrphase.service", "systemd-pcrphase-sysinit.service", "systemd-update-utmp-runlevel.service",
+	"ssh.service", "ssh.socket", // a test that needs sshd starts it
 }
 
 // Daemons adds the product's commands from a folder, and units with the same directives

@@ -183,7 +183,7 @@ func (l *Ledger) Beats(guest string) (count int, longest time.Duration, err erro
 // API call, and "late" makes it fail when the task is already running. "slow SECONDS"
 // makes an action take longer, "tail SECONDS" the end of a live migration. With "linger"
 // a container that reboots goes down only when a stop comes. With "storage NAME" a VM needs that
-// storage plugin. An empty order restores the normal behaviour.
+// storage plugin. "fail ACTION" fails only that one. An empty order restores the normal behaviour.
 func (l *Ledger) Order(guest, order string) error { return put(l.orderFile(guest), order) }
 
 // Settings that apply to all nodes.

@@ -20,7 +20,7 @@ fi
 
 agents=fence-agents-ipmilan
 [ "$suite" != bookworm ] || agents=fence-agents # all in one package
-packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,ipmitool,$agents${3:+,$3}
+packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,openssh-server,ipmitool,$agents${3:+,$3}
 
 if [ ! -d root ] || ! grep -qsxF "$packages" root.packages; then
     rm -rf root root.part

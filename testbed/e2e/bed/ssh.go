@@ -1,0 +1,51 @@
+package bed
+
+import (
+	"errors"
+	"os"
+)
+
+const sshdUnit = `[Unit]
+Description=OpenSSH for the nodes of the cluster
+[Service]
+Type=notify
+RuntimeDirectory=sshd
+ExecStart=/usr/sbin/sshd -D -h /etc/ssh/node_key
+[Install]
+WantedBy=multi-user.target
+`
+
+const sshSetup = `mkdir -p -m 700 /root/.ssh
+ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
+ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/node_key
+systemctl -q enable --now /etc/ssh/node-sshd.service`
+
+// ConnectSSH starts Debian's sshd on every node, also after a boot, and lets root of each node log in
+// on the others. As in Proxmox VE 8.2 and later, the key of a node is only known under its name, in
+// the file ssh_known_hosts of its folder.
+func (c *Cluster) ConnectSSH() error {
+	var users []byte
+	for _, n := range c.nodes {
+		if err := os.WriteFile(n.Disk("etc/ssh/node-sshd.service"), []byte(sshdUnit), 0o644); err != nil {
+			return err
+		}
+		if _, err := n.Run("sh", "-ec", sshSetup); err != nil {
+			return err
+		}
+		user, err := os.ReadFile(n.Disk("root/.ssh/id_ed25519.pub"))
+		host, err2 := os.ReadFile(n.Disk("etc/ssh/node_key.pub"))
+		if err = errors.Join(err, err2); err == nil {
+			err = n.Files().Write("nodes/"+n.Name+"/ssh_known_hosts", append([]byte(n.Name+" "), host...))
+		}
+		if err != nil {
+			return err
+		}
+		users = append(users, user...)
+	}
+	for _, n := range c.nodes {
+		if err := os.WriteFile(n.Disk("root/.ssh/authorized_keys"), users, 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/crm/fence"
+	"pveha/hactl/chronicle"
+	"pveha/hactl/story"
+	"pveha/internal/history"
+)
+
+// connectSSH lets the nodes reach each other's records.
+func (c *cluster) connectSSH() {
+	c.t.Helper()
+	c.awaitQuorum()
+	require.NoError(c.t, c.ConnectSSH())
+	c.ssh = true
+}
+
+// history returns what ha-manager history tells on a node: from its own record, or after connectSSH
+// from all that it can get.
+func (c *cluster) history(node string, args ...string) []story.Line {
+	c.t.Helper()
+	if !c.ssh {
+		args = append(args, "--local")
+	}
+	out := c.run(node, append([]string{"ha-manager", "history", "--json"}, args...)...)
+	var report chronicle.Report
+	require.NoError(c.t, json.Unmarshal([]byte(out), &report), out)
+	return report.Lines
+}
+
+// brief returns a line as the tests write it: "moved vm:100 n1>n2 (command by root@pam on n1)".
+func brief(l story.Line) string {
+	text := strings.Join(strings.Fields(fmt.Sprint(l.What, " ", l.SID, " ", strings.TrimPrefix(l.From+">"+l.Node, ">"))), " ")
+	if l.Issuer != "" {
+		return fmt.Sprintf("%s (%s by %s)", text, l.Cause, l.Issuer)
+	} else if l.Cause != "" {
+		return fmt.Sprintf("%s (%s)", text, l.Cause)
+	}
+	return text
+}
+
+// tells checks the history of a node or service as a node tells it: its lines of the kinds that
+// are wanted must be just these. It waits for them, and returns them.
+func (c *cluster) tells(node, subject string, want ...string) (lines []story.Line) {
+	c.t.Helper()
+	var got, last []string
+	c.eventually(node+" tells "+strings.Join(want, ", "), func() (bool, error) {
+		lines, got = nil, nil
+		for _, l := range c.history(node, subject) {
+			if slices.ContainsFunc(want, func(w string) bool { return strings.HasPrefix(w, string(l.What)+" ") }) && (l.Node == subject && l.SID == "" || string(l.SID) == subject) {
+				lines, got = append(lines, l), append(got, brief(l))
+			}
+		}
+		if len(got) < len(want) && (last == nil || !slices.Equal(got, last)) {
+			c.t.Logf("%s tells %q so far:\n%s", node, got, c.run(node, "ha-manager", "history"))
+			last = append([]string{}, got...)
+		}
+		return len(got) >= len(want), nil
+	})
+	if !slices.Equal(want, got) {
+		require.Equal(c.t, want, got, c.run(node, "ha-manager", "history"))
+	}
+	return lines
+}
+
+// tellsFailover checks that the master tells one fence of a node, and the recovery of its VM.
+func (c *cluster) tellsFailover(node string, proof fence.Proof) {
+	c.t.Helper()
+	master, guest := c.master(), guestOn(node)
+	fenced := c.tells(master, node, fmt.Sprintf("fenced %s (%s)", node, proof))
+	moved := c.tells(master, guest, fmt.Sprintf("moved %s %s>%s (recovery)", guest, node, c.place(guest)))
+	require.False(c.t, moved[0].Time.Before(fenced[0].Time))
+}
+
+// proofOf returns the proof of a fence by the journal. Without devices it depends on whether the
+// master had yet seen the node keep its lock.
+func (c *cluster) proofOf(node string) fence.Proof {
+	if c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, fence.ByPromise)).IsZero() {
+		return fence.ByLock
+	}
+	return fence.ByPromise
+}
+
+// tellsDown checks that a node tells that it went down once, and returns its words.
+func (c *cluster) tellsDown(node string, cause history.Cause) string {
+	c.t.Helper()
+	return c.tells(node, node, fmt.Sprintf("down %s (%s)", node, cause))[0].Text
+}
+
+// neverTells checks that a node has no line of these kinds.
+func (c *cluster) neverTells(node string, kinds ...story.What) {
+	c.t.Helper()
+	for _, l := range c.history(node) {
+		require.NotContains(c.t, kinds, l.What, l.Text)
+	}
+}
+
+// clusterLog returns the lines of the CRM in the cluster log of a node, the oldest first, each behind
+// its priority.
+func (c *cluster) clusterLog(node string) (lines []string) {
+	c.t.Helper()
+	var log struct {
+		Data []struct {
+			Pri      int
+			Tag, Msg string
+		}
+	}
+	require.NoError(c.t, json.Unmarshal([]byte(strings.TrimRight(c.run(node, "cat", "/etc/pve/.clusterlog"), "\x00")), &log))
+	for _, e := range slices.Backward(log.Data) {
+		if e.Tag == "pve-ha-crm" {
+			lines = append(lines, fmt.Sprint(e.Pri, " ", e.Msg))
+		}
+	}
+	return lines
+}
+
+// logs waits for a line in the cluster log of a node.
+func (c *cluster) logs(node, format string, args ...any) {
+	c.t.Helper()
+	want := fmt.Sprintf(format, args...)
+	c.eventually("the cluster log has: "+want, func() (bool, error) {
+		lines := c.clusterLog(node)
+		if !slices.Contains(lines, want) {
+			return false, fmt.Errorf("it has %q", lines)
+		}
+		return true, nil
+	})
+}
