@@ -114,6 +114,12 @@ func TestAStepOfATakeoverIsToldOnce(t *testing.T) {
 	require.Len(t, Tell(slices.Concat(stepsAt(10, ha.FenceOff)[:1], stepsAt(10, ha.FenceOff))), 1)
 }
 
+func TestANodeThatBootsHasNotLostItsQuorum(t *testing.T) {
+	lines := tellAll(bootsAt(0, "a", nil, nil), on("n2/lrm", 5, sees("n1", "n2")), bootsAt(100, "b", nil, nil), on("n2/lrm", 102, sees(), sees("n1", "n2"), sees()))
+	lines = slices.DeleteFunc(lines, func(l Line) bool { return l.What != Quorum })
+	require.Equal(t, []string{"n2 has quorum, without n3", "n2 has no quorum: it does not see n1, n3"}, texts(lines))
+}
+
 func TestDaemonsThatStartFarApartTellOneEnd(t *testing.T) {
 	require.Len(t, downsOf(bootsAt(0, "a", nil, nil), bootsAt(100, "b", nil, nil)[:1], bootsAt(500, "b", nil, nil)[1:]), 1)
 }

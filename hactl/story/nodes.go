@@ -18,7 +18,7 @@ func (r *reader) viewChanged(e *history.Event) {
 	var away []string
 	for _, node := range slices.Sorted(maps.Keys(now.Nodes)) {
 		online := now.Nodes[node].Online
-		if !online {
+		if !online && node != self {
 			away = append(away, node)
 		}
 		if old == nil || !old.Quorate || !now.Quorate || node == self || old.Nodes[node].Online == online {

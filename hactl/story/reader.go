@@ -58,6 +58,9 @@ func (r *reader) read(e *history.Event) {
 	if e.Kind == history.KindStart && e.Start != nil && r.running {
 		r.endedUnawares(e)
 	}
+	if e.Kind == history.KindStart && e.Start != nil && e.Start.Boot != r.boot {
+		r.view = nil // the first one of a boot is no change
+	}
 	r.follow(e)
 	r.compareClock(e)
 	switch k := e.Kind; {
