@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -65,8 +64,9 @@ func TestPowerCut(t *testing.T) {
 			t.Logf("MEASURED power cut %s to restart elsewhere: %.1f s", name, c.elsewhere(guestOn(node), node, cut).Sub(cut).Seconds())
 			c.settle()
 			c.tellsFailover(node, c.proofOf(node))
-			if master {
-				require.True(t, slices.ContainsFunc(c.history(c.master(), node), func(l story.Line) bool { return l.What == story.Takeover }))
+			if !c.crmSaid("took the manager lock from lost master").IsZero() {
+				c.tells(c.master(), node, "takeover "+node+" (promise)")
+				c.logs(c.master(), "4 took over from the lost master '%s' (proof: promise)", node)
 			}
 			require.NoError(t, c.Boot(node))
 			c.settle()

@@ -149,6 +149,9 @@ func TestDeviceFences(t *testing.T) {
 			node := c.victim(test.master)
 			c.recovers(node, test.fail, fence.ByDevice)
 			c.settle()
+			if test.master {
+				c.tells(c.master(), node, "takeover "+node+" (device)")
+			}
 			require.Equal(t, test.offs, c.bmcs[node].Offs.Load())
 			for _, name := range names {
 				require.Equal(t, name != node, c.Node(name).On(), name)

@@ -3,10 +3,12 @@
 package e2e
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -48,27 +50,26 @@ func brief(l story.Line) string {
 	return text
 }
 
-// tells checks the history of a node or service as a node tells it: its lines of the kinds that
-// are wanted must be just these. It waits for them, and returns them.
+// tells waits until a node tells just these lines about a node or service, among those of the same
+// kinds, and returns them. It has to wait because each recorder writes in its own time.
 func (c *cluster) tells(node, subject string, want ...string) (lines []story.Line) {
 	c.t.Helper()
-	var got, last []string
-	c.eventually(node+" tells "+strings.Join(want, ", "), func() (bool, error) {
-		lines, got = nil, nil
+	c.eventually(fmt.Sprintf("%s tells %q", node, want), func() (bool, error) {
+		var got, all []string
+		lines = nil
 		for _, l := range c.history(node, subject) {
-			if slices.ContainsFunc(want, func(w string) bool { return strings.HasPrefix(w, string(l.What)+" ") }) && (l.Node == subject && l.SID == "" || string(l.SID) == subject) {
+			all = append(all, l.Time.Format(time.TimeOnly)+" "+l.Text)
+			wanted := slices.ContainsFunc(want, func(w string) bool { return strings.HasPrefix(w, string(l.What)+" ") })
+			if wanted && cmp.Or(string(l.SID), l.Node) == subject {
 				lines, got = append(lines, l), append(got, brief(l))
 			}
 		}
-		if len(got) < len(want) && (last == nil || !slices.Equal(got, last)) {
-			c.t.Logf("%s tells %q so far:\n%s", node, got, c.run(node, "ha-manager", "history"))
-			last = append([]string{}, got...)
+		if !slices.Equal(want, got) {
+			time.Sleep(time.Second / 2) // each look starts processes on all nodes
+			return false, fmt.Errorf("it tells %q:\n%s", got, strings.Join(all, "\n"))
 		}
-		return len(got) >= len(want), nil
+		return true, nil
 	})
-	if !slices.Equal(want, got) {
-		require.Equal(c.t, want, got, c.run(node, "ha-manager", "history"))
-	}
 	return lines
 }
 
