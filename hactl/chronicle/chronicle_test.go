@@ -222,7 +222,7 @@ func TestOtherNodes(t *testing.T) {
 	cloned := master("told twice")
 	cloned.By, cloned.Time = "node1/lrm", history.At(b.now)
 	b.has(2, link("eno1"), cloned)
-	// The texts are those of OpenSSH 9, and of the recordings in compat/testdata/cli.
+	// The texts are those of OpenSSH 9, and of ha-manager, see hactl/run.go.
 	b.answers(3, `printf 'a banner\nssh: connect to host 192.0.2.3 port 22: No route to host\r\n' >&2; exit 255`)
 	b.answers(4, `printf "ERROR: unknown command 'ha-manager history'\nUSAGE: ha-manager <COMMAND> [ARGS] [OPTIONS]\n" >&2; exit 255`)
 	b.answers(5, `printf 'ipcc_send_rec[1] failed: Connection refused\nUnable to load access control list: Connection refused\n' >&2; exit 111`)
