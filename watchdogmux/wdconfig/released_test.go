@@ -24,3 +24,13 @@ func TestReleasedSettings(t *testing.T) {
 		require.Equal(t, ha.Timeouts{Grace: 10, Client: 30, Device: 8}, timeouts)
 	})
 }
+
+func TestReleasedHistorySize(t *testing.T) {
+	released.Files(t, "history.setting", func(t *testing.T, stored []byte) {
+		settings, problems := Parse(stored)
+		require.Empty(t, problems)
+		size, err := settings.HistoryBytes()
+		require.NoError(t, err)
+		require.Equal(t, int64(256<<20), size)
+	})
+}
