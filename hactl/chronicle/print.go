@@ -1,7 +1,7 @@
 package chronicle
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -41,27 +41,28 @@ func (p *printer) inZone(l story.Line) story.Line {
 
 // lines prints lines as text, or each as an object.
 func (p *printer) lines(lines []story.Line) error {
-	out := bufio.NewWriterSize(p.Out, 64<<10)
+	var out bytes.Buffer
 	for _, l := range lines {
 		if l = p.inZone(l); p.JSON {
 			data, err := json.Marshal(l)
 			if err != nil {
 				return fmt.Errorf("cannot print JSON: %w", err)
 			}
-			fmt.Fprintln(out, inertJSON(data))
+			fmt.Fprintln(&out, inertJSON(data))
 			continue
 		}
 		// With the zone in it, a heading also shows where the clocks were changed.
 		if day := l.Time.Format("Mon 2006-01-02 MST"); day != p.day {
 			if p.day != "" {
-				fmt.Fprintln(out)
+				fmt.Fprintln(&out)
 			}
-			fmt.Fprintln(out, day)
+			fmt.Fprintln(&out, day)
 			p.day = day
 		}
-		fmt.Fprintln(out, l.Time.Format(time.TimeOnly), inert(l.Text))
+		fmt.Fprintln(&out, l.Time.Format(time.TimeOnly), inert(l.Text))
 	}
-	return out.Flush()
+	_, err := out.WriteTo(p.Out)
+	return err
 }
 
 func (p *printer) report(node string, lines []story.Line, unasked []Unasked) error {

@@ -67,6 +67,10 @@ func Main(p Program) {
 	os.Exit(program.Main(daemon.ThisMachine(), os.Args[1:]))
 }
 
+// recordWait is how long the end of a daemon waits for a busy disk. Without its last event, the history
+// says that it has died.
+const recordWait = 3 * time.Second
+
 // launched is a running daemon.
 type launched struct {
 	Rounds
@@ -92,7 +96,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 		return nil, fmt.Errorf("cluster file system: %w", err)
 	}
 	source := history.SourceOf(name, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
-	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log})
+	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
 	if l.parts, err = p.Open(node.Config{Node: name, Files: files, Log: log, Record: l.record.Record, Waker: l.waker}); err != nil {
 		l.record.Close()
 		return nil, err

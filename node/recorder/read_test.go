@@ -58,7 +58,8 @@ func decoded(t *testing.T, data []byte) []history.Event {
 func fiveEvents(t *testing.T) (*bed, []history.Event) {
 	b := newBed(t)
 	b.run(history.LRM, master("a"), file("f", "größer\x1e\n"), master("b"))
-	return b, b.read(Filter{})
+	events := b.read(Filter{})
+	return b, events
 }
 
 // harmed is a file of which the bytes from and before to are changed or missing.

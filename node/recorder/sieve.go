@@ -91,7 +91,7 @@ func (s *sieve) take(e entry) {
 	if s.base == nil {
 		s.base = map[history.Kind]entry{}
 	}
-	switch e.kind {
+	switch e.kind { //nolint:exhaustive // the others are no base of anything
 	case history.KindStart, history.KindStop:
 		s.base[e.kind] = e.copied()
 	case history.KindView:
@@ -110,7 +110,6 @@ func (s *sieve) take(e entry) {
 			delete(s.base, history.KindPlaces)
 			s.moves = nil
 		}
-	default:
 	}
 }
 
