@@ -67,11 +67,14 @@ type served struct {
 	dir, address string
 }
 
-// serve serves the session of a folder until the test ends.
-func serve(t testing.TB, dir string) *served {
+// serve serves the session of a folder until the test ends, with a record if one is given.
+func serve(t testing.TB, dir string, record ...*Record) *served {
 	t.Helper()
 	s, err := Open(dir)
 	require.NoError(t, err)
+	for _, r := range record {
+		s.Show(r)
+	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	pages := NewServer(s)
@@ -164,6 +167,17 @@ func (p *person) waitFor(expression string) {
 		p.picture("failed")
 	}
 	require.NoError(p.t, err, expression)
+}
+
+// awaitPage is waitFor while the browser goes to another page.
+func (p *person) awaitPage(expression string) {
+	p.t.Helper()
+	await.True(p.t, expression, func() bool {
+		ctx, cancel := p.step()
+		defer cancel()
+		is, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("Boolean("+expression+")"))
+		return err == nil && is
+	})
 }
 
 // picture saves a screenshot of the window.

@@ -7,4 +7,6 @@
 // since then with their times. Together they are a scenario again: the recording, which
 // pve-ha-tester replays byte for byte. Opening a session replays it as well, with the
 // decisions of today's release.
+//
+// The page can also show a [Record] of a real cluster, and a session can begin at any moment of it.
 package playground

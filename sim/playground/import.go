@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/sim/night"
 )
 
 // Names of the files of a real cluster, below /etc/pve.
@@ -26,9 +28,12 @@ const (
 	liveMembers    = ".members"
 )
 
+const staysOff = "it stays off"
+
 // importer creates the start of a session from copies of a real cluster's files.
 type importer struct {
 	notes     []string
+	sizes     night.Sizes
 	manager   *ha.ManagerStatus // nil: missing
 	resources *hacfg.Resources
 	nodes     map[string]bool
@@ -43,8 +48,12 @@ type importer struct {
 // (or lrm_status_NODE), the other files of HA, and the configuration of guests. The
 // notes say what was left out or guessed. In the new cluster, nodes that were online
 // boot, and the guests on them are already running.
-func Import(files Files) (Files, []string, error) {
+func Import(files Files) (Files, []string, error) { return importSized(files, night.Sizes{}) }
+
+// importSized is Import with the figures of some nodes and guests.
+func importSized(files Files, sizes night.Sizes) (Files, []string, error) {
 	im := &importer{
+		sizes: sizes,
 		nodes: map[string]bool{}, places: map[ha.SID]string{}, static: map[ha.SID]map[string]float64{},
 		out: map[string]any{}, raw: Files{},
 	}
@@ -223,10 +232,17 @@ func (im *importer) services() {
 			services[sid]["group"] = cfg.Group
 		}
 		static[sid] = im.static[sid]
+		known, sized := im.sizes.Guests[sid]
+		if sized {
+			static[sid] = map[string]float64{"maxcpu": known.MaxCPU, "maxmem": float64(known.MaxMem)}
+		}
 		if static[sid] == nil {
 			static[sid] = map[string]float64{"maxcpu": guestCPU, "maxmem": guestMem}
 		}
 		dynamic[sid] = map[string]float64{"cpu": static[sid]["maxcpu"] / 4, "mem": static[sid]["maxmem"] / 2}
+		if sized && im.sizes.Loads {
+			dynamic[sid] = map[string]float64{"cpu": known.CPU, "mem": float64(known.Mem)}
+		}
 		switch state {
 		case ha.Started, ha.Migrate, ha.Freeze, ha.RequestStop:
 			if running[node] == nil {
@@ -258,11 +274,12 @@ func (im *importer) hardware() {
 	hardware := map[string]any{}
 	power := []string{}
 	for _, node := range slices.Sorted(maps.Keys(im.nodes)) {
-		hardware[node] = map[string]any{"power": "off", "network": "off", "maxcpu": nodeCPU, "maxmem": nodeMem}
+		size := im.sizes.Nodes[node]
+		hardware[node] = map[string]any{"power": "off", "network": "off", "maxcpu": cmp.Or(size.MaxCPU, nodeCPU), "maxmem": cmp.Or(size.MaxMem, nodeMem)}
 		if im.online(node) {
 			power = append(power, "power "+node+" on")
 		} else {
-			im.note("%s was in state '%s': it stays off", node, im.manager.NodeStatus[node])
+			im.note("%s was in state '%s': %s", node, im.manager.NodeStatus[node], staysOff)
 		}
 	}
 	im.out[fileHardware] = hardware

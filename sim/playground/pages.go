@@ -33,6 +33,7 @@ type beginning struct {
 	Notes  []string `json:"notes,omitempty"` // about the whole session
 	// Shortened means that it is the session that the page has, with less of its past.
 	Shortened bool `json:"shortened,omitempty"`
+	History   bool `json:"history,omitempty"` // there is a record
 }
 
 // watch adds a page. Its first event has the complete history.
@@ -58,7 +59,7 @@ func (s *Session) beginning() event {
 
 func (s *Session) whole() beginning {
 	h := s.play.history
-	return beginning{Base: h.base.whole(), Frames: h.frames, Clock: s.clock, Notes: s.notes}
+	return beginning{Base: h.base.whole(), Frames: h.frames, Clock: s.clock, Notes: s.notes, History: s.record != nil}
 }
 
 // encode cannot fail, because pages only receive text and numbers.

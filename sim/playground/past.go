@@ -75,34 +75,39 @@ func (s *state) whole() *Frame {
 	return &f
 }
 
-// add reduces a frame with the complete state to the changes, stores it and returns it
-// as JSON.
-func (h *history) add(f *Frame) []byte {
+// reduce leaves of a frame with the complete state only the changes, and applies them.
+func (s *state) reduce(f *Frame) {
 	seen := make(map[ha.SID]bool, len(f.Guests))
 	for _, g := range f.Guests {
 		seen[g.SID] = true
 	}
-	for _, sid := range slices.Sorted(maps.Keys(h.now.guests)) {
+	for _, sid := range slices.Sorted(maps.Keys(s.guests)) {
 		if !seen[sid] {
 			f.Gone = append(f.Gone, sid)
 		}
 	}
 	f.Guests = slices.DeleteFunc(f.Guests, func(g sim.GuestDetail) bool {
-		old, known := h.now.guests[g.SID]
+		old, known := s.guests[g.SID]
 		return known && reflect.DeepEqual(old, g)
 	})
 	f.Nodes = slices.DeleteFunc(f.Nodes, func(n sim.NodeDetail) bool {
-		return reflect.DeepEqual(h.now.nodes[n.Name], n)
+		return reflect.DeepEqual(s.nodes[n.Name], n)
 	})
-	if reflect.DeepEqual(h.now.last.State, f.State) {
+	if reflect.DeepEqual(s.last.State, f.State) {
 		f.State = nil
 	}
-	if maps.Equal(h.now.last.Pulse, f.Pulse) {
+	if maps.Equal(s.last.Pulse, f.Pulse) {
 		f.Pulse = nil
 	}
 	// What is left of the lists must not keep the memory of the whole.
 	f.Guests, f.Nodes = append([]sim.GuestDetail(nil), f.Guests...), append([]sim.NodeDetail(nil), f.Nodes...)
-	h.now.apply(f)
+	s.apply(f)
+}
+
+// add reduces a frame with the complete state to the changes, stores it and returns it
+// as JSON.
+func (h *history) add(f *Frame) []byte {
+	h.now.reduce(f)
 	data := encodeFrame(f)
 	h.frames, h.sizes, h.size = append(h.frames, f), append(h.sizes, len(data)), h.size+len(data)
 	if h.size > maxHistory || len(h.frames) > maxFrames {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"maps"
 	"strings"
 
 	"pveha/internal/ha"
@@ -217,20 +218,10 @@ func (p *play) recording(now ha.Epoch) (Files, error) {
 	if p.halted != "" {
 		return nil, fmt.Errorf("the simulation cannot go on (%s): go back before recording it", p.halted)
 	}
-	now = min(max(now, p.cluster.Now()), p.cluster.RoundEnd())
-	if !p.open {
-		now = p.cluster.Now()
-	}
-	files := Files{}
-	for name, data := range p.start {
-		files[name] = data
-	}
-	delete(files, fileLog)
-	commands, err := encodeFiles(map[string]any{fileCommands: p.steps(now)})
+	files, err := p.scenario(now)
 	if err != nil {
 		return nil, err
 	}
-	files[fileCommands] = commands[fileCommands]
 	scenario, err := sim.Parse("recording", files)
 	if err != nil {
 		return nil, err
@@ -249,6 +240,19 @@ func (p *play) recording(now ha.Epoch) (Files, error) {
 	}
 	files[fileLog] = log.Bytes()
 	return files, nil
+}
+
+// scenario returns the session so far as a scenario.
+func (p *play) scenario(now ha.Epoch) (Files, error) {
+	now = min(max(now, p.cluster.Now()), p.cluster.RoundEnd())
+	if !p.open {
+		now = p.cluster.Now()
+	}
+	files := maps.Clone(p.start)
+	delete(files, fileLog)
+	commands, err := encodeFiles(map[string]any{fileCommands: p.steps(now)})
+	files[fileCommands] = commands[fileCommands]
+	return files, err
 }
 
 // steps returns the command list of a recording that ends now.

@@ -56,11 +56,20 @@ func NewServer(s *Session, names ...string) *Server {
 	v.mux.HandleFunc("POST /api/fresh", v.fresh)
 	v.mux.HandleFunc("POST /api/load", v.load)
 	v.mux.HandleFunc("POST /api/import", v.imports)
+	v.mux.HandleFunc("GET /api/history", v.withRecord(showRecord))
+	v.mux.HandleFunc("GET /api/history/explain", v.withRecord(explainRecord))
+	v.mux.HandleFunc("POST /api/history/branch", v.withRecord(v.branch))
 	return v
 }
 
-// Path returns the part of the address after the host, with the token.
-func (v *Server) Path() string { return "/?token=" + v.guard.token }
+// Path returns the part of the address after the host, with the token. It leads to the record if
+// the session has one.
+func (v *Server) Path() string {
+	if v.session.record != nil {
+		return "/?token=" + v.guard.token + "#history"
+	}
+	return "/?token=" + v.guard.token
+}
 
 // Close ends the event streams, which would otherwise never end.
 func (v *Server) Close() { close(v.done) }

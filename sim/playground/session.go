@@ -41,12 +41,13 @@ type Clock struct {
 // Session is a simulated cluster that runs in real time and is saved in a folder. Its
 // methods may be called from several goroutines.
 type Session struct {
-	now func() time.Time
+	now    func() time.Time
+	record *Record // nil: none
 
 	mu    sync.Mutex
 	store *store
 	play  *play
-	notes []string // about a session that another release began
+	notes []string // about a session that another release began, or that has branched off
 	clock Clock
 	since time.Time // real time at which clock.Time was
 	wake  chan struct{}
@@ -131,13 +132,16 @@ func (s *Session) begin(start Files, actions []Action, rounds int) error {
 }
 
 // keepOld saves a recording of the session that is about to be replaced. It saves
-// nothing if there were no actions, or if the simulation has failed, because then there
-// can be no recording.
+// nothing if there were no actions. Of a simulation that has failed there is no log.
 func (s *Session) keepOld() error {
-	if s.play == nil || len(s.play.actions) == 0 || s.play.halted != "" {
+	if s.play == nil || len(s.play.actions) == 0 {
 		return nil
 	}
-	files, err := s.play.recording(s.epoch())
+	record := s.play.recording
+	if s.play.halted != "" {
+		record = s.play.scenario
+	}
+	files, err := record(s.epoch())
 	var data []byte
 	if err == nil {
 		data, err = FormatArchive(archiveComment, files)

@@ -25,13 +25,16 @@ import (
 // the simulator of the Perl stack has this one.
 var name = "pve-ha-simulator"
 
-const usage = `usage: %s [--listen ADDRESS] [--no-browser] [DIR]
+const usage = `usage: %s [--history FILE] [--listen ADDRESS] [--no-browser] [DIR]
 
 Shows a simulated cluster in the browser. DIR is a scenario, a working folder of
 the original's simulator, or the folder of an earlier session; it is made when it
 is not there, and everything that happens is kept in it. Without it a new folder
 is made for a fresh cluster of three nodes and six guests.
 
+  --history FILE     show what happened in a real cluster, from a file of
+                     'ha-manager history --export'; a simulation can branch
+                     off at any moment of it
   --listen ADDRESS   host and port to listen on (default 127.0.0.1:0: this
                      machine alone, and a free port)
   --no-browser       only print the address
@@ -52,6 +55,7 @@ func main() {
 
 type options struct {
 	dir, listen string
+	history     string
 	browser     bool
 }
 
@@ -82,6 +86,14 @@ func parse(args []string) (options, error) {
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard) // it would print more than one line
 	listen := flags.String("listen", "127.0.0.1:0", "")
+	var history string
+	flags.Func("history", "", func(file string) error {
+		if file == "" || history != "" {
+			return errors.New("it takes one file")
+		}
+		history = file
+		return nil
+	})
 	quiet := flags.Bool("no-browser", false, "")
 	// Options may also follow the folder.
 	var folders []string
@@ -99,7 +111,7 @@ func parse(args []string) (options, error) {
 	if _, _, err := net.SplitHostPort(*listen); err != nil {
 		return options{}, fmt.Errorf("--listen wants HOST:PORT: %w", err)
 	}
-	opts := options{listen: *listen, browser: !*quiet}
+	opts := options{listen: *listen, history: history, browser: !*quiet}
 	if len(folders) == 1 {
 		opts.dir = folders[0]
 	}
@@ -122,13 +134,26 @@ func folder(opts options) (string, error) {
 	return playground.MakeFolder(filepath.Join(parent, "pve-ha-simulator"), time.Now())
 }
 
+// open opens the session. The history comes first, so that a wrong file leaves no new folder.
+func open(opts options) (session *playground.Session, dir string, err error) {
+	var record *playground.Record
+	if opts.history != "" {
+		if record, err = playground.OpenRecord(opts.history); err != nil {
+			return nil, "", err
+		}
+	}
+	if dir, err = folder(opts); err != nil {
+		return nil, "", err
+	}
+	if session, err = playground.Open(dir); err == nil && record != nil {
+		session.Show(record)
+	}
+	return session, dir, err
+}
+
 // serve runs a session and serves its page until the context ends.
 func serve(ctx context.Context, opts options, stdout io.Writer) error {
-	dir, err := folder(opts)
-	if err != nil {
-		return err
-	}
-	session, err := playground.Open(dir)
+	session, dir, err := open(opts)
 	if err != nil {
 		return err
 	}

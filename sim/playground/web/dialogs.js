@@ -1,6 +1,6 @@
 // Dialogs: a guest with the explanation of its place, a node, rules, sessions.
 import { h, icon, pill, command, post, get, run, toast, placeMessages, $ } from './dom.js';
-import { nodeColour, nodeKind, sortedNodes, sortedGuests, size } from './model.js';
+import { nodeColour, nodeKind, sortedNodes, sortedGuests, size, clock, dated, recorded } from './model.js';
 import { statePill, placeOf, remarks, conflictList, sentence, nodeWords, kinds } from './parts.js';
 
 export function openDialog(dialog, content) {
@@ -52,7 +52,23 @@ function explanation(box, app, e) {
     h('div', { class: 'cap' }, 'What would move it'), (e.moves ?? []).length ? list(e.moves, 'arrow') : h('p', { class: 'hint' }, 'Nothing at present.'));
 }
 
+/** recordedSheet explains a guest at the moment of a record. */
+async function recordedSheet(app, sid) {
+  const dialog = $('sheet'), g = app.view.guests.get(sid), why = h('div', { class: 'dlg-why' });
+  openDialog(dialog, h('div', { class: 'dlg', tabindex: 0 }, title('sheettitle', `${sid} at ${dated(app.moment)}`, dialog),
+    h('div', { class: 'row' }, statePill(app.view, g), placeOf(app.view, g)), why));
+  try {
+    const e = await get(`history/explain?at=${Math.round(app.moment * 1000)}&service=${encodeURIComponent(sid)}`);
+    explanation(why, app, e);
+    why.prepend(h('h3', {}, 'Its last move, as recorded'),
+      e.last_move?.length ? h('ul', { class: 'because' }, e.last_move.map((l) => h('li', {}, h('span', { class: 'count' }, clock(Date.parse(l.time) / 1000)), l.text))) : h('p', { class: 'hint' }, 'None until then.'),
+      h('h3', {}, 'Why it is there'),
+      h('p', { class: 'hint' }, `As a master of this release would see the files of that moment; ${e.assumed.join('; ')}.`));
+  } catch (e) { why.replaceChildren(h('p', { class: 'preview' }, e.message)); }
+}
+
 export function guestSheet(app, sid, toActions) {
+  if (recorded) { recordedSheet(app, sid); return; }
   const dialog = $('sheet');
   const head = h('div', { class: 'row' }), facts = h('p', { class: 'hint' });
   const why = h('div', { class: 'dlg-why', 'aria-live': 'off' });
@@ -340,9 +356,10 @@ export function openSession() {
 
 export function helpDialog() {
   const dialog = $('form');
-  const keys = [['Space', 'pause, or go on'], ['.', 'one round further'], ['+ and -', 'faster, slower'], ['n', 'to the nodes'], ['t', 'to the timeline; arrow keys read it, Enter looks at that moment'], ['g', 'to the guests'], ['/', 'search the log'], ['r', 'add a rule'], ['l', 'back to now'], ['Esc', 'close a dialog'], ['?', 'this help']];
+  const keys = [['Space', 'pause, or go on'], ['.', 'one round further'], ['+ and -', 'faster, slower'], ['n', 'to the nodes'], ['t', 'to the timeline; arrow keys read it, Enter looks at that moment'], ['g', 'to the guests'], ['/', 'search the log'], ['r', 'add a rule'], ['l', 'back to now'], ['Esc', 'close a dialog'], ['?', 'this help']]
+    .filter(([key]) => !recorded || !['Space', '.', '+ and -', 'n', 'r'].includes(key));
   openDialog(dialog, h('div', { class: 'dlg' }, title('formtitle', 'Help', dialog),
-    h('p', {}, 'A cluster that runs the real CRM and LRM in simulated time. Switch things off and see what happens: a node without network is fenced after a minute, and its guests start elsewhere.'),
+    h('p', {}, recorded ? 'What the nodes of a real cluster have recorded. A grey band is a time that no node with quorum has seen. Click the timeline or a line of the story to look at that moment.' : 'A cluster that runs the real CRM and LRM in simulated time. Switch things off and see what happens: a node without network is fenced after a minute, and its guests start elsewhere.'),
     h('p', {}, 'Choose a guest to read why it is where it is. Move the slider below the timeline to look at an earlier moment, and go on from there if you like.'),
     h('dl', { class: 'keys' }, keys.map(([k, t]) => [h('dt', {}, h('kbd', {}, k)), h('dd', {}, t)]))));
 }

@@ -1,6 +1,6 @@
 // The guests as a table.
 import { h, icon, put, command, run, pixels } from './dom.js';
-import { sortedGuests } from './model.js';
+import { sortedGuests, recorded } from './model.js';
 import { isDown, statePill, placeOf, remarks } from './parts.js';
 import { guestSheet } from './dialogs.js';
 
@@ -15,7 +15,8 @@ function build(sid, app) {
   } }, requests.map((v) => h('option', { value: v }, v)));
   r.state = h('td', {}); r.place = h('td', {}); r.remarks = h('td', {});
   r.act = h('button', { type: 'button', 'aria-label': `Move ${sid}, and other actions`, onclick: () => guestSheet(app, sid, true) }, 'Move');
-  r.el = h('tr', { 'data-sid': sid }, h('th', { scope: 'row', class: 'name' }, r.name), h('td', {}, r.wanted), r.state, r.place, r.remarks, h('td', {}, r.act));
+  const why = h('button', { type: 'button', 'aria-label': `Explain ${sid}`, onclick: () => guestSheet(app, sid) }, 'Explain');
+  r.el = h('tr', { 'data-sid': sid }, h('th', { scope: 'row', class: 'name' }, r.name), h('td', {}, r.wanted), r.state, r.place, r.remarks, h('td', {}, recorded ? why : r.act));
   return r;
 }
 

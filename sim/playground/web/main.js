@@ -1,16 +1,17 @@
 // The page: messages of the server update the model, and the selected moment, the
 // current or an earlier one, is shown.
 import { $, h, icon, pill, put, post, run } from './dom.js';
-import { Model, clock } from './model.js';
+import { Model, clock, dated, recorded } from './model.js';
 import { isDown } from './parts.js';
 import { renderNodes, tickNodes } from './nodes.js';
 import { renderGuests } from './guests.js';
 import { renderLog, renderRules, renderSettings } from './side.js';
+import { prepareRecord, showRecord, renderStory } from './record.js';
 import { Timeline } from './timeline.js';
 import { refreshSheet, addGuest, ruleForm, groupForm, newSession, openSession, helpDialog } from './dialogs.js';
 
 const app = {
-  model: new Model(), view: null, past: false, index: 0,
+  model: new Model(), view: null, past: false, index: 0, moment: 0,
   clock: { paused: true, speed: 1, time: 0, over: '', unkept: '' }, heard: 0,
   /** now returns the simulated time, which also advances between two messages. */
   now() {
@@ -18,15 +19,19 @@ const app = {
     if (c.paused || c.over) return Math.max(c.time, 0);
     return Math.min(c.time + (performance.now() - this.heard) / 1000 * c.speed, Math.max(this.model.live.end ?? 0, c.time));
   },
-  shownTime() { return this.past ? this.view.at : this.now(); },
+  shownTime() { return this.past ? this.moment : this.now(); },
   firstNode() { return [...this.view.nodes.keys()][0]; },
   dirty() { if (!scheduled) { scheduled = true; requestAnimationFrame(paint); } },
   /** look shows the moment t; the last moment is the current one. */
-  look(t) { this.lookAt(this.model.frameAt(t)); },
+  look(t) {
+    this.lookAt(this.model.frameAt(t));
+    if (recorded) this.moment = Math.min(Math.max(t, this.view.at), this.model.live.at);
+  },
   lookAt(i) {
-    this.past = i < this.model.frames.length - 1;
+    this.past = recorded || i < this.model.frames.length - 1;
     this.index = i;
     this.view = this.model.state(i);
+    this.moment = this.view.at;
     this.dirty();
   },
   live() { this.lookAt(this.model.frames.length - 1); },
@@ -43,8 +48,9 @@ function setClock(c) {
 function health(s) {
   const c = s.cluster, nodes = [...s.nodes.values()];
   const broken = [...s.guests.values()].filter((g) => g.waitsForProof || isDown(s, g) || ['error', 'recovery', 'fence'].includes(g.state)).length;
+  if (nodes.some((n) => n.state === 'unrecorded')) return [['warn', 'question', 'gap: no node with quorum has recorded this moment']];
   const list = [];
-  if (!nodes.some((n) => n.power)) list.push(c.master ? ['bad', 'power', 'dead: every node is off'] : ['', 'power', 'not started']);
+  if (!nodes.some((n) => n.power)) list.push(c.master && s.round > 1 ? ['bad', 'power', 'dead: every node is off'] : ['', 'power', 'not started']);
   else if (!c.quorate) list.push(['bad', 'x', 'no quorum']);
   else if (c.master && s.guests.size && !nodes.some((n) => n.crm === 'master')) list.push(['bad', 'x', 'no master']);
   else list.push(['ok', 'check', 'quorate'], ...c.disarm.mode ? [] : [['ok', 'lock', 'armed']]);
@@ -55,9 +61,8 @@ function health(s) {
   return list;
 }
 
-function paintHead() {
-  const c = app.clock, s = app.view, pills = health(s);
-  put($('health'), JSON.stringify(pills), () => pills.map((p) => pill(...p)));
+function paintSession() {
+  const c = app.clock, s = app.view;
   const stopped = c.paused || c.over !== '';
   if (put($('pause'), String(stopped), () => [icon(stopped ? 'play' : 'pause'), h('span', {}, stopped ? 'Go on' : 'Pause')])) $('pause').setAttribute('aria-pressed', stopped);
   $('pause').disabled = c.over !== '';
@@ -72,30 +77,36 @@ function paintHead() {
   const wrong = c.over || c.unkept;
   $('over').hidden = !wrong;
   if ($('overtext').textContent !== wrong) $('overtext').textContent = wrong;
+}
+
+function paintScrub() {
   const scrub = $('scrub'), last = app.model.frames.length - 1;
   scrub.max = last;
   if (document.activeElement !== scrub || !app.past) scrub.value = app.past ? app.index : last;
-  scrub.setAttribute('aria-valuetext', clock(s.at) + (app.past ? '' : ', now'));
+  scrub.setAttribute('aria-valuetext', clock(app.moment) + (app.past ? '' : ', now'));
 }
 
 function tick() {
   const t = app.shownTime();
-  $('now').textContent = clock(t);
+  $('now').textContent = recorded ? dated(t) : clock(t);
   tickNodes(app.view, t);
 }
 
 function paint() {
   scheduled = false;
   if (!app.view?.cluster) return;
-  paintHead();
+  const pills = health(app.view);
+  put($('health'), JSON.stringify(pills), () => pills.map((p) => pill(...p)));
+  if (recorded) $('branch').disabled = !app.view.cluster.quorate; else paintSession();
+  paintScrub();
   tick();
   renderNodes($('cards'), app.view, app);
   const [shown, all] = renderGuests($('guestrows'), app.view, app, $('guestfilter').value);
   $('guestcount').textContent = shown === all ? String(all) : `${shown} of ${all}`;
   $('noguests').hidden = shown > 0;
-  $('noguests').textContent = all ? 'No guest matches the filter.' : 'No guests yet: add one.';
+  $('noguests').textContent = all ? 'No guest matches the filter.' : recorded ? 'No guest is known at this moment.' : 'No guests yet: add one.';
   $('addguest').disabled = app.past;
-  if (!$('p-log').hidden) renderLog(app);
+  if (!$('p-log').hidden) (recorded ? renderStory : renderLog)(app);
   renderRules(app);
   if (!$('p-settings').hidden) renderSettings(app);
   timeline.draw();
@@ -129,6 +140,7 @@ function connect() {
     if (!d.shortened) told.clear();
     setClock(d.clock);
     $('offline').hidden = true;
+    $('tohistory').hidden = !d.history;
     $('notes').hidden = !d.notes;
     $('notestext').textContent = d.notes?.join(' ') ?? '';
     if (moment === null) app.live(); else { app.index = app.model.frameAt(moment); app.dirty(); }
@@ -183,7 +195,7 @@ document.addEventListener('keydown', (e) => {
   if (t.matches('input:not([type=range]), select, textarea')) return;
   if (e.key === ' ' && t.matches('button, a, [role=tab], canvas, summary')) return;
   const act = shortcuts[e.key];
-  if (!act) return;
+  if (!act || recorded && ' .+-'.includes(e.key)) return;
   e.preventDefault();
   act();
 });
@@ -214,8 +226,11 @@ $('new').addEventListener('click', newSession);
 $('open').addEventListener('click', openSession);
 $('help').addEventListener('click', helpDialog);
 
-if (location.search) history.replaceState(null, '', location.pathname); // the token is no longer needed
+if (location.search) history.replaceState(null, '', location.pathname + location.hash); // the token is no longer needed
+addEventListener('hashchange', () => { if (recorded !== (location.hash === '#history')) location.reload(); });
+document.querySelector('.skip').addEventListener('click', (e) => { e.preventDefault(); $('nodes').focus(); }); // the address stays
+if (recorded) prepareRecord(app);
 timeline = new Timeline(app, $('chart'), $('canvas'), $('readout'));
 app.view = app.model.live;
 setInterval(() => { if (app.view?.cluster && !app.past && !app.clock.paused && !document.hidden) { tick(); timeline.draw(); } }, 250);
-connect();
+if (recorded) showRecord(app); else connect();

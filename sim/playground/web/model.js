@@ -1,6 +1,9 @@
 // The data from the server: all frames, the state after each of them, and the
 // segments of each node and guest in the timeline.
 
+/** recorded is true on the page that shows the history of a real cluster. Its times are seconds since 1970. */
+export const recorded = location.hash === '#history';
+
 const keyframeEvery = 100;
 
 const byName = new Intl.Collator('en', { numeric: true }).compare;
@@ -20,13 +23,16 @@ function fold(s, f) {
 
 /** nodeKind returns the condition of a node in one word. */
 export function nodeKind(n) {
-  if (!n.power) return n.state === 'fence' ? 'fence' : 'off';
+  if (n.state === 'unrecorded') return n.state;
+  if (!n.power) return n.state === 'fence' ? 'fence' : recorded ? 'lost' : 'off';
   if (n.state === 'fence') return 'fence';
   if (!n.network) return 'cut';
   if (n.state === 'maintenance') return 'maintenance';
   if (n.state === 'online') return 'online';
   return 'unknown';
 }
+
+let everyNode = null; // of a record, so that a node keeps its colour
 
 export class Model {
   constructor() { this.reset({ base: { nodes: [], guests: [] }, frames: [] }); }
@@ -38,6 +44,7 @@ export class Model {
     this.segments = new Map();
     this.live = { nodes: new Map(), guests: new Map(), cluster: null, pulse: {} };
     this.keyframes = [];
+    this.ever = { nodes: new Map(), guests: new Map() }; // of a record: also those that came later, or went
     this.add(base);
     for (const f of frames ?? []) this.add(f);
   }
@@ -45,6 +52,8 @@ export class Model {
   /** add adds a frame and returns its index. */
   add(f) {
     fold(this.live, f);
+    if (recorded) fold(this.ever, { nodes: f.nodes, guests: f.guests });
+    if (recorded && f.nodes) everyNode = this.ever.nodes;
     const i = this.frames.push(f) - 1;
     if (i % keyframeEvery === 0) this.keyframes.push(copy(this.live));
     for (const l of f.log ?? []) this.log.push(l);
@@ -92,9 +101,17 @@ export const sortedNodes = (s) => [...s.nodes.values()].sort((a, b) => byName(a.
 const id = (sid) => Number(sid.slice(sid.indexOf(':') + 1));
 export const sortedGuests = (s) => [...s.guests.values()].sort((a, b) => id(a.sid) - id(b.sid) || byName(a.sid, b.sid));
 
+const two = (n) => String(n).padStart(2, '0');
+
+/** dated returns a time of a record with its date, in the time zone of the browser. */
+export function dated(seconds) {
+  const d = new Date(Math.round(seconds * 1000));
+  return `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())} ${[d.getHours(), d.getMinutes(), d.getSeconds()].map(two).join(':')}`;
+}
+
 export function clock(seconds) {
+  if (recorded) return dated(seconds).slice(-8);
   const s = Math.max(0, Math.floor(seconds));
-  const two = (n) => String(n).padStart(2, '0');
   const days = Math.floor(s / 86400);
   return (days ? days + 'd ' : '') + [Math.floor(s / 3600) % 24, Math.floor(s / 60) % 60, s % 60].map(two).join(':');
 }
@@ -108,6 +125,6 @@ export const nodeColours = 32; // as in the style sheet
 
 /** nodeColour gives every node its colour. */
 export function nodeColour(s, name) {
-  const i = [...s.nodes.keys()].sort(byName).indexOf(name);
+  const i = [...(everyNode ?? s.nodes).keys()].sort(byName).indexOf(name);
   return i < 0 ? 'var(--edge)' : `var(--n${i % nodeColours})`;
 }

@@ -1,6 +1,6 @@
 // The nodes as cards.
 import { h, icon, pill, put, command, run } from './dom.js';
-import { nodeKind, nodeColour, sortedNodes, size } from './model.js';
+import { nodeKind, nodeColour, sortedNodes, size, recorded } from './model.js';
 import { kinds } from './parts.js';
 import { nodeSheet } from './dialogs.js';
 
@@ -34,7 +34,7 @@ function build(name, app) {
   c.reboot = h('button', { type: 'button', class: 'bulk', onclick: () => run(command('reboot ' + name)) }, 'Reboot');
   c.shutdown = h('button', { type: 'button', class: 'bulk', onclick: () => run(command('shutdown ' + name)) }, 'Shut down');
   c.more = h('button', { type: 'button', class: 'more', 'aria-label': 'More of ' + name, onclick: () => nodeSheet(app, name) }, icon('dots'));
-  c.name3 = h('h3', {}, h('button', { type: 'button', class: 'link', title: 'More of this node', onclick: () => nodeSheet(app, name) }, name));
+  c.name3 = h('h3', {}, recorded ? name : h('button', { type: 'button', class: 'link', title: 'More of this node', onclick: () => nodeSheet(app, name) }, name));
   c.head = h('span', {});
   c.state = h('span', { class: 'slot' });
   c.crm = h('dd', {}); c.lrm = h('dd', {}); c.faults = h('dd', { class: 'faults' });
@@ -45,7 +45,7 @@ function build(name, app) {
   c.el = h('article', { class: 'card', 'aria-label': 'Node ' + name, id: 'card-' + name },
     h('header', { class: 'head' }, c.name3, c.head, c.state),
     h('div', { class: 'switches' }, c.power, c.network),
-    h('dl', { class: 'facts' }, h('dt', {}, 'CRM'), c.crm, c.count, h('dt', {}, 'LRM'), c.lrm, c.work, c.faultName, c.faults),
+    h('dl', { class: 'facts' }, recorded ? [h('dt', {}, 'LRM'), c.lrm, c.count] : [h('dt', {}, 'CRM'), c.crm, c.count, h('dt', {}, 'LRM'), c.lrm, c.work], c.faultName, c.faults),
     h('div', { class: 'gauges' }, c.cpu.el, c.mem.el, c.lock.el, c.dog.el),
     h('div', { class: 'actions' }, c.maintenance, c.reboot, c.shutdown, c.more));
   for (const b of [c.power, c.network, c.maintenance, c.reboot, c.shutdown]) b.setAttribute('aria-label', `${b.textContent} of ${name}`);
@@ -78,8 +78,8 @@ function paint(c, n, s, app) {
   }
   c.network.disabled = app.past || !n.power;
   text(c.crm, n.crm || (n.power ? 'not running' : '–'));
-  text(c.lrm, n.lrm ? n.lrm + (n.mode && n.mode !== 'active' && n.mode !== n.lrm ? `, mode ${n.mode}` : '') : (n.power ? 'not running' : '–'));
-  text(c.count, `${n.running} ${n.running === 1 ? 'guest' : 'guests'}`);
+  text(c.lrm, n.lrm ? n.lrm + (n.mode && n.mode !== 'active' && n.mode !== n.lrm ? `, mode ${n.mode}` : '') : (n.power && !recorded ? 'not running' : '–'));
+  text(c.count, recorded && !n.power ? '' : `${n.running} ${n.running === 1 ? 'guest' : 'guests'}`);
   text(c.work, n.orders ? `${n.orders} in work` : '');
   const faults = faultsOf(n);
   c.faultName.hidden = c.faults.hidden = !faults;

@@ -1,6 +1,6 @@
 // What is shown of guests, nodes and rules in more than one place.
 import { h, icon, pill } from './dom.js';
-import { nodeColour } from './model.js';
+import { nodeColour, recorded } from './model.js';
 
 /** kinds are the states of a node, as arguments of pill. */
 export const kinds = {
@@ -10,6 +10,8 @@ export const kinds = {
   cut: ['bad', 'net', 'cut off'],
   fence: ['bad', 'bolt', 'fence'],
   off: ['', 'power', 'off'],
+  lost: ['bad', 'net', 'lost'],
+  unrecorded: ['', 'question', 'not recorded'],
 };
 
 const states = {
@@ -24,7 +26,8 @@ export const isDown = (s, g) => g.state === 'started' && s.nodes.get(g.node)?.po
 export function statePill(s, g) {
   const [kind, name] = states[g.state] ?? ['', 'question'];
   if (g.waitsForProof) return pill('bad', 'question', 'waiting for proof');
-  if (isDown(s, g)) return pill('bad', 'power', 'down');
+  if (g.state === 'unrecorded') return pill(...kinds.unrecorded);
+  if (isDown(s, g)) return recorded ? pill('bad', 'net', 'node lost') : pill('bad', 'power', 'down');
   if (g.state === 'started' && !(g.runs ?? []).length) return pill('info', 'clock', 'starting up');
   return pill(kind, name, g.state || (g.wanted === 'ignored' ? 'ignored' : 'not taken in'));
 }
@@ -33,7 +36,7 @@ export function remarks(g) {
   const list = [];
   const add = (kind, iconName, text) => list.push([kind, iconName, text]);
   if ((g.runs ?? []).length > 1) add('bad', 'warn', 'runs on ' + g.runs.join(' and '));
-  if (g.waitsForProof) add('bad', 'warn', `ha-manager fence confirm ${g.node}: open the node to run it`);
+  if (g.waitsForProof) add('bad', 'warn', `ha-manager fence confirm ${g.node}${recorded ? '' : ': open the node to run it'}`);
   if ((g.failed ?? []).length) add('bad', 'x', 'failed on ' + g.failed.join(', '));
   if (g.lock) add('warn', 'lock', 'locked: ' + g.lock);
   for (const [action, tries] of Object.entries(g.fail ?? {})) add('warn', 'warn', `${action} fails${tries > 0 ? ` ${tries}×` : ''}`);
@@ -44,6 +47,7 @@ export function remarks(g) {
 }
 
 export function placeOf(s, g) {
+  if (!g.node) return null;
   const up = (g.runs ?? []).includes(g.node);
   return h('span', { class: 'place', node: nodeColour(s, g.node) },
     h('span', { class: 'dot' + (up ? '' : ' hollow'), 'aria-hidden': 'true' }), g.node,

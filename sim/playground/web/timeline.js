@@ -2,7 +2,7 @@
 // recoveries and commands. Nodes are distinguished by colours and by the names in the
 // bars, states by patterns.
 import { h, pixels } from './dom.js';
-import { clock, nodeColours, sortedNodes, sortedGuests } from './model.js';
+import { clock, dated, recorded, nodeColours, sortedNodes, sortedGuests } from './model.js';
 
 const axisHeight = 22, labelWidth = 84, barHeight = 14;
 let rowHeight = pixels('--time-row');
@@ -11,7 +11,7 @@ let rowHeight = pixels('--time-row');
 const looks = {
   started: 'solid', migrate: 'stripes', relocate: 'stripes', request_stop: 'thin', request_start: 'dots',
   request_start_balance: 'dots', stopped: 'line', fence: 'cross', recovery: 'cross', freeze: 'dots', error: 'cross', new: 'none', gone: 'none',
-  online: 'solid', maintenance: 'stripes', unknown: 'dots', cut: 'dots', fenced: 'cross', off: 'line',
+  online: 'solid', maintenance: 'stripes', unknown: 'dots', cut: 'dots', fenced: 'cross', off: 'line', lost: 'dots', unrecorded: 'stripes',
 };
 
 function patternTile(kind, colour, back) {
@@ -68,7 +68,7 @@ export class Timeline {
 
   window() {
     const span = Number(document.getElementById('window').value);
-    const end = this.app.past ? Math.max(this.app.view.at, this.app.model.frames[0].at) : this.app.now();
+    const end = Math.max(this.app.shownTime(), this.app.model.frames[0].at);
     const first = this.app.model.frames[0].at;
     if (!span) return [first, Math.max(end, this.app.model.live.at, first + 60)];
     const from = Math.max(first, this.app.past ? end - span / 2 : end - span);
@@ -81,7 +81,7 @@ export class Timeline {
 
   /** draw paints the visible rows. */
   draw() {
-    const { app, canvas, ctx } = this, s = app.view, c = this.palette();
+    const { app, canvas, ctx } = this, s = recorded ? app.model.ever : app.view, c = this.palette();
     const rows = this.rows = this.rowsOf(s);
     const total = rows.length * rowHeight + axisHeight;
     const width = this.width, want = Math.min(total, this.height);
@@ -104,8 +104,8 @@ export class Timeline {
     const limit = app.past ? app.model.live.at : app.now();
     for (let i = firstRow; i < lastRow; i++) this.drawRow(rows[i], i, axisHeight + i * rowHeight - top, limit, colourOf, width);
     this.drawAxis(t0, t1, width);
+    if (app.past) this.line(x(app.moment), want, c.accent, 2);
     this.drawMarks(rows, top, firstRow, lastRow);
-    if (app.past) this.line(x(s.at), want, c.accent, 2);
     if (this.cursor !== null) this.line(x(this.cursor), want, c.ink, 1);
   }
 
@@ -114,13 +114,15 @@ export class Timeline {
     ctx.fillStyle = c.card; ctx.fillRect(0, 0, width, axisHeight - 2);
     const steps = [10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, 86400];
     const room = Math.max(2, Math.floor((width - labelWidth) / 92));
-    const step = steps.find((v) => (t1 - t0) / v <= room) ?? 86400;
+    const step = steps.find((v) => (t1 - t0) / v <= room) ?? 86400 * Math.ceil((t1 - t0) / room / 86400);
+    const zone = recorded ? new Date(t0 * 1000).getTimezoneOffset() * 60 : 0;
+    const label = (t) => recorded && step >= 21600 ? dated(t).slice(5, -3) : clock(t);
     ctx.fillStyle = c.soft; ctx.strokeStyle = c.line; ctx.lineWidth = 1; ctx.textAlign = 'center';
-    for (let t = Math.max(0, Math.ceil(t0 / step) * step); t <= t1; t += step) {
+    for (let t = Math.max(0, Math.ceil((t0 - zone) / step) * step + zone); t <= t1; t += step) {
       const at = Math.round(x(t)) + .5;
       if (at < labelWidth) continue;
       ctx.beginPath(); ctx.moveTo(at, axisHeight - 5); ctx.lineTo(at, axisHeight); ctx.stroke();
-      if (at < width - 24 && at > labelWidth + 20) ctx.fillText(clock(t), at, axisHeight / 2 - 1);
+      if (at < width - 24 && at > labelWidth + 20) ctx.fillText(label(t), at, axisHeight / 2 - 1);
     }
     ctx.textAlign = 'left';
     ctx.beginPath(); ctx.moveTo(0, axisHeight - .5); ctx.lineTo(width, axisHeight - .5); ctx.stroke();
@@ -152,8 +154,9 @@ export class Timeline {
     const { ctx } = this, c = this.palette();
     let look = looks[row.node && seg.kind === 'fence' ? 'fenced' : seg.kind] ?? 'none';
     if (seg.kind === 'started' && !seg.runs) look = 'dots';
-    const bad = ['fence', 'recovery', 'error', 'fenced', 'cut'].includes(seg.kind);
-    const colour = bad ? c.bad : seg.kind === 'maintenance' ? c.warn : colourOf(seg.node);
+    const bad = ['fence', 'recovery', 'error', 'fenced', 'cut', 'lost'].includes(seg.kind);
+    const gap = seg.kind === 'unrecorded';
+    const colour = bad ? c.bad : gap ? c.edge : seg.kind === 'maintenance' ? c.warn : colourOf(seg.node);
     const w = to - from;
     if (look === 'none') return;
     if (look === 'line') {
@@ -165,7 +168,7 @@ export class Timeline {
     ctx.fillStyle = look === 'solid' || look === 'thin' ? colour : this.pattern(look, colour);
     ctx.beginPath(); ctx.roundRect(from, top, Math.max(1, w - 1), h, Math.min(3, w / 2)); ctx.fill();
     if (look !== 'solid') { ctx.strokeStyle = colour; ctx.lineWidth = 1; ctx.stroke(); }
-    const word = row.node ? (seg.kind === 'online' ? '' : seg.kind === 'cut' ? 'cut off' : seg.kind) : bad ? seg.kind : seg.target ? '→ ' + seg.target : seg.node;
+    const word = gap ? 'gap' : row.node ? (seg.kind === 'online' ? '' : seg.kind === 'cut' ? 'cut off' : seg.kind) : bad ? seg.kind : seg.target ? '→ ' + seg.target : seg.node;
     if (!word || look === 'thin') return;
     const need = ctx.measureText(word).width;
     if (need + 10 > w) return;
@@ -222,7 +225,7 @@ export class Timeline {
 
   key(e) {
     const [t0, t1] = this.span, step = (t1 - t0) / (e.shiftKey ? 10 : 60);
-    let t = this.cursor ?? (this.app.past ? this.app.view.at : this.app.now()), row = Math.max(0, this.row);
+    let t = this.cursor ?? this.app.shownTime(), row = Math.max(0, this.row);
     switch (e.key) {
       case 'ArrowLeft': t -= step; break;
       case 'ArrowRight': t += step; break;
@@ -249,13 +252,14 @@ export class Timeline {
     if (t === null || !r) return;
     const list = this.app.model.segments.get(r.key) ?? [], seg = list[firstAfter(list, t + 1e-6) - 1];
     const what = !seg || seg.kind === 'gone' ? 'not there'
-      : r.node ? (seg.kind === 'cut' ? 'cut off from the network' : seg.kind)
-        : `${seg.kind === 'new' ? 'not taken in yet' : seg.kind}${seg.target ? `, to ${seg.target}` : ''}, on ${seg.node}, ${seg.runs ? 'running' : 'not running'}`;
+      : seg.kind === 'unrecorded' ? 'not recorded' : r.node ? (seg.kind === 'cut' ? 'cut off from the network' : seg.kind)
+        : `${seg.kind === 'new' ? 'not taken in yet' : seg.kind}${seg.target ? `, to ${seg.target}` : ''}, on ${seg.node}, ${seg.runs ? 'running' : recorded ? 'not known to run' : 'not running'}`;
     this.readout.title = this.readout.textContent = `${clock(t)}  ${r.key}: ${what}. Click or press Enter to look at that moment.`;
   }
 
   drawLegend(list) {
-    const items = [['solid', '--n0', 'runs'], ['stripes', '--n0', 'moves'], ['line', '--n0', 'stopped'], ['cross', '--bad', 'fence, recovery, error'], ['bolt', '', 'fenced'], ['ring', '', 'recovered'], ['cmd', '', 'command']];
+    const items = [['solid', '--n0', 'runs'], ['stripes', '--n0', 'moves'], ['line', '--n0', 'stopped'], ['cross', '--bad', 'fence, error'], ['bolt', '', 'fenced'], ['ring', '', 'recovered'], ['cmd', '', 'command']];
+    if (recorded) items.push(['gap', '', 'gap']);
     list.replaceChildren(...items.map(([look, , word]) => h('li', {}, h('canvas', { width: 48, height: 32, 'aria-hidden': 'true', 'data-look': look }), word)));
     const paint = () => {
       const c = this.palette();
@@ -264,7 +268,7 @@ export class Timeline {
         own.setTransform(2, 0, 0, 2, 0, 0); own.clearRect(0, 0, 24, 16);
         this.ctx = own;
         if (look === 'bolt') { own.scale(.75, .75); this.bolt(16, 10.5, c); } else if (look === 'ring') { this.ring(12, 8, c); } else if (look === 'cmd') { own.fillStyle = c.accent; own.beginPath(); own.moveTo(7, 4); own.lineTo(17, 4); own.lineTo(12, 12); own.fill(); } else {
-          const kind = { solid: 'started', stripes: 'migrate', line: 'stopped', cross: 'fence' }[look];
+          const kind = { solid: 'started', stripes: 'migrate', line: 'stopped', cross: 'fence', gap: 'unrecorded' }[look];
           this.bar({ kind, runs: true, node: '' }, {}, 0, 24, .5, () => c.n[0]);
         }
         this.ctx = keep;
