@@ -122,7 +122,7 @@ func (r *round) compileRules(groups *hacfg.Groups, digest string) error {
 	}
 	nodes := r.nodes.Nodes()
 	r.newRules = r.ruleBook != nil && (digests.rules != r.compiledFrom.rules || digests.groups != r.compiledFrom.groups)
-	r.ruleBook = newRuleBook(rs, groups, r.configured, nodes)
+	r.ruleBook = rules.NewBook(rs, groups, r.configured, nodes)
 	rules.MigrateGroups(rs, groups, r.configured)
 	for _, message := range rules.Transform(rs, nodes) {
 		r.complain(ha.LevelInfo, "", "%s", message)

@@ -93,7 +93,7 @@ func (r *round) observe() error {
 	err := r.run()
 	in.Members, in.Scheduling, in.Modes, in.Off, in.Doubt = r.members, r.scheduling, r.modes, r.off, r.prover.doubt
 	if r.ruleBook != nil {
-		in.Rules, in.Groups = &r.ruleBook.rules, r.ruleBook.groups
+		in.Rules, in.Groups = &r.ruleBook.Rules, r.ruleBook.Groups
 	}
 	for node := range in.LRMs {
 		if r.silent(node) {

@@ -26,7 +26,7 @@ type Manager struct {
 	scheduling   Scheduling      // as read last
 	rules        *rules.Compiled // nil when they have to be compiled again
 	compiledFrom ruleDigests
-	ruleBook     *ruleBook // the same rules as they are configured
+	ruleBook     *rules.Book // the same rules as they are configured
 
 	lrms          map[string]*lrm // by node
 	fencing       fencing

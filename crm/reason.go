@@ -2,10 +2,7 @@ package crm
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/rules"
 	"pveha/internal/ha"
@@ -39,25 +36,12 @@ func (s *service) chose(node string, pref preference) {
 	case node == s.MaintenanceNode:
 		why.Cause = history.CauseReturn
 	default:
-		why.Cause, why.Rules = s.ruleAgainstNode()
+		kind, priority, _ := s.rules.Objection(s.sid, s.Node, s.targets(s.Node), s.places)
+		if why.Cause, why.Rules = history.CauseRule, s.ruleBook.About(s.sid, kind); priority && !s.newRules {
+			why.Cause = history.CauseFailback
+		}
 	}
 	s.decided(s.sid, node, why)
-}
-
-// ruleAgainstNode returns why the rules do not leave the service on its node.
-func (s *service) ruleAgainstNode() (history.Cause, []string) {
-	allowed, preferred := s.rules.NodeAffinity(s.sid, s.targets(s.Node))
-	switch {
-	case !slices.Contains(allowed, s.Node):
-		return history.CauseRule, s.ruleBook.about(s.sid, forNodes)
-	case len(s.rules.ResourceAffinity(s.sid, s.places).KeepApart([]string{s.Node})) == 0:
-		return history.CauseRule, s.ruleBook.about(s.sid, apart)
-	case slices.Contains(preferred, s.Node):
-		return history.CauseRule, s.ruleBook.about(s.sid, together)
-	case s.newRules:
-		return history.CauseRule, s.ruleBook.about(s.sid, forNodes)
-	}
-	return history.CauseFailback, s.ruleBook.about(s.sid, forNodes)
 }
 
 // choice returns the last step of [service.choose] that still had a choice, and its rules.
@@ -79,11 +63,11 @@ func (s *service) choice(node string, pref preference) (history.Choice, []string
 	case !several(targets):
 		return history.ChoiceOnly, nil
 	case !several(preferred):
-		return history.ChoicePreferred, s.ruleBook.about(s.sid, forNodes)
+		return history.ChoicePreferred, s.ruleBook.About(s.sid, rules.ForNodes)
 	case !several(free):
-		return history.ChoiceApart, s.ruleBook.about(s.sid, apart)
+		return history.ChoiceApart, s.ruleBook.About(s.sid, rules.Apart)
 	case len(partners.KeepTogether(without(free, out))) == 1:
-		return history.ChoiceTogether, s.ruleBook.about(s.sid, together)
+		return history.ChoiceTogether, s.ruleBook.About(s.sid, rules.Together)
 	case node == s.MaintenanceNode:
 		return history.ChoiceReturn, nil
 	case s.inputs.Nodes == nil:
@@ -109,65 +93,4 @@ func (m *Manager) refuseNode(level ha.Level, node, text string) {
 func (m *Manager) refusal(e ha.Entry) {
 	m.env.Log(e)
 	m.Record.Record(history.Event{Kind: history.KindCommand, SID: e.SID, Node: e.Node, Command: &history.Command{Refusal: fmt.Sprintf("%.300s", e.Text)}})
-}
-
-// ruleBook has the rules as they are configured. The compiled ones have no names.
-type ruleBook struct {
-	rules    hacfg.Rules
-	groups   *hacfg.Groups
-	services map[ha.SID]ha.ServiceConfig
-	nodes    []string
-	ids      map[ruleKind]map[ha.SID][]string // nil until it is needed
-}
-
-// ruleKind is what a rule does to its services.
-type ruleKind int
-
-const (
-	forNodes ruleKind = iota
-	together
-	apart
-)
-
-// newRuleBook must get rules that are not transformed yet.
-func newRuleBook(r *hacfg.Rules, groups *hacfg.Groups, services map[ha.SID]ha.ServiceConfig, nodes []string) *ruleBook {
-	b := &ruleBook{rules: *r, groups: groups, services: services, nodes: nodes}
-	b.rules.ByID, b.rules.Broken = maps.Clone(r.ByID), maps.Clone(r.Broken)
-	return b
-}
-
-// about returns the IDs of the applied rules of a kind that name a service. If there is none, it has
-// such a rule from the services with which it stays together.
-func (b *ruleBook) about(sid ha.SID, kind ruleKind) []string {
-	if b.ids == nil {
-		b.index()
-	}
-	if ids := b.ids[kind][sid]; ids != nil {
-		return ids
-	}
-	return b.ids[together][sid]
-}
-
-func (b *ruleBook) index() {
-	all := b.rules
-	all.ByID, all.Broken = maps.Clone(all.ByID), nil
-	rules.MigrateGroups(&all, b.groups, b.services)
-	for _, conflict := range rules.Check(&all, b.nodes) {
-		delete(all.ByID, conflict.RuleID)
-	}
-	b.ids = map[ruleKind]map[ha.SID][]string{forNodes: {}, together: {}, apart: {}}
-	for _, id := range slices.Sorted(maps.Keys(all.ByID)) {
-		rule, kind := all.ByID[id], forNodes
-		switch {
-		case rule.Disable != nil || rule.NotUnderstood() != nil:
-			continue
-		case rule.Type == hacfg.ResourceAffinity && rule.Affinity == hacfg.Positive:
-			kind = together
-		case rule.Type == hacfg.ResourceAffinity:
-			kind = apart
-		}
-		for sid := range rule.Resources {
-			b.ids[kind][sid] = append(b.ids[kind][sid], id)
-		}
-	}
 }

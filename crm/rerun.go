@@ -9,6 +9,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
+	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
@@ -110,7 +111,7 @@ func (p *pastEnv) Steal(sid ha.SID, _, _ string) error {
 }
 
 func (p *pastEnv) Rules() (*hacfg.Rules, error) {
-	return &newRuleBook(p.in.Rules, nil, nil, nil).rules, nil
+	return &rules.NewBook(p.in.Rules, nil, nil, nil).Rules, nil
 }
 
 func (p *pastEnv) Groups() (*hacfg.Groups, error)  { return p.in.Groups, nil }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -27,7 +25,7 @@ type linker struct {
 	guests    map[ha.SID][]*history.Event
 
 	commands  map[ha.SID]*account // the last move that was asked for
-	used      map[*account]bool   // commands that have led to a move of their own service
+	used      map[use]bool
 	moves     map[ha.SID]*account // under way
 	running   map[ha.SID]bool     // the guest has not stopped, so it is no news that it runs
 	announced map[string]*account // nodes that shut down
@@ -35,11 +33,17 @@ type linker struct {
 	change    *account            // the last one that may make rules move a service
 }
 
+// use is a command that has moved a service. Without a service, it was refused.
+type use struct {
+	command *account
+	sid     ha.SID
+}
+
 // link completes the accounts. Those that say nothing new lose their text.
 func link(accounts []*account, events []history.Event) {
 	l := linker{
 		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
-		used: map[*account]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
+		used: map[use]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
 	}
 	for i := range events {
 		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
@@ -65,7 +69,7 @@ func (l *linker) follow(a *account) {
 	case what == Command && a.SID != "" && a.Node != "":
 		l.commands[a.SID] = a
 	case what == Refused && l.commands[a.SID] != nil:
-		l.used[l.commands[a.SID]] = true
+		l.used[use{command: l.commands[a.SID]}] = true
 	case what == Config && a.event.Config.File != "ha/fence.cfg":
 		l.change = a
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
@@ -135,23 +139,7 @@ func (l *linker) begins(a *account) {
 	if a.reason == nil {
 		l.borrowReason(a, func(cause history.Cause) bool { return cause != history.CauseRecovery && cause != history.CauseFound })
 	}
-	asked, age := a.SID, queued
-	if a.reason != nil || c.From.Cmd != "" {
-		age = waited
-	}
-	if a.reason != nil {
-		asked = cmp.Or(a.reason.Leader, a.SID)
-	}
-	if cmd := l.commands[asked]; cmd != nil && cmd.Node == a.Node && a.at-cmd.at <= age {
-		// A service at rest obeys a command before all else. Any other change of its state drops the command.
-		atRest := c.From.State == ha.Started || c.From.State == ha.Stopped
-		if a.reason == nil && !l.used[cmd] && atRest && c.To.State != ha.RequestStartBalance && a.Cause != history.CauseFailedStart {
-			a.Cause = history.CauseCommand
-		}
-		if a.Cause == history.CauseCommand {
-			a.Issuer, l.used[cmd] = cmd.Issuer, true
-		}
-	}
+	l.findCommand(a)
 	verb := "relocates"
 	if c.To.State == ha.Migrate {
 		verb = "migrates"
@@ -164,6 +152,36 @@ func (l *linker) begins(a *account) {
 		a.Text += fmt.Sprintf(", %s after this: %s", span(a.at-l.change.at), l.change.Text)
 	}
 	l.moves[a.SID] = a
+}
+
+// findCommand looks for the command behind a move.
+func (l *linker) findCommand(a *account) {
+	c := a.event.ServiceChange
+	asked, age := append([]ha.SID{a.SID}, a.partners...), queued
+	if a.reason != nil || c.From.Cmd != "" {
+		age = waited
+	}
+	if a.reason != nil {
+		asked = []ha.SID{cmp.Or(a.reason.Leader, a.SID)}
+	}
+	// A service at rest obeys a command before all else. Any other change of its state drops the command.
+	obeys := (c.From.State == ha.Started || c.From.State == ha.Stopped) && c.To.State != ha.RequestStartBalance && a.Cause != history.CauseFailedStart
+	for _, sid := range asked {
+		cmd := l.commands[sid]
+		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > age {
+			continue
+		}
+		if a.reason == nil && obeys && !l.used[use{cmd, a.SID}] && !l.used[use{command: cmd}] {
+			a.Cause, a.reason = history.CauseCommand, &history.Reason{}
+			if sid != a.SID {
+				a.reason.Leader = sid
+			}
+		}
+		if a.Cause == history.CauseCommand {
+			a.Issuer, l.used[use{cmd, a.SID}] = cmd.Issuer, true
+			return
+		}
+	}
 }
 
 func (l *linker) ends(a *account) {
@@ -194,76 +212,4 @@ func (l *linker) ends(a *account) {
 	default:
 		a.Text = fmt.Sprintf("%s is on %s instead of %s; cause unknown", a.SID, a.Node, a.From)
 	}
-}
-
-// because returns the end of the sentence about a move that begins.
-func because(a *account) string {
-	var why history.Reason
-	if a.reason != nil {
-		why = *a.reason
-	}
-	along := either(why.Leader != "", ", together with "+string(why.Leader), "")
-	switch a.Cause {
-	case history.CauseCommand:
-		return along + ", by a command" + either(a.Issuer != "", " of "+a.Issuer, "")
-	case history.CauseBalance:
-		if len(why.Imbalance) != 2 {
-			return along + ", for balance"
-		}
-		return fmt.Sprintf("%s, for balance (imbalance from %.0f%% to %.0f%%)", along, 100*why.Imbalance[0], 100*why.Imbalance[1])
-	case history.CauseStart:
-		return choiceText(a.reason) + ", to start there"
-	case history.CauseFailedStart:
-		return choiceText(a.reason) + ", as it did not start on " + a.From
-	case history.CauseMaintenance:
-		return choiceText(a.reason) + ", as " + a.From + " is in maintenance"
-	case history.CauseReturn:
-		return ", which is back from maintenance"
-	case history.CauseRule:
-		return ", as required by " + rulesText(why.Rules)
-	case history.CauseFailback:
-		return ", which has a higher priority in " + rulesText(why.Rules) + " (failback)"
-	case history.CauseUnknown, history.CauseRecovery, history.CauseFound:
-		return "; cause unknown"
-	}
-	return fmt.Sprintf(", with the cause %.40q", a.Cause)
-}
-
-// choiceText returns a clause about the node that was chosen.
-func choiceText(why *history.Reason) string {
-	if why == nil {
-		return ""
-	}
-	switch why.Choice {
-	case history.ChoiceOnly:
-		return ", the only node that could take it"
-	case history.ChoicePreferred:
-		return ", which is preferred by " + rulesText(why.Rules)
-	case history.ChoiceTogether:
-		return ", which has its partner in " + rulesText(why.Rules)
-	case history.ChoiceApart:
-		return ", the only node left by " + rulesText(why.Rules)
-	case history.ChoiceFewest:
-		return ", which had the fewest guests"
-	case history.ChoiceLoad:
-		return ", which had the most room"
-	case history.ChoiceReturn:
-		return ", which it had left for maintenance"
-	}
-	return ""
-}
-
-func rulesText(ids []string) string {
-	switch len(ids) {
-	case 0:
-		return "a rule"
-	case 1:
-		return "rule '" + ids[0] + "'"
-	}
-	return "the rules '" + strings.Join(ids, "', '") + "'"
-}
-
-// span returns a length of time as "43s" or "2h3m0s".
-func span(t history.Time) string {
-	return (time.Duration(t) * time.Millisecond).Round(time.Second).String()
 }

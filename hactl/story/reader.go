@@ -14,10 +14,11 @@ import (
 type reader struct {
 	coverage
 	accounts *[]*account
+	ruling   ruling
 
 	view      *history.View
-	ahead     history.Time // of the master's clock, as it was told last
-	places    map[ha.SID]string
+	ahead     history.Time              // of the master's clock, as it was told last
+	places    map[ha.SID]history.Entry  // after a gap, all count as started
 	placesAt  history.Time              // until when places were up to date
 	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
 	found     map[ha.SID]string         // where the master has found a guest
@@ -28,7 +29,7 @@ type reader struct {
 func newReader(first *history.Event, accounts *[]*account) *reader {
 	return &reader{
 		coverage: coverage{by: first.By, first: first}, accounts: accounts,
-		places: map[ha.SID]string{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{}, fenced: map[string]ha.Epoch{},
+		places: map[ha.SID]history.Entry{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{}, fenced: map[string]ha.Epoch{},
 		steps: map[string]ha.FenceRecord{},
 	}
 }
@@ -91,9 +92,12 @@ func (r *reader) read(e *history.Event) {
 		r.modeChanged(e)
 	case k == history.KindConfig && e.Config != nil:
 		text := configText(e.Config)
+		r.ruling.changed(e)
 		r.tell(e, Config, "%s", text).detail = text
 	case k == history.KindCommand && e.Command != nil:
 		r.command(e)
+	case k == history.KindRules && e.Rules != nil:
+		r.ruling.take(e.Rules)
 	case k == history.KindDecision && e.Reason != nil:
 		r.decided(e)
 	case (k == history.KindFence || k == history.KindTakeover) && e.Fence != nil:

@@ -44,7 +44,7 @@ func (r *reader) serviceChanged(e *history.Event) {
 		r.service(e, Removed, from.Node, "is no longer managed")
 		return
 	}
-	r.places[e.SID] = to.Node
+	r.places[e.SID] = to
 	arrived := from.Node != "" && to.Node != "" && from.Node != to.Node
 	goesOn := from != to && to.Moving() && from.State == to.State && from.Target == to.Target && !arrived
 	switch {
@@ -127,6 +127,9 @@ func (r *reader) leaves(e *history.Event) {
 	default:
 		a.Cause, a.certainty = history.CauseUnknown, seen
 	}
+	if a.reason == nil && c.Resource != nil {
+		r.ruling.judge(a, r.places)
+	}
 }
 
 // comparePlaces tells of services that have another node than before a gap.
@@ -136,13 +139,15 @@ func (r *reader) comparePlaces(e *history.Event) {
 		since = min(since, gap.from)
 	}
 	for _, sid := range slices.Sorted(maps.Keys(e.Places)) {
-		if last, now := r.places[sid], e.Places[sid]; last != "" && now != "" && last != now {
+		if last, now := r.places[sid].Node, e.Places[sid]; last != "" && now != "" && last != now {
 			a := r.tell(e, Moved, "%s is on %s, and was on %s before the gap; cause unknown", sid, now, last)
 			a.SID, a.Node, a.From, a.Cause, a.since = sid, now, last, history.CauseUnknown, max(since, 1)
 		}
 	}
 	clear(r.places)
-	maps.Copy(r.places, e.Places)
+	for sid, node := range e.Places {
+		r.places[sid] = history.Entry{State: ha.Started, Node: node}
+	}
 }
 
 // acted tells what an LRM has done to a guest. The status shows a move that has succeeded.

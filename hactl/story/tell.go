@@ -36,6 +36,9 @@ type account struct {
 	since history.Time
 
 	reason *history.Reason // of a move, if a master has recorded it
+	// Without that, what the rules say.
+	rules    []string // that object to the node which it leaves
+	partners []ha.SID // with which it stays together
 }
 
 // key is the same for all accounts of a thing.

@@ -2,6 +2,7 @@ package story
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"slices"
 	"testing"
@@ -180,4 +181,44 @@ func TestADaemonThatStoodStillTellsNothingAsNew(t *testing.T) {
 		on("n1/lrm", 0, sees("n1", "n2", "n3")), on("n1/lrm", 20, sees("n1", "n3")),
 		on("n3/lrm", 0, sees("n1", "n2", "n3")), on("n3/lrm", 120, pause, sees("n1", "n3")),
 	)))
+}
+
+func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
+	const home, pair = "node-affinity: home\n\tresources vm:100\n\tnodes n3\n", "resource-affinity: pair\n\tresources vm:100,vm:101\n\taffinity "
+	edited := history.Event{Kind: history.KindConfig, Config: &history.Config{File: "ha/rules.cfg", Section: "home", Added: true}}
+	partnerOn := func(node string) history.Event {
+		return history.Event{Kind: history.KindPlaces, Places: map[ha.SID]string{"vm:101": node}}
+	}
+	for name, test := range map[string]struct {
+		rules, groups string
+		resource      map[string]string
+		before        []history.Event
+		want          string
+	}{
+		"failback":         {rules: home, want: ", which has a higher priority in rule 'home' (failback)"},
+		"a new rule":       {rules: home, before: []history.Event{edited}, want: ", as required by rule 'home'"},
+		"without failback": {rules: home, resource: map[string]string{"failback": "0"}, want: "; cause unknown"},
+		"a strict rule":    {rules: home + "\tstrict 1\n", resource: map[string]string{"failback": "0"}, want: ", as required by rule 'home'"},
+		"a stopped guest":  {rules: home, resource: map[string]string{"state": "stopped"}, want: "; cause unknown"},
+		"a disabled rule":  {rules: home + "\tdisable 1\n", want: "; cause unknown"},
+		"to another node":  {rules: "node-affinity: home\n\tresources vm:100\n\tnodes n1\n", want: "; cause unknown"},
+		"a group": {
+			groups: "group: old\n\tnodes n3\n", resource: map[string]string{"group": "old"},
+			want: ", which has a higher priority in rule 'ha-group-old' (failback)",
+		},
+		"apart":        {rules: pair + "negative\n", before: []history.Event{partnerOn("n2")}, want: ", as required by rule 'pair'"},
+		"apart anyway": {rules: pair + "negative\n", before: []history.Event{partnerOn("n1")}, want: "; cause unknown"},
+		"with a partner": {
+			rules: pair + "positive\n", before: []history.Event{partnerOn("n2"), history.CommandEvent("migrate vm:101 n3")},
+			want: ", together with vm:101, by a command",
+		},
+	} {
+		nodes := map[string]ha.NodeState{"n1": ha.NodeOnline, "n2": ha.NodeOnline, "n3": ha.NodeOnline}
+		rules := history.Event{Kind: history.KindRules, Rules: &history.Rules{Rules: test.rules, Groups: test.groups, Nodes: nodes}}
+		move := changes(onN2, leaving)
+		move.ServiceChange.Resource = map[string]string{"state": "started"}
+		maps.Copy(move.ServiceChange.Resource, test.resource)
+		told := texts(tellAll(on("n3/lrm", 0, test.before...), on("n3/lrm", 5, rules, move)))
+		require.Equal(t, "vm:100 migrates from n2 to n3"+test.want, told[len(told)-1], name)
+	}
 }

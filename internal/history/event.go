@@ -74,6 +74,7 @@ const (
 	KindMode    Kind = "mode"    // Node, Mode: the mode of its LRM has changed
 	KindConfig  Kind = "config"  // Config; SID for a section of resources.cfg
 	KindCommand Kind = "command" // Command; SID or Node if it names one
+	KindRules   Kind = "rules"   // Rules: before the moves that a master begins without recording why
 	KindFile    Kind = "file"    // File: a new text, for a replay
 )
 
@@ -91,7 +92,7 @@ const (
 // Kinds are all that this release knows.
 var Kinds = []Kind{
 	KindStart, KindStop, KindLoss, KindView, KindLink, KindPlaces, KindMaster, KindNode, KindService, KindGuest, KindDevice, KindConfirm,
-	KindWaiting, KindDisarm, KindMode, KindConfig, KindCommand, KindFile, KindDecision, KindFence, KindTakeover, KindRound, KindAction,
+	KindWaiting, KindDisarm, KindMode, KindConfig, KindCommand, KindRules, KindFile, KindDecision, KindFence, KindTakeover, KindRound, KindAction,
 	KindShutdown, KindReset,
 }
 
@@ -122,6 +123,7 @@ type Event struct {
 	Mode          ha.LRMMode        `json:"mode,omitempty"`
 	Config        *Config           `json:"config,omitempty"`
 	Command       *Command          `json:"command,omitempty"`
+	Rules         *Rules            `json:"rules,omitempty"`
 	File          *File             `json:"file,omitempty"`
 	Reason        *Reason           `json:"reason,omitempty"`
 	Fence         *Fence            `json:"fence,omitempty"`

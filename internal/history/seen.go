@@ -39,6 +39,15 @@ type ServiceChange struct {
 	// and is as in [NodeChange].
 	Host   ha.NodeState `json:"host,omitempty"`
 	ByLock bool         `json:"by_lock,omitempty"`
+	// Resource is the service's section of resources.cfg, if it moves and [Rules] were recorded for that.
+	Resource map[string]string `json:"resource,omitempty"`
+}
+
+// Rules is what says on which nodes services have to be.
+type Rules struct {
+	Rules  string                  `json:"rules,omitempty"`  // the text of rules.cfg, without comments
+	Groups string                  `json:"groups,omitempty"` // that of groups.cfg
+	Nodes  map[string]ha.NodeState `json:"nodes"`
 }
 
 // Entry is what matters of a [ha.ServiceStatus].

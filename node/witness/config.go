@@ -26,6 +26,7 @@ var datacenterKeys = []string{"crs", "fencing", "ha", "max_workers"}
 // file is the last content of a configuration file.
 type file struct {
 	digest   string
+	text     string
 	sections sections
 }
 
@@ -52,6 +53,7 @@ func (w *Witness) File(name string, raw []byte) {
 	case datacenterFile:
 		text, now.sections = settingsOf(raw)
 	}
+	now.text = text
 	w.files[name] = now
 	if now.sections != nil {
 		w.text(name, text)
@@ -71,6 +73,25 @@ func (w *Witness) File(name string, raw []byte) {
 		}
 		w.sink(e)
 	}
+}
+
+// rulesLast is for how long recorded rules serve further moves, in seconds. So a stretch of the record
+// has its own.
+const rulesLast = 300
+
+// addRules records what shows whether a rule is the reason for a move. A master of the Perl stack does not say.
+func (w *Witness) addRules(move *history.Event) {
+	now := history.Rules{Rules: w.files[rulesFile].text, Groups: w.files[groupsFile].text, Nodes: w.status.NodeStatus}
+	if now.Rules == "" && now.Groups == "" && w.rules.Nodes == nil {
+		return
+	}
+	age := move.Stamp - w.rulesAt
+	if age < 0 || age > rulesLast || now.Rules != w.rules.Rules || now.Groups != w.rules.Groups || !maps.Equal(now.Nodes, w.rules.Nodes) {
+		w.rules, w.rulesAt = now, move.Stamp
+		w.sink(history.Event{Kind: history.KindRules, Rules: &now})
+	}
+	move.ServiceChange.Resource = map[string]string{"state": string(ha.RequestStarted)}
+	maps.Copy(move.ServiceChange.Resource, w.files[resourcesFile].sections[string(move.SID)])
 }
 
 // sectionsOf reads a file without any check. typed means that the type is a part of the ID.

@@ -34,6 +34,9 @@ type Witness struct {
 	guests map[ha.SID]string
 	queue  string
 	files  map[string]file
+
+	rules   history.Rules // as they were recorded last
+	rulesAt ha.Epoch
 }
 
 // lrm is what is recorded of the status of an LRM.
@@ -87,6 +90,9 @@ func (w *Witness) Status(status *ha.ManagerStatus) (changed bool) {
 	}
 	w.status, w.behind = status, w.behind && (age == 0 || w.view == nil || !w.view.Quorate)
 	for _, e := range events {
+		if e.ServiceChange != nil && e.ServiceChange.To.Moving() && status.Proofs == nil {
+			w.addRules(&e)
+		}
 		w.sink(e)
 	}
 	if len(events) > 0 {
