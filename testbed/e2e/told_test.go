@@ -42,10 +42,12 @@ func (c *cluster) history(node string, args ...string) []story.Line {
 // brief returns a line as the tests write it: "moved vm:100 n1>n2 (command by root@pam on n1)".
 func brief(l story.Line) string {
 	text := strings.Join(strings.Fields(fmt.Sprint(l.What, " ", l.SID, " ", strings.TrimPrefix(l.From+">"+l.Node, ">"))), " ")
+	cause := string(l.Cause)
 	if l.Issuer != "" {
-		return fmt.Sprintf("%s (%s by %s)", text, l.Cause, l.Issuer)
-	} else if l.Cause != "" {
-		return fmt.Sprintf("%s (%s)", text, l.Cause)
+		cause = strings.TrimSpace(cause + " by " + l.Issuer)
+	}
+	if cause != "" {
+		text += " (" + cause + ")"
 	}
 	return text
 }

@@ -121,7 +121,7 @@ func TestDeathWhileDisarmedIsProven(t *testing.T) {
 			c.awaitCRM("fencing: root@%s confirms that node '%s' is off", master, node)
 			c.tellsFailover(node, fence.ByPerson)
 			c.tells(master, guestOn(node), "waiting "+guestOn(node)+" "+node)
-			require.Contains(t, c.tells(master, node, "confirmed "+node)[0].Text, "root@"+master)
+			c.tells(master, node, "confirmed "+node+" (by root@"+master+")")
 			c.logs(master, "3 service '%s' waits for proof that node '%s' is off: if it is, run '%s'", guestOn(node), node, ha.ConfirmCommand(node))
 			c.logs(master, "4 fenced node '%s' (proof: person)", node)
 			require.NoError(t, c.Boot(node))
