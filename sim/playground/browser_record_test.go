@@ -66,12 +66,12 @@ func TestPersonReadsARecord(t *testing.T) {
 	require.Contains(t, p.text("#card-node2"), "fence")
 }
 
-// The picture in docs/history.md.
+// The picture in docs/history.md. Its record is from a cluster of containers.
 func TestARecordedFailoverIsShown(t *testing.T) {
-	_, p := visitRecord(t, failover)
+	_, p := visitRecord(t, "../../testbed/e2e/testdata/failover.history")
 	p.read("vm:100 recovered")
-	p.choose("#window", "900")
-	p.read("vm:100 recovered")
+	require.Contains(t, p.text("#card-n1"), "lost")
+	require.Contains(t, p.text(`#guestrows [data-sid="vm:100"]`), "n3")
 	require.Contains(t, p.text("#health"), "2/3 nodes")
 	p.picture("history")
 }
