@@ -23,16 +23,23 @@ type stamped struct {
 // stampsApart is how far the stamps of a thing may differ, as a node may miss a status.
 const stampsApart = 30
 
+// moveSteps are what begins or ends a move. A service cannot take the same twice in a row.
+var moveSteps = []What{Moving, Moved, MoveFailed, Error, Removed}
+
+// heldUp is how much later than others a master may record a step, if its write has hung or failed.
+const heldUp = 600 * second
+
 // merger pairs the accounts of different voices one to one, so what happens twice within seconds
 // stays twice.
 type merger struct {
 	recent  map[key][]*group
 	byStamp map[stamped][]*group
+	last    map[ha.SID]*group // the last step of a move
 }
 
 // merge leaves one account of each thing: the most certain, at the time of the first.
 func merge(accounts []*account) []*account {
-	m := merger{recent: map[key][]*group{}, byStamp: map[stamped][]*group{}}
+	m := merger{recent: map[key][]*group{}, byStamp: map[stamped][]*group{}, last: map[ha.SID]*group{}}
 	return slices.DeleteFunc(accounts, func(a *account) bool { return a.since == 0 && m.joins(a) })
 }
 
@@ -44,6 +51,9 @@ func (m *merger) joins(a *account) bool {
 	if !known {
 		g = &group{told: a}
 		m.recent[k] = append(m.recent[k], g)
+		if slices.Contains(moveSteps, a.What) {
+			m.last[a.SID] = g
+		}
 	}
 	if g.voices = append(g.voices, v); g.stamp == 0 && stamp != 0 {
 		at := stamped{k, stamp / stampsApart}
@@ -78,6 +88,9 @@ func (m *merger) find(a *account, v voice) (found *group) {
 	}
 	if i := slices.IndexFunc(groups, func(g *group) bool { return !slices.Contains(g.voices, v) }); i >= 0 {
 		return groups[i]
+	}
+	if g := m.last[a.SID]; g != nil && g.told.key() == k && g.told.From == a.From && a.at-g.told.at <= heldUp && !slices.Contains(g.voices, v) {
+		return g
 	}
 	return nil
 }

@@ -77,6 +77,9 @@ func (r *ruling) judge(a *account, entries map[ha.SID]history.Entry) {
 	})
 	_, preferred := applied.NodeAffinity(a.SID, online)
 	stays := !cfg.Failback && (priority || kind == rules.Together)
+	if kind == rules.Together && slices.ContainsFunc(a.partners, func(other ha.SID) bool { return entries[other].Moving() }) {
+		return // it goes for the same reason as its partner, which may be a command that was not seen
+	}
 	if a.Cause != history.CauseUnknown || cfg.State != ha.RequestStarted || !objects || stays || !isOnline(a.From) || !slices.Contains(preferred, a.Node) {
 		return
 	}

@@ -10,12 +10,19 @@ import (
 	"pveha/internal/history"
 )
 
-// decided keeps a decision until the status shows it. One that was never written is never told.
+// decided keeps a decision until the status shows it. One that was never written is never told, but for
+// a recovery: that is recorded when the guest's configuration has moved.
 func (r *reader) decided(e *history.Event) {
 	if e.Reason.Cause == history.CauseFound {
 		r.found[e.SID] = e.Node
-	} else {
-		r.decisions[e.SID] = e
+		return
+	}
+	r.decisions[e.SID] = e
+	if e.Reason.Cause == history.CauseRecovery && e.Reason.From != e.Node {
+		stolen := *e
+		stolen.Stamp, stolen.ServiceChange = ha.Epoch(e.Time/second), &history.ServiceChange{}
+		a := r.service(&stolen, Moved, e.Node, "moved")
+		a.From, a.Cause, a.reason, a.certainty = e.Reason.From, history.CauseRecovery, e.Reason, done
 	}
 }
 

@@ -81,6 +81,8 @@ func TestTheCauseOfAMove(t *testing.T) {
 	given := history.CommandEvent("migrate vm:100 n3")
 	given.Command.Issuer = "alice@pve on n2"
 	refusal := history.Event{Kind: history.KindCommand, SID: "vm:100", Command: &history.Command{Refusal: "no"}}
+	recovery := decides(history.CauseRecovery)
+	recovery.Reason.Choice = history.ChoiceFewest
 	move, lostNode := changes(onN2, leaving), changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)
 	for want, events := range map[string][][]history.Event{
 		"vm:100 migrates from n2 to n3, by a command of alice@pve on n2": {
@@ -92,6 +94,10 @@ func TestTheCauseOfAMove(t *testing.T) {
 		// Nothing here is why: a decision of another master, and a command that was refused.
 		"vm:100 migrates from n2 to n3; cause unknown": {
 			on("n2/crm", 0, decides(history.CauseBalance)), on("n1/crm", 1, asked, refusal), on("n3/lrm", 2, move),
+		},
+		// Its write has failed, and the next master finds the guest there.
+		"vm:100 recovered from n2 to n3, which had the fewest guests": {
+			on("n1/crm", 0, recovery), on("n3/crm", 200, decides(history.CauseFound), lostNode),
 		},
 		"vm:100 recovered from n2 to n3": {on("n3/lrm", 60, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}, lostNode)},
 		// A person has moved it while the master waited for the lock.
@@ -208,6 +214,11 @@ func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
 		},
 		"apart":        {rules: pair + "negative\n", before: []history.Event{partnerOn("n2")}, want: ", as required by rule 'pair'"},
 		"apart anyway": {rules: pair + "negative\n", before: []history.Event{partnerOn("n1")}, want: "; cause unknown"},
+		"to a partner": {rules: pair + "positive\n", before: []history.Event{partnerOn("n3")}, want: ", as required by rule 'pair'"},
+		"after a partner, who may have been told to": {
+			rules: pair + "positive\n", want: "; cause unknown",
+			before: []history.Event{{Kind: history.KindService, SID: "vm:101", ServiceChange: &history.ServiceChange{From: onN2, To: leaving}}},
+		},
 		"with a partner": {
 			rules: pair + "positive\n", before: []history.Event{partnerOn("n2"), history.CommandEvent("migrate vm:101 n3")},
 			want: ", together with vm:101, by a command",

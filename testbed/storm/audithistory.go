@@ -84,6 +84,7 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 			t.orders[s.UID] = true
 		}
 		if entry.Moving() && !known && !renewed {
+			t.renames[trueMove{sid: sid, to: s.Target}]++ // a rename may succeed although its call fails
 			t.moves = append(t.moves, trueMove{sid, s.Node, s.Target, t.cause(p.node.c, sid, status), p.node.crm, p.node.c.loop.Now()})
 		}
 		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
