@@ -8,14 +8,16 @@ import (
 	"strings"
 	"time"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/hactl/story"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/pmxcfsio"
 )
 
 // truth is why services have moved. The storm knows that without the recorded events: from who has renamed
 // a configuration, from the commands that a master has logged, from the starts that have failed, and from
-// the two rules that a random history may have.
+// the rules, which no history changes.
 type truth struct {
 	moves   []trueMove
 	status  *ha.ManagerStatus // the last one written, also by a node that cannot send
@@ -85,7 +87,7 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 		}
 		if entry.Moving() && !known && !renewed {
 			t.renames[trueMove{sid: sid, to: s.Target}]++ // a rename may succeed although its call fails
-			t.moves = append(t.moves, trueMove{sid, s.Node, s.Target, t.cause(p.node.c, sid, status), p.node.crm, p.node.c.loop.Now()})
+			t.moves = append(t.moves, trueMove{sid, s.Node, s.Target, t.cause(p.node, sid, status), p.node.crm, p.node.c.loop.Now()})
 		}
 		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
 			t.leftFor[trueMove{sid: sid, to: s.Node}] = true
@@ -94,7 +96,7 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 	t.status = status
 }
 
-func (t *truth) cause(c *Cluster, sid ha.SID, status *ha.ManagerStatus) history.Cause {
+func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cause {
 	s, was := status.ServiceStatus[sid], &ha.ServiceStatus{}
 	if t.status != nil && t.status.ServiceStatus[sid] != nil {
 		was = t.status.ServiceStatus[sid]
@@ -110,8 +112,13 @@ func (t *truth) cause(c *Cluster, sid ha.SID, status *ha.ManagerStatus) history.
 		return history.CauseMaintenance
 	case t.leftFor[trueMove{sid: sid, to: s.Target}] && was.MaintenanceNode == s.Target:
 		return history.CauseReturn
-	case sid == c.history.Guests[0].SID:
-		return history.CauseFailback // only the rule "home" names it
+	}
+	text, _ := n.emu.Config(pmxcfsio.RulesFile) // there may be none
+	rules, _ := hacfg.ParseRules(pmxcfsio.RulesFile, text)
+	for _, rule := range rules.ByID {
+		if rule.Type == hacfg.NodeAffinity && rule.Resources[sid] && !rule.IsStrict() {
+			return history.CauseFailback
+		}
 	}
 	return history.CauseRule
 }
