@@ -94,7 +94,7 @@ var damages = []damage{
 	{
 		name: "dead daemon is forgiven", profile: severe, seed: 3,
 		rule: "The multiplexer resets the node when a daemon ends without signing off.",
-		edit: edit{muxCore, "\t\tcl.used = false\n\t\tc.stopFeeding()\n", "\t\tcl.used = false\n"},
+		edit: edit{muxCore, "\t\tc.blame(expiry.Died, e.Client)\n\t\tc.stopFeeding()\n", ""},
 	},
 	{
 		name: "node gets no time to die", history: "clock-set-forward-in-a-cut",
