@@ -55,3 +55,14 @@ func TestWhatIsNoRecordIsNamed(t *testing.T) {
 		require.EqualError(t, err, path+": "+want)
 	}
 }
+
+// The daemons of a later release read what this one has written before the boot.
+func TestTheStoredFormOpens(t *testing.T) {
+	path := filepath.Join(t.TempDir(), File)
+	const stored = `{"boot":"a","time":"2026-11-22T10:01:00Z","due":"2026-11-22T10:01:10Z","why":"died","program":"pve-ha-lrm"}`
+	require.NoError(t, os.WriteFile(path, []byte(stored), 0o600))
+	r, err := Read(path)
+	require.NoError(t, err)
+	at := time.Date(2026, 11, 22, 10, 1, 0, 0, time.UTC)
+	require.Equal(t, Record{Boot: "a", Time: at, Due: at.Add(10 * time.Second), Why: Died, Program: "pve-ha-lrm"}, r)
+}
