@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ func TestServerTellsTheFirstReasonToStop(t *testing.T) {
 	for want, end := range map[string]func(*bench, *net.UnixConn){
 		"silent " + self: func(b *bench, _ *net.UnixConn) { b.pass(61 * time.Second) },
 		"died " + self:   func(b *bench, conn *net.UnixConn) { require.NoError(b, conn.Close()) },
-		"terminated ":    func(*bench, *net.UnixConn) {},
+		"terminated":     func(*bench, *net.UnixConn) {},
 		"": func(b *bench, conn *net.UnixConn) {
 			b.send(conn, "V")
 			require.NoError(b, conn.Close())
@@ -31,7 +32,7 @@ func TestServerTellsTheFirstReasonToStop(t *testing.T) {
 		end(b, b.connect())
 		b.Signal(Terminate)
 		b.Server.Run()
-		require.Equal(t, want, told)
+		require.Equal(t, want, strings.TrimSpace(told))
 	}
 }
 

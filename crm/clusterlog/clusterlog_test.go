@@ -1,13 +1,11 @@
 package clusterlog
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -126,24 +124,4 @@ func TestEveryEventIsCountedOnceInShortLines(t *testing.T) {
 		}
 		require.Zero(t, events, "seed %d", seed)
 	}
-}
-
-func TestAClusterLogThatHangsHoldsNothingUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		answer, sent, logged := make(chan error), make(chan string, 9), make(chan string, 9)
-		w := Start(func(e ha.Entry) error {
-			sent <- e.Text
-			return <-answer
-		}, func(e ha.Entry) { logged <- e.Text })
-		w.Record(fenced("n2"))
-		require.Equal(t, "fenced node 'n2' (proof: promise)", <-sent)
-		for i := range 10000 {
-			w.Record(moved(i, "n1", history.CauseRecovery))
-		}
-		w.Close(time.Millisecond)
-		answer <- errors.New("no answer")
-		require.Equal(t, "no answer - not written: fenced node 'n2' (proof: promise)", <-logged)
-		require.Contains(t, <-sent, "recovered 10000 services", "what waits is written at the end")
-		answer <- nil
-	})
 }

@@ -2,7 +2,7 @@
 // fences, recoveries, errors, and services that wait for proof. The web interface shows only the
 // newest 50 lines of all programs, so many events are summed up.
 //
-// Digest decides which lines are written, and when. Writer is the goroutine around it.
+// Digest decides which lines are written, and when. The goroutine around it is in crm/pve.
 package clusterlog
 
 import (

@@ -87,8 +87,10 @@ func TestWhyANodeWentDown(t *testing.T) {
 		"the LRM hangs, a link is down": {reset: hung, want: silent},
 		"the multiplexer is killed":     {reset: history.Reset{MuxLost: true}, want: unknown + "; seen before: no connection to watchdog-mux"},
 		"a drill":                       {reset: history.Reset{Drill: noon(90), Expired: noon(90), Died: true}, want: "drill: been reset in a drill of its watchdog"},
-		"both at once": {expired, stepsAt(104, switchedOff...),
-			"unknown: been reset by its watchdog or switched off by its fence device 'bmc', both at about 12:01:50; which came first is unknown" + before},
+		"both at once": {
+			expired, stepsAt(104, switchedOff...),
+			"unknown: been reset by its watchdog or switched off by its fence device 'bmc', both at about 12:01:50; which came first is unknown" + before,
+		},
 	} {
 		test.reset.Boot = "a"
 		bare := &history.Reset{Boot: "a"}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pveha/crm/clusterlog"
+	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/node"
@@ -23,7 +23,7 @@ func addClusterLog(cfg *node.Config) (end func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	writer := clusterlog.Start(func(line ha.Entry) error { return files.Log(context.Background(), "pve-ha-crm", line) }, cfg.Log)
+	writer := pve.StartClusterLog(func(line ha.Entry) error { return files.Log(context.Background(), "pve-ha-crm", line) }, cfg.Log)
 	recorder := cfg.Record
 	cfg.Record = func(e history.Event) {
 		writer.Record(e)

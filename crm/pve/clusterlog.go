@@ -1,35 +1,36 @@
-package clusterlog
+package pve
 
 import (
 	"sync"
 	"time"
 
+	"pveha/crm/clusterlog"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
 
-// Writer writes the lines of a digest from a goroutine of its own. That sleeps while no event waits.
-type Writer struct {
+// ClusterLog writes the lines of a digest from a goroutine of its own. That sleeps while no event waits.
+type ClusterLog struct {
 	send  func(ha.Entry) error
 	log   func(ha.Entry)
 	began time.Time
 
 	mu     sync.Mutex
-	digest Digest
+	digest clusterlog.Digest
 
 	added, closing, closed chan struct{}
 }
 
-// Start returns a running writer. send writes a line to the cluster log, and may hang. A line that
+// StartClusterLog returns a running writer. send writes a line to the cluster log, and may hang. A line that
 // it cannot write goes to log instead.
-func Start(send func(ha.Entry) error, log func(ha.Entry)) *Writer {
-	w := &Writer{send: send, log: log, began: time.Now(), added: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan struct{})}
+func StartClusterLog(send func(ha.Entry) error, log func(ha.Entry)) *ClusterLog {
+	w := &ClusterLog{send: send, log: log, began: time.Now(), added: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan struct{})}
 	go w.run()
 	return w
 }
 
 // Record is a [history.Sink].
-func (w *Writer) Record(e history.Event) {
+func (w *ClusterLog) Record(e history.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.digest.Add(time.Since(w.began), e) {
@@ -40,7 +41,7 @@ func (w *Writer) Record(e history.Event) {
 	}
 }
 
-func (w *Writer) run() {
+func (w *ClusterLog) run() {
 	defer close(w.closed)
 	for last := false; !last; {
 		var due <-chan time.Time
@@ -67,7 +68,7 @@ func (w *Writer) run() {
 }
 
 // Close writes what waits, and waits for that no longer than the limit.
-func (w *Writer) Close(limit time.Duration) {
+func (w *ClusterLog) Close(limit time.Duration) {
 	close(w.closing)
 	select {
 	case <-w.closed:
