@@ -89,5 +89,4 @@ type Line struct {
 	// FilledBy has the nodes that have recorded during all of a gap.
 	FilledBy []string       `json:"filled_by,omitempty"`
 	By       history.Source `json:"by"` // whose record it is from
-
 }

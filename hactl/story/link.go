@@ -204,12 +204,12 @@ func (l *linker) ends(a *account) {
 		}
 		l.borrowReason(a, func(cause history.Cause) bool { return cause == history.CauseRecovery || cause == history.CauseFound })
 	}
-	switch a.Cause {
-	case history.CauseRecovery:
+	switch cause := a.Cause; {
+	case cause == history.CauseRecovery:
 		a.Text = fmt.Sprintf("%s recovered from %s to %s%s", a.SID, a.From, a.Node, choiceText(a.reason))
-	case history.CauseFound:
-		a.Text = fmt.Sprintf("%s found on %s instead of %s; this master has not moved it", a.SID, a.Node, a.From)
-	default:
+	case cause != history.CauseFound:
 		a.Text = fmt.Sprintf("%s is on %s instead of %s; cause unknown", a.SID, a.Node, a.From)
+	default:
+		a.Text = fmt.Sprintf("%s found on %s instead of %s; this master has not moved it", a.SID, a.Node, a.From)
 	}
 }
