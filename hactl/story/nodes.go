@@ -126,7 +126,7 @@ func (r *reader) endedUnawares(e *history.Event) {
 func (r *reader) fencedUnseen(e *history.Event) {
 	c := e.ServiceChange
 	node := c.From.Node
-	if !c.ByLock || c.Host != ha.NodeUnknown || c.From.State != ha.Started || r.fenced[node] == e.Stamp {
+	if !c.ByLock || !r.inOneRound(e) || c.From.State != ha.Started || r.fenced[node] == e.Stamp {
 		return
 	}
 	r.fenced[node] = e.Stamp

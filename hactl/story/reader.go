@@ -17,6 +17,7 @@ type reader struct {
 	ruling   ruling
 
 	view      *history.View
+	tookOver  ha.Epoch                  // the stamp of the first status of the last master
 	ahead     history.Time              // of the master's clock, as it was told last
 	places    map[ha.SID]history.Entry  // after a gap, all count as started
 	placesAt  history.Time              // until when places were up to date
@@ -75,6 +76,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindPlaces:
 		r.comparePlaces(e)
 	case k == history.KindMaster:
+		r.tookOver = e.Stamp
 		r.tell(e, Master, "%s is the master", e.Node)
 	case k == history.KindNode && e.NodeChange != nil:
 		r.nodeChanged(e)

@@ -109,9 +109,16 @@ func (r *reader) arrived(e *history.Event) {
 		a.certainty = inferred // it has the cause of its begin
 	case found:
 		a.Cause, a.certainty = history.CauseFound, done
-	case c.From.State == ha.Fence || c.From.State == ha.Recovery || c.Host == ha.NodeUnknown || c.Host == ha.NodeGone:
+	case c.From.State == ha.Fence || c.From.State == ha.Recovery || r.inOneRound(e):
 		a.Cause, a.certainty = history.CauseRecovery, inferred
 	}
+}
+
+// inOneRound reports whether a master has fenced the node of a service and recovered it between two statuses. A new
+// master waits before it fences, and may have begun from another status than the one that this source has seen.
+func (r *reader) inOneRound(e *history.Event) bool {
+	c := e.ServiceChange
+	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver
 }
 
 // leaves tells that a move begins.

@@ -233,3 +233,12 @@ func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
 		require.Equal(t, "vm:100 migrates from n2 to n3"+test.want, told[len(told)-1], name)
 	}
 }
+
+// After pmxcfs has lost a write, a new master goes on from an older status.
+func TestARecoveryWithinOneRound(t *testing.T) {
+	move := changes(onN2, onN3)
+	move.Stamp, move.ServiceChange.Host, move.ServiceChange.ByLock = ha.Epoch(noon(0)/second), ha.NodeUnknown, true
+	require.Equal(t, []string{"n2 fenced by its lock, which was free", "vm:100 recovered from n2 to n3"}, texts(tellAll(on("n3/lrm", 0, move))))
+	require.Equal(t, []string{"n1 is the master", "vm:100 is on n3 instead of n2; cause unknown"},
+		texts(tellAll(on("n3/lrm", 0, history.Event{Kind: history.KindMaster, Node: "n1", Stamp: move.Stamp}, move))))
+}

@@ -46,7 +46,7 @@ var (
 func (t *truth) logged(e ha.Entry) {
 	switch {
 	case e.SID == "":
-	case strings.HasPrefix(e.Text, "ignore service"), strings.HasPrefix(e.Text, "got crm command: stop"):
+	case strings.HasPrefix(e.Text, "ignore service"), strings.HasPrefix(e.Text, "disarm: "), strings.HasPrefix(e.Text, "got crm command: stop"):
 		delete(t.asked, e.SID)
 	case strings.Contains(e.Text, "crm command"):
 		if m := acceptedLine.FindStringSubmatch(e.Text); m != nil {
