@@ -2,10 +2,10 @@
 // written against a release keeps working, and what a release stored opens whole.
 //
 // testdata has a folder for each format version: v1 for commit 07a80df, v2 for
-// b2b34f8, which is 0.9.0, and v3 for the flight recorder. Records were written by the code of that commit; settings,
-// calls and requests were accepted by it. Nothing in these folders is ever changed, and
-// -update does not touch them. The tests are in the packages that read the data, in files
-// named released_test.go.
+// b2b34f8, which is 0.9.0, and v3 for 0.14.0. Records are as the code of that release
+// writes them; settings, calls and requests were accepted by it. Nothing in these folders is
+// ever changed, and -update does not touch them. The tests are in the packages that read the
+// data, in files named released_test.go.
 package released
 
 import (
