@@ -24,26 +24,20 @@ type linker struct {
 	decisions map[ha.SID][]*history.Event
 	guests    map[ha.SID][]*history.Event
 
-	commands  map[ha.SID]*account // the last move that was asked for
-	used      map[use]bool
-	moves     map[ha.SID]*account // under way
-	running   map[ha.SID]bool     // the guest has not stopped, so it is no news that it runs
-	announced map[string]*account // nodes that shut down
-	lost      map[string]*account // nodes that have not joined since
-	change    *account            // the last one that may make rules move a service
-}
-
-// use is a command that has moved a service. Without a service, it was refused.
-type use struct {
-	command *account
-	sid     ha.SID
+	commands  map[ha.SID]*account     // the last move that was asked for
+	began     map[ha.SID]history.Time // its last move, which has ended all commands before it
+	moves     map[ha.SID]*account     // under way
+	running   map[ha.SID]bool         // the guest has not stopped, so it is no news that it runs
+	announced map[string]*account     // nodes that shut down
+	lost      map[string]*account     // nodes that have not joined since
+	change    *account                // the last one that may make rules move a service
 }
 
 // link completes the accounts. Those that say nothing new lose their text.
 func link(accounts []*account, events []history.Event) {
 	l := linker{
 		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
-		used: map[use]bool{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
+		began: map[ha.SID]history.Time{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
 	}
 	for i := range events {
 		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
@@ -68,8 +62,8 @@ func (l *linker) follow(a *account) {
 	switch what := a.What; {
 	case what == Command && a.SID != "" && a.Node != "":
 		l.commands[a.SID] = a
-	case what == Refused && l.commands[a.SID] != nil:
-		l.used[use{command: l.commands[a.SID]}] = true
+	case what == Refused:
+		delete(l.commands, a.SID)
 	case what == Config && a.event.Config.File != "ha/fence.cfg":
 		l.change = a
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
@@ -151,7 +145,7 @@ func (l *linker) begins(a *account) {
 	if a.Cause == history.CauseUnknown && l.change != nil && a.at-l.change.at <= queued {
 		a.Text += fmt.Sprintf(", %s after this: %s", span(a.at-l.change.at), l.change.Text)
 	}
-	l.moves[a.SID] = a
+	l.moves[a.SID], l.began[a.SID] = a, a.at
 }
 
 // findCommand looks for the command behind a move.
@@ -171,14 +165,14 @@ func (l *linker) findCommand(a *account) {
 		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > age {
 			continue
 		}
-		if a.reason == nil && obeys && !l.used[use{cmd, a.SID}] && !l.used[use{command: cmd}] {
+		if a.reason == nil && obeys && cmd.at > l.began[a.SID] {
 			a.Cause, a.reason = history.CauseCommand, &history.Reason{}
 			if sid != a.SID {
 				a.reason.Leader = sid
 			}
 		}
 		if a.Cause == history.CauseCommand {
-			a.Issuer, l.used[use{cmd, a.SID}] = cmd.Issuer, true
+			a.Issuer = cmd.Issuer
 			return
 		}
 	}

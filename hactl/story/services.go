@@ -53,16 +53,17 @@ func (r *reader) serviceChanged(e *history.Event) {
 	}
 	r.places[e.SID] = to
 	arrived := from.Node != "" && to.Node != "" && from.Node != to.Node
-	goesOn := from != to && to.Moving() && from.State == to.State && from.Target == to.Target && !arrived
+	goesOn := !e.ServiceChange.Again && to.Moving() && from.State == to.State && from.Target == to.Target && !arrived
 	switch {
 	case from.State == "":
 		r.service(e, Added, to.Node, "is managed from now on, on %s", to.Node)
 	case arrived:
 		r.arrived(e)
-	case from.Moving() && !goesOn && to.State != ha.Error && from.Target != "":
+	case from.Moving() && !goesOn && to.State != ha.Error && from.Target != "" && from.Target != to.Node:
 		r.service(e, MoveFailed, from.Target, "was not moved to %s, and stays on %s", from.Target, to.Node).From = to.Node
 	}
 	switch {
+	case to.Moving() && to.Target == to.Node: // the master has found it at its target
 	case to.Moving() && !goesOn:
 		r.leaves(e)
 	case to.State == from.State && !arrived:
@@ -132,6 +133,8 @@ func (r *reader) leaves(e *history.Event) {
 		a.Cause, a.certainty = a.reason.Cause, done
 	case to.State == ha.RequestStartBalance:
 		a.Cause = history.CauseStart
+	case from.Cmd == string(to.State)+" "+to.Target && (from.State == ha.Started || from.State == ha.Stopped):
+		a.Cause = history.CauseCommand // it has waited, which a move for balance does not
 	case len(to.FailedNodes) > len(from.FailedNodes):
 		a.Cause = history.CauseFailedStart
 	case from.Cmd == "" && to.MaintenanceNode == to.Node && to.Node == from.Node && c.Host == ha.NodeMaintenance:

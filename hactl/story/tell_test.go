@@ -108,6 +108,10 @@ func TestTheCauseOfAMove(t *testing.T) {
 		told := texts(tellAll(events...))
 		require.Equal(t, want, told[len(told)-1])
 	}
+	elsewhere := history.Entry{State: ha.Migrate, Node: "n1", Target: "n2"}
+	told := texts(tellAll(on("n3/lrm", 0, asked), on("n3/lrm", 5, changes(history.Entry{State: ha.Started, Node: "n1"}, elsewhere)),
+		on("n3/lrm", 15, changes(elsewhere, onN2)), on("n3/lrm", 25, move)))
+	require.Equal(t, "vm:100 migrates from n2 to n3; cause unknown", told[len(told)-1], "another move has ended the command")
 	require.Empty(t, tellAll(on("n1/crm", 0, decides(history.CauseBalance))), "a decision that was never written")
 }
 
@@ -241,4 +245,14 @@ func TestARecoveryWithinOneRound(t *testing.T) {
 	require.Equal(t, []string{"n2 fenced by its lock, which was free", "vm:100 recovered from n2 to n3"}, texts(tellAll(on("n3/lrm", 0, move))))
 	require.Equal(t, []string{"n1 is the master", "vm:100 is on n3 instead of n2; cause unknown"},
 		texts(tellAll(on("n3/lrm", 0, history.Event{Kind: history.KindMaster, Node: "n1", Stamp: move.Stamp}, move))))
+}
+
+func TestAMoveThatFailsAndIsOrderedAgainInOneRound(t *testing.T) {
+	waiting, queued := onN2, leaving
+	waiting.Cmd, queued.Cmd = "migrate n3", "stop 0"
+	again := changes(queued, leaving)
+	again.ServiceChange.Again = true
+	require.Equal(t, []string{
+		"vm:100 migrates from n2 to n3, by a command", "vm:100 was not moved to n3, and stays on n2", "vm:100 migrates from n2 to n3; cause unknown",
+	}, texts(tellAll(on("n3/lrm", 0, changes(waiting, leaving)), on("n3/lrm", 5, changes(leaving, queued)), on("n3/lrm", 10, again))))
 }

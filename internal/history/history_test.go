@@ -84,7 +84,7 @@ func TestWhatAMasterRenewsIsNoChange(t *testing.T) {
 	require.Equal(t, StatusText(before), StatusText(after))
 
 	before.ServiceStatus["vm:100"].State, after.ServiceStatus["vm:100"].State = ha.Migrate, ha.Migrate
-	require.Len(t, Changes(before, after), 1, "a move is ordered again")
+	require.True(t, Changes(before, after)[0].ServiceChange.Again)
 	before.Disarm = &ha.Disarm{State: ha.Disarming, Mode: ha.DisarmFreeze}
 	require.Equal(t, []Event{{Kind: KindDisarm, Stamp: 110, Disarm: &Disarm{}}}, Changes(before, after), "arming renews all orders")
 }

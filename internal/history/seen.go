@@ -30,11 +30,13 @@ type NodeChange struct {
 }
 
 // ServiceChange is a change of an entry of the manager status. The master may have taken several
-// steps between the two. If they are equal, it has given a new order for the same move.
+// steps between the two.
 type ServiceChange struct {
 	From   Entry  `json:"from,omitzero"` // zero: the service is new
 	To     Entry  `json:"to,omitzero"`   // zero: it was removed
 	Master string `json:"master"`
+	// Again means that a move has ended, and that the master has ordered one again.
+	Again bool `json:"again,omitempty"`
 	// Host is the state of From.Node in the new status, unless it is online. ByLock goes with it,
 	// and is as in [NodeChange].
 	Host   ha.NodeState `json:"host,omitempty"`

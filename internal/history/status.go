@@ -48,6 +48,7 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 	}
 	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus, armed) {
 		change := &ServiceChange{From: EntryOf(before.ServiceStatus[sid]), To: EntryOf(after.ServiceStatus[sid]), Master: after.MasterNode}
+		change.Again = !armed && orderedAgain(before.ServiceStatus[sid], after.ServiceStatus[sid])
 		if host := after.NodeStatus[change.From.Node]; host != ha.NodeOnline {
 			change.Host, change.ByLock = host, byLock
 		}
@@ -97,6 +98,10 @@ func differing[V comparable](a, b map[string]V) []string {
 	return slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return a[key] == b[key] })
 }
 
+func orderedAgain(was, is *ha.ServiceStatus) bool {
+	return was != nil && is != nil && is.UID != was.UID && Entry{State: was.State}.Moving() && Entry{State: is.State}.Moving()
+}
+
 // changedServices counts a new order for the same move, unless all orders were renewed.
 func changedServices(before, after map[ha.SID]*ha.ServiceStatus, renewed bool) []ha.SID {
 	var sids []ha.SID
@@ -106,7 +111,7 @@ func changedServices(before, after map[ha.SID]*ha.ServiceStatus, renewed bool) [
 		if known {
 			kept++
 		}
-		if now := EntryOf(is); now != EntryOf(was) || now.Moving() && !renewed && is.UID != was.UID {
+		if EntryOf(is) != EntryOf(was) || !renewed && orderedAgain(was, is) {
 			sids = append(sids, sid)
 		}
 	}

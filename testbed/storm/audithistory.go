@@ -46,7 +46,8 @@ var (
 func (t *truth) logged(e ha.Entry) {
 	switch {
 	case e.SID == "":
-	case strings.HasPrefix(e.Text, "ignore service"), strings.HasPrefix(e.Text, "disarm: "), strings.HasPrefix(e.Text, "got crm command: stop"):
+	case strings.HasPrefix(e.Text, "ignore service"), strings.HasPrefix(e.Text, "disarm: "), strings.HasPrefix(e.Text, "got crm command: stop"),
+		strings.HasSuffix(e.Text, "(running)"): // only a move of the master's own has that
 		delete(t.asked, e.SID)
 	case strings.Contains(e.Text, "crm command"):
 		if m := acceptedLine.FindStringSubmatch(e.Text); m != nil {
@@ -85,7 +86,7 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 		if entry.Moving() {
 			t.orders[s.UID] = true
 		}
-		if entry.Moving() && !known && !renewed {
+		if entry.Moving() && !known && !renewed && s.Node != s.Target {
 			t.renames[trueMove{sid: sid, to: s.Target}]++ // a rename may succeed although its call fails
 			t.moves = append(t.moves, trueMove{sid, s.Node, s.Target, t.cause(p.node, sid, status), p.node.crm, p.node.c.loop.Now()})
 		}
