@@ -19,6 +19,9 @@ const (
 	stolen = 5 * second
 )
 
+// shutdownTime is for how long the announcement of a shutdown holds. A stop waits an hour for the LRM.
+const shutdownTime = 3900 * second
+
 // linker joins causes and effects that different events have. It goes through the accounts in order.
 type linker struct {
 	decisions map[ha.SID][]*history.Event
@@ -59,6 +62,9 @@ func link(accounts []*account, events []history.Event) {
 }
 
 func (l *linker) follow(a *account) {
+	if last := l.announced[a.Node]; last != nil && a.at-last.at > shutdownTime {
+		delete(l.announced, a.Node)
+	}
 	switch what := a.What; {
 	case what == Command && a.SID != "" && a.Node != "":
 		l.commands[a.SID] = a
@@ -68,7 +74,7 @@ func (l *linker) follow(a *account) {
 		l.change = a
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
 		a.Text = "" // a mode may be seen long after the node has told it
-	case what == Shutdown && a.certainty != done && l.lost[a.Node] != nil:
+	case what == Shutdown && a.certainty != done && l.lost[a.Node] != nil && a.at-l.lost[a.Node].at <= apart:
 		a.Text = "" // its mode was read only when it had left
 		left(l.lost[a.Node], a)
 	case what == Shutdown:
@@ -78,6 +84,8 @@ func (l *linker) follow(a *account) {
 		left(a, l.announced[a.Node])
 	case what == Joined:
 		l.change = a
+		fallthrough
+	case what == Quorum && a.event.View != nil && a.event.View.Quorate: // when all nodes boot, none is seen to join
 		delete(l.announced, a.Node)
 		delete(l.lost, a.Node)
 	case what == Moving:

@@ -256,3 +256,16 @@ func TestAMoveThatFailsAndIsOrderedAgainInOneRound(t *testing.T) {
 		"vm:100 migrates from n2 to n3, by a command", "vm:100 was not moved to n3, and stays on n2", "vm:100 migrates from n2 to n3; cause unknown",
 	}, texts(tellAll(on("n3/lrm", 0, changes(waiting, leaving)), on("n3/lrm", 5, changes(leaving, queued)), on("n3/lrm", 10, again))))
 }
+
+// When a whole cluster boots, no node sees another join.
+func TestAnAnnouncementIsForOneShutdown(t *testing.T) {
+	own := on("n2/lrm", 0, sees("n1", "n2", "n3"), history.Event{Kind: history.KindShutdown, Shutdown: &history.Shutdown{}})
+	back := slices.Concat(on("n2/lrm", 200, sees("n2")), on("n2/lrm", 210, sees("n1", "n2", "n3")))
+	lostAt := func(seconds int) []history.Event {
+		return slices.Concat(on("n1/lrm", 220, sees("n1", "n2", "n3")), on("n1/lrm", seconds, sees("n1", "n3")))
+	}
+	require.Contains(t, texts(tellAll(own, back, lostAt(600))), "n2 lost", "it has had quorum since")
+	require.Contains(t, texts(tellAll(own, lostAt(86400))), "n2 lost", "a day later")
+	later := on("n1/lrm", 86400, history.Event{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown})
+	require.Equal(t, []string{"n2 lost", "n2 shuts down"}, texts(tellAll(lostAt(600), later)))
+}
