@@ -36,9 +36,12 @@ const maxText = 16 << 20
 // Files are the texts of one source at some point of its record, by name.
 type Files map[string]string
 
+// ValidText returns a text as the record gives it back, because JSON has only UTF-8. Edits and sums are made from that.
+func ValidText(text string) string { return strings.ToValidUTF8(text, "\ufffd") }
+
 // Update stores a new text. It returns how to record it, or false if it has not changed.
 func (f Files) Update(name, text string) (File, bool) {
-	text = strings.ToValidUTF8(text, "?") // as JSON has no other
+	text = ValidText(text)
 	old, known := f[name]
 	if known && old == text {
 		return File{}, false
@@ -123,7 +126,7 @@ func editsBetween(old, text string) []Edit {
 func (f Files) Sum(names []string) uint32 {
 	var sum uint32
 	for _, name := range names {
-		sum = crc32.Update(sum, crc32.IEEETable, []byte(strings.ToValidUTF8(f[name], "?")+"\x00"))
+		sum = crc32.Update(sum, crc32.IEEETable, []byte(ValidText(f[name])+"\x00"))
 	}
 	return sum
 }

@@ -34,7 +34,7 @@ func TestEditsGiveTheTextAgain(t *testing.T) {
 			require.NoError(t, json.Unmarshal(stored, &read))
 			require.NoError(t, reader.Apply(read))
 		}
-		require.Equal(t, strings.ToValidUTF8(text, "?"), reader["f"])
+		require.Equal(t, strings.ToValidUTF8(text, "\ufffd"), reader["f"])
 	}
 }
 
@@ -87,4 +87,10 @@ func TestWhatAMasterRenewsIsNoChange(t *testing.T) {
 	require.True(t, Changes(before, after)[0].ServiceChange.Again)
 	before.Disarm = &ha.Disarm{State: ha.Disarming, Mode: ha.DisarmFreeze}
 	require.Equal(t, []Event{{Kind: KindDisarm, Stamp: 110, Disarm: &Disarm{}}}, Changes(before, after), "arming renews all orders")
+}
+
+func TestASumHoldsForTheStoredText(t *testing.T) {
+	given, stored := Files{"f": "latin \xfc\n"}, Files{}
+	stored.Update("f", ValidText(given["f"]))
+	require.Equal(t, given.Sum([]string{"f"}), stored.Sum([]string{"f"}))
 }

@@ -12,6 +12,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/version"
+	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -84,8 +85,7 @@ func Open(cfg Config) *Recorder {
 	}
 	r := &Recorder{cfg: cfg, wake: make(chan struct{}, 1), done: make(chan struct{})}
 	if isDaemon(cfg.Source.Program()) {
-		boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // the event does without
-		r.Record(history.Event{Kind: history.KindStart, Start: &history.Start{Release: version.Number, Boot: strings.TrimSpace(string(boot))}})
+		r.Record(history.Event{Kind: history.KindStart, Start: &history.Start{Release: version.Number, Boot: expiry.BootID()}})
 	}
 	go r.run()
 	return r

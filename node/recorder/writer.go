@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"pveha/internal/history"
 )
@@ -55,7 +54,7 @@ func (w *writer) store(b batch) error {
 	}
 	if w.lost.add(b.dropped); b.dropped.events > 0 {
 		for name, text := range b.files {
-			w.files[name] = validText(text)
+			w.files[name] = history.ValidText(text)
 		}
 	}
 	if err == nil && w.lost.events > 0 {
@@ -67,15 +66,12 @@ func (w *writer) store(b batch) error {
 	return errors.Join(err, prune(w.cfg.Dir, w.limit))
 }
 
-// validText returns a text as JSON gives it back. Edits must be made from that.
-func validText(text string) string { return strings.ToValidUTF8(text, "\ufffd") }
-
 func (w *writer) lose(e history.Event, cause error) {
 	switch {
 	case e.Kind == history.KindStart:
 		w.start = &e
 	case e.File != nil:
-		w.files[e.File.Name] = validText(e.File.Text)
+		w.files[e.File.Name] = history.ValidText(e.File.Text)
 	}
 	w.lost.add(hole{e.Time, e.Time, 1, cause.Error()})
 }
@@ -98,7 +94,7 @@ func (w *writer) write(events []history.Event) (err error) {
 		}
 		w.taken++
 		if e.File != nil {
-			change, changed := w.files.Update(e.File.Name, validText(e.File.Text))
+			change, changed := w.files.Update(e.File.Name, e.File.Text)
 			if !changed {
 				continue
 			}
