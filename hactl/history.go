@@ -14,14 +14,11 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// historyWord names the one command that needs no pmxcfs.
-const historyWord = "history"
-
 const timeHelp = " A time is 03:00 (the last such time), today, yesterday, 'yesterday 03:00', an age such as 90m, 2h or 3d," +
 	" a date such as 2026-11-21, a date with a time, or RFC 3339."
 
 var historyCommand = cmdline.Command{
-	Words: historyWord, Family: familyOwn, New: true, Action: reader(showHistory), Args: []string{"subject"},
+	Words: "history", Family: familyOwn, New: true, Standalone: true, Action: reader(showHistory), Args: []string{"subject"},
 	Help: "Tell what has happened in the cluster, in order and with the cause of each move. It reads the record of this node," +
 		" also without quorum or pmxcfs, and asks the other nodes for theirs over ssh.",
 	Options: []cmdline.Option{

@@ -64,14 +64,22 @@ func (q *Query) run(ctx context.Context, edit *Edit, args []string) error {
 	if m.Command == nil && m.First == "verifyapi" {
 		return nil // tests verify the table
 	}
-	if m.Command != nil && m.Command.Words == historyWord {
+	call := program.Read(args)
+	if call.Standalone {
 		if !q.Host.IsRoot() {
 			return errNotRoot
 		}
 		return q.execute(ctx, edit, m)
 	}
-	if err := q.begin(ctx); err != nil {
-		return err
+	// What is wrong with pmxcfs and the user comes before any error about arguments.
+	access := q.Cluster.Access(ctx)
+	switch {
+	case access != nil && call.New != "":
+		return withNextStep(access)
+	case errors.Is(access, ErrUnreachable):
+		return ipcError(access)
+	case !q.Host.IsRoot():
+		return errNotRoot
 	}
 	if m.Command == nil && m.First == "bashcomplete" {
 		program.Complete(q.Stdio, args[1:], func(kind string) []string { return q.complete(ctx, kind) })
@@ -80,8 +88,8 @@ func (q *Query) run(ctx context.Context, edit *Edit, args []string) error {
 	if m.Group {
 		return q.misused("incomplete command '"+m.Shown+"'", &m)
 	}
-	if err := q.Cluster.Access(ctx); err != nil {
-		return accessError(err)
+	if access != nil {
+		return access
 	}
 	if m.Command == nil {
 		return q.misused("unknown command '"+m.Shown+"'", nil)
@@ -91,25 +99,34 @@ func (q *Query) run(ctx context.Context, edit *Edit, args []string) error {
 
 var errNotRoot = errors.New("please run as root")
 
-// begin does the checks that come before any error about arguments: pmxcfs must answer,
-// and the user must be root.
-func (q *Query) begin(ctx context.Context) error {
-	if err := q.Cluster.Access(ctx); errors.Is(err, ErrUnreachable) {
-		return accessError(err)
+// reach returns nil if pmxcfs can be read, and otherwise one line that says so, with the next step.
+// Only a standalone command has to ask: no other is run without pmxcfs.
+func (q *Query) reach(ctx context.Context) error { return withNextStep(q.Cluster.Access(ctx)) }
+
+// withNextStep words a result of [Cluster.Access] for calls that the Perl command does not have.
+func withNextStep(err error) error {
+	if err == nil {
+		return nil
 	}
-	if !q.Host.IsRoot() {
-		return errNotRoot
-	}
-	return nil
+	return fmt.Errorf("%w; see 'systemctl status pve-cluster'", downError{err})
 }
 
-// accessError returns the error for an unreachable pmxcfs with the text that scripts
+// downError is an error of [Cluster.Access] in few words.
+type downError struct{ cause error }
+
+func (e downError) Unwrap() error { return e.cause }
+
+func (e downError) Error() string {
+	if errors.Is(e.cause, ErrNotMounted) {
+		return "pmxcfs is not mounted on /etc/pve"
+	}
+	return "pmxcfs does not answer"
+}
+
+// ipcError returns the error for an unreachable pmxcfs with the text that scripts
 // look for. The three numbers are the requests with which every call of the Perl
 // command begins.
-func accessError(err error) error {
-	if !errors.Is(err, ErrUnreachable) {
-		return err
-	}
+func ipcError(err error) error {
 	var b strings.Builder
 	for request := 1; request <= 3; request++ {
 		fmt.Fprintf(&b, "ipcc_send_rec[%d] failed: %s\n", request, errno.Text(err))

@@ -141,7 +141,7 @@ var ownCommands = []cmdline.Command{
 			" Exit status 1: there are problems.",
 	},
 	{
-		Words: "help", Family: familyHelp, Help: "Get help about specified command.", Args: []string{cmdline.ExtraArgs},
+		Words: "help", Family: familyHelp, Help: "Get help about specified command.", Args: []string{cmdline.ExtraArgs}, Standalone: true,
 		Options: []cmdline.Option{
 			{
 				Name: cmdline.ExtraArgs, Kind: cmdline.Array, Help: "Shows help for a specific command",

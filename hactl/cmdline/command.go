@@ -25,7 +25,10 @@ type Command struct {
 	// Tabular commands also take the options for the format of their output.
 	Tabular bool
 	New     bool // not in the Perl command
-	Action  any  // the code of the command; this package does not use it
+	// Standalone commands run although the service behind the program is down, and deal with that
+	// themselves.
+	Standalone bool
+	Action     any // the code of the command; this package does not use it
 }
 
 // Variant has the options of one type.

@@ -40,6 +40,8 @@ type Option struct {
 	Complete string // what completion proposes: see Program.Complete
 	Needs    string // a boolean option that must be on if this one is given
 	New      bool   // not in the Perl command
+	// Standalone makes a call standalone in which this boolean option is on: see [Command].
+	Standalone bool
 }
 
 // ExtraArgs is the name of the option that takes all remaining arguments.

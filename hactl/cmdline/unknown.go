@@ -14,6 +14,8 @@ type Reading struct {
 	// New is a word or an option of the call that the Perl command does not have, or "". An option
 	// that needs another one does not count: alone it is not ours.
 	New string
+	// Standalone means that the command or one of the options that are on is standalone.
+	Standalone bool
 
 	Command *Command // nil if the words name none
 	Params  Params   // of Command; empty if the call is unknown
@@ -36,6 +38,9 @@ func (p *Program) Read(args []string) Reading {
 	} else {
 		r.Params = params
 	}
+	r.Standalone = m.Command.Standalone || slices.ContainsFunc(m.Command.Options, func(o Option) bool {
+		return o.Standalone && r.Params.Flag(o.Name)
+	})
 	if m.Command.New {
 		r.New = m.Command.Words
 		return r
