@@ -1,0 +1,137 @@
+// Package feasible answers whether a guest can run on a node, and why not: by its storage,
+// devices, networks and CPUs. It goes by the files and the status of pmxcfs, and knows nothing of
+// rules or load. The answer is yes, no or unknown, and what is not understood is unknown.
+package feasible
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// Verdict is yes, no or unknown. Scripts read it.
+type Verdict string
+
+// The verdicts.
+const (
+	Yes     Verdict = "yes"
+	Unknown Verdict = "unknown"
+	No      Verdict = "no"
+)
+
+// worstFirst is the order of the reasons of an answer.
+var worstFirst = map[Verdict]int{No: 0, Unknown: 1, Yes: 2}
+
+// Subject is what a reason is about.
+type Subject string
+
+// The subjects.
+const (
+	Storage Subject = "storage"
+	Device  Subject = "device"
+	Network Subject = "network"
+	CPU     Subject = "cpu"
+	Setting Subject = "setting" // any other line of the guest's configuration, or the whole file
+)
+
+// Way is how a guest comes to a node.
+type Way int
+
+const (
+	// Recovery moves only the configuration: the old node is dead.
+	Recovery Way = iota
+	// Relocation stops the guest, and copies its local disks.
+	Relocation
+	// Migration does the same while a VM runs. For a container it is a relocation.
+	Migration
+)
+
+// Answer says whether a guest would start on a node. Scripts read its JSON form.
+type Answer struct {
+	Verdict Verdict  `json:"verdict"`
+	Reasons []Reason `json:"reasons,omitempty"` // the worst first
+}
+
+// Reason is one thing that a guest needs. One with the verdict [Yes] is a reservation.
+type Reason struct {
+	Verdict Verdict `json:"verdict"`
+	Subject Subject `json:"subject"`
+	// Text is a clause that names neither guest nor node, so that many can share it. "It" is the
+	// guest, "there" the node.
+	Text string `json:"text"`
+}
+
+// Why returns the texts of the reasons that decide.
+func (a Answer) Why() (texts []string) {
+	for _, r := range a.Reasons {
+		if r.Verdict == a.Verdict {
+			texts = append(texts, r.Text)
+		}
+	}
+	return texts
+}
+
+// Lacks reports whether something of that subject is known to be missing.
+func (a Answer) Lacks(subject Subject) bool {
+	return slices.ContainsFunc(a.Reasons, func(r Reason) bool { return r.Verdict == No && r.Subject == subject })
+}
+
+// Question is a guest, the node that has its configuration and its local disks, and a node to run it.
+type Question struct {
+	SID      ha.SID
+	From, To string
+	Way      Way
+}
+
+// check collects the reasons for one question.
+type check struct {
+	*Cluster
+	Question
+	guest   *config
+	reasons []Reason
+}
+
+// Ask answers a question. If To is From, the guest has what is local to that node.
+func (c *Cluster) Ask(q Question) Answer {
+	k := &check{Cluster: c, Question: q, guest: c.config(q.SID, q.From)}
+	if q.Way == Migration && !k.isVM() {
+		k.Way = Relocation
+	}
+	if k.guest.err != nil {
+		k.say(Unknown, Setting, "its configuration cannot be read: %v", k.guest.err)
+	} else {
+		k.settings()
+		k.processor()
+	}
+	slices.SortStableFunc(k.reasons, func(a, b Reason) int { return cmp.Compare(worstFirst[a.Verdict], worstFirst[b.Verdict]) })
+	if len(k.reasons) == 0 {
+		return Answer{Verdict: Yes}
+	}
+	return Answer{Verdict: k.reasons[0].Verdict, Reasons: k.reasons}
+}
+
+// Lock returns the lock in the configuration of a guest, such as "backup"; "" if there is none
+// or the file cannot be read.
+func (c *Cluster) Lock(sid ha.SID, node string) string { return c.config(sid, node).values["lock"] }
+
+func (k *check) isVM() bool { return k.SID.Type() == "vm" }
+
+func (k *check) atHome() bool { return k.From == k.To }
+
+// moves reports whether the API moves the guest, and not the master alone.
+func (k *check) moves() bool { return k.Way != Recovery && !k.atHome() }
+
+func (k *check) say(v Verdict, subject Subject, format string, args ...any) {
+	if r := (Reason{v, subject, fmt.Sprintf(format, args...)}); !slices.Contains(k.reasons, r) {
+		k.reasons = append(k.reasons, r)
+	}
+}
+
+// local notes something that only the guest's own node is known to have.
+func (k *check) local(subject Subject, format string, args ...any) {
+	if !k.atHome() {
+		k.say(Unknown, subject, format, args...)
+	}
+}

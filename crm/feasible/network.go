@@ -1,0 +1,55 @@
+package feasible
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+// sdnFile has what was applied. The files beside it may be ahead.
+const sdnFile = "sdn/.running-config"
+
+type runningSDN struct {
+	Vnets struct {
+		IDs map[string]struct{ Zone string }
+	}
+	Zones struct {
+		IDs map[string]struct {
+			Nodes map[string]json.RawMessage // nil: all
+		}
+	}
+}
+
+func (c *Cluster) readSDN() (sdn runningSDN, err error) {
+	raw, err := c.src.Read(sdnFile)
+	if err == nil && len(bytes.TrimSpace(raw)) > 0 {
+		err = json.Unmarshal(raw, &sdn)
+	}
+	if err != nil {
+		return runningSDN{}, fmt.Errorf("%s is not understood: %w", sdnFile, err)
+	}
+	return sdn, nil
+}
+
+// network checks the bridge or vnet of a network device. A vnet is a bridge too, where it is set up.
+func (k *check) network(_, value string) {
+	name := parts(value)["bridge"]
+	if name == "" {
+		return
+	}
+	sdn, err := k.sdn()
+	vnet, isVnet := sdn.Vnets.IDs[name]
+	nodes, h := sdn.Zones.IDs[vnet.Zone].Nodes, k.host(k.To)
+	switch {
+	case isVnet && nodes != nil && nodes[k.To] == nil:
+		k.say(No, Network, "zone '%s' of vnet '%s' does not include that node", vnet.Zone, name)
+	case h.bridges != nil && !slices.Contains(h.bridges, name):
+		k.say(No, Network, "there is no bridge '%s'", name)
+	case err != nil:
+		k.local(Network, "%v", err)
+	case h.bridges != nil, isVnet && h.zones[vnet.Zone].Status == "available":
+	default:
+		k.local(Network, "the LRM there does not tell whether it has bridge '%s'", name)
+	}
+}

@@ -1,0 +1,18 @@
+package pve
+
+import "pveha/crm/feasible"
+
+var _ feasible.Source = (*CRM)(nil)
+
+// Published returns what a node has published under a key.
+func (c *CRM) Published(node, key string) ([]byte, error) { return c.Files.KV(c.Context(), node, key) }
+
+// UsageRows returns the usage data by key.
+func (c *CRM) UsageRows() (map[string][]string, error) {
+	rows, err := c.usageRows()
+	plain := make(map[string][]string, len(rows))
+	for key, row := range rows {
+		plain[key] = row
+	}
+	return plain, err
+}
