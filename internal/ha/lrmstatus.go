@@ -28,6 +28,9 @@ type LRMStatus struct {
 	// it has found stopped. Orders of guarded services are left out. It is nil for an LRM of the
 	// Perl stack or of a release before 0.11, and never for a later one.
 	Guards []string
+	// Bridges are those to which a guest can be connected on the node. It is nil if that is not
+	// known, as for an LRM of the Perl stack or of a release before 0.15.
+	Bridges []string
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }
@@ -63,7 +66,7 @@ type Result struct {
 // Clone returns a copy that shares nothing with l.
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
-	c.Guards = slices.Clone(l.Guards)
+	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
 	c.Results = maps.Clone(l.Results)
 	for uid, r := range c.Results {
 		r.Extra = maps.Clone(r.Extra)

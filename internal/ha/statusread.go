@@ -262,6 +262,11 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "hardware_fencing":
 		p.Attempt(func() { l.HardwareFencing = p.Bool("a truth value") })
 		return false
+	case "bridges":
+		if p.Attempt(func() { l.Bridges = p.Strings("names") }) != nil {
+			l.Bridges = nil
+		}
+		return false
 	case "guards":
 		if p.Attempt(func() { l.Guards = p.Strings("UIDs") }) != nil {
 			l.Guards = nil

@@ -55,6 +55,7 @@ func (m *ManagerStatus) Encode() []byte {
 func (l *LRMStatus) Encode() []byte {
 	w := &perljson.Writer{Out: make([]byte, 0, 128+128*len(l.Results))}
 	w.Open(l.Extra)
+	w.Strings("bridges", l.Bridges)
 	w.Strings("guards", l.Guards)
 	w.Flag("hardware_fencing", l.HardwareFencing)
 	w.Optional("mode", string(l.Mode))

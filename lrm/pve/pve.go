@@ -17,6 +17,8 @@ type Config struct {
 	Workers Workers
 	// Guests watches running guests. Nil: it is not known whether a guest runs.
 	Guests Guests
+	// Bridges returns those of the node, for its status. Nil: they are not known.
+	Bridges func() []string
 	// SystemBus is the address of systemd's D-Bus; "" is the default.
 	SystemBus string
 }
@@ -49,6 +51,7 @@ type LRM struct {
 	agent     *node.Lock
 	workers   Workers
 	guests    Guests
+	bridges   func() []string
 	systemd   *systemd.Manager
 	joining   joining
 	unwritten bool // results of workers are not in the status file yet
@@ -67,6 +70,7 @@ func New(cfg Config) (*LRM, error) {
 		agent:   n.Lock(pmxcfsio.AgentLock(cfg.Node), true),
 		workers: cfg.Workers,
 		guests:  cfg.Guests,
+		bridges: cfg.Bridges,
 		systemd: systemd.New(cfg.SystemBus, n.Log),
 	}, nil
 }

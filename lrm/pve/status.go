@@ -12,6 +12,9 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	if dc, err := l.Datacenter(); err == nil { // the key is only shown to people
 		full.HardwareFencing = dc.Fencing.UsesDevices()
 	}
+	if l.bridges != nil {
+		full.Bridges = l.bridges()
+	}
 	defer l.MayHang("the write of the LRM's status")()
 	if err := l.Files.Write(l.Context(), pmxcfsio.LRMStatusFile(l.NodeName()), full.Encode()); err != nil {
 		return err

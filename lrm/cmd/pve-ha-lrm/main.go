@@ -15,6 +15,7 @@ import (
 	"pveha/lrm/pve"
 	"pveha/lrm/worker"
 	"pveha/node"
+	"pveha/node/bridges"
 	"pveha/node/launch"
 	"pveha/node/systemd"
 )
@@ -54,6 +55,7 @@ func open(cfg node.Config) (launch.Parts, error) {
 		Config:  cfg,
 		Workers: announced{pve.PoolWorkers{Pool: pool}, guests, forks.Announce, map[ha.SID]bool{}},
 		Guests:  guests,
+		Bridges: func() []string { return bridges.List(bridges.SysDir) },
 	})
 	if err != nil {
 		return launch.Parts{}, err
