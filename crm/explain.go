@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
-	"pveha/internal/lease"
 )
 
 // ErrNotManaged means that a service is not configured.
@@ -44,6 +44,9 @@ type Explanation struct {
 	// WaitingForProof if Node is lost.
 	Unguarded       bool `json:"unguarded,omitempty"`
 	WaitingForProof bool `json:"waiting_for_proof,omitempty"`
+	// Since is when the service got this state on this node, in seconds since 1970. Only the
+	// history knows that, so it is for the caller to fill in.
+	Since ha.Epoch `json:"since,omitempty"`
 }
 
 // Verdict is what speaks for and against one node.
@@ -57,64 +60,8 @@ type Verdict struct {
 	// Refused is why the master would refuse a command to move the service there, "" if it
 	// would not.
 	Refused string `json:"refused,omitempty"`
-}
-
-// Explain returns how a master that took over now would place a service. It only reads
-// from the environment.
-func Explain(env Env, sid ha.SID) (*Explanation, error) {
-	view := &readOnlyEnv{Env: env}
-	m, err := newManager(view, Config{}, lease.New(view, lease.Config{Refresh: view.ManagerLock}))
-	if err != nil {
-		return nil, err
-	}
-	services, digest, err := env.Services()
-	if err != nil {
-		return nil, err
-	}
-	r := &round{Manager: m, configured: maps.Clone(services)}
-	if err := r.readLRMs(); err != nil { // which of them are silent
-		return nil, err
-	}
-	switch cfg, configured := services[sid]; {
-	case !configured:
-		return nil, fmt.Errorf("service '%s': %w", sid, ErrNotManaged)
-	case m.services[sid] == nil:
-		return nil, fmt.Errorf("service '%s': %w: %s", sid, ErrNotTakenUp, notTakenUp(env, cfg))
-	case m.services[sid].Raw != nil:
-		return nil, fmt.Errorf("service '%s': its entry in the manager status cannot be read, so that it is left alone: %.200s", sid, m.services[sid].Raw)
-	}
-	if err := r.rebuildUsage(); err != nil {
-		return nil, err
-	}
-	groups, err := env.Groups()
-	if err != nil {
-		return nil, err
-	}
-	if err := r.compileRules(groups, digest); err != nil { // this may change failback, too
-		return nil, err
-	}
-	rulesConfig, err := env.Rules() // compileRules has transformed those that it read
-	if err != nil {
-		return nil, err
-	}
-	x := &explainer{service: r.service(sid), rulesConfig: rulesConfig, dropped: map[string]bool{}}
-	for _, c := range rules.Check(rulesConfig, m.nodes.Nodes()) {
-		x.dropped[c.RuleID] = true
-		if rulesConfig.ByID[c.RuleID].Resources[sid] {
-			view.notes = append(view.notes, fmt.Sprintf("rule '%s' is not applied: %s", c.RuleID, c.Message))
-		}
-	}
-	for _, p := range rulesConfig.NotUnderstood() {
-		x.dropped[p.Section()] = true
-		// A rule that was skipped may be about any service.
-		if rule := rulesConfig.ByID[p.Section()]; rule == nil || rule.Resources[sid] {
-			view.notes = append(view.notes, fmt.Sprintf("rule '%s' is not applied: %s", p.Section(), p.Cause()))
-		}
-	}
-	e := x.explain()
-	e.Notes, e.Fencing = view.notes, EstimateFencing(env, e.Node)
-	x.explainGuard(e)
-	return e, nil
+	// Start is whether the guest has there what it needs, after a recovery. It is for the caller to fill in.
+	Start *feasible.Answer `json:"start,omitempty"`
 }
 
 // EstimateFencing returns how the death of a node would be proven if it failed now. It
@@ -129,29 +76,10 @@ func EstimateFencing(env Env, node string) *fence.Estimate {
 	return new(config.Estimate(node, master, lrm))
 }
 
-// notTakenUp returns why no master manages a configured service.
-func notTakenUp(env Env, cfg ha.ServiceConfig) string {
-	status, err := env.ReadManagerStatus()
-	switch {
-	case cfg.State == ha.RequestIgnored:
-		return "it is requested to be ignored"
-	case err != nil:
-		return err.Error()
-	case !env.Quorate():
-		return "there is no quorum"
-	case status.MasterNode == "" || env.Now()-status.Timestamp > SilentAfter:
-		return "there is no master: the journal of pve-ha-crm on each node says why"
-	case status.Disarm != nil:
-		return "the HA stack is disarmed"
-	}
-	return fmt.Sprintf("the master on '%s' does so in its next round", status.MasterNode)
-}
-
 // explainer is the service, with everything that explains its node.
 type explainer struct {
 	*service
-	rulesConfig *hacfg.Rules
-	dropped     map[string]bool // rules that conflict with others, or are not understood
+	applied []*hacfg.Rule // the configured rules that apply to it, by ID
 
 	allowed, preferred []string // by node affinity
 	partners           rules.Placement
@@ -236,7 +164,7 @@ func (x *explainer) says(node string) []string {
 	if text := x.failures(node); text != "" {
 		add("%s", text)
 	}
-	for _, rule := range x.applied() {
+	for _, rule := range x.applied {
 		switch rule.Type {
 		case hacfg.NodeAffinity:
 			says = append(says, x.nodeRule(rule, node)...)
@@ -275,18 +203,6 @@ func (x *explainer) refusal(node string) string {
 		return "it is kept apart from " + joined(motion.Apart) + ", which is there"
 	}
 	return ""
-}
-
-// applied returns the configured rules that apply to the service, by ID.
-func (x *explainer) applied() []*hacfg.Rule {
-	var found []*hacfg.Rule
-	for _, id := range slices.Sorted(maps.Keys(x.rulesConfig.ByID)) {
-		rule := x.rulesConfig.ByID[id]
-		if rule.Resources[x.sid] && rule.Disable == nil && !x.dropped[id] {
-			found = append(found, rule)
-		}
-	}
-	return found
 }
 
 func (x *explainer) nodeRule(rule *hacfg.Rule, node string) []string {

@@ -38,6 +38,11 @@ type Env struct {
 type Snapshot interface {
 	Explain(sid ha.SID) (*crm.Explanation, error)
 	Fail(nodes ...string) (*whatif.Report, error)
+	Each() ([]*whatif.Report, error)
+	Maintain(node string) (*whatif.Report, error)
+	Reboot(node string, policy ha.ShutdownPolicy) (*whatif.Report, error)
+	Change(c whatif.Config) (*whatif.Report, error)
+	Imbalance() (imbalance float64, known bool)
 }
 
 // Clock is the clock of this node.

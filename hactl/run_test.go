@@ -100,6 +100,7 @@ func TestTableIsCutAtTheEdgeOfTheTerminal(t *testing.T) {
 
 // snapshot is a snapshot with fixed answers.
 type snapshot struct {
+	Snapshot
 	explanation *crm.Explanation
 	report      *whatif.Report
 	err         error

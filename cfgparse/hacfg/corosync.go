@@ -14,8 +14,9 @@ type Corosync struct {
 	QDevice   bool                    // a quorum device votes as well
 	Addresses map[string][]netip.Addr // ringN_addr by node; host names are left out
 
-	nodes    []corosyncNode
-	settings map[string]corosyncSetting // by block and key: "totem.token"
+	tieBreaker string // auto_tie_breaker_node
+	nodes      []corosyncNode
+	settings   map[string]corosyncSetting // by block and key: "totem.token"
 }
 
 type corosyncNode struct {
@@ -54,6 +55,8 @@ func ParseCorosync(raw []byte) Corosync {
 			blocks = blocks[:max(len(blocks)-1, 0)]
 		case path+key == "quorum.device.net.algorithm" && value == "lms":
 			c.settings[lastManStanding] = corosyncSetting{1, lineNumber}
+		case path+key == "quorum.auto_tie_breaker_node":
+			c.tieBreaker = value
 		case path != nodeBlock:
 			if err == nil {
 				c.settings[path+key] = corosyncSetting{int(number), lineNumber}

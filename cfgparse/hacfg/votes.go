@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // The votes in corosync.conf, as votequorum(5) counts them.
@@ -25,6 +27,47 @@ func (c Corosync) QDeviceVotes() int {
 		return c.setting("quorum.device.votes", max(len(c.nodes)-1, 1))
 	}
 	return c.setting("quorum.device.votes", 1)
+}
+
+// Quorum returns the votes that the online nodes have together, and how many they need. It takes for
+// granted that a QDevice answers, and that the other nodes are off. nodes are all nodes of the cluster.
+func (c Corosync) Quorum(online func(node string) bool, nodes []string) (votes, needed int) {
+	all, count := c.QDeviceVotes(), 0
+	for _, node := range nodes {
+		all += c.Votes(node)
+		if online(node) {
+			votes += c.Votes(node)
+			count++
+		}
+	}
+	if count > 0 && (2*count >= len(nodes) || c.setting(lastManStanding, 0) != 0) { // ffsplit wants half of the nodes
+		votes += c.QDeviceVotes()
+	}
+	// Corosync raises expected votes that are too low once it has seen more.
+	expected := max(all, c.setting("quorum.expected_votes", 0))
+	switch {
+	case c.setting("quorum.two_node", 0) != 0 && len(nodes) <= 2 && !c.QDevice:
+		return votes, 1
+	case c.BreaksTies() && !c.QDevice && expected%2 == 0 && online(c.tieWinner()):
+		return votes, expected / 2
+	}
+	return votes, expected/2 + 1
+}
+
+// tieWinner returns the node whose half keeps its quorum. Of a list only the first counts here.
+func (c Corosync) tieWinner() string {
+	if len(c.nodes) == 0 {
+		return ""
+	}
+	if c.tieBreaker == "" || c.tieBreaker == "lowest" {
+		return c.FirstNode()
+	}
+	first, _, _ := strings.Cut(c.tieBreaker, " ")
+	winner := slices.MaxFunc(c.nodes, func(a, b corosyncNode) int { return cmp.Compare(a.id, b.id) })
+	if i := slices.IndexFunc(c.nodes, func(n corosyncNode) bool { return strconv.Itoa(n.id) == first }); i >= 0 {
+		winner = c.nodes[i]
+	}
+	return winner.name
 }
 
 // Split returns the setting that lets two parts of the cluster have quorum at the same time,

@@ -1,12 +1,52 @@
 package whatif
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
+
+// NodeLoad is the total CPU and memory configured for the guests on a node, before and
+// after the failure, and the size of the node.
+type NodeLoad struct {
+	Node      string  `json:"node"`
+	Guests    int     `json:"guests"`
+	MemBefore uint64  `json:"mem_before"` // bytes
+	MemAfter  uint64  `json:"mem_after"`
+	MemSize   uint64  `json:"mem_size"` // 0: unknown
+	CPUBefore float64 `json:"cpu_before"`
+	CPUAfter  float64 `json:"cpu_after"`
+	CPUSize   float64 `json:"cpu_size"` // cores, 0: unknown
+}
+
+// MemFits reports whether there is enough memory for the additional guests.
+func (l NodeLoad) MemFits() bool {
+	return l.MemSize == 0 || l.MemAfter <= l.MemSize || l.MemAfter <= l.MemBefore
+}
+
+// CPUFits reports whether there are enough cores for the additional guests.
+func (l NodeLoad) CPUFits() bool {
+	return l.CPUSize == 0 || l.CPUAfter <= l.CPUSize || l.CPUAfter <= l.CPUBefore
+}
+
+// Gibibytes formats an amount of memory.
+func Gibibytes(n uint64) string { return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30)) }
+
+// weigh adds the load of the nodes to a report, and the memory that does not fit.
+func (w *world) weigh(r *Report) {
+	r.Nodes = w.loads()
+	for _, l := range r.Nodes {
+		switch {
+		case !l.MemFits():
+			r.note(Memory, "", l.Node, fmt.Sprintf("the guests on %s would have %s of memory, and the node has %s", l.Node, Gibibytes(l.MemAfter), Gibibytes(l.MemSize)))
+		case l.MemSize == 0 && l.MemAfter > l.MemBefore:
+			r.note(Unsure, "", l.Node, l.Node+" has not published how much memory it has")
+		}
+	}
+}
 
 // loads returns the total CPU and memory configured for the guests on every remaining
 // node. Guests that are not managed by HA stay where they are.
@@ -44,19 +84,19 @@ func (w *world) loads() []NodeLoad {
 // places returns the nodes on which a guest runs before and after the failure, "" if it
 // does not run.
 func (w *world) places(sid ha.SID, guest usage.Service) (before, after string) {
-	if w.Snapshot.status.ServiceStatus[sid] == nil {
-		if guest.Running || guest.State == ha.RequestStarted {
-			return guest.Node, guest.Node
-		}
-		return "", ""
+	if guest.Running || guest.State == ha.RequestStarted {
+		before = guest.Node
 	}
-	return runsOn(w.Snapshot.status.ServiceStatus[sid]), runsOn(w.status.ServiceStatus[sid])
+	if s := w.Snapshot.status.ServiceStatus[sid]; s != nil {
+		before = runsOn(s)
+	}
+	if s := w.status.ServiceStatus[sid]; s != nil {
+		return before, runsOn(s)
+	}
+	return before, before
 }
 
 func runsOn(s *ha.ServiceStatus) string {
-	if s == nil {
-		return ""
-	}
 	switch s.State {
 	case ha.Started, ha.Migrate, ha.Relocate, ha.RequestStart, ha.RequestStop, ha.Freeze, ha.Fence:
 		return s.Node

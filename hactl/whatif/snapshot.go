@@ -8,6 +8,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm"
+	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
@@ -23,6 +24,7 @@ type Source interface {
 
 	Now() ha.Epoch
 	NodeName() string
+	Quorate() bool
 	Members() (map[string]nodestate.Member, error)
 	NodeRelease(node string) (release.Node, error)
 	ReadManagerStatus() (*ha.ManagerStatus, error)
@@ -37,6 +39,7 @@ type Source interface {
 type Snapshot struct {
 	now      ha.Epoch
 	node     string
+	quorate  bool
 	members  map[string]nodestate.Member
 	releases release.Cluster
 
@@ -52,6 +55,7 @@ type Snapshot struct {
 	fenceConfig fence.Config
 
 	stats statistics
+	needs *feasible.Cluster // nil: every guest can start on every node
 }
 
 // statistics are the load figures for the schedulers. An error is kept for the
@@ -63,9 +67,10 @@ type statistics struct {
 	staticNodesErr, dynamicNodesErr error
 }
 
-// Take takes a snapshot.
+// Take takes a snapshot. If src is a [feasible.Source] too, the snapshot knows what guests need of a
+// node. That is read when a question needs it, so src must stay usable.
 func Take(src Source) (*Snapshot, error) {
-	s := &Snapshot{now: src.Now(), node: src.NodeName(), releases: release.Cluster{}, lrms: map[string]*ha.LRMStatus{}, unread: map[string]error{}}
+	s := &Snapshot{now: src.Now(), node: src.NodeName(), quorate: src.Quorate(), releases: release.Cluster{}, lrms: map[string]*ha.LRMStatus{}, unread: map[string]error{}}
 	members, err := src.Members()
 	if err != nil {
 		return nil, fmt.Errorf("read the members of the cluster: %w", err)
@@ -92,6 +97,9 @@ func Take(src Source) (*Snapshot, error) {
 	}
 	if err := s.takeConfig(src); err != nil {
 		return nil, err
+	}
+	if files, ok := src.(feasible.Source); ok {
+		s.needs = feasible.New(files)
 	}
 	s.stats.basic, s.stats.basicErr = src.BasicServices()
 	s.stats.static, s.stats.staticErr = src.StaticServices()
@@ -140,9 +148,17 @@ func (s *Snapshot) nodes() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// Explain explains why a service is where it is.
-func (s *Snapshot) Explain(sid ha.SID) (*crm.Explanation, error) {
-	return crm.Explain(newWorld(s), sid)
+// Imbalance returns how unevenly the nodes are loaded, from 0 to 1. It is not known with the basic
+// scheduler, or without a master that reports it.
+func (s *Snapshot) Imbalance() (imbalance float64, known bool) {
+	if s.status.Imbalance == nil || s.scheduling.Mode == crm.SchedulerBasic || !s.hasMaster() {
+		return 0, false
+	}
+	return *s.status.Imbalance, true
+}
+
+func (s *Snapshot) hasMaster() bool {
+	return s.status.MasterNode != "" && s.now-s.status.Timestamp <= crm.SilentAfter
 }
 
 // The result is copied because callers may change it.

@@ -14,7 +14,7 @@ import (
 )
 
 // world is a cluster in memory that starts in the state of a snapshot. The LRMs of its
-// nodes execute orders at once, and no action fails.
+// nodes execute orders at once, and an action fails only if the guest lacks something.
 type world struct {
 	*Snapshot
 	clock ha.Epoch
@@ -23,7 +23,11 @@ type world struct {
 	services map[ha.SID]ha.ServiceConfig
 	lrms     map[string]*ha.LRMStatus
 	down     map[string]bool // failed nodes
-	log      []ha.Entry
+	commands string          // for the master
+	running  bool            // a master acts, and does not only explain
+
+	stolen    map[ha.SID]bool     // guests whose configuration the master has moved
+	obstacles map[ha.SID]obstacle // the first that each guest met
 }
 
 var _ crm.Env = (*world)(nil)
@@ -32,10 +36,13 @@ func newWorld(s *Snapshot) *world {
 	w := &world{
 		Snapshot: s,
 		clock:    s.now,
-		status:   s.status.Clone(),
+		status:   s.status,
 		services: maps.Clone(s.services),
 		lrms:     map[string]*ha.LRMStatus{},
 		down:     map[string]bool{},
+
+		stolen:    map[ha.SID]bool{},
+		obstacles: map[ha.SID]obstacle{},
 	}
 	for node, lrm := range s.lrms {
 		w.lrms[node] = lrm.Clone()
@@ -54,10 +61,10 @@ func (w *world) SleepUntil(t ha.Epoch) bool {
 	return false
 }
 
-func (w *world) Log(e ha.Entry) { w.log = append(w.log, e) }
+func (w *world) Log(ha.Entry) {}
 
 func (w *world) NodeName() string { return w.node }
-func (w *world) Quorate() bool    { return true }
+func (w *world) Quorate() bool    { return w.running || w.quorate }
 func (w *world) Refresh() bool    { return true }
 
 func (w *world) Members() (map[string]nodestate.Member, error) {
@@ -75,8 +82,9 @@ func (w *world) NodeRelease(node string) (release.Node, error) { return w.releas
 
 func (w *world) ReadManagerStatus() (*ha.ManagerStatus, error) { return w.status, nil }
 
+// WriteManagerStatus keeps s, as the world looks at it only between two rounds.
 func (w *world) WriteManagerStatus(s *ha.ManagerStatus) error {
-	w.status = s.Clone()
+	w.status = s
 	return nil
 }
 
@@ -93,15 +101,21 @@ func (w *world) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	if !w.members[node].Online || w.down[node] || w.now-lrm.Timestamp > crm.SilentAfter {
 		return lrm, nil
 	}
-	written := lrm.Clone()
+	written := *lrm
 	written.Timestamp += w.clock - w.now
-	return written, nil
+	return &written, nil
 }
 
 // Commands that no master has read yet are not part of the snapshot.
 
-func (w *world) CommandsPending() (bool, error) { return false, nil }
-func (w *world) TakeCommands() (string, error)  { return "", nil }
+func (w *world) CommandsPending() (bool, error) { return w.commands != "", nil }
+
+func (w *world) TakeCommands() (commands string, _ error) {
+	commands, w.commands = w.commands, ""
+	return commands, nil
+}
+
+func (w *world) queue(c ha.Command) { w.commands += c.String() + "\n" }
 
 func (w *world) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 	return w.services, w.digest, nil
@@ -141,7 +155,7 @@ func (w *world) DeleteGroups() error            { return errGroupsStay }
 // snapshot does not know.
 func (w *world) Scheduling() (crm.Scheduling, error) {
 	s := w.scheduling
-	if len(w.down) > 0 {
+	if w.running {
 		s.AutoRebalance.Enabled = false
 	}
 	return s, nil
@@ -160,12 +174,12 @@ func (w *world) AgentLock(node string) bool {
 func (w *world) ReturnAgentLock(string) bool { return true }
 
 // A snapshot has no past in which a master could have watched the locks. So the master of
-// a simulation waits for their expiry, and [Snapshot.Fail] subtracts the time that promises
-// and fence devices would save.
+// a simulation waits for their expiry, and the report has the time that promises and fence
+// devices would take.
 
 func (w *world) Fencing() (fence.Config, error) {
-	if len(w.down) > 0 {
-		return fence.Config{}, nil
+	if w.running {
+		return fence.Config{Corosync: w.fenceConfig.Corosync}, nil
 	}
 	return w.fenceConfig, nil
 }
@@ -192,6 +206,7 @@ func (w *world) RemoveLocks(ha.SID, []string, string) (string, error) { return "
 
 func (w *world) Steal(sid ha.SID, _, to string) error {
 	w.place(sid, to)
+	w.stolen[sid] = true
 	return nil
 }
 
@@ -202,15 +217,15 @@ func (w *world) place(sid ha.SID, node string) {
 }
 
 func (w *world) BasicServices() (map[ha.SID]usage.Service, error) {
-	return maps.Clone(w.stats.basic), w.stats.basicErr
+	return w.stats.basic, w.stats.basicErr
 }
 
 func (w *world) StaticServices() (map[ha.SID]usage.Service, error) {
-	return maps.Clone(w.stats.static), w.stats.staticErr
+	return w.stats.static, w.stats.staticErr
 }
 
 func (w *world) DynamicServices() (map[ha.SID]usage.Service, error) {
-	return maps.Clone(w.stats.dynamic), w.stats.dynamicErr
+	return w.stats.dynamic, w.stats.dynamicErr
 }
 
 func (w *world) StaticNodes() (map[string]usage.NodeStats, error) {

@@ -1,0 +1,38 @@
+package whatif
+
+import (
+	"fmt"
+	"strings"
+
+	"pveha/crm"
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
+)
+
+// Explain explains why a service is where it is, and on which nodes its guest could start.
+func (s *Snapshot) Explain(sid ha.SID) (*crm.Explanation, error) {
+	e, err := crm.Explain(newWorld(s), sid)
+	if err != nil || s.needs == nil {
+		return e, err
+	}
+	home := s.services[sid].Node
+	for i, v := range e.Nodes {
+		answer := s.needs.Ask(feasible.Question{SID: sid, From: home, To: v.Node})
+		e.Nodes[i].Start = &answer
+		if v.Node == e.Choice && v.Node != home {
+			moved := s.needs.Ask(feasible.Question{SID: sid, From: home, To: v.Node, Way: feasible.Migration})
+			if moved.Verdict == feasible.No && e.State == ha.Started {
+				e.Notes = append(e.Notes, fmt.Sprintf("the move to '%s' will fail: %s", v.Node, strings.Join(moved.Why(), ", and ")))
+			}
+		}
+	}
+	if lock := s.needs.Lock(sid, home); lock != "" && awaitsLRM(s.status.ServiceStatus[sid]) {
+		e.Because = append(e.Because, fmt.Sprintf("its guest is locked (%s): the order may wait until the lock is gone", lock))
+	}
+	return e, nil
+}
+
+// awaitsLRM reports whether the master waits for the result of an order.
+func awaitsLRM(s *ha.ServiceStatus) bool {
+	return s.State == ha.Started && !s.Running || s.State == ha.RequestStop || s.Target != ""
+}

@@ -1,0 +1,189 @@
+package whatif
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/crm"
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
+)
+
+// judgement compares a world with the snapshot from which it began.
+type judgement struct {
+	*world
+	*Report
+	explainer *crm.Explainer // made when it is first needed
+	stranded  bool           // a service would be left on a node that is gone
+}
+
+const noMaster = "there is no active master: nothing happens until one takes over"
+
+// judge adds to a report what has changed in the world, and what has gone wrong.
+func (w *world) judge(r *Report) error {
+	j := &judgement{world: w, Report: r}
+	wanted := false
+	for _, sid := range slices.Sorted(maps.Keys(w.Snapshot.services)) {
+		if err := j.service(sid); err != nil {
+			return err
+		}
+		wanted = wanted || w.wanted(sid)
+	}
+	switch {
+	case !r.Quorate:
+	case w.Snapshot.status.Disarm != nil && j.stranded:
+		r.note(Disarmed, "", "", "HA is disarmed: no guest is moved or recovered until 'ha-manager crm-command arm-ha'")
+	case !w.hasMaster() && wanted:
+		r.note(NoMaster, "", "", noMaster)
+	}
+	if r.Event != Edit {
+		j.outside()
+	}
+	w.weigh(r)
+	return nil
+}
+
+func (w *world) wanted(sid ha.SID) bool { return w.Snapshot.services[sid].State == ha.RequestStarted }
+
+func (j *judgement) leaves(node string) bool { return slices.Contains(j.Failed, node) }
+
+// service judges a configured service.
+func (j *judgement) service(sid ha.SID) (err error) {
+	cfg := j.Snapshot.services[sid]
+	if cfg.State == ha.RequestIgnored {
+		return nil
+	}
+	before := cmp.Or(j.Snapshot.status.ServiceStatus[sid], &ha.ServiceStatus{Node: cfg.Node})
+	after := cmp.Or(j.status.ServiceStatus[sid], before)
+	c := Change{SID: sid, From: before.Node, To: after.Node, State: after.State}
+	if j.nowhere(after) {
+		c.To = ""
+	}
+	stays := j.Event != Failure && j.leaves(c.To)
+	c.Lost = j.wanted(sid) && (c.To == "" || after.State == ha.Error)
+	if (c.To == "" || stays && j.wanted(sid)) && j.Report.Quorate {
+		if c.Blocked, err = j.blocked(sid, after); err != nil {
+			return err
+		}
+	}
+	if down := j.downAlready(before); down != "" && j.wanted(sid) {
+		j.note(Down, sid, before.Node, down)
+	} else if j.wanted(sid) {
+		j.problems(c, after, stays)
+	}
+	if c.From != c.To || c.Lost && (before.State != ha.Error || j.leaves(c.From)) {
+		j.Report.Services = append(j.Report.Services, c)
+	}
+	return nil
+}
+
+// downAlready returns why a service does not run in the snapshot, or "".
+func (j *judgement) downAlready(s *ha.ServiceStatus) string {
+	switch {
+	case s.State == ha.Error:
+		return "in state error, from which nothing is recovered"
+	case s.State == ha.Fence, s.State == ha.Recovery, !j.members[s.Node].Online:
+		return "lost already with " + s.Node
+	}
+	return ""
+}
+
+// problems notes those of a service that should run, and does so now.
+func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
+	o, hindered := j.obstacles[c.SID]
+	why := strings.Join(o.answer.Why(), ", and ")
+	j.stranded = j.stranded || c.To == "" || stays
+	switch {
+	case (c.To == "" || stays) && (!j.Report.Quorate || j.Snapshot.status.Disarm != nil): // noted once for all
+	case c.To == "" && after.State == ha.Recovery:
+		j.note(NoNode, c.SID, "", "no node may have it ("+strings.Join(c.Blocked, "; ")+")")
+	case c.To == "":
+		j.note(NoProof, c.SID, after.Node, strings.Join(c.Blocked, "; "))
+	case hindered && c.Lost:
+		j.note(CannotStart, c.SID, o.node, fmt.Sprintf("cannot start on %s: %s", o.node, why))
+	case hindered && c.From == c.To:
+		j.note(CannotMove, c.SID, o.node, fmt.Sprintf("cannot move to %s: %s", o.node, why))
+	case stays:
+		j.note(NoNode, c.SID, "", "no other node may have it ("+strings.Join(c.Blocked, "; ")+")")
+	case c.From != c.To:
+		if hindered {
+			j.note(Detour, c.SID, o.node, fmt.Sprintf("starts on %s only after it has failed on %s: %s", c.To, o.node, why))
+		}
+		j.reservations(c)
+	}
+}
+
+// reservations notes what is not certain about a start on a new node.
+func (j *judgement) reservations(c Change) {
+	for _, reason := range j.ask(c.SID, c.To, feasible.Migration).Reasons {
+		switch reason.Verdict {
+		case feasible.Unknown:
+			j.note(Unsure, c.SID, c.To, fmt.Sprintf("may not start on %s: %s", c.To, reason.Text))
+		case feasible.Yes:
+			j.note(Replica, c.SID, c.To, fmt.Sprintf("on %s %s", c.To, reason.Text))
+		case feasible.No: // it got there in another way
+		}
+	}
+}
+
+// nowhere reports whether a service has no node any more. A service that is stopped or
+// in state error keeps its node, even if that has failed.
+func (w *world) nowhere(s *ha.ServiceStatus) bool {
+	return s.State == ha.Recovery || !w.isUp(s.Node) && s.State != ha.Stopped && s.State != ha.Error
+}
+
+// blocked returns why a service does not leave its node: the reason for each remaining node, if it may.
+func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string, err error) {
+	switch {
+	case j.Snapshot.status.Disarm != nil:
+		return []string{"HA is disarmed"}, nil
+	case j.status.ServiceStatus[sid] == nil || s.Raw != nil:
+		return []string{"the master does not manage it"}, nil
+	case s.State == ha.Freeze && !j.status.WaitsForProof(sid):
+		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for '%s'", s.Node, ha.ConfirmCommand(s.Node))}, nil
+	case s.State != ha.Recovery && !j.isUp(s.Node):
+		why := cmp.Or(j.doubt(), "it is not guarded by the watchdog")
+		return []string{fmt.Sprintf("waits for '%s': %s", ha.ConfirmCommand(s.Node), why)}, nil
+	}
+	if j.explainer == nil {
+		if j.explainer, err = crm.NewExplainer(j.world); err != nil {
+			return nil, err
+		}
+	}
+	for _, node := range j.nodes() {
+		if j.leaves(node) {
+			continue
+		}
+		for _, text := range j.explainer.Says(sid, node) {
+			blocked = append(blocked, node+": "+text)
+		}
+	}
+	return blocked, nil
+}
+
+func (w *world) doubt() string {
+	members, _ := w.Members()
+	return w.fenceConfig.Doubt(members)
+}
+
+// outside notes the guests that run on a node which goes away, and that HA does not manage.
+func (j *judgement) outside() {
+	text := "not under HA: down with "
+	if j.Event == Maintenance {
+		text = "not under HA: stays on "
+	}
+	var sids []ha.SID
+	for sid, guest := range j.stats.basic {
+		if cfg, managed := j.Snapshot.services[sid]; (!managed || cfg.State == ha.RequestIgnored) && guest.Running && j.leaves(guest.Node) {
+			sids = append(sids, sid)
+		}
+	}
+	slices.Sort(sids)
+	for _, sid := range sids {
+		node := j.stats.basic[sid].Node
+		j.note(Outside, sid, node, text+node)
+	}
+}

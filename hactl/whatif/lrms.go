@@ -1,0 +1,94 @@
+package whatif
+
+import (
+	"pveha/crm"
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
+)
+
+// obstacle is why a guest did not start on a node, or did not get there.
+type obstacle struct {
+	node   string
+	answer feasible.Answer
+}
+
+// work makes every remaining LRM execute its orders. It reports whether a guest moved, or failed.
+func (w *world) work() (busy bool) {
+	for node, lrm := range w.lrms {
+		if w.isUp(node) {
+			lrm.Results, lrm.Guards = map[string]ha.Result{}, nil
+		}
+	}
+	for sid, s := range w.status.ServiceStatus {
+		lrm := w.lrms[s.Node]
+		if lrm == nil || !w.isUp(s.Node) || s.UID == "" || w.now-lrm.Timestamp > crm.SilentAfter {
+			continue
+		}
+		if !s.Guarded {
+			lrm.Guards = append(lrm.Guards, s.UID)
+		}
+		done := true
+		switch s.State {
+		case ha.Started:
+			if s.Running {
+				continue
+			}
+			done = w.start(sid, s.Node)
+		case ha.RequestStop:
+		case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
+			done, busy = w.move(sid, s), true
+		case ha.Stopped, ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error:
+			continue
+		}
+		result := ha.Result{SID: sid, State: s.State, ExitCode: ha.ExitSuccess}
+		if !done {
+			result.ExitCode, busy = ha.ExitError, true
+		}
+		lrm.Results[s.UID] = result
+	}
+	return busy
+}
+
+// ask answers whether a guest would start on a node. It gets there by way, unless it was recovered:
+// then its local disks have stayed behind.
+func (w *world) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
+	home := w.Snapshot.services[sid].Node
+	if before := w.Snapshot.status.ServiceStatus[sid]; w.needs == nil || node == home && before != nil && before.Running {
+		return feasible.Answer{Verdict: feasible.Yes}
+	}
+	if w.stolen[sid] {
+		way = feasible.Recovery
+	}
+	return w.needs.Ask(feasible.Question{SID: sid, From: home, To: node, Way: way})
+}
+
+func (w *world) start(sid ha.SID, node string) bool {
+	answer := w.ask(sid, node, feasible.Relocation)
+	return answer.Verdict != feasible.No || w.fail(sid, node, answer)
+}
+
+// move moves a guest. The API refuses that if a storage or a mapping is missing at either end. A VM
+// that runs is started at the target first.
+func (w *world) move(sid ha.SID, s *ha.ServiceStatus) bool {
+	way := feasible.Relocation
+	if s.State == ha.Migrate && sid.Type() == "vm" {
+		way = feasible.Migration
+	}
+	if here := w.ask(sid, s.Node, way); here.Lacks(feasible.Storage) {
+		return w.fail(sid, s.Node, here)
+	}
+	there := w.ask(sid, s.Target, way)
+	if there.Lacks(feasible.Storage) || there.Lacks(feasible.Device) || way == feasible.Migration && there.Verdict == feasible.No {
+		return w.fail(sid, s.Target, there)
+	}
+	w.place(sid, s.Target)
+	return true
+}
+
+// fail notes an obstacle, and returns false.
+func (w *world) fail(sid ha.SID, node string, answer feasible.Answer) bool {
+	if _, met := w.obstacles[sid]; !met {
+		w.obstacles[sid] = obstacle{node, answer}
+	}
+	return false
+}
