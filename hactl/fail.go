@@ -2,6 +2,7 @@ package hactl
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"pveha/cfgparse"
@@ -46,7 +47,7 @@ func errorText(err error) string {
 	}
 	var status *ha.StatusError
 	if errors.As(err, &status) && status.Perl != "" {
-		text = strings.TrimSuffix(text, status.Error()) + status.Perl
+		text = strings.TrimSuffix(text, status.Error()) + fmt.Sprintf("cannot read %s line %d: %s", status.File, status.Line, status.Perl)
 	}
 	if !strings.HasSuffix(text, "\n") {
 		text += "\n"

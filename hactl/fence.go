@@ -41,9 +41,10 @@ func (q *Query) fenceConfig(ctx context.Context) (c fence.Config, err error) {
 
 // fenceReport is the output of "fence status".
 type fenceReport struct {
-	Mode  hacfg.FencingMode `json:"mode"`
-	Nodes []nodeFencing     `json:"nodes"`
-	Notes []string          `json:"notes"`
+	Mode         hacfg.FencingMode `json:"mode"`
+	Nodes        []nodeFencing     `json:"nodes"`
+	Notes        []string          `json:"notes"`
+	DamagedFiles []damagedFile     `json:"damaged_files,omitempty"`
 }
 
 // nodeFencing is one node in it.
@@ -64,7 +65,7 @@ type nodeFencing struct {
 
 // fenceStatus is the command "fence status".
 func fenceStatus(ctx context.Context, q *Query, p params) error {
-	s, err := q.state(ctx)
+	s, err := q.shownState(ctx)
 	if err != nil {
 		return err
 	}
@@ -77,6 +78,7 @@ func fenceStatus(ctx context.Context, q *Query, p params) error {
 		return err
 	}
 	r := fenceReport{Mode: c.Mode, Nodes: []nodeFencing{}, Notes: append(s.fenceNotes(c), s.timeoutNotes(c)...)}
+	r.DamagedFiles = s.damagedFiles()
 	review := q.reviewDevices(ctx, &c)
 	for _, node := range s.withWaiting(nodes) {
 		n := s.nodeFencing(c, node)
@@ -84,15 +86,18 @@ func fenceStatus(ctx context.Context, q *Query, p params) error {
 		r.Nodes = append(r.Nodes, n)
 	}
 	if p.Flag("json") {
-		return q.printJSON(r)
+		return cmp.Or(q.printJSON(r), q.failIfDamaged(s))
 	}
 	fmt.Fprint(q.Stdio.Out, s.fenceText(r, q.Stdio.TableOptions(p)))
-	return nil
+	return q.failIfDamaged(s)
 }
 
 func (s *clusterState) nodeFencing(c fence.Config, node string) nodeFencing {
 	lrm := cmp.Or(s.lrm[node], &ha.LRMStatus{})
 	n := nodeFencing{Estimate: c.Estimate(node, s.manager, lrm), Promise: lrm.Promise, Devices: []string{}, Step: s.fenceStep(node)}
+	if s.managerDamaged() || s.lrmDamaged(node) {
+		n.Estimate = fence.Estimate{Node: node, Proof: unknown}
+	}
 	if t := lrm.Promised(); t != (ha.Timeouts{}) {
 		n.Promise, n.Timeouts = t.Promise(), t.String()
 	}
@@ -122,13 +127,16 @@ func partName(level hacfg.FenceLevel, command hacfg.FenceCommand) string {
 func (s *clusterState) fenceNotes(c fence.Config) []string {
 	notes := []string{}
 	switch {
+	case s.managerDamaged(): // nothing is known of the master
 	case s.isDisarmed():
 		notes = append(notes, "HA is disarmed: no node is fenced")
 	case !s.isManaged():
 		notes = append(notes, "there is no active master")
 	case s.manager.Promise == 0:
 		notes = append(notes, fmt.Sprintf("the master on %s goes by the lock alone", s.manager.MasterNode))
-	case len(s.nodes()) > 1 && !slices.ContainsFunc(s.nodes(), func(node string) bool { return node != s.manager.MasterNode && s.runsOurs(node) }):
+	case len(s.nodes()) > 1 && !slices.ContainsFunc(s.nodes(), func(node string) bool {
+		return node != s.manager.MasterNode && (s.runsOurs(node) || s.lrmDamaged(node))
+	}):
 		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.manager.MasterNode))
 	}
 	if s.doubt != "" {
@@ -195,7 +203,12 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 			"node": n.Node, "promise": "none", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
 			"proof": string(n.Proof), "after": secondsOrPerson(n.Seconds), "fallback": secondsOrPerson(n.Fallback),
 		}
-		if n.Promise != 0 {
+		if n.Proof == unknown {
+			row["after"], row["fallback"] = unknown, unknown
+		}
+		if s.lrmDamaged(n.Node) {
+			row["promise"] = unknown
+		} else if n.Promise != 0 {
 			row["promise"] = fmt.Sprintf("%d s", n.Promise)
 		}
 		rows = append(rows, row)
@@ -262,13 +275,15 @@ func (s *clusterState) hardwareMasters() string {
 	for _, node := range s.nodes() {
 		if s.lrm[node].HardwareFencing {
 			able = append(able, node)
-		} else {
+		} else if !s.lrmDamaged(node) {
 			unable = append(unable, node)
 		}
 	}
 	switch {
 	case len(able) == 0:
 		return "no node has reported yet that it can use devices"
+	case len(unable) == 0 && len(able) < len(s.nodes()):
+		return "as master, " + strings.Join(able, " and ") + " can use devices"
 	case len(unable) == 0:
 		return "every node can use devices as master"
 	}

@@ -1,11 +1,6 @@
 package hactl
 
-import (
-	"fmt"
-	"strings"
-
-	"pveha/hactl/cmdline"
-)
+import "strings"
 
 // ManPage returns the manual page in man(7) format.
 func ManPage() string {
@@ -37,10 +32,7 @@ If the installed pve\-ha\-manager is newer than the release that this command eq
 unless it has a command or an option that is marked as new.
 `)
 	b.WriteString(program.ManCommands())
-	b.WriteString(".SH STATUS AS JSON\n.B status \\-\\-json\nprints one object. Its keys, with a dot before those of inner objects:\n")
-	for _, k := range statusKeys {
-		fmt.Fprintf(&b, ".TP\n.B %s\n%s\n", cmdline.Roff(k.key), cmdline.RoffParagraph(k.meaning))
-	}
+	b.WriteString(manStatusKeys())
 	b.WriteString(manExamples())
 	b.WriteString(`.SH "EXIT STATUS"
 .TP
@@ -54,6 +46,9 @@ found, or a wait that was given up.
 .TP
 .B 255
 Failure; the reason is on standard error.
+.PP
+.B status \-\-check
+has those of a Nagios plugin instead: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 .SH FILES
 .TP
 .I /etc/pve/ha/resources.cfg

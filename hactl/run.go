@@ -14,6 +14,13 @@ import (
 // Run executes a call and returns its exit status. args does not include the name of
 // the program. Run returns soon after ctx has ended.
 func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
+	if isCheck(args) {
+		return runCheck(ctx, env, stdio, args)
+	}
+	return runCall(ctx, env, stdio, args)
+}
+
+func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	q := &Query{
 		Clock: env.Clock, Host: env.Host, Cluster: readOnly{env.Cluster}, Watcher: env.Watcher, Snapshot: env.Snapshot,
 		Agents: env.Agents, Watchdog: env.Watchdog, History: env.History, Stdio: stdio, warned: map[string]bool{},

@@ -102,16 +102,35 @@ type clusterState struct {
 	lrm      map[string]*ha.LRMStatus // by node, for all nodes in the manager status
 	ignored  []ignoredRule            // rules that are not applied
 	doubt    string                   // why lost nodes may have quorum; "": they have none
+	// damaged are the status files that cannot be parsed. An empty status stands in for each.
+	damaged []*ha.StatusError
 }
 
-// state reads the files that the status uses.
+// state reads the files that the status uses, for a command that decides by them. It fails if one
+// is damaged.
 func (q *Query) state(ctx context.Context) (*clusterState, error) {
+	s, err := q.shownState(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(s.damaged) > 0 {
+		return nil, s.damaged[0]
+	}
+	return s, nil
+}
+
+// shownState is state for a command that only shows it. A damaged status file is noted, and the rest
+// is read.
+func (q *Query) shownState(ctx context.Context) (*clusterState, error) {
 	s := &clusterState{node: q.Host.Node(), lrm: map[string]*ha.LRMStatus{}}
 	var err error
 	if s.quorate, err = q.Cluster.Quorate(ctx); err != nil {
 		return nil, fmt.Errorf("cannot ask for quorum: %w", err)
 	}
-	if s.manager, err = q.managerStatus(ctx); err != nil {
+	if s.manager, err = q.managerStatus(ctx); s.noteDamage(err) {
+		s.manager, err = q.nodesAlone(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
 	resources, err := q.resources(ctx)
@@ -134,7 +153,9 @@ func (q *Query) state(ctx context.Context) (*clusterState, error) {
 		}
 	}
 	for _, node := range s.nodes() {
-		if s.lrm[node], err = q.lrmStatus(ctx, node); err != nil {
+		if s.lrm[node], err = q.lrmStatus(ctx, node); s.noteDamage(err) {
+			s.lrm[node] = &ha.LRMStatus{}
+		} else if err != nil {
 			return nil, err
 		}
 	}
@@ -152,15 +173,19 @@ func (s *clusterState) hasMaster() bool {
 
 // status is the command "status".
 func status(ctx context.Context, q *Query, p params) error {
-	switch {
-	case p.Flag("json") && p.Flag("watch"), p.Flag("verbose") && (p.Flag("json") || p.Flag("watch")):
-		return cmdline.Misuse("only one of --verbose, --json and --watch is possible")
-	case p.Flag("watch"):
-		return q.watchStatus(ctx)
-	case p.Flag("json"):
+	switch verbose, json, watch := p.Flag("verbose"), p.Flag("json"), p.Flag("watch"); {
+	case p.Flag("check") && (verbose || json || watch):
+		return cmdline.Misuse("--check does not go with --verbose, --json or --watch")
+	case verbose && (json || watch):
+		return cmdline.Misuse("--verbose does not go with --json or --watch")
+	case p.Flag("check"):
+		return q.checkStatus(ctx)
+	case watch:
+		return q.watchStatus(ctx, json)
+	case json:
 		return q.statusJSON(ctx)
 	}
-	s, err := q.state(ctx)
+	s, err := q.shownState(ctx)
 	if err != nil {
 		return err
 	}
@@ -172,8 +197,8 @@ func status(ctx context.Context, q *Query, p params) error {
 	for _, rule := range s.ignored {
 		fmt.Fprintln(q.Stdio.Err, rule) // not on standard output, whose format scripts know
 	}
-	if !p.Flag("verbose") {
-		return nil
+	if err := q.failIfDamaged(s); err != nil || !p.Flag("verbose") {
+		return err
 	}
 	return q.printState(ctx)
 }
@@ -244,7 +269,12 @@ func (s *clusterState) lines() []statusLine {
 		quorum = fmt.Sprintf("No quorum on node '%s'!", s.node)
 	}
 	lines := []statusLine{{"quorum", quorum}}
-	if s.hasMaster() {
+	for _, file := range s.damagedFiles() {
+		lines = append(lines, statusLine{"damaged", file.String()})
+	}
+	if s.managerDamaged() {
+		lines = append(lines, statusLine{"master", unknown})
+	} else if s.hasMaster() {
 		lines = append(lines, statusLine{"master", s.master()})
 	}
 	lines = append(lines, statusLine{"fencing", s.fencing()})
@@ -334,7 +364,7 @@ func (s *clusterState) lrmState(node string) (state, watchdog string) {
 		return age, watchdog
 	case mode != "" && mode != ha.ModeActive:
 		return string(mode) + " mode", watchdog
-	case inner == ha.LRMWaitForAgentLock && s.activeServices(node) == 0:
+	case inner == ha.LRMWaitForAgentLock && s.activeServices(node) == 0 && !s.managerDamaged():
 		return "idle", watchdog
 	}
 	return string(inner), watchdog
@@ -389,6 +419,9 @@ func (s *clusterState) service(sid ha.SID) serviceLine {
 		line.node = line.config.Node
 	}
 	line.state = verboseState(line.status, line.config)
+	if line.state == "queued" && s.managerDamaged() {
+		line.state = unknown
+	}
 	if s.isDisarmed() && s.manager.Disarm.Mode == ha.DisarmIgnore {
 		line.state = "ignore"
 	}

@@ -106,14 +106,9 @@ func TestStatesOfTheMaster(t *testing.T) {
 	require.Equal(t, "vm:100 (node1, ignore), ct:200 (node3, ignore), vm:101 (node2, ignore)", m.statusOf("service"))
 }
 
-// For an unusable status, the error is that of the Perl command. Other JSON counts as
-// an empty status.
+// JSON without any key of a status counts as an empty status, as for the Perl command.
 func TestStatusFilesThatAreBroken(t *testing.T) {
 	m := lab()
-	m.Files["ha/manager_status"] = `{"master_node":"node1",`
-	require.Equal(t, answer{stderr: `'"' expected, at character offset 23 (before "(end of string)")` + "\n", exit: exitFailed}, m.call("status"))
-	m.Files["ha/manager_status"] = `{"service_status":["vm:100"]}`
-	require.Equal(t, "cannot read /etc/pve/ha/manager_status: at byte 18: expected an object with service states, found '['\n", m.call("status").stderr)
 	m.Files["ha/manager_status"] = `{"number":2.50,"text":"é"}`
 	a := m.call("status", "--verbose")
 	require.Equal(t, `quorum OK

@@ -1,5 +1,12 @@
 package hactl
 
+import (
+	"fmt"
+	"strings"
+
+	"pveha/hactl/cmdline"
+)
+
 // statusKeys describes the keys of "status --json", in the order of the manual page.
 // Objects come before their keys.
 var statusKeys = []struct{ key, meaning string }{
@@ -54,4 +61,22 @@ var statusKeys = []struct{ key, meaning string }{
 	{"ignored_rules.file", "File of the rule."},
 	{"ignored_rules.line", "Line in the file, from 1."},
 	{"pending_commands", "Commands that the CRM has not read yet, in order."},
+	{"damaged_files", "Status files that cannot be parsed; absent if there are none. The exit status is then 255." +
+		" If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."},
+	{"damaged_files.file", "Path of the file."},
+	{"damaged_files.line", "Line in the file, from 1."},
+	{"damaged_files.cause", "What is wrong there."},
+}
+
+// manStatusKeys is their section of the manual page.
+func manStatusKeys() string {
+	var b strings.Builder
+	b.WriteString(".SH STATUS AS JSON\n.B status \\-\\-json\nprints one object.\n" +
+		"With \\-\\-watch it prints one on a line at once, and another whenever more than a time has changed.\n" +
+		"While the cluster cannot be read, that object has only version, node, time and error.\n" +
+		"The keys, with a dot before those of inner objects:\n")
+	for _, k := range statusKeys {
+		fmt.Fprintf(&b, ".TP\n.B %s\n%s\n", cmdline.Roff(k.key), cmdline.RoffParagraph(k.meaning))
+	}
+	return b.String()
 }

@@ -3,8 +3,6 @@ package hactl
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 
 	"pveha/cfgparse/hacfg"
@@ -32,6 +30,8 @@ type StatusReport struct {
 	IgnoredRules []ignoredRule `json:"ignored_rules"`
 	// PendingCommands are the commands that the CRM has not read yet, in order.
 	PendingCommands []string `json:"pending_commands"`
+	// DamagedFiles are the status files that cannot be parsed. What they would say is unknown.
+	DamagedFiles []damagedFile `json:"damaged_files,omitempty"`
 }
 
 // MasterReport describes the current master, or the last one.
@@ -100,30 +100,37 @@ type ServiceReport struct {
 
 // statusJSON is "status --json".
 func (q *Query) statusJSON(ctx context.Context) error {
-	s, err := q.state(ctx)
+	s, report, err := q.statusReport(ctx)
 	if err != nil {
 		return err
 	}
+	if err := q.printJSON(report); err != nil {
+		return err
+	}
+	return q.failIfDamaged(s)
+}
+
+// statusReport reads the status for programs.
+func (q *Query) statusReport(ctx context.Context) (*clusterState, *StatusReport, error) {
+	s, err := q.shownState(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	resources, err := q.resources(ctx)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	report := s.report(resources)
 	commands, err := q.pendingCommands(ctx)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	report.PendingCommands = append(report.PendingCommands, commands...)
 	queued := parseCommands(commands)
 	for i := range report.Nodes {
 		report.Nodes[i].MaintenanceQueued = maintenanceQueued(queued, report.Nodes[i].Node)
 	}
-	data, err := json.MarshalIndent(report, "", "  ")
-	if err != nil {
-		return fmt.Errorf("cannot print the status: %w", err)
-	}
-	fmt.Fprintf(q.Stdio.Out, "%s\n", data)
-	return nil
+	return s, report, nil
 }
 
 // report returns the status for programs.
@@ -131,8 +138,11 @@ func (s *clusterState) report(resources *hacfg.Resources) *StatusReport {
 	r := &StatusReport{
 		Version: StatusVersion, Node: s.node, Time: s.now.Unix(), Quorate: s.quorate, IgnoredRules: s.ignored,
 		Fencing: s.fencingReport(), Nodes: []NodeReport{}, Services: []ServiceReport{}, PendingCommands: []string{},
+		DamagedFiles: s.damagedFiles(),
 	}
-	if s.hasMaster() {
+	if s.managerDamaged() {
+		r.Master = &MasterReport{State: unknown}
+	} else if s.hasMaster() {
 		r.Master = &MasterReport{
 			Node: s.manager.MasterNode, State: s.masterState(),
 			Timestamp: int64(s.manager.Timestamp), CRS: string(hacfg.SchedulerBasic),
@@ -157,6 +167,8 @@ func (s *clusterState) report(resources *hacfg.Resources) *StatusReport {
 
 func (s *clusterState) fencingReport() FencingReport {
 	switch disarm := s.manager.Disarm; {
+	case s.managerDamaged():
+		return FencingReport{State: unknown, CRMWatchdog: unknown}
 	case disarm != nil:
 		r := FencingReport{
 			State: cmp.Or(string(disarm.State), "unknown"), ResourceMode: cmp.Or(string(disarm.Mode), "unknown"),

@@ -85,7 +85,8 @@ var ownCommands = []cmdline.Command{
 		Options: []cmdline.Option{
 			boolOption("verbose", "Verbose output. Include complete CRM and LRM status (JSON).", "0"),
 			{Name: "json", Kind: cmdline.Boolean, New: true, Help: "Print the status as JSON, for programs."},
-			{Name: "watch", Kind: cmdline.Boolean, New: true, Help: "Show the status and update it continuously. Quit with q or ^C."},
+			{Name: "watch", Kind: cmdline.Boolean, New: true, Help: "Show the status and update it continuously. Quit with q or ^C. With --json: one object on each line."},
+			checkOption,
 		},
 	},
 	{

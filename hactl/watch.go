@@ -1,9 +1,12 @@
 package hactl
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -19,10 +22,13 @@ const (
 var errWatchEnded = errors.New("the cluster file system reports no more changes")
 
 // watchStatus is "status --watch".
-func (q *Query) watchStatus(ctx context.Context) error {
+func (q *Query) watchStatus(ctx context.Context, asJSON bool) error {
 	changes, err := q.Watcher.Changes(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot watch the cluster file system: %w", err)
+	}
+	if asJSON {
+		return q.followJSON(ctx, changes)
 	}
 	if q.Stdio.Terminal == nil {
 		return q.follow(ctx, changes)
@@ -53,6 +59,64 @@ func (q *Query) follow(ctx context.Context, changes <-chan struct{}) error {
 	}
 }
 
+// unreadReport stands in for a [StatusReport] while the cluster cannot be read.
+type unreadReport struct {
+	Version int    `json:"version"`
+	Node    string `json:"node"`
+	Time    int64  `json:"time"`
+	Error   string `json:"error"`
+}
+
+// followJSON prints the status as one line of JSON, and again whenever more than a time has changed.
+func (q *Query) followJSON(ctx context.Context, changes <-chan struct{}) error {
+	var last *StatusReport
+	lastFailure, out := "", json.NewEncoder(q.Stdio.Out)
+	for {
+		_, report, err := q.quietly().statusReport(ctx)
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return nil
+		case err != nil:
+			failure := strings.TrimSpace(errorText(cmp.Or(q.reach(ctx), err)))
+			if err = nil; failure != lastFailure {
+				err = out.Encode(unreadReport{StatusVersion, q.Host.Node(), q.Clock.Now().Unix(), failure})
+			}
+			last, lastFailure = nil, failure
+		default:
+			timeless := report.withoutTimes()
+			if !reflect.DeepEqual(timeless, last) {
+				err = out.Encode(report)
+			}
+			last, lastFailure = timeless, ""
+		}
+		if err != nil {
+			return fmt.Errorf("cannot print the status: %w", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case _, open := <-changes:
+			if !open {
+				return ended(ctx)
+			}
+		}
+	}
+}
+
+// withoutTimes returns a copy without the times that change in every round.
+func (r *StatusReport) withoutTimes() *StatusReport {
+	c := *r
+	c.Time, c.Nodes = 0, slices.Clone(r.Nodes)
+	for i := range c.Nodes {
+		c.Nodes[i].Timestamp = 0
+	}
+	if r.Master != nil {
+		c.Master = new(*r.Master)
+		c.Master.Timestamp = 0
+	}
+	return &c
+}
+
 // ended returns an error unless the watch has ended with ctx.
 func ended(ctx context.Context) error {
 	select {
@@ -66,7 +130,7 @@ func ended(ctx context.Context) error {
 // watchLines returns the lines of the status without timestamps, which change all the
 // time. An error is returned as a line, too.
 func (q *Query) watchLines(ctx context.Context) []string {
-	s, err := q.quietly().state(ctx)
+	s, err := q.quietly().shownState(ctx)
 	if err != nil {
 		return []string{"error " + strings.TrimSpace(errorText(err))}
 	}
@@ -144,7 +208,7 @@ func (q *Query) show(ctx context.Context, changes <-chan struct{}) error {
 func (q *Query) screen(ctx context.Context) string {
 	columns, rows := q.Stdio.Terminal.Size()
 	var lines []string
-	s, err := q.quietly().state(ctx)
+	s, err := q.quietly().shownState(ctx)
 	if err != nil {
 		lines = []string{"", "The cluster cannot be read: " + strings.TrimSpace(errorText(err))}
 	} else {
@@ -172,7 +236,7 @@ func (q *Query) screen(ctx context.Context) string {
 func (s *clusterState) display(o cmdline.TableOptions) []string {
 	var lines []string
 	for _, line := range s.lines() {
-		if line.kind == "quorum" || line.kind == "master" || line.kind == "fencing" {
+		if line.kind == "quorum" || line.kind == "damaged" || line.kind == "master" || line.kind == "fencing" {
 			lines = append(lines, line.kind+": "+line.text)
 		}
 	}

@@ -67,8 +67,8 @@ func TestWatchWithoutATerminalPrintsWhatChanges(t *testing.T) {
 	require.Equal(t, "2026-11-21 21:29:09 quorum OK", text[0])
 	require.Equal(t, "2026-11-21 21:29:09 master node1 (active)", text[1])
 	require.Contains(t, text, "2026-11-21 21:29:19 service vm:100 (node1, migrate)")
-	require.Contains(t, text[len(text)-1], `2026-11-21 21:29:29 error '"' expected`, "a broken status is a line like any other")
-	require.Len(t, text, 11, "what did not change is not told again, times aside:\n%s", out.String())
+	require.Contains(t, text[10], `2026-11-21 21:29:29 damaged /etc/pve/ha/manager_status line 1`, "a broken status is a line like any other")
+	require.Len(t, text, 11+5, "what did not change is not told again, times aside:\n%s", out.String())
 }
 
 // screenOf is a terminal for a test.
@@ -155,10 +155,10 @@ func TestStatusJSON(t *testing.T) {
 }
 
 func TestStatusShowsOneThingAtATime(t *testing.T) {
-	for _, args := range [][]string{{"--json", "--watch"}, {"--verbose", "--json"}, {"--watch", "--verbose"}} {
+	for _, args := range [][]string{{"--verbose", "--json"}, {"--watch", "--verbose"}} {
 		a := lab().call(append([]string{"status"}, args...)...)
 		require.Equal(t, exitFailed, a.exit)
-		require.Equal(t, "400 only one of --verbose, --json and --watch is possible\nha-manager status  [OPTIONS]\n", a.stderr)
+		require.Equal(t, "400 --verbose does not go with --json or --watch\nha-manager status  [OPTIONS]\n", a.stderr)
 	}
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -78,4 +79,23 @@ func withoutIgnoredRules(stderr string) string {
 	return strings.Join(slices.DeleteFunc(lines, func(line string) bool {
 		return strings.HasPrefix(line, "rule '") && strings.Contains(line, "' is not applied: ")
 	}), "")
+}
+
+// damagePrefix is what ours puts before the message of the Perl command about a status file that is no JSON.
+var damagePrefix = regexp.MustCompile(`(?m)^cannot read /etc/pve/(ha/manager|nodes/[^/]+/lrm)_status line [0-9]+: `)
+
+// withoutDamageReport removes the name of a damaged status file from the error, and the rest of the
+// status that is shown with it. The Perl command names no file and shows nothing, when it is needed
+// most. Its message and its exit status are still compared.
+func withoutDamageReport(r *recording, o outcome) outcome {
+	if r.Exit == 0 || !damagePrefix.MatchString(o.stderr) {
+		return o
+	}
+	o.stderr = damagePrefix.ReplaceAllString(o.stderr, "")
+	if r.Stdout == "" && strings.Contains(o.stdout, "\ndamaged /etc/pve/") {
+		o.stdout = ""
+		// Ours has gone on to read files to which the Perl command did not get.
+		o.stderr = o.stderr[max(0, strings.LastIndex(o.stderr, r.Stderr)):]
+	}
+	return o
 }

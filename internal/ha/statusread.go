@@ -1,6 +1,7 @@
 package ha
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ var (
 // StatusError is returned for a status file that cannot be used.
 type StatusError struct {
 	File string
+	Line int // of the SyntaxError, from 1
 	perljson.SyntaxError
 	// Err is ErrEmptyStatus, ErrNoStatus, or the error of reading the file. If it is
 	// nil, SyntaxError has the reason.
@@ -89,11 +91,12 @@ func parseStatus(file string, data []byte, extra *map[string]json.RawMessage, ki
 	p.End()
 	switch {
 	case p.Err != nil && len(data) == 0:
-		return &StatusError{File: file, SyntaxError: *p.Err, Err: ErrEmptyStatus, Damaged: true}
+		return &StatusError{File: file, Line: 1, SyntaxError: *p.Err, Err: ErrEmptyStatus, Damaged: true}
 	case p.Err != nil:
-		return &StatusError{File: file, SyntaxError: *p.Err, Damaged: !json.Valid(data)}
+		line := 1 + bytes.Count(data[:min(p.Err.Offset, len(data))], []byte("\n"))
+		return &StatusError{File: file, Line: line, SyntaxError: *p.Err, Damaged: !json.Valid(data)}
 	case !known && *extra != nil:
-		return &StatusError{File: file, SyntaxError: perljson.SyntaxError{Want: kind, Got: "'{'"}, Err: ErrNoStatus}
+		return &StatusError{File: file, Line: 1, SyntaxError: perljson.SyntaxError{Want: kind, Got: "'{'"}, Err: ErrNoStatus}
 	}
 	return nil
 }
