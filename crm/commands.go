@@ -10,9 +10,12 @@ import (
 // takeCommands empties the queue of CRM commands. Commands for nodes and for the stack
 // take effect here. Those for services wait in the service's status until its next step.
 func (r *round) takeCommands() error {
+	if r.behind() {
+		return nil // they stay in the queue, where the next master finds them
+	}
 	queue, err := r.env.TakeCommands()
 	if err != nil {
-		return err
+		return r.writeFailed(err)
 	}
 	r.inputs.Commands = queue
 	for _, line := range ha.CommandLines(queue) {

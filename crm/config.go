@@ -73,7 +73,8 @@ func (r *round) syncServices() error {
 		}
 	}
 	slices.Sort(added)
-	for _, sid := range added {
+	slices.Sort(stale)
+	for _, sid := range r.admit(added, stale) {
 		cfg := r.configured[sid]
 		r.log(ha.LevelInfo, sid, "adding new service '%s' on node '%s'", sid, cfg.Node)
 		// It may be running already. An order to stop or start finds out, and
@@ -90,7 +91,6 @@ func (r *round) syncServices() error {
 	}
 	// In reverse order, as in the only recorded log with two of them. The Perl
 	// stack uses the order of a hash, which differs between its runs.
-	slices.Sort(stale)
 	for _, sid := range slices.Backward(stale) {
 		reason := "no config"
 		if _, ok := r.configured[sid]; ok {

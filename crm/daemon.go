@@ -46,6 +46,8 @@ type Config struct {
 	// MigrateOptions are the options of a migration that each type of service knows. Nil:
 	// [ha.GuestOptions].
 	MigrateOptions map[string][]string
+	// StatusSize is how many bytes the manager status may have. Zero: [ha.MaxStatusSize].
+	StatusSize int
 	// Stack selects whether the CRM decides as the Perl stack does.
 	//
 	// As [ha.Native] it fences sooner. A slave watches which nodes are online: when a
@@ -82,6 +84,9 @@ type CRM struct {
 	returned map[string]bool
 	prover   *prover
 	takeover takeover
+
+	abstainUntil  ha.Epoch // see giveWayIfStuck
+	gaveWayNotice ha.Epoch // when it last sent a notice of that
 
 	complaints  complaints
 	statusError string // why the manager status cannot be read, as the log says already
@@ -188,7 +193,7 @@ func (c *CRM) roundTime() ha.Epoch {
 func (c *CRM) changeState() {
 	switch c.state {
 	case ha.CRMWaitForQuorum, ha.CRMSlave:
-		if !c.awaitsFiles() && c.hasWork() {
+		if !c.abstains() && !c.awaitsFiles() && c.hasWork() {
 			c.replaceLostMaster()
 			c.becomeMasterOr(ha.CRMSlave)
 		} else {

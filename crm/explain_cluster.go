@@ -112,7 +112,7 @@ func (x *Explainer) Explain(sid ha.SID) (*Explanation, error) {
 	case !configured:
 		return nil, fmt.Errorf("service '%s': %w", sid, ErrNotManaged)
 	case r.services[sid] == nil:
-		return nil, &NotTakenUpError{sid, cfg, notTakenUp(env, cfg)}
+		return nil, &NotTakenUpError{sid, cfg, notTakenUp(env, sid, cfg)}
 	case r.services[sid].Raw != nil:
 		return nil, fmt.Errorf("service '%s': its entry in the manager status cannot be read, so that it is left alone: %.200s", sid, r.services[sid].Raw)
 	}
@@ -132,7 +132,7 @@ func (x *Explainer) Says(sid ha.SID, node string) []string {
 }
 
 // notTakenUp returns why no master manages a configured service.
-func notTakenUp(env Env, cfg ha.ServiceConfig) string {
+func notTakenUp(env Env, sid ha.SID, cfg ha.ServiceConfig) string {
 	status, err := env.ReadManagerStatus()
 	switch {
 	case cfg.State == ha.RequestIgnored:
@@ -145,6 +145,8 @@ func notTakenUp(env Env, cfg ha.ServiceConfig) string {
 		return "there is no master: the journal of pve-ha-crm on each node says why"
 	case status.Disarm != nil:
 		return "the HA stack is disarmed"
+	case lacksRoom(status, sid):
+		return "the manager status is full: remove other resources from HA"
 	}
 	return fmt.Sprintf("the master on '%s' does so in its next round", status.MasterNode)
 }

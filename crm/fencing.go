@@ -98,7 +98,7 @@ func (f fencer) AgentLock(node string) (bool, error) {
 // master may do: an LRM takes its lock back when it finds the lock taken and its node
 // online.
 func (r *round) takeAgentLock(node string) bool {
-	if !r.mayBeDead(node) {
+	if !r.mayBeDead(node) || !r.caughtUp() {
 		return false
 	}
 	if r.native() && r.written.nodes[node] == ha.NodeOnline && r.writeStatus() != nil {

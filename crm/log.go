@@ -12,6 +12,7 @@ type logged struct {
 	problems   map[string]string // texts by subject, until the problem is solved
 	notice     string            // the text of the last notice
 	noticeAt   ha.Epoch
+	full       bool // services wait for room in the status
 }
 
 // complaints are the texts that were logged since the last full round began.

@@ -22,6 +22,8 @@ type Manager struct {
 	sorted   []ha.SID          // the IDs of services; nil after one came or went
 	status   *ha.ManagerStatus // the rest of the status, beside nodes and services
 	written  writtenStatus
+	failure  writeFailure
+	shortUID uint64 // the last one, see nextShortUID
 
 	scheduling   Scheduling      // as read last
 	rules        *rules.Compiled // nil when they have to be compiled again

@@ -24,6 +24,7 @@ func (c *CRM) masterRound() (alive bool) {
 	}
 	if err := c.manage(); err != nil {
 		c.complain(ha.LevelErr, fmt.Sprintf("got unexpected error - %v", err))
+		c.giveWayIfStuck()
 	}
 	c.endRound()
 	return true

@@ -14,7 +14,11 @@ type Notice struct {
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
 	Master  string `json:"master-node"`
+	Type    string `json:"-"` // for the matchers of notifications; "": it is about a command
 }
+
+// noticeStatus is the type of notices about the manager status.
+const noticeStatus = "ha-status"
 
 const (
 	// namedCommands is how many commands a notice names. The journal has all.

@@ -51,6 +51,9 @@ func (s *service) choose(pref preference) string {
 			return ranked[i+1]
 		}
 	}
+	if s.State == ha.Recovery {
+		return s.roomiest(ranked)
+	}
 	return ranked[0]
 }
 

@@ -68,6 +68,12 @@ func (s *service) moveGuest(from, to string) error {
 	if s.lock.Progress(); s.native() && s.lock.Lapsed() {
 		return errLockLost // another master may know better
 	}
+	if !s.caughtUp() {
+		return errUnwritten
+	}
+	if !s.roomOn(to) {
+		return errNoRoom
+	}
 	lock, err := s.env.RemoveLocks(s.sid, removableLocks, from)
 	if err != nil {
 		return err

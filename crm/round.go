@@ -32,6 +32,8 @@ type round struct {
 	dropped    []string        // commands that were not understood, quoted
 	groupLog   []ha.Entry      // of the try to migrate groups to rules
 	newRules   bool            // rules or groups have changed since the last round
+	free       *freeBytes      // in the status; nil until it is needed
+	retried    bool            // a failed write of the status, see caughtUp
 
 	inputs   Inputs // what it has gone by so far
 	replayed bool   // inputs are those of an earlier round, see Replay

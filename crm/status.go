@@ -31,19 +31,22 @@ func (r *round) writeStatus() error {
 	r.updateRecords()
 	defer r.hideWaitingOptions()()
 	r.status.Timestamp, r.status.Imbalance = 0, nil // they are no reason to write
-	text := r.status.Encode()
+	status, text := r.fitted()
 	same := bytes.Equal(r.written.text, text)
-	if same && r.extra {
+	if same && r.extra && !r.behind() {
 		return nil
 	}
 	r.status.Timestamp, r.status.Imbalance = r.env.Now(), new(r.usage.Imbalance())
-	err := r.env.WriteManagerStatus(r.status)
+	status.Timestamp, status.Imbalance = r.status.Timestamp, r.status.Imbalance
+	err := r.env.WriteManagerStatus(status)
 	if !same {
 		r.written.changed = r.env.Monotonic() // after an error, too: it may have been written
 	}
 	if err != nil {
-		return err
+		r.failure.status = true
+		return r.writeFailed(err)
 	}
+	r.failure = writeFailure{}
 	if r.Observer != nil && !same {
 		r.Observer.Wrote(r.status)
 	}

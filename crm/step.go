@@ -132,6 +132,9 @@ func (s *service) stepRequestStart() error {
 		return s.move(ha.Started, onNode(s.Node))
 	}
 	node := s.choose(best)
+	if node != s.Node && !s.roomToOrder(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
+		node = s.Node // the start does not wait for that
+	}
 	which := "new"
 	if node == s.Node {
 		which = "current"

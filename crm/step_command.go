@@ -25,7 +25,7 @@ func (s *service) obey() (moved bool, err error) {
 	stopped := s.State == ha.Stopped
 	switch {
 	case task == taskMigrate || task == taskRelocate:
-		if !s.canMove(task, arg) {
+		if !s.canMove(task, arg, options) {
 			return false, nil
 		}
 		s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
@@ -36,6 +36,8 @@ func (s *service) obey() (moved bool, err error) {
 		return true, s.move(ha.ServiceState(task), params...)
 	case task == taskStop && stopped:
 		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
+	case task == taskStop && !s.roomToOrder(ha.ServiceStatus{State: ha.RequestStop, Timeout: arg}):
+		s.refuse(ha.LevelErr, s.sid, "ignore service '%s' %s request - the manager status is full", s.sid, task)
 	case task == taskStop:
 		return true, s.obeyStop(arg)
 	default:
@@ -79,7 +81,7 @@ func isZero(timeout string) bool {
 
 // canMove reports whether the service can be moved to target, and logs why not. It
 // cannot while its LRM restarts: it is about to be frozen, see freezeFirst.
-func (s *service) canMove(task, target string) bool {
+func (s *service) canMove(task, target string, options ha.MigrateOptions) bool {
 	level, why := ha.LevelErr, ""
 	switch {
 	case !s.nodes.Online(target):
@@ -92,6 +94,8 @@ func (s *service) canMove(task, target string) bool {
 		why = "node '" + target + "' shuts down"
 	case s.native() && s.modes[s.Node] == ha.ModeRestart:
 		why = "the LRM of node '" + s.Node + "' restarts"
+	case !s.roomToOrder(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):
+		why = "the manager status is full"
 	default:
 		return true
 	}

@@ -116,7 +116,8 @@ func (s *service) handleStart() (pref preference, failed bool, err error) {
 // there already, it renews the order if asked to.
 func (s *service) moveOrRenew(pref preference, renew bool) error {
 	node := s.choose(pref)
-	if node != "" && node != s.Node && (pref == another || s.pauseLeft(s.sid, node) == 0) {
+	if node != "" && node != s.Node && (pref == another || s.pauseLeft(s.sid, node) == 0) &&
+		s.roomToOrder(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
 		s.chose(node, pref)
 		s.dropMaintenanceNode(node)
 		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)

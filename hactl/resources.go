@@ -155,6 +155,9 @@ func addResource(ctx context.Context, e *Edit, p params) error {
 		if err := resources.Add(id.sid, values); err != nil {
 			return err
 		}
+		if err := e.checkRoom(ctx, resources, id.sid); err != nil {
+			return err
+		}
 		return e.write(ctx, pmxcfsio.ResourcesFile, resources.Write)
 	})
 }

@@ -114,6 +114,7 @@ func (l *LRM) status() *ha.LRMStatus {
 	if l.cfg.native() {
 		status.Release = release.Equal // the packages of the node may be older or newer
 	}
+	status.Shrink(ha.MaxStatusSize)
 	return status
 }
 

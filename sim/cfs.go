@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +17,8 @@ var (
 	errNotMounted = errors.New("cfs connection refused - not mounted?")
 	// errReadOnly is returned for writes without quorum.
 	errReadOnly = errors.New("cfs is read-only - no quorum?")
+	// errTooLarge is returned for a status that pmxcfs would refuse.
+	errTooLarge = errors.New("unable to write - File too large")
 )
 
 // cfs is the content of the cluster file system, the same for all nodes.
@@ -125,8 +128,12 @@ func (e *env) WriteManagerStatus(s *ha.ManagerStatus) error {
 		f.manager = s.Clone()
 		return nil
 	}
+	text := s.Encode()
+	if len(text) > cmp.Or(e.cluster.opts.StatusSize, ha.MaxStatusSize) {
+		return errTooLarge
+	}
 	var err error
-	f.manager, err = ha.ParseManagerStatus(fileManagerStatus, s.Encode())
+	f.manager, err = ha.ParseManagerStatus(fileManagerStatus, text)
 	return err
 }
 
@@ -152,8 +159,12 @@ func (e *env) WriteLRMStatus(s *ha.LRMStatus) error {
 		f.lrms[e.node.name] = s.Clone()
 		return nil
 	}
+	text := s.Encode()
+	if len(text) > ha.MaxStatusSize {
+		return errTooLarge
+	}
 	var err error
-	f.lrms[e.node.name], err = ha.ParseLRMStatus("lrm_status", s.Encode())
+	f.lrms[e.node.name], err = ha.ParseLRMStatus("lrm_status", text)
 	return err
 }
 

@@ -34,6 +34,9 @@ type Options struct {
 	// Wire encodes and decodes every status file, as on a real cluster, instead of
 	// passing on the value.
 	Wire bool
+	// StatusSize is how many bytes the manager status may have. Zero: as in pmxcfs. A larger one
+	// is refused only with Wire.
+	StatusSize int
 	// Extra, if set, returns the number of extra rounds that directly follow a round of
 	// a daemon. It simulates events, which may wake a daemon at any time.
 	Extra func() int
@@ -178,7 +181,7 @@ func (c *Cluster) connect(n *node, on bool) {
 // startCRM and startLRM start a daemon that is not running.
 func (c *Cluster) startCRM(n *node) {
 	if n.crm == nil {
-		cfg := crm.Config{NewUID: c.newUID, OnChange: c.opts.OnChange, Stack: c.opts.Stack, MigrateOptions: knownOptions}
+		cfg := crm.Config{NewUID: c.newUID, OnChange: c.opts.OnChange, Stack: c.opts.Stack, MigrateOptions: knownOptions, StatusSize: c.opts.StatusSize}
 		if c.opts.Observer != nil {
 			cfg.Observer = c.opts.Observer()
 		}

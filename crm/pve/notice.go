@@ -1,6 +1,8 @@
 package pve
 
 import (
+	"cmp"
+
 	"pveha/crm"
 	"pveha/internal/ha"
 	"pveha/node/notify"
@@ -13,7 +15,7 @@ const noticeTemplate = "pve-ha-go-notice"
 func (c *CRM) Announce(n crm.Notice) {
 	c.notifications.Send(notify.Message{
 		Template: noticeTemplate, Severity: "error", Data: n,
-		Fields: map[string]string{"type": "ha-command", "hostname": n.Master},
+		Fields: map[string]string{"type": cmp.Or(n.Type, "ha-command"), "hostname": n.Master},
 		Node:   n.Master, Summary: n.Subject,
 	})
 	if err := c.Files.LogError(c.Context(), "pve-ha-crm", n.Text); err != nil {
