@@ -9,6 +9,7 @@ import (
 
 	"pveha/crm/usage"
 	"pveha/internal/ha"
+	"pveha/internal/history"
 )
 
 const (
@@ -85,7 +86,7 @@ func newBenchEnv(tb testing.TB, mode SchedulerMode, rules bool) (*benchEnv, *Man
 	return e, m
 }
 
-func benchUID(guest int) string { return fmt.Sprintf("order-of-22-letters-%05d", guest) }
+func benchUID(guest int) string { return fmt.Sprintf("order-22-letters-%05d", guest) }
 
 // benchRuleText returns rules that are already satisfied: most name the node of
 // ten guests each, the others keep three guests together or two apart.
@@ -147,6 +148,35 @@ func BenchmarkBalancing(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					r.balance()
+				}
+			})
+		}
+	}
+}
+
+// BenchmarkRecoveryRound measures the round in which the services of lost nodes get new ones, without
+// the moves of their configurations.
+func BenchmarkRecoveryRound(b *testing.B) {
+	for _, mode := range []SchedulerMode{SchedulerBasic, SchedulerDynamic} {
+		for _, nodes := range []int{1, 4, 15} {
+			b.Run(fmt.Sprintf("%s/lost=%d", mode, nodes*benchGuests/benchNodes), func(b *testing.B) {
+				for b.Loop() {
+					b.StopTimer()
+					e, m := newBenchEnv(b, mode, true)
+					e.onLog, e.agentLock = nil, func(string) bool { return true }
+					m.Record = func(history.Event) {}
+					for i := range nodes {
+						e.members[benchNode(1+2*i)] = false
+					}
+					for range 9 {
+						e.now += masterRoundTime
+						require.NoError(b, m.Round())
+					}
+					e.now += masterRoundTime
+					require.Equal(b, benchNode(1), e.services[benchSID(1)].Node)
+					b.StartTimer()
+					require.NoError(b, m.Round())
+					require.NotEqual(b, benchNode(1), e.services[benchSID(1)].Node)
 				}
 			})
 		}

@@ -158,11 +158,12 @@ func (f *FS) Exists(ctx context.Context, name string) (bool, error) {
 	if !errors.Is(err, errUnanswered) && !isKind(err, ErrAbsent) { // the answer for a folder, too
 		return false, failure("find", name, err)
 	}
-	names, err := f.List(ctx, path.Dir(name))
-	if errors.Is(err, ErrAbsent) {
+	// A listing would cost as much as the folder has guests, for each guest that is recovered to it.
+	_, err = query(ctx, f.mount, func() (Info, error) { return f.mount.Fresh(name) })
+	if isKind(err, ErrAbsent) {
 		return false, nil
 	}
-	return slices.Contains(names, path.Base(name)), err
+	return err == nil, failure("find", name, err)
 }
 
 // Stat returns the attributes of a file or folder, up to a second old.
