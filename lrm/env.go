@@ -73,6 +73,13 @@ type Workers interface {
 	FinishedWorkers() []Finished
 }
 
+// NoWorkerError means that the machine cannot start a worker, for lack of files, memory or
+// processes, and that no other worker acts on the guest.
+type NoWorkerError struct{ Cause error }
+
+func (e *NoWorkerError) Error() string { return e.Cause.Error() }
+func (e *NoWorkerError) Unwrap() error { return e.Cause }
+
 // Guests tells which guests run on the local node.
 type Guests interface {
 	// GuestAlive reports whether the guest runs on this node, and whether that is known. It

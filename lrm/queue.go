@@ -2,6 +2,7 @@ package lrm
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 
@@ -137,7 +138,7 @@ func (l *LRM) runOrders() (int, error) {
 			l.runInline(services)
 			break
 		}
-		if l.startWorkers(limit) == 0 || woken {
+		if l.startWorkers(limit, services) == 0 || woken {
 			break // the next round handles the event
 		}
 		now := l.env.Monotonic()
@@ -175,7 +176,7 @@ func (l *LRM) runningJobs() int {
 }
 
 // startWorkers starts waiting jobs up to the limit, and returns how many run.
-func (l *LRM) startWorkers(limit int) int {
+func (l *LRM) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) int {
 	running := l.runningJobs()
 	for _, j := range l.waiting() {
 		j.tries++
@@ -184,6 +185,10 @@ func (l *LRM) startWorkers(limit int) int {
 		}
 		if err := l.env.StartWorker(j.order); err != nil {
 			l.complain(ha.LevelErr, j.order.SID, "forking worker failed - %v", err)
+			if cfg := services[j.order.SID]; l.failsWithoutWorker(j.order, cfg, err) {
+				l.finish(j, Outcome{Code: ha.ExitError}, services)
+				continue
+			}
 			j.tries = -1 // perhaps only this guest fails, so start the others first
 			return 0
 		}
@@ -192,6 +197,22 @@ func (l *LRM) startWorkers(limit int) int {
 		l.progress()
 	}
 	return running
+}
+
+// failsWithoutWorker reports whether an order has failed because no worker can be started. That is
+// so for a move, and for the start of a guest that is known not to run. A stop is tried until it
+// succeeds: the master would answer a failure with the state error, in which the guest runs
+// without a watchdog.
+func (l *LRM) failsWithoutWorker(o Order, cfg ha.ServiceConfig, err error) bool {
+	var none *NoWorkerError
+	if !l.cfg.native() || !errors.As(err, &none) || cfg.Node != l.env.NodeName() {
+		return false
+	}
+	if o.State != ha.Started {
+		return isMove(o.State)
+	}
+	alive, known := l.env.GuestAlive(o.SID)
+	return known && !alive
 }
 
 // runInline carries out all waiting orders within the round.

@@ -23,7 +23,8 @@ const lockDescriptor = 3
 //
 // run carries out the order, and log logs its error.
 func Child(recordFile string, run func(Job) lrm.Outcome, log func(ha.Entry)) int {
-	r, lock, err := begin(recordFile)
+	spare := inheritSpare()
+	r, lock, err := begin(recordFile, spare)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -37,13 +38,21 @@ func Child(recordFile string, run func(Job) lrm.Outcome, log func(ha.Entry)) int
 	signal.Notify(ignored, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGINT)
 	defer signal.Stop(ignored)
 
-	outcome := run(r.Job)
+	job := r.Job
+	if r.Unfiled != "" && job.Order.State == ha.Started {
+		// A guest has its own files there. One that runs without them could be taken for stopped.
+		job.Order.Lost = true
+	}
+	outcome := run(job)
+	if r.Unfiled != "" && (outcome.Acted || outcome.Code != ha.ExitSuccess) {
+		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: "no guest is started on this node while its run folder is full - " + r.Unfiled})
+	}
 	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock, Acted: outcome.Acted}
 	if outcome.Err != nil {
 		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: outcome.Err.Error()})
 		r.Result.Error, r.Result.NoAPI = outcome.Err.Error(), errors.Is(outcome.Err, ha.ErrNoAPI)
 	}
-	if err := r.write(recordFile); err != nil {
+	if err := r.store(recordFile, spare); err != nil {
 		fmt.Fprintf(os.Stderr, "result %d of '%s' is lost: %v\n", outcome.Code, r.Order.SID, err)
 		return 1
 	}
@@ -51,8 +60,13 @@ func Child(recordFile string, run func(Job) lrm.Outcome, log func(ha.Entry)) int
 }
 
 // begin reads a record and enters this process as the one that carries out its order.
-func begin(recordFile string) (r record, lock *os.File, err error) {
-	r, err = readRecord(recordFile)
+func begin(recordFile string, spare *os.File) (r record, lock *os.File, err error) {
+	if spare != nil {
+		r, err = readSpare(spare)
+	}
+	if err != nil || r.Unfiled == "" {
+		r, err = readRecord(recordFile)
+	}
 	if err != nil {
 		return record{}, nil, err
 	}
@@ -69,5 +83,18 @@ func begin(recordFile string) (r record, lock *os.File, err error) {
 		return record{}, nil, err
 	}
 	r.PID, r.Start = os.Getpid(), state.Start
-	return r, lock, r.write(recordFile)
+	err = r.store(recordFile, spare)
+	return r, lock, err
+}
+
+// store writes the record. Once the folder has been full, it writes the spare one, if there is one.
+func (r *record) store(file string, spare *os.File) error {
+	if r.Unfiled == "" {
+		err := r.write(file)
+		if spare == nil || !isFull(err) {
+			return err
+		}
+		r.Unfiled = err.Error()
+	}
+	return r.writeSpare(spare)
 }

@@ -176,6 +176,11 @@ func (p *Pool) finish(o *order, waited error) {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		p.log(o.record.Order.SID, "%v", err)
 	}
+	if o.record.Result == nil && o.spare != nil {
+		if r, err := readSpare(o.spare); err == nil {
+			o.record = r
+		}
+	}
 	o.outcome = p.outcome(o, waited)
 	o.running = false
 	if o.child != nil {

@@ -56,6 +56,7 @@ type order struct {
 	claimed bool // by Start or Adopted: the daemon waits for its result
 	outcome lrm.Outcome
 	child   *process.Handle // of a running order, once it is known
+	spare   *os.File        // of a running order that this daemon has started
 }
 
 // Open opens the folder, or makes it. It takes over the children of an earlier daemon that
@@ -99,7 +100,8 @@ func (p *Pool) Adopted() []lrm.Order {
 }
 
 // Start starts a child for a job. If one already runs for the guest, it returns [ErrBusy].
-// But if that is the child of an earlier daemon with the same order, Start adopts it.
+// But if that is the child of an earlier daemon with the same order, Start adopts it. If
+// the machine cannot start one, the error is a [*lrm.NoWorkerError].
 func (p *Pool) Start(j Job) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,6 +118,15 @@ func (p *Pool) Start(j Job) error {
 		}
 		p.drop(o) // its result is not needed any more
 	}
+	err := p.launch(j)
+	if err != nil && !errors.Is(err, ErrBusy) {
+		return &lrm.NoWorkerError{Cause: err}
+	}
+	return err
+}
+
+// launch makes the record of a job, and starts its child. The caller holds p.mu.
+func (p *Pool) launch(j Job) error {
 	lock, err := lockGuest(p.cfg.Dir, j.Order.SID)
 	if err != nil {
 		return err
@@ -124,12 +135,17 @@ func (p *Pool) Start(j Job) error {
 	defer lock.Close()
 	o := &order{record: record{Job: j}, running: true, claimed: true}
 	o.number, err = o.record.create(p.cfg.Dir, p.next)
-	if err != nil {
+	if isFull(err) {
+		o.record.Unfiled = err.Error()
+	} else if err != nil {
 		return err
 	}
 	p.next = o.number + 1
-	if err := p.spawn(o, lock); err != nil {
+	if o.spare, err = newSpare(o.record); err != nil {
 		return errors.Join(err, forget(p.cfg.Dir, o.number))
+	}
+	if err := p.spawn(o, lock); err != nil {
+		return errors.Join(err, o.spare.Close(), forget(p.cfg.Dir, o.number))
 	}
 	p.orders[j.Order.SID] = o
 	return nil
@@ -141,6 +157,9 @@ func (p *Pool) spawn(o *order, lock *os.File) error {
 	file := recordFile(p.cfg.Dir, o.number)
 	ownfile.Clear(sibling(file, crashExt))
 	out, err := os.OpenFile(sibling(file, crashExt), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600)
+	if isFull(err) {
+		out, err = os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	}
 	if err != nil {
 		return err
 	}
@@ -148,8 +167,8 @@ func (p *Pool) spawn(o *order, lock *os.File) error {
 	args := slices.Concat(p.cfg.Command[1:], []string{file})
 	cmd := exec.Command(p.cfg.Command[0], args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", out, out
-	cmd.Env = slices.DeleteFunc(os.Environ(), meantForDaemon)
-	cmd.ExtraFiles = []*os.File{lock}
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), meantForDaemon), spareVariable+"=1")
+	cmd.ExtraFiles = []*os.File{lock, o.spare}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := process.Start(cmd); err != nil {
 		return err
@@ -158,6 +177,7 @@ func (p *Pool) spawn(o *order, lock *os.File) error {
 	o.child, err = process.Open(cmd.Process.Pid)
 	child := o.child
 	p.loops.Go(func() {
+		defer o.spare.Close()
 		if err == nil && child.Wait() != nil {
 			return // closed
 		}

@@ -22,6 +22,8 @@ type record struct {
 	PID    int     `json:",omitempty"` // of the child, once it has begun
 	Start  uint64  `json:",omitempty"` // of that process, see process.State
 	Result *result `json:",omitempty"` // once it has ended
+	// Unfiled is why the order has only a spare record, and no file.
+	Unfiled string `json:",omitempty"`
 }
 
 // result is the result of an order.
@@ -90,6 +92,10 @@ func readRecord(file string) (record, error) {
 	if err != nil {
 		return record{}, err
 	}
+	return parseRecord(file, data)
+}
+
+func parseRecord(file string, data []byte) (record, error) {
 	var r record
 	if err := json.Unmarshal(data, &r); err != nil {
 		return record{}, fmt.Errorf("%s: %w", file, err)
@@ -114,11 +120,14 @@ func (r record) writePending(file string) error {
 		return err
 	}
 	ownfile.Clear(sibling(file, pendingExt))
-	return os.WriteFile(sibling(file, pendingExt), append(data, '\n'), 0o600)
+	if err = os.WriteFile(sibling(file, pendingExt), append(data, '\n'), 0o600); err != nil {
+		_ = os.Remove(sibling(file, pendingExt)) // the error of the write is the cause
+	}
+	return err
 }
 
 // create makes the record of a new order. It returns its number: the lowest free one,
-// starting at number.
+// starting at number, also with an error.
 func (r record) create(dir string, number int) (int, error) {
 	for ; ; number++ {
 		file := recordFile(dir, number)
@@ -126,7 +135,7 @@ func (r record) create(dir string, number int) (int, error) {
 			continue
 		}
 		if err := r.writePending(file); err != nil {
-			return 0, err
+			return number, err
 		}
 		err := os.Link(sibling(file, pendingExt), file)
 		if errors.Is(err, fs.ErrExist) {

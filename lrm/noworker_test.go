@@ -1,0 +1,57 @@
+package lrm_test
+
+import (
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm"
+)
+
+func TestOrdersForWhichNoWorkerCanBeStarted(t *testing.T) {
+	for name, c := range map[string]struct {
+		state                  ha.ServiceState
+		runs, unwatched, moved bool
+		fails                  bool
+	}{
+		"start":                             {state: ha.Started, fails: true},
+		"check of a guest that runs":        {state: ha.Started, runs: true},
+		"start of a guest that may run":     {state: ha.Started, unwatched: true},
+		"migration":                         {state: ha.Migrate, runs: true, fails: true},
+		"relocation":                        {state: ha.Relocate, fails: true},
+		"relocation whose result was lost":  {state: ha.Relocate, moved: true},
+		"stop":                              {state: ha.RequestStop, runs: true},
+		"stop of a guest that may run":      {state: ha.RequestStop, unwatched: true},
+		"stopped guest that a person began": {state: ha.Stopped, runs: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, l := heeding(t, c.state)
+			w.guests.running["vm:101"], w.watched = c.runs, !c.unwatched
+			if c.state == ha.Migrate || c.state == ha.Relocate {
+				w.manager.ServiceStatus["vm:101"].Target = elsewhere
+			}
+			if c.moved {
+				w.services["vm:101"] = ha.ServiceConfig{Node: elsewhere}
+			}
+			w.startErr = &lrm.NoWorkerError{Cause: syscall.ENOSPC}
+			for range 6 {
+				w.round(l)
+			}
+			require.Equal(t, ha.LRMActive, l.State())
+			result, reported := w.written.Results["b"]
+			require.Equal(t, c.fails, reported)
+			if !c.fails {
+				w.startErr = nil
+				w.round(l)
+				require.Contains(t, w.only("worker"), "worker vm:101 "+string(c.state)+" b", "the order is not lost")
+				return
+			}
+			require.Equal(t, ha.ExitError, result.ExitCode)
+			if c.state == ha.Started {
+				require.Contains(t, w.take(), "warning: restart policy: retry number 1 for service 'vm:101'")
+			}
+		})
+	}
+}
