@@ -10,6 +10,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/watchdogmux/wdconfig"
@@ -28,6 +29,8 @@ type Env struct {
 	// Snapshot takes a snapshot of the cluster for "explain" and "simulate". If it is
 	// nil, these commands do not work.
 	Snapshot func(ctx context.Context) (Snapshot, error)
+	// Machine gives "doctor" the units, corosync and packages of this node. It may be nil.
+	Machine func(ctx context.Context) *doctor.Machine
 	// History is the record of this node. If it is nil, the command "history" does not work.
 	History *chronicle.Machine
 	// Record notes a line that was queued for the CRM, and the user who runs the command. It may be nil.

@@ -85,6 +85,9 @@ func fenceStatus(ctx context.Context, q *Query, p params) error {
 		n.Unusable = review.unusable(node)
 		r.Nodes = append(r.Nodes, n)
 	}
+	if s.doubt == "" && slices.ContainsFunc(r.Nodes, func(n nodeFencing) bool { return n.Proof == fence.ByPerson }) {
+		r.Notes = append(r.Notes, "a person is needed where the nodes that would remain are no majority")
+	}
 	if p.Flag("json") {
 		return cmp.Or(q.printJSON(r), q.failIfDamaged(s))
 	}

@@ -2,16 +2,10 @@ package hactl
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
-	"pveha/pmxcfsio"
 )
 
 // deviceReview is the configured devices, and which of them can be used with the agents of this node.
@@ -46,60 +40,4 @@ func (r deviceReview) unusable(node string) (devices []unusableDevice) {
 		}
 	}
 	return devices
-}
-
-// checkDevices checks the devices and their connections against the metadata of their agents.
-func (l *linter) checkDevices(ctx context.Context, c fence.Config) {
-	review := l.q.reviewDevices(ctx, &c)
-	for _, fault := range review.Faults {
-		text := fault.Err.Error()
-		if unknown, ok := errors.AsType[*fenceagent.UnknownParameterError](fault.Err); ok {
-			text += suggest(unknown.Key, unknown.Known)
-		}
-		l.add(pmxcfsio.FenceFile, fault.Line, "device '%s' is unusable: %s", fault.Device, text)
-	}
-	for name, device := range review.all.Devices.Devices { // the findings are sorted by line
-		for _, part := range device.Parts {
-			l.advisePart(ctx, review, name, part)
-		}
-	}
-}
-
-// advisePart reports what is odd about a part, but leaves it usable.
-func (l *linter) advisePart(ctx context.Context, review deviceReview, device string, part *hacfg.FencePart) {
-	report := func(node string, texts ...string) {
-		for _, text := range texts {
-			if text != "" {
-				l.add(pmxcfsio.FenceFile, part.Line(node), "device '%s': %s", device, text)
-			}
-		}
-	}
-	nodes := slices.Sorted(maps.Keys(part.Nodes))
-	if len(nodes) == 0 {
-		report("", "no node is connected to it")
-	}
-	for _, node := range nodes {
-		if !slices.Contains(l.nodes, node) {
-			report(node, "node '"+node+"' is not in the cluster")
-		}
-	}
-	meta, err := l.q.Agents.Describe(ctx, part.Agent)
-	if err != nil {
-		return // that is a fault
-	}
-	if meta.LeavesRunning() && review.all.Mode == hacfg.FencingHardware {
-		report("", part.Agent+" does not stop the guests of a node: use it with 'fencing: both'")
-	}
-	slow := meta.Slowness(part.Args, review.all.Timeout)
-	report("", append(meta.Advice(part.Args), slow)...)
-	for _, node := range nodes {
-		args := slices.Concat(part.Args, part.Nodes[node])
-		report(node, meta.Advice(part.Nodes[node])...)
-		if own := meta.Slowness(args, review.all.Timeout); own != slow {
-			report(node, own)
-		}
-		if missing := meta.Missing(args); missing != nil && review.Fault(device, node) == nil {
-			report(node, part.Agent+" needs the parameter '"+strings.Join(missing, "' and '")+"'")
-		}
-	}
 }

@@ -14,6 +14,7 @@ func TestNoCommandCountsOnAnUnusableDevice(t *testing.T) {
 		"connect a node=node1 plug=on\ndevice b fence_test ipaddr=1\nconnect b node=node2 n=ON p=no": "same BMC or outlet",
 	} {
 		m := fencedLab(t)
+		m.Files["ha/manager_status"] = strings.Replace(m.Files["ha/manager_status"], `"node2":"fence"`, `"node2":"online"`, 1)
 		m.Files["ha/fence.cfg"] = "device a fence_test ip=1 password=secret\n" + line + "\n"
 		lint, test, status := m.call("lint").stdout, m.call("fence", "test", "node1"), m.call("fence", "status", "--json").stdout
 		require.NotContains(t, lint+test.stdout+status, "secret")

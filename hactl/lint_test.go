@@ -8,6 +8,8 @@ import (
 	"pveha/testbed/kit/golden"
 )
 
+const byteOrderMark = "\ufeff"
+
 func TestLintFindsNothingWhereNothingIs(t *testing.T) {
 	require.Equal(t, answer{}, lab().call("lint"))
 	require.Equal(t, answer{}, (&Memory{NodeName: "node1"}).call("lint"), "no files at all")

@@ -48,6 +48,9 @@ func TestStatusOfAMasterThatKnowsOptions(t *testing.T) {
 }
 
 func TestValueOfAnUnknownShapeCostsOnlyItsField(t *testing.T) {
+	managerKeys := []string{"disarm", "master_node", "node_request", "node_status", "timestamp"}
+	serviceKeys := []string{"cmd", "failed_moves", "failed_nodes", "maintenance_node", "migrate-options", "running", "state", "target", "timeout", "uid"}
+	lrmKeys := []string{"mode", "release", "results", "state", "timestamp"}
 	const shape = `[{"new":["\u001b"]}]`
 	problem := func(key, of string) string {
 		return fmt.Sprintf("'%s' of %s has an unknown shape, perhaps of a newer release, and is not acted on: %q\n", key, of, shape)

@@ -7,7 +7,6 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
 )
 
 // releases returns the releases of the nodes, as far as they are known.
@@ -60,38 +59,4 @@ func (q *Query) requireResourceKept(ctx context.Context, p params) error {
 		return nil
 	}
 	return q.requireFeature(ctx, release.Exemption)
-}
-
-// checkReleases reports settings for which a node of the cluster is too old.
-func (l *linter) checkReleases(ctx context.Context) error {
-	nodes, err := l.q.releases(ctx)
-	if err != nil {
-		return err
-	}
-	note := func(file, id string, f release.Feature) {
-		if len(nodes.Lack(f)) > 0 {
-			l.add(file, l.sections[file][id], "%s", nodes.Warning(f))
-		}
-	}
-	for sid, r := range l.resources.ByID {
-		if r.AutoRebalance != nil && !*r.AutoRebalance {
-			note(pmxcfsio.ResourcesFile, string(sid), release.Exemption)
-		}
-	}
-	if len(l.rules.ByID) > 0 {
-		note(pmxcfsio.RulesFile, "", release.Placement)
-	}
-	for id, rule := range l.rules.ByID {
-		if rule.Type == hacfg.NodeAffinity && rule.Affinity == hacfg.Negative {
-			note(pmxcfsio.RulesFile, id, release.Avoidance)
-		}
-	}
-	// The unit of these depends on the release, so they are a problem even if a
-	// release is unknown.
-	if crs := l.datacenter.CRS; crs != nil && (crs.Threshold != nil || crs.Margin != nil) {
-		if warning := nodes.Warning(release.Percent); warning != "" {
-			l.add(pmxcfsio.DatacenterFile, 0, "%s", warning)
-		}
-	}
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/internal/errno"
 )
 
@@ -23,7 +24,7 @@ func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
 func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	q := &Query{
 		Clock: env.Clock, Host: env.Host, Cluster: readOnly{env.Cluster}, Watcher: env.Watcher, Snapshot: env.Snapshot,
-		Agents: env.Agents, Watchdog: env.Watchdog, History: env.History, Stdio: stdio, warned: map[string]bool{},
+		Agents: env.Agents, Watchdog: env.Watchdog, Machine: env.Machine, History: env.History, Stdio: stdio, warned: map[string]bool{},
 	}
 	err := q.run(ctx, &Edit{Query: q, Editor: env.Editor, Record: env.Record}, args)
 	var exit *exitError
@@ -46,6 +47,7 @@ type Query struct {
 	Agents   Agents
 	Watchdog Watchdog
 	Snapshot func(ctx context.Context) (Snapshot, error)
+	Machine  func(ctx context.Context) *doctor.Machine
 	History  *chronicle.Machine
 	Stdio    Stdio
 

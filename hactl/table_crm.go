@@ -95,6 +95,7 @@ var ownCommands = []cmdline.Command{
 		Options: []cmdline.Option{sidArg(completeSID), jsonOption},
 	},
 	historyCommand,
+	doctorCommand,
 	{
 		Words: "simulate", Family: familyOwn, New: true, Action: reader(simulate),
 		Help: "Predict what would happen to the resources if nodes failed now: where they would go, what would not fit," +

@@ -22,6 +22,7 @@ type Corosync struct {
 type corosyncNode struct {
 	name      string
 	id, votes int
+	links     int
 }
 
 // corosyncSetting is a number. Times are in milliseconds.
@@ -68,6 +69,7 @@ func ParseCorosync(raw []byte) Corosync {
 		case key == "quorum_votes" && err == nil:
 			node.votes = int(number)
 		case strings.HasPrefix(key, "ring") && strings.HasSuffix(key, "_addr"):
+			node.links++
 			if address, err := netip.ParseAddr(value); err == nil {
 				addresses = append(addresses, address.Unmap())
 			}

@@ -81,16 +81,16 @@ func ParseFence(file string, raw []byte) (*Fence, []Problem, error) {
 // ParseFenceStrictly reads fence.cfg for use. It differs from [ParseFence] where the Perl
 // stack's reading could fence the wrong node, or half of one. Names may contain hyphens:
 // "pve-1" is not cut to "pve". And a line that is not understood makes the file unusable,
-// because it may be the second power supply of a node. A comment may end a line. The
-// error is a *FenceError, and quotes no arguments, as they may be passwords.
+// because it may be the second power supply of a node. A comment may end a line, and a line
+// needs no arguments. The error is a *FenceError, and quotes no arguments, as they may be
+// passwords.
 func ParseFenceStrictly(file string, raw []byte) (*Fence, error) {
 	fence, _, err := parseFence(file, raw, true)
 	return fence, err
 }
 
 var (
-	errFenceLine = errors.New("expected 'device NAME AGENT ARGUMENTS' or 'connect NAME node=NODE ARGUMENTS'," +
-		" with at least one argument")
+	errFenceLine = errors.New("expected 'device NAME AGENT ARGUMENTS' or 'connect NAME node=NODE ARGUMENTS'")
 	strictDevice = regexp.MustCompile(`^([\w-]+)(?::([0-9]+))?$`)
 	strictTarget = map[string]*regexp.Regexp{
 		"device":  regexp.MustCompile(`^[^=]+$`),
@@ -160,7 +160,7 @@ func (p *fenceParser) strictLine(number int, line string) (err error) {
 	device, _, rest := cutField(rest)
 	target, _, rest := cutField(rest)
 	args, named, form := cfgparse.SplitWords(rest), strictDevice.FindStringSubmatch(device), strictTarget[command]
-	if len(args) == 0 || named == nil || form == nil || !form.MatchString(target) {
+	if len(args) == 0 && rest != "" || named == nil || form == nil || !form.MatchString(target) {
 		return errFenceLine
 	}
 	name, part, node := named[1], cmp.Or(strings.TrimLeft(named[2], "0"), "1"), ""

@@ -1,6 +1,7 @@
 package hacfg
 
 import (
+	"regexp"
 	"strconv"
 
 	"pveha/cfgparse"
@@ -39,10 +40,13 @@ var fenceOptionProperties = cfgparse.PropertyString{
 // FenceOptionsSchema returns the settings of fence-options.cfg.
 func FenceOptionsSchema() cfgparse.PropertyString { return fenceOptionProperties }
 
-// ParseFenceOptions reads fence-options.cfg. An invalid setting keeps its default, and is
-// returned as a problem. file is the file name used in the problems.
+// lineComment matches a comment behind a value. No value has a '#'.
+var lineComment = regexp.MustCompile(`(?m)^([ \t]*[^#\s][^#\n]*)#.*`)
+
+// ParseFenceOptions reads fence-options.cfg. A comment may end a line. An invalid setting keeps
+// its default, and is returned as a problem. file is the file name used in the problems.
 func ParseFenceOptions(file string, raw []byte) (FenceOptions, []Problem) {
-	values, problems := cfgparse.ReadKeyValues(fenceOptionProperties, file, raw)
+	values, problems := cfgparse.ReadKeyValues(fenceOptionProperties, file, lineComment.ReplaceAll(raw, []byte("$1")))
 	o := DefaultFenceOptions()
 	for key, text := range values {
 		number, _ := strconv.Atoi(text) // checked before

@@ -48,6 +48,34 @@ func cleanFenceLine(line string) (string, error) {
 	return line, nil
 }
 
+var (
+	errBackslash = errors.New("a backslash in a value is dropped: if it belongs to a password, put the value in single quotes")
+	errCurved    = errors.New("a typographic quote counts as a part of its value: remove it, or put the value in straight quotes if it belongs there")
+	// A backslash is meant as protection only before these.
+	needless = regexp.MustCompile(`^(?:[^\\]|\\[\\\s"'#$` + "`" + `])*\\[^\\\s"'#$` + "`" + `]`)
+)
+
+// FenceSlips returns the lines of fence.cfg that are understood, but hardly as they were meant. The
+// errors quote no value.
+func FenceSlips(raw []byte) (slips []FenceLineError) {
+	for i, line := range strings.Split(string(raw), "\n") {
+		line, _ = cleanFenceLine(line) // "" for one that is not understood
+		unquoted := protected.ReplaceAllStringFunc(line, func(s string) string {
+			if s[0] == '\'' {
+				return ""
+			}
+			return s
+		})
+		if needless.MatchString(unquoted) {
+			slips = append(slips, FenceLineError{i + 1, errBackslash})
+		}
+		if strings.ContainsAny(protected.ReplaceAllString(line, ""), "‘’‚“”„«»‹›") {
+			slips = append(slips, FenceLineError{i + 1, errCurved})
+		}
+	}
+	return slips
+}
+
 // Without returns a copy without some connections of nodes to devices.
 func (f *Fence) Without(drop func(device, node string) bool) *Fence {
 	rest := &Fence{Devices: map[string]*FenceDevice{}}

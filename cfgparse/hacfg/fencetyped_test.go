@@ -25,7 +25,7 @@ func TestFenceAsPeopleTypeIt(t *testing.T) {
 		"connect a node=n p=“secret”":        "typographic",
 		"connect a node=n p='secret":         "not closed",
 		`connect a node=n p=secret \`:        "backslash",
-		"connect a node=n # p=secret":        "at least one argument",
+		"connect a # node=n p=secret":        "expected",
 	} {
 		_, err := ParseFenceStrictly("f", []byte("device a fence_a ip=1\n"+line+"\n"))
 		require.ErrorContains(t, err, "line 2: ")

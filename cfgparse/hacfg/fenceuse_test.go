@@ -16,7 +16,7 @@ func TestStrictFenceKeepsWholeNames(t *testing.T) {
 
 func TestStrictFenceSkipsNoLine(t *testing.T) {
 	for _, line := range []string{
-		"conect a node=n p=secret", "connect a node=n", `connect a node=n p="secret`, "connect a node=n,m p=secret",
+		"conect a node=n p=secret", "connect a node=n 0", "connect a", `connect a node=n p="secret`, "connect a node=n,m p=secret",
 		"connect a p=secret node=n", "connect a:x node=n p=secret", "device b p=secret ip=1", "p=secret",
 	} {
 		f, err := ParseFenceStrictly("f", []byte("device a fence_a ip=1\n"+line+"\n"))

@@ -3,7 +3,6 @@ package fence
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"time"
 
@@ -126,16 +125,16 @@ func (e Estimate) String() string {
 // the master and that of the node's LRM.
 func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatus) Estimate {
 	e := Estimate{Node: node, Proof: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
-	members := Without(maps.Keys(master.NodeStatus), node)
+	members := after(master, node)
 	detection := ha.Epoch(c.Corosync.Detection(len(members)).Round(time.Second).Seconds())
 	p, isMaster := c.Plan(node, lrm.Promised()), node == master.MasterNode
 	silence := p.Silence
 	if own := c.Plan(node, master.Promised()).Silence; isMaster && silence > 0 {
 		silence = max(silence, cmp.Or(own, ha.LockLifetime)) // both of its locks must be taken
 	}
-	switch split, _ := c.Corosync.Split(); {
+	switch {
 	case master.Proofs == nil: // a master of the Perl stack, or of an earlier release
-	case split != "":
+	case c.Doubt(members) != "":
 		e.Proof, e.Seconds, e.Fallback = ByPerson, 0, 0
 	case silence > 0 && master.Promise != 0 && detection+silence < ha.LockLifetime:
 		e.Proof, e.Seconds, e.Fallback = ByPromise, detection+silence, detection+silence
@@ -154,6 +153,17 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 		e.Proof, e.Seconds = ByDevice, off
 	}
 	return e
+}
+
+// after returns the members after the loss of a node, beside those that the master misses already.
+func after(master *ha.ManagerStatus, lost string) Members {
+	members := Members{}
+	for node, state := range master.NodeStatus {
+		if state != ha.NodeGone {
+			members[node] = nodestate.Member{Online: node != lost && (state == ha.NodeOnline || state == ha.NodeMaintenance)}
+		}
+	}
+	return members
 }
 
 // MasterNeedsOff reports whether a lost master may be switched off to replace it sooner.

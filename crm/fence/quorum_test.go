@@ -83,3 +83,18 @@ func TestEstimateWithTwoNodes(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "by device after 22 s (by a person if the devices fail)", c.Estimate("node2", master, lrm).String())
 }
+
+func TestEstimateCountsTheNodesThatAreOffAlready(t *testing.T) {
+	c, _ := voting("1 1 1 1 1", "")
+	var err error
+	c.Mode = hacfg.FencingHardware
+	c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte("device bmc fence_ipmilan ip=192.0.2.2\nconnect bmc node=node2\n"))
+	require.NoError(t, err)
+	lrm := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts}
+	for fifth, want := range map[ha.NodeState]Proof{ha.NodeOnline: ByDevice, ha.NodeMaintenance: ByDevice, ha.NodeUnknown: ByPerson, ha.NodeFence: ByPerson} {
+		master := &ha.ManagerStatus{MasterNode: "node1", Promise: ha.LockLifetime, Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{
+			"node1": ha.NodeOnline, "node2": ha.NodeOnline, "node3": ha.NodeOnline, "node4": ha.NodeUnknown, "node5": fifth, "deleted": ha.NodeGone,
+		}}
+		require.Equal(t, want, c.Estimate("node2", master, lrm).Proof, fifth)
+	}
+}

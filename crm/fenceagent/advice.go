@@ -12,9 +12,17 @@ import (
 
 // Advice returns what has no effect among the arguments of one line. It leaves a device usable.
 func (m *Metadata) Advice(args []string) (texts []string) {
+	given := map[*Parameter]string{}
 	for _, arg := range args {
-		switch p, value, err := m.Option(arg); {
-		case err != nil:
+		p, value, err := m.Option(arg)
+		if err != nil {
+			continue
+		}
+		before, again := given[p]
+		given[p] = value
+		switch {
+		case again && before != value:
+			texts = append(texts, "'"+p.Name+"' stands twice in the line, perhaps under another name, and only the last counts")
 		case p.Withheld():
 			texts = append(texts, "'"+p.Name+"' is not passed on: the agent could log passwords or hide errors")
 		case p.Name == "action" && value != string(fence.Off):

@@ -140,7 +140,7 @@ func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 	case to == Go && have == Perl:
 		return n.Check(ctx)
 	}
-	all := n.handoverFindings(ctx)
+	all := n.handoverFindings(ctx, n.examine(ctx, false))
 	if to == Go {
 		for _, text := range n.outgrown() {
 			all = append(all, found(careful, "package", "%s", text))
@@ -171,8 +171,7 @@ func (n *Node) needed(to Stack) (bool, error) {
 		if err != nil {
 			return true, err
 		}
-		ours, replaced := n.ownProgram(u)
-		if u.running() && (ours != (to == Go) || ours && replaced) {
+		if u.Running() && (u.Ours != (to == Go) || u.Ours && u.Replaced) {
 			return true, nil
 		}
 	}
@@ -208,7 +207,7 @@ const settleTime = 2 * time.Minute
 // settle waits until the LRM manages the services of the node again. Then the next node
 // can switch.
 func (n *Node) settle(ctx context.Context, begun time.Time) error {
-	if u, err := n.unit(unitLRM); err != nil || !u.running() {
+	if u, err := n.unit(unitLRM); err != nil || !u.Running() {
 		return err
 	}
 	frozen := 0

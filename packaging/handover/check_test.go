@@ -15,6 +15,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
+const watchdogName = "/sys/class/watchdog/watchdog0/identity"
+
 func TestCheck(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare func(w *world)
@@ -62,16 +64,20 @@ func TestCheck(t *testing.T) {
 		"a node of no rlease": {func(w *world) { delete(w.kv, "n2") }, true, "warn  nodes        n2: its release is not known"},
 		"a status of tomorrow": {func(w *world) {
 			w.files[pmxcfsio.ManagerStatusFile] = `{"master_node":"n2","timestamp":1700000000,"node_status":{},"service_status":{"vm:1":{"state":"hibernate","node":"n2"}}}`
-		}, false, "no    formats      service 'vm:1' is in the state 'hibernate', which this version does not know"},
+		}, false, "no    formats      service 'vm:1' is in the unknown state 'hibernate': a newer stack manages the cluster"},
 		"a state of a new shape": {func(w *world) {
 			w.files[pmxcfsio.ManagerStatusFile] = `{"node_status":{},"service_status":{"vm:1":{"state":["started"],"node":"n2"}}}`
-		}, false, `no    formats      service 'vm:1' is in the state '["started"]'`},
+		}, false, `no    formats      'state' of service 'vm:1' has an unknown shape`},
 		"a disarm of a new shape": {func(w *world) {
 			w.files[pmxcfsio.ManagerStatusFile] = `{"node_status":{},"disarm":"fully"}`
-		}, false, "no    formats      the key 'disarm' has a form"},
-		"a broken status":      {func(w *world) { w.files[pmxcfsio.ManagerStatusFile] = `{` }, false, "no    formats "},
-		"something to look at": {func(w *world) { w.fails[programs+"ha-manager lint"] = "x: rule 'a' names node 'n9'\nmore\n" }, true, "'ha-manager lint' reports: x: rule 'a' names node 'n9'\n"},
-		"no systemd":           {func(w *world) { _ = os.RemoveAll(w.node.at("/run/systemd")) }, false, "no    systemd "},
+		}, false, "no    formats      'disarm' of the manager has an unknown shape"},
+		"a broken status": {func(w *world) { w.files[pmxcfsio.ManagerStatusFile] = `{` }, false, "no    formats "},
+		"something to look at": {func(w *world) { w.files[pmxcfsio.ResourcesFile] += "\nvm: 900\n\nvm: 101\n" }, true,
+			"warn  formats      'ha-manager lint' reports: /etc/pve/ha/resources.cfg:3: resource 'vm:900' has no guest\n"},
+		"nothing to look at": {func(*world) {}, true, "ok    nodes        2, all online\nok    links        all connected\nok    formats      all files"},
+		"a link is down":     {func(w *world) { w.links = "LINK ID 1 udp\n\t\tnodeid:          2:\tdisconnected\n" }, true, "warn  links        link 1 of corosync is down from this node to node 2\n"},
+		"no tool for links":  {func(w *world) { _ = os.Remove(w.node.at("/usr/sbin/corosync-cfgtool")) }, true, "warn  links        not known: corosync-cfgtool is missing\n"},
+		"no systemd":         {func(w *world) { _ = os.RemoveAll(w.node.at("/run/systemd")) }, false, "no    systemd "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -170,20 +176,4 @@ func TestWayBackAsksForLess(t *testing.T) {
 	_, err := w.change(Perl)
 	require.NoError(t, err)
 	w.requireStack(Perl, "back")
-}
-
-func TestBrokenLinks(t *testing.T) {
-	const text = `Local node ID 1, transport knet
-LINK ID 0 udp
-	addr	= 10.0.0.1
-	status:
-		nodeid:          1:	localhost
-		nodeid:          2:	connected
-LINK ID 1 udp
-	addr	= 10.1.0.1
-	status:
-		nodeid:          1:	localhost
-		nodeid:          2:	disconnected
-`
-	require.Equal(t, []string{"link 1 to node 2"}, brokenLinks(text))
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"pveha/hactl/doctor"
 )
 
 // packageName is the package that diverts files.
@@ -17,7 +19,7 @@ const perlPackage = "pve-ha-manager"
 
 // The folders of our package.
 const (
-	programs = "/usr/libexec/pveha/"
+	programs = doctor.Programs
 	shared   = "/usr/share/pve-ha-go/"
 )
 

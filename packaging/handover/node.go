@@ -4,21 +4,16 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
-	"pveha/pmxcfsio"
+	"pveha/hactl/doctor"
 )
 
-// Cluster gives access to the cluster. *[pmxcfsio.FS] implements it.
+// Cluster gives access to the cluster. A *pmxcfsio.FS implements it.
 type Cluster interface {
 	Mounted(ctx context.Context) error
-	Quorate(ctx context.Context) (bool, error)
-	Read(ctx context.Context, name string) ([]byte, error)
-	Members(ctx context.Context) (pmxcfsio.Members, error)
-	KV(ctx context.Context, node, key string) ([]byte, error)
+	doctor.Cluster
 }
 
 // Node is the node whose stack is shown and switched.
@@ -48,10 +43,3 @@ func (n *Node) at(path string) string {
 }
 
 func (n *Node) say(format string, args ...any) { fmt.Fprintf(n.Out, format+"\n", args...) }
-
-// file returns the first line of a small file.
-func (n *Node) file(path string) (string, error) {
-	data, err := os.ReadFile(n.at(path))
-	line, _, _ := strings.Cut(string(data), "\n")
-	return line, err
-}

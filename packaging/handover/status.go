@@ -1,6 +1,10 @@
 package handover
 
-import "fmt"
+import (
+	"fmt"
+
+	"pveha/hactl/doctor"
+)
 
 // Status prints which stack is installed and which one runs. It returns true if all
 // files and daemons belong to the same stack. The watchdog multiplexer does not count,
@@ -37,24 +41,23 @@ func (n *Node) Status() (bool, error) {
 	return whole, err
 }
 
-func (n *Node) describe(name string, u unitState, have Stack) (text string, same bool) {
+func (n *Node) describe(name string, u doctor.Unit, have Stack) (text string, same bool) {
 	if name == unitMux { // the one that its file will be
 		have = Perl
 		if n.linked(programs+"watchdog-mux", "/usr/sbin/watchdog-mux") {
 			have = Go
 		}
 	}
-	if !u.running() {
-		return u.active, true
+	if !u.Running() {
+		return u.Active, true
 	}
-	ours, replaced := n.ownProgram(u)
 	stack := Perl
-	if ours {
+	if u.Ours {
 		stack = Go
 	}
-	text = fmt.Sprintf("%s, %s (PID %d)", u.active, stack, u.pid)
+	text = fmt.Sprintf("%s, %s (PID %d)", u.Active, stack, u.PID)
 	switch {
-	case ours && replaced:
+	case u.Ours && u.Replaced:
 		return text + ", of a version that was replaced", name == unitMux
 	case stack != have && name == unitMux:
 		return text + fmt.Sprintf(", %s after the next boot", have), true

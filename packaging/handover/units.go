@@ -7,8 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
+
+	"pveha/hactl/doctor"
 )
 
 // Names of the units, the same as in the Perl package.
@@ -26,45 +27,9 @@ func dropIn(unit string) (target, path string) {
 	return shared + "units/" + unit + ".conf", "/usr/lib/systemd/system/" + unit + ".d/pve-ha-go.conf"
 }
 
-// unitState is the state of a unit in systemd.
-type unitState struct {
-	active  string // "active", "inactive", "failed", ...
-	enabled string
-	pid     int // of its main process, 0 for none
-}
+func (n *Node) machine() *doctor.Machine { return &doctor.Machine{Root: n.Root, Run: n.Run} }
 
-func (u unitState) running() bool { return u.active == "active" || u.active == "reloading" }
-
-func (n *Node) unit(name string) (unitState, error) {
-	out, err := n.Run("systemctl", "show", "--property=ActiveState", "--property=UnitFileState", "--property=MainPID", name)
-	if err != nil {
-		return unitState{}, fmt.Errorf("cannot ask for %s: %w", name, err)
-	}
-	var u unitState
-	for line := range strings.Lines(out) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		switch key {
-		case "ActiveState":
-			u.active = value
-		case "UnitFileState":
-			u.enabled = value
-		case "MainPID":
-			u.pid, _ = strconv.Atoi(value) // 0 if it is not a number
-		}
-	}
-	return u, nil
-}
-
-// ownProgram reports whether the main process of a unit is ours, and whether its file
-// has been replaced since it was started.
-func (n *Node) ownProgram(u unitState) (ours, replaced bool) {
-	exe, err := os.Readlink(n.at(fmt.Sprintf("/proc/%d/exe", u.pid)))
-	if err != nil {
-		return false, false
-	}
-	name, replaced := strings.CutSuffix(exe, " (deleted)")
-	return strings.HasPrefix(name, programs), replaced
-}
+func (n *Node) unit(name string) (doctor.Unit, error) { return n.machine().Unit(name) }
 
 // waiting is the file that lists the units to start again.
 const waiting = "/run/pve-ha-switch/start"
@@ -118,7 +83,7 @@ func (n *Node) halt() error {
 		if err != nil {
 			return err
 		}
-		if u.active != "inactive" && u.active != "failed" {
+		if u.Active != "inactive" && u.Active != "failed" {
 			running = append(running, name)
 		}
 	}

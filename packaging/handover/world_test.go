@@ -40,6 +40,7 @@ type world struct {
 	loaded     map[string]bool // unit: has systemd read a drop-in of it
 	packages   map[string]string
 	listed     []string          // files of the Perl package
+	links      string            // what corosync-cfgtool prints
 	fails      map[string]string // command line: its error message
 
 	files    map[string]string
@@ -151,7 +152,8 @@ func (w *world) perform(name string, args []string) (string, error) {
 		}
 	case name == "systemctl":
 		return w.systemctl(args)
-	case name == "corosync-cfgtool", name == programs+"ha-manager":
+	case name == "corosync-cfgtool":
+		return w.links, nil
 	default:
 		w.t.Errorf("unexpected: %s %v", name, args)
 	}
@@ -235,6 +237,10 @@ func (w *world) Read(_ context.Context, name string) ([]byte, error) {
 
 func (w *world) Members(context.Context) (pmxcfsio.Members, error) { return w.members, nil }
 
+func (w *world) Guests(context.Context) (pmxcfsio.Guests, error) {
+	return pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{100: {Node: "n1", Type: pmxcfsio.GuestQemu}}}, nil
+}
+
 func (w *world) KV(_ context.Context, node, _ string) ([]byte, error) {
 	text, ok := w.kv[node]
 	if !ok {
@@ -288,8 +294,8 @@ func (w *world) requireStack(s Stack, at string) {
 	}
 	for _, name := range []string{unitCRM, unitLRM} {
 		require.Equal(w.t, "active", w.active[name], "%s: %s", at, name)
-		ours, _ := w.node.ownProgram(unitState{pid: w.pids[name]})
-		require.Equal(w.t, s == Go, ours, "%s: %s", at, name)
+		exe, _ := os.Readlink(w.node.at(fmt.Sprintf("/proc/%d/exe", w.pids[name])))
+		require.Equal(w.t, s == Go, strings.HasPrefix(exe, programs), "%s: %s", at, name)
 	}
 	require.NoFileExists(w.t, w.node.at(waiting), at)
 }

@@ -13,6 +13,7 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl"
+	"pveha/hactl/doctor"
 	"pveha/hactl/perlcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/process"
@@ -83,6 +84,9 @@ func environment() (hactl.Env, func(), error) {
 	}
 	env := hactl.Live(hactl.LiveConfig{FS: fs, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
 	env.Snapshot = func(context.Context) (hactl.Snapshot, error) { return snapshot(node, fs) }
+	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
+		env.Machine = doctor.ThisMachine
+	}
 	return env, end, nil
 }
 

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,11 +11,12 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
+	"pveha/hactl/doctor"
 	"pveha/internal/daemon"
+	"pveha/internal/process"
 	"pveha/internal/version"
 	"pveha/packaging/handover"
 	"pveha/pmxcfsio"
@@ -73,6 +73,7 @@ func run(args []string, out, diag io.Writer) int {
 	if version.Answer("pve-ha-switch", args, out) {
 		return exitOK
 	}
+	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc
 	// The switch must continue even if the terminal is closed.
 	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGPIPE)
 	if err := os.Setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin"); err != nil {
@@ -200,18 +201,6 @@ func thisNode(out io.Writer) (*handover.Node, func(), error) {
 	return &handover.Node{Name: name, Cluster: fs, Out: out, Run: command, Now: time.Now, Sleep: time.Sleep}, end, nil
 }
 
-// command runs a program without translations, because its output is parsed.
 func command(name string, args ...string) (string, error) {
-	cmd := exec.Command(name, args...)
-	cmd.Env = append(os.Environ(), "LC_ALL=C")
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	if err != nil {
-		if text := strings.TrimSpace(said.String()); text != "" {
-			err = fmt.Errorf("%w: %s", err, text)
-		}
-		err = fmt.Errorf("%s: %w", strings.Join(append([]string{name}, args...), " "), err)
-	}
-	return string(out), err
+	return doctor.Output(context.Background(), name, args...)
 }

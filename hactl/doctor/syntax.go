@@ -1,4 +1,4 @@
-package hactl
+package doctor
 
 import (
 	"bytes"
@@ -13,21 +13,49 @@ import (
 
 const byteOrderMark = "\ufeff"
 
+// syntax returns the check of a configuration file's form.
+func syntax(file string) func(*exam) {
+	return func(x *exam) {
+		x.text(file)
+		for i := range x.problems[file] {
+			x.problem(file, &x.problems[file][i])
+		}
+		if x.trees[file] == nil {
+			return
+		}
+		seen := map[string]int{}
+		for _, section := range x.trees[file].Sections {
+			name := sectionID(file, section)
+			if first, ok := seen[name]; ok {
+				x.at(file, section.Header, "section '%s' replaces the one in line %d", name, first)
+			}
+			seen[name] = section.Header
+		}
+	}
+}
+
 // text reports what is invisible in an editor: a byte-order mark and Windows line ends.
-func (l *linter) text(file string, data []byte) {
-	if bytes.HasPrefix(data, []byte(byteOrderMark)) {
-		l.add(file, 1, "the file begins with a byte-order mark, so its first line is not understood: remove it")
+func (x *exam) text(file string) {
+	if bytes.HasPrefix(x.files[file], []byte(byteOrderMark)) {
+		x.at(file, 1, "the file begins with a byte-order mark, so its first line is not understood: remove it")
 	}
-	before, _, found := bytes.Cut(data, []byte("\r\n"))
-	if !found {
-		return
-	}
-	effect := ""
 	if _, sections := schemas[file]; sections {
-		effect = ", so that no empty line ends a section and the next one is read as a part of it"
+		x.lineEnds(file, ", so that no empty line ends a section and the next one is read as a part of it")
 	}
-	l.add(file, bytes.Count(before, []byte("\n"))+1,
-		"lines end as on Windows, with CR and LF%s: convert the file, such as with 'dos2unix'", effect)
+}
+
+func (x *exam) lineEnds(file, effect string) {
+	if before, _, found := bytes.Cut(x.files[file], []byte("\r\n")); found {
+		x.at(file, bytes.Count(before, []byte("\n"))+1,
+			"lines end as on Windows, with CR and LF%s: convert the file, such as with 'dos2unix'", effect)
+	}
+}
+
+// harmlessLineEnds is for the files that are read the same with Windows line ends.
+func harmlessLineEnds(x *exam) {
+	for _, file := range []string{pmxcfsio.FenceFile, pmxcfsio.FenceOptionsFile, pmxcfsio.DatacenterFile} {
+		x.lineEnds(file, "")
+	}
 }
 
 // schemas are those of the files that have sections.
@@ -38,7 +66,7 @@ var schemas = map[string]*cfgparse.Schema{
 }
 
 // problem reports a problem found by the parser, and its effect.
-func (l *linter) problem(file string, p *hacfg.Problem) {
+func (x *exam) problem(file string, p *hacfg.Problem) {
 	message := p.Message()
 	switch p.Kind {
 	case cfgparse.IgnoredSetting, cfgparse.IgnoredFenceLine:
@@ -61,13 +89,13 @@ func (l *linter) problem(file string, p *hacfg.Problem) {
 		}
 		outcome := "counts as absent"
 		if file == pmxcfsio.RulesFile {
-			outcome = "is not understood" // checkRules reports the effect
+			outcome = "is not understood" // ruleNotUnderstood reports the effect
 		}
 		message = fmt.Sprintf("'%s' of section '%s' %s: %s", p.Key(), p.Section(), outcome, message)
 	case cfgparse.Other:
 		message = settingProblem(file, p)
 	}
-	l.add(file, p.Line(), "%s", strings.Join(strings.Fields(message), " "))
+	x.at(file, p.Line(), "%s", strings.Join(strings.Fields(message), " "))
 }
 
 // settingProblem returns the text for a line of datacenter.cfg or fence-options.cfg.

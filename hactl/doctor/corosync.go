@@ -1,0 +1,130 @@
+package doctor
+
+import (
+	"slices"
+	"strconv"
+
+	"pveha/pmxcfsio"
+)
+
+// The checks of quorum, votes and links.
+
+func quorum(x *exam) {
+	switch {
+	case x.QuorumErr != nil:
+		x.say("cannot ask for quorum: %v", x.QuorumErr).on(x.Node)
+	case !x.Quorate:
+		x.say("this node has no quorum: it can change nothing, is reset if it runs HA guests, and knows only old news of the others").on(x.Node)
+	}
+}
+
+func twoQuorums(x *exam) {
+	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[pmxcfsio.ResourcesFile]) > 0 {
+		x.at(pmxcfsio.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. Guests are recovered"+
+			" only after a fence device or 'ha-manager fence confirm'; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
+	}
+}
+
+// countable reports whether the votes are known, and only a majority of them has quorum.
+func (f *Facts) countable() bool {
+	setting, _ := f.fencing.Corosync.Split()
+	return setting == "" && f.read(pmxcfsio.CorosyncFile, memberList)
+}
+
+func minority(x *exam) {
+	if doubt := x.fencing.Doubt(x.members); x.countable() && doubt != "" {
+		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so only a person can have their guests recovered", doubt)
+	}
+}
+
+// votes returns the votes that are left after the loss of a node, and those needed for quorum.
+func (f *Facts) votes(lost string) (votes, needed int) {
+	members, c := f.without(lost), f.fencing.Corosync
+	votes, needed = c.Quorum(func(node string) bool { return members[node].Online }, f.Nodes)
+	if f.local.qdeviceSilent {
+		own := 0
+		for node, m := range members {
+			if m.Online {
+				own += c.Votes(node)
+			}
+		}
+		votes = min(votes, own)
+	}
+	return votes, needed
+}
+
+// vital returns the nodes whose loss would end the quorum.
+func (f *Facts) vital() (nodes []string) {
+	for _, node := range f.Nodes {
+		if votes, needed := f.votes(node); f.online(node) && votes < needed {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func quorumMargin(x *exam) {
+	nodes := x.vital()
+	switch votes, needed := x.votes(""); {
+	case !x.countable() || nodes == nil || votes < needed:
+	case len(x.Nodes) == 1:
+		x.say("this is the only node, so no guest can be recovered").on(nodes...).do("HA needs three nodes, or two and a QDevice")
+	default:
+		which := "one of " + some(nodes)
+		if len(nodes) == 1 {
+			which = nodes[0]
+		}
+		x.say("the cluster has %d votes and needs %d: if %s fails, nothing is recovered, and the other nodes with HA guests are reset",
+			votes, needed, which).on(nodes...)
+	}
+}
+
+// nodeVotes returns the votes of all nodes.
+func (f *Facts) nodeVotes() (votes int) {
+	for _, node := range f.Nodes {
+		votes += f.fencing.Corosync.Votes(node)
+	}
+	return votes
+}
+
+func qdeviceSilent(x *exam) {
+	if x.local.qdeviceSilent {
+		x.say("the QDevice gives this node no vote").on(x.Node)
+	}
+}
+
+func qdeviceOdd(x *exam) {
+	if votes := x.nodeVotes(); x.fencing.Corosync.QDevice && x.countable() && votes%2 == 1 {
+		x.at(pmxcfsio.CorosyncFile, 0, "the nodes have an odd number of votes, %d, and a QDevice as well: while it is away, fewer nodes may fail than without it", votes)
+	}
+}
+
+func evenVotes(x *exam) {
+	c := x.fencing.Corosync
+	if votes := x.nodeVotes(); !c.QDevice && !c.BreaksTies() && x.countable() && votes%2 == 0 && len(x.Nodes) > 2 {
+		x.say("the nodes have %d votes: if the network splits them into equal halves, neither has quorum", votes)
+	}
+}
+
+func oneLink(x *exam) {
+	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 {
+		x.at(pmxcfsio.CorosyncFile, 0, "corosync has only one link to %s: if that network fails for a minute, those with HA guests are reset",
+			some(nodes)).on(nodes...)
+	}
+}
+
+// linksDown leaves out nodes that are offline.
+func linksDown(x *exam) {
+	nodes := map[string][]string{}
+	for _, l := range x.local.downLinks {
+		node := x.fencing.Corosync.NodeName(l.node)
+		if !slices.Contains(x.Nodes, node) {
+			nodes[l.number] = append(nodes[l.number], "node "+strconv.Itoa(l.node))
+		} else if x.online(node) {
+			nodes[l.number] = append(nodes[l.number], node)
+		}
+	}
+	for _, number := range sorted(nodes) {
+		x.say("link %s of corosync is down from this node to %s", number, some(nodes[number])).on(x.Node)
+	}
+}

@@ -1,0 +1,118 @@
+package doctor
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The checks of the nodes, the master and the LRMs, by their status files.
+
+// The age of a valid status in seconds, as "ha-manager status" has it.
+const (
+	maxStatusAge   = 30
+	maxStatusDrift = 2
+)
+
+func offlineNodes(x *exam) {
+	for _, node := range x.Nodes {
+		if !x.online(node) {
+			x.say("%s is offline", node).on(node).do("Bring it back; 'ha-manager history " + node + "' tells what happened")
+		}
+	}
+}
+
+func fencedNodes(x *exam) {
+	for _, node := range sorted(x.Manager.NodeStatus) {
+		if x.Manager.NodeStatus[node] == ha.NodeFence {
+			x.say("%s is being fenced, and its guests wait for that", node).on(node)
+		}
+	}
+}
+
+// masterSilent reports whether there was a master, and its status is too old.
+func (f *Facts) masterSilent() bool {
+	return f.Manager.Timestamp != 0 && f.age(f.Manager.Timestamp) > maxStatusAge
+}
+
+func noMaster(x *exam) {
+	switch m := x.Manager; {
+	case len(x.resources.ByID)+len(x.sids) == 0 || x.Fault(pmxcfsio.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
+	case m.Timestamp == 0:
+		x.say("there has been no master yet, so no resource is started or recovered")
+	case x.masterSilent():
+		x.say("the master on %s has not written its status for %s, so no resource is started or recovered", m.MasterNode, span(x.age(m.Timestamp))).
+			on(m.MasterNode)
+	}
+}
+
+func idleMaster(x *exam) {
+	if len(x.resources.ByID)+len(x.sids) == 0 && x.masterSilent() {
+		x.say("the master rests, as there are no resources").on(x.Manager.MasterNode)
+	}
+}
+
+func silentLRMs(x *exam) {
+	var never []string
+	for _, node := range x.Nodes {
+		switch lrm := x.LRMs[node]; {
+		case !x.online(node) || x.Fault(pmxcfsio.LRMStatusFile(node)) != nil:
+		case lrm == nil:
+			never = append(never, node)
+		case lrm.Timestamp != 0 && x.age(lrm.Timestamp) > maxStatusAge:
+			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no guest", node, span(x.age(lrm.Timestamp))).on(node)
+		}
+	}
+	if never != nil {
+		x.say("no LRM has ever run on %s, so no guest can be started there", some(never)).on(never...)
+	}
+}
+
+func lostLocks(x *exam) {
+	for _, node := range x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.State == ha.LRMLostAgentLock }) {
+		x.say("the LRM of %s has lost its lock, and the node is about to be reset if it has HA guests", node).on(node)
+	}
+}
+
+func leavingLRMs(x *exam) {
+	for _, mode := range []ha.LRMMode{ha.ModeRestart, ha.ModeShutdown} {
+		if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Mode == mode && x.age(lrm.Timestamp) <= maxStatusAge }); nodes != nil {
+			x.say("the LRM is in the mode '%s' on %s", mode, some(nodes)).on(nodes...)
+		}
+	}
+}
+
+func maintenance(x *exam) {
+	for _, node := range x.Nodes {
+		if lrm := x.LRMs[node]; x.Manager.NodeRequest[node].Maintenance || lrm != nil && lrm.Mode == ha.ModeMaintenance {
+			x.say("%s is in maintenance, and takes no guests", node).on(node).
+				do("When the work is done, run 'ha-manager crm-command node-maintenance disable " + node + "'")
+		}
+	}
+}
+
+// clocks finds those that are ahead. One that is behind looks like a daemon that is silent, but
+// that node finds all others ahead.
+func clocks(x *exam) {
+	ahead := map[string]int64{}
+	for node, lrm := range x.LRMs {
+		ahead[node] = -x.age(lrm.Timestamp)
+	}
+	ahead[x.Manager.MasterNode] = max(ahead[x.Manager.MasterNode], -x.age(x.Manager.Timestamp))
+	nodes := slices.DeleteFunc(sorted(ahead), func(node string) bool { return !x.online(node) || ahead[node] <= maxStatusDrift })
+	if len(nodes) > 0 {
+		most := int64(0)
+		for _, node := range nodes {
+			most = max(most, ahead[node])
+		}
+		x.say("the status of %s is dated up to %s ahead of this node's clock, so a dead daemon can look alive, and a live one dead",
+			some(nodes), span(most)).on(nodes...)
+	}
+}
+
+func disarmed(x *exam) {
+	if d := x.Manager.Disarm; d != nil {
+		x.say("HA is %s (resource mode %s): no node is fenced, and no guest recovered", d.State, d.Mode)
+	}
+}

@@ -1,0 +1,141 @@
+package doctor
+
+import (
+	"slices"
+	"time"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/crm/fenceagent"
+	"pveha/crm/nodestate"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// Facts is what the checks know. It is made by [Gather], and does not change.
+type Facts struct {
+	Node      string    // this one
+	Now       time.Time // just after the status files were read
+	Quorate   bool
+	QuorumErr error
+	Nodes     []string                 // sorted, with this one
+	Manager   *ha.ManagerStatus        // empty if it is missing or damaged
+	LRMs      map[string]*ha.LRMStatus // without those that are missing or damaged
+	// Unread has what could not be read, in that order. It counts as empty.
+	Unread []Unread
+
+	members  fence.Members
+	guests   map[string]string // "vm" or "ct", by ID
+	releases release.Cluster
+	sids     []ha.SID // in the manager status, sorted
+
+	// By the name of a file:
+	files    map[string][]byte
+	damaged  map[string]error // of status files
+	problems map[string][]hacfg.Problem
+	trees    map[string]*cfgparse.Tree
+	sections map[string]map[string]int // the line of each header, by the ID of its section
+
+	resources  *hacfg.Resources
+	groups     *hacfg.Groups
+	rules      *hacfg.Rules
+	datacenter *hacfg.Datacenter
+	fencing    fence.Config // with the unusable devices
+	fenceErr   error
+	agents     map[string]description
+	review     fenceagent.Review
+
+	watchdog  watchdogFacts
+	local     localFacts
+	losses    []*whatif.Report
+	lossesErr error
+}
+
+// Unread is a file or a list of pmxcfs that could not be read.
+type Unread struct {
+	Name string // of the file in the cluster file system
+	Err  error  // its text has the name
+}
+
+// The names of the lists.
+const (
+	guestList  = ".vmlist"
+	memberList = ".members"
+)
+
+type description struct {
+	meta *fenceagent.Metadata
+	err  error
+}
+
+type watchdogFacts struct {
+	settings    wdconfig.Settings
+	settingsErr error
+	problems    []wdconfig.Problem
+	armed       drill.Armed // zero unless our multiplexer runs
+	drills      []drill.Result
+	drillsErr   error
+}
+
+// read reports whether all these files could be read.
+func (f *Facts) read(names ...string) bool {
+	return !slices.ContainsFunc(f.Unread, func(u Unread) bool { return slices.Contains(names, u.Name) })
+}
+
+// Fault returns why a file cannot be read or parsed, or nil.
+func (f *Facts) Fault(name string) error {
+	for _, u := range f.Unread {
+		if u.Name == name {
+			return u.Err
+		}
+	}
+	return f.damaged[name]
+}
+
+// MembersErr returns why the nodes are not known, or nil.
+func (f *Facts) MembersErr() error { return f.Fault(memberList) }
+
+func (f *Facts) online(node string) bool { return f.members[node].Online }
+
+// stranger reports whether a node is known not to be in the cluster.
+func (f *Facts) stranger(node string) bool {
+	_, member := f.members[node]
+	return !member && f.read(memberList)
+}
+
+// without returns the members after the loss of a node.
+func (f *Facts) without(lost string) fence.Members {
+	members := fence.Members{}
+	for node := range f.members {
+		members[node] = nodestate.Member{Online: f.online(node) && node != lost}
+	}
+	return members
+}
+
+// nodesWith returns the online nodes whose LRM has a status, and that has a property.
+func (f *Facts) nodesWith(has func(*ha.LRMStatus) bool) (nodes []string) {
+	for _, node := range f.Nodes {
+		if lrm := f.LRMs[node]; lrm != nil && f.online(node) && has(lrm) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// hasResources reports whether HA has something to do, or may have.
+func (f *Facts) hasResources() bool {
+	return len(f.resources.ByID) > 0 || len(f.sids) > 0 || !f.read(pmxcfsio.ResourcesFile)
+}
+
+// age returns the seconds since a time of the wall clock.
+func (f *Facts) age(then ha.Epoch) int64 { return f.Now.Unix() - int64(then) }
+
+// describe is a [fenceagent.Describer].
+func (f *Facts) describe(agent string) (*fenceagent.Metadata, error) {
+	return f.agents[agent].meta, f.agents[agent].err
+}

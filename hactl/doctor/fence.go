@@ -1,0 +1,135 @@
+package doctor
+
+// No finding quotes a value from fence.cfg, as it may be a password.
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/crm/fenceagent"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+func fenceLines(x *exam) {
+	if wrong, unusable := errors.AsType[*hacfg.FenceError](x.fenceErr); unusable {
+		for _, line := range wrong.Lines {
+			x.at(pmxcfsio.FenceFile, line.Line, "no device is used: %s", line.Err)
+		}
+	}
+}
+
+func fenceDelay(x *exam) {
+	c := x.fencing
+	if safe := min(c.SafeDelay(len(x.Nodes)), fence.LongDelay); c.Mode.UsesDevices() && c.DelayGiven && c.Delay < safe {
+		x.at(pmxcfsio.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when corosync restarts: %d s are needed",
+			c.Delay, safe)
+	}
+}
+
+// fenceCoverage reports a fencing mode that does not match the devices.
+func fenceCoverage(x *exam) {
+	const file = pmxcfsio.FenceFile
+	c := x.fencing
+	if c.Devices == nil || !x.read(file, pmxcfsio.DatacenterFile, pmxcfsio.CorosyncFile, memberList) {
+		return
+	}
+	switch devices := len(c.Devices.Devices) > 0; {
+	case !c.Mode.UsesDevices() && devices:
+		x.at(file, 0, "no device is used: set 'fencing: hardware' or 'fencing: both' in datacenter.cfg")
+	case !c.Mode.UsesDevices():
+	case !devices:
+		x.at(file, 0, "datacenter.cfg says 'fencing: %s', but there is no device: only watchdogs fence", c.Mode)
+	case x.commonVeto() != "":
+		x.at(file, 0, "no device is used: %s", x.commonVeto())
+	default:
+		for _, node := range x.Nodes {
+			if len(c.Levels(node)) == 0 {
+				x.at(file, 0, "node '%s' has no device: only its watchdog fences it", node).on(node)
+			}
+		}
+	}
+}
+
+// commonVeto returns why the votes let no node be switched off, or "".
+func (x *exam) commonVeto() (veto string) {
+	for _, node := range x.Nodes {
+		if veto = x.fencing.Veto(fence.Without(slices.Values(x.Nodes), node)); veto == "" {
+			break
+		}
+	}
+	return veto
+}
+
+// unusableDevices checks the devices and their connections against the metadata of their agents.
+func unusableDevices(x *exam) {
+	for _, fault := range x.review.Faults {
+		text := fault.Err.Error()
+		if unknown, ok := errors.AsType[*fenceagent.UnknownParameterError](fault.Err); ok {
+			text += suggest(unknown.Key, unknown.Known)
+		}
+		x.at(pmxcfsio.FenceFile, fault.Line, "device '%s' is unusable: %s", fault.Device, text).on(fault.Nodes...)
+	}
+}
+
+func oddDevices(x *exam) {
+	if x.fencing.Devices == nil {
+		return
+	}
+	for name, device := range x.fencing.Devices.Devices { // the findings are sorted by line
+		for _, part := range device.Parts {
+			x.advisePart(name, part)
+		}
+	}
+}
+
+// advisePart reports what is odd about a part, but leaves it usable.
+func (x *exam) advisePart(device string, part *hacfg.FencePart) {
+	report := func(node string, texts ...string) {
+		for _, text := range texts {
+			if text != "" {
+				x.at(pmxcfsio.FenceFile, part.Line(node), "device '%s': %s", device, text)
+			}
+		}
+	}
+	nodes := sorted(part.Nodes)
+	if len(nodes) == 0 {
+		report("", "no node is connected to it")
+	}
+	for _, node := range nodes {
+		if x.stranger(node) {
+			report(node, "node '"+node+"' is not in the cluster")
+		}
+	}
+	meta, err := x.describe(part.Agent)
+	if err != nil || meta == nil {
+		return // that is a fault
+	}
+	if meta.LeavesRunning() && x.fencing.Mode == hacfg.FencingHardware {
+		report("", part.Agent+" does not stop the guests of a node: use it with 'fencing: both'")
+	}
+	slow := meta.Slowness(part.Args, x.fencing.Timeout)
+	report("", append(meta.Advice(part.Args), slow)...)
+	for _, node := range nodes {
+		args := slices.Concat(part.Args, part.Nodes[node])
+		report(node, meta.Advice(part.Nodes[node])...)
+		if own := meta.Slowness(args, x.fencing.Timeout); own != slow {
+			report(node, own)
+		}
+		if missing := meta.Missing(args); missing != nil && x.review.Fault(device, node) == nil {
+			report(node, part.Agent+" needs the parameter '"+strings.Join(missing, "' and '")+"'")
+		}
+	}
+}
+
+func failedDevices(x *exam) {
+	for _, node := range sorted(x.Manager.Fencing) {
+		if r := x.Manager.Fencing[node]; r.Step == ha.FenceFailed {
+			x.say("device '%s' failed when it was last used for %s, %s ago", r.Device, node, span(x.age(r.Time))).on(node).
+				do("Run 'ha-manager fence test " + node + "'; 'ha-manager fence status' has the error")
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Severity says how bad a finding is.
+type Severity string
+
+// The severities.
+const (
+	Critical Severity = "critical" // guests are down, are not recovered, or can run twice
+	Warning  Severity = "warning"  // the next failure would hurt, or a setting does not do what it says
+	Unknown  Severity = "unknown"  // a check has got no answer
+	Note     Severity = "note"     // usual in a healthy cluster
+)
+
+// Severities lists them, the worst first.
+var Severities = []Severity{Critical, Warning, Unknown, Note}
+
+// Finding is one result of a check. Scripts read its JSON form.
+type Finding struct {
+	Check    string   `json:"check"`
+	Severity Severity `json:"severity"`
+	File     string   `json:"file,omitempty"` // an absolute path
+	Line     int      `json:"line,omitempty"` // from 1
+	Nodes    []string `json:"nodes,omitempty"`
+	SIDs     []ha.SID `json:"resources,omitempty"`
+	Text     string   `json:"text"`   // what is wrong, and what it means
+	Advice   string   `json:"advice"` // what to do
+
+	// many is the text before and after the list of resources, if several have this trouble.
+	many [2]string
+}
+
+// String returns the text, after the place if there is one.
+func (f Finding) String() string {
+	switch {
+	case f.Line > 0:
+		return fmt.Sprintf("%s:%d: %s", f.File, f.Line, f.Text)
+	case f.File != "":
+		return f.File + ": " + f.Text
+	}
+	return f.Text
+}
+
+func (f *Finding) on(nodes ...string) *Finding { f.Nodes = nodes; return f }
+
+func (f *Finding) do(advice string) *Finding { f.Advice = advice; return f }
+
+func (f *Finding) about(sids []ha.SID) *Finding { f.SIDs = sids; return f }
+
+// of makes it a finding about one resource, which can be summed up with others.
+func (f *Finding) of(sid ha.SID, before, after string) *Finding {
+	if sid != "" {
+		f.SIDs, f.many = []ha.SID{sid}, [2]string{before, after}
+	}
+	return f
+}
+
+// exam is one run of a check.
+type exam struct {
+	*Facts
+	found []*Finding
+}
+
+func (x *exam) say(format string, args ...any) *Finding { return x.at("", 0, format, args...) }
+
+// at adds a finding about a file; line 0 is the whole file.
+func (x *exam) at(file string, line int, format string, args ...any) *Finding {
+	x.found = append(x.found, &Finding{File: path(file), Line: line, Text: fmt.Sprintf(format, args...)})
+	return x.found[len(x.found)-1]
+}
+
+// path returns the full path of a file. A relative one is in the cluster file system.
+func path(file string) string {
+	if file == "" || strings.HasPrefix(file, "/") {
+		return file
+	}
+	return pmxcfsio.DefaultRoot + "/" + file
+}
+
+// Run runs the checks of a command. The findings are sorted by file, in the order of the checks,
+// and by line.
+func (f *Facts) Run(command Command) []Finding {
+	var all []Finding
+	order := map[string]int{}
+	for _, c := range Checks {
+		if c.By&command == 0 || c.Needs&Quorum != 0 && !f.Quorate {
+			continue
+		}
+		if c.Needs&Resources != 0 && !f.hasResources() {
+			c.Severity = Note
+		}
+		x := &exam{Facts: f}
+		c.run(x)
+		for _, found := range x.found {
+			found.Check, found.Severity, found.Advice = c.Name, c.Severity, cmp.Or(found.Advice, c.Advice)
+			if _, ok := order[found.File]; !ok {
+				order[found.File] = len(order)
+			}
+			all = append(all, *found)
+		}
+	}
+	inStatus := func(f Finding) ha.SID { // its services have no lines
+		if f.File != path(pmxcfsio.ManagerStatusFile) || len(f.SIDs) == 0 {
+			return ""
+		}
+		return f.SIDs[0]
+	}
+	slices.SortStableFunc(all, func(a, b Finding) int {
+		if c := cmp.Or(cmp.Compare(order[a.File], order[b.File]), cmp.Compare(a.Line, b.Line)); c != 0 {
+			return c
+		}
+		return cmp.Compare(inStatus(a), inStatus(b))
+	})
+	return all
+}
+
+func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
+
+// maxNamed is how many nodes or resources a text names.
+const maxNamed = 5
+
+// some returns "a, b, c, d, e and 7 more" and the like.
+func some[S ~string](all []S) string {
+	var names []string
+	for _, name := range all[:min(len(all), maxNamed)] {
+		names = append(names, string(name))
+	}
+	if len(all) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(all)-maxNamed)
+	}
+	return strings.Join(names, ", ")
+}
+
+// span returns a number of seconds for people.
+func span(seconds int64) string {
+	const minute, hour, day = 60, 3600, 86400
+	switch {
+	case seconds < 5*minute:
+		return fmt.Sprintf("%d s", seconds)
+	case seconds < 3*hour:
+		return fmt.Sprintf("%d minutes", seconds/minute)
+	case seconds < 3*day:
+		return fmt.Sprintf("%d hours", seconds/hour)
+	}
+	return fmt.Sprintf("%d days", seconds/day)
+}

@@ -1,0 +1,212 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strconv"
+	"strings"
+	"time"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/crm/fenceagent"
+	"pveha/crm/nodestate"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// Cluster reads the cluster file system. *[pmxcfsio.FS] implements it.
+type Cluster interface {
+	Quorate(ctx context.Context) (bool, error)
+	Read(ctx context.Context, name string) ([]byte, error)
+	Members(ctx context.Context) (pmxcfsio.Members, error)
+	Guests(ctx context.Context) (pmxcfsio.Guests, error)
+	KV(ctx context.Context, node, key string) ([]byte, error)
+}
+
+// Agents describe fence agents. No check runs one against a device.
+type Agents interface {
+	Describe(ctx context.Context, agent string) (*fenceagent.Metadata, error)
+}
+
+// Watchdog is the watchdog of this node.
+type Watchdog interface {
+	Device() (drill.Armed, error)
+	Results() ([]drill.Result, error)
+	Problems() []wdconfig.Problem
+}
+
+// Sources is where the facts come from. The fields after Cluster may be nil; the checks that need
+// them then find nothing.
+type Sources struct {
+	Node    string
+	Now     func() time.Time
+	Cluster Cluster
+
+	Agents   Agents
+	Settings func() (wdconfig.Settings, error)
+	Watchdog Watchdog
+	Machine  *Machine
+	// Losses tells what the loss of each node would bring: [whatif.Snapshot.Each].
+	Losses func() ([]*whatif.Report, error)
+}
+
+// Gather reads the facts.
+func Gather(ctx context.Context, src Sources) *Facts {
+	g := gatherer{src, &Facts{
+		Node: src.Node, Manager: &ha.ManagerStatus{}, LRMs: map[string]*ha.LRMStatus{},
+		members: fence.Members{}, guests: map[string]string{}, releases: release.Cluster{}, agents: map[string]description{},
+		files: map[string][]byte{}, damaged: map[string]error{}, problems: map[string][]hacfg.Problem{},
+		trees: map[string]*cfgparse.Tree{}, sections: map[string]map[string]int{},
+	}}
+	f := g.facts
+	g.lists(ctx)
+	g.configuration(ctx)
+	g.statuses(ctx)
+	f.Now = src.Now()
+	g.devices(ctx)
+	if src.Settings != nil {
+		f.watchdog.settings, f.watchdog.settingsErr = src.Settings()
+	}
+	if w := src.Watchdog; w != nil {
+		f.watchdog.problems = w.Problems()
+		f.watchdog.drills, f.watchdog.drillsErr = w.Results()
+		if armed, err := w.Device(); err == nil {
+			f.watchdog.armed = armed
+		}
+	}
+	if src.Machine != nil {
+		f.local = src.Machine.gather(f.fencing.Corosync)
+	}
+	if src.Losses != nil && f.Quorate && f.hasResources() {
+		f.losses, f.lossesErr = src.Losses()
+	}
+	return f
+}
+
+type gatherer struct {
+	Sources
+	facts *Facts
+}
+
+func (g gatherer) fail(name, what string, err error) {
+	if err != nil {
+		g.facts.Unread = append(g.facts.Unread, Unread{name, fmt.Errorf("cannot %s: %w", what, err)})
+	}
+}
+
+// read returns the content of a file, nil if it is missing.
+func (g gatherer) read(ctx context.Context, name string) []byte {
+	for _, u := range g.facts.Unread {
+		if errors.Is(u.Err, pmxcfsio.ErrTimeout) { // each further call would wait as long
+			g.fail(name, "read "+path(name), pmxcfsio.ErrTimeout)
+			return nil
+		}
+	}
+	data, err := g.Cluster.Read(ctx, name)
+	if err == nil {
+		g.facts.files[name] = data
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		g.fail(name, "read "+path(name), err)
+	}
+	return g.facts.files[name]
+}
+
+var resourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct"}
+
+func (g gatherer) lists(ctx context.Context) {
+	f := g.facts
+	f.Quorate, f.QuorumErr = g.Cluster.Quorate(ctx)
+	guests, err := g.Cluster.Guests(ctx)
+	g.fail(guestList, "list the guests", err)
+	for id, guest := range guests.ByID {
+		f.guests[strconv.FormatUint(uint64(id), 10)] = resourceTypes[guest.Type]
+	}
+	members, err := g.Cluster.Members(ctx)
+	g.fail(memberList, "list the nodes", err)
+	for node, m := range members.Nodes {
+		f.members[node], f.releases[node] = nodestate.Member{Online: m.Online}, release.Node{}
+	}
+	f.members[f.Node] = nodestate.Member{Online: true} // also without a cluster
+	f.Nodes = sorted(f.members)
+}
+
+func (g gatherer) configuration(ctx context.Context) {
+	f := g.facts
+	f.resources = config(ctx, g, pmxcfsio.ResourcesFile, hacfg.ParseResources)
+	f.groups = config(ctx, g, pmxcfsio.GroupsFile, hacfg.ParseGroups)
+	f.rules = config(ctx, g, pmxcfsio.RulesFile, hacfg.ParseRules)
+	f.fencing.Devices, f.fenceErr = hacfg.ParseFenceStrictly(path(pmxcfsio.FenceFile), g.read(ctx, pmxcfsio.FenceFile))
+	f.datacenter = config(ctx, g, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	f.fencing.Mode = cmp.Or(f.datacenter.Fencing, hacfg.FencingWatchdog)
+	f.fencing.FenceOptions = config(ctx, g, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions)
+	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, pmxcfsio.CorosyncFile))
+	for file := range schemas {
+		f.trees[file], f.sections[file] = cfgparse.Parse(f.files[file]), map[string]int{}
+		for _, section := range f.trees[file].Sections {
+			f.sections[file][sectionID(file, section)] = section.Header
+		}
+	}
+}
+
+func config[T any](ctx context.Context, g gatherer, file string, parse func(string, []byte) (T, []hacfg.Problem)) (parsed T) {
+	parsed, g.facts.problems[file] = parse(path(file), g.read(ctx, file))
+	return parsed
+}
+
+func sectionID(file string, s cfgparse.Section) string {
+	if file == pmxcfsio.ResourcesFile {
+		return strings.ToLower(s.Type) + ":" + s.ID
+	}
+	return s.ID
+}
+
+func (g gatherer) statuses(ctx context.Context) {
+	f := g.facts
+	f.Manager = cmp.Or(status(ctx, g, pmxcfsio.ManagerStatusFile, ha.ParseManagerStatus), f.Manager)
+	f.sids = sorted(f.Manager.ServiceStatus)
+	g.read(ctx, pmxcfsio.CommandsFile)
+	for _, node := range f.Nodes {
+		daemons := ""
+		if lrm := status(ctx, g, pmxcfsio.LRMStatusFile(node), ha.ParseLRMStatus); lrm != nil {
+			f.LRMs[node], daemons = lrm, lrm.Daemons()
+		}
+		if _, listed := f.releases[node]; listed {
+			info, _ := g.Cluster.KV(ctx, node, "version-info") // then the release is not known
+			f.releases[node] = release.Of(info, daemons)
+		}
+	}
+}
+
+// status returns nil for a file that is damaged, and for that of a daemon that has never run.
+func status[T any](ctx context.Context, g gatherer, file string, parse func(string, []byte) (*T, error)) *T {
+	data := g.read(ctx, file)
+	if len(data) == 0 {
+		return nil
+	}
+	parsed, err := parse(path(file), data)
+	if err != nil {
+		g.facts.damaged[file] = err
+		return nil
+	}
+	return parsed
+}
+
+func (g gatherer) devices(ctx context.Context) {
+	f := g.facts
+	f.review = fenceagent.Check(f.fencing.Devices, func(agent string) (*fenceagent.Metadata, error) {
+		if _, asked := f.agents[agent]; !asked && g.Agents != nil {
+			meta, err := g.Agents.Describe(ctx, agent)
+			f.agents[agent] = description{meta, err}
+		}
+		return f.describe(agent)
+	})
+}

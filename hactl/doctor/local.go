@@ -1,0 +1,78 @@
+package doctor
+
+import (
+	"errors"
+	"strings"
+)
+
+// The checks of this node's daemons, and of what could not be found out.
+
+func daemonsDown(x *exam) {
+	for _, name := range daemons {
+		if u, known := x.local.units[name]; known && (u.Active == "failed" || u.Active == "inactive") {
+			x.say("%s does not run on this node: its unit is %s", name, u.Active).on(x.Node).
+				do("See 'journalctl -u " + name + "', then run 'systemctl start " + name + "'")
+		}
+	}
+}
+
+// daemonsDisabled leaves out the multiplexer, which the others start.
+func daemonsDisabled(x *exam) {
+	for _, name := range []string{crmDaemon, lrmDaemon} {
+		if state := x.local.units[name].Enabled; state == "disabled" || strings.HasPrefix(state, "masked") {
+			x.say("%s is %s, so it does not start when this node boots", name, state).on(x.Node).
+				do("Run 'systemctl unmask " + name + "; systemctl enable " + name + "'")
+		}
+	}
+}
+
+// outdated says how a daemon that runs differs from the installed one, or returns "".
+func (f *Facts) outdated(name string) string {
+	switch u := f.local.units[name]; {
+	case !u.Running():
+	case u.Ours && u.Replaced:
+		return "of a build that was replaced"
+	case !u.Ours && f.local.switched[name]:
+		return "of the Perl stack, although ours is installed"
+	}
+	return ""
+}
+
+func oldDaemons(x *exam) {
+	for _, name := range []string{crmDaemon, lrmDaemon} {
+		if how := x.outdated(name); how != "" {
+			x.say("the %s that runs on this node is %s", name, how).on(x.Node)
+		}
+	}
+}
+
+func oldMultiplexer(x *exam) {
+	if how := x.outdated(muxDaemon); how != "" {
+		x.say("the %s that runs on this node is %s", muxDaemon, how).on(x.Node)
+	}
+}
+
+func unreadable(x *exam) {
+	for _, u := range x.Unread {
+		x.say("%v; the checks that need it were left out", u.Err)
+	}
+}
+
+func unknown(x *exam) {
+	for _, u := range x.local.unanswered {
+		if !errors.Is(u.err, errMissing) {
+			x.say("it is not known %s: %v", u.what, u.err)
+		}
+	}
+	if x.lossesErr != nil {
+		x.say("it is not known what the loss of a node would bring: %v", x.lossesErr)
+	}
+}
+
+func notChecked(x *exam) {
+	for _, u := range x.local.unanswered {
+		if errors.Is(u.err, errMissing) {
+			x.say("it is not known %s: %v", u.what, u.err)
+		}
+	}
+}

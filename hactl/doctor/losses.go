@@ -1,0 +1,53 @@
+package doctor
+
+import (
+	"slices"
+
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+)
+
+// The checks of what the loss of each node would bring.
+
+// loss reports, for the loss of each node, the problems that it would bring. All services are in
+// one finding, with the reason of the first.
+func (x *exam) loss(counts func(whatif.Problem) bool) {
+	for _, r := range x.losses {
+		lost := r.Failed[0]
+		var sids []ha.SID
+		var text, which string
+		for _, p := range r.Problems {
+			switch {
+			case !counts(p):
+			case p.SID == "":
+				x.say("if %s fails: %s", lost, p.Text).on(lost)
+			case sids == nil:
+				sids, text = append(sids, p.SID), p.Text
+			default:
+				if sids = append(sids, p.SID); p.Text != text {
+					which = " (" + string(sids[0]) + ", for one)"
+				}
+			}
+		}
+		if sids = slices.Compact(sids); sids != nil {
+			x.say("if %s fails: %s: %s%s", lost, some(sids), text, which).on(lost).about(sids)
+		}
+	}
+}
+
+// lossWith returns the check for a kind of problem.
+func lossWith(kind whatif.Kind) func(*exam) {
+	return func(x *exam) { x.loss(func(p whatif.Problem) bool { return p.Kind == kind }) }
+}
+
+// toldElsewhere are the fatal kinds that have a check of their own.
+var toldElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.Memory}
+
+func notSurvived(x *exam) {
+	x.loss(func(p whatif.Problem) bool {
+		if p.Kind == whatif.NoProof && (!x.countable() || x.Manager.Proofs != nil && !x.Manager.Guarded(p.SID)) {
+			return false // see twoQuorums and unguarded
+		}
+		return p.Kind.Fatal() && !slices.Contains(toldElsewhere, p.Kind)
+	})
+}

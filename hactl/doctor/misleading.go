@@ -1,0 +1,187 @@
+package doctor
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/pmxcfsio"
+)
+
+// The checks of lines that do something else than they say, or nothing.
+
+// defaults are the values that apply in place of a line that is ignored, by its key. A rule with
+// such a line is not applied at all.
+var defaults = map[string]string{
+	"state": "started", "failback": "1", "auto-rebalance": "1", "max_restart": "1", "max_relocate": "1",
+	"restricted": "0", "nofailback": "0",
+	"fencing": "watchdog", "ha": "shutdown_policy=conditional", "crs": "ha=basic", "max_workers": "4",
+	"promises": "1", "power-on": "1",
+}
+
+// looseLine matches "KEY VALUE" as people write it: with ':' or '=', in quotes, with a comment.
+var looseLine = regexp.MustCompile(`^[\s\x{feff}]*([\w-]+)\s*[:=]?\s*["'“”]?([^\s"'“”#;]+)["'“”]?\s*(?:(?:[#;]|//).*)?\s*$`)
+
+var booleans = map[string]string{"yes": "1", "on": "1", "true": "1", "no": "0", "off": "0", "false": "0"}
+
+// meaning returns what a person would read in a line, if that is a valid setting with a default.
+func meaning(line string, properties []cfgparse.Property) (key, value string) {
+	m := looseLine.FindStringSubmatch(strings.ToLower(line))
+	if m == nil || defaults[m[1]] == "" {
+		return "", ""
+	}
+	key, value = m[1], m[2]
+	i := slices.IndexFunc(properties, func(p cfgparse.Property) bool { return p.Name == key })
+	if i >= 0 && properties[i].Type == cfgparse.Boolean && booleans[value] != "" {
+		value = booleans[value]
+	}
+	if i < 0 || properties[i].Verify(value) != nil {
+		return "", ""
+	}
+	if key == "state" && value == "enabled" {
+		value = "started"
+	}
+	return key, value
+}
+
+func misleading(x *exam) {
+	x.ignoredProperties(pmxcfsio.ResourcesFile)
+	x.ignoredProperties(pmxcfsio.GroupsFile)
+	x.misleadingSettings(pmxcfsio.DatacenterFile, hacfg.DatacenterSchema())
+	x.misleadingSettings(pmxcfsio.FenceOptionsFile, hacfg.FenceOptionsSchema())
+	x.failbackOfGroups()
+	x.misleadingRules()
+	for _, slip := range hacfg.FenceSlips(x.files[pmxcfsio.FenceFile]) {
+		x.at(pmxcfsio.FenceFile, slip.Line, "%s", slip.Err)
+	}
+}
+
+// property returns the first line of a section that sets a key, and its value; 0 for none.
+func (f *Facts) property(file string, header int, key string, valid func(line int) bool) (line int, value string) {
+	tree := f.trees[file]
+	for line = header + 1; line <= tree.Len() && tree.Line(line).Kind != cfgparse.LineBlank; line++ {
+		if k, value, given, _ := cfgparse.SplitProperty(tree.Line(line).Text); k == key && (valid == nil || valid(line)) {
+			if !given {
+				value = "1"
+			}
+			return line, value
+		}
+	}
+	return 0, ""
+}
+
+// ignoredProperties reports the ignored lines of sections that say something else than what applies.
+func (x *exam) ignoredProperties(file string) {
+	ignored := map[int]bool{}
+	for _, p := range x.problems[file] {
+		ignored[p.Line()] = true
+	}
+	type setting struct{ section, key string }
+	applied := map[setting]string{} // so that a section is searched once for each key
+	for _, p := range x.problems[file] {
+		header := x.sections[file][p.Section()]
+		if p.Kind != cfgparse.BadValue && p.Kind != cfgparse.IgnoredLine || header == 0 || p.Line() < header {
+			continue
+		}
+		key, meant := meaning(x.trees[file].Line(p.Line()).Text, schemas[file].Types[0].Properties)
+		if key == "" {
+			continue
+		}
+		at := setting{p.Section(), key}
+		if applied[at] == "" {
+			applied[at] = defaults[key]
+			if line, value := x.property(file, header, key, func(line int) bool { return !ignored[line] }); line != 0 {
+				applied[at] = strings.Replace(value, "enabled", "started", 1)
+			}
+		}
+		if applied[at] != meant {
+			x.at(file, p.Line(), "this reads as '%s %s' for '%s', but the line is ignored, and '%s %s' applies", key, meant, p.Section(), key, applied[at]).
+				do(fmt.Sprintf("Write '%s %s' once in the section, indented and with nothing behind it", key, meant))
+		}
+	}
+}
+
+// misleadingSettings does the same for a file with lines "KEY: VALUE", where of two lines the last counts.
+func (x *exam) misleadingSettings(file string, properties cfgparse.PropertyString) {
+	ignored, last := map[int]bool{}, map[string]int{}
+	for _, p := range x.problems[file] {
+		ignored[p.Line()] = p.UnknownParts() == nil // else the rest of it is used
+	}
+	lines := strings.Split(string(x.files[file]), "\n")
+	for i, line := range lines {
+		if key, _, found := strings.Cut(strings.TrimSpace(line), ":"); found && slices.Contains(properties.Names(), key) {
+			if last[key] != 0 {
+				x.at(file, last[key], "this line has no effect, because '%s' stands again in line %d", key, i+1).do("Keep one line, with all that it should say")
+			}
+			last[key] = i + 1
+		}
+	}
+	for i, line := range lines {
+		if !ignored[i+1] {
+			continue
+		}
+		if key, meant := meaning(line, properties); key != "" && meant != defaults[key] && (last[key] == 0 || last[key] == i+1) {
+			x.at(file, i+1, "this reads as '%s: %s', but the line is ignored, and '%s: %s' applies", key, meant, key, defaults[key]).
+				do(fmt.Sprintf("Write '%s: %s', with nothing behind it", key, meant))
+		}
+	}
+}
+
+func (x *exam) failbackOfGroups() {
+	const file = pmxcfsio.ResourcesFile
+	for _, sid := range sorted(x.resources.ByID) {
+		r := x.resources.ByID[sid]
+		if g := x.groups.ByID[r.Group]; g != nil && r.Failback != nil && *r.Failback == (g.NoFailback != nil && *g.NoFailback) {
+			line, _ := x.property(file, x.sections[file][string(sid)], "failback", nil)
+			why := "' is overruled by 'nofailback' of group '" + r.Group + "', which is the opposite"
+			x.at(file, line, "'failback' of '%s%s", sid, why).of(sid, "'failback' of ", why[1:]).do("Set it in the group")
+		}
+	}
+}
+
+func (x *exam) misleadingRules() {
+	const file = pmxcfsio.RulesFile
+	for _, id := range sorted(x.rules.ByID) {
+		if rule := x.rules.ByID[id]; rule.Disable != nil && !*rule.Disable {
+			line, _ := x.property(file, x.sections[file][id], "disable", nil)
+			x.at(file, line, "'disable 0' disables rule '%s', as in the Perl stack: any such line does", id).do("Remove the line")
+		}
+		x.repeatedNodes(file, id)
+	}
+	for _, id := range sorted(x.groups.ByID) {
+		x.repeatedNodes(pmxcfsio.GroupsFile, id)
+	}
+}
+
+func (x *exam) repeatedNodes(file, id string) {
+	line, list := x.property(file, x.sections[file][id], "nodes", nil)
+	priorities := map[string]int{}
+	for _, entry := range cfgparse.SplitList(list) {
+		node, priority, err := hacfg.ParseNodePriority(entry)
+		if before, again := priorities[node]; err == nil && again && before != priority {
+			x.at(file, line, "'%s' gives node '%s' the priorities %d and %d, and only one counts", id, node, before, priority).do("Name the node once")
+		}
+		priorities[node] = priority
+	}
+}
+
+func noEffect(x *exam) {
+	const file = pmxcfsio.DatacenterFile
+	zero := func(limit *float64) bool { return limit != nil && *limit == 0 }
+	switch crs := x.datacenter.CRS; {
+	case crs == nil || crs.AutoRebalance == nil || !*crs.AutoRebalance:
+	case crs.Mode != hacfg.SchedulerStatic && crs.Mode != hacfg.SchedulerDynamic:
+		x.at(file, 0, "'ha-auto-rebalance' has no effect with the basic scheduler").do("Add 'ha=static' or 'ha=dynamic' to the line 'crs'")
+	case zero(crs.Threshold) && zero(crs.Margin):
+		x.at(file, 0, "'ha-auto-rebalance' has no effect while its threshold and its margin are both 0").do("Raise one of them")
+	}
+	options, usual := x.fencing.FenceOptions, hacfg.DefaultFenceOptions()
+	options.Promises, options.DelayGiven = usual.Promises, usual.DelayGiven
+	if options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
+		x.at(pmxcfsio.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
+			do("Set 'fencing: hardware' or 'fencing: both' in datacenter.cfg, or remove them")
+	}
+}

@@ -1,0 +1,97 @@
+package doctor
+
+import (
+	"strconv"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+)
+
+// oldNodeSettings reports settings for which a node of the cluster is too old.
+func oldNodeSettings(x *exam) {
+	nodes := x.releases
+	note := func(file, id string, f release.Feature) *Finding {
+		if len(nodes.Lack(f)) == 0 {
+			return &Finding{}
+		}
+		return x.at(file, x.sections[file][id], "%s", nodes.Warning(f))
+	}
+	for _, sid := range sorted(x.resources.ByID) {
+		if r := x.resources.ByID[sid]; r.AutoRebalance != nil && !*r.AutoRebalance {
+			note(pmxcfsio.ResourcesFile, string(sid), release.Exemption).of(sid, "", ": "+nodes.Warning(release.Exemption))
+		}
+	}
+	if len(x.rules.ByID) > 0 {
+		note(pmxcfsio.RulesFile, "", release.Placement)
+	}
+	for id, rule := range x.rules.ByID {
+		if rule.Type == hacfg.NodeAffinity && rule.Affinity == hacfg.Negative {
+			note(pmxcfsio.RulesFile, id, release.Avoidance)
+		}
+	}
+	// The unit of these depends on the release, so they are a problem even if a
+	// release is unknown.
+	if crs := x.datacenter.CRS; crs != nil && (crs.Threshold != nil || crs.Margin != nil) {
+		if warning := nodes.Warning(release.Percent); warning != "" {
+			x.at(pmxcfsio.DatacenterFile, 0, "%s", warning)
+		}
+	}
+}
+
+// oldestNode is the oldest supported release of Proxmox VE on other nodes. Release 8
+// uses groups, which our stack still supports.
+const oldestNode = 8
+
+// major returns the release of Proxmox VE that a node has published, 0 if there is none.
+func (f *Facts) major(node string) int {
+	first, _, _ := strings.Cut(f.releases[node].Manager, ".")
+	major, _ := strconv.Atoi(first)
+	return major
+}
+
+func oldNode(x *exam) {
+	for _, node := range sorted(x.releases) {
+		if major := x.major(node); x.online(node) && major > 0 && major < oldestNode {
+			x.say("%s has release %d of Proxmox VE, and the oldest supported one is %d", node, major, oldestNode).on(node)
+		}
+	}
+}
+
+func unknownRelease(x *exam) {
+	for _, node := range sorted(x.releases) {
+		if x.online(node) && x.major(node) == 0 {
+			x.say("%s: its release is not known", node).on(node)
+		}
+	}
+}
+
+// perlNodes returns the online nodes whose LRM writes nothing that only ours does.
+func (f *Facts) perlNodes() []string {
+	return f.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Daemons() == "" })
+}
+
+func otherStacks(x *exam) {
+	if nodes := x.perlNodes(); nodes != nil {
+		text := "the Perl stack runs on %s: as master it goes by the lock alone"
+		if x.fencing.Mode.UsesDevices() {
+			text += ", and uses no fence device"
+		}
+		x.say(text, some(nodes)).on(nodes...)
+	}
+	older := x.nodesWith(func(lrm *ha.LRMStatus) bool {
+		return lrm.Daemons() != "" && !release.AtLeast(lrm.Daemons(), release.Equal)
+	})
+	if older != nil {
+		x.say("an older release of pve-ha-go runs on %s", some(older)).on(older...).do("Upgrade it there")
+	}
+}
+
+func newerPackage(x *exam) {
+	if v := x.local.perlPackage; v != "" && !release.AtLeast(release.Equal, v) {
+		x.say("pve-ha-manager %s is newer than %s, which this package was compared with: its new settings have no effect in our daemons",
+			v, release.Equal).on(x.Node)
+	}
+}

@@ -1,0 +1,184 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"pveha/pmxcfsio"
+)
+
+// ReportVersion is the version of [Report]. It changes when a key is removed or its meaning
+// changes, but not when a key or a check is added.
+const ReportVersion = 1
+
+// Healthy is the result of a report that has nothing but notes.
+const Healthy Severity = "healthy"
+
+// Report is the answer of "ha-manager doctor". Scripts read its JSON form.
+type Report struct {
+	Version   int       `json:"version"`
+	Node      string    `json:"node"`   // where the command ran
+	Time      int64     `json:"time"`   // in seconds since 1970
+	Result    Severity  `json:"result"` // the worst severity, or Healthy
+	Nodes     int       `json:"nodes"`
+	Resources int       `json:"resources"`
+	Findings  []Finding `json:"findings"` // the worst first
+	Skipped   []string  `json:"skipped,omitempty"`
+}
+
+// Report runs the checks of Doctor but those named in skip.
+func (f *Facts) Report(skip []string) *Report {
+	r := &Report{
+		Version: ReportVersion, Node: f.Node, Time: f.Now.Unix(), Result: Healthy,
+		Nodes: len(f.Nodes), Resources: len(f.resources.ByID), Skipped: skip,
+	}
+	r.Findings = sumUp(slices.DeleteFunc(f.Run(Doctor), func(f Finding) bool { return slices.Contains(skip, f.Check) }))
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
+		return cmp.Compare(slices.Index(Severities, a.Severity), slices.Index(Severities, b.Severity))
+	})
+	if len(r.Findings) > 0 && r.Findings[0].Severity != Note {
+		r.Result = r.Findings[0].Severity
+	}
+	return r
+}
+
+// sumUp makes one finding of those about resources with the same trouble. Of a misleading line it
+// keeps only the finding that says what applies.
+func sumUp(all []Finding) []Finding {
+	type place struct {
+		file string
+		line int
+	}
+	type trouble struct {
+		check string
+		many  [2]string
+	}
+	explained, first, summed := map[place]bool{}, map[trouble]int{}, []Finding{}
+	for _, f := range all {
+		if f.Check == misleadingLine && f.File != path(pmxcfsio.FenceFile) {
+			explained[place{f.File, f.Line}] = true
+		}
+	}
+	for _, f := range all {
+		key := trouble{f.Check, f.many}
+		switch i, again := first[key]; {
+		case explained[place{f.File, f.Line}] && f.Check != misleadingLine:
+		case again && f.many != [2]string{}:
+			summed[i].SIDs = append(summed[i].SIDs, f.SIDs...)
+		default:
+			first[key], summed = len(summed), append(summed, f)
+		}
+	}
+	for i, f := range summed {
+		if f.many != [2]string{} && len(f.SIDs) > 1 {
+			sids := slices.Compact(slices.Sorted(slices.Values(f.SIDs)))
+			summed[i].SIDs, summed[i].Line, summed[i].Text = sids, 0, f.many[0]+some(sids)+f.many[1]
+		}
+	}
+	return summed
+}
+
+// maxLines is how many findings of one check are shown unless all are asked for.
+const maxLines = 5
+
+// Lines returns a line for each finding. Without all, it leaves out the notes, and sums up what
+// one check finds beyond its first few.
+func (r *Report) Lines(all bool) (lines []string) {
+	total, shown := map[string]int{}, map[string]int{}
+	for _, f := range r.Findings {
+		total[f.Check]++
+	}
+	for _, f := range r.Findings {
+		text := strings.TrimSuffix(f.String(), ".") + "."
+		if f.Advice != "" {
+			text += " " + f.Advice + "."
+		}
+		switch shown[f.Check]++; {
+		case all:
+		case f.Severity == Note || shown[f.Check] > maxLines:
+			continue
+		case shown[f.Check] == maxLines && total[f.Check] > maxLines:
+			text = fmt.Sprintf("%d more findings. --all shows them.", total[f.Check]-maxLines+1)
+		}
+		lines = append(lines, fmt.Sprintf("%s %s: %s", f.Severity, f.Check, printable(text)))
+	}
+	return lines
+}
+
+// Summary returns the result in one line. Without all, it names the notes.
+func (r *Report) Summary(all bool) string {
+	counts := map[Severity]int{}
+	var parts, notes []string
+	for _, f := range r.Findings {
+		if counts[f.Severity]++; f.Severity == Note && !slices.Contains(notes, f.Check) {
+			notes = append(notes, f.Check)
+		}
+	}
+	for _, s := range Severities {
+		if s != Note && counts[s] > 0 {
+			parts = append(parts, fmt.Sprintf("%s: %d", s, counts[s]))
+		}
+	}
+	text := strings.Join(parts, ", ")
+	if r.Result == Healthy {
+		text = fmt.Sprintf("%s: %s, %s", Healthy, count(r.Nodes, "node"), count(r.Resources, "HA resource"))
+	}
+	switch listed := "; notes (--all): " + strings.Join(notes, ", "); {
+	case all || notes == nil:
+	case len(text+listed) <= 80:
+		text += listed
+	default:
+		text += "; " + count(counts[Note], "note") + " (--all)"
+	}
+	return text
+}
+
+func count(n int, what string) string {
+	switch n {
+	case 0:
+		return "no " + what + "s"
+	case 1:
+		return "1 " + what
+	}
+	return strconv.Itoa(n) + " " + what + "s"
+}
+
+// printable keeps the text of files and programs on one line, and from acting on a terminal.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsSpace(r):
+			return ' '
+		case !unicode.IsPrint(r):
+			return utf8.RuneError
+		}
+		return r
+	}, text)
+}
+
+// Wrap breaks a line at spaces, and indents what follows. A longer word stays whole.
+func Wrap(line string, columns int) string {
+	const indent = "    "
+	var b strings.Builder
+	used := 0
+	for word := range strings.FieldsSeq(line) {
+		width := utf8.RuneCountInString(word)
+		switch {
+		case used == 0:
+		case used+1+width > columns:
+			b.WriteString("\n" + indent)
+			used = len(indent)
+		default:
+			b.WriteByte(' ')
+			used++
+		}
+		b.WriteString(word)
+		used += width
+	}
+	return b.String()
+}

@@ -1,0 +1,103 @@
+package doctor
+
+import (
+	"maps"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/rules"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The checks of what resources, groups and rules name.
+
+func missingGuests(x *exam) {
+	const file = pmxcfsio.ResourcesFile
+	if !x.read(guestList) {
+		return
+	}
+	for _, sid := range sorted(x.resources.ByID) {
+		line := x.sections[file][string(sid)]
+		switch typ, ok := x.guests[sid.Name()]; {
+		case !ok:
+			x.at(file, line, "resource '%s' has no guest", sid).of(sid, "", " have no guest")
+		case typ != sid.Type():
+			x.at(file, line, "resource '%s': guest %s is of type %s", sid, sid.Name(), typ).of(sid, "the guests of ", " are of type "+typ)
+		}
+	}
+}
+
+func groupNames(x *exam) {
+	const file = pmxcfsio.GroupsFile
+	for _, id := range sorted(x.groups.ByID) {
+		for _, entry := range x.groups.ByID[id].Nodes {
+			if node, _, err := hacfg.ParseNodePriority(entry); err == nil && x.stranger(node) {
+				x.at(file, x.sections[file][id], "group '%s' names node '%s', which is not in the cluster", id, node)
+			}
+		}
+	}
+	for _, sid := range sorted(x.resources.ByID) {
+		group, why := x.resources.ByID[sid].Group, "which does not exist"
+		if group == "" || x.groups.ByID[group] != nil || !x.read(file) {
+			continue
+		}
+		if len(x.groups.ByID)+len(x.groups.Broken) == 0 {
+			why = "but groups have been replaced by rules"
+		}
+		x.at(pmxcfsio.ResourcesFile, x.sections[pmxcfsio.ResourcesFile][string(sid)], "resource '%s' names group '%s', %s", sid, group, why).
+			of(sid, "", " name group '"+group+"', "+why)
+	}
+}
+
+func ruleNames(x *exam) {
+	const file = pmxcfsio.RulesFile
+	for _, id := range sorted(x.rules.ByID) {
+		rule, line := x.rules.ByID[id], x.sections[file][id]
+		for _, sid := range sorted(rule.Resources) {
+			if x.resources.ByID[sid] == nil && x.read(pmxcfsio.ResourcesFile) {
+				x.at(file, line, "rule '%s' names resource '%s', which is not managed by HA", id, sid).
+					of(sid, "rules name ", ", which are not managed by HA")
+			}
+		}
+		for _, node := range sorted(rule.Nodes) {
+			if x.stranger(node) {
+				x.at(file, line, "rule '%s' names node '%s', which is not in the cluster", id, node)
+			}
+		}
+	}
+}
+
+func ruleNotUnderstood(x *exam) {
+	const file = pmxcfsio.RulesFile
+	for _, id := range sorted(x.rules.ByID) {
+		if unknown := x.rules.ByID[id].NotUnderstood(); unknown != nil {
+			x.at(file, x.sections[file][id], "rule '%s' is not applied, because line %d is not understood;"+
+				" a Perl master that does not know it either applies the rule without that line", id, unknown.Line())
+		}
+	}
+}
+
+// ruleConflicts reports rules that contradict each other.
+func ruleConflicts(x *exam) {
+	services := make(map[ha.SID]ha.ServiceConfig, len(x.resources.ByID))
+	for sid, resource := range x.resources.ByID {
+		services[sid] = resource.Service()
+	}
+	all := *x.rules
+	all.ByID, all.Broken = maps.Clone(all.ByID), maps.Clone(all.Broken)
+	rules.MigrateGroups(&all, x.groups, services)
+	nodes := sorted(x.Manager.NodeStatus)
+	if len(nodes) == 0 { // the status is damaged, or the cluster is new
+		if nodes = x.Nodes; !x.read(memberList) {
+			return
+		}
+	}
+	for _, c := range rules.Check(&all, nodes) {
+		file, id := pmxcfsio.RulesFile, c.RuleID
+		if group, ok := strings.CutPrefix(id, "ha-group-"); ok && x.sections[file][id] == 0 {
+			file, id = pmxcfsio.GroupsFile, group
+		}
+		x.at(file, x.sections[file][id], "rule '%s' is not applied: %s", c.RuleID, c.Message)
+	}
+}

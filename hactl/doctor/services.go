@@ -1,0 +1,66 @@
+package doctor
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The checks of the services' states.
+
+func failedServices(x *exam) {
+	for _, sid := range x.sids {
+		if x.Manager.ServiceStatus[sid].State == ha.Error {
+			x.at(pmxcfsio.ManagerStatusFile, 0, "service '%s' is in error state: see the journal, then disable it", sid).
+				of(sid, "", " are in error state: see the journal, then disable them")
+		}
+	}
+}
+
+// byNode calls report for each node that has services with a property.
+func (f *Facts) byNode(has func(ha.SID, *ha.ServiceStatus) bool, report func(node string, sids []ha.SID)) {
+	sids := map[string][]ha.SID{}
+	for _, sid := range f.sids {
+		if s := f.Manager.ServiceStatus[sid]; has(sid, s) {
+			sids[s.Node] = append(sids[s.Node], sid)
+		}
+	}
+	for _, node := range sorted(sids) {
+		report(node, sids[node])
+	}
+}
+
+func waitingForProof(x *exam) {
+	if x.Manager.Proofs == nil {
+		return
+	}
+	waiting := slices.Sorted(slices.Values(x.Manager.Proofs.Waiting))
+	x.byNode(func(sid ha.SID, _ *ha.ServiceStatus) bool {
+		_, waits := slices.BinarySearch(waiting, sid)
+		return waits
+	}, func(node string, sids []ha.SID) {
+		x.say("%s may still run on the lost node %s, and cannot be recovered without proof that it is off", some(sids), node).on(node).about(sids).
+			do("Switch the node off, then run '" + ha.ConfirmCommand(node) + "'")
+	})
+}
+
+func strandedServices(x *exam) {
+	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool { return s.State == ha.Recovery }, func(node string, sids []ha.SID) {
+		x.say("%s was fenced, and no other node has been found for %s", node, some(sids)).on(node).about(sids).
+			do("'ha-manager explain " + string(sids[0]) + "' says why")
+	})
+}
+
+// unguarded leaves out the states in which that is usual and soon over, and error.
+func unguarded(x *exam) {
+	if x.Manager.Proofs == nil || x.Manager.Disarm != nil {
+		return
+	}
+	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool {
+		return !s.Guarded && x.online(s.Node) && (s.State == ha.Started || s.State == ha.Freeze)
+	}, func(node string, sids []ha.SID) {
+		x.say("the watchdog of %s does not guard %s: if the node fails now, only a fence device or a person can start the recovery", node, some(sids)).
+			on(node).about(sids)
+	})
+}

@@ -1,0 +1,229 @@
+package doctor
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+	"pveha/testbed/kit/golden"
+	"pveha/watchdogmux/drill"
+)
+
+// story makes the finding of a check appear, and then vanish by the nearest change that is right.
+type story struct {
+	check      string
+	harm, cure func(*world)
+}
+
+func file(name, text string) func(*world) { return func(w *world) { w.files[name] = text } }
+
+func settings(text string) func(*world) { return func(w *world) { w.settings = text } }
+
+func devices(more string) func(*world) { return func(w *world) { w.devices(more) } }
+
+func nodes(n int, quorum string) func(*world) { return func(w *world) { w.nodes(n, quorum) } }
+
+func both(steps ...func(*world)) func(*world) {
+	return func(w *world) {
+		for _, step := range steps {
+			step(w)
+		}
+	}
+}
+
+func offline(nodes ...string) func(*world) {
+	return func(w *world) {
+		for node := range w.online {
+			w.online[node] = !slices.Contains(nodes, node)
+		}
+	}
+}
+
+func token(ms int) func(*world) {
+	return func(w *world) { w.files[pmxcfsio.CorosyncFile] += fmt.Sprintf("totem {\ntoken: %d\n}\n", ms) }
+}
+
+func state(s ha.ServiceState) func(*world) { return func(w *world) { w.service().State = s } }
+
+func problem(kind whatif.Kind, sid ha.SID, text string) func(*world) {
+	return func(w *world) { w.problems = []whatif.Problem{{Kind: kind, SID: sid, Text: text}} }
+}
+
+func resource(lines string) func(*world) {
+	return file(pmxcfsio.ResourcesFile, "vm: 101\n\nvm: 102\n"+lines+"\n\nvm: 103\n")
+}
+
+func rule(lines string) func(*world) {
+	return file(pmxcfsio.RulesFile, "node-affinity: home\n\tresources vm:101\n"+lines+"\n")
+}
+
+func group(lines string) func(*world) { return file(pmxcfsio.GroupsFile, "group: old\n"+lines+"\n") }
+
+func datacenter(text string) func(*world) { return file(pmxcfsio.DatacenterFile, text) }
+
+func options(text string) func(*world) { return file(pmxcfsio.FenceOptionsFile, text) }
+
+func noResources(w *world) {
+	delete(w.files, pmxcfsio.ResourcesFile)
+	clear(w.manager.ServiceStatus)
+}
+
+// harmless is a problem of a loss that is no finding.
+var harmless = problem(whatif.Outside, "vm:900", "not under HA")
+
+var stories = []story{
+	{"unreadable", func(w *world) { w.fails[pmxcfsio.RulesFile] = syscall.EIO }, func(w *world) { clear(w.fails) }},
+	{"quorum", func(w *world) { w.quorate = false }, func(w *world) { w.quorate = true }},
+	{"minority", offline("node2", "node3"), offline("node2")},
+	{"master", func(w *world) { w.manager.Timestamp -= 31 }, func(w *world) { w.manager.Timestamp++ }},
+	{"master", file(pmxcfsio.ManagerStatusFile, ""), noResources},
+	{"master-idle", both(noResources, func(w *world) { w.manager.Timestamp -= 31 }), func(w *world) { w.manager.Timestamp++ }},
+	{"node-fenced", func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeFence }, func(w *world) { w.manager.NodeStatus["node2"] = ha.NodeUnknown }},
+	{"node-offline", both(nodes(5, ""), offline("node5")), offline()},
+	{"lrm", func(w *world) { w.lrms["node2"].Timestamp -= 31 }, func(w *world) { w.lrms["node2"].Timestamp++ }},
+	{"lrm", func(w *world) { delete(w.lrms, "node2") }, offline("node2")},
+	{"lrm-lock", func(w *world) { w.lrms["node2"].State = ha.LRMLostAgentLock }, func(w *world) { w.lrms["node2"].State = ha.LRMWaitForAgentLock }},
+	{"lrm-leaving", func(w *world) { w.lrms["node2"].Mode = ha.ModeRestart }, func(w *world) { w.lrms["node2"].Mode = ha.ModeActive }},
+	{"maintenance", func(w *world) { w.lrms["node2"].Mode = ha.ModeMaintenance }, func(w *world) { w.lrms["node2"].Mode = ha.ModeActive }},
+	{"disarmed", func(w *world) { w.manager.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed} }, func(w *world) { w.manager.Disarm = nil }},
+	{"clocks", func(w *world) { w.lrms["node2"].Timestamp += 3 }, func(w *world) { w.lrms["node2"].Timestamp-- }},
+	{"clocks", func(w *world) { w.manager.MasterNode, w.manager.Timestamp = "node3", now+3600 }, func(w *world) { w.manager.Timestamp = now }},
+	{"waiting-for-proof", func(w *world) { w.manager.Proofs.Waiting = []ha.SID{"vm:102"} }, func(w *world) { w.manager.Proofs.Waiting = nil }},
+	{"stranded", state(ha.Recovery), state(ha.Started)},
+	{"unguarded", func(w *world) { w.service().Guarded = false }, state(ha.Migrate)},
+	{"unguarded", func(w *world) { w.service().Guarded = false }, func(w *world) { w.manager.Proofs = nil }},
+	{"quorum-margin", nodes(2, ""), func(w *world) { w.qdevice(2, "ffsplit") }},
+	{"quorum-margin", nodes(1, ""), nodes(3, "")},
+	{"quorum-margin", both(nodes(5, ""), offline("node4", "node5")), offline("node5")},
+	{"quorum-margin", func(w *world) {
+		w.replace(pmxcfsio.CorosyncFile, "nodeid: 2\nquorum_votes: 1", "nodeid: 2\nquorum_votes: 3")
+	}, nodes(3, "")},
+	{"qdevice-silent", func(w *world) {
+		w.qdevice(2, "ffsplit")
+		w.output["corosync-quorumtool"] = quorumStatus("Quorate Qdevice ", "0            Qdevice (votes 1)")
+	}, func(w *world) { w.qdevice(2, "ffsplit") }},
+	{"qdevice-silent", func(w *world) {
+		w.qdevice(4, "ffsplit")
+		w.output["corosync-quorumtool"] = quorumStatus("Quorate ", "")
+	}, func(w *world) { w.qdevice(4, "ffsplit") }},
+	{"qdevice-odd", func(w *world) { w.qdevice(3, "lms") }, func(w *world) { w.qdevice(4, "ffsplit") }},
+	{"even-votes", nodes(4, ""), nodes(4, "auto_tie_breaker: 1")},
+	{"one-link", func(w *world) { w.replace(pmxcfsio.CorosyncFile, "ring1", "# ring1") }, func(w *world) { w.replace(pmxcfsio.CorosyncFile, "# ", "") }},
+	{"link-down", func(w *world) { w.output["corosync-cfgtool"] = linkStatus("disconnected") }, offline("node2")},
+	{"cannot-start", problem(whatif.CannotStart, "vm:102", "cannot start on node1: it lacks storage 'tank'"), harmless},
+	{"start-detour", problem(whatif.Detour, "vm:102", "starts on node3 only after it has failed on node1"), harmless},
+	{"no-memory", problem(whatif.Memory, "", "node1 would need 9 GiB and has 8"), harmless},
+	{"not-survived", problem(whatif.NoNode, "vm:102", "no node may have it"), harmless},
+	{"not-survived", problem(whatif.NoProof, "vm:102", "frozen"), func(w *world) { w.service().Guarded = false }},
+	{"start-unknown", problem(whatif.Unsure, "vm:102", "may not start on node1"), harmless},
+	{"replica", problem(whatif.Replica, "vm:102", "on node1 it starts from a replica"), harmless},
+	{"resources-file", resource("\tmax_restarts 2"), resource("\tmax_restart 2")},
+	{"no-guest", func(w *world) { delete(w.guests, 102) }, func(w *world) { w.guest(102, "node2") }},
+	{"groups-file", group("\tnodes node1\n\trestrict 1"), group("\tnodes node1\n\trestricted 1")},
+	{"group-names", group("\tnodes node9"), group("\tnodes node1")},
+	{"rules-file", rule("\tnode node1"), rule("\tnodes node1")},
+	{"rule-names", rule("\tnodes node9"), rule("\tnodes node1")},
+	{"rule-not-understood", rule("\tnodes node1\n\tstrict 1 # note"), rule("\tnodes node1\n\t# note\n\tstrict 1")},
+	{"rule-conflict", rule("\tnodes node1\n\nnode-affinity: away\n\tresources vm:101\n\tnodes node2"), func(w *world) { w.files[pmxcfsio.RulesFile] += "\tdisable\n" }},
+	{"line-ends", datacenter("keyboard: de\r\n"), datacenter("keyboard: de\n")},
+	{"two-quorums", nodes(2, "two_node: 1"), nodes(2, "two_node: 0")},
+	{"fence-delay", both(devices(""), options("delay: 14")), options("delay: 15")},
+	{"watchdog-timeouts", settings("WATCHDOG_GRACE=21"), settings("WATCHDOG_GRACE=20")},
+	{"token-timeout", token(20000), token(3000)},
+	{"token-timeout-others", both(token(10000), func(w *world) { w.perl("node2") }), token(3000)},
+	{"fence-file", devices("password='secret"), devices("password='secret'")},
+	{"fence-coverage", both(devices(""), datacenter("")), datacenter("fencing: both")},
+	{"fence-unusable", devices("pasword=secret"), devices("password=secret")},
+	{"fence-device", devices("action=reboot"), devices("action=off")},
+	{"fence-device", devices("password=secret passwd=secret2"), devices("password=secret")},
+	{"fence-failed", func(w *world) {
+		w.manager.Fencing = map[string]ha.FenceRecord{"node2": {Device: "bmc", Step: ha.FenceFailed, Time: now - 7200}}
+	}, func(w *world) { w.manager.Fencing["node2"] = ha.FenceRecord{Step: ha.FenceOff} }},
+	{"fence-options-file", options("promise: 0"), options("promises: 0")},
+	{"datacenter-file", datacenter("max_worker: 8"), datacenter("max_workers: 8")},
+	{"old-node-setting", both(resource("\tauto-rebalance 0"), func(w *world) { w.release["node3"] = "9.1.13" }), func(w *world) { w.release["node3"] = "9.1.14" }},
+	{"misleading-line", rule("\tnodes node1\n\tdisable 0"), rule("\tnodes node1\n\tdisable 1")},
+	{"no-effect", datacenter("crs: ha-auto-rebalance=1"), datacenter("crs: ha-auto-rebalance=1,ha=static")},
+	{"no-effect", datacenter("crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0,ha-auto-rebalance-margin=0"),
+		datacenter("crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0")},
+	{"no-effect", options("power-on: 0"), devices("")},
+	{"manager-damaged", file(pmxcfsio.ManagerStatusFile, "{\n]"), func(w *world) { delete(w.files, pmxcfsio.ManagerStatusFile) }},
+	{"newer-stack", state("hibernate"), state(ha.Stopped)},
+	{"manager-values", func(w *world) { w.manager.NodeStatus["a/b"] = ha.NodeGone }, func(w *world) { delete(w.manager.NodeStatus, "a/b") }},
+	{"service-error", state(ha.Error), state(ha.Stopped)},
+	{"commands-file", file(pmxcfsio.CommandsFile, "migrate vm:101\n"), file(pmxcfsio.CommandsFile, "migrate vm:101 node2\n")},
+	{"lrm-file", file(pmxcfsio.LRMStatusFile("node2"), "{"), func(w *world) { delete(w.files, pmxcfsio.LRMStatusFile("node2")) }},
+	{"watchdog-file", settings("export WATCHDOG_MODULE=iTCO_wdt"), settings("WATCHDOG_MODULE=iTCO_wdt")},
+	{"watchdog-promise", func(w *world) { w.armed.NoPromise = "it stops when the multiplexer crashes" }, func(w *world) { w.armed.NoPromise = "" }},
+	{"watchdog-drill", func(w *world) { w.drills = []drill.Result{{Driver: "iTCO_wdt", Survived: true}} }, func(w *world) { w.armed.Driver = "IPMI" }},
+	{"watchdog-module", both(settings("WATCHDOG_MODULE=iTCO_wdt"), softdogRuns), settings("WATCHDOG_MODULE='softdog soft_panic=1'")},
+	{"watchdog-pending", settings("WATCHDOG_PROFILE=fast"), func(w *world) { w.lrms["node1"].Watchdog = ha.Timeouts{Client: 29, Device: 10} }},
+	{"softdog", softdogRuns, func(w *world) { w.armed.Driver = "IPMI" }},
+	{"no-promise", func(w *world) { w.lrms["node2"].Promise = 0 }, options("promises: 0")},
+	{"daemon-down", func(w *world) { w.units[muxDaemon] = "failed static" }, func(w *world) { w.units[muxDaemon] = "active static" }},
+	{"daemon-disabled", func(w *world) { w.units[crmDaemon] = "active disabled" }, func(w *world) { w.units[crmDaemon] = "active enabled" }},
+	{"old-daemon", func(w *world) { w.runs(lrmDaemon, Programs+lrmDaemon+" (deleted)") }, func(w *world) { w.runs(lrmDaemon, Programs+lrmDaemon) }},
+	{"old-daemon", func(w *world) { w.runs(crmDaemon, "/usr/bin/perl") }, func(w *world) { require.NoError(w.t, os.Remove(w.root+"/usr/sbin/"+crmDaemon)) }},
+	{"old-multiplexer", func(w *world) { w.runs(muxDaemon, "/usr/sbin/watchdog-mux (deleted)") }, func(w *world) { w.runs(muxDaemon, Programs+muxDaemon) }},
+	{"other-stack", func(w *world) { w.perl("node2") }, nodes(3, "")},
+	{"other-stack", func(w *world) { w.lrms["node2"].Release = "" }, nodes(3, "")},
+	{"newer-package", func(w *world) { w.output["dpkg-query"] = "installed 5.10.0" }, func(w *world) { w.output["dpkg-query"] = "installed 5.2.5" }},
+	{"old-node", func(w *world) { w.release["node3"] = "7.4-3" }, func(w *world) { w.release["node3"] = "8.4.1" }},
+	{"release-unknown", func(w *world) { w.release["node3"] = "" }, offline("node3")},
+	{"file-size", resource("#" + strings.Repeat("x", 820<<10)), resource("#" + strings.Repeat("x", 810<<10))},
+	{"run-full", func(w *world) { w.runFree = 63 << 20 }, func(w *world) { w.runFree = 64 << 20 }},
+	{"no-answer", func(w *world) { w.fails["corosync-cfgtool"] = syscall.ECONNREFUSED }, func(w *world) { clear(w.fails) }},
+	{"no-answer", func(w *world) { w.fails["simulation"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
+	{"not-checked", func(w *world) { require.NoError(w.t, os.RemoveAll(w.root+"/run")) }, func(w *world) { w.link("/run/systemd/system", "there") }},
+}
+
+func softdogRuns(w *world) { w.armed.Driver = SoftdogIdentity }
+
+// The golden file has all that each harm brings, so it also shows that nothing else is blamed.
+func TestEachFindingAppearsAndVanishes(t *testing.T) {
+	require.Empty(t, healthy(t).found())
+	var all strings.Builder
+	told := map[string]bool{}
+	for _, s := range stories {
+		w := healthy(t)
+		s.harm(w)
+		require.Contains(t, w.found(), s.check)
+		fmt.Fprintf(&all, "# %s\n", s.check)
+		for _, line := range w.report().Lines(true) {
+			fmt.Fprintln(&all, line)
+		}
+		s.cure(w)
+		require.NotContains(t, w.found(), s.check)
+		told[s.check] = true
+	}
+	for _, c := range Checks {
+		require.True(t, told[c.Name], "check %s has no story, or its name stands twice", c.Name)
+		delete(told, c.Name)
+	}
+	require.NotContains(t, all.String(), "secret")
+	golden.Golden(t, "testdata/findings.txt", []byte(all.String()))
+}
+
+func TestTheManualHasTheTable(t *testing.T) {
+	const page, begin, end = "../../docs/doctor.md", "<!-- checks:begin -->\n", "<!-- checks:end -->"
+	table := "| check | severity | also in | finds that |\n|---|---|---|---|\n"
+	for _, c := range Checks {
+		by := map[Command]string{Doctor: "", files: "lint", shared: "switch", files | Switch: "lint, switch", Switch: "only switch"}[c.By]
+		marks := map[Need]string{Quorum: " q", Resources: " r", Quorum | Resources: " q r"}[c.Needs]
+		table += fmt.Sprintf("| `%s` | %s%s | %s | %s |\n", c.Name, c.Severity, marks, by, c.Finds)
+	}
+	text, err := os.ReadFile(page)
+	require.NoError(t, err)
+	before, rest, _ := strings.Cut(string(text), begin)
+	_, after, found := strings.Cut(rest, end)
+	require.True(t, found)
+	golden.Golden(t, page, []byte(before+begin+table+end+after))
+}

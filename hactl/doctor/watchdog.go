@@ -1,0 +1,123 @@
+package doctor
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/wdconfig"
+)
+
+func refusedTimeouts(x *exam) {
+	_, err := x.watchdog.settings.Timeouts()
+	if err = cmp.Or(x.watchdog.settingsErr, err); err != nil {
+		x.at(wdconfig.File, 0, "%v", err)
+	}
+}
+
+// tokenTimeout checks the timeouts of this node. While corosync drops a failed node, no
+// other can refresh its lock. The daemons lengthen the client timeout for that, up to a limit.
+func tokenTimeout(x *exam) {
+	settings := x.watchdog.settings
+	t, _ := settings.Timeouts() // see refusedTimeouts
+	hang := x.fencing.Corosync.Hang(len(x.Nodes))
+	switch fitted := t.Fit(hang); {
+	case !fitted.Outlasts(hang):
+		advice := "Shorten the token timeout of corosync"
+		if ha.DefaultTimeouts.Outlasts(hang) {
+			advice += ", or use the default timeouts"
+		}
+		x.at(wdconfig.File, 0, "even a client timeout of %d s is too short: writes can hang for %.0f s when other nodes fail,"+
+			" which can reset this one. %s", fitted.Client, hang.Seconds(), advice)
+	case fitted != t && settings[wdconfig.ClientTimeout] != "":
+		x.at(wdconfig.File, 0, "the client timeout of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
+			" Raise it, or shorten the token timeout of corosync", t.Client, fitted.Client, hang.Seconds())
+	}
+}
+
+// perlTimeouts are those of the Perl stack, which has no grace period.
+var perlTimeouts = ha.Timeouts{Client: ha.DefaultClientTimeout, Device: ha.DefaultDeviceTimeout}
+
+// tokenTimeoutElsewhere does the same for the other nodes, by what they have published.
+func tokenTimeoutElsewhere(x *exam) {
+	hang := x.fencing.Corosync.Hang(len(x.Nodes))
+	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool {
+		if lrm.Daemons() == "" {
+			return !perlTimeouts.Outlasts(hang)
+		}
+		return lrm != x.LRMs[x.Node] && lrm.Promised() != (ha.Timeouts{}) && !lrm.Promised().Fit(hang).Outlasts(hang)
+	})
+	if nodes != nil {
+		x.say("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), some(nodes)).on(nodes...)
+	}
+}
+
+func watchdogLines(x *exam) {
+	for _, problem := range x.watchdog.problems {
+		x.at(wdconfig.File, problem.Line, "%s", problem.Text)
+	}
+}
+
+func watchdogPromise(x *exam) {
+	if w := x.watchdog; w.drillsErr != nil {
+		x.at(drill.DefaultFiles.Record, 0, "%v", w.drillsErr)
+	} else if w.armed.NoPromise != "" {
+		x.at(wdconfig.File, 0, "with the watchdog %q this node promises nothing: %s", w.armed.Driver, w.armed.NoPromise)
+	}
+}
+
+// SoftdogIdentity is what the driver softdog calls itself.
+const SoftdogIdentity = "Software Watchdog"
+
+// driver returns the identity of this node's watchdog, or "".
+func (f *Facts) driver() string { return cmp.Or(f.watchdog.armed.Driver, f.local.driver) }
+
+// otherModule returns the module that the settings choose in place of softdog, or "".
+func (f *Facts) otherModule() string {
+	if words := strings.Fields(f.watchdog.settings[wdconfig.Module]); len(words) > 0 && words[0] != "softdog" {
+		return words[0]
+	}
+	return ""
+}
+
+func softdog(x *exam) {
+	if x.driver() == SoftdogIdentity && x.otherModule() == "" {
+		x.say("the watchdog of this node is softdog, which cannot reset it if its kernel hangs").on(x.Node)
+	}
+}
+
+func watchdogModule(x *exam) {
+	if x.driver() == SoftdogIdentity && x.otherModule() != "" {
+		x.at(wdconfig.File, 0, "%s is '%s', but softdog is in use", wdconfig.Module, x.otherModule()).on(x.Node)
+	}
+}
+
+func failedDrill(x *exam) {
+	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.Driver == x.driver() }) {
+		x.say("in a drill the watchdog %q has not reset this node, so its guests can run twice", x.driver()).on(x.Node)
+	}
+}
+
+// pendingTimeouts looks only at what the daemons never make of the settings by themselves: they
+// shorten the grace period and lengthen the client timeout.
+func pendingTimeouts(x *exam) {
+	set, err := x.watchdog.settings.Timeouts()
+	lrm := x.LRMs[x.Node]
+	if err != nil || x.watchdog.settingsErr != nil || lrm == nil || lrm.Promised() == (ha.Timeouts{}) {
+		return
+	}
+	if used := lrm.Promised(); used.Grace > set.Grace || used.Client < set.Client {
+		x.at(wdconfig.File, 0, "its timeouts are not in use yet; the LRM has %s", used).on(x.Node)
+	}
+}
+
+func noPromise(x *exam) {
+	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool {
+		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.Promised() == ha.Timeouts{}
+	})
+	if nodes != nil && x.fencing.Promises {
+		x.say("there is no promise from the watchdog of %s, so a recovery waits %d s for the lock", some(nodes), ha.LockLifetime).on(nodes...)
+	}
+}
