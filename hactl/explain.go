@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
-	"pveha/cfgparse"
 	"pveha/crm"
-	"pveha/hactl/cmdline"
-	"pveha/hactl/whatif"
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
 )
 
 var errNoSnapshot = errors.New("not possible here: there is no snapshot of the cluster")
@@ -51,64 +51,121 @@ func explain(ctx context.Context, q *Query, p params) error {
 	}
 	e, err := snapshot.Explain(id.sid)
 	if err != nil {
+		if e, err = q.explainUnmanaged(ctx, id, err); err != nil {
+			return err
+		}
+	} else if q.History != nil && e.WaitingForProof {
+		e.Since = q.History.WaitsSince(e.SID, e.Node)
+	} else if q.History != nil {
+		e.Since = q.History.Since(e.SID, e.State, e.Node)
+	}
+	commands, err := q.pendingCommands(ctx)
+	if err != nil {
 		return err
+	}
+	for _, c := range parseCommands(commands) {
+		if c.SID == id.sid {
+			e.Notes = append(e.Notes, fmt.Sprintf("the command '%s' is queued: no master has read it yet", c.Name()))
+		}
 	}
 	if p.Flag("json") {
 		return q.printJSON(e)
 	}
-	fmt.Fprint(q.Stdio.Out, explanationText(e, q.Stdio.TableOptions(p)))
+	fmt.Fprint(q.Stdio.Out, explanationText(e, q.Clock.Now()))
 	return nil
 }
 
+// explainUnmanaged explains a configured resource that is not in the status of the master, with the
+// state that "status" shows for it. For any other it returns cause.
+func (q *Query) explainUnmanaged(ctx context.Context, id serviceID, cause error) (*crm.Explanation, error) {
+	if queued, ok := errors.AsType[*crm.NotTakenUpError](cause); ok {
+		state := ha.ServiceState(verboseState(ha.ServiceStatus{}, &queued.Config))
+		because := []string{"no master manages it: " + queued.Why}
+		return &crm.Explanation{SID: id.sid, State: state, Request: queued.Config.State, Node: queued.Config.Node, Because: because}, nil
+	}
+	resources, err := q.quietly().resources(ctx)
+	if err != nil || !errors.Is(cause, crm.ErrNotManaged) || resources.ByID[id.sid] == nil {
+		return nil, cmp.Or(err, cause)
+	}
+	service := resources.ByID[id.sid].Service()
+	return &crm.Explanation{
+		SID: id.sid, State: "not found", Request: service.State,
+		Because: []string{fmt.Sprintf("it is in resources.cfg, but no node has a guest %s: restore that, or run 'ha-manager remove %s'", id.name, id.sid)},
+	}, nil
+}
+
 // explanationText formats an explanation for people.
-func explanationText(e *crm.Explanation, o cmdline.TableOptions) string {
-	var b strings.Builder
+func explanationText(e *crm.Explanation, now time.Time) string {
+	var p page
 	state := string(e.State)
 	if e.WaitingForProof {
 		state = waitingForProof
 	}
-	fmt.Fprintf(&b, "%s: %s on %s, requested: %s\n", e.SID, state, cmp.Or(e.Node, "---"), e.Request)
-	if e.Target != "" {
-		fmt.Fprintf(&b, "on its way to %s\n", e.Target)
+	p.say("%s: %s on %s, requested: %s", e.SID, state, cmp.Or(e.Node, "no node"), e.Request)
+	if since := time.Unix(int64(e.Since), 0).In(now.Location()); e.Since != 0 {
+		p.say("since %s (%s)", since.Format(time.DateTime), ago(now.Sub(since)))
+	} else if len(e.Nodes) > 0 {
+		p.say("since when is not in the history of this node")
 	}
-	fmt.Fprintf(&b, "best node now: %s (%s load)\n", cmp.Or(e.Choice, "none"), e.Scheduler)
+	if e.Target != "" {
+		p.say("on its way to %s", e.Target)
+	}
+	if len(e.Nodes) > 0 {
+		p.say("best node now: %s (%s load)", cmp.Or(e.Choice, "none"), e.Scheduler)
+	}
 	if e.Fencing != nil {
-		fmt.Fprintf(&b, "if %s fails: fenced %s\n", e.Node, e.Fencing)
+		p.say("if %s fails: fenced %s", e.Node, e.Fencing)
 		if e.Unguarded {
-			b.WriteString("it is not guarded: only a fence device or a person would be proof for it\n")
+			p.say("it is not guarded: only a fence device or a person would be proof for it")
 		}
 	}
-	section(&b, "Why it is there", e.Because)
-	rows := make([]cmdline.Row, len(e.Nodes))
-	for i, node := range e.Nodes {
-		rows[i] = verdictRow(i, node)
+	p.list("Why", e.Because)
+	if len(e.Nodes) > 0 {
+		p.WriteString("\nNodes, the best first\n")
 	}
-	if len(rows) > 0 {
-		b.WriteString("\nNodes\n")
-		b.WriteString(cmdline.Table([]string{"#", "node", "state", "usable", "score", "why"}, rows, o))
+	for _, v := range e.Nodes {
+		p.verdict(v)
 	}
-	section(&b, "What would move it", e.Moves)
-	section(&b, "Notes", e.Notes)
-	return b.String()
+	p.list("What would move it", e.Moves)
+	p.list("Notes", e.Notes)
+	return p.String()
 }
 
-// verdictRow returns a row of the table of nodes. Tables are sorted by their first
-// column, so this is the position.
-func verdictRow(position int, v crm.Verdict) cmdline.Row {
-	row := cmdline.Row{
-		"#": fmt.Sprintf("%2d", position+1), "node": v.Node, "state": string(v.State),
-		"usable": "no", "why": strings.Join(v.Says, "\n"),
+// ago returns an age in its largest unit that leaves at least two.
+func ago(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return fmt.Sprintf("%d days ago", d/day)
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%d hours ago", d/time.Hour)
+	case d >= 2*time.Minute:
+		return fmt.Sprintf("%d minutes ago", d/time.Minute)
+	}
+	return fmt.Sprintf("%d s ago", max(d, 0)/time.Second)
+}
+
+var startWords = map[feasible.Verdict]string{feasible.Yes: "can start", feasible.No: "CANNOT start", feasible.Unknown: "may not start"}
+
+// verdict adds a node, and what speaks for and against it.
+func (p *page) verdict(v crm.Verdict) {
+	facts, says := []string{string(v.State), "not allowed"}, slices.Clone(v.Says)
+	if v.Usable {
+		facts[1] = "allowed"
 	}
 	if v.Refused != "" {
-		row["why"] = strings.Join(append(slices.Clone(v.Says), "migrate and relocate are refused: "+v.Refused), "\n")
+		says = append(says, "migrate and relocate are refused: "+v.Refused)
 	}
-	if v.Usable {
-		row["usable"] = "yes"
+	if v.Start != nil {
+		facts, says = append(facts, startWords[v.Start.Verdict]), append(says, v.Start.Why()...)
 	}
 	if v.Score != nil {
-		row["score"] = strconv.FormatFloat(*v.Score, 'g', 4, 64)
+		facts = append(facts, "score "+strconv.FormatFloat(*v.Score, 'g', 4, 64))
 	}
-	return row
+	p.item("- ", v.Node+": "+strings.Join(facts, ", "))
+	for _, text := range says {
+		p.item("  - ", text)
+	}
 }
 
 func section(b *strings.Builder, title string, lines []string) {
@@ -120,102 +177,3 @@ func section(b *strings.Builder, title string, lines []string) {
 		b.WriteString("- " + line + "\n")
 	}
 }
-
-// simulate is the command "simulate".
-func simulate(ctx context.Context, q *Query, p params) error {
-	nodes := cfgparse.SplitList(p.Get("fail"))
-	if len(nodes) == 0 {
-		return cmdline.Misuse("no nodes were specified")
-	}
-	for _, node := range nodes {
-		if err := q.checkNode(ctx, node); err != nil {
-			return err
-		}
-	}
-	slices.Sort(nodes)
-	snapshot, err := q.snapshot(ctx)
-	if err != nil {
-		return err
-	}
-	report, err := snapshot.Fail(slices.Compact(nodes)...)
-	if err != nil {
-		return err
-	}
-	if p.Flag("json") {
-		err = q.printJSON(report)
-	} else {
-		fmt.Fprint(q.Stdio.Out, reportText(report, q.Stdio.TableOptions(p)))
-	}
-	if err == nil && !report.OK() {
-		return &exitError{exitProblem}
-	}
-	return err
-}
-
-// reportText formats the result of a simulation for people.
-func reportText(r *whatif.Report, o cmdline.TableOptions) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "If %s failed now", strings.Join(r.Failed, " and "))
-	if !r.Quorate {
-		b.WriteString(", there would be no quorum: nothing would be recovered.\n")
-	} else {
-		fmt.Fprintf(&b, ", all would have settled after %d s.\n", r.Seconds)
-	}
-	for _, e := range r.Fencing {
-		fmt.Fprintf(&b, "%s would be fenced %s.\n", e.Node, e)
-	}
-	var moves []cmdline.Row
-	var lost []string
-	for _, c := range r.Services {
-		to := cmp.Or(c.To, "nowhere")
-		moves = append(moves, cmdline.Row{"service": string(c.SID), "from": c.From, "to": to, "state": string(c.State)})
-		if c.Lost {
-			line := string(c.SID) + " would not run"
-			if len(c.Blocked) > 0 {
-				line += ": " + strings.Join(c.Blocked, "; ")
-			}
-			lost = append(lost, line)
-		}
-	}
-	if len(moves) == 0 {
-		b.WriteString("No resource would move.\n")
-	} else {
-		b.WriteString(cmdline.Table([]string{"service", "from", "to", "state"}, moves, o))
-	}
-	section(&b, "Lost", lost)
-	loads, tight := loadRows(r.Nodes)
-	if len(loads) > 0 {
-		b.WriteString("\nWhat the configurations of the guests add up to\n")
-		b.WriteString(cmdline.Table([]string{"node", "guests", "memory", "cores"}, loads, o))
-	}
-	section(&b, "What would not fit", tight)
-	return b.String()
-}
-
-// loadRows returns a row for each remaining node, and the nodes that would be
-// overcommitted.
-func loadRows(nodes []whatif.NodeLoad) (rows []cmdline.Row, tight []string) {
-	for _, n := range nodes {
-		rows = append(rows, cmdline.Row{
-			"node": n.Node, "guests": n.Guests,
-			"memory": fmt.Sprintf("%s -> %s of %s", gibibytes(n.MemBefore), gibibytes(n.MemAfter), known(gibibytes(n.MemSize), n.MemSize > 0)),
-			"cores":  fmt.Sprintf("%g -> %g of %s", n.CPUBefore, n.CPUAfter, known(fmt.Sprint(n.CPUSize), n.CPUSize > 0)),
-		})
-		if !n.MemFits() {
-			tight = append(tight, fmt.Sprintf("the memory of the guests on %s: %s of %s", n.Node, gibibytes(n.MemAfter), gibibytes(n.MemSize)))
-		}
-		if !n.CPUFits() {
-			tight = append(tight, fmt.Sprintf("the cores of the guests on %s: %g of %g", n.Node, n.CPUAfter, n.CPUSize))
-		}
-	}
-	return rows, tight
-}
-
-func known(size string, isKnown bool) string {
-	if !isKnown {
-		return "unknown"
-	}
-	return size
-}
-
-func gibibytes(n uint64) string { return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30)) }

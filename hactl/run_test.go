@@ -147,7 +147,12 @@ func TestExplain(t *testing.T) {
 func TestSimulate(t *testing.T) {
 	var failed []string
 	s := snapshot{failed: &failed, report: &whatif.Report{
-		Failed: []string{"node1", "node2"}, Quorate: true, Seconds: 190,
+		Event: whatif.Failure, Failed: []string{"node1", "node2"}, Quorate: true, Seconds: 190,
+		Problems: []whatif.Problem{
+			{Kind: whatif.NoNode, SID: "vm:101", Text: "no node may have it (node3: rule r1 allows node2 alone)"},
+			{Kind: whatif.Down, SID: "vm:102", Text: "in state error"},
+			{Kind: whatif.Outside, SID: "ct:1", Text: "not under HA"}, {Kind: whatif.Outside, SID: "ct:2", Text: "not under HA"},
+		},
 		Services: []whatif.Change{
 			{SID: "vm:100", From: "node1", To: "node3", State: ha.Started},
 			{SID: "vm:101", From: "node2", State: ha.Recovery, Lost: true, Blocked: []string{"node3: rule r1 allows node2 alone"}},
@@ -160,10 +165,14 @@ func TestSimulate(t *testing.T) {
 	golden.Golden(t, "testdata/simulate.txt", []byte(a.stdout))
 	require.Contains(t, ask(s, "simulate", "--fail", "node1", "--json").stdout, `"quorate": true`)
 
-	s.report = &whatif.Report{Failed: []string{"node3"}}
+	s.report = &whatif.Report{Event: whatif.Failure, Failed: []string{"node3"}}
 	a = ask(s, "simulate", "--fail", "node3")
 	require.Equal(t, "If node3 failed now, there would be no quorum: nothing would be recovered.\nNo resource would move.\n", a.stdout)
 	s.report = &whatif.Report{Failed: []string{"node3"}, Services: []whatif.Change{{SID: "vm:102", From: "node3", Lost: true}}}
-	require.Contains(t, ask(s, "simulate", "--fail", "node3").stdout, "- vm:102 would not run\n")
-	require.Equal(t, answer{stderr: "no such cluster node 'node9'\n", exit: exitFailed}, ask(s, "simulate", "--fail", "node9"))
+	require.Contains(t, ask(s, "simulate", "--fail", "node3").stdout, "vm:102   node3  nowhere")
+	for _, option := range []string{"--fail", "--reboot", "--maintenance"} {
+		require.Equal(t, answer{stderr: "no such cluster node 'node9'\n", exit: exitFailed}, ask(s, "simulate", option, "node9"))
+		require.Contains(t, ask(s, "simulate", option, "node1", "--each").stderr, "give one of --fail, --each, --reboot and --maintenance")
+	}
+	require.Equal(t, exitFailed, ask(s, "simulate").exit)
 }

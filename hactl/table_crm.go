@@ -91,23 +91,12 @@ var ownCommands = []cmdline.Command{
 	},
 	{
 		Words: "explain", Family: familyOwn, New: true, Action: reader(explain), Args: []string{"sid"},
-		Help:    "Explain why a resource is on its node, with the result of each rule and the score for every node, and what would move it.",
+		Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
 		Options: []cmdline.Option{sidArg(completeSID), jsonOption},
 	},
 	historyCommand,
 	doctorCommand,
-	{
-		Words: "simulate", Family: familyOwn, New: true, Action: reader(simulate),
-		Help: "Predict what would happen to the resources if nodes failed now: where they would go, what would not fit," +
-			" and which rules would prevent a move. Nothing is changed. Exit status 1 means that something would not run or fit.",
-		Options: []cmdline.Option{
-			{
-				Name: "fail", Kind: cmdline.String, Required: true, TypeText: "<node>{,<node>}*",
-				Help: "The nodes that fail at the same time.", Check: checkNode, List: true, Complete: completeNode,
-			},
-			jsonOption,
-		},
-	},
+	simulateCommand,
 	{
 		Words: "fence status", Family: familyOwn, New: true, Action: reader(fenceStatus), Options: []cmdline.Option{jsonOption},
 		Help: "Show for each node what would prove its death and after how many seconds, its fence devices, and what they did last.",

@@ -34,6 +34,9 @@ func (p Params) Except(names ...string) map[string]string {
 	return rest
 }
 
+// Without returns the same call without the options of these names.
+func (p Params) Without(names ...string) Params { return Params{p.Extra, p.Except(names...)} }
+
 // UsageError is returned when the arguments of a call are invalid. The program then
 // shows the synopsis of the command.
 type UsageError struct {

@@ -38,8 +38,13 @@ func play(h *History, whole bool) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer c.loop.Close()
 	c.records.whole = whole
+	return c.play()
+}
+
+func (c *Cluster) play() (*Result, error) {
+	defer c.loop.Close()
+	h, whole := c.history, c.records.whole
 	for _, d := range h.Events {
 		do, err := c.event(d)
 		if err != nil {

@@ -1,0 +1,40 @@
+package hactl
+
+import (
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"pveha/hactl/cmdline"
+)
+
+// page is an answer for people, in 80 columns.
+type page struct{ strings.Builder }
+
+// say adds a paragraph.
+func (p *page) say(format string, args ...any) { p.item("", fmt.Sprintf(format, args...)) }
+
+func (p *page) item(mark, text string) { p.WriteString(cmdline.Fill(mark, text, cmdline.Columns)) }
+
+// list adds a title and its items, if there are any.
+func (p *page) list(title string, items []string) {
+	if len(items) > 0 {
+		p.WriteString("\n" + title + "\n")
+	}
+	for _, text := range items {
+		p.item("- ", text)
+	}
+}
+
+// columns adds a table after an empty line. The first row has the titles; without another there is no table.
+func (p *page) columns(rows [][]string) {
+	if len(rows) < 2 {
+		return
+	}
+	p.WriteString("\n")
+	w := tabwriter.NewWriter(p, 0, 0, 2, ' ', 0)
+	for _, row := range rows {
+		fmt.Fprintln(w, strings.Join(row, "\t"))
+	}
+	_ = w.Flush() // a builder does not fail
+}

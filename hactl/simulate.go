@@ -1,0 +1,229 @@
+package hactl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+var simulateCommand = cmdline.Command{
+	Words: "simulate", Family: familyOwn, New: true, Action: reader(simulate),
+	Help: "Predict what would happen to the resources if nodes failed now, or if one rebooted or went into maintenance: where they would go," +
+		" and what would keep them from running. Nothing is changed. Exit status 1 means that a resource would not run or fit.",
+	Options: []cmdline.Option{
+		{
+			Name: "fail", Kind: cmdline.String, TypeText: "<node>{,<node>}*",
+			Help: "The nodes that fail at the same time.", Check: checkNode, List: true, Complete: completeNode,
+		},
+		{Name: "each", Kind: cmdline.Boolean, Help: "Let each node fail in turn: does the cluster survive the loss of any one?"},
+		{
+			Name: "reboot", Kind: cmdline.String, TypeText: "<node>", Check: checkNode, Complete: completeNode,
+			Help: "The node that reboots, under the shutdown policy of datacenter.cfg.",
+		},
+		{Name: "maintenance", Kind: cmdline.String, TypeText: "<node>", Check: checkNode, Complete: completeNode, Help: "The node that goes into maintenance."},
+		jsonOption,
+	},
+}
+
+// simulate is the command "simulate".
+func simulate(ctx context.Context, q *Query, p params) error {
+	given := slices.DeleteFunc([]string{"fail", "each", "reboot", "maintenance"}, func(name string) bool {
+		return !p.Has(name) || name == "each" && !p.Flag(name)
+	})
+	if len(given) != 1 {
+		return cmdline.Misuse("give one of --fail, --each, --reboot and --maintenance")
+	}
+	if given[0] == "each" {
+		return q.simulateEach(ctx, p)
+	}
+	nodes := slices.Compact(slices.Sorted(slices.Values(cfgparse.SplitList(p.Get(given[0])))))
+	if len(nodes) == 0 {
+		return cmdline.Misuse("no nodes were specified")
+	}
+	for _, node := range nodes {
+		if err := q.checkNode(ctx, node); err != nil {
+			return err
+		}
+	}
+	report, err := q.predict(ctx, given[0], nodes)
+	if err != nil {
+		return err
+	}
+	return q.printReport(report, p)
+}
+
+func (q *Query) predict(ctx context.Context, option string, nodes []string) (*whatif.Report, error) {
+	snapshot, err := q.snapshot(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case option == "fail":
+		return snapshot.Fail(nodes...)
+	case option == "maintenance":
+		return snapshot.Maintain(nodes[0])
+	}
+	dc, err := config(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	if err != nil {
+		return nil, err
+	}
+	return snapshot.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, ha.PolicyConditional))
+}
+
+// printReport prints a report, and returns its exit status.
+func (q *Query) printReport(r *whatif.Report, p params) (err error) {
+	if p.Flag("json") {
+		err = q.printJSON(r)
+	} else {
+		fmt.Fprint(q.Stdio.Out, reportText(r))
+	}
+	if err == nil && !r.OK() {
+		return &exitError{exitProblem}
+	}
+	return err
+}
+
+// reportText formats a report for people.
+func reportText(r *whatif.Report) string {
+	var p page
+	p.say("%s", headline(r))
+	for _, e := range r.Fencing {
+		p.say("%s would be fenced %s.", e.Node, e)
+	}
+	moves := [][]string{{"service", "from", "to", "state"}}
+	for _, c := range r.Services {
+		moves = append(moves, []string{string(c.SID), c.From, cmp.Or(c.To, "nowhere"), cmp.Or(string(c.State), "not under HA")})
+	}
+	if len(r.Services) == 0 {
+		p.say("No resource would move.")
+	}
+	p.columns(moves)
+	p.list("Problems", whatif.Summarize(r.Problems, whatif.Kind.Fatal))
+	p.list("Down already", whatif.Summarize(r.Problems, isDown))
+	notes := whatif.Summarize(r.Problems, func(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) })
+	loads := [][]string{{"node", "guests", "memory of guests", "cores of guests"}}
+	for _, n := range r.Nodes {
+		loads = append(loads, []string{
+			n.Node, strconv.Itoa(n.Guests),
+			fmt.Sprintf("%s -> %s of %s", whatif.Gibibytes(n.MemBefore), whatif.Gibibytes(n.MemAfter), known(whatif.Gibibytes(n.MemSize), n.MemSize > 0)),
+			fmt.Sprintf("%g -> %g of %s", n.CPUBefore, n.CPUAfter, known(fmt.Sprint(n.CPUSize), n.CPUSize > 0)),
+		})
+		if !n.CPUFits() {
+			notes = append(notes, fmt.Sprintf("the guests on %s would have %g cores, and the node has %g", n.Node, n.CPUAfter, n.CPUSize))
+		}
+	}
+	p.list("Notes", notes)
+	if len(r.Services) > 0 && r.Quorate {
+		p.columns(loads)
+	}
+	return p.String()
+}
+
+func isDown(k whatif.Kind) bool { return k == whatif.Down }
+
+// headline returns the answer in one sentence.
+func headline(r *whatif.Report) string {
+	nodes := strings.Join(r.Failed, " and ")
+	event := map[whatif.Event]string{
+		whatif.Failure: "If " + nodes + " failed now", whatif.Reboot: "If " + nodes + " rebooted now",
+		whatif.Maintenance: "If " + nodes + " went into maintenance now", whatif.Edit: "Nothing was changed. With this change",
+	}[r.Event]
+	switch {
+	case !r.Quorate:
+		return event + ", there would be no quorum: nothing would be recovered."
+	case !r.Survived():
+		return event + ", there would be problems."
+	case !r.AllRun():
+		return event + ", it would get no worse, but resources are down already."
+	case r.Event == whatif.Failure && len(r.Services) > 0:
+		return fmt.Sprintf("%s, all would have settled after %d s.", event, r.Seconds)
+	}
+	return event + ", no problem is known."
+}
+
+func known(size string, isKnown bool) string {
+	if !isKnown {
+		return "unknown"
+	}
+	return size
+}
+
+// eachReport is the output of "simulate --each".
+type eachReport struct {
+	Survives bool             `json:"survives"` // the loss of any one node
+	Losses   []*whatif.Report `json:"losses"`
+}
+
+// simulateEach is "simulate --each". Cores are not counted, as most clusters share them.
+func (q *Query) simulateEach(ctx context.Context, p params) error {
+	snapshot, err := q.snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	losses, err := snapshot.Each()
+	if err != nil {
+		return err
+	}
+	r := eachReport{len(losses) > 0 && !slices.ContainsFunc(losses, func(r *whatif.Report) bool { return !r.Survived() }), losses}
+	if p.Flag("json") {
+		err = q.printJSON(r)
+	} else {
+		fmt.Fprint(q.Stdio.Out, r.text())
+	}
+	if err == nil && (!r.Survives || !losses[0].AllRun()) {
+		return &exitError{exitProblem}
+	}
+	return err
+}
+
+func (r eachReport) text() string {
+	if len(r.Losses) == 0 {
+		return "No node is online.\n"
+	}
+	var p page
+	var fatal []string
+	for _, loss := range r.Losses {
+		node, moved := loss.Failed[0], 0
+		for _, c := range loss.Services {
+			if c.From == node && c.To != "" && c.To != node && !c.Lost {
+				moved++
+			}
+		}
+		switch {
+		case !loss.Survived():
+			fatal = append(fatal, node)
+			p.say("%s: NOT survived", node)
+		case moved == 0:
+			p.say("%s: survived, with nothing to recover", node)
+		default:
+			p.say("%s: survived, with %d recovered after %d s", node, moved, loss.Seconds)
+		}
+		for _, text := range whatif.Summarize(loss.Problems, whatif.Kind.Fatal) {
+			p.item("  - ", text)
+		}
+		for _, text := range whatif.Summarize(loss.Problems, func(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) }) {
+			p.item("  - note: ", text)
+		}
+	}
+	down := whatif.Summarize(r.Losses[0].Problems, isDown)
+	p.list("Down already", down)
+	p.WriteString("\n")
+	switch {
+	case !r.Survives:
+		p.say("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
+	case len(down) > 0:
+		p.say("What runs now would survive the loss of any one node.")
+	default:
+		p.say("The cluster would survive the loss of any one node.")
+	}
+	return p.String()
+}

@@ -1,0 +1,47 @@
+package whatif
+
+import (
+	"fmt"
+	"strings"
+
+	"pveha/internal/ha"
+)
+
+// maxNamed is how many services a line names.
+const maxNamed = 5
+
+// SomeOf returns "vm:1, vm:2 and 7 more" and the like.
+func SomeOf(sids []ha.SID) string {
+	var names []string
+	for _, sid := range sids[:min(len(sids), maxNamed)] {
+		names = append(names, string(sid))
+	}
+	if len(sids) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(sids)-maxNamed)
+	}
+	return strings.Join(names, ", ")
+}
+
+// Summarize returns a line for each different text of the problems of some kinds, with their services.
+func Summarize(problems []Problem, keep func(Kind) bool) (lines []string) {
+	services := map[string][]ha.SID{}
+	for _, p := range problems {
+		sids, seen := services[p.Text]
+		if !keep(p.Kind) {
+			continue
+		}
+		if !seen {
+			lines = append(lines, p.Text)
+		}
+		if p.SID != "" {
+			sids = append(sids, p.SID)
+		}
+		services[p.Text] = sids
+	}
+	for i, text := range lines {
+		if sids := services[text]; len(sids) > 0 {
+			lines[i] = SomeOf(sids) + ": " + text
+		}
+	}
+	return lines
+}

@@ -1,0 +1,97 @@
+package storm
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	crmpve "pveha/crm/pve"
+	"pveha/hactl"
+	"pveha/hactl/whatif"
+	hanode "pveha/node"
+	"pveha/node/linkwatch"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// asked is a history in which a person calls ha-manager.
+type asked struct {
+	*Cluster
+	t *testing.T
+	// prepare may change the environment of a call.
+	prepare func(env *hactl.Env)
+}
+
+// call is the result of a call of ha-manager.
+type call struct {
+	out  string // with the standard error
+	exit int
+	done bool
+}
+
+func newAsked(t *testing.T, text string) *asked {
+	t.Helper()
+	h, err := Decode(strings.NewReader(text))
+	require.NoError(t, err, text)
+	c, err := newCluster(h)
+	require.NoError(t, err)
+	return &asked{Cluster: c, t: t, prepare: func(*hactl.Env) {}}
+}
+
+// inUTC is the clock of a process, for output that is the same everywhere.
+type inUTC struct{ hactl.Clock }
+
+func (c inUTC) Now() time.Time { return c.Clock.Now().UTC() }
+
+// plainHost is a node without a file of watchdog settings.
+type plainHost struct{ hactl.Host }
+
+func (plainHost) WatchdogSettings() (wdconfig.Settings, error) { return wdconfig.Settings{}, nil }
+
+// manager calls ha-manager on a node at a second of the history.
+func (a *asked) manager(at int, node string, args ...string) *call {
+	result := &call{}
+	a.loop.At(time.Duration(at)*time.Second, func() {
+		a.byName[node].start(namePerson, func(p *process) {
+			fs := p.client()
+			env := hactl.Live(hactl.LiveConfig{FS: fs, Node: node, Root: true, Clock: inUTC{p.clock()}})
+			env.Host, env.Watchdog = plainHost{env.Host}, nil
+			env.Snapshot = func(context.Context) (hactl.Snapshot, error) {
+				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
+					Node: node, Files: fs, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
+				}})
+				if err != nil {
+					return nil, err
+				}
+				return whatif.Take(master)
+			}
+			a.prepare(&env)
+			var out strings.Builder
+			exit := hactl.Run(context.Background(), env, hactl.Stdio{Out: &out, Err: &out}, args)
+			*result = call{out.String(), exit, true}
+		})
+	})
+	return result
+}
+
+// at does something at a second of the history.
+func (a *asked) at(second int, do func()) { a.loop.At(time.Duration(second)*time.Second, do) }
+
+// run plays the history, which must break no invariant.
+func (a *asked) run() *Result {
+	a.t.Helper()
+	result, err := a.play()
+	require.NoError(a.t, err)
+	require.Nil(a.t, result.Violation)
+	return result
+}
+
+func (c *call) report(t *testing.T) *whatif.Report {
+	t.Helper()
+	var r whatif.Report
+	require.NoError(t, json.Unmarshal([]byte(c.out), &r), c.out)
+	return &r
+}

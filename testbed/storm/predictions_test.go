@@ -1,0 +1,204 @@
+package storm
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/testbed/kit/sample"
+)
+
+// The seconds of a history at which a question is asked, the thing is done, and all has settled.
+const (
+	questionAt = 200
+	deedAt     = 205
+	resultAt   = 600
+)
+
+// drawn is a random cluster that is at rest when the question is asked.
+type drawn struct {
+	*rand.Rand
+	text  string
+	nodes []string
+	sids  []string
+}
+
+func (d *drawn) node() string { return d.nodes[d.IntN(len(d.nodes))] }
+
+// drawCluster gives the nodes random votes, and the guests random rules.
+func drawCluster(seed uint64) *drawn {
+	d := &drawn{Rand: rand.New(rand.NewPCG(seed, 35)), text: fmt.Sprintf("seed %d\n", seed)}
+	votes := "corosync"
+	for i := range 2 + d.IntN(4) {
+		d.nodes = append(d.nodes, nodeName(i))
+		d.text += fmt.Sprintf("node %[1]s native native\nwatchdog %[1]s grace 20 s, client 60 s, device 10 s\n", nodeName(i))
+		if d.IntN(3) == 0 {
+			votes += fmt.Sprintf(" %s=%d", nodeName(i), 2+d.IntN(3))
+		}
+	}
+	if len(d.nodes)%2 == 0 && d.IntN(2) == 0 {
+		votes += " qdevice"
+	}
+	d.text += votes + "\n"
+	for i := range 6 {
+		d.sids = append(d.sids, []string{"vm:", "ct:"}[i%2]+strconv.Itoa(100+i))
+		d.text += fmt.Sprintf("guest %s %s started\n", d.sids[i], d.node())
+	}
+	rules := fmt.Sprintf("node-affinity: place\n\tnodes %s\n\tresources vm:100\n\tstrict %d\n\nresource-affinity: pair\n\taffinity %s\n\tresources ct:101,vm:102\n",
+		d.node(), d.IntN(2), []string{"positive", "negative"}[d.IntN(2)])
+	d.text += fmt.Sprintf("file ha/rules.cfg %q\n", rules)
+	return d
+}
+
+// places returns where the guests run, "" for nowhere.
+func (a *asked) places(second int) map[ha.SID]string {
+	places := map[ha.SID]string{}
+	a.at(second, func() {
+		for _, g := range a.history.Guests {
+			places[g.SID] = strings.Join(a.audit.runsOn(g.SID), " and ")
+		}
+	})
+	return places
+}
+
+// predicted returns where the guests run after what a report tells.
+func predicted(before map[ha.SID]string, r *whatif.Report) map[ha.SID]string {
+	after := maps.Clone(before)
+	for _, c := range r.Services {
+		if after[c.SID] = c.To; c.Lost || c.State == ha.Stopped {
+			after[c.SID] = ""
+		}
+	}
+	for sid := range after {
+		if !r.Quorate {
+			after[sid] = ""
+		}
+	}
+	return after
+}
+
+// The real daemons run on an emulated corosync, which counts the votes with code of its own.
+func TestPredictedLossesHappen(t *testing.T) {
+	outcomes := map[string]int{}
+	for seed := range uint64(sample.Size(300)) {
+		d := drawCluster(seed)
+		lost := slices.Compact(slices.Sorted(slices.Values([]string{d.node(), d.node()}[:1+d.IntN(2)])))
+		for _, node := range lost {
+			d.text += fmt.Sprintf("at %d leave %s off\n", deedAt, node)
+		}
+		a := newAsked(t, d.text+fmt.Sprintf("end %d\n", resultAt+1))
+		answer := a.manager(questionAt, d.node(), "simulate", "--json", "--fail", strings.Join(lost, ","))
+		before, after := a.places(questionAt), a.places(resultAt)
+		var quorate bool
+		a.at(resultAt, func() {
+			quorate = slices.ContainsFunc(a.nodes, func(n *node) bool { return !slices.Contains(lost, n.name) && n.emu.Quorate() })
+		})
+		result := a.run()
+
+		r := answer.report(t)
+		require.Equal(t, quorate, r.Quorate, d.text)
+		require.Equal(t, predicted(before, r), after, "%s\n%s", d.text, answer.out)
+		require.Equal(t, !slices.Contains(slices.Collect(maps.Values(after)), ""), answer.exit == 0, "%s\n%s", d.text, answer.out)
+		outcomes[fmt.Sprintf("quorum %t, most nodes %t", quorate, 2*len(lost) < len(d.nodes))]++
+		for _, line := range result.Journal {
+			if strings.Contains(line.Text, "recover service") && len(lost) == 1 {
+				// The last refresh of the lock, and the look of the master, may each be a round away.
+				require.InDelta(t, r.Seconds, (line.At - deedAt*time.Second).Seconds(), 20, "%s\n%s", d.text, answer.out)
+			}
+		}
+	}
+	t.Log(outcomes)
+	require.Len(t, outcomes, 4, "counting the nodes would be wrong in both ways")
+}
+
+func TestPredictedMaintenanceHappens(t *testing.T) {
+	moved := 0
+	for seed := range uint64(sample.Size(100)) {
+		d := drawCluster(seed)
+		node := d.node()
+		a := newAsked(t, d.text+fmt.Sprintf("at %d command enable-node-maintenance %s\nend %d\n", deedAt, node, resultAt+1))
+		answer := a.manager(questionAt, node, "simulate", "--json", "--maintenance", node)
+		before, after := a.places(questionAt), a.places(resultAt)
+		a.run()
+		r := answer.report(t)
+		require.Equal(t, predicted(before, r), after, "%s\n%s", d.text, answer.out)
+		require.Equal(t, !slices.Contains(slices.Collect(maps.Values(after)), node), answer.exit == 0, "%s\n%s", d.text, answer.out)
+		moved += len(r.Services)
+	}
+	require.Greater(t, moved, 10)
+}
+
+func TestPredictedRebootsHappen(t *testing.T) {
+	for i, policy := range []string{"conditional", "freeze", "failover", "migrate"} {
+		text := "seed 1\nbenign\nguest vm:100 node1 started\nguest vm:101 node2 started\nguest vm:102 node2 started\nguest vm:103 node2 stopped\n"
+		for n := range 3 {
+			text += fmt.Sprintf("node %s native native\n", nodeName(n))
+		}
+		text += fmt.Sprintf("file datacenter.cfg %q\n", "ha: shutdown_policy="+policy+"\n")
+		text += fmt.Sprintf("file ha/rules.cfg %q\n", "node-affinity: pin\n\tnodes node2\n\tresources vm:102\n\tstrict 1\n")
+		a := newAsked(t, text+fmt.Sprintf("at %d reboot node2\nend 900\n", deedAt))
+		answer := a.manager(questionAt, "node1", "simulate", "--json", "--reboot", "node2")
+		down := map[ha.SID]bool{}
+		for second := deedAt; second < 900; second += 5 {
+			places := a.places(second)
+			a.at(second+1, func() {
+				for sid, node := range places {
+					if node == "" && sid != "vm:103" {
+						down[sid] = true
+					}
+				}
+			})
+		}
+		a.run()
+		told := map[ha.SID]bool{}
+		for _, p := range answer.report(t).Problems {
+			if p.Kind.Fatal() {
+				told[p.SID] = true
+			}
+		}
+		require.Equal(t, down, told, policy)
+		require.Len(t, down, []int{2, 2, 2, 1}[i], policy)
+		require.Equal(t, 1, answer.exit)
+	}
+}
+
+func TestPredictedChangesHappen(t *testing.T) {
+	changes, refusals := 0, 0
+	for seed := range uint64(sample.Size(140)) {
+		d := drawCluster(seed)
+		args := strings.Fields([]string{
+			"rules add node-affinity new --resources ct:103,vm:104 --nodes " + d.node(),
+			"rules add resource-affinity new --affinity negative --resources vm:104,ct:105",
+			"rules add resource-affinity new --affinity positive --resources vm:102,ct:105",
+			"rules add node-affinity new --resources vm:100 --nodes " + d.node(),
+			"rules set node-affinity place --nodes " + d.node(),
+			"set ct:105 --state stopped",
+			"rules remove pair",
+		}[seed%7])
+		a := newAsked(t, d.text+fmt.Sprintf("end %d\n", resultAt+1))
+		a.history.Ignored = []string{"I14"} // the storm knows only the causes that its events give
+		answer := a.manager(questionAt, "node1", append(args, "--dry-run", "--json")...)
+		deed := a.manager(deedAt+60, "node2", args...)
+		before, after := a.places(deedAt+60), a.places(resultAt) // what is about to happen anyway is not in the report
+		a.run()
+		if deed.exit != 0 {
+			require.Equal(t, *deed, *answer, "the same refusal")
+			refusals++
+			continue
+		}
+		r := answer.report(t)
+		require.Equal(t, predicted(before, r), after, "%s\n%v\n%s", d.text, args, answer.out)
+		changes += len(r.Services)
+	}
+	require.Greater(t, changes, 4)
+	require.Positive(t, refusals)
+}
