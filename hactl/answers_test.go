@@ -111,7 +111,7 @@ func (s *site) call(exit int, words string) string {
 	env.Cluster, env.Editor = reachable{env.Cluster}, nil // a write would panic
 	env.History = &chronicle.Machine{Node: "node1", Dir: s.record, Clock: clock}
 	env.Snapshot = func(context.Context) (hactl.Snapshot, error) {
-		master, err := pve.New(pve.Config{Config: cfg})
+		master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
 		require.NoError(s.t, err)
 		defer master.Close()
 		return whatif.Take(master)
@@ -120,7 +120,7 @@ func (s *site) call(exit int, words string) string {
 	got := hactl.Run(context.Background(), env, hactl.Stdio{Out: &out, Err: &out}, strings.Fields(words))
 	require.Equal(s.t, exit, got, "%s\n%s", words, out.String())
 	for line := range strings.Lines(out.String()) {
-		require.True(s.t, exit == 255 || utf8.RuneCountInString(line) <= 81, "too wide: %s", line)
+		require.True(s.t, exit == 255 || strings.HasSuffix(words, "--json") || utf8.RuneCountInString(line) <= 81, "too wide: %s", line)
 	}
 	return strings.Join(strings.Fields(out.String()), " ")
 }
@@ -147,9 +147,8 @@ func TestSimulateCountsWhatIsDownOrUnprotected(t *testing.T) {
 	entry.Guarded = false
 	s.says(1, failNode3, "vm:100 node3 nowhere", "vm:100: waits for 'ha-manager fence confirm node3': it is not guarded")
 	s.says(1, "simulate --each", "node3: NOT survived", "would not survive the loss of node3.")
-	s.files["datacenter.cfg"], s.files["ha/fence.cfg"] = "fencing: hardware\n", "device bmc fence_ipmilan\nconnect bmc node=node3 ip=192.0.2.3\n"
-	s.says(0, failNode3, "fenced by device", "vm:100 node3 node1 started")
-	delete(s.files, "datacenter.cfg")
+	s.files["datacenter.cfg"], s.files["ha/fence.cfg"] = "fencing: hardware\n", "device bmc fence_absent lanplus=1\nconnect bmc node=node3 ip=192.0.2.3\n"
+	s.says(1, failNode3, "fenced by promise", "vm:100 node3 nowhere")
 
 	entry.State, entry.Running = ha.Error, false
 	s.says(1, failNode3, "Down already - vm:100: in state error", "vm:100 node3 node3 error")
@@ -208,7 +207,7 @@ func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
 func TestDryRun(t *testing.T) {
 	s := newSite(t)
 	s.service("vm:100", "node1", "")
-	s.service("vm:101", "node2", "scsi0: nas:a")
+	s.service("vm:101", "node2", "hostpci0: 01:00.0")
 	s.service("vm:102", "node3", "")
 	s.guest("vm:103", "node1", "")
 	s.says(0, "rules add node-affinity go --resources vm:100 --nodes node3 --dry-run", "Nothing was changed", "vm:100 node1 node3 started")

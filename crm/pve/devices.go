@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/fenceagent"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -13,6 +14,9 @@ import (
 // usableDevices returns the devices without those that are known to be unusable, and logs each
 // new reason. It is called in every round, because an agent may have been installed.
 func (c *CRM) usableDevices(written *hacfg.Fence) *hacfg.Fence {
+	if c.onlyKnown {
+		return fenceagent.Check(written, func(agent string) (*fenceagent.Metadata, error) { return c.fenceAgents.Describe(c.Context(), agent) }).Usable
+	}
 	review := c.fenceAgents.Known(c.Context(), written)
 	var faults []string
 	for _, f := range review.Faults {

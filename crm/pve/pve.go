@@ -21,6 +21,9 @@ type Config struct {
 	node.Config
 	// Notify says how people are notified of a fenced node.
 	Notify notify.Config
+	// OnlyKnownAgents makes a fence device count only once its agent has described itself. A master
+	// tries any; a prediction must not rely on one that is not installed.
+	OnlyKnownAgents bool
 }
 
 // CRM is the environment of a cluster resource manager.
@@ -34,6 +37,7 @@ type CRM struct {
 	unconfirmed   unconfirmed
 	notifications *notify.Queue
 	fenceAgents   fenceagent.Runner
+	onlyKnown     bool // see Config.OnlyKnownAgents
 	fencing       fencingFiles
 
 	mu      sync.Mutex
@@ -54,6 +58,7 @@ func New(cfg Config) (*CRM, error) {
 		manager:       n.Lock(pmxcfsio.ManagerLock, true),
 		takeover:      n.Lock(pmxcfsio.TakeoverLock, false),
 		agents:        map[string]*node.Lock{},
+		onlyKnown:     cfg.OnlyKnownAgents,
 		notifications: notify.New(cfg.Notify, n.Log),
 	}, nil
 }

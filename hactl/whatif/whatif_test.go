@@ -2,10 +2,12 @@ package whatif_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -177,4 +179,61 @@ func TestFailOfANodeWithStoppedServices(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, r.OK())
 	require.Empty(t, r.Services)
+}
+
+// exposed is a cluster in which vm:103 is not guarded.
+type exposed struct {
+	whatif.Source
+	devices    string
+	perlMaster string
+}
+
+func (e exposed) ReadManagerStatus() (*ha.ManagerStatus, error) {
+	s, err := e.Source.ReadManagerStatus()
+	if err != nil {
+		return nil, err
+	}
+	s = s.Clone()
+	entry := s.ServiceStatus["vm:103"]
+	entry.Guarded, entry.Running, entry.UID = false, false, "not answered yet"
+	if e.perlMaster != "" {
+		s.MasterNode, s.Proofs, s.Promise = e.perlMaster, nil, 0
+	}
+	return s, nil
+}
+
+func (e exposed) Fencing() (fence.Config, error) {
+	c, err := e.Source.Fencing()
+	if err == nil && e.devices != "" {
+		c.Mode = hacfg.FencingHardware
+		c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte(e.devices))
+	}
+	return c, err
+}
+
+func TestWhoRecoversAGuestThatIsNotGuarded(t *testing.T) {
+	const device = "device bmc fence_ipmilan lanplus=1\nconnect bmc node="
+	src := cluster(t, threeNodes())
+	for e, recovered := range map[exposed]bool{
+		{src, "", ""}: false, {src, device + "node3 ip=192.0.2.1", ""}: true, {src, device + "node2 ip=192.0.2.1", ""}: false,
+		{src, "", "node1"}: true, {src, "", "node3"}: false, // who follows a lost master is not known
+	} {
+		s, err := whatif.Take(e)
+		require.NoError(t, err)
+		r, err := s.Fail("node3")
+		require.NoError(t, err)
+		require.Equal(t, recovered, r.Survived(), "%q %q: %+v", e.devices, e.perlMaster, r)
+		require.Equal(t, recovered, r.Services[0].To == "node1")
+	}
+}
+
+func TestEachAsksAboutEveryNodeThatIsOnline(t *testing.T) {
+	reports, err := snapshot(t, threeNodes()).Each()
+	require.NoError(t, err)
+	require.Len(t, reports, 3)
+	for i, r := range reports {
+		require.Equal(t, []string{fmt.Sprint("node", i+1)}, r.Failed)
+		require.True(t, r.Survived())
+		require.Len(t, r.Services, 1)
+	}
 }

@@ -34,9 +34,9 @@ type drawn struct {
 
 func (d *drawn) node() string { return d.nodes[d.IntN(len(d.nodes))] }
 
-// drawCluster gives the nodes random votes, and the guests random rules.
+// drawCluster gives the nodes random votes, and the guests random rules. No action on a guest fails.
 func drawCluster(seed uint64) *drawn {
-	d := &drawn{Rand: rand.New(rand.NewPCG(seed, 35)), text: fmt.Sprintf("seed %d\n", seed)}
+	d := &drawn{Rand: rand.New(rand.NewPCG(seed, 35)), text: fmt.Sprintf("seed %d\nbenign\n", seed)}
 	votes := "corosync"
 	for i := range 2 + d.IntN(4) {
 		d.nodes = append(d.nodes, nodeName(i))
@@ -96,6 +96,7 @@ func TestPredictedLossesHappen(t *testing.T) {
 			d.text += fmt.Sprintf("at %d leave %s off\n", deedAt, node)
 		}
 		a := newAsked(t, d.text+fmt.Sprintf("end %d\n", resultAt+1))
+		a.history.Ignored = []string{"I8"} // nodes that lose their quorum are reset
 		answer := a.manager(questionAt, d.node(), "simulate", "--json", "--fail", strings.Join(lost, ","))
 		before, after := a.places(questionAt), a.places(resultAt)
 		var quorate bool

@@ -93,7 +93,7 @@ func environment() (hactl.Env, func(), error) {
 // snapshot takes a snapshot of the cluster through the environment of the master, which
 // is only read.
 func snapshot(node string, fs *pmxcfsio.FS) (hactl.Snapshot, error) {
-	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: fs}})
+	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: fs}, OnlyKnownAgents: true})
 	if err != nil {
 		return nil, err
 	}
