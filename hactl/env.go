@@ -33,6 +33,8 @@ type Env struct {
 	Machine func(ctx context.Context) *doctor.Machine
 	// History is the record of this node. If it is nil, the command "history" does not work.
 	History *chronicle.Machine
+	// Exporter serves the command "metrics", which does not work if it is nil.
+	Exporter Exporter
 	// Record notes a line that was queued for the CRM, and the user who runs the command. It may be nil.
 	Record func(line, user string)
 }

@@ -32,12 +32,13 @@ type Memory struct {
 	AgentDirs  []string // with fence agents
 	Dog        Watchdog
 	ChangeFeed <-chan struct{}
+	Exports    Exports
 }
 
 // Env returns m as an environment.
 func (m *Memory) Env() Env {
 	agents := &fenceagent.Runner{Dirs: append([]string{}, m.AgentDirs...)} // never those of the machine
-	return Env{Clock: m, Host: m, Cluster: m, Editor: m, Watcher: m, Agents: agents, Watchdog: m.Dog}
+	return Env{Clock: m, Host: m, Cluster: m, Editor: m, Watcher: m, Agents: agents, Watchdog: m.Dog, Exporter: m.Exports}
 }
 
 // Now implements Clock.

@@ -24,7 +24,8 @@ func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
 func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	q := &Query{
 		Clock: env.Clock, Host: env.Host, Cluster: readOnly{env.Cluster}, Watcher: env.Watcher, Snapshot: env.Snapshot,
-		Agents: env.Agents, Watchdog: env.Watchdog, Machine: env.Machine, History: env.History, Stdio: stdio, warned: map[string]bool{},
+		Agents: env.Agents, Watchdog: env.Watchdog, Machine: env.Machine, History: env.History, Exporter: env.Exporter,
+		Stdio: stdio, warned: map[string]bool{},
 	}
 	err := q.run(ctx, &Edit{Query: q, Editor: env.Editor, Record: env.Record}, args)
 	var exit *exitError
@@ -49,6 +50,7 @@ type Query struct {
 	Snapshot func(ctx context.Context) (Snapshot, error)
 	Machine  func(ctx context.Context) *doctor.Machine
 	History  *chronicle.Machine
+	Exporter Exporter
 	Stdio    Stdio
 
 	warned map[string]bool // files whose problems have been printed

@@ -96,6 +96,7 @@ var ownCommands = []cmdline.Command{
 	},
 	historyCommand,
 	doctorCommand,
+	metricsCommand,
 	simulateCommand,
 	{
 		Words: "fence status", Family: familyOwn, New: true, Action: reader(fenceStatus), Options: []cmdline.Option{jsonOption},

@@ -100,6 +100,9 @@ type timekeeper struct {
 	share int           // see [Daemon]
 	extra budget.Budget // for extra rounds
 	round time.Duration // start of this round, by Boot
+
+	measure  func(took time.Duration) // see [Config]
+	unwaited bool                     // this round has not waited yet
 }
 
 func newTimekeeper(ctx context.Context, c clock.Clock, w *Waker, share int) timekeeper {
@@ -108,8 +111,17 @@ func newTimekeeper(ctx context.Context, c clock.Clock, w *Waker, share int) time
 
 // begin is called when a round begins.
 func (t *timekeeper) begin() {
+	t.measureRound()
 	t.waker.Begin()
-	t.round = t.clock.Boot()
+	t.round, t.unwaited = t.clock.Boot(), true
+}
+
+// measureRound is called when the work of a round ends. Only the first call counts.
+func (t *timekeeper) measureRound() {
+	if t.unwaited && t.measure != nil {
+		t.measure(t.clock.Boot() - t.round)
+	}
+	t.unwaited = false
 }
 
 // Boot is the time since the machine was started.
@@ -125,11 +137,13 @@ func wholeSeconds(d time.Duration) ha.Epoch { return ha.Epoch(d / time.Second) }
 
 // Sleep waits for the whole time, unless the environment is closed.
 func (t *timekeeper) Sleep(seconds int64) {
+	t.measureRound()
 	_ = t.clock.Sleep(t.ctx, time.Duration(seconds)*time.Second)
 }
 
 // SleepUntil waits until Monotonic is end, or until the daemon is woken.
 func (t *timekeeper) SleepUntil(end ha.Epoch) (woken bool) {
+	t.measureRound()
 	left := func() time.Duration { return time.Duration(end)*time.Second - t.clock.Boot() }
 	took := t.clock.Boot() - t.round
 	d := left()

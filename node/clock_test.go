@@ -168,3 +168,18 @@ type steppedClock struct {
 }
 
 func (c steppedClock) Now() time.Time { return c.Clock.Now().Add(*c.step) }
+
+func TestEachRoundIsMeasuredOnceWithoutItsWaits(t *testing.T) {
+	inBubble(t, func(t *testing.T, k *timekeeper, _ func() time.Duration) {
+		var took []time.Duration
+		k.measure = func(d time.Duration) { took = append(took, d) }
+		untilLater := func() { k.SleepUntil(k.Monotonic() + 2) }
+		for i, wait := range []func(){untilLater, func() { k.Sleep(5) }, func() {}, untilLater} {
+			k.begin()
+			time.Sleep(time.Duration(i+1) * time.Millisecond)
+			wait()
+			wait()
+		}
+		require.Equal(t, []time.Duration{time.Millisecond, 2 * time.Millisecond, 3 * time.Millisecond, 4 * time.Millisecond}, took)
+	})
+}

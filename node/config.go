@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"time"
 
 	"pveha/internal/clock"
 	"pveha/internal/ha"
@@ -22,6 +23,8 @@ type Config struct {
 	Log func(ha.Entry)
 	// Record takes the events for the flight recorder. Nil: none.
 	Record history.Sink
+	// Round takes the time from the start of each round to its first wait. Nil: nobody.
+	Round func(took time.Duration)
 	// Clock is the machine's clock if nil. It must be the same as that of Files.
 	Clock clock.Clock
 	// Waker ends a wait of the daemon, for example after a signal. Nil: only events

@@ -59,6 +59,7 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		close:      closing,
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
 	}
+	n.measure = cfg.Round
 	if cfg.Record != nil {
 		n.witness, n.seesFiles = witness.New(cfg.Record), d.Witness
 	}

@@ -32,7 +32,7 @@ stage() {
     mkdir -p "$STAGE"/{bin,sbin,libexec,docs,man1,man8}
     local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -buildvcs=false -trimpath
         -ldflags "-s -w -buildid= -X pveha/internal/version.Number=$VERSION")
-    "${build[@]}" -o "$STAGE/libexec/" ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm ./hactl/cmd/ha-manager ./watchdogmux/cmd/watchdog-mux
+    "${build[@]}" -o "$STAGE/libexec/" ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm ./hactl/cmd/{ha-manager,pve-ha-exposition} ./watchdogmux/cmd/watchdog-mux
     "${build[@]}" -o "$STAGE/sbin/" ./packaging/cmd/pve-ha-switch
     "${build[@]}" -o "$STAGE/bin/" ./sim/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
     mv "$STAGE"/bin/pve-ha-{,go-}simulator # the package of the Perl stack has the first name

@@ -17,6 +17,7 @@ import (
 	"pveha/internal/process"
 	"pveha/node"
 	"pveha/node/recorder"
+	"pveha/node/tally"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/watchdogmux/wdconfig"
@@ -80,6 +81,7 @@ type launched struct {
 	stop   context.CancelFunc
 	watch  sync.WaitGroup
 	record *recorder.Recorder
+	tally  *tally.Tally
 }
 
 func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
@@ -97,7 +99,13 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	}
 	source := history.SourceOf(name, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
 	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
-	if l.parts, err = p.Open(node.Config{Node: name, Files: files, Log: log, Record: l.record.Record, Waker: l.waker}); err != nil {
+	l.tally = tally.Open(tally.DefaultDir, source)
+	record := func(e history.Event) {
+		l.tally.Record(e)
+		l.record.Record(e)
+	}
+	if l.parts, err = p.Open(node.Config{Node: name, Files: files, Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
+		l.tally.Close()
 		l.record.Close()
 		return nil, err
 	}
@@ -128,5 +136,6 @@ func (l *launched) Close() {
 		l.parts.Close()
 	}
 	l.record.Close()
+	l.tally.Close()
 	_ = l.ipc.Close() // the process ends
 }

@@ -56,6 +56,11 @@ var bans = []ban{
 		why: "test kits are linked by tests and never by a command",
 	},
 	{
+		from: []pattern{"..."}, except: []pattern{"hactl/monitor/exposition", "hactl/cmd/pve-ha-exposition"},
+		to:  []pattern{"hactl/monitor/exposition"},
+		why: "the library of Prometheus slows down the start of a program and enlarges it: no daemon links it, nor ha-manager, which each start of a guest runs",
+	},
+	{
 		from: []pattern{"..."}, to: commands, tests: true,
 		why: "a command is the end of the line: what others need of it belongs in its owner's package",
 	},
@@ -68,7 +73,8 @@ var bans = []ban{
 // installed are the programs installed on every node. testdata/programs.golden lists
 // the packages that each of them links, so that a new one is visible in review.
 var installed = []string{
-	"crm/cmd/pve-ha-crm", "hactl/cmd/ha-manager", "lrm/cmd/pve-ha-lrm", "packaging/cmd/pve-ha-switch", "watchdogmux/cmd/watchdog-mux",
+	"crm/cmd/pve-ha-crm", "hactl/cmd/ha-manager", "hactl/cmd/pve-ha-exposition", "lrm/cmd/pve-ha-lrm",
+	"packaging/cmd/pve-ha-switch", "watchdogmux/cmd/watchdog-mux",
 }
 
 // home lists the packages that may import a third-party module. Test files may import
@@ -106,6 +112,14 @@ var homes = []home{
 	{
 		module: "github.com/hanwen/go-fuse/v2", packages: []pattern{"testbed/cfsemu/..."},
 		why: "only the emulated pmxcfs serves a file system",
+	},
+	{
+		module: "github.com/prometheus/common", packages: []pattern{"hactl/monitor/exposition"},
+		why: "the text formats of metrics",
+	},
+	{
+		module: "github.com/prometheus/client_model", packages: []pattern{"hactl/monitor/exposition"},
+		why: "the types that these formats are written from",
 	},
 	{
 		module: "github.com/rogpeppe/go-internal", packages: []pattern{"testbed/kit/corpus"},

@@ -20,6 +20,7 @@ import (
 	"pveha/internal/version"
 	hanode "pveha/node"
 	"pveha/node/recorder"
+	"pveha/node/tally"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/watchdogmux/wdconfig"
@@ -87,6 +88,7 @@ func environment() (hactl.Env, func(), error) {
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
+	env.Exporter = hactl.LiveExporter{FS: fs, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
 	return env, end, nil
 }
 

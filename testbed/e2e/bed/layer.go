@@ -104,7 +104,7 @@ var needless = []string{
 // as in the Perl package.
 func (l *Layer) Daemons(bin string) error {
 	var problems []error
-	for _, name := range []string{"pve-ha-crm", "pve-ha-lrm", "ha-manager"} {
+	for _, name := range []string{"pve-ha-crm", "pve-ha-lrm", "ha-manager", "pve-ha-exposition"} {
 		problems = append(problems, l.Copy(filepath.Join(bin, name), "usr/sbin/"+name))
 	}
 	problems = append(problems,

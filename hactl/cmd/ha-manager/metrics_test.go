@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl"
+	"pveha/hactl/monitor"
+	"pveha/pmxcfsio"
+)
+
+func TestMetricsGoThroughTheEncoder(t *testing.T) {
+	m := build(t)
+	out, err := exec.Command(m.program, "metrics").CombinedOutput()
+	require.Error(t, err)
+	encoder := filepath.Join(filepath.Dir(m.program), "pve-ha-exposition")
+	require.Equal(t, "cannot encode the metrics with "+encoder+": No such file or directory\n", string(out))
+
+	out, err = exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", encoder, "../pve-ha-exposition").CombinedOutput()
+	require.NoError(t, err, string(out))
+	m.write(t, "corosync.conf", "quorum {\n expected_votes: 3\n}\n")
+	out, err = exec.Command(m.program, "metrics").CombinedOutput()
+	require.NoError(t, err, string(out))
+	text := string(out)
+	require.Equal(t, guests, strings.Count(text, "\npveha_service_state{"))
+	require.Contains(t, text, "\n"+`pveha_service_state{cluster="lab",id="qemu/101",node="node2",state="started"} 1.0`+"\n")
+	require.Contains(t, text, "\n"+`pveha_survives_loss{cluster="lab",id="node/node2"} `)
+	require.True(t, strings.HasPrefix(text, "# HELP ") && strings.HasSuffix(text, "\n# EOF\n"))
+}
+
+// unencoded counts samples in place of encoding them.
+type unencoded struct {
+	hactl.LiveExporter
+	samples *int
+}
+
+func (u unencoded) Encode(_ context.Context, families []monitor.Family, _ monitor.Format) ([]byte, error) {
+	*u.samples = 0
+	for _, f := range families {
+		*u.samples += len(f.Samples)
+	}
+	return nil, nil
+}
+
+func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
+	cost := func(guests int) (samples int, allocations float64) {
+		m := machine{root: t.TempDir()}
+		m.fill(t, guests)
+		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
+		require.NoError(t, err)
+		env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
+		env.Snapshot = func(context.Context) (hactl.Snapshot, error) { return snapshot("node1", fs) }
+		env.Exporter = unencoded{hactl.LiveExporter{FS: fs, CountsDir: m.root}, &samples}
+		allocations = testing.AllocsPerRun(1, func() {
+			var errs strings.Builder
+			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &errs, Err: &errs}, []string{"metrics"}))
+			require.Empty(t, errs.String())
+		})
+		return samples, allocations
+	}
+	samplesOfFew, allocationsOfFew := cost(60)
+	samples, allocations := cost(600)
+	require.Equal(t, samplesOfFew+540, samples)
+	require.LessOrEqual(t, allocations, 11*allocationsOfFew)
+}
