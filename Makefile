@@ -9,7 +9,7 @@ SHARED   ?= $(or $(PVEHA_SHARED),../shared)
 
 COMMANDS     := $(wildcard */cmd/*)
 TESTER       := bin/pve-ha-tester
-TAGS         := vm browser e2e deb damage model real
+TAGS         := vm browser e2e deb damage model real prometheus
 LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
@@ -185,6 +185,10 @@ systematic: build ## the same daemons, with a cut or a power loss at each call o
 .PHONY: model
 model: ## check the model of the rule for guarded services, and that each clause is needed (needs spin and gcc)
 	$(GO) test -trimpath -count=1 -tags model $(TESTFLAGS) ./crm/model
+
+.PHONY: prometheus
+prometheus: ## test metrics, alerts and dashboard (needs prometheus, prometheus-node-exporter and python3-prometheus-client)
+	$(GO) test -trimpath -vet=off -count=1 -tags prometheus -run '^TestPrometheus' $(TESTFLAGS) ./hactl
 
 .PHONY: damage
 damage: ## remove each safety rule from the daemons, and check that a storm fails; SEED=1 searches for a seed

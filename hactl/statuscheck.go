@@ -101,8 +101,6 @@ func (q *Query) monitoredNodes(ctx context.Context, s *clusterState) (nodes []mo
 		}
 		if lrm := s.lrm[name]; lrm != nil {
 			n.LRM = &monitor.LRM{State: lrm.State, Mode: lrm.Mode, Sign: s.sign(lrm.Timestamp), Damaged: s.lrmDamaged(name)}
-			_, watchdog := s.lrmState(name)
-			n.LRM.Watchdog = watchdog == "active"
 		}
 		nodes = append(nodes, n)
 	}

@@ -21,6 +21,16 @@ export MAINTAINER SOURCE_DATE_EPOCH VERSION CGO_ENABLED=0 TZ=UTC LC_ALL=C
 # compress FILE... puts each into a gzip file, without name and time.
 compress() { gzip -9n "$@"; }
 
+# licenses prints the licenses and notices of the modules that the programs link.
+licenses() {
+    "${GO:-go}" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./{crm,lrm,hactl,watchdogmux,packaging,sim,compat}/cmd/... |
+        sort -u | while read -r module dir; do
+        printf '\n==== %s\n\n' "$module"
+        cat "$dir"/LICENSE*
+        [ ! -e "$dir/NOTICE" ] || cat "$dir/NOTICE"
+    done
+}
+
 # A folder of its own for each build, because two may run at the same time.
 STAGE=$(mktemp -d)
 export STAGE
@@ -41,7 +51,7 @@ stage() {
     cp packaging/man/pve-ha-{crm,lrm}.8 "$STAGE/docs/"
     cp packaging/man/{pve-ha-switch,watchdog-mux}.8 "$STAGE/man8/"
     cp packaging/man/*.1 "$STAGE/man1/"
-    cat packaging/copyright LICENSE >"$STAGE/copyright"
+    { cat packaging/copyright LICENSE; licenses; } >"$STAGE/copyright"
     cp packaging/changelog "$STAGE/changelog"
     compress "$STAGE"/docs/*.[18] "$STAGE"/man[18]/* "$STAGE/changelog"
 }

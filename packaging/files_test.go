@@ -27,6 +27,7 @@ var packages = map[string]struct {
 	"pve-ha-go": {"contents-", []string{
 		"usr/sbin/pve-ha-switch",
 		"usr/libexec/pveha/ha-manager", "usr/libexec/pveha/pve-ha-crm", "usr/libexec/pveha/pve-ha-lrm", "usr/libexec/pveha/watchdog-mux",
+		"usr/libexec/pveha/pve-ha-exposition",
 	}},
 	"pve-ha-go-simulator": {"contents-simulator-", []string{"usr/bin/pve-ha-go-simulator", "usr/bin/pve-ha-tester"}},
 }

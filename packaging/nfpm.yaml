@@ -25,6 +25,7 @@ depends:
 suggests:
   - fence-agents-ipmilan | fence-agents
   - ipmitool
+  - prometheus-node-exporter
 conflicts:
   - watchdog
 scripts:
@@ -41,6 +42,9 @@ contents:
   - {expand: true, src: "${STAGE}/libexec/*", dst: /usr/libexec/pveha/, file_info: {mode: 0755}}
   - {expand: true, src: "${STAGE}/docs/*", dst: /usr/share/pve-ha-go/docs/, file_info: {mode: 0644}}
   - {src: "packaging/units/*", dst: /usr/share/pve-ha-go/units/, file_info: {mode: 0644}}
+  - {src: "packaging/monitoring/pve-ha-metrics.*", dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
+  - {src: packaging/monitoring/alerts.yml, dst: /usr/share/pve-ha-go/monitoring/alerts.yml, file_info: {mode: 0644}}
+  - {src: packaging/monitoring/dashboard.json, dst: /usr/share/pve-ha-go/monitoring/dashboard.json, file_info: {mode: 0644}}
   - {src: "node/notify/templates/*", dst: /usr/share/pve-manager/templates/default/, file_info: {mode: 0644}}
   - {dst: /usr/share/pve-ha-go/perl, type: dir}
   - {expand: true, src: "${STAGE}/man8/*", dst: /usr/share/man/man8/, file_info: {mode: 0644}}

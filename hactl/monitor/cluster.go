@@ -46,11 +46,15 @@ type Node struct {
 
 // LRM is the status of a node's LRM.
 type LRM struct {
-	State    ha.LRMState
-	Mode     ha.LRMMode
-	Sign     Sign
-	Watchdog bool // is active
-	Damaged  bool
+	State   ha.LRMState
+	Mode    ha.LRMMode
+	Sign    Sign
+	Damaged bool
+}
+
+// holdsWatchdog is true also if the clock of the node is ahead, for which "status" says "standby".
+func (l *LRM) holdsWatchdog() bool {
+	return l.Sign.alive() && (l.State == ha.LRMActive || l.State == ha.LRMMaintenance)
 }
 
 // Service is a resource, or an entry of the master.

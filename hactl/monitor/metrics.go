@@ -97,7 +97,9 @@ var nodeMetrics = []metric{
 	{"lrm_state", Gauge, "id state mode", quorum, "1 for the state and the mode that the LRM has written.", eachLRM(func(l *LRM, id string, out *samples) {
 		out.add(1, id, cmp.Or(string(l.State), "unknown"), cmp.Or(string(l.Mode), "unknown"))
 	})},
-	{"watchdog_active", Gauge, "id", quorum, "1 if the LRM holds a watchdog.", eachLRM(func(l *LRM, id string, out *samples) { out.flag(l.Watchdog, id) })},
+	{"watchdog_active", Gauge, "id", quorum, "1 if the LRM holds a watchdog.", eachLRM(func(l *LRM, id string, out *samples) {
+		out.flag(l.holdsWatchdog(), id)
+	})},
 	{"watchdog_promise_seconds", Gauge, "id", manager, "How soon the node promises to be dead once it is cut off.", eachProof(func(p Proof, id string, out *samples) {
 		if p.Promise != 0 {
 			out.add(float64(p.Promise), id)

@@ -1,0 +1,205 @@
+//go:build prometheus
+
+package hactl
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/pmxcfsio"
+)
+
+const alertsFile = "../packaging/monitoring/alerts.yml"
+
+// trouble begins in the cluster "lab" after five minutes.
+type trouble struct {
+	name    string
+	change  func(watched) // as each node sees it; one that is among Offline is not scraped
+	minutes int           // after which all is well again; 0: never
+	frozen  string        // an instance whose file is no longer replaced
+	alerts  []string      // all that fire: the name, and the label that tells them apart within a cluster
+}
+
+func on(node string, change func(watched)) func(watched) {
+	return func(c watched) {
+		if c.NodeName == node {
+			change(c)
+		}
+	}
+}
+
+func container(change func(c watched, s *ha.ServiceStatus)) func(watched) {
+	return func(c watched) { change(c, c.manager.ServiceStatus["ct:200"]) }
+}
+
+func inState(state ha.ServiceState) func(watched) {
+	return container(func(_ watched, s *ha.ServiceStatus) { s.State, s.Running = state, false })
+}
+
+func lose(c watched) {
+	c.Offline, c.manager.NodeStatus["node2"] = []string{"node2"}, ha.NodeFence
+	c.lrm["node2"].Timestamp -= 100
+}
+
+var troubles = []trouble{
+	{name: "healthy", change: func(watched) {}},
+	{name: "without resources", change: func(c watched) {
+		c.Files[pmxcfsio.ResourcesFile], c.manager.ServiceStatus, c.manager.Timestamp, c.Exports.Fatal = "", nil, 1, "node1"
+	}},
+	{name: "maintenance", change: func(c watched) {
+		c.manager.NodeStatus["node3"], c.lrm["node3"].Mode, c.lrm["node3"].State = ha.NodeMaintenance, ha.ModeMaintenance, ha.LRMMaintenance
+	}},
+	{name: "a reboot", minutes: 4, change: func(c watched) { lose(c); inState(ha.Freeze)(c); c.Exports.Fatal = "node1" }},
+	{name: "a long migration", change: inState(ha.Migrate)},
+	{name: "one restart", change: on("node2", func(c watched) { c.Exports.Daemons[history.LRM].Restarts["ct:200"] = 1 })},
+	{name: "an old file with old trouble", frozen: "node3", change: on("node3", inState(ha.Error)), alerts: []string{"MetricsStale node3"}},
+	{name: "all are off", change: func(c watched) { c.Offline = c.NodeNames }, alerts: []string{"MetricsAbsent"}},
+	{name: "pmxcfs down", change: on("node3", func(c watched) { c.AccessErr = ErrUnreachable }), alerts: []string{"ClusterUnreadable node3"}},
+	{name: "damaged", change: damageManager, alerts: []string{"PartFailed status"}},
+	{name: "no quorum", change: func(c watched) { c.HasQuorum, c.manager.Timestamp = false, 1 }, alerts: []string{"NoQuorum"}},
+	{name: "a node is cut off, with an old status", alerts: []string{"NodeOffline node/node3"}, change: func(c watched) {
+		if c.NodeName == "node3" {
+			c.HasQuorum, c.Offline = false, []string{"node1", "node2"}
+			inState(ha.Error)(c)
+		} else {
+			c.Offline, c.lrm["node3"].Timestamp = []string{"node3"}, 1
+		}
+	}},
+	{name: "no master", change: func(c watched) { c.manager.Timestamp -= 99; c.Exports.Fatal = "node1" }, alerts: []string{"NoMaster"}},
+	{name: "disarmed", alerts: []string{"Disarmed"}, change: container(func(c watched, s *ha.ServiceStatus) {
+		c.manager.Disarm, s.State, s.Guarded, c.Exports.Fatal = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}, ha.Freeze, false, "node1"
+		c.lrm["node1"].State, c.lrm["node1"].Mode = ha.LRMWaitForAgentLock, ha.ModeDisarm
+	})},
+	{name: "a rule", alerts: []string{"RulesIgnored"}, change: func(c watched) {
+		c.Files[pmxcfsio.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
+	}},
+	{name: "a clock", change: func(c watched) { c.lrm["node2"].Timestamp += 9 }, alerts: []string{"ClocksDiffer"}},
+	{name: "no room", change: func(c watched) { c.Exports.Fatal = "node2" }, alerts: []string{"WouldNotSurvive node/node2"}},
+	{
+		name: "a fence", alerts: []string{"NodeFenced node/node2"},
+		change: on("node1", func(c watched) { c.Exports.Daemons[history.CRM].Fences["node2"] = map[string]uint64{"promise": 1} }),
+	},
+	{name: "a dead LRM", change: func(c watched) { c.lrm["node2"].Timestamp -= 99 }, alerts: []string{"LrmSilent node/node2"}},
+	{name: "no lock", change: func(c watched) { c.lrm["node2"].State = ha.LRMWaitForAgentLock }, alerts: []string{"WatchdogInactive node/node2"}},
+	{name: "slow", change: on("node1", func(c watched) { c.Exports.Daemons[history.CRM].Rounds.Counts[9] = 4 }), alerts: []string{"SlowRounds node1"}},
+	{name: "error", change: inState(ha.Error), alerts: []string{"ServiceInError lxc/200"}},
+	{
+		name: "waiting", alerts: []string{"NodeOffline node/node2", "WaitingForProof node2"},
+		change: container(func(c watched, s *ha.ServiceStatus) {
+			lose(c)
+			c.manager.Proofs.Waiting, s.Guarded = []ha.SID{"ct:200"}, false
+		}),
+	},
+	{name: "no node", change: func(c watched) { lose(c); inState(ha.Recovery)(c) }, alerts: []string{"NodeOffline node/node2", "RecoveryStuck"}},
+	{name: "starting", change: inState(ha.Started), alerts: []string{"ServiceStuck lxc/200"}},
+	{name: "unguarded", change: container(func(_ watched, s *ha.ServiceStatus) { s.Guarded = false }), alerts: []string{"Unguarded"}},
+	{
+		name: "restarts", alerts: []string{"GuestKeepsEnding lxc/200"},
+		change: on("node2", func(c watched) { c.Exports.Daemons[history.LRM].Restarts["ct:200"] = 4 }),
+	},
+}
+
+// The minutes of a rule test.
+const (
+	troubleBegins = 5
+	troubleEnds   = 40
+)
+
+type inputSeries struct {
+	Series string `json:"series"`
+	Values string `json:"values"`
+}
+
+// scrapes returns the series of a node over time, from what the command prints.
+func (tr trouble) scrapes(cluster, node string) (input []inputSeries) {
+	export := func(change func(watched)) map[string]string {
+		m := watchedLab(func(c watched) { counting(c); c.NodeName, c.Exports.Name = node, cluster; change(c) })
+		if slices.Contains(m.Offline, node) {
+			return nil
+		}
+		return series(m.metrics("--format", "prometheus").stdout)
+	}
+	well, ill := export(func(watched) {}), export(tr.change)
+	all := maps.Clone(well)
+	maps.Copy(all, ill)
+	for name := range all {
+		var values []string
+		for minute := range troubleEnds + 1 {
+			troubled := minute >= troubleBegins && (tr.minutes == 0 || minute < troubleBegins+tr.minutes)
+			value := well[name]
+			if troubled {
+				value = ill[name]
+			}
+			switch isTime := strings.HasPrefix(name, "pveha_timestamp_seconds"); {
+			case value == "":
+				value = "stale"
+			case isTime && troubled && tr.frozen == node:
+				value = fmt.Sprint(60 * (troubleBegins - 2))
+			case isTime:
+				value = fmt.Sprint(60 * minute)
+			}
+			values = append(values, value)
+		}
+		input = append(input, inputSeries{strings.Replace(name, "{", `{instance="`+cluster+":"+node+`",`, 1), strings.Join(values, " ")})
+	}
+	return input
+}
+
+// everFired has a series for each alert that has fired, and counts those that only differ in other labels.
+const everFired = `count by (alertname, cluster, which) (label_replace(label_join(max_over_time(ALERTS{alertstate="firing"}[1h]),` +
+	` "which", "", "id", "part", "node", "instance"), "which", "$1", "which", "lab:(.*)"))`
+
+// Each test has a healthy cluster too, with the same nodes and guests.
+func TestPrometheusFiresEachAlert(t *testing.T) {
+	type object = map[string]any
+	var tests []object
+	var fired []string
+	for _, tr := range troubles {
+		var input []inputSeries
+		for _, node := range lab().NodeNames {
+			input = append(input, tr.scrapes("lab", node)...)
+		}
+		input = append(input, troubles[0].scrapes("other", "node1")...)
+		want := []object{}
+		for _, alert := range tr.alerts {
+			name, which, told := strings.Cut(alert, " ")
+			labels := `alertname="PveHa` + name + `",cluster="lab"`
+			if told {
+				labels += `,which="` + which + `"`
+			}
+			want, fired = append(want, object{"labels": "{" + labels + "}", "value": 1}), append(fired, "PveHa"+name)
+		}
+		tests = append(tests, object{
+			"name": tr.name, "interval": "1m", "input_series": input,
+			"promql_expr_test": []object{{"expr": everFired, "eval_time": fmt.Sprint(troubleEnds, "m"), "exp_samples": want}},
+		})
+	}
+	rules, err := filepath.Abs(alertsFile)
+	require.NoError(t, err)
+	text, err := json.Marshal(object{"rule_files": []string{rules}, "evaluation_interval": "1m", "tests": tests}) // JSON is YAML
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "tests.yml")
+	require.NoError(t, os.WriteFile(file, text, 0o644))
+	for _, args := range [][]string{{"check", "rules", rules}, {"test", "rules", file}} {
+		out, err := exec.Command("promtool", args...).CombinedOutput()
+		require.NoError(t, err, string(out))
+	}
+
+	text, err = os.ReadFile(rules)
+	require.NoError(t, err)
+	for _, alert := range regexp.MustCompile(`alert: *(\S+)`).FindAllStringSubmatch(string(text), -1) {
+		require.Contains(t, fired, alert[1], "an alert without a test")
+	}
+}

@@ -1,0 +1,199 @@
+# Alerts on the output of "ha-manager metrics", for the rule_files of Prometheus.
+#
+# Every node exports the state of the whole cluster. So an alert takes the maximum over the nodes, and fires
+# once. It goes only by nodes whose metrics are fresh: the node exporter serves an old file for ever.
+groups:
+  - name: pve-ha
+    rules:
+      - record: instance:pveha_up:fresh
+        expr: pveha_up == 1 and time() - pveha_timestamp_seconds < 120
+
+      # Of the metrics themselves
+
+      - alert: PveHaMetricsStale
+        expr: time() - pveha_timestamp_seconds >= 120
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "The HA metrics of {{ $labels.instance }} are not renewed"
+          description: "See 'systemctl status pve-ha-metrics.timer' there, and the clock of that node."
+
+      - alert: PveHaMetricsAbsent
+        expr: |-
+          max by (cluster) (max_over_time(pveha_up[1d]))
+          unless on (cluster) instance:pveha_up:fresh
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.cluster }} tells the state of HA"
+          description: "The nodes are down, or their pmxcfs, timer or exporter is. No other alert can fire."
+
+      - alert: PveHaClusterUnreadable
+        expr: pveha_up == 0 and time() - pveha_timestamp_seconds < 120
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read the cluster file system"
+          description: "See 'systemctl status pve-cluster' there."
+
+      - alert: PveHaPartFailed
+        expr: max by (cluster, part) (pveha_part_failed and on (instance) instance:pveha_up:fresh) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Metrics of {{ $labels.cluster }} are missing: {{ $labels.part }}"
+          description: "'ha-manager metrics >/dev/null' names the cause."
+
+      # Of the cluster
+
+      - alert: PveHaNoQuorum
+        expr: max by (cluster) (pveha_quorate and on (instance) instance:pveha_up:fresh) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }} has no quorum"
+          description: "Nothing is recovered, and nodes with services reset. See 'pvecm status'."
+
+      - alert: PveHaNoMaster
+        expr: |-
+          max by (cluster) (pveha_master_up and on (instance) instance:pveha_up:fresh) == 0
+          and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }} has no HA master"
+          description: "Nothing is recovered. See 'systemctl status pve-ha-crm' on each node."
+
+      - alert: PveHaDisarmed
+        expr: max by (cluster) (pveha_fencing_state{state=~"disarming|disarmed"} and on (instance) instance:pveha_up:fresh)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "HA of {{ $labels.cluster }} is disarmed"
+          description: "Nothing is recovered until 'ha-manager crm-command arm-ha'."
+
+      - alert: PveHaRulesIgnored
+        expr: max by (cluster) (pveha_ignored_rules and on (instance) instance:pveha_up:fresh) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "HA rules of {{ $labels.cluster }} are not applied"
+          description: "'ha-manager lint' names them."
+
+      - alert: PveHaClocksDiffer
+        expr: min by (cluster) (min_over_time(pveha_lrm_age_seconds[5m]) and on (instance) instance:pveha_up:fresh) < -2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.cluster }} differ"
+          description: "See 'timedatectl' on each node."
+
+      - alert: PveHaWouldNotSurvive
+        expr: |-
+          max by (cluster, id) (pveha_survives_loss and on (instance) instance:pveha_up:fresh) == 0
+          and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }} would not survive the loss of {{ $labels.id }}"
+          description: "'ha-manager simulate --each' tells why."
+
+      # Of a node
+
+      - alert: PveHaNodeOffline
+        expr: max by (cluster, id) (pveha_node_online and on (instance) instance:pveha_up:fresh) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} is offline"
+          description: "'ha-manager history' tells what has happened."
+
+      - alert: PveHaNodeFenced
+        expr: sum by (cluster, id) (increase(pveha_fences_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} was fenced"
+          description: "'ha-manager history' tells why, and where its guests went."
+
+      - alert: PveHaLrmSilent
+        expr: |-
+          max by (cluster, id) (pveha_lrm_up and on (instance) instance:pveha_up:fresh) == 0
+          and max by (cluster, id) (pveha_node_online and on (instance) instance:pveha_up:fresh) == 1
+          and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "The LRM of {{ $labels.id }} in {{ $labels.cluster }} is silent"
+          description: "See 'systemctl status pve-ha-lrm' there."
+
+      - alert: PveHaWatchdogInactive
+        expr: |-
+          max by (cluster, id) (pveha_watchdog_active and on (instance) instance:pveha_up:fresh) == 0
+          and max by (cluster, id) (pveha_node_services and on (instance) instance:pveha_up:fresh) > 0
+          and max by (cluster, id) (pveha_lrm_up and on (instance) instance:pveha_up:fresh) == 1
+          and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} has services and no watchdog"
+          description: "Its LRM does not get its lock. See 'journalctl -u pve-ha-lrm' there."
+
+      - alert: PveHaSlowRounds
+        expr: |-
+          increase(pveha_round_duration_seconds_count[15m])
+          - ignoring (le) increase(pveha_round_duration_seconds_bucket{le=~"5|5.0"}[15m]) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Rounds of the {{ $labels.daemon }} on {{ $labels.instance }} take over 5 s"
+          description: "Calls of pmxcfs hang, or the node is overloaded. If that gets worse, its watchdog resets it."
+
+      # Of services
+
+      - alert: PveHaServiceInError
+        expr: max by (cluster, id) (pveha_service_state{state="error"} and on (instance) instance:pveha_up:fresh)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} is in state error"
+          description: "'ha-manager history' tells why. Fix that, then set its state to disabled and to started."
+
+      - alert: PveHaWaitingForProof
+        expr: max by (cluster, node) (pveha_service_state{state="waiting_for_proof"} and on (instance) instance:pveha_up:fresh)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Guests of {{ $labels.node }} in {{ $labels.cluster }} wait for a person"
+          description: "They may still run there. Switch the node off, then run 'ha-manager fence confirm {{ $labels.node }}'."
+
+      - alert: PveHaRecoveryStuck
+        expr: max by (cluster) (pveha_services{state=~"fence|recovery"} and on (instance) instance:pveha_up:fresh) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Guests of a lost node of {{ $labels.cluster }} are not recovered"
+          description: "'ha-manager status' names them, and 'ha-manager explain' tells why."
+
+      - alert: PveHaServiceStuck
+        expr: |-
+          max by (cluster, id) (pveha_service_state{state=~"queued|starting|stopping|request_.*|freeze|not_found|unknown"} and on (instance) instance:pveha_up:fresh)
+          and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} does not reach its requested state"
+          description: "'ha-manager explain' tells why."
+
+      - alert: PveHaUnguarded
+        expr: count by (cluster) (max by (cluster, id) (pveha_service_unguarded and on (instance) instance:pveha_up:fresh) == 1)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} guests of {{ $labels.cluster }} would not be recovered without a fence device or a person"
+          description: "'ha-manager fence status' names them."
+
+      - alert: PveHaGuestKeepsEnding
+        expr: sum by (cluster, id) (increase(pveha_restarts_total[30m])) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} ends again and again"
+          description: "HA restarts it each time. See the log of the guest."
