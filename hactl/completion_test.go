@@ -34,7 +34,7 @@ func TestCompletion(t *testing.T) {
 	m.Files["ha/rules.cfg"] = "node-affinity: r1\n\tnodes node1\n\tresources vm:100\n\n"
 	m.Files["ha/groups.cfg"] = "group: g1\n\tnodes node1\n\n"
 	for line, want := range map[string]string{
-		"ha-manager ":       "add config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint remove rules set simulate status watchdog",
+		"ha-manager ":       "add config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics remove rules set simulate status watchdog",
 		"ha-manager s":      "set simulate status",
 		"ha-manager rules ": "add config list remove set",
 		"ha-manager crm-command node-maintenance ":                "disable enable",
@@ -53,7 +53,7 @@ func TestCompletion(t *testing.T) {
 		"ha-manager rules add node-affinity x --r":                "--resources",
 		"ha-manager rules list --output-format j":                 "json json-pretty",
 		"ha-manager status --":                                    "--check --json --verbose --watch",
-		"ha-manager help ":                                        "add config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint remove rules set simulate status watchdog",
+		"ha-manager help ":                                        "add config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics remove rules set simulate status watchdog",
 		"ha-manager nosuch ":                                      "",
 		"ha-manager status --json --nosuch ":                      "--check --json --verbose --watch",
 		"ha-manager crm-command disarm-ha ":                       "freeze ignore",
