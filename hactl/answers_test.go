@@ -113,7 +113,7 @@ func (s *site) call(exit int, words string) string {
 	env.Snapshot = func(context.Context) (hactl.Snapshot, error) {
 		master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
 		require.NoError(s.t, err)
-		defer master.Close()
+		s.t.Cleanup(master.Close)
 		return whatif.Take(master)
 	}
 	var out strings.Builder

@@ -109,7 +109,7 @@ func reportText(r *whatif.Report) string {
 	p.columns(moves)
 	p.list("Problems", whatif.Summarize(r.Problems, whatif.Kind.Fatal))
 	p.list("Down already", whatif.Summarize(r.Problems, isDown))
-	notes := whatif.Summarize(r.Problems, func(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) })
+	notes := whatif.Summarize(r.Problems, isNote)
 	loads := [][]string{{"node", "guests", "memory of guests", "cores of guests"}}
 	for _, n := range r.Nodes {
 		loads = append(loads, []string{
@@ -129,6 +129,8 @@ func reportText(r *whatif.Report) string {
 }
 
 func isDown(k whatif.Kind) bool { return k == whatif.Down }
+
+func isNote(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) }
 
 // headline returns the answer in one sentence.
 func headline(r *whatif.Report) string {
@@ -207,12 +209,8 @@ func (r eachReport) text() string {
 		default:
 			p.say("%s: survived, with %d recovered after %d s", node, moved, loss.Seconds)
 		}
-		for _, text := range whatif.Summarize(loss.Problems, whatif.Kind.Fatal) {
-			p.item("  - ", text)
-		}
-		for _, text := range whatif.Summarize(loss.Problems, func(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) }) {
-			p.item("  - note: ", text)
-		}
+		p.someOf("  - ", whatif.Summarize(loss.Problems, whatif.Kind.Fatal), node)
+		p.someOf("  - note: ", whatif.Summarize(loss.Problems, isNote), node)
 	}
 	down := whatif.Summarize(r.Losses[0].Problems, isDown)
 	p.list("Down already", down)
@@ -226,4 +224,15 @@ func (r eachReport) text() string {
 		p.say("The cluster would survive the loss of any one node.")
 	}
 	return p.String()
+}
+
+// someOf adds the first of the lines about the loss of a node.
+func (p *page) someOf(mark string, lines []string, node string) {
+	const most = 5
+	for _, text := range lines[:min(len(lines), most)] {
+		p.item(mark, text)
+	}
+	if len(lines) > most {
+		p.item(mark, fmt.Sprintf("and %d more: see 'ha-manager simulate --fail %s'", len(lines)-most, node))
+	}
 }

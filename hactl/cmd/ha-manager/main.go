@@ -84,7 +84,7 @@ func environment() (hactl.Env, func(), error) {
 		return hactl.Env{}, nil, err
 	}
 	env := hactl.Live(hactl.LiveConfig{FS: fs, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
-	env.Snapshot = func(context.Context) (hactl.Snapshot, error) { return snapshot(node, fs) }
+	env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, node, fs) }
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
@@ -93,13 +93,13 @@ func environment() (hactl.Env, func(), error) {
 }
 
 // snapshot takes a snapshot of the cluster through the environment of the master, which
-// is only read.
-func snapshot(node string, fs *pmxcfsio.FS) (hactl.Snapshot, error) {
+// is only read. That stays open until ctx ends, for the files of the guests.
+func snapshot(ctx context.Context, node string, fs *pmxcfsio.FS) (hactl.Snapshot, error) {
 	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: fs}, OnlyKnownAgents: true})
 	if err != nil {
 		return nil, err
 	}
-	defer master.Close()
+	context.AfterFunc(ctx, master.Close)
 	return whatif.Take(master)
 }
 

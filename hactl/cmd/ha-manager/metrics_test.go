@@ -54,7 +54,7 @@ func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
-		env.Snapshot = func(context.Context) (hactl.Snapshot, error) { return snapshot("node1", fs) }
+		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
 		env.Exporter = unencoded{hactl.LiveExporter{FS: fs, CountsDir: m.root}, &samples}
 		allocations = testing.AllocsPerRun(1, func() {
 			var errs strings.Builder
