@@ -55,6 +55,7 @@ const (
 	shared    = Doctor | Switch
 	editLine  = "Correct or remove it"
 	simulate  = "'ha-manager simulate --each' has the details"
+	fewer     = "Remove those that need no HA, or set them to 'ignored'"
 	otherData = "If a node has a newer release, upgrade pve-ha-go"
 )
 
@@ -150,6 +151,8 @@ var Checks = []Check{
 	{OldNode, Critical, shared, Resources, oldNode, "a node is older than Proxmox VE 8", "Upgrade it"},
 	{UnknownRelease, Note, Switch, 0, unknownRelease, "a node has not published its release", ""},
 
+	{"status-full", Critical, Doctor, 0, fullStatus, "manager_status cannot hold all resources", fewer},
+	{"status-crowded", Warning, Doctor, 0, crowdedStatus, "the resources take 80 % of its room", fewer},
 	{"file-size", Warning, Doctor, 0, largeFiles, "a file has 80 % of the size that pmxcfs allows", "Remove resources, rules or comments that you do not need"},
 	{"run-full", Warning, Doctor, 0, fullRun, "/run has less than a tenth and less than 64 MiB free", "See 'du -xh /run | sort -h', and make room"},
 	{"no-answer", Unknown, Doctor, 0, unknown, "systemd, corosync or the simulation gave no answer", "Remove the cause, and ask again"},

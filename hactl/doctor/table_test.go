@@ -178,11 +178,25 @@ var stories = []story{
 	{"newer-package", func(w *world) { w.output["dpkg-query"] = "installed 5.10.0" }, func(w *world) { w.output["dpkg-query"] = "installed 5.2.5" }},
 	{"old-node", func(w *world) { w.release["node3"] = "7.4-3" }, func(w *world) { w.release["node3"] = "8.4.1" }},
 	{"release-unknown", func(w *world) { w.release["node3"] = "" }, offline("node3")},
+	{"status-full", share(101), share(100)},
+	{"status-crowded", share(81), share(79)},
 	{"file-size", resource("#" + strings.Repeat("x", 820<<10)), resource("#" + strings.Repeat("x", 810<<10))},
 	{"run-full", func(w *world) { w.runFree = 63 << 20 }, func(w *world) { w.runFree = 64 << 20 }},
 	{"no-answer", func(w *world) { w.fails["corosync-cfgtool"] = syscall.ECONNREFUSED }, func(w *world) { clear(w.fails) }},
 	{"no-answer", func(w *world) { w.fails["simulation"] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"not-checked", func(w *world) { require.NoError(w.t, os.RemoveAll(w.root+"/run")) }, func(w *world) { w.link("/run/systemd/system", "there") }},
+}
+
+// share configures so many percent of the resources that the manager status holds.
+func share(percent int) func(*world) {
+	return func(w *world) {
+		var text strings.Builder
+		for i := range uint32(ha.NewRoom(ha.MaxStatusSize, sorted(w.online)).Limit() * percent / 100) {
+			w.guests[10000+i] = pmxcfsio.Guest{Node: "node1", Type: pmxcfsio.GuestQemu}
+			fmt.Fprintf(&text, "vm: %d\n\n", 10000+i)
+		}
+		w.files[pmxcfsio.ResourcesFile] = text.String()
+	}
 }
 
 func softdogRuns(w *world) { w.armed.Driver = SoftdogIdentity }
