@@ -85,6 +85,8 @@ func TestBoot(t *testing.T) {
 	c, n := oneNode(t)
 	c.run(n, "dpkg", "-i", oursFile(firstOurs))
 	require.Contains(t, c.run(n, "pve-ha-switch", "status"), "go after the next boot")
+	doctor := func() string { return c.shell(n, "ha-manager doctor --all || true") }
+	require.Contains(t, doctor(), "note old-multiplexer: the watchdog-mux that runs on this node is of the Perl stack")
 	// A container has no watchdog device, and the board has a different driver. There
 	// is no API for guests either.
 	c.run(n, "cp", "/usr/lib/standin", "/usr/libexec/pveha/watchdog-mux")
@@ -101,6 +103,7 @@ func TestBoot(t *testing.T) {
 	})
 	c.settle()
 	require.Equal(t, "Type=notify\nNRestarts=0\n", c.run(n, "systemctl", "show", "-p", "Type", "-p", "NRestarts", "watchdog-mux"))
+	require.NotRegexp(t, "old-multiplexer|old-daemon|daemon-d|newer-package|no-answer", doctor())
 	starts, err := c.Ledger.Starts("vm:100")
 	require.NoError(t, err)
 	require.Equal(t, 2, starts, "once more, behind the boot")

@@ -96,7 +96,7 @@ var Checks = []Check{
 		"Bind it to the nodes that have what it needs with a strict rule"},
 	{"no-memory", Warning, Doctor, 0, lossWith(whatif.Memory), "the recovered guests would not fit", "Add memory or a node, or give the guests less; " + simulate},
 	{"not-survived", Warning, Doctor, 0, notSurvived, "a guest would not be recovered for another reason, such as a strict rule", "'ha-manager explain' shows the rules of a guest"},
-	{"start-unknown", Note, Doctor, 0, lossWith(whatif.Unsure), "the files do not tell whether a guest could start there", "Try it once, with 'ha-manager relocate'"},
+	{"start-unknown", Note, Doctor, 0, lossWith(whatif.Unsure), "the files do not tell whether a guest could start or fit there", "Look on that node, or move the guest there once"},
 	{"replica", Note, Doctor, 0, lossWith(whatif.Replica), "a guest would start from a replica", "See 'pvesr status' on its node"},
 
 	{"resources-file", Warning, files, 0, syntax(pmxcfsio.ResourcesFile), "a line of resources.cfg is not understood", editLine},
