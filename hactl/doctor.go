@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"pveha/cfgparse"
 	"pveha/hactl/cmdline"
@@ -74,7 +75,8 @@ func (q *Query) printFindings(r *doctor.Report, all bool) {
 	for _, line := range r.Lines(all) {
 		if q.Stdio.Terminal != nil {
 			columns, _ := q.Stdio.Terminal.Size()
-			line = doctor.Wrap(line, cmp.Or(columns, 80))
+			severity, rest, _ := strings.Cut(line, " ")
+			line = strings.TrimSuffix(cmdline.Fill(fmt.Sprintf("%-9s", severity), rest, cmp.Or(columns, cmdline.Columns)), "\n")
 		}
 		fmt.Fprintln(q.Stdio.Out, line)
 	}

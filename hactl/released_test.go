@@ -9,6 +9,7 @@ import (
 	"pveha/crm"
 	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/whatif"
 	"pveha/testbed/kit/released"
 )
@@ -55,6 +56,7 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[crm.Explanation]("explain"),
 		released.Keys[whatif.Report]("simulate"),
 		released.Keys[chronicle.Report]("history"),
+		released.Keys[doctor.Report]("doctor"),
 		released.Keys[fenceReport]("fence status"),
 	))
 }

@@ -13,6 +13,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 	"pveha/internal/perljson"
 	"pveha/pmxcfsio"
@@ -66,12 +67,6 @@ func (q *Query) readLRM(ctx context.Context, node string) ([]byte, error) {
 	return append([]byte{}, data...), nil
 }
 
-// The age of a valid status, in seconds.
-const (
-	maxStatusAge   = 30 // older: the daemon is dead or hangs
-	maxStatusDrift = 2  // newer: the clocks of the nodes differ
-)
-
 const (
 	freshStatus = "active"
 	oldStatus   = "old timestamp - dead?"
@@ -81,9 +76,9 @@ const (
 // freshness reports whether the age of a status is valid.
 func freshness(now time.Time, written ha.Epoch) string {
 	switch age := now.Unix() - int64(written); {
-	case age > maxStatusAge:
+	case age > doctor.MaxStatusAge:
 		return oldStatus
-	case age < -maxStatusDrift:
+	case age < -doctor.MaxStatusDrift:
 		return driftStatus
 	}
 	return freshStatus

@@ -25,3 +25,8 @@ func (c Corosync) NodeName(id int) string {
 	}
 	return ""
 }
+
+// Lists reports whether the list of nodes has a node.
+func (c Corosync) Lists(node string) bool {
+	return slices.ContainsFunc(c.nodes, func(n corosyncNode) bool { return n.name == node })
+}

@@ -25,10 +25,24 @@ func twoQuorums(x *exam) {
 	}
 }
 
+// unlisted returns the members that corosync.conf does not have, if there is such a file.
+func (f *Facts) unlisted() []string {
+	if f.files[pmxcfsio.CorosyncFile] == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(f.Nodes), f.fencing.Corosync.Lists)
+}
+
+func damagedCorosync(x *exam) {
+	if nodes := x.unlisted(); len(nodes) > 0 {
+		x.at(pmxcfsio.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", some(nodes)).on(nodes...)
+	}
+}
+
 // countable reports whether the votes are known, and only a majority of them has quorum.
 func (f *Facts) countable() bool {
 	setting, _ := f.fencing.Corosync.Split()
-	return setting == "" && f.read(pmxcfsio.CorosyncFile, memberList)
+	return setting == "" && f.read(pmxcfsio.CorosyncFile, memberList) && len(f.unlisted()) == 0
 }
 
 func minority(x *exam) {

@@ -9,10 +9,10 @@ import (
 
 // The checks of the nodes, the master and the LRMs, by their status files.
 
-// The age of a valid status in seconds, as "ha-manager status" has it.
+// The age of a valid status, in seconds.
 const (
-	maxStatusAge   = 30
-	maxStatusDrift = 2
+	MaxStatusAge   = 30 // older: the daemon is dead or hangs
+	MaxStatusDrift = 2  // newer: the clocks of the nodes differ
 )
 
 func offlineNodes(x *exam) {
@@ -33,7 +33,7 @@ func fencedNodes(x *exam) {
 
 // masterSilent reports whether there was a master, and its status is too old.
 func (f *Facts) masterSilent() bool {
-	return f.Manager.Timestamp != 0 && f.age(f.Manager.Timestamp) > maxStatusAge
+	return f.Manager.Timestamp != 0 && f.age(f.Manager.Timestamp) > MaxStatusAge
 }
 
 func noMaster(x *exam) {
@@ -60,7 +60,7 @@ func silentLRMs(x *exam) {
 		case !x.online(node) || x.Fault(pmxcfsio.LRMStatusFile(node)) != nil:
 		case lrm == nil:
 			never = append(never, node)
-		case lrm.Timestamp != 0 && x.age(lrm.Timestamp) > maxStatusAge:
+		case lrm.Timestamp != 0 && x.age(lrm.Timestamp) > MaxStatusAge:
 			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no guest", node, span(x.age(lrm.Timestamp))).on(node)
 		}
 	}
@@ -77,7 +77,7 @@ func lostLocks(x *exam) {
 
 func leavingLRMs(x *exam) {
 	for _, mode := range []ha.LRMMode{ha.ModeRestart, ha.ModeShutdown} {
-		if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Mode == mode && x.age(lrm.Timestamp) <= maxStatusAge }); nodes != nil {
+		if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Mode == mode && x.age(lrm.Timestamp) <= MaxStatusAge }); nodes != nil {
 			x.say("the LRM is in the mode '%s' on %s", mode, some(nodes)).on(nodes...)
 		}
 	}
@@ -100,7 +100,7 @@ func clocks(x *exam) {
 		ahead[node] = -x.age(lrm.Timestamp)
 	}
 	ahead[x.Manager.MasterNode] = max(ahead[x.Manager.MasterNode], -x.age(x.Manager.Timestamp))
-	nodes := slices.DeleteFunc(sorted(ahead), func(node string) bool { return !x.online(node) || ahead[node] <= maxStatusDrift })
+	nodes := slices.DeleteFunc(sorted(ahead), func(node string) bool { return !x.online(node) || ahead[node] <= MaxStatusDrift })
 	if len(nodes) > 0 {
 		most := int64(0)
 		for _, node := range nodes {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -126,20 +127,7 @@ func (f *Facts) Run(command Command) []Finding {
 
 func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// maxNamed is how many nodes or resources a text names.
-const maxNamed = 5
-
-// some returns "a, b, c, d, e and 7 more" and the like.
-func some[S ~string](all []S) string {
-	var names []string
-	for _, name := range all[:min(len(all), maxNamed)] {
-		names = append(names, string(name))
-	}
-	if len(all) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(all)-maxNamed)
-	}
-	return strings.Join(names, ", ")
-}
+func some[S ~string](all []S) string { return whatif.SomeOf(all) }
 
 // span returns a number of seconds for people.
 func span(seconds int64) string {

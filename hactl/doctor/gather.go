@@ -113,7 +113,7 @@ func (g gatherer) read(ctx context.Context, name string) []byte {
 	}
 	data, err := g.Cluster.Read(ctx, name)
 	if err == nil {
-		g.facts.files[name] = data
+		g.facts.files[name] = append([]byte{}, data...) // not nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		g.fail(name, "read "+path(name), err)
 	}

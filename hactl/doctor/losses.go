@@ -45,7 +45,7 @@ var toldElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.Disar
 
 func notSurvived(x *exam) {
 	x.loss(func(p whatif.Problem) bool {
-		if p.Kind == whatif.NoProof && (!x.countable() || x.Manager.Proofs != nil && !x.Manager.Guarded(p.SID)) {
+		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NoProof && (split != "" || x.Manager.Proofs != nil && !x.Manager.Guarded(p.SID)) {
 			return false // see twoQuorums and unguarded
 		}
 		return p.Kind.Fatal() && !slices.Contains(toldElsewhere, p.Kind)

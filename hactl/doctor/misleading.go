@@ -30,7 +30,7 @@ var booleans = map[string]string{"yes": "1", "on": "1", "true": "1", "no": "0", 
 // meaning returns what a person would read in a line, if that is a valid setting with a default.
 func meaning(line string, properties []cfgparse.Property) (key, value string) {
 	m := looseLine.FindStringSubmatch(strings.ToLower(line))
-	if m == nil || defaults[m[1]] == "" {
+	if len(m) == 0 || defaults[m[1]] == "" {
 		return "", ""
 	}
 	key, value = m[1], m[2]

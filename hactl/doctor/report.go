@@ -160,25 +160,3 @@ func printable(text string) string {
 		return r
 	}, text)
 }
-
-// Wrap breaks a line at spaces, and indents what follows. A longer word stays whole.
-func Wrap(line string, columns int) string {
-	const indent = "    "
-	var b strings.Builder
-	used := 0
-	for word := range strings.FieldsSeq(line) {
-		width := utf8.RuneCountInString(word)
-		switch {
-		case used == 0:
-		case used+1+width > columns:
-			b.WriteString("\n" + indent)
-			used = len(indent)
-		default:
-			b.WriteByte(' ')
-			used++
-		}
-		b.WriteString(word)
-		used += width
-	}
-	return b.String()
-}

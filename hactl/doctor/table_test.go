@@ -100,6 +100,8 @@ var stories = []story{
 	{"stranded", state(ha.Recovery), state(ha.Started)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, state(ha.Migrate)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, func(w *world) { w.manager.Proofs = nil }},
+	{"corosync-file", func(w *world) { w.replace(pmxcfsio.CorosyncFile, "192.0.2.2\n}", "192.0.2.2") }, nodes(3, "")},
+	{"corosync-file", file(pmxcfsio.CorosyncFile, ""), nodes(3, "")},
 	{"quorum-margin", nodes(2, ""), func(w *world) { w.qdevice(2, "ffsplit") }},
 	{"quorum-margin", nodes(1, ""), nodes(3, "")},
 	{"quorum-margin", both(nodes(5, ""), offline("node4", "node5")), offline("node5")},
@@ -152,8 +154,10 @@ var stories = []story{
 	{"old-node-setting", both(resource("\tauto-rebalance 0"), func(w *world) { w.release["node3"] = "9.1.13" }), func(w *world) { w.release["node3"] = "9.1.14" }},
 	{"misleading-line", rule("\tnodes node1\n\tdisable 0"), rule("\tnodes node1\n\tdisable 1")},
 	{"no-effect", datacenter("crs: ha-auto-rebalance=1"), datacenter("crs: ha-auto-rebalance=1,ha=static")},
-	{"no-effect", datacenter("crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0,ha-auto-rebalance-margin=0"),
-		datacenter("crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0")},
+	{
+		"no-effect", datacenter("crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0,ha-auto-rebalance-margin=0"),
+		datacenter("crs: ha=static,ha-auto-rebalance=1,ha-auto-rebalance-threshold=0"),
+	},
 	{"no-effect", options("power-on: 0"), devices("")},
 	{"manager-damaged", file(pmxcfsio.ManagerStatusFile, "{\n]"), func(w *world) { delete(w.files, pmxcfsio.ManagerStatusFile) }},
 	{"newer-stack", state("hibernate"), state(ha.Stopped)},
@@ -232,7 +236,7 @@ func TestTheManualHasTheTable(t *testing.T) {
 	for _, c := range Checks {
 		by := map[Command]string{Doctor: "", files: "lint", shared: "switch", files | Switch: "lint, switch", Switch: "only switch"}[c.By]
 		marks := map[Need]string{Quorum: " q", Resources: " r", Quorum | Resources: " q r"}[c.Needs]
-		table += fmt.Sprintf("| `%s` | %s%s | %s | %s |\n", c.Name, c.Severity, marks, by, c.Finds)
+		table += fmt.Sprintf("| %#q | %s%s | %s | %s |\n", c.Name, c.Severity, marks, by, c.Finds)
 	}
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)

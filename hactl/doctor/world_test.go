@@ -199,11 +199,16 @@ func (w *world) Describe(_ context.Context, agent string) (*fenceagent.Metadata,
 	}
 	text := "<a><parameters>"
 	for _, p := range [][5]string{
-		{"action", "", "-o, --action=[action]", "string", "reboot"}, {"auth", "", "-A, --auth=[auth]", "select", ""},
-		{"ip", "ipaddr", "-a, --ip=[ip]", "string", ""}, {"lanplus", "", "-P, --lanplus", "boolean", "0"},
-		{"password", "passwd", "-p, --password=[password]", "string", ""}, {"username", "login", "-l, --username=[name]", "string", ""},
-		{"plug", "port", "-n, --plug=[ip]", "string", ""}, {"port_as_ip", "", "--port-as-ip", "boolean", ""},
-		{"power_timeout", "", "--power-timeout=[seconds]", "second", "20"}, {"ssl_insecure", "", "--ssl-insecure", "boolean", ""},
+		{"action", "", "-o, --action=[action]", "string", "reboot"},
+		{"auth", "", "-A, --auth=[auth]", "select", ""},
+		{"ip", "ipaddr", "-a, --ip=[ip]", "string", ""},
+		{"lanplus", "", "-P, --lanplus", "boolean", "0"},
+		{"password", "passwd", "-p, --password=[password]", "string", ""},
+		{"username", "login", "-l, --username=[name]", "string", ""},
+		{"plug", "port", "-n, --plug=[ip]", "string", ""},
+		{"port_as_ip", "", "--port-as-ip", "boolean", ""},
+		{"power_timeout", "", "--power-timeout=[seconds]", "second", "20"},
+		{"ssl_insecure", "", "--ssl-insecure", "boolean", ""},
 	} {
 		text += fmt.Sprintf(`<parameter name=%q obsoletes=%q><getopt mixed=%q/><content type=%q default=%q/></parameter>`, p[0], p[1], p[2], p[3], p[4])
 	}

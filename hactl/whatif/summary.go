@@ -7,11 +7,11 @@ import (
 	"pveha/internal/ha"
 )
 
-// maxNamed is how many services a line names.
+// maxNamed is how many services or nodes a line names.
 const maxNamed = 5
 
 // SomeOf returns "vm:1, vm:2 and 7 more" and the like.
-func SomeOf(sids []ha.SID) string {
+func SomeOf[S ~string](sids []S) string {
 	var names []string
 	for _, sid := range sids[:min(len(sids), maxNamed)] {
 		names = append(names, string(sid))

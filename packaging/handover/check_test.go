@@ -72,8 +72,10 @@ func TestCheck(t *testing.T) {
 			w.files[pmxcfsio.ManagerStatusFile] = `{"node_status":{},"disarm":"fully"}`
 		}, false, "no    formats      'disarm' of the manager has an unknown shape"},
 		"a broken status": {func(w *world) { w.files[pmxcfsio.ManagerStatusFile] = `{` }, false, "no    formats "},
-		"something to look at": {func(w *world) { w.files[pmxcfsio.ResourcesFile] += "\nvm: 900\n\nvm: 101\n" }, true,
-			"warn  formats      'ha-manager lint' reports: /etc/pve/ha/resources.cfg:3: resource 'vm:900' has no guest\n"},
+		"something to look at": {
+			func(w *world) { w.files[pmxcfsio.ResourcesFile] += "\nvm: 900\n\nvm: 101\n" }, true,
+			"warn  formats      'ha-manager lint' reports: /etc/pve/ha/resources.cfg:3: resource 'vm:900' has no guest\n",
+		},
 		"nothing to look at": {func(*world) {}, true, "ok    nodes        2, all online\nok    links        all connected\nok    formats      all files"},
 		"a link is down":     {func(w *world) { w.links = "LINK ID 1 udp\n\t\tnodeid:          2:\tdisconnected\n" }, true, "warn  links        link 1 of corosync is down from this node to node 2\n"},
 		"no tool for links":  {func(w *world) { _ = os.Remove(w.node.at("/usr/sbin/corosync-cfgtool")) }, true, "warn  links        not known: corosync-cfgtool is missing\n"},
