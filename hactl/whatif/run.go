@@ -116,10 +116,11 @@ func (w *world) proveOff() bool {
 	trusts := now.Proofs == nil && w.isUp(now.MasterNode)
 	asked := map[string]bool{}
 	for _, sid := range w.status.Proofs.Waiting {
-		node := w.status.ServiceStatus[sid].Node
-		if asked[node] {
+		s := w.status.ServiceStatus[sid]
+		if s == nil || asked[s.Node] {
 			continue
 		}
+		node := s.Node
 		asked[node] = true
 		switches := now.Proofs != nil && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.Veto(members) == ""
 		if w.down[node] && (trusts || switches) { // on a node that is lost already, they have failed
