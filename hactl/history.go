@@ -86,10 +86,14 @@ func showHistory(ctx context.Context, q *Query, p params) error {
 	if err != nil {
 		return err
 	}
+	out := q.Stdio.Out
+	if p.Get("export") == "-" {
+		out = q.Stdio.Raw()
+	}
 	return q.History.Run(ctx, chronicle.Request{
 		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), Stretch: stretch,
 		JSON: p.Flag("json"), Follow: p.Flag("follow"), Local: p.Flag("local"), Export: p.Get("export"), Brief: p.Flag("brief"),
-		Out: q.Stdio.Out, Err: q.Stdio.Err,
+		Out: out, Err: q.Stdio.Err,
 	})
 }
 

@@ -59,7 +59,7 @@ func metrics(ctx context.Context, q *Query, p params) error {
 	case file != "" && file != "-":
 		err = publish(file, text, err)
 	case err == nil:
-		_, err = q.Stdio.Out.Write(text)
+		_, err = q.Stdio.Raw().Write(text) // its labels are printable, and it has other escapes
 	}
 	return errors.Join(unread, err)
 }

@@ -15,6 +15,8 @@ import (
 // Run executes a call and returns its exit status. args does not include the name of
 // the program. Run returns soon after ctx has ended.
 func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
+	stdio, end := stdio.Inert(program.Read(args))
+	defer end()
 	if isCheck(args) {
 		return runCheck(ctx, env, stdio, args)
 	}

@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
+	"pveha/internal/inert"
 	"pveha/internal/perljson"
 	"pveha/pmxcfsio"
 )
@@ -186,7 +187,7 @@ func status(ctx context.Context, q *Query, p params) error {
 	}
 	var b strings.Builder
 	for _, line := range s.lines() {
-		b.WriteString(line.kind + " " + line.text + "\n")
+		b.WriteString(line.kind + " " + inert.Line(line.text) + "\n")
 	}
 	fmt.Fprint(q.Stdio.Out, b.String())
 	for _, rule := range s.ignored {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"pveha/hactl/cmdline"
+	"pveha/internal/inert"
 )
 
 // Keys that end a watch.
@@ -44,7 +45,7 @@ func (q *Query) follow(ctx context.Context, changes <-chan struct{}) error {
 		lines := q.watchLines(ctx)
 		for _, line := range lines {
 			if !slices.Contains(last, line) {
-				fmt.Fprintf(q.Stdio.Out, "%s %s\n", q.Clock.Now().Format("2006-01-02 15:04:05"), line)
+				fmt.Fprintf(q.Stdio.Out, "%s %s\n", q.Clock.Now().Format("2006-01-02 15:04:05"), inert.Line(line))
 			}
 		}
 		last = lines
@@ -185,10 +186,10 @@ func (q *Query) show(ctx context.Context, changes <-chan struct{}) error {
 		return err
 	}
 	defer release()
-	fmt.Fprint(q.Stdio.Out, screenEnter)
-	defer fmt.Fprint(q.Stdio.Out, screenLeave)
+	fmt.Fprint(q.Stdio.Raw(), screenEnter)
+	defer fmt.Fprint(q.Stdio.Raw(), screenLeave)
 	for {
-		fmt.Fprint(q.Stdio.Out, q.screen(ctx))
+		fmt.Fprint(q.Stdio.Raw(), q.screen(ctx))
 		select {
 		case <-ctx.Done():
 			return nil
@@ -223,6 +224,7 @@ func (q *Query) screen(ctx context.Context) string {
 	var b strings.Builder
 	b.WriteString(screenHome)
 	for _, line := range lines {
+		line = q.Stdio.Escaped(inert.Line(line))
 		if runes := []rune(line); columns > 0 && len(runes) > columns {
 			line = string(runes[:columns])
 		}

@@ -1,6 +1,10 @@
 package cmdline
 
-import "io"
+import (
+	"io"
+
+	"pveha/internal/inert"
+)
 
 // Stdio connects a program with its caller.
 type Stdio struct {
@@ -11,7 +15,42 @@ type Stdio struct {
 	Getenv func(name string) string
 	// Terminal is the terminal that Out writes to, or nil.
 	Terminal Terminal
+
+	raw  io.Writer  // what Out writes to, after Inert
+	rule inert.Rule // of Out
 }
+
+// perlKeeps are the control characters that the Perl command is recorded to print in its tables and
+// their JSON: DEL and NEL. They begin no sequence.
+const perlKeeps = "\x7f\u0085"
+
+// Inert returns streams on which text from files and other programs cannot act on a terminal, also
+// behind a pipe. end has to be called after their last use.
+func (s Stdio) Inert(call Reading) (_ Stdio, end func()) {
+	s.rule = inert.Rule{Latin1: s.Charset() == charsetLatin1}
+	problems := inert.NewWriter(s.Err, s.rule)
+	if s.Terminal == nil && call.New == "" && call.Command != nil && call.Command.Tabular {
+		s.rule.Keep = perlKeeps
+	}
+	out := inert.NewWriter(s.Out, s.rule)
+	s.raw, s.Out, s.Err = s.Out, out, problems
+	return s, func() {
+		out.Flush()
+		problems.Flush()
+	}
+}
+
+// Raw returns the standard output without escapes, for binary data and the program's own control
+// sequences.
+func (s Stdio) Raw() io.Writer {
+	if s.raw == nil {
+		return s.Out
+	}
+	return s.raw
+}
+
+// Escaped returns a text as Out would write it.
+func (s Stdio) Escaped(text string) string { return s.rule.Text(text) }
 
 // Terminal is an interactive terminal.
 type Terminal interface {

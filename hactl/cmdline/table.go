@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"pveha/internal/inert"
 	"pveha/internal/perljson"
 )
 
@@ -52,6 +53,8 @@ type TableOptions struct {
 	NoBorder, NoHeader bool
 	Charset            Charset
 	Width              int // terminal width in columns; 0: unlimited
+
+	keep string // control characters that are not escaped
 }
 
 // Table draws rows, sorted by their first column.
@@ -67,7 +70,8 @@ func Table(columns []string, rows []Row, o TableOptions) string {
 	for r, row := range rows {
 		cells[r] = make([][]string, len(columns))
 		for i, name := range columns {
-			lines := strings.Split(strings.TrimRight(perljson.Text(row[name]), "\n"), "\n")
+			text := inert.Rule{Keep: o.keep}.Text(perljson.Text(row[name])) // here, so that the columns line up
+			lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 			for _, line := range lines {
 				widths[i] = max(widths[i], utf8.RuneCountInString(line))
 			}
@@ -184,7 +188,7 @@ func (s Stdio) PrintRows(columns []string, rows []Row, p Params) error {
 
 // TableOptions returns the table options for a call.
 func (s Stdio) TableOptions(p Params) TableOptions {
-	o := TableOptions{NoBorder: p.Flag("noborder"), NoHeader: p.Flag("noheader"), Charset: s.Charset()}
+	o := TableOptions{NoBorder: p.Flag("noborder"), NoHeader: p.Flag("noheader"), Charset: s.Charset(), keep: s.rule.Keep}
 	if s.Terminal != nil {
 		o.Width, _ = s.Terminal.Size()
 	}

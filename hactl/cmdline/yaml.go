@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"pveha/internal/inert"
 	"pveha/internal/perljson"
 )
 
@@ -122,7 +123,7 @@ func yamlString(s string) string {
 
 // unprintable reports whether YAML needs an escape for a character.
 func unprintable(r rune) bool {
-	return r < ' ' || r >= 0x7f && r < 0xa0 || r == 0xfeff || r == utf8.RuneError || r > 0xffff
+	return r < ' ' || inert.Active(r) || r == 0xfeff || r == utf8.RuneError || r > 0xffff
 }
 
 func looksLikeNumber(s string) bool {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"pveha/internal/inert"
 )
 
 const (
@@ -167,9 +169,9 @@ func (j *Journal) writeDropped(n int) {
 }
 
 func (j *Journal) write(e Entry) {
-	e.Text = strings.TrimSuffix(e.Text, "\n")
+	e.Text = inert.Text(strings.TrimSuffix(e.Text, "\n"))
 	if len(e.Text) > maxText {
-		e.Text = e.Text[:maxText] + "..."
+		e.Text = strings.ToValidUTF8(e.Text[:maxText], "") + "..."
 	}
 	if j.config.Copy != nil {
 		fmt.Fprintf(j.config.Copy, "%s\n", e.Text)

@@ -153,6 +153,15 @@ func TestAnEntryFitsIntoADatagram(t *testing.T) {
 	j.Close(await.Limit)
 }
 
+func TestEntriesHaveNoControlCharacters(t *testing.T) {
+	var out, copied strings.Builder
+	j := Open(Config{Outputs: []Output{PriorityLines(&out)}, Copy: &copied})
+	j.Log("agent says \x1b[2J\r\xff\nand more")
+	j.Close(await.Limit)
+	require.Equal(t, "<6>agent says \\u001b[2J\\u000d\ufffd\n<6>and more\n", out.String())
+	require.NotContains(t, copied.String(), "\x1b")
+}
+
 func TestAWriterThatBlocksDoesNotBlockTheDaemon(t *testing.T) {
 	r, w, err := os.Pipe() // without a reader
 	require.NoError(t, err)

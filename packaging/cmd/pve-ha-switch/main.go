@@ -16,6 +16,7 @@ import (
 
 	"pveha/hactl/doctor"
 	"pveha/internal/daemon"
+	"pveha/internal/inert"
 	"pveha/internal/process"
 	"pveha/internal/version"
 	"pveha/packaging/handover"
@@ -69,7 +70,10 @@ const (
 	forceFlag = "--force" // for check and go
 )
 
-func run(args []string, out, diag io.Writer) int {
+func run(args []string, stdout, stderr io.Writer) int {
+	out, diag := inert.NewWriter(stdout, inert.Rule{}), inert.NewWriter(stderr, inert.Rule{})
+	defer out.Flush()
+	defer diag.Flush()
 	if version.Answer("pve-ha-switch", args, out) {
 		return exitOK
 	}
