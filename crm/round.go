@@ -28,7 +28,7 @@ type round struct {
 	configured map[ha.SID]ha.ServiceConfig
 	usage      usage.Usage     // of the nodes that are online
 	only       map[ha.SID]bool // the services to work on; nil: all
-	noneClosed bool            // no node is closed; false: not known
+	noneClosed bool            // no online node is closed; false: not known
 	dropped    []string        // commands that were not understood, quoted
 	groupLog   []ha.Entry      // of the try to migrate groups to rules
 	newRules   bool            // rules or groups have changed since the last round
@@ -77,7 +77,7 @@ func (r *round) run() error {
 	if err := r.readNewLRMs(); err != nil {
 		return err
 	}
-	r.noneClosed = !slices.ContainsFunc(r.nodes.Nodes(), r.closed)
+	r.noneClosed = !slices.ContainsFunc(r.nodes.OnlineNodes(), r.closed)
 	if !r.nodes.Operational(r.env.NodeName()) {
 		r.complain(ha.LevelInfo, "", "master seems offline")
 		return nil
