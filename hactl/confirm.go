@@ -35,7 +35,7 @@ func fenceConfirm(ctx context.Context, e *Edit, p params) error {
 	if err := e.queue(ctx, command); err != nil {
 		return err
 	}
-	fmt.Fprintf(e.Stdio.Out, "Passed to the master on %s, in the name of %s. It holds until node '%s' is seen again.\n",
+	fmt.Fprintf(e.Stdio.Out, "Passed to the master on %s, in the name of %s.\nIt holds until node '%s' is seen again.\n",
 		s.manager.MasterNode, given.By, node)
 	if p.Flag("wait") {
 		return e.waitForRecovery(ctx, command, p)
@@ -108,8 +108,8 @@ func (s *clusterState) stakes(node string) string {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "Node '%s' is not a member of the cluster. That does not prove that it is off.\n", node)
-	section(&b, title, recovered)
-	section(&b, "These stay", left)
+	section(&b, title, recovered, 0)
+	section(&b, "These stay", left, 0)
 	b.WriteString("\nIf the node still runs one of these guests, the guest will run twice and destroy\n" +
 		"its disks. Cut the power of the node first, or see for yourself that it is off.\n\n")
 	return b.String()

@@ -1,7 +1,6 @@
 package hactl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,12 +72,12 @@ func runDoctor(ctx context.Context, q *Query, p params) error {
 
 func (q *Query) printFindings(r *doctor.Report, all bool) {
 	for _, line := range r.Lines(all) {
-		if q.Stdio.Terminal != nil {
-			columns, _ := q.Stdio.Terminal.Size()
+		if columns := q.columns(); columns > 0 {
 			severity, rest, _ := strings.Cut(line, " ")
-			line = strings.TrimSuffix(cmdline.Fill(fmt.Sprintf("%-9s", severity), rest, cmp.Or(columns, cmdline.Columns)), "\n")
+			fmt.Fprint(q.Stdio.Out, cmdline.Fill(fmt.Sprintf("%-9s", severity), strings.Repeat(" ", 9), rest, columns))
+		} else {
+			fmt.Fprintln(q.Stdio.Out, line)
 		}
-		fmt.Fprintln(q.Stdio.Out, line)
 	}
 	out := q.Stdio.Err // so that each line of the output is a finding
 	if r.Result == doctor.Healthy {

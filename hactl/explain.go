@@ -167,13 +167,3 @@ func (p *page) verdict(v crm.Verdict) {
 		p.item("  - ", text)
 	}
 }
-
-func section(b *strings.Builder, title string, lines []string) {
-	if len(lines) == 0 {
-		return
-	}
-	b.WriteString("\n" + title + "\n")
-	for _, line := range lines {
-		b.WriteString("- " + line + "\n")
-	}
-}

@@ -234,11 +234,11 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "fencing: %s\n", r.Mode)
 	b.WriteString(cmdline.Table([]string{"node", "promise", "devices", "proof", "after", "fallback"}, rows, o))
-	section(&b, "Devices that are not used", unusable)
-	section(&b, "Under way", steps)
-	section(&b, "Not guarded, so that only a device or a person is proof", exposed)
-	section(&b, "Last results of devices", results)
-	section(&b, "Notes", r.Notes)
+	section(&b, "Devices that are not used", unusable, o.Width)
+	section(&b, "Under way", steps, o.Width)
+	section(&b, "Not guarded, so that only a device or a person is proof", exposed, o.Width)
+	section(&b, "Last results of devices", results, o.Width)
+	section(&b, "Notes", r.Notes, o.Width)
 	return b.String()
 }
 

@@ -93,7 +93,7 @@ func showHistory(ctx context.Context, q *Query, p params) error {
 	return q.History.Run(ctx, chronicle.Request{
 		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), Stretch: stretch,
 		JSON: p.Flag("json"), Follow: p.Flag("follow"), Local: p.Flag("local"), Export: p.Get("export"), Brief: p.Flag("brief"),
-		Out: out, Err: q.Stdio.Err,
+		Out: out, Err: q.Stdio.Err, Columns: q.columns(),
 	})
 }
 

@@ -1,7 +1,9 @@
 package hactl
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"strings"
 	"text/tabwriter"
 
@@ -14,15 +16,20 @@ type page struct{ strings.Builder }
 // say adds a paragraph.
 func (p *page) say(format string, args ...any) { p.item("", fmt.Sprintf(format, args...)) }
 
-func (p *page) item(mark, text string) { p.WriteString(cmdline.Fill(mark, text, cmdline.Columns)) }
+func (p *page) item(mark, text string) {
+	p.WriteString(cmdline.Fill(mark, strings.Repeat(" ", len(mark)), text, cmdline.Columns))
+}
 
 // list adds a title and its items, if there are any.
-func (p *page) list(title string, items []string) {
+func (p *page) list(title string, items []string) { section(&p.Builder, title, items, cmdline.Columns) }
+
+// section is the same for any width; 0 is unlimited.
+func section(b *strings.Builder, title string, items []string, width int) {
 	if len(items) > 0 {
-		p.WriteString("\n" + title + "\n")
+		b.WriteString("\n" + title + "\n")
 	}
 	for _, text := range items {
-		p.item("- ", text)
+		b.WriteString(cmdline.Fill("- ", "  ", text, cmp.Or(width, math.MaxInt)))
 	}
 }
 
@@ -37,4 +44,13 @@ func (p *page) columns(rows [][]string) {
 		fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
 	_ = w.Flush() // a builder does not fail
+}
+
+// columns returns the width of the terminal, or 0 if the output goes elsewhere.
+func (q *Query) columns() int {
+	if q.Stdio.Terminal == nil {
+		return 0
+	}
+	columns, _ := q.Stdio.Terminal.Size()
+	return cmp.Or(columns, cmdline.Columns)
 }

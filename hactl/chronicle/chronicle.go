@@ -42,6 +42,7 @@ type Request struct {
 	Brief        bool   // the export has no files and rounds
 
 	Out, Err io.Writer
+	Columns  int // of a terminal, at which lines are broken; 0: they are not
 }
 
 // Run carries out a request.

@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf16"
 
+	"pveha/hactl/cmdline"
 	"pveha/hactl/story"
 )
 
@@ -59,7 +60,11 @@ func (p *printer) lines(lines []story.Line) error {
 			fmt.Fprintln(&out, day)
 			p.day = day
 		}
-		fmt.Fprintln(&out, l.Time.Format(time.TimeOnly), inert(l.Text))
+		if clock := l.Time.Format(time.TimeOnly) + " "; p.Columns > 0 {
+			out.WriteString(cmdline.Fill(clock, strings.Repeat(" ", len(clock)), inert(l.Text), p.Columns))
+		} else {
+			fmt.Fprintln(&out, clock+inert(l.Text))
+		}
 	}
 	_, err := out.WriteTo(p.Out)
 	return err

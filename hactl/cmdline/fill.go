@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -8,20 +9,22 @@ import (
 // Columns is the width of text for people.
 const Columns = 80
 
+// unbroken is a word. A short command in quotes counts as one, so that it can be copied.
+var unbroken = regexp.MustCompile(`'[a-z][a-z-]+ [^'\n]{1,50}'\S*|\S+`)
+
 // Fill returns text as lines of at most width characters, each with its line feed. first begins the
-// first line, and as many spaces the others. Only a word that is too long for a line sticks out.
-func Fill(first, text string, width int) string {
+// first line, and next the others. Only a word that is too long for a line sticks out.
+func Fill(first, next, text string, width int) string {
 	var b strings.Builder
-	indent := utf8.RuneCountInString(first)
 	b.WriteString(first)
-	used := indent
-	for i, word := range strings.Fields(text) {
+	used := utf8.RuneCountInString(first)
+	for i, word := range unbroken.FindAllString(text, -1) {
 		length := utf8.RuneCountInString(word)
 		switch {
 		case i == 0:
 		case used+1+length > width:
-			b.WriteString("\n" + strings.Repeat(" ", indent))
-			used = indent
+			b.WriteString("\n" + next)
+			used = len(next)
 		default:
 			b.WriteByte(' ')
 			used++

@@ -70,6 +70,9 @@ func (w *world) start(sid ha.SID, node string) bool {
 // move moves a guest. The API refuses that if a storage or a mapping is missing at either end. A VM
 // that runs is started at the target first.
 func (w *world) move(sid ha.SID, s *ha.ServiceStatus) bool {
+	if s.Target == "" { // a start that is balanced, with no node allowed
+		return false
+	}
 	way := feasible.Relocation
 	if s.State == ha.Migrate && sid.Type() == "vm" {
 		way = feasible.Migration

@@ -22,14 +22,13 @@ type asked struct {
 	*Cluster
 	t *testing.T
 	// prepare may change the environment of a call.
-	prepare func(env *hactl.Env)
+	prepare func(env *hactl.Env, stdio *hactl.Stdio)
 }
 
 // call is the result of a call of ha-manager.
 type call struct {
 	out  string // with the standard error
 	exit int
-	done bool
 }
 
 func newAsked(t *testing.T, text string) *asked {
@@ -38,13 +37,13 @@ func newAsked(t *testing.T, text string) *asked {
 	require.NoError(t, err, text)
 	c, err := newCluster(h)
 	require.NoError(t, err)
-	return &asked{Cluster: c, t: t, prepare: func(*hactl.Env) {}}
+	return &asked{Cluster: c, t: t, prepare: func(*hactl.Env, *hactl.Stdio) {}}
 }
 
-// inUTC is the clock of a process, for output that is the same everywhere.
-type inUTC struct{ hactl.Clock }
+// atNight is the clock of a process in a time zone in which a history begins at 03:13.
+type atNight struct{ hactl.Clock }
 
-func (c inUTC) Now() time.Time { return c.Clock.Now().UTC() }
+func (c atNight) Now() time.Time { return c.Clock.Now().In(time.FixedZone("", 5*60*60)) }
 
 // plainHost is a node without a file of watchdog settings.
 type plainHost struct{ hactl.Host }
@@ -53,11 +52,11 @@ func (plainHost) WatchdogSettings() (wdconfig.Settings, error) { return wdconfig
 
 // manager calls ha-manager on a node at a second of the history.
 func (a *asked) manager(at int, node string, args ...string) *call {
-	result := &call{}
+	result := &call{exit: -1}
 	a.loop.At(time.Duration(at)*time.Second, func() {
 		a.byName[node].start(namePerson, func(p *process) {
 			fs := p.client()
-			env := hactl.Live(hactl.LiveConfig{FS: fs, Node: node, Root: true, Clock: inUTC{p.clock()}})
+			env := hactl.Live(hactl.LiveConfig{FS: fs, Node: node, Root: true, Clock: atNight{p.clock()}})
 			env.Host, env.Watchdog = plainHost{env.Host}, nil
 			env.Snapshot = func(context.Context) (hactl.Snapshot, error) {
 				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
@@ -68,10 +67,11 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 				}
 				return whatif.Take(master)
 			}
-			a.prepare(&env)
 			var out strings.Builder
-			exit := hactl.Run(context.Background(), env, hactl.Stdio{Out: &out, Err: &out}, args)
-			*result = call{out.String(), exit, true}
+			stdio := hactl.Stdio{Out: &out, Err: &out}
+			a.prepare(&env, &stdio)
+			exit := hactl.Run(context.Background(), env, stdio, args)
+			*result = call{out.String(), exit}
 		})
 	})
 	return result
