@@ -1,6 +1,7 @@
 package hactl_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -84,13 +85,14 @@ func (s *site) service(sid ha.SID, node, config string) *ha.ServiceStatus {
 
 func (s *site) answers() *nodes.Answers {
 	a := &nodes.Answers{Files: maps.Clone(s.files), Guests: nodes.GuestList(s.guests...), UsageRows: s.usage, KV: map[string]string{}}
-	a.Files["ha/manager_status"] = string(s.status.Encode())
+	a.Files["ha/manager_status"] = cmp.Or(s.files["ha/manager_status"], string(s.status.Encode()))
 	properties, err := json.Marshal(s.memory)
 	require.NoError(s.t, err)
 	a.Properties = string(properties)
 	var members []string
 	for i, node := range siteNodes {
-		a.Files["nodes/"+node+"/lrm_status"] = string(s.lrms[node].Encode())
+		name := "nodes/" + node + "/lrm_status"
+		a.Files[name] = cmp.Or(s.files[name], string(s.lrms[node].Encode()))
 		a.KV[node+"/kv/static-info"] = `{"cpus":8,"memory":17179869184}`
 		members = append(members, fmt.Sprintf(`%q:{"id":%d,"online":%d}`, node, i+1, map[bool]int{true: 1}[node != s.offline]))
 	}
@@ -176,6 +178,17 @@ func TestSimulateKnowsThatNobodyWouldAct(t *testing.T) {
 	s.says(1, failNode3, "HA is disarmed")
 	s.says(1, "simulate --maintenance node3", "HA is disarmed")
 	s.says(0, "simulate --fail node2", "No resource would move")
+}
+
+func TestAnswersNameADamagedStatus(t *testing.T) {
+	s := newSite(t)
+	s.service("vm:100", "node3", "")
+	s.files["nodes/node1/lrm_status"] = `{"mode":"act`
+	s.says(0, failNode3, "vm:100 node3 node2 started", "nodes/node1/lrm_status")
+	s.says(0, "explain vm:100", "started on node3", "nodes/node1/lrm_status")
+	s.files["ha/manager_status"] = `{"master_node":`
+	s.says(255, failNode3, "ha/manager_status")
+	s.says(255, "explain vm:100", "ha/manager_status")
 }
 
 func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {

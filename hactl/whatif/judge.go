@@ -39,6 +39,9 @@ func (w *world) judge(r *Report) error {
 	case !w.hasMaster() && wanted:
 		r.note(NoMaster, "", "", noMaster)
 	}
+	for _, node := range slices.Sorted(maps.Keys(w.unread)) {
+		r.note(Unsure, "", node, fmt.Sprintf("%s takes no services while its status is damaged: %v", node, w.unread[node]))
+	}
 	if r.Event != Edit {
 		j.outside()
 	}
