@@ -57,6 +57,8 @@ SEQUENTIAL := cfgparse.*|compat/.*|crm|crm/(clusterlog|feasible|fence|nodestate|
 
 .PHONY: race
 race: export CGO_ENABLED = 1
+# Many tests run their own program as a child, which would sleep for a second at its end.
+race: export GORACE = atexit_sleep_ms=0
 race: ## the same under the race detector, where goroutines run; FULL=1 everywhere (needs gcc)
 	$(GO) test -trimpath -vet=off -race -timeout 60m $(SHORT) $(TESTFLAGS) \
 		$(if $(FULL),./...,$$($(GO) list ./... | grep -vxE 'pveha/($(SEQUENTIAL))'))

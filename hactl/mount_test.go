@@ -19,6 +19,7 @@ import (
 
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/fusemount"
+	"pveha/testbed/kit/sample"
 )
 
 // mounted is an emulated cluster with a real mount for each node.
@@ -60,7 +61,8 @@ func (m *mounted) read(name string) string {
 func (m *mounted) run(node, kill string, args ...string) (stdout, stderr string, err error) {
 	cmd := exec.Command(os.Args[0], args...)
 	cmd.Env = append(os.Environ(),
-		rootVariable+"="+m.mounts.Path(node), nodeVariable+"="+node, killVariable+"="+kill, "LC_ALL=C.UTF-8")
+		rootVariable+"="+m.mounts.Path(node), nodeVariable+"="+node, killVariable+"="+kill, "LC_ALL=C.UTF-8",
+		"GORACE=atexit_sleep_ms=0") // with the race detector each process would sleep for a second at its end
 	var out, problems bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &problems
 	err = cmd.Run()
@@ -69,10 +71,11 @@ func (m *mounted) run(node, kill string, args ...string) (stdout, stderr string,
 
 const twoResources = "vm: 100\n\nvm: 101\n\n"
 
-// Two commands run on two nodes at the same time, a hundred times. Afterwards every
+// Two commands run on two nodes at the same time, up to a hundred times. Afterwards every
 // change and every command for the CRM must be there.
 func TestTwoAtOnceLoseNothing(t *testing.T) {
-	const clusters, rounds = 10, 10
+	const clusters = 10
+	rounds := 2 * sample.Size(5) // each kind of edit at least once
 	var all sync.WaitGroup
 	for range clusters {
 		m := mountCluster(t)
@@ -141,9 +144,15 @@ func TestKilledAtAnyPoint(t *testing.T) {
 			t.Parallel()
 			m := mountCluster(t)
 			seen := map[string]bool{}
-			passed := 0
-			for at := 1; passed < usesAtMost; at++ { // most uses have no middle
+			passed, step := 0, 1
+			if testing.Short() && test.when != "/" {
+				step = 2 // behind one use is before the next, so the two cases still have every point
+			}
+			for at := 1; passed < usesAtMost; at += step { // most uses have no middle
 				found, killed := m.killedAt(fmt.Sprint(at, test.when))
+				if !killed && test.when != "/" {
+					break // it has made its last use
+				}
 				if !killed {
 					passed++
 					continue
