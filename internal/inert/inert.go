@@ -40,12 +40,11 @@ type Rule struct {
 func (rule Rule) Text(text string) string {
 	var out []byte
 	done := 0 // so much of text is in out
-	for i, size := 0, 1; i < len(text); i += size {
-		if size = 1; text[i] >= ' ' && text[i] <= '~' {
+	for i, r := range text {
+		if r >= ' ' && r <= '~' {
 			continue
 		}
-		var r rune
-		r, size = utf8.DecodeRuneInString(text[i:])
+		_, size := utf8.DecodeRuneInString(text[i:])
 		if escape := rule.escape(r, text[i:i+size]); escape != "" {
 			out, done = append(append(out, text[done:i]...), escape...), i+size
 		}

@@ -47,7 +47,13 @@ Exit codes: 0 success; 1 refused, or there is a problem; 2 wrong usage;
 3 interrupted: run the command again.
 `
 
-func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
+func main() {
+	out, diag := inert.NewWriter(os.Stdout, inert.Rule{}), inert.NewWriter(os.Stderr, inert.Rule{})
+	status := run(os.Args[1:], out, diag)
+	out.Flush()
+	diag.Flush()
+	os.Exit(status)
+}
 
 // Commands for the maintainer scripts. configure activates the stack that the
 // administrator chose last, with the programs that are installed now. retire activates
@@ -70,10 +76,7 @@ const (
 	forceFlag = "--force" // for check and go
 )
 
-func run(args []string, stdout, stderr io.Writer) int {
-	out, diag := inert.NewWriter(stdout, inert.Rule{}), inert.NewWriter(stderr, inert.Rule{})
-	defer out.Flush()
-	defer diag.Flush()
+func run(args []string, out, diag io.Writer) int {
 	if version.Answer("pve-ha-switch", args, out) {
 		return exitOK
 	}
