@@ -9,7 +9,7 @@ SHARED   ?= $(or $(PVEHA_SHARED),../shared)
 
 COMMANDS     := $(wildcard */cmd/*)
 TESTER       := bin/pve-ha-tester
-TAGS         := vm browser e2e deb damage model real prometheus
+TAGS         := vm browser e2e deb damage model real
 LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
@@ -136,9 +136,9 @@ $(NFPM):
 	mv bin/tools/nfpm $@
 
 .PHONY: lint
-lint: $(LINT) ## run go vet and the linters, and check the formatting
-	$(GO) vet -trimpath -tags '$(TAGS)' ./...
-	$(LINT) run
+lint: $(LINT) ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK
+	$(GO) vet -trimpath -tags '$(TAGS)$(if $(FULL), prometheus)' ./...
+	$(LINT) run $(if $(FULL),--build-tags prometheus)
 
 .PHONY: fmt
 fmt: $(LINT) ## format the code

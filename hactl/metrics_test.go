@@ -1,3 +1,6 @@
+// These tests run no goroutines, and the library of Prometheus takes long to compile once more.
+//go:build !race
+
 package hactl
 
 import (
@@ -28,21 +31,10 @@ import (
 	"pveha/testbed/kit/golden"
 )
 
-// Exports is the exporter of a [Memory], and the answers of its snapshot.
-type Exports struct {
-	Name                            string
-	Daemons                         map[history.Program]*tally.Counts
-	Fatal                           string // the node whose loss is not survived
-	CountsErr, EncodeErr, LossesErr error
-}
+// encoding is an exporter with the real encoder.
+type encoding struct{ Exports }
 
-func (e Exports) ClusterName(context.Context) string { return cmp.Or(e.Name, "lab") }
-
-func (e Exports) Counts(daemon history.Program) (*tally.Counts, error) {
-	return e.Daemons[daemon], e.CountsErr
-}
-
-func (e Exports) Encode(_ context.Context, families []monitor.Family, format monitor.Format) ([]byte, error) {
+func (e encoding) Encode(_ context.Context, families []monitor.Family, format monitor.Format) ([]byte, error) {
 	text, err := exposition.Encode(families, format)
 	return text, cmp.Or(e.EncodeErr, err)
 }
@@ -66,6 +58,7 @@ func (l losses) Each() (reports []*whatif.Report, err error) {
 
 func (m *Memory) metrics(args ...string) answer {
 	env := m.Env()
+	env.Exporter = encoding{m.Exports}
 	env.Snapshot = func(context.Context) (Snapshot, error) { return losses{m: m}, nil }
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, append([]string{"metrics"}, args...))
@@ -233,7 +226,7 @@ func TestClusterHasItsNameWithoutPmxcfs(t *testing.T) {
 func TestTableOfMetricsInTheDocument(t *testing.T) {
 	table := "| metric | type | labels | meaning |\n|---|---|---|---|\n"
 	for _, f := range monitor.Described() {
-		table += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.Name, f.Type, strings.Join(f.Labels[1:], ", "), f.Help)
+		table += fmt.Sprintf("| %#q | %s | %s | %s |\n", f.Name, f.Type, strings.Join(f.Labels[1:], ", "), f.Help)
 	}
 	const name, begin, end = "../docs/monitoring.md", "<!-- metrics:begin -->\n", "<!-- metrics:end -->\n"
 	text, err := os.ReadFile(name)

@@ -94,7 +94,7 @@ func replaceFile(name string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name())
+	defer func() { _ = os.Remove(file.Name()) }() // after the renaming there is none
 	_, err = file.Write(text)
 	if err := errors.Join(err, file.Chmod(0o644), file.Close()); err != nil {
 		return err

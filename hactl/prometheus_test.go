@@ -61,6 +61,8 @@ func TestPrometheusAcceptsTheFormats(t *testing.T) {
 }
 
 // queriesOfTheDashboard reads it strictly, and returns its queries with the title of their panel.
+//
+//nolint:staticcheck // the dashboard has the first schema, which older releases of Grafana import too
 func queriesOfTheDashboard(t *testing.T) map[string]string {
 	t.Helper()
 	runtime := cog.NewRuntime()

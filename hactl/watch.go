@@ -75,8 +75,8 @@ func (q *Query) followJSON(ctx context.Context, changes <-chan struct{}) error {
 	for {
 		_, report, err := q.quietly().statusReport(ctx)
 		switch {
-		case err != nil && ctx.Err() != nil:
-			return nil
+		case errors.Is(err, context.Canceled):
+			return ended(ctx)
 		case err != nil:
 			failure := strings.TrimSpace(errorText(cmp.Or(q.reach(ctx), err)))
 			if err = nil; failure != lastFailure {

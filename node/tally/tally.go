@@ -81,7 +81,7 @@ func (t *Tally) changed() {
 
 func (t *Tally) keep() {
 	defer close(t.ended)
-	defer os.Remove(t.file)
+	defer func() { _ = os.Remove(t.file) }() // there may be none
 	var last time.Time
 	for {
 		select {

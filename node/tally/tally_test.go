@@ -104,7 +104,8 @@ func TestFileFollowsEventsAtOnceAndRoundsRarely(t *testing.T) {
 		}
 		for _, e := range []history.Event{
 			fenced, fenced, start("vm:1", ha.ExitSuccess, false), start("vm:2", ha.ExitSuccess, true), start("vm:3", ha.ExitError, true),
-			start("vm:4", ha.ExitTryAgain, true), {Kind: history.KindDecision, Reason: &history.Reason{Cause: history.CauseBalance}},
+			start("vm:4", ha.ExitTryAgain, true),
+			{Kind: history.KindDecision, Reason: &history.Reason{Cause: history.CauseBalance}},
 			{Kind: history.KindDecision, Reason: &history.Reason{Cause: history.CauseFound}},
 		} {
 			tally.Record(e)

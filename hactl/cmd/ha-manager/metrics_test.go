@@ -21,9 +21,10 @@ func TestMetricsGoThroughTheEncoder(t *testing.T) {
 	encoder := filepath.Join(filepath.Dir(m.program), "pve-ha-exposition")
 	require.Equal(t, "cannot encode the metrics with "+encoder+": No such file or directory\n", string(out))
 
-	out, err = exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", encoder, "../pve-ha-exposition").CombinedOutput()
+	compile := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", encoder, "../pve-ha-exposition")
+	compile.Env = append(compile.Environ(), "CGO_ENABLED=0")
+	out, err = compile.CombinedOutput()
 	require.NoError(t, err, string(out))
-	m.write(t, "corosync.conf", "quorum {\n expected_votes: 3\n}\n")
 	out, err = exec.Command(m.program, "metrics").CombinedOutput()
 	require.NoError(t, err, string(out))
 	text := string(out)

@@ -1,0 +1,30 @@
+package hactl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+
+	"pveha/hactl/monitor"
+	"pveha/internal/history"
+	"pveha/node/tally"
+)
+
+// Exports is the exporter of a [Memory], and the answers of its snapshot.
+type Exports struct {
+	Name                            string
+	Daemons                         map[history.Program]*tally.Counts
+	Fatal                           string // the node whose loss is not survived
+	CountsErr, EncodeErr, LossesErr error
+}
+
+func (e Exports) ClusterName(context.Context) string { return cmp.Or(e.Name, "lab") }
+
+func (e Exports) Counts(daemon history.Program) (*tally.Counts, error) {
+	return e.Daemons[daemon], e.CountsErr
+}
+
+// Encode returns what the encoder would get.
+func (Exports) Encode(_ context.Context, families []monitor.Family, _ monitor.Format) ([]byte, error) {
+	return json.Marshal(families)
+}
