@@ -14,6 +14,15 @@ import (
 	"pveha/pmxcfsio"
 )
 
+// buildEncoder puts the program that "metrics" needs beside the command.
+func (m machine) buildEncoder(t testing.TB) {
+	t.Helper()
+	compile := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", filepath.Dir(m.program), "../pve-ha-exposition")
+	compile.Env = append(compile.Environ(), "CGO_ENABLED=0")
+	out, err := compile.CombinedOutput()
+	require.NoError(t, err, string(out))
+}
+
 func TestMetricsGoThroughTheEncoder(t *testing.T) {
 	m := build(t)
 	out, err := exec.Command(m.program, "metrics").CombinedOutput()
@@ -21,10 +30,7 @@ func TestMetricsGoThroughTheEncoder(t *testing.T) {
 	encoder := filepath.Join(filepath.Dir(m.program), "pve-ha-exposition")
 	require.Equal(t, "cannot encode the metrics with "+encoder+": No such file or directory\n", string(out))
 
-	compile := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", encoder, "../pve-ha-exposition")
-	compile.Env = append(compile.Environ(), "CGO_ENABLED=0")
-	out, err = compile.CombinedOutput()
-	require.NoError(t, err, string(out))
+	m.buildEncoder(t)
 	out, err = exec.Command(m.program, "metrics").CombinedOutput()
 	require.NoError(t, err, string(out))
 	text := string(out)
