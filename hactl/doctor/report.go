@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
+	"pveha/internal/inert"
 	"pveha/pmxcfsio"
 )
 
@@ -105,7 +104,7 @@ func (r *Report) Lines(all bool) (lines []string) {
 		case shown[f.Check] == maxLines && total[f.Check] > maxLines:
 			text = fmt.Sprintf("%d more findings. --all shows them.", total[f.Check]-maxLines+1)
 		}
-		lines = append(lines, fmt.Sprintf("%s %s: %s", f.Severity, f.Check, printable(text)))
+		lines = append(lines, fmt.Sprintf("%s %s: %s", f.Severity, f.Check, inert.Line(text)))
 	}
 	return lines
 }
@@ -146,17 +145,4 @@ func count(n int, what string) string {
 		return "1 " + what
 	}
 	return strconv.Itoa(n) + " " + what + "s"
-}
-
-// printable keeps the text of files and programs on one line, and from acting on a terminal.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case unicode.IsSpace(r):
-			return ' '
-		case !unicode.IsPrint(r):
-			return utf8.RuneError
-		}
-		return r
-	}, text)
 }
