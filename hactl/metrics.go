@@ -37,6 +37,8 @@ var metricsCommand = cmdline.Command{
 			Name: "output", Kind: cmdline.String, TypeText: "<file>", Path: true,
 			Help: "Replace this file in one step, and print nothing. If that fails, the old file is removed.",
 		},
+		boolOption("simulate", "Find out whether the loss of each node would be survived, and export that with the imbalance."+
+			" In a large cluster this takes most of the time.", "1"),
 	},
 }
 
@@ -52,7 +54,7 @@ func metrics(ctx context.Context, q *Query, p params) error {
 	if p.Has("format") {
 		format = monitor.Format(p.Get("format"))
 	}
-	r, unread := q.reading(ctx)
+	r, unread := q.reading(ctx, p.Get("simulate") != "0")
 	// A reading that was interrupted still has to replace the last one.
 	text, err := q.Exporter.Encode(context.WithoutCancel(ctx), r.Families(), format)
 	switch file := p.Get("output"); {
@@ -66,7 +68,7 @@ func metrics(ctx context.Context, q *Query, p params) error {
 
 // reading gathers all that can be had. The error says why that does not include the cluster; what else is
 // missing is printed.
-func (q *Query) reading(ctx context.Context) (*monitor.Reading, error) {
+func (q *Query) reading(ctx context.Context, simulate bool) (*monitor.Reading, error) {
 	r := &monitor.Reading{
 		Time: q.Clock.Now(), Name: q.Exporter.ClusterName(ctx), Node: q.Host.Node(), Version: version.Number,
 		Counts: map[history.Program]*tally.Counts{},
@@ -96,7 +98,7 @@ func (q *Query) reading(ctx context.Context) (*monitor.Reading, error) {
 		note(monitor.PartStatus, damage)
 	}
 	note(monitor.PartFencing, quiet.readFencing(ctx, s, r))
-	if s.quorate && !s.managerDamaged() {
+	if simulate && s.quorate && !s.managerDamaged() {
 		note(monitor.PartSimulation, quiet.readLosses(ctx, r))
 	}
 	return r, nil

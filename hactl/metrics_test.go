@@ -113,6 +113,9 @@ func TestMetrics(t *testing.T) {
 	older := watchedLab(eventful).metrics("--format", "prometheus").stdout
 	require.Contains(t, older, "# TYPE pveha_fences_total counter\n")
 	require.NotContains(t, older, "# EOF")
+	quick := watchedLab(func(c watched) { eventful(c); c.Exports.LossesErr = errors.New("was asked") }).metrics("--simulate", "0")
+	require.Empty(t, quick.stderr)
+	require.ElementsMatch(t, metricNames(a.stdout), append(metricNames(quick.stdout), "survives_loss", "imbalance_ratio"))
 }
 
 func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {

@@ -96,10 +96,9 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 // The whole process, from start to end. No node survives its loss, which is the most work.
 func BenchmarkQuestions(b *testing.B) {
 	m := build(b)
-	encoder := exec.CommandContext(b.Context(), "go", "build", "-trimpath", "-o", filepath.Dir(m.program), "../pve-ha-exposition")
-	require.NoError(b, encoder.Run())
+	m.buildEncoder(b)
 	for _, size := range [][2]int{{1000, 3}, {10000, 3}, {1000, 32}, {10000, 32}} {
-		for _, call := range []string{"doctor", "metrics", "simulate --each"} {
+		for _, call := range []string{"doctor", "metrics", "metrics --simulate 0", "simulate --each"} {
 			b.Run(fmt.Sprintf("%s/guests=%d/nodes=%d", call, size[0], size[1]), func(b *testing.B) {
 				require.NoError(b, os.RemoveAll(m.root))
 				m.fillBusy(b, size[0], size[1])
