@@ -15,8 +15,12 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	if l.bridges != nil {
 		full.Bridges = l.bridges()
 	}
+	text := full.Encode()
+	if len(text) > ha.MaxStatusSize { // the results come first
+		text = s.Encode()
+	}
 	defer l.MayHang("the write of the LRM's status")()
-	if err := l.Files.Write(l.Context(), pmxcfsio.LRMStatusFile(l.NodeName()), full.Encode()); err != nil {
+	if err := l.Files.Write(l.Context(), pmxcfsio.LRMStatusFile(l.NodeName()), text); err != nil {
 		return err
 	}
 	if l.unwritten {
