@@ -259,13 +259,13 @@ func TestExplainSaysWhatWaitsAndSinceWhen(t *testing.T) {
 	entry := s.service("vm:100", "node3", "lock: backup")
 	s.says(0, "explain vm:100", "since when is not in the history of this node")
 
-	record := func(minutes time.Duration, e history.Event) {
-		then := func() time.Time { return s.now.Add(-minutes * time.Minute) }
+	record := func(minutes int, e history.Event) {
+		then := func() time.Time { return s.now.Add(-time.Duration(minutes) * time.Minute) }
 		r := recorder.Open(recorder.Config{Dir: s.record, Source: history.SourceOf("node1", history.LRM), Now: then, Patience: time.Minute})
 		r.Record(e)
 		r.Close()
 	}
-	change := func(minutes time.Duration, from, to history.Entry) {
+	change := func(minutes int, from, to history.Entry) {
 		record(minutes, history.Event{Kind: history.KindService, SID: "vm:100", ServiceChange: &history.ServiceChange{From: from, To: to}})
 	}
 	started := history.Entry{State: ha.Started, Node: "node3"}

@@ -50,13 +50,15 @@ func explain(ctx context.Context, q *Query, p params) error {
 		return err
 	}
 	e, err := snapshot.Explain(id.sid)
-	if err != nil {
+	switch {
+	case err != nil:
 		if e, err = q.explainUnmanaged(ctx, id, err); err != nil {
 			return err
 		}
-	} else if q.History != nil && e.WaitingForProof {
+	case q.History == nil:
+	case e.WaitingForProof:
 		e.Since = q.History.WaitsSince(e.SID, e.Node)
-	} else if q.History != nil {
+	default:
 		e.Since = q.History.Since(e.SID, e.State, e.Node)
 	}
 	commands, err := q.pendingCommands(ctx)

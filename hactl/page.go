@@ -41,7 +41,7 @@ func (p *page) columns(rows [][]string) {
 	p.WriteString("\n")
 	w := tabwriter.NewWriter(p, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
-		fmt.Fprintln(w, strings.Join(row, "\t"))
+		_, _ = fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
 	_ = w.Flush() // a builder does not fail
 }

@@ -151,7 +151,8 @@ func TestSimulate(t *testing.T) {
 		Problems: []whatif.Problem{
 			{Kind: whatif.NoNode, SID: "vm:101", Text: "no node may have it (node3: rule r1 allows node2 alone)"},
 			{Kind: whatif.Down, SID: "vm:102", Text: "in state error"},
-			{Kind: whatif.Outside, SID: "ct:1", Text: "not under HA"}, {Kind: whatif.Outside, SID: "ct:2", Text: "not under HA"},
+			{Kind: whatif.Outside, SID: "ct:1", Text: "not under HA"},
+			{Kind: whatif.Outside, SID: "ct:2", Text: "not under HA"},
 		},
 		Services: []whatif.Change{
 			{SID: "vm:100", From: "node1", To: "node3", State: ha.Started},
