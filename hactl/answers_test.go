@@ -188,7 +188,7 @@ func TestAnswersNameADamagedStatus(t *testing.T) {
 	s.says(0, "explain vm:100", "started on node3", "nodes/node1/lrm_status")
 	s.files["ha/manager_status"] = `{"master_node":`
 	s.says(255, failNode3, "ha/manager_status")
-	s.says(255, "explain vm:100", "ha/manager_status")
+	s.says(255, "explain vm:100", "vm:100: unknown on node3, requested: started", "ha/manager_status line 1")
 }
 
 func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
@@ -203,7 +203,8 @@ func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
 		{"scsi0: nas:a", failNode3, 1, "cannot start on node1: storage 'nas' is not enabled there"},
 		{"scsi0: nas:a", "simulate --maintenance node3", 1, "vm:100: cannot move to node1: storage 'nas' is not enabled there"},
 		{"net0: virtio,bridge=vmbr1", failNode3, 0, "vm:100: starts on node2 only after it has failed on node1: there is no bridge 'vmbr1'"},
-		{"hostpci0: 0000:01:00.0", failNode3, 0, "vm:100: may not start on node1: hostpci0"},
+		{"hostpci0: 0000:01:00.0", failNode3, 0, "vm:100: might not start on node1: hostpci0"},
+		{"hostpci0: 0000:01:00.0", "simulate --each", 0, "but not all is known"},
 		{"hostpci0: 0000:01:00.0", "simulate --maintenance node3", 1, "it cannot migrate while it runs"},
 		{"memory: 20480", "simulate --each", 1, "the guests on node1 would have 20.0 GiB of memory, and the node has 16.0 GiB"},
 		{"", "simulate --reboot node3", 1, "vm:100: stopped until node3 is back, by the shutdown policy 'conditional'"},
@@ -240,6 +241,16 @@ func TestDryRun(t *testing.T) {
 	s.says(0, "set vm:102 --group left --dry-run", "vm:102 node3 node1 started")
 	s.files["ha/resources.cfg"] = strings.Replace(s.files["ha/resources.cfg"], "100\n", "100\n\tgroup left\n", 1)
 	s.says(0, "groupset left --nodes node2 --dry-run", "vm:100 node1 node2 started")
+}
+
+// Without resources no node is master.
+func TestTheFirstResource(t *testing.T) {
+	s := newSite(t)
+	s.guest("vm:100", "node1", "")
+	s.status = &ha.ManagerStatus{}
+	s.says(0, "add vm:100 --dry-run", "no problem is known", "vm:100 node1 node1 started")
+	s.files["ha/resources.cfg"] = "vm: 100\n"
+	s.says(1, "simulate --fail node1", "Problems - there is no active master")
 }
 
 func TestExplainKnowsWhatIsNotManaged(t *testing.T) {

@@ -47,6 +47,7 @@ func explain(ctx context.Context, q *Query, p params) error {
 	}
 	snapshot, err := q.snapshot(ctx)
 	if err != nil {
+		q.printConfigured(ctx, id.sid, p)
 		return err
 	}
 	e, err := snapshot.Explain(id.sid)
@@ -77,12 +78,20 @@ func explain(ctx context.Context, q *Query, p params) error {
 	return nil
 }
 
+// printConfigured prints what is known of a resource without the status of the master.
+func (q *Query) printConfigured(ctx context.Context, sid ha.SID, p params) {
+	c, err := q.quietly().wholeConfig(ctx)
+	if s, configured := c.Services[sid]; err == nil && configured && !p.Flag("json") {
+		fmt.Fprint(q.Stdio.Out, explanationText(&crm.Explanation{SID: sid, State: "unknown", Request: s.State, Node: s.Node}, q.Clock.Now()))
+	}
+}
+
 // explainUnmanaged explains a configured resource that is not in the status of the master, with the
 // state that "status" shows for it. For any other it returns cause.
 func (q *Query) explainUnmanaged(ctx context.Context, id serviceID, cause error) (*crm.Explanation, error) {
 	if queued, ok := errors.AsType[*crm.NotTakenUpError](cause); ok {
 		state := ha.ServiceState(verboseState(ha.ServiceStatus{}, &queued.Config))
-		because := []string{"no master manages it: " + queued.Why}
+		because := []string{"it is not managed: " + queued.Why}
 		return &crm.Explanation{SID: id.sid, State: state, Request: queued.Config.State, Node: queued.Config.Node, Because: because}, nil
 	}
 	resources, err := q.quietly().resources(ctx)
@@ -147,7 +156,7 @@ func ago(d time.Duration) string {
 	return fmt.Sprintf("%d s ago", max(d, 0)/time.Second)
 }
 
-var startWords = map[feasible.Verdict]string{feasible.Yes: "can start", feasible.No: "CANNOT start", feasible.Unknown: "may not start"}
+var startWords = map[feasible.Verdict]string{feasible.Yes: "can start", feasible.No: "CANNOT start", feasible.Unknown: "might not start"}
 
 // verdict adds a node, and what speaks for and against it.
 func (p *page) verdict(v crm.Verdict) {

@@ -12,6 +12,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -222,7 +223,7 @@ func (s *clusterState) fenceText(r fenceReport, o cmdline.TableOptions) string {
 			steps = append(steps, n.Node+": "+n.Step)
 		}
 		if len(n.Unguarded) > 0 && !s.isDisarmed() {
-			exposed = append(exposed, n.Node+": "+someOf(n.Unguarded))
+			exposed = append(exposed, n.Node+": "+whatif.SomeOf(n.Unguarded))
 		}
 		if last := n.Last; last != nil {
 			results = append(results, fmt.Sprintf("%s: %s ('%s', by %s, %s)", n.Node, last.Step, last.Device, last.By, s.time(last.Time)))

@@ -193,6 +193,7 @@ func (r eachReport) text() string {
 	}
 	var p page
 	var fatal []string
+	unsure := false
 	for _, loss := range r.Losses {
 		node, moved := loss.Failed[0], 0
 		for _, c := range loss.Services {
@@ -209,6 +210,7 @@ func (r eachReport) text() string {
 		default:
 			p.say("%s: survived, with %d recovered after %d s", node, moved, loss.Seconds)
 		}
+		unsure = unsure || slices.ContainsFunc(loss.Problems, func(p whatif.Problem) bool { return p.Kind == whatif.Unsure })
 		p.someOf("  - ", whatif.Summarize(loss.Problems, whatif.Kind.Fatal), node)
 		p.someOf("  - note: ", whatif.Summarize(loss.Problems, isNote), node)
 	}
@@ -218,6 +220,8 @@ func (r eachReport) text() string {
 	switch {
 	case !r.Survives:
 		p.say("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
+	case unsure:
+		p.say("No loss of one node is known to do harm, but not all is known: see the notes.")
 	case len(down) > 0:
 		p.say("What runs now would survive the loss of any one node.")
 	default:

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 )
 
@@ -65,22 +65,7 @@ func (s *clusterState) waitStep(node string) string {
 		return fmt.Sprintf("confirmed off by %q, %s", c.By, s.time(c.Time))
 	}
 	if sids := s.waitingByNode()[node]; sids != nil {
-		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run '%s'", waitingForProof, someOf(sids), ha.ConfirmCommand(node))
+		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run '%s'", waitingForProof, whatif.SomeOf(sids), ha.ConfirmCommand(node))
 	}
 	return ""
-}
-
-// maxNamed is how many services a line names.
-const maxNamed = 5
-
-// someOf returns "vm:1, vm:2 and 7 more" and the like.
-func someOf(sids []ha.SID) string {
-	var names []string
-	for _, sid := range sids[:min(len(sids), maxNamed)] {
-		names = append(names, string(sid))
-	}
-	if len(sids) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(sids)-maxNamed)
-	}
-	return strings.Join(names, ", ")
 }

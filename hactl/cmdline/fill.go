@@ -3,6 +3,7 @@ package cmdline
 import (
 	"regexp"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -10,7 +11,8 @@ import (
 const Columns = 80
 
 // unbroken is a word. A short command in quotes counts as one, so that it can be copied.
-var unbroken = regexp.MustCompile(`'[a-z][a-z-]+ [^'\n]{1,50}'\S*|\S+`)
+// It is compiled at its first use, as every start of a guest runs this program.
+var unbroken = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`'[a-z][a-z-]+ [^'\n]{1,50}'\S*|\S+`) })
 
 // Fill returns text as lines of at most width characters, each with its line feed. first begins the
 // first line, and next the others. Only a word that is too long for a line sticks out.
@@ -18,7 +20,7 @@ func Fill(first, next, text string, width int) string {
 	var b strings.Builder
 	b.WriteString(first)
 	used := utf8.RuneCountInString(first)
-	for i, word := range unbroken.FindAllString(text, -1) {
+	for i, word := range unbroken().FindAllString(text, -1) {
 		length := utf8.RuneCountInString(word)
 		switch {
 		case i == 0:

@@ -43,7 +43,7 @@ func (s *Snapshot) Change(c Config) (*Report, error) {
 	if err := w.judge(r); err != nil {
 		return nil, err
 	}
-	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return p.Kind == Down || p.Kind == Disarmed })
+	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return p.Kind == Down || p.Kind == Disarmed || p.Kind == NoMaster })
 	r.Services = differences(old.status, w.status, r.Services)
 	if s.status.Disarm != nil {
 		r.note(Unsure, "", "", "HA is disarmed: the change takes effect after 'ha-manager crm-command arm-ha'")

@@ -101,6 +101,7 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	j.stranded = j.stranded || c.To == "" || stays
 	switch {
 	case (c.To == "" || stays) && (!j.Report.Quorate || j.Snapshot.status.Disarm != nil): // noted once for all
+	case c.To == "" && !j.hasMaster() && j.Snapshot.status.ServiceStatus[c.SID] == nil: // the same
 	case c.To == "" && after.State == ha.Recovery:
 		j.note(NoNode, c.SID, "", "no node may have it ("+strings.Join(c.Blocked, "; ")+")")
 	case c.To == "":
@@ -124,7 +125,7 @@ func (j *judgement) reservations(c Change) {
 	for _, reason := range j.ask(c.SID, c.To, feasible.Migration).Reasons {
 		switch reason.Verdict {
 		case feasible.Unknown:
-			j.note(Unsure, c.SID, c.To, fmt.Sprintf("may not start on %s: %s", c.To, reason.Text))
+			j.note(Unsure, c.SID, c.To, fmt.Sprintf("might not start on %s: %s", c.To, reason.Text))
 		case feasible.Yes:
 			j.note(Replica, c.SID, c.To, fmt.Sprintf("on %s %s", c.To, reason.Text))
 		case feasible.No: // it got there in another way
