@@ -45,3 +45,20 @@ func Summarize(problems []Problem, keep func(Kind) bool) (lines []string) {
 	}
 	return lines
 }
+
+// byReason joins lines "NODE: REASON", and gives each reason once.
+func byReason(lines []string) string {
+	var reasons []string
+	nodes := map[string][]string{}
+	for _, line := range lines {
+		node, reason, _ := strings.Cut(line, ": ")
+		if nodes[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		nodes[reason] = append(nodes[reason], node)
+	}
+	for i, reason := range reasons {
+		reasons[i] = strings.TrimSuffix(SomeOf(nodes[reason])+": "+reason, ": ")
+	}
+	return strings.Join(reasons, "; ")
+}
