@@ -16,7 +16,7 @@ import (
 // From the files of the guests to the findings, through the real snapshot.
 func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 	m := machine{root: t.TempDir()}
-	m.fillBusy(t, 6, 3)
+	m.fillBusy(t, "node1", 6, 3)
 	doctor := func() string {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)

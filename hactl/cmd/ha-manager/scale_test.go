@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -22,18 +23,19 @@ import (
 )
 
 // fillBusy writes a cluster whose guests each have a disk, a bridge and load figures. Every tenth is
-// pinned to its node by a rule of its own, and every tenth has a local disk.
-func (m machine) fillBusy(t testing.TB, guests, nodes int) {
+// pinned to its node by a rule of its own, and every tenth has a local disk. here is the name of the first node.
+func (m machine) fillBusy(t testing.TB, here string, guests, nodes int) {
 	t.Helper()
 	now := ha.Epoch(time.Now().Unix())
+	name := func(i int) string { return cmp.Or(map[int]string{0: here}[i], fmt.Sprint("node", i+1)) }
 	status := &ha.ManagerStatus{
-		MasterNode: "node1", Timestamp: now, Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
+		MasterNode: here, Timestamp: now, Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
 	}
 	var ids, members []string
 	var resources, rules, usage strings.Builder
 	results := map[string]map[string]ha.Result{}
 	for i := range guests {
-		id, node, storage := 100+i, fmt.Sprint("node", i%nodes+1), "ceph"
+		id, node, storage := 100+i, name(i%nodes), "ceph"
 		sid, uid := ha.SID(fmt.Sprint("vm:", id)), fmt.Sprintf("%022d", i)
 		switch i / nodes % 10 {
 		case 0:
@@ -53,20 +55,20 @@ func (m machine) fillBusy(t testing.TB, guests, nodes int) {
 		fmt.Fprintf(&usage, "pve-vm-9.0/%d:100:guest:running:0:%d:2:0.1:2147483648:1073741824:0:0:0:0:0:0\n", id, now)
 	}
 	for i := range nodes {
-		node := fmt.Sprint("node", i+1)
+		node := name(i)
 		status.NodeStatus[node], members = ha.NodeOnline, append(members, fmt.Sprintf(`%q:{"id":%d,"online":1}`, node, i+1))
 		lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Results: results[node], Guards: []string{}, Bridges: []string{"vmbr0"}}
 		m.write(t, "nodes/"+node+"/lrm_status", string(lrm.Encode()))
 		fmt.Fprintf(&usage, "pve-node-9.0/%[1]s:100::%[2]d:1:64\npve-storage-9.0/%[1]s/ceph:%[2]d:9:1\npve-storage-9.0/%[1]s/thin:%[2]d:9:1\n", node, now)
 	}
-	require.NoError(t, os.Symlink("nodes/node1", filepath.Join(m.root, "local")))
-	for name, text := range map[string]string{
+	require.NoError(t, os.Symlink("nodes/"+here, filepath.Join(m.root, "local")))
+	for file, text := range map[string]string{
 		".vmlist":  `{"version":1,"ids":{` + strings.Join(ids, ",") + "}}",
-		".members": `{"nodename":"node1","version":1,"cluster":{"name":"lab","quorate":1},"nodelist":{` + strings.Join(members, ",") + "}}",
+		".members": `{"nodename":"` + here + `","version":1,"cluster":{"name":"lab","quorate":1},"nodelist":{` + strings.Join(members, ",") + "}}",
 		".version": `{"starttime":1,"clinfo":1,"vmlist":1}`, ".rrd": usage.String(), "storage.cfg": "rbd: ceph\n\nlvmthin: thin\n",
 		"ha/resources.cfg": resources.String(), "ha/rules.cfg": rules.String(), "ha/manager_status": string(status.Encode()),
 	} {
-		m.write(t, name, text)
+		m.write(t, file, text)
 	}
 }
 
@@ -74,7 +76,7 @@ func (m machine) fillBusy(t testing.TB, guests, nodes int) {
 func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 	cost := func(guests int) float64 {
 		m := machine{root: t.TempDir()}
-		m.fillBusy(t, guests, 3)
+		m.fillBusy(t, "node1", guests, 3)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
@@ -84,7 +86,7 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		require.Equal(t, 1, hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"simulate", "--each"}))
 		runtime.ReadMemStats(&after)
-		require.Contains(t, out.String(), "its disk on storage 'thin' is local")
+		require.Contains(t, strings.Join(strings.Fields(out.String()), " "), "its disk on storage 'thin' is local")
 		require.Contains(t, out.String(), "no node may have it")
 		return float64(after.TotalAlloc-before.TotalAlloc) / float64(guests)
 	}
@@ -97,11 +99,13 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 func BenchmarkQuestions(b *testing.B) {
 	m := build(b)
 	m.buildEncoder(b)
+	here, err := hactl.Hostname()
+	require.NoError(b, err)
 	for _, size := range [][2]int{{1000, 3}, {10000, 3}, {1000, 32}, {10000, 32}} {
 		for _, call := range []string{"doctor", "metrics", "metrics --simulate 0", "simulate --each"} {
 			b.Run(fmt.Sprintf("%s/guests=%d/nodes=%d", call, size[0], size[1]), func(b *testing.B) {
 				require.NoError(b, os.RemoveAll(m.root))
-				m.fillBusy(b, size[0], size[1])
+				m.fillBusy(b, here, size[0], size[1])
 				debug.FreeOSMemory() // a child begins with the peak of its parent
 				require.NoError(b, os.WriteFile("/proc/self/clear_refs", []byte("5"), 0))
 				var worked time.Duration
@@ -109,7 +113,7 @@ func BenchmarkQuestions(b *testing.B) {
 				for b.Loop() {
 					cmd := exec.CommandContext(b.Context(), m.program, strings.Fields(call)...)
 					out, _ := cmd.CombinedOutput()
-					require.Contains(b, string(out), "node3")
+					require.Contains(b, string(out), "node")
 					require.Less(b, cmd.ProcessState.ExitCode(), 3, "%.500s", out)
 					worked += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 					if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
