@@ -174,6 +174,10 @@ func TestSimulateKnowsThatNobodyWouldAct(t *testing.T) {
 	s.says(1, failNode3, "there is no active master")
 
 	s.status.Timestamp += 600
+	s.lrms["node3"].Timestamp -= 600
+	s.says(1, "simulate --maintenance node3", "vm:100: cannot move: the LRM of node3 is silent")
+
+	s.lrms["node3"].Timestamp += 600
 	s.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}
 	s.says(1, failNode3, "HA is disarmed")
 	s.says(1, "simulate --maintenance node3", "HA is disarmed")

@@ -103,15 +103,17 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	case (c.To == "" || stays) && (!j.Report.Quorate || j.Snapshot.status.Disarm != nil): // noted once for all
 	case c.To == "" && !j.hasMaster() && j.Snapshot.status.ServiceStatus[c.SID] == nil: // the same
 	case c.To == "" && after.State == ha.Recovery:
-		j.note(NoNode, c.SID, "", "no node may have it ("+byReason(c.Blocked)+")")
+		j.note(NoNode, c.SID, "", "no node may have it"+byReason(c.Blocked))
 	case c.To == "":
 		j.note(NoProof, c.SID, after.Node, strings.Join(c.Blocked, "; "))
 	case hindered && c.Lost:
 		j.note(CannotStart, c.SID, o.node, fmt.Sprintf("cannot start on %s: %s", o.node, why))
 	case hindered && c.From == c.To:
 		j.note(CannotMove, c.SID, o.node, fmt.Sprintf("cannot move to %s: %s", o.node, why))
+	case stays && after.Target != "":
+		j.note(CannotMove, c.SID, c.From, fmt.Sprintf("cannot move: the LRM of %s is silent", c.From))
 	case stays:
-		j.note(NoNode, c.SID, "", "no other node may have it ("+byReason(c.Blocked)+")")
+		j.note(NoNode, c.SID, "", "no other node may have it"+byReason(c.Blocked))
 	case c.From != c.To:
 		if hindered {
 			j.note(Detour, c.SID, o.node, fmt.Sprintf("starts on %s only after it has failed on %s: %s", c.To, o.node, why))

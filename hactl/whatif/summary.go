@@ -46,8 +46,11 @@ func Summarize(problems []Problem, keep func(Kind) bool) (lines []string) {
 	return lines
 }
 
-// byReason joins lines "NODE: REASON", and gives each reason once.
+// byReason joins lines "NODE: REASON" in parentheses, and gives each reason once.
 func byReason(lines []string) string {
+	if len(lines) == 0 {
+		return ""
+	}
 	var reasons []string
 	nodes := map[string][]string{}
 	for _, line := range lines {
@@ -60,5 +63,5 @@ func byReason(lines []string) string {
 	for i, reason := range reasons {
 		reasons[i] = strings.TrimSuffix(SomeOf(nodes[reason])+": "+reason, ": ")
 	}
-	return strings.Join(reasons, "; ")
+	return " (" + strings.Join(reasons, "; ") + ")"
 }
