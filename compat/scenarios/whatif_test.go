@@ -220,7 +220,8 @@ func disagreement(lost string, r *whatif.Report, asked, got sim.View, log string
 			}
 			place = strings.Split(line, "'")[2]
 		}
-		if g.State == ha.Recovery || g.Node == lost && g.State != ha.Stopped && g.State != ha.Error {
+		away := slices.ContainsFunc(asked.Nodes, func(n sim.NodeView) bool { return n.Name == g.Node && (!n.Power || !n.Network) })
+		if g.State == ha.Recovery || (g.Node == lost || away) && g.State != ha.Stopped && g.State != ha.Error {
 			place = ""
 		}
 		if place != node {
