@@ -178,7 +178,7 @@ func TestText(t *testing.T) {
 
 Thu 2026-07-02 CEST
 03:12:11 node2 lost
-03:12:11 \x1b[2J\n\u009b\u202eé is the master
+03:12:11 \u001b[2J\u000a\u009b\u202eé is the master
 `, out)
 	out, _ = b.run(Request{JSON: true})
 	require.Contains(t, out, `"node": "\u001b[2J\n\u009b\u202eé"`)

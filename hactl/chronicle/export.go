@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/errno"
 	"pveha/internal/history"
+	"pveha/internal/inert"
 	"pveha/node/recorder"
 )
 
@@ -26,11 +27,11 @@ func (m *Machine) export(ctx context.Context, r Request) error {
 		return recorder.Export(r.Out, events)
 	}
 	if len(events) == 0 {
-		return fmt.Errorf("nothing is recorded, so %s was not written", inert(r.Export))
+		return fmt.Errorf("nothing is recorded, so %s was not written", inert.Line(r.Export))
 	}
 	_, absent := os.Stat(r.Export)
 	if err := save(r.Export, events); err != nil {
-		return fmt.Errorf("cannot write %s: %s", inert(r.Export), errno.Text(err))
+		return fmt.Errorf("cannot write %s: %s", inert.Line(r.Export), errno.Text(err))
 	}
 	done := "wrote"
 	if absent == nil {

@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf16"
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/story"
+	"pveha/internal/inert"
 )
 
 // ReportVersion changes when a key of [Report] is removed or changes its meaning.
@@ -49,7 +47,7 @@ func (p *printer) lines(lines []story.Line) error {
 			if err != nil {
 				return fmt.Errorf("cannot print JSON: %w", err)
 			}
-			fmt.Fprintln(&out, inertJSON(data))
+			fmt.Fprintln(&out, inert.Text(string(data)))
 			continue
 		}
 		// With the zone in it, a heading also shows where the clocks were changed.
@@ -61,9 +59,9 @@ func (p *printer) lines(lines []story.Line) error {
 			p.day = day
 		}
 		if clock := l.Time.Format(time.TimeOnly) + " "; p.Columns > 0 {
-			out.WriteString(cmdline.Fill(clock, strings.Repeat(" ", len(clock)), inert(l.Text), p.Columns))
+			out.WriteString(cmdline.Fill(clock, strings.Repeat(" ", len(clock)), inert.Line(l.Text), p.Columns))
 		} else {
-			fmt.Fprintln(&out, clock+inert(l.Text))
+			fmt.Fprintln(&out, clock+inert.Line(l.Text))
 		}
 	}
 	_, err := out.WriteTo(p.Out)
@@ -79,48 +77,14 @@ func (p *printer) report(node string, lines []story.Line, unasked []Unasked) err
 	if err != nil {
 		return fmt.Errorf("cannot print JSON: %w", err)
 	}
-	_, err = fmt.Fprintln(p.Out, inertJSON(data))
+	_, err = fmt.Fprintln(p.Out, inert.Text(string(data)))
 	return err
 }
 
-func (p *printer) note(text string) { fmt.Fprintln(p.Err, inert(text)) }
+func (p *printer) note(text string) { fmt.Fprintln(p.Err, inert.Line(text)) }
 
 func (p *printer) unasked(nodes []Unasked) {
 	for _, u := range nodes {
 		p.note("the record of " + u.Node + " is missing: " + u.Reason)
 	}
-}
-
-// inert returns a text with escapes for the characters that a terminal would act on.
-func inert(text string) string {
-	return escape(strings.ToValidUTF8(text, "\ufffd"), func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
-}
-
-// inertJSON does that for JSON, in which only those below the space are escaped anyway.
-func inertJSON(data []byte) string {
-	return escape(string(data), func(r rune) (escaped string) {
-		if r == '\n' {
-			return "\n"
-		}
-		for _, unit := range utf16.Encode([]rune{r}) {
-			escaped += fmt.Sprintf(`\u%04x`, unit)
-		}
-		return escaped
-	})
-}
-
-func escape(text string, as func(rune) string) string {
-	active := func(r rune) bool { return !unicode.IsGraphic(r) }
-	if !strings.ContainsFunc(text, active) {
-		return text
-	}
-	var b strings.Builder
-	for _, r := range text {
-		if active(r) {
-			b.WriteString(as(r))
-		} else {
-			b.WriteRune(r)
-		}
-	}
-	return b.String()
 }
