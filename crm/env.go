@@ -2,6 +2,7 @@ package crm
 
 import (
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
@@ -20,6 +21,7 @@ type Env interface {
 	Resources
 	Rules
 	Settings
+	policy.Source
 	Locks
 	EarlyLocks
 	fence.Agents

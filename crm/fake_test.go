@@ -23,6 +23,7 @@ import (
 // the test, with a clock that advances with every sleep. Every call with an
 // effect is written to the trace, in order and together with the log lines.
 type fake struct {
+	fakePolicies
 	fencing    fence.Config
 	fencingErr error
 

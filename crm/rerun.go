@@ -7,10 +7,12 @@ import (
 	"strconv"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
+	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
 	"pveha/internal/release"
@@ -117,6 +119,9 @@ func (p *pastEnv) Rules() (*hacfg.Rules, error) {
 func (p *pastEnv) Groups() (*hacfg.Groups, error)  { return p.in.Groups, nil }
 func (p *pastEnv) Scheduling() (Scheduling, error) { return p.in.Scheduling, nil }
 func (p *pastEnv) Fencing() (fence.Config, error)  { return fence.Config{}, nil }
+
+func (p *pastEnv) Policies() *policy.Applied  { return &policy.Applied{} }
+func (p *pastEnv) Traits(ha.SID) guest.Traits { return guest.Traits{} }
 
 func (p *pastEnv) MembersVersion() (fence.MembersVersion, error) { return fence.MembersVersion{}, nil }
 func (p *pastEnv) AgentLockStamp(string) (ha.Epoch, error)       { return 0, nil }

@@ -1,6 +1,9 @@
 package lrm
 
-import "pveha/internal/ha"
+import (
+	"pveha/cfgparse/policy"
+	"pveha/internal/ha"
+)
 
 // Env is the environment of the LRM, except for the guests.
 type Env interface {
@@ -9,6 +12,7 @@ type Env interface {
 	ha.Membership
 	StatusStore
 	Resources
+	policy.Source
 	AgentLock
 	WatchdogOpener
 	ShutdownPending

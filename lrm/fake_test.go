@@ -24,6 +24,7 @@ var errBroken = errors.New("cfs connection refused")
 // world simulates everything around an LRM. It records every call with an
 // effect, in order. Reading has no effect.
 type world struct {
+	fakePolicies
 	t      *testing.T
 	record []string
 

@@ -100,6 +100,7 @@ func TestAHistoryRepeats(t *testing.T) {
 
 // modelRun simulates the life of a node.
 type modelRun struct {
+	fakePolicies
 	rnd   *rand.Rand
 	now   ha.Epoch
 	storm bool

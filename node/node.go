@@ -33,6 +33,7 @@ type Node struct {
 	known         lastKnown
 	lrmStatus     map[string]*Cached[*ha.LRMStatus] // by node
 	resources     cachedResources
+	policies      cachedPolicies
 	datacenter    Cached[*hacfg.Datacenter]
 	corosync      Cached[hacfg.Corosync]
 

@@ -18,6 +18,7 @@ type cachedResources struct {
 	joined   *hacfg.Resources // the file that services were made from
 	guests   map[uint32]pmxcfsio.Guest
 	services map[ha.SID]ha.ServiceConfig
+	latest   pmxcfsio.Guests // has newer versions than guests
 }
 
 // Services returns every configured service whose guest exists, and the digest of the
@@ -39,13 +40,15 @@ func (n *Node) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	return n.resources.join(file, guests.ByID), file.Digest, nil
+	return n.resources.join(file, guests), file.Digest, nil
 }
 
 // join returns the services with the nodes of their guests.
-func (c *cachedResources) join(file *hacfg.Resources, guests map[uint32]pmxcfsio.Guest) map[ha.SID]ha.ServiceConfig {
+func (c *cachedResources) join(file *hacfg.Resources, list pmxcfsio.Guests) map[ha.SID]ha.ServiceConfig {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	guests := list.ByID
+	c.latest = list
 	if c.joined == file && SamePlaces(c.guests, guests) {
 		return c.services
 	}

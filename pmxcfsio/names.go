@@ -9,6 +9,7 @@ const (
 	RulesFile         = "ha/rules.cfg"
 	FenceFile         = "ha/fence.cfg"
 	FenceOptionsFile  = "ha/fence-options.cfg" // the Perl stack does not have it
+	PoliciesFile      = "ha/go-policies.cfg"   // the same
 	ManagerStatusFile = "ha/manager_status"
 	CommandsFile      = "ha/crm_commands"
 	DatacenterFile    = "datacenter.cfg"

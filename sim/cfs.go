@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
 	"pveha/crm"
 	"pveha/internal/ha"
 )
@@ -29,6 +30,8 @@ type cfs struct {
 	commands string // pending CRM commands, one per line
 	rules    []byte
 	groups   []byte // nil: no such file
+	policies []byte
+	applied  *policy.Applied // of policies to snapshot; nil after a change
 	locks    map[string]*lock
 
 	guests   map[ha.SID]*guest
@@ -45,6 +48,7 @@ func newCFS(s *Scenario, opts Options) *cfs {
 		lrms:         map[string]*ha.LRMStatus{},
 		rules:        s.rules,
 		groups:       s.groups,
+		policies:     s.policies,
 		locks:        map[string]*lock{},
 		guests:       map[ha.SID]*guest{},
 		staticStats:  maps.Clone(s.staticStats),
@@ -69,6 +73,7 @@ func (f *cfs) guest(sid ha.SID) (*guest, error) {
 
 func (f *cfs) services() map[ha.SID]ha.ServiceConfig {
 	if f.snapshot == nil {
+		f.applied = nil
 		f.snapshot = make(map[ha.SID]ha.ServiceConfig, len(f.guests))
 		for sid, g := range f.guests {
 			f.snapshot[sid] = g.ServiceConfig

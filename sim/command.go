@@ -31,6 +31,7 @@ const (
 	VerbAt          Verb = "at"                  // SECONDS: first command of a step that has a time
 	VerbEnd         Verb = "end"                 // last command of a scenario that says when it ends
 	VerbRule        Verb = "rule"                // add TYPE ID KEY=VALUE... | set ID KEY=VALUE... | delete ID
+	VerbPolicy      Verb = "policy"              // the same
 	VerbGroup       Verb = "group"               // add ID KEY=VALUE... | set ID KEY=VALUE... | delete ID
 	VerbDatacenter  Verb = "datacenter"          // set KEY=VALUE...
 	actionSetStatic      = "set-static-stats"
@@ -53,10 +54,10 @@ type Command struct {
 // extends reports whether the Perl stack's simulator does not have this command.
 func (c Command) extends() bool {
 	switch c.Verb {
-	case VerbAt, VerbEnd, VerbRule, VerbGroup, VerbDatacenter, VerbBoard:
+	case VerbAt, VerbEnd, VerbRule, VerbPolicy, VerbGroup, VerbDatacenter, VerbBoard:
 		return true
 	case VerbService:
-		return c.Action == actionSet || c.Action == actionFail
+		return c.Action == actionSet || c.Action == actionFail || c.Action == actionConfigure
 	case VerbCRM:
 		return c.Action == string(ha.CommandConfirm)
 	case VerbPower, VerbNetwork, VerbCFS, VerbVersion, VerbReboot, VerbShutdown,
@@ -97,7 +98,7 @@ func ParseCommand(text string) (Command, error) {
 	case VerbPower, VerbBoard, VerbNetwork, VerbCFS, VerbVersion, VerbReboot, VerbShutdown, VerbRestartLRM, VerbCRM:
 		cmd.Node = words[1]
 		err = checkNodeAction(cmd)
-	case VerbRule, VerbGroup, VerbDatacenter:
+	case VerbRule, VerbPolicy, VerbGroup, VerbDatacenter:
 		cmd.Action, cmd.Args = words[1], words[2:]
 		err = checkConfigAction(cmd)
 	case VerbEnd:
@@ -191,7 +192,7 @@ func checkNodeAction(c Command) error {
 			names = []string{"mode"}
 			err = oneOf("mode", c.arg(0), string(ha.DisarmFreeze), string(ha.DisarmIgnore))
 		}
-	case VerbService, VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbRule, VerbGroup, VerbDatacenter:
+	case VerbService, VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbRule, VerbPolicy, VerbGroup, VerbDatacenter:
 		// not commands for a node
 	}
 	if err != nil {
@@ -237,6 +238,8 @@ func checkServiceAction(c Command) error {
 		return err
 	case actionFail:
 		return checkFail(c)
+	case actionConfigure:
+		return (&guest{}).configure(c.Args)
 	}
 	return fmt.Errorf("unknown action %q for a service", c.Action)
 }

@@ -73,7 +73,7 @@ func checkConfigAction(c Command) error {
 	before := 1 // number of words before the settings
 	switch c.Action {
 	case actionAdd:
-		if c.Verb == VerbRule {
+		if c.Verb == VerbRule || c.Verb == VerbPolicy {
 			before = 2
 		}
 	case actionSet:
@@ -99,6 +99,8 @@ func (c *Cluster) executeConfig(cmd Command) error {
 			return err
 		}
 		c.cfs.rules = raw
+	case VerbPolicy:
+		return c.cfs.editPolicies(cmd)
 	case VerbGroup:
 		raw, err := editGroups(c.cfs.groups, cmd)
 		if err != nil {

@@ -20,7 +20,7 @@ func (c *Cluster) Execute(cmd Command, from string) error {
 	switch cmd.Verb {
 	case VerbAt, VerbEnd:
 		return nil
-	case VerbRule, VerbGroup, VerbDatacenter:
+	case VerbRule, VerbPolicy, VerbGroup, VerbDatacenter:
 		c.logf(ha.LevelInfo, from, "execute %s", cmd.Text)
 		return c.executeConfig(cmd)
 	case VerbDelay:
@@ -81,7 +81,7 @@ func (c *Cluster) executeNode(cmd Command, n *node) {
 		}
 	case VerbCRM:
 		c.executeCRM(cmd, n)
-	case VerbService, VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbRule, VerbGroup, VerbDatacenter:
+	case VerbService, VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbRule, VerbPolicy, VerbGroup, VerbDatacenter:
 		// not commands for a node
 	}
 }
@@ -134,6 +134,8 @@ func (c *Cluster) executeService(cmd Command) error {
 		g.State = ha.RequestState(cmd.Action)
 	case actionSet:
 		return c.setService(cmd, g)
+	case actionConfigure:
+		return g.configure(cmd.Args)
 	case actionFail:
 		g.fail(cmd.arg(0), cmd.arg(1))
 	case actionSetStatic:

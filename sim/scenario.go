@@ -39,6 +39,7 @@ type Scenario struct {
 	manager  *ha.ManagerStatus
 	rules    []byte
 	groups   []byte // nil: no such file
+	policies []byte
 	running  map[string]map[ha.SID]bool
 
 	scheduling     crm.Scheduling
@@ -65,6 +66,7 @@ type guest struct {
 	ha.ServiceConfig
 	lock     string         // lock in the guest's configuration; "" for none
 	failures map[string]int // number of tries that will fail, by action; see fail
+	lines    settings       // of the guest's own configuration; replaced, never changed
 }
 
 // serviceFigures are the statistics of a guest, in cores and bytes.
@@ -183,6 +185,7 @@ func (p *parser) managerStatus() error {
 func (p *parser) configs() error {
 	p.s.rules = p.files[fileRules]
 	p.s.groups = p.files[fileGroups]
+	p.s.policies = p.files[filePolicies]
 	if raw, ok := p.files[fileFence]; ok {
 		devices, err := hacfg.ParseFenceStrictly(fileFence, raw)
 		if err != nil {

@@ -24,6 +24,7 @@ func (p *parser) services() error {
 		MaxRestart    lenient         `json:"max_restart"`
 		MaxRelocate   lenient         `json:"max_relocate"`
 		Lock          string          `json:"lock"`
+		Config        settings        `json:"config"`
 	}
 	raw := map[ha.SID]entry{}
 	if _, ok := p.files[fileServices]; ok {
@@ -39,7 +40,7 @@ func (p *parser) services() error {
 		e, of := raw[sid], string(sid)+": "
 		p.check(fileServices, checkService(sid, e.Node))
 		g := newGuest(e.Node, e.State)
-		g.Group, g.lock = e.Group, e.Lock
+		g.Group, g.lock, g.lines = e.Group, e.Lock, e.Config
 		g.Failback = p.truth(fileServices, of+"failback", e.Failback, g.Failback)
 		g.AutoRebalance = p.truth(fileServices, of+"auto-rebalance", e.AutoRebalance, g.AutoRebalance)
 		g.MaxRestart = p.count(fileServices, of+"max_restart", e.MaxRestart, g.MaxRestart)
@@ -117,7 +118,7 @@ func (p *parser) commands() error {
 // wrong ones.
 func (p *parser) checkNames(c Command, known map[ha.SID]bool) error {
 	switch c.Verb {
-	case VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbRule, VerbGroup, VerbDatacenter:
+	case VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbRule, VerbPolicy, VerbGroup, VerbDatacenter:
 		return nil
 	case VerbService:
 	case VerbPower, VerbBoard, VerbNetwork, VerbCFS, VerbVersion, VerbReboot, VerbShutdown, VerbRestartLRM, VerbCRM:

@@ -2,6 +2,7 @@ package hacfg
 
 import (
 	"strconv"
+	"strings"
 
 	"pveha/cfgparse"
 	"pveha/internal/ha"
@@ -14,6 +15,8 @@ type Datacenter struct {
 	Fencing    FencingMode  // "" if not set: watchdog
 	MaxWorkers int          // simultaneous guest tasks on a node; 0 if not set: DefaultMaxWorkers
 	Migration  *Migration   // nil if not set
+	// RegisteredTags are those that only an administrator may give to a guest, in lower case.
+	RegisteredTags []string
 }
 
 // DefaultMaxWorkers is the default of max_workers.
@@ -83,6 +86,9 @@ func ParseDatacenter(file string, raw []byte) (*Datacenter, []Problem) {
 	dc := &Datacenter{Fencing: FencingMode(values["fencing"])}
 	// If the value is too large, Atoi returns the largest int, which works as well.
 	dc.MaxWorkers, _ = strconv.Atoi(values["max_workers"])
+	if tags := values["registered-tags"]; tags != "" {
+		dc.RegisteredTags = strings.Split(strings.ToLower(tags), ";")
+	}
 	if text, ok := values["crs"]; ok {
 		if text == "" {
 			problems = append(problems, otherProblem(file, "crs",

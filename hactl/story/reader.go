@@ -110,12 +110,23 @@ func (r *reader) read(e *history.Event) {
 		r.own(e, Shutdown, "%s %s, with the shutdown policy '%s'", r.by.Node(), either(e.Shutdown.Reboot, "reboots", "shuts down"), e.Shutdown.Policy).Cause = CauseShutdown
 	case k == history.KindReset && e.Reset != nil:
 		r.wentDown(e)
+	case k == history.KindRemark && e.Remark != nil:
+		r.remark(e)
 	case !slices.Contains(history.Kinds, k):
 		r.tell(e, Newer, "%s has recorded an event that only a newer release knows: %.40q", r.by.Node(), k).detail = string(k) + string(e.By)
 	}
 	if r.sees() && r.by.Program() == history.LRM {
 		r.placesAt = e.Time
 	}
+}
+
+// remark tells what a daemon says in its own words. The subject is the kind of the line.
+func (r *reader) remark(e *history.Event) {
+	text := e.Remark.Text
+	if e.Remark.Policy != "" {
+		text += " (policy '" + e.Remark.Policy + "')"
+	}
+	r.tell(e, What(e.Remark.Subject), "%s", text).detail = text + string(e.By)
 }
 
 func (r *reader) disarmed(e *history.Event) {

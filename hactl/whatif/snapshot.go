@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
 	"pveha/crm"
 	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
+	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 )
@@ -56,6 +59,9 @@ type Snapshot struct {
 
 	stats statistics
 	needs *feasible.Cluster // nil: every guest can start on every node
+
+	policies func() *policy.Applied // read when they are needed, as needs are
+	traits   func(sid ha.SID) guest.Traits
 }
 
 // statistics are the load figures for the schedulers. An error is kept for the
@@ -101,6 +107,10 @@ func Take(src Source) (*Snapshot, error) {
 	if files, ok := src.(feasible.Source); ok {
 		s.needs = feasible.New(files)
 	}
+	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
+	if source, ok := src.(policy.Source); ok {
+		s.policies, s.traits = sync.OnceValue(source.Policies), source.Traits
+	}
 	s.stats.basic, s.stats.basicErr = src.BasicServices()
 	s.stats.static, s.stats.staticErr = src.StaticServices()
 	s.stats.staticNodes, s.stats.staticNodesErr = src.StaticNodes()
@@ -135,6 +145,12 @@ func (s *Snapshot) takeConfig(src Source) error {
 	}
 	return nil
 }
+
+// Policies implements [policy.Source].
+func (s *Snapshot) Policies() *policy.Applied { return s.policies() }
+
+// Traits implements [policy.Source].
+func (s *Snapshot) Traits(sid ha.SID) guest.Traits { return s.traits(sid) }
 
 // nodes returns every node that is a member or that the master knows, sorted.
 func (s *Snapshot) nodes() []string {

@@ -31,6 +31,9 @@ type LRMStatus struct {
 	// Bridges are those to which a guest can be connected on the node. It is nil if that is not
 	// known, as for an LRM of the Perl stack or of a release before 0.15.
 	Bridges []string
+	// Order and Health have guests of the node with such a policy. The Perl stack ignores both keys.
+	Order  map[SID]Turn
+	Health map[SID]GuestHealth
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }
@@ -67,6 +70,11 @@ type Result struct {
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
+	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
+	for sid, h := range c.Health {
+		h.Restarts = slices.Clone(h.Restarts)
+		c.Health[sid] = h
+	}
 	c.Results = maps.Clone(l.Results)
 	for uid, r := range c.Results {
 		r.Extra = maps.Clone(r.Extra)

@@ -270,6 +270,12 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 			l.Bridges = nil
 		}
 		return false
+	case "health":
+		l.Health = ownMap[SID, GuestHealth](p, key)
+		return false
+	case "order":
+		l.Order = ownMap[SID, Turn](p, key)
+		return false
 	case "guards":
 		if p.Attempt(func() { l.Guards = p.Strings("UIDs") }) != nil {
 			l.Guards = nil

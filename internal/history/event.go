@@ -86,6 +86,7 @@ const (
 	KindRound    Kind = "round"    // Round: the master has decided something, see crm/replay
 	KindAction   Kind = "action"   // SID, Action: an order of the LRM has ended
 	KindShutdown Kind = "shutdown" // Shutdown: the LRM learns that its node goes down
+	KindRemark   Kind = "remark"   // Remark; SID if it is about one
 	KindReset    Kind = "reset"    // Reset: at a boot, what is known of the end of the last one
 )
 
@@ -93,7 +94,7 @@ const (
 var Kinds = []Kind{
 	KindStart, KindStop, KindLoss, KindView, KindLink, KindPlaces, KindMaster, KindNode, KindService, KindGuest, KindDevice, KindConfirm,
 	KindWaiting, KindDisarm, KindMode, KindConfig, KindCommand, KindRules, KindFile, KindDecision, KindFence, KindTakeover, KindRound, KindAction,
-	KindShutdown, KindReset,
+	KindShutdown, KindReset, KindRemark,
 }
 
 // Event is one entry of the record. The recorder sets Seq, Time and By.
@@ -131,6 +132,7 @@ type Event struct {
 	Action        *Action           `json:"action,omitempty"`
 	Shutdown      *Shutdown         `json:"shutdown,omitempty"`
 	Reset         *Reset            `json:"reset,omitempty"`
+	Remark        *Remark           `json:"remark,omitempty"`
 }
 
 // Sink takes events. It returns at once, any goroutine may call it, and it may keep what an

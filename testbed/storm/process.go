@@ -13,6 +13,7 @@ import (
 // the process may be suspended or killed.
 type process struct {
 	*vtime.Process
+	advised bool // see advice
 	node    *node
 	name    string
 	rand    *rand.Rand
@@ -73,7 +74,7 @@ const (
 
 // point is called at every point where a process may be interrupted.
 func (p *process) point() {
-	if p.Dead() {
+	if p.Dead() || p.advised {
 		return
 	}
 	p.calls++
@@ -92,7 +93,7 @@ func (p *process) point() {
 
 // enter is point at the begin of a call.
 func (p *process) enter() {
-	if !p.Dead() {
+	if !p.Dead() && !p.advised {
 		p.node.c.count(p)
 	}
 	p.point()

@@ -1,0 +1,201 @@
+// Package policy works out which policies apply to which service. It does no I/O. The file is read
+// by [hacfg.ParsePolicies].
+package policy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/internal/order"
+)
+
+// Source is a part of the environment of both daemons. Nothing in it fails, since no safety rule
+// depends on a policy: what cannot be read is as it was before, or unknown. It goes by the services
+// that were read last.
+type Source interface {
+	// Policies returns the same value for as long as nothing has changed, and never nil. Callers must
+	// not change it.
+	Policies() *Applied
+	// Traits returns the settings of a service's guest, zero if they are unknown. It is cheap, except
+	// for the first call after a change of the guest.
+	Traits(sid ha.SID) guest.Traits
+}
+
+// Applied has the policies of each service. The zero value has none.
+type Applied struct {
+	// Of several policies of one type, the one that lists the service counts, else one for a tag, else
+	// one for all; among equals the first. But Plan has the names in "after" of all of them.
+	Order, Health, Retry map[ha.SID]*hacfg.Policy
+	// Plan has the services with an order policy, and those that they wait for.
+	Plan order.Plan
+	// Members has the services to which a policy applies, sorted, by its ID. Another policy may count
+	// for some of them.
+	Members map[string][]ha.SID
+	Notes   []Note // in the order of the file, circles last
+}
+
+// NoteKind is why something in a policy has no effect.
+type NoteKind string
+
+// The kinds of notes.
+const (
+	Unusable     NoteKind = "unusable"     // the whole policy, see [hacfg.Policy.Unusable]
+	Unregistered NoteKind = "unregistered" // its tag is one that anybody may give to a guest
+	Missing      NoteKind = "missing"      // a service that it names is no HA resource
+	Replaced     NoteKind = "replaced"     // another guest has that ID now
+	Circle       NoteKind = "circle"       // guests wait for each other
+)
+
+// Note is something in a policy that has no effect.
+type Note struct {
+	Kind   NoteKind
+	Policy string
+	Line   int
+	SID    ha.SID // with Missing and Replaced
+	Text   string // names the policy, but not file and line
+}
+
+// Cluster is what decides to whom a policy applies.
+type Cluster struct {
+	Services       map[ha.SID]ha.ServiceConfig
+	RegisteredTags []string // in lower case
+	Traits         func(sid ha.SID) guest.Traits
+}
+
+// Of returns the policies of one type by service.
+func (a *Applied) Of(typ hacfg.PolicyType) map[ha.SID]*hacfg.Policy {
+	switch typ {
+	case hacfg.OrderPolicy:
+		return a.Order
+	case hacfg.HealthPolicy:
+		return a.Health
+	case hacfg.RetryPolicy:
+		return a.Retry
+	}
+	return nil
+}
+
+type resolver struct {
+	Cluster
+	*Applied
+	sids    []ha.SID            // those that HA manages, sorted
+	tagged  map[string][]ha.SID // nil until it is needed
+	planned map[ha.SID]order.Guest
+}
+
+// Apply works out the policies of each service. It asks only for the traits that it needs.
+func Apply(file *hacfg.Policies, c Cluster) *Applied {
+	r := resolver{Cluster: c, planned: map[ha.SID]order.Guest{}, Applied: &Applied{
+		Order: map[ha.SID]*hacfg.Policy{}, Health: map[ha.SID]*hacfg.Policy{}, Retry: map[ha.SID]*hacfg.Policy{}, Members: map[string][]ha.SID{},
+	}}
+	if len(file.List) == 0 {
+		return r.Applied
+	}
+	r.sids = slices.DeleteFunc(slices.Sorted(maps.Keys(c.Services)), func(sid ha.SID) bool { return c.Services[sid].State == ha.RequestIgnored })
+	for _, p := range file.List {
+		if line, why := p.Unusable(); why != nil {
+			r.Notes = append(r.Notes, Note{Kind: Unusable, Policy: p.ID, Line: line, Text: fmt.Sprintf("policy '%s' is not applied: %v", p.ID, why)})
+		} else if !p.Disabled {
+			r.apply(p)
+		}
+	}
+	r.plan(file)
+	return r.Applied
+}
+
+// breadth is lower for a policy that is meant for fewer guests.
+func breadth(p *hacfg.Policy) int {
+	return slices.Index([]bool{p.Services != nil, p.Tag != "", p.All}, true)
+}
+
+func (r *resolver) apply(p *hacfg.Policy) {
+	members, counts := r.members(p), r.Of(p.Type)
+	r.Members[p.ID] = members
+	for _, sid := range members {
+		if other := counts[sid]; other == nil || breadth(p) < breadth(other) {
+			counts[sid] = p
+		}
+	}
+	first := r.named(p, p.After)
+	needs := make([]order.Need, len(first))
+	for i, sid := range first {
+		needs[i] = order.Need{SID: sid, Agent: p.AwaitAgent && sid.Type() == "vm" && r.Traits(sid).Agent}
+		r.planned[sid] = r.planned[sid]
+	}
+	for _, sid := range members {
+		// "All after the database" does not mean the database.
+		if len(needs) > 0 && (p.Services != nil || !slices.Contains(first, sid)) {
+			r.planned[sid] = order.Guest{After: append(r.planned[sid].After, needs...)}
+		}
+	}
+}
+
+func (r *resolver) members(p *hacfg.Policy) []ha.SID {
+	switch {
+	case p.All:
+		return r.sids
+	case p.Tag == "":
+		return r.named(p, p.Services)
+	case !slices.Contains(r.RegisteredTags, p.Tag):
+		r.note(Unregistered, p, "", "is not applied: '%s' is not among the registered-tags of datacenter.cfg, so anybody who may edit a guest can set it", p.Tag)
+		return nil
+	}
+	if r.tagged == nil {
+		r.tagged = map[string][]ha.SID{}
+		for _, sid := range r.sids {
+			for _, tag := range r.Traits(sid).Tags {
+				r.tagged[tag] = append(r.tagged[tag], sid)
+			}
+		}
+	}
+	return slices.Compact(slices.Clone(r.tagged[p.Tag]))
+}
+
+// named returns the services of a list that HA manages, and whose guests are still the same.
+func (r *resolver) named(p *hacfg.Policy, list []hacfg.Named) (sids []ha.SID) {
+	for _, n := range list {
+		switch cfg, configured := r.Services[n.SID]; {
+		case !configured:
+			r.note(Missing, p, n.SID, "names %s, which is no HA resource or has no guest", n.SID)
+		case n.Mark != "" && n.Mark != r.Traits(n.SID).Mark:
+			r.note(Replaced, p, n.SID, "names %s, but another guest has that ID now", n.SID)
+		case cfg.State != ha.RequestIgnored:
+			sids = append(sids, n.SID)
+		}
+	}
+	slices.Sort(sids)
+	return slices.Compact(sids)
+}
+
+func (r *resolver) plan(file *hacfg.Policies) {
+	for sid, p := range r.Order {
+		r.planned[sid] = order.Guest{After: r.planned[sid].After, Ranked: true, Timeout: p.Timeout}
+	}
+	for _, sid := range slices.Sorted(maps.Keys(r.planned)) {
+		g := r.planned[sid]
+		g.Startup = r.Traits(sid).Startup
+		r.planned[sid] = g
+	}
+	r.Plan = order.New(r.planned)
+	for _, circle := range r.Plan.Circles {
+		names := make([]string, len(circle))
+		for i, sid := range circle {
+			names[i] = string(sid)
+		}
+		for _, p := range file.List {
+			inside := func(sid ha.SID) bool { return slices.Contains(circle, sid) }
+			if slices.ContainsFunc(r.Members[p.ID], inside) && slices.ContainsFunc(p.After, func(n hacfg.Named) bool { return inside(n.SID) }) {
+				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", strings.Join(names, ", "))
+			}
+		}
+	}
+}
+
+func (r *resolver) note(kind NoteKind, p *hacfg.Policy, sid ha.SID, format string, args ...any) {
+	r.Notes = append(r.Notes, Note{Kind: kind, Policy: p.ID, Line: p.Line, SID: sid, Text: "policy '" + p.ID + "' " + fmt.Sprintf(format, args...)})
+}

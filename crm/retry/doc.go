@@ -1,0 +1,2 @@
+// Package retry decides when a service in state error is tried again.
+package retry

@@ -1,0 +1,104 @@
+package guest
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/internal/ha"
+)
+
+// Traits are the settings of a guest that policies go by.
+type Traits struct {
+	Startup Startup
+	Tags    []string // in lower case
+	Agent   bool     // a VM with a port for the guest agent
+	// Mark tells this guest from a later one with the same ID. It is "" if no setting does.
+	Mark string
+}
+
+// Startup is the setting "startup". Times are in seconds.
+type Startup struct {
+	Order *int      // nil: after all that have one
+	Up    ha.Epoch  // pause after its start
+	Down  *ha.Epoch // timeout of its shutdown; nil: the default
+}
+
+// Rank returns the order as a number that sorts.
+func (s Startup) Rank() int {
+	if s.Order == nil {
+		return math.MaxInt
+	}
+	return *s.Order
+}
+
+// ParseStartup reads a value such as "order=2,up=30,down=120". As in Proxmox VE, one invalid part
+// voids the whole.
+func ParseStartup(value string) (s Startup, valid bool) {
+	for part := range strings.SplitSeq(value, ",") {
+		if strings.TrimSpace(part) == "" {
+			continue
+		}
+		key, digits, named := strings.Cut(part, "=")
+		if !named {
+			key, digits = "order", part
+		}
+		if digits == "" || strings.Trim(digits, "0123456789") != "" {
+			return Startup{}, false
+		}
+		n, _ := strconv.ParseInt(digits, 10, 32) // too many digits give the largest
+		switch key {
+		case "order":
+			s.Order = new(int(n))
+		case "up":
+			s.Up = ha.Epoch(n)
+		case "down":
+			s.Down = new(ha.Epoch(n))
+		default:
+			return Startup{}, false
+		}
+	}
+	return s, true
+}
+
+// ParseTraits reads the main section of a guest's configuration.
+func ParseTraits(config []byte) Traits {
+	values := map[string]string{}
+	for line := range strings.Lines(string(config)) {
+		if strings.HasPrefix(line, "[") {
+			break
+		}
+		if key, value, ok := strings.Cut(line, ":"); ok {
+			values[key] = strings.TrimSpace(value)
+		}
+	}
+	t := Traits{Mark: markOf(values)}
+	t.Startup, _ = ParseStartup(strings.Clone(values["startup"]))
+	if tags := values["tags"]; tags != "" {
+		t.Tags = strings.FieldsFunc(strings.Clone(strings.ToLower(tags)), func(r rune) bool { return strings.ContainsRune(";, \t", r) })
+	}
+	t.Agent = slices.ContainsFunc(strings.Split(values["agent"], ","), func(part string) bool {
+		return slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(strings.TrimPrefix(part, "enabled=")))
+	})
+	return t
+}
+
+// birthmarks are values that Proxmox VE makes up when it creates or clones a guest, and that a
+// migration, a rollback and a restore keep: a VM's UUID or time of creation, a container's first
+// MAC address.
+var birthmarks = []struct{ setting, part string }{{"smbios1", "uuid="}, {"meta", "ctime="}, {"net0", "hwaddr="}}
+
+func markOf(values map[string]string) string {
+	for _, b := range birthmarks {
+		for part := range strings.SplitSeq(values[b.setting], ",") {
+			if strings.HasPrefix(part, b.part) {
+				sum := sha256.Sum256([]byte(strings.ToLower(part)))
+				return hex.EncodeToString(sum[:4])
+			}
+		}
+	}
+	return ""
+}

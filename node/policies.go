@@ -1,0 +1,133 @@
+package node
+
+import (
+	"slices"
+	"sync"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+const (
+	// traitsAge is for how long the traits of a guest are kept, in seconds. They are read again when
+	// the version of its configuration changes, but a restart of pmxcfs counts versions anew.
+	traitsAge = 600
+	// traitsPause is for how long no guest is read after an error, in seconds, so that a file system
+	// that hangs costs one timeout and not one for each guest.
+	traitsPause = 10
+)
+
+// cachedPolicies is the policy file as it applies to the services.
+type cachedPolicies struct {
+	file Cached[*hacfg.Policies]
+
+	mu      sync.Mutex
+	applied *policy.Applied
+	from    policyInputs
+
+	traits     map[ha.SID]readTraits
+	traitsFrom ha.Epoch // when the map was made
+	pausedTill ha.Epoch
+	misses     int // calls of Traits that could not read
+}
+
+// policyInputs identify what policies were applied to.
+type policyInputs struct {
+	file       *hacfg.Policies
+	resources  *hacfg.Resources
+	datacenter *hacfg.Datacenter
+	guests     int64    // version of the guest list
+	period     ha.Epoch // changes after traitsAge
+}
+
+type readTraits struct {
+	guest.Traits
+	of pmxcfsio.Guest
+}
+
+var _ policy.Source = (*Node)(nil)
+
+// Policies implements [policy.Source].
+func (n *Node) Policies() *policy.Applied {
+	c := &n.policies
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.applied == nil {
+		c.applied = &policy.Applied{}
+	}
+	from, services, err := n.policyInputs()
+	if err != nil || from == c.from {
+		return c.applied
+	}
+	cluster, misses := policy.Cluster{Services: services, Traits: n.traits}, c.misses
+	if from.datacenter != nil {
+		cluster.RegisteredTags = from.datacenter.RegisteredTags
+	}
+	applied := policy.Apply(from.file, cluster)
+	if c.misses != misses {
+		return c.applied
+	}
+	for _, note := range applied.Notes {
+		if !slices.Contains(c.applied.Notes, note) {
+			n.Logf(ha.LevelWarning, "%s line %d: %s", pmxcfsio.PoliciesFile, note.Line, note.Text)
+		}
+	}
+	c.applied, c.from = applied, from
+	return applied
+}
+
+// policyInputs reads no more than the policy file if that is empty.
+func (n *Node) policyInputs() (from policyInputs, services map[ha.SID]ha.ServiceConfig, err error) {
+	from.file, err = n.policies.file.Read(n, pmxcfsio.PoliciesFile, func(raw []byte) *hacfg.Policies {
+		file, problems := hacfg.ParsePolicies(pmxcfsio.PoliciesFile, raw)
+		n.LogProblems(problems)
+		return file
+	})
+	if err != nil || len(from.file.List) == 0 {
+		return from, nil, err
+	}
+	from.datacenter, err = n.Datacenter()
+	n.resources.mu.Lock()
+	defer n.resources.mu.Unlock()
+	from.resources, from.guests, from.period = n.resources.joined, n.resources.latest.Version, n.Monotonic()/traitsAge
+	return from, n.resources.services, err
+}
+
+// Traits implements [policy.Source].
+func (n *Node) Traits(sid ha.SID) guest.Traits {
+	n.policies.mu.Lock()
+	defer n.policies.mu.Unlock()
+	return n.traits(sid)
+}
+
+func (n *Node) traits(sid ha.SID) guest.Traits {
+	c, now := &n.policies, n.Monotonic()
+	if c.traits == nil || now/traitsAge != c.traitsFrom/traitsAge {
+		c.traits, c.traitsFrom = map[ha.SID]readTraits{}, now
+	}
+	id, _ := guestID(sid)
+	n.resources.mu.Lock()
+	listed, exists := n.resources.latest.ByID[id]
+	n.resources.mu.Unlock()
+	if !exists {
+		return guest.Traits{}
+	}
+	known := c.traits[sid]
+	if known.of == listed {
+		return known.Traits
+	}
+	if now >= c.pausedTill {
+		raw, err := n.Read(pmxcfsio.GuestFile(listed.Node, listed.Type, id))
+		if err != nil {
+			c.pausedTill = n.Monotonic() + traitsPause
+		} else if raw != nil { // else it has just been moved
+			c.traits[sid] = readTraits{guest.ParseTraits(raw), listed}
+			return c.traits[sid].Traits
+		}
+	}
+	c.misses++
+	return known.Traits
+}
