@@ -18,6 +18,7 @@ type Env interface {
 	ShutdownPending
 	Workers
 	Guests
+	Insides
 }
 
 // StatusStore holds the status files.
@@ -92,6 +93,13 @@ type Guests interface {
 	// when it dies, and wake the daemon. If it is not known, a worker checks the guest
 	// every ten seconds, as in the Perl stack.
 	GuestAlive(sid ha.SID) (alive, known bool)
+}
+
+// Insides tells how local guests are inside. No call blocks.
+type Insides interface {
+	// AgentAnswers reports whether the agent of a VM has answered since the VM's start. If not, it
+	// is asked in the background, and its answer wakes the daemon. It needs no health policy.
+	AgentAnswers(sid ha.SID) bool
 }
 
 // Order is an order for one service.

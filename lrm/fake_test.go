@@ -25,6 +25,7 @@ var errBroken = errors.New("cfs connection refused")
 // effect, in order. Reading has no effect.
 type world struct {
 	fakePolicies
+	fakeInsides
 	t      *testing.T
 	record []string
 

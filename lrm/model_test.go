@@ -101,6 +101,7 @@ func TestAHistoryRepeats(t *testing.T) {
 // modelRun simulates the life of a node.
 type modelRun struct {
 	fakePolicies
+	fakeInsides
 	rnd   *rand.Rand
 	now   ha.Epoch
 	storm bool

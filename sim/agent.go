@@ -45,6 +45,7 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 	}
 	a.Sleep(actionSeconds)
 	a.node.running[sid] = true
+	a.beginLife(sid)
 	return nil
 }
 

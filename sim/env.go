@@ -27,6 +27,8 @@ type env struct {
 
 	woken bool     // see [FileDaemons]
 	ran   ha.Epoch // when its last round began
+
+	started map[ha.SID]ha.Epoch // of the LRM: when its guests were last started
 }
 
 var (

@@ -84,7 +84,7 @@ func checkFail(c Command) error {
 	if err := c.wants([]string{"action", "tries"}, 0); err != nil {
 		return err
 	}
-	if err := oneOf("action", c.Args[0], "start", "stop", "migrate"); err != nil {
+	if err := oneOf("action", c.Args[0], "start", "stop", "migrate", ailAgent); err != nil {
 		return err
 	}
 	if c.Args[1] == failAlways {

@@ -18,6 +18,9 @@ func (l *LRM) Run(ctx context.Context) {
 	if l.guests != nil {
 		sources = append(sources, node.Source{Changed: l.guests.Changed(), Reset: func() { l.guests.Ended() }})
 	}
+	if l.probe != nil {
+		sources = append(sources, node.Source{Changed: l.probe.Changed()})
+	}
 	l.Watch(ctx, pmxcfsio.WatchConfig{}, sources, func(e pmxcfsio.Event) bool {
 		switch e.Change {
 		case pmxcfsio.QuorumChanged, pmxcfsio.MountBack:

@@ -17,6 +17,8 @@ type Config struct {
 	Workers Workers
 	// Guests watches running guests. Nil: it is not known whether a guest runs.
 	Guests Guests
+	// Probe looks into guests. Nil: nothing is known of their insides.
+	Probe Probe
 	// Bridges returns those of the node, for its status. Nil: they are not known.
 	Bridges func() []string
 	// SystemBus is the address of systemd's D-Bus; "" is the default.
@@ -51,6 +53,7 @@ type LRM struct {
 	agent     *node.Lock
 	workers   Workers
 	guests    Guests
+	probe     Probe
 	bridges   func() []string
 	systemd   *systemd.Manager
 	joining   joining
@@ -70,6 +73,7 @@ func New(cfg Config) (*LRM, error) {
 		agent:   n.Lock(pmxcfsio.AgentLock(cfg.Node), true),
 		workers: cfg.Workers,
 		guests:  cfg.Guests,
+		probe:   cfg.Probe,
 		bridges: cfg.Bridges,
 		systemd: systemd.New(cfg.SystemBus, n.Log),
 	}, nil
