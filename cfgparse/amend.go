@@ -35,12 +35,12 @@ func (s *Schema) Amend(c *Config, view func(raw []byte) *Config) ([]byte, error)
 		return nil, err
 	}
 	file, _ := s.Read("", []byte(c.Source))
-	a := &amendment{schema: s, tree: Parse([]byte(c.Source)), file: file, before: byID(view([]byte(c.Source))), after: byID(c)}
+	a := &amendment{schema: s, tree: s.Parse([]byte(c.Source)), file: file, before: byID(view([]byte(c.Source))), after: byID(c)}
 	if a.tree.Len() > 0 && strings.HasSuffix(a.tree.Line(1).Text, "\r") {
 		a.ending = "\r"
 	}
 	a.run(c)
-	text := []byte{}
+	text := append([]byte{}, a.tree.mark...)
 	for _, line := range a.out {
 		text = append(append(text, line...), '\n')
 	}
@@ -167,17 +167,21 @@ func (a *amendment) keep(first, last int) {
 }
 
 // add writes new sections, each after an empty line. The empty line never gets a
-// carriage return, which would make it part of the section above.
+// carriage return where that would make it part of the section above.
 func (a *amendment) add(entries []*Entry) {
+	blank, shown := "", func(line string) string { return line }
+	if a.schema.Lenient {
+		blank, shown = a.ending, trimRight
+	}
 	for _, entry := range entries {
-		if len(a.out) > 0 && !isBlank(a.out[len(a.out)-1]) {
-			a.out = append(a.out, "")
+		if len(a.out) > 0 && !isBlank(shown(a.out[len(a.out)-1])) {
+			a.out = append(a.out, blank)
 		}
 		lines, _ := a.schema.lines(nil, entry) // Write has accepted it
 		for _, line := range lines {
 			a.out = append(a.out, line.String()+a.ending)
 		}
-		a.out = append(a.out, "")
+		a.out = append(a.out, blank)
 	}
 }
 

@@ -86,7 +86,7 @@ func (c *Config) Lookup(id string) *Entry { return c.byID[id] }
 // If an ID occurs again, the later section replaces the earlier one, at the later
 // position.
 func (s *Schema) Read(file string, raw []byte) (*Config, []Problem) {
-	tree := Parse(raw)
+	tree := s.Parse(raw)
 	r := reader{schema: s, tree: tree, config: NewConfig(), problems: NewProblemList(file, tree.Len())}
 	r.config.Digest = Digest(raw)
 	r.config.Sections = make([]*Entry, 0, len(tree.Sections))
@@ -98,8 +98,8 @@ func (s *Schema) Read(file string, raw []byte) (*Config, []Problem) {
 	}
 	r.ignored(line, tree.Len(), "")
 	r.config.settle()
-	if r.comments || len(r.problems.Problems) > 0 || strings.Contains(tree.text, "\r\n") {
-		r.config.Source = tree.text
+	if r.comments || len(r.problems.Problems) > 0 || strings.Contains(tree.text, "\r\n") || tree.mark != "" {
+		r.config.Source = tree.mark + tree.text
 	}
 	return r.config, r.problems.Problems
 }

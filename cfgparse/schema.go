@@ -62,6 +62,9 @@ type Schema struct {
 	CheckHeader func(typ, id string) (sectionID string, err error)
 	// Header returns the text after "TYPE: " for a section ID. Nil: the ID itself.
 	Header func(sectionID string) string
+	// Lenient is for a file that the Perl stack does not read. What an editor does not show has no
+	// meaning in it: a byte-order mark, Windows line ends, and white space in an empty line.
+	Lenient bool
 }
 
 // NewSchema prepares s for use and returns it.

@@ -11,6 +11,7 @@ import (
 type Tree struct {
 	Sections []Section
 
+	mark  string // a byte-order mark that is no part of text
 	text  string
 	lines []span
 }
@@ -40,9 +41,19 @@ func Digest(raw []byte) string {
 
 // Parse splits raw into lines and sections. It never fails. Of a text of more than 2
 // GiB, which no file of the cluster can have, it reads only the start.
-func Parse(raw []byte) *Tree {
+func Parse(raw []byte) *Tree { return parse(raw, false) }
+
+// Parse is [Parse] for a file of this schema.
+func (s *Schema) Parse(raw []byte) *Tree { return parse(raw, s.Lenient) }
+
+const byteOrderMark = "\ufeff"
+
+func parse(raw []byte, lenient bool) *Tree {
 	const most = 1<<31 - 1
 	t := &Tree{text: string(raw[:min(len(raw), most)])}
+	if lenient && strings.HasPrefix(t.text, byteOrderMark) {
+		t.mark, t.text = byteOrderMark, t.text[len(byteOrderMark):]
+	}
 	t.lines = make([]span, 0, strings.Count(t.text, "\n")+1)
 	t.Sections = make([]Section, 0, strings.Count(t.text, "\n\n")+1)
 	inSection := false
@@ -51,7 +62,11 @@ func Parse(raw []byte) *Tree {
 		if i := strings.IndexByte(t.text[start:], '\n'); i >= 0 {
 			end = start + i
 		}
-		inSection = t.add(start, t.text[start:end], inSection)
+		line := t.text[start:end]
+		if lenient {
+			line = trimRight(line)
+		}
+		inSection = t.add(start, line, inSection)
 		start = end + 1
 	}
 	return t
@@ -102,6 +117,7 @@ func (t *Tree) Line(number int) Line {
 func (t *Tree) String() string {
 	var b strings.Builder
 	b.Grow(len(t.text))
+	b.WriteString(t.mark)
 	for number := 1; number <= len(t.lines); number++ {
 		b.WriteString(t.Line(number).Text)
 		if number < len(t.lines) || strings.HasSuffix(t.text, "\n") {

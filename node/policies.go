@@ -1,6 +1,7 @@
 package node
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -28,8 +29,8 @@ type cachedPolicies struct {
 	applied *policy.Applied
 	from    policyInputs
 
-	traits     map[ha.SID]readTraits
-	traitsFrom ha.Epoch // when the map was made
+	traits     map[uint32]readTraits
+	period     ha.Epoch // in which the guests that are gone were last taken out of it
 	pausedTill ha.Epoch
 	misses     int // calls of Traits that could not read
 }
@@ -45,7 +46,8 @@ type policyInputs struct {
 
 type readTraits struct {
 	guest.Traits
-	of pmxcfsio.Guest
+	of     pmxcfsio.Guest
+	period ha.Epoch // in which they were read
 }
 
 var _ policy.Source = (*Node)(nil)
@@ -59,7 +61,7 @@ func (n *Node) Policies() *policy.Applied {
 		c.applied = &policy.Applied{}
 	}
 	from, services, err := n.policyInputs()
-	if err != nil || from == c.from {
+	if err != nil || from == c.from || len(from.file.List) > 0 && from.resources == nil { // no services were read yet
 		return c.applied
 	}
 	cluster, misses := policy.Cluster{Services: services, Traits: n.traits}, c.misses
@@ -105,18 +107,23 @@ func (n *Node) Traits(sid ha.SID) guest.Traits {
 
 func (n *Node) traits(sid ha.SID) guest.Traits {
 	c, now := &n.policies, n.Monotonic()
-	if c.traits == nil || now/traitsAge != c.traitsFrom/traitsAge {
-		c.traits, c.traitsFrom = map[ha.SID]readTraits{}, now
+	n.resources.mu.Lock()
+	guests := n.resources.latest.ByID
+	n.resources.mu.Unlock()
+	if c.traits == nil {
+		c.traits = map[uint32]readTraits{}
+	}
+	if period := now / traitsAge; period != c.period {
+		c.period = period
+		maps.DeleteFunc(c.traits, func(id uint32, _ readTraits) bool { return guests[id].Node == "" })
 	}
 	id, _ := guestID(sid)
-	n.resources.mu.Lock()
-	listed, exists := n.resources.latest.ByID[id]
-	n.resources.mu.Unlock()
+	listed, exists := guests[id]
 	if !exists {
 		return guest.Traits{}
 	}
-	known := c.traits[sid]
-	if known.of == listed {
+	known := c.traits[id]
+	if known.of == listed && known.period == c.period {
 		return known.Traits
 	}
 	if now >= c.pausedTill {
@@ -124,8 +131,8 @@ func (n *Node) traits(sid ha.SID) guest.Traits {
 		if err != nil {
 			c.pausedTill = n.Monotonic() + traitsPause
 		} else if raw != nil { // else it has just been moved
-			c.traits[sid] = readTraits{guest.ParseTraits(raw), listed}
-			return c.traits[sid].Traits
+			c.traits[id] = readTraits{guest.ParseTraits(raw), listed, c.period}
+			return c.traits[id].Traits
 		}
 	}
 	c.misses++

@@ -15,7 +15,7 @@ type Datacenter struct {
 	Fencing    FencingMode  // "" if not set: watchdog
 	MaxWorkers int          // simultaneous guest tasks on a node; 0 if not set: DefaultMaxWorkers
 	Migration  *Migration   // nil if not set
-	// RegisteredTags are those that only an administrator may give to a guest, in lower case.
+	// RegisteredTags are those that only an administrator may give to a guest.
 	RegisteredTags []string
 }
 
@@ -87,7 +87,7 @@ func ParseDatacenter(file string, raw []byte) (*Datacenter, []Problem) {
 	// If the value is too large, Atoi returns the largest int, which works as well.
 	dc.MaxWorkers, _ = strconv.Atoi(values["max_workers"])
 	if tags := values["registered-tags"]; tags != "" {
-		dc.RegisteredTags = strings.Split(strings.ToLower(tags), ";")
+		dc.RegisteredTags = strings.Split(tags, ";")
 	}
 	if text, ok := values["crs"]; ok {
 		if text == "" {

@@ -56,7 +56,7 @@ type Policy struct {
 
 	// To whom it applies. A usable policy has exactly one of the three.
 	Services []Named
-	Tag      string // in lower case
+	Tag      string
 	All      bool
 
 	Disabled bool
@@ -70,7 +70,7 @@ type Policy struct {
 	// Of a health policy.
 	Silence     ha.Epoch
 	MaxRestarts int    // within an hour
-	Command     string // runs in a container
+	Command     string // runs in a container; the file has it as it is, without any encoding
 
 	// Of a retry policy.
 	Pause, MaxPause ha.Epoch
@@ -84,13 +84,22 @@ type Policies struct {
 	Digest string    // SHA-1 of the file, hexadecimal
 	List   []*Policy // in the order of the file
 	Source string    // as in Resources
+	// Skipped has the sections that are no policies, such as those of a newer release.
+	Skipped []Problem
 }
 
-var namedPattern = regexp.MustCompile(`^([a-z]+:[^@]+)(?:@([0-9a-f]{8}))?$`)
+var namedPattern = regexp.MustCompile(`^[a-z]+:[^@\s]+(?:@[0-9a-f]{8})?$`)
 
 func checkNamed(item string) error {
 	if !namedPattern.MatchString(item) {
 		return fmt.Errorf("'%s' does not look like a service, such as vm:100", item)
+	}
+	return nil
+}
+
+func checkCommand(command string) error {
+	if strings.ContainsRune(command, 0) {
+		return errors.New("it has a NUL")
 	}
 	return nil
 }
@@ -115,13 +124,17 @@ var policiesSchema = cfgparse.NewSchema(cfgparse.Schema{
 			rangeProperty("timeout", 1, 3600)),
 		policyType(HealthPolicy,
 			rangeProperty("silence", DefaultSilence, 3600), rangeProperty("max-restarts", 1, DefaultMaxRestarts),
-			cfgparse.Property{Name: "command", Type: cfgparse.String, MaxLength: maxComment}),
+			cfgparse.Property{Name: "command", Type: cfgparse.String, Format: checkCommand, MaxLength: maxComment}),
 		policyType(RetryPolicy,
 			rangeProperty("pause", 10, 86400), rangeProperty("max-pause", 10, 86400), rangeProperty("tries", 1, 1000)),
 	},
 	Reserved:    []string{"policy", "type"},
 	CheckHeader: checkConfigHeader,
+	Lenient:     true,
 })
+
+// PoliciesSchema returns the properties of all policies like ResourceSchema.
+func PoliciesSchema() *cfgparse.Schema { return policiesSchema }
 
 // PolicySchema returns the properties of a type of policy, nil for an unknown type.
 func PolicySchema(typ PolicyType) *cfgparse.SectionType { return policiesSchema.Type(string(typ)) }
@@ -133,6 +146,11 @@ func ParsePolicies(file string, raw []byte) (*Policies, []Problem) {
 	p := &Policies{Digest: config.Digest, Source: config.Source}
 	for _, entry := range config.Sections {
 		p.List = append(p.List, newPolicy(entry))
+	}
+	for _, problem := range problems {
+		if problem.Kind == cfgparse.SkippedSection {
+			p.Skipped = append(p.Skipped, problem)
+		}
 	}
 	return p, problems
 }
@@ -148,13 +166,14 @@ func newPolicy(entry *cfgparse.Entry) *Policy {
 		}
 		return absent
 	}
+	pause := number("pause", DefaultPause)
 	return &Policy{
 		ID: entry.ID, Type: PolicyType(entry.Type), Line: entry.Line, entry: entry,
-		Services: parseNamed(text("services")), Tag: strings.ToLower(text("tag")), All: text("all") == "1",
-		Disabled: text("disable") == "1", Comment: text("comment"),
+		Services: parseNamed(text("services")), Tag: text("tag"), All: text("all") == "1",
+		Disabled: text("disable") == "1", Comment: cfgparse.DecodeText(text("comment")),
 		After: parseNamed(text("after")), AwaitAgent: text("ready") == "agent", Timeout: ha.Epoch(number("timeout", DefaultOrderTimeout)),
 		Silence: ha.Epoch(number("silence", DefaultSilence)), MaxRestarts: number("max-restarts", DefaultMaxRestarts), Command: text("command"),
-		Pause: ha.Epoch(number("pause", DefaultPause)), MaxPause: ha.Epoch(number("max-pause", DefaultMaxPause)), Tries: number("tries", 0),
+		Pause: ha.Epoch(pause), MaxPause: ha.Epoch(number("max-pause", max(pause, DefaultMaxPause))), Tries: number("tries", 0),
 	}
 }
 
@@ -169,6 +188,58 @@ func parseNamed(list string) (all []Named) {
 // Get returns a property as the file has it, and whether it has.
 func (p *Policy) Get(key string) (string, bool) { return p.entry.Get(key) }
 
+// Setting is a property with the value that applies.
+type Setting struct{ Key, Value string }
+
+func (s Setting) String() string { return s.Key + " " + s.Value }
+
+// Scope returns the property that says to whom the policy applies, without marks. An unusable policy
+// may have none, or several.
+func (p *Policy) Scope() (scope []Setting) {
+	if p.Services != nil {
+		scope = append(scope, Setting{"services", joinNamed(p.Services, false)})
+	}
+	if p.Tag != "" {
+		scope = append(scope, Setting{"tag", p.Tag})
+	}
+	if p.All {
+		scope = append(scope, Setting{"all", "1"})
+	}
+	return scope
+}
+
+// Settings returns the properties of the policy's type, with their defaults and without marks. Those
+// that have no value are left out.
+func (p *Policy) Settings() (all []Setting) {
+	number := func(key string, n ha.Epoch) Setting { return Setting{key, strconv.FormatInt(int64(n), 10)} }
+	switch p.Type {
+	case OrderPolicy:
+		all = []Setting{{"after", joinNamed(p.After, false)}, {"ready", "running"}, number("timeout", p.Timeout)}
+		if p.AwaitAgent {
+			all[1].Value = "agent"
+		}
+	case HealthPolicy:
+		all = []Setting{number("silence", p.Silence), {"max-restarts", strconv.Itoa(p.MaxRestarts)}, {"command", p.Command}}
+	case RetryPolicy:
+		all = []Setting{number("pause", p.Pause), number("max-pause", p.MaxPause)}
+		if p.Tries > 0 {
+			all = append(all, Setting{"tries", strconv.Itoa(p.Tries)})
+		}
+	}
+	return slices.DeleteFunc(all, func(s Setting) bool { return s.Value == "" })
+}
+
+func joinNamed(list []Named, withMarks bool) string {
+	items := make([]string, len(list))
+	for i, n := range list {
+		if !withMarks {
+			n.Mark = ""
+		}
+		items[i] = n.String()
+	}
+	return strings.Join(items, ",")
+}
+
 var errScope = errors.New("it needs exactly one of 'services', 'tag' and 'all'")
 
 // Unusable returns why the policy must not be applied, and the line; nil if it may. A line that is not
@@ -177,12 +248,16 @@ func (p *Policy) Unusable() (line int, why error) {
 	if problem := (&Rule{Unknown: p.entry.Unknown}).NotUnderstood(); problem != nil {
 		return problem.Line(), errors.New(problem.Cause())
 	}
-	return p.Line, p.checkScope()
+	return p.Line, p.check()
 }
 
-func (p *Policy) checkScope() error {
+// check is about properties that do not fit together.
+func (p *Policy) check() error {
 	if given := slices.DeleteFunc([]bool{p.Services != nil, p.Tag != "", p.All}, func(set bool) bool { return !set }); len(given) != 1 {
 		return errScope
+	}
+	if p.MaxPause < p.Pause {
+		return fmt.Errorf("'max-pause' of %d s is below 'pause' of %d s", p.MaxPause, p.Pause)
 	}
 	return nil
 }
@@ -193,70 +268,4 @@ func (p *Policies) Lookup(id string) *Policy {
 		return p.List[i]
 	}
 	return nil
-}
-
-// Add adds a policy after all others.
-func (p *Policies) Add(id string, typ PolicyType, values map[string]string) error {
-	if err := checkConfigID(id); err != nil {
-		return err
-	}
-	if p.Lookup(id) != nil {
-		return fmt.Errorf("policy '%s' already defined", id)
-	}
-	entry, err := policiesSchema.Create(string(typ), id, values)
-	if err != nil {
-		return err
-	}
-	for _, other := range p.List {
-		entry.Ordinal = max(entry.Ordinal, other.entry.Ordinal)
-	}
-	entry.Ordinal++
-	policy := newPolicy(entry)
-	if err := policy.checkScope(); err != nil {
-		return fmt.Errorf("policy '%s': %w", id, err)
-	}
-	p.List = append(p.List, policy)
-	return nil
-}
-
-// Change edits a policy. After an error it is unchanged.
-func (p *Policies) Change(id string, change Change) error {
-	policy := p.Lookup(id)
-	if policy == nil {
-		return fmt.Errorf("no such policy '%s'", id)
-	}
-	entry := *policy.entry
-	if err := policiesSchema.Apply(&entry, change); err != nil {
-		return err
-	}
-	edited := newPolicy(&entry)
-	if err := edited.checkScope(); err != nil {
-		return fmt.Errorf("policy '%s': %w", id, err)
-	}
-	*policy = *edited
-	return nil
-}
-
-// Remove removes a policy and reports whether it existed.
-func (p *Policies) Remove(id string) bool {
-	before := len(p.List)
-	p.List = slices.DeleteFunc(p.List, func(o *Policy) bool { return o.ID == id })
-	return len(p.List) < before
-}
-
-// Write returns the text of the file, see write.
-func (p *Policies) Write() ([]byte, error) {
-	return write("go-policies.cfg", policiesSchema, p.config(), func(raw []byte) *cfgparse.Config {
-		again, _ := ParsePolicies("", raw)
-		return again.config()
-	})
-}
-
-func (p *Policies) config() *cfgparse.Config {
-	config := cfgparse.NewConfig()
-	config.Source = p.Source
-	for _, policy := range p.List {
-		config.Sections = append(config.Sections, policy.entry)
-	}
-	return config
 }

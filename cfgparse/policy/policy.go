@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
@@ -63,7 +62,7 @@ type Note struct {
 // Cluster is what decides to whom a policy applies.
 type Cluster struct {
 	Services       map[ha.SID]ha.ServiceConfig
-	RegisteredTags []string // in lower case
+	RegisteredTags []string
 	Traits         func(sid ha.SID) guest.Traits
 }
 
@@ -163,13 +162,22 @@ func (r *resolver) named(p *hacfg.Policy, list []hacfg.Named) (sids []ha.SID) {
 		case !configured:
 			r.note(Missing, p, n.SID, "names %s, which is no HA resource or has no guest", n.SID)
 		case n.Mark != "" && n.Mark != r.Traits(n.SID).Mark:
-			r.note(Replaced, p, n.SID, "names %s, but another guest has that ID now", n.SID)
+			if !r.Traits(n.SID).Unread {
+				r.note(Replaced, p, n.SID, "names %s, but the guest with that ID is another one now, or has another %s", n.SID, birthmark(n.SID))
+			}
 		case cfg.State != ha.RequestIgnored:
 			sids = append(sids, n.SID)
 		}
 	}
 	slices.Sort(sids)
 	return slices.Compact(sids)
+}
+
+func birthmark(sid ha.SID) string {
+	if sid.Type() == "ct" {
+		return "MAC address on net0"
+	}
+	return "UUID"
 }
 
 func (r *resolver) plan(file *hacfg.Policies) {
@@ -183,19 +191,22 @@ func (r *resolver) plan(file *hacfg.Policies) {
 	}
 	r.Plan = order.New(r.planned)
 	for _, circle := range r.Plan.Circles {
-		names := make([]string, len(circle))
-		for i, sid := range circle {
-			names[i] = string(sid)
+		inside := func(sid ha.SID) bool {
+			_, found := slices.BinarySearch(circle, sid)
+			return found
 		}
 		for _, p := range file.List {
-			inside := func(sid ha.SID) bool { return slices.Contains(circle, sid) }
 			if slices.ContainsFunc(r.Members[p.ID], inside) && slices.ContainsFunc(p.After, func(n hacfg.Named) bool { return inside(n.SID) }) {
-				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", strings.Join(names, ", "))
+				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", Some(circle, maxNamed))
 			}
 		}
 	}
 }
 
 func (r *resolver) note(kind NoteKind, p *hacfg.Policy, sid ha.SID, format string, args ...any) {
-	r.Notes = append(r.Notes, Note{Kind: kind, Policy: p.ID, Line: p.Line, SID: sid, Text: "policy '" + p.ID + "' " + fmt.Sprintf(format, args...)})
+	r.Notes = append(r.Notes, newNote(kind, p, sid, format, args...))
+}
+
+func newNote(kind NoteKind, p *hacfg.Policy, sid ha.SID, format string, args ...any) Note {
+	return Note{Kind: kind, Policy: p.ID, Line: p.Line, SID: sid, Text: "policy '" + p.ID + "' " + fmt.Sprintf(format, args...)}
 }

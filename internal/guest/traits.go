@@ -14,10 +14,14 @@ import (
 // Traits are the settings of a guest that policies go by.
 type Traits struct {
 	Startup Startup
-	Tags    []string // in lower case
-	Agent   bool     // a VM with a port for the guest agent
+	// BadStartup is the setting "startup" if it is invalid, and so has no effect.
+	BadStartup string
+	Tags       []string // as they are written: Proxmox VE protects a registered tag only in its own spelling
+	Agent      bool     // a VM with a port for the guest agent
 	// Mark tells this guest from a later one with the same ID. It is "" if no setting does.
 	Mark string
+	// Unread means that the configuration could not be read, so that the rest says nothing.
+	Unread bool
 }
 
 // Startup is the setting "startup". Times are in seconds.
@@ -38,6 +42,9 @@ func (s Startup) Rank() int {
 // ParseStartup reads a value such as "order=2,up=30,down=120". As in Proxmox VE, one invalid part
 // voids the whole.
 func ParseStartup(value string) (s Startup, valid bool) {
+	if value == "0" { // false in Perl
+		return Startup{}, false
+	}
 	for part := range strings.SplitSeq(value, ",") {
 		if strings.TrimSpace(part) == "" {
 			continue
@@ -76,9 +83,12 @@ func ParseTraits(config []byte) Traits {
 		}
 	}
 	t := Traits{Mark: markOf(values)}
-	t.Startup, _ = ParseStartup(strings.Clone(values["startup"]))
+	var valid bool
+	if t.Startup, valid = ParseStartup(values["startup"]); !valid {
+		t.BadStartup = strings.Clone(values["startup"])
+	}
 	if tags := values["tags"]; tags != "" {
-		t.Tags = strings.FieldsFunc(strings.Clone(strings.ToLower(tags)), func(r rune) bool { return strings.ContainsRune(";, \t", r) })
+		t.Tags = strings.FieldsFunc(strings.Clone(tags), func(r rune) bool { return strings.ContainsRune(";, \t", r) })
 	}
 	t.Agent = slices.ContainsFunc(strings.Split(values["agent"], ","), func(part string) bool {
 		return slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(strings.TrimPrefix(part, "enabled=")))
@@ -87,8 +97,8 @@ func ParseTraits(config []byte) Traits {
 }
 
 // birthmarks are values that Proxmox VE makes up when it creates or clones a guest, and that a
-// migration, a rollback and a restore keep: a VM's UUID or time of creation, a container's first
-// MAC address.
+// migration and a restore without "unique" keep: a VM's UUID or time of creation, a container's
+// first MAC address. A container has nothing better. "vmgenid" would not do: a rollback changes it.
 var birthmarks = []struct{ setting, part string }{{"smbios1", "uuid="}, {"meta", "ctime="}, {"net0", "hwaddr="}}
 
 func markOf(values map[string]string) string {

@@ -1,0 +1,173 @@
+package policy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+)
+
+// The kinds of notes that only [Applied.Review] makes.
+const (
+	BadStartup NoteKind = "bad-startup" // the setting "startup" of a guest is invalid
+	Unmarked   NoteKind = "unmarked"    // an entry lacks the mark that its guest has
+	Markless   NoteKind = "markless"    // the guest has none
+	Idle       NoteKind = "idle"        // a part of the policy does nothing for some services, or for all
+)
+
+// maxNamed is how many services a note names.
+const maxNamed = 10
+
+// Some returns "vm:1, vm:2 and 7 more", with at most so many names.
+func Some(sids []ha.SID, most int) string {
+	names := make([]string, min(len(sids), most))
+	for i := range names {
+		names[i] = string(sids[i])
+	}
+	if len(sids) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(sids)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// Counts reports whether a policy does something for a service. Of an order policy "after" holds for
+// each member, whichever policy counts for it.
+func (a *Applied) Counts(p *hacfg.Policy, sid ha.SID) bool {
+	_, member := slices.BinarySearch(a.Members[p.ID], sid)
+	counts := a.Of(p.Type)[sid]
+	return member && (p.After != nil || counts != nil && counts.ID == p.ID)
+}
+
+// Served returns the services for which a policy counts, sorted.
+func (a *Applied) Served(p *hacfg.Policy) []ha.SID {
+	return only(a.Members[p.ID], func(sid ha.SID) bool { return a.Counts(p, sid) })
+}
+
+func only(sids []ha.SID, keep func(ha.SID) bool) []ha.SID {
+	return slices.DeleteFunc(slices.Clone(sids), func(sid ha.SID) bool { return !keep(sid) })
+}
+
+// Review returns what else a person should know about the policies that were applied, in the order of
+// the file. The daemons do not need it, and it asks for more traits than [Apply].
+func (a *Applied) Review(file *hacfg.Policies, c Cluster) []Note {
+	r := reviewer{Applied: a, Cluster: c, told: map[ha.SID]bool{}}
+	for _, p := range file.List {
+		if _, applied := a.Members[p.ID]; !applied {
+			continue
+		}
+		r.policy = p
+		r.lists()
+		served := a.Served(p)
+		r.reach(served)
+		switch p.Type {
+		case hacfg.OrderPolicy:
+			r.order(served)
+		case hacfg.HealthPolicy:
+			r.health(served)
+		case hacfg.RetryPolicy:
+		}
+	}
+	return r.found
+}
+
+type reviewer struct {
+	*Applied
+	Cluster
+	policy *hacfg.Policy
+	found  []Note
+	told   map[ha.SID]bool // their invalid "startup"
+}
+
+// about adds a note if there are services. format has a place for them.
+func (r *reviewer) about(kind NoteKind, sids []ha.SID, format string) {
+	if len(sids) > 0 {
+		r.found = append(r.found, newNote(kind, r.policy, "", format, Some(sids, maxNamed)))
+	}
+}
+
+func (r *reviewer) idle(text string) {
+	r.found = append(r.found, newNote(Idle, r.policy, "", "%s", text))
+}
+
+// with returns the services whose guests are known to have a property.
+func (r *reviewer) with(sids []ha.SID, has func(guest.Traits) bool) []ha.SID {
+	return only(sids, func(sid ha.SID) bool {
+		t := r.Traits(sid)
+		return !t.Unread && has(t)
+	})
+}
+
+// configured returns the services of a list that are HA resources, sorted.
+func (r *reviewer) configured(list []hacfg.Named) []ha.SID {
+	all := map[ha.SID]bool{}
+	for _, n := range list {
+		if _, ok := r.Services[n.SID]; ok {
+			all[n.SID] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+func ofType(sids []ha.SID, typ string) []ha.SID {
+	return only(sids, func(sid ha.SID) bool { return sid.Type() == typ })
+}
+
+func (r *reviewer) lists() {
+	named := slices.Concat(r.policy.Services, r.policy.After)
+	r.about(Idle, only(r.configured(named), func(sid ha.SID) bool { return r.Services[sid].State == ha.RequestIgnored }),
+		"leaves out what HA ignores: %s")
+	bare := r.configured(slices.DeleteFunc(named, func(n hacfg.Named) bool { return n.Mark != "" }))
+	r.about(Unmarked, r.with(bare, func(t guest.Traits) bool { return t.Mark != "" }),
+		"names %s without a mark, so a new guest with the same ID would inherit it")
+	r.about(Markless, r.with(bare, func(t guest.Traits) bool { return t.Mark == "" }),
+		"cannot tell %s from a new guest with the same ID, for lack of a UUID or a MAC address on net0")
+}
+
+// reach is about services for which another policy counts. That a narrower one does is no surprise.
+func (r *reviewer) reach(served []ha.SID) {
+	p, rivals := r.policy, map[string][]ha.SID{}
+	for _, sid := range r.Members[p.ID] {
+		if other := r.Of(p.Type)[sid]; !r.Counts(p, sid) && (len(served) == 0 || breadth(other) == breadth(p)) {
+			rivals[other.ID] = append(rivals[other.ID], sid)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(rivals)) {
+		r.about(Idle, rivals[id], "gives way to policy '"+id+"' for %s")
+	}
+	if len(r.Members[p.ID]) == 0 && slices.Contains(r.RegisteredTags, p.Tag) {
+		r.idle("applies to nothing: no HA resource has the tag '" + p.Tag + "'")
+	}
+}
+
+func (r *reviewer) order(served []ha.SID) {
+	p := r.policy
+	first := r.configured(p.After)
+	for _, sid := range slices.Concat(served, first) {
+		if bad := r.Traits(sid).BadStartup; bad != "" && !r.told[sid] {
+			r.told[sid] = true
+			r.found = append(r.found, newNote(BadStartup, p, sid, "goes by 'startup' of %s, which is invalid and counts as absent: '%s'", sid, bad))
+		}
+	}
+	switch {
+	case !p.AwaitAgent:
+	case p.After == nil:
+		r.idle("has 'ready agent' without 'after', so it waits for no agent")
+	default:
+		r.about(Idle, r.with(first, func(t guest.Traits) bool { return !t.Agent }), "cannot wait for an agent of %s: without one a guest is ready when it runs")
+	}
+}
+
+func (r *reviewer) health(served []ha.SID) {
+	containers := ofType(served, "ct")
+	if r.policy.Command == "" {
+		r.about(Idle, containers, "does not check %s: a container needs 'command'")
+	} else if len(containers) == 0 && len(served) > 0 {
+		r.idle("applies to no container, and 'command' does not run in a VM")
+	}
+	r.about(Idle, r.with(ofType(served, "vm"), func(t guest.Traits) bool { return !t.Agent }),
+		"cannot notice that %s falls silent: without 'agent: 1' only what QEMU reports counts")
+}
