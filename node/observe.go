@@ -35,8 +35,8 @@ func (o *observer) late(by time.Duration) {
 }
 
 // see tells the witness about a batch of changes. It runs in the goroutine of the watch after the daemon
-// was woken, and reads nothing for a status that was only written again: woken says whether the batch
-// had any news for the daemon.
+// was woken, and reads only the policy file for a status that was only written again: woken says whether
+// the batch had any news for the daemon.
 func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 	if o == nil {
 		return
@@ -64,7 +64,11 @@ func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 	}
 	all = all || o.witness.Behind()
 	for _, name := range witness.Files {
-		if !all && !has(pmxcfsio.FileChanged, name) {
+		sign := name
+		if name == witness.PoliciesFile { // also an idle LRM, which asks for no policies, has to see a change in time
+			sign = pmxcfsio.ManagerStatusFile
+		}
+		if !all && !has(pmxcfsio.FileChanged, sign) {
 			continue
 		}
 		switch raw, err := o.Read(name); {

@@ -11,7 +11,7 @@ import (
 )
 
 // Files are the files that [Witness.File] takes.
-var Files = []string{resourcesFile, rulesFile, groupsFile, datacenterFile, "ha/fence.cfg", commandsFile}
+var Files = []string{resourcesFile, rulesFile, groupsFile, datacenterFile, "ha/fence.cfg", PoliciesFile, commandsFile}
 
 const (
 	resourcesFile  = "ha/resources.cfg"
@@ -52,10 +52,12 @@ func (w *Witness) File(name string, raw []byte) {
 		now.sections = sectionsOf(text, name == resourcesFile)
 	case datacenterFile:
 		text, now.sections = settingsOf(raw)
+	case PoliciesFile:
+		text, now.sections = policiesOf(raw)
 	}
 	now.text = text
 	w.files[name] = now
-	if now.sections != nil {
+	if now.sections != nil && (name != PoliciesFile || text != last.text) { // most clusters have no policies
 		w.text(name, text)
 	}
 	if !known {
@@ -67,6 +69,9 @@ func (w *Witness) File(name string, raw []byte) {
 	}
 	for _, change := range changes {
 		change.File = name
+		if name == PoliciesFile {
+			withoutSecret(&change)
+		}
 		e := history.Event{Kind: history.KindConfig, Config: &change, Late: w.behind}
 		if name == resourcesFile {
 			e.SID = ha.SID(change.Section)

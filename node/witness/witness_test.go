@@ -117,3 +117,32 @@ func TestModesAndGuests(t *testing.T) {
 	}
 	require.Equal(t, []history.Event{{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown}, {Kind: history.KindGuest, SID: "vm:100", Node: "n3"}}, b.take())
 }
+
+func TestChangesOfPoliciesAreRecordedWithoutCommands(t *testing.T) {
+	b := newBed()
+	var told []history.Config
+	for _, text := range []string{
+		"health: alive\n\tservices ct:200@0123abcd\n\tcommand check hunter2\n",
+		"\ufeff# hunter2\r\nhealth: alive\r\n\tcomment hunter2\r\n\tservices ct:200@0123abcd\r\n\tcommand check hunter2\r\n",
+		"health: alive\n\tservices ct:200@0123abcd\n\tcommand check hunter22\n\tsilence 200\n",
+		"health: alive\n\tall\n\tcomand check hunter2\n\nprobe: future\n\tpassword hunter2\n",
+		"",
+	} {
+		b.File(PoliciesFile, []byte(text))
+	}
+	all, err := json.Marshal(b.events)
+	require.NoError(t, err)
+	require.NotContains(t, string(all), "hunter2")
+	require.Equal(t, "health: alive\n\tservices ct:200\n\n", b.events[0].File.Text)
+	for _, e := range b.take() {
+		require.Equal(t, PoliciesFile, e.Config.File)
+		e.Config.File = ""
+		told = append(told, *e.Config)
+	}
+	require.Equal(t, []history.Config{
+		{Section: "alive", Added: true, Set: map[string]string{"type": "health", "services": "ct:200", "command": "(not recorded)"}},
+		{Section: "alive", Set: map[string]string{"silence": "200", "command": "(not recorded)"}},
+		{Section: "alive", Set: map[string]string{"all": "1", "error": "that keeps it from being applied"}, Unset: []string{"command", "services", "silence"}},
+		{Section: "alive", Removed: true},
+	}, told)
+}

@@ -20,6 +20,7 @@ const (
 	fileRules      = "ha/rules.cfg"
 	fileGroups     = "ha/groups.cfg"
 	fileDatacenter = "datacenter.cfg"
+	filePolicies   = "ha/go-policies.cfg" // only if there are any
 )
 
 // Unrecorded is the state of nodes and services in a gap.
@@ -139,6 +140,10 @@ func (m Moment) Copies() (files map[string][]byte, notes []string, err error) {
 		case text != "" || name == fileResources:
 			files[name] = []byte(text)
 		}
+	}
+	if text := m.Files[filePolicies]; text != "" {
+		files[filePolicies] = []byte(text)
+		notes = append(notes, "the record has the policies, but not their commands, nor the tags, startup order and agents of the guests")
 	}
 	for node := range m.View.Nodes {
 		files[lrmFile(node)] = []byte("{}") // it only names the node
