@@ -12,6 +12,8 @@ const (
 	completeNewSID    = "guest without HA"
 	completeGroup     = "group"
 	completeRule      = "rule"
+	completePolicy    = "policy"
+	completeTag       = "registered tag"
 	completeNode      = "node"
 	completeOtherNode = "other node"
 	completeSubject   = "resource or node"
@@ -39,6 +41,17 @@ func (q *Query) complete(ctx context.Context, kind string) []string {
 		if rules, err := q.rules(ctx); err == nil {
 			return sortedKeys(rules.ByID)
 		}
+	case completePolicy:
+		var ids []string
+		if file, err := q.policies(ctx); err == nil {
+			for _, p := range file.List {
+				ids = append(ids, p.ID)
+			}
+		}
+		return slices.Sorted(slices.Values(ids))
+	case completeTag:
+		tags, _ := q.registeredTags(ctx)
+		return slices.Sorted(slices.Values(tags))
 	case completeNode, completeOtherNode:
 		nodes, _ := q.Cluster.Nodes(ctx)
 		return slices.DeleteFunc(nodes, func(node string) bool {

@@ -71,10 +71,11 @@ func explain(ctx context.Context, q *Query, p params) error {
 			e.Notes = append(e.Notes, fmt.Sprintf("the command '%s' is queued: no master has read it yet", c.Name()))
 		}
 	}
+	whole := q.explainPolicies(ctx, e)
 	if p.Flag("json") {
-		return q.printJSON(e)
+		return q.printJSON(whole)
 	}
-	fmt.Fprint(q.Stdio.Out, explanationText(e, q.Clock.Now()))
+	fmt.Fprint(q.Stdio.Out, explanationText(e, q.Clock.Now(), whole.policyLines()...))
 	return nil
 }
 
@@ -105,8 +106,8 @@ func (q *Query) explainUnmanaged(ctx context.Context, id serviceID, cause error)
 	}, nil
 }
 
-// explanationText formats an explanation for people.
-func explanationText(e *crm.Explanation, now time.Time) string {
+// explanationText formats an explanation for people, with the lines about its policies.
+func explanationText(e *crm.Explanation, now time.Time, policies ...string) string {
 	var p page
 	state := string(e.State)
 	if e.WaitingForProof {
@@ -138,6 +139,7 @@ func explanationText(e *crm.Explanation, now time.Time) string {
 		p.verdict(v)
 	}
 	p.list("What would move it", e.Moves)
+	p.list("Policies and order", policies)
 	p.list("Notes", e.Notes)
 	return p.String()
 }

@@ -34,7 +34,11 @@ unless it has a command or an option that is marked as new.
 	b.WriteString(program.ManCommands())
 	b.WriteString(manStatusKeys())
 	b.WriteString(manExamples())
-	b.WriteString(`.SH "EXIT STATUS"
+	b.WriteString(manEnd)
+	return b.String()
+}
+
+const manEnd = `.SH "EXIT STATUS"
 .TP
 .B 0
 Success.
@@ -56,6 +60,9 @@ Resources.
 .TP
 .I /etc/pve/ha/rules.cfg
 Rules.
+.TP
+.I /etc/pve/ha/go\-policies.cfg
+Policies.
 .TP
 .I /etc/pve/ha/groups.cfg
 Groups, of clusters that have not become users of rules yet.
@@ -88,6 +95,4 @@ by default, from 1M to 1G; 0 switches it off.
 .BR watchdog\-mux (8);
 the administrator's guide in
 .I /usr/share/doc/pve\-ha\-go/docs/administration.md
-`)
-	return b.String()
-}
+`

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"pveha/crm"
 	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
@@ -53,7 +52,7 @@ func TestReleasedCommandsAndOptions(t *testing.T) {
 func TestReleasedJSONKeys(t *testing.T) {
 	released.Offered(t, "ha-manager-json.txt", slices.Concat(
 		released.Keys[StatusReport]("status"),
-		released.Keys[crm.Explanation]("explain"),
+		released.Keys[explained]("explain"),
 		released.Keys[whatif.Report]("simulate"),
 		released.Keys[chronicle.Report]("history"),
 		released.Keys[doctor.Report]("doctor"),

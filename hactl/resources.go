@@ -158,6 +158,7 @@ func addResource(ctx context.Context, e *Edit, p params) error {
 		if err := e.checkRoom(ctx, resources, id.sid); err != nil {
 			return err
 		}
+		e.dropFromPolicies(ctx, id.sid) // first, so that no daemon sees the new resource with them
 		return e.write(ctx, pmxcfsio.ResourcesFile, resources.Write)
 	})
 }
@@ -271,8 +272,12 @@ func removeResource(ctx context.Context, e *Edit, p params) error {
 		if err != nil {
 			return err
 		}
-		if err := e.Editor.Write(ctx, pmxcfsio.ResourcesFile, kept); err != nil || rules == nil {
+		if err := e.Editor.Write(ctx, pmxcfsio.ResourcesFile, kept); err != nil {
 			return err
+		}
+		defer e.dropFromPolicies(ctx, id.sid)
+		if rules == nil {
+			return nil
 		}
 		return e.Editor.Write(ctx, pmxcfsio.RulesFile, rules)
 	})

@@ -13,7 +13,7 @@ const exeName = "ha-manager"
 // program is the table of all commands.
 var program = cmdline.Program{
 	Name:     exeName,
-	Commands: slices.Concat(withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands)), crmCommands, ownCommands),
+	Commands: slices.Concat(withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands)), crmCommands, ownCommands, policyCommands()),
 	Aliases: map[string]string{
 		"migrate":  "crm-command migrate",
 		"relocate": "crm-command relocate",

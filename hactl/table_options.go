@@ -58,11 +58,13 @@ var editOptions = []cmdline.Option{
 		Name: "delete", Kind: cmdline.String, Help: "A list of settings you want to delete.",
 		Check: checkConfigID, List: true, MaxChars: maxDelete,
 	},
-	{
-		Name: "digest", Kind: cmdline.String, MaxChars: maxDigest,
-		Help: "Prevent changes if current configuration file has a different digest." +
-			" This can be used to prevent concurrent modifications.",
-	},
+	digestOption,
+}
+
+var digestOption = cmdline.Option{
+	Name: "digest", Kind: cmdline.String, MaxChars: maxDigest,
+	Help: "Prevent changes if current configuration file has a different digest." +
+		" This can be used to prevent concurrent modifications.",
 }
 
 // with joins lists of options.

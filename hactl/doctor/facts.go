@@ -27,10 +27,12 @@ type Facts struct {
 	Manager   *ha.ManagerStatus        // empty if it is missing or damaged
 	LRMs      map[string]*ha.LRMStatus // without those that are missing or damaged
 	// Unread has what could not be read, in that order. It counts as empty.
-	Unread []Unread
+	Unread   []Unread
+	Policies Policies
 
 	members  fence.Members
 	guests   map[string]string // "vm" or "ct", by ID
+	places   map[string]string // the node of each guest, by its ID
 	releases release.Cluster
 	sids     []ha.SID // in the manager status, sorted
 

@@ -63,7 +63,7 @@ type Sources struct {
 func Gather(ctx context.Context, src Sources) *Facts {
 	g := gatherer{src, &Facts{
 		Node: src.Node, Manager: &ha.ManagerStatus{}, LRMs: map[string]*ha.LRMStatus{},
-		members: fence.Members{}, guests: map[string]string{}, releases: release.Cluster{}, agents: map[string]description{},
+		members: fence.Members{}, guests: map[string]string{}, places: map[string]string{}, releases: release.Cluster{}, agents: map[string]description{},
 		files: map[string][]byte{}, damaged: map[string]error{}, problems: map[string][]hacfg.Problem{},
 		trees: map[string]*cfgparse.Tree{}, sections: map[string]map[string]int{},
 	}}
@@ -72,6 +72,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	g.configuration(ctx)
 	g.statuses(ctx)
 	f.Now = src.Now()
+	g.policies(ctx)
 	g.devices(ctx)
 	if src.Settings != nil {
 		f.watchdog.settings, f.watchdog.settingsErr = src.Settings()
@@ -128,7 +129,8 @@ func (g gatherer) lists(ctx context.Context) {
 	guests, err := g.Cluster.Guests(ctx)
 	g.fail(guestList, "list the guests", err)
 	for id, guest := range guests.ByID {
-		f.guests[strconv.FormatUint(uint64(id), 10)] = resourceTypes[guest.Type]
+		name := strconv.FormatUint(uint64(id), 10)
+		f.guests[name], f.places[name] = resourceTypes[guest.Type], guest.Node
 	}
 	members, err := g.Cluster.Members(ctx)
 	g.fail(memberList, "list the nodes", err)
@@ -149,8 +151,9 @@ func (g gatherer) configuration(ctx context.Context) {
 	f.fencing.Mode = cmp.Or(f.datacenter.Fencing, hacfg.FencingWatchdog)
 	f.fencing.FenceOptions = config(ctx, g, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions)
 	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, pmxcfsio.CorosyncFile))
-	for file := range schemas {
-		f.trees[file], f.sections[file] = cfgparse.Parse(f.files[file]), map[string]int{}
+	f.Policies.File = config(ctx, g, pmxcfsio.PoliciesFile, hacfg.ParsePolicies)
+	for file, schema := range schemas {
+		f.trees[file], f.sections[file] = schema.Parse(f.files[file]), map[string]int{}
 		for _, section := range f.trees[file].Sections {
 			f.sections[file][sectionID(file, section)] = section.Header
 		}

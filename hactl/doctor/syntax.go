@@ -36,6 +36,9 @@ func syntax(file string) func(*exam) {
 
 // text reports what is invisible in an editor: a byte-order mark and Windows line ends.
 func (x *exam) text(file string) {
+	if schema := schemas[file]; schema != nil && schema.Lenient {
+		return
+	}
 	if bytes.HasPrefix(x.files[file], []byte(byteOrderMark)) {
 		x.at(file, 1, "the file begins with a byte-order mark, so its first line is not understood: remove it")
 	}
@@ -63,6 +66,7 @@ var schemas = map[string]*cfgparse.Schema{
 	pmxcfsio.ResourcesFile: hacfg.ResourceSchema(),
 	pmxcfsio.GroupsFile:    hacfg.GroupSchema(),
 	pmxcfsio.RulesFile:     hacfg.RuleSchema(),
+	pmxcfsio.PoliciesFile:  hacfg.PoliciesSchema(),
 }
 
 // problem reports a problem found by the parser, and its effect.
@@ -85,11 +89,11 @@ func (x *exam) problem(file string, p *hacfg.Problem) {
 		message = fmt.Sprintf("section '%s' is ignored: %s", p.Section(), message)
 	case cfgparse.BadValue:
 		if p.IsUnknownProperty() {
-			message += suggest(p.Key(), propertyNames(schemas[file]))
+			message += suggest(p.Key(), slices.DeleteFunc(propertyNames(schemas[file]), func(name string) bool { return name == p.Key() }))
 		}
 		outcome := "counts as absent"
-		if file == pmxcfsio.RulesFile {
-			outcome = "is not understood" // ruleNotUnderstood reports the effect
+		if file == pmxcfsio.RulesFile || file == pmxcfsio.PoliciesFile {
+			outcome = "is not understood" // another check reports the effect
 		}
 		message = fmt.Sprintf("'%s' of section '%s' %s: %s", p.Key(), p.Section(), outcome, message)
 	case cfgparse.Other:

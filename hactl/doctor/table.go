@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"pveha/cfgparse/policy"
 	"pveha/hactl/whatif"
 	"pveha/pmxcfsio"
 )
@@ -56,6 +57,7 @@ const (
 	editLine  = "Correct or remove it"
 	simulate  = "'ha-manager simulate --each' has the details"
 	fewer     = "Remove those that need no HA, or set them to 'ignored'"
+	listAnew  = "Give the list anew with 'ha-manager policy set'"
 	otherData = "If a node has a newer release, upgrade pve-ha-go"
 )
 
@@ -122,6 +124,19 @@ var Checks = []Check{
 	{"rule-names", Warning, files, 0, ruleNames, "a resource or node of a rule does not exist", "Correct the rule with 'ha-manager rules set'"},
 	{"rule-not-understood", Warning, files, 0, ruleNotUnderstood, "a rule is not applied because of such a line", "Correct that line"},
 	{"rule-conflict", Warning, files, 0, ruleConflicts, "a rule is not applied because it cannot be met", "Change or disable one of the rules"},
+	{"policies-file", Warning, files, 0, syntax(pmxcfsio.PoliciesFile), "a line of go-policies.cfg is not understood", editLine},
+	{
+		"policy-not-applied", Warning, files, 0, policyNotes(policy.Unusable, policy.Unregistered, policy.Circle),
+		"a policy is not applied because of such a line, a tag that is not registered, or a circle", "",
+	},
+	{"policy-names", Warning, files, 0, policyNotes(policy.Missing, policy.Replaced), "a service of a policy does not exist, or is another guest now", listAnew},
+	{"policy-unmarked", Note, files, 0, policyNotes(policy.Unmarked), "a service of a policy lacks the mark of its guest", listAnew},
+	{"policy-startup", Warning, files, 0, policyNotes(policy.BadStartup), "a guest with an order policy has an invalid `startup`", "Set its start order anew"},
+	{"policy-idle", Note, Doctor, 0, policyNotes(policy.Idle, policy.Markless), "a policy does less than it says, as for a VM without an agent", ""},
+	{
+		"policy-rests", Warning, Doctor, Quorum, restingPolicies, "an LRM or the master knows no policies",
+		"Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+	},
 	{"line-ends", Note, files, 0, harmlessLineEnds, "a file without sections has Windows line ends, which do no harm there", ""},
 	{"two-quorums", Critical, files, 0, twoQuorums, "`two_node` or a low `expected_votes`, with resources", ""},
 	{"fence-delay", Warning, files, 0, fenceDelay, "`delay` is shorter than a restart of corosync", "Raise or remove 'delay'"},

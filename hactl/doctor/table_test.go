@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/whatif"
+	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -70,6 +71,17 @@ func group(lines string) func(*world) { return file(pmxcfsio.GroupsFile, "group:
 func datacenter(text string) func(*world) { return file(pmxcfsio.DatacenterFile, text) }
 
 func options(text string) func(*world) { return file(pmxcfsio.FenceOptionsFile, text) }
+
+// firstGuest is the configuration of vm:101, the only one that can be read, and mark is the mark in it.
+const firstGuest = "nodes/node1/qemu-server/101.conf"
+
+var mark = guest.ParseTraits([]byte("smbios1: uuid=1")).Mark
+
+func guestFile(text string) func(*world) { return file(firstGuest, text+"\n") }
+
+func policies(text string) func(*world) {
+	return both(file(pmxcfsio.PoliciesFile, text+"\n"), guestFile("smbios1: uuid=1"))
+}
 
 func noResources(w *world) {
 	delete(w.files, pmxcfsio.ResourcesFile)
@@ -149,6 +161,20 @@ var stories = []story{
 	{"fence-failed", func(w *world) {
 		w.manager.Fencing = map[string]ha.FenceRecord{"node2": {Device: "bmc", Step: ha.FenceFailed, Time: now - 7200}}
 	}, func(w *world) { w.manager.Fencing["node2"] = ha.FenceRecord{Step: ha.FenceOff} }},
+	{"policies-file", policies("helth: alive\n\tall"), policies("\ufeffretry: again\r\n\tall\r\n\r\nretry: more\r\n\tservices vm:101@" + mark + "\r")},
+	{"policies-file", policies("retry: again\n\tall\n\nretry: again\n\tall\n\ttries 2"), policies("retry: again\n\tall")},
+	{"policy-not-applied", policies("retry: again\n\tall\n\tpaus 20"), policies("retry: again\n\tall\n\tpause 20")},
+	{"policy-not-applied", policies("retry: again\n\tall\n\tpause 90\n\tmax-pause 89"), policies("retry: again\n\tall\n\tpause 90\n\tmax-pause 90")},
+	{"policy-not-applied", policies("retry: again\n\ttag prod"), datacenter("registered-tags: prod")},
+	{"policy-not-applied", policies("order: up\n\tall\n\tafter vm:102\n\norder: down\n\tservices vm:102\n\tafter vm:103"), policies("order: up\n\tall\n\tafter vm:102")},
+	{"policy-names", policies("retry: again\n\tservices vm:104"), policies("retry: again\n\tservices vm:103")},
+	{"policy-names", both(policies("retry: again\n\tservices vm:101@"+mark), guestFile("smbios1: uuid=2")), func(w *world) { delete(w.files, firstGuest) }},
+	{"policy-unmarked", policies("retry: again\n\tservices vm:101"), policies("retry: again\n\tservices vm:101@" + mark)},
+	{"policy-startup", both(policies("order: up\n\tall"), guestFile("startup: order=1,upp=3")), guestFile("startup: order=1,up=3")},
+	{"policy-idle", policies("health: alive\n\tall"), guestFile("agent: 1")},
+	{"policy-rests", both(policies("order: up\n\tall\n\nretry: again\n\tall"), func(w *world) { w.perl("node2") }), policies("retry: again\n\tall")},
+	{"policy-rests", both(policies("order: up\n\tall"), func(w *world) { w.lrms["node3"].Release = "" }), nodes(3, "")},
+	{"policy-rests", both(policies("retry: again\n\tall"), func(w *world) { w.perl("node1"); w.manager.Proofs = nil }), policies("")},
 	{"fence-options-file", options("promise: 0"), options("promises: 0")},
 	{"datacenter-file", datacenter("max_worker: 8"), datacenter("max_workers: 8")},
 	{"old-node-setting", both(resource("\tauto-rebalance 0"), func(w *world) { w.release["node3"] = "9.1.13" }), func(w *world) { w.release["node3"] = "9.1.14" }},

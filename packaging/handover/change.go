@@ -140,11 +140,14 @@ func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 	case to == Go && have == Perl:
 		return n.Check(ctx)
 	}
-	all := n.handoverFindings(ctx, n.examine(ctx, false))
+	e := n.examine(ctx, false)
+	all := n.handoverFindings(ctx, e)
 	if to == Go {
 		for _, text := range n.outgrown() {
 			all = append(all, found(careful, "package", "%s", text))
 		}
+	} else {
+		all = append(all, e.policies()...)
 	}
 	return n.report(all)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/pmxcfsio"
 )
 
 func TestChangeAndBack(t *testing.T) {
@@ -259,4 +260,17 @@ $`, w.out.String())
 	require.False(t, whole)
 	require.Contains(t, w.out.String(), "files                mixed\n")
 	require.Contains(t, w.out.String(), "a switch of the stack was interrupted: complete it with pve-ha-switch go, or perl\n")
+}
+
+func TestTheWayBackNamesThePoliciesThatWillRest(t *testing.T) {
+	w := newWorld(t)
+	_, err := w.change(Go)
+	require.NoError(t, err)
+	w.files[pmxcfsio.PoliciesFile] = "order: up\n\tall\n\nhealth: off\n\tall\n\tdisable\n\nretry: again\n\tservices vm:100\n"
+	require.NotContains(t, w.out.String(), "policies")
+	_, err = w.change(Perl)
+	require.NoError(t, err)
+	w.requireStack(Perl, "perl")
+	require.Contains(t, w.out.String(), "warn  policies     these will rest for guests on this node: up\n"+
+		"warn  policies     these will rest while this node is the master: again\n")
 }

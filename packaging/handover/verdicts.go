@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/fenceagent"
 	"pveha/hactl/doctor"
 	"pveha/internal/ha"
@@ -136,6 +137,28 @@ func (e examination) links() finding {
 		return found(careful, subject, "down to the nodes that are offline")
 	}
 	return found(fine, subject, "all connected")
+}
+
+// policies names those that the Perl stack will not carry out. Guests may come to this node, and it may
+// become the master, so all that apply to some service count.
+func (e examination) policies() (all []finding) {
+	var byLRM, byMaster []string
+	for _, p := range e.Policies.File.List {
+		switch {
+		case len(e.Policies.Served(p)) == 0:
+		case p.Type == hacfg.RetryPolicy:
+			byMaster = append(byMaster, p.ID)
+		default:
+			byLRM = append(byLRM, p.ID)
+		}
+	}
+	if byLRM != nil {
+		all = append(all, found(careful, "policies", "these will rest for guests on this node: %s", strings.Join(byLRM, ", ")))
+	}
+	if byMaster != nil {
+		all = append(all, found(careful, "policies", "these will rest while this node is the master: %s", strings.Join(byMaster, ", ")))
+	}
+	return all
 }
 
 // formats checks that our stack can read the files.

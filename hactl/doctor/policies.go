@@ -1,0 +1,152 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+)
+
+// Policies is the policy file as it applies to the cluster.
+type Policies struct {
+	File *hacfg.Policies
+	*policy.Applied
+	// Findings has the notes of Applied, those of its review, and those of the kind [Resting].
+	Findings []policy.Note
+	// Err is why it is not known to whom the policies apply. Then they apply to nobody here.
+	Err error
+}
+
+// Resting is the kind of a note about a policy that the daemons in charge do not know.
+const Resting policy.NoteKind = "resting"
+
+// policies reads the configuration of those guests that the policies need, each once.
+func (g gatherer) policies(ctx context.Context) {
+	f := g.facts
+	p := &f.Policies
+	p.Applied = &policy.Applied{}
+	for _, name := range []string{pmxcfsio.PoliciesFile, pmxcfsio.ResourcesFile, pmxcfsio.DatacenterFile, guestList} {
+		if p.Err = f.Fault(name); p.Err != nil || len(p.File.List) == 0 {
+			return
+		}
+	}
+	c := policy.Cluster{Services: map[ha.SID]ha.ServiceConfig{}, RegisteredTags: f.datacenter.RegisteredTags}
+	for sid, resource := range f.resources.ByID {
+		service := resource.Service()
+		if service.Node = f.places[sid.Name()]; service.Node != "" {
+			c.Services[sid] = service
+		}
+	}
+	known := map[ha.SID]guest.Traits{}
+	c.Traits = func(sid ha.SID) guest.Traits {
+		t, asked := known[sid]
+		if !asked {
+			t.Unread = true // also if the guest has just moved
+			if name, err := guest.ConfigName(ha.SID(f.guests[sid.Name()]+":"+sid.Name()), f.places[sid.Name()]); err == nil {
+				if raw := g.read(ctx, name); raw != nil {
+					t = guest.ParseTraits(raw)
+				}
+			}
+			known[sid] = t
+		}
+		return t
+	}
+	p.Applied = policy.Apply(p.File, c)
+	p.Findings = slices.Concat(p.Notes, p.Review(p.File, c), f.resting())
+	slices.SortStableFunc(p.Findings, func(a, b policy.Note) int { return a.Line - b.Line })
+}
+
+// otherStack returns what runs on a node whose daemons know no policies. It is "" if they do, or if
+// there is no status to tell.
+func (f *Facts) otherStack(node string) string {
+	switch lrm := f.LRMs[node]; {
+	case lrm == nil:
+		return ""
+	case lrm.Daemons() == "":
+		return "the Perl stack"
+	case !release.AtLeast(lrm.Daemons(), release.Equal):
+		return "an older release of pve-ha-go"
+	}
+	return ""
+}
+
+// otherMaster is otherStack for the master.
+func (f *Facts) otherMaster() string {
+	ms := f.Manager
+	stack := f.otherStack(ms.MasterNode)
+	if stack == "" && ms.MasterNode != "" && ms.Proofs == nil {
+		stack = "the Perl stack"
+	}
+	if stack == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s is the master with %s", ms.MasterNode, stack)
+}
+
+// Rests returns why a type of policy does nothing for a service now, or "". The master carries out
+// retry policies, and the LRM of the service's node the others.
+func (f *Facts) Rests(typ hacfg.PolicyType, sid ha.SID) string {
+	if typ == hacfg.RetryPolicy {
+		return f.otherMaster()
+	}
+	node := f.places[sid.Name()]
+	if stack := f.otherStack(node); stack != "" {
+		return node + " runs " + stack
+	}
+	return ""
+}
+
+func (f *Facts) resting() (notes []policy.Note) {
+	for _, p := range f.Policies.File.List {
+		byCause := map[string][]ha.SID{}
+		for _, sid := range f.Policies.Served(p) {
+			if why := f.Rests(p.Type, sid); why != "" {
+				byCause[why] = append(byCause[why], sid)
+			}
+		}
+		for _, why := range sorted(byCause) {
+			text := fmt.Sprintf("policy '%s' rests for %s while %s", p.ID, some(byCause[why]), why)
+			notes = append(notes, policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text})
+		}
+	}
+	return notes
+}
+
+// policyNotes returns the check for some kinds of notes.
+func policyNotes(kinds ...policy.NoteKind) func(*exam) {
+	return func(x *exam) {
+		for _, n := range x.Policies.Findings {
+			if slices.Contains(kinds, n.Kind) {
+				found := x.at(pmxcfsio.PoliciesFile, n.Line, "%s", n.Text).do(policyAdvice[n.Kind])
+				if n.SID != "" {
+					found.about([]ha.SID{n.SID})
+				}
+			}
+		}
+	}
+}
+
+var policyAdvice = map[policy.NoteKind]string{
+	policy.Unusable:     "Correct it",
+	policy.Unregistered: "Register the tag under Datacenter, Options, Registered Tags",
+	policy.Circle:       "Take one of them out of 'after'",
+}
+
+// masterWithoutPolicies is about what needs no policy. It is silent in a cluster without any, where
+// "other-stack" says enough.
+func masterWithoutPolicies(x *exam) {
+	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
+		x.say("the choice of nodes by what a guest needs, and 'ha-manager cluster shutdown', rest while %s", why).on(x.Manager.MasterNode)
+	}
+}
+
+func restingPolicies(x *exam) {
+	policyNotes(Resting)(x)
+	masterWithoutPolicies(x)
+}

@@ -1,0 +1,38 @@
+package hactl_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/internal/release"
+)
+
+func TestExplainNamesPoliciesAndWaits(t *testing.T) {
+	s := newSite(t)
+	s.service("vm:100", "node1", "agent: 1")
+	s.service("vm:101", "node2", "startup: order=5,up=30,down=90")
+	s.service("vm:102", "node3", "startup: 1")
+	s.service("ct:200", "node3", "startup: first")
+	s.says(0, "explain 101", "Policies and order - startup of the guest: order 5; up 30 s; down 90 s")
+	s.says(0, "explain 200", "its 'startup' is invalid and counts as absent: 'first'")
+	require.NotContains(t, s.call(0, "explain 100"), "Policies")
+
+	s.files["ha/go-policies.cfg"] = "order: shop\n\tservices vm:101\n\tafter vm:100\n\tready agent\n\norder: rest\n\tall\n\ttimeout 9\n\n" +
+		"retry: again\n\tall\n\ttries 2\n\nhealth: alive\n\tservices vm:101@0123abcd\n"
+	for _, lrm := range s.lrms {
+		lrm.Release = release.Equal
+	}
+	s.lrms["node2"].Order = map[ha.SID]ha.Turn{"vm:101": {Stage: ha.StageWaiting, For: "vm:100"}}
+	s.says(0, "explain 101", "- order policy 'shop': after vm:100; ready agent; timeout 300 - retry policy 'again': pause 60; max-pause 3600; tries 2 - startup",
+		"- it starts after these are answering through the guest agent: vm:100 - it starts after those with a lower order: vm:102 - now it waits for vm:100",
+		"policy 'alive' names vm:101, but the guest with that ID is another one now")
+	s.says(0, "explain 101 --json", `"sid": "vm:101"`, `"policy": "shop", "type": "order", "settings": { "after": "vm:100", "ready": "agent", "timeout": "300" }`,
+		`"startup": { "order": 5, "up": 30, "down": 90 }, "after": [ { "sid": "vm:100", "agent": true } ], "earlier": [ "vm:102" ], "turn": { "for": "vm:100", "stage": "waiting" }`)
+
+	s.lrms["node2"].Timestamp -= 31
+	require.NotContains(t, s.call(0, "explain 101"), "now it waits")
+	s.lrms["node2"] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: s.status.Timestamp}
+	s.says(0, "explain 101", "timeout 300. It rests while node2 runs the Perl stack", "tries 2 - startup")
+}
