@@ -35,11 +35,8 @@ func (r *round) balance() {
 	}
 	r.unevenRounds = 0
 
-	found, ok, err := r.usage.BestMigration(opts.Method, r.candidates())
-	if err != nil {
-		r.log(ha.LevelWarning, "", "%v", err)
-	}
-	if !ok || (imbalance-found.Imbalance)/imbalance < opts.Margin/100 {
+	found, passed, ok := r.suitingMigration(imbalance)
+	if !ok {
 		return
 	}
 	sid, target := found.SID, found.Target
@@ -50,7 +47,7 @@ func (r *round) balance() {
 	r.log(ha.LevelInfo, sid, "auto rebalance - %s %s to %s (expected change for imbalance from %.1f%% to %.1f%%)",
 		task, sid, target, 100*imbalance, 100*found.Imbalance)
 	cmd := ha.Command{Kind: ha.CommandKind(task), SID: sid, Node: target}
-	r.queueMotion(cmd, cmd.Name(), history.Reason{Cause: history.CauseBalance, Imbalance: []float64{imbalance, found.Imbalance}})
+	r.queueMotion(cmd, cmd.Name(), history.Reason{Cause: history.CauseBalance, Imbalance: []float64{imbalance, found.Imbalance}, Passed: passed})
 }
 
 // candidates returns every bundle of services that can move, with its possible

@@ -22,6 +22,7 @@ type Env interface {
 	Rules
 	Settings
 	policy.Source
+	Advisors
 	Locks
 	EarlyLocks
 	fence.Agents

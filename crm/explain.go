@@ -10,6 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/feasible"
 	"pveha/crm/fence"
+	"pveha/crm/prefer"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -47,6 +48,8 @@ type Explanation struct {
 	// Since is when the service got this state on this node, in seconds since 1970. Only the
 	// history knows that, so it is for the caller to fill in.
 	Since ha.Epoch `json:"since,omitempty"`
+	// NextTry is when a retry policy takes the service out of the state error, 0 if it does not.
+	NextTry ha.Epoch `json:"next_try,omitempty"`
 }
 
 // Verdict is what speaks for and against one node.
@@ -100,7 +103,7 @@ func (x *explainer) explain() *Explanation {
 	return e
 }
 
-// rankNodes does the same as [service.choose] and keeps the results.
+// rankNodes does the same as [service.chooseAmong] and keeps the results.
 func (x *explainer) rankNodes() {
 	targets := x.targets(x.Node)
 	x.allowed, x.preferred = x.rules.NodeAffinity(x.sid, targets)
@@ -163,6 +166,9 @@ func (x *explainer) says(node string) []string {
 	}
 	if text := x.failures(node); text != "" {
 		add("%s", text)
+	}
+	if left := x.shakyFor(node); left > 0 {
+		add("it was fenced %d times within an hour: for another %v it gets only guests that no other node suits", prefer.Fences, left)
 	}
 	for _, rule := range x.applied {
 		switch rule.Type {
@@ -283,6 +289,8 @@ func (x *explainer) because(e *Explanation) []string {
 		add("it belongs on '%s', but %s", e.Choice, x.failures(e.Choice))
 	case e.Choice != e.Node:
 		add("it belongs on '%s' and moves there with the master's next round", e.Choice)
+	case len(x.passed) > 0:
+		add("it would move, but no node that comes before its own suits it")
 	case x.MaintenanceNode == e.Node:
 		add("it waits there for the end of the maintenance of its own node")
 	case len(x.preferred) == len(x.targets(e.Node)) && len(x.ranked) == len(x.preferred):
@@ -294,7 +302,7 @@ func (x *explainer) because(e *Explanation) []string {
 	default:
 		add("it is one of the nodes that rules prefer, and a running service is not moved for its score alone")
 	}
-	return because
+	return append(because, passedClauses(x.passed)...)
 }
 
 // stateReasons are formats with node and target.
@@ -322,11 +330,12 @@ func (x *explainer) moves(e *Explanation) []string {
 	if e.Choice != "" && e.Choice != e.Node && e.State == ha.Started {
 		add("the next round: to '%s'", e.Choice)
 	}
-	next := "nowhere: no other node may have it"
-	if left := x.afterLoss(); len(left) > 0 {
-		next = "to '" + left[0] + "'"
+	if lost, left := x.afterLoss(feasible.Recovery), x.afterLoss(x.way()); lost == left {
+		add("the loss or maintenance of '%s': %s", e.Node, lost)
+	} else {
+		add("the loss of '%s': %s", e.Node, lost)
+		add("the maintenance of '%s': %s", e.Node, left)
 	}
-	add("the loss or maintenance of '%s': %s", e.Node, next)
 	if better := x.higherPriority(e.Node); len(better) > 0 && x.config.Failback {
 		add("the return of %s, which a rule prefers", strings.Join(better, ", "))
 	}
@@ -337,10 +346,9 @@ func (x *explainer) moves(e *Explanation) []string {
 	return moves
 }
 
-// afterLoss ranks the nodes for the case that the service loses its own.
-func (x *explainer) afterLoss() []string {
+// afterLoss says where the service goes if it has to leave its node in that way.
+func (x *explainer) afterLoss(way feasible.Way) string {
 	left := without(x.targets(x.Node), []string{x.Node})
-	_, preferred := x.rules.NodeAffinity(x.sid, left)
 	partners := x.rules.ResourceAffinity(x.sid, func(other ha.SID) (current, target string) {
 		s := x.services[other]
 		if s == nil {
@@ -349,7 +357,16 @@ func (x *explainer) afterLoss() []string {
 		used := usage.PlacementOf(s, func(node string) bool { return slices.Contains(left, node) })
 		return used.Current, used.Target
 	})
-	return x.rank(partners.KeepTogether(partners.KeepApart(preferred)))
+	among := func(nodes []string) string {
+		_, preferred := x.rules.NodeAffinity(x.sid, nodes)
+		return append(x.rank(partners.KeepTogether(partners.KeepApart(preferred))), "")[0]
+	}
+	next := func(tried []string) string { return among(without(partners.KeepApart(left), tried)) }
+	node, passed := prefer.Choose(among(left), next, func(node string) prefer.Grade { return x.grade(node, way, partners) })
+	if node == "" {
+		return "nowhere: no other node may have it"
+	}
+	return strings.Join(append([]string{"to '" + node + "'"}, passedClauses(passed)...), "; ")
 }
 
 // higherPriority returns the nodes that a rule prefers to the given one, and that take no

@@ -119,6 +119,7 @@ func (x *Explainer) Explain(sid ha.SID) (*Explanation, error) {
 	one := &explainer{service: r.service(sid), applied: x.applied[sid]}
 	e := one.explain()
 	e.Notes, e.Fencing = slices.Concat(x.view.notes, x.dropped[sid], x.dropped[""]), EstimateFencing(env, e.Node)
+	one.explainRetry(e)
 	one.explainGuard(e)
 	return e, nil
 }

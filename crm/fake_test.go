@@ -24,6 +24,7 @@ import (
 // effect is written to the trace, in order and together with the log lines.
 type fake struct {
 	fakePolicies
+	advisor    fakeAdvisor
 	fencing    fence.Config
 	fencingErr error
 

@@ -108,6 +108,9 @@ func (h *faultRun) play() *faultRun {
 func (h *faultRun) end() string {
 	s := h.manager.Clone()
 	s.Timestamp = 0
+	for _, fenced := range s.Fenced {
+		clear(fenced.Times)
+	}
 	for _, service := range s.ServiceStatus {
 		service.UID = ""
 	}

@@ -80,7 +80,11 @@ func (r *round) fence(node string) (bool, error) {
 	if r.nodes.State(node) != ha.NodeFence {
 		r.fencing.since[node] = r.env.Monotonic()
 	}
-	return r.nodes.FenceNode(node, fencer{r.env, r})
+	done, err := r.nodes.FenceNode(node, fencer{r.env, r})
+	if done {
+		r.countFence(node)
+	}
+	return done, err
 }
 
 // fencer is the environment, with the master's conditions for an agent lock.

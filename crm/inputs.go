@@ -2,8 +2,11 @@ package crm
 
 import (
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
+	"pveha/crm/prefer"
+	"pveha/crm/retry"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -39,6 +42,12 @@ type Inputs struct {
 	Guests     map[ha.SID]usage.Service
 	Nodes      map[string]usage.NodeStats // nil if guests were only counted
 	Releases   release.Cluster            // nil if it did not ask
+
+	// What it has asked about single guests.
+
+	Flaws  map[feasible.Question]prefer.Flaw // the answers that speak against a node
+	Retry  map[ha.SID]retry.Policy
+	AtRest map[ha.SID]bool // guests that were known to be stopped
 
 	// What the master remembered.
 

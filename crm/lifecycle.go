@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"pveha/crm/retry"
 	"pveha/internal/ha"
 )
 
@@ -78,6 +79,7 @@ var Lifecycle = []Edge{
 	{From: ha.Freeze, To: ha.Fence, Why: "its node is lost, and proven to be off"},
 
 	{From: ha.Error, To: ha.Stopped, Why: "disabled by a person"},
+	{From: ha.Error, To: ha.RequestStart, Why: "its starts had failed, its guest is stopped, and a retry policy asks for it"},
 	{From: ha.Error, To: ha.Fence, Why: "found on the wrong node when that node was already lost"},
 }
 
@@ -98,6 +100,7 @@ func (s *service) enter(next ha.ServiceStatus) error {
 	if s.OnChange != nil {
 		s.OnChange(s.sid, s.State, next.State)
 	}
+	delete(s.advice.told, s.sid)
 	next.UID = s.NewUID(next.State)
 	*s.ServiceStatus = next
 	return nil
@@ -113,7 +116,7 @@ func withTimeout(seconds string) param { return param{"timeout", seconds} }
 func withOptions(options ha.MigrateOptions) param { return param{"migrate-options", string(options)} }
 
 // move changes the state of a service. It keeps only its node, failed nodes and moves,
-// maintenance node and guard, and sets what the params give, which must be in the
+// maintenance node, tries and guard, and sets what the params give, which must be in the
 // order of their keys. Unknown keys belong to the old order, as in the Perl stack.
 func (s *service) move(to ha.ServiceState, ps ...param) error {
 	from := s.State
@@ -122,6 +125,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 		Node:            s.Node,
 		FailedNodes:     s.FailedNodes,
 		MaintenanceNode: s.MaintenanceNode,
+		Retry:           retry.Carried(s.Retry, to),
 	}
 	var shown []string
 	for _, p := range ps {

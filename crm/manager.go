@@ -37,6 +37,7 @@ type Manager struct {
 	unevenRounds  int // full rounds in a row with too high an imbalance
 	fullyDisarmed bool
 	recovered     map[ha.SID]bool // during a disarm, since the last full round began
+	advice        advice
 	logged        logged
 }
 
@@ -75,6 +76,7 @@ func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
 	}
 	if cfg.native() {
 		m.status.Proofs, m.status.Extra = old.Proofs, old.Extra
+		m.status.Fenced = old.Fenced
 	}
 	if m.services == nil {
 		m.services = map[ha.SID]*ha.ServiceStatus{}

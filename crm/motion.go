@@ -38,7 +38,7 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 	r.log(ha.LevelInfo, sid, "got crm command: %s", line)
 	setCommand(r.services[sid], task, target, cmd.Options)
 	r.decided(sid, target, why)
-	why.Leader = sid
+	why.Leader, why.Passed = sid, nil
 
 	for _, other := range motion.Along {
 		s := r.services[other]

@@ -17,10 +17,10 @@ const (
 	another                   // the next best node on which it has not failed yet
 )
 
-// choose returns the node on which the service should be, "" when no node is
-// allowed.
-func (s *service) choose(pref preference) string {
-	allowed, preferred := s.rules.NodeAffinity(s.sid, s.targets(s.Node))
+// chooseAmong returns the one of the targets on which the service should be by rules
+// and load, "" when none is allowed.
+func (s *service) chooseAmong(targets []string, pref preference) string {
+	allowed, preferred := s.rules.NodeAffinity(s.sid, targets)
 	if len(preferred) == 0 {
 		return ""
 	}

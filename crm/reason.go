@@ -19,10 +19,13 @@ func (m *Manager) decided(sid ha.SID, node string, why history.Reason) {
 
 // chose records why the service goes to the node that [service.choose] has returned.
 func (s *service) chose(node string, pref preference) {
+	if len(s.passed) > 0 {
+		s.log(ha.LevelInfo, "service '%s': %s", s.sid, s.passedText())
+	}
 	if s.Record == nil {
 		return
 	}
-	var why history.Reason
+	why := history.Reason{Passed: s.passedOver()}
 	why.Choice, why.Rules = s.choice(node, pref)
 	switch {
 	case s.State == ha.Recovery:
@@ -44,7 +47,7 @@ func (s *service) chose(node string, pref preference) {
 	s.decided(s.sid, node, why)
 }
 
-// choice returns the last step of [service.choose] that still had a choice, and its rules.
+// choice returns the last step of [service.chooseAmong] that still had a choice, and its rules.
 func (s *service) choice(node string, pref preference) (history.Choice, []string) {
 	var out []string
 	switch pref {
@@ -55,6 +58,9 @@ func (s *service) choice(node string, pref preference) (history.Choice, []string
 	case best:
 	}
 	targets := s.targets(s.Node)
+	for _, p := range s.passed {
+		targets = without(targets, []string{p.Node})
+	}
 	_, preferred := s.rules.NodeAffinity(s.sid, targets)
 	partners := s.rules.ResourceAffinity(s.sid, s.places)
 	free := partners.KeepApart(preferred)

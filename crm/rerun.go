@@ -40,6 +40,7 @@ func Replay(before *ha.ManagerStatus, in *Inputs) (*ha.ManagerStatus, error) {
 	m.unevenRounds, m.prover.doubt = in.Uneven, in.Doubt
 	m.groups.wait = math.MaxInt // the inputs have rules and groups as they were after a replacement
 	r := &round{Manager: m, extra: in.Extra, replayed: true, inputs: Inputs{Lost: in.Lost, Dead: in.Dead, Off: in.Off}}
+	r.inputs.Flaws, r.inputs.Retry, r.inputs.AtRest = in.Flaws, in.Retry, in.AtRest
 	err = r.run()
 	return env.status, err
 }
@@ -84,7 +85,7 @@ func (p *pastEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	status := p.in.LRMs[node].Clone()
 	if p.in.Silent[node] {
 		status.Timestamp = min(status.Timestamp, 1)
-	} else {
+	} else if status.Timestamp != 0 { // else the LRM has never written one
 		status.Timestamp = p.in.Now
 	}
 	return status, nil

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/cfgparse/policy"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
@@ -34,6 +35,9 @@ type round struct {
 	newRules   bool            // rules or groups have changed since the last round
 	free       *freeBytes      // in the status; nil until it is needed
 	retried    bool            // a failed write of the status, see caughtUp
+
+	asked    Advisor         // nil until it is needed
+	policies *policy.Applied // the same
 
 	inputs   Inputs // what it has gone by so far
 	replayed bool   // inputs are those of an earlier round, see Replay
@@ -74,6 +78,7 @@ func (r *round) run() error {
 	}
 	r.adoptGuards()
 	r.expireProofs()
+	r.ageFences()
 	if err := r.readNewLRMs(); err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ func (r *round) fitted() (*ha.ManagerStatus, []byte) {
 		record.Error = ""
 		lean.Fencing[node] = record
 	}
+	lean.Fenced = nil
 	for _, omit := range omissions {
 		for _, sid := range r.sids() {
 			if s := lean.ServiceStatus[sid]; excess > 0 {
@@ -51,6 +52,7 @@ func (r *round) fitted() (*ha.ManagerStatus, []byte) {
 // important first.
 var omissions = []func(s *ha.ServiceStatus){
 	func(s *ha.ServiceStatus) { s.FailedMoves = nil },
+	func(s *ha.ServiceStatus) { s.Retry = ha.Retry{} },
 	func(s *ha.ServiceStatus) { s.FailedNodes = nil },
 	func(s *ha.ServiceStatus) { s.Cmd, s.CmdOptions = nil, "" },
 	func(s *ha.ServiceStatus) { s.MaintenanceNode = "" },

@@ -3,6 +3,7 @@ package crm
 import (
 	"fmt"
 
+	"pveha/crm/prefer"
 	"pveha/internal/ha"
 )
 
@@ -13,6 +14,7 @@ type service struct {
 	sid    ha.SID
 	config ha.ServiceConfig // of a service that is not configured any more: disabled
 	result *ha.Result       // of its order, as its LRM reported it; nil for none
+	passed []prefer.Passed  // the nodes that the last call of choose has passed over
 }
 
 // service returns a managed service, before its result is known.
@@ -38,6 +40,7 @@ func (s *service) step() error {
 	}
 	s.checkWaitingCommand()
 	s.forgetFailedMoves()
+	s.ageRetry()
 	if s.Extra["uid"] != nil && s.State.KeepsWatchdog() { // no LRM of ours could answer this order
 		delete(s.Extra, "uid")
 		s.UID = s.NewUID(s.State)
@@ -255,7 +258,7 @@ func (s *service) freezeForRestart() error {
 
 func (s *service) stepError() error {
 	if s.config.State != ha.RequestDisabled {
-		return nil
+		return s.tryAgain()
 	}
 	s.FailedNodes = nil
 	return s.move(ha.Stopped)

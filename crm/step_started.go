@@ -101,6 +101,7 @@ func (s *service) handleStart() (pref preference, failed bool, err error) {
 		}
 		s.log(ha.LevelErr, "recovery policy for service %s failed, entering error state. Failed nodes: %s",
 			s.sid, strings.Join(s.FailedNodes, ", "))
+		return stay, true, s.startsFailed()
 
 	case ha.ExitTryAgain, ha.ExitUnknownServiceType, ha.ExitUnknownCommand,
 		ha.ExitInvalidParameter, ha.ExitUnknownService, ha.ExitIgnored, ha.ExitNotRun:
@@ -126,6 +127,9 @@ func (s *service) moveOrRenew(pref preference, renew bool) error {
 		}
 		s.log(ha.LevelInfo, "%s", text)
 		return s.move(task, onNode(s.Node), toTarget(node))
+	}
+	if node == s.Node {
+		s.tellHeld()
 	}
 	if pref == another && node == "" {
 		s.log(ha.LevelWarning, "Start Error Recovery: Tried all available nodes for service '%s',"+

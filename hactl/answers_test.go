@@ -204,9 +204,10 @@ func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
 		{"scsi0: thin:a", failNode3, 1, "vm:100 node3 node1 error Problems - vm:100: cannot start on node1: its disk on storage 'thin' is local"},
 		{"scsi0: thin:a", "simulate --maintenance node3", 0, "vm:100 node3 node1 started"},
 		{"scsi0: tank:a", failNode3, 0, "vm:100: on node1 it starts from its replica"},
-		{"scsi0: nas:a", failNode3, 1, "cannot start on node1: storage 'nas' is not enabled there"},
-		{"scsi0: nas:a", "simulate --maintenance node3", 1, "vm:100: cannot move to node1: storage 'nas' is not enabled there"},
-		{"net0: virtio,bridge=vmbr1", failNode3, 0, "vm:100: starts on node2 only after it has failed on node1: there is no bridge 'vmbr1'"},
+		{"scsi0: nas:a", failNode3, 0, "vm:100 node3 node2 started"},
+		{"scsi0: nas:a", "simulate --maintenance node3", 0, "vm:100 node3 node2 started"},
+		{"net0: virtio,bridge=vmbr1", failNode3, 0, "vm:100 node3 node2 started"},
+		{"scsi0: tank:a", "rules add node-affinity go --resources vm:100 --nodes node2 --dry-run", 0, "vm:100: is not moved to node2: it is replicated, but not to there"},
 		{"hostpci0: 0000:01:00.0", failNode3, 0, "vm:100: might not start on node1: hostpci0"},
 		{"hostpci0: 0000:01:00.0", "simulate --each", 0, "but not all is known"},
 		{"hostpci0: 0000:01:00.0", "simulate --maintenance node3", 1, "it cannot migrate while it runs"},
@@ -220,6 +221,16 @@ func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
 		s.files["replication.cfg"], s.lrms["node2"].Bridges = "local: 100-0\n\ttarget node1\n", []string{"vmbr1"}
 		s.says(c.exit, c.call, c.says)
 	}
+}
+
+func TestSimulateKnowsThatAPerlMasterDoesNotKnowTheGuests(t *testing.T) {
+	s := newSite(t)
+	s.service("vm:100", "node3", "scsi0: nas:a")
+	s.status.Proofs, s.lrms["node2"].Bridges = nil, []string{"vmbr1"}
+	s.says(1, failNode3, "cannot start on node1: storage 'nas' is not enabled there")
+	s.says(1, "simulate --maintenance node3", "vm:100: cannot move to node1: storage 'nas' is not enabled there")
+	s.files["nodes/node3/qemu-server/100.conf"] = "net0: virtio,bridge=vmbr1\n"
+	s.says(0, failNode3, "vm:100: starts on node2 only after it has failed on node1: there is no bridge 'vmbr1'")
 }
 
 func TestDryRun(t *testing.T) {

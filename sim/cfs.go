@@ -293,5 +293,9 @@ func (e *env) Steal(sid ha.SID, from, to string) error {
 	if err := e.writable(); err != nil {
 		return err
 	}
-	return e.cluster.cfs.place(sid, from, to)
+	err := e.cluster.cfs.place(sid, from, to)
+	if g := e.cluster.cfs.guests[sid]; err == nil {
+		g.disks = cmp.Or(g.disks, from)
+	}
+	return err
 }

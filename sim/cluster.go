@@ -197,12 +197,13 @@ func (c *Cluster) startLRM(n *node) {
 			cfg.Process = c.lrms
 		}
 		n.lrmEnv.woken = true
-		n.lrm = lrm.New(n.lrmEnv, agent{n.lrmEnv}, cfg)
+		n.lrm = lrm.New(n.lrmEnv, needyAgent{agent{n.lrmEnv}}, cfg)
 	}
 }
 
 // execute executes an order of an LRM.
-func (c *Cluster) execute(e lrm.ExecEnv, a lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+func (c *Cluster) execute(e lrm.ExecEnv, plain agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+	a := needyAgent{plain}
 	if c.asPerl() {
 		return lrm.ExecuteAsPerl(e, a, o, cfg, configured)
 	}

@@ -40,6 +40,7 @@ type Scenario struct {
 	rules    []byte
 	groups   []byte // nil: no such file
 	policies []byte
+	facts    map[string][]byte // what the nodes have, by the name of the file
 	running  map[string]map[ha.SID]bool
 
 	scheduling     crm.Scheduling
@@ -67,6 +68,7 @@ type guest struct {
 	lock     string         // lock in the guest's configuration; "" for none
 	failures map[string]int // number of tries that will fail, by action; see fail
 	lines    settings       // of the guest's own configuration; replaced, never changed
+	disks    string         // the node that has its local disks since a recovery; "": its own
 }
 
 // serviceFigures are the statistics of a guest, in cores and bytes.
@@ -186,6 +188,7 @@ func (p *parser) configs() error {
 	p.s.rules = p.files[fileRules]
 	p.s.groups = p.files[fileGroups]
 	p.s.policies = p.files[filePolicies]
+	p.s.facts = map[string][]byte{fileStorage: p.files[fileStorage], fileReplication: p.files[fileReplication]}
 	if raw, ok := p.files[fileFence]; ok {
 		devices, err := hacfg.ParseFenceStrictly(fileFence, raw)
 		if err != nil {

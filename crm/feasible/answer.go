@@ -52,6 +52,8 @@ const (
 type Answer struct {
 	Verdict Verdict  `json:"verdict"`
 	Reasons []Reason `json:"reasons,omitempty"` // the worst first
+	// NoReplica means that a job replicates disks of the guest, and none to this node.
+	NoReplica bool `json:"no_replica,omitempty"`
 }
 
 // Reason is one thing that a guest needs. One with the verdict [Yes] is a reservation.
@@ -89,8 +91,9 @@ type Question struct {
 type check struct {
 	*Cluster
 	Question
-	guest   *config
-	reasons []Reason
+	guest     *config
+	reasons   []Reason
+	noReplica bool
 }
 
 // Ask answers a question. If To is From, the guest has what is local to that node.
@@ -107,10 +110,13 @@ func (c *Cluster) Ask(q Question) Answer {
 	}
 	slices.SortStableFunc(k.reasons, func(a, b Reason) int { return cmp.Compare(worstFirst[a.Verdict], worstFirst[b.Verdict]) })
 	if len(k.reasons) == 0 {
-		return Answer{Verdict: Yes}
+		return Answer{Verdict: Yes, NoReplica: k.noReplica}
 	}
-	return Answer{Verdict: k.reasons[0].Verdict, Reasons: k.reasons}
+	return Answer{Verdict: k.reasons[0].Verdict, Reasons: k.reasons, NoReplica: k.noReplica}
 }
+
+// Load reads the configuration of a guest from a node, for later questions that pretend it is on another.
+func (c *Cluster) Load(sid ha.SID, node string) { c.config(sid, node) }
 
 // Lock returns the lock in the configuration of a guest, such as "backup"; "" if there is none
 // or the file cannot be read.

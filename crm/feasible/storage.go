@@ -114,6 +114,9 @@ func (k *check) sameFile(v volume) (local bool) {
 // disk checks a volume that belongs to the guest.
 func (k *check) disk(v volume) {
 	s, usable := k.usable(v.storage, k.To)
+	if s.kind == "zfspool" && v.replicate && !k.atHome() {
+		k.noReplica = k.replicatedElsewhere()
+	}
 	switch {
 	case !usable:
 	case v.content != "" && !s.allows("content", v.content):
@@ -185,14 +188,29 @@ func (c *Cluster) readJobs() map[string][]section {
 	return jobs
 }
 
+// active reports whether a job of replication runs.
+func (s section) active() bool { return !s.flag("disable") && s.get("remove_job") == "" }
+
+// feeds reports whether a job is between the two nodes of the question.
+func (k *check) feeds(job section) bool {
+	return job.get("target") == k.To || job.get("source") == k.To && job.get("target") == k.From
+}
+
+// replicatedElsewhere reports whether the guest has jobs that run, and none of them for the node.
+func (k *check) replicatedElsewhere() bool {
+	jobs := k.jobs()[k.SID.Name()]
+	return k.file(replicationFile).doubt == nil && slices.ContainsFunc(jobs, section.active) &&
+		!slices.ContainsFunc(jobs, func(job section) bool { return job.active() && k.feeds(job) })
+}
+
 // replica checks that a job replicates a disk to the node. Whether and when it last ran is known
 // only on the guest's node. After a recovery the job still points from the old node to the new one.
 func (k *check) replica(v volume) {
 	verdict := No
 	for _, job := range k.jobs()[k.SID.Name()] {
 		switch {
-		case job.get("target") != k.To && (job.get("source") != k.To || job.get("target") != k.From), job.get("remove_job") == "full":
-		case !job.flag("disable") && job.get("remove_job") == "":
+		case !k.feeds(job), job.get("remove_job") == "full":
+		case job.active():
 			verdict = Yes
 		case verdict == No:
 			verdict = Unknown

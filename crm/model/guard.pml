@@ -198,6 +198,7 @@ end:
   :: d_step { mem.disarm == ARMED && (mem.state == STARTED || mem.state == STOPPING) && readResult == FAILED ->
        step("the master enters state error"); move(ERROR) }
   :: d_step { mem.disarm == ARMED && mem.state == ERROR -> step("the master ends state error"); move(STOPPED) }
+  :: d_step { mem.disarm == ARMED && mem.state == ERROR -> step("the master tries the service again"); move(STARTED) }
   :: d_step { moves(mem.state) && (mem.node == B || readResult == FAILED) -> step("the master sees the move fail"); move(STARTED) }
   :: d_step { moves(mem.state) && mem.node == A && readResult == OK -> step("the master sees the guest on B"); arrive(B, 0) }
   :: d_step { mem.state == MIGRATE && mem.node == B && movedByB && !unwritten -> step("the master sees the migration end"); arrive(A, NO_MIGRATION) }

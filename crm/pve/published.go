@@ -1,8 +1,14 @@
 package pve
 
-import "pveha/crm/feasible"
+import (
+	"pveha/crm"
+	"pveha/crm/feasible"
+)
 
 var _ feasible.Source = (*CRM)(nil)
+
+// Advisor implements [crm.Advisors].
+func (c *CRM) Advisor() crm.Advisor { return feasible.NewHurried(c) }
 
 // Published returns what a node has published under a key.
 func (c *CRM) Published(node, key string) ([]byte, error) { return c.Files.KV(c.Context(), node, key) }

@@ -60,6 +60,7 @@ type settings struct {
 	Scheduler        crm.SchedulerMode `json:"scheduler"`
 	RebalanceOnStart bool              `json:"rebalance_on_start,omitempty"`
 	AutoRebalance    autoRebalance     `json:"auto_rebalance"`
+	Advised          bool              `json:"advised,omitempty"` // the round has a fileAdvice
 }
 
 // member is what is known of a node.
@@ -134,6 +135,9 @@ func store(before, after *ha.ManagerStatus, in *crm.Inputs) []history.Event {
 		fileBefore: history.StatusText(before), fileAfter: history.StatusText(after), fileRules: rules, fileGroups: groups,
 		fileServices: history.Lines(services), fileGuests: history.Lines(guests), fileSettings: history.Lines(setText),
 	}
+	if set.Advised {
+		files[fileAdvice] = adviceText(in)
+	}
 	orders := make(map[string]string, len(before.ServiceStatus))
 	for sid, s := range before.ServiceStatus {
 		orders[s.UID] = string(sid)
@@ -169,7 +173,7 @@ func bare(source string, write func() ([]byte, error)) (string, error) {
 
 func settingsOf(in *crm.Inputs) settings {
 	s := settings{
-		Master: in.Master, Doubt: in.Doubt, Nodes: map[string]member{},
+		Master: in.Master, Doubt: in.Doubt, Nodes: map[string]member{}, Advised: advised(in),
 		Scheduler: in.Scheduling.Mode, RebalanceOnStart: in.Scheduling.RebalanceOnStart, AutoRebalance: autoRebalance(in.Scheduling.AutoRebalance),
 	}
 	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(in.Members)), maps.Keys(in.Modes)) {
@@ -214,6 +218,9 @@ func sum(files history.Files, set settings) uint32 {
 		if set.Nodes[node].Read {
 			names = append(names, fileLRM+node)
 		}
+	}
+	if set.Advised {
+		names = append(names, fileAdvice)
 	}
 	return files.Sum(names)
 }
@@ -267,6 +274,9 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	}
 	in.Rules, _ = hacfg.ParseRules(fileRules, []byte(files[fileRules])) // the master has logged the problems
 	in.Groups, _ = hacfg.ParseGroups(fileGroups, []byte(files[fileGroups]))
+	if set.Advised {
+		err = cmp.Or(err, restoreAdvice(in, files[fileAdvice]))
+	}
 	rec.inputs = in
 	return rec, cmp.Or(err, restoreNodes(in, set.Nodes, files))
 }

@@ -73,8 +73,12 @@ func (p *Placement) avoid(node string) {
 // Allows reports whether the service may be on the node: either no service that
 // it must avoid is there, or a service that it must be together with is there.
 func (p Placement) Allows(node string) bool {
-	here := func(g population) bool { return g.node == node }
-	return slices.ContainsFunc(p.together, here) || !slices.Contains(p.separate, node)
+	return p.Gathers(node) || !slices.Contains(p.separate, node)
+}
+
+// Gathers reports whether a service that this one must be together with is on the node.
+func (p Placement) Gathers(node string) bool {
+	return slices.ContainsFunc(p.together, func(g population) bool { return g.node == node })
 }
 
 // KeepTogether returns only the node with the most services that this service

@@ -146,7 +146,7 @@ func (l *linker) begins(a *account) {
 	if c.To.State == ha.Migrate {
 		verb = "migrates"
 	}
-	a.Text = fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, because(a))
+	a.Text = fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, because(a)+passedText(a.reason))
 	if a.Node == "" {
 		a.Text = fmt.Sprintf("%s is to start on the best node, and no node can take it", a.SID)
 	}
@@ -208,7 +208,7 @@ func (l *linker) ends(a *account) {
 	}
 	switch cause := a.Cause; {
 	case cause == history.CauseRecovery:
-		a.Text = fmt.Sprintf("%s recovered from %s to %s%s", a.SID, a.From, a.Node, choiceText(a.reason))
+		a.Text = fmt.Sprintf("%s recovered from %s to %s%s", a.SID, a.From, a.Node, choiceText(a.reason)+passedText(a.reason))
 	case cause != history.CauseFound:
 		a.Text = fmt.Sprintf("%s is on %s instead of %s; cause unknown", a.SID, a.Node, a.From)
 	default:

@@ -65,6 +65,17 @@ func choiceText(why *history.Reason) string {
 	return ""
 }
 
+// passedText returns the clauses about the nodes that did not suit the guest.
+func passedText(why *history.Reason) (text string) {
+	if why == nil {
+		return ""
+	}
+	for _, p := range why.Passed {
+		text += "; " + p.Node + " was passed over: " + p.Why
+	}
+	return text
+}
+
 func rulesText(ids []string) string {
 	switch len(ids) {
 	case 0:

@@ -30,6 +30,10 @@ func (s *Snapshot) Change(c Config) (*Report, error) {
 		return nil, err
 	}
 	old := w.snapshot()
+	held, err := w.held()
+	if err != nil {
+		return nil, err
+	}
 	next := *old
 	next.services, next.rules, next.groups = maps.Clone(c.Services), c.Rules, c.Groups
 	for sid, cfg := range next.services {
@@ -44,6 +48,9 @@ func (s *Snapshot) Change(c Config) (*Report, error) {
 		return nil, err
 	}
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return p.Kind == Down || p.Kind == Disarmed || p.Kind == NoMaster })
+	if err := w.noteHeld(r, held); err != nil {
+		return nil, err
+	}
 	r.Services = differences(old.status, w.status, r.Services)
 	if s.status.Disarm != nil {
 		r.note(Unsure, "", "", "HA is disarmed: the change takes effect after 'ha-manager crm-command arm-ha'")

@@ -82,13 +82,14 @@ const (
 	Down    Kind = "down"       // the service does not run now, whatever happens
 	Outside Kind = "outside-ha" // a guest that goes down with its node, as nobody asked for more
 	Detour  Kind = "detour"     // it starts, after it has failed on another node
+	Held    Kind = "held"       // it does not follow a new rule to a node without its replica, or one that keeps failing
 	Replica Kind = "replica"    // it starts, and loses data
 	Unsure  Kind = "unknown"    // whether it would start
 )
 
 // Fatal reports whether a problem of this kind means that the cluster does not survive the event.
 func (k Kind) Fatal() bool {
-	return !slices.Contains([]Kind{Down, Outside, Detour, Replica, Unsure}, k)
+	return !slices.Contains([]Kind{Down, Outside, Detour, Held, Replica, Unsure}, k)
 }
 
 // Survived reports whether every HA guest that runs now would run afterwards, as far as is known,

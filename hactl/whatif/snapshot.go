@@ -58,7 +58,10 @@ type Snapshot struct {
 	fenceConfig fence.Config
 
 	stats statistics
-	needs *feasible.Cluster // nil: every guest can start on every node
+	needs *feasible.Cluster           // nil: every guest can start on every node
+	homes map[ha.SID]ha.ServiceConfig // services as they were read: where needs finds their guests
+
+	plainMaster string // the node of a master that knows nothing of guests, "" for none
 
 	policies func() *policy.Applied // read when they are needed, as needs are
 	traits   func(sid ha.SID) guest.Traits
@@ -87,6 +90,9 @@ func Take(src Source) (*Snapshot, error) {
 		return nil, fmt.Errorf("read the manager status: %w", err)
 	}
 	s.status = status.Clone()
+	if status.Proofs == nil && s.hasMaster() {
+		s.plainMaster = status.MasterNode
+	}
 	for _, node := range s.nodes() {
 		lrm, err := src.ReadLRMStatus(node)
 		var file *ha.StatusError
@@ -105,7 +111,7 @@ func Take(src Source) (*Snapshot, error) {
 		return nil, err
 	}
 	if files, ok := src.(feasible.Source); ok {
-		s.needs = feasible.New(files)
+		s.needs, s.homes = feasible.New(files), s.services
 	}
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {

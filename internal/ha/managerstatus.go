@@ -28,6 +28,8 @@ type ManagerStatus struct {
 	Fencing map[string]FenceRecord
 	// Proofs is nil if the master does not keep [ServiceStatus.Guarded].
 	Proofs *Proofs
+	// Fenced has the nodes that were fenced in the last hour. A master of the Perl stack drops the key.
+	Fenced map[string]Fenced
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }
@@ -70,6 +72,8 @@ type ServiceStatus struct {
 	// Guarded means that the guest does not run on Node, or runs under the watchdog of Node.
 	// Only then is the lock of that node proof that the guest may start elsewhere.
 	Guarded bool
+	// Retry is zero unless the service has a retry policy, and its starts have failed.
+	Retry Retry
 
 	Extra map[string]json.RawMessage // keys this version does not know, or whose value it cannot read
 	// Raw is the original entry if this version cannot read its node, else nil. With Raw, all
@@ -97,6 +101,11 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 		c.NodeRequest[node] = r
 	}
 	c.Fencing = maps.Clone(m.Fencing)
+	c.Fenced = maps.Clone(m.Fenced)
+	for node, f := range c.Fenced {
+		f.Times = slices.Clone(f.Times)
+		c.Fenced[node] = f
+	}
 	c.Extra = maps.Clone(m.Extra)
 	if m.Proofs != nil {
 		c.Proofs = &Proofs{Confirmed: maps.Clone(m.Proofs.Confirmed), Waiting: slices.Clone(m.Proofs.Waiting)}

@@ -70,6 +70,8 @@ func (p *statusParser) service() *ServiceStatus {
 			s.FailedNodes = field(p, &s.Extra, key, "names of nodes", p.Strings)
 		case "failed_moves":
 			s.FailedMoves = field(p, &s.Extra, key, "failed moves", p.failedMoves)
+		case "retry":
+			s.Retry = ownKey[Retry](p, key)
 		case "maintenance_node":
 			s.MaintenanceNode = field(p, &s.Extra, key, "the name of a node", p.Scalar)
 		case "timeout":

@@ -129,6 +129,9 @@ func (p *statusParser) managerKey(m *ManagerStatus, key string) bool {
 	case "proofs":
 		m.Proofs = p.proofs()
 		return false
+	case "fenced":
+		m.Fenced = ownMap[string, Fenced](p, key)
+		return false
 	case "fencing":
 		m.Fencing = p.fenceRecords()
 		return false

@@ -15,6 +15,7 @@ func (m *ManagerStatus) Encode() []byte {
 		w.Optional("state", string(m.Disarm.State))
 		w.Close()
 	}
+	writeOwnMap(w, "fenced", m.Fenced)
 	if len(m.Fencing) > 0 {
 		w.Key("fencing")
 		perljson.Map(w, m.Fencing, func(r FenceRecord) { r.write(w) })
@@ -98,6 +99,9 @@ func (s *ServiceStatus) write(w *perljson.Writer) {
 		w.Raw([]byte(s.MigrateOptions))
 	}
 	w.Optional("node", s.Node)
+	if s.Retry != (Retry{}) {
+		writeOwnKey(w, "retry", s.Retry)
+	}
 	w.Flag("running", s.Running)
 	w.Optional("state", string(s.State))
 	w.Optional("target", s.Target)

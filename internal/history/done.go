@@ -45,6 +45,14 @@ type Reason struct {
 	Leader ha.SID `json:"leader,omitempty"`
 	// Imbalance is that of the nodes before the move, and as expected after it, from 0 to 1.
 	Imbalance []float64 `json:"imbalance,omitempty"`
+	// Passed has the first of the nodes that rules and load would have taken before this one.
+	Passed []Passed `json:"passed,omitempty"`
+}
+
+// Passed is a node that does not suit a guest.
+type Passed struct {
+	Node string `json:"node"`
+	Why  string `json:"why"` // a clause in which "it" is the guest, and "there" the node
 }
 
 // Fence is the proof that a node is dead.

@@ -41,7 +41,8 @@ func TestExplainKnowsTheBridgesOfOtherNodes(t *testing.T) {
 		}
 		return true, nil
 	})
-	require.Contains(t, c.run("n3", "ha-manager", "simulate", "--fail", "n1"), "vm:100: starts on n3 only after it has failed on n2")
+	require.Contains(t, c.run("n3", "ha-manager", "explain", "vm:100"), "to 'n3'; 'n2' is passed over")
+	require.NotContains(t, c.run("n3", "ha-manager", "simulate", "--fail", "n1"), "failed on n2")
 
 	c.run("n1", "ha-manager", "migrate", "vm:100", "n3", "--wait")
 	c.eventually("the time of the move is known", func() (bool, error) {

@@ -1,7 +1,11 @@
 package storm
 
 import (
+	"time"
+
 	"pveha/cfgparse/policy"
+	"pveha/crm"
+	"pveha/crm/feasible"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 )
@@ -29,4 +33,29 @@ func (e lrmEnv) Policies() *policy.Applied { return advice(e.process, e.LRM.Poli
 // Traits implements [policy.Source].
 func (e lrmEnv) Traits(sid ha.SID) guest.Traits {
 	return advice(e.process, func() guest.Traits { return e.LRM.Traits(sid) })
+}
+
+// Advisor implements [crm.Advisors].
+func (e crmEnv) Advisor() crm.Advisor { return advisor{e.CRM.Advisor(), e.process} }
+
+// advisor is the real one, but for the reports of pvestatd, which the nodes of a storm do not run.
+type advisor struct {
+	crm.Advisor
+	process *process
+}
+
+func (a advisor) Ask(q feasible.Question) feasible.Answer {
+	return advice(a.process, func() feasible.Answer { return a.Advisor.Ask(q) })
+}
+
+// Unrest knows a guest that was started a moment ago no better than pvestatd, which reports every ten
+// seconds (pve-manager, PVE/Service/pvestatd.pm).
+func (a advisor) Unrest(sid ha.SID, _ string, _ ha.Epoch) string {
+	c := a.process.node.c
+	for _, n := range c.nodes {
+		if m := n.guests[sid]; m != nil && c.loop.Now()-m.since >= 10*time.Second {
+			return "its guest runs"
+		}
+	}
+	return ""
 }

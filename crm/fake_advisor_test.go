@@ -1,0 +1,31 @@
+package crm
+
+import (
+	"slices"
+
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
+)
+
+// fakeAdvisor knows what a test has said about the guests.
+type fakeAdvisor struct {
+	cannot    map[ha.SID][]string // nodes
+	noReplica map[ha.SID][]string
+	unrest    string // of every guest
+	spent     bool
+	questions []feasible.Question
+}
+
+func (f *fake) Advisor() Advisor { return &f.advisor }
+
+func (a *fakeAdvisor) Ask(q feasible.Question) feasible.Answer {
+	a.questions = append(a.questions, q)
+	if slices.Contains(a.cannot[q.SID], q.To) {
+		reason := feasible.Reason{Verdict: feasible.No, Subject: feasible.Storage, Text: "storage 'san' is not enabled there"}
+		return feasible.Answer{Verdict: feasible.No, Reasons: []feasible.Reason{reason}}
+	}
+	return feasible.Answer{Verdict: feasible.Unknown, NoReplica: slices.Contains(a.noReplica[q.SID], q.To)}
+}
+
+func (a *fakeAdvisor) Unrest(ha.SID, string, ha.Epoch) string { return a.unrest }
+func (a *fakeAdvisor) Spent() bool                            { return a.spent }

@@ -1,2 +1,0 @@
-// Package prefer says which of the allowed nodes suit a guest.
-package prefer

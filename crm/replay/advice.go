@@ -1,0 +1,96 @@
+package replay
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"pveha/crm"
+	"pveha/crm/feasible"
+	"pveha/crm/prefer"
+	"pveha/crm/retry"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// fileAdvice has what a round has learnt of guests and their policies. Most rounds have none.
+const fileAdvice = "round/advice"
+
+// advice is that about one guest.
+type advice struct {
+	Flaws  map[string]string `json:"flaws,omitempty"` // by "WAY/FROM/TO"
+	Retry  *retryPolicy      `json:"retry,omitempty"`
+	AtRest bool              `json:"at_rest,omitempty"`
+}
+
+// retryPolicy is converted from the type of the core.
+type retryPolicy struct {
+	ID       string   `json:"id"`
+	Pause    ha.Epoch `json:"pause"`
+	MaxPause ha.Epoch `json:"max_pause"`
+	Tries    int      `json:"tries,omitempty"`
+}
+
+var (
+	ways  = map[feasible.Way]string{feasible.Recovery: "recovery", feasible.Relocation: "relocation", feasible.Migration: "migration"}
+	flaws = map[prefer.Flaw]string{prefer.Unasked: "unasked", prefer.Shaky: "shaky", prefer.NoReplica: "no-replica", prefer.CannotStart: "cannot-start"}
+)
+
+func advised(in *crm.Inputs) bool { return len(in.Flaws)+len(in.Retry)+len(in.AtRest) > 0 }
+
+func adviceText(in *crm.Inputs) string {
+	all := map[ha.SID]*advice{}
+	of := func(sid ha.SID) *advice {
+		if all[sid] == nil {
+			all[sid] = &advice{Flaws: map[string]string{}}
+		}
+		return all[sid]
+	}
+	for q, flaw := range in.Flaws {
+		of(q.SID).Flaws[ways[q.Way]+"/"+q.From+"/"+q.To] = flaws[flaw]
+	}
+	for sid, p := range in.Retry {
+		of(sid).Retry = new(retryPolicy(p))
+	}
+	for sid := range in.AtRest {
+		of(sid).AtRest = true
+	}
+	text, _ := json.Marshal(all) // it has no value that could fail
+	return history.Lines(text)
+}
+
+func restoreAdvice(in *crm.Inputs, text string) error {
+	var all map[ha.SID]advice
+	if err := json.Unmarshal([]byte(text), &all); err != nil {
+		return err
+	}
+	in.Flaws, in.Retry, in.AtRest = map[feasible.Question]prefer.Flaw{}, map[ha.SID]retry.Policy{}, map[ha.SID]bool{}
+	for sid, a := range all {
+		for key, word := range a.Flaws {
+			wayWord, nodes, _ := strings.Cut(key, "/")
+			from, to, _ := strings.Cut(nodes, "/")
+			way, knownWay := keyOf(ways, wayWord)
+			flaw, knownFlaw := keyOf(flaws, word)
+			if !knownWay || !knownFlaw {
+				return fmt.Errorf("the answer %.40q to %.100q is of a newer release", word, key)
+			}
+			in.Flaws[feasible.Question{SID: sid, From: from, To: to, Way: way}] = flaw
+		}
+		if a.Retry != nil {
+			in.Retry[sid] = retry.Policy(*a.Retry)
+		}
+		if a.AtRest {
+			in.AtRest[sid] = true
+		}
+	}
+	return nil
+}
+
+func keyOf[K comparable](words map[K]string, word string) (none K, found bool) {
+	for key, w := range words {
+		if w == word {
+			return key, true
+		}
+	}
+	return none, false
+}

@@ -1,0 +1,63 @@
+package whatif
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/crm"
+	"pveha/crm/feasible"
+	"pveha/crm/prefer"
+	"pveha/internal/ha"
+)
+
+// Advisor implements [crm.Advisors].
+func (w *world) Advisor() crm.Advisor { return advisor{w} }
+
+// advisor answers the master of a world as the cluster would answer the real one.
+type advisor struct{ *world }
+
+func (a advisor) Ask(q feasible.Question) feasible.Answer {
+	if a.needs == nil || a.isUp(a.plainMaster) {
+		return feasible.Answer{Verdict: feasible.Yes}
+	}
+	a.needs.Load(q.SID, cmp.Or(a.homes[q.SID].Node, q.From)) // it has moved only in the world
+	return a.needs.Ask(q)
+}
+
+// Unrest lets no service leave the state error in a prediction: its next try would fail as well.
+func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
+	if a.isUp(a.plainMaster) {
+		return "the master is one of the Perl stack"
+	}
+	if a.running || a.needs == nil {
+		return "nothing is known of its guest"
+	}
+	return a.needs.Unrest(sid, node, since)
+}
+
+func (advisor) Spent() bool { return false }
+
+func (w *world) held() (map[ha.SID]prefer.Passed, error) {
+	x, err := crm.NewExplainer(w)
+	if err != nil {
+		return nil, err
+	}
+	return x.Held(), nil
+}
+
+// noteHeld notes the services that do not follow a change of the rules, but for those that were held before.
+func (w *world) noteHeld(r *Report, before map[ha.SID]prefer.Passed) error {
+	held, err := w.held()
+	for _, sid := range slices.Sorted(maps.Keys(held)) {
+		switch p := held[sid]; {
+		case p == before[sid]:
+		case p.Flaw == prefer.CannotStart:
+			r.note(CannotMove, sid, p.Node, fmt.Sprintf("cannot move to %s: %s", p.Node, p.Why))
+		default:
+			r.note(Held, sid, p.Node, fmt.Sprintf("is not moved to %s: %s", p.Node, p.Why))
+		}
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+
+	"pveha/crm"
+	"pveha/crm/feasible"
+	"pveha/internal/ha"
+)
+
+// The files of a scenario that say what its nodes have. They have the format of a cluster. What a guest
+// needs is in its own lines, see actionConfigure.
+const (
+	fileStorage     = "storage.cfg"
+	fileReplication = "replication.cfg"
+)
+
+var _ feasible.Source = (*env)(nil)
+
+// Advisor implements [crm.Advisors].
+func (e *env) Advisor() crm.Advisor { return feasible.New(e) }
+
+// Read implements [feasible.Source]. The configuration of a guest is found under any node.
+func (e *env) Read(name string) ([]byte, error) {
+	if err := e.mounted(); err != nil {
+		return nil, err
+	}
+	id, isGuest := strings.CutSuffix(path.Base(name), ".conf")
+	if !isGuest {
+		return e.cluster.scenario.facts[name], nil
+	}
+	kind := "vm:"
+	if path.Base(path.Dir(name)) == "lxc" {
+		kind = "ct:"
+	}
+	g := e.cluster.cfs.guests[ha.SID(kind+id)]
+	if g == nil {
+		return nil, nil
+	}
+	text := append([]byte{}, g.configText()...)
+	if g.lock != "" {
+		text = fmt.Appendf(text, "lock: %s\n", g.lock)
+	}
+	return text, nil
+}
+
+// Published implements [feasible.Source]. A node publishes the number of its CPUs.
+func (e *env) Published(node, key string) ([]byte, error) {
+	if n := e.cluster.nodes[node]; key == "static-info" && n != nil && n.maxCPU != nil {
+		return fmt.Appendf(nil, `{"cpus":%d}`, int(*n.maxCPU)), nil
+	}
+	return nil, nil
+}
+
+// UsageRows implements [feasible.Source]. Each node that is online has just reported its guests, and
+// every storage as active.
+func (e *env) UsageRows() (map[string][]string, error) {
+	now, rows := strconv.FormatInt(int64(e.Now()), 10), map[string][]string{}
+	storages := []string{"local"}
+	for line := range strings.Lines(string(e.cluster.scenario.facts[fileStorage])) {
+		if words := strings.Fields(line); len(words) == 2 && strings.HasSuffix(words[0], ":") {
+			storages = append(storages, words[1])
+		}
+	}
+	online, _ := e.cluster.online()
+	for _, node := range e.cluster.names {
+		if !online[node] {
+			continue
+		}
+		rows["pve-node-9.0/"+node] = []string{"", "", now}
+		for _, id := range storages {
+			rows["pve-storage-9.0/"+node+"/"+id] = []string{now}
+		}
+	}
+	for sid, g := range e.cluster.cfs.guests {
+		if !online[g.Node] {
+			continue
+		}
+		status := "stopped"
+		if e.cluster.nodes[g.Node].running[sid] {
+			status = "running"
+		}
+		rows["pve-vm-9.0/"+sid.Name()] = []string{"", "", status, "", now}
+	}
+	return rows, nil
+}
+
+// needyAgent is an agent whose guests need what their configuration names.
+type needyAgent struct{ agent }
+
+// ask returns whether a guest would start on a node. A recovery has left its local disks behind.
+func (a needyAgent) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
+	g := a.cluster.cfs.guests[sid]
+	if g == nil || len(g.lines) == 0 {
+		return feasible.Answer{Verdict: feasible.Yes}
+	}
+	if g.disks != "" {
+		way = feasible.Recovery
+	}
+	return feasible.New(a.env).Ask(feasible.Question{SID: sid, From: cmp.Or(g.disks, g.Node), To: node, Way: way})
+}
+
+func (a needyAgent) refuse(sid ha.SID, node string, answer feasible.Answer) {
+	a.logf(ha.LevelErr, "service '%s' on node '%s': %s", sid, node, strings.Join(answer.Why(), ", and "))
+}
+
+// Start fails on a node that lacks what the guest needs.
+func (a needyAgent) Start(sid ha.SID, ended bool) error {
+	if answer := a.ask(sid, a.node.name, feasible.Recovery); answer.Verdict == feasible.No {
+		a.refuse(sid, a.node.name, answer)
+		return nil
+	}
+	if g := a.cluster.cfs.guests[sid]; g != nil {
+		g.disks = "" // it has them here, or replicas
+	}
+	return a.agent.Start(sid, ended)
+}
+
+// Migrate fails if a storage is missing at either end, or a mapping at the target. A VM that runs is
+// started at the target first.
+func (a needyAgent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (bool, error) {
+	way := feasible.Relocation
+	if online && sid.Type() == "vm" && a.node.running[sid] {
+		way = feasible.Migration
+	}
+	if here := a.ask(sid, a.node.name, way); here.Lacks(feasible.Storage) {
+		a.refuse(sid, a.node.name, here)
+		return false, nil
+	}
+	there := a.ask(sid, target, way)
+	if there.Lacks(feasible.Storage) || there.Lacks(feasible.Device) || way == feasible.Migration && there.Verdict == feasible.No {
+		a.refuse(sid, target, there)
+		return false, nil
+	}
+	return a.agent.Migrate(sid, target, online, options)
+}
