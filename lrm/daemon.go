@@ -6,6 +6,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/lease"
+	"pveha/internal/order"
 )
 
 const (
@@ -41,6 +42,8 @@ type Config struct {
 	Adopted []Order
 	// Record takes the results of actions and the shutdown of the node, for the history. Nil: none.
 	Record history.Sink
+	// Booted is when the node has booted, by the monotonic clock of the environment.
+	Booted ha.Epoch
 }
 
 // native reports whether the LRM decides as our own stack does, and not as the Perl stack.
@@ -62,11 +65,14 @@ type LRM struct {
 
 	services    map[ha.SID]*ha.ServiceStatus // as the master wrote it last
 	nodeState   ha.NodeState                 // of the local node, as the master wrote it last
+	nodeStates  map[string]ha.NodeState      // of all nodes
+	cluster     *ha.Cluster                  // its shutdown; nil: none
 	guardsKept  bool                         // the master keeps [ha.ServiceStatus.Guarded]
 	statusError string                       // the last error of the manager status that was logged
 
 	orders   orders
 	retries  retries
+	turns    turns
 	failures map[ha.SID]history.Action // of the last order of a service, see recordAction
 
 	stopping    bool          // RequestShutdown was called
@@ -116,6 +122,7 @@ func New(env Env, agent Agent, cfg Config) *LRM {
 		},
 	}
 	l.lock = l.newLease()
+	l.turns = turns{began: env.Now(), plan: &order.Plan{}, went: map[ha.SID]string{}}
 	for _, o := range cfg.Adopted {
 		l.orders.queue[o.SID] = &job{order: o, running: true}
 	}
@@ -174,6 +181,9 @@ func (l *LRM) runRound() (alive bool, err error) {
 	case ha.LRMWaitForAgentLock:
 		if l.stopping {
 			return l.endWithoutLock()
+		}
+		if len(l.turns.own) > 0 {
+			l.takeTurns() // its guests may have left
 		}
 		l.writeStatus()
 		if !l.round.consistent {
@@ -388,7 +398,7 @@ func (l *LRM) endRound() {
 			until = min(until, j.notBefore)
 		}
 	}
-	l.sleepUntil(until)
+	l.sleepUntil(l.nextTurn(until))
 }
 
 // enter changes the daemon's state.

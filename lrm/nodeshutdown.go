@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/order"
 )
 
 // Times of a node that goes down, in seconds.
@@ -40,6 +41,8 @@ type nodeShutdown struct {
 	lockLost   bool     // so all guests are stopped here
 	stopsEnded ha.Epoch // when all stops had ended; 0: not yet
 	stops      map[ha.SID]*stop
+	queue      order.Queue
+	held       map[ha.SID]order.Verdict // stops that wait for another
 }
 
 // stop is a stop of a guest that the LRM has ordered itself.
@@ -56,6 +59,7 @@ func (l *LRM) beginNodeShutdown(reboot bool) {
 	if !l.cfg.native() {
 		return
 	}
+	l.readPlan()
 	now := l.env.Monotonic()
 	l.shutdown = &nodeShutdown{reboot: reboot, loggedAt: now, lastMove: now, guests: len(l.ownServices()), stops: map[ha.SID]*stop{}}
 }
@@ -216,6 +220,8 @@ func (l *LRM) blockedBy(sid ha.SID) string {
 		return "it is moving to node " + j.order.Target
 	case j != nil && j.order.UID != "":
 		return fmt.Sprintf("an order has not ended (%s)", j.order.State)
+	case d.held[sid].For != "":
+		return fmt.Sprintf("it stops after %s", d.held[sid].For)
 	case j != nil && s != nil && s.lock != "":
 		return fmt.Sprintf("it is locked (%s), and is stopped all the same in %s", s.lock, formatSeconds(max(s.since+lockedStopDelay-now, 0)))
 	case j != nil:

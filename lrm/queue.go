@@ -28,6 +28,9 @@ func (l *LRM) manageServices() (int, error) {
 	maps.DeleteFunc(l.retries.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
 	maps.DeleteFunc(l.retries.failedStarts, func(sid ha.SID, _ int) bool { return l.services[sid] == nil })
 	l.deliverDelayed()
+	if l.takeTurns() {
+		l.writeStatus()
+	}
 	l.announceGuards()
 	for sid, s := range l.services {
 		if s.Node != l.env.NodeName() || s.UID == "" || s.Node == "" {
@@ -45,7 +48,7 @@ func (l *LRM) manageServices() (int, error) {
 			ha.Fence, ha.Migrate, ha.Relocate, ha.Error:
 		}
 		o := l.orderOf(sid, s)
-		if l.isDue(o, s.Running) && !l.targetGoesDown(o) && l.targetIsReady(o) {
+		if l.turns.held[sid] == "" && l.isDue(o, s.Running) && !l.targetGoesDown(o) && l.targetIsReady(o) {
 			l.enqueue(o)
 		}
 	}
@@ -142,7 +145,7 @@ func (l *LRM) runOrders() (int, error) {
 			break // the next round handles the event
 		}
 		now := l.env.Monotonic()
-		woken = l.sleepUntil(now + 1)
+		woken = l.sleepUntil(now+1) || l.nextTurn(now+2) < now+2
 		if !woken && l.env.Monotonic()-start > workSlice {
 			break
 		}
@@ -162,7 +165,7 @@ func (l *LRM) waiting() []*job {
 	slices.SortFunc(jobs, func(a, b *job) int {
 		return cmp.Or(cmp.Compare(b.tries, a.tries), cmp.Compare(a.order.SID, b.order.SID))
 	})
-	return jobs
+	return l.inSequence(jobs)
 }
 
 func (l *LRM) runningJobs() int {

@@ -20,7 +20,7 @@ func (l *LRM) readManager() bool {
 	l.statusError = ""
 	node := l.env.NodeName()
 	l.services, l.guardsKept = l.withOwnGuests(ms.ServiceStatus), ms.Proofs != nil
-	l.nodeState = ms.NodeStatus[node]
+	l.nodeState, l.nodeStates, l.cluster = ms.NodeStatus[node], ms.NodeStatus, ms.Cluster()
 	rearmed := l.mode == ha.ModeDisarm && ms.Disarm == nil && l.holdsLock()
 	if l.stopping && !rearmed {
 		return true // the mode tells the master how the LRM ends
@@ -75,6 +75,7 @@ func (l *LRM) announce() bool {
 		if l.frozenWithoutLock() {
 			return l.withdrawPromise()
 		}
+		l.takeTurns() // other nodes trust this status
 	}
 	l.cfg.Process.statusWritten = l.publish()
 	return l.cfg.Process.statusWritten
@@ -114,8 +115,16 @@ func (l *LRM) status() *ha.LRMStatus {
 	if l.cfg.native() {
 		status.Release = release.Equal // the packages of the node may be older or newer
 	}
+	if status.Order = l.turns.own; l.rebooted() {
+		status.Rebooted = l.cluster.Began
+	}
 	status.Shrink(ha.MaxStatusSize)
 	return status
+}
+
+// rebooted reports whether the cluster is to start after a boot, and this node has had it.
+func (l *LRM) rebooted() bool {
+	return l.cluster != nil && l.cluster.AtBoot && l.env.Monotonic()-l.cfg.Booted+clockSlack < l.env.Now()-l.cluster.Began
 }
 
 func (l *LRM) content() []byte { return l.status().Encode() }

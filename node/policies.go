@@ -91,6 +91,11 @@ func (n *Node) policyInputs() (from policyInputs, services map[ha.SID]ha.Service
 	if err != nil || len(from.file.List) == 0 {
 		return from, nil, err
 	}
+	if n.LastServices() == nil {
+		if _, _, err := n.Services(); err != nil {
+			return from, nil, err
+		}
+	}
 	from.datacenter, err = n.Datacenter()
 	n.resources.mu.Lock()
 	defer n.resources.mu.Unlock()

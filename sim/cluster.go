@@ -87,6 +87,7 @@ type node struct {
 	watchdogs []*watchdog
 	workers   []worker
 	board     board
+	booted    ha.Epoch
 
 	crm        *crm.CRM // nil: not running
 	lrm        *lrm.LRM
@@ -192,7 +193,7 @@ func (c *Cluster) startCRM(n *node) {
 
 func (c *Cluster) startLRM(n *node) {
 	if n.lrm == nil {
-		cfg := lrm.Config{Stack: c.opts.Stack}
+		cfg := lrm.Config{Stack: c.opts.Stack, Booted: n.booted}
 		if c.asPerl() {
 			cfg.Process = c.lrms
 		}
@@ -213,6 +214,7 @@ func (c *Cluster) execute(e lrm.ExecEnv, plain agent, o lrm.Order, cfg ha.Servic
 // powerOn boots a node.
 func (c *Cluster) powerOn(n *node) {
 	if !n.power {
+		n.booted = c.now
 		c.startCRM(n)
 		c.startLRM(n)
 		n.lrmRestart = false

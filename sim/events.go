@@ -57,12 +57,24 @@ func (c *Cluster) eventRound() error {
 	c.now++
 	c.nextEvent = c.nextFull
 	for _, n := range c.nodes {
+		c.wakeByClock(n)
 		if n.crm != nil && n.crmEnv.woken || n.lrm != nil && n.lrmEnv.woken {
 			c.nextEvent = c.now
 		}
 		c.nextEvent = n.workEnds(c.nextEvent)
 	}
 	return nil
+}
+
+// wakeByClock wakes the daemons of a node that would not sleep until their next full round: an LRM with a
+// guest that waits or has its pause, and the master while the whole cluster goes down or up.
+func (c *Cluster) wakeByClock(n *node) {
+	if status := c.cfs.lrms[n.name]; status != nil && len(status.Order) > 0 {
+		n.lrmEnv.woken = true
+	}
+	if cluster := c.cfs.manager.Cluster(); cluster != nil && cluster.Phase != ha.ClusterOff && c.cfs.manager.MasterNode == n.name {
+		n.crmEnv.woken = true
+	}
 }
 
 // workEnds returns when the next worker of a node ends that its LRM has not seen end, at most limit.

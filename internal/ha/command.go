@@ -19,6 +19,8 @@ const (
 	CommandDisarm             CommandKind = "disarm-ha"                // suspend the HA stack
 	CommandArm                CommandKind = "arm-ha"                   // resume the HA stack
 	CommandConfirm            CommandKind = "fence-confirm"            // state that a node is off; the Perl stack does not know it
+	CommandClusterShutdown    CommandKind = "cluster-shutdown"         // stop all guests and disarm; the same
+	CommandClusterStart       CommandKind = "cluster-start"            // undo that; the same
 )
 
 // Command is one line of ha/crm_commands. Kind says which of the other fields
@@ -32,6 +34,10 @@ type Command struct {
 
 	Options      MigrateOptions // of Migrate
 	Confirmation Confirmation   // of Confirm
+
+	// Of ClusterShutdown, and Wait of ClusterStart too: see [Cluster].
+	Deadline, Wait Epoch
+	AtBoot         bool
 }
 
 // String returns the line for the command, without a newline. With options it is JSON, which an
@@ -56,6 +62,13 @@ func (c Command) Name() string {
 		return fmt.Sprintf("%s %s", c.Kind, c.Mode)
 	case CommandConfirm:
 		return fmt.Sprintf("%s %s %s %d", c.Kind, c.Node, c.Confirmation.By, c.Confirmation.Time)
+	case CommandClusterShutdown:
+		if c.AtBoot {
+			return fmt.Sprintf("%s %d %s %d", c.Kind, c.Deadline, startAtBoot, c.Wait)
+		}
+		return fmt.Sprintf("%s %d", c.Kind, c.Deadline)
+	case CommandClusterStart:
+		return fmt.Sprintf("%s %d", c.Kind, c.Wait)
 	case CommandArm:
 	}
 	return string(c.Kind)
@@ -92,11 +105,24 @@ func ParseCommand(line string) (Command, error) {
 			return Command{}, unknown
 		}
 		c.Node, c.Confirmation = args[0], Confirmation{By: args[1], Time: Epoch(given)}
+	case c.Kind == CommandClusterShutdown && len(args) == 1 && readSeconds(args[0], &c.Deadline):
+	case c.Kind == CommandClusterShutdown && len(args) == 3 && readSeconds(args[0], &c.Deadline) && args[1] == startAtBoot && readSeconds(args[2], &c.Wait):
+		c.AtBoot = true
+	case c.Kind == CommandClusterStart && len(args) == 1 && readSeconds(args[0], &c.Wait):
 	case c.Kind == CommandArm && len(args) == 0:
 	default:
 		return Command{}, unknown
 	}
 	return c, nil
+}
+
+// startAtBoot is the word in a line of [CommandClusterShutdown] that sets [Command.AtBoot].
+const startAtBoot = "start-at-boot"
+
+func readSeconds(word string, into *Epoch) (ok bool) {
+	n, err := strconv.ParseUint(word, 10, 40)
+	*into = Epoch(n)
+	return err == nil
 }
 
 // CommandLines splits the content of ha/crm_commands into its lines. Empty lines at

@@ -109,6 +109,10 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 	c.Extra = maps.Clone(m.Extra)
 	if m.Proofs != nil {
 		c.Proofs = &Proofs{Confirmed: maps.Clone(m.Proofs.Confirmed), Waiting: slices.Clone(m.Proofs.Waiting)}
+		if cluster := m.Proofs.Cluster; cluster != nil {
+			c.Proofs.Cluster = new(*cluster)
+			c.Proofs.Cluster.Awaits = slices.Clone(cluster.Awaits)
+		}
 	}
 	if m.Imbalance != nil {
 		c.Imbalance = new(*m.Imbalance)

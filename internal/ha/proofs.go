@@ -6,6 +6,9 @@ import "slices"
 // promise as proof. A master that keeps [ServiceStatus.Guarded] always writes it, and any
 // other master drops it.
 type Proofs struct {
+	// Cluster is the record of a shutdown of the whole cluster. It stands here because a master that
+	// does not know it must drop it: that master arms and starts guests, and the record is then wrong.
+	Cluster *Cluster `json:"cluster,omitempty"`
 	// Confirmed has the lost nodes that a person has declared to be off.
 	Confirmed map[string]Confirmation `json:"confirmed"`
 	// Waiting has the services that are on a lost node and not guarded, sorted.

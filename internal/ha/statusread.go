@@ -276,6 +276,9 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "health":
 		l.Health = ownMap[SID, GuestHealth](p, key)
 		return false
+	case "rebooted":
+		l.Rebooted = ownKey[Epoch](p, key)
+		return false
 	case "order":
 		l.Order = ownMap[SID, Turn](p, key)
 		return false

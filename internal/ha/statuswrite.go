@@ -63,6 +63,7 @@ func (l *LRMStatus) Encode() []byte {
 	w.Optional("mode", string(l.Mode))
 	writeOwnMap(w, "order", l.Order)
 	writeSeconds(w, "promise", l.Promise)
+	writeSeconds(w, "rebooted", l.Rebooted)
 	w.Optional("release", l.Release)
 	w.Key("results")
 	perljson.Map(w, l.Results, func(r Result) {
@@ -122,6 +123,9 @@ func (r FenceRecord) write(w *perljson.Writer) {
 
 func (p *Proofs) write(w *perljson.Writer) {
 	w.Open(nil)
+	if p.Cluster != nil {
+		writeOwnKey(w, "cluster", p.Cluster)
+	}
 	if len(p.Confirmed) > 0 {
 		w.Key("confirmed")
 		perljson.Map(w, p.Confirmed, func(c Confirmation) {

@@ -7,6 +7,7 @@ type Stage string
 const (
 	StageWaiting  Stage = "waiting"  // its start or its stop waits for another guest
 	StageStarting Stage = "starting" // it is to run, and does not
+	StageStopping Stage = "stopping" // it is to stop, and has not; no LRM publishes that
 	StagePause    Stage = "pause"    // it runs, and its "up" is not over
 	StageAgent    Stage = "agent"    // it runs, and its agent has not answered yet
 )

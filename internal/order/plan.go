@@ -42,7 +42,7 @@ type step struct {
 	Guest
 	rank       int
 	dependents []ha.SID // those that name it
-	agent      bool     // one of them waits for its agent
+	agentWait  ha.Epoch // the longest time that one of them waits for its agent
 }
 
 // New returns the plan for some guests. A name that is not among them is ignored.
@@ -74,7 +74,10 @@ func New(guests map[ha.SID]Guest) Plan {
 		s := p.steps[sid]
 		for _, n := range s.After {
 			first := p.steps[n.SID]
-			first.rank, first.dependents, first.agent = min(first.rank, s.rank), append(first.dependents, sid), first.agent || n.Agent
+			first.rank, first.dependents = min(first.rank, s.rank), append(first.dependents, sid)
+			if n.Agent {
+				first.agentWait = max(first.agentWait, s.Timeout)
+			}
 		}
 	}
 	return p
@@ -123,6 +126,15 @@ func (p *Plan) Guest(sid ha.SID) (g Guest, planned bool) {
 	}
 	return Guest{}, false
 }
+
+// SIDs returns the guests of the plan. Callers must not change the list.
+func (p *Plan) SIDs() []ha.SID { return p.sids }
+
+// Rank returns the rank of a guest of the plan, which is lower than its order if an earlier guest needs it.
+func (p *Plan) Rank(sid ha.SID) int { return p.steps[sid].rank }
+
+// AgentWait returns for how long other guests wait for the agent of a guest of the plan, in seconds.
+func (p *Plan) AgentWait(sid ha.SID) ha.Epoch { return p.steps[sid].agentWait }
 
 // Waves returns the guests in groups that can start together, the first first. Here every guest counts
 // as ranked.

@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/process"
 	"pveha/lrm"
 	"pveha/lrm/agent"
 	"pveha/lrm/pve"
@@ -64,7 +65,7 @@ func open(cfg node.Config) (launch.Parts, error) {
 		Environment: env,
 		Start: func() launch.Rounds {
 			forks.Retire() // that of an LRM that has died, or of an earlier release
-			return lrm.New(env, agent.New(agents), lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record})
+			return lrm.New(env, agent.New(agents), lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Booted: booted()})
 		},
 		Reload: forks.Retire,
 		Close: func() { // workers go on
@@ -73,6 +74,14 @@ func open(cfg node.Config) (launch.Parts, error) {
 			_ = pool.Close()
 		},
 	}, nil
+}
+
+// booted returns when the first process was started, by the monotonic clock. In a container that is long
+// after the start of the clock.
+func booted() ha.Epoch {
+	const ticks = 100 // in a second: USER_HZ
+	first, _ := process.Table{}.State(1)
+	return ha.Epoch(first.Start / ticks)
 }
 
 func agentConfig(node string, files guest.Files, log func(ha.Entry)) agent.Config {

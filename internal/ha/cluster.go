@@ -1,0 +1,53 @@
+package ha
+
+// DefaultStopTimeout is how long a guest may take to shut down unless its order says otherwise, in seconds.
+const DefaultStopTimeout = 60
+
+// ClusterPhase is how far the shutdown of the whole cluster is, or the start after it.
+type ClusterPhase string
+
+// The phases, in their order.
+const (
+	ClusterStopping ClusterPhase = "stopping" // the guests are stopped, the last first
+	ClusterOff      ClusterPhase = "off"      // the stack is disarmed, or about to be
+	ClusterWaiting  ClusterPhase = "waiting"  // for nodes and storage
+	ClusterStarting ClusterPhase = "starting" // the stack is armed, and the guests are started
+)
+
+// Cluster is the master's record of a shutdown of the whole cluster, until all guests run again. Times are
+// by the wall clock. The fields are sorted by their keys.
+type Cluster struct {
+	AtBoot   bool         `json:"at_boot,omitempty"`  // it starts by itself after the next boot
+	Awaits   []string     `json:"awaits,omitempty"`   // what it waits for, in words; a few at most
+	Began    Epoch        `json:"began"`              // when the shutdown was asked for
+	Deadline Epoch        `json:"deadline,omitempty"` // when the nodes have to be safe to switch off
+	Next     int          `json:"next,omitempty"`     // the first wave of guests that may not start yet
+	Phase    ClusterPhase `json:"phase"`
+	Ready    Epoch        `json:"ready,omitempty"` // since when the wave before Next runs
+	Since    Epoch        `json:"since"`           // when the phase began, or the wave before Next
+	Wait     Epoch        `json:"wait,omitempty"`  // how long the start waits for nodes and storage, in seconds
+}
+
+// Cluster returns the record of a shutdown of the cluster, nil if there is none.
+func (m *ManagerStatus) Cluster() *Cluster {
+	if m.Proofs == nil {
+		return nil
+	}
+	return m.Proofs.Cluster
+}
+
+// Stopping reports whether there is a record, and guests are being stopped.
+func (c *Cluster) Stopping() bool { return c != nil && c.Phase == ClusterStopping }
+
+// GoingDown reports whether there is a record, and no start has been asked for.
+func (c *Cluster) GoingDown() bool { return c.Stopping() || c != nil && c.Phase == ClusterOff }
+
+// margin is the time for the hard stops, and again for the disarm, in seconds. An LRM of the Perl stack
+// needs up to two of its rounds for each.
+func (c *Cluster) margin() Epoch { return min(20, (c.Deadline-c.Since)/6) }
+
+// GentleUntil returns when guests that still run are stopped by force.
+func (c *Cluster) GentleUntil() Epoch { return c.Deadline - 2*c.margin() }
+
+// DisarmAt returns when the stack is disarmed even if guests still run.
+func (c *Cluster) DisarmAt() Epoch { return c.Deadline - c.margin() }

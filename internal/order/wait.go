@@ -1,0 +1,156 @@
+package order
+
+import (
+	"cmp"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// MaxWait is the longest time that a start or a stop is held back, in seconds, whatever it waits for.
+const MaxWait = 3600
+
+// Way is up or down.
+type Way int
+
+// The ways.
+const (
+	Up   Way = iota // a guest starts after those that it needs
+	Down            // and stops before them
+)
+
+// Queue decides which guests have to wait on their way. The zero value is ready for use.
+//
+// A guest waits for another for its timeout. That time does not run while the other waits itself or has
+// its pause. So a long row keeps its order, and a broken guest costs all behind it one timeout.
+type Queue struct {
+	waited map[ha.SID]ha.Epoch // for a guest, since anything waits
+	since  map[ha.SID]ha.Epoch // when a guest began to wait
+	last   ha.Epoch
+}
+
+// Verdict is what becomes of a guest that wants to go.
+type Verdict struct {
+	For    ha.SID // it has to wait for this guest; "" if it may go
+	GaveUp ha.SID // it may go although this guest is not through
+}
+
+// underWay is a guest that others may have to wait for.
+type underWay struct {
+	sid    ha.SID
+	rank   int
+	waited ha.Epoch
+}
+
+// look is one call of [Queue.Decide].
+type look struct {
+	*Queue
+	plan   *Plan
+	way    Way
+	stages map[ha.SID]ha.Stage
+	ranked []underWay            // in the order in which they go
+	firsts map[ha.Epoch]underWay // by timeout: the first of ranked that is still waited for
+}
+
+// Decide returns a verdict for each guest that wants to go now. stage tells how far a guest is on this way:
+// "" if it is through, or not under way.
+func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func(ha.SID) ha.Stage) map[ha.SID]Verdict {
+	if len(want) == 0 {
+		*q = Queue{}
+		return nil
+	}
+	l := look{Queue: q, plan: p, way: way, stages: map[ha.SID]ha.Stage{}, firsts: map[ha.Epoch]underWay{}}
+	waited := map[ha.SID]ha.Epoch{}
+	for _, sid := range p.sids {
+		at := stage(sid)
+		if at == "" {
+			continue
+		}
+		time, known := q.waited[sid]
+		if known && at != ha.StageWaiting && at != ha.StagePause {
+			time += now - q.last
+		}
+		waited[sid], l.stages[sid] = time, at
+		if s := p.steps[sid]; s.Ranked && at != ha.StageAgent { // only those that name it wait for its agent
+			l.ranked = append(l.ranked, underWay{sid, s.rank, time})
+		}
+	}
+	slices.SortStableFunc(l.ranked, func(a, b underWay) int { return l.compare(a.rank, b.rank) })
+	q.waited, q.last = waited, now
+
+	verdicts, since := make(map[ha.SID]Verdict, len(want)), map[ha.SID]ha.Epoch{}
+	for _, sid := range want {
+		began, known := q.since[sid]
+		if !known {
+			began = now
+		}
+		v := l.verdict(sid)
+		if v.For != "" && now-began >= MaxWait {
+			v = Verdict{GaveUp: v.For}
+		}
+		verdicts[sid], since[sid] = v, began
+	}
+	q.since = since
+	return verdicts
+}
+
+// compare is negative if the first rank goes before the second.
+func (l *look) compare(a, b int) int {
+	if l.way == Down {
+		return cmp.Compare(b, a)
+	}
+	return cmp.Compare(a, b)
+}
+
+func (l *look) verdict(sid ha.SID) (v Verdict) {
+	s := l.plan.steps[sid]
+	if s == nil {
+		return v
+	}
+	for _, other := range l.named(s) {
+		// The policy is that of the guest which names the other.
+		timeout := s.Timeout
+		if l.way == Down {
+			timeout = l.plan.steps[other].Timeout
+		}
+		if l.waited[other] < timeout {
+			return Verdict{For: other}
+		}
+		v.GaveUp = other
+	}
+	if !s.Ranked || len(l.ranked) == 0 {
+		return v
+	}
+	before := func(other underWay) bool { return other.sid != "" && l.compare(other.rank, s.rank) < 0 }
+	if first := l.first(s.Timeout); before(first) {
+		return Verdict{For: first.sid}
+	}
+	if before(l.ranked[0]) {
+		v.GaveUp = l.ranked[0].sid
+	}
+	return v
+}
+
+// named returns the guests under way that a guest has to wait for because one names the other.
+func (l *look) named(s *step) (others []ha.SID) {
+	if l.way == Down {
+		return slices.DeleteFunc(slices.Clone(s.dependents), func(other ha.SID) bool { return l.stages[other] == "" })
+	}
+	for _, n := range s.After {
+		if at := l.stages[n.SID]; at != "" && (at != ha.StageAgent || n.Agent) {
+			others = append(others, n.SID)
+		}
+	}
+	return others
+}
+
+func (l *look) first(timeout ha.Epoch) underWay {
+	first, known := l.firsts[timeout]
+	if !known {
+		if i := slices.IndexFunc(l.ranked, func(g underWay) bool { return g.waited < timeout }); i >= 0 {
+			first = l.ranked[i]
+		}
+		l.firsts[timeout] = first
+	}
+	return first
+}
