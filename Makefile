@@ -53,7 +53,7 @@ test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLA
 	$(GO) test -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
-SEQUENTIAL := cfgparse.*|compat/.*|crm|crm/(clusterlog|feasible|fence|nodestate|prefer|replay|retry|rules|usage.*)|fuzz|hactl/(doctor|story|whatif)|internal/(history|order)|lrm|lrm/health|node/(bridges|witness)|sim|sim/(demo|night)|testbed/(house|storm)
+SEQUENTIAL := cfgparse.*|compat/.*|crm|crm/(clusterlog|feasible|fence|nodestate|outage|prefer|replay|retry|rules|usage.*)|fuzz|hactl/(doctor|story|whatif)|internal/(history|order)|lrm|lrm/health|node/(bridges|witness)|sim|sim/(demo|night)|testbed/(house|storm)
 
 .PHONY: race
 race: export CGO_ENABLED = 1

@@ -11,6 +11,7 @@ import (
 type Advisor interface {
 	Ask(q feasible.Question) feasible.Answer
 	Unrest(sid ha.SID, node string, since ha.Epoch) string
+	Inactive(sid ha.SID, node string) []string
 	Spent() bool
 }
 

@@ -13,7 +13,7 @@ import (
 // enough, and the migration improves that enough.
 func (r *round) balance() {
 	opts := r.scheduling.AutoRebalance
-	if !opts.Enabled || r.extra || r.anyMotion() {
+	if !opts.Enabled || r.extra || r.cluster() != nil || r.anyMotion() {
 		return // extra rounds do not count: a hold of one means ten seconds
 	}
 	if mode := r.scheduling.Mode; mode != SchedulerStatic && mode != SchedulerDynamic {

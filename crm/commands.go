@@ -68,6 +68,10 @@ func (r *round) obey(cmd ha.Command, line string) {
 		r.arm()
 	case ha.CommandConfirm:
 		r.confirm(cmd.Node, cmd.Confirmation, line)
+	case ha.CommandClusterShutdown:
+		r.shutDownCluster(cmd, line)
+	case ha.CommandClusterStart:
+		r.startCluster(cmd, line)
 	}
 }
 

@@ -24,6 +24,9 @@ func (r *round) requestDisarm(mode ha.DisarmMode) {
 			r.log(ha.LevelInfo, sid, "disarm: suspending HA tracking for service '%s'", sid)
 		}
 	}
+	if r.cluster() != nil { // a person takes over
+		r.status.Proofs.Cluster = nil
+	}
 	r.status.Disarm = &ha.Disarm{Mode: mode, State: ha.Disarming}
 }
 
@@ -53,13 +56,19 @@ func (r *round) warnOfOldNodes() {
 
 // arm ends the suspension.
 func (r *round) arm() {
-	d := r.status.Disarm
-	if d == nil {
+	if r.status.Disarm == nil {
 		r.refuse(ha.LevelNotice, "", "ignoring arm-ha command - HA stack is not disarmed")
 		return
 	}
 	r.log(ha.LevelInfo, "", "got crm command: arm-ha")
-	if d.Mode == ha.DisarmIgnore {
+	if r.cluster() != nil {
+		r.enterPhase(ha.ClusterStarting)
+	}
+	r.rearm()
+}
+
+func (r *round) rearm() {
+	if r.status.Disarm.Mode == ha.DisarmIgnore {
 		r.followManualMoves()
 	}
 	r.renewOrders()
@@ -144,7 +153,7 @@ func (r *round) deferDisarm() map[ha.SID]bool {
 // the like, so that the service starts afresh when the stack is armed again. Only the
 // node to return to after maintenance is kept.
 func (s *service) suspend(mode ha.DisarmMode) error {
-	if s.unreadable() {
+	if s.unreadable() || s.parked(s.ServiceStatus) {
 		return nil
 	}
 	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}

@@ -29,3 +29,5 @@ func (a *fakeAdvisor) Ask(q feasible.Question) feasible.Answer {
 
 func (a *fakeAdvisor) Unrest(ha.SID, string, ha.Epoch) string { return a.unrest }
 func (a *fakeAdvisor) Spent() bool                            { return a.spent }
+
+func (*fakeAdvisor) Inactive(ha.SID, string) []string { return nil }

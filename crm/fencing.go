@@ -17,7 +17,7 @@ type fencing struct {
 // lost reports whether a node has been offline for long enough to be fenced. The first call
 // for a node starts its fence delay.
 func (r *round) lost(node string) bool {
-	return r.finding(&r.inputs.Lost, node, func(node string) bool {
+	return !r.goingDown() && r.finding(&r.inputs.Lost, node, func(node string) bool {
 		return (r.nodes.OfflineForLongOrStartClock(node) || r.lostEarly(node)) && !r.isBack(node)
 	})
 }

@@ -79,12 +79,19 @@ func (s *service) fixLocation() {
 }
 
 // dropGuards is for a disarmed stack, in which LRMs close their watchdogs. Only a service that
-// is being fenced or recovered stays guarded, unless a person could start its guest.
+// is being fenced or recovered stays guarded, unless a person could start its guest; and one that is parked.
 func (r *round) dropGuards() {
 	for _, s := range r.services {
 		byHand := r.status.Disarm.Mode != ha.DisarmFreeze && r.members[s.Node].Online
-		s.Guarded = s.Guarded && (s.State == ha.Fence || s.State == ha.Recovery) && !byHand
+		s.Guarded = s.Guarded && (r.parked(s) || (s.State == ha.Fence || s.State == ha.Recovery) && !byHand)
 	}
+}
+
+// parked reports whether a service is stopped while a shutdown of the cluster has disarmed the stack. It is
+// not frozen, and keeps its flag: its guest does not run, and as always in this state only an order to an
+// LRM starts it. So it can be recovered if its node does not come back.
+func (r *round) parked(s *ha.ServiceStatus) bool {
+	return s.State == ha.Stopped && r.cluster() != nil && r.status.Disarm.Mode == ha.DisarmFreeze
 }
 
 // renewOrders ends a disarm. What LRMs have answered before it must not guard a service again.

@@ -5,6 +5,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
+	"pveha/crm/outage"
 	"pveha/crm/prefer"
 	"pveha/crm/retry"
 	"pveha/crm/usage"
@@ -42,6 +43,8 @@ type Inputs struct {
 	Guests     map[ha.SID]usage.Service
 	Nodes      map[string]usage.NodeStats // nil if guests were only counted
 	Releases   release.Cluster            // nil if it did not ask
+	Outage     *outage.Plan               // while the cluster goes down or up
+	Awaits     []string                   // what the start of the cluster waits for
 
 	// What it has asked about single guests.
 

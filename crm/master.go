@@ -33,7 +33,7 @@ func (c *CRM) masterRound() (alive bool) {
 // endRound waits for the next full round of the master, or for an event.
 func (c *CRM) endRound() {
 	until := c.pace.Next(masterRoundTime)
-	if c.cfg.native() && c.manager != nil && c.manager.nodeToFence() {
+	if c.cfg.native() && c.manager != nil && (c.manager.nodeToFence() || c.manager.clusterIsBusy()) {
 		until = min(until, c.env.Monotonic()+fencingRoundTime)
 	}
 	c.sleepUntil(until)

@@ -29,6 +29,7 @@ type round struct {
 	configured map[ha.SID]ha.ServiceConfig
 	usage      usage.Usage     // of the nodes that are online
 	only       map[ha.SID]bool // the services to work on; nil: all
+	held       map[ha.SID]bool // services that count as wanted stopped, see stepCluster
 	noneClosed bool            // no online node is closed; false: not known
 	dropped    []string        // commands that were not understood, quoted
 	groupLog   []ha.Entry      // of the try to migrate groups to rules
@@ -95,6 +96,9 @@ func (r *round) run() error {
 		return err
 	}
 	r.lock.Progress() // the commands may have waited for the lock of the configuration
+	if err := r.stepCluster(); err != nil {
+		return err
+	}
 	r.updateGuards()
 	if r.status.Disarm != nil {
 		done, err := r.disarm()

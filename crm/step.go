@@ -27,6 +27,9 @@ func (r *round) service(sid ha.SID) *service {
 			s.config.Node = s.Node
 		}
 	}
+	if r.held[sid] && s.config.State == ha.RequestStarted {
+		s.config.State = ha.RequestStopped
+	}
 	return s
 }
 
@@ -131,7 +134,7 @@ func (s *service) logUnknownRequest() {
 
 func (s *service) stepRequestStart() error {
 	frozenNext := s.native() && s.modes[s.Node] == ha.ModeRestart // see freezeFirst
-	if !s.scheduling.RebalanceOnStart || frozenNext {
+	if !s.scheduling.RebalanceOnStart || frozenNext || s.goingDown() {
 		return s.move(ha.Started, onNode(s.Node))
 	}
 	node := s.choose(best)
@@ -201,6 +204,9 @@ func (s *service) followGuest() bool {
 }
 
 func (s *service) stepRequestStop() error {
+	if s.stopsHarder() {
+		return nil
+	}
 	if s.result != nil {
 		if s.result.ExitCode == ha.ExitSuccess {
 			return s.move(ha.Stopped)

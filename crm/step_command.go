@@ -84,6 +84,8 @@ func isZero(timeout string) bool {
 func (s *service) canMove(task, target string, options ha.MigrateOptions) bool {
 	level, why := ha.LevelErr, ""
 	switch {
+	case s.goingDown():
+		why = "the cluster shuts down"
 	case !s.nodes.Online(target):
 		why = "node '" + target + "' not online"
 	case s.Node == target:

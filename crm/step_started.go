@@ -117,7 +117,7 @@ func (s *service) handleStart() (pref preference, failed bool, err error) {
 // there already, it renews the order if asked to.
 func (s *service) moveOrRenew(pref preference, renew bool) error {
 	node := s.choose(pref)
-	if node != "" && node != s.Node && (pref == another || s.pauseLeft(s.sid, node) == 0) &&
+	if node != "" && node != s.Node && !s.goingDown() && (pref == another || s.pauseLeft(s.sid, node) == 0) &&
 		s.roomToOrder(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
 		s.chose(node, pref)
 		s.dropMaintenanceNode(node)

@@ -274,6 +274,9 @@ func (s *clusterState) lines() []statusLine {
 		lines = append(lines, statusLine{"master", s.master()})
 	}
 	lines = append(lines, statusLine{"fencing", s.fencing()})
+	if text := s.clusterText(); text != "" {
+		lines = append(lines, statusLine{"cluster", text})
+	}
 	lines = append(lines, s.fenceLines()...)
 	for _, node := range s.nodes() {
 		lines = append(lines, statusLine{"lrm", s.lrmText(node)})

@@ -66,6 +66,10 @@ var statusKeys = []struct{ key, meaning string }{
 	{"damaged_files.file", "Path of the file."},
 	{"damaged_files.line", "Line in the file, from 1."},
 	{"damaged_files.cause", "What is wrong there."},
+	{"cluster", "There from 'cluster shutdown' until the guests run again."},
+	{"cluster.phase", "stopping, off, waiting (for nodes and storage) or starting."},
+	{"cluster.start_at_boot", "Whether the cluster is to start after its next boot."},
+	{"cluster.waiting_for", "In the phase waiting: up to five things that are not there yet, in words."},
 }
 
 // manStatusKeys is their section of the manual page.

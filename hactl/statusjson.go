@@ -32,6 +32,15 @@ type StatusReport struct {
 	PendingCommands []string `json:"pending_commands"`
 	// DamagedFiles are the status files that cannot be parsed. What they would say is unknown.
 	DamagedFiles []damagedFile `json:"damaged_files,omitempty"`
+	// Cluster is there from "cluster shutdown" until the guests run again.
+	Cluster *ClusterReport `json:"cluster,omitempty"`
+}
+
+// ClusterReport describes a shutdown of the whole cluster, or the start after it.
+type ClusterReport struct {
+	Phase       ha.ClusterPhase `json:"phase"`
+	StartAtBoot bool            `json:"start_at_boot"`
+	WaitingFor  []string        `json:"waiting_for,omitempty"`
 }
 
 // MasterReport describes the current master, or the last one.
@@ -121,6 +130,9 @@ func (q *Query) statusReport(ctx context.Context) (*clusterState, *StatusReport,
 		return nil, nil, err
 	}
 	report := s.report(resources)
+	if c := s.manager.Cluster(); c != nil {
+		report.Cluster = &ClusterReport{Phase: c.Phase, StartAtBoot: c.AtBoot, WaitingFor: c.Awaits}
+	}
 	commands, err := q.pendingCommands(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -98,6 +98,8 @@ var ownCommands = []cmdline.Command{
 	doctorCommand,
 	metricsCommand,
 	simulateCommand,
+	clusterShutdownCommand,
+	clusterStartCommand,
 	{
 		Words: "fence status", Family: familyOwn, New: true, Action: reader(fenceStatus), Options: []cmdline.Option{jsonOption},
 		Help: "Show for each node what would prove its death and after how many seconds, its fence devices, and what they did last.",

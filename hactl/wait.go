@@ -32,11 +32,16 @@ type verdict struct {
 // timeout. It prints the progress with the seconds passed. It keeps trying if the
 // cluster cannot be read for a while.
 func (q *Query) wait(ctx context.Context, p params, check func(s *clusterState, waited time.Duration) verdict) error {
-	start := q.Clock.Now()
-	var limit time.Duration
-	if n, err := strconv.Atoi(p.Get("timeout")); err == nil {
-		limit = time.Duration(n) * time.Second
+	if !p.Has("timeout") {
+		return q.waitAtMost(ctx, nil, check)
 	}
+	n, _ := strconv.ParseInt(p.Get("timeout"), 10, 32) // too many digits give the largest
+	return q.waitAtMost(ctx, new(time.Duration(n)*time.Second), check)
+}
+
+// waitAtMost is wait with a limit; nil for none.
+func (q *Query) waitAtMost(ctx context.Context, limit *time.Duration, check func(s *clusterState, waited time.Duration) verdict) error {
+	start := q.Clock.Now()
 	var told, blockers []string
 	for {
 		waited := q.Clock.Now().Sub(start)
@@ -52,7 +57,7 @@ func (q *Query) wait(ctx context.Context, p params, check func(s *clusterState, 
 			return v.err
 		case v.done:
 			return nil
-		case p.Has("timeout") && waited >= limit:
+		case limit != nil && waited >= *limit:
 			return q.giveUp(int(waited.Seconds()), blockers)
 		}
 		if err := q.Clock.Sleep(ctx, waitPause); err != nil {

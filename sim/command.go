@@ -24,7 +24,7 @@ const (
 	VerbReboot      Verb = "reboot"              // NODE
 	VerbShutdown    Verb = "shutdown"            // NODE
 	VerbRestartLRM  Verb = "restart-lrm"         // NODE
-	VerbCRM         Verb = "crm"                 // NODE stop|start|enable-node-maintenance|disable-node-maintenance|disarm-ha MODE|arm-ha|fence-confirm
+	VerbCRM         Verb = "crm"                 // NODE stop|start|enable-node-maintenance|disable-node-maintenance|disarm-ha MODE|arm-ha|fence-confirm|cluster-shutdown SECONDS [WAIT]|cluster-start WAIT
 	VerbService     Verb = "service"             // SID ACTION ...
 	VerbDelay       Verb = "delay"               // SECONDS
 	VerbSkipRound   Verb = "skip-round"          // crm|lrm [ROUNDS]
@@ -59,7 +59,7 @@ func (c Command) extends() bool {
 	case VerbService:
 		return c.Action == actionSet || c.Action == actionFail || c.Action == actionConfigure
 	case VerbCRM:
-		return c.Action == string(ha.CommandConfirm)
+		return c.Action == string(ha.CommandConfirm) || c.isForCluster()
 	case VerbPower, VerbNetwork, VerbCFS, VerbVersion, VerbReboot, VerbShutdown,
 		VerbRestartLRM, VerbDelay, VerbSkipRound:
 	}
@@ -187,7 +187,12 @@ func checkNodeAction(c Command) error {
 		}
 	case VerbCRM:
 		err = oneOf("action", c.Action, "stop", "start",
-			"enable-node-maintenance", "disable-node-maintenance", "disarm-ha", "arm-ha", string(ha.CommandConfirm))
+			"enable-node-maintenance", "disable-node-maintenance", "disarm-ha", "arm-ha", string(ha.CommandConfirm),
+			string(ha.CommandClusterShutdown), string(ha.CommandClusterStart))
+		if c.isForCluster() {
+			_, err := c.forCluster(0)
+			return err
+		}
 		if err == nil && c.Action == "disarm-ha" {
 			names = []string{"mode"}
 			err = oneOf("mode", c.arg(0), string(ha.DisarmFreeze), string(ha.DisarmIgnore))

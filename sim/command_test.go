@@ -54,7 +54,7 @@ func TestParseCommandErrors(t *testing.T) {
 		"pve-manager-version node1 9.0":           `action is "9.0", want set`,
 		"pve-manager-version node1 set":           `missing version`,
 		"reboot node1 now":                        `"now" is too much`,
-		"crm node1":                               `action is "", want stop, start, enable-node-maintenance, disable-node-maintenance, disarm-ha, arm-ha, fence-confirm`,
+		"crm node1":                               `action is "", want stop, start, enable-node-maintenance, disable-node-maintenance, disarm-ha, arm-ha, fence-confirm, cluster-shutdown, cluster-start`,
 		"crm node1 disarm-ha":                     `mode is "", want freeze, ignore`,
 		"crm node1 arm-ha freeze":                 `"freeze" is too much`,
 		"service vm:1":                            `unknown action "" for a service`,

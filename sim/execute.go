@@ -101,6 +101,9 @@ func (c *Cluster) executeCRM(cmd Command, n *node) {
 		c.queue(cmd.Action, cmd.arg(0))
 	case "arm-ha":
 		c.queue(cmd.Action)
+	case string(ha.CommandClusterShutdown), string(ha.CommandClusterStart):
+		command, _ := cmd.forCluster(c.now) // checked before
+		c.queue(command.String())
 	case string(ha.CommandConfirm):
 		c.queue(ha.Command{Kind: ha.CommandConfirm, Node: n.name, Confirmation: ha.Confirmation{By: "root@simulator", Time: c.now}}.String())
 	}

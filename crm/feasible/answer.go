@@ -94,6 +94,8 @@ type check struct {
 	guest     *config
 	reasons   []Reason
 	noReplica bool
+	// inactive has the storages that are enabled, and not known to be active.
+	inactive []string
 }
 
 // Ask answers a question. If To is From, the guest has what is local to that node.

@@ -3,6 +3,8 @@ package feasible
 import (
 	"slices"
 	"strings"
+
+	"pveha/internal/ha"
 )
 
 const (
@@ -169,9 +171,11 @@ func (k *check) enabled(id, node string) (s section, enabled bool) {
 	case id != "local" && !s.allows("nodes", node):
 		k.say(No, Storage, "storage '%s' is not enabled there", id)
 	case reported == 0:
+		k.inactive = append(k.inactive, id)
 		k.say(Unknown, Storage, "pvestatd does not report there which storage is active")
 		return s, true
 	case k.sent(storageRow, node+"/"+id) < reported-recent: // no line says "inactive"; the last one stays for 300 s
+		k.inactive = append(k.inactive, id)
 		k.say(No, Storage, "storage '%s' is not active there", id)
 	default:
 		return s, true
@@ -226,4 +230,12 @@ func (k *check) replica(v volume) {
 	default:
 		k.say(No, Storage, "its disk on storage '%s' is local, and has no replica there", v.storage)
 	}
+}
+
+// Inactive returns the storages that a guest needs on its own node, and that are enabled there but not known to
+// be active. After a boot they may still come.
+func (c *Cluster) Inactive(sid ha.SID, node string) []string {
+	k := &check{Cluster: c, Question: Question{SID: sid, From: node, To: node}, guest: c.config(sid, node)}
+	k.settings()
+	return k.inactive
 }

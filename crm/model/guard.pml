@@ -69,7 +69,7 @@ inline move(to) {
 inline arrive(to, guard) { mem.node = to; move(STARTED); mem.guarded = guard }
 
 inline dropGuards() {
-  mem.guarded = mem.guarded && (NO_DISARM ||
+  mem.guarded = mem.guarded && (NO_DISARM || mem.state == STOPPED && mem.disarm == DISARM_FREEZE || /* parked */
     fenced(mem.state) && (mem.disarm == DISARM_FREEZE || mem.node == B || link != UP || NO_BY_HAND))
 }
 

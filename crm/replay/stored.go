@@ -13,6 +13,7 @@ import (
 	"pveha/crm"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
+	"pveha/crm/outage"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -61,6 +62,8 @@ type settings struct {
 	RebalanceOnStart bool              `json:"rebalance_on_start,omitempty"`
 	AutoRebalance    autoRebalance     `json:"auto_rebalance"`
 	Advised          bool              `json:"advised,omitempty"` // the round has a fileAdvice
+	Outage           *outage.Plan      `json:"outage,omitempty"`
+	Awaits           []string          `json:"awaits,omitempty"`
 }
 
 // member is what is known of a node.
@@ -173,7 +176,7 @@ func bare(source string, write func() ([]byte, error)) (string, error) {
 
 func settingsOf(in *crm.Inputs) settings {
 	s := settings{
-		Master: in.Master, Doubt: in.Doubt, Nodes: map[string]member{}, Advised: advised(in),
+		Master: in.Master, Doubt: in.Doubt, Nodes: map[string]member{}, Advised: advised(in), Outage: in.Outage, Awaits: in.Awaits,
 		Scheduler: in.Scheduling.Mode, RebalanceOnStart: in.Scheduling.RebalanceOnStart, AutoRebalance: autoRebalance(in.Scheduling.AutoRebalance),
 	}
 	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(in.Members)), maps.Keys(in.Modes)) {
@@ -261,7 +264,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	err = cmp.Or(beforeErr, afterErr, json.Unmarshal([]byte(files[fileServices]), &services), json.Unmarshal([]byte(files[fileGuests]), &guests))
 	in := &crm.Inputs{
 		Master: set.Master, Now: r.Now, Extra: r.Extra, Away: r.Away, Uneven: r.Uneven, Recovered: r.Recovered,
-		Lost: r.Lost, Dead: r.Dead, Doubt: set.Doubt, Failed: r.Failed,
+		Lost: r.Lost, Dead: r.Dead, Doubt: set.Doubt, Outage: set.Outage, Awaits: set.Awaits, Failed: r.Failed,
 		Off:        mapped(r.Off, func(o string) fence.Outcome { return fence.Outcome(max(slices.Index(outcomes, o), 0)) }),
 		Scheduling: crm.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: crm.AutoRebalance(set.AutoRebalance)},
 		Services:   mapped(services, func(s service) ha.ServiceConfig { return ha.ServiceConfig(s) }),

@@ -37,6 +37,9 @@ func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 	return a.needs.Unrest(sid, node, since)
 }
 
+// Inactive makes no prediction wait for a storage.
+func (advisor) Inactive(ha.SID, string) []string { return nil }
+
 func (advisor) Spent() bool { return false }
 
 func (w *world) held() (map[ha.SID]prefer.Passed, error) {

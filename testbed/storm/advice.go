@@ -48,6 +48,10 @@ func (a advisor) Ask(q feasible.Question) feasible.Answer {
 	return advice(a.process, func() feasible.Answer { return a.Advisor.Ask(q) })
 }
 
+func (a advisor) Inactive(sid ha.SID, node string) []string {
+	return advice(a.process, func() []string { return a.Advisor.Inactive(sid, node) })
+}
+
 // Unrest knows a guest that was started a moment ago no better than pvestatd, which reports every ten
 // seconds (pve-manager, PVE/Service/pvestatd.pm).
 func (a advisor) Unrest(sid ha.SID, _ string, _ ha.Epoch) string {

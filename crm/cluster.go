@@ -1,0 +1,323 @@
+package crm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/crm/outage"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/order"
+)
+
+// This file takes the whole cluster down and up. resources.cfg is not changed: while it is not their turn,
+// services count as wanted stopped. So the configuration is the list of what ran, and under a master that
+// knows nothing of this, arm-ha starts the same guests.
+
+// cluster returns the record of the shutdown, nil if there is none.
+func (m *Manager) cluster() *ha.Cluster { return m.status.Cluster() }
+
+// goingDown reports whether the cluster is on its way down. Then no node is given up and no guest moved:
+// that would take longer than there is, and put off the disarm.
+func (m *Manager) goingDown() bool { return m.cluster().GoingDown() }
+
+// clusterIsBusy reports whether the master has to look at the clock more often than its rounds do.
+func (m *Manager) clusterIsBusy() bool {
+	c := m.cluster()
+	return c != nil && (c.Phase != ha.ClusterOff || !m.fullyDisarmed)
+}
+
+func (r *round) tellCluster(level ha.Level, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	r.log(level, "", "%s", text)
+	r.Record.Remark("", history.Remark{Subject: history.SubjectCluster, Text: text})
+}
+
+func (r *round) enterPhase(phase ha.ClusterPhase) {
+	c := r.cluster()
+	c.Phase, c.Since, c.Next, c.Ready, c.Awaits = phase, r.now(), 0, 0, nil
+}
+
+// shutDownCluster carries out the command. If it is repeated, the earlier deadline holds.
+func (r *round) shutDownCluster(cmd ha.Command, line string) {
+	old, why := r.cluster(), ""
+	switch {
+	case !r.native():
+		r.log(ha.LevelErr, "", "unable to parse crm command: %s", line)
+		return
+	case cmd.Deadline <= r.now(): // it may have waited in the queue while the nodes were off
+		why = "its time is over"
+	case old == nil && r.status.Disarm != nil:
+		why = "the HA stack is disarmed"
+	default:
+		why = r.cannotDisarm()
+	}
+	if why != "" {
+		r.refuse(ha.LevelErr, "", "crm command '%s' error - %s", line, why)
+		return
+	}
+	c := &ha.Cluster{Began: r.now(), Deadline: cmd.Deadline, AtBoot: cmd.AtBoot, Wait: cmd.Wait}
+	r.status.Proofs.Cluster = c
+	switch {
+	case r.status.Disarm != nil:
+		r.enterPhase(ha.ClusterOff)
+	case old.Stopping():
+		c.Phase, c.Since, c.Deadline = old.Phase, old.Since, min(old.Deadline, c.Deadline)
+	default:
+		r.enterPhase(ha.ClusterStopping)
+		r.tellCluster(ha.LevelWarning, "the cluster shuts down, within %d s", c.Deadline-c.Since)
+	}
+}
+
+// startCluster carries out the command.
+func (r *round) startCluster(cmd ha.Command, line string) {
+	c := r.cluster()
+	switch {
+	case !r.native():
+		r.log(ha.LevelErr, "", "unable to parse crm command: %s", line)
+	case c == nil:
+		r.refuse(ha.LevelNotice, "", "ignoring %s command - the cluster was not shut down", cmd.Kind)
+	case c.Phase != ha.ClusterStarting:
+		c.Wait, c.AtBoot = cmd.Wait, false
+		r.enterPhase(ha.ClusterWaiting)
+		r.tellCluster(ha.LevelInfo, "the cluster is to start")
+	}
+}
+
+// stepCluster runs after the commands, and before any service is stepped. It sets [round.held].
+func (r *round) stepCluster() error {
+	c := r.cluster()
+	if c == nil {
+		return nil
+	}
+	r.adjustCluster(c)
+	if c.Phase == ha.ClusterStopping {
+		if err := r.stopGuests(c); err != nil {
+			return err
+		}
+	}
+	if c.Phase == ha.ClusterWaiting {
+		r.awaitCluster(c)
+	}
+	switch c.Phase {
+	case ha.ClusterStopping:
+	case ha.ClusterOff, ha.ClusterWaiting:
+		r.hold(r.sids(), true)
+	case ha.ClusterStarting:
+		r.startGuests(c)
+	default: // of a newer release
+		r.status.Proofs.Cluster = nil
+	}
+	return nil
+}
+
+// adjustCluster brings the record up to what has happened to the cluster meanwhile.
+func (r *round) adjustCluster(c *ha.Cluster) {
+	if back := c.Since - r.now(); back > 0 { // the clock was set back
+		c.Since, c.Deadline, c.Ready = c.Since-back, c.Deadline-back, 0
+	}
+	switch {
+	case c.AtBoot && r.goingDown() && r.hasRebooted(c):
+		r.enterPhase(ha.ClusterWaiting)
+		r.tellCluster(ha.LevelInfo, "the cluster has booted, and is to start")
+	case c.Stopping() && r.written.text == nil && r.now() >= c.GentleUntil():
+		// The last master has not finished. Whatever runs now may have been started after a power cut.
+		c.Since, c.Deadline = r.now(), r.now()+c.Deadline-c.Since
+		r.tellCluster(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")
+	}
+}
+
+// hasRebooted reports whether most nodes have booted since the shutdown was asked for. So one that comes back
+// early starts nothing while the others go down. Nodes of the Perl stack do not tell, and do not count.
+func (r *round) hasRebooted(c *ha.Cluster) bool {
+	votes := 0
+	for node, member := range r.members {
+		switch status := r.statuses[node]; {
+		case !member.Online || status == nil || status.Daemons() == "":
+		case status.Rebooted == c.Began:
+			votes++
+		default:
+			votes--
+		}
+	}
+	return votes > 0
+}
+
+// outagePlan returns the order of all services. It holds without a policy too.
+func (r *round) outagePlan() *outage.Plan {
+	if !r.replayed {
+		planned, guests := &r.env.Policies().Plan, make(map[ha.SID]order.Guest, len(r.services))
+		for _, sid := range r.sids() {
+			g, _ := planned.Guest(sid)
+			guests[sid] = order.Guest{Startup: r.env.Traits(sid).Startup, After: g.After}
+			r.lock.Progress()
+		}
+		r.inputs.Outage = outage.NewPlan(guests)
+	}
+	return cmp.Or(r.inputs.Outage, &outage.Plan{})
+}
+
+// hold makes services count as wanted stopped in this round. With running, also those that may run.
+func (r *round) hold(sids []ha.SID, running bool) {
+	for _, sid := range sids {
+		if s := r.services[sid]; s != nil && (running && r.goingDown() || isAtRest(s.State)) {
+			note(&r.held, sid, true)
+		}
+	}
+}
+
+// isAtRest reports whether a service in this state has no order to run.
+func isAtRest(state ha.ServiceState) bool {
+	return slices.Contains([]ha.ServiceState{ha.Stopped, ha.RequestStop, ha.Fence, ha.Recovery, ha.Error}, state)
+}
+
+func (r *round) stopGuests(c *ha.Cluster) error {
+	plan := r.outagePlan()
+	state := func(sid ha.SID) outage.State {
+		switch s := r.services[sid]; {
+		case s == nil || s.Raw != nil || s.State == ha.Error || !r.members[s.Node].Online:
+			return outage.Aside
+		case s.State != ha.Stopped:
+			return outage.Between
+		case r.configured[sid].State == ha.RequestStarted:
+			return outage.Down
+		}
+		return outage.Aside
+	}
+	spared, done := plan.Stop(c, r.now(), state)
+	if done || r.now() >= c.DisarmAt() {
+		r.endStopping()
+		return nil
+	}
+	r.hold(r.sids(), true)
+	for _, sid := range spared {
+		if !isAtRest(r.services[sid].State) {
+			delete(r.held, sid)
+		}
+	}
+	for _, sid := range r.sids() {
+		s := r.service(sid)
+		next := ha.ServiceStatus{State: ha.RequestStop, Timeout: strconv.FormatInt(int64(plan.Timeout(c, r.now(), sid)), 10)}
+		if r.held[sid] && s.State == ha.Started && r.members[s.Node].Online && s.roomToOrder(next) {
+			if err := s.move(ha.RequestStop, withTimeout(next.Timeout)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// stopsHarder replaces the order to stop a guest by one for a hard stop, if the cluster shuts down and the
+// stop has failed or its time is over. It reports whether it did.
+func (s *service) stopsHarder() bool {
+	c := s.cluster()
+	if !c.Stopping() || s.Timeout == "0" {
+		return false
+	}
+	failed, overdue := s.result != nil && s.result.ExitCode != ha.ExitSuccess, s.result == nil && s.now() >= c.GentleUntil()
+	if !failed && !overdue || s.Timeout == "" && !s.roomToOrder(ha.ServiceStatus{State: ha.RequestStop, Timeout: "0"}) {
+		return false
+	}
+	text := fmt.Sprintf("%s has not shut down in time, and is stopped by force", s.sid)
+	s.log(ha.LevelWarning, "%s", text)
+	s.Record.Remark(s.sid, history.Remark{Subject: history.SubjectCluster, Text: text})
+	s.Timeout, s.UID = "0", s.NewUID(s.State)
+	return true
+}
+
+func (r *round) endStopping() {
+	left := slices.DeleteFunc(slices.Clone(r.sids()), func(sid ha.SID) bool { return r.services[sid].State == ha.Stopped })
+	if len(left) == 0 {
+		r.tellCluster(ha.LevelInfo, "all guests are stopped, and the HA stack is disarmed")
+	} else {
+		r.tellCluster(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", someOf(left))
+	}
+	r.enterPhase(ha.ClusterOff)
+	r.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarming}
+}
+
+// maxNamed is how many things a message or the record names.
+const maxNamed = 5
+
+func someOf[S ~string](all []S) string {
+	var names []string
+	for _, name := range all[:min(len(all), maxNamed)] {
+		names = append(names, string(name))
+	}
+	if more := len(all) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
+}
+
+// awaitCluster arms the stack when all nodes and their storage are there, or have had their time.
+func (r *round) awaitCluster(c *ha.Cluster) {
+	if !r.replayed {
+		r.inputs.Awaits = r.awaited(c)
+	}
+	if c.Awaits = r.inputs.Awaits; c.Awaits != nil && r.now()-c.Since < c.Wait {
+		return
+	}
+	if c.Awaits != nil {
+		text := "the cluster starts without " + strings.Join(c.Awaits, ", ")
+		r.tellCluster(ha.LevelWarning, "%s", text)
+		r.env.Announce(Notice{Subject: "HA: " + text, Text: text, Master: r.env.NodeName(), Type: noticeCluster})
+	}
+	r.enterPhase(ha.ClusterStarting)
+	if r.status.Disarm != nil {
+		r.rearm()
+	}
+}
+
+// noticeCluster is the type of notices about the start of the cluster.
+const noticeCluster = "ha-cluster"
+
+// awaited returns a few of the things that are not there yet.
+func (r *round) awaited(c *ha.Cluster) (things []string) {
+	for _, node := range slices.Sorted(maps.Keys(r.members)) {
+		switch status := r.statuses[node]; {
+		case !r.members[node].Online:
+			things = append(things, "node "+node)
+		case status == nil || r.silent(node) || r.leaving(node):
+			things = append(things, "the LRM of "+node)
+		case c.AtBoot && status.Daemons() != "" && status.Rebooted != c.Began:
+			things = append(things, "a boot of "+node) // it may be on its way down
+		}
+	}
+	for _, sid := range r.sids() {
+		node := r.services[sid].Node
+		if len(things) >= maxNamed || r.configured[sid].State != ha.RequestStarted || !r.members[node].Online {
+			continue
+		}
+		for _, storage := range r.advisor().Inactive(sid, node) {
+			if thing := fmt.Sprintf("storage %.40s on %s", storage, node); !slices.Contains(things, thing) {
+				things = append(things, thing)
+			}
+		}
+		r.lock.Progress()
+	}
+	return things[:min(len(things), maxNamed)]
+}
+
+func (r *round) startGuests(c *ha.Cluster) {
+	held, late, done := r.outagePlan().Start(c, r.now(), func(sid ha.SID) outage.State {
+		switch s := r.services[sid]; {
+		case s == nil || s.Raw != nil || s.State == ha.Error || r.configured[sid].State != ha.RequestStarted || r.status.WaitsForProof(sid):
+			return outage.Aside
+		case s.State == ha.Started && s.Running && r.members[s.Node].Online:
+			return outage.Up
+		}
+		return outage.Between
+	})
+	if late != nil {
+		r.tellCluster(ha.LevelWarning, "the start of the cluster waits no longer for %s", someOf(late))
+	}
+	if r.hold(held, false); done {
+		r.status.Proofs.Cluster = nil
+		r.tellCluster(ha.LevelInfo, "the start of the cluster is over")
+	}
+}

@@ -1,0 +1,133 @@
+// Package outage decides which guests stop or start when, while the whole cluster goes down or comes
+// back. It does no I/O, and keeps nothing but the record [ha.Cluster].
+//
+// Guests go in waves. A wave waits for the one before it, but only for so long: when time is short, the order
+// gives way before a guest is stopped by force.
+package outage
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/order"
+)
+
+// waveLimit is how long a wave that starts is waited for, in seconds.
+const waveLimit = 300
+
+// Plan is the order of all guests. It is stored with the rounds of the master.
+type Plan struct {
+	Waves [][]ha.SID          `json:"waves"`          // the first to start first
+	Up    map[ha.SID]ha.Epoch `json:"up,omitempty"`   // pauses after a start
+	Down  map[ha.SID]ha.Epoch `json:"down,omitempty"` // timeouts other than the default
+}
+
+// NewPlan returns the plan for some guests.
+func NewPlan(guests map[ha.SID]order.Guest) *Plan {
+	all := order.New(guests)
+	p := &Plan{Waves: all.Waves(), Up: map[ha.SID]ha.Epoch{}, Down: map[ha.SID]ha.Epoch{}}
+	for sid, g := range guests {
+		if g.Up > 0 {
+			p.Up[sid] = min(g.Up, order.MaxWait)
+		}
+		if g.Down != nil {
+			p.Down[sid] = max(*g.Down, 1)
+		}
+	}
+	return p
+}
+
+// State is how a guest is.
+type State int
+
+// The states.
+const (
+	Aside   State = iota // it is not to run, or nothing can be done about it
+	Down                 // it is to run, and does not
+	Between              // it is being started or stopped
+	Up
+)
+
+func (p *Plan) down(sid ha.SID) ha.Epoch {
+	if seconds, given := p.Down[sid]; given {
+		return seconds
+	}
+	return ha.DefaultStopTimeout
+}
+
+// Timeout returns the timeout for the stop of a guest that begins now, in seconds. 0 is a hard stop.
+func (p *Plan) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Epoch {
+	return max(min(p.down(sid), c.GentleUntil()-now), 0)
+}
+
+// Stop returns the guests whose turn to stop has not come, and whether all are down.
+func (p *Plan) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) State) (spared []ha.SID, done bool) {
+	var waves [][]ha.SID
+	var needs []ha.Epoch // of each wave: its longest timeout
+	var total ha.Epoch
+	for _, wave := range slices.Backward(p.Waves) {
+		if wave = slices.DeleteFunc(slices.Clone(wave), func(sid ha.SID) bool { return state(sid) == Aside }); len(wave) == 0 {
+			continue
+		}
+		var need ha.Epoch
+		for _, sid := range wave {
+			need = max(need, p.down(sid))
+		}
+		waves, needs, total = append(waves, wave), append(needs, need), total+need
+	}
+	done = true
+	for i, wave := range waves {
+		// A wave begins at the latest when the rest just has its timeouts. If there never was that much time,
+		// the waves are spread evenly, and the last keeps its timeout or half of the time.
+		if !done {
+			window := c.GentleUntil() - c.Since
+			spread := window - min(needs[len(needs)-1], window/2)
+			if now < max(c.GentleUntil()-total, c.Since+spread*ha.Epoch(i)/ha.Epoch(len(waves)-1)) {
+				spared = append(spared, wave...)
+			}
+		}
+		total -= needs[i]
+		done = done && !slices.ContainsFunc(wave, func(sid ha.SID) bool { return state(sid) != Down })
+	}
+	return spared, done
+}
+
+// Start lets the next waves go if their turn has come, and notes that in c. It returns the guests that still
+// have to wait, those that are not waited for any longer, and whether the start is over.
+func (p *Plan) Start(c *ha.Cluster, now ha.Epoch, state func(ha.SID) State) (held, late []ha.SID, done bool) {
+	for c.Next = min(max(c.Next, 0), len(p.Waves)); ; c.Next, c.Since, c.Ready = c.Next+1, now, 0 {
+		if c.Next > 0 {
+			through, missing := p.through(c, now, state)
+			if late = append(late, missing...); !through {
+				return slices.Concat(p.Waves[c.Next:]...), late, false
+			}
+		}
+		if c.Next == len(p.Waves) {
+			return nil, late, true
+		}
+	}
+}
+
+// through reports whether the last wave that was let go runs, and has had its pause. late are its guests that
+// are given up on now.
+func (p *Plan) through(c *ha.Cluster, now ha.Epoch, state func(ha.SID) State) (through bool, late []ha.SID) {
+	var pause ha.Epoch
+	for _, sid := range p.Waves[c.Next-1] {
+		switch state(sid) {
+		case Up:
+			pause = max(pause, p.Up[sid])
+		case Down, Between:
+			late = append(late, sid)
+		case Aside:
+		}
+	}
+	switch {
+	case c.Ready != 0:
+		late = nil
+	case late != nil && now-c.Since < waveLimit:
+		return false, nil
+	default:
+		c.Ready = now
+	}
+	return now-c.Ready >= pause || c.Next == len(p.Waves), late
+}
