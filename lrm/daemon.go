@@ -74,6 +74,7 @@ type LRM struct {
 	retries  retries
 	turns    turns
 	failures map[ha.SID]history.Action // of the last order of a service, see recordAction
+	checks   checks
 
 	stopping    bool          // RequestShutdown was called
 	failedStops int           // stops that the LRM ordered itself and that failed
@@ -123,6 +124,7 @@ func New(env Env, agent Agent, cfg Config) *LRM {
 	}
 	l.lock = l.newLease()
 	l.turns = turns{began: env.Now(), plan: &order.Plan{}, went: map[ha.SID]string{}}
+	l.checks.guests = map[ha.SID]*checked{}
 	for _, o := range cfg.Adopted {
 		l.orders.queue[o.SID] = &job{order: o, running: true}
 	}
@@ -237,7 +239,9 @@ func (l *LRM) activeRound() (done bool, err error) {
 		l.log(ha.LevelNotice, "", "temporary inconsistent cluster state (cfs restart?), skip round")
 		return false, nil
 	}
-	_, err = l.manageServices()
+	if _, err = l.manageServices(); err == nil {
+		l.checkHealth()
+	}
 	return false, err
 }
 

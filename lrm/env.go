@@ -3,6 +3,7 @@ package lrm
 import (
 	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
+	"pveha/lrm/health"
 )
 
 // Env is the environment of the LRM, except for the guests.
@@ -19,6 +20,7 @@ type Env interface {
 	Workers
 	Guests
 	Insides
+	HealthReports
 }
 
 // StatusStore holds the status files.
@@ -100,6 +102,18 @@ type Insides interface {
 	// AgentAnswers reports whether the agent of a VM has answered since the VM's start. If not, it
 	// is asked in the background, and its answer wakes the daemon. It needs no health policy.
 	AgentAnswers(sid ha.SID) bool
+	// Examine begins to look at guests. A request is dropped while the last for its guest is not done.
+	Examine(requests []health.Request)
+	// Observations returns those that were made since the last call. An urgent one wakes the daemon.
+	Observations() []health.Observation
+}
+
+// HealthReports is where the health of guests is told.
+type HealthReports interface {
+	// PublishedHealth returns [ha.LRMStatus.Health] of any node. The caller must not change it.
+	PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error)
+	// Alert notifies the administrators. It does not wait.
+	Alert(subject, text string)
 }
 
 // Order is an order for one service.
@@ -118,6 +132,9 @@ type Order struct {
 	Lost  bool   // the last worker for this order ended without a result
 	Lock  string // the lock of the guest that prevented the last try
 	Force bool   // stop the guest even if it is locked
+	// DeadLife is the life in which the guest to stop was found dead, see [Agent.Life]. To an earlier
+	// release the order is a plain stop.
+	DeadLife string `json:",omitempty"`
 }
 
 // Finished is an order that has ended.
@@ -161,4 +178,7 @@ type Agent interface {
 	// Look returns the state of the guest on this node. It first waits for other tasks of
 	// the guest, and for a guest that restarts by itself, as after a reboot.
 	Look(sid ha.SID) (ha.Guest, error)
+	// Life names the time from the start of the guest to its end, as [health.Observation] does. task
+	// says what works on the guest without a lock in its configuration, or is "".
+	Life(sid ha.SID) (life, task string, err error)
 }

@@ -27,6 +27,9 @@ func Execute(env ExecEnv, agent Agent, o Order, cfg ha.ServiceConfig, configured
 	if code, refused := x.refused(configured || own); refused {
 		return Outcome{Code: code}
 	}
+	if o.DeadLife != "" {
+		return x.endDead()
+	}
 	before, err := agent.Look(o.SID)
 	if err != nil {
 		return Outcome{Code: ha.ExitNotRun, Err: err}

@@ -1,10 +1,47 @@
 package lrm_test
 
-import "pveha/internal/ha"
+import (
+	"pveha/internal/ha"
+	"pveha/lrm/health"
+)
 
-// fakeInsides is how the guests are inside.
+// fakeInsides is how the guests are inside, and what is told about it.
 type fakeInsides struct {
 	agentAnswers map[ha.SID]bool
+
+	inside       map[ha.SID]health.Observation // without its request
+	examined     []health.Request
+	observations []health.Observation
+	healthOf     map[string]map[ha.SID]ha.GuestHealth // by node
+	healthErr    error
+	alerts       []string // their subjects
 }
 
 func (f *fakeInsides) AgentAnswers(sid ha.SID) bool { return f.agentAnswers[sid] }
+
+func (f *fakeInsides) Examine(requests []health.Request) {
+	f.examined = append(f.examined, requests...)
+	for _, r := range requests {
+		o := f.inside[r.SID]
+		o.Request = r
+		f.observations = append(f.observations, o)
+	}
+}
+
+func (f *fakeInsides) Observations() []health.Observation {
+	all := f.observations
+	f.observations = nil
+	return all
+}
+
+func (f *fakeInsides) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
+	return f.healthOf[node], f.healthErr
+}
+
+func (f *fakeInsides) Alert(subject, _ string) { f.alerts = append(f.alerts, subject) }
+
+func (f *fakeInsides) Life(sid ha.SID) (life, task string, err error) {
+	return f.inside[sid].Life, f.inside[sid].Hold, nil
+}
+
+func (a *agent) Life(sid ha.SID) (life, task string, err error) { return a.w.Life(sid) }

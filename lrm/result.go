@@ -18,6 +18,10 @@ func (l *LRM) finish(j *job, out Outcome, services map[ha.SID]ha.ServiceConfig) 
 		l.log(ha.LevelErr, o.SID, "resource agent %s finished - got signal %d", o.SID, out.Signal)
 		out.Code = ha.ExitNotRun
 	}
+	if o.DeadLife != "" {
+		l.deadEnded(j, out)
+		return
+	}
 	l.recordAction(o, out)
 	if j.thenStop && !hasMoved(o, out.Code) {
 		l.enqueue(ownStop(o.SID))

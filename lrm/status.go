@@ -118,6 +118,8 @@ func (l *LRM) status() *ha.LRMStatus {
 	if status.Order = l.turns.own; l.rebooted() {
 		status.Rebooted = l.cluster.Began
 	}
+	status.Health = l.healthStatus()
+	status.DropAdvice(ha.MaxStatusSize)
 	status.Shrink(ha.MaxStatusSize)
 	return status
 }

@@ -63,7 +63,7 @@ func (a agent) Shutdown(sid ha.SID, _ string) error {
 		return nil
 	}
 	a.Sleep(actionSeconds)
-	a.node.running[sid] = false
+	a.endLife(sid)
 	return nil
 }
 
@@ -115,7 +115,7 @@ func (a agent) Halt(sid ha.SID) error {
 		return nil
 	}
 	a.Sleep(actionSeconds)
-	a.node.running[sid] = false
+	a.endLife(sid)
 	return nil
 }
 

@@ -28,7 +28,7 @@ type env struct {
 	woken bool     // see [FileDaemons]
 	ran   ha.Epoch // when its last round began
 
-	started map[ha.SID]ha.Epoch // of the LRM: when its guests were last started
+	insides insides // of the LRM
 }
 
 var (

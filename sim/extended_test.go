@@ -62,7 +62,7 @@ func TestParseExtendedCommands(t *testing.T) {
 		"service vm:1 set max_restart=-1": `max_restart: value is "-1", want a whole number`,
 		"service vm:1 fail":               "missing action",
 		"service vm:1 fail start":         "missing tries",
-		"service vm:1 fail breathe 1":     `action is "breathe", want start, stop, migrate, agent`,
+		"service vm:1 fail breathe 1":     `action is "breathe", want start, stop, migrate, panic, hang, agent, io-error`,
 		"service vm:1 fail start often":   `number of tries is "often", want a whole number`,
 	} {
 		_, err := ParseCommand(text)

@@ -79,12 +79,13 @@ func (c *Cluster) setService(cmd Command, g *guest) error {
 // failAlways means every try of an action.
 const failAlways = "always"
 
-// checkFail checks the words of "service SID fail ACTION TRIES|always".
+// checkFail checks the words of "service SID fail ACTION TRIES|always". The action may be one of
+// the ailments.
 func checkFail(c Command) error {
 	if err := c.wants([]string{"action", "tries"}, 0); err != nil {
 		return err
 	}
-	if err := oneOf("action", c.Args[0], "start", "stop", "migrate", ailAgent); err != nil {
+	if err := oneOf("action", c.Args[0], append([]string{"start", "stop", "migrate"}, ailments...)...); err != nil {
 		return err
 	}
 	if c.Args[1] == failAlways {

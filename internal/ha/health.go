@@ -1,7 +1,113 @@
 package ha
 
-// GuestHealth is what an LRM publishes about a guest with a health policy. The fields are sorted by
-// their keys.
+import (
+	"fmt"
+	"time"
+
+	"pveha/internal/inert"
+)
+
+// Verdict is how a guest with a health policy is.
+type Verdict string
+
+// The verdicts. Only [VerdictDead] leads to a restart.
+const (
+	VerdictWell     Verdict = "well"     // its agent answers, or its command succeeds
+	VerdictUnproven Verdict = "unproven" // it runs, and has not answered yet, so silence says nothing
+	VerdictHeld     Verdict = "held"     // it is paused, locked, frozen or replicated
+	VerdictSilent   Verdict = "silent"   // it had answered, and does not now
+	VerdictUnsure   Verdict = "unsure"   // it seems dead, but may be frozen
+	VerdictIOError  Verdict = "io-error" // QEMU has paused it for an error of its storage
+	VerdictDead     Verdict = "dead"
+	VerdictLimit    Verdict = "limit"   // it is dead, and was restarted as often as its policy allows
+	VerdictUnknown  Verdict = "unknown" // it cannot be examined
+)
+
+// GuestHealth is what an LRM publishes about a guest with a health policy. It changes only when the
+// guest does. Times are those of the wall clock. The fields are sorted by their keys.
 type GuestHealth struct {
-	Restarts []Epoch `json:"restarts,omitempty"` // of the last hour, by the wall clock
+	Reason string `json:"reason,omitempty"` // for the verdict, as a clause
+	// Restarts are those by this node in the last hour. They stay when the guest leaves the node.
+	Restarts []Epoch `json:"restarts,omitempty"`
+	Since    Epoch   `json:"since,omitempty"`   // when the verdict was reached
+	Until    Epoch   `json:"until,omitempty"`   // with VerdictLimit: when a restart is allowed again
+	Verdict  Verdict `json:"verdict,omitempty"` // "": the node does not check the guest now
+}
+
+// RestartWindow is the time within which restarts of a dead guest are counted, in seconds.
+const RestartWindow = 3600
+
+// RecentRestarts returns the restarts that count at this time. The clock of their node may be ahead.
+func (h GuestHealth) RecentRestarts(now Epoch) (recent []Epoch) {
+	for _, at := range h.Restarts {
+		if at > now-RestartWindow && at < now+RestartWindow {
+			recent = append(recent, at)
+		}
+	}
+	return recent
+}
+
+// Describe says in one line how the guest is, without a full stop.
+func (h GuestHealth) Describe(now Epoch) string {
+	span := func(seconds Epoch) time.Duration { return time.Duration(max(seconds, 0)) * time.Second }
+	var text string
+	switch h.Verdict {
+	case "":
+		text = "not checked now"
+	case VerdictWell:
+		text = "well"
+	case VerdictUnproven:
+		text = "running"
+	case VerdictHeld:
+		text = "left alone"
+	case VerdictSilent:
+		text = fmt.Sprintf("suspect for %v", span(now-h.Since))
+	case VerdictUnsure:
+		text = "not restarted, as it may be frozen"
+	case VerdictIOError:
+		text = fmt.Sprintf("paused for %v, and not restarted", span(now-h.Since))
+	case VerdictDead:
+		text = "dead, and to be restarted"
+	case VerdictLimit:
+		text = fmt.Sprintf("dead, and at its limit of restarts for another %v", span(h.Until-now))
+	case VerdictUnknown:
+		text = "unknown"
+	default:
+		text = fmt.Sprintf("unknown to this release (%.40s)", h.Verdict)
+	}
+	if h.Reason != "" {
+		text += fmt.Sprintf(": %.200s", h.Reason)
+	}
+	switch n := len(h.RecentRestarts(now)); {
+	case n == 1:
+		text += "; restarted once on this node in the last hour"
+	case n > 1:
+		text += fmt.Sprintf("; restarted %d times on this node in the last hour", n)
+	}
+	return inert.Line(text)
+}
+
+// DropAdvice leaves out what policies have added to the status, as far as it does not fit into size
+// bytes otherwise: the order, then the verdicts, then the restarts. It comes before [LRMStatus.Shrink].
+func (l *LRMStatus) DropAdvice(size int) {
+	const largest = 512 // bytes of an entry, by far
+	fits := func() bool {
+		return len(l.Order)+len(l.Health) == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Order)+len(l.Health)) <= size ||
+			len(l.Encode())+len(`"timestamp":12345678901,`) <= size
+	}
+	if fits() {
+		return
+	}
+	if l.Order = nil; fits() {
+		return
+	}
+	restarts := map[SID]GuestHealth{}
+	for sid, h := range l.Health {
+		if len(h.Restarts) > 0 {
+			restarts[sid] = GuestHealth{Restarts: h.Restarts}
+		}
+	}
+	if l.Health = restarts; !fits() {
+		l.Health = nil
+	}
 }

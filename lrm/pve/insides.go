@@ -1,14 +1,75 @@
 package pve
 
-import "pveha/internal/ha"
+import (
+	"pveha/internal/ha"
+	"pveha/lrm/health"
+	"pveha/node/notify"
+)
 
-// Probe looks into the guests of the local node, in the background.
+// Probe looks into the guests of the local node, in the background. *probe.Probe does.
 type Probe interface {
-	// AgentAnswers is that of [lrm.Insides].
+	// AgentAnswers, Examine and Observations are those of [lrm.Insides].
 	AgentAnswers(sid ha.SID) bool
-	// Changed is readable when an agent that was asked for has answered.
+	Examine(requests []health.Request)
+	Observations() []health.Observation
+	// Changed is readable when an agent that was waited for has answered, or an observation is urgent.
 	Changed() <-chan struct{}
 }
 
 // AgentAnswers implements [lrm.Insides].
 func (l *LRM) AgentAnswers(sid ha.SID) bool { return l.probe != nil && l.probe.AgentAnswers(sid) }
+
+// Examine implements [lrm.Insides].
+func (l *LRM) Examine(requests []health.Request) {
+	if l.probe != nil {
+		l.probe.Examine(requests)
+	}
+}
+
+// Observations implements [lrm.Insides].
+func (l *LRM) Observations() []health.Observation {
+	if l.probe == nil {
+		return nil
+	}
+	return l.probe.Observations()
+}
+
+// PublishedHealth implements [lrm.HealthReports].
+func (l *LRM) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
+	status, err := l.ReadLRMStatus(node)
+	if err != nil {
+		return nil, err
+	}
+	return status.Health, nil
+}
+
+// alertTemplate is the template for an alert. The package installs it from node/notify/templates.
+const alertTemplate = "pve-ha-go-health"
+
+// alert has the values of that template.
+type alert struct {
+	Subject string `json:"subject"`
+	Text    string `json:"text"`
+	Node    string `json:"node"`
+}
+
+// Alert implements [lrm.HealthReports]. It also writes to the cluster log. A failure is logged.
+func (l *LRM) Alert(subject, text string) {
+	node := l.NodeName()
+	l.notifications.Send(notify.Message{
+		Template: alertTemplate, Severity: "error", Data: alert{subject, text, node},
+		Fields: map[string]string{"type": "ha-health", "hostname": node}, Node: node, Summary: subject,
+	})
+	l.logging.Go(func() {
+		if err := l.Files.LogError(l.Context(), "pve-ha-lrm", subject); err != nil {
+			l.Logf(ha.LevelWarning, "%v", err)
+		}
+	})
+}
+
+// Close ends all waits and calls, and then the notifications.
+func (l *LRM) Close() {
+	l.Node.Close()
+	l.logging.Wait()
+	l.notifications.Close()
+}

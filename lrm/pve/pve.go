@@ -3,9 +3,12 @@
 package pve
 
 import (
+	"sync"
+
 	"pveha/internal/ha"
 	"pveha/lrm"
 	"pveha/node"
+	"pveha/node/notify"
 	"pveha/node/systemd"
 	"pveha/pmxcfsio"
 )
@@ -19,6 +22,8 @@ type Config struct {
 	Guests Guests
 	// Probe looks into guests. Nil: nothing is known of their insides.
 	Probe Probe
+	// Notify says how people are notified of dead guests.
+	Notify notify.Config
 	// Bridges returns those of the node, for its status. Nil: they are not known.
 	Bridges func() []string
 	// SystemBus is the address of systemd's D-Bus; "" is the default.
@@ -58,6 +63,9 @@ type LRM struct {
 	systemd   *systemd.Manager
 	joining   joining
 	unwritten bool // results of workers are not in the status file yet
+
+	notifications *notify.Queue
+	logging       sync.WaitGroup // writes to the cluster log
 }
 
 var _ lrm.Env = (*LRM)(nil)
@@ -76,5 +84,7 @@ func New(cfg Config) (*LRM, error) {
 		probe:   cfg.Probe,
 		bridges: cfg.Bridges,
 		systemd: systemd.New(cfg.SystemBus, n.Log),
+
+		notifications: notify.New(cfg.Notify, n.Log),
 	}, nil
 }

@@ -38,7 +38,7 @@ var bans = []ban{
 		why: "the daemons see the cluster file system and the watchdog through the environment they declare, so that the simulator runs the same code",
 	},
 	{
-		from: []pattern{"crm/...", "lrm/..."}, except: append([]pattern{"lrm/agent"}, onTheNode...),
+		from: []pattern{"crm/...", "lrm/..."}, except: append([]pattern{"lrm/agent", "lrm/probe"}, onTheNode...),
 		to:  []pattern{"os/...", "net/...", "syscall/...", "golang.org/x/sys/..."},
 		why: "the daemons touch the machine through the environment they declare, so that a run can be replayed; the guests themselves are the agent's, under injected roots",
 	},

@@ -221,7 +221,7 @@ func (e lrmEnv) NodeShutdown() (down, back bool, err error) {
 }
 
 func (d *daemon) nativeLRM() iterator {
-	env, err := lrmpve.New(lrmpve.Config{Config: d.environment(), Workers: d.node.orders, Guests: watcher{d.node}})
+	env, err := lrmpve.New(lrmpve.Config{Config: d.environment(), Workers: d.node.orders, Guests: watcher{d.node}, Probe: &prober{lrm: d}})
 	if err != nil {
 		panic(err) // the configuration is correct
 	}

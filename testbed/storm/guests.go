@@ -23,6 +23,7 @@ type machine struct {
 	// exposed means that it has run outside the care of HA, and that its LRM has not had the time to
 	// protect it since.
 	exposed bool
+	ailment ailment // "": it is well
 }
 
 // run starts a guest on the node.

@@ -13,12 +13,14 @@ import (
 	"pveha/internal/process"
 	"pveha/lrm"
 	"pveha/lrm/agent"
+	"pveha/lrm/probe"
 	"pveha/lrm/pve"
 	"pveha/lrm/worker"
 	"pveha/node"
 	"pveha/node/bridges"
 	"pveha/node/launch"
 	"pveha/node/systemd"
+	"pveha/pmxcfsio"
 )
 
 const (
@@ -52,10 +54,17 @@ func open(cfg node.Config) (launch.Parts, error) {
 	agents := agentConfig(cfg.Node, cfg.Files, cfg.Log)
 	guests := agent.NewWatcher(agents)
 	forks := agent.NewForkServer(agent.ForkServerConfig{Action: agents.Action, Socket: agents.ForkServer, Log: cfg.Log})
+	// With a client of its own, a read of the probe that hangs takes no slot from the daemon.
+	configs, err := pmxcfsio.New(pmxcfsio.Config{})
+	if err != nil {
+		return launch.Parts{}, err
+	}
+	insides := probe.New(probe.Config{Node: cfg.Node, Files: configs})
 	env, err := pve.New(pve.Config{
 		Config:  cfg,
 		Workers: announced{pve.PoolWorkers{Pool: pool}, guests, forks.Announce, map[ha.SID]bool{}},
 		Guests:  guests,
+		Probe:   insides,
 		Bridges: func() []string { return bridges.List(bridges.SysDir) },
 	})
 	if err != nil {
@@ -70,6 +79,7 @@ func open(cfg node.Config) (launch.Parts, error) {
 		Reload: forks.Retire,
 		Close: func() { // workers go on
 			forks.Close()
+			insides.Close()
 			_ = guests.Close()
 			_ = pool.Close()
 		},

@@ -1,0 +1,98 @@
+package probe
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/process"
+	"pveha/lrm/health"
+)
+
+// awaitPauses is for how many pauses after a call of AgentAnswers the agent is waited for: longer than
+// two rounds of the daemon.
+const awaitPauses = 15
+
+// AgentAnswers reports whether the agent of a VM has answered since the VM's start. If not, it is asked
+// in the background for a while, and its answer makes Changed readable.
+func (p *Probe) AgentAnswers(sid ha.SID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.answered[sid] != "" {
+		return true
+	}
+	if sid.Type() != "vm" || p.ctx.Err() != nil {
+		return false
+	}
+	if _, asking := p.awaited[sid]; !asking {
+		p.tasks.Go(func() { p.await(sid) })
+	}
+	p.awaited[sid] = time.Now().Add(awaitPauses * p.cfg.Times.Pause)
+	return false
+}
+
+// await looks at a VM after each pause, until its agent has answered or nobody waits any more.
+func (p *Probe) await(sid ha.SID) {
+	var life string
+	var misses int
+	var rest ha.Epoch // pauses until the next question
+	for p.isAwaited(sid) {
+		o := p.within(p.vms, health.Request{SID: sid, Ask: rest <= 0}, func(o *health.Observation) error { return p.examineVM(o, true) })
+		rest--
+		switch {
+		case o.Answer == health.NoAgent || o.Life != "" && life != "" && o.Life != life:
+			misses, rest = 0, 0
+		case o.Answer == health.Silent:
+			misses++
+			rest = health.Pause(misses, 1) - 1
+		}
+		if o.Life != "" {
+			life = o.Life
+		}
+		if !p.isAwaited(sid) || !p.pause() {
+			return
+		}
+	}
+}
+
+// isAwaited reports whether the wait for an agent goes on, and forgets it if not.
+func (p *Probe) isAwaited(sid ha.SID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.answered[sid] != "" || time.Now().After(p.awaited[sid]) {
+		delete(p.awaited, sid)
+		return false
+	}
+	return true
+}
+
+// noteAnswer remembers that an agent has answered, until the process of its VM ends.
+func (p *Probe) noteAnswer(sid ha.SID, life string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.answered[sid] == life {
+		return
+	}
+	pid, _ := strconv.Atoi(life) // see agent.Census.Life
+	vm, err := process.Open(pid)
+	if err != nil {
+		return
+	}
+	p.answered[sid] = life
+	if _, waits := p.awaited[sid]; waits {
+		p.wake()
+	}
+	stop := context.AfterFunc(p.ctx, func() { _ = vm.Close() })
+	p.tasks.Go(func() {
+		_ = vm.Wait() // after an error its end would not be noticed
+		if stop() {
+			_ = vm.Close() // nothing was written to it
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.answered[sid] == life {
+			delete(p.answered, sid)
+		}
+	})
+}

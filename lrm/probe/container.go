@@ -1,0 +1,100 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"pveha/internal/process"
+	"pveha/lrm/health"
+)
+
+// launcher runs the command that is its first argument. lxc-attach ends with 1 both if the command does
+// and if it cannot attach, so the launcher first shows that it is inside. The container chooses what the
+// command prints, and that is not read.
+const launcher = `echo; exec /bin/sh -c "$0" >/dev/null 2>&1`
+
+// examineContainer runs the command, unless the container is to be left alone.
+func (p *Probe) examineContainer(o *health.Observation) error {
+	if err := p.lookAtContainer(o); err != nil || o.Hold != "" || o.State != health.Running {
+		return err
+	}
+	failure, err := p.runInside(o.SID.Name(), o.Command)
+	if err != nil {
+		return err
+	}
+	if failure == "" {
+		o.Answer = health.Answered
+		return nil
+	}
+	life := o.Life
+	if err := p.lookAtContainer(o); err != nil || o.Life != life {
+		return err
+	}
+	o.Answer, o.Trouble = health.Silent, failure
+	return nil
+}
+
+func (p *Probe) lookAtContainer(o *health.Observation) (err error) {
+	census := p.now()
+	if o.Life, err = census.Life(o.SID); err != nil {
+		return err
+	} else if o.Life == "" {
+		return errNotRunning
+	}
+	events, err := os.ReadFile(filepath.Join(census.Paths().Cgroup, "lxc", o.SID.Name(), "cgroup.events"))
+	if err != nil {
+		return err
+	}
+	if o.State = health.Running; strings.Contains(string(events), "frozen 1") {
+		o.State = health.Paused
+	}
+	o.Hold, err = p.hold(o.SID)
+	return err
+}
+
+// runInside runs a command as `pct exec` does. It returns how it has failed, or "". After an error it is
+// not known to have run.
+func (p *Probe) runInside(id, command string) (failure string, err error) {
+	limit := p.cfg.Times.Command
+	ctx, cancel := context.WithTimeout(p.ctx, limit)
+	defer cancel()
+	args := slices.Concat(p.cfg.Attach[1:], []string{"-n", id, "--clear-env", "--", "/bin/sh", "-c", launcher, command})
+	cmd := exec.CommandContext(ctx, p.cfg.Attach[0], args...)
+	var inside sign
+	cmd.Dir, cmd.Stdout, cmd.Env = "/", &inside, []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	// A timeout ends the command together with its children. Without a terminal they stay in this group.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = time.Second
+	if err = process.Start(cmd); err == nil {
+		err = cmd.Wait()
+	}
+	var exit *exec.ExitError
+	switch {
+	case err == nil || errors.Is(err, exec.ErrWaitDelay):
+		return "", nil
+	case !bool(inside) || p.ctx.Err() != nil:
+		return "", fmt.Errorf("cannot run the command with %s: %w", filepath.Base(p.cfg.Attach[0]), err)
+	case ctx.Err() != nil:
+		return fmt.Sprintf("no end within %v", limit), nil
+	case errors.As(err, &exit):
+		return exit.Error(), nil
+	}
+	return "", err
+}
+
+// sign notes whether anything was written to it.
+type sign bool
+
+func (s *sign) Write(p []byte) (int, error) {
+	*s = *s || len(p) > 0
+	return len(p), nil
+}

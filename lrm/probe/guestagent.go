@@ -1,0 +1,69 @@
+package probe
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"pveha/internal/errno"
+	"pveha/lrm/health"
+)
+
+// delimiter resets the parser of the agent, which answers it with an error. The agent sends it before
+// its answer to a sync.
+const delimiter = 0xFF
+
+// maxAgentBytes limits what is read from a guest, which may send anything.
+const maxAgentBytes = 256 << 10
+
+// askAgent asks whether the guest is frozen, which a frozen agent answers too. Unlike a ping it leaves
+// no line in the guest's log.
+//
+// The question is one short write, so the agent never has half of it. Like one of Proxmox VE it is a
+// sync and one command: if we leave before the answer, the next client can skip that.
+func askAgent(socket string, id int, limit time.Duration) (health.Answer, error) {
+	deadline := time.Now().Add(limit)
+	conn, err := dial(socket, deadline)
+	if err != nil {
+		return health.NotAsked, fmt.Errorf("cannot ask the agent: %w", err)
+	}
+	defer conn.Close()
+	question := fmt.Appendf([]byte{delimiter}, `{"execute":"guest-sync-delimited","arguments":{"id":%d}}`+"\n"+
+		`{"execute":"guest-fsfreeze-status"}`+"\n", id)
+	if _, err := conn.Write(question); err != nil {
+		return health.NotAsked, fmt.Errorf("cannot ask the agent: %w", errno.Plain(err))
+	}
+	in, heard, synced := bufio.NewReader(io.LimitReader(conn, maxAgentBytes)), false, false
+	for {
+		line, err := in.ReadBytes('\n')
+		heard = heard || len(line) > 0
+		switch {
+		case err == nil:
+		case heard:
+			return health.Late, nil
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			return health.NotAsked, fmt.Errorf("cannot ask the agent: %w", errno.Plain(err))
+		case time.Since(deadline) > limit:
+			return health.NotAsked, errors.New("this node was too busy to wait for the agent")
+		default:
+			return health.Silent, nil
+		}
+		at := bytes.LastIndexByte(line, delimiter)
+		var answer struct{ Return, Error json.RawMessage }
+		valid := json.Unmarshal(line[at+1:], &answer) == nil
+		switch {
+		case at >= 0: // all before our own ID is for earlier clients
+			synced = valid && string(answer.Return) == fmt.Sprint(id)
+		case !synced || !valid:
+		case string(answer.Return) == `"thawed"` || answer.Error != nil: // an agent that cannot freeze refuses it
+			return health.Answered, nil
+		default:
+			return health.Frozen, nil
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/lrm/agent"
+	"pveha/lrm/health"
+)
+
+const (
+	// maxVMs and maxContainers are how many are examined at once. Each may take all its time.
+	maxVMs        = 8
+	maxContainers = 16
+	// censusAge is for how long the kernel's lists of containers and flocks are used.
+	censusAge = 100 * time.Millisecond
+)
+
+// Times are those of the probe. A zero field is the default.
+type Times struct {
+	Monitor time.Duration // for all questions to QEMU; 2 s
+	Agent   time.Duration // for how long the agent's socket is held; 1 s
+	Command time.Duration // in a container; 10 s
+	// Pause is the time between two looks at an agent that is in use, or is waited for; 2 s.
+	Pause time.Duration
+}
+
+// Config configures a probe.
+type Config struct {
+	Node string // the local node
+	// Files has the configurations of the guests. A read that hangs must take nothing from the daemon.
+	Files guest.Files
+	Paths agent.Paths
+	// Attach is the command line of lxc-attach, without its parameters; nil is that program.
+	Attach []string
+	Times  Times
+}
+
+// Probe looks into the guests of the local node. It is safe for concurrent use, and no method but Close
+// waits.
+type Probe struct {
+	cfg     Config
+	ctx     context.Context
+	cancel  context.CancelFunc
+	changed chan struct{}
+	tasks   sync.WaitGroup
+
+	vms, containers, reads chan struct{} // semaphores
+
+	mu           sync.Mutex
+	busy         map[ha.SID]bool // guests that are being examined
+	asking       map[ha.SID]bool // those to whose agent the probe is connected
+	observations []health.Observation
+	awaited      map[ha.SID]time.Time // agents that are asked in the background, until when
+	answered     map[ha.SID]string    // the life in which the agent of a VM has answered
+	syncID       int
+	census       *agent.Census
+	censusAt     time.Time
+}
+
+// New returns a probe that does nothing yet.
+func New(cfg Config) *Probe {
+	if cfg.Attach == nil {
+		cfg.Attach = []string{"lxc-attach"}
+	}
+	t := cfg.Times
+	cfg.Times = Times{
+		Monitor: cmp.Or(t.Monitor, 2*time.Second), Agent: cmp.Or(t.Agent, time.Second),
+		Command: cmp.Or(t.Command, 10*time.Second), Pause: cmp.Or(t.Pause, 2*time.Second),
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	return &Probe{
+		cfg: cfg, ctx: ctx, cancel: cancel, changed: make(chan struct{}, 1),
+		vms: make(chan struct{}, maxVMs), containers: make(chan struct{}, maxContainers), reads: make(chan struct{}, 1),
+		busy: map[ha.SID]bool{}, asking: map[ha.SID]bool{}, awaited: map[ha.SID]time.Time{}, answered: map[ha.SID]string{},
+	}
+}
+
+// Close ends all examinations, and the commands in containers.
+func (p *Probe) Close() {
+	p.mu.Lock()
+	p.cancel()
+	p.mu.Unlock()
+	p.tasks.Wait()
+}
+
+// Changed is readable when an agent that was waited for has answered, or an observation is urgent.
+func (p *Probe) Changed() <-chan struct{} { return p.changed }
+
+func (p *Probe) wake() {
+	select {
+	case p.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Examine begins to look at guests. A request is dropped while the last for its guest is not done.
+func (p *Probe) Examine(requests []health.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range requests {
+		if p.busy[r.SID] || p.ctx.Err() != nil || guest.CheckType(r.SID.Type()) != nil {
+			continue
+		}
+		p.busy[r.SID] = true
+		p.tasks.Go(func() {
+			o := p.examine(r)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			delete(p.busy, r.SID)
+			if p.observations = append(p.observations, o); o.Urgent() {
+				p.wake()
+			}
+		})
+	}
+}
+
+// Observations returns those that were made since the last call.
+func (p *Probe) Observations() []health.Observation {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := p.observations
+	p.observations = nil
+	return all
+}
+
+// occupiedLooks is how often in a row another client has to be seen at an agent. With the default pause
+// that takes six seconds. Proxmox VE stays for five at most, except to freeze, thaw, trim or shut down.
+const occupiedLooks = 4
+
+func (p *Probe) examine(r health.Request) health.Observation {
+	if r.SID.Type() == "ct" {
+		return p.within(p.containers, r, p.examineContainer)
+	}
+	for look := 1; ; look++ {
+		o := p.within(p.vms, r, func(o *health.Observation) error { return p.examineVM(o, false) })
+		if o.Answer != health.Occupied || look == occupiedLooks {
+			return o
+		}
+		if !p.pause() {
+			return health.Observation{Request: r}
+		}
+	}
+}
+
+// within makes an observation as soon as there is a slot. After an error nothing is known.
+func (p *Probe) within(slots chan struct{}, r health.Request, look func(*health.Observation) error) health.Observation {
+	o := health.Observation{Request: r}
+	if !p.take(slots) {
+		return o
+	}
+	defer func() { <-slots }()
+	if err := look(&o); err != nil {
+		return health.Observation{Request: r, Trouble: err.Error()}
+	}
+	return o
+}
+
+// take waits for a slot. It returns false if the probe is closed first.
+func (p *Probe) take(slots chan struct{}) bool {
+	if p.ctx.Err() != nil {
+		return false
+	}
+	select {
+	case slots <- struct{}{}:
+		return true
+	case <-p.ctx.Done():
+		return false
+	}
+}
+
+// pause returns false if the probe is closed before its end.
+func (p *Probe) pause() bool {
+	timer := time.NewTimer(p.cfg.Times.Pause)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-p.ctx.Done():
+		return false
+	}
+}
+
+// now returns a census that is shared by the guests of a moment.
+func (p *Probe) now() *agent.Census {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.censusAt) > censusAge {
+		p.census, p.censusAt = agent.NewCensus(p.cfg.Paths), time.Now()
+	}
+	return p.census
+}
+
+// hold returns why a guest must be left alone, or "".
+func (p *Probe) hold(sid ha.SID) (string, error) {
+	if !p.take(p.reads) {
+		return "", p.ctx.Err()
+	}
+	lock, err := guest.Lock(p.ctx, p.cfg.Files, sid, p.cfg.Node)
+	<-p.reads
+	switch {
+	case err != nil:
+		return "", err
+	case lock != "":
+		return "it is locked (" + lock[:min(len(lock), 40)] + ")", nil
+	}
+	return p.now().Task(sid)
+}

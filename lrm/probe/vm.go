@@ -1,0 +1,104 @@
+package probe
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/internal/process"
+	"pveha/lrm/health"
+)
+
+var errNotRunning = errors.New("it does not run")
+
+// examineVM asks QEMU, and then the agent if that disturbs nobody. anyPort allows a question on a port
+// of which QEMU cannot tell whether an agent has it open.
+func (p *Probe) examineVM(o *health.Observation, anyPort bool) (err error) {
+	census := p.now()
+	if o.Life, err = census.Life(o.SID); err != nil {
+		return err
+	} else if o.Life == "" {
+		return errNotRunning
+	}
+	if o.Hold, err = p.hold(o.SID); err != nil {
+		return err
+	}
+	monitor := census.Socket(o.SID, "qmp")
+	vm, err := askMonitor(monitor, o.Counters, p.cfg.Times.Monitor)
+	if err != nil {
+		return err
+	}
+	o.State, o.DiskRequests = vm.state, vm.diskRequests
+	switch {
+	case vm.state != health.Running:
+		return nil
+	case !vm.portOpen || !anyPort && p.hasSerialPort(o.Life):
+		o.Answer = health.NoAgent
+		return nil
+	case vm.connected:
+		o.Answer = health.Occupied
+		return nil
+	case !o.Ask || o.Hold != "":
+		return nil
+	}
+	if o.Answer, err = p.ask(o.SID, census.Socket(o.SID, "qga")); err != nil || o.Answer == health.Occupied {
+		return err
+	}
+	if o.Answer != health.Silent {
+		p.noteAnswer(o.SID, o.Life)
+		return nil
+	}
+	return p.confirmSilence(o, monitor)
+}
+
+// confirmSilence looks again, since much else explains silence that may have begun after the first look.
+func (p *Probe) confirmSilence(o *health.Observation, monitor string) error {
+	vm, err := askMonitor(monitor, true, p.cfg.Times.Monitor)
+	if err == nil {
+		o.Hold, err = p.hold(o.SID)
+	}
+	if err != nil {
+		// The question stays in the guest, so it has to count, but the disk requests are unknown.
+		o.DiskRequests, o.Trouble = 0, err.Error()
+		return nil
+	}
+	if o.State, o.DiskRequests = vm.state, vm.diskRequests; !vm.portOpen {
+		o.Answer = health.NoAgent
+	}
+	return nil
+}
+
+// hasSerialPort reports whether the agent of a VM may be of the type "isa". That port is always open,
+// so an agent that was stopped looks like a dead guest.
+func (p *Probe) hasSerialPort(life string) bool {
+	pid, _ := strconv.Atoi(life) // see agent.Census.Life
+	args, err := process.Table{Root: p.now().Paths().Proc}.Arguments(pid)
+	return err != nil || !slices.ContainsFunc(args, func(arg string) bool {
+		return strings.Contains(arg, "virtserialport") && strings.Contains(arg, agentPort)
+	})
+}
+
+// maxSyncID keeps our IDs below those of Proxmox VE. It skips an answer with a lower ID than its own,
+// and fails at a higher one or at zero.
+const maxSyncID = 99
+
+// ask asks an agent, unless another task of the probe does just now. Together they would keep a third
+// client waiting for too long.
+func (p *Probe) ask(sid ha.SID, socket string) (health.Answer, error) {
+	p.mu.Lock()
+	p.syncID = p.syncID%maxSyncID + 1
+	id, taken := p.syncID, p.asking[sid]
+	p.asking[sid] = true
+	p.mu.Unlock()
+	if taken {
+		return health.Occupied, nil
+	}
+	defer func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.asking, sid)
+	}()
+	return askAgent(socket, id, p.cfg.Times.Agent)
+}
