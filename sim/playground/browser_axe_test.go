@@ -42,7 +42,7 @@ func TestAxeFindsNothing(t *testing.T) {
 	for _, scheme := range []string{"light", "dark"} {
 		p.scheme(scheme)
 		for _, open := range []string{
-			"#tab-log", "#tab-settings", "#tab-rules", "#addrule", "#rules .rule button", "#addgroup", "#addguest", "#new", "#open", "#help",
+			"#tab-log", "#tab-settings", "#tab-rules", "#addrule", "#rules .rule button", "#addgroup", "#addpolicy", "#addguest", "#new", "#open", "#help",
 			"#card-node1 .more", "#guestrows button.link",
 		} {
 			p.show(open)

@@ -113,7 +113,7 @@ func busy(t testing.TB, s *served) {
 		"service vm:104 stopped", "cfs node2 update fail",
 		"rule add resource-affinity web-apart affinity=negative resources=vm:101,vm:102",
 		"rule add resource-affinity web-near affinity=positive resources=vm:101,vm:102",
-		"group add elders nodes=node1:2,node2",
+		"group add elders nodes=node1:2,node2", "policy add health alive all=1",
 	}))
 	require.NoError(t, s.Step(8))
 }
@@ -126,7 +126,7 @@ func TestThePageFitsEveryWindow(t *testing.T) {
 	busy(t, s)
 	for _, size := range [][2]int64{{1280, 720}, {390, 844}, {768, 1024}, {1920, 1080}} {
 		p := browser.visit(t, s.address, size[0], size[1])
-		for _, open := range []string{"", "#tab-rules", "#tab-settings", "#addrule", "#new", "#open", "#help", "#guestrows button.link", "#card-node1 .more"} {
+		for _, open := range []string{"", "#tab-rules", "#tab-settings", "#addrule", "#addpolicy", "#new", "#open", "#help", "#guestrows button.link", "#card-node1 .more"} {
 			if open != "" {
 				value[bool](p, fmt.Sprintf(`(document.querySelectorAll('dialog[open]').forEach(d => d.close()), document.querySelector(%q).click(), true)`, open))
 			}
@@ -154,7 +154,7 @@ func TestEverythingHasAName(t *testing.T) {
 	s := serve(t, t.TempDir())
 	busy(t, s)
 	p := browser.visit(t, s.address, 1280, 720)
-	for _, open := range []string{"#tab-settings", "#tab-rules", "#addrule", "#addgroup", "#addguest", "#new", "#open", "#guestrows button.link", "#card-node1 .more"} {
+	for _, open := range []string{"#tab-settings", "#tab-rules", "#addrule", "#addgroup", "#addpolicy", "#addguest", "#new", "#open", "#guestrows button.link", "#card-node1 .more"} {
 		value[bool](p, fmt.Sprintf(`(document.querySelectorAll('dialog[open]').forEach(d => d.close()), document.querySelector(%q).click(), true)`, open))
 		nameless := value[[]string](p, `[...document.querySelectorAll('button, select, input, a, canvas')].filter(e => e.checkVisibility() &&
 			!(e.getAttribute('aria-label') || e.textContent.trim() && e.tagName !== 'SELECT' || e.labels?.[0]?.textContent.trim() || e.getAttribute('aria-labelledby') || e.getAttribute('aria-hidden'))).map(e => e.outerHTML.slice(0, 120))`)

@@ -30,11 +30,14 @@ type Pulse [2]ha.Epoch
 // ClusterView is the state that does not belong to a single node.
 type ClusterView struct {
 	sim.ClusterDetail
-	Rules    []RuleView  `json:"rules"`
-	Groups   []GroupView `json:"groups"`
-	Problems []string    `json:"problems"` // in the files of rules and groups
-	Script   int         `json:"script"`   // remaining steps of the scenario at the start
-	Halted   string      `json:"halted"`   // why the simulation cannot continue
+	Rules    []RuleView   `json:"rules"`
+	Groups   []GroupView  `json:"groups"`
+	Policies []PolicyView `json:"policies,omitempty"`
+	// GuestLines has the own configuration of the guests that have one.
+	GuestLines map[ha.SID]map[string]string `json:"guestLines,omitempty"`
+	Problems   []string                     `json:"problems"` // in the files of rules, groups and policies
+	Script     int                          `json:"script"`   // remaining steps of the scenario at the start
+	Halted     string                       `json:"halted"`   // why the simulation cannot continue
 }
 
 // MarkKind is a kind of event in the timeline.
@@ -118,5 +121,7 @@ func (p *play) clusterView(d sim.ClusterDetail, nodes []string) *ClusterView {
 	v := &ClusterView{ClusterDetail: d, Script: p.cluster.StepsLeft(), Halted: p.halted}
 	rules, groups := p.cluster.Config()
 	v.Rules, v.Groups, v.Problems = viewConfig(rules, groups, nodes)
+	p.policies.update(p.cluster)
+	v.Policies, v.GuestLines, v.Problems = p.policies.policies, p.policies.of.Lines, append(v.Problems, p.policies.problems...)
 	return v
 }

@@ -32,15 +32,17 @@ const staysOff = "it stays off"
 
 // importer creates the start of a session from copies of a real cluster's files.
 type importer struct {
-	notes     []string
-	sizes     night.Sizes
-	manager   *ha.ManagerStatus // nil: missing
-	resources *hacfg.Resources
-	nodes     map[string]bool
-	places    map[ha.SID]string // of guests whose configuration is present
-	static    map[ha.SID]map[string]float64
-	out       map[string]any // files that still have to be encoded
-	raw       Files          // files to copy unchanged
+	notes      []string
+	sizes      night.Sizes
+	manager    *ha.ManagerStatus // nil: missing
+	resources  *hacfg.Resources
+	nodes      map[string]bool
+	places     map[ha.SID]string // of guests whose configuration is present
+	static     map[ha.SID]map[string]float64
+	configs    map[ha.SID][]byte // of the same guests
+	registered []string          // tags
+	out        map[string]any    // files that still have to be encoded
+	raw        Files             // files to copy unchanged
 }
 
 // Import creates the files of a scenario from copies of a real cluster's files. Only
@@ -55,7 +57,7 @@ func importSized(files Files, sizes night.Sizes) (Files, []string, error) {
 	im := &importer{
 		sizes: sizes,
 		nodes: map[string]bool{}, places: map[ha.SID]string{}, static: map[ha.SID]map[string]float64{},
-		out: map[string]any{}, raw: Files{},
+		configs: map[ha.SID][]byte{}, out: map[string]any{}, raw: Files{},
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := im.file(name, files[name]); err != nil {
@@ -72,6 +74,7 @@ func importSized(files Files, sizes night.Sizes) (Files, []string, error) {
 		return nil, im.notes, fmt.Errorf("the cluster has %d nodes, and %d can be simulated", len(im.nodes), maxNodes)
 	}
 	im.services()
+	im.policies()
 	im.hardware()
 	out, err := encodeFiles(im.out)
 	if err != nil {
@@ -107,12 +110,15 @@ func (im *importer) file(name string, data []byte) error {
 	case base == liveRules:
 		_, problems = hacfg.ParseRules(name, data)
 		im.raw[fileRules] = data
+	case base == filePolicies:
+		_, problems = hacfg.ParsePolicies(name, data)
+		im.raw[filePolicies] = data
 	case base == liveFence:
 		im.raw[fileFence] = data
 	case base == liveDatacenter:
 		var dc *hacfg.Datacenter
 		dc, problems = hacfg.ParseDatacenter(name, data)
-		im.out[fileDatacenter] = datacenterJSON(dc)
+		im.out[fileDatacenter], im.registered = datacenterJSON(dc), dc.RegisteredTags
 	case base == liveManager:
 		return im.managerStatus(name, data)
 	case base == liveLRM:
@@ -184,7 +190,7 @@ func (im *importer) guest(folder, id, node string, data []byte) {
 		return
 	}
 	im.nodes[node] = true
-	im.places[sid] = node
+	im.places[sid], im.configs[sid] = node, data
 	values := map[string]float64{"cores": 1, "sockets": 1, "memory": 512}
 	for line := range strings.Lines(string(data)) {
 		if strings.HasPrefix(line, "[") {
@@ -230,6 +236,9 @@ func (im *importer) services() {
 		}
 		if cfg.Group != "" {
 			services[sid]["group"] = cfg.Group
+		}
+		if lines := policyLines(im.configs[sid]); len(lines) > 0 {
+			services[sid]["config"] = lines
 		}
 		static[sid] = im.static[sid]
 		known, sized := im.sizes.Guests[sid]

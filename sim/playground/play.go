@@ -41,6 +41,8 @@ type play struct {
 
 	lines []sim.Line // since the last frame
 	marks []Mark
+
+	policies policiesView
 }
 
 // newPlay begins a session: the first round has begun, and nothing has happened yet.
@@ -113,7 +115,7 @@ func (p *play) execute(at ha.Epoch, commands []sim.Command) (done int, err error
 		p.open = false
 	}
 	for _, cmd := range commands {
-		if err := p.cluster.Check(cmd); err != nil {
+		if err := p.checkOne(cmd); err != nil {
 			return done, err
 		}
 		done++
@@ -138,7 +140,7 @@ func (p *play) check(commands []sim.Command) error {
 		} else if cmd.Verb == sim.VerbService && added[cmd.SID] {
 			continue
 		}
-		if err := p.cluster.Check(cmd); err != nil {
+		if err := p.checkOne(cmd); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@
 import { h, icon, pill, command, post, get, run, toast, placeMessages, $ } from './dom.js';
 import { nodeColour, nodeKind, sortedNodes, sortedGuests, size, clock, dated, recorded } from './model.js';
 import { statePill, placeOf, remarks, conflictList, sentence, nodeWords, kinds } from './parts.js';
+import { guestSettings } from './policies.js';
 
 export function openDialog(dialog, content) {
   dialog.replaceChildren(content);
@@ -103,7 +104,8 @@ export function guestSheet(app, sid, toActions) {
     h('div', { class: 'row' }, button('Stop now', () => act('stop 0')), lock, button('Remove from HA', () => { dialog.close(); act('delete'); }, { class: 'danger' })),
     h('div', { class: 'cap' }, 'Fail on purpose'),
     h('div', { class: 'grid2' }, h('label', {}, 'Start', fails.start), h('label', {}, 'Stop', fails.stop), h('label', {}, 'Migrate', fails.migrate)),
-    h('div', { class: 'cap' }, 'Policy'),
+    guestSettings(app, sid),
+    h('div', { class: 'cap' }, 'Resource'),
     h('div', { class: 'grid2' }, restartL, relocateL, h('label', {}, 'Group', group)),
     h('label', { class: 'row' }, failback, 'Go back to a preferred node when it returns'),
     h('label', { class: 'row' }, balance, 'May be moved by automatic rebalancing'),
@@ -350,7 +352,7 @@ export function openSession() {
     h('fieldset', {}, h('legend', {}, 'A recording or scenario (.txtar)'), archive, h('p', { class: 'hint' }, 'It is played to its end at once; then look at any moment of it, or go on from there.')),
     h('hr', {}),
     h('fieldset', {}, h('legend', {}, 'Copies of a live cluster’s HA files'), h('div', { class: 'row' }, 'Files', files), h('div', { class: 'row' }, 'Folder', folder),
-      h('p', { class: 'hint' }, 'From /etc/pve: ha/resources.cfg, ha/manager_status, ha/rules.cfg, ha/groups.cfg, datacenter.cfg, nodes/NODE/lrm_status, .members, and nodes/NODE/qemu-server/*.conf for places and sizes. They stay on this machine.')),
+      h('p', { class: 'hint' }, 'From /etc/pve: ha/resources.cfg, ha/manager_status, ha/rules.cfg, ha/groups.cfg, ha/go-policies.cfg, datacenter.cfg, nodes/NODE/lrm_status, .members, and nodes/NODE/qemu-server/*.conf for places, sizes, tags and start order. They stay on this machine.')),
     notes));
 }
 

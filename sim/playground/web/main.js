@@ -7,6 +7,7 @@ import { renderNodes, tickNodes } from './nodes.js';
 import { renderGuests } from './guests.js';
 import { renderLog, renderRules, renderSettings } from './side.js';
 import { prepareRecord, showRecord, renderStory } from './record.js';
+import { policyForm } from './policies.js';
 import { Timeline } from './timeline.js';
 import { refreshSheet, addGuest, ruleForm, groupForm, newSession, openSession, helpDialog } from './dialogs.js';
 
@@ -222,6 +223,7 @@ $('loglevel').addEventListener('change', () => app.dirty());
 $('addguest').addEventListener('click', () => addGuest(app));
 $('addrule').addEventListener('click', () => ruleForm(app));
 $('addgroup').addEventListener('click', () => groupForm(app));
+$('addpolicy').addEventListener('click', () => policyForm(app));
 $('new').addEventListener('click', newSession);
 $('open').addEventListener('click', openSession);
 $('help').addEventListener('click', helpDialog);

@@ -3,6 +3,7 @@ import { h, icon, pill, put, command, run, $ } from './dom.js';
 import { clock } from './model.js';
 import { conflictList, sentence, nodeWords } from './parts.js';
 import { ruleForm, groupForm } from './dialogs.js';
+import { policyCard } from './policies.js';
 
 const maxLines = 200;
 
@@ -85,13 +86,15 @@ function groupCard(g, app) {
 export function renderRules(app) {
   const c = app.view.cluster;
   const bad = c.rules.filter((r) => (r.conflicts ?? []).length).length;
-  put($('rulecount'), `${c.rules.length}|${bad}`, () => bad ? pill('bad', 'warn', `${bad} of ${c.rules.length}`) : c.rules.length ? pill('', 'check', String(c.rules.length)) : []);
-  $('addrule').disabled = $('addgroup').disabled = app.past;
-  put($('rules'), JSON.stringify([c.rules, c.groups, c.problems, app.past]), () => [
+  const policies = c.policies ?? [], count = c.rules.length + policies.length;
+  put($('rulecount'), `${count}|${bad}`, () => bad ? pill('bad', 'warn', `${bad} of ${count}`) : count ? pill('', 'check', String(count)) : []);
+  $('addrule').disabled = $('addgroup').disabled = $('addpolicy').disabled = app.past;
+  put($('rules'), JSON.stringify([c.rules, c.groups, policies, c.problems, app.past]), () => [
     ...c.problems.map((p) => h('p', { class: 'rule conflict' }, p)),
     ...c.rules.map((r) => ruleCard(r, app)),
     ...c.groups.map((g) => groupCard(g, app)),
-    ...(c.rules.length + c.groups.length ? [] : [h('p', { class: 'empty' }, 'No rules yet. A rule keeps guests together, apart, or on certain nodes; its conflicts show before you save it.')]),
+    ...policies.map((p) => policyCard(p, app)),
+    ...(count + c.groups.length ? [] : [h('p', { class: 'empty' }, 'No rules yet. A rule keeps guests together, apart, or on certain nodes; its conflicts show before you save it. A policy starts guests in order, checks their health, or tries a failed start again.')]),
   ]);
 }
 

@@ -1,0 +1,37 @@
+//go:build browser
+
+package playground
+
+import "testing"
+
+func TestPersonAddsChangesAndRemovesAPolicy(t *testing.T) {
+	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1280, 900)
+	const (
+		card = `#rules [aria-label="Policy shop"]`
+		text = "(document.querySelector('" + card + "')?.innerText ?? '')"
+	)
+	p.click("#tab-rules")
+	p.click("#addpolicy")
+	p.keys("s", "h", "o", "p")
+	p.click(`#policyguests input[value="vm:102"]`)
+	p.click(`#policyafter input[value="vm:101"]`)
+	p.click(`#form label.row input[type=checkbox]`)
+	p.picture("8-policy-form")
+	p.click(`#form [type=submit]`)
+	p.waitFor(text + `.includes('after vm:101; ready agent') && ` + text + `.includes('cannot wait for an agent of vm:101')`)
+	p.picture("8-policy-card")
+
+	p.show("#guestrows button.link")
+	value[bool](p, `(document.querySelector('#guest-agent').click(), document.querySelector('#guest-tags').focus(), true)`)
+	p.keys("d", "b", "\r")
+	p.picture("8-policy-guest")
+	p.waitFor(`!` + text + `.includes('cannot wait')`)
+
+	p.show(card + " button")
+	p.click(`#form [name=scope][value=tag]`)
+	p.click(`#form label.row:not([hidden]) input[type=text]:enabled`)
+	p.keys("d", "b", "\r")
+	p.waitFor(text + `.includes('tag db') && document.querySelector('` + card + ` .chips').innerText === 'vm:101'`)
+	p.click(card + " button:last-child")
+	p.waitFor(text + ` === ''`)
+}

@@ -1,0 +1,110 @@
+package playground
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	applying "pveha/cfgparse/policy"
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/sim"
+)
+
+// filePolicies has the same name in a scenario and on a cluster.
+const filePolicies = "go-policies.cfg"
+
+// PolicyView is one policy with what it does now.
+type PolicyView struct {
+	ID       string            `json:"id"`
+	Type     hacfg.PolicyType  `json:"type"`
+	Settings map[string]string `json:"settings"` // with the defaults
+	Disabled bool              `json:"disabled"`
+	Comment  string            `json:"comment"`
+	Applies  []ha.SID          `json:"applies"`
+	Notes    []string          `json:"notes"` // what has no effect
+}
+
+// policiesView is the part of a [ClusterView] that follows from a [sim.PolicyView].
+type policiesView struct {
+	of       *sim.PolicyView
+	policies []PolicyView
+	problems []string
+}
+
+// update works the view out again if the policies or the guests have changed.
+func (v *policiesView) update(c *sim.Cluster) {
+	now := c.Policies(v.of)
+	if now == v.of {
+		return
+	}
+	*v = policiesView{of: now}
+	for i := range now.Problems {
+		v.problems = append(v.problems, now.Problems[i].Error())
+	}
+	for _, p := range now.File.List {
+		one := PolicyView{ID: p.ID, Type: p.Type, Settings: map[string]string{}, Disabled: p.Disabled, Comment: p.Comment, Applies: now.Served(p)}
+		for _, s := range slices.Concat(p.Scope(), p.Settings()) {
+			one.Settings[s.Key] = s.Value
+		}
+		for _, n := range slices.Concat(now.Notes, now.Review) {
+			if n.Policy == p.ID && n.Kind != applying.Markless { // no simulated guest has a mark
+				one.Notes = append(one.Notes, n.Text)
+			}
+		}
+		v.policies = append(v.policies, one)
+	}
+}
+
+// policyLines returns the lines of a guest's configuration that policies go by.
+func policyLines(config []byte) map[string]string {
+	lines := map[string]string{}
+	for line := range strings.Lines(string(config)) {
+		if strings.HasPrefix(line, "[") {
+			break
+		}
+		if key, value, _ := strings.Cut(line, ":"); slices.Contains([]string{"startup", "tags", "agent"}, key) {
+			lines[key] = strings.TrimSpace(value)
+		}
+	}
+	return lines
+}
+
+// policies takes the marks out of the policy file, since no simulated guest has one. The mark of a
+// guest that is known to be another one stays, and so still has no effect.
+func (im *importer) policies() {
+	raw := im.raw[filePolicies]
+	if raw == nil {
+		return
+	}
+	file, _ := hacfg.ParsePolicies(filePolicies, raw) // its problems are noted
+	unknown := map[ha.SID]bool{}
+	for sid := range im.resources.ByID {
+		if im.configs[sid] == nil {
+			unknown[sid] = true
+		}
+	}
+	for _, p := range file.List {
+		for _, n := range slices.Concat(p.Services, p.After) {
+			if n.Mark != "" && (unknown[n.SID] || guest.ParseTraits(im.configs[n.SID]).Mark == n.Mark) {
+				raw = bytes.ReplaceAll(raw, []byte(n.String()), []byte(n.SID))
+			}
+		}
+		if p.Tag != "" && !slices.Contains(im.registered, p.Tag) {
+			im.note("the tag '%s' of policy '%s' is not registered in the given files; here every tag counts", p.Tag, p.ID)
+		}
+	}
+	if im.raw[filePolicies] = raw; len(unknown) > 0 && len(file.List) > 0 {
+		im.note("the policies know no tags, startup order or agent of %s, whose configuration was not given", applying.Some(slices.Sorted(maps.Keys(unknown)), 5))
+	}
+}
+
+// checkOne returns why a command cannot be executed now.
+func (p *play) checkOne(cmd sim.Command) error {
+	if cmd.Verb == sim.VerbPolicy {
+		return p.cluster.CheckPolicy(cmd)
+	}
+	return p.cluster.Check(cmd)
+}
