@@ -64,7 +64,9 @@ func parse(raw []byte, lenient bool) *Tree {
 		}
 		line := t.text[start:end]
 		if lenient {
-			line = trimRight(line)
+			if line = trimRight(line); strings.Contains(line, "\r") {
+				line = "?" // not even a comment: an editor may show several lines
+			}
 		}
 		inSection = t.add(start, line, inSection)
 		start = end + 1

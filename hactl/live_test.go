@@ -37,6 +37,19 @@ func TestLiveEnvironment(t *testing.T) {
 	require.NoError(t, env.Editor.MakeFolder(ctx, "ha"), "it is there already")
 }
 
+func TestTheFirstFileOfHAMayBeThePolicies(t *testing.T) {
+	m := mountCluster(t)
+	_, problems, err := m.run("node1", "", "policy", "add", "retry", "again", "--all", "--comment", "für alle")
+	require.NoError(t, err, problems)
+	require.Equal(t, "retry: again\n\tcomment f%C3%BCr alle\n\tall 1\n\n", m.read(pmxcfsio.PoliciesFile))
+	list, _, err := m.run("node2", "", "policy", "list")
+	require.NoError(t, err)
+	require.Contains(t, list, "comment für alle")
+	_, problems, err = m.run("node2", "", "policy", "remove", "again")
+	require.NoError(t, err, problems)
+	require.Empty(t, m.read(pmxcfsio.PoliciesFile))
+}
+
 func TestWatchEndsWithItsContext(t *testing.T) {
 	m := mountCluster(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -80,6 +80,8 @@ func (x *exam) problem(file string, p *hacfg.Problem) {
 		switch {
 		case p.Reason() == "\r":
 			return // reported by text
+		case strings.Contains(line, "\r") && schemas[file] != nil && schemas[file].Lenient:
+			message = "a carriage return without a line feed ends no line: convert the file, such as with 'mac2unix'"
 		case line == "":
 			message = "a line of white space is not empty: it does not end the section"
 		case header && p.Section() != "":

@@ -163,6 +163,7 @@ var stories = []story{
 	}, func(w *world) { w.manager.Fencing["node2"] = ha.FenceRecord{Step: ha.FenceOff} }},
 	{"policies-file", policies("helth: alive\n\tall"), policies("\ufeffretry: again\r\n\tall\r\n\r\nretry: more\r\n\tservices vm:101@" + mark + "\r")},
 	{"policies-file", policies("retry: again\n\tall\n\nretry: again\n\tall\n\ttries 2"), policies("retry: again\n\tall")},
+	{"policies-file", policies("# mine\rretry: again\r\tall\r"), policies("# mine\nretry: again\n\tall")},
 	{"policy-not-applied", policies("retry: again\n\tall\n\tpaus 20"), policies("retry: again\n\tall\n\tpause 20")},
 	{"policy-not-applied", policies("retry: again\n\tall\n\tpause 90\n\tmax-pause 89"), policies("retry: again\n\tall\n\tpause 90\n\tmax-pause 90")},
 	{"policy-not-applied", policies("retry: again\n\ttag prod"), datacenter("registered-tags: prod")},

@@ -2,7 +2,7 @@
 import { h, icon, pill, command, post, get, run, toast, placeMessages, $ } from './dom.js';
 import { nodeColour, nodeKind, sortedNodes, sortedGuests, size, clock, dated, recorded } from './model.js';
 import { statePill, placeOf, remarks, conflictList, sentence, nodeWords, kinds } from './parts.js';
-import { guestSettings } from './policies.js';
+import { guestSettings } from './guestconfig.js';
 
 export function openDialog(dialog, content) {
   dialog.replaceChildren(content);

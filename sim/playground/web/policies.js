@@ -1,4 +1,4 @@
-// Policies: their cards in the panel of the rules, their form, and a guest's settings that they go by.
+// Policies: their cards in the panel of the rules, and their form.
 import { h, pill, command, run, $ } from './dom.js';
 import { sortedGuests } from './model.js';
 import { openDialog, title, button } from './dialogs.js';
@@ -87,19 +87,4 @@ export function policyForm(app, old) {
   look();
   openDialog(dialog, form);
   if (!old) id.focus();
-}
-
-/** guestSettings returns the controls for the lines of a guest's configuration that policies go by. */
-export function guestSettings(app, sid) {
-  const lines = app.view.cluster.guestLines?.[sid] ?? {};
-  const set = (key, value) => run(command(`service ${sid} configure ${key}=${value}`));
-  const text = (key, label, placeholder, separator) => h('label', {}, label, h('input', {
-    type: 'text', id: 'guest-' + key, value: lines[key] ?? '', placeholder, onchange: (e) => set(key, e.target.value.split(/[\s,;]+/).filter(Boolean).join(separator)),
-  }));
-  const on = /(^|,)(enabled=)?(1|on|yes|true)(,|$)/i.test(lines.agent ?? '');
-  return [
-    h('div', { class: 'cap' }, 'What policies go by'),
-    h('div', { class: 'grid2' }, text('startup', 'Start order', 'order=1,up=30,down=60', ','), text('tags', 'Tags', 'db;prod', ';')),
-    sid.startsWith('vm:') ? h('label', { class: 'row' }, h('input', { type: 'checkbox', id: 'guest-agent', checked: on, onchange: (e) => set('agent', e.target.checked ? '1' : '') }), 'It has a guest agent') : null,
-  ];
 }
