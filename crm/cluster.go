@@ -3,9 +3,7 @@ package crm
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"pveha/crm/outage"
@@ -61,6 +59,9 @@ func (r *round) shutDownCluster(cmd ha.Command, line string) {
 		return
 	}
 	c := &ha.Cluster{Began: r.now(), Deadline: cmd.Deadline, AtBoot: cmd.AtBoot, Wait: cmd.Wait}
+	if old.GoingDown() && old.AtBoot {
+		c.Began = old.Began // nodes may have booted since
+	}
 	r.status.Proofs.Cluster = c
 	switch {
 	case r.status.Disarm != nil:
@@ -175,69 +176,10 @@ func isAtRest(state ha.ServiceState) bool {
 	return slices.Contains([]ha.ServiceState{ha.Stopped, ha.RequestStop, ha.Fence, ha.Recovery, ha.Error}, state)
 }
 
-func (r *round) stopGuests(c *ha.Cluster) error {
-	plan := r.outagePlan()
-	state := func(sid ha.SID) outage.State {
-		switch s := r.services[sid]; {
-		case s == nil || s.Raw != nil || s.State == ha.Error || !r.members[s.Node].Online:
-			return outage.Aside
-		case s.State != ha.Stopped:
-			return outage.Between
-		case r.configured[sid].State == ha.RequestStarted:
-			return outage.Down
-		}
-		return outage.Aside
-	}
-	spared, done := plan.Stop(c, r.now(), state)
-	if done || r.now() >= c.DisarmAt() {
-		r.endStopping()
-		return nil
-	}
-	r.hold(r.sids(), true)
-	for _, sid := range spared {
-		if !isAtRest(r.services[sid].State) {
-			delete(r.held, sid)
-		}
-	}
-	for _, sid := range r.sids() {
-		s := r.service(sid)
-		next := ha.ServiceStatus{State: ha.RequestStop, Timeout: strconv.FormatInt(int64(plan.Timeout(c, r.now(), sid)), 10)}
-		if r.held[sid] && s.State == ha.Started && r.members[s.Node].Online && s.roomToOrder(next) {
-			if err := s.move(ha.RequestStop, withTimeout(next.Timeout)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// stopsHarder replaces the order to stop a guest by one for a hard stop, if the cluster shuts down and the
-// stop has failed or its time is over. It reports whether it did.
-func (s *service) stopsHarder() bool {
-	c := s.cluster()
-	if !c.Stopping() || s.Timeout == "0" {
-		return false
-	}
-	failed, overdue := s.result != nil && s.result.ExitCode != ha.ExitSuccess, s.result == nil && s.now() >= c.GentleUntil()
-	if !failed && !overdue || s.Timeout == "" && !s.roomToOrder(ha.ServiceStatus{State: ha.RequestStop, Timeout: "0"}) {
-		return false
-	}
-	text := fmt.Sprintf("%s has not shut down in time, and is stopped by force", s.sid)
-	s.log(ha.LevelWarning, "%s", text)
-	s.Record.Remark(s.sid, history.Remark{Subject: history.SubjectCluster, Text: text})
-	s.Timeout, s.UID = "0", s.NewUID(s.State)
-	return true
-}
-
-func (r *round) endStopping() {
-	left := slices.DeleteFunc(slices.Clone(r.sids()), func(sid ha.SID) bool { return r.services[sid].State == ha.Stopped })
-	if len(left) == 0 {
-		r.tellCluster(ha.LevelInfo, "all guests are stopped, and the HA stack is disarmed")
-	} else {
-		r.tellCluster(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", someOf(left))
-	}
-	r.enterPhase(ha.ClusterOff)
-	r.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarming}
+// succeeded reports whether the order of a service has been carried out.
+func (r *round) succeeded(s *ha.ServiceStatus) bool {
+	result, answered := r.results[s.UID]
+	return answered && s.UID != "" && result.ExitCode == ha.ExitSuccess
 }
 
 // maxNamed is how many things a message or the record names.
@@ -252,72 +194,4 @@ func someOf[S ~string](all []S) string {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(names, ", ")
-}
-
-// awaitCluster arms the stack when all nodes and their storage are there, or have had their time.
-func (r *round) awaitCluster(c *ha.Cluster) {
-	if !r.replayed {
-		r.inputs.Awaits = r.awaited(c)
-	}
-	if c.Awaits = r.inputs.Awaits; c.Awaits != nil && r.now()-c.Since < c.Wait {
-		return
-	}
-	if c.Awaits != nil {
-		text := "the cluster starts without " + strings.Join(c.Awaits, ", ")
-		r.tellCluster(ha.LevelWarning, "%s", text)
-		r.env.Announce(Notice{Subject: "HA: " + text, Text: text, Master: r.env.NodeName(), Type: noticeCluster})
-	}
-	r.enterPhase(ha.ClusterStarting)
-	if r.status.Disarm != nil {
-		r.rearm()
-	}
-}
-
-// noticeCluster is the type of notices about the start of the cluster.
-const noticeCluster = "ha-cluster"
-
-// awaited returns a few of the things that are not there yet.
-func (r *round) awaited(c *ha.Cluster) (things []string) {
-	for _, node := range slices.Sorted(maps.Keys(r.members)) {
-		switch status := r.statuses[node]; {
-		case !r.members[node].Online:
-			things = append(things, "node "+node)
-		case status == nil || r.silent(node) || r.leaving(node):
-			things = append(things, "the LRM of "+node)
-		case c.AtBoot && status.Daemons() != "" && status.Rebooted != c.Began:
-			things = append(things, "a boot of "+node) // it may be on its way down
-		}
-	}
-	for _, sid := range r.sids() {
-		node := r.services[sid].Node
-		if len(things) >= maxNamed || r.configured[sid].State != ha.RequestStarted || !r.members[node].Online {
-			continue
-		}
-		for _, storage := range r.advisor().Inactive(sid, node) {
-			if thing := fmt.Sprintf("storage %.40s on %s", storage, node); !slices.Contains(things, thing) {
-				things = append(things, thing)
-			}
-		}
-		r.lock.Progress()
-	}
-	return things[:min(len(things), maxNamed)]
-}
-
-func (r *round) startGuests(c *ha.Cluster) {
-	held, late, done := r.outagePlan().Start(c, r.now(), func(sid ha.SID) outage.State {
-		switch s := r.services[sid]; {
-		case s == nil || s.Raw != nil || s.State == ha.Error || r.configured[sid].State != ha.RequestStarted || r.status.WaitsForProof(sid):
-			return outage.Aside
-		case s.State == ha.Started && s.Running && r.members[s.Node].Online:
-			return outage.Up
-		}
-		return outage.Between
-	})
-	if late != nil {
-		r.tellCluster(ha.LevelWarning, "the start of the cluster waits no longer for %s", someOf(late))
-	}
-	if r.hold(held, false); done {
-		r.status.Proofs.Cluster = nil
-		r.tellCluster(ha.LevelInfo, "the start of the cluster is over")
-	}
 }

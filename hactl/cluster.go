@@ -80,13 +80,16 @@ func clusterShutdown(ctx context.Context, e *Edit, p params) error {
 		fmt.Fprintln(e.Stdio.Out, "HA has no guests and no master: the nodes can be switched off")
 		return nil
 	}
-	if err := cmp.Or(s.shutdownRefusal(), e.requireFeature(ctx, release.Disarm)); err != nil {
-		return fmt.Errorf("cannot shut the cluster down: %w", err)
+	// A UPS calls this on every node. The last may find the master gone, and the quorum too.
+	watch := clusterWatch{Query: e.Query, command: command, seen: covers(s.manager.Cluster(), command)}
+	if !watch.seen {
+		if err := cmp.Or(s.shutdownRefusal(), e.requireFeature(ctx, release.Disarm)); err != nil {
+			return fmt.Errorf("cannot shut the cluster down: %w", err)
+		}
+		if err := e.queue(ctx, command); err != nil {
+			return err
+		}
 	}
-	if err := e.queue(ctx, command); err != nil {
-		return err
-	}
-	watch := clusterWatch{Query: e.Query, command: command}
 	left := time.Unix(int64(command.Deadline), 0).Sub(e.Clock.Now())
 	err = e.waitAtMost(ctx, &left, func(now *clusterState, waited time.Duration) verdict {
 		s = now
@@ -103,6 +106,11 @@ func clusterShutdown(ctx context.Context, e *Edit, p params) error {
 	return e.complainOf("may still run, and is left to the shutdown of its node", s, func(l serviceLine) bool {
 		return l.status.State != "" && l.status.State != ha.Stopped
 	})
+}
+
+// covers reports whether a shutdown is under way, or over, that does all that a command asks for.
+func covers(c *ha.Cluster, command ha.Command) bool {
+	return c.GoingDown() && c.AtBoot == command.AtBoot && c.Wait == command.Wait && (!c.Stopping() || c.Deadline <= command.Deadline)
 }
 
 // shutdownRefusal returns why the cluster cannot be shut down, or nil.

@@ -41,7 +41,10 @@ func (o *outageLab) step(phase ha.ClusterPhase, states ...ha.ServiceState) func(
 		o.Files[pmxcfsio.CommandsFile] = ""
 		o.status.Proofs.Cluster, o.status.Disarm = nil, nil
 		if phase != "" {
-			o.status.Proofs.Cluster = &ha.Cluster{Phase: phase, Wait: 300, Awaits: []string{"node node3"}}
+			o.status.Proofs.Cluster = &ha.Cluster{Phase: phase}
+		}
+		if phase == ha.ClusterWaiting {
+			o.status.Proofs.Cluster.Wait, o.status.Proofs.Cluster.Awaits = 300, []string{"node node3"}
 		}
 		if phase == ha.ClusterOff || phase == ha.ClusterWaiting {
 			o.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}
@@ -96,6 +99,11 @@ The nodes can be switched off in any order;
 	var report StatusReport
 	require.NoError(t, json.Unmarshal([]byte(o.call("status", "--json").stdout), &report))
 	require.Equal(t, ha.ClusterOff, report.Cluster.Phase)
+
+	o.HasQuorum = false // the other nodes were quicker
+	again := o.call("cluster", "shutdown")
+	require.Equal(t, exitOK, again.exit, again.stderr)
+	require.Empty(t, o.Files[pmxcfsio.CommandsFile])
 }
 
 func TestClusterShutdownSaysWhatWentWrong(t *testing.T) {
