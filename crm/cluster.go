@@ -58,9 +58,14 @@ func (r *round) shutDownCluster(cmd ha.Command, line string) {
 		r.refuse(ha.LevelErr, "", "crm command '%s' error - %s", line, why)
 		return
 	}
-	c := &ha.Cluster{Began: r.now(), Deadline: cmd.Deadline, AtBoot: cmd.AtBoot, Wait: cmd.Wait}
-	if old.GoingDown() && old.AtBoot {
-		c.Began = old.Began // nodes may have booted since
+	c := &ha.Cluster{Deadline: cmd.Deadline, AtBoot: cmd.AtBoot, Wait: cmd.Wait}
+	if old.GoingDown() && c.AtBoot {
+		c.Boots = old.Boots // nodes may have booted since
+	}
+	for node, status := range r.statuses {
+		if c.AtBoot && c.Boots[node] == "" && status.Boot != "" {
+			note(&c.Boots, node, status.Boot)
+		}
 	}
 	r.status.Proofs.Cluster = c
 	switch {
@@ -83,7 +88,7 @@ func (r *round) startCluster(cmd ha.Command, line string) {
 	case c == nil:
 		r.refuse(ha.LevelNotice, "", "ignoring %s command - the cluster was not shut down", cmd.Kind)
 	case c.Phase != ha.ClusterStarting:
-		c.Wait, c.AtBoot = cmd.Wait, false
+		c.Wait, c.AtBoot, c.Boots = cmd.Wait, false, nil
 		r.enterPhase(ha.ClusterWaiting)
 		r.tellCluster(ha.LevelInfo, "the cluster is to start")
 	}
@@ -136,16 +141,21 @@ func (r *round) adjustCluster(c *ha.Cluster) {
 // early starts nothing while the others go down. Nodes of the Perl stack do not tell, and do not count.
 func (r *round) hasRebooted(c *ha.Cluster) bool {
 	votes := 0
-	for node, member := range r.members {
-		switch status := r.statuses[node]; {
-		case !member.Online || status == nil || status.Daemons() == "":
-		case status.Rebooted == c.Began:
+	for node := range c.Boots {
+		switch {
+		case !r.members[node].Online:
+		case r.hasBooted(c, node):
 			votes++
 		default:
 			votes--
 		}
 	}
 	return votes > 0
+}
+
+func (r *round) hasBooted(c *ha.Cluster, node string) bool {
+	status := r.statuses[node]
+	return status != nil && status.Boot != "" && status.Boot != c.Boots[node]
 }
 
 // outagePlan returns the order of all services. It holds without a policy too.

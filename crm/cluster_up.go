@@ -40,7 +40,7 @@ func (r *round) awaited(c *ha.Cluster) (things []string) {
 			things = append(things, "node "+node)
 		case status == nil || r.silent(node) || r.leaving(node):
 			things = append(things, "the LRM of "+node)
-		case c.AtBoot && status.Daemons() != "" && status.Rebooted != c.Began:
+		case c.Boots[node] != "" && !r.hasBooted(c, node):
 			things = append(things, "a boot of "+node) // it may be on its way down
 		}
 	}

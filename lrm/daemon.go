@@ -42,8 +42,8 @@ type Config struct {
 	Adopted []Order
 	// Record takes the results of actions and the shutdown of the node, for the history. Nil: none.
 	Record history.Sink
-	// Booted is when the node has booted, by the monotonic clock of the environment.
-	Booted ha.Epoch
+	// Boot is published as [ha.LRMStatus.Boot].
+	Boot string
 }
 
 // native reports whether the LRM decides as our own stack does, and not as the Perl stack.
@@ -67,6 +67,8 @@ type LRM struct {
 	nodeState   ha.NodeState                 // of the local node, as the master wrote it last
 	nodeStates  map[string]ha.NodeState      // of all nodes
 	cluster     *ha.Cluster                  // its shutdown; nil: none
+	stamp       ha.Epoch                     // the time in the manager status
+	stampRead   ha.Epoch                     // when that was first read, by the monotonic clock
 	guardsKept  bool                         // the master keeps [ha.ServiceStatus.Guarded]
 	statusError string                       // the last error of the manager status that was logged
 

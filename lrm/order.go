@@ -184,4 +184,3 @@ func (l *LRM) nextTurn(until ha.Epoch) ha.Epoch {
 	}
 	return until
 }
-

@@ -92,7 +92,8 @@ func (l *LRM) timeStop(o *Order) {
 	if !l.cluster.Stopping() {
 		return
 	}
-	left := max(l.cluster.GentleUntil()-l.env.Now(), 0)
+	now := l.stamp + l.env.Monotonic() - l.stampRead // by the clock of the master
+	left := max(l.cluster.GentleUntil()-now, 0)
 	seconds, err := strconv.ParseInt(o.Timeout, 10, 64)
 	if err != nil {
 		seconds = ha.DefaultStopTimeout

@@ -81,7 +81,7 @@ func TestAStopThatHasWaitedForAWorkerGetsOnlyTheTimeThatIsLeft(t *testing.T) {
 	w := newWorld(t)
 	w.byStartup(ha.RequestStop)
 	w.manager.Proofs = &ha.Proofs{Cluster: &ha.Cluster{Phase: ha.ClusterStopping, Since: 900, Deadline: 1090}}
-	w.workers = 1
+	w.workers, w.manager.Timestamp, w.wallStep = 1, 1000, 7200 // the clock of this node is wrong
 	var timeouts []string
 	w.onStart = func(o lrm.Order) {
 		timeouts, w.now = append(timeouts, o.Timeout), w.now+19 // and a second until the LRM looks

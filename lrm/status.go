@@ -21,6 +21,9 @@ func (l *LRM) readManager() bool {
 	node := l.env.NodeName()
 	l.services, l.guardsKept = l.withOwnGuests(ms.ServiceStatus), ms.Proofs != nil
 	l.nodeState, l.nodeStates, l.cluster = ms.NodeStatus[node], ms.NodeStatus, ms.Cluster()
+	if ms.Timestamp != l.stamp {
+		l.stamp, l.stampRead = ms.Timestamp, l.env.Monotonic()
+	}
 	rearmed := l.mode == ha.ModeDisarm && ms.Disarm == nil && l.holdsLock()
 	if l.stopping && !rearmed {
 		return true // the mode tells the master how the LRM ends
@@ -115,18 +118,11 @@ func (l *LRM) status() *ha.LRMStatus {
 	if l.cfg.native() {
 		status.Release = release.Equal // the packages of the node may be older or newer
 	}
-	if status.Order = l.turns.own; l.rebooted() {
-		status.Rebooted = l.cluster.Began
-	}
+	status.Boot, status.Order = l.cfg.Boot, l.turns.own
 	status.Health = l.healthStatus()
 	status.DropAdvice(ha.MaxStatusSize)
 	status.Shrink(ha.MaxStatusSize)
 	return status
-}
-
-// rebooted reports whether the cluster is to start after a boot, and this node has had it.
-func (l *LRM) rebooted() bool {
-	return l.cluster != nil && l.cluster.AtBoot && l.env.Monotonic()-l.cfg.Booted+clockSlack < l.env.Now()-l.cluster.Began
 }
 
 func (l *LRM) content() []byte { return l.status().Encode() }

@@ -193,9 +193,9 @@ func (c *Cluster) startCRM(n *node) {
 
 func (c *Cluster) startLRM(n *node) {
 	if n.lrm == nil {
-		cfg := lrm.Config{Stack: c.opts.Stack, Booted: n.booted}
+		cfg := lrm.Config{Stack: c.opts.Stack, Boot: fmt.Sprintf("%08x", n.booted)}
 		if c.asPerl() {
-			cfg.Process = c.lrms
+			cfg.Process, cfg.Boot = c.lrms, ""
 		}
 		n.lrmEnv.woken = true
 		n.lrm = lrm.New(n.lrmEnv, needyAgent{agent{n.lrmEnv}}, cfg)

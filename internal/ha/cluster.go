@@ -17,15 +17,15 @@ const (
 // Cluster is the master's record of a shutdown of the whole cluster, until all guests run again. Times are
 // by the wall clock. The fields are sorted by their keys.
 type Cluster struct {
-	AtBoot   bool         `json:"at_boot,omitempty"`  // it starts by itself after the next boot
-	Awaits   []string     `json:"awaits,omitempty"`   // what it waits for, in words; a few at most
-	Began    Epoch        `json:"began"`              // when the shutdown was asked for
-	Deadline Epoch        `json:"deadline,omitempty"` // when the nodes have to be safe to switch off
-	Next     int          `json:"next,omitempty"`     // the first wave of guests that may not start yet
-	Phase    ClusterPhase `json:"phase"`
-	Ready    Epoch        `json:"ready,omitempty"` // since when the wave before Next runs
-	Since    Epoch        `json:"since"`           // when the phase began, or the wave before Next
-	Wait     Epoch        `json:"wait,omitempty"`  // how long the start waits for nodes and storage, in seconds
+	AtBoot   bool              `json:"at_boot,omitempty"`  // it starts by itself after the next boot
+	Awaits   []string          `json:"awaits,omitempty"`   // what it waits for, in words; a few at most
+	Boots    map[string]string `json:"boots,omitempty"`    // with AtBoot: [LRMStatus.Boot] by node, from before
+	Deadline Epoch             `json:"deadline,omitempty"` // when the nodes have to be safe to switch off
+	Next     int               `json:"next,omitempty"`     // the first wave of guests that may not start yet
+	Phase    ClusterPhase      `json:"phase"`
+	Ready    Epoch             `json:"ready,omitempty"` // since when the wave before Next runs
+	Since    Epoch             `json:"since"`           // when the phase began, or the wave before Next
+	Wait     Epoch             `json:"wait,omitempty"`  // how long the start waits for nodes and storage, in seconds
 }
 
 // Cluster returns the record of a shutdown of the cluster, nil if there is none.

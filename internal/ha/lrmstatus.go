@@ -31,8 +31,8 @@ type LRMStatus struct {
 	// Bridges are those to which a guest can be connected on the node. It is nil if that is not
 	// known, as for an LRM of the Perl stack or of a release before 0.15.
 	Bridges []string
-	// Rebooted is [Cluster.Began] if the node has booted since, and the cluster is to start at that.
-	Rebooted Epoch
+	// Boot differs for each boot of the node. It is "" for an LRM of the Perl stack or of a release before 0.16.
+	Boot string
 	// Order and Health have guests of the node with such a policy. The Perl stack ignores both keys.
 	Order  map[SID]Turn
 	Health map[SID]GuestHealth

@@ -111,7 +111,7 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 		c.Proofs = &Proofs{Confirmed: maps.Clone(m.Proofs.Confirmed), Waiting: slices.Clone(m.Proofs.Waiting)}
 		if cluster := m.Proofs.Cluster; cluster != nil {
 			c.Proofs.Cluster = new(*cluster)
-			c.Proofs.Cluster.Awaits = slices.Clone(cluster.Awaits)
+			c.Proofs.Cluster.Awaits, c.Proofs.Cluster.Boots = slices.Clone(cluster.Awaits), maps.Clone(cluster.Boots)
 		}
 	}
 	if m.Imbalance != nil {

@@ -276,8 +276,8 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "health":
 		l.Health = ownMap[SID, GuestHealth](p, key)
 		return false
-	case "rebooted":
-		l.Rebooted = ownKey[Epoch](p, key)
+	case "boot":
+		l.Boot = ownKey[string](p, key)
 		return false
 	case "order":
 		l.Order = ownMap[SID, Turn](p, key)

@@ -56,6 +56,7 @@ func (m *ManagerStatus) Encode() []byte {
 func (l *LRMStatus) Encode() []byte {
 	w := &perljson.Writer{Out: make([]byte, 0, 128+128*len(l.Results))}
 	w.Open(l.Extra)
+	w.Optional("boot", l.Boot)
 	w.Strings("bridges", l.Bridges)
 	w.Strings("guards", l.Guards)
 	w.Flag("hardware_fencing", l.HardwareFencing)
@@ -63,7 +64,6 @@ func (l *LRMStatus) Encode() []byte {
 	w.Optional("mode", string(l.Mode))
 	writeOwnMap(w, "order", l.Order)
 	writeSeconds(w, "promise", l.Promise)
-	writeSeconds(w, "rebooted", l.Rebooted)
 	w.Optional("release", l.Release)
 	w.Key("results")
 	perljson.Map(w, l.Results, func(r Result) {

@@ -10,7 +10,6 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/process"
 	"pveha/lrm"
 	"pveha/lrm/agent"
 	"pveha/lrm/probe"
@@ -74,7 +73,7 @@ func open(cfg node.Config) (launch.Parts, error) {
 		Environment: env,
 		Start: func() launch.Rounds {
 			forks.Retire() // that of an LRM that has died, or of an earlier release
-			return lrm.New(env, agent.New(agents), lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Booted: booted()})
+			return lrm.New(env, agent.New(agents), lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: boot()})
 		},
 		Reload: forks.Retire,
 		Close: func() { // workers go on
@@ -86,12 +85,10 @@ func open(cfg node.Config) (launch.Parts, error) {
 	}, nil
 }
 
-// booted returns when the first process was started, by the monotonic clock. In a container that is long
-// after the start of the clock.
-func booted() ha.Epoch {
-	const ticks = 100 // in a second: USER_HZ
-	first, _ := process.Table{}.State(1)
-	return ha.Epoch(first.Start / ticks)
+// boot returns the first digits of the ID that the kernel has made up for this boot, "" if there is none.
+func boot() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return fmt.Sprintf("%.8s", id)
 }
 
 func agentConfig(node string, files guest.Files, log func(ha.Entry)) agent.Config {
