@@ -89,6 +89,7 @@ type audit struct {
 
 	recovery recovery
 	truth    truth
+	policies policies
 }
 
 // active is the time since which the master wants a service on a node.
@@ -186,6 +187,9 @@ func (a *audit) written(p *process, name string, data []byte) {
 	if name == pmxcfsio.LRMStatusFile(p.node.name) {
 		a.notePromise(p, data)
 	}
+	if name == pmxcfsio.PoliciesFile {
+		a.policiesWritten(data)
+	}
 	if name != pmxcfsio.ManagerStatusFile {
 		return
 	}
@@ -201,6 +205,7 @@ func (a *audit) written(p *process, name string, data []byte) {
 		}
 	}
 	a.noteFences(p, status)
+	a.noteRetries(status)
 	a.holders = append(slices.DeleteFunc(a.c.members(), func(n *node) bool { return n == p.node }), p.node)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {

@@ -73,7 +73,7 @@ func (a *audit) expectRecovery(n *node) {
 				a.violated(InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.name, within.Seconds(), estimate)
 			}
 		})
-		a.c.loop.After(within+startSlack, func() {
+		a.c.loop.After(within+startSlack+a.c.orderSlack(within+startSlack), func() {
 			if a.runsOn(sid) == nil {
 				a.violated(InTime, "%s has left %s, and does not run", sid, n.name)
 			}

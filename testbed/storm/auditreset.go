@@ -65,6 +65,9 @@ func (n *node) lookForAbsence() {
 // down and a guest has just moved away, it counts the stop of that guest as failed and
 // leaves its watchdog open (shutdown_errors in its LRM.pm).
 func (a *audit) reset(n *node, why string) {
+	if a.policies.parked && a.status.Cluster().GoingDown() {
+		a.violated(Parked, "%s is %s", n.name, why)
+	}
 	a.spares(n, why)
 	fatal := max(n.trouble.fatal, n.absence.fatal)
 	excused := n.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < n.resetDeadline()

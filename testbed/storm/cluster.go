@@ -15,25 +15,26 @@ import (
 
 // Cluster is a simulated cluster that runs a history.
 type Cluster struct {
-	history   *History
-	loop      *vtime.Loop
-	emu       *cfsemu.Cluster
-	nodes     []*node // by ID
-	byName    map[string]*node
-	cut       map[[2]int]bool // broken links, by the lower and the higher ID
-	flaps     int
-	lives     int
-	isCalm    bool            // there are no faults, and an administrator repairs the cluster
-	mayFail   map[ha.SID]bool // services that may end in state error, see clearErrors
-	inHand    map[ha.SID]bool // guests on which a person acts
-	fencing   fence.Config
-	cue       *cue // nil: none
-	changedAt int  // calls of the cue until the last change of a status
-	locks     locks
-	notifier  notifier
-	audit     audit
-	journal   []Line
-	records   records
+	history    *History
+	loop       *vtime.Loop
+	emu        *cfsemu.Cluster
+	nodes      []*node // by ID
+	byName     map[string]*node
+	cut        map[[2]int]bool // broken links, by the lower and the higher ID
+	flaps      int
+	lives      int
+	isCalm     bool                     // there are no faults, and an administrator repairs the cluster
+	mayFail    map[ha.SID]bool          // services that may end in state error, see clearErrors
+	inHand     map[ha.SID]bool          // guests on which a person acts
+	startsFail map[ha.SID]time.Duration // until when
+	fencing    fence.Config
+	cue        *cue // nil: none
+	changedAt  int  // calls of the cue until the last change of a status
+	locks      locks
+	notifier   notifier
+	audit      audit
+	journal    []Line
+	records    records
 }
 
 // Line is a line of the journal of all nodes.
@@ -99,6 +100,7 @@ func (c clusterClock) Wait(until time.Time, changed <-chan struct{}) {
 // newCluster sets up a history. All machines are off.
 func newCluster(h *History) (*Cluster, error) {
 	c := &Cluster{history: h, loop: &vtime.Loop{}, byName: map[string]*node{}, cut: map[[2]int]bool{}, mayFail: map[ha.SID]bool{}}
+	c.startsFail = map[ha.SID]time.Duration{}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.truth = truth{

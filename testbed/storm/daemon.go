@@ -2,6 +2,7 @@ package storm
 
 import (
 	"encoding/base32"
+	"fmt"
 	"strings"
 	"time"
 
@@ -225,7 +226,7 @@ func (d *daemon) nativeLRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted(), Record: d.beginRecord()})
+	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted(), Record: d.beginRecord(), Boot: fmt.Sprintf("%08x", d.node.boots)})
 	d.state = func() string { return string(l.State()) }
 	return l
 }

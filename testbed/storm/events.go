@@ -77,8 +77,27 @@ var verbs = map[string]verb{
 			n.end(a.sid, "crashes")
 		}
 	}},
-	"hand-start": {"GUEST", func(c *Cluster, a args) { c.startByHand(a.sid) }},
-	"hand-move":  {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
+	// The word is an ailment, see health.go.
+	"ail": {"GUEST panic|hang|agent|io-error", func(c *Cluster, a args) {
+		for _, n := range c.nodes {
+			if m := n.guests[a.sid]; m != nil && m.ailment == "" {
+				m.ailment = ailment(a.words[0])
+			}
+		}
+	}},
+	// It crashes, and does not start for the seconds.
+	"starts-fail": {"GUEST SECONDS", func(c *Cluster, a args) {
+		c.startsFail[a.sid] = c.loop.Now() + a.d
+		for _, n := range c.nodes {
+			n.end(a.sid, "crashes")
+		}
+	}},
+	"cluster-shutdown": {"SECONDS by-command|at-boot", func(c *Cluster, a args) { c.shutDown(a.d, a.words[0]) }},
+	"safe":             {"", func(c *Cluster, _ args) { c.audit.safe() }},
+	"back":             {"", func(c *Cluster, _ args) { c.audit.back() }},
+	"unplug":           {"NODE", func(_ *Cluster, a args) { a.node.switchOff("unplugged") }},
+	"hand-start":       {"GUEST", func(c *Cluster, a args) { c.startByHand(a.sid) }},
+	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
 	// The next three take a node away until "revive". After "fail" its guests must be recovered in time.
 	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},
 	"leave-at": {"NODE N off|cut nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},

@@ -3,6 +3,7 @@ package storm
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -80,12 +81,14 @@ const (
 )
 
 // take waits for the duration of an action.
-func (a agent) take(typical time.Duration) {
+func (a agent) take(typical time.Duration) { a.Pause(a.duration(typical)) }
+
+func (a agent) duration(typical time.Duration) time.Duration {
 	d := a.between(typical/10, typical)
 	if a.rand.IntN(slowOneIn) == 0 {
 		d *= slowFactor
 	}
-	a.Pause(d)
+	return d
 }
 
 func (a agent) fails() bool { return !a.node.c.history.Benign && a.rand.IntN(failureOneIn) == 0 }
@@ -133,18 +136,24 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 		return err
 	}
 	a.take(startTime)
-	if !a.fails() {
+	if c := a.node.c; c.loop.Now() < c.startsFail[sid] {
+		c.mayFail[sid] = false
+	} else if !a.fails() {
 		a.node.run(sid)
 	}
 	return nil
 }
 
 // Shutdown implements [lrm.Agent].
-func (a agent) Shutdown(sid ha.SID, _ string) error {
+func (a agent) Shutdown(sid ha.SID, timeout string) error {
 	if err := a.here(sid); err != nil {
 		return err
 	}
-	a.take(stopTime)
+	d := a.duration(stopTime)
+	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.hasPolicies() { // kept histories go by stops that ignore it
+		d = min(d, time.Duration(limit+1)*time.Second)
+	}
+	a.Pause(d)
 	if a.node.c.loop.Now() < a.node.stopsFailUntil { // as with a process that hangs in its storage
 		a.node.c.mayFail[sid] = false
 		return nil

@@ -30,6 +30,8 @@ var Modes = []Mode{AllNative, Mixed, PerlMasters}
 type Profile struct {
 	Mode   Mode
 	Benign bool // no event may cause the reset of a node
+	// Policies adds random policies, guests that need them, and shutdowns of the whole cluster.
+	Policies bool
 	// Ignored are the invariants to ignore, see [History].
 	Ignored []string
 }
@@ -77,6 +79,9 @@ func (w Profile) Random(seed uint64) *History {
 	}
 	p.h.End = p.at
 	p.addFencing()
+	if w.Policies {
+		p.addPolicies()
+	}
 	slices.SortStableFunc(p.h.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return p.h
 }

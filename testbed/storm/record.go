@@ -40,6 +40,7 @@ func (d *daemon) record(e history.Event) {
 	if r.seq == nil {
 		r.seq = map[history.Source]uint64{}
 	}
+	d.node.c.audit.noteEvent(e)
 	e.By, e.Time = d.source(), history.At(d.node.wall())
 	r.seq[e.By]++
 	e.Seq = r.seq[e.By]

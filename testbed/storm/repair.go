@@ -23,6 +23,7 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 		return
 	}
 	c.clearErrors()
+	c.startUp()
 	if times <= helpTimes {
 		c.helpStranded(times == helpTimes)
 	}

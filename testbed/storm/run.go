@@ -21,6 +21,7 @@ type Result struct {
 	// Limit is the documented limit at which the history has ended early, or "".
 	Limit string
 	Told  Told
+	Done  Done
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
@@ -66,7 +67,7 @@ func (c *Cluster) play() (*Result, error) {
 		c.records.events = nil
 	}
 	return &Result{
-		Told: told, Events: c.records.events,
+		Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
 		Limit: c.audit.limit, calls: c.changedAt,
 	}, nil
@@ -111,6 +112,9 @@ func (c *Cluster) fill() error {
 	for _, f := range files {
 		if err := n.Write(f.Name, []byte(f.Text)); err != nil {
 			return fmt.Errorf("%s: %w", f.Name, err)
+		}
+		if f.Name == pmxcfsio.PoliciesFile {
+			c.audit.policiesWritten([]byte(f.Text))
 		}
 	}
 	for _, n := range c.nodes {

@@ -69,11 +69,13 @@ type Tally struct {
 	Broken    []Outcome
 	Limits    map[string]int // histories that ended early, by [Result.Limit]
 	Told      Told
+	Done      Done
 }
 
 // Add adds an outcome.
 func (t *Tally) Add(o Outcome) {
 	t.Histories++
+	t.Done.add(o.Done)
 	t.Time += o.Time
 	if t.Told.Moves += o.Told.Moves; t.Told.Causes == nil {
 		t.Told.Causes = map[history.Cause]int{}

@@ -31,6 +31,7 @@ Options:
   --mode MODE   native, mixed or masters (all, with equal shares of the hours)
   --benign      nothing that may cost a node
   --severe      everything (both, with equal shares of the hours)
+  --policies    add random policies, sick guests and shutdowns of the cluster
   --jobs N      histories that are played at once (1)
   --ignore I2,I3  invariants to look past
   --keep DIR    folder for the shortest history of each broken invariant (.)
@@ -57,6 +58,7 @@ type options struct {
 	mode           string
 	benign, severe bool
 	systematic     bool
+	policies       bool
 	jobs           int
 	keep           string
 	ignore         string
@@ -78,6 +80,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.benign, "benign", false, "")
 	flags.BoolVar(&o.severe, "severe", false, "")
 	flags.BoolVar(&o.systematic, "systematic", false, "")
+	flags.BoolVar(&o.policies, "policies", false, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
 	flags.StringVar(&o.keep, "keep", ".", "")
 	flags.StringVar(&o.ignore, "ignore", "", "")
@@ -112,7 +115,7 @@ func (o *options) profiles() []storm.Profile {
 		for _, benign := range []bool{true, false} {
 			wanted := o.benign == o.severe || o.benign == benign
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
-				all = append(all, storm.Profile{Mode: mode, Benign: benign, Ignored: ignored})
+				all = append(all, storm.Profile{Mode: mode, Benign: benign, Policies: o.policies, Ignored: ignored})
 			}
 		}
 	}
@@ -144,6 +147,9 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 			w, t.Time.Hours(), t.Histories, o.seed, len(t.Broken), t.Time.Hours()/took.Minutes(),
 			t.RecoveredWithin(0.5).Seconds(), t.RecoveredWithin(0.99).Seconds(), t.RecoveredWithin(1).Seconds())
 		fmt.Fprintf(stdout, "%s: %v\n", w, t.Told)
+		if w.Policies {
+			fmt.Fprintf(stdout, "%s: %v\n", w, t.Done)
+		}
 		for _, limit := range slices.Sorted(maps.Keys(t.Limits)) {
 			fmt.Fprintf(stdout, "%s: %d ended at a known limit: %s\n", w, t.Limits[limit], limit)
 		}

@@ -1,0 +1,68 @@
+package storm
+
+import (
+	"strconv"
+	"time"
+
+	"pveha/internal/ha"
+)
+
+// How a cluster is started after its shutdown.
+const (
+	byCommand = "by-command"
+	atBoot    = "at-boot"
+)
+
+// startWait is how long such a start waits for nodes, in seconds.
+const startWait = 60
+
+// shutDown is a person, or a UPS, that runs "ha-manager cluster shutdown".
+func (c *Cluster) shutDown(limit time.Duration, how string) {
+	if n := c.master(); n != nil { // its clock counts
+		command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(n.wall().Add(limit).Unix())}
+		if how == atBoot {
+			command.AtBoot, command.Wait = true, startWait
+		}
+		c.person([]string{command.String()}, queueCommand)
+	}
+}
+
+// startUp is an administrator who finds the cluster shut down. A master of the Perl stack has no record of that.
+func (c *Cluster) startUp() {
+	switch status := c.audit.status; {
+	case status == nil || !c.hasPolicies():
+	case status.Cluster().GoingDown():
+		c.person([]string{string(ha.CommandClusterStart), strconv.Itoa(startWait)}, queueCommand)
+	case status.Cluster() == nil && status.Disarm != nil:
+		c.person([]string{string(ha.CommandArm)}, queueCommand)
+	}
+}
+
+// safe is called at the deadline of the shutdown of a settled cluster.
+func (a *audit) safe() {
+	for _, n := range a.c.nodes {
+		if n.mux != nil && (n.mux.armed(nameLRM) || n.mux.armed(nameCRM)) {
+			a.violated(Parked, "the watchdog of %s is open", n.name)
+		}
+		for _, g := range a.c.history.Guests {
+			if n.guests[g.SID] != nil {
+				a.violated(Parked, "%s runs on %s", g.SID, n.name)
+			}
+		}
+	}
+	a.policies.parked = true
+}
+
+// back is called when such a cluster has had the time to start, without any help.
+func (a *audit) back() {
+	if a.c.quorate() == nil {
+		return // it needs the node that is missing
+	}
+	_, started := a.wanted()
+	for _, sid := range started {
+		if s := a.status.ServiceStatus[sid]; a.runsOn(sid) == nil && s.State != ha.Error {
+			a.violated(Parked, "%s does not run after the start of the cluster, its state is %s", sid, s.State)
+		}
+	}
+	a.policies.done.Blackouts++
+}

@@ -1,0 +1,115 @@
+package storm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The longest times in random policies, in seconds. With them all guests run well within the bound.
+const (
+	longestPause   = 20
+	longestTimeout = 60
+)
+
+// addPolicies gives a finished history policies, guests that need them, and shutdowns of the whole cluster.
+// It has dice of its own, so the faults of a seed are the same with and without.
+func (p *planner) addPolicies() {
+	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 36))
+	for _, g := range p.h.Guests {
+		name, _ := guest.ConfigName(g.SID, g.Node)
+		startup := pick(p, "", "order=1,", "order=2,", "order=2,", "order=3,") + fmt.Sprintf("up=%d,down=%d", p.IntN(longestPause), p.IntN(90))
+		p.h.Files = append(p.h.Files, File{name, "agent: 1\ncores: 1\nstartup: " + startup + "\n"})
+	}
+	p.h.Files = append(p.h.Files, File{pmxcfsio.PoliciesFile, p.policies()})
+	begin := quietStart
+	for _, e := range slices.Clone(p.h.Events) {
+		switch e.Verb {
+		case "calm":
+			for p.at = begin + p.between(0, time.Minute); p.at < e.At; p.at += p.between(time.Second, 150*time.Second) {
+				p.ail(e.At)
+			}
+		case "revive":
+			begin = e.At
+		}
+	}
+	if p.at = p.h.End; p.Mode == AllNative && !p.h.Corosync.TwoNode && p.one(2) {
+		p.blackout()
+	}
+}
+
+// policies returns a random policy file. Its names may make circles.
+func (p *planner) policies() string {
+	var b strings.Builder
+	scope := func() string { return pick(p, "all", "services "+p.sid(), "services "+p.sid()+","+p.sid()) }
+	for i := range p.IntN(4) {
+		fmt.Fprintf(&b, "order: order%d\n\t%s\n\ttimeout %d\n\tready %s\n", i, scope(), 1+p.IntN(longestTimeout), pick(p, "running", "agent"))
+		b.WriteString(pick(p, "\n", "\tafter "+p.sid()+"\n\n", "\tafter "+p.sid()+","+p.sid()+"\n\n"))
+	}
+	for i := range p.IntN(3) {
+		fmt.Fprintf(&b, "health: health%d\n\t%s\n\tmax-restarts %d\n\tcommand true\n\n", i, scope(), 1+p.IntN(3))
+	}
+	for i := range p.IntN(3) {
+		fmt.Fprintf(&b, "retry: retry%d\n\t%s\n\tpause %d\n\tmax-pause 90\n%s\n", i, scope(), 10+p.IntN(50), pick(p, "", "\ttries 1\n", "\ttries 3\n"))
+	}
+	return b.String()
+}
+
+// ail adds something that policies are for. It is over by the end of the faults.
+func (p *planner) ail(calm time.Duration) {
+	switch draw := p.IntN(20); {
+	case draw < 11:
+		// The first guest is sickly, so that it comes to its limit.
+		sid := pick(p, p.sid(), string(p.h.Guests[0].SID))
+		p.event("ail", sid, string(pick(p, panicked, panicked, hung, agentless, ioError)))
+	case draw < 15:
+		p.event("starts-fail", p.sid(), seconds(min(p.between(time.Second, 5*time.Minute), calm-p.at)))
+	case draw < 17:
+		p.event("write", pmxcfsio.PoliciesFile, strconv.Quote(p.policies()))
+	case draw < 19:
+		p.event("cluster-shutdown", seconds(time.Duration(30+p.IntN(200))*time.Second), pick(p, byCommand, atBoot))
+		p.eventAt(min(p.at+p.between(time.Second, 5*time.Minute), calm), "command", string(ha.CommandClusterStart), strconv.Itoa(p.IntN(startWait)))
+	default:
+		for _, node := range p.h.NodeNames() {
+			p.eventAt(min(p.at+p.between(0, 5*time.Second), calm), "off", node, seconds(p.between(time.Second, time.Minute)))
+		}
+	}
+}
+
+// blackout ends a history: the settled cluster is shut down, its nodes go off in any order, and most come back.
+func (p *planner) blackout() {
+	p.event("calm")
+	p.at += bound
+	p.event("settled")
+	limit, how := time.Duration(60+p.IntN(240))*time.Second, pick(p, byCommand, atBoot)
+	p.event("cluster-shutdown", seconds(limit), how)
+	p.at += limit
+	p.event("safe")
+	nodes := p.h.NodeNames()
+	for _, i := range p.Perm(len(nodes)) {
+		p.at += p.between(time.Second, 150*time.Second)
+		p.event(pick(p, "shutdown", "unplug"), nodes[i])
+	}
+	p.at += 2 * time.Minute
+	missing := p.IntN(2 * len(nodes))
+	for i, node := range nodes {
+		if i == missing {
+			p.event("leave", node, powerLoss)
+		} else {
+			p.eventAt(p.at+p.between(0, time.Minute), "revive", node)
+		}
+	}
+	if p.at += 3 * time.Minute; how == byCommand {
+		p.event("command", string(ha.CommandClusterStart), strconv.Itoa(startWait))
+	}
+	p.at += bound
+	p.event("back")
+	p.h.End = p.at + time.Second
+}
