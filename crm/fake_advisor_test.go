@@ -11,7 +11,8 @@ import (
 type fakeAdvisor struct {
 	cannot    map[ha.SID][]string // nodes
 	noReplica map[ha.SID][]string
-	unrest    string // of every guest
+	unrest    string   // of every guest
+	inactive  []string // storage of every guest
 	spent     bool
 	questions []feasible.Question
 }
@@ -30,4 +31,4 @@ func (a *fakeAdvisor) Ask(q feasible.Question) feasible.Answer {
 func (a *fakeAdvisor) Unrest(ha.SID, string, ha.Epoch) string { return a.unrest }
 func (a *fakeAdvisor) Spent() bool                            { return a.spent }
 
-func (*fakeAdvisor) Inactive(ha.SID, string) []string { return nil }
+func (a *fakeAdvisor) Inactive(ha.SID, string) []string { return a.inactive }

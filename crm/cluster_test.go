@@ -1,0 +1,99 @@
+package crm
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+)
+
+// shutDown returns a master that has shut the cluster down. Its one guest has stopped on node2.
+func shutDown(t *testing.T) (*fake, *Manager) {
+	t.Helper()
+	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Started, Node: "node2", UID: "old", Running: true}})
+	f.commands = fmt.Sprint("cluster-shutdown ", f.Now()+300)
+	f.rounds(t, m, 1)
+	f.report("node2", f.manager.ServiceStatus["vm:100"].UID, ha.ExitSuccess)
+	f.rounds(t, m, 1)
+	for node := range f.lrms {
+		f.setMode(node, ha.ModeDisarm)
+	}
+	f.rounds(t, m, 1)
+	require.Equal(t, &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}, f.manager.Disarm)
+	require.Equal(t, ha.Stopped, f.manager.ServiceStatus["vm:100"].State)
+	require.True(t, f.manager.Guarded("vm:100"))
+	require.Equal(t, ha.RequestStarted, f.services["vm:100"].State)
+	return f, m
+}
+
+func TestTheStartOfTheClusterWaitsForNodesAndStorage(t *testing.T) {
+	f, m := shutDown(t)
+	f.members["node3"], f.advisor.inactive = false, []string{"ceph"}
+	f.commands = "cluster-start 300"
+	f.rounds(t, m, 5)
+	require.Equal(t, []string{"node node3", "storage ceph on node2"}, f.manager.Cluster().Awaits)
+	f.members["node3"] = true
+	f.rounds(t, m, 5)
+	require.Equal(t, []string{"storage ceph on node2"}, f.manager.Cluster().Awaits)
+	require.NotNil(t, f.manager.Disarm)
+
+	f.advisor.inactive = nil
+	require.NotContains(t, strings.Join(f.rounds(t, m, 1), "\n"), "without")
+	require.Nil(t, f.manager.Disarm)
+	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
+}
+
+// A master of the Perl stack drops the key "proofs", and one of an older release what it does not know in it.
+func TestAMasterThatForgetsTheShutdownLosesNoGuestAndNoProofIsLeft(t *testing.T) {
+	for _, left := range []*ha.Proofs{nil, {}} {
+		f, _ := shutDown(t)
+		f.manager.Proofs = left
+		m := f.master(t)
+		f.rounds(t, m, 1)
+		require.False(t, f.manager.Guarded("vm:100"))
+		for node := range f.lrms {
+			f.setMode(node, ha.ModeActive)
+		}
+		f.commands = "arm-ha"
+		f.rounds(t, m, 1)
+		require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
+	}
+}
+
+func TestAPersonWhoDisarmsEndsTheShutdownAndItsProofs(t *testing.T) {
+	f, m := shutDown(t)
+	f.commands = "arm-ha\ndisarm-ha ignore"
+	f.rounds(t, m, 1)
+	require.Nil(t, f.manager.Cluster())
+	require.False(t, f.manager.Guarded("vm:100"))
+}
+
+func TestNoGuestIsMovedWhileTheClusterShutsDown(t *testing.T) {
+	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
+		"vm:100": {State: ha.Started, Node: "node2", UID: "a", Running: true}, "vm:101": {State: ha.Started, Node: "node3", UID: "b", Running: true},
+	})
+	f.guestConfigs = map[ha.SID]string{"vm:100": "startup: 1\n"}
+	f.setMode("node2", ha.ModeMaintenance)
+	f.commands = fmt.Sprintf("cluster-shutdown %d\nmigrate vm:100 node1", f.Now()+300)
+	require.Contains(t, f.rounds(t, m, 3), "err: ignore service 'vm:100' migrate request - the cluster shuts down")
+	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:100"].State)
+	require.Equal(t, ha.RequestStop, f.manager.ServiceStatus["vm:101"].State)
+}
+
+func TestAShutdownOfTheClusterThatIsRefused(t *testing.T) {
+	for why, before := range map[string]func(f *fake){
+		"the HA stack is disarmed": func(f *fake) { f.commands = "disarm-ha freeze\n" },
+		"its time is over":         func(f *fake) { f.now += 300 },
+		"node3":                    func(f *fake) { f.version["node3"] = "8.4.1" },
+	} {
+		f, m := managing(t, nil)
+		line := fmt.Sprint("cluster-shutdown ", f.Now()+300)
+		before(f)
+		f.commands += line
+		require.Regexp(t, "crm command '"+line+"' error - .*"+why, strings.Join(f.rounds(t, m, 1), "\n"))
+		require.Nil(t, f.manager.Cluster())
+	}
+}

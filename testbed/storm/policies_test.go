@@ -1,0 +1,50 @@
+package storm
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/crm/replay"
+	"pveha/pmxcfsio"
+)
+
+// One night with every kind of policy, and a shutdown of the cluster at its end. Each is seen by the audit, and
+// every round of the master replays.
+func TestANightWithPolicies(t *testing.T) {
+	h := calm(40 * time.Minute)
+	h.Files = append(h.Files, File{pmxcfsio.PoliciesFile,
+		"order: db\n\tall\n\tafter vm:103\n\nhealth: alive\n\tall\n\tmax-restarts 2\n\nretry: again\n\tall\n\tpause 20\n"})
+	at := func(minute int, verb string, args ...string) {
+		h.Events = append(h.Events, Event{At: time.Duration(minute) * time.Minute, Verb: verb, Args: args})
+	}
+	for _, minute := range []int{4, 7, 10} {
+		at(minute, "ail", "vm:100", string(panicked))
+	}
+	at(11, "starts-fail", "vm:101", "150")
+	at(19, "must-run", "vm:101")
+	at(20, "cluster-shutdown", "180", atBoot)
+	at(23, "safe")
+	at(24, "leave", "node4", powerLoss)
+	for _, node := range h.NodeNames()[:3] {
+		at(25, "off", node, "60")
+	}
+	at(39, "back")
+	r, err := Record(h)
+	require.NoError(t, err)
+	require.Nil(t, r.Violation)
+	require.Positive(t, r.Done.Waits)
+	require.Positive(t, r.Done.Retries)
+	require.Equal(t, Done{Waits: r.Done.Waits, Restarts: 2, Retries: r.Done.Retries, Shutdowns: 1, Blackouts: 1}, r.Done)
+	for _, round := range replay.Play(r.Events) {
+		require.NoError(t, round.Skipped)
+		require.Empty(t, round.Differences, "at %v", round.Time.Time().Sub(epoch))
+	}
+}
+
+func TestPoliciesLeaveTheFaultsOfASeedAsTheyAre(t *testing.T) {
+	plain, with := Profile{Mode: Mixed}.Random(3), Profile{Mode: Mixed, Policies: true}.Random(3)
+	require.Subset(t, with.Events, plain.Events)
+	require.Greater(t, len(with.Events), len(plain.Events))
+}
