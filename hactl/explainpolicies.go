@@ -21,7 +21,7 @@ type explained struct {
 	Startup  *explainedStartup `json:"startup,omitempty"`
 	// After has the services that its order policies name, without those in a circle.
 	After []awaited `json:"after,omitempty"`
-	// Earlier has the other services that it waits for, since their startup order is lower.
+	// Earlier has the other services that it waits for, since they or what needs them have a lower startup order.
 	Earlier []ha.SID `json:"earlier,omitempty"`
 	Turn    *ha.Turn `json:"turn,omitempty"` // as its LRM has published it
 }
@@ -113,8 +113,7 @@ func (e *explained) addWaits(applied *policy.Applied) {
 		e.After = append(e.After, awaited{ha.SID(sid), named[ha.SID(sid)]})
 	}
 	for sid := range applied.Order {
-		other, _ := plan.Guest(sid)
-		if _, told := named[sid]; !told && other.Rank() < own.Rank() {
+		if _, told := named[sid]; !told && plan.Rank(sid) < plan.Rank(e.SID) {
 			e.Earlier = append(e.Earlier, sid)
 		}
 	}

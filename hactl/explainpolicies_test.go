@@ -31,6 +31,8 @@ func TestExplainNamesPoliciesAndWaits(t *testing.T) {
 	s.says(0, "explain 101 --json", `"sid": "vm:101"`, `"policy": "shop", "type": "order", "settings": { "after": "vm:100", "ready": "agent", "timeout": "300" }`,
 		`"startup": { "order": 5, "up": 30, "down": 90 }, "after": [ { "sid": "vm:100", "agent": true } ], "earlier": [ "vm:102" ], "turn": { "for": "vm:100", "stage": "waiting" }`)
 
+	s.says(0, "explain 200", "it starts after those with a lower order: vm:100, vm:101, vm:102") // vm:100 has that of vm:101
+
 	s.lrms["node2"].Timestamp -= 31
 	require.NotContains(t, s.call(0, "explain 101"), "now it waits")
 	s.lrms["node2"] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: s.status.Timestamp}

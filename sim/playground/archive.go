@@ -14,18 +14,20 @@ type Files map[string][]byte
 
 // Names of scenario files that the playground uses itself.
 const (
-	fileCommands   = "cmdlist"
-	fileHardware   = "hardware_status"
-	fileServices   = "service_config"
-	fileManager    = "manager_status"
-	fileRules      = "rules_config"
-	fileGroups     = "groups"
-	fileFence      = "fence.cfg"
-	fileDatacenter = "datacenter.cfg"
-	fileStatic     = "static_service_stats"
-	fileDynamic    = "dynamic_service_stats"
-	fileLog        = "log.expect"
-	prefixStatus   = "service_status_"
+	fileCommands    = "cmdlist"
+	fileHardware    = "hardware_status"
+	fileServices    = "service_config"
+	fileManager     = "manager_status"
+	fileRules       = "rules_config"
+	fileGroups      = "groups"
+	fileFence       = "fence.cfg"
+	fileStorage     = "storage.cfg"
+	fileReplication = "replication.cfg"
+	fileDatacenter  = "datacenter.cfg"
+	fileStatic      = "static_service_stats"
+	fileDynamic     = "dynamic_service_stats"
+	fileLog         = "log.expect"
+	prefixStatus    = "service_status_"
 )
 
 // FormatArchive writes files as a .txtar archive, with the command list first and the

@@ -2,7 +2,11 @@
 
 package playground
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
 
 func TestPersonAddsChangesAndRemovesAPolicy(t *testing.T) {
 	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1280, 900)
@@ -34,4 +38,24 @@ func TestPersonAddsChangesAndRemovesAPolicy(t *testing.T) {
 	p.waitFor(text + `.includes('tag db') && document.querySelector('` + card + ` .chips').innerText === 'vm:101'`)
 	p.click(card + " button:last-child")
 	p.waitFor(text + ` === ''`)
+}
+
+func TestPersonLetsAGuestPanicAndTakesTheClusterDownAndUp(t *testing.T) {
+	s := serve(t, t.TempDir())
+	require.NoError(t, s.Do([]string{"policy add health alive all=1"}))
+	p := newBrowser(t).visit(t, s.address, 1280, 900)
+	const panicked = `document.querySelector('#ailments [value=panic]')`
+	p.speed("100")
+	p.waitFor(allRun)
+	p.show("#guestrows button.link")
+	value[bool](p, `(`+panicked+`.click(), `+panicked+`.scrollIntoView(), true)`)
+	p.picture("9-ailments")
+	p.waitFor(`/stopping service vm:101/.test(document.querySelector('#log').textContent) && !` + panicked + `.checked && ` + allRun)
+
+	p.show("#tab-settings")
+	p.click("#cluster-shutdown")
+	p.waitFor(`document.querySelector('#health').innerText.includes('disarmed') && !document.querySelector('#guestrows .place .dot:not(.hollow)')`)
+	p.picture("9-down")
+	p.click("#cluster-start")
+	p.waitFor(allRun + ` && !document.querySelector('#guestrows .hollow')`)
 }

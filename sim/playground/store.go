@@ -300,7 +300,7 @@ func (s *store) scenario() (Files, error) {
 	for _, e := range entries {
 		name := e.Name()
 		switch name {
-		case fileCommands, fileHardware, fileServices, fileManager, fileRules, fileGroups, filePolicies, fileFence,
+		case fileCommands, fileHardware, fileServices, fileManager, fileRules, fileGroups, filePolicies, fileFence, fileStorage, fileReplication,
 			fileDatacenter, fileStatic, fileDynamic, sim.FileDaemons:
 		case folderSession, folderNew, folderNew + ".tmp", folderRecordings:
 			continue

@@ -1,7 +1,7 @@
 // Dialogs: a guest with the explanation of its place, a node, rules, sessions.
 import { h, icon, pill, command, post, get, run, toast, placeMessages, $ } from './dom.js';
 import { nodeColour, nodeKind, sortedNodes, sortedGuests, size, clock, dated, recorded } from './model.js';
-import { statePill, placeOf, remarks, conflictList, sentence, nodeWords, kinds } from './parts.js';
+import { statePill, placeOf, remarks, conflictList, sentence, nodeWords, kinds, ailments } from './parts.js';
 import { guestSettings } from './guestconfig.js';
 
 export function openDialog(dialog, content) {
@@ -82,6 +82,7 @@ export function guestSheet(app, sid, toActions) {
       [['0', 'works'], ['1', 'fails once'], ['3', 'fails 3×'], ['always', 'always fails']].map(([v, t]) => h('option', { value: v }, t)));
     return s;
   }
+  const ails = Object.keys(ailments).map((value) => h('input', { type: 'checkbox', value, onchange: (e) => act(`fail ${value} ${e.target.checked ? 1 : 0}`) }));
   const number = (label, key, props) => {
     const i = h('input', { type: 'number', min: 0, ...props, onchange: () => act(key(i.value)) });
     return [h('label', {}, label, i), i];
@@ -104,6 +105,8 @@ export function guestSheet(app, sid, toActions) {
     h('div', { class: 'row' }, button('Stop now', () => act('stop 0')), lock, button('Remove from HA', () => { dialog.close(); act('delete'); }, { class: 'danger' })),
     h('div', { class: 'cap' }, 'Fail on purpose'),
     h('div', { class: 'grid2' }, h('label', {}, 'Start', fails.start), h('label', {}, 'Stop', fails.stop), h('label', {}, 'Migrate', fails.migrate)),
+    h('div', { class: 'cap' }, 'Inside, until its next stop'),
+    h('div', { class: 'pick', id: 'ailments' }, ails.map((box) => h('label', {}, box, 'It ' + ailments[box.value]))),
     guestSettings(app, sid),
     h('div', { class: 'cap' }, 'Resource'),
     h('div', { class: 'grid2' }, restartL, relocateL, h('label', {}, 'Group', group)),
@@ -124,6 +127,7 @@ export function guestSheet(app, sid, toActions) {
       if (![...s.options].some((o) => o.value === v)) s.append(h('option', { value: v }, `fails ${v}×`));
       set(s, v);
     }
+    for (const box of ails) box.checked = !!g.fail?.[box.value];
     set(restart, g.maxRestart); set(relocate, g.maxRelocate); failback.checked = g.failback; balance.checked = g.autoRebalance;
     set(cpu, g.maxcpu); set(mem, g.maxmem / 2 ** 20); set(used, g.cpu); set(usedMem, g.mem / 2 ** 20);
     group.replaceChildren(h('option', { value: '' }, 'none'), ...app.view.cluster.groups.map((x) => h('option', { value: x.id }, x.id)));

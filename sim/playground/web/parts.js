@@ -32,6 +32,9 @@ export function statePill(s, g) {
   return pill(kind, name, g.state || (g.wanted === 'ignored' ? 'ignored' : 'not taken in'));
 }
 
+/** ailments are the ways in which a guest fails inside, by their word in the command "fail". */
+export const ailments = { panic: 'has panicked', hang: 'hangs', agent: 'has a silent agent', 'io-error': 'has a disk error' };
+
 export function remarks(g) {
   const list = [];
   const add = (kind, iconName, text) => list.push([kind, iconName, text]);
@@ -39,7 +42,7 @@ export function remarks(g) {
   if (g.waitsForProof) add('bad', 'warn', `ha-manager fence confirm ${g.node}${recorded ? '' : ': open the node to run it'}`);
   if ((g.failed ?? []).length) add('bad', 'x', 'failed on ' + g.failed.join(', '));
   if (g.lock) add('warn', 'lock', 'locked: ' + g.lock);
-  for (const [action, tries] of Object.entries(g.fail ?? {})) add('warn', 'warn', `${action} fails${tries > 0 ? ` ${tries}×` : ''}`);
+  for (const [action, tries] of Object.entries(g.fail ?? {})) add('warn', 'warn', ailments[action] ?? `${action} fails${tries > 0 ? ` ${tries}×` : ''}`);
   if (g.home) add('', 'wrench', 'returns to ' + g.home);
   if (g.command) add('', 'clock', 'waiting: ' + g.command);
   if ((g.runs ?? []).length && ['stopped', 'fence', 'recovery'].includes(g.state)) add('', 'play', 'runs on ' + g.runs[0]);

@@ -122,6 +122,11 @@ export function renderSettings(app) {
       h('div', { class: 'row' }, c.disarm.mode
         ? h('button', { type: 'button', class: 'primary', id: 'arm', disabled: app.past, onclick: () => run(command(`crm ${app.firstNode()} arm-ha`)) }, 'Arm')
         : ['freeze', 'ignore'].map((m) => h('button', { type: 'button', id: 'disarm-' + m, disabled: app.past, onclick: () => run(command(`crm ${app.firstNode()} disarm-ha ${m}`)) }, `Disarm (${m})`)))),
+    h('div', { class: 'setting' },
+      h('div', { class: 'row' }, h('strong', {}, 'The whole cluster')),
+      h('small', {}, 'A shutdown stops all guests in order within five minutes and disarms; then the nodes may be switched off. A start waits up to five minutes for them, and starts the guests that ran.'),
+      h('div', { class: 'row' }, [['shutdown', 'Shut down'], ['start', 'Start']].map(([what, text]) =>
+        h('button', { type: 'button', id: 'cluster-' + what, disabled: app.past, onclick: () => run(command(`crm ${app.firstNode()} cluster-${what} 300`)) }, text)))),
     choice(app, 'Scheduler', 'By what the best node is chosen: number of guests, what they may use, or what they do use.', 'ha', s.scheduling.Mode, [['basic', 'basic'], ['static', 'static'], ['dynamic', 'dynamic']]),
     choice(app, 'Rebalance on start', 'A guest that starts goes to the best node first.', 'ha-rebalance-on-start', s.scheduling.RebalanceOnStart ? 1 : 0, onOff),
     choice(app, 'Automatic rebalancing', 'Running guests move when the nodes are loaded unevenly; not with the basic scheduler.', 'ha-auto-rebalance', auto.Enabled ? 1 : 0, onOff),
