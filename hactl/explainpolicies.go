@@ -183,6 +183,8 @@ func turnText(t ha.Turn) string {
 		return fmt.Sprintf("it waits for %s", t.For)
 	case ha.StageStarting:
 		return "it is starting, and does not run yet"
+	case ha.StageStopping:
+		return "it is stopping"
 	case ha.StagePause:
 		return "it runs, and those after it wait until its 'up' is over"
 	case ha.StageAgent:

@@ -61,7 +61,7 @@ func (n *Node) Policies() *policy.Applied {
 		c.applied = &policy.Applied{}
 	}
 	from, services, err := n.policyInputs()
-	if err != nil || from == c.from || len(from.file.List) > 0 && from.resources == nil { // no services were read yet
+	if err != nil || from == c.from {
 		return c.applied
 	}
 	cluster, misses := policy.Cluster{Services: services, Traits: n.traits}, c.misses
@@ -93,6 +93,11 @@ func (n *Node) policyInputs() (from policyInputs, services map[ha.SID]ha.Service
 	}
 	if n.LastServices() == nil {
 		if _, _, err := n.Services(); err != nil {
+			return from, nil, err
+		}
+	}
+	if from.file != n.policies.from.file { // it may name services that this daemon has had no reason to read
+		if _, _, err = n.Services(); err != nil {
 			return from, nil, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"pveha/cfgparse/policy"
 	"pveha/internal/guest"
+	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/nodes"
 )
@@ -52,8 +53,14 @@ func TestPoliciesFollowTheFileAndTheGuests(t *testing.T) {
 	require.Contains(t, lines.Texts()[0], "ha/go-policies.cfg line 1: policy 'alive' names vm:100, but the guest with that ID is another one now")
 }
 
-func TestPoliciesBlameNoServiceBeforeAnyWasRead(t *testing.T) {
-	n, lines := answering(t, &nodes.Answers{Files: map[string]string{pmxcfsio.PoliciesFile: "retry: again\n\tservices vm:100\n"}})
-	require.Empty(t, n.Policies().Notes)
+// An LRM reads the services only for an order, or when it knows that there are policies.
+func TestANewPolicyFileIsAppliedToTheServicesOfNow(t *testing.T) {
+	ipc := &nodes.Answers{Members: nodes.ThreeMembers, Guests: nodes.GuestList("100 qemu node1", "101 qemu node1"), Files: map[string]string{}}
+	n, lines := answering(t, ipc)
+	for _, id := range []string{"100", "101"} {
+		ipc.Files[pmxcfsio.ResourcesFile] += "vm: " + id + "\n\n"
+		ipc.Files[pmxcfsio.PoliciesFile] = "retry: again\n\tservices vm:" + id + "\n"
+		require.Contains(t, n.Policies().Retry, ha.SID("vm:"+id))
+	}
 	require.Empty(t, lines.Texts())
 }

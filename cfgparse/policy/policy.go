@@ -124,7 +124,7 @@ func (r *resolver) apply(p *hacfg.Policy) {
 	needs := make([]order.Need, len(first))
 	for i, sid := range first {
 		needs[i] = order.Need{SID: sid, Agent: p.AwaitAgent && sid.Type() == "vm" && r.Traits(sid).Agent}
-		r.planned[sid] = r.planned[sid]
+		r.planned[sid] = order.Guest{After: r.planned[sid].After} // it is in the plan without a policy of its own
 	}
 	for _, sid := range members {
 		// "All after the database" does not mean the database.

@@ -13,7 +13,7 @@ import (
 func TestStartup(t *testing.T) {
 	for value, want := range map[string]Startup{
 		"order=2,up=30,down=120":  {Order: new(2), Up: 30, Down: new(ha.Epoch(120))},
-		"2,,up=30, ":              {Order: new(2), Up: 30},
+		"2,, ,up=30":              {Order: new(2), Up: 30},
 		"order=0,down=0":          {Order: new(0), Down: new(ha.Epoch(0))},
 		"1,order=007":             {Order: new(7)},
 		"up=99999999999999999999": {Up: 1<<31 - 1},
