@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/internal/release"
 )
 
 func TestExplainNamesPoliciesAndWaits(t *testing.T) {
@@ -22,7 +21,7 @@ func TestExplainNamesPoliciesAndWaits(t *testing.T) {
 	s.files["ha/go-policies.cfg"] = "order: shop\n\tservices vm:101\n\tafter vm:100\n\tready agent\n\norder: rest\n\tall\n\ttimeout 9\n\n" +
 		"retry: again\n\tall\n\ttries 2\n\nhealth: alive\n\tservices vm:101@0123abcd\n"
 	for _, lrm := range s.lrms {
-		lrm.Release = release.Equal
+		lrm.Boot = "b"
 	}
 	s.lrms["node2"].Order = map[ha.SID]ha.Turn{"vm:101": {Stage: ha.StageWaiting, For: "vm:100"}}
 	s.says(0, "explain 101", "- order policy 'shop': after vm:100; ready agent; timeout 300 - retry policy 'again': pause 60; max-pause 3600; tries 2 - startup",

@@ -91,11 +91,6 @@ func (n *Node) policyInputs() (from policyInputs, services map[ha.SID]ha.Service
 	if err != nil || len(from.file.List) == 0 {
 		return from, nil, err
 	}
-	if n.LastServices() == nil {
-		if _, _, err := n.Services(); err != nil {
-			return from, nil, err
-		}
-	}
 	if from.file != n.policies.from.file { // it may name services that this daemon has had no reason to read
 		if _, _, err = n.Services(); err != nil {
 			return from, nil, err

@@ -9,7 +9,6 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/internal/release"
 	"pveha/pmxcfsio"
 )
 
@@ -70,7 +69,7 @@ func (f *Facts) otherStack(node string) string {
 		return ""
 	case lrm.Daemons() == "":
 		return "the Perl stack"
-	case !release.AtLeast(lrm.Daemons(), release.Equal):
+	case lrm.Boot == "":
 		return "an older release of pve-ha-go"
 	}
 	return ""

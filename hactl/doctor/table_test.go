@@ -174,7 +174,7 @@ var stories = []story{
 	{"policy-startup", both(policies("order: up\n\tall"), guestFile("startup: order=1,upp=3")), guestFile("startup: order=1,up=3")},
 	{"policy-idle", policies("health: alive\n\tall"), guestFile("agent: 1")},
 	{"policy-rests", both(policies("order: up\n\tall\n\nretry: again\n\tall"), func(w *world) { w.perl("node2") }), policies("retry: again\n\tall")},
-	{"policy-rests", both(policies("order: up\n\tall"), func(w *world) { w.lrms["node3"].Release = "" }), nodes(3, "")},
+	{"policy-rests", both(policies("order: up\n\tall"), func(w *world) { w.lrms["node3"].Boot = "" }), nodes(3, "")},
 	{"policy-rests", both(policies("retry: again\n\tall"), func(w *world) { w.perl("node1"); w.manager.Proofs = nil }), policies("")},
 	{"fence-options-file", options("promise: 0"), options("promises: 0")},
 	{"datacenter-file", datacenter("max_worker: 8"), datacenter("max_workers: 8")},

@@ -86,7 +86,7 @@ func (w *world) nodes(n int, quorum string) {
 		node := fmt.Sprint("node", i)
 		w.online[node], w.release[node], w.manager.NodeStatus[node] = true, release.EqualManager, ha.NodeOnline
 		w.lrms[node] = &ha.LRMStatus{
-			State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Release: release.Equal, Guards: []string{},
+			State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Release: release.Equal, Boot: "b", Guards: []string{},
 			Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts,
 		}
 		conf += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nquorum_votes: 1\nring0_addr: %[1]s.example\nring1_addr: 192.0.2.%[2]d\n}\n", node, i)
