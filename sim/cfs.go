@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
@@ -191,13 +192,23 @@ func (e *env) TakeCommands() (string, error) {
 	return queue, nil
 }
 
-// Services returns the configured services. The simulated configuration has no
-// digest.
+// Services returns the configured services. They have a digest only with [Options.Digest].
 func (e *env) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 	if err := e.mounted(); err != nil {
 		return nil, "", err
 	}
-	return e.cluster.cfs.services(), "", nil
+	services := e.cluster.cfs.services()
+	if !e.cluster.opts.Digest {
+		return services, "", nil
+	}
+	var grouped []string
+	for sid, cfg := range services {
+		if cfg.Group != "" {
+			grouped = append(grouped, string(sid)+" "+cfg.Group)
+		}
+	}
+	slices.Sort(grouped)
+	return services, strings.Join(grouped, "\n"), nil
 }
 
 // UpdateServices changes the configuration, either completely or not at all.

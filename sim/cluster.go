@@ -34,6 +34,9 @@ type Options struct {
 	// Wire encodes and decodes every status file, as on a real cluster, instead of
 	// passing on the value.
 	Wire bool
+	// Digest makes the master compile its rules again when the members of a group change, as on a real
+	// cluster. In the Perl stack's simulator it does not.
+	Digest bool
 	// StatusSize is how many bytes the manager status may have. Zero: as in pmxcfs. A larger one
 	// is refused only with Wire.
 	StatusSize int

@@ -269,3 +269,12 @@ func TestAnAnnouncementIsForOneShutdown(t *testing.T) {
 	later := on("n1/lrm", 86400, history.Event{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown})
 	require.Equal(t, []string{"n2 lost", "n2 shuts down"}, texts(tellAll(lostAt(600), later)))
 }
+
+func TestAMoveNamesTheNodesThatWerePassedOver(t *testing.T) {
+	why := &history.Reason{
+		Cause: history.CauseRecovery, From: "node1", Choice: history.ChoiceOnly,
+		Passed: []history.Passed{{Node: "node2", Why: "there is no bridge 'vmbr1'"}},
+	}
+	require.Equal(t, "; node2 was passed over: there is no bridge 'vmbr1'", passedText(why))
+	require.Empty(t, passedText(nil))
+}
