@@ -19,6 +19,8 @@ func (c *Cluster) Check(cmd Command) error {
 		_, err = editRules(c.cfs.rules, cmd)
 	case VerbGroup:
 		_, err = editGroups(c.cfs.groups, cmd)
+	case VerbPolicy:
+		err = (&cfs{policies: c.cfs.policies}).editPolicies(cmd)
 	case VerbDatacenter:
 		var s settings
 		if s, err = parseSettings(cmd.Args); err == nil {

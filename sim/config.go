@@ -282,7 +282,7 @@ func (c *Cluster) TryConfig(cmd Command) (rules, groups []byte, err error) {
 	case VerbGroup:
 		groups, err = editGroups(groups, cmd)
 	case VerbPower, VerbBoard, VerbNetwork, VerbCFS, VerbVersion, VerbReboot, VerbShutdown, VerbRestartLRM, VerbCRM,
-		VerbService, VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbDatacenter:
+		VerbService, VerbDelay, VerbSkipRound, VerbAt, VerbEnd, VerbDatacenter, VerbPolicy:
 		err = wrapCommand(cmd.Text, errors.New("it changes neither rules nor groups"))
 	}
 	return rules, groups, err

@@ -267,3 +267,12 @@ func TestNoTryWhereTheGuestMayRun(t *testing.T) {
 	l.loops(30)
 	require.Empty(t, l.pauses())
 }
+
+func TestAPolicyCommandIsCheckedWithoutEffect(t *testing.T) {
+	l := newLab(t, folder{})
+	add, err := ParseCommand("policy add retry again all=1")
+	require.NoError(t, err)
+	require.NoError(t, l.Check(add))
+	l.do(add.Text)
+	require.ErrorContains(t, l.Check(add), "again")
+}
