@@ -68,6 +68,12 @@ vm: ## test watchdog-mux with a real kernel in virtual machines (needs Debian an
 	watchdogmux/vmtest/kernel.sh bin/vm
 	PVEHA_VM_KERNEL=$(CURDIR)/bin/vm $(GO) test -trimpath -count=1 -timeout 60m -tags vm -ldflags '-s -w' $(TESTFLAGS) ./watchdogmux/vmtest
 
+.PHONY: vm-health
+vm-health: ## test the health checks with real QEMU and qemu-guest-agent (needs the same)
+	watchdogmux/vmtest/kernel.sh bin/vm
+	lrm/probe/testdata/guest.sh bin/vm
+	PVEHA_VM_KERNEL=$(CURDIR)/bin/vm $(GO) test -trimpath -count=1 -timeout 30m -tags vm -run '^TestQemu' $(TESTFLAGS) ./lrm/probe
+
 .PHONY: browser
 browser: $(AXE) ## test the simulator in a real browser (needs chromium and npm)
 	PVEHA_AXE=$(CURDIR)/$(AXE) $(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/playground/... ./sim/cmd/pve-ha-simulator

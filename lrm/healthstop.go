@@ -53,6 +53,7 @@ func (l *LRM) endIfDead(sid ha.SID, c *checked) {
 	c.watch.Tried(l.env.Monotonic())
 	c.told = ""
 	if workers <= 0 {
+		l.sendAlerts()
 		l.finish(j, Execute(l.env, l.agent, j.order, services[sid], true), services)
 	}
 }

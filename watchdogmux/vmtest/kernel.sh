@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # kernel.sh DIR: downloads Debian's kernel to DIR: vmlinux, and the modules of the
-# watchdogs and of a disk. Needs apt-get, dpkg-deb, tar and xz.
+# watchdogs, of a disk and of pvpanic. Needs apt-get, dpkg-deb, tar and xz.
 set -euo pipefail
 dir=$1
-if [ -e "$dir/vmlinux" ] && [ -e "$dir/ipmi_watchdog.ko" ]; then
+if [ -e "$dir/vmlinux" ] && [ -e "$dir/pvpanic.ko" ]; then
     exit 0
 fi
 mkdir -p "$dir/package"
@@ -16,7 +16,7 @@ fi
 (cd "$dir/package" && apt-get download -q "$package")
 dpkg-deb --fsys-tarfile "$dir/package/$package"_*.deb | tar -x -C "$dir/package" --wildcards \
     './boot/vmlinuz-*' '*/drivers/watchdog/*' '*/drivers/char/ipmi/*' '*/drivers/mfd/*' \
-    '*/drivers/*virtio*' '*/fs/ext4/*' '*/fs/jbd2/*' '*/fs/mbcache.ko*' '*/crc*.ko*'
+    '*/drivers/misc/pvpanic/*' '*/drivers/*virtio*' '*/fs/ext4/*' '*/fs/jbd2/*' '*/fs/mbcache.ko*' '*/crc*.ko*'
 find "$dir/package" -name '*.ko.xz' -exec xz -d {} +
 find "$dir/package" -name '*.ko' -exec mv -t "$dir" {} +
 
