@@ -39,7 +39,7 @@ func (g *guest) play(seconds ha.Epoch) ha.Epoch {
 		}
 		o := g.is
 		o.Request, _ = g.Request(g.now)
-		if o.Answer != health.NoAgent && o.Answer != health.Occupied && (!o.Ask || o.Hold != "") {
+		if o.Answer != health.NoAgent && o.Answer != health.Occupied && (!o.Ask || o.Hold != "" || o.State != health.Running) {
 			o.Answer = health.NotAsked
 		}
 		if o.Answer == health.Silent {
