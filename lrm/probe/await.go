@@ -10,9 +10,9 @@ import (
 	"pveha/lrm/health"
 )
 
-// awaitPauses is for how many pauses after a call of AgentAnswers the agent is waited for: longer than
-// two rounds of the daemon.
-const awaitPauses = 15
+// awaitTime is for how long after a call of AgentAnswers the agent is waited for: longer than two
+// rounds of the daemon.
+const awaitTime = 30 * time.Second
 
 // AgentAnswers reports whether the agent of a VM has answered since the VM's start. If not, it is asked
 // in the background for a while, and its answer makes Changed readable.
@@ -28,7 +28,7 @@ func (p *Probe) AgentAnswers(sid ha.SID) bool {
 	if _, asking := p.awaited[sid]; !asking {
 		p.tasks.Go(func() { p.await(sid) })
 	}
-	p.awaited[sid] = time.Now().Add(awaitPauses * p.cfg.Times.Pause)
+	p.awaited[sid] = time.Now().Add(awaitTime)
 	return false
 }
 

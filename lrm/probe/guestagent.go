@@ -25,7 +25,8 @@ const maxAgentBytes = 256 << 10
 // no line in the guest's log.
 //
 // The question is one short write, so the agent never has half of it. Like one of Proxmox VE it is a
-// sync and one command: if we leave before the answer, the next client can skip that.
+// sync and one command: if we leave before the answer, the next client can skip that. With an error,
+// [health.Silent] means only that the question was sent.
 func askAgent(socket string, id int, limit time.Duration) (health.Answer, error) {
 	deadline := time.Now().Add(limit)
 	conn, err := dial(socket, deadline)
@@ -47,9 +48,9 @@ func askAgent(socket string, id int, limit time.Duration) (health.Answer, error)
 		case heard:
 			return health.Late, nil
 		case !errors.Is(err, os.ErrDeadlineExceeded):
-			return health.NotAsked, fmt.Errorf("cannot ask the agent: %w", errno.Plain(err))
+			return health.Silent, fmt.Errorf("cannot ask the agent: %w", errno.Plain(err))
 		case time.Since(deadline) > limit:
-			return health.NotAsked, errors.New("this node was too busy to wait for the agent")
+			return health.Silent, errors.New("this node was too busy to wait for the agent")
 		default:
 			return health.Silent, nil
 		}

@@ -37,7 +37,7 @@ var (
 func (h *host) settled(r health.Request) (o health.Observation) {
 	await.True(h.t, "a result", func() bool {
 		o = h.observe(r)
-		return o.State != "" && o.Answer != health.Occupied
+		return o.State != "" && o.Answer != health.Occupied && o.Trouble == ""
 	})
 	return o
 }

@@ -43,14 +43,20 @@ func (p *Probe) examineVM(o *health.Observation, anyPort bool) (err error) {
 	case !o.Ask || o.Hold != "":
 		return nil
 	}
-	if o.Answer, err = p.ask(o.SID, census.Socket(o.SID, "qga")); err != nil || o.Answer == health.Occupied {
+	switch o.Answer, err = p.ask(o.SID, census.Socket(o.SID, "qga")); o.Answer {
+	case health.NotAsked, health.NoAgent, health.Occupied:
 		return err
-	}
-	if o.Answer != health.Silent {
+	case health.Answered, health.Frozen, health.Late:
 		p.noteAnswer(o.SID, o.Life)
-		return nil
+	case health.Silent:
+		if err == nil {
+			err = p.confirmSilence(o, monitor)
+		}
+		if err != nil { // The question stays in the guest, so it counts, but it is no proof.
+			o.DiskRequests, o.Trouble = 0, err.Error()
+		}
 	}
-	return p.confirmSilence(o, monitor)
+	return nil
 }
 
 // confirmSilence looks again, since much else explains silence that may have begun after the first look.
@@ -60,9 +66,7 @@ func (p *Probe) confirmSilence(o *health.Observation, monitor string) error {
 		o.Hold, err = p.hold(o.SID)
 	}
 	if err != nil {
-		// The question stays in the guest, so it has to count, but the disk requests are unknown.
-		o.DiskRequests, o.Trouble = 0, err.Error()
-		return nil
+		return err
 	}
 	if o.State, o.DiskRequests = vm.state, vm.diskRequests; !vm.portOpen {
 		o.Answer = health.NoAgent
