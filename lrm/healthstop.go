@@ -73,11 +73,9 @@ func (l *LRM) deadEnded(j *job, out Outcome) {
 	if c := l.checks.guests[sid]; c != nil {
 		policy = c.policy.ID
 	}
-	switch out.Code {
-	case ha.ExitSuccess:
-	case ha.ExitIgnored:
+	if out.Code == ha.ExitIgnored {
 		l.tellHealth(sid, policy, "was not restarted", "was not restarted after all, as somebody else has acted on it")
-	default:
+	} else if out.Code != ha.ExitSuccess {
 		l.tellHealth(sid, policy, "could not be restarted", "is dead, and could not be stopped for its restart")
 	}
 	l.sendAlerts()
