@@ -22,8 +22,11 @@ type explained struct {
 	// After has the services that its order policies name, without those in a circle.
 	After []awaited `json:"after,omitempty"`
 	// Earlier has the other services that it waits for, since they or what needs them have a lower startup order.
-	Earlier []ha.SID `json:"earlier,omitempty"`
-	Turn    *ha.Turn `json:"turn,omitempty"` // as its LRM has published it
+	Earlier []ha.SID        `json:"earlier,omitempty"`
+	Turn    *ha.Turn        `json:"turn,omitempty"`   // as its LRM has published it
+	Health  *ha.GuestHealth `json:"health,omitempty"` // the same
+
+	now ha.Epoch
 }
 
 type explainedPolicy struct {
@@ -49,7 +52,10 @@ type awaited struct {
 
 // explainPolicies adds what the policies and the guest's own settings say.
 func (q *Query) explainPolicies(ctx context.Context, base *crm.Explanation) *explained {
-	e := &explained{Explanation: base}
+	e := &explained{Explanation: base, now: ha.Epoch(q.Clock.Now().Unix())}
+	if manager, err := q.quietly().managerStatus(ctx); err == nil && manager.Cluster() != nil {
+		e.Notes = append(e.Notes, "the cluster "+(&clusterState{now: q.Clock.Now(), manager: manager}).clusterText())
+	}
 	if guests, err := q.Cluster.Guests(ctx); err == nil {
 		traits, _ := q.traits(ctx, e.SID, guests[e.SID.Name()]) // then nothing is said about it
 		if traits.Startup != (guest.Startup{}) {
@@ -125,6 +131,9 @@ func (e *explained) addPublished(lrm *ha.LRMStatus) {
 	if turn, published := lrm.Order[e.SID]; published {
 		e.Turn = &turn
 	}
+	if health, published := lrm.Health[e.SID]; published {
+		e.Health = &health
+	}
 }
 
 // policyLines returns the additions for people.
@@ -159,6 +168,9 @@ func (e *explained) policyLines() (lines []string) {
 	}
 	if e.Turn != nil {
 		lines = append(lines, "now "+turnText(*e.Turn))
+	}
+	if e.Health != nil {
+		lines = append(lines, "health: "+e.Health.Describe(e.now))
 	}
 	return lines
 }

@@ -37,3 +37,16 @@ func TestExplainNamesPoliciesAndWaits(t *testing.T) {
 	s.lrms["node2"] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: s.status.Timestamp}
 	s.says(0, "explain 101", "timeout 300. It rests while node2 runs the Perl stack", "tries 2 - startup")
 }
+
+func TestExplainTellsHealthAndAShutdownOfTheCluster(t *testing.T) {
+	s := newSite(t)
+	s.service("vm:100", "node1", "agent: 1")
+	s.files["ha/go-policies.cfg"] = "health: alive\n\tall\n"
+	now := s.status.Timestamp
+	s.lrms["node1"].Health = map[ha.SID]ha.GuestHealth{"vm:100": {Verdict: ha.VerdictSilent, Since: now - 70, Restarts: []ha.Epoch{now - 600}}}
+	s.says(0, "explain 100", "health: suspect for 1m10s; restarted once on this node in the last hour")
+	s.says(0, "explain 100 --json", `"verdict": "silent"`)
+
+	s.status.Proofs = &ha.Proofs{Cluster: &ha.Cluster{Phase: ha.ClusterOff}}
+	s.says(0, "explain 100", "the cluster is shut down: 'ha-manager cluster start' starts it")
+}

@@ -39,8 +39,3 @@ func (c *Cluster) Policies(last *PolicyView) *PolicyView {
 	}
 	return v
 }
-
-// CheckPolicy is [Cluster.Check] for a command "policy".
-func (c *Cluster) CheckPolicy(cmd Command) error {
-	return wrapCommand(cmd.Text, (&cfs{policies: c.cfs.policies}).editPolicies(cmd))
-}

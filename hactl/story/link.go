@@ -70,7 +70,7 @@ func (l *linker) follow(a *account) {
 		l.commands[a.SID] = a
 	case what == Refused:
 		delete(l.commands, a.SID)
-	case what == Config && a.event.Config.File != "ha/fence.cfg":
+	case what == Config && a.event.Config.File != "ha/fence.cfg" && a.event.Config.File != "ha/go-policies.cfg":
 		l.change = a
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
 		a.Text = "" // a mode may be seen long after the node has told it

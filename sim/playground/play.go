@@ -115,7 +115,7 @@ func (p *play) execute(at ha.Epoch, commands []sim.Command) (done int, err error
 		p.open = false
 	}
 	for _, cmd := range commands {
-		if err := p.checkOne(cmd); err != nil {
+		if err := p.cluster.Check(cmd); err != nil {
 			return done, err
 		}
 		done++
@@ -140,7 +140,7 @@ func (p *play) check(commands []sim.Command) error {
 		} else if cmd.Verb == sim.VerbService && added[cmd.SID] {
 			continue
 		}
-		if err := p.checkOne(cmd); err != nil {
+		if err := p.cluster.Check(cmd); err != nil {
 			return err
 		}
 	}

@@ -100,11 +100,3 @@ func (im *importer) policies() {
 		im.note("the policies know no tags, startup order or agent of %s, whose configuration was not given", applying.Some(slices.Sorted(maps.Keys(unknown)), 5))
 	}
 }
-
-// checkOne returns why a command cannot be executed now.
-func (p *play) checkOne(cmd sim.Command) error {
-	if cmd.Verb == sim.VerbPolicy {
-		return p.cluster.CheckPolicy(cmd)
-	}
-	return p.cluster.Check(cmd)
-}
