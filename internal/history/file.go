@@ -12,8 +12,9 @@ import (
 // previous text, see [Files].
 //
 // An LRM records the cluster's files under their names in /etc/pve: ha/manager_status (see
-// [StatusText]), ha/resources.cfg, ha/rules.cfg and ha/groups.cfg without comments, the keys of
-// datacenter.cfg that concern HA, and nodes/NODE/lrm_status with only its state and mode. The names of
+// [StatusText]), ha/resources.cfg, ha/rules.cfg and ha/groups.cfg without comments,
+// ha/go-policies.cfg also without marks and commands, the keys of datacenter.cfg
+// that concern HA, and nodes/NODE/lrm_status with only its state and mode. The names of
 // a master's files begin with "round/".
 type File struct {
 	Name  string `json:"name"`
