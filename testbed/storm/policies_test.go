@@ -14,8 +14,8 @@ import (
 // every round of the master replays.
 func TestANightWithPolicies(t *testing.T) {
 	h := calm(40 * time.Minute)
-	h.Files = append(h.Files, File{pmxcfsio.PoliciesFile,
-		"order: db\n\tall\n\tafter vm:103\n\nhealth: alive\n\tall\n\tmax-restarts 2\n\nretry: again\n\tall\n\tpause 20\n"})
+	const text = "order: db\n\tall\n\tafter vm:103\n\nhealth: alive\n\tall\n\tmax-restarts 2\n\nretry: again\n\tall\n\tpause 20\n"
+	h.Files = append(h.Files, File{pmxcfsio.PoliciesFile, text})
 	at := func(minute int, verb string, args ...string) {
 		h.Events = append(h.Events, Event{At: time.Duration(minute) * time.Minute, Verb: verb, Args: args})
 	}
