@@ -45,7 +45,7 @@ func (a *audit) safe() {
 			a.violated(Parked, "the watchdog of %s is open", n.name)
 		}
 		for _, g := range a.c.history.Guests {
-			if n.guests[g.SID] != nil {
+			if n.guests[g.SID] != nil && a.status.ServiceStatus[g.SID] != nil { // else HA is to ignore it
 				a.violated(Parked, "%s runs on %s", g.SID, n.name)
 			}
 		}
