@@ -115,7 +115,10 @@ func (r *round) adoptGuards() {
 	}
 	r.status.Proofs = &ha.Proofs{}
 	for _, s := range r.services {
-		s.Guarded = wasGuarded(r.statuses[s.Node], s)
+		lrm := r.statuses[s.Node]
+		// An LRM without its lock does not stop a guest that a person started while HA was disarmed. If its
+		// node is there, it can still be asked.
+		s.Guarded = wasGuarded(lrm, s) && (hadLock(lrm) || !r.members[s.Node].Online)
 	}
 }
 

@@ -136,6 +136,17 @@ func TestEntriesOfOtherMasters(t *testing.T) {
 	}
 }
 
+// A Perl LRM takes no lock for stopped services alone, and so leaves a guest running that a person has started.
+func TestAStoppedServiceOfAnotherMasterIsNotGuardedOnANodeThatCanBeAsked(t *testing.T) {
+	for state, guarded := range map[ha.LRMState]bool{ha.LRMActive: true, ha.LRMWaitForAgentLock: false} {
+		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node2", UID: "old"}})
+		f.want("vm:1", ha.RequestStopped)
+		f.lrms["node2"].State = state
+		f.rounds(t, m, 1)
+		require.Equal(t, guarded, f.manager.Guarded("vm:1"), state)
+	}
+}
+
 func TestAServiceInRecoveryThatIsNotGuardedStaysWhenItsNodeIsBack(t *testing.T) {
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2"}})
 	require.Equal(t, []string{"info: service 'vm:1': state changed from 'recovery' to 'started'"}, f.rounds(t, m, 1))
