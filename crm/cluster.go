@@ -126,11 +126,16 @@ func (r *round) adjustCluster(c *ha.Cluster) {
 	if back := c.Since - r.now(); back > 0 { // the clock was set back
 		c.Since, c.Deadline, c.Ready = c.Since-back, c.Deadline-back, 0
 	}
+	if !r.replayed {
+		r.inputs.Inherited = r.written.text == nil
+	}
 	switch {
 	case c.AtBoot && r.goingDown() && r.hasRebooted(c):
 		r.enterPhase(ha.ClusterWaiting)
 		r.tellCluster(ha.LevelInfo, "the cluster has booted, and is to start")
-	case c.Stopping() && r.written.text == nil && r.now() >= c.GentleUntil():
+	case r.inputs.Inherited && !c.GoingDown():
+		c.Since = r.now() // the power may have failed again, so the wait begins anew
+	case r.inputs.Inherited && c.Stopping() && r.now() >= c.GentleUntil():
 		// The last master has not finished. Whatever runs now may have been started after a power cut.
 		c.Since, c.Deadline = r.now(), r.now()+c.Deadline-c.Since
 		r.tellCluster(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")

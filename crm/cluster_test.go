@@ -97,3 +97,14 @@ func TestAShutdownOfTheClusterThatIsRefused(t *testing.T) {
 		require.Nil(t, f.manager.Cluster())
 	}
 }
+
+func TestAfterAnotherPowerCutTheWaitForNodesBeginsAnew(t *testing.T) {
+	f, m := shutDown(t)
+	f.members["node3"], f.commands = false, "cluster-start 300"
+	f.rounds(t, m, 1)
+	f.now += 3600
+	m = f.master(t)
+	f.rounds(t, m, 30)
+	require.Equal(t, ha.ClusterWaiting, f.manager.Cluster().Phase)
+	require.Contains(t, f.rounds(t, m, 1), "warning: the cluster starts without node node3")
+}

@@ -54,6 +54,7 @@ type Inputs struct {
 
 	// What the master remembered.
 
+	Inherited bool                  // the record of a shutdown of the cluster is that of the last master
 	Away      map[string]ha.Epoch   // for how long it had not seen a node online
 	Modes     map[string]ha.LRMMode // of the LRMs, also of those whose status could not be read
 	Silent    map[string]bool       // nodes whose LRM was silent

@@ -41,7 +41,7 @@ func Replay(before *ha.ManagerStatus, in *Inputs) (*ha.ManagerStatus, error) {
 	m.groups.wait = math.MaxInt // the inputs have rules and groups as they were after a replacement
 	r := &round{Manager: m, extra: in.Extra, replayed: true, inputs: Inputs{Lost: in.Lost, Dead: in.Dead, Off: in.Off}}
 	r.inputs.Flaws, r.inputs.Retry, r.inputs.AtRest = in.Flaws, in.Retry, in.AtRest
-	r.inputs.Outage, r.inputs.Awaits = in.Outage, in.Awaits
+	r.inputs.Outage, r.inputs.Awaits, r.inputs.Inherited = in.Outage, in.Awaits, in.Inherited
 	err = r.run()
 	return env.status, err
 }

@@ -41,6 +41,7 @@ type round struct {
 
 	Now       ha.Epoch            `json:"now,omitempty"`
 	Extra     bool                `json:"extra,omitempty"`
+	Inherited bool                `json:"inherited,omitempty"`
 	Commands  []string            `json:"commands,omitempty"`
 	Away      map[string]ha.Epoch `json:"away,omitempty"`
 	Uneven    int                 `json:"uneven,omitempty"`
@@ -149,7 +150,7 @@ func store(before, after *ha.ManagerStatus, in *crm.Inputs) []history.Event {
 		files[fileLRM+node] = lrmText(status, orders)
 	}
 	r := round{
-		Now: in.Now, Extra: in.Extra, Uneven: in.Uneven, Recovered: in.Recovered, Lost: in.Lost, Dead: in.Dead, Failed: in.Failed,
+		Now: in.Now, Extra: in.Extra, Inherited: in.Inherited, Uneven: in.Uneven, Recovered: in.Recovered, Lost: in.Lost, Dead: in.Dead, Failed: in.Failed,
 		Away: maps.Clone(in.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set),
 	}
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Members[node].Online })
@@ -263,7 +264,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	rec.after, afterErr = ha.ParseManagerStatus(fileAfter, []byte(files[fileAfter]))
 	err = cmp.Or(beforeErr, afterErr, json.Unmarshal([]byte(files[fileServices]), &services), json.Unmarshal([]byte(files[fileGuests]), &guests))
 	in := &crm.Inputs{
-		Master: set.Master, Now: r.Now, Extra: r.Extra, Away: r.Away, Uneven: r.Uneven, Recovered: r.Recovered,
+		Master: set.Master, Now: r.Now, Extra: r.Extra, Inherited: r.Inherited, Away: r.Away, Uneven: r.Uneven, Recovered: r.Recovered,
 		Lost: r.Lost, Dead: r.Dead, Doubt: set.Doubt, Outage: set.Outage, Awaits: set.Awaits, Failed: r.Failed,
 		Off:        mapped(r.Off, func(o string) fence.Outcome { return fence.Outcome(max(slices.Index(outcomes, o), 0)) }),
 		Scheduling: crm.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: crm.AutoRebalance(set.AutoRebalance)},
