@@ -120,7 +120,8 @@ func TestClusterShutdownSaysWhatWentWrong(t *testing.T) {
 			o.lrms(ha.LRMWaitForAgentLock, "node1", "node2")
 			return map[int]func(){1: o.step(ha.ClusterOff, ha.Stopped, ha.Freeze)}
 		}},
-		"the master has not accepted it": {exitFailed, func(o *outageLab) map[int]func() { return map[int]func(){1: o.step("", ha.Started)} }},
+		"- no master has begun the shutdown": {exitProblem, func(*outageLab) map[int]func() { return nil }},
+		"the master has not accepted it":     {exitFailed, func(o *outageLab) map[int]func() { return map[int]func(){1: o.step("", ha.Started)} }},
 		"was called off": {exitFailed, func(o *outageLab) map[int]func() {
 			return map[int]func(){1: o.step(ha.ClusterStopping, ha.Started), 5: o.step("", ha.Started)}
 		}},

@@ -41,6 +41,7 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *clusterState, waited tim
 	down := c.GoingDown()
 	v, accepted := w.accepted(ctx, s, waited, down && c.AtBoot == w.command.AtBoot)
 	if !accepted {
+		v.blockers = append(v.blockers, "no master has begun the shutdown, and none will once its time is over: HA is still armed")
 		return v
 	}
 	if !down {
