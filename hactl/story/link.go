@@ -174,6 +174,10 @@ func (l *linker) findCommand(a *account) {
 			continue
 		}
 		if a.reason == nil && obeys && cmd.at > l.began[a.SID] {
+			if a.Cause == history.CauseReturn && c.From.Cmd == "" {
+				a.Cause = history.CauseUnknown // the master has refused the command if it took it during the maintenance
+				return
+			}
 			a.Cause, a.reason = history.CauseCommand, &history.Reason{}
 			if sid != a.SID {
 				a.reason.Leader = sid

@@ -181,3 +181,14 @@ func BenchmarkRecordOfAFailover(b *testing.B) {
 		b.ReportMetric(float64(min(one, other)), "bytes/other")
 	}
 }
+
+// A master of the Perl stack records no refusal.
+func TestAReturnFromMaintenanceIsNotToldAsACommandThatWasRefused(t *testing.T) {
+	h := night(Perl)
+	h.Events = []Event{
+		{At: 5 * time.Minute, Verb: "command", Args: []string{"enable-node-maintenance", "node3"}},
+		{At: 10 * time.Minute, Verb: "command", Args: []string{"disable-node-maintenance", "node3"}},
+		{At: 10*time.Minute + time.Second, Verb: "command", Args: []string{"migrate", "vm:101", "node3"}},
+	}
+	require.Regexp(t, `vm:101 migrates from node\d to node3; cause unknown`, told(story.Tell(record(t, h))))
+}
