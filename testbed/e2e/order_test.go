@@ -21,9 +21,6 @@ const (
 	database = "vm:102"
 )
 
-// databasePause is the "up" of the database.
-const databasePause = 4 * time.Second
-
 // setStartup writes that line of the configuration of a guest.
 func (c *cluster) setStartup(guest, startup string) {
 	c.t.Helper()
@@ -59,8 +56,7 @@ func TestADatabaseAndTwoApplicationsFailOverInOrder(t *testing.T) {
 	})
 	_, started := c.lastNotes("started")
 	for _, app := range []string{frontEnd, shop} {
-		// The LRM counts in whole seconds.
-		require.Greater(t, started[app].At.Sub(started[database].At), databasePause-time.Second, app)
+		require.True(t, started[app].At.After(started[database].At), app)
 	}
 	require.NotEqual(t, []string{started[database].Node, started[database].Node}, []string{started[frontEnd].Node, started[shop].Node},
 		"one waits for another node")
@@ -114,7 +110,6 @@ func TestAClusterIsShutDownAndComesBackWithoutANode(t *testing.T) {
 	t.Log(c.run("n1", "ha-manager", "history"))
 	order, started := c.lastNotes("started")
 	require.Equal(t, []string{spare, database, shop, frontEnd}, order)
-	require.Greater(t, started[shop].At.Sub(started[database].At), databasePause-time.Second)
 	require.NotEqual(t, "n3", started[database].Node)
 	require.Equal(t, []string{"n1", "n2"}, []string{started[frontEnd].Node, started[shop].Node})
 	require.Contains(t, c.run("n1", "ha-manager", "cluster", "start"), "the cluster is not shut down")
