@@ -1,6 +1,6 @@
 // Package hacfg provides typed access to the files of the HA stack: resources.cfg,
-// groups.cfg, rules.cfg, fence.cfg, and the part of datacenter.cfg that HA uses. It
-// knows their defaults and checks.
+// groups.cfg, rules.cfg, fence.cfg, our policies, and the part of datacenter.cfg that HA
+// uses. It knows their defaults and checks.
 //
 // A Parse function returns the valid part of a file, and a Problem for everything else.
 // Warning of a Problem is the line that the Perl stack logs. A Write method writes a

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"pveha/cfgparse/hacfg"
@@ -127,7 +128,7 @@ func (a *audit) noteRetries(status *ha.ManagerStatus) {
 
 // noteEvent is called with each event that a daemon records.
 func (a *audit) noteEvent(e history.Event) {
-	if e.Remark != nil && e.Remark.Subject == history.SubjectOrder {
+	if e.Remark != nil && e.Remark.Subject == history.SubjectOrder && strings.Contains(e.Remark.Text, " waits until ") {
 		a.policies.done.Waits++
 	}
 }
