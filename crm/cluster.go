@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"pveha/crm/outage"
 	"pveha/internal/ha"
@@ -112,7 +111,7 @@ func (r *round) stepCluster() error {
 	switch c.Phase {
 	case ha.ClusterStopping:
 	case ha.ClusterOff, ha.ClusterWaiting:
-		r.hold(r.sids(), true)
+		r.hold(r.sids())
 	case ha.ClusterStarting:
 		r.startGuests(c)
 	default: // of a newer release
@@ -177,10 +176,10 @@ func (r *round) outagePlan() *outage.Plan {
 	return cmp.Or(r.inputs.Outage, &outage.Plan{})
 }
 
-// hold makes services count as wanted stopped in this round. With running, also those that may run.
-func (r *round) hold(sids []ha.SID, running bool) {
+// hold makes services count as wanted stopped in this round. One that may run does only on the way down.
+func (r *round) hold(sids []ha.SID) {
 	for _, sid := range sids {
-		if s := r.services[sid]; s != nil && (running && r.goingDown() || isAtRest(s.State)) {
+		if s := r.services[sid]; s != nil && (r.goingDown() || isAtRest(s.State)) {
 			note(&r.held, sid, true)
 		}
 	}
@@ -199,14 +198,3 @@ func (r *round) succeeded(s *ha.ServiceStatus) bool {
 
 // maxNamed is how many things a message or the record names.
 const maxNamed = 5
-
-func someOf[S ~string](all []S) string {
-	var names []string
-	for _, name := range all[:min(len(all), maxNamed)] {
-		names = append(names, string(name))
-	}
-	if more := len(all) - len(names); more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(names, ", ")
-}

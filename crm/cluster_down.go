@@ -35,7 +35,7 @@ func (r *round) stopGuests(c *ha.Cluster) error {
 		r.endStopping()
 		return nil
 	}
-	r.hold(r.sids(), true)
+	r.hold(r.sids())
 	for _, sid := range spared {
 		if !isAtRest(r.services[sid].State) {
 			delete(r.held, sid)
@@ -76,7 +76,7 @@ func (r *round) endStopping() {
 	if len(left) == 0 {
 		r.tellCluster(ha.LevelInfo, "all guests are stopped, and the HA stack is disarmed")
 	} else {
-		r.tellCluster(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", someOf(left))
+		r.tellCluster(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", ha.Some(left, maxNamed))
 	}
 	r.enterPhase(ha.ClusterOff)
 	r.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarming}

@@ -70,9 +70,9 @@ func (r *round) startGuests(c *ha.Cluster) {
 		return outage.Between
 	})
 	if late != nil {
-		r.tellCluster(ha.LevelWarning, "the start of the cluster waits no longer for %s", someOf(late))
+		r.tellCluster(ha.LevelWarning, "the start of the cluster waits no longer for %s", ha.Some(late, maxNamed))
 	}
-	if r.hold(held, false); done {
+	if r.hold(held); done {
 		r.status.Proofs.Cluster = nil
 		r.tellCluster(ha.LevelInfo, "the start of the cluster is over")
 	}

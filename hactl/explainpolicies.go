@@ -160,11 +160,11 @@ func (e *explained) policyLines() (lines []string) {
 			}
 		}
 		if sids != nil {
-			lines = append(lines, fmt.Sprintf("it starts after these are %s: %s", until, policy.Some(sids, maxListed)))
+			lines = append(lines, fmt.Sprintf("it starts after these are %s: %s", until, ha.Some(sids, maxListed)))
 		}
 	}
 	if e.Earlier != nil {
-		lines = append(lines, "it starts after those with a lower order: "+policy.Some(e.Earlier, maxListed))
+		lines = append(lines, "it starts after those with a lower order: "+ha.Some(e.Earlier, maxListed))
 	}
 	if e.Turn != nil {
 		lines = append(lines, "now "+turnText(*e.Turn))

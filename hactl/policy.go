@@ -146,7 +146,7 @@ func (q *Query) refuseCircles(ctx context.Context, circles [][]ha.SID) error {
 		case len(circle) == 1:
 			return fmt.Errorf("that would be a circle: %s would wait for itself", circle[0])
 		default:
-			return fmt.Errorf("that would be a circle: %s would wait for each other", policy.Some(circle, maxListed))
+			return fmt.Errorf("that would be a circle: %s would wait for each other", ha.Some(circle, maxListed))
 		}
 	}
 	return nil

@@ -105,7 +105,7 @@ func (l listedPolicy) cells() cmdline.Row {
 	for _, s := range all {
 		settings.WriteString(cmdline.Fill("", "  ", settingText(s), cellWidth))
 	}
-	applies := policy.Some(l.served, maxListed)
+	applies := ha.Some(l.served, maxListed)
 	switch {
 	case l.state != policyInUse:
 		applies = "nothing: " + l.state
@@ -125,7 +125,7 @@ func settingText(s hacfg.Setting) string {
 		for _, sid := range cfgparse.SplitList(s.Value) {
 			sids = append(sids, ha.SID(sid))
 		}
-		s.Value = policy.Some(sids, maxListed)
+		s.Value = ha.Some(sids, maxListed)
 	}
 	return s.String()
 }

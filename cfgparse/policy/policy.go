@@ -197,7 +197,7 @@ func (r *resolver) plan(file *hacfg.Policies) {
 		}
 		for _, p := range file.List {
 			if slices.ContainsFunc(r.Members[p.ID], inside) && slices.ContainsFunc(p.After, func(n hacfg.Named) bool { return inside(n.SID) }) {
-				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", Some(circle, maxNamed))
+				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", ha.Some(circle, maxNamed))
 			}
 		}
 	}

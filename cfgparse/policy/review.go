@@ -1,10 +1,8 @@
 package policy
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
@@ -21,18 +19,6 @@ const (
 
 // maxNamed is how many services a note names.
 const maxNamed = 10
-
-// Some returns "vm:1, vm:2 and 7 more", with at most so many names.
-func Some(sids []ha.SID, most int) string {
-	names := make([]string, min(len(sids), most))
-	for i := range names {
-		names[i] = string(sids[i])
-	}
-	if len(sids) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(sids)-most)
-	}
-	return strings.Join(names, ", ")
-}
 
 // Counts reports whether a policy does something for a service. Of an order policy "after" holds for
 // each member, whichever policy counts for it.
@@ -85,7 +71,7 @@ type reviewer struct {
 // about adds a note if there are services. format has a place for them.
 func (r *reviewer) about(kind NoteKind, sids []ha.SID, format string) {
 	if len(sids) > 0 {
-		r.found = append(r.found, newNote(kind, r.policy, "", format, Some(sids, maxNamed)))
+		r.found = append(r.found, newNote(kind, r.policy, "", format, ha.Some(sids, maxNamed)))
 	}
 }
 

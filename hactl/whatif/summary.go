@@ -1,7 +1,6 @@
 package whatif
 
 import (
-	"fmt"
 	"strings"
 
 	"pveha/internal/ha"
@@ -11,16 +10,7 @@ import (
 const maxNamed = 5
 
 // SomeOf returns "vm:1, vm:2 and 7 more" and the like.
-func SomeOf[S ~string](sids []S) string {
-	var names []string
-	for _, sid := range sids[:min(len(sids), maxNamed)] {
-		names = append(names, string(sid))
-	}
-	if len(sids) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(sids)-maxNamed)
-	}
-	return strings.Join(names, ", ")
-}
+func SomeOf[S ~string](sids []S) string { return ha.Some(sids, maxNamed) }
 
 // Summarize returns a line for each different text of the problems of some kinds, with their services.
 func Summarize(problems []Problem, keep func(Kind) bool) (lines []string) {

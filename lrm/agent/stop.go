@@ -3,19 +3,19 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 )
 
-const (
-	// defaultShutdown is the default timeout of a shutdown before the guest is stopped by
-	// force, in seconds. It is that of the Perl stack.
-	defaultShutdown = "60"
-	// stopTries is how often a guest is told to stop if a reboot gets in the way each time.
-	stopTries = 3
-)
+// defaultShutdown is the default timeout of a shutdown before the guest is stopped by
+// force, in seconds. It is that of the Perl stack.
+var defaultShutdown = strconv.Itoa(ha.DefaultStopTimeout)
+
+// stopTries is how often a guest is told to stop if a reboot gets in the way each time.
+const stopTries = 3
 
 // Shutdown shuts a guest down. A VM is stopped by force after timeout seconds, and any
 // guest at once if timeout is "0". "" is 60 seconds. It waits until the task has ended,

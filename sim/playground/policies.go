@@ -97,6 +97,6 @@ func (im *importer) policies() {
 		}
 	}
 	if im.raw[filePolicies] = raw; len(unknown) > 0 && len(file.List) > 0 {
-		im.note("the policies know no tags, startup order or agent of %s, whose configuration was not given", applying.Some(slices.Sorted(maps.Keys(unknown)), 5))
+		im.note("the policies know no tags, startup order or agent of %s, whose configuration was not given", ha.Some(slices.Sorted(maps.Keys(unknown)), 5))
 	}
 }

@@ -1,0 +1,18 @@
+package ha
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Some names the first few of some services or nodes, and counts the rest.
+func Some[S ~string](all []S, most int) string {
+	var names []string
+	for _, name := range all[:min(len(all), most)] {
+		names = append(names, string(name))
+	}
+	if len(all) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(all)-most)
+	}
+	return strings.Join(names, ", ")
+}
