@@ -107,7 +107,7 @@ func (l *live) peers(ctx context.Context) ([]chronicle.Peer, error) {
 	for name, member := range members.Nodes {
 		peer := chronicle.Peer{Name: name, Address: member.IP}
 		keys := "nodes/" + name + "/ssh_known_hosts"
-		if _, err := l.cfg.FS.Stat(ctx, keys); err == nil {
+		if found, _ := l.cfg.FS.Exists(ctx, keys); found {
 			peer.KnownHosts = filepath.Join(pmxcfsio.DefaultRoot, keys)
 		}
 		peers = append(peers, peer)

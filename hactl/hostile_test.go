@@ -23,6 +23,7 @@ import (
 	"pveha/internal/history"
 	"pveha/internal/inert"
 	"pveha/node"
+	"pveha/node/store"
 	"pveha/node/tally"
 	"pveha/pmxcfsio"
 )
@@ -82,11 +83,11 @@ func newHostileCluster(t *testing.T, text string) *hostileCluster {
 	require.NoError(t, os.WriteFile(filepath.Join(agents, "fence_test"), []byte(script), 0o700))
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: c.root})
 	require.NoError(t, err)
-	c.env = Live(LiveConfig{FS: fs, Node: "node1", Root: true, HistoryDir: t.TempDir()})
+	c.env = Live(LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
 	c.env.Agents, c.env.Watchdog = &fenceagent.Runner{Dirs: []string{agents}}, &idleDog{settings: "WATCHDOG_MODULE=" + text}
 	c.env.Exporter = plainExporter{}
 	c.env.Snapshot = func(ctx context.Context) (Snapshot, error) {
-		master, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: fs}})
+		master, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: store.Pmxcfs{FS: fs}}})
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/hactl/chronicle"
 	"pveha/internal/clock"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
@@ -20,7 +21,7 @@ import (
 
 // LiveConfig configures the environment of a real node.
 type LiveConfig struct {
-	FS *pmxcfsio.FS
+	FS store.Store
 	// IPC is the connection to pmxcfs, or nil. With it, a file system that is not
 	// mounted can be distinguished from a pmxcfs that is not running.
 	IPC  pmxcfsio.IPC
@@ -64,7 +65,11 @@ func (e *reachError) Error() string { return e.kind.Error() }
 func (e *reachError) Unwrap() []error { return []error{e.kind, e.cause} }
 
 func (l *live) Access(ctx context.Context) error {
-	err := l.cfg.FS.Mounted(ctx)
+	mount, mounted := l.cfg.FS.(store.Pmxcfs)
+	if !mounted {
+		return l.cfg.FS.Answers(ctx)
+	}
+	err := mount.Mounted(ctx)
 	if err == nil {
 		return nil
 	}

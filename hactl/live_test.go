@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -16,7 +17,7 @@ import (
 func (m *mounted) live(node string) hactl.Env {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.mounts.Path(node)})
 	require.NoError(m.t, err)
-	return hactl.Live(hactl.LiveConfig{FS: fs, Node: node, Root: true})
+	return hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true})
 }
 
 func TestLiveEnvironment(t *testing.T) {
@@ -66,7 +67,7 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 func TestWithoutAMountNothingAnswers(t *testing.T) {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: filepath.Join(t.TempDir(), "nothing")})
 	require.NoError(t, err)
-	env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
+	env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	err = env.Cluster.Access(t.Context())
 	require.ErrorIs(t, err, hactl.ErrUnreachable)
 	require.ErrorContains(t, err, "cluster file system does not answer")

@@ -26,6 +26,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/version"
+	"pveha/node/store"
 	"pveha/node/tally"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -220,7 +221,7 @@ func TestClusterHasItsNameWithoutPmxcfs(t *testing.T) {
 	root := t.TempDir()
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: root})
 	require.NoError(t, err)
-	e := LiveExporter{FS: files, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
+	e := LiveExporter{FS: store.Pmxcfs{FS: files}, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
 	require.Equal(t, "node1", e.ClusterName(t.Context()))
 	require.NoError(t, os.WriteFile(e.Corosync, []byte("totem {\r\n  # cluster_name: old\r\n  cluster_name: prod-1\r\n}\r\n"), 0o644))
 	require.Equal(t, "prod-1", e.ClusterName(t.Context()))

@@ -16,13 +16,13 @@ import (
 	"pveha/hactl/monitor"
 	"pveha/internal/errno"
 	"pveha/internal/history"
+	"pveha/node/store"
 	"pveha/node/tally"
-	"pveha/pmxcfsio"
 )
 
 // LiveExporter is the [Exporter] of a real node.
 type LiveExporter struct {
-	FS        *pmxcfsio.FS
+	FS        store.Store
 	Node      string
 	CountsDir string
 	Corosync  string // the node's own copy of corosync.conf

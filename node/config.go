@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/node/linkwatch"
-	"pveha/pmxcfsio"
+	"pveha/node/store"
 )
 
 // DefaultStateDir is the folder for state that must survive a reset of the machine.
@@ -17,8 +17,8 @@ const DefaultStateDir = "/var/lib/pve-ha"
 // Config is what the environments of both daemons need. Everything but Node
 // and Files has a default.
 type Config struct {
-	Node  string       // name of the local node
-	Files *pmxcfsio.FS // the cluster file system
+	Node  string      // name of the local node
+	Files store.Store // the cluster store
 	// Log takes every line for the journal. Nil: none.
 	Log func(ha.Entry)
 	// Record takes the events for the flight recorder. Nil: none.

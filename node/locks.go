@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"pveha/internal/ha"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -11,7 +12,7 @@ import (
 type Lock struct {
 	node *Node
 	name string
-	lock *pmxcfsio.Lock
+	lock store.Lock
 	held bool
 	// guarded means that the watchdog protects this lock, so its loss may explain a
 	// reset.

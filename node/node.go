@@ -14,6 +14,7 @@ import (
 	"pveha/internal/release"
 	"pveha/node/linkwatch"
 	"pveha/node/resetlog"
+	"pveha/node/store"
 	"pveha/node/witness"
 	"pveha/pmxcfsio"
 )
@@ -24,7 +25,7 @@ const resetLogTimeout = 2 * time.Second
 // Node is the part of an environment that both daemons have.
 type Node struct {
 	timekeeper
-	Files *pmxcfsio.FS // the cluster file system
+	Files store.Store // the cluster store
 
 	cfg   Config
 	close context.CancelFunc

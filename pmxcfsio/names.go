@@ -49,6 +49,14 @@ const (
 	GuestOpenVZ GuestType = "openvz"
 )
 
+// UnitFolder is the folder of a node that has a file for each systemd unit that the node owns.
+const UnitFolder = "units"
+
+// UnitFile returns that file. It is empty.
+func UnitFile(node, unit string) string {
+	return "nodes/" + node + "/" + UnitFolder + "/" + unit + ".conf"
+}
+
 // GuestFile returns the configuration file of a guest.
 func GuestFile(node string, t GuestType, id uint32) string {
 	folder := string(t)

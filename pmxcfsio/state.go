@@ -39,6 +39,7 @@ func (m Members) Quorate() bool { return !m.readOnly && (m.Cluster == nil || m.C
 type Guests struct {
 	Version int64 // changes with every change; differs between nodes
 	ByID    map[uint32]Guest
+	Units   map[string]Guest // by the name of the unit; pmxcfs has none
 }
 
 // Guest tells where the configuration of a guest is.

@@ -46,6 +46,8 @@ func (c Corosync) Quorum(online func(node string) bool, nodes []string) (votes, 
 	// Corosync raises expected votes that are too low once it has seen more.
 	expected := max(all, c.setting("quorum.expected_votes", 0))
 	switch {
+	case c.Outside():
+		return votes, 1
 	case c.setting("quorum.two_node", 0) != 0 && len(nodes) <= 2 && !c.QDevice:
 		return votes, 1
 	case c.BreaksTies() && !c.QDevice && expected%2 == 0 && online(c.tieWinner()):
@@ -101,3 +103,12 @@ func (c Corosync) FirstNode() string {
 	}
 	return slices.MinFunc(c.nodes, func(a, b corosyncNode) int { return cmp.Compare(a.id, b.id) }).name
 }
+
+// A store that is not built on corosync describes itself in the same syntax, with a block "store".
+
+// Agreed reports whether the store itself records who is online. Then an offline node has no quorum,
+// however many are offline, and a node with quorum has all files.
+func (c Corosync) Agreed() bool { return c.setting("store.agreed", 0) != 0 }
+
+// Outside reports whether the store runs on other machines, so that one node is enough for quorum.
+func (c Corosync) Outside() bool { return c.setting("store.outside", 0) != 0 }

@@ -12,6 +12,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/internal/ha"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 )
@@ -155,7 +156,7 @@ func (b *bed) env() (hactl.Env, error) {
 	if err != nil {
 		return hactl.Env{}, err
 	}
-	return hactl.Live(hactl.LiveConfig{FS: fs, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
+	return hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
 }
 
 // filesAfter reads the files after the command, as its node sees them.

@@ -50,12 +50,15 @@ func (c Config) Majority(members Members) bool {
 // every write that a majority has made. A QDevice has no files.
 func (c Config) HasTheFiles(members Members) bool {
 	online, offline := c.votes(members)
-	return online-c.Corosync.QDeviceVotes() > offline
+	return c.Corosync.Agreed() || online-c.Corosync.QDeviceVotes() > offline
 }
 
 // Doubt returns why offline nodes may have quorum too, or "". It is so if corosync.conf allows
 // it, and if a person has lowered the expected votes to give a minority its quorum.
 func (c Config) Doubt(members Members) string {
+	if c.Corosync.Agreed() {
+		return ""
+	}
 	if setting, _ := c.Corosync.Split(); setting != "" {
 		return fmt.Sprintf("with '%s' in corosync.conf, two parts of the cluster can have quorum", setting)
 	}

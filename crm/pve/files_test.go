@@ -17,6 +17,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/kit/recorder"
@@ -120,7 +121,7 @@ func TestAFileSystemThatHangsFailsEveryCall(t *testing.T) {
 	})
 	require.NoError(t, err)
 	var lines recorder.Lines
-	c, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: fs, Log: lines.Log, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
+	c, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: store.Pmxcfs{FS: fs}, Log: lines.Log, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	_, err = w.Cluster.Inject(cfsemu.Fault{Node: "node1", Kind: cfsemu.FaultHang})

@@ -49,6 +49,9 @@ var _ crm.Env = (*CRM)(nil)
 // New returns the environment of a CRM. It changes nothing, so commands can use it to see
 // the cluster as the master does. If something is missing, its first use fails.
 func New(cfg Config) (*CRM, error) {
+	if cfg.Files != nil {
+		cfg.Files = cfg.Files.Under(pmxcfsio.ManagerLock)
+	}
 	n, err := node.New(cfg.Config, node.CRM)
 	if err != nil {
 		return nil, err

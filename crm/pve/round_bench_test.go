@@ -22,6 +22,7 @@ import (
 	"pveha/internal/history"
 	"pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/nodes"
 )
@@ -79,7 +80,7 @@ func newLarge(t testing.TB, guests int, advised bool) *large {
 	require.NoError(t, os.Symlink("nodes/node00", filepath.Join(l.root, "local")))
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: l.root, Clock: l.clock})
 	require.NoError(t, err)
-	l.CRM, err = pve.New(pve.Config{Config: node.Config{Node: "node00", Files: files, Clock: l.clock, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
+	l.CRM, err = pve.New(pve.Config{Config: node.Config{Node: "node00", Files: store.Pmxcfs{FS: files}, Clock: l.clock, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
 	require.NoError(t, err)
 	t.Cleanup(l.Close)
 	record := func(e history.Event) {

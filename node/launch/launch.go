@@ -17,6 +17,7 @@ import (
 	"pveha/internal/process"
 	"pveha/node"
 	"pveha/node/recorder"
+	"pveha/node/store"
 	"pveha/node/tally"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -104,7 +105,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 		l.tally.Record(e)
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: name, Files: files, Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
+	if l.parts, err = p.Open(node.Config{Node: name, Files: store.Pmxcfs{FS: files}, Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
 		l.tally.Close()
 		l.record.Close()
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/node"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/kit/recorder"
@@ -129,7 +130,7 @@ func (a *Answers) Config(t testing.TB) (node.Config, *TickClock, *recorder.Lines
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: "/etc/pve", Mount: noMount{}, IPC: ipc{a}, Clock: ticks, Journal: "/nowhere"})
 	require.NoError(t, err)
 	return node.Config{
-		Node: "node1", Files: files, Log: lines.Log, Clock: ticks, StateDir: t.TempDir(), WatchdogSocket: "/nowhere/mux",
+		Node: "node1", Files: store.Pmxcfs{FS: files}, Log: lines.Log, Clock: ticks, StateDir: t.TempDir(), WatchdogSocket: "/nowhere/mux",
 	}, ticks, lines
 }
 

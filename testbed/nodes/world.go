@@ -22,6 +22,7 @@ import (
 	lrmpve "pveha/lrm/pve"
 	"pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
@@ -222,7 +223,7 @@ func (w *World) files(node string) *pmxcfsio.FS {
 // Config returns the configuration of a new environment on a node.
 func (w *World) Config(name string) node.Config {
 	return node.Config{
-		Node: name, Files: w.files(name), Log: w.Log.Log, Clock: processClock{w.Clock}, Waker: node.NewWaker(),
+		Node: name, Files: store.Pmxcfs{FS: w.files(name)}, Log: w.Log.Log, Clock: processClock{w.Clock}, Waker: node.NewWaker(),
 		WatchdogSocket: w.Machines[name].Mux.path, StateDir: w.t.TempDir(), Links: linkwatch.Config{Off: true},
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"pveha/hactl/whatif"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/node/store"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -56,11 +57,11 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 	a.loop.At(time.Duration(at)*time.Second, func() {
 		a.byName[node].start(namePerson, func(p *process) {
 			fs := p.client()
-			env := hactl.Live(hactl.LiveConfig{FS: fs, Node: node, Root: true, Clock: atNight{p.clock()}})
+			env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
 			env.Host, env.Watchdog = plainHost{env.Host}, nil
 			env.Snapshot = func(context.Context) (hactl.Snapshot, error) {
 				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
-					Node: node, Files: fs, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
+					Node: node, Files: store.Pmxcfs{FS: fs}, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 				}})
 				if err != nil {
 					return nil, err

@@ -17,6 +17,7 @@ import (
 	lrmpve "pveha/lrm/pve"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/node/store"
 	"pveha/node/witness"
 )
 
@@ -152,7 +153,7 @@ func (n *node) lrmEnded(d *daemon) {
 func (d *daemon) environment() hanode.Config {
 	d.waker = hanode.NewWaker()
 	return hanode.Config{
-		Node: d.node.name, Files: d.client(), Log: d.entry, Clock: d.clock(), Waker: d.waker,
+		Node: d.node.name, Files: store.Pmxcfs{FS: d.client()}, Log: d.entry, Clock: d.clock(), Waker: d.waker,
 		StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 	}
 }

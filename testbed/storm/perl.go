@@ -9,6 +9,7 @@ import (
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
 	hanode "pveha/node"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -66,11 +67,11 @@ func (p perlNode) release(name string) bool {
 // patientEnvironment returns the settings for an environment without time limits.
 func (d *daemon) patientEnvironment() hanode.Config {
 	cfg := d.environment()
-	cfg.Files, _ = pmxcfsio.New(pmxcfsio.Config{
+	files, _ := pmxcfsio.New(pmxcfsio.Config{
 		Root: "/etc/pve", Mount: mount{d.process}, IPC: ipc{d.process}, Clock: d.clock(), Journal: "/none",
 		ReadTimeout: 24 * time.Hour, WriteTimeout: 24 * time.Hour,
 	})
-	d.waker = nil
+	cfg.Files, d.waker = store.Pmxcfs{FS: files}, nil
 	return cfg
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -20,7 +21,7 @@ func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 	doctor := func() string {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
+		env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
 		var out strings.Builder
 		hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"doctor", "--all"})

@@ -20,6 +20,7 @@ import (
 	"pveha/internal/version"
 	hanode "pveha/node"
 	"pveha/node/recorder"
+	"pveha/node/store"
 	"pveha/node/tally"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
@@ -83,19 +84,19 @@ func environment() (hactl.Env, func(), error) {
 	if err != nil {
 		return hactl.Env{}, nil, err
 	}
-	env := hactl.Live(hactl.LiveConfig{FS: fs, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
+	env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
 	env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, node, fs) }
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
-	env.Exporter = hactl.LiveExporter{FS: fs, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
+	env.Exporter = hactl.LiveExporter{FS: store.Pmxcfs{FS: fs}, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
 	return env, end, nil
 }
 
 // snapshot takes a snapshot of the cluster through the environment of the master, which
 // is only read. That stays open until ctx ends, for the files of the guests.
 func snapshot(ctx context.Context, node string, fs *pmxcfsio.FS) (hactl.Snapshot, error) {
-	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: fs}, OnlyKnownAgents: true})
+	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: store.Pmxcfs{FS: fs}}, OnlyKnownAgents: true})
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pveha/hactl"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 
 	"github.com/stretchr/testify/require"
@@ -115,7 +116,7 @@ func statusCost(t *testing.T, guests int) (asked int, allocations float64) {
 	m.fill(t, guests)
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 	require.NoError(t, err)
-	env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
+	env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	q := &questions{Cluster: env.Cluster}
 	env.Cluster = q
 	allocations = testing.AllocsPerRun(5, func() {

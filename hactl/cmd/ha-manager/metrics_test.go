@@ -11,6 +11,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/monitor"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -60,9 +61,9 @@ func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fill(t, guests)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
+		env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
-		env.Exporter = unencoded{hactl.LiveExporter{FS: fs, CountsDir: m.root}, &samples}
+		env.Exporter = unencoded{hactl.LiveExporter{FS: store.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
 		allocations = testing.AllocsPerRun(1, func() {
 			var errs strings.Builder
 			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &errs, Err: &errs}, []string{"metrics"}))

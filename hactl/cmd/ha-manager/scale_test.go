@@ -19,6 +19,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/internal/ha"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -79,7 +80,7 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fillBusy(t, "node1", guests, 3)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.Live(hactl.LiveConfig{FS: fs, Node: "node1", Root: true})
+		env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
 		var before, after runtime.MemStats
 		var out strings.Builder

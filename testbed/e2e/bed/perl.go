@@ -19,6 +19,7 @@ import (
 	"pveha/lrm/worker"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 )
@@ -95,7 +96,7 @@ func perlEnvironment() (hanode.Config, *pmxcfsio.FS, error) {
 	}
 	fs, err := pmxcfsio.New(pmxcfsio.Config{IPC: ipcc.New(ipcc.Config{})})
 	return hanode.Config{
-		Node: node, Files: fs, Log: sayEntry, Waker: hanode.NewWaker(), Links: linkwatch.Config{Off: true},
+		Node: node, Files: store.Pmxcfs{FS: fs}, Log: sayEntry, Waker: hanode.NewWaker(), Links: linkwatch.Config{Off: true},
 		StateDir: "/run/perl-standin",
 	}, fs, err
 }
