@@ -7,7 +7,7 @@ GO       ?= go
 FUZZTIME ?= 10s
 SHARED   ?= $(or $(PVEHA_SHARED),../shared)
 
-COMMANDS     := $(wildcard */cmd/*)
+COMMANDS     := $(filter-out etcd/%,$(wildcard */cmd/*))
 TESTER       := bin/pve-ha-tester
 TAGS         := vm browser e2e deb damage model real
 LINT_VERSION := v2.15.0
@@ -39,6 +39,11 @@ install: $(if $(shell command -v $(GO)),build) ## install simulator and tester b
 uninstall: ## remove them again
 	for name in pve-ha-go-simulator pve-ha-tester; do rm -f "$(BINDIR)/$$name" "$(MANDIR)/$$name.1"; done
 
+# The folder etcd is a module of its own, which build and demo leave alone.
+.PHONY: etcd
+etcd: build ## build the program for clusters on etcd into bin/ too
+	$(GO) build -C etcd -trimpath -o ../bin/ ./cmd/...
+
 .PHONY: demo
 demo: build ## simulate a failover; SEED=n and SCENARIO=path choose which
 	$(TESTER) demo $(if $(SEED),--seed $(SEED)) $(DEMOFLAGS) $(SCENARIO)
@@ -51,6 +56,7 @@ SHORT := $(if $(FULL),,-short)
 .PHONY: test
 test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLAGS=-v shows each
 	$(GO) test -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
+	$(GO) test -C etcd -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
 SEQUENTIAL := cfgparse.*|compat/.*|crm|crm/(clusterlog|feasible|fence|nodestate|outage|prefer|replay|retry|rules|usage.*)|fuzz|hactl/(doctor|story|whatif)|internal/(history|order)|lrm|lrm/health|node/(bridges|witness)|sim|sim/(demo|night)|testbed/(house|storm)

@@ -9,7 +9,7 @@ type pattern string
 // a higher room, or of another room in the same row: the CRM and the LRM communicate
 // only through status files, even between nodes with different versions.
 var rooms = [][]string{
-	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"sim"}, {"testbed"}, {"compat"}, {"fuzz"},
+	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"sim"}, {"testbed"}, {"etcd"}, {"compat"}, {"fuzz"},
 }
 
 // ban forbids imports, both direct and through other packages of the module.
@@ -28,7 +28,7 @@ var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "lrm/pve", "lrm/wo
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
-	"testbed/envtest", "testbed/nodes",
+	"testbed/envtest", "testbed/nodes", "etcd/etcdtest",
 }
 
 var bans = []ban{
@@ -86,6 +86,14 @@ type home struct {
 }
 
 var homes = []home{
+	{
+		module: "go.etcd.io/etcd", packages: []pattern{"etcd/..."},
+		why: "the programs for Proxmox VE link none of it",
+	},
+	{
+		module: "go.uber.org/zap", packages: []pattern{"etcd/..."},
+		why: "etcd logs with it",
+	},
 	{
 		module: "golang.org/x/sys", packages: []pattern{
 			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "node/linkwatch",

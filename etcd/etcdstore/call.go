@@ -1,0 +1,143 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pveha/pmxcfsio"
+)
+
+// firstTry is how long the first try of a call may take. A member passes a write on to its leader, and
+// waits seven seconds if that is gone.
+const firstTry = 1500 * time.Millisecond
+
+// errWentBack means that etcd has an older revision than the replica: it was restored from a snapshot.
+var errWentBack = errors.New("the revisions went back")
+
+// call repeats a request until it succeeds or the patience is over, with a new session each time. If no
+// member had a leader by then, further calls fail at once until one has.
+func (s *shared) call(caller context.Context, request func(ctx context.Context, client *clientv3.Client) error) error {
+	ctx, cancel := context.WithTimeout(caller, s.cfg.Patience)
+	defer cancel()
+	for limit := firstTry; ; limit = s.cfg.Patience {
+		var session *session
+		var stalled bool
+		if s.await(ctx, func() bool {
+			session, stalled = s.session, s.stalled
+			return session != nil || stalled
+		}) != nil {
+			return s.giveUp(caller)
+		}
+		if session == nil {
+			return s.unreachable(pmxcfsio.ErrNoQuorum, "no quorum")
+		}
+		err := session.try(ctx, limit, request)
+		if refused := refusal(err); err == nil || refused != nil {
+			return refused
+		}
+		if caller.Err() == nil {
+			s.drop(session)
+		}
+		if ctx.Err() != nil {
+			return s.giveUp(caller)
+		}
+	}
+}
+
+func (session *session) try(ctx context.Context, limit time.Duration, request func(context.Context, *clientv3.Client) error) error {
+	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), limit)
+	defer cancel()
+	defer context.AfterFunc(session.ctx, cancel)()
+	return request(ctx, session.client)
+}
+
+func (s *shared) giveUp(caller context.Context) error {
+	if err := caller.Err(); err != nil {
+		return errors.Join(errTimeout, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.session == nil && !s.stalled {
+		s.stalled = true
+		s.moved.raise()
+		s.news.raise()
+	}
+	return errTimeout
+}
+
+// unreachable returns an error with the last reason why no member could be used.
+func (s *shared) unreachable(kind error, text string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.trouble == nil {
+		return fail(kind, "%s", text)
+	}
+	return fail(kind, "%s (%v)", text, s.trouble)
+}
+
+// await waits until done, which is called with the mutex held.
+func (s *shared) await(ctx context.Context, done func() bool) error {
+	for {
+		s.mu.Lock()
+		ok, moved := done(), s.moved.next()
+		s.mu.Unlock()
+		if ok {
+			return nil
+		}
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// reach waits until the replica has every change up to a revision of the head.
+func (s *shared) reach(ctx context.Context, head int64) error {
+	return s.await(ctx, func() bool { return s.replica.head() >= head })
+}
+
+// catchUp does so for a head that was read. before is that of the replica when the read was sent.
+func (s *shared) catchUp(ctx context.Context, before int64, read []*mvccpb.KeyValue) error {
+	var head int64
+	if len(read) > 0 {
+		head = read[0].ModRevision
+	}
+	if head < before {
+		return errWentBack
+	}
+	return s.reach(ctx, head)
+}
+
+// sync gives the replica every change that was made before the call. It needs a leader with a majority.
+func (s *shared) sync(ctx context.Context) error {
+	return s.call(ctx, func(ctx context.Context, client *clientv3.Client) error {
+		s.mu.Lock()
+		before := s.replica.head()
+		s.mu.Unlock()
+		answer, err := client.Get(ctx, s.cfg.Prefix+headKey)
+		if err != nil {
+			return err
+		}
+		return s.catchUp(ctx, before, answer.Kvs)
+	})
+}
+
+// read calls look with the replica and the mutex held. If the replica is not current, it is the best
+// that can be had.
+func (s *shared) read(ctx context.Context, look func(r *replica, current bool) error) error {
+	err := s.sync(ctx)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return err
+	case !s.loaded():
+		return s.unreachable(pmxcfsio.ErrNotMounted, "no member of etcd answers")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return look(&s.replica, err == nil)
+}

@@ -1,0 +1,91 @@
+package etcdstore
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"pveha/pmxcfsio"
+)
+
+// The pause between two tries for a domain lock doubles from the first to the last. Most holders need
+// a few milliseconds.
+const (
+	firstDomainPause = 5 * time.Millisecond
+	lastDomainPause  = 250 * time.Millisecond
+)
+
+// domain is one use of a domain lock. Every change of its holder depends on it, so it can be taken away
+// without a proof: the attendants do that when the holder's node is offline, or after DomainHold.
+type domain struct{ name, holder string }
+
+// inDomain is the key of a domain in the context of its body.
+type inDomain struct{}
+
+func (d domain) held(t *txn) bool { return string(t.get(domainKeys+d.name).value) == d.holder }
+
+// Domain implements [store.Locks].
+func (s *Store) Domain(ctx context.Context, name string, waiting func(string), body func(context.Context) error) error {
+	d := domain{name, s.cfg.Node + " " + rand.Text()}
+	err := s.enter(ctx, d, waiting)
+	if err == nil || errors.Is(err, pmxcfsio.ErrTimeout) { // it may have been taken all the same
+		defer s.leave(context.WithoutCancel(ctx), d)
+	}
+	switch {
+	case errors.Is(err, pmxcfsio.ErrHeld):
+		return fail(err, "cfs-lock 'domain-%s' error: got lock request timeout", name)
+	case errors.Is(err, pmxcfsio.ErrNoQuorum):
+		return fail(err, "cfs-lock 'domain-%s' error: no quorum!", name)
+	case err != nil:
+		return fmt.Errorf("cfs-lock 'domain-%s' error: %w", name, err)
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, inDomain{}, d), pmxcfsio.DomainHold)
+	defer cancel()
+	return body(ctx)
+}
+
+func (s *Store) enter(ctx context.Context, d domain, waiting func(string)) error {
+	clock := s.cfg.Clock
+	began, told := clock.Boot(), time.Duration(0)
+	for pause := firstDomainPause; ; pause = min(2*pause, lastDomainPause) {
+		err := s.asMember(ctx, func(t *txn) error {
+			if t.get(domainKeys+d.name).exists() && !d.held(t) {
+				return pmxcfsio.ErrHeld
+			}
+			t.put(domainKeys+d.name, d.holder)
+			return nil
+		})
+		waited := clock.Boot() - began
+		if !errors.Is(err, pmxcfsio.ErrHeld) || waited >= pmxcfsio.DomainWait {
+			return err
+		}
+		if waiting != nil && waited >= told+time.Second {
+			told += time.Second
+			waiting(fmt.Sprintf("trying to acquire cfs lock 'domain-%s' ...", d.name))
+		}
+		if err := clock.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *Store) leave(ctx context.Context, d domain) {
+	_ = s.transact(ctx, func(t *txn) error { // otherwise an attendant removes it
+		if d.held(t) {
+			t.remove(domainKeys + d.name)
+		}
+		return nil
+	})
+}
+
+// sweepDomains removes the domain locks that have been held for too long, or by a node that is not online.
+func (t *txn) sweepDomains(now time.Duration, online map[string]bool) {
+	for name, e := range t.below(domainKeys) {
+		if node, _, _ := strings.Cut(string(e.value), " "); !online[node] || now-e.seen > pmxcfsio.DomainHold {
+			t.remove(domainKeys + name)
+		}
+	}
+}

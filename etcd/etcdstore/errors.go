@@ -1,0 +1,52 @@
+package etcdstore
+
+import (
+	"errors"
+	"fmt"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"pveha/pmxcfsio"
+)
+
+// failure is one of the kinds of errors of package pmxcfsio, in other words.
+type failure struct {
+	kind error
+	text string
+}
+
+func (f *failure) Error() string { return f.text }
+func (f *failure) Unwrap() error { return f.kind }
+
+func fail(kind error, format string, args ...any) error {
+	return &failure{kind, fmt.Sprintf(format, args...)}
+}
+
+var (
+	errAbsent  = fail(pmxcfsio.ErrAbsent, "No such file or directory")
+	errTimeout = fail(pmxcfsio.ErrTimeout, "etcd does not answer")
+	errOffline = fail(pmxcfsio.ErrNoQuorum, "no quorum: this node is not an online member of the cluster")
+)
+
+// about names the call that has failed, if it has.
+func about(op, name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s '%s': %w", op, name, err)
+}
+
+// refusal returns an answer of etcd that another try would get too, or else nil.
+func refusal(err error) error {
+	switch {
+	case errors.Is(err, rpctypes.ErrNoSpace):
+		return fail(pmxcfsio.ErrFull, "the database of etcd is full")
+	case errors.Is(err, rpctypes.ErrRequestTooLarge):
+		return fail(pmxcfsio.ErrTooLarge, "%v", err)
+	case errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, rpctypes.ErrUserEmpty):
+		return fail(pmxcfsio.ErrDenied, "%v", err)
+	}
+	return nil
+}
+
+func isFull(err error) bool { return errors.Is(err, pmxcfsio.ErrFull) }

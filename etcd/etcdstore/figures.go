@@ -1,0 +1,34 @@
+package etcdstore
+
+import (
+	"context"
+	"encoding/json"
+
+	"pveha/pmxcfsio"
+)
+
+// KV implements [store.Figures] with what the node's attendant has published.
+func (s *Store) KV(ctx context.Context, node, key string) (value []byte, err error) {
+	err = s.read(ctx, func(r *replica, _ bool) error {
+		var published map[string]string
+		_ = json.Unmarshal(r.keys[publishedKeys+node].value, &published) // then there is nothing
+		text, found := published[key]
+		if !found {
+			return errAbsent
+		}
+		value = []byte(text)
+		return nil
+	})
+	return value, about("ask "+node+" for", key, err)
+}
+
+// Usage implements [store.Figures]. No node publishes its load.
+func (*Store) Usage(context.Context) (map[string]pmxcfsio.UsageRow, error) { return nil, nil }
+
+// GuestProperties implements [store.Figures]. A unit has none.
+func (*Store) GuestProperties(context.Context, []string) (map[uint32]map[string]string, error) {
+	return nil, nil
+}
+
+// LogError implements [store.Figures]. There is no log of the cluster: the journal has the line.
+func (*Store) LogError(context.Context, string, string) error { return nil }

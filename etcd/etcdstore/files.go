@@ -1,0 +1,138 @@
+package etcdstore
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"pveha/pmxcfsio"
+)
+
+// Answers implements [store.Files].
+func (s *Store) Answers(ctx context.Context) error {
+	return s.read(ctx, func(*replica, bool) error { return nil })
+}
+
+// Read implements [store.Files].
+func (s *Store) Read(ctx context.Context, name string) (data []byte, err error) {
+	err = s.read(ctx, func(r *replica, _ bool) error {
+		switch e := r.keys[fileKeys+name]; {
+		case name == pmxcfsio.CorosyncFile:
+			data = r.describe()
+		case !e.exists():
+			return errAbsent
+		default:
+			data = bytes.Clone(e.value)
+		}
+		return nil
+	})
+	return data, about("read", name, err)
+}
+
+// Exists implements [store.Files].
+func (s *Store) Exists(ctx context.Context, name string) (found bool, err error) {
+	err = s.read(ctx, func(r *replica, _ bool) error {
+		found = r.keys[fileKeys+name].exists() || name == pmxcfsio.CorosyncFile || r.isFolder(name)
+		return nil
+	})
+	return found, about("look for", name, err)
+}
+
+// List implements [store.Files]. It leaves out folders without files.
+func (s *Store) List(ctx context.Context, name string) (names []string, err error) {
+	err = s.read(ctx, func(r *replica, _ bool) error {
+		found := map[string]bool{}
+		for below := range r.below(path.Join(fileKeys, name) + "/") {
+			first, _, _ := strings.Cut(below, "/")
+			found[first] = true
+		}
+		if len(found) == 0 && !r.isFolder(name) {
+			return errAbsent
+		}
+		names = slices.Sorted(maps.Keys(found))
+		return nil
+	})
+	return names, about("list", name, err)
+}
+
+// isFolder reports whether files can be made in a folder. They are always the same ones.
+func (r *replica) isFolder(name string) bool {
+	parts := strings.Split(name, "/")
+	if parts[0] != "nodes" || len(parts) == 1 {
+		return name == "." || name == "ha" || name == "nodes"
+	}
+	return r.keys[nodeKeys+parts[1]].exists() && (len(parts) == 2 || len(parts) == 3 && serviceFolders[parts[2]] != "")
+}
+
+// Mkdir implements [store.Files]. It makes no new folder.
+func (s *Store) Mkdir(ctx context.Context, name string) error {
+	return about("mkdir", name, s.read(ctx, func(r *replica, _ bool) error {
+		if r.isFolder(name) {
+			return fail(pmxcfsio.ErrExists, "File exists")
+		}
+		return fail(pmxcfsio.ErrDenied, "the folders are fixed")
+	}))
+}
+
+// Write implements [store.Files].
+func (s *Store) Write(ctx context.Context, name string, data []byte) error {
+	if len(data) > pmxcfsio.MaxFileSize {
+		return about("write", name, fail(pmxcfsio.ErrTooLarge, "a file may have %d bytes", pmxcfsio.MaxFileSize))
+	}
+	return about("write", name, s.change(ctx, func(t *txn) error {
+		t.touchOwners(name)
+		return t.create(name, "", data)
+	}))
+}
+
+// create puts a file. from is the file that it is moved from, or "".
+func (t *txn) create(name, from string, data []byte) error {
+	switch {
+	case !fs.ValidPath(name) || t.isFolder(name):
+		return fail(pmxcfsio.ErrBadName, "not the name of a file")
+	case name == pmxcfsio.CorosyncFile:
+		return fail(pmxcfsio.ErrDenied, "it is made from the list of nodes")
+	case !t.isFolder(path.Dir(name)):
+		return errAbsent
+	}
+	if other := t.otherFile(name); other != "" && other != from {
+		return fail(pmxcfsio.ErrExists, "the service has the file '%s'", other)
+	}
+	t.put(fileKeys+name, string(data))
+	return nil
+}
+
+// Remove implements [store.Files].
+func (s *Store) Remove(ctx context.Context, name string) error {
+	return about("remove", name, s.change(ctx, func(t *txn) error {
+		switch {
+		case t.get(fileKeys + name).exists():
+			t.touchOwners(name)
+			t.remove(fileKeys + name)
+		case !t.unsure:
+			return errAbsent
+		}
+		return nil
+	}))
+}
+
+// Rename implements [store.Files]. With two equal names it changes nothing, and proves that the file
+// exists and the locks are held.
+func (s *Store) Rename(ctx context.Context, from, to string) error {
+	return about("rename", from, s.change(ctx, func(t *txn) error {
+		source := t.get(fileKeys + from)
+		switch {
+		case (t.unsure && !source.exists() || from == to) && t.get(fileKeys+to).exists():
+			return nil
+		case !source.exists():
+			return errAbsent
+		}
+		t.touchOwners(from, to)
+		t.remove(fileKeys + from)
+		return t.create(to, from, source.value)
+	}))
+}

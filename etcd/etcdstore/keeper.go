@@ -1,0 +1,118 @@
+package etcdstore
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pveha/internal/ha"
+)
+
+// Every refresh is a revision, and etcd keeps all until they are compacted. At its quota it refuses
+// every write until a client has made room and cleared the alarm, and that would reset every node.
+
+const (
+	// history is for how long a revision is kept at least. At most it is twice that.
+	history = time.Minute
+	// roomPause is the time between two tries to make room, and roomLimit that for a step of it.
+	roomPause = 3 * time.Second
+	roomLimit = 3 * time.Second
+)
+
+// keeper keeps the database small.
+type keeper struct {
+	s    *shared
+	logf func(level ha.Level, format string, args ...any)
+
+	mark     int64         // a revision
+	marked   time.Duration // when it was the last one, by Boot
+	nextRoom time.Duration
+}
+
+// compact drops old revisions if that is due. etcd reuses their pages.
+func (k *keeper) compact(ctx context.Context) {
+	now := k.s.cfg.Clock.Boot()
+	if k.mark != 0 && now-k.marked < history {
+		return
+	}
+	if k.mark != 0 {
+		err := k.s.call(ctx, func(ctx context.Context, client *clientv3.Client) error { return compactTo(ctx, client, k.mark) })
+		if err != nil {
+			k.logf(ha.LevelWarning, "cannot compact the database - %v", err)
+		}
+	}
+	k.s.mu.Lock()
+	defer k.s.mu.Unlock()
+	k.mark, k.marked = k.s.replica.head(), now
+}
+
+// compactTo succeeds too if somebody else was faster, or etcd was restored.
+func compactTo(ctx context.Context, client *clientv3.Client, revision int64, options ...clientv3.CompactOption) error {
+	_, err := client.Compact(ctx, revision, options...)
+	if errors.Is(err, rpctypes.ErrCompacted) || errors.Is(err, rpctypes.ErrFutureRev) {
+		return nil
+	}
+	return err
+}
+
+// makeRoom drops all old revisions, shrinks the file of each member that answers, and clears the alarm.
+func (k *keeper) makeRoom(ctx context.Context) {
+	clock := k.s.cfg.Clock
+	if clock.Boot() < k.nextRoom {
+		return
+	}
+	defer func() { k.nextRoom = clock.Boot() + roomPause }()
+	err := k.s.call(ctx, func(ctx context.Context, client *clientv3.Client) error {
+		last, err := client.Get(ctx, k.s.cfg.Prefix+headKey)
+		if err != nil {
+			return err
+		}
+		return compactTo(ctx, client, last.Header.Revision, clientv3.WithCompactPhysical())
+	})
+	if err == nil {
+		k.defragment(ctx)
+		err = k.s.call(ctx, disarm)
+	}
+	if err != nil {
+		k.logf(ha.LevelErr, "the database of etcd is full, and no room can be made - %v", err)
+		return
+	}
+	k.logf(ha.LevelWarning, "the database of etcd was full: dropped its history and cleared the alarm")
+}
+
+// defragment ignores errors: a member that is still too large raises the alarm again.
+func (k *keeper) defragment(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, roomLimit)
+	defer cancel()
+	var members sync.WaitGroup
+	for _, endpoint := range k.s.cfg.Endpoints() {
+		members.Go(func() {
+			if client, err := k.s.dial(endpoint); err == nil {
+				_, _ = client.Defragment(ctx, endpoint)
+				_ = client.Close()
+			}
+		})
+	}
+	members.Wait()
+}
+
+// disarm clears the alarms about space, and leaves those about corruption.
+func disarm(ctx context.Context, client *clientv3.Client) error {
+	raised, err := client.AlarmList(ctx)
+	if err != nil {
+		return err
+	}
+	for _, alarm := range raised.Alarms {
+		if alarm.Alarm == etcdserverpb.AlarmType_NOSPACE {
+			if _, err := client.AlarmDisarm(ctx, (*clientv3.AlarmMember)(alarm)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package etcdstore
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/pmxcfsio"
+)
+
+// Who is online is a key, which every change depends on. So all nodes agree on it, and a node that is
+// offline can neither write nor refresh a lock.
+
+func onlineNodes(list entry) map[string]bool {
+	online := map[string]bool{}
+	for name := range strings.FieldsSeq(string(list.value)) {
+		online[name] = true
+	}
+	return online
+}
+
+func isOnline(list entry, node string) bool { return onlineNodes(list)[node] }
+
+func (t *txn) putOnline(online map[string]bool) {
+	t.put(onlineKey, strings.Join(slices.Sorted(maps.Keys(online)), "\n"))
+}
+
+// Members implements [store.Membership]. A node without quorum sees only itself.
+func (s *Store) Members(ctx context.Context) (members pmxcfsio.Members, err error) {
+	err = s.read(ctx, func(r *replica, current bool) error {
+		members = r.members(s.cfg.Node, current)
+		return nil
+	})
+	return members, err
+}
+
+func (r *replica) members(local string, current bool) pmxcfsio.Members {
+	list := r.keys[onlineKey]
+	online := onlineNodes(list)
+	quorate := current && online[local]
+	nodes := map[string]pmxcfsio.Member{}
+	for name, n := range r.nodes() {
+		nodes[name] = pmxcfsio.Member{ID: n.ID, IP: n.Address, Online: name == local || quorate && online[name]}
+	}
+	return pmxcfsio.Members{
+		Node: local, Version: list.version, Nodes: nodes,
+		Cluster: &pmxcfsio.Cluster{Name: r.cluster().Name, Version: 1, Nodes: len(nodes), Quorate: quorate},
+	}
+}
+
+// Quorate implements [store.Membership]. It is true if a majority of etcd has confirmed, during this
+// call, that the node is online.
+func (s *Store) Quorate(ctx context.Context) (bool, error) {
+	members, err := s.Members(ctx)
+	return err == nil && members.Quorate(), err
+}
+
+// Versions implements [store.Membership]. It fails for a replica that may be old, as time in which the
+// counter seems to stand still counts towards a proof.
+func (s *Store) Versions(ctx context.Context) (v pmxcfsio.Versions, err error) {
+	err = s.read(ctx, func(r *replica, current bool) error {
+		if !current {
+			return pmxcfsio.ErrNoQuorum
+		}
+		v = pmxcfsio.Versions{StartTime: r.restores, Members: r.keys[onlineKey].version, Guests: r.keys[guestsKey].revision, Files: r.watchedFiles()}
+		return nil
+	})
+	return v, err
+}
+
+// description is corosync.conf without its nodes. Its times say that a lost node is offline after 2.5 s,
+// and that writes can hang for 11: for two elections, and the calls that wait for them.
+const description = `# This cluster runs on etcd. The file gives its votes and times in the terms of corosync.
+totem {
+  cluster_name: %s
+  token: 1000
+  token_coefficient: 0
+  consensus: 1500
+}
+store {
+  agreed: 1
+  outside: %d
+}
+nodelist {
+%s}
+`
+
+func (r *replica) describe() []byte {
+	var list strings.Builder
+	nodes := r.nodes()
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		fmt.Fprintf(&list, "  node {\n    name: %s\n    nodeid: %d\n    ring0_addr: %s\n  }\n", name, nodes[name].ID, nodes[name].Address)
+	}
+	cluster, outside := r.cluster(), 0
+	if cluster.Outside {
+		outside = 1
+	}
+	return fmt.Appendf(nil, description, cluster.Name, outside, list.String())
+}
+
+func (r *replica) cluster() (c Cluster) {
+	_ = json.Unmarshal(r.keys[clusterKey].value, &c) // until it is founded, it has no name
+	return c
+}
+
+// nodeRecord is the value of a node's key.
+type nodeRecord struct {
+	ID      int    `json:"id"`
+	Address string `json:"address"`
+}
+
+func (r *replica) nodes() map[string]nodeRecord {
+	nodes := map[string]nodeRecord{}
+	for name, e := range r.below(nodeKeys) {
+		var n nodeRecord
+		_ = json.Unmarshal(e.value, &n) // the key makes it a node, and the rest is for people
+		nodes[name] = n
+	}
+	return nodes
+}

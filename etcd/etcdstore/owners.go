@@ -1,0 +1,89 @@
+package etcdstore
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/pmxcfsio"
+)
+
+// serviceFolders are the folders of a node that have files of services.
+var serviceFolders = map[string]pmxcfsio.GuestType{
+	pmxcfsio.UnitFolder: unitType, "qemu-server": pmxcfsio.GuestQemu, "lxc": pmxcfsio.GuestLXC,
+}
+
+const unitType pmxcfsio.GuestType = "unit"
+
+// service identifies a service among those of all nodes: a unit by its name, a guest by its ID.
+type service struct {
+	unit string
+	id   uint32
+}
+
+// serviceOf returns the service that a file belongs to, and its place.
+func serviceOf(name string) (s service, place pmxcfsio.Guest, ok bool) {
+	parts := strings.Split(name, "/")
+	if len(parts) != 4 || parts[0] != "nodes" {
+		return s, place, false
+	}
+	place = pmxcfsio.Guest{Node: parts[1], Type: serviceFolders[parts[2]]}
+	base, ok := strings.CutSuffix(parts[3], ".conf")
+	if place.Type == unitType {
+		return service{unit: base}, place, ok && base != ""
+	}
+	id, err := strconv.ParseUint(base, 10, 32)
+	return service{id: uint32(id)}, place, ok && err == nil && place.Type != ""
+}
+
+// touchOwners makes a change of these files depend on the files of all services, if one is such a file.
+func (t *txn) touchOwners(names ...string) {
+	if slices.ContainsFunc(names, func(name string) bool {
+		_, _, ok := serviceOf(name)
+		return ok
+	}) {
+		t.put(guestsKey, "")
+	}
+}
+
+// otherFile returns the file that the service of a file has elsewhere, or "".
+func (r *replica) otherFile(name string) string {
+	wanted, _, ok := serviceOf(name)
+	if !ok {
+		return ""
+	}
+	for other := range r.below(fileKeys) {
+		if found, _, ok := serviceOf(other); ok && found == wanted && other != name {
+			return other
+		}
+	}
+	return ""
+}
+
+// Guests implements [store.Owners].
+func (s *Store) Guests(ctx context.Context) (guests pmxcfsio.Guests, err error) {
+	err = s.read(ctx, func(r *replica, _ bool) error {
+		if s.guests.ByID == nil || s.guests.Version != r.keys[guestsKey].revision {
+			s.guests = r.owners()
+		}
+		guests = s.guests
+		return nil
+	})
+	return guests, err
+}
+
+func (r *replica) owners() pmxcfsio.Guests {
+	all := pmxcfsio.Guests{Version: r.keys[guestsKey].revision, ByID: map[uint32]pmxcfsio.Guest{}, Units: map[string]pmxcfsio.Guest{}}
+	for name, e := range r.below(fileKeys) {
+		s, place, ok := serviceOf(name)
+		switch place.Version = e.revision; {
+		case !ok:
+		case s.unit != "":
+			all.Units[s.unit] = place
+		default:
+			all.ByID[s.id] = place
+		}
+	}
+	return all
+}

@@ -1,0 +1,121 @@
+// Package etcdstore is the cluster store on etcd. It implements store.Store with the official client.
+//
+// Each process keeps a replica of all keys, which a watch updates. A change is computed from the replica
+// and sent as a transaction that succeeds only if every key that it has read is unchanged. So a request
+// that arrives late cannot undo a later one. No lease is used: a new leader starts all leases again, and
+// a frozen one revokes those that were kept alive (etcd-io/etcd#9395, #15247). Locks and nodes age by
+// the clock of the process that looks at them.
+package etcdstore
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"sync"
+	"time"
+
+	"pveha/internal/clock"
+	"pveha/node/store"
+	"pveha/pmxcfsio"
+)
+
+// DefaultPrefix begins all keys of a cluster.
+const DefaultPrefix = "/pveha/"
+
+// The keys, after the prefix.
+const (
+	headKey    = "head"    // empty, and put by every change: its revision tells whether a replica is current
+	clusterKey = "cluster" // [Cluster] as JSON
+	onlineKey  = "online"  // the names of the online nodes, one on each line
+	guestsKey  = "guests"  // empty, and put with every change of a service's file
+
+	nodeKeys      = "node/"      // by node: its ID and address, as JSON
+	beatKeys      = "beat/"      // by node: empty, and put every second
+	publishedKeys = "published/" // by node: its figures, as JSON
+	holderKeys    = "holder/"    // by lock: the name of a node
+	stampKeys     = "stamp/"     // by lock: seconds since 1970
+	domainKeys    = "domain/"    // by domain: the name of a node, a space and a random word
+	fileKeys      = "file/"      // by file: its content
+)
+
+// defaultPatience outlasts an election. It must stay below the five spare seconds of fence.Margin.
+const defaultPatience = 4 * time.Second
+
+// Config says which etcd is used, and by which node.
+type Config struct {
+	Node string
+	// Endpoints returns the client URLs of all members. The first is preferred. It is called for each new
+	// connection.
+	Endpoints func() []string
+	TLS       *tls.Config
+	Prefix    string      // "": [DefaultPrefix]
+	Clock     clock.Clock // for the age of locks and nodes; nil: the machine's
+	// Patience limits a call, in real time. A process that has reached no leader for so long has no
+	// quorum. Zero is 4 s.
+	Patience time.Duration
+}
+
+// Store is etcd as one process uses it.
+type Store struct {
+	*shared
+	under string // the lock that each change needs; "" for none
+}
+
+var _ store.Store = (*Store)(nil)
+
+// shared is what all results of [Store.Under] have in common.
+type shared struct {
+	cfg   Config
+	ctx   context.Context
+	close context.CancelFunc
+	loops sync.WaitGroup
+
+	mu      sync.Mutex
+	replica replica
+	session *session // nil: no member with a leader is connected
+	stalled bool     // and a call has run out of patience since
+	trouble error    // why the last try to connect has failed
+	moved   signal   // the replica or the session has changed
+	news    signal   // the same, but not for a beat or a refresh
+	locks   map[string]*lock
+	guests  pmxcfsio.Guests // as of its version
+}
+
+// Open returns the store, and connects in the background.
+func Open(cfg Config) *Store {
+	cfg.Prefix, cfg.Patience = cmp.Or(cfg.Prefix, DefaultPrefix), cmp.Or(cfg.Patience, defaultPatience)
+	if cfg.Clock == nil {
+		cfg.Clock = clock.System{}
+	}
+	s := &shared{cfg: cfg, locks: map[string]*lock{}}
+	s.ctx, s.close = context.WithCancel(context.Background())
+	s.loops.Go(s.follow)
+	s.loops.Go(s.probe)
+	return &Store{shared: s}
+}
+
+// Close ends the connection. Locks are kept.
+func (s *Store) Close() {
+	s.close()
+	s.loops.Wait()
+}
+
+// Under implements [store.Locks]. etcd checks the lock in the transaction of each change.
+func (s *Store) Under(lock string) store.Store { return &Store{s.shared, lock} }
+
+// signal wakes all who wait for it. The mutex of the store guards it.
+type signal struct{ c chan struct{} }
+
+func (s *signal) next() <-chan struct{} {
+	if s.c == nil {
+		s.c = make(chan struct{})
+	}
+	return s.c
+}
+
+func (s *signal) raise() {
+	if s.c != nil {
+		close(s.c)
+		s.c = nil
+	}
+}

@@ -1,0 +1,103 @@
+package etcdstore
+
+import (
+	"context"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pveha/pmxcfsio"
+)
+
+// txn is a change that is being computed from the replica.
+type txn struct {
+	*replica
+	prefix string
+	// unsure means that an earlier try got no answer, and may have succeeded.
+	unsure bool
+
+	conditions []clientv3.Cmp
+	ops        []clientv3.Op
+}
+
+// get returns a key, and makes the transaction depend on it.
+func (t *txn) get(key string) entry {
+	e := t.keys[key]
+	t.conditions = append(t.conditions, clientv3.Compare(clientv3.ModRevision(t.prefix+key), "=", e.revision))
+	return e
+}
+
+// put and remove depend on their key too: once a later change is made, this one can no longer be.
+func (t *txn) put(key, value string) {
+	t.get(key)
+	t.ops = append(t.ops, clientv3.OpPut(t.prefix+key, value))
+}
+
+func (t *txn) remove(key string) {
+	t.get(key)
+	t.ops = append(t.ops, clientv3.OpDelete(t.prefix+key))
+}
+
+// transact makes the change that plan computes, and waits until the replica has it. If plan returns an
+// error, nothing is changed. Both count only once etcd has confirmed what plan has read. Otherwise it is
+// called again. It runs with the mutex held.
+func (s *shared) transact(ctx context.Context, plan func(t *txn) error) error {
+	var verdict error
+	unsure := false
+	err := s.call(ctx, func(ctx context.Context, client *clientv3.Client) error {
+		for {
+			t := &txn{replica: &s.replica, prefix: s.cfg.Prefix, unsure: unsure}
+			s.mu.Lock()
+			before := t.head()
+			verdict = plan(t)
+			s.mu.Unlock()
+			writes := verdict == nil && len(t.ops) > 0
+			readHead := clientv3.OpGet(t.prefix + headKey)
+			then := []clientv3.Op{readHead}
+			if writes {
+				then = append([]clientv3.Op{clientv3.OpPut(t.prefix+headKey, ""), readHead}, t.ops...)
+			}
+			answer, err := client.Txn(ctx).If(t.conditions...).Then(then...).Else(readHead).Commit()
+			unsure = unsure || writes && (err != nil || answer.Succeeded)
+			switch {
+			case err != nil:
+			case writes && answer.Succeeded:
+				err = s.catchUp(ctx, before, answer.Responses[1].GetResponseRange().Kvs)
+			default:
+				err = s.catchUp(ctx, before, answer.Responses[0].GetResponseRange().Kvs)
+			}
+			if err != nil || answer.Succeeded {
+				return err
+			}
+		}
+	})
+	switch {
+	case err == nil:
+		return verdict
+	case unsure && !isFull(err):
+		return errTimeout
+	}
+	return err
+}
+
+// asMember is transact for a node that is online.
+func (s *shared) asMember(ctx context.Context, plan func(t *txn) error) error {
+	return s.transact(ctx, func(t *txn) error {
+		if !isOnline(t.get(onlineKey), s.cfg.Node) {
+			return errOffline
+		}
+		return plan(t)
+	})
+}
+
+// change is asMember under the locks of the caller: that of [Store.Under], and that of [Store.Domain].
+func (s *Store) change(ctx context.Context, plan func(t *txn) error) error {
+	return s.asMember(ctx, func(t *txn) error {
+		if s.under != "" && string(t.get(holderKeys+s.under).value) != s.cfg.Node {
+			return fail(pmxcfsio.ErrHeld, "this node does not hold the lock '%s'", s.under)
+		}
+		if d, inside := ctx.Value(inDomain{}).(domain); inside && !d.held(t) {
+			return fail(pmxcfsio.ErrHeld, "the lock 'domain-%s' was lost", d.name)
+		}
+		return plan(t)
+	})
+}

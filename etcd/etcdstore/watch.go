@@ -1,0 +1,114 @@
+package etcdstore
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+
+	"pveha/node/store"
+	"pveha/pmxcfsio"
+)
+
+// picture is what a watcher compares.
+type picture struct {
+	loaded, quorate bool
+	members, guests int64
+	files           map[string]int64 // revisions by name
+	locks           map[string]bool  // those that are held, by their path
+}
+
+// watchedFiles returns the revisions of all files that are not those of services.
+func (r *replica) watchedFiles() map[string]int64 {
+	files := map[string]int64{}
+	for name, e := range r.below(fileKeys) {
+		if _, _, ofService := serviceOf(name); !ofService {
+			files[name] = e.revision
+		}
+	}
+	return files
+}
+
+// picture returns the state, and a channel that is closed when it may have changed.
+func (s *shared) picture() (picture, <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := &s.replica
+	p := picture{
+		loaded: r.keys != nil, quorate: !s.stalled && isOnline(r.keys[onlineKey], s.cfg.Node),
+		members: r.keys[onlineKey].revision, guests: r.keys[guestsKey].revision, files: r.watchedFiles(), locks: map[string]bool{},
+	}
+	for name := range r.below(holderKeys) {
+		p.locks[pmxcfsio.LockPath(name)] = true
+	}
+	return p, s.news.next()
+}
+
+// since returns the events that lead from an earlier picture to this one.
+func (p picture) since(old picture, cfg pmxcfsio.WatchConfig) (events []pmxcfsio.Event) {
+	add := func(change pmxcfsio.Change, file string, happened bool) {
+		if happened {
+			events = append(events, pmxcfsio.Event{Change: change, File: file})
+		}
+	}
+	add(pmxcfsio.MountBack, "", p.loaded != old.loaded)
+	add(pmxcfsio.QuorumChanged, "", p.quorate != old.quorate)
+	add(pmxcfsio.MembersChanged, "", p.members != old.members || p.quorate != old.quorate)
+	add(pmxcfsio.GuestsChanged, "", p.guests != old.guests)
+	names := maps.Clone(p.files)
+	maps.Copy(names, old.files)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		add(pmxcfsio.FileChanged, name, p.files[name] != old.files[name] && wanted(name, cfg))
+	}
+	for lock := range old.locks {
+		add(pmxcfsio.FileChanged, lock, !p.locks[lock] && cfg.Awaits != nil && cfg.Awaits() == lock)
+	}
+	return events
+}
+
+// wanted leaves out the status of a node that the caller does not watch.
+func wanted(name string, cfg pmxcfsio.WatchConfig) bool {
+	node := path.Base(path.Dir(name))
+	return name != pmxcfsio.LRMStatusFile(node) || cfg.Nodes != nil && slices.Contains(cfg.Nodes(), node)
+}
+
+type watcher struct {
+	events chan []pmxcfsio.Event
+	stop   context.CancelFunc
+	ended  chan struct{}
+}
+
+// Watch implements [store.Store]. It does not poll.
+func (s *Store) Watch(ctx context.Context, cfg pmxcfsio.WatchConfig) store.Watcher {
+	ctx, stop := context.WithCancel(ctx)
+	w := &watcher{events: make(chan []pmxcfsio.Event), stop: stop, ended: make(chan struct{})}
+	last, news := s.picture()
+	go func() {
+		defer close(w.ended)
+		defer close(w.events)
+		for {
+			select {
+			case <-news:
+			case <-ctx.Done():
+				return
+			}
+			old := last
+			last, news = s.picture()
+			if events := last.since(old, cfg); len(events) > 0 {
+				select {
+				case w.events <- events:
+				case <-ctx.Done():
+					return
+				}
+			}
+		}
+	}()
+	return w
+}
+
+func (w *watcher) Events() <-chan []pmxcfsio.Event { return w.events }
+
+func (w *watcher) Close() {
+	w.stop()
+	<-w.ended
+}
