@@ -119,10 +119,13 @@ func (c examined) Members(ctx context.Context) (pmxcfsio.Members, error) {
 
 func (c examined) Guests(ctx context.Context) (pmxcfsio.Guests, error) {
 	all, err := c.Cluster.Guests(ctx)
-	guests := pmxcfsio.Guests{ByID: make(map[uint32]pmxcfsio.Guest, len(all))}
+	guests := pmxcfsio.Guests{ByID: make(map[uint32]pmxcfsio.Guest, len(all)), Units: map[string]pmxcfsio.Guest{}}
 	for name, guest := range all {
+		place := pmxcfsio.Guest{Node: guest.Node, Type: pmxcfsio.GuestType(guest.Type)}
 		if id, err := strconv.ParseUint(name, 10, 32); err == nil {
-			guests.ByID[uint32(id)] = pmxcfsio.Guest{Node: guest.Node, Type: pmxcfsio.GuestType(guest.Type)}
+			guests.ByID[uint32(id)] = place
+		} else {
+			guests.Units[name] = place
 		}
 	}
 	return guests, err

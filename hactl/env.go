@@ -24,6 +24,8 @@ type Env struct {
 	Editor  Editor
 	Watcher Watcher
 	Agents  Agents
+	// Units is nil where services cannot be units.
+	Units Units
 	// Watchdog is that of this node. If it is nil, the commands "watchdog" do not work.
 	Watchdog Watchdog
 	// Snapshot takes a snapshot of the cluster for "explain" and "simulate". If it is

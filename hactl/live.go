@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -121,8 +120,8 @@ func (l *live) Guests(ctx context.Context) (map[string]Guest, error) {
 		return nil, err
 	}
 	guests := make(map[string]Guest, len(list.ByID))
-	for id, guest := range list.ByID {
-		guests[strconv.FormatUint(uint64(id), 10)] = Guest{Node: guest.Node, Type: string(guest.Type)}
+	for name, guest := range list.All() {
+		guests[name] = Guest{Node: guest.Node, Type: string(guest.Type)}
 	}
 	return guests, nil
 }

@@ -59,6 +59,8 @@ func resourceType(guest string) (string, error) {
 		return "vm", nil
 	case string(pmxcfsio.GuestLXC):
 		return "ct", nil
+	case string(pmxcfsio.GuestUnit):
+		return ha.UnitType, nil
 	}
 	return "", fmt.Errorf("unknown PVE resource type '%s'", guest)
 }
@@ -158,6 +160,9 @@ func addResource(ctx context.Context, e *Edit, p params) error {
 		if err := e.checkRoom(ctx, resources, id.sid); err != nil {
 			return err
 		}
+		if err := e.adopt(ctx, id.sid); err != nil {
+			return err
+		}
 		e.dropFromPolicies(ctx, id.sid) // first, so that no daemon sees the new resource with them
 		return e.write(ctx, pmxcfsio.ResourcesFile, resources.Write)
 	})
@@ -168,7 +173,7 @@ func (q *Query) checkGuest(ctx context.Context, id serviceID) error {
 	if hacfg.ResourceSchema().Type(id.typ) == nil {
 		return fmt.Errorf("unknown section type '%s'", id.typ)
 	}
-	if _, err := hacfg.ResourceSchema().CheckHeader(id.typ, id.name); err != nil {
+	if _, err := hacfg.ResourceSchema().CheckHeader(id.typ, id.name); err != nil || id.typ == ha.UnitType {
 		return err
 	}
 	guests, err := q.Cluster.Guests(ctx)
@@ -216,8 +221,15 @@ func setResource(ctx context.Context, e *Edit, p params) error {
 			Set:    p.Except("sid", "delete", "digest"),
 			Delete: cfgparse.SplitList(p.Get("delete")),
 		}
+		ignored := func() bool { return resources.ByID[id.sid] != nil && resources.ByID[id.sid].State == ha.RequestIgnored }
+		wasIgnored := ignored()
 		if err := resources.Change(id.sid, change); err != nil {
 			return err
+		}
+		if wasIgnored && !ignored() {
+			if err := e.adopt(ctx, id.sid); err != nil {
+				return err
+			}
 		}
 		return e.write(ctx, pmxcfsio.ResourcesFile, resources.Write)
 	})
@@ -276,6 +288,7 @@ func removeResource(ctx context.Context, e *Edit, p params) error {
 			return err
 		}
 		defer e.dropFromPolicies(ctx, id.sid)
+		defer e.drop(ctx, id.sid)
 		if rules == nil {
 			return nil
 		}

@@ -29,7 +29,7 @@ func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
 		Agents: env.Agents, Watchdog: env.Watchdog, Machine: env.Machine, History: env.History, Exporter: env.Exporter,
 		Stdio: stdio, warned: map[string]bool{},
 	}
-	err := q.run(ctx, &Edit{Query: q, Editor: env.Editor, Record: env.Record}, args)
+	err := q.run(ctx, &Edit{Query: q, Editor: env.Editor, Units: env.Units, Record: env.Record}, args)
 	var exit *exitError
 	switch {
 	case err == nil:
@@ -65,6 +65,7 @@ type readOnly struct{ Cluster }
 type Edit struct {
 	*Query
 	Editor Editor
+	Units  Units // nil in a dry run
 	Record func(line, user string)
 }
 

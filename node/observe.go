@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -102,8 +101,8 @@ func (o *observer) seeStatus() (changed bool) {
 func (o *observer) seeGuests() {
 	if guests, err := o.Files.Guests(o.ctx); err == nil {
 		o.witness.Guests(func(vmid string) string {
-			id, _ := strconv.ParseUint(vmid, 10, 32) // no guest has the 0 of an error
-			return guests.ByID[uint32(id)].Node
+			guest, _ := guests.Named(vmid)
+			return guest.Node
 		})
 	}
 }

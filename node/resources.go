@@ -16,7 +16,7 @@ type cachedResources struct {
 
 	mu       sync.Mutex
 	joined   *hacfg.Resources // the file that services were made from
-	guests   map[uint32]pmxcfsio.Guest
+	guests   pmxcfsio.Guests
 	services map[ha.SID]ha.ServiceConfig
 	latest   pmxcfsio.Guests // has newer versions than guests
 }
@@ -44,19 +44,17 @@ func (n *Node) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 }
 
 // join returns the services with the nodes of their guests.
-func (c *cachedResources) join(file *hacfg.Resources, list pmxcfsio.Guests) map[ha.SID]ha.ServiceConfig {
+func (c *cachedResources) join(file *hacfg.Resources, guests pmxcfsio.Guests) map[ha.SID]ha.ServiceConfig {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	guests := list.ByID
-	c.latest = list
+	c.latest = guests
 	if c.joined == file && SamePlaces(c.guests, guests) {
 		return c.services
 	}
 	services := make(map[ha.SID]ha.ServiceConfig, len(file.ByID))
 	for sid, resource := range file.ByID {
-		id, ok := guestID(sid)
-		guest, exists := guests[id]
-		if !ok || !exists {
+		guest, exists := guests.Named(sid.Name())
+		if !exists {
 			continue
 		}
 		service := resource.Service()
@@ -68,10 +66,9 @@ func (c *cachedResources) join(file *hacfg.Resources, list pmxcfsio.Guests) map[
 }
 
 // SamePlaces reports whether two lists contain the same guests on the same nodes.
-func SamePlaces(a, b map[uint32]pmxcfsio.Guest) bool {
-	return maps.EqualFunc(a, b, func(a, b pmxcfsio.Guest) bool {
-		return a.Node == b.Node && a.Type == b.Type
-	})
+func SamePlaces(a, b pmxcfsio.Guests) bool {
+	same := func(a, b pmxcfsio.Guest) bool { return a.Node == b.Node && a.Type == b.Type }
+	return maps.EqualFunc(a.ByID, b.ByID, same) && maps.EqualFunc(a.Units, b.Units, same)
 }
 
 // LastServices returns the last result of Services without an error, or nil.

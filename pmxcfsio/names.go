@@ -47,6 +47,7 @@ const (
 	GuestQemu   GuestType = "qemu"
 	GuestLXC    GuestType = "lxc"
 	GuestOpenVZ GuestType = "openvz"
+	GuestUnit   GuestType = "unit" // only in [Guests.Units]
 )
 
 // UnitFolder is the folder of a node that has a file for each systemd unit that the node owns.

@@ -88,7 +88,7 @@ type Policies struct {
 	Skipped []Problem
 }
 
-var namedPattern = regexp.MustCompile(`^[a-z]+:[^@\s]+(?:@[0-9a-f]{8})?$`)
+var namedPattern = regexp.MustCompile(`^(?:[a-z]+:[^@\s]+(?:@[0-9a-f]{8})?|unit:\S+\.[a-z]+)$`)
 
 func checkNamed(item string) error {
 	if !namedPattern.MatchString(item) {
@@ -180,6 +180,9 @@ func newPolicy(entry *cfgparse.Entry) *Policy {
 func parseNamed(list string) (all []Named) {
 	for _, item := range cfgparse.SplitList(list) {
 		sid, mark, _ := strings.Cut(item, "@")
+		if ha.SID(item).Type() == ha.UnitType { // it has no mark, and may be an instance: web@1.service
+			sid, mark = item, ""
+		}
 		all = append(all, Named{SID: ha.SID(sid), Mark: mark})
 	}
 	return all

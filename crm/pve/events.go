@@ -16,7 +16,7 @@ import (
 // manager status, which the CRM writes itself.
 func (c *CRM) Run(ctx context.Context) {
 	statuses := c.StatusFilter()
-	var places map[uint32]pmxcfsio.Guest
+	var places pmxcfsio.Guests
 	c.Watch(ctx, pmxcfsio.WatchConfig{Nodes: c.watchedNodes, Awaits: c.awaitedLock}, nil, func(e pmxcfsio.Event) bool {
 		switch e.Change {
 		case pmxcfsio.MountLost:
@@ -25,10 +25,10 @@ func (c *CRM) Run(ctx context.Context) {
 			return true
 		case pmxcfsio.GuestsChanged:
 			guests, err := c.Files.Guests(ctx)
-			if err == nil && node.SamePlaces(places, guests.ByID) {
+			if err == nil && node.SamePlaces(places, guests) {
 				return false // only the configuration of a guest has changed
 			}
-			places = guests.ByID
+			places = guests
 			return true
 		case pmxcfsio.FileChanged:
 		}

@@ -98,7 +98,7 @@ func serviceType(t pmxcfsio.GuestType) (string, bool) {
 		return "vm", true
 	case pmxcfsio.GuestLXC:
 		return "ct", true
-	case pmxcfsio.GuestOpenVZ:
+	case pmxcfsio.GuestOpenVZ, pmxcfsio.GuestUnit:
 	}
 	return "", false
 }
@@ -132,6 +132,13 @@ func (c *CRM) guestStats(
 			s.Stats, s.Missing = stats(id, guest.Type, row)
 		}
 		services[ha.SID(prefix+":"+name)] = s
+	}
+	for name, unit := range guests.Units { // the master knows which of them run
+		s := usage.Service{Node: unit.Node, State: ha.RequestStopped}
+		if stats != nil {
+			s.Stats = &usage.ServiceStats{MaxCPU: 1, MaxMem: defaultMemory << 20} // no unit tells its size, so all count alike
+		}
+		services[ha.SID(ha.UnitType+":"+name)] = s
 	}
 	return services, nil
 }

@@ -11,10 +11,8 @@ import (
 
 // serviceFolders are the folders of a node that have files of services.
 var serviceFolders = map[string]pmxcfsio.GuestType{
-	pmxcfsio.UnitFolder: unitType, "qemu-server": pmxcfsio.GuestQemu, "lxc": pmxcfsio.GuestLXC,
+	pmxcfsio.UnitFolder: pmxcfsio.GuestUnit, "qemu-server": pmxcfsio.GuestQemu, "lxc": pmxcfsio.GuestLXC,
 }
-
-const unitType pmxcfsio.GuestType = "unit"
 
 // service identifies a service among those of all nodes: a unit by its name, a guest by its ID.
 type service struct {
@@ -30,7 +28,7 @@ func serviceOf(name string) (s service, place pmxcfsio.Guest, ok bool) {
 	}
 	place = pmxcfsio.Guest{Node: parts[1], Type: serviceFolders[parts[2]]}
 	base, ok := strings.CutSuffix(parts[3], ".conf")
-	if place.Type == unitType {
+	if place.Type == pmxcfsio.GuestUnit {
 		return service{unit: base}, place, ok && base != ""
 	}
 	id, err := strconv.ParseUint(base, 10, 32)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strconv"
 	"strings"
 	"time"
 
@@ -121,15 +120,14 @@ func (g gatherer) read(ctx context.Context, name string) []byte {
 	return g.facts.files[name]
 }
 
-var resourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct"}
+var resourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct", pmxcfsio.GuestUnit: ha.UnitType}
 
 func (g gatherer) lists(ctx context.Context) {
 	f := g.facts
 	f.Quorate, f.QuorumErr = g.Cluster.Quorate(ctx)
 	guests, err := g.Cluster.Guests(ctx)
 	g.fail(guestList, "list the guests", err)
-	for id, guest := range guests.ByID {
-		name := strconv.FormatUint(uint64(id), 10)
+	for name, guest := range guests.All() {
 		f.guests[name], f.places[name] = resourceTypes[guest.Type], guest.Node
 	}
 	members, err := g.Cluster.Members(ctx)

@@ -25,7 +25,17 @@ var kinds = []kind{
 	{serviceType: "ct", folder: "lxc", section: regexp.MustCompile(`(?i)^\[(pve:pending|[a-z][a-z0-9_-]+)\]\s*$`)},
 }
 
+// unitKind is no guest, but has a file that tells its owner. That is empty.
+var unitKind = kind{serviceType: ha.UnitType, folder: "units", section: kinds[0].section}
+
 func kindOf(serviceType string) (kind, error) {
+	if serviceType == ha.UnitType {
+		return unitKind, nil
+	}
+	return guestKind(serviceType)
+}
+
+func guestKind(serviceType string) (kind, error) {
 	for _, k := range kinds {
 		if k.serviceType == serviceType {
 			return k, nil
@@ -36,12 +46,12 @@ func kindOf(serviceType string) (kind, error) {
 
 // CheckType returns an error if services of this type are not guests.
 func CheckType(serviceType string) error {
-	_, err := kindOf(serviceType)
+	_, err := guestKind(serviceType)
 	return err
 }
 
 // ConfigName returns the name of a guest's configuration file on a node, below the root
-// of the cluster file system. It fails for a service that is not a guest.
+// of the cluster file system. It fails for a service that is neither a guest nor a unit.
 func ConfigName(sid ha.SID, node string) (string, error) {
 	k, err := kindOf(sid.Type())
 	if err != nil {

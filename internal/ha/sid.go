@@ -9,6 +9,9 @@ import (
 // "vm:100" or "ct:200".
 type SID string
 
+// UnitType is the type of a service that is a systemd unit: "unit:postgresql.service".
+const UnitType = "unit"
+
 // Type returns the part before the first colon: "vm" of "vm:100".
 func (s SID) Type() string {
 	t, _, _ := strings.Cut(string(s), ":")
