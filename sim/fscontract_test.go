@@ -54,6 +54,7 @@ func (w fsWorld) Lacks() map[envtest.Condition]string {
 		envtest.Folders:    "the simulation has the files of the HA stack alone",
 		envtest.Counters:   "every simulated node sees a change at once",
 		envtest.GuestFiles: "guests are part of a scenario",
+		envtest.WholeStore: "the simulator is an environment, and no store",
 	}
 }
 

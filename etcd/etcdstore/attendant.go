@@ -15,11 +15,11 @@ import (
 const (
 	// BeatPeriod is the time between two beats of a node.
 	BeatPeriod = time.Second
-	// maxSilence is after how long without a beat a node is offline.
+	// maxSilence is after how long without a beat a node is offline. Only time counts in which the node that
+	// judges has made its own: during an election nobody can.
 	maxSilence = 2500 * time.Millisecond
-	// minStreak is how many beats of its own a node must have made without delay before it judges others.
-	// During an election nobody can beat.
-	minStreak = 3
+	// maxGap is the longest time between two of these.
+	maxGap = 2 * BeatPeriod
 )
 
 // Attendant keeps its node online, marks silent nodes as offline, and keeps the database small. Each node
@@ -32,9 +32,8 @@ type Attendant struct {
 	log       func(ha.Entry)
 	keeper    keeper
 
-	streak    int
-	last      time.Duration // the end of the last beat, by Boot
-	complaint string
+	since, last time.Duration // the first and the last beat without a gap, by Boot
+	complaint   string
 }
 
 // Attendant returns that of the store's node. published has what [Store.KV] returns for the node.
@@ -91,7 +90,7 @@ func (a *Attendant) beat(ctx context.Context) (first bool, err error) {
 		before = onlineNodes(t.get(onlineKey))
 		online = maps.Clone(before)
 		online[local] = true
-		if a.streak >= minStreak-1 && now-a.last < 2*BeatPeriod {
+		if now-a.since > maxSilence && now-a.last < maxGap {
 			maps.DeleteFunc(online, func(node string, _ bool) bool {
 				return node != local && now-t.keys[beatKeys+node].seen > maxSilence && t.get(beatKeys+node).exists()
 			})
@@ -106,14 +105,14 @@ func (a *Attendant) beat(ctx context.Context) (first bool, err error) {
 		t.sweepDomains(now, online)
 		return nil
 	})
-	now := clock.Boot()
-	if err != nil || now-a.last >= 2*BeatPeriod {
-		a.streak = 0
-	}
 	if err != nil {
 		return false, err
 	}
-	a.streak, a.last = a.streak+1, now
+	now := clock.Boot()
+	if now-a.last >= maxGap {
+		a.since = now
+	}
+	a.last = now
 	if !before[local] {
 		a.logf(ha.LevelNotice, "this node is online")
 	}

@@ -21,9 +21,10 @@ var errWentBack = errors.New("the revisions went back")
 // call repeats a request until it succeeds or the patience is over, with a new session each time. If no
 // member had a leader by then, further calls fail at once until one has.
 func (s *shared) call(caller context.Context, request func(ctx context.Context, client *clientv3.Client) error) error {
-	ctx, cancel := context.WithTimeout(caller, s.cfg.Patience)
+	patience := time.Duration(s.patience.Load())
+	ctx, cancel := context.WithTimeout(caller, patience)
 	defer cancel()
-	for limit := firstTry; ; limit = s.cfg.Patience {
+	for limit := firstTry; ; limit = patience {
 		var session *session
 		var stalled bool
 		if s.await(ctx, func() bool {

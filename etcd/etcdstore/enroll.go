@@ -83,7 +83,7 @@ func (s *Store) Dismiss(ctx context.Context, node string) error {
 		online := onlineNodes(t.get(onlineKey))
 		delete(online, node)
 		t.putOnline(online)
-		for _, keys := range []string{nodeKeys, beatKeys, publishedKeys} {
+		for _, keys := range []string{nodeKeys, beatKeys, publishedKeys, answerKeys} {
 			t.remove(keys + node)
 		}
 		return nil

@@ -84,6 +84,9 @@ func (s *Store) Write(ctx context.Context, name string, data []byte) error {
 		return about("write", name, fail(pmxcfsio.ErrTooLarge, "a file may have %d bytes", pmxcfsio.MaxFileSize))
 	}
 	return about("write", name, s.change(ctx, func(t *txn) error {
+		if e := t.get(fileKeys + name); t.unsure && e.exists() && bytes.Equal(e.value, data) {
+			return nil
+		}
 		t.touchOwners(name)
 		return t.create(name, "", data)
 	}))

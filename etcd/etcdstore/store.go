@@ -12,6 +12,7 @@ import (
 	"context"
 	"crypto/tls"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pveha/internal/clock"
@@ -24,14 +25,16 @@ const DefaultPrefix = "/pveha/"
 
 // The keys, after the prefix.
 const (
-	headKey    = "head"    // empty, and put by every change: its revision tells whether a replica is current
-	clusterKey = "cluster" // [Cluster] as JSON
-	onlineKey  = "online"  // the names of the online nodes, one on each line
-	guestsKey  = "guests"  // empty, and put with every change of a service's file
+	headKey     = "head"     // empty, and put by every change: its revision tells whether a replica is current
+	clusterKey  = "cluster"  // [Cluster] as JSON
+	onlineKey   = "online"   // the names of the online nodes, one on each line
+	guestsKey   = "guests"   // empty, and put with every change of a service's file
+	questionKey = "question" // see [Store.Ask]
 
 	nodeKeys      = "node/"      // by node: its ID and address, as JSON
 	beatKeys      = "beat/"      // by node: empty, and put every second
 	publishedKeys = "published/" // by node: its figures, as JSON
+	answerKeys    = "answer/"    // by node: its answer to the question
 	holderKeys    = "holder/"    // by lock: the name of a node
 	stampKeys     = "stamp/"     // by lock: seconds since 1970
 	domainKeys    = "domain/"    // by domain: the name of a node, a space and a random word
@@ -65,10 +68,11 @@ var _ store.Store = (*Store)(nil)
 
 // shared is what all results of [Store.Under] have in common.
 type shared struct {
-	cfg   Config
-	ctx   context.Context
-	close context.CancelFunc
-	loops sync.WaitGroup
+	cfg      Config
+	ctx      context.Context
+	close    context.CancelFunc
+	loops    sync.WaitGroup
+	patience atomic.Int64 // that of cfg; tests change it
 
 	mu      sync.Mutex
 	replica replica
@@ -88,6 +92,7 @@ func Open(cfg Config) *Store {
 		cfg.Clock = clock.System{}
 	}
 	s := &shared{cfg: cfg, locks: map[string]*lock{}}
+	s.patience.Store(int64(cfg.Patience))
 	s.ctx, s.close = context.WithCancel(context.Background())
 	s.loops.Go(s.follow)
 	s.loops.Go(s.probe)

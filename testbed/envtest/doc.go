@@ -3,7 +3,7 @@
 // environment, simulated or real, must pass it as a [World], so results from the
 // simulator also apply to a real cluster.
 //
-// A second suite tests the cluster file system and its client, as an [FSWorld]: what a
+// A second suite is the contract of a cluster store, pmxcfs or etcd, as an [FSWorld]: what a
 // node can rely on when others use the same files and locks. The first suite tests what
 // the daemons use, the second what the real environment is built on.
 //

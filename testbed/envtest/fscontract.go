@@ -23,7 +23,7 @@ type FSClause struct {
 
 // FSContract returns all clauses. Each runs in a new world.
 func FSContract() []FSClause {
-	return slices.Concat(fsLockClauses, fsLockFaultClauses, fsDomainClauses, fsFileClauses, fsFaultClauses, fsGuestClauses, fsViewClauses)
+	return slices.Concat(fsLockClauses, fsLockFaultClauses, fsDomainClauses, fsFileClauses, fsFaultClauses, fsGuestClauses, fsViewClauses, storeClauses)
 }
 
 // RunFS runs all clauses with the cluster file system of a world.
@@ -58,6 +58,12 @@ var fsProbes = map[Condition]func(w FSWorld, f FS) error{
 	Counters: func(_ FSWorld, f FS) error {
 		_, err := f.Versions(bg)
 		return err
+	},
+	WholeStore: func(_ FSWorld, f FS) error {
+		if _, whole := f.(storeFS); !whole {
+			return errors.ErrUnsupported
+		}
+		return nil
 	},
 	GuestFiles: func(w FSWorld, f FS) error {
 		return f.Write(bg, pmxcfsio.GuestFile(w.Nodes()[0], pmxcfsio.GuestQemu, w.Names().NoGuest), nil)

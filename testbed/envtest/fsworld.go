@@ -3,6 +3,7 @@ package envtest
 import (
 	"context"
 
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -34,7 +35,7 @@ type FSWorld interface {
 	Lacks() map[Condition]string
 }
 
-// FS is a cluster file system as one process uses it. [RealFS] converts a *pmxcfsio.FS,
+// FS is a cluster file system as one process uses it. [StoreFS] converts a store.Store,
 // whose comments describe the methods. If a world does not support a method, it returns
 // errors.ErrUnsupported.
 type FS interface {
@@ -57,12 +58,19 @@ type FSLock interface {
 	Release(ctx context.Context) error
 }
 
-// RealFS returns the client under test.
-func RealFS(f *pmxcfsio.FS) FS { return realFS{f} }
+// RealFS returns the client of pmxcfs under test.
+func RealFS(f *pmxcfsio.FS) FS { return StoreFS(store.Pmxcfs{FS: f}) }
 
-type realFS struct{ *pmxcfsio.FS }
+// StoreFS returns any store under test.
+func StoreFS(s store.Store) FS { return storeFS{s} }
 
-func (f realFS) Lock(name string) FSLock { return f.NodeLock(name) }
+type storeFS struct{ store.Store }
+
+func (f storeFS) Lock(name string) FSLock { return f.NodeLock(name) }
+
+func (f storeFS) MoveGuest(ctx context.Context, t pmxcfsio.GuestType, id uint32, from, to string) error {
+	return f.Rename(ctx, pmxcfsio.GuestFile(from, t, id), pmxcfsio.GuestFile(to, t, id))
+}
 
 // FSNames are the names that the suite uses.
 type FSNames struct {
@@ -92,6 +100,8 @@ const (
 	Counters Condition = "change counters"
 	// GuestFiles: files of guests that can be created and removed.
 	GuestFiles Condition = "guest files"
+	// WholeStore: all of store.Store, which only [StoreFS] has.
+	WholeStore Condition = "whole store"
 )
 
-var fsConditions = []Condition{CutOff, NoFiles, DeadMount, Domains, Folders, Counters, GuestFiles}
+var fsConditions = []Condition{CutOff, NoFiles, DeadMount, Domains, Folders, Counters, GuestFiles, WholeStore}

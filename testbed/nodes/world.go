@@ -17,6 +17,7 @@ import (
 
 	"pveha/crm"
 	crmpve "pveha/crm/pve"
+	"pveha/internal/clock"
 	"pveha/internal/ha"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
@@ -126,6 +127,7 @@ type World struct {
 	servers *ipcserve.Servers
 	names   []string
 	stale   map[string]int // faults by node
+	open    func(node string) store.Store
 }
 
 var _ envtest.World = (*World)(nil)
@@ -139,10 +141,7 @@ func New(t testing.TB) *World {
 	if err := fusemount.Available(); err != nil {
 		t.Skipf("no mounts can be made here: %v", err)
 	}
-	w := &World{
-		t: t, Clock: cfsemu.NewManualClock(Epoch), names: []string{"node1", "node2", "node3"},
-		Machines: map[string]*Machine{}, stale: map[string]int{},
-	}
+	w := Empty(t)
 	var err error
 	w.Cluster, err = cfsemu.New(cfsemu.Config{Nodes: w.names, Clock: w.Clock})
 	require.NoError(t, err)
@@ -156,14 +155,33 @@ func New(t testing.TB) *World {
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, w.servers.Close()) })
+	w.Boot(func(node string) store.Store { return store.Pmxcfs{FS: w.files(node)} })
+	return w
+}
+
+// Empty returns a world without a store and machines, for a test of another store. That test has to
+// replace Queue, and Set for the conditions of the store.
+func Empty(t testing.TB) *World {
+	w := &World{
+		t: t, Clock: cfsemu.NewManualClock(Epoch), names: []string{"node1", "node2", "node3"},
+		Machines: map[string]*Machine{}, stale: map[string]int{},
+	}
 	pump(t, w.Clock)
+	return w
+}
+
+// Boot makes the machines. open returns the store for one more process of a node.
+func (w *World) Boot(open func(node string) store.Store) {
+	w.open = open
 	for _, name := range w.names {
-		w.Machines[name] = &Machine{Mux: newMux(t, w.Clock.Now), Bus: systemdtest.Start(t)}
+		w.Machines[name] = &Machine{Mux: newMux(w.t, w.Clock.Now), Bus: systemdtest.Start(w.t)}
 		w.Machines[name].CRM = w.newCRM(name)
 		w.Machines[name].LRM = w.NewLRM(name, nil, nil)
 	}
-	return w
 }
+
+// ProcessClock returns the clock of the world as a process has it.
+func (w *World) ProcessClock() clock.Clock { return processClock{w.Clock} }
 
 // shortDir returns a folder for sockets and mounts, because the path of t.TempDir may
 // be too long.
@@ -175,10 +193,14 @@ func shortDir(t testing.TB) string {
 	return dir
 }
 
-// fill writes the initial files of a world.
-func (w *World) fill() {
-	n := w.Cluster.Node(w.names[0])
-	write := func(name, text string) { require.NoError(w.t, n.Replace(name, []byte(text)), name) }
+// Published is what each node of a new world has published, by key.
+var Published = map[string]string{
+	"version-info": `{"release":"9.1","version":"9.2.11","repoid":"x"}`,
+	"static-info":  `{"cpus":8,"memory":34359738368,"cgroup-mode":2}`,
+}
+
+// WriteFiles writes the files of a new world.
+func (w *World) WriteFiles(write func(name, text string)) {
 	write("ha/rules.cfg", envtest.Rules)
 	write("ha/groups.cfg", envtest.Groups)
 	write("ha/resources.cfg", `vm: 101
@@ -199,10 +221,16 @@ vm: 103
 	write("nodes/"+w.names[0]+"/qemu-server/101.conf", "cores: 2\nmemory: 1024\n")
 	write("nodes/"+w.names[1]+"/lxc/102.conf", "cores: 1\nmemory: 512\n")
 	write("nodes/"+w.names[2]+"/qemu-server/103.conf", "cores: 2\nlock: "+envtest.GuestLock+"\nmemory: 1024\n")
+}
+
+// fill gives the emulated cluster its files and figures.
+func (w *World) fill() {
+	n := w.Cluster.Node(w.names[0])
+	w.WriteFiles(func(name, text string) { require.NoError(w.t, n.Replace(name, []byte(text)), name) })
 	for _, name := range w.names {
-		node := w.Cluster.Node(name)
-		require.NoError(w.t, node.SetStatus("kv/version-info", []byte(`{"release":"9.1","version":"9.2.11","repoid":"x"}`+"\x00")))
-		require.NoError(w.t, node.SetStatus("kv/static-info", []byte(`{"cpus":8,"memory":34359738368,"cgroup-mode":2}`+"\x00")))
+		for key, value := range Published {
+			require.NoError(w.t, w.Cluster.Node(name).SetStatus("kv/"+key, []byte(value+"\x00")))
+		}
 	}
 	require.NoError(w.t, n.SetStatus("rrd/pve-vm-9.0/101",
 		fmt.Appendf(nil, "100:web:running:0:%d:2:0.5:1073741824:536870912:0:0:0:0:0:0\x00", w.Clock.Now().Unix())))
@@ -223,7 +251,7 @@ func (w *World) files(node string) *pmxcfsio.FS {
 // Config returns the configuration of a new environment on a node.
 func (w *World) Config(name string) node.Config {
 	return node.Config{
-		Node: name, Files: store.Pmxcfs{FS: w.files(name)}, Log: w.Log.Log, Clock: processClock{w.Clock}, Waker: node.NewWaker(),
+		Node: name, Files: w.open(name), Log: w.Log.Log, Clock: processClock{w.Clock}, Waker: node.NewWaker(),
 		WatchdogSocket: w.Machines[name].Mux.path, StateDir: w.t.TempDir(), Links: linkwatch.Config{Off: true},
 	}
 }
