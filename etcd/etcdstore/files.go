@@ -124,12 +124,16 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 }
 
 // Rename implements [store.Files]. With two equal names it changes nothing, and proves that the file
-// exists and the locks are held.
+// exists and the locks are held. It stores the file anew, so that an earlier move that got no answer can no
+// longer happen.
 func (s *Store) Rename(ctx context.Context, from, to string) error {
 	return about("rename", from, s.change(ctx, func(t *txn) error {
 		source := t.get(fileKeys + from)
 		switch {
-		case (t.unsure && !source.exists() || from == to) && t.get(fileKeys+to).exists():
+		case from == to && source.exists():
+			t.put(fileKeys+from, string(source.value))
+			return nil
+		case t.unsure && !source.exists() && t.get(fileKeys+to).exists():
 			return nil
 		case !source.exists():
 			return errAbsent

@@ -24,6 +24,7 @@ var ErrBusy = errors.New("another action on the guest still runs")
 type Config struct {
 	Dir     string         // folder of the state, /run/pve-ha-lrm
 	Command []string       // starts a child; the name of its record is appended
+	Name    string         // what a child is called by, its argv[0]; "": the path of its program
 	Log     func(ha.Entry) // logs errors of children and of files in the folder
 }
 
@@ -166,6 +167,7 @@ func (p *Pool) spawn(o *order, lock *os.File) error {
 	defer out.Close()
 	args := slices.Concat(p.cfg.Command[1:], []string{file})
 	cmd := exec.Command(p.cfg.Command[0], args...)
+	cmd.Args[0] = cmp.Or(p.cfg.Name, cmd.Args[0])
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", out, out
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), meantForDaemon), spareVariable+"=1")
 	cmd.ExtraFiles = []*os.File{lock, o.spare}

@@ -17,10 +17,7 @@ import (
 	"pveha/internal/process"
 	"pveha/node"
 	"pveha/node/recorder"
-	"pveha/node/store"
 	"pveha/node/tally"
-	"pveha/pmxcfsio"
-	"pveha/pmxcfsio/ipcc"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -30,6 +27,8 @@ type Program struct {
 	StopWait time.Duration // how long a stop waits for the daemon
 	// Verbs are commands of the program for internal use.
 	Verbs map[string]func(args []string) int
+	// Store opens the cluster store. Nil is [OpenPmxcfs].
+	Store func() (Cluster, error)
 	// Open creates the parts of the daemon, in its own process.
 	Open func(node.Config) (Parts, error)
 }
@@ -78,7 +77,7 @@ type launched struct {
 	Rounds
 	parts  Parts
 	waker  *node.Waker
-	ipc    *ipcc.Client
+	leave  func() // closes the store
 	stop   context.CancelFunc
 	watch  sync.WaitGroup
 	record *recorder.Recorder
@@ -86,28 +85,25 @@ type launched struct {
 }
 
 func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
-	name, err := daemon.NodeName()
+	cluster, err := p.OpenStore()
 	if err != nil {
 		return nil, err
 	}
 	if err := process.RelaxTimers(); err != nil {
 		log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("cannot relax the timers, which costs CPU time - %v", err)})
 	}
-	l := &launched{waker: node.NewWaker(), ipc: ipcc.New(ipcc.Config{})}
-	files, err := pmxcfsio.New(pmxcfsio.Config{IPC: l.ipc})
-	if err != nil {
-		return nil, fmt.Errorf("cluster file system: %w", err)
-	}
-	source := history.SourceOf(name, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
+	l := &launched{waker: node.NewWaker(), leave: cluster.Close}
+	source := history.SourceOf(cluster.Node, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
 	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
 	l.tally = tally.Open(tally.DefaultDir, source)
 	record := func(e history.Event) {
 		l.tally.Record(e)
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: name, Files: store.Pmxcfs{FS: files}, Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
 		l.tally.Close()
 		l.record.Close()
+		l.leave()
 		return nil, err
 	}
 	l.parts.Environment.ReportReset()
@@ -138,5 +134,5 @@ func (l *launched) Close() {
 	}
 	l.record.Close()
 	l.tally.Close()
-	_ = l.ipc.Close() // the process ends
+	l.leave()
 }

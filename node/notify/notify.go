@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -38,6 +39,9 @@ const (
 type Config struct {
 	// Program is the command line of the program; nil is [DefaultProgram].
 	Program []string
+	// Optional means that the program is a hook of the administrator. Each message is logged, and that is
+	// all if there is no such program.
+	Optional bool
 	// Timeout limits one message; zero is two minutes.
 	Timeout time.Duration
 }
@@ -142,6 +146,12 @@ func (q *Queue) warn(m Message, err error) {
 
 // run runs the program for one message.
 func (q *Queue) run(m Message) error {
+	if q.config.Optional {
+		q.log(ha.Entry{Level: ha.LevelNotice, Node: m.Node, Text: "notification: " + m.Summary})
+		if _, err := os.Lstat(q.config.Program[0]); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+	}
 	text, err := json.Marshal(m)
 	if err != nil {
 		return err
@@ -164,7 +174,7 @@ func (q *Queue) run(m Message) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist) && !q.config.Optional:
 		return fmt.Errorf("the program '%s' is missing, so fenced nodes are not reported: reinstall the package", program[0])
 	case q.ctx.Err() != nil:
 		return errors.New("the notification system had not answered when the daemon ended")

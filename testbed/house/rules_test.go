@@ -24,7 +24,7 @@ type ban struct {
 var commands = []pattern{"*/cmd/..."}
 
 // onTheNode are the packages of the daemons that access the machine and the cluster.
-var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "lrm/pve", "lrm/worker"}, commands...)
+var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/program", "lrm/pve", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
@@ -106,7 +106,7 @@ var homes = []home{
 		why: "only what draws on a terminal asks about it",
 	},
 	{
-		module: "github.com/godbus/dbus/v5", packages: []pattern{"node/systemd", "testbed/kit/systemdtest"},
+		module: "github.com/godbus/dbus/v5", packages: []pattern{"node/systemd", "etcd/unit", "testbed/kit/systemdtest"},
 		why: "only systemd is called over D-Bus",
 	},
 	{

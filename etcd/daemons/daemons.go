@@ -1,0 +1,68 @@
+// Package daemons has the main functions of the CRM and the LRM of a cluster on etcd.
+package daemons
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+
+	crmprogram "pveha/crm/program"
+	"pveha/etcd/settings"
+	"pveha/etcd/unit"
+	"pveha/internal/daemon"
+	"pveha/internal/ha"
+	"pveha/lrm"
+	lrmprogram "pveha/lrm/program"
+	"pveha/lrm/pve"
+	"pveha/node/launch"
+	"pveha/node/notify"
+)
+
+// hook is a program that the administrator may install. It gets each notification as JSON on its standard input.
+var hook = notify.Config{Program: []string{filepath.Join(settings.Local.Config(), "notify")}, Optional: true}
+
+var lockDir = filepath.Join(lrmprogram.RunDir, "units")
+
+// CRM is the program pve-ha-crm. It ends the process.
+func CRM() { launch.Main(crmprogram.CRM(crmprogram.Config{Store: openStore, Notify: hook})) }
+
+// LRM is the program pve-ha-lrm. It ends the process.
+func LRM() {
+	launch.Main(lrmprogram.LRM(lrmprogram.Config{
+		Store: openStore, Open: openUnits,
+		Agent: func(c launch.Cluster, o lrm.Order, log func(ha.Entry)) lrm.Agent {
+			return unit.NewAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
+		},
+	}))
+}
+
+func openStore() (launch.Cluster, error) {
+	name, err := daemon.NodeName()
+	if err != nil {
+		return launch.Cluster{}, err
+	}
+	files, err := settings.Open()
+	if err != nil {
+		return launch.Cluster{}, err
+	}
+	return launch.Cluster{Node: name, Files: files, Close: files.Close}, nil
+}
+
+func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
+	units := unit.Config{Node: cfg.Node, Files: cfg.Files, Log: cfg.Log, Record: cfg.Record, LockDir: lockDir}
+	watcher := unit.NewWatcher(units)
+	cfg.Guests, cfg.Probe, cfg.Notify = watcher, unit.Probe{Watcher: watcher}, hook
+	ctx, stop := context.WithCancel(context.Background())
+	var loops sync.WaitGroup
+	return lrmprogram.Services{
+		Agent: unit.NewAgent(units, lrm.Order{}),
+		Start: func() {
+			loops.Go(func() { watcher.Run(ctx) })
+			loops.Go(func() { unit.NewWarden(watcher).Run(ctx) })
+		},
+		Close: func() {
+			stop()
+			loops.Wait()
+		},
+	}, nil
+}

@@ -1,0 +1,185 @@
+package unit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+
+	"pveha/internal/ha"
+	"pveha/lrm"
+	"pveha/pmxcfsio"
+)
+
+// endingLock is the lock of a unit that cannot be started because the LRM ends. To the LRM that is no failure.
+const endingLock = "shutdown"
+
+// Agent carries out one order for a unit.
+type Agent struct {
+	*driver
+	order   lrm.Order
+	started bool // Start has succeeded
+}
+
+var _ lrm.Agent = (*Agent)(nil)
+
+// NewAgent returns the agent for an order. The order decides how [Agent.Look] counts a unit that is neither
+// up nor down. With the zero order it counts as running.
+func NewAgent(cfg Config, o lrm.Order) *Agent {
+	owners := sync.OnceValue(func() map[string]pmxcfsio.Guest {
+		guests, _ := cfg.Files.Guests(context.Background()) // without them, more is stopped and refused
+		return guests.Units
+	})
+	return &Agent{driver: newDriver(&cfg, func(name string) bool { return owners()[name].Node != "" }), order: o}
+}
+
+// Close ends the connection to systemd.
+func (a *Agent) Close() { a.bus.close() }
+
+// Handles implements [lrm.Agent].
+func (*Agent) Handles(kind string) bool { return kind == ha.UnitType }
+
+// Running implements [lrm.Agent].
+func (a *Agent) Running(sid ha.SID) (bool, error) {
+	s, err := a.state(context.Background(), sid.Name())
+	return s.runs(), err
+}
+
+// Look implements [lrm.Agent].
+func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
+	ctx, name := context.Background(), sid.Name()
+	s, err := a.state(ctx, name)
+	if err != nil {
+		return ha.Guest{}, err
+	}
+	g := ha.Guest{Runs: s.runs(), Here: true}
+	if a.order.State == ha.RequestStop || a.order.State == ha.Stopped {
+		return g, nil // whoever owns it, and without quorum too
+	}
+	if g.Here, err = a.Files.Exists(ctx, pmxcfsio.UnitFile(a.Node, name)); err != nil || a.order.State != ha.Started || s.up() {
+		return g, err
+	}
+	if a.started { // and it has ended since
+		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
+			return g, err
+		}
+	}
+	// No start follows that of a lost worker, and so nothing would clear up after it.
+	g.Runs = g.Runs && a.order.Lost
+	ends, err := a.bus.lrmEnds(ctx)
+	if ends {
+		g.Lock = endingLock
+	}
+	return g, err
+}
+
+// Start implements [lrm.Agent]. After a start that has failed, the unit is down: it may get the state error,
+// in which no watchdog protects it.
+func (a *Agent) Start(sid ha.SID, _ bool) error {
+	ctx, name := context.Background(), sid.Name()
+	err := a.tryStart(ctx, name)
+	if a.started = err == nil; a.started || errors.Is(err, ha.ErrNoResult) {
+		return err
+	}
+	if stuck := a.stop(ctx, name, ha.DefaultStopTimeout); stuck != nil || errors.Is(err, errSilent) {
+		return noResult(errors.Join(err, stuck))
+	}
+	return err
+}
+
+func (a *Agent) tryStart(ctx context.Context, name string) error {
+	s, err := a.state(ctx, name)
+	if err != nil {
+		return err
+	}
+	switch refusal, err := a.bus.refusal(ctx, name, s[0], a.isService); {
+	case err != nil:
+		return err
+	case refusal != "":
+		return fmt.Errorf("refusing to start %s on node '%s' - %s", sidOf(name), a.Node, refusal)
+	}
+	release, err := a.exclude(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if s[0].left {
+		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
+			return err
+		}
+	}
+	switch ends, err := a.bus.lrmEnds(ctx); {
+	case err != nil:
+		return err
+	case ends:
+		return fmt.Errorf("%s is not started while the LRM ends", name)
+	}
+	if err := a.give(ctx, name, a.Node); err != nil {
+		return noResult(fmt.Errorf("%s is not started without proof that this node owns it - %w", name, err))
+	}
+	return a.start(ctx, name)
+}
+
+// give makes a node the owner, if this one is and holds its lock.
+func (a *Agent) give(ctx context.Context, name, node string) error {
+	return a.Files.Under(pmxcfsio.AgentLock(a.Node)).Rename(ctx, pmxcfsio.UnitFile(a.Node, name), pmxcfsio.UnitFile(node, name))
+}
+
+// noResult marks an error after which nothing is known.
+func noResult(err error) error { return unknownError{err} }
+
+type unknownError struct{ error }
+
+func (e unknownError) Unwrap() []error { return []error{e.error, ha.ErrNoResult} }
+
+// Shutdown implements [lrm.Agent]. Without a timeout, TimeoutStopSec= of the unit counts.
+func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
+	seconds, err := strconv.ParseUint(timeout, 10, 31)
+	if err != nil {
+		seconds = jobSeconds
+	}
+	err = a.stop(context.Background(), sid.Name(), int(seconds))
+	if errors.Is(err, errSilent) {
+		return noResult(err)
+	}
+	return err
+}
+
+// Halt implements [lrm.Agent].
+func (a *Agent) Halt(sid ha.SID) error { return a.Shutdown(sid, "0") }
+
+// CheckTarget implements [lrm.Agent]. A unit that is up is not stopped for a node that would refuse to
+// start it.
+func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
+	ctx := context.Background()
+	refusal := readRefusals(ctx, a.Files, target)[sid.Name()]
+	if refusal == "" {
+		return nil
+	}
+	switch p, err := a.bus.properties(ctx, sid.Name()); {
+	case err != nil:
+		return noResult(err)
+	case p.up():
+		return fmt.Errorf("on node '%s', %s", target, refusal)
+	}
+	return nil
+}
+
+// Migrate implements [lrm.Agent]. It stops the unit, and the LRM of the target starts it.
+func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
+	a.logf(ha.LevelInfo, sid.Name(), "stopping service %s to move it to node '%s'", sid, target)
+	if err := a.Shutdown(sid, ""); err != nil {
+		return false, err
+	}
+	err = a.give(context.Background(), sid.Name(), target)
+	if errors.Is(err, pmxcfsio.ErrTimeout) {
+		return false, noResult(err)
+	}
+	return err == nil, err
+}
+
+// Life implements [lrm.Agent]. Only a health policy asks for it.
+func (*Agent) Life(sid ha.SID) (life, task string, err error) {
+	return "", "", fmt.Errorf("health policies do not apply to %s", sid)
+}

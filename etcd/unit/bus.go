@@ -1,0 +1,242 @@
+package unit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/godbus/dbus/v5"
+)
+
+// privateSocket is where root reaches systemd without a bus. A machine may have none, and at a shutdown
+// it ends before the LRM. systemd sends all its signals to each client of this socket.
+const privateSocket = "/run/systemd/private"
+
+const (
+	managerPath      = "/org/freedesktop/systemd1"
+	managerInterface = "org.freedesktop.systemd1.Manager"
+	unitInterface    = "org.freedesktop.systemd1.Unit"
+)
+
+const (
+	// callSeconds limits a call with all its tries. It outlasts a daemon-reload and a daemon-reexec.
+	callSeconds = 20
+	// nudgePause is the time between two pings of a new connection, and between two tries to make one.
+	nudgePause = 5 * time.Millisecond
+)
+
+// News that is not about one unit.
+const (
+	anyUnit = "*" // files of units may have changed
+	hungUp  = "!" // the connection has ended
+)
+
+// errSilent is in each error that is not an answer of systemd.
+var errSilent = errors.New("systemd does not answer")
+
+// bus is the connection to systemd. It is made when it is needed, and again when it has ended.
+type bus struct {
+	socket string
+	limit  time.Duration
+	// heard is called with a unit that was asked about and has changed, or with anyUnit or hungUp. It
+	// must not block.
+	heard func(name string)
+
+	dialing sync.Mutex
+	conn    *dbus.Conn
+
+	mu    sync.Mutex
+	known map[dbus.ObjectPath]*heardOf
+}
+
+// heardOf is what signals have said of a unit.
+type heardOf struct {
+	name, state string
+	result      string // of its last job
+}
+
+func newBus(cfg *Config, heard func(name string)) *bus {
+	return &bus{
+		socket: cmp.Or(cfg.Socket, privateSocket), limit: cfg.seconds(callSeconds), heard: heard,
+		known: map[dbus.ObjectPath]*heardOf{},
+	}
+}
+
+func (b *bus) close() {
+	b.dialing.Lock()
+	defer b.dialing.Unlock()
+	if b.conn != nil {
+		_ = b.conn.Close() // nothing is buffered
+	}
+}
+
+// manage calls a method of the manager whose answer is not needed.
+func (b *bus) manage(ctx context.Context, method string, args ...any) error {
+	_, err := b.call(ctx, managerPath, managerInterface+"."+method, args...)
+	return err
+}
+
+// call calls a method, again if the connection ends meanwhile. So it must do no harm twice.
+func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, args ...any) ([]any, error) {
+	ctx, cancel := context.WithTimeout(ctx, b.limit)
+	defer cancel()
+	for pause := nudgePause; ; pause = min(2*pause, b.limit/callSeconds) {
+		conn, err := b.connect(ctx)
+		if err == nil {
+			// Only this ends a write to a socket that is full.
+			keep := context.AfterFunc(ctx, func() { _ = conn.Close() })
+			answer := conn.Object("org.freedesktop.systemd1", object).CallWithContext(ctx, method, 0, args...)
+			keep()
+			if err = answer.Err; err == nil || errorName(err) != "" {
+				return answer.Body, err
+			}
+			_ = conn.Close()
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w at %s - %v", errSilent, b.socket, err) //nolint:errorlint // the cause is only text
+		}
+	}
+}
+
+// errorName returns the name of an error that systemd has answered with, or "".
+func errorName(err error) string {
+	var answer dbus.Error
+	if errors.As(err, &answer) {
+		return answer.Name
+	}
+	return ""
+}
+
+func (b *bus) connect(ctx context.Context) (*dbus.Conn, error) {
+	b.dialing.Lock()
+	defer b.dialing.Unlock()
+	if b.conn != nil && b.conn.Connected() {
+		return b.conn, nil
+	}
+	socket, err := new(net.Dialer).DialContext(ctx, "unix", b.socket)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // the handshake takes no context
+	conn, err := dbus.NewConn(socket, dbus.WithSignalHandler(b))
+	if err != nil {
+		return nil, errors.Join(err, socket.Close())
+	}
+	if err = conn.Auth(nil); err == nil {
+		err = nudge(ctx, conn)
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	context.AfterFunc(conn.Context(), func() { b.heard(hungUp) })
+	b.conn = conn
+	return conn, nil
+}
+
+// nudge pings until systemd answers. If it reads the first call together with the end of the handshake, it
+// may leave it in its buffer until more arrives.
+func nudge(ctx context.Context, conn *dbus.Conn) error {
+	for pause := nudgePause; ; pause *= 2 {
+		try, cancel := context.WithTimeout(ctx, pause)
+		err := conn.Object("org.freedesktop.systemd1", managerPath).CallWithContext(try, "org.freedesktop.DBus.Peer.Ping", 0).Err
+		cancel()
+		switch {
+		case err == nil || errorName(err) != "":
+			return nil
+		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
+			return err
+		}
+	}
+}
+
+// listen makes the changes of a unit heard, and returns its object.
+func (b *bus) listen(name string) dbus.ObjectPath {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	object := objectOf(name)
+	if b.known[object] == nil {
+		b.known[object] = &heardOf{name: name}
+	}
+	return object
+}
+
+// lastResult returns how the last job of a unit has ended, or "" if that was not heard.
+func (b *bus) lastResult(name string) string {
+	object := b.listen(name)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.known[object].result
+}
+
+// objectOf escapes the name of a unit as sd_bus_path_encode(3) does.
+func objectOf(name string) dbus.ObjectPath {
+	var label strings.Builder
+	for i, c := range []byte(name) {
+		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || i > 0 && c >= '0' && c <= '9' {
+			label.WriteByte(c)
+		} else {
+			fmt.Fprintf(&label, "_%02x", c)
+		}
+	}
+	return dbus.ObjectPath(managerPath + "/unit/" + label.String())
+}
+
+// DeliverSignal implements [dbus.SignalHandler]. A question about an unused unit makes systemd load it and
+// drop it, with signals. They are no news, or each answer would cause the next question.
+func (b *bus) DeliverSignal(_, member string, s *dbus.Signal) {
+	switch member {
+	case "Reloading", "UnitFilesChanged":
+		b.heard(anyUnit)
+	case "JobNew", "JobRemoved":
+		b.note(objectOf(at[string](s.Body, 2)), func(u *heardOf) bool {
+			u.result = at[string](s.Body, 3)
+			return true
+		})
+	case "PropertiesChanged":
+		changed := at[map[string]dbus.Variant](s.Body, 1)
+		b.note(s.Path, func(u *heardOf) bool {
+			old := u.state
+			u.state = cmp.Or(property[string](changed, "ActiveState"), old)
+			return u.state != old
+		})
+	}
+}
+
+func (b *bus) note(object dbus.ObjectPath, isNews func(*heardOf) bool) {
+	b.mu.Lock()
+	u := b.known[object]
+	news := u != nil && isNews(u)
+	b.mu.Unlock()
+	if news {
+		b.heard(u.name)
+	}
+}
+
+// at returns a value of a message or a structure, or zero if there is none of this type.
+func at[T any](values []any, i int) (value T) {
+	if i < len(values) {
+		value, _ = values[i].(T)
+	}
+	return value
+}
+
+func property[T any](all map[string]dbus.Variant, name string) T {
+	value, _ := all[name].Value().(T)
+	return value
+}
+
+// poke makes a channel with room for one readable.
+func poke(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

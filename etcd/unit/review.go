@@ -1,0 +1,105 @@
+package unit
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/node/store"
+)
+
+// RefusalsFile is the file in which a node tells why it would not start units: a JSON object with
+// [Report.Refusal] by unit. No proof rests on it.
+func RefusalsFile(node string) string { return "nodes/" + node + "/unit_refusals" }
+
+// readRefusals returns none if they cannot be read. The node itself looks again before a start.
+func readRefusals(ctx context.Context, files store.Files, node string) (refusals map[string]string) {
+	if raw, err := files.Read(ctx, RefusalsFile(node)); err == nil {
+		_ = json.Unmarshal(raw, &refusals)
+	}
+	return refusals
+}
+
+// afterLRM are units that start after the LRM. One that is After= them cannot be before it too: systemd would
+// break that circle by dropping a job.
+var afterLRM = []string{lrmUnit, "multi-user.target", "graphical.target"}
+
+// review looks at the files of all units that are services.
+func (w *Warden) review(ctx context.Context, names []string) error {
+	b, isService := w.watcher.bus, w.watcher.watches
+	refusals := map[string]string{}
+	var early []string
+	for _, name := range names {
+		s, err := b.state(ctx, name, isService)
+		if err != nil {
+			return err
+		}
+		if refusals[name], err = b.refusal(ctx, name, s[0], isService); err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(s, func(p properties) bool {
+			return slices.ContainsFunc(p.after, func(other string) bool { return slices.Contains(afterLRM, other) })
+		}) {
+			for _, p := range s {
+				early = append(early, p.id)
+			}
+		}
+	}
+	maps.DeleteFunc(refusals, func(_, text string) bool { return text == "" })
+	for _, name := range names {
+		switch text := refusals[name]; {
+		case text == w.refusals[name]:
+		case text == "":
+			w.logf(ha.LevelInfo, name, "%s can be started on node '%s' again", sidOf(name), w.Node)
+		default:
+			w.logf(ha.LevelWarning, name, "%s will not be started on node '%s' - %s", sidOf(name), w.Node, text)
+		}
+	}
+	w.refusals = refusals
+	return errors.Join(w.order(ctx, early), w.publish(ctx))
+}
+
+func (w *Warden) publish(ctx context.Context) error {
+	if maps.Equal(readRefusals(ctx, w.Files, w.Node), w.refusals) {
+		return nil
+	}
+	text, _ := json.Marshal(w.refusals) // only strings
+	return w.Files.Write(ctx, RefusalsFile(w.Node), text)
+}
+
+// order makes the LRM start after these units, by a drop-in that lasts until the next boot. The point is the
+// reverse: at a shutdown systemd leaves them running until the LRM has ended, which stops or moves them as
+// the shutdown policy says.
+func (w *Warden) order(ctx context.Context, units []string) error {
+	slices.Sort(units)
+	text := "# Written by pve-ha-lrm: at a shutdown it stops these units itself.\n[Unit]\n"
+	if len(units) > 0 {
+		text += "After=" + strings.Join(slices.Compact(units), "\nAfter=") + "\n"
+	}
+	file := filepath.Join(cmp.Or(w.UnitDir, "/run/systemd/system"), lrmUnit+".d", "50-services.conf")
+	old, err := os.ReadFile(file)
+	if text == w.ordered && text == string(old) || len(units) == 0 && errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	if err := os.WriteFile(file+".new", []byte(text), 0o644); err != nil {
+		return err
+	}
+	if err := os.Rename(file+".new", file); err != nil {
+		return err
+	}
+	if err := w.watcher.bus.manage(ctx, "Reload"); err != nil {
+		return err
+	}
+	w.ordered = text
+	return nil
+}

@@ -1,0 +1,120 @@
+package unit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/godbus/dbus/v5"
+)
+
+// properties are those of one unit, all from one moment.
+type properties struct {
+	id, load, active, fileState string
+	job                         uint32 // 0: none
+	since                       uint64 // when it last became active
+	byHand                      bool   // it may be started and stopped by a call
+	after, wants                []string
+	parts                       []string // units that are PartOf= it, or that it triggers
+	pullers                     []string // units that start it
+	// left means that it has processes although it has ended, as with KillMode=process. Only
+	// [bus.state] sets it.
+	left bool
+}
+
+func (p properties) up() bool {
+	return p.active == "active" || p.active == "reloading" || p.active == "refreshing"
+}
+
+func (p properties) ended() bool { return p.active == "inactive" || p.active == "failed" }
+
+// runs reports whether anything of it may run, or is about to.
+func (p properties) runs() bool { return !p.ended() || p.job != 0 || p.left }
+
+func (p properties) enabled() bool {
+	return p.fileState == "enabled" || p.fileState == "enabled-runtime"
+}
+
+// properties asks about a unit by any of its names. systemd answers for one that does not exist too.
+func (b *bus) properties(ctx context.Context, name string) (properties, error) {
+	body, err := b.call(ctx, b.listen(name), "org.freedesktop.DBus.Properties.GetAll", unitInterface)
+	if err != nil {
+		return properties{}, fmt.Errorf("cannot tell the state of %s: %w", name, err)
+	}
+	all := at[map[string]dbus.Variant](body, 0)
+	list := func(keys ...string) (names []string) {
+		for _, key := range keys {
+			names = append(names, property[[]string](all, key)...)
+		}
+		slices.Sort(names)
+		return slices.Compact(names)
+	}
+	p := properties{
+		id: property[string](all, "Id"), load: property[string](all, "LoadState"), active: property[string](all, "ActiveState"),
+		fileState: property[string](all, "UnitFileState"), job: at[uint32](property[[]any](all, "Job"), 0),
+		since:  property[uint64](all, "ActiveEnterTimestampMonotonic"),
+		byHand: !property[bool](all, "RefuseManualStart") && !property[bool](all, "RefuseManualStop"),
+		after:  list("After"), wants: list("Wants", "Requires"), parts: list("ConsistsOf", "Triggers"),
+		pullers: list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
+	}
+	if p.id == "" {
+		return properties{}, fmt.Errorf("cannot tell the state of %s: the answer of systemd has no Id", name)
+	}
+	b.listen(p.id) // signals have only this name
+	return p, nil
+}
+
+// state is a unit, and then its parts. On Debian, postgresql.service is inactive long before the servers
+// that are PartOf= it have stopped.
+type state []properties
+
+func (s state) up() bool   { return s[0].up() }
+func (s state) runs() bool { return slices.ContainsFunc(s, properties.runs) }
+
+func (s state) has(name string) bool {
+	return slices.ContainsFunc(s, func(p properties) bool { return p.id == name })
+}
+
+// state asks about a unit. A unit that is a service itself is no part of another.
+func (b *bus) state(ctx context.Context, name string, isService func(string) bool) (state, error) {
+	if CheckName(name) != nil {
+		return state{{id: name, active: "inactive"}}, nil //nolint:nilerr // never started, and so never stopped
+	}
+	var s state
+	for names := []string{name}; len(s) < len(names); {
+		p, err := b.properties(ctx, names[len(s)])
+		if err == nil && !p.runs() {
+			p.left, err = b.hasProcesses(ctx, p.id)
+		}
+		if err != nil {
+			return nil, err
+		}
+		s = append(s, p)
+		for _, part := range p.parts {
+			if !slices.Contains(names, part) && !isService(part) {
+				names = append(names, part)
+			}
+		}
+	}
+	return s, nil
+}
+
+func (b *bus) hasProcesses(ctx context.Context, name string) (bool, error) {
+	body, err := b.call(ctx, managerPath, managerInterface+".GetUnitProcesses", name)
+	switch {
+	case isNoSuchUnit(err):
+		return false, nil // systemd keeps a unit loaded while it has a process
+	case err != nil:
+		return false, fmt.Errorf("cannot tell the processes of %s: %w", name, err)
+	}
+	return len(at[[][]any](body, 0)) > 0, nil
+}
+
+func isNoSuchUnit(err error) bool { return errorName(err) == "org.freedesktop.systemd1.NoSuchUnit" }
+
+// lrmEnds reports whether systemd is to stop or restart the LRM, as at a shutdown. The jobs of all services
+// then wait for its end, see [Warden.order].
+func (b *bus) lrmEnds(ctx context.Context) (bool, error) {
+	p, err := b.properties(ctx, lrmUnit)
+	return p.job != 0 && (p.active == "active" || p.active == "deactivating"), err
+}

@@ -1,0 +1,212 @@
+package unit
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/lrm/health"
+	"pveha/lrm/pve"
+)
+
+// Watcher tells which units are up or down. It learns of changes by the signals of systemd.
+type Watcher struct {
+	cfg     *Config
+	bus     *bus
+	work    chan struct{}
+	changed chan struct{} // for the LRM
+	news    chan struct{} // for the warden
+	reloads chan struct{} // the same, when files of units may have changed
+
+	mu     sync.Mutex
+	states map[string]state // nil: not known
+	stale  map[string]bool
+	ended  map[ha.SID]bool
+}
+
+var _ pve.Guests = (*Watcher)(nil)
+
+// NewWatcher returns a watcher, which knows nothing until it runs.
+func NewWatcher(cfg Config) *Watcher {
+	one := func() chan struct{} { return make(chan struct{}, 1) }
+	w := &Watcher{
+		cfg: &cfg, work: one(), changed: one(), news: one(), reloads: one(),
+		states: map[string]state{}, stale: map[string]bool{}, ended: map[ha.SID]bool{},
+	}
+	w.bus = newBus(w.cfg, w.heard)
+	return w
+}
+
+// Alive implements [pve.Guests]. It is not known of a unit that is neither up nor down.
+func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
+	if sid.Type() != ha.UnitType {
+		return false, false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.add(sid.Name())
+	return w.states[sid.Name()].alive()
+}
+
+func (s state) alive() (alive, known bool) {
+	return s != nil && s.up(), s != nil && (s.up() || !s.runs())
+}
+
+// Changed implements [pve.Guests]. It is also readable when a unit has come up.
+func (w *Watcher) Changed() <-chan struct{} { return w.changed }
+
+// Ended implements [pve.Guests].
+func (w *Watcher) Ended() []ha.SID {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	ended := slices.Sorted(maps.Keys(w.ended))
+	clear(w.ended)
+	return ended
+}
+
+// Probe is what is known of the insides of units: one that is active is ready. Health policies do not apply.
+type Probe struct{ *Watcher }
+
+var _ pve.Probe = Probe{}
+
+// AgentAnswers implements [pve.Probe].
+func (p Probe) AgentAnswers(sid ha.SID) bool {
+	alive, _ := p.Alive(sid)
+	return alive
+}
+
+// Examine implements [pve.Probe].
+func (Probe) Examine([]health.Request) {}
+
+// Observations implements [pve.Probe].
+func (Probe) Observations() []health.Observation { return nil }
+
+// Changed implements [pve.Probe]. The watcher wakes the LRM.
+func (Probe) Changed() <-chan struct{} { return nil }
+
+// add needs the mutex.
+func (w *Watcher) add(name string) {
+	if _, watched := w.states[name]; !watched {
+		w.states[name], w.stale[name] = nil, true
+		poke(w.work)
+	}
+}
+
+// watch sets which units are services.
+func (w *Watcher) watch(names []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if slices.Equal(names, slices.Sorted(maps.Keys(w.states))) {
+		return
+	}
+	maps.DeleteFunc(w.states, func(name string, _ state) bool { return !slices.Contains(names, name) })
+	for _, name := range names {
+		w.add(name)
+		w.stale[name] = true // it may have other parts now
+	}
+	poke(w.work)
+}
+
+func (w *Watcher) watches(name string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, watched := w.states[name]
+	return watched
+}
+
+// runs reports whether anything of a unit was seen to run.
+func (w *Watcher) runs(name string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.states[name].runs()
+}
+
+func (w *Watcher) heard(changed string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	all := changed == anyUnit || changed == hungUp
+	for name, s := range w.states {
+		if all || s == nil || s.has(changed) {
+			w.stale[name] = true
+		}
+		if changed == hungUp {
+			w.states[name] = nil
+		}
+	}
+	if all {
+		poke(w.reloads)
+	}
+	poke(w.work)
+}
+
+// Run watches until ctx ends.
+func (w *Watcher) Run(ctx context.Context) {
+	defer w.bus.close()
+	complained := false
+	for ctx.Err() == nil {
+		unsettled, err := w.refresh(ctx)
+		if err != nil && !complained && ctx.Err() == nil {
+			w.cfg.Log(ha.Entry{Level: ha.LevelWarning, Text: err.Error()})
+		}
+		complained = err != nil
+		var again <-chan time.Time
+		if unsettled {
+			again = time.After(w.cfg.seconds(1))
+		}
+		select {
+		case <-w.work:
+		case <-again:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// refresh asks about the units that may have changed. Those that are neither up nor down stay among them, as
+// no signal tells that the last process is gone.
+func (w *Watcher) refresh(ctx context.Context) (unsettled bool, failure error) {
+	w.mu.Lock()
+	names := slices.Sorted(maps.Keys(w.stale))
+	clear(w.stale)
+	w.mu.Unlock()
+	silent := false
+	for _, name := range names {
+		var s state
+		if !silent {
+			var err error
+			if s, err = w.bus.state(ctx, name, w.watches); err != nil {
+				failure, silent = err, errorName(err) == ""
+			}
+		}
+		unsettled = !w.set(name, s) || unsettled
+	}
+	return unsettled, failure
+}
+
+// set notes the state of a unit, and reports whether it is settled.
+func (w *Watcher) set(name string, s state) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	old, watched := w.states[name]
+	if !watched {
+		return true
+	}
+	w.states[name] = s
+	was, knew := old.alive()
+	alive, known := s.alive()
+	if known && !alive && old.runs() {
+		w.ended[sidOf(name)] = true
+	}
+	if known && (!knew || was != alive) {
+		poke(w.changed)
+	}
+	if s.runs() {
+		poke(w.news)
+	}
+	if !known {
+		w.stale[name] = true
+	}
+	return known
+}

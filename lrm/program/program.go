@@ -1,0 +1,94 @@
+// Package program puts the daemon pve-ha-lrm and its workers together, for any cluster store and any kind of
+// service.
+package program
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/lrm"
+	"pveha/lrm/pve"
+	"pveha/lrm/worker"
+	"pveha/node"
+	"pveha/node/launch"
+)
+
+// RunDir is the folder for results of workers. It is empty after a boot.
+const RunDir = "/run/pve-ha-lrm"
+
+const (
+	name = "pve-ha-lrm"
+	// stopWait is that of the Perl stack. A stop waits for guests that shut down or move away.
+	stopWait = time.Hour
+	// workerVerb is the command that carries out an order in its own process.
+	workerVerb = "worker"
+)
+
+// Config is what differs between the stores and their services.
+type Config struct {
+	Store func() (launch.Cluster, error) // see [launch.Program]
+	// Open completes the configuration of the daemon's environment, which has the node and the workers.
+	Open func(*pve.Config) (Services, error)
+	// Agent returns the agent of a worker, for its one order.
+	Agent func(c launch.Cluster, o lrm.Order, log func(ha.Entry)) lrm.Agent
+}
+
+// Services is what the daemon has for its kind of services.
+type Services struct {
+	Agent  lrm.Agent
+	Start  func() // is called before the first round
+	Reload func() // nil: nothing
+	Close  func()
+}
+
+// LRM returns the program.
+func LRM(c Config) launch.Program {
+	p := launch.Program{Name: name, StopWait: stopWait, Store: c.Store, Open: c.open}
+	p.Verbs = map[string]func([]string) int{workerVerb: func(args []string) int { return c.carryOut(p.OpenStore, args) }}
+	return p
+}
+
+func (c Config) open(cfg node.Config) (launch.Parts, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return launch.Parts{}, fmt.Errorf("cannot start workers: %w", err)
+	}
+	// The file may have another name, and act by the one that it is called with.
+	pool, err := worker.Open(worker.Config{Dir: RunDir, Command: []string{program, workerVerb}, Name: calledBy(program), Log: cfg.Log})
+	if err != nil {
+		return launch.Parts{}, err
+	}
+	environment := pve.Config{Config: cfg, Workers: pve.PoolWorkers{Pool: pool}}
+	services, err := c.Open(&environment)
+	if err != nil {
+		return launch.Parts{}, err
+	}
+	env, err := pve.New(environment)
+	if err != nil {
+		return launch.Parts{}, err
+	}
+	return launch.Parts{
+		Environment: env,
+		Start: func() launch.Rounds {
+			services.Start()
+			return lrm.New(env, services.Agent, lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: boot()})
+		},
+		Reload: services.Reload,
+		Close: func() { // workers go on
+			services.Close()
+			_ = pool.Close()
+		},
+	}, nil
+}
+
+// calledBy returns the path of the program with the name of the daemon.
+func calledBy(program string) string { return filepath.Join(filepath.Dir(program), name) }
+
+// boot returns the first digits of the ID that the kernel has made up for this boot, "" if there is none.
+func boot() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return fmt.Sprintf("%.8s", id)
+}
