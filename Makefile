@@ -132,6 +132,11 @@ real: build ## test fencing on such clusters with real corosync and pmxcfs; PMXC
 .PHONY: deb
 deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>' is the contact for them
 	GO=$(GO) NFPM=$(NFPM) packaging/build.sh amd64 arm64
+	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh amd64 $(if $(FULL),arm64)
+
+.PHONY: etcd-deb
+etcd-deb: $(NFPM) ## build only pve-ha-go-etcd, for this machine; FULL=1 for amd64 and arm64
+	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh $(if $(FULL),amd64 arm64,$$($(GO) env GOARCH))
 
 # The tests also build the last release, and have no network to fetch its modules.
 package-test: export PVEHA_LAST_RELEASE := b2b34f8

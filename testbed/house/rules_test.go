@@ -95,6 +95,10 @@ var homes = []home{
 		why: "etcd logs with it",
 	},
 	{
+		module: "google.golang.org/grpc", packages: []pattern{"etcd/member"},
+		why: "a member ends the connections of its clients, and a command tells why it has none",
+	},
+	{
 		module: "golang.org/x/sys", packages: []pattern{
 			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "node/linkwatch",
 			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",

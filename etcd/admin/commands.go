@@ -1,0 +1,164 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/hactl/cmdline"
+	"pveha/internal/inert"
+	"pveha/internal/version"
+)
+
+const name = "pve-ha-etcd"
+
+// nodeOptions are the settings that init and join take.
+var nodeOptions = []cmdline.Option{
+	text("address", "<IP>", "The address of this node. It must never change. By default its only one, or the one from which it reaches the node of the token."),
+	text("client-port", "<port>", "Where the member serves the nodes: 2379."),
+	text("peer-port", "<port>", "Where the member serves other members: 2380."),
+	text("join-port", "<port>", "Where the member takes tokens: 2382."),
+	text("quota", "<size>", "The size at which the database of the member is full: 256MiB."),
+	text("endpoints", "<URL,...>", "Use this existing etcd, and run no member. Name all its members."),
+	file("cacert", "The certificate that has signed those of the existing etcd."),
+	file("cert", "The certificate of this node for the existing etcd."),
+	file("key", "Its key."),
+	text("prefix", "<word/>", "What all keys in the existing etcd begin with: /pveha/."),
+}
+
+func text(name, kind, help string) cmdline.Option {
+	return cmdline.Option{Name: name, Kind: cmdline.String, TypeText: kind, Help: help}
+}
+
+func file(name, help string) cmdline.Option {
+	return cmdline.Option{Name: name, Kind: cmdline.String, TypeText: "<file>", Help: help, Path: true}
+}
+
+var fileArgument = []cmdline.Option{{Name: "file", Kind: cmdline.String, Required: true, Complete: "file", Help: "Its name, as ls prints it."}}
+
+type action func(m *Machine, ctx context.Context, p cmdline.Params) error
+
+type command struct {
+	cmdline.Command
+	run       action
+	exclusive bool // with others that are
+}
+
+var commands = []command{
+	{cmdline.Command{
+		Words: "init", Help: "Found a cluster with this machine as its first node. It enables and starts the units.",
+		Options: append([]cmdline.Option{text("name", "<name>", "The name of the cluster: ha.")}, nodeOptions...),
+	}, (*Machine).init, true},
+	{cmdline.Command{
+		Words: "token", Help: "Print a word with which one machine can join. It is good for 30 minutes, and gives full access to the cluster.",
+	}, (*Machine).token, false},
+	{cmdline.Command{
+		Words: "join", Help: "Make this machine a node of a cluster. It enables and starts the units, and can be repeated if it fails.", Args: []string{"token"},
+		Options: append([]cmdline.Option{text("token", "<word>", "What 'token' has printed on a node, or - to read that from the standard input. Not with --endpoints.")}, nodeOptions...),
+	}, (*Machine).join, true},
+	{cmdline.Command{
+		Words: "leave", Args: []string{"node"},
+		Help: "Take this node, or a dead one, out of the cluster. It is refused while the node owns a service, or the others need it for their quorum. " +
+			"This node stops its daemons, and erases its keys and its database.",
+		Options: []cmdline.Option{text("node", "<name>", "Another node, which is offline.")},
+	}, (*Machine).leave, true},
+	{cmdline.Command{Words: "status", Help: "Show the nodes, the members of etcd and the size of the database."}, (*Machine).status, false},
+	{cmdline.Command{Words: "ls", Help: "List the files of the cluster."}, (*Machine).ls, false},
+	{cmdline.Command{Words: "cat", Help: "Print a file of the cluster.", Args: []string{"file"}, Options: fileArgument}, (*Machine).cat, false},
+	{cmdline.Command{
+		Words: "put", Args: []string{"file"}, Options: fileArgument,
+		Help: "Replace a file of the cluster by the standard input. It takes datacenter.cfg, ha/fence.cfg and ha/fence-options.cfg, if every line is understood.",
+	}, (*Machine).put, false},
+	{cmdline.Command{Words: "member", Help: "Be the member of etcd, for pve-ha-member.service."}, (*Machine).member, false},
+	{cmdline.Command{Words: "attend", Help: "Keep this node online, for pve-ha-node.service."}, (*Machine).attend, false},
+}
+
+// Program describes the commands. All are new to the kit, so that none can be abbreviated.
+func Program() *cmdline.Program {
+	p := &cmdline.Program{Name: name}
+	for _, c := range commands {
+		c.New = true
+		p.Commands = append(p.Commands, c.Command)
+	}
+	return p
+}
+
+func overview() string {
+	out := "USAGE: " + name + " <command> [options]\n\n"
+	for _, c := range commands {
+		first, _, _ := strings.Cut(c.Help, ". ")
+		out += fmt.Sprintf("  %-7s %s\n", c.Words, strings.TrimSuffix(first, "."))
+	}
+	return out + "\n'" + name + " help <command>' tells more. Services are managed with ha-manager.\n"
+}
+
+// Exit codes.
+const (
+	exitFailure = 1
+	exitUsage   = 2
+)
+
+// Run runs the command that the arguments name, and returns its exit code.
+func (m Machine) Run(ctx context.Context, args []string) int {
+	problems := inert.NewWriter(m.Err, inert.Rule{})
+	defer problems.Flush()
+	if m.Err = problems; m.Terminal {
+		out := inert.NewWriter(m.Out, inert.Rule{})
+		defer out.Flush()
+		m.Out = out
+	}
+	program, isHelp := Program(), func(arg string) bool { return arg == "--help" || arg == "-h" }
+	switch {
+	case version.Answer(name, args, m.Out):
+		return 0
+	case len(args) == 0:
+		fmt.Fprint(m.Err, overview())
+		return exitUsage
+	case args[0] == "bashcomplete":
+		program.Complete(cmdline.Stdio{Out: m.Out, Getenv: m.Getenv}, args[1:], func(string) []string { return writableFiles() })
+		return 0
+	case args[0] == "help" || slices.ContainsFunc(args, isHelp):
+		help := overview()
+		if match := program.Match(slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == "help" || isHelp(a) })); match.Command != nil {
+			help = program.Help(match, true)
+		}
+		fmt.Fprint(m.Out, help)
+		return 0
+	}
+	i := slices.IndexFunc(commands, func(c command) bool { return c.Words == args[0] })
+	if i < 0 {
+		fmt.Fprintf(m.Err, "%s: there is no command '%s'\n%s", name, args[0], overview())
+		return exitUsage
+	}
+	err := m.run(ctx, &commands[i], args[1:])
+	var misuse *cmdline.UsageError
+	switch {
+	case errors.As(err, &misuse):
+		fmt.Fprintf(m.Err, "%s: %s%s", name, strings.TrimPrefix(misuse.Error(), "400 "), program.Help(program.Match(args), false))
+		return exitUsage
+	case err != nil:
+		fmt.Fprintf(m.Err, "%s: %v\n", name, err)
+		return exitFailure
+	}
+	return 0
+}
+
+func (m *Machine) run(ctx context.Context, c *command, args []string) error {
+	p, err := c.Parse(args, cmdline.Stdio{Getenv: m.Getenv}.Charset(), func(text string) { fmt.Fprintln(m.Err, strings.TrimSpace(text)) })
+	if err != nil {
+		return err
+	}
+	if !m.Root {
+		return errors.New("only root can do this")
+	}
+	if c.exclusive {
+		unlock, err := m.lock()
+		if err != nil {
+			return err
+		}
+		defer unlock()
+	}
+	return c.run(m, ctx, p)
+}

@@ -1,0 +1,112 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/etcd/etcdstore"
+	"pveha/hactl/cmdline"
+	"pveha/pmxcfsio"
+)
+
+// writable are the files that neither a daemon nor ha-manager writes, each with its check.
+var writable = map[string]func(name string, data []byte) error{
+	pmxcfsio.DatacenterFile: func(name string, data []byte) error {
+		_, problems := hacfg.ParseDatacenter(name, data)
+		return joined(problems)
+	},
+	pmxcfsio.FenceOptionsFile: func(name string, data []byte) error {
+		_, problems := hacfg.ParseFenceOptions(name, data)
+		return joined(problems)
+	},
+	pmxcfsio.FenceFile: func(name string, data []byte) error {
+		_, err := hacfg.ParseFenceStrictly(name, data)
+		return err
+	},
+}
+
+func writableFiles() []string { return slices.Sorted(maps.Keys(writable)) }
+
+func joined(problems []hacfg.Problem) (err error) {
+	for i := range problems {
+		err = errors.Join(err, &problems[i])
+	}
+	return err
+}
+
+func (m *Machine) withStore(use func(store *etcdstore.Store) error) error {
+	s, err := m.Place.Joined(m.Host)
+	if err != nil {
+		return err
+	}
+	store, err := s.Open()
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	return use(store)
+}
+
+// fileName also takes the path that a file has on Proxmox VE, which messages and documents name.
+func fileName(p cmdline.Params) string { return strings.TrimPrefix(p.Get("file"), "/etc/pve/") }
+
+func (m *Machine) ls(ctx context.Context, _ cmdline.Params) error {
+	return m.withStore(func(store *etcdstore.Store) error { return m.list(ctx, store, ".") })
+}
+
+// list prints all files below a name. What cannot be listed is a file.
+func (m *Machine) list(ctx context.Context, store *etcdstore.Store, name string) error {
+	below, err := store.List(ctx, name)
+	if errors.Is(err, pmxcfsio.ErrAbsent) {
+		_, err = fmt.Fprintln(m.Out, name)
+	}
+	for _, inner := range below {
+		if err == nil {
+			err = m.list(ctx, store, path.Join(name, inner))
+		}
+	}
+	return err
+}
+
+func (m *Machine) cat(ctx context.Context, p cmdline.Params) error {
+	return m.withStore(func(store *etcdstore.Store) error {
+		data, err := store.Read(ctx, fileName(p))
+		if err == nil {
+			_, err = m.Out.Write(data)
+		}
+		return err
+	})
+}
+
+func (m *Machine) put(ctx context.Context, p cmdline.Params) error {
+	name := fileName(p)
+	check := writable[name]
+	if check == nil {
+		return fmt.Errorf("'%s' cannot be put: only %s can", name, strings.Join(writableFiles(), ", "))
+	}
+	return m.withStore(func(store *etcdstore.Store) error {
+		data, err := io.ReadAll(io.LimitReader(m.In, pmxcfsio.MaxFileSize+1))
+		switch {
+		case err != nil:
+			return err
+		case len(data) > pmxcfsio.MaxFileSize:
+			return fmt.Errorf("%s: a file may have %d bytes", name, pmxcfsio.MaxFileSize)
+		case bytes.IndexByte(data, 0) >= 0:
+			return fmt.Errorf("%s line %d: a zero byte: save the file as UTF-8", name, 1+bytes.Count(data[:bytes.IndexByte(data, 0)], []byte("\n")))
+		}
+		data = bytes.ReplaceAll(bytes.TrimPrefix(data, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
+		if err := check(name, data); err != nil {
+			return fmt.Errorf("%w\nNothing was changed", err)
+		}
+		waiting := func(text string) { fmt.Fprintln(m.Err, text) }
+		return store.Domain(ctx, pmxcfsio.HADomain, waiting, func(ctx context.Context) error { return store.Write(ctx, name, data) })
+	})
+}

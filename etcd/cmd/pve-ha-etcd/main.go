@@ -1,0 +1,47 @@
+// Command pve-ha-etcd is the HA stack on etcd. It acts by the name that it is called with, so that the
+// processes of a node share one file and its pages in memory.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"pveha/etcd/admin"
+	"pveha/etcd/settings"
+	"pveha/internal/daemon"
+)
+
+func main() {
+	switch filepath.Base(os.Args[0]) {
+	default:
+		os.Exit(administer(os.Args[1:]))
+	}
+}
+
+// administer runs the program's own commands.
+func administer(args []string) int {
+	host, err := daemon.NodeName()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "pve-ha-etcd:", err)
+		return 1
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal ends it at once
+	if len(args) > 0 && (args[0] == "attend" || args[0] == "member") {
+		signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP) // the log may go away
+		if args[0] == "attend" {
+			runtime.GOMAXPROCS(1) // more threads only wake each other
+		}
+	}
+	out, err := os.Stdout.Stat()
+	return admin.Machine{
+		Place: settings.Local, Host: host, Root: os.Geteuid() == 0, Systemctl: admin.Systemctl, Patience: admin.Patience,
+		In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Terminal: err != nil || out.Mode()&os.ModeCharDevice != 0, Getenv: os.Getenv,
+	}.Run(ctx, args)
+}

@@ -1,0 +1,134 @@
+// Package member has the two processes that make a machine a node: its member of etcd, and its attendant.
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/client/pkg/v3/transport"
+	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"google.golang.org/grpc"
+
+	"pveha/etcd/settings"
+	"pveha/etcd/trust"
+	"pveha/internal/ha"
+)
+
+// Run is the member of etcd until ctx ends.
+func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
+	cfg, err := config(s)
+	if err != nil {
+		return err
+	}
+	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(logger(log))
+	// Close would wait seven seconds for the watches of the clients, which never end.
+	closing, disconnect := context.WithCancel(context.Background())
+	defer disconnect()
+	cfg.ServiceRegister = func(clients *grpc.Server) { context.AfterFunc(closing, clients.Stop) }
+	etcd, err := embed.StartEtcd(cfg)
+	if err != nil {
+		return fmt.Errorf("cannot start the member of etcd: %w", err)
+	}
+	ctx, stop := context.WithCancel(ctx)
+	var door sync.WaitGroup
+	defer func() {
+		stop()
+		etcd.Server.Stop() // a leader hands over first
+		disconnect()
+		etcd.Close()
+		door.Wait()
+	}()
+	for ready := etcd.Server.ReadyNotify(); ; ready = nil {
+		select {
+		case <-ready:
+			log(ha.Entry{Level: ha.LevelInfo, Text: "the member of etcd serves at " + s.ClientURL()})
+			admit := func(node string) ([]string, error) { return admit(etcd, node) }
+			door.Go(func() { (&trust.Door{Settings: s, Admit: admit, Now: time.Now, Log: log}).Run(ctx) })
+		case <-ctx.Done():
+			return nil
+		case err := <-etcd.Err():
+			return fmt.Errorf("the member of etcd has failed: %w", err)
+		case <-etcd.Server.StopNotify():
+			return errors.New("the member of etcd has stopped: if this node was removed from the cluster, run 'pve-ha-etcd leave'")
+		}
+	}
+}
+
+func admit(etcd *embed.Etcd, node string) (endpoints []string, err error) {
+	for _, m := range etcd.Server.Cluster().Members() {
+		if m.IsLearner {
+			continue
+		}
+		if m.Name == node {
+			return nil, Taken(node)
+		}
+		endpoints = append(endpoints, m.ClientURLs...)
+	}
+	return endpoints, nil
+}
+
+// Taken is the error about a name that another node has.
+func Taken(node string) error {
+	return fmt.Errorf("the cluster has a node '%s' already: give this machine another name, or run 'pve-ha-etcd leave %[1]s' on another node", node)
+}
+
+func config(s *settings.Settings) (*embed.Config, error) {
+	if !s.Embedded() {
+		return nil, errors.New("this node uses an existing etcd, and runs no member")
+	}
+	p, cfg := s.Place, embed.NewConfig()
+	cfg.Name, cfg.Dir = s.Node, p.Database()
+	// A member that has lost its log must neither vote again nor found a second cluster.
+	first, err := os.ReadFile(p.Joining())
+	if err != nil && !wal.Exist(datadir.ToWALDir(cfg.Dir)) {
+		return nil, fmt.Errorf("the database in %s is gone: run 'pve-ha-etcd leave', and join again", cfg.Dir)
+	}
+	if cfg.InitialCluster = string(first); !Founds(s) {
+		cfg.ClusterState = embed.ClusterStateFlagExisting
+	}
+	// The identity of a cluster is a digest of this and its first address.
+	authority, err := os.ReadFile(p.CACert())
+	if err != nil {
+		return nil, err
+	}
+	cfg.InitialClusterToken = string(authority)
+
+	at := func(text string) []url.URL {
+		return []url.URL{{Scheme: "https", Host: strings.TrimPrefix(text, "https://")}}
+	}
+	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = at(s.ClientURL()), at(s.ClientURL())
+	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = at(s.PeerURL()), at(s.PeerURL())
+	// With a socket for HTTP, which cannot be turned off, the client port has only gRPC.
+	cfg.ListenClientHttpUrls = []url.URL{{Scheme: "unixs", Path: filepath.Join(p.Data(), "http")}}
+	cfg.EnableGRPCGateway, cfg.TlsMinVersion = false, "TLS1.3"
+	// A machine with several addresses may connect from another one than that of its certificate.
+	cfg.PeerTLSInfo = transport.TLSInfo{CertFile: p.Cert(), KeyFile: p.Key(), TrustedCAFile: p.CACert(), ClientCertAuth: true, SkipClientSANVerify: true}
+	cfg.ClientTLSInfo = cfg.PeerTLSInfo
+
+	// An election begins one to two seconds after the last heartbeat. A member that comes back starts none.
+	cfg.TickMs, cfg.ElectionMs, cfg.PreVote = 100, 1000, true
+	// The attendants compact sooner.
+	cfg.QuotaBackendBytes, cfg.AutoCompactionMode, cfg.AutoCompactionRetention = s.Quota, embed.CompactorModePeriodic, "10m"
+	// The entries for a slow member are in memory, and the whole database is hardly larger.
+	cfg.SnapshotCount, cfg.SnapshotCatchUpEntries, cfg.MaxSnapFiles, cfg.MaxWalFiles = 2000, 500, 2, 2
+	cfg.WarningApplyDuration, cfg.WarningUnaryRequestDuration = time.Second, time.Second
+	return cfg, nil
+}
+
+// Founds reports whether the node is the first of its cluster, and init has not finished.
+func Founds(s *settings.Settings) bool {
+	first, err := os.ReadFile(s.Place.Joining())
+	return err == nil && string(first) == Alone(s)
+}
+
+// Alone is the list of members of a new cluster.
+func Alone(s *settings.Settings) string { return s.Node + "=" + s.PeerURL() }

@@ -1,0 +1,198 @@
+package trust
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"pveha/etcd/settings"
+	"pveha/internal/ha"
+)
+
+// The exchange is one JSON value each way, over TLS 1.3. The machine sends the secret only to a server of
+// the pinned authority.
+const (
+	maxRequest    = 1 << 10
+	maxAnswer     = 64 << 10
+	maxVisitors   = 16
+	exchangeLimit = 5 * time.Second
+	// doorPeriod is how often a member looks for tokens, and doorWait how long a machine waits for that.
+	doorPeriod = time.Second
+	doorWait   = 3 * doorPeriod
+)
+
+type request struct {
+	Secret Secret `json:"secret"`
+	Node   string `json:"node"`
+}
+
+// Welcome is what a machine gets for its token.
+type Welcome struct {
+	Authority Authority `json:"authority"`
+	Endpoints []string  `json:"endpoints"`
+}
+
+type answer struct {
+	Welcome
+	Refusal string `json:"refusal,omitempty"`
+}
+
+// Door is the only port that answers without a client certificate. It is open only while a token of this
+// node can be used.
+type Door struct {
+	Settings *settings.Settings
+	// Admit returns the client URLs of the members, or why a node cannot join. Then its token stays good.
+	Admit func(node string) ([]string, error)
+	Now   func() time.Time
+	Log   func(ha.Entry)
+}
+
+// Run opens and closes the door until ctx ends.
+func (d *Door) Run(ctx context.Context) {
+	var visits sync.WaitGroup
+	defer visits.Wait()
+	var listener net.Listener
+	tick := time.NewTicker(doorPeriod)
+	defer tick.Stop()
+	for complained := false; ; {
+		switch wanted := ctx.Err() == nil && expected(d.Settings.Place, d.Now()); {
+		case wanted && listener == nil:
+			opened, err := d.open(ctx)
+			if err == nil {
+				listener = opened
+				visits.Go(func() { d.accept(opened, &visits) })
+			} else if !complained {
+				d.Log(ha.Entry{Level: ha.LevelErr, Text: fmt.Sprintf("no machine can join through this node - %v", err)})
+			}
+			complained = err != nil
+		case !wanted && listener != nil:
+			_ = listener.Close() // that ends accept
+			listener = nil
+		}
+		if ctx.Err() != nil && listener == nil {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (d *Door) open(ctx context.Context) (net.Listener, error) {
+	p := d.Settings.Place
+	authority, err := LoadAuthority(p)
+	if err != nil {
+		return nil, err
+	}
+	own, err := tls.LoadX509KeyPair(p.Cert(), p.Key())
+	if err != nil {
+		return nil, err
+	}
+	own.Certificate = append(own.Certificate, authority.der())
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", d.Settings.Door().String())
+	if err != nil {
+		return nil, err
+	}
+	return tls.NewListener(listener, &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}}), nil
+}
+
+func (d *Door) accept(listener net.Listener, visits *sync.WaitGroup) {
+	seats := make(chan struct{}, maxVisitors)
+	for {
+		seats <- struct{}{}
+		conn, err := listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		visits.Go(func() {
+			defer func() { <-seats }()
+			if err != nil { // as without a free descriptor
+				time.Sleep(doorPeriod)
+				return
+			}
+			defer conn.Close()
+			var r request
+			if conn.SetDeadline(time.Now().Add(exchangeLimit)) == nil && json.NewDecoder(io.LimitReader(conn, maxRequest)).Decode(&r) == nil {
+				_ = json.NewEncoder(conn).Encode(d.answer(r, conn.RemoteAddr())) // the machine reports that
+			}
+		})
+	}
+}
+
+func (d *Door) answer(r request, from net.Addr) answer {
+	refused := answer{Refusal: "the token is used, too old, or not of this node: get a new one with 'pve-ha-etcd token'"}
+	file := r.Secret.file(d.Settings.Place)
+	if !fresh(file, d.Now()) {
+		return refused
+	}
+	endpoints, err := d.Admit(r.Node)
+	if err != nil {
+		return answer{Refusal: err.Error()}
+	}
+	authority, err := LoadAuthority(d.Settings.Place)
+	if err != nil {
+		return answer{Refusal: err.Error()}
+	}
+	if settings.Remove(file) != nil { // of two machines with one token, one succeeds
+		return refused
+	}
+	d.Log(ha.Entry{Level: ha.LevelNotice, Text: fmt.Sprintf("gave the key of the cluster to %q at %s, for a token", r.Node, from)})
+	return answer{Welcome: Welcome{authority, endpoints}}
+}
+
+// Redeem uses the token up for a node.
+func (t Token) Redeem(ctx context.Context, node string) (Welcome, error) {
+	plain, err := t.knock(ctx)
+	if err != nil {
+		return Welcome{}, fmt.Errorf("%w\nThat port is open only while a token can be used: get a new one with\n'pve-ha-etcd token', and let the port through the firewall", err)
+	}
+	conn := tls.Client(plain, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, VerifyConnection: t.verify}) //nolint:gosec // verify does it
+	defer conn.Close()
+	var a answer
+	if err = conn.SetDeadline(time.Now().Add(2 * exchangeLimit)); err == nil {
+		err = json.NewEncoder(conn).Encode(request{t.Secret, node})
+	}
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(conn, maxAnswer)).Decode(&a)
+	}
+	switch {
+	case err != nil:
+		return Welcome{}, fmt.Errorf("cannot join through %s: %w", t.Door, err)
+	case a.Refusal != "":
+		return Welcome{}, fmt.Errorf("%s refuses: %s", t.Door.Addr(), a.Refusal)
+	}
+	return a.Welcome, nil
+}
+
+func (t Token) knock(ctx context.Context) (net.Conn, error) {
+	const pause = 100 * time.Millisecond
+	for end := time.Now().Add(doorWait); ; time.Sleep(pause) {
+		conn, err := (&net.Dialer{Timeout: exchangeLimit}).DialContext(ctx, "tcp", t.Door.String())
+		if err == nil || ctx.Err() != nil || time.Now().After(end) {
+			return conn, err
+		}
+	}
+}
+
+// verify accepts a server that has a certificate of the pinned authority for its address.
+func (t Token) verify(state tls.ConnectionState) error {
+	roots := x509.NewCertPool()
+	for _, cert := range state.PeerCertificates {
+		if sha256.Sum256(cert.Raw) == t.Pin {
+			roots.AddCert(cert)
+		}
+	}
+	if _, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: t.Door.Addr().String()}); err != nil {
+		return fmt.Errorf("it is not of the cluster that has made the token: %w", err)
+	}
+	return nil
+}
