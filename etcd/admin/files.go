@@ -37,7 +37,7 @@ func writableFiles() []string { return slices.Sorted(maps.Keys(writable)) }
 
 func joined(problems []hacfg.Problem) (err error) {
 	for i := range problems {
-		err = errors.Join(err, &problems[i])
+		err = errors.Join(err, fmt.Errorf("%s line %d: %s", problems[i].File(), problems[i].Line(), problems[i].Cause()))
 	}
 	return err
 }
