@@ -21,6 +21,7 @@ import (
 	"pveha/etcd/trust"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
+	"pveha/testbed/kit/await"
 )
 
 func TestThreeNodes(t *testing.T) {
@@ -32,7 +33,7 @@ func TestThreeNodes(t *testing.T) {
 	require.Zero(t, code, out)
 	status := c.must("status")
 	assert.Equal(t, []int{3, 1, 2}, []int{strings.Count(status, "online"), strings.Count(status, "leader"), strings.Count(status, "follower")}, status)
-	eventually(t, "the first node learns of the last", func() bool { return len(a.settings().Endpoints()) == 3 })
+	await.True(t, "the first node learns of the last", func() bool { return len(a.settings().Endpoints()) == 3 })
 
 	a.refuses("node 'b' is online", "leave", "b")
 	a.refuses("no node 'x'", "leave", "x")
@@ -45,12 +46,12 @@ func TestThreeNodes(t *testing.T) {
 	a.powerOff()
 	a.start("pve-ha-node.service")
 	store := a.store()
-	eventually(t, "a write through another member", func() bool { return store.Remove(t.Context(), web) == nil })
+	await.True(t, "a write through another member", func() bool { return store.Remove(t.Context(), web) == nil })
 	b.refuses("no quorum: first start or remove 'a'", "leave")
 	assert.Empty(t, b.calls, "a refusal stops nothing")
 
 	a.powerOff()
-	eventually(t, "the dead node is removed", func() bool { _, code := b.run("", "leave", "a"); return code == 0 })
+	await.True(t, "the dead node is removed", func() bool { _, code := b.run("", "leave", "a"); return code == 0 })
 	assert.Equal(t, 2, strings.Count(b.must("status"), "https://"))
 	a.refuses("was removed", "status")
 	a.must("leave")
@@ -142,7 +143,7 @@ func TestTokens(t *testing.T) {
 	require.NoError(t, err)
 	_, err = token.Redeem(t.Context(), "d")
 	require.NoError(t, err)
-	eventually(t, "the port is closed", closed)
+	await.True(t, "the port is closed", closed)
 }
 
 // cutAt runs a command, and cuts the power when it calls systemctl so.
@@ -199,7 +200,7 @@ func TestAbandonedLearnerMakesRoom(t *testing.T) {
 	b.cutAt("enable --now", "join", a.must("token"))
 	token, patience := a.must("token"), c.Patience
 	c.Patience = time.Second
-	eventually(t, "the learner is replaced", func() bool {
+	await.True(t, "the learner is replaced", func() bool {
 		c.run("", "join", token) // a slow machine needs more patience for the rest
 		return !strings.Contains(a.must("status"), b.settings().PeerURL())
 	})

@@ -164,8 +164,3 @@ func (m *machine) files() (names []string) {
 	}
 	return names
 }
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	require.Eventually(t, done, time.Minute, 50*time.Millisecond, what)
-}

@@ -11,13 +11,20 @@ import (
 	"runtime"
 	"syscall"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/etcd/admin"
+	"pveha/etcd/daemons"
 	"pveha/etcd/settings"
 	"pveha/internal/daemon"
 )
 
 func main() {
+	hacfg.AllowUnits()
 	switch filepath.Base(os.Args[0]) {
+	case "pve-ha-crm":
+		daemons.CRM()
+	case "pve-ha-lrm":
+		daemons.LRM()
 	default:
 		os.Exit(administer(os.Args[1:]))
 	}
