@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -12,12 +13,10 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// endingLock is the lock of a unit that cannot be started because the LRM ends. To the LRM that is no failure.
-const endingLock = "shutdown"
-
 // Agent carries out one order for a unit.
 type Agent struct {
 	*driver
+	owners  func() (pmxcfsio.Guests, error) // as of the first call
 	order   lrm.Order
 	started bool // Start has succeeded
 }
@@ -27,11 +26,12 @@ var _ lrm.Agent = (*Agent)(nil)
 // NewAgent returns the agent for an order. The order decides how [Agent.Look] counts a unit that is neither
 // up nor down. With the zero order it counts as running.
 func NewAgent(cfg Config, o lrm.Order) *Agent {
-	owners := sync.OnceValue(func() map[string]pmxcfsio.Guest {
-		guests, _ := cfg.Files.Guests(context.Background()) // without them, more is stopped and refused
-		return guests.Units
-	})
-	return &Agent{driver: newDriver(&cfg, func(name string) bool { return owners()[name].Node != "" }), order: o}
+	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })
+	isService := func(name string) bool {
+		guests, _ := owners() // without them a stop takes more parts with it, and there is no start
+		return guests.Units[name].Node != ""
+	}
+	return &Agent{driver: newDriver(&cfg, isService), owners: owners, order: o}
 }
 
 // Close ends the connection to systemd.
@@ -67,11 +67,26 @@ func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	}
 	// No start follows that of a lost worker, and so nothing would clear up after it.
 	g.Runs = g.Runs && a.order.Lost
-	ends, err := a.bus.lrmEnds(ctx)
-	if ends {
-		g.Lock = endingLock
-	}
+	g.Lock, _, err = a.obstacle(ctx, name)
 	return g, err
+}
+
+// obstacle returns what a start has to wait for, or "". To the LRM that is a lock, and no failure. pulled are the
+// services that the start brings up too.
+func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled []string, err error) {
+	if ends, err := a.bus.lrmEnds(ctx); err != nil || ends {
+		return "the LRM ends", nil, err
+	}
+	guests, err := a.owners()
+	if err == nil {
+		pulled, err = a.bus.pulled(ctx, name, a.isService)
+	}
+	for _, other := range pulled {
+		if owner := guests.Units[other].Node; owner != a.Node {
+			return fmt.Sprintf("it would start %s of node %s", sidOf(other), owner), nil, nil
+		}
+	}
+	return "", pulled, err
 }
 
 // Start implements [lrm.Agent]. After a start that has failed, the unit is down: it may get the state error,
@@ -99,24 +114,30 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 	case refusal != "":
 		return fmt.Errorf("refusing to start %s on node '%s' - %s", sidOf(name), a.Node, refusal)
 	}
-	release, err := a.exclude(ctx, name)
-	if err != nil {
-		return err
+	lock, pulled, err := a.obstacle(ctx, name)
+	switch {
+	case err != nil:
+		return noResult(err)
+	case lock != "":
+		return fmt.Errorf("%s is not started now: %s", sidOf(name), lock)
 	}
-	defer release()
+	all := slices.Compact(slices.Sorted(slices.Values(append(pulled, name))))
+	for _, one := range all {
+		release, err := a.exclude(ctx, one)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	if s[0].left {
 		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
 			return err
 		}
 	}
-	switch ends, err := a.bus.lrmEnds(ctx); {
-	case err != nil:
-		return err
-	case ends:
-		return fmt.Errorf("%s is not started while the LRM ends", name)
-	}
-	if err := a.give(ctx, name, a.Node); err != nil {
-		return noResult(fmt.Errorf("%s is not started without proof that this node owns it - %w", name, err))
+	for _, one := range all {
+		if err := a.give(ctx, one, a.Node); err != nil {
+			return noResult(fmt.Errorf("%s is not started without proof that this node owns %s - %w", sidOf(name), one, err))
+		}
 	}
 	return a.start(ctx, name)
 }
@@ -169,6 +190,10 @@ func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
 // Migrate implements [lrm.Agent]. It stops the unit, and the LRM of the target starts it.
 func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
 	a.logf(ha.LevelInfo, sid.Name(), "stopping service %s to move it to node '%s'", sid, target)
+	// No start of another service brings it back before it has left. If /run is full, there is none either.
+	if release, err := a.exclude(context.Background(), sid.Name()); err == nil {
+		defer release()
+	}
 	if err := a.Shutdown(sid, ""); err != nil {
 		return false, err
 	}

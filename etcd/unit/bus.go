@@ -23,12 +23,8 @@ const (
 	unitInterface    = "org.freedesktop.systemd1.Unit"
 )
 
-const (
-	// callSeconds limits a call with all its tries. It outlasts a daemon-reload and a daemon-reexec.
-	callSeconds = 20
-	// nudgePause is the time between two pings of a new connection, and between two tries to make one.
-	nudgePause = 5 * time.Millisecond
-)
+// nudgePause is the first pause between two pings of a new connection, and between two tries to make one.
+const nudgePause = 5 * time.Millisecond
 
 // News that is not about one unit.
 const (
@@ -62,7 +58,7 @@ type heardOf struct {
 
 func newBus(cfg *Config, heard func(name string)) *bus {
 	return &bus{
-		socket: cmp.Or(cfg.Socket, privateSocket), limit: cfg.seconds(callSeconds), heard: heard,
+		socket: cmp.Or(cfg.Socket, privateSocket), limit: cmp.Or(cfg.Patience, 20*time.Second), heard: heard,
 		known: map[dbus.ObjectPath]*heardOf{},
 	}
 }
@@ -85,7 +81,7 @@ func (b *bus) manage(ctx context.Context, method string, args ...any) error {
 func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, args ...any) ([]any, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.limit)
 	defer cancel()
-	for pause := nudgePause; ; pause = min(2*pause, b.limit/callSeconds) {
+	for pause := nudgePause; ; pause = min(2*pause, time.Second) {
 		conn, err := b.connect(ctx)
 		if err == nil {
 			// Only this ends a write to a socket that is full.

@@ -29,6 +29,10 @@ const (
 // stopTries is how many stop jobs may fail, as for a mount that is in use, or be replaced by a start.
 const stopTries = 3
 
+// lastLooks is how often a stop looks again when its time is over. So a process that was held up itself still
+// kills before it gives up.
+const lastLooks = 10
+
 // driver gives jobs to systemd and waits for them. It goes by the state of the unit: a signal only ends a
 // wait early, and may be lost in a daemon-reexec.
 type driver struct {
@@ -100,7 +104,7 @@ func (d *driver) lasts(ctx context.Context, name string, since uint64) error {
 
 // stop returns nil when the unit is down. After timeout seconds it kills it.
 func (d *driver) stop(ctx context.Context, name string, timeout int) error {
-	begun, tries := time.Now(), 1
+	begun, tries, lateLooks := time.Now(), 1, 0
 	var refused error
 	told := map[string]string{} // the mode of the last stop job, by unit
 	killed := map[string]bool{}
@@ -114,7 +118,10 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 			clear(told)
 			tries++
 		}
-		if tries > stopTries || overdue > d.seconds(2*killSeconds) && len(told) > 0 {
+		if overdue > d.seconds(2*killSeconds) {
+			lateLooks++
+		}
+		if tries > stopTries || lateLooks > lastLooks {
 			return errors.Join(fmt.Errorf("%s does not stop: see 'systemctl status %s'", name, word(name)), refused)
 		}
 		ends, err := d.bus.lrmEnds(ctx)
@@ -162,7 +169,7 @@ func (d *driver) kill(ctx context.Context, p properties, whom string, killed map
 	d.Log(ha.Entry{Level: ha.LevelWarning, Text: text})
 }
 
-// exclude waits until no other process of this node starts the unit or stops it as a stray one.
+// exclude waits until no other process of this node starts the unit, moves it, or stops it as a stray one.
 func (d *driver) exclude(ctx context.Context, name string) (release func(), err error) {
 	if err := os.MkdirAll(d.LockDir, 0o700); err != nil {
 		return nil, err

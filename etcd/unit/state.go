@@ -14,7 +14,7 @@ type properties struct {
 	job                         uint32 // 0: none
 	since                       uint64 // when it last became active
 	byHand                      bool   // it may be started and stopped by a call
-	after, wants                []string
+	after, wants, triggers      []string
 	parts                       []string // units that are PartOf= it, or that it triggers
 	pullers                     []string // units that start it
 	// left means that it has processes although it has ended, as with KillMode=process. Only
@@ -54,8 +54,9 @@ func (b *bus) properties(ctx context.Context, name string) (properties, error) {
 		fileState: property[string](all, "UnitFileState"), job: at[uint32](property[[]any](all, "Job"), 0),
 		since:  property[uint64](all, "ActiveEnterTimestampMonotonic"),
 		byHand: !property[bool](all, "RefuseManualStart") && !property[bool](all, "RefuseManualStop"),
-		after:  list("After"), wants: list("Wants", "Requires"), parts: list("ConsistsOf", "Triggers"),
-		pullers: list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
+		after:  list("After"), wants: list("Wants", "Requires", "BindsTo", "Upholds"), parts: list("ConsistsOf", "Triggers"),
+		triggers: list("Triggers"),
+		pullers:  list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
 	}
 	if p.id == "" {
 		return properties{}, fmt.Errorf("cannot tell the state of %s: the answer of systemd has no Id", name)
@@ -97,6 +98,29 @@ func (b *bus) state(ctx context.Context, name string, isService func(string) boo
 		}
 	}
 	return s, nil
+}
+
+// pulled returns the services that systemd would start together with a unit. It does not look behind other
+// units that run: a service that one of those wants is refused.
+func (b *bus) pulled(ctx context.Context, name string, isService func(string) bool) (services []string, err error) {
+	for names, i := []string{name}, 0; i < len(names); i++ {
+		p, err := b.properties(ctx, names[i])
+		switch {
+		case err != nil:
+			return nil, err
+		case i == 0:
+		case isService(p.id):
+			services = append(services, p.id)
+		case p.up():
+			continue
+		}
+		for _, next := range slices.Concat(p.wants, p.triggers) {
+			if !slices.Contains(names, next) {
+				names = append(names, next)
+			}
+		}
+	}
+	return services, nil
 }
 
 func (b *bus) hasProcesses(ctx context.Context, name string) (bool, error) {

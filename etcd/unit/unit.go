@@ -31,11 +31,13 @@ type Config struct {
 	Files  store.Store
 	Log    func(ha.Entry)
 	Record history.Sink // nil: nothing is recorded
-	// LockDir is a folder below /run for the locks by which a start and the warden exclude each other.
+	// LockDir is a folder below /run for the locks by which starts, moves and the warden exclude each other.
 	LockDir string
 	// Socket is that of systemd, and UnitDir its folder for units of this boot; "" for the machine's.
 	Socket, UnitDir string
-	// Second is the length of a second in all limits and pauses, for tests. Zero is a real one.
+	// Patience limits a call of systemd with all its tries. Zero is 20 s, which outlasts a daemon-reexec.
+	Patience time.Duration
+	// Second is the length of a second in all other limits and pauses, for tests. Zero is a real one.
 	Second time.Duration
 }
 

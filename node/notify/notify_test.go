@@ -190,3 +190,25 @@ func TestNotificationsBeyondTheQueueAreDropped(t *testing.T) {
 	q.Send(sample)
 	require.True(t, lines.Has("too many"), "after the end")
 }
+
+func TestAHookIsOptional(t *testing.T) {
+	hook := filepath.Join(t.TempDir(), "hook")
+	send := func() {
+		var lines recorder.Lines
+		q := New(Config{Program: []string{hook}, Optional: true}, lines.Log)
+		q.Send(sample)
+		await.True(t, "the end of the work", func() bool {
+			q.mu.Lock()
+			defer q.mu.Unlock()
+			return !q.working
+		})
+		q.Close()
+		require.Equal(t, []string{"notification: FENCE: Try to fence node 'node3'"}, lines.Texts())
+	}
+	send()
+	require.NoError(t, os.WriteFile(hook, []byte("#!/bin/sh\ncat >\"$0.got\"\n"), 0o700))
+	send()
+	got, err := os.ReadFile(hook + ".got")
+	require.NoError(t, err)
+	require.Contains(t, string(got), `"severity":"error"`)
+}
