@@ -63,10 +63,18 @@ func (e *reachError) Error() string { return e.kind.Error() }
 
 func (e *reachError) Unwrap() []error { return []error{e.kind, e.cause} }
 
+// storeError is why a store other than pmxcfs does not answer. It says itself what helps.
+type storeError struct{ error }
+
+func (e storeError) Unwrap() error { return e.error }
+
 func (l *live) Access(ctx context.Context) error {
 	mount, mounted := l.cfg.FS.(store.Pmxcfs)
 	if !mounted {
-		return l.cfg.FS.Answers(ctx)
+		if err := l.cfg.FS.Answers(ctx); err != nil {
+			return storeError{err}
+		}
+		return nil
 	}
 	err := mount.Mounted(ctx)
 	if err == nil {

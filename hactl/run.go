@@ -119,8 +119,8 @@ func (q *Query) reach(ctx context.Context) error { return withNextStep(q.Cluster
 
 // withNextStep words a result of [Cluster.Access] for calls that the Perl command does not have.
 func withNextStep(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.As(err, &storeError{}) {
+		return err
 	}
 	return fmt.Errorf("%w; see 'systemctl status pve-cluster'", downError{err})
 }

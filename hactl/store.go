@@ -8,12 +8,13 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
+	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
 
 // path returns the full path of a file, for messages.
-func path(name string) string { return pmxcfsio.DefaultRoot + "/" + name }
+func path(name string) string { return doctor.Here.Root + name }
 
 // read returns the content of a file, nil if it is missing.
 func (q *Query) read(ctx context.Context, name string) ([]byte, error) {

@@ -74,8 +74,11 @@ func (s *shared) giveUp(caller context.Context) error {
 func (s *shared) unreachable(kind error, text string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.trouble == nil {
+	switch {
+	case s.trouble == nil:
 		return fail(kind, "%s", text)
+	case s.cfg.Endpoints == nil:
+		return fail(kind, "%v", s.trouble)
 	}
 	return fail(kind, "%s (%v)", text, s.trouble)
 }

@@ -99,6 +99,12 @@ func Open(cfg Config) *Store {
 	return &Store{shared: s}
 }
 
+// Unusable returns a store whose calls all fail for a reason.
+func Unusable(reason error) *Store {
+	s := &shared{cfg: Config{Clock: clock.System{}}, close: func() {}, stalled: true, trouble: reason, locks: map[string]*lock{}}
+	return &Store{shared: s}
+}
+
 // Close ends the connection. Locks are kept.
 func (s *Store) Close() {
 	s.close()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pveha/etcd/etcdstore"
+	"pveha/etcd/manager"
 	"pveha/etcd/settings"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -28,10 +29,11 @@ func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error
 		return err
 	}
 	defer store.Close()
-	var roster sync.WaitGroup
-	defer roster.Wait()
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { manager.Answer(ctx, store) })
 	if s.Embedded() {
-		roster.Go(func() { followRoster(ctx, s, store, log) })
+		beside.Go(func() { followRoster(ctx, s, store, log) })
 	}
 	store.Attendant(published(), log).Run(ctx)
 	return nil

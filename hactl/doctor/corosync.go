@@ -115,13 +115,13 @@ func qdeviceOdd(x *exam) {
 
 func evenVotes(x *exam) {
 	c := x.fencing.Corosync
-	if votes := x.nodeVotes(); !c.QDevice && !c.BreaksTies() && x.countable() && votes%2 == 0 && len(x.Nodes) > 2 {
+	if votes := x.nodeVotes(); !c.QDevice && !c.BreaksTies() && !c.Outside() && x.countable() && votes%2 == 0 && len(x.Nodes) > 2 {
 		x.say("the nodes have %d votes: if the network splits them into equal halves, neither has quorum", votes)
 	}
 }
 
 func oneLink(x *exam) {
-	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 {
+	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
 		x.at(pmxcfsio.CorosyncFile, 0, "corosync has only one link to %s: if that network fails for a minute, those with HA guests are reset",
 			some(nodes)).on(nodes...)
 	}

@@ -85,7 +85,7 @@ func path(file string) string {
 	if file == "" || strings.HasPrefix(file, "/") {
 		return file
 	}
-	return pmxcfsio.DefaultRoot + "/" + file
+	return Here.Root + file
 }
 
 // Run runs the checks of a command. The findings are sorted by file, in the order of the checks,
@@ -103,7 +103,7 @@ func (f *Facts) Run(command Command) []Finding {
 		x := &exam{Facts: f}
 		c.run(x)
 		for _, found := range x.found {
-			found.Check, found.Severity, found.Advice = c.Name, c.Severity, cmp.Or(found.Advice, c.Advice)
+			found.Check, found.Severity, found.Advice = c.Name, c.Severity, Here.Advice.Replace(cmp.Or(found.Advice, c.Advice))
 			if _, ok := order[found.File]; !ok {
 				order[found.File] = len(order)
 			}

@@ -85,6 +85,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	}
 	if src.Machine != nil {
 		f.local = src.Machine.gather(f.fencing.Corosync)
+		src.Machine.gatherUnits(f)
 	}
 	if src.Losses != nil && f.Quorate && f.hasResources() {
 		f.losses, f.lossesErr = src.Losses()

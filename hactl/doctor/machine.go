@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
 )
 
 // Programs is the folder of our programs.
@@ -37,6 +38,8 @@ type Machine struct {
 	Run func(name string, args ...string) (string, error)
 	// Space returns the free and the total bytes of a file system. It may be nil.
 	Space func(path string) (free, size uint64, err error)
+	// Refusal returns why a unit would not be started as a service, or "". It may be nil.
+	Refusal func(unit string) (string, error)
 }
 
 // ThisMachine returns the real machine. A program that hangs is ended after a few seconds.
@@ -132,6 +135,7 @@ type localFacts struct {
 	qdeviceSilent bool
 	runFree       uint64
 	runSize       uint64 // 0: not known
+	refusals      map[ha.SID]string
 	unanswered    []unanswered
 }
 

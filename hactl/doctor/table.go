@@ -180,6 +180,7 @@ var Checks = []Check{
 
 	{"daemon-down", Critical, Doctor, Resources, daemonsDown, "a daemon of this node does not run", ""},
 	{"daemon-disabled", Warning, Doctor, Resources, daemonsDisabled, "it would not start at boot", ""},
+	{"unit-refused", Warning, Doctor, 0, refusedUnits, "[on etcd](etcd.md#units), a unit is enabled at boot on this node, or cannot be started here", ""},
 	{"old-daemon", Warning, Doctor, 0, oldDaemons, "the running CRM or LRM is not the installed one", "Run 'pve-ha-switch go', which restarts it; guests keep running"},
 	{"old-multiplexer", Note, Doctor, 0, oldMultiplexer, "the same for watchdog-mux", "The next boot changes that. Never restart it: the node would be reset"},
 	{"other-stack", Note, Doctor, 0, otherStacks, "nodes run the Perl stack, or an older release of ours", "'pve-ha-switch go' switches a node"},

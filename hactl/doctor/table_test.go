@@ -201,6 +201,7 @@ var stories = []story{
 	{"no-promise", func(w *world) { w.lrms["node2"].Promise = 0 }, options("promises: 0")},
 	{"daemon-down", func(w *world) { w.units[muxDaemon] = "failed static" }, func(w *world) { w.units[muxDaemon] = "active static" }},
 	{"daemon-disabled", func(w *world) { w.units[crmDaemon] = "active disabled" }, func(w *world) { w.units[crmDaemon] = "active enabled" }},
+	{"unit-refused", enabledUnit, func(w *world) { w.refusal = "" }},
 	{"old-daemon", func(w *world) { w.runs(lrmDaemon, Programs+lrmDaemon+" (deleted)") }, func(w *world) { w.runs(lrmDaemon, Programs+lrmDaemon) }},
 	{"old-daemon", func(w *world) { w.runs(crmDaemon, "/usr/bin/perl") }, func(w *world) { require.NoError(w.t, os.Remove(w.root+"/usr/sbin/"+crmDaemon)) }},
 	{"old-multiplexer", func(w *world) { w.runs(muxDaemon, "/usr/sbin/watchdog-mux (deleted)") }, func(w *world) { w.runs(muxDaemon, Programs+muxDaemon) }},

@@ -28,6 +28,8 @@ const now = 1_795_296_549
 
 // world is a cluster and its node1, in memory but for the links in /proc and /usr/sbin.
 type world struct {
+	refusal string // of every unit
+
 	t       testing.TB
 	root    string
 	files   map[string]string // they replace manager and lrms
@@ -240,7 +242,10 @@ func (w *world) facts() *Facts {
 			settings, _ := wdconfig.Parse([]byte(w.settings))
 			return settings, nil
 		},
-		Machine: &Machine{Root: w.root, Run: w.run, Space: func(string) (uint64, uint64, error) { return w.runFree, 2 << 30, nil }},
+		Machine: &Machine{
+			Root: w.root, Run: w.run, Space: func(string) (uint64, uint64, error) { return w.runFree, 2 << 30, nil },
+			Refusal: func(string) (string, error) { return w.refusal, nil },
+		},
 		Losses: func() ([]*whatif.Report, error) {
 			return []*whatif.Report{{Failed: []string{"node2"}, Quorate: true, Problems: w.problems}}, w.fails["simulation"]
 		},

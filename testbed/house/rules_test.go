@@ -106,7 +106,7 @@ var homes = []home{
 		why: "system calls stay behind the packages named for what they do",
 	},
 	{
-		module: "golang.org/x/term", packages: []pattern{"sim/demo", "compat/cmd/*", "hactl/cmd/*"},
+		module: "golang.org/x/term", packages: []pattern{"sim/demo", "compat/cmd/*", "hactl/console"},
 		why: "only what draws on a terminal asks about it",
 	},
 	{
@@ -145,7 +145,7 @@ var homes = []home{
 
 // inRealTime are the packages whose tests check deadlines on real nodes. They also
 // measure how late the machine is.
-var inRealTime = []pattern{"testbed/e2e/...", "packaging"}
+var inRealTime = []pattern{"testbed/e2e/...", "packaging", "etcd/e2e"}
 
 // Maximum length of a file outside tests, and of a function in it, in lines.
 const (

@@ -14,6 +14,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/etcd/admin"
 	"pveha/etcd/daemons"
+	"pveha/etcd/manager"
 	"pveha/etcd/settings"
 	"pveha/internal/daemon"
 )
@@ -25,6 +26,8 @@ func main() {
 		daemons.CRM()
 	case "pve-ha-lrm":
 		daemons.LRM()
+	case "ha-manager":
+		manager.Main()
 	default:
 		os.Exit(administer(os.Args[1:]))
 	}

@@ -1,0 +1,66 @@
+// Package manager is ha-manager on etcd. The commands are those of package hactl. This package gives them
+// their environment, and finds the owner of a unit that comes under HA.
+package manager
+
+import (
+	"context"
+	"os"
+	"strings"
+
+	"pveha/etcd/etcdstore"
+	"pveha/etcd/settings"
+	"pveha/hactl"
+	"pveha/hactl/console"
+	"pveha/hactl/doctor"
+	"pveha/internal/version"
+	"pveha/node/recorder"
+	"pveha/node/tally"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// advice replaces what hactl advises on Proxmox VE.
+var advice = strings.NewReplacer(
+	"-u pve-cluster", "-u pve-ha-member -u pve-ha-node",
+	"pvecm status", "pve-ha-etcd status",
+	"add a node or a QDevice", "add a node",
+	"three nodes, or two and a QDevice", "three nodes",
+	"A QDevice decides such a tie", "Add a node, or remove one",
+	"upgrade pve-ha-go", "upgrade pve-ha-go-etcd",
+	"Run 'pve-ha-switch go', which restarts it", "Restart it with systemctl",
+	"'pve-ha-switch go' switches a node", "Upgrade pve-ha-go-etcd there",
+)
+
+// Main runs the command and ends the process.
+func Main() {
+	if version.Answer("ha-manager", os.Args[1:], os.Stdout) {
+		os.Exit(0)
+	}
+	hactl.AllowUnits()
+	doctor.Here = doctor.Platform{Advice: advice}
+	os.Exit(console.Run(environment))
+}
+
+// environment works on a machine that is in no cluster too, for the help.
+func environment() (hactl.Env, func(), error) {
+	node, err := hactl.Hostname()
+	if err != nil {
+		return hactl.Env{}, nil, err
+	}
+	files, err := settings.Open()
+	if err != nil {
+		files = etcdstore.Unusable(err)
+	}
+	env := hactl.Live(hactl.LiveConfig{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File})
+	env.Units = Owners{files}
+	env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return console.Snapshot(ctx, node, files) }
+	env.Exporter = hactl.LiveExporter{FS: files, Node: node, CountsDir: tally.DefaultDir}
+	env.Machine = func(ctx context.Context) *doctor.Machine {
+		m := doctor.ThisMachine(ctx)
+		m.Refusal = func(name string) (string, error) {
+			found := look(ctx, files, name)
+			return found.Refusal, found.err()
+		}
+		return m
+	}
+	return env, files.Close, nil
+}

@@ -1,0 +1,55 @@
+// Package console runs ha-manager as a process, whatever its store: with signals, a terminal, and the
+// parts of the environment that a node has.
+package console
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"syscall"
+
+	"golang.org/x/term"
+
+	"pveha/crm/pve"
+	"pveha/hactl"
+	"pveha/hactl/whatif"
+	"pveha/internal/process"
+	hanode "pveha/node"
+	"pveha/node/store"
+)
+
+// heapGrowth lets the heap grow to a few dozen MB before the first garbage collection.
+// Most commands have ended by then.
+const heapGrowth = 1000
+
+// Run executes the call of this process, and returns its exit status. environment also returns what ends it.
+func Run(environment func() (hactl.Env, func(), error)) int {
+	debug.SetGCPercent(heapGrowth)
+	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	env, end, err := environment()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer end()
+	stdio := hactl.Stdio{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}
+	if term.IsTerminal(int(os.Stdout.Fd())) {
+		stdio.Terminal = terminal{}
+	}
+	return hactl.Run(ctx, env, stdio, os.Args[1:])
+}
+
+// Snapshot takes a snapshot of the cluster through the environment of the master, which
+// is only read. That stays open until ctx ends, for the files of the guests.
+func Snapshot(ctx context.Context, node string, files store.Store) (hactl.Snapshot, error) {
+	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: files}, OnlyKnownAgents: true})
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, master.Close)
+	return whatif.Take(master)
+}

@@ -1,0 +1,41 @@
+package doctor
+
+import (
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Platform is what differs for people between the systems that the stack runs on.
+type Platform struct {
+	Root   string            // comes before the name of a cluster's file
+	Advice *strings.Replacer // turns advice for Proxmox VE into that for this system
+}
+
+// Here is the platform of this program. One for another system sets it before anything else.
+var Here = Platform{Root: pmxcfsio.DefaultRoot + "/", Advice: strings.NewReplacer()}
+
+// gatherUnits asks why this node would not start the units among the services.
+func (m *Machine) gatherUnits(f *Facts) {
+	f.local.refusals = map[ha.SID]string{}
+	for _, sid := range sorted(f.resources.ByID) {
+		if m.Refusal == nil || sid.Type() != ha.UnitType || f.resources.ByID[sid].State == ha.RequestIgnored {
+			continue
+		}
+		why, err := m.Refusal(sid.Name())
+		if f.local.ask("whether units can be started here", err); err != nil {
+			return
+		}
+		if why != "" {
+			f.local.refusals[sid] = why
+		}
+	}
+}
+
+func refusedUnits(x *exam) {
+	for _, sid := range sorted(x.local.refusals) {
+		found := x.say("on this node, %s", x.local.refusals[sid]).on(x.Node)
+		found.SIDs = []ha.SID{sid}
+	}
+}

@@ -1,0 +1,14 @@
+package doctor
+
+import (
+	"pveha/cfgparse/hacfg"
+	"pveha/pmxcfsio"
+)
+
+func init() { hacfg.AllowUnits() }
+
+// enabledUnit adds a unit to the services that this node would refuse.
+func enabledUnit(w *world) {
+	w.files[pmxcfsio.ResourcesFile] += "\nunit: web.service\n"
+	w.refusal = "web.service is enabled at boot: run 'systemctl disable web.service'"
+}
