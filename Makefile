@@ -14,6 +14,7 @@ LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
 NFPM         := bin/tools/nfpm-$(NFPM_VERSION)
+DEBIAN_ETCD  := bin/tools/etcd-server/usr/bin/etcd
 AXE_VERSION  := 4.14.1
 AXE_SHA256   := e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 AXE          := bin/tools/axe-core-$(AXE_VERSION).js
@@ -68,6 +69,7 @@ race: export GORACE = atexit_sleep_ms=0
 race: ## the same under the race detector, where goroutines run; FULL=1 everywhere (needs gcc)
 	$(GO) test -trimpath -vet=off -race -timeout 60m $(SHORT) $(TESTFLAGS) \
 		$(if $(FULL),./...,$$($(GO) list ./... | grep -vxE 'pveha/($(SEQUENTIAL))'))
+	$(if $(FULL),$(GO) test -C etcd -trimpath -vet=off -race -timeout 60m $(TESTFLAGS) ./...)
 
 .PHONY: vm
 vm: ## test watchdog-mux with a real kernel in virtual machines (needs Debian and qemu-system-x86)
@@ -138,6 +140,37 @@ deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>
 etcd-deb: $(NFPM) ## build only pve-ha-go-etcd, for this machine; FULL=1 for amd64 and arm64
 	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh $(if $(FULL),amd64 arm64,$$($(GO) env GOARCH))
 
+# Clusters on etcd: containers on which that package is installed.
+cluster etcd-e2e etcd-measure: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
+cluster etcd-e2e etcd-measure: export PVEHA_ETCD_DEB = $(CURDIR)/$(NODES)/etcd.deb
+run-etcd = cd etcd/e2e && exec $(CURDIR)/$(NODES)/etcd.test -test.timeout 50m $(patsubst -%,-test.%,$(TESTFLAGS))
+
+.PHONY: etcd-nodes
+etcd-nodes: $(NFPM) nodes
+	deb=$$(GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh $$($(GO) env GOARCH)) && cp "$$deb" $(NODES)/etcd.deb
+	$(GO) test -C etcd -trimpath -c -tags e2e -o ../$(NODES)/etcd.test ./e2e
+
+.PHONY: cluster
+cluster: etcd-nodes ## show a web service that fails over between three containers with etcd (needs root, Debian, mmdebstrap and iproute2)
+	@$(run-etcd) -tour
+
+.PHONY: etcd-e2e
+etcd-e2e: etcd-nodes ## test the package for etcd on such containers (needs also nftables, openipmi and fence-agents)
+	$(run-etcd) -test.parallel 4
+
+.PHONY: etcd-measure
+etcd-measure: etcd-nodes ## measure it there; BENCH=name chooses what
+	$(run-etcd) -test.run '^$$' -test.bench '$(or $(BENCH),.)' -test.benchtime 1x
+
+# Unpacked and not installed, because Debian would start it.
+$(DEBIAN_ETCD):
+	mkdir -p bin/tools/etcd-server
+	cd bin/tools/etcd-server && apt-get download -q etcd-server && dpkg-deb -x etcd-server_*.deb . && rm etcd-server_*.deb
+
+.PHONY: etcd-debian
+etcd-debian: $(DEBIAN_ETCD) ## test the store on etcd, with both contract suites, against Debian's etcd-server (needs Debian)
+	PVEHA_ETCD=$(CURDIR)/$(DEBIAN_ETCD) $(GO) test -C etcd -trimpath -vet=off -count=1 $(TESTFLAGS) ./etcdstore
+
 # The tests also build the last release, and have no network to fetch its modules.
 package-test: export PVEHA_LAST_RELEASE := b2b34f8
 
@@ -156,10 +189,13 @@ $(NFPM):
 lint: $(LINT) ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK
 	$(GO) vet -trimpath -tags '$(TAGS)$(if $(FULL), prometheus)' ./...
 	$(LINT) run $(if $(FULL),--build-tags prometheus)
+	$(GO) vet -C etcd -trimpath -tags e2e ./...
+	cd etcd && ../$(LINT) run
 
 .PHONY: fmt
 fmt: $(LINT) ## format the code
 	$(LINT) fmt
+	cd etcd && ../$(LINT) fmt
 
 $(LINT):
 	GOBIN=$(CURDIR)/bin/tools $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)

@@ -19,6 +19,7 @@ type Lab struct {
 	Target    string             // make target that sets the variables
 	Variables []string           // other required environment variables
 	Furnish   func(*Layer) error // adds the software under test to a machine
+	Plain     bool               // the nodes have nothing of Proxmox VE, and no cluster file system
 	AtOnce    int                // so many clusters may run side by side even on a busy machine
 
 	run      string // see isolate
@@ -93,7 +94,11 @@ func (l *Lab) prepare() (err error) {
 	if err != nil {
 		return err
 	}
-	if err := layer.Machine(); err != nil {
+	furnish := layer.Machine
+	if l.Plain {
+		furnish = layer.plainMachine
+	}
+	if err := furnish(); err != nil {
 		return err
 	}
 	return l.Furnish(layer)
@@ -107,6 +112,9 @@ func (l *Lab) root(name string) string { return filepath.Join(os.Getenv(rootVari
 // Boot creates the cluster of a test and boots its nodes, as soon as the machine has
 // room for another one. The caller must close it.
 func (l *Lab) Boot(test string, nodes []string, log func(format string, args ...any)) (*Cluster, error) {
+	if l.Plain {
+		return l.boot(test, nodes, noFiles{}, log)
+	}
 	return l.boot(test, nodes, &emulated{}, log)
 }
 

@@ -56,15 +56,10 @@ func (l *Layer) Copy(source, name string) error {
 }
 
 // Machine adds everything that simulates hardware, guests and the rest of Proxmox VE:
-// the test binary under several names, the service of the cluster file system, and a
-// journal that keeps everything.
+// the test binary under several names, and the service of the cluster file system.
 func (l *Layer) Machine() error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	problems := []error{
-		l.Copy(self, standInProgram),
+	return errors.Join(
+		l.base(),
 		l.Link("/"+standInProgram, ActionProgram),
 		l.Link("/"+standInProgram, "usr/bin/"+standInVM),
 		l.Link("/"+standInProgram, "usr/bin/"+standInCT),
@@ -74,6 +69,20 @@ func (l *Layer) Machine() error {
 		l.Link("/"+standInProgram, "usr/sbin/"+standInPCT),
 		l.Link("/"+standInProgram, "usr/sbin/"+standInQmeventd),
 		l.Link("/"+standInProgram, "usr/sbin/"+standInMux),
+		l.Unit("pve-cluster", clusterUnit),
+		l.Unit("qmeventd", qmeventdUnit),
+		l.Write("usr/lib/systemd/system/pve-container@.service", containerUnit, 0o644),
+	)
+}
+
+// base adds what every node has: the test binary, remote hands, and a journal that keeps everything.
+func (l *Layer) base() error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	problems := []error{
+		l.Copy(self, standInProgram),
 		l.Link("/"+standInProgram, "usr/sbin/"+standInHands),
 		l.Write("etc/systemd/journald.conf.d/rate.conf",
 			"[Journal]\nStorage=volatile\nRateLimitIntervalSec=0\n", 0o644),
@@ -82,9 +91,6 @@ func (l *Layer) Machine() error {
 		l.Link("/lib/systemd/system/multi-user.target", "etc/systemd/system/default.target"),
 		l.Unit("remote-hands", insideUnit),
 		l.Unit("copy-journal", journalUnit),
-		l.Unit("pve-cluster", clusterUnit),
-		l.Unit("qmeventd", qmeventdUnit),
-		l.Write("usr/lib/systemd/system/pve-container@.service", containerUnit, 0o644),
 	}
 	for _, unit := range needless {
 		problems = append(problems, l.Link("/dev/null", "etc/systemd/system/"+unit))

@@ -21,7 +21,7 @@ const (
 )
 
 // goPrograms are the names of the processes whose goroutines are in a report.
-var goPrograms = []string{"pve-ha-crm", "pve-ha-lrm", "pve-ha-switch", "ha-manager", standInMux, standInPerlCRM, standInPerlLRM}
+var goPrograms = []string{"pve-ha-crm", "pve-ha-lrm", "pve-ha-switch", "ha-manager", "pve-ha-etcd", standInMux, standInPerlCRM, standInPerlLRM}
 
 // Report describes a cluster whose test has failed: the ledger; the status files, jobs,
 // processes, journal and goroutines of each node; and the goroutines of this process,

@@ -43,6 +43,8 @@ func runStandIn() {
 		os.Exit(runPerlLRM(os.Args[1:]))
 	case standInAction, standInAction + "-task":
 		os.Exit(runActionProgram(os.Args[1:]))
+	case standInWeb:
+		os.Exit(runWeb(os.Args[1], os.Args[2]))
 	case standInVM:
 		os.Exit(runVM(os.Args))
 	case standInCT:

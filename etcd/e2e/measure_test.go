@@ -1,0 +1,75 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func report(b *testing.B, name string, times []time.Duration) {
+	slices.Sort(times)
+	b.Logf("%s: %v", name, times)
+	b.ReportMetric(times[len(times)/2].Seconds(), "s/"+name)
+}
+
+// BenchmarkPowerCut cuts each node in turn, so also the master and the leader of etcd.
+func BenchmarkPowerCut(b *testing.B) {
+	c, _ := serving(b, false)
+	var times []time.Duration
+	for _, node := range names {
+		c.moves(node)
+		b.Logf("%s fails; the master is %s, the leader %s", node, c.master(), c.leader())
+		times = append(times, c.recovers(node, powerCut))
+		c.returns(node)
+	}
+	report(b, "failover", times)
+}
+
+// BenchmarkSet measures from the start of the command to the first or last act of the unit's process.
+func BenchmarkSet(b *testing.B) {
+	const runs = 11
+	c, node := serving(b, false)
+	times := map[string][]time.Duration{}
+	for range runs {
+		for _, state := range []string{"stopped", "started"} {
+			time.Sleep(3 * time.Second) // a steady stream of events is rate-limited
+			began := time.Now()
+			c.run(node, "ha-manager set unit:"+web+" --state "+state)
+			c.eventually(state, func() bool { return c.noted(web, state).After(began) })
+			times[state] = append(times[state], c.noted(web, state).Sub(began))
+		}
+	}
+	report(b, "stop", times["stopped"])
+	report(b, "start", times["started"])
+}
+
+// BenchmarkIdle measures each daemon of the node that is master and runs both units.
+func BenchmarkIdle(b *testing.B) {
+	const period = time.Minute
+	c, node := serving(b, true)
+	units := []string{"pve-ha-member", "pve-ha-node", "pve-ha-crm", "pve-ha-lrm"}
+	measure := func(unit string) (cpu time.Duration, pss int) {
+		out := c.run(node, "cd /proc/$(systemctl show -P MainPID "+unit+"); cat task/*/schedstat | awk '{n += $1} END {printf \"%.0f\\n\", n}'; grep ^Pss: smaps_rollup")
+		_, err := fmt.Sscanf(strings.Join(strings.Fields(out), " "), "%d Pss: %d", &cpu, &pss)
+		require.NoError(b, err, out)
+		return cpu, pss
+	}
+	time.Sleep(period / 2)
+	before := map[string]time.Duration{}
+	for _, unit := range units {
+		before[unit], _ = measure(unit)
+	}
+	time.Sleep(period)
+	b.Logf("%s is measured; the leader is %s", node, c.leader())
+	for _, unit := range units {
+		cpu, pss := measure(unit)
+		b.ReportMetric(100*float64(cpu-before[unit])/float64(period), "%cpu/"+unit)
+		b.ReportMetric(float64(pss)/1024, "MiB/"+unit)
+	}
+}
