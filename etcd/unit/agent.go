@@ -127,7 +127,7 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		defer release()
+		defer release() //nolint:gocritic // all are held until the start has ended
 	}
 	if s[0].left {
 		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {

@@ -45,7 +45,7 @@ func (c Config) Inspect(ctx context.Context, name string, isService func(unit st
 // refusal returns [Report.Refusal].
 func (b *bus) refusal(ctx context.Context, name string, p properties, isService func(string) bool) (string, error) {
 	if err := CheckName(name); err != nil {
-		return err.Error(), nil
+		return err.Error(), nil //nolint:nilerr // it is the answer
 	}
 	switch {
 	case p.load == "not-found":

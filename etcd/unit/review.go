@@ -54,9 +54,9 @@ func (w *Warden) review(ctx context.Context, names []string) error {
 	}
 	maps.DeleteFunc(refusals, func(_, text string) bool { return text == "" })
 	for _, name := range names {
-		switch text := refusals[name]; {
-		case text == w.refusals[name]:
-		case text == "":
+		switch text := refusals[name]; text {
+		case w.refusals[name]:
+		case "":
 			w.logf(ha.LevelInfo, name, "%s can be started on node '%s' again", sidOf(name), w.Node)
 		default:
 			w.logf(ha.LevelWarning, name, "%s will not be started on node '%s' - %s", sidOf(name), w.Node, text)
@@ -85,7 +85,8 @@ func (w *Warden) order(ctx context.Context, units []string) error {
 	}
 	file := filepath.Join(cmp.Or(w.UnitDir, "/run/systemd/system"), lrmUnit+".d", "50-services.conf")
 	old, err := os.ReadFile(file)
-	if text == w.ordered && text == string(old) || len(units) == 0 && errors.Is(err, os.ErrNotExist) {
+	loaded := text == w.ordered
+	if loaded && text == string(old) || len(units) == 0 && errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
