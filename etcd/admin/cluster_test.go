@@ -50,6 +50,9 @@ func TestThreeNodes(t *testing.T) {
 	b.refuses("no quorum: first start or remove 'a'", "leave")
 	assert.Empty(t, b.calls, "a refusal stops nothing")
 
+	if testing.Short() {
+		return // etcd removes a voter only when the others have been connected for five seconds
+	}
 	a.powerOff()
 	await.True(t, "the dead node is removed", func() bool { _, code := b.run("", "leave", "a"); return code == 0 })
 	assert.Equal(t, 2, strings.Count(b.must("status"), "https://"))

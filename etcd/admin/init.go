@@ -43,10 +43,10 @@ func (m *Machine) wanted(p cmdline.Params, door netip.AddrPort) (s *settings.Set
 	default:
 		s.Address, err = chooseAddress(addresses(), s.Embedded())
 	}
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = s.Check()
 	}
-	return s, s.Check()
+	return s, err
 }
 
 // begun returns the settings of an init or join that has not finished, or nil. A node is refused.

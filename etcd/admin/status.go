@@ -34,7 +34,7 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	table := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
+	table := new(strings.Builder)
 	fmt.Fprintf(table, "cluster %s\n\nNODE\tADDRESS\tSTATE\n", nodes.Cluster.Name)
 	for _, name := range slices.Sorted(maps.Keys(nodes.Nodes)) {
 		state := "offline"
@@ -53,9 +53,10 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 		role, size := "no answer", "-"
 		if state := states[e.ID]; state != nil {
 			role, size = "follower", fmt.Sprintf("%.1f MiB", float64(state.DbSize)/(1<<20))
-			if state.Leader == e.ID {
+			switch state.Leader {
+			case e.ID:
 				role = "leader"
-			} else if state.Leader == 0 {
+			case 0:
 				role = "cut off"
 			}
 			for _, text := range state.Errors {
@@ -67,8 +68,9 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", cmp.Or(e.Name, "-"), cmp.Or(slices.Concat(e.ClientURLs, e.PeerURLs)...), role, size)
 	}
-	fmt.Fprint(table, strings.Join(alarms, ""))
-	if err := table.Flush(); err != nil {
+	aligned := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
+	_, err = aligned.Write([]byte(table.String() + strings.Join(alarms, "")))
+	if err = cmp.Or(err, aligned.Flush()); err != nil {
 		return err
 	}
 	if _, enrolled := nodes.Nodes[s.Node]; !enrolled {

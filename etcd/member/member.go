@@ -29,10 +29,14 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	if err != nil {
 		return err
 	}
-	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(logger(log))
 	// Close would wait seven seconds for the watches of the clients, which never end.
 	closing, disconnect := context.WithCancel(context.Background())
 	defer disconnect()
+	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(logger(func(e ha.Entry) {
+		if closing.Err() == nil { // etcd reports each port that it closes as a failure
+			log(e)
+		}
+	}))
 	cfg.ServiceRegister = func(clients *grpc.Server) { context.AfterFunc(closing, clients.Stop) }
 	etcd, err := embed.StartEtcd(cfg)
 	if err != nil {
@@ -42,8 +46,8 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	var door sync.WaitGroup
 	defer func() {
 		stop()
-		etcd.Server.Stop() // a leader hands over first
-		disconnect()
+		disconnect()       // first, or the clients would wait for a member that no longer answers
+		etcd.Server.Stop() // a leader hands over
 		etcd.Close()
 		door.Wait()
 	}()

@@ -29,6 +29,7 @@ stage() {
     "${GO:-go}" run -trimpath ./hactl/cmd/ha-manager-docs "$STAGE/man"
     cp packaging/man/watchdog-mux.8 "$STAGE/man/"
     sed -i 's|doc/pve\\-ha\\-go/|doc/pve\\-ha\\-go\\-etcd/|; s|^\.BR pve\\-ha\\-switch (8)|.BR pve\\-ha\\-etcd (8)|' "$STAGE"/man/*.[18]
+    sed -i -e '/^It has to be run by root/r etcd/packaging/man/ha-manager.part' -e '/^If the installed pve/,/^unless it has/d' "$STAGE/man/ha-manager.1"
     cp etcd/packaging/man/*.8 "$STAGE/man/"
     { cat etcd/packaging/copyright LICENSE; licenses; } >"$STAGE/copyright"
     sed 's/^pve-ha-go (/pve-ha-go-etcd (/' packaging/changelog >"$STAGE/changelog"

@@ -36,12 +36,12 @@ deb:
   compression: gzip # xz takes longer than the build
 contents:
   - {expand: true, src: "${STAGE}/libexec/*", dst: /usr/libexec/pveha/, file_info: {mode: 0755}}
-  - {type: symlink, src: pve-ha-etcd, dst: /usr/libexec/pveha/ha-manager}
-  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/pve-ha-etcd}
-  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/pve-ha-crm}
-  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/pve-ha-lrm}
-  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/ha-manager}
-  - {type: symlink, src: ../libexec/pveha/watchdog-mux, dst: /usr/sbin/watchdog-mux}
+  - {type: symlink, src: pve-ha-etcd, dst: /usr/libexec/pveha/ha-manager, file_info: {mode: 0777}}
+  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/pve-ha-etcd, file_info: {mode: 0777}}
+  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/pve-ha-crm, file_info: {mode: 0777}}
+  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/pve-ha-lrm, file_info: {mode: 0777}}
+  - {type: symlink, src: ../libexec/pveha/pve-ha-etcd, dst: /usr/sbin/ha-manager, file_info: {mode: 0777}}
+  - {type: symlink, src: ../libexec/pveha/watchdog-mux, dst: /usr/sbin/watchdog-mux, file_info: {mode: 0777}}
   - {src: "etcd/packaging/units/*", dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
   - {src: "packaging/monitoring/pve-ha-metrics.*", dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
   - {src: packaging/monitoring/alerts.yml, dst: /usr/share/pve-ha-go/monitoring/alerts.yml, file_info: {mode: 0644}}

@@ -19,10 +19,10 @@ type Place string
 const Local Place = "/"
 
 // Config is the folder of the settings and the certificates.
-func (p Place) Config() string { return filepath.Join(string(p), "etc/pve-ha-etcd") }
+func (p Place) Config() string { return filepath.Join(string(p), "etc", "pve-ha-etcd") }
 
 // Data is the folder of what the programs write while they run.
-func (p Place) Data() string { return filepath.Join(string(p), "var/lib/pve-ha-etcd") }
+func (p Place) Data() string { return filepath.Join(string(p), "var", "lib", "pve-ha-etcd") }
 
 // File has the settings. The units do not start without it.
 func (p Place) File() string { return filepath.Join(p.Config(), "node.conf") }
