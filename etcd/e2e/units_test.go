@@ -94,6 +94,30 @@ func TestAShutdownMovesTheUnitsAway(t *testing.T) {
 	require.False(t, c.loggedAnywhere("(proof: "), "nothing had to be fenced")
 }
 
+// No policy lets a unit fail or the node be reset. With "freeze" it waits for its node.
+func TestARebootWithEachPolicy(t *testing.T) {
+	t.Parallel()
+	c, _ := serving(t, false)
+	for _, policy := range []string{"conditional", "freeze", "failover", "migrate"} {
+		c.put(pmxcfsio.DatacenterFile, "ha: shutdown_policy="+policy+"\n")
+		node, before := c.guarded(web), c.starts(web)
+		first := c.Node(node).Leader()
+		c.run(node, "systemd-run --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot")
+		c.eventually(node+" has rebooted, and web was started again", func() bool {
+			return c.Node(node).Leader() != first && c.starts(web) > before &&
+				strings.Count(c.anywhere("pve-ha-etcd status"), " online\n") == len(names)
+		})
+		if policy == "migrate" {
+			c.eventually("web returns", func() bool { return c.place(web) == node })
+		}
+		if now := c.guarded(web); policy != "failover" {
+			require.Equal(t, node, now, policy)
+		}
+		c.guarded(db)
+	}
+	require.False(t, c.loggedAnywhere("unable to start service"))
+}
+
 func TestAnUpgradeAndALeaveStopNothing(t *testing.T) {
 	t.Parallel()
 	c, node := serving(t, false)
