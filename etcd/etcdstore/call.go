@@ -12,8 +12,8 @@ import (
 )
 
 // firstTry is how long the first try of a call may take. A member passes a write on to its leader, and
-// waits seven seconds if that is gone.
-const firstTry = 1500 * time.Millisecond
+// waits seven seconds if that is gone. A beat that needs a second try must still come in time.
+const firstTry = maxSilence - BeatPeriod - headStart - 300*time.Millisecond
 
 // errWentBack means that etcd has an older revision than the replica: it was restored from a snapshot.
 var errWentBack = errors.New("the revisions went back")

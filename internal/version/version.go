@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// Number is the version. packaging/build.sh reads this line, and sets the variable for a
+// Number is the version. packaging/common.sh reads this line, and sets the variable for a
 // package that is built with another version.
 var Number = "0.17.0"
 

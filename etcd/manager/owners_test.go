@@ -1,0 +1,52 @@
+package manager
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/pmxcfsio"
+)
+
+func TestTheOwnerOfAUnitThatIsAdded(t *testing.T) {
+	const (
+		down, runs, missing = `{"exists":true}`, `{"exists":true,"runs":true}`, `{"refusal":"w does not exist"}`
+		enabled             = `{"exists":true,"runs":true,"refusal":"w is enabled"}`
+		offline, silent     = "offline", "silent"
+	)
+	for name, test := range map[string]struct {
+		answers              [3]string // of a, b and c; the command runs on b
+		last                 string
+		owner, warned, fault string
+	}{
+		"this node":           {answers: [3]string{down, down, down}, owner: "b"},
+		"where it runs":       {answers: [3]string{down, down, runs}, last: "a", owner: "c"},
+		"its last owner":      {answers: [3]string{offline, down, down}, last: "a", owner: "a", warned: "cannot ask a"},
+		"a node that has it":  {answers: [3]string{missing, missing, down}, owner: "c", warned: "w does not exist on a, b"},
+		"it runs twice":       {answers: [3]string{runs, down, runs}, fault: "w runs on a, c"},
+		"it is enabled":       {answers: [3]string{enabled, down, enabled}, fault: "on a, c, w is enabled"},
+		"nobody has it":       {answers: [3]string{missing, missing, offline}, fault: "no node has a unit w"},
+		"a node says nothing": {answers: [3]string{silent, down, down}, fault: "a does not say whether w runs"},
+		"systemd hangs":       {answers: [3]string{down, down, `{"error":"no answer"}`}, fault: "c cannot tell whether w runs there: no answer"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			members, answers := pmxcfsio.Members{Node: "b", Nodes: map[string]pmxcfsio.Member{}}, map[string]string{}
+			for i, node := range []string{"a", "b", "c"} {
+				answer := test.answers[i]
+				if members.Nodes[node] = (pmxcfsio.Member{Online: answer != offline}); answer != offline && answer != silent {
+					answers[node] = answer
+				}
+			}
+			warned := ""
+			owner, err := choose("w", test.last, members, answers, func(text string) { warned += text })
+			require.Equal(t, test.owner, owner)
+			require.Equal(t, test.warned == "", warned == "", warned)
+			require.Contains(t, warned, test.warned)
+			if test.fault == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, test.fault)
+			}
+		})
+	}
+}
