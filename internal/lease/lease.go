@@ -74,7 +74,8 @@ type Lease struct {
 	lapsed    bool        // the last try in a long round failed
 
 	timeouts   ha.Timeouts
-	negotiated bool // the multiplexer has confirmed the timeouts
+	negotiated bool     // the multiplexer has confirmed the timeouts
+	answerBy   ha.Epoch // until when a late answer is looked for; 0: not asked yet
 }
 
 // New returns a lease without lock and watchdog.
@@ -138,10 +139,21 @@ func (l *Lease) negotiate() {
 	if !l.cfg.Negotiate || l.watchdog == nil {
 		return
 	}
+	if l.answerBy == 0 {
+		l.answerBy = l.env.Monotonic() + ha.FastTimeouts.Client
+	}
 	var t ha.Timeouts
 	if t, l.negotiated = l.watchdog.Negotiate(); l.negotiated {
 		t.Grace = min(t.Grace, cmp.Or(l.cfg.Patience, t.Grace))
 		l.timeouts = t
+	}
+}
+
+// lookForAnswer looks for a late answer of the multiplexer. A short timeout applies from the question
+// on, and is over before the next full round if that waits for the end of a long one.
+func (l *Lease) lookForAnswer() {
+	if !l.negotiated && l.answerBy != 0 && l.env.Monotonic() < l.answerBy {
+		l.negotiate()
 	}
 }
 
@@ -170,6 +182,7 @@ func (l *Lease) mustBeSeen(begin ha.Epoch) bool {
 // it after each step, so that its watchdog does not expire while it works. If a step hangs,
 // the watchdog resets the node.
 func (l *Lease) Progress() {
+	l.lookForAnswer()
 	if l.env.Monotonic()-l.tried >= l.period() {
 		l.Confirm()
 	}
@@ -203,6 +216,7 @@ func (l *Lease) Confirm() bool {
 // SleepUntil is [ha.Clock.SleepUntil] for a daemon that holds its lock. With short timeouts
 // one refresh in each full round is not enough, so it refreshes the lock while it waits.
 func (l *Lease) SleepUntil(end ha.Epoch) (woken bool) {
+	l.lookForAnswer()
 	if !l.short() {
 		return l.env.SleepUntil(end)
 	}
@@ -285,6 +299,6 @@ func (l *Lease) Disarm() error {
 	}
 	watchdog := l.watchdog
 	l.watchdog, l.updateErr, l.kept = nil, nil, false
-	l.timeouts, l.negotiated = ha.DefaultTimeouts, false
+	l.timeouts, l.negotiated, l.answerBy = ha.DefaultTimeouts, false, 0
 	return watchdog.Close()
 }

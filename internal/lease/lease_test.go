@@ -259,3 +259,20 @@ func TestALateRefreshCountsOnlyWhenItIsRepeated(t *testing.T) {
 		require.Equal(t, want, w.fed >= pause, pause)
 	}
 }
+
+// The multiplexer applies a short timeout when it is asked, whether or not its answer is in time.
+func TestALateAnswerIsReadBeforeTheNextFullRound(t *testing.T) {
+	for name, wait := range map[string]func(*world, *lease.Lease){
+		"sleep": func(w *world, l *lease.Lease) { l.SleepUntil(w.now + 1) },
+		"work":  func(w *world, l *lease.Lease) { w.pass(1); l.Progress() },
+	} {
+		w := &world{}
+		l := negotiated(t, w)
+		w.timeouts = ha.FastTimeouts
+		for range 2 * period {
+			wait(w, l)
+			require.LessOrEqual(t, w.now-w.fed, ha.FastTimeouts.Period(), name)
+		}
+		require.Equal(t, ha.FastTimeouts, l.Promise(), name)
+	}
+}
