@@ -33,6 +33,7 @@ type linker struct {
 	running   map[ha.SID]bool         // the guest has not stopped, so it is no news that it runs
 	announced map[string]*account     // nodes that shut down
 	lost      map[string]*account     // nodes that have not joined since
+	joined    map[string]history.Time // when a node last did
 	change    *account                // the last one that may make rules move a service
 }
 
@@ -41,6 +42,7 @@ func link(accounts []*account, events []history.Event) {
 	l := linker{
 		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
 		began: map[ha.SID]history.Time{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
+		joined: map[string]history.Time{},
 	}
 	for i := range events {
 		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
@@ -83,7 +85,7 @@ func (l *linker) follow(a *account) {
 		l.lost[a.Node] = a
 		left(a, l.announced[a.Node])
 	case what == Joined:
-		l.change = a
+		l.change, l.joined[a.Node] = a, a.at
 		fallthrough
 	case what == Quorum && a.event.View != nil && a.event.View.Quorate: // when all nodes boot, none is seen to join
 		delete(l.announced, a.Node)
@@ -174,8 +176,8 @@ func (l *linker) findCommand(a *account) {
 			continue
 		}
 		if a.reason == nil && obeys && cmd.at > l.began[a.SID] {
-			if a.Cause == history.CauseReturn && c.From.Cmd == "" {
-				a.Cause = history.CauseUnknown // the master has refused the command if it took it during the maintenance
+			if (a.Cause == history.CauseReturn || l.joined[a.Node] > cmd.at) && c.From.Cmd == "" {
+				a.Cause = history.CauseUnknown // the master has refused the command if it took it while the target was away or in maintenance
 				return
 			}
 			a.Cause, a.reason = history.CauseCommand, &history.Reason{}
