@@ -79,6 +79,8 @@ type CRM struct {
 	seen         nodestate.Sightings
 	seenUpdated  ha.Epoch
 	quorateSince ha.Epoch // since when seen has not been empty
+	wasAway      bool     // it has been without quorum or files
+	hadMaster    bool     // the status that was read last names one
 	// returned has the nodes whose agent lock this node has certainly released, see
 	// returnLocks.
 	returned map[string]bool
@@ -99,6 +101,9 @@ func New(env Env, cfg Config) *CRM {
 	}
 	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.Sightings{}, returned: map[string]bool{}, complaints: complaints{}}
 	c.lock, c.prover = c.newLease(), newProver(env)
+	if w, waits := env.(Waiter); waits && cfg.native() {
+		w.WhileWaiting(c.lock.Progress) // only the master changes the configuration
+	}
 	c.logState(ha.CRMWaitForQuorum)
 	return c
 }
@@ -193,14 +198,17 @@ func (c *CRM) roundTime() ha.Epoch {
 func (c *CRM) changeState() {
 	switch c.state {
 	case ha.CRMWaitForQuorum, ha.CRMSlave:
-		if !c.abstains() && !c.awaitsFiles() && c.hasWork() {
+		switch {
+		case c.abstains() || c.awaitsFiles() || !c.hasWork():
+			c.enter(ha.CRMWaitForQuorum)
+		case c.rejoins():
+			c.enter(ha.CRMSlave)
+		default:
 			c.replaceLostMaster()
 			c.becomeMasterOr(ha.CRMSlave)
-		} else {
-			c.enter(ha.CRMWaitForQuorum)
 		}
 	case ha.CRMLostManagerLock:
-		if _, ok := c.healthy(); ok {
+		if _, ok := c.healthy(); ok && !c.rejoins() {
 			c.becomeMasterOr(ha.CRMLostManagerLock)
 		}
 	case ha.CRMMaster:

@@ -113,6 +113,12 @@ type Locks interface {
 	ReturnAgentLock(node string) bool
 }
 
+// Waiter is an environment whose changes of the configuration may wait for a lock. That takes up most
+// of a short watchdog timeout, so the master refreshes its own lock meanwhile.
+type Waiter interface {
+	WhileWaiting(do func())
+}
+
 // EarlyLocks takes locks from a dead node before they expire. The caller needs proof of the
 // death, and must have refreshed a lock of its own since. A lock is broken only if it still
 // has the given stamp.

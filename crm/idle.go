@@ -16,7 +16,7 @@ func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
 		c.complainOfStatus(err)
 		return nil, false
 	}
-	c.statusError = ""
+	c.statusError, c.hadMaster = "", ms.MasterNode != ""
 	if !c.env.Quorate() || !c.refreshed {
 		return nil, false
 	}

@@ -44,6 +44,7 @@ func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
 	}
 	if !c.refreshed || err != nil || !c.env.Quorate() {
 		c.forgetNodes()
+		c.wasAway = true
 		return nil, false
 	}
 	if len(c.seen) == 0 {
@@ -60,6 +61,13 @@ func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
 func (c *CRM) awaitsFiles() bool {
 	p := c.prover
 	return len(c.seen) > 0 && !p.config.HasTheFiles(p.watch.Members()) && !p.reached(c.quorateSince+ha.Epoch(hacfg.JoinTime.Seconds()))
+}
+
+// rejoins reports whether this node has just got its quorum back. Then most nodes being online is not
+// enough: if they had lost theirs too, they are listed before their files come.
+func (c *CRM) rejoins() bool {
+	p := c.prover
+	return c.wasAway && c.hadMaster && p.config.Corosync.JoinsLate() && !p.reached(c.quorateSince+ha.Epoch(hacfg.JoinTime.Seconds()))
 }
 
 func (c *CRM) forgetNodes() {

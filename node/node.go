@@ -46,6 +46,8 @@ type Node struct {
 
 	witness   *witness.Witness // nil: nothing is recorded
 	seesFiles bool             // see [Daemon.Witness]
+
+	meanwhile func() // see WhileWaiting
 }
 
 // New returns the node of a daemon. It changes nothing on the node or the cluster.
@@ -154,10 +156,18 @@ func (n *Node) Packages(node, daemons string) (release.Node, error) {
 	return release.Of(raw, daemons), nil
 }
 
+// WhileWaiting sets what ChangeConfig calls about once a second while another holds the lock.
+func (n *Node) WhileWaiting(do func()) { n.meanwhile = do }
+
 // ChangeConfig runs change while it holds the lock that every writer of the HA
 // configuration takes.
 func (n *Node) ChangeConfig(change func(ctx context.Context) error) error {
-	waiting := func(msg string) { n.Logf(ha.LevelDebug, "%s", msg) }
+	waiting := func(msg string) {
+		n.Logf(ha.LevelDebug, "%s", msg)
+		if n.meanwhile != nil {
+			n.meanwhile()
+		}
+	}
 	return n.Files.Domain(n.ctx, pmxcfsio.HADomain, waiting, change)
 }
 

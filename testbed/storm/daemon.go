@@ -173,7 +173,10 @@ type crmEnv struct {
 	*daemon
 }
 
-var _ crm.Env = crmEnv{}
+var (
+	_ crm.Env    = crmEnv{}
+	_ crm.Waiter = crmEnv{}
+)
 
 // OpenWatchdog implements [crm.WatchdogOpener].
 func (e crmEnv) OpenWatchdog() (ha.Watchdog, error) {
