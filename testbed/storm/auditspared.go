@@ -3,6 +3,8 @@ package storm
 import (
 	"slices"
 	"time"
+
+	"pveha/internal/ha"
 )
 
 const (
@@ -20,6 +22,8 @@ type health struct {
 	struck    time.Duration // the end of its last own fault, which may lie ahead
 	restarted time.Duration // its corosync or pmxcfs
 	hang      trouble       // in which it could not write
+	fenced    bool          // it is in state fence
+	deserved  bool          // that began after a fault of its own
 }
 
 // strike notes a fault of the node itself that lasts for d.
@@ -40,6 +44,7 @@ func (n *node) lookAtHealth() {
 		max(n.stalledUntil, n.hangsUntil, n.writesFailUntil) > now || n.hasLinkDown() {
 		n.strike(0)
 	}
+	n.lookAtFencing()
 	if n.emu.Writable() {
 		return
 	}
@@ -52,6 +57,28 @@ func (n *node) lookAtHealth() {
 	}
 }
 
+// lookAtFencing counts a fencing for a fault of the node as part of that fault, as long as a guest runs
+// there: its LRM has to let the watchdog run out. A fencing outlasts the aftermath if masters change.
+func (n *node) lookAtFencing() {
+	h, status := &n.health, n.c.audit.status
+	fenced := status != nil && status.NodeStatus[n.name] == ha.NodeFence
+	if fenced && !h.fenced {
+		h.deserved = n.ailedLately()
+	}
+	if h.fenced = fenced; fenced && h.deserved && len(n.guests) > 0 {
+		n.strike(0)
+	}
+}
+
+// ailedLately reports whether a node is in the aftermath of a fault of its own.
+func (n *node) ailedLately() bool {
+	last := max(n.health.struck, n.health.hang.fatal)
+	if n.c.fencing.DelayGiven {
+		last = max(last, n.absence.fatal)
+	}
+	return n.c.loop.Now()-last <= aftermath
+}
+
 // hasLinkDown reports whether a node lacks a link, and that is not the fault of the other end. With
 // two_node, nothing can tell.
 func (n *node) hasLinkDown() bool {
@@ -62,11 +89,7 @@ func (n *node) hasLinkDown() bool {
 
 // spares checks a node that is about to be reset or switched off.
 func (a *audit) spares(n *node, why string) {
-	last := max(n.health.struck, n.health.hang.fatal)
-	if a.c.fencing.DelayGiven {
-		last = max(last, n.absence.fatal)
-	}
-	if a.c.loop.Now()-last > aftermath {
+	if !n.ailedLately() {
 		a.violated(Spared, "%s is %s", n.name, why)
 	}
 }

@@ -279,10 +279,7 @@ func (c *Cluster) calm() {
 		n.startDaemons()
 	}
 	c.loop.After(repairDelay, func() {
-		for _, n := range c.nodes {
-			c.person([]string{"disable-node-maintenance", n.name}, queueCommand)
-		}
-		c.person([]string{"arm-ha"}, queueCommand)
+		c.resume(c.audit.recovery.calm)
 		c.repair(c.audit.recovery.calm, repairTimes)
 	})
 }

@@ -183,10 +183,11 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 		}
 	}
 	a.log("info moves %s to %s", sid, target)
-	begin := a.node.c.loop.Now()
+	// A live migration needs a tunnel, which a target without quorum refuses (mtunnel in qemu-server's qm.pm).
+	begin, refused := a.node.c.loop.Now(), to == nil || !to.emu.Quorate()
 	a.take(copyTime)
 	// The copy of a running VM is in the memory of the target, and does not survive its reset.
-	if a.fails() || to == nil || to.mux == nil || !a.node.c.reaches(a.node, to) || online && to.booted > begin {
+	if a.fails() || to == nil || to.mux == nil || !a.node.c.reaches(a.node, to) || online && (refused || to.booted > begin) {
 		a.log("err migration of %s aborted", sid)
 		return false, nil
 	}

@@ -13,8 +13,11 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// patience is how long a person keeps trying.
-const patience = 3 * time.Minute
+// How long a person keeps trying, and the time between two tries.
+const (
+	patience   = 3 * time.Minute
+	retryDelay = 10 * time.Second
+)
 
 // person makes a person use the cluster on a working node.
 func (c *Cluster) person(words []string, do func(ctx context.Context, fs *pmxcfsio.FS, words []string) error) {
@@ -32,7 +35,7 @@ func (c *Cluster) person(words []string, do func(ctx context.Context, fs *pmxcfs
 				return
 			}
 			p.log("%s: %v", strings.Join(words, " "), err)
-			p.Pause(10 * time.Second)
+			p.Pause(retryDelay)
 		}
 	})
 }

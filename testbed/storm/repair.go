@@ -16,6 +16,22 @@ const (
 	helpTimes   = 2 // the last ones, in which a person also sees to nodes that stay away
 )
 
+// resume simulates an administrator who ends every maintenance and arms HA. That needs quorum.
+func (c *Cluster) resume(begun time.Duration) {
+	if c.quorate() == nil {
+		c.loop.After(retryDelay, func() {
+			if c.isCalm && c.audit.recovery.calm == begun {
+				c.resume(begun)
+			}
+		})
+		return
+	}
+	for _, n := range c.nodes {
+		c.person([]string{"disable-node-maintenance", n.name}, queueCommand)
+	}
+	c.person([]string{"arm-ha"}, queueCommand)
+}
+
 // repair simulates an administrator of a cluster that does not recover by itself. It
 // stops when the current period without faults ends.
 func (c *Cluster) repair(begun time.Duration, times int) {
