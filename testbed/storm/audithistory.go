@@ -127,6 +127,9 @@ func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cau
 // renamed notes that the configuration of a guest has moved.
 func (t *truth) renamed(p *process, sid ha.SID, from, to string) {
 	t.renames[trueMove{sid: sid, to: to}]++
+	if p.node.emu.Muted() { // no other node has it, so this one sees the guest move back when it joins again
+		t.renames[trueMove{sid: sid, to: from}]++
+	}
 	if p.name == nameCRM && from != to {
 		t.moves = append(t.moves, trueMove{sid, from, to, history.CauseRecovery, p.node.crm, p.node.c.loop.Now()})
 	}
