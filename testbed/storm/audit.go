@@ -84,6 +84,7 @@ type audit struct {
 	armed  time.Duration // when the stack was last armed
 	limit  string        // why the history has ended without a violation, see broken
 
+	excused      string          // the invariant that the limit breaks, if any
 	holders      []*node         // that have the last manager status
 	fencedByPerl map[ha.SID]bool // a master of the Perl stack has put it into state fence
 
@@ -248,6 +249,7 @@ func (a *audit) look() {
 		}
 		fresh, held := a.c.locks.agentLock(n)
 		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
+			n.guests[sid].bare = n.guests[sid].bare && n.isBare()
 			since, managed := a.managed(sid, n)
 			if !managed {
 				a.lookForExposure(n.guests[sid])

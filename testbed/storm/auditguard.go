@@ -38,7 +38,10 @@ func (a *audit) lookForExposure(m *machine) {
 	m.exposed = m.exposed || s == nil || a.status.Disarm != nil || s.State == ha.Error || s.State == ha.Stopped
 }
 
-// broken is violated for a guest that runs on a node which is taken for dead. In one case that
+// isBare reports whether a node has an LRM of the Perl stack, and no watchdog of it.
+func (n *node) isBare() bool { return n.stacks[nameLRM] == Perl && !n.mux.armed(nameLRM) }
+
+// broken is violated for a guest that runs on a node which is taken for dead. In two cases that
 // is a limit of docs/fencing.md and no fault of ours: then the history ends without a violation.
 func (a *audit) broken(n *node, sid ha.SID, invariant, format string, args ...any) {
 	switch m := n.guests[sid]; {
@@ -46,10 +49,13 @@ func (a *audit) broken(n *node, sid ha.SID, invariant, format string, args ...an
 		return
 	case m.exposed && a.fencedByPerl[sid]:
 		a.limit = "a master of the Perl stack fences a guest that a person has left without a watchdog"
+	case m.bare && a.fencedByPerl[sid]:
+		a.limit = "a master of the Perl stack fences a guest that a Perl LRM has sent to a Perl LRM without a watchdog"
 	default:
 		a.violated(invariant, format, args...)
 		return
 	}
+	a.excused = number(invariant)
 	a.c.note("...", "%s: %s", a.limit, fmt.Sprintf(format, args...))
 }
 

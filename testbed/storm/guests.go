@@ -21,6 +21,8 @@ type machine struct {
 	// LRM do not check whether the LRM of the target is alive (manage_resources in its
 	// LRM.pm).
 	unchecked bool
+	// bare: it came unchecked, and since then the node has had an LRM of the Perl stack without a watchdog.
+	bare bool
 	// exposed means that it has run outside the care of HA, and that its LRM has not had the time to
 	// protect it since.
 	exposed bool
@@ -209,6 +211,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 		to.run(sid)
 		if m := to.guests[sid]; m != nil {
 			m.unchecked = a.node.stacks[nameLRM] == Perl
+			m.bare = m.unchecked && to.isBare()
 		}
 	}
 	a.take(cleanupTime)

@@ -26,6 +26,8 @@ type Result struct {
 	Events []history.Event
 
 	calls int // of a cue until the last change of a status
+
+	excused string // the number of the invariant that the limit breaks, if any
 }
 
 // Run runs a history until its end, or until an invariant breaks.
@@ -69,7 +71,7 @@ func (c *Cluster) play() (*Result, error) {
 	return &Result{
 		Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
-		Limit: c.audit.limit, calls: c.changedAt,
+		Limit: c.audit.limit, calls: c.changedAt, excused: c.audit.excused,
 	}, nil
 }
 

@@ -102,7 +102,10 @@ func TestKeptHistories(t *testing.T) {
 			if r.Violation != nil {
 				broken = r.Violation.Number()
 			}
-			require.Empty(t, r.Limit)
+			if r.Limit != "" {
+				require.NotEmpty(t, r.excused, r.Limit)
+				broken = r.excused
+			}
 			require.Equal(t, h.Breaks, broken, "%v\n%s", r.Violation, r.Story())
 		})
 	}
