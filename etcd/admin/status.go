@@ -70,7 +70,7 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 	}
 	aligned := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
 	_, err = aligned.Write([]byte(table.String() + strings.Join(alarms, "")))
-	if err = cmp.Or(err, aligned.Flush()); err != nil {
+	if err := cmp.Or(err, aligned.Flush()); err != nil {
 		return err
 	}
 	if _, enrolled := nodes.Nodes[s.Node]; !enrolled {

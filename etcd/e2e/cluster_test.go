@@ -74,7 +74,8 @@ func (c *cluster) found(options string) *cluster {
 // serving returns a cluster in which both units run, web on the master or on another node.
 func serving(t runner, onMaster bool) (c *cluster, victim string) {
 	c = bare(t).found("")
-	return c, c.serve(onMaster)
+	victim = c.serve(onMaster)
+	return c, victim
 }
 
 func (c *cluster) serve(onMaster bool) (victim string) {

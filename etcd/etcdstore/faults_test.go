@@ -28,7 +28,8 @@ const status = pmxcfsio.ManagerStatusFile
 func start(t *testing.T, quota int64) (c *cluster, clock *handClock, one, two *etcdstore.Store) {
 	t.Parallel()
 	c, clock = newCluster(t, newServer(t, quota)), &handClock{}
-	return c, clock, c.open("node1", clock), c.open("node2", clock)
+	one, two = c.open("node1", clock), c.open("node2", clock)
+	return c, clock, one, two
 }
 
 func (c *cluster) client() *clientv3.Client {
