@@ -102,7 +102,7 @@ func (a *Attendant) beat(ctx context.Context) (first bool, err error) {
 			t.put(publishedKeys+local, a.published)
 		}
 		t.put(beatKeys+local, "")
-		t.sweepDomains(now, online)
+		t.sweepDomains(max(now-pmxcfsio.DomainHold, a.keeper.full), online)
 		return nil
 	})
 	if err != nil {

@@ -19,7 +19,8 @@ const (
 )
 
 // domain is one use of a domain lock. Every change of its holder depends on it, so it can be taken away
-// without a proof: the attendants do that when the holder's node is offline, or after DomainHold.
+// without a proof: the attendants do that when the holder's node is offline, after DomainHold, and after the
+// database was full, when no holder could give it back.
 type domain struct{ name, holder string }
 
 // inDomain is the key of a domain in the context of its body.
@@ -81,10 +82,10 @@ func (s *Store) leave(ctx context.Context, d domain) {
 	})
 }
 
-// sweepDomains removes the domain locks that have been held for too long, or by a node that is not online.
-func (t *txn) sweepDomains(now time.Duration, online map[string]bool) {
+// sweepDomains removes the domain locks that were taken until some time, or by a node that is not online.
+func (t *txn) sweepDomains(until time.Duration, online map[string]bool) {
 	for name, e := range t.below(domainKeys) {
-		if node, _, _ := strings.Cut(string(e.value), " "); !online[node] || now-e.seen > pmxcfsio.DomainHold {
+		if node, _, _ := strings.Cut(string(e.value), " "); !online[node] || e.seen <= until {
 			t.remove(domainKeys + name)
 		}
 	}

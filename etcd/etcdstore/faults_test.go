@@ -225,13 +225,15 @@ func TestAFullDatabaseIsEmptied(t *testing.T) {
 	c, _, one, _ := start(t, 4<<20)
 	lock := one.NodeLock(pmxcfsio.ManagerLock)
 	require.NoError(t, lock.Take(bg))
-	await.True(t, "the database is full", func() bool {
-		err := one.Write(bg, status, make([]byte, 200_000))
-		if err != nil {
-			require.ErrorIs(t, err, pmxcfsio.ErrFull)
-		}
-		return err != nil
+	err := one.Domain(bg, pmxcfsio.HADomain, nil, func(ctx context.Context) (err error) {
+		await.True(t, "the database is full", func() bool {
+			err = one.Write(ctx, status, make([]byte, 200_000))
+			return err != nil
+		})
+		return err
 	})
+	require.ErrorIs(t, err, pmxcfsio.ErrFull)
+	require.ErrorIs(t, err, pmxcfsio.ErrBusy, "it may have been written")
 	require.ErrorIs(t, lock.Take(bg), pmxcfsio.ErrFull)
 	quorate, err := one.Quorate(bg)
 	require.NoError(t, err)
@@ -239,6 +241,7 @@ func TestAFullDatabaseIsEmptied(t *testing.T) {
 	require.ErrorIs(t, c.attendants["node2"].Step(bg), pmxcfsio.ErrFull)
 	require.NoError(t, lock.Take(bg))
 	c.beat(1)
+	require.NoError(t, one.Domain(bg, pmxcfsio.HADomain, nil, func(context.Context) error { return nil }), "it could not be given back")
 }
 
 // refresh makes so many refreshes at the pace of three nodes with the fast profile, and returns the size of

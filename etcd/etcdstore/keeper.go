@@ -31,6 +31,7 @@ type keeper struct {
 
 	mark     int64         // a revision
 	marked   time.Duration // when it was the last one, by Boot
+	full     time.Duration // when the database was last found full
 	nextRoom time.Duration
 }
 
@@ -63,7 +64,7 @@ func compactTo(ctx context.Context, client *clientv3.Client, revision int64, opt
 // makeRoom drops all old revisions, shrinks the file of each member that answers, and clears the alarm.
 func (k *keeper) makeRoom(ctx context.Context) {
 	clock := k.s.cfg.Clock
-	if clock.Boot() < k.nextRoom {
+	if k.full = clock.Boot(); k.full < k.nextRoom {
 		return
 	}
 	defer func() { k.nextRoom = clock.Boot() + roomPause }()

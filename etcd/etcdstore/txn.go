@@ -2,6 +2,7 @@ package etcdstore
 
 import (
 	"context"
+	"errors"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -73,7 +74,9 @@ func (s *shared) transact(ctx context.Context, plan func(t *txn) error) error {
 	switch {
 	case err == nil:
 		return verdict
-	case unsure && !isFull(err):
+	case unsure && isFull(err): // etcd applies the request that crosses its quota, and then reports that
+		return fail(errors.Join(err, pmxcfsio.ErrBusy), "%v", err)
+	case unsure && errors.Is(err, pmxcfsio.ErrNoQuorum):
 		return errTimeout
 	}
 	return err
