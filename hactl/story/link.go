@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -127,12 +128,14 @@ func between(list []*history.Event, from, until history.Time) []*history.Event {
 // died in between, or an earlier one has accepted the command.
 func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
 	c := a.event.ServiceChange
-	age, anyMaster := apart, c.From.Cmd != ""
-	if anyMaster {
+	age, waits := apart, strings.HasSuffix(c.From.Cmd, " "+a.Node)
+	if waits {
 		age = waited
 	}
 	for _, d := range between(l.decisions[a.SID], a.at-age, a.at+second) {
-		if d.Node == a.Node && d.Reason.From == a.From && fits(d.Reason.Cause) && (anyMaster || d.By.Node() == c.Master) {
+		accepted := waits && d.Reason.Cause == history.CauseCommand
+		justNow := d.By.Node() == c.Master && a.at-d.Time <= apart
+		if d.Node == a.Node && d.Reason.From == a.From && fits(d.Reason.Cause) && (accepted || justNow) {
 			a.reason, a.Cause = d.Reason, d.Reason.Cause
 		}
 	}
