@@ -23,6 +23,7 @@ type truth struct {
 	status  *ha.ManagerStatus // the last one written, also by a node that cannot send
 	asked   map[ha.SID]string // the target of a command that a master has accepted
 	ordered map[ha.SID]string // the same, once the service has begun to move for it
+	changed map[ha.SID]bool   // the state of a service, since the last status
 	leftFor map[trueMove]bool // a service, and a node that it was on during its maintenance
 	orders  map[string]bool   // UIDs of moves
 	renames map[trueMove]int  // by anyone, without the cause
@@ -55,6 +56,7 @@ func (t *truth) logged(e ha.Entry) {
 		}
 	default:
 		if m := changedLine.FindStringSubmatch(e.Text); m != nil {
+			t.changed[e.SID] = true
 			delete(t.ordered, e.SID)
 			if m[2] != "" && m[2] == t.asked[e.SID] {
 				t.ordered[e.SID] = m[2]
@@ -67,6 +69,7 @@ func (t *truth) logged(e ha.Entry) {
 // tookOver is called when a CRM becomes master. It knows only the commands that wait in the status.
 func (t *truth) tookOver(status *ha.ManagerStatus) {
 	clear(t.asked)
+	clear(t.changed)
 	if status == nil {
 		return
 	}
@@ -82,19 +85,28 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
 		s := status.ServiceStatus[sid]
 		entry, known := history.EntryOf(s), t.orders[s.UID]
-		renewed := t.status != nil && t.status.Disarm != nil && status.Disarm == nil && history.EntryOf(t.status.ServiceStatus[sid]) == entry
+		renewed := t.status != nil && !t.changed[sid] && sameMove(history.EntryOf(t.status.ServiceStatus[sid]), entry) // as at the end of a disarm
 		if entry.Moving() {
 			t.orders[s.UID] = true
 		}
 		if entry.Moving() && !known && !renewed && s.Node != s.Target {
 			t.renames[trueMove{sid: sid, to: s.Target}]++ // a rename may succeed although its call fails
-			t.moves = append(t.moves, trueMove{sid, s.Node, s.Target, t.cause(p.node, sid, status), p.node.crm, p.node.c.loop.Now()})
+			move := trueMove{sid, s.Node, s.Target, t.cause(p.node, sid, status), p.node.crm, p.node.c.loop.Now()}
+			if p.node.emu.Muted() { // no other node gets the order: if the next master gives it too, that is one move
+				move.master = nil
+			}
+			t.moves = append(t.moves, move)
 		}
 		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
 			t.leftFor[trueMove{sid: sid, to: s.Node}] = true
 		}
 	}
 	t.status = status
+	clear(t.changed)
+}
+
+func sameMove(a, b history.Entry) bool {
+	return a.State == b.State && a.Node == b.Node && a.Target == b.Target
 }
 
 func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cause {
