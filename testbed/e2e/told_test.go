@@ -87,6 +87,7 @@ func (c *cluster) tellsFailover(node string, proof fence.Proof) {
 // proofOf returns the proof of a fence by the journal. Without devices it depends on whether the
 // master had yet seen the node keep its lock.
 func (c *cluster) proofOf(node string) fence.Proof {
+	c.awaitCRM("acknowledged - got agent lock for node '%s'", node) // the copy of the journal may be late
 	if c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, fence.ByPromise)).IsZero() {
 		return fence.ByLock
 	}
