@@ -30,6 +30,7 @@ type linker struct {
 
 	commands  map[ha.SID]*account     // the last move that was asked for
 	began     map[ha.SID]history.Time // its last move, which has ended all commands before it
+	ended     map[ha.SID]history.Time // when it last arrived
 	moves     map[ha.SID]*account     // under way
 	running   map[ha.SID]bool         // the guest has not stopped, so it is no news that it runs
 	announced map[string]*account     // nodes that shut down
@@ -43,7 +44,7 @@ func link(accounts []*account, events []history.Event) {
 	l := linker{
 		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
 		began: map[ha.SID]history.Time{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
-		joined: map[string]history.Time{},
+		joined: map[string]history.Time{}, ended: map[ha.SID]history.Time{},
 	}
 	for i := range events {
 		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
@@ -179,8 +180,9 @@ func (l *linker) findCommand(a *account) {
 			continue
 		}
 		if a.reason == nil && obeys && cmd.at > l.began[a.SID] {
-			if (a.Cause == history.CauseReturn || l.joined[a.Node] > cmd.at) && c.From.Cmd == "" {
-				a.Cause = history.CauseUnknown // the master has refused the command if it took it while the target was away or in maintenance
+			// The master has refused the command if it took it while the target was away, in maintenance, or still had the service.
+			if (a.Cause == history.CauseReturn || max(l.joined[a.Node], l.ended[a.SID]) > cmd.at) && c.From.Cmd == "" {
+				a.Cause = history.CauseUnknown
 				return
 			}
 			a.Cause, a.reason = history.CauseCommand, &history.Reason{}
@@ -198,6 +200,7 @@ func (l *linker) findCommand(a *account) {
 func (l *linker) ends(a *account) {
 	from, begin := a.event.ServiceChange.From, l.moves[a.SID]
 	delete(l.moves, a.SID)
+	l.ended[a.SID] = a.at
 	l.running[a.SID] = from.State == ha.Migrate && from.Target == a.Node
 	if a.certainty != done && from.Moving() && from.Target == a.Node {
 		a.Text = fmt.Sprintf("%s has moved from %s to %s; cause unknown", a.SID, a.From, a.Node)
