@@ -24,6 +24,7 @@ type truth struct {
 	asked   map[ha.SID]string // the target of a command that a master has accepted
 	ordered map[ha.SID]string // the same, once the service has begun to move for it
 	changed map[ha.SID]bool   // the state of a service, since the last status
+	placed  map[ha.SID]string // by the last status that was written
 	leftFor map[trueMove]bool // a service, and a node that it was on during its maintenance
 	orders  map[string]bool   // UIDs of moves
 	renames map[trueMove]int  // by anyone, without the cause
@@ -73,6 +74,7 @@ func (t *truth) tookOver(status *ha.ManagerStatus) {
 	if status == nil {
 		return
 	}
+	t.status = status // the last one written may have been lost
 	for sid, s := range status.ServiceStatus {
 		if len(s.Cmd) > 1 && s.Cmd[0] != "stop" {
 			t.asked[sid] = s.Cmd[1]
@@ -97,6 +99,10 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 			}
 			t.moves = append(t.moves, move)
 		}
+		if last := t.placed[sid]; last != "" && last != s.Node { // even if the guest has not moved: a Perl master may go by old files
+			t.renames[trueMove{sid: sid, to: s.Node}]++
+		}
+		t.placed[sid] = s.Node
 		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
 			t.leftFor[trueMove{sid: sid, to: s.Node}] = true
 		}

@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -47,6 +48,7 @@ type policies struct {
 
 type policyVersion struct {
 	*policy.Applied
+	text  []byte
 	until time.Duration // 0: it is the last
 }
 
@@ -65,14 +67,22 @@ func (a *audit) policiesWritten(text []byte) {
 	if n := len(a.policies.versions); n > 0 {
 		a.policies.versions[n-1].until = a.c.loop.Now()
 	}
-	a.policies.versions = append(a.policies.versions, policyVersion{Applied: policy.Apply(file, cluster)})
+	a.policies.versions = append(a.policies.versions, policyVersion{Applied: policy.Apply(file, cluster), text: text})
 }
 
 // allowed reports whether a policy of a guest that a daemon may go by now allows something.
 func (a *audit) allowed(typ hacfg.PolicyType, sid ha.SID, allows func(p *hacfg.Policy) bool) bool {
 	return slices.ContainsFunc(a.policies.versions, func(v policyVersion) bool {
 		p := v.Of(typ)[sid]
-		return p != nil && (v.until == 0 || a.c.loop.Now()-v.until < policyDelay) && allows(p)
+		return p != nil && (v.until == 0 || a.c.loop.Now()-v.until < policyDelay || a.c.stillHas(v.text)) && allows(p)
+	})
+}
+
+// stillHas reports whether a node has this policy file. pmxcfs may have lost the write of a later one.
+func (c *Cluster) stillHas(text []byte) bool {
+	return slices.ContainsFunc(c.nodes, func(n *node) bool {
+		has, err := n.emu.Config(pmxcfsio.PoliciesFile)
+		return err == nil && bytes.Equal(has, text)
 	})
 }
 

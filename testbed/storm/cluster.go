@@ -104,7 +104,8 @@ func newCluster(h *History) (*Cluster, error) {
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.truth = truth{
-		asked: map[ha.SID]string{}, changed: map[ha.SID]bool{}, ordered: map[ha.SID]string{}, leftFor: map[trueMove]bool{}, orders: map[string]bool{}, renames: map[trueMove]int{},
+		asked: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
+		ordered: map[ha.SID]string{}, leftFor: map[trueMove]bool{}, orders: map[string]bool{}, renames: map[trueMove]int{},
 	}
 	var err error
 	settings := h.corosync()
