@@ -176,12 +176,13 @@ func (l *linker) findCommand(a *account) {
 	obeys := (c.From.State == ha.Started || c.From.State == ha.Stopped) && c.To.State != ha.RequestStartBalance && a.Cause != history.CauseFailedStart
 	for _, sid := range asked {
 		cmd := l.commands[sid]
-		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > age {
+		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > waited {
 			continue
 		}
+		late := a.at-cmd.at > age // it is gone, unless it has waited for a master
 		if a.reason == nil && obeys && cmd.at > l.began[a.SID] {
 			// The master has refused the command if it took it while the target was away, in maintenance, or still had the service.
-			if (a.Cause == history.CauseReturn || max(l.joined[a.Node], l.ended[a.SID]) > cmd.at) && c.From.Cmd == "" {
+			if (late || a.Cause == history.CauseReturn || max(l.joined[a.Node], l.ended[a.SID]) > cmd.at) && c.From.Cmd == "" {
 				a.Cause = history.CauseUnknown
 				return
 			}
@@ -190,7 +191,7 @@ func (l *linker) findCommand(a *account) {
 				a.reason.Leader = sid
 			}
 		}
-		if a.Cause == history.CauseCommand {
+		if a.Cause == history.CauseCommand && !late {
 			a.Issuer = cmd.Issuer
 			return
 		}
