@@ -52,9 +52,16 @@ func (n *node) lookAtHealth() {
 	if now-hang.end > breather {
 		hang.begin = now
 	}
-	if hang.end = now; now-hang.begin+time.Second > n.c.history.explained() {
+	if hang.end = now; !n.outlasts(now-hang.begin+time.Second) {
 		hang.fatal = now
 	}
+}
+
+// outlasts reports whether a node has to survive a hang. A daemon of the Perl stack has 60 seconds and no grace
+// period, which is too little for two rounds of a large cluster. "ha-manager doctor" says so.
+func (n *node) outlasts(hang time.Duration) bool {
+	perl := n.stacks[nameCRM] == Perl || n.stacks[nameLRM] == Perl
+	return hang <= n.c.history.explained() && (!perl || ha.Timeouts{Client: ha.DefaultClientTimeout}.Outlasts(hang))
 }
 
 // lookAtFencing counts a fencing for a fault of the node as part of that fault, as long as a guest runs
