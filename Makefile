@@ -204,6 +204,7 @@ $(LINT):
 .PHONY: bench
 bench: ## run the benchmarks
 	$(GO) test -trimpath -run '^$$' -bench . -benchmem ./...
+	$(GO) test -C etcd -trimpath -run '^$$' -bench . ./...
 
 .PHONY: fuzz
 fuzz: ## run each fuzz target of the module for FUZZTIME (10s)
