@@ -59,7 +59,7 @@ func link(accounts []*account, events []history.Event) {
 		}
 	}
 	for _, a := range accounts {
-		if a.since == 0 {
+		if a.since == 0 || a.What == Command {
 			l.follow(a)
 		}
 	}
@@ -125,11 +125,16 @@ func between(list []*history.Event, from, until history.Time) []*history.Event {
 	return list[at(from):at(until+1)]
 }
 
+// commandWaited reports whether the entry of a service had a command to move to the account's node.
+func commandWaited(a *account) bool {
+	return strings.HasSuffix(a.event.ServiceChange.From.Cmd, " "+a.Node)
+}
+
 // borrowReason looks for the decision behind a change whose master has not recorded it too. It may have
 // died in between, or an earlier one has accepted the command.
 func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
 	c := a.event.ServiceChange
-	age, waits := apart, strings.HasSuffix(c.From.Cmd, " "+a.Node)
+	age, waits := apart, commandWaited(a)
 	if waits {
 		age = waited
 	}
@@ -166,7 +171,7 @@ func (l *linker) begins(a *account) {
 func (l *linker) findCommand(a *account) {
 	c := a.event.ServiceChange
 	asked, age := append([]ha.SID{a.SID}, a.partners...), queued
-	if a.reason != nil || c.From.Cmd != "" {
+	if a.reason != nil || commandWaited(a) {
 		age = waited
 	}
 	if a.reason != nil {
@@ -179,10 +184,10 @@ func (l *linker) findCommand(a *account) {
 		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > waited {
 			continue
 		}
-		late := a.at-cmd.at > age // it is gone, unless it has waited for a master
+		late := a.at-cmd.at > age || cmd.since != 0 // it is gone, unless it has waited for a master
 		if a.reason == nil && obeys && cmd.at > l.began[a.SID] {
 			// The master has refused the command if it took it while the target was away, in maintenance, or still had the service.
-			if (late || a.Cause == history.CauseReturn || max(l.joined[a.Node], l.ended[a.SID]) > cmd.at) && c.From.Cmd == "" {
+			if (late || a.Cause == history.CauseReturn || max(l.joined[a.Node], l.ended[a.SID]) > cmd.at) && !commandWaited(a) {
 				a.Cause = history.CauseUnknown
 				return
 			}
