@@ -52,7 +52,7 @@ func (n *node) lookAtHealth() {
 	if now-hang.end > breather {
 		hang.begin = now
 	}
-	if hang.end = now; !n.outlasts(now-hang.begin+time.Second) {
+	if hang.end = now; !n.outlasts(now - hang.begin + time.Second) {
 		hang.fatal = now
 	}
 }
