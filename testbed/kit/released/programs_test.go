@@ -28,6 +28,8 @@ func buildPrograms(t *testing.T) (dir string, names []string) {
 			return err
 		case entry.Name() == ".git" || entry.Name() == "bin" || entry.Name() == "testdata":
 			return fs.SkipDir
+		case name == filepath.Join(root, "etcd"): // a module of its own, which tests its program
+			return fs.SkipDir
 		case filepath.Base(filepath.Dir(name)) == "cmd":
 			args, names = append(args, name), append(names, entry.Name())
 		}
