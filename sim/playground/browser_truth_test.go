@@ -28,7 +28,9 @@ func (p *person) caughtUp(s *served) {
 }
 
 func TestMessagesAreNeverLost(t *testing.T) {
-	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1280, 720)
+	s := serve(t, t.TempDir())
+	s.playFor(t, 60) // before a master has taken a guest in, the question for its place is refused
+	p := newBrowser(t).visit(t, s.address, 1280, 720)
 	value[bool](p, `(window.setTimeout = (later => (f, ms) => ms > 4000 && ms < 10000 ? 0 : later(f, ms))(setTimeout), true)`) // messages stay
 	say := func(text string) {
 		value[bool](p, fmt.Sprintf(`import('./dom.js').then(d => (d.toast(%q, true), true))`, text))

@@ -139,6 +139,7 @@ export function guestSheet(app, sid, toActions) {
     h('h3', {}, 'Why it is there'), why, h('hr', {}), actions);
   openDialog(dialog, content);
   sheet = { sid, guest: g, paint, timer: 0, async explain() {
+    if (!dialog.open || !why.isConnected) return; // closed meanwhile, and the cluster may be another one
     if (app.past) { why.replaceChildren(h('p', { class: 'hint' }, 'The explanation is of the present: go back to now, or go on from here.')); return; }
     try { explanation(why, app, await get('explain?service=' + encodeURIComponent(sid))); } catch (e) {
       why.replaceChildren(h('p', { class: 'hint' }, e.message.includes('not managed') ? 'No master has taken it in yet.' : e.message));
