@@ -48,6 +48,9 @@ func TestCommands(t *testing.T) {
 	t.Parallel()
 	c, node := serving(t, false)
 	sid := "unit:" + web
+	c.eventually("the master has learnt of both starts", func() bool {
+		return strings.Contains(c.run(node, "ha-manager status --check || true"), "2 of 2 services started")
+	})
 	for line, want := range map[string]string{
 		"status":               "service " + sid + " (" + node + ", started)",
 		"status --check":       "OK",
