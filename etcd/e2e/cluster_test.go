@@ -211,14 +211,22 @@ func (c *cluster) noted(unit, what string) (at time.Time) {
 	return at
 }
 
-// logged reports whether the journal of a node has a text.
+// logged reports whether the copy of a node's journal has a text.
 func (c *cluster) logged(node, text string) bool {
 	log, err := c.Node(node).Log()
 	require.NoError(c.t, err)
 	return strings.Contains(log, text)
 }
 
+// loggedAnywhere first lets the copies catch up, which are late on a busy machine.
 func (c *cluster) loggedAnywhere(text string) bool {
+	mark := "read at " + time.Now().Format(time.RFC3339Nano)
+	for _, node := range names {
+		if !c.gone[node] {
+			c.run(node, "systemd-cat echo "+mark)
+			c.eventually("the journal of "+node+" is copied", func() bool { return c.logged(node, mark) })
+		}
+	}
 	return slices.ContainsFunc(names, func(node string) bool { return c.logged(node, text) })
 }
 
