@@ -1,51 +1,42 @@
 package hactl
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
+	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"pveha/hactl/chronicle"
-	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
+	"pveha/hactl/monitor"
+	"pveha/hactl/story"
 	"pveha/hactl/whatif"
+	"pveha/internal/ha"
 	"pveha/testbed/kit/released"
 )
 
-// offers returns what a script may rely on when it gives or leaves out an option.
-func offers(command string, o *cmdline.Option) []string {
-	option := command + " --" + o.Name
-	lines := []string{fmt.Sprintf("%s takes: %s", option, o.Kind)}
-	if !o.Required {
-		lines = append(lines, option+" may be left out")
-	}
-	for _, value := range o.Enum {
-		lines = append(lines, option+" may be: "+value)
-	}
-	return lines
+func TestReleasedCommandsAndOptions(t *testing.T) {
+	released.Offered(t, "ha-manager-options.txt", released.Options(&program))
 }
 
-func TestReleasedCommandsAndOptions(t *testing.T) {
-	var today []string
-	for alias, words := range program.Aliases {
-		today = append(today, alias+" means: "+words)
+// AllowUnits cannot be undone, so the test runs in a process of its own.
+func TestReleasedOptionsOnEtcd(t *testing.T) {
+	const alone = "PVEHA_TEST_ALLOWS_UNITS"
+	if os.Getenv(alone) == "" {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), alone+"=1")
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return
 	}
-	for _, c := range program.Commands {
-		today = append(today, c.Words)
-		for i, name := range c.Args {
-			today = append(today, fmt.Sprintf("%s argument %d: %s", c.Words, i+1, name))
-		}
-		for _, name := range c.OptionNames() {
-			today = append(today, offers(c.Words, c.Option(name))...)
-		}
-		for _, variant := range c.ByType {
-			for _, o := range variant.Options {
-				today = append(today, offers(c.Words+" "+variant.Type, &o)...)
-			}
-		}
-	}
-	released.Offered(t, "ha-manager-options.txt", today)
+	AllowUnits()
+	released.Offered(t, "ha-manager-etcd-options.txt", released.Options(&program))
 }
 
 // The JSON of the commands that the Perl stack has too is in the recordings of compat/cli.
@@ -57,7 +48,41 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[chronicle.Report]("history"),
 		released.Keys[doctor.Report]("doctor"),
 		released.Keys[fenceReport]("fence status"),
+		released.Keys[unreadReport]("status --watch"),
+		released.Keys[eachReport]("simulate --each"),
+		released.Keys[whatif.Report]("--dry-run"),
+		released.Keys[story.Line]("history --follow"),
+		policyKeys(t),
 	))
+}
+
+// policyKeys describes the rows of "policy list", which have no type, for the policies of the releases.
+func policyKeys(t *testing.T) (lines []string) {
+	released.Files(t, "go-policies.cfg", func(t *testing.T, stored []byte) {
+		m := policyLab()
+		m.Files[policyFile] = string(stored)
+		require.Equal(t, "ct:200 vm:101", m.appliesTo(t, "")["shop"], "the guests still have their marks")
+		var rows []map[string]json.RawMessage
+		require.NoError(t, json.Unmarshal([]byte(m.must(t, "policy list --output-format json").stdout), &rows))
+		for _, row := range rows {
+			for key, value := range row {
+				kind := cmp.Or(map[byte]string{'"': "string", '[': "list", '{': "map", 't': "boolean", 'f': "boolean", 'n': "null"}[value[0]], "number")
+				lines = append(lines, fmt.Sprintf("policy list: [].%s of the type %s is a %s", key, row["type"], kind))
+			}
+		}
+	})
+	return lines
+}
+
+func TestReleasedMetrics(t *testing.T) {
+	var today []string
+	for _, f := range monitor.Described() {
+		today = append(today, fmt.Sprintf("%s is a %s", f.Name, f.Type))
+		for _, label := range f.Labels {
+			today = append(today, f.Name+" has the label "+label)
+		}
+	}
+	released.Offered(t, "metrics.txt", today)
 }
 
 func TestReleasedExitCodes(t *testing.T) {
@@ -75,5 +100,14 @@ func TestReleasedExitCodes(t *testing.T) {
 	alone := lab()
 	alone.HasQuorum = false
 	note("without quorum", alone, "status")
+	note("with policies", policyLab(), "policy add retry again --all", "policy add order again --all", "policy set again --tries 2",
+		"policy list", "policy remove again", "policy remove missing", "policy add health alive")
+	calls := []string{"status --check", "status --json", "doctor", "doctor --json", "metrics"}
+	note("watched", watchedLab(nil), append(calls, "fence confirm node2 --yes")...)
+	note("with a silent master", watchedLab(func(c watched) { c.manager.Timestamp -= 600 }), calls...)
+	note("with an idle node offline", watchedLab(func(c watched) { c.Offline, c.manager.NodeStatus["node3"] = []string{"node3"}, ha.NodeUnknown }), calls[0])
+	note("with a damaged status", watchedLab(damageLRM), calls...)
+	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = ErrUnreachable }), calls...)
+	note("with a master that does nothing", watchedLab(nil), "cluster start", "cluster shutdown --timeout 60")
 	released.Offered(t, "ha-manager-exits.txt", today)
 }

@@ -1,6 +1,8 @@
 package hacfg_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,5 +20,33 @@ func TestReleasedFenceOptions(t *testing.T) {
 		want.DelayGiven = true
 		want.PowerOn, want.Promises = false, false
 		require.Equal(t, want, got)
+	})
+}
+
+func TestReleasedPolicies(t *testing.T) {
+	released.Files(t, "go-policies.cfg", func(t *testing.T, stored []byte) {
+		file, problems := hacfg.ParsePolicies("go-policies.cfg", stored)
+		require.Empty(t, problems)
+		var got []string
+		for _, p := range file.List {
+			_, why := p.Unusable()
+			require.NoError(t, why, p.ID)
+			for _, s := range slices.Concat(p.Scope(), p.Settings()) {
+				got = append(got, fmt.Sprintf("%s %s: %s", p.Type, p.ID, s))
+			}
+			require.Equal(t, p.ID == "again", p.Disabled, p.ID)
+		}
+		require.Subset(t, got, []string{
+			"order shop: services ct:200,vm:101", "order shop: after vm:100", "order shop: ready agent", "order shop: timeout 90",
+			"order rest: all 1", "order rest: ready running",
+			"health alive: tag prod", "health alive: silence 200", "health alive: max-restarts 2",
+			"health alive: command curl -f 'localhost/up?a=1%20' # ok",
+			"retry again: all 1", "retry again: pause 30", "retry again: max-pause 600", "retry again: tries 4",
+		})
+		require.Equal(t, []hacfg.Named{{SID: "vm:100", Mark: "54efd818"}}, file.Lookup("shop").After)
+		require.Equal(t, "café: after the database, 100%", file.Lookup("shop").Comment)
+		again, err := file.Write()
+		require.NoError(t, err)
+		require.Subset(t, released.Lines(again), released.Lines(stored))
 	})
 }

@@ -19,6 +19,9 @@ func TestReleasedManagerStatus(t *testing.T) {
 		released.Whole(t, stored, status.Encode())
 		require.Empty(t, status.Extra)
 		require.Empty(t, status.Disarm.Extra)
+		if c := status.Cluster(); c != nil {
+			require.True(t, c.Stopping(), c.Phase)
+		}
 		for sid, s := range status.ServiceStatus {
 			require.Empty(t, s.Extra, sid)
 			require.Empty(t, s.Raw, sid)
@@ -39,5 +42,29 @@ func TestReleasedLRMStatus(t *testing.T) {
 		for uid, r := range status.Results {
 			require.Empty(t, r.Extra, uid)
 		}
+		for _, turn := range status.Order {
+			require.Contains(t, []ha.Stage{ha.StageWaiting, ha.StageStarting, ha.StagePause, ha.StageAgent}, turn.Stage)
+		}
+		for _, h := range status.Health {
+			require.NotContains(t, h.Describe(status.Timestamp), "unknown to this release")
+		}
+	})
+}
+
+func TestReleasedCommands(t *testing.T) {
+	released.Files(t, "crm_commands", func(t *testing.T, stored []byte) {
+		var all []ha.Command
+		for _, line := range ha.CommandLines(string(stored)) {
+			c, err := ha.ParseCommand(line)
+			require.NoError(t, err)
+			require.Equal(t, line, c.String(), "a master of that release has to read it too")
+			all = append(all, c)
+		}
+		require.Subset(t, all, []ha.Command{
+			{Kind: ha.CommandMigrate, SID: "vm:100", Node: "node2", Options: `{"with-conntrack-state":1}`},
+			{Kind: ha.CommandConfirm, Node: "node2", Confirmation: ha.Confirmation{By: "root@node1", Time: 1798340400}},
+			{Kind: ha.CommandClusterShutdown, Deadline: 1798340580, AtBoot: true, Wait: 300},
+			{Kind: ha.CommandClusterStart, Wait: 120},
+		})
 	})
 }

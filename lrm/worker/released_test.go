@@ -37,6 +37,10 @@ func TestReleasedRecords(t *testing.T) {
 		require.Equal(t, lrm.Outcome{Code: ha.ExitError}, results["ct:200"])
 		require.Equal(t, ha.ExitNotRun, results["vm:101"].Code)
 		require.Error(t, results["vm:101"].Err)
+		if dead, since3 := results["vm:103"]; since3 {
+			require.Equal(t, lrm.Outcome{Acted: true}, dead)
+			require.ErrorIs(t, results["vm:104"].Err, ha.ErrNoAPI)
+		}
 		require.Empty(t, log.all())
 	})
 }

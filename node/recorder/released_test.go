@@ -29,7 +29,7 @@ func requireWhole(t *testing.T, stored []byte, events []history.Event) {
 }
 
 func TestReleasedRecord(t *testing.T) {
-	released.Folders(t, "history", func(t *testing.T, dir string) {
+	released.Folders(t, "history*", func(t *testing.T, dir string) {
 		names, err := filepath.Glob(dir + "/*.rec")
 		require.NoError(t, err)
 		var stored []byte
@@ -50,5 +50,5 @@ func TestReleasedRecord(t *testing.T) {
 }
 
 func TestReleasedExport(t *testing.T) {
-	released.Files(t, "history.export", func(t *testing.T, stored []byte) { requireWhole(t, stored, decoded(t, stored)) })
+	released.Files(t, "history*.export", func(t *testing.T, stored []byte) { requireWhole(t, stored, decoded(t, stored)) })
 }

@@ -11,12 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
+	"pveha/internal/version"
 	"pveha/testbed/kit/released"
 )
 
 func TestReleasedRoutes(t *testing.T) {
 	released.Files(t, "simulator-requests.txt", func(t *testing.T, stored []byte) {
 		v := NewServer(openLab(t, t.TempDir()).Session)
+		v.session.Show(openRecord(t, failover))
 		v.Close() // so that the stream of events ends
 		for _, line := range released.Lines(stored) {
 			method, rest, _ := strings.Cut(line, " ")
@@ -39,7 +41,17 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[ClusterView]("try"),
 		released.Keys[notes]("import"),
 		released.Keys[crm.Explanation]("explain"),
+		released.Keys[recordView]("history"),
+		released.Keys[pastExplanation]("history/explain"),
 	))
+}
+
+func TestReleasedExports(t *testing.T) {
+	released.Files(t, "history*.export", func(t *testing.T, stored []byte) {
+		r := openRecord(t, write(t, t.TempDir(), map[string]string{"export": string(stored)})+"/export")
+		require.NotEmpty(t, r.night.Lines)
+		require.Empty(t, r.night.Damage)
+	})
 }
 
 // In the folder decided-otherwise, today's rounds do not end when those of its release did.
@@ -52,7 +64,11 @@ func TestReleasedFolders(t *testing.T) {
 		require.Equal(t, before, tree(t, dir))
 		require.Equal(t, commandsOf(stored), commandsOf(l.play.actions[1:]), "after the start has switched the nodes on")
 		require.Contains(t, before["session/clock"], fmt.Sprintf(`"rounds":%d,`, l.play.rounds))
-		require.Contains(t, string(l.beginning().data), `"notes":["This session was begun with an earlier release. It was played again`)
+		if by := strings.TrimSpace(before["session/release"]); by == "" {
+			require.Contains(t, string(l.beginning().data), `"notes":["This session was begun with an earlier release. It was played again`)
+		} else if by != version.Number {
+			require.Contains(t, string(l.beginning().data), `"notes":["This session was begun with release `+by)
+		}
 
 		// It can be continued.
 		l.do("power node1 on")

@@ -2,6 +2,7 @@ package released
 
 import (
 	"cmp"
+	"encoding"
 	"encoding/json"
 	"reflect"
 	"strconv"
@@ -17,6 +18,14 @@ func Whole(t *testing.T, stored, again []byte) {
 	t.Helper()
 	require.True(t, json.Valid(stored), "%s", stored)
 	require.Empty(t, missing(values("", stored), values("", again)), "was stored, and is lost in %s", again)
+}
+
+// Again is [Whole] for a value that was read from the stored document.
+func Again[T any](t *testing.T, stored []byte, read T) {
+	t.Helper()
+	again, err := json.Marshal(read)
+	require.NoError(t, err)
+	Whole(t, stored, again)
 }
 
 // values returns a line for each value in a JSON document, with its path.
@@ -48,6 +57,8 @@ func keys(at string, t reflect.Type) (lines []string) {
 		return keys(at, t.Elem())
 	case t == reflect.TypeFor[json.RawMessage](), kind == reflect.Interface:
 		return []string{at + " is any value"}
+	case t.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
+		return []string{at + " is a string"}
 	case kind == reflect.Slice, kind == reflect.Array:
 		return keys(at+"[]", t.Elem())
 	case kind == reflect.Map:

@@ -2,6 +2,7 @@ package released
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -25,10 +26,12 @@ func TestKeys(t *testing.T) {
 		Names  []string          `json:"names,omitempty"`
 		ByNode map[string]*Inner `json:"by_node,omitzero"`
 		Time   int64             `json:"time"`
+		Until  time.Time         `json:"until,omitzero"`
 		Secret string            `json:"-"`
 	}
 	require.Equal(t, []string{
 		"x: .On is a boolean", "x: .On is always there", "x: .names[] is a string",
 		"x: .by_node.*.On is a boolean", "x: .by_node.*.On is always there", "x: .time is a number", "x: .time is always there",
+		"x: .until is a string",
 	}, Keys[outer]("x"))
 }

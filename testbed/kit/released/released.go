@@ -2,10 +2,13 @@
 // written against a release keeps working, and what a release stored opens whole.
 //
 // testdata has a folder for each format version: v1 for commit 07a80df, v2 for
-// b2b34f8, which is 0.9.0, and v3 for 0.14.0. Records are as the code of that release
-// writes them; settings, calls and requests were accepted by it. Nothing in these folders is
+// b2b34f8, which is 0.9.0, and v3 for fe02eea, which is 0.17.0. Records are as the code of that
+// release writes them; settings, calls and requests were accepted by it. Nothing in these folders is
 // ever changed, and -update does not touch them. The tests are in the packages that read the
 // data, in files named released_test.go.
+//
+// The private keys and the token in v3/etcd/member belong to a cluster on loopback that exists only
+// in tests.
 package released
 
 import (
@@ -24,11 +27,15 @@ import (
 //go:embed testdata
 var data embed.FS
 
-// each runs a subtest for everything that matches the pattern in the folder of any version.
-func each(t *testing.T, pattern string, test func(t *testing.T, name string)) {
+// each runs a subtest for every file, or every folder, that matches the pattern in any version.
+func each(t *testing.T, pattern string, folders bool, test func(t *testing.T, name string)) {
 	t.Helper()
 	names, err := fs.Glob(data, path.Join("testdata", "*", pattern))
 	require.NoError(t, err)
+	names = slices.DeleteFunc(names, func(name string) bool {
+		info, err := fs.Stat(data, name)
+		return err == nil && info.IsDir() != folders
+	})
 	require.NotEmpty(t, names, "no release has %s", pattern)
 	for _, name := range names {
 		t.Run(strings.TrimPrefix(name, "testdata/"), func(t *testing.T) { test(t, name) })
@@ -38,7 +45,7 @@ func each(t *testing.T, pattern string, test func(t *testing.T, name string)) {
 // Files runs a subtest with each file that matches the pattern.
 func Files(t *testing.T, pattern string, test func(t *testing.T, stored []byte)) {
 	t.Helper()
-	each(t, pattern, func(t *testing.T, name string) {
+	each(t, pattern, false, func(t *testing.T, name string) {
 		stored, err := data.ReadFile(name)
 		require.NoError(t, err)
 		test(t, stored)
@@ -48,7 +55,7 @@ func Files(t *testing.T, pattern string, test func(t *testing.T, stored []byte))
 // Folders runs a subtest with a copy of each folder that matches the pattern.
 func Folders(t *testing.T, pattern string, test func(t *testing.T, dir string)) {
 	t.Helper()
-	each(t, pattern, func(t *testing.T, name string) {
+	each(t, pattern, true, func(t *testing.T, name string) {
 		folder, err := fs.Sub(data, name)
 		require.NoError(t, err)
 		dir := t.TempDir()
@@ -72,6 +79,9 @@ func Offered(t *testing.T, list string, today []string) {
 	if dir := os.Getenv(recordVariable); dir != "" {
 		text := strings.Join(slices.Compact(slices.Sorted(slices.Values(today))), "\n") + "\n"
 		require.NoError(t, os.WriteFile(filepath.Join(dir, list), []byte(text), 0o644))
+		if earlier, _ := fs.Glob(data, path.Join("testdata", "*", list)); earlier == nil { // the pattern is valid
+			return
+		}
 	}
 	Files(t, list, func(t *testing.T, stored []byte) {
 		for _, line := range missing(Lines(stored), today) {

@@ -1,0 +1,63 @@
+package manager
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/crm"
+	"pveha/crm/nodestate"
+	"pveha/etcd/etcdstore"
+	"pveha/etcd/etcdtest"
+	"pveha/etcd/unit"
+	"pveha/hactl"
+	"pveha/node/notify"
+	"pveha/testbed/kit/await"
+	"pveha/testbed/kit/released"
+)
+
+func TestReleasedClusterIsManaged(t *testing.T) {
+	const neverStarted = "unable to read file '/etc/pve/nodes/node3/lrm_status'\n"
+	hactl.AllowUnits()
+	released.Files(t, "etcd/keys.json", func(t *testing.T, dump []byte) {
+		url := etcdtest.Embedded(t, 0)
+		keys := etcdtest.Load(t, url, dump)
+		files := etcdstore.Open(etcdstore.Config{Node: "node1", Endpoints: func() []string { return []string{url} }, Patience: await.Limit})
+		defer files.Close()
+		for call, want := range map[string]string{
+			"status":                           "service unit:db.service (node2, started)",
+			"config --type unit":               "max_restart 2",
+			"rules list":                       "home",
+			"policy list --output-format json": `"applies-to":["unit:web@1.service"]`,
+		} {
+			var out, problems strings.Builder
+			env := hactl.Live(hactl.LiveConfig{FS: files, Node: "node1", Root: true})
+			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: &problems}, strings.Fields(call)), "%s\n%s", call, &problems)
+			require.Contains(t, out.String(), want, call)
+			require.Empty(t, strings.TrimPrefix(problems.String(), neverStarted), call)
+		}
+
+		refusals, err := files.Read(t.Context(), unit.RefusalsFile("node2"))
+		require.NoError(t, err)
+		require.Contains(t, string(refusals), "web@1.service does not exist")
+		for _, node := range []string{"node1", "node2"} {
+			_, answer, _ := strings.Cut(keys["/pveha/answer/"+node], " ")
+			var f finding
+			require.NoError(t, json.Unmarshal([]byte(answer), &f))
+			released.Again(t, []byte(answer), f)
+		}
+	})
+}
+
+// Other nodes read a finding, and the administrator's program reads a notification.
+func TestReleasedJSONKeys(t *testing.T) {
+	released.Offered(t, "etcd-json.txt", slices.Concat(
+		released.Keys[finding]("answer"),
+		released.Keys[notify.Message]("notification"),
+		released.Keys[nodestate.FenceNotification]("data of a fence notification"),
+		released.Keys[crm.Notice]("data of another notification"),
+	))
+}
