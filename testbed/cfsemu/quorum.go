@@ -43,9 +43,6 @@ func votesOf(nodes []*Node) (votes int) {
 
 func (c *Cluster) allVotes() int { return votesOf(c.nodes) + digit(c.cfg.Quorum.QDevice) }
 
-// Majority reports whether these nodes have most of the votes, without that of a QDevice.
-func (c *Cluster) Majority(nodes []*Node) bool { return 2*votesOf(nodes) > c.allVotes() }
-
 // CutQDevice sets whether a node is cut off from the server of the QDevice. It counts from the
 // next change of the network on. Partition, Mute and Heal set it too.
 func (c *Cluster) CutQDevice(name string, cut bool) error {

@@ -85,10 +85,10 @@ type audit struct {
 	limit  string        // why the history has ended without a violation, see broken
 
 	excused      string          // the invariant that the limit breaks, if any
-	holders      []*node         // that have the last manager status
 	fencedByPerl map[ha.SID]bool // a master of the Perl stack has put it into state fence
 
 	recovery recovery
+	losses   Losses
 	truth    truth
 	policies policies
 }
@@ -207,7 +207,6 @@ func (a *audit) written(p *process, name string, data []byte) {
 	}
 	a.noteFences(p, status)
 	a.noteRetries(status)
-	a.holders = append(slices.DeleteFunc(a.c.members(), func(n *node) bool { return n == p.node }), p.node)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
 		if s.State == ha.Error && p.node.stacks[nameCRM] == Perl && !a.was(sid, ha.Error) {
@@ -235,9 +234,9 @@ func (a *audit) was(sid ha.SID, state ha.ServiceState) bool {
 // look checks the invariants that must hold at all times.
 func (a *audit) look() {
 	now := a.c.loop.Now()
-	a.lookForLostWrite()
 	for _, n := range a.c.nodes {
 		a.lookForOwnLock(n)
+		a.lookForLoss(n)
 		a.lookForBrokenPromise(n)
 		if len(n.guests) == 0 {
 			continue

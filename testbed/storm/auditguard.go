@@ -1,7 +1,6 @@
 package storm
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,11 +11,11 @@ import (
 // lookForFalseGuard checks the cause of a double run, whether or not the node is lost now: the
 // master would take a guest that runs without a watchdog.
 func (a *audit) lookForFalseGuard(n *node) {
-	if n.mux.armed(nameLRM) {
+	if n.mux.armed(nameLRM) || a.status == nil {
 		return
 	}
 	views := []*ha.ManagerStatus{n.view()}
-	if other := a.c.quorate(); other != nil && !other.delayedLately() && slices.Contains(a.holders, other) {
+	if other := a.c.quorate(); other != nil && !other.delayedLately() && a.c.records.status(other).Timestamp == a.status.Timestamp {
 		views = append(views, other.view()) // it is not older than that of the node
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
@@ -87,32 +86,4 @@ func (a *audit) proves(p *process, sid ha.SID, s *ha.ServiceStatus) bool {
 		return s.Running
 	}
 	return s.Guarded
-}
-
-// members returns the nodes on which pmxcfs runs and has quorum.
-func (c *Cluster) members() []*node {
-	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
-		return !n.emu.Member()
-	})
-}
-
-// lookForLostWrite ends a history in which no member has the last manager status. The vote of a node
-// counts for the quorum while its pmxcfs is stopped, so a minority can write. Nothing that is built
-// on pmxcfs is safe once the others go on without that write.
-func (a *audit) lookForLostWrite() {
-	if a.holders == nil || a.c.majority(a.holders) || a.found != nil {
-		return
-	}
-	members := a.c.members()
-	if slices.ContainsFunc(members, func(n *node) bool { return slices.Contains(a.holders, n) }) {
-		if !slices.ContainsFunc(members, func(n *node) bool { return n.emu.Blocked() }) {
-			if len(members) > len(a.holders) && !members[0].delayedLately() {
-				a.status = cmp.Or(members[0].view(), a.status) // the others may have brought newer files
-			}
-			a.holders = members // they have it now
-		}
-	} else if len(members) > 0 {
-		a.limit = "pmxcfs has lost a write that only a minority had"
-		a.c.note("...", "%s", a.limit)
-	}
 }

@@ -14,11 +14,19 @@ import (
 const (
 	powerLoss   = "off"
 	networkLoss = "cut"
+	oneWayLoss  = "mute" // its last writes succeed there alone
 )
+
+// unseenAtACall is for how long the writes of a node succeed after a one-way cut at a call. On real
+// corosync it was below a second; this one covers a round of each daemon.
+const unseenAtACall = 2 * time.Second
 
 // leave takes power or network from a node until revive. Neither calm nor a device brings it back.
 func (n *node) leave(how string) {
-	if how == networkLoss {
+	if how == oneWayLoss {
+		n.c.must(n.c.emu.Mute(n.name, unseenAtACall))
+	}
+	if how != powerLoss {
 		n.isolated = true
 		n.c.relink()
 		return
@@ -106,7 +114,7 @@ func (n *node) leaveAt(call int, how, then string) {
 		switch {
 		case then == thenCRM:
 			c.loop.After(crmRestartDelay, func() { args{node: c.master(), daemon: nameCRM}.on((*daemon).terminate) })
-		case then == thenLRM && how == networkLoss:
+		case then == thenLRM && how != powerLoss:
 			c.loop.After(lrmRestartDelay, func() { args{node: n, daemon: nameLRM}.on((*daemon).terminate) })
 		case then == thenLRM:
 			c.loop.After(time.Second, n.revive)

@@ -92,6 +92,7 @@ func (d *daemon) wake() {
 
 func (d *daemon) entry(e ha.Entry) {
 	d.log("%s %s", e.Level, e.Text)
+	d.node.c.noteCallForHelp(e.Text)
 	if truth := &d.node.c.audit.truth; strings.HasSuffix(e.Text, "=> master") {
 		truth.tookOver(d.node.view())
 	} else if d.name == nameCRM {

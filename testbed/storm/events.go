@@ -100,7 +100,7 @@ var verbs = map[string]verb{
 	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
 	// The next three take a node away until "revive". After "fail" its guests must be recovered in time.
 	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},
-	"leave-at": {"NODE N off|cut nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},
+	"leave-at": {"NODE N off|cut|mute nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},
 	"fail": {"NODE off|cut", func(c *Cluster, a args) {
 		c.audit.expectRecovery(a.node)
 		a.node.leave(a.words[0])
@@ -216,7 +216,7 @@ func (n *node) delayedLately() bool { return n.slow > 0 && n.c.loop.Now()-n.slow
 
 // endFiles stops pmxcfs on a node, and starts it again after d.
 func (n *node) endFiles(d time.Duration, cleanly bool) {
-	if !n.power || n.c.needed(n) {
+	if !n.power {
 		return
 	}
 	end := n.c.emu.Crash

@@ -204,9 +204,6 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 		a.log("err could not move the configuration of %s: %v", sid, err)
 		return false, nil
 	}
-	if audit := &a.node.c.audit; online && a.node.emu.Muted() && audit.found == nil {
-		audit.limit = "pmxcfs has lost the move of a running guest from a node that could not send"
-	}
 	if online {
 		to.run(sid)
 		if m := to.guests[sid]; m != nil {

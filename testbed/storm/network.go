@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"pveha/testbed/cfsemu"
 )
 
 // The link between any two nodes can be down. Corosync needs both directions of a link,
@@ -90,20 +88,4 @@ func (c *Cluster) form(flaps, first int) {
 	if partial {
 		c.loop.After(flapInterval, func() { c.form(flaps, (first+1)%len(c.nodes)) })
 	}
-}
-
-// needed reports whether the cluster file system needs this node, because written data
-// must stay on a majority of the nodes. If the nodes took turns in running pmxcfs
-// alone, the latest data would be lost.
-func (c *Cluster) needed(without *node) bool {
-	return !c.majority(slices.DeleteFunc(c.members(), func(n *node) bool { return n == without }))
-}
-
-// majority reports whether nodes have most of the votes, so that every quorum has one of them.
-func (c *Cluster) majority(nodes []*node) bool {
-	voters := make([]*cfsemu.Node, len(nodes))
-	for i, n := range nodes {
-		voters[i] = n.emu
-	}
-	return c.emu.Majority(voters)
 }

@@ -39,9 +39,10 @@ type node struct {
 	installed    map[string]Stack         // of the one that starts next
 	stoppedUntil map[string]time.Duration // by a person
 
-	dead, isolated                  bool    // its power or its network stays away
-	setBack                         bool    // its wall clock was
-	confirmed                       bool    // a person has stated that it is off
+	dead, isolated                  bool // its power or its network stays away
+	setBack                         bool // its wall clock was
+	confirmed                       bool // a person has stated that it is off
+	loss                            loss
 	absence                         trouble // see lookForAbsence
 	stopsFailUntil, writesFailUntil time.Duration
 

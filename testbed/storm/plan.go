@@ -30,6 +30,8 @@ var Modes = []Mode{AllNative, Mixed, PerlMasters}
 type Profile struct {
 	Mode   Mode
 	Benign bool // no event may cause the reset of a node
+	// QDevice makes every cluster one of two nodes with a QDevice.
+	QDevice bool
 	// Policies adds random policies, guests that need them, and shutdowns of the whole cluster.
 	Policies bool
 	// Ignored are the invariants to ignore, see [History].
@@ -38,10 +40,14 @@ type Profile struct {
 
 // String returns "native, severe" and the like.
 func (w Profile) String() string {
+	text := string(w.Mode) + ", severe"
 	if w.Benign {
-		return string(w.Mode) + ", benign"
+		text = string(w.Mode) + ", benign"
 	}
-	return string(w.Mode) + ", severe"
+	if w.QDevice {
+		text += ", qdevice"
+	}
+	return text
 }
 
 // Times in a random history.
@@ -69,10 +75,6 @@ func (w Profile) Random(seed uint64) *History {
 	p.build()
 	p.at = quietStart
 	for p.at < longest-bound {
-		if p.h.Corosync.TwoNode {
-			p.duel()
-			continue
-		}
 		p.overture()
 		p.trouble(p.at + p.between(time.Minute, 25*time.Minute))
 		p.settle()
@@ -133,12 +135,12 @@ func (p *planner) build() {
 func (p *planner) node() string { return nodeName(p.IntN(len(p.h.CRM))) }
 func (p *planner) sid() string  { return string(p.h.Guests[p.IntN(len(p.h.Guests))].SID) }
 
-// rules creates rules that give guests preferred nodes, keep them together or keep them
-// apart.
+// rules creates rules that give guests preferred nodes or tie them to two, keep them together or keep
+// them apart.
 func (p *planner) rules() string {
 	var b strings.Builder
 	if p.one(2) {
-		fmt.Fprintf(&b, "node-affinity: home\n\tnodes %s:2,%s:1\n\tresources %s\n\n", nodeName(0), nodeName(1), p.h.Guests[0].SID)
+		fmt.Fprintf(&b, "node-affinity: home\n\tnodes %s:2,%s:1\n\tresources %s\n%s\n", nodeName(0), nodeName(1), p.h.Guests[0].SID, pick(p, "", "\tstrict 1\n"))
 	}
 	if len(p.h.Guests) > 2 && p.one(3) {
 		affinity := "negative"

@@ -8,7 +8,7 @@ import (
 // size returns the number of nodes. Large clusters are rare, because they are slow.
 func (p *planner) size() int {
 	switch {
-	case p.one(16):
+	case p.QDevice || p.one(16):
 		return 2
 	case p.one(40):
 		return 7 + p.IntN(10)
@@ -22,8 +22,8 @@ func (p *planner) corosync(nodes int) *Corosync {
 	const ms = time.Millisecond
 	s := pick(p, &Corosync{Token: 3000 * ms, Coefficient: 650 * ms}, &Corosync{Token: 3000 * ms, Coefficient: 125 * ms}, &Corosync{Token: 1000 * ms})
 	switch {
-	case nodes == 2 && p.Mode == AllNative && p.one(2):
-		s.TwoNode, s.WaitForAll = true, true
+	case nodes == 2 && p.Mode == AllNative && !p.QDevice && p.one(2):
+		s.TwoNode, s.WaitForAll = true, !p.one(3)
 	case nodes == 2, nodes%2 == 0 && p.one(6):
 		s.QDevice = true
 	case nodes > 3 && p.one(4):
@@ -39,6 +39,8 @@ func (p *planner) membership() []kind {
 		{3, p.shortCut},
 		{2, p.doubleFailure},
 		{3, p.mute},
+		{2, p.takeTurns},
+		{1, p.stopMost},
 		{1, p.blink},
 		{1, func() { p.event("corosync-stop", p.node(), p.length(30*time.Second, 200*time.Second)) }},
 		{1, func() { p.event("corosync-kill", p.node(), p.length(30*time.Second, 200*time.Second)) }},
@@ -111,17 +113,22 @@ func (p *planner) blink() {
 	p.eventAt(back+p.between(time.Minute, 300*time.Second), "cut")
 }
 
-// duel is a period of faults for a cluster with two_node. Both halves can write, and pmxcfs drops
-// the writes of one when they meet again. So no person acts meanwhile, and there is one fault.
-func (p *planner) duel() {
-	node := p.node()
-	pick(p, p.restartCluster, p.shortCut, p.mute, p.partition, p.partition)()
-	p.at += 6 * time.Minute
-	p.event("calm")
-	p.at += bound
-	p.event("settled")
-	p.event("fail", node, powerLoss)
-	p.at += failureTime
-	p.event("revive", node)
-	p.at += quietStart
+// takeTurns switches two nodes off, the second while the first is still off. The first returns first,
+// with files that may be old.
+func (p *planner) takeTurns() {
+	first, second := p.IntN(len(p.h.CRM)), p.at+p.between(time.Second, 4*time.Minute)
+	back := second + p.between(time.Second, time.Minute)
+	p.struck = max(p.struck, second)
+	p.event("off", nodeName(first), seconds(back-p.at))
+	p.eventAt(second, "off", nodeName((first+1)%len(p.h.CRM)), seconds(back-second+p.between(time.Second, 4*time.Minute)))
+}
+
+// stopMost stops pmxcfs on all nodes but one. Their corosyncs still give that one its quorum.
+func (p *planner) stopMost() {
+	spared := p.node()
+	for _, node := range p.h.NodeNames() {
+		if node != spared {
+			p.event("fs-stop", node, p.length(30*time.Second, 200*time.Second))
+		}
+	}
 }

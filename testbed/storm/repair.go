@@ -62,7 +62,7 @@ func (c *Cluster) helpStranded(first bool) {
 	for _, n := range c.nodes {
 		switch {
 		case !n.dead && !n.isolated || c.audit.status == nil:
-		case !slices.ContainsFunc(c.history.Guests, func(g Guest) bool { return c.audit.serviceOn(g.SID, n) != nil }):
+		case !c.audit.hasServices(n) && !n.loss.asked:
 		case c.audit.status.Proofs == nil:
 			n.revive()
 		default:

@@ -19,9 +19,10 @@ type Result struct {
 	// for each period without faults.
 	Recovery []time.Duration
 	// Limit is the documented limit at which the history has ended early, or "".
-	Limit string
-	Told  Told
-	Done  Done
+	Limit  string
+	Losses Losses
+	Told   Told
+	Done   Done
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
@@ -69,7 +70,7 @@ func (c *Cluster) play() (*Result, error) {
 		c.records.events = nil
 	}
 	return &Result{
-		Told: told, Done: c.audit.policies.done, Events: c.records.events,
+		Losses: c.audit.losses, Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
 		Limit: c.audit.limit, calls: c.changedAt, excused: c.audit.excused,
 	}, nil

@@ -68,6 +68,7 @@ type Tally struct {
 	Recovery  []time.Duration // see [Result]
 	Broken    []Outcome
 	Limits    map[string]int // histories that ended early, by [Result.Limit]
+	Losses    Losses
 	Told      Told
 	Done      Done
 }
@@ -77,6 +78,8 @@ func (t *Tally) Add(o Outcome) {
 	t.Histories++
 	t.Done.add(o.Done)
 	t.Time += o.Time
+	t.Losses.Nodes += o.Losses.Nodes
+	t.Losses.Waiting += o.Losses.Waiting
 	if t.Told.Moves += o.Told.Moves; t.Told.Causes == nil {
 		t.Told.Causes = map[history.Cause]int{}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/testbed/cfsemu"
 )
 
 // Chance rarely hits the moment in which a guest is handed from one party to another. So the
@@ -31,7 +32,7 @@ var operations = []operation{
 	{name: "migrate here", event: "command migrate vm:102 NODE", idle: true},
 	{name: "relocate here", event: "command relocate vm:102 NODE", idle: true},
 	{name: "restart of the LRM", event: "restart NODE/lrm"},
-	{name: "restart of the master", event: "restart " + firstMaster + "/crm"},
+	{name: "restart of the master", event: "restart MASTER/crm"},
 	{name: "maintenance", event: "command enable-node-maintenance NODE"},
 	{name: "end of maintenance", before: "command enable-node-maintenance NODE", event: "command disable-node-maintenance NODE"},
 	{name: "disarm and freeze", event: "command disarm-ha freeze"},
@@ -42,11 +43,44 @@ var operations = []operation{
 	{name: "reboot", event: "reboot NODE"},
 }
 
-// firstMaster is the node that becomes master with systematicSeed.
-const (
-	systematicSeed = 1
-	firstMaster    = "node3"
-)
+// shape is a cluster on which the operations are played.
+type shape struct {
+	name     string
+	nodes    int
+	corosync *Corosync
+	master   string      // the node that becomes master with systematicSeed
+	pairs    [][2]string // NODE and OTHER
+}
+
+const systematicSeed = 1
+
+var shapes = []shape{
+	{name: "three nodes", nodes: 3, master: "node3", pairs: [][2]string{{"node2", "node1"}, {"node3", "node1"}}},
+	{
+		name: "two nodes and a QDevice", nodes: 2, master: "node1", pairs: [][2]string{{"node2", "node1"}, {"node1", "node2"}},
+		corosync: &Corosync{Token: 3 * time.Second, Coefficient: 125 * time.Millisecond, Quorum: cfsemu.Quorum{QDevice: true}},
+	},
+}
+
+// scene is an operation on a cluster, with the node that will be lost and one that stays.
+type scene struct {
+	operation
+	shape       shape
+	node, other string
+}
+
+func (s scene) String() string { return s.shape.name + ", " + s.name + ", " + s.node }
+
+func scenes() (all []scene) {
+	for _, shape := range shapes {
+		for _, op := range operations {
+			for _, pair := range shape.pairs {
+				all = append(all, scene{op, shape, pair[0], pair[1]})
+			}
+		}
+	}
+	return all
+}
 
 // The times of a systematic history.
 const (
@@ -63,22 +97,21 @@ type Trial struct {
 	*History
 }
 
-// Systematic returns every trial: each operation, on the master and on another node, with a cut
-// or a power loss at each call, followed by a restart of the LRM, of the CRM, or nothing.
+// Systematic returns every trial: each operation on each shape of a cluster, on the master and on another
+// node, with a cut, a one-way cut or a power loss at each call, followed by a restart of the LRM, of the
+// CRM, or nothing.
 func Systematic() ([]Trial, error) {
 	var trials []Trial
-	for _, op := range operations {
-		for _, node := range []string{"node2", firstMaster} {
-			calls, err := op.calls(node)
-			if err != nil {
-				return nil, err
-			}
-			for call := 1; call <= calls; call++ {
-				for _, how := range []string{networkLoss, powerLoss} {
-					for _, then := range []string{thenNothing, thenLRM, thenCRM} {
-						name := fmt.Sprintf("%s, %s %s at call %d, then %s", op.name, node, how, call, then)
-						trials = append(trials, Trial{name, op.history(node, strconv.Itoa(call), how, then)})
-					}
+	for _, s := range scenes() {
+		calls, err := s.calls()
+		if err != nil {
+			return nil, err
+		}
+		for call := 1; call <= calls; call++ {
+			for _, how := range []string{networkLoss, oneWayLoss, powerLoss} {
+				for _, then := range []string{thenNothing, thenLRM, thenCRM} {
+					name := fmt.Sprintf("%s %s at call %d, then %s", s, how, call, then)
+					trials = append(trials, Trial{name, s.history(strconv.Itoa(call), how, then)})
 				}
 			}
 		}
@@ -88,44 +121,44 @@ func Systematic() ([]Trial, error) {
 
 // calls plays the operation without a fault, and returns how many calls it takes until the
 // last change of a status.
-func (op operation) calls(node string) (int, error) {
-	h := op.history(node, "0", networkLoss, thenNothing)
+func (s scene) calls() (int, error) {
+	h := s.history("0", networkLoss, thenNothing)
 	h.End = operatedAt + operateTime
 	r, err := Run(h)
 	switch {
 	case err != nil:
 		return 0, err
 	case r.Violation != nil:
-		return 0, fmt.Errorf("%s: %w", op.name, r.Violation)
+		return 0, fmt.Errorf("%s: %w", s, r.Violation)
 	case r.calls == 0:
-		return 0, fmt.Errorf("%s on %s changes no status", op.name, node)
+		return 0, fmt.Errorf("%s changes no status", s)
 	}
 	return r.calls, nil
 }
 
 // history returns the operation with a fault at a call. The node stays away. After the check
 // that guarded guests have left it, a person confirms that it is off, and then all must run.
-func (op operation) history(node, call, how, then string) *History {
-	const other = "node1"
+func (s scene) history(call, how, then string) *History {
+	node, other, stacks := s.node, s.other, slices.Repeat([]Stack{Native}, s.shape.nodes)
 	h := &History{
 		Seed: systematicSeed, End: settledAt + time.Second, Watchdogs: map[string]ha.Timeouts{},
-		CRM: slices.Repeat([]Stack{Native}, 3), LRM: slices.Repeat([]Stack{Native}, 3),
+		CRM: stacks, LRM: stacks, Corosync: s.shape.corosync,
 		Guests: []Guest{{"vm:101", node, ha.RequestStarted}, {"vm:102", other, ha.RequestStarted}, {"vm:103", node, ha.RequestStopped}},
 	}
-	if op.idle {
+	if s.idle {
 		h.Guests = []Guest{{"vm:101", node, ha.RequestIgnored}, h.Guests[1]}
 	}
 	for _, name := range h.NodeNames() {
 		h.Watchdogs[name] = ha.DefaultTimeouts
 	}
 	add := func(at time.Duration, line string) {
-		if words := strings.Fields(strings.NewReplacer("NODE", node, "OTHER", other).Replace(line)); len(words) > 0 {
+		if words := strings.Fields(strings.NewReplacer("NODE", node, "OTHER", other, "MASTER", s.shape.master).Replace(line)); len(words) > 0 {
 			h.Events = append(h.Events, Event{At: at, Verb: words[0], Args: words[1:]})
 		}
 	}
-	add(preparedAt, op.before)
+	add(preparedAt, s.before)
 	add(operatedAt, strings.Join([]string{"leave-at NODE", call, how, then}, " "))
-	add(operatedAt, op.event)
+	add(operatedAt, s.event)
 	add(checkedAt, "recovered")
 	add(checkedAt, "command arm-ha")
 	if how != powerLoss || then != thenLRM { // else it is back

@@ -31,11 +31,11 @@ func TestSomeSystematicTrials(t *testing.T) {
 }
 
 func TestTheSystematicStormKnowsItsMaster(t *testing.T) {
-	for _, op := range operations {
-		h := op.history("node2", "0", networkLoss, thenNothing)
+	for _, s := range scenes() {
+		h := s.history("0", networkLoss, thenNothing)
 		h.End = operatedAt - time.Second
 		story := run(t, h).Story()
-		require.Equal(t, 1, strings.Count(story, "=> master"), op.name)
-		require.Contains(t, story, firstMaster+"/crm: has taken priv/lock/ha_manager_lock", op.name)
+		require.Equal(t, 1, strings.Count(story, "=> master"), s.String())
+		require.Contains(t, story, s.shape.master+"/crm: has taken priv/lock/ha_manager_lock", s.String())
 	}
 }

@@ -31,6 +31,7 @@ Options:
   --mode MODE   native, mixed or masters (all, with equal shares of the hours)
   --benign      nothing that may cost a node
   --severe      everything (both, with equal shares of the hours)
+  --qdevice     only clusters of two nodes with a QDevice
   --policies    add random policies, sick guests and shutdowns of the cluster
   --jobs N      histories that are played at once (1)
   --ignore I2,I3  invariants to look past
@@ -59,6 +60,7 @@ type options struct {
 	benign, severe bool
 	systematic     bool
 	policies       bool
+	qdevice        bool
 	jobs           int
 	keep           string
 	ignore         string
@@ -81,6 +83,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.severe, "severe", false, "")
 	flags.BoolVar(&o.systematic, "systematic", false, "")
 	flags.BoolVar(&o.policies, "policies", false, "")
+	flags.BoolVar(&o.qdevice, "qdevice", false, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
 	flags.StringVar(&o.keep, "keep", ".", "")
 	flags.StringVar(&o.ignore, "ignore", "", "")
@@ -115,7 +118,7 @@ func (o *options) profiles() []storm.Profile {
 		for _, benign := range []bool{true, false} {
 			wanted := o.benign == o.severe || o.benign == benign
 			if wanted && (o.mode == "" || o.mode == string(mode)) {
-				all = append(all, storm.Profile{Mode: mode, Benign: benign, Policies: o.policies, Ignored: ignored})
+				all = append(all, storm.Profile{Mode: mode, Benign: benign, QDevice: o.qdevice, Policies: o.policies, Ignored: ignored})
 			}
 		}
 	}
@@ -146,7 +149,7 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 			"after trouble all guests ran within %.0f s (half), %.0f s (99 %%), %.0f s (all)\n",
 			w, t.Time.Hours(), t.Histories, o.seed, len(t.Broken), t.Time.Hours()/took.Minutes(),
 			t.RecoveredWithin(0.5).Seconds(), t.RecoveredWithin(0.99).Seconds(), t.RecoveredWithin(1).Seconds())
-		fmt.Fprintf(stdout, "%s: %v\n", w, t.Told)
+		fmt.Fprintf(stdout, "%[1]s: %[2]v\n%[1]s: %[3]v\n", w, t.Told, t.Losses)
 		if w.Policies {
 			fmt.Fprintf(stdout, "%s: %v\n", w, t.Done)
 		}
