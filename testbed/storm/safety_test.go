@@ -28,7 +28,9 @@ type damage struct {
 
 func (d damage) historyFile() string { return filepath.Join("testdata", d.history+".storm") }
 
-func allDamages() []damage { return slices.Concat(damages, guardDamages, corosyncDamages) }
+func allDamages() []damage {
+	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages)
+}
 
 // edit replaces a text that occurs exactly once in a file.
 type edit struct{ file, old, new string }

@@ -1,0 +1,27 @@
+package storm
+
+const crmProof = "crm/proof.go"
+
+// proofDamages are the rules that keep a proof from outliving what it has shown.
+var proofDamages = []damage{
+	{
+		name: "lock is broken after a change of the membership", test: "./crm TestAReturnDuringTheAnnouncementBeginsThePromiseAnew",
+		rule: "The master checks the membership again after it has written the state fence.",
+		edit: edit{crmProof, " || !r.prover.watch.StillCalm()", ""},
+	},
+	{
+		name: "off outlives its fencing", test: "./crm TestAnOffProvesOneFencingOnly",
+		rule: "The next fencing of a node needs its own confirmation.",
+		edit: edit{crmProof, "r.prover.devices.Halt(node)", ""},
+	},
+	{
+		name: "agents go on when the node is back", test: "./crm TestAgentsEndWhenTheirNodeIsSeenAgain",
+		rule: "When a node is seen again, its agents are killed and their answers dropped.",
+		edit: edit{"crm/prover.go", "if members[node].Online {", "if false {"},
+	},
+	{
+		name: "stopped guest with an order is vouched for", test: "./lrm TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder",
+		rule: "A guest does not count as stopped while an order for it waits or runs.",
+		edit: edit{lrmGuards, " && l.orders.queue[sid] == nil", ""},
+	},
+}
