@@ -77,16 +77,15 @@ func TestDisarmIgnoreMakesAnOrderWithoutItsTargetAnother(t *testing.T) {
 	f.guest("vm:1", "node1", ha.RequestStarted)
 	f.commands = "disarm-ha ignore"
 	f.rounds(t, m, 1)
+	require.NotEqual(t, "moved", f.manager.ServiceStatus["vm:1"].UID)
 	f.commands = "arm-ha"
 	require.Equal(t, []string{
 		"info: got crm command: arm-ha",
 		"info: service 'vm:1': updating node 'node2' => 'node1' (changed while disarmed)",
+		"info: service 'vm:1': state changed from 'request_start_balance' to 'started'  (node = node1)",
 	}, f.rounds(t, m, 1))
 	s := f.manager.ServiceStatus["vm:1"]
-	require.Equal(t, &ha.ServiceStatus{State: ha.RequestStartBalance, Node: "node1", UID: s.UID}, s)
-	f.report("node1", s.UID, ha.ExitNotRun) // the LRM finds no target
-	f.rounds(t, m, 1)
-	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State)
+	require.Equal(t, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: s.UID}, s)
 }
 
 // The Perl stack freezes the service on its old node, and finds it on the wrong

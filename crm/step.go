@@ -138,8 +138,8 @@ func (s *service) stepRequestStart() error {
 		return s.move(ha.Started, onNode(s.Node))
 	}
 	node := s.choose(best)
-	if node != s.Node && !s.roomToOrder(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
-		node = s.Node // the start does not wait for that
+	if node == "" && s.native() || node != s.Node && !s.roomToOrder(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
+		node = s.Node // the start waits neither for an allowed node nor for room
 	}
 	which := "new"
 	if node == s.Node {
@@ -154,7 +154,9 @@ func (s *service) stepRequestStart() error {
 }
 
 func (s *service) stepMoving() error {
-	if s.followGuest() {
+	// The Perl stack orders a move to no node if none is allowed, and a disarm drops the target.
+	aimless := s.native() && s.State == ha.RequestStartBalance && s.Target == ""
+	if s.followGuest() || aimless {
 		return s.move(s.wanted(), onNode(s.Node))
 	}
 	if s.result != nil {

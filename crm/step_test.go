@@ -346,13 +346,12 @@ func TestRebalanceOnStart(t *testing.T) {
 				"info: service 'vm:1': state changed from 'request_start' to 'started'  (node = node1)",
 			},
 		},
-		// As in the Perl stack. The LRM refuses the order, and the service is
-		// started where it is.
+		// The Perl stack orders a move to no node, and starts the service when that has failed.
 		"no node is allowed": {
 			node: "node1", rules: "node-affinity: away\n\tresources vm:1\n\tnodes node9\n\tstrict 1\n",
 			want: []string{
-				"info: service vm:1: re-balance selected new node  for startup",
-				"info: service 'vm:1': state changed from 'request_start' to 'request_start_balance'  (node = node1, target = )",
+				"info: service vm:1: re-balance selected current node node1 for startup",
+				"info: service 'vm:1': state changed from 'request_start' to 'started'  (node = node1)",
 			},
 		},
 	} {

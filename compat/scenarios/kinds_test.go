@@ -103,7 +103,14 @@ var nativeKinds = []kind{
 		name: "order that makes no sense",
 		ours: "the result depends on where the guest is and whether it runs, not on an exit code",
 		why:  "the Perl stack reports an error although nothing is wrong",
-		perl: "lrm: (resource agent .* finished - failed to execute|request_start_balance .* missing target)",
+		perl: "lrm: resource agent .* finished - failed to execute",
+	},
+	{
+		name: "move without a target",
+		ours: "with rebalancing on start, a guest starts where it is if no node is allowed, or if a disarm has dropped the target of its move",
+		why:  "the Perl stack orders a move to no node, and starts the guest only after that has failed",
+		perl: "crm: service .*: re-balance selected new node  for startup", after: "to 'request_start_balance'",
+		native: "crm: service '.*': state changed from 'request_start_balance' to 'started'",
 	},
 	{
 		name: "lock that comes back",
