@@ -60,6 +60,7 @@ type FS struct {
 	mount *bounded
 	tmp   tmpNames
 	ipc   ipcState
+	looks looks
 
 	locks sync.Map // by name: *Lock
 
@@ -99,7 +100,7 @@ func New(cfg Config) (*FS, error) {
 	cfg.WriteTimeout = orDefault(cfg.WriteTimeout, defaultWriteTimeout)
 	cfg.MaxHanging = orDefault(cfg.MaxHanging, defaultMaxHanging)
 	f := &FS{
-		cfg: cfg, clock: cfg.Clock, domainHold: DomainHold, pollInterval: journaledInterval,
+		cfg: cfg, clock: cfg.Clock, looks: looks{absent: map[string]bool{}}, domainHold: DomainHold, pollInterval: journaledInterval,
 		members: parseCache[Members]{read: parseMembers}, guests: parseCache[Guests]{read: parseGuests},
 	}
 	f.mount = newBounded(cfg)

@@ -1,6 +1,9 @@
 package pmxcfsio
 
-import "fmt"
+import (
+	"fmt"
+	"path"
+)
 
 // The files of the HA stack.
 const (
@@ -65,4 +68,11 @@ func GuestFile(node string, t GuestType, id uint32) string {
 		folder = "qemu-server"
 	}
 	return fmt.Sprintf("nodes/%s/%s/%d.conf", node, folder, id)
+}
+
+// isGuestFile reports whether a file is the configuration of a VM or a container.
+func isGuestFile(name string) bool {
+	vm, _ := path.Match("nodes/*/qemu-server/*.conf", name) // the patterns are valid
+	ct, _ := path.Match("nodes/*/lxc/*.conf", name)
+	return vm || ct
 }

@@ -14,14 +14,18 @@ import (
 )
 
 // Read returns the content of a file. It returns [ErrAbsent] only if pmxcfs is mounted.
+//
+// Only the mount shows whether a missing file is being replaced. So it has to confirm that a file
+// is absent, unless that was so at the last look too. If it hangs, that is a timeout.
 func (f *FS) Read(ctx context.Context, name string) ([]byte, error) {
 	if err := checkName("read", name); err != nil {
 		return nil, err
 	}
 	data, err := f.ask(ctx, func(ctx context.Context) ([]byte, error) { return f.cfg.IPC.ReadFile(ctx, name) })
-	if errors.Is(err, errUnanswered) {
+	if errors.Is(err, errUnanswered) || isKind(err, ErrAbsent) && !f.looks.wasAbsent(name) {
 		data, err = f.readMount(ctx, name)
 	}
+	f.looks.note(name, err)
 	if err != nil {
 		return nil, failure("read", name, err)
 	}
@@ -71,26 +75,36 @@ const (
 	abandonedAfter = 60
 )
 
-// readMount reads a file through the mount. If a replacement does not end, that is a timeout.
-func (f *FS) readMount(ctx context.Context, name string) ([]byte, error) {
+// readMount reads a file through the mount.
+func (f *FS) readMount(ctx context.Context, name string) (data []byte, err error) {
+	err = f.outlast(ctx, name, func() error {
+		data, err = f.readWhole(ctx, name)
+		return err
+	})
+	return data, err
+}
+
+// outlast repeats a look at a file while it is being replaced. If that does not end, it is a
+// timeout.
+func (f *FS) outlast(ctx context.Context, name string, look func() error) error {
 	for waited := time.Duration(0); ; {
-		data, absent := f.readWhole(ctx, name)
+		absent := look()
 		if !errors.Is(absent, syscall.ENOENT) || !isKind(absent, ErrAbsent) {
-			return data, absent
+			return absent
 		}
 		pause, late := replacePause, waited >= replaceWindow
 		switch comes, err := f.mayAppear(ctx, name, late); {
 		case err != nil:
-			return nil, err
+			return err
 		case !comes:
-			return nil, absent
+			return absent
 		case late && waited >= f.cfg.ReadTimeout:
-			return nil, &kindError{ErrTimeout, nil}
+			return &kindError{ErrTimeout, nil}
 		case late:
 			pause *= 20
 		}
 		if err := f.clock.Sleep(ctx, pause); err != nil {
-			return nil, timeout(err)
+			return timeout(err)
 		}
 		waited += pause
 	}
@@ -146,24 +160,42 @@ func (f *FS) abandoned(ctx context.Context, name string) bool {
 	return err == nil && max(age, -age) > abandonedAfter
 }
 
-// Exists reports whether a file or folder exists. It does not use the kernel's cache.
+// Exists reports whether a file or folder exists. It does not use the kernel's cache, and waits
+// for a replacement as [FS.Read] does.
 func (f *FS) Exists(ctx context.Context, name string) (bool, error) {
 	if err := checkName("find", name); err != nil {
 		return false, err
 	}
 	_, err := f.ask(ctx, func(ctx context.Context) ([]byte, error) { return f.cfg.IPC.ReadFile(ctx, name) })
-	if err == nil {
-		return true, nil
+	if errors.Is(err, errUnanswered) || isKind(err, ErrAbsent) { // the answer for a folder, too
+		err = f.find(ctx, name)
 	}
-	if !errors.Is(err, errUnanswered) && !isKind(err, ErrAbsent) { // the answer for a folder, too
-		return false, failure("find", name, err)
+	if isKind(err, ErrAbsent) && !f.looks.wasAbsent(name) && !f.guestIsElsewhere(ctx, name) {
+		err = f.outlast(ctx, name, func() error { return f.find(ctx, name) })
 	}
-	// A listing would cost as much as the folder has guests, for each guest that is recovered to it.
-	_, err = query(ctx, f.mount, func() (Info, error) { return f.mount.Fresh(name) })
+	f.looks.note(name, err)
 	if isKind(err, ErrAbsent) {
 		return false, nil
 	}
 	return err == nil, failure("find", name, err)
+}
+
+// find looks up a name in the mount.
+func (f *FS) find(ctx context.Context, name string) error {
+	_, err := query(ctx, f.mount, func() (Info, error) { return f.mount.Fresh(name) })
+	return err
+}
+
+// guestIsElsewhere reports whether a file is the configuration of a guest that was on another node
+// within the last second. pmxcfs allows a guest only one, so this one was absent then. A listing would
+// cost as much as the folder has guests, for each guest that is recovered to it.
+func (f *FS) guestIsElsewhere(ctx context.Context, name string) bool {
+	other := f.looks.lastGuest()
+	if !isGuestFile(name) || other == name || path.Base(other) != path.Base(name) {
+		return false
+	}
+	_, err := f.Stat(ctx, other)
+	return err == nil
 }
 
 // Stat returns the attributes of a file or folder, up to a second old.

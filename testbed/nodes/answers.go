@@ -3,6 +3,7 @@ package nodes
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"strings"
 	"sync"
 	"syscall"
@@ -85,18 +86,24 @@ func (a ipc) ReadFile(_ context.Context, path string) ([]byte, error) {
 	return a.answer("file "+path, text, ok)
 }
 
-// noMount is a mount that does not answer.
+// noMount is a mount that only confirms that a file is absent.
 type noMount struct{ pmxcfsio.Mount }
 
-func (noMount) Lstat(string) (pmxcfsio.Info, error) { return pmxcfsio.Info{}, syscall.ENOTCONN }
-func (noMount) ReadFile(string) ([]byte, error)     { return nil, syscall.ENOTCONN }
-func (noMount) ReadDir(string) ([]string, error)    { return nil, syscall.ENOTCONN }
-func (noMount) Create(string, []byte) error         { return syscall.ENOTCONN }
-func (noMount) Rename(string, string) error         { return syscall.ENOTCONN }
-func (noMount) Unlink(string) error                 { return syscall.ENOTCONN }
-func (noMount) Mkdir(string) error                  { return syscall.ENOTCONN }
-func (noMount) Rmdir(string) error                  { return syscall.ENOTCONN }
-func (noMount) Utime(string, int64) error           { return syscall.ENOTCONN }
+func (noMount) Lstat(name string) (pmxcfsio.Info, error) {
+	if name == "local" { // the sign that it is mounted
+		return pmxcfsio.Info{Mode: fs.ModeSymlink}, nil
+	}
+	return pmxcfsio.Info{}, syscall.ENOTCONN
+}
+
+func (noMount) ReadFile(string) ([]byte, error)  { return nil, syscall.ENOENT }
+func (noMount) ReadDir(string) ([]string, error) { return nil, syscall.ENOENT }
+func (noMount) Create(string, []byte) error      { return syscall.ENOTCONN }
+func (noMount) Rename(string, string) error      { return syscall.ENOTCONN }
+func (noMount) Unlink(string) error              { return syscall.ENOTCONN }
+func (noMount) Mkdir(string) error               { return syscall.ENOTCONN }
+func (noMount) Rmdir(string) error               { return syscall.ENOTCONN }
+func (noMount) Utime(string, int64) error        { return syscall.ENOTCONN }
 
 // TickClock advances only during a sleep.
 type TickClock struct {

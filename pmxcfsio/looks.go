@@ -1,0 +1,45 @@
+package pmxcfsio
+
+import "sync"
+
+// looks is what earlier looks at files have shown. Daemons read files that do not exist in every
+// round, and that must not cost a listing each time.
+type looks struct {
+	mu     sync.Mutex
+	absent map[string]bool // at the last look
+	guest  string          // the configuration that was found last
+}
+
+// note takes the result of a look. One that has failed shows nothing.
+func (l *looks) note(name string, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case err == nil:
+		delete(l.absent, name)
+		if isGuestFile(name) {
+			l.guest = name
+		}
+	case isKind(err, ErrAbsent):
+		l.absent[name] = true
+	}
+}
+
+// forget is for a file that this process may have made.
+func (l *looks) forget(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.absent, name)
+}
+
+func (l *looks) wasAbsent(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.absent[name]
+}
+
+func (l *looks) lastGuest() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.guest
+}

@@ -1,0 +1,174 @@
+package pmxcfsio_test
+
+import (
+	"context"
+	"errors"
+	"path"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/pmxcfsio"
+	"pveha/pmxcfsio/ipcc"
+	"pveha/testbed/cfsemu"
+)
+
+const guestFile = "nodes/node1/qemu-server/100.conf"
+
+// emuIPC reads the files of an emulated node.
+type emuIPC struct {
+	pmxcfsio.IPC
+	n *cfsemu.Node
+}
+
+func (i emuIPC) ReadFile(_ context.Context, name string) ([]byte, error) {
+	data, err := i.n.Config(name)
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return nil, &ipcc.RequestError{Errno: errno}
+	}
+	return data, err
+}
+
+// listedMount counts listings, and lets them fail.
+type listedMount struct {
+	emuMount
+	listings int
+	err      error
+}
+
+func (m *listedMount) ReadDir(name string) ([]string, error) {
+	if m.listings++; m.err != nil {
+		return nil, m.err
+	}
+	return m.emuMount.ReadDir(name)
+}
+
+// reader is a process with an IPC, whose files are replaced by another.
+type reader struct {
+	*pmxcfsio.FS
+	t     *testing.T
+	node  *cfsemu.Node
+	mount *listedMount
+	clock *emuClock
+	// finds reports whether a file is there.
+	finds func(name string) (bool, error)
+}
+
+// eachLook runs a test with Read, and with Exists.
+func eachLook(t *testing.T, test func(*testing.T, *reader)) {
+	t.Helper()
+	for _, look := range []string{"Read", "Exists"} {
+		t.Run(look, func(t *testing.T) {
+			e := newEmu(t, "node1", "node2")
+			r := &reader{t: t, node: e.Node("node1"), mount: &listedMount{emuMount: emuMount{e.Node("node1")}}}
+			r.FS, r.clock = e.processOn(r.mount, emuIPC{n: r.node})
+			r.finds = func(name string) (bool, error) {
+				if look == "Exists" {
+					return r.Exists(ctx, name)
+				}
+				_, err := r.Read(ctx, name)
+				if errors.Is(err, pmxcfsio.ErrAbsent) {
+					return false, nil
+				}
+				return err == nil, err
+			}
+			test(t, r)
+		})
+	}
+}
+
+// beginReplacing makes the first rename of a replacement. The second comes after so many pauses of
+// the reader.
+func (r *reader) beginReplacing(name string, pauses int) {
+	r.t.Helper()
+	tmp, hidden := name+".tmp.17", path.Join(path.Dir(name), ".fuse_hidden0000000400000001")
+	require.NoError(r.t, r.node.Write(tmp, []byte("new")))
+	require.NoError(r.t, r.node.Rename(name, hidden))
+	r.clock.sleep = func(d time.Duration) {
+		r.clock.manual.Advance(d)
+		if pauses--; pauses == 0 {
+			require.NoError(r.t, r.node.Rename(tmp, name))
+			require.NoError(r.t, r.node.Unlink(hidden))
+		}
+	}
+}
+
+func (r *reader) requireFound(name string, want bool) {
+	r.t.Helper()
+	found, err := r.finds(name)
+	require.NoError(r.t, err)
+	require.Equal(r.t, want, found, name)
+}
+
+func TestIPCDoesNotCallAReplacedFileAbsent(t *testing.T) {
+	eachLook(t, func(t *testing.T, r *reader) {
+		for _, name := range []string{statusFile, guestFile} {
+			require.NoError(t, r.node.Write(name, []byte("old")))
+			for _, pauses := range []int{1, 150} { // the first look, and one that has found the file before
+				r.beginReplacing(name, pauses)
+				r.requireFound(name, true)
+			}
+			r.beginReplacing(name, -1)
+			for range 2 {
+				_, err := r.finds(name)
+				require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
+			}
+		}
+	})
+}
+
+func TestFileThatStaysAbsentIsListedOnce(t *testing.T) {
+	eachLook(t, func(t *testing.T, r *reader) {
+		for range 5 {
+			r.requireFound(statusFile, false)
+		}
+		require.Equal(t, 1, r.mount.listings)
+	})
+}
+
+func TestAbsenceEndsWhenTheFileIsSeenOrMade(t *testing.T) {
+	eachLook(t, func(t *testing.T, r *reader) {
+		for name, appear := range map[string]func(name string){
+			"ha/seen": func(name string) {
+				require.NoError(t, r.node.Write(name, []byte("old")))
+				r.requireFound(name, true)
+			},
+			"ha/written": func(name string) { require.NoError(t, r.Write(ctx, name, []byte("old"))) },
+			"ha/moved": func(name string) {
+				require.NoError(t, r.node.Write("ha/other", []byte("old")))
+				require.NoError(t, r.Rename(ctx, "ha/other", name))
+			},
+		} {
+			r.requireFound(name, false)
+			appear(name)
+			r.beginReplacing(name, 1)
+			r.requireFound(name, true)
+		}
+	})
+}
+
+// Writes that hang make a replacement long, and can keep a listing from being made.
+func TestNoAbsenceBeginsWithoutAListing(t *testing.T) {
+	eachLook(t, func(t *testing.T, r *reader) {
+		r.requireFound(pmxcfsio.GroupsFile, false)
+		r.mount.err = pmxcfsio.ErrTimeout
+		for range 2 {
+			_, err := r.finds(statusFile)
+			require.ErrorIs(t, err, pmxcfsio.ErrTimeout)
+		}
+		r.requireFound(pmxcfsio.GroupsFile, false)
+	})
+}
+
+func TestGuestThatWasFoundElsewhereMayHaveMoved(t *testing.T) {
+	const before = "nodes/node2/qemu-server/100.conf"
+	eachLook(t, func(t *testing.T, r *reader) {
+		require.NoError(t, r.node.Write(before, []byte("old")))
+		r.requireFound(before, true)
+		require.NoError(t, r.node.Rename(before, guestFile))
+		r.beginReplacing(guestFile, 1)
+		r.requireFound(guestFile, true)
+	})
+}
