@@ -31,6 +31,8 @@ func (i emuIPC) ReadFile(_ context.Context, name string) ([]byte, error) {
 	return data, err
 }
 
+func (i emuIPC) GuestList(context.Context) ([]byte, error) { return i.n.GuestList() }
+
 // listedMount counts listings, and lets them fail.
 type listedMount struct {
 	emuMount
@@ -170,5 +172,21 @@ func TestGuestThatWasFoundElsewhereMayHaveMoved(t *testing.T) {
 		require.NoError(t, r.node.Rename(before, guestFile))
 		r.beginReplacing(guestFile, 1)
 		r.requireFound(guestFile, true)
+	})
+}
+
+func TestAGuestStaysInTheListWhileItsConfigurationIsReplaced(t *testing.T) {
+	eachLook(t, func(t *testing.T, r *reader) {
+		listed := func() bool {
+			guests, err := r.Guests(ctx)
+			require.NoError(t, err)
+			return guests.ByID[100].Node == "node1"
+		}
+		require.NoError(t, r.node.Write(guestFile, []byte("old")))
+		require.True(t, listed())
+		r.beginReplacing(guestFile, 3)
+		require.True(t, listed())
+		require.NoError(t, r.node.Unlink(guestFile))
+		require.False(t, listed())
 	})
 }

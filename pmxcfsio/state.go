@@ -86,9 +86,23 @@ func (f *FS) Members(ctx context.Context) (Members, error) {
 	return m, nil //nolint:nilerr // the members are known, and a quorum that is not counts as none
 }
 
-// Guests returns the guest list. Callers must not change it.
+// Guests returns the guest list. Callers must not change it. A guest is missing from it while its
+// configuration is replaced, so one that has just gone is looked for as [FS.Exists] does.
 func (f *FS) Guests(ctx context.Context) (Guests, error) {
-	return generated(ctx, f, guestsFile, IPC.GuestList, f.guests.parse)
+	last := f.guests.last()
+	guests, err := generated(ctx, f, guestsFile, IPC.GuestList, f.guests.parse)
+	if err != nil || guests.Version == last.Version {
+		return guests, err
+	}
+	for id, g := range last.ByID {
+		if _, listed := guests.ByID[id]; listed {
+			continue
+		}
+		if back, _ := f.Exists(ctx, GuestFile(g.Node, g.Type, id)); back { // the list decides, also after an error
+			return generated(ctx, f, guestsFile, IPC.GuestList, f.guests.parse)
+		}
+	}
+	return guests, nil
 }
 
 // parseCache parses a text only if it differs from the last one, as most do not.
@@ -99,6 +113,12 @@ type parseCache[T any] struct {
 	known bool
 	text  string
 	value T
+}
+
+func (u *parseCache[T]) last() T {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.value
 }
 
 func (u *parseCache[T]) parse(text []byte) (T, error) {
