@@ -76,11 +76,8 @@ type CRM struct {
 
 	// seen is when each node was online last. It is empty without quorum, and unless the
 	// stack is native.
-	seen         nodestate.Sightings
-	seenUpdated  ha.Epoch
-	quorateSince ha.Epoch // since when seen has not been empty
-	wasAway      bool     // it has been without quorum or files
-	hadMaster    bool     // the status that was read last names one
+	seen        nodestate.Sightings
+	seenUpdated ha.Epoch
 	// returned has the nodes whose agent lock this node has certainly released, see
 	// returnLocks.
 	returned map[string]bool
@@ -198,17 +195,18 @@ func (c *CRM) roundTime() ha.Epoch {
 func (c *CRM) changeState() {
 	switch c.state {
 	case ha.CRMWaitForQuorum, ha.CRMSlave:
-		switch {
-		case c.abstains() || c.awaitsFiles() || !c.hasWork():
+		switch current := c.refreshed && c.current(); {
+		case c.abstains() || !c.hasWork():
 			c.enter(ha.CRMWaitForQuorum)
-		case c.rejoins():
-			c.enter(ha.CRMSlave)
+		case !current:
+			c.enter(ha.CRMWaitForQuorum)
+			c.switchOffAwaited()
 		default:
 			c.replaceLostMaster()
 			c.becomeMasterOr(ha.CRMSlave)
 		}
 	case ha.CRMLostManagerLock:
-		if _, ok := c.healthy(); ok && !c.rejoins() {
+		if _, ok := c.healthy(); ok {
 			c.becomeMasterOr(ha.CRMLostManagerLock)
 		}
 	case ha.CRMMaster:
@@ -216,6 +214,9 @@ func (c *CRM) changeState() {
 	case ha.CRMStartup:
 	}
 }
+
+// current reports whether this node has proof that its files are not old. The Perl stack needs none.
+func (c *CRM) current() bool { return !c.cfg.native() || c.env.Current() }
 
 func (c *CRM) becomeMasterOr(other ha.CRMState) {
 	if c.takeLock() {
@@ -226,11 +227,18 @@ func (c *CRM) becomeMasterOr(other ha.CRMState) {
 }
 
 func (c *CRM) stayMaster() {
-	if !c.full && !c.stopping {
+	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.hasRival()
+	if !c.full && !c.stopping && !rival && c.current() {
 		return // the lock was taken less than ten seconds ago, and lives for 120
 	}
 	if !c.takeLock() {
 		c.enter(ha.CRMLostManagerLock)
+		return
+	}
+	if rival {
+		c.readAgain()
+	}
+	if !c.full {
 		return
 	}
 	if !c.mayIdle() {

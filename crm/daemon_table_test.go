@@ -148,6 +148,9 @@ func crmIn(t testing.TB, f *fake, state ha.CRMState) *CRM {
 	f.manager = &ha.ManagerStatus{MasterNode: "node2", NodeStatus: map[string]ha.NodeState{
 		"node1": ha.NodeOnline, "node2": ha.NodeOnline,
 	}}
+	if state == ha.CRMMaster {
+		f.manager.MasterNode = f.node
+	}
 	return c
 }
 

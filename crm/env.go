@@ -38,6 +38,10 @@ type Membership interface {
 	// Members returns the nodes of the cluster and whether they are online. Within a
 	// round the answer may be up to a second old.
 	Members() (map[string]nodestate.Member, error)
+	// Awaited returns the absent nodes without which Current stays false, unless they are known to be off.
+	Awaited() []string
+	// Confirm tells the daemons of all online nodes that such a node is off.
+	Confirm(node string, c ha.Confirmation) error
 	// NodeRelease returns the known package versions of a node.
 	NodeRelease(node string) (release.Node, error)
 }

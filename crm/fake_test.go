@@ -23,6 +23,8 @@ import (
 // the test, with a clock that advances with every sleep. Every call with an
 // effect is written to the trace, in order and together with the log lines.
 type fake struct {
+	awaited []string // absent nodes that may have newer files
+
 	fakePolicies
 	advisor    fakeAdvisor
 	fencing    fence.Config
@@ -225,6 +227,16 @@ func (f *fake) NodeName() string { return f.node }
 func (f *fake) Quorate() bool {
 	quorate, _ := get(f, "Quorate", func() bool { return f.quorate })
 	return quorate
+}
+
+func (f *fake) Current() bool     { return f.awaited == nil }
+func (f *fake) Awaited() []string { return f.awaited }
+
+func (f *fake) Confirm(node string, _ ha.Confirmation) error {
+	if f.awaited = slices.DeleteFunc(f.awaited, func(n string) bool { return n == node }); len(f.awaited) == 0 {
+		f.awaited = nil
+	}
+	return nil
 }
 
 func (f *fake) Refresh() bool {

@@ -7,6 +7,7 @@ import (
 
 // fencing is what the master knows about the death of nodes.
 type fencing struct {
+	inherited   map[string]bool     // see inheritedRecoveries
 	masterSince ha.Epoch            // when this master took over
 	since       map[string]ha.Epoch // when this master began to fence a node
 	returned    map[string]bool     // shared with the CRM, see CRM.returned

@@ -8,25 +8,31 @@ import (
 )
 
 // healthy returns the manager status, and whether this node may be master. It needs
-// quorum, a consistent view of the cluster and a readable status, and must not be about
-// to be fenced.
+// quorum, a consistent view of the cluster and a readable status.
 func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
 	ms, err := statusToInherit(c.env)
 	if err != nil {
 		c.complainOfStatus(err)
 		return nil, false
 	}
-	c.statusError, c.hadMaster = "", ms.MasterNode != ""
+	c.statusError = ""
 	if !c.env.Quorate() || !c.refreshed {
 		return nil, false
 	}
-	// A master in state fence could never leave that state: its rounds end early while
-	// its own node is not online.
-	self := c.env.NodeName()
-	if ha.CountFencedServices(ms.ServiceStatus, self) > 0 || ms.NodeStatus[self] == ha.NodeFence {
-		return nil, false
+	fenced := func(node string) bool {
+		return ha.CountFencedServices(ms.ServiceStatus, node) > 0 || ms.NodeStatus[node] == ha.NodeFence
 	}
-	return ms, true
+	if !fenced(c.env.NodeName()) {
+		return ms, true
+	}
+	// Its watchdog may be running out, so it is master only if no other node can be. It then fences itself:
+	// if it outlives the time to die, no guarded guest runs here.
+	for node, m := range c.prover.watch.Members() {
+		if m.Online && !fenced(node) {
+			return nil, false
+		}
+	}
+	return ms, c.cfg.native()
 }
 
 // complainOfStatus logs why the manager status cannot be read. For a damaged file, which

@@ -69,6 +69,7 @@ func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
 		lrms:      map[string]*lrm{},
 		fencing: fencing{
 			masterSince: env.Monotonic(), since: map[string]ha.Epoch{}, switching: map[string]bool{}, retryAt: map[string]ha.Epoch{},
+			inherited: inheritedRecoveries(old),
 		},
 		prover: newProver(env),
 		groups: groupMigration{wait: groupFirstTry},

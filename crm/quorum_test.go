@@ -72,31 +72,3 @@ func TestTheLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
 	f.now++
 	require.Equal(t, short, hangWith("1000"))
 }
-
-func TestAfterALossOfQuorumACRMWaitsForNewerFiles(t *testing.T) {
-	const nodes = "nodelist {\nnode {\nname: node1\n}\nnode {\nname: node2\n}\nnode {\nname: node3\n}\n}\n"
-	for name, test := range map[string]struct {
-		conf, master string
-		away, waits  bool
-	}{
-		"back":            {nodes, "node2", true, true},
-		"never away":      {nodes, "node2", false, false},
-		"no master yet":   {nodes, "", true, false},
-		"an agreed store": {nodes + "store {\nagreed: 1\n}\n", "node2", true, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f, _ := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": guardedOn("node2")})
-			f.fencing.Corosync, f.manager.MasterNode = hacfg.ParseCorosync([]byte(test.conf)), test.master
-			c := New(f, f.config())
-			if test.away {
-				f.quorate = false
-				mustIterate(t, c)
-				f.quorate = true
-			}
-			f.runFor(t, c, ha.Epoch(hacfg.JoinTime.Seconds())-1)
-			require.Equal(t, test.waits, c.State() != ha.CRMMaster)
-			f.runFor(t, c, 3)
-			require.Equal(t, ha.CRMMaster, c.State())
-		})
-	}
-}

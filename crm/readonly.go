@@ -28,6 +28,8 @@ func (o *readOnlyEnv) TakeCommands() (string, error)                 { return ""
 func (o *readOnlyEnv) UpdateServices(map[ha.SID]ServiceChange) error { return errReadOnly }
 func (o *readOnlyEnv) WriteRules(*hacfg.Rules) error                 { return errReadOnly }
 func (o *readOnlyEnv) DeleteGroups() error                           { return errReadOnly }
+func (o *readOnlyEnv) Current() bool                                 { return true } // the proof would be a write
+func (o *readOnlyEnv) Confirm(string, ha.Confirmation) error         { return errReadOnly }
 func (o *readOnlyEnv) ManagerLock() bool                             { return false }
 func (o *readOnlyEnv) ReleaseManagerLock() bool                      { return false }
 func (o *readOnlyEnv) ManagerLockKept() bool                         { return false }

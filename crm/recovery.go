@@ -23,7 +23,7 @@ func (s *service) stepRecovery() error {
 		s.decided(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
 		return s.move(s.wanted(), onNode(s.config.Node))
 	}
-	if !s.provable() { // the one check that every theft of a configuration has to pass
+	if !s.provable() || s.proofMayBeOld() { // the one check that every theft of a configuration has to pass
 		if s.members[fenced].Online {
 			return s.move(s.wanted()) // the guest may run there, so it stays
 		}

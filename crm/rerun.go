@@ -61,6 +61,7 @@ func (p *pastEnv) Sleep(int64)              {}
 func (p *pastEnv) SleepUntil(ha.Epoch) bool { return false }
 func (p *pastEnv) NodeName() string         { return p.in.Master }
 func (p *pastEnv) Quorate() bool            { return true }
+func (p *pastEnv) Current() bool            { return true }
 func (p *pastEnv) Refresh() bool            { return true }
 
 func (p *pastEnv) Members() (map[string]nodestate.Member, error) { return p.in.Members, nil }

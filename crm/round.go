@@ -84,7 +84,7 @@ func (r *round) run() error {
 		return err
 	}
 	r.noneClosed = !slices.ContainsFunc(r.nodes.OnlineNodes(), r.closed)
-	if !r.nodes.Operational(r.env.NodeName()) {
+	if self := r.env.NodeName(); !r.nodes.Operational(self) && (!r.native() || r.nodes.State(self) != ha.NodeFence) {
 		r.complain(ha.LevelInfo, "", "master seems offline")
 		return nil
 	}

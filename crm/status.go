@@ -22,7 +22,7 @@ var errLockLost = errors.New("manager lock was lost in this round, status is not
 // older than 30 seconds.
 func (r *round) writeStatus() error {
 	r.lock.Progress()
-	if r.lock.Lapsed() {
+	if r.lock.Lapsed() || r.native() && !r.env.Current() {
 		return errLockLost // another master may have written a newer one
 	}
 	r.status.NodeStatus = r.nodes.Statuses()

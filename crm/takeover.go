@@ -17,7 +17,8 @@ type takeover struct {
 	master string // the one that this round has tried to replace; "" for none
 	locked bool   // this node holds the takeover lock
 	// step is the last step of the fence devices that was recorded. A slave writes no status that shows it.
-	step ha.FenceRecord
+	step    ha.FenceRecord
+	retryAt ha.Epoch // see switchOffAwaited
 }
 
 // replaceLostMaster takes the next step to get the manager lock from a lost master.
@@ -60,6 +61,30 @@ func (c *CRM) replaceLostMaster() {
 	if c.mayBreakManagerLock(h.lock) && p.watch.StillCalm() && c.env.BreakManagerLock(h.lock.Stamp) {
 		c.log(ha.LevelNotice, fmt.Sprintf("took the manager lock from lost master '%s' before it expired (proof: %s)", h.node, proof))
 		c.cfg.recordProof(history.KindTakeover, h.node, proof)
+	}
+}
+
+// switchOffAwaited takes the next step to end a wait for absent nodes with their fence devices. There is no
+// master to do that, so the takeover lock lets one CRM at a time.
+func (c *CRM) switchOffAwaited() {
+	p := c.prover
+	for _, node := range c.env.Awaited() {
+		h := holder{node: node, plan: p.config.Plan(node, ha.Timeouts{})}
+		if !p.reached(c.takeover.retryAt) || !p.devicesDue(h, nil) || !c.env.TakeoverLock() {
+			continue
+		}
+		c.takeover.master, c.takeover.locked = node, true
+		if !p.devices.Begun(node) {
+			p.devices.Begin(node, p.config, false)
+		}
+		off := p.devices.Off(node) == fence.Confirmed
+		by := ha.Confirmation{By: "the fence device", Time: c.env.Now()}
+		if off && (h.plan.OffSuffices || p.devices.FoundOn(node)) && c.env.Confirm(node, by) == nil {
+			c.cfg.recordProof(history.KindTakeover, node, fence.ByDevice)
+		} else if off || p.devices.Spent(node) {
+			c.takeover.retryAt = c.env.Monotonic() + deviceRetryPause
+		}
+		return
 	}
 }
 

@@ -1,7 +1,6 @@
 package crm
 
 import (
-	"pveha/cfgparse/hacfg"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
@@ -44,30 +43,12 @@ func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
 	}
 	if !c.refreshed || err != nil || !c.env.Quorate() {
 		c.forgetNodes()
-		c.wasAway = true
 		return nil, false
-	}
-	if len(c.seen) == 0 {
-		c.quorateSince = now
 	}
 	c.seen.DiscountPause(c.seenUpdated, now)
 	c.seen.Update(members, now)
 	c.seenUpdated = now
 	return members, c.prover.observe(members)
-}
-
-// awaitsFiles reports whether newer files may still come. Corosync gives quorum before the pmxcfs
-// of the other nodes has joined. A master from that time would write an old status over theirs.
-func (c *CRM) awaitsFiles() bool {
-	p := c.prover
-	return len(c.seen) > 0 && !p.config.HasTheFiles(p.watch.Members()) && !p.reached(c.quorateSince+ha.Epoch(hacfg.JoinTime.Seconds()))
-}
-
-// rejoins reports whether this node has just got its quorum back. Then most nodes being online is not
-// enough: if they had lost theirs too, they are listed before their files come.
-func (c *CRM) rejoins() bool {
-	p := c.prover
-	return c.wasAway && c.hadMaster && p.config.Corosync.JoinsLate() && !p.reached(c.quorateSince+ha.Epoch(hacfg.JoinTime.Seconds()))
 }
 
 func (c *CRM) forgetNodes() {

@@ -61,15 +61,19 @@ type LRM struct {
 	written    lastStatus
 
 	lock        *lease.Lease // the agent lock and its watchdog
-	refusedWith statusID     // the manager status when the lock was first refused
+	door        door
+	warden      *warden
+	answer      ha.Answer // in the roll call
+	refusedWith statusID  // the manager status when the lock was first refused
 
+	manager     *ha.ManagerStatus            // as it was read last
+	unread      bool                         // the last try has failed
 	services    map[ha.SID]*ha.ServiceStatus // as the master wrote it last
 	nodeState   ha.NodeState                 // of the local node, as the master wrote it last
 	nodeStates  map[string]ha.NodeState      // of all nodes
 	cluster     *ha.Cluster                  // its shutdown; nil: none
 	stamp       ha.Epoch                     // the time in the manager status
 	stampRead   ha.Epoch                     // when that was first read, by the monotonic clock
-	guardsKept  bool                         // the master keeps [ha.ServiceStatus.Guarded]
 	statusError string                       // the last error of the manager status that was logged
 
 	orders   orders
@@ -124,7 +128,8 @@ func New(env Env, agent Agent, cfg Config) *LRM {
 			unfinished: map[attempt]*unfinishedOrder{}, moves: map[string]pendingMove{},
 		},
 	}
-	l.lock = l.newLease()
+	l.lock, l.manager = l.newLease(), &ha.ManagerStatus{}
+	l.door, l.warden = door{env: env, managed: map[ha.SID]bool{}}, newWarden(env, cfg.Record)
 	l.turns = turns{began: env.Now(), plan: &order.Plan{}, went: map[ha.SID]string{}}
 	l.checks.guests = map[ha.SID]*checked{}
 	for _, o := range cfg.Adopted {
@@ -256,10 +261,8 @@ func (l *LRM) finishRestart() (done bool, err error) {
 	if err != nil || working > 0 || l.activeServices() > 0 && !l.freezeTimedOut() {
 		return false, err
 	}
-	if l.activeServices() > 0 && l.failedStops > 0 {
-		return true, nil // see finishShutdown
-	}
-	return true, l.closeAndRelease()
+	closed, err := l.closeAndRelease()
+	return closed || l.freezeTimedOut(), err
 }
 
 // finishShutdown ends the daemon once all guests are stopped. If a stop has failed, the
@@ -275,16 +278,16 @@ func (l *LRM) finishShutdown() (done bool, err error) {
 	if l.cfg.native() && l.stopArrived() {
 		return false, nil
 	}
-	return true, l.closeAndRelease()
+	closed, err := l.closeAndRelease()
+	return closed || l.freezeTimedOut(), err
 }
 
-// closeAndRelease closes the watchdog, and then releases the lock if that succeeded.
-func (l *LRM) closeAndRelease() error {
-	err := l.closeWatchdog()
-	if err == nil {
+// closeAndRelease closes the watchdog if the door lets it, and then releases the lock.
+func (l *LRM) closeAndRelease() (closed bool, err error) {
+	if closed, err = l.closeWatchdog(); closed && err == nil {
 		l.env.ReleaseAgentLock()
 	}
-	return err
+	return closed, err
 }
 
 // finishStops ends an LRM without a lock once all guests are stopped. It stops some if the
@@ -310,8 +313,10 @@ func (l *LRM) workLost() (alive bool, err error) {
 	}
 	if l.stopping {
 		n := l.activeServices()
-		if n == 0 && l.awaitWorkers() == 0 && l.mayCloseWatchdog() {
-			return false, l.closeWatchdog()
+		if n == 0 && l.awaitWorkers() == 0 && l.thawsNoMore() {
+			if closed, err := l.closeWatchdog(); closed {
+				return false, err
+			}
 		}
 		if n > 0 && l.round.full {
 			l.log(ha.LevelErr, "", "got shutdown request in state 'lost_agent_lock' - detected %d running services", n)
@@ -346,10 +351,11 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 			return true, err
 		}
 		if working == 0 {
-			if err := l.closeAndRelease(); err != nil {
+			closed, err := l.closeAndRelease()
+			if err != nil {
 				return true, err
 			}
-			done = l.stopping
+			done = closed && l.stopping
 		}
 	}
 	// A service that came after the lock was released has to wait for the lock.
@@ -393,6 +399,9 @@ func (l *LRM) endRound() {
 	}
 	if l.cfg.native() && l.state == ha.LRMLostAgentLock && !l.fenceRequested() {
 		until = min(until, now+1) // its watchdog is running out
+	}
+	if len(l.warden.asked) > 0 {
+		until = min(until, now+1) // other nodes have their part in it, and no event tells of that
 	}
 	for _, end := range l.retries.notBefore {
 		if end > now {

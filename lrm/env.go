@@ -18,7 +18,9 @@ type Env interface {
 	WatchdogOpener
 	ShutdownPending
 	Workers
+	RollCall
 	Guests
+	Strays
 	Insides
 	HealthReports
 }
@@ -95,6 +97,36 @@ type Guests interface {
 	// when it dies, and wake the daemon. If it is not known, a worker checks the guest
 	// every ten seconds, as in the Perl stack.
 	GuestAlive(sid ha.SID) (alive, known bool)
+	// Processes returns the guests that may have a process on this node, managed or not. It must not
+	// block. The caller may change the list.
+	Processes() ([]ha.SID, error)
+}
+
+// RollCall proves what the other nodes have of the files, see package node/rollcall. After an answer
+// that is missing, the daemon is woken to ask again.
+type RollCall interface {
+	// Answer returns what the status of this LRM has to say in it, or false if that is not known.
+	Answer() (ha.Answer, bool)
+	// Ask calls the roll anew.
+	Ask()
+	// Spread reports whether no other nodes can go on without the manager status as it was at Ask.
+	Spread() bool
+	// Listed reports whether the other LRMs have listed their guests since then, and since a node joined.
+	Listed() bool
+}
+
+// Strays is what it takes to deal with a guest that runs here while its configuration is elsewhere.
+type Strays interface {
+	// Online returns the nodes of the cluster, and whether they are online.
+	Online() (map[string]bool, error)
+	// RunState returns [ha.Presence.State] of a guest that has a process. It must not block.
+	RunState(sid ha.SID) string
+	// Migrates reports whether the node that has the configuration of a guest may be migrating it.
+	Migrates(sid ha.SID, owner string) bool
+	// Reclaim moves the configuration of a guest to this node.
+	Reclaim(sid ha.SID, from string) error
+	// Kill begins to end a guest at once.
+	Kill(sid ha.SID) error
 }
 
 // Insides tells how local guests are inside. No call blocks.

@@ -26,6 +26,7 @@ var errBroken = errors.New("cfs connection refused")
 type world struct {
 	fakePolicies
 	fakeInsides
+	fakeRoll
 	t      *testing.T
 	record []string
 
@@ -83,11 +84,13 @@ func newWorld(t *testing.T) *world {
 		services:  map[ha.SID]ha.ServiceConfig{},
 		policy:    ha.PolicyConditional,
 		manager: ha.ManagerStatus{
+			MasterNode:    elsewhere,
 			NodeStatus:    map[string]ha.NodeState{here: ha.NodeOnline},
 			ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
 			NodeRequest:   map[string]ha.NodeRequest{},
 		},
 	}
+	w.fakeRoll = fakeRoll{w: w}
 	w.guests = agent{w: w, running: map[ha.SID]bool{}, locks: map[ha.SID]string{}}
 	return w
 }
@@ -102,6 +105,7 @@ func (w *world) assign(sid ha.SID, state ha.ServiceState, uid string) *ha.Servic
 
 // drop removes a service from this node.
 func (w *world) drop(sid ha.SID) {
+	delete(w.guests.running, sid)
 	w.services[sid] = ha.ServiceConfig{Node: elsewhere}
 	w.manager.ServiceStatus[sid] = &ha.ServiceStatus{State: ha.Started, Node: elsewhere, UID: "there"}
 }

@@ -30,7 +30,7 @@ func (l *LRM) vouchesFor(sid ha.SID, s *ha.ServiceStatus) bool {
 		return protects // the LRM of the source waits for this, see targetIsReady
 	case s.Node != here || s.Guarded || l.mode == ha.ModeDisarm || l.stopping:
 		return false
-	case s.State == ha.Stopped && l.guardsKept: // for any other master the look would be wasted
+	case s.State == ha.Stopped && l.manager.Proofs != nil: // for any other master the look would be wasted
 		alive, known := l.env.GuestAlive(sid)
 		return known && !alive && l.orders.queue[sid] == nil
 	}

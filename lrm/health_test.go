@@ -230,7 +230,7 @@ func TestTheWorkerLooksAgainBeforeItEndsAGuest(t *testing.T) {
 		"a backup has begun":     {"vm:1", func(w *world) { w.guests.locks["vm:1"] = "backup" }, ha.ExitIgnored, nil},
 		"a replication":          {"vm:1", func(w *world) { w.inside["vm:1"] = health.Observation{Life: "1", Hold: "it is replicated"} }, ha.ExitIgnored, nil},
 		"it was started again":   {"vm:1", func(w *world) { w.inside["vm:1"] = health.Observation{Life: "2"} }, ha.ExitIgnored, nil},
-		"it has left":            {"vm:1", func(w *world) { w.drop("vm:1") }, ha.ExitIgnored, nil},
+		"it has left":            {"vm:1", func(w *world) { w.services["vm:1"] = ha.ServiceConfig{Node: elsewhere} }, ha.ExitIgnored, nil},
 	} {
 		w := newWorld(t)
 		w.assign(c.sid, ha.Started, "uid")

@@ -104,5 +104,5 @@ func TestAnOldPromiseIsWithdrawnBeforeTheLockIsTaken(t *testing.T) {
 
 	w.writeErr, w.lockTaken = nil, false
 	w.round(l)
-	require.Equal(t, &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart}, w.written)
+	require.Equal(t, &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart, Guests: map[ha.SID]ha.Presence{"vm:100": {}}}, w.written)
 }

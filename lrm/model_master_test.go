@@ -22,6 +22,7 @@ type master struct {
 
 func (h *modelRun) newMaster() {
 	h.ms = &ha.ManagerStatus{
+		MasterNode:    elsewhere,
 		NodeStatus:    map[string]ha.NodeState{here: ha.NodeOnline},
 		ServiceStatus: map[ha.SID]*ha.ServiceStatus{},
 		NodeRequest:   map[string]ha.NodeRequest{},

@@ -53,6 +53,12 @@ type stop struct {
 	done   bool
 }
 
+// hasStopped reports whether a worker has found a guest stopped for this shutdown. A QEMU that was made for
+// a backup may be left.
+func (d *nodeShutdown) hasStopped(sid ha.SID) bool {
+	return d != nil && d.stops[sid] != nil && d.stops[sid].done
+}
+
 // beginNodeShutdown records that the node goes down. The Perl stack does not wait for
 // guests then.
 func (l *LRM) beginNodeShutdown(reboot bool) {
@@ -169,7 +175,9 @@ func (l *LRM) shutDownAfterLoss() (alive bool, err error) {
 		l.complain(ha.LevelErr, "", "got unexpected error - %v", err)
 	}
 	if err == nil && working == 0 && l.failedStops == 0 && !l.stopArrived() {
-		return false, l.closeWatchdog()
+		if closed, err := l.closeWatchdog(); closed {
+			return false, err
+		}
 	}
 	l.endRound()
 	return true, nil

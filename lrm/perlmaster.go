@@ -20,10 +20,9 @@ func (l *LRM) frozenWithoutLock() bool {
 	return l.cfg.native() && l.mode == ha.ModeActive && !l.holdsLock() && l.frozenServices() > 0
 }
 
-// mayCloseWatchdog reports whether the LRM may close the watchdog and end although the lock
-// is lost. Frozen services run on without it, so the status must say that this LRM ends or is
-// disarmed. As long as it says "active", the master may have thawed them.
-func (l *LRM) mayCloseWatchdog() bool {
+// thawsNoMore reports whether the status says that this LRM ends or is disarmed, or nothing is frozen.
+// As long as it says "active", the master may have thawed the services of an LRM that has lost its lock.
+func (l *LRM) thawsNoMore() bool {
 	return !l.cfg.native() || l.frozenServices() == 0 || l.written.mode == l.mode || l.publish()
 }
 
@@ -51,11 +50,15 @@ func (l *LRM) protectGuests() {
 	if !l.cfg.native() {
 		return
 	}
-	if !l.expectsRunningVM() && len(l.guests(l.lock.Armed())) == 0 {
-		if err := l.closeWatchdog(); err != nil {
+	expects := l.expectsRunningVM() && (l.lock.Armed() || l.env.Current())
+	if !expects && len(l.guests(l.lock.Armed())) == 0 {
+		closed, err := l.closeWatchdog()
+		if err != nil {
 			l.complain(ha.LevelErr, "", "watchdog close failed - %v", err)
 		}
-		return
+		if closed {
+			return
+		}
 	}
 	if err := l.lock.UpdateWithoutLock(); err != nil {
 		l.complain(ha.LevelErr, "", "services run here without the agent lock, and without a watchdog - %v", err)

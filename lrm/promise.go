@@ -1,8 +1,6 @@
 package lrm
 
 import (
-	"errors"
-
 	"pveha/internal/ha"
 )
 
@@ -16,18 +14,17 @@ func (l *LRM) promise() ha.Timeouts {
 	return l.lock.Promise()
 }
 
-// withdrawPromise removes the promise of an earlier process from the status, and leaves the
-// rest as it is. The LRM must not take its lock before, because the node may have longer
-// timeouts now. It returns false if the promise may still be there.
-func (l *LRM) withdrawPromise() bool {
-	status, err := l.env.ReadLRMStatus(l.env.NodeName())
-	if err == nil && status.Promise != 0 {
-		status = status.Clone()
-		status.Promise, status.Watchdog = 0, ha.Timeouts{}
+// amendStatus is for an LRM that must not write its own status yet. It takes part in the roll call, and
+// leaves the rest as an earlier process wrote it, but for the promise: the node may have longer timeouts
+// now, so the LRM must not take its lock before that is gone. It returns false if it may still be there.
+func (l *LRM) amendStatus() bool {
+	old, err := l.env.ReadLRMStatus(l.env.NodeName())
+	if err == nil && (old.Promise != 0 || !old.Answer.Equal(l.answer)) {
+		status := old.Clone()
+		status.Promise, status.Watchdog, status.Answer, status.Guests = 0, ha.Timeouts{}, l.answer, l.warden.guests
 		err = l.env.WriteLRMStatus(status)
 	}
-	var damaged *ha.StatusError // then the master cannot read a promise either
-	if err != nil && !errors.As(err, &damaged) {
+	if err != nil && !ha.OfOneFile(err) { // then the master cannot read a promise either
 		l.complain(ha.LevelErr, "", "unable to write lrm status file - %v", err)
 		return false
 	}

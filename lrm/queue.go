@@ -137,6 +137,7 @@ func (l *LRM) runOrders() (int, error) {
 	}
 	for woken := false; ; {
 		l.collect(services)
+		l.holdBack(services)
 		if limit <= 0 {
 			l.runInline(services)
 			break
@@ -151,6 +152,26 @@ func (l *LRM) runOrders() (int, error) {
 		}
 	}
 	return len(l.orders.queue), nil
+}
+
+// holdBack takes the orders out of the queue that the warden does not let begin. The next round queues
+// them again. A start that has no configuration here fails without a worker, which might find one.
+func (l *LRM) holdBack(services map[ha.SID]ha.ServiceConfig) {
+	if !l.cfg.native() {
+		return
+	}
+	for _, j := range l.warden.holds(l.manager, l.waiting()) {
+		o := j.order
+		if owner := services[o.SID].Node; o.State == ha.Started && owner != "" && owner != l.env.NodeName() {
+			l.finish(j, Outcome{Code: ha.ExitWrongNode}, services)
+			continue
+		}
+		delete(l.orders.queue, o.SID)
+		l.retries.notBefore[attempt{o.SID, o.State}] = l.env.Monotonic() + 1
+		if j.thenStop {
+			l.enqueue(ownStop(o.SID))
+		}
+	}
 }
 
 // waiting returns the jobs that can be started, the longest waiting first.

@@ -93,7 +93,8 @@ func TestLooksForWorkersEverySecondForEightSeconds(t *testing.T) {
 	require.Equal(t, []string{
 		"watchdog update", "lock", "write active active", "worker vm:101 started b",
 		"sleep until 1011", "sleep until 1012", "sleep until 1013", "sleep until 1014", "sleep until 1015",
-		"sleep until 1016", "sleep until 1017", "sleep until 1018", "sleep until 1019",
+		"sleep until 1016", "sleep until 1017", "sleep until 1018", "sleep until 1019", "write active active", // that it starts the guest
+
 		"sleep until 1020",
 	}, w.take())
 }
@@ -191,7 +192,7 @@ func TestAStartThatFailsEndsTheLookForWorkers(t *testing.T) {
 	w.round(l)
 	require.Equal(t, []string{
 		"watchdog update", "lock", "write active active",
-		"err: forking worker failed - cfs connection refused",
+		"err: forking worker failed - cfs connection refused", "write active active",
 		"sleep until 1020",
 	}, w.take())
 

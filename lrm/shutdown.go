@@ -131,7 +131,14 @@ func (l *LRM) queueStops() {
 // stopArrived queues a stop of every guest that has been moved here since the node began to
 // go down. It reports whether there are any.
 func (l *LRM) stopArrived() bool {
-	guests := l.guests(false)
+	suspects := l.guests(true)
+	guests := processes(l.env, func(sid ha.SID) bool {
+		if !slices.Contains(suspects, sid) {
+			return false
+		}
+		alive, known := l.env.GuestAlive(sid)
+		return alive && known || !l.shutdown.hasStopped(sid)
+	}, func() []ha.SID { return slices.Clone(suspects) })
 	for _, sid := range guests {
 		l.enqueue(ownStop(sid))
 	}
@@ -186,11 +193,13 @@ func (l *LRM) endWithoutLock() (alive bool, err error) {
 	if l.failedStops > 0 {
 		return false, nil // with the watchdog open, as guests may still run
 	}
-	if l.shutdown == nil && len(l.guests(true)) > 0 || l.shutdown != nil && l.stopArrived() {
-		l.endRound()
-		return true, nil
+	if l.shutdown == nil && len(l.guests(true)) == 0 || l.shutdown != nil && !l.stopArrived() {
+		if closed, err := l.closeWatchdog(); closed {
+			return false, err
+		}
 	}
-	return false, l.closeWatchdog()
+	l.endRound()
+	return true, nil
 }
 
 // guests returns the managed guests that run here. With unknown it includes those of which

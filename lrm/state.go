@@ -22,7 +22,9 @@ func (l *LRM) changeState() error {
 			if l.cfg.native() && l.viewMayBeOld() {
 				return nil // a guest may have come here unnoticed, see armForGuests
 			}
-			return l.closeWatchdog()
+			if closed, err := l.closeWatchdog(); closed {
+				return err
+			}
 		}
 		l.protectGuests()
 		if l.takeLock() || l.takeOverLock() {
@@ -65,7 +67,7 @@ func (l *LRM) needsLock() bool {
 	if l.mode == ha.ModeDisarm && !l.defersDisarm() {
 		return false
 	}
-	return l.activeServices() > 0 || l.frozenWithoutLock()
+	return l.activeServices() > 0 || l.frozenWithoutLock() || len(l.warden.asked) > 0
 }
 
 // activate makes the LRM active if it gets the lock.
@@ -108,7 +110,7 @@ func (l *LRM) stayActive() error {
 		}
 		// The status has to be written first. The master could not distinguish a disarmed
 		// node without its lock from a dead one.
-		if working == 0 && l.publish() {
+		if working == 0 && l.mayClose() && l.publish() {
 			l.log(ha.LevelInfo, "", "HA disarm requested, releasing agent lock and watchdog")
 			return l.releaseLock()
 		}
@@ -134,7 +136,7 @@ func (l *LRM) countIdle() error {
 		return nil
 	}
 	l.idle++
-	if l.idle <= idleRounds || l.cfg.native() && !l.announceIdle() {
+	if l.idle <= idleRounds || !l.mayClose() || l.cfg.native() && !l.announceIdle() {
 		return nil
 	}
 	l.idle = 0
@@ -154,7 +156,7 @@ func (l *LRM) stayInMaintenance() error {
 			}
 			return err
 		}
-		busy = working > 0
+		busy = working > 0 || !l.mayClose()
 	}
 	switch {
 	case l.mode == ha.ModeDisarm && !busy:
@@ -180,12 +182,14 @@ func (l *LRM) keepLock() {
 // service meanwhile. Then the watchdog stays open, and the next round takes the lock.
 func (l *LRM) releaseLock() error {
 	released := l.env.ReleaseAgentLock()
-	switch {
-	case !l.cfg.native() || !l.readManager() || !l.needsLock():
-		if err := l.closeWatchdog(); err != nil {
+	closed := false
+	if !l.cfg.native() || !l.readManager() || !l.needsLock() {
+		var err error
+		if closed, err = l.closeWatchdog(); err != nil {
 			return err
 		}
-	case released && !l.fenceRequested(): // the cluster has just answered
+	}
+	if !closed && released && !l.fenceRequested() { // the cluster has just answered
 		l.protectGuests()
 	}
 	l.enter(ha.LRMWaitForAgentLock)
@@ -211,7 +215,13 @@ func (l *LRM) newLease() *lease.Lease {
 
 // takeLock takes or refreshes the agent lock, and opens or updates its watchdog. It returns
 // true only if both succeed.
+//
+// On files that may be old it does so only for a watchdog that is open already. This node has not been
+// dead since, so no guest was taken from it, and without the lock it would be reset for nothing.
 func (l *LRM) takeLock() bool {
+	if l.cfg.native() && !l.lock.Armed() && !l.env.Current() {
+		return false
+	}
 	err := l.lock.Take()
 	if err != nil && !errors.Is(err, lease.ErrRefused) {
 		l.log(ha.LevelErr, "", "%v", err)
@@ -243,6 +253,20 @@ func (l *LRM) updateInGrace() {
 	}
 }
 
-// closeWatchdog ends the self-fencing of the node. It must not be called while a service
-// may run here.
-func (l *LRM) closeWatchdog() error { return l.lock.Disarm() }
+// mayClose asks the door whether the watchdog may be closed.
+func (l *LRM) mayClose() bool {
+	status := l.manager
+	if l.unread {
+		status = nil
+	}
+	return !l.cfg.native() || !l.lock.Armed() || l.door.opens(status, l.orders.queue, l.shutdown.hasStopped)
+}
+
+// closeWatchdog ends the self-fencing of the node if the door lets it. It is closed even after an error.
+func (l *LRM) closeWatchdog() (closed bool, err error) {
+	if !l.mayClose() {
+		return false, nil
+	}
+	l.door.closed(l.manager)
+	return true, l.lock.Disarm()
+}

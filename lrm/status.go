@@ -13,13 +13,14 @@ import (
 // node.
 func (l *LRM) readManager() bool {
 	ms, err := l.env.ReadManagerStatus()
-	if err != nil {
+	if l.unread = err != nil; l.unread {
 		l.complainAboutStatus(err)
 		return false
 	}
 	l.statusError = ""
 	node := l.env.NodeName()
-	l.services, l.guardsKept = l.withOwnGuests(ms.ServiceStatus), ms.Proofs != nil
+	l.door.note(ms)
+	l.manager, l.services = ms, l.withOwnGuests(ms.ServiceStatus)
 	l.nodeState, l.nodeStates, l.cluster = ms.NodeStatus[node], ms.NodeStatus, ms.Cluster()
 	if ms.Timestamp != l.stamp {
 		l.stamp, l.stampRead = ms.Timestamp, l.env.Monotonic()
@@ -75,8 +76,9 @@ func (l *LRM) announce() bool {
 		if !l.readManager() {
 			return false
 		}
+		l.look()
 		if l.frozenWithoutLock() {
-			return l.withdrawPromise()
+			return l.amendStatus()
 		}
 		l.takeTurns() // other nodes trust this status
 	}
@@ -94,7 +96,9 @@ const statusRefresh = 22
 // writeStatus writes state, mode and results for the master if they have changed, or if the
 // status is about to become too old.
 func (l *LRM) writeStatus() {
+	l.look()
 	if l.frozenWithoutLock() {
+		l.amendStatus()
 		return
 	}
 	last := l.written
@@ -102,10 +106,25 @@ func (l *LRM) writeStatus() {
 	step := l.env.Now() - now - last.ahead
 	changed := last.content == nil || !bytes.Equal(last.content, l.content()) ||
 		step > clockSlack || step < -clockSlack // with the old timestamp the LRM would seem dead
-	// due: the status would be too old in the next full round.
-	due := l.round.full && (!l.cfg.native() || now+l.roundTime()-last.at > statusRefresh)
-	if changed || due {
-		l.publish()
+	// due: the status would be too old in the next full round. Each write of a node that waits for newer
+	// files brings its own closer to winning over them.
+	due := l.round.full && (!l.cfg.native() || now+l.roundTime()-last.at > statusRefresh && (l.answer.Awaits == nil || l.holdsLock()))
+	if (changed || due) && !l.publish() || !l.cfg.native() {
+		return
+	}
+	l.warden.settle(l.manager, func() { l.warden.take(l.manager, l.orders.queue) })
+}
+
+// look finds out what the status has to say to the other LRMs. The guests are listed after the questions
+// were read, so that an answer stands for a list that is as new.
+func (l *LRM) look() {
+	if !l.cfg.native() || !l.round.consistent {
+		return
+	}
+	if answer, known := l.env.Answer(); known {
+		l.answer = answer
+		l.warden.take(l.manager, l.orders.queue)
+		l.warden.alertOfWait(answer)
 	}
 }
 
@@ -117,6 +136,7 @@ func (l *LRM) status() *ha.LRMStatus {
 	}
 	if l.cfg.native() {
 		status.Release = release.Equal // the packages of the node may be older or newer
+		status.Guests, status.Answer = l.warden.guests, l.answer
 	}
 	status.Boot, status.Order = l.cfg.Boot, l.turns.own
 	status.Health = l.healthStatus()

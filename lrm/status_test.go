@@ -58,6 +58,7 @@ func TestTheStatusTellsStateModeTimeAndResults(t *testing.T) {
 	require.Equal(t, &ha.LRMStatus{
 		State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1000, Release: release.Equal, Guards: []string{"a"},
 		Results: map[string]ha.Result{"a": {SID: "vm:100", State: ha.Started, ExitCode: ha.ExitSuccess}},
+		Guests:  map[ha.SID]ha.Presence{"vm:100": {}},
 	}, w.written)
 
 	first := w.written

@@ -29,7 +29,7 @@ func (l *LRM) takeOverLock() bool {
 // node. So in this case it is enough that the status says that this node is online. No
 // master takes the lock before it has written that the node is away.
 func (l *LRM) canTakeOver() bool {
-	if !l.cfg.native() || l.state != ha.LRMWaitForAgentLock {
+	if !l.cfg.native() || l.state != ha.LRMWaitForAgentLock || !l.env.Current() {
 		return false
 	}
 	status, err := l.env.ReadManagerStatus()

@@ -23,6 +23,10 @@ const (
 	maxRound   = time.Second
 )
 
+// maxPoll is the longest pause between two rounds that look for an answer of another node. The first come
+// sooner.
+const maxPoll = 2 * time.Second
+
 // Daemon describes the differences between the two daemons in this package.
 type Daemon struct {
 	Name string // as in the names of files: "crm"
@@ -101,6 +105,9 @@ type timekeeper struct {
 	extra budget.Budget // for extra rounds
 	round time.Duration // start of this round, by Boot
 
+	polls   bool          // this round has missed an answer, so the next comes soon
+	polling time.Duration // since when each round has, by Boot
+
 	measure  func(took time.Duration) // see [Config]
 	unwaited bool                     // this round has not waited yet
 }
@@ -113,7 +120,10 @@ func newTimekeeper(ctx context.Context, c clock.Clock, w *Waker, share int) time
 func (t *timekeeper) begin() {
 	t.measureRound()
 	t.waker.Begin()
-	t.round, t.unwaited = t.clock.Boot(), true
+	if t.round, t.unwaited = t.clock.Boot(), true; !t.polls {
+		t.polling = t.round
+	}
+	t.polls = false
 }
 
 // measureRound is called when the work of a round ends. Only the first call counts.
@@ -147,7 +157,9 @@ func (t *timekeeper) SleepUntil(end ha.Epoch) (woken bool) {
 	left := func() time.Duration { return time.Duration(end)*time.Second - t.clock.Boot() }
 	took := t.clock.Boot() - t.round
 	d := left()
-	if d <= 0 || !t.waker.sleep(t.ctx, t.clock, d) {
+	if poll := min(max((t.round-t.polling)/4, minRound), maxPoll); t.polls && poll < d {
+		t.waker.sleep(t.ctx, t.clock, poll)
+	} else if d <= 0 || !t.waker.sleep(t.ctx, t.clock, d) {
 		return false
 	}
 	now, gap := t.clock.Boot(), min(max(minRound, time.Duration(t.share)*took), maxRound)

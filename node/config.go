@@ -19,6 +19,8 @@ const DefaultStateDir = "/var/lib/pve-ha"
 type Config struct {
 	Node  string      // name of the local node
 	Files store.Store // the cluster store
+	// Boot differs for each boot of the node.
+	Boot string
 	// Log takes every line for the journal. Nil: none.
 	Log func(ha.Entry)
 	// Record takes the events for the flight recorder. Nil: none.

@@ -54,9 +54,13 @@ func (n *Node) Quorate() bool {
 	}
 	if err != nil {
 		n.resets.Files(false) // the quorum is unknown
-		return false
+		quorate = false
+	} else {
+		n.logQuorum(quorate)
 	}
-	n.logQuorum(quorate)
+	if !quorate {
+		n.Doubt()
+	}
 	return quorate
 }
 

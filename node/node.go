@@ -14,6 +14,7 @@ import (
 	"pveha/internal/release"
 	"pveha/node/linkwatch"
 	"pveha/node/resetlog"
+	"pveha/node/rollcall"
 	"pveha/node/store"
 	"pveha/node/witness"
 	"pveha/pmxcfsio"
@@ -25,6 +26,7 @@ const resetLogTimeout = 2 * time.Second
 // Node is the part of an environment that both daemons have.
 type Node struct {
 	timekeeper
+	*rollcall.Roll
 	Files store.Store // the cluster store
 
 	cfg   Config
@@ -64,6 +66,7 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
 	}
 	n.measure = cfg.Round
+	n.Roll = rollcall.New(rollEnv{n}, cfg.Node, d.Name, cfg.Boot)
 	if cfg.Record != nil {
 		n.witness, n.seesFiles = witness.New(cfg.Record), d.Witness
 	}

@@ -13,6 +13,7 @@ const (
 	FenceFile         = "ha/fence.cfg"
 	FenceOptionsFile  = "ha/fence-options.cfg" // the Perl stack does not have it
 	PoliciesFile      = "ha/go-policies.cfg"   // the same
+	RollCallFile      = "ha/go-roll-call"      // the same
 	ManagerStatusFile = "ha/manager_status"
 	CommandsFile      = "ha/crm_commands"
 	DatacenterFile    = "datacenter.cfg"
@@ -27,6 +28,9 @@ const (
 
 // LRMStatusFile returns the status file of a node's LRM.
 func LRMStatusFile(node string) string { return "nodes/" + node + "/" + lrmStatus }
+
+// ConfirmedFile returns the file that answers the roll call in the name of a node that is off.
+func ConfirmedFile(node string) string { return "ha/go-confirmed-" + node }
 
 // The locks of the HA stack.
 const (

@@ -17,6 +17,7 @@ var countedFiles = []string{
 type poller struct {
 	fs      *FS
 	nodes   func() []string
+	files   []string
 	awaits  func() string
 	journal bool // the journal is watched and reliable
 
@@ -26,19 +27,19 @@ type poller struct {
 	versions Versions
 	quorate  bool
 	node     string            // the local one; "" while unknown
-	statuses map[string]status // by node
+	statuses map[string]status // by file
 	next     int               // index of the node whose status is read next
 	skipped  int               // polls since any status was read in turn
 }
 
-// status is the content of the status file of an LRM.
+// status is the content of a file whose changes are not counted.
 type status struct {
 	present bool
 	content []byte
 }
 
 func newPoller(f *FS, cfg WatchConfig) *poller {
-	l := &poller{fs: f, nodes: cfg.Nodes, awaits: cfg.Awaits, statuses: map[string]status{}, lost: true}
+	l := &poller{fs: f, nodes: cfg.Nodes, files: cfg.Files, awaits: cfg.Awaits, statuses: map[string]status{}, lost: true}
 	if l.nodes == nil {
 		l.nodes = func() []string { return nil }
 	}
@@ -69,6 +70,11 @@ func (l *poller) poll(ctx context.Context, why hint) []Event {
 		changes = append(changes, Event{FileChanged, awaited})
 	}
 	l.lost, l.garbled, l.quorate, l.text, l.versions = false, 0, quorate, text, v
+	for _, name := range l.files {
+		if l.changed(ctx, name) {
+			changes = append(changes, Event{FileChanged, name})
+		}
+	}
 	return append(changes, l.pollStatuses(ctx, why)...)
 }
 
@@ -193,7 +199,7 @@ func (l *poller) pollStatuses(ctx context.Context, why hint) []Event {
 	}
 	var changes []Event
 	for _, node := range chosen {
-		if l.changed(ctx, node) {
+		if l.changed(ctx, LRMStatusFile(node)) {
 			changes = append(changes, Event{FileChanged, LRMStatusFile(node)})
 		}
 	}
@@ -215,15 +221,14 @@ func (l *poller) inTurn(nodes []string) []string {
 	return chosen
 }
 
-// changed reads the status of a node's LRM and reports whether it differs from the last
-// one.
-func (l *poller) changed(ctx context.Context, node string) bool {
-	content, err := l.fs.Read(ctx, LRMStatusFile(node))
+// changed reads a file and reports whether it differs from the last time.
+func (l *poller) changed(ctx context.Context, name string) bool {
+	content, err := l.fs.Read(ctx, name)
 	if err != nil && !errors.Is(err, ErrAbsent) {
 		return false // the next poll finds out why
 	}
 	now := status{present: err == nil, content: content}
-	before, known := l.statuses[node]
-	l.statuses[node] = now
+	before, known := l.statuses[name]
+	l.statuses[name] = now
 	return known && (before.present != now.present || !bytes.Equal(before.content, now.content))
 }

@@ -44,6 +44,8 @@ type WatchConfig struct {
 	// Nodes returns the nodes whose lrm_status is watched; nil: none. pmxcfs
 	// does not count changes of these files, so they are read and compared.
 	Nodes func() []string
+	// Files are others whose changes pmxcfs does not count. Each is read at every poll.
+	Files []string
 	// Awaits returns a folder whose removal the caller waits for, such as a lock of another
 	// node. Its removal is a FileChanged. While it exists, a hint makes the watcher check
 	// only this folder, and other changes show with the next regular poll. Nil or "": none.

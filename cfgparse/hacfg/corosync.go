@@ -101,8 +101,6 @@ const (
 	// Reconnect is the pause of pmxcfs before it tries again to join its group (pve-cluster:
 	// src/pmxcfs/loop.c). It leaves the group if a write is under way when quorum goes.
 	Reconnect = 6 * time.Second
-	// JoinTime is how long a pmxcfs may take to follow its corosync, and to pass on its files.
-	JoinTime = Reconnect + 4*time.Second
 )
 
 // Detection returns how long a cluster takes to drop a node that has failed: the token timeout

@@ -17,6 +17,8 @@ type FenceOptions struct {
 	PowerOn   bool     // switch a node on again once it is fenced
 	BootDelay ha.Epoch // for this long after its start, a CRM holds back with devices
 	Promises  bool     // take the promise of a node's watchdog as proof
+	// StartAlone lets nodes go on without those that may have newer files, once these have had the time to die.
+	StartAlone bool
 
 	DelayGiven bool // the file sets Delay; otherwise a slow corosync lengthens it
 }
@@ -35,6 +37,7 @@ var fenceOptionProperties = cfgparse.PropertyString{
 	{Name: "boot-delay", Type: cfgparse.Integer, Minimum: bound(0), Maximum: bound(3600)},
 	flagProperty("power-on"),
 	flagProperty("promises"),
+	flagProperty("start-alone"),
 }
 
 // FenceOptionsSchema returns the settings of fence-options.cfg.
@@ -63,6 +66,8 @@ func ParseFenceOptions(file string, raw []byte) (FenceOptions, []Problem) {
 			o.PowerOn = number == 1
 		case "promises":
 			o.Promises = number == 1
+		case "start-alone":
+			o.StartAlone = number == 1
 		}
 	}
 	return o, problems

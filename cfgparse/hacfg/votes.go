@@ -110,9 +110,5 @@ func (c Corosync) FirstNode() string {
 // however many are offline, and a node with quorum has all files.
 func (c Corosync) Agreed() bool { return c.setting("store.agreed", 0) != 0 }
 
-// JoinsLate reports whether a node can have quorum before it has the files of the others, for up to
-// [JoinTime]. It is so in a cluster of corosync.
-func (c Corosync) JoinsLate() bool { return len(c.nodes) > 1 && !c.Agreed() }
-
 // Outside reports whether the store runs on other machines, so that one node is enough for quorum.
 func (c Corosync) Outside() bool { return c.setting("store.outside", 0) != 0 }

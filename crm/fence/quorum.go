@@ -46,13 +46,6 @@ func (c Config) Majority(members Members) bool {
 	return online > offline
 }
 
-// HasTheFiles reports whether the online nodes have most votes of all nodes. Then one of them has
-// every write that a majority has made. A QDevice has no files.
-func (c Config) HasTheFiles(members Members) bool {
-	online, offline := c.votes(members)
-	return c.Corosync.Agreed() || online-c.Corosync.QDeviceVotes() > offline
-}
-
 // Doubt returns why offline nodes may have quorum too, or "". It is so if corosync.conf allows
 // it, and if a person has lowered the expected votes to give a minority its quorum.
 func (c Config) Doubt(members Members) string {

@@ -30,7 +30,10 @@ func TestMasterKeepsGuestsOffTheNodesToAvoid(t *testing.T) {
 				write(pmxcfsio.LRMStatusFile(node), string(status.Encode()))
 			}
 			master := crm.New(w.CRM("node1"), crm.Config{})
-			for range 6 {
+			for rounds := 0; rounds < 6; {
+				if master.State() == ha.CRMMaster { // no other daemon answers its roll call, so that takes a while
+					rounds++
+				}
 				alive, err := master.Iterate()
 				require.NoError(t, err)
 				require.True(t, alive)

@@ -42,7 +42,10 @@ func TestMasterNeitherObeysNorLosesWhatItDoesNotUnderstand(t *testing.T) {
 
 			master := crm.New(w.CRM("node1"), crm.Config{})
 			rounds := func(until func() bool) {
-				for range 8 {
+				for n := 0; n < 8; {
+					if master.State() == ha.CRMMaster { // no other daemon answers its roll call, so that takes a while
+						n++
+					}
 					alive, err := master.Iterate()
 					require.NoError(t, err)
 					require.True(t, alive)

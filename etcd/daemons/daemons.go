@@ -49,16 +49,17 @@ func openStore() (launch.Cluster, error) {
 }
 
 func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
-	units := unit.Config{Node: cfg.Node, Files: cfg.Files, Log: cfg.Log, Record: cfg.Record, LockDir: lockDir}
+	units := unit.Config{Node: cfg.Node, Files: cfg.Files, Log: cfg.Log, LockDir: lockDir}
 	watcher := unit.NewWatcher(units)
-	cfg.Guests, cfg.Probe, cfg.Notify = watcher, unit.Probe{Watcher: watcher}, hook
+	warden := unit.NewWarden(watcher)
+	cfg.Guests, cfg.Probe, cfg.Notify = warden, unit.Probe{Watcher: watcher}, hook
 	ctx, stop := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
 	return lrmprogram.Services{
 		Agent: unit.NewAgent(units, lrm.Order{}),
 		Start: func() {
 			loops.Go(func() { watcher.Run(ctx) })
-			loops.Go(func() { unit.NewWarden(watcher).Run(ctx) })
+			loops.Go(func() { warden.Run(ctx) })
 		},
 		Close: func() {
 			stop()

@@ -14,7 +14,6 @@ import (
 	"pveha/etcd/etcdtest"
 	"pveha/etcd/unit"
 	"pveha/internal/ha"
-	"pveha/internal/history"
 	"pveha/lrm"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
@@ -35,10 +34,9 @@ func init() { hacfg.AllowUnits() }
 type machine struct {
 	*systemdtest.Systemd
 	*recorder.Lines
-	t       *testing.T
-	cfg     unit.Config
-	store   *etcdstore.Store
-	remarks recorder.Lines
+	t     *testing.T
+	cfg   unit.Config
+	store *etcdstore.Store
 }
 
 // cluster returns two nodes with the unit web, which is a service of the first. etcd is the URL of a server.
@@ -59,7 +57,6 @@ func cluster(t *testing.T, etcd string, s spec) (n1, n2 *machine) {
 		require.NoError(t, m.store.NodeLock(pmxcfsio.AgentLock(name)).Take(t.Context()))
 		m.cfg = unit.Config{
 			Node: name, Files: m.store, Log: m.Log, LockDir: t.TempDir(), Socket: m.Socket, UnitDir: m.UnitDir, Second: 20 * time.Millisecond,
-			Record: func(e history.Event) { m.remarks.Log(ha.Entry{SID: e.SID, Text: e.Remark.Text}) },
 		}
 		m.Install(web, s)
 		nodes = append(nodes, m)
@@ -108,12 +105,12 @@ func (m *machine) said(part string) {
 }
 
 // daemon runs the watcher and the warden, and returns when they know web.
-func (m *machine) daemon() *unit.Watcher {
-	w := unit.NewWatcher(m.cfg)
+func (m *machine) daemon() *unit.Warden {
+	w := unit.NewWarden(unit.NewWatcher(m.cfg))
 	ctx, cancel := context.WithCancel(m.t.Context())
 	var loops sync.WaitGroup
+	loops.Go(func() { w.Watcher.Run(ctx) })
 	loops.Go(func() { w.Run(ctx) })
-	loops.Go(func() { unit.NewWarden(w).Run(ctx) })
 	m.t.Cleanup(func() {
 		cancel()
 		loops.Wait()

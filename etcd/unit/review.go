@@ -33,7 +33,7 @@ var afterLRM = []string{lrmUnit, "multi-user.target", "graphical.target"}
 
 // review looks at the files of all units that are services.
 func (w *Warden) review(ctx context.Context, names []string) error {
-	b, isService := w.watcher.bus, w.watcher.watches
+	b, isService := w.bus, w.watches
 	refusals := map[string]string{}
 	var early []string
 	for _, name := range names {
@@ -98,7 +98,7 @@ func (w *Warden) order(ctx context.Context, units []string) error {
 	if err := os.Rename(file+".new", file); err != nil {
 		return err
 	}
-	if err := w.watcher.bus.manage(ctx, "Reload"); err != nil {
+	if err := w.bus.manage(ctx, "Reload"); err != nil {
 		return err
 	}
 	w.ordered = text

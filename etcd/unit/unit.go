@@ -1,7 +1,7 @@
 // Package unit makes systemd units services of the cluster: "unit:postgresql.service".
 //
 // An [Agent] starts, stops and moves them, a [Watcher] tells the LRM which run, and a [Warden] stops one that
-// runs on another node than its owner. All of them talk D-Bus to systemd, see org.freedesktop.systemd1(5).
+// runs twice. All of them talk D-Bus to systemd, see org.freedesktop.systemd1(5).
 //
 // A unit is up if it is active. It is down if it is inactive or has failed, has no job and no process, and
 // the same is so for its parts. In between, and while systemd does not answer, it is neither: it counts as
@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/internal/history"
 	"pveha/node/store"
 )
 
@@ -27,10 +26,9 @@ const lrmUnit = "pve-ha-lrm.service"
 
 // Config says on which node units are handled.
 type Config struct {
-	Node   string
-	Files  store.Store
-	Log    func(ha.Entry)
-	Record history.Sink // nil: nothing is recorded
+	Node  string
+	Files store.Store
+	Log   func(ha.Entry)
 	// LockDir is a folder below /run for the locks by which starts, moves and the warden exclude each other.
 	LockDir string
 	// Socket is that of systemd, and UnitDir its folder for units of this boot; "" for the machine's.

@@ -3,7 +3,6 @@ package unit
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -11,7 +10,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/internal/history"
+	"pveha/lrm/pve"
 	"pveha/pmxcfsio"
 )
 
@@ -19,20 +18,20 @@ import (
 const (
 	// straySeconds is how long a unit on the wrong node may take to stop before it is killed.
 	straySeconds = 10
-	// retrySeconds is the pause after a failure, and between two looks at a stray unit that is left alone.
+	// retrySeconds is the pause after a failure.
 	retrySeconds = 2
 	// reviewSeconds is the time between two reviews while a unit is refused. No signal tells that a missing
 	// file has come, or that another unit has ended.
 	reviewSeconds = 10
 )
 
-// Warden looks after the units of all services on this node, whatever the LRM does and whoever owns them.
-// It stops those that run here and belong to another node, tells which could not be started here, and
-// keeps systemd from stopping them ahead of the LRM.
+// Warden looks after the units of all services on this node, whoever owns them. It tells which could not
+// be started here, and keeps systemd from stopping them ahead of the LRM. It stops a unit that runs twice
+// when the LRM says so, by the rule of package stray.
 type Warden struct {
 	*Config
-	watcher *Watcher
-	stops   sync.WaitGroup
+	*Watcher
+	kills chan string
 
 	// These belong to the goroutine of Run.
 	owners    map[string]string // of the services, by unit; perhaps old
@@ -40,18 +39,54 @@ type Warden struct {
 	ordered   string            // the drop-in that systemd has loaded
 	complaint string
 
-	mu       sync.Mutex
-	stopping map[string]bool
+	stopping sync.Map // the units that are being stopped
 }
+
+var _ pve.Guests = (*Warden)(nil)
 
 // NewWarden returns the warden for the units of a watcher.
 func NewWarden(w *Watcher) *Warden {
-	return &Warden{Config: w.cfg, watcher: w, stopping: map[string]bool{}}
+	return &Warden{Config: w.cfg, Watcher: w, kills: make(chan string, 64)}
+}
+
+// RunState implements [pve.Guests].
+func (w *Warden) RunState(sid ha.SID) string {
+	if sids, _ := w.Processes(); slices.Contains(sids, sid) { // after an error nothing is known
+		return ha.RunStateRunning
+	}
+	return ""
+}
+
+// Kill implements [pve.Guests]. The LRM calls it again for as long as the unit runs.
+func (w *Warden) Kill(sid ha.SID) error {
+	select {
+	case w.kills <- sid.Name():
+	default:
+	}
+	return nil
+}
+
+// expel stops a unit, unless it has been given to this node meanwhile.
+func (w *Warden) expel(ctx context.Context, name string) {
+	d := newDriver(w.Config, w.watches)
+	defer d.bus.close()
+	// While this is held, the unit may be given to this node, but is not started here. If /run is full, it
+	// is not started either.
+	if release, err := d.exclude(ctx, name); err == nil {
+		defer release()
+	}
+	if owners, err := w.services(ctx); err != nil || owners[name] == "" || owners[name] == w.Node {
+		return
+	}
+	if err := d.stop(ctx, name, straySeconds); err != nil && ctx.Err() == nil {
+		w.logf(ha.LevelErr, name, "%s may still run on node '%s' - %v", sidOf(name), w.Node, err)
+	}
 }
 
 // Run works until ctx ends.
 func (w *Warden) Run(ctx context.Context) {
-	defer w.stops.Wait()
+	var stops sync.WaitGroup
+	defer stops.Wait()
 	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
 	defer changes.Close()
 	var again <-chan time.Time
@@ -59,15 +94,20 @@ func (w *Warden) Run(ctx context.Context) {
 		if read || review {
 			again = w.tend(ctx, review)
 		}
-		w.chase(ctx)
 		read, review = false, false
 		select {
 		case events := <-changes.Events():
 			read = slices.ContainsFunc(events, func(e pmxcfsio.Event) bool {
 				return e.Change != pmxcfsio.FileChanged || e.File == pmxcfsio.ResourcesFile
 			})
-		case <-w.watcher.news:
-		case <-w.watcher.reloads:
+		case name := <-w.kills:
+			if _, busy := w.stopping.LoadOrStore(name, true); !busy {
+				stops.Go(func() {
+					defer w.stopping.Delete(name)
+					w.expel(ctx, name)
+				})
+			}
+		case <-w.reloads:
 			review = true
 		case <-again:
 			review = true
@@ -86,8 +126,7 @@ func (w *Warden) tend(ctx context.Context, due bool) <-chan time.Time {
 	names := slices.Sorted(maps.Keys(owners))
 	due = due || w.complaint != "" || !slices.Equal(names, slices.Sorted(maps.Keys(w.owners)))
 	w.owners = owners
-	w.watcher.watch(names)
-	w.chase(ctx)
+	w.watch(names)
 	if due {
 		complaint := ""
 		if err := w.review(ctx, names); err != nil && ctx.Err() == nil {
@@ -125,102 +164,4 @@ func (w *Warden) services(ctx context.Context) (map[string]string, error) {
 		}
 	}
 	return owners, nil
-}
-
-// chase begins to stop each unit that seems to run on the wrong node.
-func (w *Warden) chase(ctx context.Context) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for name, owner := range w.owners {
-		if owner == w.Node || w.stopping[name] || !w.watcher.runs(name) {
-			continue
-		}
-		w.stopping[name] = true
-		w.stops.Go(func() {
-			w.expel(ctx, name)
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			delete(w.stopping, name)
-			poke(w.watcher.news) // it may have been started again
-		})
-	}
-}
-
-// expel returns when the unit is down, or is no stray one.
-func (w *Warden) expel(ctx context.Context, name string) {
-	d := newDriver(w.Config, w.watcher.watches)
-	defer d.bus.close()
-	said := map[string]bool{}
-	say := func(text string) {
-		if !said[text] && ctx.Err() == nil {
-			said[text] = true
-			w.logf(ha.LevelErr, name, "%s", text)
-			w.Record.Remark(sidOf(name), history.Remark{Subject: history.SubjectPlacement, Text: text})
-		}
-	}
-	for !w.tryExpel(ctx, d, name, say) && w.watcher.runs(name) {
-		select {
-		case <-time.After(w.seconds(retrySeconds)):
-		case <-ctx.Done():
-			return
-		}
-	}
-	// What the watcher knows may be older than the stop.
-	w.watcher.heard(name)
-	d.pause(ctx)
-}
-
-func (w *Warden) tryExpel(ctx context.Context, d *driver, name string, say func(string)) (done bool) {
-	if w.disarmed(ctx) {
-		return false // without the write that a proof costs
-	}
-	// While this is held, the unit may be given to this node, but is not started here. If /run is full, it
-	// is not started either.
-	if release, err := d.exclude(ctx, name); err == nil {
-		defer release()
-	}
-	owner, err := w.provenOwner(ctx, name)
-	switch {
-	case err != nil || w.disarmed(ctx):
-		return false
-	case owner == "" || owner == w.Node:
-		return true
-	}
-	// A move ends the unit before it changes the owner, so this look must be the later one.
-	if s, err := d.state(ctx, name); err != nil || !s.runs() {
-		return err == nil
-	}
-	say(fmt.Sprintf("%s runs on node '%s' but belongs to node '%s': stopping it here", sidOf(name), w.Node, owner))
-	if err := d.stop(ctx, name, straySeconds); err != nil {
-		say(fmt.Sprintf("%s may still run on node '%s' - %v", sidOf(name), w.Node, err))
-		return false
-	}
-	return true
-}
-
-// provenOwner returns the owner of a service as a majority has it, or "" if the unit is no service. Another
-// node is only returned with that proof.
-func (w *Warden) provenOwner(ctx context.Context, name string) (string, error) {
-	owners, err := w.services(ctx)
-	owner := owners[name]
-	if err != nil || owner == "" || owner == w.Node {
-		return owner, err
-	}
-	file := pmxcfsio.UnitFile(owner, name)
-	if err := w.Files.Rename(ctx, file, file); err != nil {
-		return "", err
-	}
-	// After a change this node has every earlier one, of resources.cfg too.
-	owners, err = w.services(ctx)
-	return owners[name], err
-}
-
-// disarmed reports whether people may start units where they like. A damaged status does not say so.
-func (w *Warden) disarmed(ctx context.Context) bool {
-	raw, err := w.Files.Read(ctx, pmxcfsio.ManagerStatusFile)
-	if err != nil {
-		return !errors.Is(err, pmxcfsio.ErrAbsent)
-	}
-	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw)
-	return err == nil && status.Disarm != nil && status.Disarm.Mode == ha.DisarmIgnore
 }

@@ -18,22 +18,20 @@ type Watcher struct {
 	bus     *bus
 	work    chan struct{}
 	changed chan struct{} // for the LRM
-	news    chan struct{} // for the warden
-	reloads chan struct{} // the same, when files of units may have changed
+	reloads chan struct{} // for the warden, when files of units may have changed
 
 	mu     sync.Mutex
 	states map[string]state // nil: not known
+	told   bool             // which units are services
 	stale  map[string]bool
 	ended  map[ha.SID]bool
 }
-
-var _ pve.Guests = (*Watcher)(nil)
 
 // NewWatcher returns a watcher, which knows nothing until it runs.
 func NewWatcher(cfg Config) *Watcher {
 	one := func() chan struct{} { return make(chan struct{}, 1) }
 	w := &Watcher{
-		cfg: &cfg, work: one(), changed: one(), news: one(), reloads: one(),
+		cfg: &cfg, work: one(), changed: one(), reloads: one(),
 		states: map[string]state{}, stale: map[string]bool{}, ended: map[ha.SID]bool{},
 	}
 	w.bus = newBus(w.cfg, w.heard)
@@ -99,7 +97,7 @@ func (w *Watcher) add(name string) {
 func (w *Watcher) watch(names []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if slices.Equal(names, slices.Sorted(maps.Keys(w.states))) {
+	if w.told = true; slices.Equal(names, slices.Sorted(maps.Keys(w.states))) {
 		return
 	}
 	maps.DeleteFunc(w.states, func(name string, _ state) bool { return !slices.Contains(names, name) })
@@ -117,11 +115,23 @@ func (w *Watcher) watches(name string) bool {
 	return watched
 }
 
-// runs reports whether anything of a unit was seen to run.
-func (w *Watcher) runs(name string) bool {
+// Processes implements [pve.Guests]. It has the units of which anything was seen to run, and fails while
+// the services are not known, or systemd has not told of all.
+func (w *Watcher) Processes() (sids []ha.SID, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.states[name].runs()
+	if !w.told {
+		return nil, errSilent
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.states)) {
+		if w.states[name] == nil {
+			return nil, errSilent
+		}
+		if w.states[name].runs() {
+			sids = append(sids, sidOf(name))
+		}
+	}
+	return sids, nil
 }
 
 func (w *Watcher) heard(changed string) {
@@ -199,11 +209,8 @@ func (w *Watcher) set(name string, s state) bool {
 	if known && !alive && old.runs() {
 		w.ended[sidOf(name)] = true
 	}
-	if known && (!knew || was != alive) {
+	if known && (!knew || was != alive) || s.runs() && !old.runs() {
 		poke(w.changed)
-	}
-	if s.runs() {
-		poke(w.news)
 	}
 	if !known {
 		w.stale[name] = true

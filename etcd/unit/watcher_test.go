@@ -29,7 +29,7 @@ func TestTheWatcher(t *testing.T) {
 	each(t, tests{
 		"hears of a death, also after a daemon-reexec, and does not poll": func(t *testing.T, etcd string) {
 			n1, _ := cluster(t, etcd, spec{})
-			w := n1.daemon()
+			w := n1.daemon().Watcher
 			for range 2 {
 				sees(t, w, false, true)
 				await.True(t, "silence", func() bool { return n1.idleSince(n1.Calls("GetAll")) })
@@ -46,7 +46,7 @@ func TestTheWatcher(t *testing.T) {
 		},
 		"does not call a unit stopped that may run": func(t *testing.T, etcd string) {
 			n1, _ := cluster(t, etcd, spec{})
-			w := n1.daemon()
+			w := n1.daemon().Watcher
 			for _, s := range []spec{{Restart: true}, {Leaves: true}} {
 				n1.Install(web, s)
 				n1.Run(web)

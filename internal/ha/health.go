@@ -92,7 +92,7 @@ func (h GuestHealth) Describe(now Epoch) string {
 func (l *LRMStatus) DropAdvice(size int) {
 	const largest = 512 // bytes of an entry, by far
 	fits := func() bool {
-		return len(l.Order)+len(l.Health) == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Order)+len(l.Health)) <= size ||
+		return len(l.Order)+len(l.Health) == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+len(l.Order)+len(l.Health)) <= size ||
 			len(l.Encode())+len(`"timestamp":12345678901,`) <= size
 	}
 	if fits() {

@@ -36,6 +36,10 @@ type LRMStatus struct {
 	// Order and Health have guests of the node with such a policy. The Perl stack ignores both keys.
 	Order  map[SID]Turn
 	Health map[SID]GuestHealth
+	// Guests has the managed guests that are on the node, wherever their configuration is. It is nil, and
+	// Answer is zero, for an LRM of the Perl stack or of a release before 0.18.
+	Guests map[SID]Presence
+	Answer Answer
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }
@@ -73,6 +77,8 @@ func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
+	c.Guests, c.Answer.Awaits = maps.Clone(l.Guests), slices.Clone(l.Answer.Awaits)
+	c.Answer.Left, c.Answer.Lost = slices.Clone(l.Answer.Left), slices.Clone(l.Answer.Lost)
 	for sid, h := range c.Health {
 		h.Restarts = slices.Clone(h.Restarts)
 		c.Health[sid] = h

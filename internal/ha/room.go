@@ -122,7 +122,7 @@ func (s *ServiceStatus) LeastSize(sid SID) (now, atRest int) {
 // with these orders.
 func (l *LRMStatus) Shrink(size int) {
 	const largest = 256 // bytes of a result or a guard, by far
-	if largest*(4+len(l.Results)+len(l.Guards)) <= size || len(l.Encode())+len(`"timestamp":12345678901,`) <= size {
+	if largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)) <= size || len(l.Encode())+len(`"timestamp":12345678901,`) <= size {
 		return
 	}
 	for uid, result := range l.Results {

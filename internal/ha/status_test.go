@@ -79,6 +79,22 @@ func TestLRMStatusIsWrittenInOneForm(t *testing.T) {
 	require.Equal(t, `{"results":{}}`, string((&LRMStatus{}).Encode()))
 }
 
+func TestAnEmptyListOfGuestsDiffersFromNone(t *testing.T) {
+	for want, l := range map[string]*LRMStatus{
+		`{"results":{}}`:             {},
+		`{"guests":{},"results":{}}`: {Guests: map[SID]Presence{}},
+		`{"guests":{"vm:1":{},"vm:2":{"role":"stray","state":"paused"}},"results":{},"roll_call":{"awaits":["n2"],"echo":"ab"}}`: {
+			Guests: map[SID]Presence{"vm:1": {}, "vm:2": {Role: RoleStray, State: "paused"}}, Answer: Answer{Awaits: []string{"n2"}, Echo: "ab"},
+		},
+	} {
+		require.Equal(t, want, string(l.Encode()))
+		back, err := ParseLRMStatus("lrm_status", l.Encode())
+		require.NoError(t, err)
+		require.Equal(t, l.Guests, back.Clone().Guests)
+		require.Equal(t, l.Answer, back.Clone().Answer)
+	}
+}
+
 func TestValuesOfAnyShapeAreRead(t *testing.T) {
 	data := ` {"timestamp" : "1795298787", "master_node":null, "node_request":{"a":{"maintenance":"1"},"b":{"maintenance":""},"c":null},
 		"node_status":{"n1":"online","n2":null},

@@ -44,6 +44,12 @@ func (e *StatusError) Error() string {
 
 func (e *StatusError) Unwrap() error { return e.Err }
 
+// OfOneFile reports whether an error is a [*StatusError], so that other files can be read.
+func OfOneFile(err error) bool {
+	_, is := errors.AsType[*StatusError](err)
+	return is
+}
+
 // ParseManagerStatus reads ha/manager_status, written by this stack or by the Perl
 // stack. file is the name for errors, which are *StatusError: for text that is not
 // complete JSON, for service states that are no object, and for JSON without any key of a
@@ -278,6 +284,12 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 		return false
 	case "boot":
 		l.Boot = ownKey[string](p, key)
+		return false
+	case "guests":
+		l.Guests = ownKey[map[SID]Presence](p, key)
+		return false
+	case "roll_call":
+		l.Answer = ownKey[Answer](p, key)
 		return false
 	case "order":
 		l.Order = ownMap[SID, Turn](p, key)

@@ -59,6 +59,9 @@ func (l *LRMStatus) Encode() []byte {
 	w.Optional("boot", l.Boot)
 	w.Strings("bridges", l.Bridges)
 	w.Strings("guards", l.Guards)
+	if l.Guests != nil {
+		writeOwnKey(w, "guests", l.Guests)
+	}
 	w.Flag("hardware_fencing", l.HardwareFencing)
 	writeOwnMap(w, "health", l.Health)
 	w.Optional("mode", string(l.Mode))
@@ -73,6 +76,9 @@ func (l *LRMStatus) Encode() []byte {
 		w.Optional("state", string(r.State))
 		w.Close()
 	})
+	if !l.Answer.Equal(Answer{}) {
+		writeOwnKey(w, "roll_call", l.Answer)
+	}
 	w.Optional("state", string(l.State))
 	writeSeconds(w, "timestamp", l.Timestamp)
 	writeWatchdog(w, l.Watchdog)

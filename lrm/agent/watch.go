@@ -53,6 +53,7 @@ type watched struct {
 	absent  bool            // it did not run at the last check
 	vm      *process.Handle // of an armed VM
 	trouble string          // the last logged reason why it cannot be watched
+	run     runState        // see RunState
 	noGroup time.Time       // since when a container runs without a control group
 }
 
@@ -307,7 +308,7 @@ func (w *Watcher) end(sid ha.SID, vm *process.Handle) {
 	if vm != nil {
 		_ = vm.Close() // nothing was written to it
 	}
-	g.armed, g.absent, g.vm = false, true, nil
+	g.armed, g.absent, g.vm, g.run = false, true, nil, runState{}
 	w.ended[sid] = true
 	w.containersAt = time.Time{}
 	notify(w.changed)

@@ -74,7 +74,7 @@ func (c Config) open(cfg node.Config) (launch.Parts, error) {
 		Environment: env,
 		Start: func() launch.Rounds {
 			services.Start()
-			return lrm.New(env, services.Agent, lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: boot()})
+			return lrm.New(env, services.Agent, lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: cfg.Boot})
 		},
 		Reload: services.Reload,
 		Close: func() { // workers go on
@@ -86,9 +86,3 @@ func (c Config) open(cfg node.Config) (launch.Parts, error) {
 
 // calledBy returns the path of the program with the name of the daemon.
 func calledBy(program string) string { return filepath.Join(filepath.Dir(program), name) }
-
-// boot returns the first digits of the ID that the kernel has made up for this boot, "" if there is none.
-func boot() string {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return fmt.Sprintf("%.8s", id)
-}

@@ -21,13 +21,13 @@ func (l *LRM) Run(ctx context.Context) {
 	if l.probe != nil {
 		sources = append(sources, node.Source{Changed: l.probe.Changed()})
 	}
-	l.Watch(ctx, pmxcfsio.WatchConfig{}, sources, func(e pmxcfsio.Event) bool {
+	l.Watch(ctx, pmxcfsio.WatchConfig{Files: []string{pmxcfsio.RollCallFile}}, sources, func(e pmxcfsio.Event) bool {
 		switch e.Change {
-		case pmxcfsio.QuorumChanged, pmxcfsio.MountBack:
+		case pmxcfsio.QuorumChanged, pmxcfsio.MountBack, pmxcfsio.MembersChanged:
 			return true
 		case pmxcfsio.FileChanged:
-			return e.File == pmxcfsio.ManagerStatusFile && statuses.IsNews(e.File)
-		case pmxcfsio.MountLost, pmxcfsio.MembersChanged, pmxcfsio.GuestsChanged:
+			return e.File == pmxcfsio.RollCallFile || e.File == pmxcfsio.ManagerStatusFile && statuses.IsNews(e.File)
+		case pmxcfsio.MountLost, pmxcfsio.GuestsChanged:
 		}
 		return false
 	})

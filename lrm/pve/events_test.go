@@ -52,4 +52,7 @@ type fakeGuests struct{ changed chan struct{} }
 
 func (g *fakeGuests) Alive(ha.SID) (alive, known bool) { return true, true }
 func (g *fakeGuests) Changed() <-chan struct{}         { return g.changed }
+func (g *fakeGuests) Processes() ([]ha.SID, error)     { return nil, nil }
+func (g *fakeGuests) RunState(ha.SID) string           { return ha.RunStateRunning }
+func (g *fakeGuests) Kill(ha.SID) error                { return nil }
 func (g *fakeGuests) Ended() []ha.SID                  { return nil }

@@ -40,14 +40,6 @@ func (l *LRM) FinishedWorkers() []lrm.Finished {
 	return finished
 }
 
-// GuestAlive reports whether a guest runs, and whether that is known.
-func (l *LRM) GuestAlive(sid ha.SID) (alive, known bool) {
-	if l.guests == nil {
-		return false, false
-	}
-	return l.guests.Alive(sid)
-}
-
 // PoolWorkers implements [Workers] with a pool.
 type PoolWorkers struct{ *worker.Pool }
 

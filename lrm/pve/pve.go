@@ -46,6 +46,10 @@ type Workers interface {
 type Guests interface {
 	// Alive reports whether a guest runs, and whether that is known.
 	Alive(sid ha.SID) (alive, known bool)
+	// Processes, RunState and Kill are those of [lrm.Guests] and [lrm.Strays].
+	Processes() ([]ha.SID, error)
+	RunState(sid ha.SID) string
+	Kill(sid ha.SID) error
 	// Changed is readable when a guest has ended since the last call of Ended.
 	Changed() <-chan struct{}
 	// Ended returns the guests that have ended since its last call.
@@ -61,7 +65,6 @@ type LRM struct {
 	probe     Probe
 	bridges   func() []string
 	systemd   *systemd.Manager
-	joining   joining
 	unwritten bool // results of workers are not in the status file yet
 
 	notifications *notify.Queue

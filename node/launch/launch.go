@@ -100,7 +100,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 		l.tally.Record(e)
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
 		l.tally.Close()
 		l.record.Close()
 		l.leave()
@@ -135,4 +135,10 @@ func (l *launched) Close() {
 	l.record.Close()
 	l.tally.Close()
 	l.leave()
+}
+
+// boot returns the first digits of the ID that the kernel has made up for this boot, "" if there is none.
+func boot() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return fmt.Sprintf("%.8s", id)
 }

@@ -1,0 +1,86 @@
+package ha
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Answer is what an LRM says in the roll call, by which the nodes prove that they have the same
+// files (package node/rollcall). The fields are sorted by their keys.
+type Answer struct {
+	// Awaits has the offline nodes that may have newer files. This node starts nothing meanwhile.
+	Awaits []string `json:"awaits,omitempty"`
+	// Boot is the boot of this node in which it last had the proof.
+	Boot string `json:"boot,omitempty"`
+	// Current means that it has the proof now.
+	Current bool `json:"current,omitempty"`
+	// Echo is the digest of the questions that it has read.
+	Echo string `json:"echo,omitempty"`
+	// Left has the nodes that have not been back since this one went on without them. It is empty
+	// unless they could have quorum by themselves.
+	Left []string `json:"left,omitempty"`
+	// Lost has the offline nodes that this one has seen within the time to die.
+	Lost []string `json:"lost,omitempty"`
+	// Timed means that the wait for Awaits ends by itself, once they have had the time to die.
+	Timed bool `json:"timed,omitempty"`
+}
+
+// Equal reports whether two answers say the same.
+func (a Answer) Equal(b Answer) bool {
+	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
+		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
+}
+
+// Presence is what an LRM says about a managed guest that is on its node. It is zero for one that
+// has both a process and its configuration there.
+type Presence struct {
+	Role Role `json:"role,omitempty"`
+	// State is the run state of a guest whose configuration is elsewhere, as QEMU names it. It is ""
+	// while there is no process, or QEMU has not answered yet.
+	State string `json:"state,omitempty"`
+}
+
+// Role is why a guest is on a node.
+type Role string
+
+// The roles.
+const (
+	RoleOwn      Role = ""
+	RoleStarting Role = "starting" // its start is under way
+	RoleIncoming Role = "incoming" // the master has ordered its live migration to this node
+	RoleMoving   Role = "moving"   // its process is one end of another migration, or is left of one
+	RoleStray    Role = "stray"    // it runs without its configuration
+)
+
+// The run states that matter. A guest that is no VM has the first.
+const (
+	RunStateRunning = "running"
+	RunStateUnknown = "unknown"     // QEMU does not answer
+	RunStateEmpty   = "inmigrate"   // the guest has not arrived
+	RunStateHanded  = "postmigrate" // it has left
+)
+
+// Hollow reports whether the process is known to have no guest in it.
+func (p Presence) Hollow() bool { return p.State == RunStateEmpty || p.State == RunStateHanded }
+
+// Wait returns for people what the node waits for, or "" if it does not.
+func (a Answer) Wait() string {
+	if len(a.Awaits) == 0 {
+		return ""
+	}
+	var commands []string
+	for _, node := range a.Awaits {
+		commands = append(commands, "'"+ConfirmCommand(node)+"'")
+	}
+	text := fmt.Sprintf("no guest is started while node '%s' is away, which may have gone on alone and have newer files", a.Awaits[0])
+	then := "Bring it back. If it stays off, run "
+	if len(a.Awaits) > 1 {
+		text = fmt.Sprintf("no guest is started while nodes '%s' are away, which may have gone on alone and have newer files", strings.Join(a.Awaits, "', '"))
+		then = "Bring them back. If they stay off, run "
+	}
+	if a.Timed {
+		return fmt.Sprintf("%s. The wait ends by itself after %d seconds", text, LockLifetime)
+	}
+	return text + ". " + then + strings.Join(commands, " and ")
+}

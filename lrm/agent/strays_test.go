@@ -1,0 +1,52 @@
+package agent
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/testbed/kit/await"
+)
+
+func TestAVMWithoutAConfigurationIsListedAskedAndKilled(t *testing.T) {
+	m, w := newWatcher(t, nil)
+	sids, err := w.Processes()
+	require.NoError(t, err)
+	require.Empty(t, sids)
+
+	vm := m.vmProcess(t, "vm:100")
+	m.vmProcess(t, "vm:101")
+	clear(m.files.Text)
+	sids, err = w.Processes()
+	require.NoError(t, err)
+	require.Equal(t, []ha.SID{"vm:100", "vm:101"}, sids)
+
+	monitor(t, m.paths.vmFile("vm:100", "qmp"), greeting, agreed, prelaunch)
+	await.True(t, "the answer of QEMU", func() bool { return w.RunState("vm:100") == "prelaunch" })
+	await.True(t, "no answer", func() bool { return w.RunState("vm:101") == ha.RunStateUnknown })
+
+	require.NoError(t, w.Kill("vm:100"))
+	require.ErrorContains(t, vm.Wait(), "killed")
+	require.NoError(t, w.Kill("vm:100"), "it is gone already")
+	requireGone(t, w, "vm:100")
+	alive, known := w.Alive("vm:101")
+	require.True(t, alive || !known, "the other VM is not taken for gone")
+}
+
+func TestAContainerIsKilledByItsControlGroup(t *testing.T) {
+	m, w := emulated(t)
+	sids, err := w.Processes()
+	require.NoError(t, err)
+	require.Contains(t, sids, ha.SID("ct:200"))
+	require.Equal(t, ha.RunStateRunning, w.RunState("ct:200"))
+
+	put(t, "", m.paths.Cgroup, "lxc", "200", "cgroup.kill")
+	require.NoError(t, w.Kill("ct:200"))
+	text, err := os.ReadFile(filepath.Join(m.paths.Cgroup, "lxc", "200", "cgroup.kill"))
+	require.NoError(t, err)
+	require.Equal(t, "1", string(text))
+	require.Error(t, w.Kill("ct:999"))
+}

@@ -1,0 +1,56 @@
+package lrm_test
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// fakeRoll is the roll call of a world, and what is known there of guests without their configuration. With
+// its zero values all nodes have answered.
+type fakeRoll struct {
+	w *world
+
+	awaits   []string // absent nodes that may have newer files
+	unspread bool     // no other node is known to have the status
+	unlisted bool     // another LRM has not listed its guests yet
+	offline  bool     // the other node is
+	asks     int
+	runState string // of every guest; "": it runs
+	migrates bool
+}
+
+func (r *fakeRoll) Current() bool { return r.w.quorate && r.awaits == nil }
+func (r *fakeRoll) Ask()          { r.asks++ }
+func (r *fakeRoll) Spread() bool  { return !r.unspread }
+func (r *fakeRoll) Listed() bool  { return !r.unlisted }
+
+func (r *fakeRoll) Answer() (ha.Answer, bool) { return ha.Answer{Awaits: r.awaits}, true }
+
+func (r *fakeRoll) Online() (map[string]bool, error) {
+	return map[string]bool{here: true, elsewhere: !r.offline}, nil
+}
+
+func (r *fakeRoll) Processes() ([]ha.SID, error) {
+	running := r.w.guests.running
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(running)), func(sid ha.SID) bool { return !running[sid] }), nil
+}
+
+func (r *fakeRoll) RunState(ha.SID) string       { return cmp.Or(r.runState, ha.RunStateRunning) }
+func (r *fakeRoll) Migrates(ha.SID, string) bool { return r.migrates }
+
+func (r *fakeRoll) Reclaim(sid ha.SID, from string) error {
+	r.w.add("reclaim %s from %s", sid, from)
+	cfg := r.w.services[sid]
+	cfg.Node = here
+	r.w.services[sid] = cfg
+	return nil
+}
+
+func (r *fakeRoll) Kill(sid ha.SID) error {
+	r.w.add("kill %s", sid)
+	delete(r.w.guests.running, sid)
+	return nil
+}

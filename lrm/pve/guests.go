@@ -1,0 +1,64 @@
+package pve
+
+import (
+	"errors"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+)
+
+var errNoGuests = errors.New("the guests of this node are not watched")
+
+// GuestAlive reports whether a guest runs, and whether that is known.
+func (l *LRM) GuestAlive(sid ha.SID) (alive, known bool) {
+	if l.guests == nil {
+		return false, false
+	}
+	return l.guests.Alive(sid)
+}
+
+// Processes implements [lrm.Guests].
+func (l *LRM) Processes() ([]ha.SID, error) {
+	if l.guests == nil {
+		return nil, errNoGuests
+	}
+	return l.guests.Processes()
+}
+
+// RunState implements [lrm.Strays].
+func (l *LRM) RunState(sid ha.SID) string {
+	if l.guests == nil {
+		return ""
+	}
+	return l.guests.RunState(sid)
+}
+
+// Kill implements [lrm.Strays].
+func (l *LRM) Kill(sid ha.SID) error {
+	if l.guests == nil {
+		return errNoGuests
+	}
+	return l.guests.Kill(sid)
+}
+
+// Migrates implements [lrm.Strays].
+func (l *LRM) Migrates(sid ha.SID, owner string) bool {
+	online, unknown := l.Online()
+	lock, err := guest.Lock(l.Context(), l.Files, sid, owner)
+	return unknown != nil || err != nil || lock == "migrate" && online[owner]
+}
+
+// Reclaim implements [lrm.Strays].
+func (l *LRM) Reclaim(sid ha.SID, from string) error {
+	return guest.Steal(l.Context(), l.Files, sid, from, l.NodeName())
+}
+
+// Online implements [lrm.Strays].
+func (l *LRM) Online() (map[string]bool, error) {
+	members, err := l.ClusterMembers()
+	online := make(map[string]bool, len(members.Nodes))
+	for node, m := range members.Nodes {
+		online[node] = m.Online
+	}
+	return online, err
+}

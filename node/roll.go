@@ -1,0 +1,42 @@
+package node
+
+import (
+	"errors"
+	"path"
+	"strconv"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Spread is [rollcall.Roll.Spread] for the manager status. It is false for one that is missing or damaged.
+func (n *Node) Spread() bool {
+	raw, err := n.readStatus(pmxcfsio.ManagerStatusFile)
+	if err != nil {
+		return false
+	}
+	status, err := n.managerStatus.parsed(raw, parseManagerStatus)
+	return err == nil && status.MasterNode != "" && n.Roll.Spread(status.MasterNode)
+}
+
+// rollEnv is a node as the roll call uses it.
+type rollEnv struct{ *Node }
+
+func (e rollEnv) NewWord() string {
+	return strconv.FormatInt(e.clock.Now().UnixNano(), 36) + "-" + strconv.FormatInt(int64(e.clock.Boot()), 36)
+}
+
+func (e rollEnv) Write(name string, text []byte) error {
+	defer e.MayHang("the write of " + name)()
+	err := e.Files.Write(e.ctx, name, text)
+	if errors.Is(err, pmxcfsio.ErrAbsent) && e.Files.Mkdir(e.ctx, path.Dir(name)) == nil { // HA has never been used
+		err = e.Files.Write(e.ctx, name, text)
+	}
+	return err
+}
+
+func (e rollEnv) AgentLockStamp(node string) (ha.Epoch, error) {
+	return e.Lock(pmxcfsio.AgentLock(node), false).Stamp()
+}
+
+func (e rollEnv) Poll() { e.polls = true }

@@ -1,0 +1,156 @@
+package rollcall
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// call is one question, and what has been heard since.
+type call struct {
+	until  ha.Epoch // when silent nodes have had the time to die, since it became necessary
+	listed bool     // see [Roll.Listed]
+	word   string   // "" until it is written
+	asked  ha.Epoch // when that was
+
+	answered map[string]*ha.Answer
+	signs    map[string]sign     // of the other nodes, as they were last seen
+	writes   map[string]int      // how often a sign has changed
+	shunned  map[string]bool     // nodes whose status says that this one has not been back
+	listless map[string]bool     // nodes whose LRM lists no guests
+	lost     map[string][]string // by node: [ha.Answer.Lost]
+}
+
+// sign changes whenever a daemon of a node writes.
+type sign struct{ lrm, lock, master ha.Epoch }
+
+// questions is the content of [pmxcfsio.RollCallFile]: a line "NODE DAEMON WORD" for each daemon.
+type questions []byte
+
+func (q questions) has(word string) bool {
+	return word != "" && bytes.Contains(q, []byte(" "+word+"\n"))
+}
+
+func (q questions) digest() string {
+	if len(q) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(q)
+	return hex.EncodeToString(sum[:8])
+}
+
+// with returns the questions of the members, with a new one of a daemon in place of its last.
+func (q questions) with(node, daemon, word string, members map[string]bool) questions {
+	lines := []string{fmt.Sprintf("%s %s %s\n", node, daemon, word)}
+	for line := range strings.Lines(string(q)) {
+		f := strings.Fields(line)
+		if len(f) != 3 || f[0] == node && f[1] == daemon {
+			continue
+		}
+		if _, member := members[f[0]]; member {
+			lines = append(lines, strings.Join(f, " ")+"\n")
+		}
+	}
+	slices.Sort(lines)
+	return questions(strings.Join(lines, ""))
+}
+
+// listen asks, unless the question is in the file, and notes the answers. It returns false if no
+// answer counts now.
+//
+// The question is gone if another daemon has written at the same moment, or if the files of another
+// node have replaced those of this one. What was heard until then says nothing about the new files.
+func (r *Roll) listen(v view) bool {
+	c := &r.call
+	q, err := r.env.Read(pmxcfsio.RollCallFile)
+	if err != nil {
+		return false
+	}
+	if !questions(q).has(c.word) {
+		word := r.env.NewWord()
+		q = questions(q).with(r.node, r.daemon, word, v.online)
+		if *c = (call{until: c.until}); r.env.Write(pmxcfsio.RollCallFile, q) != nil {
+			return false
+		}
+		c.word, c.asked = word, r.env.Monotonic()
+		c.answered, c.signs, c.writes = map[string]*ha.Answer{}, map[string]sign{}, map[string]int{}
+		c.shunned, c.listless, c.lost = map[string]bool{}, map[string]bool{}, map[string][]string{}
+	}
+	master, err := r.env.ReadManagerStatus()
+	if err != nil {
+		master = &ha.ManagerStatus{} // the other signs remain
+	}
+	for _, node := range slices.Sorted(maps.Keys(v.online)) {
+		if v.online[node] {
+			r.hear(node, questions(q).digest(), master)
+		}
+	}
+	q, err = r.env.Read(pmxcfsio.RollCallFile)
+	return err == nil && questions(q).has(c.word)
+}
+
+func (r *Roll) hear(node, echo string, master *ha.ManagerStatus) {
+	c := &r.call
+	status, err := r.env.ReadLRMStatus(node)
+	if err != nil {
+		return
+	}
+	c.shunned[node] = slices.Contains(status.Answer.Left, r.node)
+	c.listless[node], c.lost[node] = status.Guests == nil, status.Answer.Lost
+	if status.Answer.Echo == echo && !c.shunned[node] {
+		c.answered[node] = &status.Answer
+	}
+	if node == r.node || c.answered[node] != nil {
+		return
+	}
+	now := sign{lrm: status.Timestamp}
+	if now.lock, err = r.env.AgentLockStamp(node); err != nil {
+		return
+	}
+	last, known := c.signs[node]
+	if now.master = last.master; master.MasterNode == node {
+		now.master = master.Timestamp
+	}
+	if known && now != last {
+		c.writes[node]++
+	}
+	c.signs[node] = now
+}
+
+// confirmation is the content of [pmxcfsio.ConfirmedFile]: an answer in the name of a node that is off.
+type confirmation struct {
+	ha.Confirmation
+	Questions string `json:"questions"`
+}
+
+// Confirmation returns the text of [pmxcfsio.ConfirmedFile] for the text of [pmxcfsio.RollCallFile]. It
+// answers only these questions, and so ends when a node joins or quorum is lost.
+func Confirmation(c ha.Confirmation, asked []byte) []byte {
+	text, _ := json.Marshal(confirmation{c, string(asked)}) // it has only strings and numbers
+	return text
+}
+
+// confirmed returns the statement that a node is off, if it answers the question of this daemon.
+func (r *Roll) confirmed(node string) (ha.Confirmation, bool) {
+	var c confirmation
+	text, err := r.env.Read(pmxcfsio.ConfirmedFile(node))
+	given := err == nil && json.Unmarshal(text, &c) == nil && questions(c.Questions).has(r.call.word)
+	return c.Confirmation, given
+}
+
+// Confirm answers in the name of a node that is known to be off.
+func (r *Roll) Confirm(node string, c ha.Confirmation) error {
+	q, err := r.env.Read(pmxcfsio.RollCallFile)
+	if err != nil {
+		return err
+	}
+	return r.env.Write(pmxcfsio.ConfirmedFile(node), Confirmation(c, q))
+}

@@ -1,0 +1,87 @@
+package rollcall
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The record of a node is its answer in the status of its LRM. It outlives the daemons, and a boot.
+
+// recall begins anew, with what the LRM of this node has written last.
+func (r *Roll) recall() bool {
+	own, err := r.env.ReadLRMStatus(r.node)
+	if ha.OfOneFile(err) {
+		own, err = &ha.LRMStatus{}, nil
+	}
+	overruled, unread := r.env.Read(pmxcfsio.ConfirmedFile(r.node))
+	if r.current = false; err != nil || unread != nil {
+		return false
+	}
+	a, age := own.Answer, r.env.Now()-own.Timestamp
+	if len(overruled) > 0 { // this node was confirmed to be off, so those that had left have not waited for it
+		a.Left = nil
+	}
+	r.record = ha.Answer{Boot: a.Boot, Left: slices.Clone(a.Left), Current: a.Current && a.Boot == r.boot && max(age, -age) < aMoment}
+	return true
+}
+
+// Answer returns what the LRM of this node has to publish, or false if that is not known.
+func (r *Roll) Answer() (ha.Answer, bool) {
+	current, v := r.Current(), r.last
+	if r.doubt.Load() {
+		return ha.Answer{}, false
+	}
+	if current {
+		r.record.Boot = r.boot
+		// Only a part that could go on by itself is waited for by the others.
+		if v.alike() || !v.mayGoOn(v.isOffline) {
+			r.record.Left = nil
+		} else if v.mayGoOn(v.isOnline) {
+			r.record.Left = r.left(v)
+		}
+		r.lift()
+		// The answers are collected now, as a node that is lost later cannot give one.
+		if r.Listed(); r.doubt.Load() {
+			return ha.Answer{}, false
+		}
+	}
+	q, err := r.env.Read(pmxcfsio.RollCallFile)
+	if err != nil {
+		return ha.Answer{}, false
+	}
+	return ha.Answer{
+		Awaits: r.awaits, Timed: r.timed && r.awaits != nil, Boot: r.record.Boot, Current: current,
+		Echo: questions(q).digest(), Left: slices.Clone(r.record.Left), Lost: v.nodes(r.lost),
+	}, true
+}
+
+// lift empties the confirmation that this node is off, once its status has a newer Left.
+func (r *Roll) lift() {
+	if len(r.record.Left) == 0 {
+		return
+	}
+	file := pmxcfsio.ConfirmedFile(r.node)
+	text, _ := r.env.Read(file) // after an error the next round tries again
+	own, err := r.env.ReadLRMStatus(r.node)
+	if len(text) > 0 && err == nil && own.Answer.Boot == r.boot && slices.Equal(own.Answer.Left, r.record.Left) {
+		_ = r.env.Write(file, nil) // so it does here
+	}
+}
+
+// lost reports whether a node is offline, and was seen so recently that it may still run guests.
+func (r *Roll) lost(node string) bool {
+	at, met := r.met[node]
+	return met && r.last.isOffline(node) && !r.last.alike() && r.seen-at < TimeToDie
+}
+
+// left returns the offline nodes without which this one has gone on. The loser of a cut may see them
+// leave before it loses quorum. So that counts only when this node has since written that they are lost.
+func (r *Roll) left(v view) []string {
+	own, err := r.env.ReadLRMStatus(r.node)
+	return v.nodes(func(node string) bool {
+		return v.isOffline(node) && r.expect(!r.lost(node) || slices.Contains(r.record.Left, node) ||
+			err == nil && slices.Contains(own.Answer.Lost, node) && r.seen > r.calm+1)
+	})
+}

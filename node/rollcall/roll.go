@@ -1,0 +1,269 @@
+package rollcall
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Env is the node, with its copy of the files.
+type Env interface {
+	ha.Journal
+	Now() ha.Epoch
+	Monotonic() ha.Epoch
+	// Poll makes the daemon look again soon. No event tells of an answer.
+	Poll()
+	// NewWord returns a word that no daemon has had before.
+	NewWord() string
+	ClusterMembers() (pmxcfsio.Members, error)
+	Corosync() (hacfg.Corosync, error)
+	// Read returns nil for a file that does not exist.
+	Read(name string) ([]byte, error)
+	Write(name string, text []byte) error
+	ReadManagerStatus() (*ha.ManagerStatus, error)
+	ReadLRMStatus(node string) (*ha.LRMStatus, error)
+	AgentLockStamp(node string) (ha.Epoch, error)
+}
+
+// Times, in seconds.
+const (
+	// TimeToDie is after how long a node without quorum, or whose LRM is silent, has been reset if its
+	// watchdog was open. The Perl LRM waits as long after a reset, for its old lock.
+	TimeToDie = ha.LockLifetime
+	// aMoment is too short for a node that had left to come back and go on without this one.
+	aMoment = 60
+	// slack is added to the time for which corosync may hang: a full round of a daemon, twice.
+	slack = 20
+)
+
+// Roll is the roll call of one daemon. Only Doubt may be called by other goroutines.
+type Roll struct {
+	env                Env
+	node, daemon, boot string
+
+	doubt atomic.Bool // quorum was lost, and the rest of the fields do not know yet
+	last  view
+	seen  ha.Epoch // when that was
+	calm  ha.Epoch // since when it has not changed
+	call  call
+	met   map[string]ha.Epoch // when each node was last seen online
+
+	current bool
+	record  ha.Answer // of this node: Boot and Left, and Current if it had the proof a moment ago
+	awaits  []string
+	timed   bool
+	logged  string
+}
+
+// New returns the roll call of a daemon that has just started. boot differs for each boot of the node.
+func New(env Env, node, daemon, boot string) *Roll {
+	r := &Roll{env: env, node: node, daemon: daemon, boot: boot, met: map[string]ha.Epoch{}}
+	r.Doubt()
+	return r
+}
+
+// Doubt ends the proof. It is called whenever the node is found without quorum.
+func (r *Roll) Doubt() { r.doubt.Store(true) }
+
+// look returns the cluster, and whether this node has quorum. A daemon that has not looked for long may
+// have missed a loss of it.
+func (r *Roll) look() (v view, quorate bool) {
+	members, err := r.env.ClusterMembers()
+	if err == nil && members.Quorate() {
+		v.corosync, err = r.env.Corosync()
+	}
+	if err != nil || !members.Quorate() {
+		r.Doubt()
+		return v, false
+	}
+	v.online, v.version = map[string]bool{r.node: true}, members.Version
+	for node, m := range members.Nodes {
+		v.online[node] = m.Online || node == r.node
+	}
+	now := r.env.Monotonic()
+	// Nodes whose corosync votes without its pmxcfs can give quorum to a few, and later go on without them.
+	few := v.version != r.last.version && !v.mayGoOn(v.isOnline)
+	doubt := r.doubt.Swap(false) || now-r.seen > v.hang()+slack || few
+	if doubt && !r.recall() {
+		r.Doubt()
+		return v, false
+	}
+	if doubt || v.version != r.last.version {
+		r.calm = now
+	}
+	if (doubt || v.joinedSince(r.last)) && !v.alike() {
+		r.Ask()
+	}
+	r.last, r.seen = v, now
+	for _, node := range v.nodes(v.isOnline) {
+		r.met[node] = now
+	}
+	r.record.Left = slices.DeleteFunc(r.record.Left, v.isOnline)
+	return v, true
+}
+
+// Ask makes the answers so far count no more. The question is written when an answer is needed.
+func (r *Roll) Ask() { r.call = call{until: r.env.Monotonic() + TimeToDie} }
+
+// heard returns the test whether a node is known to have the files up to the question: by its answer,
+// or by so many writes. If its daemons do not run, it is enough that it has stayed online for longer
+// than corosync and pmxcfs can be wrong about that.
+func (r *Roll) heard(v view, writes int) func(node string) bool {
+	c := &r.call
+	stayed := r.env.Monotonic()-max(c.asked, r.calm) > v.hang()+slack
+	return func(node string) bool {
+		return node == r.node || !c.shunned[node] && (c.answered[node] != nil || c.writes[node] >= writes || stayed && v.online[node])
+	}
+}
+
+func (r *Roll) expect(answered bool) bool {
+	if !answered {
+		r.env.Poll()
+	}
+	return answered
+}
+
+// Current reports whether this node has quorum, and no node can have gone on with newer files. Once that
+// is proven, it holds until quorum is lost.
+func (r *Roll) Current() bool {
+	v, quorate := r.look()
+	if quorate && !r.current {
+		r.current = r.expect(v.alike() || r.prove(v))
+		r.tell()
+	}
+	return quorate && r.current
+}
+
+func (r *Roll) prove(v view) bool {
+	absent := v.nodes(v.isOffline)
+	if r.awaits = nil; v.mayGoOn(v.isOffline) {
+		r.awaits = r.awaited(v, absent)
+	}
+	if !r.listen(v) {
+		return false
+	}
+	heard := r.heard(v, 1)
+	rest := func(node string) bool { return !heard(node) }
+	vouches := func(node string) bool { return r.call.answered[node] != nil && r.call.answered[node].Current }
+	switch {
+	case !v.mayGoOn(rest), len(v.nodes(vouches)) > 0:
+	case len(r.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
+		r.record.Left = absent
+	default:
+		return false
+	}
+	r.awaits = nil
+	return true
+}
+
+// awaited returns those of the absent nodes that may have gone on without this one.
+//
+// A node that had left waits for this one in turn, unless it runs the Perl stack or was told that this
+// one is off. So its absence is proof only if this node had the proof a moment ago. Else it gets the time
+// to die, which is of use only if it cannot have quorum now, or if this node has not been off.
+func (r *Roll) awaited(v view, absent []string) (awaits []string) {
+	text, _ := r.env.Read(pmxcfsio.FenceOptionsFile) // without it the defaults apply
+	options, _ := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text)
+	dead := r.env.Monotonic()-r.calm > TimeToDie
+	dies := r.record.Boot == r.boot || !v.split() && v.mayGoOn(v.isOnline)
+	r.timed = true
+	for _, node := range absent {
+		left := slices.Contains(r.record.Left, node)
+		timed := options.StartAlone || left && dies
+		_, confirmed := r.confirmed(node)
+		if settled := confirmed || left && r.record.Current || timed && dead; !settled {
+			awaits, r.timed = append(awaits, node), r.timed && timed
+		}
+	}
+	return awaits
+}
+
+// tell logs when a wait for absent nodes begins, changes or ends.
+func (r *Roll) tell() {
+	entry := ha.Entry{Level: ha.LevelWarning, Text: ha.Answer{Awaits: r.awaits, Timed: r.timed}.Wait()}
+	switch {
+	case entry.Text != "":
+	case r.current && r.logged != "":
+		entry = ha.Entry{Level: ha.LevelNotice, Text: "no other node can have newer files, or run a guest by them" + r.confirmations()}
+	default:
+		return
+	}
+	if entry.Text != r.logged {
+		r.env.Log(entry)
+	}
+	if r.logged = entry.Text; r.current {
+		r.logged = ""
+	}
+}
+
+func (r *Roll) confirmations() string {
+	var b strings.Builder
+	for _, node := range r.record.Left {
+		if c, given := r.confirmed(node); given {
+			fmt.Fprintf(&b, "; %s confirms that node '%s' is off", c.By, node)
+		}
+	}
+	return b.String()
+}
+
+// Awaited returns the absent nodes for which only a person or a fence device can answer, as of the last
+// call of Current.
+func (r *Roll) Awaited() []string {
+	if r.timed {
+		return nil
+	}
+	return r.awaits
+}
+
+// Spread reports whether the nodes that may lack something of the files, as they were at the last call
+// of Ask, cannot go on by themselves, or wait for this node. writer is known to have what matters.
+//
+// The first write of another node after the question may have been under way before it. The second is
+// proof that the question has arrived.
+func (r *Roll) Spread(writer string) bool {
+	v, quorate := r.look()
+	if r.last.corosync.Agreed() || r.last.online != nil && !r.last.mayGoOn(func(node string) bool { return node != r.node && node != writer }) {
+		return true
+	}
+	return quorate && r.expect(r.listen(v) && r.spread(v, writer))
+}
+
+func (r *Roll) spread(v view, writer string) bool {
+	own, err := r.env.ReadLRMStatus(r.node)
+	heard := r.heard(v, 2)
+	rest := func(node string) bool { return node != writer && !heard(node) }
+	free := func(node string) bool { return v.online[node] || !slices.Contains(own.Answer.Left, node) } // of the wait for this one
+	return !v.mayGoOn(rest) || err == nil && !slices.ContainsFunc(v.nodes(rest), free)
+}
+
+// Listed reports whether every LRM that lists its guests has done so since the last call of Ask, and
+// since a node last joined: a join may bring back old lists. One that stays silent, or is lost before it
+// has answered, has the time to die.
+func (r *Roll) Listed() bool {
+	v, quorate := r.look()
+	c := &r.call
+	switch {
+	case !quorate:
+		return false
+	case c.listed || len(v.online) == 1 || r.env.Monotonic() >= c.until:
+		return true
+	}
+	missing := func(node string) bool {
+		if node == r.node || c.answered[node] != nil || c.listless[node] {
+			return false
+		}
+		lostBy := func(other string) bool { return v.online[other] && slices.Contains(c.lost[other], node) }
+		if v.online[node] || !r.lost(node) && len(v.nodes(lostBy)) == 0 {
+			return v.online[node]
+		}
+		_, confirmed := r.confirmed(node)
+		return !confirmed
+	}
+	c.listed = r.expect(r.listen(v) && len(v.nodes(missing)) == 0)
+	return c.listed
+}
