@@ -102,6 +102,11 @@ var troubles = []trouble{
 			c.manager.Proofs.Waiting, s.Guarded = []ha.SID{"ct:200"}, false
 		}),
 	},
+	{name: "booted alone", change: bootedAlone, alerts: []string{"NodeOffline node/node2", "NodeAwaited node/node2"}},
+	{name: "with start-alone", minutes: 3, change: func(c watched) { bootedAlone(c); timed(c) }},
+	{name: "alone without resources", change: func(c watched) { bootedAlone(c); withoutServices(c) }, alerts: []string{"NodeOffline node/node2"}},
+	{name: "a stray", change: listing("-", ha.RoleStray), alerts: []string{"StrayGuest"}},
+	{name: "twice", minutes: 1, change: listing(ha.RoleOwn, ha.RoleStray), alerts: []string{"GuestRunsTwice"}},
 	{name: "no node", change: func(c watched) { lose(c); inState(ha.Recovery)(c) }, alerts: []string{"NodeOffline node/node2", "RecoveryStuck"}},
 	{name: "starting", change: inState(ha.Started), alerts: []string{"ServiceStuck lxc/200"}},
 	{name: "unguarded", change: container(func(_ watched, s *ha.ServiceStatus) { s.Guarded = false }), alerts: []string{"Unguarded"}},
@@ -126,7 +131,7 @@ type inputSeries struct {
 func (tr trouble) scrapes(cluster, node string) (input []inputSeries) {
 	export := func(change func(watched)) map[string]string {
 		m := watchedLab(func(c watched) { counting(c); c.NodeName, c.Exports.Name = node, cluster; change(c) })
-		if slices.Contains(m.Offline, node) {
+		if slices.Contains(m.Offline, node) || !slices.Contains(m.NodeNames, node) {
 			return nil
 		}
 		return series(m.metrics("--format", "prometheus").stdout)

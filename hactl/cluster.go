@@ -148,7 +148,7 @@ func clusterStart(ctx context.Context, e *Edit, p params) error {
 			return verdict{done: true}
 		}
 		if s.quorate {
-			return verdict{lines: []string{"waiting for a master"}}
+			return verdict{lines: s.withWait("waiting for a master")}
 		}
 		return verdict{lines: []string{"waiting for quorum"}}
 	})

@@ -26,7 +26,7 @@ func (w *clusterWatch) accepted(ctx context.Context, s *clusterState, waited tim
 	switch {
 	case w.seen:
 	case w.pending(ctx, w.command):
-		w.unread, v.lines = waited, []string{"the CRM has not taken the command yet"}
+		w.unread, v.lines = waited, s.withWait("the CRM has not taken the command yet")
 	case shows:
 		w.seen = true
 	case waited-w.unread >= waitGrace:

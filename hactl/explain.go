@@ -71,6 +71,7 @@ func explain(ctx context.Context, q *Query, p params) error {
 			e.Notes = append(e.Notes, fmt.Sprintf("the command '%s' is queued: no master has read it yet", c.Name()))
 		}
 	}
+	e.Notes = append(q.alarmNotes(ctx, id.sid), e.Notes...)
 	whole := q.explainPolicies(ctx, e)
 	if p.Flag("json") {
 		return q.printJSON(whole)

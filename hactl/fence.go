@@ -143,6 +143,10 @@ func (s *clusterState) fenceNotes(c fence.Config) []string {
 	}):
 		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.manager.MasterNode))
 	}
+	notes = s.withWait(notes...)
+	if c.StartAlone && !c.Corosync.Agreed() {
+		notes = append(notes, fmt.Sprintf("with 'start-alone: 1', a node that boots alone goes on after %d s, although its files may be old", ha.LockLifetime))
+	}
 	if s.doubt != "" {
 		notes = append(notes, "recovery is "+s.doubtNote())
 	}

@@ -51,6 +51,7 @@ var hostileFiles = map[string][]string{
 	"nodes/node1/qemu-server/100.conf": {"name: §\nlock: §\nscsi0: s§:disk\nnet0: virtio,bridge=§\nhostpci0: mapping=§\nmemory: §\n"},
 	"nodes/node2/lrm_status": {
 		`{"mode":"\§","state":"\§","release":"\§","timestamp":NOW,"bridges":["\§"],"\§":"\§","results":{"\§":{"sid":"\§","state":"\§","exit_code":1}}}`, "{§",
+		`{"mode":"active","state":"active","timestamp":NOW,"roll_call":{"awaits":["\§"]},"guests":{"vm:\§":{"role":"stray","state":"\§"},"vm:100":{"role":"\§"}}}`,
 	},
 	"ha/manager_status": {
 		`{"master_node":"\§","timestamp":NOW,"node_status":{"node1":"online","node2":"\§","\§":"online"},"\§":1,"service_status":{` +

@@ -72,12 +72,22 @@ Fence devices.
 .TP
 .I /etc/pve/ha/fence\-options.cfg
 When and how they are used.
+With
+.B start\-alone: 1
+a node that boots alone waits only 120 seconds for nodes that may have newer files;
+.B doctor \-\-all
+tells the price.
 .TP
 .I /etc/pve/ha/manager_status
 The status of the manager.
 .TP
 .I /etc/pve/ha/crm_commands
 Commands that the manager has not taken yet.
+.TP
+.I /etc/pve/ha/go\-confirmed\-NODE
+What
+.B fence confirm
+tells the nodes that wait for NODE.
 .TP
 .I /var/lib/pve\-ha/history
 The record of this node, which

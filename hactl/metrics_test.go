@@ -119,12 +119,22 @@ func TestMetrics(t *testing.T) {
 	require.ElementsMatch(t, metricNames(a.stdout), append(metricNames(quick.stdout), "survives_loss", "imbalance_ratio"))
 }
 
+func TestMetricsOfAlarms(t *testing.T) {
+	names := []string{`pveha_node_awaited{cluster="lab",id="node/node2"}`, `pveha_stray_guests{cluster="lab"}`, `pveha_guests_running_twice{cluster="lab"}`}
+	for i, change := range []func(watched){bootedAlone, listing("-", ha.RoleStray), listing(ha.RoleOwn, ha.RoleStray)} {
+		samples := series(watchedLab(func(c watched) { c.Exports.Name = "lab"; change(c) }).metrics().stdout)
+		for j, name := range names {
+			require.Equal(t, map[bool]string{false: "0.0", true: "1.0"}[i == j], samples[name], name)
+		}
+	}
+}
+
 func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 	all := metricNames(watchedLab(eventful).metrics().stdout)
 	const (
 		ofManager = "master_up master_age_seconds fencing_state imbalance_ratio survives_loss node_state node_services watchdog_promise_seconds" +
 			" proof_seconds proof_fallback_seconds services service_state service_unguarded "
-		ofQuorum = ofManager + "in_use ignored_rules node_online lrm_up lrm_age_seconds lrm_state watchdog_active "
+		ofQuorum = ofManager + "in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
 	)
 	for _, test := range []struct {
 		change                func(watched)

@@ -98,6 +98,8 @@ type clusterState struct {
 	lrm      map[string]*ha.LRMStatus // by node, for all nodes in the manager status
 	ignored  []ignoredRule            // rules that are not applied
 	doubt    string                   // why lost nodes may have quorum; "": they have none
+	online   map[string]bool          // of the members
+	alarms   doctor.Alarms
 	// damaged are the status files that cannot be parsed. An empty status stands in for each.
 	damaged []*ha.StatusError
 }
@@ -155,6 +157,7 @@ func (q *Query) shownState(ctx context.Context) (*clusterState, error) {
 			return nil, err
 		}
 	}
+	q.readAlarms(ctx, s)
 	return s, nil
 }
 
@@ -277,7 +280,7 @@ func (s *clusterState) lines() []statusLine {
 	if text := s.clusterText(); text != "" {
 		lines = append(lines, statusLine{"cluster", text})
 	}
-	lines = append(lines, s.fenceLines()...)
+	lines = slices.Concat(lines, s.alarmLines(), s.fenceLines())
 	for _, node := range s.nodes() {
 		lines = append(lines, statusLine{"lrm", s.lrmText(node)})
 	}
@@ -357,6 +360,8 @@ func (s *clusterState) lrmState(node string) (state, watchdog string) {
 		watchdog = "standby"
 	}
 	switch {
+	case s.waits(node):
+		return waitingForNodes, watchdog
 	case age != freshStatus && (mode == ha.ModeMaintenance || mode == ha.ModeDisarm):
 		return string(mode) + " mode", watchdog
 	case age != freshStatus:

@@ -65,7 +65,14 @@ func (q *Query) monitored(ctx context.Context) (*clusterState, *monitor.Cluster,
 	}
 	c := &monitor.Cluster{
 		Node: s.node, Quorate: s.quorate, ManagerDamaged: s.managerDamaged(), Fencing: s.fencingReport().State,
-		IgnoredRules: len(s.ignored),
+		IgnoredRules: len(s.ignored), Waiting: s.alarms.Waiting, Answer: s.alarms.Answer,
+	}
+	for _, m := range s.alarms.Misplaced {
+		if m.Twice {
+			c.Twice = append(c.Twice, m.Where())
+		} else {
+			c.Strays = append(c.Strays, m.Where())
+		}
 	}
 	for _, file := range s.damagedFiles() {
 		c.Damaged = append(c.Damaged, file.String())

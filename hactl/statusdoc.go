@@ -70,6 +70,16 @@ var statusKeys = []struct{ key, meaning string }{
 	{"cluster.phase", "stopping, off, waiting (for nodes and storage) or starting."},
 	{"cluster.start_at_boot", "Whether the cluster is to start after its next boot."},
 	{"cluster.waiting_for", "In the phase waiting: up to five things that are not there yet, in words."},
+	{"wait", "There while nodes start no guest, because offline nodes may have gone on alone and have newer files."},
+	{"wait.nodes", "The nodes that wait."},
+	{"wait.awaited", "The offline nodes that they wait for."},
+	{"wait.timed", "Whether the wait ends by itself."},
+	{"wait.confirm_commands", "The commands that end it, each to be run once its node is off."},
+	{"misplaced", "Guests that run twice, or on a node that does not have their configuration; absent if there are none."},
+	{"misplaced.sid", "ID of the service."},
+	{"misplaced.nodes", "The online nodes on which it runs."},
+	{"misplaced.stray_on", "Those of them that report that they do not have its configuration; absent if none does."},
+	{"misplaced.twice", "Whether it runs on more than one node."},
 }
 
 // manStatusKeys is their section of the manual page.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/hactl/doctor"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -34,6 +35,18 @@ type StatusReport struct {
 	DamagedFiles []damagedFile `json:"damaged_files,omitempty"`
 	// Cluster is there from "cluster shutdown" until the guests run again.
 	Cluster *ClusterReport `json:"cluster,omitempty"`
+	// Wait is there while nodes start no guest because offline nodes may have newer files.
+	Wait *WaitReport `json:"wait,omitempty"`
+	// Misplaced are the guests that run twice, or without their configuration.
+	Misplaced []doctor.Misplaced `json:"misplaced,omitempty"`
+}
+
+// WaitReport describes a wait for offline nodes.
+type WaitReport struct {
+	Nodes           []string `json:"nodes"` // that wait
+	Awaited         []string `json:"awaited"`
+	Timed           bool     `json:"timed"` // it ends by itself
+	ConfirmCommands []string `json:"confirm_commands"`
 }
 
 // ClusterReport describes a shutdown of the whole cluster, or the start after it.
@@ -150,7 +163,13 @@ func (s *clusterState) report(resources *hacfg.Resources) *StatusReport {
 	r := &StatusReport{
 		Version: StatusVersion, Node: s.node, Time: s.now.Unix(), Quorate: s.quorate, IgnoredRules: s.ignored,
 		Fencing: s.fencingReport(), Nodes: []NodeReport{}, Services: []ServiceReport{}, PendingCommands: []string{},
-		DamagedFiles: s.damagedFiles(),
+		DamagedFiles: s.damagedFiles(), Misplaced: s.alarms.Misplaced,
+	}
+	if a := s.alarms; a.Waiting != nil {
+		r.Wait = &WaitReport{Nodes: a.Waiting, Awaited: a.Answer.Awaits, Timed: a.Answer.Timed}
+		for _, node := range a.Answer.Awaits {
+			r.Wait.ConfirmCommands = append(r.Wait.ConfirmCommands, ha.ConfirmCommand(node))
+		}
 	}
 	if s.managerDamaged() {
 		r.Master = &MasterReport{State: unknown}

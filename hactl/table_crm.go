@@ -117,7 +117,8 @@ var ownCommands = []cmdline.Command{
 			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."},
 		}, waitOptions),
 		Help: "State that a lost node is off, so that its resources are recovered at once, also those that wait for proof." +
-			" If it is not off, guests run twice and destroy their disks. It holds until the node is seen again.",
+			" If it is not off, guests run twice and destroy their disks. It holds until the node is seen again." +
+			" It also ends the wait of nodes that start no guest because the lost node may have newer files, and needs no master for that.",
 	},
 	{
 		Words: "watchdog status", Family: familyOwn, New: true, Action: reader(watchdogStatus),

@@ -88,6 +88,8 @@ func (s *clusterState) noManager() string {
 	switch {
 	case !s.quorate:
 		return fmt.Sprintf("there is no quorum on node '%s'", s.node)
+	case !s.isManaged() && s.alarms.Waiting != nil:
+		return "no CRM is at work, and " + s.alarms.Answer.Wait()
 	case !s.hasMaster():
 		return "there is no CRM master yet"
 	case !s.isManaged():

@@ -39,6 +39,7 @@ func (f *Facts) masterSilent() bool {
 func noMaster(x *exam) {
 	switch m := x.Manager; {
 	case len(x.resources.ByID)+len(x.sids) == 0 || x.Fault(pmxcfsio.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
+	case x.Alarms.Waiting != nil: // that is the cause
 	case m.Timestamp == 0:
 		x.say("there has been no master yet, so no resource is started or recovered")
 	case x.masterSilent():
@@ -57,7 +58,7 @@ func silentLRMs(x *exam) {
 	var never []string
 	for _, node := range x.Nodes {
 		switch lrm := x.LRMs[node]; {
-		case !x.online(node) || x.Fault(pmxcfsio.LRMStatusFile(node)) != nil:
+		case !x.online(node) || x.Fault(pmxcfsio.LRMStatusFile(node)) != nil || slices.Contains(x.Alarms.Waiting, node):
 		case lrm == nil:
 			never = append(never, node)
 		case lrm.Timestamp != 0 && x.age(lrm.Timestamp) > MaxStatusAge:

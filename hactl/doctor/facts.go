@@ -29,6 +29,7 @@ type Facts struct {
 	// Unread has what could not be read, in that order. It counts as empty.
 	Unread   []Unread
 	Policies Policies
+	Alarms   Alarms
 
 	members  fence.Members
 	guests   map[string]string // "vm" or "ct", by ID

@@ -71,6 +71,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	g.configuration(ctx)
 	g.statuses(ctx)
 	f.Now = src.Now()
+	f.Alarms = f.survey().Alarms()
 	g.policies(ctx)
 	g.devices(ctx)
 	if src.Settings != nil {

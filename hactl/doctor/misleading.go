@@ -19,7 +19,7 @@ var defaults = map[string]string{
 	"state": "started", "failback": "1", "auto-rebalance": "1", "max_restart": "1", "max_relocate": "1",
 	"restricted": "0", "nofailback": "0",
 	"fencing": "watchdog", "ha": "shutdown_policy=conditional", "crs": "ha=basic", "max_workers": "4",
-	"promises": "1", "power-on": "1",
+	"promises": "1", "power-on": "1", "start-alone": "0",
 }
 
 // looseLine matches "KEY VALUE" as people write it: with ':' or '=', in quotes, with a comment.
@@ -179,7 +179,7 @@ func noEffect(x *exam) {
 		x.at(file, 0, "'ha-auto-rebalance' has no effect while its threshold and its margin are both 0").do("Raise one of them")
 	}
 	options, usual := x.fencing.FenceOptions, hacfg.DefaultFenceOptions()
-	options.Promises, options.DelayGiven = usual.Promises, usual.DelayGiven
+	options.Promises, options.StartAlone, options.DelayGiven = usual.Promises, usual.StartAlone, usual.DelayGiven
 	if options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
 		x.at(pmxcfsio.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
 			do("Set 'fencing: hardware' or 'fencing: both' in datacenter.cfg, or remove them")

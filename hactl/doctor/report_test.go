@@ -17,10 +17,10 @@ import (
 func TestUsualClustersAreHealthy(t *testing.T) {
 	fresh := both(noResources, file(pmxcfsio.ManagerStatusFile, ""), func(w *world) { clear(w.lrms) })
 	for want, prepare := range map[string]func(*world){
-		"3 nodes, 3 HA resources":                         both(),
-		"2 nodes, 3 HA resources":                         func(w *world) { w.qdevice(2, "ffsplit") },
-		"3 nodes, 3 HA resources; notes (--all): softdog": softdogRuns,
-		"3 nodes, no HA resources":                        both(noResources, func(w *world) { w.manager.Timestamp -= 86400 }),
+		"3 nodes, 3 HA resources":                             both(),
+		"2 nodes, 3 HA resources; notes (--all): start-alone": func(w *world) { w.qdevice(2, "ffsplit") },
+		"3 nodes, 3 HA resources; notes (--all): softdog":     softdogRuns,
+		"3 nodes, no HA resources":                            both(noResources, func(w *world) { w.manager.Timestamp -= 86400 }),
 		"1 node, no HA resources; notes (--all): lrm, quorum-margin": both(fresh, func(w *world) {
 			clear(w.online)
 			delete(w.files, pmxcfsio.CorosyncFile)
@@ -104,6 +104,7 @@ func TestMisleadingLines(t *testing.T) {
 		{options("promises: 0\npromises: 1\n"), "fence-options.cfg:1: this line has no effect"},
 		{options("promises = off"), "this reads as 'promises: 0'" + ignored + "'promises: 1' applies"},
 		{options(byteOrderMark + "power-on: 0"), "'power-on: 1' applies"},
+		{options("start-alone = on"), "'start-alone: 0' applies"},
 		{options("promises: 0 # note"), ""},
 		{devices(`password=se\cret`), "fence.cfg:1: a backslash in a value is dropped"},
 		{devices(`password="\\se\cret"`), "a backslash in a value is dropped"},

@@ -39,6 +39,10 @@ type Check struct {
 // The names of the checks that other code goes by.
 const (
 	NoQuorum       = "quorum"
+	RunsTwice      = "runs-twice"
+	StrayGuest     = "stray-guest"
+	NodeAwaited    = "node-awaited"
+	TimedWait      = "node-awaited-timed"
 	NodeOffline    = "node-offline"
 	NodeFenced     = "node-fenced"
 	NoMaster       = "master"
@@ -65,6 +69,16 @@ const (
 var Checks = []Check{
 	{"unreadable", Critical, Doctor, 0, unreadable, "a file or list of pmxcfs cannot be read", "See 'journalctl -u pve-cluster'"},
 	{NoQuorum, Critical, shared, 0, quorum, "this node has no quorum", "See 'pvecm status', and ask a node that has quorum"},
+	{
+		RunsTwice, Critical, shared, Quorum, misplacedGuests(true), "two online nodes run the same guest",
+		"The LRM stops the copy that lacks the configuration; if it does not, end that process yourself now. Then check the disks of the guest",
+	},
+	{
+		StrayGuest, Critical, shared, Quorum, misplacedGuests(false), "a guest runs on a node that does not have its configuration",
+		"Do not start or migrate it. The LRM there takes the configuration once no other node can run the guest; if this stays, see 'journalctl -u pve-ha-lrm' there",
+	},
+	{NodeAwaited, Critical, shared, Quorum | Resources, waitingNodes(false), "no guest is started while a node is away that may have newer files", ""},
+	{TimedWait, Warning, shared, Quorum | Resources, waitingNodes(true), "the same, but the wait ends by itself", ""},
 	{"minority", Critical, Doctor, Quorum | Resources, minority, "a minority has quorum", "Bring the offline nodes back, or remove them from the cluster"},
 	{
 		NoMaster, Critical, shared, Quorum, noMaster, "there are resources, and no master has written for 30 s",
@@ -99,6 +113,11 @@ var Checks = []Check{
 		"See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server",
 	},
 	{"qdevice-odd", Warning, Doctor, Resources, qdeviceOdd, "a QDevice joins an odd number of votes", "Run 'pvecm qdevice remove'"},
+	{"start-alone", Note, Doctor, 0, startAlone, "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes", ""},
+	{
+		"start-alone-unsafe", Warning, Doctor, Resources, unsafeStartAlone, "`start-alone` is set with `two_node` or a low `expected_votes`",
+		"Remove 'start-alone', or use a QDevice",
+	},
 	{"even-votes", Note, Doctor, 0, evenVotes, "the votes can split into equal halves", "A QDevice decides such a tie"},
 	{"one-link", Warning, Doctor, Resources, oneLink, "corosync has one link", "Add a ring1_addr on another switch for each node"},
 	{LinkDown, Warning, shared, 0, linksDown, "a link to an online node is down", "Repair it before the next one fails; see 'corosync-cfgtool -s'"},

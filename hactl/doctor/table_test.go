@@ -88,12 +88,29 @@ func noResources(w *world) {
 	clear(w.manager.ServiceStatus)
 }
 
+func qdevice(w *world) { w.qdevice(2, "ffsplit") }
+
+// bootedAlone is node1 of two with a QDevice, which has waited for long.
+func bootedAlone(w *world) {
+	both(qdevice, offline("node2"))(w)
+	w.manager.Timestamp, w.lrms["node1"].Timestamp, w.lrms["node1"].Answer.Awaits = now-900, now-600, []string{"node2"}
+}
+
+// lists lets a node list vm:102, whose configuration is on node2.
+func lists(node string, role ha.Role) func(*world) {
+	return func(w *world) { w.lrms[node].Guests = map[ha.SID]ha.Presence{"vm:102": {Role: role}} }
+}
+
 // harmless is a problem of a loss that is no finding.
 var harmless = problem(whatif.Outside, "vm:900", "not under HA")
 
 var stories = []story{
 	{"unreadable", func(w *world) { w.fails[pmxcfsio.RulesFile] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"quorum", func(w *world) { w.quorate = false }, func(w *world) { w.quorate = true }},
+	{"runs-twice", both(lists("node2", ha.RoleOwn), lists("node3", ha.RoleStray)), lists("node3", ha.RoleIncoming)},
+	{"stray-guest", lists("node3", ha.RoleStray), lists("node3", ha.RoleMoving)},
+	{"node-awaited", bootedAlone, offline()},
+	{"node-awaited-timed", both(bootedAlone, func(w *world) { w.lrms["node1"].Answer.Timed = true }), offline()},
 	{"minority", offline("node2", "node3"), offline("node2")},
 	{"master", func(w *world) { w.manager.Timestamp -= 31 }, func(w *world) { w.manager.Timestamp++ }},
 	{"master", file(pmxcfsio.ManagerStatusFile, ""), noResources},
@@ -129,6 +146,10 @@ var stories = []story{
 		w.output["corosync-quorumtool"] = quorumStatus("Quorate ", "")
 	}, func(w *world) { w.qdevice(4, "ffsplit") }},
 	{"qdevice-odd", func(w *world) { w.qdevice(3, "lms") }, func(w *world) { w.qdevice(4, "ffsplit") }},
+	{"start-alone", qdevice, nodes(3, "")},
+	{"start-alone", nodes(2, "two_node: 1\nwait_for_all: 0"), nodes(2, "two_node: 1")},
+	{"start-alone", both(qdevice, options("start-alone: 1")), nodes(2, "two_node: 1")},
+	{"start-alone-unsafe", both(nodes(2, "two_node: 1\nwait_for_all: 0"), options("start-alone: 1")), qdevice},
 	{"even-votes", nodes(4, ""), nodes(4, "auto_tie_breaker: 1")},
 	{"one-link", func(w *world) { w.replace(pmxcfsio.CorosyncFile, "ring1", "# ring1") }, func(w *world) { w.replace(pmxcfsio.CorosyncFile, "# ", "") }},
 	{"link-down", func(w *world) { w.output["corosync-cfgtool"] = linkStatus("disconnected") }, offline("node2")},

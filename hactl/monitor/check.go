@@ -87,6 +87,7 @@ func (list *findings) add(level Level, text string, subjects ...string) {
 func (c *Cluster) Check() Verdict {
 	var list findings
 	if c.Quorate {
+		c.checkAlarms(&list)
 		c.checkMaster(&list)
 		c.checkNodes(&list)
 		c.checkServices(&list)
@@ -111,6 +112,22 @@ func (c *Cluster) Check() Verdict {
 	return v
 }
 
+func (c *Cluster) checkAlarms(list *findings) {
+	for _, guest := range c.Twice {
+		list.add(Critical, "runs twice", guest)
+	}
+	for _, guest := range c.Strays {
+		list.add(Critical, "runs without its configuration", guest)
+	}
+	switch {
+	case c.Waiting == nil || !c.inUse():
+	case c.Answer.Timed:
+		list.add(Warning, c.Answer.Wait())
+	default:
+		list.add(Critical, c.Answer.Wait())
+	}
+}
+
 func (c *Cluster) checkMaster(list *findings) {
 	switch {
 	case c.ManagerDamaged:
@@ -118,7 +135,7 @@ func (c *Cluster) checkMaster(list *findings) {
 		list.add(Unknown, "the state of fencing is not understood")
 	case c.disarmed():
 		list.add(Warning, "HA is "+c.Fencing)
-	case !c.inUse():
+	case !c.inUse(), c.Waiting != nil: // nodes that wait make no master
 	case c.Master == "":
 		list.add(Critical, "no master")
 	case c.MasterSign.Old:
@@ -141,10 +158,11 @@ func (c *Cluster) checkNodes(list *findings) {
 		switch lrm := n.LRM; {
 		case n.State == ha.NodeFence:
 			list.add(Critical, "being fenced", n.Name)
+		case inUse && slices.Contains(c.Answer.Awaits, n.Name): // told with the wait
 		case !n.Online:
 			list.add(level, "offline", n.Name)
 		case lrm == nil || lrm.Damaged || !inUse:
-		case !lrm.Sign.alive():
+		case !lrm.Sign.alive() && !slices.Contains(c.Waiting, n.Name):
 			list.add(level, "LRM is silent", n.Name)
 		case lrm.State == ha.LRMLostAgentLock:
 			list.add(Critical, "LRM has lost its lock", n.Name)

@@ -23,6 +23,11 @@ type Cluster struct {
 	IgnoredRules   int
 	Nodes          []Node
 	Services       []Service
+	// Waiting has the nodes that start no guest while those in Answer are offline.
+	Waiting []string
+	Answer  ha.Answer
+	// Twice and Strays describe the guests that run on two nodes, and on one that lacks their configuration.
+	Twice, Strays []string
 }
 
 // Sign is the last sign of life of a daemon: the time in its status.

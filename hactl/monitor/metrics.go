@@ -62,6 +62,12 @@ var clusterMetrics = []metric{
 	{"ignored_rules", Gauge, "", quorum, "Rules that are not applied, as they are not understood.", func(r *Reading, out *samples) {
 		out.add(float64(r.Cluster.IgnoredRules))
 	}},
+	{"guests_running_twice", Gauge, "", quorum, "Guests that run on more than one online node.", func(r *Reading, out *samples) {
+		out.add(float64(len(r.Cluster.Twice)))
+	}},
+	{"stray_guests", Gauge, "", quorum, "Guests that run once, on a node that does not have their configuration.", func(r *Reading, out *samples) {
+		out.add(float64(len(r.Cluster.Strays)))
+	}},
 	{"imbalance_ratio", Gauge, "", manager, "How unevenly the nodes are loaded, from 0 to 1.", func(r *Reading, out *samples) {
 		if r.Imbalance != nil {
 			out.add(*r.Imbalance)
@@ -78,6 +84,11 @@ var nodeMetrics = []metric{
 	{"node_online", Gauge, "id", quorum, "1 if the node is a member of the quorate partition.", eachNode(func(n Node, id string, out *samples) {
 		out.flag(n.Online, id)
 	})},
+	{"node_awaited", Gauge, "id", quorum, "1 if no guest is started while this node is offline, as it may have newer files.", func(r *Reading, out *samples) {
+		for _, n := range r.Cluster.Nodes {
+			out.flag(slices.Contains(r.Cluster.Answer.Awaits, n.Name), nodeID(n.Name))
+		}
+	}},
 	{"node_state", Gauge, "id state", manager, "1 for the state of the node, as the master sees it.", eachNode(func(n Node, id string, out *samples) {
 		if n.State != "" {
 			out.add(1, id, string(n.State))

@@ -67,6 +67,11 @@ func (w *world) NodeName() string { return w.node }
 func (w *world) Quorate() bool    { return w.running || w.quorate }
 func (w *world) Refresh() bool    { return true }
 
+// All nodes of a prediction have the same files.
+func (w *world) Current() bool                         { return w.Quorate() }
+func (w *world) Awaited() []string                     { return nil }
+func (w *world) Confirm(string, ha.Confirmation) error { return nil }
+
 func (w *world) Members() (map[string]nodestate.Member, error) {
 	members := maps.Clone(w.members)
 	for node := range w.down {

@@ -17,6 +17,12 @@ import (
 
 const watchdogName = "/sys/class/watchdog/watchdog0/identity"
 
+func awaitsN2(w *world) {
+	status := &ha.LRMStatus{State: ha.LRMWaitForAgentLock, Mode: ha.ModeActive, Timestamp: ha.Epoch(w.now.Unix()), Answer: ha.Answer{Awaits: []string{"n2"}}}
+	w.files[pmxcfsio.LRMStatusFile("n1")] = string(status.Encode())
+	w.members.Nodes["n2"], w.now = pmxcfsio.Member{}, w.now.Add(31e9)
+}
+
 func TestCheck(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare func(w *world)
@@ -49,7 +55,9 @@ func TestCheck(t *testing.T) {
 			w.writeManager(ha.Stopped)
 			w.now = w.now.Add(31e9)
 		}, true, "warn  master       none has written its status for 31 seconds; no service here needs one"},
-		"a fresh cluster": {func(w *world) { w.files = map[string]string{} }, true, "ok    master       there is none yet"},
+		"no master, as this node waits": {awaitsN2, false, "no    master       none has written its status for 31 seconds, and 1 services here"},
+		"the wait is named":             {awaitsN2, false, "warn  nodes        on n1 no guest is started while node 'n2' is away"},
+		"a fresh cluster":               {func(w *world) { w.files = map[string]string{} }, true, "ok    master       there is none yet"},
 		"about to be fenced": {func(w *world) {
 			w.files[pmxcfsio.ManagerStatusFile] = `{"master_node":"n2","timestamp":1700000000,"node_status":{"n1":"fence"},"service_status":{}}`
 		}, false, "n2 is about to fence this node"},

@@ -75,7 +75,8 @@ func (e examination) master() finding {
 	const subject = "master"
 	ms := e.Manager
 	age := e.Now.Unix() - int64(ms.Timestamp)
-	switch silent := len(e.of(doctor.NoMaster))+len(e.of(doctor.IdleMaster)) > 0 || ms.Timestamp == 0; {
+	explained := e.Alarms.Waiting != nil && age > doctor.MaxStatusAge // doctor names the wait instead
+	switch silent := len(e.of(doctor.NoMaster))+len(e.of(doctor.IdleMaster)) > 0 || ms.Timestamp == 0 || explained; {
 	case ms.Timestamp == 0 && ms.MasterNode == "" && len(ms.ServiceStatus)+len(ms.NodeStatus) == 0:
 		return found(fine, subject, "there is none yet, and nothing to freeze")
 	case e.here(doctor.NodeFenced):
@@ -103,7 +104,10 @@ func (e examination) lrm() finding {
 }
 
 // nodeVerdicts are those of the checks of other nodes.
-var nodeVerdicts = map[string]verdict{doctor.NodeOffline: careful, doctor.UnknownRelease: careful, doctor.OldNode: harmful}
+var nodeVerdicts = map[string]verdict{
+	doctor.NodeOffline: careful, doctor.UnknownRelease: careful, doctor.OldNode: harmful,
+	doctor.NodeAwaited: careful, doctor.TimedWait: careful, doctor.RunsTwice: careful, doctor.StrayGuest: careful,
+}
 
 func (e examination) nodes() (all []finding) {
 	const subject = "nodes"

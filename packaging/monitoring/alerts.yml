@@ -58,6 +58,7 @@ groups:
         expr: |-
           max by (cluster) (pveha_master_up and on (instance) instance:pveha_up:fresh) == 0
           and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
+          unless on (cluster) max by (cluster) (pveha_node_awaited and on (instance) instance:pveha_up:fresh) == 1
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -108,6 +109,17 @@ groups:
           summary: "{{ $labels.id }} of {{ $labels.cluster }} is offline"
           description: "'ha-manager history' tells what has happened."
 
+      # A wait that ends by itself is over sooner. It is why there is no master, and why LRMs are silent.
+      - alert: PveHaNodeAwaited
+        expr: |-
+          max by (cluster, id) (pveha_node_awaited and on (instance) instance:pveha_up:fresh) == 1
+          and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }} starts no guest while {{ $labels.id }} is offline"
+          description: "That node may have newer files. Bring it back. If it stays off, run 'ha-manager fence confirm' for it."
+
       - alert: PveHaNodeFenced
         expr: sum by (cluster, id) (increase(pveha_fences_total[15m])) > 0
         labels: {severity: warning}
@@ -120,6 +132,7 @@ groups:
           max by (cluster, id) (pveha_lrm_up and on (instance) instance:pveha_up:fresh) == 0
           and max by (cluster, id) (pveha_node_online and on (instance) instance:pveha_up:fresh) == 1
           and on (cluster) max by (cluster) (pveha_in_use and on (instance) instance:pveha_up:fresh) == 1
+          unless on (cluster) max by (cluster) (pveha_node_awaited and on (instance) instance:pveha_up:fresh) == 1
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -148,6 +161,21 @@ groups:
           description: "Calls of pmxcfs hang, or the node is overloaded. If that gets worse, its watchdog resets it."
 
       # Of services
+
+      - alert: PveHaGuestRunsTwice
+        expr: max by (cluster) (pveha_guests_running_twice and on (instance) instance:pveha_up:fresh) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A guest of {{ $labels.cluster }} runs on two nodes"
+          description: "Both copies write to its disks. 'ha-manager doctor' names it, and says what to do."
+
+      - alert: PveHaStrayGuest
+        expr: max by (cluster) (pveha_stray_guests and on (instance) instance:pveha_up:fresh) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A guest of {{ $labels.cluster }} runs on a node that does not have its configuration"
+          description: "Do not start or migrate it. 'ha-manager doctor' names it, and says what to do."
 
       - alert: PveHaServiceInError
         expr: max by (cluster, id) (pveha_service_state{state="error"} and on (instance) instance:pveha_up:fresh)

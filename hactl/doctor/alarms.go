@@ -1,0 +1,144 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The checks of what follows from a copy of the files on each node: a wait for nodes that may have newer
+// ones, and guests that run where they do not belong.
+
+// Survey is the cluster as one node sees it.
+type Survey struct {
+	Now     time.Time
+	Quorate bool
+	Online  map[string]bool // of all members
+	Manager *ha.ManagerStatus
+	LRMs    map[string]*ha.LRMStatus
+	Home    func(ha.SID) string // the node that has the configuration of a guest
+}
+
+// Alarms is what the LRMs of the online nodes report. All commands go by it.
+type Alarms struct {
+	// Waiting has the nodes that start no guest, sorted. Their status gets old, and they make no master.
+	Waiting []string
+	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
+	Answer    ha.Answer
+	Misplaced []Misplaced // sorted
+}
+
+// Misplaced is a guest that runs twice, or without its configuration. Scripts read its JSON form.
+type Misplaced struct {
+	SID     ha.SID   `json:"sid"`
+	Nodes   []string `json:"nodes"`
+	StrayOn []string `json:"stray_on,omitempty"`
+	Twice   bool     `json:"twice"`
+}
+
+// Where returns the guest and its nodes.
+func (m Misplaced) Where() string { return fmt.Sprintf("%s on %s", m.SID, m.nodes()) }
+
+func (m Misplaced) nodes() string { return strings.Join(m.Nodes, " and ") }
+
+func (m Misplaced) String() string {
+	if m.Twice {
+		return fmt.Sprintf("%s runs twice, on %s, which destroys its disks", m.SID, m.nodes())
+	}
+	return fmt.Sprintf("%s runs on %s, but its configuration is on another node", m.SID, m.nodes())
+}
+
+// Alarms sums up the statuses of the LRMs.
+func (s Survey) Alarms() (a Alarms) {
+	runs, strays := map[ha.SID][]string{}, map[ha.SID][]string{}
+	for _, node := range sorted(s.LRMs) {
+		lrm := s.LRMs[node]
+		if !s.Online[node] {
+			continue
+		}
+		awaits := slices.DeleteFunc(slices.Clone(lrm.Answer.Awaits), func(other string) bool {
+			online, member := s.Online[other]
+			return online || !member
+		})
+		if s.Quorate && len(awaits) > 0 {
+			a.Answer.Timed = lrm.Answer.Timed && (a.Waiting == nil || a.Answer.Timed)
+			a.Waiting, a.Answer.Awaits = append(a.Waiting, node), append(a.Answer.Awaits, awaits...)
+		}
+		for sid, p := range lrm.Guests {
+			if p.Role == ha.RoleStray {
+				strays[sid] = append(strays[sid], node)
+			}
+			if p.Role == ha.RoleStray || p.Role == ha.RoleOwn && !s.hasLeft(sid, node) {
+				runs[sid] = append(runs[sid], node)
+			}
+		}
+	}
+	a.Answer.Awaits = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits)))
+	for _, sid := range sorted(runs) {
+		if twice := len(runs[sid]) > 1; twice || strays[sid] != nil {
+			a.Misplaced = append(a.Misplaced, Misplaced{sid, runs[sid], strays[sid], twice})
+		}
+	}
+	return a
+}
+
+// hasLeft reports whether a node still lists a guest as its own that has been migrated or recovered since.
+// A node that was fenced is online again before its LRM writes. If the guest does run there, that LRM
+// lists it as a stray.
+func (s Survey) hasLeft(sid ha.SID, node string) bool {
+	entry, disarm := s.Manager.ServiceStatus[sid], s.Manager.Disarm
+	moves := entry != nil && entry.Target != "" || disarm != nil && disarm.Mode == ha.DisarmIgnore
+	return s.Home(sid) != node && (moves || s.Now.Unix()-int64(s.LRMs[node].Timestamp) > MaxStatusAge)
+}
+
+func (f *Facts) survey() Survey {
+	s := Survey{f.Now, f.Quorate, map[string]bool{}, f.Manager, f.LRMs, func(sid ha.SID) string { return f.places[sid.Name()] }}
+	for node, m := range f.members {
+		s.Online[node] = m.Online
+	}
+	return s
+}
+
+func waitingNodes(timed bool) func(*exam) {
+	return func(x *exam) {
+		if a := x.Alarms; a.Waiting != nil && a.Answer.Timed == timed {
+			x.say("on %s %s", some(a.Waiting), a.Answer.Wait()).on(a.Waiting...)
+		}
+	}
+}
+
+func misplacedGuests(twice bool) func(*exam) {
+	return func(x *exam) {
+		for _, m := range x.Alarms.Misplaced {
+			if m.Twice == twice {
+				x.say("%s", m).on(m.Nodes...).about([]ha.SID{m.SID})
+			}
+		}
+	}
+}
+
+// startAlone explains the setting wherever a node can have quorum when it has booted alone.
+func startAlone(x *exam) {
+	const price = "it may go by old files, lose changes, and start a guest that the other node still runs without a watchdog"
+	c := x.fencing.Corosync
+	switch split, _ := c.Split(); {
+	case c.Agreed() || x.fencing.StartAlone && split != "":
+	case x.fencing.StartAlone:
+		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone goes on after %d s, as the Perl stack does: %s", ha.LockLifetime, price).
+			do("Without the setting it waits for the other node, a fence device or 'ha-manager fence confirm'")
+	case (c.QDevice || split != "") && !c.WaitForAll():
+		x.say("a node that boots alone starts no guest until the other node is back, a fence device has switched that off, or you run 'ha-manager fence confirm'").
+			do(fmt.Sprintf("With 'start-alone: 1' in %s it goes on after %d s, as the Perl stack does, but then %s", path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, price))
+	}
+}
+
+func unsafeStartAlone(x *exam) {
+	if split, _ := x.fencing.Corosync.Split(); split != "" && x.fencing.StartAlone {
+		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone goes on after %d s, but with '%s' the other node keeps its quorum and"+
+			" is not reset: both may run the same guest, and the changes of one are lost", ha.LockLifetime, split)
+	}
+}
