@@ -84,8 +84,9 @@ type audit struct {
 	armed  time.Duration // when the stack was last armed
 	limit  string        // why the history has ended without a violation, see broken
 
-	excused      string          // the invariant that the limit breaks, if any
-	fencedByPerl map[ha.SID]bool // a master of the Perl stack has put it into state fence
+	excused      string            // the invariant that the limit breaks, if any
+	movedTo      map[ha.SID]string // by the last move of its configuration, in whatever copy of the files
+	fencedByPerl map[ha.SID]bool   // a master of the Perl stack has put it into state fence
 
 	recovery recovery
 	losses   Losses
@@ -131,8 +132,12 @@ func protected(state ha.ServiceState) bool {
 // runs is called when a guest begins to run on a node.
 func (a *audit) runs(sid ha.SID, n *node) {
 	for _, other := range a.c.nodes {
-		if other != n && other.guests[sid] != nil {
-			a.violated(NotTwice, "%s runs on %s and on %s", sid, other.name, n.name)
+		if m := other.guests[sid]; other != n && m != nil {
+			suspect := n
+			if m.outdated {
+				suspect = other
+			}
+			a.broken(suspect, sid, NotTwice, "%s runs on %s and on %s", sid, other.name, n.name)
 		}
 	}
 }
@@ -140,6 +145,7 @@ func (a *audit) runs(sid ha.SID, n *node) {
 // moved is called when the configuration of a guest has been moved.
 func (a *audit) moved(p *process, sid ha.SID, old, to string) {
 	a.truth.renamed(p, sid, old, to)
+	a.movedTo[sid] = to
 	from := a.c.byName[old]
 	if from == nil || old == to {
 		return
@@ -298,7 +304,7 @@ func (a *audit) lookForOwnLock(n *node) {
 		if s := a.serviceOn(sid, n); s == nil || s.State != ha.Started || n.guests[sid] != nil {
 			continue
 		}
-		since := max(refreshed, n.trouble.end, n.noLRM, n.slow, a.active[sid].since)
+		since := max(refreshed, n.trouble.end, n.noLRM, n.slow, n.doubt.until, a.active[sid].since)
 		if wait := a.c.loop.Now() - since; wait > relockDelay && !a.exempt(n, sid) {
 			a.violated(Runs, "%s waits for %s, which has not refreshed its own lock for %.0f s", sid, n.name, wait.Seconds())
 		}
@@ -380,9 +386,13 @@ func (a *audit) runsOn(sid ha.SID) []string {
 // filesOn returns the nodes that have a guest's configuration.
 func (a *audit) filesOn(sid ha.SID) []string {
 	var nodes []string
+	onlooker := a.c.quorate()
+	if onlooker == nil {
+		return nil
+	}
 	for _, n := range a.c.nodes {
 		folder := map[string]string{"vm": "qemu-server", "ct": "lxc"}[sid.Type()]
-		if _, err := a.c.quorate().emu.Config("nodes/" + n.name + "/" + folder + "/" + sid.Name() + ".conf"); err == nil {
+		if _, err := onlooker.emu.Config("nodes/" + n.name + "/" + folder + "/" + sid.Name() + ".conf"); err == nil {
 			nodes = append(nodes, n.name)
 		}
 	}

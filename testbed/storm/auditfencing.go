@@ -60,6 +60,9 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	if n == p.node || path != n.lockOf(lock.by.name) || n.confirmed || n.devices.saidOff > lock.fresh || !p.node.emu.Writable() {
 		return
 	}
+	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
+		return // it has expired in the copy of this node
+	}
 	if lock.doomed() {
 		a.violated(Margin, "%s removes %s, and %s is not dead yet", p.node.name, path, n.name)
 	} else if since := a.c.loop.Now() - lock.died; lock.died > 0 && since < margin {

@@ -40,8 +40,8 @@ func (a *audit) lookForExposure(m *machine) {
 // isBare reports whether a node has an LRM of the Perl stack, and no watchdog of it.
 func (n *node) isBare() bool { return n.stacks[nameLRM] == Perl && !n.mux.armed(nameLRM) }
 
-// broken is violated for a guest that runs on a node which is taken for dead. In two cases that
-// is a limit of docs/fencing.md and no fault of ours: then the history ends without a violation.
+// broken is violated for a guest that runs on a node which is taken for dead, or that runs twice. If a
+// daemon of the Perl stack has decided that, the history ends without a violation. Nothing else does.
 func (a *audit) broken(n *node, sid ha.SID, invariant, format string, args ...any) {
 	switch m := n.guests[sid]; {
 	case a.found != nil || a.limit != "":
@@ -50,6 +50,8 @@ func (a *audit) broken(n *node, sid ha.SID, invariant, format string, args ...an
 		a.limit = "a master of the Perl stack fences a guest that a person has left without a watchdog"
 	case m.bare && a.fencedByPerl[sid]:
 		a.limit = "a master of the Perl stack fences a guest that a Perl LRM has sent to a Perl LRM without a watchdog"
+	case m.outdated:
+		a.limit = "an LRM of the Perl stack starts a guest by files that lack its last move"
 	default:
 		a.violated(invariant, format, args...)
 		return

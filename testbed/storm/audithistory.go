@@ -19,15 +19,16 @@ import (
 // a configuration, from the commands that a master has logged, from the starts that have failed, and from
 // the rules, which no history changes.
 type truth struct {
-	moves   []trueMove
-	status  *ha.ManagerStatus // the last one written, also by a node that cannot send
-	asked   map[ha.SID]string // the target of a command that a master has accepted
-	ordered map[ha.SID]string // the same, once the service has begun to move for it
-	changed map[ha.SID]bool   // the state of a service, since the last status
-	placed  map[ha.SID]string // by the last status that was written
-	leftFor map[trueMove]bool // a service, and a node that it was on during its maintenance
-	orders  map[string]bool   // UIDs of moves
-	renames map[trueMove]int  // by anyone, without the cause
+	moves     []trueMove
+	status    *ha.ManagerStatus // the last one written, also by a node that cannot send
+	asked     map[ha.SID]string // the target of a command that a master has accepted
+	suspended map[ha.SID]string // the same, for a command that a disarm drops at the end of this round
+	ordered   map[ha.SID]string // the same, once the service has begun to move for it
+	changed   map[ha.SID]bool   // the state of a service, since the last status
+	placed    map[ha.SID]string // by the last status that was written
+	leftFor   map[trueMove]bool // a service, and a node that it was on during its maintenance
+	orders    map[string]bool   // UIDs of moves
+	renames   map[trueMove]int  // by anyone, without the cause
 }
 
 // trueMove is an order to move a service, or its recovery.
@@ -47,7 +48,12 @@ var (
 // logged follows the commands through the journal of a master.
 func (t *truth) logged(e ha.Entry) {
 	switch {
+	case e.Text == "got crm command: arm-ha": // in the round of the disarm, which has then dropped nothing
+		maps.Copy(t.asked, t.suspended)
 	case e.SID == "":
+	case strings.HasPrefix(e.Text, "disarm: suspending") && t.asked[e.SID] != "":
+		t.suspended[e.SID] = t.asked[e.SID]
+		delete(t.asked, e.SID)
 	case strings.HasPrefix(e.Text, "ignore service"), strings.HasPrefix(e.Text, "disarm: "), strings.HasPrefix(e.Text, "got crm command: stop"),
 		strings.HasSuffix(e.Text, "(running)"): // only a move of the master's own has that
 		delete(t.asked, e.SID)
@@ -109,6 +115,7 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 	}
 	t.status = status
 	clear(t.changed)
+	clear(t.suspended)
 }
 
 func sameMove(a, b history.Entry) bool {
@@ -127,7 +134,8 @@ func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cau
 		return history.CauseCommand
 	case len(s.FailedNodes) > len(was.FailedNodes):
 		return history.CauseFailedStart
-	case status.NodeStatus[s.Node] == ha.NodeMaintenance:
+	case status.NodeStatus[s.Node] == ha.NodeMaintenance,
+		status.NodeStatus[s.Node] == ha.NodeFence && t.status != nil && t.status.NodeStatus[s.Node] == ha.NodeMaintenance: // until this round
 		return history.CauseMaintenance
 	case t.leftFor[trueMove{sid: sid, to: s.Target}] && was.MaintenanceNode == s.Target:
 		return history.CauseReturn
@@ -135,7 +143,8 @@ func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cau
 	text, _ := n.emu.Config(pmxcfsio.RulesFile) // there may be none
 	rules, _ := hacfg.ParseRules(pmxcfsio.RulesFile, text)
 	for _, rule := range rules.ByID {
-		if rule.Type == hacfg.NodeAffinity && rule.Resources[sid] && !rule.IsStrict() {
+		_, allowed := rule.Nodes[s.Node]
+		if rule.Type == hacfg.NodeAffinity && rule.Resources[sid] && (!rule.IsStrict() || allowed) {
 			return history.CauseFailback
 		}
 	}

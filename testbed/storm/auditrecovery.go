@@ -53,7 +53,9 @@ func (a *audit) expectRecovery(n *node) {
 		estimate.Seconds = estimate.Fallback
 	}
 	// After a step back of its clock, its stamps may be ahead of its status, and no promise counts.
-	if n.setBack || n == a.c.master() && a.c.hasPerlCRM() {
+	if a.c.history.corosync().TwoNode && estimate.Proof == fence.ByDevice && n.setBack {
+		estimate.Seconds += fence.LongDelay
+	} else if n.setBack && !a.c.history.corosync().TwoNode || n == a.c.master() && a.c.hasPerlCRM() {
 		estimate.Proof, estimate.Seconds, estimate.Fallback = fence.ByLock, ha.LockLifetime, ha.LockLifetime
 	}
 	within := time.Duration(estimate.Seconds)*time.Second + a.slack(n)
@@ -122,8 +124,8 @@ func (a *audit) recovered() {
 		s := a.status.ServiceStatus[sid]
 		n := a.c.byName[s.Node]
 		switch {
-		case n == nil || !n.dead && !n.isolated, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error:
-		case a.status.Proofs == nil || s.Guarded:
+		case n == nil || !n.dead && !n.isolated, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, a.waitsRightly(n):
+		case a.status.Proofs == nil || s.Guarded && !a.c.history.corosync().TwoNode: // with two_node no lock is proof
 			a.violated(InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
 		case !a.status.WaitsForProof(sid):
 			a.violated(InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/node/rollcall"
 	"pveha/pmxcfsio"
 )
 
@@ -50,17 +51,27 @@ func (n *node) revive() {
 const walkTime = 20 * time.Second
 
 // confirm is a person who cuts the power of a node, and runs "ha-manager fence confirm" on the
-// master.
+// master, or on any member if there is none.
 func (n *node) confirm() {
 	n.leave(powerLoss)
 	n.confirmed = true
 	n.c.loop.After(walkTime, func() {
 		n.c.person([]string{"confirm", n.name}, func(ctx context.Context, fs *pmxcfsio.FS, _ []string) error {
-			master := n.c.master()
-			if master == nil || !n.dead {
+			at := n.c.master()
+			if at == nil || !at.emu.Member() {
+				at = n.c.quorate()
+			}
+			if at == nil || !n.dead {
 				return nil
 			}
-			given := ha.Confirmation{By: "root@" + master.name, Time: ha.Epoch(master.wall().Unix())}
+			given := ha.Confirmation{By: "root@" + at.name, Time: ha.Epoch(at.wall().Unix())}
+			questions, err := read(ctx, fs, pmxcfsio.RollCallFile)
+			if err == nil {
+				err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), rollcall.Confirmation(given, questions))
+			}
+			if err != nil {
+				return err
+			}
 			return queueCommand(ctx, fs, []string{ha.Command{Kind: ha.CommandConfirm, Node: n.name, Confirmation: given}.String()})
 		})
 	})
@@ -80,15 +91,39 @@ type cue struct {
 	calls int // since it was set
 	at    int
 	what  func()
+
+	// alike has the calls that only read, right after one that did. A fault there is the same as one call earlier.
+	alike  map[int]bool
+	readAt time.Duration // when the last run of such calls began; 0 after any other
+}
+
+// sameMoment is the time within which no node notices a fault.
+const sameMoment = 100 * time.Millisecond
+
+// distinct returns the calls up to the last at which a fault is not the same as one call earlier.
+func (q *cue) distinct(last int) (calls []int) {
+	for call := 1; call <= last; call++ {
+		if !q.alike[call] {
+			calls = append(calls, call)
+		}
+	}
+	return calls
 }
 
 // count is called before every call of a process to pmxcfs or to the watchdog.
-func (c *Cluster) count(p *process) {
+func (c *Cluster) count(p *process, reads bool) {
 	q := c.cue
 	if q == nil || p.name == namePerson || p.node != q.node && (p.name != nameCRM || p.node != c.master()) {
 		return
 	}
-	if q.calls++; q.calls == q.at {
+	q.calls++
+	now := c.loop.Now()
+	if q.alike[q.calls] = reads && now-q.readAt < sameMoment; !reads {
+		q.readAt = 0
+	} else if !q.alike[q.calls] {
+		q.readAt = now
+	}
+	if q.calls == q.at {
 		q.what()
 	}
 }
@@ -109,7 +144,7 @@ const (
 // leaveAt makes a node leave at a call, and restarts a daemon afterwards.
 func (n *node) leaveAt(call int, how, then string) {
 	c := n.c
-	c.cue = &cue{node: n, at: call, what: func() {
+	c.cue = &cue{node: n, at: call, alike: map[int]bool{}, what: func() {
 		c.note(n.name, "leaves at call %s: %s", strconv.Itoa(call), how)
 		switch {
 		case then == thenCRM:

@@ -103,8 +103,9 @@ func newCluster(h *History) (*Cluster, error) {
 	c.startsFail = map[ha.SID]time.Duration{}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
+	c.audit.movedTo = map[ha.SID]string{}
 	c.audit.truth = truth{
-		asked: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
+		asked: map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
 		ordered: map[ha.SID]string{}, leftFor: map[trueMove]bool{}, orders: map[string]bool{}, renames: map[trueMove]int{},
 	}
 	var err error

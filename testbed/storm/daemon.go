@@ -92,7 +92,6 @@ func (d *daemon) wake() {
 
 func (d *daemon) entry(e ha.Entry) {
 	d.log("%s %s", e.Level, e.Text)
-	d.node.c.noteCallForHelp(e.Text)
 	if truth := &d.node.c.audit.truth; strings.HasSuffix(e.Text, "=> master") {
 		truth.tookOver(d.node.view())
 	} else if d.name == nameCRM {
@@ -101,6 +100,10 @@ func (d *daemon) entry(e ha.Entry) {
 }
 
 func (n *node) startCRM() {
+	if first := n.c.byName[n.c.history.Master]; first != nil && first != n && n.c.audit.status == nil && n.c.loop.Now() < quietStart {
+		n.ifAlive(time.Second, n.startCRM)
+		return
+	}
 	n.startDaemon(&n.crm, nameCRM, (*daemon).nativeCRM, (*daemon).perlCRM, n.crmEnded)
 }
 
@@ -155,7 +158,7 @@ func (d *daemon) environment() hanode.Config {
 	d.waker = hanode.NewWaker()
 	return hanode.Config{
 		Node: d.node.name, Files: store.Pmxcfs{FS: d.client()}, Log: d.entry, Clock: d.clock(), Waker: d.waker,
-		StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
+		Boot: fmt.Sprintf("%08x", d.node.boots), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 	}
 }
 
@@ -189,7 +192,10 @@ func (e crmEnv) OpenWatchdog() (ha.Watchdog, error) {
 func (e crmEnv) StartAgent(call fence.Call) fence.Run { return e.startAgent(call) }
 
 // Notify implements [crm.Notifier].
-func (e crmEnv) Notify(n nodestate.FenceNotification) { e.log("email %s: %s", n.Prefix, n.Subject) }
+func (e crmEnv) Notify(n nodestate.FenceNotification) {
+	e.log("email %s: %s", n.Prefix, n.Subject)
+	e.node.c.noteCallForHelp(n.Subject)
+}
 
 // Announce implements [crm.Notifier].
 func (e crmEnv) Announce(n crm.Notice) { e.log("email %s", n.Subject) }
@@ -227,11 +233,12 @@ func (e lrmEnv) NodeShutdown() (down, back bool, err error) {
 }
 
 func (d *daemon) nativeLRM() iterator {
-	env, err := lrmpve.New(lrmpve.Config{Config: d.environment(), Workers: d.node.orders, Guests: watcher{d.node}, Probe: &prober{lrm: d}})
+	cfg := d.environment()
+	env, err := lrmpve.New(lrmpve.Config{Config: cfg, Workers: d.node.orders, Guests: watcher{d.node}, Probe: &prober{lrm: d}})
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted(), Record: d.beginRecord(), Boot: fmt.Sprintf("%08x", d.node.boots)})
+	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted(), Record: d.beginRecord(), Boot: cfg.Boot})
 	d.state = func() string { return string(l.State()) }
 	return l
 }

@@ -3,6 +3,8 @@ package storm
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -26,15 +28,21 @@ type machine struct {
 	// exposed means that it has run outside the care of HA, and that its LRM has not had the time to
 	// protect it since.
 	exposed bool
-	ailment ailment // "": it is well
+	// outdated means that an LRM of the Perl stack has started it after its configuration was moved to another
+	// node, by files that lack that move.
+	outdated bool
+	ailment  ailment // "": it is well
 }
 
 // run starts a guest on the node.
-func (n *node) run(sid ha.SID) {
+func (n *node) run(sid ha.SID) { n.runAs(&machine{sid: sid}) }
+
+func (n *node) runAs(m *machine) {
+	sid := m.sid
 	if !n.power || n.guests[sid] != nil {
 		return
 	}
-	n.guests[sid] = &machine{sid: sid, node: n, since: n.c.loop.Now()}
+	m.node, m.since, n.guests[sid] = n, n.c.loop.Now(), m
 	n.note("guest", "%s runs", sid)
 	n.c.audit.runs(sid, n)
 }
@@ -56,6 +64,18 @@ type watcher struct{ node *node }
 
 // Alive implements [lrmpve.Guests].
 func (w watcher) Alive(sid ha.SID) (alive, known bool) { return w.node.guests[sid] != nil, true }
+
+// Processes implements [lrmpve.Guests].
+func (w watcher) Processes() ([]ha.SID, error) { return slices.Sorted(maps.Keys(w.node.guests)), nil }
+
+// RunState implements [lrmpve.Guests].
+func (w watcher) RunState(ha.SID) string { return ha.RunStateRunning }
+
+// Kill implements [lrmpve.Guests].
+func (w watcher) Kill(sid ha.SID) error {
+	w.node.end(sid, "is killed")
+	return nil
+}
 
 // Changed implements [lrmpve.Guests]. It is not needed, because the daemon is woken
 // directly.
@@ -141,7 +161,8 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 	if c := a.node.c; c.loop.Now() < c.startsFail[sid] {
 		c.mayFail[sid] = false
 	} else if !a.fails() {
-		a.node.run(sid)
+		owner := a.node.c.audit.movedTo[sid]
+		a.node.runAs(&machine{sid: sid, outdated: a.node.stacks[nameLRM] == Perl && owner != "" && owner != a.node.name})
 	}
 	return nil
 }

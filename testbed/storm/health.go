@@ -138,4 +138,7 @@ func (e lrmEnv) PublishedHealth(node string) (published map[ha.SID]ha.GuestHealt
 }
 
 // Alert implements [lrm.HealthReports].
-func (e lrmEnv) Alert(subject, _ string) { e.log("email %s", subject) }
+func (e lrmEnv) Alert(subject, text string) {
+	e.log("email %s", subject)
+	e.node.c.noteCallForHelp(text)
+}

@@ -38,8 +38,10 @@ type History struct {
 	Drivers map[string]string
 	// Corosync is nil in a history from before there were such settings.
 	Corosync *Corosync
-	Guests   []Guest
-	Files    []File
+	// Master is the node whose CRM gets a head start at the first boot, or "" to leave that to chance.
+	Master string
+	Guests []Guest
+	Files  []File
 	// Benign means that no event may cause the reset of a node.
 	Benign bool
 	// Ignored has the numbers ("I3") of invariants that do not end the run when they
@@ -105,6 +107,9 @@ func (h *History) Encode(w io.Writer) error {
 	if h.Corosync != nil {
 		fmt.Fprintf(&b, "corosync %s\n", h.Corosync)
 	}
+	if h.Master != "" {
+		fmt.Fprintf(&b, "master %s\n", h.Master)
+	}
 	if h.Benign {
 		b.WriteString("benign\n")
 	}
@@ -165,6 +170,8 @@ func (h *History) line(text string) (err error) {
 		h.Drivers[fields[0]] = fields[1]
 	case word == "corosync":
 		h.Corosync, err = parseCorosync(fields)
+	case word == "master" && len(fields) == 1:
+		h.Master = fields[0]
 	case word == "benign":
 		h.Benign = true
 	case word == "ignore":

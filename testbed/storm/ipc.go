@@ -20,7 +20,7 @@ func (i ipc) ask(ctx context.Context, request func(*cfsemu.Node) ([]byte, error)
 	if i.Dead() {
 		return nil, errDead
 	}
-	i.enter()
+	i.begin(true)
 	if stall := i.node.stalledUntil - i.node.c.loop.Now(); stall > 0 {
 		if err := i.clock().Sleep(ctx, stall); err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 type locks struct {
 	c    *Cluster
 	held map[string]*held // by path
+	// rivals has the last holders of locks that another node has taken in a copy of its own, as with two_node.
+	rivals map[string]*held
 
 	master time.Duration // when the holder of the manager lock last changed
 }
@@ -29,8 +32,9 @@ func (l *locks) taken(p *process, path string) {
 		return
 	}
 	if l.held == nil {
-		l.held = map[string]*held{}
+		l.held, l.rivals = map[string]*held{}, map[string]*held{}
 	}
+	l.noteRival(p, path)
 	l.held[path] = &held{owner: p.node, fresh: l.c.loop.Now(), by: p}
 	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) {
 		l.master = l.c.loop.Now()
@@ -49,7 +53,14 @@ func (l *locks) refreshed(p *process, path string) {
 	if h.owner != p.node {
 		p.log("has taken over %s of %s", path, h.owner.name)
 	}
+	l.noteRival(p, path)
 	*h = held{owner: p.node, fresh: l.c.loop.Now(), by: p}
+}
+
+func (l *locks) noteRival(p *process, path string) {
+	if h := l.held[path]; h != nil && h.owner != p.node {
+		l.rivals[path] = new(*h)
+	}
 }
 
 // doomed reports whether the holder of a lock still has its watchdog open.
@@ -92,10 +103,12 @@ func (l *locks) agentLock(n *node) (time.Duration, bool) {
 	return h.fresh, true
 }
 
-// holds reports whether a node holds the lock with this name.
+// holds reports whether a node holds the lock with this name in its copy of the files.
 func (l *locks) holds(n *node, name string) bool {
-	h := l.held[pmxcfsio.LockPath(name)]
-	return h != nil && h.owner == n
+	path := pmxcfsio.LockPath(name)
+	h, rival := l.held[path], l.rivals[path]
+	apart := h == nil || !slices.Contains(n.emu.Online(), h.owner.name)
+	return h != nil && h.owner == n || l.c.history.corosync().TwoNode && apart && rival != nil && rival.owner == n
 }
 
 // lockOf returns the path of the lock that a daemon of a node refreshes.

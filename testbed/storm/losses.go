@@ -49,7 +49,7 @@ func (a *audit) hasServices(n *node) bool {
 	return slices.ContainsFunc(a.c.history.Guests, func(g Guest) bool { return a.serviceOn(g.SID, n) != nil })
 }
 
-// noteCallForHelp is a person who reads the journals.
+// noteCallForHelp is a person who reads a notification.
 func (c *Cluster) noteCallForHelp(line string) {
 	if !strings.Contains(line, ha.ConfirmCommand("")) {
 		return

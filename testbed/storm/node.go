@@ -43,6 +43,7 @@ type node struct {
 	setBack                         bool // its wall clock was
 	confirmed                       bool // a person has stated that it is off
 	loss                            loss
+	doubt                           doubt
 	absence                         trouble // see lookForAbsence
 	stopsFailUntil, writesFailUntil time.Duration
 
@@ -65,7 +66,6 @@ type node struct {
 const (
 	bootFrom, bootTo   = 15 * time.Second, 70 * time.Second // from power on until pmxcfs runs
 	serviceDelay       = 8 * time.Second                    // from then until the daemons start, at most
-	filesWait          = 10 * time.Second                   // of an LRM that has started without quorum
 	powerOffDelay      = 10 * time.Second                   // from the end of the daemons, at most
 	crmStopTimeout     = 65 * time.Second                   // TimeoutStopSec of its unit
 	restartDelay       = 2 * time.Second                    // RestartSec of the units
@@ -117,9 +117,6 @@ func (n *node) switchOn() {
 	n.c.note(n.name, "is switched on")
 	boots := n.boots
 	boot := bootFrom + time.Duration(dice.Int64N(int64(bootTo-bootFrom)))
-	if boots == 1 && n.c.history.Corosync == nil {
-		boot -= filesWait // such a history counts on guests that run after 100 seconds
-	}
 	n.c.loop.After(boot, func() {
 		if n.boots != boots || !n.power {
 			return

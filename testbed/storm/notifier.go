@@ -88,6 +88,8 @@ func (c *Cluster) renamed(p *process, from, to string) {
 			c.audit.truth.written(p, c.records.status(p.node))
 			c.notifier.tell(lrmOf)
 		}
+	case to == pmxcfsio.RollCallFile:
+		c.notifier.tell(lrmOf)
 	case lrmStatus.MatchString(to):
 		if c.notifier.isNews(to, data) {
 			c.notifier.tell(crmOf)

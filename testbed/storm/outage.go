@@ -53,7 +53,7 @@ func (a *audit) safe() {
 	a.policies.parked = true
 }
 
-// back is called when such a cluster has had the time to start, without any help.
+// back is called when such a cluster has had the time to start. Only a pair that lacks a node has had help.
 func (a *audit) back() {
 	if a.c.quorate() == nil {
 		return // it needs the node that is missing

@@ -76,6 +76,9 @@ const failureTime = 9 * time.Minute
 // settle ends a period of faults. Sometimes a node stays away through it, or fails afterwards.
 func (p *planner) settle() {
 	node, how, leaves := p.node(), pick(p, powerLoss, networkLoss), p.one(3)
+	if s := p.h.Corosync; s.TwoNode { // a node that is cut off goes on, and one that boots may wait for the other
+		how, leaves = powerLoss, leaves && !s.WaitForAll
+	}
 	if leaves {
 		p.eventAt(p.at-p.between(0, time.Minute), "leave", node, how)
 	}

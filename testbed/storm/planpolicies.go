@@ -106,6 +106,10 @@ func (p *planner) blackout() {
 			p.eventAt(p.at+p.between(0, time.Minute), "revive", node)
 		}
 	}
+	if missing < len(nodes) && len(nodes) == 2 { // it may have booted first, and started the guests
+		p.at += 3 * time.Minute
+		p.event("confirm", nodes[missing])
+	}
 	if p.at += 3 * time.Minute; how == byCommand {
 		p.event("command", string(ha.CommandClusterStart), strconv.Itoa(startWait))
 	}

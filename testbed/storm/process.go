@@ -92,9 +92,12 @@ func (p *process) point() {
 }
 
 // enter is point at the begin of a call.
-func (p *process) enter() {
+func (p *process) enter() { p.begin(false) }
+
+// begin is enter for a call of which it is known whether it only reads.
+func (p *process) begin(reads bool) {
 	if !p.Dead() && !p.advised {
-		p.node.c.count(p)
+		p.node.c.count(p, reads)
 	}
 	p.point()
 }

@@ -26,7 +26,7 @@ type Result struct {
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
-	calls int // of a cue until the last change of a status
+	calls []int // of a cue until the last change of a status
 
 	excused string // the number of the invariant that the limit breaks, if any
 }
@@ -72,7 +72,7 @@ func (c *Cluster) play() (*Result, error) {
 	return &Result{
 		Losses: c.audit.losses, Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
-		Limit: c.audit.limit, calls: c.changedAt, excused: c.audit.excused,
+		Limit: c.audit.limit, calls: c.cue.distinct(c.changedAt), excused: c.audit.excused,
 	}, nil
 }
 
@@ -81,7 +81,8 @@ func (c *Cluster) everySecond() {
 	changed := false
 	for _, n := range c.nodes {
 		n.lookForTrouble()
-		present := presence{n.power && n.emu.Quorate(), n.emu.State()}
+		n.lookForDoubt()
+		present := presence{n.power && n.emu.Quorate(), n.emu.State(), len(n.emu.Online())}
 		changed = changed || present != n.present
 		n.present = present
 	}
@@ -98,6 +99,7 @@ func (c *Cluster) everySecond() {
 type presence struct {
 	quorate bool
 	files   cfsemu.State
+	online  int
 }
 
 // fill writes the initial content of the cluster file system.

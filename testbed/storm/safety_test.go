@@ -29,7 +29,7 @@ type damage struct {
 func (d damage) historyFile() string { return filepath.Join("testdata", d.history+".storm") }
 
 func allDamages() []damage {
-	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages)
+	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages, copyDamages)
 }
 
 // edit replaces a text that occurs exactly once in a file.
@@ -159,7 +159,10 @@ var damages = []damage{
 	{
 		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
-		edit: edit{lrmDaemon, "if n == 0 && l.awaitWorkers() == 0 && l.mayCloseWatchdog() {", "if true {"},
+		edit: edit{
+			lrmDaemon, "if n == 0 && l.awaitWorkers() == 0 && l.thawsNoMore() {\n\t\t\tif closed, err := l.closeWatchdog(); closed {",
+			"if true {\n\t\t\tif err := l.lock.Disarm(); true {",
+		},
 	},
 	{
 		name: "lock of another node counts", profile: severe, seed: 1,

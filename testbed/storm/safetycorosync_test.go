@@ -52,11 +52,6 @@ var corosyncDamages = []damage{
 		rule: "The timeout of iTCO_wdt counts double.",
 		edit: edit{"watchdogmux/watchdog/drivers.go", `"iTCO_wdt": {Factor: 2,`, `"iTCO_wdt": {Factor: 1,`},
 	},
-	{
-		name: "LRM believes old files", history: "quorum-before-the-files",
-		rule: "An LRM that has been away gives the pmxcfs of other nodes the time to join.",
-		edit: edit{"lrm/pve/joining.go", "return quorate && j.current", "return quorate"},
-	},
 }
 
 const fencePlan = "crm/fence/plan.go"

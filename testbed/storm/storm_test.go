@@ -120,3 +120,17 @@ func BenchmarkStorm(b *testing.B) {
 	}
 	b.ReportMetric(lived.Hours()/b.Elapsed().Minutes(), "cluster-hours/min")
 }
+
+// The real one cannot tell its own old lock from that of another process, and waits until it expires.
+func TestAfterAResetOnlyThePerlLRMWaitsForItsOldLock(t *testing.T) {
+	for stack, waits := range map[string]bool{"perl": true, "native": false} {
+		h, err := Decode(strings.NewReader("node node1 native " + stack + "\nnode node2 native native\nnode node3 native native\n" +
+			"guest vm:100 node1 started\nat 200 off node1 1\nat 200 off node2 1\nat 200 off node3 1\n" +
+			"at 310 must-run vm:100\nend 311"))
+		require.NoError(t, err)
+		r := run(t, h)
+		require.Equal(t, waits, r.Violation != nil, r.Story())
+		h.Events[3].At, h.End = 450*time.Second, 451*time.Second
+		require.Nil(t, run(t, h).Violation)
+	}
+}

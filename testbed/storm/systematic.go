@@ -48,11 +48,9 @@ type shape struct {
 	name     string
 	nodes    int
 	corosync *Corosync
-	master   string      // the node that becomes master with systematicSeed
+	master   string
 	pairs    [][2]string // NODE and OTHER
 }
-
-const systematicSeed = 1
 
 var shapes = []shape{
 	{name: "three nodes", nodes: 3, master: "node3", pairs: [][2]string{{"node2", "node1"}, {"node3", "node1"}}},
@@ -107,7 +105,7 @@ func Systematic() ([]Trial, error) {
 		if err != nil {
 			return nil, err
 		}
-		for call := 1; call <= calls; call++ {
+		for _, call := range calls {
 			for _, how := range []string{networkLoss, oneWayLoss, powerLoss} {
 				for _, then := range []string{thenNothing, thenLRM, thenCRM} {
 					name := fmt.Sprintf("%s %s at call %d, then %s", s, how, call, then)
@@ -119,19 +117,19 @@ func Systematic() ([]Trial, error) {
 	return trials, nil
 }
 
-// calls plays the operation without a fault, and returns how many calls it takes until the
-// last change of a status.
-func (s scene) calls() (int, error) {
+// calls plays the operation without a fault, and returns its calls until the last change of a status. Of
+// reads in a row it has the first.
+func (s scene) calls() ([]int, error) {
 	h := s.history("0", networkLoss, thenNothing)
 	h.End = operatedAt + operateTime
 	r, err := Run(h)
 	switch {
 	case err != nil:
-		return 0, err
+		return nil, err
 	case r.Violation != nil:
-		return 0, fmt.Errorf("%s: %w", s, r.Violation)
-	case r.calls == 0:
-		return 0, fmt.Errorf("%s changes no status", s)
+		return nil, fmt.Errorf("%s: %w", s, r.Violation)
+	case len(r.calls) == 0:
+		return nil, fmt.Errorf("%s changes no status", s)
 	}
 	return r.calls, nil
 }
@@ -141,8 +139,8 @@ func (s scene) calls() (int, error) {
 func (s scene) history(call, how, then string) *History {
 	node, other, stacks := s.node, s.other, slices.Repeat([]Stack{Native}, s.shape.nodes)
 	h := &History{
-		Seed: systematicSeed, End: settledAt + time.Second, Watchdogs: map[string]ha.Timeouts{},
-		CRM: stacks, LRM: stacks, Corosync: s.shape.corosync,
+		Seed: 1, End: settledAt + time.Second, Watchdogs: map[string]ha.Timeouts{},
+		CRM: stacks, LRM: stacks, Corosync: s.shape.corosync, Master: s.shape.master,
 		Guests: []Guest{{"vm:101", node, ha.RequestStarted}, {"vm:102", other, ha.RequestStarted}, {"vm:103", node, ha.RequestStopped}},
 	}
 	if s.idle {

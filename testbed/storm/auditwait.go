@@ -1,0 +1,56 @@
+package storm
+
+import (
+	"slices"
+	"time"
+)
+
+// A node rightly starts nothing while others may have gone on without it. The storm knows that without the
+// files: from what has happened to the node, and from the votes.
+
+// doubt is the last time in which a node may have had to wait for absent ones.
+type doubt struct {
+	interrupted bool // it has been without quorum or a daemon, and the others have not all been back since
+	until       time.Duration
+}
+
+// lookForDoubt is called every second.
+func (n *node) lookForDoubt() {
+	now := n.c.loop.Now()
+	stands := func(d *daemon) bool { return d == nil || d.Frozen() || !d.informed }
+	answers := func(m *node) bool {
+		return !stands(m.lrm) && m.delay == 0 && max(m.stalledUntil, m.writesFailUntil) <= now
+	}
+	absent := slices.DeleteFunc(slices.Clone(n.c.nodes), func(m *node) bool { return m == n || m.emu.Member() && n.c.reaches(n, m) && answers(m) })
+	switch d := &n.doubt; {
+	case !n.emu.Member() || stands(n.crm) || stands(n.lrm) || n.stalledUntil > now:
+		d.interrupted, d.until = true, now
+	case !n.c.haveQuorum(absent):
+		d.interrupted = d.interrupted && now-d.until < answerTime
+	case d.interrupted:
+		d.until = now
+	}
+}
+
+// answerTime is how long nodes that are together may take to know it: a round of the Perl daemons, twice.
+const answerTime = 20 * time.Second
+
+// haveQuorum reports whether nodes would have quorum without all others.
+func (c *Cluster) haveQuorum(nodes []*node) bool {
+	settings, lead := c.history.corosync(), 0
+	for _, n := range c.nodes {
+		if votes := max(settings.Votes[n.name], 1); slices.Contains(nodes, n) {
+			lead += votes
+		} else {
+			lead -= votes
+		}
+	}
+	return len(nodes) > 0 && (lead > 0 || lead == 0 && (settings.QDevice || settings.TwoNode))
+}
+
+// waitsRightly reports whether the members wait for a node that may have newer files, and have asked a
+// person for help.
+func (a *audit) waitsRightly(absent *node) bool {
+	member := a.c.quorate()
+	return member != nil && member.doubt.interrupted && absent.loss.asked && !absent.confirmed
+}
