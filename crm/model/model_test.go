@@ -17,17 +17,48 @@ import (
 	"pveha/testbed/kit/golden"
 )
 
-// What the model asserts, by a part of the assertion's text.
-var properties = map[string]string{
-	"runs":        "the guest runs twice",
-	"config==":    "a guarded guest of a dead node is not recovered",
-	"mem.guarded": "a guest on a working node does not become guarded",
+// model is a file for spin, and how it is checked.
+type model struct {
+	file string
+	// searches are those in which it must hold.
+	searches []search
+	// with has the clauses whose counterexample needs another switch.
+	with map[string]string
+	// properties are what it asserts, by a part of the assertion's text.
+	properties map[string]string
 }
 
+type search struct {
+	name     string
+	switches []string
+}
+
+var models = []model{{
+	file:     "copies.pml",
+	searches: []search{{"three nodes", []string{"PROGRESS", "THREE"}}, {"two nodes", []string{"PROGRESS"}}},
+	with: map[string]string{
+		"NO_DOOR": "THREE", "NO_EMPTY": "THREE", "NO_MINORITY": "THREE",
+		"NO_CONFIRM": "PROGRESS", "NO_RECLAIM": "PROGRESS", "NO_STOP": "PROGRESS",
+	},
+	properties: map[string]string{
+		"runs==0":  "the guest runs twice",
+		"config==": "the guest does not come to run with its configuration",
+		"runs==(":  "a second copy of the guest is not stopped",
+	},
+}, {
+	file:     "guard.pml",
+	searches: []search{{"our LRM", nil}, {"Perl LRM", []string{"PERL"}}},
+	properties: map[string]string{
+		"runs":        "the guest runs twice",
+		"config==":    "a guarded guest of a dead node is not recovered",
+		"mem.guarded": "a guest on a working node does not become guarded",
+	},
+}}
+
 // clauses returns the names of all clauses that can be taken out of the model.
-func clauses(t *testing.T) []string {
+func (m model) clauses(t *testing.T) []string {
 	t.Helper()
-	text, err := os.ReadFile("guard.pml")
+	text, err := os.ReadFile(m.file)
 	require.NoError(t, err)
 	names := regexp.MustCompile(`\bNO_[A-Z][A-Z_]+`).FindAllString(string(text), -1)
 	slices.Sort(names)
@@ -41,8 +72,8 @@ type verdict struct {
 	steps           []string // a shortest counterexample
 }
 
-// check searches all states of the model in which the given switches are 1.
-func check(t *testing.T, switches ...string) verdict {
+// check searches all states of the model in which the given switches are 1. optimize is the flag for gcc.
+func (m model) check(t *testing.T, optimize string, switches ...string) verdict {
 	t.Helper()
 	dir := t.TempDir()
 	run := func(program string, args ...string) string {
@@ -52,16 +83,16 @@ func check(t *testing.T, switches ...string) verdict {
 		require.NoError(t, err, "%s (it needs the packages spin and gcc)\n%s", program, out)
 		return string(out)
 	}
-	text, err := os.ReadFile("guard.pml")
+	text, err := os.ReadFile(m.file)
 	require.NoError(t, err)
 	var head strings.Builder
-	for _, name := range append(clauses(t), "PERL") {
+	for _, name := range append(m.clauses(t), "PERL", "THREE", "PROGRESS") {
 		fmt.Fprintf(&head, "#define %s %d\n", name, map[bool]int{true: 1}[slices.Contains(switches, name)])
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "guard.pml"), append([]byte(head.String()), text...), 0o600))
-	run("spin", "-a", "guard.pml")
-	run("gcc", "-O1", "-w", "-DSAFETY", "-DBFS", "-DNOREDUCE", "-DMEMLIM=2000", "-o", "pan", "pan.c")
-	out := run("./pan", "-w22")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, m.file), append([]byte(head.String()), text...), 0o600))
+	run("spin", "-a", m.file)
+	run("gcc", optimize, "-w", "-DSAFETY", "-DBFS", "-DNOREDUCE", "-DMEMLIM=2000", "-o", "pan", "pan.c")
+	out := run("./pan", "-w23")
 	find := func(pattern, in string) string {
 		match := regexp.MustCompile(pattern).FindStringSubmatch(in)
 		require.NotNil(t, match, "%s in:\n%s", pattern, in)
@@ -73,10 +104,10 @@ func check(t *testing.T, switches ...string) verdict {
 		return v
 	}
 	// spin warns first if the trail is from the same second as the model.
-	replay := regexp.MustCompile(`spin: warning.*\n`).ReplaceAllString(run("spin", "-T", "-t", "guard.pml"), "")
+	replay := regexp.MustCompile(`spin: warning.*\n`).ReplaceAllString(run("spin", "-T", "-t", m.file), "")
 	steps, failure, _ := strings.Cut(replay, "spin: ")
 	v.steps = strings.Split(strings.TrimSpace(steps), "\n")
-	for part, property := range properties {
+	for part, property := range m.properties {
 		if strings.Contains(find(`failed assertion: (.*)`, failure), part) {
 			v.broken = property
 		}
@@ -85,15 +116,17 @@ func check(t *testing.T, switches ...string) verdict {
 	return v
 }
 
-func TestTheRuleHolds(t *testing.T) {
+func TestTheRulesHold(t *testing.T) {
 	t.Parallel()
-	for name, switches := range map[string][]string{"our LRM": nil, "Perl LRM": {"PERL"}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			v := check(t, switches...)
-			require.Empty(t, v.broken, strings.Join(v.steps, "\n"))
-			t.Logf("MEASURED %s: %s states in %s s", name, v.states, v.seconds)
-		})
+	for _, m := range models {
+		for _, s := range m.searches {
+			t.Run(s.name, func(t *testing.T) {
+				t.Parallel()
+				v := m.check(t, "-O1", s.switches...)
+				require.Empty(t, v.broken, strings.Join(v.steps, "\n"))
+				t.Logf("MEASURED %s: %s states in %s s", s.name, v.states, v.seconds)
+			})
+		}
 	}
 }
 
@@ -102,14 +135,16 @@ func TestEveryClauseIsNeeded(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/model.md")
 	require.NoError(t, err)
-	for _, clause := range clauses(t) {
-		t.Run(clause, func(t *testing.T) {
-			t.Parallel()
-			require.Contains(t, string(page), "`"+clause+"`")
-			v := check(t, clause)
-			require.NotEmpty(t, v.broken, "the model holds without it")
-			t.Logf("MEASURED %s: %s after %d steps; %s states in %s s", clause, v.broken, len(v.steps), v.states, v.seconds)
-			golden.Golden(t, "testdata/"+clause+".txt", []byte(strings.Join(v.steps, "\n")+"\n=> "+v.broken+"\n"))
-		})
+	for _, m := range models {
+		for _, clause := range m.clauses(t) {
+			t.Run(clause, func(t *testing.T) {
+				t.Parallel()
+				require.Contains(t, string(page), "`"+clause+"`")
+				v := m.check(t, "-O0", clause, m.with[clause]) // most of these searches are shorter than a compilation
+				require.NotEmpty(t, v.broken, "the model holds without it")
+				t.Logf("MEASURED %s: %s after %d steps; %s states in %s s", clause, v.broken, len(v.steps), v.states, v.seconds)
+				golden.Golden(t, "testdata/"+clause+".txt", []byte(strings.Join(v.steps, "\n")+"\n=> "+v.broken+"\n"))
+			})
+		}
 	}
 }

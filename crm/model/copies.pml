@@ -1,0 +1,212 @@
+/* The files of the cluster as a copy on each node, and the rules that make this safe: the roll call, the
+ * door and the lists of guests. docs/model.md ties each step to the code.
+ *
+ * One guest, and two nodes with a QDevice or three nodes. Every fault can happen to every node. On node C
+ * the guest is neither frozen nor migrated, and it gets there only by a recovery. The steps are atomic, and
+ * any step that is possible may come next.
+ *
+ * model_test.go defines THREE, PROGRESS and every NO_<CLAUSE> as 0 or 1. */
+
+#if THREE
+#define N 3
+#define each(do) do(0); do(1); do(2)
+#else
+#define N 2
+#define each(do) do(0); do(1)
+#endif
+#define when(condition, do) if :: condition -> do :: else fi
+
+/* A set of nodes has a bit for each. */
+#define ALL             ((1 << N) - 1)
+#define only(n)         (1 << (n))
+#define in(set, n)      (((set) >> (n)) & 1)
+#define several(set)    (set & (set - 1))
+#define add(set, n)     set = set | only(n)
+#define drop(set, n)    set = set & ~only(n)
+#define put(set, n, is) set = set & ~only(n) | (is) << (n)
+
+mtype = { STARTED, FREEZE, MIGRATE, RECOVERY };
+
+typedef Files {
+  mtype state = STARTED; byte node; bit guarded = 1; /* manager_status */
+  bit foreign;     /* the master that has frozen the service is on another node */
+  byte config;     /* the node that has the guest's configuration */
+  byte own, other; /* the LRMs that list the guest: as their own, and in any other role */
+  byte left;       /* those that have the other node in Left. Of three nodes none has */
+  byte ended       /* those that have announced their end. Only NO_SILENCE looks at it */
+};
+Files f[N];
+
+byte online = ALL; /* the nodes with quorum and a running pmxcfs. No other reads or writes */
+byte group = ALL;  /* those of them that get each other's writes. Any other has its writes alone */
+byte mute = N;     /* a node that can no longer send, and does not know it yet. The others stand still */
+bit lockLost;      /* it has acted as master, so the others wait for its lock */
+byte current = ALL, listed = ALL; /* the nodes on which Current and Listed hold */
+byte runs = 1, closed;            /* where the guest runs, and where it does so with the watchdog closed */
+byte source = N;                  /* of a live migration. Its target has an empty QEMU */
+
+#define C       2
+#define STOP    9 /* as the mute node: no step follows */
+#define me      _pid
+#define next    ((me + 1) % N)
+#define my      f[me]
+#define peer(n) (1 - (n))
+
+/* A counterexample prints the names of its steps. */
+#define step(name)     printf("%c ", 'A' + me); printf(name); printf("\n")
+#define step2(name, n) printf("%c ", 'A' + me); printf(name); printf(" %c\n", 'A' + n)
+
+/* ---- pmxcfs and the power */
+
+#define up          in(online, me)
+#define alone       (online == only(me))
+#define shares(n)   (n == me || in(group, me) && in(group, n))
+#define settled     (up && (alone || group == online))
+#define receives(n) (source != N && n == peer(source))
+#define off(n)      (!in(online | runs, n) && !receives(n)) /* or it has booted, and has had no quorum since */
+
+#define copy(from, to) f[to].state = f[from].state; f[to].node = f[from].node; f[to].guarded = f[from].guarded; \
+  f[to].foreign = f[from].foreign; f[to].config = f[from].config; f[to].own = f[from].own; \
+  f[to].other = f[from].other; f[to].left = f[from].left; f[to].ended = f[from].ended
+
+/* Lists that are replaced before they are read again would only make more states. */
+#define forget(n) when(!in(listed, n) && !(NO_PROOF || NO_LISTED || NO_ABSENT || NO_SILENCE), f[n].own = 0; f[n].other = 0)
+
+/* A node is current as soon as it can be: when it shares the files of another that does not have it in Left. */
+#define hears(n)  when(in(group, n) && (NO_SHUN || !(my.left & ~only(n))), add(current, n))
+#define sendTo(n) when(shares(n), copy(me, n); hears(n)); forget(n)
+inline send() { each(sendTo) }
+
+#define ends(n) drop(runs, n); drop(closed, n); when(source == n || receives(n), source = N)
+#define provesAgain() when(my.state == RECOVERY && !NO_NEW_PROOF, my.state = STARTED) /* a new master does */
+inline part() { drop(group, me); group = (several(group) -> group : 0) }
+inline comes() { add(online, me); listed = 0; lockLost = 0; each(forget) }
+inline leaves() {
+  part(); mute = N; drop(online, me); drop(current, me); drop(listed, me); forget(me); provesAgain();
+  when(THREE && !several(online) && !NO_MINORITY, current = 0; listed = 0; lockLost = 0; each(forget))
+}
+
+/* Either copy may win, with one exception: the status on which a closed watchdog rests is not lost. */
+#define unguarded(copy, n) (f[copy].node == n && f[copy].config == n && !f[copy].guarded)
+#define covers(copy)       (closed == only(f[copy].node) && unguarded(copy, f[copy].node))
+#define mayJoin(winner, loser) (up && in(online, next) && mute == N && !in(group, me) && (group == 0 || in(group, next)) && \
+  (covers(winner) || !covers(loser) || NO_KEPT_FREEZE))
+inline join() { add(group, me); add(group, next); provesAgain(); send() }
+
+/* Time is this one effect: a node that has been away for long enough was reset, if its watchdog was open. */
+#define dies(n) when(!off(n) && !in(online | closed, n), printf("%c is reset by its watchdog\n", 'A' + n); ends(n))
+
+/* ---- The LRM */
+
+#define moves      (my.state == MIGRATE)
+#define expects(n) (moves && n == peer(my.node))
+#define owns(n)    (in(runs, n) && my.config == n)
+#define publish(n) drop(my.ended, n); when(!alone, drop(my.left, n)); when(!NO_LISTS, put(my.own, n, owns(n)); \
+  put(my.other, n, !owns(n) && (in(runs, n) || expects(n) || receives(n) && !NO_EMPTY)))
+
+#define answers(n) when(in(online & ~my.ended, n), publish(n))
+inline callRoll() { each(answers); listed = online; send() }
+
+#define waitFor(n) if :: in(online & ~closed, n) -> publish(n) :: else -> drop(my.own, n); drop(my.other, n); dies(n) fi
+inline timePasses() { each(waitFor); listed = online; lockLost = 0; send() }
+
+#define mayConfirm (!THREE && alone && !in(current, me) && off(next) && !NO_CONFIRM)
+/* The person keeps that node off until it can reach this one, so that it never goes on alone by its own record. */
+inline confirm() { add(current, me); add(listed, me); when(!NO_OVERRULE, drop(my.left, next)); when(!NO_KEPT_OFF, drop(f[next].left, next)) }
+
+#define acts     (up && (in(current, me) || NO_PROOF))
+#define knows    (acts && (in(listed, me) || NO_PROOF || NO_LISTED))
+#define held     ((my.other | my.own & online) & ~only(me))
+#define mayStart (knows && my.state == STARTED && my.node == me && my.config == me && !in(runs, me) && !receives(me) && !held)
+inline start() { assert(runs == 0); /* SAFETY: the guest never runs twice */ add(runs, me) }
+
+#define hasStray (knows && settled && in(runs, me) && my.config != me && !(moves && my.node == me || expects(me)))
+inline settle() {
+  callRoll();
+  if
+  :: in(my.own & online, my.config) -> when(!NO_STOP, ends(me))
+  :: else -> when(!held && !in(my.own, my.config) && !NO_RECLAIM, my.config = me; send())
+  fi
+}
+
+#define allows (my.state == FREEZE && unguarded(me, me) || NO_STRAY_WATCHDOG && (my.state == FREEZE || my.node != me && !expects(me)))
+#define spread (in(group, me) || my.foreign && (unguarded(next, me) || unguarded((me + N - 1) % N, me)) || \
+  in(my.left, me) && alone)
+
+/* ---- The master. It may be on any node that is current, and goes by the files of that node. */
+
+#define rules (acts && (!lockLost || mute == me))
+#define order(to, at, guard) my.guarded = guard; my.state = to; my.node = at; my.foreign = (to == FREEZE && my.node != me); \
+  lockLost = (mute == me); send()
+
+#define mayResume (rules && (my.state == FREEZE || moves && source != my.node || my.state == STARTED && my.config != my.node))
+inline resume() { order(STARTED, my.config, my.guarded && my.config == my.node) }
+
+#define mayFence (rules && my.state != RECOVERY && !in(online, my.node))
+inline fence() { dies(my.node); order(RECOVERY, my.node, 1) }
+
+#define mayRecover(to) (rules && my.state == RECOVERY && in(online, to))
+#define recover(to) if :: my.config != my.node -> order(STARTED, my.config, 0) :: else -> my.config = to; order(STARTED, to, 1) fi
+
+inline round() { when(mayResume, resume()); when(mayFence && off(my.node), fence()); when(mayRecover(me), recover(me)) }
+
+active [N] proctype host() provided (mute == N || mute == me) {
+end:
+  do
+  /* Faults. A node that is online alone has the vote of the QDevice, or of a corosync whose pmxcfs is stopped. */
+  :: d_step { !off(me) -> step("loses power"); leaves(); ends(me) }
+  :: d_step { up -> step("is cut off, or its pmxcfs stops"); leaves() }
+  :: d_step { off(me) -> step("boots, and has quorum"); comes() }
+  :: d_step { !up && !off(me) -> step("has quorum again"); comes() }
+  :: d_step { in(group, me) && settled -> step("can no longer send"); part(); mute = me }
+  :: d_step { mayJoin(me, next) -> step2("joins, and its files replace those of", next); join() }
+  :: d_step { mayJoin(next, me) -> step2("joins, and gets the files of", next); copy(next, me); join() }
+  :: d_step { in(runs, me) -> step("loses the guest in a crash"); ends(me) }
+
+  /* The roll call */
+  :: d_step { !THREE && alone && !in(current, me) && (in(my.left, me) || NO_LEFT) ->
+       step2("goes on without", next); when(NO_ABSENT || NO_LISTED, dies(next)); add(current, me) }
+  :: d_step { mayConfirm -> step2("goes on, as a person confirms the death of", next); confirm() }
+  :: d_step { !THREE && in(current, me) && (alone || mute == me && NO_CALM) -> step2("records in Left:", next); add(my.left, me) }
+  :: d_step { acts && settled && (online == ALL || NO_ABSENT) -> step("has the answers that it waits for"); callRoll() }
+  :: d_step { acts && settled -> step("lets the time to die pass"); timePasses() }
+
+  /* The LRM */
+  :: d_step { up -> step("writes its status"); publish(me); send() }
+  :: d_step { up && NO_SILENCE -> step("announces the end of its LRM"); add(my.ended, me); send() }
+  :: d_step { mayStart -> step("starts the guest"); start() }
+  :: d_step { up && in(runs & ~closed, me) && source != me && allows && (spread || NO_DOOR) -> step("closes its watchdog"); add(closed, me) }
+  :: d_step { up && in(closed, me) && my.node == me -> step("opens its watchdog"); drop(closed, me) }
+  :: d_step { acts && moves && my.node == me && owns(me) && !in(closed, me) && source == N && shares(peer(me)) ->
+       step2("begins to migrate the guest to", peer(me)); source = me; publish(peer(me)); send() }
+  :: d_step { up && source == me && my.config == me ->
+       step2("moves the configuration, and the guest runs on", peer(me)); my.config = peer(me); send(); add(runs, peer(me)); ends(me) }
+  :: d_step { source == me -> step("gives up the migration"); source = N }
+  :: d_step { hasStray -> step("settles its stray"); settle() }
+
+  /* The master */
+  :: d_step { rules && my.state == STARTED && !my.guarded && shares(my.node) && !in(closed, my.node) ->
+       step2("as master notes the guard of", my.node); order(STARTED, my.node, 1) }
+  :: d_step { rules && my.state == STARTED && my.node != C -> step("as master freezes the service"); order(FREEZE, my.node, 0) }
+  :: d_step { rules && my.state == STARTED && my.node != C && in(online, peer(my.node)) ->
+       step("as master orders a migration"); order(MIGRATE, my.node, my.guarded) }
+  :: d_step { mayResume -> step2("as master orders a start where the configuration is: on", my.config); resume() }
+  :: d_step { mayFence && my.guarded && settled && !(THREE && alone) -> step2("as master fences", my.node); fence() }
+  :: d_step { mayFence && off(my.node) -> step2("as master has a person confirm the death of", my.node); fence() }
+  :: d_step { mayRecover(me) -> step2("as master recovers the guest to", me); recover(me) }
+  :: d_step { mayRecover(next) -> step2("as master recovers the guest to", next); recover(next) }
+
+  /* PROGRESS. From every state in which it applies, the steps that daemons take by themselves must reach the
+   * goal. They are steps from above, in a row. */
+  :: d_step { PROGRESS && settled && !(THREE && alone) && source == N && (runs -> in(runs, me) : my.config == me || !in(online, my.config)) ->
+       step("does its rounds, and a person confirms the death of any absent node");
+       when(mayConfirm, confirm());
+       if :: online == ALL -> callRoll() :: else -> timePasses() fi;
+       when(mayResume, resume()); when(hasStray, settle()); round(); round(); callRoll(); when(mayStart, start());
+       assert(owns(me)); /* the guest runs, once and with its configuration */ mute = STOP }
+  :: d_step { PROGRESS && group == ALL && my.state == STARTED && source == N && owns(next) ->
+       step("gets a second copy of the guest from a person, and does its round");
+       add(runs, me); callRoll(); when(hasStray, settle());
+       assert(runs == only(next)); /* the copy without the configuration is stopped */ mute = STOP }
+  od
+}
