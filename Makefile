@@ -124,10 +124,11 @@ measure: build nodes ## measure the daemons on such a cluster; BENCH=name choose
 .PHONY: real
 real: NODES := $(NODES)-real
 real: export PVEHA_PMXCFS := $(abspath $(or $(PMXCFS),$(PVEHA_PMXCFS)))
+real: export PVEHA_E2E_FROM := $(abspath $(PVEHA_E2E_FROM))
 real: override TESTFLAGS := -run '^TestReal' $(TESTFLAGS)
 real: build ## test fencing on such clusters with real corosync and pmxcfs; PMXCFS=path is its program (needs the same as e2e, and nftables)
 	@test -f "$$PVEHA_PMXCFS" -a -x "$$PVEHA_PMXCFS" || { echo "PMXCFS must name the program pmxcfs of Proxmox VE, as in: make real PMXCFS=/usr/bin/pmxcfs" >&2; exit 2; }
-	$(make-nodes) corosync
+	$(make-nodes) corosync,corosync-qdevice,corosync-qnetd
 	$(GO) test -trimpath -c -tags e2e,real -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,90m) -test.parallel 64
 
@@ -239,7 +240,7 @@ systematic: build ## the same daemons, with a cut or a power loss at each call o
 	bin/pve-ha-storm --systematic --jobs $$(nproc) $(STORMFLAGS)
 
 .PHONY: model
-model: ## check the model of the rule for guarded services, and that each clause is needed (needs spin and gcc)
+model: ## check the models of the safety rules, and that each clause is needed (needs spin and gcc)
 	$(GO) test -trimpath -count=1 -tags model $(TESTFLAGS) ./crm/model
 
 .PHONY: prometheus

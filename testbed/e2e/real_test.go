@@ -8,11 +8,13 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/internal/ha"
 	"pveha/testbed/e2e/bed"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -33,6 +35,8 @@ var (
 	fastProfile = map[string]string{wdconfig.File: wdconfig.Profile + "=fast\n"}
 	// shortToken are the settings of corosync that docs/fencing.md gives for that profile.
 	shortToken = []string{"token: 1000", "token_coefficient: 0"}
+
+	twoWithQDevice = bed.Real{Nodes: nodes(2), QDevice: true}
 )
 
 func nodes(count int) (all []string) {
@@ -78,6 +82,24 @@ func (c *cluster) populate() {
 	}
 	c.settle()
 	c.awaitRefreshes()
+}
+
+// awaitGuarded waits until guests are started, and recorded as under their node's watchdog.
+func (c *cluster) awaitGuarded(guests ...string) {
+	c.awaitStatus("guarded services", func(s *ha.ManagerStatus) bool {
+		return !slices.ContainsFunc(guests, func(guest string) bool {
+			return !s.Guarded(ha.SID(guest)) || s.ServiceStatus[ha.SID(guest)].State != ha.Started
+		})
+	})
+}
+
+// blackOut cuts the power of nodes at the same time.
+func blackOut(nodes ...*bed.Node) {
+	var all sync.WaitGroup
+	for _, n := range nodes {
+		all.Go(n.PowerCut)
+	}
+	all.Wait()
 }
 
 // revive boots those of the nodes that are off, and gives them guests.

@@ -106,11 +106,30 @@ var needless = []string{
 	"ssh.service", "ssh.socket", // a test that needs sshd starts it
 }
 
+// programs are the product's commands on a node.
+var programs = []string{"pve-ha-crm", "pve-ha-lrm", "ha-manager", "pve-ha-exposition"}
+
+// Install replaces the product's commands by those of a folder. As with dpkg, a running
+// daemon keeps its old program.
+func (n *Node) Install(bin string) error {
+	disk := &Layer{dir: n.Disk("usr/sbin")}
+	for _, name := range programs {
+		if err := disk.Copy(filepath.Join(bin, name), name+".new"); err != nil {
+			return err
+		}
+		path := filepath.Join(disk.dir, name)
+		if err := os.Rename(path+".new", path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Daemons adds the product's commands from a folder, and units with the same directives
 // as in the Perl package.
 func (l *Layer) Daemons(bin string) error {
 	var problems []error
-	for _, name := range []string{"pve-ha-crm", "pve-ha-lrm", "ha-manager", "pve-ha-exposition"} {
+	for _, name := range programs {
 		problems = append(problems, l.Copy(filepath.Join(bin, name), "usr/sbin/"+name))
 	}
 	problems = append(problems,
@@ -123,11 +142,13 @@ func (l *Layer) Daemons(bin string) error {
 
 // Unit adds a service and enables it.
 func (l *Layer) Unit(name, text string) error {
+	return errors.Join(l.Write("usr/lib/systemd/system/"+name+".service", text, 0o644), l.enable(name))
+}
+
+// enable makes a service start at boot.
+func (l *Layer) enable(name string) error {
 	file := name + ".service"
-	return errors.Join(
-		l.Write("usr/lib/systemd/system/"+file, text, 0o644),
-		l.Link("/usr/lib/systemd/system/"+file, "etc/systemd/system/multi-user.target.wants/"+file),
-	)
+	return l.Link("/usr/lib/systemd/system/"+file, "etc/systemd/system/multi-user.target.wants/"+file)
 }
 
 // The cluster file system is mounted from outside the node.

@@ -14,13 +14,17 @@ import (
 )
 
 // Real describes a cluster whose nodes run corosync and pmxcfs themselves. Its lab needs
-// a root with the package corosync, and [Layer.Pmxcfs].
+// a root with the packages corosync, corosync-qdevice and corosync-qnetd, and [Layer.Pmxcfs].
 type Real struct {
 	Nodes []string
 	Totem []string          // more lines for that section of corosync.conf
 	Disk  map[string]string // more files on every node
 	// Double gives every node a watchdog that takes twice the time that it reports.
 	Double bool
+	// QDevice gives the cluster one more vote, from a host that stays on.
+	QDevice bool
+	// Programs is a folder with the product's commands, if they are not those of the lab.
+	Programs string
 }
 
 // BootReal is [Lab.Boot] for such a cluster. It waits until pmxcfs can be written.
@@ -47,14 +51,17 @@ func (l *Lab) BootReal(test string, setup Real, log func(format string, args ...
 }
 
 // realFS is the real pmxcfs. It needs no news of its nodes, because it runs inside them.
-type realFS struct{ setup Real }
+type realFS struct {
+	setup Real
+	qnetd *qnetd // nil without a QDevice
+}
 
 func (r *realFS) create(c *Cluster) error {
 	var problems []error
 	for _, n := range c.nodes {
 		disk := &Layer{dir: n.Disk("")}
 		problems = append(problems,
-			disk.Write("etc/corosync/corosync.conf", corosyncConf(c, r.setup.Totem), 0o644),
+			disk.Write("etc/corosync/corosync.conf", corosyncConf(c, r.setup), 0o644),
 			disk.Write("etc/corosync/authkey", strings.Repeat(c.tag, 256), 0o400),
 		)
 		for name, text := range r.setup.Disk {
@@ -63,6 +70,16 @@ func (r *realFS) create(c *Cluster) error {
 		if r.setup.Double {
 			problems = append(problems, n.board.countDouble())
 		}
+		if r.setup.QDevice {
+			problems = append(problems, disk.enable(qdeviceUnit))
+		}
+		if r.setup.Programs != "" {
+			problems = append(problems, n.Install(r.setup.Programs))
+		}
+	}
+	if r.setup.QDevice {
+		r.qnetd = &qnetd{cluster: c}
+		problems = append(problems, r.qnetd.start())
 	}
 	return errors.Join(problems...)
 }
@@ -97,20 +114,46 @@ func (r *realFS) powerLost(*Node)     {}
 func (r *realFS) shutDown(*Node)      {}
 func (r *realFS) cut(*Node) error     { return nil }
 func (r *realFS) mend(*Node) error    { return nil }
-func (r *realFS) close() error        { return nil }
+
+func (r *realFS) close() error {
+	if r.qnetd == nil {
+		return nil
+	}
+	return r.qnetd.remove()
+}
 
 func (r *realFS) pause() time.Duration { return 250 * time.Millisecond }
 
 func (r *realFS) files(n *Node) Files { return mounted(n.Mount()) }
 
 func (r *realFS) describe(n *Node) string {
-	out, err := n.Run("sh", "-c", "cat /etc/pve/.members; ls -l --full-time /etc/pve/priv/lock")
+	out, err := n.Run("sh", "-c", "cat /etc/pve/.members; ls -l --full-time /etc/pve/priv/lock; corosync-quorumtool -s; corosync-cpgtool; true")
 	return orError([]byte(out), err) + "\n"
 }
 
 // Mount returns the path, outside the node, of the /etc/pve of a real pmxcfs. It is valid
 // until the power goes off.
 func (n *Node) Mount() string { return fmt.Sprintf("/proc/%d/root/etc/pve", n.Leader()) }
+
+// Withhold keeps services of a node of a [Real] cluster from starting, also at a boot.
+func (n *Node) Withhold(services ...string) error {
+	var problems []error
+	for _, name := range services {
+		problems = append(problems, (&Layer{dir: n.Disk(withheld)}).Write(name, "", 0o644))
+	}
+	return errors.Join(problems...)
+}
+
+// Release ends Withhold, and starts the services.
+func (n *Node) Release(services ...string) error {
+	for _, name := range services {
+		if err := os.Remove(n.Disk(filepath.Join(withheld, name))); err != nil {
+			return err
+		}
+	}
+	_, err := n.Run(append([]string{"systemctl", "start"}, services...)...)
+	return err
+}
 
 // mounted is the folder of a real pmxcfs.
 type mounted string

@@ -13,6 +13,9 @@ import (
 // pmxcfsLibraries is the folder, inside a node, of the libraries that only pmxcfs needs.
 const pmxcfsLibraries = "/opt/pmxcfs"
 
+// withheld is the folder, inside a node, with a file for each service that must not start.
+const withheld = "/etc/withheld"
+
 // The order, and how it is stopped and restarted, are those of the package pve-cluster.
 const pmxcfsUnit = `[Unit]
 Description=Cluster file system
@@ -47,6 +50,8 @@ func (l *Layer) Pmxcfs(program string) error {
 		l.Write("usr/lib/systemd/system/pve-cluster.service", pmxcfsUnit, 0o644),
 		l.Write("etc/systemd/system/pve-ha-crm.service.d/order.conf", afterCorosync, 0o644),
 		l.Write("etc/systemd/system/pve-ha-lrm.service.d/order.conf", afterCorosync, 0o644),
+		l.Write("etc/systemd/system/service.d/withheld.conf", "[Unit]\nConditionPathExists=!"+withheld+"/%N\n", 0o644),
+		l.Link("/dev/null", "etc/systemd/system/corosync-qnetd.service"), // it has a host of its own
 	}
 	for _, library := range linked.FindAllStringSubmatch(string(out), -1) {
 		name, path := library[1], library[2]
@@ -63,20 +68,23 @@ func (l *Layer) Pmxcfs(program string) error {
 }
 
 // corosyncConf returns a configuration with the keys of pvecm create, and with corosync's
-// own timeouts unless totem has others. pmxcfs takes it into its new database.
+// own timeouts unless the setup has others. pmxcfs takes it into its new database.
 //
 // At their real-time priority, several corosyncs starve a machine that they share.
-func corosyncConf(c *Cluster, totem []string) string {
+func corosyncConf(c *Cluster, setup Real) string {
 	var b strings.Builder
 	b.WriteString("logging {\n  to_syslog: yes\n  to_stderr: no\n}\n\nnodelist {\n")
 	for _, n := range c.nodes {
 		fmt.Fprintf(&b, "  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: 1\n    ring0_addr: %s\n  }\n", n.Name, n.index, n.Address())
 	}
-	b.WriteString("}\n\nquorum {\n  provider: corosync_votequorum\n}\n\n")
-	b.WriteString("system {\n  sched_rr: no\n  priority: -10\n  move_to_root_cgroup: no\n}\n\ntotem {\n")
+	b.WriteString("}\n\nquorum {\n  provider: corosync_votequorum\n")
+	if setup.QDevice {
+		b.WriteString(qdeviceConf)
+	}
+	b.WriteString("}\n\nsystem {\n  sched_rr: no\n  priority: -10\n  move_to_root_cgroup: no\n}\n\ntotem {\n")
 	for _, line := range append([]string{
 		"cluster_name: e2e", "config_version: 1", "ip_version: ipv4-6", "link_mode: passive", "secauth: on", "version: 2",
-	}, totem...) {
+	}, setup.Totem...) {
 		fmt.Fprintf(&b, "  %s\n", line)
 	}
 	b.WriteString("  interface {\n    linknumber: 0\n  }\n}\n")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# root.sh DIR SUITE [PACKAGE]: creates the base of every node: DIR/root, a small Debian of
-# that suite with systemd and that package, and DIR/nspawn, the program that boots it as a
+# root.sh DIR SUITE [PACKAGE,...]: creates the base of every node: DIR/root, a small Debian of
+# that suite with systemd and those packages, and DIR/nspawn, the program that boots it as a
 # container. Needs mmdebstrap, apt-get and dpkg.
 set -euo pipefail
 dir=$1 suite=$2
