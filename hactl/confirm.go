@@ -69,7 +69,6 @@ func (e *Edit) passOn(ctx context.Context, s *clusterState, command ha.Command) 
 	}
 	if asked != nil && s.awaited(node) {
 		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", whatif.SomeOf(s.alarms.Waiting), given.By)
-		fmt.Fprintf(e.Stdio.Out, "Keep node '%s' off until it can reach them: by its own files it may go on alone.\n", node)
 	}
 	if !s.takesConfirmations() {
 		fmt.Fprintf(e.Stdio.Out, "The last master ran the Perl stack, which takes no confirmation.\n"+

@@ -111,8 +111,8 @@ inline callRoll() { each(answers); listed = online; send() }
 inline timePasses() { each(waitFor); listed = online; lockLost = 0; send() }
 
 #define mayConfirm (!THREE && alone && !in(current, me) && off(next) && !NO_CONFIRM)
-/* The person keeps that node off until it can reach this one, so that it never goes on alone by its own record. */
-inline confirm() { add(current, me); add(listed, me); when(!NO_OVERRULE, drop(my.left, next)); when(!NO_KEPT_OFF, drop(f[next].left, next)) }
+/* A node that is off has to boot, and its Left counts only in the boot that wrote it. */
+inline confirm() { add(current, me); add(listed, me); when(!NO_BOOT, drop(my.left, next); drop(f[next].left, next)) }
 
 #define acts     (up && (in(current, me) || NO_PROOF))
 #define knows    (acts && (in(listed, me) || NO_PROOF || NO_LISTED))

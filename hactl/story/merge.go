@@ -89,7 +89,12 @@ func (m *merger) find(a *account, v voice) (found *group) {
 	if i := slices.IndexFunc(groups, func(g *group) bool { return !slices.Contains(g.voices, v) }); i >= 0 {
 		return groups[i]
 	}
-	if g := m.last[a.SID]; g != nil && g.told.key() == k && g.told.From == a.From && a.at-g.told.at <= heldUp && !slices.Contains(g.voices, v) {
+	g := m.last[a.SID]
+	if g == nil || g.told.key() != k || g.told.From != a.From || slices.Contains(g.voices, v) {
+		return nil
+	}
+	// A master may die between a recovery and its status, and the next may come only when a person helps.
+	if unseen := len(g.voices) == 1 && g.told.Cause == history.CauseRecovery; unseen || a.at-g.told.at <= heldUp {
 		return g
 	}
 	return nil

@@ -1,12 +1,40 @@
 package pve
 
 import (
+	"maps"
+	"slices"
+
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
 
 // TakeAgentLock takes the lock of the local node, or refreshes it.
-func (l *LRM) TakeAgentLock() bool { return l.agent.Take() }
+//
+// After a reset it takes over the old lock, for whose expiry the Perl LRM waits. If no other node sees
+// that, a Perl master gets the lock too early. So where there may be one, the first time is repeated: a node
+// that cannot send does not get the token again.
+func (l *LRM) TakeAgentLock() bool {
+	got := l.agent.Take()
+	if got && !l.hadLock && l.besidePerl() {
+		l.Sleep(1)
+		got = l.agent.Take()
+	}
+	l.hadLock = l.hadLock || got
+	return got
+}
+
+// besidePerl reports whether the last master or an LRM was of the Perl stack, or that is not known.
+func (l *LRM) besidePerl() bool {
+	status, err := l.ReadManagerStatus()
+	if err != nil {
+		return true
+	}
+	return status.MasterNode != "" && status.Proofs == nil ||
+		slices.ContainsFunc(slices.Sorted(maps.Keys(status.NodeStatus)), func(node string) bool {
+			other, err := l.ReadLRMStatus(node)
+			return err != nil || other.Timestamp != 0 && other.Release == ""
+		})
+}
 
 // TakeOverAgentLock takes the lock of the local node from another node that holds it.
 func (l *LRM) TakeOverAgentLock() bool {

@@ -65,6 +65,7 @@ type LRM struct {
 	probe     Probe
 	bridges   func() []string
 	systemd   *systemd.Manager
+	hadLock   bool // at any time since the start of this process
 	unwritten bool // results of workers are not in the status file yet
 
 	notifications *notify.Queue

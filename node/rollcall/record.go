@@ -7,7 +7,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// The record of a node is its answer in the status of its LRM. It outlives the daemons, and a boot.
+// The record of a node is its answer in the status of its LRM. It outlives the daemons, but not a
+// boot: while the node was off, a person or a device may have told the others so.
 
 // recall begins anew, with what the LRM of this node has written last.
 func (r *Roll) recall() bool {
@@ -15,15 +16,12 @@ func (r *Roll) recall() bool {
 	if ha.OfOneFile(err) {
 		own, err = &ha.LRMStatus{}, nil
 	}
-	overruled, unread := r.env.Read(pmxcfsio.ConfirmedFile(r.node))
-	if r.current = false; err != nil || unread != nil {
+	if r.current, r.record = false, (ha.Answer{}); err != nil {
 		return false
 	}
-	a, age := own.Answer, r.env.Now()-own.Timestamp
-	if len(overruled) > 0 { // this node was confirmed to be off, so those that had left have not waited for it
-		a.Left = nil
+	if a, age := own.Answer, r.env.Now()-own.Timestamp; a.Boot == r.boot {
+		r.record = ha.Answer{Boot: a.Boot, Left: slices.Clone(a.Left), Current: a.Current && max(age, -age) < aMoment}
 	}
-	r.record = ha.Answer{Boot: a.Boot, Left: slices.Clone(a.Left), Current: a.Current && a.Boot == r.boot && max(age, -age) < aMoment}
 	return true
 }
 
@@ -41,7 +39,6 @@ func (r *Roll) Answer() (ha.Answer, bool) {
 		} else if v.mayGoOn(v.isOnline) {
 			r.record.Left = r.left(v)
 		}
-		r.lift()
 		// The answers are collected now, as a node that is lost later cannot give one.
 		if r.Listed(); r.doubt.Load() {
 			return ha.Answer{}, false
@@ -55,19 +52,6 @@ func (r *Roll) Answer() (ha.Answer, bool) {
 		Awaits: r.awaits, Timed: r.timed && r.awaits != nil, Boot: r.record.Boot, Current: current,
 		Echo: questions(q).digest(), Left: slices.Clone(r.record.Left), Lost: v.nodes(r.lost),
 	}, true
-}
-
-// lift empties the confirmation that this node is off, once its status has a newer Left.
-func (r *Roll) lift() {
-	if len(r.record.Left) == 0 {
-		return
-	}
-	file := pmxcfsio.ConfirmedFile(r.node)
-	text, _ := r.env.Read(file) // after an error the next round tries again
-	own, err := r.env.ReadLRMStatus(r.node)
-	if len(text) > 0 && err == nil && own.Answer.Boot == r.boot && slices.Equal(own.Answer.Left, r.record.Left) {
-		_ = r.env.Write(file, nil) // so it does here
-	}
 }
 
 // lost reports whether a node is offline, and was seen so recently that it may still run guests.

@@ -163,18 +163,16 @@ func (r *Roll) prove(v view) bool {
 
 // awaited returns those of the absent nodes that may have gone on without this one.
 //
-// A node that had left waits for this one in turn, unless it runs the Perl stack or was told that this
-// one is off. So its absence is proof only if this node had the proof a moment ago. Else it gets the time
-// to die, which is of use only if it cannot have quorum now, or if this node has not been off.
+// A node that had left waits for this one in turn, unless it runs the Perl stack. So its absence is proof
+// only if this node had the proof a moment ago. Else it gets the time to die.
 func (r *Roll) awaited(v view, absent []string) (awaits []string) {
 	text, _ := r.env.Read(pmxcfsio.FenceOptionsFile) // without it the defaults apply
 	options, _ := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text)
 	dead := r.env.Monotonic()-r.calm > TimeToDie
-	dies := r.record.Boot == r.boot || !v.split() && v.mayGoOn(v.isOnline)
 	r.timed = true
 	for _, node := range absent {
 		left := slices.Contains(r.record.Left, node)
-		timed := options.StartAlone || left && dies
+		timed := options.StartAlone || left
 		_, confirmed := r.confirmed(node)
 		if settled := confirmed || left && r.record.Current || timed && dead; !settled {
 			awaits, r.timed = append(awaits, node), r.timed && timed

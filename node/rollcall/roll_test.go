@@ -112,23 +112,14 @@ func TestOnlyTheNodeThatWasLeftBehindGoesOn(t *testing.T) {
 		n[0].restart()
 		require.True(t, n[0].Current(), "a restart of the daemon costs no time")
 
-		c.powerCut()
+		c.form()
+		c.run(forever)
 		c.form(n[last])
 		c.run(rollcall.TimeToDie)
 		require.False(t, n[last].Current(), "a Perl daemon on the other node would not have waited")
 		c.run(forever)
 		require.Equal(t, goesOn, n[last].Current())
 	}
-}
-
-func TestWithTwoNodeNoRecordOutlastsABoot(t *testing.T) {
-	c, n := running(t, 2, twoNode)
-	c.form(n[0])
-	c.run(10)
-	c.powerCut()
-	c.form(n[0])
-	c.run(forever)
-	require.Equal(t, []string{"n2"}, n[0].Awaited(), "it may have quorum right now")
 }
 
 func TestAPerlNodeAnswersByWriting(t *testing.T) {
@@ -244,26 +235,15 @@ func TestTheProofEndsWhenTooFewNodesHaveTheFiles(t *testing.T) {
 	require.Equal(t, []string{"n2", "n3"}, n[0].Awaited())
 }
 
-func TestANodeThatWasConfirmedOffDoesNotGoByItsRecord(t *testing.T) {
-	for _, answers := range []bool{false, true} {
-		c, n := running(t, 2, qdevice)
-		c.form(n[1])
+// While it was off, the other may have been told so, and have gone on too.
+func TestNoRecordOutlastsABoot(t *testing.T) {
+	for _, quorum := range []string{qdevice, twoNode} {
+		c, n := running(t, 2, quorum)
+		c.form(n[0])
 		c.run(10)
 		c.powerCut()
-		c.form(n[1], n[0]) // n1 gets the record that it has left
 		c.form(n[0])
-		c.run(1)
-		require.NoError(t, n[0].Confirm("n2", ha.Confirmation{}))
-		c.run(1)
-		c.form(n[0], n[1])
-		if answers {
-			c.run(5)
-			c.form(n[1])
-			c.run(10)
-		}
-		c.powerCut()
-		c.form(n[1])
 		c.run(forever)
-		require.Equal(t, answers, n[1].Current(), "only a later record counts")
+		require.Equal(t, []string{"n2"}, n[0].Awaited())
 	}
 }

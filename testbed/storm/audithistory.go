@@ -107,6 +107,9 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 		}
 		if last := t.placed[sid]; last != "" && last != s.Node { // even if the guest has not moved: a Perl master may go by old files
 			t.renames[trueMove{sid: sid, to: s.Node}]++
+			if p.node.emu.Muted() { // see renamed
+				t.renames[trueMove{sid: sid, to: last}]++
+			}
 		}
 		t.placed[sid] = s.Node
 		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
