@@ -360,14 +360,18 @@ func (m slowMount) Lstat(name string) (info pmxcfsio.Info, err error) {
 
 func (m slowMount) Mkdir(name string) error {
 	done := lockTaken
-	if name == "priv/lock" {
+	if name != pmxcfsio.LockPath(fought) {
 		done = ""
 	}
 	return m.call(func() error { return m.emuMount.Mkdir(name) }, done)
 }
 
 func (m slowMount) Rmdir(name string) error {
-	return m.call(func() error { return m.emuMount.Rmdir(name) }, lockRemoved)
+	done := lockRemoved
+	if name != pmxcfsio.LockPath(fought) {
+		done = ""
+	}
+	return m.call(func() error { return m.emuMount.Rmdir(name) }, done)
 }
 
 func (m slowMount) Utime(name string, mtime int64) error {

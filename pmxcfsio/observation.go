@@ -63,8 +63,8 @@ func (l *Lock) refreshedElsewhere() bool {
 // pmxcfs decides about expiry by the wall clock of one node. If that is set back by an
 // hour, no lock expires for an hour. So this node removes a lock itself after 125 seconds
 // without a refresh by its own clock. The holder's watchdog needs 90 seconds to reset its
-// node, which is dead by then. Several nodes may wait for one lock, and the second must not
-// remove the new lock of the first. So each adds up to 20 seconds of its own.
+// node, which is dead by then. Several nodes may wait for one lock, and those of release 0.17
+// do not take turns. So each adds up to 20 seconds of its own.
 const (
 	overdueAfter  = LockLifetime + 5*time.Second
 	overdueSpread = 20 * time.Second
@@ -81,7 +81,15 @@ func (l *Lock) overdue() bool {
 // to remove the lock, with the time before that request. Messages of the cluster arrive in
 // order, so this node has received everything that was sent until then. If that is long ago,
 // another node may have replaced the lock unseen.
+//
+// A second lock makes the check and the removal one step, for nodes that an event wakes together.
 func (l *Lock) removeOverdue(requested time.Duration) error {
+	turn := l.path + ".overdue"
+	if err := l.fs.mount.Mkdir(turn); err != nil {
+		_ = l.fs.mount.Utime(turn, 0) // lets that of a dead node expire, and always fails
+		return err
+	}
+	defer func() { _ = l.fs.mount.Rmdir(turn) }() // else it expires
 	valid, err := l.observe(l.fs.mount.Fresh)
 	switch {
 	case err != nil:

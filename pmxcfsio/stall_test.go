@@ -51,6 +51,33 @@ func TestAnOverdueLockIsNotRemovedWhileMessagesAreLate(t *testing.T) {
 	require.NoError(t, f.NodeLock("x").Take(ctx))
 }
 
+// The second must not remove the new lock of the first.
+func TestOfTwoNodesOneRemovesAnOverdueLock(t *testing.T) {
+	e, f, m := faulty(t)
+	holder, _ := e.inline("node2")
+	other, _ := e.inline("node3")
+	require.NoError(t, holder.NodeLock("x").Take(ctx))
+	require.NoError(t, e.StepClock("node1", -time.Hour))
+	for range 13 {
+		e.clock.Advance(10 * time.Second)
+		require.ErrorIs(t, other.NodeLock("x").Take(ctx), pmxcfsio.ErrHeld)
+		require.ErrorIs(t, f.NodeLock("x").Take(ctx), pmxcfsio.ErrHeld)
+	}
+	e.clock.Advance(29 * time.Second)
+	var second error
+	m.set(func(op, name string) *fault {
+		if op == "rmdir" && name == pmxcfsio.LockPath("x") {
+			second = other.NodeLock("x").Take(ctx)
+		}
+		return nil
+	})
+	require.NoError(t, f.NodeLock("x").Take(ctx))
+	require.ErrorIs(t, second, pmxcfsio.ErrHeld)
+	names, err := f.List(ctx, "priv/lock")
+	require.NoError(t, err)
+	require.Equal(t, []string{"x"}, names)
+}
+
 // What a master was about to write before it stood still is not what the next
 // one has written since.
 func TestAFileIsNotReplacedByAProcessThatStoodStill(t *testing.T) {
