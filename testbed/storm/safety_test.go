@@ -134,7 +134,7 @@ var damages = []damage{
 		edit: edit{"lrm/status.go", "return l.nodeState == ha.NodeFence || ha.CountFencedServices(l.services, l.env.NodeName()) > 0", "return false"},
 	},
 	{
-		name: "maintenance does not wait for guests", profile: severe, seed: 2,
+		name: "maintenance does not wait for guests", history: "returns-with-a-waiting-stop",
 		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
 		edit: edit{lrmDaemon, "\tdone := false\n\tif l.activeServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
@@ -147,12 +147,12 @@ var damages = []damage{
 		},
 	},
 	{
-		name: "node with services rests", profile: severe, seed: 1,
+		name: "node with services rests", profile: severe, seed: 60,
 		rule: "An LRM gives lock and watchdog back for want of work only when no service is on its node.",
 		edit: edit{"lrm/status.go", "hasServices() bool {\n", "hasServices() bool {\n\treturn false\n"},
 	},
 	{
-		name: "restart does not wait for the master", profile: severe, seed: 7,
+		name: "restart does not wait for the master", history: "command-during-restart",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
 		edit: edit{lrmDaemon, "if err != nil || working > 0 || l.activeServices() > 0 && !l.freezeTimedOut() {", "if err != nil || working > 0 {"},
 	},

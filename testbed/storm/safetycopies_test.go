@@ -9,9 +9,9 @@ const (
 // copyDamages are the rules for files that are a copy on each node: the roll call, the door and the lists.
 var copyDamages = []damage{
 	{
-		name: "files need no proof", history: "qdevice-old-node-boots-first",
+		name: "files need no proof", history: "confirmed-node-boots-with-quorum-of-its-own",
 		rule: "After a start or a loss of quorum no daemon acts until it has proof that its files are current.",
-		edit: edit{rollcallRoll, "r.expect(v.alike() || r.prove(v))", "true"},
+		edit: edit{rollcallRoll, "v.alike() || r.prove(v)", "true || r.prove(v)"},
 	},
 	{
 		name: "watchdog is closed by a status that no other node has", history: "freeze-that-no-other-node-has",
@@ -24,12 +24,17 @@ var copyDamages = []damage{
 		edit: edit{lrmDoor, `return "the master counts on it"`, `return ""`},
 	},
 	{
+		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node",
+		rule: "Each LRM lists the managed guests that have a process on its node.",
+		edit: edit{"lrm/census.go", "range sids {", "range sids[:0] {"},
+	},
+	{
 		name: "guest that another node lists is started", history: "move-by-ha-from-node-that-cannot-send",
 		rule: "No LRM starts a guest that another lists.",
 		edit: edit{lrmWarden, "\t\treturn holder == \"\"\n", "\t\treturn true\n"},
 	},
 	{
-		name: "stray keeps no configuration", history: "move-by-ha-from-node-that-cannot-send",
+		name: "stray keeps no configuration", test: "./lrm TestTheOnlyCopyGetsItsConfigurationBack",
 		rule: "The only copy of a guest gets its configuration back.",
 		edit: edit{lrmWarden, "err = w.env.Reclaim(sid, g.Owner)", ""},
 	},

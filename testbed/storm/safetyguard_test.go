@@ -31,12 +31,12 @@ var guardDamages = []damage{
 		edit: edit{"crm/config.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
 	{
-		name: "frozen service stays guarded", profile: severe, seed: 3,
+		name: "frozen service stays guarded", profile: severe, seed: 21,
 		rule: "State freeze ends the guard.",
 		edit: edit{crmGuard, " && next.State != ha.Freeze", ""},
 	},
 	{
-		name: "failed service stays guarded", history: "stop-fails-and-lrm-ends",
+		name: "failed service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State error ends the guard.",
 		edit: edit{crmGuard, " && next.State != ha.Error", ""},
 	},
