@@ -12,10 +12,11 @@ import (
 type census struct {
 	env Env
 
-	guests   map[ha.SID]ha.Presence // as they are published
-	owners   map[ha.SID]string      // of those whose configuration is elsewhere
-	migrated map[ha.SID]bool        // those of them that came by an order of the master
-	statuses map[string]sighting    // of the other LRMs
+	guests    map[ha.SID]ha.Presence // as they are published
+	owners    map[ha.SID]string      // of those whose configuration is elsewhere
+	migrated  map[ha.SID]bool        // those of them that came by an order of the master
+	leftovers []ha.SID               // those of them that do not run, and whose migration is over
+	statuses  map[string]sighting    // of the other LRMs
 }
 
 // sighting is the time in a status, and since when this node has seen that, by its monotonic clock.
@@ -65,10 +66,11 @@ func (c *census) take(status *ha.ManagerStatus, queue map[ha.SID]*job) {
 		}
 	}
 	for sid, s := range entries {
-		if s.State == ha.Migrate && s.Target == here && s.Node != here {
+		if s.ArrivesAt(here) {
 			guests[sid], migrated[sid] = ha.Presence{Role: ha.RoleIncoming}, true
 		}
 	}
+	var leftovers []ha.SID
 	for _, sid := range sids {
 		cfg, s := configured[sid], entries[sid]
 		if cfg.Node == "" || cfg.Node == here {
@@ -80,12 +82,30 @@ func (c *census) take(status *ha.ManagerStatus, queue map[ha.SID]*job) {
 		case guests[sid].Role == ha.RoleIncoming:
 			p.Role = ha.RoleIncoming
 		case byHand(cfg, status), isMove(s.State) && s.Node == here, j != nil && j.running && isMove(j.order.State):
-		case p.State == ha.RunStateRunning || p.State != "" && !p.Hollow() && !c.env.Migrates(sid, cfg.Node):
+		case p.State != ha.RunStateRunning && (p.State == "" || c.migrates(sid, cfg.Node)):
+		case p.Hollow() || p.State == ha.RunStatePaused:
+			leftovers = append(leftovers, sid)
+		default:
 			p.Role = ha.RoleStray
 		}
 		guests[sid], owners[sid], migrated[sid] = p, cfg.Node, migrated[sid] || c.migrated[sid]
 	}
-	c.guests, c.owners, c.migrated = guests, owners, migrated
+	c.guests, c.owners, c.migrated, c.leftovers = guests, owners, migrated, leftovers
+}
+
+// migrates reports whether the node that has the configuration of a guest may be migrating it.
+func (c *census) migrates(sid ha.SID, owner string) bool {
+	online, unknown := c.env.Online()
+	lock, err := c.env.GuestLock(sid, owner)
+	if unknown != nil || err != nil || lock != ha.LockMigrate || !online[owner] {
+		return unknown != nil || err != nil
+	}
+	lrm, err := c.env.ReadLRMStatus(owner)
+	if err != nil || lrm.Guests == nil {
+		return true
+	}
+	p, listed := lrm.Guests[sid] // the lock outlasts a boot
+	return listed && p.Role != ha.RoleStarting
 }
 
 // byHand reports whether people may start a guest where they like.

@@ -63,6 +63,8 @@ type LRM struct {
 	lock        *lease.Lease // the agent lock and its watchdog
 	door        door
 	warden      *warden
+	migrations  migrations
+	waits       *waits
 	answer      ha.Answer // in the roll call
 	refusedWith statusID  // the manager status when the lock was first refused
 
@@ -130,6 +132,7 @@ func New(env Env, agent Agent, cfg Config) *LRM {
 	}
 	l.lock, l.manager = l.newLease(), &ha.ManagerStatus{}
 	l.door, l.warden = door{env: env, managed: map[ha.SID]bool{}}, newWarden(env, cfg.Record)
+	l.migrations, l.waits = migrations{env: env}, newWaits(env)
 	l.turns = turns{began: env.Now(), plan: &order.Plan{}, went: map[ha.SID]string{}}
 	l.checks.guests = map[ha.SID]*checked{}
 	for _, o := range cfg.Adopted {
@@ -189,6 +192,9 @@ func (l *LRM) runRound() (alive bool, err error) {
 	switch l.state {
 	case ha.LRMWaitForAgentLock:
 		if l.stopping {
+			if l.cfg.native() && l.mode == ha.ModeDisarm {
+				l.writeStatus() // the master waits for the word that the watchdog is closed
+			}
 			return l.endWithoutLock()
 		}
 		if len(l.turns.own) > 0 {

@@ -17,6 +17,8 @@ type door struct {
 	// managed has the services that a status has had since the watchdog was last closed. One that is gone
 	// from the status of this node may still be in that of the others.
 	managed map[ha.SID]bool
+	// answers has the guards that the master may have: those written last, and since then in vain.
+	answers []string
 	asked   bool // the roll was called after a status that allows it was read
 
 	refused, tried ha.Epoch // since when it has refused, and when last
@@ -53,6 +55,7 @@ func (d *door) opens(status *ha.ManagerStatus, queue map[ha.SID]*job, stopped fu
 			guests = append(guests, sid)
 		}
 	}
+	guests = append(guests, d.expected(status)...)
 	why := d.refusal(status, guests)
 	switch now := d.env.Monotonic(); {
 	case why == "" || now-d.tried > refusalDelay:
@@ -63,6 +66,21 @@ func (d *door) opens(status *ha.ManagerStatus, queue map[ha.SID]*job, stopped fu
 	}
 	d.tried = d.env.Monotonic()
 	return why == ""
+}
+
+// expected returns the guests whose migration to this node has an answer. They may come at any moment, and
+// the master then counts on the watchdog.
+func (d *door) expected(status *ha.ManagerStatus) (guests []ha.SID) {
+	if status == nil || len(d.answers) == 0 {
+		return nil
+	}
+	for sid, s := range status.ServiceStatus {
+		if s.ArrivesAt(d.env.NodeName()) && slices.Contains(d.answers, s.UID) {
+			guests = append(guests, sid)
+		}
+	}
+	slices.Sort(guests)
+	return guests
 }
 
 // refusal returns why the watchdog must stay open over some guests, or "".

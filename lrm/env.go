@@ -121,8 +121,8 @@ type Strays interface {
 	Online() (map[string]bool, error)
 	// RunState returns [ha.Presence.State] of a guest that has a process. It must not block.
 	RunState(sid ha.SID) string
-	// Migrates reports whether the node that has the configuration of a guest may be migrating it.
-	Migrates(sid ha.SID, owner string) bool
+	// GuestLock returns the lock in the configuration of a guest, which a node has, or "".
+	GuestLock(sid ha.SID, owner string) (string, error)
 	// Reclaim moves the configuration of a guest to this node.
 	Reclaim(sid ha.SID, from string) error
 	// Kill begins to end a guest at once.
@@ -146,6 +146,8 @@ type HealthReports interface {
 	PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error)
 	// Alert notifies the administrators. It does not wait.
 	Alert(subject, text string)
+	// CallForHelp is the same for a node that a person has to confirm as off. It counts as about fencing.
+	CallForHelp(subject, text string)
 }
 
 // Order is an order for one service.
@@ -167,6 +169,8 @@ type Order struct {
 	// DeadLife is the life in which the guest to stop was found dead, see [Agent.Life]. To an earlier
 	// release the order is a plain stop.
 	DeadLife string `json:",omitempty"`
+	// Migration is a move of the guest of which something may be left.
+	Migration ha.Migration `json:",omitzero"`
 }
 
 // Finished is an order that has ended.

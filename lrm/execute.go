@@ -30,9 +30,9 @@ func Execute(env ExecEnv, agent Agent, o Order, cfg ha.ServiceConfig, configured
 	if o.DeadLife != "" {
 		return x.endDead()
 	}
-	before, err := agent.Look(o.SID)
-	if err != nil {
-		return Outcome{Code: ha.ExitNotRun, Err: err}
+	before, ended := x.look()
+	if ended != nil {
+		return *ended
 	}
 	out := judge(o, env.NodeName(), cfg.Node, before)
 	switch {

@@ -26,11 +26,11 @@ func (l *LRM) guards() []string {
 func (l *LRM) vouchesFor(sid ha.SID, s *ha.ServiceStatus) bool {
 	here, protects := l.env.NodeName(), l.holdsLock() && l.lock.Armed()
 	switch {
-	case s.Target == here && s.Node != here && s.State == ha.Migrate:
-		return protects // the LRM of the source waits for this, see targetIsReady
+	case s.ArrivesAt(here):
+		return protects && !l.stopping && s.State == ha.Migrate // the LRM of the source waits for this, see targetIsReady
 	case s.Node != here || s.Guarded || l.mode == ha.ModeDisarm || l.stopping:
 		return false
-	case s.State == ha.Stopped && l.manager.Proofs != nil: // for any other master the look would be wasted
+	case (s.State == ha.Stopped || s.State == ha.Error) && l.manager.Proofs != nil: // for any other master the look would be wasted
 		alive, known := l.env.GuestAlive(sid)
 		return known && !alive && l.orders.queue[sid] == nil
 	}

@@ -59,6 +59,17 @@ func (d *nodeShutdown) hasStopped(sid ha.SID) bool {
 	return d != nil && d.stops[sid] != nil && d.stops[sid].done
 }
 
+// farewell returns how the node goes down.
+func (d *nodeShutdown) farewell() ha.Farewell {
+	switch {
+	case d == nil:
+		return ""
+	case d.reboot:
+		return ha.FarewellReboot
+	}
+	return ha.FarewellOff
+}
+
 // beginNodeShutdown records that the node goes down. The Perl stack does not wait for
 // guests then.
 func (l *LRM) beginNodeShutdown(reboot bool) {

@@ -154,15 +154,23 @@ type pendingMove struct {
 // takes them when it reads of the order, unless it is dead, hangs, or another node holds
 // its lock. After targetTimeout the move has failed.
 //
-// A status may be from before a reset of the node. So an LRM that writes guards has to name the
-// order. Of any other, a status counts if it is new, or has changed, as clocks differ. An LRM
+// A status may be from before a reset of the node. It counts if it is new, or has changed, as clocks
+// differ. An LRM that writes guards has to name the order, and to have written since it last joined. An LRM
 // that is about to end does not protect the VM, but see restartTimeout.
-func (l *LRM) targetIsReady(o Order) bool {
+func (l *LRM) targetIsReady(o Order) (ready bool) {
 	if _, done := l.orders.results[o.UID]; !l.cfg.native() || done || o.State != ha.Migrate {
 		return true
 	}
 	if j := l.orders.queue[o.SID]; j != nil && j.order.UID == o.UID {
-		return true // the target was ready when this order was queued
+		if j.running || j.thenStop {
+			return true
+		}
+		delete(l.orders.queue, o.SID) // the target may have been reset while the order waited for a worker
+		defer func() {
+			if ready {
+				l.orders.queue[o.SID] = j
+			}
+		}()
 	}
 	if o.Target == "" || o.Target == l.env.NodeName() {
 		return true // it is not a move
@@ -190,7 +198,7 @@ func (l *LRM) targetIsReady(o Order) bool {
 	stays := status.Mode != ha.ModeShutdown && status.Mode != ha.ModeRestart
 	runs := stays && (max(age, -age) <= maxStatusAge || status.Timestamp != move.firstStatus)
 	if status.Guards != nil {
-		runs = stays && slices.Contains(status.Guards, o.UID)
+		runs = runs && slices.Contains(status.Guards, o.UID) && l.env.Listed()
 	}
 	restarts := status.Mode == ha.ModeRestart && status.State == ha.LRMActive && now-move.changedAt <= maxStatusAge
 	switch {

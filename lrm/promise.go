@@ -19,9 +19,10 @@ func (l *LRM) promise() ha.Timeouts {
 // now, so the LRM must not take its lock before that is gone. It returns false if it may still be there.
 func (l *LRM) amendStatus() bool {
 	old, err := l.env.ReadLRMStatus(l.env.NodeName())
-	if err == nil && (old.Promise != 0 || !old.Answer.Equal(l.answer)) {
+	if err == nil && (old.Promise != 0 || old.Farewell != "" || !old.Answer.Equal(l.answer)) {
 		status := old.Clone()
 		status.Promise, status.Watchdog, status.Answer, status.Guests = 0, ha.Timeouts{}, l.answer, l.warden.guests
+		status.Farewell = ""
 		err = l.env.WriteLRMStatus(status)
 	}
 	if err != nil && !ha.OfOneFile(err) { // then the master cannot read a promise either

@@ -28,7 +28,7 @@ func (l *LRM) manageServices() (int, error) {
 	maps.DeleteFunc(l.retries.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
 	maps.DeleteFunc(l.retries.failedStarts, func(sid ha.SID, _ int) bool { return l.services[sid] == nil })
 	l.deliverDelayed()
-	if l.takeTurns() {
+	if news := l.takeTurns(); l.cfg.native() && l.migrations.follow(l.manager) || news {
 		l.writeStatus()
 	}
 	l.announceGuards()

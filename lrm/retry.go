@@ -70,7 +70,7 @@ func (l *LRM) orderOf(sid ha.SID, s *ha.ServiceStatus) Order {
 	if !l.cfg.native() {
 		return o
 	}
-	o.Ended = s.State == ha.Started && s.Running
+	o.Ended, o.Migration = s.State == ha.Started && s.Running, l.migrations.open[sid]
 	if w := l.retries.unfinished[attempt{sid, s.State}]; w != nil {
 		if alive, known := l.env.GuestAlive(sid); alive && known && s.State == ha.Started {
 			w.lostWorkers, w.noAPI = 0, false // whatever became of its worker
@@ -104,6 +104,9 @@ func (l *LRM) recordOutcome(o Order, out Outcome, maxRestart int) {
 	case out.Unknown():
 		out = Outcome{Code: ha.ExitError}
 	case out.Lock != "":
+		if out.Lock == ha.LockMigrate {
+			l.migrations.adopt(o.SID, l.manager)
+		}
 		if l.awaitLock(o, w, out.Lock) {
 			l.retries.notBefore[key] = now + w.pause
 			return

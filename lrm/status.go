@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"maps"
+	"slices"
 
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -30,7 +31,7 @@ func (l *LRM) readManager() bool {
 		return true // the mode tells the master how the LRM ends
 	}
 	switch {
-	case ms.NodeRequest[node].Maintenance:
+	case ms.NodeRequest[node].Maintenance && (ms.Disarm == nil || !l.cfg.native()):
 		l.mode = ha.ModeMaintenance
 	case ms.Disarm != nil:
 		l.mode = ha.ModeDisarm
@@ -123,6 +124,8 @@ func (l *LRM) look() {
 	}
 	if answer, known := l.env.Answer(); known {
 		l.answer = answer
+		l.migrations.follow(l.manager)
+		l.waits.update(waitsNow(l.env, l.services, l.retries.unfinished, l.turns.held, l.warden.holders))
 		l.warden.take(l.manager, l.orders.queue)
 		l.warden.alertOfWait(answer)
 	}
@@ -137,6 +140,17 @@ func (l *LRM) status() *ha.LRMStatus {
 	if l.cfg.native() {
 		status.Release = release.Equal // the packages of the node may be older or newer
 		status.Guests, status.Answer = l.warden.guests, l.answer
+		status.Migrations, status.Waits = maps.Clone(l.migrations.open), l.waits.of
+		status.WatchdogClosed = !l.lock.Armed()
+		if status.WatchdogClosed && l.mode == ha.ModeShutdown && len(status.Guests)+len(l.orders.queue)+l.failedStops == 0 {
+			status.Farewell = l.shutdown.farewell()
+		}
+		if l.mode == ha.ModeDisarm && l.manager.NodeRequest[l.env.NodeName()].Maintenance {
+			// Any master takes another mode for the end of the maintenance, and sends the guests back.
+			if status.Mode = ha.ModeMaintenance; l.state == ha.LRMActive {
+				status.State = ha.LRMMaintenance
+			}
+		}
 	}
 	status.Boot, status.Order = l.cfg.Boot, l.turns.own
 	status.Health = l.healthStatus()
@@ -159,11 +173,13 @@ func (l *LRM) publishAs(status *ha.LRMStatus) bool {
 	content := status.Encode()
 	status.Timestamp = l.env.Now()
 	ahead := status.Timestamp - now
+	l.door.answers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.door.answers, status.Guards))))
 	if err := l.env.WriteLRMStatus(status); err != nil {
 		l.complain(ha.LevelErr, "", "unable to write lrm status file - %v", err)
 		return false
 	}
-	l.written = lastStatus{content: content, mode: status.Mode, guards: status.Guards, at: now, ahead: ahead}
+	l.door.answers = status.Guards
+	l.written = lastStatus{content: content, mode: l.mode, guards: status.Guards, at: now, ahead: ahead}
 	return true
 }
 

@@ -19,6 +19,7 @@ type warden struct {
 	asked   map[ha.SID]bool   // strays that were published before the last roll call
 	wanted  map[ha.SID]wish   // starts for which the lists were read
 	told    map[ha.SID]string // what the log has about a stray, or about a start that is held back
+	holders map[ha.SID]string // the nodes because of which starts are held back
 	waiting ha.Epoch          // since when this node waits for a person; 0: it does not
 	alerted bool              // of that wait
 }
@@ -34,7 +35,7 @@ type wish struct {
 const alertDelay = 90
 
 func newWarden(env Env, record history.Sink) *warden {
-	return &warden{census: newCensus(env), record: record, asked: map[ha.SID]bool{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}}
+	return &warden{census: newCensus(env), record: record, asked: map[ha.SID]bool{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}, holders: map[ha.SID]string{}}
 }
 
 // holds returns which of the orders must wait. On old files no order is carried out, except for the
@@ -44,13 +45,12 @@ func (w *warden) holds(status *ha.ManagerStatus, jobs []*job) (held []*job) {
 		if j.order.State != ha.Started {
 			return j.order.UID == ""
 		}
-		alive, known := w.env.GuestAlive(j.order.SID)
-		return alive && known
+		return w.isCheck(j.order) && j.order.Migration.From == "" // else it may be resumed
 	})
 	if len(jobs) == 0 || !w.env.Current() {
 		return jobs
 	}
-	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return j.order.State != ha.Started })
+	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return j.order.State != ha.Started || w.isCheck(j.order) })
 	if len(jobs) == 0 || !w.env.Listed() {
 		return jobs
 	}
@@ -64,6 +64,9 @@ func (w *warden) holds(status *ha.ManagerStatus, jobs []*job) (held []*job) {
 			w.wanted[sid] = wish{j.order.UID, w.env.Monotonic()}
 		}
 		holder := stray.Holder(others[sid], w.wanted[sid].since)
+		if w.holders[sid] = holder; holder == "" {
+			delete(w.holders, sid)
+		}
 		if holder == "" || w.guests[sid].Role != ha.RoleStarting { // else it has a process, and the order is a check
 			delete(w.told, sid)
 		} else if text := fmt.Sprintf("service '%s' is not started while node '%s' says that its guest may be there", sid, holder); w.news(sid, text) {
@@ -71,6 +74,11 @@ func (w *warden) holds(status *ha.ManagerStatus, jobs []*job) (held []*job) {
 		}
 		return holder == ""
 	})
+}
+
+func (w *warden) isCheck(o Order) bool {
+	alive, known := w.env.GuestAlive(o.SID)
+	return alive && known
 }
 
 func (w *warden) news(sid ha.SID, text string) bool {
@@ -84,6 +92,11 @@ func (w *warden) news(sid ha.SID, text string) bool {
 // Nothing is done before all nodes have answered a later roll call. Then this node has all that was
 // written before, and no other begins to start the guest.
 func (w *warden) settle(status *ha.ManagerStatus, again func()) {
+	w.endLeftovers()
+	maps.DeleteFunc(w.holders, func(sid ha.SID, _ string) bool {
+		s := status.ServiceStatus[sid]
+		return s == nil || s.State != ha.Started || s.Node != w.env.NodeName()
+	})
 	strays := w.strays()
 	maps.DeleteFunc(w.asked, func(sid ha.SID, _ bool) bool { return !slices.Contains(strays, sid) })
 	maps.DeleteFunc(w.wanted, func(sid ha.SID, _ wish) bool { return status.ServiceStatus[sid] == nil })
@@ -107,6 +120,22 @@ func (w *warden) settle(status *ha.ManagerStatus, again func()) {
 			w.carryOut(sid, stray.Guest{Here: w.env.NodeName(), Owner: w.owners[sid], Migrated: w.migrated[sid]}, others[sid])
 		}
 	}
+}
+
+// endLeftovers ends the QEMUs that a migration has left here. They would fail the next one, and one that
+// has the whole guest locks its disks.
+func (w *warden) endLeftovers() {
+	if len(w.leftovers) == 0 || !w.env.Current() {
+		return
+	}
+	for _, sid := range w.leftovers {
+		text := fmt.Sprintf(leftoverText, sid, w.guests[sid].State)
+		if err := w.env.Kill(sid); err != nil {
+			text += fmt.Sprintf(" has failed - %v", err)
+		}
+		w.env.Log(ha.Entry{Level: ha.LevelWarning, SID: sid, Text: text})
+	}
+	w.leftovers = nil
 }
 
 func (w *warden) carryOut(sid ha.SID, g stray.Guest, others []stray.Listing) {
@@ -151,7 +180,7 @@ func (w *warden) alertOfWait(a ha.Answer) {
 		}
 		w.alerted = true
 		node := w.env.NodeName()
-		w.env.Alert(fmt.Sprintf("HA needs a person: node '%s' starts no guest while '%s' is away", node, a.Awaits[0]),
+		w.env.CallForHelp(fmt.Sprintf("HA needs a person: node '%s' starts no guest while '%s' is away", node, a.Awaits[0]),
 			fmt.Sprintf("On node '%s' %s.", node, a.Wait()))
 	}
 }

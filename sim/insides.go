@@ -137,3 +137,6 @@ func (e *env) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
 
 // Alert logs the subject of the notification.
 func (e *env) Alert(subject, _ string) { e.cluster.logDaemon(e, "email", subject) }
+
+// CallForHelp is the same.
+func (e *env) CallForHelp(subject, text string) { e.Alert(subject, text) }

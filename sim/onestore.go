@@ -52,8 +52,8 @@ func (e *env) Processes() ([]ha.SID, error) {
 // RunState says that a guest runs: a simulated one has no other state.
 func (e *env) RunState(ha.SID) string { return ha.RunStateRunning }
 
-// Migrates is false, as a simulated migration has no second process.
-func (e *env) Migrates(ha.SID, string) bool { return false }
+// GuestLock returns the lock of a guest.
+func (e *env) GuestLock(sid ha.SID, _ string) (string, error) { return agent{e}.lockOf(sid) }
 
 // Reclaim moves the configuration of a guest to the node.
 func (e *env) Reclaim(sid ha.SID, from string) error { return e.Steal(sid, from, e.node.name) }

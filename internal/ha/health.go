@@ -92,13 +92,14 @@ func (h GuestHealth) Describe(now Epoch) string {
 func (l *LRMStatus) DropAdvice(size int) {
 	const largest = 512 // bytes of an entry, by far
 	fits := func() bool {
-		return len(l.Order)+len(l.Health) == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+len(l.Order)+len(l.Health)) <= size ||
+		advice := len(l.Order) + len(l.Health) + len(l.Waits) + len(l.Migrations)
+		return advice == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+advice) <= size ||
 			len(l.Encode())+len(`"timestamp":12345678901,`) <= size
 	}
 	if fits() {
 		return
 	}
-	if l.Order = nil; fits() {
+	if l.Order, l.Waits, l.Migrations = nil, nil, nil; fits() {
 		return
 	}
 	restarts := map[SID]GuestHealth{}

@@ -40,9 +40,25 @@ type LRMStatus struct {
 	// Answer is zero, for an LRM of the Perl stack or of a release before 0.18.
 	Guests map[SID]Presence
 	Answer Answer
+	// Migrations has the moves of which something may be left, and Waits the guests that are down and wait.
+	Migrations map[SID]Migration
+	Waits      map[SID]Wait
+	// WatchdogClosed is set by an LRM that lists its guests while it has no watchdog open.
+	WatchdogClosed bool
+	// Farewell means that the node goes down, and that its LRM has stopped all guests and starts none.
+	Farewell Farewell
 
 	Extra map[string]json.RawMessage // keys this version does not know
 }
+
+// Farewell is how a node goes down.
+type Farewell string
+
+// The ways.
+const (
+	FarewellOff    Farewell = "poweroff"
+	FarewellReboot Farewell = "reboot"
+)
 
 // unnamedRelease is the release that our daemons were equal to while they did not always say so.
 const unnamedRelease = "5.2.5"
@@ -76,6 +92,7 @@ type Result struct {
 func (l *LRMStatus) Clone() *LRMStatus {
 	c := *l
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
+	c.Migrations, c.Waits = maps.Clone(l.Migrations), maps.Clone(l.Waits)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
 	c.Guests, c.Answer.Awaits = maps.Clone(l.Guests), slices.Clone(l.Answer.Awaits)
 	c.Answer.Left, c.Answer.Lost = slices.Clone(l.Answer.Left), slices.Clone(l.Answer.Lost)

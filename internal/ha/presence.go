@@ -55,10 +55,12 @@ const (
 
 // The run states that matter. A guest that is no VM has the first.
 const (
-	RunStateRunning = "running"
-	RunStateUnknown = "unknown"     // QEMU does not answer
-	RunStateEmpty   = "inmigrate"   // the guest has not arrived
-	RunStateHanded  = "postmigrate" // it has left
+	RunStateRunning   = "running"
+	RunStateUnknown   = "unknown" // QEMU does not answer
+	RunStatePaused    = "paused"  // by a person, or it has arrived and was not resumed
+	RunStateUnstarted = "prelaunch"
+	RunStateEmpty     = "inmigrate"   // the guest has not arrived
+	RunStateHanded    = "postmigrate" // it has left
 )
 
 // Hollow reports whether the process is known to have no guest in it.

@@ -288,6 +288,18 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	case "guests":
 		l.Guests = ownKey[map[SID]Presence](p, key)
 		return false
+	case "migrations":
+		l.Migrations = ownMap[SID, Migration](p, key)
+		return false
+	case "waits":
+		l.Waits = ownMap[SID, Wait](p, key)
+		return false
+	case "watchdog_closed":
+		p.Attempt(func() { l.WatchdogClosed = p.Bool("a truth value") })
+		return false
+	case "farewell":
+		l.Farewell = ownKey[Farewell](p, key)
+		return false
 	case "roll_call":
 		l.Answer = ownKey[Answer](p, key)
 		return false

@@ -58,12 +58,14 @@ func (l *LRMStatus) Encode() []byte {
 	w.Open(l.Extra)
 	w.Optional("boot", l.Boot)
 	w.Strings("bridges", l.Bridges)
+	w.Optional("farewell", string(l.Farewell))
 	w.Strings("guards", l.Guards)
 	if l.Guests != nil {
 		writeOwnKey(w, "guests", l.Guests)
 	}
 	w.Flag("hardware_fencing", l.HardwareFencing)
 	writeOwnMap(w, "health", l.Health)
+	writeOwnMap(w, "migrations", l.Migrations)
 	w.Optional("mode", string(l.Mode))
 	writeOwnMap(w, "order", l.Order)
 	writeSeconds(w, "promise", l.Promise)
@@ -81,7 +83,9 @@ func (l *LRMStatus) Encode() []byte {
 	}
 	w.Optional("state", string(l.State))
 	writeSeconds(w, "timestamp", l.Timestamp)
+	writeOwnMap(w, "waits", l.Waits)
 	writeWatchdog(w, l.Watchdog)
+	w.Flag("watchdog_closed", l.WatchdogClosed)
 	w.Close()
 	return w.Out
 }

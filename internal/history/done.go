@@ -31,6 +31,7 @@ const (
 	ChoiceApart     Choice = "apart"     // the others have services from which it is kept apart
 	ChoiceFewest    Choice = "fewest"    // it had the fewest guests
 	ChoiceLoad      Choice = "load"      // it had the best score for its load
+	ChoiceTarget    Choice = "target"    // the service was being migrated there
 	ChoiceReturn    Choice = "return"    // the service had left it for its maintenance
 )
 

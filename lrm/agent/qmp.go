@@ -33,34 +33,30 @@ func (q qmp) status() (string, error) {
 	if _, err := os.Stat(q.socket); err != nil {
 		return "", errors.New("unable to open monitor socket")
 	}
-	status, err := q.ask()
+	var result struct {
+		Status string `json:"status"`
+	}
+	answer, err := q.ask("query-status")
+	if err == nil {
+		err = json.Unmarshal(answer, &result)
+	}
 	if err != nil {
 		return "", fmt.Errorf("VM %s qmp command 'query-status' failed - %w", q.vmid, err)
 	}
-	return status, nil
+	return result.Status, nil
 }
 
-func (q qmp) ask() (string, error) {
+func (q qmp) ask(command string) (json.RawMessage, error) {
 	conn, err := q.dial()
 	if err != nil {
-		return "", fmt.Errorf("unable to connect to VM %s qmp socket - %w", q.vmid, err)
+		return nil, fmt.Errorf("unable to connect to VM %s qmp socket - %w", q.vmid, err)
 	}
 	defer conn.Close()
 	in := json.NewDecoder(&bounded{conn: conn, left: maxQMPBytes})
 	if _, err := q.command(conn, in, "qmp_capabilities"); err != nil {
-		return "", err
+		return nil, err
 	}
-	answer, err := q.command(conn, in, "query-status")
-	if err != nil {
-		return "", err
-	}
-	var result struct {
-		Status string `json:"status"`
-	}
-	if err := json.Unmarshal(answer, &result); err != nil {
-		return "", err
-	}
-	return result.Status, nil
+	return q.command(conn, in, command)
 }
 
 // dial connects. While another client is connected, the queue may be full. Unix sockets

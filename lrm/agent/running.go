@@ -52,8 +52,7 @@ func (a *Agent) vmRuns(sid ha.SID, lock string) (bool, error) {
 // prelaunch reports whether a VM was made for a backup and does not run yet. If its monitor
 // does not answer in time, the VM counts as running.
 func (a *Agent) prelaunch(sid ha.SID) bool {
-	q := qmp{vmid: sid.Name(), socket: a.cfg.Paths.vmFile(sid, "qmp"), wait: qmpWait}
-	status, err := q.status()
+	status, err := a.cfg.Paths.monitor(sid).status()
 	if err != nil {
 		a.log(ha.LevelErr, sid, "VM %s qmp command failed - %v", sid.Name(), err)
 		a.log(ha.LevelWarning, sid, "%v", err)

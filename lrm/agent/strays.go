@@ -2,15 +2,12 @@ package agent
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
 )
@@ -42,8 +39,12 @@ func (w *Watcher) Processes() ([]ha.SID, error) {
 	return sids, nil
 }
 
-// runStateAge is for how long an answer of QEMU counts. A migration needs its monitor too.
-const runStateAge = 2 * time.Second
+const (
+	// runStateAge is after how long QEMU is asked again. A migration needs its monitor too.
+	runStateAge = 2 * time.Second
+	// runStateLife is for how long its answer counts: longer than a round of the LRM.
+	runStateLife = 30 * time.Second
+)
 
 // runState is what QEMU has said of a VM.
 type runState struct {
@@ -64,6 +65,9 @@ func (w *Watcher) RunState(sid ha.SID) string {
 	if g == nil {
 		return ""
 	}
+	if time.Since(g.run.at) >= runStateLife {
+		g.run.state = ""
+	}
 	if time.Since(g.run.at) >= runStateAge && !g.run.asking {
 		g.run.asking = true
 		w.loops.Go(func() { w.askRunState(sid, g) })
@@ -72,7 +76,7 @@ func (w *Watcher) RunState(sid ha.SID) string {
 }
 
 func (w *Watcher) askRunState(sid ha.SID, g *watched) {
-	state, err := qmp{vmid: sid.Name(), socket: w.agent.cfg.Paths.vmFile(sid, "qmp"), wait: qmpWait}.status()
+	state, err := w.agent.cfg.Paths.monitor(sid).status()
 	if err != nil {
 		state = ha.RunStateUnknown
 	}
@@ -84,19 +88,15 @@ func (w *Watcher) askRunState(sid ha.SID, g *watched) {
 	g.run = runState{state: state, at: time.Now()}
 }
 
-// Kill ends a guest at once, so that it writes nothing more. It does not wait.
+// Kill ends a guest whose configuration is elsewhere, so that it writes nothing more. It does not wait.
 func (w *Watcher) Kill(sid ha.SID) error {
 	paths := w.agent.cfg.Paths
-	if sid.Type() == "ct" {
-		// Its monitor is outside of this group, and cleans up. See cgroup-v2.rst of Linux.
-		return os.WriteFile(filepath.Join(paths.Cgroup, "lxc", sid.Name(), "cgroup.kill"), []byte("1"), 0)
-	}
-	pid, err := paths.vmProcess(sid)
-	if err != nil || pid == 0 {
+	if err := paths.kill(sid); err != nil || sid.Type() != "vm" {
 		return err
 	}
-	if err := unix.Kill(pid, unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
-		return fmt.Errorf("kill %d: %w", pid, err)
+	// Without the configuration `qm cleanup` does nothing, and the next start would wait for it.
+	if err := os.Remove(paths.vmFile(sid, "cleanup")); !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	return nil
 }

@@ -41,11 +41,9 @@ func (l *LRM) Kill(sid ha.SID) error {
 	return l.guests.Kill(sid)
 }
 
-// Migrates implements [lrm.Strays].
-func (l *LRM) Migrates(sid ha.SID, owner string) bool {
-	online, unknown := l.Online()
-	lock, err := guest.Lock(l.Context(), l.Files, sid, owner)
-	return unknown != nil || err != nil || lock == "migrate" && online[owner]
+// GuestLock implements [lrm.Strays].
+func (l *LRM) GuestLock(sid ha.SID, owner string) (string, error) {
+	return guest.Lock(l.Context(), l.Files, sid, owner)
 }
 
 // Reclaim implements [lrm.Strays].

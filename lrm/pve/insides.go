@@ -54,11 +54,16 @@ type alert struct {
 }
 
 // Alert implements [lrm.HealthReports]. It also writes to the cluster log. A failure is logged.
-func (l *LRM) Alert(subject, text string) {
+func (l *LRM) Alert(subject, text string) { l.alert("ha-health", subject, text) }
+
+// CallForHelp implements [lrm.HealthReports].
+func (l *LRM) CallForHelp(subject, text string) { l.alert("fencing", subject, text) }
+
+func (l *LRM) alert(kind, subject, text string) {
 	node := l.NodeName()
 	l.notifications.Send(notify.Message{
 		Template: alertTemplate, Severity: "error", Data: alert{subject, text, node},
-		Fields: map[string]string{"type": "ha-health", "hostname": node}, Node: node, Summary: subject,
+		Fields: map[string]string{"type": kind, "hostname": node}, Node: node, Summary: subject,
 	})
 	l.logging.Go(func() {
 		if err := l.Files.LogError(l.Context(), "pve-ha-lrm", subject); err != nil {

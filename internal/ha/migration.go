@@ -1,0 +1,22 @@
+package ha
+
+// LockMigrate is the lock in the configuration of a guest that is being moved. It moves with the
+// configuration, and only the task on the source removes it.
+const LockMigrate = "migrate"
+
+// Migration is what an LRM knows of a move in which its node has a part. It keeps that in its status,
+// and so over a boot, until nothing is left of the move. The fields are sorted by their keys.
+type Migration struct {
+	From string `json:"from"`
+	// Paused means that the VM was paused on its source, and so is to stay paused.
+	Paused bool `json:"paused,omitempty"`
+	// Void means that the QEMU on this node must not be resumed. The source may not have handed the guest
+	// over, and may have gone on writing to its disks.
+	Void bool `json:"void,omitempty"`
+}
+
+// ArrivesAt reports whether a live migration may bring the guest to a node, or may have brought it. A
+// master of ours keeps the target while it fences the source.
+func (s *ServiceStatus) ArrivesAt(node string) bool {
+	return node != "" && s.Target == node && s.Node != node && (s.State == Migrate || s.State == Fence || s.State == Recovery)
+}

@@ -1,0 +1,79 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+)
+
+// This file has what it takes to clean up after a migration whose source has died.
+
+func (p Paths) monitor(sid ha.SID) qmp {
+	return qmp{vmid: sid.Name(), socket: p.vmFile(sid, "qmp"), wait: qmpWait}
+}
+
+// RunState returns the run state of a guest that has a process, as QEMU names it.
+func (a *Agent) RunState(sid ha.SID) (string, error) {
+	if sid.Type() != "vm" {
+		return ha.RunStateRunning, nil
+	}
+	return a.cfg.Paths.monitor(sid).status()
+}
+
+// Resume lets a VM go on that has arrived, with the steps of its source (qemu-server, QemuMigrate.pm,
+// phase3_cleanup). The API also tells the bridges of the VM's addresses.
+func (a *Agent) Resume(sid ha.SID) error {
+	_, _ = a.cfg.Paths.monitor(sid).ask("nbd-server-stop") // there is one only if local disks were copied
+	refused := a.act(sid, "resume", "skiplock=1")
+	state, err := a.RunState(sid)
+	if err != nil || state != ha.RunStatePaused {
+		return err
+	}
+	return errors.Join(refused, errors.New("it is still paused"))
+}
+
+// killWait is how long a process may take to end after SIGKILL. It frees its memory, and waits for its disks.
+const killWait = time.Minute
+
+// Kill ends a guest at once, and waits for that.
+func (a *Agent) Kill(sid ha.SID) error {
+	if err := a.cfg.Paths.kill(sid); err != nil {
+		return err
+	}
+	for began := time.Now(); a.cfg.Paths.life(sid) != ""; time.Sleep(lookPause) {
+		if time.Since(began) > killWait {
+			return fmt.Errorf("service %s was killed, and has not ended for %v", sid, killWait)
+		}
+	}
+	return nil
+}
+
+// kill ends a guest at once, so that it writes nothing more. It does not wait.
+func (p Paths) kill(sid ha.SID) error {
+	if sid.Type() == "ct" {
+		// Its monitor is outside of this group, and cleans up. See cgroup-v2.rst of Linux.
+		return os.WriteFile(filepath.Join(p.Cgroup, "lxc", sid.Name(), "cgroup.kill"), []byte("1"), 0)
+	}
+	pid, err := p.vmProcess(sid)
+	if err != nil || pid == 0 {
+		return err
+	}
+	if err := unix.Kill(pid, unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
+		return fmt.Errorf("kill %d: %w", pid, err)
+	}
+	return nil
+}
+
+// Unlock removes the lock of a migration from a configuration on this node.
+func (a *Agent) Unlock(sid ha.SID) error {
+	_, err := guest.RemoveLocks(context.Background(), a.cfg.Files, sid, []string{ha.LockMigrate}, a.cfg.Node)
+	return err
+}
