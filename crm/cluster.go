@@ -18,8 +18,8 @@ import (
 // cluster returns the record of the shutdown, nil if there is none.
 func (m *Manager) cluster() *ha.Cluster { return m.status.Cluster() }
 
-// goingDown reports whether the cluster is on its way down. Then no node is given up and no guest moved:
-// that would take longer than there is, and put off the disarm.
+// goingDown reports whether the cluster is on its way down. Then no guest is moved: that would take
+// longer than there is, and put off the disarm.
 func (m *Manager) goingDown() bool { return m.cluster().GoingDown() }
 
 // clusterIsBusy reports whether the master has to look at the clock more often than its rounds do.

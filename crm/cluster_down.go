@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"pveha/crm/fence"
 	"pveha/crm/outage"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -31,7 +32,7 @@ func (r *round) stopGuests(c *ha.Cluster) error {
 		return outage.Aside
 	}
 	spared, done := plan.Stop(c, r.now(), state)
-	if done || r.now() >= c.DisarmAt() {
+	if done && !r.awaitsDeath(c) || r.now() >= c.DisarmAt() {
 		r.endStopping()
 		return nil
 	}
@@ -51,6 +52,22 @@ func (r *round) stopGuests(c *ha.Cluster) error {
 		}
 	}
 	return nil
+}
+
+// awaitsDeath reports whether a guarded service is on a lost node whose death can be proven in time. It
+// is then parked, and starts with the cluster.
+func (r *round) awaitsDeath(c *ha.Cluster) bool {
+	return slices.ContainsFunc(r.sids(), func(sid ha.SID) bool {
+		s := r.services[sid]
+		if r.members[s.Node].Online || s.State == ha.Stopped || s.State == ha.Error || !r.lockProves(s) {
+			return false
+		}
+		need := ha.Epoch(ha.LockLifetime)
+		if promise := r.lrm(s.Node).promise; promise != (ha.Timeouts{}) {
+			need = promise.Promise() + fence.Margin
+		}
+		return r.nodes.Away(s.Node)+c.DisarmAt()-r.now() > need
+	})
 }
 
 // stopsHarder replaces the order to stop a guest by one for a hard stop, if the cluster shuts down and the

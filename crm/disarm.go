@@ -2,6 +2,7 @@ package crm
 
 import (
 	"fmt"
+	"slices"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -180,11 +181,32 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 	return nil
 }
 
+// allLRMsDisarmed reports whether no member has an open watchdog. The Perl stack goes by the mode, which an
+// LRM announces before it closes its watchdog, and does not ask nodes in maintenance.
 func (r *round) allLRMsDisarmed() bool {
-	for _, node := range r.nodes.OnlineNodes() {
-		if r.modes[node] != ha.ModeDisarm {
+	if !r.native() {
+		return !slices.ContainsFunc(r.nodes.OnlineNodes(), func(node string) bool { return r.modes[node] != ha.ModeDisarm })
+	}
+	for _, node := range r.nodes.Nodes() {
+		if r.members[node].Online && !closedWatchdog(r.statuses[node], ha.CountActiveServices(r.services, node)) {
+			if r.modes[node] == ha.ModeMaintenance && !(target{r.statuses[node]}).lists() {
+				r.complain(ha.LevelWarning, "", "deferring disarm - node '%s' is in maintenance, and its LRM keeps the watchdog open for its services", node)
+			}
 			return false
 		}
 	}
 	return true
+}
+
+// closedWatchdog reports whether an LRM with so many active services has closed its watchdog for a disarm.
+func closedWatchdog(lrm *ha.LRMStatus, active int) bool {
+	switch {
+	case lrm == nil || lrm.Mode != ha.ModeDisarm && lrm.Mode != ha.ModeMaintenance:
+		return false
+	case lrm.Guests != nil:
+		return lrm.WatchdogClosed
+	case lrm.Mode == ha.ModeMaintenance:
+		return active == 0
+	}
+	return lrm.State != ha.LRMActive && lrm.State != ha.LRMLostAgentLock
 }

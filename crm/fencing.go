@@ -18,7 +18,10 @@ type fencing struct {
 // lost reports whether a node has been offline for long enough to be fenced. The first call
 // for a node starts its fence delay.
 func (r *round) lost(node string) bool {
-	return !r.goingDown() && r.finding(&r.inputs.Lost, node, func(node string) bool {
+	return r.finding(&r.inputs.Lost, node, func(node string) bool {
+		if r.goingDown() { // a fencing defers the disarm, so it begins only when it can end at once
+			return r.cluster().Stopping() && !r.members[node].Online && r.proofIsDue(node) && !r.isBack(node)
+		}
 		return (r.nodes.OfflineForLongOrStartClock(node) || r.lostEarly(node)) && !r.isBack(node)
 	})
 }
@@ -125,6 +128,6 @@ func (r *round) mayBeDead(node string) bool {
 		since = r.fencing.masterSince
 	}
 	away := fence.TimeToDie(r.lrm(node).promise)
-	return !r.native() || r.nodes.Away(node) >= away && !r.prover.watch.WasBack(node, away) ||
+	return !r.native() || r.agentLockHolder(node).farewell != "" || r.nodes.Away(node) >= away && !r.prover.watch.WasBack(node, away) ||
 		r.env.Monotonic()-since >= minFencing
 }

@@ -25,8 +25,9 @@ func (r *round) updateGuards() {
 		r.dropGuards()
 		return
 	}
-	for _, s := range r.services {
-		s.Guarded = s.Guarded || vouches(r.statuses[s.Node], s)
+	for sid, s := range r.services {
+		lrm := r.statuses[s.Node]
+		s.Guarded = (s.Guarded || vouches(lrm, s)) && (s.State != ha.Error || foundStopped(lrm, sid))
 	}
 }
 
@@ -53,10 +54,24 @@ func hadLock(lrm *ha.LRMStatus) bool {
 	return taken && lrm.Mode != ha.ModeDisarm && lrm.Extra["mode"] == nil
 }
 
+// foundStopped reports whether an LRM lists its guests, and not this one.
+func foundStopped(lrm *ha.LRMStatus, sid ha.SID) bool { return !target{lrm}.mayHave(sid) }
+
 // staysGuarded reports whether a service is still guarded as next. An LRM may close its
 // watchdog while the guest of a frozen or failed service runs.
 func (s *service) staysGuarded(next *ha.ServiceStatus) bool {
-	return s.native() && s.Guarded && next.Node == s.Node && next.State != ha.Freeze && next.State != ha.Error
+	return s.native() && s.Guarded && next.Node == s.Node && next.State != ha.Freeze &&
+		(next.State != ha.Error || foundStopped(s.statuses[s.Node], s.sid))
+}
+
+// arrive gives the service to the target of its migration, where its guest may run. The answer of the
+// target guards it, unless the stack is being disarmed.
+func (s *service) arrive(state ha.ServiceState, params ...param) error {
+	lrm := target{s.statuses[s.Target]}
+	guarded := lrm.answered(s.UID) || s.State == ha.Recovery && lrm.watches(s.sid)
+	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
+	s.Guarded = s.native() && err == nil && guarded && s.status.Disarm == nil
+	return err
 }
 
 // place gives the service a new node while its guest runs nowhere. It is guarded there at
@@ -87,11 +102,11 @@ func (r *round) dropGuards() {
 	}
 }
 
-// parked reports whether a service is stopped while a shutdown of the cluster has disarmed the stack. It is
-// not frozen, and keeps its flag: its guest does not run, and as always in this state only an order to an
+// parked reports whether a service stays stopped through a disarm: after a shutdown of the cluster, or while
+// its node is away. It is not frozen, and keeps its flag: its guest does not run, and only an order to an
 // LRM starts it. So it can be recovered if its node does not come back.
 func (r *round) parked(s *ha.ServiceStatus) bool {
-	return s.State == ha.Stopped && r.cluster() != nil && r.status.Disarm.Mode == ha.DisarmFreeze
+	return s.State == ha.Stopped && (r.cluster() != nil && r.status.Disarm.Mode == ha.DisarmFreeze || s.Guarded && !r.members[s.Node].Online)
 }
 
 // renewOrders ends a disarm. What LRMs have answered before it must not guard a service again.

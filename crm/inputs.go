@@ -63,11 +63,12 @@ type Inputs struct {
 
 	// What it has found out by clocks, locks, devices and writes.
 
-	Lost   map[string]bool          // nodes that were away for long enough to be fenced
-	Dead   map[string]bool          // nodes for whose death it got proof
-	Off    map[string]fence.Outcome // whether nodes with unguarded services were off
-	Doubt  string                   // why lost nodes might have had quorum
-	Failed map[ha.SID]bool          // services whose configuration could not be moved or changed
+	Lost    map[string]bool          // nodes that were away for long enough to be fenced
+	Booting map[string]bool          // nodes whose LRM a command waited for
+	Dead    map[string]bool          // nodes for whose death it got proof
+	Off     map[string]fence.Outcome // whether nodes with unguarded services were off
+	Doubt   string                   // why lost nodes might have had quorum
+	Failed  map[ha.SID]bool          // services whose configuration could not be moved or changed
 }
 
 // note sets a value in a map that may be nil.

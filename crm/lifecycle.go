@@ -72,7 +72,7 @@ var Lifecycle = []Edge{
 
 	{From: ha.Recovery, To: ha.Started, Why: "got a new node, wanted started"},
 	{From: ha.Recovery, To: ha.RequestStop, Why: "got a new node, no longer wanted started"},
-	{From: ha.Recovery, To: ha.Stopped, Why: "no node found, and disabled by a person"},
+	{From: ha.Recovery, To: ha.Stopped, Why: "no node found and disabled or disarmed, or the cluster shuts down"},
 
 	{From: ha.Freeze, To: ha.Started, Why: "its LRM is active again, wanted started"},
 	{From: ha.Freeze, To: ha.RequestStop, Why: "its LRM is active again, no longer wanted started"},
@@ -126,6 +126,9 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 		FailedNodes:     s.FailedNodes,
 		MaintenanceNode: s.MaintenanceNode,
 		Retry:           retry.Carried(s.Retry, to),
+	}
+	if s.native() {
+		next.Target = keptTarget(s.sid, s.ServiceStatus, to)
 	}
 	var shown []string
 	for _, p := range ps {

@@ -19,6 +19,7 @@ type lrm struct {
 	written    ha.Epoch    // time stamp of the status, by the wall clock of its node
 	changedAt  ha.Epoch    // when the time stamp changed last, by our own clock
 	readAt     ha.Epoch    // when the status was read last: a round may take longer than SilentAfter
+	awayUntil  ha.Epoch    // when its node was last seen offline, by our own clock; 0: never
 	promise    ha.Timeouts // in the status, see [ha.LRMStatus]
 	mode       ha.LRMMode  // as read last, "" for never
 	unreadable bool        // its status could not be read the last time
@@ -38,6 +39,9 @@ func (m *Manager) lrm(node string) *lrm {
 func (r *round) readLRMs() error {
 	r.results, r.modes, r.statuses = map[string]ha.Result{}, map[string]ha.LRMMode{}, map[string]*ha.LRMStatus{}
 	for _, node := range r.nodes.Nodes() {
+		if member, known := r.members[node]; known && !member.Online {
+			r.lrm(node).awayUntil = r.began
+		}
 		status, err := r.readLRM(node)
 		if err != nil {
 			return err
@@ -138,6 +142,12 @@ func (m *Manager) silent(node string) bool {
 	}
 	l := m.lrm(node)
 	return !l.known || l.unreadable || l.readAt-l.changedAt > SilentAfter
+}
+
+// boots reports whether a node has joined so lately that its LRM may not have started yet.
+func (m *Manager) boots(node string) bool {
+	away := m.lrm(node).awayUntil
+	return away != 0 && m.nodes.Online(node) && m.env.Monotonic()-away <= SilentAfter
 }
 
 // closed reports whether the master sends no service to a node although it is online.

@@ -18,11 +18,41 @@ func (r *round) agentLockHolder(node string) holder {
 	l := r.lrm(node)
 	h := holder{node: node, plan: r.prover.config.Plan(node, l.promise), active: r.modes[node] == ha.ModeActive}
 	h.lock, h.lostWith = r.prover.watch.AgentLock(node, l.written)
+	if status := r.statuses[node]; status != nil && r.prover.watch.LeftAfter(node, status.Timestamp) {
+		h.farewell = status.Farewell
+	}
+	if len(h.plan.Levels) > 0 && !r.needsOff(h) {
+		h.plan.Levels, h.plan.OffSuffices = nil, false
+	}
 	return h
 }
 
+// needsOff reports whether a guest of a node may run, or waits to run elsewhere until the node is dead.
+// Otherwise a device would only end the guests outside of HA.
+func (r *round) needsOff(h holder) bool {
+	lrm := r.statuses[h.node]
+	for sid, s := range r.services {
+		if s.Node != h.node {
+			continue
+		}
+		mayRun := lrm == nil || lrm.State != ha.LRMWaitForAgentLock && !foundStopped(lrm, sid)
+		wanted := r.configured[sid].State == ha.RequestStarted && h.farewell == ""
+		if mayRun || wanted || !r.lockProves(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// proofIsDue reports whether the death of an offline node can be proven now, without a device.
+func (r *round) proofIsDue(node string) bool {
+	h := r.agentLockHolder(node)
+	return r.confirmed(node) || h.farewell != "" || r.prover.promiseRanOut(h) || r.nodes.Away(node) > ha.LockLifetime && r.mayBeDead(node)
+}
+
 // lostEarly reports whether a node is to be fenced before the usual delay is over, because
-// it is dead by its promise or by the word of a person, or has fence devices.
+// it is dead by its promise or by the word of a person, has fence devices, or has switched itself off. One
+// that reboots gets the delay, as the shutdown policy "failover" promises.
 func (r *round) lostEarly(node string) bool {
 	if r.confirmed(node) {
 		return true
@@ -31,7 +61,7 @@ func (r *round) lostEarly(node string) bool {
 		return false
 	}
 	h := r.agentLockHolder(node)
-	return r.prover.promiseRanOut(h) || r.prover.devicesDue(h, r.status.Fencing)
+	return h.farewell == ha.FarewellOff || r.prover.promiseRanOut(h) || r.prover.devicesDue(h, r.status.Fencing)
 }
 
 // proveDead takes the next step to prove the death of a node in state fence. Every proof
@@ -59,6 +89,8 @@ func (r *round) proveDead(node string) (proven bool) {
 		proof := fence.ByLock
 		if h.plan.NeedsBoth() && devices == fence.Confirmed {
 			proof = fence.ByBoth
+		} else if h.farewell != "" {
+			proof = fence.ByShutdown
 		}
 		r.recordProof(history.KindFence, node, proof)
 	}

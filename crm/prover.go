@@ -79,8 +79,9 @@ type holder struct {
 	node     string
 	plan     fence.Plan
 	lock     fence.Sighting
-	lostWith bool // it was lost while it kept that lock, see [fence.Watch.AgentLock]
-	active   bool // its LRM had announced no shutdown, restart or maintenance
+	lostWith bool        // it was lost while it kept that lock, see [fence.Watch.AgentLock]
+	farewell ha.Farewell // what its LRM has said in the boot that was seen to end
+	active   bool        // its LRM had announced no shutdown, restart or maintenance
 }
 
 // promiseRanOut reports whether the holder is dead by its own promise.

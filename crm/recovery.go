@@ -17,11 +17,7 @@ var removableLocks = []string{
 func (s *service) stepRecovery() error {
 	fenced := s.Node
 	if s.config.Node != fenced {
-		// The guest had left before its node died, and only the result of that was
-		// lost. Or an earlier master has moved it and died. Nothing is left to do.
-		s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, fenced, s.config.Node)
-		s.decided(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
-		return s.move(s.wanted(), onNode(s.config.Node))
+		return s.recoverInPlace()
 	}
 	if !s.provable() || s.proofMayBeOld() { // the one check that every theft of a configuration has to pass
 		if s.members[fenced].Online {
@@ -29,10 +25,17 @@ func (s *service) stepRecovery() error {
 		}
 		return nil
 	}
-	node := s.choose(best)
+	node, migrated := s.Target, s.ArrivesAt(s.Target) && target{s.statuses[s.Target]}.mayHave(s.sid)
+	switch {
+	case migrated && s.native():
+	case s.goingDown():
+		return s.move(ha.Stopped)
+	default:
+		node, migrated = s.choose(best), false
+	}
 	if node == "" {
 		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)
-		if s.config.State == ha.RequestDisabled {
+		if s.config.State == ha.RequestDisabled || s.native() && s.status.Disarm != nil {
 			// It runs nowhere, so it need not be stopped first.
 			s.FailedNodes = nil
 			return s.move(ha.Stopped)
@@ -51,7 +54,11 @@ func (s *service) stepRecovery() error {
 		note(&s.inputs.Failed, s.sid, true)
 		return nil
 	}
-	s.chose(node, best)
+	if migrated {
+		s.decided(s.sid, node, history.Reason{Cause: history.CauseRecovery, Choice: history.ChoiceTarget})
+	} else {
+		s.chose(node, best)
+	}
 	if s.status.Disarm != nil {
 		s.recovered[s.sid] = true
 	}
@@ -59,7 +66,38 @@ func (s *service) stepRecovery() error {
 		cfg.Node = node
 		s.configured[s.sid] = cfg
 	}
-	return s.place(node)
+	switch {
+	case !migrated:
+		return s.place(node)
+	case target{s.statuses[node]}.lists():
+		return s.arrive(s.wanted())
+	}
+	return s.arrive(ha.RequestStop, withTimeout("0")) // that LRM would take an empty QEMU for the guest
+}
+
+// recoverInPlace is for a guest that had left before its node died, so that only the result of that was
+// lost. Or an earlier master has moved it and died.
+func (s *service) recoverInPlace() error {
+	node := s.config.Node
+	if s.native() && !(target{s.statuses[node]}).lists() { // else its LRM needs the lock to tell that the guest has arrived
+		if err := s.unlock(node, []string{ha.LockMigrate}); err != nil {
+			s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, s.Node, err)
+		}
+	}
+	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, node)
+	s.decided(s.sid, node, history.Reason{Cause: history.CauseFound})
+	if s.ArrivesAt(node) {
+		return s.arrive(s.wanted())
+	}
+	return s.move(s.wanted(), onNode(node))
+}
+
+func (s *service) unlock(node string, locks []string) error {
+	lock, err := s.env.RemoveLocks(s.sid, locks, node)
+	if lock != "" {
+		s.log(ha.LevelWarning, "removed leftover lock '%s' from recovered service '%s' to allow its start.", lock, s.sid)
+	}
+	return err
 }
 
 // moveGuest moves the guest's configuration from the fenced node to another,
@@ -74,12 +112,8 @@ func (s *service) moveGuest(from, to string) error {
 	if !s.roomOn(to) {
 		return errNoRoom
 	}
-	lock, err := s.env.RemoveLocks(s.sid, removableLocks, from)
-	if err != nil {
+	if err := s.unlock(from, removableLocks); err != nil {
 		return err
-	}
-	if lock != "" {
-		s.log(ha.LevelWarning, "removed leftover lock '%s' from recovered service '%s' to allow its start.", lock, s.sid)
 	}
 	return s.env.Steal(s.sid, from, to)
 }

@@ -39,7 +39,7 @@ func Replay(before *ha.ManagerStatus, in *Inputs) (*ha.ManagerStatus, error) {
 	maps.Copy(m.recovered, in.Recovered)
 	m.unevenRounds, m.prover.doubt = in.Uneven, in.Doubt
 	m.groups.wait = math.MaxInt // the inputs have rules and groups as they were after a replacement
-	r := &round{Manager: m, extra: in.Extra, replayed: true, inputs: Inputs{Lost: in.Lost, Dead: in.Dead, Off: in.Off}}
+	r := &round{Manager: m, extra: in.Extra, replayed: true, inputs: Inputs{Lost: in.Lost, Dead: in.Dead, Booting: in.Booting, Off: in.Off}}
 	r.inputs.Flaws, r.inputs.Retry, r.inputs.AtRest = in.Flaws, in.Retry, in.AtRest
 	r.inputs.Outage, r.inputs.Awaits, r.inputs.Inherited = in.Outage, in.Awaits, in.Inherited
 	err = r.run()

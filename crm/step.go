@@ -114,6 +114,9 @@ func (s *service) stepStopped() error {
 		// and again, in case no CRM is active.
 		return nil
 	}
+	if s.native() && (s.status.Disarm != nil || s.goingDown()) {
+		return nil // it is parked
+	}
 	if s.lost(s.Node) && s.nodes.State(s.Node) != ha.NodeMaintenance && s.provable() {
 		return s.move(ha.Fence)
 	}
@@ -165,7 +168,7 @@ func (s *service) stepMoving() error {
 			if s.State != ha.Migrate {
 				return s.place(s.Target)
 			}
-			return s.move(s.wanted(), onNode(s.Target))
+			return s.arrive(s.wanted())
 		case ha.ExitWrongNode:
 			s.log(ha.LevelErr, "service '%s' - migration failed: service registered on wrong node!", s.sid)
 			if err := s.move(ha.Error); err != nil {
@@ -183,6 +186,10 @@ func (s *service) stepMoving() error {
 			s.log(ha.LevelErr, "service '%s' - migration failed (exit code %d)", s.sid, s.result.ExitCode)
 			return s.moveFailed()
 		}
+	}
+	// A source that has handed the guest over need not be proven dead. The target does what it has left.
+	if s.native() && s.ArrivesAt(s.config.Node) && !s.members[s.Node].Online && (target{s.statuses[s.Target]}).lists() {
+		return s.arrive(s.wanted())
 	}
 	return s.fenceIfLost()
 }

@@ -21,6 +21,9 @@ func (s *service) obey() (moved bool, err error) {
 	var command [2]string
 	copy(command[:], s.Cmd)
 	task, arg, options := command[0], command[1], s.CmdOptions
+	if (task == taskMigrate || task == taskRelocate) && s.silent(arg) && s.finding(&s.inputs.Booting, arg, s.boots) {
+		return false, nil // the command waits for the first word of that LRM
+	}
 	s.Cmd, s.CmdOptions = nil, ""
 	stopped := s.State == ha.Stopped
 	switch {

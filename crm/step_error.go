@@ -37,8 +37,14 @@ func (s *service) retryCase() retry.Case {
 	return retry.Case{
 		Policy: s.retryPolicy(), Record: s.Retry, Now: s.now(),
 		Wanted: s.config.State == ha.RequestStarted && !stop, Armed: s.status.Disarm == nil, AtHome: s.config.Node == s.Node,
-		NodeReady: s.nodes.Online(s.Node) && s.modes[s.Node] == ha.ModeActive && !s.silent(s.Node),
+		NodeReady: s.nodes.Online(s.Node) && s.modes[s.Node] == ha.ModeActive && !s.silent(s.Node) || s.recoverable(),
 	}
+}
+
+// recoverable reports whether the guest is known to be stopped on a node that is lost. A try then leads to
+// its recovery.
+func (s *service) recoverable() bool {
+	return s.lockProves(s.ServiceStatus) && !s.nodes.Operational(s.Node) && s.modes[s.Node] != ha.ModeRestart
 }
 
 // startsFailed ends a service in state error whose last start has failed, with the record of that if it
@@ -91,6 +97,7 @@ const reportTime = 20
 // unrest returns why the guest is not known to be stopped, and notes among the inputs if it is.
 func (s *service) unrest() (why string) {
 	switch {
+	case s.recoverable():
 	case !s.replayed:
 		why = s.advisor().Unrest(s.sid, s.Node, s.Retry.Failed)
 	case !s.inputs.AtRest[s.sid]:

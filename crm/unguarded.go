@@ -143,8 +143,8 @@ func (r *round) expireProofs() {
 	}
 }
 
-// reportWaiting puts the services that wait for proof into the status. When the first of a node
-// begins to wait, it says so in the log and in a notification.
+// reportWaiting puts the services that wait for proof into the status. When some of a node
+// begin to wait, it says so in the log and in a notification.
 func (r *round) reportWaiting() {
 	if !r.native() {
 		return
@@ -153,16 +153,15 @@ func (r *round) reportWaiting() {
 		s := r.services[sid]
 		return s == nil || r.lockProves(s) || r.members[s.Node].Online
 	}
-	waiting, told := slices.DeleteFunc(r.status.Proofs.Waiting, over), map[string]bool{}
-	for _, sid := range waiting {
-		told[r.services[sid].Node] = true
-	}
+	waiting, news := slices.DeleteFunc(r.status.Proofs.Waiting, over), map[string][]ha.SID{}
 	for _, sid := range slices.DeleteFunc(slices.Sorted(maps.Keys(r.unproven)), over) {
-		waiting = append(waiting, sid)
-		if node := r.services[sid].Node; !told[node] {
-			told[node] = true
-			r.nodes.NotifyWaiting(node, fencer{r.env, r})
+		if _, known := slices.BinarySearch(waiting, sid); !known {
+			news[r.services[sid].Node] = append(news[r.services[sid].Node], sid)
 		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(news)) {
+		waiting = append(waiting, news[node]...)
+		r.nodes.NotifyWaiting(node, news[node], fencer{r.env, r})
 	}
 	slices.Sort(waiting)
 	r.status.Proofs.Waiting = slices.Compact(waiting)

@@ -1,5 +1,5 @@
 // Package clusterlog writes what a master does about failures to the cluster log of Proxmox VE:
-// fences, recoveries, errors, and services that wait for proof. The web interface shows only the
+// fences, recoveries, errors, services that wait for proof, and the shutdown of the cluster. The web interface shows only the
 // newest 50 lines of all programs, so many events are summed up.
 //
 // Digest decides which lines are written, and when. The goroutine around it is in crm/pve.

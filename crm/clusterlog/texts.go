@@ -14,7 +14,8 @@ type topic int
 
 // The topics, in the order of cause and effect.
 const (
-	takeovers topic = iota
+	outages topic = iota
+	takeovers
 	fences
 	recoveries
 	failures
@@ -26,6 +27,7 @@ var topics = [topicCount]struct {
 	level   ha.Level
 	summary string
 }{
+	outages:    {ha.LevelWarning, "%d steps in the shutdown or start of the cluster"},
 	takeovers:  {ha.LevelWarning, "took over from %d lost masters"},
 	fences:     {ha.LevelWarning, "fenced nodes %d times"},
 	recoveries: {ha.LevelNotice, "recovered %d services"},
@@ -44,6 +46,8 @@ type item struct {
 func itemOf(e history.Event) (item, bool) {
 	sid := string(e.SID)
 	switch {
+	case e.Remark != nil && e.Remark.Subject == history.SubjectCluster && e.SID == "":
+		return item{outages, e.Remark.Text, "in all", e.Remark.Text}, true
 	case e.Kind == history.KindTakeover && e.Fence != nil:
 		return item{takeovers, fmt.Sprintf("took over from the lost master '%s' (proof: %s)", e.Node, e.Fence.Proof), "by " + e.Fence.Proof, e.Node}, true
 	case e.Kind == history.KindFence && e.Fence != nil:

@@ -31,11 +31,12 @@ type Proof string
 
 // The proofs.
 const (
-	ByLock    Proof = "lock"            // its lock has expired
-	ByPromise Proof = "promise"         // it has been away for as long as it promised
-	ByDevice  Proof = "device"          // a fence device has confirmed that it is off
-	ByBoth    Proof = "device and lock" // its lock has expired, and a device was used too
-	ByPerson  Proof = "person"          // a person has stated that it is off
+	ByLock     Proof = "lock"            // its lock has expired
+	ByPromise  Proof = "promise"         // it has been away for as long as it promised
+	ByDevice   Proof = "device"          // a fence device has confirmed that it is off
+	ByBoth     Proof = "device and lock" // its lock has expired, and a device was used too
+	ByShutdown Proof = "shutdown"        // its LRM has stopped all guests and released its lock, and then it has left
+	ByPerson   Proof = "person"          // a person has stated that it is off
 )
 
 // Plan says what proves that the holder of a lock is dead, beside the expiry of the lock.

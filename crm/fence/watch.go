@@ -36,7 +36,8 @@ type WatchEnv interface {
 type Watch struct {
 	env     WatchEnv
 	started ha.Epoch
-	met     map[string]bool // nodes that were online at some time since then
+	met     map[string]bool     // nodes that were online at some time since then
+	came    map[string]ha.Epoch // since when each was last seen online without a break, by the wall clock
 	members Members
 	away    map[string]*absence
 	calm    calm
@@ -81,7 +82,7 @@ type managerLock struct {
 
 // NewWatch returns a watch that has seen nothing.
 func NewWatch(env WatchEnv) *Watch {
-	return &Watch{env: env, started: env.Monotonic(), met: map[string]bool{}, away: map[string]*absence{}}
+	return &Watch{env: env, started: env.Monotonic(), met: map[string]bool{}, came: map[string]ha.Epoch{}, away: map[string]*absence{}}
 }
 
 // Forget drops all observations. The CRM calls it when it may have missed something.
@@ -100,6 +101,9 @@ func (w *Watch) Update(members Members) (changed bool) {
 	})
 	for node, m := range members {
 		w.met[node] = w.met[node] || m.Online
+		if m.Online && !w.members[node].Online {
+			w.came[node] = w.env.Now()
+		}
 		if !m.Online && w.away[node] == nil {
 			w.away[node] = &absence{since: w.env.Monotonic(), lost: w.members[node].Online}
 		}
@@ -181,6 +185,13 @@ func (w *Watch) Absent(node string) (since ha.Epoch, absent bool) {
 		return a.since, true
 	}
 	return 0, false
+}
+
+// LeftAfter reports whether a node was seen to leave, and wrote a status with this time since it had last
+// joined. An older one may be from before a boot.
+func (w *Watch) LeftAfter(node string, written ha.Epoch) bool {
+	a := w.away[node]
+	return a != nil && a.lost && written > w.came[node]
 }
 
 // A status and a lock were left by the same daemon only if their times are close. Both are

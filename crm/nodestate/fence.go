@@ -46,11 +46,11 @@ func (t *Tracker) FenceNode(node string, fencer Fencer) (bool, error) {
 
 // NotifyWaiting tells the log and the administrators that services of a lost node are not
 // recovered without a further proof.
-func (t *Tracker) NotifyWaiting(node string, fencer Fencer) {
+func (t *Tracker) NotifyWaiting(node string, services []ha.SID, fencer Fencer) {
 	text := fmt.Sprintf("node '%s' is lost, and guests may still run there without a watchdog. "+
 		"Switch it off, then recover them with '%s'", node, ha.ConfirmCommand(node))
 	t.log(ha.LevelWarning, node, "%s", text)
-	t.notify(fencer, node, prefixWaiting, text)
+	t.notify(fencer, node, prefixWaiting, text, services...)
 }
 
 // The prefixes of the subject of a notification.
@@ -75,6 +75,8 @@ type FenceNotification struct {
 	Timestamp  ha.Epoch       `json:"fence-timestamp"` // of the manager status
 	Nodes      []NodeEntry    `json:"nodes"`           // sorted
 	Resources  []ServiceEntry `json:"resources"`       // sorted
+	// Waiting has the services that have begun to wait for a person. The template cannot say that.
+	Waiting []ha.SID `json:"waiting,omitempty"`
 }
 
 // NodeEntry is a node in a FenceNotification.
@@ -99,7 +101,7 @@ func (n *FenceNotification) Fields() map[string]string {
 // notify sends the notification with the last written state of the cluster. If
 // that cannot be read, the notification is sent without it: administrators must
 // still learn of the fencing, and the fencing must go on.
-func (t *Tracker) notify(fencer Fencer, node, prefix, subject string) {
+func (t *Tracker) notify(fencer Fencer, node, prefix, subject string, waiting ...ha.SID) {
 	status, err := fencer.ReadManagerStatus()
 	if err != nil {
 		t.log(ha.LevelWarning, node,
@@ -109,6 +111,7 @@ func (t *Tracker) notify(fencer Fencer, node, prefix, subject string) {
 		status = &ha.ManagerStatus{}
 	}
 	n := FenceNotification{
+		Waiting:    waiting,
 		Prefix:     prefix,
 		Subject:    subject,
 		Success:    prefix == prefixSuccess,

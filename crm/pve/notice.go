@@ -2,8 +2,10 @@ package pve
 
 import (
 	"cmp"
+	"fmt"
 
 	"pveha/crm"
+	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/node/notify"
 )
@@ -20,5 +22,22 @@ func (c *CRM) Announce(n crm.Notice) {
 	})
 	if err := c.Files.LogError(c.Context(), "pve-ha-crm", n.Text); err != nil {
 		c.Logf(ha.LevelWarning, "%v", err)
+	}
+}
+
+// helpWanted has the values of both templates. That of fencing would promise that the guests are recovered.
+type helpWanted struct {
+	nodestate.FenceNotification
+
+	Title string `json:"subject"`
+	Text  string `json:"text"`
+}
+
+func callForHelp(n nodestate.FenceNotification) helpWanted {
+	const named = 20
+	return helpWanted{
+		FenceNotification: n,
+		Title:             fmt.Sprintf("HA needs a person: confirm that node '%s' is off", n.FailedNode),
+		Text:              fmt.Sprintf("These guests are not recovered: %s. Their %s.", ha.Some(n.Waiting, named), n.Subject),
 	}
 }

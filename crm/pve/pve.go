@@ -100,8 +100,12 @@ func (c *CRM) WriteManagerStatus(s *ha.ManagerStatus) error {
 // Notify notifies the administrators that a node is fenced. It does not wait; a failure is
 // logged.
 func (c *CRM) Notify(n nodestate.FenceNotification) {
-	c.notifications.Send(notify.Message{
+	m := notify.Message{
 		Template: nodestate.NotificationTemplate, Severity: "error", Data: n, Fields: n.Fields(),
 		Node: n.FailedNode, Summary: n.Prefix + ": " + n.Subject,
-	})
+	}
+	if n.Waiting != nil {
+		m.Template, m.Data = noticeTemplate, callForHelp(n)
+	}
+	c.notifications.Send(m)
 }

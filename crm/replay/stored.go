@@ -48,6 +48,7 @@ type round struct {
 	Recovered map[ha.SID]bool     `json:"recovered,omitempty"`
 	Lost      map[string]bool     `json:"lost,omitempty"`
 	Dead      map[string]bool     `json:"dead,omitempty"`
+	Booting   map[string]bool     `json:"booting,omitempty"`
 	Off       map[string]string   `json:"off,omitempty"`
 	Failed    map[ha.SID]bool     `json:"failed,omitempty"`
 }
@@ -151,7 +152,7 @@ func store(before, after *ha.ManagerStatus, in *crm.Inputs) []history.Event {
 	}
 	r := round{
 		Now: in.Now, Extra: in.Extra, Inherited: in.Inherited, Uneven: in.Uneven, Recovered: in.Recovered, Lost: in.Lost, Dead: in.Dead, Failed: in.Failed,
-		Away: maps.Clone(in.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set),
+		Away: maps.Clone(in.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set), Booting: in.Booting,
 	}
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Members[node].Online })
 	for _, line := range ha.CommandLines(in.Commands) {
@@ -265,7 +266,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	err = cmp.Or(beforeErr, afterErr, json.Unmarshal([]byte(files[fileServices]), &services), json.Unmarshal([]byte(files[fileGuests]), &guests))
 	in := &crm.Inputs{
 		Master: set.Master, Now: r.Now, Extra: r.Extra, Inherited: r.Inherited, Away: r.Away, Uneven: r.Uneven, Recovered: r.Recovered,
-		Lost: r.Lost, Dead: r.Dead, Doubt: set.Doubt, Outage: set.Outage, Awaits: set.Awaits, Failed: r.Failed,
+		Lost: r.Lost, Dead: r.Dead, Booting: r.Booting, Doubt: set.Doubt, Outage: set.Outage, Awaits: set.Awaits, Failed: r.Failed,
 		Off:        mapped(r.Off, func(o string) fence.Outcome { return fence.Outcome(max(slices.Index(outcomes, o), 0)) }),
 		Scheduling: crm.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: crm.AutoRebalance(set.AutoRebalance)},
 		Services:   mapped(services, func(s service) ha.ServiceConfig { return ha.ServiceConfig(s) }),

@@ -65,11 +65,12 @@ func (r *reader) nodeChanged(e *history.Event) {
 }
 
 var proofs = map[fence.Proof]string{
-	fence.ByLock:    "by its lock, which was free",
-	fence.ByPromise: "by its promise",
-	fence.ByDevice:  "by its fence device",
-	fence.ByBoth:    "by its fence device and its lock",
-	fence.ByPerson:  "by the word of a person",
+	fence.ByLock:     "by its lock, which was free",
+	fence.ByPromise:  "by its promise",
+	fence.ByDevice:   "by its fence device",
+	fence.ByBoth:     "by its fence device and its lock",
+	fence.ByShutdown: "by its orderly shutdown",
+	fence.ByPerson:   "by the word of a person",
 }
 
 func (r *reader) proven(e *history.Event) {

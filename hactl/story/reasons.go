@@ -59,6 +59,8 @@ func choiceText(why *history.Reason) string {
 		return ", which had the fewest guests"
 	case history.ChoiceLoad:
 		return ", which had the most room"
+	case history.ChoiceTarget:
+		return ", to which it was being migrated"
 	case history.ChoiceReturn:
 		return ", which it had left for maintenance"
 	}

@@ -1,0 +1,44 @@
+package crm
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// During a live migration the guest may be on either node, whatever the files say: the source may have
+// moved the configuration in its own copy alone. So a service whose source is lost goes to its target, and
+// is recovered from there if that is lost too.
+
+// target is what the LRM at the target of a migration has said. Its status may be nil.
+type target struct{ *ha.LRMStatus }
+
+// lists reports whether that LRM lists its guests, and mends what a migration leaves.
+func (t target) lists() bool { return t.LRMStatus != nil && t.Guests != nil }
+
+// mayHave reports whether the guest may be there. No LRM of ours sends it before the target has listed it.
+func (t target) mayHave(sid ha.SID) bool {
+	if !t.lists() {
+		return true
+	}
+	_, listed := t.Guests[sid]
+	return listed
+}
+
+// answered reports whether that LRM has answered an order with its watchdog open. It then keeps that open
+// until the answer is withdrawn, and over the guest in any case.
+func (t target) answered(uid string) bool { return t.lists() && slices.Contains(t.Guards, uid) }
+
+// watches is the same after the order was replaced by the fencing of the source, which that LRM may not
+// have read.
+func (t target) watches(sid ha.SID) bool {
+	return t.lists() && t.mayHave(sid) && t.State == ha.LRMActive && t.Mode == ha.ModeActive && !t.WatchdogClosed
+}
+
+// keptTarget returns the target that a service keeps when it enters a state.
+func keptTarget(sid ha.SID, s *ha.ServiceStatus, to ha.ServiceState) string {
+	if sid.Type() == "vm" && s.ArrivesAt(s.Target) && (to == ha.Fence || to == ha.Recovery) {
+		return s.Target
+	}
+	return ""
+}
