@@ -88,6 +88,9 @@ type audit struct {
 	movedTo      map[ha.SID]string // by the last move of its configuration, in whatever copy of the files
 	fencedByPerl map[ha.SID]bool   // a master of the Perl stack has put it into state fence
 
+	vouched   map[ha.SID]map[*node]bool // see [NoWait]
+	unguarded map[ha.SID]string         // why a service is not guarded
+
 	recovery recovery
 	losses   Losses
 	truth    truth
@@ -213,6 +216,8 @@ func (a *audit) written(p *process, name string, data []byte) {
 	}
 	a.noteFences(p, status)
 	a.noteRetries(status)
+	a.noteDisarm(p, status)
+	a.noteGuards(status)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
 		if s.State == ha.Error && p.node.stacks[nameCRM] == Perl && !a.was(sid, ha.Error) {
@@ -243,6 +248,7 @@ func (a *audit) look() {
 	for _, n := range a.c.nodes {
 		a.lookForOwnLock(n)
 		a.lookForLoss(n)
+		a.lookForNeed(n)
 		a.lookForBrokenPromise(n)
 		if len(n.guests) == 0 {
 			continue
@@ -422,6 +428,7 @@ func (a *audit) settled() {
 		if files := a.filesOn(sid); len(files) != 1 {
 			a.violated(OnePlace, "%s is on [%s]", sid, strings.Join(files, " "))
 		}
+		a.lookForRemains(sid)
 	}
 	for _, sid := range started {
 		state := ha.ServiceState("unknown")

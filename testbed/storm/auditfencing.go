@@ -16,6 +16,7 @@ func (a *audit) notePromise(p *process, data []byte) {
 		a.violated(Readable, "%s: %v", p.node.name, err)
 		return
 	}
+	a.noteAnswers(p.node, status)
 	p.node.promise = 0
 	if t := status.Promised(); t != (ha.Timeouts{}) {
 		p.node.promise = t.Promise()
@@ -75,4 +76,5 @@ func (a *audit) switchesOff(by, target *node) {
 	if by == target || !a.c.locks.holds(by, pmxcfsio.ManagerLock) && !a.c.locks.holds(by, pmxcfsio.TakeoverLock) {
 		a.violated(Braked, "%s switches off %s", by.name, target.name)
 	}
+	a.needsPowerOff(by, target)
 }

@@ -68,6 +68,9 @@ func (a *audit) reset(n *node, why string) {
 	if a.policies.parked && a.status.Cluster().GoingDown() {
 		a.violated(Parked, "%s is %s", n.name, why)
 	}
+	if n.need.safe {
+		a.violated(Unarmed, "%s is %s", n.name, why)
+	}
 	a.spares(n, why)
 	fatal := max(n.trouble.fatal, n.absence.fatal)
 	excused := n.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < n.resetDeadline()

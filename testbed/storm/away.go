@@ -113,7 +113,7 @@ func (q *cue) distinct(last int) (calls []int) {
 // count is called before every call of a process to pmxcfs or to the watchdog.
 func (c *Cluster) count(p *process, reads bool) {
 	q := c.cue
-	if q == nil || p.name == namePerson || p.node != q.node && (p.name != nameCRM || p.node != c.master()) {
+	if q == nil || p.name == namePerson || p.node != q.node && p.peer != q.node && (p.name != nameCRM || p.node != c.master()) {
 		return
 	}
 	q.calls++

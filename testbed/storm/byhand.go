@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -53,7 +54,8 @@ func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
 // startByHand starts a guest without the HA stack.
 func (c *Cluster) startByHand(sid ha.SID) {
 	c.byHand(sid, func(p *process) {
-		if name, _ := guest.ConfigName(sid, p.node.name); p.node.has(name) {
+		name, _ := guest.ConfigName(sid, p.node.name)
+		if text, err := p.node.emu.Config(name); err == nil && !bytes.Contains(text, []byte(migrateLock)) && !p.node.imageLocked(sid) {
 			p.node.run(sid)
 		}
 	})
@@ -71,10 +73,8 @@ func (c *Cluster) moveByHand(sid ha.SID, to *node) {
 		if p.node == to {
 			return
 		}
-		c.mayFail[sid] = false                                                                      // an LRM of the Perl stack gives up on a guest that leaves while it is added
-		if moved, _ := (agent{p}).Migrate(sid, to.name, true, ""); moved && to.guests[sid] != nil { // it has logged an error
-			to.guests[sid].exposed = true
-		}
+		c.mayFail[sid] = false                          // an LRM of the Perl stack gives up on a guest that leaves while it is added
+		_, _ = agent{p}.Migrate(sid, to.name, true, "") // it has logged an error
 	})
 }
 

@@ -15,26 +15,29 @@ import (
 
 // Cluster is a simulated cluster that runs a history.
 type Cluster struct {
-	history    *History
-	loop       *vtime.Loop
-	emu        *cfsemu.Cluster
-	nodes      []*node // by ID
-	byName     map[string]*node
-	cut        map[[2]int]bool // broken links, by the lower and the higher ID
-	flaps      int
-	lives      int
-	isCalm     bool                     // there are no faults, and an administrator repairs the cluster
-	mayFail    map[ha.SID]bool          // services that may end in state error, see clearErrors
-	inHand     map[ha.SID]bool          // guests on which a person acts
-	startsFail map[ha.SID]time.Duration // until when
-	fencing    fence.Config
-	cue        *cue // nil: none
-	changedAt  int  // calls of the cue until the last change of a status
-	locks      locks
-	notifier   notifier
-	audit      audit
-	journal    []Line
-	records    records
+	history *History
+	loop    *vtime.Loop
+	emu     *cfsemu.Cluster
+	nodes   []*node // by ID
+	byName  map[string]*node
+	cut     map[[2]int]bool // broken links, by the lower and the higher ID
+	flaps   int
+	lives   int
+	isCalm  bool            // there are no faults, and an administrator repairs the cluster
+	mayFail map[ha.SID]bool // services that may end in state error, see clearErrors
+	inHand  map[ha.SID]bool // guests on which a person acts
+	paused  map[ha.SID]bool // by a person
+	// othersHadPart has the guests that were migrated by hand, or beside an LRM of the Perl stack.
+	othersHadPart map[ha.SID]bool
+	startsFail    map[ha.SID]time.Duration // until when
+	fencing       fence.Config
+	cue           *cue // nil: none
+	changedAt     int  // calls of the cue until the last change of a status
+	locks         locks
+	notifier      notifier
+	audit         audit
+	journal       []Line
+	records       records
 }
 
 // Line is a line of the journal of all nodes.
@@ -103,7 +106,8 @@ func newCluster(h *History) (*Cluster, error) {
 	c.startsFail = map[ha.SID]time.Duration{}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
-	c.audit.movedTo = map[ha.SID]string{}
+	c.audit.movedTo, c.audit.unguarded, c.audit.vouched = map[ha.SID]string{}, map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
+	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.truth = truth{
 		asked: map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
 		ordered: map[ha.SID]string{}, leftFor: map[trueMove]bool{}, orders: map[string]bool{}, renames: map[trueMove]int{},
@@ -120,6 +124,7 @@ func newCluster(h *History) (*Cluster, error) {
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}
 		n.stacks, n.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
 		n.installed, n.places = maps.Clone(n.stacks), map[string]string{}
+		n.ended = map[ha.SID]time.Duration{}
 		c.nodes, c.byName[name] = append(c.nodes, n), n
 	}
 	if err := c.fill(); err != nil {

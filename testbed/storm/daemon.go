@@ -119,7 +119,11 @@ func (n *node) startDaemon(slot **daemon, name string, native, perl func(*daemon
 	if name == nameLRM && n.stacks[name] != n.installed[name] {
 		n.orders = newOrders(n) // the results of the other stack are lost
 	}
-	n.stacks[name] = n.installed[name]
+	if n.stacks[name] = n.installed[name]; name == nameLRM {
+		for sid := range n.c.othersHadPart {
+			n.c.notePart(sid, false, n)
+		}
+	}
 	d := &daemon{}
 	*slot = d
 	open := native

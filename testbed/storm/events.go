@@ -77,6 +77,13 @@ var verbs = map[string]verb{
 			n.end(a.sid, "crashes")
 		}
 	}},
+	"pause": {"GUEST", func(c *Cluster, a args) {
+		for _, n := range c.nodes {
+			if m := n.guests[a.sid]; m != nil {
+				m.paused, c.paused[a.sid] = true, true
+			}
+		}
+	}},
 	// The word is an ailment, see health.go.
 	"ail": {"GUEST panic|hang|agent|io-error", func(c *Cluster, a args) {
 		for _, n := range c.nodes {

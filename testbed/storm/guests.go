@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -31,6 +32,7 @@ type machine struct {
 	// outdated means that an LRM of the Perl stack has started it after its configuration was moved to another
 	// node, by files that lack that move.
 	outdated bool
+	paused   bool    // by a person
 	ailment  ailment // "": it is well
 }
 
@@ -39,20 +41,43 @@ func (n *node) run(sid ha.SID) { n.runAs(&machine{sid: sid}) }
 
 func (n *node) runAs(m *machine) {
 	sid := m.sid
-	if !n.power || n.guests[sid] != nil {
+	if !n.power || n.hasProcess(sid) {
 		return
 	}
 	m.node, m.since, n.guests[sid] = n, n.c.loop.Now(), m
 	n.note("guest", "%s runs", sid)
+	n.c.paused[sid] = m.paused
+	for _, other := range n.c.nodes {
+		if h := other.husks[sid]; h != nil {
+			h.stale = true
+		}
+	}
 	n.c.audit.runs(sid, n)
+}
+
+// hasProcess reports whether a guest seems to run, to those who do not ask QEMU.
+func (n *node) hasProcess(sid ha.SID) bool { return n.guests[sid] != nil || n.husks[sid] != nil }
+
+func (n *node) runState(sid ha.SID) string {
+	switch h, m := n.husks[sid], n.guests[sid]; {
+	case h != nil:
+		return h.state
+	case m != nil && m.paused:
+		return ha.RunStatePaused
+	}
+	return ha.RunStateRunning
 }
 
 // end stops a guest.
 func (n *node) end(sid ha.SID, how string) {
-	if n.guests[sid] == nil {
+	if !n.hasProcess(sid) {
 		return
 	}
+	if n.guests[sid] != nil {
+		n.ended[sid] = n.c.loop.Now()
+	}
 	delete(n.guests, sid)
+	delete(n.husks, sid)
 	n.note("guest", "%s %s", sid, how)
 	if n.lrm != nil {
 		n.lrm.wake()
@@ -63,13 +88,15 @@ func (n *node) end(sid ha.SID, how string) {
 type watcher struct{ node *node }
 
 // Alive implements [lrmpve.Guests].
-func (w watcher) Alive(sid ha.SID) (alive, known bool) { return w.node.guests[sid] != nil, true }
+func (w watcher) Alive(sid ha.SID) (alive, known bool) { return w.node.hasProcess(sid), true }
 
 // Processes implements [lrmpve.Guests].
-func (w watcher) Processes() ([]ha.SID, error) { return slices.Sorted(maps.Keys(w.node.guests)), nil }
+func (w watcher) Processes() ([]ha.SID, error) {
+	return slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(w.node.guests)), maps.Keys(w.node.husks)))), nil
+}
 
 // RunState implements [lrmpve.Guests].
-func (w watcher) RunState(ha.SID) string { return ha.RunStateRunning }
+func (w watcher) RunState(sid ha.SID) string { return w.node.runState(sid) }
 
 // Kill implements [lrmpve.Guests].
 func (w watcher) Kill(sid ha.SID) error {
@@ -96,7 +123,6 @@ const (
 	startTime    = 3 * time.Second
 	stopTime     = 8 * time.Second
 	copyTime     = 12 * time.Second
-	cleanupTime  = 2 * time.Second
 	slowFactor   = 15
 	slowOneIn    = 12
 	failureOneIn = 60
@@ -124,42 +150,51 @@ func (a agent) Running(sid ha.SID) (bool, error) {
 	for a.node.c.inHand[sid] && a.name != namePerson { // the task of a person has locked it
 		a.Pause(time.Second)
 	}
-	return a.node.guests[sid] != nil, nil
+	return a.node.hasProcess(sid), nil
 }
 
-// Look implements [lrm.Agent]. Only one worker at a time acts on a guest.
+// Look implements [lrm.Agent]. Only one worker at a time acts on a guest, and it waits for the task of the last.
 func (a agent) Look(sid ha.SID) (ha.Guest, error) {
+	a.awaitTask(sid)
 	runs, err := a.Running(sid)
 	if err != nil {
 		return ha.Guest{}, err
 	}
-	err = a.here(sid)
+	_, text, err := a.config(sid)
 	if err != nil && !errors.Is(err, syscall.ENOENT) {
 		return ha.Guest{}, err
 	}
-	return ha.Guest{Runs: runs, Here: err == nil}, nil
+	g := ha.Guest{Runs: runs, Here: err == nil}
+	if bytes.Contains(text, []byte(migrateLock)) {
+		g.Lock = "migrate"
+	}
+	return g, nil
 }
 
-// here checks that the configuration of the guest is on this node.
-func (a agent) here(sid ha.SID) error {
-	name, err := guest.ConfigName(sid, a.node.name)
-	if err != nil {
-		return err
+// config reads the configuration of the guest on this node.
+func (a agent) config(sid ha.SID) (name string, text []byte, err error) {
+	if name, err = guest.ConfigName(sid, a.node.name); err != nil {
+		return "", nil, err
 	}
-	if _, err := mount(a).ReadFile(name); err != nil {
-		return fmt.Errorf("Configuration file '%s': %w", name, err)
+	if text, err = mount(a).ReadFile(name); err != nil {
+		return "", nil, fmt.Errorf("Configuration file '%s': %w", name, err)
 	}
-	return nil
+	return name, text, nil
 }
 
 // Start implements [lrm.Agent].
 func (a agent) Start(sid ha.SID, _ bool) error {
-	if err := a.here(sid); err != nil {
+	if err := a.unlocked(sid); err != nil {
 		return err
 	}
 	a.take(startTime)
 	if c := a.node.c; c.loop.Now() < c.startsFail[sid] {
 		c.mayFail[sid] = false
+	} else if a.node.imageLocked(sid) {
+		a.log(`err Failed to get "write" lock`)
+		if c.othersHadPart[sid] || a.node.stacks[nameLRM] == Perl {
+			c.mayFail[sid] = false
+		}
 	} else if !a.fails() {
 		owner := a.node.c.audit.movedTo[sid]
 		a.node.runAs(&machine{sid: sid, outdated: a.node.stacks[nameLRM] == Perl && owner != "" && owner != a.node.name})
@@ -169,9 +204,13 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 
 // Shutdown implements [lrm.Agent].
 func (a agent) Shutdown(sid ha.SID, timeout string) error {
-	if err := a.here(sid); err != nil {
+	if err := a.unlocked(sid); err != nil {
 		return err
 	}
+	return a.stop(sid, timeout)
+}
+
+func (a agent) stop(sid ha.SID, timeout string) error {
 	d := a.duration(stopTime)
 	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.hasPolicies() { // kept histories go by stops that ignore it
 		d = min(d, time.Duration(limit+1)*time.Second)
@@ -186,54 +225,11 @@ func (a agent) Shutdown(sid ha.SID, timeout string) error {
 }
 
 // Halt implements [lrm.Agent].
-func (a agent) Halt(sid ha.SID) error { return a.Shutdown(sid, "") }
-
-// Migrate implements [lrm.Agent]. A running VM is copied while it runs. Then its
-// configuration is moved, which determines its node; then the copy starts, and the
-// source cleans up. This is the order of qemu-server's migration.
-func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
-	to := a.node.c.byName[target]
-	from, err := guest.ConfigName(sid, a.node.name)
-	if err != nil {
-		return false, err
+func (a agent) Halt(sid ha.SID) error {
+	if _, _, err := a.config(sid); err != nil {
+		return err
 	}
-	dest, _ := guest.ConfigName(sid, target)
-	running := a.node.guests[sid] != nil
-	online = online && running && sid.Type() == "vm"
-	if running && !online {
-		if err := a.Shutdown(sid, ""); err != nil || a.node.guests[sid] != nil {
-			return false, err
-		}
-	}
-	a.log("info moves %s to %s", sid, target)
-	// A live migration needs a tunnel, which a target without quorum refuses (mtunnel in qemu-server's qm.pm).
-	begin, refused := a.node.c.loop.Now(), to == nil || !to.emu.Quorate()
-	a.take(copyTime)
-	// The copy of a running VM is in the memory of the target, and does not survive its reset.
-	if a.fails() || to == nil || to.mux == nil || !a.node.c.reaches(a.node, to) || online && (refused || to.booted > begin) {
-		a.log("err migration of %s aborted", sid)
-		return false, nil
-	}
-	if online {
-		a.node.end(sid, "pauses to go on at "+target)
-	}
-	err = mount(a).Rename(from, dest)
-	switch {
-	case errors.Is(err, syscall.ENOENT):
-		return false, err
-	case err != nil:
-		a.log("err could not move the configuration of %s: %v", sid, err)
-		return false, nil
-	}
-	if online {
-		to.run(sid)
-		if m := to.guests[sid]; m != nil {
-			m.unchecked = a.node.stacks[nameLRM] == Perl
-			m.bare = m.unchecked && to.isBare()
-		}
-	}
-	a.take(cleanupTime)
-	return true, nil
+	return a.stop(sid, "")
 }
 
 // CheckTarget accepts every node.

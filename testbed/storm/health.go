@@ -44,7 +44,7 @@ func (m *machine) observe(r lrmhealth.Request) lrmhealth.Observation {
 		return o
 	}
 	o.Life, o.State = m.life(), lrmhealth.Running
-	if m.node.c.inHand[m.sid] {
+	if m.node.c.inHand[m.sid] || m.node.tasks[m.sid] {
 		o.Hold = "a task works on it"
 	}
 	vm, age := m.sid.Type() == "vm", m.node.c.loop.Now()-m.since
@@ -125,6 +125,9 @@ func (p *prober) Changed() <-chan struct{} { return nil }
 // Life implements [lrm.Agent].
 func (a agent) Life(sid ha.SID) (life, task string, err error) {
 	o := a.node.guests[sid].observe(lrmhealth.Request{})
+	if a.node.tasks[sid] {
+		o.Hold = "it is replicated or migrated"
+	}
 	return o.Life, o.Hold, nil
 }
 
@@ -138,7 +141,10 @@ func (e lrmEnv) PublishedHealth(node string) (published map[ha.SID]ha.GuestHealt
 }
 
 // Alert implements [lrm.HealthReports].
-func (e lrmEnv) Alert(subject, text string) {
-	e.log("email %s", subject)
+func (e lrmEnv) Alert(subject, _ string) { e.log("email %s", subject) }
+
+// CallForHelp implements [lrm.HealthReports].
+func (e lrmEnv) CallForHelp(subject, text string) {
+	e.Alert(subject, text)
 	e.node.c.noteCallForHelp(text)
 }

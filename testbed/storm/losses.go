@@ -2,6 +2,7 @@ package storm
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,11 +14,28 @@ import (
 type Losses struct {
 	Nodes   int
 	Waiting int // of them, for which a daemon has asked a person to confirm that the node is off
+	// Causes counts those by the first cause: why a service was not guarded, or "quorum" if no lock was proof or
+	// the node may have had newer files.
+	Causes map[string]int
+}
+
+func (l *Losses) add(o Losses) {
+	l.Nodes, l.Waiting = l.Nodes+o.Nodes, l.Waiting+o.Waiting
+	for cause, n := range o.Causes {
+		if l.Causes == nil {
+			l.Causes = map[string]int{}
+		}
+		l.Causes[cause] += n
+	}
 }
 
 // String returns the counts in one line.
 func (l Losses) String() string {
-	return fmt.Sprintf("%d of %d lost nodes with services waited for a person", l.Waiting, l.Nodes)
+	text := fmt.Sprintf("%d of %d lost nodes with services waited for a person", l.Waiting, l.Nodes)
+	for _, cause := range slices.Sorted(maps.Keys(l.Causes)) {
+		text += fmt.Sprintf("; %s %d", cause, l.Causes[cause])
+	}
+	return text
 }
 
 // longAbsence is after how long an absent node counts as lost.
@@ -27,6 +45,7 @@ const longAbsence = 2 * time.Minute
 type loss struct {
 	since    time.Duration // when it was last a member
 	services bool          // it had some then
+	cause    string        // of that
 	asked    bool          // a daemon has asked a person to confirm that it is off
 }
 
@@ -39,7 +58,7 @@ func (a *audit) lookForLoss(n *node) {
 	if n.loss.services && now-n.loss.since > longAbsence {
 		a.losses.Nodes++
 		if n.loss.asked {
-			a.losses.Waiting++
+			a.losses.add(Losses{Waiting: 1, Causes: map[string]int{n.loss.cause: 1}})
 		}
 	}
 	n.loss = loss{since: now, services: a.hasServices(n)}
@@ -55,6 +74,16 @@ func (c *Cluster) noteCallForHelp(line string) {
 		return
 	}
 	for _, n := range c.nodes {
-		n.loss.asked = n.loss.asked || strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'")
+		if n.loss.asked || !strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'") {
+			continue
+		}
+		if n.loss.asked, n.loss.cause = true, "quorum"; c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
+			continue
+		}
+		for _, g := range c.history.Guests {
+			if why := c.audit.unguarded[g.SID]; why != "" && c.audit.serviceOn(g.SID, n) != nil {
+				n.loss.cause = why
+			}
+		}
 	}
 }

@@ -59,7 +59,11 @@ type node struct {
 	muting       muting
 	attributes   map[string]attributes
 	guests       map[ha.SID]*machine // that run here
-	places       map[string]string   // by VMID, see placeOf
+	husks        map[ha.SID]*husk
+	tasks        map[ha.SID]bool          // migrations from here
+	ended        map[ha.SID]time.Duration // when a guest last did
+	need         need
+	places       map[string]string // by VMID, see placeOf
 }
 
 // Delays of a machine.
@@ -112,7 +116,7 @@ func (n *node) switchOn() {
 	n.uptime = time.Duration(dice.IntN(60)) * time.Second
 	n.stalledUntil, n.hangsUntil = 0, 0
 	n.attributes = map[string]attributes{}
-	n.guests = map[ha.SID]*machine{}
+	n.forgetGuests()
 	n.orders = newOrders(n)
 	n.c.note(n.name, "is switched on")
 	boots := n.boots
@@ -129,6 +133,13 @@ func (n *node) switchOn() {
 		}
 		n.startServices(dice.Int64N)
 	})
+}
+
+func (n *node) forgetGuests() {
+	for sid := range n.guests {
+		n.ended[sid] = n.c.loop.Now()
+	}
+	n.guests, n.husks, n.tasks = map[ha.SID]*machine{}, map[ha.SID]*husk{}, map[ha.SID]bool{}
 }
 
 // startServices starts the daemons when pmxcfs is running, like systemd.
@@ -160,7 +171,7 @@ func (n *node) switchOff(why string) {
 	n.lrm.endRecord()
 	n.power = false
 	n.crm, n.lrm, n.mux = nil, nil, nil
-	n.guests = map[ha.SID]*machine{}
+	n.forgetGuests()
 	n.c.must(n.c.emu.PowerOff(n.name))
 	running := n.processes
 	for _, p := range running {

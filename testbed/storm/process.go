@@ -22,6 +22,7 @@ type process struct {
 	closers []func() // called when the process has ended, like the kernel closing its files
 
 	informed bool   // it has read the manager status
+	peer     *node  // the target of its migration
 	guest    ha.SID // on which a worker acts
 }
 

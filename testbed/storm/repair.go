@@ -38,6 +38,7 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 	if !c.isCalm || c.audit.recovery.calm != begun || times == 0 {
 		return
 	}
+	c.clearRemains()
 	c.clearErrors()
 	c.startUp()
 	if times <= helpTimes {

@@ -78,8 +78,7 @@ func (t *Tally) Add(o Outcome) {
 	t.Histories++
 	t.Done.add(o.Done)
 	t.Time += o.Time
-	t.Losses.Nodes += o.Losses.Nodes
-	t.Losses.Waiting += o.Losses.Waiting
+	t.Losses.add(o.Losses)
 	if t.Told.Moves += o.Told.Moves; t.Told.Causes == nil {
 		t.Told.Causes = map[history.Cause]int{}
 	}

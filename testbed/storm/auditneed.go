@@ -1,0 +1,158 @@
+package storm
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"pveha/internal/ha"
+)
+
+// The invariants against harm and waits without need.
+const (
+	Unarmed   = "I17 while the stack is disarmed, no member has an open watchdog or is reset"
+	PowerKept = "I18 a device switches a node off only if a guest there may run, or is wanted to"
+	NoWait    = "I19 no guest waits for a person if its node has vouched for it, and has kept its watchdog open since"
+)
+
+// need is what the audit knows of a node for these.
+type need struct {
+	disarmed time.Duration // since when it has been a sound member of a disarmed stack; 0: it is not
+	safe     bool          // that has lasted for long enough, and it has not read of an end
+	guests   time.Duration // when it last had a guest that may run or is wanted to, or could not say otherwise
+}
+
+// tellTime is how long an LRM takes to act on the files and to say so, with its slowest round.
+const tellTime = 30 * time.Second
+
+// lookForNeed is called every second.
+func (a *audit) lookForNeed(n *node) {
+	now, member := a.c.loop.Now(), n.emu.Member()
+	ours := n.stacks[nameLRM] == Native && n.stacks[nameCRM] == Native
+	sound := member && ours && n.trouble.end < now && n.noLRM < now && n.delay == 0
+	disarmed := a.status != nil && a.status.Disarm != nil && a.status.Disarm.State == ha.Disarmed
+	switch {
+	case !disarmed || !ours || !n.power:
+		n.need.disarmed, n.need.safe = 0, false
+	case !sound || slices.ContainsFunc(n.orders.all, func(x *order) bool { return x.worker != nil }) || n.mux.starved:
+		n.need.disarmed = 0
+	case n.need.disarmed == 0:
+		n.need.disarmed = now
+	case now-n.need.disarmed > tellTime:
+		n.need.safe = true
+	}
+	if len(n.guests)+len(n.husks) > 0 || member && !sound || a.status == nil || a.wantsGuests(n) {
+		n.need.guests = now
+	}
+	for sid, vouched := range a.vouched {
+		if vouched[n] && n.guests[sid] != nil && !n.mux.armed(nameLRM) {
+			delete(vouched, n)
+		}
+	}
+}
+
+// wantsGuests reports whether a node has a service that is not both guarded and at rest for good.
+func (a *audit) wantsGuests(n *node) bool {
+	for sid, s := range a.status.ServiceStatus {
+		switch {
+		case s.Node != n.name && s.Target != n.name:
+		case s.State != ha.Stopped && s.State != ha.Fence, !a.status.Guarded(sid), a.c.history.corosync().TwoNode:
+			return true
+		case s.State == ha.Fence:
+			if _, started := a.wanted(); slices.Contains(started, sid) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// noteDisarm is called with a new manager status, while a.status is still the last one.
+func (a *audit) noteDisarm(p *process, status *ha.ManagerStatus) {
+	was := a.status != nil && a.status.Disarm != nil && a.status.Disarm.State == ha.Disarmed
+	if was || status.Disarm == nil || status.Disarm.State != ha.Disarmed || p.node.stacks[nameCRM] == Perl {
+		return
+	}
+	for _, n := range a.c.nodes {
+		if !n.ailedLately() && n.emu.Member() && n.mux.armed(nameLRM) && n.stacks[nameLRM] == Native {
+			a.violated(Unarmed, "%s writes that the stack is disarmed, and the watchdog of %s is open", p.node.name, n.name)
+		}
+	}
+}
+
+// needsPowerOff is called when the master starts an agent to switch a node off.
+func (a *audit) needsPowerOff(by, target *node) {
+	if _, started := a.wanted(); slices.ContainsFunc(started, func(sid ha.SID) bool { return a.serviceOn(sid, target) != nil }) {
+		return
+	}
+	if by.crm.state() == string(ha.CRMMaster) && target.loss.since-target.need.guests > tellTime {
+		a.violated(PowerKept, "%s switches off %s", by.name, target.name)
+	}
+}
+
+// noteAnswers is called when an LRM has written its status. A target vouches by naming the order.
+func (a *audit) noteAnswers(n *node, lrm *ha.LRMStatus) {
+	if a.status == nil || a.status.Disarm != nil || a.status.Proofs == nil {
+		return
+	}
+	for sid, s := range a.status.ServiceStatus {
+		if s.State == ha.Migrate && s.Target == n.name {
+			a.vouch(sid, n, slices.Contains(lrm.Guards, s.UID))
+		}
+	}
+}
+
+func (a *audit) vouch(sid ha.SID, n *node, does bool) {
+	if a.vouched[sid] == nil {
+		a.vouched[sid] = map[*node]bool{}
+	}
+	a.vouched[sid][n] = does
+}
+
+// noteGuards is called with a new manager status. It follows why each service is not guarded.
+func (a *audit) noteGuards(status *ha.ManagerStatus) {
+	maps.DeleteFunc(a.vouched, func(sid ha.SID, _ map[*node]bool) bool { return status.ServiceStatus[sid] == nil })
+	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
+		s := status.ServiceStatus[sid]
+		n := a.c.byName[s.Node]
+		maps.DeleteFunc(a.vouched[sid], func(other *node, _ bool) bool { return other.name != s.Node && other.name != s.Target })
+		why, rightly := a.whyUnguarded(sid, s, status)
+		switch {
+		case n == nil:
+		case status.Guarded(sid):
+			a.vouch(sid, n, true)
+			delete(a.unguarded, sid)
+		case rightly:
+			delete(a.vouched, sid)
+			fallthrough
+		default:
+			if a.unguarded[sid] == "" {
+				a.unguarded[sid] = why
+			}
+			if a.vouched[sid][n] && status.WaitsForProof(sid) {
+				a.violated(NoWait, "%s waits for %s in state %s", sid, n.name, s.State)
+			}
+		}
+	}
+}
+
+// whyUnguarded returns the cause for a service that is not guarded, and whether that lets its node close the
+// watchdog over it, or is a master that keeps no record of answers.
+func (a *audit) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.ManagerStatus) (why string, rightly bool) {
+	n := a.c.byName[s.Node]
+	switch {
+	case status.Proofs == nil || a.status == nil || a.status.Proofs == nil || n == nil || n.stacks[nameLRM] == Perl:
+		return "perl", true
+	case status.Disarm != nil || a.status.Disarm != nil:
+		return "disarm", true
+	case s.State == ha.Freeze:
+		return "freeze", true
+	case s.State == ha.Error:
+		return "error", n.guests[sid] != nil || a.c.loop.Now()-n.ended[sid] < tellTime
+	case a.status.ServiceStatus[sid] == nil:
+		return "added", true
+	case a.status.ServiceStatus[sid].Target == s.Node:
+		return "migrated", false
+	}
+	return "found", a.status.MasterNode != status.MasterNode // it may have other files
+}

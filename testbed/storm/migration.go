@@ -1,0 +1,285 @@
+package storm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/lrm"
+	"pveha/testbed/storm/vtime"
+)
+
+// Migrations go as with qemu-server 9.2.6 on three real nodes, and as its QemuMigrate.pm has them for
+// failures: a task on the source does everything, and nothing else cleans up.
+
+// husk is a QEMU that does not run its guest.
+type husk struct {
+	state string // as QEMU names it
+	stale bool   // the guest has run elsewhere since this copy of its memory was made
+}
+
+// The times of a migration after its transfer.
+const (
+	configDelay = time.Second
+	resumeDelay = 150 * time.Millisecond
+	cleanupTime = 15 * time.Second // at most
+)
+
+const migrateLock = "lock: migrate\n"
+
+// migration is the task of one.
+type migration struct {
+	agent
+	sid   ha.SID
+	to    *node
+	boots int // of the target
+	// ownNetwork means that it does not use the links of corosync.
+	ownNetwork bool
+	paused     bool  // the VM is, by a person
+	receiver   *husk // nil if the guest does not run
+}
+
+// Migrate implements [lrm.Agent]. The task outlives the worker.
+func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
+	n, to := a.node, a.node.c.byName[target]
+	if err := a.unlocked(sid); err != nil {
+		return false, err
+	}
+	if online = online && n.hasProcess(sid) && sid.Type() == "vm"; n.hasProcess(sid) && !online {
+		if err := a.Shutdown(sid, ""); err != nil || n.hasProcess(sid) {
+			return false, err
+		}
+	}
+	a.log("info moves %s to %s", sid, target)
+	if to == nil || to == n {
+		return false, nil
+	}
+	n.c.notePart(sid, a.name == namePerson, n, to)
+	n.tasks[sid] = true
+	n.start("task", func(p *process) {
+		p.peer = to
+		m := &migration{agent: agent{p}, sid: sid, to: to, boots: to.boots, ownNetwork: p.rand.IntN(2) == 0}
+		moved = m.run(online)
+		delete(n.tasks, sid)
+	})
+	a.awaitTask(sid)
+	return moved, nil
+}
+
+func (a agent) awaitTask(sid ha.SID) { a.Wait(vtime.Never, func() bool { return !a.node.tasks[sid] }) }
+
+// step is a moment at which either node may be lost.
+func (m *migration) step(text string) {
+	m.log("%s: %s", m.sid, text)
+	m.enter()
+}
+
+// connected reports whether the source can run a command on the target.
+func (m *migration) connected() bool {
+	return m.to.mux != nil && m.to.boots == m.boots && (m.ownNetwork || m.node.c.reaches(m.node, m.to))
+}
+
+func (m *migration) run(online bool) (moved bool) {
+	if !m.connected() || m.setLock(m.sid, true) != nil {
+		m.log("err migration of %s aborted", m.sid)
+		return false
+	}
+	m.step("is locked")
+	if !m.transfer(online) {
+		m.abort()
+		return false
+	}
+	from, _ := guest.ConfigName(m.sid, m.node.name) // the guest has been locked by that name
+	dest, _ := guest.ConfigName(m.sid, m.to.name)
+	if err := mount(m.agent).Rename(from, dest); err != nil { // the task dies, with no clean-up
+		m.log("err could not move the configuration of %s: %v", m.sid, err)
+		return false
+	}
+	// From here on it goes on whatever the target does.
+	m.step("its configuration has moved")
+	if online {
+		m.Pause(resumeDelay)
+		m.goOn()
+		m.step("the target was told to resume")
+		m.Pause(m.upTo(cleanupTime))
+		m.node.end(m.sid, "ends on its source")
+		m.step("its source has ended")
+	}
+	if m.connected() {
+		done := false
+		ssh := m.to.start("ssh", func(p *process) { _, done = agent{p}.setLock(m.sid, false), true }) // it may fail
+		m.Wait(vtime.Never, func() bool { return done || ssh.Dead() })
+	}
+	return true
+}
+
+// transfer copies the guest, and reports whether that has succeeded.
+func (m *migration) transfer(online bool) bool {
+	if !online {
+		m.take(copyTime)
+		return !m.fails() && m.connected()
+	}
+	// A target without quorum refuses the tunnel (mtunnel in qm.pm), and one with a QEMU says "already running".
+	source := m.node.guests[m.sid]
+	if source == nil || !m.connected() || !m.to.emu.Quorate() || m.to.hasProcess(m.sid) {
+		return false
+	}
+	m.receiver = &husk{state: ha.RunStateEmpty}
+	m.to.husks[m.sid] = m.receiver
+	m.step("its target waits")
+	m.take(copyTime)
+	if m.fails() || !m.connected() || m.to.husks[m.sid] != m.receiver || m.node.guests[m.sid] != source {
+		return false
+	}
+	m.node.end(m.sid, "pauses to go on at "+m.to.name)
+	m.node.husks[m.sid], m.receiver.state, m.paused = &husk{state: ha.RunStateHanded}, ha.RunStatePaused, source.paused
+	m.step("is transferred")
+	m.Pause(m.upTo(configDelay))
+	if m.fails() && !source.paused && m.node.husks[m.sid] != nil { // as when the copy of a disk cannot be completed
+		delete(m.node.husks, m.sid)
+		m.node.runAs(source)
+		return false
+	}
+	return true
+}
+
+// abort is phase2_cleanup.
+func (m *migration) abort() {
+	m.log("err migration of %s aborted", m.sid)
+	_ = m.setLock(m.sid, false) // it fails without quorum
+	if m.enter(); m.connected() && m.to.husks[m.sid] != nil {
+		m.to.end(m.sid, "is stopped by its source")
+	}
+}
+
+// goOn makes the guest go on at the target. A VM that was paused needs no word for that.
+func (m *migration) goOn() {
+	if m.to.husks[m.sid] != m.receiver || !m.connected() && !m.paused {
+		return
+	}
+	unchecked := m.node.stacks[nameLRM] == Perl
+	m.to.resume(&machine{sid: m.sid, paused: m.paused, unchecked: unchecked, bare: unchecked && m.to.isBare(), exposed: m.node.c.inHand[m.sid]})
+}
+
+// resume lets a husk run.
+func (n *node) resume(m *machine) {
+	if n.husks[m.sid].stale {
+		n.c.audit.violated(NotTwice, "%s is resumed on %s with a memory that is older than its disks", m.sid, n.name)
+	}
+	delete(n.husks, m.sid)
+	n.runAs(m)
+}
+
+// setLock changes the configuration on this node.
+func (a agent) setLock(sid ha.SID, locked bool) error {
+	name, text, err := a.config(sid)
+	if err != nil {
+		return err
+	}
+	if text = bytes.ReplaceAll(text, []byte(migrateLock), nil); locked {
+		text = append(text, migrateLock...)
+	}
+	if err := mount(a).Create(name+".tmp", text); err != nil {
+		return err
+	}
+	return mount(a).Rename(name+".tmp", name)
+}
+
+// unlocked is the check of the API before it acts.
+func (a agent) unlocked(sid ha.SID) error {
+	_, text, err := a.config(sid)
+	if err == nil && bytes.Contains(text, []byte(migrateLock)) {
+		if a.node.c.othersHadPart[sid] {
+			a.node.c.mayFail[sid] = false
+		}
+		return errors.New("VM is locked (migrate)")
+	}
+	return err
+}
+
+// imageLocked reports whether a paused QEMU on another node keeps the guest from starting. It does so on a
+// directory, which half of the clusters have. One that waits for the guest does not.
+func (n *node) imageLocked(sid ha.SID) bool {
+	return n.c.history.Seed%2 == 1 && slices.ContainsFunc(n.c.nodes, func(other *node) bool {
+		return other != n && other.husks[sid] != nil && other.husks[sid].state == ha.RunStatePaused
+	})
+}
+
+var _ lrm.Mender = agent{}
+
+// RunState implements [lrm.Mender].
+func (a agent) RunState(sid ha.SID) (string, error) {
+	a.Pause(a.upTo(lookTime))
+	if !a.node.hasProcess(sid) {
+		return "", errors.New("unable to open monitor socket")
+	}
+	return a.node.runState(sid), nil
+}
+
+// Resume implements [lrm.Mender].
+func (a agent) Resume(sid ha.SID) error {
+	a.take(lookTime)
+	n := a.node
+	switch h, m := n.husks[sid], n.guests[sid]; {
+	case h != nil && h.state == ha.RunStatePaused:
+		n.resume(&machine{sid: sid})
+	case m == nil:
+		return fmt.Errorf("VM %s not running", sid.Name())
+	default:
+		m.paused = false
+	}
+	if n.c.paused[sid] && !n.c.othersHadPart[sid] {
+		n.c.audit.violated(Restrained, "%s is resumed on %s, and a person had paused it", sid, n.name)
+	}
+	return nil
+}
+
+// Kill implements [lrm.Mender].
+func (a agent) Kill(sid ha.SID) error { return watcher{a.node}.Kill(sid) }
+
+// Unlock implements [lrm.Mender].
+func (a agent) Unlock(sid ha.SID) error { return a.setLock(sid, false) }
+
+// notePart notes whether a person or an LRM of the Perl stack has a part in a migration.
+func (c *Cluster) notePart(sid ha.SID, byHand bool, ends ...*node) {
+	perl := slices.ContainsFunc(ends, func(n *node) bool { return n.stacks[nameLRM] == Perl })
+	c.othersHadPart[sid] = c.othersHadPart[sid] || byHand || perl
+}
+
+// clearRemains simulates an administrator who ends the QEMUs and removes the locks that migrations have left.
+// That is allowed only where a person or an LRM of the Perl stack had a part, which mends nothing.
+func (c *Cluster) clearRemains() {
+	for _, sid := range slices.Sorted(maps.Keys(c.othersHadPart)) {
+		if !c.othersHadPart[sid] || slices.ContainsFunc(c.nodes, func(n *node) bool { return n.tasks[sid] }) {
+			continue
+		}
+		for _, n := range c.nodes {
+			if n.husks[sid] != nil {
+				n.end(sid, "is ended by a person")
+			}
+			name, _ := guest.ConfigName(sid, n.name) // it has been migrated
+			if text, _ := n.emu.Config(name); n.emu.Member() && bytes.Contains(text, []byte(migrateLock)) {
+				n.start(namePerson, func(p *process) { p.log("unlocks %s: %v", sid, agent{p}.setLock(sid, false)) })
+			}
+		}
+	}
+}
+
+// lookForRemains checks that a settled cluster has no QEMU without a guest, and no lock without a task.
+func (a *audit) lookForRemains(sid ha.SID) {
+	if a.c.othersHadPart[sid] || a.status.ServiceStatus[sid] == nil || a.awaitsPerson(sid) ||
+		slices.ContainsFunc(a.c.nodes, func(n *node) bool { return n.tasks[sid] }) {
+		return
+	}
+	for _, n := range a.c.nodes {
+		name, _ := guest.ConfigName(sid, n.name) // it is a guest
+		if text, _ := n.emu.Config(name); n.emu.Member() && (n.husks[sid] != nil || bytes.Contains(text, []byte(migrateLock))) {
+			a.violated(Runs, "a migration of %s has left a QEMU or its lock on %s", sid, n.name)
+		}
+	}
+}
