@@ -41,6 +41,9 @@ func (f *fake) report(node, uid string, code ha.ExitCode) {
 
 func (f *fake) setMode(node string, mode ha.LRMMode) {
 	f.lrms[node] = &ha.LRMStatus{State: ha.LRMActive, Mode: mode}
+	if mode == ha.ModeDisarm {
+		f.lrms[node].State = ha.LRMWaitForAgentLock
+	}
 }
 
 // rounds runs n rounds of the manager and returns the log lines.
@@ -134,6 +137,7 @@ func TestLRMThatRestartsKeepsItsServicesFrozen(t *testing.T) {
 	for _, state := range ha.ServiceStates {
 		services[ha.SID("vm:"+string(state))] = &ha.ServiceStatus{State: state, Node: "node2", Target: "node1"}
 	}
+	services["vm:recovery"].Target = ""
 	f, m := managing(t, services)
 	f.want("vm:request_stop", ha.RequestStopped)
 	f.want("vm:stopped", ha.RequestStopped)

@@ -65,10 +65,14 @@ func (c *CRM) replaceLostMaster() {
 }
 
 // switchOffAwaited takes the next step to end a wait for absent nodes with their fence devices. There is no
-// master to do that, so the takeover lock lets one CRM at a time.
+// master to do that, so the takeover lock lets one CRM at a time. A person who has disarmed the stack counts
+// on no node being reset.
 func (c *CRM) switchOffAwaited() {
 	p := c.prover
 	for _, node := range c.env.Awaited() {
+		if status, err := c.env.ReadManagerStatus(); err == nil && status.Disarm != nil && status.Cluster() == nil {
+			return
+		}
 		h := holder{node: node, plan: p.config.Plan(node, ha.Timeouts{})}
 		if !p.reached(c.takeover.retryAt) || !p.devicesDue(h, nil) || !c.env.TakeoverLock() {
 			continue

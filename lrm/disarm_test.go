@@ -207,7 +207,7 @@ func TestADisarmedNodeThatGoesDownStopsWhatIsFrozen(t *testing.T) {
 	require.Equal(t, ha.LRMWaitForAgentLock, l.State())
 	w.end("vm:100", ha.ExitSuccess)
 	w.lastRound(l)
-	require.Empty(t, w.only("lock", "watchdog", "write"), "it takes no lock to stop something")
+	require.Equal(t, []string{"write wait_for_agent_lock disarm"}, w.only("lock", "watchdog", "write"), "it takes no lock to stop something")
 
 	w, l = disarmed(t)
 	w.manager.Disarm.Mode = ha.DisarmIgnore

@@ -45,3 +45,5 @@ func (f *fakeInsides) Life(sid ha.SID) (life, task string, err error) {
 }
 
 func (a *agent) Life(sid ha.SID) (life, task string, err error) { return a.w.Life(sid) }
+
+func (f *fakeInsides) CallForHelp(subject, text string) { f.Alert(subject, text) }

@@ -38,8 +38,14 @@ func (r *fakeRoll) Processes() ([]ha.SID, error) {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(running)), func(sid ha.SID) bool { return !running[sid] }), nil
 }
 
-func (r *fakeRoll) RunState(ha.SID) string       { return cmp.Or(r.runState, ha.RunStateRunning) }
-func (r *fakeRoll) Migrates(ha.SID, string) bool { return r.migrates }
+func (r *fakeRoll) RunState(ha.SID) string { return cmp.Or(r.runState, ha.RunStateRunning) }
+
+func (r *fakeRoll) GuestLock(ha.SID, string) (string, error) {
+	if r.migrates {
+		return ha.LockMigrate, nil
+	}
+	return "", nil
+}
 
 func (r *fakeRoll) Reclaim(sid ha.SID, from string) error {
 	r.w.add("reclaim %s from %s", sid, from)

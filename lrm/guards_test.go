@@ -32,17 +32,18 @@ func TestWithoutALockOnlyStoppedGuestsAreVouchedFor(t *testing.T) {
 	w.assign("vm:100", ha.Stopped, "a")
 	w.assign("vm:101", ha.Stopped, "b")
 	w.assign("vm:102", ha.Error, "c")
-	w.guests.running["vm:101"] = true
+	w.assign("vm:104", ha.Error, "e")
+	w.guests.running["vm:101"], w.guests.running["vm:104"] = true, true
 	l := w.lrm()
 	w.round(l)
 	require.Equal(t, ha.LRMWaitForAgentLock, w.written.State)
-	require.Equal(t, []string{"a"}, w.written.Guards)
+	require.Equal(t, []string{"a", "c"}, w.written.Guards)
 
 	w.assign("vm:103", ha.Started, "d")
 	w.lockTaken = false
 	w.round(l)
 	require.Equal(t, ha.LRMWaitForAgentLock, w.written.State)
-	require.Equal(t, []string{"a"}, w.written.Guards)
+	require.Equal(t, []string{"a", "c"}, w.written.Guards)
 }
 
 func TestAnLRMThatEndsVouchesForNothing(t *testing.T) {

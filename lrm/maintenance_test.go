@@ -288,7 +288,7 @@ func TestADaemonInMaintenanceEndsWhenTheNodeIsEmpty(t *testing.T) {
 		w.drop("vm:100")
 		w.take()
 		w.lastRound(l)
-		require.Equal(t, []string{"watchdog close", "release lock"}, w.take())
+		require.Equal(t, []string{"watchdog close", "release lock", "write maintenance maintenance"}, w.take())
 	}
 }
 

@@ -104,7 +104,7 @@ func TestAMoveIsCarriedOutWithItsOptionsWhileAnotherWaits(t *testing.T) {
 		var orders []lrm.Order
 		w.workers, w.onStart = 1, func(o lrm.Order) { orders = append(orders, o) }
 		w.round(w.lrm())
-		require.Equal(t, []lrm.Order{{SID: "vm:100", UID: "u", State: ha.Migrate, Target: "node2", Options: `{"a":1}`}}, orders)
+		require.Equal(t, []lrm.Order{{SID: "vm:100", UID: "u", State: ha.Migrate, Target: "node2", Options: `{"a":1}`, Migration: ha.Migration{From: here}}}, orders)
 	}
 }
 

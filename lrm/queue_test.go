@@ -46,7 +46,7 @@ func TestAnOrderCarriesWhatTheMasterWrote(t *testing.T) {
 	w.assign("vm:102", ha.RequestStop, "c").Timeout = "30"
 	w.round(l)
 	require.Equal(t, []lrm.Order{
-		{SID: "vm:101", UID: "b", State: ha.Migrate, Target: elsewhere},
+		{SID: "vm:101", UID: "b", State: ha.Migrate, Target: elsewhere, Migration: ha.Migration{From: here}},
 		{SID: "vm:102", UID: "c", State: ha.RequestStop, Timeout: "30"},
 	}, orders)
 }

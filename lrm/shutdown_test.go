@@ -327,7 +327,8 @@ func TestAShutdownEndsWithItsLastStop(t *testing.T) {
 		w.end(sid, ha.ExitSuccess)
 	}
 	w.lastRound(l)
-	require.Equal(t, []string{"watchdog update", "lock", "watchdog close", "release lock"}, w.take())
+	require.Equal(t, []string{"watchdog update", "lock", "watchdog close", "release lock", "write active shutdown"}, w.take())
+	require.Equal(t, ha.FarewellOff, w.written.Farewell)
 	require.NotContains(t, w.written.Results, "", "nobody ordered the stops")
 }
 

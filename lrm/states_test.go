@@ -293,7 +293,7 @@ func TestStaysActiveForSixtyRoundsWithoutAService(t *testing.T) {
 		"info: node had no service configured for 60 rounds, going idle.",
 		"release lock", "watchdog close",
 		"info: status change active => wait_for_agent_lock",
-		"sleep until 1620",
+		"write wait_for_agent_lock active", "sleep until 1620",
 	}, w.take())
 
 	w.assign("vm:100", ha.Started, "c")

@@ -58,7 +58,7 @@ func TestTheStatusTellsStateModeTimeAndResults(t *testing.T) {
 	require.Equal(t, &ha.LRMStatus{
 		State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: 1000, Release: release.Equal, Guards: []string{"a"},
 		Results: map[string]ha.Result{"a": {SID: "vm:100", State: ha.Started, ExitCode: ha.ExitSuccess}},
-		Guests:  map[ha.SID]ha.Presence{"vm:100": {}},
+		Guests:  map[ha.SID]ha.Presence{"vm:100": {}}, Migrations: map[ha.SID]ha.Migration{}, Waits: map[ha.SID]ha.Wait{},
 	}, w.written)
 
 	first := w.written
@@ -92,7 +92,8 @@ func TestTheModeFollowsTheManager(t *testing.T) {
 	w.maintenance(true)
 	require.Equal(t, ha.ModeMaintenance, mode())
 	w.disarm(true)
-	require.Equal(t, ha.ModeMaintenance, mode(), "maintenance comes first")
+	require.Equal(t, ha.ModeDisarm, mode())
+	require.Equal(t, ha.ModeMaintenance, w.written.Mode, "a master must not send the guests back")
 	w.maintenance(false)
 	require.Equal(t, ha.ModeDisarm, mode())
 	w.disarm(false)

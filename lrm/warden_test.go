@@ -105,8 +105,8 @@ func TestTheSecondCopyIsStopped(t *testing.T) {
 
 func TestWhatIsNoStray(t *testing.T) {
 	for name, change := range map[string]func(*world){
-		"the target of a migration": func(w *world) { w.runState = ha.RunStateEmpty },
-		"the source of one":         func(w *world) { w.runState = ha.RunStateHanded },
+		"the target of a migration": func(w *world) { w.runState, w.migrates = ha.RunStateEmpty, true },
+		"the source of one":         func(w *world) { w.runState, w.migrates = ha.RunStateHanded, true },
 		"one that waits to resume":  func(w *world) { w.runState, w.migrates = "paused", true },
 		"a migration by HA": func(w *world) {
 			s := w.manager.ServiceStatus["vm:100"]

@@ -127,7 +127,7 @@ func (r *reader) leaves(e *history.Event) {
 	c := e.ServiceChange
 	from, to := c.From, c.To
 	a := r.service(e, Moving, to.Target, "moves")
-	a.From, a.certainty = to.Node, inferred
+	a.From, a.detail, a.certainty = to.Node, to.Node, inferred
 	switch a.reason = r.reasonFor(e.SID, to.Target); {
 	case a.reason != nil:
 		a.Cause, a.certainty = a.reason.Cause, done

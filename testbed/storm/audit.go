@@ -90,6 +90,8 @@ type audit struct {
 
 	vouched   map[ha.SID]map[*node]bool // see [NoWait]
 	unguarded map[ha.SID]string         // why a service is not guarded
+	// disarmedBy is a master that has taken a disarm since the last status. It may arm again in that round.
+	disarmedBy string
 
 	recovery recovery
 	losses   Losses

@@ -82,6 +82,9 @@ func (a *audit) noteDisarm(p *process, status *ha.ManagerStatus) {
 
 // needsPowerOff is called when the master starts an agent to switch a node off.
 func (a *audit) needsPowerOff(by, target *node) {
+	if status := a.c.records.status(by); status.Disarm == nil { // no word of a disarm has reached it
+		target.need.safe = false
+	}
 	if _, started := a.wanted(); slices.ContainsFunc(started, func(sid ha.SID) bool { return a.serviceOn(sid, target) != nil }) {
 		return
 	}
@@ -134,6 +137,7 @@ func (a *audit) noteGuards(status *ha.ManagerStatus) {
 			}
 		}
 	}
+	a.disarmedBy = ""
 }
 
 // whyUnguarded returns the cause for a service that is not guarded, and whether that lets its node close the
@@ -143,7 +147,7 @@ func (a *audit) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.Manager
 	switch {
 	case status.Proofs == nil || a.status == nil || a.status.Proofs == nil || n == nil || n.stacks[nameLRM] == Perl:
 		return "perl", true
-	case status.Disarm != nil || a.status.Disarm != nil:
+	case status.Disarm != nil || a.status.Disarm != nil || a.disarmedBy == status.MasterNode:
 		return "disarm", true
 	case s.State == ha.Freeze:
 		return "freeze", true

@@ -97,6 +97,9 @@ func (d *daemon) entry(e ha.Entry) {
 	} else if d.name == nameCRM {
 		truth.logged(e)
 	}
+	if strings.HasPrefix(e.Text, "got crm command: disarm-ha") {
+		d.node.c.audit.disarmedBy = d.node.name
+	}
 }
 
 func (n *node) startCRM() {

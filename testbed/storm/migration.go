@@ -262,8 +262,7 @@ func (c *Cluster) clearRemains() {
 			if n.husks[sid] != nil {
 				n.end(sid, "is ended by a person")
 			}
-			name, _ := guest.ConfigName(sid, n.name) // it has been migrated
-			if text, _ := n.emu.Config(name); n.emu.Member() && bytes.Contains(text, []byte(migrateLock)) {
+			if n.hasLocked(sid) {
 				n.start(namePerson, func(p *process) { p.log("unlocks %s: %v", sid, agent{p}.setLock(sid, false)) })
 			}
 		}
@@ -277,9 +276,18 @@ func (a *audit) lookForRemains(sid ha.SID) {
 		return
 	}
 	for _, n := range a.c.nodes {
-		name, _ := guest.ConfigName(sid, n.name) // it is a guest
-		if text, _ := n.emu.Config(name); n.emu.Member() && (n.husks[sid] != nil || bytes.Contains(text, []byte(migrateLock))) {
+		if n.emu.Member() && n.husks[sid] != nil || n.hasLocked(sid) {
 			a.violated(Runs, "a migration of %s has left a QEMU or its lock on %s", sid, n.name)
 		}
 	}
+}
+
+// hasLocked reports whether a member has the configuration of a guest with the lock of a migration.
+func (n *node) hasLocked(sid ha.SID) bool {
+	if !n.emu.Member() {
+		return false
+	}
+	name, _ := guest.ConfigName(sid, n.name) // it is a guest
+	text, _ := n.emu.Config(name)
+	return bytes.Contains(text, []byte(migrateLock))
 }

@@ -1,0 +1,95 @@
+package crm
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+)
+
+type guestList = map[ha.SID]ha.Presence
+
+// migrating returns a master whose vm:1 is on its way from node2 to node3. The target has answered.
+func migrating(t *testing.T) (*fake, *Manager) {
+	t.Helper()
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Migrate, Node: "node2", Target: "node3", UID: "o", Guarded: true}})
+	f.guestLocks["vm:1"] = ha.LockMigrate
+	f.lrms["node3"].Guards, f.lrms["node3"].Guests = []string{"o"}, guestList{"vm:1": {Role: ha.RoleIncoming, State: ha.RunStateEmpty}}
+	f.rounds(t, m, 1)
+	return f, m
+}
+
+func requireService(t *testing.T, f *fake, state ha.ServiceState, node string, guarded bool) {
+	t.Helper()
+	s := f.manager.ServiceStatus["vm:1"]
+	require.Equal(t, ha.ServiceStatus{State: state, Node: node, Guarded: guarded}, ha.ServiceStatus{State: s.State, Node: s.Node, Guarded: f.manager.Guarded("vm:1")})
+}
+
+func TestAVMWhoseSourceIsLostGoesToItsTarget(t *testing.T) {
+	f, m := migrating(t)
+	f.members["node2"] = false
+	f.rounds(t, m, 10)
+	requireService(t, f, ha.Started, "node3", true)
+	require.Empty(t, f.guestLocks)
+}
+
+func TestAVMThatItsTargetDoesNotListIsRecoveredAsAnyOther(t *testing.T) {
+	f, m := migrating(t)
+	f.members["node2"], f.lrms["node3"].Guests = false, guestList{}
+	f.rounds(t, m, 10)
+	requireService(t, f, ha.Started, "node1", true)
+}
+
+// The source may have moved the configuration in its own copy alone, and resumed the guest on the target.
+func TestAVMOfTwoLostNodesNeedsTheDeathOfBoth(t *testing.T) {
+	f, m := migrating(t)
+	f.addNode("node4")
+	f.addNode("node5")
+	f.members["node2"], f.members["node3"] = false, false
+	f.agentLock = func(node string) bool { return node == "node2" }
+	f.rounds(t, m, 30)
+	require.Equal(t, "node3", f.services["vm:1"].Node)
+	f.agentLock = func(string) bool { return true }
+	f.rounds(t, m, 3)
+	requireService(t, f, ha.Started, "node1", true)
+}
+
+func TestAPerlTargetIsToldToStopWhatItHas(t *testing.T) {
+	f, m := migrating(t)
+	f.members["node2"] = false
+	f.setMode("node3", ha.ModeActive)
+	f.rounds(t, m, 10)
+	requireService(t, f, ha.RequestStop, "node3", false)
+	require.Equal(t, "0", f.manager.ServiceStatus["vm:1"].Timeout)
+}
+
+func TestAVMThatWasHandedOverDoesNotWaitForItsSource(t *testing.T) {
+	f, m := migrating(t)
+	f.guest("vm:1", "node3", ha.RequestStarted)
+	f.members["node2"] = false
+	f.rounds(t, m, 1)
+	requireService(t, f, ha.Started, "node3", true)
+	require.Equal(t, ha.LockMigrate, f.guestLocks["vm:1"], "it tells the target that the guest has arrived")
+}
+
+func TestTheMasterRemovesTheLockForAPerlTarget(t *testing.T) {
+	f, m := migrating(t)
+	f.guest("vm:1", "node3", ha.RequestStarted)
+	f.members["node2"] = false
+	f.setMode("node3", ha.ModeActive)
+	f.rounds(t, m, 10)
+	requireService(t, f, ha.Started, "node3", false)
+	require.Empty(t, f.guestLocks)
+}
+
+func TestTheAnswerOfADeadTargetGuardsTheService(t *testing.T) {
+	for answer, node := range map[string]string{"o": "node1", "another": "node3"} {
+		f, m := migrating(t)
+		f.guest("vm:1", "node3", ha.RequestStarted)
+		f.members["node3"], f.lrms["node3"].Guards = false, []string{answer}
+		f.report("node2", "o", ha.ExitSuccess)
+		f.rounds(t, m, 30)
+		require.Equal(t, node, f.services["vm:1"].Node, answer)
+	}
+}

@@ -1,0 +1,108 @@
+package lrm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm"
+)
+
+// mender is an agent whose one VM has a run state.
+type mender struct {
+	*agent
+
+	state     string
+	task      string
+	resumeErr error
+}
+
+func (m *mender) RunState(ha.SID) (string, error) { return m.state, nil }
+
+func (m *mender) Life(ha.SID) (life, task string, err error) { return "", m.task, nil }
+
+func (m *mender) Resume(ha.SID) error {
+	return m.act("resume vm:100", m.resumeErr, func() { m.state = ha.RunStateRunning })
+}
+
+func (m *mender) Kill(sid ha.SID) error {
+	return m.act("kill vm:100", nil, func() { delete(m.running, sid) })
+}
+
+func (m *mender) Unlock(sid ha.SID) error {
+	return m.act("unlock vm:100", nil, func() { delete(m.locks, sid) })
+}
+
+func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
+	const sid, done, again = ha.SID("vm:100"), ha.ExitSuccess, ha.ExitTryAgain
+	came, void := ha.Migration{From: elsewhere}, ha.Migration{From: elsewhere, Void: true}
+	for name, c := range map[string]struct {
+		vm     mender
+		lock   string
+		record ha.Migration
+		code   ha.ExitCode
+		want   []string
+	}{
+		"an empty QEMU":             {mender{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
+		"a copy that may be old":    {mender{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
+		"a guest that has arrived":  {mender{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
+		"one that does not resume":  {mender{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
+		"one that was paused":       {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
+		"one that is paused since":  {mender{state: ha.RunStatePaused}, "", came, done, nil},
+		"one that runs":             {mender{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
+		"no QEMU":                   {mender{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
+		"a source that has sent it": {mender{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"kill", "unlock"}},
+		"a task that is at work":    {mender{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
+		"the lock of a person":      {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
+	} {
+		w := newWorld(t)
+		w.assign(sid, ha.Started, "uid")
+		c.vm.agent = &w.guests
+		w.guests.running[sid], w.guests.locks[sid] = c.vm.state != "", c.lock
+		out := lrm.Execute(w, &c.vm, lrm.Order{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
+		var want []string
+		for _, action := range c.want {
+			want = append(want, "agent "+action+" vm:100")
+		}
+		require.ElementsMatch(t, want, w.only("agent"), name)
+		require.Equal(t, c.code, out.Code, name)
+	}
+}
+
+func TestAQEMUWhoseMigrationIsOverIsEnded(t *testing.T) {
+	for _, state := range []string{ha.RunStateEmpty, ha.RunStatePaused, ha.RunStateHanded} {
+		w, l := astray(t)
+		w.runState, w.migrates, w.offline = state, true, true
+		w.awaits = []string{elsewhere}
+		w.rounds(l, 3)
+		require.Empty(t, w.only("reclaim", "kill"), "%s: the files may be old", state)
+		w.awaits = nil
+		w.rounds(l, 3)
+		require.Equal(t, []string{"kill vm:100"}, w.only("reclaim", "kill"), state)
+	}
+}
+
+func TestALongWaitIsPublishedAndNotifiedOnce(t *testing.T) {
+	w := newWorld(t)
+	w.watched = true
+	s := w.assign("vm:100", ha.Started, "uid")
+	w.guests.locks["vm:100"] = "backup"
+	l := w.lrm()
+	w.rounds(l, 3)
+	wait, waits := w.written.WaitOf("vm:100", s)
+	require.True(t, waits)
+	require.Equal(t, "for the end of its lock 'backup'", wait.String())
+	for w.Now() < wait.Since+ha.LongWait {
+		require.Empty(t, w.alerts)
+		w.round(l)
+	}
+	w.rounds(l, 20)
+	require.Equal(t, []string{"vm:100 on node1: down and waiting for 5m"}, w.alerts)
+	require.Equal(t, wait, w.written.Waits["vm:100"])
+
+	delete(w.guests.locks, "vm:100")
+	w.rounds(l, 10)
+	require.True(t, w.guests.running["vm:100"])
+	require.Empty(t, w.written.Waits)
+}
