@@ -135,3 +135,34 @@ func TestADeadCRMDoesNotMakeAShutdownACrash(t *testing.T) {
 	require.Len(t, downsOf(bootsAt(0, "a", nil, nil), shutdown[:1], bootsAt(100, "b", nil, nil)), 1, "it did not get to its end")
 	require.Len(t, downsOf(bootsAt(0, "a", nil, nil), shutdown[1:], bootsAt(100, "b", nil, nil)), 1, "only the LRM was stopped")
 }
+
+func TestARestartOfPmxcfsIsNoLossOfTheNode(t *testing.T) {
+	all, away := sees("n1", "n2", "n3"), history.Event{Kind: history.KindView, View: &history.View{}}
+	lost := func(own ...[]history.Event) string {
+		lines := tellAll(on("n1/lrm", 0, all), on("n1/lrm", 100, sees("n1", "n3")), on("n1/lrm", 103, all),
+			bootsAt(0, "a", nil, nil), on("n2/lrm", 2, all), slices.Concat(own...))
+		l := lines[slices.IndexFunc(lines, func(l Line) bool { return l.What == Lost })]
+		return string(l.Cause) + ": " + l.Text
+	}
+	const plain = "unknown: n2 lost"
+	require.Equal(t, "restart: n2 has left for a restart of its cluster file system", lost(on("n2/lrm", 101, away), on("n2/lrm", 102, sees(), all)))
+	require.Equal(t, plain, lost(on("n2/lrm", 100, sees()), on("n2/lrm", 103, all)), "its network was down")
+	require.Equal(t, plain, lost(on("n2/lrm", 100, away)), "it stays down")
+	require.Equal(t, plain, lost(on("n2/lrm", 100, away), on("n2/lrm", 200, all)), "it was down for long")
+	require.Equal(t, plain, lost(on("n2/lrm", 50, away), on("n2/lrm", 52, all)), "an earlier restart")
+	require.Equal(t, plain, lost(on("n2/lrm", 100, away), bootsAt(110, "b", nil, nil), on("n2/lrm", 112, sees(), all)), "it has booted")
+}
+
+func TestAStartAfterABlackoutIsNoRestart(t *testing.T) {
+	start := history.Event{Kind: history.KindAction, SID: "vm:100", Action: &history.Action{Order: ha.Started, Again: true}}
+	starts := func(before ...[]history.Event) []string {
+		lines := tellAll(slices.Concat(before...), on("n2/lrm", 200, start), on("n2/lrm", 300, start))
+		return texts(slices.DeleteFunc(lines, func(l Line) bool { return l.What != Started && l.What != Restarted }))
+	}
+	const booted, again = "vm:100 started on n2, which has booted", "vm:100 had ended on n2, and was started again"
+	first, second := bootsAt(0, "a", nil, nil), bootsAt(100, "b", nil, nil)
+	require.Equal(t, []string{booted, again}, starts(first, second))
+	require.Equal(t, []string{booted, again}, starts(bootsAt(100, "b", nil, &history.Reset{Boot: "a"})), "the stretch begins with the boot")
+	require.Equal(t, []string{again, again}, starts(first, bootsAt(100, "a", nil, nil)), "only the LRM was restarted")
+	require.Equal(t, []string{again, again}, starts(first, second, on("n2/lrm", 150, changes(onN3, onN2))), "it has come here since")
+}

@@ -68,8 +68,11 @@ const (
 	CauseDrill    history.Cause = "drill"
 )
 
-// CauseShutdown is the cause of a line [Lost] if the node had announced that it goes down.
-const CauseShutdown history.Cause = "shutdown"
+// The causes of a line [Lost], beside "unknown".
+const (
+	CauseShutdown history.Cause = "shutdown" // the node had announced that it goes down
+	CauseRestart  history.Cause = "restart"  // of its pmxcfs
+)
 
 // Line is one thing that happened. Scripts read its JSON form.
 type Line struct {

@@ -35,10 +35,34 @@ func (r *reader) viewChanged(e *history.Event) {
 	case old == nil:
 	case old.Files && !now.Files:
 		r.own(e, Quorum, "the cluster file system of %s does not answer", self).detail = "files"
+		r.filesEnded = e.Time
 	case old.Quorate && !now.Quorate:
 		r.own(e, Quorum, "%s has no quorum%s", self, either(away != nil, ": it does not see "+strings.Join(away, ", "), "")).detail = "lost"
 	case !old.Quorate && now.Quorate:
 		r.own(e, Quorum, "%s has quorum%s", self, either(away != nil, ", without "+strings.Join(away, ", "), ""))
+		if r.filesEnded != 0 && e.Time-r.filesEnded <= apart {
+			r.restarts = append(r.restarts, stretch{r.filesEnded, e.Time})
+		}
+	}
+	if old == nil || now.Quorate {
+		r.filesEnded = 0
+	}
+}
+
+// stretch is a time from one event to another.
+type stretch struct{ from, until history.Time }
+
+// explainRestarts tells the loss of a node as what it is if only its pmxcfs was away, and for a moment.
+func explainRestarts(accounts []*account, sources []*reader) {
+	restarts := map[string][]stretch{}
+	for _, r := range sources {
+		restarts[r.by.Node()] = append(restarts[r.by.Node()], r.restarts...)
+	}
+	for _, a := range accounts {
+		during := func(s stretch) bool { return s.from-skew <= a.at && a.at <= s.until+skew }
+		if a.What == Lost && slices.ContainsFunc(restarts[a.Node], during) {
+			a.Text, a.Cause = a.Node+" has left for a restart of its cluster file system", CauseRestart
+		}
 	}
 }
 

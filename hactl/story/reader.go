@@ -25,6 +25,11 @@ type reader struct {
 	found     map[ha.SID]string         // where the master has found a guest
 	fenced    map[string]ha.Epoch       // the stamp of the last fencing that was inferred, by node
 	steps     map[string]ha.FenceRecord // the last of the fence devices, by node
+
+	filesEnded history.Time // when pmxcfs ceased to answer, until there is quorum again
+	restarts   []stretch    // of pmxcfs
+	// ran has the guests that may have run on this node since its boot; nil if that is not in the record.
+	ran map[ha.SID]bool
 }
 
 func newReader(first *history.Event, accounts *[]*account) *reader {
@@ -63,6 +68,7 @@ func (r *reader) read(e *history.Event) {
 	if e.Kind == history.KindStart && e.Start != nil && e.Start.Boot != r.boot {
 		r.view = nil // the first one of a boot is no change
 	}
+	r.followGuests(e)
 	r.follow(e)
 	r.compareClock(e)
 	switch k := e.Kind; {

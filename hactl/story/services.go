@@ -179,6 +179,8 @@ func (r *reader) acted(e *history.Event) {
 		a.detail = "lock"
 	case act.Code == ha.ExitTryAgain || act.Code == ha.ExitIgnored || ok && move:
 		return
+	case ok && start && act.Again && r.ran != nil && !r.ran[e.SID]:
+		a = r.service(e, Started, node, "started on %s, which has booted", node)
 	case ok && start && act.Again:
 		a = r.service(e, Restarted, node, "had ended on %s, and was started again", node)
 	case ok && start:
@@ -195,7 +197,23 @@ func (r *reader) acted(e *history.Event) {
 	default:
 		return
 	}
-	a.certainty = done
+	if a.certainty = done; ok && start && r.ran != nil {
+		r.ran[e.SID] = true
+	}
+}
+
+// followGuests keeps [reader.ran]. After a short blackout the master's status still has the guests as running,
+// so to the LRM each has ended by itself.
+func (r *reader) followGuests(e *history.Event) {
+	switch k, c := e.Kind, e.ServiceChange; {
+	case k == history.KindStart && e.Start != nil && e.Start.Boot != "" && r.boot != "" && e.Start.Boot != r.boot,
+		k == history.KindReset && r.ran == nil:
+		r.ran = map[ha.SID]bool{}
+	case k == history.KindLoss:
+		r.ran = nil
+	case k == history.KindService && c != nil && r.ran != nil && c.To.Node == r.by.Node():
+		r.ran[e.SID] = r.ran[e.SID] || c.From.Node != c.To.Node || c.To.Running && !c.From.Running
+	}
 }
 
 func codeText(code ha.ExitCode) string {

@@ -74,6 +74,7 @@ func Tell(events []history.Event) []Line {
 	slices.SortStableFunc(accounts, byTime)
 	accounts = withoutKnown(merge(explainDowns(accounts, events)))
 	link(accounts, events)
+	explainRestarts(accounts, sources)
 	accounts = slices.DeleteFunc(accounts, func(a *account) bool { return a.Text == "" })
 	accounts = append(gaps(sources, accounts), accounts...)
 	slices.SortStableFunc(accounts, byTime)
