@@ -2,6 +2,7 @@ package hactl
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -36,6 +37,7 @@ func (q *Query) readAlarms(ctx context.Context, s *clusterState) {
 		Now: s.now, Quorate: s.quorate, Online: s.online, Manager: s.manager, LRMs: lrms,
 		Home: func(sid ha.SID) string { return s.services[sid].Node },
 	}.Alarms()
+	maps.DeleteFunc(s.alarms.Down, func(sid ha.SID, _ doctor.Down) bool { return s.services[sid].State != ha.RequestStarted })
 }
 
 // awaited reports whether online nodes wait for an offline one.
@@ -54,7 +56,7 @@ func (s *clusterState) withWait(lines ...string) []string {
 	return append(lines, s.alarms.Answer.Wait())
 }
 
-// alarmLines returns the lines of "status" about the wait and about misplaced guests.
+// alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or down.
 func (s *clusterState) alarmLines() (lines []statusLine) {
 	for _, text := range s.withWait() {
 		lines = append(lines, statusLine{"waiting", whatif.SomeOf(s.alarms.Waiting) + " (" + text + ")"})
@@ -62,19 +64,26 @@ func (s *clusterState) alarmLines() (lines []statusLine) {
 	for _, m := range s.alarms.Misplaced {
 		lines = append(lines, statusLine{"misplaced", m.String()})
 	}
+	for _, g := range doctor.GroupDown(s.alarms.Down, s.manager) {
+		lines = append(lines, statusLine{"down", fmt.Sprintf("%s (%s, waiting %s)", whatif.SomeOf(g.SIDs), g.Node, g.Wait)})
+	}
 	return lines
 }
 
-// alarmNotes returns what "explain" adds about a service.
-func (q *Query) alarmNotes(ctx context.Context, sid ha.SID) (notes []string) {
+// explainAlarms adds to an explanation what the LRMs report.
+func (q *Query) explainAlarms(ctx context.Context, e *explained) {
 	s, err := q.quietly().shownState(ctx)
 	if err != nil {
-		return nil // the explanation stands without them
+		return // the explanation stands without them
+	}
+	var notes []string
+	if line := s.service(e.SID); line.down != nil && line.node == e.Node {
+		e.Down, notes = line.downReport(), []string{line.down.Advice(line.node)}
 	}
 	for _, m := range s.alarms.Misplaced {
-		if m.SID == sid {
+		if m.SID == e.SID {
 			notes = append(notes, m.String())
 		}
 	}
-	return s.withWait(notes...)
+	e.Notes = append(s.withWait(notes...), e.Notes...)
 }

@@ -109,6 +109,8 @@ var troubles = []trouble{
 	{name: "twice", minutes: 1, change: listing(ha.RoleOwn, ha.RoleStray), alerts: []string{"GuestRunsTwice"}},
 	{name: "no node", change: func(c watched) { lose(c); inState(ha.Recovery)(c) }, alerts: []string{"NodeOffline node/node2", "RecoveryStuck"}},
 	{name: "starting", change: inState(ha.Started), alerts: []string{"ServiceStuck lxc/200"}},
+	{name: "a short wait", minutes: 4, change: waiting(ha.WaitGuest, "vm:100", 200)},
+	{name: "a long wait", change: waiting(ha.WaitLock, "backup", ha.LongWait), alerts: []string{"GuestWaits lxc/200"}},
 	{name: "unguarded", change: container(func(_ watched, s *ha.ServiceStatus) { s.Guarded = false }), alerts: []string{"Unguarded"}},
 	{
 		name: "restarts", alerts: []string{"GuestKeepsEnding lxc/200"},

@@ -179,6 +179,18 @@ func isRunning(l serviceLine) bool {
 	return l.status.State == ha.Started && l.status.Running || l.status.State == ha.Migrate
 }
 
+// startingIn returns the state to show for a service that is to run and does not. From a shutdown of the
+// cluster until its start, the master does not start it.
+func startingIn(c *ha.Cluster, state ha.ServiceState) string {
+	switch {
+	case c.GoingDown() && state == ha.Started:
+		return "stopping"
+	case state == ha.Stopped && (c.GoingDown() || c != nil && c.Phase == ha.ClusterWaiting):
+		return string(ha.Stopped)
+	}
+	return "starting"
+}
+
 // clusterText says how far the shutdown of the cluster is, or its start; "" if there is none.
 func (s *clusterState) clusterText() string {
 	c := s.manager.Cluster()

@@ -14,6 +14,7 @@ import (
 	"pveha/crm"
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
+	"pveha/internal/inert"
 )
 
 var errNoSnapshot = errors.New("not possible here: there is no snapshot of the cluster")
@@ -71,12 +72,12 @@ func explain(ctx context.Context, q *Query, p params) error {
 			e.Notes = append(e.Notes, fmt.Sprintf("the command '%s' is queued: no master has read it yet", c.Name()))
 		}
 	}
-	e.Notes = append(q.alarmNotes(ctx, id.sid), e.Notes...)
 	whole := q.explainPolicies(ctx, e)
+	q.explainAlarms(ctx, whole)
 	if p.Flag("json") {
 		return q.printJSON(whole)
 	}
-	fmt.Fprint(q.Stdio.Out, explanationText(e, q.Clock.Now(), whole.policyLines()...))
+	fmt.Fprint(q.Stdio.Out, whole.text(q.Clock.Now()))
 	return nil
 }
 
@@ -84,7 +85,8 @@ func explain(ctx context.Context, q *Query, p params) error {
 func (q *Query) printConfigured(ctx context.Context, sid ha.SID, p params) {
 	c, err := q.quietly().wholeConfig(ctx)
 	if s, configured := c.Services[sid]; err == nil && configured && !p.Flag("json") {
-		fmt.Fprint(q.Stdio.Out, explanationText(&crm.Explanation{SID: sid, State: "unknown", Request: s.State, Node: s.Node}, q.Clock.Now()))
+		e := explained{Explanation: &crm.Explanation{SID: sid, State: "unknown", Request: s.State, Node: s.Node}}
+		fmt.Fprint(q.Stdio.Out, e.text(q.Clock.Now()))
 	}
 }
 
@@ -107,15 +109,20 @@ func (q *Query) explainUnmanaged(ctx context.Context, id serviceID, cause error)
 	}, nil
 }
 
-// explanationText formats an explanation for people, with the lines about its policies.
-func explanationText(e *crm.Explanation, now time.Time, policies ...string) string {
+// text formats an explanation for people.
+func (e *explained) text(now time.Time) string {
 	var p page
-	state := string(e.State)
+	state, began := string(e.State), e.Since
 	if e.WaitingForProof {
 		state = waitingForProof
+	} else if e.Down != nil {
+		state, began = "down", ha.Epoch(e.Down.Since)
 	}
 	p.say("%s: %s on %s, requested: %s", e.SID, state, cmp.Or(e.Node, "no node"), e.Request)
-	if since := time.Unix(int64(e.Since), 0).In(now.Location()); e.Since != 0 {
+	if e.Down != nil {
+		p.say("%s", inert.Line(e.Down.Text))
+	}
+	if since := time.Unix(int64(began), 0).In(now.Location()); began != 0 {
 		p.say("since %s (%s)", since.Format(time.DateTime), ago(now.Sub(since)))
 	} else if len(e.Nodes) > 0 {
 		p.say("since when is not in the history of this node")
@@ -140,7 +147,7 @@ func explanationText(e *crm.Explanation, now time.Time, policies ...string) stri
 		p.verdict(v)
 	}
 	p.list("What would move it", e.Moves)
-	p.list("Policies and order", policies)
+	p.list("Policies and order", e.policyLines())
 	p.list("Notes", e.Notes)
 	return p.String()
 }

@@ -25,6 +25,7 @@ type explained struct {
 	Earlier []ha.SID        `json:"earlier,omitempty"`
 	Turn    *ha.Turn        `json:"turn,omitempty"`   // as its LRM has published it
 	Health  *ha.GuestHealth `json:"health,omitempty"` // the same
+	Down    *DownReport     `json:"down,omitempty"`
 
 	now ha.Epoch
 }

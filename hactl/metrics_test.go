@@ -83,6 +83,7 @@ func eventful(c watched) {
 	lrm.Restarts["ct:200"], lrm.FailedStarts["vm:100"] = 3, 1
 	lrm.Recoveries, lrm.RecoveryTimes.Counts[5], lrm.RecoveryTimes.Sum = 1, 1, 107.5
 	c.Exports.Fatal = "node2"
+	waiting(ha.WaitLock, "backup", 40)(c)
 }
 
 // series returns the samples of a text, by name and labels.
@@ -133,7 +134,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 	all := metricNames(watchedLab(eventful).metrics().stdout)
 	const (
 		ofManager = "master_up master_age_seconds fencing_state imbalance_ratio survives_loss node_state node_services watchdog_promise_seconds" +
-			" proof_seconds proof_fallback_seconds services service_state service_unguarded "
+			" proof_seconds proof_fallback_seconds services service_state service_wait_seconds service_unguarded "
 		ofQuorum = ofManager + "in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
 	)
 	for _, test := range []struct {
@@ -144,7 +145,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		{func(c watched) { c.AccessErr = ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", exitFailed},
 		{func(c watched) { c.HasQuorum, c.Offline = false, c.NodeNames[1:] }, ofQuorum, `votes{cluster="lab"} 1`, "", 0},
 		{damageManager, ofManager, `part="status"} 1`, "cannot read /etc/pve/ha/manager_status line 2", 0},
-		{damageLRM, "watchdog_promise_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
+		{damageLRM, "watchdog_promise_seconds service_wait_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
 		{func(c watched) { c.Exports.LossesErr = errors.New("too hard") }, "survives_loss", `part="simulation"} 1`, "too hard", 0},
 		{func(c watched) { c.manager.Proofs = nil }, "service_unguarded", `up{cluster="lab"} 1`, "", 0},
 		{
@@ -249,4 +250,20 @@ func TestTableOfMetricsInTheDocument(t *testing.T) {
 	_, tail, found := strings.Cut(rest, end)
 	require.True(t, found)
 	golden.Golden(t, name, []byte(head+begin+table+end+tail))
+}
+
+func TestMetricOfAGuestThatWaits(t *testing.T) {
+	const name = `pveha_service_wait_seconds{cluster="lab",id="lxc/200",reason=`
+	of := func(changes ...func(watched)) map[string]string {
+		return series(watchedLab(func(c watched) {
+			for _, change := range append(changes, counting) {
+				change(c)
+			}
+		}).metrics("--format", "prometheus").stdout)
+	}
+	for _, kind := range ha.WaitKinds {
+		require.Equal(t, "70", of(waiting(kind, "x", 70))[name+`"`+string(kind)+`"}`], kind)
+	}
+	require.Contains(t, of(waiting("a\"}\n 1", "", 70)), name+"\"a\\\"}\uFFFD_1\"}")
+	require.NotContains(t, of(waiting(ha.WaitAPI, "", 70), func(c watched) { c.lrm["node2"].Timestamp -= 31 }), name+`"api"}`)
 }

@@ -385,7 +385,8 @@ type serviceLine struct {
 	node   string // "" if unknown
 	state  string
 	waits  bool             // for proof that its node is off
-	status ha.ServiceStatus // record of the manager, empty if there is none
+	down   *doctor.Down     // why its guest is down although it is started, or nil
+	status ha.ServiceStatus // record of the manager, empty if there is none; not running while it is down
 	config *ha.ServiceConfig
 }
 
@@ -422,7 +423,12 @@ func (s *clusterState) service(sid ha.SID) serviceLine {
 	} else if line.config != nil {
 		line.node = line.config.Node
 	}
-	line.state = verboseState(line.status, line.config)
+	if down, is := s.alarms.Down[sid]; is {
+		line.down, line.status.Running = &down, false
+	}
+	if line.state = verboseState(line.status, line.config); line.state == "starting" {
+		line.state = startingIn(s.manager.Cluster(), line.status.State)
+	}
 	if line.state == "queued" && s.managerDamaged() {
 		line.state = unknown
 	}

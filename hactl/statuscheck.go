@@ -81,10 +81,14 @@ func (q *Query) monitored(ctx context.Context) (*clusterState, *monitor.Cluster,
 		c.Master, c.MasterSign = s.manager.MasterNode, s.sign(s.manager.Timestamp)
 	}
 	for _, line := range s.serviceList() {
-		c.Services = append(c.Services, monitor.Service{
+		service := monitor.Service{
 			SID: line.sid, Node: line.node, State: line.state,
 			Unguarded: s.manager.Proofs != nil && line.status.State != "" && !line.status.Guarded,
-		})
+		}
+		if line.down != nil {
+			service.WaitsFor, service.Waited = line.down.For, line.down.Seconds
+		}
+		c.Services = append(c.Services, service)
 	}
 	c.KeepsGuards = s.manager.Proofs != nil
 	c.Nodes, err = q.monitoredNodes(ctx, s)

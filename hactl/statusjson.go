@@ -118,6 +118,23 @@ type ServiceReport struct {
 	Guarded         *bool  `json:"guarded,omitempty"`
 	WaitingForProof bool   `json:"waiting_for_proof,omitempty"`
 	ConfirmCommand  string `json:"confirm_command,omitempty"` // ends that wait
+	// Down is there while the guest of a started service is down and waits.
+	Down *DownReport `json:"down,omitempty"`
+}
+
+// DownReport says what a guest waits for.
+type DownReport struct {
+	Reason ha.WaitKind `json:"reason"`
+	What   string      `json:"what,omitempty"` // the lock, the guest or the node
+	Since  int64       `json:"since"`          // in seconds since 1970, by the clock of its node
+	Text   string      `json:"text"`
+}
+
+func (l serviceLine) downReport() *DownReport {
+	if l.down == nil {
+		return nil
+	}
+	return &DownReport{Reason: l.down.For, What: l.down.What, Since: int64(l.down.Since), Text: "it waits " + l.down.String()}
 }
 
 // statusJSON is "status --json".
@@ -236,7 +253,7 @@ func (l serviceLine) report(resource *hacfg.Resource) ServiceReport {
 	r := ServiceReport{
 		SID: l.sid, Node: l.node, State: l.state, CRMState: string(l.status.State),
 		Running: l.status.Running, Target: l.status.Target,
-		FailedNodes: l.status.FailedNodes, MaintenanceNode: l.status.MaintenanceNode,
+		FailedNodes: l.status.FailedNodes, MaintenanceNode: l.status.MaintenanceNode, Down: l.downReport(),
 	}
 	if l.config != nil {
 		r.RequestState, r.Group, r.Failback = string(l.config.State), l.config.Group, l.config.Failback

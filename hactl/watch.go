@@ -238,7 +238,7 @@ func (q *Query) screen(ctx context.Context) string {
 func (s *clusterState) display(o cmdline.TableOptions) []string {
 	var lines []string
 	for _, line := range s.lines() {
-		if slices.Contains([]string{"quorum", "damaged", "master", "fencing", "waiting", "misplaced"}, line.kind) {
+		if slices.Contains([]string{"quorum", "damaged", "master", "fencing", "waiting", "misplaced", "down"}, line.kind) {
 			lines = append(lines, line.kind+": "+line.text)
 		}
 	}

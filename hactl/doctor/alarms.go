@@ -29,7 +29,8 @@ type Alarms struct {
 	Waiting []string
 	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
 	Answer    ha.Answer
-	Misplaced []Misplaced // sorted
+	Misplaced []Misplaced     // sorted
+	Down      map[ha.SID]Down // the guests of started services that are down and wait
 }
 
 // Misplaced is a guest that runs twice, or without its configuration. Scripts read its JSON form.
@@ -77,7 +78,7 @@ func (s Survey) Alarms() (a Alarms) {
 			}
 		}
 	}
-	a.Answer.Awaits = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits)))
+	a.Answer.Awaits, a.Down = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits))), s.down()
 	for _, sid := range sorted(runs) {
 		if twice := len(runs[sid]) > 1; twice || strays[sid] != nil {
 			a.Misplaced = append(a.Misplaced, Misplaced{sid, runs[sid], strays[sid], twice})
@@ -92,7 +93,7 @@ func (s Survey) Alarms() (a Alarms) {
 func (s Survey) hasLeft(sid ha.SID, node string) bool {
 	entry, disarm := s.Manager.ServiceStatus[sid], s.Manager.Disarm
 	moves := entry != nil && entry.Target != "" || disarm != nil && disarm.Mode == ha.DisarmIgnore
-	return s.Home(sid) != node && (moves || s.Now.Unix()-int64(s.LRMs[node].Timestamp) > MaxStatusAge)
+	return s.Home(sid) != node && (moves || s.silent(node))
 }
 
 func (f *Facts) survey() Survey {

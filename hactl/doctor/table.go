@@ -97,6 +97,8 @@ var Checks = []Check{
 	{"disarmed", Warning, Doctor, 0, disarmed, "HA is disarmed", "When the work is done, run 'ha-manager crm-command arm-ha'"},
 	{"clocks", Warning, Doctor, 0, clocks, "a status is dated more than 2 s ahead", "Compare 'chronyc tracking' on the nodes"},
 	{"waiting-for-proof", Critical, Doctor, Quorum, waitingForProof, "guests of a lost node wait for a device or a person", ""},
+	{"guest-down", Critical, Doctor, Quorum, waitingGuests(true), "a started guest is [down, and has waited](#guests-that-are-down-and-wait) for five minutes", ""},
+	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
 	{"stranded", Critical, Doctor, Quorum, strandedServices, "guests of a fenced node have no new one", ""},
 	{
 		"unguarded", Warning, Doctor, Quorum, unguarded, "started or frozen guests are not guarded",

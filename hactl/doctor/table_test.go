@@ -101,6 +101,13 @@ func lists(node string, role ha.Role) func(*world) {
 	return func(w *world) { w.lrms[node].Guests = map[ha.SID]ha.Presence{"vm:102": {Role: role}} }
 }
 
+// waits lets the guest of vm:102 be down for so many seconds.
+func waits(kind ha.WaitKind, what string, seconds ha.Epoch) func(*world) {
+	return func(w *world) {
+		w.lrms["node2"].Waits = map[ha.SID]ha.Wait{"vm:102": {For: kind, What: what, Since: now - seconds}}
+	}
+}
+
 // harmless is a problem of a loss that is no finding.
 var harmless = problem(whatif.Outside, "vm:900", "not under HA")
 
@@ -126,6 +133,11 @@ var stories = []story{
 	{"clocks", func(w *world) { w.lrms["node2"].Timestamp += 3 }, func(w *world) { w.lrms["node2"].Timestamp-- }},
 	{"clocks", func(w *world) { w.manager.MasterNode, w.manager.Timestamp = "node3", now+3600 }, func(w *world) { w.manager.Timestamp = now }},
 	{"waiting-for-proof", func(w *world) { w.manager.Proofs.Waiting = []ha.SID{"vm:102"} }, func(w *world) { w.manager.Proofs.Waiting = nil }},
+	{"guest-down", waits(ha.WaitLock, "backup", ha.LongWait), waits(ha.WaitLock, "backup", ha.LongWait-1)},
+	{"guest-down", waits(ha.WaitAPI, "", 900), func(w *world) { w.lrms["node2"].Timestamp -= 31 }},
+	{"guest-waits", waits(ha.WaitGuest, "vm:101", 20), state(ha.RequestStop)},
+	{"guest-waits", waits(ha.WaitNode, "node3", 20), func(w *world) { w.service().Node = "node1" }},
+	{"guest-waits", waits("newer", "", 20), func(w *world) { w.lrms["node2"].Waits = nil }},
 	{"stranded", state(ha.Recovery), state(ha.Started)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, state(ha.Migrate)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, func(w *world) { w.manager.Proofs = nil }},

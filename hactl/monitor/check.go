@@ -182,6 +182,8 @@ func (c *Cluster) checkServices(list *findings) {
 			list.add(Unknown, "state not understood", string(s.SID))
 		case level != OK:
 			list.add(level, s.State, string(s.SID))
+		case s.Waited >= ha.LongWait:
+			list.add(Critical, "down and waiting", string(s.SID))
 		case c.exposed(s):
 			list.add(Warning, "not guarded", string(s.SID))
 		}

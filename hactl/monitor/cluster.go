@@ -68,6 +68,9 @@ type Service struct {
 	Node      string // "": not known
 	State     string // as "status" shows it
 	Unguarded bool
+	// WaitsFor is set while its guest is down and waits, which it has done for Waited seconds.
+	WaitsFor ha.WaitKind
+	Waited   int64
 }
 
 // serviceStates are the states that "status" shows, each with what it means for a check. Those that

@@ -142,6 +142,13 @@ var serviceMetrics = []metric{
 			out.add(1, guestID(s.SID), s.Node, word(s.State))
 		}
 	}},
+	{"service_wait_seconds", Gauge, "id reason", manager, "How long a started guest that is down has waited for: lock, api, guest, node.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			if s.WaitsFor != "" {
+				out.add(float64(s.Waited), guestID(s.SID), word(string(s.WaitsFor)))
+			}
+		}
+	}},
 	{"service_unguarded", Gauge, "id", manager, "1 if it runs, and only a fence device or a person would be proof for it.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.Services {
 			if r.Cluster.KeepsGuards {

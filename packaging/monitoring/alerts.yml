@@ -201,10 +201,18 @@ groups:
           summary: "Guests of a lost node of {{ $labels.cluster }} are not recovered"
           description: "'ha-manager status' names them, and 'ha-manager explain' tells why."
 
+      - alert: PveHaGuestWaits
+        expr: max by (cluster, id, reason) (pveha_service_wait_seconds and on (instance) instance:pveha_up:fresh) >= 300
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.id }} of {{ $labels.cluster }} is down, and has waited for five minutes ({{ $labels.reason }})"
+          description: "'ha-manager doctor' says what it waits for, and what to do."
+
       - alert: PveHaServiceStuck
         expr: |-
           max by (cluster, id) (pveha_service_state{state=~"queued|starting|stopping|request_.*|freeze|not_found|unknown"} and on (instance) instance:pveha_up:fresh)
           and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
+          unless on (cluster, id) max by (cluster, id) (pveha_service_wait_seconds and on (instance) instance:pveha_up:fresh)
         for: 20m
         labels: {severity: warning}
         annotations:
