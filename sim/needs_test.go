@@ -255,10 +255,9 @@ func TestNoTryWhereTheGuestMayRun(t *testing.T) {
 	l.do("power " + node + " off")
 	l.loops(30)
 	l.requireLog("got agent lock for node '" + node + "'")
-	require.Empty(t, l.pauses())
-	l.do("power " + node + " on")
-	l.loops(10)
-	l.requireRuns("vm:102", node)
+	require.Len(t, l.pauses(), 1, "its LRM had found it stopped, so it is guarded")
+	require.Len(t, l.guest("vm:102").Runs, 1)
+	require.NotEqual(t, node, l.guest("vm:102").Node)
 
 	l = needy(t, "policy add retry again all=1", "service vm:101 fail stop always")
 	l.do("service vm:101 stopped")

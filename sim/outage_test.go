@@ -88,11 +88,21 @@ func TestAFailedStopIsRepeatedByForceAndABackupDoesNotHoldItUp(t *testing.T) {
 	require.Empty(t, n.running())
 }
 
-func TestANodeThatDiesDoesNotHoldTheShutdownUp(t *testing.T) {
-	n := playShop(t, "", "990; power node2 off", goDown)
+func TestANodeThatDiesHoldsTheShutdownUpOnlyForAProofInTime(t *testing.T) {
+	n := playShop(t, "", "990; power node2 off", "1000; crm node1 cluster-shutdown 60")
 	n.gap("the cluster shuts down", "fully disarmed", 0, 30)
 	n.noHarm()
 	require.Empty(t, n.running())
+
+	n = playShop(t, "", "990; power node2 off", goDown)
+	n.gap("got agent lock for node 'node2'", "fully disarmed", 0, 5)
+	n.gap("the cluster shuts down", "fully disarmed", 0, 120)
+	n.never("starting service")
+	require.Empty(t, n.running())
+
+	n = playShop(t, "", "990; power node2 off", goDown, "2000; "+comeUp)
+	n.never("fence confirm")
+	require.Equal(t, wholeShop, n.running())
 }
 
 func TestShutdownAndStartCanBeInterruptedAndRepeated(t *testing.T) {
