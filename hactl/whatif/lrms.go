@@ -73,6 +73,9 @@ func (w *world) move(sid ha.SID, s *ha.ServiceStatus) bool {
 	if s.Target == "" { // a start that is balanced, with no node allowed
 		return false
 	}
+	if !w.isUp(s.Target) && w.services[sid].Node != s.Target { // the move breaks off, and the guest stays
+		return false
+	}
 	way := feasible.Relocation
 	if s.State == ha.Migrate && sid.Type() == "vm" {
 		way = feasible.Migration

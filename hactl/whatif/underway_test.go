@@ -1,0 +1,102 @@
+package whatif_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/sim"
+)
+
+// underWay is a simulated cluster with workers, and the log since its last command.
+type underWay struct {
+	*sim.Cluster
+	t   *testing.T
+	log strings.Builder
+}
+
+// after returns a settled cluster that has got a command, at the end of the round whose log has a text.
+func after(t *testing.T, command, text string) *underWay {
+	t.Helper()
+	raw := map[string][]byte{sim.FileDaemons: []byte(sim.ByEvents), "datacenter.cfg": []byte(`{"max_workers": 4}`)}
+	for name, content := range threeNodes() {
+		raw[name] = []byte(content)
+	}
+	scenario, err := sim.Parse("whatif", raw)
+	require.NoError(t, err)
+	c := &underWay{t: t}
+	c.Cluster, err = sim.New(scenario, sim.Options{Endless: true, Log: &c.log})
+	require.NoError(t, err)
+	for range 60 {
+		_, err := c.Loop()
+		require.NoError(t, err)
+	}
+	c.do("service vm:104 add node2") // so that a recovery does not lead back there
+	c.do("service vm:105 add node2")
+	c.pass(30)
+	c.do(command)
+	for end := c.Now() + 100; !strings.Contains(c.log.String(), text); c.pass(1) {
+		require.Less(t, c.Now(), end, c.log.String())
+	}
+	return c
+}
+
+func (c *underWay) do(text string) {
+	c.log.Reset()
+	command, err := sim.ParseCommand(text)
+	require.NoError(c.t, err)
+	require.NoError(c.t, c.Execute(command, "test"))
+}
+
+func (c *underWay) pass(seconds ha.Epoch) {
+	for end := c.Now() + seconds; c.Now() < end; {
+		require.NoError(c.t, c.Round())
+		c.CutRound(end)
+	}
+}
+
+// fails predicts the loss of a node, and then lets it happen. It returns where each says that vm:102 runs.
+func (c *underWay) fails(node string) (predicted *whatif.Report, to string, runs []string) {
+	env, err := c.CRMEnv("node1")
+	require.NoError(c.t, err)
+	s, err := whatif.Take(env)
+	require.NoError(c.t, err)
+	predicted, err = s.Fail(node)
+	require.NoError(c.t, err)
+	to = "node2"
+	for _, change := range predicted.Services {
+		if change.SID == "vm:102" {
+			to = change.To
+		}
+	}
+	c.do("power " + node + " off")
+	c.pass(600)
+	return predicted, to, c.View().Guests[1].Runs
+}
+
+func TestTheLossOfASourceIsPredicted(t *testing.T) {
+	for _, step := range []string{"its target waits", "transferred", "configuration moved", "resumed"} {
+		_, to, runs := after(t, "service vm:102 migrate node3", step).fails("node2")
+		require.Equal(t, []string{to}, runs, step)
+	}
+}
+
+// The files do not show that the guest is transferred, so for that second it is predicted to stay.
+func TestTheLossOfATargetIsPredicted(t *testing.T) {
+	for _, step := range []string{"its target waits", "configuration moved", "resumed"} {
+		_, to, runs := after(t, "service vm:102 migrate node3", step).fails("node3")
+		require.Equal(t, []string{to}, runs, step)
+	}
+}
+
+func TestNothingIsRecoveredFromTheStartOfADisarm(t *testing.T) {
+	for _, step := range []string{"got crm command", "fully disarmed"} {
+		r, to, runs := after(t, "crm node1 disarm-ha freeze", step).fails("node2")
+		require.Equal(t, whatif.Disarmed, r.Problems[0].Kind, step)
+		require.Empty(t, to, step)
+		require.Empty(t, runs, step)
+	}
+}
