@@ -27,8 +27,8 @@ func (a agent) Handles(serviceType string) bool {
 	return serviceType == "vm" || serviceType == "ct" || serviceType == "fa"
 }
 
-// Running reports whether the guest runs on the node.
-func (a agent) Running(sid ha.SID) (bool, error) { return a.node.running[sid], nil }
+// Running reports whether the guest has a process on the node.
+func (a agent) Running(sid ha.SID) (bool, error) { return a.node.hasProcess(sid), nil }
 
 // Start starts the guest, unless it is locked or the start is set to fail.
 func (a agent) Start(sid ha.SID, _ bool) error {
@@ -43,6 +43,10 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 		a.logf(ha.LevelErr, "service '%s' locked (%s), unable to start!", sid, lock)
 		return nil
 	}
+	if a.cluster.imageLocked(sid) {
+		a.logf(ha.LevelErr, "a paused QEMU on another node holds the disks of service '%s', unable to start!", sid)
+		return nil
+	}
 	a.Sleep(actionSeconds)
 	a.node.running[sid] = true
 	a.beginLife(sid)
@@ -55,7 +59,7 @@ func (a agent) Shutdown(sid ha.SID, _ string) error {
 		return nil
 	}
 	lock, err := a.lockOf(sid)
-	if err != nil && !a.node.running[sid] { // a running guest was only removed from the configuration
+	if err != nil && !a.node.hasProcess(sid) { // a running guest was only removed from the configuration
 		return err
 	}
 	if lock != "" {
@@ -92,7 +96,11 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, options ha.Migrat
 	for name, value := range options.All() {
 		a.logf(ha.LevelInfo, "service %s migration - got option %s=%s", sid, name, value)
 	}
-	if !online && a.node.running[sid] {
+	if to := a.cluster.nodes[target]; to != nil && a.isWorker && !a.cluster.asPerl() && online && sid.Type() == "vm" && a.node.running[sid] {
+		a.task = &transfer{sid: sid, from: a.node, to: to}
+		return false, ha.ErrNoResult // the task gives the result
+	}
+	if !online && a.node.hasProcess(sid) {
 		a.logf(ha.LevelInfo, "stopping service %s (relocate)", sid)
 		if err := a.Shutdown(sid, ""); err != nil {
 			return false, err
@@ -119,14 +127,13 @@ func (a agent) Halt(sid ha.SID) error {
 	return nil
 }
 
-// Look returns the actual state of the guest on the node. In the simulator every action
-// ends at once.
+// Look returns the actual state of the guest on the node.
 func (a agent) Look(sid ha.SID) (ha.Guest, error) {
 	g := a.cluster.cfs.guests[sid]
 	if g == nil { // removed from the configuration, but the guest is still here
-		return ha.Guest{Runs: a.node.running[sid], Here: a.node.running[sid]}, nil
+		return ha.Guest{Runs: a.node.hasProcess(sid), Here: a.node.hasProcess(sid)}, nil
 	}
-	return ha.Guest{Runs: a.node.running[sid], Here: g.Node == a.node.name, Lock: g.lock}, nil
+	return ha.Guest{Runs: a.node.hasProcess(sid), Here: g.Node == a.node.name, Lock: g.lock}, nil
 }
 
 func (a agent) lockOf(sid ha.SID) (string, error) {

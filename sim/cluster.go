@@ -87,6 +87,7 @@ type node struct {
 	name string
 	nodeSetup
 	running   map[ha.SID]bool // guests and whether they run; a guest that moved away has no entry
+	husks     map[ha.SID]*husk
 	watchdogs []*watchdog
 	workers   []worker
 	board     board
@@ -127,7 +128,7 @@ func New(s *Scenario, opts Options) (*Cluster, error) {
 	}
 	c.cfs = newCFS(s, opts)
 	for _, name := range c.names {
-		n := &node{name: name, nodeSetup: s.nodes[name], running: maps.Clone(s.running[name])}
+		n := &node{name: name, nodeSetup: s.nodes[name], running: maps.Clone(s.running[name]), husks: map[ha.SID]*husk{}}
 		n.board = newBoard(s.fenceDevices, name)
 		n.crmEnv = &env{cluster: c, node: n, daemon: daemonCRM}
 		n.lrmEnv = &env{cluster: c, node: n, daemon: daemonLRM}
@@ -239,7 +240,7 @@ func (c *Cluster) powerOff(n *node) {
 			n.lrm, n.lrmRestart = nil, false
 		}
 		n.watchdogs, n.workers = nil, nil
-		n.running = map[ha.SID]bool{}
+		n.running, n.husks = map[ha.SID]bool{}, map[ha.SID]*husk{}
 	}
 	n.power, n.shutdown = false, ""
 	c.connect(n, false)

@@ -9,5 +9,6 @@
 // [Verb]). A cluster can run a scenario with Run, or be controlled step by step with
 // Round, EndRound, CutRound and Execute. The latter can be repeated, byte for byte, as
 // a scenario of steps with times. The daemons take turns, or react to events: see
-// [FileDaemons].
+// [FileDaemons]. With max_workers in datacenter.cfg a live migration takes the steps of a
+// real one, and can break off at each.
 package sim

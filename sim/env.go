@@ -29,6 +29,9 @@ type env struct {
 	ran   ha.Epoch // when its last round began
 
 	insides insides // of the LRM
+
+	isWorker bool
+	task     *transfer // that this worker has begun
 }
 
 var (
@@ -166,5 +169,5 @@ func (e *env) NodeShutdown() (shutdown, reboot bool, err error) {
 // every guest in every round, like the Perl stack.
 func (e *env) GuestAlive(sid ha.SID) (alive, known bool) {
 	known = e.cluster.scenario.byEvents
-	return known && e.node.running[sid], known
+	return known && e.node.hasProcess(sid), known
 }

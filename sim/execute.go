@@ -16,6 +16,7 @@ func (c *Cluster) Execute(cmd Command, from string) error {
 	if c.opts.OnExecute != nil && cmd.Verb != VerbAt && cmd.Verb != VerbEnd {
 		c.opts.OnExecute(cmd)
 	}
+	c.stepMigrations()
 	c.wake(daemonCRM, daemonLRM)
 	switch cmd.Verb {
 	case VerbAt, VerbEnd:
@@ -194,6 +195,7 @@ func (c *Cluster) carry(sid ha.SID, to string) {
 	for _, n := range c.nodes {
 		runs = runs || n.running[sid]
 		delete(n.running, sid)
+		delete(n.husks, sid)
 	}
 	if n := c.nodes[to]; n != nil && n.power && runs {
 		n.running[sid] = true

@@ -48,6 +48,7 @@ func (e *env) endLife(sid ha.SID) {
 		}
 	}
 	e.node.running[sid] = false
+	delete(e.node.husks, sid)
 }
 
 // isYounger reports whether a guest was started less than some seconds ago.
@@ -56,12 +57,15 @@ func (e *env) isYounger(sid ha.SID, seconds ha.Epoch) bool {
 	return known && e.Now() < start+seconds
 }
 
-// Life names the life of a guest by its start. In the simulator no task works without a lock.
+// Life names the life of a guest by its start. The only task is a live migration.
 func (a agent) Life(sid ha.SID) (life, task string, err error) {
-	if !a.node.running[sid] {
-		return "", "", nil
+	if a.node.migrates(sid) {
+		task = "qmigrate"
 	}
-	return strconv.FormatInt(int64(a.node.lrmEnv.insides.started[sid]), 10), "", nil
+	if a.node.running[sid] {
+		life = strconv.FormatInt(int64(a.node.lrmEnv.insides.started[sid]), 10)
+	}
+	return life, task, nil
 }
 
 // observe returns what the probe of a node would.

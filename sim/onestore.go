@@ -44,13 +44,21 @@ func (e *env) Online() (map[string]bool, error) {
 	return online, err
 }
 
-// Processes returns the guests that run on the node.
+// Processes returns the guests that have one on the node.
 func (e *env) Processes() ([]ha.SID, error) {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.node.running)), func(sid ha.SID) bool { return !e.node.running[sid] }), nil
+	sids := slices.DeleteFunc(slices.Collect(maps.Keys(e.node.running)), func(sid ha.SID) bool { return !e.node.running[sid] })
+	sids = slices.AppendSeq(sids, maps.Keys(e.node.husks))
+	slices.Sort(sids)
+	return sids, nil
 }
 
-// RunState says that a guest runs: a simulated one has no other state.
-func (e *env) RunState(ha.SID) string { return ha.RunStateRunning }
+// RunState returns the state of a guest's process. Only a live migration gives it another than "running".
+func (e *env) RunState(sid ha.SID) string {
+	if h := e.node.husks[sid]; h != nil {
+		return h.state
+	}
+	return ha.RunStateRunning
+}
 
 // GuestLock returns the lock of a guest.
 func (e *env) GuestLock(sid ha.SID, _ string) (string, error) { return agent{e}.lockOf(sid) }
@@ -61,5 +69,6 @@ func (e *env) Reclaim(sid ha.SID, from string) error { return e.Steal(sid, from,
 // Kill ends a guest.
 func (e *env) Kill(sid ha.SID) error {
 	delete(e.node.running, sid)
+	delete(e.node.husks, sid)
 	return nil
 }

@@ -60,6 +60,7 @@ func (c *Cluster) Loop() (done bool, err error) {
 // [FileDaemons]. It does not wait until the next round is due; see EndRound and CutRound.
 func (c *Cluster) Round() error {
 	c.roundStart = c.now
+	c.stepMigrations()
 	if !c.asPerl() {
 		// Time has jumped since the last round, and no node may outlive its promise.
 		c.checkWatchdogs(ha.DefaultTimeouts.Promise() - ha.DefaultTimeouts.FeedLimit())

@@ -8,10 +8,11 @@ import (
 )
 
 // worker is an order that is being executed. Its effect on the guest happens at the
-// start; the result is available at the end.
+// start; the result is available at the end. A live migration has a task for that.
 type worker struct {
 	lrm.Finished
-	until ha.Epoch
+	until ha.Epoch // the end, or the next step of the task
+	task  *transfer
 }
 
 // MaxWorkers returns how many orders a node executes at the same time. Zero, the value
@@ -28,17 +29,20 @@ func (e *env) StartWorker(o lrm.Order) error {
 		return err
 	}
 	cfg, ok := services[o.SID]
-	w := &env{cluster: e.cluster, node: e.node, daemon: e.daemon, now: e.now}
+	w := &env{cluster: e.cluster, node: e.node, daemon: e.daemon, now: e.now, isWorker: true}
 	out := e.cluster.execute(w, agent{w}, o, cfg, ok)
 	e.node.workers = append(e.node.workers, worker{
 		Finished: lrm.Finished{SID: o.SID, Result: out},
 		until:    e.Now() + ha.Epoch(w.spent),
+		task:     w.task,
 	})
+	e.stepMigrations()
 	return nil
 }
 
 // FinishedWorkers returns the workers that have finished.
 func (e *env) FinishedWorkers() []lrm.Finished {
+	e.stepMigrations()
 	var done []lrm.Finished
 	left := e.node.workers[:0]
 	for _, w := range e.node.workers {

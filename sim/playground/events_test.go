@@ -35,7 +35,7 @@ func runsOn(sid ha.SID, node string) func(*state) bool {
 	}
 }
 
-// The guest needs two simulated seconds to move. Daemons that take turns need two or three rounds of 20.
+// The guest needs ten simulated seconds to move. Daemons that take turns need two or three rounds of 20.
 func TestAMigrationWaitsForNoRound(t *testing.T) {
 	imported, _, err := Import(Files{
 		"resources.cfg": []byte("vm: 101\n"), ".members": []byte(`{"nodelist": {"node1": {}, "node2": {}, "node3": {}}}`),
@@ -49,7 +49,7 @@ func TestAMigrationWaitsForNoRound(t *testing.T) {
 		l.playFor(t, 100)
 		for _, node := range []string{"node3", "node2", "node1"} {
 			l.do("service vm:101 migrate " + node)
-			require.LessOrEqual(t, l.until(t, runsOn("vm:101", node)), ha.Epoch(5))
+			require.LessOrEqual(t, l.until(t, runsOn("vm:101", node)), ha.Epoch(13))
 			l.playFor(t, 13)
 		}
 		l.checkRecording()

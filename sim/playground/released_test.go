@@ -70,8 +70,8 @@ func TestReleasedFolders(t *testing.T) {
 			require.Contains(t, string(l.beginning().data), `"notes":["This session was begun with release `+by)
 		}
 
-		// It can be continued.
-		l.do("power node1 on")
+		// It can be continued, also while node1 goes down.
+		l.do("network node1 on")
 		require.NoError(t, l.Step(3))
 		want := l.shown()
 		die(t, l)
