@@ -239,6 +239,6 @@ func (c *cluster) judge() {
 	c.t.Helper()
 	screams, err := c.Ledger.Screams()
 	require.NoError(c.t, err)
-	require.Empty(c.t, screams, "a guest ran twice")
+	require.Empty(c.t, screams, "a guest ran twice, or with a memory that is older than its disks")
 	require.NoError(c.t, c.Problems())
 }

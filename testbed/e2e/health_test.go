@@ -4,40 +4,16 @@ package e2e
 
 import (
 	"encoding/json"
-	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/node/notify"
 )
-
-// serveMonitor answers for the QEMU of a VM without an agent. The tests of lrm/probe have the real one.
-func serveMonitor(t *testing.T, socket string, state func() string) {
-	l, err := net.Listen("unix", socket)
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			fmt.Fprintln(conn, `{"QMP": {}}`)
-			var c struct{ Execute, ID string }
-			for in := json.NewDecoder(conn); in.Decode(&c) == nil; {
-				answer := "[]"
-				if c.Execute == "query-status" {
-					answer = fmt.Sprintf(`{"status": %q}`, state())
-				}
-				fmt.Fprintf(conn, `{"return": %s, "id": %q}`+"\n", answer, c.ID)
-			}
-			_ = conn.Close()
-		}
-	}()
-}
 
 // The installed daemons restart a VM that has panicked and a container whose command fails, and say so.
 func TestDeadGuestsAreRestarted(t *testing.T) {
@@ -51,19 +27,12 @@ func TestDeadGuestsAreRestarted(t *testing.T) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(n.Disk(name)), 0o755))
 		require.NoError(t, os.WriteFile(n.Disk(name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
-	var panicked atomic.Bool
-	serveMonitor(t, fmt.Sprintf("/proc/%d/root/run/qemu-server/100.qmp", n.Leader()), func() string {
-		if starts, _ := c.Ledger.Starts("vm:100"); panicked.Load() && starts == 1 {
-			return "guest-panicked"
-		}
-		return "running"
-	})
 	require.NoError(t, n.Files().Write("ha/go-policies.cfg", []byte("health: alive\n\tall 1\n\tcommand test ! -e /run/broken\n")))
 	c.eventually("the command has succeeded", func() (bool, error) {
 		return strings.Contains(c.run("n2", "cat", "/etc/pve/nodes/n1/lrm_status"), "its command succeeds"), nil
 	})
 
-	panicked.Store(true)
+	tell("USR1")(c, "n1", "vm:100") // its kernel panics
 	c.run("n1", "touch", "/run/broken")
 	for _, guest := range []string{"vm:100", "ct:200"} {
 		c.eventually(guest+" is restarted", func() (bool, error) {

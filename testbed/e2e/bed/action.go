@@ -140,6 +140,10 @@ func (o order) call() error {
 		return fmt.Errorf("CT %s not running", o.guest.id)
 	case o.guest.kind == "ct" && o.action == "migrate" && runs: // API2/LXC.pm
 		return errors.New("can't migrate running container without --online or --restart")
+	case o.action == "resume" && o.guest.kind != "vm":
+		return errors.New("only a VM can be resumed")
+	case o.action == "resume" && (!o.guest.here() || vmProcess(o.guest.id) == 0): // API2/Qemu.pm, vm_resume
+		return fmt.Errorf("VM %s not running", o.guest.id)
 	case o.action == "start" || o.action == "migrate":
 		if !quorate() {
 			return errors.New("cluster not ready - no quorum?")

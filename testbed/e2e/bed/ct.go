@@ -198,6 +198,8 @@ func runPCT(args []string) int {
 		err = rebootCT(g)
 	case "set":
 		err = setGuest(g)
+	case "unlock":
+		err = unlockGuest(g)
 	}
 	if err != nil {
 		return complain("pct %s: %v", strings.Join(args, " "), err)

@@ -8,16 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // sharedInside is the path of the shared folder inside the nodes.
 const sharedInside = "/srv/shared"
 
 // Ledger is the shared folder of a cluster, in which guests record what happens to
-// them. A running guest holds the lock of its file there, so a guest that runs twice
-// detects it.
+// them. A process that executes a guest holds the lock of its file there, so a guest that
+// runs twice detects it.
 type Ledger struct{ dir string }
 
 // NewLedger creates an empty ledger in a folder.
@@ -35,6 +33,7 @@ const (
 	noteStarted = "started"
 	noteStopped = "stopped"
 	noteTwice   = "TWICE"
+	noteStale   = "STALE"   // it was resumed with a memory that is older than its disks
 	noteResumed = "resumed" // after its migration
 
 	// NoteAborted is recorded when a clean-up finds the guest running again.
@@ -46,7 +45,7 @@ const (
 // Note is a line of the ledger.
 type Note struct {
 	At    time.Time
-	What  string // started, stopped, resumed, TWICE, ABORTED, an option, or a phase of the hook script
+	What  string // started, stopped, resumed, TWICE, STALE, ABORTED, an option, or a phase of the hook script
 	Guest string
 	Node  string
 	PID   int
@@ -55,6 +54,9 @@ type Note struct {
 func (l *Ledger) notesFile() string             { return filepath.Join(l.dir, "notes") }
 func (l *Ledger) lockFile(guest string) string  { return filepath.Join(l.dir, "guests", guest) }
 func (l *Ledger) orderFile(guest string) string { return filepath.Join(l.dir, "orders", guest) }
+func (l *Ledger) diskFile(guest string) string  { return l.lockFile(guest) + ".disk" }
+func (l *Ledger) imageFile(guest string) string { return l.lockFile(guest) + ".image" }
+func (l *Ledger) stepFile(guest string) string  { return l.lockFile(guest) + ".step" }
 func (l *Ledger) beatFile(guest string) string {
 	return filepath.Join(l.dir, "guests", guest+".beat")
 }
@@ -98,20 +100,12 @@ func (l *Ledger) Notes() ([]Note, error) {
 }
 
 // Running reports whether a guest runs anywhere, which means that its lock is held.
-func (l *Ledger) Running(guest string) (bool, error) {
-	f, err := os.Open(l.lockFile(guest))
-	if errors.Is(err, os.ErrNotExist) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	defer f.Close()
-	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	if errors.Is(err, unix.EWOULDBLOCK) {
-		return true, nil
-	}
-	return false, err
+func (l *Ledger) Running(guest string) (bool, error) { return isHeld(l.lockFile(guest)) }
+
+// Step returns how far the migration of a guest has come, or "" if its task has come to an end by itself.
+func (l *Ledger) Step(guest string) Step {
+	step, _ := os.ReadFile(l.stepFile(guest)) // it may not exist
+	return Step(step)
 }
 
 // Place returns the node on which a running guest was last started.
@@ -145,12 +139,12 @@ func (l *Ledger) Starts(guest string) (int, error) {
 	return count, err
 }
 
-// Screams returns the lines written by guests that ran twice.
+// Screams returns the lines written by guests that ran twice, or with an old memory.
 func (l *Ledger) Screams() ([]Note, error) {
 	notes, err := l.Notes()
 	var screams []Note
 	for _, n := range notes {
-		if n.What == noteTwice {
+		if n.What == noteTwice || n.What == noteStale {
 			screams = append(screams, n)
 		}
 	}
@@ -186,6 +180,9 @@ func (l *Ledger) Beats(guest string) (count int, longest time.Duration, err erro
 // storage plugin. "fail ACTION" fails only that one. An empty order restores the normal behaviour.
 func (l *Ledger) Order(guest, order string) error { return put(l.orderFile(guest), order) }
 
+// HaltAt returns the order that keeps a migration at a step, until there is another order.
+func HaltAt(step Step) string { return "halt at " + string(step) }
+
 // Settings that apply to all nodes.
 const (
 	SettingLoad    = "load"    // milliseconds to load the modules of Proxmox VE; "": 1000
@@ -195,6 +192,8 @@ const (
 	SettingUnpacking = "unpacking" // not "": the modules of the API do not load
 	SettingStorage   = "storage"   // the name of an installed storage plugin
 	SettingOldNode   = "old-node"  // a node that is refused as the target of a move
+
+	SettingImageLocks = "image-locks" // "none": the storage has none
 )
 
 // Set changes a setting. "" restores the default.

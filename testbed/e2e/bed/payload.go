@@ -3,6 +3,7 @@ package bed
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"sync"
 	"time"
@@ -80,13 +81,62 @@ func (p *payload) end(pidFile string) int {
 // hold takes the lock of the guest. If the lock is already held, the guest runs twice,
 // which must never happen: the guest records this and continues.
 func (l *Ledger) hold(guest string) (release func(), err error) {
-	f, err := os.OpenFile(l.lockFile(guest), os.O_RDWR|os.O_CREATE, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	if errors.Is(err, unix.EWOULDBLOCK) {
+	release, taken, err := take(l.lockFile(guest))
+	if err == nil && !taken {
 		err = l.note(noteTwice, guest)
 	}
-	return func() { _ = f.Close() }, err
+	return release, err
+}
+
+// take locks a file, unless another has. It is a lock of the open file description, which
+// isHeld can see without taking it.
+func take(name string) (release func(), taken bool, err error) {
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return nil, false, err
+	}
+	release = func() { _ = f.Close() }
+	err = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return release, false, nil
+	}
+	return release, err == nil, err
+}
+
+func isHeld(name string) (bool, error) {
+	f, err := os.Open(name)
+	if errors.Is(err, os.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	lock := unix.Flock_t{Type: unix.F_WRLCK}
+	err = unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &lock)
+	return err == nil && lock.Type != unix.F_UNLCK, err
+}
+
+// writeDisks makes the disks of a guest newer than every copy of its memory, and returns
+// their age. A VM calls it whenever it begins to execute the guest.
+func (l *Ledger) writeDisks(guest string) (age int64, err error) {
+	f, err := os.OpenFile(l.diskFile(guest), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	if _, err := f.WriteString("."); err != nil {
+		return 0, err
+	}
+	return f.Seek(0, io.SeekCurrent)
+}
+
+// checkMemory records it if a guest continues with a memory that is older than its disks.
+// That destroys its file systems just as running twice does.
+func (l *Ledger) checkMemory(guest string, age int64) error {
+	disks, err := os.Stat(l.diskFile(guest))
+	if err != nil || disks.Size() == age {
+		return err
+	}
+	return l.note(noteStale, guest)
 }

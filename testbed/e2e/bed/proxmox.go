@@ -74,7 +74,11 @@ func (g guestName) setLock(node, lock string) error {
 	if lock != "" {
 		text = "lock: " + lock + "\n" + text
 	}
-	return os.WriteFile(g.config(node), []byte(text), 0o640)
+	draft := fmt.Sprintf("%s.tmp.%d", g.config(node), os.Getpid()) // Tools.pm, file_set_contents
+	if err := os.WriteFile(draft, []byte(text), 0o640); err != nil {
+		return err
+	}
+	return os.Rename(draft, g.config(node))
 }
 
 // lockConfig takes the lock that every change of the guest or its configuration needs:
@@ -84,6 +88,11 @@ func (g guestName) lockConfig(limit time.Duration) (release func(), err error) {
 	name := map[string]string{
 		"vm": "/run/lock/qemu-server/lock-" + g.id + ".conf", "ct": "/run/lock/lxc/pve-config-" + g.id + ".lock",
 	}[g.kind]
+	return lockWithin(name, limit)
+}
+
+// lockWithin takes the flock of a file: Tools.pm, lock_file_full.
+func lockWithin(name string, limit time.Duration) (release func(), err error) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return nil, err
 	}

@@ -46,9 +46,6 @@ func (o order) carryOut() error {
 		time.Sleep(time.Duration(n) * time.Second)
 	}
 	if o.action == "migrate" {
-		if o.params["online"] == "1" && vmProcess(o.guest.id) != 0 {
-			return o.migrateLive()
-		}
 		return o.migrate()
 	}
 	release, err := o.guest.lockConfig(configWait)
@@ -66,6 +63,9 @@ func (o order) carryOut() error {
 		return startCT(o.guest) // without another check, see "CT already running"
 	case o.action == "start":
 		return o.startVM()
+	case o.action == "resume": // QemuServer/RunState.pm, vm_resume
+		_, err := askMonitor(o.guest.id, monitorCommand{Execute: "cont"})
+		return err
 	case o.guest.kind == "ct":
 		return stopCT(o.guest)
 	default:
@@ -88,56 +88,6 @@ func (o order) startVM() error {
 		return err
 	}
 	return o.guest.hook(hookPostStart)
-}
-
-// migrate moves the configuration of a stopped guest. The LRM of the target starts it.
-func (o order) migrate() error {
-	release, err := o.guest.lockConfig(configWait)
-	if err != nil {
-		return err
-	}
-	defer release()
-	return os.Rename(o.guest.config(o.params["node"]), o.guest.config(o.params["target"]))
-}
-
-// migrateLive is a live migration as in QemuMigrate.pm. For a while both nodes have a
-// QEMU process, but only one of them runs the guest. After the switchover the task
-// continues: it ends the VM here, releases its resources, and unlocks it on the target.
-// This may take long.
-func (o order) migrateLive() error {
-	id, target := o.guest.id, o.params["target"]
-	if err := o.guest.setLock(o.params["node"], "migrate"); err != nil {
-		return err
-	}
-	if err := remote(target, "/usr/sbin/qm", "incoming", id); err != nil {
-		return errors.Join(err, o.guest.setLock(o.params["node"], ""))
-	}
-	here := vmProcess(id)
-	if err := unix.Kill(here, vmPause); err != nil {
-		return err
-	}
-	ledger := &Ledger{dir: sharedInside}
-	paused := awaitEnd(10*time.Second, func() bool { runs, err := ledger.Running(o.guest.String()); return runs || err != nil })
-	if !paused {
-		return errors.New("the VM does not pause")
-	}
-	if err := os.Rename(o.guest.config(o.params["node"]), o.guest.config(target)); err != nil {
-		return err
-	}
-	// The configuration has moved, so the VM here ends whatever the target returns:
-	// QemuMigrate.pm, phase3_cleanup.
-	silent := remote(target, "/usr/sbin/qm", "resume", id)
-	if seconds, err := strconv.Atoi(strings.TrimPrefix(o.told(), "tail ")); err == nil {
-		time.Sleep(time.Duration(seconds) * time.Second)
-	}
-	if err := unix.Kill(here, vmQuit); err != nil {
-		return err
-	}
-	awaitEnd(10*time.Second, func() bool { return vmProcess(id) != 0 })
-	if err := errors.Join(silent, tidyVM(o.guest, false)); err != nil {
-		return err
-	}
-	return remote(target, "/usr/sbin/qm", "unlock", id)
 }
 
 // remote runs a command on another node. The API does this with SSH.

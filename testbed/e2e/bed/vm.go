@@ -25,8 +25,7 @@ const qmeventdSocket = "/run/qmeventd.sock"
 const (
 	vmQuit     = unix.SIGTERM // by `qm stop` or `qm shutdown`
 	vmPowerOff = unix.SIGINT  // from inside the guest
-	vmPause    = unix.SIGUSR1 // end of its migration: it continues on the other node
-	vmResume   = unix.SIGUSR2 // continue here after a migration
+	vmPanic    = unix.SIGUSR1 // of the guest's kernel
 )
 
 func vmFile(id, ext string) string { return "/run/qemu-server/" + id + "." + ext }
@@ -40,11 +39,11 @@ func vmArguments(id string) []string {
 func vmProcess(id string) int { return processOf(vmArguments(id)...) }
 
 // runVM is the process of a VM. It closes descriptor 3 when it is ready. With -incoming
-// it waits until the VM on the other node has stopped.
+// it waits for the guest to come from another node.
 func runVM(args []string) int {
 	g := guestName{"vm", args[2]}
 	signals := make(chan os.Signal, 8)
-	signal.Notify(signals, vmQuit, vmPowerOff, vmPause, vmResume)
+	signal.Notify(signals, vmQuit, vmPowerOff, vmPanic)
 	if err := os.MkdirAll(filepath.Dir(vmFile(g.id, "pid")), 0o755); err != nil {
 		return complain("%s: %v", g, err)
 	}
@@ -63,29 +62,32 @@ func runVM(args []string) int {
 		}
 	}
 	tell(g.id)
-	p := &payload{guest: g, ledger: &Ledger{dir: sharedInside}}
-	incoming := args[len(args)-1] == "-incoming"
-	if !incoming {
-		if err := p.run(noteStarted); err != nil {
+	q := &qemu{payload: &payload{guest: g, ledger: &Ledger{dir: sharedInside}}, state: stateWaiting}
+	if args[len(args)-1] != "-incoming" {
+		if err := q.boot(); err != nil {
 			return complain("%s: %v", g, err)
 		}
 	}
+	monitor, err := listenMonitor(g.id)
+	if err != nil {
+		return complain("%s: %v", g, err)
+	}
+	go q.serveMonitor(monitor)
 	_ = os.NewFile(3, "ready").Close() // fails if it was started by hand
 	for {
-		switch <-signals {
-		case vmPause:
-			p.pause()
-		case vmResume:
-			if err := p.run(noteResumed); err != nil {
-				return complain("%s: %v", g, err)
-			}
+		got := <-signals
+		q.mu.Lock()
+		switch got {
+		case vmPanic:
+			q.halt(statePanicked)
 		case vmPowerOff:
 			tell("SHUTDOWN guest")
-			return p.end(vmFile(g.id, "pid"))
+			return q.payload.end(vmFile(g.id, "pid"))
 		case vmQuit:
 			tell("SHUTDOWN")
-			return p.end(vmFile(g.id, "pid"))
+			return q.payload.end(vmFile(g.id, "pid"))
 		}
+		q.mu.Unlock()
 	}
 }
 
@@ -162,7 +164,9 @@ func runQM(args []string) int {
 	if len(args) < 2 {
 		return complain("usage: qm COMMAND ID")
 	}
-	loadPerl()
+	if args[0] != qmTunnel {
+		loadPerl()
+	}
 	g := guestName{"vm", args[1]}
 	err := fmt.Errorf("unknown command %s", args[0])
 	switch args[0] {
@@ -172,13 +176,14 @@ func runQM(args []string) int {
 		err = rebootVM(g)
 	case "set":
 		err = setGuest(g)
-	case "incoming": // for a migration
-		err = startVM(g.id, "-incoming")
-	case "resume":
-		err = unix.Kill(vmProcess(g.id), vmResume)
 	case "unlock":
-		host, _ := os.Hostname() // without a name there is no configuration
-		err = g.setLock(host, "")
+		err = unlockGuest(g)
+	case qmIncoming:
+		err = awaitVM(g)
+	case qmTunnel:
+		err = tunnel(g, args[2:])
+	case qmTurnAway:
+		err = errors.Join(quitVM(g), tidyVM(g, false))
 	}
 	if err != nil {
 		return complain("qm %s: %v", strings.Join(args, " "), err)
@@ -248,7 +253,7 @@ func tidyVM(g guestName, hook bool) error {
 			}
 		}
 	}
-	for _, ext := range []string{"pid", "cleanup"} {
+	for _, ext := range []string{"pid", "qmp", "cleanup"} {
 		if err := os.Remove(vmFile(g.id, ext)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
@@ -281,6 +286,14 @@ func stopVM(g guestName) error {
 	if err := g.hook(hookPreStop); err != nil {
 		return err
 	}
+	if err := quitVM(g); err != nil {
+		return err
+	}
+	return tidyVM(g, true)
+}
+
+// quitVM ends the process of a VM, and waits for that.
+func quitVM(g guestName) error {
 	stopped := awaitEnd(30*time.Second, func() bool {
 		pid := vmProcess(g.id)
 		if pid != 0 {
@@ -291,5 +304,5 @@ func stopVM(g guestName) error {
 	if !stopped {
 		return errors.New("VM quit/powerdown failed - got timeout")
 	}
-	return tidyVM(g, true)
+	return nil
 }
