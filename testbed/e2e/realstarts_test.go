@@ -57,12 +57,16 @@ func TestTimeToBoot(t *testing.T) {
 // powerOff shuts all nodes down at the same time, as a UPS does.
 func (c *cluster) powerOff() {
 	for _, n := range c.Nodes() {
-		// The answer to a plain poweroff may be lost.
-		c.run(n.Name, "systemd-run", "--on-active=2", "--timer-property=AccuracySec=10ms", "systemctl", "poweroff")
+		c.powerOffSoon(n.Name)
 	}
 	for _, n := range c.Nodes() {
 		require.NoError(c.t, n.WaitOff(lab.Patience()))
 	}
+}
+
+// powerOffSoon orders a shutdown. The answer to a plain poweroff may be lost.
+func (c *cluster) powerOffSoon(node string) {
+	c.run(node, "systemd-run", "--on-active=2", "--timer-property=AccuracySec=10ms", "systemctl", "poweroff")
 }
 
 func (c *cluster) measureBoot() {
