@@ -67,8 +67,7 @@ func (s *service) staysGuarded(next *ha.ServiceStatus) bool {
 // arrive gives the service to the target of its migration, where its guest may run. The answer of the
 // target guards it, unless the stack is being disarmed.
 func (s *service) arrive(state ha.ServiceState, params ...param) error {
-	lrm := target{s.statuses[s.Target]}
-	guarded := lrm.answered(s.UID) || s.State == ha.Recovery && lrm.watches(s.sid)
+	guarded := target{s.statuses[s.Target]}.answered(s.UID)
 	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
 	s.Guarded = s.native() && err == nil && guarded && s.status.Disarm == nil
 	return err
@@ -106,7 +105,7 @@ func (r *round) dropGuards() {
 // its node is away. It is not frozen, and keeps its flag: its guest does not run, and only an order to an
 // LRM starts it. So it can be recovered if its node does not come back.
 func (r *round) parked(s *ha.ServiceStatus) bool {
-	return s.State == ha.Stopped && (r.cluster() != nil && r.status.Disarm.Mode == ha.DisarmFreeze || s.Guarded && !r.members[s.Node].Online)
+	return s.State == ha.Stopped && r.status.Disarm.Mode == ha.DisarmFreeze && (r.cluster() != nil || s.Guarded && !r.members[s.Node].Online)
 }
 
 // renewOrders ends a disarm. What LRMs have answered before it must not guard a service again.

@@ -101,7 +101,11 @@ func (s *service) enter(next ha.ServiceStatus) error {
 		s.OnChange(s.sid, s.State, next.State)
 	}
 	delete(s.advice.told, s.sid)
-	next.UID = s.NewUID(next.State)
+	if s.native() && keepsTarget(s.sid, s.ServiceStatus, next.State) {
+		next.Target, next.UID = s.Target, s.UID
+	} else {
+		next.UID = s.NewUID(next.State)
+	}
 	*s.ServiceStatus = next
 	return nil
 }
@@ -126,9 +130,6 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 		FailedNodes:     s.FailedNodes,
 		MaintenanceNode: s.MaintenanceNode,
 		Retry:           retry.Carried(s.Retry, to),
-	}
-	if s.native() {
-		next.Target = keptTarget(s.sid, s.ServiceStatus, to)
 	}
 	var shown []string
 	for _, p := range ps {

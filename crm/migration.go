@@ -29,16 +29,8 @@ func (t target) mayHave(sid ha.SID) bool {
 // until the answer is withdrawn, and over the guest in any case.
 func (t target) answered(uid string) bool { return t.lists() && slices.Contains(t.Guards, uid) }
 
-// watches is the same after the order was replaced by the fencing of the source, which that LRM may not
-// have read.
-func (t target) watches(sid ha.SID) bool {
-	return t.lists() && t.mayHave(sid) && t.State == ha.LRMActive && t.Mode == ha.ModeActive && !t.WatchdogClosed
-}
-
-// keptTarget returns the target that a service keeps when it enters a state.
-func keptTarget(sid ha.SID, s *ha.ServiceStatus, to ha.ServiceState) string {
-	if sid.Type() == "vm" && s.ArrivesAt(s.Target) && (to == ha.Fence || to == ha.Recovery) {
-		return s.Target
-	}
-	return ""
+// keepsTarget reports whether a service keeps its target when it enters a state. It then keeps its order too,
+// as the answer of the target may be all that is left of that node.
+func keepsTarget(sid ha.SID, s *ha.ServiceStatus, to ha.ServiceState) bool {
+	return sid.Type() == "vm" && s.ArrivesAt(s.Target) && (to == ha.Fence || to == ha.Recovery)
 }

@@ -72,6 +72,16 @@ func TestAGuestThatNoNodeCanTakeDefersNoDisarm(t *testing.T) {
 	require.True(t, m.FullyDisarmed())
 }
 
+func TestAStoppedServiceOfAnAbsentNodeStaysGuardedOnlyIfItIsFrozen(t *testing.T) {
+	for mode, guarded := range map[string]bool{"freeze": true, "ignore": false} {
+		f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node2", UID: "g", Guarded: true}})
+		f.want("vm:1", ha.RequestStopped)
+		f.members["node2"], f.commands = false, "disarm-ha "+mode
+		f.rounds(t, m, 2)
+		require.Equal(t, guarded, f.manager.Guarded("vm:1"), mode)
+	}
+}
+
 func TestDisarmedMeansThatNoWatchdogIsOpen(t *testing.T) {
 	for name, c := range map[string]struct {
 		lrm    ha.LRMStatus

@@ -27,7 +27,7 @@ func (l *LRM) vouchesFor(sid ha.SID, s *ha.ServiceStatus) bool {
 	here, protects := l.env.NodeName(), l.holdsLock() && l.lock.Armed()
 	switch {
 	case s.ArrivesAt(here):
-		return protects && !l.stopping && s.State == ha.Migrate // the LRM of the source waits for this, see targetIsReady
+		return protects && !l.stopping // the LRM of the source waits for this, see targetIsReady
 	case s.Node != here || s.Guarded || l.mode == ha.ModeDisarm || l.stopping:
 		return false
 	case (s.State == ha.Stopped || s.State == ha.Error) && l.manager.Proofs != nil: // for any other master the look would be wasted

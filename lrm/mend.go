@@ -48,7 +48,7 @@ func (x *execution) mend(mender Mender, g ha.Guest) (after ha.Guest, out *Outcom
 	}
 	waits := state == ha.RunStatePaused && arrived && !x.Migration.Paused
 	kill := ha.Presence{State: state}.Hollow() || waits && x.Migration.Void
-	if waits && locked && !kill {
+	if waits && !kill {
 		x.log(ha.LevelWarning, "the migration of service %s has broken off after the guest had arrived: resuming it", x.SID)
 		if err := mender.Resume(x.SID); err != nil {
 			x.log(ha.LevelErr, "unable to resume service %s - %v", x.SID, err)

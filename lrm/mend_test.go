@@ -31,7 +31,8 @@ func (m *mender) Kill(sid ha.SID) error {
 }
 
 func (m *mender) Unlock(sid ha.SID) error {
-	return m.act("unlock vm:100", nil, func() { delete(m.locks, sid) })
+	delete(m.locks, sid)
+	return m.act("unlock vm:100", nil, func() {})
 }
 
 func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
@@ -49,7 +50,7 @@ func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
 		"a guest that has arrived":  {mender{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
 		"one that does not resume":  {mender{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
 		"one that was paused":       {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
-		"one that is paused since":  {mender{state: ha.RunStatePaused}, "", came, done, nil},
+		"one whose resume was lost": {mender{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
 		"one that runs":             {mender{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
 		"no QEMU":                   {mender{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
 		"a source that has sent it": {mender{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"kill", "unlock"}},

@@ -29,7 +29,10 @@ func (m *migrations) follow(status *ha.ManagerStatus) (changed bool) {
 	before, ordered := maps.Clone(m.open), map[ha.SID]bool{}
 	for sid, s := range status.ServiceStatus {
 		if isMove(s.State) && (s.Node == here || s.Target == here) || s.ArrivesAt(here) {
-			record := m.open[sid]
+			record, has := m.open[sid]
+			if !has && s.Node == here && m.lockedBefore(sid) {
+				continue
+			}
 			record.From = s.Node
 			m.open[sid], ordered[sid] = record, true
 		}
@@ -48,6 +51,12 @@ func (m *migrations) follow(status *ha.ManagerStatus) (changed bool) {
 		}
 	}
 	return !maps.Equal(before, m.open)
+}
+
+// lockedBefore reports whether a guest has the lock although this node has not begun to move it.
+func (m *migrations) lockedBefore(sid ha.SID) bool {
+	lock, err := m.env.GuestLock(sid, m.env.NodeName())
+	return err == nil && lock == ha.LockMigrate
 }
 
 // review updates or drops one record. owner has the configuration, and is "" if the service is gone.
@@ -79,7 +88,8 @@ func (m *migrations) review(sid ha.SID, owner string, ordered, sourceOnline bool
 		}
 	}
 	m.open[sid] = record
-	unclear := alive && (state == "" || ha.Presence{State: state}.Hollow() || record.Void && !record.Paused)
+	waits := !record.Paused && (record.Void || state == ha.RunStatePaused) // the source may unlock after a resume that was lost
+	unclear := alive && (state == "" || ha.Presence{State: state}.Hollow() || waits)
 	if !ordered && lock != ha.LockMigrate && !unclear {
 		delete(m.open, sid)
 	}
@@ -91,7 +101,7 @@ func (m *migrations) adopt(sid ha.SID, status *ha.ManagerStatus) {
 		if _, has := m.open[sid]; has || m.open == nil {
 			return
 		}
-		if other, err := m.env.ReadLRMStatus(node); err == nil && other.Migrations[sid].From != "" {
+		if other, err := m.env.ReadLRMStatus(node); err == nil && other.Migrations[sid].From != "" && other.Migrations[sid].From != m.env.NodeName() {
 			m.open[sid] = ha.Migration{From: other.Migrations[sid].From}
 		}
 	}

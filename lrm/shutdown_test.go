@@ -325,6 +325,7 @@ func TestAShutdownEndsWithItsLastStop(t *testing.T) {
 		w.round(l)
 		require.Equal(t, []string{"worker " + string(sid) + " request_stop "}, w.only("worker", "watchdog close"))
 		w.end(sid, ha.ExitSuccess)
+		delete(w.guests.running, sid)
 	}
 	w.lastRound(l)
 	require.Equal(t, []string{"watchdog update", "lock", "watchdog close", "release lock", "write active shutdown"}, w.take())

@@ -21,8 +21,8 @@ import (
 var soonerMatters = map[string]string{
 	"static-mode-service-deleted-while-disarmed":      "a deleted service is forgotten before an LRM wakes up for it",
 	"rnd-01020-disarm":                                "a deleted service is forgotten before an LRM wakes up for it",
+	"post520-09071-disdef":                            "that a new service waits for proof is said before the frozen ones are thawed",
 	"rnd-01345-disarm":                                "a deleted service is forgotten before an LRM looks at it",
-	"disarm-deferred-by-fence-and-recovery":           "that it waits for another state is said in the round in which it has changed",
 	"disarm-freeze-then-everything-changes-then-arm":  "a new service is taken in before the frozen ones are thawed",
 	"disarm-ignore-then-everything-changes-then-arm":  "a new service is taken in before another is stopped",
 	"rnd-01141-disarm":                                "a new service is taken in before the frozen ones are thawed",

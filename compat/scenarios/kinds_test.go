@@ -43,7 +43,7 @@ var nativeKinds = []kind{
 		name:   "locked guest",
 		ours:   "an order is retried while the guest is locked: a move for 2 minutes, a start for an hour, a stop for a day",
 		why:    "the lock of a backup goes away by itself. The Perl stack treats the service as failed",
-		native: "is locked .*, trying again", words: "is locked .*(trying again|giving up)",
+		native: "is locked .*, trying again", words: "is locked .*(trying again|giving up)|down and waiting for",
 	},
 	{
 		name: "failed start",
@@ -130,6 +130,12 @@ var nativeKinds = []kind{
 		why:   "without them the guest would run twice if the target node loses its network",
 		perl:  "lrm: (service .* - start migrate to node|service .* not moved .migration error|unable to live migrate running container)",
 		words: "not moved: the LRM of node '.*' has no lock to protect it there",
+	},
+	{
+		name:   "disarm in maintenance",
+		ours:   "a node in maintenance closes its watchdog for a disarm, and the master waits for that",
+		why:    "the Perl stack calls itself fully disarmed while such a node with a pinned guest can still be reset",
+		native: "lrm: HA disarm requested during maintenance", words: "is in maintenance, and its LRM keeps the watchdog open",
 	},
 	{
 		name: "service that is elsewhere",

@@ -332,7 +332,7 @@ func TestANodeThatWasShutDownStaysOff(t *testing.T) {
 	b := withBMCs.start(t)
 	n := b.slave()
 	n.goDown(shutdown)
-	require.Greater(t, b.until(acknowledged), float64(nodestate.FenceDelay))
+	require.Less(t, b.until(acknowledged), float64(nodestate.FenceDelay), "it has said that its guests are stopped")
 	b.pass(time.Minute)
 	require.False(t, n.power)
 }

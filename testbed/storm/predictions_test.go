@@ -99,11 +99,15 @@ func TestPredictedLossesHappen(t *testing.T) {
 		a.history.Ignored = []string{"I8"} // nodes that lose their quorum are reset
 		answer := a.manager(questionAt, d.node(), "simulate", "--json", "--fail", strings.Join(lost, ","))
 		before, after := a.places(questionAt), a.places(resultAt)
-		var quorate bool
+		var quorate, moves bool
+		a.at(questionAt, func() { moves = slices.ContainsFunc(a.nodes, func(n *node) bool { return len(n.tasks) > 0 }) })
 		a.at(resultAt, func() {
 			quorate = slices.ContainsFunc(a.nodes, func(n *node) bool { return !slices.Contains(lost, n.name) && n.emu.Quorate() })
 		})
 		result := a.run()
+		if moves { // nobody can know whether that migration ends before the loss
+			continue
+		}
 
 		r := answer.report(t)
 		require.Equal(t, quorate, r.Quorate, d.text)

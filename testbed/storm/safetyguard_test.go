@@ -37,8 +37,8 @@ var guardDamages = []damage{
 	},
 	{
 		name: "failed service stays guarded", test: "./crm TestWhatEndsAGuard",
-		rule: "State error ends the guard.",
-		edit: edit{crmGuard, " && next.State != ha.Error", ""},
+		rule: "State error ends the guard, unless the guest is known to be stopped.",
+		edit: edit{crmGuard, "return !target{lrm}.mayHave(sid)", "return true"},
 	},
 	{
 		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs",
@@ -103,7 +103,7 @@ var guardDamages = []damage{
 	{
 		name: "answer does not guard", profile: severe, seed: 2,
 		rule: "An answer makes the service guarded.",
-		edit: edit{crmGuard, "s.Guarded = s.Guarded || vouches(", "s.Guarded = s.Guarded && vouches("},
+		edit: edit{crmGuard, "(s.Guarded || vouches(", "(s.Guarded && vouches("},
 	},
 	{
 		name: "flags of another master are believed", test: "./crm TestEntriesOfOtherMasters",
