@@ -12,6 +12,8 @@ import (
 type migrations struct {
 	env  Env
 	open map[ha.SID]ha.Migration // nil until those of the last process were read
+	// still has the services that this process has seen without an order to move. Of others it may have lost a record.
+	still map[ha.SID]bool
 }
 
 // follow brings the records up to date, and reports whether they have changed.
@@ -22,7 +24,7 @@ func (m *migrations) follow(status *ha.ManagerStatus) (changed bool) {
 		if err != nil && !ha.OfOneFile(err) {
 			return false
 		}
-		if m.open = map[ha.SID]ha.Migration{}; err == nil {
+		if m.open, m.still = map[ha.SID]ha.Migration{}, map[ha.SID]bool{}; err == nil {
 			maps.Copy(m.open, last.Migrations)
 		}
 	}
@@ -30,11 +32,13 @@ func (m *migrations) follow(status *ha.ManagerStatus) (changed bool) {
 	for sid, s := range status.ServiceStatus {
 		if isMove(s.State) && (s.Node == here || s.Target == here) || s.ArrivesAt(here) {
 			record, has := m.open[sid]
-			if !has && s.Node == here && m.lockedBefore(sid) {
+			if !has && s.Node == here && m.still[sid] && m.lockedBefore(sid) {
 				continue
 			}
 			record.From = s.Node
 			m.open[sid], ordered[sid] = record, true
+		} else if s.Node == here {
+			m.still[sid] = true
 		}
 	}
 	if len(m.open) == 0 {
@@ -101,7 +105,7 @@ func (m *migrations) adopt(sid ha.SID, status *ha.ManagerStatus) {
 		if _, has := m.open[sid]; has || m.open == nil {
 			return
 		}
-		if other, err := m.env.ReadLRMStatus(node); err == nil && other.Migrations[sid].From != "" && other.Migrations[sid].From != m.env.NodeName() {
+		if other, err := m.env.ReadLRMStatus(node); err == nil && other.Migrations[sid].From != "" {
 			m.open[sid] = ha.Migration{From: other.Migrations[sid].From}
 		}
 	}

@@ -104,7 +104,7 @@ func (l *LRM) recordOutcome(o Order, out Outcome, maxRestart int) {
 	case out.Unknown():
 		out = Outcome{Code: ha.ExitError}
 	case out.Lock != "":
-		if out.Lock == ha.LockMigrate {
+		if out.Lock == ha.LockMigrate && !isMove(o.State) {
 			l.migrations.adopt(o.SID, l.manager)
 		}
 		if l.awaitLock(o, w, out.Lock) {
