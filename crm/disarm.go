@@ -89,7 +89,7 @@ func (r *round) followManualMoves() {
 		r.log(ha.LevelInfo, sid, "service '%s': updating node '%s' => '%s' (changed while disarmed)",
 			sid, s.Node, cfg.Node)
 		r.decided(sid, cfg.Node, history.Reason{Cause: history.CauseFound})
-		s.Node = cfg.Node
+		s.Node, s.Guarded = cfg.Node, false
 		s.UID = r.NewUID(s.State) // the results of the old node do not count for the new one
 	}
 }

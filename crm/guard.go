@@ -65,11 +65,12 @@ func (s *service) staysGuarded(next *ha.ServiceStatus) bool {
 }
 
 // arrive gives the service to the target of its migration, where its guest may run. The answer of the
-// target guards it, unless the stack is being disarmed.
+// target guards it, unless the stack is being disarmed. An older source may have sent the guest to a node
+// that has booted since that answer.
 func (s *service) arrive(state ha.ServiceState, params ...param) error {
-	guarded := target{s.statuses[s.Target]}.answered(s.UID)
+	guarded := s.native() && s.status.Disarm == nil && target{s.statuses[s.Node]}.lists() && askTarget(s.env, s.Target).answered(s.UID)
 	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
-	s.Guarded = s.native() && err == nil && guarded && s.status.Disarm == nil
+	s.Guarded = guarded && err == nil
 	return err
 }
 

@@ -13,6 +13,16 @@ import (
 // target is what the LRM at the target of a migration has said. Its status may be nil.
 type target struct{ *ha.LRMStatus }
 
+// askTarget reads the status of a target anew. What it says counts only if it is read after the source has
+// ended: a master may have been held up since its round began.
+func askTarget(env Env, node string) target {
+	status, err := env.ReadLRMStatus(node)
+	if err != nil {
+		return target{}
+	}
+	return target{status}
+}
+
 // lists reports whether that LRM lists its guests, and mends what a migration leaves.
 func (t target) lists() bool { return t.LRMStatus != nil && t.Guests != nil }
 

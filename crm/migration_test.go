@@ -15,6 +15,7 @@ func migrating(t *testing.T) (*fake, *Manager) {
 	t.Helper()
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Migrate, Node: "node2", Target: "node3", UID: "o", Guarded: true}})
 	f.guestLocks["vm:1"] = ha.LockMigrate
+	f.lrms["node2"].Guests = guestList{"vm:1": {}}
 	f.lrms["node3"].Guards, f.lrms["node3"].Guests = []string{"o"}, guestList{"vm:1": {Role: ha.RoleIncoming, State: ha.RunStateEmpty}}
 	f.rounds(t, m, 1)
 	return f, m
@@ -92,4 +93,54 @@ func TestTheAnswerOfADeadTargetGuardsTheService(t *testing.T) {
 		f.rounds(t, m, 30)
 		require.Equal(t, node, f.services["vm:1"].Node, answer)
 	}
+}
+
+// Such a source may begin when the target has booted since its answer.
+func TestNoAnswerGuardsWhatAnOlderSourceHasSent(t *testing.T) {
+	f, m := migrating(t)
+	f.guest("vm:1", "node3", ha.RequestStarted)
+	f.report("node2", "o", ha.ExitSuccess)
+	f.lrms["node2"].Guests = nil
+	f.rounds(t, m, 1)
+	requireService(t, f, ha.Started, "node3", false)
+}
+
+// afterTheStatuses calls change when the next round has read the status of each LRM.
+func afterTheStatuses(f *fake, change func()) {
+	reads := 0
+	f.takes = func(call string) {
+		if call != "ReadLRMStatus" {
+			return
+		}
+		if reads++; reads == len(f.members)+1 {
+			changed := *f.lrms["node3"]
+			f.lrms["node3"] = &changed
+			change()
+		}
+	}
+}
+
+func TestAnAnswerThatIsWithdrawnDuringTheRoundDoesNotGuard(t *testing.T) {
+	f, m := migrating(t)
+	f.guest("vm:1", "node3", ha.RequestStarted)
+	f.report("node2", "o", ha.ExitSuccess)
+	afterTheStatuses(f, func() { f.lrms["node3"].Guards = []string{} })
+	f.rounds(t, m, 1)
+	requireService(t, f, ha.Started, "node3", false)
+}
+
+// The guest may have been moved and started by hand meanwhile, and the target has no watchdog for that.
+func TestAnAnswerFromBeforeADisarmDoesNotGuard(t *testing.T) {
+	f, m := migrating(t)
+	f.members["node2"], f.agentLock = false, func(string) bool { return false }
+	f.rounds(t, m, 10)
+	requireService(t, f, ha.Fence, "node2", true)
+	require.Equal(t, "o", f.manager.ServiceStatus["vm:1"].UID, "the order stays while the source is fenced")
+	for _, command := range []string{"disarm-ha ignore", "arm-ha"} {
+		f.commands = command + "\n"
+		f.rounds(t, m, 2)
+	}
+	f.agentLock = func(node string) bool { return node == "node2" }
+	f.rounds(t, m, 3)
+	requireService(t, f, ha.Started, "node3", false)
 }

@@ -25,13 +25,13 @@ func (s *service) stepRecovery() error {
 		}
 		return nil
 	}
-	node, migrated := s.Target, s.ArrivesAt(s.Target) && target{s.statuses[s.Target]}.mayHave(s.sid)
+	node, migrated := s.Target, s.native() && s.ArrivesAt(s.Target) && askTarget(s.env, s.Target).mayHave(s.sid)
 	switch {
-	case migrated && s.native():
+	case migrated:
 	case s.goingDown():
 		return s.move(ha.Stopped)
 	default:
-		node, migrated = s.choose(best), false
+		node = s.choose(best)
 	}
 	if node == "" {
 		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)

@@ -36,7 +36,7 @@ func (f *fake) want(sid ha.SID, state ha.RequestState) {
 // report makes the LRM of a node report the result of an order.
 func (f *fake) report(node, uid string, code ha.ExitCode) {
 	old := f.lrms[node]
-	f.lrms[node] = &ha.LRMStatus{State: old.State, Mode: old.Mode, Results: map[string]ha.Result{uid: {ExitCode: code}}}
+	f.lrms[node] = &ha.LRMStatus{State: old.State, Mode: old.Mode, Guests: old.Guests, Results: map[string]ha.Result{uid: {ExitCode: code}}}
 }
 
 func (f *fake) setMode(node string, mode ha.LRMMode) {

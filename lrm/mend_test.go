@@ -84,6 +84,18 @@ func TestAQEMUWhoseMigrationIsOverIsEnded(t *testing.T) {
 	}
 }
 
+// Its status would say that no guest is here, and that no migration is open.
+func TestANewProcessWritesNoStatusBeforeItHasLooked(t *testing.T) {
+	w := newWorld(t)
+	w.refresh = false
+	l := w.lrm()
+	w.rounds(l, 3)
+	require.Empty(t, w.only("write"))
+	w.refresh = true
+	w.round(l)
+	require.NotEmpty(t, w.only("write"))
+}
+
 func TestALongWaitIsPublishedAndNotifiedOnce(t *testing.T) {
 	w := newWorld(t)
 	w.watched = true

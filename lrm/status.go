@@ -74,10 +74,9 @@ const clockSlack = 2
 // status is written later.
 func (l *LRM) announce() bool {
 	if l.cfg.native() {
-		if !l.readManager() {
+		if !l.readManager() || !l.look() { // else it would say that no guest is here, and that no migration is open
 			return false
 		}
-		l.look()
 		if l.frozenWithoutLock() {
 			return l.amendStatus()
 		}
@@ -116,19 +115,21 @@ func (l *LRM) writeStatus() {
 	l.warden.settle(l.manager, func() { l.warden.take(l.manager, l.orders.queue) })
 }
 
-// look finds out what the status has to say to the other LRMs. The guests are listed after the questions
-// were read, so that an answer stands for a list that is as new.
-func (l *LRM) look() {
+// look finds out what the status has to say to the other LRMs, and reports whether it could. The guests are
+// listed after the questions were read, so that an answer stands for a list that is as new.
+func (l *LRM) look() bool {
 	if !l.cfg.native() || !l.round.consistent {
-		return
+		return false
 	}
-	if answer, known := l.env.Answer(); known {
+	answer, known := l.env.Answer()
+	if known {
 		l.answer = answer
 		l.migrations.follow(l.manager)
 		l.waits.update(waitsNow(l.env, l.services, l.retries.unfinished, l.turns.held, l.warden.holders))
 		l.warden.take(l.manager, l.orders.queue)
 		l.warden.alertOfWait(answer)
 	}
+	return known
 }
 
 func (l *LRM) status() *ha.LRMStatus {
