@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"time"
@@ -184,7 +185,11 @@ func (a agent) setLock(sid ha.SID, locked bool) error {
 	if text = bytes.ReplaceAll(text, []byte(migrateLock), nil); locked {
 		text = append(text, migrateLock...)
 	}
-	if err := mount(a).Create(name+".tmp", text); err != nil {
+	err = mount(a).Create(name+".tmp", text)
+	if errors.Is(err, fs.ErrExist) { // left by a loss of power; file_set_contents of pve-common removes it too
+		err = errors.Join(mount(a).Unlink(name+".tmp"), mount(a).Create(name+".tmp", text))
+	}
+	if err != nil {
 		return err
 	}
 	return mount(a).Rename(name+".tmp", name)
