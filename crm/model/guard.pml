@@ -1,8 +1,9 @@
 /* The rule of crm/guard.go as a model for spin. docs/model.md ties each step to the code.
  *
  * One guest, two nodes, and a master on a third. Everything can happen to node A. Node B stands
- * for all others: it only sends and receives the guest, and may die. The steps are atomic, and
- * any step that is possible may come next.
+ * for all others: it only sends and receives the guest, and may die. It is in state fence or
+ * recovery only as the source of a migration. The steps are atomic, and any step that is possible
+ * may come next.
  *
  * model_test.go defines PERL and every NO_<CLAUSE> as 0 or 1. PERL makes the LRM one of the Perl
  * stack, and NO_<CLAUSE> takes a clause out of the rule. */
@@ -12,7 +13,7 @@
 
 mtype = {
   NONE, STOPPED, STARTED, STOPPING, MIGRATE, RELOCATE, FREEZE, ERROR, FENCE, RECOVERY, /* of the service */
-  ARRIVING,                    /* in the view of the LRM: a move from B */
+  ARRIVING, AWAITED,           /* in the view of the LRM: a migration from B, a relocation from B */
   ARMED, DISARM_FREEZE, DISARM_IGNORE,
   UP, CUT, OFF,                /* node A */
   OK, FAILED                   /* result of an order */
@@ -35,21 +36,26 @@ bit movedByB;       /* B has carried out the move that file orders */
 mtype link = UP;
 bit watchdog;       /* open. The LRM opens it with its lock, and it stays open if the LRM ends, or is killed */
 bit alive = 1;
-mtype view = NONE; bit viewDisarmed;     /* what the LRM read last, however long ago */
+mtype view = NONE; bit viewDisarmed, viewGuarded; /* what the LRM read last, however long ago */
 mtype job = NONE;                        /* the order that a worker carries out */
 mtype result = NONE;                     /* not written yet */
 /* UIDs are not modelled. These bits and results are dropped when a new order is written. */
 bit viewCurrent, jobCurrent;
-bit lrmVouch; mtype lrmResult = NONE;   /* lrm_status of A */
+bit lrmVouch, lrmLists; mtype lrmResult = NONE;   /* lrm_status of A */
+bit oldBoot;                             /* its answer to a migration is from before A went off */
 
 #define keepsWatchdog(s) (s == STARTED || s == STOPPING || s == MIGRATE || s == RELOCATE)
 #define moves(s)         (s == MIGRATE || s == RELOCATE)
 #define fenced(s)        (s == FENCE || s == RECOVERY)
-#define busy(s)          (keepsWatchdog(s) || fenced(s) || s == ARRIVING)
+#define busy(s)          (keepsWatchdog(s) || fenced(s) || s == ARRIVING || s == AWAITED)
+#define arrives(e)       (e.node == B && (e.state == MIGRATE || fenced(e.state)))
+#define listed           (PERL || lrmLists)
+#define stray            (runsA && config == B) /* B has died with the move of the configuration */
 #define stepped          (mem.disarm == ARMED || moves(mem.state) || fenced(mem.state))
 #define noOldStart       (view != STARTED && job != STARTED)
 #define leftAlone        (file.state == NONE || file.disarm == DISARM_IGNORE && mem.disarm == DISARM_IGNORE)
 
+#define unlisted (mem.state == RECOVERY && mem.node == B && (!listed || NO_TARGET))
 #define provable (mem.guarded || NO_CHECK)
 
 /* A counterexample prints the names of its steps. */
@@ -62,25 +68,29 @@ inline copy(from, to) { to.state = from.state; to.node = from.node; to.guarded =
 inline newUID() { unwritten = 1; readVouch = 0; readResult = NONE }
 
 inline move(to) {
-  mem.guarded = mem.guarded && (to != FREEZE || NO_FREEZE) && (to != ERROR || NO_ERROR);
+  mem.guarded = mem.guarded && (to != FREEZE || NO_FREEZE) && (to != ERROR || !PERL || NO_ERROR);
   mem.state = to; newUID()
 }
 
-inline arrive(to, guard) { mem.node = to; move(STARTED); mem.guarded = guard }
+inline arrive(to, guard) { mem.guarded = (to == A && guard); mem.node = to; move(STARTED) } /* B needs no guard to die */
+
+/* The status of the target is read once more. */
+#define answered (!unwritten && (lrmVouch || readVouch && NO_LAST_READ))
+inline migrated() { arrive(A, (mem.disarm == ARMED && answered && !NO_ARRIVAL || NO_MIGRATION)) }
 
 inline dropGuards() {
   mem.guarded = mem.guarded && (NO_DISARM || mem.state == STOPPED && mem.disarm == DISARM_FREEZE || /* parked */
-    fenced(mem.state) && (mem.disarm == DISARM_FREEZE || mem.node == B || link != UP || NO_BY_HAND))
+    fenced(mem.state) && (mem.disarm == DISARM_FREEZE || link != UP || NO_BY_HAND))
 }
 
 inline masterReads() {
-  if :: !unwritten && mem.node == A -> readVouch = lrmVouch; readResult = lrmResult :: else fi;
+  if :: !unwritten && (mem.node == A || NO_LAST_READ) -> readVouch = lrmVouch; readResult = lrmResult :: else fi;
   if :: mem.disarm != ARMED -> dropGuards(); seen = (link == UP && seen == 0 -> 1 : seen) :: else fi
 }
 
 inline updateGuards() {
   if
-  :: mem.disarm == ARMED && !NO_ANSWER &&
+  :: mem.disarm == ARMED && mem.node == A && !NO_ANSWER &&
      (readVouch || readResult != NONE && keepsWatchdog(mem.state) || readResult == OK && mem.state == STOPPED) -> mem.guarded = 1
   :: else
   fi
@@ -88,7 +98,7 @@ inline updateGuards() {
 
 inline masterWrites() {
   if
-  :: unwritten -> viewCurrent = 0; jobCurrent = 0; result = NONE; movedByB = 0;
+  :: unwritten -> viewCurrent = 0; jobCurrent = 0; result = NONE; movedByB = 0; oldBoot = 0; lrmLists = lrmLists && stray; /* fewer states */
      if :: !NO_CURRENT_UID -> lrmVouch = 0; lrmResult = NONE :: else fi
   :: else
   fi;
@@ -118,11 +128,18 @@ inline recover() {
   fi
 }
 
+inline recoverAlone() {
+  if :: mayFence -> fence(); masterWrites() :: else fi;
+  if :: mayTakeLock -> takeLock() :: else fi;
+  if :: mayRecover -> recover() :: else fi;
+  assert(config == B && mem.node == B) /* a guarded guest of a dead node is recovered */
+}
+
 /* ---- The LRM of A. It has none of the rules in lrm/perlmaster.go. */
 
 inline lrmReads() {
-  view = (file.node == A -> file.state : (moves(file.state) -> ARRIVING : NONE));
-  viewDisarmed = (file.disarm != ARMED); viewCurrent = 1
+  view = (file.node == A -> file.state : (arrives(file) -> ARRIVING : (file.state == RELOCATE -> AWAITED : NONE)));
+  viewDisarmed = (file.disarm != ARMED); viewGuarded = !PERL && file.guarded && !busy(view); viewCurrent = 1
 }
 
 #define mayLock (alive && link == UP && !watchdog && !hasLock && busy(view) && view != FENCE)
@@ -135,11 +152,21 @@ inline endJob(how) { result = (jobCurrent -> how : result); job = NONE; jobCurre
 
 inline lrmWrites() {
   lrmVouch = !PERL && viewCurrent &&
-    (keepsWatchdog(view) && (watchdog || NO_WATCHDOG_FIRST) || view == STOPPED && (!runsA && job == NONE || NO_FOUND_STOPPED));
-  lrmResult = result
+    ((keepsWatchdog(view) || view == ARRIVING) && (watchdog || NO_WATCHDOG_FIRST) ||
+     (view == STOPPED || view == ERROR) && (!runsA && job == NONE || NO_FOUND_STOPPED));
+  lrmLists = !PERL && arrives(file) && (view == ARRIVING || runsA); /* at other times nobody asks */
+  lrmResult = result; oldBoot = 0
 }
 
-inline lrmEnds() { alive = 0; view = NONE; viewDisarmed = 0; viewCurrent = 0; result = NONE }
+#define mayClose (alive && watchdog && job == NONE && (!viewGuarded || !runsA || NO_GUARDED_DOOR) && \
+  (view != ARRIVING || !lrmVouch || viewDisarmed || NO_EXPECTED))
+
+inline lrmEnds() { alive = 0; view = NONE; viewDisarmed = 0; viewGuarded = 0; viewCurrent = 0; result = NONE }
+
+/* ---- Node B. It goes on with a migration until the master has its lock. */
+
+#define maySend (file.node == B && mem.node == B && !unwritten && (moves(mem.state) || mem.state == FENCE) && \
+  link == UP && noOldStart && !stray && (!oldBoot || NO_SAME_BOOT))
 
 active proctype cluster() {
 end:
@@ -147,7 +174,8 @@ end:
   /* Faults */
   :: d_step { link == UP -> step("A is cut off"); link = CUT; seen = 0 }
   :: d_step { link == CUT -> step("A is back"); link = UP }
-  :: d_step { link != OFF -> step("A goes off"); link = OFF; runsA = 0; watchdog = 0; job = NONE; jobCurrent = 0; seen = 0; lrmEnds() }
+  :: d_step { link != OFF -> step("A goes off"); link = OFF; runsA = 0; watchdog = 0; job = NONE; jobCurrent = 0; seen = 0; lrmEnds();
+       oldBoot = lrmVouch && arrives(file) }
   :: d_step { link == OFF && !(confirmed && unwritten) -> step("A boots"); link = UP; confirmed = confirmed && NO_EXPIRY }
   :: d_step { alive -> step("the LRM is killed"); lrmEnds() }
   :: d_step { runsA -> step("the guest crashes"); runsA = 0 }
@@ -156,13 +184,14 @@ end:
   /* People and devices */
   :: d_step { link == OFF -> step("a device or a person confirms that A is off"); confirmed = 1 }
   :: d_step { leftAlone && config == A && link == UP && (!fenced(file.state) || seen == 2) -> step("the guest is started by hand"); runsA = 1 }
-  :: d_step { leftAlone && (file.state != NONE || mem.state == NONE) && config == B && link == UP && (!fenced(file.state) || seen == 2) ->
+  :: d_step { leftAlone && (file.state != NONE || mem.state == NONE) && config == B && !stray && link == UP && (!fenced(file.state) || seen == 2) ->
        step("the guest is migrated to A by hand"); config = A; runsA = runsB; runsB = 0 }
 
   /* The LRM of A and its workers */
   :: d_step { !alive && !watchdog && link != OFF -> step("the LRM starts"); alive = 1 }
   :: d_step { alive && link == UP -> step("the LRM reads"); lrmReads() }
   :: d_step { alive && link == UP -> step("the LRM writes"); lrmWrites() }
+  :: d_step { alive && link == UP && view == ARRIVING -> step("the LRM withdraws its answer"); lrmVouch = 0 }
   :: d_step { mayLock -> step("the LRM takes its lock"); lrmLocks() }
   :: d_step { mayWork -> step("a worker begins"); beginJob() }
   :: d_step { job != NONE -> step("the worker fails"); endJob(FAILED) }
@@ -170,38 +199,41 @@ end:
   :: d_step { job == STOPPING -> step("the worker stops the guest"); runsA = 0; endJob(OK) }
   :: d_step { moves(job) && config == A && link == UP ->
        step("the worker moves the guest to B"); config = B; runsB = runsA && job == MIGRATE; runsA = 0; endJob(OK) }
-  :: d_step { alive && watchdog && job == NONE && !busy(view) ->
+  :: d_step { mayClose && !busy(view) ->
        step("the LRM closes its watchdog: idle, in maintenance, or to restart"); watchdog = 0 }
-  :: d_step { alive && watchdog && job == NONE && viewDisarmed && !fenced(view) ->
+  :: d_step { mayClose && viewDisarmed && !fenced(view) ->
        step("the LRM closes its watchdog to disarm"); watchdog = 0 }
-  :: d_step { alive && watchdog && job == NONE && !runsA -> step("the LRM ends for a shutdown"); watchdog = 0; lrmEnds() }
+  :: d_step { mayClose && !runsA -> step("the LRM ends for a shutdown"); watchdog = 0; lrmEnds() }
 
   /* Node B */
   :: d_step { file.node == B && file.state == STARTED && config == B -> step("B starts the guest"); assert(!runsA); runsB = 1 }
-  :: d_step { file.node == B && mem.node == B && moves(file.state) && moves(mem.state) && !unwritten && link == UP && noOldStart ->
-       step("B moves the guest to A, or finds it there"); movedByB = 1;
-       if :: config == B -> config = A; runsA = runsB && file.state == MIGRATE; runsB = 0 :: else fi }
+  :: d_step { maySend -> step("B moves the guest to A, or finds it there"); movedByB = 1;
+       if :: config == B -> config = A; runsA = runsB && file.state != RELOCATE; runsB = 0 :: else fi }
+  :: d_step { maySend && arrives(file) && runsB && listed ->
+       step("B hands the guest to A, and dies before the move of the configuration gets out"); runsA = 1; runsB = 0; movedByB = 0 }
 
   /* The master. It may be held up, fail to write, or be replaced between any two steps. */
   :: d_step { step("the master reads"); masterReads() }
   :: d_step { step("the master notes the answer"); updateGuards() }
   :: d_step { step("the master writes"); masterWrites() }
   :: d_step { mem.disarm == ARMED && mem.state == NONE && file.state == NONE -> step("the master adds the service"); arrive(config, NO_ADD) }
-  :: d_step { mem.disarm == ARMED && mem.state != NONE -> step("the master removes the service"); move(NONE); mem.guarded = 0; mem.node = A }
+  :: d_step { mem.disarm == ARMED && mem.state != NONE && !stray -> step("the master removes the service"); move(NONE); mem.guarded = 0; mem.node = A }
   :: d_step { mem.disarm == ARMED && mem.state == STARTED && mem.node == A -> step("the master orders a stop"); move(STOPPING) }
   :: d_step { mem.disarm == ARMED && mem.state == STOPPED -> step("the master orders a start"); move(STARTED) }
   :: d_step { mem.disarm == ARMED && (mem.state == STARTED || mem.state == STOPPED) -> step("the master orders a migration"); move(MIGRATE) }
   :: d_step { mem.disarm == ARMED && (mem.state == STARTED || mem.state == STOPPED) && (config == mem.node || NO_RELOCATION) ->
        step("the master orders a relocation"); move(RELOCATE) }
-  :: d_step { mem.disarm == ARMED && mem.state == FENCE -> step("A died in maintenance, and the master still orders a move"); move(MIGRATE) }
+  :: d_step { mem.disarm == ARMED && mem.state == FENCE && mem.node == A -> step("A died in maintenance, and the master still orders a move"); move(MIGRATE) }
   :: d_step { mem.disarm == ARMED && mem.state == STOPPING && readResult == OK -> step("the master sees the guest stopped"); move(STOPPED) }
   :: d_step { mem.disarm == ARMED && (mem.state == STARTED || mem.state == STOPPING) && readResult == FAILED ->
        step("the master enters state error"); move(ERROR) }
+  :: d_step { mem.state == ERROR -> step("the master finds the guest listed"); mem.guarded = 0 }
   :: d_step { mem.disarm == ARMED && mem.state == ERROR -> step("the master ends state error"); move(STOPPED) }
   :: d_step { mem.disarm == ARMED && mem.state == ERROR -> step("the master tries the service again"); move(STARTED) }
-  :: d_step { moves(mem.state) && (mem.node == B || readResult == FAILED) -> step("the master sees the move fail"); move(STARTED) }
+  :: d_step { moves(mem.state) && (mem.node == B && !stray || readResult == FAILED) -> step("the master sees the move fail"); move(STARTED) }
   :: d_step { moves(mem.state) && mem.node == A && readResult == OK -> step("the master sees the guest on B"); arrive(B, 0) }
-  :: d_step { mem.state == MIGRATE && mem.node == B && movedByB && !unwritten -> step("the master sees the migration end"); arrive(A, NO_MIGRATION) }
+  :: d_step { mem.state == MIGRATE && mem.node == B && config == A ->
+       step("the master sees the migration end, or B offline and the configuration on A"); migrated() }
   :: d_step { mem.state == RELOCATE && mem.node == B && movedByB && !unwritten -> step("the master sees the relocation end"); arrive(A, 1) }
   :: d_step { stepped && mem.state != NONE && mem.state != FENCE && config != mem.node ->
        step("the master finds the guest elsewhere"); arrive(config, NO_ELSEWHERE) }
@@ -217,18 +249,24 @@ end:
   :: d_step { mayTakeLock -> step("the master gets the lock of A"); takeLock() }
   :: d_step { mayRecover -> step("the master recovers the guest to B"); recover() }
   :: d_step { mem.state == RECOVERY && mem.node == A && link == UP -> step("the master leaves the guest on A"); move(STARTED) }
-  :: d_step { stepped && mem.state != NONE && mem.node == B && config == B && !unwritten && noOldStart ->
+  :: d_step { stepped && mem.state != NONE && mem.node == B && config == B && !unwritten && noOldStart && (!arrives(mem) || unlisted) ->
        step("B dies, and the master recovers the guest to A"); runsB = 0; config = A; arrive(A, 1) }
+  :: d_step { mem.state == MIGRATE && mem.node == B && !unwritten -> step("the master begins to fence B, and keeps the order"); mem.state = FENCE }
+  :: d_step { mem.state == FENCE && mem.node == B && !unwritten -> step("B is dead, and the master gets its lock"); runsB = 0; mem.state = RECOVERY }
+  :: d_step { mem.state == RECOVERY && mem.node == B && noOldStart && (listed || config == A) ->
+       step("the master gives the guest to its target A"); runsB = 0; config = A; migrated() }
+  :: d_step { unlisted && config == B -> step("the master recovers the guest to a third node"); assert(!runsA); arrive(B, 0) }
 
   /* PROGRESS. From every state in which it applies, the steps that daemons take by themselves must
    * reach the goal. They are steps from above, in a row. */
-  :: d_step { link == OFF && file.disarm == ARMED && file.node == A && file.guarded && (keepsWatchdog(file.state) || fenced(file.state)) ->
+  :: d_step { link == OFF && file.disarm == ARMED && file.node == A && file.guarded && (keepsWatchdog(file.state) || fenced(file.state) || file.state == ERROR) ->
        step("A stays dead, and a new master does its rounds");
        newMaster(); masterReads(); updateGuards();
-       if :: mayFence -> fence(); masterWrites() :: else fi;
-       if :: mayTakeLock -> takeLock() :: else fi;
-       if :: mayRecover -> recover() :: else fi;
-       assert(config == B && mem.node == B) /* a guarded guest of a dead node is recovered */ }
+       if :: mem.state == ERROR -> move(STARTED) :: else fi;
+       recoverAlone() }
+  :: d_step { link == OFF && file.disarm == ARMED && arrives(file) && config == A && lrmVouch ->
+       step("A stays dead with the guest that it has answered for, and a new master does its rounds");
+       newMaster(); masterReads(); migrated(); recoverAlone() }
   :: d_step { link == UP && alive && job == NONE && !unwritten && mem.disarm == ARMED && mem.node == A && mem.state == STARTED && config == A ->
        step("nothing fails for a round of each daemon");
        masterWrites(); lrmReads();

@@ -48,6 +48,7 @@ var models = []model{{
 }, {
 	file:     "guard.pml",
 	searches: []search{{"our LRM", nil}, {"Perl LRM", []string{"PERL"}}},
+	with:     map[string]string{"NO_ERROR": "PERL", "NO_FREEZE": "PERL"},
 	properties: map[string]string{
 		"runs":        "the guest runs twice",
 		"config==":    "a guarded guest of a dead node is not recovered",
