@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/process"
 )
 
 // This file has what it takes to clean up after a migration whose source has died.
@@ -45,10 +47,20 @@ const killWait = time.Minute
 
 // Kill ends a guest at once, and waits for that.
 func (a *Agent) Kill(sid ha.SID) error {
+	ended := func() bool { return a.cfg.Paths.life(sid) == "" }
+	if pid, _ := a.cfg.Paths.vmProcess(sid); pid != 0 && sid.Type() == "vm" {
+		// A QEMU that ends loses its command line first, and the locks on its images last.
+		if vm, err := process.Open(pid); err == nil {
+			defer vm.Close()
+			var over atomic.Bool
+			go func() { over.Store(vm.Wait() == nil) }()
+			ended = over.Load
+		}
+	}
 	if err := a.cfg.Paths.kill(sid); err != nil {
 		return err
 	}
-	for began := time.Now(); a.cfg.Paths.life(sid) != ""; time.Sleep(lookPause) {
+	for began := time.Now(); !ended(); time.Sleep(lookPause) {
 		if time.Since(began) > killWait {
 			return fmt.Errorf("service %s was killed, and has not ended for %v", sid, killWait)
 		}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,6 +35,33 @@ func TestAVMWithoutAConfigurationIsListedAskedAndKilled(t *testing.T) {
 	requireGone(t, w, "vm:100")
 	alive, known := w.Alive("vm:101")
 	require.True(t, alive || !known, "the other VM is not taken for gone")
+}
+
+func TestAnOldRunStateDoesNotCount(t *testing.T) {
+	for age, want := range map[time.Duration]string{runStateAge: ha.RunStatePaused, runStateLife: ""} {
+		m, w := newWatcher(t, nil)
+		m.vmProcess(t, "vm:100")
+		monitor(t, m.paths.vmFile("vm:100", "qmp"), greeting, agreed, running)
+		w.mu.Lock()
+		w.want("vm:100").run = runState{state: ha.RunStatePaused, at: time.Now().Add(-age)}
+		w.mu.Unlock()
+		require.Equal(t, want, w.RunState("vm:100"), age)
+		changed(t, w)
+		require.Equal(t, ha.RunStateRunning, w.RunState("vm:100"), "QEMU was asked again")
+	}
+}
+
+func TestNoStartWaitsForTheCleanUpOfAStray(t *testing.T) {
+	m, w := newWatcher(t, nil)
+	vm := m.vmProcess(t, "vm:100")
+	flag, other := put(t, "", m.paths.vmFile("vm:100", "cleanup")), put(t, "", m.paths.vmFile("vm:101", "cleanup"))
+	require.NoError(t, w.Kill("vm:100"))
+	require.ErrorContains(t, vm.Wait(), "killed")
+	require.NoFileExists(t, flag)
+
+	require.NoError(t, os.Mkdir(m.paths.vmFile("vm:101", "pid"), 0o755))
+	require.Error(t, w.Kill("vm:101"))
+	require.FileExists(t, other, "that VM may still run")
 }
 
 func TestAContainerIsKilledByItsControlGroup(t *testing.T) {

@@ -5,5 +5,6 @@ use PVE::Storage;
 sub vm_start { PVE::Storage::activate(); PVE::Recorder::api_method('Qemu vm_start', $_[1]) }
 sub vm_shutdown { PVE::Recorder::api_method('Qemu vm_shutdown', $_[1]) }
 sub vm_stop { PVE::Recorder::api_method('Qemu vm_stop', $_[1]) }
+sub vm_resume { PVE::Recorder::api_method('Qemu vm_resume', $_[1]) }
 sub migrate_vm { PVE::Recorder::migrate_method('Qemu migrate_vm', $_[1], 'vm') }
 1;

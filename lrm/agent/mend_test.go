@@ -1,0 +1,159 @@
+package agent
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm"
+	"pveha/testbed/kit/await"
+)
+
+var _ lrm.Mender = (*Agent)(nil)
+
+func stateAnswer(state string) string {
+	return fmt.Sprintf(`{"return": {"status": %q}, "id": "$ID"}`, state)
+}
+
+func TestRunStateIsWhatQEMUSays(t *testing.T) {
+	m := newMachine(t, nil)
+	_, err := m.agent.RunState("vm:100")
+	require.EqualError(t, err, "unable to open monitor socket")
+
+	monitor(t, m.paths.vmFile("vm:100", "qmp"), greeting, agreed, stateAnswer("inmigrate"))
+	for sid, want := range map[ha.SID]string{"vm:100": ha.RunStateEmpty, "ct:200": ha.RunStateRunning} {
+		state, err := m.agent.RunState(sid)
+		require.NoError(t, err)
+		require.Equal(t, want, state)
+	}
+}
+
+// arrived serves the monitor of a VM without an NBD server, and adds its commands to the calls of the API.
+// It answers a question for the state with state, or not at all if that is "".
+func (a *api) arrived(t *testing.T, state string) {
+	socket := a.paths.vmFile("vm:100", "qmp")
+	require.NoError(t, os.MkdirAll(filepath.Dir(socket), 0o755))
+	l, err := net.Listen("unix", socket)
+	require.NoError(t, err)
+	record, err := os.OpenFile(a.record, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	require.NoError(t, err)
+	t.Cleanup(func() { l.Close(); record.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			var command struct{ Execute string }
+			in := json.NewDecoder(conn)
+			_ = in.Decode(&command)
+			fmt.Fprint(conn, greeting, `{"return": {}, "id": "qmp_capabilities"}`)
+			_ = in.Decode(&command)
+			fmt.Fprintln(record, command.Execute)
+			if command.Execute != "query-status" {
+				fmt.Fprint(conn, `{"error": {"desc": "NBD server not running"}}`)
+			} else if state != "" {
+				fmt.Fprintf(conn, `{"return": {"status": %q}, "id": "query-status"}`, state)
+			}
+			conn.Close()
+		}
+	}()
+}
+
+func TestResumeGoesByTheStateAfterIt(t *testing.T) {
+	for name, c := range map[string]struct{ refusal, state, fail string }{
+		"it runs":              {"", "running", ""},
+		"it runs all the same": {"no", "running", ""},
+		"the task has failed":  {"", "paused", "it is still paused"},
+		"the API refuses":      {"no", "paused", "no\nit is still paused"},
+		"QEMU does not say":    {"", "", "VM 100 qmp command 'query-status' failed - client closed connection"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAPI(t, executing, map[string]string{"REFUSE": c.refusal})
+			a.arrived(t, c.state)
+			if err := a.agent.Resume("vm:100"); c.fail == "" {
+				require.NoError(t, err)
+			} else {
+				require.EqualError(t, err, c.fail)
+			}
+			calls := a.recorded(t)
+			require.Equal(t, "nbd-server-stop", calls[0])
+			require.Contains(t, calls, "Qemu vm_resume node=node1 skiplock=1 vmid=100")
+			require.Equal(t, "query-status", calls[len(calls)-1])
+		})
+	}
+}
+
+// A process that ends loses its command line first, then its memory, and then its locks. So its files in
+// /proc do not tell when it is over, and here they do not change at all.
+func TestAKilledVMHasLetGoOfItsImage(t *testing.T) {
+	m := newMachine(t, nil)
+	image := put(t, "", t.TempDir(), "image")
+	vm := exec.Command("perl", "-e", `open(F, shift) && flock(F, 2) or die; $memory = 'x'; $memory x= 1 << 26; syswrite(STDOUT, 'up'); <STDIN>`, image)
+	_, err := vm.StdinPipe()
+	require.NoError(t, err)
+	out, err := vm.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, vm.Start())
+	t.Cleanup(func() { _ = vm.Process.Kill(); _ = vm.Wait() })
+	_, err = io.ReadFull(out, make([]byte, 2))
+	require.NoError(t, err)
+	put(t, fmt.Sprintln(vm.Process.Pid), m.paths.vmFile("vm:100", "pid"))
+	m.process(t, vm.Process.Pid, "S", "kvm", "-pidfile", "/run/qemu-server/100.pid")
+	flag := put(t, "", m.paths.vmFile("vm:100", "cleanup"))
+
+	require.NoError(t, m.agent.Kill("vm:100"))
+	held, err := locked(image)
+	require.NoError(t, err)
+	require.False(t, held)
+	require.FileExists(t, flag, "the next start is to wait for the clean-up")
+	require.ErrorContains(t, vm.Wait(), "killed")
+}
+
+func TestKillSparesTheProcessOfAStalePidFile(t *testing.T) {
+	m := newMachine(t, func(c *Config) { c.Paths.Proc = "/proc" })
+	other := m.vmProcess(t, "vm:101")
+	put(t, fmt.Sprintln(other.Process.Pid), m.paths.vmFile("vm:100", "pid"))
+	require.NoError(t, m.agent.Kill("vm:100"))
+	require.NoError(t, other.Process.Signal(syscall.SIGTERM))
+	require.ErrorContains(t, other.Wait(), "terminated")
+
+	require.NoError(t, os.Mkdir(m.paths.vmFile("vm:102", "pid"), 0o755))
+	require.ErrorIs(t, m.agent.Kill("vm:102"), syscall.EISDIR, "it may still run")
+}
+
+func TestKillWaitsForTheMonitorOfAContainer(t *testing.T) {
+	m := newMachine(t, nil)
+	put(t, sockets, m.paths.Proc, "net", "unix")
+	require.ErrorIs(t, m.agent.Kill("ct:200"), os.ErrNotExist, "it has no control group")
+
+	file := put(t, "", m.paths.Cgroup, "lxc", "200", "cgroup.kill")
+	result := make(chan error, 1)
+	go func() { result <- m.agent.Kill("ct:200") }()
+	await.True(t, "the kill", func() bool { text, _ := os.ReadFile(file); return string(text) == "1" })
+	require.Empty(t, result)
+	put(t, "", m.paths.Proc, "net", "unix")
+	require.NoError(t, await.Receive(t, "the end of the wait", result))
+}
+
+func TestUnlockRemovesOnlyTheLockOfAMigration(t *testing.T) {
+	m := newMachine(t, nil)
+	require.ErrorContains(t, m.agent.Unlock("vm:100"), "does not exist")
+	for before, after := range map[string]string{
+		"cores: 2\nlock: migrate\nname: a\n": "cores: 2\nname: a\n",
+		"lock: backup\n":                     "lock: backup\n",
+		"cores: 2\n\n[a]\nlock: migrate\n":   "cores: 2\n\n[a]\nlock: migrate\n",
+	} {
+		m.files.Set(vmConfig, before)
+		require.NoError(t, m.agent.Unlock("vm:100"))
+		require.Equal(t, after, m.files.Text[vmConfig])
+	}
+	require.Equal(t, 1, m.files.Writes)
+	m.files.Broken = syscall.EIO
+	require.ErrorIs(t, m.agent.Unlock("vm:100"), syscall.EIO)
+}
