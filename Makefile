@@ -82,6 +82,10 @@ vm-health: ## test the health checks with real QEMU and qemu-guest-agent (needs 
 	lrm/probe/testdata/guest.sh bin/vm
 	PVEHA_VM_KERNEL=$(CURDIR)/bin/vm $(GO) test -trimpath -count=1 -timeout 30m -tags vm -run '^TestQemu' $(TESTFLAGS) ./lrm/probe
 
+.PHONY: vm-migration
+vm-migration: ## test live migrations whose source dies, with real QEMUs (needs qemu-system-x86, and root or user namespaces)
+	$(GO) test -trimpath -count=1 -timeout 30m -tags vm -run '^TestQemu' $(TESTFLAGS) ./lrm/agent
+
 .PHONY: browser
 browser: $(AXE) ## test the simulator in a real browser (needs chromium and npm)
 	PVEHA_AXE=$(CURDIR)/$(AXE) $(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/playground/... ./sim/cmd/pve-ha-simulator

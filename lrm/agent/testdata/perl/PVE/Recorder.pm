@@ -8,6 +8,7 @@ package PVE::Recorder;
 #     WARN          the API warns with this text
 #     CHATTER       the API prints this text
 #     TASK_FIFO     the task ends when somebody has opened this for writing
+#     TASK_SOCKET   the task says its call there, and ends when that is closed
 #     TASK_PID      file that takes the number of the task's process
 #     HANG          the API never answers, and warns of that
 #     STUBBORN      and SIGTERM does not end it
@@ -36,7 +37,18 @@ sub line {
 
 sub call {
     my ($what, $param) = @_;
-    line(join(' ', $what, map { "$_=$param->{$_}" } sort keys %$param));
+    my $text = join(' ', $what, map { "$_=$param->{$_}" } sort keys %$param);
+    line($text);
+    return $text;
+}
+
+# Leaves the work of a task to the test.
+sub delegate {
+    my ($call) = @_;
+    require IO::Socket::UNIX;
+    my $test = IO::Socket::UNIX->new(Peer => $ENV{TASK_SOCKET}) or die "$ENV{TASK_SOCKET}: $!\n";
+    print {$test} "$call\n";
+    readline($test);
 }
 
 sub start_time {
@@ -130,7 +142,7 @@ sub container_method {
 # A method of the API that starts a task.
 sub api_method {
     my ($what, $param, $task) = @_;
-    call($what, $param);
+    my $call = call($what, $param);
     print "$ENV{CHATTER}\n" if $ENV{CHATTER};
     warn "$ENV{WARN}\n" if $ENV{WARN};
     die "$ENV{REFUSE}\n" if $ENV{REFUSE};
@@ -146,6 +158,7 @@ sub api_method {
         if ($ENV{TASK_FIFO}) {
             open(my $fifo, '<', $ENV{TASK_FIFO}) or die "$ENV{TASK_FIFO}: $!\n";
         }
+        delegate($call) if $ENV{TASK_SOCKET};
         $task->() if $task;
         line('task over');
         POSIX::_exit(0);

@@ -1,0 +1,153 @@
+//go:build vm
+
+package agent
+
+import (
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/lrm"
+	"pveha/testbed/kit/await"
+)
+
+// These tests kill the source of a live migration between real QEMUs: make vm-migration. The test plays the
+// task on the source, the master, and the LRM on the target, whose worker is real.
+
+const (
+	sourceNode   = "node2"
+	sourceConfig = "nodes/node2/qemu-server/100.conf"
+	plainConfig  = "memory: 128\n"
+)
+
+// moment is when the source dies.
+type moment int
+
+const (
+	inTransfer    moment = iota
+	afterTransfer        // the configuration has not moved
+	afterHandover        // it has, with its lock
+	afterResume          // only the lock is left
+)
+
+// breakOff boots the guest on the source, migrates it, and kills the source. It returns the QEMU on the
+// target, and what the LRM there has recorded when it gets the service.
+func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
+	t := b.t
+	source, err := b.start(b.sourceRun)
+	require.NoError(t, err)
+	b.progress()
+	if paused {
+		b.tell(source, "stop", "{}")
+	}
+	b.files.Set(sourceConfig, "lock: migrate\n"+plainConfig)
+	target, err := b.start(b.paths.Run, "-incoming", "unix:/run/qemu-server/100.migrate", "-S")
+	require.NoError(t, err)
+
+	if when == inTransfer {
+		b.tell(source, "migrate-set-parameters", `{"max-bandwidth":65536}`)
+		require.NoError(t, await.Receive(t, "a part of the memory", b.migrate(source, target, 64<<10)))
+		require.Equal(t, "active", b.tell(source, "query-migrate", "{}"))
+	} else {
+		b.migrate(source, target, math.MaxInt64)
+		await.True(t, "the end of the transfer", func() bool {
+			return b.state(source) == ha.RunStateHanded && b.state(target) == ha.RunStatePaused
+		})
+	}
+	if when >= afterHandover {
+		require.NoError(t, b.files.Rename(t.Context(), sourceConfig, vmConfig))
+	}
+	if when >= afterResume {
+		b.tell(target, "cont", "{}")
+	}
+	source.kill()
+
+	if when < afterHandover { // as moveGuest in crm/recovery.go
+		_, err := guest.RemoveLocks(t.Context(), b.files, theVM, []string{ha.LockMigrate}, sourceNode)
+		require.NoError(t, err)
+		require.NoError(t, guest.Steal(t.Context(), b.files, theVM, sourceNode, b.NodeName()))
+	}
+	// As review in lrm/migrations.go: void if the source is gone and the configuration has not come with its lock.
+	return target, ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
+}
+
+// order carries out the master's order to start the service, and repeats it as the LRM does.
+func (b *bed) order(record ha.Migration) {
+	o := lrm.Order{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
+	await.True(b.t, "the end of the order", func() bool {
+		out := lrm.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
+		require.NoError(b.t, out.Err)
+		if o.Lock = out.Lock; out.Code != ha.ExitTryAgain {
+			require.Equal(b.t, ha.ExitSuccess, out.Code)
+			return true
+		}
+		if life, _, _ := b.agent.Life(theVM); life == "" {
+			require.False(b.t, b.imageLocked(), "the QEMU that was killed would keep the next from its image")
+		}
+		return false
+	})
+}
+
+// theOne returns the only QEMU, after it has checked that nothing else is left of the migration.
+func (b *bed) theOne(tasks ...string) *qemu {
+	living := b.living()
+	require.Len(b.t, living, 1)
+	require.Equal(b.t, b.paths.Run, living[0].run)
+	require.Equal(b.t, map[string]string{vmConfig: plainConfig}, b.files.Text)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	require.Equal(b.t, tasks, b.tasks)
+	return living[0]
+}
+
+func TestQemuRunsOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		when  moment
+		left  string // the state of the QEMU on the target
+		tasks []string
+		boots uint32
+	}{
+		"in the transfer":    {inTransfer, ha.RunStateEmpty, []string{"vm_start: OK"}, 2},
+		"after the transfer": {afterTransfer, ha.RunStatePaused, []string{"vm_start: OK"}, 2},
+		"before the resume":  {afterHandover, ha.RunStatePaused, []string{"vm_resume: OK"}, 1},
+		"after the resume":   {afterResume, ha.RunStateRunning, nil, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t)
+			left, record := b.breakOff(c.when, false)
+			require.Equal(t, c.left, b.state(left))
+			if c.when != inTransfer {
+				_, err := b.start(t.TempDir())
+				require.ErrorContains(t, err, `"write" lock`, "no other node can start it")
+			}
+			// The LRM may still have its record when it checks the guest again.
+			for range 2 {
+				b.order(record)
+				q := b.theOne(c.tasks...)
+				require.Equal(t, c.boots == 1, q == left, "whether it is the process that has arrived")
+				require.Equal(t, ha.RunStateRunning, b.state(q))
+				require.Equal(t, c.boots, b.progress().Boots)
+			}
+		})
+	}
+}
+
+func TestQemuStaysPaused(t *testing.T) {
+	for name, when := range map[string]moment{"after the transfer": afterTransfer, "after the handover": afterHandover} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t)
+			left, record := b.breakOff(when, true)
+			before := b.counters()
+			b.order(record)
+			require.Same(t, left, b.theOne())
+			require.Equal(t, ha.RunStatePaused, b.state(left))
+			require.Equal(t, before, b.counters())
+
+			require.NoError(t, b.task("vm_resume", false), "a person can resume it")
+			require.Equal(t, before.Boots, b.progress().Boots)
+		})
+	}
+}
