@@ -34,6 +34,8 @@ func (a *audit) lookForNeed(n *node) {
 	switch {
 	case !disarmed || !ours || !n.power:
 		n.need.disarmed, n.need.safe = 0, false
+	case n.need.safe && !sound && n.hasArmed():
+		n.need.disarmed, n.need.safe = 0, false
 	case !sound || slices.ContainsFunc(n.orders.all, func(x *order) bool { return x.worker != nil }) || n.mux.starved:
 		n.need.disarmed = 0
 	case n.need.disarmed == 0:
@@ -49,6 +51,12 @@ func (a *audit) lookForNeed(n *node) {
 			delete(vouched, n)
 		}
 	}
+}
+
+// hasArmed reports whether the files of a node say that the disarm has ended. It may have that write alone.
+func (n *node) hasArmed() bool {
+	status := n.view()
+	return status != nil && status.Disarm == nil
 }
 
 // wantsGuests reports whether a node has a service that is not both guarded and at rest for good.
