@@ -35,6 +35,9 @@ func (m *migrations) follow(status *ha.ManagerStatus) (changed bool) {
 			if !has && s.Node == here && m.still[sid] && m.lockedBefore(sid) {
 				continue
 			}
+			if has && s.Node == here && m.awaitsMending(sid, record) {
+				continue
+			}
 			record.From = s.Node
 			m.open[sid], ordered[sid] = record, true
 		} else if s.Node == here {
@@ -61,6 +64,17 @@ func (m *migrations) follow(status *ha.ManagerStatus) (changed bool) {
 func (m *migrations) lockedBefore(sid ha.SID) bool {
 	lock, err := m.env.GuestLock(sid, m.env.NodeName())
 	return err == nil && lock == ha.LockMigrate
+}
+
+// awaitsMending reports whether the QEMU of a migration to this node still waits. The next move may be
+// ordered at once, and must not take it for the guest.
+func (m *migrations) awaitsMending(sid ha.SID, record ha.Migration) bool {
+	alive, _ := m.env.GuestAlive(sid)
+	state := ha.RunStateRunning
+	if alive && record.From != m.env.NodeName() {
+		state = m.env.RunState(sid)
+	}
+	return ha.Presence{State: state}.Hollow() || state == ha.RunStatePaused && !record.Paused
 }
 
 // review updates or drops one record. owner has the configuration, and is "" if the service is gone.
