@@ -84,16 +84,14 @@ func TestAQEMUWhoseMigrationIsOverIsEnded(t *testing.T) {
 	}
 }
 
-// Its status would say that no guest is here, and that no migration is open.
-func TestANewProcessWritesNoStatusBeforeItHasLooked(t *testing.T) {
+func TestTheFirstStatusOfAProcessHasGuestsAndMigrations(t *testing.T) {
 	w := newWorld(t)
-	w.refresh = false
-	l := w.lrm()
-	w.rounds(l, 3)
-	require.Empty(t, w.only("write"))
-	w.refresh = true
-	w.round(l)
-	require.NotEmpty(t, w.only("write"))
+	w.assign("vm:100", ha.Started, "uid")
+	w.guests.running["vm:100"], w.refresh = true, false
+	w.target = &ha.LRMStatus{Migrations: map[ha.SID]ha.Migration{"vm:100": {From: elsewhere}}}
+	w.round(w.lrm())
+	require.Contains(t, w.written.Guests, ha.SID("vm:100"))
+	require.Equal(t, w.target.Migrations, w.written.Migrations)
 }
 
 func TestALongWaitIsPublishedAndNotifiedOnce(t *testing.T) {

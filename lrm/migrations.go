@@ -16,17 +16,25 @@ type migrations struct {
 	still map[ha.SID]bool
 }
 
+// recall reads the records of the last process, once.
+func (m *migrations) recall() {
+	if m.open != nil {
+		return
+	}
+	last, err := m.env.ReadLRMStatus(m.env.NodeName())
+	if err != nil && !ha.OfOneFile(err) {
+		return
+	}
+	if m.open, m.still = map[ha.SID]ha.Migration{}, map[ha.SID]bool{}; err == nil {
+		maps.Copy(m.open, last.Migrations)
+	}
+}
+
 // follow brings the records up to date, and reports whether they have changed.
 func (m *migrations) follow(status *ha.ManagerStatus) (changed bool) {
 	here := m.env.NodeName()
-	if m.open == nil {
-		last, err := m.env.ReadLRMStatus(here)
-		if err != nil && !ha.OfOneFile(err) {
-			return false
-		}
-		if m.open, m.still = map[ha.SID]ha.Migration{}, map[ha.SID]bool{}; err == nil {
-			maps.Copy(m.open, last.Migrations)
-		}
+	if m.recall(); m.open == nil {
+		return false
 	}
 	before, ordered := maps.Clone(m.open), map[ha.SID]bool{}
 	for sid, s := range status.ServiceStatus {

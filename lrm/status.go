@@ -74,8 +74,12 @@ const clockSlack = 2
 // status is written later.
 func (l *LRM) announce() bool {
 	if l.cfg.native() {
-		if !l.readManager() || !l.look() { // else it would say that no guest is here, and that no migration is open
+		if !l.readManager() {
 			return false
+		}
+		if !l.look() { // the status must not say that no guest is here, or that no migration is open
+			l.migrations.recall()
+			l.warden.take(l.manager, l.orders.queue)
 		}
 		if l.frozenWithoutLock() {
 			return l.amendStatus()
