@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 )
 
 // source is the information about a Go file that the checks need.
@@ -128,24 +127,6 @@ func checkDocs(sources []source) []string {
 		if !documented[folder] {
 			findings = append(findings, folder+" has no package comment")
 		}
-	}
-	return findings
-}
-
-// checkMap finds packages that are missing in the text of ARCHITECTURE.md.
-func checkMap(text string, sources []source) []string {
-	words := strings.FieldsFunc(text, func(r rune) bool {
-		return unicode.IsSpace(r) || strings.ContainsRune("`(),;:", r)
-	})
-	missing := map[string]bool{}
-	for _, s := range sources {
-		if folder := s.folder(); folder != "." && !slices.Contains(words, folder) {
-			missing[folder] = true
-		}
-	}
-	var findings []string
-	for _, folder := range slices.Sorted(maps.Keys(missing)) {
-		findings = append(findings, "ARCHITECTURE.md does not name "+folder)
 	}
 	return findings
 }

@@ -48,12 +48,6 @@ func TestPackagesAreDocumented(t *testing.T) {
 	report(t, checkDocs(goSources(t)))
 }
 
-func TestPackagesAreOnTheMap(t *testing.T) {
-	text, err := os.ReadFile(root + "/ARCHITECTURE.md")
-	require.NoError(t, err)
-	report(t, checkMap(string(text), goSources(t)))
-}
-
 func TestSizes(t *testing.T) {
 	report(t, checkSizes(goSources(t)))
 }

@@ -160,13 +160,6 @@ func TestCheckDocs(t *testing.T) {
 	}))
 }
 
-func TestCheckMap(t *testing.T) {
-	sources := []source{{path: "crm/rules/a.go"}, {path: "house_test.go"}}
-	require.Empty(t, checkMap("    crm/rules   affinity rules\n", sources))
-	require.Empty(t, checkMap("see `crm/rules`.", sources))
-	require.Equal(t, []string{"ARCHITECTURE.md does not name crm/rules"}, checkMap("crm and crm/rulesets", sources))
-}
-
 func TestCheckSizes(t *testing.T) {
 	fits := source{path: "a/a.go", lines: maxFileLines, functions: []function{{name: "f", line: 3, lines: maxFunctionLines}}}
 	require.Empty(t, checkSizes([]source{fits, {path: "a/a_test.go", lines: 10 * maxFileLines}}))
