@@ -29,7 +29,7 @@ type damage struct {
 func (d damage) historyFile() string { return filepath.Join("testdata", d.history+".storm") }
 
 func allDamages() []damage {
-	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages, copyDamages, migrationDamages)
+	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages, copyDamages, migrationDamages, lrmDamages)
 }
 
 // edit replaces a text that occurs exactly once in a file.
@@ -65,7 +65,6 @@ const (
 	crmFencing   = "crm/fencing.go"
 	fenceJob     = "crm/fence/job.go"
 	leaseLease   = "internal/lease/lease.go"
-	lrmDaemon    = "lrm/daemon.go"
 	muxCore      = "watchdogmux/core.go"
 	pmxcfsioLock = "pmxcfsio/lock.go"
 )
@@ -127,42 +126,6 @@ var damages = []damage{
 		name: "old results are believed", profile: severe, seed: 3,
 		rule: "A result counts only for the order that it came of.",
 		edit: edit{"crm/lifecycle.go", "next.UID = s.NewUID(next.State)", "next.UID = string(s.sid)"},
-	},
-	{
-		name: "fence is not obeyed", profile: severe, seed: 3,
-		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",
-		edit: edit{"lrm/status.go", "return l.nodeState == ha.NodeFence || ha.CountFencedServices(l.services, l.env.NodeName()) > 0", "return false"},
-	},
-	{
-		name: "maintenance does not wait for guests", history: "returns-with-a-waiting-stop",
-		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
-		edit: edit{lrmDaemon, "\tdone := false\n\tif l.activeServices() == 0 {", "\tdone := false\n\tif true {"},
-	},
-	{
-		name: "guest moves to a node without protection", history: "status-from-before-the-reset",
-		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
-		edit: edit{
-			"lrm/perlmaster.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
-			`case runs || status.State != "",`,
-		},
-	},
-	{
-		name: "node with services rests", profile: severe, seed: 60,
-		rule: "An LRM gives lock and watchdog back for want of work only when no service is on its node.",
-		edit: edit{"lrm/status.go", "hasServices() bool {\n", "hasServices() bool {\n\treturn false\n"},
-	},
-	{
-		name: "restart does not wait for the master", history: "command-during-restart",
-		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
-		edit: edit{lrmDaemon, "if err != nil || working > 0 || l.activeServices() > 0 && !l.freezeTimedOut() {", "if err != nil || working > 0 {"},
-	},
-	{
-		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
-		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
-		edit: edit{
-			lrmDaemon, "if n == 0 && l.awaitWorkers() == 0 && l.thawsNoMore() {\n\t\t\tif closed, err := l.closeWatchdog(); closed {",
-			"if true {\n\t\t\tif err := l.lock.Disarm(); true {",
-		},
 	},
 	{
 		name: "lock of another node counts", profile: severe, seed: 1,

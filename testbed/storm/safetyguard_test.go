@@ -4,7 +4,6 @@ package storm
 const (
 	crmGuard     = "crm/guard.go"
 	crmUnguarded = "crm/unguarded.go"
-	lrmGuards    = "lrm/guards.go"
 )
 
 // guardDamages are the clauses of the rule for guarded services, as in crm/model, and what it
@@ -74,21 +73,6 @@ var guardDamages = []damage{
 		name: "any answer guards", history: "added-on-cut-off-node",
 		rule: "Only the answer to the current order counts.",
 		edit: edit{crmGuard, "if slices.Contains(lrm.Guards, s.UID) {", "if slices.Contains(lrm.Guards, s.UID) || lrm.Guards != nil {"},
-	},
-	{
-		name: "LRM answers without its watchdog", test: "./lrm TestWithoutALockOnlyStoppedGuestsAreVouchedFor",
-		rule: "An LRM answers only with its watchdog open.",
-		edit: edit{lrmGuards, "return protects && s.State.KeepsWatchdog()", "return s.State.KeepsWatchdog()"},
-	},
-	{
-		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed",
-		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
-		edit: edit{lrmGuards, "known && !alive &&", "(known || alive) &&"},
-	},
-	{
-		name: "LRM acts before it answers", history: "dies-with-lock-before-status",
-		rule: "An LRM says that it protects a guest before it acts on it.",
-		edit: edit{"lrm/queue.go", "\tl.announceGuards()\n", ""},
 	},
 	{
 		name: "confirmation holds for ever", history: "confirmed-and-back",

@@ -17,14 +17,4 @@ var migrationDamages = []damage{
 		rule: "That answer is read after the source has ended.",
 		edit: edit{"crm/guard.go", "askTarget(s.env, s.Target)", "target{s.statuses[s.Target]}"},
 	},
-	{
-		name: "nothing is mended", history: "source-boots-in-a-migration",
-		rule: "The next order does what the task of a migration has left.",
-		edit: edit{"lrm/mend.go", "can && err == nil {", "can && false {"},
-	},
-	{
-		name: "empty QEMU is migrated", history: "next-move-finds-an-empty-qemu",
-		rule: "What has come by a migration is mended before it moves on.",
-		edit: edit{"lrm/migrations.go", "if has && s.Node == here &&", "if false &&"},
-	},
 }

@@ -19,9 +19,4 @@ var proofDamages = []damage{
 		rule: "When a node is seen again, its agents are killed and their answers dropped.",
 		edit: edit{"crm/prover.go", "if members[node].Online {", "if false {"},
 	},
-	{
-		name: "stopped guest with an order is vouched for", test: "./lrm TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder",
-		rule: "A guest does not count as stopped while an order for it waits or runs.",
-		edit: edit{lrmGuards, " && l.orders.queue[sid] == nil", ""},
-	},
 }
