@@ -21,11 +21,11 @@ type Options struct {
 	OnLine func(Line)
 	// OnChange, if set, is called for every change of a service's state.
 	OnChange func(sid ha.SID, from, to ha.ServiceState)
-	// Stack selects whose decisions the daemons make. With [ha.Perl] the log can be
-	// compared with a recorded one. A scenario with commands that the Perl stack's
-	// simulator does not have cannot have a recorded log, and always runs as
-	// [ha.Native].
-	Stack ha.Stack
+	// Perl, if set, returns the daemons that run in place of the product's, once for each cluster. The
+	// hardware then behaves as in the Perl stack's simulator, and the log can be compared with a recorded
+	// one. A scenario with commands that this simulator does not have cannot have a recorded log, and
+	// always runs the product.
+	Perl func() Daemons
 	// OnExecute, if set, is called for every command before it is executed.
 	OnExecute func(Command)
 	// Endless lets the simulation continue as long as the caller runs it, even after a
@@ -73,7 +73,7 @@ type Cluster struct {
 
 	attempts map[attempt]int // of guests with actions that fail
 	uids     int
-	lrms     *lrm.Process // used as in the Perl stack's simulator, where all LRMs are one process
+	perl     *Daemons // nil: the product runs
 	loops    int
 	skip     map[string]int // rounds to skip, by daemon
 
@@ -93,8 +93,8 @@ type node struct {
 	board     board
 	booted    ha.Epoch
 
-	crm        *crm.CRM // nil: not running
-	lrm        *lrm.LRM
+	crm        CRM // nil: not running
+	lrm        LRM
 	crmEnv     *env
 	lrmEnv     *env
 	crmStop    bool // stopped by a command
@@ -109,7 +109,6 @@ func New(s *Scenario, opts Options) (*Cluster, error) {
 		nodes:    map[string]*node{},
 		names:    s.Nodes(),
 		attempts: map[attempt]int{},
-		lrms:     &lrm.Process{},
 		skip:     map[string]int{},
 		limit:    max(maxTime, s.lastTime+maxLoopTime),
 
@@ -118,8 +117,9 @@ func New(s *Scenario, opts Options) (*Cluster, error) {
 	if opts.Endless {
 		c.limit = math.MaxInt64
 	}
-	if s.extended {
-		c.opts.Stack = ha.Native
+	if opts.Perl != nil && !s.extended {
+		perl := opts.Perl()
+		c.perl = &perl
 	}
 	c.goesOn = opts.Endless || !c.asPerl()
 	if n := len(c.names); loopTime(n) >= maxLoopTime {
@@ -138,7 +138,7 @@ func New(s *Scenario, opts Options) (*Cluster, error) {
 }
 
 // asPerl reports whether the daemons make the same decisions as the Perl stack.
-func (c *Cluster) asPerl() bool { return c.opts.Stack == ha.Perl }
+func (c *Cluster) asPerl() bool { return c.perl != nil }
 
 // Now returns the virtual time, in seconds since the start.
 func (c *Cluster) Now() ha.Epoch { return c.now }
@@ -186,23 +186,27 @@ func (c *Cluster) connect(n *node, on bool) {
 // startCRM and startLRM start a daemon that is not running.
 func (c *Cluster) startCRM(n *node) {
 	if n.crm == nil {
-		cfg := crm.Config{NewUID: c.newUID, OnChange: c.opts.OnChange, Stack: c.opts.Stack, MigrateOptions: knownOptions, StatusSize: c.opts.StatusSize}
+		cfg := crm.Config{NewUID: c.newUID, OnChange: c.opts.OnChange, MigrateOptions: knownOptions, StatusSize: c.opts.StatusSize}
 		if c.opts.Observer != nil {
 			cfg.Observer = c.opts.Observer()
 		}
-		n.crm = crm.New(n.crmEnv, cfg)
+		if c.asPerl() {
+			n.crm = c.perl.CRM(n.crmEnv, cfg)
+		} else {
+			n.crm = crm.New(n.crmEnv, cfg)
+		}
 		n.crmEnv.woken = true
 	}
 }
 
 func (c *Cluster) startLRM(n *node) {
 	if n.lrm == nil {
-		cfg := lrm.Config{Stack: c.opts.Stack, Boot: fmt.Sprintf("%08x", n.booted)}
-		if c.asPerl() {
-			cfg.Process, cfg.Boot = c.lrms, ""
-		}
 		n.lrmEnv.woken = true
-		n.lrm = lrm.New(n.lrmEnv, needyAgent{agent{n.lrmEnv}}, cfg)
+		if a := (needyAgent{agent{n.lrmEnv}}); c.asPerl() {
+			n.lrm = c.perl.LRM(n.lrmEnv, a)
+		} else {
+			n.lrm = lrm.New(n.lrmEnv, a, lrm.Config{Boot: fmt.Sprintf("%08x", n.booted)})
+		}
 	}
 }
 
@@ -210,7 +214,7 @@ func (c *Cluster) startLRM(n *node) {
 func (c *Cluster) execute(e lrm.ExecEnv, plain agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
 	a := needyAgent{plain}
 	if c.asPerl() {
-		return lrm.ExecuteAsPerl(e, a, o, cfg, configured)
+		return c.perl.Execute(e, a, o, cfg, configured)
 	}
 	return lrm.Execute(e, a, o, cfg, configured)
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"pveha/internal/ha"
 )
 
 // The worst bug found in the Perl stack: the cluster is disarmed with mode ignore and a
@@ -17,14 +15,14 @@ func TestGuestOfADisarmedNodeIsNotStartedTwice(t *testing.T) {
 		fileCommands: `[["power node1 on", "power node2 on", "power node3 on"],
 			["crm node1 disarm-ha ignore"], ["network node2 off"], ["crm node1 arm-ha"]]`,
 	}
-	runsOn := func(stack ha.Stack) []string {
+	runsOn := func(perl func() Daemons) []string {
 		s, err := files.parse()
 		require.NoError(t, err)
-		c, err := New(s, Options{Stack: stack})
+		c, err := New(s, Options{Perl: perl})
 		require.NoError(t, err)
 		require.NoError(t, c.Run())
 		return c.View().Guests[0].Runs
 	}
-	require.Equal(t, []string{"node2"}, runsOn(ha.Native))
-	require.Equal(t, []string{"node1", "node2"}, runsOn(ha.Perl), "as the Perl stack does")
+	require.Equal(t, []string{"node2"}, runsOn(nil))
+	require.Equal(t, []string{"node1", "node2"}, runsOn(reference), "as the Perl stack does")
 }

@@ -1,6 +1,32 @@
 package sim
 
-import "pveha/internal/ha"
+import (
+	"pveha/crm"
+	"pveha/internal/ha"
+	"pveha/lrm"
+)
+
+// Daemons makes the daemons of another stack than the product, and executes the orders of its LRMs.
+type Daemons struct {
+	CRM     func(env crm.Env, cfg crm.Config) CRM
+	LRM     func(env lrm.Env, agent lrm.Agent) LRM
+	Execute func(env lrm.ExecEnv, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome
+}
+
+// CRM is what the simulation uses of a [crm.CRM].
+type CRM interface {
+	Iterate() (alive bool, err error)
+	RequestShutdown()
+	State() ha.CRMState
+}
+
+// LRM is what the simulation uses of an [lrm.LRM].
+type LRM interface {
+	Iterate() (alive bool, err error)
+	RequestShutdown()
+	State() ha.LRMState
+	Mode() ha.LRMMode
+}
 
 // slipEndsLRM reports whether the Perl stack's LRM would exit now. If it was told to
 // stop, is handing over its services and cannot read the manager status, it exits at

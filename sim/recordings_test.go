@@ -2,12 +2,11 @@ package sim
 
 import (
 	"errors"
-	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
 )
@@ -21,41 +20,34 @@ const addedOnCutOffNode = "rnd-01334-plain"
 // does this.
 func TestRecordingsKeepGuestsSafe(t *testing.T) {
 	cases := sample.Of(golden.Cases(t, "../compat/testdata"), addedOnCutOffNode)
-	var mu sync.Mutex
-	unsafe := map[ha.Stack]int{}
+	var unsafe atomic.Int64
 	t.Run("all", func(t *testing.T) {
 		const parts = 4
 		for part := range parts {
 			t.Run("", func(t *testing.T) {
 				t.Parallel()
 				for i := part; i < len(cases); i += parts {
-					for _, stack := range []ha.Stack{ha.Native, ha.Perl} {
-						wrong := wrongIn(t, cases[i].Name, cases[i].Files, stack)
-						if wrong == nil {
-							continue
-						}
-						if stack == ha.Native {
-							t.Errorf("%s: %v", cases[i].Name, wrong)
-						}
-						mu.Lock()
-						unsafe[stack]++
-						mu.Unlock()
+					if wrong := wrongIn(t, cases[i].Name, cases[i].Files, nil); wrong != nil {
+						t.Errorf("%s: %v", cases[i].Name, wrong)
+					}
+					if wrongIn(t, cases[i].Name, cases[i].Files, reference) != nil {
+						unsafe.Add(1)
 					}
 				}
 			})
 		}
 	})
-	require.Greater(t, unsafe[ha.Perl], 1, "the guard sees little")
-	t.Logf("%d of %d recordings are unsafe with the Perl stack", unsafe[ha.Perl], len(cases))
+	require.Greater(t, unsafe.Load(), int64(1), "the guard sees little")
+	t.Logf("%d of %d recordings are unsafe with the Perl stack", unsafe.Load(), len(cases))
 }
 
 // wrongIn runs a scenario with a guard and returns the first error.
-func wrongIn(t *testing.T, name string, f map[string][]byte, stack ha.Stack) error {
+func wrongIn(t *testing.T, name string, f map[string][]byte, perl func() Daemons) error {
 	t.Helper()
 	s, err := Parse(name, f)
 	require.NoError(t, err)
 	g := &guard{cut: map[string]bool{}}
-	g.Cluster, err = New(s, Options{Stack: stack, OnLine: g.line})
+	g.Cluster, err = New(s, Options{Perl: perl, OnLine: g.line})
 	require.NoError(t, err)
 	for done := false; !done; {
 		done, err = g.Loop()

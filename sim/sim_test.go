@@ -35,16 +35,16 @@ type lab struct {
 // newLab returns the cluster of a folder before its first round.
 func newLab(t testing.TB, f folder) *lab {
 	t.Helper()
-	return newLabOf(t, ha.Native, f)
+	return newLabOf(t, nil, f)
 }
 
-// newLabOf does the same with daemons that behave like the given stack.
-func newLabOf(t testing.TB, stack ha.Stack, f folder) *lab {
+// newLabOf does the same with [Options.Perl].
+func newLabOf(t testing.TB, perl func() Daemons, f folder) *lab {
 	t.Helper()
 	s, err := f.parse()
 	require.NoError(t, err)
 	l := &lab{t: t}
-	l.Cluster, err = New(s, Options{Stack: stack, OnLine: func(line Line) { l.log = append(l.log, line.String()) }})
+	l.Cluster, err = New(s, Options{Perl: perl, OnLine: func(line Line) { l.log = append(l.log, line.String()) }})
 	require.NoError(t, err)
 	return l
 }

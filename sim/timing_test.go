@@ -145,7 +145,7 @@ func TestSimulationEnds(t *testing.T) {
 		for i := range cap(services) {
 			services = append(services, fmt.Sprintf(`"vm:%d": {"node": "node2", "state": "started"}`, 100+i))
 		}
-		c := newLabOf(t, ha.Perl, folder{fileServices: "{" + strings.Join(services, ",") + "}", fileCommands: `[["power node1 on", "power node2 on", "power node3 on"]]`})
+		c := newLabOf(t, reference, folder{fileServices: "{" + strings.Join(services, ",") + "}", fileCommands: `[["power node1 on", "power node2 on", "power node3 on"]]`})
 		err := c.Run()
 		require.ErrorContains(t, err, "loop took too long (3")
 		require.Contains(t, c.log[len(c.log)-1], "exit simulation - loop took too long")
@@ -155,7 +155,7 @@ func TestSimulationEnds(t *testing.T) {
 		require.ErrorContains(t, c.Run(), "manual-migrate requires")
 	})
 	t.Run("when an LRM restarts while its node goes down", func(t *testing.T) {
-		c := newLabOf(t, ha.Perl, folder{fileCommands: `[["power node1 on", "power node2 on"], ["restart-lrm node1", "reboot node1"]]`})
+		c := newLabOf(t, reference, folder{fileCommands: `[["power node1 on", "power node2 on"], ["restart-lrm node1", "reboot node1"]]`})
 		require.ErrorContains(t, c.Run(), "told to restart its LRM and to go down")
 	})
 }

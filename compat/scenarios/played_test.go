@@ -19,7 +19,7 @@ type run struct {
 	edges map[[2]ha.ServiceState]bool // of the lifecycle, from and to
 }
 
-// recording is played at most once in each mode, however many tests need the result.
+// recording is played at most once by the reference and once by the product, however many tests need the result.
 type recording struct{ perl, native func() run }
 
 // shelf has the recordings in testdata, and their runs by path. Tests must not change them.
@@ -32,7 +32,7 @@ var loadRecordings = sync.OnceValues(func() (shelf, error) {
 	cases, err := corpus.Walk(testdata)
 	p := shelf{cases, map[string]recording{}}
 	for _, c := range cases {
-		p.runs[c.Path] = recording{playOnce(c, ha.Perl), playOnce(c, ha.Native)}
+		p.runs[c.Path] = recording{playOnce(c, Reference), playOnce(c, nil)}
 	}
 	return p, err
 })
@@ -44,11 +44,11 @@ func recordings(t *testing.T) ([]corpus.Case, map[string]recording) {
 	return p.cases, p.runs
 }
 
-func playOnce(c corpus.Case, stack ha.Stack) func() run {
+func playOnce(c corpus.Case, perl func() sim.Daemons) func() run {
 	return sync.OnceValue(func() run {
 		var log bytes.Buffer
 		edges := map[[2]ha.ServiceState]bool{}
-		err := Play(c, &log, sim.Options{Stack: stack, OnChange: func(_ ha.SID, from, to ha.ServiceState) {
+		err := Play(c, &log, sim.Options{Perl: perl, OnChange: func(_ ha.SID, from, to ha.ServiceState) {
 			edges[[2]ha.ServiceState{from, to}] = true
 		}})
 		return run{log.Bytes(), err, edges}

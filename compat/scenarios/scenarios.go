@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"sync"
 
-	"pveha/internal/ha"
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
 )
@@ -44,7 +43,7 @@ func (e *InputError) Error() string { return e.Path + ": " + e.Err.Error() }
 // Unwrap returns the error in the scenario.
 func (e *InputError) Unwrap() error { return e.Err }
 
-// Check runs every scenario found in paths as [ha.Perl], and writes a unified diff of
+// Check runs every scenario found in paths with the [Reference], and writes a unified diff of
 // each log that differs from the recorded one to out. Logs must be equal byte for byte,
 // except for lines whose order is an accident of the recording, and for what later
 // releases have changed (changes.go). It returns an error if a path is wrong or there are no
@@ -67,7 +66,7 @@ func Check(paths []string, out io.Writer, opts sim.Options) (passed, failed int,
 	return passed, failed, nil
 }
 
-// CheckAll runs the cases in parallel as [ha.Perl]. For each case it returns a unified
+// CheckAll runs the cases in parallel with the [Reference]. For each case it returns a unified
 // diff between its log and the recorded one, or the error why it cannot be run; "" if
 // there is no difference.
 func CheckAll(cases []corpus.Case, opts sim.Options) []string {
@@ -97,7 +96,7 @@ func parallel(n int, work func(i int)) {
 // check returns the difference of the log of a case, or "".
 func check(c corpus.Case, opts sim.Options) string {
 	var got bytes.Buffer
-	opts.Stack = ha.Perl
+	opts.Perl = Reference
 	err := Play(c, &got, opts)
 	return compare(c, got.Bytes(), err)
 }

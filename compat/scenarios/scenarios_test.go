@@ -68,7 +68,7 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 	parallel(len(twice), func(i int) {
 		c := twice[i]
 		var second bytes.Buffer
-		assert.NoError(t, Play(c, &second, sim.Options{Stack: ha.Perl}), c.Name)
+		assert.NoError(t, Play(c, &second, sim.Options{Perl: Reference}), c.Name)
 		golden.Equal(t, c.Name+" again", runs[c.Path].perl().log, second.Bytes())
 	})
 	taken := map[[2]ha.ServiceState]string{}

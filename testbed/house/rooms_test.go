@@ -28,17 +28,25 @@ type uses map[string]map[string]string
 func roomUses(sources []source) uses {
 	all := uses{}
 	for from, imports := range importEdges(sources) {
-		room, _, _ := strings.Cut(from, "/")
+		room := roomOf(from)
 		if all[room] == nil {
 			all[room] = map[string]string{}
 		}
 		for _, to := range imports {
-			if other, _, _ := strings.Cut(to, "/"); other != room {
+			if other := roomOf(to); other != room {
 				all[room][other] = from + " imports " + to
 			}
 		}
 	}
 	return all
+}
+
+func roomOf(folder string) string {
+	if pattern(referenceFolder + "/...").matches(folder) {
+		return path.Base(referenceFolder)
+	}
+	room, _, _ := strings.Cut(folder, "/")
+	return room
 }
 
 // checkRooms finds rooms that are not in the order, and rooms that use one that is not

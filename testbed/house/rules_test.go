@@ -9,8 +9,11 @@ type pattern string
 // a higher room, or of another room in the same row: the CRM and the LRM communicate
 // only through status files, even between nodes with different versions.
 var rooms = [][]string{
-	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"sim"}, {"testbed"}, {"etcd"}, {"compat"}, {"fuzz"},
+	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"sim"}, {"reference"}, {"testbed"}, {"etcd"}, {"compat"}, {"fuzz"},
 }
+
+// referenceFolder is the folder of the daemons that decide as the Perl stack does. It is a room of its own.
+const referenceFolder = "compat/reference"
 
 // ban forbids imports, both direct and through other packages of the module.
 type ban struct {

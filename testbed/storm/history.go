@@ -19,7 +19,7 @@ type Stack string
 // The stacks.
 const (
 	Native Stack = "native" // our daemons as on real nodes
-	Perl   Stack = "perl"   // our daemons with the behaviour of the Perl stack
+	Perl   Stack = "perl"   // the reference, which decides as the Perl stack does
 )
 
 // History has everything that determines a run: the same history always gives the same

@@ -58,7 +58,7 @@ func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) e
 	o.all = append(o.all, x)
 	execute := lrm.Execute
 	if o.node.stacks[nameLRM] == Perl {
-		execute = lrm.ExecuteAsPerl
+		execute = executeAsPerl
 	}
 	x.worker = o.node.start("worker", func(p *process) {
 		m := o.node.guests[wanted.SID]

@@ -3,7 +3,8 @@ package storm
 import (
 	"time"
 
-	"pveha/crm"
+	"pveha/compat/reference/perlcrm"
+	"pveha/compat/reference/perllrm"
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/lrm"
@@ -94,7 +95,7 @@ func (d *daemon) perlCRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	c := crm.New(perlCRM{crmEnv{env, d}, perlNode{d, map[string]*perlLock{}}}, crm.Config{Stack: ha.Perl, NewUID: d.uid})
+	c := perlcrm.New(perlCRM{crmEnv{env, d}, perlNode{d, map[string]*perlLock{}}}, perlcrm.Config{NewUID: d.uid})
 	d.state = func() string { return string(c.State()) }
 	return c
 }
@@ -122,7 +123,11 @@ func (d *daemon) perlLRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	l := lrm.New(perlLRM{lrmEnv{env, d}, perlNode{d, map[string]*perlLock{}}, d.node.orders}, nil, lrm.Config{Stack: ha.Perl})
+	l := perllrm.New(perlLRM{lrmEnv{env, d}, perlNode{d, map[string]*perlLock{}}, d.node.orders}, nil, perllrm.Config{})
 	d.state = func() string { return string(l.State()) }
 	return l
+}
+
+func executeAsPerl(env lrm.ExecEnv, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+	return perllrm.Execute(env, agent, o, cfg, configured)
 }

@@ -9,7 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pveha/crm"
+	"pveha/compat/reference/perlcrm"
+	"pveha/compat/reference/perllrm"
 	crmpve "pveha/crm/pve"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
@@ -24,7 +25,7 @@ import (
 	"pveha/pmxcfsio/ipcc"
 )
 
-// The daemons of the Perl stack are simulated by ours, in the mode that makes the same
+// The daemons of the Perl stack are simulated by the reference, which makes the same
 // decisions. They have the same timing, do not react to events, and do not use systemd.
 const (
 	// PerlDir is the folder with these daemons and their programs inside a node.
@@ -110,7 +111,7 @@ func openPerlCRM() (perlDaemon, error) {
 	if err != nil {
 		return perlDaemon{}, err
 	}
-	d := crm.New(ofRelease(env), crm.Config{Stack: ha.Perl})
+	d := perlcrm.New(ofRelease(env), perlcrm.Config{})
 	return perlDaemon{d.Iterate, d.RequestShutdown, cfg.Waker}, nil
 }
 
@@ -129,7 +130,7 @@ func openPerlLRM() (perlDaemon, error) {
 	if err != nil {
 		return perlDaemon{}, err
 	}
-	d := lrm.New(env, perlAgent(cfg, fs), lrm.Config{Stack: ha.Perl, Adopted: pool.Adopted()})
+	d := perllrm.New(env, perlAgent(cfg, fs), perllrm.Config{Adopted: pool.Adopted()})
 	return perlDaemon{d.Iterate, d.RequestShutdown, cfg.Waker}, nil
 }
 
@@ -153,7 +154,7 @@ func carryOutAsPerl(job worker.Job) lrm.Outcome {
 	if err != nil {
 		return lrm.Outcome{Code: ha.ExitNotRun, Err: err}
 	}
-	return lrm.ExecuteAsPerl(place{cfg}, perlAgent(cfg, fs), job.Order, job.Service, job.Configured)
+	return perllrm.Execute(place{cfg}, perlAgent(cfg, fs), job.Order, job.Service, job.Configured)
 }
 
 // place is the environment in which an order is executed.

@@ -1,0 +1,104 @@
+package perlcrm
+
+import (
+	"errors"
+	"fmt"
+
+	"pveha/internal/ha"
+)
+
+// healthy returns the manager status, and whether this node may be master. It needs
+// quorum, a consistent view of the cluster and a readable status.
+func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
+	ms, err := statusToInherit(c.env)
+	if err != nil {
+		c.complainOfStatus(err)
+		return nil, false
+	}
+	c.statusError = ""
+	if !c.env.Quorate() || !c.refreshed {
+		return nil, false
+	}
+	fenced := func(node string) bool {
+		return ha.CountFencedServices(ms.ServiceStatus, node) > 0 || ms.NodeStatus[node] == ha.NodeFence
+	}
+	if !fenced(c.env.NodeName()) {
+		return ms, true
+	}
+	// Its watchdog may be running out, so it is master only if no other node can be. It then fences itself:
+	// if it outlives the time to die, no guarded guest runs here.
+	for node, m := range c.prover.watch.Members() {
+		if m.Online && !fenced(node) {
+			return nil, false
+		}
+	}
+	return ms, c.cfg.native()
+}
+
+// complainOfStatus logs why the manager status cannot be read. For a damaged file, which
+// an administrator has to restore, it does so only once.
+func (c *CRM) complainOfStatus(err error) {
+	text := fmt.Sprintf("could not read manager status: %v", err)
+	var file *ha.StatusError
+	if !c.cfg.native() || !errors.As(err, &file) {
+		c.complain(ha.LevelErr, text)
+		return
+	}
+	if text != c.statusError {
+		c.log(ha.LevelErr, text+" - this node does not become master until the file is restored, or removed while all nodes are online")
+	}
+	c.statusError = text
+}
+
+// configured reports whether any service is configured.
+func (c *CRM) configured() (bool, error) {
+	services, _, err := c.env.Services()
+	if err != nil {
+		c.complain(ha.LevelErr, fmt.Sprintf("could not read service config: %v", err))
+		return false, err
+	}
+	return len(services) > 0, nil
+}
+
+// hasWork reports whether the cluster needs a master and this node may be it.
+func (c *CRM) hasWork() bool {
+	ms, ok := c.healthy()
+	if !ok {
+		return false
+	}
+	some, err := c.configured()
+	if err != nil {
+		return false
+	}
+	if some {
+		return true
+	}
+	if master := ms.MasterNode; master != "" && master != c.env.NodeName() &&
+		ms.NodeStatus[master] == ha.NodeOnline {
+		return false // the other master handles what is left
+	}
+	return c.leftover(ms)
+}
+
+// leftover reports whether a cluster without a configured service still needs a master.
+func (c *CRM) leftover(ms *ha.ManagerStatus) bool {
+	for node, state := range ms.NodeStatus {
+		if state == ha.NodeMaintenance && !ms.NodeRequest[node].Maintenance {
+			return true // its maintenance is over, and it has to become online again
+		}
+	}
+	if pending, err := c.env.CommandsPending(); err == nil && pending {
+		return true
+	}
+	return len(ms.ServiceStatus) > 0 || ms.Disarm != nil
+}
+
+// mayIdle reports whether a master has nothing to do.
+func (c *CRM) mayIdle() bool {
+	ms, ok := c.healthy()
+	if !ok || ms.Disarm != nil || len(ms.ServiceStatus) > 0 {
+		return false // a disarmed stack waits for arm-ha
+	}
+	some, err := c.configured()
+	return err == nil && !some
+}

@@ -1,0 +1,147 @@
+package perlcrm
+
+import (
+	"errors"
+	"fmt"
+
+	"pveha/internal/ha"
+	"pveha/internal/lease"
+)
+
+// masterRound does the work of the master. It logs any error of the manager's round,
+// and the next round tries again.
+func (c *CRM) masterRound() (alive bool) {
+	if c.stopping {
+		if c.manager != nil {
+			if wait := c.manager.settlesIn(); wait > 0 {
+				c.complain(ha.LevelInfo, fmt.Sprintf("manager status has just changed, keeping the manager lock for %d more seconds", wait))
+				c.sleepUntil(c.env.Monotonic() + wait)
+				return true
+			}
+		}
+		c.resign()
+		return false
+	}
+	if err := c.manage(); err != nil {
+		c.complain(ha.LevelErr, fmt.Sprintf("got unexpected error - %v", err))
+		c.giveWayIfStuck()
+	}
+	c.endRound()
+	return true
+}
+
+// endRound waits for the next full round of the master, or for an event.
+func (c *CRM) endRound() {
+	until := c.pace.Next(masterRoundTime)
+	if c.cfg.native() && c.manager != nil && (c.manager.nodeToFence() || c.manager.clusterIsBusy()) {
+		until = min(until, c.env.Monotonic()+fencingRoundTime)
+	}
+	c.sleepUntil(until)
+}
+
+func (c *CRM) manage() error {
+	if !c.refreshed {
+		// The lock could still be refreshed, so there is time to wait for the file
+		// system.
+		c.log(ha.LevelNotice, "temporary inconsistent cluster state (cfs restart?), skip round")
+		return nil
+	}
+	if c.manager == nil { // it could not take over before
+		m, err := c.takeOver()
+		if err != nil {
+			return err
+		}
+		c.manager = m
+	}
+	round := c.manager.Round
+	if !c.full {
+		round = c.manager.ExtraRound
+	}
+	if err := round(); err != nil {
+		return err
+	}
+	switch disarmed := c.manager.FullyDisarmed(); {
+	case disarmed && !c.disarmed:
+		c.log(ha.LevelInfo, "HA stack fully disarmed, releasing CRM watchdog")
+		c.closeWatchdog()
+		c.disarmed = true
+	case !disarmed && c.disarmed:
+		// takeLock opens the watchdog again in the next round.
+		c.log(ha.LevelInfo, "re-arming HA stack")
+		c.disarmed = false
+	}
+	return nil
+}
+
+// resign releases the manager lock, so that another node can become master without
+// waiting until the lock expires.
+func (c *CRM) resign() {
+	withdrawn := c.withdrawPromise() // a write to the status needs the watchdog
+	c.closeWatchdog()
+	c.log(ha.LevelInfo, "voluntary release CRM lock")
+	if !withdrawn || !c.env.ReleaseManagerLock() {
+		c.log(ha.LevelNotice, "CRM lock release failed, let the lock timeout")
+	}
+}
+
+// newLease returns the manager lock with its watchdog.
+func (c *CRM) newLease() *lease.Lease {
+	return lease.New(c.env, lease.Config{
+		Refresh:  func() bool { return c.current() && c.env.ManagerLock() },
+		Hopeless: c.oneTryIsEnough, Exempt: c.needsNoWatchdog, Negotiate: c.cfg.native(),
+		Patience: masterRoundTime, // so the next master is there when the promise of this node's LRM runs out
+		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },
+	})
+}
+
+// takeLock takes or refreshes the manager lock, and updates the watchdog that
+// protects it. A node without a working watchdog leaves the lock to another.
+func (c *CRM) takeLock() bool {
+	err := c.lock.Take()
+	if err != nil && !errors.Is(err, lease.ErrRefused) {
+		c.log(ha.LevelErr, fmt.Sprintf("giving up the manager lock - %v", err))
+		c.releaseLock()
+		c.env.Sleep(yieldTime)
+	}
+	return err == nil
+}
+
+// yieldTime is for how long a node without a working watchdog does not try for the
+// lock again, in seconds. The others try every second.
+const yieldTime = 5
+
+// oneTryIsEnough reports whether a round gives up on the lock after the first refusal. A CRM
+// that waits for the lock tries again in its next round, and watches the master in between.
+func (c *CRM) oneTryIsEnough() bool {
+	waiting := c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave
+	return c.cfg.native() && waiting || c.lockHeldElsewhere()
+}
+
+// lockHeldElsewhere reports whether another node holds the manager lock and refreshes it.
+// Then the CRM need not try for it before an event or its next round. It turns false
+// before the lock of a dead holder expires, so that no second is lost then.
+func (c *CRM) lockHeldElsewhere() bool { return c.cfg.native() && c.env.ManagerLockKept() }
+
+// needsNoWatchdog reports whether the stack is disarmed. A master that takes over a
+// disarmed stack must not open a watchdog, not even for one round.
+func (c *CRM) needsNoWatchdog() bool {
+	if c.disarmed {
+		return true
+	}
+	ms, err := c.env.ReadManagerStatus()
+	if err != nil || ms.Disarm == nil || ms.Disarm.State != ha.Disarmed {
+		return false
+	}
+	c.log(ha.LevelInfo, "taking over as disarmed master, skipping watchdog")
+	c.disarmed = true
+	return true
+}
+
+// closeWatchdog ends the self-fencing of the CRM, so that a node whose LRM is idle is not
+// reset needlessly. This is safe because the CRM runs no service itself. But the manager
+// must not run another round afterwards.
+func (c *CRM) closeWatchdog() {
+	if err := c.lock.Disarm(); err != nil {
+		c.log(ha.LevelErr, fmt.Sprintf("watchdog close failed - %v", err))
+	}
+}

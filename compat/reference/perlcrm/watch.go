@@ -1,0 +1,81 @@
+package perlcrm
+
+import (
+	"pveha/crm/nodestate"
+	"pveha/internal/ha"
+)
+
+// maxSeenGap is the longest time between two updates of seen, in seconds. It is enough
+// for a round in which a call hangs while corosync forms a new membership. After a
+// longer pause of the process, a node may have been away without notice.
+const maxSeenGap = 30
+
+// The time between two looks at the members while the CRM waits, in seconds. A proof
+// is late by up to as much.
+const (
+	lookInterval       = 2
+	deviceLookInterval = 1 // if the cluster uses fence devices
+)
+
+// watchNodes notes at the begin of a round which nodes are online. Without quorum this node
+// cannot know, and forgets what it had seen.
+func (c *CRM) watchNodes() {
+	if !c.cfg.native() {
+		return
+	}
+	if members, _ := c.look(); members != nil {
+		c.returnLocks(members)
+	}
+}
+
+// look updates what was seen of nodes and locks. It returns the members, or nil if they are
+// not known, and whether they have changed.
+func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
+	now := c.env.Monotonic()
+	if now-c.seenUpdated > maxSeenGap {
+		c.forgetNodes()
+	}
+	// If pmxcfs hangs, only the first call may wait for it: the master needs the time to
+	// step down before its watchdog expires.
+	var err error
+	if c.refreshed {
+		members, err = c.env.Members()
+	}
+	if !c.refreshed || err != nil || !c.env.Quorate() {
+		c.forgetNodes()
+		return nil, false
+	}
+	c.seen.DiscountPause(c.seenUpdated, now)
+	c.seen.Update(members, now)
+	c.seenUpdated = now
+	return members, c.prover.observe(members)
+}
+
+func (c *CRM) forgetNodes() {
+	clear(c.seen)
+	c.prover.watch.Forget()
+	c.prover.haltDevices("")
+}
+
+// sleepUntil ends a round. It waits until a time, an event, or the moment at which a proof
+// is due. Meanwhile it watches nodes and locks, and the master keeps its own lock fresh.
+func (c *CRM) sleepUntil(end ha.Epoch) {
+	c.tendDevices()
+	end = c.prover.takeDeadline(end)
+	sleep, interval := c.env.SleepUntil, ha.Epoch(lookInterval)
+	if c.state == ha.CRMMaster {
+		sleep = c.lock.SleepUntil
+	}
+	if c.prover.config.Mode.UsesDevices() {
+		interval = deviceLookInterval
+	}
+	for next := c.env.Monotonic() + interval; next < end && c.prover.watch.Busy(); next = max(next, c.env.Monotonic()) + interval {
+		if woken := sleep(next); woken {
+			return
+		}
+		if _, changed := c.look(); changed {
+			return
+		}
+	}
+	sleep(end)
+}

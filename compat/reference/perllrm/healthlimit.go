@@ -1,0 +1,112 @@
+package perllrm
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/lrm/health"
+)
+
+// restarts are those of dead guests by this node in the last hour. The status keeps them for the next
+// process and for other nodes. Each node has only its own, so none is counted twice.
+type restarts struct {
+	of         map[ha.SID][]ha.Epoch // on the wall clock; nil until the old status was read
+	ahead      ha.Epoch              // wall clock minus monotonic clock
+	blindUntil ha.Epoch              // on the monotonic clock, if the old status was lost
+}
+
+// ownRestarts returns the restarts that still count. The first call comes before the first write of
+// the status.
+func (l *LRM) ownRestarts() map[ha.SID][]ha.Epoch {
+	r := &l.checks.restarts
+	if r.of == nil {
+		l.recallRestarts()
+	}
+	if len(r.of) == 0 {
+		return nil
+	}
+	now := l.env.Now()
+	step := now - l.env.Monotonic() - r.ahead
+	if max(step, -step) <= clockSlack {
+		step = 0
+	}
+	r.ahead += step
+	for sid, times := range r.of {
+		for i := range times {
+			times[i] += step // to set the clock does not make a restart older
+		}
+		if r.of[sid] = (ha.GuestHealth{Restarts: times}).RecentRestarts(now); r.of[sid] == nil {
+			delete(r.of, sid)
+		}
+	}
+	return r.of
+}
+
+// recallRestarts reads the restarts of the process before. If its status is overwritten unread, all
+// that the limit allows may have been used.
+func (l *LRM) recallRestarts() {
+	r := &l.checks.restarts
+	if l.written.content != nil {
+		r.of, r.blindUntil = map[ha.SID][]ha.Epoch{}, l.env.Monotonic()+ha.RestartWindow
+		return
+	}
+	published, err := l.publishedHealth(l.env.NodeName())
+	if err != nil {
+		return
+	}
+	r.of, r.ahead = map[ha.SID][]ha.Epoch{}, l.env.Now()-l.env.Monotonic()
+	for sid, h := range published {
+		r.of[sid] = slices.Clone(h.Restarts)
+	}
+}
+
+// publishedHealth takes a damaged status for an empty one: it will never say more.
+func (l *LRM) publishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
+	published, err := l.env.PublishedHealth(node)
+	if damaged := (*ha.StatusError)(nil); errors.As(err, &damaged) {
+		return nil, nil
+	}
+	return published, err
+}
+
+// restartWait returns for how many seconds the limit forbids to restart a guest.
+func (l *LRM) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
+	times := slices.Clone(l.ownRestarts()[sid])
+	ms, err := l.env.ReadManagerStatus()
+	if err != nil {
+		return 0, err
+	}
+	if l.checks.restarts.of == nil {
+		return 0, errors.New("the status of this node cannot be read")
+	}
+	for _, node := range slices.Sorted(maps.Keys(ms.NodeStatus)) {
+		if node == l.env.NodeName() {
+			continue
+		}
+		published, err := l.publishedHealth(node)
+		if err != nil {
+			return 0, err
+		}
+		times = append(times, published[sid].Restarts...)
+		l.progress()
+	}
+	now := l.env.Now()
+	return max(health.AllowedFrom(times, limit, now)-now, l.checks.restarts.blindUntil-l.env.Monotonic()), nil
+}
+
+// countRestart counts a restart, and returns a function that takes it back.
+func (l *LRM) countRestart(sid ha.SID) (undo func()) {
+	r := &l.checks.restarts
+	now := l.env.Now()
+	if len(l.ownRestarts()) == 0 {
+		r.ahead = now - l.env.Monotonic()
+	}
+	r.of[sid] = append(r.of[sid], now)
+	return func() {
+		if n := len(r.of[sid]); n > 0 {
+			r.of[sid] = r.of[sid][:n-1]
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package perllrm
+
+import (
+	"fmt"
+
+	"pveha/internal/ha"
+)
+
+// Execute carries out an order as the Perl stack does. If the API call of an action
+// dies, there is no result. A guest that has reached its target is on the wrong node, and a
+// locked guest is a failure. It is only for comparisons with recorded logs of the Perl
+// stack.
+func Execute(env ExecEnv, agent Agent, o Order, cfg ha.ServiceConfig, configured bool) Outcome {
+	x := perlExecution{execution{env: env, agent: agent, Order: o}}
+	code, err := x.run(cfg, configured)
+	if err != nil {
+		return Outcome{Code: ha.ExitNotRun, Err: err}
+	}
+	return Outcome{Code: code}
+}
+
+type perlExecution struct{ execution }
+
+func (x *perlExecution) run(cfg ha.ServiceConfig, configured bool) (ha.ExitCode, error) {
+	if code, refused := x.refused(configured); refused {
+		return code, nil
+	}
+	if cfg.Node != x.env.NodeName() {
+		x.log(ha.LevelErr, "service '%s' not on this node", x.SID)
+		return ha.ExitWrongNode, nil
+	}
+	running, err := x.agent.Running(x.SID)
+	if err != nil {
+		return ha.ExitNotRun, err
+	}
+	switch x.State {
+	case ha.Started:
+		return x.start(running)
+	case ha.RequestStop, ha.Stopped:
+		return x.stop(running)
+	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
+		return x.move(cfg, running)
+	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error:
+	}
+	x.log(ha.LevelErr, "implement me (cmd '%s')", x.State)
+	return ha.ExitUnknownCommand, nil
+}
+
+func (x *perlExecution) start(running bool) (ha.ExitCode, error) {
+	if running {
+		return ha.ExitSuccess, nil
+	}
+	x.log(ha.LevelInfo, "starting service %s", x.SID)
+	if err := x.agent.Start(x.SID, false); err != nil {
+		return ha.ExitNotRun, err
+	}
+	running, err := x.agent.Running(x.SID)
+	if err != nil {
+		return ha.ExitNotRun, err
+	}
+	if !running {
+		x.log(ha.LevelWarning, "unable to start service %s", x.SID)
+		return ha.ExitError, nil
+	}
+	x.log(ha.LevelInfo, "service status %s started", x.SID)
+	return ha.ExitSuccess, nil
+}
+
+func (x *perlExecution) stop(running bool) (ha.ExitCode, error) {
+	if !running {
+		return ha.ExitSuccess, nil
+	}
+	x.logStopping()
+	if err := x.agent.Shutdown(x.SID, x.Timeout); err != nil {
+		return ha.ExitNotRun, err
+	}
+	running, err := x.agent.Running(x.SID)
+	if err != nil {
+		return ha.ExitNotRun, err
+	}
+	if running {
+		x.log(ha.LevelInfo, "unable to stop service %s (still running)", x.SID)
+		return ha.ExitError, nil
+	}
+	x.log(ha.LevelInfo, "service status %s stopped", x.SID)
+	return ha.ExitSuccess, nil
+}
+
+func (x *perlExecution) move(cfg ha.ServiceConfig, running bool) (ha.ExitCode, error) {
+	if x.Target == "" {
+		return ha.ExitNotRun, fmt.Errorf("%s '%s' failed - missing target", x.State, x.SID)
+	}
+	if cfg.Node == x.Target {
+		return ha.ExitSuccess, nil
+	}
+	if x.State == ha.RequestStartBalance && running {
+		x.log(ha.LevelInfo, "ignoring rebalance-on-start for service %s - already running", x.SID)
+		return ha.ExitIgnored, nil
+	}
+	if err := x.checkTarget(); err != nil {
+		x.logRefusal(err)
+		return ha.ExitError, nil
+	}
+	moved, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
+	if err != nil {
+		return ha.ExitNotRun, err
+	}
+	if !moved {
+		x.log(ha.LevelErr, "service %s not moved (migration error)", x.SID)
+		return ha.ExitError, nil
+	}
+	return ha.ExitSuccess, nil
+}
