@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/node/rollcall"
 	"pveha/pmxcfsio"
@@ -172,22 +173,22 @@ func TestStatusNeedsNoListOfMembers(t *testing.T) {
 }
 
 // terse is a snapshot that has nothing to say of a service.
-type terse struct{ Snapshot }
+type terse struct{ subcmd.Snapshot }
 
 func (terse) Explain(sid ha.SID) (*crm.Explanation, error) { return &crm.Explanation{SID: sid}, nil }
 
 func TestOtherCommandsNameTheAlarms(t *testing.T) {
 	m := aloneLab(listing(ha.RoleStray))
 	env, out := m.Env(), &strings.Builder{}
-	env.Snapshot = func(context.Context) (Snapshot, error) { return terse{}, nil }
+	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return terse{}, nil }
 	require.Zero(t, Run(t.Context(), env, Stdio{Out: out, Err: out}, []string{"explain", "vm:100", "--json"}))
 	require.Contains(t, out.String(), waitText)
 	require.Contains(t, out.String(), "vm:100 runs on node1, but")
 
-	q := &Query{Clock: m, Host: m, Cluster: m, Stdio: Stdio{Err: discard{}}, warned: map[string]bool{}}
-	s, err := q.shownState(t.Context())
-	require.NoError(t, err)
-	require.Regexp(t, "\nwaiting: node1 .*\nmisplaced: vm:100 ", strings.Join(s.display(q.Stdio.TableOptions(params{})), "\n"))
+	keys, released := make(chan byte, 1), false
+	keys <- 'q'
+	screen := m.callIn(t.Context(), Stdio{Terminal: screenOf{1000, 100, keys, &released}}, "status", "--watch").stdout
+	require.Regexp(t, "\nwaiting: node1 .*\nmisplaced: vm:100 ", screen)
 
 	require.Contains(t, m.call("cluster", "shutdown", "--timeout", "60").stdout, waitText)
 	ctx, interrupt := context.WithCancel(t.Context())

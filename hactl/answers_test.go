@@ -16,6 +16,8 @@ import (
 	"pveha/crm/pve"
 	"pveha/hactl"
 	"pveha/hactl/chronicle"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -101,7 +103,7 @@ func (s *site) answers() *nodes.Answers {
 }
 
 // reachable is a cluster that answers without a mount.
-type reachable struct{ hactl.Cluster }
+type reachable struct{ subcmd.Cluster }
 
 func (reachable) Access(context.Context) error { return nil }
 
@@ -109,10 +111,10 @@ func (reachable) Access(context.Context) error { return nil }
 func (s *site) call(exit int, words string) string {
 	s.t.Helper()
 	cfg, clock, _ := s.answers().Config(s.t)
-	env := hactl.Live(hactl.LiveConfig{FS: cfg.Files, Node: "node1", Root: true, Clock: clock})
+	env := live.New(live.Config{FS: cfg.Files, Node: "node1", Root: true, Clock: clock})
 	env.Cluster, env.Editor = reachable{env.Cluster}, nil // a write would panic
 	env.History = &chronicle.Machine{Node: "node1", Dir: s.record, Clock: clock}
-	env.Snapshot = func(context.Context) (hactl.Snapshot, error) {
+	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) {
 		master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
 		require.NoError(s.t, err)
 		s.t.Cleanup(master.Close)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/subcmd"
 )
 
 // testTime is the current time, unless a test sets a different one.
@@ -20,7 +22,7 @@ func lab() *Memory {
 	return &Memory{
 		Time: testTime, NodeName: "node1", HasQuorum: true,
 		NodeNames: []string{"node1", "node2", "node3"},
-		GuestList: map[string]Guest{
+		GuestList: map[string]subcmd.Guest{
 			"100": {Node: "node1", Type: "qemu"}, "101": {Node: "node2", Type: "qemu"},
 			"102": {Node: "node3", Type: "qemu"}, "200": {Node: "node3", Type: "lxc"},
 		},
@@ -75,7 +77,7 @@ func (w noWriter) Locked(context.Context, func(string), func(context.Context) er
 
 func TestReadersChangeNothing(t *testing.T) {
 	for _, c := range program.Commands {
-		if _, reads := c.Action.(reader); !reads {
+		if _, reads := c.Action.(subcmd.Reader); !reads {
 			continue
 		}
 		m := lab()

@@ -4,77 +4,66 @@ import (
 	"context"
 	"maps"
 	"slices"
-)
 
-// The kinds of values that completion can propose.
-const (
-	completeSID       = "resource"
-	completeNewSID    = "guest without HA"
-	completeGroup     = "group"
-	completeRule      = "rule"
-	completePolicy    = "policy"
-	completeTag       = "registered tag"
-	completeNode      = "node"
-	completeOtherNode = "other node"
-	completeSubject   = "resource or node"
+	"pveha/hactl/subcmd"
 )
 
 // complete returns the proposals of a kind, sorted. A file that cannot be read gives no
 // proposals, and its problems are not printed, because they would disturb the line in
 // the shell.
-func (q *Query) complete(ctx context.Context, kind string) []string {
-	q = q.quietly()
+func complete(ctx context.Context, q *subcmd.Query, kind string) []string {
+	q = q.Quietly()
 	switch kind {
-	case completeSID:
-		if resources, err := q.resources(ctx); err == nil {
+	case subcmd.CompleteSID:
+		if resources, err := q.Resources(ctx); err == nil {
 			return sortedKeys(resources.ByID)
 		}
-	case completeSubject:
-		return append(q.complete(ctx, completeNode), q.complete(ctx, completeSID)...)
-	case completeNewSID:
-		return q.newSIDs(ctx)
-	case completeGroup:
-		if groups, err := q.groups(ctx); err == nil {
+	case subcmd.CompleteSubject:
+		return append(complete(ctx, q, subcmd.CompleteNode), complete(ctx, q, subcmd.CompleteSID)...)
+	case subcmd.CompleteNewSID:
+		return newSIDs(ctx, q)
+	case subcmd.CompleteGroup:
+		if groups, err := q.Groups(ctx); err == nil {
 			return sortedKeys(groups.ByID)
 		}
-	case completeRule:
-		if rules, err := q.rules(ctx); err == nil {
+	case subcmd.CompleteRule:
+		if rules, err := q.Rules(ctx); err == nil {
 			return sortedKeys(rules.ByID)
 		}
-	case completePolicy:
+	case subcmd.CompletePolicy:
 		var ids []string
-		if file, err := q.policies(ctx); err == nil {
+		if file, err := q.Policies(ctx); err == nil {
 			for _, p := range file.List {
 				ids = append(ids, p.ID)
 			}
 		}
 		return slices.Sorted(slices.Values(ids))
-	case completeTag:
-		tags, _ := q.registeredTags(ctx)
+	case subcmd.CompleteTag:
+		tags, _ := q.RegisteredTags(ctx)
 		return slices.Sorted(slices.Values(tags))
-	case completeNode, completeOtherNode:
+	case subcmd.CompleteNode, subcmd.CompleteOtherNode:
 		nodes, _ := q.Cluster.Nodes(ctx)
 		return slices.DeleteFunc(nodes, func(node string) bool {
-			return kind == completeOtherNode && node == q.Host.Node()
+			return kind == subcmd.CompleteOtherNode && node == q.Host.Node()
 		})
 	}
 	return nil
 }
 
 // newSIDs returns the IDs of the guests that are not under HA.
-func (q *Query) newSIDs(ctx context.Context) []string {
+func newSIDs(ctx context.Context, q *subcmd.Query) []string {
 	guests, err := q.Cluster.Guests(ctx)
 	if err != nil {
 		return nil
 	}
-	resources, err := q.resources(ctx)
+	resources, err := q.Resources(ctx)
 	if err != nil {
 		return nil
 	}
 	configured := sortedKeys(resources.ByID)
 	var sids []string
 	for id, guest := range guests {
-		typ, err := resourceType(guest.Type)
+		typ, err := subcmd.ResourceType(guest.Type)
 		if sid := typ + ":" + id; err == nil && !slices.Contains(configured, sid) {
 			sids = append(sids, sid)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -57,9 +59,9 @@ func TestDoctorSession(t *testing.T) {
 
 func TestDoctorGivesNoAllClearWithoutTheSimulation(t *testing.T) {
 	env := soundLab().Env()
-	env.Snapshot = func(context.Context) (Snapshot, error) { return nil, errors.New("no statistics") }
+	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return nil, errors.New("no statistics") }
 	var out strings.Builder
-	require.Equal(t, 3, Run(t.Context(), env, Stdio{Out: &out, Err: discard{}}, []string{"doctor"}))
+	require.Equal(t, 3, Run(t.Context(), env, Stdio{Out: &out, Err: io.Discard}, []string{"doctor"}))
 	require.Regexp(t, `^unknown no-answer: it is not known what the loss of a node would bring: .*no statistics.*\n$`, out.String())
 }
 
@@ -74,7 +76,7 @@ func TestDoctorAsksNoFenceDevice(t *testing.T) {
 }
 
 type onlyDescribing struct {
-	Agents
+	subcmd.Agents
 	t *testing.T
 }
 

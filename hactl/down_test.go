@@ -12,6 +12,7 @@ import (
 
 	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
 )
 
 // waysDown has the two ways in which pmxcfs is down, with what the Perl command and ours say then.
@@ -20,13 +21,13 @@ var waysDown = []struct {
 	perl, ours string
 }{
 	{
-		fmt.Errorf("%w: %w", ErrUnreachable, syscall.ECONNREFUSED),
+		fmt.Errorf("%w: %w", subcmd.ErrUnreachable, syscall.ECONNREFUSED),
 		"ipcc_send_rec[1] failed: Connection refused\nipcc_send_rec[2] failed: Connection refused\n" +
 			"ipcc_send_rec[3] failed: Connection refused\nUnable to load access control list: Connection refused\n",
 		"pmxcfs does not answer; see 'systemctl status pve-cluster'\n",
 	},
 	{
-		ErrNotMounted,
+		subcmd.ErrNotMounted,
 		"pve configuration filesystem (pmxcfs) not mounted\n",
 		"pmxcfs is not mounted on /etc/pve; see 'systemctl status pve-cluster'\n",
 	},
@@ -78,7 +79,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 		standalone := func(args []string) {
 			a := callWithout(t, down.err, args...)
 			require.NotContains(t, a.stdout+a.stderr, down.perl, args)
-			if a.exit != exitOK {
+			if a.exit != subcmd.ExitOK {
 				require.Contains(t, a.stdout+a.stderr, down.ours, args)
 			}
 		}
@@ -90,9 +91,9 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 				standalone(args)
 				continue
 			case c.New:
-				require.Equal(t, answer{stderr: down.ours, exit: exitFailed}, callWithout(t, down.err, args...), args)
+				require.Equal(t, answer{stderr: down.ours, exit: subcmd.ExitFailed}, callWithout(t, down.err, args...), args)
 			default:
-				require.Equal(t, answer{stderr: down.perl, exit: exitFailed}, callWithout(t, down.err, args...), args)
+				require.Equal(t, answer{stderr: down.perl, exit: subcmd.ExitFailed}, callWithout(t, down.err, args...), args)
 			}
 			for _, name := range c.OptionNames() {
 				with := append(slices.Clone(args), "--"+name+"=1")
@@ -101,7 +102,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 					require.Equal(t, cmdline.Boolean, o.Kind, with)
 					standalone(with)
 				case o.New && o.Needs == "":
-					require.Equal(t, answer{stderr: down.ours, exit: exitFailed}, callWithout(t, down.err, with...), with)
+					require.Equal(t, answer{stderr: down.ours, exit: subcmd.ExitFailed}, callWithout(t, down.err, with...), with)
 				}
 			}
 		}
@@ -127,9 +128,9 @@ func TestStandaloneOptionCountsOnlyWhenItIsOn(t *testing.T) {
 		require.Equal(t, want, p.Read(strings.Fields(call)).Standalone, call)
 	}
 	for _, down := range waysDown {
-		err := (&Query{Cluster: &Memory{AccessErr: down.err}}).reach(t.Context())
+		err := subcmd.NewQuery(subcmd.ReadEnv{Cluster: &Memory{AccessErr: down.err}}, Stdio{}).Reach(t.Context())
 		require.ErrorIs(t, err, down.err)
-		require.Equal(t, down.ours, errorText(err))
+		require.Equal(t, down.ours, subcmd.ErrorText(err))
 	}
-	require.NoError(t, (&Query{Cluster: lab()}).reach(t.Context()))
+	require.NoError(t, subcmd.NewQuery(subcmd.ReadEnv{Cluster: lab()}, Stdio{}).Reach(t.Context()))
 }

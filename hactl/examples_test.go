@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/subcmd"
 )
 
 func TestExamplesAreUnderstood(t *testing.T) {
 	for _, e := range examples {
 		for _, call := range strings.Split(e.call, "\n") {
 			words := strings.Fields(call)
-			require.Equal(t, exeName, words[0])
+			require.Equal(t, subcmd.Program, words[0])
 			m := program.Match(words[1:])
 			require.NotNil(t, m.Command, call)
 			_, err := m.Command.Parse(m.Args, Stdio{}.Charset(), func(warning string) { t.Error(call, warning) })

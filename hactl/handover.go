@@ -7,6 +7,8 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/crmcommand"
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 )
 
@@ -65,9 +67,9 @@ func unknownCall(args []string) (unknown bool, ours string) {
 
 // unknownValue reports whether a call that fits the table names a type of resource or a property
 // that ours does not have, or an option that it does not have for this type.
-func unknownValue(c *cmdline.Command, p params) bool {
+func unknownValue(c *cmdline.Command, p cmdline.Params) bool {
 	for _, sid := range append(cfgparse.SplitList(p.Get("resources")), p.Get("sid")) {
-		if typ, _, typed := strings.Cut(sid, ":"); typed && (!slices.Contains(resourceTypes, typ) || len(unfitOptions(ha.SID(sid), p)) > 0) {
+		if typ, _, typed := strings.Cut(sid, ":"); typed && (!slices.Contains(subcmd.ResourceTypes, typ) || len(crmcommand.UnfitOptions(ha.SID(sid), p)) > 0) {
 			return true
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/subcmd"
 )
 
 // perlCommand notes what is asked of the Perl command.
@@ -78,7 +80,7 @@ func TestOursRefusesWhatItHandsOver(t *testing.T) {
 	for _, call := range callsOfTomorrow {
 		m := lab()
 		a := m.call(strings.Fields(call)...)
-		require.Equal(t, exitFailed, a.exit, call)
+		require.Equal(t, subcmd.ExitFailed, a.exit, call)
 		require.Equal(t, lab().Files, m.Files, call)
 	}
 }
@@ -89,7 +91,7 @@ func TestKnownCallsDoNotLookForThePerlCommand(t *testing.T) {
 		"help", "help new", "help migrate", "help ru", "help fence", "help fence status --verbose 0",
 		"migrate 100 node2 --with 0 -skip", "migrate vm:100 node2 --wait --timeout 5", "set vm:100 --delete comment,max_restart",
 		"rules set node-affinity r1 --delete strict", "remove vm:999", "add vm:102 --comment pod:7",
-		"set vm:100 --comment " + strings.Repeat("é", maxComment),
+		"set vm:100 --comment " + strings.Repeat("é", subcmd.MaxComment),
 		"explain", "lint --all", "fence test node1 node2", // mistakes in commands that only ours has
 	} {
 		perl := &perlCommand{version: "5.9"}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/chronicle"
+	"pveha/hactl/subcmd"
 	"pveha/internal/history"
 	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
@@ -37,9 +38,9 @@ func TestHistoryTellsWhoGaveACommand(t *testing.T) {
 		require.Zero(t, call(strings.Fields(queued)...).exit, queued)
 	}
 	m.WriteErr = errors.New("read-only")
-	require.Equal(t, exitFailed, call("relocate", "vm:100", "node3").exit)
+	require.Equal(t, subcmd.ExitFailed, call("relocate", "vm:100", "node3").exit)
 
-	m.AccessErr, m.HasQuorum = ErrUnreachable, false
+	m.AccessErr, m.HasQuorum = subcmd.ErrUnreachable, false
 	require.Equal(t, answer{stdout: `Sat 2026-11-21 UTC
 21:29:09 command 'migrate vm:100 node2' from alice on node1
 21:29:09 command 'stop vm:101 0' from alice on node1
@@ -62,7 +63,7 @@ func TestHistoryTellsWhoGaveACommand(t *testing.T) {
 	require.NoError(t, err, "the name is kept in the C locale")
 
 	m.NotRoot = true
-	require.Equal(t, answer{stderr: "please run as root\n", exit: exitFailed}, call("history"))
+	require.Equal(t, answer{stderr: "please run as root\n", exit: subcmd.ExitFailed}, call("history"))
 }
 
 func TestHistoryRefusals(t *testing.T) {
@@ -79,7 +80,7 @@ func TestHistoryRefusals(t *testing.T) {
 		"--brief":                 "--brief needs --export",
 	} {
 		a := call(strings.Fields("history " + args)...)
-		require.Equal(t, exitFailed, a.exit, args)
+		require.Equal(t, subcmd.ExitFailed, a.exit, args)
 		require.Empty(t, a.stdout, args)
 		require.Contains(t, a.stderr, want, args)
 	}

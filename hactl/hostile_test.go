@@ -18,7 +18,9 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/crm/pve"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/live"
 	"pveha/hactl/monitor"
+	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/history"
 	"pveha/internal/inert"
@@ -68,7 +70,7 @@ var hostileFiles = map[string][]string{
 type hostileCluster struct {
 	t    *testing.T
 	root string
-	env  Env
+	env  subcmd.Env
 	text string
 }
 
@@ -84,10 +86,10 @@ func newHostileCluster(t *testing.T, text string) *hostileCluster {
 	require.NoError(t, os.WriteFile(filepath.Join(agents, "fence_test"), []byte(script), 0o700))
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: c.root})
 	require.NoError(t, err)
-	c.env = Live(LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
+	c.env = live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
 	c.env.Agents, c.env.Watchdog = &fenceagent.Runner{Dirs: []string{agents}}, &idleDog{settings: "WATCHDOG_MODULE=" + text}
 	c.env.Exporter = plainExporter{}
-	c.env.Snapshot = func(ctx context.Context) (Snapshot, error) {
+	c.env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
 		master, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: store.Pmxcfs{FS: fs}}})
 		if err != nil {
 			return nil, err
@@ -101,7 +103,8 @@ func newHostileCluster(t *testing.T, text string) *hostileCluster {
 // plainExporter prints the metrics as it gets them.
 type plainExporter struct{}
 
-func (plainExporter) ClusterName(context.Context) string            { return "lab" }
+func (plainExporter) ClusterName(context.Context) string { return "lab" }
+
 func (plainExporter) Counts(history.Program) (*tally.Counts, error) { return nil, os.ErrNotExist }
 
 func (plainExporter) Encode(_ context.Context, families []monitor.Family, _ monitor.Format) ([]byte, error) {
@@ -158,7 +161,7 @@ func (c *hostileCluster) call(terminal cmdline.Terminal, args ...string) answer 
 func readingCalls() (calls [][]string) {
 	for i := range program.Commands {
 		c := &program.Commands[i]
-		if _, reads := c.Action.(reader); !reads {
+		if _, reads := c.Action.(subcmd.Reader); !reads {
 			continue
 		}
 		args := callOf(c)
@@ -198,7 +201,7 @@ func TestNoTextActsOnTheTerminal(t *testing.T) {
 			}
 		}
 		keys := make(chan byte, 1)
-		keys <- keyQuit
+		keys <- 'q'
 		screen := c.call(screenOf{keys: keys, released: new(bool)}, "status", "--watch").stdout
 		require.True(t, strings.HasPrefix(screen, screenEnter+screenHome), "%q", screen)
 		own := strings.NewReplacer(screenEnter, "", screenLeave, "", screenHome, "", screenEOL, "\n", screenEOS, "")

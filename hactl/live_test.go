@@ -8,16 +8,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
 // live returns the environment of a node with an emulated cluster file system.
-func (m *mounted) live(node string) hactl.Env {
+func (m *mounted) live(node string) subcmd.Env {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.mounts.Path(node)})
 	require.NoError(m.t, err)
-	return hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true})
+	return live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true})
 }
 
 func TestLiveEnvironment(t *testing.T) {
@@ -33,7 +34,7 @@ func TestLiveEnvironment(t *testing.T) {
 	require.Equal(t, []string{"node1", "node2"}, nodes)
 	guests, err := env.Cluster.Guests(ctx)
 	require.NoError(t, err)
-	require.Equal(t, map[string]hactl.Guest{"100": {Node: "node1", Type: "qemu"}}, guests)
+	require.Equal(t, map[string]subcmd.Guest{"100": {Node: "node1", Type: "qemu"}}, guests)
 	require.NoError(t, env.Editor.MakeFolder(ctx, "ha"))
 	require.NoError(t, env.Editor.MakeFolder(ctx, "ha"), "it is there already")
 }
@@ -67,14 +68,14 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 func TestWithoutAMountNothingAnswers(t *testing.T) {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: filepath.Join(t.TempDir(), "nothing")})
 	require.NoError(t, err)
-	env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+	env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	err = env.Cluster.Access(t.Context())
-	require.ErrorIs(t, err, hactl.ErrUnreachable)
+	require.ErrorIs(t, err, subcmd.ErrUnreachable)
 	require.ErrorContains(t, err, "cluster file system does not answer")
 }
 
 func TestHostnameIsShort(t *testing.T) {
-	name, err := hactl.Hostname()
+	name, err := live.Hostname()
 	require.NoError(t, err)
 	require.NotContains(t, name, ".")
 	full, err := os.Hostname()

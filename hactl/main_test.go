@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/hactl"
+	"pveha/hactl/live"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
@@ -43,7 +44,7 @@ func command(root, node, kill string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fsys}, Node: node, Root: true})
+	env := live.New(live.Config{FS: store.Pmxcfs{FS: fsys}, Node: node, Root: true})
 	stdio := hactl.Stdio{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}
 	return hactl.Run(context.Background(), env, stdio, os.Args[1:])
 }

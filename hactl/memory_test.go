@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pveha/crm/fenceagent"
+	"pveha/hactl/subcmd"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -20,7 +21,7 @@ type Memory struct {
 	HasQuorum  bool
 	NodeNames  []string
 	Offline    []string // those of NodeNames that are not members
-	GuestList  map[string]Guest
+	GuestList  map[string]subcmd.Guest
 	Versions   map[string]string // of pve-manager, by node
 	Files      map[string]string // by name
 	AccessErr  error             // returned by Access
@@ -30,15 +31,15 @@ type Memory struct {
 	OnSleep    func() // called by Sleep, which advances the clock
 	Watchdog   wdconfig.Settings
 	AgentDirs  []string // with fence agents
-	Dog        Watchdog
+	Dog        subcmd.Watchdog
 	ChangeFeed <-chan struct{}
 	Exports    Exports
 }
 
 // Env returns m as an environment.
-func (m *Memory) Env() Env {
+func (m *Memory) Env() subcmd.Env {
 	agents := &fenceagent.Runner{Dirs: append([]string{}, m.AgentDirs...)} // never those of the machine
-	return Env{Clock: m, Host: m, Cluster: m, Editor: m, Watcher: m, Agents: agents, Watchdog: m.Dog, Exporter: m.Exports}
+	return subcmd.Env{Editor: m, ReadEnv: subcmd.ReadEnv{Clock: m, Host: m, Cluster: m, Watcher: m, Agents: agents, Watchdog: m.Dog, Exporter: m.Exports}}
 }
 
 // Now implements Clock.
@@ -88,7 +89,7 @@ func (m *Memory) Online(_ context.Context, node string) (bool, error) {
 }
 
 // Guests implements Cluster.
-func (m *Memory) Guests(context.Context) (map[string]Guest, error) {
+func (m *Memory) Guests(context.Context) (map[string]subcmd.Guest, error) {
 	return maps.Clone(m.GuestList), nil
 }
 

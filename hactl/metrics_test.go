@@ -20,8 +20,10 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/live"
 	"pveha/hactl/monitor"
 	"pveha/hactl/monitor/exposition"
+	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -42,7 +44,7 @@ func (e encoding) Encode(_ context.Context, families []monitor.Family, format mo
 
 // losses is a snapshot with given answers. The tests of the program have a real one.
 type losses struct {
-	Snapshot
+	subcmd.Snapshot
 	m *Memory
 }
 
@@ -60,7 +62,7 @@ func (l losses) Each() (reports []*whatif.Report, err error) {
 func (m *Memory) metrics(args ...string) answer {
 	env := m.Env()
 	env.Exporter = encoding{m.Exports}
-	env.Snapshot = func(context.Context) (Snapshot, error) { return losses{m: m}, nil }
+	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return losses{m: m}, nil }
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, append([]string{"metrics"}, args...))
 	return answer{out.String(), problems.String(), exit}
@@ -142,7 +144,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		missing, says, stderr string
 		exit                  int
 	}{
-		{func(c watched) { c.AccessErr = ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", exitFailed},
+		{func(c watched) { c.AccessErr = subcmd.ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", subcmd.ExitFailed},
 		{func(c watched) { c.HasQuorum, c.Offline = false, c.NodeNames[1:] }, ofQuorum, `votes{cluster="lab"} 1`, "", 0},
 		{damageManager, ofManager, `part="status"} 1`, "cannot read /etc/pve/ha/manager_status line 2", 0},
 		{damageLRM, "watchdog_promise_seconds service_wait_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
@@ -207,14 +209,14 @@ func TestMetricsFileIsNeverAnOldAllClear(t *testing.T) {
 	require.Equal(t, os.FileMode(0o644), before.Mode(), "the collector is not root")
 
 	require.NoError(t, os.Symlink(file, link))
-	m.AccessErr = ErrUnreachable
-	require.Equal(t, answer{stderr: "pmxcfs does not answer; see 'systemctl status pve-cluster'\n", exit: exitFailed}, m.metrics("--output", link))
+	m.AccessErr = subcmd.ErrUnreachable
+	require.Equal(t, answer{stderr: "pmxcfs does not answer; see 'systemctl status pve-cluster'\n", exit: subcmd.ExitFailed}, m.metrics("--output", link))
 	requireFile(`pveha_up{cluster="lab"} 0`)
 	after, _ := os.Stat(file)
 	require.False(t, os.SameFile(before, after), "a reader of the old file sees it whole")
 
 	m.AccessErr, m.Exports.EncodeErr = nil, errors.New("no encoder")
-	require.Equal(t, answer{stderr: "no encoder\n", exit: exitFailed}, m.metrics("--output", file))
+	require.Equal(t, answer{stderr: "no encoder\n", exit: subcmd.ExitFailed}, m.metrics("--output", file))
 	require.NoFileExists(t, file)
 
 	m.Exports.EncodeErr = nil
@@ -223,7 +225,7 @@ func TestMetricsFileIsNeverAnOldAllClear(t *testing.T) {
 		file: "cannot replace %s: it is not a regular file\n", dir: "cannot replace %s: it is not a regular file\n",
 		dir + "/no/ha.prom": "cannot write %s: No such file or directory\n",
 	} {
-		require.Equal(t, answer{stderr: fmt.Sprintf(want, name), exit: exitFailed}, m.metrics("--output", name))
+		require.Equal(t, answer{stderr: fmt.Sprintf(want, name), exit: subcmd.ExitFailed}, m.metrics("--output", name))
 	}
 	require.FileExists(t, file)
 }
@@ -232,7 +234,7 @@ func TestClusterHasItsNameWithoutPmxcfs(t *testing.T) {
 	root := t.TempDir()
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: root})
 	require.NoError(t, err)
-	e := LiveExporter{FS: store.Pmxcfs{FS: files}, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
+	e := live.Exporter{FS: store.Pmxcfs{FS: files}, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
 	require.Equal(t, "node1", e.ClusterName(t.Context()))
 	require.NoError(t, os.WriteFile(e.Corosync, []byte("totem {\r\n  # cluster_name: old\r\n  cluster_name: prod-1\r\n}\r\n"), 0o644))
 	require.Equal(t, "prod-1", e.ClusterName(t.Context()))

@@ -3,12 +3,14 @@ package hactl
 import (
 	"bytes"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/released"
@@ -62,7 +64,7 @@ func TestOptionsOfAMigrationThatAreRefused(t *testing.T) {
 	} {
 		m := labOf93()
 		a := m.call(strings.Fields(call)...)
-		require.Equal(t, exitFailed, a.exit, call)
+		require.Equal(t, subcmd.ExitFailed, a.exit, call)
 		require.Contains(t, a.stderr, problem, call)
 		require.NotContains(t, m.Files, pmxcfsio.CommandsFile, call)
 	}
@@ -73,13 +75,15 @@ func TestEveryOptionOfAMigrationIsPassedOnAndDocumented(t *testing.T) {
 	line := "ha-manager migrate vm:100 node2 --"
 	env := map[string]string{"COMP_LINE": line, "COMP_POINT": "99"}
 	proposed := lab().callIn(t.Context(), Stdio{Getenv: func(name string) string { return env[name] }}, "bashcomplete", "ha-manager", "--", "node2").stdout
-	for _, o := range migrateOptions {
-		require.Equal(t, o.Name != "resource-type", passedOn[o.Name] != nil, o.Name)
+	own := slices.DeleteFunc(program.Lookup("crm-command migrate").OptionNames(), func(name string) bool {
+		return program.Lookup("crm-command relocate").Option(name) != nil
+	})
+	require.Equal(t, slices.Compact(slices.Sorted(slices.Values(slices.Concat(ha.GuestOptions["vm"], ha.GuestOptions["ct"], []string{"resource-type"})))), own)
+	for _, name := range own {
 		for _, text := range []string{help, man, proposed} {
-			require.Contains(t, text, "--"+o.Name)
+			require.Contains(t, text, "--"+name)
 		}
 	}
-	require.Len(t, passedOn, len(migrateOptions)-1)
 }
 
 // The files of the masters differ as in their sources. Ours sort the keys; with "promises: 0" our
@@ -149,7 +153,9 @@ func TestReleasedMasterIsKnownWithoutItsOwnKeys(t *testing.T) {
 		status, err := ha.ParseManagerStatus("manager_status", text)
 		require.NoError(t, err)
 		require.Zero(t, status.Promise)
-		require.True(t, writtenByOurs(status, text))
+		m := labOf93()
+		m.Time, m.Files[pmxcfsio.ManagerStatusFile] = time.Unix(int64(status.Timestamp), 0), string(text)
+		require.Contains(t, m.call("migrate", "vm:100", "node2", "--skip-config-check").stderr, "runs a release of pve-ha-go that does not know")
 	})
 }
 

@@ -14,8 +14,13 @@ import (
 
 	"pveha/hactl/chronicle"
 	"pveha/hactl/doctor"
+	"pveha/hactl/explain"
+	"pveha/hactl/fencing"
 	"pveha/hactl/monitor"
+	"pveha/hactl/simulate"
+	"pveha/hactl/status"
 	"pveha/hactl/story"
+	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/released"
@@ -42,14 +47,14 @@ func TestReleasedOptionsOnEtcd(t *testing.T) {
 // The JSON of the commands that the Perl stack has too is in the recordings of compat/cli.
 func TestReleasedJSONKeys(t *testing.T) {
 	released.Offered(t, "ha-manager-json.txt", slices.Concat(
-		released.Keys[StatusReport]("status"),
-		released.Keys[explained]("explain"),
+		released.Keys[status.Report]("status"),
+		released.Keys[explain.Report]("explain"),
 		released.Keys[whatif.Report]("simulate"),
 		released.Keys[chronicle.Report]("history"),
 		released.Keys[doctor.Report]("doctor"),
-		released.Keys[fenceReport]("fence status"),
-		released.Keys[unreadReport]("status --watch"),
-		released.Keys[eachReport]("simulate --each"),
+		released.Keys[fencing.Report]("fence status"),
+		released.Keys[status.UnreadReport]("status --watch"),
+		released.Keys[simulate.EachReport]("simulate --each"),
 		released.Keys[whatif.Report]("--dry-run"),
 		released.Keys[story.Line]("history --follow"),
 		policyKeys(t),
@@ -107,7 +112,7 @@ func TestReleasedExitCodes(t *testing.T) {
 	note("with a silent master", watchedLab(func(c watched) { c.manager.Timestamp -= 600 }), calls...)
 	note("with an idle node offline", watchedLab(func(c watched) { c.Offline, c.manager.NodeStatus["node3"] = []string{"node3"}, ha.NodeUnknown }), calls[0])
 	note("with a damaged status", watchedLab(damageLRM), calls...)
-	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = ErrUnreachable }), calls...)
+	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = subcmd.ErrUnreachable }), calls...)
 	note("with a master that does nothing", watchedLab(nil), "cluster start", "cluster shutdown --timeout 60")
 	released.Offered(t, "ha-manager-exits.txt", today)
 }

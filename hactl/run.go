@@ -4,17 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
-	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/doctor"
+	"pveha/hactl/monitor"
+	"pveha/hactl/subcmd"
 	"pveha/internal/errno"
 )
 
+// Stdio connects a command with its caller.
+type Stdio = cmdline.Stdio
+
 // Run executes a call and returns its exit status. args does not include the name of
 // the program. Run returns soon after ctx has ended.
-func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
+func Run(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
 	stdio, end := stdio.Inert(program.Read(args))
 	defer end()
 	if isCheck(args) {
@@ -23,57 +28,25 @@ func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	return runCall(ctx, env, stdio, args)
 }
 
-func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
-	q := &Query{
-		Clock: env.Clock, Host: env.Host, Cluster: readOnly{env.Cluster}, Watcher: env.Watcher, Snapshot: env.Snapshot,
-		Agents: env.Agents, Watchdog: env.Watchdog, Machine: env.Machine, History: env.History, Exporter: env.Exporter,
-		Stdio: stdio, warned: map[string]bool{},
-	}
-	err := q.run(ctx, &Edit{Query: q, Editor: env.Editor, Units: env.Units, Record: env.Record}, args)
-	var exit *exitError
+func runCall(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
+	q := subcmd.NewQuery(env.ReadEnv, stdio)
+	err := run(ctx, q, &subcmd.Edit{Query: q, Editor: env.Editor, Units: env.Units, Record: env.Record}, args)
+	var exit subcmd.ExitError
 	switch {
 	case err == nil:
-		return exitOK
+		return subcmd.ExitOK
 	case errors.As(err, &exit):
-		return exit.status
+		return int(exit)
 	}
-	fmt.Fprint(stdio.Err, errorText(err))
-	return exitFailed
-}
-
-// Query is the environment of a command that only reads.
-type Query struct {
-	Clock    Clock
-	Host     Host
-	Cluster  Cluster
-	Watcher  Watcher
-	Agents   Agents
-	Watchdog Watchdog
-	Snapshot func(ctx context.Context) (Snapshot, error)
-	Machine  func(ctx context.Context) *doctor.Machine
-	History  *chronicle.Machine
-	Exporter Exporter
-	Stdio    Stdio
-
-	warned map[string]bool // files whose problems have been printed
-}
-
-// readOnly hides all other methods of the file system.
-type readOnly struct{ Cluster }
-
-// Edit is the environment of a command that changes files.
-type Edit struct {
-	*Query
-	Editor Editor
-	Units  Units // nil in a dry run
-	Record func(line, user string)
+	fmt.Fprint(stdio.Err, subcmd.ErrorText(err))
+	return subcmd.ExitFailed
 }
 
 // run executes a call. Run prints its error.
-func (q *Query) run(ctx context.Context, edit *Edit, args []string) error {
+func run(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, args []string) error {
 	m := program.Match(args)
 	if m.First == "" || m.First == "0" {
-		return q.misused("no command specified", nil)
+		return misused(q, "no command specified", nil)
 	}
 	if m.Command == nil && m.First == "verifyapi" {
 		return nil // tests verify the table
@@ -83,59 +56,35 @@ func (q *Query) run(ctx context.Context, edit *Edit, args []string) error {
 		if !q.Host.IsRoot() {
 			return errNotRoot
 		}
-		return q.execute(ctx, edit, m)
+		return execute(ctx, q, edit, m)
 	}
 	// What is wrong with pmxcfs and the user comes before any error about arguments.
 	access := q.Cluster.Access(ctx)
 	switch {
 	case access != nil && call.New != "":
-		return withNextStep(access)
-	case errors.Is(access, ErrUnreachable):
+		return subcmd.WithNextStep(access)
+	case errors.Is(access, subcmd.ErrUnreachable):
 		return ipcError(access)
 	case !q.Host.IsRoot():
 		return errNotRoot
 	}
 	if m.Command == nil && m.First == "bashcomplete" {
-		program.Complete(q.Stdio, args[1:], func(kind string) []string { return q.complete(ctx, kind) })
+		program.Complete(q.Stdio, args[1:], func(kind string) []string { return complete(ctx, q, kind) })
 		return nil
 	}
 	if m.Group {
-		return q.misused("incomplete command '"+m.Shown+"'", &m)
+		return misused(q, "incomplete command '"+m.Shown+"'", &m)
 	}
 	if access != nil {
 		return access
 	}
 	if m.Command == nil {
-		return q.misused("unknown command '"+m.Shown+"'", nil)
+		return misused(q, "unknown command '"+m.Shown+"'", nil)
 	}
-	return q.execute(ctx, edit, m)
+	return execute(ctx, q, edit, m)
 }
 
 var errNotRoot = errors.New("please run as root")
-
-// reach returns nil if pmxcfs can be read, and otherwise one line that says so, with the next step.
-// Only a standalone command has to ask: no other is run without pmxcfs.
-func (q *Query) reach(ctx context.Context) error { return withNextStep(q.Cluster.Access(ctx)) }
-
-// withNextStep words a result of [Cluster.Access] for calls that the Perl command does not have.
-func withNextStep(err error) error {
-	if err == nil || errors.As(err, &storeError{}) {
-		return err
-	}
-	return fmt.Errorf("%w; see 'systemctl status pve-cluster'", downError{err})
-}
-
-// downError is an error of [Cluster.Access] in few words.
-type downError struct{ cause error }
-
-func (e downError) Unwrap() error { return e.cause }
-
-func (e downError) Error() string {
-	if errors.Is(e.cause, ErrNotMounted) {
-		return "pmxcfs is not mounted on /etc/pve"
-	}
-	return "pmxcfs does not answer"
-}
 
 // ipcError returns the error for an unreachable pmxcfs with the text that scripts
 // look for. The three numbers are the requests with which every call of the Perl
@@ -149,45 +98,71 @@ func ipcError(err error) error {
 }
 
 // misused prints the problem with the words of a call, and the available commands.
-func (q *Query) misused(problem string, m *cmdline.Match) error {
+func misused(q *subcmd.Query, problem string, m *cmdline.Match) error {
 	fmt.Fprint(q.Stdio.Err, program.Usage(problem, m))
-	return &exitError{exitFailed}
+	return subcmd.ExitError(subcmd.ExitFailed)
 }
 
-func (q *Query) execute(ctx context.Context, edit *Edit, m cmdline.Match) error {
+func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.Match) error {
 	warn := func(text string) { fmt.Fprintln(q.Stdio.Err, text) }
 	p, err := m.Command.Parse(m.Args, q.Stdio.Charset(), warn)
 	if err == nil {
 		switch action := m.Command.Action.(type) {
-		case reader:
+		case subcmd.Reader:
 			err = action(ctx, q, p)
-		case writer:
+		case subcmd.Writer:
 			err = action(ctx, edit, p)
 		default:
-			err = q.showHelp(p)
+			err = showHelp(q, p)
 		}
 	}
 	var usage *cmdline.UsageError
 	if errors.As(err, &usage) {
 		fmt.Fprint(q.Stdio.Err, usage.Error(), m.Command.Synopsis(m.Shown, m.Command.New))
-		return &exitError{exitFailed}
+		return subcmd.ExitError(subcmd.ExitFailed)
 	}
 	return err
 }
 
 // showHelp is the command "help".
-func (q *Query) showHelp(p params) error {
+func showHelp(q *subcmd.Query, p cmdline.Params) error {
 	if len(p.Extra) == 1 && p.Extra[0] == "new" {
 		fmt.Fprint(q.Stdio.Out, "What the Perl command does not have. It is written out in full, never shortened.\n\n", program.NewHelp())
 		return nil
 	}
 	m := program.Match(p.Extra)
 	if m.Command == nil && !m.Group {
-		return q.misused("unknown command '"+m.First+"'", nil)
+		return misused(q, "unknown command '"+m.First+"'", nil)
 	}
 	fmt.Fprintln(q.Stdio.Out, program.Help(m, p.Get("verbose") != "0"))
 	if q.Stdio.Terminal != nil {
-		fmt.Fprintln(q.Stdio.Out, "There is more that the Perl command does not have: see '"+exeName+" help new'.")
+		fmt.Fprintln(q.Stdio.Out, "There is more that the Perl command does not have: see '"+subcmd.Program+" help new'.")
 	}
 	return nil
+}
+
+var patternCheck = regexp.MustCompile(`^--?check(=|$)`)
+
+// isCheck reports whether a call is "status --check", or a misuse of it.
+func isCheck(args []string) bool {
+	if !slices.ContainsFunc(args, patternCheck.MatchString) {
+		return false
+	}
+	call := program.Read(args)
+	return call.Command != nil && call.Command.Words == "status" && (call.Unknown || call.Params.Flag("check"))
+}
+
+// runCheck keeps the conventions of a plugin whatever fails: a call that ends without a verdict is
+// UNKNOWN, with the reason in its line.
+func runCheck(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
+	var line, failure strings.Builder
+	status := runCall(ctx, env, Stdio{Out: &line, Err: &failure, Getenv: stdio.Getenv}, args)
+	if line.Len() > 0 {
+		fmt.Fprint(stdio.Out, line.String())
+		return status
+	}
+	reason, _, _ := strings.Cut(failure.String(), subcmd.Program+" status ") // the synopsis follows a misuse
+	verdict := monitor.Failed(strings.TrimPrefix(reason, "400 "))
+	fmt.Fprintln(stdio.Out, verdict)
+	return int(verdict.Level)
 }

@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
+	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
 )
 
 func TestPermissionsAndEnvironment(t *testing.T) {
-	unreachable := fmt.Errorf("%w: %w", ErrUnreachable, syscall.ECONNREFUSED)
+	unreachable := fmt.Errorf("%w: %w", subcmd.ErrUnreachable, syscall.ECONNREFUSED)
 	const ipc = "ipcc_send_rec[1] failed: Connection refused\nipcc_send_rec[2] failed: Connection refused\n" +
 		"ipcc_send_rec[3] failed: Connection refused\nUnable to load access control list: Connection refused\n"
 	for name, test := range map[string]struct {
@@ -26,19 +27,19 @@ func TestPermissionsAndEnvironment(t *testing.T) {
 		stderr  string
 		exit    int
 	}{
-		"pmxcfs does not run":          {Memory{AccessErr: unreachable}, "status", ipc, exitFailed},
-		"it is told before the rest":   {Memory{AccessErr: unreachable, NotRoot: true}, "nosuch", ipc, exitFailed},
-		"not root":                     {Memory{NotRoot: true}, "help", "please run as root\n", exitFailed},
-		"not mounted":                  {Memory{AccessErr: ErrNotMounted}, "status", "pve configuration filesystem (pmxcfs) not mounted\n", exitFailed},
-		"the API is verified anywhere": {Memory{AccessErr: unreachable, NotRoot: true}, "verifyapi", "", exitOK},
-		"no quorum":                    {Memory{}, "add vm:100", "cluster not ready - no quorum?\n", exitFailed},
+		"pmxcfs does not run":          {Memory{AccessErr: unreachable}, "status", ipc, subcmd.ExitFailed},
+		"it is told before the rest":   {Memory{AccessErr: unreachable, NotRoot: true}, "nosuch", ipc, subcmd.ExitFailed},
+		"not root":                     {Memory{NotRoot: true}, "help", "please run as root\n", subcmd.ExitFailed},
+		"not mounted":                  {Memory{AccessErr: subcmd.ErrNotMounted}, "status", "pve configuration filesystem (pmxcfs) not mounted\n", subcmd.ExitFailed},
+		"the API is verified anywhere": {Memory{AccessErr: unreachable, NotRoot: true}, "verifyapi", "", subcmd.ExitOK},
+		"no quorum":                    {Memory{}, "add vm:100", "cluster not ready - no quorum?\n", subcmd.ExitFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.cluster.NodeName = "node1"
 			require.Equal(t, answer{stderr: test.stderr, exit: test.exit}, test.cluster.call(strings.Fields(test.args)...))
 		})
 	}
-	a := (&Memory{AccessErr: ErrNotMounted}).call("rules")
+	a := (&Memory{AccessErr: subcmd.ErrNotMounted}).call("rules")
 	require.Contains(t, a.stderr, "ERROR: incomplete command 'ha-manager rules'\n", "help needs no mount")
 }
 
@@ -60,7 +61,7 @@ func TestRemoveThatCannotChangeTheRules(t *testing.T) {
 	m.Files["ha/rules.cfg"] = "node-affinity: r1\n\tnodes node1\n\tresources vm:100,vm:101\n\nnode-affinity: broken\n\tnodes node2\n\n"
 	before := m.Files["ha/resources.cfg"]
 	a := m.call("remove", "vm:100")
-	require.Equal(t, exitFailed, a.exit)
+	require.Equal(t, subcmd.ExitFailed, a.exit)
 	require.Contains(t, a.stderr, "delete resource failed: ")
 	require.Equal(t, before, m.Files["ha/resources.cfg"])
 
@@ -100,7 +101,7 @@ func TestTableIsCutAtTheEdgeOfTheTerminal(t *testing.T) {
 
 // snapshot is a snapshot with fixed answers.
 type snapshot struct {
-	Snapshot
+	subcmd.Snapshot
 	explanation *crm.Explanation
 	report      *whatif.Report
 	err         error
@@ -117,7 +118,7 @@ func (s snapshot) Fail(nodes ...string) (*whatif.Report, error) {
 // ask makes a call with a snapshot.
 func ask(s snapshot, args ...string) answer {
 	env := lab().Env()
-	env.Snapshot = func(context.Context) (Snapshot, error) { return s, nil }
+	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return s, nil }
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, args)
 	return answer{out.String(), problems.String(), exit}
@@ -140,8 +141,8 @@ func TestExplain(t *testing.T) {
 	require.Contains(t, ask(s, "explain", "vm:100", "--json").stdout, `"choice": "node2"`)
 
 	s.err = errors.New("no such service 'vm:102'")
-	require.Equal(t, answer{stderr: "no such service 'vm:102'\n", exit: exitFailed}, ask(s, "explain", "102"))
-	require.Equal(t, exitFailed, lab().call("explain", "vm:100").exit, "there is no snapshot")
+	require.Equal(t, answer{stderr: "no such service 'vm:102'\n", exit: subcmd.ExitFailed}, ask(s, "explain", "102"))
+	require.Equal(t, subcmd.ExitFailed, lab().call("explain", "vm:100").exit, "there is no snapshot")
 }
 
 func TestSimulate(t *testing.T) {
@@ -161,7 +162,7 @@ func TestSimulate(t *testing.T) {
 		Nodes: []whatif.NodeLoad{{Node: "node3", Guests: 3, MemBefore: 1 << 30, MemAfter: 9 << 30, MemSize: 8 << 30, CPUBefore: 1, CPUAfter: 3}},
 	}}
 	a := ask(s, "simulate", "--fail", "node2,node1", "--fail=node2")
-	require.Equal(t, exitProblem, a.exit, a.stderr)
+	require.Equal(t, subcmd.ExitProblem, a.exit, a.stderr)
 	require.Equal(t, []string{"node1", "node2"}, failed)
 	golden.Golden(t, "testdata/simulate.txt", []byte(a.stdout))
 	require.Contains(t, ask(s, "simulate", "--fail", "node1", "--json").stdout, `"quorate": true`)
@@ -172,8 +173,8 @@ func TestSimulate(t *testing.T) {
 	s.report = &whatif.Report{Failed: []string{"node3"}, Services: []whatif.Change{{SID: "vm:102", From: "node3", Lost: true}}}
 	require.Contains(t, ask(s, "simulate", "--fail", "node3").stdout, "vm:102   node3  nowhere")
 	for _, option := range []string{"--fail", "--reboot", "--maintenance"} {
-		require.Equal(t, answer{stderr: "no such cluster node 'node9'\n", exit: exitFailed}, ask(s, "simulate", option, "node9"))
+		require.Equal(t, answer{stderr: "no such cluster node 'node9'\n", exit: subcmd.ExitFailed}, ask(s, "simulate", option, "node9"))
 		require.Contains(t, ask(s, "simulate", option, "node1", "--each").stderr, "give one of --fail, --each, --reboot and --maintenance")
 	}
-	require.Equal(t, exitFailed, ask(s, "simulate").exit)
+	require.Equal(t, subcmd.ExitFailed, ask(s, "simulate").exit)
 }

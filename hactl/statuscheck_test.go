@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,6 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/clusterstate"
+	"pveha/hactl/status"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/wait"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -33,7 +38,7 @@ func watchedLab(change func(watched)) *Memory {
 		},
 	}, map[string]*ha.LRMStatus{}}
 	c.Files = map[string]string{pmxcfsio.ResourcesFile: "vm: 100\n\nct: 200\n\n"}
-	c.GuestList["200"] = Guest{Node: "node2", Type: "lxc"}
+	c.GuestList["200"] = subcmd.Guest{Node: "node2", Type: "lxc"}
 	for _, node := range c.NodeNames {
 		c.manager.NodeStatus[node] = ha.NodeOnline
 		c.lrm[node] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}}
@@ -115,7 +120,9 @@ func TestCheck(t *testing.T) {
 }
 
 func TestCheckThatCannotBeMadeIsUnknown(t *testing.T) {
-	down := func(c watched) { c.AccessErr = &reachError{ErrUnreachable, syscall.ECONNREFUSED} }
+	down := func(c watched) {
+		c.AccessErr = &subcmd.AccessError{Kind: subcmd.ErrUnreachable, Cause: syscall.ECONNREFUSED}
+	}
 	for _, test := range []struct {
 		change     func(watched)
 		args, want string
@@ -141,7 +148,7 @@ func TestCheckIsOneShortLineWhateverTheFilesSay(t *testing.T) {
 			sid := ha.SID(fmt.Sprint("vm:", 1000+i))
 			c.manager.ServiceStatus[sid] = &ha.ServiceStatus{Node: "node1", State: ha.Error}
 			c.Files[pmxcfsio.ResourcesFile] += "vm: " + sid.Name() + "\n\n"
-			c.GuestList[sid.Name()] = Guest{Node: "node1", Type: "qemu"}
+			c.GuestList[sid.Name()] = subcmd.Guest{Node: "node1", Type: "qemu"}
 		}
 		c.manager.MasterNode, c.manager.Timestamp = "a|b=1\n\x1b[2J", 1
 		c.NodeNames = append(c.NodeNames, strings.Repeat("é", 2000))
@@ -156,7 +163,7 @@ func TestDamagedStatusIsNamedAndTheRestIsShown(t *testing.T) {
 	failure := `cannot read /etc/pve/ha/manager_status line 2: '"' expected, at character offset 24 (before "(end of string)")` + "\n" +
 		`cannot read /etc/pve/nodes/node2/lrm_status line 1: malformed JSON string, neither tag, array, object, number, string or atom,` +
 		` at character offset 0 (before "\x{0}\x{0}")` + "\n"
-	require.Equal(t, answer{exit: exitFailed, stderr: failure, stdout: `quorum OK
+	require.Equal(t, answer{exit: subcmd.ExitFailed, stderr: failure, stdout: `quorum OK
 damaged /etc/pve/ha/manager_status line 2 (at byte 24: expected a key of the manager status, found the end of the file)
 damaged /etc/pve/nodes/node2/lrm_status line 1 (at byte 0: expected an object with the LRM status, found '\x00')
 master unknown
@@ -170,11 +177,11 @@ service vm:100 (node1, unknown)
 	require.Equal(t, m.call("status"), m.call("status", "--verbose"))
 	for _, call := range []string{"status --json", "fence status --json", "fence status"} {
 		a := m.call(strings.Fields(call)...)
-		require.Equal(t, answer{a.stdout, failure, exitFailed}, a, call)
+		require.Equal(t, answer{a.stdout, failure, subcmd.ExitFailed}, a, call)
 		require.Contains(t, a.stdout, "node3", call)
 		require.NotRegexp(t, `no active master|a person|"master": null`, a.stdout, call)
 		if strings.HasSuffix(call, "--json") {
-			var report StatusReport
+			var report status.Report
 			require.NoError(t, json.Unmarshal([]byte(a.stdout), &report))
 			require.Len(t, report.DamagedFiles, 2)
 		}
@@ -190,14 +197,19 @@ func TestNothingIsDecidedByADamagedStatus(t *testing.T) {
 	for _, damage := range []func(watched){damageManager, damageLRM} {
 		m := watchedLab(func(c watched) { damage(c); c.NodeName, c.Offline = "node3", []string{"node2"} })
 		a := m.call("fence", "confirm", "node2", "--yes")
-		require.Equal(t, exitFailed, a.exit)
+		require.Equal(t, subcmd.ExitFailed, a.exit)
 		require.Regexp(t, `^cannot read /etc/pve/.*_status line`, a.stderr)
 		require.NotContains(t, m.Files, pmxcfsio.CommandsFile)
 
-		q := &Query{Clock: m, Host: m, Cluster: m, Stdio: Stdio{Err: discard{}}, warned: map[string]bool{}}
-		require.ErrorAs(t, q.canSpareNode(t.Context()), new(*ha.StatusError), "a drill")
-		v := q.checkOnce(t.Context(), 0, func(*clusterState, time.Duration) verdict { panic("--wait has judged it") })
-		require.Contains(t, v.lines[0], "_status line")
+		dog := &idleDog{}
+		m.Dog = dog
+		require.Regexp(t, `^no drill now: cannot read /etc/pve/.*_status line`, m.call("watchdog", "drill", "--yes").stderr)
+		require.Zero(t, dog.drills)
+
+		var out strings.Builder
+		q := subcmd.NewQuery(m.Env().ReadEnv, Stdio{Out: &out, Err: io.Discard})
+		require.Error(t, wait.AtMost(t.Context(), q, new(time.Duration(0)), func(*clusterstate.State, time.Duration) wait.Progress { panic("--wait has judged it") }))
+		require.Contains(t, out.String(), "_status line")
 	}
 }
 
@@ -235,16 +247,16 @@ func TestWatchAsJSON(t *testing.T) {
 			}).Files
 		}
 	}
-	same, down := later(func(watched) {}), func() { m.AccessErr = ErrUnreachable }
+	same, down := later(func(watched) {}), func() { m.AccessErr = subcmd.ErrUnreachable }
 	s.steps = []func(){same, same, later(func(c watched) { c.manager.ServiceStatus["ct:200"].State = ha.Error }), later(damageManager), same, down, down, same}
 	m.ChangeFeed = s.changes
 	env, out := m.Env(), &strings.Builder{}
 	env.Cluster = s
-	Run(t.Context(), env, Stdio{Out: out, Err: discard{}}, []string{"status", "--watch", "--json"})
+	Run(t.Context(), env, Stdio{Out: out, Err: io.Discard}, []string{"status", "--watch", "--json"})
 	var told []string
 	for line := range strings.Lines(out.String()) {
 		var r struct {
-			StatusReport
+			status.Report
 			Error string `json:"error"`
 		}
 		require.NoError(t, json.Unmarshal([]byte(line), &r))

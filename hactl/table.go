@@ -1,19 +1,32 @@
 package hactl
 
 import (
-	"context"
 	"slices"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/config"
+	"pveha/hactl/crmcommand"
+	"pveha/hactl/diagnose"
+	"pveha/hactl/explain"
+	"pveha/hactl/fencing"
+	"pveha/hactl/metrics"
+	"pveha/hactl/policies"
+	"pveha/hactl/shutdown"
+	"pveha/hactl/simulate"
+	"pveha/hactl/status"
+	"pveha/hactl/subcmd"
+	"pveha/internal/ha"
 )
-
-// exeName is the name of the command in its texts.
-const exeName = "ha-manager"
 
 // program is the table of all commands.
 var program = cmdline.Program{
-	Name:     exeName,
-	Commands: slices.Concat(withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands)), crmCommands, ownCommands, policyCommands()),
+	Name: subcmd.Program,
+	Commands: slices.Concat(
+		config.Commands, crmcommand.Commands,
+		[]cmdline.Command{status.Command, explain.Command, diagnose.History, diagnose.Doctor, metrics.Command, simulate.Command, shutdown.Shutdown, shutdown.Start},
+		fencing.Commands, []cmdline.Command{diagnose.Lint, helpCommand}, policies.Commands(),
+	),
 	Aliases: map[string]string{
 		"migrate":  "crm-command migrate",
 		"relocate": "crm-command relocate",
@@ -21,25 +34,31 @@ var program = cmdline.Program{
 	NewMark: " (not in the Perl command)",
 }
 
-// The action of a command is a reader or a writer; that of "help" is nil.
-type (
-	reader func(ctx context.Context, q *Query, p params) error
-	writer func(ctx context.Context, e *Edit, p params) error
-	params = cmdline.Params
-)
-
-// Families of commands, in the order of the full list of commands.
-const (
-	familyGroups    = "1 groups"
-	familyResources = "2 resources"
-	familyRules     = "3 rules"
-	familyStatus    = "4 status"
-	familyOwn       = "5 own"
-	familyHelp      = "6 help"
-)
-
 // BashCompletion returns the completion file for bash.
 func BashCompletion() string { return program.BashCompletion() }
 
 // ZshCompletion returns the completion file for zsh.
 func ZshCompletion() string { return program.ZshCompletion() }
+
+var helpCommand = cmdline.Command{
+	Words: "help", Family: subcmd.FamilyHelp, Help: "Get help about specified command.", Args: []string{cmdline.ExtraArgs}, Standalone: true,
+	Options: []cmdline.Option{
+		{
+			Name: cmdline.ExtraArgs, Kind: cmdline.Array, Help: "Shows help for a specific command",
+			Complete: cmdline.CompleteCommand,
+		},
+		subcmd.BoolOption("verbose", "Verbose output format.", ""),
+	},
+}
+
+// AllowUnits makes "unit" a type of resources, in files and options. A program calls it once, before [Run].
+func AllowUnits() {
+	hacfg.AllowUnits()
+	for _, command := range program.Commands {
+		for i, option := range command.Options {
+			if slices.Equal(option.Enum, subcmd.ResourceTypes) {
+				command.Options[i].Enum = append(slices.Clone(subcmd.ResourceTypes), ha.UnitType)
+			}
+		}
+	}
+}

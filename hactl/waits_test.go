@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -23,7 +24,7 @@ func waiting(kind ha.WaitKind, what string, seconds ha.Epoch) func(watched) {
 }
 
 // onNode2 is a snapshot in which every service is started there.
-type onNode2 struct{ Snapshot }
+type onNode2 struct{ subcmd.Snapshot }
 
 func (onNode2) Explain(sid ha.SID) (*crm.Explanation, error) {
 	return &crm.Explanation{SID: sid, State: ha.Started, Request: ha.RequestStarted, Node: "node2"}, nil
@@ -31,7 +32,7 @@ func (onNode2) Explain(sid ha.SID) (*crm.Explanation, error) {
 
 func (m *Memory) explanation(args ...string) string {
 	env, out := m.Env(), &strings.Builder{}
-	env.Snapshot = func(context.Context) (Snapshot, error) { return onNode2{}, nil }
+	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return onNode2{}, nil }
 	Run(context.Background(), env, Stdio{Out: out, Err: out}, append([]string{"explain"}, args...))
 	return out.String()
 }

@@ -5,12 +5,15 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/status"
+	"pveha/hactl/subcmd"
 	"pveha/testbed/kit/golden"
 )
 
@@ -143,9 +146,9 @@ func TestStatusJSON(t *testing.T) {
 	require.Equal(t, "unable to read file '/etc/pve/nodes/node3/lrm_status'\n", a.stderr)
 	golden.Golden(t, "testdata/status.json", []byte(a.stdout))
 
-	var report StatusReport
+	var report status.Report
 	require.NoError(t, json.Unmarshal([]byte(a.stdout), &report))
-	require.Equal(t, StatusVersion, report.Version)
+	require.Equal(t, status.Version, report.Version)
 
 	empty := &Memory{NodeName: "node1", Time: testTime}
 	a = empty.call("status", "--json")
@@ -157,7 +160,7 @@ func TestStatusJSON(t *testing.T) {
 func TestStatusShowsOneThingAtATime(t *testing.T) {
 	for _, args := range [][]string{{"--verbose", "--json"}, {"--watch", "--verbose"}} {
 		a := lab().call(append([]string{"status"}, args...)...)
-		require.Equal(t, exitFailed, a.exit)
+		require.Equal(t, subcmd.ExitFailed, a.exit)
 		require.Equal(t, "400 --verbose does not go with --json or --watch\nha-manager status  [OPTIONS]\n", a.stderr)
 	}
 }
@@ -179,10 +182,19 @@ func TestStatusKeysAreDescribed(t *testing.T) {
 			collect(prefix+key+".", typ.Field(i).Type)
 		}
 	}
-	collect("", reflect.TypeFor[StatusReport]())
+	collect("", reflect.TypeFor[status.Report]())
 	var described []string
-	for _, k := range statusKeys {
-		described = append(described, k.key)
+	for _, k := range regexp.MustCompile(`(?m)^\.TP\n\.B (.*)`).FindAllStringSubmatch(status.ManKeys(), -1) {
+		described = append(described, k[1])
 	}
 	require.Equal(t, keys, described)
 }
+
+// The control sequences with which "status --watch" draws.
+const (
+	screenEnter = "\x1b[?1049h\x1b[?25l"
+	screenLeave = "\x1b[?25h\x1b[?1049l"
+	screenHome  = "\x1b[H"
+	screenEOL   = "\x1b[K\r\n"
+	screenEOS   = "\x1b[J"
+)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
 	"pveha/watchdogmux/drill"
@@ -24,9 +25,11 @@ type idleDog struct {
 	drills                          int
 }
 
-func (d *idleDog) Device() (drill.Armed, error)     { return d.armed, d.deviceErr }
+func (d *idleDog) Device() (drill.Armed, error) { return d.armed, d.deviceErr }
+
 func (d *idleDog) Results() ([]drill.Result, error) { return d.results, d.resultsErr }
-func (d *idleDog) Ready() (drill.Armed, error)      { return d.armed, d.readyErr }
+
+func (d *idleDog) Ready() (drill.Armed, error) { return d.armed, d.readyErr }
 
 func (d *idleDog) Run() (drill.Result, error) {
 	d.drills++
@@ -102,7 +105,7 @@ func TestNoDrillThatWouldHarm(t *testing.T) {
 		require.Contains(t, a.stderr, want, "while the question was open")
 		a = m.call("watchdog", "drill", "--yes")
 		require.Contains(t, a.stderr, want)
-		require.Equal(t, exitFailed, a.exit)
+		require.Equal(t, subcmd.ExitFailed, a.exit)
 		require.Zero(t, dog.drills)
 	}
 }

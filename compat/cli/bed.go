@@ -10,7 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"pveha/hactl"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
@@ -148,15 +149,15 @@ func (b *bed) prepare() error {
 }
 
 // env is the environment of the command.
-func (b *bed) env() (hactl.Env, error) {
+func (b *bed) env() (subcmd.Env, error) {
 	ipc := bedIPC{b.node}
 	fs, err := pmxcfsio.New(pmxcfsio.Config{
 		Root: pmxcfsio.DefaultRoot, Mount: bedMount{b.node}, IPC: ipc, Clock: b.clock, Journal: "none",
 	})
 	if err != nil {
-		return hactl.Env{}, err
+		return subcmd.Env{}, err
 	}
-	return hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
+	return live.New(live.Config{FS: store.Pmxcfs{FS: fs}, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
 }
 
 // filesAfter reads the files after the command, as its node sees them.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pveha/hactl"
+	"pveha/hactl/subcmd"
 	"pveha/pmxcfsio"
 )
 
@@ -20,7 +21,7 @@ type outcome struct {
 // The cluster on which recordings are made, unless they say otherwise.
 var (
 	clusterNodes  = []string{"node1", "node2", "node3"}
-	clusterGuests = map[string]hactl.Guest{
+	clusterGuests = map[string]subcmd.Guest{
 		"100": {Node: "node1", Type: "qemu"},
 		"101": {Node: "node2", Type: "qemu"},
 		"102": {Node: "node3", Type: "qemu"},
@@ -76,7 +77,7 @@ func (r *recording) replay(ctx context.Context) (o outcome, err error) {
 }
 
 // call runs the command in an environment.
-func (r *recording) call(ctx context.Context, env hactl.Env) outcome {
+func (r *recording) call(ctx context.Context, env subcmd.Env) outcome {
 	var stdout, stderr bytes.Buffer
 	exit := hactl.Run(ctx, env, hactl.Stdio{
 		Out: &stdout, Err: &stderr,

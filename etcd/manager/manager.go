@@ -12,6 +12,8 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/console"
 	"pveha/hactl/doctor"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/internal/version"
 	"pveha/node/recorder"
 	"pveha/node/tally"
@@ -41,19 +43,19 @@ func Main() {
 }
 
 // environment works on a machine that is in no cluster too, for the help.
-func environment() (hactl.Env, func(), error) {
-	node, err := hactl.Hostname()
+func environment() (subcmd.Env, func(), error) {
+	node, err := live.Hostname()
 	if err != nil {
-		return hactl.Env{}, nil, err
+		return subcmd.Env{}, nil, err
 	}
 	files, err := settings.Open()
 	if err != nil {
 		files = etcdstore.Unusable(err)
 	}
-	env := hactl.Live(hactl.LiveConfig{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File})
+	env := live.New(live.Config{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File})
 	env.Units = Owners{files}
-	env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return console.Snapshot(ctx, node, files) }
-	env.Exporter = hactl.LiveExporter{FS: files, Node: node, CountsDir: tally.DefaultDir}
+	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return console.Snapshot(ctx, node, files) }
+	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: tally.DefaultDir}
 	env.Machine = func(ctx context.Context) *doctor.Machine {
 		m := doctor.ThisMachine(ctx)
 		m.Refusal = func(name string) (string, error) {

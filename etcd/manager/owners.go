@@ -60,7 +60,7 @@ func Answer(ctx context.Context, files *etcdstore.Store) {
 	})
 }
 
-// Owners implements hactl.Units.
+// Owners implements subcmd.Units.
 type Owners struct{ Files *etcdstore.Store }
 
 // Adopt asks every node that is online.
@@ -143,7 +143,7 @@ func choose(name, last string, members pmxcfsio.Members, answers map[string]stri
 
 func list(nodes []string) string { return strings.Join(nodes, ", ") }
 
-// Drop implements hactl.Units.
+// Drop implements subcmd.Units.
 func (o Owners) Drop(ctx context.Context, name string) error {
 	guests, err := o.Files.Guests(ctx)
 	if owner, has := guests.Units[name]; err == nil && has {

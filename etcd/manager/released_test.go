@@ -14,6 +14,7 @@ import (
 	"pveha/etcd/etcdtest"
 	"pveha/etcd/unit"
 	"pveha/hactl"
+	"pveha/hactl/live"
 	"pveha/node/notify"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/released"
@@ -34,7 +35,7 @@ func TestReleasedClusterIsManaged(t *testing.T) {
 			"policy list --output-format json": `"applies-to":["unit:web@1.service"]`,
 		} {
 			var out, problems strings.Builder
-			env := hactl.Live(hactl.LiveConfig{FS: files, Node: "node1", Root: true})
+			env := live.New(live.Config{FS: files, Node: "node1", Root: true})
 			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: &problems}, strings.Fields(call)), "%s\n%s", call, &problems)
 			require.Contains(t, out.String(), want, call)
 			require.Empty(t, strings.TrimPrefix(problems.String(), neverStarted), call)

@@ -14,6 +14,7 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl"
+	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/process"
 	hanode "pveha/node"
@@ -25,7 +26,7 @@ import (
 const heapGrowth = 1000
 
 // Run executes the call of this process, and returns its exit status. environment also returns what ends it.
-func Run(environment func() (hactl.Env, func(), error)) int {
+func Run(environment func() (subcmd.Env, func(), error)) int {
 	debug.SetGCPercent(heapGrowth)
 	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -45,7 +46,7 @@ func Run(environment func() (hactl.Env, func(), error)) int {
 
 // Snapshot takes a snapshot of the cluster through the environment of the master, which
 // is only read. That stays open until ctx ends, for the files of the guests.
-func Snapshot(ctx context.Context, node string, files store.Store) (hactl.Snapshot, error) {
+func Snapshot(ctx context.Context, node string, files store.Store) (subcmd.Snapshot, error) {
 	master, err := pve.New(pve.Config{Config: hanode.Config{Node: node, Files: files}, OnlyKnownAgents: true})
 	if err != nil {
 		return nil, err

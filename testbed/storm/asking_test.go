@@ -11,6 +11,8 @@ import (
 
 	crmpve "pveha/crm/pve"
 	"pveha/hactl"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	hanode "pveha/node"
 	"pveha/node/linkwatch"
@@ -23,7 +25,7 @@ type asked struct {
 	*Cluster
 	t *testing.T
 	// prepare may change the environment of a call.
-	prepare func(env *hactl.Env, stdio *hactl.Stdio)
+	prepare func(env *subcmd.Env, stdio *hactl.Stdio)
 }
 
 // call is the result of a call of ha-manager.
@@ -38,16 +40,16 @@ func newAsked(t *testing.T, text string) *asked {
 	require.NoError(t, err, text)
 	c, err := newCluster(h)
 	require.NoError(t, err)
-	return &asked{Cluster: c, t: t, prepare: func(*hactl.Env, *hactl.Stdio) {}}
+	return &asked{Cluster: c, t: t, prepare: func(*subcmd.Env, *hactl.Stdio) {}}
 }
 
 // atNight is the clock of a process in a time zone in which a history begins at 03:13.
-type atNight struct{ hactl.Clock }
+type atNight struct{ subcmd.Clock }
 
 func (c atNight) Now() time.Time { return c.Clock.Now().In(time.FixedZone("", 5*60*60)) }
 
 // plainHost is a node without a file of watchdog settings.
-type plainHost struct{ hactl.Host }
+type plainHost struct{ subcmd.Host }
 
 func (plainHost) WatchdogSettings() (wdconfig.Settings, error) { return wdconfig.Settings{}, nil }
 
@@ -57,9 +59,9 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 	a.loop.At(time.Duration(at)*time.Second, func() {
 		a.byName[node].start(namePerson, func(p *process) {
 			fs := p.client()
-			env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
+			env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
 			env.Host, env.Watchdog = plainHost{env.Host}, nil
-			env.Snapshot = func(context.Context) (hactl.Snapshot, error) {
+			env.Snapshot = func(context.Context) (subcmd.Snapshot, error) {
 				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
 					Node: node, Files: store.Pmxcfs{FS: fs}, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 				}})

@@ -15,6 +15,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/chronicle"
+	"pveha/hactl/subcmd"
 	"pveha/internal/history"
 	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
@@ -118,7 +119,7 @@ func TestTenQuestions(t *testing.T) {
 	const master = "node3"
 	a := newAsked(t, theNight)
 	a.pvestatd()
-	a.prepare = func(env *hactl.Env, stdio *hactl.Stdio) {
+	a.prepare = func(env *subcmd.Env, stdio *hactl.Stdio) {
 		stdio.Terminal, env.Machine = terminal{}, nil
 		env.History = &chronicle.Machine{Node: master, Dir: a.recordOf(master), Clock: env.Clock}
 		env.History.Peers = func(context.Context) ([]chronicle.Peer, error) { return nil, nil }

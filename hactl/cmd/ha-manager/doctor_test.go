@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
@@ -21,8 +23,8 @@ func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 	doctor := func() string {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
 		var out strings.Builder
 		hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"doctor", "--all"})
 		return out.String()

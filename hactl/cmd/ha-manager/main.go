@@ -9,7 +9,9 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/console"
 	"pveha/hactl/doctor"
+	"pveha/hactl/live"
 	"pveha/hactl/perlcmd"
+	"pveha/hactl/subcmd"
 	"pveha/internal/version"
 	"pveha/node/recorder"
 	"pveha/node/store"
@@ -43,10 +45,10 @@ func run() int {
 
 // environment returns the cluster of this node. pmxcfs can only be asked if the file
 // system is at its usual mount point.
-func environment() (hactl.Env, func(), error) {
-	node, err := hactl.Hostname()
+func environment() (subcmd.Env, func(), error) {
+	node, err := live.Hostname()
 	if err != nil {
-		return hactl.Env{}, nil, err
+		return subcmd.Env{}, nil, err
 	}
 	cfg := pmxcfsio.Config{Root: root}
 	end := func() {}
@@ -56,17 +58,17 @@ func environment() (hactl.Env, func(), error) {
 	}
 	fs, err := pmxcfsio.New(cfg)
 	if err != nil {
-		return hactl.Env{}, nil, err
+		return subcmd.Env{}, nil, err
 	}
-	env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
-	env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, node, fs) }
+	env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
+	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, node, fs) }
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
-	env.Exporter = hactl.LiveExporter{FS: store.Pmxcfs{FS: fs}, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
+	env.Exporter = live.Exporter{FS: store.Pmxcfs{FS: fs}, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
 	return env, end, nil
 }
 
-func snapshot(ctx context.Context, node string, fs *pmxcfsio.FS) (hactl.Snapshot, error) {
+func snapshot(ctx context.Context, node string, fs *pmxcfsio.FS) (subcmd.Snapshot, error) {
 	return console.Snapshot(ctx, node, store.Pmxcfs{FS: fs})
 }

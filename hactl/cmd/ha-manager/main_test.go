@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"pveha/hactl"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
 
@@ -84,7 +86,7 @@ func (m machine) fill(t testing.TB, guests int) {
 
 // questions counts the requests of a command to the cluster file system.
 type questions struct {
-	hactl.Cluster
+	subcmd.Cluster
 	asked int
 }
 
@@ -103,7 +105,7 @@ func (q *questions) Nodes(ctx context.Context) ([]string, error) {
 	return q.Cluster.Nodes(ctx)
 }
 
-func (q *questions) Guests(ctx context.Context) (map[string]hactl.Guest, error) {
+func (q *questions) Guests(ctx context.Context) (map[string]subcmd.Guest, error) {
 	q.asked++
 	return q.Cluster.Guests(ctx)
 }
@@ -116,7 +118,7 @@ func statusCost(t *testing.T, guests int) (asked int, allocations float64) {
 	m.fill(t, guests)
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 	require.NoError(t, err)
-	env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+	env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	q := &questions{Cluster: env.Cluster}
 	env.Cluster = q
 	allocations = testing.AllocsPerRun(5, func() {

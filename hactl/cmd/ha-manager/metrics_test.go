@@ -10,7 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/live"
 	"pveha/hactl/monitor"
+	"pveha/hactl/subcmd"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
@@ -43,7 +45,7 @@ func TestMetricsGoThroughTheEncoder(t *testing.T) {
 
 // unencoded counts samples in place of encoding them.
 type unencoded struct {
-	hactl.LiveExporter
+	live.Exporter
 	samples *int
 }
 
@@ -61,9 +63,9 @@ func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fill(t, guests)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
-		env.Exporter = unencoded{hactl.LiveExporter{FS: store.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
+		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env.Exporter = unencoded{live.Exporter{FS: store.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
 		allocations = testing.AllocsPerRun(1, func() {
 			var errs strings.Builder
 			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &errs, Err: &errs}, []string{"metrics"}))

@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/released"
@@ -23,8 +25,8 @@ func TestReleasedExitCodes(t *testing.T) {
 	note := func(cluster string, calls ...string) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
-		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
 		for _, call := range calls {
 			exit := hactl.Run(t.Context(), env, hactl.Stdio{Out: io.Discard, Err: io.Discard}, strings.Fields(call))
 			today = append(today, fmt.Sprintf("%s: %s exits with %d", cluster, call, exit))

@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/live"
+	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
@@ -80,8 +82,8 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fillBusy(t, "node1", guests, 3)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := hactl.Live(hactl.LiveConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (hactl.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
 		var before, after runtime.MemStats
 		var out strings.Builder
 		runtime.ReadMemStats(&before)
@@ -100,7 +102,7 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 func BenchmarkQuestions(b *testing.B) {
 	m := build(b)
 	m.buildEncoder(b)
-	here, err := hactl.Hostname()
+	here, err := live.Hostname()
 	require.NoError(b, err)
 	for _, size := range [][2]int{{1000, 3}, {10000, 3}, {1000, 32}, {10000, 32}} {
 		for _, call := range []string{"doctor", "metrics", "metrics --simulate 0", "simulate --each"} {

@@ -1,0 +1,180 @@
+// Package config has the commands that list and change resources, groups and rules, and their dry runs.
+package config
+
+import (
+	"slices"
+
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+)
+
+// Commands list and change resources, groups and rules.
+var Commands = withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands))
+
+// resourceSettings are the settings of a resource.
+var resourceSettings = []cmdline.Option{
+	{
+		Name: "state", Kind: cmdline.String, Help: "Requested resource state.", Default: "started",
+		Enum: []string{"started", "stopped", "enabled", "disabled", "ignored"},
+	},
+	groupOption(false),
+	subcmd.BoolOption("failback", subcmd.FailbackHelp, "1"),
+	subcmd.BoolOption("auto-rebalance", "HA resource may be migrated during automatic rebalancing.", "1"),
+	countOption("max_restart", "Maximal number of tries to restart the resource on a node after its start failed."+
+		" When reached, the HA manager will try to relocate the resource to an eligible node."),
+	countOption("max_relocate", "Maximal number of resource relocate tries when a resource fails to start."),
+	commentOption("Description."),
+}
+
+var resourceCommands = []cmdline.Command{
+	{
+		Words: "config", Family: subcmd.FamilyResources, Help: "List HA resources.",
+		Options: []cmdline.Option{subcmd.TypeOption("Only list resources of specific type", subcmd.ResourceTypes, false)},
+		Action:  subcmd.Reader(listResources),
+	},
+	{
+		Words: "add", Family: subcmd.FamilyResources, Help: "Create a new HA resource.", Args: []string{"sid"},
+		Options: slices.Concat([]cmdline.Option{subcmd.SidArg(subcmd.CompleteNewSID)}, resourceSettings,
+			[]cmdline.Option{subcmd.TypeOption("Resource type.", subcmd.ResourceTypes, false)}),
+		Action: subcmd.Writer(addResource),
+	},
+	{
+		Words: "set", Family: subcmd.FamilyResources, Help: "Update resource configuration.", Args: []string{"sid"},
+		Options: slices.Concat([]cmdline.Option{subcmd.SidArg(subcmd.CompleteSID)}, resourceSettings, subcmd.EditOptions),
+		Action:  subcmd.Writer(setResource),
+	},
+	{
+		Words: "remove", Family: subcmd.FamilyResources, Help: "Delete resource configuration.", Args: []string{"sid"},
+		Options: []cmdline.Option{subcmd.SidArg(subcmd.CompleteSID), subcmd.BoolOption("purge", "Remove this resource from rules that reference it,"+
+			" deleting the rule if this resource is the only resource in the rule", "1")},
+		Action: subcmd.Writer(removeResource),
+	},
+}
+
+// groupSettings are the settings of a group, except for its nodes.
+var groupSettings = []cmdline.Option{
+	subcmd.BoolOption("restricted", "Resources bound to restricted groups may only run on nodes defined by the group.", "0"),
+	subcmd.BoolOption("nofailback", "The CRM tries to run services on the node with the highest priority."+
+		" If a node with higher priority comes online, the CRM migrates the service to that node."+
+		" Enabling nofailback prevents that behavior.", "0"),
+	commentOption("Description."),
+}
+
+func nodesOption(required bool) cmdline.Option {
+	return cmdline.Option{
+		Name: "nodes", Kind: cmdline.String, Help: subcmd.NodesHelp, TypeText: subcmd.NodesText,
+		Required: required, Check: subcmd.CheckHANode, List: true, Complete: subcmd.CompleteNode,
+	}
+}
+
+const deprecated = " (deprecated in favor of HA rules)"
+
+var groupCommands = []cmdline.Command{
+	{
+		Words: "groupconfig", Family: subcmd.FamilyGroups, Help: "Get HA groups." + deprecated,
+		Action: subcmd.Reader(listGroups),
+	},
+	{
+		Words: "groupadd", Family: subcmd.FamilyGroups, Help: "Create a new HA group." + deprecated, Args: []string{"group"},
+		Options: slices.Concat([]cmdline.Option{groupOption(true), nodesOption(true)}, groupSettings,
+			[]cmdline.Option{subcmd.TypeOption("Group type.", []string{"group"}, false)}),
+		Action: subcmd.Writer(addGroup),
+	},
+	{
+		Words: "groupset", Family: subcmd.FamilyGroups, Help: "Update ha group configuration." + deprecated, Args: []string{"group"},
+		Options: slices.Concat([]cmdline.Option{groupOption(true), nodesOption(false)}, groupSettings, subcmd.EditOptions),
+		Action:  subcmd.Writer(setGroup),
+	},
+	{
+		Words: "groupremove", Family: subcmd.FamilyGroups, Help: "Delete ha group configuration." + deprecated,
+		Args: []string{"group"}, Options: []cmdline.Option{groupOption(true)},
+		Action: subcmd.Writer(removeGroup),
+	},
+}
+
+// ruleVariants returns the settings of a rule by type. If required is set, settings
+// that a new rule needs are marked as required.
+func ruleVariants(required bool) []cmdline.Variant {
+	resources := cmdline.Option{
+		Name: "resources", Kind: cmdline.String, Help: subcmd.SidsHelp, TypeText: "<type>:<name>{,<type>:<name>}*",
+		Required: required, Check: subcmd.CheckSID, List: true, Complete: subcmd.CompleteSID,
+	}
+	disable := subcmd.BoolOption("disable", "Whether the HA rule is disabled.", "")
+	comment := commentOption("HA rule description.")
+	return []cmdline.Variant{
+		{Type: "node-affinity", Options: []cmdline.Option{
+			resources, nodesOption(required), disable, comment,
+			affinityOption("Describes whether the HA resources are supposed to be placed on the given nodes ('positive'),"+
+				" or are supposed to be placed on any but the given nodes ('negative').", "positive", false),
+			subcmd.BoolOption("strict", "Describes whether the node affinity rule is strict or non-strict.", "0"),
+		}},
+		{Type: "resource-affinity", Options: []cmdline.Option{
+			resources, disable, comment,
+			affinityOption("Describes whether the HA resources are supposed to be kept on the same node ('positive'),"+
+				" or are supposed to be kept on separate nodes ('negative').", "", required),
+		}},
+	}
+}
+
+func affinityOption(help, preset string, required bool) cmdline.Option {
+	return cmdline.Option{
+		Name: "affinity", Kind: cmdline.String, Help: help, Default: preset,
+		Required: required, Enum: []string{"positive", "negative"},
+	}
+}
+
+var ruleArg = cmdline.Option{
+	Name: "rule", Kind: cmdline.String, Help: "HA rule identifier.",
+	Required: true, Check: subcmd.CheckConfigID, Complete: subcmd.CompleteRule,
+}
+
+var ruleTypeArg = subcmd.TypeOption("HA rule type.", subcmd.RuleTypes, true)
+
+var ruleFilters = []cmdline.Option{
+	subcmd.TypeOption("Limit the returned list to the specified rule type.", subcmd.RuleTypes, false),
+	{
+		Name: "resource", Kind: cmdline.String, Complete: subcmd.CompleteSID,
+		Help: "Limit the returned list to rules affecting the specified resource.",
+	},
+}
+
+var ruleCommands = []cmdline.Command{
+	{
+		Words: "rules list", Family: subcmd.FamilyRules, Help: "Get HA rules.",
+		Options: ruleFilters, Tabular: true, Action: subcmd.Reader(listRules),
+	},
+	{
+		Words: "rules config", Family: subcmd.FamilyRules, Help: "Get HA rules.",
+		Options: ruleFilters, Tabular: true, Action: subcmd.Reader(showRules),
+	},
+	{
+		Words: "rules add", Family: subcmd.FamilyRules, Help: "Create HA rule.", Args: []string{"type", "rule"},
+		Options: []cmdline.Option{ruleTypeArg, ruleArg}, ByType: ruleVariants(true),
+		Action: subcmd.Writer(addRule),
+	},
+	{
+		Words: "rules set", Family: subcmd.FamilyRules, Help: "Update HA rule.", Args: []string{"type", "rule"},
+		Options: slices.Concat([]cmdline.Option{ruleTypeArg, ruleArg}, subcmd.EditOptions), ByType: ruleVariants(false),
+		Action: subcmd.Writer(setRule),
+	},
+	{
+		Words: "rules remove", Family: subcmd.FamilyRules, Help: "Delete HA rule.", Args: []string{"rule"},
+		Options: []cmdline.Option{ruleArg},
+		Action:  subcmd.Writer(removeRule),
+	},
+}
+
+func groupOption(required bool) cmdline.Option {
+	return cmdline.Option{
+		Name: "group", Kind: cmdline.String, Help: "The HA group identifier.",
+		Required: required, Check: subcmd.CheckConfigID, Complete: subcmd.CompleteGroup,
+	}
+}
+
+func commentOption(help string) cmdline.Option {
+	return cmdline.Option{Name: "comment", Kind: cmdline.String, Help: help, MaxChars: subcmd.MaxComment}
+}
+
+func countOption(name, help string) cmdline.Option {
+	return cmdline.Option{Name: name, Kind: cmdline.Integer, Help: help, Natural: true, Default: "1"}
+}

@@ -1,0 +1,147 @@
+package config
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/internal/perljson"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+)
+
+// listGroups is the command "groupconfig".
+func listGroups(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
+	groups, err := q.Groups(ctx)
+	if err != nil {
+		return err
+	}
+	if err := requireGroups(ctx, q, "cannot index groups"); err != nil {
+		return err
+	}
+	var b strings.Builder
+	for _, id := range slices.Sorted(maps.Keys(groups.ByID)) {
+		g := groups.ByID[id]
+		fmt.Fprintf(&b, "group: %s\n", id)
+		if g.Comment != "" {
+			fmt.Fprintf(&b, "\tcomment %s\n", g.Comment)
+		}
+		fmt.Fprintf(&b, "\tnodes %s\n", strings.Join(g.Nodes, ","))
+		if g.NoFailback != nil {
+			fmt.Fprintf(&b, "\tnofailback %s\n", perljson.Digit(*g.NoFailback))
+		}
+		if g.Restricted != nil {
+			fmt.Fprintf(&b, "\trestricted %s\n", perljson.Digit(*g.Restricted))
+		}
+		b.WriteByte('\n')
+	}
+	fmt.Fprint(q.Stdio.Out, b.String())
+	return nil
+}
+
+// requireGroups returns an error if groups have been replaced by rules. If the cluster
+// has a node that is too old for rules, the first group can still be added, because all
+// nodes understand groups.
+func requireGroups(ctx context.Context, q *subcmd.Query, what string) error {
+	inUse, err := hasManagedGroups(ctx, q)
+	if err != nil || inUse {
+		return err
+	}
+	nodes, err := q.Releases(ctx)
+	if err != nil || len(nodes.Lack(release.Rules)) > 0 {
+		return err
+	}
+	return errors.New(what + ": ha groups have been migrated to rules")
+}
+
+// addGroup is the command "groupadd".
+func addGroup(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	if err := requireGroups(ctx, e.Query, "cannot create group"); err != nil {
+		return err
+	}
+	if err := e.Begin(ctx); err != nil {
+		return err
+	}
+	id, values := p.Get("group"), p.Except("group", "type")
+	if err := checkSection(hacfg.GroupSchema(), "group", id, values); err != nil {
+		return err
+	}
+	return editGroups(ctx, e, "create ha group failed", func(g *hacfg.Groups) error {
+		return g.Add(id, values)
+	})
+}
+
+// setGroup is the command "groupset".
+func setGroup(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	if err := requireGroups(ctx, e.Query, "cannot update group"); err != nil {
+		return err
+	}
+	return editGroups(ctx, e, "update ha group failed", func(g *hacfg.Groups) error {
+		if err := subcmd.CheckDigest(g.Digest, p); err != nil {
+			return err
+		}
+		return g.Change(p.Get("group"), hacfg.Change{
+			Set:    p.Except("group", "delete", "digest"),
+			Delete: cfgparse.SplitList(p.Get("delete")),
+		})
+	})
+}
+
+// removeGroup is the command "groupremove".
+func removeGroup(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	if err := requireGroups(ctx, e.Query, "cannot delete group"); err != nil {
+		return err
+	}
+	return editGroups(ctx, e, "delete ha group failed", func(g *hacfg.Groups) error {
+		resources, err := e.Resources(ctx)
+		if err != nil {
+			return err
+		}
+		for _, sid := range slices.Sorted(maps.Keys(resources.ByID)) {
+			if group := resources.ByID[sid].Group; group != "" && group == p.Get("group") {
+				return fmt.Errorf("ha group is used by service '%s'", sid)
+			}
+		}
+		g.Remove(p.Get("group"))
+		return nil
+	})
+}
+
+// editGroups changes groups.cfg under the lock of the HA domain.
+func editGroups(ctx context.Context, e *subcmd.Edit, prefix string, edit func(*hacfg.Groups) error) error {
+	return e.Locked(ctx, prefix, func(ctx context.Context) error {
+		groups, err := e.Groups(ctx)
+		if err != nil {
+			return err
+		}
+		if err := edit(groups); err != nil {
+			return err
+		}
+		return e.Write(ctx, pmxcfsio.GroupsFile, groups.Write)
+	})
+}
+
+// groupsMigrated tells whether all groups have been migrated to rules.
+func groupsMigrated(g *hacfg.Groups) bool { return len(g.ByID) == 0 && len(g.Broken) == 0 }
+
+// hasManagedGroups tells whether groups are still in use.
+func hasManagedGroups(ctx context.Context, q *subcmd.Query) (bool, error) {
+	g, err := q.Groups(ctx)
+	if err != nil {
+		return false, err
+	}
+	return !groupsMigrated(g), nil
+}
+
+// checkSection rejects invalid values of a new section before the lock is taken.
+func checkSection(schema *cfgparse.Schema, typ, id string, values map[string]string) error {
+	_, err := schema.Create(typ, id, values)
+	return err
+}

@@ -1,0 +1,356 @@
+package config
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/policies"
+	"pveha/hactl/subcmd"
+	"pveha/internal/ha"
+	"pveha/internal/perljson"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+)
+
+// listResources is the command "config".
+func listResources(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	resources, err := q.Resources(ctx)
+	if err != nil {
+		return err
+	}
+	groups, err := q.Groups(ctx)
+	if err != nil {
+		return err
+	}
+	var b strings.Builder
+	for _, sid := range slices.Sorted(maps.Keys(resources.ByID)) {
+		r := resources.ByID[sid]
+		if p.Get("type") != "" && p.Get("type") != sid.Type() {
+			continue
+		}
+		b.WriteString(string(sid) + "\n")
+		for _, setting := range resourceLines(r, !groupsMigrated(groups)) {
+			b.WriteString("\t" + setting + "\n")
+		}
+		b.WriteByte('\n')
+		if !groupsMigrated(groups) && r.Group != "" && r.Group != "0" && groups.ByID[r.Group] == nil {
+			fmt.Fprintf(q.Stdio.Err, "error: property 'group' - group '%s' does not exist\n", r.Group)
+		}
+	}
+	fmt.Fprint(q.Stdio.Out, b.String())
+	return nil
+}
+
+// resourceLines returns the settings of a resource, sorted.
+func resourceLines(r *hacfg.Resource, withGroup bool) []string {
+	var lines []string
+	add := func(key, value string) { lines = append(lines, key+" "+value) }
+	if r.AutoRebalance != nil {
+		add("auto-rebalance", perljson.Digit(*r.AutoRebalance))
+	}
+	if r.Comment != "" {
+		add("comment", r.Comment)
+	}
+	if r.Failback != nil {
+		add("failback", perljson.Digit(*r.Failback))
+	}
+	if r.Group != "" && withGroup {
+		add("group", r.Group)
+	}
+	if r.MaxRelocate != nil {
+		add("max_relocate", strconv.Itoa(*r.MaxRelocate))
+	}
+	if r.MaxRestart != nil {
+		add("max_restart", strconv.Itoa(*r.MaxRestart))
+	}
+	if r.State != "" {
+		add("state", string(r.State))
+	}
+	return lines
+}
+
+// addResource is the command "add".
+func addResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	if err := e.Begin(ctx); err != nil {
+		return err
+	}
+	id, err := e.ServiceID(ctx, p.Get("sid"))
+	if err != nil {
+		return err
+	}
+	if typ := p.Get("type"); typ != "" && typ != id.Typ {
+		return fmt.Errorf("types does not match")
+	}
+	if p.Has("group") {
+		if err := requireGroups(ctx, e.Query, "invalid parameter 'group'"); err != nil {
+			return err
+		}
+	}
+	if err := checkGuest(ctx, e.Query, id); err != nil {
+		return err
+	}
+	if err := requireResourceKept(ctx, e.Query, p); err != nil {
+		return err
+	}
+	values := p.Except("sid", "type")
+	if err := checkSection(hacfg.ResourceSchema(), id.Typ, string(id.SID), values); err != nil {
+		return err
+	}
+	return e.Locked(ctx, "create resource failed", func(ctx context.Context) error {
+		resources, err := e.Resources(ctx)
+		if err != nil {
+			return err
+		}
+		if err := resources.Add(id.SID, values); err != nil {
+			return err
+		}
+		if err := checkCapacity(ctx, e.Query, resources, id.SID); err != nil {
+			return err
+		}
+		if err := adopt(ctx, e, id.SID); err != nil {
+			return err
+		}
+		policies.Drop(ctx, e, id.SID) // first, so that no daemon sees the new resource with them
+		return e.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
+	})
+}
+
+// checkGuest refuses a resource without a guest of its type.
+func checkGuest(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID) error {
+	if hacfg.ResourceSchema().Type(id.Typ) == nil {
+		return fmt.Errorf("unknown section type '%s'", id.Typ)
+	}
+	if _, err := hacfg.ResourceSchema().CheckHeader(id.Typ, id.Name); err != nil || id.Typ == ha.UnitType {
+		return err
+	}
+	guests, err := q.Guests(ctx)
+	if err != nil {
+		return err
+	}
+	guest, ok := guests[id.Name]
+	if !ok {
+		return fmt.Errorf("resource '%s' does not exist in cluster", id.SID)
+	}
+	if typ, _ := subcmd.ResourceType(guest.Type); typ != id.Typ {
+		what := "VM"
+		if id.Typ == "ct" {
+			what = "container"
+		}
+		return fmt.Errorf("resource '%s' - guest with ID %s is not a %s", id.SID, id.Name, what)
+	}
+	return nil
+}
+
+// setResource is the command "set".
+func setResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	id, err := e.ServiceID(ctx, p.Get("sid"))
+	if err != nil {
+		return err
+	}
+	if err := checkGroup(ctx, e.Query, p.Get("group")); err != nil {
+		return err
+	}
+	if err := CheckServiceState(ctx, e.Query, id.SID, p.Get("state")); err != nil {
+		return err
+	}
+	if err := requireResourceKept(ctx, e.Query, p); err != nil {
+		return err
+	}
+	return e.Locked(ctx, "update resources config failed", func(ctx context.Context) error {
+		resources, err := e.Resources(ctx)
+		if err != nil {
+			return err
+		}
+		if err := subcmd.CheckDigest(resources.Digest, p); err != nil {
+			return err
+		}
+		change := hacfg.Change{
+			Set:    p.Except("sid", "delete", "digest"),
+			Delete: cfgparse.SplitList(p.Get("delete")),
+		}
+		ignored := func() bool { return resources.ByID[id.SID] != nil && resources.ByID[id.SID].State == ha.RequestIgnored }
+		wasIgnored := ignored()
+		if err := resources.Change(id.SID, change); err != nil {
+			return err
+		}
+		if wasIgnored && !ignored() {
+			if err := adopt(ctx, e, id.SID); err != nil {
+				return err
+			}
+		}
+		return e.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
+	})
+}
+
+// checkGroup returns an error for a group that does not exist. "" and "0" mean no
+// group.
+func checkGroup(ctx context.Context, q *subcmd.Query, group string) error {
+	if group == "" || group == "0" {
+		return nil
+	}
+	if err := requireGroups(ctx, q, "invalid parameter 'group'"); err != nil {
+		return err
+	}
+	groups, err := q.Groups(ctx)
+	if err != nil {
+		return err
+	}
+	if _, broken := groups.Broken[group]; groups.ByID[group] == nil || broken {
+		return fmt.Errorf("HA group '%s' does not exist", group)
+	}
+	return nil
+}
+
+// removeResource is the command "remove".
+func removeResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	id, err := e.ServiceID(ctx, p.Get("sid"))
+	if err != nil {
+		return err
+	}
+	resources, err := e.Resources(ctx)
+	if err != nil {
+		return err
+	}
+	if resources.ByID[id.SID] == nil {
+		return fmt.Errorf("cannot delete service '%s', not HA managed!", id.SID)
+	}
+	purge := !p.Has("purge") || p.Flag("purge")
+	return e.Locked(ctx, "delete resource failed", func(ctx context.Context) error {
+		resources, err := e.Resources(ctx)
+		if err != nil {
+			return err
+		}
+		resources.Remove(id.SID)
+		// Both texts are created before the first file is changed, so that an error
+		// changes neither file.
+		kept, err := resources.Write()
+		if err != nil {
+			return err
+		}
+		rules, err := purgedRules(ctx, e.Query, id.SID, purge)
+		if err != nil {
+			return err
+		}
+		if err := e.Editor.Write(ctx, pmxcfsio.ResourcesFile, kept); err != nil {
+			return err
+		}
+		defer policies.Drop(ctx, e, id.SID)
+		defer drop(ctx, e, id.SID)
+		if rules == nil {
+			return nil
+		}
+		return e.Editor.Write(ctx, pmxcfsio.RulesFile, rules)
+	})
+}
+
+// purgedRules returns the text of rules.cfg without a resource, or nil if the file does
+// not change. A file with invalid sections cannot be written, but this matters only if
+// a rule contains the resource.
+func purgedRules(ctx context.Context, q *subcmd.Query, sid ha.SID, purge bool) ([]byte, error) {
+	if !purge {
+		return nil, nil
+	}
+	rules, err := q.Rules(ctx)
+	if err != nil {
+		return nil, err
+	}
+	used := false
+	for _, rule := range rules.ByID {
+		used = used || rule.Resources[sid]
+	}
+	if len(rules.Broken) > 0 && !used {
+		return nil, nil
+	}
+	rules.Purge(sid)
+	data, err := rules.Write()
+	if data == nil && err == nil {
+		data = []byte{}
+	}
+	return data, err
+}
+
+// checkCapacity refuses a new resource that the master would leave queued, because its status is full.
+func checkCapacity(ctx context.Context, q *subcmd.Query, resources *hacfg.Resources, added ha.SID) error {
+	if resources.ByID[added].State == ha.RequestIgnored {
+		return nil
+	}
+	nodes, err := q.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	room := ha.NewRoom(ha.MaxStatusSize, nodes)
+	for sid, resource := range resources.ByID {
+		if sid != added && resource.State != ha.RequestIgnored {
+			room.Add(sid)
+		}
+	}
+	if room.Fits(added) {
+		return nil
+	}
+	return fmt.Errorf("HA has %d resources, and room for %d", room.Services, room.Limit())
+}
+
+// managed tells whether the HA stack manages a resource: it is configured and not
+// ignored, and the stack is not disarmed with resource mode "ignore".
+func managed(r *hacfg.Resource, manager *ha.ManagerStatus) bool {
+	if r == nil || r.State == ha.RequestIgnored {
+		return false
+	}
+	return manager.Disarm == nil || manager.Disarm.Mode != ha.DisarmIgnore
+}
+
+// CheckManaged refuses a resource that the HA stack does not manage.
+func CheckManaged(ctx context.Context, q *subcmd.Query, sid ha.SID) error {
+	resources, err := q.Resources(ctx)
+	if err != nil {
+		return err
+	}
+	r := resources.ByID[sid]
+	manager := &ha.ManagerStatus{}
+	if r != nil && r.State != ha.RequestIgnored {
+		if manager, err = q.ManagerStatus(ctx); err != nil {
+			return err
+		}
+	}
+	if !managed(r, manager) {
+		return fmt.Errorf("resource '%s' is not HA managed", sid)
+	}
+	return nil
+}
+
+// CheckServiceState rejects every request for a service in state error, except to
+// disable it.
+func CheckServiceState(ctx context.Context, q *subcmd.Query, sid ha.SID, asked string) error {
+	resources, err := q.Resources(ctx)
+	if err != nil {
+		return err
+	}
+	r := resources.ByID[sid]
+	if r == nil || r.State == ha.RequestIgnored {
+		return nil
+	}
+	manager, err := q.ManagerStatus(ctx)
+	if err != nil {
+		return err
+	}
+	service := manager.ServiceStatus[sid]
+	if !managed(r, manager) || service == nil || service.State != ha.Error || asked == string(ha.RequestDisabled) {
+		return nil
+	}
+	return fmt.Errorf("service '%s' in error state, must be disabled and fixed first", sid)
+}
+
+// requireResourceKept refuses settings of a resource that an old node would drop.
+func requireResourceKept(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	if !p.Has("auto-rebalance") {
+		return nil
+	}
+	return q.RequireFeature(ctx, release.Exemption)
+}

@@ -1,0 +1,213 @@
+package crmcommand
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/hactl/clusterstate"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/wait"
+	"pveha/internal/ha"
+)
+
+// enableMaintenance is the command "crm-command node-maintenance enable".
+func enableMaintenance(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	node := p.Get("node")
+	if err := e.CheckNode(ctx, node); err != nil {
+		return err
+	}
+	if err := checkMaintenance(ctx, e.Query, node); err != nil {
+		return err
+	}
+	if err := e.Queue(ctx, ha.Command{Kind: ha.CommandEnableMaintenance, Node: node}); err != nil {
+		return err
+	}
+	if p.Flag("wait") {
+		return waitForMaintenance(ctx, e, node, p)
+	}
+	return nil
+}
+
+// disableMaintenance is the command "crm-command node-maintenance disable".
+func disableMaintenance(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	if err := e.CheckNode(ctx, p.Get("node")); err != nil {
+		return err
+	}
+	return e.Queue(ctx, ha.Command{Kind: ha.CommandDisableMaintenance, Node: p.Get("node")})
+}
+
+// checkMaintenance fails if the master would ignore a request for the maintenance of a node. It
+// looks twice before it does: a command such as arm-ha, which the master has just taken, is for a
+// moment neither in the queue nor in the status.
+func checkMaintenance(ctx context.Context, q *subcmd.Query, node string) error {
+	if maintenanceRefusal(ctx, q, node) == "" {
+		return nil
+	}
+	if err := q.Clock.Sleep(ctx, wait.Pause); err != nil {
+		return err
+	}
+	if reason := maintenanceRefusal(ctx, q, node); reason != "" {
+		return fmt.Errorf("cannot enable maintenance mode for node '%s' - %s", node, reason)
+	}
+	return nil
+}
+
+// refusalUntracked is for a node that the active master does not list.
+const refusalUntracked = "node is not tracked by HA"
+
+// maintenanceRefusal returns why the master would ignore a request once it has taken the commands
+// that are queued. It returns "" if the request would be in force then, and if that cannot be told:
+// without quorum, or with a file that cannot be read.
+func maintenanceRefusal(ctx context.Context, q *subcmd.Query, node string) string {
+	if q.RequireQuorum(ctx) != nil {
+		return ""
+	}
+	queue, queueErr := q.PendingCommands(ctx) // before the status, to which its commands move
+	m, statusErr := q.ManagerStatus(ctx)
+	member, memberErr := q.Cluster.Online(ctx, node)
+	if queueErr != nil || statusErr != nil || memberErr != nil {
+		return ""
+	}
+	requested := m.NodeRequest[node].Maintenance
+	for _, c := range subcmd.ParseCommands(queue) {
+		switch {
+		case c.Kind == ha.CommandArm:
+			m.Disarm = nil
+		case c.Kind == ha.CommandDisarm:
+			m.Disarm = &ha.Disarm{Mode: c.Mode}
+		case c.Kind == ha.CommandDisableMaintenance && c.Node == node:
+			requested = false
+		}
+	}
+	// A master brings the states of the nodes up to date before it takes commands.
+	state := m.NodeStatus[node]
+	switch active := clusterstate.Freshness(q.Clock.Now(), m.Timestamp) != clusterstate.OldStatus; {
+	case state == ha.NodeMaintenance, state == ha.NodeFence:
+	case !member:
+		state = ha.NodeUnknown
+	case !active:
+		state = ha.NodeOnline
+	}
+	switch reason := m.MaintenanceRefusalIn(node, state); {
+	case reason == ha.RefusalDisarmed:
+		return reason
+	case reason == ha.RefusalRequested, requested:
+		return ""
+	case state == "":
+		return refusalUntracked
+	default:
+		return reason
+	}
+}
+
+// waitForMaintenance waits until a node is in maintenance and has no more services to
+// move.
+func waitForMaintenance(ctx context.Context, e *subcmd.Edit, node string, p cmdline.Params) error {
+	command := ha.Command{Kind: ha.CommandEnableMaintenance, Node: node}
+	quiet := time.Duration(0)
+	last := -1
+	return wait.Until(ctx, e.Query, p, func(s *clusterstate.State, waited time.Duration) wait.Progress {
+		var v wait.Progress
+		left := servicesOn(s, node)
+		if len(left) != last {
+			last, quiet = len(left), waited
+		}
+		state := s.Manager.NodeStatus[node]
+		switch {
+		case wait.Pending(ctx, e.Query, command):
+			v.Lines = append(v.Lines, "the CRM has not taken the command yet")
+			if reason := s.NoManager(); reason != "" {
+				v.Lines = append(v.Lines, reason)
+			}
+		case state != ha.NodeMaintenance:
+			lrm, _ := s.LRMState(node)
+			v.Lines = append(v.Lines, fmt.Sprintf("node %s is %s, its LRM: %s", node, state, lrm))
+		case len(left) == 0:
+			return wait.Progress{Lines: append(unmovable(s, node), fmt.Sprintf("node %s is in maintenance", node)), Done: true}
+		default:
+			v.Lines = append(v.Lines, fmt.Sprintf("node %s is in maintenance, %d services are left", node, len(left)))
+		}
+		v.Blockers = append(v.Blockers, v.Lines...)
+		for _, line := range left {
+			v.Blockers = append(v.Blockers, whyStays(ctx, e.Query, s, line))
+		}
+		if waited-quiet >= wait.Grace {
+			v.Lines = v.Blockers
+		}
+		return v
+	})
+}
+
+// servicesOn returns the services that keep a node busy.
+func servicesOn(s *clusterstate.State, node string) []clusterstate.Service {
+	var left []clusterstate.Service
+	for _, line := range s.ServiceList() {
+		status := &ha.ServiceStatus{State: line.Status.State, Node: line.Status.Node}
+		if ha.CountActiveServices(map[ha.SID]*ha.ServiceStatus{line.SID: status}, node) > 0 {
+			left = append(left, line)
+		}
+	}
+	return left
+}
+
+// unmovable returns a line for each service that stays on a node because it is
+// failed or frozen.
+func unmovable(s *clusterstate.State, node string) []string {
+	var lines []string
+	for _, line := range s.ServiceList() {
+		state := line.Status.State
+		if line.Node == node && (state == ha.Error || state == ha.Freeze) {
+			lines = append(lines, fmt.Sprintf("%s: %s, stays there", line.SID, line.State))
+		}
+	}
+	return lines
+}
+
+// whyStays returns why a service is still on its node.
+func whyStays(ctx context.Context, q *subcmd.Query, s *clusterstate.State, line clusterstate.Service) string {
+	what := fmt.Sprintf("%s: %s", line.SID, line.State)
+	switch line.Status.State {
+	case ha.Migrate, ha.Relocate:
+		return what + " to " + line.Status.Target
+	case ha.Started, ha.Recovery:
+		return what + ", " + whyNoNode(ctx, q, s, line)
+	case ha.RequestStop, ha.RequestStartBalance, ha.Fence:
+		return what
+	case ha.Stopped, ha.RequestStart, ha.Freeze, ha.Error:
+	}
+	return what
+}
+
+// whyNoNode returns for each other node why a service cannot move there.
+func whyNoNode(ctx context.Context, q *subcmd.Query, s *clusterstate.State, line clusterstate.Service) string {
+	online := onlineNodes(s.Manager)
+	if len(online) == 0 {
+		return "no other node is online"
+	}
+	compiled, err := compiledRules(ctx, q.Quietly(), s.Manager)
+	if err != nil {
+		return "its rules cannot be read: " + strings.TrimSpace(subcmd.ErrorText(err))
+	}
+	allowed, _ := compiled.NodeAffinity(line.SID, online)
+	var reasons []string
+	free := false
+	for _, node := range online {
+		motion, err := motionOf(ctx, q.Quietly(), line.SID, node)
+		switch {
+		case !slices.Contains(allowed, node):
+			reasons = append(reasons, fmt.Sprintf("a strict node affinity rule does not allow %s", node))
+		case err == nil && len(motion.Apart) > 0:
+			reasons = append(reasons, fmt.Sprintf("%s on %s is kept apart from it", motion.Apart[0], node))
+		default:
+			free = true
+		}
+	}
+	if free {
+		return "will be moved"
+	}
+	return "cannot be moved: " + strings.Join(reasons, ", ")
+}

@@ -1,0 +1,111 @@
+// Package diagnose has the commands "doctor", "lint" and "history": their options and output. The checks
+// are in package doctor, and the records in package chronicle.
+package diagnose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/whatif"
+)
+
+var Doctor = cmdline.Command{
+	Words: "doctor", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(runDoctor),
+	Help: "Check the cluster and this node, and print a line for each finding, the worst first, with what to do. Nothing is changed." +
+		" Exit status: 0 healthy, 1 warning, 2 critical, 3 something is not known.",
+	Options: []cmdline.Option{
+		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
+		subcmd.JsonOption,
+		{
+			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: checkCheck,
+			Help: "Leave out these checks, for risks that you accept.",
+		},
+	},
+}
+
+func checkCheck(name string) error {
+	if !slices.ContainsFunc(doctor.Checks, func(c doctor.Check) bool { return c.Name == name }) {
+		return errors.New("there is no such check: its name is the second word of a finding")
+	}
+	return nil
+}
+
+// doctorExits are the exit statuses of "doctor", which are those of a Nagios plugin.
+var doctorExits = map[doctor.Severity]int{doctor.Warning: 1, doctor.Critical: 2, doctor.Unknown: 3}
+
+// runDoctor is the command "doctor".
+func runDoctor(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	src := q.Sources()
+	if q.Machine != nil {
+		src.Machine = q.Machine(ctx)
+	}
+	if q.Snapshot != nil {
+		src.Losses = func() ([]*whatif.Report, error) {
+			snapshot, err := q.TakeSnapshot(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return snapshot.Each()
+		}
+	}
+	facts := doctor.Gather(ctx, src)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	r := facts.Report(cfgparse.SplitList(p.Get("skip")))
+	if !p.Flag("json") {
+		printFindings(q, r, p.Flag("all"))
+	} else if err := q.PrintJSON(r); err != nil {
+		return err
+	}
+	if r.Result != doctor.Healthy {
+		return subcmd.ExitError(doctorExits[r.Result])
+	}
+	return nil
+}
+
+func printFindings(q *subcmd.Query, r *doctor.Report, all bool) {
+	for _, line := range r.Lines(all) {
+		if columns := q.Columns(); columns > 0 {
+			severity, rest, _ := strings.Cut(line, " ")
+			fmt.Fprint(q.Stdio.Out, cmdline.Fill(fmt.Sprintf("%-9s", severity), strings.Repeat(" ", 9), rest, columns))
+		} else {
+			fmt.Fprintln(q.Stdio.Out, line)
+		}
+	}
+	out := q.Stdio.Err // so that each line of the output is a finding
+	if r.Result == doctor.Healthy {
+		out = q.Stdio.Out
+	}
+	fmt.Fprintln(out, r.Summary(all))
+}
+
+// lint is the command "lint".
+func lint(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
+	facts := doctor.Gather(ctx, q.Sources())
+	if len(facts.Unread) > 0 {
+		return facts.Unread[0].Err
+	}
+	findings := facts.Run(doctor.Lint)
+	for _, f := range findings {
+		fmt.Fprintln(q.Stdio.Out, f)
+	}
+	if len(findings) > 0 {
+		fmt.Fprintf(q.Stdio.Err, "%d problems\n", len(findings))
+		return subcmd.ExitError(subcmd.ExitProblem)
+	}
+	return nil
+}
+
+var Lint = cmdline.Command{
+	Words: "lint", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(lint),
+	Help: "Check all files of the HA stack and list every problem with its file and line." +
+		" Exit status 1: there are problems.",
+}

@@ -1,0 +1,44 @@
+// Package fencing has the commands "fence" and "watchdog": what proves that a node is off, tests of
+// these proofs, and the confirmation by a person.
+package fencing
+
+import (
+	"slices"
+
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/wait"
+)
+
+var Commands = []cmdline.Command{
+	{
+		Words: "fence status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceStatus), Options: []cmdline.Option{subcmd.JsonOption},
+		Help: "Show for each node what would prove its death and after how many seconds, its fence devices, and what they did last.",
+	},
+	{
+		Words: "fence test", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceTest), Args: []string{"node"},
+		Options: []cmdline.Option{subcmd.NodeArg(subcmd.NodeHelp, subcmd.CompleteNode)},
+		Help: "Ask every fence device of a node for its power state. Nothing is switched." +
+			" Exit status 1 means that a device has failed or gave a wrong answer, or that there is none.",
+	},
+	{
+		Words: "fence confirm", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(fenceConfirm), Args: []string{"node"},
+		Options: slices.Concat([]cmdline.Option{
+			subcmd.NodeArg(subcmd.NodeHelp, subcmd.CompleteNode),
+			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."},
+		}, wait.Options),
+		Help: "State that a lost node is off, so that its resources are recovered at once, also those that wait for proof." +
+			" If it is not off, guests run twice and destroy their disks. It holds until the node is seen again." +
+			" It also ends the wait of nodes that start no guest because the lost node may have newer files, and needs no master for that.",
+	},
+	{
+		Words: "watchdog status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(watchdogStatus),
+		Help: "Show the watchdog of this node, how soon it is believed to reset the node and why, and the results of its drills.",
+	},
+	{
+		Words: "watchdog drill", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(watchdogDrill),
+		Options: []cmdline.Option{{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."}},
+		Help: "Let the watchdog reset this node, without a shutdown, and measure how long that takes. No guest may run here." +
+			" After the boot 'watchdog status' shows the result. If it is slower than expected, the node goes by it.",
+	},
+}

@@ -1,0 +1,127 @@
+package fencing
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/crm/fenceagent"
+	"pveha/hactl/clusterstate"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/pmxcfsio"
+)
+
+// deviceReview is the configured devices, and which of them can be used with the agents of this node.
+type deviceReview struct {
+	fenceagent.Review
+	all fence.Config
+}
+
+// ReviewDevices removes the unusable devices from c.
+func ReviewDevices(ctx context.Context, q *subcmd.Query, c *fence.Config) deviceReview {
+	describe := func(agent string) (*fenceagent.Metadata, error) { return q.Agents.Describe(ctx, agent) }
+	r := deviceReview{fenceagent.Check(c.Devices, describe), *c}
+	c.Devices = r.Usable
+	return r
+}
+
+// unusableDevice is a device that is not used for a node.
+type unusableDevice struct {
+	Device string `json:"device"`
+	Line   int    `json:"line"` // of fence.cfg
+	Reason string `json:"reason"`
+}
+
+func (u unusableDevice) String() string {
+	return fmt.Sprintf("%s: UNUSABLE: line %d: %s", u.Device, u.Line, u.Reason)
+}
+
+func (r deviceReview) unusable(node string) (devices []unusableDevice) {
+	for _, level := range r.all.Levels(node) {
+		if fault := r.Fault(level.Device, node); fault != nil {
+			devices = append(devices, unusableDevice{level.Device, fault.Line, fault.Err.Error()})
+		}
+	}
+	return devices
+}
+
+// ReadConfig reads the fencing configuration. If fence.cfg is unusable, it returns the rest
+// together with a *hacfg.FenceError.
+func ReadConfig(ctx context.Context, q *subcmd.Query) (c fence.Config, err error) {
+	dc, err := subcmd.ReadConfig(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	if err != nil {
+		return c, err
+	}
+	c.Mode = cmp.Or(dc.Fencing, hacfg.FencingWatchdog)
+	if c.FenceOptions, err = subcmd.ReadConfig(ctx, q, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions); err != nil {
+		return c, err
+	}
+	data, err := q.Read(ctx, pmxcfsio.CorosyncFile)
+	if err != nil {
+		return c, err
+	}
+	c.Corosync = hacfg.ParseCorosync(data)
+	if data, err = q.Read(ctx, pmxcfsio.FenceFile); err != nil {
+		return c, err
+	}
+	c.Devices, err = hacfg.ParseFenceStrictly(subcmd.Path(pmxcfsio.FenceFile), data)
+	return c, err
+}
+
+// partName returns "pdu:2" for a part of a device, and "ipmi" if it is the only one.
+func partName(level hacfg.FenceLevel, command hacfg.FenceCommand) string {
+	if len(level.Commands) == 1 {
+		return level.Device
+	}
+	return level.Device + ":" + command.Part
+}
+
+// fenceTest is the command "fence test".
+func fenceTest(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	node := p.Get("node")
+	if err := q.CheckNode(ctx, node); err != nil {
+		return err
+	}
+	c, err := ReadConfig(ctx, q)
+	if err != nil {
+		return err
+	}
+	unusable := ReviewDevices(ctx, q, &c).unusable(node)
+	levels, alive := c.Levels(node), seemsAlive(ctx, q, node)
+	failed := len(levels) == 0 || len(unusable) > 0
+	for _, u := range unusable {
+		fmt.Fprintln(q.Stdio.Out, u)
+	}
+	if len(levels)+len(unusable) == 0 {
+		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, subcmd.Path(pmxcfsio.FenceFile))
+	}
+	for _, level := range levels {
+		for _, command := range level.Commands {
+			state := "on"
+			switch answer := q.Agents.Status(ctx, command, c.Timeout); {
+			case answer.Err != nil:
+				state, failed = "FAILED: "+answer.Err.Error(), true
+			case (answer.Off || answer.SeemsOff) && alive:
+				state, failed = "WRONG: off, but the node is running: check address and plug", true
+			case answer.Off:
+				state = "off"
+			case answer.SeemsOff:
+				state = "off (no proof: this agent also says it for other states)"
+			}
+			fmt.Fprintf(q.Stdio.Out, "%s: %s\n", partName(level, command), state)
+		}
+	}
+	if failed {
+		return subcmd.ExitError(subcmd.ExitProblem)
+	}
+	return nil
+}
+
+// seemsAlive reports whether a node is this one, or its LRM has just written its status.
+func seemsAlive(ctx context.Context, q *subcmd.Query, node string) bool {
+	lrm, err := q.Quietly().LRMStatus(ctx, node)
+	return node == q.Host.Node() || err == nil && clusterstate.Freshness(q.Clock.Now(), lrm.Timestamp) != clusterstate.OldStatus
+}

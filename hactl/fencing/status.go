@@ -1,0 +1,224 @@
+package fencing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/hactl/clusterstate"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+)
+
+// Report is the output of "fence status".
+type Report struct {
+	Mode         hacfg.FencingMode          `json:"mode"`
+	Nodes        []Node                     `json:"nodes"`
+	Notes        []string                   `json:"notes"`
+	DamagedFiles []clusterstate.DamagedFile `json:"damaged_files,omitempty"`
+}
+
+// Node is one node in it.
+type Node struct {
+	fence.Estimate
+	Promise  ha.Epoch         `json:"promise"`            // seconds; 0: none
+	Timeouts string           `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
+	Devices  []string         `json:"devices"`            // by priority
+	Unusable []unusableDevice `json:"unusable_devices,omitempty"`
+	Step     string           `json:"step,omitempty"`
+	Last     *ha.FenceRecord  `json:"last,omitempty"`
+	// Unguarded are the services for which only a device or a person is proof. Waiting are those
+	// of them whose node is lost.
+	Unguarded []ha.SID         `json:"unguarded,omitempty"`
+	Waiting   []ha.SID         `json:"waiting_for_proof,omitempty"`
+	Confirmed *ha.Confirmation `json:"confirmed,omitempty"`
+}
+
+// fenceStatus is the command "fence status".
+func fenceStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	s, err := clusterstate.Read(ctx, q)
+	if err != nil {
+		return err
+	}
+	nodes, err := q.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := ReadConfig(ctx, q)
+	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
+		return err
+	}
+	r := Report{Mode: c.Mode, Nodes: []Node{}, Notes: append(fenceNotes(s, c), timeoutNotes(s, c)...)}
+	r.DamagedFiles = s.DamagedFiles()
+	review := ReviewDevices(ctx, q, &c)
+	for _, node := range s.WithWaiting(nodes) {
+		n := OfNode(s, c, node)
+		n.Unusable = review.unusable(node)
+		r.Nodes = append(r.Nodes, n)
+	}
+	if s.Doubt == "" && slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Proof == fence.ByPerson }) {
+		r.Notes = append(r.Notes, "a person is needed where the nodes that would remain are no majority")
+	}
+	if p.Flag("json") {
+		return cmp.Or(q.PrintJSON(r), clusterstate.FailIfDamaged(q, s))
+	}
+	fmt.Fprint(q.Stdio.Out, fenceText(s, r, q.Stdio.TableOptions(p)))
+	return clusterstate.FailIfDamaged(q, s)
+}
+
+func OfNode(s *clusterstate.State, c fence.Config, node string) Node {
+	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
+	n := Node{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Devices: []string{}, Step: s.FenceStep(node)}
+	if s.ManagerDamaged() || s.LRMDamaged(node) {
+		n.Estimate = fence.Estimate{Node: node, Proof: clusterstate.Unknown}
+	}
+	if t := lrm.Promised(); t != (ha.Timeouts{}) {
+		n.Promise, n.Timeouts = t.Promise(), t.String()
+	}
+	for _, level := range c.Levels(node) {
+		var parts []string
+		for _, command := range level.Commands {
+			parts = append(parts, partName(level, command))
+		}
+		n.Devices = append(n.Devices, strings.Join(parts, " + "))
+	}
+	if record, ok := s.Manager.Fencing[node]; ok {
+		n.Last = &record
+	}
+	n.Unguarded, n.Waiting, n.Confirmed = s.Unguarded(node), s.WaitingByNode()[node], s.Confirmation(node)
+	return n
+}
+
+// fenceNotes returns what limits fencing in the whole cluster.
+func fenceNotes(s *clusterstate.State, c fence.Config) []string {
+	notes := []string{}
+	switch {
+	case s.ManagerDamaged(): // nothing is known of the master
+	case s.IsDisarmed():
+		notes = append(notes, "HA is disarmed: no node is fenced")
+	case !s.IsManaged():
+		notes = append(notes, "there is no active master")
+	case s.Manager.Promise == 0:
+		notes = append(notes, fmt.Sprintf("the master on %s goes by the lock alone", s.Manager.MasterNode))
+	case len(s.Nodes()) > 1 && !slices.ContainsFunc(s.Nodes(), func(node string) bool {
+		return node != s.Manager.MasterNode && (runsOurs(s, node) || s.LRMDamaged(node))
+	}):
+		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.Manager.MasterNode))
+	}
+	notes = s.WithWait(notes...)
+	if c.StartAlone && !c.Corosync.Agreed() {
+		notes = append(notes, fmt.Sprintf("with 'start-alone: 1', a node that boots alone goes on after %d s, although its files may be old", ha.LockLifetime))
+	}
+	if s.Doubt != "" {
+		notes = append(notes, "recovery is "+s.DoubtNote())
+	}
+	switch {
+	case c.Devices == nil:
+		notes = append(notes, "no device is used, because fence.cfg has errors: see 'ha-manager lint'")
+	case c.Mode.UsesDevices():
+		notes = append(notes, hardwareMasters(s), "the seconds do not include the time that a fence agent takes")
+	case len(c.Devices.Devices) > 0:
+		notes = append(notes, "no device is used without 'fencing: hardware' or 'both' in datacenter.cfg")
+	}
+	return notes
+}
+
+// timeoutNotes says why nodes have longer timeouts than the fast profile begins with.
+func timeoutNotes(s *clusterstate.State, c fence.Config) (notes []string) {
+	hang := c.Corosync.Hang(0)
+	least := ha.LeastClientTimeout(hang)
+	if slices.ContainsFunc(s.Nodes(), func(node string) bool {
+		t := s.LRMs[node].Promised()
+		return t.Client == least && t.Grace < ha.DefaultGrace
+	}) {
+		notes = append(notes, fmt.Sprintf("the shortest client timeout is %d s: by corosync.conf, writes can hang for %.0f s", least, hang.Seconds()))
+	}
+	return notes
+}
+
+// runsOurs reports whether the LRM of a node writes any key that the Perl stack does not have.
+func runsOurs(s *clusterstate.State, node string) bool {
+	lrm := s.LRMs[node]
+	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
+}
+
+// fenceText formats a report for people.
+func fenceText(s *clusterstate.State, r Report, o cmdline.TableOptions) string {
+	var rows []cmdline.Row
+	var steps, results, exposed, unusable []string
+	for _, n := range r.Nodes {
+		row := cmdline.Row{
+			"node": n.Node, "promise": "none", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
+			"proof": string(n.Proof), "after": secondsOrPerson(n.Seconds), "fallback": secondsOrPerson(n.Fallback),
+		}
+		if n.Proof == clusterstate.Unknown {
+			row["after"], row["fallback"] = clusterstate.Unknown, clusterstate.Unknown
+		}
+		if s.LRMDamaged(n.Node) {
+			row["promise"] = clusterstate.Unknown
+		} else if n.Promise != 0 {
+			row["promise"] = fmt.Sprintf("%d s", n.Promise)
+		}
+		rows = append(rows, row)
+		for _, u := range n.Unusable {
+			unusable = append(unusable, n.Node+": "+u.String())
+		}
+		if n.Step != "" {
+			steps = append(steps, n.Node+": "+n.Step)
+		}
+		if len(n.Unguarded) > 0 && !s.IsDisarmed() {
+			exposed = append(exposed, n.Node+": "+whatif.SomeOf(n.Unguarded))
+		}
+		if last := n.Last; last != nil {
+			results = append(results, fmt.Sprintf("%s: %s ('%s', by %s, %s)", n.Node, last.Step, last.Device, last.By, s.Time(last.Time)))
+			if last.Error != "" {
+				results = append(results, n.Node+": last error: "+last.Error)
+			}
+		}
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "fencing: %s\n", r.Mode)
+	b.WriteString(cmdline.Table([]string{"node", "promise", "devices", "proof", "after", "fallback"}, rows, o))
+	subcmd.Section(&b, "Devices that are not used", unusable, o.Width)
+	subcmd.Section(&b, "Under way", steps, o.Width)
+	subcmd.Section(&b, "Not guarded, so that only a device or a person is proof", exposed, o.Width)
+	subcmd.Section(&b, "Last results of devices", results, o.Width)
+	subcmd.Section(&b, "Notes", r.Notes, o.Width)
+	return b.String()
+}
+
+// secondsOrPerson formats a time of an estimate.
+func secondsOrPerson(seconds ha.Epoch) string {
+	if seconds == 0 {
+		return "a person"
+	}
+	return fmt.Sprintf("%d s", seconds)
+}
+
+// hardwareMasters says which nodes could fence by hardware. Those with the Perl stack cannot.
+func hardwareMasters(s *clusterstate.State) string {
+	var able, unable []string
+	for _, node := range s.Nodes() {
+		if s.LRMs[node].HardwareFencing {
+			able = append(able, node)
+		} else if !s.LRMDamaged(node) {
+			unable = append(unable, node)
+		}
+	}
+	switch {
+	case len(able) == 0:
+		return "no node has reported yet that it can use devices"
+	case len(unable) == 0 && len(able) < len(s.Nodes()):
+		return "as master, " + strings.Join(able, " and ") + " can use devices"
+	case len(unable) == 0:
+		return "every node can use devices as master"
+	}
+	return fmt.Sprintf("as master, %s can use devices, %s only the lock", strings.Join(able, " and "), strings.Join(unable, " and "))
+}

@@ -1,0 +1,111 @@
+// Package policies has the commands "policy", which list and change the policies for order, health and retry.
+package policies
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+)
+
+// policyHelp has the help and the default of each property of a policy.
+var policyHelp = map[string]struct{ text, preset string }{
+	"services": {text: "The resources to which it applies, bound to the guests that have these IDs now (example: vm:100,101)."},
+	"tag":      {text: "It applies to the resources whose guests have this tag, which has to be a registered one."},
+	"all":      {text: "It applies to all resources."},
+	"disable":  {text: "The policy is kept, and not applied."},
+	"comment":  {text: "Description."},
+
+	"after":   {text: "The resources that have to be ready first. They stop last."},
+	"ready":   {"When a VM in --after is ready: when it runs, or when its guest agent answers.", "running"},
+	"timeout": {"For how many seconds one guest is waited for.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
+
+	"silence":      {"For how many seconds a guest has to give no sign of life until it is restarted.", strconv.Itoa(hacfg.DefaultSilence)},
+	"max-restarts": {"How often a guest is restarted within an hour.", strconv.Itoa(hacfg.DefaultMaxRestarts)},
+	"command":      {text: "One line that is run in a container to check it. The web server can read it, so it is no place for a password."},
+
+	"pause":     {"Seconds until a resource in state error is first tried again.", strconv.Itoa(hacfg.DefaultPause)},
+	"max-pause": {"Seconds up to which the pauses grow. The default is no less than --pause.", strconv.Itoa(hacfg.DefaultMaxPause)},
+	"tries":     {text: "How often it is tried again. Without it there is no limit."},
+}
+
+// policyOption returns the option for a property. Its bounds are checked when it is set.
+func policyOption(p cfgparse.Property) cmdline.Option {
+	help := policyHelp[p.Name]
+	o := cmdline.Option{Name: p.Name, Kind: cmdline.Kind(p.Type), Help: help.text, Default: help.preset, Enum: p.Enum}
+	if p.Minimum != nil && p.Maximum != nil {
+		o.TypeText = fmt.Sprintf("<integer> (%.0f - %.0f)", *p.Minimum, *p.Maximum)
+	}
+	switch p.Name {
+	case "services", "after":
+		o.TypeText, o.List, o.Check, o.Complete = "<sid>{,<sid>}*", true, subcmd.CheckSIDOrVMID, subcmd.CompleteSID
+	case "tag":
+		o.Complete = subcmd.CompleteTag
+	case "command":
+		o.Path = true // a shell gets these bytes, whatever the locale of this call
+	}
+	return o
+}
+
+// policyOptions returns the options that all types have, and those of each type.
+func policyOptions() (common []cmdline.Option, variants []cmdline.Variant) {
+	for i, typ := range hacfg.PolicyTypes {
+		v := cmdline.Variant{Type: string(typ)}
+		for _, p := range hacfg.PolicySchema(typ).Properties {
+			if slices.ContainsFunc(hacfg.PolicyTypes, func(t hacfg.PolicyType) bool { return hacfg.PolicySchema(t).Property(p.Name) == nil }) {
+				v.Options = append(v.Options, policyOption(p))
+			} else if i == 0 {
+				common = append(common, policyOption(p))
+			}
+		}
+		variants = append(variants, v)
+	}
+	return common, variants
+}
+
+func Commands() []cmdline.Command {
+	common, variants := policyOptions()
+	var types []string
+	var typed []cmdline.Option
+	for _, v := range variants {
+		types = append(types, v.Type)
+		for _, o := range v.Options {
+			o.Help = "Type " + v.Type + ": " + o.Help
+			typed = append(typed, o)
+		}
+	}
+	id := cmdline.Option{Name: "policy", Kind: cmdline.String, Help: "The name of the policy.", Required: true, Check: subcmd.CheckConfigID}
+	known := id
+	known.Complete = subcmd.CompletePolicy
+	dryRun := cmdline.Option{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and list the policies as they would be."}
+	return []cmdline.Command{
+		{
+			Words: "policy list", Family: subcmd.FamilyOwn, New: true, Tabular: true, Action: subcmd.Reader(listPolicies),
+			Help: "List the policies, the resources to which each applies now, and what has no effect.",
+			Options: []cmdline.Option{
+				subcmd.TypeOption("Only the policies of this type.", types, false),
+				{Name: "resource", Kind: cmdline.String, Check: subcmd.CheckSIDOrVMID, Complete: subcmd.CompleteSID, Help: "Only the policies that apply to this resource."},
+			},
+		},
+		{
+			Words: "policy add", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(addPolicy), Args: []string{"type", "policy"},
+			Help: "Create a policy. It needs one of --services, --tag and --all.",
+			Options: slices.Concat([]cmdline.Option{subcmd.TypeOption("order: guests start and stop one after the other. health: a guest that is dead inside is restarted."+
+				" retry: a resource whose starts failed leaves the state error by itself.", types, true), id, dryRun}, common),
+			ByType: variants,
+		},
+		{
+			Words: "policy set", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(setPolicy), Args: []string{"policy"},
+			Help:    "Change a policy. One of --services, --tag and --all replaces the others.",
+			Options: slices.Concat([]cmdline.Option{known, dryRun}, common, typed, subcmd.EditOptions),
+		},
+		{
+			Words: "policy remove", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(removePolicy), Args: []string{"policy"},
+			Help: "Delete a policy.", Options: []cmdline.Option{known, dryRun, subcmd.DigestOption},
+		},
+	}
+}

@@ -1,0 +1,210 @@
+package policies
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// addPolicy is the command "policy add".
+func addPolicy(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	return editPolicies(ctx, e, "create policy failed", p, func(ctx context.Context, file *hacfg.Policies) error {
+		values, err := policyValues(ctx, e.Query, p)
+		if err != nil {
+			return err
+		}
+		return file.Add(p.Get("policy"), hacfg.PolicyType(p.Get("type")), values)
+	})
+}
+
+// setPolicy is the command "policy set".
+func setPolicy(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	return editPolicies(ctx, e, "update policy failed", p, func(ctx context.Context, file *hacfg.Policies) error {
+		if _, err := file.Find(p.Get("policy")); err != nil {
+			return err
+		}
+		values, err := policyValues(ctx, e.Query, p)
+		if err != nil {
+			return err
+		}
+		return file.Change(p.Get("policy"), hacfg.Change{Set: values, Delete: cfgparse.SplitList(p.Get("delete"))})
+	})
+}
+
+// removePolicy is the command "policy remove".
+func removePolicy(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
+	return editPolicies(ctx, e, "delete policy failed", p, func(_ context.Context, file *hacfg.Policies) error {
+		_, err := file.Find(p.Get("policy"))
+		file.Remove(p.Get("policy"))
+		return err
+	})
+}
+
+// editPolicies changes the policy file under the lock of the HA domain, and then warns of what has no
+// effect in the policy of the call.
+func editPolicies(ctx context.Context, e *subcmd.Edit, prefix string, p cmdline.Params, edit func(context.Context, *hacfg.Policies) error) error {
+	planned := e.Draft()
+	if p.Flag("dry-run") {
+		e = e.Draft()
+	}
+	if err := e.Begin(ctx); err != nil {
+		return err
+	}
+	var notes []policy.Note
+	err := e.Locked(ctx, prefix, func(ctx context.Context) error {
+		text, err := editedPolicies(ctx, e.Query, p, edit)
+		if err != nil {
+			return err
+		}
+		_ = planned.Editor.Write(ctx, pmxcfsio.PoliciesFile, text) // a draft does not fail
+		after := planned.Examine(ctx).Policies
+		if after.File.Lookup(p.Get("policy")) != nil { // a removal needs no check, and must work whatever else is wrong
+			if after.Err != nil {
+				return after.Err
+			}
+			if err := refuseCircles(ctx, e.Query, after.Plan.Circles); err != nil {
+				return err
+			}
+		}
+		notes = after.Findings
+		return e.Editor.Write(ctx, pmxcfsio.PoliciesFile, text)
+	})
+	if err != nil {
+		return err
+	}
+	if p.Flag("dry-run") {
+		return listPolicies(ctx, planned.Query, cmdline.Params{})
+	}
+	for _, n := range notes {
+		if n.Policy == p.Get("policy") {
+			fmt.Fprint(e.Stdio.Err, cmdline.Fill("warning: ", "  ", n.Text, cmdline.Columns))
+		}
+	}
+	return nil
+}
+
+// editedPolicies returns the new text of the file.
+func editedPolicies(ctx context.Context, q *subcmd.Query, p cmdline.Params, edit func(context.Context, *hacfg.Policies) error) ([]byte, error) {
+	file, err := q.Policies(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := subcmd.CheckDigest(file.Digest, p); err != nil {
+		return nil, err
+	}
+	if err := edit(ctx, file); err != nil {
+		return nil, err
+	}
+	text, err := file.Write()
+	if len(text) > pmxcfsio.MaxFileSize {
+		return nil, fmt.Errorf("%s would have %d bytes, and pmxcfs allows %d: use a tag in place of long lists",
+			subcmd.Path(pmxcfsio.PoliciesFile), len(text), pmxcfsio.MaxFileSize)
+	}
+	return text, err
+}
+
+// refuseCircles fails for a circle that the file does not have yet. One that it has, from an editor or a
+// new tag, must not stand in the way of the changes that undo it.
+func refuseCircles(ctx context.Context, q *subcmd.Query, circles [][]ha.SID) error {
+	if len(circles) == 0 {
+		return nil
+	}
+	known := map[ha.SID]int{}
+	for i, circle := range q.Examine(ctx).Policies.Plan.Circles {
+		for _, sid := range circle {
+			known[sid] = i + 1
+		}
+	}
+	for _, circle := range circles {
+		switch {
+		case !slices.ContainsFunc(circle, func(sid ha.SID) bool { return known[sid] == 0 || known[sid] != known[circle[0]] }):
+		case len(circle) == 1:
+			return fmt.Errorf("that would be a circle: %s would wait for itself", circle[0])
+		default:
+			return fmt.Errorf("that would be a circle: %s would wait for each other", ha.Some(circle, subcmd.MaxListed))
+		}
+	}
+	return nil
+}
+
+// policyValues returns the properties of a call, with the marks of the guests in its lists.
+func policyValues(ctx context.Context, q *subcmd.Query, p cmdline.Params) (map[string]string, error) {
+	values := p.Except("policy", "type", "delete", "digest", "dry-run")
+	for _, key := range []string{"services", "after"} {
+		if values[key] == "" {
+			continue
+		}
+		var err error
+		if values[key], err = markedList(ctx, q, values[key]); err != nil {
+			return nil, err
+		}
+	}
+	tag := values["tag"]
+	if tag == "" {
+		return values, nil
+	}
+	registered, err := q.RegisteredTags(ctx)
+	if err != nil || slices.Contains(registered, tag) {
+		return values, err
+	}
+	if err := hacfg.PolicySchema(hacfg.OrderPolicy).Property("tag").Verify(tag); err != nil {
+		return nil, fmt.Errorf("'%s' is not one tag", tag)
+	}
+	return nil, fmt.Errorf("the tag '%s' is not registered, so anybody who may edit a guest could set it. Register it under"+
+		" Datacenter, Options, Registered Tags, or with:\n  pvesh set /cluster/options --registered-tags '%s'", tag, strings.Join(append(registered, tag), ";"))
+}
+
+// markedList returns a list of resources or VMIDs as the file has it.
+func markedList(ctx context.Context, q *subcmd.Query, list string) (string, error) {
+	resources, err := q.Resources(ctx)
+	if err != nil {
+		return "", err
+	}
+	guests, err := q.Guests(ctx)
+	if err != nil {
+		return "", err
+	}
+	named := map[ha.SID]string{}
+	for _, item := range cfgparse.SplitList(list) {
+		sid := ha.SID(item)
+		if subcmd.PatternNumber.MatchString(item) {
+			typ, err := subcmd.ResourceType(guests[item].Type)
+			if err != nil {
+				return "", fmt.Errorf("unable to detect SID from VMID - VM/CT %s does not exist", item)
+			}
+			sid = ha.SID(typ + ":" + item)
+		}
+		if resources.ByID[sid] == nil {
+			return "", fmt.Errorf("%s is no HA resource: see 'ha-manager config', and 'ha-manager add'", sid)
+		}
+		traits, err := q.Traits(ctx, sid, guests[sid.Name()])
+		if err != nil {
+			return "", err
+		}
+		named[sid] = hacfg.Named{SID: sid, Mark: traits.Mark}.String()
+	}
+	var items []string
+	for _, sid := range slices.Sorted(maps.Keys(named)) {
+		items = append(items, named[sid])
+	}
+	return strings.Join(items, ","), nil
+}
+
+// Drop takes a service out of the policies, so that a new guest with its ID inherits nothing
+// even if it has no mark. It is a part of "add" and "remove", which other packages run and which must
+// not depend on this file. So it is silent: what stays behind has its mark, or is reported by "lint".
+func Drop(ctx context.Context, e *subcmd.Edit, sid ha.SID) {
+	if file, err := e.Quietly().Policies(ctx); err == nil && file.Purge(sid) {
+		_ = e.Write(ctx, pmxcfsio.PoliciesFile, file.Write)
+	}
+}

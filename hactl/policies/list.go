@@ -1,0 +1,144 @@
+package policies
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/hactl/subcmd"
+	"pveha/internal/ha"
+)
+
+// The states of a policy in a list.
+const (
+	policyInUse      = "in use"
+	policyDisabled   = "disabled"
+	policyNotApplied = "not applied"
+)
+
+// listedPolicy is a policy with what it does now.
+type listedPolicy struct {
+	*hacfg.Policy
+	state  string
+	served []ha.SID
+	notes  []string
+}
+
+// listPolicies is the command "policy list".
+func listPolicies(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	if _, err := q.Policies(ctx); err != nil { // it prints the problems, and so the sections that are no policies
+		return err
+	}
+	var resource subcmd.ServiceID
+	if p.Has("resource") {
+		var err error
+		if resource, err = q.ServiceID(ctx, p.Get("resource")); err != nil {
+			return err
+		}
+	}
+	all := q.Examine(ctx).Policies
+	if all.Err != nil {
+		return all.Err
+	}
+	forPeople := !p.Has("output-format") || p.Get("output-format") == "text"
+	var rows []cmdline.Row
+	var notes []string
+	for _, one := range all.File.List {
+		if p.Has("type") && p.Get("type") != string(one.Type) || p.Has("resource") && !all.Counts(one, resource.SID) {
+			continue
+		}
+		listed := newListedPolicy(&all, one)
+		if forPeople {
+			rows, notes = append(rows, listed.cells()), append(notes, listed.notes...)
+		} else {
+			rows = append(rows, listed.row(all.File.Digest))
+		}
+	}
+	if err := q.Stdio.PrintRows([]string{"policy", "type", "settings", "applies to"}, rows, p); err != nil || p.Flag("quiet") {
+		return err
+	}
+	var below subcmd.Page
+	below.List("Notes", notes)
+	fmt.Fprint(q.Stdio.Out, below.String())
+	return nil
+}
+
+func newListedPolicy(all *doctor.Policies, p *hacfg.Policy) listedPolicy {
+	l := listedPolicy{Policy: p, state: policyInUse, served: all.Served(p), notes: []string{}}
+	for _, n := range all.Findings {
+		if n.Policy == p.ID {
+			l.notes = append(l.notes, n.Text)
+			if n.Kind == policy.Unusable || n.Kind == policy.Unregistered {
+				l.state = policyNotApplied
+			}
+		}
+	}
+	if p.Disabled {
+		l.state = policyDisabled
+	}
+	return l
+}
+
+// cells returns the row for people.
+func (l listedPolicy) cells() cmdline.Row {
+	var settings strings.Builder
+	all := slices.Concat(l.Scope(), l.Settings())
+	if l.Comment != "" {
+		all = append(all, hacfg.Setting{Key: "comment", Value: l.Comment})
+	}
+	for _, s := range all {
+		settings.WriteString(cmdline.Fill("", "  ", SettingText(s), subcmd.CellWidth))
+	}
+	applies := ha.Some(l.served, subcmd.MaxListed)
+	switch {
+	case l.state != policyInUse:
+		applies = "nothing: " + l.state
+	case applies == "":
+		applies = "nothing"
+	}
+	return cmdline.Row{"policy": l.ID, "type": string(l.Type), "settings": settings.String(), "applies to": cmdline.Fill("", "", applies, subcmd.CellWidth)}
+}
+
+// SettingText returns a setting for people.
+func SettingText(s hacfg.Setting) string {
+	switch s.Key {
+	case "all":
+		return s.Key
+	case "services", "after":
+		var sids []ha.SID
+		for _, sid := range cfgparse.SplitList(s.Value) {
+			sids = append(sids, ha.SID(sid))
+		}
+		s.Value = ha.Some(sids, subcmd.MaxListed)
+	}
+	return s.String()
+}
+
+// row returns the row for programs. A property has the form in which "policy set" takes it.
+func (l listedPolicy) row(digest string) cmdline.Row {
+	served := make([]string, len(l.served))
+	for i, sid := range l.served {
+		served[i] = string(sid)
+	}
+	row := cmdline.Row{"policy": l.ID, "type": string(l.Type), "state": l.state, "applies-to": served, "notes": l.notes, "digest": digest}
+	for _, s := range slices.Concat(l.Scope(), l.Settings()) {
+		row[s.Key] = s.Value
+		if hacfg.PolicySchema(l.Type).Property(s.Key).Type != cfgparse.String {
+			row[s.Key], _ = strconv.Atoi(s.Value) // it was a number
+		}
+	}
+	if l.Disabled {
+		row["disable"] = 1
+	}
+	if l.Comment != "" {
+		row["comment"] = l.Comment
+	}
+	return row
+}

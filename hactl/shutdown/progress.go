@@ -1,0 +1,116 @@
+package shutdown
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pveha/hactl/clusterstate"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/wait"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+)
+
+// clusterWatch follows a command for the whole cluster.
+type clusterWatch struct {
+	*subcmd.Query
+	command ha.Command
+	unread  time.Duration // when the command was last seen in the queue
+	seen    bool          // its record
+	safe    bool          // at the last look
+}
+
+// accepted reports whether the master has carried out the command, which shows tells. If not, it returns
+// the verdict.
+func (w *clusterWatch) accepted(ctx context.Context, s *clusterstate.State, waited time.Duration, shows bool) (v wait.Progress, accepted bool) {
+	switch {
+	case w.seen:
+	case wait.Pending(ctx, w.Query, w.command):
+		w.unread, v.Lines = waited, s.WithWait("the CRM has not taken the command yet")
+	case shows:
+		w.seen = true
+	case waited-w.unread >= wait.Grace:
+		v.Err = fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.Manager.MasterNode)
+	}
+	v.Blockers = v.Lines
+	return v, w.seen
+}
+
+func (w *clusterWatch) shutdown(ctx context.Context, s *clusterstate.State, waited time.Duration) wait.Progress {
+	c := s.Manager.Cluster()
+	down := c.GoingDown()
+	v, accepted := w.accepted(ctx, s, waited, down && c.AtBoot == w.command.AtBoot)
+	if !accepted {
+		v.Blockers = append(v.Blockers, "no master has begun the shutdown, and none will once its time is over: HA is still armed")
+		return v
+	}
+	if !down {
+		return wait.Progress{Err: errors.New("the shutdown was called off: by a command, or by a master that does not know it")}
+	}
+	v.Lines = progress(s, "stopped", func(l clusterstate.Service) bool { return l.Status.State == ha.Stopped }, "stopping", ha.RequestStop)
+	if c.Phase == ha.ClusterOff {
+		armed := w.armedNodes(ctx, s)
+		if armed != nil {
+			v.Lines = append(v.Lines, "the watchdog is still open on "+whatif.SomeOf(armed))
+		}
+		// The master closes its own after it has written the status.
+		v.Done, w.safe = w.safe && armed == nil, armed == nil
+	}
+	v.Blockers = v.Lines
+	return v
+}
+
+// armedNodes returns the nodes that would be reset if they lost quorum.
+func (w *clusterWatch) armedNodes(ctx context.Context, s *clusterstate.State) (nodes []string) {
+	for _, node := range s.Nodes() {
+		lrm := s.LRMs[node]
+		// An LRM names its mode before it closes its watchdog.
+		closed := lrm.State == "" || lrm.State == ha.LRMWaitForAgentLock || lrm.State == ha.LRMMaintenance && s.ActiveServices(node) == 0
+		if node == s.Manager.MasterNode && (!s.IsDisarmed() || s.Manager.Disarm.State != ha.Disarmed) {
+			closed = false
+		}
+		if online, err := w.Cluster.Online(ctx, node); !closed && (online || err != nil || node == s.Node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func (w *clusterWatch) start(ctx context.Context, s *clusterstate.State, waited time.Duration) wait.Progress {
+	c := s.Manager.Cluster()
+	down := c.GoingDown()
+	v, accepted := w.accepted(ctx, s, waited, !down)
+	switch {
+	case !accepted:
+	case down || c == nil && s.IsDisarmed():
+		v.Err = errors.New("the start was called off by another command")
+	case c != nil && c.Phase == ha.ClusterWaiting:
+		for _, thing := range c.Awaits {
+			v.Lines = append(v.Lines, fmt.Sprintf("waiting for %s, for up to %d s", thing, c.Wait))
+		}
+	default:
+		v.Lines, v.Done = progress(s, "running", isRunning, "starting", ha.Started, ha.Fence, ha.Recovery), c == nil
+	}
+	return v
+}
+
+// progress counts the guests that are to run and are through, and names those that are in one of some states.
+func progress(s *clusterstate.State, through string, isThrough func(clusterstate.Service) bool, doing string, states ...ha.ServiceState) []string {
+	var busy []string
+	wanted, done := 0, 0
+	for _, l := range slices.DeleteFunc(s.ServiceList(), func(l clusterstate.Service) bool { return !isWanted(l) }) {
+		if wanted++; isThrough(l) {
+			done++
+		} else if slices.Contains(states, l.Status.State) {
+			busy = append(busy, fmt.Sprintf("%s (%s)", l.SID, l.Place()))
+		}
+	}
+	lines := []string{fmt.Sprintf("%d of %d guests %s", done, wanted, through)}
+	if busy != nil {
+		lines = append(lines, doing+" "+whatif.SomeOf(busy))
+	}
+	return lines
+}

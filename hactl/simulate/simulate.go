@@ -1,0 +1,244 @@
+// Package simulate is the command "simulate". It prints the predictions of package whatif.
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+var Command = cmdline.Command{
+	Words: "simulate", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run),
+	Help: "Predict what would happen to the resources if nodes failed now, or if one rebooted or went into maintenance: where they would go," +
+		" and what would keep them from running. Nothing is changed. Exit status 1 means that a resource would not run or fit.",
+	Options: []cmdline.Option{
+		{
+			Name: "fail", Kind: cmdline.String, TypeText: "<node>{,<node>}*",
+			Help: "The nodes that fail at the same time.", Check: subcmd.CheckNode, List: true, Complete: subcmd.CompleteNode,
+		},
+		{Name: "each", Kind: cmdline.Boolean, Help: "Let each node fail in turn: does the cluster survive the loss of any one?"},
+		{
+			Name: "reboot", Kind: cmdline.String, TypeText: "<node>", Check: subcmd.CheckNode, Complete: subcmd.CompleteNode,
+			Help: "The node that reboots, under the shutdown policy of datacenter.cfg.",
+		},
+		{Name: "maintenance", Kind: cmdline.String, TypeText: "<node>", Check: subcmd.CheckNode, Complete: subcmd.CompleteNode, Help: "The node that goes into maintenance."},
+		subcmd.JsonOption,
+	},
+}
+
+// run is the command "simulate".
+func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	given := slices.DeleteFunc([]string{"fail", "each", "reboot", "maintenance"}, func(name string) bool {
+		return !p.Has(name) || name == "each" && !p.Flag(name)
+	})
+	if len(given) != 1 {
+		return cmdline.Misuse("give one of --fail, --each, --reboot and --maintenance")
+	}
+	if given[0] == "each" {
+		return simulateEach(ctx, q, p)
+	}
+	nodes := slices.Compact(slices.Sorted(slices.Values(cfgparse.SplitList(p.Get(given[0])))))
+	if len(nodes) == 0 {
+		return cmdline.Misuse("no nodes were specified")
+	}
+	for _, node := range nodes {
+		if err := q.CheckNode(ctx, node); err != nil {
+			return err
+		}
+	}
+	report, err := predict(ctx, q, given[0], nodes)
+	if err != nil {
+		return err
+	}
+	return PrintReport(q, report, p)
+}
+
+func predict(ctx context.Context, q *subcmd.Query, option string, nodes []string) (*whatif.Report, error) {
+	snapshot, err := q.TakeSnapshot(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case option == "fail":
+		return snapshot.Fail(nodes...)
+	case option == "maintenance":
+		return snapshot.Maintain(nodes[0])
+	}
+	dc, err := subcmd.ReadConfig(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	if err != nil {
+		return nil, err
+	}
+	return snapshot.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, ha.PolicyConditional))
+}
+
+// PrintReport prints a report, and returns its exit status.
+func PrintReport(q *subcmd.Query, r *whatif.Report, p cmdline.Params) (err error) {
+	if p.Flag("json") {
+		err = q.PrintJSON(r)
+	} else {
+		fmt.Fprint(q.Stdio.Out, reportText(r))
+	}
+	if err == nil && !r.OK() {
+		return subcmd.ExitError(subcmd.ExitProblem)
+	}
+	return err
+}
+
+// reportText formats a report for people.
+func reportText(r *whatif.Report) string {
+	var p subcmd.Page
+	p.Say("%s", headline(r))
+	for _, e := range r.Fencing {
+		p.Say("%s would be fenced %s.", e.Node, e)
+	}
+	moves := [][]string{{"service", "from", "to", "state"}}
+	for _, c := range r.Services {
+		moves = append(moves, []string{string(c.SID), c.From, cmp.Or(c.To, "nowhere"), cmp.Or(string(c.State), "not under HA")})
+	}
+	if len(r.Services) == 0 {
+		p.Say("No resource would move.")
+	}
+	p.Columns(moves)
+	p.List("Problems", whatif.Summarize(r.Problems, whatif.Kind.Fatal))
+	p.List("Down already", whatif.Summarize(r.Problems, isDown))
+	notes := whatif.Summarize(r.Problems, isNote)
+	loads := [][]string{{"node", "guests", "memory of guests", "cores of guests"}}
+	for _, n := range r.Nodes {
+		loads = append(loads, []string{
+			n.Node, strconv.Itoa(n.Guests),
+			fmt.Sprintf("%s -> %s of %s", whatif.Gibibytes(n.MemBefore), whatif.Gibibytes(n.MemAfter), known(whatif.Gibibytes(n.MemSize), n.MemSize > 0)),
+			fmt.Sprintf("%g -> %g of %s", n.CPUBefore, n.CPUAfter, known(fmt.Sprint(n.CPUSize), n.CPUSize > 0)),
+		})
+		if !n.CPUFits() {
+			notes = append(notes, fmt.Sprintf("the guests on %s would have %g cores, and the node has %g", n.Node, n.CPUAfter, n.CPUSize))
+		}
+	}
+	p.List("Notes", notes)
+	if len(r.Services) > 0 && r.Quorate {
+		p.Columns(loads)
+	}
+	return p.String()
+}
+
+func isDown(k whatif.Kind) bool { return k == whatif.Down }
+
+func isNote(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) }
+
+// headline returns the answer in one sentence.
+func headline(r *whatif.Report) string {
+	nodes := strings.Join(r.Failed, " and ")
+	event := map[whatif.Event]string{
+		whatif.Failure: "If " + nodes + " failed now", whatif.Reboot: "If " + nodes + " rebooted now",
+		whatif.Maintenance: "If " + nodes + " went into maintenance now", whatif.Edit: "Nothing was changed. With this change",
+	}[r.Event]
+	switch {
+	case !r.Quorate:
+		return event + ", there would be no quorum: nothing would be recovered."
+	case !r.Survived():
+		return event + ", there would be problems."
+	case !r.AllRun():
+		return event + ", it would get no worse, but resources are down already."
+	case r.Event == whatif.Failure && len(r.Services) > 0:
+		return fmt.Sprintf("%s, all would have settled after %d s.", event, r.Seconds)
+	}
+	return event + ", no problem is known."
+}
+
+func known(size string, isKnown bool) string {
+	if !isKnown {
+		return "unknown"
+	}
+	return size
+}
+
+// EachReport is the output of "simulate --each".
+type EachReport struct {
+	Survives bool             `json:"survives"` // the loss of any one node
+	Losses   []*whatif.Report `json:"losses"`
+}
+
+// simulateEach is "simulate --each". Cores are not counted, as most clusters share them.
+func simulateEach(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	snapshot, err := q.TakeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	losses, err := snapshot.Each()
+	if err != nil {
+		return err
+	}
+	r := EachReport{len(losses) > 0 && !slices.ContainsFunc(losses, func(r *whatif.Report) bool { return !r.Survived() }), losses}
+	if p.Flag("json") {
+		err = q.PrintJSON(r)
+	} else {
+		fmt.Fprint(q.Stdio.Out, r.text())
+	}
+	if err == nil && (!r.Survives || !losses[0].AllRun()) {
+		return subcmd.ExitError(subcmd.ExitProblem)
+	}
+	return err
+}
+
+func (r EachReport) text() string {
+	if len(r.Losses) == 0 {
+		return "No node is online.\n"
+	}
+	var p subcmd.Page
+	var fatal []string
+	unsure := false
+	for _, loss := range r.Losses {
+		node, moved := loss.Failed[0], 0
+		for _, c := range loss.Services {
+			if c.From == node && c.To != "" && c.To != node && !c.Lost {
+				moved++
+			}
+		}
+		switch {
+		case !loss.Survived():
+			fatal = append(fatal, node)
+			p.Say("%s: NOT survived", node)
+		case moved == 0:
+			p.Say("%s: survived, with nothing to recover", node)
+		default:
+			p.Say("%s: survived, with %d recovered after %d s", node, moved, loss.Seconds)
+		}
+		unsure = unsure || slices.ContainsFunc(loss.Problems, func(p whatif.Problem) bool { return p.Kind == whatif.Unsure })
+		someOf(&p, "  - ", whatif.Summarize(loss.Problems, whatif.Kind.Fatal), node)
+		someOf(&p, "  - note: ", whatif.Summarize(loss.Problems, isNote), node)
+	}
+	down := whatif.Summarize(r.Losses[0].Problems, isDown)
+	p.List("Down already", down)
+	p.WriteString("\n")
+	switch {
+	case !r.Survives:
+		p.Say("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
+	case unsure:
+		p.Say("No loss of one node is known to do harm, but not all is known: see the notes.")
+	case len(down) > 0:
+		p.Say("What runs now would survive the loss of any one node.")
+	default:
+		p.Say("The cluster would survive the loss of any one node.")
+	}
+	return p.String()
+}
+
+// someOf adds the first of the lines about the loss of a node.
+func someOf(p *subcmd.Page, mark string, lines []string, node string) {
+	const most = 5
+	for _, text := range lines[:min(len(lines), most)] {
+		p.Item(mark, text)
+	}
+	if len(lines) > most {
+		p.Item(mark, fmt.Sprintf("and %d more: see 'ha-manager simulate --fail %s'", len(lines)-most, node))
+	}
+}

@@ -1,0 +1,159 @@
+package subcmd
+
+import (
+	"context"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm"
+	"pveha/crm/fence"
+	"pveha/crm/fenceagent"
+	"pveha/hactl/chronicle"
+	"pveha/hactl/doctor"
+	"pveha/hactl/monitor"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/node/tally"
+	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// Env is the machine and the cluster, as the commands see them.
+type Env struct {
+	ReadEnv
+	Editor Editor
+	// Units is nil where services cannot be units.
+	Units Units
+	// Record notes a line that was queued for the CRM, and the user who runs the command. It may be nil.
+	Record func(line, user string)
+}
+
+// ReadEnv is the part of it that cannot change a file.
+type ReadEnv struct {
+	Clock   Clock
+	Host    Host
+	Cluster Cluster
+	Watcher Watcher
+	Agents  Agents
+	// Watchdog is that of this node. If it is nil, the commands "watchdog" do not work.
+	Watchdog Watchdog
+	// Snapshot takes a snapshot of the cluster for "explain" and "simulate". If it is
+	// nil, these commands do not work.
+	Snapshot func(ctx context.Context) (Snapshot, error)
+	// Machine gives "doctor" the units, corosync and packages of this node. It may be nil.
+	Machine func(ctx context.Context) *doctor.Machine
+	// History is the record of this node. If it is nil, the command "history" does not work.
+	History *chronicle.Machine
+	// Exporter serves the command "metrics", which does not work if it is nil.
+	Exporter Exporter
+}
+
+// Snapshot is the state of a cluster at one moment: a *whatif.Snapshot.
+type Snapshot interface {
+	Explain(sid ha.SID) (*crm.Explanation, error)
+	Fail(nodes ...string) (*whatif.Report, error)
+	Each() ([]*whatif.Report, error)
+	Maintain(node string) (*whatif.Report, error)
+	Reboot(node string, policy ha.ShutdownPolicy) (*whatif.Report, error)
+	Change(c whatif.Config) (*whatif.Report, error)
+	Imbalance() (imbalance float64, known bool)
+}
+
+// Clock is the clock of this node.
+type Clock interface {
+	// Now returns the wall-clock time, in the time zone for output.
+	Now() time.Time
+	// Sleep waits. If ctx ends first, it returns the error of ctx.
+	Sleep(ctx context.Context, d time.Duration) error
+}
+
+// Host is this node and the user who runs the command.
+type Host interface {
+	Node() string // name of this node
+	IsRoot() bool
+	// WatchdogSettings returns the settings that the multiplexer reads at its next start.
+	WatchdogSettings() (wdconfig.Settings, error)
+}
+
+// Agents are the fence agents on this node: a *fenceagent.Runner. It has no method that
+// switches anything.
+type Agents interface {
+	Describe(ctx context.Context, agent string) (*fenceagent.Metadata, error)
+	Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Epoch) fence.Answer
+}
+
+// Cluster reads the cluster file system. File names are relative to its root:
+// "ha/resources.cfg".
+type Cluster interface {
+	// Access checks that the file system can be read. The error wraps
+	// [ErrUnreachable] if pmxcfs does not answer, and [ErrNotMounted] if it
+	// answers but is not mounted.
+	Access(ctx context.Context) error
+	// Read returns the content of a file, fs.ErrNotExist if it is missing.
+	Read(ctx context.Context, name string) ([]byte, error)
+	// Quorate tells whether this node is in the quorate partition.
+	Quorate(ctx context.Context) (bool, error)
+	// Nodes returns the names of the cluster's nodes, sorted.
+	Nodes(ctx context.Context) ([]string, error)
+	// Online tells whether a node is a member of this node's partition.
+	Online(ctx context.Context, node string) (bool, error)
+	// Guests returns all guests of the cluster by ID.
+	Guests(ctx context.Context) (map[string]Guest, error)
+	// Published returns what a node has published in the cluster under a key, such
+	// as "version-info".
+	Published(ctx context.Context, node, key string) ([]byte, error)
+}
+
+// Guest is the node and the type of a guest: "qemu" or "lxc".
+type Guest struct{ Node, Type string }
+
+// Editor changes files of the cluster file system.
+type Editor interface {
+	// MakeFolder creates a folder, unless it exists.
+	MakeFolder(ctx context.Context, name string) error
+	// Write replaces a file atomically: it has the old or the new content, even if
+	// this process dies.
+	Write(ctx context.Context, name string, data []byte) error
+	// Locked runs body while it holds the cluster-wide lock for the files of the
+	// HA stack. While another process holds the lock, waiting gets a line of text
+	// about once a second. The context of body ends when the lock expires. The
+	// error of body is returned as it is.
+	Locked(ctx context.Context, waiting func(text string), body func(context.Context) error) error
+}
+
+// Watcher reports changes.
+type Watcher interface {
+	// Changes returns a channel that receives a value when a file of the HA stack has
+	// changed, and also every few seconds, because a status can become too old without
+	// a change. The channel is closed when ctx ends.
+	Changes(ctx context.Context) (<-chan struct{}, error)
+}
+
+// Exporter is what the command "metrics" needs of the machine.
+type Exporter interface {
+	// ClusterName returns the name of the cluster, also while pmxcfs is down, or else that of the node.
+	ClusterName(ctx context.Context) string
+	// Counts is [tally.Read] for a daemon of this node.
+	Counts(daemon history.Program) (*tally.Counts, error)
+	Encode(ctx context.Context, families []monitor.Family, format monitor.Format) ([]byte, error)
+}
+
+// Units gives systemd units their owners. A guest of Proxmox VE has one before it comes under HA.
+type Units interface {
+	// Adopt makes the node on which a unit runs its owner, or some node if it runs nowhere. It returns an
+	// error if HA could not keep it from running twice. warn gets what a person should know.
+	Adopt(ctx context.Context, unit string, warn func(text string)) error
+	// Drop removes the owner.
+	Drop(ctx context.Context, unit string) error
+}
+
+// Watchdog is the watchdog of this node. The first four methods are those of [drill.Machine].
+type Watchdog interface {
+	Device() (drill.Armed, error)
+	Results() ([]drill.Result, error)
+	Ready() (drill.Armed, error)
+	Run() (drill.Result, error)
+	// Problems returns those of the file with the settings.
+	Problems() []wdconfig.Problem
+}

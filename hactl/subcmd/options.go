@@ -1,0 +1,86 @@
+package subcmd
+
+import (
+	"pveha/hactl/cmdline"
+)
+
+// Texts and limits of options that several commands have.
+const (
+	sidHelp = "HA resource ID. This consists of a resource type followed by a resource" +
+		" specific name, separated with colon (example: vm:100 / ct:100). For virtual machines and" +
+		" containers, you can simply use the VM or CT id as a shortcut (example: 100)."
+	SidsHelp = "List of HA resource IDs. This consists of a list of resource types followed" +
+		" by a resource specific name separated with a colon (example: vm:100,ct:101)."
+	NodesHelp    = "List of cluster node names with optional priority."
+	NodesText    = "<node>[:<pri>]{,<node>[:<pri>]}*"
+	FailbackHelp = "Automatically migrate HA resource to the node with the highest priority according to their" +
+		" node affinity  rules, if a node with a higher priority than the current node comes online."
+	MaxComment = 4096
+	maxDelete  = 4096
+	maxDigest  = 64
+)
+
+func SidArg(complete string) cmdline.Option {
+	return cmdline.Option{
+		Name: "sid", Kind: cmdline.String, Help: sidHelp, TypeText: "<type>:<name>",
+		Required: true, Check: CheckSIDOrVMID, Complete: complete,
+	}
+}
+
+func NodeArg(help string, complete string) cmdline.Option {
+	return cmdline.Option{Name: "node", Kind: cmdline.String, Help: help, Required: true, Check: CheckNode, Complete: complete}
+}
+
+func TypeOption(help string, enum []string, required bool) cmdline.Option {
+	return cmdline.Option{Name: "type", Kind: cmdline.String, Help: help, Enum: enum, Required: required}
+}
+
+func BoolOption(name, help, preset string) cmdline.Option {
+	return cmdline.Option{Name: name, Kind: cmdline.Boolean, Help: help, Default: preset}
+}
+
+// EditOptions belong to all commands that edit a section.
+var EditOptions = []cmdline.Option{
+	{
+		Name: "delete", Kind: cmdline.String, Help: "A list of settings you want to delete.",
+		Check: CheckConfigID, List: true, MaxChars: maxDelete,
+	},
+	DigestOption,
+}
+
+var DigestOption = cmdline.Option{
+	Name: "digest", Kind: cmdline.String, MaxChars: maxDigest,
+	Help: "Prevent changes if current configuration file has a different digest." +
+		" This can be used to prevent concurrent modifications.",
+}
+
+// The kinds of values that completion can propose.
+const (
+	CompleteSID       = "resource"
+	CompleteNewSID    = "guest without HA"
+	CompleteGroup     = "group"
+	CompleteRule      = "rule"
+	CompletePolicy    = "policy"
+	CompleteTag       = "registered tag"
+	CompleteNode      = "node"
+	CompleteOtherNode = "other node"
+	CompleteSubject   = "resource or node"
+)
+
+// Program is the name of the command in its texts.
+const Program = "ha-manager"
+
+// Families of commands, in the order of the full list of commands.
+const (
+	FamilyGroups    = "1 groups"
+	FamilyResources = "2 resources"
+	FamilyRules     = "3 rules"
+	FamilyStatus    = "4 status"
+	FamilyOwn       = "5 own"
+	FamilyHelp      = "6 help"
+)
+
+// NodeHelp describes a node that is not the target of a move.
+const NodeHelp = "The cluster node name."
+
+var JsonOption = cmdline.Option{Name: "json", Kind: cmdline.Boolean, Help: "Print JSON, for programs."}

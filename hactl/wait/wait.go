@@ -1,0 +1,106 @@
+// Package wait follows a request to the master until it is done, and prints its progress.
+package wait
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"pveha/hactl/clusterstate"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/subcmd"
+	"pveha/internal/ha"
+)
+
+const (
+	// Pause is the time between two checks.
+	Pause = time.Second
+	// Grace is how long a CRM may take to start the requested action: three of its
+	// rounds, which are 10 s apart.
+	Grace = 30 * time.Second
+)
+
+// Progress is the result of one check.
+type Progress struct {
+	Lines []string // progress, printed when it changes
+	Done  bool
+	Err   error // the request has failed for good
+	// Blockers are the reasons for a timeout.
+	Blockers []string
+}
+
+// Until calls check once a second until the request is done or has failed, or until the
+// timeout. It prints the progress with the seconds passed. It keeps trying if the
+// cluster cannot be read for a while.
+func Until(ctx context.Context, q *subcmd.Query, p cmdline.Params, check func(s *clusterstate.State, waited time.Duration) Progress) error {
+	if !p.Has("timeout") {
+		return AtMost(ctx, q, nil, check)
+	}
+	n, _ := strconv.ParseInt(p.Get("timeout"), 10, 32) // too many digits give the largest
+	return AtMost(ctx, q, new(time.Duration(n)*time.Second), check)
+}
+
+// AtMost is wait with a limit; nil for none.
+func AtMost(ctx context.Context, q *subcmd.Query, limit *time.Duration, check func(s *clusterstate.State, waited time.Duration) Progress) error {
+	start := q.Clock.Now()
+	var told, blockers []string
+	for {
+		waited := q.Clock.Now().Sub(start)
+		v := checkOnce(ctx, q, waited, check)
+		for _, line := range v.Lines {
+			if !slices.Contains(told, line) {
+				fmt.Fprintf(q.Stdio.Out, "[%4d s] %s\n", int(waited.Seconds()), line)
+			}
+		}
+		told, blockers = v.Lines, v.Blockers
+		switch {
+		case v.Err != nil:
+			return v.Err
+		case v.Done:
+			return nil
+		case limit != nil && waited >= *limit:
+			return giveUp(q, int(waited.Seconds()), blockers)
+		}
+		if err := q.Clock.Sleep(ctx, Pause); err != nil {
+			return giveUp(q, int(waited.Seconds()), blockers)
+		}
+	}
+}
+
+func checkOnce(ctx context.Context, q *subcmd.Query, waited time.Duration, check func(*clusterstate.State, time.Duration) Progress) Progress {
+	s, err := clusterstate.ReadIntact(ctx, q.Quietly())
+	if err != nil {
+		return Progress{Lines: []string{"the cluster cannot be read: " + strings.TrimSpace(subcmd.ErrorText(err))}}
+	}
+	return check(s, waited)
+}
+
+// giveUp ends a wait after its timeout. It does not withdraw the request.
+func giveUp(q *subcmd.Query, waited int, blockers []string) error {
+	fmt.Fprintf(q.Stdio.Err, "not done after %d s; the request stays active\n", waited)
+	for _, blocker := range blockers {
+		fmt.Fprintf(q.Stdio.Err, "- %s\n", blocker)
+	}
+	return subcmd.ExitError(subcmd.ExitProblem)
+}
+
+// Pending reports whether the CRM has not read a command yet.
+func Pending(ctx context.Context, q *subcmd.Query, command ha.Command) bool {
+	lines, err := q.PendingCommands(ctx)
+	return err == nil && slices.Contains(lines, command.String())
+}
+
+// Options belong to the commands that can wait for their result.
+var Options = []cmdline.Option{
+	{
+		Name: "wait", Kind: cmdline.Boolean, New: true,
+		Help: "Wait until the request is done, and show the progress and what it is waiting for.",
+	},
+	{
+		Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, TypeText: "<seconds>", Needs: "wait",
+		Help: "With --wait: stop waiting after this many seconds. The request itself stays active.",
+	},
+}
