@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,7 +42,7 @@ func (n *Node) Wanted() Stack {
 // choose records the administrator's choice.
 func (n *Node) choose(s Stack) error {
 	if s == Go {
-		return n.forgetChoice()
+		return n.remove(wanted)
 	}
 	if err := os.MkdirAll(filepath.Dir(n.at(wanted)), 0o755); err != nil {
 		return err
@@ -51,19 +50,11 @@ func (n *Node) choose(s Stack) error {
 	return os.WriteFile(n.at(wanted), []byte(string(s)+"\n"), 0o644)
 }
 
-func (n *Node) forgetChoice() error {
-	if err := os.Remove(n.at(wanted)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	_ = os.Remove(filepath.Dir(n.at(wanted))) // fails if it does not exist
-	return nil
-}
-
 // Installed returns the stack whose files are installed.
 func (n *Node) Installed() (Stack, error) {
 	counts := map[fileState]int{}
 	for _, r := range replacements {
-		state, err := n.inspect(r)
+		state, err := n.files().inspect(r)
 		if err != nil {
 			return Mixed, err
 		}
@@ -189,14 +180,14 @@ func (n *Node) swap(to Stack) error {
 			return err
 		}
 		for _, r := range replacements {
-			if err := n.restore(r); err != nil {
+			if err := n.files().restore(r); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	for _, r := range replacements {
-		if err := n.replace(r); err != nil {
+		if err := n.files().replace(r); err != nil {
 			return err
 		}
 	}

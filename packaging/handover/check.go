@@ -55,7 +55,7 @@ func (n *Node) report(all []finding) bool {
 func (n *Node) checkFiles() finding {
 	const subject = "files"
 	for _, r := range replacements {
-		state, err := n.inspect(r)
+		state, err := n.files().inspect(r)
 		switch {
 		case err != nil:
 			return found(harmful, subject, "%v", err)

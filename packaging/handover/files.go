@@ -61,47 +61,44 @@ const (
 	stateForeign fileState = "diverted by another package"
 )
 
+// diversions exchanges the files of the Perl package for links to ours, and tells dpkg.
+type diversions struct {
+	Root
+	run func(name string, args ...string) (string, error)
+}
+
+func (n *Node) files() diversions { return diversions{n.Root, n.Run} }
+
 // inspect returns the state of a file.
-func (n *Node) inspect(r replacement) (fileState, error) {
-	owner, err := n.diverted(r)
+func (d diversions) inspect(r replacement) (fileState, error) {
+	owner, err := d.diverted(r)
 	if err != nil {
 		return "", err
 	}
-	linked := n.linked(r.ours, r.path)
+	linked := d.linked(r.ours, r.path)
 	switch {
 	case owner != "" && owner != packageName:
 		return stateForeign, nil
 	case owner == packageName && linked:
 		return stateOurs, nil
-	case owner == "" && !linked && !n.there(r.aside):
+	case owner == "" && !linked && !d.there(r.aside):
 		return stateTheirs, nil
 	}
 	return stateHalfway, nil
 }
 
 // diverted returns the package that diverts the file, or "".
-func (n *Node) diverted(r replacement) (string, error) {
-	out, err := n.Run("dpkg-divert", "--listpackage", r.path)
+func (d diversions) diverted(r replacement) (string, error) {
+	out, err := d.run("dpkg-divert", "--listpackage", r.path)
 	if err != nil {
 		return "", fmt.Errorf("cannot tell whether %s is diverted: %w", r.path, err)
 	}
 	return strings.TrimSpace(out), nil
 }
 
-// linked reports whether path is a link to the target.
-func (n *Node) linked(target, path string) bool {
-	got, err := os.Readlink(n.at(path))
-	return err == nil && got == target
-}
-
-func (n *Node) there(path string) bool {
-	_, err := os.Lstat(n.at(path))
-	return err == nil
-}
-
 // replace replaces a file with ours. It works in any state.
-func (n *Node) replace(r replacement) error {
-	state, err := n.inspect(r)
+func (d diversions) replace(r replacement) error {
+	state, err := d.inspect(r)
 	switch {
 	case err != nil:
 		return err
@@ -111,86 +108,56 @@ func (n *Node) replace(r replacement) error {
 		return nil
 	}
 	// Without --rename, because that would leave no file in place for a moment.
-	if _, err := n.Run("dpkg-divert", "--quiet", "--package", packageName, "--add", "--no-rename", "--divert", r.aside, r.path); err != nil {
+	if _, err := d.run("dpkg-divert", "--quiet", "--package", packageName, "--add", "--no-rename", "--divert", r.aside, r.path); err != nil {
 		return fmt.Errorf("cannot divert %s: %w", r.path, err)
 	}
-	if !n.linked(r.ours, r.path) && n.there(r.path) && !n.there(r.aside) {
-		err := os.MkdirAll(filepath.Dir(n.at(r.aside)), 0o755)
+	if !d.linked(r.ours, r.path) && d.there(r.path) && !d.there(r.aside) {
+		err := os.MkdirAll(filepath.Dir(d.at(r.aside)), 0o755)
 		if err == nil {
-			err = os.Link(n.at(r.path), n.at(r.aside))
+			err = os.Link(d.at(r.path), d.at(r.aside))
 		}
 		if err != nil {
 			return fmt.Errorf("cannot keep %s: %w", r.path, err)
 		}
 	}
-	return n.link(r.ours, r.path)
+	return d.link(r.ours, r.path)
 }
 
 // restore puts the file of the Perl package back. It works in any state.
-func (n *Node) restore(r replacement) error {
-	state, err := n.inspect(r)
+func (d diversions) restore(r replacement) error {
+	state, err := d.inspect(r)
 	switch {
 	case err != nil:
 		return err
 	case state == stateTheirs || state == stateForeign:
 		return nil
 	}
-	if err := n.bringBack(r); err != nil {
+	if err := d.bringBack(r); err != nil {
 		return fmt.Errorf("cannot restore %s: %w", r.path, err)
 	}
-	owner, err := n.diverted(r)
+	owner, err := d.diverted(r)
 	if err != nil || owner == "" {
 		return err
 	}
-	if _, err := n.Run("dpkg-divert", "--quiet", "--package", packageName, "--remove", "--no-rename", r.path); err != nil {
+	if _, err := d.run("dpkg-divert", "--quiet", "--package", packageName, "--remove", "--no-rename", r.path); err != nil {
 		return fmt.Errorf("cannot end the diversion of %s: %w", r.path, err)
 	}
 	return nil
 }
 
-func (n *Node) bringBack(r replacement) error {
-	aside, err := os.Lstat(n.at(r.aside))
+func (d diversions) bringBack(r replacement) error {
+	aside, err := os.Lstat(d.at(r.aside))
 	if errors.Is(err, fs.ErrNotExist) {
-		if n.linked(r.ours, r.path) {
-			return os.Remove(n.at(r.path)) // the Perl package has no such file
+		if d.linked(r.ours, r.path) {
+			return os.Remove(d.at(r.path)) // the Perl package has no such file
 		}
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if there, err := os.Lstat(n.at(r.path)); err == nil && os.SameFile(there, aside) {
-		return os.Remove(n.at(r.aside)) // both are names of one file, and renaming one to the other does nothing
+	if there, err := os.Lstat(d.at(r.path)); err == nil && os.SameFile(there, aside) {
+		return os.Remove(d.at(r.aside)) // both are names of one file, and renaming one to the other does nothing
 	}
-	return os.Rename(n.at(r.aside), n.at(r.path))
-}
-
-// link creates a link at path in one step.
-func (n *Node) link(target, path string) error {
-	if n.linked(target, path) {
-		return nil
-	}
-	if err := os.MkdirAll(filepath.Dir(n.at(path)), 0o755); err != nil {
-		return err
-	}
-	fresh := n.at(path) + ".pve-ha-new"
-	if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := os.Symlink(target, fresh); err != nil {
-		return err
-	}
-	return os.Rename(fresh, n.at(path))
-}
-
-// unlink removes a link to the target, and its folder if that is then empty.
-func (n *Node) unlink(target, path string) error {
-	if !n.linked(target, path) {
-		return nil
-	}
-	if err := os.Remove(n.at(path)); err != nil {
-		return err
-	}
-	_ = os.Remove(filepath.Dir(n.at(path))) // fails if there are other files
-	return nil
+	return os.Rename(d.at(r.aside), d.at(r.path))
 }

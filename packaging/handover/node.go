@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path/filepath"
 	"time"
 
 	"pveha/hactl/doctor"
@@ -18,8 +17,8 @@ type Cluster interface {
 
 // Node is the node whose stack is shown and switched.
 type Node struct {
-	Name    string
-	Root    string // prefix for all paths; "" on a real node
+	Name string
+	Root
 	Cluster Cluster
 	Out     io.Writer // receives one line for each step and finding
 	// Force allows the switch even if the Perl package is newer than the release we are
@@ -33,13 +32,6 @@ type Node struct {
 	Now func() time.Time
 	// Sleep waits.
 	Sleep func(time.Duration)
-}
-
-func (n *Node) at(path string) string {
-	if n.Root == "" {
-		return path
-	}
-	return filepath.Join(n.Root, path)
 }
 
 func (n *Node) say(format string, args ...any) { fmt.Fprintf(n.Out, format+"\n", args...) }

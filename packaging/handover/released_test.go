@@ -12,7 +12,7 @@ import (
 
 func TestReleasedChoiceOfTheStack(t *testing.T) {
 	released.Files(t, "stack", func(t *testing.T, stored []byte) {
-		n := &Node{Root: t.TempDir()}
+		n := &Node{Root: Root(t.TempDir())}
 		path := n.at("/var/lib/pve-ha-go/stack")
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		require.NoError(t, os.WriteFile(path, stored, 0o644))

@@ -27,7 +27,7 @@ func dropIn(unit string) (target, path string) {
 	return shared + "units/" + unit + ".conf", "/usr/lib/systemd/system/" + unit + ".d/pve-ha-go.conf"
 }
 
-func (n *Node) machine() *doctor.Machine { return &doctor.Machine{Root: n.Root, Run: n.Run} }
+func (n *Node) machine() *doctor.Machine { return &doctor.Machine{Root: string(n.Root), Run: n.Run} }
 
 func (n *Node) unit(name string) (doctor.Unit, error) { return n.machine().Unit(name) }
 
@@ -64,14 +64,6 @@ func (n *Node) remembered() ([]string, error) {
 		return nil, nil
 	}
 	return strings.Fields(string(data)), err
-}
-
-func (n *Node) forget() error {
-	if err := os.Remove(n.at(waiting)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	_ = os.Remove(filepath.Dir(n.at(waiting))) // fails if it does not exist or is not empty
-	return nil
 }
 
 // halt stops the running daemons. The LRM comes first, because it needs a master to
@@ -118,7 +110,7 @@ func (n *Node) Recover() error {
 	if err := errors.Join(problems...); err != nil {
 		return err
 	}
-	return n.forget()
+	return n.remove(waiting)
 }
 
 // addDropIns installs drop-ins that tell systemd how our daemons report their
@@ -148,7 +140,3 @@ func (n *Node) reload() error {
 	_, err := n.Run("systemctl", "daemon-reload")
 	return err
 }
-
-// booted reports whether this machine runs systemd. In an installer or image builder it
-// does not, and there are only files to change.
-func (n *Node) booted() bool { return n.there("/run/systemd/system") }

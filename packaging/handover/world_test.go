@@ -63,7 +63,7 @@ func newWorld(t *testing.T) *world {
 	w.files = map[string]string{pmxcfsio.ResourcesFile: "vm: 100\n"}
 	w.writeManager(ha.Started)
 	w.node = &Node{
-		Name: "n1", Root: t.TempDir(), Cluster: w, Out: &w.out, Run: w.run,
+		Name: "n1", Root: Root(t.TempDir()), Cluster: w, Out: &w.out, Run: w.run,
 		Now: func() time.Time { return w.now }, Sleep: func(d time.Duration) { w.now = w.now.Add(d) },
 	}
 	for _, r := range replacements {
