@@ -27,26 +27,28 @@ type emulated struct {
 	c      *Cluster
 	mounts *fusemount.Mounts
 	ipc    *ipcserve.Servers
+	// databases has the write-ahead log of pmxcfs's database on the disk of each node.
+	databases map[string]*os.File
 }
 
 // create starts the cluster file system, with a mount and a socket for each node. The
 // folder is a mount itself, so that later mounts in it also appear and disappear inside
 // the nodes.
 func (e *emulated) create(c *Cluster) error {
-	e.c = c
+	e.c, e.databases = c, map[string]*os.File{}
 	addresses := map[string]netip.Addr{}
 	for _, n := range c.nodes {
 		addresses[n.Name] = netip.MustParseAddr(n.Address())
 		if err := os.Symlink(filepath.Join(pveInside, n.Name), n.path("root", "etc/pve")); err != nil {
 			return err
 		}
-		if err := n.openDatabase(); err != nil {
+		if err := e.openDatabase(n); err != nil {
 			return err
 		}
 	}
 	files, err := cfsemu.New(cfsemu.Config{
 		Nodes: c.names, Name: "e2e", IPs: addresses, Timing: cfsemu.MeasuredTiming(),
-		Journal: func(node string) { c.Node(node).writeDatabase() },
+		Journal: e.writeDatabase,
 	})
 	if err != nil {
 		return err
@@ -74,21 +76,24 @@ func (e *emulated) create(c *Cluster) error {
 	return err
 }
 
-// writeDatabase writes to the database log on the node's disk, as pmxcfs does for every
+// writeDatabase writes to the database log on a node's disk, as pmxcfs does for every
 // change.
-func (n *Node) writeDatabase() {
-	if _, err := n.database.WriteAt([]byte{0}, 0); err != nil && !n.cluster.closing() {
-		n.cluster.problem(fmt.Errorf("database of %s: %w", n.Name, err))
+func (e *emulated) writeDatabase(node string) {
+	if _, err := e.databases[node].WriteAt([]byte{0}, 0); err != nil && !e.c.closing() {
+		e.c.problem(fmt.Errorf("database of %s: %w", node, err))
 	}
 }
 
 // openDatabase creates the database log of pmxcfs.
-func (n *Node) openDatabase() (err error) {
+func (e *emulated) openDatabase(n *Node) error {
 	dir := n.Disk("var/lib/pve-cluster")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	n.database, err = os.Create(filepath.Join(dir, "config.db-wal"))
+	file, err := os.Create(filepath.Join(dir, "config.db-wal"))
+	if err == nil {
+		e.databases[n.Name] = file
+	}
 	return err
 }
 
@@ -156,6 +161,9 @@ func (e *emulated) close() error {
 	}
 	if e.mounts != nil {
 		problems = append(problems, e.mounts.Close())
+	}
+	for _, file := range e.databases {
+		problems = append(problems, file.Close())
 	}
 	if err := unix.Unmount(e.c.path("pve"), unix.MNT_DETACH); err != nil && !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOENT) {
 		problems = append(problems, err)

@@ -88,3 +88,38 @@ func removeGroups(dir string) error {
 	}
 	return errors.Join(err, unix.Rmdir(dir))
 }
+
+// controlGroup is the name of a node's control group.
+type controlGroup string
+
+// folders returns its folder in each hierarchy.
+func (g controlGroup) folders() (dirs []string) {
+	for _, dir := range controllers() {
+		dirs = append(dirs, filepath.Join(dir, string(g)))
+	}
+	return dirs
+}
+
+func (g controlGroup) freeze(frozen bool) error {
+	dirs, value := g.folders(), "0" // the last one is the unified hierarchy
+	if frozen {
+		value = "1"
+	}
+	return os.WriteFile(filepath.Join(dirs[len(dirs)-1], "cgroup.freeze"), []byte(value), 0)
+}
+
+// processes returns the processes of the node, with their IDs outside it.
+func (g controlGroup) processes() []int {
+	all, _ := processesIn(g.folders()[0]) // those that it has found are enough
+	return all
+}
+
+// processTable returns each process with its state, and where in the kernel it waits.
+func (g controlGroup) processTable() string {
+	var b strings.Builder
+	for _, pid := range g.processes() {
+		_, state, _ := strings.Cut(procFile(pid, "status"), "State:\t")
+		fmt.Fprintf(&b, "%7d %.1s %-24s %s\n", pid, state, procFile(pid, "wchan"), procFile(pid, "cmdline"))
+	}
+	return b.String()
+}

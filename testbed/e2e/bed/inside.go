@@ -119,7 +119,7 @@ func (n *Node) RunContext(ctx context.Context, args ...string) (string, error) {
 	if !n.On() {
 		return "", fmt.Errorf("%s: the power is off", n.Name)
 	}
-	a, err := n.ask(ctx, args)
+	a, err := n.board.ask(ctx, args)
 	if err == nil && a.Error != "" {
 		err = errors.New(a.Error)
 	}
@@ -129,8 +129,8 @@ func (n *Node) RunContext(ctx context.Context, args ...string) (string, error) {
 	return a.Output, err
 }
 
-func (n *Node) ask(ctx context.Context, args []string) (a answer, err error) {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", n.path("board", insideSocket))
+func (b *board) ask(ctx context.Context, args []string) (a answer, err error) {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", filepath.Join(b.dir, insideSocket))
 	if err != nil {
 		return a, err
 	}

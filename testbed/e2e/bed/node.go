@@ -35,8 +35,6 @@ type Node struct {
 	index   int
 	dir     string
 	board   *board
-	// database is the write-ahead log of pmxcfs's database on the node's disk.
-	database *os.File
 
 	// ended is how systemd-nspawn ended the last time, or nil.
 	ended atomic.Pointer[os.ProcessState]
@@ -61,8 +59,7 @@ func (n *Node) path(parts ...string) string {
 // scope returns the name of the node's network namespace.
 func (n *Node) scope() string { return n.cluster.tag + n.Name }
 
-// group returns the name of the node's control group.
-func (n *Node) group() string { return groupOf(n.cluster.lab.run, n.scope()) }
+func (n *Node) group() controlGroup { return controlGroup(groupOf(n.cluster.lab.run, n.scope())) }
 
 // link returns the switch's end of the node's network cable.
 func (n *Node) link() string { return fmt.Sprintf("%sv%d", n.cluster.tag, n.index) }
@@ -155,8 +152,7 @@ func (n *Node) PowerOn() error {
 
 func (n *Node) start() (*machine, error) {
 	enter := ""
-	for _, dir := range controllers() {
-		group := filepath.Join(dir, n.group())
+	for _, group := range n.group().folders() {
 		if err := os.MkdirAll(group, 0o755); err != nil {
 			return nil, err
 		}
@@ -222,14 +218,14 @@ func (n *Node) waitForSystemd(m *machine) error {
 			continue
 		}
 		// This fails as long as systemd does not answer yet, and then waits.
-		a, _ := n.ask(ctx, []string{"systemctl", "is-system-running", "--wait"})
+		a, _ := n.board.ask(ctx, []string{"systemctl", "is-system-running", "--wait"})
 		if state := strings.TrimSpace(a.Output); state == "running" || state == "degraded" {
 			return nil
 		}
 	}
 	ctx, cancel = context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	jobs, _ := n.ask(ctx, []string{"systemctl", "list-jobs"}) // for the error message only
+	jobs, _ := n.board.ask(ctx, []string{"systemctl", "list-jobs"}) // for the error message only
 	return fmt.Errorf("%s: %w, for %s so far: see %s\n%s", n.Name, errBootHangs, limit, n.LogFile(), jobs.Output)
 }
 
@@ -285,7 +281,7 @@ func (n *Node) PowerCut() {
 	} else {
 		_ = m.command.Process.Kill()
 	}
-	_ = n.freeze(false) // after Hang, systemd-nspawn has to see the end; without it, there is nothing to thaw
+	_ = n.group().freeze(false) // after Hang, systemd-nspawn has to see the end; without it, there is nothing to thaw
 	if n.current() == m {
 		n.cluster.fs.powerLost(n)
 	}
@@ -298,8 +294,8 @@ func (n *Node) PowerCut() {
 		return
 	}
 	// The first process may survive the systemd-nspawn that has just created it.
-	for _, dir := range controllers() {
-		if err := emptyGroup(filepath.Join(dir, n.group())); err != nil {
+	for _, dir := range n.group().folders() {
+		if err := emptyGroup(dir); err != nil {
 			n.cluster.problem(fmt.Errorf("%s has no power: %w", n.Name, err))
 		}
 	}
@@ -310,15 +306,7 @@ func (n *Node) PowerCut() {
 // Cluster.Mend lets it join after its next boot.
 func (n *Node) Hang() error {
 	n.board.disarm(true)
-	return errors.Join(n.freeze(true), n.cluster.fs.cut(n))
-}
-
-func (n *Node) freeze(frozen bool) error {
-	dirs, value := controllers(), "0" // the last one is the unified hierarchy
-	if frozen {
-		value = "1"
-	}
-	return os.WriteFile(filepath.Join(dirs[len(dirs)-1], n.group(), "cgroup.freeze"), []byte(value), 0)
+	return errors.Join(n.group().freeze(true), n.cluster.fs.cut(n))
 }
 
 // remains returns why a killed machine has not ended.
@@ -404,15 +392,12 @@ func (n *Node) remove() error {
 	if n.board != nil {
 		problems = append(problems, n.board.close())
 	}
-	if n.database != nil {
-		problems = append(problems, n.database.Close())
-	}
 	if err := unix.Unmount(n.path("root"), unix.MNT_DETACH); err != nil {
 		problems = append(problems, fmt.Errorf("disk of %s: %w", n.Name, err))
 	}
 	problems = append(problems, ip("netns del "+n.scope()))
-	for _, dir := range controllers() {
-		problems = append(problems, removeGroup(filepath.Join(dir, n.group())))
+	for _, dir := range n.group().folders() {
+		problems = append(problems, removeGroup(dir))
 	}
 	return errors.Join(problems...)
 }

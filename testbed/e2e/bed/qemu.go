@@ -207,7 +207,7 @@ func askSocket(socket string, c monitorCommand) (monitorValues, error) {
 // the processes, because a pid file may be gone.
 func (n *Node) QEMUs() (map[string]string, error) {
 	states := map[string]string{}
-	for _, pid := range n.processes() {
+	for _, pid := range n.group().processes() {
 		args := strings.Fields(procFile(pid, "cmdline"))
 		if len(args) < 3 || filepath.Base(args[0]) != standInVM {
 			continue

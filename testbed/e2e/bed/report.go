@@ -38,8 +38,8 @@ func (c *Cluster) Report() string {
 		part(n.Name, n.powerText())
 		part(n.Name+": status files", within(n.statusFiles))
 		part(n.Name+": jobs and failed units", within(n.units))
-		part(n.Name+": processes", within(n.processTable))
-		part(n.Name+": journal", n.journalTail())
+		part(n.Name+": processes", within(n.group().processTable))
+		part(n.Name+": journal", journalTail(n.Log()))
 	}
 	// Not before all the rest is known: an abort changes it.
 	for _, n := range c.nodes {
@@ -110,31 +110,13 @@ func (n *Node) units() string {
 	return orError([]byte(out), err)
 }
 
-// processes returns the processes of the node, with their IDs outside it.
-func (n *Node) processes() []int {
-	dirs := controllers()
-	all, _ := processesIn(filepath.Join(dirs[0], n.group())) // those that it has found are enough
-	return all
-}
-
 // procFile returns a file of a process, or "" if the process has ended.
 func procFile(pid int, name string) string {
 	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, name))
 	return strings.TrimSpace(strings.ReplaceAll(string(data), "\x00", " "))
 }
 
-// processTable returns each process with its state, and where in the kernel it waits.
-func (n *Node) processTable() string {
-	var b strings.Builder
-	for _, pid := range n.processes() {
-		_, state, _ := strings.Cut(procFile(pid, "status"), "State:\t")
-		fmt.Fprintf(&b, "%7d %.1s %-24s %s\n", pid, state, procFile(pid, "wchan"), procFile(pid, "cmdline"))
-	}
-	return b.String()
-}
-
-func (n *Node) journalTail() string {
-	log, err := n.Log()
+func journalTail(log string, err error) string {
 	lines := strings.Split(log, "\n")
 	return orError([]byte(strings.Join(lines[max(0, len(lines)-journalLines):], "\n")), err)
 }
@@ -144,7 +126,7 @@ func (n *Node) journalTail() string {
 func (n *Node) abortDaemons() string {
 	before, _ := n.Log() // journalTail has shown the error
 	aborted := 0
-	for _, pid := range n.processes() {
+	for _, pid := range n.group().processes() {
 		if slices.Contains(goPrograms, procFile(pid, "comm")) && unix.Kill(pid, unix.SIGABRT) == nil {
 			_ = unix.Kill(pid, unix.SIGCONT) // a test may have suspended it
 			aborted++
