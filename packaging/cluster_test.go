@@ -73,7 +73,7 @@ func newClusterWith(t *testing.T, perl, manager string, nodes []string, places m
 func (c *cluster) publish(manager string) {
 	c.t.Helper()
 	for _, n := range c.Files.Nodes() {
-		require.NoError(c.t, n.SetStatus("kv/version-info", []byte(`{"release":"`+manager[:3]+`","version":"`+manager+`","repoid":"x"}`+"\x00")))
+		require.NoError(c.t, n.IPC().SetStatus("kv/version-info", []byte(`{"release":"`+manager[:3]+`","version":"`+manager+`","repoid":"x"}`+"\x00")))
 	}
 }
 

@@ -24,14 +24,14 @@ type emuIPC struct {
 }
 
 func (i emuIPC) ReadFile(_ context.Context, name string) ([]byte, error) {
-	data, err := i.n.Config(name)
+	data, err := i.n.IPC().Config(name)
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return nil, &ipcc.RequestError{Errno: errno}
 	}
 	return data, err
 }
 
-func (i emuIPC) GuestList(context.Context) ([]byte, error) { return i.n.GuestList() }
+func (i emuIPC) GuestList(context.Context) ([]byte, error) { return i.n.IPC().GuestList() }
 
 // listedMount counts listings, and lets them fail.
 type listedMount struct {

@@ -150,7 +150,7 @@ func (b *bed) prepare() error {
 
 // env is the environment of the command.
 func (b *bed) env() (subcmd.Env, error) {
-	ipc := bedIPC{b.node}
+	ipc := bedIPC{b.node.IPC()}
 	fs, err := pmxcfsio.New(pmxcfsio.Config{
 		Root: pmxcfsio.DefaultRoot, Mount: bedMount{b.node}, IPC: ipc, Clock: b.clock, Journal: "none",
 	})
@@ -251,7 +251,7 @@ func (m bedMount) Utime(name string, mtime int64) error {
 }
 
 // bedIPC is the IPC of pmxcfs on a node.
-type bedIPC struct{ node *cfsemu.Node }
+type bedIPC struct{ node cfsemu.IPC }
 
 func (i bedIPC) Versions(context.Context) ([]byte, error)    { return i.node.FSVersion() }
 func (i bedIPC) ClusterInfo(context.Context) ([]byte, error) { return i.node.ClusterInfo() }

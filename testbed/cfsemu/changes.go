@@ -7,18 +7,18 @@ import (
 )
 
 // exists does the lookup that the kernel does before it asks pmxcfs for a change.
-func (n *Node) exists(name string) (Attr, bool) {
-	a, errno := n.attr(name)
+func (v *vfs) exists(name string) (Attr, bool) {
+	a, errno := v.attr(name)
 	return a, errno == 0
 }
 
 // Create creates an empty file, like open(O_CREAT|O_EXCL).
 func (n *Node) Create(name string) error {
 	return n.do(OpCreate, name, func(name string, _ faultHit) syscall.Errno {
-		if _, there := n.exists(name); there {
+		if _, there := n.pmxcfs.vfs.exists(name); there {
 			return syscall.EEXIST
 		}
-		return n.change(&message{kind: msgCreate, path: name})
+		return n.pmxcfs.change(&message{kind: msgCreate, path: name})
 	})
 }
 
@@ -29,7 +29,7 @@ func (n *Node) WriteAt(name string, data []byte, offset int64) (int, error) {
 	err := n.do(OpWrite, name, func(name string, hit faultHit) syscall.Errno {
 		if _, ok := virtualModes[name]; ok {
 			var errno syscall.Errno
-			written, errno = n.writeVirtual(name, data, offset)
+			written, errno = n.pmxcfs.vfs.writeVirtual(name, data, offset)
 			return errno
 		}
 		if hit.limit >= 0 && hit.limit < int64(len(data)) {
@@ -39,7 +39,7 @@ func (n *Node) WriteAt(name string, data []byte, offset int64) (int, error) {
 			return 0 // the kernel never sends such a write
 		}
 		stored := append([]byte(nil), data[:min(len(data), WriteSize)]...)
-		errno := n.change(&message{kind: msgWrite, path: name, data: stored, offset: uint32(offset)})
+		errno := n.pmxcfs.change(&message{kind: msgWrite, path: name, data: stored, offset: uint32(offset)})
 		if errno == 0 {
 			written = len(stored)
 		}
@@ -57,14 +57,14 @@ func (n *Node) Truncate(name string, size int64) error {
 			}
 			return syscall.EIO
 		}
-		a, there := n.exists(name)
+		a, there := n.pmxcfs.vfs.exists(name)
 		if !there {
 			return syscall.ENOENT
 		}
 		if a.IsDir() {
 			return syscall.EISDIR
 		}
-		return n.change(&message{kind: msgWrite, path: name, offset: uint32(size), cut: true})
+		return n.pmxcfs.change(&message{kind: msgWrite, path: name, offset: uint32(size), cut: true})
 	})
 }
 
@@ -101,17 +101,17 @@ func (n *Node) Replace(name string, data []byte) error {
 // Mkdir creates a folder. Directly below priv/lock this takes a lock.
 func (n *Node) Mkdir(name string) error {
 	return n.do(OpMkdir, name, func(name string, _ faultHit) syscall.Errno {
-		if _, there := n.exists(name); there {
+		if _, there := n.pmxcfs.vfs.exists(name); there {
 			return syscall.EEXIST
 		}
-		return n.change(&message{kind: msgMkdir, path: name})
+		return n.pmxcfs.change(&message{kind: msgMkdir, path: name})
 	})
 }
 
 // Rmdir removes an empty folder. Any node can remove a lock, not only its owner.
 func (n *Node) Rmdir(name string) error {
 	return n.do(OpRmdir, name, func(name string, _ faultHit) syscall.Errno {
-		a, there := n.exists(name)
+		a, there := n.pmxcfs.vfs.exists(name)
 		switch {
 		case !there:
 			return syscall.ENOENT
@@ -120,14 +120,14 @@ func (n *Node) Rmdir(name string) error {
 		case name == "":
 			return syscall.EBUSY
 		}
-		return n.change(&message{kind: msgDelete, path: name})
+		return n.pmxcfs.change(&message{kind: msgDelete, path: name})
 	})
 }
 
 // Unlink removes a file.
 func (n *Node) Unlink(name string) error {
 	return n.do(OpUnlink, name, func(name string, _ faultHit) syscall.Errno {
-		a, there := n.exists(name)
+		a, there := n.pmxcfs.vfs.exists(name)
 		switch {
 		case !there:
 			return syscall.ENOENT
@@ -136,22 +136,22 @@ func (n *Node) Unlink(name string) error {
 		case special(name):
 			return syscall.EACCES
 		}
-		return n.change(&message{kind: msgDelete, path: name})
+		return n.pmxcfs.change(&message{kind: msgDelete, path: name})
 	})
 }
 
 // Rename moves a file or an empty folder.
 func (n *Node) Rename(from, to string) error {
 	return n.do(OpRename, to, func(to string, _ faultHit) syscall.Errno {
-		from := n.resolve(from)
-		a, there := n.exists(from)
+		from := n.pmxcfs.vfs.resolve(from)
+		a, there := n.pmxcfs.vfs.exists(from)
 		if !there {
 			return syscall.ENOENT
 		}
 		if from == to {
 			return 0
 		}
-		if b, there := n.exists(to); there {
+		if b, there := n.pmxcfs.vfs.exists(to); there {
 			switch {
 			case a.IsDir() && !b.IsDir():
 				return syscall.ENOTDIR
@@ -162,7 +162,7 @@ func (n *Node) Rename(from, to string) error {
 		if special(from) || special(to) || from == "" {
 			return syscall.EACCES
 		}
-		return n.change(&message{kind: msgRename, path: from, to: to})
+		return n.pmxcfs.change(&message{kind: msgRename, path: from, to: to})
 	})
 }
 
@@ -170,23 +170,23 @@ func (n *Node) Rename(from, to string) error {
 // the refresh; the time 0 requests that an expired lock is removed.
 func (n *Node) Utime(name string, mtime time.Time) error {
 	return n.do(OpUtime, name, func(name string, _ faultHit) syscall.Errno {
-		return n.setTime(name, uint32(mtime.Unix()))
+		return n.pmxcfs.vfs.setTime(name, uint32(mtime.Unix()))
 	})
 }
 
 // Touch is Utime with the current time of the node.
 func (n *Node) Touch(name string) error {
 	return n.do(OpUtime, name, func(name string, _ faultHit) syscall.Errno {
-		return n.setTime(name, n.wall())
+		return n.pmxcfs.vfs.setTime(name, n.wall())
 	})
 }
 
-func (n *Node) setTime(name string, mtime uint32) syscall.Errno {
-	if _, there := n.exists(name); !there {
+func (v *vfs) setTime(name string, mtime uint32) syscall.Errno {
+	if _, there := v.exists(name); !there {
 		return syscall.ENOENT
 	}
 	if special(name) || name == "" {
 		return syscall.EACCES
 	}
-	return n.utime(name, mtime)
+	return v.pmxcfs.utime(name, mtime)
 }

@@ -150,12 +150,12 @@ func asciiText(s string) string {
 }
 
 // newEntry creates a numbered entry of this node, shortened if necessary.
-func (n *Node) newEntry(user, tag string, pid uint32, priority uint8, text string) LogEntry {
-	n.log.uid++
-	cut := func(s string, limit int) string { return s[:min(len(s), limit)] }
+func (s *statusStore) newEntry(user, tag string, pid uint32, priority uint8, text string) LogEntry {
+	s.log.uid++
+	cut := func(part string, limit int) string { return part[:min(len(part), limit)] }
 	e := LogEntry{
-		UID: n.log.uid, Time: n.wall(), Priority: priority, Tag: cut(tag, 254), PID: pid,
-		Node: cut(n.name, 254), User: cut(user, 254), Message: logText(text),
+		UID: s.log.uid, Time: s.wall(), Priority: priority, Tag: cut(tag, 254), PID: pid,
+		Node: cut(s.name, 254), User: cut(user, 254), Message: logText(text),
 	}
 	room := logEntryBytes - logEntryHead - len(e.Node) - len(e.User) - len(e.Tag) - 4
 	e.Message = cut(e.Message, room)

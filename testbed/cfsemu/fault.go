@@ -131,6 +131,12 @@ type activeFault struct {
 	removed bool
 }
 
+// faults are those that are injected, the oldest first.
+type faults struct {
+	list   []*activeFault
+	lastID int
+}
+
 // faultHit is the combined effect of faults on a call, apart from delays.
 type faultHit struct {
 	after syscall.Errno
@@ -151,9 +157,9 @@ func (c *Cluster) Inject(f Fault) (id int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.settle()
-	c.faultID++
-	c.faults = append(c.faults, &activeFault{Fault: f, id: c.faultID})
-	return c.faultID, nil
+	c.faults.lastID++
+	c.faults.list = append(c.faults.list, &activeFault{Fault: f, id: c.faults.lastID})
+	return c.faults.lastID, nil
 }
 
 // RemoveFault removes a fault; calls that hang because of it continue. It reports
@@ -161,14 +167,14 @@ func (c *Cluster) Inject(f Fault) (id int, err error) {
 func (c *Cluster) RemoveFault(id int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.removeFaults(func(f *activeFault) bool { return f.id == id })
+	return c.faults.remove(&c.scheduler, func(f *activeFault) bool { return f.id == id })
 }
 
 // Hits returns how many calls a fault has affected so far; 0 if it was removed.
 func (c *Cluster) Hits(id int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, f := range c.faults {
+	for _, f := range c.faults.list {
 		if f.id == id {
 			return f.hits
 		}
@@ -180,34 +186,34 @@ func (c *Cluster) Hits(id int) int {
 func (c *Cluster) ClearFaults() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.removeFaults(func(*activeFault) bool { return true })
+	c.faults.remove(&c.scheduler, func(*activeFault) bool { return true })
 }
 
-func (c *Cluster) removeFaults(which func(*activeFault) bool) bool {
+func (all *faults) remove(s *scheduler, which func(*activeFault) bool) bool {
 	var kept []*activeFault
 	found := false
-	for _, f := range c.faults {
+	for _, f := range all.list {
 		if which(f) {
 			f.removed, found = true, true
 		} else {
 			kept = append(kept, f)
 		}
 	}
-	c.faults = kept
-	c.broadcast()
+	all.list = kept
+	s.broadcast()
 	return found
 }
 
 // suffer applies all matching faults to a call. If the node stops while the call waits,
 // the call fails with the error of the kernel.
-func (n *Node) suffer(op Op, name string) (faultHit, syscall.Errno) {
+func (all *faults) suffer(p *pmxcfs, op Op, name string) (faultHit, syscall.Errno) {
 	hit := faultHit{limit: -1}
-	if len(n.c.faults) == 0 {
+	if len(all.list) == 0 {
 		return hit, 0
 	}
-	run := n.run
-	for _, f := range slices.Clone(n.c.faults) {
-		if f.removed || f.Count > 0 && f.hits >= f.Count || !f.matches(n.name, op, name) {
+	run := p.run
+	for _, f := range slices.Clone(all.list) {
+		if f.removed || f.Count > 0 && f.hits >= f.Count || !f.matches(p.name, op, name) {
 			continue
 		}
 		if f.skipped < f.Skip {
@@ -215,15 +221,15 @@ func (n *Node) suffer(op Op, name string) (faultHit, syscall.Errno) {
 			continue
 		}
 		f.hits++
-		if errno := n.strike(f, &hit, run); errno != 0 {
+		if errno := f.strike(p, &hit, run); errno != 0 {
 			return hit, errno
 		}
 	}
 	return hit, 0
 }
 
-func (n *Node) strike(f *activeFault, hit *faultHit, run int) syscall.Errno {
-	ended := func() bool { return n.run != run }
+func (f *activeFault) strike(p *pmxcfs, hit *faultHit, run int) syscall.Errno {
+	ended := func() bool { return p.run != run }
 	switch f.Kind {
 	case FaultError:
 		if !f.After {
@@ -231,13 +237,13 @@ func (n *Node) strike(f *activeFault, hit *faultHit, run int) syscall.Errno {
 		}
 		hit.after = f.Errno
 	case FaultDelay:
-		n.c.wait(n.c.now.Add(f.Delay), ended)
+		p.net.wait(p.net.now.Add(f.Delay), ended)
 	case FaultHang:
-		n.c.wait(time.Time{}, func() bool { return f.removed || ended() })
+		p.net.wait(time.Time{}, func() bool { return f.removed || ended() })
 	case FaultTruncate:
 		hit.limit = f.Bytes
 	}
-	if ended() || n.c.closed {
+	if ended() || p.net.closed {
 		return syscall.ECONNABORTED
 	}
 	return 0

@@ -27,19 +27,19 @@ func (a Attr) Writable() bool { return a.Mode&syscall.S_IWUSR != 0 }
 
 // attr returns the attributes that stat shows. It also generates the text of a virtual
 // file.
-func (n *Node) attr(name string) (Attr, syscall.Errno) {
-	if target, ok := n.linkTarget(name); ok {
+func (v *vfs) attr(name string) (Attr, syscall.Errno) {
+	if target, ok := v.linkTarget(name); ok {
 		a := Attr{Mode: syscall.S_IFLNK | 0o555, Size: int64(len(target)), Nlink: 1, Mtime: time.Unix(0, 0)}
-		if n.quorate {
+		if v.pmxcfs.quorate {
 			a.Mode |= 0o200
 		}
 		return a, 0
 	}
 	if mode, ok := virtualModes[name]; ok {
-		text := n.refresh(name)
+		text := v.refresh(name)
 		return Attr{Mode: syscall.S_IFREG | mode, Size: int64(len(text)), Nlink: 1, Mtime: time.Unix(0, 0)}, 0
 	}
-	e := n.tree.lookup(name)
+	e := v.pmxcfs.db.tree.lookup(name)
 	if e == nil {
 		return Attr{}, syscall.ENOENT
 	}
@@ -50,7 +50,7 @@ func (n *Node) attr(name string) (Attr, syscall.Errno) {
 	if e.folder {
 		a.Mode, a.Nlink = syscall.S_IFDIR|0o555, 2
 	}
-	if n.quorate {
+	if v.pmxcfs.quorate {
 		a.Mode |= 0o200
 	}
 	if private(name) {
@@ -63,7 +63,7 @@ func (n *Node) attr(name string) (Attr, syscall.Errno) {
 func (n *Node) Stat(name string) (Attr, error) {
 	var a Attr
 	err := n.do(OpStat, name, func(name string, _ faultHit) (errno syscall.Errno) {
-		a, errno = n.attr(name)
+		a, errno = n.pmxcfs.vfs.attr(name)
 		return errno
 	})
 	return a, err
@@ -74,16 +74,16 @@ func (n *Node) Readlink(name string) (string, error) {
 	var target string
 	err := n.do(OpReadlink, name, func(name string, _ faultHit) syscall.Errno {
 		var ok bool
-		if target, ok = n.linkTarget(name); !ok {
-			return n.noLink(name)
+		if target, ok = n.pmxcfs.vfs.linkTarget(name); !ok {
+			return n.pmxcfs.vfs.noLink(name)
 		}
 		return 0
 	})
 	return target, err
 }
 
-func (n *Node) noLink(name string) syscall.Errno {
-	if _, errno := n.attr(name); errno != 0 {
+func (v *vfs) noLink(name string) syscall.Errno {
+	if _, errno := v.attr(name); errno != 0 {
 		return errno
 	}
 	return syscall.EINVAL
@@ -99,10 +99,10 @@ type Entry struct {
 func (n *Node) Entries(name string) ([]Entry, error) {
 	var found []Entry
 	err := n.do(OpList, name, func(name string, _ faultHit) syscall.Errno {
-		if target, ok := n.linkTarget(name); ok {
+		if target, ok := n.pmxcfs.vfs.linkTarget(name); ok {
 			name = target
 		}
-		e := n.tree.lookup(name)
+		e := n.pmxcfs.db.tree.lookup(name)
 		switch {
 		case e == nil && special(name):
 			return syscall.ENOTDIR
@@ -153,7 +153,7 @@ func (n *Node) Open(name string) error {
 		if special(name) {
 			return 0
 		}
-		if n.tree.lookup(name) == nil {
+		if n.pmxcfs.db.tree.lookup(name) == nil {
 			return syscall.ENOENT
 		}
 		return 0
@@ -165,7 +165,7 @@ func (n *Node) Open(name string) error {
 func (n *Node) ReadAt(name string, offset int64, size int) ([]byte, error) {
 	var data []byte
 	err := n.do(OpRead, name, func(name string, hit faultHit) syscall.Errno {
-		content, errno := n.content(name)
+		content, errno := n.pmxcfs.vfs.content(name)
 		if errno != 0 {
 			return errno
 		}
@@ -186,11 +186,11 @@ func (n *Node) ReadAt(name string, offset int64, size int) ([]byte, error) {
 }
 
 // content returns nil without an error for a file whose data is missing.
-func (n *Node) content(name string) ([]byte, syscall.Errno) {
+func (v *vfs) content(name string) ([]byte, syscall.Errno) {
 	if _, ok := virtualModes[name]; ok {
-		return []byte(n.texts[name]), 0
+		return []byte(v.texts[name]), 0
 	}
-	e := n.tree.lookup(name)
+	e := v.pmxcfs.db.tree.lookup(name)
 	switch {
 	case e == nil:
 		return nil, syscall.ENOENT
@@ -258,7 +258,7 @@ type Statfs struct {
 func (n *Node) Statfs() (Statfs, error) {
 	var s Statfs
 	err := n.do(OpStatfs, "", func(string, faultHit) syscall.Errno {
-		files, used := n.tree.usage()
+		files, used := n.pmxcfs.db.tree.usage()
 		s = Statfs{
 			Bsize: blockSize, NameMax: 256, Blocks: blocks, Files: maxInodes,
 			Bfree: blocks - (used+blockSize-1)/blockSize, Ffree: maxInodes - int64(files),

@@ -10,190 +10,171 @@ import (
 
 // member is a process of pmxcfs in the group of the status.
 type member struct {
-	*Node
-	link int // see Node.link
+	*pmxcfs
+	link int // see pmxcfs.link
 }
 
 // attach is a successful try of pmxcfs to connect to corosync, from which it learns the nodes.
-func (n *Node) attach() {
-	n.link++
-	n.detached, n.outside = false, false
-	if !n.c.cfg.Local {
-		n.knowsNodes, n.quorate = true, n.voted
-		n.clinfo++
+func (p *pmxcfs) attach() {
+	p.link++
+	p.detached, p.outside = false, false
+	if !p.net.cfg.Local {
+		p.status.knowsNodes, p.quorate = true, p.corosync.voted
+		p.status.clinfo++
 	}
 }
 
 // detach ends the connection of pmxcfs to corosync. tried is when it fails to make a new one.
-func (n *Node) detach(tried time.Time) {
-	n.link++
-	n.detached, n.tried, n.quorate = true, tried, false
-	n.group, n.status, n.unseen = nil, nil, nil
+func (p *pmxcfs) detach(tried time.Time) {
+	p.link++
+	p.detached, p.tried, p.quorate = true, tried, false
+	p.group, p.statusMembers, p.unseen = nil, nil, nil
 }
 
 // connectLater schedules the first try of pmxcfs that finds corosync running. It tries only every
 // six seconds (service_start_job in its loop.c).
-func (n *Node) connectLater() {
-	c, link := n.c, n.link
-	if n.state != StateRunning || !n.corosync {
+func (p *pmxcfs) connectLater() {
+	net, link := p.net, p.link
+	if p.state != StateRunning || !p.corosync.running {
 		return
 	}
-	pause := c.cfg.Timing.Reconnect
+	pause := net.cfg.Timing.Reconnect
 	if pause <= 0 {
-		n.attach()
+		p.attach()
 		return
 	}
-	tries := max(1, int((n.accepts.Sub(n.tried)+pause-1)/pause))
-	c.schedule(n.tried.Add(time.Duration(tries)*pause), func() {
-		if n.link == link {
-			n.attach()
-			c.regroup()
-			c.broadcast()
+	tries := max(1, int((p.corosync.accepts.Sub(p.tried)+pause-1)/pause))
+	net.schedule(p.tried.Add(time.Duration(tries)*pause), func() {
+		if p.link == link {
+			p.attach()
+			net.regroup()
+			net.broadcast()
 		}
 	})
 }
 
 // leaveGroup takes pmxcfs out of the group of the files. Its first try to join again fails with
 // CS_ERR_EXIST. Until the next one it may be online and have quorum, with old files.
-func (n *Node) leaveGroup() {
-	c, link := n.c, n.link
-	if c.cfg.Timing.Reconnect <= 0 {
+func (p *pmxcfs) leaveGroup() {
+	net, link := p.net, p.link
+	if net.cfg.Timing.Reconnect <= 0 {
 		return
 	}
-	n.outside, n.group = true, nil
-	c.schedule(c.now.Add(c.cfg.Timing.Reconnect), func() {
-		if n.link == link {
-			n.outside = false
-			c.regroup()
-			c.broadcast()
+	p.outside, p.group = true, nil
+	net.schedule(net.now.Add(net.cfg.Timing.Reconnect), func() {
+		if p.link == link {
+			p.outside = false
+			net.regroup()
+			net.broadcast()
 		}
 	})
 }
 
-func (n *Node) connected() bool { return n.state == StateRunning && n.corosync && !n.detached }
+func (p *pmxcfs) connected() bool {
+	return p.state == StateRunning && p.corosync.running && !p.detached
+}
 
 // regroup updates the groups of each pmxcfs to the members of its ring that are in them. A node
 // that cannot be reached stays a member until a new ring is formed.
-func (c *Cluster) regroup() {
-	if c.cfg.Local {
+func (net *network) regroup() {
+	if net.cfg.Local {
 		return
 	}
-	for _, n := range c.nodes {
-		if n.connected() {
-			n.updateGroups()
+	for _, n := range net.nodes {
+		p := n.pmxcfs
+		if p.connected() {
+			p.updateGroups()
 		}
 	}
-	for _, n := range c.nodes {
-		if !n.unsynced || !n.connected() || n.blocked() {
+	for _, n := range net.nodes {
+		p := n.pmxcfs
+		if !p.unsynced || !p.connected() || p.corosync.blocked() {
 			continue
 		}
-		if len(n.group) > 0 {
-			syncGroup(n.group)
+		if len(p.group) > 0 {
+			syncGroup(p.group)
 		}
-		peers := n.statusGroup()
+		peers := p.statusGroup()
 		syncStatus(peers)
 		for _, m := range peers {
-			m.unsynced = m.unsynced && !slices.Equal(m.group, n.group)
+			m.unsynced = m.unsynced && !slices.Equal(m.group, p.group)
 		}
 	}
 }
 
-func (n *Node) updateGroups() {
+func (p *pmxcfs) updateGroups() {
 	var status []member
-	var group []*Node
-	for _, m := range n.ring {
-		if !n.hears(m) {
-			if i := slices.IndexFunc(n.status, func(p member) bool { return p.Node == m }); i >= 0 {
-				status = append(status, n.status[i])
+	var group []*pmxcfs
+	for _, n := range p.corosync.ring {
+		if m := n.pmxcfs; !p.corosync.hears(n) {
+			if i := slices.IndexFunc(p.statusMembers, func(known member) bool { return known.pmxcfs == m }); i >= 0 {
+				status = append(status, p.statusMembers[i])
 			}
-			if slices.Contains(n.group, m) {
+			if slices.Contains(p.group, m) {
 				group = append(group, m)
 			}
 		} else if m.connected() {
 			status = append(status, member{m, m.link})
-			if !m.outside && !n.outside {
+			if !m.outside && !p.outside {
 				group = append(group, m)
 			}
 		}
 	}
-	if !slices.Equal(group, n.group) {
-		n.flush()
-		n.group, n.unsynced = group, true
+	if !slices.Equal(group, p.group) {
+		p.flush()
+		p.group, p.unsynced = group, true
 	}
-	if !slices.Equal(status, n.status) { // dfsm_confchg in status.c counts every change
-		n.status, n.unsynced = status, true
-		n.clinfo++
-		clear(n.online)
+	if !slices.Equal(status, p.statusMembers) { // dfsm_confchg in status.c counts every change
+		p.statusMembers, p.unsynced = status, true
+		p.status.clinfo++
+		clear(p.status.online)
 		for _, m := range status {
-			n.online[m.id] = true
+			p.status.online[m.id] = true
 		}
 	}
 }
 
-func (n *Node) statusGroup() []*Node {
-	nodes := make([]*Node, len(n.status))
-	for i, m := range n.status {
-		nodes[i] = m.Node
+func (p *pmxcfs) statusGroup() []*pmxcfs {
+	nodes := make([]*pmxcfs, len(p.statusMembers))
+	for i, m := range p.statusMembers {
+		nodes[i] = m.pmxcfs
 	}
 	return nodes
 }
 
 // syncGroup gives all members the newest files among them.
-func syncGroup(group []*Node) {
+func syncGroup(group []*pmxcfs) {
 	leader := group[0]
-	for _, n := range group[1:] {
-		if n.tree.newer(leader.tree) {
-			leader = n
+	for _, p := range group[1:] {
+		if p.db.tree.newer(leader.db.tree) {
+			leader = p
 		}
 	}
-	for _, n := range group {
-		if n.tree.same(leader.tree) {
+	for _, p := range group {
+		if p.db.tree.same(leader.db.tree) {
 			continue
 		}
-		n.tree = leader.tree.clone()
-		n.recordReload()
-		n.guests.rebuild(n.tree)
-		n.restartLocks()
-		n.readCorosyncConf()
+		p.db.tree = leader.db.tree.clone()
+		p.db.replaced()
+		p.readCorosyncConf()
 	}
 }
 
 // syncStatus gives all members the log and the status of the others.
-func syncStatus(group []*Node) {
+func syncStatus(group []*pmxcfs) {
 	var entries []LogEntry
-	for _, n := range group {
-		entries = append(entries, n.log.entries...)
+	for _, p := range group {
+		entries = append(entries, p.status.log.entries...)
 	}
-	for _, n := range group {
+	for _, p := range group {
 		if len(group) > 1 {
-			n.log.merge(entries)
+			p.status.log.merge(entries)
 		}
 		for _, m := range group {
-			m.setIP(n)
-			if m != n {
-				m.copyStatus(n)
+			m.status.setIP(p.host)
+			if m != p {
+				m.status.copyStatus(&p.status)
 			}
 		}
 	}
-}
-
-// setIP records the address of another node.
-func (n *Node) setIP(other *Node) {
-	if n.ips[other.id] != other.ip {
-		n.ips[other.id] = other.ip
-		n.clinfo++
-	}
-}
-
-func (n *Node) copyStatus(other *Node) {
-	for key, e := range other.kv {
-		n.setOther(other, key, e.data)
-	}
-}
-
-func (n *Node) setOther(other *Node, key string, data []byte) {
-	if n.otherKV[other.id] == nil {
-		n.otherKV[other.id] = kvStore{}
-	}
-	n.otherKV[other.id].set(key, data)
 }

@@ -3,7 +3,6 @@ package cfsemu
 import (
 	"fmt"
 	"slices"
-	"syscall"
 	"time"
 )
 
@@ -32,7 +31,7 @@ type Frontend interface {
 func (n *Node) Attach(f Frontend) error {
 	n.c.mu.Lock()
 	n.frontends = append(n.frontends, f)
-	running := n.state == StateRunning || n.state == StateStarting
+	running := n.pmxcfs.state == StateRunning || n.pmxcfs.state == StateStarting
 	n.c.mu.Unlock()
 	if running {
 		return f.Started()
@@ -50,13 +49,13 @@ func (c *Cluster) Start(name string) error {
 	c.telling.Wait()
 	c.mu.Lock()
 	c.settle()
-	before := n.state
+	before := n.pmxcfs.state
 	if before == StateRunning || before == StateStarting {
 		c.mu.Unlock()
 		return fmt.Errorf("cfsemu: pmxcfs on %s is running already", name)
 	}
-	n.state = StateStarting
-	run := n.run
+	n.pmxcfs.state = StateStarting
+	run := n.pmxcfs.run
 	ends := slices.Clone(n.frontends)
 	c.mu.Unlock()
 	for i, f := range ends {
@@ -65,8 +64,8 @@ func (c *Cluster) Start(name string) error {
 				_ = started.Stopped(before == StateStopped) // the first error is returned
 			}
 			c.mu.Lock()
-			if n.run == run {
-				n.state = before
+			if n.pmxcfs.run == run {
+				n.pmxcfs.state = before
 			}
 			c.mu.Unlock()
 			return fmt.Errorf("cfsemu: pmxcfs on %s does not start: %w", name, err)
@@ -74,83 +73,15 @@ func (c *Cluster) Start(name string) error {
 	}
 	c.mu.Lock()
 	c.settle()
-	if state := n.state; n.run != run {
+	if state := n.pmxcfs.state; n.pmxcfs.run != run {
 		c.mu.Unlock()
 		_ = n.tellStopped(state) // front ends notified before they had started
 		return fmt.Errorf("cfsemu: pmxcfs on %s was ended while it started", name)
 	}
 	defer c.mu.Unlock()
-	c.joinWhenReady(n)
+	n.pmxcfs.joinWhenReady()
 	return nil
 }
-
-// joinWhenReady adds a started pmxcfs to the group when it is ready.
-func (c *Cluster) joinWhenReady(n *Node) {
-	at, run := c.now.Add(c.cfg.Timing.Start), n.run
-	if !at.After(c.now) {
-		c.join(n)
-		return
-	}
-	c.schedule(at, func() {
-		if n.state == StateStarting && n.run == run {
-			c.join(n)
-		}
-	})
-}
-
-// join adds a started pmxcfs to the group.
-func (c *Cluster) join(n *Node) {
-	n.state = StateRunning
-	n.load()
-	if c.cfg.Local {
-		c.form()
-		return
-	}
-	if n.corosync && !n.accepts.After(c.now) {
-		n.attach()
-	} else {
-		n.detach(c.now)
-		n.connectLater()
-	}
-	c.regroup()
-	c.broadcast()
-}
-
-// load starts a new process of pmxcfs from the data on the node's disk. All state in
-// memory is lost.
-func (n *Node) load() {
-	c := n.c
-	n.started = int64(n.wall())
-	n.counters = map[string]uint32{}
-	for _, name := range countedPaths {
-		n.counters[name] = 0
-	}
-	n.tree.root.walk(func(e *entry) {
-		if e.poisoned() {
-			e.size = 0
-		}
-	})
-	n.recordReload()
-	n.guests = guestList{}
-	n.guests.rebuild(n.tree)
-	n.restartLocks()
-	n.kv, n.otherKV = kvStore{}, map[int]kvStore{}
-	n.ips, n.online = map[int]string{}, map[int]bool{}
-	n.rrd, n.rrdText = map[string]rrdEntry{}, nil
-	n.texts = map[string]string{}
-	n.vmlist, n.debug, n.busyOnce = "", false, false
-	n.queue, n.waiting, n.lastDue, n.group = nil, nil, time.Time{}, nil
-	n.clinfo, n.confVersion, n.knowsNodes = 0, 0, false
-	if !c.cfg.Local {
-		n.confVersion = uint64(len(c.nodes))
-		n.readCorosyncConf()
-	}
-	n.log = clusterLog{}
-	n.log.insert(n.newEntry("root", "cluster", n.pid(), 6, "starting cluster log"))
-}
-
-// pid returns an invented process ID.
-func (n *Node) pid() uint32 { return uint32(1000*n.id + n.run%1000) }
 
 // Stop stops pmxcfs on a node, like systemctl. After that the mount point is an
 // ordinary folder; pending calls fail.
@@ -166,32 +97,19 @@ func (c *Cluster) end(name string, state State) error {
 	}
 	c.mu.Lock()
 	c.settle()
-	if n.state != StateRunning && n.state != StateStarting {
+	if n.pmxcfs.state != StateRunning && n.pmxcfs.state != StateStarting {
 		c.mu.Unlock()
-		return fmt.Errorf("cfsemu: pmxcfs on %s is not running: it is %s", name, n.state)
+		return fmt.Errorf("cfsemu: pmxcfs on %s is not running: it is %s", name, n.pmxcfs.state)
 	}
-	c.leave(n, state)
+	n.pmxcfs.leave(state)
 	c.mu.Unlock()
 	return n.tellStopped(state)
-}
-
-// leave removes a stopping pmxcfs from its group. Corosync reports this to the others
-// at once.
-func (c *Cluster) leave(n *Node, state State) {
-	n.state = state
-	n.run++
-	n.dropQueue(syscall.ECONNABORTED)
-	n.failWaiting(syscall.ECONNABORTED)
-	n.group, n.status, n.unseen = nil, nil, nil
-	n.link++
-	c.regroup()
-	c.broadcast()
 }
 
 // crash is called for a call that crashes pmxcfs. The front ends are notified in the
 // background, because the call came through one of them.
 func (n *Node) crash() {
-	n.c.leave(n, StateCrashed)
+	n.pmxcfs.leave(StateCrashed)
 	n.c.telling.Go(func() { _ = n.tellStopped(StateCrashed) }) // the caller sees the errno
 }
 
@@ -218,7 +136,7 @@ func (c *Cluster) PowerOff(name string) error {
 		return err
 	}
 	c.mu.Lock()
-	running := n.state == StateRunning || n.state == StateStarting
+	running := n.pmxcfs.state == StateRunning || n.pmxcfs.state == StateStarting
 	c.mu.Unlock()
 	if !running {
 		return nil
@@ -247,7 +165,7 @@ func (c *Cluster) SetDelay(name string, d time.Duration) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.settle()
-	n.delay = d
+	n.pmxcfs.delay = d
 	return nil
 }
 

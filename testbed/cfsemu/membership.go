@@ -13,12 +13,12 @@ func (c *Cluster) Partition(names ...string) error {
 	return c.relink(names, func(nodes []*Node) {
 		side := 0
 		for _, n := range c.nodes {
-			side = max(side, n.side+1)
+			side = max(side, n.corosync.side+1)
 		}
 		for _, n := range nodes {
-			n.side, n.noQDevice = side, true
+			n.corosync.side, n.corosync.noQDevice = side, true
 		}
-		c.topologyChanged(c.cfg.Timing.Heal)
+		c.net.topologyChanged(c.cfg.Timing.Heal)
 	})
 }
 
@@ -29,12 +29,12 @@ func (c *Cluster) Partition(names ...string) error {
 func (c *Cluster) Mute(name string, d time.Duration) error {
 	return c.relink([]string{name}, func(nodes []*Node) {
 		n := nodes[0]
-		if !n.blocked() {
-			n.flush()
-			n.mutedUntil = c.now.Add(d)
+		if !n.corosync.blocked() {
+			n.pmxcfs.flush()
+			n.corosync.mutedUntil = c.now.Add(d)
 		}
-		n.side, n.noQDevice = -n.id, true
-		c.topologyChanged(c.cfg.Timing.Heal)
+		n.corosync.side, n.corosync.noQDevice = -n.id, true
+		c.net.topologyChanged(c.cfg.Timing.Heal)
 	})
 }
 
@@ -42,7 +42,7 @@ func (c *Cluster) Mute(name string, d time.Duration) error {
 // taken in again as after a Heal. Real corosync did that in 3 of 13 rounds during which another
 // node returned. Without a round nothing happens.
 func (c *Cluster) Overlook(name string) error {
-	return c.relink([]string{name}, func(nodes []*Node) { nodes[0].overlooked = nodes[0].blocked() })
+	return c.relink([]string{name}, func(nodes []*Node) { nodes[0].corosync.overlooked = nodes[0].corosync.blocked() })
 }
 
 // Heal reconnects the named nodes, or all nodes, to those that were never disconnected.
@@ -54,9 +54,9 @@ func (c *Cluster) Heal(names ...string) error {
 	}
 	return c.relink(names, func(nodes []*Node) {
 		for _, n := range nodes {
-			n.side, n.noQDevice = 0, false
+			n.corosync.side, n.corosync.noQDevice = 0, false
 		}
-		c.topologyChanged(c.cfg.Timing.Heal)
+		c.net.topologyChanged(c.cfg.Timing.Heal)
 	})
 }
 
@@ -77,9 +77,9 @@ func (c *Cluster) Split(groups ...[]string) error {
 			if side == 0 {
 				side = len(groups) + 1 + i
 			}
-			n.side = side
+			n.corosync.side = side
 		}
-		c.topologyChanged(c.cfg.Timing.Heal)
+		c.net.topologyChanged(c.cfg.Timing.Heal)
 	})
 }
 
@@ -105,10 +105,10 @@ func (c *Cluster) relink(names []string, change func([]*Node)) error {
 // StopCorosync stops corosync on a node, like systemctl: it signs off.
 func (c *Cluster) StopCorosync(name string) error {
 	return c.relink([]string{name}, func(nodes []*Node) {
-		if n := nodes[0]; n.corosync {
-			n.lostCorosync()
-			n.busyOnce = true
-			c.signOff(n)
+		if n := nodes[0]; n.corosync.running {
+			n.corosync.end()
+			n.pmxcfs.busyOnce = true
+			c.net.signOff(n.corosync)
 		}
 	})
 }
@@ -116,9 +116,9 @@ func (c *Cluster) StopCorosync(name string) error {
 // KillCorosync ends corosync on a node without signing off.
 func (c *Cluster) KillCorosync(name string) error {
 	return c.relink([]string{name}, func(nodes []*Node) {
-		if n := nodes[0]; n.corosync {
-			n.lostCorosync()
-			c.topologyChanged(0)
+		if n := nodes[0]; n.corosync.running {
+			n.corosync.end()
+			c.net.topologyChanged(0)
 		}
 	})
 }
@@ -126,88 +126,51 @@ func (c *Cluster) KillCorosync(name string) error {
 // StartCorosync starts corosync on a node; pmxcfs reconnects by itself.
 func (c *Cluster) StartCorosync(name string) error {
 	return c.relink([]string{name}, func(nodes []*Node) {
-		if n := nodes[0]; !n.corosync {
-			n.corosync, n.busyOnce, n.waitsForAll = true, false, c.cfg.Quorum.WaitForAll
-			n.accepts = c.now.Add(c.cfg.Timing.Start)
-			n.connectLater()
-			c.topologyChanged(c.cfg.Timing.Join)
+		if n := nodes[0]; !n.corosync.running {
+			n.corosync.running, n.pmxcfs.busyOnce, n.corosync.waitsForAll = true, false, c.cfg.Quorum.WaitForAll
+			n.corosync.accepts = c.now.Add(c.cfg.Timing.Start)
+			n.pmxcfs.connectLater()
+			c.net.topologyChanged(c.cfg.Timing.Join)
 		}
 	})
 }
 
-// lostCorosync keeps the member list unchanged; only the quorum is lost.
-func (n *Node) lostCorosync() {
-	n.corosync, n.quorate, n.voted = false, false, false
+// end keeps the member list unchanged; only the quorum is lost.
+func (n *corosync) end() {
+	n.running, n.pmxcfs.quorate, n.voted = false, false, false
 	n.ring, n.mutedUntil = nil, time.Time{}
-	n.detach(n.c.now.Add(n.c.cfg.Timing.Start))
-	n.dropQueue(syscall.EACCES)
-	n.failWaiting(syscall.EACCES)
+	n.pmxcfs.detach(n.net.now.Add(n.net.cfg.Timing.Start))
+	n.pmxcfs.dropQueue(syscall.EACCES)
+	n.pmxcfs.failWaiting(syscall.EACCES)
 }
 
 // reach returns the nodes that corosync can reach now, sorted by ID.
-func (c *Cluster) reach(n *Node) []*Node {
-	if !n.corosync {
+func (net *network) reach(n *corosync) []*corosync {
+	if !n.running {
 		return nil
 	}
-	var found []*Node
-	for _, m := range c.nodes {
-		if m.corosync && m.side == n.side {
+	var found []*corosync
+	for _, m := range net.nodes {
+		if m.running && m.side == n.side {
 			found = append(found, m)
 		}
 	}
 	return found
 }
 
-// refuseWaiting ends the pending calls on a node that has lost quorum. The first
-// message is delivered and refused. The others never come back, which is noticed when
-// pmxcfs has left its group (dcdb_deliver in its dcdb.c).
-func (n *Node) refuseWaiting() {
-	if len(n.waiting) == 0 {
-		return
-	}
-	first, others := n.waiting[0], n.waiting[1:]
-	n.waiting = nil
-	first.fail(syscall.EPERM)
-	n.leaveGroup()
-	refuse := func() {
-		for _, call := range others {
-			call.fail(syscall.EBUSY)
-		}
-		n.c.broadcast()
-	}
-	if n.c.cfg.Timing.Leave <= 0 {
-		refuse()
-		return
-	}
-	n.leaving = others
-	n.c.schedule(n.c.now.Add(n.c.cfg.Timing.Leave), func() {
-		n.leaving = nil
-		refuse()
-	})
-	n.c.broadcast()
-}
-
-// failWaiting ends all pending calls.
-func (n *Node) failWaiting(errno syscall.Errno) {
-	for _, call := range append(n.waiting, n.leaving...) {
-		call.fail(errno)
-	}
-	n.waiting, n.leaving = nil, nil
-	n.c.broadcast()
-}
-
 // resume sends the messages that waited for the end of a membership change, in the
 // order in which they were requested.
-func (c *Cluster) resume() {
+func (net *network) resume() {
 	var calls []*call
-	for _, n := range c.nodes {
-		if n.quorate && !n.blocked() && len(n.group) > 0 {
-			calls = append(calls, n.waiting...)
-			n.waiting = nil
+	for _, n := range net.nodes {
+		p := n.pmxcfs
+		if p.quorate && !p.corosync.blocked() && len(p.group) > 0 {
+			calls = append(calls, p.waiting...)
+			p.waiting = nil
 		}
 	}
 	slices.SortFunc(calls, func(a, b *call) int { return int(a.seq) - int(b.seq) })
 	for _, call := range calls {
-		c.send(call.messages...)
+		net.send(call.messages...)
 	}
 }

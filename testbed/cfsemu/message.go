@@ -23,7 +23,7 @@ const (
 // message is one change. All nodes of the group receive messages in the same order.
 type message struct {
 	kind   messageKind
-	from   *Node
+	from   *pmxcfs
 	sent   uint32 // wall clock of the sender
 	path   string
 	to     string // for a rename
@@ -57,199 +57,97 @@ type delivery struct {
 
 // send sends messages of one node to its whole group, without others in between. If
 // there are no delays, they are delivered before send returns.
-func (c *Cluster) send(messages ...*message) {
-	c.sendTo(slices.Clone(messages[0].from.group), messages)
+func (net *network) send(messages ...*message) {
+	net.sendTo(slices.Clone(messages[0].from.group), messages)
 }
 
-func (c *Cluster) sendTo(group []*Node, messages []*message) {
-	for _, n := range group {
-		due := c.now.Add(c.cfg.Timing.Message + n.delay)
-		if n.lastDue.After(due) {
-			due = n.lastDue
+func (net *network) sendTo(group []*pmxcfs, messages []*message) {
+	for _, p := range group {
+		due := net.now.Add(net.cfg.Timing.Message + p.delay)
+		if p.lastDue.After(due) {
+			due = p.lastDue
 		}
-		n.lastDue = due
+		p.lastDue = due
 		for _, m := range messages {
-			n.queue = append(n.queue, delivery{m, due})
+			p.queue = append(p.queue, delivery{m, due})
 		}
-		if due.After(c.now) {
-			c.schedule(due, n.drain)
+		if due.After(net.now) {
+			net.schedule(due, p.drain)
 		}
 	}
-	for _, n := range group {
-		n.drain()
+	for _, p := range group {
+		p.drain()
 	}
 }
 
 // post sends a message that no process waits for, after the waiting ones.
-func (c *Cluster) post(m *message) {
-	if m.from.blocked() {
-		c.seq++
-		m.from.waiting = append(m.from.waiting, &call{messages: []*message{m}, seq: c.seq})
+func (net *network) post(m *message) {
+	if m.from.corosync.blocked() {
+		net.seq++
+		m.from.waiting = append(m.from.waiting, &call{messages: []*message{m}, seq: net.seq})
 		return
 	}
-	c.send(m)
+	net.send(m)
 }
 
 // drain applies the messages that have reached the node. If a message causes another
 // one, this function is called again, and the outer call handles it.
-func (n *Node) drain() {
-	if n.draining {
+func (p *pmxcfs) drain() {
+	if p.draining {
 		return
 	}
-	n.draining = true
-	defer func() { n.draining = false }()
-	for len(n.queue) > 0 && !n.queue[0].due.After(n.c.now) {
-		m := n.queue[0].msg
-		n.queue = n.queue[1:]
-		n.deliver(m)
+	p.draining = true
+	defer func() { p.draining = false }()
+	for len(p.queue) > 0 && !p.queue[0].due.After(p.net.now) {
+		m := p.queue[0].msg
+		p.queue = p.queue[1:]
+		p.deliver(m)
 	}
 }
 
 // flush applies all messages in transit to the node, as corosync does before it reports
 // a new membership.
-func (n *Node) flush() {
-	for i := range n.queue {
-		n.queue[i].due = n.c.now
+func (p *pmxcfs) flush() {
+	for i := range p.queue {
+		p.queue[i].due = p.net.now
 	}
-	n.lastDue = time.Time{}
-	n.drain()
+	p.lastDue = time.Time{}
+	p.drain()
 }
 
 // dropQueue drops the messages in transit to a node that will not receive them.
-func (n *Node) dropQueue(errno syscall.Errno) {
-	for _, d := range n.queue {
-		if d.msg.call != nil && d.msg.from == n {
+func (p *pmxcfs) dropQueue(errno syscall.Errno) {
+	for _, d := range p.queue {
+		if d.msg.call != nil && d.msg.from == p {
 			d.msg.call.fail(errno)
 		}
 	}
-	n.queue, n.lastDue = nil, time.Time{}
+	p.queue, p.lastDue = nil, time.Time{}
 }
 
-func (n *Node) deliver(m *message) {
+func (p *pmxcfs) deliver(m *message) {
 	errno := syscall.EPERM
-	if n.quorate {
-		errno = n.apply(m)
+	if p.quorate {
+		errno = p.apply(m)
 	}
-	if errno == 0 && n.c.cfg.Journal != nil {
-		n.c.cfg.Journal(n.name)
+	if errno == 0 && p.net.cfg.Journal != nil {
+		p.net.cfg.Journal(p.name)
 	}
-	if m.call != nil && m.from == n {
+	if m.call != nil && m.from == p {
 		m.call.fail(errno)
 	}
-	n.c.broadcast()
+	p.net.broadcast()
 }
 
-// apply changes the files, counters and lock timers of the node. All nodes apply the
-// same messages in the same way.
-func (n *Node) apply(m *message) syscall.Errno {
-	writer := m.from.writer()
-	switch m.kind {
-	case msgWrite:
-		return n.applyWrite(m, writer)
-	case msgCreate:
-		id, at, isGuest := guestAt(m.path)
-		if isGuest && n.guests.elsewhere(id, at) {
-			return syscall.EEXIST
-		}
-		if errno := n.tree.create(m.path, writer, m.sent); errno != 0 {
-			return errno
-		}
-		n.record(m.path)
-		if isGuest {
-			n.guests.register(id, at)
-		}
-	case msgMkdir:
-		e, errno := n.tree.mkdir(m.path, writer, m.sent)
-		if errno != 0 {
-			return errno
-		}
-		if dir, _ := splitPath(m.path); dir == lockFolder {
-			n.startLock(m.path, e)
-		}
-	case msgDelete:
-		return n.applyDelete(m.path, writer, m.sent)
-	case msgRename:
-		return n.applyRename(m, writer)
-	case msgUtime:
-		e, errno := n.tree.utime(m.path, writer, m.mtime)
-		if errno != 0 {
-			return errno
-		}
-		n.record(m.path)
-		if isLock(m.path, e) {
-			n.startLock(m.path, e)
-		}
-	case msgUnlockRequest, msgUnlock:
-		n.applyUnlock(m, writer)
-	}
-	return 0
-}
-
-func (n *Node) applyWrite(m *message, writer int) syscall.Errno {
-	id, at, isGuest := guestAt(m.path)
-	if isGuest && n.guests.elsewhere(id, at) {
-		return syscall.EEXIST
-	}
-	if errno := n.tree.write(m.path, writer, m.sent, m.data, m.offset, m.cut); errno != 0 {
-		return errno
-	}
-	n.record(m.path)
-	if isGuest {
-		n.guests.register(id, at)
-	}
-	if m.path == corosyncConf {
-		n.readCorosyncConf()
-	}
-	return 0
-}
-
-// applyDelete removes a guest from the list by the name of the deleted entry, even if
-// that is a folder, because pmxcfs does the same.
-func (n *Node) applyDelete(name string, writer int, mtime uint32) syscall.Errno {
-	e, errno := n.tree.remove(name, writer, mtime)
-	if errno != 0 {
-		return errno
-	}
-	if e.folder {
-		delete(n.locks, name)
-	}
-	n.record(name)
-	if id, _, ok := guestAt(name); ok {
-		n.guests.remove(id)
-	}
-	return 0
-}
-
-func (n *Node) applyRename(m *message, writer int) syscall.Errno {
-	e := n.tree.lookup(m.path)
-	if e == nil {
-		return syscall.ENOENT
-	}
-	fromID, _, fromGuest := guestAt(m.path)
-	toID, at, toGuest := guestAt(m.to)
-	if !e.folder && toGuest && n.guests.elsewhere(toID, at) && (!fromGuest || fromID != toID) {
-		return syscall.EEXIST
-	}
-	if e.folder && mayBeLock(m.path) {
-		return syscall.EACCES
-	}
-	moved, errno := n.tree.rename(m.path, m.to, writer, m.sent)
-	if errno != 0 {
-		return errno
-	}
-	n.record(m.path)
-	n.record(m.to)
-	if moved.folder {
+// apply carries out a message.
+func (p *pmxcfs) apply(m *message) syscall.Errno {
+	if m.kind == msgUnlockRequest || m.kind == msgUnlock {
+		p.applyUnlock(m, m.from.writer())
 		return 0
 	}
-	if fromGuest {
-		n.guests.remove(fromID)
+	errno := p.db.apply(m)
+	if errno == 0 && (m.kind == msgWrite && m.path == corosyncConf || m.to == corosyncConf) {
+		p.readCorosyncConf()
 	}
-	if toGuest {
-		n.guests.register(toID, at)
-	}
-	if m.to == corosyncConf {
-		n.readCorosyncConf()
-	}
-	return 0
+	return errno
 }

@@ -90,7 +90,7 @@ func TestWithoutQuorum(t *testing.T) {
 		{"unlink of a missing one", func(n *cfsemu.Node) error { return n.Unlink("ha/none") }, syscall.ENOENT},
 		{"chmod", func(n *cfsemu.Node) error { return n.Chmod("ha/f", 0o640) }, noError},
 		{"chown", func(n *cfsemu.Node) error { return n.Chown("ha/f", 0, 33) }, noError},
-		{"status of the node", func(n *cfsemu.Node) error { return n.SetStatus("k", []byte("v")) }, noError},
+		{"status of the node", func(n *cfsemu.Node) error { return n.IPC().SetStatus("k", []byte("v")) }, noError},
 	} {
 		t.Run(test.what, func(t *testing.T) {
 			b := newBed(t, cfsemu.Timing{})
@@ -205,7 +205,7 @@ func TestPmxcfsEnds(t *testing.T) {
 			} {
 				errno(t, test.after, call())
 			}
-			_, err := b.n3.FSVersion()
+			_, err := b.n3.IPC().FSVersion()
 			errno(t, syscall.ECONNREFUSED, err)
 			requireMembers(t, b.n1, "12", true)
 			require.NoError(t, b.n1.Create("g"), "not blocked")
@@ -302,17 +302,17 @@ func TestMessagesThatTakeTime(t *testing.T) {
 
 func TestStatusAfterARestart(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
-	require.NoError(t, b.n1.SetStatus("k", []byte("v")))
+	require.NoError(t, b.n1.IPC().SetStatus("k", []byte("v")))
 	require.NoError(t, b.Stop("node2"))
 	require.NoError(t, b.Start("node2"))
-	value, err := b.n2.Status("node1", "k")
+	value, err := b.n2.IPC().Status("node1", "k")
 	require.NoError(t, err, "the others send theirs again")
 	require.Equal(t, "v", string(value))
 	require.NoError(t, b.Stop("node1"))
 	require.NoError(t, b.Start("node1"))
-	_, err = b.n1.Status("node1", "k")
+	_, err = b.n1.IPC().Status("node1", "k")
 	errno(t, syscall.ENOENT, err, "the own is lost")
-	_, err = b.n2.Status("node1", "k")
+	_, err = b.n2.IPC().Status("node1", "k")
 	require.NoError(t, err, "and known to the others")
 }
 

@@ -32,32 +32,32 @@ func (q Quorum) check(nodes []string) error {
 	return nil
 }
 
-func (n *Node) votes() int { return cmp.Or(n.c.cfg.Quorum.Votes[n.name], 1) }
+func (n *corosync) votes() int { return cmp.Or(n.net.cfg.Quorum.Votes[n.name], 1) }
 
-func votesOf(nodes []*Node) (votes int) {
+func votesOf(nodes []*corosync) (votes int) {
 	for _, n := range nodes {
 		votes += n.votes()
 	}
 	return votes
 }
 
-func (c *Cluster) allVotes() int { return votesOf(c.nodes) + digit(c.cfg.Quorum.QDevice) }
+func (net *network) allVotes() int { return votesOf(net.nodes) + digit(net.cfg.Quorum.QDevice) }
 
 // CutQDevice sets whether a node is cut off from the server of the QDevice. It counts from the
 // next change of the network on. Partition, Mute and Heal set it too.
 func (c *Cluster) CutQDevice(name string, cut bool) error {
-	return c.relink([]string{name}, func(nodes []*Node) { nodes[0].noQDevice = cut })
+	return c.relink([]string{name}, func(nodes []*Node) { nodes[0].corosync.noQDevice = cut })
 }
 
 // favourite returns the ring that gets the vote of the QDevice: the largest with at least half
 // of the nodes. Of two halves it is one that has quorum, then that with the lowest ID.
-func (c *Cluster) favourite() []*Node {
-	var best []*Node
-	rank := func(ring []*Node) int {
-		return 2*len(ring) + digit(slices.ContainsFunc(ring, func(m *Node) bool { return m.voted }))
+func (net *network) favourite() []*corosync {
+	var best []*corosync
+	rank := func(ring []*corosync) int {
+		return 2*len(ring) + digit(slices.ContainsFunc(ring, func(m *corosync) bool { return m.voted }))
 	}
-	for _, n := range c.nodes {
-		if c.cfg.Quorum.QDevice && !n.noQDevice && 2*len(n.ring) >= len(c.nodes) && rank(n.ring) > rank(best) {
+	for _, n := range net.nodes {
+		if net.cfg.Quorum.QDevice && !n.noQDevice && 2*len(n.ring) >= len(net.nodes) && rank(n.ring) > rank(best) {
 			best = n.ring
 		}
 	}
@@ -65,14 +65,14 @@ func (c *Cluster) favourite() []*Node {
 }
 
 // countVotes decides which rings have quorum.
-func (c *Cluster) countVotes() {
-	favourite := c.favourite()
-	for _, n := range c.nodes {
-		n.waitsForAll = n.waitsForAll && len(n.ring) < len(c.nodes)
+func (net *network) countVotes() {
+	favourite := net.favourite()
+	for _, n := range net.nodes {
+		n.waitsForAll = n.waitsForAll && len(n.ring) < len(net.nodes)
 		votes := votesOf(n.ring) + digit(slices.Contains(favourite, n))
-		n.voted = len(n.ring) > 0 && !n.waitsForAll && (2*votes > c.allVotes() || c.cfg.Quorum.TwoNode)
-		if n.quorate = n.voted && !n.detached; !n.quorate {
-			n.refuseWaiting()
+		n.voted = len(n.ring) > 0 && !n.waitsForAll && (2*votes > net.allVotes() || net.cfg.Quorum.TwoNode)
+		if n.pmxcfs.quorate = n.voted && !n.pmxcfs.detached; !n.pmxcfs.quorate {
+			n.pmxcfs.refuseWaiting()
 		}
 	}
 }

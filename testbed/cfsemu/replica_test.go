@@ -99,11 +99,11 @@ func TestReplicasAgree(t *testing.T) {
 		clock.Advance(time.Hour)
 		for _, n := range c.nodes {
 			require.Equal(t, StateRunning, n.State()) // also runs all events that are due
-			require.Equal(t, c.nodes[0].tree.picture(), n.tree.picture(), "seed %d, %s", seed, n.name)
-			require.Equal(t, c.nodes[0].guests.ids, n.guests.ids)
+			require.Equal(t, c.nodes[0].pmxcfs.db.tree.picture(), n.pmxcfs.db.tree.picture(), "seed %d, %s", seed, n.name)
+			require.Equal(t, c.nodes[0].pmxcfs.db.guests.ids, n.pmxcfs.db.guests.ids)
 			var anew guestList
-			anew.rebuild(n.tree)
-			require.Subset(t, anew.sorted(), n.guests.sorted())
+			anew.rebuild(n.pmxcfs.db.tree)
+			require.Subset(t, anew.sorted(), n.pmxcfs.db.guests.sorted())
 		}
 		require.NoError(t, c.Close())
 	}
@@ -129,10 +129,10 @@ func TestReplicasAgreeAfterPartitions(t *testing.T) {
 			}
 			quorate := slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return n.State() != StateRunning || !n.Quorate() })
 			for _, n := range quorate {
-				require.Equal(t, quorate[0].tree.picture(), n.tree.picture(), "seed %d, %s", seed, n.name)
+				require.Equal(t, quorate[0].pmxcfs.db.tree.picture(), n.pmxcfs.db.tree.picture(), "seed %d, %s", seed, n.name)
 			}
 		}
-		newest := slices.MaxFunc(c.nodes, func(a, b *Node) int { return int(a.tree.root.version) - int(b.tree.root.version) }).tree.picture()
+		newest := slices.MaxFunc(c.nodes, func(a, b *Node) int { return int(a.pmxcfs.db.tree.root.version) - int(b.pmxcfs.db.tree.root.version) }).pmxcfs.db.tree.picture()
 		require.NoError(t, c.Heal())
 		for _, n := range c.nodes {
 			require.NoError(t, c.StartCorosync(n.name))
@@ -141,7 +141,7 @@ func TestReplicasAgreeAfterPartitions(t *testing.T) {
 		for _, n := range c.nodes {
 			require.Equal(t, StateRunning, n.State())
 			require.True(t, n.Quorate())
-			require.Equal(t, newest, n.tree.picture(), "seed %d, %s", seed, n.name)
+			require.Equal(t, newest, n.pmxcfs.db.tree.picture(), "seed %d, %s", seed, n.name)
 		}
 		require.NoError(t, c.Close())
 	}

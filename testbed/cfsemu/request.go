@@ -8,19 +8,22 @@ import (
 	"syscall"
 )
 
-// The methods in this file answer the requests of pmxcfs's IPC, with the same data and
-// errors.
+// IPC is the socket of pmxcfs on a node. It answers requests with the same data and errors.
+type IPC struct{ node *Node }
+
+// IPC returns the socket of the node.
+func (n *Node) IPC() IPC { return IPC{n} }
 
 // request executes one request. It applies events that are due and injected faults.
-func (n *Node) request(name, what string, body func() ([]byte, syscall.Errno)) ([]byte, error) {
-	c := n.c
+func (i IPC) request(name, what string, body func() ([]byte, syscall.Errno)) ([]byte, error) {
+	c := i.node.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.settle()
-	if n.ready() != 0 {
+	if i.node.pmxcfs.ready() != 0 {
 		return nil, syscall.ECONNREFUSED
 	}
-	hit, errno := n.suffer(OpIPC, strings.TrimSuffix(name+"/"+what, "/"))
+	hit, errno := c.faults.suffer(i.node.pmxcfs, OpIPC, strings.TrimSuffix(name+"/"+what, "/"))
 	if errno != 0 {
 		return nil, errno
 	}
@@ -38,36 +41,36 @@ func (n *Node) request(name, what string, body func() ([]byte, syscall.Errno)) (
 }
 
 // FSVersion returns the change counters, which is the text of .version.
-func (n *Node) FSVersion() ([]byte, error) {
-	return n.request("get_fs_version", "", func() ([]byte, syscall.Errno) { return []byte(n.versionText()), 0 })
+func (i IPC) FSVersion() ([]byte, error) {
+	return i.request("get_fs_version", "", func() ([]byte, syscall.Errno) { return []byte(i.node.pmxcfs.versionText()), 0 })
 }
 
 // ClusterInfo returns the members, which is the text of .members.
-func (n *Node) ClusterInfo() ([]byte, error) {
-	return n.request("get_cluster_info", "", func() ([]byte, syscall.Errno) { return []byte(n.membersText()), 0 })
+func (i IPC) ClusterInfo() ([]byte, error) {
+	return i.request("get_cluster_info", "", func() ([]byte, syscall.Errno) { return []byte(i.node.pmxcfs.membersText()), 0 })
 }
 
 // GuestList returns the guests, which is the text of .vmlist.
-func (n *Node) GuestList() ([]byte, error) {
-	return n.request("get_guest_list", "", func() ([]byte, syscall.Errno) { return []byte(n.vmlistText()), 0 })
+func (i IPC) GuestList() ([]byte, error) {
+	return i.request("get_guest_list", "", func() ([]byte, syscall.Errno) { return []byte(i.node.pmxcfs.db.vmlistText()), 0 })
 }
 
 // SetStatus stores a value in the node's own status and sends it to the others. Empty
 // data deletes the value. Keys below "rrd/" are usage data, which ends with a zero
 // byte.
-func (n *Node) SetStatus(key string, data []byte) error {
-	_, err := n.request("set_status", key, func() ([]byte, syscall.Errno) { return nil, n.broadcastStatus(key, data) })
+func (i IPC) SetStatus(key string, data []byte) error {
+	_, err := i.request("set_status", key, func() ([]byte, syscall.Errno) { return nil, i.node.pmxcfs.broadcastStatus(key, data) })
 	return err
 }
 
 // Status returns a value from a node's status; an empty name means the local node.
-func (n *Node) Status(node, key string) ([]byte, error) {
-	return n.request("get_status", node+"/"+key, func() ([]byte, syscall.Errno) {
-		kv := n.kv
-		if node != "" && node != n.name {
+func (i IPC) Status(node, key string) ([]byte, error) {
+	return i.request("get_status", node+"/"+key, func() ([]byte, syscall.Errno) {
+		kv := i.node.pmxcfs.status.kv
+		if node != "" && node != i.node.name {
 			kv = nil
-			if other := n.c.Node(node); other != nil {
-				kv = n.otherKV[other.id]
+			if other := i.node.c.Node(node); other != nil {
+				kv = i.node.pmxcfs.status.otherKV[other.id]
 			}
 		}
 		e, ok := kv[key]
@@ -79,15 +82,15 @@ func (n *Node) Status(node, key string) ([]byte, error) {
 }
 
 // Config returns the content of a file.
-func (n *Node) Config(name string) ([]byte, error) {
+func (i IPC) Config(name string) ([]byte, error) {
 	name = strings.TrimLeft(name, "/")
-	return n.request("get_config", name, func() ([]byte, syscall.Errno) {
-		e := n.tree.lookup(name)
+	return i.request("get_config", name, func() ([]byte, syscall.Errno) {
+		e := i.node.pmxcfs.db.tree.lookup(name)
 		switch {
 		case e == nil, e.folder:
 			return nil, syscall.ENOENT
 		case e.poisoned():
-			n.crash()
+			i.node.crash()
 			return nil, syscall.ENOTCONN
 		}
 		return bytes.Clone(e.data), 0
@@ -95,15 +98,15 @@ func (n *Node) Config(name string) ([]byte, error) {
 }
 
 // Log adds a line to the cluster log.
-func (n *Node) Log(user, tag string, pid uint32, priority uint8, text string) error {
-	_, err := n.request("log_cluster_msg", tag, func() ([]byte, syscall.Errno) {
+func (i IPC) Log(user, tag string, pid uint32, priority uint8, text string) error {
+	_, err := i.request("log_cluster_msg", tag, func() ([]byte, syscall.Errno) {
 		if priority > 7 {
 			return nil, 0
 		}
-		e := n.newEntry(user, tag, pid, priority, text)
-		n.log.insert(e)
-		for _, m := range n.peers() {
-			m.log.insert(e)
+		e := i.node.pmxcfs.status.newEntry(user, tag, pid, priority, text)
+		i.node.pmxcfs.status.log.insert(e)
+		for _, m := range i.node.pmxcfs.peers() {
+			m.status.log.insert(e)
 		}
 		return nil, 0
 	})
@@ -112,37 +115,37 @@ func (n *Node) Log(user, tag string, pid uint32, priority uint8, text string) er
 
 // ClusterLog returns the newest lines of the cluster log, optionally of one user only.
 // A limit of 0 means 50.
-func (n *Node) ClusterLog(user string, limit uint32) ([]byte, error) {
+func (i IPC) ClusterLog(user string, limit uint32) ([]byte, error) {
 	if limit == 0 {
 		limit = shownLogEntries
 	}
-	return n.request("get_cluster_log", user, func() ([]byte, syscall.Errno) {
-		return []byte(n.log.dump(user, int(limit))), 0
+	return i.request("get_cluster_log", user, func() ([]byte, syscall.Errno) {
+		return []byte(i.node.pmxcfs.status.log.dump(user, int(limit))), 0
 	})
 }
 
 // RRDDump returns the usage data, which is the text of .rrd. It ends with a zero byte
 // if it was just generated, which happens at most every two seconds.
-func (n *Node) RRDDump() ([]byte, error) {
-	return n.request("get_rrd_dump", "", func() ([]byte, syscall.Errno) { return []byte(n.rrdDump()), 0 })
+func (i IPC) RRDDump() ([]byte, error) {
+	return i.request("get_rrd_dump", "", func() ([]byte, syscall.Errno) { return []byte(i.node.pmxcfs.status.rrdDump()), 0 })
 }
 
 // GuestProperties returns properties from the configuration of one guest, or of all
 // guests if the ID is 0, as JSON. ENOENT means that there is no such guest.
-func (n *Node) GuestProperties(id uint32, properties ...string) ([]byte, error) {
-	return n.request("get_guest_config_properties", strconv.FormatUint(uint64(id), 10), func() ([]byte, syscall.Errno) {
+func (i IPC) GuestProperties(id uint32, properties ...string) ([]byte, error) {
+	return i.request("get_guest_config_properties", strconv.FormatUint(uint64(id), 10), func() ([]byte, syscall.Errno) {
 		if id > 0 && id < 100 || len(properties) == 0 {
 			return nil, syscall.EINVAL
 		}
-		if _, ok := n.guests.ids[id]; id > 0 && !ok {
+		if _, ok := i.node.pmxcfs.db.guests.ids[id]; id > 0 && !ok {
 			return nil, syscall.ENOENT
 		}
-		return n.guestProperties(id, properties)
+		return i.node.pmxcfs.db.guestProperties(id, properties)
 	})
 }
 
-func (n *Node) guestProperties(only uint32, properties []string) ([]byte, syscall.Errno) {
-	ids := n.guests.sorted()
+func (db *database) guestProperties(only uint32, properties []string) ([]byte, syscall.Errno) {
+	ids := db.guests.sorted()
 	if only > 0 {
 		ids = []uint32{only}
 	}
@@ -150,7 +153,7 @@ func (n *Node) guestProperties(only uint32, properties []string) ([]byte, syscal
 	b.WriteString("{\n")
 	first := true
 	for _, id := range ids {
-		e := n.tree.lookup(n.guests.ids[id].confPath(id))
+		e := db.tree.lookup(db.guests.ids[id].confPath(id))
 		if e == nil || e.folder || e.data == nil {
 			if only > 0 {
 				return nil, syscall.EIO

@@ -25,17 +25,41 @@ var countedPaths = []string{
 // CountedPaths returns the files whose changes are counted in .version, in this order.
 func CountedPaths() []string { return slices.Clone(countedPaths) }
 
-func (n *Node) record(name string) {
-	if _, ok := n.counters[name]; ok {
-		n.counters[name]++
+// statusStore is what one pmxcfs knows of all nodes beside the files. It is lost when pmxcfs ends.
+type statusStore struct {
+	*host
+	knowsNodes  bool   // it has been connected to corosync
+	clinfo      uint32 // counts the changes of .members
+	confVersion uint64
+	online      map[int]bool
+	ips         map[int]string
+	kv          kvStore
+	otherKV     map[int]kvStore
+	rrd         map[string]rrdEntry
+	rrdText     *string
+	rrdMade     uint32
+	log         clusterLog
+}
+
+// setIP records the address of another node.
+func (s *statusStore) setIP(other *host) {
+	if s.ips[other.id] != other.ip {
+		s.ips[other.id] = other.ip
+		s.clinfo++
 	}
 }
 
-// recordReload counts a change of all files, because the tree was replaced.
-func (n *Node) recordReload() {
-	for _, name := range countedPaths {
-		n.counters[name]++
+func (s *statusStore) copyStatus(other *statusStore) {
+	for key, e := range other.kv {
+		s.setOther(other.host, key, e.data)
 	}
+}
+
+func (s *statusStore) setOther(other *host, key string, data []byte) {
+	if s.otherKV[other.id] == nil {
+		s.otherKV[other.id] = kvStore{}
+	}
+	s.otherKV[other.id].set(key, data)
 }
 
 type kvEntry struct {
@@ -77,19 +101,19 @@ func appendNumber(b []byte, key string, value uint32) []byte {
 }
 
 // versionText is fast, because every daemon requests it in every round.
-func (n *Node) versionText() string {
+func (p *pmxcfs) versionText() string {
 	const usual = 2560 // bytes
 	b := append(make([]byte, 0, usual), "{\n\"starttime\": "...)
-	b = strconv.AppendInt(b, n.started, 10)
-	b = appendNumber(append(b, ",\n"...), "clinfo", n.clinfo)
-	b = appendNumber(append(b, ",\n"...), "vmlist", n.guests.version)
+	b = strconv.AppendInt(b, p.started, 10)
+	b = appendNumber(append(b, ",\n"...), "clinfo", p.status.clinfo)
+	b = appendNumber(append(b, ",\n"...), "vmlist", p.db.guests.version)
 	for _, name := range countedPaths {
-		b = appendNumber(append(b, ",\n"...), name, n.counters[name])
+		b = appendNumber(append(b, ",\n"...), name, p.db.counters[name])
 	}
-	b = n.kv.appendVersions(append(b, ",\n\"kvstore\": {\n"...), n.name)
-	if !n.c.cfg.Local {
-		for _, other := range n.c.nodes {
-			if kv := n.otherKV[other.id]; kv != nil {
+	b = p.status.kv.appendVersions(append(b, ",\n\"kvstore\": {\n"...), p.name)
+	if !p.net.cfg.Local {
+		for _, other := range p.net.nodes {
+			if kv := p.status.otherKV[other.id]; kv != nil {
 				b = kv.appendVersions(append(b, ",\n"...), other.name)
 			}
 		}
@@ -98,23 +122,23 @@ func (n *Node) versionText() string {
 }
 
 // membersText is requested just as often.
-func (n *Node) membersText() string {
+func (p *pmxcfs) membersText() string {
 	const usual = 512 // bytes
-	b := fmt.Appendf(make([]byte, 0, usual), "{\n\"nodename\": \"%s\",\n\"version\": %d", n.name, n.clinfo)
-	if !n.knowsNodes { // in local mode, or because corosync has not been running
+	b := fmt.Appendf(make([]byte, 0, usual), "{\n\"nodename\": \"%s\",\n\"version\": %d", p.name, p.status.clinfo)
+	if !p.status.knowsNodes { // in local mode, or because corosync has not been running
 		return string(append(b, "\n}\n"...))
 	}
 	b = fmt.Appendf(b, ",\n\"cluster\": { \"name\": \"%s\", \"version\": %d, \"nodes\": %d, \"quorate\": %d },\n",
-		n.c.cfg.Name, n.confVersion, len(n.c.nodes), digit(n.quorate))
+		p.net.cfg.Name, p.status.confVersion, len(p.net.nodes), digit(p.quorate))
 	b = append(b, "\"nodelist\": {\n"...)
-	for i, m := range n.c.nodes {
+	for i, m := range p.net.nodes {
 		if i > 0 {
 			b = append(b, ",\n"...)
 		}
 		b = append(append(append(b, "  \""...), m.name...), "\": { "...)
 		b = appendNumber(b, "id", uint32(m.id))
-		b = appendNumber(append(b, ", "...), "online", uint32(digit(n.online[m.id])))
-		if ip, ok := n.ips[m.id]; ok {
+		b = appendNumber(append(b, ", "...), "online", uint32(digit(p.status.online[m.id])))
+		if ip, ok := p.status.ips[m.id]; ok {
 			b = append(append(append(b, ", \"ip\": \""...), ip...), '"')
 		}
 		b = append(b, '}')
@@ -130,28 +154,28 @@ func digit(b bool) int {
 }
 
 // vmlistText is cached until the list changes, because it is long and often requested.
-func (n *Node) vmlistText() string {
-	if n.vmlist != "" && n.vmlistOf == n.guests.version {
-		return n.vmlist
+func (db *database) vmlistText() string {
+	if db.vmlist != "" && db.vmlistOf == db.guests.version {
+		return db.vmlist
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "{\n\"version\": %d", n.guests.version)
-	if len(n.guests.ids) == 0 {
+	fmt.Fprintf(&b, "{\n\"version\": %d", db.guests.version)
+	if len(db.guests.ids) == 0 {
 		b.WriteString("\n")
 	} else {
 		b.WriteString(",\n\"ids\": {\n")
-		for i, id := range n.guests.sorted() {
+		for i, id := range db.guests.sorted() {
 			if i > 0 {
 				b.WriteString(",\n")
 			}
-			g := n.guests.ids[id]
+			g := db.guests.ids[id]
 			fmt.Fprintf(&b, "\"%d\": { \"node\": \"%s\", \"type\": \"%s\", \"version\": %d }", id, g.node, g.kind, g.version)
 		}
 		b.WriteString("}\n")
 	}
 	b.WriteString("\n}\n")
-	n.vmlist, n.vmlistOf = b.String(), n.guests.version
-	return n.vmlist
+	db.vmlist, db.vmlistOf = b.String(), db.guests.version
+	return db.vmlist
 }
 
 const corosyncConf = "corosync.conf"
@@ -159,8 +183,8 @@ const corosyncConf = "corosync.conf"
 var configVersion = regexp.MustCompile(`config_version\s*:\s*(\d+)`)
 
 // readCorosyncConf updates the version from a new configuration.
-func (n *Node) readCorosyncConf() {
-	e := n.tree.lookup(corosyncConf)
+func (p *pmxcfs) readCorosyncConf() {
+	e := p.db.tree.lookup(corosyncConf)
 	if e == nil {
 		return
 	}
@@ -169,9 +193,9 @@ func (n *Node) readCorosyncConf() {
 		return
 	}
 	version, err := strconv.ParseUint(string(found[1]), 10, 64)
-	if err == nil && version > n.confVersion {
-		n.confVersion = version
-		n.clinfo += uint32(digit(n.knowsNodes))
+	if err == nil && version > p.status.confVersion {
+		p.status.confVersion = version
+		p.status.clinfo += uint32(digit(p.status.knowsNodes))
 	}
 }
 
@@ -180,7 +204,7 @@ func (c *Cluster) corosyncText() string {
 	var b strings.Builder
 	b.WriteString("logging {\n  debug: off\n  to_syslog: yes\n}\n\nnodelist {\n")
 	for _, n := range c.nodes {
-		fmt.Fprintf(&b, "  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: %d\n    ring0_addr: %s\n  }\n", n.name, n.id, n.votes(), n.ip)
+		fmt.Fprintf(&b, "  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: %d\n    ring0_addr: %s\n  }\n", n.name, n.id, n.corosync.votes(), n.ip)
 	}
 	b.WriteString("}\n\nquorum {\n")
 	q, t := c.cfg.Quorum, c.cfg.Timing

@@ -73,10 +73,10 @@ func TestVMListText(t *testing.T) {
 
 func TestVersionText(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
-	require.NoError(t, b.n1.SetStatus("kv/version-info", []byte("x")))
-	require.NoError(t, b.n1.SetStatus("kv/version-info", []byte("y")))
-	require.NoError(t, b.n1.SetStatus("tasklist", []byte("x")))
-	require.NoError(t, b.n3.SetStatus("tasklist", []byte("x")))
+	require.NoError(t, b.n1.IPC().SetStatus("kv/version-info", []byte("x")))
+	require.NoError(t, b.n1.IPC().SetStatus("kv/version-info", []byte("y")))
+	require.NoError(t, b.n1.IPC().SetStatus("tasklist", []byte("x")))
+	require.NoError(t, b.n3.IPC().SetStatus("tasklist", []byte("x")))
 	var counts strings.Builder
 	for _, name := range cfsemu.CountedPaths() {
 		fmt.Fprintf(&counts, "%q: 1,\n", name)
@@ -101,7 +101,7 @@ func TestVersionText(t *testing.T) {
 func TestClusterLogText(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	b.seconds(5)
-	require.NoError(t, b.n2.Log("root@pam", "pve-ha-lrm", 96, 6, "end \"ä\"\n"))
+	require.NoError(t, b.n2.IPC().Log("root@pam", "pve-ha-lrm", 96, 6, "end \"ä\"\n"))
 	text := read(t, b.n1, cfsemu.ClusterLogFile)
 	require.True(t, strings.HasPrefix(text, fmt.Sprintf("{\n\"data\": [\n{\"uid\": 2, \"time\": %d, \"pri\": 6, "+
 		"\"tag\": \"pve-ha-lrm\", \"pid\": 96, \"node\": \"node2\", \"user\": \"root@pam\", \"msg\": \"end \\\"\\u00e4\\\"#010\"},\n{\"uid\": 1, ",
@@ -109,7 +109,7 @@ func TestClusterLogText(t *testing.T) {
 	require.True(t, strings.HasSuffix(text, "\"msg\": \"starting cluster log\"}\n]\n}\n"), text)
 
 	for i := range 60 {
-		require.NoError(t, b.n1.Log("root@pam", "t", 1, 6, fmt.Sprint(i)))
+		require.NoError(t, b.n1.IPC().Log("root@pam", "t", 1, 6, fmt.Sprint(i)))
 	}
 	text = read(t, b.n3, cfsemu.ClusterLogFile)
 	require.Equal(t, 50, strings.Count(text, "\"uid\""), "at most 50")
@@ -120,9 +120,9 @@ func TestClusterLogIsMergedAfterAPartition(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	require.NoError(t, b.Partition("node3"))
 	b.seconds(1)
-	require.NoError(t, b.n3.Log("u", "t", 1, 6, "alone"))
+	require.NoError(t, b.n3.IPC().Log("u", "t", 1, 6, "alone"))
 	b.seconds(1)
-	require.NoError(t, b.n1.Log("u", "t", 1, 6, "together"))
+	require.NoError(t, b.n1.IPC().Log("u", "t", 1, 6, "together"))
 	require.NotContains(t, read(t, b.n1, cfsemu.ClusterLogFile), "alone")
 	require.NoError(t, b.Heal())
 	for _, n := range b.Nodes() {
@@ -134,7 +134,7 @@ func TestClusterLogIsMergedAfterAPartition(t *testing.T) {
 func TestRRDText(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	require.Empty(t, read(t, b.n1, cfsemu.RRDFile))
-	require.NoError(t, b.n2.SetStatus("rrd/pve-vm-9.0/100", []byte("0:vm100:running:0:1795295841:1\x00")))
+	require.NoError(t, b.n2.IPC().SetStatus("rrd/pve-vm-9.0/100", []byte("0:vm100:running:0:1795295841:1\x00")))
 	require.Empty(t, read(t, b.n1, cfsemu.RRDFile), "the text is kept for two seconds")
 	b.seconds(2)
 	require.Equal(t, "pve-vm-9.0/100:0:vm100:running:0:1795295841:1\n", read(t, b.n1, cfsemu.RRDFile))

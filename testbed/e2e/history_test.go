@@ -204,7 +204,7 @@ func TestHistoryOfABalance(t *testing.T) {
 	t.Parallel()
 	c := bootCluster(t)
 	for _, name := range names { // as pvestatd does
-		require.NoError(t, c.Files.Node(name).SetStatus("kv/static-info", []byte(`{"cpus":4,"memory":4294967296}`)))
+		require.NoError(t, c.Files.Node(name).IPC().SetStatus("kv/static-info", []byte(`{"cpus":4,"memory":4294967296}`)))
 	}
 	c.start(map[string]string{"vm:100": "n1", "vm:101": "n1", "vm:102": "n2", "vm:103": "n2", "vm:104": "n2"})
 	settings := func(crs string) {

@@ -229,10 +229,10 @@ func (w *World) fill() {
 	w.WriteFiles(func(name, text string) { require.NoError(w.t, n.Replace(name, []byte(text)), name) })
 	for _, name := range w.names {
 		for key, value := range Published {
-			require.NoError(w.t, w.Cluster.Node(name).SetStatus("kv/"+key, []byte(value+"\x00")))
+			require.NoError(w.t, w.Cluster.Node(name).IPC().SetStatus("kv/"+key, []byte(value+"\x00")))
 		}
 	}
-	require.NoError(w.t, n.SetStatus("rrd/pve-vm-9.0/101",
+	require.NoError(w.t, n.IPC().SetStatus("rrd/pve-vm-9.0/101",
 		fmt.Appendf(nil, "100:web:running:0:%d:2:0.5:1073741824:536870912:0:0:0:0:0:0\x00", w.Clock.Now().Unix())))
 }
 

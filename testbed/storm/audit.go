@@ -365,7 +365,7 @@ func (a *audit) wanted() (all, started []ha.SID) {
 	if onlooker == nil {
 		return nil, nil
 	}
-	text, err := onlooker.emu.Config(pmxcfsio.ResourcesFile)
+	text, err := onlooker.emu.IPC().Config(pmxcfsio.ResourcesFile)
 	a.c.must(err)
 	resources, problems := hacfg.ParseResources(pmxcfsio.ResourcesFile, text)
 	if len(problems) > 0 {
@@ -400,7 +400,7 @@ func (a *audit) filesOn(sid ha.SID) []string {
 	}
 	for _, n := range a.c.nodes {
 		folder := map[string]string{"vm": "qemu-server", "ct": "lxc"}[sid.Type()]
-		if _, err := onlooker.emu.Config("nodes/" + n.name + "/" + folder + "/" + sid.Name() + ".conf"); err == nil {
+		if _, err := onlooker.emu.IPC().Config("nodes/" + n.name + "/" + folder + "/" + sid.Name() + ".conf"); err == nil {
 			nodes = append(nodes, n.name)
 		}
 	}

@@ -143,7 +143,7 @@ func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cau
 	case t.leftFor[trueMove{sid: sid, to: s.Target}] && was.MaintenanceNode == s.Target:
 		return history.CauseReturn
 	}
-	text, _ := n.emu.Config(pmxcfsio.RulesFile) // there may be none
+	text, _ := n.emu.IPC().Config(pmxcfsio.RulesFile) // there may be none
 	rules, _ := hacfg.ParseRules(pmxcfsio.RulesFile, text)
 	for _, rule := range rules.ByID {
 		_, allowed := rule.Nodes[s.Node]

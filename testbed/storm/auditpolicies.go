@@ -81,7 +81,7 @@ func (a *audit) allowed(typ hacfg.PolicyType, sid ha.SID, allows func(p *hacfg.P
 // stillHas reports whether a node has this policy file. pmxcfs may have lost the write of a later one.
 func (c *Cluster) stillHas(text []byte) bool {
 	return slices.ContainsFunc(c.nodes, func(n *node) bool {
-		has, err := n.emu.Config(pmxcfsio.PoliciesFile)
+		has, err := n.emu.IPC().Config(pmxcfsio.PoliciesFile)
 		return err == nil && bytes.Equal(has, text)
 	})
 }

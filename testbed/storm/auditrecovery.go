@@ -26,7 +26,7 @@ const (
 // fenceConfig returns the fencing configuration of the history.
 func (c *Cluster) fenceConfig() fence.Config {
 	text := func(name string) []byte {
-		data, _ := c.nodes[0].emu.Config(name) // it may be missing
+		data, _ := c.nodes[0].emu.IPC().Config(name) // it may be missing
 		return data
 	}
 	datacenter, _ := hacfg.ParseDatacenter(pmxcfsio.DatacenterFile, text(pmxcfsio.DatacenterFile))
@@ -42,7 +42,7 @@ func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, ha.Timeou
 // expectRecovery is called when a node of a settled cluster is about to fail. Its guests must
 // leave it in the time that "ha-manager fence status" gives now, and then run, without help.
 func (a *audit) expectRecovery(n *node) {
-	text, err := n.emu.Config(pmxcfsio.LRMStatusFile(n.name))
+	text, err := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(n.name))
 	if err != nil || a.status == nil {
 		return
 	}

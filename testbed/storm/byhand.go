@@ -16,7 +16,7 @@ func (n *node) view() *ha.ManagerStatus {
 	if n.emu.State() != cfsemu.StateRunning { // a call would wait
 		return nil
 	}
-	text, err := n.emu.Config(pmxcfsio.ManagerStatusFile)
+	text, err := n.emu.IPC().Config(pmxcfsio.ManagerStatusFile)
 	if err != nil {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
 func (c *Cluster) startByHand(sid ha.SID) {
 	c.byHand(sid, func(p *process) {
 		name, _ := guest.ConfigName(sid, p.node.name)
-		if text, err := p.node.emu.Config(name); err == nil && !bytes.Contains(text, []byte(migrateLock)) && !p.node.imageLocked(sid) {
+		if text, err := p.node.emu.IPC().Config(name); err == nil && !bytes.Contains(text, []byte(migrateLock)) && !p.node.imageLocked(sid) {
 			p.node.run(sid)
 		}
 	})
@@ -63,7 +63,7 @@ func (c *Cluster) startByHand(sid ha.SID) {
 
 // has reports whether a node sees a file.
 func (n *node) has(name string) bool {
-	_, err := n.emu.Config(name)
+	_, err := n.emu.IPC().Config(name)
 	return err == nil
 }
 

@@ -127,7 +127,7 @@ func (b fenceBed) requirePromiseProvesInTime(n *node, why string, args ...any) {
 // prove cuts a node off, and checks the estimate against what the daemons then do.
 func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	n := victim(b)
-	text, err := n.emu.Config(pmxcfsio.LRMStatusFile(n.name))
+	text, err := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(n.name))
 	require.NoError(b.t, err)
 	status, err := ha.ParseLRMStatus("", text)
 	require.NoError(b.t, err)
@@ -406,7 +406,7 @@ func TestFastTimeoutsGrowWithCorosyncConf(t *testing.T) {
 	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 	n := b.slave()
 	before := n.promise
-	text, err := n.emu.Config(pmxcfsio.CorosyncFile)
+	text, err := n.emu.IPC().Config(pmxcfsio.CorosyncFile)
 	require.NoError(t, err)
 	grown := strings.Replace(string(text), "nodelist {", "nodelist {\nnode {\nname: new\nnodeid: 9\n}", 1) + "totem {\ntoken_coefficient: 650\n}\n"
 	require.NoError(t, n.emu.Write(pmxcfsio.CorosyncFile, []byte(grown)))

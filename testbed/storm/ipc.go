@@ -16,7 +16,7 @@ type ipc struct{ *process }
 var _ pmxcfsio.IPC = ipc{}
 
 // ask sends a request. If pmxcfs does not answer, it ends with the context.
-func (i ipc) ask(ctx context.Context, request func(*cfsemu.Node) ([]byte, error)) ([]byte, error) {
+func (i ipc) ask(ctx context.Context, request func(cfsemu.IPC) ([]byte, error)) ([]byte, error) {
 	if i.Dead() {
 		return nil, errDead
 	}
@@ -26,7 +26,7 @@ func (i ipc) ask(ctx context.Context, request func(*cfsemu.Node) ([]byte, error)
 			return nil, err
 		}
 	}
-	data, err := request(i.node.emu)
+	data, err := request(i.node.emu.IPC())
 	var errno syscall.Errno
 	if errors.As(err, &errno) && errno != syscall.ECONNREFUSED {
 		return nil, &ipcc.RequestError{Errno: errno}
@@ -36,37 +36,37 @@ func (i ipc) ask(ctx context.Context, request func(*cfsemu.Node) ([]byte, error)
 
 // Versions implements [pmxcfsio.IPC].
 func (i ipc) Versions(ctx context.Context) ([]byte, error) {
-	return i.ask(ctx, (*cfsemu.Node).FSVersion)
+	return i.ask(ctx, cfsemu.IPC.FSVersion)
 }
 
 // ClusterInfo implements [pmxcfsio.IPC].
 func (i ipc) ClusterInfo(ctx context.Context) ([]byte, error) {
-	return i.ask(ctx, (*cfsemu.Node).ClusterInfo)
+	return i.ask(ctx, cfsemu.IPC.ClusterInfo)
 }
 
 // GuestList implements [pmxcfsio.IPC].
 func (i ipc) GuestList(ctx context.Context) ([]byte, error) {
-	return i.ask(ctx, (*cfsemu.Node).GuestList)
+	return i.ask(ctx, cfsemu.IPC.GuestList)
 }
 
 // Usage implements [pmxcfsio.IPC].
 func (i ipc) Usage(ctx context.Context) ([]byte, error) {
-	return i.ask(ctx, (*cfsemu.Node).RRDDump)
+	return i.ask(ctx, cfsemu.IPC.RRDDump)
 }
 
 // Status implements [pmxcfsio.IPC].
 func (i ipc) Status(ctx context.Context, node, name string) ([]byte, error) {
-	return i.ask(ctx, func(n *cfsemu.Node) ([]byte, error) { return n.Status(node, name) })
+	return i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return n.Status(node, name) })
 }
 
 // ReadFile implements [pmxcfsio.IPC].
 func (i ipc) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	data, err := i.ask(ctx, func(n *cfsemu.Node) ([]byte, error) { return n.Config(path) })
+	data, err := i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return n.Config(path) })
 	i.informed = i.informed || err == nil && path == pmxcfsio.ManagerStatusFile
 	return data, err
 }
 
 // GuestProperties implements [pmxcfsio.IPC].
 func (i ipc) GuestProperties(ctx context.Context, vmid uint32, properties []string) ([]byte, error) {
-	return i.ask(ctx, func(n *cfsemu.Node) ([]byte, error) { return n.GuestProperties(vmid, properties...) })
+	return i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return n.GuestProperties(vmid, properties...) })
 }

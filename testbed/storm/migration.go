@@ -293,6 +293,6 @@ func (n *node) hasLocked(sid ha.SID) bool {
 		return false
 	}
 	name, _ := guest.ConfigName(sid, n.name) // it is a guest
-	text, _ := n.emu.Config(name)
+	text, _ := n.emu.IPC().Config(name)
 	return bytes.Contains(text, []byte(migrateLock))
 }

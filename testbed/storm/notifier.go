@@ -77,7 +77,7 @@ func (c *Cluster) renamed(p *process, from, to string) {
 			return
 		}
 	}
-	data, err := p.node.emu.Config(to)
+	data, err := p.node.emu.IPC().Config(to)
 	if err != nil {
 		return // it has already been replaced, or pmxcfs has stopped
 	}

@@ -71,7 +71,7 @@ func (a *asked) pvestatd() {
 						{"rrd/pve-storage-9.0/" + n.name + "/ceph", fmt.Sprintf("%d:100:1", now)},
 						{"rrd/pve-storage-9.0/" + n.name + "/local-lvm", fmt.Sprintf("%d:100:1", now)},
 					} {
-						_ = n.emu.SetStatus(status[0], []byte(status[1]+"\x00")) // it is sent again
+						_ = n.emu.IPC().SetStatus(status[0], []byte(status[1]+"\x00")) // it is sent again
 					}
 				})
 			})

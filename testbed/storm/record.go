@@ -94,7 +94,7 @@ func (d *daemon) observe() {
 	}
 	news := d.witness.View(view)
 	for _, name := range witness.Files {
-		raw, _ := n.emu.Config(name) // it may be missing
+		raw, _ := n.emu.IPC().Config(name) // it may be missing
 		d.witness.File(name, raw)
 	}
 	if status := n.c.records.status(n); status != nil && (status != d.status || d.witness.Behind()) {
@@ -105,14 +105,14 @@ func (d *daemon) observe() {
 		return
 	}
 	for _, other := range n.c.nodes {
-		raw, _ := n.emu.Config(pmxcfsio.LRMStatusFile(other.name))
+		raw, _ := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(other.name))
 		d.witness.LRM(other.name, raw)
 	}
 }
 
 // status returns the manager status as a node has it. All nodes share the work of parsing it.
 func (r *records) status(n *node) *ha.ManagerStatus {
-	raw, err := n.emu.Config(pmxcfsio.ManagerStatusFile)
+	raw, err := n.emu.IPC().Config(pmxcfsio.ManagerStatusFile)
 	if err != nil {
 		return &ha.ManagerStatus{}
 	}

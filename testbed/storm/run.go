@@ -123,7 +123,7 @@ func (c *Cluster) fill() error {
 		}
 	}
 	for _, n := range c.nodes {
-		if err := n.emu.SetStatus("kv/version-info", []byte(`{"version":"9.1.6"}`+"\x00")); err != nil {
+		if err := n.emu.IPC().SetStatus("kv/version-info", []byte(`{"version":"9.1.6"}`+"\x00")); err != nil {
 			return err
 		}
 	}

@@ -177,21 +177,21 @@ func (c *Console) onNode(args []string, least int, action func(n *cfsemu.Node, a
 // kv sets or deletes a value of a node's status, like a process on that node.
 func (c *Console) kv(args []string) (string, error) {
 	return c.onNode(args, 1, func(n *cfsemu.Node, args []string) error {
-		return n.SetStatus(args[0], []byte(strings.Join(args[1:], " ")))
+		return n.IPC().SetStatus(args[0], []byte(strings.Join(args[1:], " ")))
 	})
 }
 
 // usage sends usage data, which expires after five minutes.
 func (c *Console) usage(args []string) (string, error) {
 	return c.onNode(args, 2, func(n *cfsemu.Node, args []string) error {
-		return n.SetStatus("rrd/"+args[0], []byte(strings.Join(args[1:], " ")+"\x00"))
+		return n.IPC().SetStatus("rrd/"+args[0], []byte(strings.Join(args[1:], " ")+"\x00"))
 	})
 }
 
 func (c *Console) log(args []string) (string, error) {
 	return c.onNode(args, 1, func(n *cfsemu.Node, args []string) error {
 		const info = 6 // syslog level
-		return n.Log("root@pam", "cfsemu", uint32(os.Getpid()), info, strings.Join(args, " "))
+		return n.IPC().Log("root@pam", "cfsemu", uint32(os.Getpid()), info, strings.Join(args, " "))
 	})
 }
 

@@ -83,7 +83,7 @@ func TestEveryLineIsAnsweredByOne(t *testing.T) {
 		}
 	}
 	require.Equal(t, want, tell(t, c, lines...))
-	value, err := c.Cluster.Node("node3").Status("node1", "version-info")
+	value, err := c.Cluster.Node("node3").IPC().Status("node1", "version-info")
 	require.NoError(t, err)
 	require.Equal(t, `{"version": "9.0.1"}`, string(value))
 	require.Equal(t, int64(1_795_295_841+300-3600), c.Cluster.Node("node2").Now())

@@ -8,7 +8,7 @@ import (
 )
 
 // handler answers the requests for a node. The permissions have already been checked.
-type handler struct{ node *cfsemu.Node }
+type handler struct{ node cfsemu.IPC }
 
 var _ ipcc.Handler = handler{}
 

@@ -181,7 +181,7 @@ const releaseTime = 30 * time.Second
 func (s *nodeServer) listen() (err error) {
 	for end := time.Now().Add(releaseTime); ; time.Sleep(time.Millisecond) {
 		s.server, err = ipcc.Listen(ipcc.ServerConfig{
-			Name: s.socket(), ShmDir: s.shmDir, ReadOnlyGroup: cfsemu.GroupID, Handler: handler{s.node},
+			Name: s.socket(), ShmDir: s.shmDir, ReadOnlyGroup: cfsemu.GroupID, Handler: handler{s.node.IPC()},
 		})
 		if restart := s.served != nil; !restart || !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(end) {
 			return err
