@@ -11,13 +11,13 @@ import (
 
 // moving returns a node with an order to migrate a running VM to a node whose LRM has no
 // lock.
-func moving(t *testing.T, stack ha.Stack) (*world, *lrm.LRM) {
+func moving(t *testing.T) (*world, *lrm.LRM) {
 	w := newWorld(t)
 	w.watched = true
 	w.target = &ha.LRMStatus{State: ha.LRMWaitForAgentLock}
 	w.assign("vm:100", ha.Started, "a")
 	w.guests.running["vm:100"] = true
-	l := lrm.New(w, &w.guests, lrm.Config{Stack: stack})
+	l := w.lrm()
 	w.round(l)
 	w.assign("vm:100", ha.Migrate, "b").Target = elsewhere
 	return w, l
@@ -26,7 +26,7 @@ func moving(t *testing.T, stack ha.Stack) (*world, *lrm.LRM) {
 func (w *world) moved() bool { return !w.guests.running["vm:100"] }
 
 func TestAVMMovesOnlyToANodeWhoseLRMHasItsLock(t *testing.T) {
-	w, l := moving(t, ha.Native)
+	w, l := moving(t)
 	for range 5 {
 		w.round(l)
 	}
@@ -40,7 +40,7 @@ func TestAVMMovesOnlyToANodeWhoseLRMHasItsLock(t *testing.T) {
 // no lock. If only the clock of the target is wrong, its status still changes.
 func TestAnOldStatusOfTheTargetIsNoProof(t *testing.T) {
 	for _, wrong := range []ha.Epoch{-500, 500} {
-		w, l := moving(t, ha.Native)
+		w, l := moving(t)
 		w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.now + wrong}
 		for range 5 {
 			w.round(l)
@@ -54,7 +54,7 @@ func TestAnOldStatusOfTheTargetIsNoProof(t *testing.T) {
 
 func TestNoVMMovesToALRMThatEnds(t *testing.T) {
 	for _, mode := range []ha.LRMMode{ha.ModeShutdown, ha.ModeRestart} {
-		w, l := moving(t, ha.Native)
+		w, l := moving(t)
 		w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: mode, Timestamp: w.now}
 		w.round(l)
 		require.False(t, w.moved(), mode)
@@ -63,7 +63,7 @@ func TestNoVMMovesToALRMThatEnds(t *testing.T) {
 
 // The stop that the reboot has queued must not be replaced with the migration.
 func TestARebootSendsNoRunningVMToANodeWithoutItsLock(t *testing.T) {
-	w, l := moving(t, ha.Native)
+	w, l := moving(t)
 	w.round(l)
 	w.shutdown, w.reboot = true, true
 	l.RequestShutdown()
@@ -77,7 +77,7 @@ func TestARebootSendsNoRunningVMToANodeWithoutItsLock(t *testing.T) {
 // A restart waits for every move to its node. A reboot gives up after a while.
 func TestAVMMovesInTheEndToAnLRMThatWaitsForIt(t *testing.T) {
 	for waits, want := range map[ha.Epoch]ha.ExitCode{1000: ha.ExitSuccess, 290: ha.ExitError} {
-		w, l := moving(t, ha.Native)
+		w, l := moving(t)
 		begin := w.now
 		for w.written.Results["b"].SID == "" {
 			w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart, Timestamp: min(w.now, begin+waits)}
@@ -90,7 +90,7 @@ func TestAVMMovesInTheEndToAnLRMThatWaitsForIt(t *testing.T) {
 }
 
 func TestAMoveFailsWhoseTargetStaysWithoutALock(t *testing.T) {
-	w, l := moving(t, ha.Native)
+	w, l := moving(t)
 	begin := w.now
 	for w.written.Results["b"].SID == "" {
 		w.round(l)
@@ -101,14 +101,8 @@ func TestAMoveFailsWhoseTargetStaysWithoutALock(t *testing.T) {
 	require.False(t, w.moved())
 }
 
-func TestThePerlStackMovesVMsAnywhere(t *testing.T) {
-	w, l := moving(t, ha.Perl)
-	w.round(l)
-	require.Contains(t, w.written.Results, "b")
-}
-
 func TestAVMThatDoesNotRunMovesAtOnce(t *testing.T) {
-	w, l := moving(t, ha.Native)
+	w, l := moving(t)
 	delete(w.guests.running, "vm:100")
 	w.round(l)
 	require.Contains(t, w.written.Results, "b")

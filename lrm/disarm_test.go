@@ -182,19 +182,16 @@ func TestADisarmedNodeDoesWhatTheDisarmWaitsFor(t *testing.T) {
 }
 
 func TestADaemonEndsWhileDisarmed(t *testing.T) {
-	for stack, how := range map[ha.Stack]ending{ha.Native: restart, ha.Perl: poweroff} {
-		w := newWorld(t)
-		w.stack = stack
-		l := w.active()
-		w.disarm(true)
-		w.manager.ServiceStatus["vm:100"].State = ha.Freeze
-		w.round(l)
-		w.take()
-		w.request(l, how)
-		w.lastRound(l)
-		require.Equal(t, []string{"info: got shutdown request while HA stack is disarmed - safely exiting"}, w.take())
-		require.True(t, w.guests.running["vm:100"])
-	}
+	w := newWorld(t)
+	l := w.active()
+	w.disarm(true)
+	w.manager.ServiceStatus["vm:100"].State = ha.Freeze
+	w.round(l)
+	w.take()
+	w.request(l, restart)
+	w.lastRound(l)
+	require.Equal(t, []string{"info: got shutdown request while HA stack is disarmed - safely exiting"}, w.take())
+	require.True(t, w.guests.running["vm:100"])
 }
 
 // No other program shuts down the guests of the stack. Without the LRM, they would be

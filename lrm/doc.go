@@ -2,7 +2,19 @@
 // orders of the master. It holds the agent lock of its node and a watchdog while it has
 // services to protect.
 //
-// The package uses no clock, goroutines or files. [Env] provides all of them, and [Agent]
+// [LRM] runs the rounds. Each of its parts is a package below this one, and owns its state:
+//
+//	view         what a round knows of the master's status
+//	protection   the lock, the watchdog, and the one door by which that is closed
+//	orders       the queue, the results, and what is tried again; package action carries one out
+//	shutdown     how the LRM ends, and the stops of a node that goes down
+//	startorder   which starts and stops wait for others
+//	healthcheck  the restart of guests that are dead
+//	census       which guests are here, and that none runs twice
+//	migration    the moves that may have left something
+//	status       when the status is written
+//
+// None of them uses a clock, goroutines or files. [Env] provides all of them, and [Agent]
 // the guests. The daemon, the simulator and the tests all call [LRM.Iterate].
 //
 // Full rounds come every ten seconds, or every five while the LRM is not active, as in the

@@ -10,10 +10,10 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
-// For each order: what the LRM does, what it logs, and the result. The different results of
-// the Perl stack are in TestExecuteAsPerl.
+// For each order: what the LRM does, what it logs, and the result.
 func TestExecute(t *testing.T) {
 	const sid = ha.SID("vm:100")
 	start, stop := lrm.Order{State: ha.Started}, lrm.Order{State: ha.RequestStop}
@@ -166,7 +166,7 @@ func TestExecute(t *testing.T) {
 			test.out.Acted = slices.ContainsFunc(test.want, func(line string) bool {
 				return strings.HasPrefix(line, "agent ") || strings.Contains(line, "missing target")
 			}) && test.out.Err == nil
-			require.Equal(t, test.out, lrm.Execute(w, &w.guests, test.order, w.services[sid], true))
+			require.Equal(t, test.out, action.Execute(w, &w.guests, test.order, w.services[sid], true))
 			require.Equal(t, test.want, w.take())
 		})
 	}
@@ -184,13 +184,13 @@ func TestExecuteElsewhere(t *testing.T) {
 	} {
 		w := newWorld(t)
 		w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere}
-		out := lrm.Execute(w, &w.guests, lrm.Order{SID: "vm:100", State: state, Target: elsewhere}, w.services["vm:100"], true)
+		out := action.Execute(w, &w.guests, lrm.Order{SID: "vm:100", State: state, Target: elsewhere}, w.services["vm:100"], true)
 		require.Equal(t, lrm.Outcome{Code: want.code}, out, state)
 		require.Equal(t, want.log, w.take())
 	}
 	w := newWorld(t)
-	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownService}, lrm.Execute(w, &w.guests, lrm.Order{SID: "vm:100"}, ha.ServiceConfig{}, false))
-	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownServiceType}, lrm.Execute(w, &w.guests, lrm.Order{SID: "fa:1"}, ha.ServiceConfig{}, true))
+	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, lrm.Order{SID: "vm:100"}, ha.ServiceConfig{}, false))
+	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownServiceType}, action.Execute(w, &w.guests, lrm.Order{SID: "fa:1"}, ha.ServiceConfig{}, true))
 }
 
 // A service is removed from the configuration while its node goes down. Its guest is
@@ -200,10 +200,10 @@ func TestExecuteStopsAGuestThatIsNoServiceAnyMore(t *testing.T) {
 	w.services["vm:100"] = ha.ServiceConfig{Node: here} // the node of the guest
 	w.guests.running["vm:100"] = true
 	own := lrm.Order{SID: "vm:100", State: ha.RequestStop}
-	require.Equal(t, lrm.Outcome{Acted: true}, lrm.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
+	require.Equal(t, lrm.Outcome{Acted: true}, action.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
 	require.False(t, w.guests.running["vm:100"])
 	require.Equal(t, []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"}, w.take())
 
 	own.UID = "an order of the master"
-	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownService}, lrm.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
+	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
 }

@@ -70,7 +70,6 @@ type world struct {
 	ended      []lrm.Finished
 
 	guests agent
-	stack  ha.Stack // which stack the LRM behaves like
 }
 
 // newWorld returns a healthy node with quorum and without services.
@@ -120,7 +119,7 @@ func (w *world) disarm(on bool) {
 }
 
 func (w *world) lrm() *lrm.LRM {
-	return lrm.New(w, &w.guests, lrm.Config{Stack: w.stack})
+	return lrm.New(w, &w.guests, lrm.Config{})
 }
 
 // active returns an LRM that is active because of the service vm:100, which is

@@ -10,12 +10,11 @@ import (
 )
 
 // outage runs an active node that loses the cluster file system for a while.
-func outage(t *testing.T, stack ha.Stack, after, seconds ha.Epoch, lose func(w *world, lost bool)) (s *silence, l *lrm.LRM, w *world) {
+func outage(t *testing.T, after, seconds ha.Epoch, lose func(w *world, lost bool)) (s *silence, l *lrm.LRM, w *world) {
 	t.Helper()
 	w = newWorld(t)
 	w.assign("vm:100", ha.Started, "uid100")
 	w.guests.running["vm:100"] = true
-	w.stack = stack
 	l = w.lrm()
 	w.round(l)
 	s = w.follow()
@@ -47,14 +46,12 @@ func TestAMinuteWithoutTheFileSystemCostsNoNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for after := ha.Epoch(100); after < 110; after++ {
-				s, l, w := outage(t, ha.Native, after, 60, lose)
+				s, l, w := outage(t, after, 60, lose)
 				require.Less(t, s.worst, ha.Epoch(clientTimeout))
 				require.Empty(t, s.unsafe)
 				require.Equal(t, ha.LRMActive, l.State())
 				require.True(t, w.guests.running["vm:100"])
 			}
-			s, _, _ := outage(t, ha.Perl, 109, 60, lose)
-			require.GreaterOrEqual(t, s.worst, ha.Epoch(clientTimeout), "which it would be as the Perl stack")
 		})
 	}
 }
@@ -62,7 +59,7 @@ func TestAMinuteWithoutTheFileSystemCostsNoNode(t *testing.T) {
 // In a longer outage, the node must be dead before another node can get its
 // lock.
 func TestTheGracePeriodOfTheWatchdogIsShort(t *testing.T) {
-	s, l, _ := outage(t, ha.Native, 100, 300, func(w *world, lost bool) { w.lockTaken, w.quorate = !lost, !lost })
+	s, l, _ := outage(t, 100, 300, func(w *world, lost bool) { w.lockTaken, w.quorate = !lost, !lost })
 	require.Empty(t, s.unsafe)
 	require.Greater(t, s.worst, ha.Epoch(250))
 	require.Equal(t, ha.LRMActive, l.State())
@@ -105,18 +102,15 @@ func TestTheWatchdogIsUpdatedBeforeACallThatMayHang(t *testing.T) {
 }
 
 func TestALostLockIsTriedAgainEverySecond(t *testing.T) {
-	for stack, pause := range map[ha.Stack]ha.Epoch{ha.Native: 1, ha.Perl: 5} {
-		w := newWorld(t)
-		w.stack = stack
-		l := w.active()
-		w.lockTaken, w.quorate = false, false
-		w.round(l)
-		require.Equal(t, ha.LRMLostAgentLock, l.State())
-		before := w.now
-		w.round(l)
-		require.Equal(t, pause, w.now-before, stack)
-		w.lockTaken, w.quorate = true, true
-		w.round(l)
-		require.Equal(t, ha.LRMActive, l.State())
-	}
+	w := newWorld(t)
+	l := w.active()
+	w.lockTaken, w.quorate = false, false
+	w.round(l)
+	require.Equal(t, ha.LRMLostAgentLock, l.State())
+	before := w.now
+	w.round(l)
+	require.Equal(t, ha.Epoch(1), w.now-before)
+	w.lockTaken, w.quorate = true, true
+	w.round(l)
+	require.Equal(t, ha.LRMActive, l.State())
 }

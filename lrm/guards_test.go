@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
 )
 
 func TestTheLRMSaysThatItProtectsAGuestBeforeItStartsIt(t *testing.T) {
@@ -54,16 +53,9 @@ func TestAnLRMThatEndsVouchesForNothing(t *testing.T) {
 	require.Empty(t, w.written.Guards)
 }
 
-func TestThePerlStackWritesNoGuards(t *testing.T) {
-	w := newWorld(t)
-	w.assign("vm:100", ha.Started, "a")
-	w.round(lrm.New(w, &w.guests, lrm.Config{Stack: ha.Perl}))
-	require.Nil(t, w.written.Guards)
-}
-
 // A status that says "active" may be from before a reset of the target.
 func TestATargetThatWritesGuardsMustNameTheMove(t *testing.T) {
-	w, l := moving(t, ha.Native)
+	w, l := moving(t)
 	w.target = &ha.LRMStatus{State: ha.LRMActive, Timestamp: w.now, Guards: []string{}}
 	w.round(l)
 	require.False(t, w.moved())

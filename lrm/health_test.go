@@ -8,6 +8,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/lrm/health"
 )
 
@@ -128,14 +129,6 @@ func TestADeadGuestIsLeftAlone(t *testing.T) {
 	}
 }
 
-func TestTheModePerlKnowsNoHealth(t *testing.T) {
-	w, _ := checking(t)
-	w.stack, w.examined = ha.Perl, nil
-	require.Empty(t, w.keepDying(w.lrm(), 100))
-	require.Empty(t, w.examined)
-	require.Nil(t, w.written.Health)
-}
-
 func TestRestartsAreLimited(t *testing.T) {
 	w, l := checking(t)
 	stops := w.keepDying(l, 3000)
@@ -236,7 +229,7 @@ func TestTheWorkerLooksAgainBeforeItEndsAGuest(t *testing.T) {
 		w.assign(c.sid, ha.Started, "uid")
 		w.guests.running[c.sid], w.inside = true, map[ha.SID]health.Observation{c.sid: {Life: "1"}}
 		c.change(w)
-		out := lrm.Execute(w, &w.guests, lrm.Order{SID: c.sid, State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, w.services[c.sid], true)
+		out := action.Execute(w, &w.guests, lrm.Order{SID: c.sid, State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, w.services[c.sid], true)
 		require.Equal(t, c.code, out.Code, name)
 		require.Equal(t, c.acts, w.only("agent"), name)
 	}

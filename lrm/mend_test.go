@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // mender is an agent whose one VM has a run state.
@@ -61,7 +62,7 @@ func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
 		w.assign(sid, ha.Started, "uid")
 		c.vm.agent = &w.guests
 		w.guests.running[sid], w.guests.locks[sid] = c.vm.state != "", c.lock
-		out := lrm.Execute(w, &c.vm, lrm.Order{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
+		out := action.Execute(w, &c.vm, lrm.Order{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
 		var want []string
 		for _, action := range c.want {
 			want = append(want, "agent "+action+" vm:100")

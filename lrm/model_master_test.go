@@ -274,8 +274,7 @@ func (h *modelRun) fence() {
 }
 
 // mayBeDead is the check that our CRM makes before it takes the lock, because
-// it may still have the lock from the last time. The Perl CRM relies on the
-// lock alone.
+// it may still have the lock from the last time.
 func (h *modelRun) mayBeDead() bool {
-	return h.stack == ha.Perl || h.offline != 0 && h.now-h.offline >= awayToDie || h.now-h.fenced >= fencedToDie
+	return h.offline != 0 && h.now-h.offline >= awayToDie || h.now-h.fenced >= fencedToDie
 }

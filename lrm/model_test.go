@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/testbed/kit/sample"
 )
 
@@ -127,9 +128,8 @@ type modelRun struct {
 	inside  bool // a round is under way
 	leaving ending
 	policy  ha.ShutdownPolicy
-	limit   int  // of workers
-	events  bool // waits may end early, and deaths of guests are noticed
-	stack   ha.Stack
+	limit   int                         // of workers
+	events  bool                        // waits may end early, and deaths of guests are noticed
 	workers map[ha.SID]*worker          // running
 	ended   []lrm.Finished              // not yet asked for
 	told    map[string]bool             // UIDs whose results this process wrote
@@ -170,7 +170,6 @@ func newHistory(seed uint64, trail bool) *modelRun {
 		quorate: true,
 		limit:   int(seed % 4), // 0: within the round
 		events:  seed%8 >= 4,
-		stack:   ha.Stack(seed / 8 % 2),
 		workers: map[ha.SID]*worker{},
 		guests:  map[ha.SID]*guest{},
 		configs: map[ha.SID]ha.ServiceConfig{},
@@ -288,7 +287,7 @@ func (h *modelRun) startDaemon() {
 	h.leaving = ""
 	h.told = map[string]bool{}
 	h.ended = nil
-	h.daemon = lrm.New(h, h, lrm.Config{Stack: h.stack})
+	h.daemon = lrm.New(h, h, lrm.Config{})
 }
 
 // processEnds simulates the end of a process that did not close its watchdog.
@@ -415,11 +414,7 @@ func (h *modelRun) endWorkers() {
 		out := lrm.Outcome{Code: ha.ExitNotRun, Signal: 9}
 		if !h.storm || !h.one(20) {
 			cfg, ok := h.configs[sid]
-			execute := lrm.Execute
-			if h.stack == ha.Perl {
-				execute = lrm.ExecuteAsPerl
-			}
-			out = execute(quiet{h}, quiet{h}, w.order, cfg, ok)
+			out = action.Execute(quiet{h}, quiet{h}, w.order, cfg, ok)
 		}
 		delete(h.workers, sid)
 		h.note("worker of %s ends: %d", sid, out.Code)

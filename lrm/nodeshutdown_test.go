@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // These tests shut down a node. When the LRM ends depends on its guests.
@@ -20,7 +21,7 @@ func goingDown(t *testing.T, policy ha.ShutdownPolicy, e ending, prepare func(*w
 	w := newWorld(t)
 	w.watched, w.workers, w.policy = true, 4, policy
 	l := w.active()
-	w.worked(func(o lrm.Order) lrm.Outcome { return lrm.Execute(w, &w.guests, o, w.services[o.SID], true) })
+	w.worked(func(o lrm.Order) lrm.Outcome { return action.Execute(w, &w.guests, o, w.services[o.SID], true) })
 	if prepare != nil {
 		prepare(w)
 	}

@@ -340,14 +340,13 @@ func TestAWorkerThatDoesNotEndByItself(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			w.stack = ha.Perl // our own stack starts another worker to check the guest
 			w.workers = 4
 			l := w.active()
 			w.assign("vm:101", ha.Migrate, "b").Target = elsewhere
 			w.onStart = func(o lrm.Order) { w.ended = []lrm.Finished{{SID: o.SID, Result: test.out}} }
 			w.round(l)
 			require.Equal(t, []string{test.want}, w.only("err"))
-			require.Equal(t, ha.ExitNotRun, w.written.Results["b"].ExitCode)
+			require.NotContains(t, w.written.Results, "b", "another worker has to look at the guest")
 		})
 	}
 }

@@ -9,20 +9,23 @@ import (
 	"pveha/lrm"
 )
 
-// The Perl stack uses the exit codes of the workers. How our stack handles a
-// failed start is tested in retry_test.go.
-
 // starting returns an active LRM whose workers end at once with code, and a
 // service vm:101 that may be started again maxRestart times.
 func starting(t *testing.T, maxRestart int, code *ha.ExitCode) (*world, *lrm.LRM) {
 	w := newWorld(t)
-	w.stack = ha.Perl
 	w.workers = 1
 	l := w.active()
 	w.onStart = func(o lrm.Order) { w.end(o.SID, *code) }
 	w.assign("vm:101", ha.Started, "b")
 	w.services["vm:101"] = ha.ServiceConfig{Node: here, MaxRestart: maxRestart}
 	return w, l
+}
+
+// try runs a round with a try of a start, and lets the pause after a failure pass.
+func (w *world) try(l *lrm.LRM) {
+	w.t.Helper()
+	w.round(l)
+	w.now += 10
 }
 
 func TestAFailedStartIsTriedAgainAsOftenAsConfigured(t *testing.T) {
@@ -41,10 +44,10 @@ func TestAFailedStartIsTriedAgainAsOftenAsConfigured(t *testing.T) {
 		code := ha.ExitError
 		w, l := starting(t, maxRestart, &code)
 		for range maxRestart {
-			w.round(l)
-			w.now += 5 // no new try until then
+			w.try(l)
 			require.NotContains(t, w.written.Results, "b", "the master is not told of a try")
 		}
+		w.try(l)
 		w.round(l)
 		require.Equal(t, ha.Result{SID: "vm:101", State: ha.Started, ExitCode: ha.ExitError}, w.written.Results["b"])
 		w.round(l)
@@ -57,14 +60,11 @@ func TestTriesAreCountedAnew(t *testing.T) {
 	for name, between := range map[string]func(*world, *lrm.LRM, *ha.ExitCode){
 		"after a success": func(w *world, l *lrm.LRM, code *ha.ExitCode) {
 			*code = ha.ExitSuccess
-			w.round(l)
+			w.try(l)
 		},
 		"after giving up": func(w *world, l *lrm.LRM, _ *ha.ExitCode) {
-			w.now += 5
-			w.round(l)
-			w.now += 5
-			w.round(l)
-			w.now += 5
+			w.try(l)
+			w.try(l)
 		},
 		"after the service was gone": func(w *world, l *lrm.LRM, _ *ha.ExitCode) {
 			delete(w.manager.ServiceStatus, "vm:101")
@@ -74,7 +74,7 @@ func TestTriesAreCountedAnew(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			code := ha.ExitError
 			w, l := starting(t, 2, &code)
-			w.round(l)
+			w.try(l)
 			require.Equal(t, []string{first}, w.only("warning"))
 			between(w, l, &code)
 			w.take()
@@ -91,7 +91,7 @@ func TestTriesAreCountedAnew(t *testing.T) {
 func TestTriesAreCountedOnAcrossOrders(t *testing.T) {
 	code := ha.ExitError
 	w, l := starting(t, 2, &code)
-	w.round(l)
+	w.try(l)
 	w.assign("vm:101", ha.Started, "c")
 	w.services["vm:101"] = ha.ServiceConfig{Node: here, MaxRestart: 2}
 	w.take()
@@ -105,6 +105,7 @@ func TestOnlyAFailedStartIsTriedAgain(t *testing.T) {
 		ha.ExitInvalidParameter, ha.ExitUnknownService, ha.ExitIgnored, 255,
 	} {
 		w, l := starting(t, 5, &code)
+		w.try(l)
 		w.round(l)
 		require.Equal(t, code, w.written.Results["b"].ExitCode)
 	}
@@ -121,6 +122,7 @@ func TestAServiceThatIsNoLongerConfiguredIsNotStartedAgain(t *testing.T) {
 	code := ha.ExitError
 	w, l := starting(t, 5, &code)
 	delete(w.services, "vm:101")
+	w.try(l)
 	w.round(l)
 	require.Equal(t, ha.ExitError, w.written.Results["b"].ExitCode)
 }

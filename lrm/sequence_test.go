@@ -31,12 +31,6 @@ func TestStartupOrderSortsTheQueueWithoutAPolicy(t *testing.T) {
 	w.byStartup(ha.RequestStop)
 	w.round(w.lrm())
 	require.Equal(t, []string{"agent shutdown vm:101 ", "agent shutdown vm:104 ", "agent shutdown vm:102 ", "agent shutdown vm:103 "}, w.only("agent"))
-
-	w = newWorld(t)
-	w.stack = ha.Perl
-	w.byStartup(ha.Started)
-	w.round(w.lrm())
-	require.Equal(t, []string{"agent start vm:101", "agent start vm:102", "agent start vm:103", "agent start vm:104"}, w.only("agent"))
 }
 
 // waitingApp returns an LRM whose vm:101 has to start after vm:100 of another node.

@@ -273,19 +273,6 @@ func TestARestartCarriesOutTheMovesThatTheMasterWaitsFor(t *testing.T) {
 	}
 }
 
-func TestARestartLikeThePerlStacksWaitsForTheMaster(t *testing.T) {
-	w := newWorld(t)
-	w.workers = 1
-	w.stack = ha.Perl
-	l := w.lrm()
-	w.assign("vm:101", ha.Freeze, "a")
-	w.round(l)
-	w.request(l, restart)
-	w.assign("vm:101", ha.Migrate, "b").Target = elsewhere
-	w.round(l)
-	require.Empty(t, w.only("worker", "watchdog close"))
-}
-
 // Before a service is stopped for the shutdown of the node, its move is
 // completed. It is only stopped here if the move fails.
 func TestARebootStopsWhatCouldNotBeMoved(t *testing.T) {
@@ -341,13 +328,14 @@ func TestAfterAFailedStopTheWatchdogStaysOpen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			w.stack = ha.Perl // ours tries again: TestAGuestThatCannotBeStopped
 			w.workers = 4
 			l := w.active()
 			w.request(l, poweroff)
 			w.onStart = func(o lrm.Order) { w.ended = []lrm.Finished{{SID: o.SID, Result: out}} }
 			w.take()
-			w.lastRound(l)
+			for alive, begin := true, w.now; alive; alive, _ = l.Iterate() {
+				require.Less(t, w.now-begin, ha.Epoch(300), "the LRM gives up")
+			}
 			require.Empty(t, w.only("watchdog close", "release"), "the guest may still run")
 		})
 	}
@@ -443,30 +431,21 @@ func TestAServiceWithARunningWorkerIsNotStoppedByARestart(t *testing.T) {
 	require.Empty(t, w.only("worker"))
 }
 
-func TestAShutdownWithALostLockWaits(t *testing.T) {
-	for _, e := range []ending{restart, poweroff, reboot} {
-		w := newWorld(t)
-		w.stack = ha.Perl
-		w.policy = ha.PolicyFailover
-		l := w.active()
-		w.assign("vm:101", ha.RequestStop, "b")
-		w.lockTaken = false
-		w.round(l)
-		w.request(l, e)
-		w.take()
-		w.round(l)
-		require.Equal(t, []string{
-			"err: got shutdown request in state 'lost_agent_lock' - detected 2 running services",
-		}, w.only("err", "watchdog", "agent", "release"))
-		w.lockTaken = true
-		if e == restart {
-			w.round(l)
-			require.Equal(t, ha.LRMActive, l.State())
-		} else {
-			w.lastRound(l)
-			require.Equal(t, []string{"watchdog update", "agent shutdown vm:100 ", "watchdog close"}, w.only("watchdog", "agent"))
-		}
-	}
+func TestARestartWithALostLockWaits(t *testing.T) {
+	w := newWorld(t)
+	l := w.active()
+	w.assign("vm:101", ha.RequestStop, "b")
+	w.lockTaken = false
+	w.round(l)
+	w.request(l, restart)
+	w.take()
+	w.round(l)
+	require.Equal(t, []string{
+		"err: got shutdown request in state 'lost_agent_lock' - detected 2 running services",
+	}, w.only("err", "watchdog close", "agent", "release"))
+	w.lockTaken = true
+	w.round(l)
+	require.Equal(t, ha.LRMActive, l.State())
 }
 
 func TestARestartWithALockLostForNinetySecondsGivesUp(t *testing.T) {
@@ -484,18 +463,6 @@ func TestARestartWithALockLostForNinetySecondsGivesUp(t *testing.T) {
 	require.Equal(t, []string{
 		"err: lost agent lock and restart request for over 90 seconds - giving up!",
 	}, w.only("err", "watchdog", "agent", "release"))
-}
-
-func TestAShutdownWithALostLockNeverGivesUp(t *testing.T) {
-	w := newWorld(t)
-	w.stack = ha.Perl
-	l := w.active()
-	w.lockTaken = false
-	w.round(l)
-	w.request(l, poweroff)
-	w.now += 1000
-	w.round(l)
-	w.round(l)
 }
 
 func TestAShutdownWithALostLockEndsWithoutAService(t *testing.T) {

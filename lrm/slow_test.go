@@ -73,11 +73,10 @@ func TestARoundThatHangsDoesNotFeedTheWatchdog(t *testing.T) {
 	require.Empty(t, s.unsafe)
 }
 
-// The watchdog is not updated if the lock could not be refreshed: the master
+// After the grace period the watchdog is not updated if the lock could not be refreshed: the master
 // may already have the lock, as proof that the node is dead.
 func TestASlowRoundThatLosesItsLockDoesNotFeedTheWatchdog(t *testing.T) {
 	w := newWorld(t)
-	w.stack = ha.Perl // our stack has a grace period: see grace_test.go
 	l := w.active()
 	w.guests.startTime = 15
 	for i := range 10 {
@@ -93,11 +92,12 @@ func TestASlowRoundThatLosesItsLockDoesNotFeedTheWatchdog(t *testing.T) {
 	}
 	begin := w.now
 	w.round(l)
-	require.Equal(t, begin, s.fed)
+	fed := s.fed
+	require.Less(t, fed-begin, ha.Epoch(ha.DefaultGrace))
 	require.Greater(t, tries, 5)
 	w.round(l)
 	require.Equal(t, ha.LRMLostAgentLock, l.State())
-	require.Equal(t, begin, s.fed)
+	require.Equal(t, fed, s.fed)
 }
 
 // After a restart, the multiplexer no longer knows its clients. As long as

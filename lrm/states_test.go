@@ -96,35 +96,34 @@ func TestBecomesActiveForAServiceOnItsWay(t *testing.T) {
 
 func TestTriesForTheLockSixTimesASecondApart(t *testing.T) {
 	w := newWorld(t)
-	w.stack = ha.Perl // our stack has a grace period: see grace_test.go
 	l := w.active()
+	w.now += ha.DefaultGrace // the grace period has its own tests
 	w.lockTaken = false
 	w.round(l)
 	require.Equal(t, []string{
 		"lock refused", "sleep 1", "lock refused", "sleep 1", "lock refused", "sleep 1",
 		"lock refused", "sleep 1", "lock refused", "sleep 1", "lock refused",
 		"info: status change active => lost_agent_lock",
-		"sleep until 1020", // the tries took five seconds
+		"sleep until 1036", // a second after the tries
 	}, w.take())
 }
 
 func TestTriesForTheLockNoLongerThanFiveSeconds(t *testing.T) {
 	w := newWorld(t)
-	w.stack = ha.Perl // our stack has a grace period: see grace_test.go
 	l := w.active()
+	w.now += ha.DefaultGrace // the grace period has its own tests
 	w.lockTaken, w.lockTime = false, 2
 	w.round(l)
 	// The second try ends after exactly five seconds, which is not longer than the limit.
 	require.Equal(t, []string{
 		"lock refused", "sleep 1", "lock refused", "sleep 1", "lock refused",
 		"info: status change active => lost_agent_lock",
-		"sleep until 1023",
+		"sleep until 1039",
 	}, w.take())
 }
 
 func TestTakesTheLockAtALaterTry(t *testing.T) {
 	w := newWorld(t)
-	w.stack = ha.Perl // our stack has a grace period: see grace_test.go
 	l := w.active()
 	w.lockTaken = false
 	tries := 0
@@ -133,7 +132,7 @@ func TestTakesTheLockAtALaterTry(t *testing.T) {
 		w.lockTaken = tries == 3
 	}
 	w.round(l)
-	require.Equal(t, []string{"lock refused", "lock refused", "lock", "watchdog update"}, w.only("lock", "watchdog"))
+	require.Equal(t, []string{"watchdog update", "lock refused", "lock refused", "watchdog update", "lock", "watchdog update"}, w.only("lock", "watchdog"), "two updates are in the grace period")
 	require.Equal(t, ha.LRMActive, l.State())
 }
 
@@ -149,8 +148,8 @@ func TestOpensTheWatchdogOnceAndUpdatesItEveryRound(t *testing.T) {
 
 func TestDoesNotUpdateTheWatchdogWithoutTheLock(t *testing.T) {
 	w := newWorld(t)
-	w.stack = ha.Perl // our stack has a grace period: see grace_test.go
 	l := w.active()
+	w.now += ha.DefaultGrace // the grace period has its own tests
 	w.lockTaken = false
 	for range 5 {
 		w.round(l)

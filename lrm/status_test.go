@@ -7,7 +7,6 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/lrm"
 )
 
 func TestDoesNothingBeforeAStatusIsWritten(t *testing.T) {
@@ -39,15 +38,6 @@ func TestEndsBeforeAStatusIsWritten(t *testing.T) {
 	l.RequestShutdown()
 	w.lastRound(l)
 	require.Empty(t, w.only("write"))
-}
-
-func TestOneStatusAtStartServesAllOfAProcess(t *testing.T) {
-	w := newWorld(t)
-	process := &lrm.Process{}
-	w.round(lrm.New(w, &w.guests, lrm.Config{Process: process, Stack: ha.Perl}))
-	require.Len(t, w.only("write"), 2)
-	w.round(lrm.New(w, &w.guests, lrm.Config{Process: process, Stack: ha.Perl}))
-	require.Len(t, w.only("write"), 1)
 }
 
 func TestTheStatusTellsStateModeTimeAndResults(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"pveha/crm"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // Options configure the simulation.
@@ -211,12 +212,12 @@ func (c *Cluster) startLRM(n *node) {
 }
 
 // execute executes an order of an LRM.
-func (c *Cluster) execute(e lrm.ExecEnv, plain agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+func (c *Cluster) execute(e action.Env, plain agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
 	a := needyAgent{plain}
 	if c.asPerl() {
 		return c.perl.Execute(e, a, o, cfg, configured)
 	}
-	return lrm.Execute(e, a, o, cfg, configured)
+	return action.Execute(e, a, o, cfg, configured)
 }
 
 // powerOn boots a node.

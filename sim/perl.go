@@ -4,13 +4,14 @@ import (
 	"pveha/crm"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // Daemons makes the daemons of another stack than the product, and executes the orders of its LRMs.
 type Daemons struct {
 	CRM     func(env crm.Env, cfg crm.Config) CRM
 	LRM     func(env lrm.Env, agent lrm.Agent) LRM
-	Execute func(env lrm.ExecEnv, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome
+	Execute func(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome
 }
 
 // CRM is what the simulation uses of a [crm.CRM].

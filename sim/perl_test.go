@@ -6,6 +6,7 @@ import (
 	"pveha/crm"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // reference returns the daemons that decide as the Perl stack does.
@@ -18,7 +19,7 @@ func reference() Daemons {
 		LRM: func(env lrm.Env, agent lrm.Agent) LRM {
 			return perllrm.New(env, agent, perllrm.Config{Process: process})
 		},
-		Execute: func(env lrm.ExecEnv, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+		Execute: func(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
 			return perllrm.Execute(env, agent, o, cfg, configured)
 		},
 	}

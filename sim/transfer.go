@@ -6,6 +6,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // With workers, a live migration takes the steps of qemu-server. A task on the source does them all, and
@@ -150,12 +151,12 @@ func (n *node) resume(sid ha.SID) {
 	n.running[sid] = true
 }
 
-var _ lrm.Mender = needyAgent{}
+var _ action.Mender = needyAgent{}
 
-// RunState implements [lrm.Mender].
+// RunState implements [action.Mender].
 func (a agent) RunState(sid ha.SID) (string, error) { return a.env.RunState(sid), nil }
 
-// Resume implements [lrm.Mender].
+// Resume implements [action.Mender].
 func (a agent) Resume(sid ha.SID) error {
 	if a.env.RunState(sid) != ha.RunStatePaused {
 		return fmt.Errorf("service '%s' is not paused", sid)
@@ -164,7 +165,7 @@ func (a agent) Resume(sid ha.SID) error {
 	return nil
 }
 
-// Unlock implements [lrm.Mender].
+// Unlock implements [action.Mender].
 func (a agent) Unlock(sid ha.SID) error {
 	if g := a.cluster.cfs.guests[sid]; g == nil || g.Node != a.node.name {
 		return fmt.Errorf("service '%s' is not on node '%s'", sid, a.node.name)

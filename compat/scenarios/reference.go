@@ -6,6 +6,7 @@ import (
 	"pveha/crm"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/sim"
 )
 
@@ -19,7 +20,7 @@ func Reference() sim.Daemons {
 		LRM: func(env lrm.Env, agent lrm.Agent) sim.LRM {
 			return perllrm.New(env, agent, perllrm.Config{Process: process})
 		},
-		Execute: func(env lrm.ExecEnv, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+		Execute: func(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
 			return perllrm.Execute(env, agent, o, cfg, configured)
 		},
 	}

@@ -15,6 +15,7 @@ import (
 	"pveha/etcd/unit"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/recorder"
@@ -84,7 +85,7 @@ func (m *machine) do(o lrm.Order) lrm.Outcome {
 	o.SID, o.UID = webSID, "uid"
 	agent := unit.NewAgent(m.cfg, o)
 	defer agent.Close()
-	return lrm.Execute(m, agent, o, ha.ServiceConfig{Node: "n1"}, true)
+	return action.Execute(m, agent, o, ha.ServiceConfig{Node: "n1"}, true)
 }
 
 var (

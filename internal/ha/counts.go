@@ -11,23 +11,24 @@ func CountFencedServices(services map[SID]*ServiceStatus, node string) int {
 	return n
 }
 
-// CountActiveServices returns how many services keep the LRM of node busy, because it
-// has to act on them or keep them running. A service that is being moved counts on its
-// target too. Stopped, frozen and failed services need no work, and one in RequestStart
-// has no node yet.
+// CountActiveServices returns how many services keep the LRM of node busy. A service that is being moved
+// counts on its target too.
 func CountActiveServices(services map[SID]*ServiceStatus, node string) int {
 	n := 0
 	for _, s := range services {
-		if s.Node != node && s.Target != node {
-			continue
-		}
-		switch s.State {
-		case Stopped, Freeze, Error, RequestStart:
-		case RequestStop, RequestStartBalance, Started, Fence, Recovery, Migrate, Relocate:
-			n++
-		default: // a state of a newer stack, or none that can be read: count it, to be safe
+		if (s.Node == node || s.Target == node) && s.State.Active() {
 			n++
 		}
 	}
 	return n
 }
+
+// Active reports whether a service in this state keeps its LRM busy, which has to act on it or keep it running.
+// Stopped, frozen and failed services need no work, and one in RequestStart has no node yet. To be safe, a state
+// of a newer stack counts, and so does one that cannot be read.
+func (s ServiceState) Active() bool {
+	return s != Stopped && s != Freeze && s != Error && s != RequestStart
+}
+
+// Moves reports whether a service in this state is to be moved.
+func (s ServiceState) Moves() bool { return s == Migrate || s == Relocate || s == RequestStartBalance }

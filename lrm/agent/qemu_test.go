@@ -11,6 +11,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	lrmaction "pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
 
@@ -70,7 +71,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 		require.NoError(t, err)
 		require.NoError(t, guest.Steal(t.Context(), b.files, theVM, sourceNode, b.NodeName()))
 	}
-	// As review in lrm/migrations.go: void if the source is gone and the configuration has not come with its lock.
+	// As review in lrm/migration/migrations.go: void if the source is gone and the configuration has not come with its lock.
 	return target, ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
 }
 
@@ -78,7 +79,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 func (b *bed) order(record ha.Migration) {
 	o := lrm.Order{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
 	await.True(b.t, "the end of the order", func() bool {
-		out := lrm.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
+		out := lrmaction.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
 		require.NoError(b.t, out.Err)
 		if o.Lock = out.Lock; out.Code != ha.ExitTryAgain {
 			require.Equal(b.t, ha.ExitSuccess, out.Code)

@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/lrm/worker"
 	"pveha/node/launch"
 )
@@ -29,11 +30,11 @@ func (c Config) carryOut(openStore func() (launch.Cluster, error), args []string
 			return lrm.Outcome{Code: ha.ExitNotRun, Err: err}
 		}
 		defer cluster.Close()
-		return lrm.Execute(surroundings{cluster.Node, log.Log}, c.Agent(cluster, job.Order, log.Log), job.Order, job.Service, job.Configured)
+		return action.Execute(surroundings{cluster.Node, log.Log}, c.Agent(cluster, job.Order, log.Log), job.Order, job.Service, job.Configured)
 	}, log.Log)
 }
 
-// surroundings is the environment for [lrm.Execute].
+// surroundings is the environment for [action.Execute].
 type surroundings struct {
 	node string
 	log  func(ha.Entry)

@@ -54,7 +54,7 @@ func play(j Job) lrm.Outcome {
 	what, place, _ := strings.Cut(j.Service.Group, " ")
 	switch what {
 	case "succeed":
-	case "act": // as lrm.Execute does, for a guest that is not as ordered
+	case "act": // as action.Execute does, for a guest that is not as ordered
 		if j.Order.Lost && j.Order.State == ha.Started {
 			return lrm.Outcome{Code: ha.ExitError}
 		}

@@ -11,7 +11,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/testbed/storm/vtime"
 )
 
@@ -215,9 +215,9 @@ func (n *node) imageLocked(sid ha.SID) bool {
 	})
 }
 
-var _ lrm.Mender = agent{}
+var _ action.Mender = agent{}
 
-// RunState implements [lrm.Mender].
+// RunState implements [action.Mender].
 func (a agent) RunState(sid ha.SID) (string, error) {
 	a.Pause(a.upTo(lookTime))
 	if !a.node.hasProcess(sid) {
@@ -226,7 +226,7 @@ func (a agent) RunState(sid ha.SID) (string, error) {
 	return a.node.runState(sid), nil
 }
 
-// Resume implements [lrm.Mender].
+// Resume implements [action.Mender].
 func (a agent) Resume(sid ha.SID) error {
 	a.take(lookTime)
 	n := a.node
@@ -244,10 +244,10 @@ func (a agent) Resume(sid ha.SID) error {
 	return nil
 }
 
-// Kill implements [lrm.Mender].
+// Kill implements [action.Mender].
 func (a agent) Kill(sid ha.SID) error { return watcher{a.node}.Kill(sid) }
 
-// Unlock implements [lrm.Mender].
+// Unlock implements [action.Mender].
 func (a agent) Unlock(sid ha.SID) error { return a.setLock(sid, false) }
 
 // notePart notes whether a person or an LRM of the Perl stack has a part in a migration.

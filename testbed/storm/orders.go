@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	lrmpve "pveha/lrm/pve"
 )
 
@@ -56,7 +57,7 @@ func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) e
 	cfg, configured := services[wanted.SID]
 	x := &order{Order: wanted, claimed: true, outcome: lrm.Outcome{Code: ha.ExitNotRun, Signal: int(syscall.SIGKILL)}}
 	o.all = append(o.all, x)
-	execute := lrm.Execute
+	execute := action.Execute
 	if o.node.stacks[nameLRM] == Perl {
 		execute = executeAsPerl
 	}
@@ -108,5 +109,5 @@ type execEnv struct{ *process }
 // Log implements [ha.Journal].
 func (s execEnv) Log(e ha.Entry) { s.log("%s %s", e.Level, e.Text) }
 
-// NodeName implements [lrm.ExecEnv].
+// NodeName implements [action.Env].
 func (s execEnv) NodeName() string { return s.node.name }

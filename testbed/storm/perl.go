@@ -8,6 +8,7 @@ import (
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	lrmpve "pveha/lrm/pve"
 	hanode "pveha/node"
 	"pveha/node/store"
@@ -128,6 +129,6 @@ func (d *daemon) perlLRM() iterator {
 	return l
 }
 
-func executeAsPerl(env lrm.ExecEnv, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+func executeAsPerl(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
 	return perllrm.Execute(env, agent, o, cfg, configured)
 }

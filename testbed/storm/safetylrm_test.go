@@ -2,10 +2,12 @@ package storm
 
 // Files of the LRM with several rules.
 const (
-	lrmDaemon = "lrm/daemon.go"
-	lrmDoor   = "lrm/door.go"
-	lrmGuards = "lrm/guards.go"
-	lrmWarden = "lrm/warden.go"
+	lrmEnd      = "lrm/end.go"
+	lrmWork     = "lrm/work.go"
+	lrmServices = "lrm/view/services.go"
+	lrmDoor     = "lrm/protection/door.go"
+	lrmGuards   = "lrm/protection/guards.go"
+	lrmWarden   = "lrm/census/warden.go"
 )
 
 // lrmDamages are the safety rules of the LRM.
@@ -13,37 +15,37 @@ var lrmDamages = []damage{
 	{
 		name: "fence is not obeyed", profile: severe, seed: 3,
 		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",
-		edit: edit{"lrm/status.go", "return l.nodeState == ha.NodeFence || ha.CountFencedServices(l.services, l.env.NodeName()) > 0", "return false"},
+		edit: edit{lrmServices, "return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.Services, r.Node) > 0", "return false"},
 	},
 	{
 		name: "maintenance does not wait for guests", history: "returns-with-a-waiting-stop",
 		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
-		edit: edit{lrmDaemon, "\tdone := false\n\tif l.activeServices() == 0 {", "\tdone := false\n\tif true {"},
+		edit: edit{lrmWork, "\tdone := false\n\tif l.round.ActiveServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
 	{
 		name: "guest moves to a node without protection", history: "status-from-before-the-reset",
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
 		edit: edit{
-			"lrm/perlmaster.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
+			"lrm/orders/targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
 			`case runs || status.State != "",`,
 		},
 	},
 	{
 		name: "node with services rests", profile: severe, seed: 60,
 		rule: "An LRM gives lock and watchdog back for want of work only when no service is on its node.",
-		edit: edit{"lrm/status.go", "hasServices() bool {\n", "hasServices() bool {\n\treturn false\n"},
+		edit: edit{lrmServices, "return r.has(r.concerns)", "return false"},
 	},
 	{
 		name: "restart does not wait for the master", history: "command-during-restart",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
-		edit: edit{lrmDaemon, "if err != nil || working > 0 || l.activeServices() > 0 && !l.freezeTimedOut() {", "if err != nil || working > 0 {"},
+		edit: edit{lrmEnd, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.FreezeTimedOut() {", "if err != nil || working > 0 {"},
 	},
 	{
 		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{
-			lrmDaemon, "if n == 0 && l.awaitWorkers() == 0 && l.thawsNoMore() {\n\t\t\tif closed, err := l.closeWatchdog(); closed {",
-			"if true {\n\t\t\tif err := l.lock.Disarm(); true {",
+			"lrm/protection/states.go", "\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
+			"\tcase p.state == ha.LRMLostAgentLock && p.ending.Requested():\n\t\treturn false, p.lease.Disarm()\n\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
 		},
 	},
 	{
@@ -54,17 +56,17 @@ var lrmDamages = []damage{
 	{
 		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed",
 		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
-		edit: edit{lrmGuards, "known && !alive &&", "(known || alive) &&"},
+		edit: edit{lrmGuards, "p.round.Rests(sid) &&", "(p.round.Rests(sid) || p.round.Runs(sid)) &&"},
 	},
 	{
 		name: "LRM acts before it answers", history: "dies-with-lock-before-status",
 		rule: "An LRM says that it protects a guest before it acts on it.",
-		edit: edit{"lrm/queue.go", "\tl.announceGuards()\n", ""},
+		edit: edit{lrmWork, "if l.lock.HasNewGuards() {", "if false {"},
 	},
 	{
 		name: "stopped guest with an order is vouched for", test: "./lrm TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder",
 		rule: "A guest does not count as stopped while an order for it waits or runs.",
-		edit: edit{lrmGuards, " && l.orders.queue[sid] == nil", ""},
+		edit: edit{lrmGuards, " && !p.queue.Has(sid)", ""},
 	},
 	{
 		name: "watchdog is closed by a status that no other node has", history: "freeze-that-no-other-node-has",
@@ -79,7 +81,7 @@ var lrmDamages = []damage{
 	{
 		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node",
 		rule: "Each LRM lists the managed guests that have a process on its node.",
-		edit: edit{"lrm/census.go", "range sids {", "range sids[:0] {"},
+		edit: edit{"lrm/census/census.go", "range sids {", "range sids[:0] {"},
 	},
 	{
 		name: "guest that another node lists is started", history: "move-by-ha-from-node-that-cannot-send",
@@ -99,11 +101,11 @@ var lrmDamages = []damage{
 	{
 		name: "nothing is mended", history: "source-boots-in-a-migration",
 		rule: "The next order does what the task of a migration has left.",
-		edit: edit{"lrm/mend.go", "can && err == nil {", "can && false {"},
+		edit: edit{"lrm/action/mend.go", "can && err == nil {", "can && false {"},
 	},
 	{
 		name: "empty QEMU is migrated", history: "next-move-finds-an-empty-qemu",
 		rule: "What has come by a migration is mended before it moves on.",
-		edit: edit{"lrm/migrations.go", "if has && s.Node == here &&", "if false &&"},
+		edit: edit{"lrm/migration/migrations.go", "if has && s.Node == here &&", "if false &&"},
 	},
 }

@@ -1,0 +1,100 @@
+package action
+
+import "pveha/internal/ha"
+
+// Only the task on the source cleans up after a migration, on both nodes. If that has died, a lock stays,
+// and a QEMU that looks like the guest and does not run it. A master gives an order to the node that has
+// the configuration only when the move is over, so the worker for that order does what the task has left.
+
+// Mender is an [Agent] whose guests can be migrated while they run.
+type Mender interface {
+	// RunState returns [ha.Presence.State] of a guest that has a process.
+	RunState(sid ha.SID) (string, error)
+	// Resume lets a VM go on that has arrived, although it is locked.
+	Resume(sid ha.SID) error
+	// Kill ends the process of a guest at once, and waits for that. It needs no configuration.
+	Kill(sid ha.SID) error
+	// Unlock removes [ha.LockMigrate] from a configuration on this node.
+	Unlock(sid ha.SID) error
+}
+
+// look returns the state of the guest after it has mended what a migration has left. The order must not go
+// on if out is set.
+func (x *execution) look() (g ha.Guest, out *Outcome) {
+	g, err := x.agent.Look(x.SID)
+	if mender, can := x.agent.(Mender); can && err == nil {
+		if g.Here {
+			g, out, err = x.mend(mender, g)
+		} else if g.Runs && x.UID == "" {
+			g, err = x.turnAway(mender, g)
+		}
+	}
+	if err != nil {
+		out = &Outcome{Code: ha.ExitNotRun, Err: err}
+	}
+	return g, out
+}
+
+func (x *execution) mend(mender Mender, g ha.Guest) (after ha.Guest, out *Outcome, err error) {
+	locked, arrived := g.Lock == ha.LockMigrate, x.Migration.From != x.env.NodeName()
+	if x.Migration.From == "" || !locked && (!arrived || !g.Runs) {
+		return g, nil, nil
+	}
+	state, known := x.stateAfterTask(mender, g)
+	if !known && locked && x.State == ha.Started {
+		return g, &Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}, nil
+	} else if !known {
+		return g, nil, nil
+	}
+	waits := state == ha.RunStatePaused && arrived && !x.Migration.Paused
+	kill := ha.Presence{State: state}.Hollow() || waits && x.Migration.Void
+	if waits && !kill {
+		x.log(ha.LevelWarning, "the migration of service %s has broken off after the guest had arrived: resuming it", x.SID)
+		if err := mender.Resume(x.SID); err != nil {
+			x.log(ha.LevelErr, "unable to resume service %s - %v", x.SID, err)
+			kill = true
+		}
+	}
+	if kill {
+		x.log(ha.LevelWarning, LeftoverText, x.SID, state)
+		if err := mender.Kill(x.SID); err != nil {
+			return g, nil, err
+		}
+		out = &Outcome{Code: ha.ExitTryAgain} // the order was let through as a check, and a start has to pass the warden
+	}
+	if !locked {
+		return g, out, nil
+	}
+	if err := mender.Unlock(x.SID); err != nil {
+		return g, &Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}, nil //nolint:nilerr // the files cannot be written now
+	}
+	x.log(ha.LevelWarning, "removed leftover lock '%s' from service '%s', whose migration has broken off", g.Lock, x.SID)
+	if g.Lock = ""; x.State == ha.Migrate && !arrived && (kill || !g.Runs) {
+		out = &Outcome{Code: ha.ExitError} // the target may still have a QEMU, which a Perl LRM would take for the guest
+	}
+	return g, out, nil
+}
+
+// LeftoverText is the log line for a QEMU that a migration has left. It takes the service and the run state.
+const LeftoverText = "the migration of service %s has broken off: ending the QEMU that it has left here (%s)"
+
+// stateAfterTask returns the run state of the guest, or false while a task works on it or QEMU is busy.
+func (x *execution) stateAfterTask(mender Mender, g ha.Guest) (state string, known bool) {
+	_, task, err := x.agent.Life(x.SID)
+	if err == nil && task == "" && g.Runs {
+		state, err = mender.RunState(x.SID)
+	}
+	return state, err == nil && task == ""
+}
+
+// turnAway ends a QEMU that waits for a guest on a node that goes down. The guest goes on at its source.
+func (x *execution) turnAway(mender Mender, g ha.Guest) (ha.Guest, error) {
+	if state, _ := mender.RunState(x.SID); state != ha.RunStateEmpty && !x.Force { // after an error it is tried again
+		return g, nil
+	}
+	x.log(ha.LevelInfo, "ending the QEMU of service %s, whose configuration is on another node", x.SID)
+	if err := mender.Kill(x.SID); err != nil {
+		return g, err
+	}
+	return x.agent.Look(x.SID)
+}

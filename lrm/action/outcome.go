@@ -1,0 +1,42 @@
+package action
+
+import "pveha/internal/ha"
+
+// judge returns the outcome of an order from the state g of the guest on node. All exit
+// codes for guests come from here. listed is the node of the guest in the guest list, which
+// may be slightly out of date.
+func judge(o Order, node, listed string, g ha.Guest) Outcome {
+	switch o.State {
+	case ha.Started:
+		if g.Here && g.Runs {
+			return Outcome{Code: ha.ExitSuccess}
+		}
+	case ha.RequestStop, ha.Stopped:
+		if !g.Runs {
+			return Outcome{Code: ha.ExitSuccess} // also if it has left the node
+		}
+		if !g.Here {
+			return Outcome{Code: ha.ExitTryAgain} // a move is about to end it here
+		}
+	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
+		if o.Target != "" && (!g.Here && listed == o.Target || g.Here && node == o.Target) {
+			return Outcome{Code: ha.ExitSuccess}
+		}
+		if o.State == ha.RequestStartBalance && g.Here && g.Runs {
+			return Outcome{Code: ha.ExitIgnored} // this move is only for a guest that does not run yet
+		}
+	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error:
+		return Outcome{Code: ha.ExitUnknownCommand}
+	default:
+		return Outcome{Code: ha.ExitUnknownCommand}
+	}
+	switch {
+	case !g.Here && listed == node:
+		return Outcome{Code: ha.ExitTryAgain} // it has just left, and the list will show its new node
+	case !g.Here:
+		return Outcome{Code: ha.ExitWrongNode}
+	case g.Lock != "":
+		return Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}
+	}
+	return Outcome{Code: ha.ExitError}
+}

@@ -1,0 +1,260 @@
+package orders
+
+import (
+	"errors"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/lrm/action"
+	"pveha/lrm/view"
+)
+
+// workSlice is how long a round may wait for workers, in seconds.
+const workSlice = 8
+
+// Env is the part of lrm.Env that orders need.
+type Env interface {
+	action.Env
+	Now() ha.Epoch
+	Monotonic() ha.Epoch
+	Services() (map[ha.SID]ha.ServiceConfig, string, error)
+	ReadLRMStatus(node string) (*ha.LRMStatus, error)
+	Listed() bool
+	GuestAlive(sid ha.SID) (alive, known bool)
+	MaxWorkers() (int, error)
+	StartWorker(o action.Order) error
+	FinishedWorkers() []action.Finished
+}
+
+// Parts are the other parts of the LRM that have a say in an order.
+type Parts struct {
+	// Lock keeps lock and watchdog fresh while a round works and waits.
+	Lock interface {
+		HoldsLock() bool
+		Progress()
+		SleepUntil(t ha.Epoch) (woken bool)
+	}
+	// Turns is the start order, see package startorder.
+	Turns interface {
+		Held() map[ha.SID]ha.SID
+		Arrange(due []action.Order)
+		Next(until ha.Epoch) ha.Epoch
+	}
+	// Shutdown has the stops that the LRM orders itself.
+	Shutdown interface {
+		WithoutEarlyStops(due []action.Order) []action.Order
+		StopEnded(o action.Order, out action.Outcome)
+	}
+	// Warden returns the orders that must not begin, see package census.
+	Warden interface {
+		Holds(due []action.Order) []action.Order
+	}
+	// Health takes the outcome of an order that was to end a dead guest.
+	Health interface {
+		Ended(sid ha.SID, out action.Outcome)
+	}
+	Migrations Migrations
+	// Agent carries out orders within the round.
+	Agent action.Agent
+	// Record takes the ends of orders. Nil: none.
+	Record history.Sink
+}
+
+// Migrations are the records of moves that may have left something, see package migration.
+type Migrations interface {
+	Of(sid ha.SID) ha.Migration
+	Adopt(sid ha.SID)
+}
+
+// Runner carries out the orders of a queue.
+type Runner struct {
+	env   Env
+	round *view.Round
+	queue *Queue
+	parts Parts
+
+	retries  *retries
+	targets  targets
+	recorder recorder
+}
+
+// NewRunner returns a runner that has tried nothing yet.
+func NewRunner(env Env, round *view.Round, queue *Queue, parts Parts) *Runner {
+	retries := &retries{
+		env: env, round: round, queue: queue, migrations: parts.Migrations,
+		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{},
+		unfinished: map[attempt]*unfinishedOrder{}, delayed: map[string]delayedResult{},
+	}
+	return &Runner{
+		env: env, round: round, queue: queue, parts: parts, retries: retries,
+		targets:  targets{env: env, round: round, queue: queue, retries: retries, moves: map[string]pendingMove{}},
+		recorder: recorder{round: round, sink: parts.Record, failures: map[ha.SID]history.Action{}},
+	}
+}
+
+// Run starts orders and collects results until the time slice of the round is over.
+func (r *Runner) Run() error {
+	start := r.env.Monotonic()
+	limit, err := r.env.MaxWorkers()
+	if err != nil {
+		return err
+	}
+	services, _, err := r.env.Services()
+	if err != nil {
+		return err
+	}
+	for woken := false; ; {
+		r.collect(services)
+		r.holdBack(services)
+		if limit <= 0 {
+			r.runAllInline(services)
+			return nil
+		}
+		if r.startWorkers(limit, services) == 0 || woken {
+			return nil // the next round handles the event
+		}
+		now := r.env.Monotonic()
+		woken = r.parts.Lock.SleepUntil(now+1) || r.nextTurn(now+2) < now+2
+		if !woken && r.env.Monotonic()-start > workSlice {
+			return nil
+		}
+	}
+}
+
+// Next returns until, or the end of a pause or the turn of a guest that comes before that.
+func (r *Runner) Next(now, until ha.Epoch) ha.Epoch {
+	for _, end := range r.retries.notBefore {
+		if end > now {
+			until = min(until, end)
+		}
+	}
+	for _, j := range r.queue.jobs {
+		if j.notBefore > now {
+			until = min(until, j.notBefore)
+		}
+	}
+	return r.nextTurn(until)
+}
+
+func (r *Runner) nextTurn(until ha.Epoch) ha.Epoch {
+	if !r.parts.Lock.HoldsLock() {
+		return until
+	}
+	return r.parts.Turns.Next(until)
+}
+
+// holdBack takes the orders out of the queue that the warden does not let begin. The next round queues
+// them again. A start that has no configuration here fails without a worker, which might find one.
+func (r *Runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
+	for _, o := range r.parts.Warden.Holds(r.waiting()) {
+		j := r.queue.jobs[o.SID]
+		if owner := services[o.SID].Node; o.State == ha.Started && owner != "" && owner != r.round.Node {
+			r.finish(j, action.Outcome{Code: ha.ExitWrongNode}, services)
+			continue
+		}
+		delete(r.queue.jobs, o.SID)
+		r.retries.pause(o, r.env.Monotonic()+1)
+		if j.ThenStop {
+			r.queue.Stop(o.SID)
+		}
+	}
+}
+
+// waiting returns the orders that can begin, in the sequence in which they do. A stop keeps the timeout that it gets.
+func (r *Runner) waiting() []action.Order {
+	due := r.parts.Shutdown.WithoutEarlyStops(r.queue.due(r.env.Monotonic()))
+	r.parts.Turns.Arrange(due)
+	for _, o := range due {
+		r.queue.jobs[o.SID].Order = o
+	}
+	return due
+}
+
+// startWorkers starts waiting jobs up to the limit, and returns how many run.
+func (r *Runner) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) int {
+	running := r.queue.Running()
+	for _, o := range r.waiting() {
+		j := r.queue.jobs[o.SID]
+		j.tries++
+		if running >= limit {
+			continue
+		}
+		if err := r.startWorker(o); err != nil {
+			if r.failsWithoutWorker(o, services[o.SID], err) {
+				r.finish(j, action.Outcome{Code: ha.ExitError}, services)
+				continue
+			}
+			j.tries = -1 // perhaps only this guest fails, so start the others first
+			return 0
+		}
+		j.Running = true
+		running++
+		r.parts.Lock.Progress()
+	}
+	return running
+}
+
+func (r *Runner) startWorker(o action.Order) error {
+	err := r.env.StartWorker(o)
+	if err != nil {
+		r.round.Complain(ha.LevelErr, o.SID, "forking worker failed - %v", err)
+	}
+	return err
+}
+
+// failsWithoutWorker reports whether an order has failed because no worker can be started. That is
+// so for a move, and for the start of a guest that is known not to run. A stop is tried until it
+// succeeds: the master would answer a failure with the state error, in which the guest runs
+// without a watchdog.
+func (r *Runner) failsWithoutWorker(o action.Order, cfg ha.ServiceConfig, err error) bool {
+	var none *action.NoWorkerError
+	if !errors.As(err, &none) || cfg.Node != r.round.Node {
+		return false
+	}
+	if o.State != ha.Started {
+		return o.State.Moves()
+	}
+	return r.round.Rests(o.SID)
+}
+
+// runAllInline carries out all waiting orders within the round.
+func (r *Runner) runAllInline(services map[ha.SID]ha.ServiceConfig) {
+	due := r.waiting()
+	for _, o := range due {
+		cfg, ok := services[o.SID]
+		out := action.Execute(r.env, r.parts.Agent, o, cfg, ok)
+		if out.Err != nil {
+			r.round.Logf(ha.LevelErr, o.SID, "%v", out.Err)
+		}
+		r.finish(r.queue.jobs[o.SID], out, services)
+		r.parts.Lock.Progress()
+	}
+	if len(due) > 0 {
+		r.forgetOldResults()
+	}
+}
+
+// Vacancy reports whether an order for a service could begin at once, and whether it would run within the round.
+func (r *Runner) Vacancy(sid ha.SID) (free, inline bool) {
+	if r.queue.Has(sid) {
+		return false, false
+	}
+	limit, err := r.env.MaxWorkers()
+	return err == nil && (limit <= 0 || r.queue.Running() < limit), limit <= 0
+}
+
+// Begin begins an order for which there is a vacancy, and reports whether it could. For one that runs within
+// the round, RunInline has to follow.
+func (r *Runner) Begin(o action.Order, inline bool) bool {
+	if !inline && r.startWorker(o) != nil {
+		return false
+	}
+	r.queue.jobs[o.SID] = &Job{Order: o, Running: true}
+	return true
+}
+
+// RunInline carries out the order that Begin has taken for a service.
+func (r *Runner) RunInline(sid ha.SID, services map[ha.SID]ha.ServiceConfig) {
+	j := r.queue.jobs[sid]
+	r.finish(j, action.Execute(r.env, r.parts.Agent, j.Order, services[sid], true), services)
+}

@@ -1,0 +1,146 @@
+package protection
+
+import (
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/lrm/orders"
+	"pveha/lrm/view"
+)
+
+// door decides whether the watchdog may be closed. Every way to close it leads through opens.
+//
+// The master takes a free lock for the death of a guarded guest. So the watchdog stays open over a guest
+// until every master that can follow has a status in which that guest is not guarded.
+type door struct {
+	env     Env
+	round   *view.Round
+	queue   *orders.Queue
+	stopped func(ha.SID) bool
+
+	// managed has the services that a status has had since the watchdog was last closed. One that is gone
+	// from the status of this node may still be in that of the others.
+	managed map[ha.SID]bool
+	// answers has the guards that the master may have: those written last, and since then in vain.
+	answers []string
+	asked   bool // the roll was called after a status that allows it was read
+
+	refused, tried ha.Epoch // since when it has refused, and when last
+	told           string   // the reason that the log has
+}
+
+// refusalDelay is after how many seconds the log tells why the door does not open.
+const refusalDelay = 30
+
+// note is called with each status that is read.
+func (d *door) note(status *ha.ManagerStatus) {
+	for sid := range status.ServiceStatus {
+		d.managed[sid] = true
+	}
+}
+
+// opens reports whether the watchdog may be closed now: no managed guest has a process here, or other nodes
+// are known to have the status that allows it. A guest counts as
+// having a process while a worker starts it, and as having none if stopped says so.
+func (d *door) opens() bool {
+	status := d.round.Manager
+	if d.round.Unread {
+		status = nil
+	}
+	managed := func(sid ha.SID) bool { return d.managed[sid] }
+	all := maps.Keys(d.managed)
+	if len(d.managed) == 0 { // there has never been a status to tell
+		configured, _, err := d.env.Services()
+		all = maps.Keys(configured)
+		managed = func(sid ha.SID) bool {
+			cfg, is := configured[sid]
+			return err != nil || is && cfg.State != ha.RequestIgnored
+		}
+	}
+	guests := slices.DeleteFunc(d.round.Processes(managed, all), d.stopped)
+	for sid, j := range d.queue.All() {
+		if j.Running && j.Order.State == ha.Started {
+			guests = append(guests, sid)
+		}
+	}
+	guests = append(guests, d.expected(status)...)
+	why := d.refusal(status, guests)
+	switch now := d.env.Monotonic(); {
+	case why == "" || now-d.tried > refusalDelay:
+		d.refused, d.told = now, ""
+	case now-d.refused >= refusalDelay && why != d.told:
+		d.told = why
+		d.round.Logf(ha.LevelWarning, "", "the watchdog stays open while %s runs here: %s", guests[0], why)
+	}
+	d.tried = d.env.Monotonic()
+	return why == ""
+}
+
+// expected returns the guests whose migration to this node has an answer. They may come at any moment, and
+// the master then counts on the watchdog.
+func (d *door) expected(status *ha.ManagerStatus) (guests []ha.SID) {
+	if status == nil || len(d.answers) == 0 {
+		return nil
+	}
+	for sid, s := range status.ServiceStatus {
+		if s.ArrivesAt(d.round.Node) && slices.Contains(d.answers, s.UID) {
+			guests = append(guests, sid)
+		}
+	}
+	slices.Sort(guests)
+	return guests
+}
+
+// refusal returns why the watchdog must stay open over some guests, or "".
+func (d *door) refusal(status *ha.ManagerStatus, guests []ha.SID) string {
+	asked := d.asked
+	switch d.asked = false; {
+	case len(guests) == 0:
+		return ""
+	case status == nil || status.MasterNode == "":
+		return "the manager status is missing or cannot be read"
+	case slices.ContainsFunc(guests, func(sid ha.SID) bool { return needsWatchdog(status, sid, d.round.Node) }):
+		return "the master counts on it"
+	case d.astray(status, guests):
+		return "a guest may run without its configuration"
+	case !asked:
+		d.env.Ask()
+	}
+	if d.asked = true; !d.env.Spread() {
+		return "too few other nodes are known to have the manager status"
+	}
+	return ""
+}
+
+// astray reports whether one of the guests may run where the files do not have it. Other nodes start it
+// when this one has been silent for the time to die.
+func (d *door) astray(status *ha.ManagerStatus, guests []ha.SID) bool {
+	configured, _, err := d.env.Services()
+	return err != nil || slices.ContainsFunc(guests, func(sid ha.SID) bool {
+		cfg, is := configured[sid]
+		s, here := status.ServiceStatus[sid], d.round.Node
+		elsewhere := is && cfg.Node != here || s != nil && s.Node != here
+		return elsewhere && !d.round.ByHand(cfg) && !ha.Presence{State: d.env.RunState(sid)}.Hollow()
+	})
+}
+
+// closed is called when the watchdog has been closed.
+func (d *door) closed() {
+	if d.asked = false; d.round.Manager.MasterNode != "" {
+		clear(d.managed)
+		d.note(d.round.Manager)
+	}
+}
+
+// needsWatchdog reports whether a status counts on the watchdog of a node for a guest that runs there.
+func needsWatchdog(status *ha.ManagerStatus, sid ha.SID, node string) bool {
+	switch s := status.ServiceStatus[sid]; {
+	case s == nil:
+		return false
+	case s.Node == node && status.Guarded(sid):
+		return true
+	default:
+		return status.Disarm == nil && (s.Node == node || s.Target == node) && s.State.Active()
+	}
+}

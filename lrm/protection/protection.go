@@ -1,0 +1,155 @@
+// Package protection has the agent lock of this node and its watchdog, and with them the state of the LRM. If the
+// master can take the lock, this node must be dead. So the watchdog is open while a guest may run that the master
+// counts on, and is updated only while the lock is refreshed.
+//
+// Nothing outside this package can reach the watchdog. [Protection.CloseWatchdog] is the one way to close it,
+// and asks the door first.
+package protection
+
+import (
+	"errors"
+
+	"pveha/internal/ha"
+	"pveha/internal/lease"
+	"pveha/lrm/orders"
+	"pveha/lrm/view"
+)
+
+// Env is the part of lrm.Env that protection needs.
+type Env interface {
+	lease.Env
+	Quorate() bool
+	Current() bool
+	TakeAgentLock() bool
+	TakeOverAgentLock() bool
+	ReleaseAgentLock() bool
+	ReadManagerStatus() (*ha.ManagerStatus, error)
+	Services() (map[ha.SID]ha.ServiceConfig, string, error)
+	RunState(sid ha.SID) string
+	Ask()
+	Spread() bool
+}
+
+// Ending tells whether and how the LRM ends, see package shutdown.
+type Ending interface {
+	Requested() bool
+	Mode() ha.LRMMode
+	HasStopped(sid ha.SID) bool
+}
+
+// Protection is the lock of a node and its watchdog.
+type Protection struct {
+	env    Env
+	round  *view.Round
+	queue  *orders.Queue
+	ending Ending
+
+	state       ha.LRMState
+	since       ha.Epoch // when it was entered
+	lease       *lease.Lease
+	door        door
+	refusedWith statusID   // the manager status when the lock was first refused
+	published   *published // nil: the last write of the status has failed, or there was none
+}
+
+// New returns the protection of an LRM that waits for its lock.
+func New(env Env, round *view.Round, queue *orders.Queue, ending Ending) *Protection {
+	p := &Protection{env: env, round: round, queue: queue, ending: ending, state: ha.LRMStartup}
+	p.door = door{env: env, round: round, queue: queue, stopped: ending.HasStopped, managed: map[ha.SID]bool{}}
+	round.OnRead(p.door.note)
+	p.lease = lease.New(env, lease.Config{
+		Refresh:   env.TakeAgentLock,
+		Hopeless:  p.canTakeOver, // acquire then takes the lock over
+		Grace:     ha.DefaultTimeouts.Grace,
+		Negotiate: true,
+		// A node that shuts down has orders in the queue to stop services.
+		InUse:    func() bool { return round.ActiveServices() > 0 || queue.Len() > 0 },
+		Complain: func(format string, args ...any) { round.Complain(ha.LevelErr, "", format, args...) },
+	})
+	p.enter(ha.LRMWaitForAgentLock)
+	return p
+}
+
+// State returns the state of the LRM.
+func (p *Protection) State() ha.LRMState { return p.state }
+
+// Since returns when it has entered that, by the monotonic clock.
+func (p *Protection) Since() ha.Epoch { return p.since }
+
+// Armed reports whether the watchdog is open.
+func (p *Protection) Armed() bool { return p.lease.Armed() }
+
+// HoldsLock reports whether the LRM held the agent lock at the last refresh.
+func (p *Protection) HoldsLock() bool {
+	return p.state == ha.LRMActive || p.state == ha.LRMMaintenance && p.lease.Armed()
+}
+
+// Steady reports whether the LRM is active, and nothing asks it to give up its guests.
+func (p *Protection) Steady() bool {
+	return p.state == ha.LRMActive && p.ending.Mode() == ha.ModeActive && !p.ending.Requested()
+}
+
+// takeLock takes or refreshes the agent lock, and opens or updates its watchdog. It returns
+// true only if both succeed.
+//
+// On files that may be old it does so only for a watchdog that is open already. This node has not been
+// dead since, so no guest was taken from it, and without the lock it would be reset for nothing.
+func (p *Protection) takeLock() bool {
+	if !p.lease.Armed() && !p.env.Current() {
+		return false
+	}
+	err := p.lease.Take()
+	if err != nil && !errors.Is(err, lease.ErrRefused) {
+		p.round.Logf(ha.LevelErr, "", "%v", err)
+	}
+	return err == nil
+}
+
+// Progress refreshes lock and watchdog within a long round. It is called after each step.
+func (p *Protection) Progress() {
+	if p.HoldsLock() && p.lease.Armed() {
+		p.lease.Progress()
+	}
+}
+
+// SleepUntil waits until a time or an event, and keeps a lock that the LRM holds fresh.
+func (p *Protection) SleepUntil(t ha.Epoch) (woken bool) {
+	if p.HoldsLock() && !p.round.FenceRequested() {
+		return p.lease.SleepUntil(t)
+	}
+	return p.env.SleepUntil(t)
+}
+
+// UpdateInGrace updates the watchdog in the grace period if the cluster file system does
+// not answer. It comes first in a round, as the next call may hang until the watchdog
+// expires.
+func (p *Protection) UpdateInGrace() {
+	if !p.round.Consistent && p.HoldsLock() && !p.round.FenceRequested() {
+		p.lease.UpdateInGrace()
+	}
+}
+
+// Confirm refreshes lock and watchdog at once. It reports whether the node has both, and is not to be fenced.
+func (p *Protection) Confirm() bool {
+	return !p.round.FenceRequested() && p.lease.Armed() && p.lease.Confirm()
+}
+
+// MayClose asks the door whether the watchdog may be closed.
+func (p *Protection) MayClose() bool { return !p.lease.Armed() || p.door.opens() }
+
+// CloseWatchdog ends the self-fencing of the node if the door lets it. It is closed even after an error.
+func (p *Protection) CloseWatchdog() (closed bool, err error) {
+	if !p.MayClose() {
+		return false, nil
+	}
+	p.door.closed()
+	return true, p.lease.Disarm()
+}
+
+// CloseAndRelease closes the watchdog if the door lets it, and then releases the lock.
+func (p *Protection) CloseAndRelease() (closed bool, err error) {
+	if closed, err = p.CloseWatchdog(); closed && err == nil {
+		p.env.ReleaseAgentLock()
+	}
+	return closed, err
+}

@@ -1,0 +1,71 @@
+package startorder
+
+import (
+	"pveha/internal/ha"
+)
+
+// stages tells how far the guests of all nodes are.
+type stages struct {
+	*Turns
+	statuses map[string]*ha.LRMStatus // nil: not to be trusted
+}
+
+// published returns what the LRM of a node says about a guest, and whether it can be trusted. After a
+// power cut the files say that all guests run, so a status counts only if it is newer than this LRM.
+func (v stages) published(sid ha.SID, node string) (turn ha.Turn, trusted bool) {
+	if node == v.round.Node {
+		if other := v.held[sid]; other != "" {
+			return ha.Turn{Stage: ha.StageWaiting, For: other}, true
+		}
+		return v.own[sid], true
+	}
+	status, read := v.statuses[node]
+	if !read {
+		state := v.round.Manager.NodeStatus[node]
+		if s, err := v.env.ReadLRMStatus(node); err == nil && s.Timestamp >= v.began && (state == ha.NodeOnline || state == ha.NodeMaintenance) {
+			status = s
+		}
+		v.statuses[node] = status
+	}
+	if status == nil {
+		return ha.Turn{}, false
+	}
+	return status.Order[sid], true
+}
+
+// up returns how far a guest is on its way up. Nobody waits for one that is not to run, or has failed.
+func (v stages) up(sid ha.SID) ha.Stage {
+	s := v.round.Services[sid]
+	if s == nil {
+		return ""
+	}
+	switch s.State {
+	case ha.Started:
+		turn, trusted := v.published(sid, s.Node)
+		if turn.Stage == "" && (!trusted || !s.Running && s.Node != v.round.Node) {
+			return ha.StageStarting
+		}
+		return turn.Stage
+	case ha.Migrate:
+		turn, _ := v.published(sid, s.Node)
+		return turn.Stage
+	case ha.RequestStart, ha.RequestStartBalance, ha.Relocate, ha.Fence, ha.Recovery, ha.Freeze:
+		if v.wanted[sid].State == ha.RequestStarted {
+			return ha.StageStarting
+		}
+	case ha.RequestStop, ha.Stopped, ha.Error:
+	}
+	return ""
+}
+
+// down returns how far a guest is on its way down. Nobody waits for one that is not told to stop.
+func (v stages) down(sid ha.SID) ha.Stage {
+	s := v.round.Services[sid]
+	if s == nil || s.State != ha.RequestStop || v.round.Manager.NodeStatus[s.Node] != ha.NodeOnline && v.round.Manager.NodeStatus[s.Node] != ha.NodeMaintenance {
+		return ""
+	}
+	if turn, _ := v.published(sid, s.Node); turn.Stage == ha.StageWaiting {
+		return turn.Stage
+	}
+	return ha.StageStopping
+}

@@ -1,0 +1,110 @@
+// Package status writes the status of the LRM when that is necessary, and keeps the waits that it lists.
+package status
+
+import (
+	"bytes"
+
+	"pveha/internal/ha"
+	"pveha/lrm/view"
+)
+
+// maxAge is the greatest age of an unchanged status, in seconds. It is written again
+// in the last full round before. The status commands of both stacks show an LRM as dead if
+// its status is older than 30 seconds by their own clock. So the clocks of two nodes may
+// differ by 8. (From 3 on the node that is behind logs "detected time drift!".) The Perl
+// stack writes the status in every round, which wears out disks.
+const maxAge = 22
+
+// Env is the part of lrm.Env that the [File] needs.
+type Env interface {
+	Now() ha.Epoch
+	Monotonic() ha.Epoch
+	Quorate() bool
+	Answer() (ha.Answer, bool)
+	ReadLRMStatus(node string) (*ha.LRMStatus, error)
+	WriteLRMStatus(s *ha.LRMStatus) error
+}
+
+// Protection has to know which guards the master may have.
+type Protection interface {
+	HoldsLock() bool
+	Publish(guards []string, write func() error) error
+}
+
+// File is the status file of this node.
+type File struct {
+	env   Env
+	round *view.Round
+	lock  Protection
+
+	answer  ha.Answer // in the roll call
+	content []byte    // as it was written last, without its timestamp; nil: unknown
+	at      ha.Epoch  // when, on the monotonic clock
+	ahead   ha.Epoch  // wall clock minus monotonic clock then
+}
+
+// NewFile returns a file whose content is unknown.
+func NewFile(env Env, round *view.Round, lock Protection) *File {
+	return &File{env: env, round: round, lock: lock}
+}
+
+// ReadRollCall finds the answer of this LRM in the roll call, and reports whether it could.
+func (f *File) ReadRollCall() bool {
+	answer, known := f.env.Answer()
+	if known {
+		f.answer = answer
+	}
+	return known
+}
+
+// Answer returns the last one that was found.
+func (f *File) Answer() ha.Answer { return f.answer }
+
+// Outdated reports whether the current status differs from the file, or the file would be too old in the next
+// full round, which is due after roundTime.
+func (f *File) Outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
+	now := f.env.Monotonic()
+	step := f.env.Now() - now - f.ahead
+	changed := f.content == nil || !bytes.Equal(f.content, current().Encode()) ||
+		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
+	// Each write of a node that waits for newer files brings its own closer to winning over them.
+	return changed || f.round.Full && now+roundTime-f.at > maxAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
+}
+
+// Write writes a status, and reports whether it could.
+func (f *File) Write(s *ha.LRMStatus) bool {
+	if !f.env.Quorate() {
+		return false
+	}
+	f.content = nil
+	now, content := f.env.Monotonic(), s.Encode()
+	s.Timestamp = f.env.Now()
+	ahead := s.Timestamp - now
+	if err := f.lock.Publish(s.Guards, func() error { return f.env.WriteLRMStatus(s) }); err != nil {
+		f.complain(err)
+		return false
+	}
+	f.content, f.at, f.ahead = content, now, ahead
+	return true
+}
+
+// Amend is for an LRM that must not write its own status yet. It takes part in the roll call, and
+// leaves the rest as an earlier process wrote it, but for the promise: the node may have longer timeouts
+// now, so the LRM must not take its lock before that is gone. It returns false if it may still be there.
+func (f *File) Amend(guests map[ha.SID]ha.Presence) bool {
+	old, err := f.env.ReadLRMStatus(f.round.Node)
+	if err == nil && (old.Promise != 0 || old.Farewell != "" || !old.Answer.Equal(f.answer)) {
+		s := old.Clone()
+		s.Promise, s.Watchdog, s.Answer, s.Guests, s.Farewell = 0, ha.Timeouts{}, f.answer, guests, ""
+		err = f.env.WriteLRMStatus(s)
+	}
+	if err != nil && !ha.OfOneFile(err) { // then the master cannot read a promise either
+		f.complain(err)
+		return false
+	}
+	return true
+}
+
+func (f *File) complain(err error) {
+	f.round.Complain(ha.LevelErr, "", "unable to write lrm status file - %v", err)
+}

@@ -1,0 +1,129 @@
+// Package view has what all parts of the LRM know in a round: the status of the master as it was read last,
+// and what that says about this node. Only the methods of [Round] change it.
+package view
+
+import (
+	"errors"
+	"maps"
+
+	"pveha/internal/ha"
+)
+
+// Env is the part of lrm.Env that a round reads.
+type Env interface {
+	ha.Journal
+	NodeName() string
+	Monotonic() ha.Epoch
+	ReadManagerStatus() (*ha.ManagerStatus, error)
+	Services() (map[ha.SID]ha.ServiceConfig, string, error)
+	GuestAlive(sid ha.SID) (alive, known bool)
+	Processes() ([]ha.SID, error)
+}
+
+// Round is what is known in the current round.
+type Round struct {
+	Node       string // the local one
+	Full       bool   // not an extra round, which an event has started before its time
+	Consistent bool   // the view of the cluster file system is consistent
+
+	Manager   *ha.ManagerStatus            // as it was read last
+	Unread    bool                         // the last try has failed
+	Services  map[ha.SID]*ha.ServiceStatus // its entries, with stand-ins; nil before the first read
+	NodeState ha.NodeState                 // of the local node
+	Mode      ha.LRMMode                   // that the master asks of this node
+	Cluster   *ha.Cluster                  // its shutdown; nil: none
+
+	env         Env
+	onRead      func(*ha.ManagerStatus)
+	stamp       ha.Epoch        // the time in the manager status
+	stampRead   ha.Epoch        // when that was first read, by the monotonic clock
+	statusError string          // the last error of the manager status that was logged
+	logged      map[string]bool // complaints since the last full round began
+}
+
+// New returns the view of an LRM that has read nothing yet.
+func New(env Env) *Round {
+	return &Round{
+		Node: env.NodeName(), Manager: &ha.ManagerStatus{}, Mode: ha.ModeActive,
+		env: env, onRead: func(*ha.ManagerStatus) {}, logged: map[string]bool{},
+	}
+}
+
+// Begin begins a round.
+func (r *Round) Begin(full, consistent bool) {
+	if r.Full, r.Consistent = full, consistent; full {
+		r.ForgetComplaints()
+	}
+}
+
+// OnRead sets the one function that sees every status that is read.
+func (r *Round) OnRead(see func(*ha.ManagerStatus)) { r.onRead = see }
+
+// Read reads the status of the master, and reports whether it could.
+func (r *Round) Read() bool {
+	ms, err := r.env.ReadManagerStatus()
+	if r.Unread = err != nil; r.Unread {
+		r.complainAboutStatus(err)
+		return false
+	}
+	r.statusError = ""
+	r.onRead(ms)
+	r.Manager, r.Services = ms, r.withOwnGuests(ms.ServiceStatus)
+	r.NodeState, r.Cluster = ms.NodeStatus[r.Node], ms.Cluster()
+	if ms.Timestamp != r.stamp {
+		r.stamp, r.stampRead = ms.Timestamp, r.env.Monotonic()
+	}
+	switch {
+	case ms.Disarm != nil:
+		r.Mode = ha.ModeDisarm
+	case ms.NodeRequest[r.Node].Maintenance:
+		r.Mode = ha.ModeMaintenance
+	default:
+		r.Mode = ha.ModeActive
+	}
+	return true
+}
+
+// complainAboutStatus logs why there are no orders. If the file is damaged, an
+// administrator has to restore it, so that is logged only once.
+func (r *Round) complainAboutStatus(err error) {
+	var file *ha.StatusError
+	if errors.As(err, &file) {
+		if r.statusError == err.Error() {
+			return
+		}
+		r.statusError = err.Error()
+	}
+	r.Complain(ha.LevelErr, "", "updating service status from manager failed: %v", err)
+}
+
+// withOwnGuests returns the entries of the master, with a stand-in for each that may be about this
+// node but does not say so in a known form, if its guest is here. The stand-in has no order. Like
+// every entry in an unknown state, it makes the LRM hold lock and watchdog.
+func (r *Round) withOwnGuests(entries map[ha.SID]*ha.ServiceStatus) map[ha.SID]*ha.ServiceStatus {
+	var unclear []ha.SID
+	for sid, s := range entries {
+		if s.Node == "" && s.State != ha.Stopped || s.Node != r.Node && s.Extra["target"] != nil {
+			unclear = append(unclear, sid)
+		}
+	}
+	if unclear == nil {
+		return entries
+	}
+	configured, _, err := r.env.Services()
+	entries = maps.Clone(entries)
+	for _, sid := range unclear {
+		last := r.Services[sid]
+		if configured[sid].Node == r.Node || err != nil && last != nil && last.Node == r.Node {
+			entries[sid] = &ha.ServiceStatus{Node: r.Node}
+		}
+	}
+	return entries
+}
+
+// MasterTime returns the time by the clock of the master.
+func (r *Round) MasterTime() ha.Epoch { return r.stamp + r.env.Monotonic() - r.stampRead }
+
+// ClockSlack is how much the difference of the wall clock and the monotonic one may change by rounding, in
+// seconds. If it changes more, the wall clock was set.
+const ClockSlack = 2

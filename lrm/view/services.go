@@ -1,0 +1,87 @@
+package view
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// FenceRequested reports whether the master wants this node fenced.
+func (r *Round) FenceRequested() bool {
+	return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.Services, r.Node) > 0
+}
+
+// ActiveServices returns how many services keep this node busy.
+func (r *Round) ActiveServices() int { return ha.CountActiveServices(r.Services, r.Node) }
+
+// HasServices reports whether a service in any state is on this node, or is moved here. It
+// may run here already.
+func (r *Round) HasServices() bool { return r.has(r.concerns) }
+
+// HasFrozen reports whether a service of this node is frozen.
+func (r *Round) HasFrozen() bool {
+	return r.has(func(s *ha.ServiceStatus) bool { return s.Node == r.Node && s.State == ha.Freeze })
+}
+
+// DefersDisarm reports whether a disarm waits for a service of this node, or for one that
+// is moved here. A move here needs the lock.
+func (r *Round) DefersDisarm() bool {
+	return r.has(func(s *ha.ServiceStatus) bool { return r.concerns(s) && s.State.DefersDisarm() })
+}
+
+// ExpectsRunningVM reports whether a live migration to this node may be under way.
+func (r *Round) ExpectsRunningVM() bool {
+	return r.has(func(s *ha.ServiceStatus) bool { return s.Target == r.Node && s.State == ha.Migrate })
+}
+
+func (r *Round) concerns(s *ha.ServiceStatus) bool { return s.Node == r.Node || s.Target == r.Node }
+
+func (r *Round) has(such func(*ha.ServiceStatus) bool) bool {
+	for _, s := range r.Services {
+		if such(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// Guests returns the guests that run here and whose services are on this node or are moved here. With
+// unknown it includes those of which that is not known.
+func (r *Round) Guests(unknown bool) []ha.SID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Services)), func(sid ha.SID) bool {
+		if !r.concerns(r.Services[sid]) {
+			return true
+		}
+		alive, known := r.env.GuestAlive(sid)
+		return known && !alive || !known && !unknown
+	})
+}
+
+// Runs reports whether a guest is known to run here.
+func (r *Round) Runs(sid ha.SID) bool {
+	alive, known := r.env.GuestAlive(sid)
+	return known && alive
+}
+
+// Rests reports whether a guest is known not to run here.
+func (r *Round) Rests(sid ha.SID) bool {
+	alive, known := r.env.GuestAlive(sid)
+	return known && !alive
+}
+
+// Processes returns those of the managed guests that have a process here, or of which that is not known.
+// all are the candidates if processes cannot be listed. It needs no cluster file system.
+func (r *Round) Processes(managed func(ha.SID) bool, all iter.Seq[ha.SID]) []ha.SID {
+	sids, err := r.env.Processes()
+	if err != nil {
+		sids = slices.Sorted(all)
+	}
+	return slices.DeleteFunc(sids, func(sid ha.SID) bool { return !managed(sid) || r.Rests(sid) })
+}
+
+// ByHand reports whether people may start a guest where they like.
+func (r *Round) ByHand(cfg ha.ServiceConfig) bool {
+	return cfg.State == ha.RequestIgnored || r.Manager.Disarm != nil && r.Manager.Disarm.Mode == ha.DisarmIgnore
+}
