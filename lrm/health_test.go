@@ -8,7 +8,6 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/lrm"
-	"pveha/lrm/action"
 	"pveha/lrm/health"
 )
 
@@ -206,31 +205,5 @@ func TestChecksCostNoWriteOfTheStatus(t *testing.T) {
 	}
 	for _, answer := range []health.Answer{health.Answered, health.Silent, health.Frozen, health.NoAgent} {
 		require.Equal(t, writes("", answer), writes("health: alive\n\tall 1\n", answer))
-	}
-}
-
-func TestTheWorkerLooksAgainBeforeItEndsAGuest(t *testing.T) {
-	for name, c := range map[string]struct {
-		sid    ha.SID
-		change func(*world)
-		code   ha.ExitCode
-		acts   []string
-	}{
-		"a VM":                   {"vm:1", func(*world) {}, ha.ExitSuccess, []string{"agent shutdown vm:1 0"}},
-		"a container":            {"ct:1", func(*world) {}, ha.ExitSuccess, []string{"agent shutdown ct:1 "}},
-		"a container that hangs": {"ct:1", func(w *world) { w.guests.refuse = true }, ha.ExitError, []string{"agent shutdown ct:1 ", "agent shutdown ct:1 0"}},
-		"it has ended":           {"vm:1", func(w *world) { clear(w.guests.running) }, ha.ExitSuccess, nil},
-		"a backup has begun":     {"vm:1", func(w *world) { w.guests.locks["vm:1"] = "backup" }, ha.ExitIgnored, nil},
-		"a replication":          {"vm:1", func(w *world) { w.inside["vm:1"] = health.Observation{Life: "1", Hold: "it is replicated"} }, ha.ExitIgnored, nil},
-		"it was started again":   {"vm:1", func(w *world) { w.inside["vm:1"] = health.Observation{Life: "2"} }, ha.ExitIgnored, nil},
-		"it has left":            {"vm:1", func(w *world) { w.services["vm:1"] = ha.ServiceConfig{Node: elsewhere} }, ha.ExitIgnored, nil},
-	} {
-		w := newWorld(t)
-		w.assign(c.sid, ha.Started, "uid")
-		w.guests.running[c.sid], w.inside = true, map[ha.SID]health.Observation{c.sid: {Life: "1"}}
-		c.change(w)
-		out := action.Execute(w, &w.guests, lrm.Order{SID: c.sid, State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, w.services[c.sid], true)
-		require.Equal(t, c.code, out.Code, name)
-		require.Equal(t, c.acts, w.only("agent"), name)
 	}
 }

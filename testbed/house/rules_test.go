@@ -30,7 +30,7 @@ var commands = []pattern{"*/cmd/..."}
 var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/program", "lrm/pve", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
-	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
+	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
 	"testbed/envtest", "testbed/nodes", "etcd/etcdtest",
 }
 

@@ -1,4 +1,4 @@
-package lrm_test
+package action_test
 
 import (
 	"errors"
@@ -9,29 +9,28 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
 	"pveha/lrm/action"
 )
 
 // For each order: what the LRM does, what it logs, and the result.
 func TestExecute(t *testing.T) {
 	const sid = ha.SID("vm:100")
-	start, stop := lrm.Order{State: ha.Started}, lrm.Order{State: ha.RequestStop}
-	move := func(state ha.ServiceState) lrm.Order { return lrm.Order{State: state, Target: elsewhere} }
+	start, stop := action.Order{State: ha.Started}, action.Order{State: ha.RequestStop}
+	move := func(state ha.ServiceState) action.Order { return action.Order{State: state, Target: elsewhere} }
 	running := func(a *agent) { a.running[sid] = true }
 	locked := func(a *agent) { a.locks[sid] = "backup" }
 	fails := func(a *agent) { a.startErr, a.shutdownErr, a.migrateErr = errBroken, errBroken, errBroken }
 	late := func(a *agent) { a.lateErr = errors.New("rename of the task list failed") }
 	refuses := func(a *agent) { a.checkErr = errors.New("too old") }
 	notMoved := []string{"err: service vm:100 not moved - too old"}
-	with := func(o lrm.Order, change func(*lrm.Order)) lrm.Order { change(&o); return o }
-	failed := lrm.Outcome{Code: ha.ExitError}
-	byLock := lrm.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
+	with := func(o action.Order, change func(*action.Order)) action.Order { change(&o); return o }
+	failed := action.Outcome{Code: ha.ExitError}
+	byLock := action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
 
 	for name, test := range map[string]struct {
-		order lrm.Order
+		order action.Order
 		guest []func(*agent)
-		out   lrm.Outcome
+		out   action.Outcome
 		want  []string
 	}{
 		"start": {
@@ -56,18 +55,18 @@ func TestExecute(t *testing.T) {
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"start, still locked": {
-			order: with(start, func(o *lrm.Order) { o.Lock = "backup" }), guest: []func(*agent){locked}, out: byLock,
+			order: with(start, func(o *action.Order) { o.Lock = "backup" }), guest: []func(*agent){locked}, out: byLock,
 		},
 		"start, locked by another one now": {
-			order: with(start, func(o *lrm.Order) { o.Lock = "snapshot" }), guest: []func(*agent){locked}, out: byLock,
+			order: with(start, func(o *action.Order) { o.Lock = "snapshot" }), guest: []func(*agent){locked}, out: byLock,
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"start, whose worker was killed": {
-			order: with(start, func(o *lrm.Order) { o.Lost = true }), out: failed,
+			order: with(start, func(o *action.Order) { o.Lost = true }), out: failed,
 			want: []string{"warning: unable to start service vm:100"},
 		},
 		"start, whose worker was killed behind it": {
-			order: with(start, func(o *lrm.Order) { o.Lost = true }), guest: []func(*agent){running},
+			order: with(start, func(o *action.Order) { o.Lost = true }), guest: []func(*agent){running},
 		},
 		"stop": {
 			order: stop, guest: []func(*agent){running},
@@ -81,7 +80,7 @@ func TestExecute(t *testing.T) {
 			},
 		},
 		"stop, whose worker was killed": {
-			order: with(stop, func(o *lrm.Order) { o.Lost = true }), guest: []func(*agent){running},
+			order: with(stop, func(o *action.Order) { o.Lost = true }), guest: []func(*agent){running},
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"},
 		},
 		"stop, refused": {
@@ -93,7 +92,7 @@ func TestExecute(t *testing.T) {
 		},
 		"stop, whose program was killed": {
 			order: stop, guest: []func(*agent){running, func(a *agent) { a.shutdownErr = ha.ErrNoResult }},
-			out:  lrm.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoResult},
+			out:  action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoResult},
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 "},
 		},
 		"stop, locked": {
@@ -101,7 +100,7 @@ func TestExecute(t *testing.T) {
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 "},
 		},
 		"stop by force, locked": {
-			order: with(stop, func(o *lrm.Order) { o.Force = true }), guest: []func(*agent){running, locked},
+			order: with(stop, func(o *action.Order) { o.Force = true }), guest: []func(*agent){running, locked},
 			want: []string{"info: stopping service vm:100", "agent halt vm:100", "info: service status vm:100 stopped"},
 		},
 		"migrate": {order: move(ha.Migrate), guest: []func(*agent){running}, want: []string{"agent migrate vm:100 node2"}},
@@ -116,48 +115,48 @@ func TestExecute(t *testing.T) {
 			},
 		},
 		"migrate with options": {
-			order: with(move(ha.Migrate), func(o *lrm.Order) { o.Options = `{"a":1}` }), want: []string{`agent migrate vm:100 node2{"a":1}`},
+			order: with(move(ha.Migrate), func(o *action.Order) { o.Options = `{"a":1}` }), want: []string{`agent migrate vm:100 node2{"a":1}`},
 		},
 		"migrate, target refused":  {order: move(ha.Migrate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
 		"relocate, target refused": {order: move(ha.Relocate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
 		"balance, target refused":  {order: move(ha.RequestStartBalance), guest: []func(*agent){refuses}, out: failed, want: notMoved},
 		"migrate, target not checked": {
 			order: move(ha.Migrate), guest: []func(*agent){running, func(a *agent) { a.checkErr = ha.ErrNoAPI }},
-			out: lrm.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
+			out: action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
 		},
 		"start without the API": {
 			order: start, guest: []func(*agent){func(a *agent) { a.startErr = ha.ErrNoAPI }},
-			out:  lrm.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
+			out:  action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI},
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"migrate to nowhere": {
-			order: lrm.Order{State: ha.Migrate}, out: failed,
+			order: action.Order{State: ha.Migrate}, out: failed,
 			want: []string{"err: migrate 'vm:100' failed - missing target", "err: service vm:100 not moved (migration error)"},
 		},
 		"balance, runs": {
-			order: move(ha.RequestStartBalance), guest: []func(*agent){running}, out: lrm.Outcome{Code: ha.ExitIgnored},
+			order: move(ha.RequestStartBalance), guest: []func(*agent){running}, out: action.Outcome{Code: ha.ExitIgnored},
 			want: []string{"info: ignoring rebalance-on-start for service vm:100 - already running"},
 		},
 		"nobody can tell": {
 			order: start, guest: []func(*agent){func(a *agent) { a.runningErr = errBroken }},
-			out: lrm.Outcome{Code: ha.ExitNotRun, Err: errBroken},
+			out: action.Outcome{Code: ha.ExitNotRun, Err: errBroken},
 		},
 		"nobody can tell afterwards": {
 			order: start, guest: []func(*agent){func(a *agent) { a.laterErr = errBroken }},
-			out:  lrm.Outcome{Code: ha.ExitNotRun, Err: errBroken},
+			out:  action.Outcome{Code: ha.ExitNotRun, Err: errBroken},
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"error": {
-			order: lrm.Order{State: ha.Error},
+			order: action.Order{State: ha.Error},
 			want: []string{"err: service vm:100 is in an error state and needs manual intervention." +
 				" Look up 'ERROR RECOVERY' in the documentation."},
 		},
 		"a state of a newer stack": {
-			order: lrm.Order{State: "dance"}, out: lrm.Outcome{Code: ha.ExitUnknownCommand}, want: []string{"err: implement me (cmd 'dance')"},
+			order: action.Order{State: "dance"}, out: action.Outcome{Code: ha.ExitUnknownCommand}, want: []string{"err: implement me (cmd 'dance')"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newWorld()
 			w.services[sid] = ha.ServiceConfig{Node: here}
 			for _, set := range test.guest {
 				set(&w.guests)
@@ -182,28 +181,28 @@ func TestExecuteElsewhere(t *testing.T) {
 		ha.RequestStop: {ha.ExitSuccess, nil},
 		ha.Migrate:     {ha.ExitSuccess, nil}, // its node was reset before it could report that
 	} {
-		w := newWorld(t)
+		w := newWorld()
 		w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere}
-		out := action.Execute(w, &w.guests, lrm.Order{SID: "vm:100", State: state, Target: elsewhere}, w.services["vm:100"], true)
-		require.Equal(t, lrm.Outcome{Code: want.code}, out, state)
+		out := action.Execute(w, &w.guests, action.Order{SID: "vm:100", State: state, Target: elsewhere}, w.services["vm:100"], true)
+		require.Equal(t, action.Outcome{Code: want.code}, out, state)
 		require.Equal(t, want.log, w.take())
 	}
-	w := newWorld(t)
-	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, lrm.Order{SID: "vm:100"}, ha.ServiceConfig{}, false))
-	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownServiceType}, action.Execute(w, &w.guests, lrm.Order{SID: "fa:1"}, ha.ServiceConfig{}, true))
+	w := newWorld()
+	require.Equal(t, action.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, action.Order{SID: "vm:100"}, ha.ServiceConfig{}, false))
+	require.Equal(t, action.Outcome{Code: ha.ExitUnknownServiceType}, action.Execute(w, &w.guests, action.Order{SID: "fa:1"}, ha.ServiceConfig{}, true))
 }
 
 // A service is removed from the configuration while its node goes down. Its guest is
 // stopped like the others and does not delay the shutdown.
 func TestExecuteStopsAGuestThatIsNoServiceAnyMore(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld()
 	w.services["vm:100"] = ha.ServiceConfig{Node: here} // the node of the guest
 	w.guests.running["vm:100"] = true
-	own := lrm.Order{SID: "vm:100", State: ha.RequestStop}
-	require.Equal(t, lrm.Outcome{Acted: true}, action.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
+	own := action.Order{SID: "vm:100", State: ha.RequestStop}
+	require.Equal(t, action.Outcome{Acted: true}, action.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
 	require.False(t, w.guests.running["vm:100"])
 	require.Equal(t, []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"}, w.take())
 
 	own.UID = "an order of the master"
-	require.Equal(t, lrm.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
+	require.Equal(t, action.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
 }

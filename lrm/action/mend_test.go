@@ -1,0 +1,72 @@
+package action_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+)
+
+// mender is an agent whose one VM has a run state.
+type mender struct {
+	*agent
+
+	state     string
+	task      string
+	resumeErr error
+}
+
+func (m *mender) RunState(ha.SID) (string, error) { return m.state, nil }
+
+func (m *mender) Life(ha.SID) (life, task string, err error) { return "", m.task, nil }
+
+func (m *mender) Resume(ha.SID) error {
+	return m.act("resume vm:100", m.resumeErr, func() { m.state = ha.RunStateRunning })
+}
+
+func (m *mender) Kill(sid ha.SID) error {
+	return m.act("kill vm:100", nil, func() { delete(m.running, sid) })
+}
+
+func (m *mender) Unlock(sid ha.SID) error {
+	delete(m.locks, sid)
+	return m.act("unlock vm:100", nil, func() {})
+}
+
+func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
+	const sid, done, again = ha.SID("vm:100"), ha.ExitSuccess, ha.ExitTryAgain
+	came, void := ha.Migration{From: elsewhere}, ha.Migration{From: elsewhere, Void: true}
+	for name, c := range map[string]struct {
+		vm     mender
+		lock   string
+		record ha.Migration
+		code   ha.ExitCode
+		want   []string
+	}{
+		"an empty QEMU":             {mender{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
+		"a copy that may be old":    {mender{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
+		"a guest that has arrived":  {mender{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
+		"one that does not resume":  {mender{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
+		"one that was paused":       {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
+		"one whose resume was lost": {mender{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
+		"one that runs":             {mender{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
+		"no QEMU":                   {mender{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
+		"a source that has sent it": {mender{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"kill", "unlock"}},
+		"a task that is at work":    {mender{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
+		"the lock of a person":      {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
+	} {
+		w := newWorld()
+		w.services[sid] = ha.ServiceConfig{Node: here}
+		c.vm.agent = &w.guests
+		w.guests.running[sid], w.guests.locks[sid] = c.vm.state != "", c.lock
+		out := action.Execute(w, &c.vm, action.Order{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
+		var want []string
+		for _, act := range c.want {
+			want = append(want, "agent "+act+" vm:100")
+		}
+		require.ElementsMatch(t, want, w.acts(), name)
+		require.Equal(t, c.code, out.Code, name)
+	}
+}

@@ -1,0 +1,55 @@
+package census_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+	"pveha/lrm/census"
+	"pveha/lrm/orders"
+	"pveha/testbed/kit/lrmtest"
+)
+
+// node records what the warden does to guests.
+type node struct {
+	*lrmtest.Node
+	done []string
+}
+
+func (*node) GuestLock(ha.SID, string) (string, error) { return "", nil }
+func (n *node) Reclaim(ha.SID, string) error           { n.done = append(n.done, "reclaim"); return nil }
+func (n *node) Kill(ha.SID) error                      { n.done = append(n.done, "kill"); return nil }
+
+// newNode returns a node that is to start vm:100, and another that lists some guests.
+func newNode(listed map[ha.SID]ha.Presence) (*node, *census.Warden) {
+	n := &node{Node: lrmtest.New()}
+	n.Assign("vm:100", ha.Started, "a")
+	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time, Guests: listed}
+	return n, census.NewWarden(n, n.Round, orders.NewQueue(nil), nil)
+}
+
+func TestAStartIsHeldWhileAnotherNodeListsTheGuest(t *testing.T) {
+	start := action.Order{SID: "vm:100", UID: "a", State: ha.Started}
+	listed := map[ha.SID]ha.Presence{"vm:100": {}}
+	_, w := newNode(listed)
+	require.Equal(t, []action.Order{start}, w.Holds([]action.Order{start, action.OwnStop("vm:101")}))
+	require.Equal(t, map[ha.SID]string{"vm:100": lrmtest.Elsewhere}, w.Holders())
+	clear(listed)
+	require.Empty(t, w.Holds([]action.Order{start}))
+	require.Empty(t, w.Holders())
+}
+
+func TestAStrayIsReclaimedUnlessItIsTheSecondCopy(t *testing.T) {
+	for want, listed := range map[string]map[ha.SID]ha.Presence{"reclaim": {}, "kill": {"vm:100": {}}} {
+		n, w := newNode(listed)
+		n.Runs["vm:100"], n.Configs["vm:100"] = true, ha.ServiceConfig{Node: lrmtest.Elsewhere}
+		w.Take()
+		require.Equal(t, ha.RoleStray, w.Guests()["vm:100"].Role)
+		require.Empty(t, n.done, "it is published first")
+		w.Settle()
+		require.True(t, w.HasStrays())
+		require.Equal(t, []string{want}, n.done)
+	}
+}

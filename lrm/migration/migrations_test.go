@@ -1,0 +1,47 @@
+package migration_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/migration"
+	"pveha/testbed/kit/lrmtest"
+)
+
+// node has one lock for all guests.
+type node struct {
+	*lrmtest.Node
+	lock string
+}
+
+func (n *node) GuestLock(ha.SID, string) (string, error) { return n.lock, nil }
+
+func TestARecordLastsUntilNothingIsLeftOfTheMove(t *testing.T) {
+	n := &node{Node: lrmtest.New()}
+	m, record := migration.New(n, n.Round), ha.Migration{From: lrmtest.Here}
+	n.Assign("vm:100", ha.Migrate, "a").Target = lrmtest.Elsewhere
+	require.True(t, m.Follow())
+	require.Equal(t, record, m.Of("vm:100"))
+
+	n.lock, n.Statuses[lrmtest.Here] = ha.LockMigrate, &ha.LRMStatus{Migrations: m.All()}
+	n.Assign("vm:100", ha.Started, "b")
+	m = migration.New(n, n.Round) // in the next process
+	require.False(t, m.Follow())
+	require.Equal(t, record, m.Of("vm:100"))
+
+	n.lock = ""
+	require.True(t, m.Follow())
+	require.Empty(t, m.All())
+}
+
+func TestALockFromBeforeTheOrderIsAPersons(t *testing.T) {
+	n := &node{Node: lrmtest.New(), lock: ha.LockMigrate}
+	m := migration.New(n, n.Round)
+	n.Assign("vm:100", ha.Started, "a")
+	m.Follow()
+	n.Assign("vm:100", ha.Migrate, "b").Target = lrmtest.Elsewhere
+	require.False(t, m.Follow())
+	require.Empty(t, m.All())
+}

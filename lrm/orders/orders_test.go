@@ -1,0 +1,114 @@
+package orders_test
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+	"pveha/lrm/orders"
+	"pveha/testbed/kit/lrmtest"
+)
+
+// node has workers that end at once, and parts that hold nothing back but what a test says.
+type node struct {
+	*lrmtest.Node
+	code     ha.ExitCode // of every worker
+	held     bool        // by the warden
+	started  []ha.SID
+	finished []action.Finished
+}
+
+func (n *node) MaxWorkers() (int, error) { return 1, nil }
+
+func (n *node) StartWorker(o action.Order) error {
+	n.started = append(n.started, o.SID)
+	n.finished = append(n.finished, action.Finished{SID: o.SID, Result: action.Outcome{Code: n.code}})
+	return nil
+}
+
+func (n *node) FinishedWorkers() (all []action.Finished) {
+	all, n.finished = n.finished, nil
+	return all
+}
+
+func (n *node) Holds(due []action.Order) []action.Order {
+	if n.held {
+		return due
+	}
+	return nil
+}
+
+func (*node) HoldsLock() bool                                     { return true }
+func (*node) Progress()                                           {}
+func (*node) Held() map[ha.SID]ha.SID                             { return nil }
+func (*node) Arrange([]action.Order)                              {}
+func (*node) Next(until ha.Epoch) ha.Epoch                        { return until }
+func (*node) WithoutEarlyStops(due []action.Order) []action.Order { return due }
+func (*node) StopEnded(action.Order, action.Outcome)              {}
+func (*node) Of(ha.SID) ha.Migration                              { return ha.Migration{} }
+func (*node) Adopt(ha.SID)                                        {}
+
+// newNode also returns a function that runs the orders for some seconds.
+func newNode(t *testing.T) (*node, *orders.Queue, func(seconds ha.Epoch)) {
+	n, q := &node{Node: lrmtest.New()}, orders.NewQueue(nil)
+	r := orders.NewRunner(n, n.Round, q, orders.Parts{Lock: n, Turns: n, Shutdown: n, Warden: n, Migrations: n})
+	return n, q, func(seconds ha.Epoch) {
+		for end := n.Time + seconds; n.Time < end; n.Time++ {
+			r.Tidy()
+			r.QueueOrders(false)
+			require.NoError(t, r.Run())
+		}
+	}
+}
+
+func TestAnOrderIsCarriedOutOnceAndOnlyIfTheWardenLetsIt(t *testing.T) {
+	n, q, run := newNode(t)
+	n.Assign("vm:100", ha.Started, "a")
+	n.held = true
+	run(5)
+	require.Empty(t, n.started)
+	n.held = false
+	run(5)
+	require.Equal(t, []ha.SID{"vm:100"}, n.started)
+	require.Equal(t, map[string]ha.Result{"a": {SID: "vm:100", State: ha.Started}}, q.Results())
+}
+
+func TestOnlyTheLastFailedStartHasAResult(t *testing.T) {
+	n, q, run := newNode(t)
+	n.Assign("vm:100", ha.Started, "a")
+	n.code = ha.ExitError
+	run(15)
+	require.Len(t, n.started, 1+ha.DefaultMaxRestart)
+	require.Empty(t, q.Results(), "it is delayed like another try")
+	run(60)
+	require.Len(t, n.started, 1+ha.DefaultMaxRestart)
+	require.Equal(t, ha.ExitError, q.Results()["a"].ExitCode)
+}
+
+func TestARunningVMMovesOnlyToANodeThatGuardsIt(t *testing.T) {
+	n, _, run := newNode(t)
+	n.Assign("vm:100", ha.Migrate, "a").Target, n.Runs["vm:100"] = lrmtest.Elsewhere, true
+	target := &ha.LRMStatus{State: ha.LRMActive, Timestamp: n.Time, Guards: []string{}}
+	n.Statuses[lrmtest.Elsewhere] = target
+	run(5)
+	require.Empty(t, n.started)
+	target.Guards = []string{"a"}
+	run(5)
+	require.Len(t, n.started, 1)
+}
+
+func TestAStopReplacesAWaitingOrderAndFollowsARunningOne(t *testing.T) {
+	running := action.Order{SID: "vm:100", UID: "a", State: ha.Started}
+	q := orders.NewQueue([]action.Order{running})
+	q.Add(action.Order{SID: "vm:101", UID: "b", State: ha.Started})
+	require.False(t, q.HasStops())
+	q.Stop("vm:100")
+	q.Stop("vm:101")
+	require.Equal(t, map[ha.SID]orders.Job{
+		"vm:100": {Order: running, Running: true, ThenStop: true},
+		"vm:101": {Order: action.OwnStop("vm:101")},
+	}, maps.Collect(q.All()))
+}

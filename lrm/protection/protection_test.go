@@ -1,0 +1,103 @@
+package protection_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/orders"
+	"pveha/lrm/protection"
+	"pveha/testbed/kit/lrmtest"
+)
+
+// node has a lock and a watchdog, and an LRM that does not end.
+type node struct {
+	*lrmtest.Node
+	refused, unspread bool
+	open              bool     // the watchdog
+	fed               ha.Epoch // its last update
+}
+
+func (n *node) TakeAgentLock() bool     { return !n.refused }
+func (n *node) TakeOverAgentLock() bool { return false }
+func (n *node) ReleaseAgentLock() bool  { return true }
+func (n *node) Spread() bool            { return !n.unspread }
+
+func (n *node) OpenWatchdog() (ha.Watchdog, error) { n.open = true; return n, nil }
+func (n *node) Update() error                      { n.fed = n.Time; return nil }
+func (n *node) Close() error                       { n.open = false; return nil }
+func (n *node) Negotiate() (ha.Timeouts, bool)     { return ha.DefaultTimeouts, true }
+
+func (n *node) Requested() bool        { return false }
+func (n *node) Mode() ha.LRMMode       { return n.Round.Mode }
+func (n *node) HasStopped(ha.SID) bool { return false }
+
+// active returns the protection of a node on which vm:100 runs.
+func active(t *testing.T) (*node, *protection.Protection) {
+	n := &node{Node: lrmtest.New()}
+	p := protection.New(n, n.Round, orders.NewQueue(nil), n)
+	n.Assign("vm:100", ha.Started, "a")
+	require.Empty(t, p.Guards(), "without the watchdog")
+	require.Zero(t, p.Promise())
+	_, err := p.ChangeState(false)
+	require.NoError(t, err)
+	require.Equal(t, ha.LRMActive, p.State())
+	require.True(t, n.open)
+	n.Runs["vm:100"] = true
+	return n, p
+}
+
+func TestAGuardIsNewUntilItIsWritten(t *testing.T) {
+	_, p := active(t)
+	require.Equal(t, ha.DefaultTimeouts, p.Promise())
+	require.Equal(t, []string{"a"}, p.Guards())
+	require.Error(t, p.Publish(p.Guards(), func() error { return errors.New("away") }))
+	require.True(t, p.HasNewGuards())
+	require.NoError(t, p.Publish(p.Guards(), func() error { return nil }))
+	require.False(t, p.HasNewGuards())
+}
+
+func TestTheDoorOpensOnlyByAStatusThatOtherNodesHave(t *testing.T) {
+	n, p := active(t)
+	closes := func() bool {
+		closed, err := p.CloseWatchdog()
+		require.NoError(t, err)
+		require.Equal(t, !closed, n.open)
+		return closed
+	}
+	require.False(t, closes(), "the master counts on the watchdog")
+	n.Assign("vm:100", ha.Freeze, "b")
+	n.unspread = true
+	require.False(t, closes())
+	n.unspread = false
+	require.True(t, closes())
+}
+
+func TestALostLockEndsTheUpdatesAfterTheGracePeriod(t *testing.T) {
+	n, p := active(t)
+	refreshed := n.Time
+	for n.refused = true; n.Time < refreshed+100; n.Time++ {
+		kept, err := p.ChangeState(false)
+		require.NoError(t, err)
+		require.False(t, kept)
+	}
+	require.Equal(t, ha.LRMLostAgentLock, p.State())
+	require.Equal(t, refreshed+ha.DefaultGrace-1, n.fed)
+	require.True(t, n.open)
+	require.Zero(t, p.Promise())
+}
+
+func TestANodeThatIsToBeFencedUpdatesNothing(t *testing.T) {
+	n, p := active(t)
+	n.Assign("vm:100", ha.Fence, "b")
+	for range 3 {
+		n.Time++
+		_, err := p.ChangeState(false)
+		require.NoError(t, err)
+		require.False(t, p.Confirm())
+	}
+	require.Equal(t, ha.LRMLostAgentLock, p.State())
+	require.Zero(t, n.fed)
+}

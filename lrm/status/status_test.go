@@ -1,0 +1,58 @@
+package status_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/status"
+	"pveha/testbed/kit/lrmtest"
+)
+
+// node has a status file, and a lock that it does not hold.
+type node struct{ *lrmtest.Node }
+
+func (node) Answer() (ha.Answer, bool)                    { return ha.Answer{}, true }
+func (node) HoldsLock() bool                              { return false }
+func (node) Publish(_ []string, write func() error) error { return write() }
+func (n node) CallForHelp(subject, text string)           { n.Alert(subject, text) }
+
+func (n node) WriteLRMStatus(s *ha.LRMStatus) error {
+	n.Statuses[lrmtest.Here] = s
+	return nil
+}
+
+func TestAStatusIsWrittenWhenItChangesOrGrowsOld(t *testing.T) {
+	n, state := node{lrmtest.New()}, ha.LRMActive
+	f, current := status.NewFile(n, n.Round, n), func() *ha.LRMStatus { return &ha.LRMStatus{State: state} }
+	require.True(t, f.Outdated(current, 10))
+	require.True(t, f.Write(current()))
+	n.Time += 12
+	require.False(t, f.Outdated(current, 10))
+	require.True(t, f.Outdated(current, 11), "it would be older than 22 seconds")
+	state = ha.LRMMaintenance
+	require.True(t, f.Outdated(current, 10))
+}
+
+func TestAnAmendedStatusLosesOnlyItsPromise(t *testing.T) {
+	n := node{lrmtest.New()}
+	n.Statuses[lrmtest.Here] = &ha.LRMStatus{Mode: ha.ModeRestart, Timestamp: 1, Promise: ha.LockLifetime, Watchdog: ha.FastTimeouts}
+	require.True(t, status.NewFile(n, n.Round, n).Amend(nil))
+	require.Equal(t, &ha.LRMStatus{Mode: ha.ModeRestart, Timestamp: 1}, n.Statuses[lrmtest.Here])
+}
+
+func TestALongWaitIsToldOnceAndEndsWhenTheGuestRuns(t *testing.T) {
+	n := node{lrmtest.New()}
+	n.Assign("vm:100", ha.Started, "a")
+	w, began := status.NewWaits(n, n.Round), n.Time
+	update := func() { w.Update(map[ha.SID]ha.Wait{}, nil, map[ha.SID]ha.SID{"vm:100": "vm:101"}) }
+	for ; n.Time < began+2*ha.LongWait; n.Time += 10 {
+		update()
+	}
+	require.Equal(t, ha.Wait{For: ha.WaitGuest, What: "vm:101", Since: began}, w.Guests()["vm:100"])
+	require.Len(t, n.Alerts, 1)
+	n.Runs["vm:100"] = true
+	update()
+	require.Empty(t, w.Guests())
+}
