@@ -38,7 +38,7 @@ const magicByte = 'V'
 // askByte, plus a number of seconds, is sent by a client that wants the timeouts of the node
 // with a client timeout of at least that number. The answer is one line. The question is
 // no keep-alive, as it may come long after the refresh of a lock. The '?' of releases before
-// 0.12 is only a keep-alive: their masters count a promise from too early a time.
+// 0.17 is only a keep-alive: their masters count a promise from too early a time.
 const askByte = 0x80
 
 // Received returns the event for bytes from a client. There must be at least one.

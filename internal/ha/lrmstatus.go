@@ -15,7 +15,7 @@ type LRMStatus struct {
 	Timestamp Epoch             // time of writing
 	Results   map[string]Result // by the UID of the order
 	// Release is the release of pve-ha-manager that the LRM is equal to. It is "" in
-	// a status of the Perl stack, and of our releases before 0.13 unless the packages of
+	// a status of the Perl stack, and of our releases before 0.17 unless the packages of
 	// the node are older. See [LRMStatus.Daemons].
 	Release string
 	// Promise and Watchdog are read with [LRMStatus.Promised].
@@ -26,12 +26,12 @@ type LRMStatus struct {
 	HardwareFencing bool
 	// Guards has the UIDs of orders that the LRM has read with its watchdog open, or whose guest
 	// it has found stopped. Orders of guarded services are left out. It is nil for an LRM of the
-	// Perl stack or of a release before 0.11, and never for a later one.
+	// Perl stack or of a release before 0.17, and never for a later one.
 	Guards []string
 	// Bridges are those to which a guest can be connected on the node. It is nil if that is not
-	// known, as for an LRM of the Perl stack or of a release before 0.15.
+	// known, as for an LRM of the Perl stack or of a release before 0.17.
 	Bridges []string
-	// Boot differs for each boot of the node. It is "" for an LRM of the Perl stack or of a release before 0.16.
+	// Boot differs for each boot of the node. It is "" for an LRM of the Perl stack or of a release before 0.17.
 	Boot string
 	// Order and Health have guests of the node with such a policy. The Perl stack ignores both keys.
 	Order  map[SID]Turn

@@ -7,13 +7,8 @@ const (
 	RefusalOffline   = "node is not online"
 )
 
-// MaintenanceRefusal returns why the master ignores a request for the maintenance of a node, or ""
-// if it records the request.
-func (m *ManagerStatus) MaintenanceRefusal(node string) string {
-	return m.MaintenanceRefusalIn(node, m.NodeStatus[node])
-}
-
-// MaintenanceRefusalIn is MaintenanceRefusal for a state of the node that is not written yet. A node
+// MaintenanceRefusalIn returns why the master ignores a request for the maintenance of a node in a state, or ""
+// if it records the request. A node
 // is also in maintenance while it shuts down. A request is recorded then, and outlasts the boot.
 func (m *ManagerStatus) MaintenanceRefusalIn(node string, state NodeState) string {
 	switch {

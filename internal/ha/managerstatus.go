@@ -63,7 +63,7 @@ type ServiceStatus struct {
 	MaintenanceNode string   // node to return to after its maintenance
 	Timeout         string   // seconds of a stop command, as it was given; "" for none
 	// CmdOptions belong to the move in Cmd. In the file they are its third part, which is left
-	// out without options, as our releases before 0.13 cannot read it.
+	// out without options, as our releases before 0.17 cannot read it.
 	CmdOptions MigrateOptions
 	// MigrateOptions belong to the move that has begun.
 	MigrateOptions MigrateOptions

@@ -7,7 +7,7 @@ import (
 )
 
 // A status promises through two keys. "watchdog" has the timeouts. "promise" is a number of
-// seconds since the last refresh that other nodes have seen, which masters before 0.12 rely on.
+// seconds since the last refresh that other nodes have seen, which masters before 0.17 rely on.
 // A refresh can go unseen, so we write the only number that is true: the lifetime of the lock.
 // Those releases withdraw a promise by removing "promise" alone.
 

@@ -8,7 +8,7 @@ type Watchdog interface {
 	// Negotiate asks the multiplexer to apply the timeouts of the node to this client,
 	// and returns them. A later call may lengthen them, if the cluster has grown. It returns
 	// false as long as there is no answer. The multiplexers of the Perl stack and of releases
-	// before 0.12 never answer, and have [DefaultTimeouts].
+	// before 0.17 never answer, and have [DefaultTimeouts].
 	Negotiate() (Timeouts, bool)
 	// Close disables the watchdog. The connection is closed even if Close returns an
 	// error.

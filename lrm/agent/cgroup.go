@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -136,10 +138,7 @@ func (g *groups) look(file string) {
 
 func (g *groups) lookAtAll() {
 	g.mu.Lock()
-	var files []string
-	for file := range g.guests {
-		files = append(files, file)
-	}
+	files := slices.Collect(maps.Keys(g.guests))
 	g.mu.Unlock()
 	for _, file := range files {
 		g.look(file)
@@ -149,10 +148,7 @@ func (g *groups) lookAtAll() {
 // lookAtEmptying checks whether containers with empty control groups have ended.
 func (g *groups) lookAtEmptying() {
 	g.mu.Lock()
-	emptying := make(map[ha.SID]time.Time, len(g.emptying))
-	for sid, since := range g.emptying {
-		emptying[sid] = since
-	}
+	emptying := maps.Clone(g.emptying)
 	g.mu.Unlock()
 	for sid, since := range emptying {
 		switch runs, err := g.paths.containerRuns(sid); {

@@ -122,7 +122,7 @@ func TestACheckThatWasNotMadeIsNoRefusal(t *testing.T) {
 	}
 }
 
-// dpkg replaces the files of the package one after the other. The program of 0.12 answers so.
+// dpkg replaces the files of the package one after the other. The program of a release before 0.17 answers so.
 func TestAMoveWithTheProgramOfAnEarlierRelease(t *testing.T) {
 	calls := filepath.Join(t.TempDir(), "calls")
 	m := newMachine(t, func(cfg *Config) {

@@ -146,12 +146,6 @@ func (p Paths) containers() (map[string]string, error) {
 // life names the time from the start of a guest to its end: each start gives another name. It
 // is "" if the guest does not run, or if that cannot be told.
 func (p Paths) life(sid ha.SID) string {
-	if sid.Type() == "ct" {
-		running, _ := p.containers()
-		return running[sid.Name()]
-	}
-	if pid, _ := p.vmProcess(sid); pid != 0 {
-		return strconv.Itoa(pid)
-	}
-	return ""
+	life, _ := NewCensus(p).Life(sid)
+	return life
 }

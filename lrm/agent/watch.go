@@ -73,21 +73,6 @@ func NewWatcher(cfg Config) *Watcher {
 	return w
 }
 
-// Watch sets which guests are watched. It may be called at any time. Guests that do not run
-// yet are watched by a later call when they do.
-func (w *Watcher) Watch(guests []ha.SID) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, sid := range slices.Sorted(maps.Keys(w.guests)) {
-		if !slices.Contains(guests, sid) {
-			w.forget(sid)
-		}
-	}
-	for _, sid := range guests {
-		w.want(sid)
-	}
-}
-
 // Alive reports whether a guest runs, and whether that is known. If it runs, its end will
 // be noticed. If not, that was checked just now. The guest is watched from now on.
 //
@@ -149,9 +134,12 @@ func (w *Watcher) Close() error {
 		return nil
 	}
 	w.closed = true
-	for _, sid := range slices.Sorted(maps.Keys(w.guests)) {
-		w.forget(sid)
+	for _, g := range w.guests {
+		if g.vm != nil {
+			_ = g.vm.Close() // nothing was written to it
+		}
 	}
+	clear(w.guests)
 	close(w.closing)
 	w.mu.Unlock()
 	w.loops.Wait()
@@ -177,18 +165,6 @@ func (w *Watcher) want(sid ha.SID) *watched {
 		notify(w.poke)
 	}
 	return g
-}
-
-// forget stops watching a guest. The caller holds w.mu.
-func (w *Watcher) forget(sid ha.SID) {
-	g := w.guests[sid]
-	delete(w.guests, sid)
-	if g.vm != nil {
-		_ = g.vm.Close() // nothing was written to it
-	}
-	if w.groups != nil {
-		w.groups.Remove(sid)
-	}
 }
 
 func notify(c chan struct{}) {
@@ -275,15 +251,12 @@ func (w *Watcher) takeUp(sid ha.SID) (absent bool, err error) {
 }
 
 // arm records that a guest runs, and waits for the end of a VM in the background. It
-// returns false if the guest is armed already or no longer watched.
+// returns false if the guest is armed already or the watcher is closed.
 func (w *Watcher) arm(sid ha.SID, vm *process.Handle) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.guests[sid]
-	if g == nil || w.closed {
-		return false
-	}
-	if g.armed {
+	if g == nil || g.armed {
 		return false
 	}
 	g.armed, g.arming, g.absent, g.vm = true, vm == nil, false, vm
@@ -345,8 +318,6 @@ func (w *Watcher) takeUpContainer(sid ha.SID) (absent bool, err error) {
 	defer w.mu.Unlock()
 	if g := w.guests[sid]; g != nil {
 		g.arming = false
-	} else { // forgotten meanwhile
-		groups.Remove(sid)
 	}
 	return false, nil
 }

@@ -77,7 +77,6 @@ func TestEndOfAVMIsToldUnasked(t *testing.T) {
 	m, w := newWatcher(t, nil)
 	requireGone(t, w, "vm:100") // it has no process
 	one, two := m.vmProcess(t, "vm:100"), m.vmProcess(t, "vm:101")
-	w.Watch([]ha.SID{"vm:100", "vm:101"})
 	await.True(t, "taken up", isAlive(w, "vm:100"))
 	await.True(t, "taken up", isAlive(w, "vm:101"))
 	require.Empty(t, w.Ended())
@@ -106,7 +105,7 @@ func TestVMLockedForABackupIsNotTakenUp(t *testing.T) {
 	m.vmProcess(t, "vm:100")
 	m.vmProcess(t, "vm:101")
 	m.files.Set(vmConfig, "lock: backup\n")
-	w.Watch([]ha.SID{"vm:100", "vm:101"})
+	w.Alive("vm:100")
 	await.True(t, "the other one", isAlive(w, "vm:101"))
 	_, known := w.Alive("vm:100")
 	require.False(t, known, "only its monitor knows whether it runs")
@@ -141,21 +140,17 @@ func TestOnlyTheFirstQuestionWaitsForAFileSystemThatHangs(t *testing.T) {
 	requireGone(t, w, "vm:102")
 }
 
-func TestGuestsNoLongerWatched(t *testing.T) {
+func TestAClosedWatcherKnowsNothing(t *testing.T) {
 	m, w := newWatcher(t, nil)
-	before := descriptors(t)
-	vm := m.vmProcess(t, "vm:100")
-	w.Watch([]ha.SID{"vm:100", "vm:102", "fa:1"})
+	m.vmProcess(t, "vm:100")
 	await.True(t, "taken up", isAlive(w, "vm:100"))
-	w.Watch([]ha.SID{"vm:102"})
-	require.NoError(t, vm.Process.Kill())
-	require.Error(t, vm.Wait())
-	require.Empty(t, w.Ended())
+	_, known := w.Alive("fa:1")
+	require.False(t, known, "it is no guest")
+	open := descriptors(t)
 	require.NoError(t, w.Close())
-	w.Watch([]ha.SID{"vm:100"})
-	_, known := w.Alive("vm:100")
+	_, known = w.Alive("vm:100")
 	require.False(t, known)
-	await.True(t, "no descriptor is left", func() bool { return len(descriptors(t)) <= len(before) })
+	await.True(t, "the descriptor of the VM is closed", func() bool { return len(descriptors(t)) < len(open) })
 }
 
 // descriptors are what this process has open.
@@ -177,7 +172,6 @@ func TestCloseLeavesNothing(t *testing.T) {
 	cmd := m.vmProcess(t, "vm:100")
 	pid := fmt.Sprint(cmd.Process.Pid)
 	require.NoError(t, os.Symlink("/proc/"+pid, filepath.Join(m.paths.Proc, pid)))
-	w.Watch([]ha.SID{"vm:100", "ct:200"})
 	await.True(t, "taken up", isAlive(w, "vm:100"))
 	await.True(t, "taken up", isAlive(w, "ct:200"))
 	require.NoError(t, w.Close())
@@ -206,7 +200,6 @@ func emulated(t *testing.T) (*machine, *Watcher) {
 
 func TestEndOfAContainerIsToldUnasked(t *testing.T) {
 	m, w := emulated(t)
-	w.Watch([]ha.SID{"ct:200"})
 	await.True(t, "taken up", isAlive(w, "ct:200"))
 
 	// Frozen and thawed.
@@ -231,7 +224,6 @@ func TestEndOfAContainerIsToldUnasked(t *testing.T) {
 
 func TestContainerThatReboots(t *testing.T) {
 	m, w := emulated(t)
-	w.Watch([]ha.SID{"ct:200"})
 	await.True(t, "taken up", isAlive(w, "ct:200"))
 	emptying := func() int {
 		w.groups.mu.Lock()
@@ -254,7 +246,7 @@ func TestContainerThatReboots(t *testing.T) {
 func TestContainerWithoutControlGroupIsReportedOnce(t *testing.T) {
 	m, w := emulated(t)
 	require.NoError(t, os.RemoveAll(filepath.Join(m.paths.Cgroup, "lxc")))
-	w.Watch([]ha.SID{"ct:200"})
+	w.Alive("ct:200")
 	await.True(t, "missed", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -267,7 +259,7 @@ func TestContainerWithoutControlGroupIsReportedOnce(t *testing.T) {
 	})
 	require.Empty(t, m.log.text(), "LXC makes it after the command socket")
 	for range 3 {
-		w.Watch([]ha.SID{"ct:200"})
+		w.Alive("ct:200")
 		await.True(t, "reported", func() bool { return len(m.log.text()) > 0 })
 	}
 	_, known := w.Alive("ct:200")
@@ -312,7 +304,6 @@ func TestEndOfAContainerIsToldByItsControlGroup(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, strings.HasPrefix(string(events), "populated 1\n"), "%s", events)
 
-	w.Watch([]ha.SID{"ct:200"})
 	await.True(t, "taken up", isAlive(w, "ct:200"))
 	put(t, "", m.paths.Proc, "net", "unix")
 	require.NoError(t, cmd.Process.Kill())

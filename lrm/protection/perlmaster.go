@@ -7,8 +7,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// A master of the Perl stack takes every free lock for the death of its node, and a master of
-// release 0.9 nearly every one. The rules in this file keep the time short in which a
+// A master of the Perl stack takes every free lock for the death of its node, and a master of a
+// release before 0.17 nearly every one. The rules in this file keep the time short in which a
 // guest runs here without a watchdog. They cannot close it. Under our master no guest runs
 // twice without them, but they always apply, as the next master may be another.
 
