@@ -162,7 +162,9 @@ func TestWhichGuestIsMisplaced(t *testing.T) {
 // unlisted is a cluster whose members cannot be read.
 type unlisted struct{ *Memory }
 
-func (unlisted) Nodes(context.Context) ([]string, error) { return nil, syscall.EIO }
+func (unlisted) Members(context.Context) (pmxcfsio.Members, error) {
+	return pmxcfsio.Members{}, syscall.EIO
+}
 
 func TestStatusNeedsNoListOfMembers(t *testing.T) {
 	m := watchedLab(nil)

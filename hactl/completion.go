@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
+	"pveha/internal/ha"
 )
 
 // complete returns the proposals of a kind, sorted. A file that cannot be read gives no
@@ -42,7 +44,7 @@ func complete(ctx context.Context, q *subcmd.Query, kind string) []string {
 		tags, _ := q.RegisteredTags(ctx)
 		return slices.Sorted(slices.Values(tags))
 	case subcmd.CompleteNode, subcmd.CompleteOtherNode:
-		nodes, _ := q.Cluster.Nodes(ctx)
+		nodes, _ := q.Nodes(ctx)
 		return slices.DeleteFunc(nodes, func(node string) bool {
 			return kind == subcmd.CompleteOtherNode && node == q.Host.Node()
 		})
@@ -52,7 +54,7 @@ func complete(ctx context.Context, q *subcmd.Query, kind string) []string {
 
 // newSIDs returns the IDs of the guests that are not under HA.
 func newSIDs(ctx context.Context, q *subcmd.Query) []string {
-	guests, err := q.Cluster.Guests(ctx)
+	guests, err := q.Guests(ctx)
 	if err != nil {
 		return nil
 	}
@@ -60,11 +62,10 @@ func newSIDs(ctx context.Context, q *subcmd.Query) []string {
 	if err != nil {
 		return nil
 	}
-	configured := sortedKeys(resources.ByID)
 	var sids []string
 	for id, guest := range guests {
-		typ, err := subcmd.ResourceType(guest.Type)
-		if sid := typ + ":" + id; err == nil && !slices.Contains(configured, sid) {
+		typ, known := doctor.ResourceTypes[guest.Type]
+		if sid := typ + ":" + id; known && resources.ByID[ha.SID(sid)] == nil {
 			sids = append(sids, sid)
 		}
 	}

@@ -91,7 +91,7 @@ func TestKnownCallsDoNotLookForThePerlCommand(t *testing.T) {
 		"help", "help new", "help migrate", "help ru", "help fence", "help fence status --verbose 0",
 		"migrate 100 node2 --with 0 -skip", "migrate vm:100 node2 --wait --timeout 5", "set vm:100 --delete comment,max_restart",
 		"rules set node-affinity r1 --delete strict", "remove vm:999", "add vm:102 --comment pod:7",
-		"set vm:100 --comment " + strings.Repeat("é", subcmd.MaxComment),
+		"set vm:100 --comment " + strings.Repeat("é", program.Lookup("add").Option("comment").MaxChars),
 		"explain", "lint --all", "fence test node1 node2", // mistakes in commands that only ours has
 	} {
 		perl := &perlCommand{version: "5.9"}

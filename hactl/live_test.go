@@ -8,8 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/hactl"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
+	"pveha/internal/daemon"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
@@ -29,12 +31,13 @@ func TestLiveEnvironment(t *testing.T) {
 	quorate, err := env.Cluster.Quorate(ctx)
 	require.NoError(t, err)
 	require.True(t, quorate)
-	nodes, err := env.Cluster.Nodes(ctx)
+	q := subcmd.NewQuery(env.ReadEnv, hactl.Stdio{})
+	nodes, err := q.Nodes(ctx)
 	require.NoError(t, err)
 	require.Equal(t, []string{"node1", "node2"}, nodes)
-	guests, err := env.Cluster.Guests(ctx)
+	guests, err := q.Guests(ctx)
 	require.NoError(t, err)
-	require.Equal(t, map[string]subcmd.Guest{"100": {Node: "node1", Type: "qemu"}}, guests)
+	require.Equal(t, map[string]pmxcfsio.Guest{"100": {Node: "node1", Type: "qemu", Version: guests["100"].Version}}, guests)
 	require.NoError(t, env.Editor.MakeFolder(ctx, "ha"))
 	require.NoError(t, env.Editor.MakeFolder(ctx, "ha"), "it is there already")
 }
@@ -75,7 +78,7 @@ func TestWithoutAMountNothingAnswers(t *testing.T) {
 }
 
 func TestHostnameIsShort(t *testing.T) {
-	name, err := live.Hostname()
+	name, err := daemon.NodeName()
 	require.NoError(t, err)
 	require.NotContains(t, name, ".")
 	full, err := os.Hostname()

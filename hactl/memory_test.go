@@ -3,12 +3,13 @@ package hactl
 import (
 	"context"
 	"io/fs"
-	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"pveha/crm/fenceagent"
 	"pveha/hactl/subcmd"
+	"pveha/pmxcfsio"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -21,7 +22,7 @@ type Memory struct {
 	HasQuorum  bool
 	NodeNames  []string
 	Offline    []string // those of NodeNames that are not members
-	GuestList  map[string]subcmd.Guest
+	GuestList  map[string]pmxcfsio.Guest
 	Versions   map[string]string // of pve-manager, by node
 	Files      map[string]string // by name
 	AccessErr  error             // returned by Access
@@ -78,23 +79,30 @@ func (m *Memory) Read(_ context.Context, name string) ([]byte, error) {
 // Quorate implements Cluster.
 func (m *Memory) Quorate(context.Context) (bool, error) { return m.HasQuorum, nil }
 
-// Nodes implements Cluster.
-func (m *Memory) Nodes(context.Context) ([]string, error) {
-	return slices.Sorted(slices.Values(m.NodeNames)), nil
-}
-
-// Online implements Cluster.
-func (m *Memory) Online(_ context.Context, node string) (bool, error) {
-	return slices.Contains(m.NodeNames, node) && !slices.Contains(m.Offline, node), nil
+// Members implements Cluster.
+func (m *Memory) Members(context.Context) (pmxcfsio.Members, error) {
+	members := pmxcfsio.Members{Nodes: map[string]pmxcfsio.Member{}}
+	for _, node := range m.NodeNames {
+		members.Nodes[node] = pmxcfsio.Member{Online: !slices.Contains(m.Offline, node)}
+	}
+	return members, nil
 }
 
 // Guests implements Cluster.
-func (m *Memory) Guests(context.Context) (map[string]subcmd.Guest, error) {
-	return maps.Clone(m.GuestList), nil
+func (m *Memory) Guests(context.Context) (pmxcfsio.Guests, error) {
+	guests := pmxcfsio.Guests{ByID: map[uint32]pmxcfsio.Guest{}, Units: map[string]pmxcfsio.Guest{}}
+	for name, guest := range m.GuestList {
+		if id, err := strconv.ParseUint(name, 10, 32); err == nil {
+			guests.ByID[uint32(id)] = guest
+		} else {
+			guests.Units[name] = guest
+		}
+	}
+	return guests, nil
 }
 
-// Published implements Cluster. Only versions are published.
-func (m *Memory) Published(_ context.Context, node, key string) ([]byte, error) {
+// KV implements Cluster. Only versions are published.
+func (m *Memory) KV(_ context.Context, node, key string) ([]byte, error) {
 	if key != "version-info" || m.Versions[node] == "" {
 		return nil, fs.ErrNotExist
 	}

@@ -38,7 +38,7 @@ func watchedLab(change func(watched)) *Memory {
 		},
 	}, map[string]*ha.LRMStatus{}}
 	c.Files = map[string]string{pmxcfsio.ResourcesFile: "vm: 100\n\nct: 200\n\n"}
-	c.GuestList["200"] = subcmd.Guest{Node: "node2", Type: "lxc"}
+	c.GuestList["200"] = pmxcfsio.Guest{Node: "node2", Type: "lxc"}
 	for _, node := range c.NodeNames {
 		c.manager.NodeStatus[node] = ha.NodeOnline
 		c.lrm[node] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: now, Guards: []string{}}
@@ -148,7 +148,7 @@ func TestCheckIsOneShortLineWhateverTheFilesSay(t *testing.T) {
 			sid := ha.SID(fmt.Sprint("vm:", 1000+i))
 			c.manager.ServiceStatus[sid] = &ha.ServiceStatus{Node: "node1", State: ha.Error}
 			c.Files[pmxcfsio.ResourcesFile] += "vm: " + sid.Name() + "\n\n"
-			c.GuestList[sid.Name()] = subcmd.Guest{Node: "node1", Type: "qemu"}
+			c.GuestList[sid.Name()] = pmxcfsio.Guest{Node: "node1", Type: "qemu"}
 		}
 		c.manager.MasterNode, c.manager.Timestamp = "a|b=1\n\x1b[2J", 1
 		c.NodeNames = append(c.NodeNames, strings.Repeat("é", 2000))

@@ -184,7 +184,7 @@ func TestStatusKeysAreDescribed(t *testing.T) {
 	}
 	collect("", reflect.TypeFor[status.Report]())
 	var described []string
-	for _, k := range regexp.MustCompile(`(?m)^\.TP\n\.B (.*)`).FindAllStringSubmatch(status.ManKeys(), -1) {
+	for _, k := range regexp.MustCompile(`(?m)^\.TP\n\.B (.*)\n[^.\n]`).FindAllStringSubmatch(status.ManKeys(), -1) {
 		described = append(described, k[1])
 	}
 	require.Equal(t, keys, described)

@@ -21,7 +21,7 @@ type outcome struct {
 // The cluster on which recordings are made, unless they say otherwise.
 var (
 	clusterNodes  = []string{"node1", "node2", "node3"}
-	clusterGuests = map[string]subcmd.Guest{
+	clusterGuests = map[string]pmxcfsio.Guest{
 		"100": {Node: "node1", Type: "qemu"},
 		"101": {Node: "node2", Type: "qemu"},
 		"102": {Node: "node3", Type: "qemu"},

@@ -14,6 +14,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
+	"pveha/internal/daemon"
 	"pveha/internal/version"
 	"pveha/node/recorder"
 	"pveha/node/tally"
@@ -44,7 +45,7 @@ func Main() {
 
 // environment works on a machine that is in no cluster too, for the help.
 func environment() (subcmd.Env, func(), error) {
-	node, err := live.Hostname()
+	node, err := daemon.NodeName()
 	if err != nil {
 		return subcmd.Env{}, nil, err
 	}

@@ -16,14 +16,8 @@ const waitingForNodes = "waiting for offline nodes"
 // readAlarms finds out what the LRMs report, also those that no master has seen yet. It leaves out what
 // cannot be read: the Perl command needs none of it, so it must not make "status" fail.
 func readAlarms(ctx context.Context, q *subcmd.Query, s *State) {
-	members, _ := q.Cluster.Nodes(ctx)
 	lrms := maps.Clone(s.LRMs)
-	s.Online = map[string]bool{}
-	for _, node := range members {
-		if online, err := q.Cluster.Online(ctx, node); err == nil {
-			s.Online[node] = online
-		}
-	}
+	s.Online, _ = q.Members(ctx)
 	s.Online[s.Node] = true // also without a cluster
 	for node, online := range s.Online {
 		if online && lrms[node] == nil {

@@ -16,9 +16,9 @@ const Unknown = "unknown"
 
 // DamagedFile is a status file that cannot be parsed.
 type DamagedFile struct {
-	File  string `json:"file"`
-	Line  int    `json:"line"` // from 1
-	Cause string `json:"cause"`
+	File  string `json:"file" doc:"Path of the file."`
+	Line  int    `json:"line" doc:"Line in the file, from 1."`
+	Cause string `json:"cause" doc:"What is wrong there."`
 }
 
 func (d DamagedFile) String() string { return fmt.Sprintf("%s line %d (%s)", d.File, d.Line, d.Cause) }

@@ -8,18 +8,6 @@ import (
 	"pveha/internal/ha"
 )
 
-// startingIn returns the state to show for a service that is to run and does not. From a shutdown of the
-// cluster until its start, the master does not start it.
-func startingIn(c *ha.Cluster, state ha.ServiceState) string {
-	switch {
-	case c.GoingDown() && state == ha.Started:
-		return "stopping"
-	case state == ha.Stopped && (c.GoingDown() || c != nil && c.Phase == ha.ClusterWaiting):
-		return string(ha.Stopped)
-	}
-	return "starting"
-}
-
 // Service is the status of a service.
 type Service struct {
 	SID    ha.SID
@@ -115,10 +103,10 @@ func VerboseState(status ha.ServiceStatus, config *ha.ServiceConfig) string {
 
 // DownReport says what a guest waits for.
 type DownReport struct {
-	Reason ha.WaitKind `json:"reason"`
-	What   string      `json:"what,omitempty"` // the lock, the guest or the node
-	Since  int64       `json:"since"`          // in seconds since 1970, by the clock of its node
-	Text   string      `json:"text"`
+	Reason ha.WaitKind `json:"reason" doc:"What it waits for: lock, api, guest or node. A later release may add others."`
+	What   string      `json:"what,omitempty" doc:"The name of that lock, guest or node."`
+	Since  int64       `json:"since" doc:"When it began to wait, in seconds since 1970, by the clock of its node."`
+	Text   string      `json:"text" doc:"The same in words."`
 }
 
 func (l Service) DownReport() *DownReport {
@@ -126,4 +114,16 @@ func (l Service) DownReport() *DownReport {
 		return nil
 	}
 	return &DownReport{Reason: l.Down.For, What: l.Down.What, Since: int64(l.Down.Since), Text: "it waits " + l.Down.String()}
+}
+
+// startingIn returns the state to show for a service that is to run and does not. From a shutdown of the
+// cluster until its start, the master does not start it.
+func startingIn(c *ha.Cluster, state ha.ServiceState) string {
+	switch {
+	case c.GoingDown() && state == ha.Started:
+		return "stopping"
+	case state == ha.Stopped && (c.GoingDown() || c != nil && c.Phase == ha.ClusterWaiting):
+		return string(ha.Stopped)
+	}
+	return "starting"
 }

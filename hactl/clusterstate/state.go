@@ -18,45 +18,6 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// ClusterText says how far the shutdown of the cluster is, or its start; "" if there is none.
-func (s *State) ClusterText() string {
-	c := s.Manager.Cluster()
-	if c == nil {
-		return ""
-	}
-	switch c.Phase {
-	case ha.ClusterStopping:
-		return "shuts down, until " + s.Time(c.Deadline)
-	case ha.ClusterOff:
-		if c.AtBoot {
-			return "is shut down, and starts after the next boot"
-		}
-		return "is shut down: '" + subcmd.Program + " cluster start' starts it"
-	case ha.ClusterWaiting:
-		return fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait))
-	case ha.ClusterStarting:
-		return "starts its guests in their order"
-	}
-	return fmt.Sprintf("is in the phase '%s'", c.Phase)
-}
-
-const (
-	FreshStatus = "active"
-	OldStatus   = "old timestamp - dead?"
-	DriftStatus = "detected time drift!"
-)
-
-// Freshness reports whether the age of a status is valid.
-func Freshness(now time.Time, written ha.Epoch) string {
-	switch age := now.Unix() - int64(written); {
-	case age > doctor.MaxStatusAge:
-		return OldStatus
-	case age < -doctor.MaxStatusDrift:
-		return DriftStatus
-	}
-	return FreshStatus
-}
-
 // State has the content of all files that the status uses.
 type State struct {
 	Node     string
@@ -74,7 +35,7 @@ type State struct {
 	Damaged []*ha.StatusError
 }
 
-// ReadIntact reads the files that the status uses, for a command that decides by them. It fails if one
+// ReadIntact is Read for a command that decides by them. It fails if one
 // is damaged.
 func ReadIntact(ctx context.Context, q *subcmd.Query) (*State, error) {
 	s, err := Read(ctx, q)
@@ -87,7 +48,7 @@ func ReadIntact(ctx context.Context, q *subcmd.Query) (*State, error) {
 	return s, nil
 }
 
-// Read is state for a command that only shows it. A damaged status file is noted, and the rest
+// Read reads the files that the status uses. A damaged status file is noted, and the rest
 // is read.
 func Read(ctx context.Context, q *subcmd.Query) (*State, error) {
 	s := &State{Node: q.Host.Node(), LRMs: map[string]*ha.LRMStatus{}}
@@ -129,6 +90,23 @@ func Read(ctx context.Context, q *subcmd.Query) (*State, error) {
 	}
 	readAlarms(ctx, q, s)
 	return s, nil
+}
+
+const (
+	FreshStatus = "active"
+	OldStatus   = "old timestamp - dead?"
+	DriftStatus = "detected time drift!"
+)
+
+// Freshness reports whether the age of a status is valid.
+func Freshness(now time.Time, written ha.Epoch) string {
+	switch age := now.Unix() - int64(written); {
+	case age > doctor.MaxStatusAge:
+		return OldStatus
+	case age < -doctor.MaxStatusDrift:
+		return DriftStatus
+	}
+	return FreshStatus
 }
 
 // Nodes returns the nodes in the status of the manager, sorted.
@@ -227,4 +205,26 @@ func (s *State) NoManager() string {
 		return "the HA stack is disarmed: arm it with '" + subcmd.Program + " crm-command arm-ha'"
 	}
 	return ""
+}
+
+// ClusterText says how far the shutdown of the cluster is, or its start; "" if there is none.
+func (s *State) ClusterText() string {
+	c := s.Manager.Cluster()
+	if c == nil {
+		return ""
+	}
+	switch c.Phase {
+	case ha.ClusterStopping:
+		return "shuts down, until " + s.Time(c.Deadline)
+	case ha.ClusterOff:
+		if c.AtBoot {
+			return "is shut down, and starts after the next boot"
+		}
+		return "is shut down: '" + subcmd.Program + " cluster start' starts it"
+	case ha.ClusterWaiting:
+		return fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait))
+	case ha.ClusterStarting:
+		return "starts its guests in their order"
+	}
+	return fmt.Sprintf("is in the phase '%s'", c.Phase)
 }

@@ -8,6 +8,19 @@ import (
 	"pveha/hactl/subcmd"
 )
 
+// Texts and limits of options.
+const (
+	sidsHelp = "List of HA resource IDs. This consists of a list of resource types followed" +
+		" by a resource specific name separated with a colon (example: vm:100,ct:101)."
+	nodesHelp    = "List of cluster node names with optional priority."
+	nodesText    = "<node>[:<pri>]{,<node>[:<pri>]}*"
+	failbackHelp = "Automatically migrate HA resource to the node with the highest priority according to their" +
+		" node affinity  rules, if a node with a higher priority than the current node comes online."
+	maxComment = 4096
+)
+
+var ruleTypes = []string{"node-affinity", "resource-affinity"}
+
 // Commands list and change resources, groups and rules.
 var Commands = withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands))
 
@@ -18,7 +31,7 @@ var resourceSettings = []cmdline.Option{
 		Enum: []string{"started", "stopped", "enabled", "disabled", "ignored"},
 	},
 	groupOption(false),
-	subcmd.BoolOption("failback", subcmd.FailbackHelp, "1"),
+	subcmd.BoolOption("failback", failbackHelp, "1"),
 	subcmd.BoolOption("auto-rebalance", "HA resource may be migrated during automatic rebalancing.", "1"),
 	countOption("max_restart", "Maximal number of tries to restart the resource on a node after its start failed."+
 		" When reached, the HA manager will try to relocate the resource to an eligible node."),
@@ -34,18 +47,18 @@ var resourceCommands = []cmdline.Command{
 	},
 	{
 		Words: "add", Family: subcmd.FamilyResources, Help: "Create a new HA resource.", Args: []string{"sid"},
-		Options: slices.Concat([]cmdline.Option{subcmd.SidArg(subcmd.CompleteNewSID)}, resourceSettings,
+		Options: slices.Concat([]cmdline.Option{subcmd.SIDArg(subcmd.CompleteNewSID)}, resourceSettings,
 			[]cmdline.Option{subcmd.TypeOption("Resource type.", subcmd.ResourceTypes, false)}),
 		Action: subcmd.Writer(addResource),
 	},
 	{
 		Words: "set", Family: subcmd.FamilyResources, Help: "Update resource configuration.", Args: []string{"sid"},
-		Options: slices.Concat([]cmdline.Option{subcmd.SidArg(subcmd.CompleteSID)}, resourceSettings, subcmd.EditOptions),
+		Options: slices.Concat([]cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID)}, resourceSettings, subcmd.EditOptions),
 		Action:  subcmd.Writer(setResource),
 	},
 	{
 		Words: "remove", Family: subcmd.FamilyResources, Help: "Delete resource configuration.", Args: []string{"sid"},
-		Options: []cmdline.Option{subcmd.SidArg(subcmd.CompleteSID), subcmd.BoolOption("purge", "Remove this resource from rules that reference it,"+
+		Options: []cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID), subcmd.BoolOption("purge", "Remove this resource from rules that reference it,"+
 			" deleting the rule if this resource is the only resource in the rule", "1")},
 		Action: subcmd.Writer(removeResource),
 	},
@@ -62,7 +75,7 @@ var groupSettings = []cmdline.Option{
 
 func nodesOption(required bool) cmdline.Option {
 	return cmdline.Option{
-		Name: "nodes", Kind: cmdline.String, Help: subcmd.NodesHelp, TypeText: subcmd.NodesText,
+		Name: "nodes", Kind: cmdline.String, Help: nodesHelp, TypeText: nodesText,
 		Required: required, Check: subcmd.CheckHANode, List: true, Complete: subcmd.CompleteNode,
 	}
 }
@@ -96,7 +109,7 @@ var groupCommands = []cmdline.Command{
 // that a new rule needs are marked as required.
 func ruleVariants(required bool) []cmdline.Variant {
 	resources := cmdline.Option{
-		Name: "resources", Kind: cmdline.String, Help: subcmd.SidsHelp, TypeText: "<type>:<name>{,<type>:<name>}*",
+		Name: "resources", Kind: cmdline.String, Help: sidsHelp, TypeText: "<type>:<name>{,<type>:<name>}*",
 		Required: required, Check: subcmd.CheckSID, List: true, Complete: subcmd.CompleteSID,
 	}
 	disable := subcmd.BoolOption("disable", "Whether the HA rule is disabled.", "")
@@ -128,10 +141,10 @@ var ruleArg = cmdline.Option{
 	Required: true, Check: subcmd.CheckConfigID, Complete: subcmd.CompleteRule,
 }
 
-var ruleTypeArg = subcmd.TypeOption("HA rule type.", subcmd.RuleTypes, true)
+var ruleTypeArg = subcmd.TypeOption("HA rule type.", ruleTypes, true)
 
 var ruleFilters = []cmdline.Option{
-	subcmd.TypeOption("Limit the returned list to the specified rule type.", subcmd.RuleTypes, false),
+	subcmd.TypeOption("Limit the returned list to the specified rule type.", ruleTypes, false),
 	{
 		Name: "resource", Kind: cmdline.String, Complete: subcmd.CompleteSID,
 		Help: "Limit the returned list to rules affecting the specified resource.",
@@ -172,7 +185,7 @@ func groupOption(required bool) cmdline.Option {
 }
 
 func commentOption(help string) cmdline.Option {
-	return cmdline.Option{Name: "comment", Kind: cmdline.String, Help: help, MaxChars: subcmd.MaxComment}
+	return cmdline.Option{Name: "comment", Kind: cmdline.String, Help: help, MaxChars: maxComment}
 }
 
 func countOption(name, help string) cmdline.Option {

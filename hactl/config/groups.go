@@ -73,7 +73,7 @@ func addGroup(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	if err := checkSection(hacfg.GroupSchema(), "group", id, values); err != nil {
 		return err
 	}
-	return editGroups(ctx, e, "create ha group failed", func(g *hacfg.Groups) error {
+	return subcmd.Change(ctx, e, "create ha group failed", pmxcfsio.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
 		return g.Add(id, values)
 	})
 }
@@ -83,7 +83,7 @@ func setGroup(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	if err := requireGroups(ctx, e.Query, "cannot update group"); err != nil {
 		return err
 	}
-	return editGroups(ctx, e, "update ha group failed", func(g *hacfg.Groups) error {
+	return subcmd.Change(ctx, e, "update ha group failed", pmxcfsio.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
 		if err := subcmd.CheckDigest(g.Digest, p); err != nil {
 			return err
 		}
@@ -99,7 +99,7 @@ func removeGroup(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	if err := requireGroups(ctx, e.Query, "cannot delete group"); err != nil {
 		return err
 	}
-	return editGroups(ctx, e, "delete ha group failed", func(g *hacfg.Groups) error {
+	return subcmd.Change(ctx, e, "delete ha group failed", pmxcfsio.GroupsFile, e.Groups, func(_ context.Context, g *hacfg.Groups) error {
 		resources, err := e.Resources(ctx)
 		if err != nil {
 			return err
@@ -111,20 +111,6 @@ func removeGroup(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 		}
 		g.Remove(p.Get("group"))
 		return nil
-	})
-}
-
-// editGroups changes groups.cfg under the lock of the HA domain.
-func editGroups(ctx context.Context, e *subcmd.Edit, prefix string, edit func(*hacfg.Groups) error) error {
-	return e.Locked(ctx, prefix, func(ctx context.Context) error {
-		groups, err := e.Groups(ctx)
-		if err != nil {
-			return err
-		}
-		if err := edit(groups); err != nil {
-			return err
-		}
-		return e.Write(ctx, pmxcfsio.GroupsFile, groups.Write)
 	})
 }
 

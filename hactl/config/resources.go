@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/policies"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
@@ -85,7 +86,7 @@ func addResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	if typ := p.Get("type"); typ != "" && typ != id.Typ {
+	if typ := p.Get("type"); typ != "" && typ != id.Type {
 		return fmt.Errorf("types does not match")
 	}
 	if p.Has("group") {
@@ -100,14 +101,10 @@ func addResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 		return err
 	}
 	values := p.Except("sid", "type")
-	if err := checkSection(hacfg.ResourceSchema(), id.Typ, string(id.SID), values); err != nil {
+	if err := checkSection(hacfg.ResourceSchema(), id.Type, string(id.SID), values); err != nil {
 		return err
 	}
-	return e.Locked(ctx, "create resource failed", func(ctx context.Context) error {
-		resources, err := e.Resources(ctx)
-		if err != nil {
-			return err
-		}
+	return subcmd.Change(ctx, e, "create resource failed", pmxcfsio.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
 		if err := resources.Add(id.SID, values); err != nil {
 			return err
 		}
@@ -118,16 +115,16 @@ func addResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 			return err
 		}
 		policies.Drop(ctx, e, id.SID) // first, so that no daemon sees the new resource with them
-		return e.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
+		return nil
 	})
 }
 
 // checkGuest refuses a resource without a guest of its type.
 func checkGuest(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID) error {
-	if hacfg.ResourceSchema().Type(id.Typ) == nil {
-		return fmt.Errorf("unknown section type '%s'", id.Typ)
+	if hacfg.ResourceSchema().Type(id.Type) == nil {
+		return fmt.Errorf("unknown section type '%s'", id.Type)
 	}
-	if _, err := hacfg.ResourceSchema().CheckHeader(id.Typ, id.Name); err != nil || id.Typ == ha.UnitType {
+	if _, err := hacfg.ResourceSchema().CheckHeader(id.Type, id.Name); err != nil || id.Type == ha.UnitType {
 		return err
 	}
 	guests, err := q.Guests(ctx)
@@ -138,9 +135,9 @@ func checkGuest(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID) error
 	if !ok {
 		return fmt.Errorf("resource '%s' does not exist in cluster", id.SID)
 	}
-	if typ, _ := subcmd.ResourceType(guest.Type); typ != id.Typ {
+	if doctor.ResourceTypes[guest.Type] != id.Type {
 		what := "VM"
-		if id.Typ == "ct" {
+		if id.Type == "ct" {
 			what = "container"
 		}
 		return fmt.Errorf("resource '%s' - guest with ID %s is not a %s", id.SID, id.Name, what)
@@ -157,17 +154,13 @@ func setResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	if err := checkGroup(ctx, e.Query, p.Get("group")); err != nil {
 		return err
 	}
-	if err := CheckServiceState(ctx, e.Query, id.SID, p.Get("state")); err != nil {
+	if _, err := CheckServiceState(ctx, e.Query, id.SID, p.Get("state")); err != nil {
 		return err
 	}
 	if err := requireResourceKept(ctx, e.Query, p); err != nil {
 		return err
 	}
-	return e.Locked(ctx, "update resources config failed", func(ctx context.Context) error {
-		resources, err := e.Resources(ctx)
-		if err != nil {
-			return err
-		}
+	return subcmd.Change(ctx, e, "update resources config failed", pmxcfsio.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
 		if err := subcmd.CheckDigest(resources.Digest, p); err != nil {
 			return err
 		}
@@ -181,11 +174,9 @@ func setResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 			return err
 		}
 		if wasIgnored && !ignored() {
-			if err := adopt(ctx, e, id.SID); err != nil {
-				return err
-			}
+			return adopt(ctx, e, id.SID)
 		}
-		return e.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
+		return nil
 	})
 }
 
@@ -285,66 +276,34 @@ func checkCapacity(ctx context.Context, q *subcmd.Query, resources *hacfg.Resour
 	if err != nil {
 		return err
 	}
-	room := ha.NewRoom(ha.MaxStatusSize, nodes)
+	capacity := ha.NewRoom(ha.MaxStatusSize, nodes)
 	for sid, resource := range resources.ByID {
 		if sid != added && resource.State != ha.RequestIgnored {
-			room.Add(sid)
+			capacity.Add(sid)
 		}
 	}
-	if room.Fits(added) {
+	if capacity.Fits(added) {
 		return nil
 	}
-	return fmt.Errorf("HA has %d resources, and room for %d", room.Services, room.Limit())
+	return fmt.Errorf("HA has %d resources, and room for %d", capacity.Services, capacity.Limit())
 }
 
-// managed tells whether the HA stack manages a resource: it is configured and not
-// ignored, and the stack is not disarmed with resource mode "ignore".
-func managed(r *hacfg.Resource, manager *ha.ManagerStatus) bool {
-	if r == nil || r.State == ha.RequestIgnored {
-		return false
-	}
-	return manager.Disarm == nil || manager.Disarm.Mode != ha.DisarmIgnore
-}
-
-// CheckManaged refuses a resource that the HA stack does not manage.
-func CheckManaged(ctx context.Context, q *subcmd.Query, sid ha.SID) error {
+// CheckServiceState reports whether the HA stack manages a resource: it is configured and not ignored, and
+// the stack is not disarmed with resource mode "ignore". If so, it rejects every request for a service in
+// state error, except to disable it.
+func CheckServiceState(ctx context.Context, q *subcmd.Query, sid ha.SID, asked string) (managed bool, err error) {
 	resources, err := q.Resources(ctx)
-	if err != nil {
-		return err
-	}
-	r := resources.ByID[sid]
-	manager := &ha.ManagerStatus{}
-	if r != nil && r.State != ha.RequestIgnored {
-		if manager, err = q.ManagerStatus(ctx); err != nil {
-			return err
-		}
-	}
-	if !managed(r, manager) {
-		return fmt.Errorf("resource '%s' is not HA managed", sid)
-	}
-	return nil
-}
-
-// CheckServiceState rejects every request for a service in state error, except to
-// disable it.
-func CheckServiceState(ctx context.Context, q *subcmd.Query, sid ha.SID, asked string) error {
-	resources, err := q.Resources(ctx)
-	if err != nil {
-		return err
-	}
-	r := resources.ByID[sid]
-	if r == nil || r.State == ha.RequestIgnored {
-		return nil
+	if err != nil || resources.ByID[sid] == nil || resources.ByID[sid].State == ha.RequestIgnored {
+		return false, err
 	}
 	manager, err := q.ManagerStatus(ctx)
-	if err != nil {
-		return err
+	if err != nil || manager.Disarm != nil && manager.Disarm.Mode == ha.DisarmIgnore {
+		return false, err
 	}
-	service := manager.ServiceStatus[sid]
-	if !managed(r, manager) || service == nil || service.State != ha.Error || asked == string(ha.RequestDisabled) {
-		return nil
+	if service := manager.ServiceStatus[sid]; service != nil && service.State == ha.Error && asked != string(ha.RequestDisabled) {
+		return true, fmt.Errorf("service '%s' in error state, must be disabled and fixed first", sid)
 	}
-	return fmt.Errorf("service '%s' in error state, must be disabled and fixed first", sid)
+	return true, nil
 }
 
 // requireResourceKept refuses settings of a resource that an old node would drop.

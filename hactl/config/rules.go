@@ -235,7 +235,7 @@ func addRule(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	if err := checkSection(hacfg.RuleSchema(), p.Get("type"), id, values); err != nil {
 		return err
 	}
-	return editRules(ctx, e, "create ha rule failed", func(r *hacfg.Rules) error {
+	return subcmd.Change(ctx, e, "create ha rule failed", pmxcfsio.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
 		if r.ByID[id] == nil {
 			if err := checkRuleMembers(ctx, e.Query, values); err != nil {
 				return err
@@ -257,7 +257,7 @@ func setRule(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 		return err
 	}
 	id, values := p.Get("rule"), ruleValues(p)
-	return editRules(ctx, e, "update HA rules failed", func(r *hacfg.Rules) error {
+	return subcmd.Change(ctx, e, "update HA rules failed", pmxcfsio.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
 		if err := subcmd.CheckDigest(r.Digest, p); err != nil {
 			return err
 		}
@@ -277,23 +277,9 @@ func setRule(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 
 // removeRule is the command "rules remove".
 func removeRule(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
-	return editRules(ctx, e, "delete ha rule failed", func(r *hacfg.Rules) error {
+	return subcmd.Change(ctx, e, "delete ha rule failed", pmxcfsio.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
 		r.Remove(p.Get("rule"))
 		return nil
-	})
-}
-
-// editRules changes rules.cfg under the lock of the HA domain.
-func editRules(ctx context.Context, e *subcmd.Edit, prefix string, edit func(*hacfg.Rules) error) error {
-	return e.Locked(ctx, prefix, func(ctx context.Context) error {
-		r, err := e.Rules(ctx)
-		if err != nil {
-			return err
-		}
-		if err := edit(r); err != nil {
-			return err
-		}
-		return e.Write(ctx, pmxcfsio.RulesFile, r.Write)
 	})
 }
 

@@ -25,7 +25,7 @@ var Commands = []cmdline.Command{
 	{
 		Words: "crm-command stop", Family: subcmd.FamilyOwn, Help: "Request the service to be stopped.",
 		Args: []string{"sid", "timeout"}, Action: subcmd.Writer(stop),
-		Options: []cmdline.Option{subcmd.SidArg(subcmd.CompleteSID), {
+		Options: []cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID), {
 			Name: "timeout", Kind: cmdline.Integer, Required: true, Natural: true,
 			Help: "Timeout in seconds. If set to 0 a hard stop will be performed.",
 		}},
@@ -60,7 +60,7 @@ var Commands = []cmdline.Command{
 	},
 }
 
-var motionOptions = slices.Concat([]cmdline.Option{subcmd.SidArg(subcmd.CompleteSID), subcmd.NodeArg("Target node.", subcmd.CompleteOtherNode)}, wait.Options)
+var motionOptions = slices.Concat([]cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID), subcmd.NodeArg("Target node.", subcmd.CompleteOtherNode)}, wait.Options)
 
 // migrateOptions are those that "migrate" has and "relocate" has not.
 var migrateOptions = []cmdline.Option{

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"pveha/hactl/clusterstate"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/config"
 	"pveha/hactl/subcmd"
+	"pveha/hactl/wait"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 )
@@ -18,10 +20,11 @@ func serviceForCommand(ctx context.Context, e *subcmd.Edit, p cmdline.Params) (h
 	if err != nil {
 		return "", err
 	}
-	if err := config.CheckManaged(ctx, e.Query, id.SID); err != nil {
-		return "", err
+	managed, err := config.CheckServiceState(ctx, e.Query, id.SID, "")
+	if err == nil && !managed {
+		err = fmt.Errorf("resource '%s' is not HA managed", id.SID)
 	}
-	return id.SID, config.CheckServiceState(ctx, e.Query, id.SID, "")
+	return id.SID, err
 }
 
 // stop is the command "crm-command stop".
@@ -44,4 +47,15 @@ func disarm(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 // arm is the command "crm-command arm-ha".
 func arm(ctx context.Context, e *subcmd.Edit, _ cmdline.Params) error {
 	return e.Queue(ctx, ha.Command{Kind: ha.CommandArm})
+}
+
+// stillQueued returns the lines about a command that the CRM has not read yet, or nil.
+func stillQueued(ctx context.Context, q *subcmd.Query, s *clusterstate.State, command ha.Command) []string {
+	if !wait.Pending(ctx, q, command) {
+		return nil
+	}
+	if reason := s.NoManager(); reason != "" {
+		return []string{wait.NotTaken, reason}
+	}
+	return []string{wait.NotTaken}
 }

@@ -68,7 +68,7 @@ func maintenanceRefusal(ctx context.Context, q *subcmd.Query, node string) strin
 	}
 	queue, queueErr := q.PendingCommands(ctx) // before the status, to which its commands move
 	m, statusErr := q.ManagerStatus(ctx)
-	member, memberErr := q.Cluster.Online(ctx, node)
+	members, memberErr := q.Members(ctx)
 	if queueErr != nil || statusErr != nil || memberErr != nil {
 		return ""
 	}
@@ -87,7 +87,7 @@ func maintenanceRefusal(ctx context.Context, q *subcmd.Query, node string) strin
 	state := m.NodeStatus[node]
 	switch active := clusterstate.Freshness(q.Clock.Now(), m.Timestamp) != clusterstate.OldStatus; {
 	case state == ha.NodeMaintenance, state == ha.NodeFence:
-	case !member:
+	case !members[node]:
 		state = ha.NodeUnknown
 	case !active:
 		state = ha.NodeOnline
@@ -111,18 +111,14 @@ func waitForMaintenance(ctx context.Context, e *subcmd.Edit, node string, p cmdl
 	quiet := time.Duration(0)
 	last := -1
 	return wait.Until(ctx, e.Query, p, func(s *clusterstate.State, waited time.Duration) wait.Progress {
-		var v wait.Progress
+		v := wait.Progress{Lines: stillQueued(ctx, e.Query, s, command)}
 		left := servicesOn(s, node)
 		if len(left) != last {
 			last, quiet = len(left), waited
 		}
 		state := s.Manager.NodeStatus[node]
 		switch {
-		case wait.Pending(ctx, e.Query, command):
-			v.Lines = append(v.Lines, "the CRM has not taken the command yet")
-			if reason := s.NoManager(); reason != "" {
-				v.Lines = append(v.Lines, reason)
-			}
+		case v.Lines != nil:
 		case state != ha.NodeMaintenance:
 			lrm, _ := s.LRMState(node)
 			v.Lines = append(v.Lines, fmt.Sprintf("node %s is %s, its LRM: %s", node, state, lrm))
@@ -175,9 +171,7 @@ func whyStays(ctx context.Context, q *subcmd.Query, s *clusterstate.State, line 
 		return what + " to " + line.Status.Target
 	case ha.Started, ha.Recovery:
 		return what + ", " + whyNoNode(ctx, q, s, line)
-	case ha.RequestStop, ha.RequestStartBalance, ha.Fence:
-		return what
-	case ha.Stopped, ha.RequestStart, ha.Freeze, ha.Error:
+	case ha.RequestStop, ha.RequestStartBalance, ha.Fence, ha.Stopped, ha.RequestStart, ha.Freeze, ha.Error:
 	}
 	return what
 }
@@ -188,19 +182,18 @@ func whyNoNode(ctx context.Context, q *subcmd.Query, s *clusterstate.State, line
 	if len(online) == 0 {
 		return "no other node is online"
 	}
-	compiled, err := compiledRules(ctx, q.Quietly(), s.Manager)
+	placement, err := readPlacement(ctx, q.Quietly())
 	if err != nil {
 		return "its rules cannot be read: " + strings.TrimSpace(subcmd.ErrorText(err))
 	}
-	allowed, _ := compiled.NodeAffinity(line.SID, online)
+	allowed, _ := placement.NodeAffinity(line.SID, online)
 	var reasons []string
 	free := false
 	for _, node := range online {
-		motion, err := motionOf(ctx, q.Quietly(), line.SID, node)
-		switch {
+		switch motion := placement.motion(line.SID, node); {
 		case !slices.Contains(allowed, node):
 			reasons = append(reasons, fmt.Sprintf("a strict node affinity rule does not allow %s", node))
-		case err == nil && len(motion.Apart) > 0:
+		case len(motion.Apart) > 0:
 			reasons = append(reasons, fmt.Sprintf("%s on %s is kept apart from it", motion.Apart[0], node))
 		default:
 			free = true

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/rules"
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/cmdline"
@@ -43,10 +44,11 @@ func requestMove(ctx context.Context, e *subcmd.Edit, kind ha.CommandKind, p cmd
 	if command, err = queueReadable(ctx, e, command); err != nil {
 		return err
 	}
-	motion, err := motionOf(ctx, e.Query, sid, node)
+	placement, err := readPlacement(ctx, e.Query)
 	if err != nil {
 		return err
 	}
+	motion := placement.motion(sid, node)
 	if motion.Blocked() {
 		return blockedError(kind, sid, node, motion)
 	}
@@ -73,43 +75,42 @@ func blockedError(kind ha.CommandKind, sid ha.SID, node string, motion rules.Mot
 	return errors.New(b.String())
 }
 
-// motionOf returns what the rules say about moving a service to a node.
-func motionOf(ctx context.Context, q *subcmd.Query, sid ha.SID, node string) (rules.Motion, error) {
-	manager, err := q.ManagerStatus(ctx)
-	if err != nil {
-		return rules.Motion{}, err
+// placement is what decides where a service may be moved.
+type placement struct {
+	*rules.Compiled // as the manager applies them
+	manager         *ha.ManagerStatus
+	resources       *hacfg.Resources
+}
+
+func readPlacement(ctx context.Context, q *subcmd.Query) (p placement, err error) {
+	if p.manager, err = q.ManagerStatus(ctx); err != nil {
+		return p, err
 	}
-	compiled, err := compiledRules(ctx, q, manager)
+	r, err := q.Rules(ctx)
 	if err != nil {
-		return rules.Motion{}, err
+		return p, err
 	}
-	resources, err := q.Resources(ctx)
-	if err != nil {
-		return rules.Motion{}, err
+	if r, err = config.WithGroups(ctx, q, r); err != nil {
+		return p, err
 	}
-	r := resources.ByID[sid]
-	return compiled.Motion(sid, node, onlineNodes(manager), r != nil && r.Service().Failback,
+	nodes := slices.Sorted(maps.Keys(p.manager.NodeStatus))
+	rules.Transform(r, nodes)
+	p.Compiled = rules.Compile(r, nodes)
+	p.resources, err = q.Resources(ctx)
+	return p, err
+}
+
+// motion returns what the rules say about moving a service to a node.
+func (p placement) motion(sid ha.SID, node string) rules.Motion {
+	r := p.resources.ByID[sid]
+	return p.Motion(sid, node, onlineNodes(p.manager), r != nil && r.Service().Failback,
 		func(other ha.SID) (current, target string, managed bool) {
-			service := manager.ServiceStatus[other]
+			service := p.manager.ServiceStatus[other]
 			if service == nil {
 				return "", "", false
 			}
 			return service.Node, service.Target, service.State != ha.ServiceState(ha.RequestIgnored)
-		}), nil
-}
-
-// compiledRules returns the rules as the manager applies them.
-func compiledRules(ctx context.Context, q *subcmd.Query, manager *ha.ManagerStatus) (*rules.Compiled, error) {
-	r, err := q.Rules(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if r, err = config.WithGroups(ctx, q, r); err != nil {
-		return nil, err
-	}
-	nodes := slices.Sorted(maps.Keys(manager.NodeStatus))
-	rules.Transform(r, nodes)
-	return rules.Compile(r, nodes), nil
+		})
 }
 
 // move is the progress of a service that is being moved.
@@ -127,17 +128,10 @@ func waitForMove(ctx context.Context, e *subcmd.Edit, command ha.Command, sids [
 		moves[i].sid = sid
 	}
 	return wait.Until(ctx, e.Query, p, func(s *clusterstate.State, waited time.Duration) wait.Progress {
-		v := wait.Progress{Done: true}
-		taken := !wait.Pending(ctx, e.Query, command)
-		if !taken {
-			v.Lines = append(v.Lines, "the CRM has not taken the command yet")
-			if reason := s.NoManager(); reason != "" {
-				v.Lines = append(v.Lines, reason)
-			}
-			v.Blockers = v.Lines
-		}
+		queued := stillQueued(ctx, e.Query, s, command)
+		v := wait.Progress{Done: true, Lines: queued, Blockers: slices.Clone(queued)}
 		for i := range moves {
-			moves[i].check(s, command.Node, taken, waited, &v)
+			moves[i].check(s, command.Node, queued == nil, waited, &v)
 		}
 		return v
 	})

@@ -22,7 +22,7 @@ var Doctor = cmdline.Command{
 		" Exit status: 0 healthy, 1 warning, 2 critical, 3 something is not known.",
 	Options: []cmdline.Option{
 		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
-		subcmd.JsonOption,
+		subcmd.JSONOption,
 		{
 			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: checkCheck,
 			Help: "Leave out these checks, for risks that you accept.",
@@ -42,7 +42,7 @@ var doctorExits = map[doctor.Severity]int{doctor.Warning: 1, doctor.Critical: 2,
 
 // runDoctor is the command "doctor".
 func runDoctor(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
-	src := q.Sources()
+	src := sources(q)
 	if q.Machine != nil {
 		src.Machine = q.Machine(ctx)
 	}
@@ -89,7 +89,7 @@ func printFindings(q *subcmd.Query, r *doctor.Report, all bool) {
 
 // lint is the command "lint".
 func lint(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
-	facts := doctor.Gather(ctx, q.Sources())
+	facts := doctor.Gather(ctx, sources(q))
 	if len(facts.Unread) > 0 {
 		return facts.Unread[0].Err
 	}
@@ -108,4 +108,12 @@ var Lint = cmdline.Command{
 	Words: "lint", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(lint),
 	Help: "Check all files of the HA stack and list every problem with its file and line." +
 		" Exit status 1: there are problems.",
+}
+
+// sources returns where the facts about the files come from.
+func sources(q *subcmd.Query) doctor.Sources {
+	return doctor.Sources{
+		Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster,
+		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog,
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -35,10 +36,10 @@ type Alarms struct {
 
 // Misplaced is a guest that runs twice, or without its configuration. Scripts read its JSON form.
 type Misplaced struct {
-	SID     ha.SID   `json:"sid"`
-	Nodes   []string `json:"nodes"`
-	StrayOn []string `json:"stray_on,omitempty"`
-	Twice   bool     `json:"twice"`
+	SID     ha.SID   `json:"sid" doc:"ID of the service."`
+	Nodes   []string `json:"nodes" doc:"The online nodes on which it runs."`
+	StrayOn []string `json:"stray_on,omitempty" doc:"Those of them that report that they do not have its configuration; absent if none does."`
+	Twice   bool     `json:"twice" doc:"Whether it runs on more than one node."`
 }
 
 // Where returns the guest and its nodes.
@@ -107,7 +108,7 @@ func (f *Facts) survey() Survey {
 func waitingNodes(timed bool) func(*exam) {
 	return func(x *exam) {
 		if a := x.Alarms; a.Waiting != nil && a.Answer.Timed == timed {
-			x.say("on %s %s", some(a.Waiting), a.Answer.Wait()).on(a.Waiting...)
+			x.say("on %s %s", whatif.SomeOf(a.Waiting), a.Answer.Wait()).on(a.Waiting...)
 		}
 	}
 }

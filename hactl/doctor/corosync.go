@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"pveha/hactl/whatif"
 	"pveha/pmxcfsio"
 )
 
@@ -35,7 +36,7 @@ func (f *Facts) unlisted() []string {
 
 func damagedCorosync(x *exam) {
 	if nodes := x.unlisted(); len(nodes) > 0 {
-		x.at(pmxcfsio.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", some(nodes)).on(nodes...)
+		x.at(pmxcfsio.CorosyncFile, 0, "it is damaged, or its nodelist lacks %s: votes, links and timeouts are not known", whatif.SomeOf(nodes)).on(nodes...)
 	}
 }
 
@@ -84,7 +85,7 @@ func quorumMargin(x *exam) {
 	case len(x.Nodes) == 1:
 		x.say("this is the only node, so no guest can be recovered").on(nodes...).do("HA needs three nodes, or two and a QDevice")
 	default:
-		which := "one of " + some(nodes)
+		which := "one of " + whatif.SomeOf(nodes)
 		if len(nodes) == 1 {
 			which = nodes[0]
 		}
@@ -123,7 +124,7 @@ func evenVotes(x *exam) {
 func oneLink(x *exam) {
 	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
 		x.at(pmxcfsio.CorosyncFile, 0, "corosync has only one link to %s: if that network fails for a minute, those with HA guests are reset",
-			some(nodes)).on(nodes...)
+			whatif.SomeOf(nodes)).on(nodes...)
 	}
 }
 
@@ -139,6 +140,6 @@ func linksDown(x *exam) {
 		}
 	}
 	for _, number := range sorted(nodes) {
-		x.say("link %s of corosync is down from this node to %s", number, some(nodes[number])).on(x.Node)
+		x.say("link %s of corosync is down from this node to %s", number, whatif.SomeOf(nodes[number])).on(x.Node)
 	}
 }

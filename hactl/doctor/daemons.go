@@ -3,6 +3,7 @@ package doctor
 import (
 	"slices"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -66,7 +67,7 @@ func silentLRMs(x *exam) {
 		}
 	}
 	if never != nil {
-		x.say("no LRM has ever run on %s, so no guest can be started there", some(never)).on(never...)
+		x.say("no LRM has ever run on %s, so no guest can be started there", whatif.SomeOf(never)).on(never...)
 	}
 }
 
@@ -79,7 +80,7 @@ func lostLocks(x *exam) {
 func leavingLRMs(x *exam) {
 	for _, mode := range []ha.LRMMode{ha.ModeRestart, ha.ModeShutdown} {
 		if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Mode == mode && x.age(lrm.Timestamp) <= MaxStatusAge }); nodes != nil {
-			x.say("the LRM is in the mode '%s' on %s", mode, some(nodes)).on(nodes...)
+			x.say("the LRM is in the mode '%s' on %s", mode, whatif.SomeOf(nodes)).on(nodes...)
 		}
 	}
 }
@@ -108,7 +109,7 @@ func clocks(x *exam) {
 			most = max(most, ahead[node])
 		}
 		x.say("the status of %s is dated up to %s ahead of this node's clock, so a dead daemon can look alive, and a live one dead",
-			some(nodes), span(most)).on(nodes...)
+			whatif.SomeOf(nodes), span(most)).on(nodes...)
 	}
 }
 

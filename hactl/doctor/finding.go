@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -126,8 +125,6 @@ func (f *Facts) Run(command Command) []Finding {
 }
 
 func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
-
-func some[S ~string](all []S) string { return whatif.SomeOf(all) }
 
 // span returns a number of seconds for people.
 func span(seconds int64) string {

@@ -122,7 +122,8 @@ func (g gatherer) read(ctx context.Context, name string) []byte {
 	return g.facts.files[name]
 }
 
-var resourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct", pmxcfsio.GuestUnit: ha.UnitType}
+// ResourceTypes has the type of the resource for each type of guest that can be one.
+var ResourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct", pmxcfsio.GuestUnit: ha.UnitType}
 
 func (g gatherer) lists(ctx context.Context) {
 	f := g.facts
@@ -130,7 +131,7 @@ func (g gatherer) lists(ctx context.Context) {
 	guests, err := g.Cluster.Guests(ctx)
 	g.fail(guestList, "list the guests", err)
 	for name, guest := range guests.All() {
-		f.guests[name], f.places[name] = resourceTypes[guest.Type], guest.Node
+		f.guests[name], f.places[name] = ResourceTypes[guest.Type], guest.Node
 	}
 	members, err := g.Cluster.Members(ctx)
 	g.fail(memberList, "list the nodes", err)

@@ -18,26 +18,26 @@ func largeFiles(x *exam) {
 	}
 }
 
-// room returns that of the manager status with all resources in it.
-func (f *Facts) room() *ha.Room {
-	room := ha.NewRoom(ha.MaxStatusSize, f.Nodes)
+// capacity returns how much of the manager status all resources take.
+func (f *Facts) capacity() *ha.Room {
+	capacity := ha.NewRoom(ha.MaxStatusSize, f.Nodes)
 	for sid, r := range f.resources.ByID {
 		if r.State != ha.RequestIgnored {
-			room.Add(sid)
+			capacity.Add(sid)
 		}
 	}
-	return room
+	return capacity
 }
 
 func fullStatus(x *exam) {
-	if room := x.room(); room.Fill() > 1 {
-		x.say("there are %d resources, and the manager status holds %d: the others are neither started nor recovered", room.Services, room.Limit())
+	if capacity := x.capacity(); capacity.Fill() > 1 {
+		x.say("there are %d resources, and the manager status holds %d: the others are neither started nor recovered", capacity.Services, capacity.Limit())
 	}
 }
 
 func crowdedStatus(x *exam) {
-	if room := x.room(); room.Fill() <= 1 && 100*room.Fill() >= nearPercent {
-		x.say("there are %d resources, and the manager status holds %d: further ones would not be managed", room.Services, room.Limit())
+	if capacity := x.capacity(); capacity.Fill() <= 1 && 100*capacity.Fill() >= nearPercent {
+		x.say("there are %d resources, and the manager status holds %d: further ones would not be managed", capacity.Services, capacity.Limit())
 	}
 }
 

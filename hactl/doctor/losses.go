@@ -30,7 +30,7 @@ func (x *exam) loss(counts func(whatif.Problem) bool) {
 			}
 		}
 		if sids = slices.Compact(sids); sids != nil {
-			x.say("if %s fails: %s: %s%s", lost, some(sids), text, which).on(lost).about(sids)
+			x.say("if %s fails: %s: %s%s", lost, whatif.SomeOf(sids), text, which).on(lost).about(sids)
 		}
 	}
 }

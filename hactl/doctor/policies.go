@@ -7,6 +7,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
+	"pveha/hactl/whatif"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -110,7 +111,7 @@ func (f *Facts) resting() (notes []policy.Note) {
 			}
 		}
 		for _, why := range sorted(byCause) {
-			text := fmt.Sprintf("policy '%s' rests for %s while %s", p.ID, some(byCause[why]), why)
+			text := fmt.Sprintf("policy '%s' rests for %s while %s", p.ID, whatif.SomeOf(byCause[why]), why)
 			notes = append(notes, policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text})
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
@@ -79,13 +80,13 @@ func otherStacks(x *exam) {
 		if x.fencing.Mode.UsesDevices() {
 			text += ", and uses no fence device"
 		}
-		x.say(text, some(nodes)).on(nodes...)
+		x.say(text, whatif.SomeOf(nodes)).on(nodes...)
 	}
 	older := x.nodesWith(func(lrm *ha.LRMStatus) bool {
 		return lrm.Daemons() != "" && !release.AtLeast(lrm.Daemons(), release.Equal)
 	})
 	if older != nil {
-		x.say("an older release of pve-ha-go runs on %s", some(older)).on(older...).do("Upgrade it there")
+		x.say("an older release of pve-ha-go runs on %s", whatif.SomeOf(older)).on(older...).do("Upgrade it there")
 	}
 }
 

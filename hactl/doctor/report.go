@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/inert"
 	"pveha/pmxcfsio"
 )
@@ -76,7 +77,7 @@ func sumUp(all []Finding) []Finding {
 	for i, f := range summed {
 		if f.many != [2]string{} && len(f.SIDs) > 1 {
 			sids := slices.Compact(slices.Sorted(slices.Values(f.SIDs)))
-			summed[i].SIDs, summed[i].Line, summed[i].Text = sids, 0, f.many[0]+some(sids)+f.many[1]
+			summed[i].SIDs, summed[i].Line, summed[i].Text = sids, 0, f.many[0]+whatif.SomeOf(sids)+f.many[1]
 		}
 	}
 	return summed

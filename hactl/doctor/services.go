@@ -3,6 +3,7 @@ package doctor
 import (
 	"slices"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -40,14 +41,14 @@ func waitingForProof(x *exam) {
 		_, waits := slices.BinarySearch(waiting, sid)
 		return waits
 	}, func(node string, sids []ha.SID) {
-		x.say("%s may still run on the lost node %s, and cannot be recovered without proof that it is off", some(sids), node).on(node).about(sids).
+		x.say("%s may still run on the lost node %s, and cannot be recovered without proof that it is off", whatif.SomeOf(sids), node).on(node).about(sids).
 			do("Switch the node off, then run '" + ha.ConfirmCommand(node) + "'")
 	})
 }
 
 func strandedServices(x *exam) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool { return s.State == ha.Recovery }, func(node string, sids []ha.SID) {
-		x.say("%s was fenced, and no other node has been found for %s", node, some(sids)).on(node).about(sids).
+		x.say("%s was fenced, and no other node has been found for %s", node, whatif.SomeOf(sids)).on(node).about(sids).
 			do("'ha-manager explain " + string(sids[0]) + "' says why")
 	})
 }
@@ -60,7 +61,7 @@ func unguarded(x *exam) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool {
 		return !s.Guarded && x.online(s.Node) && (s.State == ha.Started || s.State == ha.Freeze)
 	}, func(node string, sids []ha.SID) {
-		x.say("the watchdog of %s does not guard %s: if the node fails now, only a fence device or a person can start the recovery", node, some(sids)).
+		x.say("the watchdog of %s does not guard %s: if the node fails now, only a fence device or a person can start the recovery", node, whatif.SomeOf(sids)).
 			on(node).about(sids)
 	})
 }

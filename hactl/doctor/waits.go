@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 )
 
@@ -69,7 +70,7 @@ func (g DownGroup) String() string {
 	if len(g.SIDs) == 1 {
 		return fmt.Sprintf("%s is down on %s, and waits %s", g.SIDs[0], g.Node, g.Wait)
 	}
-	return fmt.Sprintf("%s are down on %s, and each waits %s", some(g.SIDs), g.Node, g.Wait)
+	return fmt.Sprintf("%s are down on %s, and each waits %s", whatif.SomeOf(g.SIDs), g.Node, g.Wait)
 }
 
 // GroupDown sums up waits of the services in a status. The groups are sorted by their first guest.

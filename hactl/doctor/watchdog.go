@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
@@ -50,7 +51,7 @@ func tokenTimeoutElsewhere(x *exam) {
 		return lrm != x.LRMs[x.Node] && lrm.Promised() != (ha.Timeouts{}) && !lrm.Promised().Fit(hang).Outlasts(hang)
 	})
 	if nodes != nil {
-		x.say("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), some(nodes)).on(nodes...)
+		x.say("writes can hang for %.0f s when a node fails, which can reset %s", hang.Seconds(), whatif.SomeOf(nodes)).on(nodes...)
 	}
 }
 
@@ -118,6 +119,6 @@ func noPromise(x *exam) {
 		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.Promised() == ha.Timeouts{}
 	})
 	if nodes != nil && x.fencing.Promises {
-		x.say("there is no promise from the watchdog of %s, so a recovery waits %d s for the lock", some(nodes), ha.LockLifetime).on(nodes...)
+		x.say("there is no promise from the watchdog of %s, so a recovery waits %d s for the lock", whatif.SomeOf(nodes), ha.LockLifetime).on(nodes...)
 	}
 }

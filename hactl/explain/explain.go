@@ -20,6 +20,12 @@ import (
 	"pveha/internal/inert"
 )
 
+var Command = cmdline.Command{
+	Words: "explain", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run), Args: []string{"sid"},
+	Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
+	Options: []cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID), subcmd.JSONOption},
+}
+
 // run is the command "explain".
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	id, err := q.ServiceID(ctx, p.Get("sid"))
@@ -185,10 +191,4 @@ func explainAlarms(ctx context.Context, q *subcmd.Query, e *Report) {
 		}
 	}
 	e.Notes = append(s.WithWait(notes...), e.Notes...)
-}
-
-var Command = cmdline.Command{
-	Words: "explain", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run), Args: []string{"sid"},
-	Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
-	Options: []cmdline.Option{subcmd.SidArg(subcmd.CompleteSID), subcmd.JsonOption},
 }

@@ -61,7 +61,7 @@ func explainPolicies(ctx context.Context, q *subcmd.Query, base *crm.Explanation
 	if manager, err := q.Quietly().ManagerStatus(ctx); err == nil && manager.Cluster() != nil {
 		e.Notes = append(e.Notes, "the cluster "+(&clusterstate.State{Now: q.Clock.Now(), Manager: manager}).ClusterText())
 	}
-	if guests, err := q.Cluster.Guests(ctx); err == nil {
+	if guests, err := q.Guests(ctx); err == nil {
 		traits, _ := q.Traits(ctx, e.SID, guests[e.SID.Name()]) // then nothing is said about it
 		if traits.Startup != (guest.Startup{}) {
 			e.Startup = new(explainedStartup(traits.Startup))

@@ -12,7 +12,7 @@ import (
 
 var Commands = []cmdline.Command{
 	{
-		Words: "fence status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceStatus), Options: []cmdline.Option{subcmd.JsonOption},
+		Words: "fence status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceStatus), Options: []cmdline.Option{subcmd.JSONOption},
 		Help: "Show for each node what would prove its death and after how many seconds, its fence devices, and what they did last.",
 	},
 	{

@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,8 +32,8 @@ func fenceConfirm(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	}
 	fmt.Fprint(e.Stdio.Out, stakes(s, node, hacfg.ParseCorosync(corosync)))
 	if !p.Flag("yes") {
-		if !e.Agrees(ctx, fmt.Sprintf("Have you made sure that node '%s' is off? Type 'yes': ", node)) {
-			return errors.New("not confirmed: nothing was changed (scripts pass --yes)")
+		if err := e.Confirm(ctx, fmt.Sprintf("Have you made sure that node '%s' is off?", node)); err != nil {
+			return err
 		}
 		if s, err = confirmable(ctx, e.Query, node); err != nil { // the answer may have taken long
 			return err
@@ -99,11 +98,11 @@ func confirmable(ctx context.Context, q *subcmd.Query, node string) (*clustersta
 			return nil, err
 		}
 	}
-	member, err := q.Online(ctx, node)
+	members, err := q.Members(ctx)
 	switch {
 	case err != nil:
 		return nil, err
-	case member:
+	case members[node]:
 		return nil, fmt.Errorf("node '%s' is a member of the cluster, so it is not off", node)
 	case s.Awaited(node): // there is no master until that wait ends
 	case !s.Quorate || !s.IsManaged():
@@ -205,11 +204,11 @@ func waitForRecovery(ctx context.Context, e *subcmd.Edit, command ha.Command, qu
 		case !s.IsManaged() && (!queued || wait.Pending(ctx, e.Query, command)):
 			v.Lines, unread = s.WithWait("waiting for a master, which may need two minutes to get the manager lock"), waited
 		case wait.Pending(ctx, e.Query, command):
-			v.Lines, unread = []string{"the CRM has not taken the command yet"}, waited
+			v.Lines, unread = []string{wait.NotTaken}, waited
 		case waited-unread < wait.Grace:
 			v.Lines = []string{"the CRM has taken the command"}
 		default:
-			v.Err = fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.Manager.MasterNode)
+			v.Err = wait.Refused(s)
 		}
 		if v.Blockers = v.Lines; accepted && v.Lines == nil && v.Err == nil {
 			return wait.Progress{Lines: []string{fmt.Sprintf("no service waits for node %s any more", node)}, Done: true}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"pveha/crm/fence"
@@ -64,8 +63,8 @@ func watchdogDrill(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error 
 	fmt.Fprintf(e.Stdio.Out, "%s\nThe drill resets node '%s' without a shutdown. Whatever else it serves, such as storage,\n"+
 		"is gone until it has booted, and data that is not on its disks yet is lost.\n\n", describeWatchdog(armed), node)
 	if !p.Flag("yes") {
-		if !e.Agrees(ctx, fmt.Sprintf("Reset node '%s' now? Type 'yes': ", node)) {
-			return errors.New("not confirmed: nothing was changed (scripts pass --yes)")
+		if err := e.Confirm(ctx, fmt.Sprintf("Reset node '%s' now?", node)); err != nil {
+			return err
 		}
 		if _, err := readyForDrill(ctx, e.Query); err != nil { // the answer may have taken long
 			return err
@@ -109,24 +108,20 @@ func canSpareNode(ctx context.Context, q *subcmd.Query) error {
 		return fmt.Errorf("HA services are on this node or on their way (%d): run 'ha-manager crm-command node-maintenance enable %s --wait'",
 			n, s.Node)
 	}
-	nodes, err := q.Nodes(ctx)
+	online, err := q.Members(ctx)
 	if err != nil {
 		return err
 	}
-	others := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return node == s.Node })
-	missing, members := 1, fence.Members{s.Node: {}}
-	for _, node := range others {
-		online, err := q.Online(ctx, node)
-		if err != nil {
-			return err
-		} else if !online {
+	online[s.Node] = false
+	missing, members := 0, fence.Members{}
+	for node, is := range online {
+		if members[node] = (nodestate.Member{Online: is}); !is {
 			missing++
 		}
-		members[node] = nodestate.Member{Online: online}
 	}
 	c, _ := ReadConfig(ctx, q) // an error is about the devices, or leaves a QDevice uncounted
-	if len(others) > 0 && !c.Majority(members) {
-		return fmt.Errorf("%d of %d nodes would be missing, so the others could lose quorum and be reset too", missing, len(others)+1)
+	if len(members) > 1 && !c.Majority(members) {
+		return fmt.Errorf("%d of %d nodes would be missing, so the others could lose quorum and be reset too", missing, len(members))
 	}
 	return nil
 }

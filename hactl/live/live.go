@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"maps"
 	"path/filepath"
 	"slices"
 	"syscall"
@@ -13,6 +13,7 @@ import (
 
 	"pveha/crm/fenceagent"
 	"pveha/hactl/chronicle"
+	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/clock"
 	"pveha/internal/history"
@@ -44,7 +45,7 @@ func New(cfg Config) subcmd.Env {
 	if cfg.Clock == nil {
 		cfg.Clock = clock.System{}
 	}
-	l := &machine{cfg: cfg}
+	l := &machine{cfg.FS, cfg}
 	env := subcmd.Env{Editor: l, ReadEnv: subcmd.ReadEnv{
 		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Watchdog: watchdog{drill.ThisMachine()},
 	}}
@@ -55,7 +56,10 @@ func New(cfg Config) subcmd.Env {
 	return env
 }
 
-type machine struct{ cfg Config }
+type machine struct {
+	doctor.Cluster
+	cfg Config
+}
 
 func (l *machine) Node() string { return l.cfg.Node }
 
@@ -92,49 +96,6 @@ func (l *machine) Access(ctx context.Context) error {
 	return &subcmd.AccessError{Kind: subcmd.ErrUnreachable, Cause: cause}
 }
 
-func (l *machine) Read(ctx context.Context, name string) ([]byte, error) {
-	return l.cfg.FS.Read(ctx, name)
-}
-
-func (l *machine) Quorate(ctx context.Context) (bool, error) { return l.cfg.FS.Quorate(ctx) }
-
-func (l *machine) Nodes(ctx context.Context) ([]string, error) {
-	members, err := l.cfg.FS.Members(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var nodes []string
-	for node := range members.Nodes {
-		nodes = append(nodes, node)
-	}
-	slices.Sort(nodes)
-	return nodes, nil
-}
-
-func (l *machine) Online(ctx context.Context, node string) (bool, error) {
-	members, err := l.cfg.FS.Members(ctx)
-	if err != nil {
-		return false, err
-	}
-	return members.Nodes[node].Online, nil
-}
-
-func (l *machine) Guests(ctx context.Context) (map[string]subcmd.Guest, error) {
-	list, err := l.cfg.FS.Guests(ctx)
-	if err != nil {
-		return nil, err
-	}
-	guests := make(map[string]subcmd.Guest, len(list.ByID))
-	for name, guest := range list.All() {
-		guests[name] = subcmd.Guest{Node: guest.Node, Type: string(guest.Type)}
-	}
-	return guests, nil
-}
-
-func (l *machine) Published(ctx context.Context, node, key string) ([]byte, error) {
-	return l.cfg.FS.KV(ctx, node, key)
-}
-
 func (l *machine) MakeFolder(ctx context.Context, name string) error {
 	err := l.cfg.FS.Mkdir(ctx, name)
 	if errors.Is(err, pmxcfsio.ErrExists) {
@@ -156,12 +117,12 @@ func (l *machine) Locked(ctx context.Context, waiting func(string), body func(co
 const changeTick = 5 * time.Second
 
 func (l *machine) Changes(ctx context.Context) (<-chan struct{}, error) {
-	if _, err := l.Nodes(ctx); err != nil {
+	if _, err := l.Members(ctx); err != nil {
 		return nil, err
 	}
 	nodes := func() []string {
-		nodes, _ := l.Nodes(ctx) // no LRM status is watched while the members are unknown
-		return nodes
+		members, _ := l.Members(ctx) // no LRM status is watched while the members are unknown
+		return slices.Sorted(maps.Keys(members.Nodes))
 	}
 	watcher := l.cfg.FS.Watch(ctx, pmxcfsio.WatchConfig{Nodes: nodes})
 	changes := make(chan struct{}, 1)
@@ -185,21 +146,6 @@ func (l *machine) Changes(ctx context.Context) (<-chan struct{}, error) {
 		}
 	}()
 	return changes, nil
-}
-
-// Hostname returns the name of this node in the cluster: the host name up to the first
-// dot.
-func Hostname() (string, error) {
-	name, err := os.Hostname()
-	if err != nil {
-		return "", fmt.Errorf("cannot tell the name of this node: %w", err)
-	}
-	for i := range len(name) {
-		if name[i] == '.' {
-			return name[:i], nil
-		}
-	}
-	return name, nil
 }
 
 // peers returns the nodes of the cluster, for ssh.

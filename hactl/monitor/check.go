@@ -66,11 +66,7 @@ func (f finding) String() string {
 	if len(f.subjects) == 0 {
 		return f.text
 	}
-	text := f.text + ": " + strings.Join(f.subjects[:min(len(f.subjects), maxSubjects)], ", ")
-	if more := len(f.subjects) - maxSubjects; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return f.text + ": " + ha.Some(f.subjects, maxSubjects)
 }
 
 type findings []finding

@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -178,8 +179,8 @@ func markedList(ctx context.Context, q *subcmd.Query, list string) (string, erro
 	for _, item := range cfgparse.SplitList(list) {
 		sid := ha.SID(item)
 		if subcmd.PatternNumber.MatchString(item) {
-			typ, err := subcmd.ResourceType(guests[item].Type)
-			if err != nil {
+			typ, known := doctor.ResourceTypes[guests[item].Type]
+			if !known {
 				return "", fmt.Errorf("unable to detect SID from VMID - VM/CT %s does not exist", item)
 			}
 			sid = ha.SID(typ + ":" + item)

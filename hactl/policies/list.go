@@ -16,6 +16,8 @@ import (
 	"pveha/internal/ha"
 )
 
+const cellWidth = 22 // of the two wide columns, so that the table fits 80
+
 // The states of a policy in a list.
 const (
 	policyInUse      = "in use"
@@ -94,7 +96,7 @@ func (l listedPolicy) cells() cmdline.Row {
 		all = append(all, hacfg.Setting{Key: "comment", Value: l.Comment})
 	}
 	for _, s := range all {
-		settings.WriteString(cmdline.Fill("", "  ", SettingText(s), subcmd.CellWidth))
+		settings.WriteString(cmdline.Fill("", "  ", SettingText(s), cellWidth))
 	}
 	applies := ha.Some(l.served, subcmd.MaxListed)
 	switch {
@@ -103,7 +105,7 @@ func (l listedPolicy) cells() cmdline.Row {
 	case applies == "":
 		applies = "nothing"
 	}
-	return cmdline.Row{"policy": l.ID, "type": string(l.Type), "settings": settings.String(), "applies to": cmdline.Fill("", "", applies, subcmd.CellWidth)}
+	return cmdline.Row{"policy": l.ID, "type": string(l.Type), "settings": settings.String(), "applies to": cmdline.Fill("", "", applies, cellWidth)}
 }
 
 // SettingText returns a setting for people.

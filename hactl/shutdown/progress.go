@@ -29,11 +29,11 @@ func (w *clusterWatch) accepted(ctx context.Context, s *clusterstate.State, wait
 	switch {
 	case w.seen:
 	case wait.Pending(ctx, w.Query, w.command):
-		w.unread, v.Lines = waited, s.WithWait("the CRM has not taken the command yet")
+		w.unread, v.Lines = waited, s.WithWait(wait.NotTaken)
 	case shows:
 		w.seen = true
 	case waited-w.unread >= wait.Grace:
-		v.Err = fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.Manager.MasterNode)
+		v.Err = wait.Refused(s)
 	}
 	v.Blockers = v.Lines
 	return v, w.seen
@@ -65,6 +65,7 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *clusterstate.State, wait
 
 // armedNodes returns the nodes that would be reset if they lost quorum.
 func (w *clusterWatch) armedNodes(ctx context.Context, s *clusterstate.State) (nodes []string) {
+	members, err := w.Members(ctx)
 	for _, node := range s.Nodes() {
 		lrm := s.LRMs[node]
 		// An LRM names its mode before it closes its watchdog.
@@ -72,7 +73,7 @@ func (w *clusterWatch) armedNodes(ctx context.Context, s *clusterstate.State) (n
 		if node == s.Manager.MasterNode && (!s.IsDisarmed() || s.Manager.Disarm.State != ha.Disarmed) {
 			closed = false
 		}
-		if online, err := w.Cluster.Online(ctx, node); !closed && (online || err != nil || node == s.Node) {
+		if !closed && (members[node] || err != nil || node == s.Node) {
 			nodes = append(nodes, node)
 		}
 	}

@@ -33,7 +33,7 @@ var Command = cmdline.Command{
 			Help: "The node that reboots, under the shutdown policy of datacenter.cfg.",
 		},
 		{Name: "maintenance", Kind: cmdline.String, TypeText: "<node>", Check: subcmd.CheckNode, Complete: subcmd.CompleteNode, Help: "The node that goes into maintenance."},
-		subcmd.JsonOption,
+		subcmd.JSONOption,
 	},
 }
 

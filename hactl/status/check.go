@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"pveha/hactl/clusterstate"
@@ -65,17 +66,15 @@ func Monitored(ctx context.Context, q *subcmd.Query) (*clusterstate.State, *moni
 
 // monitoredNodes returns the members of the cluster, and the nodes that only the master still has.
 func monitoredNodes(ctx context.Context, q *subcmd.Query, s *clusterstate.State) (nodes []monitor.Node, err error) {
-	members, err := q.Nodes(ctx)
+	members, err := q.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range s.WithWaiting(slices.Concat(members, s.Nodes(), []string{s.Node})) {
+	for _, name := range s.WithWaiting(slices.AppendSeq(append(s.Nodes(), s.Node), maps.Keys(members))) {
 		n := monitor.Node{Name: name, State: s.Manager.NodeStatus[name], Services: s.ActiveServices(name)}
-		if n.Online, err = q.Online(ctx, name); err != nil {
-			return nil, err
-		}
-		n.Online = n.Online || name == s.Node // a node without a cluster lists no members
-		if len(members) > 0 && !slices.Contains(members, name) && n.Services == 0 {
+		online, listed := members[name]
+		n.Online = online || name == s.Node // a node without a cluster lists no members
+		if len(members) > 0 && !listed && n.Services == 0 {
 			continue // deleted: an idle master keeps it in its status for ever
 		}
 		if lrm := s.LRMs[name]; lrm != nil {

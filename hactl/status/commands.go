@@ -1,6 +1,10 @@
 package status
 
 import (
+	"fmt"
+	"reflect"
+	"strings"
+
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
 )
@@ -18,4 +22,29 @@ var Command = cmdline.Command{
 		{Name: "watch", Kind: cmdline.Boolean, New: true, Help: "Show the status and update it continuously. Quit with q or ^C. With --json: one object on each line."},
 		checkOption,
 	},
+}
+
+// ManKeys returns the section of the manual page about the keys of a [Report].
+func ManKeys() string {
+	var b strings.Builder
+	b.WriteString(".SH STATUS AS JSON\n.B status \\-\\-json\nprints one object.\n" +
+		"With \\-\\-watch it prints one on a line at once, and another whenever more than a time has changed.\n" +
+		"While the cluster cannot be read, that object has only version, node, time and error.\n" +
+		"The keys, with a dot before those of inner objects:\n")
+	describeKeys(&b, "", reflect.TypeFor[Report]())
+	return b.String()
+}
+
+func describeKeys(b *strings.Builder, prefix string, typ reflect.Type) {
+	for typ.Kind() == reflect.Slice || typ.Kind() == reflect.Pointer {
+		typ = typ.Elem()
+	}
+	if typ.Kind() != reflect.Struct {
+		return
+	}
+	for field := range typ.Fields() {
+		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", cmdline.Roff(prefix+key), cmdline.RoffParagraph(field.Tag.Get("doc")))
+		describeKeys(b, prefix+key+".", field.Type)
+	}
 }

@@ -12,115 +12,95 @@ import (
 	"pveha/internal/ha"
 )
 
-// Version is the version of [StatusReport]. It changes when a key is removed or
+// Version is the version of [Report]. It changes when a key is removed or
 // its meaning changes, but not when a key is added.
 const Version = 1
 
-// Report is the output of "status --json".
+// Report is the output of "status --json". The tags "doc" describe the keys, also for the manual page.
 type Report struct {
-	Version int    `json:"version"` // StatusVersion
-	Node    string `json:"node"`    // where the command ran
-	Time    int64  `json:"time"`    // of the report, in seconds since 1970
-	Quorate bool   `json:"quorate"` // this node is in the quorate partition
-
-	Master   *MasterReport   `json:"master"` // null: there has never been one
-	Fencing  FencingReport   `json:"fencing"`
-	Nodes    []NodeReport    `json:"nodes"`    // sorted by name
-	Services []ServiceReport `json:"services"` // sorted by ID
-	// IgnoredRules are the rules that are not applied because a part of them is not
-	// understood, in the order of the file.
-	IgnoredRules []subcmd.IgnoredRule `json:"ignored_rules"`
-	// PendingCommands are the commands that the CRM has not read yet, in order.
-	PendingCommands []string `json:"pending_commands"`
-	// DamagedFiles are the status files that cannot be parsed. What they would say is unknown.
-	DamagedFiles []clusterstate.DamagedFile `json:"damaged_files,omitempty"`
-	// Cluster is there from "cluster shutdown" until the guests run again.
-	Cluster *ClusterReport `json:"cluster,omitempty"`
-	// Wait is there while nodes start no guest because offline nodes may have newer files.
-	Wait *WaitReport `json:"wait,omitempty"`
-	// Misplaced are the guests that run twice, or without their configuration.
-	Misplaced []doctor.Misplaced `json:"misplaced,omitempty"`
+	Version         int                        `json:"version" doc:"Version of this format. It changes when a key is removed or changes its meaning, not when one is added."`
+	Node            string                     `json:"node" doc:"Node on which the command ran."`
+	Time            int64                      `json:"time" doc:"When it ran, in seconds since 1970."`
+	Quorate         bool                       `json:"quorate" doc:"Whether this node is in the quorate partition."`
+	Master          *MasterReport              `json:"master" doc:"The current or last master, null if there has never been one."`
+	Fencing         FencingReport              `json:"fencing" doc:"The fencing of nodes."`
+	Nodes           []NodeReport               `json:"nodes" doc:"The nodes that the manager knows, sorted by name."`
+	Services        []ServiceReport            `json:"services" doc:"The services, sorted by ID."`
+	IgnoredRules    []subcmd.IgnoredRule       `json:"ignored_rules" doc:"Rules that are not applied because a part of them is not understood, in the order of the file."`
+	PendingCommands []string                   `json:"pending_commands" doc:"Commands that the CRM has not read yet, in order."`
+	DamagedFiles    []clusterstate.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
+	Cluster         *ClusterReport             `json:"cluster,omitempty" doc:"There from 'cluster shutdown' until the guests run again."`
+	Wait            *WaitReport                `json:"wait,omitempty" doc:"There while nodes start no guest, because offline nodes may have gone on alone and have newer files."`
+	Misplaced       []doctor.Misplaced         `json:"misplaced,omitempty" doc:"Guests that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
 // WaitReport describes a wait for offline nodes.
 type WaitReport struct {
-	Nodes           []string `json:"nodes"` // that wait
-	Awaited         []string `json:"awaited"`
-	Timed           bool     `json:"timed"` // it ends by itself
-	ConfirmCommands []string `json:"confirm_commands"`
+	Nodes           []string `json:"nodes" doc:"The nodes that wait."`
+	Awaited         []string `json:"awaited" doc:"The offline nodes that they wait for."`
+	Timed           bool     `json:"timed" doc:"Whether the wait ends by itself."`
+	ConfirmCommands []string `json:"confirm_commands" doc:"The commands that end it, each to be run once its node is off."`
 }
 
 // ClusterReport describes a shutdown of the whole cluster, or the start after it.
 type ClusterReport struct {
-	Phase       ha.ClusterPhase `json:"phase"`
-	StartAtBoot bool            `json:"start_at_boot"`
-	WaitingFor  []string        `json:"waiting_for,omitempty"`
+	Phase       ha.ClusterPhase `json:"phase" doc:"stopping, off, waiting (for nodes and storage) or starting."`
+	StartAtBoot bool            `json:"start_at_boot" doc:"Whether the cluster is to start after its next boot."`
+	WaitingFor  []string        `json:"waiting_for,omitempty" doc:"In the phase waiting: up to five things that are not there yet, in words."`
 }
 
 // MasterReport describes the current master, or the last one.
 type MasterReport struct {
-	Node string `json:"node"`
-	// State is active, idle, or the reason why its status is not reliable: "old
-	// timestamp - dead?", "detected time drift!".
-	State     string `json:"state"`
-	Timestamp int64  `json:"timestamp"` // of its status, in seconds since 1970
-	// CRS is how the load of nodes is measured: basic, static, dynamic.
-	CRS string `json:"crs"`
+	Node      string `json:"node" doc:"Its node."`
+	State     string `json:"state" doc:"active, idle, \"old timestamp - dead?\" or \"detected time drift!\"."`
+	Timestamp int64  `json:"timestamp" doc:"When it wrote its status, in seconds since 1970."`
+	CRS       string `json:"crs" doc:"How the load of nodes is measured: basic, static, dynamic."`
 }
 
 // FencingReport describes the state of fencing.
 type FencingReport struct {
-	State        string `json:"state"`                   // armed, standby, disarming, disarmed
-	ResourceMode string `json:"resource_mode,omitempty"` // freeze or ignore, while disarmed
-	CRMWatchdog  string `json:"crm_watchdog"`            // active, standby, released
+	State        string `json:"state" doc:"armed, standby, disarming or disarmed."`
+	ResourceMode string `json:"resource_mode,omitempty" doc:"freeze or ignore, while disarming or disarmed."`
+	CRMWatchdog  string `json:"crm_watchdog" doc:"active, standby or released."`
 }
 
 // NodeReport describes a node and its LRM.
 type NodeReport struct {
-	Node  string `json:"node"`
-	State string `json:"state"` // as the CRM sees it: online, maintenance, unknown, fence, gone
-	// LRM is the state of the LRM as "status" shows it; "unknown" if its
-	// status cannot be read.
-	LRM            string `json:"lrm"`
-	LRMState       string `json:"lrm_state,omitempty"` // as it wrote it
-	LRMMode        string `json:"lrm_mode,omitempty"`  // as it wrote it
-	Watchdog       string `json:"watchdog,omitempty"`  // active, standby, released
-	Timestamp      int64  `json:"timestamp,omitempty"` // of the LRM's status, in seconds since 1970
-	Maintenance    bool   `json:"maintenance_requested"`
-	ActiveServices int    `json:"active_services"` // that keep the node busy
-	// MaintenanceQueued means that the CRM has not read a request to begin or end it yet.
-	MaintenanceQueued bool `json:"maintenance_request_queued"`
-	// HardwareFencing means that the node would use fence devices as master.
-	HardwareFencing bool   `json:"hardware_fencing,omitempty"`
-	FenceStep       string `json:"fence_step,omitempty"` // while it is being fenced
+	Node              string `json:"node" doc:"Name of the node."`
+	State             string `json:"state" doc:"As the manager sees it: online, maintenance, unknown, fence, gone."`
+	LRM               string `json:"lrm" doc:"State of the LRM as in the plain status, unknown if it cannot be read."`
+	LRMState          string `json:"lrm_state,omitempty" doc:"State that the LRM wrote."`
+	LRMMode           string `json:"lrm_mode,omitempty" doc:"Mode that the LRM wrote."`
+	Watchdog          string `json:"watchdog,omitempty" doc:"active, standby or released; absent if the LRM cannot be read."`
+	Timestamp         int64  `json:"timestamp,omitempty" doc:"When the LRM wrote its status, in seconds since 1970."`
+	Maintenance       bool   `json:"maintenance_requested" doc:"Whether maintenance is requested."`
+	ActiveServices    int    `json:"active_services" doc:"Number of services that keep the node busy."`
+	MaintenanceQueued bool   `json:"maintenance_request_queued" doc:"Whether a request to enable or disable maintenance has not been read by the CRM yet."`
+	HardwareFencing   bool   `json:"hardware_fencing,omitempty" doc:"True if the node would use fence devices as master; otherwise absent."`
+	FenceStep         string `json:"fence_step,omitempty" doc:"What the master is doing to fence the node; absent if nothing."`
 }
 
 // ServiceReport describes a service.
 type ServiceReport struct {
-	SID   ha.SID `json:"sid"`
-	Node  string `json:"node,omitempty"` // where it is; absent if unknown
-	State string `json:"state"`          // as "status" shows it
-	// CRMState is the state in the manager's status; absent if the manager has not seen
-	// the service yet.
-	CRMState        string   `json:"crm_state,omitempty"`
-	RequestState    string   `json:"request_state,omitempty"` // absent: no longer configured
-	Running         bool     `json:"running"`
-	Target          string   `json:"target,omitempty"`
-	FailedNodes     []string `json:"failed_nodes,omitempty"` // on which the start failed, in order
-	MaintenanceNode string   `json:"maintenance_node,omitempty"`
-	Group           string   `json:"group,omitempty"`
-	Failback        bool     `json:"failback"`
-	AutoRebalance   bool     `json:"auto_rebalance"`
-	MaxRestart      int      `json:"max_restart"`
-	MaxRelocate     int      `json:"max_relocate"`
-	Comment         string   `json:"comment,omitempty"`
-	// Guarded tells whether the lock of its node is proof for it; absent if the master does not
-	// keep that.
-	Guarded         *bool  `json:"guarded,omitempty"`
-	WaitingForProof bool   `json:"waiting_for_proof,omitempty"`
-	ConfirmCommand  string `json:"confirm_command,omitempty"` // ends that wait
-	// Down is there while the guest of a started service is down and waits.
-	Down *clusterstate.DownReport `json:"down,omitempty"`
+	SID             ha.SID                   `json:"sid" doc:"ID of the service."`
+	Node            string                   `json:"node,omitempty" doc:"Node of the service; absent if unknown."`
+	State           string                   `json:"state" doc:"State as in the plain status."`
+	CRMState        string                   `json:"crm_state,omitempty" doc:"State in the manager's status; absent if the manager does not know it yet."`
+	RequestState    string                   `json:"request_state,omitempty" doc:"Requested state; absent if the service is no longer configured."`
+	Running         bool                     `json:"running" doc:"Whether its LRM reported that it is running, and does not say that it is down."`
+	Target          string                   `json:"target,omitempty" doc:"Node to which it is being moved."`
+	FailedNodes     []string                 `json:"failed_nodes,omitempty" doc:"Nodes on which its start failed, in order."`
+	MaintenanceNode string                   `json:"maintenance_node,omitempty" doc:"Node to return to after its maintenance."`
+	Group           string                   `json:"group,omitempty" doc:"Its group."`
+	Failback        bool                     `json:"failback" doc:"Whether it returns to a preferred node."`
+	AutoRebalance   bool                     `json:"auto_rebalance" doc:"Whether automatic balancing may move it."`
+	MaxRestart      int                      `json:"max_restart" doc:"Number of tries to start it again on a node."`
+	MaxRelocate     int                      `json:"max_relocate" doc:"Number of other nodes to try after that."`
+	Comment         string                   `json:"comment,omitempty" doc:"Its comment."`
+	Guarded         *bool                    `json:"guarded,omitempty" doc:"Whether it would be recovered without a fence device or a person; absent under a master that does not keep this."`
+	WaitingForProof bool                     `json:"waiting_for_proof,omitempty" doc:"True if it is not guarded and its node is lost; otherwise absent."`
+	ConfirmCommand  string                   `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
+	Down            *clusterstate.DownReport `json:"down,omitempty" doc:"There while the service is started and its LRM says that the guest is down and waits. The state is then starting."`
 }
 
 // statusJSON is "status --json".

@@ -24,36 +24,40 @@ const (
 
 var errWatchEnded = errors.New("the cluster file system reports no more changes")
 
-// watchStatus is "status --watch".
+// watchStatus is "status --watch". It shows the status at once, and after each change or key.
 func watchStatus(ctx context.Context, q *subcmd.Query, asJSON bool) error {
 	changes, err := q.Watcher.Changes(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot watch the cluster file system: %w", err)
 	}
+	var keys <-chan byte
+	show := followText(ctx, q)
 	if asJSON {
-		return followJSON(ctx, q, changes)
-	}
-	if q.Stdio.Terminal == nil {
-		return follow(ctx, q, changes)
-	}
-	return showOnTerminal(ctx, q, changes)
-}
-
-// follow prints the status, and from then on only the changed lines, each with the time
-// in front.
-func follow(ctx context.Context, q *subcmd.Query, changes <-chan struct{}) error {
-	var last []string
-	for {
-		lines := watchLines(ctx, q)
-		for _, line := range lines {
-			if !slices.Contains(last, line) {
-				fmt.Fprintf(q.Stdio.Out, "%s %s\n", q.Clock.Now().Format("2006-01-02 15:04:05"), inert.Line(line))
-			}
+		show = followJSON(ctx, q)
+	} else if q.Stdio.Terminal != nil {
+		var release func()
+		if keys, release, err = q.Stdio.Terminal.Keys(); err != nil {
+			return err
 		}
-		last = lines
+		defer release()
+		fmt.Fprint(q.Stdio.Raw(), screenEnter)
+		defer fmt.Fprint(q.Stdio.Raw(), screenLeave)
+		show = func() error {
+			fmt.Fprint(q.Stdio.Raw(), screen(ctx, q))
+			return nil
+		}
+	}
+	for {
+		if err := show(); err != nil {
+			return err
+		}
 		select {
 		case <-ctx.Done():
 			return nil
+		case key := <-keys:
+			if key == keyQuit || key == keyInterrupt {
+				return nil
+			}
 		case _, open := <-changes:
 			if !open {
 				return ended(ctx)
@@ -62,7 +66,23 @@ func follow(ctx context.Context, q *subcmd.Query, changes <-chan struct{}) error
 	}
 }
 
-// UnreadReport stands in for a [StatusReport] while the cluster cannot be read.
+// followText returns a function that prints the lines which have changed since its last call, each
+// with the time in front.
+func followText(ctx context.Context, q *subcmd.Query) func() error {
+	var last []string
+	return func() error {
+		lines := watchLines(ctx, q)
+		for _, line := range lines {
+			if !slices.Contains(last, line) {
+				fmt.Fprintf(q.Stdio.Out, "%s %s\n", q.Clock.Now().Format("2006-01-02 15:04:05"), inert.Line(line))
+			}
+		}
+		last = lines
+		return nil
+	}
+}
+
+// UnreadReport stands in for a [Report] while the cluster cannot be read.
 type UnreadReport struct {
 	Version int    `json:"version"`
 	Node    string `json:"node"`
@@ -70,11 +90,11 @@ type UnreadReport struct {
 	Error   string `json:"error"`
 }
 
-// followJSON prints the status as one line of JSON, and again whenever more than a time has changed.
-func followJSON(ctx context.Context, q *subcmd.Query, changes <-chan struct{}) error {
+// followJSON returns a function that prints the status as one line of JSON, if more than a time has changed.
+func followJSON(ctx context.Context, q *subcmd.Query) func() error {
 	var last *Report
 	lastFailure, out := "", json.NewEncoder(q.Stdio.Out)
-	for {
+	return func() error {
 		_, report, err := statusReport(ctx, q.Quietly())
 		switch {
 		case errors.Is(err, context.Canceled):
@@ -95,14 +115,7 @@ func followJSON(ctx context.Context, q *subcmd.Query, changes <-chan struct{}) e
 		if err != nil {
 			return fmt.Errorf("cannot print the status: %w", err)
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case _, open := <-changes:
-			if !open {
-				return ended(ctx)
-			}
-		}
+		return nil
 	}
 }
 
@@ -169,32 +182,6 @@ const (
 	screenEOL   = "\x1b[K\r\n" // clear the rest of the line, go to the next
 	screenEOS   = "\x1b[J"     // clear the rest of the screen
 )
-
-// showOnTerminal draws the status on the terminal whenever it changes.
-func showOnTerminal(ctx context.Context, q *subcmd.Query, changes <-chan struct{}) error {
-	keys, release, err := q.Stdio.Terminal.Keys()
-	if err != nil {
-		return err
-	}
-	defer release()
-	fmt.Fprint(q.Stdio.Raw(), screenEnter)
-	defer fmt.Fprint(q.Stdio.Raw(), screenLeave)
-	for {
-		fmt.Fprint(q.Stdio.Raw(), screen(ctx, q))
-		select {
-		case <-ctx.Done():
-			return nil
-		case key := <-keys:
-			if key == keyQuit || key == keyInterrupt {
-				return nil
-			}
-		case _, open := <-changes:
-			if !open {
-				return ended(ctx)
-			}
-		}
-	}
-}
 
 // screen returns the whole display.
 func screen(ctx context.Context, q *subcmd.Query) string {

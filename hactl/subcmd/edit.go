@@ -33,37 +33,6 @@ func (e *Edit) Queue(ctx context.Context, command ha.Command) error {
 	return err
 }
 
-// Draft returns an environment whose changes stay in memory, where only it reads them.
-func (q *Query) Draft() *Edit {
-	d, changed := draft{q.Cluster, map[string][]byte{}}, *q
-	changed.Cluster = d
-	return &Edit{Query: &changed, Editor: d}
-}
-
-// draft is the cluster with changes that stay in memory.
-type draft struct {
-	Cluster
-	files map[string][]byte
-}
-
-func (d draft) Read(ctx context.Context, name string) ([]byte, error) {
-	if data, written := d.files[name]; written {
-		return data, nil
-	}
-	return d.Cluster.Read(ctx, name)
-}
-
-func (d draft) Write(_ context.Context, name string, data []byte) error {
-	d.files[name] = data
-	return nil
-}
-
-func (draft) MakeFolder(context.Context, string) error { return nil }
-
-func (draft) Locked(ctx context.Context, _ func(string), body func(context.Context) error) error {
-	return body(ctx)
-}
-
 // haFolder is where the files of the HA stack are.
 const haFolder = "ha"
 
@@ -105,4 +74,51 @@ func CheckDigest(current string, p cmdline.Params) error {
 		seen = ""
 	}
 	return cfgparse.CheckDigest(current, seen)
+}
+
+// Change reads a configuration file under the lock of the HA domain, edits it, and writes it.
+func Change[T interface{ Write() ([]byte, error) }](
+	ctx context.Context, e *Edit, prefix, name string, read func(context.Context) (T, error), edit func(context.Context, T) error,
+) error {
+	return e.Locked(ctx, prefix, func(ctx context.Context) error {
+		file, err := read(ctx)
+		if err != nil {
+			return err
+		}
+		if err := edit(ctx, file); err != nil {
+			return err
+		}
+		return e.Write(ctx, name, file.Write)
+	})
+}
+
+// Draft returns an environment whose changes stay in memory, where only it reads them.
+func (q *Query) Draft() *Edit {
+	d, changed := draft{q.Cluster, map[string][]byte{}}, *q
+	changed.Cluster = d
+	return &Edit{Query: &changed, Editor: d}
+}
+
+// draft is the cluster with changes that stay in memory.
+type draft struct {
+	Cluster
+	files map[string][]byte
+}
+
+func (d draft) Read(ctx context.Context, name string) ([]byte, error) {
+	if data, written := d.files[name]; written {
+		return data, nil
+	}
+	return d.Cluster.Read(ctx, name)
+}
+
+func (d draft) Write(_ context.Context, name string, data []byte) error {
+	d.files[name] = data
+	return nil
+}
+
+func (draft) MakeFolder(context.Context, string) error { return nil }
+
+func (draft) Locked(ctx context.Context, _ func(string), body func(context.Context) error) error {
+	return body(ctx)
 }

@@ -2,12 +2,10 @@ package subcmd
 
 import (
 	"context"
-	"time"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm"
 	"pveha/crm/fence"
-	"pveha/crm/fenceagent"
 	"pveha/hactl/chronicle"
 	"pveha/hactl/doctor"
 	"pveha/hactl/monitor"
@@ -60,13 +58,8 @@ type Snapshot interface {
 	Imbalance() (imbalance float64, known bool)
 }
 
-// Clock is the clock of this node.
-type Clock interface {
-	// Now returns the wall-clock time, in the time zone for output.
-	Now() time.Time
-	// Sleep waits. If ctx ends first, it returns the error of ctx.
-	Sleep(ctx context.Context, d time.Duration) error
-}
+// Clock is the clock of this node. Its Sleep returns the error of a context that ends first.
+type Clock = chronicle.Clock
 
 // Host is this node and the user who runs the command.
 type Host interface {
@@ -79,34 +72,19 @@ type Host interface {
 // Agents are the fence agents on this node: a *fenceagent.Runner. It has no method that
 // switches anything.
 type Agents interface {
-	Describe(ctx context.Context, agent string) (*fenceagent.Metadata, error)
+	doctor.Agents
 	Status(ctx context.Context, command hacfg.FenceCommand, timeout ha.Epoch) fence.Answer
 }
 
 // Cluster reads the cluster file system. File names are relative to its root:
 // "ha/resources.cfg".
 type Cluster interface {
+	doctor.Cluster
 	// Access checks that the file system can be read. The error wraps
 	// [ErrUnreachable] if pmxcfs does not answer, and [ErrNotMounted] if it
 	// answers but is not mounted.
 	Access(ctx context.Context) error
-	// Read returns the content of a file, fs.ErrNotExist if it is missing.
-	Read(ctx context.Context, name string) ([]byte, error)
-	// Quorate tells whether this node is in the quorate partition.
-	Quorate(ctx context.Context) (bool, error)
-	// Nodes returns the names of the cluster's nodes, sorted.
-	Nodes(ctx context.Context) ([]string, error)
-	// Online tells whether a node is a member of this node's partition.
-	Online(ctx context.Context, node string) (bool, error)
-	// Guests returns all guests of the cluster by ID.
-	Guests(ctx context.Context) (map[string]Guest, error)
-	// Published returns what a node has published in the cluster under a key, such
-	// as "version-info".
-	Published(ctx context.Context, node, key string) ([]byte, error)
 }
-
-// Guest is the node and the type of a guest: "qemu" or "lxc".
-type Guest struct{ Node, Type string }
 
 // Editor changes files of the cluster file system.
 type Editor interface {
@@ -148,12 +126,9 @@ type Units interface {
 	Drop(ctx context.Context, unit string) error
 }
 
-// Watchdog is the watchdog of this node. The first four methods are those of [drill.Machine].
+// Watchdog is the watchdog of this node. Ready and Run are those of [drill.Machine].
 type Watchdog interface {
-	Device() (drill.Armed, error)
-	Results() ([]drill.Result, error)
+	doctor.Watchdog
 	Ready() (drill.Armed, error)
 	Run() (drill.Result, error)
-	// Problems returns those of the file with the settings.
-	Problems() []wdconfig.Problem
 }

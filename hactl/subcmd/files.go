@@ -79,10 +79,10 @@ func (q *Query) Rules(ctx context.Context) (*hacfg.Rules, error) {
 
 // IgnoredRule is a rule that is not applied because a part of it is not understood.
 type IgnoredRule struct {
-	Rule   string `json:"rule"`
-	Reason string `json:"reason"`
-	File   string `json:"file"`
-	Line   int    `json:"line"` // from 1
+	Rule   string `json:"rule" doc:"ID of the rule."`
+	Reason string `json:"reason" doc:"What is not understood."`
+	File   string `json:"file" doc:"File of the rule."`
+	Line   int    `json:"line" doc:"Line in the file, from 1."`
 }
 
 func newIgnoredRule(p *hacfg.Problem) IgnoredRule {

@@ -9,38 +9,30 @@ import (
 // The formats of values. A line feed at the end of a value is allowed, as in the
 // patterns of the Perl command.
 var (
-	patternSID      = regexp.MustCompile(`^[a-z]+:[^\t\n\v\f\r ]+\n?$`)
-	patternVMID     = regexp.MustCompile(`^[0-9]+\n?$`)
-	patternConfigID = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+\n?$`)
-	patternNode     = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?\n?$`)
-	patternHANode   = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?(:[0-9]+)?\n?$`)
+	CheckSID       = matching(sidPattern, "ha resource id")
+	CheckSIDOrVMID = matching(`[0-9]+|`+sidPattern, "ha resource id")
+	CheckNode      = matching(nodePattern, "node name")
+	CheckHANode    = matching(nodePattern+`(:[0-9]+)?`, "ha node") // with an optional priority
 )
 
-var (
-	errNotSID    = errors.New("value does not look like a valid ha resource id")
-	errNotNode   = errors.New("value does not look like a valid node name")
-	errNotHANode = errors.New("value does not look like a valid ha node")
+const (
+	sidPattern  = `[a-z]+:[^\t\n\v\f\r ]+`
+	nodePattern = `[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?`
 )
 
-var (
-	ResourceTypes = []string{"ct", "vm"}
-	RuleTypes     = []string{"node-affinity", "resource-affinity"}
-)
-
-func CheckSID(value string) error {
-	if !patternSID.MatchString(value) {
-		return errNotSID
-	}
-	return nil
-}
-
-func CheckSIDOrVMID(value string) error {
-	if patternVMID.MatchString(value) {
+func matching(pattern, what string) func(string) error {
+	whole := regexp.MustCompile(`^(?:` + pattern + `)\n?$`)
+	return func(value string) error {
+		if !whole.MatchString(value) {
+			return errors.New("value does not look like a valid " + what)
+		}
 		return nil
 	}
-	return CheckSID(value)
 }
 
+var patternConfigID = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]+\n?$`)
+
+// CheckConfigID checks the name of a section or a property.
 func CheckConfigID(value string) error {
 	if !patternConfigID.MatchString(value) {
 		return fmt.Errorf("invalid configuration ID '%s'", value)
@@ -48,17 +40,5 @@ func CheckConfigID(value string) error {
 	return nil
 }
 
-func CheckNode(value string) error {
-	if !patternNode.MatchString(value) {
-		return errNotNode
-	}
-	return nil
-}
-
-// CheckHANode checks the name of a node with an optional priority.
-func CheckHANode(value string) error {
-	if !patternHANode.MatchString(value) {
-		return errNotHANode
-	}
-	return nil
-}
+// ResourceTypes are those that options take.
+var ResourceTypes = []string{"ct", "vm"}

@@ -9,18 +9,11 @@ const (
 	sidHelp = "HA resource ID. This consists of a resource type followed by a resource" +
 		" specific name, separated with colon (example: vm:100 / ct:100). For virtual machines and" +
 		" containers, you can simply use the VM or CT id as a shortcut (example: 100)."
-	SidsHelp = "List of HA resource IDs. This consists of a list of resource types followed" +
-		" by a resource specific name separated with a colon (example: vm:100,ct:101)."
-	NodesHelp    = "List of cluster node names with optional priority."
-	NodesText    = "<node>[:<pri>]{,<node>[:<pri>]}*"
-	FailbackHelp = "Automatically migrate HA resource to the node with the highest priority according to their" +
-		" node affinity  rules, if a node with a higher priority than the current node comes online."
-	MaxComment = 4096
-	maxDelete  = 4096
-	maxDigest  = 64
+	maxDelete = 4096
+	maxDigest = 64
 )
 
-func SidArg(complete string) cmdline.Option {
+func SIDArg(complete string) cmdline.Option {
 	return cmdline.Option{
 		Name: "sid", Kind: cmdline.String, Help: sidHelp, TypeText: "<type>:<name>",
 		Required: true, Check: CheckSIDOrVMID, Complete: complete,
@@ -83,4 +76,4 @@ const (
 // NodeHelp describes a node that is not the target of a move.
 const NodeHelp = "The cluster node name."
 
-var JsonOption = cmdline.Option{Name: "json", Kind: cmdline.Boolean, Help: "Print JSON, for programs."}
+var JSONOption = cmdline.Option{Name: "json", Kind: cmdline.Boolean, Help: "Print JSON, for programs."}

@@ -66,7 +66,5 @@ func (q *Query) PrintJSON(value any) error {
 	return nil
 }
 
-const (
-	MaxListed = 20 // services in a list for people
-	CellWidth = 22 // of the two wide columns, so that the table fits 80
-)
+// MaxListed is how many services a list for people names.
+const MaxListed = 20

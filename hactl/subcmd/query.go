@@ -12,11 +12,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
 
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/pmxcfsio"
 )
 
 // The action of a command is a Reader or a Writer.
@@ -53,22 +56,26 @@ func (q *Query) Quietly() *Query {
 // Only a standalone command has to ask: no other is run without pmxcfs.
 func (q *Query) Reach(ctx context.Context) error { return WithNextStep(q.Cluster.Access(ctx)) }
 
-// Nodes returns the names of the cluster's nodes, sorted.
-func (q *Query) Nodes(ctx context.Context) ([]string, error) {
-	nodes, err := q.Cluster.Nodes(ctx)
-	return nodes, cannot("list the nodes", err)
-}
-
-// Online tells whether a node is a member of this node's partition.
-func (q *Query) Online(ctx context.Context, node string) (bool, error) {
-	online, err := q.Cluster.Online(ctx, node)
+// Members tells for each node of the cluster whether it is in this node's partition.
+func (q *Query) Members(ctx context.Context) (map[string]bool, error) {
+	members, err := q.Cluster.Members(ctx)
+	online := map[string]bool{}
+	for node, m := range members.Nodes {
+		online[node] = m.Online
+	}
 	return online, cannot("list the nodes", err)
 }
 
+// Nodes returns the names of the cluster's nodes, sorted.
+func (q *Query) Nodes(ctx context.Context) ([]string, error) {
+	members, err := q.Members(ctx)
+	return slices.Sorted(maps.Keys(members)), err
+}
+
 // Guests returns all guests of the cluster by ID.
-func (q *Query) Guests(ctx context.Context) (map[string]Guest, error) {
+func (q *Query) Guests(ctx context.Context) (map[string]pmxcfsio.Guest, error) {
 	guests, err := q.Cluster.Guests(ctx)
-	return guests, cannot("list the guests", err)
+	return maps.Collect(guests.All()), cannot("list the guests", err)
 }
 
 // Quorate tells whether this node is in the quorate partition.
@@ -115,27 +122,29 @@ func (q *Query) TakeSnapshot(ctx context.Context) (Snapshot, error) {
 	return snapshot, nil
 }
 
-// Agrees asks a question, and reports whether the answer is yes.
-func (q *Query) Agrees(ctx context.Context, question string) bool {
+// Confirm asks a question, and fails unless the answer is yes.
+func (q *Query) Confirm(ctx context.Context, question string) error {
+	refused := errors.New("not confirmed: nothing was changed (scripts pass --yes)")
 	if q.Stdio.In == nil {
-		return false
+		return refused
 	}
-	fmt.Fprint(q.Stdio.Err, question)
-	answer := make(chan string, 1)
+	fmt.Fprint(q.Stdio.Err, question, " Type 'yes': ")
+	answer, line := make(chan string, 1), ""
 	go func() {
-		line, _ := bufio.NewReader(q.Stdio.In).ReadString('\n') // the end of the input ends the line
-		answer <- line
+		typed, _ := bufio.NewReader(q.Stdio.In).ReadString('\n') // the end of the input ends the line
+		answer <- typed
 	}()
 	select {
-	case line := <-answer:
-		if !strings.HasSuffix(line, "\n") {
-			fmt.Fprintln(q.Stdio.Err)
-		}
-		return strings.EqualFold(strings.TrimSpace(line), "yes")
+	case line = <-answer:
 	case <-ctx.Done():
-		fmt.Fprintln(q.Stdio.Err)
-		return false
 	}
+	if !strings.HasSuffix(line, "\n") {
+		fmt.Fprintln(q.Stdio.Err)
+	}
+	if !strings.EqualFold(strings.TrimSpace(line), "yes") {
+		return refused
+	}
+	return nil
 }
 
 // maxUserName is the length of a user name on Linux, at most.
@@ -154,4 +163,9 @@ func (q *Query) User() string {
 		}
 	}
 	return string(letters[:min(len(letters), maxUserName)])
+}
+
+// Examine returns the facts about the files alone.
+func (q *Query) Examine(ctx context.Context) *doctor.Facts {
+	return doctor.Gather(ctx, doctor.Sources{Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster})
 }

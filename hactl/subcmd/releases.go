@@ -22,7 +22,7 @@ func (q *Query) Releases(ctx context.Context) (release.Cluster, error) {
 
 // ReleaseOf returns the release of a node, as far as it is known.
 func (q *Query) ReleaseOf(ctx context.Context, node string) release.Node {
-	info, _ := q.Cluster.Published(ctx, node, "version-info")
+	info, _ := q.Cluster.KV(ctx, node, "version-info")
 	lrm, err := q.Quietly().LRMStatus(ctx, node)
 	if err != nil {
 		return release.Of(info, "")

@@ -43,10 +43,10 @@ func Until(ctx context.Context, q *subcmd.Query, p cmdline.Params, check func(s 
 	return AtMost(ctx, q, new(time.Duration(n)*time.Second), check)
 }
 
-// AtMost is wait with a limit; nil for none.
+// AtMost is Until with a limit; nil for none.
 func AtMost(ctx context.Context, q *subcmd.Query, limit *time.Duration, check func(s *clusterstate.State, waited time.Duration) Progress) error {
 	start := q.Clock.Now()
-	var told, blockers []string
+	var told []string
 	for {
 		waited := q.Clock.Now().Sub(start)
 		v := checkOnce(ctx, q, waited, check)
@@ -55,17 +55,13 @@ func AtMost(ctx context.Context, q *subcmd.Query, limit *time.Duration, check fu
 				fmt.Fprintf(q.Stdio.Out, "[%4d s] %s\n", int(waited.Seconds()), line)
 			}
 		}
-		told, blockers = v.Lines, v.Blockers
-		switch {
+		switch told = v.Lines; {
 		case v.Err != nil:
 			return v.Err
 		case v.Done:
 			return nil
-		case limit != nil && waited >= *limit:
-			return giveUp(q, int(waited.Seconds()), blockers)
-		}
-		if err := q.Clock.Sleep(ctx, Pause); err != nil {
-			return giveUp(q, int(waited.Seconds()), blockers)
+		case limit != nil && waited >= *limit, q.Clock.Sleep(ctx, Pause) != nil:
+			return giveUp(q, int(waited.Seconds()), v.Blockers)
 		}
 	}
 }
@@ -103,4 +99,12 @@ var Options = []cmdline.Option{
 		Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, TypeText: "<seconds>", Needs: "wait",
 		Help: "With --wait: stop waiting after this many seconds. The request itself stays active.",
 	},
+}
+
+// NotTaken is the progress of a command that is pending.
+const NotTaken = "the CRM has not taken the command yet"
+
+// Refused is the error for a command that the master has taken, and that has had no effect.
+func Refused(s *clusterstate.State) error {
+	return fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.Manager.MasterNode)
 }

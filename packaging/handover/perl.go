@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/internal/ha"
 	"pveha/internal/release"
 )
 
@@ -42,6 +43,9 @@ func (n *Node) checkPackage() finding {
 	return n.checkNewer(subject, version)
 }
 
+// maxFiles is how many new files a finding names.
+const maxFiles = 3
+
 // checkNewer checks a release that is newer than the one we are compared with, by its
 // files.
 func (n *Node) checkNewer(subject, version string) finding {
@@ -55,19 +59,10 @@ func (n *Node) checkNewer(subject, version string) finding {
 	case len(unknown) == 0:
 		return found(careful, subject, "%s; it has no new modules or programs", news)
 	case n.Force:
-		return found(careful, subject, "%s, and has new files: %s", news, some(unknown))
+		return found(careful, subject, "%s, and has new files: %s", news, ha.Some(unknown, maxFiles))
 	}
 	return found(harmful, subject, "%s, and this package may lack the features of its new files: %s. Upgrade %s, or use --force",
-		news, some(unknown), packageName)
-}
-
-// some lists the first few of many files.
-func some(files []string) string {
-	const most = 3
-	if len(files) <= most {
-		return strings.Join(files, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(files[:most], ", "), len(files)-most)
+		news, ha.Some(unknown, maxFiles), packageName)
 }
 
 func (n *Node) isVersion(version, relation, other string) bool {

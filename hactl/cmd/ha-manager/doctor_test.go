@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/console"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
 	"pveha/node/store"
@@ -24,7 +25,9 @@ func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
+			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		}
 		var out strings.Builder
 		hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"doctor", "--all"})
 		return out.String()

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/live"
 	"pveha/hactl/perlcmd"
 	"pveha/hactl/subcmd"
+	"pveha/internal/daemon"
 	"pveha/internal/version"
 	"pveha/node/recorder"
 	"pveha/node/store"
@@ -46,7 +47,7 @@ func run() int {
 // environment returns the cluster of this node. pmxcfs can only be asked if the file
 // system is at its usual mount point.
 func environment() (subcmd.Env, func(), error) {
-	node, err := live.Hostname()
+	node, err := daemon.NodeName()
 	if err != nil {
 		return subcmd.Env{}, nil, err
 	}
@@ -60,15 +61,12 @@ func environment() (subcmd.Env, func(), error) {
 	if err != nil {
 		return subcmd.Env{}, nil, err
 	}
-	env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
-	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, node, fs) }
+	files := store.Pmxcfs{FS: fs}
+	env := live.New(live.Config{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
+	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return console.Snapshot(ctx, node, files) }
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
-	env.Exporter = live.Exporter{FS: store.Pmxcfs{FS: fs}, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
+	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
 	return env, end, nil
-}
-
-func snapshot(ctx context.Context, node string, fs *pmxcfsio.FS) (subcmd.Snapshot, error) {
-	return console.Snapshot(ctx, node, store.Pmxcfs{FS: fs})
 }

@@ -100,12 +100,12 @@ func (q *questions) Quorate(ctx context.Context) (bool, error) {
 	return q.Cluster.Quorate(ctx)
 }
 
-func (q *questions) Nodes(ctx context.Context) ([]string, error) {
+func (q *questions) Members(ctx context.Context) (pmxcfsio.Members, error) {
 	q.asked++
-	return q.Cluster.Nodes(ctx)
+	return q.Cluster.Members(ctx)
 }
 
-func (q *questions) Guests(ctx context.Context) (map[string]subcmd.Guest, error) {
+func (q *questions) Guests(ctx context.Context) (pmxcfsio.Guests, error) {
 	q.asked++
 	return q.Cluster.Guests(ctx)
 }

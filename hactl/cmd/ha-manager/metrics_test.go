@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/console"
 	"pveha/hactl/live"
 	"pveha/hactl/monitor"
 	"pveha/hactl/subcmd"
@@ -64,7 +65,9 @@ func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
+			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		}
 		env.Exporter = unencoded{live.Exporter{FS: store.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
 		allocations = testing.AllocsPerRun(1, func() {
 			var errs strings.Builder

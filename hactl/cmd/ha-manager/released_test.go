@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/console"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
 	"pveha/node/store"
@@ -26,7 +27,9 @@ func TestReleasedExitCodes(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
+			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		}
 		for _, call := range calls {
 			exit := hactl.Run(t.Context(), env, hactl.Stdio{Out: io.Discard, Err: io.Discard}, strings.Fields(call))
 			today = append(today, fmt.Sprintf("%s: %s exits with %d", cluster, call, exit))

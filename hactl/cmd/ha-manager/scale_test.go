@@ -18,8 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/hactl/console"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
+	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/node/store"
 	"pveha/pmxcfsio"
@@ -83,7 +85,9 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
 		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return snapshot(ctx, "node1", fs) }
+		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
+			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		}
 		var before, after runtime.MemStats
 		var out strings.Builder
 		runtime.ReadMemStats(&before)
@@ -102,7 +106,7 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 func BenchmarkQuestions(b *testing.B) {
 	m := build(b)
 	m.buildEncoder(b)
-	here, err := live.Hostname()
+	here, err := daemon.NodeName()
 	require.NoError(b, err)
 	for _, size := range [][2]int{{1000, 3}, {10000, 3}, {1000, 32}, {10000, 32}} {
 		for _, call := range []string{"doctor", "metrics", "metrics --simulate 0", "simulate --each"} {
