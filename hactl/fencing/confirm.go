@@ -108,7 +108,7 @@ func confirmable(ctx context.Context, q *subcmd.Query, node string) (*clustersta
 	case !s.Quorate || !s.IsManaged():
 		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
 	case s.Manager.Proofs == nil:
-		return nil, fmt.Errorf("a confirmation has no effect: the master on %s runs the Perl stack, or a release before 0.11, "+
+		return nil, fmt.Errorf("a confirmation has no effect: the master on %s runs the Perl stack, or a release before 0.17, "+
 			"and goes by the lock of node '%s'", s.Manager.MasterNode, node)
 	}
 	return s, nil
