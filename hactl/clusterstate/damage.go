@@ -52,10 +52,13 @@ func (s *State) isDamaged(name string) bool {
 	return slices.ContainsFunc(s.Damaged, func(e *ha.StatusError) bool { return e.File == subcmd.Path(name) })
 }
 
+// ManagerDamaged reports whether the status of the master cannot be parsed.
 func (s *State) ManagerDamaged() bool { return s.isDamaged(pmxcfsio.ManagerStatusFile) }
 
+// LRMDamaged reports the same of the LRM of a node.
 func (s *State) LRMDamaged(node string) bool { return s.isDamaged(pmxcfsio.LRMStatusFile(node)) }
 
+// DamagedFiles returns all status files that cannot be parsed.
 func (s *State) DamagedFiles() (files []DamagedFile) {
 	for _, e := range s.Damaged {
 		files = append(files, DamagedFile{e.File, e.Line, e.SyntaxError.Error()})

@@ -19,6 +19,7 @@ type Service struct {
 	Config *ha.ServiceConfig
 }
 
+// Place returns the node as "status" shows it.
 func (l Service) Place() string {
 	if l.Node == "" {
 		return "---"
@@ -42,6 +43,7 @@ func (s *State) ServiceList() []Service {
 	return list
 }
 
+// Service returns the status of one service.
 func (s *State) Service(sid ha.SID) Service {
 	line := Service{SID: sid}
 	if config, ok := s.Services[sid]; ok {
@@ -109,6 +111,7 @@ type DownReport struct {
 	Text   string      `json:"text" doc:"The same in words."`
 }
 
+// DownReport returns what its guest waits for, or nil.
 func (l Service) DownReport() *DownReport {
 	if l.Down == nil {
 		return nil

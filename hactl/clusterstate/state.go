@@ -92,13 +92,14 @@ func Read(ctx context.Context, q *subcmd.Query) (*State, error) {
 	return s, nil
 }
 
+// The results of [Freshness].
 const (
 	FreshStatus = "active"
 	OldStatus   = "old timestamp - dead?"
 	DriftStatus = "detected time drift!"
 )
 
-// Freshness reports whether the age of a status is valid.
+// Freshness says what the age of a status means.
 func Freshness(now time.Time, written ha.Epoch) string {
 	switch age := now.Unix() - int64(written); {
 	case age > doctor.MaxStatusAge:
@@ -114,16 +115,20 @@ func (s *State) Nodes() []string {
 	return slices.Sorted(maps.Keys(s.Manager.NodeStatus))
 }
 
+// HasMaster reports whether there is a master, or has been one.
 func (s *State) HasMaster() bool {
 	return s.Manager.MasterNode != "" && s.Manager.Timestamp != 0
 }
 
+// TimeLayout is the form in which "status" shows a time.
 const TimeLayout = "Mon Jan _2 15:04:05 2006"
 
+// Time formats the time of a status, in the zone of this node.
 func (s *State) Time(written ha.Epoch) string {
 	return time.Unix(int64(written), 0).In(s.Now.Location()).Format(TimeLayout)
 }
 
+// IsDisarmed reports whether HA is disarmed, or is being disarmed.
 func (s *State) IsDisarmed() bool { return s.Manager.Disarm != nil }
 
 // Master returns the text about the master.

@@ -10,6 +10,7 @@ import (
 	"pveha/hactl/wait"
 )
 
+// Commands are the subcommands of "crm-command".
 var Commands = []cmdline.Command{
 	{
 		Words: "crm-command migrate", Family: subcmd.FamilyResources,

@@ -16,6 +16,7 @@ import (
 	"pveha/hactl/whatif"
 )
 
+// Doctor is the command "doctor".
 var Doctor = cmdline.Command{
 	Words: "doctor", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(runDoctor),
 	Help: "Check the cluster and this node, and print a line for each finding, the worst first, with what to do. Nothing is changed." +
@@ -40,7 +41,6 @@ func checkCheck(name string) error {
 // doctorExits are the exit statuses of "doctor", which are those of a Nagios plugin.
 var doctorExits = map[doctor.Severity]int{doctor.Warning: 1, doctor.Critical: 2, doctor.Unknown: 3}
 
-// runDoctor is the command "doctor".
 func runDoctor(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	src := sources(q)
 	if q.Machine != nil {
@@ -87,7 +87,6 @@ func printFindings(q *subcmd.Query, r *doctor.Report, all bool) {
 	fmt.Fprintln(out, r.Summary(all))
 }
 
-// lint is the command "lint".
 func lint(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
 	facts := doctor.Gather(ctx, sources(q))
 	if len(facts.Unread) > 0 {
@@ -104,6 +103,7 @@ func lint(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
 	return nil
 }
 
+// Lint is the command "lint".
 var Lint = cmdline.Command{
 	Words: "lint", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(lint),
 	Help: "Check all files of the HA stack and list every problem with its file and line." +

@@ -14,6 +14,7 @@ import (
 const timeHelp = " A time is 03:00 (the last such time), today, yesterday, 'yesterday 03:00', an age such as 90m, 2h or 3d," +
 	" a date such as 2026-11-21, a date with a time, or RFC 3339."
 
+// History is the command "history".
 var History = cmdline.Command{
 	Words: "history", Family: subcmd.FamilyOwn, New: true, Standalone: true, Action: subcmd.Reader(showHistory), Args: []string{"subject"},
 	Help: "Tell what has happened in the cluster, in order and with the cause of each move. It reads the record of this node," +
@@ -57,7 +58,6 @@ var historyClashes = [][2]string{
 	{"why", "subject"}, {"why", "follow"}, {"follow", "until"}, {"export", "subject"}, {"export", "why"}, {"export", "follow"}, {"export", "json"},
 }
 
-// showHistory is the command "history".
 func showHistory(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	given := func(name string) bool {
 		return p.Has(name) && (p.Flag(name) || name != "follow" && name != "json")

@@ -20,13 +20,13 @@ import (
 	"pveha/internal/inert"
 )
 
+// Command is the command "explain".
 var Command = cmdline.Command{
 	Words: "explain", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run), Args: []string{"sid"},
 	Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
 	Options: []cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID), subcmd.JSONOption},
 }
 
-// run is the command "explain".
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	id, err := q.ServiceID(ctx, p.Get("sid"))
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"pveha/hactl/wait"
 )
 
+// Commands are the subcommands of "fence" and "watchdog".
 var Commands = []cmdline.Command{
 	{
 		Words: "fence status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceStatus), Options: []cmdline.Option{subcmd.JSONOption},

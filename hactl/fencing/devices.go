@@ -14,16 +14,16 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// deviceReview is the configured devices, and which of them can be used with the agents of this node.
-type deviceReview struct {
+// DeviceReview is the configured devices, and which of them can be used with the agents of this node.
+type DeviceReview struct {
 	fenceagent.Review
 	all fence.Config
 }
 
 // ReviewDevices removes the unusable devices from c.
-func ReviewDevices(ctx context.Context, q *subcmd.Query, c *fence.Config) deviceReview {
+func ReviewDevices(ctx context.Context, q *subcmd.Query, c *fence.Config) DeviceReview {
 	describe := func(agent string) (*fenceagent.Metadata, error) { return q.Agents.Describe(ctx, agent) }
-	r := deviceReview{fenceagent.Check(c.Devices, describe), *c}
+	r := DeviceReview{fenceagent.Check(c.Devices, describe), *c}
 	c.Devices = r.Usable
 	return r
 }
@@ -39,7 +39,7 @@ func (u unusableDevice) String() string {
 	return fmt.Sprintf("%s: UNUSABLE: line %d: %s", u.Device, u.Line, u.Reason)
 }
 
-func (r deviceReview) unusable(node string) (devices []unusableDevice) {
+func (r DeviceReview) unusable(node string) (devices []unusableDevice) {
 	for _, level := range r.all.Levels(node) {
 		if fault := r.Fault(level.Device, node); fault != nil {
 			devices = append(devices, unusableDevice{level.Device, fault.Line, fault.Err.Error()})

@@ -25,7 +25,7 @@ type Report struct {
 	DamagedFiles []clusterstate.DamagedFile `json:"damaged_files,omitempty"`
 }
 
-// Node is one node in it.
+// Node is one node of a [Report].
 type Node struct {
 	fence.Estimate
 	Promise  ha.Epoch         `json:"promise"`            // seconds; 0: none
@@ -73,6 +73,7 @@ func fenceStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	return clusterstate.FailIfDamaged(q, s)
 }
 
+// OfNode returns what would prove the death of a node, and how far its fencing is.
 func OfNode(s *clusterstate.State, c fence.Config, node string) Node {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
 	n := Node{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Devices: []string{}, Step: s.FenceStep(node)}

@@ -19,7 +19,7 @@ import (
 	"pveha/node/tally"
 )
 
-// Exporter is the [Exporter] of a real node.
+// Exporter is the [subcmd.Exporter] of a real node.
 type Exporter struct {
 	FS        store.Store
 	Node      string
@@ -30,7 +30,7 @@ type Exporter struct {
 // encoder is the program that has the library of Prometheus. It lies beside ha-manager.
 const encoder = "pve-ha-exposition"
 
-// ClusterName implements [Exporter].
+// ClusterName implements [subcmd.Exporter].
 func (e Exporter) ClusterName(ctx context.Context) string {
 	if members, err := e.FS.Members(ctx); err == nil && members.Cluster != nil {
 		return cmp.Or(members.Cluster.Name, e.Node)
@@ -42,12 +42,12 @@ func (e Exporter) ClusterName(ctx context.Context) string {
 	return e.Node
 }
 
-// Counts implements [Exporter].
+// Counts implements [subcmd.Exporter].
 func (e Exporter) Counts(daemon history.Program) (*tally.Counts, error) {
 	return tally.Read(e.CountsDir, daemon)
 }
 
-// Encode implements [Exporter].
+// Encode implements [subcmd.Exporter].
 func (Exporter) Encode(ctx context.Context, families []monitor.Family, format monitor.Format) ([]byte, error) {
 	self, err := os.Executable()
 	if err != nil {

@@ -166,7 +166,7 @@ func (l *machine) peers(ctx context.Context) ([]chronicle.Peer, error) {
 	return peers, nil
 }
 
-// recordCommand implements [Env.Record].
+// recordCommand implements [subcmd.Env.Record].
 func (l *machine) recordCommand(line, user string) {
 	cfg := recorder.Config{Dir: l.cfg.HistoryDir, Source: history.SourceOf(l.cfg.Node, history.Manager), Settings: l.cfg.Settings}
 	chronicle.RecordCommand(cfg, line, user)

@@ -19,6 +19,7 @@ import (
 	"pveha/node/tally"
 )
 
+// Command is the command "metrics".
 var Command = cmdline.Command{
 	Words: "metrics", Family: subcmd.FamilyOwn, New: true, Standalone: true, Action: subcmd.Reader(run),
 	Help: "Print metrics of the cluster and of this node's daemons, for Prometheus and other readers of OpenMetrics." +
@@ -38,7 +39,6 @@ var Command = cmdline.Command{
 	},
 }
 
-// run is the command "metrics".
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	switch {
 	case p.Has("output") && p.Get("output") == "":

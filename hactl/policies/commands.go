@@ -67,6 +67,7 @@ func policyOptions() (common []cmdline.Option, variants []cmdline.Variant) {
 	return common, variants
 }
 
+// Commands returns the subcommands of "policy".
 func Commands() []cmdline.Command {
 	common, variants := policyOptions()
 	var types []string

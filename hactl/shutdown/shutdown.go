@@ -50,6 +50,7 @@ func nodeWaitOption(needs string) cmdline.Option {
 	return o
 }
 
+// Shutdown is the command "cluster shutdown".
 var Shutdown = cmdline.Command{
 	Words: "cluster shutdown", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(clusterShutdown),
 	Help: "Stop all HA guests, the last in the start order first, and disarm HA. Then the nodes can be switched off in any order." +
@@ -62,13 +63,13 @@ var Shutdown = cmdline.Command{
 	},
 }
 
+// Start is the command "cluster start".
 var Start = cmdline.Command{
 	Words: "cluster start", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(clusterStart), Options: []cmdline.Option{nodeWaitOption("")},
 	Help: "Undo 'cluster shutdown': wait for quorum, nodes and storage, arm HA, and start the guests in their order." +
 		" Once it has the command, the master goes on if this is interrupted. Exit status 1: a guest does not run.",
 }
 
-// clusterShutdown is the command "cluster shutdown".
 func clusterShutdown(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	limit := secondsOf(p, "timeout", defaultShutdownLimit)
 	command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(e.Clock.Now().Unix()) + limit}
@@ -141,7 +142,6 @@ func complainOf(q *subcmd.Query, what string, s *clusterstate.State, wrong func(
 	return err
 }
 
-// clusterStart is the command "cluster start".
 func clusterStart(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	watch := clusterWatch{Query: e.Query, command: ha.Command{Kind: ha.CommandClusterStart, Wait: secondsOf(p, "node-wait", defaultNodeWait)}}
 	var s *clusterstate.State

@@ -18,6 +18,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
+// Command is the command "simulate".
 var Command = cmdline.Command{
 	Words: "simulate", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run),
 	Help: "Predict what would happen to the resources if nodes failed now, or if one rebooted or went into maintenance: where they would go," +
@@ -37,7 +38,6 @@ var Command = cmdline.Command{
 	},
 }
 
-// run is the command "simulate".
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	given := slices.DeleteFunc([]string{"fail", "each", "reboot", "maintenance"}, func(name string) bool {
 		return !p.Has(name) || name == "each" && !p.Flag(name)

@@ -14,6 +14,7 @@ var checkOption = cmdline.Option{
 	Help: "Work as a plugin of Nagios, Icinga and the like: print one line, and exit with 0 (OK), 1 (WARNING), 2 (CRITICAL) or 3 (UNKNOWN).",
 }
 
+// Command is the command "status".
 var Command = cmdline.Command{
 	Words: "status", Family: subcmd.FamilyOwn, Help: "Display HA manager status.", Action: subcmd.Reader(run),
 	Options: []cmdline.Option{

@@ -21,7 +21,6 @@ import (
 
 type object = map[string]any
 
-// run is the command "status".
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	switch verbose, json, watch := p.Flag("verbose"), p.Flag("json"), p.Flag("watch"); {
 	case p.Flag("check") && (verbose || json || watch):

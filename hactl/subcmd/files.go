@@ -53,10 +53,12 @@ func ReadConfig[T any](ctx context.Context, q *Query, name string, parse func(st
 	return parsed, nil
 }
 
+// Resources reads resources.cfg.
 func (q *Query) Resources(ctx context.Context) (*hacfg.Resources, error) {
 	return ReadConfig(ctx, q, pmxcfsio.ResourcesFile, hacfg.ParseResources)
 }
 
+// Groups reads groups.cfg.
 func (q *Query) Groups(ctx context.Context) (*hacfg.Groups, error) {
 	return ReadConfig(ctx, q, pmxcfsio.GroupsFile, hacfg.ParseGroups)
 }
@@ -123,6 +125,7 @@ func (q *Query) Services(ctx context.Context, r *hacfg.Resources) (map[ha.SID]ha
 	return services, nil
 }
 
+// WholeConfig reads the rules, the groups, and the resources that have a guest.
 func (q *Query) WholeConfig(ctx context.Context) (c whatif.Config, err error) {
 	resources, err := q.Resources(ctx)
 	if err != nil {
@@ -151,10 +154,12 @@ func ParseCommands(lines []string) (commands []ha.Command) {
 
 // The commands that change policies.
 
+// Policies reads the policy file.
 func (q *Query) Policies(ctx context.Context) (*hacfg.Policies, error) {
 	return ReadConfig(ctx, q, pmxcfsio.PoliciesFile, hacfg.ParsePolicies)
 }
 
+// RegisteredTags returns the tags that only an administrator may set.
 func (q *Query) RegisteredTags(ctx context.Context) ([]string, error) {
 	dc, err := ReadConfig(ctx, q.Quietly(), pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {

@@ -13,6 +13,7 @@ const (
 	maxDigest = 64
 )
 
+// SIDArg returns the argument that names a resource.
 func SIDArg(complete string) cmdline.Option {
 	return cmdline.Option{
 		Name: "sid", Kind: cmdline.String, Help: sidHelp, TypeText: "<type>:<name>",
@@ -20,14 +21,17 @@ func SIDArg(complete string) cmdline.Option {
 	}
 }
 
+// NodeArg returns the argument that names a node.
 func NodeArg(help string, complete string) cmdline.Option {
 	return cmdline.Option{Name: "node", Kind: cmdline.String, Help: help, Required: true, Check: CheckNode, Complete: complete}
 }
 
+// TypeOption returns the option "type".
 func TypeOption(help string, enum []string, required bool) cmdline.Option {
 	return cmdline.Option{Name: "type", Kind: cmdline.String, Help: help, Enum: enum, Required: required}
 }
 
+// BoolOption returns a boolean option; help shows preset as its default.
 func BoolOption(name, help, preset string) cmdline.Option {
 	return cmdline.Option{Name: name, Kind: cmdline.Boolean, Help: help, Default: preset}
 }
@@ -41,6 +45,7 @@ var EditOptions = []cmdline.Option{
 	DigestOption,
 }
 
+// DigestOption is the option for [CheckDigest].
 var DigestOption = cmdline.Option{
 	Name: "digest", Kind: cmdline.String, MaxChars: maxDigest,
 	Help: "Prevent changes if current configuration file has a different digest." +
@@ -76,4 +81,5 @@ const (
 // NodeHelp describes a node that is not the target of a move.
 const NodeHelp = "The cluster node name."
 
+// JSONOption is the option for [Query.PrintJSON].
 var JSONOption = cmdline.Option{Name: "json", Kind: cmdline.Boolean, Help: "Print JSON, for programs."}

@@ -17,6 +17,7 @@ type Page struct{ strings.Builder }
 // Say adds a paragraph.
 func (p *Page) Say(format string, args ...any) { p.Item("", fmt.Sprintf(format, args...)) }
 
+// Item adds a paragraph that is indented behind a mark.
 func (p *Page) Item(mark, text string) {
 	p.WriteString(cmdline.Fill(mark, strings.Repeat(" ", len(mark)), text, cmdline.Columns))
 }

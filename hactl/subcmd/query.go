@@ -22,11 +22,11 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// The action of a command is a Reader or a Writer.
-type (
-	Reader func(ctx context.Context, q *Query, p cmdline.Params) error
-	Writer func(ctx context.Context, e *Edit, p cmdline.Params) error
-)
+// Reader is the action of a command that changes nothing.
+type Reader func(ctx context.Context, q *Query, p cmdline.Params) error
+
+// Writer is the action of any other command.
+type Writer func(ctx context.Context, e *Edit, p cmdline.Params) error
 
 // Query is the environment of a command that only reads.
 type Query struct {
