@@ -6,107 +6,87 @@ import (
 
 	"pveha/crm/usage"
 	"pveha/internal/ha"
-	"pveha/internal/history"
 )
 
-// balance starts one migration if the nodes have been loaded unevenly for long
-// enough, and the migration improves that enough.
-func (r *round) balance() {
-	opts := r.scheduling.AutoRebalance
-	if !opts.Enabled || r.extra || r.cluster() != nil || r.anyMotion() {
-		return // extra rounds do not count: a hold of one means ten seconds
-	}
-	if mode := r.scheduling.Mode; mode != SchedulerStatic && mode != SchedulerDynamic {
-		return
+// balance returns one move if the nodes have been loaded unevenly for long enough, and it improves that enough.
+func (p *placer) balance(configured map[ha.SID]ha.ServiceConfig) (cmd ha.Command, ok bool) {
+	opts, mode := p.settings.AutoRebalance, p.settings.Mode
+	if !opts.Enabled || p.anyMotion() || mode != modeStatic && mode != modeDynamic {
+		return cmd, false
 	}
 	if opts.Threshold <= 0 && opts.Margin <= 0 {
-		r.complain(ha.LevelWarning, "", "auto-rebalance threshold and margin both 0%%, skipping load balancing -"+
+		p.log(ha.LevelWarning, "auto-rebalance threshold and margin both 0%%, skipping load balancing -"+
 			" set at least one to a positive value to avoid migration churn")
-		return
+		return cmd, false
 	}
-	imbalance := r.usage.Imbalance()
+	imbalance := p.usage.Imbalance()
 	if imbalance <= opts.Threshold/100 {
-		r.unevenRounds = 0
-		return
+		p.unevenRounds = 0
+		return cmd, false
 	}
-	r.unevenRounds++
-	if r.unevenRounds < opts.Hold {
-		return
+	if p.unevenRounds++; p.unevenRounds < opts.Hold {
+		return cmd, false
 	}
-	r.unevenRounds = 0
-
-	found, passed, ok := r.suitingMigration(imbalance)
-	if !ok {
-		return
+	p.unevenRounds = 0
+	found, ok, err := p.usage.BestMigration(opts.Method, p.candidates(configured))
+	if err != nil {
+		p.log(ha.LevelWarning, "%v", err)
 	}
-	sid, target := found.SID, found.Target
-	task := taskRelocate
-	if sid.Type() == "vm" {
-		task = taskMigrate
+	if !ok || (imbalance-found.Imbalance)/imbalance < opts.Margin/100 {
+		return cmd, false
 	}
-	r.log(ha.LevelInfo, sid, "auto rebalance - %s %s to %s (expected change for imbalance from %.1f%% to %.1f%%)",
-		task, sid, target, 100*imbalance, 100*found.Imbalance)
-	cmd := ha.Command{Kind: ha.CommandKind(task), SID: sid, Node: target}
-	r.queueMotion(cmd, cmd.Name(), history.Reason{Cause: history.CauseBalance, Imbalance: []float64{imbalance, found.Imbalance}, Passed: passed})
+	cmd = ha.Command{Kind: ha.CommandRelocate, SID: found.SID, Node: found.Target}
+	if cmd.SID.Type() == "vm" {
+		cmd.Kind = ha.CommandMigrate
+	}
+	p.log(ha.LevelInfo, "auto rebalance - %s %s to %s (expected change for imbalance from %.1f%% to %.1f%%)",
+		cmd.Kind, cmd.SID, cmd.Node, 100*imbalance, 100*found.Imbalance)
+	return cmd, true
 }
 
-// candidates returns every bundle of services that can move, with its possible
-// targets.
-func (r *round) candidates() []usage.Candidate {
-	bundles := r.bundles()
-	var found []usage.Candidate
+// anyMotion reports whether any service moves or is about to.
+func (p *placer) anyMotion() bool {
+	for _, s := range p.services {
+		if s.State == ha.Migrate || s.State == ha.Relocate || len(s.Cmd) > 0 && (s.Cmd[0] == taskMigrate || s.Cmd[0] == taskRelocate) {
+			return true
+		}
+	}
+	return false
+}
+
+// candidates returns every bundle of services that can move, with its possible targets.
+func (p *placer) candidates(configured map[ha.SID]ha.ServiceConfig) (found []usage.Candidate) {
+	bundles := map[ha.SID][]ha.SID{}
+	for _, sid := range p.services.sids() {
+		if members := p.bundle(sid, configured); members != nil {
+			bundles[members[0]] = members
+		}
+	}
 	for _, leader := range slices.Sorted(maps.Keys(bundles)) {
-		_, preferred := r.rules.NodeAffinity(leader, r.targets(r.services[leader].Node))
-		nodes := r.rules.ResourceAffinity(leader, r.places).KeepApart(preferred)
-		nodes = without(nodes, []string{r.services[leader].Node})
-		nodes = slices.DeleteFunc(nodes, func(node string) bool {
-			return slices.ContainsFunc(bundles[leader], func(sid ha.SID) bool { return r.pauseLeft(sid, node) > 0 })
-		})
-		if len(nodes) == 0 {
-			continue
-		}
-		found = append(found, usage.Candidate{Leader: leader, Resources: bundles[leader], Nodes: nodes})
-	}
-	return found
-}
-
-// bundles returns the started services, grouped with those that they have to stay
-// together with, by the first member of each group. It leaves out groups with a member
-// that moves or must not be moved for balance, and groups that are not on one node.
-func (r *round) bundles() map[ha.SID][]ha.SID {
-	found := map[ha.SID][]ha.SID{}
-	for _, sid := range r.sids() {
-		if r.services[sid].State != ha.Started || !r.configured[sid].AutoRebalance {
-			continue
-		}
-		if members, ok := r.bundle(sid); ok {
-			found[members[0]] = members
+		_, preferred := p.rules.NodeAffinity(leader, p.usage.Nodes())
+		nodes := without(p.rules.ResourceAffinity(leader, p.places).KeepApart(preferred), p.services[leader].Node)
+		if len(nodes) > 0 {
+			found = append(found, usage.Candidate{Leader: leader, Resources: bundles[leader], Nodes: nodes})
 		}
 	}
 	return found
 }
 
-func (r *round) bundle(sid ha.SID) (members []ha.SID, ok bool) {
-	members = []ha.SID{sid}
-	node := r.services[sid].Node
-	together := true
-	for _, other := range r.rules.Together(sid) {
-		s := r.services[other]
-		if s == nil {
-			continue
+// bundle returns a started service with the started ones that have to stay together with it, sorted. It returns
+// nil if one of them must not be moved for balance, or is on another node.
+func (p *placer) bundle(sid ha.SID, configured map[ha.SID]ha.ServiceConfig) (members []ha.SID) {
+	if p.services[sid].State != ha.Started {
+		return nil
+	}
+	for _, member := range append([]ha.SID{sid}, p.rules.Together(sid)...) {
+		switch s := p.services[member]; {
+		case s == nil || s.State != ha.Started:
+		case !configured[member].AutoRebalance || s.Node != p.services[sid].Node:
+			return nil
+		default:
+			members = append(members, member)
 		}
-		if s.State == ha.Migrate || s.State == ha.Relocate {
-			return nil, false
-		}
-		if s.State != ha.Started {
-			continue
-		}
-		if !r.configured[other].AutoRebalance {
-			return nil, false
-		}
-		together = together && s.Node == node
-		members = append(members, other)
 	}
 	slices.Sort(members)
-	return members, together
+	return members
 }

@@ -1,77 +1,72 @@
 package perlcrm
 
 import (
+	"slices"
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/history"
 )
 
-// takeCommands empties the queue of CRM commands. Commands for nodes and for the stack
-// take effect here. Those for services wait in the service's status until its next step.
-func (r *round) takeCommands() error {
-	if r.behind() {
-		return nil // they stay in the queue, where the next master finds them
-	}
-	queue, err := r.env.TakeCommands()
+// The tasks of a CRM command for a service.
+const (
+	taskMigrate  = "migrate"
+	taskRelocate = "relocate"
+	taskStop     = "stop"
+)
+
+// takeCommands empties the queue of CRM commands. Commands for nodes and for the stack take effect here.
+// Those for services wait in the service's entry until its next step.
+func (m *manager) takeCommands() error {
+	queue, err := m.env.TakeCommands()
 	if err != nil {
-		return r.writeFailed(err)
+		return err
 	}
-	r.inputs.Commands = queue
 	for _, line := range ha.CommandLines(queue) {
-		r.Record.Record(history.CommandEvent(line))
 		cmd, err := ha.ParseCommand(line)
 		if err != nil {
-			r.refuse(ha.LevelErr, "", "%v", err)
-			r.notUnderstood(line)
+			m.log(ha.LevelErr, "%v", err)
 			continue
 		}
 		if strings.HasPrefix(line, "{") {
 			line = cmd.Name()
 		}
-		r.obey(cmd, line)
+		m.obey(cmd, line)
 	}
 	return nil
 }
 
-func (r *round) obey(cmd ha.Command, line string) {
-	s := r.services[cmd.SID]
-	switch {
-	case cmd.SID == "": // it is not about a service
-	case s == nil:
-		r.refuse(ha.LevelErr, cmd.SID, "crm command error - no such service: %s", line)
-		return
-	case s.Raw != nil:
-		r.refuse(ha.LevelErr, cmd.SID, "crm command error - status of service '%s' cannot be read: %s", cmd.SID, line)
+func (m *manager) obey(cmd ha.Command, line string) {
+	s := m.services[cmd.SID]
+	if cmd.SID != "" && s == nil {
+		m.log(ha.LevelErr, "crm command error - no such service: %s", line)
 		return
 	}
 	switch cmd.Kind {
 	case ha.CommandMigrate, ha.CommandRelocate:
 		switch {
-		case !r.nodes.Online(cmd.Node):
-			r.refuse(ha.LevelErr, cmd.SID, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
+		case !m.nodes.online(cmd.Node):
+			m.log(ha.LevelErr, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
 		case s.Node == cmd.Node:
-			r.refuse(ha.LevelInfo, cmd.SID, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
+			m.log(ha.LevelInfo, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
 		default:
-			r.queueMotion(cmd, line, history.Reason{Cause: history.CauseCommand})
+			m.queueMotion(cmd, line)
 		}
 	case ha.CommandStop:
-		r.log(ha.LevelInfo, cmd.SID, "got crm command: %s", line)
+		m.log(ha.LevelInfo, "got crm command: %s", line)
 		setCommand(s, taskStop, cmd.Timeout, "")
 	case ha.CommandEnableMaintenance:
-		r.enableMaintenance(cmd.Node)
+		m.enableMaintenance(cmd.Node)
 	case ha.CommandDisableMaintenance:
-		r.disableMaintenance(cmd.Node)
+		if state := m.nodes.state(cmd.Node); state != ha.NodeMaintenance {
+			m.log(ha.LevelWarning, "clearing maintenance of node %s requested, but it's in state %s", cmd.Node, state)
+		}
+		m.requestMaintenance(cmd.Node, false)
 	case ha.CommandDisarm:
-		r.requestDisarm(cmd.Mode)
+		m.requestDisarm(cmd.Mode)
 	case ha.CommandArm:
-		r.arm()
-	case ha.CommandConfirm:
-		r.confirm(cmd.Node, cmd.Confirmation, line)
-	case ha.CommandClusterShutdown:
-		r.shutDownCluster(cmd, line)
-	case ha.CommandClusterStart:
-		r.startCluster(cmd, line)
+		m.arm()
+	case ha.CommandConfirm, ha.CommandClusterShutdown, ha.CommandClusterStart:
+		m.log(ha.LevelErr, "unable to parse crm command: %s", line)
 	}
 }
 
@@ -81,34 +76,57 @@ func setCommand(s *ha.ServiceStatus, task, argument string, options ha.MigrateOp
 	delete(s.Extra, "cmd")
 }
 
-func (r *round) enableMaintenance(node string) {
+// queueMotion queues a command to move a service, and the same for the services that have to stay together
+// with it. When the rules forbid the move it logs every reason instead.
+func (m *manager) queueMotion(cmd ha.Command, line string) {
+	task, sid, target := string(cmd.Kind), cmd.SID, cmd.Node
+	motion := m.placer.motion(sid, target, m.configured[sid].Failback)
+	if motion.Forbidden {
+		m.log(ha.LevelErr, "crm command '%s' error - service '%s' is not allowed on node '%s'", line, sid, target)
+	}
+	for _, other := range motion.Apart {
+		m.log(ha.LevelErr, "crm command '%s' error - service '%s' on node '%s' in negative affinity with service '%s'", line, other, target, sid)
+	}
+	if motion.Blocked() {
+		return
+	}
+	m.log(ha.LevelInfo, "got crm command: %s", line)
+	setCommand(m.services[sid], task, target, cmd.Options)
+	for _, other := range motion.Along {
+		s := m.services[other]
+		if s.Node == target || s.Target == target {
+			continue
+		}
+		m.log(ha.LevelInfo, "crm command '%s' - %s service '%s' to node '%s' (service '%s' in positive affinity with service '%s')",
+			line, task, other, target, other, sid)
+		options := cmd.Options
+		if other.Type() != sid.Type() {
+			options = options.Only(func(name string) bool { return slices.Contains(m.cfg.MigrateOptions[other.Type()], name) })
+		}
+		setCommand(s, task, target, options)
+	}
+}
+
+func (m *manager) enableMaintenance(node string) {
 	level := ha.LevelErr
-	reason := r.status.MaintenanceRefusalIn(node, r.nodes.State(node))
+	reason := m.status.MaintenanceRefusalIn(node, m.nodes.state(node))
 	switch reason {
 	case "":
-		r.requestMaintenance(node, true)
+		m.requestMaintenance(node, true)
 		return
 	case ha.RefusalDisarmed:
 		level = ha.LevelWarning
 	case ha.RefusalRequested:
 		level = ha.LevelInfo
 	}
-	r.refuseNode(level, node, "ignoring maintenance mode request for node '"+node+"' - "+reason)
+	m.log(level, "ignoring maintenance mode request for node '%s' - %s", node, reason)
 }
 
-func (r *round) disableMaintenance(node string) {
-	if state := r.nodes.State(node); state != ha.NodeMaintenance {
-		r.logNode(ha.LevelWarning, node,
-			"clearing maintenance of node "+node+" requested, but it's in state "+string(state))
+func (m *manager) requestMaintenance(node string, on bool) {
+	if m.status.NodeRequest == nil {
+		m.status.NodeRequest = map[string]ha.NodeRequest{}
 	}
-	r.requestMaintenance(node, false)
-}
-
-func (r *round) requestMaintenance(node string, on bool) {
-	if r.status.NodeRequest == nil {
-		r.status.NodeRequest = map[string]ha.NodeRequest{}
-	}
-	req := r.status.NodeRequest[node]
+	req := m.status.NodeRequest[node]
 	req.Maintenance, req.Raw = on, nil
-	r.status.NodeRequest[node] = req
+	m.status.NodeRequest[node] = req
 }

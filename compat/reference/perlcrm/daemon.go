@@ -3,84 +3,48 @@ package perlcrm
 import (
 	"crypto/rand"
 	"encoding/base64"
-	"fmt"
+	"errors"
 
-	"pveha/crm/nodestate"
+	"pveha/compat/reference/perllock"
 	"pveha/internal/ha"
-	"pveha/internal/history"
-	"pveha/internal/lease"
 )
 
 const (
-	// masterRoundTime is the least time between the starts of two full rounds of
-	// the master, in seconds.
-	masterRoundTime = 10
-	// fencingRoundTime is the same between any two rounds while a node waits to be
-	// fenced, so that the master gets its lock soon after it expires. The Perl stack
-	// has no such rounds.
-	fencingRoundTime = 2
-	// quorumWait is the pause without quorum or work, in seconds. A slave of the Perl
-	// stack tries for the lock for as long.
+	// roundTime is the time between the starts of two rounds of the master, in seconds.
+	roundTime = 10
+	// quorumWait is the pause without quorum or work, in seconds.
 	quorumWait = 5
-	// eventWait is the same when the CRM relies on events.
-	eventWait = 10
-	// retryWait is the pause of a slave while the manager lock may expire, in seconds.
-	retryWait = 1
-	// idleRounds is after how many full rounds without a configured service the master
-	// releases lock and watchdog: a quarter of an hour. The LRM waits for less, so no
-	// LRM is left without a master.
+	// yieldTime is for how long a node without a working watchdog does not try for the lock, in seconds.
+	yieldTime = 5
+	// idleRounds is after how many rounds without a configured service the master releases lock and watchdog.
 	idleRounds = 90
 )
 
 // Config holds what a CRM needs beside its environment.
 type Config struct {
-	// NewUID returns the UID of a new order to an LRM, which must be unique in the
-	// cluster for ever. Nil: random.
+	// NewUID returns the UID of a new order to an LRM. Nil: random.
 	NewUID func(state ha.ServiceState) string
 	// OnChange, when set, is called for every change of a service's state.
 	OnChange func(sid ha.SID, from, to ha.ServiceState)
-	// Record takes the decisions, the commands and the proofs of a death, for the history. Nil: none.
-	Record history.Sink
-	// Observer follows the rounds of the master. Nil: none.
-	Observer Observer
-	// MigrateOptions are the options of a migration that each type of service knows. Nil:
-	// [ha.GuestOptions].
+	// MigrateOptions are the options of a migration that each type of service knows. Nil: [ha.GuestOptions].
 	MigrateOptions map[string][]string
-	// StatusSize is how many bytes the manager status may have. Zero: [ha.MaxStatusSize].
-	StatusSize int
 }
 
 // CRM is the cluster resource manager of one node.
 type CRM struct {
 	env Env
 	cfg Config
+	log logger
 
 	state    ha.CRMState
-	manager  *Manager     // set while master
-	lock     *lease.Lease // the manager lock and its watchdog
-	disarmed bool         // the stack is fully disarmed: no watchdog needed
+	manager  *manager // set while master
+	lock     *perllock.Lock
+	disarmed bool // the stack is fully disarmed: no watchdog needed
 
-	pace      ha.Pace
-	full      bool // this round is a full one, see ha.Pace
-	idle      int  // full rounds as master without anything to manage
-	refreshed bool // the view of the cluster file system is consistent
+	began     ha.Epoch // of this round
+	refreshed bool     // the view of the cluster file system is consistent
+	idle      int      // rounds as master without anything to manage
 	stopping  bool
-
-	// seen is when each node was online last. It is empty without quorum, and unless the
-	// stack is native.
-	seen        nodestate.Sightings
-	seenUpdated ha.Epoch
-	// returned has the nodes whose agent lock this node has certainly released, see
-	// returnLocks.
-	returned map[string]bool
-	prover   *prover
-	takeover takeover
-
-	abstainUntil  ha.Epoch // see giveWayIfStuck
-	gaveWayNotice ha.Epoch // when it last sent a notice of that
-
-	complaints  complaints
-	statusError string // why the manager status cannot be read, as the log says already
 }
 
 // New returns a CRM that waits for quorum.
@@ -88,31 +52,28 @@ func New(env Env, cfg Config) *CRM {
 	if cfg.NewUID == nil {
 		cfg.NewUID = randomUID
 	}
-	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.Sightings{}, returned: map[string]bool{}, complaints: complaints{}}
-	c.lock, c.prover = c.newLease(), newProver(env)
-	if w, waits := env.(Waiter); waits && cfg.native() {
-		w.WhileWaiting(c.lock.Progress) // only the master changes the configuration
+	if cfg.MigrateOptions == nil {
+		cfg.MigrateOptions = ha.GuestOptions
 	}
-	c.logState(ha.CRMWaitForQuorum)
+	c := &CRM{env: env, cfg: cfg, log: loggerOf(env), state: ha.CRMStartup}
+	c.lock = perllock.New(env, perllock.Config{
+		Refresh: env.ManagerLock, Exempt: c.needsNoWatchdog,
+		Complain: func(format string, args ...any) { c.log(ha.LevelErr, format, args...) },
+	})
+	c.enter(ha.CRMWaitForQuorum)
 	return c
 }
 
-// randomUID returns 22 characters, as many as the orders of the Perl stack
-// have.
 func randomUID(ha.ServiceState) string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails
 	return base64.RawStdEncoding.EncodeToString(b[:])
 }
 
-// native reports whether the CRM decides for itself, and not as the Perl stack.
-func (cfg Config) native() bool { return false }
-
 // State returns the daemon's state.
 func (c *CRM) State() ha.CRMState { return c.state }
 
-// RequestShutdown makes the daemon end in its next round. A master releases the manager
-// lock first.
+// RequestShutdown makes the daemon end in its next round.
 func (c *CRM) RequestShutdown() {
 	if !c.stopping {
 		c.log(ha.LevelInfo, "server received shutdown request")
@@ -120,180 +81,186 @@ func (c *CRM) RequestShutdown() {
 	c.stopping = true
 }
 
-// Iterate is one round of the daemon: it changes the daemon's state if it has to, does
-// the work of that state and sleeps. It returns false when the daemon has to end.
-// Failures are logged, and the next round tries again. An error is returned only for a
-// bug in the daemon.
-//
-// A round of the master that begins less than ten seconds after the last full one is an
-// extra round, brought by an event. It decides and acts as any other, but neither
-// refreshes the lock nor counts.
+// Iterate is one round of the daemon: it changes the daemon's state if it has to, does the work of that state
+// and sleeps. It returns false when the daemon has to end. Failures are logged, and the next round tries again.
 func (c *CRM) Iterate() (alive bool, err error) {
 	c.refreshed = c.env.Refresh()
-	c.full = c.pace.Full(c.env.Monotonic(), c.roundTime())
-	if c.full {
-		clear(c.complaints)
+	c.began = c.env.Monotonic()
+	switch {
+	case c.state == ha.CRMMaster:
+		c.stayMaster()
+	case !c.hasWork():
+		c.enter(ha.CRMWaitForQuorum)
+	case c.takeLock():
+		c.enter(ha.CRMMaster)
+	default:
+		c.enter(ha.CRMSlave)
 	}
-	c.watchNodes()
-	c.readFencing()
-	if c.state == ha.CRMMaster && !c.full && !c.stopping && (!c.refreshed || !c.env.Quorate()) {
-		// Only a full round decides whether quorum is lost: an event must not make the
-		// master give up sooner than it would without.
-		c.endRound()
-		return true, nil
-	}
-	c.changeState()
-	if c.stopping && (c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave) {
-		return false, nil
-	}
-	switch c.state {
-	case ha.CRMWaitForQuorum:
-		wait := ha.Epoch(quorumWait)
-		if c.cfg.native() {
-			wait = eventWait
+	switch {
+	case c.state == ha.CRMMaster && c.stopping:
+		c.resign()
+	case c.state == ha.CRMMaster:
+		if err := c.manage(); err != nil {
+			c.log(ha.LevelErr, "got unexpected error - %v", err)
 		}
-		c.sleepUntil(c.env.Monotonic() + wait)
+		c.env.SleepUntil(c.began + roundTime)
 		return true, nil
-	case ha.CRMSlave:
-		if c.lockHeldElsewhere() {
-			c.sleepUntil(c.env.Monotonic() + eventWait)
-		} else if c.cfg.native() { // otherwise the tries for the lock were the pause
-			c.sleepUntil(c.env.Monotonic() + retryWait)
-		}
-		return true, nil
-	case ha.CRMMaster:
-		return c.masterRound(), nil
-	case ha.CRMLostManagerLock:
-		// From here on the manager runs no more rounds.
-		c.closeWatchdog()
-		if c.stopping {
+	case c.state == ha.CRMLostManagerLock:
+		if c.closeWatchdog(); c.stopping {
 			return false, nil
 		}
 		c.enter(ha.CRMWaitForQuorum)
+	case c.state == ha.CRMWaitForQuorum && !c.stopping: // the pause of a slave is its tries for the lock
+		c.env.SleepUntil(c.env.Monotonic() + quorumWait)
 		return true, nil
-	case ha.CRMStartup:
 	}
-	return true, fmt.Errorf("got unexpected status '%s'", c.state)
+	return !c.stopping, nil
 }
 
-// roundTime is the time between full rounds in the state that the CRM is in.
-func (c *CRM) roundTime() ha.Epoch {
-	if c.state == ha.CRMMaster {
-		return masterRoundTime
-	}
-	return quorumWait
-}
-
-func (c *CRM) changeState() {
-	switch c.state {
-	case ha.CRMWaitForQuorum, ha.CRMSlave:
-		switch current := c.refreshed && c.current(); {
-		case c.abstains() || !c.hasWork():
-			c.enter(ha.CRMWaitForQuorum)
-		case !current:
-			c.enter(ha.CRMWaitForQuorum)
-			c.switchOffAwaited()
-		default:
-			c.replaceLostMaster()
-			c.becomeMasterOr(ha.CRMSlave)
-		}
-	case ha.CRMLostManagerLock:
-		if _, ok := c.healthy(); ok {
-			c.becomeMasterOr(ha.CRMLostManagerLock)
-		}
-	case ha.CRMMaster:
-		c.stayMaster()
-	case ha.CRMStartup:
-	}
-}
-
-// current reports whether this node has proof that its files are not old. The Perl stack needs none.
-func (c *CRM) current() bool { return !c.cfg.native() || c.env.Current() }
-
-func (c *CRM) becomeMasterOr(other ha.CRMState) {
-	if c.takeLock() {
-		c.enter(ha.CRMMaster)
-	} else {
-		c.enter(other)
-	}
-}
-
+// stayMaster refreshes the lock, and gives it up after idleRounds without work.
 func (c *CRM) stayMaster() {
-	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.hasRival()
-	if !c.full && !c.stopping && !rival && c.current() {
-		return // the lock was taken less than ten seconds ago, and lives for 120
-	}
 	if !c.takeLock() {
 		c.enter(ha.CRMLostManagerLock)
-		return
-	}
-	if rival {
-		c.readAgain()
-	}
-	if !c.full {
 		return
 	}
 	if !c.mayIdle() {
 		c.idle = 0
 		return
 	}
-	c.idle++
-	if c.idle <= idleRounds {
+	if c.idle++; c.idle <= idleRounds {
 		return
 	}
 	c.idle = 0
-	c.log(ha.LevelInfo, fmt.Sprintf("cluster had no service configured for %d rounds, going idle.", idleRounds))
-	c.releaseLock()
+	c.log(ha.LevelInfo, "cluster had no service configured for %d rounds, going idle.", idleRounds)
+	c.env.ReleaseManagerLock()
 	c.closeWatchdog()
 	c.enter(ha.CRMWaitForQuorum)
 }
 
-// enter changes the daemon's state. The manager lives exactly as long as the
-// daemon is master.
+// enter changes the daemon's state. The manager lives exactly as long as the daemon is master.
 func (c *CRM) enter(state ha.CRMState) {
 	if state == c.state {
 		return
 	}
-	c.logState(state)
-	c.manager = nil
-	// What devices confirm counts only for the role that began it, and for the master that
-	// this round's takeover makes.
-	c.prover.haltDevices(c.takeover.master)
-	if state != ha.CRMMaster {
-		return
-	}
-	c.pace.Reset() // the next full round is due in ten seconds
-	c.full = c.pace.Full(c.env.Monotonic(), masterRoundTime)
-	// After an error the round tries again, and logs it.
-	if m, err := c.takeOver(); err == nil {
-		c.manager = m
+	c.log(ha.LevelInfo, "status change %s => %s", c.state, state)
+	c.state, c.manager = state, nil
+	if state == ha.CRMMaster {
+		c.began = c.env.Monotonic()
+		c.manager, _ = newManager(c.env, c.cfg, c.lock) // after an error the round tries again, and logs it
 	}
 }
 
-func (c *CRM) takeOver() (*Manager, error) {
-	m, err := newManager(c.env, c.cfg, c.lock)
+// manage does the work of the master.
+func (c *CRM) manage() (err error) {
+	if !c.refreshed {
+		c.log(ha.LevelNotice, "temporary inconsistent cluster state (cfs restart?), skip round")
+		return nil
+	}
+	if c.manager == nil {
+		if c.manager, err = newManager(c.env, c.cfg, c.lock); err != nil {
+			return err
+		}
+	}
+	if err := c.manager.round(); err != nil {
+		return err
+	}
+	switch disarmed := c.manager.fullyDisarmed; {
+	case disarmed && !c.disarmed:
+		c.log(ha.LevelInfo, "HA stack fully disarmed, releasing CRM watchdog")
+		c.closeWatchdog()
+	case !disarmed && c.disarmed:
+		c.log(ha.LevelInfo, "re-arming HA stack") // the next round opens the watchdog
+	}
+	c.disarmed = c.manager.fullyDisarmed
+	return nil
+}
+
+// resign releases the manager lock, so that another node need not wait until it expires.
+func (c *CRM) resign() {
+	c.closeWatchdog()
+	c.log(ha.LevelInfo, "voluntary release CRM lock")
+	if !c.env.ReleaseManagerLock() {
+		c.log(ha.LevelNotice, "CRM lock release failed, let the lock timeout")
+	}
+}
+
+// takeLock takes or refreshes the manager lock. A node without a working watchdog leaves it to another.
+func (c *CRM) takeLock() bool {
+	err := c.lock.Take()
+	if err != nil && !errors.Is(err, perllock.ErrRefused) {
+		c.log(ha.LevelErr, "giving up the manager lock - %v", err)
+		c.env.ReleaseManagerLock()
+		c.env.Sleep(yieldTime)
+	}
+	return err == nil
+}
+
+// needsNoWatchdog reports whether the stack is disarmed.
+func (c *CRM) needsNoWatchdog() bool {
+	if c.disarmed {
+		return true
+	}
+	if ms, err := c.env.ReadManagerStatus(); err == nil && ms.Disarm != nil && ms.Disarm.State == ha.Disarmed {
+		c.log(ha.LevelInfo, "taking over as disarmed master, skipping watchdog")
+		c.disarmed = true
+	}
+	return c.disarmed
+}
+
+func (c *CRM) closeWatchdog() {
+	if err := c.lock.Disarm(); err != nil {
+		c.log(ha.LevelErr, "watchdog close failed - %v", err)
+	}
+}
+
+// healthy returns the manager status, and whether this node may be master.
+func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
+	ms, err := c.env.ReadManagerStatus()
 	if err != nil {
-		return nil, err
+		c.log(ha.LevelErr, "could not read manager status: %v", err)
+		return nil, false
 	}
-	m.fencing.returned, m.prover = c.returned, c.prover
-	if c.env.Monotonic()-c.seenUpdated <= maxSeenGap {
-		m.nodes.Remember(c.seen)
-	}
-	return m, nil
+	self := c.env.NodeName()
+	return ms, c.env.Quorate() && c.refreshed && ha.CountFencedServices(ms.ServiceStatus, self) == 0 && ms.NodeStatus[self] != ha.NodeFence
 }
 
-func (c *CRM) logState(state ha.CRMState) {
-	c.log(ha.LevelInfo, fmt.Sprintf("status change %s => %s", c.state, state))
-	c.state = state
-}
-
-// complain logs what every full round repeats until its cause is gone.
-func (c *CRM) complain(level ha.Level, text string) {
-	if c.complaints.due(text, c.full) {
-		c.log(level, text)
+// configured reports whether any service is configured, and whether that is known.
+func (c *CRM) configured() (some, known bool) {
+	services, _, err := c.env.Services()
+	if err != nil {
+		c.log(ha.LevelErr, "could not read service config: %v", err)
+		return false, false
 	}
+	return len(services) > 0, true
 }
 
-func (c *CRM) log(level ha.Level, text string) {
-	c.env.Log(ha.Entry{Level: level, Text: text})
+// hasWork reports whether the cluster needs a master and this node may be it.
+func (c *CRM) hasWork() bool {
+	ms, ok := c.healthy()
+	if !ok {
+		return false
+	}
+	if some, known := c.configured(); some || !known {
+		return some
+	}
+	if master := ms.MasterNode; master != "" && master != c.env.NodeName() && ms.NodeStatus[master] == ha.NodeOnline {
+		return false // the other master handles what is left
+	}
+	for node, state := range ms.NodeStatus {
+		if state == ha.NodeMaintenance && !ms.NodeRequest[node].Maintenance {
+			return true // its maintenance is over, and it has to become online again
+		}
+	}
+	pending, err := c.env.CommandsPending()
+	return err == nil && pending || len(ms.ServiceStatus) > 0 || ms.Disarm != nil
+}
+
+// mayIdle reports whether a master has nothing to do.
+func (c *CRM) mayIdle() bool {
+	ms, ok := c.healthy()
+	if !ok || ms.Disarm != nil || len(ms.ServiceStatus) > 0 {
+		return false
+	}
+	some, known := c.configured()
+	return known && !some
 }

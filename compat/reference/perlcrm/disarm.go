@@ -1,212 +1,108 @@
 package perlcrm
 
 import (
-	"fmt"
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/internal/history"
 	"pveha/internal/release"
 )
 
-// requestDisarm starts to suspend the HA stack.
-func (r *round) requestDisarm(mode ha.DisarmMode) {
-	if d := r.status.Disarm; d != nil {
-		r.refuse(ha.LevelNotice, "", "ignoring disarm-ha command - already in disarm state (%s)", d.State)
+// requestDisarm starts to suspend the HA stack, if every node knows of that.
+func (m *manager) requestDisarm(mode ha.DisarmMode) {
+	if d := m.status.Disarm; d != nil {
+		m.log(ha.LevelNotice, "ignoring disarm-ha command - already in disarm state (%s)", d.State)
 		return
 	}
-	if why := r.cannotDisarm(); why != "" {
-		r.refuse(ha.LevelErr, "", "crm command 'disarm-ha %s' error - %s", mode, why)
-		return
-	}
-	r.log(ha.LevelInfo, "", "got crm command: disarm-ha %s", mode)
-	if mode == ha.DisarmIgnore {
-		for _, sid := range r.sids() {
-			r.log(ha.LevelInfo, sid, "disarm: suspending HA tracking for service '%s'", sid)
-		}
-	}
-	if r.cluster() != nil { // a person takes over
-		r.status.Proofs.Cluster = nil
-	}
-	r.status.Disarm = &ha.Disarm{Mode: mode, State: ha.Disarming}
-}
-
-// cannotDisarm returns why the stack must not be disarmed, or "". An old node does not
-// know of disarming and goes on as usual. As master it would arm the stack again without
-// a word. It would also take the lock that an LRM has released for the proof that its
-// node is dead, while the guests there run.
-func (r *round) cannotDisarm() string {
-	nodes, err := r.releases()
-	switch {
+	switch nodes, err := m.nodes.releases(); {
 	case err != nil:
-		return fmt.Sprintf("cannot tell whether every node knows it: %v", err)
+		m.log(ha.LevelErr, "crm command 'disarm-ha %s' error - cannot tell whether every node knows it: %v", mode, err)
+		return
 	case len(nodes.Lack(release.Disarm)) > 0:
-		return nodes.Unsupported(release.Disarm)
-	}
-	return ""
-}
-
-// warnOfOldNodes logs that a node has joined the disarmed cluster that does not know of
-// disarming.
-func (r *round) warnOfOldNodes() {
-	if nodes, err := r.releases(); err == nil && len(nodes.Lack(release.Disarm)) > 0 {
-		r.complain(ha.LevelWarning, "", "HA stack is disarmed, which an old node does not know: it must not become master - %s",
-			nodes.Unsupported(release.Disarm))
-	}
-}
-
-// arm ends the suspension.
-func (r *round) arm() {
-	if r.status.Disarm == nil {
-		r.refuse(ha.LevelNotice, "", "ignoring arm-ha command - HA stack is not disarmed")
+		m.log(ha.LevelErr, "crm command 'disarm-ha %s' error - %s", mode, nodes.Unsupported(release.Disarm))
 		return
 	}
-	r.log(ha.LevelInfo, "", "got crm command: arm-ha")
-	if r.cluster() != nil {
-		r.enterPhase(ha.ClusterStarting)
+	m.log(ha.LevelInfo, "got crm command: disarm-ha %s", mode)
+	if mode == ha.DisarmIgnore {
+		for _, sid := range m.services.sids() {
+			m.log(ha.LevelInfo, "disarm: suspending HA tracking for service '%s'", sid)
+		}
 	}
-	r.rearm()
+	m.status.Disarm = &ha.Disarm{Mode: mode, State: ha.Disarming}
 }
 
-func (r *round) rearm() {
-	if r.status.Disarm.Mode == ha.DisarmIgnore {
-		r.followManualMoves()
+// arm ends the suspension, and follows the guests that were moved by hand meanwhile.
+func (m *manager) arm() {
+	d := m.status.Disarm
+	if d == nil {
+		m.log(ha.LevelNotice, "ignoring arm-ha command - HA stack is not disarmed")
+		return
 	}
-	r.renewOrders()
-	r.status.Disarm = nil
+	m.log(ha.LevelInfo, "got crm command: arm-ha")
+	if m.status.Disarm = nil; d.Mode != ha.DisarmIgnore {
+		return
+	}
+	for _, sid := range m.services.sids() {
+		s := m.services[sid]
+		if cfg, ok := m.configured[sid]; ok && cfg.Node != s.Node && s.State != ha.Fence && s.State != ha.Recovery {
+			m.log(ha.LevelInfo, "service '%s': updating node '%s' => '%s' (changed while disarmed)", sid, s.Node, cfg.Node)
+			s.Node, s.Guarded, s.UID = cfg.Node, false, m.cfg.NewUID(s.State)
+		}
+	}
 }
 
-// followManualMoves corrects the nodes of services whose guests were moved by hand while
-// the stack was disarmed. A service whose node is being fenced is corrected after that:
-// otherwise its new node would be fenced in place of the old one.
-func (r *round) followManualMoves() {
-	for _, sid := range r.sids() {
-		s := r.services[sid]
-		cfg, ok := r.configured[sid]
-		if !ok || s.Raw != nil || cfg.Node == s.Node || s.State == ha.Fence || s.State == ha.Recovery {
+// disarm continues to suspend the stack. It returns the services that are being fenced, recovered or moved,
+// which go on until that is done. All others are suspended at once.
+func (m *manager) disarm() (busy []ha.SID) {
+	if nodes, err := m.nodes.releases(); err == nil && len(nodes.Lack(release.Disarm)) > 0 {
+		m.log(ha.LevelWarning, "HA stack is disarmed, which an old node does not know: it must not become master - %s", nodes.Unsupported(release.Disarm))
+	}
+	var others []ha.SID
+	for _, sid := range m.services.sids() {
+		state, level := m.services[sid].State, ha.LevelInfo
+		switch {
+		case !state.DefersDisarm():
+			others = append(others, sid)
 			continue
-		}
-		r.log(ha.LevelInfo, sid, "service '%s': updating node '%s' => '%s' (changed while disarmed)",
-			sid, s.Node, cfg.Node)
-		r.decided(sid, cfg.Node, history.Reason{Cause: history.CauseFound})
-		s.Node, s.Guarded = cfg.Node, false
-		s.UID = r.NewUID(s.State) // the results of the old node do not count for the new one
-	}
-}
-
-// disarm continues to suspend the stack. Services that are being fenced, recovered or
-// moved go on until that is done: as long as there are any, disarm returns false and
-// limits the round to them. All others are suspended at once, so that their LRMs can
-// release their locks, or end. Without unfinished services the round is done.
-func (r *round) disarm() (done bool, err error) {
-	d := r.status.Disarm
-	if d.Mode != ha.DisarmFreeze && d.Mode != ha.DisarmIgnore {
-		r.complain(ha.LevelErr, "", "unknown disarm-mode '%s', ignoring", d.Mode)
-		return true, nil
-	}
-	r.warnOfOldNodes()
-	r.only = r.deferDisarm()
-	for _, sid := range r.sids() {
-		// An extra round must not freeze a service before an LRM could see its recovery.
-		if r.only[sid] || r.recovered[sid] {
-			continue
-		}
-		if err := r.service(sid).suspend(d.Mode); err != nil {
-			return true, err
-		}
-	}
-	if r.only != nil {
-		return false, nil
-	}
-	if d.State != ha.Disarmed && len(r.recovered) == 0 && r.allLRMsDisarmed() {
-		r.log(ha.LevelInfo, "", "all LRMs disarmed, HA stack is now fully disarmed")
-		d.State = ha.Disarmed
-	}
-	// It stays disarmed: an LRM that comes back disarms by itself.
-	r.fullyDisarmed = d.State == ha.Disarmed
-	r.reportWaiting()
-	return true, r.writeStatus()
-}
-
-// deferDisarm returns the services that are being fenced, recovered or moved,
-// nil when there are none.
-func (r *round) deferDisarm() map[ha.SID]bool {
-	var busy map[ha.SID]bool
-	for _, sid := range r.sids() {
-		state := r.services[sid].State
-		if !state.DefersDisarm() {
-			continue
-		}
-		level := ha.LevelInfo
-		if state == ha.Fence || state == ha.Recovery {
+		case state == ha.Fence || state == ha.Recovery:
 			level = ha.LevelWarning
 		}
-		r.complain(level, sid, "deferring disarm - service '%s' is in '%s' state", sid, state)
-		if busy == nil {
-			busy = map[ha.SID]bool{}
-		}
-		busy[sid] = true
+		m.log(level, "deferring disarm - service '%s' is in '%s' state", sid, state)
+		busy = append(busy, sid)
 	}
-	return busy
-}
-
-// suspend takes one service out of the lifecycle. It drops commands, failed nodes and
-// the like, so that the service starts afresh when the stack is armed again. Only the
-// node to return to after maintenance is kept.
-func (s *service) suspend(mode ha.DisarmMode) error {
-	if s.unreadable() || s.parked(s.ServiceStatus) {
-		return nil
+	d := m.status.Disarm
+	for _, sid := range others {
+		m.service(sid).suspend(d.Mode)
 	}
-	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
-	if mode == ha.DisarmIgnore {
-		if s.Target != "" || s.Timeout != "" {
-			// Without them it is another order, for which the result of the old one
-			// must not count.
-			kept.UID = s.NewUID(s.State)
-		}
-		*s.ServiceStatus = kept
-		return nil
+	if busy != nil {
+		return busy
 	}
-	switch s.State {
-	case ha.Started, ha.Stopped, ha.RequestStop, ha.RequestStart, ha.RequestStartBalance:
-		s.log(ha.LevelInfo, "disarm: freezing service '%s' (was '%s')", s.sid, s.State)
-		if s.State == ha.RequestStartBalance && s.configured[s.sid].Node == s.Target {
-			kept.Node = s.Target // it has moved already, and the result will not be read
-		}
-		kept.State = ha.Freeze
-		return s.enter(kept)
-	case ha.Freeze, ha.Error:
-	case ha.Fence, ha.Recovery, ha.Migrate, ha.Relocate: // waited for, see deferDisarm
+	// An LRM announces this mode before it closes its watchdog, and nodes in maintenance are not asked.
+	armed := slices.ContainsFunc(m.nodes.allOnline(), func(node string) bool { return m.modes[node] != ha.ModeDisarm })
+	if d.State != ha.Disarmed && !armed {
+		m.log(ha.LevelInfo, "all LRMs disarmed, HA stack is now fully disarmed")
+		d.State = ha.Disarmed
 	}
+	m.fullyDisarmed = d.State == ha.Disarmed
 	return nil
 }
 
-// allLRMsDisarmed reports whether no member has an open watchdog. The Perl stack goes by the mode, which an
-// LRM announces before it closes its watchdog, and does not ask nodes in maintenance.
-func (r *round) allLRMsDisarmed() bool {
-	if !r.native() {
-		return !slices.ContainsFunc(r.nodes.OnlineNodes(), func(node string) bool { return r.modes[node] != ha.ModeDisarm })
-	}
-	for _, node := range r.nodes.Nodes() {
-		if r.members[node].Online && !closedWatchdog(r.statuses[node], ha.CountActiveServices(r.services, node)) {
-			if r.modes[node] == ha.ModeMaintenance && !(target{r.statuses[node]}).lists() {
-				r.complain(ha.LevelWarning, "", "deferring disarm - node '%s' is in maintenance, and its LRM keeps the watchdog open for its services", node)
-			}
-			return false
-		}
-	}
-	return true
-}
-
-// closedWatchdog reports whether an LRM with so many active services has closed its watchdog for a disarm.
-func closedWatchdog(lrm *ha.LRMStatus, active int) bool {
+// suspend takes a service out of its lifecycle. It drops commands, failed nodes and the like, so that the
+// service starts afresh when the stack is armed again.
+func (s *service) suspend(mode ha.DisarmMode) {
+	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
 	switch {
-	case lrm == nil || lrm.Mode != ha.ModeDisarm && lrm.Mode != ha.ModeMaintenance:
-		return false
-	case lrm.Guests != nil:
-		return lrm.WatchdogClosed
-	case lrm.Mode == ha.ModeMaintenance:
-		return active == 0
+	case mode == ha.DisarmIgnore:
+		if s.Target != "" || s.Timeout != "" { // without them it is another order
+			kept.UID = s.m.cfg.NewUID(s.State)
+		}
+		*s.ServiceStatus = kept
+	case s.State == ha.Stopped && s.Guarded && !s.m.members[s.Node].Online: // PARKED
+	case slices.Contains([]ha.ServiceState{ha.Started, ha.Stopped, ha.RequestStop, ha.RequestStart, ha.RequestStartBalance}, s.State):
+		s.m.log(ha.LevelInfo, "disarm: freezing service '%s' (was '%s')", s.sid, s.State)
+		if s.State == ha.RequestStartBalance && s.m.configured[s.sid].Node == s.Target {
+			kept.Node = s.Target // it has moved already, and the result will not be read
+		}
+		kept.State = ha.Freeze
+		s.enter(kept)
 	}
-	return lrm.State != ha.LRMActive && lrm.State != ha.LRMLostAgentLock
 }

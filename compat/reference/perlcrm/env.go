@@ -1,159 +1,60 @@
+// Package perlcrm is the CRM of the reference, see package reference. [CRM] is the daemon. While it is master,
+// a manager goes through the rounds, and steps each service through its states.
 package perlcrm
 
 import (
+	"fmt"
+
 	"pveha/cfgparse/hacfg"
-	"pveha/cfgparse/policy"
 	"pveha/crm"
-	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 )
 
-// Env is everything outside the CRM. There is one for real clusters and one for
-// simulated ones, and the same tests check both (package testbed/envtest).
+// The values that the environments of the product take and return.
+type (
+	member        = nodestate.Member
+	notification  = nodestate.FenceNotification
+	nodeEntry     = nodestate.NodeEntry
+	serviceEntry  = nodestate.ServiceEntry
+	scheduling    = crm.Scheduling
+	serviceChange = crm.ServiceChange
+)
+
+// Env is everything outside the CRM. Its methods are those of the product's environment.
 type Env interface {
 	ha.Clock
 	ha.Journal
-	Membership
-	StatusStore
-	Commands
-	Resources
-	Rules
-	Settings
-	policy.Source
-	Advisors
-	Locks
-	EarlyLocks
-	fence.Agents
-	WatchdogOpener
-	Recovery
-	Stats
-	Notifier
-}
-
-// Membership is what is known of the nodes of the cluster.
-type Membership interface {
-	ha.Membership
-	// Members returns the nodes of the cluster and whether they are online. Within a
-	// round the answer may be up to a second old.
-	Members() (map[string]nodestate.Member, error)
-	// Awaited returns the absent nodes without which Current stays false, unless they are known to be off.
-	Awaited() []string
-	// Confirm tells the daemons of all online nodes that such a node is off.
-	Confirm(node string, c ha.Confirmation) error
-	// NodeRelease returns the known package versions of a node.
+	NodeName() string
+	Quorate() bool
+	Refresh() bool
+	Members() (map[string]member, error)
 	NodeRelease(node string) (release.Node, error)
-}
+	Notify(n notification)
 
-// StatusStore reads and writes the status files. Callers must copy what it returns
-// before they change it.
-type StatusStore interface {
-	// ReadManagerStatus returns an empty status when none was written yet.
+	ManagerLock() bool
+	ReleaseManagerLock() bool
+	AgentLock(node string) bool
+	OpenWatchdog() (ha.Watchdog, error)
+
 	ReadManagerStatus() (*ha.ManagerStatus, error)
-	// WriteManagerStatus replaces the whole status. It must not keep s, which changes
-	// afterwards.
 	WriteManagerStatus(s *ha.ManagerStatus) error
-	// ReadLRMStatus returns an empty status when the node has not written any yet. If only
-	// this file is damaged, the error is a [*ha.StatusError].
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
-}
-
-// Commands is the queue of CRM commands.
-type Commands interface {
-	// CommandsPending reports whether the queue has any command.
 	CommandsPending() (bool, error)
-	// TakeCommands empties the queue and returns its content, one command per line. After
-	// an error the queue is unchanged. It does not write an empty queue, because pmxcfs
-	// sends every write to all nodes.
 	TakeCommands() (string, error)
-}
 
-// Resources is the configuration of the services.
-type Resources interface {
-	// Services returns every configured service whose guest exists, and the digest of
-	// the configuration, "" for none. Callers must copy the map before they change it.
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
-	// UpdateServices changes services in the configuration, all or none.
-	UpdateServices(changes map[ha.SID]ServiceChange) error
-}
-
-// ServiceChange is an edit of one service's section in resources.cfg.
-type ServiceChange = crm.ServiceChange
-
-// Rules is the configuration of affinity rules and of groups, their forerunner.
-// What it returns belongs to the caller.
-type Rules interface {
+	UpdateServices(changes map[ha.SID]serviceChange) error
 	Rules() (*hacfg.Rules, error)
 	WriteRules(r *hacfg.Rules) error
 	Groups() (*hacfg.Groups, error)
 	DeleteGroups() error
-}
-
-// Settings are those of the administrator for the whole cluster.
-type Settings interface {
-	Scheduling() (Scheduling, error)
-	// Fencing returns an error only if a file cannot be read. An unusable fence.cfg counts
-	// as one without devices.
-	Fencing() (fence.Config, error)
-}
-
-// Locks are the cluster-wide locks. To take a lock again refreshes it.
-type Locks interface {
-	ManagerLock() bool
-	ReleaseManagerLock() bool
-	// ManagerLockKept reports whether another node is known to hold and refresh the
-	// manager lock. Then there is no use in trying for it before the next event.
-	ManagerLockKept() bool
-	// AgentLock takes the agent lock of a node. The lock of another node can only be
-	// taken when it has expired, which proves that the node was reset.
-	AgentLock(node string) bool
-	// ReturnAgentLock releases the agent lock of another node if this node holds it, even
-	// when an earlier process took it. It returns false when this node may still hold it.
-	ReturnAgentLock(node string) bool
-}
-
-// Waiter is an environment whose changes of the configuration may wait for a lock. That takes up most
-// of a short watchdog timeout, so the master refreshes its own lock meanwhile.
-type Waiter interface {
-	WhileWaiting(do func())
-}
-
-// EarlyLocks takes locks from a dead node before they expire. The caller needs proof of the
-// death, and must have refreshed a lock of its own since. A lock is broken only if it still
-// has the given stamp.
-type EarlyLocks interface {
-	fence.Witness
-	// BreakAgentLock takes the agent lock of a node. Only the master may call it.
-	BreakAgentLock(node string, stamp ha.Epoch) bool
-	// BreakManagerLock takes the manager lock. Only the holder of the takeover lock may
-	// call it, so that two nodes cannot break it one after the other.
-	BreakManagerLock(stamp ha.Epoch) bool
-	// TakeoverLock takes or refreshes the takeover lock.
-	TakeoverLock() bool
-	// ReleaseTakeoverLock releases it. If that fails, the lock expires.
-	ReleaseTakeoverLock()
-}
-
-// WatchdogOpener opens a client of the watchdog multiplexer.
-type WatchdogOpener interface {
-	OpenWatchdog() (ha.Watchdog, error)
-}
-
-// Recovery prepares the guest of a fenced node for its start on another.
-type Recovery interface {
-	// RemoveLocks removes the guest's lock from its configuration on the fenced node if
-	// it is one of locks. It returns the removed lock, "" for none.
+	Scheduling() (scheduling, error)
 	RemoveLocks(sid ha.SID, locks []string, node string) (string, error)
-	// Steal moves the configuration of the guest from one node to another. It returns an
-	// error when the configuration is not on the first.
 	Steal(sid ha.SID, from, to string) error
-}
 
-// Stats has the figures of nodes and guests for the schedulers. Guests outside of HA are
-// included.
-type Stats interface {
 	BasicServices() (map[ha.SID]usage.Service, error)
 	StaticServices() (map[ha.SID]usage.Service, error)
 	DynamicServices() (map[ha.SID]usage.Service, error)
@@ -161,9 +62,11 @@ type Stats interface {
 	DynamicNodes() (map[string]usage.NodeStats, error)
 }
 
-// Notifier sends notifications to the administrators.
-type Notifier interface {
-	Notify(n nodestate.FenceNotification)
-	// Announce also writes the notice to the cluster log.
-	Announce(n Notice)
+// logger writes to the journal.
+type logger func(level ha.Level, format string, args ...any)
+
+func loggerOf(j ha.Journal) logger {
+	return func(level ha.Level, format string, args ...any) {
+		j.Log(ha.Entry{Level: level, Text: fmt.Sprintf(format, args...)})
+	}
 }

@@ -1,109 +1,229 @@
 package perlcrm
 
 import (
+	"cmp"
+	"errors"
 	"maps"
 	"slices"
 
-	"pveha/crm/nodestate"
-	"pveha/crm/rules"
+	"pveha/compat/reference/perllock"
 	"pveha/internal/ha"
-	"pveha/internal/lease"
 )
 
-// Manager is the part of the CRM that decides. It lives as long as the CRM is
-// master. What is read or known for one round only is in round.
-type Manager struct {
-	Config
+// maxPasses is far more than any service needs to come to rest within a round.
+const maxPasses = 100
+
+// entries are the services in the manager status.
+type entries map[ha.SID]*ha.ServiceStatus
+
+func (e entries) sids() []ha.SID { return slices.Sorted(maps.Keys(e)) }
+
+// manager is the part of the CRM that decides. It lives as long as the CRM is master.
+type manager struct {
 	env  Env
-	lock *lease.Lease // the manager lock, which a long round refreshes
+	cfg  Config
+	log  logger
+	lock *perllock.Lock
 
-	nodes    *nodestate.Tracker
-	services map[ha.SID]*ha.ServiceStatus
-	sorted   []ha.SID          // the IDs of services; nil after one came or went
-	status   *ha.ManagerStatus // the rest of the status, beside nodes and services
-	written  writtenStatus
-	failure  writeFailure
-	shortUID uint64 // the last one, see nextShortUID
-
-	scheduling   Scheduling      // as read last
-	rules        *rules.Compiled // nil when they have to be compiled again
-	compiledFrom ruleDigests
-	ruleBook     *rules.Book // the same rules as they are configured
-
-	lrms          map[string]*lrm // by node
-	fencing       fencing
-	prover        *prover // shared with the CRM
-	groups        groupMigration
-	unevenRounds  int // full rounds in a row with too high an imbalance
+	status        *ha.ManagerStatus
+	services      entries
+	nodes         *nodeStates
+	placer        *placer
+	groups        *groupMigration
 	fullyDisarmed bool
-	recovered     map[ha.SID]bool // during a disarm, since the last full round began
-	advice        advice
-	logged        logged
+
+	// What the current round has read.
+	members    map[string]member
+	modes      map[string]ha.LRMMode // of the LRMs, by node
+	results    map[string]ha.Result  // of all LRMs, by the UID of the order
+	configured map[ha.SID]ha.ServiceConfig
 }
 
-// newManager takes over the status that the last master wrote. lock is the
-// manager lock.
-func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
-	old, err := statusToInherit(env)
+// newManager takes over the status that the last master wrote.
+func newManager(env Env, cfg Config, lock *perllock.Lock) (*manager, error) {
+	old, err := env.ReadManagerStatus()
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Observer != nil {
-		cfg.Observer.TookOver(old)
-	}
 	old = old.Clone()
-	m := &Manager{
-		Config:   cfg,
-		env:      env,
-		lock:     lock,
-		nodes:    nodestate.New(nodestate.Config{Now: env.Monotonic, Log: env.Log, DiscountPauses: cfg.native()}, old.NodeStatus),
-		services: old.ServiceStatus,
-		status: &ha.ManagerStatus{
-			MasterNode:  env.NodeName(),
-			NodeRequest: old.NodeRequest,
-			Disarm:      old.Disarm,
-			Fencing:     inheritRecords(old, cfg),
-		},
-		written:   writtenStatus{nodes: old.NodeStatus, locked: map[string]bool{}},
-		recovered: map[ha.SID]bool{},
-		lrms:      map[string]*lrm{},
-		fencing: fencing{
-			masterSince: env.Monotonic(), since: map[string]ha.Epoch{}, switching: map[string]bool{}, retryAt: map[string]ha.Epoch{},
-			inherited: inheritedRecoveries(old),
-		},
-		prover: newProver(env),
-		groups: groupMigration{wait: groupFirstTry},
-		logged: logged{complaints: complaints{}, problems: map[string]string{}},
-	}
-	if cfg.native() {
-		m.status.Proofs, m.status.Extra = old.Proofs, old.Extra
-		m.status.Fenced = old.Fenced
-	}
-	if m.services == nil {
-		m.services = map[ha.SID]*ha.ServiceStatus{}
-	}
-	if err := m.readScheduling(); err != nil {
+	m := &manager{env: env, cfg: cfg, log: loggerOf(env), lock: lock, services: entries{}, nodes: newNodeStates(env, old.NodeStatus)}
+	maps.Copy(m.services, old.ServiceStatus)
+	m.status = &ha.ManagerStatus{MasterNode: env.NodeName(), ServiceStatus: m.services, NodeRequest: old.NodeRequest, Disarm: old.Disarm}
+	m.placer = &placer{env: env, log: m.log, nodes: m.nodes, services: m.services}
+	m.groups = &groupMigration{env: env, log: m.log, lock: lock, nodes: m.nodes, services: m.services, wait: groupFirstTry}
+	if err := m.placer.readSettings(); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
-// FullyDisarmed reports whether every LRM has released its lock, so that the
-// master needs no watchdog.
-func (m *Manager) FullyDisarmed() bool { return m.fullyDisarmed }
-
-// nodeToFence reports whether any node waits to be fenced.
-func (m *Manager) nodeToFence() bool {
-	return slices.ContainsFunc(m.nodes.Nodes(), func(node string) bool {
-		return m.nodes.State(node) == ha.NodeFence
-	})
+// round reads, decides and writes the status. After an error the next round goes on from memory.
+func (m *manager) round() (err error) {
+	if m.members, err = m.env.Members(); err != nil {
+		return err
+	}
+	if m.nodes.changed(m.members) {
+		m.placer.rules = nil
+	}
+	if err := m.readLRMs(); err != nil {
+		return err
+	}
+	if err := m.nodes.update(m.members, m.modes); err != nil {
+		return err
+	}
+	if self := m.nodes.state(m.env.NodeName()); self != ha.NodeOnline && self != ha.NodeMaintenance {
+		m.log(ha.LevelInfo, "master seems offline")
+		return nil
+	}
+	if err := m.readConfig(); err != nil {
+		return err
+	}
+	if err := m.takeCommands(); err != nil {
+		return err
+	}
+	m.lock.Progress()
+	sids := m.services.sids()
+	switch d := m.status.Disarm; {
+	case d == nil:
+		if cmd, ok := m.placer.balance(m.configured); ok {
+			m.queueMotion(cmd, cmd.Name())
+		}
+	case d.Mode != ha.DisarmFreeze && d.Mode != ha.DisarmIgnore:
+		m.log(ha.LevelErr, "unknown disarm-mode '%s', ignoring", d.Mode)
+		return nil
+	default:
+		if sids = m.disarm(); sids == nil {
+			return m.writeStatus()
+		}
+	}
+	m.fullyDisarmed = false
+	m.settle(sids)
+	return m.writeStatus()
 }
 
-// sids returns the IDs of all managed services, sorted. Callers must not change
-// the list: it is kept, since every phase of a round needs it.
-func (m *Manager) sids() []ha.SID {
-	if m.sorted == nil {
-		m.sorted = slices.Sorted(maps.Keys(m.services))
+// readLRMs reads the results and modes of the LRMs of all known nodes.
+func (m *manager) readLRMs() error {
+	m.results, m.modes = map[string]ha.Result{}, map[string]ha.LRMMode{}
+	for _, node := range m.nodes.all() {
+		status, err := m.env.ReadLRMStatus(node)
+		if err != nil {
+			return err
+		}
+		m.lock.Progress()
+		m.modes[node] = cmp.Or(status.Mode, ha.ModeActive)
+		for uid, result := range status.Results {
+			if _, dup := m.results[uid]; !dup {
+				m.results[uid] = result
+			}
+		}
 	}
-	return m.sorted
+	return nil
+}
+
+func (m *manager) readConfig() error {
+	if err := m.placer.readSettings(); err != nil {
+		return err
+	}
+	if err := m.groups.try(); err != nil {
+		return err
+	}
+	services, digest, err := m.env.Services()
+	if err != nil {
+		return err
+	}
+	m.configured = maps.Clone(services)
+	groups, err := m.env.Groups()
+	if err != nil {
+		return err
+	}
+	if m.status.Disarm == nil {
+		m.syncServices()
+	}
+	if err := m.placer.rebuildUsage(); err != nil {
+		return err
+	}
+	return m.placer.compileRules(groups, m.configured, digest)
+}
+
+// syncServices adds services that are newly configured, and removes those that are not configured any more.
+func (m *manager) syncServices() {
+	for _, sid := range slices.Sorted(maps.Keys(m.configured)) {
+		cfg := m.configured[sid]
+		if m.services[sid] != nil || cfg.State == ha.RequestIgnored {
+			continue
+		}
+		m.log(ha.LevelInfo, "adding new service '%s' on node '%s'", sid, cfg.Node)
+		state := ha.RequestStop // it may be running already
+		if cfg.State == ha.RequestStarted {
+			state = ha.RequestStart
+		}
+		m.services[sid] = &ha.ServiceStatus{}
+		m.service(sid).enter(ha.ServiceStatus{State: state, Node: cfg.Node})
+	}
+	// In reverse order, as in the only recorded log with two of them. The Perl stack uses the order of a hash.
+	for _, sid := range slices.Backward(m.services.sids()) {
+		switch cfg, ok := m.configured[sid]; {
+		case !ok:
+			m.log(ha.LevelInfo, "removing stale service '%s' (no config)", sid)
+		case cfg.State == ha.RequestIgnored:
+			m.log(ha.LevelInfo, "removing stale service '%s' (ignored state requested)", sid)
+		default:
+			continue
+		}
+		delete(m.services, sid)
+	}
+}
+
+// settle steps these services and fences nodes until nothing changes any more.
+func (m *manager) settle(sids []ha.SID) {
+	for range maxPasses {
+		changed := false
+		for _, sid := range sids {
+			s := m.service(sid)
+			before := s.State
+			s.step()
+			changed = changed || s.State != before
+			m.lock.Progress()
+		}
+		if fenced := m.fenceNodes(); !fenced && !changed {
+			return
+		}
+	}
+	m.log(ha.LevelErr, "services do not come to rest, going on in the next round")
+}
+
+// fenceNodes tries to fence every node that has to be fenced, and moves the services of fenced nodes to
+// state recovery.
+func (m *manager) fenceNodes() (changed bool) {
+	fenced := map[string]bool{}
+	for _, sid := range m.services.sids() {
+		s := m.services[sid]
+		if s.State != ha.Fence {
+			continue
+		}
+		if _, tried := fenced[s.Node]; !tried {
+			fenced[s.Node] = m.nodes.fence(s.Node)
+			m.lock.Progress()
+		}
+		if fenced[s.Node] {
+			m.service(sid).move(ha.Recovery)
+			changed = true
+		}
+	}
+	for _, node := range m.nodes.all() {
+		if _, tried := fenced[node]; !tried && m.nodes.state(node) == ha.NodeFence {
+			m.log(ha.LevelNotice, "node '%s' in fence state but no services to-fence! admin interference?!", node)
+			changed = m.nodes.fence(node) || changed
+		}
+	}
+	return changed
+}
+
+func (m *manager) writeStatus() error {
+	if m.lock.Progress(); m.lock.Lapsed() {
+		return errors.New("manager lock was lost in this round, status is not written")
+	}
+	m.status.NodeStatus = maps.Clone(m.nodes.states)
+	m.status.Timestamp, m.status.Imbalance = m.env.Now(), new(m.placer.usage.Imbalance())
+	return m.env.WriteManagerStatus(m.status)
 }

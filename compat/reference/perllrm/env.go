@@ -1,186 +1,82 @@
+// Package perllrm is the LRM of the reference, see package reference. [LRM] is the daemon with its states,
+// its lock and its watchdog. A queue has its orders and their results, and [Execute] carries out one order.
 package perllrm
 
 import (
-	"pveha/cfgparse/policy"
+	"fmt"
+
 	"pveha/internal/ha"
 	"pveha/lrm"
-	"pveha/lrm/health"
 )
 
-// Env is the environment of the LRM, except for the guests.
+// The values that the environments of the product take and return.
+type (
+	order    = lrm.Order
+	outcome  = lrm.Outcome
+	finished = lrm.Finished
+)
+
+// Env is the environment of the LRM, except for the guests. Its methods are those of the product's environment.
 type Env interface {
 	ha.Clock
-	ha.Journal
-	ha.Membership
-	StatusStore
-	Resources
-	policy.Source
-	AgentLock
-	WatchdogOpener
-	ShutdownPending
-	Workers
-	RollCall
-	Guests
-	Strays
-	Insides
-	HealthReports
-}
-
-// StatusStore holds the status files.
-type StatusStore interface {
-	// ReadManagerStatus returns the status of the master, or an empty one if none was
-	// written yet. The caller must not change it.
-	ReadManagerStatus() (*ha.ManagerStatus, error)
-	// WriteLRMStatus replaces the status of the local LRM.
-	WriteLRMStatus(s *ha.LRMStatus) error
-	// ReadLRMStatus returns the status of any node's LRM, or an empty one if none was
-	// written yet.
-	ReadLRMStatus(node string) (*ha.LRMStatus, error)
-}
-
-// Resources is the configuration of the services.
-type Resources interface {
-	// Services returns every configured service whose guest exists, and the digest of the
-	// configuration. The caller must not change the map.
-	Services() (map[ha.SID]ha.ServiceConfig, string, error)
-}
-
-// AgentLock is the lock of the local node. If the master can take it, this node is dead.
-type AgentLock interface {
-	// TakeAgentLock takes the lock of the local node, or refreshes it.
-	TakeAgentLock() bool
-	// TakeOverAgentLock takes the lock from another node: from a master that has fenced
-	// this node and does not need the lock any more.
-	TakeOverAgentLock() bool
-	// ReleaseAgentLock gives the lock back if this node holds it. In maintenance, an LRM
-	// without work calls it in every round.
-	ReleaseAgentLock() bool
-}
-
-// WatchdogOpener opens a client of the watchdog multiplexer.
-type WatchdogOpener interface {
-	OpenWatchdog() (ha.Watchdog, error)
-}
-
-// ShutdownPending tells whether the node goes down.
-type ShutdownPending interface {
-	// NodeShutdown reports whether the node goes down, and whether that is for a reboot.
+	ExecEnv
+	Quorate() bool
+	Refresh() bool
 	NodeShutdown() (shutdown, reboot bool, err error)
-	// ShutdownPolicy returns the configured policy for the services of a node that goes
-	// down.
 	ShutdownPolicy() (ha.ShutdownPolicy, error)
-}
 
-// Workers carry out orders outside of the daemon.
-type Workers interface {
-	// MaxWorkers returns how many orders may run at once. With zero, each runs within the
-	// round.
+	TakeAgentLock() bool
+	ReleaseAgentLock() bool
+	OpenWatchdog() (ha.Watchdog, error)
+
+	ReadManagerStatus() (*ha.ManagerStatus, error)
+	WriteLRMStatus(s *ha.LRMStatus) error
+	Services() (map[ha.SID]ha.ServiceConfig, string, error)
+
 	MaxWorkers() (int, error)
-	// StartWorker starts an order, which continues even if the daemon dies.
-	StartWorker(o Order) error
-	// FinishedWorkers returns the results of orders that ended since the last call. The end
-	// of an order wakes the daemon.
-	FinishedWorkers() []Finished
+	StartWorker(o order) error
+	FinishedWorkers() []finished
 }
 
-// NoWorkerError means that the machine cannot start a worker, for lack of files, memory or
-// processes, and that no other worker acts on the guest.
-type NoWorkerError = lrm.NoWorkerError
-
-// Guests tells which guests run on the local node.
-type Guests interface {
-	// GuestAlive reports whether the guest runs on this node, and whether that is known. It
-	// is called for every running service in every round, so it must not block. While it
-	// returns (true, true), the LRM does not check the guest: the environment must notice
-	// when it dies, and wake the daemon. If it is not known, a worker checks the guest
-	// every ten seconds, as in the Perl stack.
-	GuestAlive(sid ha.SID) (alive, known bool)
-	// Processes returns the guests that may have a process on this node, managed or not. It must not
-	// block. The caller may change the list.
-	Processes() ([]ha.SID, error)
+// ExecEnv is the environment of [Execute].
+type ExecEnv interface {
+	ha.Journal
+	NodeName() string
 }
-
-// RollCall proves what the other nodes have of the files, see package node/rollcall. After an answer
-// that is missing, the daemon is woken to ask again.
-type RollCall interface {
-	// Answer returns what the status of this LRM has to say in it, or false if that is not known.
-	Answer() (ha.Answer, bool)
-	// Ask calls the roll anew.
-	Ask()
-	// Spread reports whether no other nodes can go on without the manager status as it was at Ask.
-	Spread() bool
-	// Listed reports whether the other LRMs have listed their guests since then, and since a node joined.
-	Listed() bool
-}
-
-// Strays is what it takes to deal with a guest that runs here while its configuration is elsewhere.
-type Strays interface {
-	// Online returns the nodes of the cluster, and whether they are online.
-	Online() (map[string]bool, error)
-	// RunState returns [ha.Presence.State] of a guest that has a process. It must not block.
-	RunState(sid ha.SID) string
-	// GuestLock returns the lock in the configuration of a guest, which a node has, or "".
-	GuestLock(sid ha.SID, owner string) (string, error)
-	// Reclaim moves the configuration of a guest to this node.
-	Reclaim(sid ha.SID, from string) error
-	// Kill begins to end a guest at once.
-	Kill(sid ha.SID) error
-}
-
-// Insides tells how local guests are inside. No call blocks.
-type Insides interface {
-	// AgentAnswers reports whether the agent of a VM has answered since the VM's start. If not, it
-	// is asked in the background, and its answer wakes the daemon. It needs no health policy.
-	AgentAnswers(sid ha.SID) bool
-	// Examine begins to look at guests. A request is dropped while the last for its guest is not done.
-	Examine(requests []health.Request)
-	// Observations returns those that were made since the last call. An urgent one wakes the daemon.
-	Observations() []health.Observation
-}
-
-// HealthReports is where the health of guests is told.
-type HealthReports interface {
-	// PublishedHealth returns [ha.LRMStatus.Health] of any node. The caller must not change it.
-	PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error)
-	// Alert notifies the administrators. It does not wait.
-	Alert(subject, text string)
-	// CallForHelp is the same for a node that a person has to confirm as off. It counts as about fencing.
-	CallForHelp(subject, text string)
-}
-
-// Order is an order for one service.
-type Order = lrm.Order
-
-// Finished is an order that has ended.
-type Finished = lrm.Finished
-
-// Outcome is the result of an order. It is unknown if Err or Signal is set, and Code is
-// then [ha.ExitNotRun].
-type Outcome = lrm.Outcome
 
 // Agent handles the guests of the local node.
 type Agent interface {
-	// Handles reports whether the agent knows a type of service.
 	Handles(serviceType string) bool
 	Running(sid ha.SID) (bool, error)
-	// Start starts the guest. If it has just ended, it first waits for the clean-up. ended
-	// tells that this is so.
 	Start(sid ha.SID, ended bool) error
-	// Shutdown stops the guest, by force after timeout seconds; "" is the
-	// agent's default.
 	Shutdown(sid ha.SID, timeout string) error
-	// CheckTarget returns the reason if the guest must not be moved to target. It leaves the
-	// guest as it is.
 	CheckTarget(sid ha.SID, target string, online bool) error
-	// Migrate moves the guest to another node, running if online is set. It
-	// returns false when the guest is still here.
 	Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error)
-	// Halt stops the guest even if it is locked.
-	Halt(sid ha.SID) error
-	// Look returns the state of the guest on this node. It first waits for other tasks of
-	// the guest, and for a guest that restarts by itself, as after a reboot.
-	Look(sid ha.SID) (ha.Guest, error)
-	// Life names the time from the start of the guest to its end, as [health.Observation] does. task
-	// says what works on the guest without a lock in its configuration, or is "".
-	Life(sid ha.SID) (life, task string, err error)
+}
+
+// rounds tells full rounds from the extra one that ends the pause after a failure, and writes their log.
+type rounds struct {
+	journal ha.Journal
+	pace    ha.Pace
+	full    bool
+	logged  map[string]bool // errors since the last full round began
+}
+
+func (r *rounds) begin(now, period ha.Epoch) {
+	if r.full = r.pace.Full(now, period); r.full {
+		clear(r.logged)
+	}
+}
+
+func (r *rounds) log(level ha.Level, format string, args ...any) {
+	r.journal.Log(ha.Entry{Level: level, Text: fmt.Sprintf(format, args...)})
+}
+
+// complain logs an error of the environment. An extra round logs it only if it is new.
+func (r *rounds) complain(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if r.full || !r.logged[text] {
+		r.log(ha.LevelErr, "%s", text)
+	}
+	r.logged[text] = true
 }

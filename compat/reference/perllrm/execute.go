@@ -1,182 +1,131 @@
 package perllrm
 
 import (
-	"errors"
 	"fmt"
 
 	"pveha/internal/ha"
 )
 
-// ExecEnv is the environment of [executeAsProduct].
-type ExecEnv interface {
-	ha.Journal
-	NodeName() string
-}
-
-// executeAsProduct carries out an order and waits for its end. Worker processes call it. cfg is the
-// configuration of the service, if configured is set.
-//
-// The outcome depends only on the state of the guest before and after the action, see
-// judge. Errors of the API are only logged: a start that was refused because the guest runs
-// has succeeded.
-func executeAsProduct(env ExecEnv, agent Agent, o Order, cfg ha.ServiceConfig, configured bool) Outcome {
-	x := execution{env: env, agent: agent, Order: o}
-	// The LRM itself orders a stop when the node goes down. The guest must end even if it
-	// was removed from the configuration.
-	own := o.UID == "" && o.State == ha.RequestStop
-	if code, refused := x.refused(configured || own); refused {
-		return Outcome{Code: code}
-	}
-	if o.DeadLife != "" {
-		return x.endDead()
-	}
-	before, ended := x.look()
-	if ended != nil {
-		return *ended
-	}
-	out := judge(o, env.NodeName(), cfg.Node, before)
-	switch {
-	case out.Code != ha.ExitError && out.Lock == "":
-		x.logSkipped(out.Code)
-		return out
-	case out.Lock != "" && out.Lock == o.Lock && !o.Force:
-		return out // the API has already refused it because of this lock
-	case o.Lost && o.State == ha.Started:
-		x.log(ha.LevelWarning, "unable to start service %s", o.SID)
-		return out // the lost worker has tried a start, so the restart policy decides about the next
-	}
-	switch err := x.checkTarget(); {
-	case errors.Is(err, ha.ErrNoResult):
-		return Outcome{Code: ha.ExitNotRun, Err: err}
-	case err != nil:
-		x.logRefusal(err)
-		return Outcome{Code: ha.ExitError}
-	}
-	apiErr := x.act()
-	after, err := agent.Look(o.SID)
+// Execute carries out an order and waits for its end. If the API call of an action dies, there is no result.
+// A guest that has reached its target is on the wrong node, and a locked guest is a failure.
+func Execute(env ExecEnv, agent Agent, o order, cfg ha.ServiceConfig, configured bool) outcome {
+	x := execution{env: env, agent: agent, order: o}
+	code, err := x.run(cfg, configured)
 	if err != nil {
-		return Outcome{Code: ha.ExitNotRun, Err: err}
+		return outcome{Code: ha.ExitNotRun, Err: err}
 	}
-	listed := cfg.Node
-	if !after.Here {
-		listed = o.Target // the list of guests may be older than the move
-	}
-	out = judge(o, env.NodeName(), listed, after)
-	if errors.Is(apiErr, ha.ErrNoResult) && out.Code == ha.ExitError {
-		return Outcome{Code: ha.ExitNotRun, Err: apiErr} // the action may never have begun
-	}
-	x.report(apiErr, out)
-	out.Acted = true
-	return out
+	return outcome{Code: code}
 }
 
 // execution is an order that is carried out.
 type execution struct {
 	env   ExecEnv
 	agent Agent
-	Order
+	order
 }
 
 func (x *execution) log(level ha.Level, format string, args ...any) {
 	x.env.Log(ha.Entry{Level: level, SID: x.SID, Text: fmt.Sprintf(format, args...)})
 }
 
-// refused returns the exit code of orders that fail without a look at the guest.
-func (x *execution) refused(configured bool) (code ha.ExitCode, refused bool) {
+func (x *execution) run(cfg ha.ServiceConfig, configured bool) (ha.ExitCode, error) {
 	switch {
 	case !x.agent.Handles(x.SID.Type()):
 		x.log(ha.LevelErr, "service type '%s' not implemented", x.SID.Type())
-		return ha.ExitUnknownServiceType, true
+		return ha.ExitUnknownServiceType, nil
 	case !configured:
 		x.log(ha.LevelErr, "missing resource configuration for '%s'", x.SID)
-		return ha.ExitUnknownService, true
+		return ha.ExitUnknownService, nil
 	case x.State == ha.Error:
-		x.log(ha.LevelErr, "service %s is in an error state and needs manual intervention."+
-			" Look up 'ERROR RECOVERY' in the documentation.", x.SID)
-		return ha.ExitSuccess, true
-	}
-	return 0, false
-}
-
-// logSkipped logs why nothing is done, unless the guest is already in the requested state.
-func (x *execution) logSkipped(code ha.ExitCode) {
-	switch code {
-	case ha.ExitWrongNode:
+		x.log(ha.LevelErr, "service %s is in an error state and needs manual intervention. Look up 'ERROR RECOVERY' in the documentation.", x.SID)
+		return ha.ExitSuccess, nil
+	case cfg.Node != x.env.NodeName():
 		x.log(ha.LevelErr, "service '%s' not on this node", x.SID)
-	case ha.ExitIgnored:
-		x.log(ha.LevelInfo, "ignoring rebalance-on-start for service %s - already running", x.SID)
-	case ha.ExitUnknownCommand:
-		x.log(ha.LevelErr, "implement me (cmd '%s')", x.State)
-	case ha.ExitSuccess, ha.ExitError, ha.ExitTryAgain, ha.ExitUnknownServiceType, ha.ExitInvalidParameter,
-		ha.ExitUnknownService, ha.ExitNotRun:
+		return ha.ExitWrongNode, nil
 	}
-}
-
-// checkTarget returns the reason if the order is a move to a node that must not get the guest.
-// It comes before the guest is stopped.
-func (x *execution) checkTarget() error {
-	if !isMove(x.State) || x.Target == "" {
-		return nil
+	running, err := x.agent.Running(x.SID)
+	if err != nil {
+		return ha.ExitNotRun, err
 	}
-	return x.agent.CheckTarget(x.SID, x.Target, x.State == ha.Migrate)
-}
-
-func (x *execution) logRefusal(reason error) {
-	x.log(ha.LevelErr, "service %s not moved - %v", x.SID, reason)
-}
-
-// act changes the guest, and returns the error of the API.
-func (x *execution) act() error {
 	switch x.State {
 	case ha.Started:
-		x.log(ha.LevelInfo, "starting service %s", x.SID)
-		return x.agent.Start(x.SID, x.Ended)
+		return x.start(running)
 	case ha.RequestStop, ha.Stopped:
-		x.logStopping()
-		if x.Force {
-			return x.agent.Halt(x.SID)
-		}
-		return x.agent.Shutdown(x.SID, x.Timeout)
+		return x.stop(running)
 	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
-		if x.Target == "" {
-			return fmt.Errorf("%s '%s' failed - missing target", x.State, x.SID)
-		}
-		_, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
-		return err
-	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error: // judge has refused them
+		return x.move(cfg, running)
+	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error:
 	}
-	return nil
+	x.log(ha.LevelErr, "implement me (cmd '%s')", x.State)
+	return ha.ExitUnknownCommand, nil
 }
 
-func (x *execution) logStopping() {
+func (x *execution) start(running bool) (ha.ExitCode, error) {
+	if running {
+		return ha.ExitSuccess, nil
+	}
+	x.log(ha.LevelInfo, "starting service %s", x.SID)
+	if err := x.agent.Start(x.SID, false); err != nil {
+		return ha.ExitNotRun, err
+	}
+	running, err := x.agent.Running(x.SID)
+	if err != nil {
+		return ha.ExitNotRun, err
+	}
+	if !running {
+		x.log(ha.LevelWarning, "unable to start service %s", x.SID)
+		return ha.ExitError, nil
+	}
+	x.log(ha.LevelInfo, "service status %s started", x.SID)
+	return ha.ExitSuccess, nil
+}
+
+func (x *execution) stop(running bool) (ha.ExitCode, error) {
+	if !running {
+		return ha.ExitSuccess, nil
+	}
 	if x.Timeout != "" {
 		x.log(ha.LevelInfo, "stopping service %s (timeout=%s)", x.SID, x.Timeout)
 	} else {
 		x.log(ha.LevelInfo, "stopping service %s", x.SID)
 	}
+	if err := x.agent.Shutdown(x.SID, x.Timeout); err != nil {
+		return ha.ExitNotRun, err
+	}
+	running, err := x.agent.Running(x.SID)
+	if err != nil {
+		return ha.ExitNotRun, err
+	}
+	if running {
+		x.log(ha.LevelInfo, "unable to stop service %s (still running)", x.SID)
+		return ha.ExitError, nil
+	}
+	x.log(ha.LevelInfo, "service status %s stopped", x.SID)
+	return ha.ExitSuccess, nil
 }
 
-// report logs how an action has ended. An error of the API has a lower level if the action
-// has succeeded.
-func (x *execution) report(apiErr error, out Outcome) {
-	if apiErr != nil {
-		level := ha.LevelErr
-		if out.Code == ha.ExitSuccess || out.Lock != "" {
-			level = ha.LevelInfo
-		}
-		x.log(level, "%v", apiErr)
+func (x *execution) move(cfg ha.ServiceConfig, running bool) (ha.ExitCode, error) {
+	if x.Target == "" {
+		return ha.ExitNotRun, fmt.Errorf("%s '%s' failed - missing target", x.State, x.SID)
 	}
-	switch {
-	case out.Code == ha.ExitSuccess && x.State == ha.Started:
-		x.log(ha.LevelInfo, "service status %s started", x.SID)
-	case out.Code == ha.ExitSuccess && !isMove(x.State):
-		x.log(ha.LevelInfo, "service status %s stopped", x.SID)
-	case out.Code != ha.ExitError: // moved, or to be tried again
-	case isMove(x.State):
+	if cfg.Node == x.Target {
+		return ha.ExitSuccess, nil
+	}
+	if x.State == ha.RequestStartBalance && running {
+		x.log(ha.LevelInfo, "ignoring rebalance-on-start for service %s - already running", x.SID)
+		return ha.ExitIgnored, nil
+	}
+	if err := x.agent.CheckTarget(x.SID, x.Target, x.State == ha.Migrate); err != nil {
+		x.log(ha.LevelErr, "service %s not moved - %v", x.SID, err)
+		return ha.ExitError, nil
+	}
+	moved, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
+	if err != nil {
+		return ha.ExitNotRun, err
+	}
+	if !moved {
 		x.log(ha.LevelErr, "service %s not moved (migration error)", x.SID)
-	case x.State == ha.Started:
-		x.log(ha.LevelWarning, "unable to start service %s", x.SID)
-	default:
-		x.log(ha.LevelInfo, "unable to stop service %s (still running)", x.SID)
+		return ha.ExitError, nil
 	}
+	return ha.ExitSuccess, nil
 }

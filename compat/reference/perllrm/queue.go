@@ -2,284 +2,262 @@ package perllrm
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
 
 	"pveha/internal/ha"
 )
 
-// workSlice is how long a round may wait for workers, in seconds.
-const workSlice = 8
+const (
+	// workSlice is how long a round may wait for workers, in seconds.
+	workSlice = 8
+	// retryPause is the pause before the same is tried again with a service after a failure, in seconds.
+	retryPause = 5
+)
+
+// queue has the orders of a node and their results.
+type queue struct {
+	env      Env
+	agent    Agent
+	round    *rounds
+	master   *assignment
+	progress func() // is called after each step
+
+	jobs         map[ha.SID]*job
+	results      map[string]ha.Result // by the UID of the order
+	notBefore    map[attempt]ha.Epoch // end of the pause after a failure
+	failedStarts map[ha.SID]int       // in a row
+	failedStops  int                  // of those that the LRM ordered itself
+}
 
 // job is an order that waits or is being carried out.
 type job struct {
-	order     Order
-	tries     int // times the service was considered for a worker
-	running   bool
-	thenStop  bool     // the node goes down: stop the service after this order
-	notBefore ha.Epoch // end of the pause after a failure
+	order    order
+	tries    int // times the service was considered for a worker
+	running  bool
+	thenStop bool // the node goes down: stop the service after this order
 }
 
-// manageServices queues the master's orders for services of this node, and runs them. It
-// returns how many are not finished.
-func (l *LRM) manageServices() (int, error) {
-	now := l.env.Monotonic()
-	maps.DeleteFunc(l.retries.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
-	maps.DeleteFunc(l.retries.failedStarts, func(sid ha.SID, _ int) bool { return l.services[sid] == nil })
-	l.deliverDelayed()
-	if news := l.takeTurns(); l.cfg.native() && l.migrations.follow(l.manager) || news {
-		l.writeStatus()
-	}
-	l.announceGuards()
-	for sid, s := range l.services {
-		if s.Node != l.env.NodeName() || s.UID == "" || s.Node == "" {
-			continue
-		}
-		if l.mode == ha.ModeDisarm && !s.State.DefersDisarm() {
-			continue // the master is about to freeze it, or an administrator has to act
-		}
-		switch s.State {
-		case ha.Recovery, ha.Freeze, ha.RequestStart, "":
-			// A service in recovery may stay on this node, but the master has to decide
-			// first. One in request_start has no node yet.
-			continue
-		case ha.Stopped, ha.RequestStop, ha.RequestStartBalance, ha.Started,
-			ha.Fence, ha.Migrate, ha.Relocate, ha.Error:
-		}
-		o := l.orderOf(sid, s)
-		if l.turns.held[sid] == "" && l.isDue(o, s.Running) && !l.targetGoesDown(o) && l.targetIsReady(o) {
-			l.enqueue(o)
-		}
-	}
-	return l.runOrders()
+// attempt identifies what is tried with a service.
+type attempt struct {
+	sid   ha.SID
+	state ha.ServiceState
 }
 
-// queueMoves queues the moves that the master ordered before it knew that the LRM restarts.
-// The master does not freeze a service that moves, but waits for the result.
-func (l *LRM) queueMoves() {
-	for sid, s := range l.services {
-		if s.Node != l.env.NodeName() || s.UID == "" || !isMove(s.State) {
-			continue
-		}
-		// If the node goes down too, a service that could not be moved must be stopped.
-		waiting, o := l.orders.queue[sid], l.orderOf(sid, s)
-		if !l.targetIsReady(o) {
-			continue
-		}
-		l.enqueue(o)
-		if now := l.orders.queue[sid]; waiting != nil && now != waiting {
-			now.thenStop = waiting.thenStop || waiting.order.UID == ""
-		}
+// configs is the configuration of the services.
+type configs = map[ha.SID]ha.ServiceConfig
+
+func newQueue(env Env, agent Agent, round *rounds, master *assignment, progress func()) *queue {
+	return &queue{
+		env: env, agent: agent, round: round, master: master, progress: progress,
+		jobs: map[ha.SID]*job{}, results: map[string]ha.Result{}, notBefore: map[attempt]ha.Epoch{}, failedStarts: map[ha.SID]int{},
 	}
 }
 
-// isDue reports whether an order is to be carried out in this round. Orders for services
-// that run or are stopped already are routine checks: the Perl stack makes them in every
-// round. Here only full rounds do, and none if the environment reports when the guest dies.
-// running tells that the master knows that the service runs.
-func (l *LRM) isDue(o Order, running bool) bool {
-	if l.env.Monotonic() < l.retries.notBefore[attempt{o.SID, o.State}] {
-		return false
-	}
-	routine := false
-	switch o.State {
-	case ha.Started:
-		routine = running
-	case ha.Stopped:
-		_, routine = l.orders.results[o.UID]
-	case ha.RequestStop, ha.RequestStartBalance, ha.Migrate, ha.Relocate, ha.Error,
-		ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze:
-		return true
-	default:
-		return true
-	}
-	alive, known := l.env.GuestAlive(o.SID)
-	switch {
-	case !known:
-		return l.round.full || !routine
-	case o.State == ha.Stopped:
-		return alive && (l.round.full || !routine)
-	default:
-		return !alive || !routine
-	}
-}
-
-// enqueue puts an order into the queue. It replaces a waiting one of the same service,
-// which keeps its place. An order that has a result is not carried out again, as the master
-// would ignore the second result. The exception is a stopped service: the master needs no
-// result for it, and it must stay stopped even without a master.
-func (l *LRM) enqueue(o Order) {
-	if _, known := l.orders.results[o.UID]; known && o.UID != "" && o.State != ha.Stopped {
-		return
-	}
-	tries := 0
-	if j := l.orders.queue[o.SID]; j != nil {
-		if j.running {
-			return
+// follow queues the master's orders for services of this node, and runs them.
+func (q *queue) follow(mode ha.LRMMode) error {
+	now := q.env.Monotonic()
+	maps.DeleteFunc(q.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
+	maps.DeleteFunc(q.failedStarts, func(sid ha.SID, _ int) bool { return q.master.services[sid] == nil })
+	for sid, s := range q.master.own() {
+		_, answered := q.results[s.UID]
+		_, pauses := q.notBefore[attempt{sid, s.State}]
+		switch {
+		case s.UID == "" || pauses || mode == ha.ModeDisarm && !s.State.DefersDisarm():
+		case slices.Contains([]ha.ServiceState{ha.Recovery, ha.Freeze, ha.RequestStart, ""}, s.State): // the master goes on
+		case !q.round.full && (s.State == ha.Started && s.Running || s.State == ha.Stopped && answered): // a routine check
+		case !answered || s.State == ha.Stopped: // a stopped service must stay so even without a master
+			q.enqueue(order{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions})
 		}
-		tries = j.tries
 	}
-	l.orders.queue[o.SID] = &job{order: o, tries: tries}
+	_, err := q.run()
+	return err
 }
 
-// runOrders starts orders and collects results until the time slice of the round is over.
-// It returns how many orders are not finished.
-func (l *LRM) runOrders() (int, error) {
-	start := l.env.Monotonic()
-	limit, err := l.env.MaxWorkers()
+// enqueue puts an order into the queue. It replaces a waiting one of the same service, and keeps its place.
+func (q *queue) enqueue(o order) {
+	switch j := q.jobs[o.SID]; {
+	case j == nil:
+		q.jobs[o.SID] = &job{order: o}
+	case !j.running:
+		j.order = o
+	}
+}
+
+// ownStop returns a stop that the LRM orders itself. It has no UID.
+func ownStop(sid ha.SID) order { return order{SID: sid, State: ha.RequestStop} }
+
+// stopAll queues a stop of every service of this node. If an order of a service runs, the stop follows it.
+func (q *queue) stopAll() {
+	for sid := range q.master.own() {
+		if j := q.jobs[sid]; j != nil && j.running {
+			j.thenStop = true
+		}
+		q.enqueue(ownStop(sid))
+	}
+}
+
+// hasStops reports whether a service is still to be stopped.
+func (q *queue) hasStops() bool {
+	for _, j := range q.jobs {
+		if j.thenStop || j.order.UID == "" {
+			return true
+		}
+	}
+	return false
+}
+
+// run starts orders and collects results until the time slice of the round is over. It returns how many orders
+// are not finished.
+func (q *queue) run() (int, error) {
+	start := q.env.Monotonic()
+	limit, err := q.env.MaxWorkers()
 	if err != nil {
-		return len(l.orders.queue), err
+		return len(q.jobs), err
 	}
-	services, _, err := l.env.Services()
+	services, _, err := q.env.Services()
 	if err != nil {
-		return len(l.orders.queue), err
+		return len(q.jobs), err
 	}
 	for woken := false; ; {
-		l.collect(services)
-		l.holdBack(services)
+		q.collect(services)
 		if limit <= 0 {
-			l.runInline(services)
+			q.runInline(services)
 			break
 		}
-		if l.startWorkers(limit, services) == 0 || woken {
-			break // the next round handles the event
+		if q.startWorkers(limit) == 0 || woken {
+			break
 		}
-		now := l.env.Monotonic()
-		woken = l.sleepUntil(now+1) || l.nextTurn(now+2) < now+2
-		if !woken && l.env.Monotonic()-start > workSlice {
+		if woken = q.env.SleepUntil(q.env.Monotonic() + 1); !woken && q.env.Monotonic()-start > workSlice {
 			break
 		}
 	}
-	return len(l.orders.queue), nil
-}
-
-// holdBack takes the orders out of the queue that the warden does not let begin. The next round queues
-// them again. A start that has no configuration here fails without a worker, which might find one.
-func (l *LRM) holdBack(services map[ha.SID]ha.ServiceConfig) {
-	if !l.cfg.native() {
-		return
-	}
-	for _, j := range l.warden.holds(l.manager, l.waiting()) {
-		o := j.order
-		if owner := services[o.SID].Node; o.State == ha.Started && owner != "" && owner != l.env.NodeName() {
-			l.finish(j, Outcome{Code: ha.ExitWrongNode}, services)
-			continue
-		}
-		delete(l.orders.queue, o.SID)
-		l.retries.notBefore[attempt{o.SID, o.State}] = l.env.Monotonic() + 1
-		if j.thenStop {
-			l.enqueue(ownStop(o.SID))
-		}
-	}
+	return len(q.jobs), nil
 }
 
 // waiting returns the jobs that can be started, the longest waiting first.
-func (l *LRM) waiting() []*job {
-	var jobs []*job
-	now := l.env.Monotonic()
-	for _, j := range l.orders.queue {
-		if !j.running && now >= j.notBefore {
-			jobs = append(jobs, j)
-		}
-	}
+func (q *queue) waiting() []*job {
+	jobs := slices.DeleteFunc(slices.Collect(maps.Values(q.jobs)), func(j *job) bool { return j.running })
 	slices.SortFunc(jobs, func(a, b *job) int {
 		return cmp.Or(cmp.Compare(b.tries, a.tries), cmp.Compare(a.order.SID, b.order.SID))
 	})
-	return l.inSequence(jobs)
-}
-
-func (l *LRM) runningJobs() int {
-	n := 0
-	for _, j := range l.orders.queue {
-		if j.running {
-			n++
-		}
-	}
-	return n
+	return jobs
 }
 
 // startWorkers starts waiting jobs up to the limit, and returns how many run.
-func (l *LRM) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) int {
-	running := l.runningJobs()
-	for _, j := range l.waiting() {
-		j.tries++
-		if running >= limit {
+func (q *queue) startWorkers(limit int) int {
+	waiting := q.waiting()
+	running := len(q.jobs) - len(waiting)
+	for _, j := range waiting {
+		if j.tries++; running >= limit {
 			continue
 		}
-		if err := l.env.StartWorker(j.order); err != nil {
-			l.complain(ha.LevelErr, j.order.SID, "forking worker failed - %v", err)
-			if cfg := services[j.order.SID]; l.failsWithoutWorker(j.order, cfg, err) {
-				l.finish(j, Outcome{Code: ha.ExitError}, services)
-				continue
-			}
+		if err := q.env.StartWorker(j.order); err != nil {
+			q.round.complain("forking worker failed - %v", err)
 			j.tries = -1 // perhaps only this guest fails, so start the others first
 			return 0
 		}
 		j.running = true
 		running++
-		l.progress()
+		q.progress()
 	}
 	return running
 }
 
-// failsWithoutWorker reports whether an order has failed because no worker can be started. That is
-// so for a move, and for the start of a guest that is known not to run. A stop is tried until it
-// succeeds: the master would answer a failure with the state error, in which the guest runs
-// without a watchdog.
-func (l *LRM) failsWithoutWorker(o Order, cfg ha.ServiceConfig, err error) bool {
-	var none *NoWorkerError
-	if !l.cfg.native() || !errors.As(err, &none) || cfg.Node != l.env.NodeName() {
-		return false
-	}
-	if o.State != ha.Started {
-		return isMove(o.State)
-	}
-	alive, known := l.env.GuestAlive(o.SID)
-	return known && !alive
-}
-
 // runInline carries out all waiting orders within the round.
-func (l *LRM) runInline(services map[ha.SID]ha.ServiceConfig) {
-	execute := Execute
-	if l.cfg.native() {
-		execute = executeAsProduct
-	}
-	jobs := l.waiting()
+func (q *queue) runInline(services configs) {
+	jobs := q.waiting()
 	for _, j := range jobs {
 		cfg, ok := services[j.order.SID]
-		out := execute(l.env, l.agent, j.order, cfg, ok)
+		out := Execute(q.env, q.agent, j.order, cfg, ok)
 		if out.Err != nil {
-			l.log(ha.LevelErr, j.order.SID, "%v", out.Err)
+			q.round.log(ha.LevelErr, "%v", out.Err)
 		}
-		l.finish(j, out, services)
-		l.progress()
+		q.finish(j, out, cfg)
+		q.progress()
 	}
 	if len(jobs) > 0 {
-		l.forgetOldResults()
+		q.forgetOldResults()
 	}
 }
 
-// awaitWorkers collects results without starting orders. It returns how many workers still
-// run.
-func (l *LRM) awaitWorkers() int {
-	// Results need the restart policy from the configuration. Without it they wait for the
-	// next round.
-	if services, _, err := l.env.Services(); err == nil {
-		l.collect(services)
+// awaitWorkers collects results without starting orders. It returns how many workers still run.
+func (q *queue) awaitWorkers() int {
+	if services, _, err := q.env.Services(); err == nil {
+		q.collect(services)
 	}
-	return l.runningJobs()
+	return len(q.jobs) - len(q.waiting())
 }
 
 // collect handles the results of workers that have ended.
-func (l *LRM) collect(services map[ha.SID]ha.ServiceConfig) {
-	finished := l.env.FinishedWorkers()
-	for _, f := range finished {
-		if j := l.orders.queue[f.SID]; j != nil && j.running {
-			l.finish(j, f.Result, services)
+func (q *queue) collect(services configs) {
+	ended := q.env.FinishedWorkers()
+	for _, f := range ended {
+		if j := q.jobs[f.SID]; j != nil && j.running {
+			q.finish(j, f.Result, services[f.SID])
 		}
 	}
-	if len(finished) > 0 {
-		l.forgetOldResults()
+	if len(ended) > 0 {
+		q.forgetOldResults()
 	}
+}
+
+// finish handles the outcome of a job.
+func (q *queue) finish(j *job, out outcome, cfg ha.ServiceConfig) {
+	o, code := j.order, ha.ExitNotRun
+	delete(q.jobs, o.SID)
+	switch {
+	case out.Err != nil:
+		q.round.log(ha.LevelErr, "resource agent %s finished - failed to execute", o.SID)
+	case out.Signal != 0:
+		q.round.log(ha.LevelErr, "resource agent %s finished - got signal %d", o.SID, out.Signal)
+	default:
+		code = out.Code
+	}
+	if moved := o.Target != "" && code == ha.ExitSuccess; j.thenStop && !moved {
+		q.enqueue(ownStop(o.SID))
+	}
+	switch key := (attempt{o.SID, o.State}); {
+	case o.UID == "" && code != ha.ExitSuccess:
+		q.failedStops++
+		return
+	case o.UID == "":
+		return
+	case code != ha.ExitSuccess:
+		q.notBefore[key] = q.env.Monotonic() + retryPause
+	default:
+		delete(q.notBefore, key)
+	}
+	if o.State == ha.Started {
+		code = q.applyRestartPolicy(o.SID, code, cfg.MaxRestart)
+	}
+	if code != ha.ExitTryAgain { // without a result, the next round queues the order again
+		q.results[o.UID] = ha.Result{SID: o.SID, State: o.State, ExitCode: code}
+	}
+}
+
+// applyRestartPolicy returns the result of a start: [ha.ExitTryAgain] if it has failed and may be tried again.
+func (q *queue) applyRestartPolicy(sid ha.SID, code ha.ExitCode, maxRestart int) ha.ExitCode {
+	switch {
+	case code == ha.ExitSuccess:
+		q.failedStarts[sid] = 0
+	case code != ha.ExitError:
+	case q.failedStarts[sid] >= maxRestart:
+		q.round.log(ha.LevelErr, "unable to start service %s on local node after %d retries", sid, q.failedStarts[sid])
+		q.failedStarts[sid] = 0
+	default:
+		q.failedStarts[sid]++
+		q.round.log(ha.LevelWarning, "restart policy: retry number %d for service '%s'", q.failedStarts[sid], sid)
+		return ha.ExitTryAgain
+	}
+	return code
+}
+
+// forgetOldResults removes the results of orders that the master has replaced.
+func (q *queue) forgetOldResults() {
+	valid := map[string]bool{}
+	for _, s := range q.master.services {
+		valid[s.UID] = true
+	}
+	maps.DeleteFunc(q.results, func(uid string, _ ha.Result) bool { return !valid[uid] })
 }

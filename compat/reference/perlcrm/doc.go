@@ -1,3 +1,0 @@
-// Package perlcrm is the CRM of the reference: it decides as that of the Perl stack does, mistakes
-// included. It can run a guest on two nodes at once. Never use it on a real node.
-package perlcrm
