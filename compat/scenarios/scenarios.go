@@ -9,6 +9,7 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
@@ -73,6 +74,23 @@ func CheckAll(cases []corpus.Case, opts sim.Options) []string {
 	reports := make([]string, len(cases))
 	parallel(len(cases), func(i int) { reports[i] = check(cases[i], opts) })
 	return reports
+}
+
+// Alike runs every scenario found in paths with the daemons of the product. It returns how many of them give
+// the recorded log by the measure of [Check], and how many there are.
+func Alike(paths []string) (alike, all int, err error) {
+	cases, err := corpus.Walk(paths...)
+	if err != nil {
+		return 0, 0, err
+	}
+	var same atomic.Int64
+	parallel(len(cases), func(i int) {
+		var log bytes.Buffer
+		if err := Play(cases[i], &log, sim.Options{}); compare(cases[i], log.Bytes(), err) == "" {
+			same.Add(1)
+		}
+	})
+	return int(same.Load()), len(cases), nil
 }
 
 // parallel calls work for every number below n, on all processors.

@@ -33,7 +33,8 @@ const usage = `usage: pve-ha-tester PATH                      play a scenario an
 PATH is the folder of a scenario or a .txtar archive of one; check scenarios
 also takes folders full of them, and of scenarios with the same name those from
 the last folder. It plays as the Perl stack decides, mistakes included. A scenario
-that is played alone and the demo show what a node does, and the two may differ.
+that is played alone and the demo show what a node does, and the two may differ:
+check scenarios also counts the logs that are the same with the daemons of a node.
 
 drift plays the tests that pve-ha-manager is published with, and prints what is new or
 differs since the release that ours equals. Of qemu-server, pve-container and
@@ -159,6 +160,9 @@ func check(args []string, stdout, stderr io.Writer) int {
 	switch what {
 	case "scenarios":
 		passed, failed, err = scenarios.Check(paths, stdout, sim.Options{})
+		if alike, all, err := scenarios.Alike(paths); err == nil { // the check has found the same error
+			fmt.Fprintf(stdout, "the daemons of a node play %d of %d alike\n", alike, all)
+		}
 	case "formats":
 		passed, failed, err = formats.Check(paths, stdout)
 	case "cli":

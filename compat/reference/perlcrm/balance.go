@@ -39,7 +39,7 @@ func (p *placer) balance(configured map[ha.SID]ha.ServiceConfig) (cmd ha.Command
 	if cmd.SID.Type() == "vm" {
 		cmd.Kind = ha.CommandMigrate
 	}
-	p.log(ha.LevelInfo, "auto rebalance - %s %s to %s (expected change for imbalance from %.1f%% to %.1f%%)",
+	loggerOf(p.env, cmd.SID)(ha.LevelInfo, "auto rebalance - %s %s to %s (expected change for imbalance from %.1f%% to %.1f%%)",
 		cmd.Kind, cmd.SID, cmd.Node, 100*imbalance, 100*found.Imbalance)
 	return cmd, true
 }

@@ -36,29 +36,29 @@ func (m *manager) takeCommands() error {
 }
 
 func (m *manager) obey(cmd ha.Command, line string) {
-	s := m.services[cmd.SID]
+	s, log := m.services[cmd.SID], loggerOf(m.env, cmd.SID)
 	if cmd.SID != "" && s == nil {
-		m.log(ha.LevelErr, "crm command error - no such service: %s", line)
+		log(ha.LevelErr, "crm command error - no such service: %s", line)
 		return
 	}
 	switch cmd.Kind {
 	case ha.CommandMigrate, ha.CommandRelocate:
 		switch {
 		case !m.nodes.online(cmd.Node):
-			m.log(ha.LevelErr, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
+			log(ha.LevelErr, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
 		case s.Node == cmd.Node:
-			m.log(ha.LevelInfo, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
+			log(ha.LevelInfo, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
 		default:
 			m.queueMotion(cmd, line)
 		}
 	case ha.CommandStop:
-		m.log(ha.LevelInfo, "got crm command: %s", line)
+		log(ha.LevelInfo, "got crm command: %s", line)
 		setCommand(s, taskStop, cmd.Timeout, "")
 	case ha.CommandEnableMaintenance:
 		m.enableMaintenance(cmd.Node)
 	case ha.CommandDisableMaintenance:
 		if state := m.nodes.state(cmd.Node); state != ha.NodeMaintenance {
-			m.log(ha.LevelWarning, "clearing maintenance of node %s requested, but it's in state %s", cmd.Node, state)
+			log(ha.LevelWarning, "clearing maintenance of node %s requested, but it's in state %s", cmd.Node, state)
 		}
 		m.requestMaintenance(cmd.Node, false)
 	case ha.CommandDisarm:
@@ -66,7 +66,7 @@ func (m *manager) obey(cmd ha.Command, line string) {
 	case ha.CommandArm:
 		m.arm()
 	case ha.CommandConfirm, ha.CommandClusterShutdown, ha.CommandClusterStart:
-		m.log(ha.LevelErr, "unable to parse crm command: %s", line)
+		log(ha.LevelErr, "unable to parse crm command: %s", line)
 	}
 }
 
@@ -80,24 +80,24 @@ func setCommand(s *ha.ServiceStatus, task, argument string, options ha.MigrateOp
 // with it. When the rules forbid the move it logs every reason instead.
 func (m *manager) queueMotion(cmd ha.Command, line string) {
 	task, sid, target := string(cmd.Kind), cmd.SID, cmd.Node
-	motion := m.placer.motion(sid, target, m.configured[sid].Failback)
+	motion, log := m.placer.motion(sid, target, m.configured[sid].Failback), loggerOf(m.env, sid)
 	if motion.Forbidden {
-		m.log(ha.LevelErr, "crm command '%s' error - service '%s' is not allowed on node '%s'", line, sid, target)
+		log(ha.LevelErr, "crm command '%s' error - service '%s' is not allowed on node '%s'", line, sid, target)
 	}
 	for _, other := range motion.Apart {
-		m.log(ha.LevelErr, "crm command '%s' error - service '%s' on node '%s' in negative affinity with service '%s'", line, other, target, sid)
+		log(ha.LevelErr, "crm command '%s' error - service '%s' on node '%s' in negative affinity with service '%s'", line, other, target, sid)
 	}
 	if motion.Blocked() {
 		return
 	}
-	m.log(ha.LevelInfo, "got crm command: %s", line)
+	log(ha.LevelInfo, "got crm command: %s", line)
 	setCommand(m.services[sid], task, target, cmd.Options)
 	for _, other := range motion.Along {
 		s := m.services[other]
 		if s.Node == target || s.Target == target {
 			continue
 		}
-		m.log(ha.LevelInfo, "crm command '%s' - %s service '%s' to node '%s' (service '%s' in positive affinity with service '%s')",
+		loggerOf(m.env, other)(ha.LevelInfo, "crm command '%s' - %s service '%s' to node '%s' (service '%s' in positive affinity with service '%s')",
 			line, task, other, target, other, sid)
 		options := cmd.Options
 		if other.Type() != sid.Type() {

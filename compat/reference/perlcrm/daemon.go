@@ -55,7 +55,7 @@ func New(env Env, cfg Config) *CRM {
 	if cfg.MigrateOptions == nil {
 		cfg.MigrateOptions = ha.GuestOptions
 	}
-	c := &CRM{env: env, cfg: cfg, log: loggerOf(env), state: ha.CRMStartup}
+	c := &CRM{env: env, cfg: cfg, log: loggerOf(env, ""), state: ha.CRMStartup}
 	c.lock = perllock.New(env, perllock.Config{
 		Refresh: env.ManagerLock, Exempt: c.needsNoWatchdog,
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, format, args...) },

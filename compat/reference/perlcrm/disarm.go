@@ -24,7 +24,7 @@ func (m *manager) requestDisarm(mode ha.DisarmMode) {
 	m.log(ha.LevelInfo, "got crm command: disarm-ha %s", mode)
 	if mode == ha.DisarmIgnore {
 		for _, sid := range m.services.sids() {
-			m.log(ha.LevelInfo, "disarm: suspending HA tracking for service '%s'", sid)
+			loggerOf(m.env, sid)(ha.LevelInfo, "disarm: suspending HA tracking for service '%s'", sid)
 		}
 	}
 	m.status.Disarm = &ha.Disarm{Mode: mode, State: ha.Disarming}
@@ -44,8 +44,8 @@ func (m *manager) arm() {
 	for _, sid := range m.services.sids() {
 		s := m.services[sid]
 		if cfg, ok := m.configured[sid]; ok && cfg.Node != s.Node && s.State != ha.Fence && s.State != ha.Recovery {
-			m.log(ha.LevelInfo, "service '%s': updating node '%s' => '%s' (changed while disarmed)", sid, s.Node, cfg.Node)
-			s.Node, s.Guarded, s.UID = cfg.Node, false, m.cfg.NewUID(s.State)
+			loggerOf(m.env, sid)(ha.LevelInfo, "service '%s': updating node '%s' => '%s' (changed while disarmed)", sid, s.Node, cfg.Node)
+			s.Node, s.UID = cfg.Node, m.cfg.NewUID(s.State)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func (m *manager) disarm() (busy []ha.SID) {
 		case state == ha.Fence || state == ha.Recovery:
 			level = ha.LevelWarning
 		}
-		m.log(level, "deferring disarm - service '%s' is in '%s' state", sid, state)
+		loggerOf(m.env, sid)(level, "deferring disarm - service '%s' is in '%s' state", sid, state)
 		busy = append(busy, sid)
 	}
 	d := m.status.Disarm
@@ -96,9 +96,8 @@ func (s *service) suspend(mode ha.DisarmMode) {
 			kept.UID = s.m.cfg.NewUID(s.State)
 		}
 		*s.ServiceStatus = kept
-	case s.State == ha.Stopped && s.Guarded && !s.m.members[s.Node].Online: // PARKED
 	case slices.Contains([]ha.ServiceState{ha.Started, ha.Stopped, ha.RequestStop, ha.RequestStart, ha.RequestStartBalance}, s.State):
-		s.m.log(ha.LevelInfo, "disarm: freezing service '%s' (was '%s')", s.sid, s.State)
+		s.log(ha.LevelInfo, "disarm: freezing service '%s' (was '%s')", s.sid, s.State)
 		if s.State == ha.RequestStartBalance && s.m.configured[s.sid].Node == s.Target {
 			kept.Node = s.Target // it has moved already, and the result will not be read
 		}

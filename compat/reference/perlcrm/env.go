@@ -65,8 +65,9 @@ type Env interface {
 // logger writes to the journal.
 type logger func(level ha.Level, format string, args ...any)
 
-func loggerOf(j ha.Journal) logger {
+// loggerOf returns a logger for lines about a service, or about none if sid is "".
+func loggerOf(j ha.Journal, sid ha.SID) logger {
 	return func(level ha.Level, format string, args ...any) {
-		j.Log(ha.Entry{Level: level, Text: fmt.Sprintf(format, args...)})
+		j.Log(ha.Entry{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
 	}
 }

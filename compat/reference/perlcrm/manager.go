@@ -33,7 +33,6 @@ type manager struct {
 	fullyDisarmed bool
 
 	// What the current round has read.
-	members    map[string]member
 	modes      map[string]ha.LRMMode // of the LRMs, by node
 	results    map[string]ha.Result  // of all LRMs, by the UID of the order
 	configured map[ha.SID]ha.ServiceConfig
@@ -46,7 +45,7 @@ func newManager(env Env, cfg Config, lock *perllock.Lock) (*manager, error) {
 		return nil, err
 	}
 	old = old.Clone()
-	m := &manager{env: env, cfg: cfg, log: loggerOf(env), lock: lock, services: entries{}, nodes: newNodeStates(env, old.NodeStatus)}
+	m := &manager{env: env, cfg: cfg, log: loggerOf(env, ""), lock: lock, services: entries{}, nodes: newNodeStates(env, old.NodeStatus)}
 	maps.Copy(m.services, old.ServiceStatus)
 	m.status = &ha.ManagerStatus{MasterNode: env.NodeName(), ServiceStatus: m.services, NodeRequest: old.NodeRequest, Disarm: old.Disarm}
 	m.placer = &placer{env: env, log: m.log, nodes: m.nodes, services: m.services}
@@ -58,17 +57,18 @@ func newManager(env Env, cfg Config, lock *perllock.Lock) (*manager, error) {
 }
 
 // round reads, decides and writes the status. After an error the next round goes on from memory.
-func (m *manager) round() (err error) {
-	if m.members, err = m.env.Members(); err != nil {
+func (m *manager) round() error {
+	members, err := m.env.Members()
+	if err != nil {
 		return err
 	}
-	if m.nodes.changed(m.members) {
+	if m.nodes.changed(members) {
 		m.placer.rules = nil
 	}
 	if err := m.readLRMs(); err != nil {
 		return err
 	}
-	if err := m.nodes.update(m.members, m.modes); err != nil {
+	if err := m.nodes.update(members, m.modes); err != nil {
 		return err
 	}
 	if self := m.nodes.state(m.env.NodeName()); self != ha.NodeOnline && self != ha.NodeMaintenance {
@@ -152,7 +152,7 @@ func (m *manager) syncServices() {
 		if m.services[sid] != nil || cfg.State == ha.RequestIgnored {
 			continue
 		}
-		m.log(ha.LevelInfo, "adding new service '%s' on node '%s'", sid, cfg.Node)
+		loggerOf(m.env, sid)(ha.LevelInfo, "adding new service '%s' on node '%s'", sid, cfg.Node)
 		state := ha.RequestStop // it may be running already
 		if cfg.State == ha.RequestStarted {
 			state = ha.RequestStart
@@ -164,9 +164,9 @@ func (m *manager) syncServices() {
 	for _, sid := range slices.Backward(m.services.sids()) {
 		switch cfg, ok := m.configured[sid]; {
 		case !ok:
-			m.log(ha.LevelInfo, "removing stale service '%s' (no config)", sid)
+			loggerOf(m.env, sid)(ha.LevelInfo, "removing stale service '%s' (no config)", sid)
 		case cfg.State == ha.RequestIgnored:
-			m.log(ha.LevelInfo, "removing stale service '%s' (ignored state requested)", sid)
+			loggerOf(m.env, sid)(ha.LevelInfo, "removing stale service '%s' (ignored state requested)", sid)
 		default:
 			continue
 		}

@@ -28,7 +28,7 @@ type nodeStates struct {
 }
 
 func newNodeStates(env Env, initial map[string]ha.NodeState) *nodeStates {
-	n := &nodeStates{env: env, log: loggerOf(env), states: map[string]ha.NodeState{}, lastOnline: map[string]ha.Epoch{}}
+	n := &nodeStates{env: env, log: loggerOf(env, ""), states: map[string]ha.NodeState{}, lastOnline: map[string]ha.Epoch{}}
 	maps.Copy(n.states, initial)
 	return n
 }

@@ -11,13 +11,14 @@ import (
 type service struct {
 	*ha.ServiceStatus
 	m      *manager
+	log    logger
 	sid    ha.SID
 	config ha.ServiceConfig // of a service that is not configured any more: disabled
 	result *ha.Result       // of its order, as its LRM reported it; nil for none
 }
 
 func (m *manager) service(sid ha.SID) *service {
-	s := &service{ServiceStatus: m.services[sid], m: m, sid: sid}
+	s := &service{ServiceStatus: m.services[sid], m: m, log: loggerOf(m.env, sid), sid: sid}
 	var ok bool
 	if s.config, ok = m.configured[sid]; !ok {
 		s.config.State = ha.RequestDisabled
@@ -70,7 +71,7 @@ func (s *service) move(to ha.ServiceState, params ...param) {
 	if len(shown) > 0 {
 		detail = "  (" + strings.Join(shown, ", ") + ")"
 	}
-	s.m.log(ha.LevelInfo, "service '%s': state changed from '%s' to '%s'%s", s.sid, from, to, detail)
+	s.log(ha.LevelInfo, "service '%s': state changed from '%s' to '%s'%s", s.sid, from, to, detail)
 }
 
 // step takes a service through at most one step of its lifecycle, and freezes it if its LRM restarts.
@@ -102,7 +103,7 @@ func (s *service) step() {
 			s.move(ha.Stopped)
 		}
 	default:
-		s.m.log(ha.LevelErr, "unknown service state '%s'", s.State)
+		s.log(ha.LevelErr, "unknown service state '%s'", s.State)
 	}
 	if s.m.modes[s.Node] == ha.ModeRestart && slices.Contains([]ha.ServiceState{ha.Started, ha.Stopped, ha.RequestStop}, s.State) {
 		s.move(ha.Freeze)
@@ -134,21 +135,21 @@ func (s *service) stepStopped() {
 }
 
 func (s *service) logFixup() {
-	s.m.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
+	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
 }
 
 func (s *service) logUnknownRequest() {
-	s.m.log(ha.LevelErr, "service '%s' - unknown state '%s' in service configuration", s.sid, s.config.State)
+	s.log(ha.LevelErr, "service '%s' - unknown state '%s' in service configuration", s.sid, s.config.State)
 }
 
 func (s *service) stepRequestStart() {
 	if s.m.placer.settings.RebalanceOnStart {
 		if node := s.choose(best); node != s.Node { // also if no node is allowed
-			s.m.log(ha.LevelInfo, "service %s: re-balance selected new node %s for startup", s.sid, node)
+			s.log(ha.LevelInfo, "service %s: re-balance selected new node %s for startup", s.sid, node)
 			s.move(ha.RequestStartBalance, onNode(s.Node), toTarget(node))
 			return
 		}
-		s.m.log(ha.LevelInfo, "service %s: re-balance selected current node %s for startup", s.sid, s.Node)
+		s.log(ha.LevelInfo, "service %s: re-balance selected current node %s for startup", s.sid, s.Node)
 	}
 	s.move(ha.Started, onNode(s.Node))
 }
@@ -164,13 +165,13 @@ func (s *service) stepMoving() {
 		s.move(s.wanted(), onNode(s.Target))
 		return
 	case s.result.ExitCode == ha.ExitWrongNode:
-		s.m.log(ha.LevelErr, "service '%s' - migration failed: service registered on wrong node!", s.sid)
+		s.log(ha.LevelErr, "service '%s' - migration failed: service registered on wrong node!", s.sid)
 		s.move(ha.Error)
 	case s.result.ExitCode == ha.ExitIgnored:
-		s.m.log(ha.LevelInfo, "service '%s' - rebalance-on-start request ignored - service already running", s.sid)
+		s.log(ha.LevelInfo, "service '%s' - rebalance-on-start request ignored - service already running", s.sid)
 		s.move(s.wanted(), onNode(s.Node))
 	default:
-		s.m.log(ha.LevelErr, "service '%s' - migration failed (exit code %d)", s.sid, s.result.ExitCode)
+		s.log(ha.LevelErr, "service '%s' - migration failed (exit code %d)", s.sid, s.result.ExitCode)
 		s.move(s.wanted(), onNode(s.Node))
 		return
 	}
@@ -184,7 +185,7 @@ func (s *service) stepRequestStop() {
 	case s.result.ExitCode == ha.ExitSuccess:
 		s.move(ha.Stopped)
 	default:
-		s.m.log(ha.LevelErr, "service '%s' stop failed (exit code %d)", s.sid, s.result.ExitCode)
+		s.log(ha.LevelErr, "service '%s' stop failed (exit code %d)", s.sid, s.result.ExitCode)
 		s.move(ha.Error)
 	}
 }
@@ -209,19 +210,19 @@ func (s *service) stepRecovery() {
 	node := s.choose(best)
 	switch node {
 	case "":
-		s.m.log(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)
+		s.log(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)
 		if s.config.State == ha.RequestDisabled {
 			s.FailedNodes = nil
 			s.move(ha.Stopped)
 		}
 		return
 	case fenced:
-		s.m.log(ha.LevelInfo, "recover service '%s' to previous failed and fenced node '%s' again", s.sid, node)
+		s.log(ha.LevelInfo, "recover service '%s' to previous failed and fenced node '%s' again", s.sid, node)
 	default:
-		s.m.log(ha.LevelInfo, "recover service '%s' from fenced node '%s' to node '%s'", s.sid, fenced, node)
+		s.log(ha.LevelInfo, "recover service '%s' from fenced node '%s' to node '%s'", s.sid, fenced, node)
 	}
 	if err := s.steal(node); err != nil {
-		s.m.log(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
+		s.log(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
 		return
 	}
 	if cfg, ok := s.m.configured[s.sid]; ok {
@@ -236,7 +237,7 @@ func (s *service) steal(to string) error {
 	s.m.lock.Progress()
 	lock, err := s.m.env.RemoveLocks(s.sid, removableLocks, s.Node)
 	if lock != "" {
-		s.m.log(ha.LevelWarning, "removed leftover lock '%s' from recovered service '%s' to allow its start.", lock, s.sid)
+		s.log(ha.LevelWarning, "removed leftover lock '%s' from recovered service '%s' to allow its start.", lock, s.sid)
 	}
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (s *service) stepStarted() {
 func (s *service) handleStart(code ha.ExitCode) {
 	if code == ha.ExitSuccess {
 		if s.FailedNodes != nil {
-			s.m.log(ha.LevelInfo, "relocation policy successful for '%s' on node '%s', failed nodes: %s", s.sid, s.Node, strings.Join(s.FailedNodes, ", "))
+			s.log(ha.LevelInfo, "relocation policy successful for '%s' on node '%s', failed nodes: %s", s.sid, s.Node, strings.Join(s.FailedNodes, ", "))
 		}
 		s.FailedNodes, s.Running = nil, true
 		s.moveOrRenew(stay)
@@ -45,14 +45,14 @@ func (s *service) handleStart(code ha.ExitCode) {
 	s.FailedNodes = append(s.FailedNodes, s.Node)
 	switch {
 	case code != ha.ExitError && code != ha.ExitWrongNode:
-		s.m.log(ha.LevelErr, "service '%s' got unrecoverable error (exit code %d)", s.sid, code)
+		s.log(ha.LevelErr, "service '%s' got unrecoverable error (exit code %d)", s.sid, code)
 		s.move(ha.Error)
 	case len(s.FailedNodes) > s.config.MaxRelocate:
-		s.m.log(ha.LevelErr, "recovery policy for service %s failed, entering error state. Failed nodes: %s", s.sid, strings.Join(s.FailedNodes, ", "))
+		s.log(ha.LevelErr, "recovery policy for service %s failed, entering error state. Failed nodes: %s", s.sid, strings.Join(s.FailedNodes, ", "))
 		s.move(ha.Error)
 	default:
 		s.Running = false
-		s.m.log(ha.LevelWarning, "starting service %s on node '%s' failed, relocating service.", s.sid, s.Node)
+		s.log(ha.LevelWarning, "starting service %s on node '%s' failed, relocating service.", s.sid, s.Node)
 		s.moveOrRenew(another)
 	}
 }
@@ -64,20 +64,20 @@ func (s *service) moveOrRenew(pref preference) {
 	if node != "" && node != s.Node {
 		s.dropMaintenanceNode(node)
 		if s.sid.Type() == "vm" {
-			s.m.log(ha.LevelInfo, "migrate service '%s' to node '%s' (running)", s.sid, node)
+			s.log(ha.LevelInfo, "migrate service '%s' to node '%s' (running)", s.sid, node)
 			s.move(ha.Migrate, onNode(s.Node), toTarget(node))
 		} else {
-			s.m.log(ha.LevelInfo, "relocate service '%s' to node '%s'", s.sid, node)
+			s.log(ha.LevelInfo, "relocate service '%s' to node '%s'", s.sid, node)
 			s.move(ha.Relocate, onNode(s.Node), toTarget(node))
 		}
 		return
 	}
 	if pref == another && node == "" {
-		s.m.log(ha.LevelWarning, "Start Error Recovery: Tried all available nodes for service '%s',"+
+		s.log(ha.LevelWarning, "Start Error Recovery: Tried all available nodes for service '%s',"+
 			" retry start on current node. Tried nodes: %s", s.sid, strings.Join(s.FailedNodes, ", "))
 	}
 	if s.MaintenanceNode != "" && s.Node == s.MaintenanceNode && s.m.nodes.online(s.Node) { // it never left
-		s.m.log(ha.LevelInfo, "service '%s': clearing stale maintenance node '%s' setting (is current node)", s.sid, s.MaintenanceNode)
+		s.log(ha.LevelInfo, "service '%s': clearing stale maintenance node '%s' setting (is current node)", s.sid, s.MaintenanceNode)
 		s.MaintenanceNode = ""
 	}
 	if s.result != nil {
@@ -92,9 +92,9 @@ func (s *service) dropMaintenanceNode(node string) {
 	case "", s.Node:
 		return
 	case node:
-		s.m.log(ha.LevelInfo, "moving service '%s' back to '%s', node came back from maintenance.", s.sid, fallback)
+		s.log(ha.LevelInfo, "moving service '%s' back to '%s', node came back from maintenance.", s.sid, fallback)
 	default:
-		s.m.log(ha.LevelInfo, "dropping maintenance fallback node '%s' for '%s'", fallback, s.sid)
+		s.log(ha.LevelInfo, "dropping maintenance fallback node '%s' for '%s'", fallback, s.sid)
 	}
 	s.MaintenanceNode = ""
 }
@@ -107,18 +107,18 @@ func (s *service) obey() (done bool) {
 	s.Cmd, s.CmdOptions = nil, ""
 	switch {
 	case task == taskStop && s.State == ha.Stopped:
-		s.m.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
+		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
 	case task == taskStop:
 		s.obeyStop(arg)
 		return true
 	case task != taskMigrate && task != taskRelocate:
-		s.m.log(ha.LevelErr, "unknown command '%s' for service '%s'", task, s.sid)
+		s.log(ha.LevelErr, "unknown command '%s' for service '%s'", task, s.sid)
 	case !s.m.nodes.online(arg):
-		s.m.log(ha.LevelErr, "ignore service '%s' %s request - node '%s' not online", s.sid, task, arg)
+		s.log(ha.LevelErr, "ignore service '%s' %s request - node '%s' not online", s.sid, task, arg)
 	case s.Node == arg:
-		s.m.log(ha.LevelInfo, "ignore service '%s' %s request - service already on node '%s'", s.sid, task, arg)
+		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already on node '%s'", s.sid, task, arg)
 	default:
-		s.m.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
+		s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
 		params := []param{onNode(s.Node), toTarget(arg)}
 		if options != "" {
 			params = slices.Insert(params, 0, param{"migrate-options", string(options)})
@@ -132,12 +132,12 @@ func (s *service) obey() (done bool) {
 // obeyStop requests state stopped in the configuration, and stops the service.
 func (s *service) obeyStop(timeout string) {
 	if isZero(timeout) {
-		s.m.log(ha.LevelInfo, "request immediate service hard-stop for service '%s'", s.sid)
+		s.log(ha.LevelInfo, "request immediate service hard-stop for service '%s'", s.sid)
 	} else {
-		s.m.log(ha.LevelInfo, "request graceful stop with timeout '%s' for service '%s'", timeout, s.sid)
+		s.log(ha.LevelInfo, "request graceful stop with timeout '%s' for service '%s'", timeout, s.sid)
 	}
 	if err := s.m.env.UpdateServices(map[ha.SID]serviceChange{s.sid: {State: ha.RequestStopped}}); err != nil {
-		s.m.log(ha.LevelErr, "stopping service '%s' failed, trying again: %v", s.sid, err)
+		s.log(ha.LevelErr, "stopping service '%s' failed, trying again: %v", s.sid, err)
 		s.Cmd = []string{taskStop, timeout}
 		return
 	}
