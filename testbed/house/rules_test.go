@@ -15,6 +15,17 @@ var rooms = [][]string{
 // referenceFolder is the folder of the daemons that decide as the Perl stack does. It is a room of its own.
 const referenceFolder = "compat/reference"
 
+// sharedWithReference are the packages that the reference may use as a whole: formats, rules and scores.
+var sharedWithReference = []pattern{referenceFolder + "/...", "internal/ha", "internal/release", "cfgparse/hacfg", "crm/rules", "crm/usage"}
+
+// valuesOfEnvironments are the only names that the reference may use of any other package. They are plain
+// data, which the environments take and return.
+var valuesOfEnvironments = map[string][]string{
+	"crm":           {"Scheduling", "ServiceChange"},
+	"crm/nodestate": {"Member", "FenceNotification", "NodeEntry", "ServiceEntry"},
+	"lrm":           {"Order", "Outcome", "Finished"},
+}
+
 // ban forbids imports, both direct and through other packages of the module.
 type ban struct {
 	from   []pattern
@@ -62,6 +73,11 @@ var bans = []ban{
 		from: []pattern{"..."}, except: []pattern{"hactl/monitor/exposition", "hactl/cmd/pve-ha-exposition"},
 		to:  []pattern{"hactl/monitor/exposition"},
 		why: "the library of Prometheus slows down the start of a program and enlarges it: no daemon links it, nor ha-manager, which each start of a guest runs",
+	},
+	{
+		from: []pattern{"..."}, except: []pattern{"compat/...", "testbed/..."},
+		to:  []pattern{referenceFolder + "/..."},
+		why: "the reference can run a guest twice: no program for a node links it, nor the simulator",
 	},
 	{
 		from: []pattern{"..."}, to: commands, tests: true,

@@ -79,6 +79,7 @@ func TestRulesOfTheHouse(t *testing.T) {
 		imports("internal/ha/a.go", "golang.org/x/text/cases"),
 		imports("hactl/a.go", "pveha/testbed/kit/golden"),
 		imports("sim/a.go", "testing"),
+		imports("etcd/cmd/pve-ha-etcd/main.go", "pveha/compat/reference/perllrm"),
 		imports("compat/a_test.go", "pveha/crm/cmd/pve-ha-crm"),
 		imports("pmxcfsio/ipcc/a_test.go", "C"),
 		imports("hactl/a.go", "runtime/cgo"),

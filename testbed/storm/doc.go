@@ -10,6 +10,6 @@
 // the multiplexer. This package provides the emulated pmxcfs, machines, guests, fence
 // devices and systemd. At every call to these, a process may be suspended or killed.
 //
-// Nodes with the Perl stack are simulated by the daemons of compat/reference, with
+// Nodes with the Perl stack run the daemons of the reference (compat/reference), with
 // the locks and clocks of the Perl stack.
 package storm

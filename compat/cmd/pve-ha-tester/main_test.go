@@ -181,7 +181,7 @@ func TestCheckScenarios(t *testing.T) {
 		stderr string
 	}{
 		"all agree":      {[]string{"DIR/good"}, exitOK, []string{"1 passed, 0 failed\n"}, ""},
-		"several places": {[]string{"DIR/good", good.Path}, exitOK, []string{"2 passed, 0 failed\n"}, ""},
+		"several places": {[]string{"DIR/good", good.Path}, exitOK, []string{"the daemons of a node play ", " of 2 alike\n2 passed, 0 failed\n"}, ""},
 		"some differ": {[]string{"DIR/good", "DIR/mixed"}, exitFailed, []string{
 			"DIR/mixed/unreadable: cmdlist:1:2: unexpected end of JSON input\n",
 			"DIR/mixed/unrecorded: no log.expect to compare with\n",

@@ -108,18 +108,17 @@ func (m *manager) queueMotion(cmd ha.Command, line string) {
 }
 
 func (m *manager) enableMaintenance(node string) {
-	level := ha.LevelErr
-	reason := m.status.MaintenanceRefusalIn(node, m.nodes.state(node))
-	switch reason {
-	case "":
+	const ignoring = "ignoring maintenance mode request for node '%s' - %s"
+	switch state := m.nodes.state(node); {
+	case m.status.Disarm != nil:
+		m.log(ha.LevelWarning, ignoring, node, "HA stack is disarmed")
+	case state == ha.NodeMaintenance && m.status.NodeRequest[node].Maintenance:
+		m.log(ha.LevelInfo, ignoring, node, "node is already in maintenance state")
+	case state != ha.NodeMaintenance && state != ha.NodeOnline:
+		m.log(ha.LevelErr, ignoring, node, "node is not online")
+	default:
 		m.requestMaintenance(node, true)
-		return
-	case ha.RefusalDisarmed:
-		level = ha.LevelWarning
-	case ha.RefusalRequested:
-		level = ha.LevelInfo
 	}
-	m.log(level, "ignoring maintenance mode request for node '%s' - %s", node, reason)
 }
 
 func (m *manager) requestMaintenance(node string, on bool) {

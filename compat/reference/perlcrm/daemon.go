@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 
+	"pveha/compat/reference"
 	"pveha/compat/reference/perllock"
 	"pveha/internal/ha"
 )
@@ -220,8 +221,7 @@ func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
 		c.log(ha.LevelErr, "could not read manager status: %v", err)
 		return nil, false
 	}
-	self := c.env.NodeName()
-	return ms, c.env.Quorate() && c.refreshed && ha.CountFencedServices(ms.ServiceStatus, self) == 0 && ms.NodeStatus[self] != ha.NodeFence
+	return ms, c.env.Quorate() && c.refreshed && !reference.FenceRequested(ms, c.env.NodeName())
 }
 
 // configured reports whether any service is configured, and whether that is known.

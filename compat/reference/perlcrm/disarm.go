@@ -3,6 +3,7 @@ package perlcrm
 import (
 	"slices"
 
+	"pveha/compat/reference"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 )
@@ -60,7 +61,7 @@ func (m *manager) disarm() (busy []ha.SID) {
 	for _, sid := range m.services.sids() {
 		state, level := m.services[sid].State, ha.LevelInfo
 		switch {
-		case !state.DefersDisarm():
+		case !reference.DefersDisarm(state):
 			others = append(others, sid)
 			continue
 		case state == ha.Fence || state == ha.Recovery:

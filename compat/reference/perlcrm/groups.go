@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/compat/reference"
 	"pveha/compat/reference/perllock"
 	"pveha/crm/rules"
 	"pveha/internal/ha"
@@ -159,7 +160,7 @@ func (g *groupMigration) nodeReadsRules(node string) error {
 	}
 	g.log(ha.LevelNotice, "ha groups migration: lrm '%s' is in state '%s' and mode '%s'",
 		node, lrm.State, lrm.Mode)
-	idle := lrm.State == ha.LRMWaitForAgentLock && ha.CountActiveServices(g.services, node) == 0
+	idle := lrm.State == ha.LRMWaitForAgentLock && reference.ActiveServices(g.services, node) == 0
 	if lrm.State != ha.LRMActive && !idle {
 		return fmt.Errorf("lrm '%s' is not in state 'active' or 'idle'", node)
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/compat/reference"
 	"pveha/internal/ha"
 )
 
@@ -63,7 +64,7 @@ func (q *queue) follow(mode ha.LRMMode) error {
 		_, answered := q.results[s.UID]
 		_, pauses := q.notBefore[attempt{sid, s.State}]
 		switch {
-		case s.UID == "" || pauses || mode == ha.ModeDisarm && !s.State.DefersDisarm():
+		case s.UID == "" || pauses || mode == ha.ModeDisarm && !reference.DefersDisarm(s.State):
 		case slices.Contains([]ha.ServiceState{ha.Recovery, ha.Freeze, ha.RequestStart, ""}, s.State): // the master goes on
 		case !q.round.full && (s.State == ha.Started && s.Running || s.State == ha.Stopped && answered): // a routine check
 		case !answered || s.State == ha.Stopped: // a stopped service must stay so even without a master

@@ -16,7 +16,7 @@ func (l *LRM) enter(state ha.LRMState) {
 
 // changeState changes the state of the daemon if necessary. It also takes and refreshes the lock.
 func (l *LRM) changeState() error {
-	fenced := l.master.fenceRequested()
+	fenced := l.master.fenced
 	switch l.state {
 	case ha.LRMWaitForAgentLock:
 		needed := l.master.active() > 0 && (l.mode != ha.ModeDisarm || l.master.defersDisarm())

@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"maps"
 
+	"pveha/compat/reference"
 	"pveha/internal/ha"
 )
 
 // assignment is what the manager status says about one node, as it was read last.
 type assignment struct {
 	node     string
-	state    ha.NodeState
+	fenced   bool                         // the master wants it fenced
 	services map[ha.SID]*ha.ServiceStatus // of all nodes
 }
 
@@ -22,16 +23,12 @@ func (a *assignment) own() map[ha.SID]*ha.ServiceStatus {
 }
 
 // active returns how many services keep the node busy.
-func (a *assignment) active() int { return ha.CountActiveServices(a.services, a.node) }
-
-func (a *assignment) fenceRequested() bool {
-	return a.state == ha.NodeFence || ha.CountFencedServices(a.services, a.node) > 0
-}
+func (a *assignment) active() int { return reference.ActiveServices(a.services, a.node) }
 
 // defersDisarm reports whether a disarm waits for a service of the node.
 func (a *assignment) defersDisarm() bool {
 	for _, s := range a.own() {
-		if s.State.DefersDisarm() {
+		if reference.DefersDisarm(s.State) {
 			return true
 		}
 	}
@@ -46,7 +43,7 @@ func (l *LRM) readManager() bool {
 		return false
 	}
 	node := l.master.node
-	l.master.services, l.master.state = ms.ServiceStatus, ms.NodeStatus[node]
+	l.master.services, l.master.fenced = ms.ServiceStatus, reference.FenceRequested(ms, node)
 	if rearmed := l.mode == ha.ModeDisarm && ms.Disarm == nil && l.holdsLock(); l.stopping && !rearmed {
 		return true // the mode tells the master how the LRM ends
 	}
