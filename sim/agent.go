@@ -35,7 +35,7 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 	if a.fails(sid, "start") {
 		return nil
 	}
-	lock, err := a.lockOf(sid)
+	lock, err := a.cfs.lockOf(sid)
 	if err != nil {
 		return err
 	}
@@ -43,13 +43,13 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 		a.logf(ha.LevelErr, "service '%s' locked (%s), unable to start!", sid, lock)
 		return nil
 	}
-	if a.cluster.imageLocked(sid) {
+	if a.hw.imageLocked(sid) {
 		a.logf(ha.LevelErr, "a paused QEMU on another node holds the disks of service '%s', unable to start!", sid)
 		return nil
 	}
 	a.Sleep(actionSeconds)
 	a.node.running[sid] = true
-	a.beginLife(sid)
+	a.node.started[sid] = a.now + ha.Epoch(a.spent)
 	return nil
 }
 
@@ -58,7 +58,7 @@ func (a agent) Shutdown(sid ha.SID, _ string) error {
 	if sid.Type() == "fa" && behaviourOf(sid).cannotStop || a.failsOnDemand(sid, "stop") {
 		return nil
 	}
-	lock, err := a.lockOf(sid)
+	lock, err := a.cfs.lockOf(sid)
 	if err != nil && !a.node.hasProcess(sid) { // a running guest was only removed from the configuration
 		return err
 	}
@@ -85,7 +85,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, options ha.Migrat
 		verb = "migrate"
 	}
 	a.logf(ha.LevelInfo, "service %s - start %s to node '%s'", sid, verb, target)
-	lock, err := a.lockOf(sid)
+	lock, err := a.cfs.lockOf(sid)
 	if err != nil {
 		return false, err
 	}
@@ -96,7 +96,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, options ha.Migrat
 	for name, value := range options.All() {
 		a.logf(ha.LevelInfo, "service %s migration - got option %s=%s", sid, name, value)
 	}
-	if to := a.cluster.nodes[target]; to != nil && a.isWorker && !a.cluster.asPerl() && online && sid.Type() == "vm" && a.node.running[sid] {
+	if to := a.hw.nodes[target]; to != nil && a.isWorker && !a.daemons.asPerl() && online && sid.Type() == "vm" && a.node.running[sid] {
 		a.task = &transfer{sid: sid, from: a.node, to: to}
 		return false, ha.ErrNoResult // the task gives the result
 	}
@@ -109,7 +109,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, options ha.Migrat
 	} else {
 		a.Sleep(actionSeconds)
 	}
-	if err := a.cluster.cfs.place(sid, a.node.name, target); err != nil {
+	if err := a.cfs.place(sid, a.node.name, target); err != nil {
 		return false, err
 	}
 	a.logf(ha.LevelInfo, "service %s - end %s to node '%s'", sid, verb, target)
@@ -129,19 +129,11 @@ func (a agent) Halt(sid ha.SID) error {
 
 // Look returns the actual state of the guest on the node.
 func (a agent) Look(sid ha.SID) (ha.Guest, error) {
-	g := a.cluster.cfs.guests[sid]
+	g := a.cfs.guests[sid]
 	if g == nil { // removed from the configuration, but the guest is still here
 		return ha.Guest{Runs: a.node.hasProcess(sid), Here: a.node.hasProcess(sid)}, nil
 	}
 	return ha.Guest{Runs: a.node.hasProcess(sid), Here: g.Node == a.node.name, Lock: g.lock}, nil
-}
-
-func (a agent) lockOf(sid ha.SID) (string, error) {
-	g := a.cluster.cfs.guests[sid]
-	if g == nil {
-		return "", fmt.Errorf("no such service '%s'", sid)
-	}
-	return g.lock, nil
 }
 
 func (a agent) logf(level ha.Level, format string, args ...any) {
@@ -159,18 +151,18 @@ func (a agent) fails(sid ha.SID, action string) bool {
 	b := behaviourOf(sid)
 	key := attempt{sid, action}
 	if b.onlyNode == 0 || a.node.name == fmt.Sprintf("node%d", b.onlyNode) {
-		a.cluster.attempts[key]++
-		if b.failures[action] >= a.cluster.attempts[key] {
+		a.hw.attempts[key]++
+		if b.failures[action] >= a.hw.attempts[key] {
 			return true
 		}
 	}
-	a.cluster.attempts[key] = 0
+	a.hw.attempts[key] = 0
 	return false
 }
 
 // failsOnDemand reports whether a command has set this try to fail.
 func (a agent) failsOnDemand(sid ha.SID, action string) bool {
-	g := a.cluster.cfs.guests[sid]
+	g := a.cfs.guests[sid]
 	return g != nil && g.failsNow(action)
 }
 

@@ -34,14 +34,17 @@ func chooseFencing(into *hacfg.FencingMode, value string) error {
 	return choose(into, value, hacfg.FencingWatchdog, hacfg.FencingHardware, hacfg.FencingBoth)
 }
 
+// boardAgent is the fence agent with which a process reaches the boards.
+type boardAgent struct{ by *process }
+
 // Fencing returns the default options, and a device for each node that has a board.
-func (e *env) Fencing() (fence.Config, error) {
-	config := fence.Config{FenceOptions: hacfg.DefaultFenceOptions(), Mode: e.cluster.fencing}
+func (b boardAgent) Fencing() (fence.Config, error) {
+	config := fence.Config{FenceOptions: hacfg.DefaultFenceOptions(), Mode: b.by.dc.fencing}
 	if !config.Mode.UsesDevices() {
 		return config, nil
 	}
 	part := &hacfg.FencePart{Agent: "fence_board", Nodes: map[string][]string{}}
-	for name, n := range e.cluster.nodes {
+	for name, n := range b.by.hw.nodes {
 		if n.board.state != boardNone {
 			part.Nodes[name] = nil
 		}
@@ -50,25 +53,20 @@ func (e *env) Fencing() (fence.Config, error) {
 	return config, nil
 }
 
-// MembersVersion counts how often a node has joined or left.
-func (e *env) MembersVersion() (fence.MembersVersion, error) {
-	return fence.MembersVersion{Changes: e.cluster.changes}, nil
-}
-
 // StartAgent uses the board of a node. One that answers does so at once.
-func (e *env) StartAgent(call fence.Call) fence.Run {
-	n := e.cluster.nodes[call.Node]
-	e.woken = true // by the answer
+func (b boardAgent) StartAgent(call fence.Call) fence.Run {
+	n := b.by.hw.nodes[call.Node]
+	b.by.woken = true // by the answer
 	switch {
 	case n.board.state == boardHangs, n.board.state == boardNone:
-		return hangingAgent{e, e.now, call.Timeout}
+		return hangingAgent{b.by, b.by.now, call.Timeout}
 	case n.board.state == boardLies:
 	case call.Action == fence.Off && n.power:
 		n.board.unplugged = !n.network
-		e.cluster.powerCommand(n, false, logBoard)
+		b.by.hw.powerCommand(n, false, logBoard)
 	case call.Action == fence.On && !n.power:
-		e.cluster.powerCommand(n, true, logBoard)
-		e.cluster.connect(n, !n.board.unplugged)
+		b.by.hw.powerCommand(n, true, logBoard)
+		b.by.hw.connect(n, !n.board.unplugged)
 		n.board.unplugged = false
 	}
 	return fence.Answered{Off: !n.power}
@@ -76,12 +74,12 @@ func (e *env) StartAgent(call fence.Call) fence.Run {
 
 // hangingAgent is a fence agent that runs into its timeout.
 type hangingAgent struct {
-	env              *env
+	by               *process
 	started, timeout ha.Epoch
 }
 
 func (a hangingAgent) Answer() (fence.Answer, bool) {
-	return fence.Answer{Err: fmt.Errorf("no answer within %d s", a.timeout)}, a.env.now-a.started >= a.timeout
+	return fence.Answer{Err: fmt.Errorf("no answer within %d s", a.timeout)}, a.by.now-a.started >= a.timeout
 }
 
 func (hangingAgent) Cancel() {}

@@ -25,7 +25,11 @@ var (
 
 // cfs is the content of the cluster file system, the same for all nodes.
 type cfs struct {
-	wire     bool
+	wire, digest bool // see [Options]
+	statusSize   int
+	facts        map[string][]byte // files that only tell what the nodes have
+	dc           datacenter
+
 	manager  *ha.ManagerStatus
 	lrms     map[string]*ha.LRMStatus
 	commands string // pending CRM commands, one per line
@@ -45,6 +49,10 @@ type cfs struct {
 func newCFS(s *Scenario, opts Options) *cfs {
 	f := &cfs{
 		wire:         opts.Wire,
+		digest:       opts.Digest,
+		statusSize:   cmp.Or(opts.StatusSize, ha.MaxStatusSize),
+		facts:        s.facts,
+		dc:           datacenter{s.scheduling, s.shutdownPolicy, s.maxWorkers, s.fencing},
 		manager:      s.manager,
 		lrms:         map[string]*ha.LRMStatus{},
 		rules:        s.rules,
@@ -96,46 +104,53 @@ func (f *cfs) place(sid ha.SID, from, to string) error {
 	return nil
 }
 
+// mount is the cluster file system on one node. A write wakes the daemons that it concerns.
+type mount struct {
+	cfs  *cfs
+	hw   *hardware
+	node *node
+}
+
 // mounted returns an error while the node cannot use the cluster file system.
-func (e *env) mounted() error {
-	if !e.node.cfsRW {
+func (m mount) mounted() error {
+	if !m.node.cfsRW {
 		return errNotMounted
 	}
 	return nil
 }
 
 // writable returns an error while the node cannot write to the cluster file system.
-func (e *env) writable() error {
-	if err := e.mounted(); err != nil {
+func (m mount) writable() error {
+	if err := m.mounted(); err != nil {
 		return err
 	}
-	if !e.Quorate() {
+	if !(membership{m.hw, m.node}).Quorate() {
 		return errReadOnly
 	}
 	return nil
 }
 
 // ReadManagerStatus returns the last status of the master.
-func (e *env) ReadManagerStatus() (*ha.ManagerStatus, error) {
-	if err := e.mounted(); err != nil {
+func (m mount) ReadManagerStatus() (*ha.ManagerStatus, error) {
+	if err := m.mounted(); err != nil {
 		return nil, err
 	}
-	return e.cluster.cfs.manager, nil
+	return m.cfs.manager, nil
 }
 
 // WriteManagerStatus replaces the manager status.
-func (e *env) WriteManagerStatus(s *ha.ManagerStatus) error {
-	if err := e.writable(); err != nil {
+func (m mount) WriteManagerStatus(s *ha.ManagerStatus) error {
+	if err := m.writable(); err != nil {
 		return err
 	}
-	f := e.cluster.cfs
-	defer e.cluster.tellLRMs(f.manager)
+	f := m.cfs
+	defer m.tellLRMs(f.manager)
 	if !f.wire {
 		f.manager = s.Clone()
 		return nil
 	}
 	text := s.Encode()
-	if len(text) > cmp.Or(e.cluster.opts.StatusSize, ha.MaxStatusSize) {
+	if len(text) > f.statusSize {
 		return errTooLarge
 	}
 	var err error
@@ -144,25 +159,25 @@ func (e *env) WriteManagerStatus(s *ha.ManagerStatus) error {
 }
 
 // ReadLRMStatus returns the last status of a node's LRM.
-func (e *env) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
-	if err := e.mounted(); err != nil {
+func (m mount) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
+	if err := m.mounted(); err != nil {
 		return nil, err
 	}
-	if s := e.cluster.cfs.lrms[node]; s != nil {
+	if s := m.cfs.lrms[node]; s != nil {
 		return s, nil
 	}
 	return &ha.LRMStatus{}, nil
 }
 
 // WriteLRMStatus replaces the status of the local LRM.
-func (e *env) WriteLRMStatus(s *ha.LRMStatus) error {
-	if err := e.writable(); err != nil {
+func (m mount) WriteLRMStatus(s *ha.LRMStatus) error {
+	if err := m.writable(); err != nil {
 		return err
 	}
-	f := e.cluster.cfs
-	e.cluster.tellOfLRM(e.node.name, f.lrms[e.node.name], s)
+	f := m.cfs
+	m.tellOfLRM(m.node.name, f.lrms[m.node.name], s)
 	if !f.wire {
-		f.lrms[e.node.name] = s.Clone()
+		f.lrms[m.node.name] = s.Clone()
 		return nil
 	}
 	text := s.Encode()
@@ -170,35 +185,35 @@ func (e *env) WriteLRMStatus(s *ha.LRMStatus) error {
 		return errTooLarge
 	}
 	var err error
-	f.lrms[e.node.name], err = ha.ParseLRMStatus("lrm_status", text)
+	f.lrms[m.node.name], err = ha.ParseLRMStatus("lrm_status", text)
 	return err
 }
 
 // CommandsPending reports whether there are pending CRM commands.
-func (e *env) CommandsPending() (bool, error) {
-	if err := e.mounted(); err != nil {
+func (m mount) CommandsPending() (bool, error) {
+	if err := m.mounted(); err != nil {
 		return false, err
 	}
-	return e.cluster.cfs.commands != "", nil
+	return m.cfs.commands != "", nil
 }
 
 // TakeCommands empties the queue.
-func (e *env) TakeCommands() (string, error) {
-	if err := e.writable(); err != nil {
+func (m mount) TakeCommands() (string, error) {
+	if err := m.writable(); err != nil {
 		return "", err
 	}
-	queue := e.cluster.cfs.commands
-	e.cluster.cfs.commands = ""
+	queue := m.cfs.commands
+	m.cfs.commands = ""
 	return queue, nil
 }
 
 // Services returns the configured services. They have a digest only with [Options.Digest].
-func (e *env) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
-	if err := e.mounted(); err != nil {
+func (m mount) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
+	if err := m.mounted(); err != nil {
 		return nil, "", err
 	}
-	services := e.cluster.cfs.services()
-	if !e.cluster.opts.Digest {
+	services := m.cfs.services()
+	if !m.cfs.digest {
 		return services, "", nil
 	}
 	var grouped []string
@@ -212,11 +227,11 @@ func (e *env) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 }
 
 // UpdateServices changes the configuration, either completely or not at all.
-func (e *env) UpdateServices(changes map[ha.SID]crm.ServiceChange) error {
-	if err := e.writable(); err != nil {
+func (m mount) UpdateServices(changes map[ha.SID]crm.ServiceChange) error {
+	if err := m.writable(); err != nil {
 		return err
 	}
-	f := e.cluster.cfs
+	f := m.cfs
 	for _, sid := range slices.Sorted(maps.Keys(changes)) {
 		if f.guests[sid] == nil {
 			return fmt.Errorf("no such resource '%s'", sid)
@@ -239,54 +254,54 @@ func (e *env) UpdateServices(changes map[ha.SID]crm.ServiceChange) error {
 }
 
 // Rules returns the affinity rules.
-func (e *env) Rules() (*hacfg.Rules, error) {
-	if err := e.mounted(); err != nil {
+func (m mount) Rules() (*hacfg.Rules, error) {
+	if err := m.mounted(); err != nil {
 		return nil, err
 	}
-	r, _ := hacfg.ParseRules(fileRules, e.cluster.cfs.rules)
+	r, _ := hacfg.ParseRules(fileRules, m.cfs.rules)
 	return r, nil
 }
 
 // WriteRules replaces the affinity rules.
-func (e *env) WriteRules(r *hacfg.Rules) error {
-	if err := e.writable(); err != nil {
+func (m mount) WriteRules(r *hacfg.Rules) error {
+	if err := m.writable(); err != nil {
 		return err
 	}
 	raw, err := r.Write()
 	if err != nil {
 		return err
 	}
-	e.cluster.cfs.rules = raw
+	m.cfs.rules = raw
 	return nil
 }
 
 // Groups returns the groups.
-func (e *env) Groups() (*hacfg.Groups, error) {
-	if err := e.mounted(); err != nil {
+func (m mount) Groups() (*hacfg.Groups, error) {
+	if err := m.mounted(); err != nil {
 		return nil, err
 	}
-	g, _ := hacfg.ParseGroups(fileGroups, e.cluster.cfs.groups)
+	g, _ := hacfg.ParseGroups(fileGroups, m.cfs.groups)
 	return g, nil
 }
 
 // DeleteGroups deletes the groups file.
-func (e *env) DeleteGroups() error {
-	if err := e.writable(); err != nil {
+func (m mount) DeleteGroups() error {
+	if err := m.writable(); err != nil {
 		return err
 	}
-	if e.cluster.cfs.groups == nil {
+	if m.cfs.groups == nil {
 		return errors.New("failed to remove group config: no such file")
 	}
-	e.cluster.cfs.groups = nil
+	m.cfs.groups = nil
 	return nil
 }
 
 // RemoveLocks removes the guest's lock if it is one of locks.
-func (e *env) RemoveLocks(sid ha.SID, locks []string, _ string) (string, error) {
-	if err := e.writable(); err != nil {
+func (m mount) RemoveLocks(sid ha.SID, locks []string, _ string) (string, error) {
+	if err := m.writable(); err != nil {
 		return "", err
 	}
-	g, err := e.cluster.cfs.guest(sid)
+	g, err := m.cfs.guest(sid)
 	if err != nil {
 		return "", err
 	}
@@ -300,13 +315,50 @@ func (e *env) RemoveLocks(sid ha.SID, locks []string, _ string) (string, error) 
 }
 
 // Steal moves the configuration of a guest whose node was fenced.
-func (e *env) Steal(sid ha.SID, from, to string) error {
-	if err := e.writable(); err != nil {
+func (m mount) Steal(sid ha.SID, from, to string) error {
+	if err := m.writable(); err != nil {
 		return err
 	}
-	err := e.cluster.cfs.place(sid, from, to)
-	if g := e.cluster.cfs.guests[sid]; err == nil {
+	err := m.cfs.place(sid, from, to)
+	if g := m.cfs.guests[sid]; err == nil {
 		g.disks = cmp.Or(g.disks, from)
 	}
 	return err
+}
+
+// Scheduling returns the cluster's scheduling settings.
+func (m mount) Scheduling() (crm.Scheduling, error) {
+	return m.cfs.dc.scheduling, nil
+}
+
+// ShutdownPolicy returns the cluster's shutdown policy.
+func (m mount) ShutdownPolicy() (ha.ShutdownPolicy, error) {
+	return m.cfs.dc.policy, nil
+}
+
+// MaxWorkers returns how many orders a node executes at the same time. Zero, the value
+// of the Perl stack's simulator, means that each order is executed within the round.
+func (m mount) MaxWorkers() (int, error) { return m.cfs.dc.maxWorkers, nil }
+
+// PublishedHealth implements [lrm.HealthReports].
+func (m mount) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
+	status, err := m.ReadLRMStatus(node)
+	if err != nil {
+		return nil, err
+	}
+	return status.Health, nil
+}
+
+// GuestLock returns the lock of a guest.
+func (m mount) GuestLock(sid ha.SID, _ string) (string, error) { return m.cfs.lockOf(sid) }
+
+// Reclaim moves the configuration of a guest to the node.
+func (m mount) Reclaim(sid ha.SID, from string) error { return m.Steal(sid, from, m.node.name) }
+
+func (f *cfs) lockOf(sid ha.SID) (string, error) {
+	g := f.guests[sid]
+	if g == nil {
+		return "", fmt.Errorf("no such service '%s'", sid)
+	}
+	return g.lock, nil
 }

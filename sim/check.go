@@ -36,8 +36,8 @@ func (c *Cluster) Check(cmd Command) error {
 	return wrapCommand(cmd.Text, err)
 }
 
-func (c *Cluster) checkNode(cmd Command) error {
-	n := c.nodes[cmd.Node]
+func (h *hardware) checkNode(cmd Command) error {
+	n := h.nodes[cmd.Node]
 	if n == nil {
 		return fmt.Errorf("no such node '%s'", cmd.Node)
 	}
@@ -82,8 +82,8 @@ func (c *Cluster) checkService(cmd Command) error {
 	return nil
 }
 
-func (c *Cluster) checkTarget(node string) error {
-	if c.nodes[node] == nil {
+func (h *hardware) checkTarget(node string) error {
+	if h.nodes[node] == nil {
 		return fmt.Errorf("no such node '%s'", node)
 	}
 	return nil

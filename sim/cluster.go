@@ -5,13 +5,9 @@ import (
 	"io"
 	"maps"
 	"math"
-	"strconv"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/crm"
 	"pveha/internal/ha"
-	"pveha/lrm"
-	"pveha/lrm/action"
 )
 
 // Options configure the simulation.
@@ -50,203 +46,51 @@ type Options struct {
 
 // Cluster is a simulated cluster in virtual time.
 type Cluster struct {
-	scenario *Scenario
-	opts     Options
-	now      ha.Epoch
-	changes  int64    // of the membership
-	limit    ha.Epoch // the simulation is aborted at this time
-	goesOn   bool     // continue after a round that failed or took too long; the Perl stack's simulator aborts
-	muted    bool     // log nothing, because the state is only being inspected
+	*hardware
+	cfs     *cfs
+	daemons *supervisor
 
-	full      bool     // all daemons ran in this round
-	nextFull  ha.Epoch // these two only if events wake the daemons
-	nextEvent ha.Epoch
+	scenario  *Scenario
+	onExecute func(Command) // nil: none
+	limit     ha.Epoch      // the simulation is aborted at this time
 
-	roundStart     ha.Epoch
-	scheduling     crm.Scheduling
-	shutdownPolicy ha.ShutdownPolicy
-	maxWorkers     int
-	fencing        hacfg.FencingMode
-
-	nodes map[string]*node
-	names []string // of the nodes, sorted
-	cfs   *cfs
-
-	attempts map[attempt]int // of guests with actions that fail
-	uids     int
-	perl     *Daemons // nil: the product runs
-	loops    int
-	skip     map[string]int // rounds to skip, by daemon
-
+	roundStart  ha.Epoch
+	loops       int
 	nextStep    int
 	nextStepAt  ha.Epoch // end of the current delay
 	lastCommand ha.Epoch
 }
 
-// node is the hardware of a node with its daemons.
-type node struct {
-	name string
-	nodeSetup
-	running   map[ha.SID]bool // guests and whether they run; a guest that moved away has no entry
-	husks     map[ha.SID]*husk
-	watchdogs []*watchdog
-	workers   []worker
-	board     board
-	booted    ha.Epoch
-
-	crm        CRM // nil: not running
-	lrm        LRM
-	crmEnv     *env
-	lrmEnv     *env
-	crmStop    bool // stopped by a command
-	lrmRestart bool // restart the LRM when it has ended
-}
-
 // New returns the cluster at the start of a scenario. It does not change the scenario.
 func New(s *Scenario, opts Options) (*Cluster, error) {
-	c := &Cluster{
-		scenario: s,
-		opts:     opts,
-		nodes:    map[string]*node{},
-		names:    s.Nodes(),
-		attempts: map[attempt]int{},
-		skip:     map[string]int{},
-		limit:    max(maxTime, s.lastTime+maxLoopTime),
-
-		scheduling: s.scheduling, shutdownPolicy: s.shutdownPolicy, maxWorkers: s.maxWorkers, fencing: s.fencing,
+	hw := &hardware{
+		log: &journal{text: opts.Log, onLine: opts.OnLine}, nodes: map[string]*node{}, names: s.Nodes(), byEvents: s.byEvents, attempts: map[attempt]int{},
 	}
-	if opts.Endless {
-		c.limit = math.MaxInt64
-	}
-	if opts.Perl != nil && !s.extended {
-		perl := opts.Perl()
-		c.perl = &perl
-	}
-	c.goesOn = opts.Endless || !c.asPerl()
-	if n := len(c.names); loopTime(n) >= maxLoopTime {
+	if n := len(hw.names); loopTime(n) >= maxLoopTime {
 		return nil, fmt.Errorf("unable to simulate %d nodes: a round of all would take longer than"+
 			" watchdogs and locks allow (at most %d)", n, (maxLoopTime-1)/2)
 	}
-	c.cfs = newCFS(s, opts)
-	for _, name := range c.names {
-		n := &node{name: name, nodeSetup: s.nodes[name], running: maps.Clone(s.running[name]), husks: map[ha.SID]*husk{}}
+	daemons := &supervisor{hw: hw, cfs: newCFS(s, opts), opts: opts, skip: map[string]int{}}
+	if opts.Perl != nil && !s.extended {
+		daemons.perl = new(opts.Perl())
+	}
+	daemons.goesOn = opts.Endless || !daemons.asPerl()
+	hw.boot = func(n *node) {
+		daemons.startCRM(n)
+		daemons.startLRM(n)
+	}
+	for _, name := range hw.names {
+		n := &node{name: name, nodeSetup: s.nodes[name], running: maps.Clone(s.running[name]), started: map[ha.SID]ha.Epoch{}, husks: map[ha.SID]*husk{}}
 		n.board = newBoard(s.fenceDevices, name)
-		n.crmEnv = &env{cluster: c, node: n, daemon: daemonCRM}
-		n.lrmEnv = &env{cluster: c, node: n, daemon: daemonLRM}
-		c.nodes[name] = n
+		n.crmEnv, n.lrmEnv = daemons.newEnv(n, daemonCRM, 0), daemons.newEnv(n, daemonLRM, 0)
+		hw.nodes[name] = n
+	}
+	c := &Cluster{hardware: hw, cfs: daemons.cfs, daemons: daemons, scenario: s, onExecute: opts.OnExecute, limit: max(maxTime, s.lastTime+maxLoopTime)}
+	if opts.Endless {
+		c.limit = math.MaxInt64
 	}
 	return c, nil
 }
 
-// asPerl reports whether the daemons make the same decisions as the Perl stack.
-func (c *Cluster) asPerl() bool { return c.perl != nil }
-
 // Now returns the virtual time, in seconds since the start.
 func (c *Cluster) Now() ha.Epoch { return c.now }
-
-// extra returns how many extra rounds follow.
-func (c *Cluster) extra() int {
-	if c.opts.Extra == nil {
-		return 0
-	}
-	return c.opts.Extra()
-}
-
-// newUID returns the ID of an order. IDs are counted, so that runs are reproducible.
-func (c *Cluster) newUID(state ha.ServiceState) string {
-	c.uids++
-	return string(state) + "-" + strconv.Itoa(c.uids)
-}
-
-// online returns the nodes that are powered on and connected, and whether they have
-// quorum. Without quorum no node is online.
-func (c *Cluster) online() (nodes map[string]bool, quorate bool) {
-	nodes = make(map[string]bool, len(c.nodes))
-	count := 0
-	for name, n := range c.nodes {
-		if n.power && n.network {
-			nodes[name] = true
-			count++
-		}
-	}
-	if count <= len(c.nodes)/2 {
-		return map[string]bool{}, false
-	}
-	return nodes, true
-}
-
-// connect switches the network of a node.
-func (c *Cluster) connect(n *node, on bool) {
-	if n.network != on {
-		n.network = on
-		c.changes++
-		c.wake(daemonCRM, daemonLRM)
-	}
-}
-
-// startCRM and startLRM start a daemon that is not running.
-func (c *Cluster) startCRM(n *node) {
-	if n.crm == nil {
-		cfg := crm.Config{NewUID: c.newUID, OnChange: c.opts.OnChange, MigrateOptions: knownOptions, StatusSize: c.opts.StatusSize}
-		if c.opts.Observer != nil {
-			cfg.Observer = c.opts.Observer()
-		}
-		if c.asPerl() {
-			n.crm = c.perl.CRM(n.crmEnv, cfg)
-		} else {
-			n.crm = crm.New(n.crmEnv, cfg)
-		}
-		n.crmEnv.woken = true
-	}
-}
-
-func (c *Cluster) startLRM(n *node) {
-	if n.lrm == nil {
-		n.lrmEnv.woken = true
-		if a := (needyAgent{agent{n.lrmEnv}}); c.asPerl() {
-			n.lrm = c.perl.LRM(n.lrmEnv, a)
-		} else {
-			n.lrm = lrm.New(n.lrmEnv, a, lrm.Config{Boot: fmt.Sprintf("%08x", n.booted)})
-		}
-	}
-}
-
-// execute executes an order of an LRM.
-func (c *Cluster) execute(e action.Env, plain agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
-	a := needyAgent{plain}
-	if c.asPerl() {
-		return c.perl.Execute(e, a, o, cfg, configured)
-	}
-	return action.Execute(e, a, o, cfg, configured)
-}
-
-// powerOn boots a node.
-func (c *Cluster) powerOn(n *node) {
-	if !n.power {
-		n.booted = c.now
-		c.startCRM(n)
-		c.startLRM(n)
-		n.lrmRestart = false
-		n.cfsRW, n.cfsUpdate = true, true
-	}
-	n.power, n.shutdown = true, ""
-	c.connect(n, true)
-}
-
-// powerOff stops a node immediately, with everything that runs on it.
-func (c *Cluster) powerOff(n *node) {
-	if n.power {
-		if n.crm != nil {
-			n.crmEnv.info("killed by poweroff")
-			n.crm = nil
-		}
-		if n.lrm != nil {
-			n.lrmEnv.info("killed by poweroff")
-			n.lrm, n.lrmRestart = nil, false
-		}
-		n.watchdogs, n.workers = nil, nil
-		n.running, n.husks = map[ha.SID]bool{}, map[ha.SID]*husk{}
-	}
-	n.power, n.shutdown = false, ""
-	c.connect(n, false)
-}

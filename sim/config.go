@@ -91,32 +91,32 @@ func checkConfigAction(c Command) error {
 
 // executeConfig changes rules, groups or cluster settings. After an error nothing has
 // changed.
-func (c *Cluster) executeConfig(cmd Command) error {
+func (f *cfs) executeConfig(cmd Command) error {
 	switch cmd.Verb {
 	case VerbRule:
-		raw, err := editRules(c.cfs.rules, cmd)
+		raw, err := editRules(f.rules, cmd)
 		if err != nil {
 			return err
 		}
-		c.cfs.rules = raw
+		f.rules = raw
 	case VerbPolicy:
-		return c.cfs.editPolicies(cmd)
+		return f.editPolicies(cmd)
 	case VerbGroup:
-		raw, err := editGroups(c.cfs.groups, cmd)
+		raw, err := editGroups(f.groups, cmd)
 		if err != nil {
 			return err
 		}
-		c.cfs.groups = raw
+		f.groups = raw
 	case VerbDatacenter:
 		s, err := parseSettings(cmd.Args)
 		if err != nil {
 			return err
 		}
-		d := datacenter{c.scheduling, c.shutdownPolicy, c.maxWorkers, c.fencing}
+		d := f.dc
 		if err := d.apply(s); err != nil {
 			return err
 		}
-		c.scheduling, c.shutdownPolicy, c.maxWorkers, c.fencing = d.scheduling, d.policy, d.maxWorkers, d.fencing
+		f.dc = d
 	case VerbPower, VerbBoard, VerbNetwork, VerbCFS, VerbVersion, VerbReboot, VerbShutdown, VerbRestartLRM, VerbCRM,
 		VerbService, VerbDelay, VerbSkipRound, VerbAt, VerbEnd: // these do not change the configuration
 	}

@@ -75,7 +75,7 @@ func (w *world) countResets(l Line) {
 func (w *world) Nodes() []string                     { return w.names }
 func (w *world) CRM(node string) crm.Env             { return w.nodes[node].crmEnv }
 func (w *world) LRM(node string) lrm.Env             { return w.nodes[node].lrmEnv }
-func (w *world) Queue(line string)                   { w.queue(line) }
+func (w *world) Queue(line string)                   { w.cfs.queue(line) }
 func (w *world) Slack() int64                        { return 0 }
 func (w *world) Lacks() map[envtest.Condition]string { return nil }
 

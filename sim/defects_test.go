@@ -144,7 +144,7 @@ type agesLocks struct {
 func (d agesLocks) ManagerLock() bool {
 	got := d.env.ManagerLock()
 	if got {
-		d.cluster.cfs.locks[managerLock].since += d.by
+		d.cfs.locks[managerLock].since += d.by
 	}
 	return got
 }
@@ -152,10 +152,10 @@ func (d agesLocks) ManagerLock() bool {
 type neverRefreshes struct{ *env }
 
 func (d neverRefreshes) ManagerLock() bool {
-	old := d.cluster.cfs.locks[managerLock]
+	old := d.cfs.locks[managerLock]
 	got := d.env.ManagerLock()
 	if old != nil && got {
-		d.cluster.cfs.locks[managerLock].since = old.since
+		d.cfs.locks[managerLock].since = old.since
 	}
 	return got
 }
@@ -164,15 +164,15 @@ type refreshesOthers struct{ *env }
 
 func (d refreshesOthers) ManagerLock() bool {
 	got := d.env.ManagerLock()
-	d.cluster.cfs.locks[managerLock].since = d.now
+	d.cfs.locks[managerLock].since = d.now
 	return got
 }
 
 type releasesAll struct{ *env }
 
 func (d releasesAll) ReleaseManagerLock() bool {
-	_, held := d.cluster.cfs.locks[managerLock]
-	delete(d.cluster.cfs.locks, managerLock)
+	_, held := d.cfs.locks[managerLock]
+	delete(d.cfs.locks, managerLock)
 	return held
 }
 
@@ -189,19 +189,19 @@ func (d oneLock) AgentLock(node string) bool { return d.ManagerLock() }
 type keepsValues struct{ *env }
 
 func (d keepsValues) WriteManagerStatus(s *ha.ManagerStatus) error {
-	d.cluster.cfs.manager = s
+	d.cfs.manager = s
 	return nil
 }
 
 func (d keepsValues) WriteLRMStatus(s *ha.LRMStatus) error {
-	d.cluster.cfs.lrms[d.node.name] = s
+	d.cfs.lrms[d.node.name] = s
 	return nil
 }
 
 type writesInPlace struct{ *env }
 
 func (d writesInPlace) WriteManagerStatus(s *ha.ManagerStatus) error {
-	*d.cluster.cfs.manager = *s.Clone()
+	*d.cfs.manager = *s.Clone()
 	return nil
 }
 
@@ -210,7 +210,7 @@ type mergesStatus struct{ *env }
 func (d mergesStatus) WriteManagerStatus(s *ha.ManagerStatus) error {
 	merged := s.Clone()
 	if merged.ServiceStatus == nil {
-		merged.ServiceStatus = d.cluster.cfs.manager.ServiceStatus
+		merged.ServiceStatus = d.cfs.manager.ServiceStatus
 	}
 	return d.env.WriteManagerStatus(merged)
 }
@@ -218,14 +218,14 @@ func (d mergesStatus) WriteManagerStatus(s *ha.ManagerStatus) error {
 type noLRMStatus struct{ *env }
 
 func (d noLRMStatus) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
-	return d.cluster.cfs.lrms[node], nil
+	return d.cfs.lrms[node], nil
 }
 
 type oneLRMStatus struct{ *env }
 
 func (d oneLRMStatus) WriteLRMStatus(s *ha.LRMStatus) error {
-	for _, node := range d.cluster.names {
-		d.cluster.cfs.lrms[node] = s.Clone()
+	for _, node := range d.hw.names {
+		d.cfs.lrms[node] = s.Clone()
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ func (d oneLRMStatus) WriteLRMStatus(s *ha.LRMStatus) error {
 type valueWithError struct{ *env }
 
 func (d valueWithError) ReadManagerStatus() (*ha.ManagerStatus, error) {
-	return d.cluster.cfs.manager, d.mounted()
+	return d.cfs.manager, d.mounted()
 }
 
 type emptyWithoutFiles struct{ *env }
@@ -248,12 +248,12 @@ func (d emptyWithoutFiles) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 type writesAlways struct{ *env }
 
 func (d writesAlways) Steal(sid ha.SID, from, to string) error {
-	return d.cluster.cfs.place(sid, from, to)
+	return d.cfs.place(sid, from, to)
 }
 
 type keepsCommands struct{ *env }
 
-func (d keepsCommands) TakeCommands() (string, error) { return d.cluster.cfs.commands, nil }
+func (d keepsCommands) TakeCommands() (string, error) { return d.cfs.commands, nil }
 
 type sortsCommands struct{ *env }
 
@@ -286,7 +286,7 @@ func (d changesOneByOne) UpdateServices(changes map[ha.SID]crm.ServiceChange) er
 type liveServices struct{ *env }
 
 func (d liveServices) UpdateServices(changes map[ha.SID]crm.ServiceChange) error {
-	live := d.cluster.cfs.services()
+	live := d.cfs.services()
 	for sid, change := range changes {
 		c := live[sid]
 		c.State = change.State
@@ -304,7 +304,7 @@ func (sharedRules) Rules() (*hacfg.Rules, error) { return theRules, nil }
 type stealsBlindly struct{ *env }
 
 func (d stealsBlindly) Steal(sid ha.SID, _, to string) error {
-	if g := d.cluster.cfs.guests[sid]; g != nil {
+	if g := d.cfs.guests[sid]; g != nil {
 		return d.env.Steal(sid, g.Node, to)
 	}
 	return nil
@@ -320,7 +320,7 @@ type seesAll struct{ *env }
 
 func (d seesAll) Members() (map[string]nodestate.Member, error) {
 	members := map[string]nodestate.Member{}
-	for _, name := range d.cluster.names {
+	for _, name := range d.hw.names {
 		members[name] = nodestate.Member{Online: true}
 	}
 	return members, nil

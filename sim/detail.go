@@ -117,9 +117,9 @@ func (c *Cluster) clusterDetail() ClusterDetail {
 	d := ClusterDetail{
 		Master:      c.cfs.manager.MasterNode,
 		Quorate:     quorate,
-		ManagerLock: c.lockDetail(managerLock),
+		ManagerLock: c.cfs.lockDetail(managerLock),
 		Queue:       strings.FieldsFunc(c.cfs.commands, func(r rune) bool { return r == '\n' }),
-		Settings:    Settings{c.scheduling, c.shutdownPolicy, c.maxWorkers, c.fencing},
+		Settings:    Settings{c.cfs.dc.scheduling, c.cfs.dc.policy, c.cfs.dc.maxWorkers, c.cfs.dc.fencing},
 	}
 	if disarm := c.cfs.manager.Disarm; disarm != nil {
 		d.Disarm = DisarmDetail{disarm.Mode, disarm.State}
@@ -127,8 +127,8 @@ func (c *Cluster) clusterDetail() ClusterDetail {
 	return d
 }
 
-func (c *Cluster) lockDetail(name string) *LockDetail {
-	l := c.cfs.locks[name]
+func (f *cfs) lockDetail(name string) *LockDetail {
+	l := f.locks[name]
 	if l == nil {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (c *Cluster) nodeDetail(n *node) NodeDetail {
 		Name: n.name, Power: n.power, Network: n.network, Version: n.version, Shutdown: n.shutdown,
 		CFSRW: n.cfsRW, CFSUpdate: n.cfsUpdate, Board: n.board.state,
 		State: ms.NodeStatus[n.name], Maintenance: ms.NodeRequest[n.name].Maintenance,
-		Lock: c.lockDetail(agentLock(n.name)), Orders: len(n.workers),
+		Lock: c.cfs.lockDetail(agentLock(n.name)), Orders: len(n.workers),
 		MaxCPU: defaultNodeCPU, MaxMem: defaultNodeMem,
 	}
 	if d.Version == "" {
@@ -215,15 +215,15 @@ func (c *Cluster) Config() (rules, groups []byte) {
 
 // Explain explains why a service is where it is, from the view of a new master.
 func (c *Cluster) Explain(sid ha.SID) (*crm.Explanation, error) {
-	c.muted = true
-	defer func() { c.muted = false }()
+	c.log.muted = true
+	defer func() { c.log.muted = false }()
 	name := c.cfs.manager.MasterNode
 	if c.nodes[name] == nil {
 		name = c.names[0]
 	}
 	// A node whose file system works, whatever the scenario has done to the others.
 	onlooker := &node{name: name, nodeSetup: nodeSetup{power: true, network: true, cfsRW: true, cfsUpdate: true}}
-	return crm.Explain(&env{cluster: c, node: onlooker, daemon: daemonCRM, now: c.now}, sid)
+	return crm.Explain(c.daemons.newEnv(onlooker, daemonCRM, c.now), sid)
 }
 
 // NodeNames returns the names of the nodes, sorted.

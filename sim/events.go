@@ -29,50 +29,50 @@ func (p *parser) daemons() error {
 
 // eventRound runs the daemons that were woken, or all if a full round is due. It takes one second, so
 // that the time of a command says whether it came before or after it.
-func (c *Cluster) eventRound() error {
-	if c.full = c.now >= c.nextFull; c.full {
-		c.nextFull = c.now + fullRoundTime
-		c.wake(daemonCRM, daemonLRM)
+func (s *supervisor) eventRound() error {
+	if s.full = s.hw.now >= s.nextFull; s.full {
+		s.nextFull = s.hw.now + fullRoundTime
+		s.hw.wake(daemonCRM, daemonLRM)
 	}
-	for _, name := range c.names {
-		if n := c.nodes[name]; n.crmEnv.woken {
+	for _, name := range s.hw.names {
+		if n := s.hw.nodes[name]; n.crmEnv.woken {
 			n.crmEnv.woken = false
-			if err := c.roundCRM(n, false); err != nil {
+			if err := s.roundCRM(n, false); err != nil {
 				return err
 			}
 		}
 	}
-	for _, name := range c.names {
-		if n := c.nodes[name]; n.lrmEnv.woken || n.workEnds(c.nextFull) <= c.now {
+	for _, name := range s.hw.names {
+		if n := s.hw.nodes[name]; n.lrmEnv.woken || n.workEnds(s.nextFull) <= s.hw.now {
 			n.lrmEnv.woken = false
-			if err := c.roundLRM(n, false); err != nil {
+			if err := s.roundLRM(n, false); err != nil {
 				return err
 			}
 		}
 	}
-	c.checkWatchdogs(watchdogTimeout)
-	if c.full {
-		c.countSkips()
+	s.hw.checkWatchdogs(watchdogTimeout)
+	if s.full {
+		s.countSkips()
 	}
-	c.now++
-	c.nextEvent = c.nextFull
-	for _, n := range c.nodes {
-		c.wakeByClock(n)
+	s.hw.now++
+	s.nextEvent = s.nextFull
+	for _, n := range s.hw.nodes {
+		s.wakeByClock(n)
 		if n.crm != nil && n.crmEnv.woken || n.lrm != nil && n.lrmEnv.woken {
-			c.nextEvent = c.now
+			s.nextEvent = s.hw.now
 		}
-		c.nextEvent = n.workEnds(c.nextEvent)
+		s.nextEvent = n.workEnds(s.nextEvent)
 	}
 	return nil
 }
 
 // wakeByClock wakes the daemons of a node that would not sleep until their next full round: an LRM with a
 // guest that waits or has its pause, and the master while the whole cluster goes down or up.
-func (c *Cluster) wakeByClock(n *node) {
-	if status := c.cfs.lrms[n.name]; status != nil && len(status.Order) > 0 {
+func (s *supervisor) wakeByClock(n *node) {
+	if status := s.cfs.lrms[n.name]; status != nil && len(status.Order) > 0 {
 		n.lrmEnv.woken = true
 	}
-	if cluster := c.cfs.manager.Cluster(); cluster != nil && cluster.Phase != ha.ClusterOff && c.cfs.manager.MasterNode == n.name {
+	if cluster := s.cfs.manager.Cluster(); cluster != nil && cluster.Phase != ha.ClusterOff && s.cfs.manager.MasterNode == n.name {
 		n.crmEnv.woken = true
 	}
 }
@@ -87,36 +87,23 @@ func (n *node) workEnds(limit ha.Epoch) ha.Epoch {
 	return limit
 }
 
-// wake makes these daemons of all nodes run in the next round, or in this one if their turn is to come.
-func (c *Cluster) wake(daemons ...string) {
-	for _, n := range c.nodes {
-		for _, daemon := range daemons {
-			if daemon == daemonCRM {
-				n.crmEnv.woken = true
-			} else {
-				n.lrmEnv.woken = true
-			}
-		}
-	}
-}
-
 // tellLRMs wakes the LRMs for a manager status that was not only written again.
-func (c *Cluster) tellLRMs(before *ha.ManagerStatus) {
-	if !c.scenario.byEvents {
+func (m mount) tellLRMs(before *ha.ManagerStatus) {
+	if !m.hw.byEvents {
 		return
 	}
-	was, is := *before, *c.cfs.manager
+	was, is := *before, *m.cfs.manager
 	was.Timestamp, was.Imbalance = is.Timestamp, is.Imbalance
 	if !reflect.DeepEqual(was, is) {
-		c.wake(daemonLRM)
+		m.hw.wake(daemonLRM)
 	}
 }
 
 // tellOfLRM wakes the master for the status of an LRM that was not only written again, and the LRMs
 // that wait to send a guest to its node.
-func (c *Cluster) tellOfLRM(node string, before, after *ha.LRMStatus) {
-	master := c.nodes[c.cfs.manager.MasterNode]
-	if !c.scenario.byEvents || master == nil {
+func (m mount) tellOfLRM(node string, before, after *ha.LRMStatus) {
+	master := m.hw.nodes[m.cfs.manager.MasterNode]
+	if !m.hw.byEvents || master == nil {
 		return
 	}
 	var was ha.LRMStatus
@@ -127,9 +114,9 @@ func (c *Cluster) tellOfLRM(node string, before, after *ha.LRMStatus) {
 		return
 	}
 	master.crmEnv.woken = true
-	for _, s := range c.cfs.manager.ServiceStatus {
-		if s != nil && s.Target == node && c.nodes[s.Node] != nil {
-			c.nodes[s.Node].lrmEnv.woken = true
+	for _, s := range m.cfs.manager.ServiceStatus {
+		if s != nil && s.Target == node && m.hw.nodes[s.Node] != nil {
+			m.hw.nodes[s.Node].lrmEnv.woken = true
 		}
 	}
 }

@@ -37,9 +37,9 @@ func TestRandomEvents(t *testing.T) {
 func wakeSome(c *Cluster, rnd *rand.Rand) error {
 	for range rnd.IntN(4) {
 		n := c.nodes[c.names[rnd.IntN(len(c.names))]]
-		wake := c.roundCRM
+		wake := c.daemons.roundCRM
 		if rnd.IntN(2) == 0 {
-			wake = c.roundLRM
+			wake = c.daemons.roundLRM
 		}
 		if err := wake(n, false); err != nil {
 			return err

@@ -13,24 +13,24 @@ const defaultLock = "backup"
 
 // Execute executes one command. from is its source as shown in the log.
 func (c *Cluster) Execute(cmd Command, from string) error {
-	if c.opts.OnExecute != nil && cmd.Verb != VerbAt && cmd.Verb != VerbEnd {
-		c.opts.OnExecute(cmd)
+	if c.onExecute != nil && cmd.Verb != VerbAt && cmd.Verb != VerbEnd {
+		c.onExecute(cmd)
 	}
-	c.stepMigrations()
+	c.daemons.stepMigrations()
 	c.wake(daemonCRM, daemonLRM)
 	switch cmd.Verb {
 	case VerbAt, VerbEnd:
 		return nil
 	case VerbRule, VerbPolicy, VerbGroup, VerbDatacenter:
 		c.logf(ha.LevelInfo, from, "execute %s", cmd.Text)
-		return c.executeConfig(cmd)
+		return c.cfs.executeConfig(cmd)
 	case VerbDelay:
 		c.logf(ha.LevelInfo, logCommands, "execute %s", cmd.Text)
 		c.nextStepAt = c.now + ha.Epoch(cmd.Number)
 		return nil
 	case VerbSkipRound:
 		c.logf(ha.LevelInfo, logCommands, "execute %s", cmd.Text)
-		c.skip[cmd.Action] += cmd.Number
+		c.daemons.skip[cmd.Action] += cmd.Number
 		return nil
 	case VerbService:
 		c.logf(ha.LevelInfo, from, "execute %s", cmd.Text)
@@ -95,24 +95,24 @@ func (c *Cluster) executeCRM(cmd Command, n *node) {
 			n.crm.RequestShutdown()
 		}
 	case "start":
-		c.startCRM(n)
+		c.daemons.startCRM(n)
 	case "enable-node-maintenance", "disable-node-maintenance":
-		c.queue(cmd.Action, n.name)
+		c.cfs.queue(cmd.Action, n.name)
 	case "disarm-ha":
-		c.queue(cmd.Action, cmd.arg(0))
+		c.cfs.queue(cmd.Action, cmd.arg(0))
 	case "arm-ha":
-		c.queue(cmd.Action)
+		c.cfs.queue(cmd.Action)
 	case string(ha.CommandClusterShutdown), string(ha.CommandClusterStart):
 		command, _ := cmd.forCluster(c.now) // checked before
-		c.queue(command.String())
+		c.cfs.queue(command.String())
 	case string(ha.CommandConfirm):
-		c.queue(ha.Command{Kind: ha.CommandConfirm, Node: n.name, Confirmation: ha.Confirmation{By: "root@simulator", Time: c.now}}.String())
+		c.cfs.queue(ha.Command{Kind: ha.CommandConfirm, Node: n.name, Confirmation: ha.Confirmation{By: "root@simulator", Time: c.now}}.String())
 	}
 }
 
 // queue appends a CRM command, like the command line.
-func (c *Cluster) queue(words ...string) {
-	c.cfs.commands += strings.Join(words, " ") + "\n"
+func (f *cfs) queue(words ...string) {
+	f.commands += strings.Join(words, " ") + "\n"
 }
 
 func (c *Cluster) executeService(cmd Command) error {
@@ -120,11 +120,11 @@ func (c *Cluster) executeService(cmd Command) error {
 	case "migrate":
 		options, err := parseOptions(cmd.arg(1))
 		if err == nil {
-			c.queue(ha.Command{Kind: ha.CommandMigrate, SID: cmd.SID, Node: cmd.arg(0), Options: options}.String())
+			c.cfs.queue(ha.Command{Kind: ha.CommandMigrate, SID: cmd.SID, Node: cmd.arg(0), Options: options}.String())
 		}
 		return err
 	case "relocate", "stop":
-		c.queue(cmd.Action, string(cmd.SID), cmd.arg(0))
+		c.cfs.queue(cmd.Action, string(cmd.SID), cmd.arg(0))
 		return nil
 	case "add":
 		return c.addService(cmd)
@@ -137,7 +137,7 @@ func (c *Cluster) executeService(cmd Command) error {
 	case "started", "stopped", "disabled", "ignored":
 		g.State = ha.RequestState(cmd.Action)
 	case actionSet:
-		return c.setService(cmd, g)
+		return g.set(cmd)
 	case actionConfigure:
 		return g.configure(cmd.Args)
 	case actionFail:
@@ -180,25 +180,14 @@ func (c *Cluster) addService(cmd Command) error {
 	c.cfs.snapshot = nil
 	running := cmd.arg(2)
 	at.running[cmd.SID] = running != "" && running != "0"
-	c.carry(cmd.SID, at.name)
+	c.followByHand(cmd.SID, at.name)
 	return nil
 }
 
-// carry makes a guest run only on the node to which a person has moved it. If that node
-// has no power, it does not run. In the Perl stack's simulator only the configuration
-// moves.
-func (c *Cluster) carry(sid ha.SID, to string) {
-	if c.asPerl() {
-		return
-	}
-	runs := false
-	for _, n := range c.nodes {
-		runs = runs || n.running[sid]
-		delete(n.running, sid)
-		delete(n.husks, sid)
-	}
-	if n := c.nodes[to]; n != nil && n.power && runs {
-		n.running[sid] = true
+// followByHand moves a guest with its configuration. In the Perl stack's simulator only that moves.
+func (c *Cluster) followByHand(sid ha.SID, to string) {
+	if !c.daemons.asPerl() {
+		c.carry(sid, to)
 	}
 }
 
@@ -230,6 +219,6 @@ func (c *Cluster) manualMigrate(cmd Command, g *guest) error {
 		return errors.New("manual-migrate requires service in 'ignored' state or disarm-ha ignore mode")
 	}
 	g.Node = cmd.arg(0)
-	c.carry(cmd.SID, g.Node)
+	c.followByHand(cmd.SID, g.Node)
 	return nil
 }

@@ -53,7 +53,7 @@ func serviceSettings(c Command) (serviceEdit, error) {
 	return e, nil
 }
 
-func (c *Cluster) setService(cmd Command, g *guest) error {
+func (g *guest) set(cmd Command) error {
 	e, err := serviceSettings(cmd)
 	if err != nil {
 		return err

@@ -14,126 +14,131 @@ type lock struct {
 	since  ha.Epoch // last refresh
 }
 
+// locker takes the locks of the cluster for a process.
+type locker struct {
+	table  map[string]*lock // by name
+	by     *process
+	quorum membership
+}
+
 // take takes or refreshes a lock. It fails without quorum.
-func (e *env) take(name string) bool {
-	if !e.Quorate() {
+func (l locker) take(name string) bool {
+	if !l.quorum.Quorate() {
 		return false
 	}
-	locks := e.cluster.cfs.locks
-	held := locks[name]
+	held := l.table[name]
 	switch {
-	case held == nil || e.now-held.since > ha.LockLifetime:
-		e.info("got lock '" + name + "'")
-	case held.holder != e.node.name:
+	case held == nil || l.by.now-held.since > ha.LockLifetime:
+		l.by.info("got lock '" + name + "'")
+	case held.holder != l.by.node.name:
 		return false
 	}
-	locks[name] = &lock{holder: e.node.name, since: e.now}
+	l.table[name] = &lock{holder: l.by.node.name, since: l.by.now}
 	return true
 }
 
 // release releases a lock. It does nothing if the lock has expired or another node
 // holds it.
-func (e *env) release(name string) bool {
-	if !e.Quorate() {
+func (l locker) release(name string) bool {
+	if !l.quorum.Quorate() {
 		return false
 	}
-	locks := e.cluster.cfs.locks
-	held := locks[name]
+	held := l.table[name]
 	switch {
 	case held == nil:
 		return false
-	case e.now-held.since > ha.LockLifetime:
+	case l.by.now-held.since > ha.LockLifetime:
 		return true
-	case held.holder != e.node.name:
+	case held.holder != l.by.node.name:
 		return false
 	}
-	delete(locks, name)
+	delete(l.table, name)
 	if name == managerLock {
-		e.cluster.wake(daemonCRM)
+		l.by.hw.wake(daemonCRM)
 	}
 	return true
 }
 
 // ManagerLock takes or refreshes the lock of the master. A try takes a second.
-func (e *env) ManagerLock() bool {
-	return e.try(managerLock)
+func (l locker) ManagerLock() bool {
+	return l.try(managerLock)
 }
 
 // try takes a lock. Where events wake the daemons, only a try that fails takes time.
-func (e *env) try(name string) bool {
-	got := e.take(name)
-	if !got || !e.cluster.scenario.byEvents {
-		e.Sleep(1)
+func (l locker) try(name string) bool {
+	got := l.take(name)
+	if !got || !l.by.hw.byEvents {
+		l.by.Sleep(1)
 	}
 	return got
 }
 
 // ReleaseManagerLock releases the lock of the master.
-func (e *env) ReleaseManagerLock() bool { return e.release(managerLock) }
+func (l locker) ReleaseManagerLock() bool { return l.release(managerLock) }
 
 // ManagerLockKept always returns false: the simulated cluster file system reports no
 // changes, so a daemon has to try.
-func (e *env) ManagerLockKept() bool { return false }
+func (l locker) ManagerLockKept() bool { return false }
 
 // AgentLock takes the lock of a node's LRM.
-func (e *env) AgentLock(node string) bool {
-	return e.try(agentLock(node))
+func (l locker) AgentLock(node string) bool {
+	return l.try(agentLock(node))
 }
 
 // ReturnAgentLock releases the lock of another node's LRM.
-func (e *env) ReturnAgentLock(node string) bool {
-	held := e.cluster.cfs.locks[agentLock(node)]
-	return held == nil || held.holder != e.node.name || e.release(agentLock(node))
+func (l locker) ReturnAgentLock(node string) bool {
+	held := l.table[agentLock(node)]
+	return held == nil || held.holder != l.by.node.name || l.release(agentLock(node))
 }
 
 // TakeAgentLock takes or refreshes the lock of the local LRM.
-func (e *env) TakeAgentLock() bool { return e.AgentLock(e.node.name) }
+func (l locker) TakeAgentLock() bool { return l.AgentLock(l.by.node.name) }
 
 // TakeOverAgentLock takes the lock of the local LRM from another node.
-func (e *env) TakeOverAgentLock() bool {
-	if !e.Quorate() {
+func (l locker) TakeOverAgentLock() bool {
+	if !l.quorum.Quorate() {
 		return false
 	}
-	delete(e.cluster.cfs.locks, agentLock(e.node.name))
-	return e.take(agentLock(e.node.name))
+	delete(l.table, agentLock(l.by.node.name))
+	return l.take(agentLock(l.by.node.name))
 }
 
 // ReleaseAgentLock releases the lock of the local LRM.
-func (e *env) ReleaseAgentLock() bool { return e.release(agentLock(e.node.name)) }
+func (l locker) ReleaseAgentLock() bool { return l.release(agentLock(l.by.node.name)) }
 
 // stamp returns the time of a lock's last refresh. It counts from 1, as 0 means free.
-func (e *env) stamp(name string) ha.Epoch {
-	if held := e.cluster.cfs.locks[name]; held != nil {
+func (l locker) stamp(name string) ha.Epoch {
+	if held := l.table[name]; held != nil {
 		return held.since + 1
 	}
 	return 0
 }
 
 // breakLock takes a lock that still has a stamp, whoever holds it.
-func (e *env) breakLock(name string, stamp ha.Epoch) bool {
-	if !e.Quorate() || e.stamp(name) != stamp {
+func (l locker) breakLock(name string, stamp ha.Epoch) bool {
+	if !l.quorum.Quorate() || l.stamp(name) != stamp {
 		return false
 	}
-	delete(e.cluster.cfs.locks, name)
-	return e.take(name)
+	delete(l.table, name)
+	return l.take(name)
 }
 
 // AgentLockStamp returns the stamp of the lock of a node's LRM.
-func (e *env) AgentLockStamp(node string) (ha.Epoch, error) { return e.stamp(agentLock(node)), nil }
+func (l locker) AgentLockStamp(node string) (ha.Epoch, error) { return l.stamp(agentLock(node)), nil }
 
 // ManagerLockStamp returns the stamp of the lock of the master.
-func (e *env) ManagerLockStamp() (ha.Epoch, error) { return e.stamp(managerLock), nil }
+func (l locker) ManagerLockStamp() (ha.Epoch, error) { return l.stamp(managerLock), nil }
 
 // BreakAgentLock takes the lock of a node's LRM before it expires.
-func (e *env) BreakAgentLock(node string, stamp ha.Epoch) bool {
-	return e.breakLock(agentLock(node), stamp)
+func (l locker) BreakAgentLock(node string, stamp ha.Epoch) bool {
+	return l.breakLock(agentLock(node), stamp)
 }
 
 // BreakManagerLock takes the lock of the master before it expires.
-func (e *env) BreakManagerLock(stamp ha.Epoch) bool { return e.breakLock(managerLock, stamp) }
+func (l locker) BreakManagerLock(stamp ha.Epoch) bool { return l.breakLock(managerLock, stamp) }
 
 // TakeoverLock takes or refreshes the lock for replacing a lost master.
-func (e *env) TakeoverLock() bool { return e.take(takeoverLock) }
+func (l locker) TakeoverLock() bool { return l.take(takeoverLock) }
 
 // ReleaseTakeoverLock releases that lock.
-func (e *env) ReleaseTakeoverLock() { e.release(takeoverLock) }
+func (l locker) ReleaseTakeoverLock() { l.release(takeoverLock) }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"io"
 	"strings"
 
 	"pveha/internal/ha"
@@ -25,13 +26,8 @@ var oddLevels = map[string]string{
 // levelWidth is how many characters of a daemon's log level are shown.
 const levelWidth = 4
 
-// logf writes a log line of the simulator itself.
-func (c *Cluster) logf(level ha.Level, from, format string, args ...any) {
-	c.writeLog(string(level), c.now, from, fmt.Sprintf(format, args...))
-}
-
-// logDaemon writes a log line of a daemon. Debug messages are left out.
-func (c *Cluster) logDaemon(e *env, level, text string) {
+// logAs writes a log line of a daemon. Debug messages are left out.
+func (p *process) logAs(level, text string) {
 	if level == string(ha.LevelDebug) {
 		return
 	}
@@ -41,7 +37,14 @@ func (c *Cluster) logDaemon(e *env, level, text string) {
 	if len(level) > levelWidth {
 		level = level[:levelWidth]
 	}
-	c.writeLog(level, e.now, e.node.name+"/"+e.daemon, text)
+	p.hw.log.write(level, p.now, p.node.name+"/"+p.daemon, text)
+}
+
+// journal is the log of a simulation.
+type journal struct {
+	text   io.Writer  // nil: none
+	onLine func(Line) // nil: none
+	muted  bool       // log nothing, because the state is only being inspected
 }
 
 // Line is one line of the log.
@@ -57,15 +60,15 @@ func (l Line) String() string {
 	return fmt.Sprintf("%-5s %5d %12s: %s", l.Level, l.At, l.From, l.Text)
 }
 
-func (c *Cluster) writeLog(level string, at ha.Epoch, from, text string) {
-	if c.muted {
+func (j *journal) write(level string, at ha.Epoch, from, text string) {
+	if j.muted {
 		return
 	}
 	line := Line{At: at, Level: level, From: from, Text: strings.TrimSuffix(text, "\n")}
-	if c.opts.OnLine != nil {
-		c.opts.OnLine(line)
+	if j.onLine != nil {
+		j.onLine(line)
 	}
-	if c.opts.Log != nil {
-		fmt.Fprintln(c.opts.Log, line)
+	if j.text != nil {
+		fmt.Fprintln(j.text, line)
 	}
 }

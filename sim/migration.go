@@ -41,7 +41,7 @@ const identityVersion = "9.2.29"
 
 // CheckTarget refuses a node that would drop the identity of a guest which has one.
 func (a agent) CheckTarget(sid ha.SID, target string, _ bool) error {
-	to := a.cluster.nodes[target]
+	to := a.hw.nodes[target]
 	if sid.Type() == "fa" || to == nil || !release.AtLeast(cmp.Or(a.node.version, defaultVersion), identityVersion) {
 		return nil
 	}

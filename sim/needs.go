@@ -19,25 +19,29 @@ const (
 	fileReplication = "replication.cfg"
 )
 
-var _ feasible.Source = (*env)(nil)
+// inventory tells what the nodes have, and what the guests need.
+type inventory struct {
+	mount
+	ha.Clock
+}
 
 // Advisor implements [crm.Advisors].
-func (e *env) Advisor() crm.Advisor { return feasible.New(e) }
+func (f inventory) Advisor() crm.Advisor { return feasible.New(f) }
 
 // Read implements [feasible.Source]. The configuration of a guest is found under any node.
-func (e *env) Read(name string) ([]byte, error) {
-	if err := e.mounted(); err != nil {
+func (f inventory) Read(name string) ([]byte, error) {
+	if err := f.mounted(); err != nil {
 		return nil, err
 	}
 	id, isGuest := strings.CutSuffix(path.Base(name), ".conf")
 	if !isGuest {
-		return e.cluster.scenario.facts[name], nil
+		return f.cfs.facts[name], nil
 	}
 	kind := "vm:"
 	if path.Base(path.Dir(name)) == "lxc" {
 		kind = "ct:"
 	}
-	g := e.cluster.cfs.guests[ha.SID(kind+id)]
+	g := f.cfs.guests[ha.SID(kind+id)]
 	if g == nil {
 		return nil, nil
 	}
@@ -49,8 +53,8 @@ func (e *env) Read(name string) ([]byte, error) {
 }
 
 // Published implements [feasible.Source]. A node publishes the number of its CPUs.
-func (e *env) Published(node, key string) ([]byte, error) {
-	if n := e.cluster.nodes[node]; key == "static-info" && n != nil && n.maxCPU != nil {
+func (f inventory) Published(node, key string) ([]byte, error) {
+	if n := f.hw.nodes[node]; key == "static-info" && n != nil && n.maxCPU != nil {
 		return fmt.Appendf(nil, `{"cpus":%d}`, int(*n.maxCPU)), nil
 	}
 	return nil, nil
@@ -58,16 +62,16 @@ func (e *env) Published(node, key string) ([]byte, error) {
 
 // UsageRows implements [feasible.Source]. Each node that is online has just reported its guests, and
 // every storage as active.
-func (e *env) UsageRows() (map[string][]string, error) {
-	now, rows := strconv.FormatInt(int64(e.Now()), 10), map[string][]string{}
+func (f inventory) UsageRows() (map[string][]string, error) {
+	now, rows := strconv.FormatInt(int64(f.Now()), 10), map[string][]string{}
 	storages := []string{"local"}
-	for line := range strings.Lines(string(e.cluster.scenario.facts[fileStorage])) {
+	for line := range strings.Lines(string(f.cfs.facts[fileStorage])) {
 		if words := strings.Fields(line); len(words) == 2 && strings.HasSuffix(words[0], ":") {
 			storages = append(storages, words[1])
 		}
 	}
-	online, _ := e.cluster.online()
-	for _, node := range e.cluster.names {
+	online, _ := f.hw.online()
+	for _, node := range f.hw.names {
 		if !online[node] {
 			continue
 		}
@@ -76,12 +80,12 @@ func (e *env) UsageRows() (map[string][]string, error) {
 			rows["pve-storage-9.0/"+node+"/"+id] = []string{now}
 		}
 	}
-	for sid, g := range e.cluster.cfs.guests {
+	for sid, g := range f.cfs.guests {
 		if !online[g.Node] {
 			continue
 		}
 		status := "stopped"
-		if e.cluster.nodes[g.Node].running[sid] {
+		if f.hw.nodes[g.Node].running[sid] {
 			status = "running"
 		}
 		rows["pve-vm-9.0/"+sid.Name()] = []string{"", "", status, "", now}
@@ -94,14 +98,14 @@ type needyAgent struct{ agent }
 
 // ask returns whether a guest would start on a node. A recovery has left its local disks behind.
 func (a needyAgent) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
-	g := a.cluster.cfs.guests[sid]
+	g := a.cfs.guests[sid]
 	if g == nil || len(g.lines) == 0 {
 		return feasible.Answer{Verdict: feasible.Yes}
 	}
 	if g.disks != "" {
 		way = feasible.Recovery
 	}
-	return feasible.New(a.env).Ask(feasible.Question{SID: sid, From: cmp.Or(g.disks, g.Node), To: node, Way: way})
+	return feasible.New(a.inventory).Ask(feasible.Question{SID: sid, From: cmp.Or(g.disks, g.Node), To: node, Way: way})
 }
 
 func (a needyAgent) refuse(sid ha.SID, node string, answer feasible.Answer) {
@@ -114,7 +118,7 @@ func (a needyAgent) Start(sid ha.SID, ended bool) error {
 		a.refuse(sid, a.node.name, answer)
 		return nil
 	}
-	if g := a.cluster.cfs.guests[sid]; g != nil {
+	if g := a.cfs.guests[sid]; g != nil {
 		g.disks = "" // it has them here, or replicas
 	}
 	return a.agent.Start(sid, ended)

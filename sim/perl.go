@@ -33,8 +33,8 @@ type LRM interface {
 // stop, is handing over its services and cannot read the manager status, it exits at
 // once, even if guests still run. (Ours waits for the file system. Without a request to
 // stop, the original simulator aborts at this point.)
-func (c *Cluster) slipEndsLRM(n *node) bool {
-	return c.asPerl() && c.skip["lrm"] == 0 &&
+func (s *supervisor) slipEndsLRM(n *node) bool {
+	return s.asPerl() && s.skip["lrm"] == 0 &&
 		n.lrm.State() == ha.LRMMaintenance && !n.cfsRW &&
 		(n.lrmRestart || n.shutdown != "")
 }

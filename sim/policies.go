@@ -69,12 +69,11 @@ func (f *cfs) editPolicies(cmd Command) error {
 	return err
 }
 
-// Policies implements [policy.Source]. In the simulator every tag counts as registered.
-func (e *env) Policies() *policy.Applied {
-	f := e.cluster.cfs
+// Policies is that of [policy.Source]. In the simulator every tag counts as registered.
+func (f *cfs) Policies() *policy.Applied {
 	if services := f.services(); f.applied == nil {
 		file, _ := hacfg.ParsePolicies(filePolicies, f.policies)
-		cluster := policy.Cluster{Services: services, Traits: e.Traits}
+		cluster := policy.Cluster{Services: services, Traits: f.Traits}
 		for _, p := range file.List {
 			cluster.RegisteredTags = append(cluster.RegisteredTags, p.Tag)
 		}
@@ -83,10 +82,16 @@ func (e *env) Policies() *policy.Applied {
 	return f.applied
 }
 
-// Traits implements [policy.Source].
-func (e *env) Traits(sid ha.SID) guestcfg.Traits {
-	if g := e.cluster.cfs.guests[sid]; g != nil && len(g.lines) > 0 {
+// Traits is that of [policy.Source].
+func (f *cfs) Traits(sid ha.SID) guestcfg.Traits {
+	if g := f.guests[sid]; g != nil && len(g.lines) > 0 {
 		return guestcfg.ParseTraits(g.configText())
 	}
 	return guestcfg.Traits{}
 }
+
+// Policies implements [policy.Source].
+func (m mount) Policies() *policy.Applied { return m.cfs.Policies() }
+
+// Traits implements [policy.Source].
+func (m mount) Traits(sid ha.SID) guestcfg.Traits { return m.cfs.Traits(sid) }

@@ -20,14 +20,13 @@ type PolicyView struct {
 
 // Policies returns the policies. It returns last, which may be nil, if nothing has changed since.
 func (c *Cluster) Policies(last *PolicyView) *PolicyView {
-	e := &env{cluster: c}
-	applied := e.Policies()
+	applied := c.cfs.Policies()
 	if last != nil && last.Applied == applied {
 		return last
 	}
 	v := &PolicyView{Applied: applied, Lines: map[ha.SID]map[string]string{}}
 	v.File, v.Problems = hacfg.ParsePolicies(filePolicies, c.cfs.policies)
-	cluster := policy.Cluster{Services: c.cfs.services(), Traits: e.Traits}
+	cluster := policy.Cluster{Services: c.cfs.services(), Traits: c.cfs.Traits}
 	for _, p := range v.File.List {
 		cluster.RegisteredTags = append(cluster.RegisteredTags, p.Tag)
 	}

@@ -60,39 +60,21 @@ func (c *Cluster) Loop() (done bool, err error) {
 // [FileDaemons]. It does not wait until the next round is due; see EndRound and CutRound.
 func (c *Cluster) Round() error {
 	c.roundStart = c.now
-	c.stepMigrations()
-	if !c.asPerl() {
+	c.daemons.stepMigrations()
+	if !c.daemons.asPerl() {
 		// Time has jumped since the last round, and no node may outlive its promise.
 		c.checkWatchdogs(ha.DefaultTimeouts.Promise() - ha.DefaultTimeouts.FeedLimit())
 	}
-	if c.scenario.byEvents {
-		return c.eventRound()
+	if c.byEvents {
+		return c.daemons.eventRound()
 	}
-	c.full = true
-	for i, name := range c.names {
-		n := c.nodes[name]
-		if err := c.roundCRM(n, i == 0); err != nil {
-			return err
-		}
-		if err := c.roundLRM(n, i == 0); err != nil {
-			return err
-		}
-		c.checkWatchdogs(watchdogTimeout)
-	}
-	c.countSkips()
-	return nil
-}
-
-func (c *Cluster) countSkips() {
-	for daemon, rounds := range c.skip {
-		c.skip[daemon] = max(rounds-1, 0)
-	}
+	return c.daemons.takeTurns()
 }
 
 // RoundEnd returns the end of the current round, unless it is cut short.
 func (c *Cluster) RoundEnd() ha.Epoch {
-	if c.scenario.byEvents {
-		return max(c.now, c.nextEvent)
+	if c.byEvents {
+		return max(c.now, c.daemons.nextEvent)
 	}
 	return max(c.now, c.roundStart+loopTime(len(c.names)))
 }
@@ -142,7 +124,7 @@ func (c *Cluster) nextTime() (ha.Epoch, bool) {
 // step executes the next step of the scenario. Steps are some rounds apart, and wait
 // for a delay.
 func (c *Cluster) step() (done bool, err error) {
-	if c.now < c.nextStepAt || !c.full {
+	if c.now < c.nextStepAt || !c.daemons.full {
 		return false, nil
 	}
 	c.loops++
@@ -170,89 +152,3 @@ func (c *Cluster) nextCommands() (done bool, err error) {
 
 // StepsLeft returns the number of remaining steps of the scenario.
 func (c *Cluster) StepsLeft() int { return len(c.scenario.Steps) - c.nextStep }
-
-func (c *Cluster) roundCRM(n *node, first bool) error {
-	if n.crm == nil {
-		return nil
-	}
-	alive := true
-	if c.skip["crm"] == 0 {
-		var err error
-		if alive, err = n.crmEnv.round(n.crm.Iterate); err != nil {
-			return err
-		}
-	} else if first {
-		c.logf(ha.LevelInfo, logRunLoop, "skipping CRM round")
-	}
-	c.now = max(c.now, n.crmEnv.now)
-	if alive {
-		return nil
-	}
-	n.crmEnv.info("exit (loop end)")
-	n.crm = nil
-	switch {
-	case n.shutdown == string(VerbReboot):
-		c.powerCommand(n, false, n.shutdown)
-		c.powerCommand(n, true, string(VerbReboot))
-	case n.shutdown == string(VerbShutdown):
-		c.powerCommand(n, false, n.shutdown)
-	case !n.crmStop && c.goesOn:
-		c.startCRM(n)
-	case !n.crmStop:
-		return fmt.Errorf("the CRM of %s ended without being told to", n.name)
-	}
-	n.crmStop = false
-	return nil
-}
-
-// powerCommand switches a node off or on from inside the node.
-func (c *Cluster) powerCommand(n *node, on bool, from string) {
-	if on {
-		c.logf(ha.LevelInfo, from, "execute power %s on", n.name)
-		c.powerOn(n)
-		return
-	}
-	c.logf(ha.LevelInfo, from, "execute power %s off", n.name)
-	c.powerOff(n)
-}
-
-func (c *Cluster) roundLRM(n *node, first bool) error {
-	if n.lrm == nil {
-		return nil
-	}
-	alive := true
-	if c.skip["lrm"] == 0 {
-		var err error
-		if alive, err = n.lrmEnv.round(n.lrm.Iterate); err != nil {
-			return err
-		}
-	} else if first {
-		c.logf(ha.LevelInfo, logRunLoop, "skipping LRM round")
-	}
-	c.now = max(c.now, n.lrmEnv.now)
-	if alive && !c.slipEndsLRM(n) {
-		return nil
-	}
-	n.lrmEnv.info("exit (loop end)")
-	n.lrm = nil
-	switch {
-	case n.lrmRestart && n.shutdown != "" && !c.goesOn:
-		return fmt.Errorf("%s was told to restart its LRM and to go down; only one of both can be simulated", n.name)
-	case n.lrmRestart:
-		n.lrmRestart = false
-		c.startLRM(n)
-	case n.shutdown != "":
-		// The LRM stops before the CRM, as on a real node.
-		c.logf(ha.LevelInfo, n.shutdown, "execute crm %s stop", n.name)
-		if n.crm != nil {
-			n.crmStop = true
-			n.crm.RequestShutdown()
-			n.crmEnv.woken = true
-		}
-	case c.goesOn:
-		c.startLRM(n)
-	default:
-		return fmt.Errorf("the LRM of %s ended without being told to", n.name)
-	}
-	return nil
-}

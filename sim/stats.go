@@ -9,15 +9,21 @@ import (
 	"pveha/internal/ha"
 )
 
+// meter measures the load of guests and nodes.
+type meter struct {
+	cfs *cfs
+	hw  *hardware
+}
+
 // BasicServices returns the guests without load figures.
-func (e *env) BasicServices() (map[ha.SID]usage.Service, error) {
-	return e.cluster.guestStats(nil), nil
+func (m meter) BasicServices() (map[ha.SID]usage.Service, error) {
+	return m.cfs.guestStats(nil), nil
 }
 
 // StaticServices returns the guests with their configured CPUs and memory.
-func (e *env) StaticServices() (map[ha.SID]usage.Service, error) {
-	return e.cluster.guestStats(func(sid ha.SID, s *usage.Service) {
-		f := e.cluster.cfs.staticStats[sid]
+func (m meter) StaticServices() (map[ha.SID]usage.Service, error) {
+	return m.cfs.guestStats(func(sid ha.SID, s *usage.Service) {
+		f := m.cfs.staticStats[sid]
 		switch {
 		case f.cpu == nil:
 			s.Missing = "maxcpu"
@@ -30,10 +36,9 @@ func (e *env) StaticServices() (map[ha.SID]usage.Service, error) {
 }
 
 // DynamicServices returns the guests with their current load.
-func (e *env) DynamicServices() (map[ha.SID]usage.Service, error) {
-	c := e.cluster
-	services := c.guestStats(func(sid ha.SID, s *usage.Service) {
-		limit, used := c.cfs.staticStats[sid], c.cfs.dynamicStats[sid]
+func (m meter) DynamicServices() (map[ha.SID]usage.Service, error) {
+	services := m.cfs.guestStats(func(sid ha.SID, s *usage.Service) {
+		limit, used := m.cfs.staticStats[sid], m.cfs.dynamicStats[sid]
 		if limit.cpu == nil || limit.mem == nil || used.cpu == nil || used.mem == nil {
 			return
 		}
@@ -48,19 +53,19 @@ func (e *env) DynamicServices() (map[ha.SID]usage.Service, error) {
 			return nil, fmt.Errorf("no usage figures for '%s'", sid)
 		}
 		if s.CPU > s.MaxCPU {
-			c.logf(ha.LevelWarning, logHardware, "overcommitted cpu on '%s'", sid)
+			m.hw.logf(ha.LevelWarning, logHardware, "overcommitted cpu on '%s'", sid)
 		}
 		if s.Mem > s.MaxMem {
-			c.logf(ha.LevelWarning, logHardware, "overcommitted mem on '%s'", sid)
+			m.hw.logf(ha.LevelWarning, logHardware, "overcommitted mem on '%s'", sid)
 		}
 	}
 	return services, nil
 }
 
 // guestStats returns the guests. fill sets the figures.
-func (c *Cluster) guestStats(fill func(ha.SID, *usage.Service)) map[ha.SID]usage.Service {
-	all := make(map[ha.SID]usage.Service, len(c.cfs.guests))
-	for sid, g := range c.cfs.guests {
+func (f *cfs) guestStats(fill func(ha.SID, *usage.Service)) map[ha.SID]usage.Service {
+	all := make(map[ha.SID]usage.Service, len(f.guests))
+	for sid, g := range f.guests {
 		s := usage.Service{Node: g.Node, State: g.State, Running: g.State == ha.RequestStarted}
 		if fill != nil {
 			fill(sid, &s)
@@ -71,9 +76,9 @@ func (c *Cluster) guestStats(fill func(ha.SID, *usage.Service)) map[ha.SID]usage
 }
 
 // StaticNodes returns the size of the nodes, with zeros for unknown values.
-func (e *env) StaticNodes() (map[string]usage.NodeStats, error) {
+func (m meter) StaticNodes() (map[string]usage.NodeStats, error) {
 	all := map[string]usage.NodeStats{}
-	for name, n := range e.cluster.nodes {
+	for name, n := range m.hw.nodes {
 		var s usage.NodeStats
 		if n.maxCPU != nil {
 			s.MaxCPU = *n.maxCPU
@@ -87,14 +92,13 @@ func (e *env) StaticNodes() (map[string]usage.NodeStats, error) {
 }
 
 // DynamicNodes returns the size of the nodes and the load of their running guests.
-func (e *env) DynamicNodes() (map[string]usage.NodeStats, error) {
-	services, err := e.DynamicServices()
+func (m meter) DynamicNodes() (map[string]usage.NodeStats, error) {
+	services, err := m.DynamicServices()
 	if err != nil {
 		return nil, err
 	}
-	c := e.cluster
 	all := map[string]usage.NodeStats{}
-	for name, n := range c.nodes {
+	for name, n := range m.hw.nodes {
 		s := usage.NodeStats{MaxCPU: defaultNodeCPU, MaxMem: defaultNodeMem}
 		if n.maxCPU != nil {
 			s.MaxCPU = *n.maxCPU
@@ -106,7 +110,7 @@ func (e *env) DynamicNodes() (map[string]usage.NodeStats, error) {
 	}
 	for _, sid := range slices.Sorted(maps.Keys(services)) {
 		at := services[sid].Node
-		if n := c.nodes[at]; n == nil || !n.running[sid] {
+		if n := m.hw.nodes[at]; n == nil || !n.running[sid] {
 			continue
 		}
 		s := all[at]
@@ -114,10 +118,10 @@ func (e *env) DynamicNodes() (map[string]usage.NodeStats, error) {
 		s.Mem += services[sid].Stats.Mem
 		all[at] = s
 		if s.CPU > s.MaxCPU {
-			c.logf(ha.LevelWarning, logHardware, "overcommitted cpu on '%s'", at)
+			m.hw.logf(ha.LevelWarning, logHardware, "overcommitted cpu on '%s'", at)
 		}
 		if s.Mem > s.MaxMem {
-			c.logf(ha.LevelWarning, logHardware, "overcommitted mem on '%s'", at)
+			m.hw.logf(ha.LevelWarning, logHardware, "overcommitted mem on '%s'", at)
 		}
 	}
 	return all, nil

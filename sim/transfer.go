@@ -40,7 +40,7 @@ func (e *env) stepMigrations() {
 	for i := range e.node.workers {
 		for w := &e.node.workers[i]; w.task != nil && w.until <= e.Now(); {
 			t := w.task
-			e.cluster.wake(daemonLRM)
+			e.hw.wake(daemonLRM)
 			ok := transferSteps[t.next].do(t, agent{e})
 			if t.next++; ok && t.next < len(transferSteps) {
 				w.until += transferSteps[t.next].after
@@ -55,10 +55,10 @@ func (e *env) stepMigrations() {
 }
 
 // stepMigrations does so on all nodes: a task needs no LRM.
-func (c *Cluster) stepMigrations() {
-	for _, name := range c.names {
-		if n := c.nodes[name]; len(n.workers) > 0 {
-			(&env{cluster: c, node: n, daemon: daemonLRM, now: c.now}).stepMigrations()
+func (s *supervisor) stepMigrations() {
+	for _, name := range s.hw.names {
+		if n := s.hw.nodes[name]; len(n.workers) > 0 {
+			s.newEnv(n, daemonLRM, s.hw.now).stepMigrations()
 		}
 	}
 }
@@ -70,14 +70,6 @@ func (n *node) migrates(sid ha.SID) bool {
 
 // hasProcess is true for a husk too, which the API takes for the guest.
 func (n *node) hasProcess(sid ha.SID) bool { return n.running[sid] || n.husks[sid] != nil }
-
-// imageLocked reports whether a QEMU that has got the whole guest holds its disks.
-func (c *Cluster) imageLocked(sid ha.SID) bool {
-	return slices.ContainsFunc(c.names, func(name string) bool {
-		h := c.nodes[name].husks[sid]
-		return h != nil && h.state == ha.RunStatePaused
-	})
-}
 
 // connected reports whether the source can run a command on the target.
 func (t *transfer) connected() bool { return t.from.network && t.to.network && t.to.power }
@@ -91,7 +83,7 @@ func (t *transfer) say(source agent, text string) {
 
 // prepare locks the configuration, and starts a QEMU on the target unless there is one.
 func (t *transfer) prepare(source agent) bool {
-	g := source.cluster.cfs.guests[t.sid]
+	g := source.cfs.guests[t.sid]
 	if g == nil || !t.connected() || source.writable() != nil || t.to.hasProcess(t.sid) {
 		return false
 	}
@@ -103,7 +95,7 @@ func (t *transfer) prepare(source agent) bool {
 
 // handOver ends the copy. From here until resume the guest runs nowhere.
 func (t *transfer) handOver(source agent) bool {
-	if !t.received() || !t.from.running[t.sid] || source.cluster.cfs.guests[t.sid] == nil {
+	if !t.received() || !t.from.running[t.sid] || source.cfs.guests[t.sid] == nil {
 		_ = source.Unlock(t.sid) // it fails without quorum
 		if t.received() {
 			delete(t.to.husks, t.sid)
@@ -119,7 +111,7 @@ func (t *transfer) handOver(source agent) bool {
 // moveConfig moves the configuration with its lock, also to a dead target. If that fails, the task dies
 // with no clean-up.
 func (t *transfer) moveConfig(source agent) bool {
-	if source.writable() != nil || source.cluster.cfs.place(t.sid, t.from.name, t.to.name) != nil {
+	if source.writable() != nil || source.cfs.place(t.sid, t.from.name, t.to.name) != nil {
 		return false
 	}
 	t.say(source, "configuration moved")
@@ -147,7 +139,7 @@ func (t *transfer) cleanUp(source agent) bool {
 // resume lets a husk run. Its guest does not boot.
 func (n *node) resume(sid ha.SID) {
 	delete(n.husks, sid)
-	delete(n.lrmEnv.insides.started, sid)
+	delete(n.started, sid)
 	n.running[sid] = true
 }
 
@@ -167,7 +159,7 @@ func (a agent) Resume(sid ha.SID) error {
 
 // Unlock implements [action.Mender].
 func (a agent) Unlock(sid ha.SID) error {
-	if g := a.cluster.cfs.guests[sid]; g == nil || g.Node != a.node.name {
+	if g := a.cfs.guests[sid]; g == nil || g.Node != a.node.name {
 		return fmt.Errorf("service '%s' is not on node '%s'", sid, a.node.name)
 	}
 	_, err := a.RemoveLocks(sid, []string{ha.LockMigrate}, a.node.name)

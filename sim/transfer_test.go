@@ -24,7 +24,7 @@ func migrating(t *testing.T, from, to string, daemons ...string) *lab {
 		f[FileDaemons] = word
 	}
 	l := newLab(t, f)
-	l.opts.Endless, l.limit = true, 1<<30
+	l.limit = 1 << 30
 	l.do(allOn...)
 	l.pass(200)
 	require.Equal(t, "node1", l.View().Master)
@@ -42,7 +42,7 @@ func (l *lab) pass(seconds ha.Epoch) {
 			require.NoError(l.t, l.Round())
 		}
 		l.CutRound(l.now + 1)
-		l.stepMigrations()
+		l.daemons.stepMigrations()
 		require.LessOrEqual(l.t, len(l.guest(migrant).Runs), 1, l.text())
 	}
 }

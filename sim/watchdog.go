@@ -15,12 +15,12 @@ var errWatchdogExpired = errors.New("watchdog expired")
 
 // watchdog is a daemon's connection to the multiplexer of its node.
 type watchdog struct {
-	cluster *Cluster
+	hw      *hardware
 	node    *node
 	updated ha.Epoch
 }
 
-func (w *watchdog) expired() bool { return w.cluster.now-w.updated > watchdogTimeout }
+func (w *watchdog) expired() bool { return w.hw.now-w.updated > watchdogTimeout }
 
 func (w *watchdog) check() error {
 	switch {
@@ -37,7 +37,7 @@ func (w *watchdog) Update() error {
 	if err := w.check(); err != nil {
 		return err
 	}
-	w.updated = w.cluster.now
+	w.updated = w.hw.now
 	return nil
 }
 
@@ -55,22 +55,22 @@ func (w *watchdog) Close() error {
 }
 
 // OpenWatchdog connects to the multiplexer of the node.
-func (e *env) OpenWatchdog() (ha.Watchdog, error) {
-	w := &watchdog{cluster: e.cluster, node: e.node, updated: e.cluster.now}
-	e.node.watchdogs = append(e.node.watchdogs, w)
+func (p *process) OpenWatchdog() (ha.Watchdog, error) {
+	w := &watchdog{hw: p.hw, node: p.node, updated: p.hw.now}
+	p.node.watchdogs = append(p.node.watchdogs, w)
 	return w, nil
 }
 
 // checkWatchdogs resets every node with a client that has been silent for more than limit
 // seconds.
-func (c *Cluster) checkWatchdogs(limit ha.Epoch) {
-	for _, name := range c.names {
-		n := c.nodes[name]
-		if !slices.ContainsFunc(n.watchdogs, func(w *watchdog) bool { return c.now-w.updated > limit }) {
+func (h *hardware) checkWatchdogs(limit ha.Epoch) {
+	for _, name := range h.names {
+		n := h.nodes[name]
+		if !slices.ContainsFunc(n.watchdogs, func(w *watchdog) bool { return h.now-w.updated > limit }) {
 			continue
 		}
-		c.logf(ha.LevelInfo, logWatchdog, "execute power %s off", name)
-		c.powerOff(n)
-		c.logf(ha.LevelInfo, logHardware, "server '%s' stopped by poweroff (watchdog)", name)
+		h.logf(ha.LevelInfo, logWatchdog, "execute power %s off", name)
+		h.powerOff(n)
+		h.logf(ha.LevelInfo, logHardware, "server '%s' stopped by poweroff (watchdog)", name)
 	}
 }

@@ -15,13 +15,9 @@ type worker struct {
 	task  *transfer
 }
 
-// MaxWorkers returns how many orders a node executes at the same time. Zero, the value
-// of the Perl stack's simulator, means that each order is executed within the round.
-func (e *env) MaxWorkers() (int, error) { return e.cluster.maxWorkers, nil }
-
 // StartWorker starts an order.
 func (e *env) StartWorker(o lrm.Order) error {
-	if e.cluster.maxWorkers == 0 {
+	if e.dc.maxWorkers == 0 {
 		return errors.New("the simulation has no workers")
 	}
 	services, _, err := e.Services()
@@ -29,8 +25,9 @@ func (e *env) StartWorker(o lrm.Order) error {
 		return err
 	}
 	cfg, ok := services[o.SID]
-	w := &env{cluster: e.cluster, node: e.node, daemon: e.daemon, now: e.now, isWorker: true}
-	out := e.cluster.execute(w, agent{w}, o, cfg, ok)
+	w := e.daemons.newEnv(e.node, e.daemon, e.now)
+	w.isWorker = true
+	out := e.daemons.execute(w, agent{w}, o, cfg, ok)
 	e.node.workers = append(e.node.workers, worker{
 		Finished: lrm.Finished{SID: o.SID, Result: out},
 		until:    e.Now() + ha.Epoch(w.spent),
