@@ -54,7 +54,10 @@ func (c *census) Take() {
 			_, _, _ = c.sight(node) // the time to die begins now, and not when its guests are recovered
 		}
 	}
-	sids := c.round.Processes(func(sid ha.SID) bool { return entries[sid] != nil }, maps.Keys(entries))
+	var sids []ha.SID
+	if len(entries) > 0 { // to list the containers costs as much as the rest of an idle round
+		sids = c.round.Processes(func(sid ha.SID) bool { return entries[sid] != nil }, maps.Keys(entries))
+	}
 	var configured map[ha.SID]ha.ServiceConfig
 	if len(sids) > 0 {
 		var err error
