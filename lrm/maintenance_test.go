@@ -345,3 +345,14 @@ func TestADaemonInMaintenanceModeHandsOverBeforeItEnds(t *testing.T) {
 		}
 	}
 }
+
+// The door alone would let the watchdog close, as no guest runs.
+func TestMaintenanceKeepsTheLockForAGuestThatIsDown(t *testing.T) {
+	w := newWorld(t)
+	l := w.active()
+	w.maintenance(true)
+	delete(w.guests.running, "vm:100")
+	w.rounds(l, 3)
+	require.Equal(t, ha.LRMMaintenance, l.State())
+	require.Empty(t, w.only("watchdog close", "release"))
+}

@@ -10,13 +10,14 @@ import (
 	"pveha/testbed/kit/lrmtest"
 )
 
-// node has one lock for all guests.
+// node has one lock and one run state for all guests.
 type node struct {
 	*lrmtest.Node
-	lock string
+	lock, state string
 }
 
 func (n *node) GuestLock(ha.SID, string) (string, error) { return n.lock, nil }
+func (n *node) RunState(ha.SID) string                   { return n.state }
 
 func TestARecordLastsUntilNothingIsLeftOfTheMove(t *testing.T) {
 	n := &node{Node: lrmtest.New()}
@@ -44,4 +45,18 @@ func TestALockFromBeforeTheOrderIsAPersons(t *testing.T) {
 	n.Assign("vm:100", ha.Migrate, "b").Target = lrmtest.Elsewhere
 	require.False(t, m.Follow())
 	require.Empty(t, m.All())
+}
+
+func TestAGuestThatHasComeKeepsItsRecordUntilItIsMended(t *testing.T) {
+	n := &node{Node: lrmtest.New(), state: ha.RunStateEmpty}
+	m := migration.New(n, n.Round)
+	s := n.Assign("vm:100", ha.Migrate, "a")
+	s.Node, s.Target, n.Runs["vm:100"] = lrmtest.Elsewhere, lrmtest.Here, true
+	m.Follow()
+	n.Assign("vm:100", ha.Migrate, "back").Target = lrmtest.Elsewhere
+	m.Follow()
+	require.Equal(t, lrmtest.Elsewhere, m.Of("vm:100").From, "the next order must not take the empty QEMU for the guest")
+	n.state = ha.RunStateRunning
+	m.Follow()
+	require.Equal(t, lrmtest.Here, m.Of("vm:100").From)
 }

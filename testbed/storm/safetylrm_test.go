@@ -18,7 +18,7 @@ var lrmDamages = []damage{
 		edit: edit{lrmServices, "return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.Services, r.Node) > 0", "return false"},
 	},
 	{
-		name: "maintenance does not wait for guests", history: "returns-with-a-waiting-stop",
+		name: "maintenance does not wait for guests", test: "./lrm TestMaintenanceKeepsTheLockForAGuestThatIsDown",
 		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
 		edit: edit{lrmWork, "\tdone := false\n\tif l.round.ActiveServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
@@ -31,12 +31,12 @@ var lrmDamages = []damage{
 		},
 	},
 	{
-		name: "node with services rests", profile: severe, seed: 60,
+		name: "node with services rests", test: "./lrm TestCountsTheRoundsWithoutAServiceAnew",
 		rule: "An LRM gives lock and watchdog back for want of work only when no service is on its node.",
 		edit: edit{lrmServices, "return r.has(r.concerns)", "return false"},
 	},
 	{
-		name: "restart does not wait for the master", history: "command-during-restart",
+		name: "restart does not wait for the master", test: "./lrm TestRandomHistories",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
 		edit: edit{lrmEnd, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.FreezeTimedOut() {", "if err != nil || working > 0 {"},
 	},
@@ -84,7 +84,7 @@ var lrmDamages = []damage{
 		edit: edit{"lrm/census/census.go", "range sids {", "range sids[:0] {"},
 	},
 	{
-		name: "guest that another node lists is started", history: "move-by-ha-from-node-that-cannot-send",
+		name: "guest that another node lists is started", test: "./lrm TestAStartIsHeldBack",
 		rule: "No LRM starts a guest that another lists.",
 		edit: edit{lrmWarden, "\t\treturn holder == \"\"\n", "\t\treturn true\n"},
 	},
@@ -104,7 +104,7 @@ var lrmDamages = []damage{
 		edit: edit{"lrm/action/mend.go", "can && err == nil {", "can && false {"},
 	},
 	{
-		name: "empty QEMU is migrated", history: "next-move-finds-an-empty-qemu",
+		name: "empty QEMU is migrated", test: "./lrm/migration TestAGuestThatHasComeKeepsItsRecordUntilItIsMended",
 		rule: "What has come by a migration is mended before it moves on.",
 		edit: edit{"lrm/migration/migrations.go", "if has && s.Node == here &&", "if false &&"},
 	},
