@@ -157,10 +157,10 @@ func (d *Daemon) newServer(device Device, listener *Listener, timeouts ha.Timeou
 	if err != nil {
 		d.Journal.Log(fmt.Sprintf("cannot notify systemd: %v", err))
 	}
-	room := maxClients()
+	clients := maxClients()
 	return NewServer(ServerConfig{
-		Core:       NewCore(CoreConfig{MaxClients: room, UID: d.UID, Timeouts: timeouts, StopsOnClose: device.Info().StopsOnClose()}),
-		MaxClients: room,
+		Core:       NewCore(CoreConfig{MaxClients: clients, UID: d.UID, Timeouts: timeouts, StopsOnClose: device.Info().StopsOnClose()}),
+		MaxClients: clients,
 		Device:     device, Listener: listener, Marker: d.Marker,
 		Journal: d.Journal, Notify: notifier, Clock: d.Clock,
 	})
@@ -176,8 +176,8 @@ func maxClients() int {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
 		return DefaultMaxClients
 	}
-	room := int(min(limit.Cur, DefaultMaxClients+ownDescriptors)) - ownDescriptors
-	return max(room, 2) // for a CRM and an LRM
+	clients := int(min(limit.Cur, DefaultMaxClients+ownDescriptors)) - ownDescriptors
+	return max(clients, 2) // for a CRM and an LRM
 }
 
 // serve passes on signals until the server ends.

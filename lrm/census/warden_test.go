@@ -20,7 +20,8 @@ type node struct {
 
 func (*node) GuestLock(ha.SID, string) (string, error) { return "", nil }
 func (n *node) Reclaim(ha.SID, string) error           { n.done = append(n.done, "reclaim"); return nil }
-func (n *node) Kill(ha.SID) error                      { n.done = append(n.done, "kill"); return nil }
+
+func (n *node) Kill(ha.SID) error { n.done = append(n.done, "kill"); return nil }
 
 // newNode returns a node that is to start vm:100, and another that lists some guests.
 func newNode(listed map[ha.SID]ha.Presence) (*node, *census.Warden) {

@@ -36,7 +36,7 @@ func (l *LRM) FinishedWorkers() []lrm.Finished {
 		return nil
 	}
 	finished := l.workers.Finished()
-	l.unwritten = l.unwritten || len(finished) > 0
+	l.unacknowledged = l.unacknowledged || len(finished) > 0
 	return finished
 }
 

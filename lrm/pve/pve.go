@@ -59,14 +59,14 @@ type Guests interface {
 // LRM is the environment of a local resource manager.
 type LRM struct {
 	*node.Node
-	agent     *node.Lock
-	workers   Workers
-	guests    Guests
-	probe     Probe
-	bridges   func() []string
-	systemd   *systemd.Manager
-	hadLock   bool // at any time since the start of this process
-	unwritten bool // results of workers are not in the status file yet
+	agent          *node.Lock
+	workers        Workers
+	guests         Guests
+	probe          Probe
+	bridges        func() []string
+	systemd        *systemd.Manager
+	hadLock        bool // at any time since the start of this process
+	unacknowledged bool // results of workers are not in the status file yet
 
 	notifications *notify.Queue
 	logging       sync.WaitGroup // writes to the cluster log

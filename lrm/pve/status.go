@@ -23,8 +23,8 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	if err := l.Files.Write(l.Context(), pmxcfsio.LRMStatusFile(l.NodeName()), text); err != nil {
 		return err
 	}
-	if l.unwritten {
-		l.unwritten = false
+	if l.unacknowledged {
+		l.unacknowledged = false
 		if err := l.workers.Acknowledge(); err != nil {
 			// The next start of the daemon reads them again.
 			l.Logf(ha.LevelWarning, "unable to clear results of workers - %v", err)
