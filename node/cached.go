@@ -27,9 +27,14 @@ func (c *Cached[T]) parsed(raw []byte, parse func([]byte) (T, error)) (T, error)
 	return value, nil
 }
 
+// reader reads a file of the cluster, see [Node.Read].
+type reader interface {
+	Read(name string) ([]byte, error)
+}
+
 // Read reads the file and returns its value. A missing file counts as empty.
-func (c *Cached[T]) Read(n *Node, name string, parse func([]byte) T) (value T, err error) {
-	raw, err := n.Read(name)
+func (c *Cached[T]) Read(files reader, name string, parse func([]byte) T) (value T, err error) {
+	raw, err := files.Read(name)
 	if err != nil {
 		return value, err
 	}

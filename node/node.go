@@ -65,7 +65,7 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		close:      closing,
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
 	}
-	n.measure = cfg.Round
+	n.measure, n.policies.env, n.policies.resources = cfg.Round, n, &n.resources
 	n.Roll = rollcall.New(rollEnv{n}, cfg.Node, d.Name, cfg.Boot)
 	if cfg.Record != nil {
 		n.witness, n.seesFiles = witness.New(cfg.Record), d.Witness

@@ -21,9 +21,21 @@ const (
 	traitsPause = 10
 )
 
+// policyEnv has the files that policies go by.
+type policyEnv interface {
+	reader
+	Services() (map[ha.SID]ha.ServiceConfig, string, error)
+	Datacenter() (*hacfg.Datacenter, error)
+	Monotonic() ha.Epoch
+	Logf(level ha.Level, format string, args ...any)
+	LogProblems(problems []hacfg.Problem)
+}
+
 // cachedPolicies is the policy file as it applies to the services.
 type cachedPolicies struct {
-	file Cached[*hacfg.Policies]
+	env       policyEnv
+	resources *cachedResources
+	file      Cached[*hacfg.Policies]
 
 	mu      sync.Mutex
 	applied *policy.Applied
@@ -53,18 +65,26 @@ type readTraits struct {
 var _ policy.Source = (*Node)(nil)
 
 // Policies implements [policy.Source].
-func (n *Node) Policies() *policy.Applied {
-	c := &n.policies
+func (n *Node) Policies() *policy.Applied { return n.policies.apply() }
+
+// Traits implements [policy.Source].
+func (n *Node) Traits(sid ha.SID) guest.Traits {
+	n.policies.mu.Lock()
+	defer n.policies.mu.Unlock()
+	return n.policies.traitsOf(sid)
+}
+
+func (c *cachedPolicies) apply() *policy.Applied {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.applied == nil {
 		c.applied = &policy.Applied{}
 	}
-	from, services, err := n.policyInputs()
+	from, services, err := c.inputs()
 	if err != nil || from == c.from {
 		return c.applied
 	}
-	cluster, misses := policy.Cluster{Services: services, Traits: n.traits}, c.misses
+	cluster, misses := policy.Cluster{Services: services, Traits: c.traitsOf}, c.misses
 	if from.datacenter != nil {
 		cluster.RegisteredTags = from.datacenter.RegisteredTags
 	}
@@ -74,47 +94,41 @@ func (n *Node) Policies() *policy.Applied {
 	}
 	for _, note := range applied.Notes {
 		if !slices.Contains(c.applied.Notes, note) {
-			n.Logf(ha.LevelWarning, "%s line %d: %s", pmxcfsio.PoliciesFile, note.Line, note.Text)
+			c.env.Logf(ha.LevelWarning, "%s line %d: %s", pmxcfsio.PoliciesFile, note.Line, note.Text)
 		}
 	}
 	c.applied, c.from = applied, from
 	return applied
 }
 
-// policyInputs reads no more than the policy file if that is empty.
-func (n *Node) policyInputs() (from policyInputs, services map[ha.SID]ha.ServiceConfig, err error) {
-	from.file, err = n.policies.file.Read(n, pmxcfsio.PoliciesFile, func(raw []byte) *hacfg.Policies {
+// inputs reads no more than the policy file if that is empty.
+func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.ServiceConfig, err error) {
+	from.file, err = c.file.Read(c.env, pmxcfsio.PoliciesFile, func(raw []byte) *hacfg.Policies {
 		file, problems := hacfg.ParsePolicies(pmxcfsio.PoliciesFile, raw)
-		n.LogProblems(problems)
+		c.env.LogProblems(problems)
 		return file
 	})
 	if err != nil || len(from.file.List) == 0 {
 		return from, nil, err
 	}
-	if from.file != n.policies.from.file { // it may name services that this daemon has had no reason to read
-		if _, _, err = n.Services(); err != nil {
+	if from.file != c.from.file { // it may name services that this daemon has had no reason to read
+		if _, _, err = c.env.Services(); err != nil {
 			return from, nil, err
 		}
 	}
-	from.datacenter, err = n.Datacenter()
-	n.resources.mu.Lock()
-	defer n.resources.mu.Unlock()
-	from.resources, from.guests, from.period = n.resources.joined, n.resources.latest.Version, n.Monotonic()/traitsAge
-	return from, n.resources.services, err
+	from.datacenter, err = c.env.Datacenter()
+	c.resources.mu.Lock()
+	defer c.resources.mu.Unlock()
+	from.resources, from.guests, from.period = c.resources.joined, c.resources.latest.Version, c.env.Monotonic()/traitsAge
+	return from, c.resources.services, err
 }
 
-// Traits implements [policy.Source].
-func (n *Node) Traits(sid ha.SID) guest.Traits {
-	n.policies.mu.Lock()
-	defer n.policies.mu.Unlock()
-	return n.traits(sid)
-}
-
-func (n *Node) traits(sid ha.SID) guest.Traits {
-	c, now := &n.policies, n.Monotonic()
-	n.resources.mu.Lock()
-	guests := n.resources.latest.ByID
-	n.resources.mu.Unlock()
+// traitsOf is called with mu held.
+func (c *cachedPolicies) traitsOf(sid ha.SID) guest.Traits {
+	now := c.env.Monotonic()
+	c.resources.mu.Lock()
+	guests := c.resources.latest.ByID
+	c.resources.mu.Unlock()
 	if c.traits == nil {
 		c.traits = map[uint32]readTraits{}
 	}
@@ -132,9 +146,9 @@ func (n *Node) traits(sid ha.SID) guest.Traits {
 		return known.Traits
 	}
 	if now >= c.pausedTill {
-		raw, err := n.Read(pmxcfsio.GuestFile(listed.Node, listed.Type, id))
+		raw, err := c.env.Read(pmxcfsio.GuestFile(listed.Node, listed.Type, id))
 		if err != nil {
-			c.pausedTill = n.Monotonic() + traitsPause
+			c.pausedTill = c.env.Monotonic() + traitsPause
 		} else if raw != nil { // else it has just been moved
 			c.traits[id] = readTraits{guest.ParseTraits(raw), listed, c.period}
 			return c.traits[id].Traits
