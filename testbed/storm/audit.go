@@ -88,11 +88,7 @@ type audit struct {
 	movedTo      map[ha.SID]string // by the last move of its configuration, in whatever copy of the files
 	fencedByPerl map[ha.SID]bool   // a master of the Perl stack has put it into state fence
 
-	vouched   map[ha.SID]map[*node]bool // see [NoWait]
-	unguarded map[ha.SID]string         // why a service is not guarded
-	// disarmedBy is a master that has taken a disarm since the last status. It may arm again in that round.
-	disarmedBy string
-
+	vouchers vouchers
 	recovery recovery
 	losses   Losses
 	truth    truth
@@ -200,7 +196,7 @@ func (a *audit) written(p *process, name string, data []byte) {
 		a.notePromise(p, data)
 	}
 	if name == pmxcfsio.PoliciesFile {
-		a.policiesWritten(data)
+		a.policies.policiesWritten(data)
 	}
 	if name != pmxcfsio.ManagerStatusFile {
 		return
@@ -217,9 +213,9 @@ func (a *audit) written(p *process, name string, data []byte) {
 		}
 	}
 	a.noteFences(p, status)
-	a.noteRetries(status)
+	a.policies.noteRetries(status)
 	a.noteDisarm(p, status)
-	a.noteGuards(status)
+	a.vouchers.noteGuards(status)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
 		if s.State == ha.Error && p.node.stacks[nameCRM] == Perl && !a.was(sid, ha.Error) {
@@ -269,8 +265,8 @@ func (a *audit) look() {
 				continue
 			}
 			rearmed := min(since, n.guests[sid].since) <= a.armed // an order to move does not change that
-			if late > 0 || rearmed && n.trouble.begin < a.armed+rearmDelay {
-				since = max(since, n.trouble.end) // it could not take the lock, or read that the stack is armed again
+			if late > 0 || rearmed && n.vitals.trouble.begin < a.armed+rearmDelay {
+				since = max(since, n.vitals.trouble.end) // it could not take the lock, or read that the stack is armed again
 			}
 			if late > 0 {
 				since = max(since, a.expiryBegan())
@@ -280,10 +276,10 @@ func (a *audit) look() {
 			}
 			since = max(since, n.guests[sid].since)
 			if n.guests[sid].unchecked {
-				since = max(since, n.noLRM)
+				since = max(since, n.vitals.noLRM)
 			}
 			if m := n.guests[sid]; m.exposed { // nothing can be done until its LRM reads of it
-				since = max(since, n.trouble.end, n.noLRM, n.slow)
+				since = max(since, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow)
 				m.exposed = now-since <= armDelay+late || !held
 			}
 			if now-since > armDelay+late && !n.mux.armed(nameLRM) && !a.exempt(n, sid) {
@@ -312,7 +308,7 @@ func (a *audit) lookForOwnLock(n *node) {
 		if s := a.serviceOn(sid, n); s == nil || s.State != ha.Started || n.guests[sid] != nil {
 			continue
 		}
-		since := max(refreshed, n.trouble.end, n.noLRM, n.slow, n.doubt.until, a.active[sid].since)
+		since := max(refreshed, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow, n.vitals.doubt.until, a.active[sid].since)
 		if wait := a.c.loop.Now() - since; wait > relockDelay && !a.exempt(n, sid) {
 			a.violated(Runs, "%s waits for %s, which has not refreshed its own lock for %.0f s", sid, n.name, wait.Seconds())
 		}
@@ -328,7 +324,7 @@ func (a *audit) exempt(n *node, sid ha.SID) bool {
 		return false
 	}
 	s := status.ServiceStatus[sid]
-	return status.Disarm != nil || s != nil && s.State == ha.Freeze && a.c.byName[status.MasterNode].delayedLately()
+	return status.Disarm != nil || s != nil && s.State == ha.Freeze && a.c.byName[status.MasterNode].vitals.delayedLately()
 }
 
 // expiryBegan returns the time since which the deciding node has measured the lifetime
@@ -337,7 +333,7 @@ func (a *audit) exempt(n *node, sid ha.SID) bool {
 func (a *audit) expiryBegan() time.Duration {
 	for _, n := range a.c.nodes {
 		if n.power && n.emu.State() == cfsemu.StateRunning {
-			return n.noFiles
+			return n.vitals.noFiles
 		}
 	}
 	return 0
@@ -350,13 +346,6 @@ func (a *audit) expiryBegan() time.Duration {
 func (a *audit) guarded(n *node) bool {
 	h := a.c.locks.held[pmxcfsio.LockPath(pmxcfsio.AgentLock(n.name))]
 	return h != nil && h.owner != n && h.owner.stacks[nameCRM] == Perl && n.mux.armed(nameLRM)
-}
-
-// recovery measures how long the cluster takes until every wanted guest runs.
-type recovery struct {
-	calm    time.Duration // end of all faults
-	missing time.Duration // when a wanted guest was last seen not running
-	took    []time.Duration
 }
 
 // wanted returns all configured services, and those that should be started.
@@ -405,42 +394,4 @@ func (a *audit) filesOn(sid ha.SID) []string {
 		}
 	}
 	return nodes
-}
-
-// followRecovery is called every second.
-func (a *audit) followRecovery() {
-	if !a.c.isCalm {
-		return
-	}
-	_, started := a.wanted()
-	if a.c.quorate() == nil || slices.ContainsFunc(started, func(sid ha.SID) bool { return a.runsOn(sid) == nil }) {
-		a.recovery.missing = a.c.loop.Now()
-	}
-}
-
-// settled checks what must hold when there have been no faults for a while.
-func (a *audit) settled() {
-	a.recovery.took = append(a.recovery.took, max(0, a.recovery.missing-a.recovery.calm))
-	if a.c.quorate() == nil {
-		a.violated(Runs, "there is no quorum")
-		return
-	}
-	all, started := a.wanted()
-	for _, sid := range all {
-		if files := a.filesOn(sid); len(files) != 1 {
-			a.violated(OnePlace, "%s is on [%s]", sid, strings.Join(files, " "))
-		}
-		a.lookForRemains(sid)
-	}
-	for _, sid := range started {
-		state := ha.ServiceState("unknown")
-		if s := a.status.ServiceStatus[sid]; s != nil {
-			state = s.State
-		}
-		runs, files := a.runsOn(sid), a.filesOn(sid)
-		if (len(runs) != 1 || !slices.Equal(runs, files)) && !a.awaitsPerson(sid) {
-			a.violated(Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
-				sid, strings.Join(runs, " "), strings.Join(files, " "), state)
-		}
-	}
 }

@@ -16,7 +16,7 @@ func (a *audit) notePromise(p *process, data []byte) {
 		a.violated(Readable, "%s: %v", p.node.name, err)
 		return
 	}
-	a.noteAnswers(p.node, status)
+	a.vouchers.noteAnswers(p.node, status)
 	p.node.promise = 0
 	if t := status.Promised(); t != (ha.Timeouts{}) {
 		p.node.promise = t.Promise()
@@ -61,7 +61,7 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	if n == p.node || path != n.lockOf(lock.by.name) || n.confirmed || n.devices.saidOff > lock.fresh || !p.node.emu.Writable() {
 		return
 	}
-	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
+	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.clocks.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
 		return // it has expired in the copy of this node
 	}
 	if lock.doomed() {

@@ -15,7 +15,7 @@ func (a *audit) lookForFalseGuard(n *node) {
 		return
 	}
 	views := []*ha.ManagerStatus{n.view()}
-	if other := a.c.quorate(); other != nil && !other.delayedLately() && a.c.records.status(other).Timestamp == a.status.Timestamp {
+	if other := a.c.quorate(); other != nil && !other.vitals.delayedLately() && a.c.records.status(other).Timestamp == a.status.Timestamp {
 		views = append(views, other.view()) // it is not older than that of the node
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {

@@ -29,24 +29,24 @@ const tellTime = 30 * time.Second
 func (a *audit) lookForNeed(n *node) {
 	now, member := a.c.loop.Now(), n.emu.Member()
 	ours := n.stacks[nameLRM] == Native && n.stacks[nameCRM] == Native
-	sound := member && ours && n.trouble.end < now && n.noLRM < now && n.delay == 0
+	sound := member && ours && n.vitals.trouble.end < now && n.vitals.noLRM < now && n.delay == 0
 	disarmed := a.status != nil && a.status.Disarm != nil && a.status.Disarm.State == ha.Disarmed
 	switch {
 	case !disarmed || !ours || !n.power:
-		n.need.disarmed, n.need.safe = 0, false
-	case n.need.safe && !sound && n.hasArmed():
-		n.need.disarmed, n.need.safe = 0, false
+		n.vitals.need.disarmed, n.vitals.need.safe = 0, false
+	case n.vitals.need.safe && !sound && n.hasArmed():
+		n.vitals.need.disarmed, n.vitals.need.safe = 0, false
 	case !sound || slices.ContainsFunc(n.orders.all, func(x *order) bool { return x.worker != nil }) || n.mux.starved:
-		n.need.disarmed = 0
-	case n.need.disarmed == 0:
-		n.need.disarmed = now
-	case now-n.need.disarmed > tellTime:
-		n.need.safe = true
+		n.vitals.need.disarmed = 0
+	case n.vitals.need.disarmed == 0:
+		n.vitals.need.disarmed = now
+	case now-n.vitals.need.disarmed > tellTime:
+		n.vitals.need.safe = true
 	}
 	if len(n.guests)+len(n.husks) > 0 || member && !sound || a.status == nil || a.wantsGuests(n) {
-		n.need.guests = now
+		n.vitals.need.guests = now
 	}
-	for sid, vouched := range a.vouched {
+	for sid, vouched := range a.vouchers.vouched {
 		if vouched[n] && n.guests[sid] != nil && !n.mux.armed(nameLRM) {
 			delete(vouched, n)
 		}
@@ -82,7 +82,7 @@ func (a *audit) noteDisarm(p *process, status *ha.ManagerStatus) {
 		return
 	}
 	for _, n := range a.c.nodes {
-		if !n.ailedLately() && n.emu.Member() && n.mux.armed(nameLRM) && n.stacks[nameLRM] == Native {
+		if !n.vitals.ailedLately() && n.emu.Member() && n.mux.armed(nameLRM) && n.stacks[nameLRM] == Native {
 			a.violated(Unarmed, "%s writes that the stack is disarmed, and the watchdog of %s is open", p.node.name, n.name)
 		}
 	}
@@ -91,80 +91,89 @@ func (a *audit) noteDisarm(p *process, status *ha.ManagerStatus) {
 // needsPowerOff is called when the master starts an agent to switch a node off.
 func (a *audit) needsPowerOff(by, target *node) {
 	if status := a.c.records.status(by); status.Disarm == nil { // no word of a disarm has reached it
-		target.need.safe = false
+		target.vitals.need.safe = false
 	}
 	if _, started := a.wanted(); slices.ContainsFunc(started, func(sid ha.SID) bool { return a.serviceOn(sid, target) != nil }) {
 		return
 	}
-	if by.crm.state() == string(ha.CRMMaster) && target.loss.since-target.need.guests > tellTime {
+	if by.crm.state() == string(ha.CRMMaster) && target.vitals.loss.since-target.vitals.need.guests > tellTime {
 		a.violated(PowerKept, "%s switches off %s", by.name, target.name)
 	}
 }
 
+// vouchers follows which nodes have vouched for a service, and why a service is not guarded.
+type vouchers struct {
+	a         *audit
+	vouched   map[ha.SID]map[*node]bool // see [NoWait]
+	unguarded map[ha.SID]string         // why a service is not guarded
+	// disarmedBy is a master that has taken a disarm since the last status. It may arm again in that round.
+	disarmedBy string
+}
+
 // noteAnswers is called when an LRM has written its status. A target vouches by naming the order.
-func (a *audit) noteAnswers(n *node, lrm *ha.LRMStatus) {
-	if a.status == nil || a.status.Disarm != nil || a.status.Proofs == nil {
+func (v *vouchers) noteAnswers(n *node, lrm *ha.LRMStatus) {
+	if v.a.status == nil || v.a.status.Disarm != nil || v.a.status.Proofs == nil {
 		return
 	}
-	for sid, s := range a.status.ServiceStatus {
+	for sid, s := range v.a.status.ServiceStatus {
 		if s.State == ha.Migrate && s.Target == n.name {
-			a.vouch(sid, n, slices.Contains(lrm.Guards, s.UID))
+			v.vouch(sid, n, slices.Contains(lrm.Guards, s.UID))
 		}
 	}
 }
 
-func (a *audit) vouch(sid ha.SID, n *node, does bool) {
-	if a.vouched[sid] == nil {
-		a.vouched[sid] = map[*node]bool{}
+func (v *vouchers) vouch(sid ha.SID, n *node, does bool) {
+	if v.vouched[sid] == nil {
+		v.vouched[sid] = map[*node]bool{}
 	}
-	a.vouched[sid][n] = does
+	v.vouched[sid][n] = does
 }
 
 // noteGuards is called with a new manager status. It follows why each service is not guarded.
-func (a *audit) noteGuards(status *ha.ManagerStatus) {
-	maps.DeleteFunc(a.vouched, func(sid ha.SID, _ map[*node]bool) bool { return status.ServiceStatus[sid] == nil })
+func (v *vouchers) noteGuards(status *ha.ManagerStatus) {
+	maps.DeleteFunc(v.vouched, func(sid ha.SID, _ map[*node]bool) bool { return status.ServiceStatus[sid] == nil })
 	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
 		s := status.ServiceStatus[sid]
-		n := a.c.byName[s.Node]
-		maps.DeleteFunc(a.vouched[sid], func(other *node, _ bool) bool { return other.name != s.Node && other.name != s.Target })
-		why, rightly := a.whyUnguarded(sid, s, status)
+		n := v.a.c.byName[s.Node]
+		maps.DeleteFunc(v.vouched[sid], func(other *node, _ bool) bool { return other.name != s.Node && other.name != s.Target })
+		why, rightly := v.whyUnguarded(sid, s, status)
 		switch {
 		case n == nil:
 		case status.Guarded(sid):
-			a.vouch(sid, n, true)
-			delete(a.unguarded, sid)
+			v.vouch(sid, n, true)
+			delete(v.unguarded, sid)
 		case rightly:
-			delete(a.vouched, sid)
+			delete(v.vouched, sid)
 			fallthrough
 		default:
-			if a.unguarded[sid] == "" {
-				a.unguarded[sid] = why
+			if v.unguarded[sid] == "" {
+				v.unguarded[sid] = why
 			}
-			if a.vouched[sid][n] && status.WaitsForProof(sid) {
-				a.violated(NoWait, "%s waits for %s in state %s", sid, n.name, s.State)
+			if v.vouched[sid][n] && status.WaitsForProof(sid) {
+				v.a.violated(NoWait, "%s waits for %s in state %s", sid, n.name, s.State)
 			}
 		}
 	}
-	a.disarmedBy = ""
+	v.disarmedBy = ""
 }
 
 // whyUnguarded returns the cause for a service that is not guarded, and whether that lets its node close the
 // watchdog over it, or is a master that keeps no record of answers.
-func (a *audit) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.ManagerStatus) (why string, rightly bool) {
-	n := a.c.byName[s.Node]
+func (v *vouchers) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.ManagerStatus) (why string, rightly bool) {
+	n := v.a.c.byName[s.Node]
 	switch {
-	case status.Proofs == nil || a.status == nil || a.status.Proofs == nil || n == nil || n.stacks[nameLRM] == Perl:
+	case status.Proofs == nil || v.a.status == nil || v.a.status.Proofs == nil || n == nil || n.stacks[nameLRM] == Perl:
 		return "perl", true
-	case status.Disarm != nil || a.status.Disarm != nil || a.disarmedBy == status.MasterNode:
+	case status.Disarm != nil || v.a.status.Disarm != nil || v.disarmedBy == status.MasterNode:
 		return "disarm", true
 	case s.State == ha.Freeze:
 		return "freeze", true
 	case s.State == ha.Error:
-		return "error", n.guests[sid] != nil || a.c.loop.Now()-n.ended[sid] < tellTime
-	case a.status.ServiceStatus[sid] == nil:
+		return "error", n.guests[sid] != nil || v.a.c.loop.Now()-n.ended[sid] < tellTime
+	case v.a.status.ServiceStatus[sid] == nil:
 		return "added", true
-	case a.status.ServiceStatus[sid].Target == s.Node:
+	case v.a.status.ServiceStatus[sid].Target == s.Node:
 		return "migrated", false
 	}
-	return "found", a.status.MasterNode != status.MasterNode // it may have other files
+	return "found", v.a.status.MasterNode != status.MasterNode // it may have other files
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"pveha/cfgparse/hacfg"
@@ -23,6 +24,14 @@ const (
 	startSlack = 4 * time.Minute
 )
 
+// recovery checks that every wanted guest runs again, and measures how long that takes.
+type recovery struct {
+	a       *audit
+	calm    time.Duration // end of all faults
+	missing time.Duration // when a wanted guest was last seen not running
+	took    []time.Duration
+}
+
 // fenceConfig returns the fencing configuration of the history.
 func (c *Cluster) fenceConfig() fence.Config {
 	text := func(name string) []byte {
@@ -41,43 +50,43 @@ func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, ha.Timeou
 
 // expectRecovery is called when a node of a settled cluster is about to fail. Its guests must
 // leave it in the time that "ha-manager fence status" gives now, and then run, without help.
-func (a *audit) expectRecovery(n *node) {
+func (r *recovery) expectRecovery(n *node) {
 	text, err := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(n.name))
-	if err != nil || a.status == nil {
+	if err != nil || r.a.status == nil {
 		return
 	}
 	lrm, err := ha.ParseLRMStatus("lrm_status", text)
-	a.c.must(err)
-	estimate := a.c.fencing.Estimate(n.name, a.status, lrm)
+	r.a.c.must(err)
+	estimate := r.a.c.fencing.Estimate(n.name, r.a.status, lrm)
 	if slices.ContainsFunc(slices.Collect(maps.Values(n.devices.faults)), func(fault string) bool { return fault != deviceWorks }) {
 		estimate.Seconds = estimate.Fallback
 	}
 	// After a step back of its clock, its stamps may be ahead of its status, and no promise counts.
-	if a.c.history.corosync().TwoNode && estimate.Proof == fence.ByDevice && n.setBack {
+	if r.a.c.history.corosync().TwoNode && estimate.Proof == fence.ByDevice && n.clocks.setBack {
 		estimate.Seconds += fence.LongDelay
-	} else if n.setBack && !a.c.history.corosync().TwoNode || n == a.c.master() && a.c.hasPerlCRM() {
+	} else if n.clocks.setBack && !r.a.c.history.corosync().TwoNode || n == r.a.c.master() && r.a.c.hasPerlCRM() {
 		estimate.Proof, estimate.Seconds, estimate.Fallback = fence.ByLock, ha.LockLifetime, ha.LockLifetime
 	}
-	within := time.Duration(estimate.Seconds)*time.Second + a.slack(n)
+	within := time.Duration(estimate.Seconds)*time.Second + r.slack(n)
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-		if s := a.serviceOn(sid, n); s == nil || s.State != ha.Started || !s.Running {
+		if s := r.a.serviceOn(sid, n); s == nil || s.State != ha.Started || !s.Running {
 			continue
 		}
-		if a.status.Proofs != nil && !a.status.Guarded(sid) {
-			a.violated(InTime, "%s runs on %s of a settled cluster, and is not guarded", sid, n.name)
+		if r.a.status.Proofs != nil && !r.a.status.Guarded(sid) {
+			r.a.violated(InTime, "%s runs on %s of a settled cluster, and is not guarded", sid, n.name)
 		}
 		if estimate.Seconds == 0 || estimate.Fallback == 0 && estimate.Proof == fence.ByBoth {
-			a.expectWait(n, sid)
+			r.expectWait(n, sid)
 			continue
 		}
-		a.c.loop.After(within, func() {
-			if a.c.quorate() == nil || slices.Contains(a.filesOn(sid), n.name) {
-				a.violated(InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.name, within.Seconds(), estimate)
+		r.a.c.loop.After(within, func() {
+			if r.a.c.quorate() == nil || slices.Contains(r.a.filesOn(sid), n.name) {
+				r.a.violated(InTime, "%s is still on %s after %.0f s, which was to be fenced %s", sid, n.name, within.Seconds(), estimate)
 			}
 		})
-		a.c.loop.After(within+startSlack+a.c.orderSlack(within+startSlack), func() {
-			if a.runsOn(sid) == nil {
-				a.violated(InTime, "%s has left %s, and does not run", sid, n.name)
+		r.a.c.loop.After(within+startSlack+r.a.c.audit.policies.orderSlack(within+startSlack), func() {
+			if r.a.runsOn(sid) == nil {
+				r.a.violated(InTime, "%s has left %s, and does not run", sid, n.name)
 			}
 		})
 	}
@@ -86,23 +95,23 @@ func (a *audit) expectRecovery(n *node) {
 // expectWait is for a guest of a node whose lock is no proof, as with two_node. Unless a device
 // has given one, the guest must stay, and the status must say that it waits for a person. With
 // "fencing: both", a device that finds the node off already gives none.
-func (a *audit) expectWait(n *node, sid ha.SID) {
-	failed := a.c.loop.Now()
-	a.c.loop.After(startSlack, func() {
-		if stays := slices.Contains(a.filesOn(sid), n.name); stays && !a.status.WaitsForProof(sid) || !stays && n.devices.saidOff < failed {
-			a.violated(InTime, "%s does not wait on %s for the word of a person", sid, n.name)
+func (r *recovery) expectWait(n *node, sid ha.SID) {
+	failed := r.a.c.loop.Now()
+	r.a.c.loop.After(startSlack, func() {
+		if stays := slices.Contains(r.a.filesOn(sid), n.name); stays && !r.a.status.WaitsForProof(sid) || !stays && n.devices.saidOff < failed {
+			r.a.violated(InTime, "%s does not wait on %s for the word of a person", sid, n.name)
 		}
 	})
 }
 
 // slack returns how much later than estimated the guests of a node may be taken from it.
-func (a *audit) slack(n *node) time.Duration {
-	slack, master := lookSlack, a.c.master()
+func (r *recovery) slack(n *node) time.Duration {
+	slack, master := lookSlack, r.a.c.master()
 	if n.hasDevices() {
 		slack += agentSlack
 	}
 	switch {
-	case n == master && a.c.hasPerlCRM():
+	case n == master && r.a.c.hasPerlCRM():
 		return slack + perlMaster + perlRounds
 	case n == master && n.hasDevices():
 		return slack + agentSlack // first for the manager lock, then for that of the LRM
@@ -116,28 +125,66 @@ func (a *audit) slack(n *node) time.Duration {
 
 // recovered checks that no guarded guest is left on a node that has been away for long. Nobody
 // has helped so far.
-func (a *audit) recovered() {
-	if a.status == nil || a.status.Disarm != nil {
+func (r *recovery) recovered() {
+	if r.a.status == nil || r.a.status.Disarm != nil {
 		return
 	}
-	for _, sid := range slices.Sorted(maps.Keys(a.status.ServiceStatus)) {
-		s := a.status.ServiceStatus[sid]
-		n := a.c.byName[s.Node]
+	for _, sid := range slices.Sorted(maps.Keys(r.a.status.ServiceStatus)) {
+		s := r.a.status.ServiceStatus[sid]
+		n := r.a.c.byName[s.Node]
 		switch {
-		case n == nil || !n.dead && !n.isolated, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, a.waitsRightly(n):
-		case a.status.Proofs == nil || s.Guarded && !a.c.history.corosync().TwoNode: // with two_node no lock is proof
-			a.violated(InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
-		case !a.status.WaitsForProof(sid):
-			a.violated(InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)
+		case n == nil || !n.dead && !n.isolated, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitsRightly(n):
+		case r.a.status.Proofs == nil || s.Guarded && !r.a.c.history.corosync().TwoNode: // with two_node no lock is proof
+			r.a.violated(InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
+		case !r.a.status.WaitsForProof(sid):
+			r.a.violated(InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)
 		}
 	}
 }
 
 // awaitsPerson reports whether a service rightly waits for a confirmation that was not given.
-func (a *audit) awaitsPerson(sid ha.SID) bool {
-	if !a.status.WaitsForProof(sid) {
+func (r *recovery) awaitsPerson(sid ha.SID) bool {
+	if !r.a.status.WaitsForProof(sid) {
 		return false
 	}
-	n := a.c.byName[a.status.ServiceStatus[sid].Node]
+	n := r.a.c.byName[r.a.status.ServiceStatus[sid].Node]
 	return !n.confirmed && !n.c.fencing.Plan(n.name, ha.Timeouts{}).OffSuffices && (!n.power || n.isolated)
+}
+
+// followRecovery is called every second.
+func (r *recovery) followRecovery() {
+	if !r.a.c.isCalm {
+		return
+	}
+	_, started := r.a.wanted()
+	if r.a.c.quorate() == nil || slices.ContainsFunc(started, func(sid ha.SID) bool { return r.a.runsOn(sid) == nil }) {
+		r.missing = r.a.c.loop.Now()
+	}
+}
+
+// settled checks what must hold when there have been no faults for a while.
+func (r *recovery) settled() {
+	r.took = append(r.took, max(0, r.missing-r.calm))
+	if r.a.c.quorate() == nil {
+		r.a.violated(Runs, "there is no quorum")
+		return
+	}
+	all, started := r.a.wanted()
+	for _, sid := range all {
+		if files := r.a.filesOn(sid); len(files) != 1 {
+			r.a.violated(OnePlace, "%s is on [%s]", sid, strings.Join(files, " "))
+		}
+		r.lookForRemains(sid)
+	}
+	for _, sid := range started {
+		state := ha.ServiceState("unknown")
+		if s := r.a.status.ServiceStatus[sid]; s != nil {
+			state = s.State
+		}
+		runs, files := r.a.runsOn(sid), r.a.filesOn(sid)
+		if (len(runs) != 1 || !slices.Equal(runs, files)) && !r.awaitsPerson(sid) {
+			r.a.violated(Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
+				sid, strings.Join(runs, " "), strings.Join(files, " "), state)
+		}
+	}
 }

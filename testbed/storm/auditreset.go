@@ -20,44 +20,58 @@ type trouble struct {
 	fatal      time.Duration // end of the last period that was more than tolerable; 0: none
 }
 
+// vitals is what the audit has seen of a node. It says what may be asked of that node, and what excuses it.
+type vitals struct {
+	n       *node
+	trouble trouble       // the last one
+	absence trouble       // see lookForAbsence
+	noLRM   time.Duration // when the LRM was last not running, suspended, or without a list of services
+	noFiles time.Duration // when pmxcfs was last not running
+	slow    time.Duration // when messages were last delayed
+	health  health
+	doubt   doubt
+	need    need
+	loss    loss
+}
+
 // lookForTrouble records the periods in which a node cannot refresh its lock or
 // watchdog. This includes the time without a running LRM, because a killed LRM of the
 // Perl stack is not restarted.
-func (n *node) lookForTrouble() {
-	now := n.c.loop.Now()
-	dead := n.lrm == nil && n.stacks[nameLRM] == Perl
-	if n.lrm == nil || n.lrm.Frozen() || !n.lrm.informed {
-		n.noLRM = now
+func (v *vitals) lookForTrouble() {
+	now := v.n.c.loop.Now()
+	dead := v.n.lrm == nil && v.n.stacks[nameLRM] == Perl
+	if v.n.lrm == nil || v.n.lrm.Frozen() || !v.n.lrm.informed {
+		v.noLRM = now
 	}
-	if !n.power || n.emu.State() != cfsemu.StateRunning {
-		n.noFiles = now
+	if !v.n.power || v.n.emu.State() != cfsemu.StateRunning {
+		v.noFiles = now
 	}
-	if n.delay > 0 {
-		n.slow = now
+	if v.n.delay > 0 {
+		v.slow = now
 	}
-	n.lookForAbsence()
-	n.lookAtHealth()
-	if n.power && n.mux != nil && n.emu.Writable() && max(n.stalledUntil, n.hangsUntil, n.writesFailUntil) <= now && !dead &&
-		(n.crm == nil || !n.crm.Frozen()) && (n.lrm == nil || !n.lrm.Frozen()) {
+	v.lookForAbsence()
+	v.lookAtHealth()
+	if v.n.power && v.n.mux != nil && v.n.emu.Writable() && max(v.n.stalledUntil, v.n.hangsUntil, v.n.writesFailUntil) <= now && !dead &&
+		(v.n.crm == nil || !v.n.crm.Frozen()) && (v.n.lrm == nil || !v.n.lrm.Frozen()) {
 		return
 	}
-	if now-n.trouble.end > pauseOfTrouble {
-		n.trouble.begin = now
+	if now-v.trouble.end > pauseOfTrouble {
+		v.trouble.begin = now
 	}
-	n.trouble.end = now
-	if now-n.trouble.begin > tolerable {
-		n.trouble.fatal = now
+	v.trouble.end = now
+	if now-v.trouble.begin > tolerable {
+		v.trouble.fatal = now
 	}
 }
 
 // lookForAbsence records when a node with fence devices was last away for their delay. Unlike
 // other trouble, that is only the time in which it is no member, without a break.
-func (n *node) lookForAbsence() {
-	now := n.c.loop.Now()
-	if n.power && n.emu.State() == cfsemu.StateRunning && n.emu.Quorate() && !n.emu.Blocked() {
-		n.absence.begin = now
-	} else if n.hasDevices() && now-n.absence.begin >= time.Duration(n.c.fencing.Delay-1)*time.Second { // the master counts whole seconds
-		n.absence.fatal = now
+func (v *vitals) lookForAbsence() {
+	now := v.n.c.loop.Now()
+	if v.n.power && v.n.emu.State() == cfsemu.StateRunning && v.n.emu.Quorate() && !v.n.emu.Blocked() {
+		v.absence.begin = now
+	} else if v.n.hasDevices() && now-v.absence.begin >= time.Duration(v.n.c.fencing.Delay-1)*time.Second { // the master counts whole seconds
+		v.absence.fatal = now
 	}
 }
 
@@ -68,12 +82,12 @@ func (a *audit) reset(n *node, why string) {
 	if a.policies.parked && a.status.Cluster().GoingDown() {
 		a.violated(Parked, "%s is %s", n.name, why)
 	}
-	if n.need.safe {
+	if n.vitals.need.safe {
 		a.violated(Unarmed, "%s is %s", n.name, why)
 	}
 	a.spares(n, why)
-	fatal := max(n.trouble.fatal, n.absence.fatal)
-	excused := n.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < n.resetDeadline()
+	fatal := max(n.vitals.trouble.fatal, n.vitals.absence.fatal)
+	excused := n.units.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < n.resetDeadline()
 	if a.c.history.Benign && !excused {
 		a.violated(NoReset, "%s is %s", n.name, why)
 	}

@@ -27,9 +27,9 @@ type health struct {
 }
 
 // strike notes a fault of the node itself that lasts for d.
-func (n *node) strike(d time.Duration) *node {
-	n.health.struck = max(n.health.struck, n.c.loop.Now()+d)
-	return n
+func (v *vitals) strike(d time.Duration) *node {
+	v.health.struck = max(v.health.struck, v.n.c.loop.Now()+d)
+	return v.n
 }
 
 // explained returns the longest hang that faults of other nodes explain: two rounds of corosync,
@@ -37,53 +37,53 @@ func (n *node) strike(d time.Duration) *node {
 func (h *History) explained() time.Duration { return h.hang(2) + h.corosync().timing().Reconnect }
 
 // lookAtHealth is called every second.
-func (n *node) lookAtHealth() {
-	now := n.c.loop.Now()
+func (v *vitals) lookAtHealth() {
+	now := v.n.c.loop.Now()
 	ails := func(d *daemon) bool { return d == nil || d.stopping || d.Frozen() }
-	if !n.power || n.shutdown != "" || ails(n.crm) || ails(n.lrm) || n.delay > 0 ||
-		max(n.stalledUntil, n.hangsUntil, n.writesFailUntil) > now || n.hasLinkDown() {
-		n.strike(0)
+	if !v.n.power || v.n.units.shutdown != "" || ails(v.n.crm) || ails(v.n.lrm) || v.n.delay > 0 ||
+		max(v.n.stalledUntil, v.n.hangsUntil, v.n.writesFailUntil) > now || v.n.hasLinkDown() {
+		v.strike(0)
 	}
-	n.lookAtFencing()
-	if n.emu.Writable() {
+	v.lookAtFencing()
+	if v.n.emu.Writable() {
 		return
 	}
-	hang := &n.health.hang
+	hang := &v.health.hang
 	if now-hang.end > breather {
 		hang.begin = now
 	}
-	if hang.end = now; !n.outlasts(now - hang.begin + time.Second) {
+	if hang.end = now; !v.outlasts(now - hang.begin + time.Second) {
 		hang.fatal = now
 	}
 }
 
 // outlasts reports whether a node has to survive a hang. A daemon of the Perl stack has 60 seconds and no grace
 // period, which is too little for two rounds of a large cluster. "ha-manager doctor" says so.
-func (n *node) outlasts(hang time.Duration) bool {
-	perl := n.stacks[nameCRM] == Perl || n.stacks[nameLRM] == Perl
-	return hang <= n.c.history.explained() && (!perl || ha.Timeouts{Client: ha.DefaultClientTimeout}.Outlasts(hang))
+func (v *vitals) outlasts(hang time.Duration) bool {
+	perl := v.n.stacks[nameCRM] == Perl || v.n.stacks[nameLRM] == Perl
+	return hang <= v.n.c.history.explained() && (!perl || ha.Timeouts{Client: ha.DefaultClientTimeout}.Outlasts(hang))
 }
 
 // lookAtFencing counts a fencing for a fault of the node as part of that fault, as long as a guest runs
 // there: its LRM has to let the watchdog run out. A fencing outlasts the aftermath if masters change.
-func (n *node) lookAtFencing() {
-	h, status := &n.health, n.c.audit.status
-	fenced := status != nil && status.NodeStatus[n.name] == ha.NodeFence
+func (v *vitals) lookAtFencing() {
+	h, status := &v.health, v.n.c.audit.status
+	fenced := status != nil && status.NodeStatus[v.n.name] == ha.NodeFence
 	if fenced && !h.fenced {
-		h.deserved = n.ailedLately()
+		h.deserved = v.ailedLately()
 	}
-	if h.fenced = fenced; fenced && h.deserved && len(n.guests) > 0 {
-		n.strike(0)
+	if h.fenced = fenced; fenced && h.deserved && len(v.n.guests) > 0 {
+		v.strike(0)
 	}
 }
 
 // ailedLately reports whether a node is in the aftermath of a fault of its own.
-func (n *node) ailedLately() bool {
-	last := max(n.health.struck, n.health.hang.fatal)
-	if n.c.fencing.DelayGiven {
-		last = max(last, n.absence.fatal)
+func (v *vitals) ailedLately() bool {
+	last := max(v.health.struck, v.health.hang.fatal)
+	if v.n.c.fencing.DelayGiven {
+		last = max(last, v.absence.fatal)
 	}
-	return n.c.loop.Now()-last <= aftermath
+	return v.n.c.loop.Now()-last <= aftermath
 }
 
 // hasLinkDown reports whether a node lacks a link, and that is not the fault of the other end. With
@@ -96,7 +96,7 @@ func (n *node) hasLinkDown() bool {
 
 // spares checks a node that is about to be reset or switched off.
 func (a *audit) spares(n *node, why string) {
-	if !n.ailedLately() {
+	if !n.vitals.ailedLately() {
 		a.violated(Spared, "%s is %s", n.name, why)
 	}
 }

@@ -15,17 +15,17 @@ type doubt struct {
 }
 
 // lookForDoubt is called every second.
-func (n *node) lookForDoubt() {
-	now := n.c.loop.Now()
+func (v *vitals) lookForDoubt() {
+	now := v.n.c.loop.Now()
 	stands := func(d *daemon) bool { return d == nil || d.Frozen() || !d.informed }
 	answers := func(m *node) bool {
 		return !stands(m.lrm) && m.delay == 0 && max(m.stalledUntil, m.writesFailUntil) <= now
 	}
-	absent := slices.DeleteFunc(slices.Clone(n.c.nodes), func(m *node) bool { return m == n || m.emu.Member() && n.c.reaches(n, m) && answers(m) })
-	switch d := &n.doubt; {
-	case !n.emu.Member() || stands(n.crm) || stands(n.lrm) || n.stalledUntil > now:
+	absent := slices.DeleteFunc(slices.Clone(v.n.c.nodes), func(m *node) bool { return m == v.n || m.emu.Member() && v.n.c.reaches(v.n, m) && answers(m) })
+	switch d := &v.doubt; {
+	case !v.n.emu.Member() || stands(v.n.crm) || stands(v.n.lrm) || v.n.stalledUntil > now:
 		d.interrupted, d.until = true, now
-	case !n.c.haveQuorum(absent):
+	case !v.n.c.haveQuorum(absent):
 		d.interrupted = d.interrupted && now-d.until < answerTime
 	case d.interrupted:
 		d.until = now
@@ -50,7 +50,7 @@ func (c *Cluster) haveQuorum(nodes []*node) bool {
 
 // waitsRightly reports whether the members wait for a node that may have newer files, and have asked a
 // person for help.
-func (a *audit) waitsRightly(absent *node) bool {
-	member := a.c.quorate()
-	return member != nil && member.doubt.interrupted && absent.loss.asked && !absent.confirmed
+func (r *recovery) waitsRightly(absent *node) bool {
+	member := r.a.c.quorate()
+	return member != nil && member.vitals.doubt.interrupted && absent.vitals.loss.asked && !absent.confirmed
 }

@@ -64,7 +64,7 @@ func (n *node) confirm() {
 			if at == nil || !n.dead {
 				return nil
 			}
-			given := ha.Confirmation{By: "root@" + at.name, Time: ha.Epoch(at.wall().Unix())}
+			given := ha.Confirmation{By: "root@" + at.name, Time: ha.Epoch(at.clocks.wall().Unix())}
 			questions, err := read(ctx, fs, pmxcfsio.RollCallFile)
 			if err == nil {
 				err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), rollcall.Confirmation(given, questions))

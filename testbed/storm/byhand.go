@@ -3,7 +3,6 @@ package storm
 import (
 	"bytes"
 	"slices"
-	"time"
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -36,7 +35,7 @@ func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
 	for _, name := range c.audit.filesOn(sid) {
 		n := c.byName[name]
 		status := n.view()
-		if !n.power || n.mux == nil || n.shutdown != "" || !n.emu.Quorate() || status == nil {
+		if !n.power || n.mux == nil || n.units.shutdown != "" || !n.emu.Quorate() || status == nil {
 			return
 		}
 		ignored := status.Disarm != nil && status.Disarm.Mode == ha.DisarmIgnore
@@ -76,32 +75,4 @@ func (c *Cluster) moveByHand(sid ha.SID, to *node) {
 		c.mayFail[sid] = false                          // an LRM of the Perl stack gives up on a guest that leaves while it is added
 		_, _ = agent{p}.Migrate(sid, to.name, true, "") // it has logged an error
 	})
-}
-
-// stopDaemon stops a daemon, and starts it again after d.
-func (n *node) stopDaemon(name string, d time.Duration) {
-	n.stoppedUntil[name] = n.c.loop.Now() + d
-	args{node: n, daemon: name}.on((*daemon).terminate)
-	n.ifAlive(d, n.startDaemons)
-}
-
-// startDaemons starts the daemons that do not run.
-func (n *node) startDaemons() {
-	if n.mux != nil {
-		n.startCRM()
-		n.startLRM()
-	}
-}
-
-// switchStack restarts both daemons with a stack, as pve-ha-switch does. That refuses to work
-// without quorum, while HA is disarmed, and on a node that is not online.
-func (n *node) switchStack(to Stack) {
-	status := n.view()
-	if !n.power || !n.emu.Quorate() || status == nil || status.Disarm != nil || status.NodeStatus[n.name] != ha.NodeOnline {
-		return
-	}
-	for _, name := range []string{nameLRM, nameCRM} {
-		n.installed[name] = to
-		args{node: n, daemon: name}.on((*daemon).terminate)
-	}
 }

@@ -105,8 +105,9 @@ func newCluster(h *History) (*Cluster, error) {
 	c := &Cluster{history: h, loop: &vtime.Loop{}, byName: map[string]*node{}, cut: map[[2]int]bool{}, mayFail: map[ha.SID]bool{}}
 	c.startsFail = map[ha.SID]time.Duration{}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
+	c.audit.recovery.a, c.audit.policies.a, c.audit.vouchers.a = &c.audit, &c.audit, &c.audit
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
-	c.audit.movedTo, c.audit.unguarded, c.audit.vouched = map[ha.SID]string{}, map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
+	c.audit.movedTo, c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.truth = truth{
 		asked: map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
@@ -120,10 +121,12 @@ func newCluster(h *History) (*Cluster, error) {
 	}
 	for i, name := range h.NodeNames() {
 		dice := c.dice("clock", i)
-		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name), rate: 1 + (2*dice.Float64()-1)*maxRateError}
+		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name)}
+		n.clocks = clocks{loop: c.loop, rate: 1 + (2*dice.Float64()-1)*maxRateError}
+		n.units.n, n.cluster.n, n.devices.n, n.vitals.n = n, n, n, n
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}
-		n.stacks, n.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
-		n.installed, n.places = maps.Clone(n.stacks), map[string]string{}
+		n.stacks, n.units.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
+		n.units.installed, n.places = maps.Clone(n.stacks), map[string]string{}
 		n.ended = map[ha.SID]time.Duration{}
 		c.nodes, c.byName[name] = append(c.nodes, n), n
 	}

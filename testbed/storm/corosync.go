@@ -95,46 +95,53 @@ func (h *History) hang(rounds int) time.Duration {
 // restartGap is the time between the end of corosync or pmxcfs and its start by systemd.
 const restartGap = 900 * time.Millisecond
 
-// startCluster starts pmxcfs and then corosync, in the order of their units.
-func (n *node) startCluster() {
-	n.fsEnds++
-	_ = n.c.emu.Start(n.name) // it may be running
-	n.startCorosyncAfter(cfsemu.MeasuredTiming().Start)
+// clusterUnits starts and stops corosync and pmxcfs on a node.
+type clusterUnits struct {
+	n            *node
+	fsEnds       int // number of times pmxcfs has ended, to recognize an outdated start
+	corosyncEnds int // the same for corosync
 }
 
-func (n *node) startCorosyncAfter(d time.Duration) {
-	n.corosyncEnds++
-	ends := n.corosyncEnds
-	n.ifAlive(d, func() {
-		if n.corosyncEnds == ends {
-			n.c.must(n.c.emu.StartCorosync(n.name))
+// startCluster starts pmxcfs and then corosync, in the order of their units.
+func (u *clusterUnits) startCluster() {
+	u.fsEnds++
+	_ = u.n.c.emu.Start(u.n.name) // it may be running
+	u.startCorosyncAfter(cfsemu.MeasuredTiming().Start)
+}
+
+func (u *clusterUnits) startCorosyncAfter(d time.Duration) {
+	u.corosyncEnds++
+	ends := u.corosyncEnds
+	u.n.ifAlive(d, func() {
+		if u.corosyncEnds == ends {
+			u.n.c.must(u.n.c.emu.StartCorosync(u.n.name))
 		}
 	})
 }
 
 // endCorosync stops or kills corosync, and starts it again after d.
-func (n *node) endCorosync(d time.Duration, end func(name string) error) {
-	if n.power && n.mux != nil {
-		n.c.must(end(n.name))
-		n.startCorosyncAfter(d)
+func (u *clusterUnits) endCorosync(d time.Duration, end func(name string) error) {
+	if u.n.power && u.n.mux != nil {
+		u.n.c.must(end(u.n.name))
+		u.startCorosyncAfter(d)
 	}
 }
 
 // restartCluster is "systemctl restart" of corosync, of pmxcfs or of both.
-func (n *node) restartCluster(what string) {
-	if now := n.c.loop.Now(); now-n.health.restarted < settleTime {
-		n.strike(0)
+func (u *clusterUnits) restartCluster(what string) {
+	if now := u.n.c.loop.Now(); now-u.n.vitals.health.restarted < settleTime {
+		u.n.vitals.strike(0)
 	}
-	n.health.restarted = n.c.loop.Now()
+	u.n.vitals.health.restarted = u.n.c.loop.Now()
 	if what != "pmxcfs" {
 		gap := restartGap
 		if what == "both" {
 			gap += cfsemu.MeasuredTiming().Start // its unit comes after that of pmxcfs
 		}
-		n.endCorosync(gap, n.c.emu.StopCorosync)
+		u.endCorosync(gap, u.n.c.emu.StopCorosync)
 	}
 	if what != "corosync" {
-		n.endFiles(restartGap, true)
+		u.endFiles(restartGap, true)
 	}
 }
 
@@ -152,4 +159,26 @@ func (n *node) mute(unseen time.Duration) {
 	n.c.must(n.c.emu.Mute(n.name, unseen))
 	n.c.cutOff(n.id)
 	n.c.relink()
+}
+
+// endFiles stops pmxcfs on a node, and starts it again after d.
+func (u *clusterUnits) endFiles(d time.Duration, cleanly bool) {
+	if !u.n.power {
+		return
+	}
+	end := u.n.c.emu.Crash
+	if cleanly {
+		end = u.n.c.emu.Stop
+	}
+	if end(u.n.name) != nil {
+		return // it is not running
+	}
+	clear(u.n.attributes) // the cache of the kernel ends with the mount
+	u.fsEnds++
+	ends := u.fsEnds
+	u.n.ifAlive(d, func() {
+		if u.fsEnds == ends {
+			_ = u.n.c.emu.Start(u.n.name) // calm may have started it
+		}
+	})
 }

@@ -98,65 +98,7 @@ func (d *daemon) entry(e ha.Entry) {
 		truth.logged(e)
 	}
 	if strings.HasPrefix(e.Text, "got crm command: disarm-ha") {
-		d.node.c.audit.disarmedBy = d.node.name
-	}
-}
-
-func (n *node) startCRM() {
-	if first := n.c.byName[n.c.history.Master]; first != nil && first != n && n.c.audit.status == nil && n.c.loop.Now() < quietStart {
-		n.ifAlive(time.Second, n.startCRM)
-		return
-	}
-	n.startDaemon(&n.crm, nameCRM, (*daemon).nativeCRM, (*daemon).perlCRM, n.crmEnded)
-}
-
-func (n *node) startLRM() {
-	n.startDaemon(&n.lrm, nameLRM, (*daemon).nativeLRM, (*daemon).perlLRM, n.lrmEnded)
-}
-
-// startDaemon starts a daemon that is not running, like systemd.
-func (n *node) startDaemon(slot **daemon, name string, native, perl func(*daemon) iterator, ended func(*daemon)) {
-	if *slot != nil || n.shutdown != "" || n.c.loop.Now() < n.stoppedUntil[name] {
-		return
-	}
-	if name == nameLRM && n.stacks[name] != n.installed[name] {
-		n.orders = newOrders(n) // the results of the other stack are lost
-	}
-	if n.stacks[name] = n.installed[name]; name == nameLRM {
-		for sid := range n.c.othersHadPart {
-			n.c.notePart(sid, false, n)
-		}
-	}
-	d := &daemon{}
-	*slot = d
-	open := native
-	if n.stacks[name] == Perl {
-		open = perl
-	}
-	d.process = n.start(name, func(*process) { d.run(open) })
-	d.closers = append(d.closers, d.endRecord, func() { ended(d) })
-}
-
-func (n *node) crmEnded(d *daemon) {
-	n.crm = nil
-	n.c.note(n.name+"/crm", "ended")
-	switch {
-	case n.shutdown != "" && n.lrm == nil:
-		n.halt()
-	case !d.stopping || n.shutdown == "":
-		n.ifAlive(restartDelay, n.startCRM)
-	}
-}
-
-func (n *node) lrmEnded(d *daemon) {
-	n.lrm = nil
-	n.leftOpen = n.shutdown != "" && n.stacks[nameLRM] == Perl && n.mux.watches(d.process)
-	n.c.note(n.name+"/lrm", "ended")
-	switch {
-	case n.shutdown != "":
-		n.stopCRM()
-	case d.stopping || n.stacks[nameLRM] != Perl: // the unit of the Perl stack has no Restart=
-		n.ifAlive(restartDelay, n.startLRM)
+		d.node.c.audit.vouchers.disarmedBy = d.node.name
 	}
 }
 
@@ -236,7 +178,7 @@ func (e lrmEnv) OpenWatchdog() (ha.Watchdog, error) {
 // NodeShutdown implements [lrm.ShutdownPending].
 func (e lrmEnv) NodeShutdown() (down, back bool, err error) {
 	e.point()
-	return e.node.shutdown != "", e.node.shutdown == reboot, nil
+	return e.node.units.shutdown != "", e.node.units.shutdown == reboot, nil
 }
 
 func (d *daemon) nativeLRM() iterator {

@@ -11,6 +11,7 @@ import (
 // devices are the fence devices of a node: a BMC, and an outlet for each of its two power
 // supplies. The first argument of a device in fence.cfg says which it is: "kind=bmc".
 type devices struct {
+	n       *node
 	faults  map[string]string // by device; none: it works
 	cut     [2]bool           // the outlets
 	saidOff time.Duration     // when one last did
@@ -53,7 +54,7 @@ func (d *daemon) startAgent(call fence.Call) fence.Run {
 	}
 	a.process = d.node.start("agent", func(p *process) {
 		p.Pause(p.upTo(agentTime))
-		answer := target.useDevice(p, call)
+		answer := target.devices.useDevice(p, call)
 		if answer.Off {
 			target.devices.saidOff = d.node.c.loop.Now()
 		}
@@ -77,9 +78,9 @@ func (a *fenceAgent) Answer() (fence.Answer, bool) {
 func (a *fenceAgent) Cancel() { a.kill() }
 
 // useDevice carries out the call of an agent.
-func (n *node) useDevice(agent *process, call fence.Call) fence.Answer {
+func (d *devices) useDevice(agent *process, call fence.Call) fence.Answer {
 	kind := strings.TrimPrefix(call.Args[0], "kind=")
-	fault, unpowered := n.devices.faults[kind], n.devices.cut == [2]bool{true, true}
+	fault, unpowered := d.faults[kind], d.cut == [2]bool{true, true}
 	switch {
 	case fault == deviceFails:
 		return fence.Answer{Err: errors.New("login failed")}
@@ -89,29 +90,29 @@ func (n *node) useDevice(agent *process, call fence.Call) fence.Answer {
 	case fault == deviceLies:
 		return fence.Answer{Off: true}
 	case call.Action == fence.Status && kind == bmc:
-		return fence.Answer{Off: !n.power}
+		return fence.Answer{Off: !d.n.power}
 	case call.Action == fence.Status:
-		return fence.Answer{Off: n.devices.cut[outlets[kind]]}
+		return fence.Answer{Off: d.cut[outlets[kind]]}
 	case fault == deviceLate:
-		n.c.loop.After(agent.upTo(lateBy), func() { n.switchDevice(kind, call.Action) })
+		d.n.c.loop.After(agent.upTo(lateBy), func() { d.switchDevice(kind, call.Action) })
 	case fault != deviceIgnores:
-		n.switchDevice(kind, call.Action)
+		d.switchDevice(kind, call.Action)
 	}
 	return fence.Answer{}
 }
 
-func (n *node) switchDevice(kind string, action fence.Action) {
-	n.note(kind, "switches %s", action)
+func (d *devices) switchDevice(kind string, action fence.Action) {
+	d.n.note(kind, "switches %s", action)
 	if kind != bmc {
-		n.devices.cut[outlets[kind]] = action == fence.Off
+		d.cut[outlets[kind]] = action == fence.Off
 	}
 	switch {
 	case action == fence.On:
-		n.switchOn()
-	case kind == bmc || n.devices.cut == [2]bool{true, true}:
-		if n.power {
-			n.c.audit.reset(n, "switched off by a device")
+		d.n.switchOn()
+	case kind == bmc || d.cut == [2]bool{true, true}:
+		if d.n.power {
+			d.n.c.audit.reset(d.n, "switched off by a device")
 		}
-		n.switchOff("fenced")
+		d.n.switchOff("fenced")
 	}
 }

@@ -24,7 +24,7 @@ func (n *node) driver() driver { return drivers[cmp.Or(n.c.history.Drivers[n.nam
 
 // resetTime returns how long the device of a node really takes, if it reports these seconds.
 func (n *node) resetTime(reported ha.Epoch) time.Duration {
-	return n.lasts(reported * n.driver().factor)
+	return n.clocks.lasts(reported * n.driver().factor)
 }
 
 // believed returns the timeouts that the multiplexer of a node tells its clients, by its own

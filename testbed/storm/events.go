@@ -33,11 +33,11 @@ var verbs = map[string]verb{
 	"cut":             {"...", func(c *Cluster, a args) { c.setLinks(a.words) }},
 	"stall":           {"NODE SECONDS", func(_ *Cluster, a args) { a.node.stall(a.d) }},
 	"lag":             {"NODE SECONDS", func(_ *Cluster, a args) { a.node.lag(a.d) }},
-	"fs-stop":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.strike(a.d).endFiles(a.d, true) }},
-	"fs-kill":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.strike(a.d).endFiles(a.d, false) }},
-	"corosync-stop":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.strike(a.d).endCorosync(a.d, c.emu.StopCorosync) }},
-	"corosync-kill":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.strike(a.d).endCorosync(a.d, c.emu.KillCorosync) }},
-	"restart-cluster": {"NODE corosync|pmxcfs|both", func(_ *Cluster, a args) { a.node.restartCluster(a.words[0]) }},
+	"fs-stop":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endFiles(a.d, true) }},
+	"fs-kill":         {"NODE SECONDS", func(_ *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endFiles(a.d, false) }},
+	"corosync-stop":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endCorosync(a.d, c.emu.StopCorosync) }},
+	"corosync-kill":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.vitals.strike(a.d).cluster.endCorosync(a.d, c.emu.KillCorosync) }},
+	"restart-cluster": {"NODE corosync|pmxcfs|both", func(_ *Cluster, a args) { a.node.cluster.restartCluster(a.words[0]) }},
 	// The round of corosync that is under way ends without the node.
 	"overlook": {"NODE", func(c *Cluster, a args) { c.must(c.emu.Overlook(a.node.name)) }},
 	// The node can no longer send, until the next "cut". For the seconds, its changes succeed there alone.
@@ -63,13 +63,13 @@ var verbs = map[string]verb{
 	// The word is one of watchdogProfiles. It applies from the next boot on.
 	"watchdog":     {"NODE WORD", func(_ *Cluster, a args) { a.node.watchdog = watchdogProfiles[a.words[0]] }},
 	"kill-workers": {"NODE", func(_ *Cluster, a args) { a.node.killWorkers() }},
-	"reboot":       {"NODE", func(_ *Cluster, a args) { a.node.goDown(reboot) }},
-	"shutdown":     {"NODE", func(_ *Cluster, a args) { a.node.goDown(shutdown) }},
+	"reboot":       {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(reboot) }},
+	"shutdown":     {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(shutdown) }},
 	"command":      {"...", func(c *Cluster, a args) { c.person(a.words, queueCommand) }},
 	"set":          {"...", func(c *Cluster, a args) { c.person(a.words, setState) }},
 	"write":        {"...", func(c *Cluster, a args) { c.person(a.words, writeFile) }},
-	"stop":         {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.stopDaemon(a.daemon, a.d) }},
-	"switch":       {"NODE native|perl", func(_ *Cluster, a args) { a.node.switchStack(Stack(a.words[0])) }},
+	"stop":         {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemon(a.daemon, a.d) }},
+	"switch":       {"NODE native|perl", func(_ *Cluster, a args) { a.node.units.switchStack(Stack(a.words[0])) }},
 	"stops-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
 	"writes-fail":  {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
 	"guest-crash": {"GUEST", func(c *Cluster, a args) {
@@ -100,8 +100,8 @@ var verbs = map[string]verb{
 		}
 	}},
 	"cluster-shutdown": {"SECONDS by-command|at-boot", func(c *Cluster, a args) { c.shutDown(a.d, a.words[0]) }},
-	"safe":             {"", func(c *Cluster, _ args) { c.audit.safe() }},
-	"back":             {"", func(c *Cluster, _ args) { c.audit.back() }},
+	"safe":             {"", func(c *Cluster, _ args) { c.audit.policies.safe() }},
+	"back":             {"", func(c *Cluster, _ args) { c.audit.policies.back() }},
 	"unplug":           {"NODE", func(_ *Cluster, a args) { a.node.switchOff("unplugged") }},
 	"hand-start":       {"GUEST", func(c *Cluster, a args) { c.startByHand(a.sid) }},
 	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
@@ -109,7 +109,7 @@ var verbs = map[string]verb{
 	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},
 	"leave-at": {"NODE N off|cut|mute nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},
 	"fail": {"NODE off|cut", func(c *Cluster, a args) {
-		c.audit.expectRecovery(a.node)
+		c.audit.recovery.expectRecovery(a.node)
 		a.node.leave(a.words[0])
 	}},
 	"revive":  {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
@@ -119,11 +119,11 @@ var verbs = map[string]verb{
 			c.audit.violated(Runs, "%s does not run", a.sid)
 		}
 	}},
-	"recovered": {"", func(c *Cluster, _ args) { c.audit.recovered() }},
+	"recovered": {"", func(c *Cluster, _ args) { c.audit.recovery.recovered() }},
 	"calm":      {"", func(c *Cluster, _ args) { c.calm() }},
 	"settled": {"", func(c *Cluster, _ args) {
 		c.isCalm = false
-		c.audit.settled()
+		c.audit.recovery.settled()
 	}},
 }
 
@@ -219,29 +219,7 @@ func (n *node) lag(d time.Duration) {
 const maxLag = 20 * time.Second
 
 // delayedLately reports whether delayed messages may be on their way to a node.
-func (n *node) delayedLately() bool { return n.slow > 0 && n.c.loop.Now()-n.slow <= maxLag }
-
-// endFiles stops pmxcfs on a node, and starts it again after d.
-func (n *node) endFiles(d time.Duration, cleanly bool) {
-	if !n.power {
-		return
-	}
-	end := n.c.emu.Crash
-	if cleanly {
-		end = n.c.emu.Stop
-	}
-	if end(n.name) != nil {
-		return // it is not running
-	}
-	clear(n.attributes) // the cache of the kernel ends with the mount
-	n.fsEnds++
-	ends := n.fsEnds
-	n.ifAlive(d, func() {
-		if n.fsEnds == ends {
-			_ = n.c.emu.Start(n.name) // calm may have started it
-		}
-	})
-}
+func (v *vitals) delayedLately() bool { return v.slow > 0 && v.n.c.loop.Now()-v.slow <= maxLag }
 
 // cutPower switches a node off, and on again after d.
 func (n *node) cutPower(d time.Duration) {
@@ -270,7 +248,7 @@ func (c *Cluster) calm() {
 			p.traps = nil // they would cause new faults
 		}
 		n.stalledUntil, n.stopsFailUntil, n.writesFailUntil = 0, 0, 0
-		clear(n.stoppedUntil)
+		clear(n.units.stoppedUntil)
 		clear(n.devices.faults)
 		n.lag(0)
 		if !n.power {
@@ -280,10 +258,10 @@ func (c *Cluster) calm() {
 		if n.mux == nil {
 			continue // it is booting
 		}
-		n.fsEnds++
+		n.cluster.fsEnds++
 		_ = c.emu.Start(n.name) // it may be running
 		c.must(c.emu.StartCorosync(n.name))
-		n.startDaemons()
+		n.units.startDaemons()
 	}
 	c.loop.After(repairDelay, func() {
 		c.resume(c.audit.recovery.calm)

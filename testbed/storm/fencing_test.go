@@ -321,9 +321,9 @@ func TestTheLockOfACommandEndsThoughTheClockIsSetBack(t *testing.T) {
 
 func TestARestartOfPmxcfsIsNotFenced(t *testing.T) {
 	b := withBMCs.start(t)
-	b.slave().endFiles(2*time.Second, true)
+	b.slave().cluster.endFiles(2*time.Second, true)
 	b.pass(time.Minute)
-	b.master().endFiles(2*time.Second, true)
+	b.master().cluster.endFiles(2*time.Second, true)
 	b.pass(time.Minute)
 	require.NotContains(t, b.story(), "fencing:")
 }
@@ -331,7 +331,7 @@ func TestARestartOfPmxcfsIsNotFenced(t *testing.T) {
 func TestANodeThatWasShutDownStaysOff(t *testing.T) {
 	b := withBMCs.start(t)
 	n := b.slave()
-	n.goDown(shutdown)
+	n.units.goDown(shutdown)
 	require.Less(t, b.until(acknowledged), float64(nodestate.FenceDelay), "it has said that its guests are stopped")
 	b.pass(time.Minute)
 	require.False(t, n.power)
@@ -374,7 +374,7 @@ func TestAPromiseEndsWithItsBoot(t *testing.T) {
 	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 	n := b.slave()
 	n.watchdog = watchdogProfiles["perl"]
-	n.goDown(reboot)
+	n.units.goDown(reboot)
 	b.until(n.name + ": is switched on")
 	b.until(n.name + "/guest: ")
 	b.isolate(n)

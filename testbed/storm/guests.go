@@ -212,7 +212,7 @@ func (a agent) Shutdown(sid ha.SID, timeout string) error {
 
 func (a agent) stop(sid ha.SID, timeout string) error {
 	d := a.duration(stopTime)
-	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.hasPolicies() { // kept histories go by stops that ignore it
+	if limit, err := strconv.Atoi(timeout); err == nil && a.node.c.audit.policies.hasPolicies() { // kept histories go by stops that ignore it
 		d = min(d, time.Duration(limit+1)*time.Second)
 	}
 	a.Pause(d)

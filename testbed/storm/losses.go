@@ -55,13 +55,13 @@ func (a *audit) lookForLoss(n *node) {
 		return
 	}
 	now := a.c.loop.Now()
-	if n.loss.services && now-n.loss.since > longAbsence {
+	if n.vitals.loss.services && now-n.vitals.loss.since > longAbsence {
 		a.losses.Nodes++
-		if n.loss.asked {
-			a.losses.add(Losses{Waiting: 1, Causes: map[string]int{n.loss.cause: 1}})
+		if n.vitals.loss.asked {
+			a.losses.add(Losses{Waiting: 1, Causes: map[string]int{n.vitals.loss.cause: 1}})
 		}
 	}
-	n.loss = loss{since: now, services: a.hasServices(n)}
+	n.vitals.loss = loss{since: now, services: a.hasServices(n)}
 }
 
 func (a *audit) hasServices(n *node) bool {
@@ -74,15 +74,15 @@ func (c *Cluster) noteCallForHelp(line string) {
 		return
 	}
 	for _, n := range c.nodes {
-		if n.loss.asked || !strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'") {
+		if n.vitals.loss.asked || !strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'") {
 			continue
 		}
-		if n.loss.asked, n.loss.cause = true, "quorum"; c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
+		if n.vitals.loss.asked, n.vitals.loss.cause = true, "quorum"; c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
 			continue
 		}
 		for _, g := range c.history.Guests {
-			if why := c.audit.unguarded[g.SID]; why != "" && c.audit.serviceOn(g.SID, n) != nil {
-				n.loss.cause = why
+			if why := c.audit.vouchers.unguarded[g.SID]; why != "" && c.audit.serviceOn(g.SID, n) != nil {
+				n.vitals.loss.cause = why
 			}
 		}
 	}

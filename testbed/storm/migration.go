@@ -275,14 +275,14 @@ func (c *Cluster) clearRemains() {
 }
 
 // lookForRemains checks that a settled cluster has no QEMU without a guest, and no lock without a task.
-func (a *audit) lookForRemains(sid ha.SID) {
-	if a.c.othersHadPart[sid] || a.status.ServiceStatus[sid] == nil || a.awaitsPerson(sid) ||
-		slices.ContainsFunc(a.c.nodes, func(n *node) bool { return n.tasks[sid] }) {
+func (r *recovery) lookForRemains(sid ha.SID) {
+	if r.a.c.othersHadPart[sid] || r.a.status.ServiceStatus[sid] == nil || r.awaitsPerson(sid) ||
+		slices.ContainsFunc(r.a.c.nodes, func(n *node) bool { return n.tasks[sid] }) {
 		return
 	}
-	for _, n := range a.c.nodes {
+	for _, n := range r.a.c.nodes {
 		if n.emu.Member() && n.husks[sid] != nil || n.hasLocked(sid) {
-			a.violated(Runs, "a migration of %s has left a QEMU or its lock on %s", sid, n.name)
+			r.a.violated(Runs, "a migration of %s has left a QEMU or its lock on %s", sid, n.name)
 		}
 	}
 }

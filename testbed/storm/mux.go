@@ -39,7 +39,7 @@ func newMux(n *node) *mux {
 
 // tell passes an event to the core, after the tick that would have come shortly before.
 func (m *mux) tell(e watchdogmux.Event) {
-	now := m.node.up()
+	now := m.node.clocks.up()
 	m.handle(watchdogmux.Event{Kind: watchdogmux.Tick, At: now - watchdogmux.TickInterval/2})
 	e.At = now
 	m.handle(e)
@@ -112,7 +112,7 @@ func (m *mux) dial(p *process) (net.Conn, error) {
 // lookLater schedules a check for when the client may have expired.
 func (c *muxClient) lookLater() {
 	n := c.mux.node
-	n.c.loop.After(n.lasts(c.timeout)+time.Second, c.mux.look)
+	n.c.loop.After(n.clocks.lasts(c.timeout)+time.Second, c.mux.look)
 }
 
 // Write sends a keep-alive, or the byte with which a client signs off.
@@ -184,7 +184,7 @@ func (p *process) openWatchdog() (*wdclient.Client, error) {
 	p.enter()
 	client, err := wdclient.Open(wdclient.Config{
 		Dial:  func() (net.Conn, error) { return p.node.mux.dial(p) },
-		Clock: p.node.up,
+		Clock: p.node.clocks.up,
 	})
 	if err == nil {
 		p.log("watchdog active")

@@ -47,7 +47,7 @@ func (c *Cluster) relink() {
 	}
 	for _, n := range c.nodes {
 		if n.hasLinkDown() {
-			n.strike(0) // it may be up again within the second
+			n.vitals.strike(0) // it may be up again within the second
 		}
 	}
 	c.flaps++

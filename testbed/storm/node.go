@@ -16,54 +16,39 @@ type node struct {
 	crm  *daemon // nil while it is not running
 	lrm  *daemon
 
+	clocks  clocks
+	units   units
+	cluster clusterUnits
+	devices devices
+	vitals  vitals
+
 	power     bool
 	boots     int           // number of times it was switched on
-	booted    time.Duration // time of the cluster at boot
-	uptime    time.Duration // uptime at that time, because the clock of a machine starts at any value
-	rate      float64       // speed of its clocks; 1 is correct
-	skew      time.Duration // error of its wall clock
-	shutdown  string        // "reboot" or "shutdown" while it shuts down
 	present   presence      // at the last check
-	trouble   trouble       // the last one
-	noLRM     time.Duration // when the LRM was last not running, suspended, or without a list of services
-	noFiles   time.Duration // when pmxcfs was last not running
 	delay     time.Duration // of messages to this node
-	slow      time.Duration // when messages were last delayed
 	armed     time.Duration // when the status that last armed the stack reached this node
-	leftOpen  bool          // the Perl stack's LRM has exited and left its watchdog open
 	processes []*process
 	mux       *mux
 	orders    *orders
 
-	stacks       map[string]Stack         // by daemon: of the one that runs, or ran last
-	installed    map[string]Stack         // of the one that starts next
-	stoppedUntil map[string]time.Duration // by a person
+	stacks map[string]Stack // by daemon: of the one that runs, or ran last
 
 	dead, isolated                  bool // its power or its network stays away
-	setBack                         bool // its wall clock was
 	confirmed                       bool // a person has stated that it is off
-	loss                            loss
-	doubt                           doubt
-	absence                         trouble // see lookForAbsence
 	stopsFailUntil, writesFailUntil time.Duration
 
 	watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
-	devices  devices
-	promise  ha.Epoch // that its LRM has published since the boot
+	promise  ha.Epoch    // that its LRM has published since the boot
 
 	stalledUntil time.Duration // by pmxcfs
 	hangsUntil   time.Duration // a call that began in a stall, even if calm has ended that
-	fsEnds       int           // number of times pmxcfs has ended, to recognize an outdated start
-	corosyncEnds int           // the same for corosync
-	health       health
 	muting       muting
 	attributes   map[string]attributes
 	guests       map[ha.SID]*machine // that run here
 	husks        map[ha.SID]*husk
 	tasks        map[ha.SID]bool          // migrations from here
 	ended        map[ha.SID]time.Duration // when a guest last did
-	need         need
-	places       map[string]string // by VMID, see placeOf
+	places       map[string]string        // by VMID, see placeOf
 }
 
 // Delays of a machine.
@@ -81,23 +66,10 @@ func (n *node) note(who, format string, args ...any) {
 	n.c.note(n.name+"/"+who, format, args...)
 }
 
-// up returns the time since the start of the machine.
-func (n *node) up() time.Duration {
-	return n.uptime + time.Duration(float64(n.c.loop.Now()-n.booted)*n.rate)
-}
-
-// lasts returns how long some seconds of this machine really are.
-func (n *node) lasts(seconds ha.Epoch) time.Duration {
-	return time.Duration(float64(seconds) * float64(time.Second) / n.rate)
-}
-
-// wall returns the wall clock.
-func (n *node) wall() time.Time { return epoch.Add(n.c.loop.Now() + n.skew) }
-
 // step changes the wall clock.
 func (n *node) step(d time.Duration) {
-	n.skew += d
-	n.setBack = n.setBack || d < 0
+	n.clocks.skew += d
+	n.clocks.setBack = n.clocks.setBack || d < 0
 	n.c.must(n.c.emu.StepClock(n.name, d))
 }
 
@@ -106,14 +78,14 @@ func (n *node) switchOn() {
 	if n.power || n.dead {
 		return
 	}
-	clear(n.stoppedUntil)
+	clear(n.units.stoppedUntil)
 	dice := n.c.dice("boot", n.id, n.boots)
-	n.power, n.shutdown, n.leftOpen = true, "", false
+	n.power, n.units.shutdown, n.units.leftOpen = true, "", false
 	n.devices.cut = [2]bool{} // whoever switches it on gives it power
 	n.promise = 0
 	n.boots++
-	n.booted = n.c.loop.Now()
-	n.uptime = time.Duration(dice.IntN(60)) * time.Second
+	n.clocks.booted = n.c.loop.Now()
+	n.clocks.uptime = time.Duration(dice.IntN(60)) * time.Second
 	n.stalledUntil, n.hangsUntil = 0, 0
 	n.attributes = map[string]attributes{}
 	n.forgetGuests()
@@ -129,9 +101,9 @@ func (n *node) switchOn() {
 		if n.c.history.Corosync == nil {
 			n.c.must(n.c.emu.PowerOn(n.name)) // both at once
 		} else {
-			n.startCluster()
+			n.cluster.startCluster()
 		}
-		n.startServices(dice.Int64N)
+		n.units.startServices(dice.Int64N)
 	})
 }
 
@@ -140,13 +112,6 @@ func (n *node) forgetGuests() {
 		n.ended[sid] = n.c.loop.Now()
 	}
 	n.guests, n.husks, n.tasks = map[ha.SID]*machine{}, map[ha.SID]*husk{}, map[ha.SID]bool{}
-}
-
-// startServices starts the daemons when pmxcfs is running, like systemd.
-func (n *node) startServices(random func(int64) int64) {
-	for _, start := range []func(){n.startCRM, n.startLRM} {
-		n.ifAlive(time.Duration(random(int64(serviceDelay))), start)
-	}
 }
 
 // ifAlive calls what after d, unless the machine was switched off in the meantime.
@@ -199,45 +164,6 @@ func (n *node) reset(why string) {
 	n.c.loop.After(time.Second, n.switchOn)
 	n.c.audit.reset(n, why)
 	n.switchOff(why)
-}
-
-// goDown shuts the node down or reboots it, like systemd: the LRM stops first, then the
-// CRM, then the machine.
-func (n *node) goDown(how string) {
-	if !n.power || n.shutdown != "" {
-		return
-	}
-	n.shutdown = how
-	if n.lrm != nil {
-		n.lrm.terminate()
-		return
-	}
-	n.stopCRM()
-}
-
-// stopCRM is the second step of a shutdown.
-func (n *node) stopCRM() {
-	if n.crm == nil {
-		n.halt()
-		return
-	}
-	n.crm.terminate()
-	n.ifAlive(crmStopTimeout, func() {
-		if n.crm != nil {
-			n.crm.kill()
-		}
-	})
-}
-
-// halt is the last step of a shutdown.
-func (n *node) halt() {
-	how := n.shutdown
-	n.ifAlive(time.Duration(n.c.dice("halt", n.id, n.boots).Int64N(int64(powerOffDelay))), func() {
-		n.switchOff(how)
-		if how == reboot || n.c.isCalm {
-			n.c.loop.After(time.Second, n.switchOn)
-		}
-	})
 }
 
 // Ways to shut a node down.

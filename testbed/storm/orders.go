@@ -65,7 +65,7 @@ func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) e
 		m := o.node.guests[wanted.SID]
 		x.outcome = execute(execEnv{p}, agent{p}, wanted, cfg, configured)
 		if wanted.DeadLife != "" && x.outcome.Acted && m != nil && o.node.guests[wanted.SID] != m {
-			o.node.c.audit.restarted(m)
+			o.node.c.audit.policies.restarted(m)
 		}
 		if x.outcome.Err != nil {
 			p.log("err %v", x.outcome.Err)

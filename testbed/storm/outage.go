@@ -19,7 +19,7 @@ const startWait = 60
 // shutDown is a person, or a UPS, that runs "ha-manager cluster shutdown".
 func (c *Cluster) shutDown(limit time.Duration, how string) {
 	if n := c.master(); n != nil { // its clock counts
-		command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(n.wall().Add(limit).Unix())}
+		command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(n.clocks.wall().Add(limit).Unix())}
 		if how == atBoot {
 			command.AtBoot, command.Wait = true, startWait
 		}
@@ -30,7 +30,7 @@ func (c *Cluster) shutDown(limit time.Duration, how string) {
 // startUp is an administrator who finds the cluster shut down. A master of the Perl stack has no record of that.
 func (c *Cluster) startUp() {
 	switch status := c.audit.status; {
-	case status == nil || !c.hasPolicies():
+	case status == nil || !c.audit.policies.hasPolicies():
 	case status.Cluster().GoingDown():
 		c.person([]string{string(ha.CommandClusterStart), strconv.Itoa(startWait)}, queueCommand)
 	case status.Cluster() == nil && status.Disarm != nil:
@@ -39,30 +39,30 @@ func (c *Cluster) startUp() {
 }
 
 // safe is called at the deadline of the shutdown of a settled cluster.
-func (a *audit) safe() {
-	for _, n := range a.c.nodes {
+func (w *policies) safe() {
+	for _, n := range w.a.c.nodes {
 		if n.mux != nil && (n.mux.armed(nameLRM) || n.mux.armed(nameCRM)) {
-			a.violated(Parked, "the watchdog of %s is open", n.name)
+			w.a.violated(Parked, "the watchdog of %s is open", n.name)
 		}
-		for _, g := range a.c.history.Guests {
-			if n.guests[g.SID] != nil && a.status.ServiceStatus[g.SID] != nil { // else HA is to ignore it
-				a.violated(Parked, "%s runs on %s", g.SID, n.name)
+		for _, g := range w.a.c.history.Guests {
+			if n.guests[g.SID] != nil && w.a.status.ServiceStatus[g.SID] != nil { // else HA is to ignore it
+				w.a.violated(Parked, "%s runs on %s", g.SID, n.name)
 			}
 		}
 	}
-	a.policies.parked = true
+	w.parked = true
 }
 
 // back is called when such a cluster has had the time to start. Only a pair that lacks a node has had help.
-func (a *audit) back() {
-	if a.c.quorate() == nil {
+func (w *policies) back() {
+	if w.a.c.quorate() == nil {
 		return // it needs the node that is missing
 	}
-	_, started := a.wanted()
+	_, started := w.a.wanted()
 	for _, sid := range started {
-		if s := a.status.ServiceStatus[sid]; a.runsOn(sid) == nil && s.State != ha.Error {
-			a.violated(Parked, "%s does not run after the start of the cluster, its state is %s", sid, s.State)
+		if s := w.a.status.ServiceStatus[sid]; w.a.runsOn(sid) == nil && s.State != ha.Error {
+			w.a.violated(Parked, "%s does not run after the start of the cluster, its state is %s", sid, s.State)
 		}
 	}
-	a.policies.done.Blackouts++
+	w.done.Blackouts++
 }

@@ -26,7 +26,7 @@ type perlNode struct {
 // perlLock is what a daemon remembers about a lock.
 type perlLock struct{ taken time.Time }
 
-func (p perlNode) Now() ha.Epoch       { return ha.Epoch(p.node.wall().Unix()) }
+func (p perlNode) Now() ha.Epoch       { return ha.Epoch(p.node.clocks.wall().Unix()) }
 func (p perlNode) Monotonic() ha.Epoch { return p.Now() }
 
 func (p perlNode) Sleep(seconds int64) { p.Pause(time.Duration(seconds) * time.Second) }
@@ -40,7 +40,7 @@ func (p perlNode) SleepUntil(t ha.Epoch) (woken bool) {
 
 // take takes a lock or refreshes it.
 func (p perlNode) take(name string) bool {
-	m, path, now := mount{p.process}, pmxcfsio.LockPath(name), p.node.wall()
+	m, path, now := mount{p.process}, pmxcfsio.LockPath(name), p.node.clocks.wall()
 	_ = m.Mkdir("priv/lock") // it usually exists
 	if _, err := m.Lstat("priv/lock"); err != nil {
 		return false

@@ -60,9 +60,7 @@ const (
 
 // planner creates a random history.
 type planner struct {
-	*rand.Rand
-	Profile
-	h  *History
+	chance
 	at time.Duration
 	// struck is when the last fault begins that was planned for later.
 	struck time.Duration
@@ -71,7 +69,7 @@ type planner struct {
 // Random returns the history of a seed. It alternates between a period of faults, and a
 // period without faults at whose end everything must have recovered, for about an hour.
 func (w Profile) Random(seed uint64) *History {
-	p := &planner{Rand: rand.New(rand.NewPCG(seed, 16)), Profile: w, h: &History{Seed: seed, Benign: w.Benign, Ignored: w.Ignored, Drivers: map[string]string{}}}
+	p := &planner{chance: chance{Rand: rand.New(rand.NewPCG(seed, 16)), Profile: w, h: &History{Seed: seed, Benign: w.Benign, Ignored: w.Ignored, Drivers: map[string]string{}}}}
 	p.build()
 	p.at = quietStart
 	for p.at < longest-bound {
@@ -87,12 +85,6 @@ func (w Profile) Random(seed uint64) *History {
 	slices.SortStableFunc(p.h.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return p.h
 }
-
-func (p *planner) between(from, to time.Duration) time.Duration {
-	return (from + time.Duration(p.Int64N(int64(to-from)))).Truncate(10 * time.Millisecond)
-}
-
-func (p *planner) one(in int) bool { return p.IntN(in) == 0 }
 
 func (p *planner) event(verb string, args ...string) { p.eventAt(p.at, verb, args...) }
 
@@ -131,9 +123,6 @@ func (p *planner) build() {
 	}
 	p.h.Files = []File{{pmxcfsio.RulesFile, p.rules()}, {pmxcfsio.DatacenterFile, p.datacenter()}}
 }
-
-func (p *planner) node() string { return nodeName(p.IntN(len(p.h.CRM))) }
-func (p *planner) sid() string  { return string(p.h.Guests[p.IntN(len(p.h.Guests))].SID) }
 
 // rules creates rules that give guests preferred nodes or tie them to two, keep them together or keep
 // them apart.
@@ -224,30 +213,6 @@ func (p *planner) kinds() []kind {
 		kinds = append(kinds, kind{5, func() { p.event("step", p.node(), p.stepBy()) }})
 	}
 	return kinds
-}
-
-func (p *planner) daemon() string {
-	if p.one(2) {
-		return p.node() + "/" + nameCRM
-	}
-	return p.node() + "/" + nameLRM
-}
-
-func (p *planner) call() string { return strconv.Itoa(1 + p.IntN(trapInterval)) }
-
-// length returns a random duration, up to benign or severe.
-func (p *planner) length(benign, severe time.Duration) string {
-	if p.Benign {
-		return seconds(p.between(time.Second, benign))
-	}
-	return seconds(p.between(time.Second, severe))
-}
-
-func (p *planner) off() string { return seconds(p.between(time.Second, 10*time.Minute)) }
-
-func (p *planner) stepBy() string {
-	most := []time.Duration{10 * time.Second, 2 * time.Minute, 2 * time.Hour}[p.IntN(3)]
-	return seconds(p.between(-most, most))
 }
 
 // partition breaks links, and restores them later.

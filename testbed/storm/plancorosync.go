@@ -78,14 +78,6 @@ func (p *planner) doubleFailure() {
 	p.eventAt(second, "off", p.node(), p.off())
 }
 
-// unseen returns for how long the changes of a muted node succeed.
-func (p *planner) unseen() string {
-	if p.Benign || !p.one(3) {
-		return seconds(p.between(0, time.Second))
-	}
-	return seconds(p.between(time.Second, 25*time.Second))
-}
-
 // mute makes a node unable to send, mostly just before a refresh.
 func (p *planner) mute() {
 	if p.one(4) {

@@ -119,5 +119,5 @@ func (p *process) log(format string, args ...any) { p.node.note(p.name, format, 
 
 // clock returns the clock of the node.
 func (p *process) clock() vtime.Clock {
-	return vtime.Clock{Process: p.Process, Wall: p.node.wall, Up: p.node.up, Rate: p.node.rate}
+	return vtime.Clock{Process: p.Process, Wall: p.node.clocks.wall, Up: p.node.clocks.up, Rate: p.node.clocks.rate}
 }

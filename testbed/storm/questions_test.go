@@ -64,7 +64,7 @@ func (a *asked) pvestatd() {
 					return
 				}
 				n.start("pvestatd", func(*process) {
-					now := n.wall().Unix()
+					now := n.clocks.wall().Unix()
 					for _, status := range [][2]string{
 						{"kv/static-info", `{"cpus":16,"memory":34359738368}`},
 						{"rrd/pve-node-9.0/" + n.name, fmt.Sprintf("%d::%d:0.1:16", second, now)},

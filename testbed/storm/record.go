@@ -40,8 +40,8 @@ func (d *daemon) record(e history.Event) {
 	if r.seq == nil {
 		r.seq = map[history.Source]uint64{}
 	}
-	d.node.c.audit.noteEvent(e)
-	e.By, e.Time = d.source(), history.At(d.node.wall())
+	d.node.c.audit.policies.noteEvent(e)
+	e.By, e.Time = d.source(), history.At(d.node.clocks.wall())
 	r.seq[e.By]++
 	e.Seq = r.seq[e.By]
 	r.events, r.at = append(r.events, e), append(r.at, d.node.c.loop.Now())
@@ -82,7 +82,7 @@ func (d *daemon) observe() {
 	}
 	now := n.c.loop.Now()
 	if pause := now - d.looked; d.looked != 0 && pause > witness.Pause {
-		d.witness.Paused(n.wall().Add(-pause))
+		d.witness.Paused(n.clocks.wall().Add(-pause))
 	}
 	if d.looked = now; n.emu.State() != cfsemu.StateRunning || now < n.stalledUntil {
 		d.witness.View(history.View{})

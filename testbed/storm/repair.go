@@ -58,12 +58,12 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 // confirms that it is off. Under a master of the Perl stack only a repair of the node helps.
 func (c *Cluster) helpStranded(first bool) {
 	if first {
-		c.audit.recovered()
+		c.audit.recovery.recovered()
 	}
 	for _, n := range c.nodes {
 		switch {
 		case !n.dead && !n.isolated || c.audit.status == nil:
-		case !c.audit.hasServices(n) && !n.loss.asked:
+		case !c.audit.hasServices(n) && !n.vitals.loss.asked:
 		case c.audit.status.Proofs == nil:
 			n.revive()
 		default:

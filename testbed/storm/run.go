@@ -80,8 +80,8 @@ func (c *Cluster) play() (*Result, error) {
 func (c *Cluster) everySecond() {
 	changed := false
 	for _, n := range c.nodes {
-		n.lookForTrouble()
-		n.lookForDoubt()
+		n.vitals.lookForTrouble()
+		n.vitals.lookForDoubt()
 		present := presence{n.power && n.emu.Quorate(), n.emu.State(), len(n.emu.Online())}
 		changed = changed || present != n.present
 		n.present = present
@@ -91,7 +91,7 @@ func (c *Cluster) everySecond() {
 		c.notifier.tell(lrmOf)
 	}
 	c.audit.look()
-	c.audit.followRecovery()
+	c.audit.recovery.followRecovery()
 	c.loop.After(time.Second, c.everySecond)
 }
 
@@ -119,7 +119,7 @@ func (c *Cluster) fill() error {
 			return fmt.Errorf("%s: %w", f.Name, err)
 		}
 		if f.Name == pmxcfsio.PoliciesFile {
-			c.audit.policiesWritten([]byte(f.Text))
+			c.audit.policies.policiesWritten([]byte(f.Text))
 		}
 	}
 	for _, n := range c.nodes {

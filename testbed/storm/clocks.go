@@ -1,0 +1,31 @@
+package storm
+
+import (
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/testbed/storm/vtime"
+)
+
+// clocks are the uptime and the wall clock of a machine.
+type clocks struct {
+	loop    *vtime.Loop
+	booted  time.Duration // time of the cluster at boot
+	uptime  time.Duration // uptime at that time, because the clock of a machine starts at any value
+	rate    float64       // speed of both; 1 is correct
+	skew    time.Duration // error of the wall clock
+	setBack bool          // the wall clock was
+}
+
+// up returns the time since the start of the machine.
+func (k *clocks) up() time.Duration {
+	return k.uptime + time.Duration(float64(k.loop.Now()-k.booted)*k.rate)
+}
+
+// lasts returns how long some seconds of this machine really are.
+func (k *clocks) lasts(seconds ha.Epoch) time.Duration {
+	return time.Duration(float64(seconds) * float64(time.Second) / k.rate)
+}
+
+// wall returns the wall clock.
+func (k *clocks) wall() time.Time { return epoch.Add(k.loop.Now() + k.skew) }
