@@ -5,6 +5,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/lrm/action"
 	"pveha/lrm/census"
 	"pveha/lrm/healthcheck"
 	"pveha/lrm/migration"
@@ -30,7 +31,7 @@ const (
 // Config configures an LRM.
 type Config struct {
 	// Adopted are running orders of an earlier process of this daemon.
-	Adopted []Order
+	Adopted []action.Order
 	// Record takes the results of actions and the shutdown of the node, for the history. Nil: none.
 	Record history.Sink
 	// Boot is published as [ha.LRMStatus.Boot].
@@ -60,7 +61,7 @@ type LRM struct {
 }
 
 // New returns an LRM that waits for its agent lock.
-func New(env Env, agent Agent, cfg Config) *LRM {
+func New(env Env, agent action.Agent, cfg Config) *LRM {
 	round, queue := view.New(env), orders.NewQueue(cfg.Adopted)
 	l := &LRM{env: env, boot: cfg.Boot, round: round, queue: queue}
 	l.turns = startorder.New(env, round, queue, cfg.Record)

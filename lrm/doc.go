@@ -14,7 +14,7 @@
 //	migration    the moves that may have left something
 //	status       when the status is written
 //
-// None of them uses a clock, goroutines or files. [Env] provides all of them, and [Agent]
+// None of them uses a clock, goroutines or files. [Env] provides all of them, and [action.Agent]
 // the guests. The daemon, the simulator and the tests all call [LRM.Iterate].
 //
 // Full rounds come every ten seconds, or every five while the LRM is not active, as in the

@@ -77,10 +77,10 @@ type Workers interface {
 	// round.
 	MaxWorkers() (int, error)
 	// StartWorker starts an order, which continues even if the daemon dies.
-	StartWorker(o Order) error
+	StartWorker(o action.Order) error
 	// FinishedWorkers returns the results of orders that ended since the last call. The end
 	// of an order wakes the daemon.
-	FinishedWorkers() []Finished
+	FinishedWorkers() []action.Finished
 }
 
 // Guests tells which guests run on the local node.
@@ -143,12 +143,3 @@ type HealthReports interface {
 	// CallForHelp is the same for a node that a person has to confirm as off. It counts as about fencing.
 	CallForHelp(subject, text string)
 }
-
-// These are the types of package action that occur in [Env].
-type (
-	Order         = action.Order
-	Outcome       = action.Outcome
-	Finished      = action.Finished
-	NoWorkerError = action.NoWorkerError
-	Agent         = action.Agent
-)

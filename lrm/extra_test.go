@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // guarded returns an active LRM whose guest vm:100 is known to run. If the guest dies, that
@@ -93,7 +94,7 @@ func TestAGuestThatIsNotWatchedIsLookedAfterEveryTenSeconds(t *testing.T) {
 		w, l := guarded(t)
 		w.watched, w.wake = false, wake
 		looked := 0
-		w.onStart = func(o lrm.Order) {
+		w.onStart = func(o action.Order) {
 			looked++
 			w.end(o.SID, ha.ExitSuccess)
 			// The master renews the order as soon as it reads the result.
@@ -123,7 +124,7 @@ func TestAStoppedServiceIsStoppedAgainInFullRoundsOnly(t *testing.T) {
 				w.guests.running["vm:101"] = true
 			}
 			stops := 0
-			w.onStart = func(o lrm.Order) {
+			w.onStart = func(o action.Order) {
 				if o.SID == "vm:101" {
 					stops++
 				}
@@ -145,7 +146,7 @@ func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 		w, l := guarded(t)
 		w.wake = 1
 		tries := []ha.Epoch{}
-		w.onStart = func(o lrm.Order) {
+		w.onStart = func(o action.Order) {
 			tries = append(tries, w.now)
 			w.end(o.SID, ha.ExitError)
 			// The master gives a new order as soon as it reads of the failure.
@@ -166,7 +167,7 @@ func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 func TestAStopIsNotPutOffByAStartThatFailed(t *testing.T) {
 	w, l := guarded(t)
 	w.wake = 1
-	w.onStart = func(o lrm.Order) { w.end(o.SID, ha.ExitError) }
+	w.onStart = func(o action.Order) { w.end(o.SID, ha.ExitError) }
 	w.assign("vm:101", ha.Started, "b")
 	w.round(l)
 	w.assign("vm:101", ha.RequestStop, "c")
@@ -206,7 +207,7 @@ func TestAWorkerThatEndsEndsTheWaitForWorkers(t *testing.T) {
 	w, l := guarded(t)
 	w.assign("vm:101", ha.Started, "b")
 	w.assign("vm:102", ha.Migrate, "c").Target = elsewhere
-	w.onStart = func(o lrm.Order) {
+	w.onStart = func(o action.Order) {
 		if o.SID == "vm:101" {
 			w.end("vm:101", ha.ExitSuccess)
 			w.wake = 0

@@ -11,6 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 const (
@@ -66,8 +67,8 @@ type world struct {
 	startErr   error
 	busy       ha.SID // a guest on which another action still runs
 	startTime  int64  // of one start, in seconds
-	onStart    func(lrm.Order)
-	ended      []lrm.Finished
+	onStart    func(action.Order)
+	ended      []action.Finished
 
 	guests agent
 }
@@ -314,7 +315,7 @@ func (w *world) ShutdownPolicy() (ha.ShutdownPolicy, error) { return w.policy, w
 
 func (w *world) MaxWorkers() (int, error) { return w.workers, w.workersErr }
 
-func (w *world) StartWorker(o lrm.Order) error {
+func (w *world) StartWorker(o action.Order) error {
 	if w.startErr != nil {
 		return w.startErr
 	}
@@ -331,10 +332,10 @@ func (w *world) StartWorker(o lrm.Order) error {
 
 // end ends the worker of a service.
 func (w *world) end(sid ha.SID, code ha.ExitCode) {
-	w.ended = append(w.ended, lrm.Finished{SID: sid, Result: lrm.Outcome{Code: code}})
+	w.ended = append(w.ended, action.Finished{SID: sid, Result: action.Outcome{Code: code}})
 }
 
-func (w *world) FinishedWorkers() []lrm.Finished {
+func (w *world) FinishedWorkers() []action.Finished {
 	ended := w.ended
 	w.ended = nil
 	return ended
@@ -357,8 +358,6 @@ type agent struct {
 }
 
 func (a *agent) Handles(serviceType string) bool { return serviceType == "vm" || serviceType == "ct" }
-
-func (a *agent) Running(sid ha.SID) (bool, error) { return a.running[sid], a.runningErr }
 
 func (a *agent) act(text string, err error, do func()) error {
 	sid := ha.SID(strings.Fields(text)[1])

@@ -8,6 +8,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/lrm/health"
 )
 
@@ -68,8 +69,8 @@ func TestADeadGuestIsCountedThenEndedThenStarted(t *testing.T) {
 	w.round(l)
 	w.take()
 	w.setState(health.Panicked)
-	w.onStart = func(o lrm.Order) {
-		require.Equal(t, lrm.Order{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
+	w.onStart = func(o action.Order) {
+		require.Equal(t, action.Order{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
 		require.Equal(t, []ha.Epoch{w.now}, w.written.Health["vm:100"].Restarts)
 	}
 	w.round(l)

@@ -6,13 +6,14 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // The environment of the LRM in a history.
 
 var (
-	_ lrm.Env   = (*modelRun)(nil)
-	_ lrm.Agent = (*modelRun)(nil)
+	_ lrm.Env      = (*modelRun)(nil)
+	_ action.Agent = (*modelRun)(nil)
 )
 
 // fails reports whether this call of the cluster file system fails.
@@ -178,7 +179,7 @@ func (h *modelRun) ShutdownPolicy() (ha.ShutdownPolicy, error) { return h.policy
 
 func (h *modelRun) MaxWorkers() (int, error) { return h.limit, h.fails() }
 
-func (h *modelRun) StartWorker(o lrm.Order) error {
+func (h *modelRun) StartWorker(o action.Order) error {
 	if h.storm && h.one(30) {
 		return errBroken
 	}
@@ -192,7 +193,7 @@ func (h *modelRun) StartWorker(o lrm.Order) error {
 	return nil
 }
 
-func (h *modelRun) FinishedWorkers() []lrm.Finished {
+func (h *modelRun) FinishedWorkers() []action.Finished {
 	ended := h.ended
 	h.ended = nil
 	return ended
@@ -201,8 +202,6 @@ func (h *modelRun) FinishedWorkers() []lrm.Finished {
 // The agent. An order that is carried out within the round takes time.
 
 func (h *modelRun) Handles(string) bool { return true }
-
-func (h *modelRun) Running(sid ha.SID) (bool, error) { return h.guests[sid] != nil, nil }
 
 func (h *modelRun) Look(sid ha.SID) (ha.Guest, error) {
 	g := ha.Guest{Runs: h.guests[sid] != nil, Here: h.configs[sid].Node == here}

@@ -131,7 +131,7 @@ type modelRun struct {
 	limit   int                         // of workers
 	events  bool                        // waits may end early, and deaths of guests are noticed
 	workers map[ha.SID]*worker          // running
-	ended   []lrm.Finished              // not yet asked for
+	ended   []action.Finished           // not yet asked for
 	told    map[string]bool             // UIDs whose results this process wrote
 	view    *ha.ManagerStatus           // as last read by the node
 	configs map[ha.SID]ha.ServiceConfig // replaced, never changed
@@ -148,7 +148,7 @@ type guest struct {
 }
 
 type worker struct {
-	order lrm.Order
+	order action.Order
 	until ha.Epoch
 }
 
@@ -411,14 +411,14 @@ func (h *modelRun) endWorkers() {
 		if w == nil || w.until > h.now {
 			continue
 		}
-		out := lrm.Outcome{Code: ha.ExitNotRun, Signal: 9}
+		out := action.Outcome{Code: ha.ExitNotRun, Signal: 9}
 		if !h.storm || !h.one(20) {
 			cfg, ok := h.configs[sid]
 			out = action.Execute(quiet{h}, quiet{h}, w.order, cfg, ok)
 		}
 		delete(h.workers, sid)
 		h.note("worker of %s ends: %d", sid, out.Code)
-		h.ended = append(h.ended, lrm.Finished{SID: sid, Result: out})
+		h.ended = append(h.ended, action.Finished{SID: sid, Result: out})
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 func TestOrdersForWhichNoWorkerCanBeStarted(t *testing.T) {
@@ -35,7 +35,7 @@ func TestOrdersForWhichNoWorkerCanBeStarted(t *testing.T) {
 			if c.moved {
 				w.services["vm:101"] = ha.ServiceConfig{Node: elsewhere}
 			}
-			w.startErr = &lrm.NoWorkerError{Cause: syscall.ENOSPC}
+			w.startErr = &action.NoWorkerError{Cause: syscall.ENOSPC}
 			for range 6 {
 				w.round(l)
 			}

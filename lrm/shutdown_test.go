@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // ending is how the daemon ends: either only the daemon restarts, or the node
@@ -321,7 +322,7 @@ func TestAShutdownEndsWithItsLastStop(t *testing.T) {
 }
 
 func TestAfterAFailedStopTheWatchdogStaysOpen(t *testing.T) {
-	for name, out := range map[string]lrm.Outcome{
+	for name, out := range map[string]action.Outcome{
 		"with a code":   {Code: ha.ExitError},
 		"with an error": {Code: ha.ExitNotRun, Err: errBroken},
 		"by a signal":   {Signal: 15},
@@ -331,7 +332,7 @@ func TestAfterAFailedStopTheWatchdogStaysOpen(t *testing.T) {
 			w.workers = 4
 			l := w.active()
 			w.request(l, poweroff)
-			w.onStart = func(o lrm.Order) { w.ended = []lrm.Finished{{SID: o.SID, Result: out}} }
+			w.onStart = func(o action.Order) { w.ended = []action.Finished{{SID: o.SID, Result: out}} }
 			w.take()
 			for alive, begin := true, w.now; alive; alive, _ = l.Iterate() {
 				require.Less(t, w.now-begin, ha.Epoch(300), "the LRM gives up")

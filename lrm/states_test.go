@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 func TestWaitsWhileNothingNeedsIt(t *testing.T) {
@@ -320,7 +320,7 @@ func TestCountsTheRoundsWithoutAServiceAnew(t *testing.T) {
 					w.assign("vm:100", ha.Migrate, "b").Target = elsewhere
 				}
 			}
-			w.onStart = func(lrm.Order) { w.drop("vm:100") }
+			w.onStart = func(action.Order) { w.drop("vm:100") }
 			round()
 			round()
 			require.Equal(w.t, []string{"worker vm:100 migrate b"}, w.only("worker"))

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // actionSeconds is how long it takes to start, stop or move a guest.
@@ -14,7 +14,7 @@ const actionSeconds = 2
 // be made to fail.
 type agent struct{ *env }
 
-var _ lrm.Agent = agent{}
+var _ action.Agent = agent{}
 
 // attempt counts the tries of an action that succeeds only after several.
 type attempt struct {

@@ -10,8 +10,14 @@ import (
 // Daemons makes the daemons of another stack than the product, and executes the orders of its LRMs.
 type Daemons struct {
 	CRM     func(env crm.Env, cfg crm.Config) CRM
-	LRM     func(env lrm.Env, agent lrm.Agent) LRM
-	Execute func(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome
+	LRM     func(env lrm.Env, agent Agent) LRM
+	Execute func(env action.Env, agent Agent, o action.Order, cfg ha.ServiceConfig, configured bool) action.Outcome
+}
+
+// Agent handles the guests for such a stack, which may also ask whether one runs.
+type Agent interface {
+	action.Agent
+	Running(sid ha.SID) (bool, error)
 }
 
 // CRM is what the simulation uses of a [crm.CRM].

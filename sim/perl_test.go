@@ -16,10 +16,10 @@ func reference() Daemons {
 		CRM: func(env crm.Env, cfg crm.Config) CRM {
 			return perlcrm.New(env, perlcrm.Config{NewUID: cfg.NewUID, OnChange: cfg.OnChange, MigrateOptions: cfg.MigrateOptions})
 		},
-		LRM: func(env lrm.Env, agent lrm.Agent) LRM {
+		LRM: func(env lrm.Env, agent Agent) LRM {
 			return perllrm.New(env, agent, perllrm.Config{Process: process})
 		},
-		Execute: func(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+		Execute: func(env action.Env, agent Agent, o action.Order, cfg ha.ServiceConfig, configured bool) action.Outcome {
 			return perllrm.Execute(env, agent, o, cfg, configured)
 		},
 	}

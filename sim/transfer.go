@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
 	"pveha/lrm/action"
 )
 
@@ -46,7 +45,7 @@ func (e *env) stepMigrations() {
 				w.until += transferSteps[t.next].after
 				continue
 			}
-			if w.task, w.Result = nil, (lrm.Outcome{Code: ha.ExitSuccess, Acted: true}); !ok {
+			if w.task, w.Result = nil, (action.Outcome{Code: ha.ExitSuccess, Acted: true}); !ok {
 				w.Result.Code = ha.ExitError
 				agent{e}.logf(ha.LevelErr, "service %s not moved (migration error)", t.sid)
 			}

@@ -4,19 +4,19 @@ import (
 	"errors"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // worker is an order that is being executed. Its effect on the guest happens at the
 // start; the result is available at the end. A live migration has a task for that.
 type worker struct {
-	lrm.Finished
+	action.Finished
 	until ha.Epoch // the end, or the next step of the task
 	task  *transfer
 }
 
 // StartWorker starts an order.
-func (e *env) StartWorker(o lrm.Order) error {
+func (e *env) StartWorker(o action.Order) error {
 	if e.dc.maxWorkers == 0 {
 		return errors.New("the simulation has no workers")
 	}
@@ -29,7 +29,7 @@ func (e *env) StartWorker(o lrm.Order) error {
 	w.isWorker = true
 	out := e.daemons.execute(w, agent{w}, o, cfg, ok)
 	e.node.workers = append(e.node.workers, worker{
-		Finished: lrm.Finished{SID: o.SID, Result: out},
+		Finished: action.Finished{SID: o.SID, Result: out},
 		until:    e.Now() + ha.Epoch(w.spent),
 		task:     w.task,
 	})
@@ -38,9 +38,9 @@ func (e *env) StartWorker(o lrm.Order) error {
 }
 
 // FinishedWorkers returns the workers that have finished.
-func (e *env) FinishedWorkers() []lrm.Finished {
+func (e *env) FinishedWorkers() []action.Finished {
 	e.stepMigrations()
-	var done []lrm.Finished
+	var done []action.Finished
 	left := e.node.workers[:0]
 	for _, w := range e.node.workers {
 		if w.until <= e.Now() {

@@ -17,10 +17,10 @@ func Reference() sim.Daemons {
 		CRM: func(env crm.Env, cfg crm.Config) sim.CRM {
 			return perlcrm.New(env, perlcrm.Config{NewUID: cfg.NewUID, OnChange: cfg.OnChange, MigrateOptions: cfg.MigrateOptions})
 		},
-		LRM: func(env lrm.Env, agent lrm.Agent) sim.LRM {
+		LRM: func(env lrm.Env, agent sim.Agent) sim.LRM {
 			return perllrm.New(env, agent, perllrm.Config{Process: process})
 		},
-		Execute: func(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+		Execute: func(env action.Env, agent sim.Agent, o action.Order, cfg ha.ServiceConfig, configured bool) action.Outcome {
 			return perllrm.Execute(env, agent, o, cfg, configured)
 		},
 	}

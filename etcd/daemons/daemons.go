@@ -11,7 +11,7 @@ import (
 	"pveha/etcd/unit"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	lrmprogram "pveha/lrm/program"
 	"pveha/lrm/pve"
 	"pveha/node/launch"
@@ -30,7 +30,7 @@ func CRM() { launch.Main(crmprogram.CRM(crmprogram.Config{Store: openStore, Noti
 func LRM() {
 	launch.Main(lrmprogram.LRM(lrmprogram.Config{
 		Store: openStore, Open: openUnits,
-		Agent: func(c launch.Cluster, o lrm.Order, log func(ha.Entry)) lrm.Agent {
+		Agent: func(c launch.Cluster, o action.Order, log func(ha.Entry)) action.Agent {
 			return unit.NewAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
 		},
 	}))
@@ -56,7 +56,7 @@ func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
 	return lrmprogram.Services{
-		Agent: unit.NewAgent(units, lrm.Order{}),
+		Agent: unit.NewAgent(units, action.Order{}),
 		Start: func() {
 			loops.Go(func() { watcher.Run(ctx) })
 			loops.Go(func() { warden.Run(ctx) })

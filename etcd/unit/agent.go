@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/pmxcfsio"
 )
 
@@ -17,15 +17,15 @@ import (
 type Agent struct {
 	*driver
 	owners  func() (pmxcfsio.Guests, error) // as of the first call
-	order   lrm.Order
+	order   action.Order
 	started bool // Start has succeeded
 }
 
-var _ lrm.Agent = (*Agent)(nil)
+var _ action.Agent = (*Agent)(nil)
 
 // NewAgent returns the agent for an order. The order decides how [Agent.Look] counts a unit that is neither
 // up nor down. With the zero order it counts as running.
-func NewAgent(cfg Config, o lrm.Order) *Agent {
+func NewAgent(cfg Config, o action.Order) *Agent {
 	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })
 	isService := func(name string) bool {
 		guests, _ := owners() // without them a stop takes more parts with it, and there is no start
@@ -37,16 +37,10 @@ func NewAgent(cfg Config, o lrm.Order) *Agent {
 // Close ends the connection to systemd.
 func (a *Agent) Close() { a.bus.close() }
 
-// Handles implements [lrm.Agent].
+// Handles implements [action.Agent].
 func (*Agent) Handles(kind string) bool { return kind == ha.UnitType }
 
-// Running implements [lrm.Agent].
-func (a *Agent) Running(sid ha.SID) (bool, error) {
-	s, err := a.state(context.Background(), sid.Name())
-	return s.runs(), err
-}
-
-// Look implements [lrm.Agent].
+// Look implements [action.Agent].
 func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	ctx, name := context.Background(), sid.Name()
 	s, err := a.state(ctx, name)
@@ -89,7 +83,7 @@ func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled 
 	return "", pulled, err
 }
 
-// Start implements [lrm.Agent]. After a start that has failed, the unit is down: it may get the state error,
+// Start implements [action.Agent]. After a start that has failed, the unit is down: it may get the state error,
 // in which no watchdog protects it.
 func (a *Agent) Start(sid ha.SID, _ bool) error {
 	ctx, name := context.Background(), sid.Name()
@@ -154,7 +148,7 @@ type unknownError struct{ error }
 
 func (e unknownError) Unwrap() []error { return []error{e.error, ha.ErrNoResult} }
 
-// Shutdown implements [lrm.Agent]. Without a timeout, TimeoutStopSec= of the unit counts.
+// Shutdown implements [action.Agent]. Without a timeout, TimeoutStopSec= of the unit counts.
 func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
 	seconds, err := strconv.ParseUint(timeout, 10, 31)
 	if err != nil {
@@ -167,10 +161,10 @@ func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
 	return err
 }
 
-// Halt implements [lrm.Agent].
+// Halt implements [action.Agent].
 func (a *Agent) Halt(sid ha.SID) error { return a.Shutdown(sid, "0") }
 
-// CheckTarget implements [lrm.Agent]. A unit that is up is not stopped for a node that would refuse to
+// CheckTarget implements [action.Agent]. A unit that is up is not stopped for a node that would refuse to
 // start it.
 func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
 	ctx := context.Background()
@@ -187,7 +181,7 @@ func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
 	return nil
 }
 
-// Migrate implements [lrm.Agent]. It stops the unit, and the LRM of the target starts it.
+// Migrate implements [action.Agent]. It stops the unit, and the LRM of the target starts it.
 func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
 	a.logf(ha.LevelInfo, sid.Name(), "stopping service %s to move it to node '%s'", sid, target)
 	// No start of another service brings it back before it has left. If /run is full, there is none either.
@@ -204,7 +198,7 @@ func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) 
 	return err == nil, err
 }
 
-// Life implements [lrm.Agent]. Only a health policy asks for it.
+// Life implements [action.Agent]. Only a health policy asks for it.
 func (*Agent) Life(sid ha.SID) (life, task string, err error) {
 	return "", "", fmt.Errorf("health policies do not apply to %s", sid)
 }

@@ -7,7 +7,7 @@ import (
 
 	"pveha/etcd/unit"
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 )
@@ -57,7 +57,7 @@ func TestAMoveChangesTheOwnerOnlyWhenNothingRuns(t *testing.T) {
 			n1.Install("db.service", spec{Ignores: true})
 			n1.Run(web)
 			n1.Run("db.service")
-			done := make(chan lrm.Outcome)
+			done := make(chan action.Outcome)
 			go func() { done <- n1.do(move) }()
 			await.True(t, "the end of the unit", func() bool { return !n1.Runs(web) })
 			looks := n1.Calls("GetAll")
@@ -132,7 +132,7 @@ func TestStartsAndStops(t *testing.T) {
 		},
 		"a start outlasts a daemon-reexec": func(t *testing.T, etcd string) {
 			n1, _ := cluster(t, etcd, spec{Slow: true})
-			done := make(chan lrm.Outcome)
+			done := make(chan action.Outcome)
 			go func() { done <- n1.do(start) }()
 			await.True(t, "the job", func() bool { return n1.Runs(web) })
 			n1.Reexec()
@@ -150,7 +150,7 @@ func TestStartsAndStops(t *testing.T) {
 			report, err := n1.cfg.Inspect(t.Context(), web, nil)
 			require.NoError(t, err)
 			require.True(t, report.Active)
-			n1.expect(ha.ExitSuccess, lrm.Order{State: ha.RequestStop, Timeout: "100000"})
+			n1.expect(ha.ExitSuccess, action.Order{State: ha.RequestStop, Timeout: "100000"})
 			n1.expect(ha.ExitTryAgain, start)
 			require.Zero(t, n1.Calls("StartUnit"))
 		},

@@ -14,7 +14,6 @@ import (
 	"pveha/etcd/etcdtest"
 	"pveha/etcd/unit"
 	"pveha/internal/ha"
-	"pveha/lrm"
 	"pveha/lrm/action"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
@@ -81,7 +80,7 @@ func (m *machine) owner() string {
 }
 
 // do carries out an order for web as a worker does.
-func (m *machine) do(o lrm.Order) lrm.Outcome {
+func (m *machine) do(o action.Order) action.Outcome {
 	o.SID, o.UID = webSID, "uid"
 	agent := unit.NewAgent(m.cfg, o)
 	defer agent.Close()
@@ -89,12 +88,12 @@ func (m *machine) do(o lrm.Order) lrm.Outcome {
 }
 
 var (
-	start = lrm.Order{State: ha.Started}
-	stop  = lrm.Order{State: ha.RequestStop, Timeout: "2"}
-	move  = lrm.Order{State: ha.Migrate, Target: "n2"}
+	start = action.Order{State: ha.Started}
+	stop  = action.Order{State: ha.RequestStop, Timeout: "2"}
+	move  = action.Order{State: ha.Migrate, Target: "n2"}
 )
 
-func (m *machine) expect(code ha.ExitCode, o lrm.Order) {
+func (m *machine) expect(code ha.ExitCode, o action.Order) {
 	m.t.Helper()
 	out := m.do(o)
 	require.Equal(m.t, code, out.Code, "%v\n%q", out.Err, m.Texts())

@@ -65,8 +65,6 @@ type agent struct {
 
 func (a *agent) Handles(serviceType string) bool { return serviceType == "vm" || serviceType == "ct" }
 
-func (a *agent) Running(sid ha.SID) (bool, error) { return a.running[sid], a.runningErr }
-
 func (a *agent) act(text string, err error, do func()) error {
 	sid := ha.SID(strings.Fields(text)[1])
 	a.w.record = append(a.w.record, "agent "+text)

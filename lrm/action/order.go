@@ -55,7 +55,6 @@ func (o Outcome) Unknown() bool { return o.Err != nil || o.Signal != 0 }
 type Agent interface {
 	// Handles reports whether the agent knows a type of service.
 	Handles(serviceType string) bool
-	Running(sid ha.SID) (bool, error)
 	// Start starts the guest. If it has just ended, it first waits for the clean-up. ended
 	// tells that this is so.
 	Start(sid ha.SID, ended bool) error

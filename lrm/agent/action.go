@@ -30,8 +30,8 @@ type said struct {
 	aside bool // from standard error
 }
 
-// action is one action on a guest.
-type action struct {
+// invocation is one run of the action program for a guest.
+type invocation struct {
 	agent *Agent
 	sid   ha.SID
 	what  string     // for messages
@@ -56,7 +56,7 @@ func (a *Agent) act(sid ha.SID, name string, params ...string) error {
 	if a.cfg.LockDir != "" {
 		args = append(args, "lock="+a.actionLock(sid))
 	}
-	x := &action{
+	x := &invocation{
 		agent: a, sid: sid, what: fmt.Sprintf("%s %s %s", filepath.Base(a.cfg.Action[0]), name, sid),
 		lines: make(chan said), ended: make(chan error, 1),
 	}
@@ -67,7 +67,7 @@ func (a *Agent) act(sid ha.SID, name string, params ...string) error {
 }
 
 // start starts the program and reads its output.
-func (x *action) start(args []string) error {
+func (x *invocation) start(args []string) error {
 	out, outEnd, err := os.Pipe()
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func (x *action) start(args []string) error {
 }
 
 // listen sends the lines of a pipe to x.lines, until its end.
-func (x *action) listen(pipe *os.File, aside bool) {
+func (x *invocation) listen(pipe *os.File, aside bool) {
 	defer pipe.Close()
 	all := &drain{stream: pipe}
 	lines := bufio.NewScanner(all)
@@ -110,7 +110,7 @@ func (x *action) listen(pipe *os.File, aside bool) {
 }
 
 // wait waits for the end of the program, and of its task if the program dies first.
-func (x *action) wait() error {
+func (x *invocation) wait() error {
 	silence := time.NewTimer(x.agent.cfg.Silence)
 	defer silence.Stop()
 	silent := false
@@ -134,7 +134,7 @@ func (x *action) wait() error {
 
 // signal ends a silent program and its children. The task continues, as it has its own
 // process group.
-func (x *action) signal(again bool) {
+func (x *invocation) signal(again bool) {
 	signal := syscall.SIGTERM
 	if again {
 		signal = syscall.SIGKILL
@@ -146,7 +146,7 @@ func (x *action) signal(again bool) {
 }
 
 // hear handles a line of the program.
-func (x *action) hear(line said) {
+func (x *invocation) hear(line said) {
 	word, text, _ := strings.Cut(line.text, " ")
 	text = unescape.Replace(text)
 	if line.aside {
@@ -211,7 +211,7 @@ func exitCode(err error) int {
 var unescape = strings.NewReplacer(`\n`, "\n", `\\`, `\`)
 
 // judge returns the result of the action after the end of the program.
-func (x *action) judge(err error, silent bool) error {
+func (x *invocation) judge(err error, silent bool) error {
 	switch code := exitCode(err); {
 	case x.done && err == nil:
 		return nil

@@ -9,14 +9,14 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/guesttest"
 )
 
 var (
-	_ guest.Files = (*pmxcfsio.FS)(nil)
-	_ lrm.Agent   = (*Agent)(nil)
+	_ guest.Files  = (*pmxcfsio.FS)(nil)
+	_ action.Agent = (*Agent)(nil)
 )
 
 // journal collects what is logged.

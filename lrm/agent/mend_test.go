@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	lrmaction "pveha/lrm/action"
+	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
 
-var _ lrmaction.Mender = (*Agent)(nil)
+var _ action.Mender = (*Agent)(nil)
 
 func stateAnswer(state string) string {
 	return fmt.Sprintf(`{"return": {"status": %q}, "id": "$ID"}`, state)

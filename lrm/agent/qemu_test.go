@@ -10,8 +10,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/lrm"
-	lrmaction "pveha/lrm/action"
+	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
 
@@ -77,9 +76,9 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 
 // order carries out the master's order to start the service, and repeats it as the LRM does.
 func (b *bed) order(record ha.Migration) {
-	o := lrm.Order{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
+	o := action.Order{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
 	await.True(b.t, "the end of the order", func() bool {
-		out := lrmaction.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
+		out := action.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
 		require.NoError(b.t, out.Err)
 		if o.Lock = out.Lock; out.Code != ha.ExitTryAgain {
 			require.Equal(b.t, ha.ExitSuccess, out.Code)

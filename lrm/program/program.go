@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/lrm/pve"
 	"pveha/lrm/worker"
 	"pveha/node"
@@ -33,12 +34,12 @@ type Config struct {
 	// Open completes the configuration of the daemon's environment, which has the node and the workers.
 	Open func(*pve.Config) (Services, error)
 	// Agent returns the agent of a worker, for its one order.
-	Agent func(c launch.Cluster, o lrm.Order, log func(ha.Entry)) lrm.Agent
+	Agent func(c launch.Cluster, o action.Order, log func(ha.Entry)) action.Agent
 }
 
 // Services is what the daemon has for its kind of services.
 type Services struct {
-	Agent  lrm.Agent
+	Agent  action.Agent
 	Start  func() // is called before the first round
 	Reload func() // nil: nothing
 	Close  func()

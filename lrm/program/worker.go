@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
 	"pveha/lrm/action"
 	"pveha/lrm/worker"
 	"pveha/node/launch"
@@ -24,10 +23,10 @@ func (c Config) carryOut(openStore func() (launch.Cluster, error), args []string
 	}
 	log := launch.OpenJournal(name, false)
 	defer log.Close(lastWords)
-	return worker.Child(args[0], func(job worker.Job) lrm.Outcome {
+	return worker.Child(args[0], func(job worker.Job) action.Outcome {
 		cluster, err := openStore()
 		if err != nil {
-			return lrm.Outcome{Code: ha.ExitNotRun, Err: err}
+			return action.Outcome{Code: ha.ExitNotRun, Err: err}
 		}
 		defer cluster.Close()
 		return action.Execute(surroundings{cluster.Node, log.Log}, c.Agent(cluster, job.Order, log.Log), job.Order, job.Service, job.Configured)

@@ -8,25 +8,25 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/testbed/nodes"
 )
 
 // fakeWorkers carries out nothing.
 type fakeWorkers struct {
-	started  []lrm.Order
+	started  []action.Order
 	services map[ha.SID]ha.ServiceConfig
-	finished []lrm.Finished
+	finished []action.Finished
 	unsaved  int
 	changed  chan struct{}
 }
 
-func (f *fakeWorkers) Start(o lrm.Order, services map[ha.SID]ha.ServiceConfig) error {
+func (f *fakeWorkers) Start(o action.Order, services map[ha.SID]ha.ServiceConfig) error {
 	f.started, f.services = append(f.started, o), services
 	return nil
 }
 
-func (f *fakeWorkers) Finished() []lrm.Finished {
+func (f *fakeWorkers) Finished() []action.Finished {
 	finished := f.finished
 	f.finished = nil
 	f.unsaved += len(finished)
@@ -40,7 +40,7 @@ func (f *fakeWorkers) Changed() <-chan struct{} { return f.changed }
 // reads.
 func TestResultsAreForgottenWhenTheyAreWritten(t *testing.T) {
 	w := nodes.New(t)
-	workers := &fakeWorkers{finished: []lrm.Finished{{SID: "vm:101"}}}
+	workers := &fakeWorkers{finished: []action.Finished{{SID: "vm:101"}}}
 	env := w.NewLRM("node1", workers, nil)
 	status := &ha.LRMStatus{State: ha.LRMActive}
 	require.NoError(t, env.WriteLRMStatus(status))
@@ -60,15 +60,15 @@ func TestOrdersAreStartedWithoutFiles(t *testing.T) {
 		Members: nodes.ThreeMembers, Guests: nodes.GuestList("100 qemu node1"), Files: map[string]string{"ha/resources.cfg": "vm: 100\n\n"},
 	}
 	l, _ := answering(t, ipc, nil)
-	require.ErrorContains(t, l.StartWorker(lrm.Order{SID: "vm:100"}), "there are no workers")
+	require.ErrorContains(t, l.StartWorker(action.Order{SID: "vm:100"}), "there are no workers")
 	workers := &fakeWorkers{}
 	l, _ = answering(t, ipc, workers)
 	ipc.Fail = map[string]syscall.Errno{"file ha/resources.cfg": syscall.EIO}
-	require.ErrorIs(t, l.StartWorker(lrm.Order{SID: "vm:100"}), syscall.EIO, "nothing is known of any service yet")
+	require.ErrorIs(t, l.StartWorker(action.Order{SID: "vm:100"}), syscall.EIO, "nothing is known of any service yet")
 	ipc.Fail = nil
-	require.NoError(t, l.StartWorker(lrm.Order{SID: "vm:100"}))
+	require.NoError(t, l.StartWorker(action.Order{SID: "vm:100"}))
 	ipc.Fail = map[string]syscall.Errno{"file ha/resources.cfg": syscall.EIO}
-	require.NoError(t, l.StartWorker(lrm.Order{SID: "vm:100", State: ha.RequestStop}))
+	require.NoError(t, l.StartWorker(action.Order{SID: "vm:100", State: ha.RequestStop}))
 	require.Contains(t, workers.services, ha.SID("vm:100"))
 	require.Len(t, workers.started, 2)
 }

@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/node"
 	"pveha/node/notify"
 	"pveha/node/systemd"
@@ -33,8 +34,8 @@ type Config struct {
 // Workers carries out orders in processes that outlive the daemon. [PoolWorkers] implements
 // it.
 type Workers interface {
-	Start(o lrm.Order, services map[ha.SID]ha.ServiceConfig) error
-	Finished() []lrm.Finished
+	Start(o action.Order, services map[ha.SID]ha.ServiceConfig) error
+	Finished() []action.Finished
 	// Acknowledge deletes the results that Finished has returned. The daemon calls it when
 	// they are in the status file.
 	Acknowledge() error

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
 
@@ -43,13 +43,13 @@ func TestRunningWorkerIsAdopted(t *testing.T) {
 	killedDaemon(t, dir, j)
 
 	p, _ := open(t, dir)
-	require.Equal(t, []lrm.Order{j.Order}, p.Adopted())
+	require.Equal(t, []action.Order{j.Order}, p.Adopted())
 	require.Empty(t, p.Adopted(), "asked for once")
 	require.Equal(t, 1, p.Running())
 	require.ErrorIs(t, p.Start(job("vm:100", "u2", "succeed")), ErrBusy)
 	require.Empty(t, p.Finished())
 	pass(t, gate)
-	require.Equal(t, []lrm.Finished{{SID: "vm:100"}}, finished(t, p))
+	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 	require.NoError(t, p.Acknowledge())
 	require.Empty(t, records(t, dir))
 }
@@ -70,10 +70,10 @@ func TestAdoptedWorkerThatDies(t *testing.T) {
 func TestResultOutlivesTheDaemon(t *testing.T) {
 	for name, c := range map[string]struct {
 		play string
-		want lrm.Outcome
+		want action.Outcome
 	}{
-		"of success": {"succeed", lrm.Outcome{}},
-		"of failure": {"code", lrm.Outcome{Code: ha.ExitError}},
+		"of success": {"succeed", action.Outcome{}},
+		"of failure": {"code", action.Outcome{Code: ha.ExitError}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -86,8 +86,8 @@ func TestResultOutlivesTheDaemon(t *testing.T) {
 			for range 2 {
 				p, err := Open(config(dir, nil))
 				require.NoError(t, err)
-				require.Equal(t, []lrm.Order{j.Order}, p.Adopted())
-				require.Equal(t, []lrm.Finished{{SID: "vm:100", Result: c.want}}, finished(t, p))
+				require.Equal(t, []action.Order{j.Order}, p.Adopted())
+				require.Equal(t, []action.Finished{{SID: "vm:100", Result: c.want}}, finished(t, p))
 				require.NoError(t, p.Close())
 			}
 			p, _ := open(t, dir)
@@ -123,7 +123,7 @@ func TestTheSameOrderIsNotRunAgain(t *testing.T) {
 	require.Equal(t, []int{1}, records(t, dir), "no second child")
 	require.ErrorIs(t, p.Start(j), ErrBusy)
 	pass(t, gate)
-	require.Equal(t, []lrm.Finished{{SID: "vm:100"}}, finished(t, p))
+	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 }
 
 func TestResultThatNobodyWantsIsDropped(t *testing.T) {
@@ -134,7 +134,7 @@ func TestResultThatNobodyWantsIsDropped(t *testing.T) {
 	require.Empty(t, p.Finished(), "nobody asked for it")
 	require.NoError(t, p.Start(job("vm:100", "u2", "succeed")))
 	require.Equal(t, []int{2}, records(t, dir))
-	require.Equal(t, []lrm.Finished{{SID: "vm:100"}}, finished(t, p), "and it is the new one's result")
+	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p), "and it is the new one's result")
 }
 
 func TestFolderOfManyShapes(t *testing.T) {
@@ -159,7 +159,7 @@ func TestFolderOfManyShapes(t *testing.T) {
 	got := finished(t, p)
 	require.Len(t, got, 2)
 	require.Error(t, got[0].Result.Err, "its process is another by now")
-	require.Equal(t, lrm.Outcome{Code: ha.ExitError}, got[1].Result)
+	require.Equal(t, action.Outcome{Code: ha.ExitError}, got[1].Result)
 	require.Len(t, log.all(), 3)
 	require.NoError(t, p.Start(job("vm:103", "next", "succeed")))
 	require.Equal(t, "next", begun(t, dir, 13).Order.UID)
@@ -193,7 +193,7 @@ func TestWhatIsNoRecordStopsNobody(t *testing.T) {
 	require.Len(t, p.Adopted(), 1)
 	require.Error(t, finished(t, p)[0].Result.Err, "nobody knows what became of it")
 	require.NoError(t, p.Start(job("vm:100", "next", "succeed")))
-	require.Equal(t, []lrm.Finished{{SID: "vm:100"}}, finished(t, p))
+	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 }
 
 func TestCloseLeavesNothingAndChildrenGoOn(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // lockDescriptor is the descriptor with which a child gets the lock of its guest: the first
@@ -22,7 +22,7 @@ const lockDescriptor = 3
 // 0 if the result was written.
 //
 // run carries out the order, and log logs its error.
-func Child(recordFile string, run func(Job) lrm.Outcome, log func(ha.Entry)) int {
+func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) int {
 	spare := inheritSpare()
 	r, lock, err := begin(recordFile, spare)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
 
@@ -113,7 +113,7 @@ func TestDaemonKilledAgainAndAgain(t *testing.T) {
 		}
 	}
 	p, _ := open(t, dir)
-	left := map[ha.SID]lrm.Order{}
+	left := map[ha.SID]action.Order{}
 	for _, o := range p.Adopted() {
 		left[o.SID] = o
 	}
@@ -135,6 +135,6 @@ func TestDaemonKilledAgainAndAgain(t *testing.T) {
 	for _, uid := range ran() {
 		require.False(t, seen[uid], "%s ran twice", uid)
 		seen[uid] = true
-		require.Equal(t, fmt.Sprint(lrm.Outcome{}), results[uid], uid)
+		require.Equal(t, fmt.Sprint(action.Outcome{}), results[uid], uid)
 	}
 }

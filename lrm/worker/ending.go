@@ -13,7 +13,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 const (
@@ -49,7 +49,7 @@ func (p *Pool) adopt() error {
 	for _, o := range p.sorted() {
 		if err := p.takeOver(o); err != nil {
 			// The LRM will check this guest again.
-			o.outcome = lrm.Outcome{Code: ha.ExitNotRun, Err: err}
+			o.outcome = action.Outcome{Code: ha.ExitNotRun, Err: err}
 		}
 	}
 	return nil
@@ -192,7 +192,7 @@ func (p *Pool) finish(o *order, waited error) {
 
 // outcome returns the result that the child has written, or else an error that tells how
 // the child ended.
-func (p *Pool) outcome(o *order, waited error) lrm.Outcome {
+func (p *Pool) outcome(o *order, waited error) action.Outcome {
 	if r := o.record.Result; r != nil {
 		return r.outcome()
 	}
@@ -200,7 +200,7 @@ func (p *Pool) outcome(o *order, waited error) lrm.Outcome {
 	var exit *exec.ExitError
 	if errors.As(waited, &exit) {
 		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-			return lrm.Outcome{Code: ha.ExitNotRun, Signal: int(status.Signal())}
+			return action.Outcome{Code: ha.ExitNotRun, Signal: int(status.Signal())}
 		}
 	}
 	err := fmt.Errorf("worker for %s ended without a result", o.describe())
@@ -208,7 +208,7 @@ func (p *Pool) outcome(o *order, waited error) lrm.Outcome {
 		err = fmt.Errorf("%w: %w", err, waited)
 	}
 	p.log(o.record.Order.SID, "%v", err)
-	return lrm.Outcome{Code: ha.ExitNotRun, Err: err}
+	return action.Outcome{Code: ha.ExitNotRun, Err: err}
 }
 
 // logCrash logs the end of the standard error of a child.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // tmpfsVariable names the folder on which a test that runs in namespaces of its own mounts its tmpfs.
@@ -57,7 +57,7 @@ func TestOrdersInAFullFolder(t *testing.T) {
 		p, log := open(t, dir)
 		for _, pagesLeft := range []int{0, 1} {
 			filler := fill(t, dir, pagesLeft)
-			for state, want := range map[ha.ServiceState]lrm.Outcome{
+			for state, want := range map[ha.ServiceState]action.Outcome{
 				ha.Started:     {Code: ha.ExitError},
 				ha.RequestStop: {Code: ha.ExitSuccess, Acted: true},
 				ha.Relocate:    {Code: ha.ExitSuccess, Acted: true},
@@ -65,13 +65,13 @@ func TestOrdersInAFullFolder(t *testing.T) {
 				j := job("vm:100", "a", "act")
 				j.Order.State = state
 				require.NoError(t, p.Start(j))
-				require.Equal(t, []lrm.Finished{{SID: "vm:100", Result: want}}, finished(t, p), "%s, %d pages", state, pagesLeft)
+				require.Equal(t, []action.Finished{{SID: "vm:100", Result: want}}, finished(t, p), "%s, %d pages", state, pagesLeft)
 				require.NoError(t, p.Acknowledge())
 			}
 			require.NoError(t, os.Remove(filler))
 		}
 		require.NoError(t, p.Start(job("vm:100", "b", "act")))
-		require.Equal(t, lrm.Outcome{Acted: true}, finished(t, p)[0].Result)
+		require.Equal(t, action.Outcome{Acted: true}, finished(t, p)[0].Result)
 		require.NoError(t, p.Acknowledge())
 		left, err := os.ReadDir(ordersDir(dir))
 		require.NoError(t, err)
@@ -89,7 +89,7 @@ func TestResultOutlivesAFolderThatFillsUp(t *testing.T) {
 		require.NoError(t, err)
 		fill(t, dir, 0)
 		require.NoError(t, w.Close())
-		require.Equal(t, []lrm.Finished{{SID: "vm:100"}}, finished(t, p))
+		require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 	})
 }
 
@@ -102,7 +102,7 @@ func TestOrderWithoutAFileStillLocksItsGuest(t *testing.T) {
 		next, _ := open(t, dir)
 		err := next.Start(job("vm:100", "a", "succeed"))
 		require.ErrorIs(t, err, ErrBusy)
-		require.NotErrorAs(t, err, new(*lrm.NoWorkerError), "that is no failure of the order")
+		require.NotErrorAs(t, err, new(*action.NoWorkerError), "that is no failure of the order")
 		pass(t, g)
 		finished(t, p)
 	})
@@ -116,8 +116,8 @@ func TestNoWorkerWithoutAnInodeForItsLock(t *testing.T) {
 		for i := 0; !errors.Is(os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), nil, 0o600), syscall.ENOSPC); i++ {
 			require.Less(t, i, 64)
 		}
-		require.ErrorAs(t, p.Start(job("vm:101", "b", "act")), new(*lrm.NoWorkerError))
+		require.ErrorAs(t, p.Start(job("vm:101", "b", "act")), new(*action.NoWorkerError))
 		require.NoError(t, p.Start(job("vm:100", "c", "act")), "it has a lock file")
-		require.Equal(t, lrm.Outcome{Code: ha.ExitError}, finished(t, p)[0].Result)
+		require.Equal(t, action.Outcome{Code: ha.ExitError}, finished(t, p)[0].Result)
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
 	"pveha/internal/process"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // ErrBusy means that another action on the guest still runs.
@@ -30,7 +30,7 @@ type Config struct {
 
 // Job is an order and the configuration of its service.
 type Job struct {
-	Order      lrm.Order
+	Order      action.Order
 	Service    ha.ServiceConfig
 	Configured bool // whether the service has a configuration
 }
@@ -55,7 +55,7 @@ type order struct {
 	record  record
 	running bool
 	claimed bool // by Start or Adopted: the daemon waits for its result
-	outcome lrm.Outcome
+	outcome action.Outcome
 	child   *process.Handle // of a running order, once it is known
 	spare   *os.File        // of a running order that this daemon has started
 }
@@ -87,10 +87,10 @@ func Open(cfg Config) (*Pool, error) {
 // Adopted returns the orders of an earlier daemon that still run or whose results were not
 // reported, oldest first and at most one per guest. Finished will return their results. A
 // daemon calls it once, when it starts.
-func (p *Pool) Adopted() []lrm.Order {
+func (p *Pool) Adopted() []action.Order {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var adopted []lrm.Order
+	var adopted []action.Order
 	for _, o := range p.sorted() {
 		if !o.claimed {
 			p.claim(o)
@@ -102,7 +102,7 @@ func (p *Pool) Adopted() []lrm.Order {
 
 // Start starts a child for a job. If one already runs for the guest, it returns [ErrBusy].
 // But if that is the child of an earlier daemon with the same order, Start adopts it. If
-// the machine cannot start one, the error is a [*lrm.NoWorkerError].
+// the machine cannot start one, the error is a [*action.NoWorkerError].
 func (p *Pool) Start(j Job) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,7 +121,7 @@ func (p *Pool) Start(j Job) error {
 	}
 	err := p.launch(j)
 	if err != nil && !errors.Is(err, ErrBusy) {
-		return &lrm.NoWorkerError{Cause: err}
+		return &action.NoWorkerError{Cause: err}
 	}
 	return err
 }
@@ -197,15 +197,15 @@ func meantForDaemon(variable string) bool {
 
 // Finished returns the orders that ended since the last call, oldest first.
 // Their results stay in the folder until Acknowledge.
-func (p *Pool) Finished() []lrm.Finished {
+func (p *Pool) Finished() []action.Finished {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var finished []lrm.Finished
+	var finished []action.Finished
 	for _, o := range p.sorted() {
 		if o.running || !o.claimed {
 			continue
 		}
-		finished = append(finished, lrm.Finished{SID: o.record.Order.SID, Result: o.outcome})
+		finished = append(finished, action.Finished{SID: o.record.Order.SID, Result: o.outcome})
 		p.told = append(p.told, o.number)
 		delete(p.orders, o.record.Order.SID)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // record is the file of an order. Fields may only be added: a child that runs during an
@@ -29,9 +29,9 @@ type record struct {
 // result is the result of an order.
 type result struct {
 	Code  ha.ExitCode
-	Lock  string `json:",omitempty"` // see lrm.Outcome
+	Lock  string `json:",omitempty"` // see action.Outcome
 	Error string `json:",omitempty"` // why the result is unknown; Code is then invalid
-	Acted bool   `json:",omitempty"` // see lrm.Outcome
+	Acted bool   `json:",omitempty"` // see action.Outcome
 	NoAPI bool   `json:",omitempty"` // that error is ha.ErrNoAPI
 }
 
@@ -45,16 +45,16 @@ func (e noAPI) Unwrap() error { return ha.ErrNoAPI }
 const diedLong ha.ExitCode = 255
 
 // outcome returns the result for the LRM.
-func (r result) outcome() lrm.Outcome {
+func (r result) outcome() action.Outcome {
 	switch {
 	case r.NoAPI:
-		return lrm.Outcome{Code: ha.ExitNotRun, Err: noAPI(r.Error)}
+		return action.Outcome{Code: ha.ExitNotRun, Err: noAPI(r.Error)}
 	case r.Error != "":
-		return lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New(r.Error)}
+		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New(r.Error)}
 	case r.Code == diedLong:
-		return lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New("an error that its worker has logged")}
+		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New("an error that its worker has logged")}
 	}
-	return lrm.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted}
+	return action.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted}
 }
 
 // Folders and file name extensions below a pool's folder.

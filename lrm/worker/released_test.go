@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/testbed/kit/released"
 )
 
@@ -28,17 +28,17 @@ func TestReleasedRecords(t *testing.T) {
 
 		p, log := open(t, dir)
 		require.Len(t, p.Adopted(), len(stored))
-		results := map[ha.SID]lrm.Outcome{}
+		results := map[ha.SID]action.Outcome{}
 		for _, f := range p.Finished() {
 			results[f.SID] = f.Result
 		}
 		require.Len(t, results, len(stored))
-		require.Equal(t, lrm.Outcome{}, results["vm:100"])
-		require.Equal(t, lrm.Outcome{Code: ha.ExitError}, results["ct:200"])
+		require.Equal(t, action.Outcome{}, results["vm:100"])
+		require.Equal(t, action.Outcome{Code: ha.ExitError}, results["ct:200"])
 		require.Equal(t, ha.ExitNotRun, results["vm:101"].Code)
 		require.Error(t, results["vm:101"].Err)
 		if dead, since3 := results["vm:103"]; since3 {
-			require.Equal(t, lrm.Outcome{Acted: true}, dead)
+			require.Equal(t, action.Outcome{Acted: true}, dead)
 			require.ErrorIs(t, results["vm:104"].Err, ha.ErrNoAPI)
 		}
 		require.Empty(t, log.all())

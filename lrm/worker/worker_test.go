@@ -16,7 +16,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/process"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/testbed/kit/await"
 )
 
@@ -50,44 +50,44 @@ func daemon(dir string) int {
 
 // play does what the job's group says, which no job in a test needs for
 // anything else.
-func play(j Job) lrm.Outcome {
+func play(j Job) action.Outcome {
 	what, place, _ := strings.Cut(j.Service.Group, " ")
 	switch what {
 	case "succeed":
 	case "act": // as action.Execute does, for a guest that is not as ordered
 		if j.Order.Lost && j.Order.State == ha.Started {
-			return lrm.Outcome{Code: ha.ExitError}
+			return action.Outcome{Code: ha.ExitError}
 		}
-		return lrm.Outcome{Acted: true}
+		return action.Outcome{Acted: true}
 	case "lock":
-		return lrm.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
+		return action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
 	case "code":
-		return lrm.Outcome{Code: ha.ExitError}
+		return action.Outcome{Code: ha.ExitError}
 	case "fail":
-		return lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}
+		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}
 	case "upgrade": // and names the options
-		return lrm.Outcome{Code: ha.ExitNotRun, Err: fmt.Errorf("%s: %w", j.Order.Options, ha.ErrNoAPI)}
+		return action.Outcome{Code: ha.ExitNotRun, Err: fmt.Errorf("%s: %w", j.Order.Options, ha.ErrNoAPI)}
 	case "wait": // for data in the pipe
 		file, err := os.Open(place)
 		if err == nil {
 			_, err = io.ReadAll(file)
 		}
-		return lrm.Outcome{Err: err}
+		return action.Outcome{Err: err}
 	case "alone": // and says so in a journal
-		return lrm.Outcome{Err: alone(j, place)}
+		return action.Outcome{Err: alone(j, place)}
 	case "panic":
 		panic("at the disco")
 	case "leave": // a process that outlives the child
 		cmd := exec.Command("sleep", "1000")
 		if err := cmd.Start(); err != nil {
-			return lrm.Outcome{Err: err}
+			return action.Outcome{Err: err}
 		}
-		return lrm.Outcome{Err: os.WriteFile(place, []byte(fmt.Sprint(cmd.Process.Pid)), 0o600)}
+		return action.Outcome{Err: os.WriteFile(place, []byte(fmt.Sprint(cmd.Process.Pid)), 0o600)}
 	case "session":
 		sid, _, _ := syscall.RawSyscall(syscall.SYS_GETSID, 0, 0, 0)
-		return lrm.Outcome{Err: os.WriteFile(place, []byte(fmt.Sprint(os.Getpid(), " ", sid, " ", os.Getenv("NOTIFY_SOCKET"))), 0o600)}
+		return action.Outcome{Err: os.WriteFile(place, []byte(fmt.Sprint(os.Getpid(), " ", sid, " ", os.Getenv("NOTIFY_SOCKET"))), 0o600)}
 	}
-	return lrm.Outcome{}
+	return action.Outcome{}
 }
 
 func config(dir string, log func(ha.Entry)) Config {
@@ -124,14 +124,14 @@ func open(t *testing.T, dir string) (*Pool, journal) {
 
 func job(sid ha.SID, uid, play string) Job {
 	return Job{
-		Order:      lrm.Order{SID: sid, UID: uid, State: ha.Started},
+		Order:      action.Order{SID: sid, UID: uid, State: ha.Started},
 		Service:    ha.ServiceConfig{Node: "node1", State: ha.RequestStarted, Group: play},
 		Configured: true,
 	}
 }
 
 // finished waits until an order has ended.
-func finished(t *testing.T, p *Pool) []lrm.Finished {
+func finished(t *testing.T, p *Pool) []action.Finished {
 	t.Helper()
 	for {
 		await.Receive(t, "a worker has ended", p.Changed())
@@ -178,15 +178,15 @@ func records(t *testing.T, dir string) []int {
 func TestEveryEndOfAWorkerGivesAResult(t *testing.T) {
 	for name, c := range map[string]struct {
 		play string
-		want lrm.Outcome
+		want action.Outcome
 		log  []string // a part of each line
 	}{
-		"success":      {play: "succeed", want: lrm.Outcome{Code: ha.ExitSuccess}},
-		"an exit code": {play: "code", want: lrm.Outcome{Code: ha.ExitError}},
-		"a lock":       {play: "lock", want: lrm.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}},
-		"an error":     {play: "fail", want: lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}},
+		"success":      {play: "succeed", want: action.Outcome{Code: ha.ExitSuccess}},
+		"an exit code": {play: "code", want: action.Outcome{Code: ha.ExitError}},
+		"a lock":       {play: "lock", want: action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}},
+		"an error":     {play: "fail", want: action.Outcome{Code: ha.ExitNotRun, Err: errors.New("it did not go well")}},
 		"a panic": {
-			play: "panic", want: lrm.Outcome{Code: ha.ExitNotRun, Err: errors.New("worker for started of 'vm:100' ended without a result: exit status 2")},
+			play: "panic", want: action.Outcome{Code: ha.ExitNotRun, Err: errors.New("worker for started of 'vm:100' ended without a result: exit status 2")},
 			log: []string{"worker for started of 'vm:100': panic: at the disco"},
 		},
 	} {
@@ -224,7 +224,7 @@ func TestEveryEndOfAWorkerGivesAResult(t *testing.T) {
 
 // What ran when the package was updated has a result of the old form.
 func TestResultsOfAnEarlierVersion(t *testing.T) {
-	require.Equal(t, lrm.Outcome{Code: ha.ExitError}, result{Code: ha.ExitError}.outcome())
+	require.Equal(t, action.Outcome{Code: ha.ExitError}, result{Code: ha.ExitError}.outcome())
 	require.True(t, result{Code: 255}.outcome().Unknown())
 }
 
@@ -234,7 +234,7 @@ func TestKilledWorkerIsReportedWithItsSignal(t *testing.T) {
 	require.NoError(t, p.Start(job("vm:100", "u1", "wait "+gate(t))))
 	require.Equal(t, 1, p.Running())
 	require.NoError(t, syscall.Kill(begun(t, dir, 1).PID, syscall.SIGKILL))
-	require.Equal(t, []lrm.Finished{{SID: "vm:100", Result: lrm.Outcome{Code: ha.ExitNotRun, Signal: 9}}}, finished(t, p))
+	require.Equal(t, []action.Finished{{SID: "vm:100", Result: action.Outcome{Code: ha.ExitNotRun, Signal: 9}}}, finished(t, p))
 	require.Zero(t, p.Running())
 }
 
@@ -248,7 +248,7 @@ func TestWorkerIsLeftAloneBySignalsForTheDaemon(t *testing.T) {
 		require.NoError(t, syscall.Kill(begun(t, dir, 1).PID, s))
 	}
 	require.NoError(t, w.Close())
-	require.Equal(t, []lrm.Finished{{SID: "vm:100"}}, finished(t, p))
+	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 }
 
 func TestWorkerHasItsOwnSession(t *testing.T) {
@@ -319,7 +319,7 @@ func TestLockEndsWithTheChild(t *testing.T) {
 	dir, place := t.TempDir(), filepath.Join(t.TempDir(), "pid")
 	p, _ := open(t, dir)
 	require.NoError(t, p.Start(job("vm:100", "u1", "leave "+place)))
-	require.Equal(t, []lrm.Finished{{SID: "vm:100"}}, finished(t, p))
+	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 	data, err := os.ReadFile(place)
 	require.NoError(t, err)
 	var pid int

@@ -7,6 +7,7 @@ import (
 
 	"pveha/crm"
 	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // online returns the nodes that a daemon sees online.
@@ -148,7 +149,7 @@ var nodeClauses = []Clause{
 			require.GreaterOrEqual(t, limit, 0)
 			require.Empty(t, env.FinishedWorkers())
 			if limit == 0 { // orders are executed within the round
-				require.Error(t, env.StartWorker(lrm.Order{SID: "vm:101", UID: "x"}))
+				require.Error(t, env.StartWorker(action.Order{SID: "vm:101", UID: "x"}))
 			}
 		}
 	}},

@@ -23,7 +23,7 @@ var sharedWithReference = []pattern{referenceFolder + "/...", "internal/ha", "in
 var valuesOfEnvironments = map[string][]string{
 	"crm":           {"Scheduling", "ServiceChange"},
 	"crm/nodestate": {"Member", "FenceNotification", "NodeEntry", "ServiceEntry"},
-	"lrm":           {"Order", "Outcome", "Finished"},
+	"lrm/action":    {"Order", "Outcome", "Finished"},
 }
 
 // ban forbids imports, both direct and through other packages of the module.

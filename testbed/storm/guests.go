@@ -12,7 +12,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // machine is a guest that runs on a node.
@@ -114,7 +114,7 @@ func (w watcher) Ended() []ha.SID { return nil }
 // agent acts on the guests of a node, in the process of a worker.
 type agent struct{ *process }
 
-var _ lrm.Agent = agent{}
+var _ action.Agent = agent{}
 
 // How long actions on a guest take. Some take much longer: the guest does not react,
 // the storage hangs, or there is a lot of memory to copy.
@@ -141,10 +141,10 @@ func (a agent) duration(typical time.Duration) time.Duration {
 
 func (a agent) fails() bool { return !a.node.c.history.Benign && a.rand.IntN(failureOneIn) == 0 }
 
-// Handles implements [lrm.Agent].
+// Handles implements [action.Agent].
 func (a agent) Handles(serviceType string) bool { return serviceType == "vm" || serviceType == "ct" }
 
-// Running implements [lrm.Agent].
+// Running implements [action.Agent].
 func (a agent) Running(sid ha.SID) (bool, error) {
 	a.Pause(a.upTo(lookTime))
 	for a.node.c.inHand[sid] && a.name != namePerson { // the task of a person has locked it
@@ -153,7 +153,7 @@ func (a agent) Running(sid ha.SID) (bool, error) {
 	return a.node.hasProcess(sid), nil
 }
 
-// Look implements [lrm.Agent]. Only one worker at a time acts on a guest, and it waits for the task of the last.
+// Look implements [action.Agent]. Only one worker at a time acts on a guest, and it waits for the task of the last.
 func (a agent) Look(sid ha.SID) (ha.Guest, error) {
 	a.awaitTask(sid)
 	runs, err := a.Running(sid)
@@ -182,7 +182,7 @@ func (a agent) config(sid ha.SID) (name string, text []byte, err error) {
 	return name, text, nil
 }
 
-// Start implements [lrm.Agent].
+// Start implements [action.Agent].
 func (a agent) Start(sid ha.SID, _ bool) error {
 	if err := a.unlocked(sid); err != nil {
 		return err
@@ -202,7 +202,7 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 	return nil
 }
 
-// Shutdown implements [lrm.Agent].
+// Shutdown implements [action.Agent].
 func (a agent) Shutdown(sid ha.SID, timeout string) error {
 	if err := a.unlocked(sid); err != nil {
 		return err
@@ -224,7 +224,7 @@ func (a agent) stop(sid ha.SID, timeout string) error {
 	return nil
 }
 
-// Halt implements [lrm.Agent].
+// Halt implements [action.Agent].
 func (a agent) Halt(sid ha.SID) error {
 	if _, _, err := a.config(sid); err != nil {
 		return err

@@ -122,7 +122,7 @@ func (p *prober) Observations() []lrmhealth.Observation {
 // Changed implements [lrmpve.Probe]. It is not needed, because the daemon is woken directly.
 func (p *prober) Changed() <-chan struct{} { return nil }
 
-// Life implements [lrm.Agent].
+// Life implements [action.Agent].
 func (a agent) Life(sid ha.SID) (life, task string, err error) {
 	o := a.node.guests[sid].observe(lrmhealth.Request{})
 	if a.node.tasks[sid] {

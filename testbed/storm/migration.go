@@ -45,7 +45,7 @@ type migration struct {
 	receiver   *husk // nil if the guest does not run
 }
 
-// Migrate implements [lrm.Agent]. The task outlives the worker.
+// Migrate implements [action.Agent]. The task outlives the worker.
 func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptions) (moved bool, err error) {
 	n, to := a.node, a.node.c.byName[target]
 	if err := a.unlocked(sid); err != nil {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"syscall"
 
+	"pveha/compat/reference/perllrm"
 	"pveha/internal/ha"
-	"pveha/lrm"
 	"pveha/lrm/action"
 	lrmpve "pveha/lrm/pve"
 )
@@ -19,9 +19,9 @@ type orders struct {
 }
 
 type order struct {
-	lrm.Order
+	action.Order
 	worker  *process // nil when it has ended
-	outcome lrm.Outcome
+	outcome action.Outcome
 	claimed bool // the daemon is waiting for the result
 	told    bool // the daemon has the result; it is kept until the daemon has written it
 }
@@ -31,8 +31,8 @@ var _ lrmpve.Workers = (*orders)(nil)
 func newOrders(n *node) *orders { return &orders{node: n} }
 
 // adopted returns the orders of an earlier daemon that have no result yet.
-func (o *orders) adopted() []lrm.Order {
-	var adopted []lrm.Order
+func (o *orders) adopted() []action.Order {
+	var adopted []action.Order
 	for _, x := range o.all {
 		x.claimed, x.told = true, false
 		adopted = append(adopted, x.Order)
@@ -43,7 +43,7 @@ func (o *orders) adopted() []lrm.Order {
 var errBusy = errors.New("another action on the guest still runs")
 
 // Start implements [lrmpve.Workers].
-func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) error {
+func (o *orders) Start(wanted action.Order, services map[ha.SID]ha.ServiceConfig) error {
 	for i, x := range o.all {
 		switch {
 		case x.SID != wanted.SID:
@@ -55,15 +55,16 @@ func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) e
 		break
 	}
 	cfg, configured := services[wanted.SID]
-	x := &order{Order: wanted, claimed: true, outcome: lrm.Outcome{Code: ha.ExitNotRun, Signal: int(syscall.SIGKILL)}}
+	x := &order{Order: wanted, claimed: true, outcome: action.Outcome{Code: ha.ExitNotRun, Signal: int(syscall.SIGKILL)}}
 	o.all = append(o.all, x)
-	execute := action.Execute
-	if o.node.stacks[nameLRM] == Perl {
-		execute = executeAsPerl
-	}
+	perl := o.node.stacks[nameLRM] == Perl
 	x.worker = o.node.start("worker", func(p *process) {
 		m := o.node.guests[wanted.SID]
-		x.outcome = execute(execEnv{p}, agent{p}, wanted, cfg, configured)
+		if perl {
+			x.outcome = perllrm.Execute(execEnv{p}, agent{p}, wanted, cfg, configured)
+		} else {
+			x.outcome = action.Execute(execEnv{p}, agent{p}, wanted, cfg, configured)
+		}
 		if wanted.DeadLife != "" && x.outcome.Acted && m != nil && o.node.guests[wanted.SID] != m {
 			o.node.c.audit.policies.restarted(m)
 		}
@@ -82,12 +83,12 @@ func (o *orders) Start(wanted lrm.Order, services map[ha.SID]ha.ServiceConfig) e
 }
 
 // Finished implements [lrmpve.Workers].
-func (o *orders) Finished() []lrm.Finished {
-	var finished []lrm.Finished
+func (o *orders) Finished() []action.Finished {
+	var finished []action.Finished
 	for _, x := range o.all {
 		if x.worker == nil && x.claimed && !x.told {
 			x.told = true
-			finished = append(finished, lrm.Finished{SID: x.SID, Result: x.outcome})
+			finished = append(finished, action.Finished{SID: x.SID, Result: x.outcome})
 		}
 	}
 	return finished

@@ -7,8 +7,6 @@ import (
 	"pveha/compat/reference/perllrm"
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
-	"pveha/lrm"
-	"pveha/lrm/action"
 	lrmpve "pveha/lrm/pve"
 	hanode "pveha/node"
 	"pveha/node/store"
@@ -127,8 +125,4 @@ func (d *daemon) perlLRM() iterator {
 	l := perllrm.New(perlLRM{lrmEnv{env, d}, perlNode{d, map[string]*perlLock{}}, d.node.orders}, nil, perllrm.Config{})
 	d.state = func() string { return string(l.State()) }
 	return l
-}
-
-func executeAsPerl(env action.Env, agent lrm.Agent, o lrm.Order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
-	return perllrm.Execute(env, agent, o, cfg, configured)
 }

@@ -6,14 +6,14 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // The values that the environments of the product take and return.
 type (
-	order    = lrm.Order
-	outcome  = lrm.Outcome
-	finished = lrm.Finished
+	order    = action.Order
+	outcome  = action.Outcome
+	finished = action.Finished
 )
 
 // Env is the environment of the LRM, except for the guests. Its methods are those of the product's environment.

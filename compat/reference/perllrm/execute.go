@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 )
 
 // Execute carries out an order and waits for its end. If the API call of an action dies, there is no result.
 // A guest that has reached its target is on the wrong node, and a locked guest is a failure.
-func Execute(env ExecEnv, agent Agent, o order, cfg ha.ServiceConfig, configured bool) lrm.Outcome {
+func Execute(env ExecEnv, agent Agent, o order, cfg ha.ServiceConfig, configured bool) action.Outcome {
 	x := execution{env: env, agent: agent, order: o}
 	code, err := x.run(cfg, configured)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	"pveha/lrm/probe"
 	"pveha/lrm/program"
@@ -25,7 +25,7 @@ const actionProgram = "/usr/libexec/pveha/guest-action"
 func main() {
 	launch.Main(program.LRM(program.Config{
 		Open: open,
-		Agent: func(c launch.Cluster, _ lrm.Order, log func(ha.Entry)) lrm.Agent {
+		Agent: func(c launch.Cluster, _ action.Order, log func(ha.Entry)) action.Agent {
 			return agent.New(agentConfig(c.Node, c.Files, log))
 		},
 	}))

@@ -14,7 +14,7 @@ import (
 	crmpve "pveha/crm/pve"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/lrm"
+	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	lrmpve "pveha/lrm/pve"
 	"pveha/lrm/worker"
@@ -134,7 +134,7 @@ func openPerlLRM() (perlDaemon, error) {
 	return perlDaemon{d.Iterate, d.RequestShutdown, cfg.Waker}, nil
 }
 
-func perlAgent(cfg hanode.Config, fs *pmxcfsio.FS) lrm.Agent {
+func perlAgent(cfg hanode.Config, fs *pmxcfsio.FS) *agent.Agent {
 	return agent.New(agent.Config{
 		Node: cfg.Node, Files: fs, Log: cfg.Log,
 		Action: []string{filepath.Join(PerlDir, standInAction)}, LockDir: worker.LockDir(perlOrders),
@@ -149,10 +149,10 @@ func runPerlLRM(args []string) int {
 	return runPerl(openPerlLRM)
 }
 
-func carryOutAsPerl(job worker.Job) lrm.Outcome {
+func carryOutAsPerl(job worker.Job) action.Outcome {
 	cfg, fs, err := perlEnvironment()
 	if err != nil {
-		return lrm.Outcome{Code: ha.ExitNotRun, Err: err}
+		return action.Outcome{Code: ha.ExitNotRun, Err: err}
 	}
 	return perllrm.Execute(place{cfg}, perlAgent(cfg, fs), job.Order, job.Service, job.Configured)
 }
