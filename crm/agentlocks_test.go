@@ -27,7 +27,7 @@ const lockReturned = "return agent lock of node3: yes"
 // However long a fenced node was offline, its LRM finds its lock free when it returns.
 func TestTheLockOfAFencedNodeIsGivenBackWhenTheNodeReturns(t *testing.T) {
 	for _, master := range []bool{true, false} {
-		f, c := following(t, ha.Native)
+		f, c := following(t)
 		fenceNode3(t, f, c)
 		if !master {
 			f.managerLock = func() bool { return false }
@@ -49,7 +49,7 @@ func TestTheLockOfAFencedNodeIsGivenBackWhenTheNodeReturns(t *testing.T) {
 
 // A node may come back before the master gets its lock.
 func TestTheLockIsGivenBackThoughTheNodeHadReturned(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.managerLock = func() bool { return true }
 	f.agentLock = func(string) bool { return false }
 	f.members["node3"] = false
@@ -72,7 +72,7 @@ func TestTheLockIsGivenBackThoughTheNodeHadReturned(t *testing.T) {
 // The LRM of a returning node relies on the manager status. It must not find services there
 // that the master has already recovered elsewhere.
 func TestTheLockIsGivenBackAfterTheStatusWasWritten(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.managerLock = func() bool { return true }
 	f.agentLock = func(string) bool { return !f.members["node3"] }
 	f.members["node3"] = false
@@ -100,7 +100,7 @@ func TestTheLockIsGivenBackAfterTheStatusWasWritten(t *testing.T) {
 // may have left such a status, although the next one knows immediately that the node is
 // dead.
 func TestAMasterWritesThatANodeIsAwayBeforeItTakesItsLock(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.managerLock = func() bool { return false }
 	f.members["node3"] = false
 	for range 100 {
@@ -120,7 +120,7 @@ func TestAMasterWritesThatANodeIsAwayBeforeItTakesItsLock(t *testing.T) {
 // A master that finds a node in state fence has not seen when the node went offline. It
 // must trust a free lock no more than a master that starts the fencing itself.
 func TestANextMasterDoesNotBelieveAFreeLockAtOnce(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.manager.NodeStatus["node3"] = ha.NodeFence
 	f.manager.ServiceStatus["vm:1"].State = ha.Fence
 	f.managerLock = func() bool { return true }

@@ -2,137 +2,15 @@ package crm
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/cfgparse/hacfg"
-	"pveha/crm/rules"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
-
-const trio = "resource-affinity: trio\n\tresources vm:101,vm:102,vm:103\n\taffinity positive\n"
-
-// movable returns a round in which balancing may move every service except the
-// given ones.
-func movable(m *Manager, but ...ha.SID) *round {
-	r := &round{Manager: m, configured: map[ha.SID]ha.ServiceConfig{}}
-	for sid := range m.services {
-		r.configured[sid] = ha.ServiceConfig{AutoRebalance: !slices.Contains(but, sid)}
-	}
-	return r
-}
-
-func TestBundlesOfServicesThatStayTogether(t *testing.T) {
-	for name, test := range map[string]struct {
-		rules    string
-		services map[ha.SID]*ha.ServiceStatus
-		pinned   []ha.SID // not to be moved for balance
-		want     map[ha.SID][]ha.SID
-	}{
-		"of one each without rules": {
-			services: map[ha.SID]*ha.ServiceStatus{"vm:101": started("node1"), "vm:102": started("node1")},
-			want:     map[ha.SID][]ha.SID{"vm:101": {"vm:101"}, "vm:102": {"vm:102"}},
-		},
-		"by their first member": {
-			rules:    "resource-affinity: pair\n\tresources vm:101,vm:102\n\taffinity positive\n",
-			services: map[ha.SID]*ha.ServiceStatus{"vm:101": started("node1"), "vm:102": started("node1")},
-			want:     map[ha.SID][]ha.SID{"vm:101": {"vm:101", "vm:102"}},
-		},
-		"without a first member that is stopped": {
-			rules: trio,
-			services: map[ha.SID]*ha.ServiceStatus{
-				"vm:101": {State: ha.Stopped, Node: "node1"}, "vm:102": started("node1"), "vm:103": started("node1"),
-			},
-			want: map[ha.SID][]ha.SID{"vm:102": {"vm:102", "vm:103"}},
-		},
-		"without a member that is stopped": {
-			rules: trio,
-			services: map[ha.SID]*ha.ServiceStatus{
-				"vm:101": started("node1"), "vm:102": {State: ha.Stopped, Node: "node1"}, "vm:103": started("node1"),
-			},
-			want: map[ha.SID][]ha.SID{"vm:101": {"vm:101", "vm:103"}},
-		},
-		"not while a member moves": {
-			rules: trio,
-			services: map[ha.SID]*ha.ServiceStatus{
-				"vm:101": started("node1"), "vm:102": moving("node2", "node1"),
-				"vm:103": {State: ha.Relocate, Node: "node3", Target: "node1"},
-			},
-			want: map[ha.SID][]ha.SID{},
-		},
-		"not before all are on one node": {
-			rules:    trio,
-			services: map[ha.SID]*ha.ServiceStatus{"vm:101": started("node1"), "vm:102": started("node2"), "vm:103": started("node3")},
-			want:     map[ha.SID][]ha.SID{},
-		},
-		"without members that are not managed": {
-			rules:    trio,
-			services: map[ha.SID]*ha.ServiceStatus{"vm:101": started("node1"), "vm:103": started("node1")},
-			want:     map[ha.SID][]ha.SID{"vm:101": {"vm:101", "vm:103"}},
-		},
-		"a stopped member may be elsewhere": {
-			rules:    trio,
-			services: map[ha.SID]*ha.ServiceStatus{"vm:101": started("node1"), "vm:102": {State: ha.Stopped, Node: "node3"}},
-			want:     map[ha.SID][]ha.SID{"vm:101": {"vm:101"}},
-		},
-		"not one that must not be moved": {
-			services: map[ha.SID]*ha.ServiceStatus{"vm:101": started("node1"), "vm:102": started("node1")},
-			pinned:   []ha.SID{"vm:101"},
-			want:     map[ha.SID][]ha.SID{"vm:102": {"vm:102"}},
-		},
-		"and none that belongs to it": {
-			rules:    trio,
-			services: map[ha.SID]*ha.ServiceStatus{"vm:101": started("node1"), "vm:102": started("node1"), "vm:103": started("node1")},
-			pinned:   []ha.SID{"vm:102"},
-			want:     map[ha.SID][]ha.SID{},
-		},
-		"unless that one is stopped": {
-			rules: trio,
-			services: map[ha.SID]*ha.ServiceStatus{
-				"vm:101": started("node1"), "vm:102": {State: ha.Stopped, Node: "node1"}, "vm:103": started("node1"),
-			},
-			pinned: []ha.SID{"vm:102"},
-			want:   map[ha.SID][]ha.SID{"vm:101": {"vm:101", "vm:103"}},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := &Manager{services: test.services, rules: compile(t, test.rules, "node1", "node2", "node3")}
-			require.Equal(t, test.want, movable(m, test.pinned...).bundles())
-		})
-	}
-}
-
-func TestCandidatesForBalancing(t *testing.T) {
-	text := strings.Join([]string{
-		"node-affinity: some\n\tresources vm:1,vm:2\n\tnodes node1,node2\n",
-		"node-affinity: one\n\tresources vm:3\n\tnodes node1\n\tstrict 1\n",
-		"resource-affinity: pair\n\tresources vm:1,vm:2\n\taffinity positive\n",
-		"resource-affinity: apart\n\tresources vm:4,vm:5\n\taffinity negative\n",
-	}, "\n")
-	r, problems := hacfg.ParseRules("rules.cfg", []byte(text))
-	require.Empty(t, problems)
-	all := []string{"node1", "node2", "node3"}
-	m := &Manager{
-		lrms:  map[string]*lrm{"node1": {known: true}, "node2": {known: true}, "node3": {known: true}},
-		rules: rules.Compile(r, all),
-		services: map[ha.SID]*ha.ServiceStatus{
-			"vm:1": started("node1"), "vm:2": started("node1"), "vm:3": started("node1"),
-			"vm:4": started("node1"), "vm:5": started("node2"), "vm:6": {State: ha.Stopped, Node: "node1"},
-		},
-	}
-	now := movable(m)
-	now.usage = usage.NewBasic(all)
-	require.Equal(t, []usage.Candidate{
-		{Leader: "vm:1", Resources: []ha.SID{"vm:1", "vm:2"}, Nodes: []string{"node2"}},
-		// vm:3 cannot be moved to any node.
-		{Leader: "vm:4", Resources: []ha.SID{"vm:4"}, Nodes: []string{"node3"}},
-		{Leader: "vm:5", Resources: []ha.SID{"vm:5"}, Nodes: []string{"node3"}},
-	}, now.candidates())
-}
 
 // uneven returns a cluster whose first node carries the whole load: four guests
 // that use an eighth of the node each. Its imbalance is at the maximum.
@@ -147,7 +25,7 @@ func uneven(t *testing.T, kind string) (*fake, *Manager) {
 		f.figures[sid] = usage.ServiceStats{CPU: 1, MaxCPU: 1, Mem: 4 << 30, MaxMem: 4 << 30}
 	}
 	f.sizes["node1"] = usage.NodeStats{CPU: 4, MaxCPU: 8, Mem: 16 << 30, MaxMem: 32 << 30}
-	f.scheduling.Mode = SchedulerDynamic
+	f.scheduling.Mode = placement.SchedulerDynamic
 	f.scheduling.AutoRebalance.Enabled = true
 	return f, m
 }
@@ -162,7 +40,7 @@ func TestBalancingHoldsOnForSomeRounds(t *testing.T) {
 		"info: service 'vm:1': state changed from 'started' to 'migrate'  (node = node1, target = node2)",
 	}, f.rounds(t, m, 1))
 	require.Empty(t, f.rounds(t, m, 5), "not while something moves")
-	require.Zero(t, m.unevenRounds)
+	require.Zero(t, m.memory.Uneven)
 }
 
 func TestBalancingCountsRoundsInARow(t *testing.T) {
@@ -189,8 +67,8 @@ func TestBalancing(t *testing.T) {
 		"by brute force":                    {change: func(*fake) {}, want: toNode2},
 		"by TOPSIS":                         {change: func(f *fake) { f.scheduling.AutoRebalance.Method = usage.TOPSIS }, want: toNode2},
 		"by a method not known":             {change: func(f *fake) { f.scheduling.AutoRebalance.Method = "levitate" }},
-		"by what is configured":             {change: func(f *fake) { f.scheduling.Mode = SchedulerStatic }, want: toNode2},
-		"not by number":                     {change: func(f *fake) { f.scheduling.Mode = SchedulerBasic }},
+		"by what is configured":             {change: func(f *fake) { f.scheduling.Mode = placement.SchedulerStatic }, want: toNode2},
+		"not by number":                     {change: func(f *fake) { f.scheduling.Mode = placement.SchedulerBasic }},
 		"not by a mode not known":           {change: func(f *fake) { f.scheduling.Mode = "levitate" }},
 		"of containers":                     {kind: "ct", change: func(*fake) {}, want: container},
 		"only where it is enabled":          {change: func(f *fake) { f.scheduling.AutoRebalance.Enabled = false }},
@@ -232,7 +110,7 @@ func TestBalancing(t *testing.T) {
 // all the time.
 func TestBalancingWithoutAnyLimitIsOff(t *testing.T) {
 	f, m := uneven(t, "vm")
-	f.scheduling.AutoRebalance = AutoRebalance{Enabled: true, Hold: 1, Method: usage.BruteForce}
+	f.scheduling.AutoRebalance = placement.AutoRebalance{Enabled: true, Hold: 1, Method: usage.BruteForce}
 	f.rounds(t, m, 1)
 	const warning = "warning: auto-rebalance threshold and margin both 0%, skipping load balancing -" +
 		" set at least one to a positive value to avoid migration churn"
@@ -249,13 +127,13 @@ func TestTheStatusTellsTheImbalance(t *testing.T) {
 	f.commands = "disarm-ha freeze"
 	f.rounds(t, m, 2)
 	require.InDelta(t, 1, *f.manager.Imbalance, 1e-9)
-	f.scheduling.Mode = SchedulerBasic
+	f.scheduling.Mode = placement.SchedulerBasic
 	f.rounds(t, m, 1)
 	require.Zero(t, *f.manager.Imbalance)
 
 	// The imbalance is different each time the nodes are measured. That alone
 	// is no reason to write the status.
-	f.scheduling.Mode = SchedulerDynamic
+	f.scheduling.Mode = placement.SchedulerDynamic
 	f.taken()
 	require.NoError(t, m.ExtraRound())
 	require.NotContains(t, f.taken(), "write manager status")
@@ -268,11 +146,9 @@ func TestBalancingAtItsLimits(t *testing.T) {
 	opts := &f.scheduling.AutoRebalance
 	opts.Hold, opts.Threshold = 1, 200
 	f.rounds(t, m, 1)
-	r := movable(m)
-	require.NoError(t, r.rebuildUsage())
-	imbalance := r.usage.Imbalance()
-	found, ok, err := r.usage.BestMigration(opts.Method, r.candidates())
-	require.NoError(t, err)
+	p := placer(t, m)
+	imbalance := p.Usage.Imbalance()
+	found, _, ok := p.Rebalance(*opts)
 	require.True(t, ok)
 	gain := (imbalance - found.Imbalance) / imbalance
 

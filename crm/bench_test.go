@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -42,7 +43,7 @@ func benchSID(guest int) ha.SID  { return ha.SID(fmt.Sprintf("vm:%d", 10_000+gue
 // newBenchEnv distributes the guests evenly over the nodes. All of them are
 // running, and each LRM has just reported on all orders, so each service gets a
 // new order, as in a real cluster without changes.
-func newBenchEnv(tb testing.TB, mode SchedulerMode, rules bool) (*benchEnv, *Manager) {
+func newBenchEnv(tb testing.TB, mode placement.SchedulerMode, rules bool) (*benchEnv, *Manager) {
 	tb.Helper()
 	var nodes []string
 	for i := range benchNodes {
@@ -115,7 +116,7 @@ func benchRuleText() string {
 // BenchmarkRound measures a round of a cluster in which nothing changes,
 // including the encoding of the status.
 func BenchmarkRound(b *testing.B) {
-	for _, mode := range []SchedulerMode{SchedulerBasic, SchedulerStatic, SchedulerDynamic} {
+	for _, mode := range []placement.SchedulerMode{placement.SchedulerBasic, placement.SchedulerStatic, placement.SchedulerDynamic} {
 		for _, rules := range []int{0, benchRules} {
 			b.Run(fmt.Sprintf("%s/rules=%d", mode, rules), func(b *testing.B) {
 				_, m := newBenchEnv(b, mode, rules > 0)
@@ -136,18 +137,17 @@ func BenchmarkBalancing(b *testing.B) {
 	for _, method := range []usage.Method{usage.BruteForce, usage.TOPSIS} {
 		for _, rules := range []int{0, benchRules} {
 			b.Run(fmt.Sprintf("%s/rules=%d", method, rules), func(b *testing.B) {
-				e, m := newBenchEnv(b, SchedulerDynamic, rules > 0)
+				e, m := newBenchEnv(b, placement.SchedulerDynamic, rules > 0)
 				stats := e.sizes[benchNode(0)]
 				stats.CPU = stats.MaxCPU
 				e.sizes[benchNode(0)] = stats
-				e.scheduling.AutoRebalance = AutoRebalance{Enabled: true, Hold: 1, Margin: 100, Method: method}
+				e.scheduling.AutoRebalance = placement.AutoRebalance{Enabled: true, Hold: 1, Margin: 100, Method: method}
 				require.NoError(b, m.Round())
-				r := movable(m)
-				require.NoError(b, r.rebuildUsage())
-				require.Positive(b, r.usage.Imbalance())
+				p := placer(b, m)
+				require.Positive(b, p.Usage.Imbalance())
 				b.ReportAllocs()
 				for b.Loop() {
-					r.balance()
+					p.Rebalance(e.scheduling.AutoRebalance)
 				}
 			})
 		}
@@ -157,14 +157,14 @@ func BenchmarkBalancing(b *testing.B) {
 // BenchmarkRecoveryRound measures the round in which the services of lost nodes get new ones, without
 // the moves of their configurations.
 func BenchmarkRecoveryRound(b *testing.B) {
-	for _, mode := range []SchedulerMode{SchedulerBasic, SchedulerDynamic} {
+	for _, mode := range []placement.SchedulerMode{placement.SchedulerBasic, placement.SchedulerDynamic} {
 		for _, nodes := range []int{1, 4, 15} {
 			b.Run(fmt.Sprintf("%s/lost=%d", mode, nodes*benchGuests/benchNodes), func(b *testing.B) {
 				for b.Loop() {
 					b.StopTimer()
 					e, m := newBenchEnv(b, mode, true)
 					e.onLog, e.agentLock = nil, func(string) bool { return true }
-					m.Record = func(history.Event) {}
+					m.journal.cfg.Record = func(history.Event) {}
 					for i := range nodes {
 						e.members[benchNode(1+2*i)] = false
 					}

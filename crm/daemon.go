@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 
+	"pveha/crm/decide"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -19,10 +20,9 @@ const (
 	// fenced, so that the master gets its lock soon after it expires. The Perl stack
 	// has no such rounds.
 	fencingRoundTime = 2
-	// quorumWait is the pause without quorum or work, in seconds. A slave of the Perl
-	// stack tries for the lock for as long.
-	quorumWait = 5
-	// eventWait is the same when the CRM relies on events.
+	// slaveRoundTime is the least time between two full rounds of any other CRM.
+	slaveRoundTime = 5
+	// eventWait is the pause without quorum or work, in seconds. An event ends it.
 	eventWait = 10
 	// retryWait is the pause of a slave while the manager lock may expire, in seconds.
 	retryWait = 1
@@ -43,19 +43,18 @@ type Config struct {
 	Record history.Sink
 	// Observer follows the rounds of the master. Nil: none.
 	Observer Observer
-	// MigrateOptions are the options of a migration that each type of service knows. Nil:
-	// [ha.GuestOptions].
-	MigrateOptions map[string][]string
-	// StatusSize is how many bytes the manager status may have. Zero: [ha.MaxStatusSize].
-	StatusSize int
-	// Stack selects whether the CRM decides as the Perl stack does.
-	//
-	// As [ha.Native] it fences sooner. A slave watches which nodes are online: when a
-	// node died together with the master, the next master need not wait for the whole
-	// fence delay again. The master tries for the lock of a dead node every other
-	// second. A CRM without work relies on events and looks for work only every ten
-	// seconds, and so does a slave while another node holds the manager lock.
-	Stack ha.Stack
+	decide.Limits
+}
+
+// Observer follows the work of a master. It must not change what it gets, nor keep a status.
+type Observer interface {
+	// TookOver is called with the status from which a new master goes on.
+	TookOver(status *ha.ManagerStatus)
+	// Wrote is called after a status was written that differs from the last one.
+	Wrote(status *ha.ManagerStatus)
+	// RoundEnded is called with what a round went by, which is nil if it has not decided. After an error the
+	// master may know more than the status has.
+	RoundEnded(in *decide.Inputs, err error)
 }
 
 // CRM is the cluster resource manager of one node.
@@ -74,15 +73,15 @@ type CRM struct {
 	refreshed bool // the view of the cluster file system is consistent
 	stopping  bool
 
-	// seen is when each node was online last. It is empty without quorum, and unless the
-	// stack is native.
+	// seen is when each node was online last. It is empty without quorum. So when a node died together
+	// with the master, the next master need not wait for the whole fence delay again.
 	seen        nodestate.Sightings
 	seenUpdated ha.Epoch
 	// returned has the nodes whose agent lock this node has certainly released, see
 	// returnLocks.
 	returned map[string]bool
 	prover   *prover
-	takeover takeover
+	takeover *takeover
 
 	abstainUntil  ha.Epoch // see giveWayIfStuck
 	gaveWayNotice ha.Epoch // when it last sent a notice of that
@@ -98,7 +97,8 @@ func New(env Env, cfg Config) *CRM {
 	}
 	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.Sightings{}, returned: map[string]bool{}, complaints: complaints{}}
 	c.lock, c.prover = c.newLease(), newProver(env)
-	if w, waits := env.(Waiter); waits && cfg.native() {
+	c.takeover = &takeover{env: env, prover: c.prover, record: cfg.Record, look: func() { c.look() }}
+	if w, waits := env.(Waiter); waits {
 		w.WhileWaiting(c.lock.Progress) // only the master changes the configuration
 	}
 	c.logState(ha.CRMWaitForQuorum)
@@ -112,9 +112,6 @@ func randomUID(ha.ServiceState) string {
 	rand.Read(b[:]) // never fails
 	return base64.RawStdEncoding.EncodeToString(b[:])
 }
-
-// native reports whether the CRM decides for itself, and not as the Perl stack.
-func (cfg Config) native() bool { return cfg.Stack == ha.Native }
 
 // State returns the daemon's state.
 func (c *CRM) State() ha.CRMState { return c.state }
@@ -143,7 +140,9 @@ func (c *CRM) Iterate() (alive bool, err error) {
 		clear(c.complaints)
 	}
 	c.watchNodes()
-	c.readFencing()
+	if len(c.seen) > 0 && (c.full || c.state != ha.CRMMaster) {
+		c.prover.readConfig()
+	}
 	if c.state == ha.CRMMaster && !c.full && !c.stopping && (!c.refreshed || !c.env.Quorate()) {
 		// Only a full round decides whether quorum is lost: an event must not make the
 		// master give up sooner than it would without.
@@ -156,16 +155,13 @@ func (c *CRM) Iterate() (alive bool, err error) {
 	}
 	switch c.state {
 	case ha.CRMWaitForQuorum:
-		wait := ha.Epoch(quorumWait)
-		if c.cfg.native() {
-			wait = eventWait
-		}
-		c.sleepUntil(c.env.Monotonic() + wait)
+		c.sleepUntil(c.env.Monotonic() + eventWait)
 		return true, nil
 	case ha.CRMSlave:
-		if c.lockHeldElsewhere() {
+		// ManagerLockKept turns false before the lock of a dead holder expires, so that no second is lost then.
+		if c.env.ManagerLockKept() {
 			c.sleepUntil(c.env.Monotonic() + eventWait)
-		} else if c.cfg.native() { // otherwise the tries for the lock were the pause
+		} else {
 			c.sleepUntil(c.env.Monotonic() + retryWait)
 		}
 		return true, nil
@@ -189,20 +185,20 @@ func (c *CRM) roundTime() ha.Epoch {
 	if c.state == ha.CRMMaster {
 		return masterRoundTime
 	}
-	return quorumWait
+	return slaveRoundTime
 }
 
 func (c *CRM) changeState() {
 	switch c.state {
 	case ha.CRMWaitForQuorum, ha.CRMSlave:
-		switch current := c.refreshed && c.current(); {
+		switch current := c.refreshed && c.env.Current(); {
 		case c.abstains() || !c.hasWork():
 			c.enter(ha.CRMWaitForQuorum)
 		case !current:
 			c.enter(ha.CRMWaitForQuorum)
-			c.switchOffAwaited()
+			c.takeover.switchOffAwaited()
 		default:
-			c.replaceLostMaster()
+			c.takeover.replaceLostMaster()
 			c.becomeMasterOr(ha.CRMSlave)
 		}
 	case ha.CRMLostManagerLock:
@@ -215,9 +211,6 @@ func (c *CRM) changeState() {
 	}
 }
 
-// current reports whether this node has proof that its files are not old. The Perl stack needs none.
-func (c *CRM) current() bool { return !c.cfg.native() || c.env.Current() }
-
 func (c *CRM) becomeMasterOr(other ha.CRMState) {
 	if c.takeLock() {
 		c.enter(ha.CRMMaster)
@@ -227,8 +220,8 @@ func (c *CRM) becomeMasterOr(other ha.CRMState) {
 }
 
 func (c *CRM) stayMaster() {
-	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.hasRival()
-	if !c.full && !c.stopping && !rival && c.current() {
+	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.file.hasRival()
+	if !c.full && !c.stopping && !rival && c.env.Current() {
 		return // the lock was taken less than ten seconds ago, and lives for 120
 	}
 	if !c.takeLock() {
@@ -279,15 +272,15 @@ func (c *CRM) enter(state ha.CRMState) {
 }
 
 func (c *CRM) takeOver() (*Manager, error) {
-	m, err := newManager(c.env, c.cfg, c.lock)
-	if err != nil {
-		return nil, err
+	seen := c.seen
+	if c.env.Monotonic()-c.seenUpdated > maxSeenGap {
+		seen = nil
 	}
-	m.fencing.returned, m.prover = c.returned, c.prover
-	if c.env.Monotonic()-c.seenUpdated <= maxSeenGap {
-		m.nodes.Remember(c.seen)
+	m, err := newManager(c.env, c.cfg, c.lock, c.prover, seen)
+	if err == nil {
+		m.fencer.returned = c.returned
 	}
-	return m, nil
+	return m, err
 }
 
 func (c *CRM) logState(state ha.CRMState) {

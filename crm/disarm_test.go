@@ -17,7 +17,7 @@ func calmServices() map[ha.SID]*ha.ServiceStatus {
 		ha.Stopped, ha.RequestStop, ha.RequestStart, ha.RequestStartBalance, ha.Started, ha.Freeze, ha.Error,
 	} {
 		services[ha.SID("vm:"+string(state))] = &ha.ServiceStatus{
-			State: state, Node: "node2", UID: "old", Running: true, Cmd: []string{taskStop, "1"},
+			State: state, Node: "node2", UID: "old", Running: true, Cmd: []string{"stop", "1"},
 			FailedNodes: []string{"node1"}, MaintenanceNode: "node3",
 		}
 	}
@@ -108,7 +108,7 @@ func TestDisarmWaitsForWhatMustNotBeLeftHalfWay(t *testing.T) {
 		"vm:3": {State: ha.Migrate, Node: "node1", Target: "node2", UID: "move"}, "vm:4": {State: ha.Relocate, Node: "node1", Target: "node2"},
 		"vm:5": {State: ha.RequestStart, Node: "node1"},
 	})
-	m.Stack = ha.Perl // it relies on the lock alone
+	f.trustLocks(m)
 	f.rules = "node-affinity: home\n\tresources vm:2\n\tnodes node3\n\tstrict 1\n"
 	f.members["node3"] = false
 	f.commands = "disarm-ha freeze"
@@ -125,6 +125,7 @@ func TestDisarmWaitsForWhatMustNotBeLeftHalfWay(t *testing.T) {
 	f.guest("vm:6", "node1", ha.RequestStarted)
 	delete(f.services, "vm:5")
 	f.report("node1", "move", ha.ExitSuccess)
+	deferred = slices.Delete(deferred, 1, 2) // no node may have it, so it is stopped
 	require.Subset(t, f.rounds(t, m, 1), append(deferred,
 		"info: service 'vm:3': state changed from 'migrate' to 'started'  (node = node2)"))
 	require.NotContains(t, f.manager.ServiceStatus, ha.SID("vm:6"), "services come and go when it is armed")
@@ -133,13 +134,14 @@ func TestDisarmWaitsForWhatMustNotBeLeftHalfWay(t *testing.T) {
 	f.agentLock = func(string) bool { return true }
 	f.report("node1", "", ha.ExitSuccess)
 	f.rules = ""
-	m.services["vm:4"].UID = "moved"
+	m.entries()["vm:4"].UID = "moved"
 	f.report("node1", "moved", ha.ExitError)
 	f.rounds(t, m, 1)
 	f.rounds(t, m, 1)
-	for _, sid := range []ha.SID{"vm:1", "vm:2", "vm:3", "vm:4", "vm:5"} {
+	for _, sid := range []ha.SID{"vm:1", "vm:3", "vm:4", "vm:5"} {
 		require.Equal(t, ha.Freeze, f.manager.ServiceStatus[sid].State)
 	}
+	require.Equal(t, ha.Stopped, f.manager.ServiceStatus["vm:2"].State, "it is parked while its node is away")
 	require.False(t, m.FullyDisarmed())
 	for _, node := range []string{"node1", "node2"} { // node3 does not count
 		f.setMode(node, ha.ModeDisarm)
@@ -206,7 +208,7 @@ func TestArmAfterIgnoreLeavesTheNewNodeOfAFencedServiceAlone(t *testing.T) {
 	for _, state := range []ha.ServiceState{ha.Fence, ha.Recovery} {
 		t.Run(string(state), func(t *testing.T) {
 			f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: state, Node: "node3"}})
-			m.Stack = ha.Perl // it relies on the lock alone
+			f.trustLocks(m)
 			f.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node1,node3\n\tstrict 1\n"
 			f.members["node3"] = false
 			f.guest("vm:1", "node2", ha.RequestStarted)
@@ -256,7 +258,7 @@ func TestArmAfterFreezeKeepsThePlaces(t *testing.T) {
 
 func TestDisarmModeThatIsNotKnownStopsTheRound(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.RequestStart, Node: "node1"}})
-	m.status.Disarm = &ha.Disarm{Mode: "levitate", State: ha.Disarming}
+	m.file.status.Disarm = &ha.Disarm{Mode: "levitate", State: ha.Disarming}
 	require.NoError(t, m.Round())
 	require.Equal(t, []string{"err: unknown disarm-mode 'levitate', ignoring"}, f.taken(), "and nothing is written")
 	f.commands = "arm-ha"

@@ -1,10 +1,9 @@
-// Package crm is the cluster resource manager, the daemon that runs on every node.
-// One of them is master. It decides for all services of the cluster, and writes its
-// decisions to manager_status.
+// Package crm is the cluster resource manager, the daemon that runs on every node. One of them is master.
+// It gathers what package decide goes by, carries out what that returns, and writes manager_status.
+// Package proof tells it which nodes are dead.
 //
-// The package has no clock, goroutine or file of its own: they are in Env. The
-// daemon, the simulator and the tests all call [CRM.Iterate]. [Manager.Round] is one
-// round of the master, and [Lifecycle] lists how a service may change its state.
+// The package has no clock, goroutine or file of its own: they are in [Env]. The daemon, the simulator and
+// the tests all call [CRM.Iterate]. [Manager.Round] is one round of the master.
 //
 // There is a full round every ten seconds, as in the Perl stack. Events bring extra
 // rounds in between, which decide and act like any other. Only full rounds do what is

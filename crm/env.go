@@ -3,9 +3,11 @@ package crm
 import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
+	"pveha/crm/feasible"
 	"pveha/crm/fence"
+	"pveha/crm/gather"
 	"pveha/crm/nodestate"
-	"pveha/crm/usage"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 )
@@ -22,13 +24,13 @@ type Env interface {
 	Rules
 	Settings
 	policy.Source
-	Advisors
+	feasible.Advisors
 	Locks
 	EarlyLocks
 	fence.Agents
 	WatchdogOpener
 	Recovery
-	Stats
+	gather.Stats
 	Notifier
 }
 
@@ -96,7 +98,7 @@ type Rules interface {
 
 // Settings are those of the administrator for the whole cluster.
 type Settings interface {
-	Scheduling() (Scheduling, error)
+	Scheduling() (placement.Scheduling, error)
 	// Fencing returns an error only if a file cannot be read. An unusable fence.cfg counts
 	// as one without devices.
 	Fencing() (fence.Config, error)
@@ -127,7 +129,10 @@ type Waiter interface {
 // death, and must have refreshed a lock of its own since. A lock is broken only if it still
 // has the given stamp.
 type EarlyLocks interface {
-	fence.Witness
+	// These three are for a [fence.Look].
+	MembersVersion() (fence.MembersVersion, error)
+	AgentLockStamp(node string) (ha.Epoch, error)
+	ManagerLockStamp() (ha.Epoch, error)
 	// BreakAgentLock takes the agent lock of a node. Only the master may call it.
 	BreakAgentLock(node string, stamp ha.Epoch) bool
 	// BreakManagerLock takes the manager lock. Only the holder of the takeover lock may
@@ -152,16 +157,6 @@ type Recovery interface {
 	// Steal moves the configuration of the guest from one node to another. It returns an
 	// error when the configuration is not on the first.
 	Steal(sid ha.SID, from, to string) error
-}
-
-// Stats has the figures of nodes and guests for the schedulers. Guests outside of HA are
-// included.
-type Stats interface {
-	BasicServices() (map[ha.SID]usage.Service, error)
-	StaticServices() (map[ha.SID]usage.Service, error)
-	DynamicServices() (map[ha.SID]usage.Service, error)
-	StaticNodes() (map[string]usage.NodeStats, error)
-	DynamicNodes() (map[string]usage.NodeStats, error)
 }
 
 // Notifier sends notifications to the administrators.

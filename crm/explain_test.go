@@ -6,12 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
 // explained runs some rounds of a master, so that it knows all services, and
 // then asks for an explanation.
-func explained(t *testing.T, f *fake, rounds int, sid ha.SID) *Explanation {
+func explained(t *testing.T, f *fake, rounds int, sid ha.SID) *rationale.Explanation {
 	t.Helper()
 	m, err := newMaster(f, f.config())
 	require.NoError(t, err)
@@ -19,13 +20,13 @@ func explained(t *testing.T, f *fake, rounds int, sid ha.SID) *Explanation {
 		require.NoError(t, m.Round())
 	}
 	f.taken()
-	e, err := Explain(f, sid)
+	e, err := rationale.Explain(f, sid)
 	require.NoError(t, err)
 	require.Empty(t, f.taken(), "an explanation has no effect")
 	return e
 }
 
-func verdictOf(t *testing.T, e *Explanation, node string) Verdict {
+func verdictOf(t *testing.T, e *rationale.Explanation, node string) rationale.Verdict {
 	t.Helper()
 	for _, v := range e.Nodes {
 		if v.Node == node {
@@ -33,7 +34,7 @@ func verdictOf(t *testing.T, e *Explanation, node string) Verdict {
 		}
 	}
 	t.Fatalf("nothing is said of %s", node)
-	return Verdict{}
+	return rationale.Verdict{}
 }
 
 func TestExplainWithoutRules(t *testing.T) {
@@ -206,25 +207,21 @@ func TestExplainTogether(t *testing.T) {
 	require.Equal(t, []string{"rule 'pair' keeps it together with vm:101, which is elsewhere"}, verdictOf(t, e, "n2").Says)
 }
 
-// There is a text for every state.
-func TestExplainEveryState(t *testing.T) {
-	for _, edge := range Lifecycle {
-		require.NotEmpty(t, stateReasons[edge.To], edge.To)
-	}
+func TestExplainAMove(t *testing.T) {
 	f := newFake("n1", "n2")
 	f.guest("vm:100", "n1", ha.RequestStarted)
 	f.manager = &ha.ManagerStatus{ServiceStatus: map[ha.SID]*ha.ServiceStatus{
 		"vm:100": {State: ha.Migrate, Node: "n1", Target: "n2"},
 	}}
-	e, err := Explain(f, "vm:100")
+	e, err := rationale.Explain(f, "vm:100")
 	require.NoError(t, err)
 	require.Equal(t, []string{"it moves from 'n1' to 'n2' while it runs"}, e.Because)
 }
 
 func TestExplainUnknownService(t *testing.T) {
 	f := newFake("n1")
-	_, err := Explain(f, "vm:999")
-	require.ErrorIs(t, err, ErrNotManaged)
+	_, err := rationale.Explain(f, "vm:999")
+	require.ErrorIs(t, err, rationale.ErrNotManaged)
 	require.EqualError(t, err, "service 'vm:999': not managed by HA")
 
 	f.guest("vm:100", "n1", ha.RequestStarted) // configured, but no master has seen it yet
@@ -238,9 +235,9 @@ func TestExplainUnknownService(t *testing.T) {
 		f.quorate, f.manager = true, &ha.ManagerStatus{MasterNode: "n1", Timestamp: f.Now()}
 		f.want("vm:100", ha.RequestStarted)
 		prepare()
-		_, err = Explain(f, "vm:100")
-		require.ErrorIs(t, err, ErrNotTakenUp)
+		_, err = rationale.Explain(f, "vm:100")
+		require.ErrorIs(t, err, rationale.ErrNotTakenUp)
 		require.ErrorContains(t, err, want)
-		require.NotContains(t, err.Error(), ErrNotManaged.Error())
+		require.NotContains(t, err.Error(), rationale.ErrNotManaged.Error())
 	}
 }

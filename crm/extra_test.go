@@ -69,14 +69,14 @@ func TestExtraRoundsDoNotRenewTheOrderOfAServiceThatRuns(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Started, Node: "node1", UID: "o"}})
 	f.report("node1", "o", ha.ExitSuccess)
 	f.extra(t, m, 1)
-	first := m.services["vm:1"].UID
+	first := m.entries()["vm:1"].UID
 	require.NotEqual(t, "o", first, "the first success is news")
-	require.True(t, m.services["vm:1"].Running)
+	require.True(t, m.entries()["vm:1"].Running)
 	f.report("node1", first, ha.ExitSuccess)
 	f.extra(t, m, 3)
-	require.Equal(t, first, m.services["vm:1"].UID)
+	require.Equal(t, first, m.entries()["vm:1"].UID)
 	f.rounds(t, m, 1)
-	require.NotEqual(t, first, m.services["vm:1"].UID)
+	require.NotEqual(t, first, m.entries()["vm:1"].UID)
 }
 
 // A failure is handled only once, in whichever round it is reported.
@@ -89,7 +89,7 @@ func TestExtraRoundsJudgeAFailureOnce(t *testing.T) {
 	f.configure("vm:1", cfg)
 	f.report("node3", "o", ha.ExitError)
 	require.Len(t, f.extra(t, m, 4), 2)
-	require.Equal(t, []string{"node1", "node2", "node3"}, m.services["vm:1"].FailedNodes)
+	require.Equal(t, []string{"node1", "node2", "node3"}, m.entries()["vm:1"].FailedNodes)
 }
 
 func TestExtraRoundsComplainOnce(t *testing.T) {
@@ -116,19 +116,19 @@ func TestExtraRoundsCountNothing(t *testing.T) {
 	f.scheduling.AutoRebalance.Enabled = true
 	f.extra(t, m, 30)
 	require.Equal(t, groupFirstTry, m.groups.wait)
-	require.Zero(t, m.unevenRounds)
+	require.Zero(t, m.memory.Uneven)
 	require.NotContains(t, f.rounds(t, m, 2), startGroups)
 	require.Contains(t, f.rounds(t, m, 1), startGroups)
 
 	f, m = uneven(t, "vm")
 	f.rounds(t, m, 2)
-	require.Equal(t, 2, m.unevenRounds)
+	require.Equal(t, 2, m.memory.Uneven)
 	f.extra(t, m, 20)
 	busy := f.sizes["node1"]
 	f.sizes["node1"] = f.sizes["node2"] // for a moment between two full rounds
 	f.extra(t, m, 1)
 	f.sizes["node1"] = busy
-	require.Equal(t, 2, m.unevenRounds)
+	require.Equal(t, 2, m.memory.Uneven)
 	require.NotEmpty(t, f.rounds(t, m, 1))
 }
 

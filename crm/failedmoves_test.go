@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
@@ -23,7 +24,7 @@ func failMoves(t *testing.T, f *fake, m *Manager, n int) (pauses []ha.Epoch) {
 	for last, end := ha.Epoch(0), f.now+10000; n > 0; f.now++ {
 		require.Less(t, f.now, end)
 		require.NoError(t, m.ExtraRound())
-		if s := m.services["vm:1"]; s.State == ha.Migrate {
+		if s := m.entries()["vm:1"]; s.State == ha.Migrate {
 			f.report("node1", s.UID, ha.ExitError)
 			require.NoError(t, m.ExtraRound())
 			if last != 0 {
@@ -38,9 +39,9 @@ func failMoves(t *testing.T, f *fake, m *Manager, n int) (pauses []ha.Epoch) {
 func TestAMoveThatKeepsFailingIsTriedWithGrowingPauses(t *testing.T) {
 	f, m := failingBack(t)
 	require.Equal(t, []ha.Epoch{10, 20, 40, 80, 160, 320, 600, 600}, failMoves(t, f, m, 9))
-	require.Equal(t, ha.Started, m.services["vm:1"].State, "it is kept running meanwhile")
+	require.Equal(t, ha.Started, m.entries()["vm:1"].State, "it is kept running meanwhile")
 
-	e, err := Explain(f, "vm:1")
+	e, err := rationale.Explain(f, "vm:1")
 	require.NoError(t, err)
 	const says = "the move to 'node2' has failed 9 times in a row, and the master does not try it again for 9m59s; " +
 		"the journal of pve-ha-lrm on 'node1' says why"
@@ -51,7 +52,7 @@ func TestAMoveThatKeepsFailingIsTriedWithGrowingPauses(t *testing.T) {
 	require.NoError(t, err)
 	m = f.master(t)
 	f.rounds(t, m, 5)
-	require.Equal(t, ha.Started, m.services["vm:1"].State, "the next master goes on with the pause")
+	require.Equal(t, ha.Started, m.entries()["vm:1"].State, "the next master goes on with the pause")
 }
 
 func TestWhatEndsThePauseOfAMove(t *testing.T) {
@@ -64,22 +65,13 @@ func TestWhatEndsThePauseOfAMove(t *testing.T) {
 		f, m := failingBack(t)
 		failMoves(t, f, m, 6)
 		f.rounds(t, m, 2)
-		require.Equal(t, ha.Started, m.services["vm:1"].State, name)
+		require.Equal(t, ha.Started, m.entries()["vm:1"].State, name)
 		change(f)
 		f.rounds(t, m, 1)
-		require.Equal(t, ha.Migrate, m.services["vm:1"].State, name)
+		require.Equal(t, ha.Migrate, m.entries()["vm:1"].State, name)
 
-		f.report("node1", m.services["vm:1"].UID, ha.ExitSuccess)
+		f.report("node1", m.entries()["vm:1"].UID, ha.ExitSuccess)
 		f.rounds(t, m, 1)
-		require.Nil(t, m.services["vm:1"].FailedMoves, name)
+		require.Nil(t, m.entries()["vm:1"].FailedMoves, name)
 	}
-}
-
-func TestTheBalancerKeepsThePause(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node1")})
-	m.services["vm:1"].FailedMoves = map[string]ha.FailedMove{"node2": {Count: 5, Time: f.now - firstMovePause}}
-	f.rounds(t, m, 1)
-	r := loaded(t, m)
-	r.configured = f.services
-	require.Equal(t, []string{"node3"}, r.candidates()[0].Nodes)
 }

@@ -17,7 +17,7 @@ type fakeAdvisor struct {
 	questions []feasible.Question
 }
 
-func (f *fake) Advisor() Advisor { return &f.advisor }
+func (f *fake) Advisor() feasible.Advisor { return &f.advisor }
 
 func (a *fakeAdvisor) Ask(q feasible.Question) feasible.Answer {
 	a.questions = append(a.questions, q)

@@ -13,6 +13,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
@@ -48,7 +49,7 @@ type fake struct {
 	edits      int // of services, for the digest
 	rules      string
 	groups     string
-	scheduling Scheduling
+	scheduling placement.Scheduling
 	guestLocks map[ha.SID]string
 	figures    map[ha.SID]usage.ServiceStats // of the guests
 	sizes      map[string]usage.NodeStats    // of the nodes
@@ -89,7 +90,7 @@ func newFake(nodes ...string) *fake {
 		now: 1000, node: nodes[0], quorate: true,
 		members: map[string]bool{}, version: map[string]string{},
 		lrms: map[string]*ha.LRMStatus{}, services: map[ha.SID]ha.ServiceConfig{},
-		scheduling: DefaultScheduling(),
+		scheduling: placement.DefaultScheduling(),
 		guestLocks: map[ha.SID]string{},
 		figures:    map[ha.SID]usage.ServiceStats{}, sizes: map[string]usage.NodeStats{},
 		managerLock:  func() bool { return true },
@@ -370,8 +371,8 @@ func (f *fake) DeleteGroups() error {
 	})
 }
 
-func (f *fake) Scheduling() (Scheduling, error) {
-	return get(f, "Scheduling", func() Scheduling { return f.scheduling })
+func (f *fake) Scheduling() (placement.Scheduling, error) {
+	return get(f, "Scheduling", func() placement.Scheduling { return f.scheduling })
 }
 
 // master returns a manager that has read the current state of the cluster.
@@ -384,5 +385,5 @@ func (f *fake) master(t testing.TB) *Manager {
 
 // newMaster returns a manager whose lock can always be refreshed.
 func newMaster(env Env, cfg Config) (*Manager, error) {
-	return newManager(env, cfg, lease.New(env, lease.Config{Refresh: func() bool { return true }}))
+	return newManager(env, cfg, lease.New(env, lease.Config{Refresh: func() bool { return true }}), newProver(env), nil)
 }

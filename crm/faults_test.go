@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/sample"
@@ -205,7 +206,7 @@ var toleratedFailures = map[string]string{
 // Any other failure ends the round with an error before the status is written.
 func TestFailureEndsTheRoundWithAnError(t *testing.T) {
 	tolerated, lockLost := map[string]bool{}, false
-	for _, mode := range []SchedulerMode{SchedulerBasic, SchedulerStatic, SchedulerDynamic} {
+	for _, mode := range []placement.SchedulerMode{placement.SchedulerBasic, placement.SchedulerStatic, placement.SchedulerDynamic} {
 		for _, kind := range []string{"groups", "recovery"} {
 			h, err := roundFailing(t, kind, mode, 0)
 			require.NoError(t, err)
@@ -239,7 +240,7 @@ func TestFailureEndsTheRoundWithAnError(t *testing.T) {
 
 // roundFailing runs one round in which call n fails. In the round, groups are
 // replaced or services are recovered, and a service is stopped by command.
-func roundFailing(t *testing.T, kind string, mode SchedulerMode, n int) (*faultRun, error) {
+func roundFailing(t *testing.T, kind string, mode placement.SchedulerMode, n int) (*faultRun, error) {
 	t.Helper()
 	h := newHistory()
 	h.scheduling.Mode = mode

@@ -77,23 +77,15 @@ func TestANodeThatReturnsWhileARoundHangsIsNotFenced(t *testing.T) {
 	}
 }
 
-func TestLocksThatARestartCannotRemoveAreKept(t *testing.T) {
-	for _, lock := range []string{"backup", "mounted", "migrate", "clone", "rollback", "snapshot", "snapshot-delete", "suspending", "suspended"} {
-		require.Contains(t, removableLocks, lock)
-	}
-	require.Len(t, removableLocks, 9)
-	require.NotContains(t, removableLocks, "create", "the disk of such a guest is not complete")
-}
-
 func TestLockOfANodeIsAskedForOnceForAllItsServices(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
 		"vm:1": {State: ha.Fence, Node: "node2"}, "vm:2": {State: ha.Fence, Node: "node3"}, "vm:3": {State: ha.Fence, Node: "node2"},
 	})
-	m.Stack = ha.Perl // it relies on the lock alone
+	f.trustLocks(m)
 	f.members["node2"], f.members["node3"] = false, false
 	require.NoError(t, m.Round())
 	require.Equal(t, []string{
-		"notify: FENCE: Try to fence node 'node2'", "agent lock of node2: no",
+		"notify: FENCE: Try to fence node 'node2'", "write manager status", "agent lock of node2: no",
 		"notify: FENCE: Try to fence node 'node3'", "agent lock of node3: no", "write manager status",
 	}, f.effects())
 }
@@ -102,7 +94,7 @@ func TestLockOfANodeIsAskedForOnceForAllItsServices(t *testing.T) {
 // node.
 func TestFencingOfOneNodeDoesNotFreeTheServicesOfAnother(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node2"}, "vm:2": {State: ha.Fence, Node: "node3"}})
-	m.Stack = ha.Perl // it relies on the lock alone
+	f.trustLocks(m)
 	f.members["node2"], f.members["node3"] = false, false
 	f.agentLock = func(node string) bool { return node == "node3" }
 	f.rounds(t, m, 1)
@@ -121,7 +113,7 @@ func TestNodeInStateFenceWithoutServicesIsFencedAllTheSame(t *testing.T) {
 	f.agentLock = func(string) bool { return true }
 	f.rounds(t, m, 1)
 	require.Equal(t, ha.NodeFence, f.manager.NodeStatus["node3"], "it may not be dead yet")
-	f.now += minFencing
+	f.now += ha.LockLifetime
 	f.rounds(t, m, 1)
 	require.Equal(t, ha.NodeUnknown, f.manager.NodeStatus["node3"])
 }
@@ -200,7 +192,7 @@ func TestGuestThatCanNeverBeTakenOverIsTriedInEveryRound(t *testing.T) {
 // The Perl stack tries forever to take the guest from the old node.
 func TestGuestThatIsElsewhereAlreadyIsNotTakenOver(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Migrate, Node: "node3", Target: "node2"}})
-	m.Stack = ha.Perl // it relies on the lock alone
+	f.trustLocks(m)
 	f.guest("vm:1", "node2", ha.RequestStarted)
 	f.members["node3"] = false
 	f.agentLock = func(string) bool { return true }
@@ -217,11 +209,10 @@ func TestGuestThatIsElsewhereAlreadyIsNotTakenOver(t *testing.T) {
 // But until the master has its lock, a service may still be ordered to leave.
 // The next pass of the round marks the service for fencing again.
 func TestNodeThatDiesInMaintenanceIsFenced(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
-		"vm:1": {State: ha.Started, Node: "node3"}, "vm:2": {State: ha.Started, Node: "node3", UID: "o"},
-		"vm:3": {State: ha.Started, Node: "node3"}, "vm:4": {State: ha.Stopped, Node: "node3"},
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{
+		"vm:1": guardedOn("node3"), "vm:2": {State: ha.Started, Node: "node3", UID: "o", Guarded: true},
+		"vm:3": guardedOn("node3"), "vm:4": {State: ha.Stopped, Node: "node3", Guarded: true},
 	})
-	m.Stack = ha.Perl // it relies on the lock alone
 	f.rules = "node-affinity: home\n\tresources vm:1,vm:2,vm:3\n\tnodes node3\n\tstrict 1\n"
 	f.want("vm:4", ha.RequestStopped)
 	f.setMode("node3", ha.ModeMaintenance)
@@ -254,8 +245,7 @@ func TestNodeThatDiesInMaintenanceIsFenced(t *testing.T) {
 		"info: service 'vm:4': state changed from 'stopped' to 'fence'", // on its own, it would wait
 	}, f.logged())
 
-	f.agentLock = func(string) bool { return true }
-	f.rounds(t, m, 1)
+	f.rounds(t, m, 4) // until it has had the time to die
 	require.Equal(t, "node1", f.manager.ServiceStatus["vm:1"].Node)
 	require.Equal(t, ha.Error, f.manager.ServiceStatus["vm:2"].State)
 }
@@ -274,31 +264,24 @@ func TestNotificationTellsWhatWasWrittenLast(t *testing.T) {
 // dead, and its guests must not be started elsewhere. (The Perl stack does
 // that.)
 func TestLockOfADisarmedNodeProvesNothing(t *testing.T) {
-	for _, stack := range []ha.Stack{ha.Native, ha.Perl} {
-		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
-			"vm:1": {State: ha.Started, Node: "node3", UID: "a", Running: true},
-			"vm:2": {State: ha.Migrate, Node: "node3", Target: "node1", UID: "b"},
-			"vm:3": {State: ha.RequestStop, Node: "node3", UID: "c"},
-		})
-		m.Stack = stack
-		f.agentLock = func(string) bool { return true }
-		f.setMode("node3", ha.ModeDisarm)
-		f.members["node3"] = false
-		f.rounds(t, m, 20)
-		if stack == ha.Perl {
-			require.NotEqual(t, "node3", f.manager.ServiceStatus["vm:2"].Node)
-			continue
-		}
-		for _, s := range f.manager.ServiceStatus {
-			require.Equal(t, "node3", s.Node)
-		}
-		require.Equal(t, ha.NodeUnknown, f.manager.NodeStatus["node3"])
-
-		f.taken()
-		f.members["node3"] = true
-		f.setMode("node3", ha.ModeActive)
-		require.Equal(t, []string{"info: node 'node3': state changed from 'unknown' => 'online'"}, f.rounds(t, m, 2))
+	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
+		"vm:1": {State: ha.Started, Node: "node3", UID: "a", Running: true},
+		"vm:2": {State: ha.Migrate, Node: "node3", Target: "node1", UID: "b"},
+		"vm:3": {State: ha.RequestStop, Node: "node3", UID: "c"},
+	})
+	f.agentLock = func(string) bool { return true }
+	f.setMode("node3", ha.ModeDisarm)
+	f.members["node3"] = false
+	f.rounds(t, m, 20)
+	for _, s := range f.manager.ServiceStatus {
+		require.Equal(t, "node3", s.Node)
 	}
+	require.Equal(t, ha.NodeUnknown, f.manager.NodeStatus["node3"])
+
+	f.taken()
+	f.members["node3"] = true
+	f.setMode("node3", ha.ModeActive)
+	require.Equal(t, []string{"info: node 'node3': state changed from 'unknown' => 'online'"}, f.rounds(t, m, 2))
 }
 
 func TestLostDisarmedNodeIsToldOnce(t *testing.T) {
@@ -309,4 +292,35 @@ func TestLostDisarmedNodeIsToldOnce(t *testing.T) {
 		"info: node 'node3': state changed from 'online' => 'unknown'",
 		node3Waits,
 	}, f.rounds(t, m, 20))
+}
+
+func TestANodeIsFencedFromAnyStateAndPeopleAreToldOnce(t *testing.T) {
+	for _, state := range []ha.NodeState{ha.NodeOnline, ha.NodeMaintenance, ha.NodeUnknown} {
+		f, _ := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node2"}})
+		f.manager.NodeStatus["node2"], f.members["node2"] = state, state == ha.NodeOnline
+		if state == ha.NodeMaintenance {
+			f.setMode("node2", ha.ModeMaintenance)
+		}
+		m := f.master(t)
+		require.NoError(t, m.Round())
+		require.Subset(t, f.taken(), []string{
+			"info: node 'node2': state changed from '" + string(state) + "' => 'fence'", "notify: FENCE: Try to fence node 'node2'",
+		})
+		f.members["node2"] = true
+		require.NoError(t, m.Round())
+		require.Equal(t, []string{"write manager status"}, f.taken())
+		require.Equal(t, ha.NodeFence, f.manager.NodeStatus["node2"], "to be online is no way out")
+	}
+}
+
+func TestAFencingIsToldWithoutTheStatus(t *testing.T) {
+	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Fence, Node: "node2"}})
+	f.trustLocks(m)
+	f.members["node2"], f.agentLock, f.fault = false, func(string) bool { return true }, f.failing("ReadManagerStatus")
+	require.NoError(t, m.Round())
+	require.Subset(t, f.taken(), []string{
+		"warning: notification about fencing node 'node2' lacks the state of the cluster - connection refused",
+		"notify: SUCCEED: fencing: acknowledged - got agent lock for node 'node2'",
+	})
+	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State, "a lost notification must not hold up the recovery")
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/gather"
+	"pveha/crm/nodestate"
 	"pveha/crm/rules"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -22,121 +24,107 @@ const (
 
 // groupMigration is what the master remembers between two tries to replace groups.
 type groupMigration struct {
-	wait int        // full rounds until the next try
-	log  []ha.Entry // of the last try
+	env      Env
+	progress func()
+	wait     int        // full rounds until the next try
+	logged   []ha.Entry // the steps of the last try
+
+	status *ha.ManagerStatus // during a try
+	steps  []ha.Entry
 }
 
-// logGroups logs a step of a try, or keeps it for logGroupTry.
-func (r *round) logGroups(level ha.Level, format string, args ...any) {
-	e := ha.Entry{Level: level, Text: fmt.Sprintf(format, args...)}
-	if r.native() {
-		r.groupLog = append(r.groupLog, e)
-		return
-	}
-	r.env.Log(e)
+// logf keeps a step of a try for logTry.
+func (g *groupMigration) logf(level ha.Level, format string, args ...any) {
+	g.steps = append(g.steps, ha.Entry{Level: level, Text: fmt.Sprintf(format, args...)})
 }
 
-// logGroupTry logs the steps of a try, unless they are those of the last one. A cluster
+// logTry logs the steps of a try, unless they are those of the last one. A cluster
 // of Proxmox VE 8 keeps its groups for years, and there is a try every minute.
-func (r *round) logGroupTry() {
-	if !slices.Equal(r.groupLog, r.groups.log) {
-		for _, e := range r.groupLog {
-			r.env.Log(e)
+func (g *groupMigration) logTry() {
+	if !slices.Equal(g.steps, g.logged) {
+		for _, e := range g.steps {
+			g.env.Log(e)
 		}
 	}
-	r.groups.log = r.groupLog
+	g.logged, g.steps, g.status = g.steps, nil, nil
 }
 
-// migrateGroups tries to replace groups by rules, if there are any and a try is due.
-func (r *round) migrateGroups() error {
-	groups, err := r.env.Groups()
+// try tries to replace groups by rules, if there are any and a try is due.
+func (g *groupMigration) try(status *ha.ManagerStatus, extra bool) error {
+	groups, err := g.env.Groups()
 	if err != nil {
 		return err
 	}
-	if len(groups.ByID)+len(groups.Broken) == 0 || r.extra {
+	if len(groups.ByID)+len(groups.Broken) == 0 || extra {
 		return nil
 	}
-	if r.groups.wait--; r.groups.wait > 0 {
+	if g.wait--; g.wait > 0 {
 		return nil
 	}
-	r.groups.wait = groupRetry
-	defer r.logGroupTry()
-	r.logGroups(ha.LevelNotice, "start ha group migration...")
-	if err := r.replaceGroups(); err != nil {
-		r.logGroups(ha.LevelErr, "abort ha groups migration: %v", err)
-		r.logGroups(ha.LevelErr, "ha groups migration failed")
-		r.logGroups(ha.LevelNotice, "retry ha groups migration in %d rounds (~ %d seconds)",
+	g.wait, g.status = groupRetry, status
+	defer g.logTry()
+	g.logf(ha.LevelNotice, "start ha group migration...")
+	if err := g.replaceGroups(); err != nil {
+		g.logf(ha.LevelErr, "abort ha groups migration: %v", err)
+		g.logf(ha.LevelErr, "ha groups migration failed")
+		g.logf(ha.LevelNotice, "retry ha groups migration in %d rounds (~ %d seconds)",
 			groupRetry, groupRetry*masterRoundTime)
 		return nil
 	}
-	r.logGroups(ha.LevelNotice, "ha groups migration successful")
+	g.logf(ha.LevelNotice, "ha groups migration successful")
 	return nil
 }
 
 // replaceGroups writes the rules first and deletes the groups last. A failure in
 // between leaves both, which changes nothing.
-func (r *round) replaceGroups() error {
-	if err := r.canReplaceGroups(); err != nil {
+func (g *groupMigration) replaceGroups() error {
+	if err := g.canReplaceGroups(); err != nil {
 		return err
 	}
-	services, _, err := r.env.Services()
+	services, _, err := g.env.Services()
 	if err != nil {
 		return err
 	}
-	groups, err := r.env.Groups()
+	groups, err := g.env.Groups()
 	if err != nil {
 		return err
 	}
-	rs, err := r.env.Rules()
+	rs, err := g.env.Rules()
 	if err != nil {
 		return err
 	}
 	made := rules.MigrateGroups(rs, groups, services)
-	if err := r.writeAffinity(made); err != nil {
+	if err := g.writeAffinity(made); err != nil {
 		return err
 	}
-	if err := r.env.WriteRules(rs); err != nil {
+	if err := g.env.WriteRules(rs); err != nil {
 		return err
 	}
-	r.logGroups(ha.LevelNotice, "ha groups migration: migration to rules config successful")
+	g.logf(ha.LevelNotice, "ha groups migration: migration to rules config successful")
 
-	if err := r.env.UpdateServices(groupChanges(groups, services)); err != nil {
+	if err := g.env.UpdateServices(groupChanges(groups, services)); err != nil {
 		return err
 	}
-	r.logGroups(ha.LevelNotice, "ha groups migration: migration to resources config successful")
+	g.logf(ha.LevelNotice, "ha groups migration: migration to resources config successful")
 
-	if err := r.env.DeleteGroups(); err != nil {
+	if err := g.env.DeleteGroups(); err != nil {
 		return err
 	}
-	r.logGroups(ha.LevelNotice, "ha groups migration: group config deletion successful")
+	g.logf(ha.LevelNotice, "ha groups migration: group config deletion successful")
 	return nil
 }
 
 // writeAffinity sets 'affinity positive' in the rules made from groups, as the Perl stack
 // does, if every node understands it. It is the default, so it may be left out.
-func (r *round) writeAffinity(made []*hacfg.Rule) error {
-	nodes, err := r.releases()
-	if err != nil || !nodes.Know(release.Avoidance) {
-		return err
+func (g *groupMigration) writeAffinity(made []*hacfg.Rule) error {
+	releases := gather.Releases(g.env, g.status)
+	if releases.Err != nil || !releases.Nodes.Know(release.Avoidance) {
+		return releases.Err
 	}
 	for _, rule := range made {
 		rule.Affinity = hacfg.Positive
 	}
 	return nil
-}
-
-// releases returns what is known of the packages of all nodes.
-func (r *round) releases() (release.Cluster, error) {
-	nodes := release.Cluster{}
-	for _, node := range r.nodes.Nodes() {
-		packages, err := r.env.NodeRelease(node)
-		if err != nil {
-			return nil, err
-		}
-		nodes[node] = packages
-	}
-	r.inputs.Releases = nodes
-	return nodes, nil
 }
 
 // groupChanges removes the group from every service that has one, and keeps the
@@ -160,56 +148,56 @@ func groupChanges(groups *hacfg.Groups, services map[ha.SID]ha.ServiceConfig) ma
 
 // canReplaceGroups returns an error unless every node is online, has an idle or active
 // LRM, and is new enough to read rules.
-func (r *round) canReplaceGroups() error {
-	if !r.env.Quorate() {
+func (g *groupMigration) canReplaceGroups() error {
+	if !g.env.Quorate() {
 		return errors.New("cluster is not quorate")
 	}
-	nodes := r.nodes.Nodes()
+	nodes := nodestate.States(g.status.NodeStatus).Nodes()
 	if len(nodes) == 0 {
 		return errors.New("node list is empty")
 	}
 	for _, node := range nodes {
-		if err := r.nodeReadsRules(node); err != nil {
+		if err := g.nodeReadsRules(node); err != nil {
 			return err
 		}
-		r.lock.Progress()
+		g.progress()
 	}
 	return nil
 }
 
-func (r *round) nodeReadsRules(node string) error {
+func (g *groupMigration) nodeReadsRules(node string) error {
 	if node == "" {
 		return errors.New("node with empty name")
 	}
-	state := r.nodes.State(node)
-	r.logGroups(ha.LevelNotice, "ha groups migration: node '%s' is in state '%s'", node, state)
+	state := nodestate.States(g.status.NodeStatus).Of(node)
+	g.logf(ha.LevelNotice, "ha groups migration: node '%s' is in state '%s'", node, state)
 	if state != ha.NodeOnline {
 		return fmt.Errorf("node '%s' is not online", node)
 	}
-	lrm, err := r.env.ReadLRMStatus(node)
+	lrm, err := g.env.ReadLRMStatus(node)
 	if err != nil {
 		return err
 	}
 	if lrm.State == "" || lrm.Mode == "" {
 		return fmt.Errorf("could not retrieve state for lrm '%s'", node)
 	}
-	r.logGroups(ha.LevelNotice, "ha groups migration: lrm '%s' is in state '%s' and mode '%s'",
+	g.logf(ha.LevelNotice, "ha groups migration: lrm '%s' is in state '%s' and mode '%s'",
 		node, lrm.State, lrm.Mode)
-	idle := lrm.State == ha.LRMWaitForAgentLock && ha.CountActiveServices(r.services, node) == 0
+	idle := lrm.State == ha.LRMWaitForAgentLock && ha.CountActiveServices(g.status.ServiceStatus, node) == 0
 	if lrm.State != ha.LRMActive && !idle {
 		return fmt.Errorf("lrm '%s' is not in state 'active' or 'idle'", node)
 	}
 	if lrm.Mode != ha.ModeActive {
 		return fmt.Errorf("lrm '%s' is not in mode 'active'", node)
 	}
-	packages, err := r.env.NodeRelease(node)
+	packages, err := g.env.NodeRelease(node)
 	if err != nil {
 		return err
 	}
 	if packages.Manager == "" {
 		return fmt.Errorf("could not retrieve version from node '%s'", node)
 	}
-	r.logGroups(ha.LevelNotice, "ha groups migration: node '%s' has version '%s'", node, packages.Manager)
+	g.logf(ha.LevelNotice, "ha groups migration: node '%s' has version '%s'", node, packages.Manager)
 	if knows, _ := packages.Knows(release.Rules); !knows {
 		return fmt.Errorf("node '%s' needs at least pve-manager version '%s'", node, release.Rules.Manager)
 	}

@@ -68,17 +68,15 @@ func concat(parts ...any) (all []string) {
 
 func TestGroupsBecomeRulesInTheThirdRound(t *testing.T) {
 	f, m := grouped(t)
-	m.Stack = ha.Perl // it logs each step at once
 	require.NotContains(t, f.rounds(t, m, 2), startGroups, "the nodes have to settle")
 	require.Empty(t, f.rules)
 	f.taken()
 	require.NoError(t, m.Round())
-	require.Equal(t, concat(startGroups, nodeOK("node1"), nodeOK("node2"),
-		"write rules", rulesDone,
+	require.Equal(t, concat("write rules",
 		"configure vm:1: state started, failback false, group ''",
 		"configure vm:2: state started, failback true, group ''",
 		"configure vm:3: state started, failback true, group ''",
-		configDone, "delete groups", groupsDone, groupsOK, "write manager status",
+		"delete groups", startGroups, nodeOK("node1"), nodeOK("node2"), rulesDone, configDone, groupsDone, groupsOK, "write manager status",
 	), f.taken())
 	require.Equal(t, groupsAsRules, f.rules)
 	require.Empty(t, f.groups)
@@ -166,7 +164,7 @@ func TestGroupsAreKeptWhereANodeCannotReadRules(t *testing.T) {
 		"an LRM that should have its lock": {
 			func(f *fake, m *Manager) {
 				f.lrms["node2"].State = ha.LRMWaitForAgentLock
-				m.services["vm:4"].Node = "node2"
+				m.entries()["vm:4"].Node = "node2"
 			},
 			concat(nodeOK("node1"), online, "notice: ha groups migration: lrm 'node2' is in state 'wait_for_agent_lock' and mode 'active'"),
 			"lrm 'node2' is not in state 'active' or 'idle'",
@@ -210,7 +208,7 @@ func TestGroupsAreKeptWhereANodeCannotReadRules(t *testing.T) {
 
 func TestGroupsAreKeptWithoutNodes(t *testing.T) {
 	f := newFake("node1")
-	r := &round{Manager: f.master(t)}
+	r := &groupMigration{env: f, status: &ha.ManagerStatus{}}
 	require.EqualError(t, r.canReplaceGroups(), "node list is empty")
 	require.EqualError(t, r.nodeReadsRules(""), "node with empty name")
 	require.Empty(t, f.logged())
@@ -224,10 +222,10 @@ func TestLRMThatIsIdleReadsRules(t *testing.T) {
 
 func TestGroupsAreTriedEverySixRounds(t *testing.T) {
 	f, m := grouped(t)
-	m.Stack = ha.Perl // it logs every try
 	f.version["node1"] = "8.4.1"
 	var tried []int
 	for n := 1; n <= 20; n++ {
+		m.groups.logged = nil // else the same steps are logged only once
 		for _, line := range f.rounds(t, m, 1) {
 			if line == startGroups {
 				tried = append(tried, n)
@@ -288,7 +286,7 @@ func TestGroupsThatWereReplacedByHalf(t *testing.T) {
 				f.fault = nil
 				for range 5 {
 					require.Empty(t, f.rounds(t, m, 1))
-					priorities := m.rules.NodePriorities()
+					priorities := placer(t, m).Rules.NodePriorities()
 					require.Equal(t, map[string]int{"node1": 2, "node2": 0}, priorities["vm:1"])
 					require.Equal(t, map[string]int{"node1": 0}, priorities["vm:2"])
 				}

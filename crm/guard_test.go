@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
 )
@@ -23,32 +24,6 @@ func keeping(t *testing.T, services map[ha.SID]*ha.ServiceStatus) (*fake, *Manag
 // guardedOn returns a started service that is guarded.
 func guardedOn(node string) *ha.ServiceStatus {
 	return &ha.ServiceStatus{State: ha.Started, Node: node, UID: "g", Running: true, Guarded: true}
-}
-
-func TestWhatGuardsAService(t *testing.T) {
-	result := func(code ha.ExitCode) map[string]ha.Result { return map[string]ha.Result{"o": {ExitCode: code}} }
-	active := func(results map[string]ha.Result) ha.LRMStatus {
-		return ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Results: results}
-	}
-	for name, c := range map[string]struct {
-		state ha.ServiceState
-		lrm   ha.LRMStatus
-		want  bool
-	}{
-		"the LRM names the order":       {ha.Started, ha.LRMStatus{Guards: []string{"o"}}, true},
-		"it names another order":        {ha.Started, ha.LRMStatus{State: ha.LRMActive, Guards: []string{"p"}}, false},
-		"it is only active":             {ha.Started, active(nil), false},
-		"its status is missing":         {ha.Started, ha.LRMStatus{}, false},
-		"a result":                      {ha.Started, active(result(ha.ExitSuccess)), true},
-		"a failed start":                {ha.Started, active(result(ha.ExitError)), true},
-		"a result without the lock":     {ha.Started, ha.LRMStatus{State: ha.LRMWaitForAgentLock, Results: result(0)}, false},
-		"a result from before a disarm": {ha.Started, ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeDisarm, Results: result(0)}, false},
-		"found stopped":                 {ha.Stopped, active(result(ha.ExitSuccess)), true},
-		"could not be stopped":          {ha.Stopped, active(result(ha.ExitError)), false},
-		"a result in state error":       {ha.Error, active(result(ha.ExitSuccess)), false},
-	} {
-		require.Equal(t, c.want, vouches(&c.lrm, &ha.ServiceStatus{State: c.state, UID: "o"}), name)
-	}
 }
 
 func TestOnlyTheLRMOfItsNodeGuardsAService(t *testing.T) {
@@ -221,8 +196,8 @@ func TestAConfirmationRecoversWhatWasFrozenForAReboot(t *testing.T) {
 	f.members["node2"] = false
 	require.Empty(t, about(f.rounds(t, m, 30), "fence"))
 	f.confirm("node2")
-	f.rounds(t, m, 1)
-	require.NotEqual(t, "node2", f.services["vm:1"].Node)
+	log := f.rounds(t, m, 1)
+	require.NotEqual(t, "node2", f.services["vm:1"].Node, log)
 }
 
 func TestConfirmationsThatDoNotCount(t *testing.T) {
@@ -245,14 +220,14 @@ func TestConfirmationsThatDoNotCount(t *testing.T) {
 
 func TestExplainSaysThatAServiceWaitsForProof(t *testing.T) {
 	f, _ := stranded(t)
-	e, err := Explain(f, "vm:1")
+	e, err := rationale.Explain(f, "vm:1")
 	require.NoError(t, err)
 	require.True(t, e.WaitingForProof)
 	require.Equal(t, []string{"'node2' is lost, and the guest may still run there without a watchdog: it waits for proof that the node is off"}, e.Because)
 	require.Equal(t, "'ha-manager fence confirm node2', once that node is off", e.Moves[0])
 	require.Nil(t, e.Fencing)
 
-	e, err = Explain(f, "vm:2")
+	e, err = rationale.Explain(f, "vm:2")
 	require.NoError(t, err)
 	require.False(t, e.WaitingForProof)
 	require.False(t, e.Unguarded)
@@ -270,7 +245,7 @@ func TestAGuestIsNotRelocatedToWhereItRuns(t *testing.T) {
 func TestAMasterThatHasLostItsLockTakesNoGuest(t *testing.T) {
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node2", Guarded: true}})
 	f.members["node2"] = false
-	m.lock = lease.New(f, lease.Config{Refresh: func() bool { return false }})
+	*m.lock = *lease.New(f, lease.Config{Refresh: func() bool { return false }})
 	require.ErrorIs(t, m.Round(), errLockLost)
 	require.Equal(t, "node2", f.services["vm:1"].Node)
 }

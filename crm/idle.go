@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 
+	"pveha/crm/gather"
 	"pveha/internal/ha"
 )
 
 // healthy returns the manager status, and whether this node may be master. It needs
 // quorum, a consistent view of the cluster and a readable status.
 func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
-	ms, err := statusToInherit(c.env)
+	ms, err := gather.Status(c.env)
 	if err != nil {
 		c.complainOfStatus(err)
 		return nil, false
@@ -27,12 +28,12 @@ func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
 	}
 	// Its watchdog may be running out, so it is master only if no other node can be. It then fences itself:
 	// if it outlives the time to die, no guarded guest runs here.
-	for node, m := range c.prover.watch.Members() {
+	for node, m := range c.prover.Watch.Members() {
 		if m.Online && !fenced(node) {
 			return nil, false
 		}
 	}
-	return ms, c.cfg.native()
+	return ms, true
 }
 
 // complainOfStatus logs why the manager status cannot be read. For a damaged file, which
@@ -40,7 +41,7 @@ func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
 func (c *CRM) complainOfStatus(err error) {
 	text := fmt.Sprintf("could not read manager status: %v", err)
 	var file *ha.StatusError
-	if !c.cfg.native() || !errors.As(err, &file) {
+	if !errors.As(err, &file) {
 		c.complain(ha.LevelErr, text)
 		return
 	}

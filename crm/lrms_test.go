@@ -5,20 +5,23 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/decide"
+	"pveha/crm/nodestate"
+	"pveha/crm/placement"
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
 // silentLRM returns a cluster whose master has a service on node1. The LRM of node2 stopped
 // writing its status long before the master started.
-func silentLRM(t *testing.T, stack ha.Stack) (*fake, *CRM) {
+func silentLRM(t *testing.T) (*fake, *CRM) {
 	t.Helper()
 	f := newFake("node1", "node2", "node3")
 	f.silent = map[string]bool{"node2": true}
-	f.lrms["node2"] = &ha.LRMStatus{Mode: ha.ModeActive, Timestamp: f.Now() - SilentAfter - 1}
+	f.lrms["node2"] = &ha.LRMStatus{Mode: ha.ModeActive, Timestamp: f.Now() - nodestate.SilentAfter - 1}
 	f.guest("vm:1", "node1", ha.RequestStarted)
 	f.manager = &ha.ManagerStatus{ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": started("node1")}}
 	cfg := f.config()
-	cfg.Stack = stack
 	c := New(f, cfg)
 	for c.State() != ha.CRMMaster {
 		mustIterate(t, c)
@@ -28,16 +31,14 @@ func silentLRM(t *testing.T, stack ha.Stack) (*fake, *CRM) {
 }
 
 func TestNoServiceMovesToANodeWhoseLRMIsSilent(t *testing.T) {
-	for _, stack := range []ha.Stack{ha.Native, ha.Perl} {
-		f, c := silentLRM(t, stack)
-		f.commands = "migrate vm:1 node2\n"
-		mustIterate(t, c)
-		require.Equal(t, stack == ha.Perl, f.manager.ServiceStatus["vm:1"].Target == "node2", "the Perl stack does not ask")
-	}
+	f, c := silentLRM(t)
+	f.commands = "migrate vm:1 node2\n"
+	mustIterate(t, c)
+	require.Empty(t, f.manager.ServiceStatus["vm:1"].Target)
 }
 
 func TestAnLRMThatWritesAgainTakesServices(t *testing.T) {
-	f, c := silentLRM(t, ha.Native)
+	f, c := silentLRM(t)
 	f.lrms["node2"].Timestamp++ // its clock is far behind ours
 	mustIterate(t, c)
 	f.commands = "migrate vm:1 node2\n"
@@ -46,19 +47,19 @@ func TestAnLRMThatWritesAgainTakesServices(t *testing.T) {
 }
 
 func TestServicesOfADeadNodeGoWhereAnLRMIs(t *testing.T) {
-	f, c := silentLRM(t, ha.Native)
-	require.Equal(t, []string{"node1", "node3"}, loaded(t, c.manager).targets("node1"))
-	require.Equal(t, []string{"node1", "node2", "node3"}, loaded(t, c.manager).targets("node2"), "it may stay where it is")
-	f.now += SilentAfter
+	f, c := silentLRM(t)
+	require.Equal(t, []string{"node1", "node3"}, placer(t, c.manager).Targets("node1"))
+	require.Equal(t, []string{"node1", "node2", "node3"}, placer(t, c.manager).Targets("node2"), "it may stay where it is")
+	f.now += nodestate.SilentAfter
 	mustIterate(t, c)
-	require.Equal(t, "node3", loaded(t, c.manager).service("vm:1").choose(another))
+	require.Equal(t, "node3", placer(t, c.manager).Choose("vm:1", placement.Another).Node)
 }
 
 func TestAnExplanationKnowsWhoIsSilent(t *testing.T) {
-	f, _ := silentLRM(t, ha.Native)
+	f, _ := silentLRM(t)
 	f.rules = "node-affinity: pin\n\tnodes node2\n\tresources vm:1\n\n"
 	f.taken()
-	e, err := Explain(f, "vm:1")
+	e, err := rationale.Explain(f, "vm:1")
 	require.NoError(t, err)
 	require.Equal(t, "node1", e.Choice)
 	v := verdictOf(t, e, "node2")
@@ -89,7 +90,7 @@ func TestTheLockOfANodeWhoseLRMDiedWithoutItProvesNothing(t *testing.T) {
 				mustIterate(t, c)
 			}
 		}
-		run(2 * SilentAfter)
+		run(2 * nodestate.SilentAfter)
 		f.members["node2"] = false
 		run(300)
 		require.Equal(t, recovered, f.manager.ServiceStatus["vm:1"].Node != "node2", state)
@@ -112,19 +113,19 @@ func TestAGuestThatMayRunWithoutAWatchdogIsNotRecovered(t *testing.T) {
 			f.agentLock = func(string) bool { return true }
 			f.guest("vm:1", "node2", ha.RequestStarted)
 			if test.service != nil {
-				m.services["vm:1"] = new(*test.service)
-				m.services["vm:1"].UID = "o"
+				decide.Set(&m.file.status.ServiceStatus, "vm:1", new(*test.service))
+				m.entries()["vm:1"].UID = "o"
 			}
 			f.lrms["node2"] = &ha.LRMStatus{Mode: test.mode, State: waits.State}
 			f.rounds(t, m, 1)
 			f.lrms["node2"] = new(waits)
 			if getsLock {
 				f.lrms["node2"].State = ha.LRMActive
-				f.report("node2", m.services["vm:1"].UID, ha.ExitSuccess)
+				f.report("node2", m.entries()["vm:1"].UID, ha.ExitSuccess)
 			}
 			f.members["node2"] = false
 			f.rounds(t, m, 30)
-			require.Equal(t, getsLock, m.services["vm:1"].Node != "node2", name)
+			require.Equal(t, getsLock, m.entries()["vm:1"].Node != "node2", name)
 		}
 	}
 }
@@ -136,10 +137,10 @@ func TestAGuestThatIsAddedOnALostNodeNeedsAConfirmation(t *testing.T) {
 	f.lrms["node2"].State, f.members["node2"] = ha.LRMWaitForAgentLock, false
 	f.guest("vm:1", "node2", ha.RequestStarted)
 	f.rounds(t, m, 30)
-	require.Equal(t, "node2", m.services["vm:1"].Node)
+	require.Equal(t, "node2", m.entries()["vm:1"].Node)
 	f.confirm("node2")
 	f.rounds(t, m, 1)
-	require.NotEqual(t, "node2", m.services["vm:1"].Node)
+	require.NotEqual(t, "node2", m.entries()["vm:1"].Node)
 }
 
 // A file that cannot be read says nothing about the lock, so the last known status counts.
@@ -151,5 +152,5 @@ func TestANodeThatDiesWithAnUnreadableStatusIsFenced(t *testing.T) {
 	f.rounds(t, m, 10)
 	f.members["node2"] = false
 	f.rounds(t, m, 30)
-	require.NotEqual(t, "node2", m.services["vm:1"].Node)
+	require.NotEqual(t, "node2", m.entries()["vm:1"].Node)
 }

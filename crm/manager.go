@@ -1,109 +1,178 @@
 package crm
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
-	"slices"
 
+	"pveha/crm/capacity"
+	"pveha/crm/decide"
+	"pveha/crm/gather"
 	"pveha/crm/nodestate"
-	"pveha/crm/rules"
+	"pveha/crm/placement"
+	"pveha/crm/proof"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
 )
 
-// Manager is the part of the CRM that decides. It lives as long as the CRM is
-// master. What is read or known for one round only is in round.
+// Manager runs the rounds of a master: it gathers, calls [decide.Round], carries out and writes. It lives as
+// long as the CRM is master.
 type Manager struct {
-	Config
 	env  Env
+	cfg  Config
 	lock *lease.Lease // the manager lock, which a long round refreshes
 
-	nodes    *nodestate.Tracker
-	services map[ha.SID]*ha.ServiceStatus
-	sorted   []ha.SID          // the IDs of services; nil after one came or went
-	status   *ha.ManagerStatus // the rest of the status, beside nodes and services
-	written  writtenStatus
-	failure  writeFailure
-	shortUID uint64 // the last one, see nextShortUID
-
-	scheduling   Scheduling      // as read last
-	rules        *rules.Compiled // nil when they have to be compiled again
-	compiledFrom ruleDigests
-	ruleBook     *rules.Book // the same rules as they are configured
-
-	lrms          map[string]*lrm // by node
-	fencing       fencing
-	prover        *prover // shared with the CRM
-	groups        groupMigration
-	unevenRounds  int // full rounds in a row with too high an imbalance
-	fullyDisarmed bool
-	recovered     map[ha.SID]bool // during a disarm, since the last full round began
-	advice        advice
-	logged        logged
+	file       *statusFile
+	memory     decide.Memory
+	scheduling placement.Scheduling // as read last
+	config     gather.Config
+	guests     gather.Guests
+	groups     groupMigration
+	fencer     *fencer
+	journal    *journal
 }
 
-// newManager takes over the status that the last master wrote. lock is the
-// manager lock.
-func newManager(env Env, cfg Config, lock *lease.Lease) (*Manager, error) {
-	old, err := statusToInherit(env)
+// newManager takes over the status that the last master wrote. lock is the manager lock, and seen when the
+// CRM has last seen each node.
+func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestate.Sightings) (*Manager, error) {
+	status, err := gather.Status(env)
 	if err != nil {
 		return nil, err
 	}
 	if cfg.Observer != nil {
-		cfg.Observer.TookOver(old)
+		cfg.Observer.TookOver(status)
 	}
-	old = old.Clone()
+	status = status.Clone()
+	status.MasterNode = env.NodeName()
 	m := &Manager{
-		Config:   cfg,
-		env:      env,
-		lock:     lock,
-		nodes:    nodestate.New(nodestate.Config{Now: env.Monotonic, Log: env.Log, DiscountPauses: cfg.native()}, old.NodeStatus),
-		services: old.ServiceStatus,
-		status: &ha.ManagerStatus{
-			MasterNode:  env.NodeName(),
-			NodeRequest: old.NodeRequest,
-			Disarm:      old.Disarm,
-			Fencing:     inheritRecords(old, cfg),
-		},
-		written:   writtenStatus{nodes: old.NodeStatus, locked: map[string]bool{}},
-		recovered: map[ha.SID]bool{},
-		lrms:      map[string]*lrm{},
-		fencing: fencing{
-			masterSince: env.Monotonic(), since: map[string]ha.Epoch{}, switching: map[string]bool{}, retryAt: map[string]ha.Epoch{},
-			inherited: inheritedRecoveries(old),
-		},
-		prover: newProver(env),
-		groups: groupMigration{wait: groupFirstTry},
-		logged: logged{complaints: complaints{}, problems: map[string]string{}},
+		env: env, cfg: cfg, lock: lock,
+		guests:  gather.Guests{Source: env, Progress: lock.Progress},
+		groups:  groupMigration{env: env, progress: lock.Progress, wait: groupFirstTry},
+		journal: &journal{env: env, cfg: cfg, complaints: complaints{}, problems: map[string]bool{}},
 	}
-	if cfg.native() {
-		m.status.Proofs, m.status.Extra = old.Proofs, old.Extra
-		m.status.Fenced = old.Fenced
+	m.file = &statusFile{
+		env: env, lock: lock, journal: m.journal, observer: cfg.Observer, status: status, nodes: status.NodeStatus, locked: map[string]bool{},
+		shrinker: capacity.Shrinker{Size: cmp.Or(cfg.StatusSize, ha.MaxStatusSize), NewUID: cfg.NewUID},
 	}
-	if m.services == nil {
-		m.services = map[ha.SID]*ha.ServiceStatus{}
+	m.fencer = &fencer{
+		env: env, term: proof.NewTerm(p.Judge, status, seen, env.Monotonic()), prover: p, file: m.file, record: cfg.Record,
+		records: inheritRecords(status.Fencing), switching: map[string]bool{},
 	}
-	if err := m.readScheduling(); err != nil {
-		return nil, err
-	}
-	return m, nil
+	m.file.publish = m.fencer.publish
+	return m, m.readScheduling()
 }
 
 // FullyDisarmed reports whether every LRM has released its lock, so that the
 // master needs no watchdog.
-func (m *Manager) FullyDisarmed() bool { return m.fullyDisarmed }
+func (m *Manager) FullyDisarmed() bool { return m.memory.Disarmed }
 
-// nodeToFence reports whether any node waits to be fenced.
-func (m *Manager) nodeToFence() bool {
-	return slices.ContainsFunc(m.nodes.Nodes(), func(node string) bool {
-		return m.nodes.State(node) == ha.NodeFence
-	})
+// hurries reports whether the master has to look at locks or at the clock more often than its rounds do.
+func (m *Manager) hurries() bool { return decide.Hurries(m.file.status, m.memory) }
+
+// Round is one full round of the master. After an error the status in memory may be newer than the written
+// one. The next round goes on from memory.
+func (m *Manager) Round() error { return m.round(false) }
+
+// ExtraRound is a round that an event brought between two full ones. It does not write an unchanged status.
+func (m *Manager) ExtraRound() error { return m.round(true) }
+
+func (m *Manager) round(extra bool) (err error) {
+	m.journal.beginRound(!extra)
+	m.file.retried = false
+	began := m.env.Monotonic()
+	in, err := m.gather(extra)
+	if in != nil {
+		m.guests.Begin(in, began)
+		err = m.decide(in, began)
+		m.journal.announceDropped(nodestate.States(in.Status.NodeStatus).Nodes())
+	}
+	if m.cfg.Observer != nil {
+		m.cfg.Observer.RoundEnded(in, err)
+	}
+	return err
 }
 
-// sids returns the IDs of all managed services, sorted. Callers must not change
-// the list: it is kept, since every phase of a round needs it.
-func (m *Manager) sids() []ha.SID {
-	if m.sorted == nil {
-		m.sorted = slices.Sorted(maps.Keys(m.services))
+// gather returns the inputs of a round, or nil if it must not decide.
+func (m *Manager) gather(extra bool) (*decide.Inputs, error) {
+	in := &decide.Inputs{Memory: m.memory, Extra: extra, Limits: m.cfg.Limits}
+	in.Memory.Established = m.file.text != nil
+	if err := m.readNodes(in); err != nil {
+		return nil, err
 	}
-	return m.sorted
+	m.fencer.beginRound(in)
+	if self := nodestate.States(in.Status.NodeStatus); !self.Operational(m.env.NodeName()) && self[m.env.NodeName()] != ha.NodeFence {
+		m.journal.complain(ha.Entry{Level: ha.LevelInfo, Text: "master seems offline"})
+		return nil, nil //nolint:nilnil // as documented
+	}
+	if err := m.readScheduling(); err != nil {
+		return nil, err
+	}
+	in.Scheduling = m.scheduling
+	if err := m.groups.try(in.Status, extra); err != nil {
+		return nil, err
+	}
+	if err := m.config.Read(m.env, in); err != nil {
+		return nil, err
+	}
+	if m.file.failure.status {
+		return in, nil // the commands stay in the queue, where the next master finds them
+	}
+	commands, err := m.env.TakeCommands()
+	if err != nil {
+		m.config.Expire() // so that a round tells of conflicts among the rules
+		return nil, m.file.failed(err)
+	}
+	in.Commands = commands
+	return in, nil
+}
+
+// readNodes reads the members and their LRMs, and updates the node states. A node in a state that only a
+// newer stack knows is left as it is.
+func (m *Manager) readNodes(in *decide.Inputs) error {
+	members, err := m.env.Members()
+	if err != nil {
+		return err
+	}
+	in.Status = m.file.status
+	if !maps.EqualFunc(in.Status.NodeStatus, members, func(ha.NodeState, nodestate.Member) bool { return true }) {
+		m.config.Expire() // nodes have joined or left the cluster
+	}
+	readings, err := gather.LRMs(m.env, in.Status.NodeStatus, members, func(problem *ha.Entry) {
+		if problem != nil {
+			m.journal.problem(*problem)
+		}
+		m.lock.Progress()
+	})
+	if err != nil {
+		return err
+	}
+	in.Nodes, in.Now = m.fencer.term.Nodes.View(in.Status.NodeStatus, members, readings, m.env.Monotonic()), m.env.Now()
+	states, log, err := nodestate.States(in.Status.NodeStatus).Next(in.Nodes)
+	in.Status.NodeStatus = states
+	for _, e := range log {
+		m.env.Log(e)
+	}
+	if err != nil {
+		m.journal.problem(ha.Entry{Level: ha.LevelErr, Text: err.Error() + ", left as it is"})
+	}
+	return nil
+}
+
+// readScheduling reads the cluster's scheduling settings and logs a change of the
+// mode. At the start it logs a mode other than basic.
+func (m *Manager) readScheduling() error {
+	s, err := m.env.Scheduling()
+	if err != nil {
+		return err
+	}
+	old := m.scheduling.Mode
+	m.scheduling = s
+	switch {
+	case old == s.Mode:
+	case old != "":
+		m.env.Log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("switching scheduler mode from '%s' to '%s'", old, s.Mode)})
+	case s.Mode != placement.SchedulerBasic:
+		m.env.Log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("using scheduler mode '%s'", s.Mode)})
+	}
+	return nil
 }

@@ -43,17 +43,13 @@ func TestRulesKnowTheNodesOfAFailedRound(t *testing.T) {
 	require.ErrorIs(t, m.Round(), errDown)
 	f.fault = nil
 	f.rounds(t, m, 1)
-	require.Equal(t, map[string]int{"node1": 0, "node2": -1, "node3": -1, "node4": -1}, m.rules.NodePriorities()["vm:1"])
+	require.Equal(t, map[string]int{"node1": 0, "node2": -1, "node3": -1, "node4": -1}, placer(t, m).Rules.NodePriorities()["vm:1"])
 }
 
 func TestNodeStateThatIsNotKnownEndsNoRound(t *testing.T) {
 	f, _ := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.RequestStart, Node: "node1"}})
 	f.manager.NodeStatus["node2"] = "levitating"
 	const text = "detected unknown node state 'levitating' of node 'node2'"
-	asPerl, err := newMaster(f, Config{Stack: ha.Perl})
-	require.NoError(t, err)
-	require.EqualError(t, asPerl.Round(), text)
-
 	m := f.master(t)
 	require.Equal(t, []string{
 		"err: " + text + ", left as it is",
@@ -78,12 +74,11 @@ func TestEverythingOfAServiceButWhatIsNamedIsForgottenWhenItsStateChanges(t *tes
 
 // A service can go through many states in one round.
 func TestRoundGoesOnUntilNothingChanges(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node3"}})
-	m.Stack = ha.Perl // it relies on the lock alone
+	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node3", Guarded: true}})
+	f.trustLocks(m)
 	f.members["node3"] = false
-	f.agentLock = func(string) bool { return true }
-	f.want("vm:1", ha.RequestStopped)
-	f.rounds(t, m, 6)
+	f.want("vm:1", ha.RequestDisabled)
+	f.rounds(t, m, 1)
 	f.want("vm:1", ha.RequestStarted)
 	require.Equal(t, []string{
 		"info: service 'vm:1': state changed from 'stopped' to 'fence'",

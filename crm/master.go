@@ -13,7 +13,7 @@ import (
 func (c *CRM) masterRound() (alive bool) {
 	if c.stopping {
 		if c.manager != nil {
-			if wait := c.manager.settlesIn(); wait > 0 {
+			if wait := c.manager.file.settlesIn(); wait > 0 {
 				c.complain(ha.LevelInfo, fmt.Sprintf("manager status has just changed, keeping the manager lock for %d more seconds", wait))
 				c.sleepUntil(c.env.Monotonic() + wait)
 				return true
@@ -33,7 +33,7 @@ func (c *CRM) masterRound() (alive bool) {
 // endRound waits for the next full round of the master, or for an event.
 func (c *CRM) endRound() {
 	until := c.pace.Next(masterRoundTime)
-	if c.cfg.native() && c.manager != nil && (c.manager.nodeToFence() || c.manager.clusterIsBusy()) {
+	if c.manager != nil && c.manager.hurries() {
 		until = min(until, c.env.Monotonic()+fencingRoundTime)
 	}
 	c.sleepUntil(until)
@@ -87,8 +87,8 @@ func (c *CRM) resign() {
 // newLease returns the manager lock with its watchdog.
 func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
-		Refresh:  func() bool { return c.current() && c.env.ManagerLock() },
-		Hopeless: c.oneTryIsEnough, Exempt: c.needsNoWatchdog, Negotiate: c.cfg.native(),
+		Refresh:  func() bool { return c.env.Current() && c.env.ManagerLock() },
+		Hopeless: c.oneTryIsEnough, Exempt: c.needsNoWatchdog,
 		Patience: masterRoundTime, // so the next master is there when the promise of this node's LRM runs out
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },
 	})
@@ -113,14 +113,8 @@ const yieldTime = 5
 // oneTryIsEnough reports whether a round gives up on the lock after the first refusal. A CRM
 // that waits for the lock tries again in its next round, and watches the master in between.
 func (c *CRM) oneTryIsEnough() bool {
-	waiting := c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave
-	return c.cfg.native() && waiting || c.lockHeldElsewhere()
+	return c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave || c.env.ManagerLockKept()
 }
-
-// lockHeldElsewhere reports whether another node holds the manager lock and refreshes it.
-// Then the CRM need not try for it before an event or its next round. It turns false
-// before the lock of a dead holder expires, so that no second is lost then.
-func (c *CRM) lockHeldElsewhere() bool { return c.cfg.native() && c.env.ManagerLockKept() }
 
 // needsNoWatchdog reports whether the stack is disarmed. A master that takes over a
 // disarmed stack must not open a watchdog, not even for one round.
@@ -144,4 +138,41 @@ func (c *CRM) closeWatchdog() {
 	if err := c.lock.Disarm(); err != nil {
 		c.log(ha.LevelErr, fmt.Sprintf("watchdog close failed - %v", err))
 	}
+}
+
+// withdrawPromise removes the promise from the status, and reports whether it is gone. The
+// lock must not be released before, because slaves would apply the promise to its next holder.
+func (c *CRM) withdrawPromise() bool {
+	status, err := c.env.ReadManagerStatus()
+	if err != nil || status.Promise == 0 {
+		return err == nil
+	}
+	status = status.Clone()
+	status.Promise, status.Watchdog = 0, ha.Timeouts{}
+	return c.lock.Confirm() && c.env.WriteManagerStatus(status) == nil
+}
+
+// releaseLock releases the manager lock. If that fails, the lock expires.
+func (c *CRM) releaseLock() {
+	if c.withdrawPromise() {
+		c.env.ReleaseManagerLock()
+	}
+}
+
+// readAgain is for the master that has the lock, although it has a rival. LRMs may have
+// acted on either status. So it goes on from that in the file, and a service is guarded only if it is in both.
+func (c *CRM) readAgain() {
+	own := c.manager.file.status.ServiceStatus
+	m, err := c.takeOver()
+	if err != nil {
+		c.log(ha.LevelErr, fmt.Sprintf("could not read manager status: %v", err))
+		return
+	}
+	c.log(ha.LevelWarning, "another master has written the manager status, reading it again")
+	for sid, s := range m.file.status.ServiceStatus {
+		if s.Guarded && (own[sid] == nil || !own[sid].Guarded || own[sid].Node != s.Node) {
+			s.Guarded, s.UID = false, c.cfg.NewUID(s.State)
+		}
+	}
+	c.manager = m
 }

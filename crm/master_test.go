@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 )
 
@@ -94,7 +95,7 @@ func TestWatchdogThatCannotBeUpdatedIsOpenedAnew(t *testing.T) {
 func TestTakingOverIsTriedAgainInTheNextRound(t *testing.T) {
 	f := newFake("node1")
 	f.guest("vm:1", "node1", ha.RequestStarted)
-	f.scheduling.Mode = SchedulerStatic
+	f.scheduling.Mode = placement.SchedulerStatic
 	f.fault = f.failing("Scheduling")
 	c := New(f, f.config())
 	mustIterate(t, c)

@@ -22,7 +22,7 @@ func TestOptionsReachTheOrderOfEachServiceThatKnowsThem(t *testing.T) {
 	for sid, want := range map[ha.SID]ha.MigrateOptions{"vm:1": bothOptions, "vm:2": bothOptions, "ct:3": `{"skip-config-check":1}`} {
 		require.Equal(t, want, f.manager.ServiceStatus[sid].MigrateOptions, sid)
 	}
-	f.report("node1", m.services["vm:1"].UID, ha.ExitError)
+	f.report("node1", m.entries()["vm:1"].UID, ha.ExitError)
 	f.rounds(t, m, 3)
 	require.Empty(t, f.manager.ServiceStatus["vm:1"].MigrateOptions, "they go with the order")
 }
@@ -55,7 +55,7 @@ func TestAWaitingMoveIsWrittenAsEveryNodeCanReadIt(t *testing.T) {
 		f.commands = moveWithBoth
 		f.rounds(t, m, 2)
 		require.Contains(t, string(f.manager.Encode()), want, node3)
-		require.Equal(t, bothOptions, m.services["vm:1"].CmdOptions, "the master has them in any case")
+		require.Equal(t, bothOptions, m.entries()["vm:1"].CmdOptions, "the master has them in any case")
 	}
 }
 

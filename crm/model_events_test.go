@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
@@ -42,9 +43,9 @@ var modelEvents = []struct {
 	}},
 	{"the rules change", 2, (*model).changeRules},
 	{"the scheduling changes", 2, func(m *model) {
-		m.scheduling.Mode = pick(m, []SchedulerMode{SchedulerBasic, SchedulerStatic, SchedulerDynamic})
+		m.scheduling.Mode = pick(m, []placement.SchedulerMode{placement.SchedulerBasic, placement.SchedulerStatic, placement.SchedulerDynamic})
 		m.scheduling.RebalanceOnStart = m.IntN(2) == 0
-		m.scheduling.AutoRebalance = AutoRebalance{
+		m.scheduling.AutoRebalance = placement.AutoRebalance{
 			Enabled: m.IntN(2) == 0, Threshold: 10, Hold: 1, Margin: 5,
 			Method: pick(m, []usage.Method{usage.BruteForce, usage.TOPSIS}),
 		}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/decide"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
@@ -103,13 +105,13 @@ func (m *model) lead(node string) {
 // was proven dead.
 func (m *model) changed(sid ha.SID, from, to ha.ServiceState) {
 	m.mustf(m.state[sid] == from, "%s changes from %s, but was in %s", sid, from, m.state[sid])
-	m.mustf(slices.ContainsFunc(Lifecycle, func(e Edge) bool { return e.From == from && e.To == to }),
+	m.mustf(slices.ContainsFunc(decide.Lifecycle, func(e decide.Edge) bool { return e.From == from && e.To == to }),
 		"%s changes from %s to %s", sid, from, to)
 	m.state[sid] = to
-	if from == "" {
+	if from != ha.Recovery && to != ha.Recovery {
 		return
 	}
-	node := m.crm.manager.services[sid].Node
+	node := m.crm.manager.entries()[sid].Node
 	if to == ha.Recovery {
 		m.mustf(m.fenced[node], "%s goes to recovery without the lock of %s", sid, node)
 		m.rescued[sid] = node
@@ -262,7 +264,7 @@ func (m *model) mayLose(node string) bool {
 // settle ends all faults and gives the cluster time to recover.
 func (m *model) settle() {
 	m.calm, m.outcome, m.failAt = true, nil, 0
-	m.rules, m.groups, m.scheduling = "", "", DefaultScheduling()
+	m.rules, m.groups, m.scheduling = "", "", placement.DefaultScheduling()
 	m.commands = "arm-ha\n"
 	for node := range m.members {
 		m.members[node] = true

@@ -103,22 +103,3 @@ func TestServiceIsNotMovedWhereItMustNotBe(t *testing.T) {
 		})
 	}
 }
-
-func TestMotionIsNoticed(t *testing.T) {
-	for name, test := range map[string]struct {
-		service *ha.ServiceStatus
-		want    bool
-	}{
-		"migrates":             {moving("node1", "node2"), true},
-		"relocates":            {&ha.ServiceStatus{State: ha.Relocate}, true},
-		"is about to migrate":  {&ha.ServiceStatus{State: ha.Started, Cmd: []string{"migrate", "node2"}}, true},
-		"is about to relocate": {&ha.ServiceStatus{State: ha.Started, Cmd: []string{"relocate", "node2"}}, true},
-		"is about to stop":     {&ha.ServiceStatus{State: ha.Started, Cmd: []string{"stop", "0"}}, false},
-		"has an empty command": {&ha.ServiceStatus{State: ha.Started, Cmd: []string{}}, false},
-		"moves before a start": {&ha.ServiceStatus{State: ha.RequestStartBalance, Target: "node2"}, false},
-		"rests":                {started("node1"), false},
-	} {
-		m := &Manager{services: map[ha.SID]*ha.ServiceStatus{"vm:1": test.service}}
-		require.Equal(t, test.want, m.anyMotion(), name)
-	}
-}

@@ -53,7 +53,7 @@ func TestACommandThatCannotBeReadIsAnnouncedOnce(t *testing.T) {
 			`pve-ha-manager 5.2.8 and does not know it. It comes from a newer release: node 'node3' has pve-manager "9.9.0". ` +
 			`Upgrade pve-ha-go on node 'node1', or run 'pve-ha-switch perl' there, and give the command again.`,
 	}, notices(t, f, m))
-	require.Equal(t, "node2", m.services["vm:1"].Target, "the command between them is carried out")
+	require.Equal(t, "node2", m.entries()["vm:1"].Target, "the command between them is carried out")
 	require.Empty(t, notices(t, f, m))
 
 	f.commands = queue
@@ -80,14 +80,14 @@ func TestWhatANewerMasterWroteIsKept(t *testing.T) {
 	f.report("node1", "u", ha.ExitSuccess)
 	f.now += noticePause
 	require.Empty(t, notices(t, f, m))
-	require.True(t, m.services["vm:1"].Running, "the service is managed")
+	require.True(t, m.entries()["vm:1"].Running, "the service is managed")
 	for _, part := range []string{key, cmd, more} {
 		require.Contains(t, string(f.manager.Encode()), part)
 	}
 
 	f.commands = "stop vm:1 0"
 	f.rounds(t, m, 1)
-	require.Equal(t, ha.RequestStop, m.services["vm:1"].State)
+	require.Equal(t, ha.RequestStop, m.entries()["vm:1"].State)
 	require.NotContains(t, string(f.manager.Encode()), `"cmd"`, "the later command has replaced it")
 }
 
@@ -126,7 +126,7 @@ func TestAnLRMWhoseModeCannotBeReadThawsAndGuardsNothing(t *testing.T) {
 	f.lrms["node2"], err = ha.ParseLRMStatus("f", []byte(`{"mode":{"is":"disarm"},"state":"active","results":{"u":{"exit_code":0}}}`))
 	require.NoError(t, err)
 	f.rounds(t, m, 2)
-	require.Equal(t, ha.Freeze, m.services["vm:1"].State)
-	require.True(t, m.services["vm:2"].Running)
-	require.False(t, m.services["vm:2"].Guarded)
+	require.Equal(t, ha.Freeze, m.entries()["vm:1"].State)
+	require.True(t, m.entries()["vm:2"].Running)
+	require.False(t, m.entries()["vm:2"].Guarded)
 }

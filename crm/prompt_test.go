@@ -9,12 +9,11 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
-	"pveha/internal/lease"
 )
 
 // following returns a slave in a cluster of three nodes that has seen all
 // members. node2 is the master.
-func following(t *testing.T, stack ha.Stack) (*fake, *CRM) {
+func following(t *testing.T) (*fake, *CRM) {
 	t.Helper()
 	f := newFake("node1", "node2", "node3")
 	f.guest("vm:1", "node3", ha.RequestStarted)
@@ -25,7 +24,6 @@ func following(t *testing.T, stack ha.Stack) (*fake, *CRM) {
 	}
 	f.managerLock = func() bool { return false }
 	cfg := f.config()
-	cfg.Stack = stack
 	c := New(f, cfg)
 	mustIterate(t, c)
 	require.Equal(t, ha.CRMSlave, c.State())
@@ -55,56 +53,43 @@ func (f *fake) lockOfTheDead(free ha.Epoch) func(string) bool {
 // has already been offline for the lifetime of the lock. The Perl stack waits
 // for another minute.
 func TestNextMasterKnowsWhoIsAwayForLong(t *testing.T) {
-	for stack, want := range map[ha.Stack]ha.Epoch{ha.Native: 120 + 10, ha.Perl: 120 + 60 + 5} {
-		f, c := following(t, stack)
-		begin := f.now
-		die(t, f, c, 120)
-		for f.manager.ServiceStatus["vm:1"].Node == "node3" {
-			mustIterate(t, c)
-		}
-		took := f.now - begin
-		if stack == ha.Native {
-			require.LessOrEqual(t, took, want)
-		} else {
-			require.GreaterOrEqual(t, took, want)
-		}
+	f, c := following(t)
+	begin := f.now
+	die(t, f, c, 120)
+	for f.manager.ServiceStatus["vm:1"].Node == "node3" {
+		mustIterate(t, c)
 	}
+	require.LessOrEqual(t, f.now-begin, ha.Epoch(120+10))
 }
 
 // While another node is known to hold the lock, a slave tries only once per
 // round. Otherwise it tries every second.
 func TestSlaveTriesOnceWhileAnotherNodeKeepsTheLock(t *testing.T) {
-	for _, stack := range []ha.Stack{ha.Native, ha.Perl} {
-		f, c := following(t, stack)
-		tries := 0
-		f.managerLock = func() bool { tries++; return false }
-		f.lockKept = true
-		f.taken()
-		for range 3 {
-			mustIterate(t, c)
-		}
-		slept := f.taken()
-		if stack == ha.Perl {
-			require.Equal(t, 3*lease.MaxTries, tries, "as the Perl stack does")
-			continue
-		}
-		require.Equal(t, 3, tries)
-		require.Equal(t, slices.Repeat([]string{"manager lock: no", "sleep until +10"}, 3), slept)
-
-		f.lockKept = false
+	f, c := following(t)
+	tries := 0
+	f.managerLock = func() bool { tries++; return false }
+	f.lockKept = true
+	f.taken()
+	for range 3 {
 		mustIterate(t, c)
-		require.Equal(t, []string{"manager lock: no", "sleep until +1"}, f.taken())
-		f.lockKept = true
-		c.RequestShutdown()
-		alive, err := c.Iterate()
-		require.NoError(t, err)
-		require.False(t, alive)
 	}
+	slept := f.taken()
+	require.Equal(t, 3, tries)
+	require.Equal(t, slices.Repeat([]string{"manager lock: no", "sleep until +10"}, 3), slept)
+
+	f.lockKept = false
+	mustIterate(t, c)
+	require.Equal(t, []string{"manager lock: no", "sleep until +1"}, f.taken())
+	f.lockKept = true
+	c.RequestShutdown()
+	alive, err := c.Iterate()
+	require.NoError(t, err)
+	require.False(t, alive)
 }
 
 // When a Perl CRM takes over, its view of the status is a few seconds old.
 func TestMasterResignsWhenItsStatusHasSettled(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.managerLock = func() bool { return true }
 	for range 100 {
 		mustIterate(t, c)
@@ -112,7 +97,7 @@ func TestMasterResignsWhenItsStatusHasSettled(t *testing.T) {
 	f.guest("vm:2", "node1", ha.RequestStarted)
 	mustIterate(t, c)
 	require.Contains(t, f.manager.ServiceStatus, ha.SID("vm:2"))
-	f.now = c.manager.written.changed + 2
+	f.now = c.manager.file.changed + 2
 	written := f.manager.Clone()
 	c.RequestShutdown()
 	f.taken()
@@ -140,7 +125,7 @@ func TestSlaveForgetsWhatItSawBeforeItWasCutOff(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, c := following(t, ha.Native)
+			f, c := following(t)
 			cut(f, true)
 			f.managerLock = func() bool { return false }
 			mustIterate(t, c)
@@ -161,7 +146,7 @@ func TestSlaveForgetsWhatItSawBeforeItWasCutOff(t *testing.T) {
 
 // If a former master takes over again, what it saw as master counts.
 func TestSlaveThatWasMasterDoesNotGoByWhatItSawBefore(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.managerLock = func() bool { return true }
 	for range 100 {
 		mustIterate(t, c)
@@ -171,7 +156,7 @@ func TestSlaveThatWasMasterDoesNotGoByWhatItSawBefore(t *testing.T) {
 }
 
 func TestMasterTriesForTheLockOfADeadNodeEveryOtherSecond(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.managerLock = func() bool { return true }
 	for range 3 {
 		mustIterate(t, c)
@@ -195,7 +180,7 @@ func TestMasterTriesForTheLockOfADeadNodeEveryOtherSecond(t *testing.T) {
 // node nor delays fencing, and the master does not sleep longer.
 func TestStepOfTheWallClockChangesNothingButTimeStamps(t *testing.T) {
 	for _, step := range []ha.Epoch{0, 3600, -3600, 1e9, -1e9} {
-		f, c := following(t, ha.Perl)
+		f, c := following(t)
 		f.managerLock = func() bool { return true }
 		for range 3 {
 			mustIterate(t, c)
@@ -211,7 +196,7 @@ func TestStepOfTheWallClockChangesNothingButTimeStamps(t *testing.T) {
 		for f.manager.ServiceStatus["vm:1"].State != ha.Fence {
 			mustIterate(t, c)
 		}
-		require.Equal(t, died+60, f.now, "the fence delay")
+		require.Equal(t, died-masterRoundTime+nodestate.FenceDelay+fencingRoundTime, f.now, "the fence delay since it was seen, and the pause after that round")
 		for f.manager.ServiceStatus["vm:1"].Node == "node3" {
 			mustIterate(t, c)
 		}
@@ -236,7 +221,7 @@ func TestSlaveThatStoodStillForgetsWhatItSaw(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, c := following(t, ha.Native)
+			f, c := following(t)
 			begin := f.now + 100
 			hang(f, c)
 			f.agentLock = func(string) bool { return true }
@@ -251,27 +236,25 @@ func TestSlaveThatStoodStillForgetsWhatItSaw(t *testing.T) {
 // A lock can expire too early if the clock of the node that measures its age is
 // set.
 func TestAFreeLockIsNoProofBeforeTheNodeCanBeDead(t *testing.T) {
-	for stack, want := range map[ha.Stack]ha.Epoch{ha.Native: fence.MinAway, ha.Perl: nodestate.FenceDelay} {
-		f, c := following(t, stack)
-		f.managerLock = func() bool { return true }
-		f.agentLock = func(string) bool { return true }
-		for range 3 {
-			mustIterate(t, c)
-		}
-		died := f.now
-		f.members["node3"] = false
-		for f.manager.ServiceStatus["vm:1"].Node == "node3" {
-			mustIterate(t, c)
-		}
-		require.InDelta(t, int64(died+want), int64(f.now), masterRoundTime)
-		require.GreaterOrEqual(t, f.now-died+masterRoundTime, want, "since it was seen last")
+	f, c := following(t)
+	f.managerLock = func() bool { return true }
+	f.agentLock = func(string) bool { return true }
+	for range 3 {
+		mustIterate(t, c)
 	}
+	died := f.now
+	f.members["node3"] = false
+	for f.manager.ServiceStatus["vm:1"].Node == "node3" {
+		mustIterate(t, c)
+	}
+	require.InDelta(t, int64(died+fence.MinAway), int64(f.now), masterRoundTime)
+	require.GreaterOrEqual(t, f.now-died+masterRoundTime, ha.Epoch(fence.MinAway), "since it was seen last")
 }
 
 // The time offline does not count for a node that is back. But once the node
 // knows that it will be fenced, it lets its watchdog expire.
 func TestANodeThatIsBackBeforeItIsFencedIsFencedAllTheSame(t *testing.T) {
-	f, c := following(t, ha.Native)
+	f, c := following(t)
 	f.managerLock = func() bool { return true }
 	free := ha.Epoch(0)
 	f.agentLock = func(string) bool { return free > 0 && f.now >= free }
@@ -291,18 +274,15 @@ func TestANodeThatIsBackBeforeItIsFencedIsFencedAllTheSame(t *testing.T) {
 
 // Without work, the CRM polls rarely, because any new work causes an event.
 func TestCRMLooksSeldomWithoutWork(t *testing.T) {
-	for stack, wait := range map[ha.Stack]ha.Epoch{ha.Perl: 5, ha.Native: 10} {
-		f := newFake("n1", "n2")
-		cfg := f.config()
-		cfg.Stack = stack
-		c := New(f, cfg)
-		for range 10 {
-			before := f.now
-			alive, err := c.Iterate()
-			require.NoError(t, err)
-			require.True(t, alive)
-			require.Equal(t, ha.CRMWaitForQuorum, c.State())
-			require.Equal(t, wait, f.now-before)
-		}
+	f := newFake("n1", "n2")
+	cfg := f.config()
+	c := New(f, cfg)
+	for range 10 {
+		before := f.now
+		alive, err := c.Iterate()
+		require.NoError(t, err)
+		require.True(t, alive)
+		require.Equal(t, ha.CRMWaitForQuorum, c.State())
+		require.Equal(t, ha.Epoch(10), f.now-before)
 	}
 }

@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm/fence"
 	"pveha/internal/ha"
 )
 
@@ -56,19 +54,4 @@ func TestALockIsProofAgainWithAMajority(t *testing.T) {
 	f.runFor(t, c, 60)
 	require.NotEqual(t, "node2", f.manager.ServiceStatus["vm:1"].Node)
 	require.Empty(t, f.manager.Proofs.Waiting)
-}
-
-func TestTheLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
-	f, _ := keeping(t, nil)
-	p := newProver(f)
-	hangWith := func(token string) time.Duration {
-		p.configure(fence.Config{Corosync: hacfg.ParseCorosync([]byte("totem {\ntoken: " + token + "\n}\n"))})
-		return p.config.RecentHang
-	}
-	short, long := hangWith("1000"), hangWith("5000")
-	require.Greater(t, long, short)
-	f.now += ha.LockLifetime
-	require.Equal(t, long, hangWith("1000"))
-	f.now++
-	require.Equal(t, short, hangWith("1000"))
 }

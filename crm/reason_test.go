@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -86,7 +87,7 @@ func TestTheReasonOfEachMove(t *testing.T) {
 		"to the fewest guests": {do: loss, want: []string{fenced, "vm:101 node1>node3 recovery fewest"}},
 		"to the most room": {
 			do: func(r *recordedRun) {
-				r.scheduling.Mode, r.sizes["node2"] = SchedulerStatic, usage.NodeStats{MaxCPU: 64, MaxMem: 512 << 30}
+				r.scheduling.Mode, r.sizes["node2"] = placement.SchedulerStatic, usage.NodeStats{MaxCPU: 64, MaxMem: 512 << 30}
 				r.lose("node1")
 			},
 			want: []string{fenced, "vm:101 node1>node2 recovery load"},
@@ -156,7 +157,7 @@ func TestTheReasonOfEachMove(t *testing.T) {
 		},
 		"balance": {
 			do: func(r *recordedRun) {
-				r.scheduling.Mode, r.scheduling.AutoRebalance.Enabled = SchedulerStatic, true
+				r.scheduling.Mode, r.scheduling.AutoRebalance.Enabled = placement.SchedulerStatic, true
 				r.sizes["node2"] = usage.NodeStats{MaxCPU: 2, MaxMem: 4 << 30}
 				r.rounds(4)
 				r.scheduling.AutoRebalance.Enabled = false

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
@@ -14,59 +15,51 @@ func TestChangeOfTheSchedulerModeIsLogged(t *testing.T) {
 	f := newFake("node1")
 	m := f.master(t)
 	require.Empty(t, f.logged(), "basic is not worth a line")
-	mode := func(mode SchedulerMode) []string {
+	mode := func(mode placement.SchedulerMode) []string {
 		f.scheduling.Mode = mode
 		return f.rounds(t, m, 1)
 	}
-	require.NotContains(t, strings.Join(mode(SchedulerBasic), "\n"), "scheduler")
-	require.Equal(t, []string{"info: switching scheduler mode from 'basic' to 'static'"}, mode(SchedulerStatic))
-	require.Empty(t, mode(SchedulerStatic))
-	require.Equal(t, []string{"info: switching scheduler mode from 'static' to 'dynamic'"}, mode(SchedulerDynamic))
-	require.Equal(t, []string{"info: switching scheduler mode from 'dynamic' to 'basic'"}, mode(SchedulerBasic))
+	require.NotContains(t, strings.Join(mode(placement.SchedulerBasic), "\n"), "scheduler")
+	require.Equal(t, []string{"info: switching scheduler mode from 'basic' to 'static'"}, mode(placement.SchedulerStatic))
+	require.Empty(t, mode(placement.SchedulerStatic))
+	require.Equal(t, []string{"info: switching scheduler mode from 'static' to 'dynamic'"}, mode(placement.SchedulerDynamic))
+	require.Equal(t, []string{"info: switching scheduler mode from 'dynamic' to 'basic'"}, mode(placement.SchedulerBasic))
 	require.Equal(t, []string{
 		"info: switching scheduler mode from 'basic' to 'levitating'",
 		"warning: got unknown scheduler mode 'levitating', using 'basic'",
 	}, mode("levitating"))
-	require.IsType(t, &usage.Basic{}, loaded(t, m).usage)
-}
-
-// loaded returns a round that has measured the load of the nodes.
-func loaded(t testing.TB, m *Manager) *round {
-	t.Helper()
-	r := &round{Manager: m}
-	require.NoError(t, r.rebuildUsage())
-	return r
+	require.IsType(t, &usage.Basic{}, placer(t, m).Usage)
 }
 
 func TestModeOfTheSchedulerIsLoggedAtTheStart(t *testing.T) {
 	f := newFake("node1")
-	f.scheduling.Mode = SchedulerDynamic
+	f.scheduling.Mode = placement.SchedulerDynamic
 	f.master(t)
 	require.Equal(t, []string{"info: using scheduler mode 'dynamic'"}, f.logged())
 }
 
 func TestSchedulerWithoutItsFiguresFallsBackToBasic(t *testing.T) {
 	for name, test := range map[string]struct {
-		mode   SchedulerMode
+		mode   placement.SchedulerMode
 		change func(f *fake)
 		want   string
 	}{
-		"static guests":  {SchedulerStatic, func(f *fake) { f.fault = f.failing("StaticServices") }, "connection refused"},
-		"dynamic guests": {SchedulerDynamic, func(f *fake) { f.fault = f.failing("DynamicServices") }, "connection refused"},
+		"static guests":  {placement.SchedulerStatic, func(f *fake) { f.fault = f.failing("StaticServices") }, "connection refused"},
+		"dynamic guests": {placement.SchedulerDynamic, func(f *fake) { f.fault = f.failing("DynamicServices") }, "connection refused"},
 		"static nodes": {
-			SchedulerStatic, func(f *fake) { f.fault = f.failing("StaticNodes") },
+			placement.SchedulerStatic, func(f *fake) { f.fault = f.failing("StaticNodes") },
 			"did not get static node usage information - connection refused",
 		},
 		"dynamic nodes": {
-			SchedulerDynamic, func(f *fake) { f.fault = f.failing("DynamicNodes") },
+			placement.SchedulerDynamic, func(f *fake) { f.fault = f.failing("DynamicNodes") },
 			"did not get dynamic node usage information - connection refused",
 		},
 		"a node": {
-			SchedulerStatic, func(f *fake) { delete(f.sizes, "node2") },
+			placement.SchedulerStatic, func(f *fake) { delete(f.sizes, "node2") },
 			"did not get static node usage information for 'node2'",
 		},
 		"the size of a node": {
-			SchedulerDynamic, func(f *fake) { f.sizes["node3"] = usage.NodeStats{MaxCPU: 4} },
+			placement.SchedulerDynamic, func(f *fake) { f.sizes["node3"] = usage.NodeStats{MaxCPU: 4} },
 			"dynamic node usage information for 'node3' missing memory",
 		},
 	} {
@@ -78,7 +71,7 @@ func TestSchedulerWithoutItsFiguresFallsBackToBasic(t *testing.T) {
 				"info: switching scheduler mode from 'basic' to '" + string(test.mode) + "'",
 				"warning: fallback to 'basic' scheduler mode, init for '" + string(test.mode) + "' failed - " + test.want,
 			}, f.rounds(t, m, 1))
-			scores, err := loaded(t, m).usage.Scores("vm:1")
+			scores, err := placer(t, m).Usage.Scores("vm:1")
 			require.NoError(t, err)
 			require.Equal(t, []float64{1, 0, 0}, scores, "counting services always works")
 		})
@@ -89,15 +82,14 @@ func TestGuestsOutsideOfHACountAsLoad(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node1")})
 	f.guest("vm:2", "node2", ha.RequestIgnored)
 	f.guest("vm:3", "node3", ha.RequestStarted)
-	m.rules = compile(t, "")
-	scores, err := loaded(t, m).usage.Scores("vm:1")
+	scores, err := placer(t, m).Usage.Scores("vm:1")
 	require.NoError(t, err)
 	require.Equal(t, []float64{1, 0, 1}, scores, "those that run")
 }
 
 func TestScoresThatCannotBeHadAreLogged(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.RequestStart, Node: "node2"}})
-	f.scheduling.Mode, f.scheduling.RebalanceOnStart = SchedulerStatic, true
+	f.scheduling.Mode, f.scheduling.RebalanceOnStart = placement.SchedulerStatic, true
 	require.Equal(t, []string{
 		"info: switching scheduler mode from 'basic' to 'static'",
 		"err: unable to score nodes according to static usage for service 'vm:1' - " +

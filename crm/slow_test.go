@@ -63,7 +63,7 @@ func TestSlowRoundThatGetsOnKeepsItsWatchdog(t *testing.T) {
 	require.NoError(t, err)
 	c.manager = m
 	f.quiet = true
-	f.now += minFencing
+	f.now += ha.LockLifetime
 	p := f.watch(t, 5)
 	begin := f.now
 	mustIterate(t, c)
@@ -120,21 +120,4 @@ func TestRoundThatHangsDoesNotFeedTheWatchdog(t *testing.T) {
 	mustIterate(t, c)
 	require.GreaterOrEqual(t, p.worst, ha.Epoch(300))
 	require.Empty(t, p.unsafe)
-}
-
-// Services that keep changing must not count as progress forever.
-func TestRoundEndsThoughServicesDoNotComeToRest(t *testing.T) {
-	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node1"}})
-	f.want("vm:1", ha.RequestStarted)
-	passes := 0
-	f.onLog = func(ha.Entry) { // stopped again as soon as it is started, by a bug
-		passes++
-		if s := m.services["vm:1"]; s.State == ha.Started {
-			s.State = ha.Stopped
-		}
-	}
-	f.taken()
-	require.NoError(t, m.Round())
-	require.Contains(t, f.logged(), "err: services do not come to rest, going on in the next round")
-	require.Less(t, passes, 10*maxPasses)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
@@ -18,7 +19,7 @@ func failing(t *testing.T, policies string, order ha.ServiceStatus, code ha.Exit
 	f.policyFile = policies
 	f.report("node2", "o", code)
 	f.rounds(t, m, 1)
-	require.Equal(t, ha.Error, m.services["vm:1"].State)
+	require.Equal(t, ha.Error, m.entries()["vm:1"].State)
 	return f, m
 }
 
@@ -27,7 +28,7 @@ var lastStart = ha.ServiceStatus{State: ha.Started, FailedNodes: []string{"node1
 func TestATryIsUnguardedOnTheSameNodeAndSurvivesTheMaster(t *testing.T) {
 	f, _ := failing(t, retryAll, lastStart, ha.ExitError)
 	require.Contains(t, string(f.manager.Encode()), `"retry":{"failed":1000}`)
-	e, err := Explain(f, "vm:1")
+	e, err := rationale.Explain(f, "vm:1")
 	require.NoError(t, err)
 	require.EqualValues(t, 1060, e.NextTry)
 	require.Contains(t, e.Because, "policy 'again' starts it again in 50s, if its guest is stopped then (try 1 of 3)")
@@ -37,7 +38,7 @@ func TestATryIsUnguardedOnTheSameNodeAndSurvivesTheMaster(t *testing.T) {
 	m := f.master(t)
 	require.Empty(t, f.rounds(t, m, 5))
 	require.Contains(t, f.rounds(t, m, 1), "info: retry policy 'again': service 'vm:1' leaves the state error for try 1")
-	s := m.services["vm:1"]
+	s := m.entries()["vm:1"]
 	require.Equal(t, &ha.ServiceStatus{State: ha.Started, Node: "node2", UID: s.UID, Retry: ha.Retry{Tries: 1}}, s)
 }
 
@@ -59,7 +60,7 @@ func TestOnlyFailedStartsWithAPolicyAreOnRecord(t *testing.T) {
 		require.NotContains(t, string(f.manager.Encode()), `"failed":`, name)
 		f.policyFile = retryAll
 		require.Empty(t, f.rounds(t, m, 30), name)
-		e, err := Explain(f, "vm:1")
+		e, err := rationale.Explain(f, "vm:1")
 		require.NoError(t, err)
 		require.Contains(t, e.Because, "policy 'again' does not try it again: nothing on record shows that the error came from failed starts", name)
 	}
@@ -84,9 +85,9 @@ func TestWhatKeepsAServiceInStateError(t *testing.T) {
 		f, m := failing(t, retryAll, lastStart, ha.ExitError)
 		c.change(f)
 		f.rounds(t, m, 40)
-		s := m.services["vm:1"]
+		s := m.entries()["vm:1"]
 		require.Equal(t, []any{ha.Error, "node2", false}, []any{s.State, s.Node, s.Guarded}, name)
-		e, err := Explain(f, "vm:1")
+		e, err := rationale.Explain(f, "vm:1")
 		require.NoError(t, err)
 		require.Contains(t, e.Because, "policy 'again' does not try it again: "+c.why, name)
 		require.Zero(t, e.NextTry, name)

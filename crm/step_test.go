@@ -220,17 +220,18 @@ func TestRelocationPolicy(t *testing.T) {
 	}, f.rounds(t, m, 1))
 	arrive := func(node string) {
 		t.Helper()
-		s := m.services["ct:1"]
+		s := m.entries()["ct:1"]
 		f.report(s.Node, s.UID, ha.ExitSuccess)
 		f.rounds(t, m, 1)
+		s = m.entries()["ct:1"]
 		require.Equal(t, ha.Started, s.State)
 		require.Equal(t, node, s.Node)
 	}
 	arrive("node2")
-	f.report("node2", m.services["ct:1"].UID, ha.ExitError)
+	f.report("node2", m.entries()["ct:1"].UID, ha.ExitError)
 	require.Contains(t, f.rounds(t, m, 1), "info: relocate service 'ct:1' to node 'node3'")
 	arrive("node3")
-	f.report("node3", m.services["ct:1"].UID, ha.ExitError)
+	f.report("node3", m.entries()["ct:1"].UID, ha.ExitError)
 	require.Equal(t, []string{
 		"err: recovery policy for service ct:1 failed, entering error state. Failed nodes: node1, node2, node3",
 		"info: service 'ct:1': state changed from 'started' to 'error'",
@@ -286,7 +287,7 @@ func TestServiceLeavesANodeInMaintenanceAndComesBack(t *testing.T) {
 		"info: migrate service 'vm:1' to node 'node2' (running)",
 		"info: service 'vm:1': state changed from 'started' to 'migrate'  (node = node1, target = node2)",
 	}, f.rounds(t, m, 1))
-	f.report("node1", m.services["vm:1"].UID, ha.ExitSuccess)
+	f.report("node1", m.entries()["vm:1"].UID, ha.ExitSuccess)
 	f.lrms["node1"].Mode = ha.ModeMaintenance
 	f.rounds(t, m, 1)
 	require.Equal(t, "node1", f.manager.ServiceStatus["vm:1"].MaintenanceNode)

@@ -30,14 +30,14 @@ func TestAnLRMStatusThatCannotBeReadEndsNoRound(t *testing.T) {
 	f.report("node2", "o", ha.ExitSuccess)
 	log := f.rounds(t, m, 5)
 	require.Len(t, about(log, "nodes/node2/lrm_status"), 1, "once, until it changes: %q", log)
-	require.Equal(t, ha.Started, m.services["vm:1"].State, "the others go on")
-	require.Equal(t, ha.RequestStop, m.services["vm:2"].State, "it is not known whether it stopped")
-	require.Equal(t, []string{"node1", "node3"}, loaded(t, m).targets("node1"), "the node is no target")
+	require.Equal(t, ha.Started, m.entries()["vm:1"].State, "the others go on")
+	require.Equal(t, ha.RequestStop, m.entries()["vm:2"].State, "it is not known whether it stopped")
+	require.Equal(t, []string{"node1", "node3"}, placer(t, m).Targets("node1"), "the node is no target")
 
 	f.unreadable = nil
 	f.rounds(t, m, 1)
-	require.NotEqual(t, ha.RequestStop, m.services["vm:2"].State)
-	require.Equal(t, []string{"node1", "node2", "node3"}, loaded(t, m).targets("node1"))
+	require.NotEqual(t, ha.RequestStop, m.entries()["vm:2"].State)
+	require.Equal(t, []string{"node1", "node2", "node3"}, placer(t, m).Targets("node1"))
 	f.unreadable = brokenStatus()
 	require.NotEmpty(t, about(f.rounds(t, m, 1), "nodes/node2/lrm_status"), "it is another time")
 }
@@ -49,11 +49,11 @@ func TestAnLRMWhoseStatusCannotBeReadKeepsItsMode(t *testing.T) {
 		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Freeze, Node: "node2"}})
 		f.setMode("node2", mode)
 		f.rounds(t, m, 1)
-		before := m.nodes.State("node2")
+		before := m.file.status.NodeStatus["node2"]
 		f.unreadable = brokenStatus()
 		f.rounds(t, m, 3)
-		require.Equal(t, before, m.nodes.State("node2"))
-		require.Equal(t, ha.Freeze, m.services["vm:1"].State)
+		require.Equal(t, before, m.file.status.NodeStatus["node2"])
+		require.Equal(t, ha.Freeze, m.entries()["vm:1"].State)
 	}
 }
 
@@ -65,23 +65,18 @@ func TestANodeOfWhichNothingIsKnownIsNotTakenForDead(t *testing.T) {
 	f.members["node2"] = false
 	f.agentLock = func(string) bool { return true }
 	log := f.rounds(t, m, 60)
-	require.Equal(t, "node2", m.services["vm:1"].Node)
+	require.Equal(t, "node2", m.entries()["vm:1"].Node)
 	require.Len(t, about(log, "fence confirm node2"), 1)
 
 	f.unreadable, f.lrms["node2"] = nil, nil // the file was removed
 	f.rounds(t, m, 30)
-	require.Equal(t, "node2", m.services["vm:1"].Node)
+	require.Equal(t, "node2", m.entries()["vm:1"].Node)
 }
 
 func TestAFileSystemThatIsAwayEndsTheRound(t *testing.T) {
 	f, m := managing(t, nil)
 	f.unreadable = errDown
 	require.ErrorIs(t, m.Round(), errDown)
-	f, _ = managing(t, nil)
-	m, err := newMaster(f, Config{Stack: ha.Perl})
-	require.NoError(t, err)
-	f.unreadable = brokenStatus()
-	require.Error(t, m.Round(), "as the Perl stack")
 }
 
 // A service with an unreadable entry is neither managed nor removed, whatever happens to
@@ -97,10 +92,10 @@ func TestAServiceThatCannotBeReadIsLeftAsItIs(t *testing.T) {
 		f.rounds(t, m, 2)
 		require.Contains(t, string(f.manager.Encode()), `"vm:1":`+entry, command)
 	}
-	require.False(t, m.anyMotion())
+	require.Empty(t, m.entries()["vm:1"].Cmd)
 	f.commands = "migrate vm:2 node2\n"
 	f.rounds(t, m, 1)
-	require.Equal(t, "node2", m.services["vm:2"].Target)
+	require.Equal(t, "node2", m.entries()["vm:2"].Target)
 }
 
 func TestAManagerStatusThatCannotBeReadIsToldOnce(t *testing.T) {

@@ -1,6 +1,9 @@
 package crm
 
 import (
+	"maps"
+	"slices"
+
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
@@ -20,9 +23,6 @@ const (
 // watchNodes notes at the begin of a round which nodes are online. Without quorum this node
 // cannot know, and forgets what it had seen.
 func (c *CRM) watchNodes() {
-	if !c.cfg.native() {
-		return
-	}
 	if members, _ := c.look(); members != nil {
 		c.returnLocks(members)
 	}
@@ -53,23 +53,26 @@ func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
 
 func (c *CRM) forgetNodes() {
 	clear(c.seen)
-	c.prover.watch.Forget()
+	c.prover.Watch.Forget()
 	c.prover.haltDevices("")
 }
 
 // sleepUntil ends a round. It waits until a time, an event, or the moment at which a proof
 // is due. Meanwhile it watches nodes and locks, and the master keeps its own lock fresh.
 func (c *CRM) sleepUntil(end ha.Epoch) {
-	c.tendDevices()
-	end = c.prover.takeDeadline(end)
+	c.prover.tendDevices(func(node string) bool {
+		return node == c.takeover.master || c.manager != nil && c.manager.fencer.needsOff(node)
+	})
+	c.takeover.end()
+	end = c.prover.TakeDeadline(end)
 	sleep, interval := c.env.SleepUntil, ha.Epoch(lookInterval)
 	if c.state == ha.CRMMaster {
 		sleep = c.lock.SleepUntil
 	}
-	if c.prover.config.Mode.UsesDevices() {
+	if c.prover.Config().Mode.UsesDevices() {
 		interval = deviceLookInterval
 	}
-	for next := c.env.Monotonic() + interval; next < end && c.prover.watch.Busy(); next = max(next, c.env.Monotonic()) + interval {
+	for next := c.env.Monotonic() + interval; next < end && c.prover.Watch.Busy(); next = max(next, c.env.Monotonic()) + interval {
 		if woken := sleep(next); woken {
 			return
 		}
@@ -78,4 +81,24 @@ func (c *CRM) sleepUntil(end ha.Epoch) {
 		}
 	}
 	sleep(end)
+}
+
+// returnLocks releases the agent locks that this node took to fence nodes which are
+// members again. Without its lock, the LRM there cannot protect the guests that move
+// to it.
+//
+// An earlier process of this node may have taken a lock. So each node is handled once
+// after it joined, after the CRM started, and after its lock was taken, since it may
+// have joined before. The status is written first: it tells the returning LRM where its
+// services are now.
+func (c *CRM) returnLocks(members map[string]nodestate.Member) {
+	for _, node := range slices.Sorted(maps.Keys(members)) {
+		switch {
+		case node == c.env.NodeName():
+		case !members[node].Online, c.manager != nil && c.manager.file.locked[node]:
+			delete(c.returned, node)
+		case !c.returned[node]:
+			c.returned[node] = c.env.ReturnAgentLock(node)
+		}
+	}
 }

@@ -9,13 +9,12 @@ import (
 )
 
 // ordered returns a master and a service that has an order on node1 in the written status.
-func ordered(t *testing.T, stack ha.Stack, s *ha.ServiceStatus) (*fake, *CRM) {
+func ordered(t *testing.T, s *ha.ServiceStatus) (*fake, *CRM) {
 	t.Helper()
 	f := newFake("node1", "node2", "node3")
 	f.guest("vm:1", "node1", ha.RequestStarted)
 	f.manager = &ha.ManagerStatus{ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:1": s}}
 	cfg := f.config()
-	cfg.Stack = stack
 	c := New(f, cfg)
 	for c.State() != ha.CRMMaster {
 		mustIterate(t, c)
@@ -30,7 +29,7 @@ func TestAServiceIsWhereItsConfigurationIs(t *testing.T) {
 			if state != ha.Started {
 				s.Target = "node2"
 			}
-			f, c := ordered(t, ha.Native, s)
+			f, c := ordered(t, s)
 			f.guest("vm:1", place, ha.RequestStarted)
 			f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeActive, Results: map[string]ha.Result{
 				f.manager.ServiceStatus["vm:1"].UID: {SID: "vm:1", State: state, ExitCode: ha.ExitWrongNode},
@@ -45,36 +44,30 @@ func TestAServiceIsWhereItsConfigurationIs(t *testing.T) {
 }
 
 func TestAServiceIsFrozenBeforeItWouldMove(t *testing.T) {
-	for stack, want := range map[ha.Stack]ha.ServiceState{ha.Native: ha.Freeze, ha.Perl: ha.Migrate} {
-		f, c := ordered(t, stack, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "order"})
-		f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeRestart}
-		c.manager.services["vm:1"].MaintenanceNode = "node2"
-		mustIterate(t, c)
-		require.Equal(t, want, f.manager.ServiceStatus["vm:1"].State)
-	}
+	f, c := ordered(t, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "order"})
+	f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeRestart}
+	c.manager.entries()["vm:1"].MaintenanceNode = "node2"
+	mustIterate(t, c)
+	require.Equal(t, ha.Freeze, f.manager.ServiceStatus["vm:1"].State)
 }
 
 // Once the Perl LRM has begun to restart, it carries out no new orders and waits until its
 // services are frozen.
 func TestNoCommandMovesAServiceWhoseLRMRestarts(t *testing.T) {
 	for _, state := range []ha.ServiceState{ha.Started, ha.Stopped} {
-		for stack, want := range map[ha.Stack]ha.ServiceState{ha.Native: ha.Freeze, ha.Perl: ha.Migrate} {
-			f, c := ordered(t, stack, &ha.ServiceStatus{State: state, Node: "node1", UID: "order"})
-			f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeRestart}
-			c.manager.services["vm:1"].Cmd = []string{taskMigrate, "node2"}
-			mustIterate(t, c)
-			require.Equal(t, want, f.manager.ServiceStatus["vm:1"].State, state)
-		}
+		f, c := ordered(t, &ha.ServiceStatus{State: state, Node: "node1", UID: "order"})
+		f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeRestart}
+		c.manager.entries()["vm:1"].Cmd = []string{"migrate", "node2"}
+		mustIterate(t, c)
+		require.Equal(t, ha.Freeze, f.manager.ServiceStatus["vm:1"].State, state)
 	}
 }
 
 func TestNoServiceIsBalancedWhoseLRMRestarts(t *testing.T) {
-	for stack, want := range map[ha.Stack]ha.ServiceState{ha.Native: ha.Freeze, ha.Perl: ha.RequestStartBalance} {
-		f, c := ordered(t, stack, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "order"})
-		f.guest("vm:2", "node1", ha.RequestStarted) // is new
-		f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeRestart}
-		f.scheduling.RebalanceOnStart = true
-		mustIterate(t, c)
-		require.Equal(t, want, f.manager.ServiceStatus["vm:2"].State)
-	}
+	f, c := ordered(t, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "order"})
+	f.guest("vm:2", "node1", ha.RequestStarted) // is new
+	f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeRestart}
+	f.scheduling.RebalanceOnStart = true
+	mustIterate(t, c)
+	require.Equal(t, ha.Freeze, f.manager.ServiceStatus["vm:2"].State)
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/node/rollcall"
@@ -177,7 +177,9 @@ func TestStatusNeedsNoListOfMembers(t *testing.T) {
 // terse is a snapshot that has nothing to say of a service.
 type terse struct{ subcmd.Snapshot }
 
-func (terse) Explain(sid ha.SID) (*crm.Explanation, error) { return &crm.Explanation{SID: sid}, nil }
+func (terse) Explain(sid ha.SID) (*rationale.Explanation, error) {
+	return &rationale.Explanation{SID: sid}, nil
+}
 
 func TestOtherCommandsNameTheAlarms(t *testing.T) {
 	m := aloneLab(listing(ha.RoleStray))

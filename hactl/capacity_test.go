@@ -16,7 +16,7 @@ func TestAddRefusesWhatTheMasterHasNoRoomFor(t *testing.T) {
 	m := lab()
 	m.NodeNames = append(m.NodeNames, strings.Repeat("n", 600)) // so that fewer resources fill the status
 	m.GuestList["50000"], m.GuestList["50001"] = pmxcfsio.Guest{Node: "node1", Type: "qemu"}, pmxcfsio.Guest{Node: "node1", Type: "qemu"}
-	limit := ha.NewRoom(ha.MaxStatusSize, m.NodeNames).Limit()
+	limit := ha.NewCapacity(ha.MaxStatusSize, m.NodeNames).Limit()
 	var resources strings.Builder
 	for i := range limit - 1 {
 		fmt.Fprintf(&resources, "vm: %d\n\n", 10000+i)

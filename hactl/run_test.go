@@ -10,7 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/placement"
+	"pveha/crm/rationale"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -102,13 +103,13 @@ func TestTableIsCutAtTheEdgeOfTheTerminal(t *testing.T) {
 // snapshot is a snapshot with fixed answers.
 type snapshot struct {
 	subcmd.Snapshot
-	explanation *crm.Explanation
+	explanation *rationale.Explanation
 	report      *whatif.Report
 	err         error
 	failed      *[]string
 }
 
-func (s snapshot) Explain(ha.SID) (*crm.Explanation, error) { return s.explanation, s.err }
+func (s snapshot) Explain(ha.SID) (*rationale.Explanation, error) { return s.explanation, s.err }
 
 func (s snapshot) Fail(nodes ...string) (*whatif.Report, error) {
 	*s.failed = nodes
@@ -126,10 +127,10 @@ func ask(s snapshot, args ...string) answer {
 
 func TestExplain(t *testing.T) {
 	score := 0.25
-	s := snapshot{explanation: &crm.Explanation{
-		SID: "vm:100", State: ha.Started, Request: ha.RequestStarted, Node: "node1", Choice: "node2", Scheduler: crm.SchedulerBasic,
+	s := snapshot{explanation: &rationale.Explanation{
+		SID: "vm:100", State: ha.Started, Request: ha.RequestStarted, Node: "node1", Choice: "node2", Scheduler: placement.SchedulerBasic,
 		Because: []string{"it was started there"},
-		Nodes: []crm.Verdict{
+		Nodes: []rationale.Verdict{
 			{Node: "node2", State: ha.NodeOnline, Usable: true, Rank: 1, Score: &score, Says: []string{"rule r1 prefers it", "nothing is there"}},
 			{Node: "node1", State: ha.NodeOnline},
 		},

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -26,8 +26,8 @@ func waiting(kind ha.WaitKind, what string, seconds ha.Epoch) func(watched) {
 // onNode2 is a snapshot in which every service is started there.
 type onNode2 struct{ subcmd.Snapshot }
 
-func (onNode2) Explain(sid ha.SID) (*crm.Explanation, error) {
-	return &crm.Explanation{SID: sid, State: ha.Started, Request: ha.RequestStarted, Node: "node2"}, nil
+func (onNode2) Explain(sid ha.SID) (*rationale.Explanation, error) {
+	return &rationale.Explanation{SID: sid, State: ha.Started, Request: ha.RequestStarted, Node: "node2"}, nil
 }
 
 func (m *Memory) explanation(args ...string) string {

@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/crm"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 )
 
@@ -327,7 +328,7 @@ func (m mount) Steal(sid ha.SID, from, to string) error {
 }
 
 // Scheduling returns the cluster's scheduling settings.
-func (m mount) Scheduling() (crm.Scheduling, error) {
+func (m mount) Scheduling() (placement.Scheduling, error) {
 	return m.cfs.dc.scheduling, nil
 }
 

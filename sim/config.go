@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
@@ -176,7 +176,7 @@ func editGroups(raw []byte, cmd Command) ([]byte, error) {
 
 // datacenter has the settings of datacenter.cfg that HA uses.
 type datacenter struct {
-	scheduling crm.Scheduling
+	scheduling placement.Scheduling
 	policy     ha.ShutdownPolicy
 	maxWorkers int
 	fencing    hacfg.FencingMode
@@ -197,10 +197,10 @@ func (d *datacenter) apply(s settings) error {
 }
 
 func (d *datacenter) set(key, value string) (err error) {
-	def, auto := crm.DefaultScheduling(), &d.scheduling.AutoRebalance
+	def, auto := placement.DefaultScheduling(), &d.scheduling.AutoRebalance
 	switch key {
 	case "ha":
-		return choose(&d.scheduling.Mode, value, def.Mode, crm.SchedulerStatic, crm.SchedulerDynamic)
+		return choose(&d.scheduling.Mode, value, def.Mode, placement.SchedulerStatic, placement.SchedulerDynamic)
 	case "ha-rebalance-on-start":
 		d.scheduling.RebalanceOnStart, err = parseFlag(value)
 	case "ha-auto-rebalance":

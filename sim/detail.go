@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm"
+	"pveha/crm/placement"
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
@@ -44,10 +45,10 @@ type DisarmDetail struct {
 
 // Settings are the settings of datacenter.cfg that HA uses.
 type Settings struct {
-	Scheduling     crm.Scheduling    `json:"scheduling"`
-	ShutdownPolicy ha.ShutdownPolicy `json:"shutdownPolicy"`
-	MaxWorkers     int               `json:"maxWorkers"` // 0: orders are executed within the round
-	Fencing        hacfg.FencingMode `json:"fencing"`
+	Scheduling     placement.Scheduling `json:"scheduling"`
+	ShutdownPolicy ha.ShutdownPolicy    `json:"shutdownPolicy"`
+	MaxWorkers     int                  `json:"maxWorkers"` // 0: orders are executed within the round
+	Fencing        hacfg.FencingMode    `json:"fencing"`
 }
 
 // NodeDetail is one node.
@@ -214,7 +215,7 @@ func (c *Cluster) Config() (rules, groups []byte) {
 }
 
 // Explain explains why a service is where it is, from the view of a new master.
-func (c *Cluster) Explain(sid ha.SID) (*crm.Explanation, error) {
+func (c *Cluster) Explain(sid ha.SID) (*rationale.Explanation, error) {
 	c.log.muted = true
 	defer func() { c.log.muted = false }()
 	name := c.cfs.manager.MasterNode
@@ -223,7 +224,7 @@ func (c *Cluster) Explain(sid ha.SID) (*crm.Explanation, error) {
 	}
 	// A node whose file system works, whatever the scenario has done to the others.
 	onlooker := &node{name: name, nodeSetup: nodeSetup{power: true, network: true, cfsRW: true, cfsUpdate: true}}
-	return crm.Explain(c.daemons.newEnv(onlooker, daemonCRM, c.now), sid)
+	return rationale.Explain(c.daemons.newEnv(onlooker, daemonCRM, c.now), sid)
 }
 
 // NodeNames returns the names of the nodes, sorted.

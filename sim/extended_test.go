@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm"
+	"pveha/crm/placement"
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
@@ -162,8 +163,8 @@ func TestConfigCommands(t *testing.T) {
 		"resource-affinity: apart\n\taffinity negative\n\tresources vm:101,vm:102\n\n", string(rules))
 	require.Equal(t, "group: gr\n\tnodes node1\n\trestricted 1\n\n", string(groups))
 	d := l.Detail()
-	want := crm.DefaultScheduling()
-	want.Mode, want.AutoRebalance.Enabled, want.AutoRebalance.Threshold = crm.SchedulerDynamic, true, 0.5
+	want := placement.DefaultScheduling()
+	want.Mode, want.AutoRebalance.Enabled, want.AutoRebalance.Threshold = placement.SchedulerDynamic, true, 0.5
 	require.Equal(t, Settings{Scheduling: want, ShutdownPolicy: ha.PolicyMigrate, MaxWorkers: 2, Fencing: hacfg.FencingWatchdog}, d.Cluster.Settings)
 	g := d.Guests[1]
 	require.Equal(t, "gr", g.Group)
@@ -258,7 +259,7 @@ func TestExplainIsQuiet(t *testing.T) {
 	require.Len(t, e.Nodes, 3)
 	require.Empty(t, l.log)
 	_, err = l.Explain("vm:999")
-	require.ErrorIs(t, err, crm.ErrNotManaged)
+	require.ErrorIs(t, err, rationale.ErrNotManaged)
 }
 
 // A guest that is added on a lost node waits, and says so, until a person confirms.

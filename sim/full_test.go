@@ -65,7 +65,7 @@ func (l *lab) loseNode3() {
 }
 
 func TestMoreServicesThanFit(t *testing.T) {
-	limit := ha.NewRoom(statusSize(), []string{"node1", "node2", "node3"}).Limit()
+	limit := ha.NewCapacity(statusSize(), []string{"node1", "node2", "node3"}).Limit()
 	l := crowd(t, limit+limit/4, "")
 	l.requireProtected(limit, "")
 	l.loseNode3()

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"pveha/crm"
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
 )
@@ -25,8 +24,8 @@ type inventory struct {
 	ha.Clock
 }
 
-// Advisor implements [crm.Advisors].
-func (f inventory) Advisor() crm.Advisor { return feasible.New(f) }
+// Advisor implements [feasible.Advisors].
+func (f inventory) Advisor() feasible.Advisor { return feasible.New(f) }
 
 // Read implements [feasible.Source]. The configuration of a guest is found under any node.
 func (f inventory) Read(name string) ([]byte, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/crm/replay"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -54,9 +55,9 @@ func (l *lab) requireRuns(sid ha.SID, node string) {
 	require.Equal(l.t, []string{node}, l.guest(sid).Runs, l.text())
 }
 
-func (l *lab) explain(sid ha.SID) *crm.Explanation {
+func (l *lab) explain(sid ha.SID) *rationale.Explanation {
 	l.t.Helper()
-	e, err := crm.Explain(l.nodes["node2"].crmEnv, sid)
+	e, err := rationale.Explain(l.nodes["node2"].crmEnv, sid)
 	require.NoError(l.t, err)
 	return e
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
@@ -43,7 +43,7 @@ type Scenario struct {
 	facts    map[string][]byte // what the nodes have, by the name of the file
 	running  map[string]map[ha.SID]bool
 
-	scheduling     crm.Scheduling
+	scheduling     placement.Scheduling
 	shutdownPolicy ha.ShutdownPolicy
 	maxWorkers     int // 0: orders are executed within the round
 	fencing        hacfg.FencingMode
@@ -92,7 +92,7 @@ func Parse(name string, files map[string][]byte) (*Scenario, error) {
 	s := &Scenario{
 		Name:           name,
 		running:        map[string]map[ha.SID]bool{},
-		scheduling:     crm.DefaultScheduling(),
+		scheduling:     placement.DefaultScheduling(),
 		shutdownPolicy: ha.PolicyConditional,
 		fencing:        hacfg.FencingWatchdog,
 	}
@@ -288,7 +288,7 @@ func (p *parser) datacenter() error {
 	}
 	sched, crs := &p.s.scheduling, raw.CRS
 	if crs.Mode != nil && *crs.Mode != "" {
-		sched.Mode = crm.SchedulerMode(*crs.Mode)
+		sched.Mode = placement.SchedulerMode(*crs.Mode)
 	}
 	auto := &sched.AutoRebalance
 	sched.RebalanceOnStart = p.truth(fileDatacenter, "ha-rebalance-on-start", crs.RebalanceOnStart, false)

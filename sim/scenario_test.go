@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 )
@@ -123,7 +123,7 @@ func TestDefaultsForMissingFiles(t *testing.T) {
 	require.Equal(t, "9.0.0~2", packages.Manager)
 	scheduling, err := env.Scheduling()
 	require.NoError(t, err)
-	require.Equal(t, crm.DefaultScheduling(), scheduling)
+	require.Equal(t, placement.DefaultScheduling(), scheduling)
 	policy, err := env.ShutdownPolicy()
 	require.NoError(t, err)
 	require.Equal(t, ha.PolicyConditional, policy)
@@ -158,9 +158,9 @@ func TestLenientValues(t *testing.T) {
 	require.Equal(t, "backup", c.cfs.guests["vm:1"].lock)
 	require.Equal(t, map[ha.SID]bool{"vm:1": true, "fa:2001": false}, a.running)
 	require.Equal(t, 2.5, *c.cfs.staticStats["vm:1"].cpu)
-	require.Equal(t, crm.Scheduling{
-		Mode: crm.SchedulerDynamic, RebalanceOnStart: true,
-		AutoRebalance: crm.AutoRebalance{Enabled: true, Threshold: 0.7, Hold: 5, Margin: 0, Method: usage.TOPSIS},
+	require.Equal(t, placement.Scheduling{
+		Mode: placement.SchedulerDynamic, RebalanceOnStart: true,
+		AutoRebalance: placement.AutoRebalance{Enabled: true, Threshold: 0.7, Hold: 5, Margin: 0, Method: usage.TOPSIS},
 	}, c.scenario.scheduling)
 	require.Equal(t, ha.PolicyMigrate, c.scenario.shutdownPolicy)
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/internal/ha"
 	"pveha/lrm"
 	"pveha/lrm/action"
@@ -67,7 +68,7 @@ func (s *supervisor) newUID(state ha.ServiceState) string {
 // startCRM and startLRM start a daemon that is not running.
 func (s *supervisor) startCRM(n *node) {
 	if n.crm == nil {
-		cfg := crm.Config{NewUID: s.newUID, OnChange: s.opts.OnChange, MigrateOptions: knownOptions, StatusSize: s.opts.StatusSize}
+		cfg := crm.Config{NewUID: s.newUID, OnChange: s.opts.OnChange, Limits: decide.Limits{MigrateOptions: knownOptions, StatusSize: s.opts.StatusSize}}
 		if s.opts.Observer != nil {
 			cfg.Observer = s.opts.Observer()
 		}

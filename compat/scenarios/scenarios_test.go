@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/internal/ha"
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
@@ -82,7 +82,7 @@ func TestRunsRepeatAndTakeEveryEdge(t *testing.T) {
 			taken[edge] = c.Name
 		}
 	}
-	for _, e := range crm.Lifecycle {
+	for _, e := range decide.Lifecycle {
 		if e.From == ha.Freeze && e.To == ha.Fence {
 			continue // the Perl stack has no proof for a frozen service
 		}

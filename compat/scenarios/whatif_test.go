@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/sim"
@@ -180,7 +180,7 @@ func misplaced(c *sim.Cluster, view sim.View) string {
 		if err != nil {
 			return err.Error()
 		}
-		e, err := crm.Explain(env, g.SID)
+		e, err := rationale.Explain(env, g.SID)
 		if err != nil {
 			return err.Error()
 		}
@@ -316,7 +316,7 @@ func wouldRefuse(c *sim.Cluster, move sim.Command) (refused, known bool) {
 	if err != nil || !calm(c, view.Master) {
 		return false, false
 	}
-	e, err := crm.Explain(env, move.SID)
+	e, err := rationale.Explain(env, move.SID)
 	if err != nil {
 		return false, false
 	}

@@ -8,9 +8,9 @@ const retaliationWindow = 3600
 
 // Brake returns why this node must not switch off another one now, or "". Brakes prevent
 // that nodes fence each other in turn. While one holds, promise and lock remain as proof.
-func (c Config) Brake(node string, w *Watch, records map[string]ha.FenceRecord) string {
-	self, veto := w.env.NodeName(), c.Veto(w.Members())
-	booting := w.env.Monotonic()-w.started < c.BootDelay
+func (c Config) Brake(node string, w *Watch, records map[string]ha.FenceRecord, now ha.Epoch) string {
+	self, veto := w.self, c.Veto(w.Members())
+	booting := now-w.started < c.BootDelay
 	switch _, away := w.Absent(node); {
 	case node == self:
 		return "it is this node"

@@ -19,7 +19,7 @@ type tally struct {
 }
 
 // account is called after a look at the members.
-func (w *Watch) account() {
+func (w *Watch) account(now ha.Epoch) {
 	t := &w.tally
 	maps.DeleteFunc(t.gone, func(node string, _ ha.Epoch) bool { return w.away[node] == nil })
 	if len(w.away) == 0 || !w.calm.known {
@@ -34,7 +34,7 @@ func (w *Watch) account() {
 	}
 	for node := range w.away {
 		if _, known := t.gone[node]; !known {
-			t.gone[node] = w.env.Monotonic()
+			t.gone[node] = now
 		}
 	}
 	t.members, t.version, t.until = w.members, w.calm.version, w.calm.until

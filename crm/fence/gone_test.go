@@ -26,7 +26,7 @@ func TestAChangeThatWasSeenIsNoReturn(t *testing.T) {
 	for changes, want := range map[int64]bool{1: false, 2: true} {
 		watch, w := watched("join leave wait wait")
 		w.version.Changes += changes
-		watch.Update(members("b", "c"))
+		watch.Update(w.look("b", "c"))
 		require.Equal(t, want, watch.WasBack("b", 20), changes)
 	}
 }

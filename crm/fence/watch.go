@@ -2,7 +2,6 @@ package fence
 
 import (
 	"maps"
-	"slices"
 
 	"pveha/internal/ha"
 )
@@ -14,27 +13,29 @@ type MembersVersion struct {
 	Changes int64
 }
 
-// Witness is what a CRM can learn about lost nodes. A stamp is the wall clock of a lock's holder
-// at the last refresh that reached this node, and is 0 for a free lock.
-type Witness interface {
-	MembersVersion() (MembersVersion, error)
-	AgentLockStamp(node string) (ha.Epoch, error)
-	ManagerLockStamp() (ha.Epoch, error)
+// Look is what a CRM has read of the members and the locks at one time. A stamp is the wall clock of a
+// lock's holder at the last refresh that reached this node, and is 0 for a free lock.
+type Look struct {
+	Members Members
+	At      ha.Epoch            // after the members were read, and before the stamps
+	Manager *ha.Epoch           // the stamp of the manager lock; nil if it could not be read
+	Wall    ha.Epoch            // the wall clock after that
+	Agents  map[string]ha.Epoch // the stamps of offline nodes that could be read
+	Version VersionLook         // read last, and only if a node is offline
 }
 
-// WatchEnv is the environment of a Watch.
-type WatchEnv interface {
-	Witness
-	NodeName() string
-	Now() ha.Epoch
-	Monotonic() ha.Epoch
+// VersionLook is the version of the membership as it was read between two times.
+type VersionLook struct {
+	MembersVersion
+	Known        bool
+	Began, Ended ha.Epoch
 }
 
 // Watch observes for how long other nodes have been away. Every CRM has one, because each may
 // have to replace the master. Its times are from the own monotonic clock, and are taken so that
 // a late look only makes a proof later.
 type Watch struct {
-	env     WatchEnv
+	self    string
 	started ha.Epoch
 	met     map[string]bool     // nodes that were online at some time since then
 	came    map[string]ha.Epoch // since when each was last seen online without a break, by the wall clock
@@ -80,9 +81,9 @@ type managerLock struct {
 	looked, expires ha.Epoch
 }
 
-// NewWatch returns a watch that has seen nothing.
-func NewWatch(env WatchEnv) *Watch {
-	return &Watch{env: env, started: env.Monotonic(), met: map[string]bool{}, came: map[string]ha.Epoch{}, away: map[string]*absence{}}
+// NewWatch returns the watch of a node that has seen nothing.
+func NewWatch(self string, now ha.Epoch) *Watch {
+	return &Watch{self: self, started: now, met: map[string]bool{}, came: map[string]ha.Epoch{}, away: map[string]*absence{}}
 }
 
 // Forget drops all observations. The CRM calls it when it may have missed something.
@@ -91,9 +92,10 @@ func (w *Watch) Forget() {
 	w.members, w.calm, w.manager = nil, calm{}, managerLock{}
 }
 
-// Update notes which nodes are online, and looks at the locks of the others. It reports whether
+// Update notes which nodes are online, and the locks of the others. It reports whether
 // a node has joined or left.
-func (w *Watch) Update(members Members) (changed bool) {
+func (w *Watch) Update(look Look) (changed bool) {
+	members := look.Members
 	changed = !maps.Equal(w.members, members)
 	maps.DeleteFunc(w.away, func(node string, _ *absence) bool {
 		m, configured := members[node]
@@ -102,73 +104,62 @@ func (w *Watch) Update(members Members) (changed bool) {
 	for node, m := range members {
 		w.met[node] = w.met[node] || m.Online
 		if m.Online && !w.members[node].Online {
-			w.came[node] = w.env.Now()
+			w.came[node] = look.Wall
 		}
 		if !m.Online && w.away[node] == nil {
-			w.away[node] = &absence{since: w.env.Monotonic(), lost: w.members[node].Online}
+			w.away[node] = &absence{since: look.At, lost: w.members[node].Online}
 		}
 	}
 	w.members = maps.Clone(members)
 	if changed {
 		w.calm = calm{}
 	}
-	seen := w.lookAtManager()
-	for _, node := range slices.Sorted(maps.Keys(w.away)) {
-		a := w.away[node]
-		if stamp, err := w.env.AgentLockStamp(node); err == nil {
+	if look.Manager != nil {
+		w.manager.note(*look.Manager, look.At, look.Wall)
+	}
+	for node, a := range w.away {
+		if stamp, read := look.Agents[node]; read {
 			a.agent.note(stamp)
 		}
-		if seen {
+		if look.Manager != nil {
 			a.manager.note(w.manager.stamp)
 			a.manager.Expires = w.manager.expires
 		}
 	}
-	if len(w.away) > 0 {
-		w.StillCalm()
-	}
-	w.account()
+	w.StillCalm(look.Version)
+	w.account(look.Version.Ended)
 	return changed
 }
 
-func (w *Watch) lookAtManager() bool {
-	start := w.env.Monotonic()
-	stamp, err := w.env.ManagerLockStamp()
-	if err != nil {
-		return false
-	}
-	m := &w.manager
+func (m *managerLock) note(stamp, at, wall ha.Epoch) {
 	switch {
 	case !m.known:
-		m.expires = start - max(0, w.env.Now()-stamp) + ha.LockLifetime
+		m.expires = at - max(0, wall-stamp) + ha.LockLifetime
 	case stamp != m.stamp:
 		m.expires = m.looked + ha.LockLifetime // the refresh came after the last look
 	}
-	m.stamp, m.known, m.looked = stamp, true, start
-	return true
+	m.stamp, m.known, m.looked = stamp, true, at
 }
 
 // StillCalm reports whether the membership has not changed since the last look.
-func (w *Watch) StillCalm() bool {
-	start := w.env.Monotonic()
-	version, err := w.env.MembersVersion()
+func (w *Watch) StillCalm(look VersionLook) bool {
 	switch {
-	case err != nil:
+	case !look.Known:
 		return false // like a look that was left out
-	case w.calm.known && version == w.calm.version:
-		w.calm.until = max(start, w.calm.from)
+	case w.calm.known && look.MembersVersion == w.calm.version:
+		w.calm.until = max(look.Began, w.calm.from)
 		return true
 	}
-	now := w.env.Monotonic()
-	w.calm = calm{version: version, known: true, from: now, until: now}
+	w.calm = calm{version: look.MembersVersion, known: true, from: look.Ended, until: look.Ended}
 	return false
 }
 
 // Calm returns the time in which the offline nodes have certainly been away without a break. It
 // begins at the last change of the membership: that may have been the return of any of them, too
 // short to be seen and long enough for a refresh.
-func (w *Watch) Calm() (from, until ha.Epoch) {
+func (w *Watch) Calm(now ha.Epoch) (from, until ha.Epoch) {
 	if !w.calm.known {
-		return w.env.Monotonic(), w.env.Monotonic()
+		return now, now
 	}
 	return w.calm.from, w.calm.until
 }

@@ -15,7 +15,7 @@ import (
 // watched returns a watch after steps, ten seconds apart, of node b, which is master.
 func watched(steps string) (*Watch, *world) {
 	w := &world{now: 1000, stamps: map[string]ha.Epoch{"b": 990, "": 990}}
-	watch := NewWatch(w)
+	watch := NewWatch("a", w.now)
 	var offline []string
 	for step := range strings.FieldsSeq(steps) {
 		switch w.now += 10; step {
@@ -38,7 +38,7 @@ func watched(steps string) (*Watch, *world) {
 		case "forget":
 			watch.Forget()
 		}
-		watch.Update(members(offline...))
+		watch.Update(w.look(offline...))
 	}
 	return watch, w
 }
@@ -72,14 +72,14 @@ func TestAPromiseCountsFromTheLastChangeOfTheMembers(t *testing.T) {
 		"join refresh leave wait blind wait":   10,
 		"join refresh blind leave wait wait":   0,
 	} {
-		watch, _ := watched(steps)
-		from, until := watch.Calm()
+		watch, w := watched(steps)
+		from, until := watch.Calm(w.now)
 		require.Equal(t, want, until-from, steps)
 	}
 	watch, w := watched("join leave wait")
-	require.True(t, watch.StillCalm())
+	require.True(t, watch.StillCalm(w.versionLook()))
 	w.version.Changes += 2
-	require.False(t, watch.StillCalm())
+	require.False(t, watch.StillCalm(w.versionLook()))
 }
 
 func TestWhoseManagerLockItIs(t *testing.T) {
@@ -117,20 +117,20 @@ func TestBrakes(t *testing.T) {
 	c := Config{FenceOptions: hacfg.DefaultFenceOptions()}
 	fight := map[string]ha.FenceRecord{"b": {By: "a", Time: 100}, "a": {By: "b", Time: 400}}
 	watch, w := watched("join leave")
-	require.Empty(t, c.Brake("b", watch, nil))
-	require.Contains(t, c.Brake("a", watch, nil), "this node")
-	require.Contains(t, c.Brake("c", watch, nil), "not known to be offline")
-	require.Contains(t, c.Brake("b", watch, fight), "fenced in turn")
-	require.Empty(t, c.Brake("b", watch, map[string]ha.FenceRecord{"a": fight["a"], "b": {By: "a", Time: 500}}), "its first fence")
+	require.Empty(t, c.Brake("b", watch, nil, w.now))
+	require.Contains(t, c.Brake("a", watch, nil, w.now), "this node")
+	require.Contains(t, c.Brake("c", watch, nil, w.now), "not known to be offline")
+	require.Contains(t, c.Brake("b", watch, fight, w.now), "fenced in turn")
+	require.Empty(t, c.Brake("b", watch, map[string]ha.FenceRecord{"a": fight["a"], "b": {By: "a", Time: 500}}, w.now), "its first fence")
 	w.now += c.BootDelay
-	require.Empty(t, c.Brake("b", watch, fight))
-	watch.Update(members("b", "c"))
-	require.Empty(t, c.Brake("b", watch, nil))
-	watch.Update(members("b", "c", "d"))
-	require.Contains(t, c.Brake("b", watch, nil), "3 of 5")
+	require.Empty(t, c.Brake("b", watch, fight, w.now))
+	watch.Update(w.look("b", "c"))
+	require.Empty(t, c.Brake("b", watch, nil, w.now))
+	watch.Update(w.look("b", "c", "d"))
+	require.Contains(t, c.Brake("b", watch, nil, w.now), "3 of 5")
 
 	watch, w = watched("leave")
-	require.Contains(t, c.Brake("b", watch, nil), "not seen it online")
+	require.Contains(t, c.Brake("b", watch, nil, w.now), "not seen it online")
 	w.now += c.BootDelay
-	require.Empty(t, c.Brake("b", watch, nil))
+	require.Empty(t, c.Brake("b", watch, nil, w.now))
 }

@@ -34,9 +34,18 @@ func (w *world) Now() ha.Epoch       { return w.now }
 func (w *world) Monotonic() ha.Epoch { return w.now }
 func (w *world) Log(ha.Entry)        {}
 
-func (w *world) MembersVersion() (MembersVersion, error)      { return w.version, w.blind }
-func (w *world) AgentLockStamp(node string) (ha.Epoch, error) { return w.stamps[node], nil }
-func (w *world) ManagerLockStamp() (ha.Epoch, error)          { return w.AgentLockStamp("") }
+func (w *world) versionLook() VersionLook {
+	return VersionLook{w.version, w.blind == nil, w.now, w.now}
+}
+
+// look is one at which the given nodes are offline.
+func (w *world) look(offline ...string) Look {
+	l := Look{Members: members(offline...), At: w.now, Wall: w.now, Manager: new(w.stamps[""]), Agents: map[string]ha.Epoch{}}
+	for _, node := range offline {
+		l.Agents[node], l.Version = w.stamps[node], w.versionLook()
+	}
+	return l
+}
 
 func (w *world) StartAgent(call Call) Run {
 	w.running = append(w.running, &run{Call: call})

@@ -9,61 +9,57 @@ import (
 	"pveha/internal/ha"
 )
 
-// world is a clock, a log, and a cluster whose nodes can be fenced. events
-// contains log lines and notifications in their order.
+// world is a clock and a log, with a tracker and the states that follow from its views.
 type world struct {
-	now       ha.Epoch
-	events    []string
-	notes     []nodestate.FenceNotification
-	status    *ha.ManagerStatus
-	statusErr error
-	lock      bool
-	lockErr   error
-	asked     []string // nodes whose lock was requested
+	now    ha.Epoch
+	events []string
+	*nodestate.Tracker
+	nodestate.States
 }
 
-func (w *world) tracker(initial map[string]ha.NodeState) *nodestate.Tracker {
-	return nodestate.New(nodestate.Config{
-		Now: func() ha.Epoch { return w.now },
-		Log: func(e ha.Entry) { w.events = append(w.events, string(e.Level)+": "+e.Text) },
-	}, initial)
+func (w *world) tracker(initial nodestate.States) *world {
+	w.Tracker, w.States = nodestate.NewTracker(nil), initial
+	return w
 }
 
-func (w *world) AgentLock(node string) (bool, error) {
-	w.asked = append(w.asked, node)
-	return w.lock, w.lockErr
+// Update is the first part of a round.
+func (w *world) Update(members map[string]nodestate.Member, modes map[string]ha.LRMMode) error {
+	view := w.View(w.States, members, nil, w.now)
+	view.Modes = modes
+	next, log, err := w.Next(view)
+	for _, e := range log {
+		w.events = append(w.events, string(e.Level)+": "+e.Text)
+	}
+	w.States = next
+	return err
 }
 
-func (w *world) ReadManagerStatus() (*ha.ManagerStatus, error) { return w.status, w.statusErr }
-
-func (w *world) Notify(n nodestate.FenceNotification) {
-	w.notes = append(w.notes, n)
-	w.events = append(w.events, "email: "+n.Prefix+": "+n.Subject)
-}
+// lost asks as a round does: only about a node that is not online.
+func (w *world) lost(node string) bool { return !w.Online(node) && w.Overdue(node, w.now) }
 
 func TestOfflineClockStartsWithTheFirstQuestion(t *testing.T) {
 	w := &world{now: 1000}
 	tracker := w.tracker(map[string]ha.NodeState{"a": ha.NodeUnknown})
 	w.now = 5000 // the first check is after this
-	require.False(t, tracker.OfflineForLongOrStartClock("a"), "the clock starts")
+	require.False(t, tracker.lost("a"), "the clock starts")
 	w.now = 5059
-	require.False(t, tracker.OfflineForLongOrStartClock("a"))
+	require.False(t, tracker.lost("a"))
 	w.now = 5060
-	require.True(t, tracker.OfflineForLongOrStartClock("a"))
-	require.True(t, tracker.OfflineForLongOrStartClock("a"), "and it does not start anew")
-	require.False(t, tracker.OfflineForLongOrStartClock("b"), "each node has its own")
+	require.True(t, tracker.lost("a"))
+	require.True(t, tracker.lost("a"), "and it does not start anew")
+	require.False(t, tracker.lost("b"), "each node has its own")
 }
 
 func TestOfflineClockOfAnOnlineNode(t *testing.T) {
 	w := &world{now: 1000}
 	tracker := w.tracker(map[string]ha.NodeState{"a": ha.NodeOnline})
-	require.False(t, tracker.OfflineForLongOrStartClock("a"))
+	require.False(t, tracker.lost("a"))
 	w.now = 2000
 	require.NoError(t, tracker.Update(map[string]nodestate.Member{"a": {}}, nil))
-	require.Equal(t, ha.NodeUnknown, tracker.State("a"))
-	require.False(t, tracker.OfflineForLongOrStartClock("a"), "the question at 1000 started nothing")
+	require.Equal(t, ha.NodeUnknown, tracker.Of("a"))
+	require.False(t, tracker.lost("a"), "the question at 1000 started nothing")
 	w.now = 2060
-	require.True(t, tracker.OfflineForLongOrStartClock("a"))
+	require.True(t, tracker.lost("a"))
 }
 
 func TestOfflineCountsFromTheLastTimeOnline(t *testing.T) {
@@ -77,12 +73,12 @@ func TestOfflineCountsFromTheLastTimeOnline(t *testing.T) {
 	w.now = 1020
 	require.NoError(t, tracker.Update(offline, nil))
 	w.now = 1069
-	require.False(t, tracker.OfflineForLongOrStartClock("a"))
+	require.False(t, tracker.lost("a"))
 	w.now = 1070
-	require.True(t, tracker.OfflineForLongOrStartClock("a"))
+	require.True(t, tracker.lost("a"))
 	require.NoError(t, tracker.Update(online, nil))
 	require.NoError(t, tracker.Update(offline, nil))
-	require.False(t, tracker.OfflineForLongOrStartClock("a"), "it was back")
+	require.False(t, tracker.lost("a"), "it was back")
 }
 
 func TestNodeRemovedFromTheCluster(t *testing.T) {
@@ -90,10 +86,7 @@ func TestNodeRemovedFromTheCluster(t *testing.T) {
 	tracker := w.tracker(nil)
 	both := map[string]nodestate.Member{"a": {Online: true}, "b": {Online: true}}
 	one := map[string]nodestate.Member{"a": {Online: true}}
-	require.True(t, tracker.Changed(both))
 	require.NoError(t, tracker.Update(both, nil))
-	require.False(t, tracker.Changed(both))
-	require.True(t, tracker.Changed(one))
 
 	for _, c := range []struct {
 		at   ha.Epoch
@@ -101,13 +94,11 @@ func TestNodeRemovedFromTheCluster(t *testing.T) {
 	}{{10, ha.NodeUnknown}, {20, ha.NodeGone}, {3599, ha.NodeGone}} {
 		w.now = c.at
 		require.NoError(t, tracker.Update(one, nil))
-		require.Equal(t, c.want, tracker.State("b"), "at %d", c.at)
+		require.Equal(t, c.want, tracker.Of("b"), "at %d", c.at)
 	}
-	require.True(t, tracker.Changed(one), "it is still remembered")
 	w.now = 3600
 	require.NoError(t, tracker.Update(one, nil))
 	require.Equal(t, []string{"a"}, tracker.Nodes())
-	require.False(t, tracker.Changed(one))
 	require.Equal(t, "notice: deleting gone node 'b', not a cluster member anymore.", w.events[len(w.events)-1])
 
 	require.NoError(t, tracker.Update(both, nil))
@@ -122,11 +113,6 @@ func TestNodesInOrder(t *testing.T) {
 	tracker := w.tracker(initial)
 	require.Equal(t, []string{"n1", "n2", "n3", "n4"}, tracker.Nodes())
 	require.Equal(t, []string{"n1", "n3"}, tracker.OnlineNodes())
-	require.Equal(t, initial, tracker.Statuses())
-
-	tracker.Statuses()["n1"] = ha.NodeGone
-	initial["n1"] = ha.NodeGone
-	require.True(t, tracker.Online("n1"), "neither map is the tracker's own")
 
 	members := map[string]nodestate.Member{}
 	for _, n := range []string{"z", "y", "x", "w"} {
@@ -142,6 +128,7 @@ func TestNodesInOrder(t *testing.T) {
 		"info: node 'n2': state changed from 'maintenance' => 'unknown'",
 		"info: node 'n3': state changed from 'online' => 'unknown'",
 	}, w.events)
+	require.Equal(t, ha.NodeOnline, initial["n1"], "the states before stay as they are")
 }
 
 func TestStateThatDoesNotExist(t *testing.T) {
@@ -150,21 +137,15 @@ func TestStateThatDoesNotExist(t *testing.T) {
 		tracker := w.tracker(map[string]ha.NodeState{"a": ha.NodeUnknown, "b": "bogus", "c": ha.NodeUnknown})
 		members := map[string]nodestate.Member{"a": {Online: true}, "b": {Online: online}, "c": {Online: true}}
 		require.EqualError(t, tracker.Update(members, nil), "detected unknown node state 'bogus' of node 'b'")
-		require.Equal(t, ha.NodeState("bogus"), tracker.State("b"))
+		require.Equal(t, ha.NodeState("bogus"), tracker.Of("b"))
 		require.True(t, tracker.Online("a") && tracker.Online("c"), "the others are nodes as ever")
 	}
 }
 
 func TestTrackerTakesOverWhenNodesWereSeen(t *testing.T) {
-	now := ha.Epoch(100)
-	tracker := nodestate.New(nodestate.Config{Now: func() ha.Epoch { return now }, Log: func(ha.Entry) {}},
-		map[string]ha.NodeState{"node1": ha.NodeOnline, "node2": ha.NodeUnknown, "node3": ha.NodeUnknown, "node4": ha.NodeUnknown})
-	require.False(t, tracker.OfflineForLongOrStartClock("node4"), "seen by the tracker itself")
-	tracker.Remember(nodestate.Sightings{"node1": 0, "node2": 40, "node4": 0})
-	require.False(t, tracker.OfflineForLongOrStartClock("node1"), "online")
-	require.True(t, tracker.OfflineForLongOrStartClock("node2"), "for 60 seconds")
-	require.False(t, tracker.OfflineForLongOrStartClock("node3"), "nobody has seen it")
-	require.False(t, tracker.OfflineForLongOrStartClock("node4"))
+	tracker := nodestate.NewTracker(nodestate.Sightings{"node2": 40})
+	require.True(t, tracker.Overdue("node2", 100), "for 60 seconds")
+	require.False(t, tracker.Overdue("node3", 100), "nobody has seen it")
 }
 
 func TestSightings(t *testing.T) {

@@ -39,54 +39,37 @@ const never = -1
 func outcome(t *testing.T, state ha.NodeState, member string, mode ha.LRMMode, since int64) string {
 	t.Helper()
 	const now = 10000
-	var lines []string
-	clock := ha.Epoch(now)
 	initial := map[string]ha.NodeState{"X": state}
 	if state == absent {
 		delete(initial, "X")
 	}
-	tracker := nodestate.New(nodestate.Config{
-		Now: func() ha.Epoch { return clock },
-		Log: func(e ha.Entry) {
-			require.Equal(t, "X", e.Node)
-			lines = append(lines, fmt.Sprintf("%s: %s", e.Level, e.Text))
-		},
-	}, initial)
+	tracker := (&world{now: now}).tracker(initial)
 	if since != never {
-		clock = ha.Epoch(now - since)
-		tracker.OfflineForLongOrStartClock("X")
-		if state == ha.NodeOnline { // the query starts no delay for these
-			require.NoError(t, tracker.Update(map[string]nodestate.Member{"X": {Online: true}}, nil))
-		}
-		clock = now
+		tracker.Tracker = nodestate.NewTracker(nodestate.Sightings{"X": ha.Epoch(now - since)})
 	}
 
 	cluster := map[string]nodestate.Member{}
 	if member != "removed" {
 		cluster["X"] = nodestate.Member{Online: member == "online"}
 	}
-	changed := tracker.Changed(cluster)
 	require.NoError(t, tracker.Update(cluster, map[string]ha.LRMMode{"X": mode}))
 
 	after := absent
-	if s, ok := tracker.Statuses()["X"]; ok {
+	if s, ok := tracker.States["X"]; ok {
 		after = s
-		require.Equal(t, s, tracker.State("X"))
+		require.Equal(t, s, tracker.Of("X"))
 	} else {
-		require.Equal(t, ha.NodeUnknown, tracker.State("X"))
+		require.Equal(t, ha.NodeUnknown, tracker.Of("X"))
 	}
 	var flags []string
-	if changed {
-		flags = append(flags, "node list changed")
-	}
 	if tracker.Operational("X") {
 		flags = append(flags, "operational")
 	}
-	if tracker.OfflineForLongOrStartClock("X") {
+	if tracker.lost("X") {
 		flags = append(flags, "offline for long")
 	}
 	text := fmt.Sprintf("%-11s  [%s]", after, strings.Join(flags, ", "))
-	for _, l := range lines {
+	for _, l := range tracker.events {
 		text += "\n        " + l
 	}
 	return text

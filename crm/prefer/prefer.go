@@ -16,7 +16,7 @@ type Flaw int
 const (
 	None        Flaw = iota
 	Unasked          // the round had no time left to find out
-	Shaky            // see [HeldUntil]
+	Flapping         // see [HeldUntil]
 	NoReplica        // the guest is replicated, but not to there
 	CannotStart      // it lacks something there, or cannot get there
 )

@@ -19,8 +19,8 @@ func TestTheFirstOfTheLeastBadNodesIsChosen(t *testing.T) {
 		"the first suits":     {map[string][]Flaw{"b": {CannotStart}}, "a", 0, 1},
 		"the second suits":    {map[string][]Flaw{"a": {NoReplica}}, "b", 1, 2},
 		"all are alike":       {map[string][]Flaw{"a": {CannotStart}, "b": {CannotStart}, "c": {CannotStart}}, "a", 0, 3},
-		"a lesser flaw":       {map[string][]Flaw{"a": {CannotStart}, "b": {NoReplica}, "c": {Shaky}}, "c", 2, 3},
-		"the first of those":  {map[string][]Flaw{"a": {CannotStart}, "b": {Shaky}, "c": {Shaky}}, "b", 1, 3},
+		"a lesser flaw":       {map[string][]Flaw{"a": {CannotStart}, "b": {NoReplica}, "c": {Flapping}}, "c", 2, 3},
+		"the first of those":  {map[string][]Flaw{"a": {CannotStart}, "b": {Flapping}, "c": {Flapping}}, "b", 1, 3},
 		"fewer guests fail":   {map[string][]Flaw{"a": {CannotStart, CannotStart}, "b": {CannotStart, NoReplica}, "c": {None, CannotStart}}, "c", 2, 3},
 		"one failure is much": {map[string][]Flaw{"a": {CannotStart}, "b": {NoReplica, NoReplica}, "c": {CannotStart}}, "b", 1, 3},
 	} {

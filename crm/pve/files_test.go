@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
+	"pveha/crm/placement"
 	"pveha/crm/pve"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -167,22 +168,22 @@ func TestSchedulingIsReadFromTheDatacenterFile(t *testing.T) {
 	c, _, lines := answering(t, ipc)
 	for _, s := range []struct {
 		file string
-		want func(*crm.Scheduling)
+		want func(*placement.Scheduling)
 	}{
-		{"", func(*crm.Scheduling) {}},
-		{"max_workers: 7\n", func(*crm.Scheduling) {}},
+		{"", func(*placement.Scheduling) {}},
+		{"max_workers: 7\n", func(*placement.Scheduling) {}},
 		{
 			"crs: ha=dynamic,ha-rebalance-on-start=1,ha-auto-rebalance=1,ha-auto-rebalance-threshold=25," +
 				"ha-auto-rebalance-method=topsis,ha-auto-rebalance-hold-duration=2.5,ha-auto-rebalance-margin=5\n",
-			func(s *crm.Scheduling) {
-				s.Mode, s.RebalanceOnStart = crm.SchedulerDynamic, true
-				s.AutoRebalance = crm.AutoRebalance{Enabled: true, Threshold: 25, Hold: 3, Margin: 5, Method: usage.TOPSIS}
+			func(s *placement.Scheduling) {
+				s.Mode, s.RebalanceOnStart = placement.SchedulerDynamic, true
+				s.AutoRebalance = placement.AutoRebalance{Enabled: true, Threshold: 25, Hold: 3, Margin: 5, Method: usage.TOPSIS}
 			},
 		},
-		{"crs: ha=static\nmax_workers: 1\n", func(s *crm.Scheduling) { s.Mode = crm.SchedulerStatic }},
+		{"crs: ha=static\nmax_workers: 1\n", func(s *placement.Scheduling) { s.Mode = placement.SchedulerStatic }},
 	} {
 		ipc.Files["datacenter.cfg"] = s.file
-		want := crm.DefaultScheduling()
+		want := placement.DefaultScheduling()
 		s.want(&want)
 		got, err := c.Scheduling()
 		require.NoError(t, err)

@@ -1,20 +1,19 @@
 package pve
 
 import (
-	"pveha/crm"
 	"pveha/crm/feasible"
 )
 
 var _ feasible.Source = (*CRM)(nil)
 
-// Advisor implements [crm.Advisors].
-func (c *CRM) Advisor() crm.Advisor { return feasible.NewHurried(c) }
+// Advisor implements [feasible.Advisors].
+func (c *CRM) Advisor() feasible.Advisor { return feasible.NewHurried(c) }
 
 // Published returns what a node has published under a key.
 func (c *CRM) Published(node, key string) ([]byte, error) { return c.Files.KV(c.Context(), node, key) }
 
 // UsageRows returns the usage data by key.
-func (c *CRM) UsageRows() (map[string][]string, error) {
+func (c *loadReader) UsageRows() (map[string][]string, error) {
 	rows, err := c.usageRows()
 	plain := make(map[string][]string, len(rows))
 	for key, row := range rows {

@@ -29,11 +29,11 @@ type Config struct {
 // CRM is the environment of a cluster resource manager.
 type CRM struct {
 	*node.Node
+	*loadReader
 	manager       *node.Lock
 	takeover      *node.Lock
 	agents        map[string]*node.Lock // by node
 	rules, groups lastLogged
-	usage         usageData
 	unconfirmed   unconfirmed
 	notifications *notify.Queue
 	fenceAgents   fenceagent.Runner
@@ -56,14 +56,16 @@ func New(cfg Config) (*CRM, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &CRM{
+	c := &CRM{
 		Node:          n,
 		manager:       n.Lock(pmxcfsio.ManagerLock, true),
 		takeover:      n.Lock(pmxcfsio.TakeoverLock, false),
 		agents:        map[string]*node.Lock{},
 		onlyKnown:     cfg.OnlyKnownAgents,
 		notifications: notify.New(cfg.Notify, n.Log),
-	}, nil
+	}
+	c.loadReader = &loadReader{node: n, members: c.Members}
+	return c, nil
 }
 
 // Close ends all waits, calls and fence agents, and then the notifications.

@@ -171,7 +171,7 @@ func (l *large) Read(name string) ([]byte, error) {
 	return l.CRM.Read(name)
 }
 
-func (l *large) Advisor() crm.Advisor {
+func (l *large) Advisor() feasible.Advisor {
 	if l.advised {
 		return feasible.NewHurried(l)
 	}
@@ -179,7 +179,7 @@ func (l *large) Advisor() crm.Advisor {
 }
 
 // unadvised reads nothing, as a master did before it knew the guests.
-type unadvised struct{ crm.Advisor }
+type unadvised struct{ feasible.Advisor }
 
 func (unadvised) Ask(feasible.Question) feasible.Answer { return feasible.Answer{} }
 func (unadvised) Spent() bool                           { return false }

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"pveha/cfgparse"
+	"pveha/crm/nodestate"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
+	"pveha/node"
 	"pveha/pmxcfsio"
 )
 
@@ -38,25 +40,28 @@ const (
 // figures of guests and nodes come from the same data.
 const usageAge = 2 * time.Second
 
-// usageData is the usage data that were read last.
-type usageData struct {
+// loadReader reads the figures of guests and nodes.
+type loadReader struct {
+	node    *node.Node
+	members func() (map[string]nodestate.Member, error)
+
 	rows map[string]pmxcfsio.UsageRow
-	read time.Duration // when, by Boot
+	read time.Duration // when rows were, by Boot
 }
 
-func (c *CRM) usageRows() (map[string]pmxcfsio.UsageRow, error) {
-	now := c.Boot()
-	if c.usage.rows != nil && now-c.usage.read < usageAge {
-		return c.usage.rows, nil
+func (c *loadReader) usageRows() (map[string]pmxcfsio.UsageRow, error) {
+	now := c.node.Boot()
+	if c.rows != nil && now-c.read < usageAge {
+		return c.rows, nil
 	}
-	rows, err := c.Files.Usage(c.Context())
+	rows, err := c.node.Files.Usage(c.node.Context())
 	if err != nil {
 		return nil, err
 	}
 	if rows == nil {
 		rows = map[string]pmxcfsio.UsageRow{}
 	}
-	c.usage = usageData{rows, now}
+	c.rows, c.read = rows, now
 	return rows, nil
 }
 
@@ -105,10 +110,10 @@ func serviceType(t pmxcfsio.GuestType) (string, bool) {
 
 // guestStats returns every guest of the cluster. stats calculates the figures
 // of a guest; if it is nil, the guests have none.
-func (c *CRM) guestStats(
+func (c *loadReader) guestStats(
 	stats func(id uint32, t pmxcfsio.GuestType, row pmxcfsio.UsageRow) (*usage.ServiceStats, string),
 ) (map[ha.SID]usage.Service, error) {
-	guests, err := c.Files.Guests(c.Context())
+	guests, err := c.node.Files.Guests(c.node.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -144,15 +149,15 @@ func (c *CRM) guestStats(
 }
 
 // BasicServices returns the guests without figures.
-func (c *CRM) BasicServices() (map[ha.SID]usage.Service, error) { return c.guestStats(nil) }
+func (c *loadReader) BasicServices() (map[ha.SID]usage.Service, error) { return c.guestStats(nil) }
 
 // staticProperties are the properties that tell how large a guest is.
 var staticProperties = []string{"cores", "cpulimit", "memory", "sockets", "vcpus"}
 
 // StaticServices returns the guests with what they may use according to their
 // configuration.
-func (c *CRM) StaticServices() (map[ha.SID]usage.Service, error) {
-	properties, err := c.Files.GuestProperties(c.Context(), staticProperties)
+func (c *loadReader) StaticServices() (map[ha.SID]usage.Service, error) {
+	properties, err := c.node.Files.GuestProperties(c.node.Context(), staticProperties)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +213,7 @@ func staticVM(conf map[string]string) (s *usage.ServiceStats, missing string) {
 }
 
 // DynamicServices returns the guests with what they use.
-func (c *CRM) DynamicServices() (map[ha.SID]usage.Service, error) {
+func (c *loadReader) DynamicServices() (map[ha.SID]usage.Service, error) {
 	return c.guestStats(func(_ uint32, _ pmxcfsio.GuestType, row pmxcfsio.UsageRow) (*usage.ServiceStats, string) {
 		maxCPU := number(column(row, guestMaxCPU))
 		return &usage.ServiceStats{
@@ -221,7 +226,7 @@ func (c *CRM) DynamicServices() (map[ha.SID]usage.Service, error) {
 }
 
 // DynamicNodes returns the size and the usage of the nodes.
-func (c *CRM) DynamicNodes() (map[string]usage.NodeStats, error) {
+func (c *loadReader) DynamicNodes() (map[string]usage.NodeStats, error) {
 	rows, err := c.usageRows()
 	if err != nil {
 		return nil, err
@@ -244,8 +249,8 @@ func (c *CRM) DynamicNodes() (map[string]usage.NodeStats, error) {
 }
 
 // StaticNodes returns the nodes that have published their size.
-func (c *CRM) StaticNodes() (map[string]usage.NodeStats, error) {
-	members, err := c.Members()
+func (c *loadReader) StaticNodes() (map[string]usage.NodeStats, error) {
+	members, err := c.members()
 	if err != nil {
 		return nil, err
 	}
@@ -256,7 +261,7 @@ func (c *CRM) StaticNodes() (map[string]usage.NodeStats, error) {
 		case err == nil:
 			nodes[name] = usage.NodeStats{MaxCPU: float64(info.CPUs), MaxMem: whole(float64(info.Memory))}
 		case errors.Is(err, errNotJSON):
-			c.Logf(ha.LevelErr, "unable to decode static node info for '%s' - %v", name, err)
+			c.node.Logf(ha.LevelErr, "unable to decode static node info for '%s' - %v", name, err)
 		case !errors.Is(err, pmxcfsio.ErrAbsent):
 			return nil, err
 		}
@@ -276,8 +281,8 @@ func (n *looseNumber) UnmarshalJSON(text []byte) error {
 var errNotJSON = errors.New("not JSON")
 
 // published reads what a node has published as JSON.
-func (c *CRM) published(node, key string, into any) error {
-	raw, err := c.Files.KV(c.Context(), node, key)
+func (c *loadReader) published(name, key string, into any) error {
+	raw, err := c.node.Files.KV(c.node.Context(), name, key)
 	if err != nil {
 		return err
 	}

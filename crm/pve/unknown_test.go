@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/nodes"
@@ -60,7 +61,7 @@ func TestMasterNeitherObeysNorLosesWhatItDoesNotUnderstand(t *testing.T) {
 			require.Equal(t, !test.moves, w.Log.Has("rule 'away' is not applied: "), w.Log.Texts())
 			scheduling, err := w.CRM("node1").Scheduling()
 			require.NoError(t, err)
-			require.Equal(t, crm.SchedulerStatic, scheduling.Mode)
+			require.Equal(t, placement.SchedulerStatic, scheduling.Mode)
 
 			if test.moves {
 				return // a guest that is moving accepts no command

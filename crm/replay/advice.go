@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/crm/feasible"
 	"pveha/crm/prefer"
 	"pveha/crm/retry"
@@ -33,12 +33,11 @@ type retryPolicy struct {
 
 var (
 	ways  = map[feasible.Way]string{feasible.Recovery: "recovery", feasible.Relocation: "relocation", feasible.Migration: "migration"}
-	flaws = map[prefer.Flaw]string{prefer.Unasked: "unasked", prefer.Shaky: "shaky", prefer.NoReplica: "no-replica", prefer.CannotStart: "cannot-start"}
+	flaws = map[prefer.Flaw]string{prefer.Unasked: "unasked", prefer.Flapping: "shaky", prefer.NoReplica: "no-replica", prefer.CannotStart: "cannot-start"}
 )
 
-func advised(in *crm.Inputs) bool { return len(in.Flaws)+len(in.Retry)+len(in.AtRest) > 0 }
-
-func adviceText(in *crm.Inputs) string {
+// adviceText returns the text of fileAdvice, or "" if the round needs none.
+func adviceText(in *decide.Inputs) string {
 	all := map[ha.SID]*advice{}
 	of := func(sid ha.SID) *advice {
 		if all[sid] == nil {
@@ -46,25 +45,33 @@ func adviceText(in *crm.Inputs) string {
 		}
 		return all[sid]
 	}
-	for q, flaw := range in.Flaws {
-		of(q.SID).Flaws[ways[q.Way]+"/"+q.From+"/"+q.To] = flaws[flaw]
+	for q, fit := range in.Fit {
+		if fit.Flaw != prefer.None {
+			of(q.SID).Flaws[ways[q.Way]+"/"+q.From+"/"+q.To] = flaws[fit.Flaw]
+		}
 	}
 	for sid, p := range in.Retry {
-		of(sid).Retry = new(retryPolicy(p))
+		if p != (retry.Policy{}) {
+			of(sid).Retry = new(retryPolicy(p))
+		}
 	}
-	for sid := range in.AtRest {
-		of(sid).AtRest = true
+	for sid, why := range in.Unrest {
+		if why == "" {
+			of(sid).AtRest = true
+		}
+	}
+	if len(all) == 0 {
+		return ""
 	}
 	text, _ := json.Marshal(all) // it has no value that could fail
 	return history.Lines(text)
 }
 
-func restoreAdvice(in *crm.Inputs, text string) error {
+func restoreAdvice(in *decide.Inputs, text string) error {
 	var all map[ha.SID]advice
 	if err := json.Unmarshal([]byte(text), &all); err != nil {
 		return err
 	}
-	in.Flaws, in.Retry, in.AtRest = map[feasible.Question]prefer.Flaw{}, map[ha.SID]retry.Policy{}, map[ha.SID]bool{}
 	for sid, a := range all {
 		for key, word := range a.Flaws {
 			wayWord, nodes, _ := strings.Cut(key, "/")
@@ -74,13 +81,13 @@ func restoreAdvice(in *crm.Inputs, text string) error {
 			if !knownWay || !knownFlaw {
 				return fmt.Errorf("the answer %.40q to %.100q is of a newer release", word, key)
 			}
-			in.Flaws[feasible.Question{SID: sid, From: from, To: to, Way: way}] = flaw
+			decide.Set(&in.Fit, feasible.Question{SID: sid, From: from, To: to, Way: way}, prefer.Fit{Flaw: flaw})
 		}
 		if a.Retry != nil {
-			in.Retry[sid] = retry.Policy(*a.Retry)
+			decide.Set(&in.Retry, sid, retry.Policy(*a.Retry))
 		}
 		if a.AtRest {
-			in.AtRest[sid] = true
+			decide.Set(&in.Unrest, sid, "")
 		}
 	}
 	return nil

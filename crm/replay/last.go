@@ -1,13 +1,13 @@
 package replay
 
 import (
-	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/internal/history"
 )
 
 // LastInputs returns the inputs of the last round that was recorded until a time, and its time. They are
 // nil if there is none, or if a part of them is missing.
-func LastInputs(events []history.Event, until history.Time) (*crm.Inputs, history.Time) {
+func LastInputs(events []history.Event, until history.Time) (*decide.Inputs, history.Time) {
 	last := -1
 	for i := range events {
 		if e := &events[i]; e.Kind == history.KindRound && e.Time <= until && (last < 0 || e.Time >= events[last].Time) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -57,7 +57,7 @@ func Play(events []history.Event) []Round {
 }
 
 func (rec recorded) play() (decisions int, differences []Difference) {
-	status, err := crm.Replay(rec.before, rec.inputs)
+	status, err := rec.decide()
 	if err != nil {
 		differences = append(differences, Difference{Subject: "the round", Before: "begins", Recorded: "ends", Replayed: "fails: " + err.Error()})
 	}
@@ -75,6 +75,20 @@ func (rec recorded) play() (decisions int, differences []Difference) {
 		}
 	}
 	return decisions, differences
+}
+
+// decide runs the round again, and returns the status after it. The record has only the answers on which
+// the master did something, so any other question is denied.
+func (rec recorded) decide() (*ha.ManagerStatus, error) {
+	in := rec.inputs
+	d, err := decide.Settle(in, func(q decide.Question, _ *decide.Decision) {
+		if dead, again := q.(decide.Dead); again && slices.Contains(in.Dead[dead.Node], true) {
+			dead.Answer(in, true) // a node that is fenced twice in a round is recorded once
+		} else {
+			q.Deny(in)
+		}
+	})
+	return d.Status, err
 }
 
 // states returns in words what a master decides about, by subject.

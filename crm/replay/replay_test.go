@@ -8,7 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/decide"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/node/recorder"
@@ -50,7 +52,7 @@ func TestAnotherDecisionIsShown(t *testing.T) {
 		}
 		rec, err := restore(e.Round, files)
 		require.NoError(t, err)
-		clear(rec.inputs.Rules.ByID)
+		rec.inputs.Rules = placement.Compile(&hacfg.Rules{}, &hacfg.Groups{}, nil, nil)
 		_, differences := rec.play()
 		found = append(found, differences...)
 	}
@@ -79,7 +81,7 @@ func TestRoundsAroundAnErrorAreNotPlayed(t *testing.T) {
 	var events []history.Event
 	tape := NewTape(func(e history.Event) { events = append(events, e) })
 	tape.TookOver(&ha.ManagerStatus{})
-	in := &crm.Inputs{Services: map[ha.SID]ha.ServiceConfig{}}
+	in := &decide.Inputs{Services: map[ha.SID]ha.ServiceConfig{}}
 	tape.Wrote(&ha.ManagerStatus{MasterNode: "n1"})
 	tape.RoundEnded(in, os.ErrDeadlineExceeded)
 	tape.Wrote(&ha.ManagerStatus{MasterNode: "n2"})

@@ -4,20 +4,17 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
 	"pveha/cfgparse"
-	"pveha/cfgparse/hacfg"
-	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/crm/fence"
-	"pveha/crm/nodestate"
 	"pveha/crm/outage"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/release"
 )
 
 // The files of a round. They and the types below are stored data, see package history.
@@ -32,7 +29,7 @@ const (
 	fileLRM      = "round/lrm_status/" // and the name of the node
 )
 
-// round is the part of [crm.Inputs] that changes with every round.
+// round is the part of [decide.Inputs] that changes with every round.
 type round struct {
 	// Unplayable is why nothing else was stored.
 	Unplayable string `json:"unplayable,omitempty"`
@@ -51,21 +48,22 @@ type round struct {
 	Booting   map[string]bool     `json:"booting,omitempty"`
 	Off       map[string]string   `json:"off,omitempty"`
 	Failed    map[ha.SID]bool     `json:"failed,omitempty"`
+	Revived   map[ha.SID]bool     `json:"revived,omitempty"`
 }
 
 var outcomes = []string{fence.Pending: "pending", fence.Confirmed: "confirmed", fence.Failed: "failed"}
 
 // settings is the part that seldom changes.
 type settings struct {
-	Master           string            `json:"master"`
-	Nodes            map[string]member `json:"nodes"`
-	Doubt            string            `json:"doubt,omitempty"`
-	Scheduler        crm.SchedulerMode `json:"scheduler"`
-	RebalanceOnStart bool              `json:"rebalance_on_start,omitempty"`
-	AutoRebalance    autoRebalance     `json:"auto_rebalance"`
-	Advised          bool              `json:"advised,omitempty"` // the round has a fileAdvice
-	Outage           *outage.Plan      `json:"outage,omitempty"`
-	Awaits           []string          `json:"awaits,omitempty"`
+	Master           string                  `json:"master"`
+	Nodes            map[string]member       `json:"nodes"`
+	Doubt            string                  `json:"doubt,omitempty"`
+	Scheduler        placement.SchedulerMode `json:"scheduler"`
+	RebalanceOnStart bool                    `json:"rebalance_on_start,omitempty"`
+	AutoRebalance    autoRebalance           `json:"auto_rebalance"`
+	Advised          bool                    `json:"advised,omitempty"` // the round has a fileAdvice
+	Outage           *outage.Plan            `json:"outage,omitempty"`
+	Awaits           []string                `json:"awaits,omitempty"`
 }
 
 // member is what is known of a node.
@@ -124,14 +122,16 @@ func roundEvent(r round) history.Event {
 }
 
 // store returns the events for a round.
-func store(before, after *ha.ManagerStatus, in *crm.Inputs) []history.Event {
-	rules, rulesErr := bare(in.Rules.Source, in.Rules.Write)
-	groups, groupsErr := bare(in.Groups.Source, in.Groups.Write)
+func store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
+	book, advice := in.Rules.Book, adviceText(in)
+	rules, rulesErr := bare(book.Rules.Source, book.Rules.Write)
+	groups, groupsErr := bare(book.Groups.Source, book.Groups.Write)
 	services, servicesErr := json.Marshal(mapped(in.Services, func(s ha.ServiceConfig) service { return service(s) }))
-	guests, guestsErr := json.Marshal(mapped(in.Guests, func(g usage.Service) guest {
+	guests, guestsErr := json.Marshal(mapped(in.Load.Guests, func(g usage.Service) guest {
 		return guest{Node: g.Node, State: g.State, Running: g.Running, Missing: g.Missing, Load: (*load)(g.Stats)}
 	}))
 	set := settingsOf(in)
+	set.Advised = advice != ""
 	setText, setErr := json.Marshal(set)
 	if err := errors.Join(rulesErr, groupsErr, servicesErr, guestsErr, setErr); err != nil {
 		return []history.Event{roundEvent(round{Unplayable: err.Error()})}
@@ -141,20 +141,25 @@ func store(before, after *ha.ManagerStatus, in *crm.Inputs) []history.Event {
 		fileServices: history.Lines(services), fileGuests: history.Lines(guests), fileSettings: history.Lines(setText),
 	}
 	if set.Advised {
-		files[fileAdvice] = adviceText(in)
+		files[fileAdvice] = advice
 	}
 	orders := make(map[string]string, len(before.ServiceStatus))
 	for sid, s := range before.ServiceStatus {
 		orders[s.UID] = string(sid)
 	}
-	for node, status := range in.LRMs {
+	for node, status := range in.Nodes.Read() {
 		files[fileLRM+node] = lrmText(status, orders)
 	}
 	r := round{
-		Now: in.Now, Extra: in.Extra, Inherited: in.Inherited, Uneven: in.Uneven, Recovered: in.Recovered, Lost: in.Lost, Dead: in.Dead, Failed: in.Failed,
-		Away: maps.Clone(in.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set), Booting: in.Booting,
+		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.Uneven, Recovered: in.Memory.Recovered,
+		Lost: only(in.Lost, func(lost bool) bool { return lost }), Dead: only(in.Dead, func(proven []bool) bool { return slices.Contains(proven, true) }),
+		Revived: in.Revived, Booting: in.Nodes.Booting,
+		Away: maps.Clone(in.Nodes.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set),
 	}
-	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Members[node].Online })
+	for attempt := range in.Failed {
+		decide.Set(&r.Failed, attempt.SID, true)
+	}
+	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })
 	for _, line := range ha.CommandLines(in.Commands) {
 		if _, err := ha.ParseCommand(line); err == nil { // another decides nothing, and may hold anything
 			r.Commands = append(r.Commands, line)
@@ -176,20 +181,21 @@ func bare(source string, write func() ([]byte, error)) (string, error) {
 	return cfgparse.Bare(text), err
 }
 
-func settingsOf(in *crm.Inputs) settings {
+func settingsOf(in *decide.Inputs) settings {
 	s := settings{
-		Master: in.Master, Doubt: in.Doubt, Nodes: map[string]member{}, Advised: advised(in), Outage: in.Outage, Awaits: in.Awaits,
+		Master: in.Status.MasterNode, Doubt: in.Doubt, Nodes: map[string]member{}, Outage: in.Outage, Awaits: *cmp.Or(in.Awaits, new([]string)),
 		Scheduler: in.Scheduling.Mode, RebalanceOnStart: in.Scheduling.RebalanceOnStart, AutoRebalance: autoRebalance(in.Scheduling.AutoRebalance),
 	}
-	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(in.Members)), maps.Keys(in.Modes)) {
-		m := member{Read: in.LRMs[node] != nil, Mode: in.Modes[node], Silent: in.Silent[node]}
-		if seen, configured := in.Members[node]; configured {
+	v, read, releases := in.Nodes, in.Nodes.Read(), cmp.Or(in.Release, &decide.Releases{}).Nodes
+	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(v.Members)), maps.Keys(v.Modes)) {
+		m := member{Read: read[node] != nil, Mode: v.Modes[node], Silent: read[node] != nil && v.Silent(node)}
+		if seen, configured := v.Members[node]; configured {
 			m.Online = &seen.Online
 		}
-		if stats, known := in.Nodes[node]; known {
+		if stats, known := in.Load.Nodes[node]; known {
 			m.Load = new(load(stats))
 		}
-		if packages, known := in.Releases[node]; known {
+		if packages, known := releases[node]; known {
 			m.Release = new(nodeRelease(packages))
 		}
 		s.Nodes[node] = m
@@ -238,75 +244,9 @@ func mapped[K comparable, From, To any](m map[K]From, convert func(From) To) map
 	return out
 }
 
-// recorded is a round that was read back.
-type recorded struct {
-	before, after *ha.ManagerStatus
-	inputs        *crm.Inputs
-}
-
-var errIncomplete = errors.New("a part of its inputs is missing in the record")
-
-// restore is the opposite of store.
-func restore(text json.RawMessage, files history.Files) (rec recorded, err error) {
-	var r round
-	var set settings
-	switch err := json.Unmarshal(text, &r); {
-	case err != nil:
-		return rec, err
-	case r.Unplayable != "":
-		return rec, errors.New(r.Unplayable)
-	case json.Unmarshal([]byte(files[fileSettings]), &set) != nil || sum(files, set) != r.Sum:
-		return rec, errIncomplete
-	}
-	var services map[ha.SID]service
-	var guests map[ha.SID]guest
-	var beforeErr, afterErr error
-	rec.before, beforeErr = ha.ParseManagerStatus(fileBefore, []byte(files[fileBefore]))
-	rec.after, afterErr = ha.ParseManagerStatus(fileAfter, []byte(files[fileAfter]))
-	err = cmp.Or(beforeErr, afterErr, json.Unmarshal([]byte(files[fileServices]), &services), json.Unmarshal([]byte(files[fileGuests]), &guests))
-	in := &crm.Inputs{
-		Master: set.Master, Now: r.Now, Extra: r.Extra, Inherited: r.Inherited, Away: r.Away, Uneven: r.Uneven, Recovered: r.Recovered,
-		Lost: r.Lost, Dead: r.Dead, Booting: r.Booting, Doubt: set.Doubt, Outage: set.Outage, Awaits: set.Awaits, Failed: r.Failed,
-		Off:        mapped(r.Off, func(o string) fence.Outcome { return fence.Outcome(max(slices.Index(outcomes, o), 0)) }),
-		Scheduling: crm.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: crm.AutoRebalance(set.AutoRebalance)},
-		Services:   mapped(services, func(s service) ha.ServiceConfig { return ha.ServiceConfig(s) }),
-		Guests: mapped(guests, func(g guest) usage.Service {
-			return usage.Service{Node: g.Node, State: g.State, Running: g.Running, Missing: g.Missing, Stats: (*usage.ServiceStats)(g.Load)}
-		}),
-	}
-	for _, line := range r.Commands {
-		in.Commands += line + "\n"
-	}
-	in.Rules, _ = hacfg.ParseRules(fileRules, []byte(files[fileRules])) // the master has logged the problems
-	in.Groups, _ = hacfg.ParseGroups(fileGroups, []byte(files[fileGroups]))
-	if set.Advised {
-		err = cmp.Or(err, restoreAdvice(in, files[fileAdvice]))
-	}
-	rec.inputs = in
-	return rec, cmp.Or(err, restoreNodes(in, set.Nodes, files))
-}
-
-func restoreNodes(in *crm.Inputs, nodes map[string]member, files history.Files) (err error) {
-	in.Members, in.LRMs, in.Modes = map[string]nodestate.Member{}, map[string]*ha.LRMStatus{}, map[string]ha.LRMMode{}
-	in.Silent = mapped(nodes, func(m member) bool { return m.Silent })
-	loads, releases := map[string]usage.NodeStats{}, release.Cluster{}
-	for node, m := range nodes {
-		in.Modes[node] = m.Mode
-		if m.Online != nil {
-			in.Members[node] = nodestate.Member{Online: *m.Online}
-		}
-		if m.Load != nil {
-			loads[node], in.Nodes = usage.NodeStats(*m.Load), loads
-		}
-		if m.Release != nil {
-			releases[node], in.Releases = release.Node(*m.Release), releases
-		}
-		if !m.Read {
-			continue
-		}
-		if in.LRMs[node], err = ha.ParseLRMStatus(fileLRM+node, []byte(files[fileLRM+node])); err != nil {
-			return fmt.Errorf("the LRM of node %q: %w", node, err)
-		}
-	}
-	return nil
+// only returns the keys whose value is wanted.
+func only[K comparable, V any](m map[K]V, wanted func(V) bool) map[K]bool {
+	out := mapped(m, wanted)
+	maps.DeleteFunc(out, func(_ K, yes bool) bool { return !yes })
+	return out
 }

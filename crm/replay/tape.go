@@ -9,6 +9,7 @@ package replay
 
 import (
 	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -43,8 +44,8 @@ func (t *Tape) Wrote(status *ha.ManagerStatus) {
 }
 
 // RoundEnded implements [crm.Observer].
-func (t *Tape) RoundEnded(in *crm.Inputs, err error) {
-	whole := err == nil && in.Services != nil // without services it has ended before it could write
+func (t *Tape) RoundEnded(in *decide.Inputs, err error) {
+	whole := err == nil && in != nil
 	switch {
 	case !t.changed:
 	case !whole:

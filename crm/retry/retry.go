@@ -1,7 +1,11 @@
 // Package retry decides when a service in state error is tried again. It does no I/O.
 package retry
 
-import "pveha/internal/ha"
+import (
+	"fmt"
+
+	"pveha/internal/ha"
+)
 
 // Policy is what a retry policy asks for. Times are in seconds. The zero value is no policy.
 type Policy struct {
@@ -96,4 +100,12 @@ func Aged(r ha.Retry, running bool, now ha.Epoch) ha.Retry {
 		return ha.Retry{}
 	}
 	return r
+}
+
+// Tries returns a number of tries in words.
+func Tries(n int) string {
+	if n == 1 {
+		return "one try"
+	}
+	return fmt.Sprintf("%d tries", n)
 }

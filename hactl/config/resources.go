@@ -276,7 +276,7 @@ func checkCapacity(ctx context.Context, q *subcmd.Query, resources *hacfg.Resour
 	if err != nil {
 		return err
 	}
-	capacity := ha.NewRoom(ha.MaxStatusSize, nodes)
+	capacity := ha.NewCapacity(ha.MaxStatusSize, nodes)
 	for sid, resource := range resources.ByID {
 		if sid != added && resource.State != ha.RequestIgnored {
 			capacity.Add(sid)

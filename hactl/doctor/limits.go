@@ -19,8 +19,8 @@ func largeFiles(x *exam) {
 }
 
 // capacity returns how much of the manager status all resources take.
-func (f *Facts) capacity() *ha.Room {
-	capacity := ha.NewRoom(ha.MaxStatusSize, f.Nodes)
+func (f *Facts) capacity() *ha.Capacity {
+	capacity := ha.NewCapacity(ha.MaxStatusSize, f.Nodes)
 	for sid, r := range f.resources.ByID {
 		if r.State != ha.RequestIgnored {
 			capacity.Add(sid)

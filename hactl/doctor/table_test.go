@@ -256,7 +256,7 @@ var stories = []story{
 func share(percent int) func(*world) {
 	return func(w *world) {
 		var text strings.Builder
-		for i := range uint32(ha.NewRoom(ha.MaxStatusSize, sorted(w.online)).Limit() * percent / 100) {
+		for i := range uint32(ha.NewCapacity(ha.MaxStatusSize, sorted(w.online)).Limit() * percent / 100) {
 			w.guests[10000+i] = pmxcfsio.Guest{Node: "node1", Type: pmxcfsio.GuestQemu}
 			fmt.Fprintf(&text, "vm: %d\n\n", 10000+i)
 		}

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"pveha/crm"
 	"pveha/crm/feasible"
+	"pveha/crm/rationale"
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
@@ -71,25 +71,25 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 func printConfigured(ctx context.Context, q *subcmd.Query, sid ha.SID, p cmdline.Params) {
 	c, err := q.Quietly().WholeConfig(ctx)
 	if s, configured := c.Services[sid]; err == nil && configured && !p.Flag("json") {
-		e := Report{Explanation: &crm.Explanation{SID: sid, State: "unknown", Request: s.State, Node: s.Node}}
+		e := Report{Explanation: &rationale.Explanation{SID: sid, State: "unknown", Request: s.State, Node: s.Node}}
 		fmt.Fprint(q.Stdio.Out, e.text(q.Clock.Now()))
 	}
 }
 
 // explainUnmanaged explains a configured resource that is not in the status of the master, with the
 // state that "status" shows for it. For any other it returns cause.
-func explainUnmanaged(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID, cause error) (*crm.Explanation, error) {
-	if queued, ok := errors.AsType[*crm.NotTakenUpError](cause); ok {
+func explainUnmanaged(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID, cause error) (*rationale.Explanation, error) {
+	if queued, ok := errors.AsType[*rationale.NotTakenUpError](cause); ok {
 		state := ha.ServiceState(clusterstate.VerboseState(ha.ServiceStatus{}, &queued.Config))
 		because := []string{"it is not managed: " + queued.Why}
-		return &crm.Explanation{SID: id.SID, State: state, Request: queued.Config.State, Node: queued.Config.Node, Because: because}, nil
+		return &rationale.Explanation{SID: id.SID, State: state, Request: queued.Config.State, Node: queued.Config.Node, Because: because}, nil
 	}
 	resources, err := q.Quietly().Resources(ctx)
-	if err != nil || !errors.Is(cause, crm.ErrNotManaged) || resources.ByID[id.SID] == nil {
+	if err != nil || !errors.Is(cause, rationale.ErrNotManaged) || resources.ByID[id.SID] == nil {
 		return nil, cmp.Or(err, cause)
 	}
 	service := resources.ByID[id.SID].Service()
-	return &crm.Explanation{
+	return &rationale.Explanation{
 		SID: id.SID, State: "not found", Request: service.State,
 		Because: []string{fmt.Sprintf("it is in resources.cfg, but no node has a guest %s: restore that, or run 'ha-manager remove %s'", id.Name, id.SID)},
 	}, nil
@@ -155,7 +155,7 @@ func ago(d time.Duration) string {
 var startWords = map[feasible.Verdict]string{feasible.Yes: "can start", feasible.No: "CANNOT start", feasible.Unknown: "might not start"}
 
 // addVerdict adds a node, and what speaks for and against it.
-func addVerdict(p *subcmd.Page, v crm.Verdict) {
+func addVerdict(p *subcmd.Page, v rationale.Verdict) {
 	facts, says := []string{string(v.State), "not allowed"}, slices.Clone(v.Says)
 	if v.Usable {
 		facts[1] = "allowed"

@@ -9,7 +9,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
-	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/doctor"
 	"pveha/hactl/policies"
@@ -20,7 +20,7 @@ import (
 
 // Report is the answer of "explain". What it adds is left out of the JSON if there is none of it.
 type Report struct {
-	*crm.Explanation
+	*rationale.Explanation
 	Policies []explainedPolicy `json:"policies,omitempty"`
 	Startup  *explainedStartup `json:"startup,omitempty"`
 	// After has the services that its order policies name, without those in a circle.
@@ -56,7 +56,7 @@ type awaited struct {
 }
 
 // explainPolicies adds what the policies and the guest's own settings say.
-func explainPolicies(ctx context.Context, q *subcmd.Query, base *crm.Explanation) *Report {
+func explainPolicies(ctx context.Context, q *subcmd.Query, base *rationale.Explanation) *Report {
 	e := &Report{Explanation: base, now: ha.Epoch(q.Clock.Now().Unix())}
 	if manager, err := q.Quietly().ManagerStatus(ctx); err == nil && manager.Cluster() != nil {
 		e.Notes = append(e.Notes, "the cluster "+(&clusterstate.State{Now: q.Clock.Now(), Manager: manager}).ClusterText())

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm"
 	"pveha/crm/fence"
+	"pveha/crm/rationale"
 	"pveha/hactl/chronicle"
 	"pveha/hactl/doctor"
 	"pveha/hactl/monitor"
@@ -49,7 +49,7 @@ type ReadEnv struct {
 
 // Snapshot is the state of a cluster at one moment: a *whatif.Snapshot.
 type Snapshot interface {
-	Explain(sid ha.SID) (*crm.Explanation, error)
+	Explain(sid ha.SID) (*rationale.Explanation, error)
 	Fail(nodes ...string) (*whatif.Report, error)
 	Each() ([]*whatif.Report, error)
 	Maintain(node string) (*whatif.Report, error)

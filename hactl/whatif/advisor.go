@@ -6,14 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/crm"
 	"pveha/crm/feasible"
 	"pveha/crm/prefer"
 	"pveha/internal/ha"
 )
 
-// Advisor implements [crm.Advisors].
-func (w *world) Advisor() crm.Advisor { return advisor{w} }
+// Advisor implements [feasible.Advisors].
+func (w *world) Advisor() feasible.Advisor { return advisor{w} }
 
 // advisor answers the master of a world as the cluster would answer the real one.
 type advisor struct{ *world }
@@ -42,17 +41,9 @@ func (advisor) Inactive(ha.SID, string) []string { return nil }
 
 func (advisor) Spent() bool { return false }
 
-func (w *world) held() (map[ha.SID]prefer.Passed, error) {
-	x, err := crm.NewExplainer(w)
-	if err != nil {
-		return nil, err
-	}
-	return x.Held(), nil
-}
-
 // noteHeld notes the services that do not follow a change of the rules, but for those that were held before.
-func (w *world) noteHeld(r *Report, before map[ha.SID]prefer.Passed) error {
-	held, err := w.held()
+func (w *world) noteHeld(r *Report, before map[ha.SID]prefer.Passed) {
+	held := w.explainer().Held()
 	for _, sid := range slices.Sorted(maps.Keys(held)) {
 		switch p := held[sid]; {
 		case p == before[sid]:
@@ -62,5 +53,4 @@ func (w *world) noteHeld(r *Report, before map[ha.SID]prefer.Passed) error {
 			r.note(Held, sid, p.Node, fmt.Sprintf("is not moved to %s: %s", p.Node, p.Why))
 		}
 	}
-	return err
 }

@@ -30,27 +30,21 @@ func (s *Snapshot) Change(c Config) (*Report, error) {
 		return nil, err
 	}
 	old := w.snapshot()
-	held, err := w.held()
-	if err != nil {
-		return nil, err
+	held := w.explainer().Held()
+	c.Services = maps.Clone(c.Services)
+	for sid, cfg := range c.Services {
+		cfg.Node = cmp.Or(old.services[sid].Node, cfg.Node)
+		c.Services[sid] = cfg
 	}
 	next := *old
-	next.services, next.rules, next.groups = maps.Clone(c.Services), c.Rules, c.Groups
-	for sid, cfg := range next.services {
-		cfg.Node = cmp.Or(old.services[sid].Node, cfg.Node)
-		next.services[sid] = cfg
-	}
+	next.configure(c)
 	w = newWorld(&next)
 	if _, err := w.run(0); err != nil {
 		return nil, err
 	}
-	if err := w.judge(r); err != nil {
-		return nil, err
-	}
+	w.judge(r)
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return p.Kind == Down || p.Kind == Disarmed || p.Kind == NoMaster })
-	if err := w.noteHeld(r, held); err != nil {
-		return nil, err
-	}
+	w.noteHeld(r, held)
 	r.Services = differences(old.status, w.status, r.Services)
 	if s.status.Disarm != nil {
 		r.note(Unsure, "", "", "HA is disarmed: the change takes effect after 'ha-manager crm-command arm-ha'")
@@ -71,9 +65,8 @@ func (w *world) snapshot() *Snapshot {
 	s := *w.Snapshot
 	s.now, s.status, s.services, s.lrms = w.clock, w.status, w.services, map[string]*ha.LRMStatus{}
 	for node := range w.lrms {
-		s.lrms[node], _ = w.ReadLRMStatus(node)
+		s.lrms[node] = w.lrm(node)
 	}
-	s.status.Promise = w.Snapshot.status.Promise // the master of a world promises nothing
 	return &s
 }
 

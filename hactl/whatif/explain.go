@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"strings"
 
-	"pveha/crm"
 	"pveha/crm/feasible"
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
 // Explain explains why a service is where it is, and on which nodes its guest could start.
-func (s *Snapshot) Explain(sid ha.SID) (*crm.Explanation, error) {
-	e, err := crm.Explain(newWorld(s), sid)
+func (s *Snapshot) Explain(sid ha.SID) (*rationale.Explanation, error) {
+	e, err := newWorld(s).explainer().Explain(sid)
 	if err != nil || s.needs == nil {
 		return e, err
 	}

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
@@ -34,7 +34,7 @@ func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
 	w := newWorld(s)
 	var proven ha.Epoch // the last of the failed nodes is known to be dead
 	for _, node := range r.Failed {
-		if e := crm.EstimateFencing(w, node); e != nil && r.Quorate {
+		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.Quorate {
 			r.Fencing, proven = append(r.Fencing, *e), max(proven, cmp.Or(e.Seconds, ha.LockLifetime))
 		}
 	}
@@ -48,7 +48,8 @@ func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
 		}
 		r.Seconds = int64(took)
 	}
-	return r, w.judge(r)
+	w.judge(r)
+	return r, nil
 }
 
 // report begins a report with the votes that are left.

@@ -54,11 +54,11 @@ func (w *world) loads() []NodeLoad {
 	byNode := map[string]*NodeLoad{}
 	for node, m := range w.members {
 		if m.Online && !w.down[node] {
-			size := w.stats.staticNodes[node]
+			size := w.nodeSizes[node]
 			byNode[node] = &NodeLoad{Node: node, MemSize: size.MaxMem, CPUSize: size.MaxCPU}
 		}
 	}
-	for sid, guest := range w.stats.static {
+	for sid, guest := range w.guestSizes {
 		before, after := w.places(sid, guest)
 		var stats usage.ServiceStats
 		if guest.Stats != nil {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/crm"
 	"pveha/crm/feasible"
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 )
 
@@ -16,20 +16,18 @@ import (
 type judgement struct {
 	*world
 	*Report
-	explainer *crm.Explainer // made when it is first needed
-	stranded  bool           // a service would be left on a node that is gone
+	reasons  *rationale.Explainer // made when it is first needed
+	stranded bool                 // a service would be left on a node that is gone
 }
 
 const noMaster = "there is no active master: nothing happens until one takes over"
 
 // judge adds to a report what has changed in the world, and what has gone wrong.
-func (w *world) judge(r *Report) error {
+func (w *world) judge(r *Report) {
 	j := &judgement{world: w, Report: r}
 	wanted := false
 	for _, sid := range slices.Sorted(maps.Keys(w.Snapshot.services)) {
-		if err := j.service(sid); err != nil {
-			return err
-		}
+		j.service(sid)
 		wanted = wanted || w.wanted(sid)
 	}
 	switch {
@@ -46,7 +44,6 @@ func (w *world) judge(r *Report) error {
 		j.outside()
 	}
 	w.weigh(r)
-	return nil
 }
 
 func (w *world) wanted(sid ha.SID) bool { return w.Snapshot.services[sid].State == ha.RequestStarted }
@@ -54,10 +51,10 @@ func (w *world) wanted(sid ha.SID) bool { return w.Snapshot.services[sid].State 
 func (j *judgement) leaves(node string) bool { return slices.Contains(j.Failed, node) }
 
 // service judges a configured service.
-func (j *judgement) service(sid ha.SID) (err error) {
+func (j *judgement) service(sid ha.SID) {
 	cfg := j.Snapshot.services[sid]
 	if cfg.State == ha.RequestIgnored {
-		return nil
+		return
 	}
 	before := cmp.Or(j.Snapshot.status.ServiceStatus[sid], &ha.ServiceStatus{Node: cfg.Node})
 	after := cmp.Or(j.status.ServiceStatus[sid], before)
@@ -68,9 +65,7 @@ func (j *judgement) service(sid ha.SID) (err error) {
 	stays := j.Event != Failure && j.leaves(c.To)
 	c.Lost = j.wanted(sid) && (c.To == "" || after.State == ha.Error)
 	if (c.To == "" || stays && j.wanted(sid)) && j.Report.Quorate {
-		if c.Blocked, err = j.blocked(sid, after); err != nil {
-			return err
-		}
+		c.Blocked = j.blocked(sid, after)
 	}
 	if down := j.downAlready(before); down != "" && j.wanted(sid) {
 		j.note(Down, sid, before.Node, down)
@@ -80,7 +75,6 @@ func (j *judgement) service(sid ha.SID) (err error) {
 	if c.From != c.To || c.Lost && (before.State != ha.Error || j.leaves(c.From)) {
 		j.Report.Services = append(j.Report.Services, c)
 	}
-	return nil
 }
 
 // downAlready returns why a service does not run in the snapshot, or "".
@@ -142,37 +136,30 @@ func (w *world) nowhere(s *ha.ServiceStatus) bool {
 }
 
 // blocked returns why a service does not leave its node: the reason for each remaining node, if it may.
-func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string, err error) {
+func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) {
 	switch {
 	case j.Snapshot.status.Disarm != nil:
-		return []string{"HA is disarmed"}, nil
+		return []string{"HA is disarmed"}
 	case j.status.ServiceStatus[sid] == nil || s.Raw != nil:
-		return []string{"the master does not manage it"}, nil
+		return []string{"the master does not manage it"}
 	case s.State == ha.Freeze && !j.status.WaitsForProof(sid):
-		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for '%s'", s.Node, ha.ConfirmCommand(s.Node))}, nil
+		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for '%s'", s.Node, ha.ConfirmCommand(s.Node))}
 	case s.State != ha.Recovery && !j.isUp(s.Node):
-		why := cmp.Or(j.doubt(), "it is not guarded by the watchdog")
-		return []string{fmt.Sprintf("waits for '%s': %s", ha.ConfirmCommand(s.Node), why)}, nil
+		why := cmp.Or(j.fenceConfig.Doubt(j.remaining()), "it is not guarded by the watchdog")
+		return []string{fmt.Sprintf("waits for '%s': %s", ha.ConfirmCommand(s.Node), why)}
 	}
-	if j.explainer == nil {
-		if j.explainer, err = crm.NewExplainer(j.world); err != nil {
-			return nil, err
-		}
+	if j.reasons == nil {
+		j.reasons = j.explainer()
 	}
 	for _, node := range j.nodes() {
 		if j.leaves(node) {
 			continue
 		}
-		for _, text := range j.explainer.Says(sid, node) {
+		for _, text := range j.reasons.Says(sid, node) {
 			blocked = append(blocked, node+": "+text)
 		}
 	}
-	return blocked, nil
-}
-
-func (w *world) doubt() string {
-	members, _ := w.Members()
-	return w.fenceConfig.Doubt(members)
+	return blocked
 }
 
 // outside notes the guests that run on a node which goes away, and that HA does not manage.
@@ -182,14 +169,14 @@ func (j *judgement) outside() {
 		text = "not under HA: stays on "
 	}
 	var sids []ha.SID
-	for sid, guest := range j.stats.basic {
+	for sid, guest := range j.load.Guests {
 		if cfg, managed := j.Snapshot.services[sid]; (!managed || cfg.State == ha.RequestIgnored) && guest.Running && j.leaves(guest.Node) {
 			sids = append(sids, sid)
 		}
 	}
 	slices.Sort(sids)
 	for _, sid := range sids {
-		node := j.stats.basic[sid].Node
+		node := j.load.Guests[sid].Node
 		j.note(Outside, sid, node, text+node)
 	}
 }

@@ -1,8 +1,8 @@
 package whatif
 
 import (
-	"pveha/crm"
 	"pveha/crm/feasible"
+	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
@@ -21,7 +21,7 @@ func (w *world) work() (busy bool) {
 	}
 	for sid, s := range w.status.ServiceStatus {
 		lrm := w.lrms[s.Node]
-		if lrm == nil || !w.isUp(s.Node) || s.UID == "" || w.now-lrm.Timestamp > crm.SilentAfter {
+		if lrm == nil || !w.isUp(s.Node) || s.UID == "" || w.now-lrm.Timestamp > nodestate.SilentAfter {
 			continue
 		}
 		if !s.Guarded {

@@ -27,7 +27,8 @@ func (s *Snapshot) evacuate(event Event, node string) (*Report, error) {
 			return nil, err
 		}
 	}
-	return r, w.judge(r)
+	w.judge(r)
+	return r, nil
 }
 
 // Reboot computes what would happen if a node rebooted now, under the cluster's shutdown policy.

@@ -4,41 +4,54 @@ import (
 	"slices"
 	"strconv"
 
-	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/crm/fence"
+	"pveha/crm/gather"
+	"pveha/crm/nodestate"
+	"pveha/crm/proof"
 	"pveha/internal/ha"
 )
 
 const (
 	// maxRounds ends a simulation in which a guest fails again and again.
 	maxRounds = 60
+	// fullRound is the time between two full rounds, in seconds.
+	fullRound = 10
 	// fencingRound is after how many seconds a master that waits for a proof notices it.
 	fencingRound = 2
 )
 
-// master is a CRM in a world.
+// master runs the rounds of a master in a world.
+//
+// A snapshot has no past in which a master could have watched the locks. So this one waits for their expiry,
+// and the report has the time that promises and fence devices would take. It does not rebalance: that depends
+// on the load over several rounds, and on what guests will use on other nodes.
 type master struct {
-	*crm.CRM
-	world   *world
-	changed ha.Epoch // when the last round began in which a service changed its state; 0: never
+	*world
+	term     *proof.Term
+	guests   gather.Guests
+	pace     ha.Pace
+	memory   decide.Memory
+	commands string   // for the next round
+	orders   int      // how many it has given
+	changed  ha.Epoch // when the last round began in which a service changed its state; 0: never
 }
 
 // run runs a master until nothing changes any more, and returns after how many seconds that is.
 // The wait for lost nodes, in which nothing happens, is skipped and counts as proven seconds.
 func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
-	local := *w.Snapshot
-	local.node = w.survivor() // the local node may be among the failed ones
-	w.Snapshot, w.running = &local, true
+	if w.status.Extra["disarm"] != nil { // no master of ours would take over
+		return 0, nil
+	}
+	w.running = true
 	defer func() { w.running = false }()
-
-	m, orders := &master{world: w}, 0
-	m.CRM = crm.New(w, crm.Config{
-		NewUID: func(ha.ServiceState) string {
-			orders++
-			return "whatif-" + strconv.Itoa(int(w.now)) + "-" + strconv.Itoa(orders)
-		},
-		OnChange: func(ha.SID, ha.ServiceState, ha.ServiceState) { m.changed = w.clock },
-	})
+	self, seen := w.survivor(), nodestate.Sightings{} // the local node may be among the failed ones
+	seen.Update(w.members, w.clock)
+	judge := proof.NewJudge(self, w.clock)
+	judge.Configure(fence.Config{Corosync: w.fenceConfig.Corosync}, w.clock)
+	w.status = new(*w.status)
+	w.status.MasterNode = self
+	m := &master{world: w, term: proof.NewTerm(judge, w.status, seen, w.clock), guests: gather.Guests{Source: w}}
 	// Two rounds, as a master takes a gap after its first sight of a loss for a pause of its own.
 	if err := m.settle(2); err != nil || !w.waitsForLostNode() {
 		return max(m.changed-w.now, 0), err
@@ -50,7 +63,7 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 		return 0, err
 	}
 	took := m.changed - resumed
-	if w.proveOff() {
+	if m.proveOff() {
 		resumed = w.clock
 		if err := m.settle(1); err != nil {
 			return 0, err
@@ -67,17 +80,81 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 func (m *master) settle(least int) error {
 	for round := 1; round <= maxRounds; round++ {
 		before := m.changed
-		if _, err := m.Iterate(); err != nil {
+		if err := m.round(); err != nil {
 			return err
 		}
-		if busy := m.world.work(); !busy && m.changed == before && round >= least {
+		if busy := m.work(); !busy && m.changed == before && round >= least {
 			break
 		}
 	}
 	return nil
 }
 
-func (w *world) isUp(node string) bool { return w.members[node].Online && !w.down[node] }
+// round runs one round, and waits for the next.
+func (m *master) round() error {
+	in := m.inputs(m.term.Nodes)
+	in.Status.NodeStatus, _, _ = nodestate.States(in.Status.NodeStatus).Next(in.Nodes) // an invalid state stays
+	in.Memory, in.Extra, in.Commands = m.memory, !m.pace.Full(m.clock, fullRound), m.commands
+	in.Scheduling.AutoRebalance.Enabled, in.Release = false, &decide.Releases{Nodes: m.releases}
+	m.term.Begin(in, m.clock)
+	m.guests.Begin(in, m.clock)
+	d, err := decide.Settle(in, func(q decide.Question, d *decide.Decision) { m.answer(in, q, d) })
+	if err != nil {
+		return err
+	}
+	for _, e := range d.Effects {
+		m.carryOut(e)
+	}
+	d.NameOrders(nil, func(ha.ServiceState) string {
+		m.orders++
+		return "whatif-" + strconv.Itoa(int(m.now)) + "-" + strconv.Itoa(m.orders)
+	})
+	m.status, m.memory, m.commands = d.Status, d.Memory, ""
+	m.status.Timestamp, m.memory.Established = m.clock, true
+	next := m.pace.Next(fullRound)
+	if decide.Hurries(m.status, m.memory) {
+		next = min(next, m.clock+fencingRound)
+	}
+	m.clock = max(m.clock, next)
+	return nil
+}
+
+func (m *master) answer(in *decide.Inputs, question decide.Question, d *decide.Decision) {
+	switch q := question.(type) {
+	case decide.Lost:
+		lost, _ := m.term.Lost(m.term.Holder(in, d.Status, q.Node), d.Status.Cluster(), m.clock)
+		decide.Set(&in.Lost, q.Node, lost)
+	case decide.Off:
+		if q.Deny(in); d.Status.Confirmed(q.Node) {
+			in.Off[q.Node] = fence.Confirmed
+		}
+	case decide.Dead:
+		if m.status.NodeStatus[q.Node] != ha.NodeFence {
+			m.term.Fencing(q.Node, m.clock)
+		}
+		expired := !m.members[q.Node].Online || m.down[q.Node] && m.clock-m.now > ha.LockLifetime
+		q.Answer(in, expired && m.term.MayBeDead(m.term.Holder(in, d.Status, q.Node), m.clock))
+	default:
+		if !m.guests.Answer(in, q, d) {
+			q.Deny(in)
+		}
+	}
+}
+
+func (m *master) carryOut(effect decide.Effect) {
+	switch e := effect.(type) {
+	case decide.Change:
+		m.changed = m.clock
+	case decide.Steal:
+		m.place(e.SID, e.To)
+		m.stolen[e.SID] = true
+	case decide.RequestStop:
+		if cfg, configured := m.services[e.SID]; configured {
+			cfg.State = ha.RequestStopped
+			m.services[e.SID] = cfg
+		}
+	}
+}
 
 func (w *world) survivor() string {
 	if nodes := w.nodes(); slices.ContainsFunc(nodes, w.isUp) {
@@ -107,25 +184,25 @@ func (w *world) longestPromise() (longest ha.Timeouts) {
 
 // proveOff gives the proof that services wait for, where it would come without a person: from a
 // fence device, or from a master that takes any lock for proof. It reports whether there is one.
-func (w *world) proveOff() bool {
-	if w.status.Proofs == nil {
+func (m *master) proveOff() bool {
+	if m.status.Proofs == nil {
 		return false
 	}
-	members, _ := w.Members()
-	now, c := w.Snapshot.status, w.fenceConfig
-	trusts := now.Proofs == nil && w.isUp(now.MasterNode)
+	members := m.remaining()
+	now, c := m.Snapshot.status, m.fenceConfig
+	trusts := now.Proofs == nil && m.isUp(now.MasterNode)
 	asked := map[string]bool{}
-	for _, sid := range w.status.Proofs.Waiting {
-		s := w.status.ServiceStatus[sid]
+	for _, sid := range m.status.Proofs.Waiting {
+		s := m.status.ServiceStatus[sid]
 		if s == nil || asked[s.Node] {
 			continue
 		}
 		node := s.Node
 		asked[node] = true
 		switches := now.Proofs != nil && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.Veto(members) == ""
-		if w.down[node] && (trusts || switches) { // on a node that is lost already, they have failed
-			w.queue(ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: w.clock}})
+		if m.down[node] && (trusts || switches) { // on a node that is lost already, they have failed
+			m.commands += ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: m.clock}}.String() + "\n"
 		}
 	}
-	return w.commands != ""
+	return m.commands != ""
 }

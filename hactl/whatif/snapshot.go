@@ -9,22 +9,22 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
-	"pveha/crm"
 	"pveha/crm/feasible"
 	"pveha/crm/fence"
+	"pveha/crm/gather"
 	"pveha/crm/nodestate"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 )
 
-// Source is a cluster from which a snapshot is taken. It can only be read. A [crm.Env]
-// is one.
+// Source is a cluster from which a snapshot is taken. It can only be read.
 type Source interface {
-	crm.Settings
-	crm.Stats
-
+	gather.Stats
+	Scheduling() (placement.Scheduling, error)
+	Fencing() (fence.Config, error)
 	Now() ha.Epoch
 	NodeName() string
 	Quorate() bool
@@ -51,13 +51,16 @@ type Snapshot struct {
 	unread map[string]error // why the status of an LRM cannot be read; then it is not in lrms
 
 	services    map[ha.SID]ha.ServiceConfig
-	digest      string
 	rules       *hacfg.Rules
 	groups      *hacfg.Groups
-	scheduling  crm.Scheduling
+	compiled    *placement.Rules // of the three
+	scheduling  placement.Scheduling
 	fenceConfig fence.Config
 
-	stats statistics
+	load       placement.Load // for the scheduler
+	guestSizes map[ha.SID]usage.Service
+	nodeSizes  map[string]usage.NodeStats
+
 	needs *feasible.Cluster           // nil: every guest can start on every node
 	homes map[ha.SID]ha.ServiceConfig // services as they were read: where needs finds their guests
 
@@ -65,15 +68,6 @@ type Snapshot struct {
 
 	policies func() *policy.Applied // read when they are needed, as needs are
 	traits   func(sid ha.SID) guest.Traits
-}
-
-// statistics are the load figures for the schedulers. An error is kept for the
-// scheduler that needs the figures: then it falls back to another one.
-type statistics struct {
-	basic, static, dynamic          map[ha.SID]usage.Service
-	basicErr, staticErr, dynamicErr error
-	staticNodes, dynamicNodes       map[string]usage.NodeStats
-	staticNodesErr, dynamicNodesErr error
 }
 
 // Take takes a snapshot. If src is a [feasible.Source] too, the snapshot knows what guests need of a
@@ -117,32 +111,27 @@ func Take(src Source) (*Snapshot, error) {
 	if source, ok := src.(policy.Source); ok {
 		s.policies, s.traits = sync.OnceValue(source.Policies), source.Traits
 	}
-	s.stats.basic, s.stats.basicErr = src.BasicServices()
-	s.stats.static, s.stats.staticErr = src.StaticServices()
-	s.stats.staticNodes, s.stats.staticNodesErr = src.StaticNodes()
-	if s.scheduling.Mode == crm.SchedulerDynamic {
-		s.stats.dynamic, s.stats.dynamicErr = src.DynamicServices()
-		s.stats.dynamicNodes, s.stats.dynamicNodesErr = src.DynamicNodes()
-	}
+	// Figures that cannot be read count as unknown.
+	s.load, _ = gather.Load(src, s.scheduling.Mode)
+	s.guestSizes, _ = src.StaticServices()
+	s.nodeSizes, _ = src.StaticNodes()
 	return s, nil
 }
 
 func (s *Snapshot) takeConfig(src Source) error {
-	services, digest, err := src.Services()
+	services, _, err := src.Services()
 	if err != nil {
 		return fmt.Errorf("read the services: %w", err)
 	}
-	s.services, s.digest = maps.Clone(services), digest
 	rules, err := src.Rules()
 	if err != nil {
 		return fmt.Errorf("read the rules: %w", err)
 	}
-	s.rules = cloneRules(rules)
 	groups, err := src.Groups()
 	if err != nil {
 		return fmt.Errorf("read the groups: %w", err)
 	}
-	s.groups = cloneGroups(groups)
+	s.configure(Config{services, cloneRules(rules), cloneGroups(groups)})
 	if s.fenceConfig, err = src.Fencing(); err != nil {
 		return fmt.Errorf("read the fencing configuration: %w", err)
 	}
@@ -150,6 +139,14 @@ func (s *Snapshot) takeConfig(src Source) error {
 		return fmt.Errorf("read the settings of the datacenter: %w", err)
 	}
 	return nil
+}
+
+// configure gives a new snapshot its configuration.
+func (s *Snapshot) configure(c Config) {
+	groups := cloneGroups(c.Groups)
+	s.services, s.rules, s.groups = placement.WithGroups(c.Services, groups), c.Rules, c.Groups
+	nodes := slices.DeleteFunc(s.nodes(), func(node string) bool { return s.status.NodeStatus[node] == "" && !s.members[node].Online })
+	s.compiled = placement.Compile(cloneRules(c.Rules), groups, s.services, nodes)
 }
 
 // Policies implements [policy.Source].
@@ -173,14 +170,14 @@ func (s *Snapshot) nodes() []string {
 // Imbalance returns how unevenly the nodes are loaded, from 0 to 1. It is not known with the basic
 // scheduler, or without a master that reports it.
 func (s *Snapshot) Imbalance() (imbalance float64, known bool) {
-	if s.status.Imbalance == nil || s.scheduling.Mode == crm.SchedulerBasic || !s.hasMaster() {
+	if s.status.Imbalance == nil || s.scheduling.Mode == placement.SchedulerBasic || !s.hasMaster() {
 		return 0, false
 	}
 	return *s.status.Imbalance, true
 }
 
 func (s *Snapshot) hasMaster() bool {
-	return s.status.MasterNode != "" && s.now-s.status.Timestamp <= crm.SilentAfter
+	return s.status.MasterNode != "" && s.now-s.status.Timestamp <= nodestate.SilentAfter
 }
 
 // The result is copied because callers may change it.

@@ -1,6 +1,7 @@
 package whatif_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -99,4 +100,26 @@ func TestNothingIsRecoveredFromTheStartOfADisarm(t *testing.T) {
 		require.Empty(t, to, step)
 		require.Empty(t, runs, step)
 	}
+}
+
+// fencing is a cluster whose node1 came back while it was to be fenced.
+type fencing struct{ whatif.Source }
+
+func (f fencing) ReadManagerStatus() (*ha.ManagerStatus, error) {
+	status, err := f.Source.ReadManagerStatus()
+	status = status.Clone()
+	status.NodeStatus["node1"] = ha.NodeFence
+	return status, err
+}
+
+// Another node than the first one that is left may become master.
+func TestAPredictionHasAMasterThoughTheFirstNodeIsBeingFenced(t *testing.T) {
+	env, err := after(t, "service vm:106 add node3", "adding new service").CRMEnv("node3")
+	require.NoError(t, err)
+	s, err := whatif.Take(fencing{env})
+	require.NoError(t, err)
+	r, err := s.Fail("node2")
+	require.NoError(t, err)
+	i := slices.IndexFunc(r.Services, func(c whatif.Change) bool { return c.SID == "vm:102" })
+	require.False(t, r.Services[i].Lost, r.Services[i])
 }

@@ -33,5 +33,14 @@ func (m *ManagerStatus) WaitsForProof(sid SID) bool {
 	return m.Proofs != nil && slices.Contains(m.Proofs.Waiting, sid)
 }
 
+// Confirmed reports whether a person has stated that a node is off.
+func (m *ManagerStatus) Confirmed(node string) bool {
+	if m.Proofs == nil {
+		return false
+	}
+	_, confirmed := m.Proofs.Confirmed[node]
+	return confirmed
+}
+
 // ConfirmCommand returns the command line with which a person states that a node is off.
 func ConfirmCommand(node string) string { return "ha-manager fence confirm " + node }

@@ -39,11 +39,8 @@ type Config struct {
 	// Grace is the grace period in seconds: if the lock cannot be refreshed, the watchdog
 	// is still updated for this time after the last refresh. The cluster file system may be
 	// away for so much longer. The node's own grace period limits it. Zero: the watchdog
-	// is updated only after a refresh, as in the Perl stack.
+	// is updated only after a refresh.
 	Grace ha.Epoch
-	// Negotiate makes the lease use the timeouts of the node, which may also shorten Grace.
-	// The Perl stack knows only the defaults.
-	Negotiate bool
 	// Patience limits how long a refresh may take, in seconds, if the watchdog is to be updated
 	// after it. That shortens the promise. Zero: the node's grace period is the limit.
 	Patience ha.Epoch
@@ -136,7 +133,7 @@ func (l *Lease) Take() error {
 // negotiate learns the timeouts of the node. It is called only with the lock: a daemon that
 // still waits for it updates its watchdog too rarely for short ones.
 func (l *Lease) negotiate() {
-	if !l.cfg.Negotiate || l.watchdog == nil {
+	if l.watchdog == nil {
 		return
 	}
 	if l.answerBy == 0 {

@@ -218,7 +218,7 @@ func TestALockThatNeedsNoWatchdog(t *testing.T) {
 }
 
 func negotiated(t *testing.T, w *world) *lease.Lease {
-	l := lease.New(w, lease.Config{Refresh: w.refresh, Grace: ha.DefaultGrace, Negotiate: true, Complain: func(string, ...any) {}})
+	l := lease.New(w, lease.Config{Refresh: w.refresh, Grace: ha.DefaultGrace, Complain: func(string, ...any) {}})
 	require.Zero(t, l.Promise(), "without a watchdog")
 	w.calm = true
 	require.NoError(t, l.Take())
@@ -252,7 +252,7 @@ func TestOnlyShortTimeoutsRefreshDuringASleep(t *testing.T) {
 func TestALateRefreshCountsOnlyWhenItIsRepeated(t *testing.T) {
 	for pause, want := range map[ha.Epoch]bool{10: true, 28: true, 29: false} {
 		w, answers := &world{timeouts: ha.DefaultTimeouts, calm: true}, 2
-		l := lease.New(w, lease.Config{Refresh: func() bool { answers--; return answers >= 0 }, Grace: ha.DefaultGrace, Negotiate: true})
+		l := lease.New(w, lease.Config{Refresh: func() bool { answers--; return answers >= 0 }, Grace: ha.DefaultGrace})
 		require.NoError(t, l.Take())
 		w.now += pause
 		require.Equal(t, want, l.Confirm(), pause)

@@ -58,10 +58,9 @@ func New(env Env, round *view.Round, queue *orders.Queue, ending Ending) *Protec
 	p.door = door{env: env, round: round, queue: queue, stopped: ending.HasStopped, managed: map[ha.SID]bool{}}
 	round.OnRead(p.door.note)
 	p.lease = lease.New(env, lease.Config{
-		Refresh:   env.TakeAgentLock,
-		Hopeless:  p.canTakeOver, // acquire then takes the lock over
-		Grace:     ha.DefaultTimeouts.Grace,
-		Negotiate: true,
+		Refresh:  env.TakeAgentLock,
+		Hopeless: p.canTakeOver, // acquire then takes the lock over
+		Grace:    ha.DefaultTimeouts.Grace,
 		// A node that shuts down has orders in the queue to stop services.
 		InUse:    func() bool { return round.ActiveServices() > 0 || queue.Len() > 0 },
 		Complain: func(format string, args ...any) { round.Complain(ha.LevelErr, "", format, args...) },

@@ -22,8 +22,8 @@ func (n *Night) SizesAt(t history.Time) Sizes {
 	if in == nil {
 		return Sizes{}
 	}
-	sizes := Sizes{Time: at, Nodes: in.Nodes, Guests: map[ha.SID]usage.ServiceStats{}}
-	for sid, g := range in.Guests {
+	sizes := Sizes{Time: at, Nodes: in.Load.Nodes, Guests: map[ha.SID]usage.ServiceStats{}}
+	for sid, g := range in.Load.Guests {
 		if g.Stats != nil {
 			sizes.Guests[sid] = *g.Stats
 			sizes.Loads = sizes.Loads || g.Stats.Mem > 0

@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm"
 	"pveha/crm/nodestate"
+	"pveha/crm/rationale"
 	"pveha/hactl/story"
 	"pveha/internal/ha"
 	recorded "pveha/internal/history"
@@ -126,7 +127,7 @@ func (r *Record) startOf(m night.Moment) (Files, []string, error) {
 
 // pastExplanation is the explanation for a service at a recorded moment.
 type pastExplanation struct {
-	*crm.Explanation
+	*rationale.Explanation
 	Assumed  []string     `json:"assumed"`
 	LastMove []story.Line `json:"last_move"` // until then, with what led to it
 }
@@ -150,7 +151,7 @@ func (r *Record) explain(at recorded.Time, sid ha.SID) (*pastExplanation, error)
 	if err != nil {
 		return nil, err
 	}
-	e, err := crm.Explain(pastEnv{env, m}, sid)
+	e, err := rationale.Explain(pastEnv{env, m}, sid)
 	if err != nil {
 		return nil, err
 	}

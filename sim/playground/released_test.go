@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/internal/version"
 	"pveha/testbed/kit/released"
 )
@@ -40,7 +40,7 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[Clock]("event "+eventClock),
 		released.Keys[ClusterView]("try"),
 		released.Keys[notes]("import"),
-		released.Keys[crm.Explanation]("explain"),
+		released.Keys[rationale.Explanation]("explain"),
 		released.Keys[recordView]("history"),
 		released.Keys[pastExplanation]("history/explain"),
 	))

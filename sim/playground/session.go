@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"pveha/crm"
+	"pveha/crm/rationale"
 	"pveha/internal/ha"
 	"pveha/internal/version"
 	"pveha/sim"
@@ -453,7 +453,7 @@ func (s *Session) Recording() ([]byte, error) {
 }
 
 // Explain explains why a guest is where it is.
-func (s *Session) Explain(sid ha.SID) (*crm.Explanation, error) {
+func (s *Session) Explain(sid ha.SID) (*rationale.Explanation, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.play.cluster.Explain(sid)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
+	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/e2e/bed"
@@ -159,7 +159,7 @@ func TestNodeWithAHangingLRMIsNoTarget(t *testing.T) {
 	c := newCluster(t, map[string]string{"vm:100": "n1"})
 	c.run("n2", "systemctl", "kill", "-s", "STOP", "pve-ha-lrm")
 	// The master checks every ten seconds.
-	const silence = (crm.SilentAfter + 15) * time.Second
+	const silence = (nodestate.SilentAfter + 15) * time.Second
 	c.eventually("the LRM is silent", func() (bool, error) {
 		data, err := c.Files.Node("n1").Read("nodes/n2/lrm_status")
 		if err != nil {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm"
 	"pveha/crm/feasible"
+	"pveha/crm/rationale"
 )
 
 // The bridges are real ones, in the network namespaces of the nodes.
@@ -28,7 +28,7 @@ func TestExplainKnowsTheBridgesOfOtherNodes(t *testing.T) {
 	}
 	c.eventually("the bridges are known", func() (bool, error) {
 		time.Sleep(time.Second) // each look starts a process
-		var e crm.Explanation
+		var e rationale.Explanation
 		if err := json.Unmarshal([]byte(c.run("n2", "ha-manager", "explain", "vm:100", "--json")), &e); err != nil {
 			return false, err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 )
 
@@ -101,7 +102,7 @@ var serviceClauses = []Clause{
 		for _, node := range w.Nodes() {
 			scheduling, err := w.CRM(node).Scheduling()
 			require.NoError(t, err)
-			require.Equal(t, crm.DefaultScheduling(), scheduling)
+			require.Equal(t, placement.DefaultScheduling(), scheduling)
 			policy, err := w.LRM(node).ShutdownPolicy()
 			require.NoError(t, err)
 			require.Equal(t, ha.PolicyConditional, policy)

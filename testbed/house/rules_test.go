@@ -21,7 +21,8 @@ var sharedWithReference = []pattern{referenceFolder + "/...", "internal/ha", "in
 // valuesOfEnvironments are the only names that the reference may use of any other package. They are plain
 // data, which the environments take and return.
 var valuesOfEnvironments = map[string][]string{
-	"crm":           {"Scheduling", "ServiceChange"},
+	"crm":           {"ServiceChange"},
+	"crm/placement": {"Scheduling"},
 	"crm/nodestate": {"Member", "FenceNotification", "NodeEntry", "ServiceEntry"},
 	"lrm/action":    {"Order", "Outcome", "Finished"},
 }
@@ -45,7 +46,18 @@ var testKits = []pattern{
 	"testbed/envtest", "testbed/nodes", "etcd/etcdtest",
 }
 
+// deciding are the packages in which the master decides.
+var deciding = []pattern{"crm/decide", "crm/proof", "crm/nodestate", "crm/guard", "crm/placement", "crm/capacity"}
+
 var bans = []ban{
+	{
+		from: deciding,
+		to: []pattern{
+			"os/...", "net/...", "syscall/...", "log/...", "crypto/rand", "math/rand/...", "*.*/...",
+			"crm", "crm/gather", "crm/pve", "crm/fenceagent", "node/...", "pmxcfsio/...", "internal/clock", "internal/lease",
+		},
+		why: "a decision is a function of its inputs, so that the daemon, a prediction and a replay come to the same",
+	},
 	{
 		from: []pattern{"crm/...", "lrm/..."}, except: onTheNode,
 		to:  []pattern{"pmxcfsio/...", "watchdogmux/..."},

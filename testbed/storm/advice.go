@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"pveha/cfgparse/policy"
-	"pveha/crm"
 	"pveha/crm/feasible"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -35,12 +34,12 @@ func (e lrmEnv) Traits(sid ha.SID) guest.Traits {
 	return advice(e.process, func() guest.Traits { return e.LRM.Traits(sid) })
 }
 
-// Advisor implements [crm.Advisors].
-func (e crmEnv) Advisor() crm.Advisor { return advisor{e.CRM.Advisor(), e.process} }
+// Advisor implements [feasible.Advisors].
+func (e crmEnv) Advisor() feasible.Advisor { return advisor{e.CRM.Advisor(), e.process} }
 
 // advisor is the real one, but for the reports of pvestatd, which the nodes of a storm do not run.
 type advisor struct {
-	crm.Advisor
+	feasible.Advisor
 	process *process
 }
 

@@ -89,7 +89,7 @@ func predicted(before map[ha.SID]string, r *whatif.Report) map[ha.SID]string {
 // The real daemons run on an emulated corosync, which counts the votes with code of its own.
 func TestPredictedLossesHappen(t *testing.T) {
 	outcomes := map[string]int{}
-	for seed := range uint64(sample.Size(300)) {
+	for seed := range uint64(sample.Size(400)) {
 		d := drawCluster(seed)
 		lost := slices.Compact(slices.Sorted(slices.Values([]string{d.node(), d.node()}[:1+d.IntN(2)])))
 		for _, node := range lost {

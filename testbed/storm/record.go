@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"pveha/crm"
+	"pveha/crm/decide"
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -157,7 +157,7 @@ func (t tape) Wrote(status *ha.ManagerStatus) {
 }
 
 // RoundEnded implements [crm.Observer].
-func (t tape) RoundEnded(in *crm.Inputs, err error) {
+func (t tape) RoundEnded(in *decide.Inputs, err error) {
 	if t.master.node.c.records.whole {
 		t.Tape.RoundEnded(in, err)
 	}

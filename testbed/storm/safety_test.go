@@ -62,7 +62,8 @@ func TestDamagesFitTheCode(t *testing.T) {
 
 // Files with several rules.
 const (
-	crmFencing   = "crm/fencing.go"
+	crmFencing   = "crm/decide/fencing.go"
+	proofTerm    = "crm/proof/term.go"
 	fenceJob     = "crm/fence/job.go"
 	leaseLease   = "internal/lease/lease.go"
 	muxCore      = "watchdogmux/core.go"
@@ -100,7 +101,7 @@ var damages = []damage{
 	{
 		name: "node gets no time to die", history: "clock-set-forward-in-a-cut",
 		rule: "A free lock proves the death of a node only when it has been away for long enough to die.",
-		edit: edit{crmFencing, "away := fence.TimeToDie(r.lrm(node).promise)", "away := 0 * fence.TimeToDie(r.lrm(node).promise)"},
+		edit: edit{proofTerm, "away := fence.TimeToDie(h.promise)", "away := 0 * fence.TimeToDie(h.promise)"},
 	},
 	{
 		name: "services are taken before the fence", history: "restart-without-the-lock",
@@ -110,7 +111,7 @@ var damages = []damage{
 	{
 		name: "node is fenced without its lock", history: "restart-without-the-lock",
 		rule: "A node is fenced when its agent lock was taken.",
-		edit: edit{"crm/nodestate/fence.go", "\tif !got {\n", "\tif !got && false {\n"},
+		edit: edit{crmFencing, "\tif !answers[0] {\n", "\tif false {\n"},
 	},
 	{
 		name: "master has no lock", profile: severe, seed: 2,
@@ -120,12 +121,12 @@ var damages = []damage{
 	{
 		name: "short outage costs a node", profile: benign, seed: 2,
 		rule: "A node is fenced only when it has been away for a minute.",
-		edit: edit{"crm/nodestate/tracker.go", "\tFenceDelay = 60\n", "\tFenceDelay = 5\n"},
+		edit: edit{"crm/nodestate/states.go", "\tFenceDelay = 60\n", "\tFenceDelay = 5\n"},
 	},
 	{
 		name: "old results are believed", profile: severe, seed: 3,
 		rule: "A result counts only for the order that it came of.",
-		edit: edit{"crm/lifecycle.go", "next.UID = s.NewUID(next.State)", "next.UID = string(s.sid)"},
+		edit: edit{"crm/decide/lifecycle.go", "s.renew(s.ServiceStatus)", "s.UID = string(s.sid)"},
 	},
 	{
 		name: "lock of another node counts", profile: severe, seed: 1,

@@ -15,12 +15,12 @@ var corosyncDamages = []damage{
 	{
 		name: "changes of the membership are not counted", history: "unseen-refresh-in-a-short-return",
 		rule: "A promise counts again from a change of the membership that no look has shown.",
-		edit: edit{"crm/fence/watch.go", "case w.calm.known && version == w.calm.version:", "case w.calm.known:"},
+		edit: edit{"crm/fence/watch.go", "case w.calm.known && look.MembersVersion == w.calm.version:", "case w.calm.known:"},
 	},
 	{
 		name: "lock is proof after a short return", history: "unseen-refresh-in-a-short-return",
 		rule: "So does the time that a node needs to die before its free lock is proof.",
-		edit: edit{crmFencing, " && !r.prover.watch.WasBack(node, away)", ""},
+		edit: edit{proofTerm, " && !t.Watch.WasBack(h.Node, away)", ""},
 	},
 	{
 		name: "default delay is five seconds", history: "corosync-restarts",
@@ -57,6 +57,6 @@ var corosyncDamages = []damage{
 const fencePlan = "crm/fence/plan.go"
 
 var fromLastStamp = edit{
-	"crm/prover.go", "from, until := p.watch.Calm()\n",
-	"from, until := p.watch.Calm()\n\tfrom = p.env.Monotonic() - (p.env.Now() - h.lock.Stamp)\n",
+	"crm/fence/watch.go", "\tw.account(look.Version.Ended)\n",
+	"\tw.account(look.Version.Ended)\n\tfor _, a := range w.away {\n\t\tw.calm.from = min(w.calm.from, look.At-(look.Wall-a.agent.Stamp))\n\t}\n",
 }

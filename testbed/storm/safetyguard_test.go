@@ -2,8 +2,8 @@ package storm
 
 // Files with several clauses.
 const (
-	crmGuard     = "crm/guard.go"
-	crmUnguarded = "crm/unguarded.go"
+	crmGuard   = "crm/guard/guard.go"
+	crmService = "crm/decide/service.go"
 )
 
 // guardDamages are the clauses of the rule for guarded services, as in crm/model, and what it
@@ -12,22 +12,22 @@ var guardDamages = []damage{
 	{
 		name: "master never fences", history: "fast-node-fails",
 		rule: "The guests of a lost node are recovered.",
-		edit: edit{crmFencing, "return (r.nodes.OfflineForLongOrStartClock(node) ||", "return false && (r.nodes.OfflineForLongOrStartClock(node) ||"},
+		edit: edit{proofTerm, "return t.Nodes.Overdue(h.Node, now) ||", "return false, false\n\treturn t.Nodes.Overdue(h.Node, now) ||"},
 	},
 	{
 		name: "promise is not used", history: "fast-node-fails",
 		rule: "They are recovered in the time that 'fence status' gives.",
-		edit: edit{"crm/prover.go", "if !h.lostWith || h.plan.Silence == 0 ||", "if true ||"},
+		edit: edit{"crm/proof/judge.go", "if !h.lostWith || h.Plan.Silence == 0 ||", "if true ||"},
 	},
 	{
 		name: "guard is not checked", history: "added-on-cut-off-node",
 		rule: "Only a guarded service is fenced and recovered.",
-		edit: edit{crmUnguarded, "case !s.native() || s.lockProves(s.ServiceStatus):", "case true:"},
+		edit: edit{crmFencing, "case guard.LockProves(s.ServiceStatus, f.in.Doubt):", "case true:"},
 	},
 	{
 		name: "new service is guarded", history: "added-on-cut-off-node",
 		rule: "A new service is not guarded.",
-		edit: edit{"crm/config.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
+		edit: edit{"crm/decide/round.go", "State: state, Node: cfg.Node}", "State: state, Node: cfg.Node, Guarded: true}"},
 	},
 	{
 		name: "frozen service stays guarded", profile: severe, seed: 21,
@@ -37,7 +37,7 @@ var guardDamages = []damage{
 	{
 		name: "failed service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State error ends the guard, unless the guest is known to be stopped.",
-		edit: edit{crmGuard, "return !target{lrm}.mayHave(sid)", "return true"},
+		edit: edit{crmGuard, "return !MayHave(lrm, sid)", "return true"},
 	},
 	{
 		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs",
@@ -47,17 +47,17 @@ var guardDamages = []damage{
 	{
 		name: "service that is elsewhere stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "A guest that is found on another node is not guarded there.",
-		edit: edit{crmGuard, "s.Guarded, s.Running, s.UID = false, false,", "s.Running, s.UID = false,"},
+		edit: edit{crmService, "s.Node, s.Guarded, s.Running = s.config.Node, false, false", "s.Node, s.Running = s.config.Node, false"},
 	},
 	{
 		name: "guest is relocated to where it runs", test: "./crm TestAGuestIsNotRelocatedToWhereItRuns",
 		rule: "A relocation is ordered only from the node that has the guest.",
-		edit: edit{"crm/step_started.go", "if s.native() && s.config.Node != s.Node {", "if false {"},
+		edit: edit{"crm/decide/step_started.go", "if s.config.Node != s.Node {", "if false {"},
 	},
 	{
 		name: "disarmed service stays guarded", history: "started-by-hand-while-fenced",
 		rule: "A disarm ends the guard.",
-		edit: edit{crmGuard, "func (r *round) dropGuards() {\n", "func (r *round) dropGuards() {\n\treturn\n"},
+		edit: edit{crmGuard, "func Drop(status *ha.ManagerStatus, v *nodestate.View) {\n", "func Drop(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
 	},
 	{
 		name: "service in a person's reach stays guarded", history: "started-by-hand-while-fenced",
@@ -67,7 +67,7 @@ var guardDamages = []damage{
 	{
 		name: "arming keeps the orders", test: "./crm TestWhatEndsAGuard",
 		rule: "Arming renews every order.",
-		edit: edit{crmGuard, "s.Raw == nil {\n\t\t\ts.UID = r.NewUID", "false {\n\t\t\ts.UID = r.NewUID"},
+		edit: edit{"crm/decide/disarm.go", "s.Raw == nil {\n\t\t\tr.renew(s)", "false {\n\t\t\tr.renew(s)"},
 	},
 	{
 		name: "any answer guards", history: "added-on-cut-off-node",
@@ -77,7 +77,7 @@ var guardDamages = []damage{
 	{
 		name: "confirmation holds for ever", history: "confirmed-and-back",
 		rule: "A confirmation ends when the node is back.",
-		edit: edit{crmUnguarded, "return !r.holds(node, c) })", "return false })"},
+		edit: edit{crmFencing, "return !f.holds(node, c) })", "return false })"},
 	},
 	{
 		name: "guard is not written", profile: severe, seed: 3,
@@ -97,12 +97,12 @@ var guardDamages = []damage{
 	{
 		name: "device is only for guarded services", history: "dies-while-disarmed",
 		rule: "Fence devices are used for every lost node that has services.",
-		edit: edit{crmUnguarded, "outcome = r.switchOff(h)", "outcome = fence.Failed"},
+		edit: edit{crmFencer, "outcome := f.switchOff(h)", "outcome := fence.Failed"},
 	},
 	{
 		name: "both believes a device that did nothing", history: "both-and-a-liar-after-a-disarm",
 		rule: "With 'fencing: both', a device is the only witness only if it was seen to switch.",
-		edit: edit{crmUnguarded, "h.plan.NeedsBoth() && ", "false && "},
+		edit: edit{proofTerm, "h.Plan.NeedsBoth() && !d.FoundOn", "false"},
 	},
 	{
 		name: "both believes a device of which one part switched", history: "both-and-one-outlet-that-lies",

@@ -5,16 +5,16 @@ var migrationDamages = []damage{
 	{
 		name: "target of a lost source is forgotten", test: "./crm TestAVMWhoseSourceIsLostGoesToItsTarget",
 		rule: "A VM whose source is lost goes to its target.",
-		edit: edit{"crm/migration.go", `return sid.Type() == "vm" &&`, "return false &&"},
+		edit: edit{"crm/guard/target.go", `return sid.Type() == "vm" &&`, "return false &&"},
 	},
 	{
 		name: "answer of the target does not guard", history: "target-dies-after-the-switchover",
 		rule: "The answer of the target guards the service there.",
-		edit: edit{"crm/guard.go", "s.Guarded = guarded && err == nil", "s.Guarded = guarded && false"},
+		edit: edit{crmService, "s.Guarded = guarded && err == nil", "s.Guarded = guarded && false"},
 	},
 	{
 		name: "old answer of the target guards", test: "./crm TestAnAnswerThatIsWithdrawnDuringTheRoundDoesNotGuard",
 		rule: "That answer is read after the source has ended.",
-		edit: edit{"crm/guard.go", "askTarget(s.env, s.Target)", "target{s.statuses[s.Target]}"},
+		edit: edit{crmService, "guard.Answered(s.targetLRM(),", "guard.Answered(s.in.Nodes.LRMs[s.Target],"},
 	},
 }

@@ -1,18 +1,18 @@
 package storm
 
-const crmProof = "crm/proof.go"
+const crmFencer = "crm/fencer.go"
 
 // proofDamages are the rules that keep a proof from outliving what it has shown.
 var proofDamages = []damage{
 	{
 		name: "lock is broken after a change of the membership", test: "./crm TestAReturnDuringTheAnnouncementBeginsThePromiseAnew",
 		rule: "The master checks the membership again after it has written the state fence.",
-		edit: edit{crmProof, " || !r.prover.watch.StillCalm()", ""},
+		edit: edit{crmFencer, " || !f.prover.stillCalm()", ""},
 	},
 	{
 		name: "off outlives its fencing", test: "./crm TestAnOffProvesOneFencingOnly",
 		rule: "The next fencing of a node needs its own confirmation.",
-		edit: edit{crmProof, "r.prover.devices.Halt(node)", ""},
+		edit: edit{crmFencer, "f.prover.devices.Halt(node)", ""},
 	},
 	{
 		name: "agents go on when the node is back", test: "./crm TestAgentsEndWhenTheirNodeIsSeenAgain",

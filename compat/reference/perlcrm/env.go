@@ -8,6 +8,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm"
 	"pveha/crm/nodestate"
+	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -19,7 +20,7 @@ type (
 	notification  = nodestate.FenceNotification
 	nodeEntry     = nodestate.NodeEntry
 	serviceEntry  = nodestate.ServiceEntry
-	scheduling    = crm.Scheduling
+	scheduling    = placement.Scheduling
 	serviceChange = crm.ServiceChange
 )
 

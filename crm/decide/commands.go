@@ -1,0 +1,101 @@
+package decide
+
+import (
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// takeCommands carries out the CRM commands. Those for nodes and for the stack take effect here. Those for
+// services wait in the service's status until its next step.
+func (r *round) takeCommands() {
+	for _, line := range ha.CommandLines(r.in.Commands) {
+		r.do(Record(history.CommandEvent(line)))
+		cmd, err := ha.ParseCommand(line)
+		if err != nil {
+			r.refuse(ha.LevelErr, "", "%v", err)
+			r.do(Dropped{Command: line})
+			continue
+		}
+		if strings.HasPrefix(line, "{") {
+			line = cmd.Name()
+		}
+		r.obey(cmd, line)
+	}
+}
+
+func (r *round) obey(cmd ha.Command, line string) {
+	s := r.services[cmd.SID]
+	switch {
+	case cmd.SID == "": // it is not about a service
+	case s == nil:
+		r.refuse(ha.LevelErr, cmd.SID, "crm command error - no such service: %s", line)
+		return
+	case s.Raw != nil:
+		r.refuse(ha.LevelErr, cmd.SID, "crm command error - status of service '%s' cannot be read: %s", cmd.SID, line)
+		return
+	}
+	switch cmd.Kind {
+	case ha.CommandMigrate, ha.CommandRelocate:
+		switch {
+		case !r.states.Online(cmd.Node):
+			r.refuse(ha.LevelErr, cmd.SID, "ignore crm command '%s' - node '%s' not online", line, cmd.Node)
+		case s.Node == cmd.Node:
+			r.refuse(ha.LevelInfo, cmd.SID, "ignore crm command '%s' - service already on node '%s'", line, cmd.Node)
+		default:
+			r.queueMotion(cmd, line, history.Reason{Cause: history.CauseCommand})
+		}
+	case ha.CommandStop:
+		r.log(ha.LevelInfo, cmd.SID, "got crm command: %s", line)
+		setCommand(s, taskStop, cmd.Timeout, "")
+	case ha.CommandEnableMaintenance:
+		r.enableMaintenance(cmd.Node)
+	case ha.CommandDisableMaintenance:
+		r.disableMaintenance(cmd.Node)
+	case ha.CommandDisarm:
+		r.requestDisarm(cmd.Mode)
+	case ha.CommandArm:
+		r.arm()
+	case ha.CommandConfirm:
+		r.fencing.confirm(cmd.Node, cmd.Confirmation, line)
+	case ha.CommandClusterShutdown:
+		r.outage.shutDown(cmd, line)
+	case ha.CommandClusterStart:
+		r.outage.start(cmd)
+	}
+}
+
+// setCommand replaces the command that waits for a service, also one of an unknown shape.
+func setCommand(s *ha.ServiceStatus, task, argument string, options ha.MigrateOptions) {
+	s.Cmd, s.CmdOptions = []string{task, argument}, options
+	delete(s.Extra, "cmd")
+}
+
+func (r *round) enableMaintenance(node string) {
+	level := ha.LevelErr
+	reason := r.status.MaintenanceRefusalIn(node, r.states.Of(node))
+	switch reason {
+	case "":
+		r.requestMaintenance(node, true)
+		return
+	case ha.RefusalDisarmed:
+		level = ha.LevelWarning
+	case ha.RefusalRequested:
+		level = ha.LevelInfo
+	}
+	r.refusal(Log{Level: level, Node: node, Text: "ignoring maintenance mode request for node '" + node + "' - " + reason})
+}
+
+func (r *round) disableMaintenance(node string) {
+	if state := r.states.Of(node); state != ha.NodeMaintenance {
+		r.do(Log{Level: ha.LevelWarning, Node: node, Text: "clearing maintenance of node " + node + " requested, but it's in state " + string(state)})
+	}
+	r.requestMaintenance(node, false)
+}
+
+func (r *round) requestMaintenance(node string, on bool) {
+	req := r.status.NodeRequest[node]
+	req.Maintenance, req.Raw = on, nil
+	Set(&r.status.NodeRequest, node, req)
+}

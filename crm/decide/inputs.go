@@ -1,0 +1,111 @@
+package decide
+
+import (
+	"pveha/crm/feasible"
+	"pveha/crm/fence"
+	"pveha/crm/nodestate"
+	"pveha/crm/outage"
+	"pveha/crm/placement"
+	"pveha/crm/prefer"
+	"pveha/crm/retry"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+)
+
+// Inputs are all that a round goes by.
+type Inputs struct {
+	// Status is that after the last round, with the node states that follow from Nodes.
+	Status *ha.ManagerStatus
+	Memory Memory
+	Now    ha.Epoch // by the wall clock
+	// Extra means that an event brought the round between two full ones. It decides as they do, but
+	// does not count, and does not renew orders that were carried out.
+	Extra bool
+
+	Nodes *nodestate.View
+	Doubt string // why lost nodes may have quorum, so that no lock is proof
+	// Revived has the services in state recovery whose guest may run on its node again.
+	Revived map[ha.SID]bool
+
+	Services map[ha.SID]ha.ServiceConfig // with the failback of their groups
+	Rules    *placement.Rules
+	// Compiled means that Rules were compiled for this round, and NewRules that rules or groups have changed.
+	Compiled, NewRules bool
+	Scheduling         placement.Scheduling
+	Load               placement.Load
+	Commands           string // one in each line
+
+	Limits
+	Answers
+}
+
+// Limits differ between the programs that decide, and not between rounds.
+type Limits struct {
+	// MigrateOptions are the options of a migration that each type of service knows. Nil:
+	// [ha.GuestOptions].
+	MigrateOptions map[string][]string
+	// StatusSize is how many bytes the manager status may have. Zero: [ha.MaxStatusSize].
+	StatusSize int
+}
+
+// Memory is what a master takes from one round to the next beside the status. A new one has the zero value.
+type Memory struct {
+	Established bool              // this master has written the status
+	Uneven      int               // full rounds in a row with too high an imbalance
+	Recovered   map[ha.SID]bool   // during a disarm, since the last full round began
+	Disarmed    bool              // every LRM has released its lock, so that the master needs no watchdog
+	Full        bool              // services wait for space in the status
+	Told        map[ha.SID]string // why the master leaves a service as it is, as it has said last
+
+	sids []ha.SID // those of the status, sorted, if that is known
+}
+
+// Answers are those to the questions of earlier calls for the same round, each under the name of its
+// [Question], and the effects that have failed.
+type Answers struct {
+	Lost map[string]bool
+	Off  map[string]fence.Outcome
+	Dead map[string][]bool // an answer for each pass of the round that asks
+
+	Fit     map[feasible.Question]prefer.Fit
+	Target  map[Target]*ha.LRMStatus // nil for one that cannot be read
+	Retry   map[ha.SID]retry.Policy
+	Unrest  map[ha.SID]string
+	Outage  *outage.Plan
+	Awaits  *[]string
+	Release *Releases
+
+	Failed map[Attempt]error
+}
+
+// Releases are those of all nodes, or why they are not known.
+type Releases struct {
+	Nodes release.Cluster
+	Err   error
+}
+
+// Attempt identifies an effect on the configuration of a service. A later pass of the round may try again.
+type Attempt struct {
+	SID    ha.SID
+	Number int // within the round, from 1; 0 stands for all
+}
+
+// Config returns the configuration of a managed service, and whether it has one. If not, it counts as disabled.
+func (in *Inputs) Config(sid ha.SID, s *ha.ServiceStatus) (ha.ServiceConfig, bool) {
+	config, configured := in.Services[sid]
+	if !configured {
+		config.State = ha.RequestDisabled
+		if s != nil && s.State != ha.Stopped { // a stopped one has no node without its configuration
+			config.Node = s.Node
+		}
+	}
+	return config, configured
+}
+
+// Set sets a value in a map that may be nil, as those of [Answers] are at first.
+func Set[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
+	if *m == nil {
+		*m = M{}
+	}
+	(*m)[key] = value
+}

@@ -1,0 +1,171 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+
+	"pveha/crm/nodestate"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// clusterOutage takes the whole cluster down and up. resources.cfg is not changed: while it is not their turn,
+// services count as wanted stopped. So the configuration is the list of what ran, and under a master that
+// knows nothing of this, arm-ha starts the same guests.
+//
+// On the way down no guest is moved: that would take longer than there is, and put off the disarm.
+type clusterOutage struct {
+	*round
+	held map[ha.SID]bool // services that count as wanted stopped
+}
+
+func (o *clusterOutage) tell(level ha.Level, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	o.log(level, "", "%s", text)
+	o.remark("", history.Remark{Subject: history.SubjectCluster, Text: text})
+}
+
+func (o *clusterOutage) enter(phase ha.ClusterPhase) {
+	c := o.status.Cluster()
+	c.Phase, c.Since, c.Next, c.Ready, c.Awaits = phase, o.in.Now, 0, 0, nil
+}
+
+// shutDown carries out the command. If it is repeated, the earlier deadline holds.
+func (o *clusterOutage) shutDown(cmd ha.Command, line string) {
+	old, why := o.status.Cluster(), ""
+	switch {
+	case cmd.Deadline <= o.in.Now: // it may have waited in the queue while the nodes were off
+		why = "its time is over"
+	case old == nil && o.status.Disarm != nil:
+		why = "the HA stack is disarmed"
+	default:
+		why = o.cannotDisarm()
+	}
+	if why != "" {
+		o.refuse(ha.LevelErr, "", "crm command '%s' error - %s", line, why)
+		return
+	}
+	c := &ha.Cluster{Deadline: cmd.Deadline, AtBoot: cmd.AtBoot, Wait: cmd.Wait}
+	if old.GoingDown() && c.AtBoot {
+		c.Boots = old.Boots // nodes may have booted since
+	}
+	for node, status := range o.in.Nodes.LRMs {
+		if c.AtBoot && c.Boots[node] == "" && status.Boot != "" {
+			Set(&c.Boots, node, status.Boot)
+		}
+	}
+	o.status.Proofs.Cluster = c
+	switch {
+	case o.status.Disarm != nil:
+		o.enter(ha.ClusterOff)
+	case old.Stopping():
+		c.Phase, c.Since, c.Deadline = old.Phase, old.Since, min(old.Deadline, c.Deadline)
+	default:
+		o.enter(ha.ClusterStopping)
+		o.tell(ha.LevelWarning, "the cluster shuts down, within %d s", c.Deadline-c.Since)
+	}
+}
+
+// start carries out the command.
+func (o *clusterOutage) start(cmd ha.Command) {
+	c := o.status.Cluster()
+	switch {
+	case c == nil:
+		o.refuse(ha.LevelNotice, "", "ignoring %s command - the cluster was not shut down", cmd.Kind)
+	case c.Phase != ha.ClusterStarting:
+		c.Wait, c.AtBoot, c.Boots = cmd.Wait, false, nil
+		o.enter(ha.ClusterWaiting)
+		o.tell(ha.LevelInfo, "the cluster is to start")
+	}
+}
+
+// step runs after the commands, and before any service is stepped.
+func (o *clusterOutage) step() error {
+	c := o.status.Cluster()
+	if c == nil {
+		return nil
+	}
+	o.adjust(c)
+	if c.Phase == ha.ClusterStopping {
+		if err := o.stopGuests(c); err != nil {
+			return err
+		}
+	}
+	if c.Phase == ha.ClusterWaiting {
+		if err := o.await(c); err != nil {
+			return err
+		}
+	}
+	switch c.Phase {
+	case ha.ClusterStopping:
+	case ha.ClusterOff, ha.ClusterWaiting:
+		o.hold(o.sids())
+	case ha.ClusterStarting:
+		return o.startGuests(c)
+	default: // of a newer release
+		o.status.Proofs.Cluster = nil
+	}
+	return nil
+}
+
+// adjust brings the record up to what has happened to the cluster meanwhile.
+func (o *clusterOutage) adjust(c *ha.Cluster) {
+	if back := c.Since - o.in.Now; back > 0 { // the clock was set back
+		c.Since, c.Deadline, c.Ready = c.Since-back, c.Deadline-back, 0
+	}
+	switch inherited := !o.memory.Established; {
+	case c.AtBoot && o.status.Cluster().GoingDown() && o.hasRebooted(c):
+		o.enter(ha.ClusterWaiting)
+		o.tell(ha.LevelInfo, "the cluster has booted, and is to start")
+	case inherited && !c.GoingDown():
+		c.Since = o.in.Now // the power may have failed again, so the wait begins anew
+	case inherited && c.Stopping() && o.in.Now >= c.GentleUntil():
+		// The last master has not finished. Whatever runs now may have been started after a power cut.
+		c.Since, c.Deadline = o.in.Now, o.in.Now+c.Deadline-c.Since
+		o.tell(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")
+	}
+}
+
+// hasRebooted reports whether most nodes have booted since the shutdown was asked for. So one that comes back
+// early starts nothing while the others go down. Nodes of the Perl stack do not tell, and do not count.
+func (o *clusterOutage) hasRebooted(c *ha.Cluster) bool {
+	votes := 0
+	for node := range c.Boots {
+		switch {
+		case !o.isMember(node):
+		case hasBooted(c, node, o.in.Nodes):
+			votes++
+		default:
+			votes--
+		}
+	}
+	return votes > 0
+}
+
+func hasBooted(c *ha.Cluster, node string, v *nodestate.View) bool {
+	status := v.LRMs[node]
+	return status != nil && status.Boot != "" && status.Boot != c.Boots[node]
+}
+
+// hold makes services count as wanted stopped in this round. One that may run does only on the way down.
+func (o *clusterOutage) hold(sids []ha.SID) {
+	for _, sid := range sids {
+		if s := o.services[sid]; s != nil && (o.status.Cluster().GoingDown() || isAtRest(s.State)) {
+			Set(&o.held, sid, true)
+		}
+	}
+}
+
+// isAtRest reports whether a service in this state has no order to run.
+func isAtRest(state ha.ServiceState) bool {
+	return slices.Contains([]ha.ServiceState{ha.Stopped, ha.RequestStop, ha.Fence, ha.Recovery, ha.Error}, state)
+}
+
+// succeeded reports whether the order of a service has been carried out.
+func (o *clusterOutage) succeeded(s *ha.ServiceStatus) bool {
+	result, answered := o.results[s.UID]
+	return answered && result.ExitCode == ha.ExitSuccess
+}
+
+// maxNamed is how many things a message or the record names.
+const maxNamed = 5

@@ -1,0 +1,105 @@
+package decide
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"pveha/crm/fence"
+	"pveha/crm/guard"
+	"pveha/crm/outage"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
+	for _, sid := range o.sids() { // first, so that the next wave need not wait for another round
+		if s := o.services[sid]; s.State == ha.RequestStop && o.succeeded(s) {
+			if err := o.service(sid).move(ha.Stopped); err != nil {
+				return err
+			}
+		}
+	}
+	plan := o.in.Outage
+	if plan == nil {
+		return o.stop(Outage{})
+	}
+	state := func(sid ha.SID) outage.State {
+		switch s := o.services[sid]; {
+		case s == nil || s.Raw != nil || s.State == ha.Error || !o.isMember(s.Node):
+			return outage.Aside
+		case s.State != ha.Stopped:
+			return outage.Between
+		case o.wantedStarted(sid):
+			return outage.Down
+		}
+		return outage.Aside
+	}
+	spared, done := plan.Stop(c, o.in.Now, state)
+	if done && !o.awaitsDeath(c) || o.in.Now >= c.DisarmAt() {
+		o.endStopping()
+		return nil
+	}
+	o.hold(o.sids())
+	for _, sid := range spared {
+		if !isAtRest(o.services[sid].State) {
+			delete(o.held, sid)
+		}
+	}
+	for _, sid := range o.sids() {
+		s := o.service(sid)
+		next := ha.ServiceStatus{State: ha.RequestStop, Timeout: strconv.FormatInt(int64(plan.Timeout(c, o.in.Now, sid)), 10)}
+		if o.held[sid] && s.State == ha.Started && o.isMember(s.Node) && s.mayOrder(next) {
+			if err := s.move(ha.RequestStop, withTimeout(next.Timeout)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// awaitsDeath reports whether a guarded service is on a lost node whose death can be proven in time. It
+// is then parked, and starts with the cluster.
+func (o *clusterOutage) awaitsDeath(c *ha.Cluster) bool {
+	return slices.ContainsFunc(o.sids(), func(sid ha.SID) bool {
+		s := o.services[sid]
+		if o.isMember(s.Node) || s.State == ha.Stopped || s.State == ha.Error || !guard.LockProves(s, o.in.Doubt) {
+			return false
+		}
+		need := ha.Epoch(ha.LockLifetime)
+		if promise := o.in.Nodes.Promise(s.Node); promise != (ha.Timeouts{}) {
+			need = promise.Promise() + fence.Margin
+		}
+		return o.in.Nodes.Away[s.Node]+c.DisarmAt()-o.in.Now > need
+	})
+}
+
+// stopsHarder replaces the order to stop a guest by one for a hard stop, if the cluster shuts down and the
+// stop has failed or its time is over. It reports whether it did.
+func (o *clusterOutage) stopsHarder(s *service) bool {
+	c := o.status.Cluster()
+	if !c.Stopping() || s.Timeout == "0" {
+		return false
+	}
+	failed, overdue := s.result != nil && s.result.ExitCode != ha.ExitSuccess, s.result == nil && s.in.Now >= c.GentleUntil()
+	if !failed && !overdue || s.Timeout == "" && !s.mayOrder(ha.ServiceStatus{State: ha.RequestStop, Timeout: "0"}) {
+		return false
+	}
+	text := fmt.Sprintf("%s has not shut down in time, and is stopped by force", s.sid)
+	s.log(ha.LevelWarning, "%s", text)
+	s.remark(s.sid, history.Remark{Subject: history.SubjectCluster, Text: text})
+	s.Timeout = "0"
+	o.renew(s.ServiceStatus)
+	return true
+}
+
+func (o *clusterOutage) endStopping() {
+	left := slices.DeleteFunc(slices.Clone(o.sids()), func(sid ha.SID) bool { return o.services[sid].State == ha.Stopped })
+	if len(left) == 0 {
+		o.tell(ha.LevelInfo, "all guests are stopped, and the HA stack is disarmed")
+	} else {
+		o.tell(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", ha.Some(left, maxNamed))
+	}
+	o.enter(ha.ClusterOff)
+	o.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarming}
+}

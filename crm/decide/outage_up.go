@@ -1,0 +1,82 @@
+package decide
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/crm/outage"
+	"pveha/internal/ha"
+)
+
+// await arms the stack when all nodes and their storage are there, or have had their time.
+func (o *clusterOutage) await(c *ha.Cluster) error {
+	if o.in.Awaits == nil {
+		return o.stop(Awaits{})
+	}
+	if c.Awaits = *o.in.Awaits; c.Awaits != nil && o.in.Now-c.Since < c.Wait {
+		return nil
+	}
+	if c.Awaits != nil {
+		text := "the cluster starts without " + strings.Join(c.Awaits, ", ")
+		o.tell(ha.LevelWarning, "%s", text)
+		o.do(Announce{Type: NoticeCluster, Subject: "HA: " + text, Text: text})
+	}
+	o.enter(ha.ClusterStarting)
+	if o.status.Disarm != nil {
+		o.rearm()
+	}
+	return nil
+}
+
+// Awaited returns a few of the things that are not there yet, as the answer to [Awaits]. inactive returns
+// the storages of a guest that are not active on a node.
+func Awaited(in *Inputs, status *ha.ManagerStatus, inactive func(sid ha.SID, node string) []string) (things []string) {
+	c, v := status.Cluster(), in.Nodes
+	for _, node := range slices.Sorted(maps.Keys(v.Members)) {
+		switch {
+		case !v.Members[node].Online:
+			things = append(things, "node "+node)
+		case v.Closed(node):
+			things = append(things, "the LRM of "+node)
+		case c.Boots[node] != "" && !hasBooted(c, node, v):
+			things = append(things, "a boot of "+node) // it may be on its way down
+		}
+	}
+	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
+		node := status.ServiceStatus[sid].Node
+		if len(things) >= maxNamed || in.Services[sid].State != ha.RequestStarted || !v.Members[node].Online {
+			continue
+		}
+		for _, storage := range inactive(sid, node) {
+			if thing := fmt.Sprintf("storage %.40s on %s", storage, node); !slices.Contains(things, thing) {
+				things = append(things, thing)
+			}
+		}
+	}
+	return things[:min(len(things), maxNamed)]
+}
+
+func (o *clusterOutage) startGuests(c *ha.Cluster) error {
+	if o.in.Outage == nil {
+		return o.stop(Outage{})
+	}
+	held, late, done := o.in.Outage.Start(c, o.in.Now, func(sid ha.SID) outage.State {
+		switch s := o.services[sid]; {
+		case s == nil || s.Raw != nil || s.State == ha.Error || !o.wantedStarted(sid) || o.status.WaitsForProof(sid):
+			return outage.Aside
+		case s.State == ha.Started && (s.Running || o.succeeded(s)) && o.isMember(s.Node):
+			return outage.Up
+		}
+		return outage.Between
+	})
+	if late != nil {
+		o.tell(ha.LevelWarning, "the start of the cluster waits no longer for %s", ha.Some(late, maxNamed))
+	}
+	if o.hold(held); done {
+		o.status.Proofs.Cluster = nil
+		o.tell(ha.LevelInfo, "the start of the cluster is over")
+	}
+	return nil
+}

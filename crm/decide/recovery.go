@@ -1,0 +1,103 @@
+package decide
+
+import (
+	"pveha/crm/capacity"
+	"pveha/crm/guard"
+	"pveha/crm/placement"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// removableLocks are the guest locks that the reset of a node makes void: the
+// work they protected died with it.
+var removableLocks = []string{
+	"backup", "mounted", "migrate", "clone", "rollback", "snapshot",
+	"snapshot-delete", "suspending", "suspended",
+}
+
+// stepRecovery finds a new node for a service whose node was fenced. It tries
+// again in every round until there is one.
+func (s *service) stepRecovery() error {
+	fenced := s.Node
+	if s.config.Node != fenced {
+		return s.recoverInPlace()
+	}
+	provable, err := s.fencing.provable(s)
+	if err != nil {
+		return err
+	}
+	if !provable || s.in.Revived[s.sid] { // the one check that every theft of a configuration has to pass
+		if s.isMember(fenced) {
+			return s.move(s.wanted()) // the guest may run there, so it stays
+		}
+		return nil
+	}
+	choice, migrated := placement.Choice{Node: s.Target}, s.ArrivesAt(s.Target) && guard.MayHave(s.targetLRM(), s.sid)
+	switch {
+	case migrated:
+	case s.status.Cluster().GoingDown():
+		return s.move(ha.Stopped)
+	default:
+		choice = s.placer.Choose(s.sid, placement.Best)
+	}
+	node := choice.Node
+	if node == "" {
+		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)
+		if s.config.State == ha.RequestDisabled || s.status.Disarm != nil {
+			// It runs nowhere, so it need not be stopped first.
+			s.FailedNodes = nil
+			return s.move(ha.Stopped)
+		}
+		return nil
+	}
+	if node == fenced { // rules allow no other, and it is back
+		s.complain(ha.LevelInfo, "recover service '%s' to previous failed and fenced node '%s' again", s.sid, node)
+	} else {
+		s.complain(ha.LevelInfo, "recover service '%s' from fenced node '%s' to node '%s'", s.sid, fenced, node)
+	}
+	if err := s.steal(node); err != nil {
+		// One guest that cannot be moved must not stop the recovery of the
+		// others. The next round tries again.
+		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
+		return nil
+	}
+	if migrated {
+		s.decided(s.sid, node, history.Reason{Cause: history.CauseRecovery, Choice: history.ChoiceTarget})
+	} else {
+		s.chose(choice)
+	}
+	if s.status.Disarm != nil {
+		Set(&s.memory.Recovered, s.sid, true)
+	}
+	Set(&s.stolen, s.sid, node)
+	switch {
+	case !migrated:
+		return s.place(node)
+	case guard.Lists(s.in.Nodes.LRMs[node]):
+		return s.arrive(s.wanted())
+	}
+	return s.arrive(ha.RequestStop, withTimeout("0")) // that LRM would take an empty QEMU for the guest
+}
+
+// recoverInPlace is for a guest that had left before its node died, so that only the result of that was
+// lost. Or an earlier master has moved it and died.
+func (s *service) recoverInPlace() error {
+	node := s.config.Node
+	if !guard.Lists(s.in.Nodes.LRMs[node]) { // else its LRM needs the lock to tell that the guest has arrived
+		s.do(Unlock{SID: s.sid, From: s.Node, Node: node})
+	}
+	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, node)
+	s.decided(s.sid, node, history.Reason{Cause: history.CauseFound})
+	if s.ArrivesAt(node) {
+		return s.arrive(s.wanted())
+	}
+	return s.move(s.wanted(), onNode(node))
+}
+
+// steal moves the guest's configuration from the fenced node to another.
+func (s *service) steal(to string) error {
+	if !s.budget.Recover(s.Node, to) {
+		return capacity.ErrFull
+	}
+	return s.act(func(a Attempt) Effect { return Steal{a, s.Node, to, removableLocks} })
+}

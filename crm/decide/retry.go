@@ -1,0 +1,87 @@
+package decide
+
+import (
+	"fmt"
+	"time"
+
+	"pveha/crm/guard"
+	"pveha/crm/nodestate"
+	"pveha/crm/retry"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// A service leaves the state error by itself only towards a start on the node that it has. That is
+// harmless if the guest runs there after all, and the service is unguarded until its LRM has answered.
+//
+// The result of a start is no proof that the guest is stopped: an LRM also reports a failure when it has
+// lost its workers or could not load the API. And a person may have started the guest since. So every try
+// takes a report of pvestatd.
+
+// RetryCase returns what the next try of a service in a status depends on.
+func (in *Inputs) RetryCase(status *ha.ManagerStatus, s *ha.ServiceStatus, config ha.ServiceConfig, policy retry.Policy) retry.Case {
+	stop := len(s.Cmd) > 0 && s.Cmd[0] == taskStop
+	ready := status.NodeStatus[s.Node] == ha.NodeOnline && in.Nodes.Modes[s.Node] == ha.ModeActive && !in.Nodes.Silent(s.Node)
+	return retry.Case{
+		Policy: policy, Record: s.Retry, Now: in.Now, NodeReady: ready || in.Recoverable(status, s),
+		Wanted: config.State == ha.RequestStarted && !stop, Armed: status.Disarm == nil, AtHome: config.Node == s.Node,
+	}
+}
+
+// Recoverable reports whether the guest of a service in state error is known to be stopped on a node that
+// is lost. A try then leads to its recovery.
+func (in *Inputs) Recoverable(status *ha.ManagerStatus, s *ha.ServiceStatus) bool {
+	return guard.LockProves(s, in.Doubt) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
+}
+
+func retryCase(s *service) retry.Case {
+	return s.in.RetryCase(s.status, s.ServiceStatus, s.config, lookUp(s.output, s.in.Retry, s.sid, Retry{s.sid}))
+}
+
+// startsFailed ends a service in state error whose last start has failed, with the record of that if it
+// has a policy.
+func startsFailed(s *service) error {
+	recorded := s.State == ha.Started && retryCase(s).Policy != retry.Policy{}
+	if err := s.move(ha.Error); err != nil || !recorded {
+		return err
+	}
+	s.Retry.Failed = s.in.Now
+	if c := retryCase(s); c.Obstacle() == retry.Exhausted {
+		remarkRetry(s, ha.LevelErr, "stays in state error: it has had its "+retry.Tries(c.Record.Tries))
+	} else {
+		remarkRetry(s, ha.LevelInfo, fmt.Sprintf("is tried again in %v", time.Duration(c.Due()-c.Now)*time.Second))
+	}
+	return nil
+}
+
+// reportTime is how long the report of pvestatd may take without a word, in seconds.
+const reportTime = 20
+
+// tryAgain starts a service in state error when its policy says so, and its guest is known to be stopped.
+func tryAgain(s *service) error {
+	if s.Retry.Failed == 0 {
+		return nil
+	}
+	c := retryCase(s)
+	if c.Obstacle() != retry.None {
+		return nil
+	}
+	if !s.in.Recoverable(s.status, s.ServiceStatus) {
+		if why := lookUp(s.output, s.in.Unrest, s.sid, Unrest{s.sid, s.Node, s.Retry.Failed}); why != "" {
+			if c.Now-c.Due() >= reportTime && s.isNews(why) {
+				remarkRetry(s, ha.LevelInfo, "is not tried again while "+why)
+			}
+			return nil
+		}
+	}
+	s.Retry.Tries++
+	remarkRetry(s, ha.LevelInfo, fmt.Sprintf("leaves the state error for try %d", s.Retry.Tries))
+	s.FailedNodes = nil
+	return s.move(ha.RequestStart, onNode(s.Node))
+}
+
+func remarkRetry(s *service, level ha.Level, text string) {
+	policy := s.in.Retry[s.sid].ID
+	s.log(level, "retry policy '%s': service '%s' %s", policy, s.sid, text)
+	s.remark(s.sid, history.Remark{Subject: history.SubjectRetry, Policy: policy, Text: fmt.Sprintf("%s %s", s.sid, text)})
+}

@@ -1,0 +1,258 @@
+package decide
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/crm/capacity"
+	"pveha/crm/feasible"
+	"pveha/crm/guard"
+	"pveha/crm/nodestate"
+	"pveha/crm/placement"
+	"pveha/crm/prefer"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// round is the status while a round works on it.
+type round struct {
+	in *Inputs
+	*output
+
+	status   *ha.ManagerStatus
+	services map[ha.SID]*ha.ServiceStatus // of status
+	states   nodestate.States             // the same
+	memory   Memory
+
+	results  map[string]ha.Result // of all LRMs, by the UID of the order
+	stolen   map[ha.SID]string    // the new nodes of configurations
+	attempts map[ha.SID]int       // how many effects on the configuration of a service there were
+	budget   *capacity.Budget
+	placer   *placement.Placer
+	fencing  fencing
+	outage   clusterOutage
+}
+
+// Round decides. The error is a bug, after which the status has what was decided until then.
+func Round(in *Inputs) (*Decision, error) {
+	r := newRound(in)
+	done, err := r.run()
+	d := &Decision{Effects: r.effects, Questions: r.questions}
+	if r.questions == nil || r.stopped {
+		d.Status, d.Memory, d.orders, d.Unknown = r.status, r.memory, r.orders, !done && err == nil
+		if r.placer != nil {
+			d.Status.Imbalance = new(r.placer.Usage.Imbalance())
+		}
+	}
+	if r.questions != nil || errors.Is(err, errAsked) {
+		return d, nil
+	}
+	return d, err
+}
+
+func newRound(in *Inputs) *round {
+	r := &round{in: in, output: &output{}, status: in.Status.Clone(), memory: in.Memory}
+	if r.status.ServiceStatus == nil {
+		r.status.ServiceStatus = map[ha.SID]*ha.ServiceStatus{}
+	}
+	if r.status.NodeStatus == nil {
+		r.status.NodeStatus = map[string]ha.NodeState{}
+	}
+	r.services, r.states = r.status.ServiceStatus, r.status.NodeStatus
+	r.memory.Told, r.memory.Recovered = maps.Clone(in.Memory.Told), nil
+	if in.Extra {
+		r.memory.Recovered = maps.Clone(in.Memory.Recovered)
+	}
+	if len(r.memory.sids) != len(r.services) {
+		r.sort()
+	}
+	r.collectResults()
+	r.budget = capacity.NewBudget(r.status, cmp.Or(in.StatusSize, ha.MaxStatusSize))
+	r.fencing.round, r.outage.round = r, r
+	return r
+}
+
+func (r *round) collectResults() {
+	count := 0
+	for _, lrm := range r.in.Nodes.LRMs {
+		count += len(lrm.Results)
+	}
+	r.results = make(map[string]ha.Result, count)
+	for _, node := range slices.Backward(slices.Sorted(maps.Keys(r.in.Nodes.LRMs))) { // of two with one UID, the first counts
+		maps.Copy(r.results, r.in.Nodes.LRMs[node].Results)
+	}
+	delete(r.results, "")
+}
+
+// run has the phases of a round. It is not done if it must leave the status alone.
+func (r *round) run() (done bool, err error) {
+	guard.Adopt(r.status, r.in.Nodes)
+	r.fencing.age()
+	if r.status.Disarm == nil {
+		if err := r.syncServices(); err != nil {
+			return false, err
+		}
+	}
+	r.preparePlacement()
+	r.takeCommands()
+	if err := r.outage.step(); err != nil {
+		return false, err
+	}
+	guard.Update(r.status, r.in.Nodes)
+	work := r.sids()
+	if d := r.status.Disarm; d == nil {
+		r.balance()
+	} else if d.Mode != ha.DisarmFreeze && d.Mode != ha.DisarmIgnore {
+		r.complain(ha.LevelErr, "", "unknown disarm-mode '%s', ignoring", d.Mode)
+		return false, nil
+	} else if work, err = r.disarm(); err != nil {
+		return false, err
+	}
+	if r.status.Disarm == nil || work != nil {
+		r.memory.Disarmed = false
+		if err := r.settle(work); err != nil {
+			return false, err
+		}
+	}
+	r.fencing.reportWaiting()
+	return true, nil
+}
+
+// maxPasses is far more than any service needs to go through its lifecycle.
+const maxPasses = 100
+
+// settle steps services and fences nodes until nothing changes any more: a service may go through
+// several states in one round. The limit ends a round in which a service changes for ever.
+func (r *round) settle(sids []ha.SID) error {
+	for range maxPasses {
+		stepped := false
+		for _, sid := range sids {
+			s := r.service(sid)
+			before := s.State
+			if err := s.advance(); err != nil {
+				return err
+			}
+			stepped = stepped || s.State != before
+		}
+		if fenced, err := r.fencing.fenceNodes(); err != nil || !stepped && !fenced {
+			return err
+		}
+	}
+	r.log(ha.LevelErr, "", "services do not come to rest, going on in the next round")
+	return nil
+}
+
+// sids returns the IDs of all managed services, sorted. Callers must not change the list.
+func (r *round) sids() []ha.SID { return r.memory.sids }
+
+func (r *round) sort() { r.memory.sids = slices.Sorted(maps.Keys(r.services)) }
+
+// config returns the configuration of a managed service, and whether it has one.
+func (r *round) config(sid ha.SID) (ha.ServiceConfig, bool) {
+	config, configured := r.in.Services[sid]
+	if !configured {
+		return r.in.Config(sid, r.services[sid])
+	}
+	config.Node = cmp.Or(r.stolen[sid], config.Node)
+	return config, true
+}
+
+func (r *round) wantedStarted(sid ha.SID) bool { return r.in.Services[sid].State == ha.RequestStarted }
+
+// isMember reports whether a node is in the quorate partition, whatever its state is.
+func (r *round) isMember(node string) bool { return r.in.Nodes.Members[node].Online }
+
+func (r *round) preparePlacement() {
+	r.placer = placement.New(placement.Cluster{
+		Status: r.status, Config: r.config, Nodes: r.in.Nodes, Rules: r.in.Rules, Now: r.in.Now, Budget: r.budget, Complain: r.complain,
+		Fit: func(q feasible.Question) prefer.Fit { return lookUp(r.output, r.in.Fit, q, Fit(q)) },
+	}, r.sids(), r.in.Scheduling.Mode, r.in.Load)
+	if r.in.Compiled {
+		for _, text := range r.in.Rules.Conflicts {
+			r.complain(ha.LevelInfo, "", "%s", text)
+		}
+	}
+}
+
+// decided records that a service is sent to a node, or was found there. It comes before the change.
+func (r *round) decided(sid ha.SID, node string, why history.Reason) {
+	why.From = r.services[sid].Node
+	r.do(Record{Kind: history.KindDecision, SID: sid, Node: node, Reason: &why})
+}
+
+// syncServices adds services that are newly configured and removes those that are
+// not configured any more.
+func (r *round) syncServices() error {
+	var added, stale []ha.SID
+	managed := 0
+	for sid, cfg := range r.in.Services {
+		switch {
+		case cfg.State == ha.RequestIgnored:
+		case r.services[sid] == nil:
+			added = append(added, sid)
+		default:
+			managed++
+		}
+	}
+	if managed < len(r.services) {
+		stale = slices.DeleteFunc(slices.Clone(r.sids()), func(sid ha.SID) bool {
+			cfg, configured := r.in.Services[sid]
+			return configured && cfg.State != ha.RequestIgnored
+		})
+	}
+	slices.Sort(added)
+	admitted, queued, count := r.budget.Admit(added, stale, r.in.Services)
+	r.reportQueued(queued, count)
+	for _, sid := range admitted {
+		cfg := r.in.Services[sid]
+		r.log(ha.LevelInfo, sid, "adding new service '%s' on node '%s'", sid, cfg.Node)
+		// It may be running already. An order to stop or start finds out, and
+		// does not move it.
+		state := ha.RequestStop
+		if cfg.State == ha.RequestStarted {
+			state = ha.RequestStart
+		}
+		r.services[sid] = &ha.ServiceStatus{}
+		if err := r.service(sid).enter(ha.ServiceStatus{State: state, Node: cfg.Node}); err != nil {
+			return err
+		}
+	}
+	// In reverse order, as in the only recorded log with two of them. The Perl
+	// stack uses the order of a hash, which differs between its runs.
+	for _, sid := range slices.Backward(stale) {
+		reason := "no config"
+		if _, ok := r.in.Services[sid]; ok {
+			reason = "ignored state requested"
+		}
+		r.log(ha.LevelInfo, sid, "removing stale service '%s' (%s)", sid, reason)
+		delete(r.services, sid)
+	}
+	if len(admitted)+len(stale) > 0 {
+		r.sort()
+	}
+	return nil
+}
+
+// reportQueued says so when services begin to wait for space in the status, and when none waits any more.
+func (r *round) reportQueued(queued []ha.SID, managed int) {
+	switch was := r.memory.Full; {
+	case len(queued) > 0 && !was:
+		text := fmt.Sprintf("the manager status is full with %d services: %d more stay queued and are not protected, first '%s' - "+
+			"remove resources from HA, or set them to 'ignored'", managed, len(queued), queued[0])
+		r.log(ha.LevelErr, "", "%s", text)
+		r.do(Announce{Type: NoticeStatus, Subject: "HA resources are not managed", Text: text})
+	case len(queued) == 0 && was:
+		r.log(ha.LevelNotice, "", "no service waits for room in the manager status any more")
+	}
+	r.memory.Full = len(queued) > 0
+}
+
+// Hurries reports whether the next round after a status depends on locks or on the clock, and should come
+// sooner than the next full one.
+func Hurries(status *ha.ManagerStatus, m Memory) bool {
+	c := status.Cluster()
+	return slices.Contains(slices.Collect(maps.Values(status.NodeStatus)), ha.NodeFence) || c != nil && (c.Phase != ha.ClusterOff || !m.Disarmed)
+}

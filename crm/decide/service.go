@@ -1,0 +1,109 @@
+package decide
+
+import (
+	"cmp"
+
+	"pveha/crm/guard"
+	"pveha/crm/placement"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// service is one service in a round.
+type service struct {
+	*round
+	*ha.ServiceStatus
+	sid    ha.SID
+	config ha.ServiceConfig
+	result *ha.Result // of its order, as its LRM reported it; nil for none
+}
+
+// service returns a managed service, before its result is known.
+func (r *round) service(sid ha.SID) *service {
+	s := &service{round: r, ServiceStatus: r.services[sid], sid: sid}
+	s.config, _ = r.config(sid)
+	if r.outage.held[sid] && s.config.State == ha.RequestStarted {
+		s.config.State = ha.RequestStopped
+	}
+	return s
+}
+
+func (s *service) log(level ha.Level, format string, args ...any) {
+	s.round.log(level, s.sid, format, args...)
+}
+
+func (s *service) complain(level ha.Level, format string, args ...any) {
+	s.round.complain(level, s.sid, format, args...)
+}
+
+// isNews reports whether the master has not yet said this about a service that it leaves as it is. The
+// next change of its state ends that.
+func (s *service) isNews(text string) bool {
+	if s.memory.Told[s.sid] == text {
+		return false
+	}
+	Set(&s.memory.Told, s.sid, text)
+	return true
+}
+
+// mayOrder reports whether the status has space for an order with a target, a timeout or options.
+func (s *service) mayOrder(order ha.ServiceStatus) bool {
+	order.Node = s.Node
+	fits := s.budget.Order(s.sid, order)
+	if !fits {
+		s.round.complain(ha.LevelWarning, "", "the manager status has no room for more moves until some have ended")
+	}
+	return fits
+}
+
+// chose records why the service goes to the node of a choice.
+func (s *service) chose(c placement.Choice) {
+	if len(c.Passed) > 0 {
+		s.log(ha.LevelInfo, "service '%s': %s", s.sid, c.PassedText())
+	}
+	s.decided(s.sid, c.Node, s.placer.Reason(s.sid, c, s.in.NewRules))
+}
+
+// act adds an effect on the configuration of the service, or returns why it has failed.
+func (s *service) act(effect func(Attempt) Effect) error {
+	attempt := Attempt{s.sid, s.attempts[s.sid] + 1}
+	Set(&s.attempts, s.sid, attempt.Number)
+	err := cmp.Or(s.in.Failed[attempt], s.in.Failed[Attempt{SID: s.sid}])
+	if err == nil {
+		s.do(effect(attempt))
+	}
+	return err
+}
+
+// targetLRM returns the status of the LRM at the target of a migration whose source has ended.
+func (s *service) targetLRM() *ha.LRMStatus {
+	q := Target{SID: s.sid, Node: s.Target, Fenced: s.State == ha.Recovery}
+	return lookUp(s.output, s.in.Target, q, q)
+}
+
+// arrive gives the service to the target of its migration, where its guest may run. The answer of the
+// target guards it, unless the stack is being disarmed. An older source may have sent the guest to a node
+// that has booted since that answer.
+func (s *service) arrive(state ha.ServiceState, params ...param) error {
+	guarded := s.status.Disarm == nil && guard.Lists(s.in.Nodes.LRMs[s.Node]) && guard.Answered(s.targetLRM(), s.UID)
+	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
+	s.Guarded = guarded && err == nil
+	return err
+}
+
+// place gives the service a new node while its guest runs nowhere. It is guarded there at
+// once, because an LRM starts a guest only with an open watchdog.
+func (s *service) place(node string) error {
+	err := s.move(s.wanted(), onNode(node))
+	s.Guarded = err == nil
+	return err
+}
+
+// fixLocation makes the node that has the guest's configuration the node of the service. The
+// guest may run there, and nothing that is known of the old node counts.
+func (s *service) fixLocation() {
+	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
+	s.decided(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
+	s.Node, s.Guarded, s.Running = s.config.Node, false, false
+	s.renew(s.ServiceStatus)
+}

@@ -1,0 +1,269 @@
+package decide
+
+import (
+	"fmt"
+
+	"pveha/crm/guard"
+	"pveha/crm/placement"
+	"pveha/crm/retry"
+	"pveha/internal/ha"
+)
+
+// advance takes a service through one pass of a round.
+func (s *service) advance() error {
+	// The LRM of the Perl stack carries out no new order while it waits for its services to be frozen. If
+	// anything else were decided first, LRM and master would wait for each other for ever.
+	if s.State == ha.Started && s.Cmd == nil && s.states.Online(s.Node) {
+		if err := s.freezeForRestart(); err != nil {
+			return err
+		}
+	}
+	if err := s.step(); err != nil {
+		return err
+	}
+	return s.freezeForRestart()
+}
+
+// step takes a service through at most one step of its lifecycle.
+func (s *service) step() error {
+	if s.unreadable() {
+		return nil
+	}
+	if s.Node == "" { // it is configured again, see stepStopped
+		s.Node = s.config.Node
+	}
+	if raw := s.Extra["cmd"]; raw != nil { // it stays until the state changes, in case a master that knows it takes over
+		s.do(Dropped{Command: fmt.Sprintf("%s %s", s.sid, raw), Waiting: true})
+	}
+	if s.FailedMoves != nil {
+		s.FailedMoves = placement.ForgetFailedMoves(s.FailedMoves, s.in.Now)
+	}
+	if s.Retry != (ha.Retry{}) {
+		s.Retry = retry.Aged(s.Retry, s.State == ha.Started && s.Running, s.in.Now)
+	}
+	if s.Extra["uid"] != nil && s.State.KeepsWatchdog() { // no LRM of ours could answer this order
+		delete(s.Extra, "uid")
+		s.renew(s.ServiceStatus)
+	}
+	if result, ok := s.results[s.UID]; ok {
+		s.result = &result
+	}
+
+	switch s.State {
+	case ha.Stopped:
+		return s.stepStopped()
+	case ha.Started:
+		return s.stepStarted()
+	case ha.RequestStart:
+		return s.stepRequestStart()
+	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
+		return s.stepMoving()
+	case ha.Fence:
+		return nil // fenceNodes goes on from here
+	case ha.Recovery:
+		return s.stepRecovery()
+	case ha.RequestStop:
+		return s.stepRequestStop()
+	case ha.Freeze:
+		return s.stepFreeze()
+	case ha.Error:
+		return s.stepError()
+	default: // written by a newer stack
+		s.do(Problem{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("unknown service state '%s%.200s'", s.State, s.Extra["state"])})
+		return nil
+	}
+}
+
+// unreadable reports whether the status entry of the service has a form that this
+// master does not know, and logs that.
+func (s *service) unreadable() bool {
+	if s.Raw == nil {
+		return false
+	}
+	s.do(Problem{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("service '%s' is left alone: its entry in the manager status "+
+		"cannot be read: %.200s - to have it managed anew, remove it from HA and add it again", s.sid, s.Raw)})
+	return true
+}
+
+// wanted is the state of the service after it was moved, recovered or unfrozen.
+func (s *service) wanted() ha.ServiceState {
+	if s.config.State == ha.RequestStarted {
+		return ha.Started
+	}
+	return ha.RequestStop
+}
+
+func (s *service) stepStopped() error {
+	if s.Node != s.config.Node {
+		// When a node is fenced during a migration, the guest may be on either.
+		s.fixLocation()
+	}
+	if s.Cmd != nil {
+		moved, err := s.obey()
+		if moved || err != nil {
+			return err
+		}
+	}
+	if s.config.State == ha.RequestDisabled {
+		// The result does not matter here: the LRM stops a disabled service again
+		// and again, in case no CRM is active.
+		return nil
+	}
+	if s.status.Disarm != nil || s.status.Cluster().GoingDown() {
+		return nil // it is parked
+	}
+	if s.states[s.Node] != ha.NodeMaintenance {
+		if marked, err := s.fencing.fenceIfLost(s); marked || err != nil {
+			return err
+		}
+	}
+	switch s.config.State {
+	case ha.RequestStopped:
+		return nil
+	case ha.RequestStarted:
+		return s.move(ha.RequestStart, onNode(s.Node))
+	case ha.RequestDisabled, ha.RequestIgnored, ha.RequestEnabled:
+	}
+	s.logUnknownRequest()
+	return nil
+}
+
+func (s *service) logUnknownRequest() {
+	s.complain(ha.LevelErr, "service '%s' - unknown state '%s' in service configuration", s.sid, s.config.State)
+}
+
+func (s *service) stepRequestStart() error {
+	frozenNext := s.in.Nodes.Modes[s.Node] == ha.ModeRestart // see advance
+	if !s.in.Scheduling.RebalanceOnStart || frozenNext || s.status.Cluster().GoingDown() {
+		return s.move(ha.Started, onNode(s.Node))
+	}
+	choice := s.placer.Choose(s.sid, placement.Best)
+	node := choice.Node
+	if node == "" || node != s.Node && !s.mayOrder(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
+		node = s.Node // the start waits neither for an allowed node nor for space in the status
+	}
+	which := "new"
+	if node == s.Node {
+		which = "current"
+	}
+	s.log(ha.LevelInfo, "service %s: re-balance selected %s node %s for startup", s.sid, which, node)
+	if node == s.Node {
+		return s.move(ha.Started, onNode(s.Node))
+	}
+	s.chose(choice)
+	return s.move(ha.RequestStartBalance, onNode(s.Node), toTarget(node))
+}
+
+func (s *service) stepMoving() error {
+	// The Perl stack orders a move to no node if none is allowed, and a disarm drops the target.
+	aimless := s.State == ha.RequestStartBalance && s.Target == ""
+	if s.followGuest() || aimless {
+		return s.move(s.wanted(), onNode(s.Node))
+	}
+	if s.result != nil {
+		switch s.result.ExitCode {
+		case ha.ExitSuccess:
+			if s.State != ha.Migrate {
+				return s.place(s.Target)
+			}
+			return s.arrive(s.wanted())
+		case ha.ExitIgnored:
+			s.log(ha.LevelInfo, "service '%s' - rebalance-on-start request ignored - service already running", s.sid)
+			if err := s.move(s.wanted(), onNode(s.Node)); err != nil {
+				return err
+			}
+		case ha.ExitError, ha.ExitWrongNode, ha.ExitTryAgain, ha.ExitUnknownServiceType, ha.ExitUnknownCommand,
+			ha.ExitInvalidParameter, ha.ExitUnknownService, ha.ExitNotRun:
+			fallthrough
+		default:
+			s.log(ha.LevelErr, "service '%s' - migration failed (exit code %d)", s.sid, s.result.ExitCode)
+			return s.moveFailed()
+		}
+	}
+	// A source that has handed the guest over need not be proven dead. The target does what it has left.
+	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && guard.Lists(s.in.Nodes.LRMs[s.Target]) {
+		return s.arrive(s.wanted())
+	}
+	return s.fenceIfLost()
+}
+
+// moveFailed ends a move that has failed. The service stays on its node, and is kept running there
+// during the pause, see [placement.Placer.PauseLeft].
+func (s *service) moveFailed() error {
+	target := s.Target
+	err := s.move(s.wanted(), onNode(s.Node))
+	if err == nil && target != "" {
+		Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
+	}
+	return err
+}
+
+// followGuest corrects the node of a service when its LRM reports that the guest is on
+// another node: that of its configuration, which was looked up after the result was
+// written. This happens when a node is reset after a migration has ended and before it
+// could report that, or when an administrator has moved the guest.
+func (s *service) followGuest() bool {
+	if s.result == nil || s.result.ExitCode != ha.ExitWrongNode {
+		return false
+	}
+	if s.config.Node != s.Node {
+		s.fixLocation()
+		s.placer.Update(s.sid)
+	}
+	return true
+}
+
+func (s *service) stepRequestStop() error {
+	if s.outage.stopsHarder(s) {
+		return nil
+	}
+	if s.result != nil {
+		if s.result.ExitCode == ha.ExitSuccess {
+			return s.move(ha.Stopped)
+		}
+		s.log(ha.LevelErr, "service '%s' stop failed (exit code %d)", s.sid, s.result.ExitCode)
+		return s.move(ha.Error)
+	}
+	return s.fenceIfLost()
+}
+
+func (s *service) fenceIfLost() error {
+	_, err := s.fencing.fenceIfLost(s)
+	return err
+}
+
+// stepFreeze thaws a service when its LRM is active. A node that announced a restart or
+// maintenance is waited for, unless a person says that it is off.
+func (s *service) stepFreeze() error {
+	switch mode := s.in.Nodes.Modes[s.Node]; {
+	case mode == ha.ModeActive:
+		return s.move(s.wanted())
+	case s.isMember(s.Node):
+		return nil
+	case (mode == ha.ModeRestart || mode == ha.ModeMaintenance) && !s.status.Confirmed(s.Node):
+		return nil
+	}
+	return s.fenceIfLost()
+}
+
+// freezeForRestart freezes the services of an LRM that restarts.
+func (s *service) freezeForRestart() error {
+	if s.in.Nodes.Modes[s.Node] != ha.ModeRestart {
+		return nil
+	}
+	switch s.State {
+	case ha.Started, ha.Stopped, ha.RequestStop:
+		return s.move(ha.Freeze)
+	case ha.RequestStart, ha.RequestStartBalance, ha.Fence, ha.Recovery,
+		ha.Migrate, ha.Relocate, ha.Freeze, ha.Error:
+	}
+	return nil
+}
+
+func (s *service) stepError() error {
+	if s.config.State != ha.RequestDisabled {
+		return tryAgain(s)
+	}
+	s.FailedNodes = nil
+	return s.move(ha.Stopped)
+}

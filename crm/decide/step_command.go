@@ -1,0 +1,108 @@
+package decide
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/internal/ha"
+)
+
+// The tasks of a CRM command for a service.
+const (
+	taskMigrate  = "migrate"
+	taskRelocate = "relocate"
+	taskStop     = "stop"
+)
+
+// obey carries out the command that waits for a stopped or started service. It
+// returns whether the service is in another state now.
+func (s *service) obey() (moved bool, err error) {
+	var command [2]string
+	copy(command[:], s.Cmd)
+	task, arg, options := command[0], command[1], s.CmdOptions
+	if (task == taskMigrate || task == taskRelocate) && s.in.Nodes.Silent(arg) && s.in.Nodes.Booting[arg] {
+		return false, nil // the command waits for the first word of that LRM
+	}
+	s.Cmd, s.CmdOptions = nil, ""
+	stopped := s.State == ha.Stopped
+	switch {
+	case task == taskMigrate || task == taskRelocate:
+		if !s.canMove(task, arg, options) {
+			return false, nil
+		}
+		s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
+		params := []param{onNode(s.Node), toTarget(arg)}
+		if options != "" {
+			params = slices.Insert(params, 0, withOptions(options))
+		}
+		return true, s.move(ha.ServiceState(task), params...)
+	case task == taskStop && stopped:
+		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
+	case task == taskStop && !s.mayOrder(ha.ServiceStatus{State: ha.RequestStop, Timeout: arg}):
+		s.refuse(ha.LevelErr, s.sid, "ignore service '%s' %s request - the manager status is full", s.sid, task)
+	case task == taskStop:
+		return true, s.obeyStop(arg)
+	default:
+		s.log(ha.LevelErr, "unknown command '%s' for service '%s'", task, s.sid)
+		if task != "" {
+			s.do(Dropped{Command: strings.TrimSpace(task + " " + string(s.sid) + " " + arg)})
+		}
+	}
+	return false, nil
+}
+
+// obeyStop stops the service and requests state stopped in its configuration.
+func (s *service) obeyStop(timeout string) error {
+	if isZero(timeout) {
+		s.log(ha.LevelInfo, "request immediate service hard-stop for service '%s'", s.sid)
+	} else {
+		s.log(ha.LevelInfo, "request graceful stop with timeout '%s' for service '%s'", timeout, s.sid)
+	}
+	// The configuration comes first: with state started in it, the stopped service
+	// would be started again. If it cannot be written, the command waits for the next
+	// round, and the other services go on.
+	if err := s.act(func(a Attempt) Effect { return RequestStop{a} }); err != nil {
+		s.complain(ha.LevelErr, "stopping service '%s' failed, trying again: %v", s.sid, err)
+		s.Cmd = []string{taskStop, timeout}
+		return nil
+	}
+	return s.move(ha.RequestStop, withTimeout(timeout))
+}
+
+// isZero reports whether a timeout does not begin with a number, or is zero: then
+// the guest is stopped at once.
+func isZero(timeout string) bool {
+	number := timeout
+	if end := strings.IndexFunc(timeout, func(r rune) bool { return !strings.ContainsRune("+-.0123456789", r) }); end >= 0 {
+		number = timeout[:end]
+	}
+	seconds, err := strconv.ParseFloat(number, 64)
+	return err != nil || seconds == 0
+}
+
+// canMove reports whether the service can be moved to target, and logs why not. It
+// cannot while its LRM restarts: it is about to be frozen, see advance.
+func (s *service) canMove(task, target string, options ha.MigrateOptions) bool {
+	level, why := ha.LevelErr, ""
+	switch {
+	case s.status.Cluster().GoingDown():
+		why = "the cluster shuts down"
+	case !s.states.Online(target):
+		why = "node '" + target + "' not online"
+	case s.Node == target:
+		level, why = ha.LevelInfo, "service already on node '"+target+"'"
+	case s.in.Nodes.Silent(target):
+		why = "the LRM of node '" + target + "' is silent"
+	case s.in.Nodes.Modes[target] == ha.ModeShutdown:
+		why = "node '" + target + "' shuts down"
+	case s.in.Nodes.Modes[s.Node] == ha.ModeRestart:
+		why = "the LRM of node '" + s.Node + "' restarts"
+	case !s.mayOrder(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):
+		why = "the manager status is full"
+	default:
+		return true
+	}
+	s.refuse(level, s.sid, "ignore service '%s' %s request - %s", s.sid, task, why)
+	return false
+}

@@ -1,0 +1,182 @@
+package decide
+
+import (
+	"fmt"
+	"strings"
+
+	"pveha/crm/placement"
+	"pveha/crm/prefer"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// stepStarted is the longest step: leave a lost node, follow the configuration,
+// carry out a command, handle the result of the LRM, find the best node.
+func (s *service) stepStarted() error {
+	wasRunning := s.Running
+	gone, err := s.leaveLostNode()
+	if gone || err != nil {
+		return err
+	}
+	switch s.config.State {
+	case ha.RequestStarted:
+	case ha.RequestDisabled, ha.RequestStopped:
+		return s.move(ha.RequestStop)
+	case ha.RequestIgnored, ha.RequestEnabled:
+		fallthrough
+	default:
+		s.logUnknownRequest()
+		return nil
+	}
+	if s.Cmd != nil {
+		if s.config.Node != s.Node {
+			s.fixLocation() // else a relocation could succeed by finding the guest running at its target
+		}
+		_, err := s.obey()
+		return err
+	}
+	if s.followGuest() {
+		if !s.states.Online(s.Node) {
+			// The next round finds out whether the node is lost, or the service has to
+			// leave it. A new order makes sure that the same result is not used again.
+			s.renew(s.ServiceStatus)
+			return nil
+		}
+		return s.moveOrRenew(placement.Stay, true)
+	}
+	pref, failed, err := s.handleStart()
+	if failed || err != nil {
+		return err
+	}
+	renew := s.result != nil
+	if s.in.Extra && wasRunning && s.Running {
+		// The LRM has checked that the service still runs. If the order were
+		// renewed at once, the LRM would check again at once, and so on.
+		renew = false
+	}
+	return s.moveOrRenew(pref, renew)
+}
+
+// leaveLostNode marks the service for fencing when its node is lost. It returns
+// false when the service can be handled as usual: its node is online or in
+// maintenance, and the service may still leave it.
+func (s *service) leaveLostNode() (gone bool, err error) {
+	if s.states.Online(s.Node) {
+		return false, nil
+	}
+	if err := s.fenceIfLost(); err != nil {
+		return true, err
+	}
+	if s.states.Of(s.Node) != ha.NodeMaintenance {
+		return true, nil
+	}
+	if s.MaintenanceNode != s.Node {
+		s.FailedMoves = nil // there is a new reason to move
+	}
+	s.MaintenanceNode = s.Node // to return to
+	return false, nil
+}
+
+// handleStart handles the result of the start of the service. It returns whether the
+// service needs another node, and whether it has failed for good.
+func (s *service) handleStart() (pref placement.Preference, failed bool, err error) {
+	if s.result == nil {
+		return placement.Stay, false, nil
+	}
+	switch s.result.ExitCode {
+	case ha.ExitSuccess:
+		if s.FailedNodes != nil {
+			s.log(ha.LevelInfo, "relocation policy successful for '%s' on node '%s', failed nodes: %s",
+				s.sid, s.Node, strings.Join(s.FailedNodes, ", "))
+		}
+		s.FailedNodes = nil
+		s.Running = true
+		return placement.Stay, false, nil
+
+	case ha.ExitError:
+		s.Running = false
+		s.FailedNodes = append(s.FailedNodes, s.Node)
+		if len(s.FailedNodes) <= s.config.MaxRelocate {
+			s.log(ha.LevelWarning, "starting service %s on node '%s' failed, relocating service.", s.sid, s.Node)
+			return placement.Another, false, nil
+		}
+		s.log(ha.LevelErr, "recovery policy for service %s failed, entering error state. Failed nodes: %s",
+			s.sid, strings.Join(s.FailedNodes, ", "))
+		return placement.Stay, true, startsFailed(s)
+
+	case ha.ExitWrongNode, ha.ExitTryAgain, ha.ExitUnknownServiceType, ha.ExitUnknownCommand,
+		ha.ExitInvalidParameter, ha.ExitUnknownService, ha.ExitIgnored, ha.ExitNotRun:
+		fallthrough
+	default:
+		s.FailedNodes = append(s.FailedNodes, s.Node)
+		s.log(ha.LevelErr, "service '%s' got unrecoverable error (exit code %d)", s.sid, s.result.ExitCode)
+	}
+	return placement.Stay, true, s.move(ha.Error)
+}
+
+// moveOrRenew moves a started service to the node where it should be. When it is
+// there already, it renews the order if asked to.
+func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
+	choice := s.placer.Choose(s.sid, pref)
+	node := choice.Node
+	if node != "" && node != s.Node && !s.status.Cluster().GoingDown() && (pref == placement.Another || s.placer.PauseLeft(s.sid, node) == 0) &&
+		s.mayOrder(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
+		s.chose(choice)
+		s.dropMaintenanceNode(node)
+		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)
+		if s.sid.Type() == "vm" {
+			task, text = ha.Migrate, fmt.Sprintf("migrate service '%s' to node '%s' (running)", s.sid, node)
+		}
+		s.log(ha.LevelInfo, "%s", text)
+		return s.move(task, onNode(s.Node), toTarget(node))
+	}
+	if node == s.Node {
+		s.tellHeld(choice)
+	}
+	if pref == placement.Another && node == "" {
+		s.log(ha.LevelWarning, "Start Error Recovery: Tried all available nodes for service '%s',"+
+			" retry start on current node. Tried nodes: %s", s.sid, strings.Join(s.FailedNodes, ", "))
+	}
+	if s.MaintenanceNode != "" && s.Node == s.MaintenanceNode && s.states.Online(s.Node) {
+		// It never left: there was no other node, or the whole cluster went down
+		// with the policy 'migrate'.
+		s.log(ha.LevelInfo, "service '%s': clearing stale maintenance node '%s' setting (is current node)",
+			s.sid, s.MaintenanceNode)
+		s.MaintenanceNode = ""
+	}
+	if renew {
+		// With a new order the LRM starts the service again when it dies. The result
+		// of the last order has been handled, so none is lost.
+		s.renew(s.ServiceStatus)
+	}
+	return nil
+}
+
+// dropMaintenanceNode forgets the node to return to after maintenance, if the
+// service returns to it now or has been moved elsewhere meanwhile.
+func (s *service) dropMaintenanceNode(node string) {
+	fallback := s.MaintenanceNode
+	switch {
+	case fallback == "":
+		return
+	case node == fallback:
+		s.log(ha.LevelInfo, "moving service '%s' back to '%s', node came back from maintenance.", s.sid, fallback)
+	case s.Node != fallback:
+		s.log(ha.LevelInfo, "dropping maintenance fallback node '%s' for '%s'", fallback, s.sid)
+	default:
+		return
+	}
+	s.MaintenanceNode = ""
+}
+
+// tellHeld says once that the service stays on its node only because its guest cannot run on another.
+func (s *service) tellHeld(c placement.Choice) {
+	if len(c.Passed) == 0 || c.Passed[0].Flaw == prefer.Unasked {
+		return
+	}
+	if p := c.Passed[0]; s.isNews(p.Node + p.Why) {
+		text := fmt.Sprintf("stays on node '%s' - %s", s.Node, c.PassedText())
+		s.log(ha.LevelInfo, "service '%s' %s", s.sid, text)
+		s.remark(s.sid, history.Remark{Subject: history.SubjectPlacement, Text: fmt.Sprintf("%s %s", s.sid, text)})
+	}
+}

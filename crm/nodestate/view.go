@@ -1,0 +1,57 @@
+package nodestate
+
+import (
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// View is what a master knows of the nodes in one round. Nobody changes it.
+type View struct {
+	Members map[string]Member
+	LRMs    map[string]*ha.LRMStatus // those that could be read
+	Modes   map[string]ha.LRMMode    // of the LRMs; the last known one where the status cannot be read
+	Away    map[string]ha.Epoch      // for how long a node has not been seen online; 0 if that is not known
+	// Joined has the LRMs of nodes that had no state before this round, in place of LRMs. They may take
+	// services, but what they say counts only from the next round on.
+	Joined map[string]*ha.LRMStatus
+	// Heard has the nodes whose LRM has written its status lately, see [View.Silent].
+	Heard map[string]bool
+	// Booting has the nodes that have joined so lately that their LRM may not have started yet.
+	Booting map[string]bool
+}
+
+func (v *View) online() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Members)), func(node string) bool { return !v.Members[node].Online })
+}
+
+// Silent reports whether the LRM of a node seems to be dead or to hang. It would not
+// start a service that moved there, and a VM that moved there while running would
+// have neither lock nor watchdog. The Perl stack does not check this.
+func (v *View) Silent(node string) bool { return !v.Heard[node] }
+
+// Leaving reports whether the LRM of a node is about to end, perhaps with the node. It would not
+// start a service that moved there. The Perl stack does not check this.
+func (v *View) Leaving(node string) bool {
+	return v.Modes[node] == ha.ModeShutdown || v.Modes[node] == ha.ModeRestart
+}
+
+// Closed reports whether the master sends no service to a node although it is online.
+func (v *View) Closed(node string) bool { return v.Silent(node) || v.Leaving(node) }
+
+// Read returns the status of every LRM that could be read.
+func (v *View) Read() map[string]*ha.LRMStatus {
+	all := map[string]*ha.LRMStatus{}
+	maps.Copy(all, v.LRMs)
+	maps.Copy(all, v.Joined)
+	return all
+}
+
+// Promise returns the timeouts that the LRM of a node keeps to, zero if that is not known.
+func (v *View) Promise(node string) ha.Timeouts {
+	if lrm := v.LRMs[node]; lrm != nil {
+		return lrm.Promised()
+	}
+	return ha.Timeouts{}
+}

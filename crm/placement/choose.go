@@ -1,0 +1,126 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/crm/feasible"
+	"pveha/crm/prefer"
+	"pveha/crm/rules"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// Choice is the node on which a service should be.
+type Choice struct {
+	Node   string          // "" when no node is allowed
+	Passed []prefer.Passed // the nodes that would have come before it, and why they do not
+	pref   Preference
+}
+
+// Choose returns the choice of rules and load, unless the guest cannot run there and can on another
+// allowed node. Nothing is asked about a service that may stay.
+func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
+	s := p.guest(sid)
+	targets := p.Targets(s.Node)
+	first := p.chooseAmong(s, targets, pref)
+	if pref == Stay && first == s.Node || pref != Another && first == "" {
+		return Choice{Node: first, pref: pref}
+	}
+	partners := p.Rules.ResourceAffinity(sid, p.Places)
+	free, way := partners.KeepApart(targets), Way(s.ServiceStatus)
+	if pref == Another {
+		// Where it has failed for a known reason, the priority of that node need not keep it from the others.
+		free = slices.DeleteFunc(slices.Clone(free), func(node string) bool {
+			return slices.Contains(s.FailedNodes, node) && p.fit(sid, node, way).Flaw == prefer.CannotStart
+		})
+	}
+	next := func(tried []string) string { return p.chooseAmong(s, Without(free, tried...), pref) }
+	grade := func(node string) prefer.Grade {
+		if pref == Stay && node == s.Node {
+			return prefer.Grade{}
+		}
+		return p.Grade(sid, node, way, partners)
+	}
+	if first == "" && len(free) < len(partners.KeepApart(targets)) {
+		if node, passed := prefer.Choose(next(nil), next, grade); node != "" && grade(node).Worst.Flaw != prefer.CannotStart {
+			return Choice{node, passed, pref}
+		}
+	}
+	node, passed := prefer.Choose(first, next, grade)
+	return Choice{node, passed, pref}
+}
+
+// Way returns how the guest of a service would come to another node now.
+func Way(s *ha.ServiceStatus) feasible.Way {
+	switch {
+	case s.State == ha.Recovery, s.State == ha.Fence:
+		return feasible.Recovery
+	case s.State == ha.Started && s.Running:
+		return feasible.Migration
+	}
+	return feasible.Relocation
+}
+
+func (p *Placer) fit(sid ha.SID, node string, way feasible.Way) prefer.Fit {
+	return p.Fit(feasible.Question{SID: sid, From: p.guest(sid).config.Node, To: node, Way: way})
+}
+
+// Grade returns what speaks against a node for a service, and for those that have to follow it. Where one
+// of them is already, the rule has decided.
+func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules.Placement) (g prefer.Grade) {
+	if partners.Gathers(node) {
+		return g
+	}
+	if p.AvoidedFor(node) > 0 {
+		g.Add(prefer.Fit{Flaw: prefer.Flapping, Why: fmt.Sprintf("that node was fenced %d times within an hour", prefer.Fences)})
+	}
+	g.Add(p.fit(sid, node, way))
+	for _, partner := range p.Rules.Together(sid) {
+		other := p.Status.ServiceStatus[partner]
+		if _, configured := p.Config(partner); !configured || other == nil {
+			continue
+		}
+		otherWay := Way(other)
+		if way == feasible.Recovery && other.Node == p.Status.ServiceStatus[sid].Node { // it is lost too, whatever its state says yet
+			otherWay = way
+		}
+		fit := p.fit(partner, node, otherWay)
+		if fit.Flaw > g.Worst.Flaw {
+			fit.Why = fmt.Sprintf("for %s, which stays with it, %s", partner, fit.Why)
+		}
+		g.Add(fit)
+	}
+	return g
+}
+
+// AvoidedFor returns for how long a node is still avoided because it was fenced too often.
+func (p *Placer) AvoidedFor(node string) time.Duration {
+	f, fenced := p.Status.Fenced[node]
+	if !fenced {
+		return 0
+	}
+	return time.Duration(max(prefer.HeldUntil(f, p.Now)-p.Now, 0)) * time.Second
+}
+
+// maxPassed is how many of the nodes that were passed over a decision names.
+const maxPassed = 3
+
+// passedOver returns those nodes, for the history.
+func (c Choice) passedOver() (passed []history.Passed) {
+	for _, p := range c.Passed[:min(len(c.Passed), maxPassed)] {
+		passed = append(passed, history.Passed{Node: p.Node, Why: fmt.Sprintf("%.300s", p.Why)})
+	}
+	return passed
+}
+
+// PassedText returns the same for the log.
+func (c Choice) PassedText() string {
+	var parts []string
+	for _, p := range c.passedOver() {
+		parts = append(parts, fmt.Sprintf("node '%s' is passed over: %s", p.Node, p.Why))
+	}
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,165 @@
+// Package placement chooses nodes for services: crm/rules says which are allowed, crm/usage which is
+// best, and crm/prefer which of those the guest can run on. It changes no service, has no clock and does
+// no I/O.
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"pveha/crm/capacity"
+	"pveha/crm/feasible"
+	"pveha/crm/nodestate"
+	"pveha/crm/prefer"
+	"pveha/crm/rules"
+	"pveha/crm/usage"
+	"pveha/internal/ha"
+)
+
+// Cluster is what a Placer looks at.
+type Cluster struct {
+	// Status may change between two calls. The caller then calls [Placer.Update].
+	Status *ha.ManagerStatus
+	// Config returns the configuration of a service, and whether it has one.
+	Config func(ha.SID) (ha.ServiceConfig, bool)
+	Nodes  *nodestate.View
+	Rules  *Rules
+	Now    ha.Epoch
+	Budget *capacity.Budget
+	// Fit returns whether a guest can run on a node.
+	Fit func(feasible.Question) prefer.Fit
+	// Complain takes the warnings of the scheduler.
+	Complain func(level ha.Level, sid ha.SID, format string, args ...any)
+}
+
+// Placer chooses nodes within one round.
+type Placer struct {
+	Cluster
+	Usage      usage.Usage // of the nodes that are online
+	weighted   bool        // Usage goes by CPU and memory, and does not only count
+	noneClosed bool        // no online node is closed
+}
+
+// Preference says how much a service wants to move when a node is chosen.
+type Preference int
+
+// The preferences.
+const (
+	Stay    Preference = iota // the current node, unless a rule prefers another
+	Best                      // the node with the best score
+	Another                   // the next best node on which it has not failed yet
+)
+
+// guest is a managed service with its configuration.
+type guest struct {
+	*ha.ServiceStatus
+	sid    ha.SID
+	config ha.ServiceConfig
+}
+
+func (p *Placer) guest(sid ha.SID) guest {
+	config, _ := p.Config(sid)
+	return guest{p.Status.ServiceStatus[sid], sid, config}
+}
+
+// Targets returns the nodes that can take a service which is on the node current.
+// The service may always stay there.
+func (p *Placer) Targets(current string) []string {
+	nodes := p.Usage.Nodes()
+	if p.noneClosed { // as always but after failures, and asked for each service
+		return nodes
+	}
+	closed := func(node string) bool { return node != current && p.Nodes.Closed(node) }
+	if !slices.ContainsFunc(nodes, closed) {
+		return nodes
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), closed)
+}
+
+// chooseAmong returns the one of the targets on which the service should be by rules
+// and load, "" when none is allowed.
+func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string {
+	allowed, preferred := p.Rules.NodeAffinity(s.sid, targets)
+	if len(preferred) == 0 {
+		return ""
+	}
+	partners := p.Rules.ResourceAffinity(s.sid, p.Places)
+
+	// Without failback any allowed node will do, so that no service moves needlessly.
+	if pref == Stay && !s.config.Failback &&
+		slices.Contains(allowed, s.Node) && partners.Allows(s.Node) {
+		return s.Node
+	}
+	if pref == Another {
+		preferred = Without(preferred, s.FailedNodes...)
+	}
+	preferred = partners.KeepTogether(partners.KeepApart(preferred))
+	if s.MaintenanceNode != "" && slices.Contains(preferred, s.MaintenanceNode) {
+		return s.MaintenanceNode
+	}
+	if pref == Stay && slices.Contains(preferred, s.Node) {
+		return s.Node
+	}
+	ranked := p.Rank(s.sid, preferred)
+	if len(ranked) == 0 {
+		return ""
+	}
+	if pref == Another {
+		// Every node gets its turn when the next one after the current is taken.
+		if i := slices.Index(ranked, s.Node); i >= 0 && i < len(ranked)-1 {
+			return ranked[i+1]
+		}
+	}
+	if s.State == ha.Recovery {
+		return p.Budget.Affordable(s.Node, ranked)
+	}
+	return ranked[0]
+}
+
+// Places returns the nodes that a service uses: its current one and its target.
+func (p *Placer) Places(sid ha.SID) (current, target string) {
+	s := p.Status.ServiceStatus[sid]
+	if s == nil {
+		return "", ""
+	}
+	used := usage.PlacementOf(s, p.Usage.Contains)
+	return used.Current, used.Target
+}
+
+// Rank sorts nodes by their score for a service, best first, and by name where
+// the scores are equal.
+func (p *Placer) Rank(sid ha.SID, nodes []string) []string {
+	scores, err := p.Usage.Scores(sid)
+	if err != nil {
+		p.Complain(ha.LevelErr, sid, "%v", err)
+	}
+	all := p.Usage.Nodes()
+	score := func(node string) float64 {
+		i, ok := slices.BinarySearch(all, node)
+		if !ok || i >= len(scores) {
+			return 0
+		}
+		return scores[i]
+	}
+	ranked := slices.Clone(nodes)
+	slices.SortStableFunc(ranked, func(a, b string) int {
+		return cmp.Or(cmp.Compare(score(a), score(b)), cmp.Compare(a, b))
+	})
+	return ranked
+}
+
+// Motion returns what the rules say about moving a service to a node.
+func (p *Placer) Motion(sid ha.SID, target string) rules.Motion {
+	return p.Rules.Motion(sid, target, p.Usage.Nodes(), p.guest(sid).config.Failback,
+		func(other ha.SID) (current, target string, managed bool) {
+			if s := p.Status.ServiceStatus[other]; s != nil {
+				return s.Node, s.Target, true
+			}
+			return "", "", false
+		})
+}
+
+// Without returns a copy of nodes without the unwanted ones.
+func Without(nodes []string, unwanted ...string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(unwanted, n) })
+}

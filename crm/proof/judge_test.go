@@ -1,0 +1,27 @@
+package proof
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+)
+
+func TestTheLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
+	now := ha.Epoch(1000)
+	p := NewJudge("node1", now)
+	hangWith := func(token string) time.Duration {
+		p.Configure(fence.Config{Corosync: hacfg.ParseCorosync([]byte("totem {\ntoken: " + token + "\n}\n"))}, now)
+		return p.config.RecentHang
+	}
+	short, long := hangWith("1000"), hangWith("5000")
+	require.Greater(t, long, short)
+	now += ha.LockLifetime
+	require.Equal(t, long, hangWith("1000"))
+	now++
+	require.Equal(t, short, hangWith("1000"))
+}

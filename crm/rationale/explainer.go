@@ -1,0 +1,162 @@
+// Package rationale says why a service is on its node, and what speaks for and against every other. It asks
+// the [placement.Placer] of the master's rounds, and can only read.
+package rationale
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/policy"
+	"pveha/crm/capacity"
+	"pveha/crm/decide"
+	"pveha/crm/feasible"
+	"pveha/crm/fence"
+	"pveha/crm/gather"
+	"pveha/crm/nodestate"
+	"pveha/crm/placement"
+	"pveha/crm/prefer"
+	"pveha/crm/rules"
+	"pveha/internal/ha"
+)
+
+// Cluster is what an explanation goes by.
+type Cluster struct {
+	Inputs   *decide.Inputs // of a master that has just taken over
+	Quorate  bool
+	Fencing  *fence.Config // nil if it cannot be read
+	Advisor  feasible.Advisor
+	Policies func() *policy.Applied
+	Notes    []string // on what could not be read
+}
+
+// Explainer explains any number of services of one cluster.
+type Explainer struct {
+	*placement.Placer
+	cluster Cluster
+	in      *decide.Inputs
+	states  nodestate.States
+
+	notes   []string // with the warnings and errors of the scheduler
+	rules   map[ha.SID][]*hacfg.Rule
+	dropped map[ha.SID][]string // why rules are not applied; under "" those that may be about any service
+}
+
+// New returns the explainer of a cluster.
+func New(c Cluster) *Explainer {
+	in := c.Inputs
+	x := &Explainer{
+		cluster: c, in: in, states: in.Status.NodeStatus,
+		notes: slices.Clone(c.Notes), rules: map[ha.SID][]*hacfg.Rule{}, dropped: map[ha.SID][]string{},
+	}
+	x.Placer = placement.New(placement.Cluster{
+		Status: in.Status, Nodes: in.Nodes, Rules: in.Rules, Now: in.Now, Budget: capacity.NewBudget(in.Status, ha.MaxStatusSize),
+		Config: func(sid ha.SID) (ha.ServiceConfig, bool) { return in.Config(sid, in.Status.ServiceStatus[sid]) },
+		Fit:    func(q feasible.Question) prefer.Fit { return gather.Fit(c.Advisor, q) },
+		Complain: func(_ ha.Level, _ ha.SID, format string, args ...any) {
+			x.notes = append(x.notes, fmt.Sprintf(format, args...))
+		},
+	}, slices.Sorted(maps.Keys(in.Status.ServiceStatus)), in.Scheduling.Mode, in.Load)
+	x.sortRules(&in.Rules.Book.Rules)
+	return x
+}
+
+func (x *Explainer) service(sid ha.SID) *service {
+	config, _ := x.Config(sid)
+	return &service{Explainer: x, ServiceStatus: x.Status.ServiceStatus[sid], sid: sid, config: config, applied: x.rules[sid]}
+}
+
+// sortRules finds for each service the rules that apply, and those that do not.
+func (x *Explainer) sortRules(config *hacfg.Rules) {
+	dropped := map[string]bool{}
+	drop := func(id, why string) {
+		dropped[id] = true
+		about := map[ha.SID]bool{"": true}
+		if rule := config.ByID[id]; rule != nil {
+			about = rule.Resources
+		}
+		for sid := range about {
+			x.dropped[sid] = append(x.dropped[sid], fmt.Sprintf("rule '%s' is not applied: %s", id, why))
+		}
+	}
+	for _, c := range rules.Check(config, x.states.Nodes()) {
+		drop(c.RuleID, c.Message)
+	}
+	for _, p := range config.NotUnderstood() {
+		drop(p.Section(), p.Cause())
+	}
+	for _, id := range slices.Sorted(maps.Keys(config.ByID)) {
+		if rule := config.ByID[id]; rule.Disable == nil && !dropped[id] {
+			for sid := range rule.Resources {
+				x.rules[sid] = append(x.rules[sid], rule)
+			}
+		}
+	}
+}
+
+// NotTakenUpError is [ErrNotTakenUp] with the reason.
+type NotTakenUpError struct {
+	SID    ha.SID
+	Config ha.ServiceConfig
+	Why    string
+}
+
+func (e *NotTakenUpError) Error() string {
+	return fmt.Sprintf("service '%s': %v: %s", e.SID, ErrNotTakenUp, e.Why)
+}
+
+func (e *NotTakenUpError) Unwrap() error { return ErrNotTakenUp }
+
+// Explain returns how the master would place a service.
+func (x *Explainer) Explain(sid ha.SID) (*Explanation, error) {
+	switch cfg, configured := x.Config(sid); {
+	case !configured:
+		return nil, fmt.Errorf("service '%s': %w", sid, ErrNotManaged)
+	case x.Status.ServiceStatus[sid] == nil:
+		return nil, &NotTakenUpError{sid, cfg, x.notTakenUp(sid, cfg)}
+	case x.Status.ServiceStatus[sid].Raw != nil:
+		return nil, fmt.Errorf("service '%s': its entry in the manager status cannot be read, so that it is left alone: %.200s", sid, x.Status.ServiceStatus[sid].Raw)
+	}
+	one := x.service(sid)
+	e := one.explain()
+	e.Notes, e.Fencing = slices.Concat(x.notes, x.dropped[sid], x.dropped[""]), EstimateFencing(x.cluster.Fencing, x.Status, x.Nodes.Read()[e.Node], e.Node)
+	one.explainRetry(e)
+	one.explainGuard(e)
+	return e, nil
+}
+
+// Says returns what speaks for and against a node, as [Verdict.Says] does, for a service that has
+// an entry in the manager status.
+func (x *Explainer) Says(sid ha.SID, node string) []string {
+	one := x.service(sid)
+	_, one.preferred = x.Rules.NodeAffinity(sid, x.Targets(one.Node))
+	return one.says(node)
+}
+
+// notTakenUp returns why no master manages a configured service.
+func (x *Explainer) notTakenUp(sid ha.SID, cfg ha.ServiceConfig) string {
+	status := x.Status
+	switch {
+	case cfg.State == ha.RequestIgnored:
+		return "it is requested to be ignored"
+	case !x.cluster.Quorate:
+		return "there is no quorum"
+	case status.MasterNode == "" || x.Now-status.Timestamp > nodestate.SilentAfter:
+		return "there is no master: the journal of pve-ha-crm on each node says why"
+	case status.Disarm != nil:
+		return "the HA stack is disarmed"
+	case !ha.StatusCapacity(nodestate.States(status.NodeStatus).Nodes(), maps.Keys(status.ServiceStatus)).Fits(sid):
+		return "the manager status is full: remove other resources from HA"
+	}
+	return fmt.Sprintf("the master on '%s' does so in its next round", status.MasterNode)
+}
+
+// EstimateFencing returns how the death of a node would be proven if it failed now. It returns nil if the
+// configuration or the status of its LRM is nil, or the stack is disarmed.
+func EstimateFencing(config *fence.Config, status *ha.ManagerStatus, lrm *ha.LRMStatus, node string) *fence.Estimate {
+	if config == nil || lrm == nil || status.Disarm != nil {
+		return nil
+	}
+	return new(config.Estimate(node, status, lrm))
+}

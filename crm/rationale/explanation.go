@@ -1,0 +1,61 @@
+package rationale
+
+import (
+	"errors"
+
+	"pveha/crm/feasible"
+	"pveha/crm/fence"
+	"pveha/crm/placement"
+	"pveha/internal/ha"
+)
+
+// ErrNotManaged means that a service is not configured.
+var ErrNotManaged = errors.New("not managed by HA")
+
+// ErrNotTakenUp means that no master manages a configured service yet.
+var ErrNotTakenUp = errors.New("configured, and not taken up by a master yet")
+
+// Explanation says why a service is on its node, and what speaks for and against every
+// node. Texts are whole sentences without full stop.
+type Explanation struct {
+	SID     ha.SID          `json:"sid"`
+	State   ha.ServiceState `json:"state"`
+	Request ha.RequestState `json:"request"`
+	Node    string          `json:"node"`
+	Target  string          `json:"target,omitempty"` // of a move that is under way
+	// Choice is the node that the master would choose now: Node itself when nothing
+	// speaks for a move, "" when no node is allowed.
+	Choice    string                  `json:"choice"`
+	Scheduler placement.SchedulerMode `json:"scheduler"`
+	Because   []string                `json:"because"` // why it is on Node, the main reason first
+	Nodes     []Verdict               `json:"nodes"`   // usable nodes first, best first
+	Moves     []string                `json:"moves"`   // what would move it away
+	Notes     []string                `json:"notes"`   // warnings of the scheduler, and rules in conflict
+	// Fencing is how the death of Node would be proven; nil if that is not known, or the
+	// stack is disarmed.
+	Fencing *fence.Estimate `json:"fencing"`
+	// Unguarded means that only a device or a person would be proof for the service. It is
+	// WaitingForProof if Node is lost.
+	Unguarded       bool `json:"unguarded,omitempty"`
+	WaitingForProof bool `json:"waiting_for_proof,omitempty"`
+	// Since is when the service got this state on this node, in seconds since 1970. Only the
+	// history knows that, so it is for the caller to fill in.
+	Since ha.Epoch `json:"since,omitempty"`
+	// NextTry is when a retry policy takes the service out of the state error, 0 if it does not.
+	NextTry ha.Epoch `json:"next_try,omitempty"`
+}
+
+// Verdict is what speaks for and against one node.
+type Verdict struct {
+	Node   string       `json:"node"`
+	State  ha.NodeState `json:"state"`
+	Usable bool         `json:"usable"` // the service could start there by rules and node state
+	Rank   int          `json:"rank"`   // among the preferred nodes, from 1; 0 for the others
+	Score  *float64     `json:"score"`  // lower is better; nil when the node takes no services
+	Says   []string     `json:"says"`   // by rules and the state of the node
+	// Refused is why the master would refuse a command to move the service there, "" if it
+	// would not.
+	Refused string `json:"refused,omitempty"`
+	// Start is whether the guest has there what it needs, after a recovery. It is for the caller to fill in.
+	Start *feasible.Answer `json:"start,omitempty"`
+}

@@ -1,0 +1,100 @@
+package rationale
+
+import (
+	"fmt"
+	"time"
+
+	"pveha/crm/gather"
+	"pveha/crm/placement"
+	"pveha/crm/prefer"
+	"pveha/crm/retry"
+	"pveha/internal/ha"
+)
+
+// passedClauses returns a clause for each node that was passed over.
+func passedClauses(passed []prefer.Passed) (clauses []string) {
+	for _, p := range passed {
+		clauses = append(clauses, fmt.Sprintf("'%s' is passed over: %s", p.Node, p.Why))
+	}
+	return clauses
+}
+
+// Held returns the started services that stay where they are only because their guest cannot run on a node.
+func (x *Explainer) Held() map[ha.SID]prefer.Passed {
+	held := map[ha.SID]prefer.Passed{}
+	for sid, s := range x.Status.ServiceStatus {
+		if s.State != ha.Started {
+			continue
+		}
+		if c := x.Choose(sid, placement.Stay); c.Node == s.Node && len(c.Passed) > 0 {
+			held[sid] = c.Passed[0]
+		}
+	}
+	return held
+}
+
+func seconds(n ha.Epoch) time.Duration { return time.Duration(n) * time.Second }
+
+// explainRetry adds what a retry policy does for the service.
+func (x *service) explainRetry(e *Explanation) {
+	if x.State != ha.Error {
+		if x.Retry.Tries > 0 {
+			e.Because = append(e.Because, fmt.Sprintf("it has left the state error by itself, in %s: the count ends when it has run for %v",
+				retry.Tries(x.Retry.Tries), seconds(retry.Steady)))
+		}
+		return
+	}
+	c := x.in.RetryCase(x.Status, x.ServiceStatus, x.config, gather.RetryPolicy(x.cluster.Policies(), x.sid))
+	var why string
+	switch c.Obstacle() {
+	case retry.NoPolicy:
+		return
+	case retry.NoRecord:
+		why = "nothing on record shows that the error came from failed starts"
+	case retry.Exhausted:
+		why = "it has had its " + retry.Tries(c.Record.Tries)
+	case retry.NotWanted:
+		why = "it is not wanted started"
+	case retry.Disarmed:
+		why = "the HA stack is disarmed"
+	case retry.Moved:
+		why = fmt.Sprintf("its guest was moved to '%s'", x.config.Node)
+	case retry.NodeAway:
+		why = fmt.Sprintf("'%s' takes no orders now, and the guest may run there", x.Node)
+	case retry.Pausing, retry.None:
+		if c.Now >= c.Due() && !x.in.Recoverable(x.Status, x.ServiceStatus) {
+			why = x.cluster.Advisor.Unrest(x.sid, x.Node, x.Retry.Failed)
+		}
+	}
+	if why != "" {
+		e.Because = append(e.Because, fmt.Sprintf("policy '%s' does not try it again: %s", c.Policy.ID, why))
+		return
+	}
+	e.NextTry = max(c.Due(), c.Now)
+	when := "with the master's next round"
+	if c.Now < c.Due() {
+		when = fmt.Sprintf("in %v, if its guest is stopped then", seconds(c.Due()-c.Now))
+	}
+	try := fmt.Sprintf("try %d", c.Record.Tries+1)
+	if c.Policy.Tries > 0 {
+		try += fmt.Sprintf(" of %d", c.Policy.Tries)
+	}
+	e.Because[0] = fmt.Sprintf("its starts have failed, the last on '%s'", x.Node)
+	e.Because = append(e.Because, fmt.Sprintf("policy '%s' starts it again %s (%s)", c.Policy.ID, when, try))
+}
+
+// explainGuard corrects the explanation of a service that is not guarded.
+func (x *service) explainGuard(e *Explanation) {
+	if x.Status.Proofs == nil || x.Guarded && !x.Status.WaitsForProof(x.sid) {
+		return
+	}
+	e.Unguarded = true
+	confirm := fmt.Sprintf("'%s', once that node is off", ha.ConfirmCommand(e.Node))
+	switch e.WaitingForProof = x.Status.WaitsForProof(x.sid); {
+	case e.WaitingForProof:
+		e.Because = []string{fmt.Sprintf("'%s' is lost, and the guest may still run there without a watchdog: it waits for proof that the node is off", e.Node)}
+		e.Moves, e.Fencing = []string{confirm, "a fence device that confirms that the node is off"}, nil
+	case e.State == ha.Freeze && !x.states.Online(e.Node):
+		e.Moves = append(e.Moves, confirm)
+	}
+}
