@@ -31,6 +31,7 @@ type wait struct {
 
 type function struct {
 	name        string
+	receiver    string // the name of its type; "" if it is no method
 	line, lines int
 }
 
@@ -54,7 +55,7 @@ func parseSource(name string, data []byte) (source, error) {
 	for _, decl := range tree.Decls {
 		if f, ok := decl.(*ast.FuncDecl); ok {
 			first, last := fset.Position(f.Pos()).Line, fset.Position(f.End()).Line
-			s.functions = append(s.functions, function{name: f.Name.Name, line: first, lines: last - first + 1})
+			s.functions = append(s.functions, function{name: f.Name.Name, receiver: receiver(f), line: first, lines: last - first + 1})
 		}
 	}
 	if s.test() && !slices.Contains(s.imports, "testing/synctest") { // with synctest, time is simulated

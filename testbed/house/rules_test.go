@@ -184,6 +184,10 @@ const (
 	maxFunctionLines = 90
 )
 
+// maxMethods is how many methods the files outside tests may declare on one type. Each of them may
+// touch all its fields, so a reader has to know them all.
+const maxMethods = 40
+
 // maxReadmeLines is the maximum length of README.md in lines. Details belong in docs.
 const maxReadmeLines = 150
 

@@ -145,7 +145,7 @@ func TestParseSource(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, source{
 		path: "a/b.go", imports: []string{"C", "os"}, hasDoc: true, lines: 11,
-		functions: []function{{name: "long", line: 9, lines: 3}},
+		functions: []function{{name: "long", receiver: "T", line: 9, lines: 3}},
 	}, s)
 
 	_, err = parseSource("a/b.go", []byte("package\n"))
