@@ -59,7 +59,10 @@ func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestat
 		records: inheritRecords(status.Fencing), switching: map[string]bool{},
 	}
 	m.file.publish = m.fencer.publish
-	return m, m.readScheduling()
+	if err := m.readScheduling(); err != nil {
+		return nil, err
+	}
+	return m, nil
 }
 
 // FullyDisarmed reports whether every LRM has released its lock, so that the

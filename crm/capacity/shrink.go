@@ -54,7 +54,8 @@ func (k *Shrinker) Fit(status *ha.ManagerStatus) (*ha.ManagerStatus, []byte) {
 	for p := lean.Proofs; excess > 0 && len(p.Waiting) > 0; p.Waiting = p.Waiting[:len(p.Waiting)-1] {
 		excess -= len(`"",`) + len(p.Waiting[len(p.Waiting)-1])
 	}
-	return lean, lean.Encode()
+	text = lean.Encode()
+	return lean, text
 }
 
 // omissions are the parts of an entry that [ha.ServiceStatus.LeastSize] does not count, the least

@@ -54,15 +54,6 @@ func withFact(name, value string, rows []row) []row {
 	return rows
 }
 
-// combinations returns how many runs enumerate makes.
-func combinations(facts []fact) int {
-	n := 1
-	for _, f := range facts {
-		n *= len(f.values)
-	}
-	return n
-}
-
 // writeRows prints one line per row, with the named facts in order.
 func writeRows(b *strings.Builder, columns []fact, outcome string, rows []row) {
 	width := func(f fact) int {

@@ -64,7 +64,7 @@ func (j *judgement) service(sid ha.SID) {
 	}
 	stays := j.Event != Failure && j.leaves(c.To)
 	c.Lost = j.wanted(sid) && (c.To == "" || after.State == ha.Error)
-	if (c.To == "" || stays && j.wanted(sid)) && j.Report.Quorate {
+	if (c.To == "" || stays && j.wanted(sid)) && j.Quorate {
 		c.Blocked = j.blocked(sid, after)
 	}
 	if down := j.downAlready(before); down != "" && j.wanted(sid) {
@@ -73,7 +73,7 @@ func (j *judgement) service(sid ha.SID) {
 		j.problems(c, after, stays)
 	}
 	if c.From != c.To || c.Lost && (before.State != ha.Error || j.leaves(c.From)) {
-		j.Report.Services = append(j.Report.Services, c)
+		j.Services = append(j.Services, c)
 	}
 }
 
@@ -94,7 +94,7 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	why := strings.Join(o.answer.Why(), ", and ")
 	j.stranded = j.stranded || c.To == "" || stays
 	switch {
-	case (c.To == "" || stays) && (!j.Report.Quorate || j.Snapshot.status.Disarm != nil): // noted once for all
+	case (c.To == "" || stays) && (!j.Quorate || j.Snapshot.status.Disarm != nil): // noted once for all
 	case c.To == "" && !j.hasMaster() && j.Snapshot.status.ServiceStatus[c.SID] == nil: // the same
 	case c.To == "" && after.State == ha.Recovery:
 		j.note(NoNode, c.SID, "", "no node may have it"+byReason(c.Blocked))
