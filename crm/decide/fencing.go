@@ -21,13 +21,27 @@ type fencing struct {
 	unproven map[ha.SID]bool // services for which there is no proof
 }
 
-// lost reports whether a node is to be fenced.
+// lost reports whether a node is to be fenced. To save calls, it also asks about the other offline nodes
+// that this pass is sure to come to.
 func (f *fencing) lost(node string) (bool, error) {
-	lost, known := f.in.Lost[node]
-	if !known && !f.isMember(node) {
-		return false, f.stop(Lost{node})
+	open := func(node string) bool {
+		_, known := f.in.Lost[node]
+		return !known && !f.isMember(node)
 	}
-	return lost, nil
+	if !open(node) {
+		return f.in.Lost[node], nil
+	}
+	others := map[string]bool{}
+	for _, s := range f.services {
+		if s.State == ha.Started && s.Node != node && s.Node != "" && f.status.Disarm == nil && open(s.Node) {
+			others[s.Node] = true
+		}
+	}
+	questions := []Question{Lost{node}}
+	for _, other := range slices.Sorted(maps.Keys(others)) {
+		questions = append(questions, Lost{other})
+	}
+	return false, f.stop(questions...)
 }
 
 // fenceIfLost marks a service for fencing if its node is lost, and its death would be proof for the service.
@@ -67,17 +81,17 @@ func (f *fencing) provable(s *service) (bool, error) {
 }
 
 // fenceNodes tries to fence every node that has to be fenced, and moves the services
-// of fenced nodes to state recovery.
-func (f *fencing) fenceNodes() (changed bool, err error) {
+// of fenced nodes to state recovery. Those in state fence are among sids.
+func (f *fencing) fenceNodes(sids []ha.SID) (changed bool, err error) {
 	fenced := map[string]bool{}
-	for _, sid := range f.sids() {
+	for _, sid := range sids {
 		s := f.services[sid]
 		if s.State != ha.Fence {
 			continue
 		}
 		done, tried := fenced[s.Node]
 		if !tried {
-			if done, err = f.fence(s.Node); err != nil {
+			if done, err = f.fence(s.Node, fenced); err != nil {
 				return changed, err
 			}
 			fenced[s.Node] = done
@@ -97,25 +111,31 @@ func (f *fencing) fenceNodes() (changed bool, err error) {
 		// An administrator has removed its services. The node must not stay in
 		// this state for ever.
 		f.do(Complaint{Level: ha.LevelNotice, Node: node, Text: "node '" + node + "' in fence state but no services to-fence! admin interference?!"})
-		done, err := f.fence(node)
-		if err != nil {
+		if fenced[node], err = f.fence(node, fenced); err != nil {
 			return changed, err
 		}
-		changed = changed || done
+		changed = changed || fenced[node]
 	}
 	return changed, nil
 }
 
 // fence takes the next step to fence a node, and reports whether it is fenced now. The first step sets its
 // state to fence. With the proof of its death the state becomes unknown, and its services may be recovered.
-func (f *fencing) fence(node string) (bool, error) {
+// tried has the nodes that this pass has come to.
+func (f *fencing) fence(node string, tried map[string]bool) (bool, error) {
 	if f.states[node] != ha.NodeFence {
 		f.do(Log(f.states.Move(node, ha.NodeFence)))
 		f.do(Notify{Prefix: nodestate.PrefixStart, FailedNode: node, Subject: fmt.Sprintf("Try to fence node '%s'", node)})
 	}
 	answers := f.in.Dead[node][f.proofs[node]:]
 	if len(answers) == 0 {
-		return false, f.stop(Dead{node})
+		questions := []Question{Dead{node}}
+		for _, other := range f.states.Nodes() { // this pass comes to them too, so one call does for all
+			if _, past := tried[other]; !past && other != node && f.states[other] == ha.NodeFence && len(f.in.Dead[other]) == f.proofs[other] {
+				questions = append(questions, Dead{other})
+			}
+		}
+		return false, f.stop(questions...)
 	}
 	Set(&f.proofs, node, f.proofs[node]+1)
 	if !answers[0] {

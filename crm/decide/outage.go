@@ -163,7 +163,7 @@ func isAtRest(state ha.ServiceState) bool {
 
 // succeeded reports whether the order of a service has been carried out.
 func (o *clusterOutage) succeeded(s *ha.ServiceStatus) bool {
-	result, answered := o.results[s.UID]
+	result, answered := o.in.Nodes.Results[s.UID]
 	return answered && result.ExitCode == ha.ExitSuccess
 }
 

@@ -17,8 +17,8 @@ type Question interface {
 	Deny(in *Inputs)
 }
 
-// The questions that are about the status as it is then. A round ends with the first, so that
-// [Decision.Status] is that status. The caller may write it.
+// The questions that are about the status as it is then. A round ends where it needs the answer, so
+// that [Decision.Status] is that status. The caller may write it.
 type (
 	// Lost asks whether an offline node has been away for long enough to be fenced.
 	Lost struct{ Node string }
@@ -104,10 +104,10 @@ func Settle(in *Inputs, answer func(Question, *Decision)) (*Decision, error) {
 // errAsked unwinds a round that ends with a question.
 var errAsked = errors.New("the round waits for an answer")
 
-// stop ends the round with a question about the status. After an earlier question that status is a guess.
-func (o *output) stop(q Question) error {
+// stop ends the round with questions about the status. After an earlier question that status is a guess.
+func (o *output) stop(questions ...Question) error {
 	if o.questions == nil {
-		o.questions, o.stopped = []Question{q}, true
+		o.questions, o.stopped = questions, true
 	}
 	return errAsked
 }

@@ -27,9 +27,8 @@ type round struct {
 	states   nodestate.States             // the same
 	memory   Memory
 
-	results  map[string]ha.Result // of all LRMs, by the UID of the order
-	stolen   map[ha.SID]string    // the new nodes of configurations
-	attempts map[ha.SID]int       // how many effects on the configuration of a service there were
+	stolen   map[ha.SID]string // the new nodes of configurations
+	attempts map[ha.SID]int    // how many effects on the configuration of a service there were
 	budget   *capacity.Budget
 	placer   *placement.Placer
 	fencing  fencing
@@ -69,22 +68,9 @@ func newRound(in *Inputs) *round {
 	if len(r.memory.sids) != len(r.services) {
 		r.sort()
 	}
-	r.collectResults()
 	r.budget = capacity.NewBudget(r.status, cmp.Or(in.StatusSize, ha.MaxStatusSize))
 	r.fencing.round, r.outage.round = r, r
 	return r
-}
-
-func (r *round) collectResults() {
-	count := 0
-	for _, lrm := range r.in.Nodes.LRMs {
-		count += len(lrm.Results)
-	}
-	r.results = make(map[string]ha.Result, count)
-	for _, node := range slices.Backward(slices.Sorted(maps.Keys(r.in.Nodes.LRMs))) { // of two with one UID, the first counts
-		maps.Copy(r.results, r.in.Nodes.LRMs[node].Results)
-	}
-	delete(r.results, "")
 }
 
 // run has the phases of a round. It is not done if it must leave the status alone.
@@ -127,19 +113,24 @@ const maxPasses = 100
 // settle steps services and fences nodes until nothing changes any more: a service may go through
 // several states in one round. The limit ends a round in which a service changes for ever.
 func (r *round) settle(sids []ha.SID) error {
+	var s service // one for all, to save allocations
 	for range maxPasses {
+		var open []ha.SID
 		stepped := false
 		for _, sid := range sids {
-			s := r.service(sid)
+			s = r.serviceOf(sid)
 			before := s.State
 			if err := s.advance(); err != nil {
 				return err
 			}
-			stepped = stepped || s.State != before
+			if stepped = stepped || s.State != before; !s.settled {
+				open = append(open, sid)
+			}
 		}
-		if fenced, err := r.fencing.fenceNodes(); err != nil || !stepped && !fenced {
+		if fenced, err := r.fencing.fenceNodes(open); err != nil || !stepped && !fenced {
 			return err
 		}
+		sids = open
 	}
 	r.log(ha.LevelErr, "", "services do not come to rest, going on in the next round")
 	return nil

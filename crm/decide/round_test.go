@@ -123,6 +123,7 @@ func randomCluster(random *rand.Rand) *Inputs {
 			Set(&lrm.Results, fmt.Sprint(i), ha.Result{ExitCode: ha.ExitCode(random.IntN(2))})
 		}
 	}
+	in.Nodes.Results = nodestate.Results(in.Nodes.LRMs)
 	leave(in, node())
 	leave(in, node())
 	in.Commands = []string{"", "stop vm:1 0", "migrate vm:2 node1", "disarm-ha freeze"}[random.IntN(4)]

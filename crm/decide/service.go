@@ -16,11 +16,15 @@ type service struct {
 	sid    ha.SID
 	config ha.ServiceConfig
 	result *ha.Result // of its order, as its LRM reported it; nil for none
+	// settled means that it runs where it belongs, whatever becomes of the others in this round.
+	settled bool
 }
 
 // service returns a managed service, before its result is known.
-func (r *round) service(sid ha.SID) *service {
-	s := &service{round: r, ServiceStatus: r.services[sid], sid: sid}
+func (r *round) service(sid ha.SID) *service { return new(r.serviceOf(sid)) }
+
+func (r *round) serviceOf(sid ha.SID) service {
+	s := service{round: r, ServiceStatus: r.services[sid], sid: sid}
 	s.config, _ = r.config(sid)
 	if r.outage.held[sid] && s.config.State == ha.RequestStarted {
 		s.config.State = ha.RequestStopped

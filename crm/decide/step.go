@@ -45,8 +45,8 @@ func (s *service) step() error {
 		delete(s.Extra, "uid")
 		s.renew(s.ServiceStatus)
 	}
-	if result, ok := s.results[s.UID]; ok {
-		s.result = &result
+	if result, ok := s.in.Nodes.Results[s.UID]; ok {
+		s.result = new(result)
 	}
 
 	switch s.State {

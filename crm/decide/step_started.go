@@ -48,13 +48,22 @@ func (s *service) stepStarted() error {
 	if failed || err != nil {
 		return err
 	}
+	// With a new order the LRM starts the service again when it dies. The result
+	// of the last order has been handled, so none is lost.
 	renew := s.result != nil
 	if s.in.Extra && wasRunning && s.Running {
 		// The LRM has checked that the service still runs. If the order were
 		// renewed at once, the LRM would check again at once, and so on.
 		renew = false
 	}
-	return s.moveOrRenew(pref, renew)
+	s.settled = pref == placement.Stay && s.State == ha.Started && s.placer.Content(s.sid, s.ServiceStatus)
+	if !s.settled {
+		return s.moveOrRenew(pref, renew)
+	}
+	if renew {
+		s.renew(s.ServiceStatus)
+	}
+	return nil
 }
 
 // leaveLostNode marks the service for fencing when its node is lost. It returns
@@ -145,8 +154,6 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 		s.MaintenanceNode = ""
 	}
 	if renew {
-		// With a new order the LRM starts the service again when it dies. The result
-		// of the last order has been handled, so none is lost.
 		s.renew(s.ServiceStatus)
 	}
 	return nil

@@ -90,7 +90,7 @@ func stepOutcome(t *testing.T, state ha.ServiceState, facts map[string]string) s
 		"success": ha.ExitSuccess, "error": ha.ExitError, "wrong node": ha.ExitWrongNode,
 		"ignored": ha.ExitIgnored, "other": ha.ExitInvalidParameter,
 	}[facts["report"]]; ok {
-		in.Nodes.LRMs["node1"].Results = map[string]ha.Result{"order": {SID: sid, State: state, ExitCode: code}}
+		in.Nodes.Results = map[string]ha.Result{"order": {SID: sid, State: state, ExitCode: code}}
 	}
 	for {
 		r := newRound(in)

@@ -81,6 +81,7 @@ func (t *Tracker) View(states States, members map[string]Member, readings map[st
 			v.Modes[node] = ha.ModeMaintenance
 		}
 	}
+	v.Results = Results(v.LRMs)
 	return v
 }
 

@@ -11,6 +11,7 @@ import (
 type View struct {
 	Members map[string]Member
 	LRMs    map[string]*ha.LRMStatus // those that could be read
+	Results map[string]ha.Result     // of all of them, see [Results]
 	Modes   map[string]ha.LRMMode    // of the LRMs; the last known one where the status cannot be read
 	Away    map[string]ha.Epoch      // for how long a node has not been seen online; 0 if that is not known
 	// Joined has the LRMs of nodes that had no state before this round, in place of LRMs. They may take
@@ -54,4 +55,19 @@ func (v *View) Promise(node string) ha.Timeouts {
 		return lrm.Promised()
 	}
 	return ha.Timeouts{}
+}
+
+// Results returns the results of LRMs by the UID of their order. Of two with one UID, that of the first
+// node counts.
+func Results(lrms map[string]*ha.LRMStatus) map[string]ha.Result {
+	count := 0
+	for _, lrm := range lrms {
+		count += len(lrm.Results)
+	}
+	all := make(map[string]ha.Result, count)
+	for _, node := range slices.Backward(slices.Sorted(maps.Keys(lrms))) {
+		maps.Copy(all, lrms[node].Results)
+	}
+	delete(all, "") // that of no order
+	return all
 }

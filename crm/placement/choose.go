@@ -53,6 +53,17 @@ func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 	return Choice{node, passed, pref}
 }
 
+// Content reports whether a service stays on its node wherever the others are. That is true of most, and
+// cheaper to find out than their [Choice].
+func (p *Placer) Content(sid ha.SID, s *ha.ServiceStatus) bool {
+	if s.MaintenanceNode != "" || !p.Usage.Contains(s.Node) || p.Rules.HasPeers(sid) {
+		return false
+	}
+	_, preferred := p.Rules.NodeAffinity(sid, p.Targets(s.Node))
+	_, stays := slices.BinarySearch(preferred, s.Node)
+	return stays
+}
+
 // Way returns how the guest of a service would come to another node now.
 func Way(s *ha.ServiceStatus) feasible.Way {
 	switch {

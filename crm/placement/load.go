@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"maps"
 	"slices"
 
 	"pveha/crm/nodestate"
@@ -24,16 +25,17 @@ func New(c Cluster, sids []ha.SID, mode SchedulerMode, load Load) *Placer {
 	for _, sid := range sids {
 		p.add(sid, usage.PlacementOf(c.Status.ServiceStatus[sid], p.Usage.Contains))
 	}
-	var others []ha.SID
-	for sid := range load.Guests {
-		if c.Status.ServiceStatus[sid] == nil {
-			others = append(others, sid)
+	failed := map[ha.SID]error{}
+	for sid, g := range load.Guests {
+		if c.Status.ServiceStatus[sid] != nil {
+			continue
+		}
+		if err := p.Usage.Add(sid, g.Placement(p.Usage.Contains)); err != nil { // the sums are exact, in any order
+			failed[sid] = err
 		}
 	}
-	slices.Sort(others)
-	for _, sid := range others {
-		g := load.Guests[sid]
-		p.add(sid, g.Placement(p.Usage.Contains))
+	for _, sid := range slices.Sorted(maps.Keys(failed)) {
+		p.Complain(ha.LevelWarning, sid, "%v", failed[sid])
 	}
 	return p
 }
@@ -55,7 +57,7 @@ func (p *Placer) schedule(mode SchedulerMode, online []string, load Load) {
 		p.Complain(ha.LevelWarning, "", "fallback to 'basic' scheduler mode, init for '%s' failed - %v", mode, err)
 	}
 	if p.weighted = p.Usage != nil && err == nil; !p.weighted {
-		p.Usage = usage.NewBasic(online)
+		p.Usage = usage.NewBasic(online).Expect(len(load.Guests))
 	}
 }
 

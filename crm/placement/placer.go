@@ -6,6 +6,7 @@ package placement
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"pveha/crm/capacity"
 	"pveha/crm/feasible"
@@ -133,18 +134,27 @@ func (p *Placer) Rank(sid ha.SID, nodes []string) []string {
 	if err != nil {
 		p.Complain(ha.LevelErr, sid, "%v", err)
 	}
-	all := p.Usage.Nodes()
-	score := func(node string) float64 {
-		i, ok := slices.BinarySearch(all, node)
-		if !ok || i >= len(scores) {
-			return 0
-		}
-		return scores[i]
+	type scored struct {
+		node  string
+		score float64
 	}
-	ranked := slices.Clone(nodes)
-	slices.SortStableFunc(ranked, func(a, b string) int {
-		return cmp.Or(cmp.Compare(score(a), score(b)), cmp.Compare(a, b))
+	order := make([]scored, len(nodes))
+	for i, node := range nodes {
+		order[i].node = node
+		if at, ok := slices.BinarySearch(p.Usage.Nodes(), node); ok && at < len(scores) {
+			order[i].score = scores[at]
+		}
+	}
+	slices.SortFunc(order, func(a, b scored) int {
+		if by := cmp.Compare(a.score, b.score); by != 0 {
+			return by
+		}
+		return strings.Compare(a.node, b.node)
 	})
+	ranked := make([]string, len(order))
+	for i := range order {
+		ranked[i] = order[i].node
+	}
 	return ranked
 }
 

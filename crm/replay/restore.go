@@ -111,6 +111,7 @@ func restoreNodes(in *decide.Inputs, nodes map[string]member, files history.File
 			return fmt.Errorf("the LRM of node %q: %w", node, err)
 		}
 	}
+	v.Results = nodestate.Results(v.LRMs)
 	if in.Load.Nodes == nil && in.Scheduling.Mode != placement.SchedulerBasic {
 		in.Load.Err = errRecorded
 	}

@@ -205,6 +205,12 @@ func (p *nodePriorities) find(from int, node string) int {
 // a rule with more than 512 services does each call create a new list.
 func (c *Compiled) Together(sid ha.SID) []ha.SID { return c.peers[sid].together.without(sid) }
 
+// HasPeers reports whether a resource affinity rule applies to sid.
+func (c *Compiled) HasPeers(sid ha.SID) bool {
+	_, related := c.peers[sid]
+	return related
+}
+
 // Separate returns the services that must not be on the same node as sid,
 // sorted and without sid. The notes on Together apply here too.
 func (c *Compiled) Separate(sid ha.SID) []ha.SID { return c.peers[sid].separate.without(sid) }

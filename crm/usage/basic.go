@@ -23,6 +23,12 @@ func NewBasic(names []string) *Basic {
 	return &Basic{nodes: n, counts: make([]int, len(n.names)), placed: map[ha.SID]Placement{}}
 }
 
+// Expect makes space for so many services, before the first is added.
+func (b *Basic) Expect(services int) *Basic {
+	b.placed = make(map[ha.SID]Placement, services)
+	return b
+}
+
 // Add implements Usage. If the service was added before, only its new nodes
 // count.
 func (b *Basic) Add(sid ha.SID, p Placement) error {
@@ -42,8 +48,10 @@ func (b *Basic) Add(sid ha.SID, p Placement) error {
 
 // Remove implements Usage.
 func (b *Basic) Remove(sid ha.SID) {
-	b.count(b.placed[sid], -1)
-	delete(b.placed, sid)
+	if p, added := b.placed[sid]; added {
+		b.count(p, -1)
+		delete(b.placed, sid)
+	}
 }
 
 func (b *Basic) count(p Placement, by int) {

@@ -8,6 +8,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/gather"
 	"pveha/crm/nodestate"
+	"pveha/crm/placement"
 	"pveha/crm/proof"
 	"pveha/internal/ha"
 )
@@ -30,6 +31,7 @@ type master struct {
 	*world
 	term     *proof.Term
 	guests   gather.Guests
+	load     placement.Load
 	pace     ha.Pace
 	memory   decide.Memory
 	commands string   // for the next round
@@ -51,7 +53,9 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 	judge.Configure(fence.Config{Corosync: w.fenceConfig.Corosync}, w.clock)
 	w.status = new(*w.status)
 	w.status.MasterNode = self
-	m := &master{world: w, term: proof.NewTerm(judge, w.status, seen, w.clock), guests: gather.Guests{Source: w}}
+	load, restore := w.withoutBystanders()
+	defer restore()
+	m := &master{world: w, load: load, term: proof.NewTerm(judge, w.status, seen, w.clock), guests: gather.Guests{Source: w}}
 	// Two rounds, as a master takes a gap after its first sight of a loss for a pause of its own.
 	if err := m.settle(2); err != nil || !w.waitsForLostNode() {
 		return max(m.changed-w.now, 0), err
@@ -94,6 +98,7 @@ func (m *master) settle(least int) error {
 func (m *master) round() error {
 	in := m.inputs(m.term.Nodes)
 	in.Status.NodeStatus, _, _ = nodestate.States(in.Status.NodeStatus).Next(in.Nodes) // an invalid state stays
+	in.Load = m.load
 	in.Memory, in.Extra, in.Commands = m.memory, !m.pace.Full(m.clock, fullRound), m.commands
 	in.Scheduling.AutoRebalance.Enabled, in.Release = false, &decide.Releases{Nodes: m.releases}
 	m.term.Begin(in, m.clock)

@@ -82,13 +82,15 @@ type ServiceStatus struct {
 }
 
 // Clone returns a copy that shares nothing with s.
-func (s *ServiceStatus) Clone() *ServiceStatus {
+func (s *ServiceStatus) Clone() *ServiceStatus { return new(s.copied()) }
+
+func (s *ServiceStatus) copied() ServiceStatus {
 	c := *s
 	c.Cmd = slices.Clone(s.Cmd)
 	c.FailedMoves = maps.Clone(s.FailedMoves)
 	c.FailedNodes = slices.Clone(s.FailedNodes)
 	c.Extra = maps.Clone(s.Extra)
-	return &c
+	return c
 }
 
 // Clone returns a copy that shares nothing with m.
@@ -124,8 +126,10 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 	}
 	if m.ServiceStatus != nil {
 		c.ServiceStatus = make(map[SID]*ServiceStatus, len(m.ServiceStatus))
+		entries := make([]ServiceStatus, 0, len(m.ServiceStatus)) // one allocation for all
 		for sid, s := range m.ServiceStatus {
-			c.ServiceStatus[sid] = s.Clone()
+			entries = append(entries, s.copied())
+			c.ServiceStatus[sid] = &entries[len(entries)-1]
 		}
 	}
 	return &c

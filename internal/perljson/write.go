@@ -1,6 +1,8 @@
 package perljson
 
 import (
+	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -180,14 +182,22 @@ func (w *Writer) StringsAnd(key string, list []string, last json.RawMessage) {
 // Map writes an object with sorted keys. write writes each value.
 func Map[K ~string, V any](w *Writer, m map[K]V, write func(V)) {
 	type member struct {
+		head  uint64 // the first bytes of key, which mostly decide the order without a look at it
 		key   K
 		value V
 	}
 	members := make([]member, 0, len(m))
 	for key, value := range m {
-		members = append(members, member{key, value})
+		var head [8]byte
+		copy(head[:], key)
+		members = append(members, member{binary.BigEndian.Uint64(head[:]), key, value})
 	}
-	slices.SortFunc(members, func(a, b member) int { return strings.Compare(string(a.key), string(b.key)) })
+	slices.SortFunc(members, func(a, b member) int {
+		if a.head != b.head {
+			return cmp.Compare(a.head, b.head)
+		}
+		return strings.Compare(string(a.key), string(b.key))
+	})
 	w.enter('{', extra{})
 	for _, member := range members {
 		w.anyKey(valid(string(member.key)))
