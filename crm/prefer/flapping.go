@@ -6,7 +6,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// A node that was fenced Fences times within Window seconds is shaky for as long after the last time.
+// A node that was fenced Fences times within Window seconds is flapping for as long after the last time.
 const (
 	Fences = 3
 	Window = 3600
@@ -34,7 +34,7 @@ func Matters(f ha.Fenced, now ha.Epoch) bool {
 	return age >= -clockSlack && age < Window
 }
 
-// HeldUntil returns until when a node is shaky, 0 if it is not.
+// HeldUntil returns until when a node is flapping, 0 if it is not.
 func HeldUntil(f ha.Fenced, now ha.Epoch) ha.Epoch {
 	n := len(f.Times)
 	if n < Fences || !Matters(f, now) || f.Times[n-1]-f.Times[n-Fences] > Window {
