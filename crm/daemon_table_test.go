@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/truthtable"
 )
 
 // daemonFacts make each fact true that a round of the daemon depends on. All
@@ -62,18 +63,18 @@ func TestDaemonTable(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(daemonTableHead)
 	for _, s := range daemonStates {
-		var facts []fact
+		var facts []truthtable.Fact
 		for _, name := range s.facts {
-			facts = append(facts, fact{name, []string{"no", "yes"}})
+			facts = append(facts, truthtable.Fact{Name: name, Values: []string{"no", "yes"}})
 		}
 		runs := 0
-		rows := enumerate(facts, map[string]string{}, func(given map[string]string) string {
+		rows := truthtable.Enumerate(facts, map[string]string{}, func(given map[string]string) string {
 			runs++
 			return daemonOutcome(t, s.state, given)
 		})
-		require.Equal(t, combinations(facts), runs)
+		require.Equal(t, truthtable.Combinations(facts), runs)
 		fmt.Fprintf(&b, "## %s\n\n", s.state)
-		writeRows(&b, facts, "next state         what happens", rows)
+		truthtable.Write(&b, facts, "next state         what happens", rows)
 	}
 	golden.Golden(t, "testdata/daemon.golden", []byte(b.String()))
 }

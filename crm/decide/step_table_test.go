@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
+	"pveha/testbed/kit/truthtable"
 )
 
 // stepFacts are the facts that one step of a service depends on, apart from its
@@ -57,12 +58,12 @@ func TestStepTable(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(stepTableHead)
 	for _, s := range stepStates {
-		var facts []fact
+		var facts []truthtable.Fact
 		for _, name := range s.facts {
-			facts = append(facts, fact{name, stepFacts[name]})
+			facts = append(facts, truthtable.Fact{Name: name, Values: stepFacts[name]})
 		}
 		fmt.Fprintf(&b, "## %s\n\n", s.state)
-		writeRows(&b, facts, "what comes of it", enumerate(facts, map[string]string{}, func(given map[string]string) string {
+		truthtable.Write(&b, facts, "what comes of it", truthtable.Enumerate(facts, map[string]string{}, func(given map[string]string) string {
 			return stepOutcome(t, s.state, given)
 		}))
 	}

@@ -43,7 +43,7 @@ var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lr
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
-	"testbed/envtest", "testbed/nodes", "etcd/etcdtest",
+	"testbed/kit/truthtable", "testbed/envtest", "testbed/nodes", "etcd/etcdtest",
 }
 
 // deciding are the packages in which the master decides.
