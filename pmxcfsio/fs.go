@@ -64,8 +64,9 @@ type FS struct {
 
 	locks sync.Map // by name: *Lock
 
-	members parseCache[Members]
-	guests  parseCache[Guests]
+	versions parseCache[Versions]
+	members  parseCache[Members]
+	guests   parseCache[Guests]
 
 	domainHold   time.Duration // limit for holding a domain lock
 	pollInterval time.Duration // of watchers while the journal tells them of changes
@@ -101,7 +102,8 @@ func New(cfg Config) (*FS, error) {
 	cfg.MaxHanging = orDefault(cfg.MaxHanging, defaultMaxHanging)
 	f := &FS{
 		cfg: cfg, clock: cfg.Clock, looks: looks{absent: map[string]bool{}}, domainHold: DomainHold, pollInterval: journaledInterval,
-		members: parseCache[Members]{read: parseMembers}, guests: parseCache[Guests]{read: parseGuests},
+		versions: parseCache[Versions]{read: parseVersions},
+		members:  parseCache[Members]{read: parseMembers}, guests: parseCache[Guests]{read: parseGuests},
 	}
 	f.mount = newBounded(cfg)
 	return f, nil

@@ -57,9 +57,9 @@ const (
 	usageFile   = ".rrd"
 )
 
-// Versions returns the change counters.
+// Versions returns the change counters. Callers must not change them.
 func (f *FS) Versions(ctx context.Context) (Versions, error) {
-	return generated(ctx, f, versionFile, IPC.Versions, parseVersions)
+	return generated(ctx, f, versionFile, IPC.Versions, f.versions.parse)
 }
 
 // answerTime limits Answers. An LRM calls it 10 seconds after the last refresh of its lock,

@@ -150,7 +150,9 @@ func (s scene) history(call, how, then string) *History {
 		h.Watchdogs[name] = ha.DefaultTimeouts
 	}
 	add := func(at time.Duration, line string) {
-		if words := strings.Fields(strings.NewReplacer("NODE", node, "OTHER", other, "MASTER", s.shape.master).Replace(line)); len(words) > 0 {
+		line = strings.ReplaceAll(line, "NODE", node)
+		line = strings.ReplaceAll(line, "OTHER", other)
+		if words := strings.Fields(strings.ReplaceAll(line, "MASTER", s.shape.master)); len(words) > 0 {
 			h.Events = append(h.Events, Event{At: at, Verb: words[0], Args: words[1:]})
 		}
 	}
