@@ -41,8 +41,8 @@ var guardDamages = []damage{
 	},
 	{
 		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs",
-		rule: "A live migration ends the guard.",
-		edit: edit{crmGuard, " && next.Node == s.Node", ""},
+		rule: "The guard of its source does not follow a guest in a live migration.",
+		edit: edit{crmService, "guarded := s.status.Disarm == nil", "guarded := s.Guarded || s.status.Disarm == nil"},
 	},
 	{
 		name: "service that is elsewhere stays guarded", test: "./crm TestWhatEndsAGuard",
