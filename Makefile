@@ -54,13 +54,20 @@ demo: build ## simulate a failover; SEED=n and SCENARIO=path choose which
 # hangs: its usual ten minutes are too few for a package on a busy machine.
 SHORT := $(if $(FULL),,-short)
 
+# Compiler, linker and tests make much garbage and keep little.
+test race: export GOGC ?= 400
+
 .PHONY: test
 test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLAGS=-v shows each
 	$(GO) test -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 	$(GO) test -C etcd -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
-SEQUENTIAL := cfgparse.*|compat/.*|crm|crm/(clusterlog|feasible|fence|nodestate|outage|prefer|replay|retry|rules|usage.*)|fuzz|hactl/(doctor|story|whatif)|internal/(history|order)|lrm|lrm/health|node/(bridges|witness)|sim|sim/(demo|night)|testbed/(house|storm)
+SEQUENTIAL := cfgparse.* compat/.* fuzz packaging/handover sim sim/(demo|night) \
+	crm crm/(clusterlog|decide|feasible|fence|guard|nodestate|outage|placement|prefer|proof|rationale|replay|retry|rules|usage.*) \
+	lrm lrm/(action|census|health|healthcheck|migration|orders|protection|shutdown|startorder|status|stray|view) \
+	hactl/(doctor|story|whatif) node/(bridges|witness) testbed/(house|storm) testbed/kit/(corpus|golden|released|sample) \
+	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)
 
 .PHONY: race
 race: export CGO_ENABLED = 1
@@ -68,7 +75,7 @@ race: export CGO_ENABLED = 1
 race: export GORACE = atexit_sleep_ms=0
 race: ## the same under the race detector, where goroutines run; FULL=1 everywhere (needs gcc)
 	$(GO) test -trimpath -vet=off -race -timeout 60m $(SHORT) $(TESTFLAGS) \
-		$(if $(FULL),./...,$$($(GO) list ./... | grep -vxE 'pveha/($(SEQUENTIAL))'))
+		$(if $(FULL),./...,$$($(GO) list ./... | grep -vxE $(foreach name,$(SEQUENTIAL),-e 'pveha/$(name)')))
 	$(if $(FULL),$(GO) test -C etcd -trimpath -vet=off -race -timeout 60m $(TESTFLAGS) ./...)
 
 .PHONY: vm
@@ -136,9 +143,11 @@ real: build ## test fencing on such clusters with real corosync and pmxcfs; PMXC
 	$(GO) test -trimpath -c -tags e2e,real -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,90m) -test.parallel 64
 
+ARCHES ?= amd64 arm64
+
 .PHONY: deb
 deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>' is the contact for them
-	GO=$(GO) NFPM=$(NFPM) packaging/build.sh amd64 arm64
+	GO=$(GO) NFPM=$(NFPM) packaging/build.sh $(ARCHES)
 	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh amd64 $(if $(FULL),arm64)
 
 .PHONY: etcd-deb
