@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/hactl/accept"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/config"
 	"pveha/hactl/crmcommand"
@@ -25,7 +26,7 @@ var program = cmdline.Program{
 	Commands: slices.Concat(
 		config.Commands, crmcommand.Commands,
 		[]cmdline.Command{status.Command, explain.Command, diagnose.History, diagnose.Doctor, metrics.Command, simulate.Command, shutdown.Shutdown, shutdown.Start},
-		fencing.Commands, []cmdline.Command{diagnose.Lint, helpCommand}, policies.Commands(),
+		fencing.Commands, []cmdline.Command{diagnose.Lint, helpCommand}, policies.Commands(), accept.Commands,
 	),
 	Aliases: map[string]string{
 		"migrate":  "crm-command migrate",

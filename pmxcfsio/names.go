@@ -13,6 +13,7 @@ const (
 	FenceFile         = "ha/fence.cfg"
 	FenceOptionsFile  = "ha/fence-options.cfg" // the Perl stack does not have it
 	PoliciesFile      = "ha/go-policies.cfg"   // the same
+	RisksFile         = "ha/go-risks.cfg"      // the same
 	RollCallFile      = "ha/go-roll-call"      // the same
 	ManagerStatusFile = "ha/manager_status"
 	CommandsFile      = "ha/crm_commands"

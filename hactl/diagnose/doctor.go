@@ -13,7 +13,6 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
-	"pveha/hactl/whatif"
 )
 
 // Doctor is the command "doctor".
@@ -26,7 +25,7 @@ var Doctor = cmdline.Command{
 		subcmd.JSONOption,
 		{
 			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: checkCheck,
-			Help: "Leave out these checks, for risks that you accept.",
+			Help: "Leave out these checks in this call. 'risk accept' accepts one warning for good.",
 		},
 	},
 }
@@ -42,20 +41,7 @@ func checkCheck(name string) error {
 var doctorExits = map[doctor.Severity]int{doctor.Warning: 1, doctor.Critical: 2, doctor.Unknown: 3}
 
 func runDoctor(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
-	src := sources(q)
-	if q.Machine != nil {
-		src.Machine = q.Machine(ctx)
-	}
-	if q.Snapshot != nil {
-		src.Losses = func() ([]*whatif.Report, error) {
-			snapshot, err := q.TakeSnapshot(ctx)
-			if err != nil {
-				return nil, err
-			}
-			return snapshot.Each()
-		}
-	}
-	facts := doctor.Gather(ctx, src)
+	facts := q.ExamineAll(ctx)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -84,11 +70,14 @@ func printFindings(q *subcmd.Query, r *doctor.Report, all bool) {
 	if r.Result == doctor.Healthy {
 		out = q.Stdio.Out
 	}
+	if r.Result == doctor.Warning {
+		fmt.Fprintln(out, "To live with a warning: ha-manager risk accept CHECK [GUEST|NODE] --reason TEXT")
+	}
 	fmt.Fprintln(out, r.Summary(all))
 }
 
 func lint(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
-	facts := doctor.Gather(ctx, sources(q))
+	facts := doctor.Gather(ctx, q.Sources())
 	if len(facts.Unread) > 0 {
 		return facts.Unread[0].Err
 	}
@@ -108,12 +97,4 @@ var Lint = cmdline.Command{
 	Words: "lint", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(lint),
 	Help: "Check all files of the HA stack and list every problem with its file and line." +
 		" Exit status 1: there are problems.",
-}
-
-// sources returns where the facts about the files come from.
-func sources(q *subcmd.Query) doctor.Sources {
-	return doctor.Sources{
-		Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster,
-		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog,
-	}
 }

@@ -130,11 +130,11 @@ func startAlone(x *exam) {
 	switch split, _ := c.Split(); {
 	case c.Agreed() || x.fencing.StartAlone && split != "":
 	case x.fencing.StartAlone:
-		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone goes on after %d s, as the Perl stack does: %s", ha.LockLifetime, price).
-			do("Without the setting it waits for the other node, a fence device or 'ha-manager fence confirm'")
+		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone goes on after %d s, as the Perl stack does: %s."+
+			" Without the setting it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, price)
 	case (c.QDevice || split != "") && !c.WaitForAll():
-		x.say("a node that boots alone starts no guest until the other node is back, a fence device has switched that off, or you run 'ha-manager fence confirm'").
-			do(fmt.Sprintf("With 'start-alone: 1' in %s it goes on after %d s, as the Perl stack does, but then %s", path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, price))
+		x.say("a node that boots alone starts no guest until the other node is back, a fence device has switched that off, or you run 'ha-manager fence confirm'."+
+			" With 'start-alone: 1' in %s it goes on after %d s, as the Perl stack does, but then %s", path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, price)
 	}
 }
 

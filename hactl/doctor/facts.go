@@ -6,6 +6,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/risks"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
@@ -52,6 +53,7 @@ type Facts struct {
 	fenceErr   error
 	agents     map[string]description
 	review     fenceagent.Review
+	accepted   *risks.File
 
 	watchdog  watchdogFacts
 	local     localFacts

@@ -35,6 +35,8 @@ type Finding struct {
 	SIDs     []ha.SID `json:"resources,omitempty"`
 	Text     string   `json:"text"`   // what is wrong, and what it means
 	Advice   string   `json:"advice"` // what to do
+	// Accepted is the reason for which an administrator has accepted a warning, which makes it a note.
+	Accepted string `json:"accepted,omitempty"`
 
 	// many is the text before and after the list of resources, if several have this trouble.
 	many [2]string
@@ -68,6 +70,7 @@ func (f *Finding) of(sid ha.SID, before, after string) *Finding {
 // exam is one run of a check.
 type exam struct {
 	*Facts
+	check string
 	found []*Finding
 }
 
@@ -75,8 +78,12 @@ func (x *exam) say(format string, args ...any) *Finding { return x.at("", 0, for
 
 // at adds a finding about a file; line 0 is the whole file.
 func (x *exam) at(file string, line int, format string, args ...any) *Finding {
-	x.found = append(x.found, &Finding{File: path(file), Line: line, Text: fmt.Sprintf(format, args...)})
-	return x.found[len(x.found)-1]
+	found := &Finding{File: path(file), Line: line, Text: fmt.Sprintf(format, args...)}
+	if strings.HasPrefix(file, "/") { // each node has its own
+		found.on(x.Node)
+	}
+	x.found = append(x.found, found)
+	return found
 }
 
 // path returns the full path of a file. A relative one is in the cluster file system.
@@ -99,10 +106,11 @@ func (f *Facts) Run(command Command) []Finding {
 		if c.Needs&Resources != 0 && !f.hasResources() {
 			c.Severity = Note
 		}
-		x := &exam{Facts: f}
+		x := &exam{Facts: f, check: c.Name}
 		c.run(x)
 		for _, found := range x.found {
 			found.Check, found.Severity, found.Advice = c.Name, c.Severity, Here.Advice.Replace(cmp.Or(found.Advice, c.Advice))
+			f.accept(found)
 			if _, ok := order[found.File]; !ok {
 				order[found.File] = len(order)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/risks"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
@@ -153,6 +154,7 @@ func (g gatherer) configuration(ctx context.Context) {
 	f.fencing.FenceOptions = config(ctx, g, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions)
 	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, pmxcfsio.CorosyncFile))
 	f.Policies.File = config(ctx, g, pmxcfsio.PoliciesFile, hacfg.ParsePolicies)
+	f.accepted = risks.Parse(g.read(ctx, pmxcfsio.RisksFile))
 	for file, schema := range schemas {
 		f.trees[file], f.sections[file] = schema.Parse(f.files[file]), map[string]int{}
 		for _, section := range f.trees[file].Sections {

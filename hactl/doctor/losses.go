@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 
 	"pveha/hactl/whatif"
@@ -15,22 +16,22 @@ func (x *exam) loss(counts func(whatif.Problem) bool) {
 	for _, r := range x.losses {
 		lost := r.Failed[0]
 		var sids []ha.SID
-		var text, which string
+		why := map[ha.SID]string{}
 		for _, p := range r.Problems {
 			switch {
 			case !counts(p):
 			case p.SID == "":
 				x.say("if %s fails: %s", lost, p.Text).on(lost)
-			case sids == nil:
-				sids, text = append(sids, p.SID), p.Text
-			default:
-				if sids = append(sids, p.SID); p.Text != text {
-					which = " (" + string(sids[0]) + ", for one)"
-				}
+			case why[p.SID] == "":
+				sids, why[p.SID] = append(sids, p.SID), p.Text
 			}
 		}
-		if sids = slices.Compact(sids); sids != nil {
-			x.say("if %s fails: %s: %s%s", lost, whatif.SomeOf(sids), text, which).on(lost).about(sids)
+		for _, part := range x.byAcceptance(sids) {
+			text := why[part[0]]
+			if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid] != text }) {
+				text = fmt.Sprintf("for example, %s: %s", part[0], text)
+			}
+			x.say("if %s fails: %s: %s", lost, whatif.SomeOf(part), text).on(lost).about(part)
 		}
 	}
 }

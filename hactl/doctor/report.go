@@ -55,8 +55,8 @@ func sumUp(all []Finding) []Finding {
 		line int
 	}
 	type trouble struct {
-		check string
-		many  [2]string
+		check, accepted string
+		many            [2]string
 	}
 	explained, first, summed := map[place]bool{}, map[trouble]int{}, []Finding{}
 	for _, f := range all {
@@ -65,7 +65,7 @@ func sumUp(all []Finding) []Finding {
 		}
 	}
 	for _, f := range all {
-		key := trouble{f.Check, f.many}
+		key := trouble{f.Check, f.Accepted, f.many}
 		switch i, again := first[key]; {
 		case explained[place{f.File, f.Line}] && f.Check != misleadingLine:
 		case again && f.many != [2]string{}:
@@ -91,16 +91,23 @@ const maxLines = 5
 func (r *Report) Lines(all bool) (lines []string) {
 	total, shown := map[string]int{}, map[string]int{}
 	for _, f := range r.Findings {
-		total[f.Check]++
+		if f.Severity != Note {
+			total[f.Check]++
+		}
 	}
 	for _, f := range r.Findings {
 		text := strings.TrimSuffix(f.String(), ".") + "."
-		if f.Advice != "" {
+		if f.Accepted != "" {
+			text += " Accepted: " + f.Accepted
+		} else if f.Advice != "" {
 			text += " " + f.Advice + "."
+		}
+		if f.Severity == Note && !all {
+			continue
 		}
 		switch shown[f.Check]++; {
 		case all:
-		case f.Severity == Note || shown[f.Check] > maxLines:
+		case shown[f.Check] > maxLines:
 			continue
 		case shown[f.Check] == maxLines && total[f.Check] > maxLines:
 			text = fmt.Sprintf("%d more findings. --all shows them.", total[f.Check]-maxLines+1)
@@ -114,8 +121,11 @@ func (r *Report) Lines(all bool) (lines []string) {
 func (r *Report) Summary(all bool) string {
 	counts := map[Severity]int{}
 	var parts, notes []string
+	accepted := 0
 	for _, f := range r.Findings {
-		if counts[f.Severity]++; f.Severity == Note && !slices.Contains(notes, f.Check) {
+		if f.Accepted != "" {
+			accepted++
+		} else if counts[f.Severity]++; f.Severity == Note && !slices.Contains(notes, f.Check) {
 			notes = append(notes, f.Check)
 		}
 	}
@@ -127,6 +137,9 @@ func (r *Report) Summary(all bool) string {
 	text := strings.Join(parts, ", ")
 	if r.Result == Healthy {
 		text = fmt.Sprintf("%s: %s, %s", Healthy, count(r.Nodes, "node"), count(r.Resources, "HA resource"))
+	}
+	if accepted > 0 {
+		text += "; " + count(accepted, "accepted warning")
 	}
 	switch listed := "; notes (--all): " + strings.Join(notes, ", "); {
 	case all || notes == nil:

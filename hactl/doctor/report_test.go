@@ -214,7 +214,7 @@ func TestManyGuestsAreSummedUp(t *testing.T) {
 	require.Contains(t, lines[0], "critical service-error: /etc/pve/ha/manager_status: "+many+" are in error state")
 	require.Len(t, r.Findings[0].SIDs, 300)
 	for _, want := range []string{
-		many + " have no guest", many + " name group 'old'", "if node2 fails: " + many + ": its disk 1000 is local (vm:1000, for one)",
+		many + " have no guest", many + " name group 'old'", "if node2 fails: " + many + ": for example, vm:1000: its disk 1000 is local",
 		"warning misleading-line: 296 more findings. --all shows them.",
 	} {
 		require.Contains(t, strings.Join(lines, "\n"), want)

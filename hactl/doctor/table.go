@@ -174,6 +174,7 @@ var Checks = []Check{
 	{"fence-failed", Note, Doctor, 0, failedDevices, "a device failed when it was last used", ""},
 	{"fence-options-file", Warning, files, 0, syntax(pmxcfsio.FenceOptionsFile), "a line of fence-options.cfg is not understood", editLine},
 	{"datacenter-file", Warning, files, 0, syntax(pmxcfsio.DatacenterFile), "a line of datacenter.cfg is not understood", editLine},
+	{"risks-file", Warning, files, 0, acceptedRisks, "a line of go-risks.cfg is not understood, or its guest or node is gone", editLine},
 	{"old-node-setting", Warning, files, 0, oldNodeSettings, "a node is too old for a setting", "Upgrade the node, or remove the setting"},
 	{misleadingLine, Warning, files, 0, misleading, "a line [does something else than it says](#misleading-lines)", ""},
 	{"no-effect", Warning, Doctor, 0, noEffect, "balancing or options of devices are set, and cannot work", ""},

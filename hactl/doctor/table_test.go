@@ -72,6 +72,8 @@ func datacenter(text string) func(*world) { return file(pmxcfsio.DatacenterFile,
 
 func options(text string) func(*world) { return file(pmxcfsio.FenceOptionsFile, text) }
 
+func accepted(text string) func(*world) { return file(pmxcfsio.RisksFile, text) }
+
 // firstGuest is the configuration of vm:101, the only one that can be read, and mark is the mark in it.
 const firstGuest = "nodes/node1/qemu-server/101.conf"
 
@@ -211,6 +213,8 @@ var stories = []story{
 	{"policy-rests", both(policies("retry: again\n\tall"), func(w *world) { w.perl("node1"); w.manager.Proofs = nil }), policies("")},
 	{"fence-options-file", options("promise: 0"), options("promises: 0")},
 	{"datacenter-file", datacenter("max_worker: 8"), datacenter("max_workers: 8")},
+	{"risks-file", accepted("one-link node9 A lab."), accepted("one-link node1 A lab.")},
+	{"risks-file", accepted("replica vm:101 Known.\nquorum - Known.\none-lnk node1 A lab.\none-link node1\nno-guest vm:9 Gone."), accepted("")},
 	{"old-node-setting", both(resource("\tauto-rebalance 0"), func(w *world) { w.release["node3"] = "9.1.13" }), func(w *world) { w.release["node3"] = "9.1.14" }},
 	{"misleading-line", rule("\tnodes node1\n\tdisable 0"), rule("\tnodes node1\n\tdisable 1")},
 	{"no-effect", datacenter("crs: ha-auto-rebalance=1"), datacenter("crs: ha-auto-rebalance=1,ha=static")},

@@ -19,6 +19,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
+	"pveha/hactl/whatif"
 	"pveha/pmxcfsio"
 )
 
@@ -168,4 +169,30 @@ func (q *Query) User() string {
 // Examine returns the facts about the files alone.
 func (q *Query) Examine(ctx context.Context) *doctor.Facts {
 	return doctor.Gather(ctx, doctor.Sources{Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster})
+}
+
+// Sources returns where the facts about the files and this node's watchdog come from.
+func (q *Query) Sources() doctor.Sources {
+	return doctor.Sources{
+		Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster,
+		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog,
+	}
+}
+
+// ExamineAll returns all facts that "doctor" goes by.
+func (q *Query) ExamineAll(ctx context.Context) *doctor.Facts {
+	src := q.Sources()
+	if q.Machine != nil {
+		src.Machine = q.Machine(ctx)
+	}
+	if q.Snapshot != nil {
+		src.Losses = func() ([]*whatif.Report, error) {
+			snapshot, err := q.TakeSnapshot(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return snapshot.Each()
+		}
+	}
+	return doctor.Gather(ctx, src)
 }

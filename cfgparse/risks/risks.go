@@ -1,0 +1,105 @@
+// Package risks reads and edits go-risks.cfg: the warnings of "ha-manager doctor" that an administrator has
+// accepted. Each line has the name of a check, a resource or a node, and the reason:
+//
+//	cannot-start vm:100 Its disk is local on purpose.
+//
+// No daemon reads the file.
+package risks
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// NoSubject stands for the subject of a warning that names neither a resource nor a node.
+const NoSubject = "-"
+
+// Risk names the warning of a check about one subject.
+type Risk struct {
+	Check   string
+	Subject string // a resource, a node, or NoSubject
+}
+
+// Entry is a line that is neither empty nor a comment. It accepts its risk only if it has a reason.
+type Entry struct {
+	Risk
+	Reason string
+	Line   int // from 1
+}
+
+// File is the content of the file. An edit keeps all other lines as they are.
+type File struct {
+	lines   []string // with their ends
+	Entries []Entry
+	reasons map[Risk]string
+}
+
+// Parse reads the file. It takes a byte-order mark, the line ends of any system, and any white space between words.
+func Parse(raw []byte) *File {
+	f := &File{reasons: map[Risk]string{}}
+	for text := string(raw); text != ""; {
+		end := len(text)
+		if i := strings.IndexAny(text, "\r\n"); i >= 0 {
+			end = i + 1
+			if strings.HasPrefix(text[i:], "\r\n") {
+				end++
+			}
+		}
+		f.add(text[:end])
+		text = text[end:]
+	}
+	return f
+}
+
+func blank(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' }
+
+func (f *File) add(line string) {
+	f.lines = append(f.lines, line)
+	words := strings.FieldsFunc(line, blank)
+	if len(words) == 0 || words[0][0] == '#' {
+		return
+	}
+	e := Entry{Risk: Risk{Check: words[0]}, Line: len(f.lines)}
+	if len(words) > 1 {
+		e.Subject, e.Reason = words[1], strings.Join(words[2:], " ")
+	}
+	f.Entries = append(f.Entries, e)
+	if e.Reason != "" {
+		f.reasons[e.Risk] = e.Reason
+	}
+}
+
+// Reason returns why a risk is accepted, or "" if it is not.
+func (f *File) Reason(r Risk) string { return f.reasons[r] }
+
+// Without returns the text without the entries that are chosen.
+func (f *File) Without(chosen func(Risk) bool) []byte {
+	lines := slices.Clone(f.lines)
+	for _, e := range f.Entries {
+		if chosen(e.Risk) {
+			lines[e.Line-1] = ""
+		}
+	}
+	return []byte(strings.Join(lines, ""))
+}
+
+// With returns the text in which these risks are accepted for this reason, which becomes one line.
+func (f *File) With(accepted []Risk, reason string) []byte {
+	replaced := map[Risk]bool{}
+	for _, r := range accepted {
+		replaced[r] = true
+	}
+	text := f.Without(func(r Risk) bool { return replaced[r] })
+	if len(text) > 0 && text[len(text)-1] != '\n' {
+		text = append(text, '\n')
+	}
+	reason = Clean(reason)
+	for _, r := range accepted {
+		text = append(text, r.Check+" "+r.Subject+" "+reason+"\n"...)
+	}
+	return text
+}
+
+// Clean returns a reason as it is stored: its words, with one space between them.
+func Clean(reason string) string { return strings.Join(strings.FieldsFunc(reason, blank), " ") }

@@ -1,0 +1,62 @@
+package doctor
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/cfgparse/risks"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// alarms returns the findings of a check that are no notes.
+func (w *world) alarms(check string) []Finding {
+	return slices.DeleteFunc(w.report().Findings, func(f Finding) bool { return f.Check != check || f.Severity == Note })
+}
+
+func TestEveryWarningAndNothingWorseCanBeAccepted(t *testing.T) {
+	for _, s := range stories {
+		if s.check == "risks-file" || s.check == "policy-names" { // their harms are that file, and a guest that does not exist
+			continue
+		}
+		w := healthy(t)
+		s.harm(w)
+		before := w.alarms(s.check)
+		var all []risks.Risk
+		for _, f := range before {
+			all = append(all, f.Risks()...)
+		}
+		w.files[pmxcfsio.RisksFile] = string(risks.Parse(nil).With(all, "Known."))
+		if severities[s.check] == Warning {
+			require.Empty(t, w.alarms(s.check), s.check)
+			require.Empty(t, w.alarms("risks-file"), s.check)
+		} else {
+			require.Equal(t, before, w.alarms(s.check), s.check)
+		}
+	}
+}
+
+func TestAnAcceptedGuestDoesNotHideTheNext(t *testing.T) {
+	w := healthy(t)
+	w.files[pmxcfsio.RisksFile] = "cannot-start vm:102 Its disk is local.\n"
+	w.problems = []whatif.Problem{{Kind: whatif.CannotStart, SID: "vm:102", Text: "it lacks 'tank'"}}
+	require.Equal(t, "healthy: 3 nodes, 3 HA resources; 1 accepted warning", w.report().Summary(false))
+
+	w.problems = append(w.problems, whatif.Problem{Kind: whatif.CannotStart, SID: "vm:103", Text: "it lacks 'vmbr1'"})
+	left := w.alarms("cannot-start")
+	require.Len(t, left, 1)
+	require.Equal(t, []ha.SID{"vm:103"}, left[0].SIDs)
+	require.NotContains(t, left[0].Text, "tank")
+
+	w.files[pmxcfsio.RisksFile] = "cannot-start node2 It holds only test guests.\n"
+	require.Empty(t, w.alarms("cannot-start"))
+}
+
+func TestAWarningOfOneNodeIsNotAcceptedForAnother(t *testing.T) {
+	w := healthy(t)
+	w.settings, w.files[pmxcfsio.RisksFile] = "export WATCHDOG_MODULE=iTCO_wdt", "watchdog-file node2 Known.\nwatchdog-file - Known.\n"
+	require.Len(t, w.alarms("watchdog-file"), 1)
+}

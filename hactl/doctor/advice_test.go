@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// A deed is what an administrator does who reads an advice with these words. It gets the finding, and
+// the cure of its story for an advice that leaves the right value to the reader.
+type deed struct {
+	words string
+	do    func(w *world, f Finding, cure func(*world))
+}
+
+func does(step func(*world)) func(*world, Finding, func(*world)) {
+	return func(w *world, _ Finding, _ func(*world)) { step(w) }
+}
+
+func corrects(w *world, _ Finding, cure func(*world)) { cure(w) }
+
+// removesLine takes out the line that the finding names.
+func removesLine(w *world, f Finding, _ func(*world)) {
+	name := strings.TrimPrefix(f.File, Here.Root)
+	require.Positive(w.t, f.Line, f.Text)
+	w.files[name] = strings.Join(slices.Delete(strings.SplitAfter(w.files[name], "\n"), f.Line-1, f.Line), "")
+}
+
+// repairs stands for the repair to which a journal or a status leads: the daemons run again, and write.
+func repairs(w *world) {
+	sound := healthy(w.t)
+	w.manager, w.lrms, w.units, w.quorate, w.fails = sound.manager, sound.lrms, sound.units, true, sound.fails
+	w.output["corosync-cfgtool"] = sound.output["corosync-cfgtool"]
+	delete(w.files, pmxcfsio.ManagerStatusFile)
+	delete(w.files, pmxcfsio.LRMStatusFile("node2"))
+}
+
+// upgrades gives all nodes this release, and restarts their daemons.
+func upgrades(w *world) {
+	sound := healthy(w.t)
+	w.manager, w.lrms, w.release, w.output = sound.manager, sound.lrms, sound.release, sound.output
+	w.runs(crmDaemon, Programs+crmDaemon)
+	w.runs(lrmDaemon, Programs+lrmDaemon)
+}
+
+func reboots(w *world) {
+	w.runs(muxDaemon, Programs+muxDaemon)
+	w.armed.Driver, w.armed.NoPromise = "IPMI", ""
+}
+
+// addsVotes brings back the nodes, and gives one or two nodes what they lack.
+func addsVotes(w *world) {
+	if offline()(w); len(w.online) == 2 {
+		w.qdevice(2, "ffsplit")
+	} else if len(w.online) < 5 {
+		w.nodes(len(w.online)+2, "")
+	}
+}
+
+// deeds are tried in this order.
+var deeds = []deed{
+	{"Bring it back", does(offline())},
+	{"Bring the offline nodes back", does(offline())},
+	{"add a node or a QDevice|needs three nodes", does(addsVotes)},
+	{"fence confirm", does(func(w *world) { w.manager.Proofs.Waiting = nil })},
+	{"end that process", does(func(w *world) { delete(w.lrms["node3"].Guests, "vm:102") })},
+	{"node-maintenance disable|Wait until that is over", does(func(w *world) { w.lrms["node2"].Mode = ha.ModeActive })},
+	{"arm-ha", does(func(w *world) { w.manager.Disarm = nil })},
+	{"qm unlock|The wait ends with the timeout", does(func(w *world) { w.lrms["node2"].Waits = nil })},
+	{"--state disabled", does(state(ha.Started))},
+	{"corosync-qdevice", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
+	{"pvecm qdevice remove", does(nodes(3, ""))},
+	{"Remove 'start-alone'|remove 'delay'", does(options(""))},
+	{"A QDevice decides", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
+	{"ring1_addr|corosync-cmapctl", does(nodes(3, ""))},
+	{"Lower 'token'", does(token(3000))},
+	{"'ha-manager remove'", does(file(pmxcfsio.ResourcesFile, "vm: 101\n\nvm: 103\n"))},
+	{"disable one of the rules", does(func(w *world) { w.files[pmxcfsio.RulesFile] += "\tdisable\n" })},
+	{"Remove the line", removesLine},
+	{"Register the tag", does(datacenter("registered-tags: prod"))},
+	{"Give the list anew", does(func(w *world) { policies("retry: again\n\tservices vm:101@" + mark)(w) })},
+	{"give the command again", does(file(pmxcfsio.CommandsFile, ""))},
+	{"(?i)upgrade|pve-ha-switch go", does(upgrades)},
+	{"WATCHDOG_MODULE|next boot changes|It applies from the next boot|watchdog status'$", does(reboots)},
+	{"watchdog status' there", does(repairs)},
+	{"systemctl (start|enable|status)|journalctl|pvecm status|chronyc|corosync-cfgtool|Remove the cause|fence status' shows how far|explain vm", does(repairs)},
+	{"need no HA", does(share(50))},
+	{"comments that you do not need", does(resource(""))},
+	{"make room", does(func(w *world) { w.runFree = 1 << 30 })},
+	{"Ask on a complete node", does(func(w *world) { require.NoError(w.t, os.MkdirAll(w.root+"/run/systemd/system", 0o755)) })},
+	{"Correct|Take one of them out|Set its start order|'ha=static'|Raise one|Set 'fencing|They apply from|fence test|shows what would be proof", corrects},
+}
+
+// The losses of this world are made up, and no advice changes them. Package hactl follows theirs on real files.
+func aboutLosses(w *world) bool { return w.problems != nil }
+
+func TestWhoFollowsAnAdviceIsRidOfTheFinding(t *testing.T) {
+	used := map[string]bool{}
+	for _, s := range stories {
+		w := healthy(t)
+		if s.harm(w); aboutLosses(w) {
+			continue
+		}
+		before := w.report().Findings
+		all := w.facts().Run(Doctor | Lint | Switch)
+		f := all[slices.IndexFunc(all, func(f Finding) bool { return f.Check == s.check })]
+		if f.Advice == "" {
+			continue
+		}
+		i := slices.IndexFunc(deeds, func(d deed) bool { return regexp.MustCompile(d.words).MatchString(f.Advice) })
+		require.GreaterOrEqual(t, i, 0, "%s: no test follows %q", s.check, f.Advice)
+		deeds[i].do(w, f, s.cure)
+		used[deeds[i].words] = true
+
+		require.NotContains(t, w.found(), s.check, f.Advice)
+		for _, left := range w.report().Findings {
+			known := slices.ContainsFunc(before, func(b Finding) bool { return b.Check == left.Check })
+			require.True(t, known || left.Severity == Note, "%s: %q leads to %s: %s", s.check, f.Advice, left.Check, left.Text)
+		}
+	}
+	for _, d := range deeds {
+		require.True(t, used[d.words], "no advice says %q", d.words)
+	}
+}
