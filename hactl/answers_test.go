@@ -16,6 +16,7 @@ import (
 	"pveha/crm/pve"
 	"pveha/hactl"
 	"pveha/hactl/chronicle"
+	"pveha/hactl/doctor"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
@@ -37,6 +38,7 @@ type site struct {
 	usage   string
 	memory  map[string]map[string]string
 	record  string // folder of the history
+	machine func(context.Context) *doctor.Machine
 }
 
 var siteNodes = []string{"node1", "node2", "node3"}
@@ -107,12 +109,12 @@ type reachable struct{ subcmd.Cluster }
 
 func (reachable) Access(context.Context) error { return nil }
 
-// call returns the output as one line, after checking its width and the exit status.
-func (s *site) call(exit int, words string) string {
-	s.t.Helper()
+// run returns the output and the exit status.
+func (s *site) run(words string) (string, int) {
 	cfg, clock, _ := s.answers().Config(s.t)
 	env := live.New(live.Config{FS: cfg.Files, Node: "node1", Root: true, Clock: clock})
 	env.Cluster, env.Editor = reachable{env.Cluster}, nil // a write would panic
+	env.Watchdog, env.Machine = nil, s.machine
 	env.History = &chronicle.Machine{Node: "node1", Dir: s.record, Clock: clock}
 	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) {
 		master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
@@ -122,11 +124,18 @@ func (s *site) call(exit int, words string) string {
 	}
 	var out strings.Builder
 	got := hactl.Run(context.Background(), env, hactl.Stdio{Out: &out, Err: &out}, strings.Fields(words))
-	require.Equal(s.t, exit, got, "%s\n%s", words, out.String())
-	for line := range strings.Lines(out.String()) {
+	return out.String(), got
+}
+
+// call returns the output as one line, after checking its width and the exit status.
+func (s *site) call(exit int, words string) string {
+	s.t.Helper()
+	out, got := s.run(words)
+	require.Equal(s.t, exit, got, "%s\n%s", words, out)
+	for line := range strings.Lines(out) {
 		require.True(s.t, exit == 255 || strings.HasSuffix(words, "--json") || utf8.RuneCountInString(line) <= 81, "too wide: %s", line)
 	}
-	return strings.Join(strings.Fields(out.String()), " ")
+	return strings.Join(strings.Fields(out), " ")
 }
 
 func (s *site) says(exit int, words string, texts ...string) {
@@ -142,17 +151,17 @@ const failNode3 = "simulate --fail node3"
 func TestSimulateCountsWhatIsDownOrUnprotected(t *testing.T) {
 	s := newSite(t)
 	entry := s.service("vm:100", "node3", "scsi0: ceph:a")
-	s.says(0, failNode3, "all would have settled after 108 s", "vm:100 node3 node1 started")
+	s.says(0, failNode3, "the recovery would be over after 108 s", "vm:100 node3 node1 started")
 	s.says(0, "simulate --each", "node1: survived, with nothing to recover", "node3: survived, with 1 recovered after 108 s", "would survive the loss of any one node")
 
 	s.guest("ct:200", "node3", "")
-	s.says(0, failNode3, "ct:200: not under HA: down with node3")
+	s.says(0, failNode3, "ct:200: not an HA resource: it goes down with node3")
 
 	entry.Guarded = false
-	s.says(1, failNode3, "vm:100 node3 nowhere", "vm:100: waits for 'ha-manager fence confirm node3': it is not guarded")
+	s.says(1, failNode3, "vm:100 node3 nowhere", "vm:100: waits for 'ha-manager fence confirm node3': it may run without an active watchdog")
 	s.says(1, "simulate --each", "node3: NOT survived", "would not survive the loss of node3.")
 	s.files["datacenter.cfg"], s.files["ha/fence.cfg"] = "fencing: hardware\n", "device bmc fence_absent lanplus=1\nconnect bmc node=node3 ip=192.0.2.3\n"
-	s.says(1, failNode3, "fenced by promise", "vm:100 node3 nowhere")
+	s.says(1, failNode3, "fenced after 106 s, when its watchdog has reset it", "vm:100 node3 nowhere")
 
 	entry.State, entry.Running = ha.Error, false
 	s.says(1, failNode3, "Down already - vm:100: in state error", "vm:100 node3 node3 error")
@@ -164,8 +173,8 @@ func TestSimulateCountsWhatIsDownOrUnprotected(t *testing.T) {
 
 	entry.State, entry.Guarded, s.lrms["node3"].Mode = ha.Fence, true, ha.ModeActive
 	s.offline, s.status.NodeStatus["node3"] = "node3", ha.NodeFence
-	s.says(1, "simulate --fail node2", "there would be no quorum", "1 of the 2 votes", "vm:100: lost already with node3")
-	s.says(1, "simulate --maintenance node2", "vm:100 node3 node1 started", "vm:100: lost already with node3")
+	s.says(1, "simulate --fail node2", "there would be no quorum", "1 of the 2 votes", "vm:100: down already, since node3 has failed")
+	s.says(1, "simulate --maintenance node2", "vm:100 node3 node1 started", "vm:100: down already, since node3 has failed")
 	require.NotContains(t, s.call(1, "simulate --each"), "node3: ", "it cannot fail again")
 }
 
@@ -177,7 +186,7 @@ func TestSimulateKnowsThatNobodyWouldAct(t *testing.T) {
 
 	s.status.Timestamp += 600
 	s.lrms["node3"].Timestamp -= 600
-	s.says(1, "simulate --maintenance node3", "vm:100: cannot move: the LRM of node3 is silent")
+	s.says(1, "simulate --maintenance node3", "vm:100: cannot move: the LRM of node3 does not write its status")
 
 	s.lrms["node3"].Timestamp += 600
 	s.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}
@@ -204,16 +213,16 @@ func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
 		says         string
 	}{
 		{"scsi0: thin:a", failNode3, 1, "vm:100 node3 node1 error Problems - vm:100: cannot start on node1: its disk on storage 'thin' is local"},
-		{"scsi0: thin:a", "simulate --maintenance node3", 0, "vm:100 node3 node1 started"},
+		{"scsi0: thin:a", "simulate --maintenance node3", 0, "vm:100 node3 node2 started"}, // the job to node1 cannot run
 		{"scsi0: tank:a", failNode3, 0, "vm:100: on node1 it starts from its replica"},
 		{"scsi0: nas:a", failNode3, 0, "vm:100 node3 node2 started"},
 		{"scsi0: nas:a", "simulate --maintenance node3", 0, "vm:100 node3 node2 started"},
 		{"net0: virtio,bridge=vmbr1", failNode3, 0, "vm:100 node3 node2 started"},
 		{"scsi0: tank:a", "rules add node-affinity go --resources vm:100 --nodes node2 --dry-run", 0, "vm:100: is not moved to node2: it is replicated, but not to there"},
 		{"hostpci0: 0000:01:00.0", failNode3, 0, "vm:100: might not start on node1: hostpci0"},
-		{"hostpci0: 0000:01:00.0", "simulate --each", 0, "but not all is known"},
+		{"hostpci0: 0000:01:00.0", "simulate --each", 0, "Not checked: whether vm:100 would start."},
 		{"hostpci0: 0000:01:00.0", "simulate --maintenance node3", 1, "it cannot migrate while it runs"},
-		{"memory: 20480", "simulate --each", 1, "the guests on node1 would have 20.0 GiB of memory, and the node has 16.0 GiB"},
+		{"memory: 20480", "simulate --each", 1, "node1 would need 20.0 GiB of memory, and has 16.0 GiB"},
 		{"", "simulate --reboot node3", 1, "vm:100: stopped until node3 is back, by the shutdown policy 'conditional'"},
 		{"", "simulate --reboot node2", 0, "no problem is known"},
 		{"scsi0: nas:a", "explain vm:100", 0, "node1: online, allowed, CANNOT start, score 0 - storage 'nas' is not enabled there - node2: online, allowed, can start"},
@@ -242,7 +251,7 @@ func TestDryRun(t *testing.T) {
 	s.service("vm:102", "node3", "")
 	s.guest("vm:103", "node1", "")
 	s.says(0, "rules add node-affinity go --resources vm:100 --nodes node3 --dry-run", "Nothing was changed", "vm:100 node1 node3 started")
-	s.says(1, "rules add node-affinity go --resources vm:100 --nodes node3 --strict --dry-run", "vm:100: if node3 then failed: no node may have it")
+	s.says(1, "rules add node-affinity go --resources vm:100 --nodes node3 --strict --dry-run", "vm:100: if node3 then failed: cannot be recovered: no other node is allowed")
 	s.says(1, "rules add node-affinity go --resources vm:101 --nodes node1 --dry-run", "vm:101: cannot move to node1")
 	s.says(0, "set vm:100 --state stopped --dry-run", "vm:100 node1 node1 stopped")
 	s.says(0, "set vm:100 --comment text --dry-run", "No resource would move")

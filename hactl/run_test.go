@@ -151,7 +151,7 @@ func TestSimulate(t *testing.T) {
 	s := snapshot{failed: &failed, report: &whatif.Report{
 		Event: whatif.Failure, Failed: []string{"node1", "node2"}, Quorate: true, Seconds: 190,
 		Problems: []whatif.Problem{
-			{Kind: whatif.NoNode, SID: "vm:101", Text: "no node may have it (node3: rule r1 allows node2 alone)"},
+			{Kind: whatif.NoNode, SID: "vm:101", Text: "cannot be recovered: no other node is allowed (node3: rule r1 allows node2 alone)"},
 			{Kind: whatif.Down, SID: "vm:102", Text: "in state error"},
 			{Kind: whatif.Outside, SID: "ct:1", Text: "not under HA"},
 			{Kind: whatif.Outside, SID: "ct:2", Text: "not under HA"},
@@ -160,7 +160,7 @@ func TestSimulate(t *testing.T) {
 			{SID: "vm:100", From: "node1", To: "node3", State: ha.Started},
 			{SID: "vm:101", From: "node2", State: ha.Recovery, Lost: true, Blocked: []string{"node3: rule r1 allows node2 alone"}},
 		},
-		Nodes: []whatif.NodeLoad{{Node: "node3", Guests: 3, MemBefore: 1 << 30, MemAfter: 9 << 30, MemSize: 8 << 30, CPUBefore: 1, CPUAfter: 3}},
+		Nodes: []whatif.NodeLoad{{Node: "node3", Guests: 3, MemBefore: 1 << 30, MemAfter: 9 << 30, MemSize: 8 << 30, UsedBefore: 1 << 30, UsedAfter: 5 << 30, CPUBefore: 1, CPUAfter: 3}},
 	}}
 	a := ask(s, "simulate", "--fail", "node2,node1", "--fail=node2")
 	require.Equal(t, subcmd.ExitProblem, a.exit, a.stderr)

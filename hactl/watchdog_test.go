@@ -118,7 +118,7 @@ func TestLintOfTheWatchdog(t *testing.T) {
 	out := m.call("lint").stdout
 	require.Contains(t, out, wdconfig.File+":1: the line is ignored")
 	require.Contains(t, out, wdconfig.File+":2: WATCHDOG_PROFILE is ignored")
-	require.Contains(t, out, "promises nothing: a drill did not reset it")
+	require.Contains(t, out, "to reset this node in time: a drill did not reset it")
 	dog.resultsErr = errors.New("damaged")
 	require.Contains(t, m.call("lint").stdout, drill.DefaultFiles.Record+": damaged")
 }

@@ -1,6 +1,7 @@
 // Package feasible answers whether a guest can run on a node, and why not: by its storage,
 // devices, networks and CPUs. It goes by the files and the status of pmxcfs, and knows nothing of
-// rules or load. The answer is yes, no or unknown, and what is not understood is unknown.
+// rules or load. The answer is yes, no or unknown. Only a rule of [Refusals] gives a no, and what is
+// not understood is unknown.
 package feasible
 
 import (
@@ -63,6 +64,11 @@ type Reason struct {
 	// Text is a clause that names neither guest nor node, so that many can share it. "It" is the
 	// guest, "there" the node.
 	Text string `json:"text"`
+	// Rule is the name of the [Refusal] of a [No].
+	Rule string `json:"rule,omitempty"`
+	// Risk marks an [Unknown] that the files speak against. The master does not go by it, and a prediction
+	// does not call the guest safe.
+	Risk bool `json:"risk,omitempty"`
 }
 
 // Why returns the texts of the reasons that decide.
@@ -92,24 +98,42 @@ type check struct {
 	*Cluster
 	Question
 	guest     *config
+	values    map[string]string // the settings with which it would run there
 	reasons   []Reason
 	noReplica bool
 	// inactive has the storages that are enabled, and not known to be active.
 	inactive []string
+	// replicated is made by [check.replicates].
+	replicated map[string]bool
 }
 
 // Ask answers a question. If To is From, the guest has what is local to that node.
 func (c *Cluster) Ask(q Question) Answer {
+	k := c.check(q)
+	if k.guest.err != nil {
+		k.doubt(Setting, "its configuration cannot be read: %v", k.guest.err)
+		return k.answer()
+	}
+	k.settings()
+	k.processor()
+	if k.moves() {
+		k.transfer()
+	}
+	return k.answer()
+}
+
+func (c *Cluster) check(q Question) *check {
 	k := &check{Cluster: c, Question: q, guest: c.config(q.SID, q.From)}
 	if q.Way == Migration && !k.isVM() {
 		k.Way = Relocation
 	}
-	if k.guest.err != nil {
-		k.say(Unknown, Setting, "its configuration cannot be read: %v", k.guest.err)
-	} else {
-		k.settings()
-		k.processor()
+	if k.values = k.guest.next; k.live() {
+		k.values = k.guest.current
 	}
+	return k
+}
+
+func (k *check) answer() Answer {
 	slices.SortStableFunc(k.reasons, func(a, b Reason) int { return cmp.Compare(worstFirst[a.Verdict], worstFirst[b.Verdict]) })
 	if len(k.reasons) == 0 {
 		return Answer{Verdict: Yes, NoReplica: k.noReplica}
@@ -122,7 +146,7 @@ func (c *Cluster) Load(sid ha.SID, node string) { c.config(sid, node) }
 
 // Lock returns the lock in the configuration of a guest, such as "backup"; "" if there is none
 // or the file cannot be read.
-func (c *Cluster) Lock(sid ha.SID, node string) string { return c.config(sid, node).values["lock"] }
+func (c *Cluster) Lock(sid ha.SID, node string) string { return c.config(sid, node).current["lock"] }
 
 func (k *check) isVM() bool { return k.SID.Type() == "vm" }
 
@@ -131,15 +155,28 @@ func (k *check) atHome() bool { return k.From == k.To }
 // moves reports whether the API moves the guest, and not the master alone.
 func (k *check) moves() bool { return k.Way != Recovery && !k.atHome() }
 
-func (k *check) say(v Verdict, subject Subject, format string, args ...any) {
-	if r := (Reason{v, subject, fmt.Sprintf(format, args...)}); !slices.Contains(k.reasons, r) {
+// live reports whether the guest moves while it runs.
+func (k *check) live() bool { return k.Way == Migration && !k.atHome() }
+
+func (k *check) add(r Reason) {
+	if !slices.Contains(k.reasons, r) {
 		k.reasons = append(k.reasons, r)
 	}
+}
+
+// doubt notes something that the files do not tell.
+func (k *check) doubt(subject Subject, format string, args ...any) {
+	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...)})
+}
+
+// risk notes something that they speak against, without a certain refusal.
+func (k *check) risk(subject Subject, format string, args ...any) {
+	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...), Risk: true})
 }
 
 // local notes something that only the guest's own node is known to have.
 func (k *check) local(subject Subject, format string, args ...any) {
 	if !k.atHome() {
-		k.say(Unknown, subject, format, args...)
+		k.doubt(subject, format, args...)
 	}
 }

@@ -2,7 +2,6 @@ package feasible
 
 import (
 	"fmt"
-	"strconv"
 
 	"pveha/internal/ha"
 )
@@ -15,24 +14,18 @@ const guestStatus = 2
 // Unrest returns why a guest is not known to be stopped and left alone, "" if it is. That takes a
 // recent report of pvestatd from after a given time, and a configuration on the node without a lock.
 func (c *Cluster) Unrest(sid ha.SID, node string, since ha.Epoch) string {
-	sent := c.sent(guestRow, sid.Name())
+	row, sent := c.row(guestRow, sid.Name())
 	if sent <= since || !c.isRecent(sent) {
 		return "pvestatd has not reported that its guest is stopped"
 	}
-	for _, key := range guestRow.keys {
-		row := c.rows()[key+sid.Name()]
-		if len(row) <= guestRow.time {
-			continue
-		}
-		if time, _ := strconv.ParseInt(row[guestRow.time], 10, 64); ha.Epoch(time) == sent && row[guestStatus] != "stopped" {
-			return fmt.Sprintf("pvestatd reports its guest as %.40q", row[guestStatus])
-		}
+	if row[guestStatus] != "stopped" {
+		return fmt.Sprintf("pvestatd reports its guest as %.40q", row[guestStatus])
 	}
 	switch g := c.config(sid, node); {
 	case g.err != nil:
 		return fmt.Sprintf("the configuration of its guest cannot be read: %v", g.err)
-	case g.values["lock"] != "":
-		return fmt.Sprintf("its guest is locked (%.40s)", g.values["lock"])
+	case g.current["lock"] != "":
+		return fmt.Sprintf("its guest is locked (%.40s)", g.current["lock"])
 	}
 	return ""
 }

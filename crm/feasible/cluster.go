@@ -1,6 +1,7 @@
 package feasible
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -26,21 +27,30 @@ type Source interface {
 // be kept for long. It is for one goroutine.
 type Cluster struct {
 	src     Source
-	files   map[string]sectionFile
+	read    func(name string) ([]byte, error)
+	files   map[string]*sectionFile
 	configs map[ha.SID]*config
 	hosts   map[string]*host
 	rows    func() map[string][]string
-	jobs    func() map[string][]section // of replication, by guest
+	passes  func() map[string]ha.Epoch
+	jobs    func() map[string][]*section // of replication, by guest
 	sdn     func() (runningSDN, error)
 }
 
 // New returns a Cluster that has read nothing yet.
 func New(src Source) *Cluster {
-	c := &Cluster{src: src, files: map[string]sectionFile{}, configs: map[ha.SID]*config{}, hosts: map[string]*host{}}
+	c := ofFiles(src.Read)
+	c.src, c.passes = src, sync.OnceValue(c.readPasses)
 	c.rows = sync.OnceValue(func() map[string][]string {
 		rows, _ := src.UsageRows() // without them, no storage is known to be active
 		return rows
 	})
+	return c
+}
+
+// ofFiles returns a Cluster that knows only files.
+func ofFiles(read func(name string) ([]byte, error)) *Cluster {
+	c := &Cluster{read: read, files: map[string]*sectionFile{}, configs: map[ha.SID]*config{}, hosts: map[string]*host{}}
 	c.jobs, c.sdn = sync.OnceValue(c.readJobs), sync.OnceValues(c.readSDN)
 	return c
 }
@@ -52,8 +62,10 @@ type host struct {
 	flags   []string // of its CPU, sorted
 	bridges []string
 	zones   map[string]struct{ Status string }
-	// reported is when pvestatd last sent the node's line of usage data. It is zero unless that is
-	// recent, and there is a line for any storage of the node: "local" always has one.
+	noKVM   bool   // it has published flags for emulation, and none for KVM
+	release string // of Proxmox VE: "9.2"
+	// reported is the time of pvestatd's last pass over the storages, of which "local" is always active. It
+	// is zero unless the node's own line of usage data is recent.
 	reported ha.Epoch
 }
 
@@ -63,9 +75,17 @@ func (c *Cluster) host(node string) *host {
 	}
 	published := func(key string) []byte {
 		value, _ := c.src.Published(node, key)
-		return value
+		return bytes.TrimRight(value, "\x00")
 	}
-	h := &host{flags: slices.Sorted(strings.FieldsSeq(string(published("cpuflags-kvm")))), reported: c.reported(node)}
+	h := &host{flags: slices.Sorted(strings.FieldsSeq(string(published("cpuflags-kvm"))))}
+	h.noKVM = len(h.flags) == 0 && len(published("cpuflags-tcg")) > 0
+	if _, sent := c.row(nodeRow, node); c.isRecent(sent) {
+		h.reported = c.passes()[node]
+	}
+	var version struct{ Release string }
+	if json.Unmarshal(published("version-info"), &version) == nil {
+		h.release = version.Release
+	}
 	var info struct {
 		CPUs json.Number // Perl may write it as a string
 		Arch string      `json:"host-arch"`
@@ -104,29 +124,37 @@ var (
 	storageRow = rowKind{[2]string{"pve-storage-9.0/", "pve2-storage/"}, 0}
 )
 
-// sent returns when a line was last sent, 0 if there is none.
-func (c *Cluster) sent(kind rowKind, name string) (last ha.Epoch) {
+// row returns the newest line of a name, and when it was sent: 0 if there is none.
+func (c *Cluster) row(kind rowKind, name string) (newest []string, sent ha.Epoch) {
 	for _, key := range kind.keys {
-		if row := c.rows()[key+name]; len(row) > kind.time {
-			time, _ := strconv.ParseInt(row[kind.time], 10, 64)
-			last = max(last, ha.Epoch(time))
+		if row := c.rows()[key+name]; ha.Epoch(column(row, kind.time)) > sent {
+			newest, sent = row, ha.Epoch(column(row, kind.time))
 		}
 	}
-	return last
+	return newest, sent
 }
 
-func (c *Cluster) reported(node string) ha.Epoch {
-	sent := c.sent(nodeRow, node)
-	if !c.isRecent(sent) {
+// column returns a number of a line, 0 if it has none there.
+func column(row []string, i int) uint64 {
+	if i >= len(row) {
 		return 0
 	}
-	for _, key := range storageRow.keys {
-		prefix := key + node + "/"
-		for name := range c.rows() {
-			if strings.HasPrefix(name, prefix) {
-				return sent
+	n, _ := strconv.ParseUint(row[i], 10, 62)
+	return n
+}
+
+// readPasses returns, by node, when pvestatd began the last pass over its storages that it has reported. All
+// lines of a pass have that time, which is long ago if a storage was slow to answer (pve-manager,
+// Service/pvestatd.pm update_storage_status).
+func (c *Cluster) readPasses() map[string]ha.Epoch {
+	passes := map[string]ha.Epoch{}
+	for key, row := range c.rows() {
+		for _, prefix := range storageRow.keys {
+			if name, isStorage := strings.CutPrefix(key, prefix); isStorage {
+				node, _, _ := strings.Cut(name, "/")
+				passes[node] = max(passes[node], ha.Epoch(column(row, storageRow.time)))
 			}
 		}
 	}
-	return 0
+	return passes
 }

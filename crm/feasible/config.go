@@ -1,6 +1,7 @@
 package feasible
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -11,14 +12,27 @@ import (
 	"pveha/internal/ha"
 )
 
-// config is the configuration of a guest as its next start sees it: with the pending changes, and
-// without snapshots.
+// config is the configuration of a guest.
 type config struct {
-	values map[string]string
-	keys   []string // sorted
-	odd    int      // the first line that is no setting; 0: none
-	err    error
+	file    string
+	current map[string]string // what it runs with
+	next    map[string]string // with the pending changes, which a start applies
+	lines   []setting         // of all sections that describe the guest
+	odd     []int             // the lines outside of snapshots that are no setting
+	err     error
 }
+
+// setting is a line of it.
+type setting struct {
+	key, value string
+	line       int
+	snapshot   string // "" in the main section and among the pending changes
+}
+
+// name returns the key without its number.
+func (s setting) name() string { return nameOf(s.key) }
+
+func nameOf(key string) string { return strings.TrimRight(key, "0123456789") }
 
 var errNoFile = errors.New("there is none")
 
@@ -29,41 +43,49 @@ func (c *Cluster) config(sid ha.SID, node string) *config {
 	name, err := guest.ConfigName(sid, node)
 	var raw []byte
 	if err == nil {
-		raw, err = c.src.Read(name)
+		raw, err = c.read(name)
 	}
 	if err == nil && raw == nil {
 		err = errNoFile
 	}
 	g := parseConfig(string(raw))
-	g.err, c.configs[sid] = err, g
+	g.file, g.err, c.configs[sid] = name, err, g
 	return g
 }
 
 func parseConfig(text string) *config {
-	g := &config{values: map[string]string{}}
-	counts := true
+	g := &config{current: map[string]string{}}
+	g.next = g.current
+	snapshot, pending := "", false
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		key, value, isSetting := strings.Cut(line, ":")
+		if strings.HasPrefix(line, "lxc.") { // also written with "="
+			key, value, isSetting = "lxc.*", line, true
+		}
+		value = strings.TrimSpace(value)
 		switch {
-		case strings.HasPrefix(line, "["):
-			counts = strings.EqualFold(line, "[pending]") || strings.EqualFold(line, "[pve:pending]")
-		case !counts, line == "", strings.HasPrefix(line, "#"):
-		case strings.HasPrefix(line, "lxc."): // also written with "="
-			g.values["lxc.*"] = line
-		case !isSetting || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > 'z' }):
-			if g.odd == 0 {
-				g.odd = i + 1
+		case strings.EqualFold(line, "[pending]"), strings.EqualFold(line, "[pve:pending]"):
+			if snapshot = ""; !pending {
+				g.next, pending = maps.Clone(g.current), true
 			}
-		case key == "delete":
+		case strings.HasPrefix(line, "["):
+			snapshot = cmp.Or(strings.Trim(line, "[]"), line)
+		case line == "", strings.HasPrefix(line, "#"), strings.HasPrefix(strings.ToLower(snapshot), "special:"):
+		case !isSetting || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > 'z' }):
+			if snapshot == "" {
+				g.odd = append(g.odd, i+1)
+			}
+		case key == "delete" && snapshot == "":
 			for _, name := range cfgparse.SplitList(value) {
-				delete(g.values, strings.TrimPrefix(name, "!"))
+				delete(g.next, strings.TrimPrefix(name, "!"))
 			}
 		default:
-			g.values[key] = strings.TrimSpace(value)
+			if g.lines = append(g.lines, setting{key, value, i + 1, snapshot}); snapshot == "" {
+				g.next[key] = value
+			}
 		}
 	}
-	g.keys = slices.Sorted(maps.Keys(g.values))
 	return g
 }
 
@@ -73,16 +95,20 @@ type need func(k *check, key, value string)
 // needs are by the type of the guest, and by the name of the setting without its number.
 var needs = map[string]map[string]need{
 	"vm": {
-		"ide": (*check).drive, "sata": (*check).drive, "scsi": (*check).drive, "virtio": (*check).drive, "cdrom": (*check).drive,
-		"efidisk": (*check).drive, "tpmstate": (*check).drive, "vmstate": (*check).drive, "unused": (*check).unused,
-		"hookscript": (*check).snippet, "cicustom": (*check).snippet, "net": (*check).network,
+		"hookscript": (*check).hookScript, "cicustom": (*check).snippets, "net": (*check).network,
 		"hostpci": (*check).pci, "usb": (*check).usb, "virtiofs": (*check).directory, "serial": (*check).port, "parallel": (*check).port,
 	},
-	"ct": {
-		"rootfs": (*check).mount, "mp": (*check).mount, "unused": (*check).unused, "hookscript": (*check).snippet,
-		"net": (*check).network, "dev": (*check).deviceNode,
-	},
+	"ct": {"hookscript": (*check).hookScript, "net": (*check).network, "dev": (*check).deviceNode},
 }
+
+// volumeKeys are the settings that name a volume.
+var volumeKeys = map[string][]string{
+	"vm": strings.Fields("cdrom efidisk ide sata scsi tpmstate unused virtio vmstate"),
+	"ct": strings.Fields("mp rootfs unused"),
+}
+
+// opaque are the settings of which no file tells whether a node can serve them.
+var opaque = strings.Fields("affinity amd-sev args hugepages intel-tdx ivshmem lxc.*")
 
 // portable are the settings that need nothing of a node, or that [check.processor] looks at.
 var portable = map[string][]string{
@@ -95,17 +121,25 @@ var portable = map[string][]string{
 		nameserver onboot ostype parent protection searchdomain snaptime startup swap tags template timezone tty unprivileged`),
 }
 
-// settings checks every line of the guest's configuration.
+// settings checks every setting with which the guest would run.
 func (k *check) settings() {
-	if k.guest.odd != 0 {
-		k.say(Unknown, Setting, "line %d of its configuration is not understood", k.guest.odd)
+	if odd := k.guest.odd; odd != nil {
+		k.doubt(Setting, "line %d of its configuration is not understood", odd[0])
 	}
-	for _, key := range k.guest.keys {
-		name := strings.TrimRight(key, "0123456789")
-		if need := needs[k.SID.Type()][name]; need != nil {
-			need(k, key, k.guest.values[key])
-		} else if !slices.Contains(portable[k.SID.Type()], name) || strings.Contains(k.guest.values[key], "hostnodes=") {
+	kind := k.SID.Type()
+	for _, key := range slices.Sorted(maps.Keys(k.values)) {
+		switch name, value := nameOf(key), k.values[key]; {
+		case slices.Contains(volumeKeys[kind], name):
+			k.attached(volumeOf(setting{key: key, value: value}))
+		case needs[kind][name] != nil:
+			needs[kind][name](k, key, value)
+		case !slices.Contains(portable[kind], name), strings.Contains(value, "hostnodes="):
 			k.local(Setting, "its setting '%s' may need something of the node", key)
 		}
 	}
+}
+
+// isKnown reports whether the name of a setting is one of Proxmox VE 9.2.
+func isKnown(kind, name string) bool {
+	return needs[kind][name] != nil || slices.Contains(volumeKeys[kind], name) || slices.Contains(portable[kind], name) || slices.Contains(opaque, name)
 }

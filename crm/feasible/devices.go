@@ -1,19 +1,23 @@
 package feasible
 
 import (
+	"iter"
+	"maps"
 	"slices"
 	"strings"
+
+	"pveha/internal/ha"
 )
 
 // pci checks a PCI device of a VM.
 func (k *check) pci(key, value string) {
 	p := parts(value, "host")
-	if p["mapping"] == "" {
-		k.raw(key, p["host"])
+	if p["mapping"] != "" {
+		k.mapped(key, "pci", p["mapping"])
 		return
 	}
-	if m := k.mapped("pci", p["mapping"]); !m.flag("live-migration-capable") {
-		k.notLive(key)
+	if k.raw(key, p["host"]); k.live() {
+		k.refuse(pciLive, key)
 	}
 }
 
@@ -21,8 +25,7 @@ func (k *check) pci(key, value string) {
 func (k *check) usb(key, value string) {
 	switch p := parts(value, "host"); {
 	case p["mapping"] != "":
-		k.mapped("usb", p["mapping"])
-		k.notLive(key)
+		k.mapped(key, "usb", p["mapping"])
 	case !strings.EqualFold(p["host"], "spice"):
 		k.raw(key, p["host"])
 	}
@@ -30,8 +33,7 @@ func (k *check) usb(key, value string) {
 
 // directory checks a folder that is passed to a VM.
 func (k *check) directory(key, value string) {
-	k.mapped("directory", parts(value, "dirid")["dirid"])
-	k.notLive(key)
+	k.mapped(key, "directory", parts(value, "dirid")["dirid"])
 }
 
 // port checks a serial or parallel port of a VM.
@@ -44,29 +46,81 @@ func (k *check) port(key, value string) {
 // deviceNode checks a device of a container.
 func (k *check) deviceNode(key, value string) { k.raw(key, parts(value, "path")["path"]) }
 
-// raw checks a device that is named by its address. On another node that may be another device.
+// raw checks a device that is named by its address. On another node that may be another device. HA migrates
+// with "force", so qemu-server lets it pass. That holds while the VM runs too: QemuMigrate.pm prepare asks for
+// $self->{running}, which is set only after it.
 func (k *check) raw(key, address string) {
 	k.local(Device, "%s (%s) is a device of its own node, without a mapping", key, address)
-	k.notLive(key)
 }
 
-func (k *check) notLive(key string) {
-	if k.Way == Migration && k.moves() {
-		k.say(No, Device, "it cannot migrate while it runs, because of %s", key)
+func mappingFile(kind string) string { return "mapping/" + kind + ".cfg" }
+
+// entries returns the paths that a mapping has on a node, one for each device.
+func (s *section) entries(node string) (paths []string) {
+	for _, entry := range s.values["map"] {
+		if p := parts(entry); p["node"] == node {
+			paths = append(paths, p["path"])
+		}
+	}
+	return paths
+}
+
+// mapped checks that the node has an entry in a mapping.
+func (k *check) mapped(key, kind, name string) {
+	f := k.file(mappingFile(kind))
+	switch m := f.byID[name]; {
+	case !k.known(Device, f, m, name):
+	case m == nil:
+		k.refuse(mappingMissing, kind, name)
+	case m.entries(k.To) == nil:
+		k.refuse(mappingElsewhere, kind, name)
+	case k.live() && (kind != "pci" || !m.flag("live-migration-capable")):
+		k.refuse(mappedLive, key)
 	}
 }
 
-// mapped checks that the node has an entry in a mapping. Whether the device is free is known only there.
-func (k *check) mapped(kind, name string) section {
-	file := k.file("mapping/" + kind + ".cfg")
-	m, exists := file.byID[name]
-	switch {
-	case file.doubt != nil:
-		k.say(Unknown, Device, "%v", file.doubt)
-	case !exists:
-		k.say(No, Device, "the %s mapping '%s' does not exist", kind, name)
-	case !slices.ContainsFunc(m.values["map"], func(entry string) bool { return parts(entry)["node"] == k.To }):
-		k.say(No, Device, "the %s mapping '%s' has no entry there", kind, name)
+// Free answers whether the VMs that run on a node leave a VM the devices of its PCI mappings. running has
+// those VMs, each with the node from which its configuration is read. It is used only for a VM with such
+// devices. The master does not ask this, as it would have to read every guest.
+func (c *Cluster) Free(q Question, running iter.Seq2[ha.SID, string]) Answer {
+	k := c.check(q)
+	wanted := map[string]int{}
+	for _, p := range pciDevices(k.values) {
+		if m := c.file(mappingFile("pci")).byID[p["mapping"]]; m != nil && m.odd == 0 && !m.flag("mdev") && p["mdev"] == "" {
+			wanted[m.id]++
+		}
 	}
-	return m
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		paths := c.file(mappingFile("pci")).byID[name].entries(q.To)
+		var holders []ha.SID
+		for sid, node := range running {
+			for _, p := range pciDevices(c.config(sid, node).current) {
+				if sid != q.SID && p["mdev"] == "" && (p["mapping"] == name || slices.ContainsFunc(paths, sameDevice(p["host"]))) {
+					holders = append(holders, sid)
+				}
+			}
+		}
+		if holders != nil && len(holders)+wanted[name] > len(paths) {
+			slices.Sort(holders)
+			k.refuse(pciTaken, name, ha.Some(slices.Compact(holders), 3))
+		}
+	}
+	return k.answer()
+}
+
+func pciDevices(values map[string]string) (devices []map[string]string) {
+	for key, value := range values {
+		if nameOf(key) == "hostpci" {
+			devices = append(devices, parts(value, "host"))
+		}
+	}
+	return devices
+}
+
+// sameDevice compares PCI addresses, which may lack the domain, and without a function mean all.
+func sameDevice(address string) func(path string) bool {
+	short := func(text string) string { return strings.TrimPrefix(text, "0000:") + "." }
+	return func(path string) bool {
+		return address != "" && path != "" && (strings.HasPrefix(short(path), short(address)) || strings.HasPrefix(short(address), short(path)))
+	}
 }

@@ -151,8 +151,8 @@ func TestSettings(t *testing.T) {
 			{"efidisk0: san:vm-100-disk-1,efitype=4m", "y yn yn yn", "storage 'portal' is not enabled there"},
 			{"tpmstate0: old:vm-100-disk-2,version=v2.0", "n nn nn nn", "storage 'old' is disabled"},
 			{"sata0: gone:vm-100-disk-2", "n nn nn nn", "storage 'gone' does not exist"},
-			{"scsi0: isos:100/vm-100-disk-0.raw", "n nn nn nn", "storage 'isos' may not hold images"},
-			{"scsi0: plugin:vm-100-disk-0", "y uu yy yy", "storage 'plugin' is of type 'acme'"},
+			{"scsi0: isos:100/vm-100-disk-0.raw", "n nn nn nn", "storage 'isos' does not allow the content 'images'"},
+			{"scsi0: plugin:vm-100-disk-0", "y uu uu uu", "storage 'plugin' is of type 'acme'"},
 			{"scsi0: marked:vm-100-disk-0", "y yy yy yy", ""},
 			{"scsi1: /dev/disk/by-id/wwn-0x5000,shared=1", "y yy yy yy", ""},
 			{"scsi1: /dev/sdb", "y uu nn nn", "/dev/sdb of scsi1 is a path of its own node"},
@@ -164,7 +164,10 @@ func TestSettings(t *testing.T) {
 			{"unused0: tank:vm-100-disk-9", "y yy yn yn", "storage 'tank' is not enabled there"},
 			{"vmstate: local-lvm:vm-100-state-suspend", "y nn yy yy", "has no replica"},
 			{"hookscript: local:snippets/hook.pl", "y uu uu uu", "may be missing there"},
-			{"cicustom: user=isos:snippets/a.yml,meta=old:snippets/b.yml", "n nn nn nn", "storage 'old' is disabled"},
+			{"hookscript: old:snippets/hook.pl", "u uu uu uu", "its hook script may be missing: storage 'old' is disabled"},
+			{"ide0: ceph:vm-100-cloudinit\ncicustom: user=isos:snippets/a.yml,meta=old:snippets/b.yml", "n nn nn yy", "storage 'old' is disabled"},
+			{"cicustom: meta=old:snippets/b.yml", "y yy yy yy", ""},
+			{"ide2: ceph:iso/setup.iso,media=cdrom\nide3: tank:iso/setup.iso,media=cdrom", "n nn nn nn", "storage 'tank' does not allow the content 'iso'"},
 			{"scsi0: size=1G", "u uu uu uu", "its setting 'scsi0' is not understood"},
 
 			{"hostpci0: mapping=gpu,pcie=1", "y yn yn nn", "the pci mapping 'gpu' has no entry there"},
@@ -172,9 +175,11 @@ func TestSettings(t *testing.T) {
 			{"hostpci0: mapping=none", "n nn nn nn", "the pci mapping 'none' does not exist"},
 			{"hostpci1: 0000:01:00.0,pcie=1", "y uu uu nn", "hostpci1 (0000:01:00.0) is a device of its own node"},
 			{"usb0: mapping=dongle", "y nn nn nn", "the usb mapping 'dongle' has no entry there"},
-			{"usb0: host=046d:c52b", "y uu uu nn", "usb0 (046d:c52b)"},
+			{"usb0: host=046d:c52b", "y uu uu uu", "usb0 (046d:c52b)"},
 			{"usb0: spice\nusb1: host=spice,usb3=1\nserial0: socket", "y yy yy yy", ""},
-			{"serial0: /dev/ttyS0", "y uu uu nn", "serial0 (/dev/ttyS0)"},
+			{"serial0: /dev/ttyS0", "y uu uu uu", "serial0 (/dev/ttyS0)"},
+			{"parallel0: /dev/parport0", "y uu uu uu", "parallel0 (/dev/parport0)"},
+			{"usb1: 1-2.3,usb3=1", "y uu uu uu", "usb1 (1-2.3)"},
 			{"virtiofs0: share,cache=auto", "y yn yn nn", "the directory mapping 'share' has no entry there"},
 
 			{"net0: virtio=BC:24:11:00:00:01,bridge=vmbr1,tag=5", "y yn yn yn", "there is no bridge 'vmbr1'"},
@@ -194,9 +199,14 @@ func TestSettings(t *testing.T) {
 			{"numa0: cpus=0-3,hostnodes=1", "y uu uu uu", "its setting 'numa0'"},
 			{"teleport0: on", "y uu uu uu", "its setting 'teleport0'"},
 			{"#scsi0: gone:a\n\nwhat is this", "u uu uu uu", "line 3 of its configuration is not understood"},
-			{"usb0: mapping=dongle\n\n[PENDING]\ndelete: !usb0\n", "y yy yy yy", ""},
-			{"net0: virtio,bridge=vmbr0\n[special:cloudinit]\nscsi0: gone:a\n[Pending]\nnet0: virtio,bridge=vmbr1", "y yn yn yn", "bridge 'vmbr1'"},
-			{"cores: 1\n\n[before]\nscsi0: gone:a\nvmstate: gone:b", "y yy yy yy", ""},
+			{"usb0: mapping=dongle\n\n[PENDING]\ndelete: !usb0\n", "y yy yy nn", "the usb mapping 'dongle' has no entry there"},
+			{"net0: virtio,bridge=vmbr0\n[special:cloudinit]\nscsi0: gone:a\n[Pending]\nnet0: virtio,bridge=vmbr1", "y yn yn yy", "bridge 'vmbr1'"},
+			{"cores: 1\n\n[before]\nscsi0: gone:a\nvmstate: gone:b", "y yy nn nn", "storage 'gone' does not exist"},
+			{"scsi0: ceph:vm-100-disk-0\n\n[before]\nscsi0: ceph:vm-100-disk-0\nvmstate: ceph:vm-100-state-before", "y yy yy yy", ""},
+			{"scsi0: tank:vm-100-disk-0\n\n[before]\nscsi0: tank:vm-100-disk-0", "y yn yn yn", "it starts from its replica"},
+			{"scsi0: local:100/vm-100-disk-0.qcow2\n\n[before]\nscsi0: local:100/vm-100-disk-0.qcow2", "y nn yy nn", "has no replica"},
+			{"scsi0: ceph:base-900-disk-0/vm-100-disk-0", "y yy yy yy", ""},
+			{"scsi0: tank:vm-100-disk-0\nunused0: local-lvm:vm-100-disk-1", "y un nn nn", "the replication job 100-0 cannot run, as unused0 is on the local storage"},
 			{"scsi0: tank:vm-100-disk-0\r\nnet0: virtio,bridge=vmbr0\r\n", "y yn yn yn", "it starts from its replica"},
 		},
 		"ct:100": {
@@ -204,6 +214,8 @@ func TestSettings(t *testing.T) {
 			{"rootfs: local-lvm:vm-100-disk-0,size=8G", "y nn yy yy", "has no replica"},
 			{"mp0: mp=/data,volume=tank:subvol-100-disk-1", "y yn yn yn", "it starts from its replica"},
 			{"mp1: /mnt/media,mp=/media,shared=1", "y yy yy yy", ""},
+			{"rootfs: tank:subvol-100-disk-0\nmp1: /mnt/media,mp=/media,shared=1", "y un nn nn", "mp1 is the path /mnt/media, and lacks replicate=0"},
+			{"rootfs: tank:subvol-100-disk-0\nmp1: /mnt/media,mp=/media,shared=1,replicate=0", "y yn yn yn", "it starts from its replica"},
 			{"mp2: /dev/sdb1,mp=/raw", "y uu nn nn", "/dev/sdb1 of mp2"},
 			{"mp2: /dev/sdb1,mp=/raw\n[pve:pending]\ndelete: mp2", "y yy yy yy", ""},
 			{"dev0: /dev/dri/renderD128,gid=104", "y uu uu uu", "dev0 (/dev/dri/renderD128)"},
@@ -211,12 +223,16 @@ func TestSettings(t *testing.T) {
 		},
 	} {
 		for _, row := range rows {
-			first := lab().ask(sid, row[0], "node1", feasible.Recovery)
+			c := lab()
+			if !strings.Contains(row[0], "tank:") { // a job could not run
+				delete(c.files, "replication.cfg")
+			}
+			first := c.ask(sid, row[0], "node1", feasible.Recovery)
 			got, said := string(first.Verdict[0]), first.Why()
 			for _, way := range []feasible.Way{feasible.Recovery, feasible.Relocation, feasible.Migration} {
 				got += " "
 				for _, node := range []string{"node2", "node3"} {
-					a := lab().ask(sid, row[0], node, way)
+					a := c.ask(sid, row[0], node, way)
 					got, said = got+string(a.Verdict[0]), append(said, a.Why()...)
 				}
 			}
@@ -230,6 +246,10 @@ func TestWhatTheClusterSays(t *testing.T) {
 	const disk, replicated, bridged = "scsi0: ceph:vm-100-disk-0", "scsi0: tank:vm-100-disk-0", "net0: virtio,bridge="
 	const silent = "unknown: pvestatd does not report there which storage is active"
 	file := func(name, text string) func(*cluster) { return func(c *cluster) { c.files[name] = text } }
+	withoutKVM := func(c *cluster) { c.published["node2/cpuflags-kvm"], c.published["node2/cpuflags-tcg"] = "", "sse2" }
+	upgrading := func(c *cluster) {
+		c.published["node1/version-info"], c.published["node2/version-info"] = `{"release":"9.1"}`, `{"release":"9.0"}`
+	}
 	for name, test := range map[string]struct {
 		config string
 		change func(*cluster)
@@ -253,17 +273,50 @@ func TestWhatTheClusterSays(t *testing.T) {
 		}, silent},
 		"storage.cfg cannot be read": {disk, file("storage.cfg", unreadable), "unknown: storage.cfg cannot be read: timeout"},
 		"Windows line ends": {
-			disk, file("storage.cfg", strings.ReplaceAll(storages, "\n", "\r\n")), "unknown: line 6 of storage.cfg is not understood",
+			disk, file("storage.cfg", strings.ReplaceAll(storages, "\n", "\r\n")), "unknown: Proxmox VE does not see the section 'ceph' in line 21 of storage.cfg",
 		},
-		"a byte-order mark":      {disk, file("storage.cfg", "\ufeff"+storages), "unknown: line 1 of storage.cfg is not understood"},
-		"no line end at the end": {disk, file("storage.cfg", "rbd: ceph\n  nodes node1"), "no: storage 'ceph' is not enabled there"},
-		"local without a file":   {"ide0: local:vm-100-cloudinit", file("storage.cfg", ""), "yes"},
+		"a byte-order mark": {
+			disk, file("storage.cfg", "\ufeffrbd: ceph\n"), "unknown: Proxmox VE does not see the section 'ceph' in line 1 of storage.cfg",
+		},
+		"which spares the other sections": {disk, file("storage.cfg", "\ufeff"+storages), "yes"},
+		"as a bad section does": {
+			disk, file("storage.cfg", "nfs isos\n\tcontent iso\n\nrbd: ceph\n\tnodes node1\n"), "no: storage 'ceph' is not enabled there",
+		},
+		"a bad header of its own":  {disk, file("storage.cfg", "rbd ceph\n"), "unknown: line 1 of storage.cfg is not understood"},
+		"a bad line of its own":    {disk, file("storage.cfg", "rbd: ceph\n\tdisable yes\n\tnodes node1\n"), "unknown: line 2 of storage.cfg is not understood"},
+		"the first of a key twice": {disk, file("storage.cfg", "rbd: ceph\n\tnodes node2\n\tnodes node1\n"), "yes"},
+		"not the last":             {disk, file("storage.cfg", "rbd: ceph\n\tnodes node1\n\tnodes node2\n"), "no: storage 'ceph' is not enabled there"},
+		"a content type of 9.3":    {disk, file("storage.cfg", "rbd: ceph\n\tcontent vm-vol\n"), "yes"},
+		"one for containers":       {disk, file("storage.cfg", "rbd: ceph\n\tcontent ct-vol,vm-state\n"), "no: storage 'ceph' does not allow the content 'images'"},
+		"a storage type of 9.3":    {disk, file("storage.cfg", "nvmeof: ceph\n"), "yes"},
+		"a later content type": {
+			disk, file("storage.cfg", "rbd: ceph\n\tcontent vm-disk\n"), "unknown: storage 'ceph' has the content type 'vm-disk', which is not known",
+		},
+		"storages that were slow to answer": {disk, func(c *cluster) {
+			for key, row := range c.rows {
+				if strings.HasPrefix(key, "pve-storage") {
+					row[0] = ago(250)
+				}
+			}
+		}, "yes"},
+		"a local that is marked as shared": {
+			"scsi0: local:100/vm-100-disk-0.raw", file("storage.cfg", "dir: local\n\tshared 1\n"),
+			"unknown: storage 'local' is marked as shared, but /var/lib/vz is a directory of each node",
+		},
+		"a node without KVM": {"", withoutKVM, "unknown: it needs KVM, and that node reports CPU flags only for emulation"},
+		"a VM without it":    {"kvm: 0", withoutKVM, "yes"},
+		"a machine version in a rolling upgrade": {
+			"machine: pc-q35-10.1", upgrading, "unknown: that node has Proxmox VE 9.0, whose QEMU may be too old for its machine version",
+		},
+		"a machine without a version": {"machine: q35", upgrading, "yes"},
+		"no line end at the end":      {disk, file("storage.cfg", "rbd: ceph\n  nodes node1"), "no: storage 'ceph' is not enabled there"},
+		"local without a file":        {"ide0: local:vm-100-cloudinit", file("storage.cfg", ""), "yes"},
 		"a job of another guest": {
 			replicated, file("replication.cfg", "local: 1000-0\n\ttarget node2\n"), "no: its disk on storage 'tank' is local, and has no replica there",
 		},
 		"a disabled job": {
 			replicated, file("replication.cfg", "local: 100-0\n\ttarget node2\n\tdisable 1\n"),
-			"unknown: its replication to there is switched off: the replica is old or missing",
+			"unknown: its replica there is old or missing: the replication job 100-0 is disabled",
 		},
 		"a job that removes the replica": {
 			replicated, file("replication.cfg", "local: 100-0\n\ttarget node2\n\tremove_job full\n"),
@@ -335,6 +388,7 @@ func FuzzAsk(f *testing.F) {
 			for _, way := range []feasible.Way{feasible.Recovery, feasible.Migration} {
 				a := c.ask(sid, config, "node2", way)
 				require.True(t, a.Verdict == feasible.Yes || len(a.Why()) > 0)
+				require.True(t, a.Verdict != feasible.No || a.Reasons[0].Rule != "", "only a rule of the table gives a no")
 			}
 		}
 	})

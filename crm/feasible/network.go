@@ -22,7 +22,7 @@ type runningSDN struct {
 }
 
 func (c *Cluster) readSDN() (sdn runningSDN, err error) {
-	raw, err := c.src.Read(sdnFile)
+	raw, err := c.read(sdnFile)
 	if err == nil && len(bytes.TrimSpace(raw)) > 0 {
 		err = json.Unmarshal(raw, &sdn)
 	}
@@ -43,9 +43,9 @@ func (k *check) network(_, value string) {
 	nodes, h := sdn.Zones.IDs[vnet.Zone].Nodes, k.host(k.To)
 	switch {
 	case isVnet && nodes != nil && nodes[k.To] == nil:
-		k.say(No, Network, "zone '%s' of vnet '%s' does not include that node", vnet.Zone, name)
+		k.refuse(zoneElsewhere, vnet.Zone, name)
 	case h.bridges != nil && !slices.Contains(h.bridges, name):
-		k.say(No, Network, "there is no bridge '%s'", name)
+		k.refuse(bridgeMissing, name)
 	case err != nil:
 		k.local(Network, "%v", err)
 	case h.bridges != nil, isVnet && h.zones[vnet.Zone].Status == "available":

@@ -2,9 +2,12 @@ package feasible
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"pveha/internal/release"
 )
 
 // commonModels are the types of CPU that every server since about 2010 can run.
@@ -14,22 +17,23 @@ var commonModels = strings.Fields("kvm32 kvm64 qemu32 qemu64 x86-64-v2 x86-64-v2
 func (k *check) processor() {
 	from, to := k.host(k.From), k.host(k.To)
 	if from.cpus > 0 && to.cpus > 0 && from.arch != to.arch {
-		k.say(Unknown, CPU, "that node has another architecture")
+		k.doubt(CPU, "that node has another architecture")
 	}
 	if !k.isVM() {
 		return
 	}
-	values := k.guest.values
+	k.emulator(from, to)
+	values := k.values
 	sockets, err1 := strconv.ParseUint(cmp.Or(values["sockets"], values["smp"], "1"), 10, 16)
 	cores, err2 := strconv.ParseUint(cmp.Or(values["cores"], "1"), 10, 16)
 	switch cpus := int(sockets) * int(cores); {
 	case err1 != nil || err2 != nil:
-		k.say(Unknown, CPU, "the number of its CPUs is not understood")
+		k.doubt(CPU, "the number of its CPUs is not understood")
 	case cpus <= 1:
 	case to.cpus == 0:
 		k.local(CPU, "that node has not published the number of its CPUs")
 	case cpus > to.cpus:
-		k.say(No, CPU, "it has %d CPUs, and that node only %d", cpus, to.cpus)
+		k.refuse(tooManyCPUs, cpus, to.cpus)
 	}
 
 	// Which flags a type needs is known only to QEMU. A node with all flags of the old one will do.
@@ -40,6 +44,21 @@ func (k *check) processor() {
 		return
 	}
 	k.local(CPU, "its CPU type '%s' may need a flag that the CPU there lacks", model)
+}
+
+// pinnedMachine matches a machine type with a version of QEMU, such as pc-q35-9.2+pve1.
+var pinnedMachine = regexp.MustCompile(`-\d+\.\d+`)
+
+// emulator checks what a VM needs of QEMU. No node publishes the version of that, or whether it has KVM. Flags
+// for KVM are also missing if the question for them has failed (qemu-server, query_supported_cpu_flags).
+func (k *check) emulator(from, to *host) {
+	if to.noKVM && k.values["kvm"] != "0" && k.values["arch"] == "" && !k.atHome() {
+		k.risk(CPU, "it needs KVM, and that node reports CPU flags only for emulation")
+	}
+	older := to.release != "" && from.release != "" && !release.AtLeast(to.release+".0", from.release+".0")
+	if older && (k.live() || pinnedMachine.MatchString(k.values["machine"])) {
+		k.doubt(CPU, "that node has Proxmox VE %s, whose QEMU may be too old for its machine version", to.release)
+	}
 }
 
 // hasFlagsOf reports whether the CPU of a node is known to have all flags of another.

@@ -12,6 +12,16 @@ func (c *CRM) Advisor() feasible.Advisor { return feasible.NewHurried(c) }
 // Published returns what a node has published under a key.
 func (c *CRM) Published(node, key string) ([]byte, error) { return c.Files.KV(c.Context(), node, key) }
 
+// Addresses returns the address with which each node has joined the cluster, as far as that is known.
+func (c *CRM) Addresses() map[string]string {
+	members, _ := c.Files.Members(c.Context())
+	addresses := map[string]string{}
+	for name, m := range members.Nodes {
+		addresses[name] = m.IP
+	}
+	return addresses
+}
+
 // UsageRows returns the usage data by key.
 func (c *loadReader) UsageRows() (map[string][]string, error) {
 	rows, err := c.usageRows()

@@ -85,6 +85,13 @@ var deeds = []deed{
 	{"disable one of the rules", does(func(w *world) { w.files[pmxcfsio.RulesFile] += "\tdisable\n" })},
 	{"Remove the line", removesLine},
 	{"Register the tag", does(datacenter("registered-tags: prod"))},
+	{"pvesr schedule-now", does(synced(0))},
+	{"Restore the file", does(restoreImage)},
+	{"Correct a typing error", corrects},
+	{"doctor' there too", does(func(w *world) {
+		w.node = "node2"
+		w.write(replicationState, `{"102":{"local/node3":{"last_sync":1795296500}}}`)
+	})},
 	{"Give the list anew", does(func(w *world) { policies("retry: again\n\tservices vm:101@" + mark)(w) })},
 	{"give the command again", does(file(pmxcfsio.CommandsFile, ""))},
 	{"(?i)upgrade|pve-ha-switch go", does(upgrades)},
@@ -94,8 +101,8 @@ var deeds = []deed{
 	{"need no HA", does(share(50))},
 	{"comments that you do not need", does(resource(""))},
 	{"make room", does(func(w *world) { w.runFree = 1 << 30 })},
-	{"Ask on a complete node", does(func(w *world) { require.NoError(w.t, os.MkdirAll(w.root+"/run/systemd/system", 0o755)) })},
-	{"Correct|Take one of them out|Set its start order|'ha=static'|Raise one|Set 'fencing|They apply from|fence test|shows what would be proof", corrects},
+	{"on a node that has it", does(func(w *world) { require.NoError(w.t, os.MkdirAll(w.root+"/run/systemd/system", 0o755)) })},
+	{"Correct|Take one of them out|Set its start order|'ha=static'|Raise one|Set 'fencing|They apply from|fence test|shows how each node", corrects},
 }
 
 // The losses of this world are made up, and no advice changes them. Package hactl follows theirs on real files.

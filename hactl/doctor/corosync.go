@@ -15,7 +15,7 @@ func quorum(x *exam) {
 	case x.QuorumErr != nil:
 		x.say("cannot ask for quorum: %v", x.QuorumErr).on(x.Node)
 	case !x.Quorate:
-		x.say("this node has no quorum: it can change nothing, is reset if it runs HA guests, and knows only old news of the others").on(x.Node)
+		x.say("this node has no quorum: it can change nothing, is reset if it runs HA guests, and its view of the others is out of date").on(x.Node)
 	}
 }
 

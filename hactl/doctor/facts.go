@@ -57,7 +57,8 @@ type Facts struct {
 
 	watchdog  watchdogFacts
 	local     localFacts
-	losses    []*whatif.Report
+	needs     guestFacts
+	losses    []*whatif.Report // see [Predict]
 	lossesErr error
 }
 

@@ -55,8 +55,10 @@ type Sources struct {
 	Settings func() (wdconfig.Settings, error)
 	Watchdog Watchdog
 	Machine  *Machine
-	// Losses tells what the loss of each node would bring: [whatif.Snapshot.Each].
+	// Losses tells what the loss and the maintenance of each node would bring: [Predict].
 	Losses func() ([]*whatif.Report, error)
+	// Guests says to read the configuration of every HA guest, and the files of Proxmox VE that it names.
+	Guests bool
 }
 
 // Gather reads the facts.
@@ -88,6 +90,9 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	if src.Machine != nil {
 		f.local = src.Machine.gather(f.fencing.Corosync)
 		src.Machine.gatherUnits(f)
+	}
+	if src.Guests {
+		g.guests(ctx)
 	}
 	if src.Losses != nil && f.Quorate && f.hasResources() {
 		f.losses, f.lossesErr = src.Losses()

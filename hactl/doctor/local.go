@@ -60,7 +60,7 @@ func unreadable(x *exam) {
 
 func unknown(x *exam) {
 	for _, u := range x.local.unanswered {
-		if !errors.Is(u.err, errMissing) {
+		if !u.expected() {
 			x.say("it is not known %s: %v", u.what, u.err)
 		}
 	}
@@ -71,8 +71,16 @@ func unknown(x *exam) {
 
 func notChecked(x *exam) {
 	for _, u := range x.local.unanswered {
-		if errors.Is(u.err, errMissing) {
-			x.say("it is not known %s: %v", u.what, u.err)
+		if u.expected() {
+			found := x.say(notKnown+"%s: %v", u.what, u.err)
+			if errors.Is(u.err, errElsewhere) {
+				found.do("Run 'ha-manager doctor' there too")
+			}
 		}
 	}
+}
+
+// expected reports whether this node cannot have the answer.
+func (u unanswered) expected() bool {
+	return errors.Is(u.err, errMissing) || errors.Is(u.err, errElsewhere)
 }

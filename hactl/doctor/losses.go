@@ -4,34 +4,80 @@ import (
 	"fmt"
 	"slices"
 
+	"pveha/crm/nodestate"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 )
 
-// The checks of what the loss of each node would bring.
+// The checks of what the loss and the maintenance of each node would bring.
 
-// loss reports, for the loss of each node, the problems that it would bring. All services are in
-// one finding, with the reason of the first.
+// Predictor is a *[whatif.Snapshot].
+type Predictor interface {
+	Each() ([]*whatif.Report, error)
+	Maintain(node string) (*whatif.Report, error)
+}
+
+// Predict returns a report on the loss of each node that is online, and then one on the maintenance of each.
+func Predict(p Predictor) ([]*whatif.Report, error) {
+	reports, err := p.Each()
+	for _, loss := range reports {
+		r, err := p.Maintain(loss.Failed[0])
+		if err != nil {
+			return nil, err
+		}
+		reports = append(reports, r)
+	}
+	return reports, err
+}
+
+// loss reports, for the loss of each node, the problems that it would bring.
 func (x *exam) loss(counts func(whatif.Problem) bool) {
 	for _, r := range x.losses {
-		lost := r.Failed[0]
-		var sids []ha.SID
-		why := map[ha.SID]string{}
-		for _, p := range r.Problems {
-			switch {
-			case !counts(p):
-			case p.SID == "":
-				x.say("if %s fails: %s", lost, p.Text).on(lost)
-			case why[p.SID] == "":
-				sids, why[p.SID] = append(sids, p.SID), p.Text
-			}
+		if r.Event != whatif.Maintenance {
+			x.tell("if "+r.Failed[0]+" fails", r, counts)
 		}
-		for _, part := range x.byAcceptance(sids) {
-			text := why[part[0]]
-			if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid] != text }) {
-				text = fmt.Sprintf("for example, %s: %s", part[0], text)
+	}
+}
+
+// tell reports problems of one report. All services are in one finding, with the reason of the first.
+func (x *exam) tell(event string, r *whatif.Report, counts func(whatif.Problem) bool) {
+	node := r.Failed[0]
+	var sids []ha.SID
+	why := map[ha.SID]string{}
+	for _, p := range r.Problems {
+		switch {
+		case !counts(p):
+		case p.SID == "":
+			x.say("%s: %s", event, p.Text).on(node)
+		case why[p.SID] == "":
+			sids, why[p.SID] = append(sids, p.SID), p.Text
+		}
+	}
+	for _, part := range x.byAcceptance(sids) {
+		text := why[part[0]]
+		if slices.ContainsFunc(part, func(sid ha.SID) bool { return why[sid] != text }) {
+			text = fmt.Sprintf("for example, %s: %s", part[0], text)
+		}
+		x.say("%s: %s: %s", event, whatif.SomeOf(part), text).on(node).about(part)
+	}
+}
+
+// notEmptied leaves out the guests that would not survive the loss of their node either, and the nodes whose
+// LRM is silent. Both have findings of their own.
+func notEmptied(x *exam) {
+	told := map[whatif.Problem]bool{}
+	for _, r := range x.losses {
+		node := r.Failed[0]
+		if r.Event != whatif.Maintenance {
+			for _, p := range r.Problems {
+				if p.Kind == whatif.CannotStart || p.Kind == whatif.AtRisk {
+					told[whatif.Problem{SID: p.SID, Node: node}] = true
+				}
 			}
-			x.say("if %s fails: %s: %s", lost, whatif.SomeOf(part), text).on(lost).about(part)
+		} else if lrm := x.LRMs[node]; lrm != nil && x.age(lrm.Timestamp) <= int64(nodestate.SilentAfter) {
+			x.tell("maintenance would not empty "+node, r, func(p whatif.Problem) bool {
+				return (p.Kind == whatif.CannotMove || p.Kind == whatif.CannotStart) && !told[whatif.Problem{SID: p.SID, Node: node}]
+			})
 		}
 	}
 }
@@ -42,13 +88,15 @@ func lossWith(kind whatif.Kind) func(*exam) {
 }
 
 // toldElsewhere are the fatal kinds that have a check of their own.
-var toldElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.Memory}
+var toldElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory}
 
 func notSurvived(x *exam) {
 	x.loss(func(p whatif.Problem) bool {
 		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NoProof && (split != "" || x.Manager.Proofs != nil && !x.Manager.Guarded(p.SID)) {
 			return false // see twoQuorums and unguarded
 		}
-		return p.Kind.Fatal() && !slices.Contains(toldElsewhere, p.Kind)
+		return p.Kind.Fatal() && !p.Bound && !slices.Contains(toldElsewhere, p.Kind)
 	})
 }
+
+func boundGuests(x *exam) { x.loss(func(p whatif.Problem) bool { return p.Bound }) }

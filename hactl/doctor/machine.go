@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,12 +168,7 @@ func (m *Machine) gather(c hacfg.Corosync) localFacts {
 		l.ask("whether the links of corosync work", err)
 	}
 	if c.QDevice {
-		out, err := m.corosync("corosync-quorumtool")
-		if flags := quorumFlags.FindString(out); flags != "" { // it fails without quorum
-			l.qdeviceSilent, err = !strings.Contains(flags, "Qdevice") || withheldVotes.MatchString(out), nil
-		} else if err == nil {
-			err = errors.New("the answer of corosync-quorumtool is not understood")
-		}
+		l.qdeviceSilent, err = m.qdevice()
 		l.ask("whether the QDevice votes", err)
 	}
 	if m.Space != nil {
@@ -180,6 +176,21 @@ func (m *Machine) gather(c hacfg.Corosync) localFacts {
 		l.ask("how full /run is", err)
 	}
 	return l
+}
+
+// qdevice asks whether the QDevice gives this node no vote.
+func (m *Machine) qdevice() (silent bool, err error) {
+	out, err := m.corosync("corosync-quorumtool")
+	if flags := quorumFlags.FindString(out); flags != "" { // it fails without quorum
+		return !strings.Contains(flags, "Qdevice") || withheldVotes.MatchString(out), nil
+	}
+	return false, cmp.Or(err, errors.New("the answer of corosync-quorumtool is not understood"))
+}
+
+// QDeviceSilent reports whether that is known.
+func (m *Machine) QDeviceSilent() bool {
+	silent, _ := m.qdevice()
+	return silent
 }
 
 func (m *Machine) units(l *localFacts) error {

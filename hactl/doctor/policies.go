@@ -111,7 +111,7 @@ func (f *Facts) resting() (notes []policy.Note) {
 			}
 		}
 		for _, why := range sorted(byCause) {
-			text := fmt.Sprintf("policy '%s' rests for %s while %s", p.ID, whatif.SomeOf(byCause[why]), why)
+			text := fmt.Sprintf("policy '%s' has no effect on %s while %s", p.ID, whatif.SomeOf(byCause[why]), why)
 			notes = append(notes, policy.Note{Kind: Resting, Policy: p.ID, Line: p.Line, Text: text})
 		}
 	}
@@ -142,7 +142,7 @@ var policyAdvice = map[policy.NoteKind]string{
 // "other-stack" says enough.
 func masterWithoutPolicies(x *exam) {
 	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
-		x.say("the choice of nodes by what a guest needs, and 'ha-manager cluster shutdown', rest while %s", why).on(x.Manager.MasterNode)
+		x.say("nodes are chosen without a look at what a guest needs, and 'ha-manager cluster shutdown' does not work, while %s", why).on(x.Manager.MasterNode)
 	}
 }
 

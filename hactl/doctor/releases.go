@@ -76,7 +76,7 @@ func (f *Facts) perlNodes() []string {
 
 func otherStacks(x *exam) {
 	if nodes := x.perlNodes(); nodes != nil {
-		text := "the Perl stack runs on %s: as master it goes by the lock alone"
+		text := "the Perl stack, the HA services that come with Proxmox VE, runs on %s: as master it recovers guests only when the lock of their node has expired"
 		if x.fencing.Mode.UsesDevices() {
 			text += ", and uses no fence device"
 		}

@@ -148,7 +148,7 @@ func (r *Report) Summary(all bool) string {
 	default:
 		text += "; " + count(counts[Note], "note") + " (--all)"
 	}
-	return text
+	return text + inert.Line(unchecked(r.Findings))
 }
 
 func count(n int, what string) string {

@@ -41,7 +41,7 @@ func waitingForProof(x *exam) {
 		_, waits := slices.BinarySearch(waiting, sid)
 		return waits
 	}, func(node string, sids []ha.SID) {
-		x.say("%s may still run on the lost node %s, and cannot be recovered without proof that it is off", whatif.SomeOf(sids), node).on(node).about(sids).
+		x.say("%s may still run on the lost node %s, and cannot be recovered until it is certain that the node is off", whatif.SomeOf(sids), node).on(node).about(sids).
 			do("Switch the node off, then run '" + ha.ConfirmCommand(node) + "'")
 	})
 }
@@ -61,7 +61,7 @@ func unguarded(x *exam) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool {
 		return !s.Guarded && x.online(s.Node) && (s.State == ha.Started || s.State == ha.Freeze)
 	}, func(node string, sids []ha.SID) {
-		x.say("the watchdog of %s does not guard %s: if the node fails now, only a fence device or a person can start the recovery", node, whatif.SomeOf(sids)).
+		x.say("on %s, %s may run without an active watchdog: if the node fails now, only a fence device or a person can start the recovery", node, whatif.SomeOf(sids)).
 			on(node).about(sids)
 	})
 }

@@ -101,7 +101,7 @@ var Checks = []Check{
 	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
 	{"stranded", Critical, Doctor, Quorum, strandedServices, "guests of a fenced node have no new one", ""},
 	{
-		"unguarded", Warning, Doctor, Quorum, unguarded, "started or frozen guests are not guarded",
+		"unguarded", Warning, Doctor, Quorum, unguarded, "started or frozen guests are not known to run under an active watchdog",
 		"This is usual for some seconds after a change; if it stays, see 'journalctl -u pve-ha-lrm' there",
 	},
 
@@ -132,10 +132,28 @@ var Checks = []Check{
 		"start-detour", Warning, Doctor, 0, lossWith(whatif.Detour), "the same, but it would start on the next node",
 		"Bind it to the nodes that have what it needs with a strict rule",
 	},
+	{
+		"start-at-risk", Warning, Doctor, 0, lossWith(whatif.AtRisk), "the files speak against its start there, or its replication cannot run",
+		"Correct what is named; " + simulate,
+	},
+	{
+		"storage-lost", Warning, Doctor, 0, lossWith(whatif.NoStorage), "a shared storage would fail with a node that serves it",
+		"Serve the storage from outside the cluster, or move the disks to another; give Ceph three monitors",
+	},
+	{
+		"cannot-move", Warning, Doctor, 0, notEmptied, "a guest could not leave its node for maintenance",
+		"Remove what is named, such as the CD image or the snapshot; 'ha-manager simulate --maintenance NODE' has the details",
+	},
+	{"replication", Warning, Doctor, 0, failingJobs, "a replication job of this node fails, has never run, or is overdue", ""},
+	{"file-missing", Warning, Doctor, 0, missingFiles, "an ISO image or a snippet of a guest is missing on shared storage", "Restore the file, or take it out of the guest's configuration"},
 	{"no-memory", Warning, Doctor, 0, lossWith(whatif.Memory), "the recovered guests would not fit", "Add memory or a node, or give the guests less; " + simulate},
-	{"not-survived", Warning, Doctor, 0, notSurvived, "a guest would not be recovered for another reason, such as a strict rule", "'ha-manager explain' shows the rules of a guest"},
-	{"start-unknown", Note, Doctor, 0, lossWith(whatif.Unsure), "the files do not tell whether a guest could start or fit there", "Look on that node, or move the guest there once"},
-	{"replica", Note, Doctor, 0, lossWith(whatif.Replica), "a guest would start from a replica", "See 'pvesr status' on its node"},
+	{"not-survived", Warning, Doctor, 0, notSurvived, "a guest would not be recovered for another reason, such as a strict rule", "If a rule forbids the other nodes, allow one more in it; 'ha-manager explain SID' shows the rules of a guest"},
+	{
+		"bound", Note, Doctor, 0, boundGuests, "a strict rule binds a guest to the only node on which it can start",
+		"It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule",
+	},
+	{checkUnsure, Note, Doctor, 0, lossWith(whatif.Unsure), "the files do not tell whether a guest could start or fit there", ""},
+	{"replica", Note, Doctor, 0, lossWith(whatif.Replica), "a guest would start from a replica", "To lose nothing, move its disks to shared storage"},
 
 	{"resources-file", Warning, files, 0, syntax(pmxcfsio.ResourcesFile), "a line of resources.cfg is not understood", editLine},
 	{"no-guest", Warning, files, 0, missingGuests, "a resource has no guest of its type", "Restore the guest, or run 'ha-manager remove' for the resource"},
@@ -151,12 +169,17 @@ var Checks = []Check{
 		"a policy is not applied because of such a line, a tag that is not registered, or a circle", "",
 	},
 	{"policy-names", Warning, files, 0, policyNotes(policy.Missing, policy.Replaced), "a service of a policy does not exist, or is another guest now", listAnew},
-	{"policy-unmarked", Note, files, 0, policyNotes(policy.Unmarked), "a service of a policy lacks the mark of its guest", listAnew},
+	{"policy-unmarked", Note, files, 0, policyNotes(policy.Unmarked), "a policy names a service by its ID alone, so that a later guest with that ID would get it", listAnew},
 	{"policy-startup", Warning, files, 0, policyNotes(policy.BadStartup), "a guest with an order policy has an invalid `startup`", "Set its start order anew"},
 	{"policy-idle", Note, Doctor, 0, policyNotes(policy.Idle, policy.Markless), "a policy does less than it says, as for a VM without an agent", ""},
 	{
 		"policy-rests", Warning, Doctor, Quorum, restingPolicies, "an LRM or the master knows no policies",
 		"Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+	},
+	{"guest-files", Warning, files, 0, oddLines(false), "Proxmox VE does not read a line of storage.cfg, replication.cfg, a mapping or an HA guest as it was meant", editLine},
+	{
+		checkForeign, Note, files, 0, oddLines(true), "such a line has a word that is not known, so that an answer is unknown",
+		"Correct a typing error, or mark a storage that all nodes reach with 'shared 1'; otherwise upgrade pve-ha-go",
 	},
 	{"line-ends", Note, files, 0, harmlessLineEnds, "a file without sections has Windows line ends, which do no harm there", ""},
 	{"two-quorums", Critical, files, 0, twoQuorums, "`two_node` or a low `expected_votes`, with resources", ""},
@@ -168,7 +191,7 @@ var Checks = []Check{
 		"Lower 'token' or 'token_coefficient' in corosync.conf",
 	},
 	{"fence-file", Warning, files, 0, fenceLines, "a line of fence.cfg is not understood", editLine},
-	{"fence-coverage", Warning, files, 0, fenceCoverage, "the devices do not fit the fencing mode, the votes or the nodes", "'ha-manager fence status' shows what would be proof"},
+	{"fence-coverage", Warning, files, 0, fenceCoverage, "the devices do not fit the fencing mode, the votes or the nodes", "'ha-manager fence status' shows how each node would be fenced"},
 	{"fence-unusable", Warning, files, 0, unusableDevices, "a fence device cannot be used", "Correct it, then run 'ha-manager fence test'"},
 	{"fence-device", Warning, files, 0, oddDevices, "a usable device has an odd argument or node", "Correct it, then run 'ha-manager fence test'"},
 	{"fence-failed", Note, Doctor, 0, failedDevices, "a device failed when it was last used", ""},
@@ -191,14 +214,14 @@ var Checks = []Check{
 
 	{"watchdog-file", Warning, files, 0, watchdogLines, "a line of /etc/default/pve-ha-manager is not read", "Correct it before the next boot"},
 	{"watchdog-promise", Warning, files, 0, watchdogPromise, "this node's watchdog cannot be relied on", "See 'ha-manager watchdog status'"},
-	{"watchdog-drill", Critical, Doctor, 0, failedDrill, "it has not reset the node in a drill", "Choose another WATCHDOG_MODULE, and reboot before guests run here"},
+	{"watchdog-drill", Critical, Doctor, 0, failedDrill, "it has not reset the node in `ha-manager watchdog drill`", "Choose another WATCHDOG_MODULE, and reboot before guests run here"},
 	{
 		"watchdog-module", Warning, Doctor, Resources, watchdogModule, "softdog runs although another module is set",
 		"It applies from the next boot on, unless something loads softdog first",
 	},
 	{"watchdog-pending", Note, Doctor, 0, pendingTimeouts, "changed timeouts wait for a boot", "They apply from the next boot on"},
 	{"softdog", Note, Doctor, 0, softdog, "this node has softdog", "If the mainboard has a watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager"},
-	{"no-promise", Note, Doctor, Quorum, noPromise, "an active LRM of ours promises nothing", "See 'ha-manager watchdog status' there"},
+	{"no-promise", Note, Doctor, Quorum, noPromise, "an active LRM of ours does not tell how soon its watchdog resets the node", "See 'ha-manager watchdog status' there"},
 
 	{"daemon-down", Critical, Doctor, Resources, daemonsDown, "a daemon of this node does not run", ""},
 	{"daemon-disabled", Warning, Doctor, Resources, daemonsDisabled, "it would not start at boot", ""},
@@ -215,5 +238,5 @@ var Checks = []Check{
 	{"file-size", Warning, Doctor, 0, largeFiles, "a file has 80 % of the size that pmxcfs allows", "Remove resources, rules or comments that you do not need"},
 	{"run-full", Warning, Doctor, 0, fullRun, "/run has less than a tenth and less than 64 MiB free", "See 'du -xh /run | sort -h', and make room"},
 	{"no-answer", Unknown, Doctor, 0, unknown, "systemd, corosync or the simulation gave no answer", "Remove the cause, and ask again"},
-	{"not-checked", Note, Doctor, 0, notChecked, "the machine has no systemd, or no tools of corosync", "Ask on a complete node"},
+	{checkNotChecked, Note, Doctor, 0, notChecked, "the machine lacks systemd, a tool of corosync or a mount, or only another node has the answer", "Run 'ha-manager doctor' on a node that has it"},
 }

@@ -110,6 +110,28 @@ func waits(kind ha.WaitKind, what string, seconds ha.Epoch) func(*world) {
 	}
 }
 
+func inMaintenance(w *world) { w.event = whatif.Maintenance }
+
+// replicated gives vm:101 a job, with a state as pve-guest-common writes it (ReplicationState.pm).
+func replicated(state string) func(*world) {
+	return func(w *world) {
+		w.files["replication.cfg"] = "local: 101-0\n\ttarget node2\n"
+		w.write(replicationState, `{"101":{"local/node2":{`+state+`}}}`)
+	}
+}
+
+func synced(ago int) func(*world) {
+	return replicated(fmt.Sprintf(`"fail_count":0,"last_sync":%d`, now-ago))
+}
+
+// sharedImage gives vm:101 an image that its mounted storage lacks.
+func sharedImage(w *world) {
+	both(file("storage.cfg", "nfs: nas\n\tpath /mnt/nas\n"), guestFile("ide2: nas:iso/setup.iso,media=cdrom"))(w)
+	w.write("/mnt/nas/template/iso/other.iso", "")
+}
+
+func restoreImage(w *world) { w.write("/mnt/nas/template/iso/setup.iso", "") }
+
 // harmless is a problem of a loss that is no finding.
 var harmless = problem(whatif.Outside, "vm:900", "not under HA")
 
@@ -169,8 +191,30 @@ var stories = []story{
 	{"link-down", func(w *world) { w.output["corosync-cfgtool"] = linkStatus("disconnected") }, offline("node2")},
 	{"cannot-start", problem(whatif.CannotStart, "vm:102", "cannot start on node1: it lacks storage 'tank'"), harmless},
 	{"start-detour", problem(whatif.Detour, "vm:102", "starts on node3 only after it has failed on node1"), harmless},
+	{"start-at-risk", problem(whatif.AtRisk, "vm:102", "may not survive on node1: its replication job is disabled"), harmless},
+	{"storage-lost", problem(whatif.NoStorage, "vm:102", "loses storage 'nas': its server is node2"), harmless},
+	{"cannot-move", both(problem(whatif.CannotMove, "vm:102", "cannot move to node1: it has a local CD image"), inMaintenance), harmless},
+	{"bound", func(w *world) {
+		w.problems = []whatif.Problem{{Kind: whatif.NoNode, SID: "vm:102", Text: "cannot be recovered", Bound: true}}
+	}, harmless},
+	{"replication", replicated(`"fail_count":3,"error":"out of space","last_sync":1795290000`), synced(60)},
+	{"replication", replicated(""), synced(60)},
+	{"replication", synced(overdue + 1), synced(overdue)},
+	{"replication", synced(overdue + 1), func(w *world) { w.files["replication.cfg"] += "\tschedule 02:00\n" }},
+	{"file-missing", sharedImage, restoreImage},
+	{"guest-files", file("storage.cfg", "rbd: ceph\n\tnodes node1\n\tnodes node2\n"), file("storage.cfg", "rbd: ceph\n\tnodes node1\n")},
+	{"guest-files", file("storage.cfg", "dir: local\r\n\r\nrbd: ceph\r\n"), file("storage.cfg", "dir: local\n\nrbd: ceph\n")},
+	{"guest-files", file("storage.cfg", "\ufeffrbd: ceph\n"), file("storage.cfg", "rbd: ceph")},
+	{"guest-files", file("storage.cfg", "rbd: ceph\n\u00a0pool vms\n"), file("storage.cfg", "rbd: ceph\n pool vms\n")},
+	{"guest-files", file("replication.cfg", "local 101-0\n"), file("replication.cfg", "")},
+	{"guest-files", file("mapping/pci.cfg", "gpu\n\tmdev yes\n"), file("mapping/pci.cfg", "gpu\n\tmdev 1\n")},
+	{"guest-files", guestFile("cores 2"), guestFile("cores: 2")},
+	{"unknown-word", guestFile("corse: 2"), guestFile("cores: 2")},
+	{"unknown-word", file("storage.cfg", "rbd: ceph\n\tcontent image\n"), file("storage.cfg", "rbd: ceph\n\tcontent images\n")},
+	{"unknown-word", both(guestFile("scsi0: san:a"), file("storage.cfg", "acme: san\n")), file("storage.cfg", "acme: san\n\tshared 1\n")},
+	{"not-checked", file("replication.cfg", "local: 102-0\n\ttarget node3\n"), file("replication.cfg", "")},
 	{"no-memory", problem(whatif.Memory, "", "node1 would need 9 GiB and has 8"), harmless},
-	{"not-survived", problem(whatif.NoNode, "vm:102", "no node may have it"), harmless},
+	{"not-survived", problem(whatif.NoNode, "vm:102", "cannot be recovered: no other node is allowed"), harmless},
 	{"not-survived", problem(whatif.NoProof, "vm:102", "frozen"), func(w *world) { w.service().Guarded = false }},
 	{"start-unknown", problem(whatif.Unsure, "vm:102", "might not start on node1"), harmless},
 	{"replica", problem(whatif.Replica, "vm:102", "on node1 it starts from a replica"), harmless},

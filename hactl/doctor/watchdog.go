@@ -65,7 +65,7 @@ func watchdogPromise(x *exam) {
 	if w := x.watchdog; w.drillsErr != nil {
 		x.at(drill.DefaultFiles.Record, 0, "%v", w.drillsErr)
 	} else if w.armed.NoPromise != "" {
-		x.at(wdconfig.File, 0, "with the watchdog %q this node promises nothing: %s", w.armed.Driver, w.armed.NoPromise)
+		x.at(wdconfig.File, 0, "the master cannot count on the watchdog %q to reset this node in time: %s", w.armed.Driver, w.armed.NoPromise)
 	}
 }
 
@@ -97,7 +97,7 @@ func watchdogModule(x *exam) {
 
 func failedDrill(x *exam) {
 	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.Driver == x.driver() }) {
-		x.say("in a drill the watchdog %q has not reset this node, so its guests can run twice", x.driver()).on(x.Node)
+		x.say("in 'ha-manager watchdog drill' the watchdog %q has not reset this node, so its guests can run twice", x.driver()).on(x.Node)
 	}
 }
 
@@ -119,6 +119,6 @@ func noPromise(x *exam) {
 		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.Promised() == ha.Timeouts{}
 	})
 	if nodes != nil && x.fencing.Promises {
-		x.say("there is no promise from the watchdog of %s, so a recovery waits %d s for the lock", whatif.SomeOf(nodes), ha.LockLifetime).on(nodes...)
+		x.say("it is not known how soon the watchdog of %s resets its node, so a recovery waits %d s for the node's lock to expire", whatif.SomeOf(nodes), ha.LockLifetime).on(nodes...)
 	}
 }

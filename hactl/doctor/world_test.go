@@ -31,6 +31,7 @@ type world struct {
 	refusal string // of every unit
 
 	t       testing.TB
+	node    string // on which it is asked
 	root    string
 	files   map[string]string // they replace manager and lrms
 	fails   map[string]error  // by file, or by program
@@ -49,12 +50,13 @@ type world struct {
 	output   map[string]string // by program
 	runFree  uint64
 	problems []whatif.Problem // of the loss of node2
+	event    whatif.Event     // or of its maintenance
 }
 
 // healthy returns three nodes with a guest each, about which there is nothing to say.
 func healthy(t testing.TB) *world {
 	w := &world{
-		t: t, root: t.TempDir(), quorate: true, runFree: 1 << 30,
+		t: t, node: "node1", root: t.TempDir(), quorate: true, runFree: 1 << 30,
 		files: map[string]string{pmxcfsio.ResourcesFile: "vm: 101\n\nvm: 102\n\nvm: 103\n"}, fails: map[string]error{}, reads: map[string]int{},
 		lrms: map[string]*ha.LRMStatus{}, online: map[string]bool{}, guests: map[uint32]pmxcfsio.Guest{}, release: map[string]string{},
 		manager: &ha.ManagerStatus{
@@ -122,6 +124,11 @@ func (w *world) link(name, target string) {
 	require.NoError(w.t, os.MkdirAll(filepath.Dir(w.root+name), 0o755))
 	require.NoError(w.t, os.RemoveAll(w.root+name))
 	require.NoError(w.t, os.Symlink(target, w.root+name))
+}
+
+func (w *world) write(name, text string) {
+	require.NoError(w.t, os.MkdirAll(filepath.Dir(w.root+name), 0o755))
+	require.NoError(w.t, os.WriteFile(w.root+name, []byte(text), 0o600))
 }
 
 func pid(daemon string) int { return 100 + slices.Index(daemons, daemon) }
@@ -237,7 +244,7 @@ func (w *world) Problems() []wdconfig.Problem {
 
 func (w *world) facts() *Facts {
 	return Gather(context.Background(), Sources{
-		Node: "node1", Now: func() time.Time { return time.Unix(now, 0) }, Cluster: w, Agents: w, Watchdog: w,
+		Node: w.node, Now: func() time.Time { return time.Unix(now, 0) }, Cluster: w, Agents: w, Watchdog: w, Guests: true,
 		Settings: func() (wdconfig.Settings, error) {
 			settings, _ := wdconfig.Parse([]byte(w.settings))
 			return settings, nil
@@ -247,7 +254,7 @@ func (w *world) facts() *Facts {
 			Refusal: func(string) (string, error) { return w.refusal, nil },
 		},
 		Losses: func() ([]*whatif.Report, error) {
-			return []*whatif.Report{{Failed: []string{"node2"}, Quorate: true, Problems: w.problems}}, w.fails["simulation"]
+			return []*whatif.Report{{Event: w.event, Failed: []string{"node2"}, Quorate: true, Problems: w.problems}}, w.fails["simulation"]
 		},
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
@@ -88,7 +89,7 @@ func PrintReport(q *subcmd.Query, r *whatif.Report, p cmdline.Params) (err error
 	} else {
 		fmt.Fprint(q.Stdio.Out, reportText(r))
 	}
-	if err == nil && !r.OK() {
+	if err == nil && !r.AllRun() {
 		return subcmd.ExitError(subcmd.ExitProblem)
 	}
 	return err
@@ -99,11 +100,15 @@ func reportText(r *whatif.Report) string {
 	var p subcmd.Page
 	p.Say("%s", headline(r))
 	for _, e := range r.Fencing {
-		p.Say("%s would be fenced %s.", e.Node, e)
+		p.Say("%s would be fenced %s.", e.Node, fenced(e))
 	}
 	moves := [][]string{{"service", "from", "to", "state"}}
 	for _, c := range r.Services {
-		moves = append(moves, []string{string(c.SID), c.From, cmp.Or(c.To, "nowhere"), cmp.Or(string(c.State), "not under HA")})
+		state := cmp.Or(string(c.State), "not under HA")
+		if c.Lost && c.State == ha.Started && c.To != "" {
+			state += ", but down"
+		}
+		moves = append(moves, []string{string(c.SID), c.From, cmp.Or(c.To, "nowhere"), state})
 	}
 	if len(r.Services) == 0 {
 		p.Say("No resource would move.")
@@ -112,13 +117,16 @@ func reportText(r *whatif.Report) string {
 	p.List("Problems", whatif.Summarize(r.Problems, whatif.Kind.Fatal))
 	p.List("Down already", whatif.Summarize(r.Problems, isDown))
 	notes := whatif.Summarize(r.Problems, isNote)
-	loads := [][]string{{"node", "guests", "memory of guests", "cores of guests"}}
+	loads := [][]string{{"node", "guests", "memory in use", "cores of guests"}}
 	for _, n := range r.Nodes {
 		loads = append(loads, []string{
 			n.Node, strconv.Itoa(n.Guests),
-			fmt.Sprintf("%s -> %s of %s", whatif.Gibibytes(n.MemBefore), whatif.Gibibytes(n.MemAfter), known(whatif.Gibibytes(n.MemSize), n.MemSize > 0)),
+			fmt.Sprintf("%s -> %s of %s", whatif.Gibibytes(n.UsedBefore), whatif.Gibibytes(n.UsedAfter), known(whatif.Gibibytes(n.MemSize), n.MemSize > 0)),
 			fmt.Sprintf("%g -> %g of %s", n.CPUBefore, n.CPUAfter, known(fmt.Sprint(n.CPUSize), n.CPUSize > 0)),
 		})
+		if n.Overcommitted() {
+			notes = append(notes, fmt.Sprintf("the guests on %s may use up to %s of memory, and the node has %s", n.Node, whatif.Gibibytes(n.MemAfter), whatif.Gibibytes(n.MemSize)))
+		}
 		if !n.CPUFits() {
 			notes = append(notes, fmt.Sprintf("the guests on %s would have %g cores, and the node has %g", n.Node, n.CPUAfter, n.CPUSize))
 		}
@@ -127,7 +135,53 @@ func reportText(r *whatif.Report) string {
 	if len(r.Services) > 0 && r.Quorate {
 		p.Columns(loads)
 	}
+	if open := unchecked(r); open != "" {
+		p.WriteString("\n")
+		p.Say("Not checked: %s.", open)
+	}
 	return p.String()
+}
+
+// fenced says when the master would know that a node is off, and how.
+func fenced(e fence.Estimate) string {
+	how := map[fence.Proof]string{
+		fence.ByPromise: "when its watchdog has reset it", fence.ByLock: "when its lock has expired", fence.ByDevice: "by a fence device",
+		fence.ByBoth: "by a fence device, and when its lock has expired", fence.ByShutdown: "when it has shut down",
+	}[e.Proof]
+	text := fmt.Sprintf("after %d s, %s", e.Seconds, how)
+	switch {
+	case e.Proof == fence.ByPerson:
+		return "only when you run '" + ha.ConfirmCommand(e.Node) + "'"
+	case e.Fallback == 0:
+		return text + ". If that fails, you have to run '" + ha.ConfirmCommand(e.Node) + "'"
+	case e.Fallback != e.Seconds:
+		return text + fmt.Sprintf(". If that fails, it takes %d s", e.Fallback)
+	}
+	return text
+}
+
+// unchecked returns what the notes of some reports leave open, "" if nothing.
+func unchecked(reports ...*whatif.Report) string {
+	var sids []ha.SID
+	var nodes, open []string
+	for _, r := range reports {
+		for _, p := range r.Problems {
+			switch {
+			case p.Kind != whatif.Unsure:
+			case p.SID != "":
+				sids = append(sids, p.SID)
+			case p.Node != "":
+				nodes = append(nodes, p.Node)
+			}
+		}
+	}
+	if slices.Sort(sids); sids != nil {
+		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start")
+	}
+	if slices.Sort(nodes); nodes != nil {
+		open = append(open, "whether "+whatif.SomeOf(slices.Compact(nodes))+" could take more guests")
+	}
+	return strings.Join(open, ", and ")
 }
 
 func isDown(k whatif.Kind) bool { return k == whatif.Down }
@@ -149,7 +203,7 @@ func headline(r *whatif.Report) string {
 	case !r.AllRun():
 		return event + ", it would get no worse, but resources are down already."
 	case r.Event == whatif.Failure && len(r.Services) > 0:
-		return fmt.Sprintf("%s, all would have settled after %d s.", event, r.Seconds)
+		return fmt.Sprintf("%s, the recovery would be over after %d s.", event, r.Seconds)
 	}
 	return event + ", no problem is known."
 }
@@ -167,7 +221,7 @@ type EachReport struct {
 	Losses   []*whatif.Report `json:"losses"`
 }
 
-// simulateEach is "simulate --each". Cores are not counted, as most clusters share them.
+// simulateEach is "simulate --each".
 func simulateEach(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	snapshot, err := q.TakeSnapshot(ctx)
 	if err != nil {
@@ -195,7 +249,6 @@ func (r EachReport) text() string {
 	}
 	var p subcmd.Page
 	var fatal []string
-	unsure := false
 	for _, loss := range r.Losses {
 		node, moved := loss.Failed[0], 0
 		for _, c := range loss.Services {
@@ -212,23 +265,25 @@ func (r EachReport) text() string {
 		default:
 			p.Say("%s: survived, with %d recovered after %d s", node, moved, loss.Seconds)
 		}
-		unsure = unsure || slices.ContainsFunc(loss.Problems, func(p whatif.Problem) bool { return p.Kind == whatif.Unsure })
 		someOf(&p, "  - ", whatif.Summarize(loss.Problems, whatif.Kind.Fatal), node)
 		someOf(&p, "  - note: ", whatif.Summarize(loss.Problems, isNote), node)
 	}
 	down := whatif.Summarize(r.Losses[0].Problems, isDown)
 	p.List("Down already", down)
 	p.WriteString("\n")
+	verdict, open := "The cluster would survive the loss of any one node.", unchecked(r.Losses...)
 	switch {
 	case !r.Survives:
-		p.Say("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
-	case unsure:
-		p.Say("No loss of one node is known to do harm, but not all is known: see the notes.")
-	case len(down) > 0:
-		p.Say("What runs now would survive the loss of any one node.")
-	default:
-		p.Say("The cluster would survive the loss of any one node.")
+		verdict = fmt.Sprintf("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
+	case !r.Losses[0].AllRun():
+		verdict = "Resources are down already. What runs now would survive the loss of any one node."
+	case open != "":
+		verdict = "No loss of one node is known to do harm."
 	}
+	if open != "" {
+		verdict += " Not checked: " + open + "."
+	}
+	p.Say("%s", verdict)
 	return p.String()
 }
 

@@ -120,6 +120,9 @@ func (q *Query) TakeSnapshot(ctx context.Context) (Snapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot take a snapshot of the cluster: %w", err)
 	}
+	if s, ok := snapshot.(*whatif.Snapshot); ok && q.Machine != nil {
+		return s.WithQDevice(q.Machine(ctx).QDeviceSilent), nil
+	}
 	return snapshot, nil
 }
 
@@ -175,7 +178,7 @@ func (q *Query) Examine(ctx context.Context) *doctor.Facts {
 func (q *Query) Sources() doctor.Sources {
 	return doctor.Sources{
 		Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster,
-		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog,
+		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog, Guests: true,
 	}
 }
 
@@ -191,7 +194,7 @@ func (q *Query) ExamineAll(ctx context.Context) *doctor.Facts {
 			if err != nil {
 				return nil, err
 			}
-			return snapshot.Each()
+			return doctor.Predict(snapshot)
 		}
 	}
 	return doctor.Gather(ctx, src)

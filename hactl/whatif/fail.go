@@ -64,12 +64,22 @@ func (s *Snapshot) report(event Event, nodes ...string) (*Report, error) {
 		return s.members[node].Online && (event == Maintenance || !slices.Contains(r.Failed, node))
 	}
 	r.Votes, r.VotesNeeded = s.fenceConfig.Corosync.Quorum(stays, slices.Collect(maps.Keys(s.members)))
+	why := ""
+	if s.silentQDevice {
+		own := 0
+		for node := range s.members {
+			if stays(node) {
+				own += s.fenceConfig.Corosync.Votes(node)
+			}
+		}
+		r.Votes, why = min(r.Votes, own), ", as the QDevice does not vote"
+	}
 	r.Quorate = r.Votes >= r.VotesNeeded
 	if event == Maintenance || event == Edit {
 		r.Quorate = s.quorate // a person may have lowered the expected votes
 	}
 	if !r.Quorate {
-		r.note(NoQuorum, "", "", fmt.Sprintf("%d of the %d votes for a quorum are left: nothing is recovered, and nodes with HA guests are reset", r.Votes, r.VotesNeeded))
+		r.note(NoQuorum, "", "", fmt.Sprintf("%d of the %d votes for a quorum are left%s: nothing is recovered, and nodes with HA guests are reset", r.Votes, r.VotesNeeded, why))
 	}
 	return r, nil
 }

@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +11,7 @@ import (
 )
 
 // NodeLoad is the total CPU and memory configured for the guests on a node, before and
-// after the failure, and the size of the node.
+// after the failure, the memory in use, and the size of the node.
 type NodeLoad struct {
 	Node      string  `json:"node"`
 	Guests    int     `json:"guests"`
@@ -20,11 +21,19 @@ type NodeLoad struct {
 	CPUBefore float64 `json:"cpu_before"`
 	CPUAfter  float64 `json:"cpu_after"`
 	CPUSize   float64 `json:"cpu_size"` // cores, 0: unknown
+	// UsedBefore and UsedAfter count what each guest uses, or else what it may use, and what the node needs itself.
+	UsedBefore uint64 `json:"mem_used_before"`
+	UsedAfter  uint64 `json:"mem_used_after"`
 }
 
 // MemFits reports whether there is enough memory for the additional guests.
 func (l NodeLoad) MemFits() bool {
-	return l.MemSize == 0 || l.MemAfter <= l.MemSize || l.MemAfter <= l.MemBefore
+	return l.MemSize == 0 || l.UsedAfter <= l.MemSize || l.UsedAfter <= l.UsedBefore
+}
+
+// Overcommitted reports whether the additional guests fit only while the guests use less than they may.
+func (l NodeLoad) Overcommitted() bool {
+	return l.MemFits() && l.MemSize > 0 && l.MemAfter > max(l.MemSize, l.MemBefore)
 }
 
 // CPUFits reports whether there are enough cores for the additional guests.
@@ -41,7 +50,7 @@ func (w *world) weigh(r *Report) {
 	for _, l := range r.Nodes {
 		switch {
 		case !l.MemFits():
-			r.note(Memory, "", l.Node, fmt.Sprintf("the guests on %s would have %s of memory, and the node has %s", l.Node, Gibibytes(l.MemAfter), Gibibytes(l.MemSize)))
+			r.note(Memory, "", l.Node, fmt.Sprintf("%s would need %s of memory, and has %s", l.Node, Gibibytes(l.UsedAfter), Gibibytes(l.MemSize)))
 		case l.MemSize == 0 && l.MemAfter > l.MemBefore:
 			r.note(Unsure, "", l.Node, l.Node+" has not published how much memory it has")
 		}
@@ -64,19 +73,30 @@ func (w *world) loads() []NodeLoad {
 		if guest.Stats != nil {
 			stats = *guest.Stats
 		}
+		used := stats.MaxMem
+		if w.needs != nil {
+			used = cmp.Or(w.needs.GuestMemory(sid), used)
+		}
 		if l := byNode[before]; l != nil {
+			l.UsedBefore += used
 			l.MemBefore += stats.MaxMem
 			l.CPUBefore += stats.MaxCPU
 		}
 		if l := byNode[after]; l != nil {
 			l.Guests++
+			l.UsedAfter += used
 			l.MemAfter += stats.MaxMem
 			l.CPUAfter += stats.MaxCPU
 		}
 	}
 	loads := make([]NodeLoad, 0, len(byNode))
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		loads = append(loads, *byNode[node])
+		l := *byNode[node]
+		if w.needs != nil {
+			own := max(w.needs.NodeMemory(node), l.UsedBefore) - l.UsedBefore
+			l.UsedBefore, l.UsedAfter = l.UsedBefore+own, l.UsedAfter+own
+		}
+		loads = append(loads, l)
 	}
 	return loads
 }

@@ -43,6 +43,9 @@ func (w *world) judge(r *Report) {
 	if r.Event != Edit {
 		j.outside()
 	}
+	if r.Event == Failure || r.Event == Reboot {
+		w.noteStorages(r)
+	}
 	w.weigh(r)
 }
 
@@ -83,7 +86,7 @@ func (j *judgement) downAlready(s *ha.ServiceStatus) string {
 	case s.State == ha.Error:
 		return "in state error, from which nothing is recovered"
 	case s.State == ha.Fence, s.State == ha.Recovery, !j.members[s.Node].Online:
-		return "lost already with " + s.Node
+		return "down already, since " + s.Node + " has failed"
 	}
 	return ""
 }
@@ -97,7 +100,8 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	case (c.To == "" || stays) && (!j.Quorate || j.Snapshot.status.Disarm != nil): // noted once for all
 	case c.To == "" && !j.hasMaster() && j.Snapshot.status.ServiceStatus[c.SID] == nil: // the same
 	case c.To == "" && after.State == ha.Recovery:
-		j.note(NoNode, c.SID, "", "no node may have it"+byReason(c.Blocked))
+		text := "cannot be recovered: no other node is allowed" + byReason(c.Blocked)
+		j.Problems = append(j.Problems, Problem{Kind: NoNode, SID: c.SID, Text: text, Bound: j.isBound(c)})
 	case c.To == "":
 		j.note(NoProof, c.SID, after.Node, strings.Join(c.Blocked, "; "))
 	case hindered && c.Lost:
@@ -105,9 +109,9 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	case hindered && c.From == c.To:
 		j.note(CannotMove, c.SID, o.node, fmt.Sprintf("cannot move to %s: %s", o.node, why))
 	case stays && after.Target != "":
-		j.note(CannotMove, c.SID, c.From, fmt.Sprintf("cannot move: the LRM of %s is silent", c.From))
+		j.note(CannotMove, c.SID, c.From, fmt.Sprintf("cannot move: the LRM of %s does not write its status", c.From))
 	case stays:
-		j.note(NoNode, c.SID, "", "no other node may have it"+byReason(c.Blocked))
+		j.note(NoNode, c.SID, "", "cannot move: no other node is allowed"+byReason(c.Blocked))
 	case c.From != c.To:
 		if hindered {
 			j.note(Detour, c.SID, o.node, fmt.Sprintf("starts on %s only after it has failed on %s: %s", c.To, o.node, why))
@@ -116,12 +120,25 @@ func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	}
 }
 
+// isBound reports whether a rule allows a service only on its node, and it could start on no other anyway.
+func (j *judgement) isBound(c Change) bool {
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(j.members)), func(node string) bool { return node == c.From })
+	allowed, _ := j.compiled.NodeAffinity(c.SID, others)
+	return j.needs != nil && len(allowed) == 0 && !slices.ContainsFunc(others, func(node string) bool {
+		return j.needs.Ask(feasible.Question{SID: c.SID, From: c.From, To: node}).Verdict != feasible.No
+	})
+}
+
 // reservations notes what is not certain about a start on a new node.
 func (j *judgement) reservations(c Change) {
 	for _, reason := range j.ask(c.SID, c.To, feasible.Migration).Reasons {
 		switch reason.Verdict {
 		case feasible.Unknown:
-			j.note(Unsure, c.SID, c.To, fmt.Sprintf("might not start on %s: %s", c.To, reason.Text))
+			if reason.Risk {
+				j.note(AtRisk, c.SID, c.To, fmt.Sprintf("may not survive on %s: %s", c.To, reason.Text))
+			} else {
+				j.note(Unsure, c.SID, c.To, fmt.Sprintf("might not start on %s: %s", c.To, reason.Text))
+			}
 		case feasible.Yes:
 			j.note(Replica, c.SID, c.To, fmt.Sprintf("on %s %s", c.To, reason.Text))
 		case feasible.No: // it got there in another way
@@ -145,7 +162,7 @@ func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) 
 	case s.State == ha.Freeze && !j.status.WaitsForProof(sid):
 		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for '%s'", s.Node, ha.ConfirmCommand(s.Node))}
 	case s.State != ha.Recovery && !j.isUp(s.Node):
-		why := cmp.Or(j.fenceConfig.Doubt(j.remaining()), "it is not guarded by the watchdog")
+		why := cmp.Or(j.fenceConfig.Doubt(j.remaining()), "it may run without an active watchdog, so its node may not have been reset")
 		return []string{fmt.Sprintf("waits for '%s': %s", ha.ConfirmCommand(s.Node), why)}
 	}
 	if j.reasons == nil {
@@ -164,9 +181,9 @@ func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) 
 
 // outside notes the guests that run on a node which goes away, and that HA does not manage.
 func (j *judgement) outside() {
-	text := "not under HA: down with "
+	text := "not an HA resource: it goes down with "
 	if j.Event == Maintenance {
-		text = "not under HA: stays on "
+		text = "not an HA resource: it stays on "
 	}
 	var sids []ha.SID
 	for sid, guest := range j.load.Guests {

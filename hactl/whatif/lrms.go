@@ -1,6 +1,10 @@
 package whatif
 
 import (
+	"iter"
+	"maps"
+	"slices"
+
 	"pveha/crm/feasible"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
@@ -19,7 +23,8 @@ func (w *world) work() (busy bool) {
 			lrm.Results, lrm.Guards = map[string]ha.Result{}, nil
 		}
 	}
-	for sid, s := range w.status.ServiceStatus {
+	for _, sid := range slices.Sorted(maps.Keys(w.status.ServiceStatus)) { // the first gets a device that two want
+		s := w.status.ServiceStatus[sid]
 		lrm := w.lrms[s.Node]
 		if lrm == nil || !w.isUp(s.Node) || s.UID == "" || w.now-lrm.Timestamp > nodestate.SilentAfter {
 			continue
@@ -35,6 +40,7 @@ func (w *world) work() (busy bool) {
 			}
 			done = w.start(sid, s.Node)
 		case ha.RequestStop:
+			w.runs[sid] = ""
 		case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
 			done, busy = w.move(sid, s), true
 		case ha.Stopped, ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error:
@@ -59,12 +65,37 @@ func (w *world) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
 	if w.stolen[sid] {
 		way = feasible.Recovery
 	}
-	return w.needs.Ask(feasible.Question{SID: sid, From: home, To: node, Way: way})
+	q := feasible.Question{SID: sid, From: home, To: node, Way: way}
+	answer := w.needs.Ask(q)
+	if answer.Verdict != feasible.No {
+		if free := w.needs.Free(q, w.runningOn(node)); free.Verdict == feasible.No {
+			return free
+		}
+	}
+	return answer
+}
+
+// runningOn returns the VMs that run on a node, each with the node that has its configuration in the cluster.
+func (w *world) runningOn(node string) iter.Seq2[ha.SID, string] {
+	return func(yield func(ha.SID, string) bool) {
+		for sid, guest := range w.load.Guests {
+			at, changed := w.runs[sid]
+			if !changed && guest.Running {
+				at = guest.Node
+			}
+			if at == node && sid.Type() == "vm" && !yield(sid, guest.Node) {
+				return
+			}
+		}
+	}
 }
 
 func (w *world) start(sid ha.SID, node string) bool {
-	answer := w.ask(sid, node, feasible.Relocation)
-	return answer.Verdict != feasible.No || w.fail(sid, node, answer)
+	if answer := w.ask(sid, node, feasible.Relocation); answer.Verdict == feasible.No {
+		return w.fail(sid, node, answer)
+	}
+	w.runs[sid] = node
+	return true
 }
 
 // move moves a guest. The API refuses that if a storage or a mapping is missing at either end. A VM
@@ -88,6 +119,9 @@ func (w *world) move(sid ha.SID, s *ha.ServiceStatus) bool {
 		return w.fail(sid, s.Target, there)
 	}
 	w.place(sid, s.Target)
+	if w.runs[sid] = ""; way == feasible.Migration {
+		w.runs[sid] = s.Target
+	}
 	return true
 }
 

@@ -51,6 +51,7 @@ func (s *Snapshot) Reboot(node string, policy ha.ShutdownPolicy) (r *Report, err
 		}
 		w := newWorld(s)
 		(&judgement{world: w, Report: r}).outside()
+		w.noteStorages(r)
 		w.weigh(r)
 	}
 	for _, sid := range slices.Sorted(maps.Keys(s.services)) {

@@ -57,6 +57,8 @@ type Problem struct {
 	Node string `json:"node,omitempty"` // where
 	// Text does not name the service, so that problems with the same text can be summed up.
 	Text string `json:"text"`
+	// Bound marks a [NoNode] that is meant: a strict rule binds the guest to the only node on which it can start.
+	Bound bool `json:"bound,omitempty"`
 }
 
 // Kind is a kind of problem.
@@ -71,6 +73,8 @@ const (
 	NoProof     Kind = "no-proof"     // only a person can tell that its guest does not run
 	CannotStart Kind = "cannot-start" // it lacks something on the node that the master chooses
 	CannotMove  Kind = "cannot-move"  // the same, so that it stays where it is
+	NoStorage   Kind = "no-storage"   // its storage goes with the node
+	AtRisk      Kind = "at-risk"      // the files speak against its start on the new node, or against its data there
 	Interrupted Kind = "interrupted"  // it is down while its node reboots
 	Memory      Kind = "memory"
 	Conflict    Kind = "conflict" // a change puts a rule out of force
@@ -105,11 +109,6 @@ func (r *Report) AllRun() bool {
 		!slices.ContainsFunc(r.Services, func(c Change) bool { return c.Lost })
 }
 
-// OK reports whether, beyond that, every node has a core for each of its guests' cores.
-func (r *Report) OK() bool {
-	return r.AllRun() && !slices.ContainsFunc(r.Nodes, func(l NodeLoad) bool { return !l.MemFits() || !l.CPUFits() })
-}
-
 func (r *Report) note(kind Kind, sid ha.SID, node, text string) {
-	r.Problems = append(r.Problems, Problem{kind, sid, node, text})
+	r.Problems = append(r.Problems, Problem{Kind: kind, SID: sid, Node: node, Text: text})
 }

@@ -64,6 +64,10 @@ type Snapshot struct {
 	needs *feasible.Cluster           // nil: every guest can start on every node
 	homes map[ha.SID]ha.ServiceConfig // services as they were read: where needs finds their guests
 
+	served func() []served // the storages that need a node
+
+	silentQDevice bool // it gives no vote
+
 	plainMaster string // the node of a master that knows nothing of guests, "" for none
 
 	policies func() *policy.Applied // read when they are needed, as needs are
@@ -104,8 +108,10 @@ func Take(src Source) (*Snapshot, error) {
 	if err := s.takeConfig(src); err != nil {
 		return nil, err
 	}
+	s.served = func() []served { return nil }
 	if files, ok := src.(feasible.Source); ok {
 		s.needs, s.homes = feasible.New(files), s.services
+		s.served = sync.OnceValue(func() []served { return s.findServed(src) })
 	}
 	s.policies, s.traits = func() *policy.Applied { return &policy.Applied{} }, func(ha.SID) guest.Traits { return guest.Traits{} }
 	if source, ok := src.(policy.Source); ok {
@@ -147,6 +153,14 @@ func (s *Snapshot) configure(c Config) {
 	s.services, s.rules, s.groups = placement.WithGroups(c.Services, groups), c.Rules, c.Groups
 	nodes := slices.DeleteFunc(s.nodes(), func(node string) bool { return s.status.NodeStatus[node] == "" && !s.members[node].Online })
 	s.compiled = placement.Compile(cloneRules(c.Rules), groups, s.services, nodes)
+}
+
+// WithQDevice returns a snapshot that counts the votes of a QDevice only if it gives them. No file tells that, so
+// silent is asked if there is one.
+func (s *Snapshot) WithQDevice(silent func() bool) *Snapshot {
+	asked := *s
+	asked.silentQDevice = s.fenceConfig.Corosync.QDevice && silent()
+	return &asked
 }
 
 // Policies implements [policy.Source].

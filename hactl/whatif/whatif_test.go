@@ -88,7 +88,7 @@ func TestFailMovesServices(t *testing.T) {
 	s := snapshot(t, threeNodes())
 	r, err := s.Fail("node3")
 	require.NoError(t, err)
-	require.True(t, r.OK())
+	require.True(t, r.AllRun())
 	require.True(t, r.Quorate)
 	require.Equal(t, []whatif.Change{{SID: "vm:103", From: "node3", To: "node1", State: ha.Started}}, r.Services)
 	require.Equal(t, []fence.Estimate{{Node: "node3", Proof: fence.ByPromise, Seconds: 106, Fallback: 106}}, r.Fencing)
@@ -96,7 +96,7 @@ func TestFailMovesServices(t *testing.T) {
 	require.Len(t, r.Nodes, 2)
 	require.Equal(t, whatif.NodeLoad{
 		Node: "node1", Guests: 2, MemBefore: 4 << 30, MemAfter: 7 << 30, MemSize: 8 << 30,
-		CPUBefore: 2, CPUAfter: 4, CPUSize: 4,
+		CPUBefore: 2, CPUAfter: 4, CPUSize: 4, UsedBefore: 4 << 30, UsedAfter: 7 << 30,
 	}, r.Nodes[0])
 
 	text, err := json.Marshal(r)
@@ -135,7 +135,7 @@ func TestFailSaysWhatDoesNotFit(t *testing.T) {
 		"vm:103": {"maxcpu": 3, "maxmem": 6442450944}}`
 	r, err := snapshot(t, files).Fail("node3")
 	require.NoError(t, err)
-	require.False(t, r.OK())
+	require.False(t, r.AllRun())
 	require.False(t, r.Nodes[0].MemFits())
 	require.False(t, r.Nodes[0].CPUFits())
 	require.True(t, r.Nodes[1].MemFits(), "nothing came")
@@ -147,7 +147,7 @@ func TestFailSaysWhichRuleBlocks(t *testing.T) {
 	files["rules_config"] = "node-affinity: pin\n\tnodes node3\n\tresources vm:103\n\tstrict 1\n"
 	r, err := snapshot(t, files).Fail("node3")
 	require.NoError(t, err)
-	require.False(t, r.OK())
+	require.False(t, r.AllRun())
 	require.Len(t, r.Services, 1)
 	require.Equal(t, whatif.Change{
 		SID: "vm:103", From: "node3", State: ha.Recovery, Lost: true,
@@ -159,7 +159,7 @@ func TestFailWithoutQuorum(t *testing.T) {
 	r, err := snapshot(t, threeNodes()).Fail("node2", "node3")
 	require.NoError(t, err)
 	require.False(t, r.Quorate)
-	require.False(t, r.OK())
+	require.False(t, r.AllRun())
 	require.Len(t, r.Services, 2)
 	require.True(t, r.Services[0].Lost)
 	require.Empty(t, r.Services[0].To)
@@ -177,7 +177,7 @@ func TestFailOfANodeWithStoppedServices(t *testing.T) {
 	files["static_service_stats"] = `{"vm:101": {"maxcpu": 2, "maxmem": 1024}, "vm:103": {"maxcpu": 2, "maxmem": 1024}}`
 	r, err := snapshot(t, files).Fail("node3")
 	require.NoError(t, err)
-	require.True(t, r.OK())
+	require.True(t, r.AllRun())
 	require.Empty(t, r.Services)
 }
 

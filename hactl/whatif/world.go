@@ -25,6 +25,7 @@ type world struct {
 
 	stolen    map[ha.SID]bool     // guests whose configuration the master has moved
 	obstacles map[ha.SID]obstacle // the first that each guest met
+	runs      map[ha.SID]string   // the node of each guest that was started, moved or stopped; "": it does not run
 }
 
 func newWorld(s *Snapshot) *world {
@@ -38,6 +39,7 @@ func newWorld(s *Snapshot) *world {
 
 		stolen:    map[ha.SID]bool{},
 		obstacles: map[ha.SID]obstacle{},
+		runs:      map[ha.SID]string{},
 	}
 	for node, lrm := range s.lrms {
 		w.lrms[node] = new(*lrm) // what changes in it is replaced as a whole

@@ -94,7 +94,7 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		require.Equal(t, 1, hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"simulate", "--each"}))
 		runtime.ReadMemStats(&after)
 		require.Contains(t, strings.Join(strings.Fields(out.String()), " "), "its disk on storage 'thin' is local")
-		require.Contains(t, out.String(), "no node may have it")
+		require.Contains(t, out.String(), "cannot be recovered: no other node is allowed")
 		return float64(after.TotalAlloc-before.TotalAlloc) / float64(guests)
 	}
 	few, many := cost(90), cost(900)

@@ -1,0 +1,97 @@
+package feasible
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const replicationFile = "replication.cfg"
+
+func (c *Cluster) readJobs() map[string][]*section {
+	jobs, all := map[string][]*section{}, c.file(replicationFile).byID
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		guest, _, _ := strings.Cut(id, "-")
+		jobs[guest] = append(jobs[guest], all[id])
+	}
+	return jobs
+}
+
+// knowsJobs reports whether all jobs of the guest are understood, and notes it if not.
+func (k *check) knowsJobs() bool {
+	f, jobs := k.file(replicationFile), k.jobs()[k.SID.Name()]
+	known := k.known(Storage, f, nil, " "+k.SID.Name()+"-")
+	for _, job := range jobs {
+		known = k.known(Storage, f, job, "") && known
+	}
+	return known
+}
+
+// runs reports whether a job is meant to run.
+func (s *section) runs() bool { return !s.flag("disable") && s.get("remove_job") == "" }
+
+// feeds reports whether a job is between the two nodes of the question. After a recovery it still points
+// from the old node to the new one.
+func (k *check) feeds(job *section) bool {
+	return job.get("target") == k.To || job.get("source") == k.To && job.get("target") == k.From
+}
+
+// jobToTarget returns the job between the two nodes, whether or not it runs; nil if there is none.
+func (k *check) jobToTarget() *section {
+	jobs := k.jobs()[k.SID.Name()]
+	if i := slices.IndexFunc(jobs, k.feeds); i >= 0 {
+		return jobs[i]
+	}
+	return nil
+}
+
+// replicatedElsewhere reports whether the guest has jobs that run, and none of them for the node.
+func (k *check) replicatedElsewhere() bool {
+	job := k.jobToTarget()
+	return slices.ContainsFunc(k.jobs()[k.SID.Name()], (*section).runs) && (job == nil || !job.runs()) && k.knowsJobs()
+}
+
+// replica checks that a job replicates a disk to the node. Whether and when it last ran is known
+// only on the guest's node.
+func (k *check) replica(v volume) {
+	job := k.jobToTarget()
+	switch why := k.unreplicable(); {
+	case !k.knowsJobs():
+	case job == nil, job.get("remove_job") == "full":
+		k.refuse(diskLeftBehind, v.storage, " there")
+	case !job.runs():
+		k.risk(Storage, "its replica there is old or missing: the replication job %s is disabled", job.id)
+	case why != "":
+		k.risk(Storage, "its replica there is old or missing: the replication job %s cannot run, as %s", job.id, why)
+	default:
+		k.add(Reason{Verdict: Yes, Subject: Storage, Text: fmt.Sprintf("it starts from its replica on storage '%s', if the job has run: later writes are lost", v.storage)})
+	}
+}
+
+// replicates reports whether any setting wants a volume replicated.
+func (k *check) replicates(v volume) bool {
+	if k.replicated == nil {
+		k.replicated = map[string]bool{}
+		for _, other := range k.volumes() {
+			k.replicated[other.id] = k.replicated[other.id] || other.replicate
+		}
+	}
+	return k.replicated[v.id]
+}
+
+// unreplicable returns why no job of the guest can run, or "". Each fails at a volume that it would have to
+// replicate and cannot: see jobFails.
+func (k *check) unreplicable() string {
+	for _, v := range k.volumes() {
+		switch s := k.storage(v.storage); {
+		case v.cd, !v.replicate:
+		case v.isPath():
+			return fmt.Sprintf("%s is the path %s, and lacks replicate=0", v.place(), v.id)
+		case s == nil, s.odd != 0, s.shared() != No, s.kind == "zfspool", k.otherOwner(v) != "":
+		default:
+			return fmt.Sprintf("%s is on the local storage '%s', which is not ZFS", v.place(), v.storage)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,130 @@
+package feasible
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+)
+
+// Problem is a line that makes an answer unknown, or that Proxmox VE does not read as it was meant.
+type Problem struct {
+	File string // in the cluster file system
+	Line int    // 0: the whole file
+	SID  ha.SID // of a guest's configuration
+	Text string
+	// Foreign means that the line may be right, and only has a word that is not known here.
+	Foreign bool
+}
+
+// Job is a replication job that is meant to run.
+type Job struct {
+	ID       string
+	SID      ha.SID
+	Node     string // of the guest, where the job runs and has its state
+	Target   string
+	Schedule string // "" for the default
+}
+
+// SharedFile is an ISO image or a snippet on a shared storage, without which a guest does not start.
+type SharedFile struct {
+	SID          ha.SID
+	Volume       string
+	Folder, Path string // on every node; the folder is there while the storage is mounted
+}
+
+// Review is what the files say of some guests, and leave to a look at a node.
+type Review struct {
+	Problems []Problem
+	Jobs     []Job
+	Files    []SharedFile
+}
+
+// Examine reads the files on which the answers for some guests rest. homes has the node of each. What cannot be
+// read is left out.
+func Examine(read func(name string) ([]byte, error), homes map[ha.SID]string) (r Review) {
+	c := ofFiles(read)
+	for _, name := range []string{storageFile, replicationFile, mappingFile("pci"), mappingFile("usb"), mappingFile("directory")} {
+		r.Problems = append(r.Problems, c.file(name).problems...)
+	}
+	if _, err := c.sdn(); err != nil {
+		r.Problems = append(r.Problems, Problem{File: sdnFile, Text: err.Error(), Foreign: true})
+	}
+	plugins := map[string]*section{}
+	for _, sid := range slices.Sorted(maps.Keys(homes)) {
+		k := c.check(Question{SID: sid, From: homes[sid], To: homes[sid]})
+		r.Problems, r.Files = append(r.Problems, k.oddLines()...), append(r.Files, k.sharedFiles()...)
+		for _, job := range c.jobs()[sid.Name()] {
+			if target := job.get("target"); job.runs() && !job.unseen && target != k.From {
+				r.Jobs = append(r.Jobs, Job{job.id, sid, k.From, target, job.get("schedule")})
+			}
+		}
+		for _, v := range k.volumes() {
+			if s := c.storage(v.storage); s != nil && s.shared() == Unknown {
+				plugins[s.id] = s
+			}
+		}
+		delete(c.configs, sid)
+	}
+	for _, id := range slices.Sorted(maps.Keys(plugins)) {
+		text := fmt.Sprintf("the type '%s' is not known, and storage '%s' is not marked as shared", plugins[id].kind, id)
+		r.Problems = append(r.Problems, Problem{File: storageFile, Line: plugins[id].line, Text: text, Foreign: true})
+	}
+	return r
+}
+
+// oddLines returns the lines of the guest's configuration that are not understood.
+func (k *check) oddLines() (problems []Problem) {
+	note := func(line int, foreign bool, text string) {
+		problems = append(problems, Problem{File: k.guest.file, Line: line, SID: k.SID, Text: text, Foreign: foreign})
+	}
+	for _, line := range k.guest.odd {
+		note(line, false, "this line is no setting of the form 'key: value'")
+	}
+	for _, s := range k.guest.lines {
+		switch {
+		case s.snapshot != "":
+		case !isKnown(k.SID.Type(), s.name()):
+			note(s.line, true, fmt.Sprintf("the setting '%s' is not known", s.key))
+		case slices.Contains(volumeKeys[k.SID.Type()], s.name()) && volumeOf(s).id == "":
+			note(s.line, false, fmt.Sprintf("'%s' names no volume", s.key))
+		case k.isVM() && slices.Contains([]string{"cores", "sockets", "smp"}, s.key) && (s.value == "" || nameOf(s.value) != ""):
+			note(s.line, false, fmt.Sprintf("'%s' is no number", s.key))
+		}
+	}
+	slices.SortFunc(problems, func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) })
+	return problems
+}
+
+// contentFolders are where a storage keeps files, unless it has "content-dirs" (pve-storage, Storage/Plugin.pm).
+var contentFolders = map[string]string{"iso": "template/iso", "snippets": "snippets"}
+
+// startVolumes returns what a start needs of storages.
+func (k *check) startVolumes() []volume {
+	all := slices.DeleteFunc(k.volumes(), func(v volume) bool { return v.snapshot != "" || v.name() == "unused" })
+	ids := []string{k.values["hookscript"]}
+	if slices.ContainsFunc(all, volume.isCloudInit) {
+		ids = append(ids, snippetsOf(k.values["cicustom"])...)
+	}
+	for _, id := range ids {
+		all = append(all, volumeOf(setting{value: id}))
+	}
+	return slices.DeleteFunc(all, func(v volume) bool { return v.storage == "" })
+}
+
+func (k *check) sharedFiles() (files []SharedFile) {
+	for _, v := range k.startVolumes() {
+		kind, name, _ := strings.Cut(v.file, "/")
+		s := k.storage(v.storage)
+		if s == nil || s.shared() != Yes || s.get("path") == "" || contentFolders[kind] == "" || strings.Contains(name, "/") {
+			continue
+		}
+		folder := path.Join(s.get("path"), cmp.Or(parts(s.get("content-dirs"))[kind], contentFolders[kind]))
+		files = append(files, SharedFile{k.SID, v.id, folder, folder + "/" + name})
+	}
+	return files
+}

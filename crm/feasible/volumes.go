@@ -1,0 +1,217 @@
+package feasible
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// volume is a disk, an image, a file or a path that a setting names.
+type volume struct {
+	setting
+	id            string // "" if the setting is not understood
+	storage, file string // "" for a path, and for an empty drive
+	cd            bool
+	shared        bool // the claim that all nodes have the path
+	replicate     bool
+}
+
+func volumeOf(s setting) volume {
+	p := parts(s.value, "file", "volume")
+	v := volume{
+		setting: s, id: p["file"], cd: p["media"] == "cdrom" || s.key == "cdrom",
+		shared: isTrue(p["shared"]), replicate: p["replicate"] == "" || isTrue(p["replicate"]),
+	}
+	if v.id != "" && v.id != "none" && !v.isPath() {
+		var named bool
+		if v.storage, v.file, named = strings.Cut(v.id, ":"); !named {
+			v.storage, v.file = "local", v.id
+		}
+	}
+	return v
+}
+
+// isPath reports whether it is a device or folder of the node, or its CD drive.
+func (v volume) isPath() bool { return v.id == "cdrom" || strings.HasPrefix(v.id, "/") }
+
+// isCloudInit reports whether it is made anew where it is missing.
+func (v volume) isCloudInit() bool {
+	base, _, _ := strings.Cut(v.file, ".")
+	return strings.HasSuffix(base, "cloudinit")
+}
+
+// isDisk reports whether it has data of the guest on a storage.
+func (v volume) isDisk() bool { return v.storage != "" && !v.cd && !v.isCloudInit() }
+
+// place names the setting.
+func (v volume) place() string {
+	if v.snapshot != "" {
+		return v.key + " in snapshot '" + v.snapshot + "'"
+	}
+	return v.key
+}
+
+// The names that the storages of pve-storage give. That of a linked clone begins with its base.
+var (
+	ownerPattern = regexp.MustCompile(`(?:^|/)(\d+)/[^/]+$|(?:^|/)(?:vm|base|subvol|basevol)-(\d+)-[^/]+$`)
+	clonePattern = regexp.MustCompile(`(?:^|/)base(?:vol)?-\d+-[^/]+/`)
+)
+
+// otherOwner returns the guest to which a volume belongs, "" if that is this one or is not known.
+func (k *check) otherOwner(v volume) string {
+	if m := ownerPattern.FindStringSubmatch(v.file); m != nil && m[1]+m[2] != k.SID.Name() {
+		return m[1] + m[2]
+	}
+	return ""
+}
+
+// volumes returns all that the configuration names, also in snapshots. A stop has applied the pending changes.
+func (k *check) volumes() (all []volume) {
+	for _, s := range k.guest.lines {
+		if slices.Contains(volumeKeys[k.SID.Type()], s.name()) && (s.snapshot != "" || k.live() || k.values[s.key] == s.value) {
+			all = append(all, volumeOf(s))
+		}
+	}
+	return all
+}
+
+// attached checks a volume that a start needs.
+func (k *check) attached(v volume) {
+	switch {
+	case v.name() == "unused", v.id == "none":
+		return
+	case v.id == "":
+		k.doubt(Setting, "its setting '%s' is not understood", v.key)
+		return
+	case v.isPath():
+		if !v.shared {
+			k.local(Storage, "%s of %s is a path of its own node", v.id, v.key)
+		}
+		return
+	}
+	s, usable := k.usable(v.storage)
+	if s != nil && s.kind == "zfspool" && v.isDisk() && v.replicate && !k.atHome() {
+		k.noReplica = k.replicatedElsewhere()
+	}
+	mountsFolder := !k.isVM() && strings.Contains(v.file, "subvol-") // a start does not check its content type
+	switch {
+	case !usable, !mountsFolder && !k.holds(s, v), v.isCloudInit(), k.atHome():
+	case v.cd:
+		k.sameFile(s, v)
+	case s.id == "local" && s.flag("shared"):
+		k.risk(Storage, "storage 'local' is marked as shared, but /var/lib/vz is a directory of each node")
+	case s.shared() == Yes, k.moves(): // a migration copies it
+	case s.shared() == Unknown:
+		k.unknownType(s)
+	case s.kind != "zfspool" || !v.replicate:
+		k.refuse(diskLeftBehind, v.storage, "")
+	default:
+		k.replica(v)
+	}
+}
+
+// sameFile checks a file that an administrator may have copied to every node.
+func (k *check) sameFile(s *section, v volume) {
+	if s.shared() != Yes || s.id == "local" {
+		k.local(Storage, "%s:%s may be missing there: that storage is not shared", v.storage, v.file)
+	}
+}
+
+// hookScript checks the hook script. It is run from the folder of its storage, whatever state that has
+// (pve-guest-common, GuestHelpers.pm check_hookscript).
+func (k *check) hookScript(key, value string) {
+	inner := &check{Cluster: k.Cluster, Question: k.Question}
+	inner.snippet(key, value)
+	k.inactive = append(k.inactive, inner.inactive...)
+	for _, r := range inner.reasons {
+		if r.Verdict == No && r.Rule != Refusals[storageMissing].Name {
+			k.risk(Storage, "its hook script may be missing: %s", r.Text)
+		} else {
+			k.add(r)
+		}
+	}
+}
+
+// snippets checks the files from which a start makes the drive of cloud-init.
+func (k *check) snippets(key, value string) {
+	if !k.live() && slices.ContainsFunc(k.volumes(), func(v volume) bool { return v.snapshot == "" && v.isCloudInit() }) {
+		for _, id := range snippetsOf(value) {
+			k.snippet(key, id)
+		}
+	}
+}
+
+func snippetsOf(value string) (ids []string) {
+	for part := range strings.SplitSeq(value, ",") {
+		ids = append(ids, part[strings.IndexByte(part, '=')+1:])
+	}
+	return ids
+}
+
+func (k *check) snippet(key, id string) {
+	if v := volumeOf(setting{key: key, value: id}); v.storage == "" {
+		k.doubt(Setting, "its setting '%s' is not understood", key)
+	} else if s, usable := k.usable(v.storage); usable {
+		k.sameFile(s, v)
+	}
+}
+
+// transfer checks what a move looks at beyond a start: every volume, also unused ones and those of snapshots.
+func (k *check) transfer() {
+	all, claimed := k.volumes(), map[string]bool{}
+	for _, v := range all {
+		claimed[v.id] = claimed[v.id] || v.shared && v.id != "cdrom"
+	}
+	job := k.jobToTarget()
+	for _, v := range all {
+		switch {
+		case v.storage != "":
+			k.copies(v, job != nil)
+		case !v.isPath():
+		case k.isVM() && !claimed[v.id], !k.isVM() && !v.shared && v.snapshot == "":
+			k.refuse(localPath, v.id, v.place())
+		}
+	}
+	switch {
+	case job == nil || job.odd != 0 || job.unseen:
+	case job.get("remove_job") != "":
+		if k.isVM() {
+			k.refuse(jobRemoved)
+		}
+	default:
+		if why := k.unreplicable(); why != "" {
+			k.refuse(jobFails, why)
+		}
+	}
+}
+
+// copies checks that a move can leave a volume where it is, or take it along.
+func (k *check) copies(v volume, hasJob bool) {
+	inContainerSnapshot := !k.isVM() && v.snapshot != ""
+	if s := k.file(storageFile).byID[v.storage]; inContainerSnapshot && s != nil && s.shared() != No {
+		return
+	}
+	s, enabled := k.enabled(v.storage)
+	switch {
+	case !enabled, !inContainerSnapshot && !k.holds(s, v), s.shared() == Yes:
+	case s.shared() == Unknown:
+		k.unknownType(s)
+	case !k.active(s), v.isCloudInit():
+	case v.cd:
+		k.refuse(localImage, v.place())
+	case k.otherOwner(v) != "":
+		k.refuse(foreignVolume, v.key, k.otherOwner(v))
+	case clonePattern.MatchString(v.file):
+		k.refuse(linkedClone, v.key, v.storage)
+	case v.snapshot == "", v.key == "vmstate":
+	case !s.sendsSnapshots(v):
+		k.refuse(snapshotStuck, v.storage)
+	case k.live() && (s.kind != "zfspool" || !hasJob && k.knowsJobs() || !k.replicates(v)):
+		k.refuse(snapshotLive, v.storage)
+	}
+}
+
+// sendsSnapshots reports whether a copy of a volume can have its snapshots.
+func (s *section) sendsSnapshots(v volume) bool {
+	return s.kind == "zfspool" || s.kind == "btrfs" || strings.HasSuffix(v.file, ".qcow2") && !s.flag("snapshot-as-volume-chain")
+}

@@ -1,0 +1,52 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+)
+
+// The checks whose notes say that something could not be checked.
+const (
+	checkNotChecked = "not-checked"
+	checkUnsure     = "start-unknown"
+	checkForeign    = "unknown-word"
+)
+
+// notKnown begins the text of a question that has got no answer. A colon ends the question.
+const notKnown = "it is not known "
+
+// unchecked returns what the findings leave open, as a part of the last line; "" if nothing.
+func unchecked(findings []Finding) string {
+	var open, nodes []string
+	var sids []ha.SID
+	lines := 0
+	for _, f := range findings {
+		switch f.Check {
+		case checkNotChecked:
+			what, _, _ := strings.Cut(strings.TrimPrefix(f.Text, notKnown), ": ")
+			open = append(open, what)
+		case checkUnsure:
+			if sids = append(sids, f.SIDs...); len(f.SIDs) == 0 {
+				nodes = append(nodes, f.Nodes...)
+			}
+		case checkForeign:
+			lines++
+		}
+	}
+	if slices.Sort(sids); sids != nil {
+		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start on another node")
+	}
+	if nodes != nil {
+		open = append(open, "whether the other nodes could take the guests of "+whatif.SomeOf(slices.Compact(nodes)))
+	}
+	if lines > 0 {
+		open = append(open, count(lines, "line")+" that 'ha-manager lint' names")
+	}
+	if open == nil {
+		return ""
+	}
+	return "; not checked: " + strings.Join(open, "; ")
+}

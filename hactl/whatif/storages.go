@@ -1,0 +1,125 @@
+package whatif
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+)
+
+// Addresser is a [Source] that knows the address with which each node has joined the cluster.
+type Addresser interface {
+	Addresses() map[string]string
+}
+
+// served is a storage of which nodes of the cluster are servers.
+type served struct {
+	storage  string
+	nodes    []string
+	others   int // servers outside of the cluster, which are taken to stay
+	monitors bool
+}
+
+// works reports whether enough servers are up.
+func (s served) works(isUp func(node string) bool) bool {
+	up := s.others
+	for _, node := range s.nodes {
+		if isUp(node) {
+			up++
+		}
+	}
+	return up > 0 && (!s.monitors || 2*up > s.others+len(s.nodes))
+}
+
+// nodeOf returns the node that has a name or an address, or "". No name is resolved.
+func (s *Snapshot) nodeOf(host string, joined map[string]string) string {
+	address, err := netip.ParseAddr(host)
+	name, _, _ := strings.Cut(host, ".")
+	for _, node := range slices.Sorted(maps.Keys(s.members)) {
+		own, _ := netip.ParseAddr(joined[node])
+		switch {
+		case err != nil && strings.EqualFold(name, node):
+		case err != nil, host == "127.0.0.1", host == "::1": // each node serves itself
+			continue
+		case address.Unmap() != own.Unmap() && !slices.Contains(s.fenceConfig.Corosync.Addresses[node], address.Unmap()):
+			continue
+		}
+		return node
+	}
+	return ""
+}
+
+// findServed returns the storages that need a node.
+func (s *Snapshot) findServed(src Source) (all []served) {
+	var joined map[string]string
+	storages := s.needs.Servers()
+	if a, ok := src.(Addresser); ok && storages != nil {
+		joined = a.Addresses()
+	}
+	for _, storage := range storages {
+		found := served{storage: storage.Storage, monitors: storage.Monitors}
+		for _, names := range storage.Servers {
+			if i := slices.IndexFunc(names, func(host string) bool { return s.nodeOf(host, joined) != "" }); i >= 0 {
+				found.nodes = append(found.nodes, s.nodeOf(names[i], joined))
+			} else {
+				found.others++
+			}
+		}
+		if slices.Sort(found.nodes); found.nodes != nil {
+			found.nodes = slices.Compact(found.nodes)
+			all = append(all, found)
+		}
+	}
+	return all
+}
+
+// lostStorages returns why, for each storage that works now and would not without some nodes.
+func (s *Snapshot) lostStorages(failed []string) map[string]string {
+	lost := map[string]string{}
+	online := func(node string) bool { return s.members[node].Online }
+	for _, storage := range s.served() {
+		switch {
+		case !storage.works(online), storage.works(func(node string) bool { return online(node) && !slices.Contains(failed, node) }):
+		case storage.monitors:
+			lost[storage.storage] = fmt.Sprintf("Ceph needs more than half of its monitors, and has %d: on %s", storage.others+len(storage.nodes), SomeOf(storage.nodes))
+		default:
+			lost[storage.storage] = "its server is " + SomeOf(storage.nodes)
+		}
+	}
+	return lost
+}
+
+// noteStorages notes the services whose storage goes with the nodes of a report, wherever they are.
+func (w *world) noteStorages(r *Report) {
+	lost := w.lostStorages(r.Failed)
+	if len(lost) == 0 {
+		return
+	}
+	changes := map[ha.SID]Change{}
+	for _, c := range r.Services {
+		changes[c.SID] = c
+	}
+	for _, sid := range slices.Sorted(maps.Keys(w.Snapshot.services)) {
+		home := w.Snapshot.services[sid].Node
+		c, changed := changes[sid]
+		if !w.wanted(sid) || !w.members[home].Online {
+			continue
+		}
+		needed := w.needs.Storages(sid, home, !changed && !slices.Contains(r.Failed, home))
+		if i := slices.IndexFunc(needed, func(id string) bool { return lost[id] != "" }); i >= 0 {
+			r.note(NoStorage, sid, "", fmt.Sprintf("loses storage '%s': %s", needed[i], lost[needed[i]]))
+			if !changed {
+				c = Change{SID: sid, From: home, To: home, State: ha.Started}
+			}
+			c.Lost = true
+			changes[sid] = c
+		}
+	}
+	r.Services = r.Services[:0]
+	for _, sid := range slices.Sorted(maps.Keys(changes)) {
+		r.Services = append(r.Services, changes[sid])
+	}
+}
