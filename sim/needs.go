@@ -9,6 +9,7 @@ import (
 
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
+	"pveha/sim/needs"
 )
 
 // The files of a scenario that say what its nodes have. They have the format of a cluster. What a guest
@@ -63,12 +64,7 @@ func (f inventory) Published(node, key string) ([]byte, error) {
 // every storage as active.
 func (f inventory) UsageRows() (map[string][]string, error) {
 	now, rows := strconv.FormatInt(int64(f.Now()), 10), map[string][]string{}
-	storages := []string{"local"}
-	for line := range strings.Lines(string(f.cfs.facts[fileStorage])) {
-		if words := strings.Fields(line); len(words) == 2 && strings.HasSuffix(words[0], ":") {
-			storages = append(storages, words[1])
-		}
-	}
+	storages := f.site().StorageNames()
 	online, _ := f.hw.online()
 	for _, node := range f.hw.names {
 		if !online[node] {
@@ -92,29 +88,33 @@ func (f inventory) UsageRows() (map[string][]string, error) {
 	return rows, nil
 }
 
+func (f inventory) site() needs.Site {
+	return needs.Site{Storages: string(f.cfs.facts[fileStorage]), Jobs: string(f.cfs.facts[fileReplication])}
+}
+
 // needyAgent is an agent whose guests need what their configuration names.
 type needyAgent struct{ agent }
 
-// ask returns whether a guest would start on a node. A recovery has left its local disks behind.
-func (a needyAgent) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
-	g := a.cfs.guests[sid]
+// refuses logs why the stand-in of Proxmox VE refuses something on a node, and reports whether it does. A
+// recovery has left the local disks of a guest behind.
+func (a needyAgent) refuses(sid ha.SID, node string, ask func(needs.Guest, needs.Node) error) bool {
+	g, on := a.cfs.guests[sid], needs.Node{Name: node}
 	if g == nil || len(g.lines) == 0 {
-		return feasible.Answer{Verdict: feasible.Yes}
+		return false
 	}
-	if g.disks != "" {
-		way = feasible.Recovery
+	if n := a.hw.nodes[node]; n != nil && n.maxCPU != nil {
+		on.CPUs = int(*n.maxCPU)
 	}
-	return feasible.New(a.inventory).Ask(feasible.Question{SID: sid, From: cmp.Or(g.disks, g.Node), To: node, Way: way})
-}
-
-func (a needyAgent) refuse(sid ha.SID, node string, answer feasible.Answer) {
-	a.logf(ha.LevelErr, "service '%s' on node '%s': %s", sid, node, strings.Join(answer.Why(), ", and "))
+	err := ask(needs.Guest{ID: sid.Name(), VM: sid.Type() == "vm", Lines: g.lines, Disks: cmp.Or(g.disks, g.Node)}, on)
+	if err != nil {
+		a.logf(ha.LevelErr, "service '%s' on node '%s': %v", sid, node, err)
+	}
+	return err != nil
 }
 
 // Start fails on a node that lacks what the guest needs.
 func (a needyAgent) Start(sid ha.SID, ended bool) error {
-	if answer := a.ask(sid, a.node.name, feasible.Recovery); answer.Verdict == feasible.No {
-		a.refuse(sid, a.node.name, answer)
+	if a.refuses(sid, a.node.name, a.site().Start) {
 		return nil
 	}
 	if g := a.cfs.guests[sid]; g != nil {
@@ -123,20 +123,10 @@ func (a needyAgent) Start(sid ha.SID, ended bool) error {
 	return a.agent.Start(sid, ended)
 }
 
-// Migrate fails if a storage is missing at either end, or a mapping at the target. A VM that runs is
-// started at the target first.
+// Migrate fails if the guest cannot leave its node, or the target lacks what it needs.
 func (a needyAgent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (bool, error) {
-	way := feasible.Relocation
-	if online && sid.Type() == "vm" && a.node.running[sid] {
-		way = feasible.Migration
-	}
-	if here := a.ask(sid, a.node.name, way); here.Lacks(feasible.Storage) {
-		a.refuse(sid, a.node.name, here)
-		return false, nil
-	}
-	there := a.ask(sid, target, way)
-	if there.Lacks(feasible.Storage) || there.Lacks(feasible.Device) || way == feasible.Migration && there.Verdict == feasible.No {
-		a.refuse(sid, target, there)
+	live := online && sid.Type() == "vm" && a.node.running[sid]
+	if a.refuses(sid, target, func(g needs.Guest, to needs.Node) error { return a.site().Move(g, a.node.name, to, live) }) {
 		return false, nil
 	}
 	return a.agent.Migrate(sid, target, online, options)

@@ -93,7 +93,7 @@ func TestWhereNoAllowedNodeSuitsItIsAsBefore(t *testing.T) {
 		l := needy(t, setup...)
 		l.do("power node3 off")
 		l.until("'vm:101': state changed from 'started' to 'error'")
-		l.requireLog("recover service 'vm:101' from fenced node 'node3' to node 'node2'", "is not enabled there", "unable to start service vm:101")
+		l.requireLog("recover service 'vm:101' from fenced node 'node3' to node 'node2'", "is not available on node 'node2'", "unable to start service vm:101")
 	}
 }
 
@@ -148,6 +148,24 @@ func TestACommandIsObeyedWhateverTheGuestNeeds(t *testing.T) {
 	l.do("service vm:101 migrate node2")
 	l.loops(15)
 	l.requireRuns("vm:101", "node2")
+}
+
+// Whether a guest is held back is the master's answer, and whether its move succeeds that of package needs.
+func TestAGuestFailsBackUnlessItsMigrationWouldFail(t *testing.T) {
+	for line, movable := range map[string]bool{
+		"usb0=host=10c4:ea60": true, "usb0=1-2.3": true, "serial0=/dev/ttyS0": true, "parallel0=/dev/parport0": true, "args=-x": true,
+		"hostpci0=0000:01:00": false, "ide2=local:iso/a.iso,media=cdrom": false, "scsi1=/dev/sdb": false,
+	} {
+		l := needy(t, "service vm:104 configure "+line, "rule add node-affinity home resources=vm:104 nodes=node1")
+		l.do("power node1 off")
+		l.loops(15)
+		l.do("power node1 on")
+		l.loops(10)
+		require.Equal(t, movable, strings.Contains(l.text(), "migrate service 'vm:104' to node 'node1'"), line)
+		l.do("service vm:104 migrate node1")
+		l.loops(5)
+		require.Equal(t, movable, l.guest("vm:104").Node == "node1", line)
+	}
 }
 
 func TestANodeThatKeepsDyingGetsNoFailbackForAnHour(t *testing.T) {

@@ -73,6 +73,10 @@ var bans = []ban{
 		why: "the vocabulary is values and text: the standard library without the machine is enough",
 	},
 	{
+		from: []pattern{"sim/needs"}, to: []pattern{"crm/...", "cfgparse/..."},
+		why: "a stand-in shares nothing with the code that it judges",
+	},
+	{
 		from: []pattern{"hactl/cmdline"}, to: []pattern{"internal/ha", "cfgparse/*", "crm/...", "lrm/...", "pmxcfsio/..."},
 		why: "the kit is for any command: what a command does and says is in hactl",
 	},
