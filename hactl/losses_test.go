@@ -302,6 +302,8 @@ func TestWhatIsNotKnownStandsInTheLastLine(t *testing.T) {
 	for _, call := range []string{"simulate --each", failNode3, "simulate --maintenance node3"} {
 		require.Regexp(t, `Not checked: whether vm:100 would start\.$`, s.call(0, call))
 	}
+	s.files[vm100], s.files["replication.cfg"] = "scsi0: tank:a", "local: 100-0\n\ttarget node1\n"
+	s.says(0, "simulate --each", "Not checked: whether the replication of vm:100 works")
 }
 
 func TestASoundClusterOfManyStoragesRaisesNoAlarm(t *testing.T) {

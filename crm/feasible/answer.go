@@ -148,15 +148,15 @@ func (c *Cluster) Load(sid ha.SID, node string) { c.config(sid, node) }
 // or the file cannot be read.
 func (c *Cluster) Lock(sid ha.SID, node string) string { return c.config(sid, node).current["lock"] }
 
-func (k *check) isVM() bool { return k.SID.Type() == "vm" }
+func (q Question) isVM() bool { return q.SID.Type() == "vm" }
 
-func (k *check) atHome() bool { return k.From == k.To }
+func (q Question) atHome() bool { return q.From == q.To }
 
 // moves reports whether the API moves the guest, and not the master alone.
-func (k *check) moves() bool { return k.Way != Recovery && !k.atHome() }
+func (q Question) moves() bool { return q.Way != Recovery && !q.atHome() }
 
 // live reports whether the guest moves while it runs.
-func (k *check) live() bool { return k.Way == Migration && !k.atHome() }
+func (q Question) live() bool { return q.Way == Migration && !q.atHome() }
 
 func (k *check) add(r Reason) {
 	if !slices.Contains(k.reasons, r) {

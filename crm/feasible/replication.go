@@ -33,8 +33,8 @@ func (s *section) runs() bool { return !s.flag("disable") && s.get("remove_job")
 
 // feeds reports whether a job is between the two nodes of the question. After a recovery it still points
 // from the old node to the new one.
-func (k *check) feeds(job *section) bool {
-	return job.get("target") == k.To || job.get("source") == k.To && job.get("target") == k.From
+func (q Question) feeds(job *section) bool {
+	return job.get("target") == q.To || job.get("source") == q.To && job.get("target") == q.From
 }
 
 // jobToTarget returns the job between the two nodes, whether or not it runs; nil if there is none.

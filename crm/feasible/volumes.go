@@ -58,8 +58,8 @@ var (
 )
 
 // otherOwner returns the guest to which a volume belongs, "" if that is this one or is not known.
-func (k *check) otherOwner(v volume) string {
-	if m := ownerPattern.FindStringSubmatch(v.file); m != nil && m[1]+m[2] != k.SID.Name() {
+func (q Question) otherOwner(v volume) string {
+	if m := ownerPattern.FindStringSubmatch(v.file); m != nil && m[1]+m[2] != q.SID.Name() {
 		return m[1] + m[2]
 	}
 	return ""

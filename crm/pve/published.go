@@ -13,8 +13,8 @@ func (c *CRM) Advisor() feasible.Advisor { return feasible.NewHurried(c) }
 func (c *CRM) Published(node, key string) ([]byte, error) { return c.Files.KV(c.Context(), node, key) }
 
 // Addresses returns the address with which each node has joined the cluster, as far as that is known.
-func (c *CRM) Addresses() map[string]string {
-	members, _ := c.Files.Members(c.Context())
+func (c *loadReader) Addresses() map[string]string {
+	members, _ := c.node.Files.Members(c.node.Context())
 	addresses := map[string]string{}
 	for name, m := range members.Nodes {
 		addresses[name] = m.IP

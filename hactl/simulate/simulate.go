@@ -162,11 +162,13 @@ func fenced(e fence.Estimate) string {
 
 // unchecked returns what the notes of some reports leave open, "" if nothing.
 func unchecked(reports ...*whatif.Report) string {
-	var sids []ha.SID
+	var sids, replicated []ha.SID
 	var nodes, open []string
 	for _, r := range reports {
 		for _, p := range r.Problems {
 			switch {
+			case p.Kind == whatif.Replica:
+				replicated = append(replicated, p.SID)
 			case p.Kind != whatif.Unsure:
 			case p.SID != "":
 				sids = append(sids, p.SID)
@@ -177,6 +179,9 @@ func unchecked(reports ...*whatif.Report) string {
 	}
 	if slices.Sort(sids); sids != nil {
 		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start")
+	}
+	if slices.Sort(replicated); replicated != nil {
+		open = append(open, "whether the replication of "+whatif.SomeOf(slices.Compact(replicated))+" works (see 'ha-manager doctor')")
 	}
 	if slices.Sort(nodes); nodes != nil {
 		open = append(open, "whether "+whatif.SomeOf(slices.Compact(nodes))+" could take more guests")
