@@ -59,7 +59,7 @@ var (
 
 // otherOwner returns the guest to which a volume belongs, "" if that is this one or is not known.
 func (q Question) otherOwner(v volume) string {
-	if m := ownerPattern.FindStringSubmatch(v.file); m != nil && m[1]+m[2] != q.SID.Name() {
+	if m := ownerPattern.FindStringSubmatch(v.file); len(m) == 3 && m[1]+m[2] != q.SID.Name() {
 		return m[1] + m[2]
 	}
 	return ""
