@@ -6,6 +6,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/risks"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
@@ -52,10 +53,12 @@ type Facts struct {
 	fenceErr   error
 	agents     map[string]description
 	review     fenceagent.Review
+	accepted   *risks.File
 
 	watchdog  watchdogFacts
 	local     localFacts
-	losses    []*whatif.Report
+	needs     guestFacts
+	losses    []*whatif.Report // see [Predict]
 	lossesErr error
 }
 

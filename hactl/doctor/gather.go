@@ -11,6 +11,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
+	"pveha/cfgparse/risks"
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
@@ -54,8 +55,10 @@ type Sources struct {
 	Settings func() (wdconfig.Settings, error)
 	Watchdog Watchdog
 	Machine  *Machine
-	// Losses tells what the loss of each node would bring: [whatif.Snapshot.Each].
+	// Losses tells what the loss and the maintenance of each node would bring: [Predict].
 	Losses func() ([]*whatif.Report, error)
+	// Guests says to read the configuration of every HA guest, and the files of Proxmox VE that it names.
+	Guests bool
 }
 
 // Gather reads the facts.
@@ -87,6 +90,9 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	if src.Machine != nil {
 		f.local = src.Machine.gather(f.fencing.Corosync)
 		src.Machine.gatherUnits(f)
+	}
+	if src.Guests {
+		g.guests(ctx)
 	}
 	if src.Losses != nil && f.Quorate && f.hasResources() {
 		f.losses, f.lossesErr = src.Losses()
@@ -153,6 +159,7 @@ func (g gatherer) configuration(ctx context.Context) {
 	f.fencing.FenceOptions = config(ctx, g, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions)
 	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, pmxcfsio.CorosyncFile))
 	f.Policies.File = config(ctx, g, pmxcfsio.PoliciesFile, hacfg.ParsePolicies)
+	f.accepted = risks.Parse(g.read(ctx, pmxcfsio.RisksFile))
 	for file, schema := range schemas {
 		f.trees[file], f.sections[file] = schema.Parse(f.files[file]), map[string]int{}
 		for _, section := range f.trees[file].Sections {
