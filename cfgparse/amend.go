@@ -171,7 +171,7 @@ func (a *amendment) keep(first, last int) {
 func (a *amendment) add(entries []*Entry) {
 	blank, shown := "", func(line string) string { return line }
 	if a.schema.Lenient {
-		blank, shown = a.ending, trimRight
+		blank, shown = a.ending, asShown
 	}
 	for _, entry := range entries {
 		if len(a.out) > 0 && !isBlank(shown(a.out[len(a.out)-1])) {

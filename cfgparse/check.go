@@ -118,3 +118,14 @@ func (p *Property) checkBounds(value string) error {
 }
 
 func formatBound(f float64) string { return strconv.FormatFloat(f, 'g', -1, 64) }
+
+// ParseBool parses the words for true and false.
+func ParseBool(value string) (on, ok bool) {
+	switch strings.ToLower(strings.TrimSuffix(value, "\n")) {
+	case "1", "on", "yes", "true":
+		return true, true
+	case "0", "off", "no", "false":
+		return false, true
+	}
+	return false, false
+}

@@ -167,7 +167,13 @@ func (r *reader) section(section Section) {
 }
 
 func (r *reader) property(typ *SectionType, entry *Entry, line int, text string) {
+	if r.schema.Lenient {
+		text = asShown(text)
+	}
 	key, value, given, _ := SplitProperty(text)
+	if r.schema.Spelling != nil {
+		key, value = r.schema.Spelling(key, value)
+	}
 	normal, err := r.schema.value(typ, entry, key, value, given)
 	if err != nil {
 		r.problems.fail(BadValue, line, entry.ID, key, err)

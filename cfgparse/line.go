@@ -1,6 +1,9 @@
 package cfgparse
 
-import "strings"
+import (
+	"strings"
+	"unicode"
+)
 
 // LineKind is the kind of a line, which depends on its position.
 type LineKind uint8
@@ -58,6 +61,22 @@ func cutWord(s string) (word, rest string) {
 		i++
 	}
 	return s[:i], s[i:]
+}
+
+// LooksBlank reports whether an editor shows a character as white space, as it does a no-break space.
+func LooksBlank(r rune) bool { return r <= ' ' && isSpace(byte(r)) || unicode.Is(unicode.Zs, r) }
+
+// asShown returns a line without white space at its end, and with plain spaces before its second word.
+func asShown(line string) string {
+	line = strings.TrimRightFunc(line, LooksBlank)
+	word := strings.TrimLeftFunc(line, LooksBlank)
+	value := strings.TrimLeftFunc(strings.TrimLeftFunc(word, func(r rune) bool { return !LooksBlank(r) }), LooksBlank)
+	head := line[:len(line)-len(value)]
+	if strings.ContainsFunc(head, func(r rune) bool { return r > unicode.MaxASCII && LooksBlank(r) }) && !strings.Contains(head, "\r") {
+		indent := line[:len(line)-len(word)]
+		line = strings.Repeat(" ", len(indent)) + strings.TrimFunc(head, LooksBlank) + strings.Repeat(" ", min(len(value), 1)) + value
+	}
+	return line
 }
 
 func isBlank(line string) bool { return line == "" || line == "0" }

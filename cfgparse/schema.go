@@ -63,8 +63,11 @@ type Schema struct {
 	// Header returns the text after "TYPE: " for a section ID. Nil: the ID itself.
 	Header func(sectionID string) string
 	// Lenient is for a file that the Perl stack does not read. What an editor does not show has no
-	// meaning in it: a byte-order mark, Windows line ends, and white space in an empty line.
+	// meaning in it: a byte-order mark, Windows line ends, white space in an empty line, and the kind of
+	// a space outside a value.
 	Lenient bool
+	// Spelling turns other spellings of a line into the one that is checked and used. It may be nil.
+	Spelling func(key, value string) (string, string)
 }
 
 // NewSchema prepares s for use and returns it.

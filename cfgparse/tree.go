@@ -64,7 +64,7 @@ func parse(raw []byte, lenient bool) *Tree {
 		}
 		line := t.text[start:end]
 		if lenient {
-			if line = trimRight(line); strings.Contains(line, "\r") {
+			if line = asShown(line); strings.Contains(line, "\r") {
 				line = "?" // not even a comment: an editor may show several lines
 			}
 		}

@@ -36,7 +36,7 @@ func TestCompletion(t *testing.T) {
 	m.Files["ha/groups.cfg"] = "group: g1\n\tnodes node1\n\n"
 	for line, want := range map[string]string{
 		"ha-manager ":                                             "add cluster config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics policy remove rules set simulate status watchdog",
-		"ha-manager policy ":                                      "add list remove set",
+		"ha-manager policy ":                                      "add config list remove set",
 		"ha-manager policy add ":                                  "health order retry",
 		"ha-manager policy set ":                                  "alive shop",
 		"ha-manager policy set shop --tag ":                       "db prod",
@@ -58,10 +58,10 @@ func TestCompletion(t *testing.T) {
 		"ha-manager rules set node-affinity ":                     "r1",
 		"ha-manager rules add node-affinity x --r":                "--resources",
 		"ha-manager rules list --output-format j":                 "json json-pretty",
-		"ha-manager status --":                                    "--check --json --verbose --watch",
+		"ha-manager status --":                                    "--check --json --output-format --timeout --verbose --watch",
 		"ha-manager help ":                                        "add cluster config crm-command doctor explain fence groupadd groupconfig groupremove groupset help history lint metrics policy remove rules set simulate status watchdog",
 		"ha-manager nosuch ":                                      "",
-		"ha-manager status --json --nosuch ":                      "--check --json --verbose --watch",
+		"ha-manager status --json --nosuch ":                      "--check --json --output-format --timeout --verbose --watch",
 		"ha-manager crm-command disarm-ha ":                       "freeze ignore",
 		"ha-manager 'unclosed":                                    "",
 		"ha-manager simulate --fail ":                             "node1 node2 node3",

@@ -96,7 +96,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 				require.Equal(t, answer{stderr: down.perl, exit: subcmd.ExitFailed}, callWithout(t, down.err, args...), args)
 			}
 			for _, name := range c.OptionNames() {
-				with := append(slices.Clone(args), "--"+name+"=1")
+				with := append(slices.Clone(args), "--"+name+"="+append(slices.Clone(c.Option(name).Enum), "1")[0])
 				switch o := c.Option(name); {
 				case o.Standalone:
 					require.Equal(t, cmdline.Boolean, o.Kind, with)

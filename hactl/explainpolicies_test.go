@@ -24,7 +24,7 @@ func TestExplainNamesPoliciesAndWaits(t *testing.T) {
 		lrm.Boot = "b"
 	}
 	s.lrms["node2"].Order = map[ha.SID]ha.Turn{"vm:101": {Stage: ha.StageWaiting, For: "vm:100"}}
-	s.says(0, "explain 101", "- order policy 'shop': after vm:100; ready agent; timeout 300 - retry policy 'again': pause 60; max-pause 3600; tries 2 - startup",
+	s.says(0, "explain 101", "- order policy 'shop': after vm:100; ready agent; timeout 300 s - retry policy 'again': pause 60 s; max-pause 3600 s; tries 2 - startup",
 		"- it starts after these are answering through the guest agent: vm:100 - it starts after those with a lower order: vm:102 - now it waits for vm:100",
 		"policy 'alive' names vm:101, but the guest with that ID is another one now")
 	s.says(0, "explain 101 --json", `"sid": "vm:101"`, `"policy": "shop", "type": "order", "settings": { "after": "vm:100", "ready": "agent", "timeout": "300" }`,
@@ -35,7 +35,7 @@ func TestExplainNamesPoliciesAndWaits(t *testing.T) {
 	s.lrms["node2"].Timestamp -= 31
 	require.NotContains(t, s.call(0, "explain 101"), "now it waits")
 	s.lrms["node2"] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: s.status.Timestamp}
-	s.says(0, "explain 101", "timeout 300. It rests while node2 runs the Perl stack", "tries 2 - startup")
+	s.says(0, "explain 101", "timeout 300 s. It rests while node2 runs the Perl stack", "tries 2 - startup")
 }
 
 func TestExplainTellsHealthAndAShutdownOfTheCluster(t *testing.T) {

@@ -28,7 +28,7 @@ type Original interface {
 // If it returns, the call is for Run. note is then "" or a line for standard error, to follow the
 // refusal of Run.
 func HandOver(original Original, args []string) (note string) {
-	unknown, ours := unknownCall(args)
+	unknown, ours := unknownCall(program.AsHelp(args))
 	if !unknown {
 		return ""
 	}

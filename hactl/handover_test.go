@@ -46,7 +46,7 @@ var callsOfTomorrow = []string{
 	"migrate ct:200 node2 --with-conntrack-state 1", // or another type
 	"migrate vm:100 node2 --timeout 30",             // or only together with --wait
 	"set vm:100 --max 3",                            // or that is the beginning of several
-	"status --output-format json",
+	"status --output-format xml",
 	"rules add node-affinity r1 --resources vm:100 --nodes node1 --weight 3",
 	"rules add resource-affinity r1 --resources vm:100,vm:101 --affinity positive --strict 1",
 	"set vm:100 --state paused", // a value

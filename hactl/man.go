@@ -17,7 +17,7 @@ var examples = []example{
 	{"Keep a VM on two nodes as long as one of them is online:", "ha-manager rules add node-affinity prefer-fast --resources vm:100 --nodes node1,node2"},
 	{"Keep two guests on different nodes:", "ha-manager rules add resource-affinity apart --resources vm:100,vm:101 --affinity negative"},
 	{"See what a rule would do, before you add it:", "ha-manager rules add node-affinity pin --resources vm:100 --nodes node2 --dry-run"},
-	{"Start two applications only when the guest agent of their database answers:", "ha-manager policy add order shop --services vm:101,vm:102 --after vm:100 --ready agent"},
+	{"Start two applications only when the guest agent of their database answers:", "ha-manager policy add order shop --resources vm:101,vm:102 --after vm:100 --ready agent"},
 	{"Restart VMs with a registered tag when they are dead inside, and retry failed starts of all resources:", "ha-manager policy add health alive --tag prod\nha-manager policy add retry again --all\nha-manager policy list"},
 	{"Find out whether the cluster survives the loss of any one node:", "ha-manager simulate --each"},
 	{"Migrate a running VM, and wait until it has moved:", "ha-manager migrate vm:100 node2 --wait"},

@@ -13,10 +13,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/chronicle"
+	"pveha/hactl/diagnose"
 	"pveha/hactl/doctor"
 	"pveha/hactl/explain"
 	"pveha/hactl/fencing"
+	"pveha/hactl/metrics"
 	"pveha/hactl/monitor"
+	"pveha/hactl/shutdown"
 	"pveha/hactl/simulate"
 	"pveha/hactl/status"
 	"pveha/hactl/story"
@@ -57,6 +60,12 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[simulate.EachReport]("simulate --each"),
 		released.Keys[whatif.Report]("--dry-run"),
 		released.Keys[story.Line]("history --follow"),
+		released.Keys[diagnose.LintReport]("lint"),
+		released.Keys[fencing.TestReport]("fence test"),
+		released.Keys[fencing.WatchdogReport]("watchdog status"),
+		released.Keys[shutdown.Preview]("cluster shutdown --dry-run"),
+		released.Keys[metrics.Report]("metrics"),
+		released.Keys[subcmd.Outcome]("a command that changes something"),
 		policyKeys(t),
 	))
 }
@@ -114,5 +123,7 @@ func TestReleasedExitCodes(t *testing.T) {
 	note("with a damaged status", watchedLab(damageLRM), calls...)
 	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = subcmd.ErrUnreachable }), calls...)
 	note("with a master that does nothing", watchedLab(nil), "cluster start", "cluster shutdown --timeout 60")
-	released.Offered(t, "ha-manager-exits.txt", today)
+	released.Offered(t, "ha-manager-exits.txt", today,
+		// By the guidelines for plugins, a service that does not answer is critical.
+		released.Corrected{Was: "without pmxcfs: status --check exits with 3", Is: "without pmxcfs: status --check exits with 2"})
 }

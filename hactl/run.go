@@ -20,6 +20,7 @@ type Stdio = cmdline.Stdio
 // Run executes a call and returns its exit status. args does not include the name of
 // the program. Run returns soon after ctx has ended.
 func Run(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
+	args = program.AsHelp(args)
 	stdio, end := stdio.Inert(program.Read(args))
 	defer end()
 	if isCheck(args) {
@@ -79,7 +80,7 @@ func run(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, args []string)
 		return access
 	}
 	if m.Command == nil {
-		return misused(q, "unknown command '"+m.Shown+"'", nil)
+		return unknown(q, m.Shown, m)
 	}
 	return execute(ctx, q, edit, m)
 }
@@ -99,26 +100,40 @@ func ipcError(err error) error {
 
 // misused prints the problem with the words of a call, and the available commands.
 func misused(q *subcmd.Query, problem string, m *cmdline.Match) error {
-	fmt.Fprint(q.Stdio.Err, program.Usage(problem, m))
+	var group cmdline.Match
+	if m != nil {
+		group = *m
+	}
+	fmt.Fprint(q.Stdio.Err, program.Usage(problem, m), program.Additions(group, false))
 	return subcmd.ExitError(subcmd.ExitFailed)
+}
+
+// unknown is misused for words that name no command. The Perl command then lists all, whatever the group.
+func unknown(q *subcmd.Query, words string, m cmdline.Match) error {
+	if program.InNewGroup(m) {
+		group := program.WithoutStray(m)
+		return misused(q, "unknown command '"+m.Shown+"'", &group)
+	}
+	return misused(q, "unknown command '"+words+"'", nil)
 }
 
 func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.Match) error {
 	warn := func(text string) { fmt.Fprintln(q.Stdio.Err, text) }
 	p, err := m.Command.Parse(m.Args, q.Stdio.Charset(), warn)
 	if err == nil {
+		q.SetFormat(p.Format())
 		switch action := m.Command.Action.(type) {
 		case subcmd.Reader:
 			err = action(ctx, q, p)
 		case subcmd.Writer:
-			err = action(ctx, edit, p)
+			err = q.Narrated(func() error { return action(ctx, edit, p) })
 		default:
 			err = showHelp(q, p)
 		}
 	}
 	var usage *cmdline.UsageError
 	if errors.As(err, &usage) {
-		fmt.Fprint(q.Stdio.Err, usage.Error(), m.Command.Synopsis(m.Shown, m.Command.New))
+		fmt.Fprint(q.Stdio.Err, usage.Error(), m.Command.Synopsis(m.Shown, m.Command.New), usage.Below)
 		return subcmd.ExitError(subcmd.ExitFailed)
 	}
 	return err
@@ -132,12 +147,10 @@ func showHelp(q *subcmd.Query, p cmdline.Params) error {
 	}
 	m := program.Match(p.Extra)
 	if m.Command == nil && !m.Group {
-		return misused(q, "unknown command '"+m.First+"'", nil)
+		return unknown(q, m.First, m)
 	}
-	fmt.Fprintln(q.Stdio.Out, program.Help(m, p.Get("verbose") != "0"))
-	if q.Stdio.Terminal != nil {
-		fmt.Fprintln(q.Stdio.Out, "There is more that the Perl command does not have: see '"+subcmd.Program+" help new'.")
-	}
+	verbose := p.Get("verbose") != "0"
+	fmt.Fprint(q.Stdio.Out, program.Help(m, verbose), "\n", program.Additions(m, verbose))
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"pveha/crm/placement"
 	"pveha/crm/rationale"
+	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -80,13 +81,10 @@ func TestHelpOfWhatIsNew(t *testing.T) {
 	golden.Golden(t, "testdata/help-new.txt", []byte(a.stdout))
 	require.Contains(t, lab().call("help", "lint").stdout, "(not in the Perl command)")
 
-	plain := lab().call("help").stdout
-	require.NotContains(t, plain, "lint")
-	require.NotContains(t, plain, "--wait")
-	var out strings.Builder
-	lab().callIn(context.Background(), Stdio{Out: &out, Terminal: screenOf{}}, "help")
-	require.Equal(t, plain+"There is more that the Perl command does not have: see 'ha-manager help new'.\n", out.String(),
-		"people are told, scripts are not")
+	perl, added, _ := strings.Cut(lab().call("help").stdout, cmdline.AdditionsHeading)
+	require.NotContains(t, perl, "lint")
+	require.NotContains(t, perl, "--wait")
+	golden.Golden(t, "testdata/help-added.txt", []byte(added))
 }
 
 func TestTableIsCutAtTheEdgeOfTheTerminal(t *testing.T) {
@@ -177,5 +175,4 @@ func TestSimulate(t *testing.T) {
 		require.Equal(t, answer{stderr: "no such cluster node 'node9'\n", exit: subcmd.ExitFailed}, ask(s, "simulate", option, "node9"))
 		require.Contains(t, ask(s, "simulate", option, "node1", "--each").stderr, "give one of --fail, --each, --reboot and --maintenance")
 	}
-	require.Equal(t, subcmd.ExitFailed, ask(s, "simulate").exit)
 }

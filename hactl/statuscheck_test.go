@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -127,7 +128,7 @@ func TestCheckThatCannotBeMadeIsUnknown(t *testing.T) {
 		change     func(watched)
 		args, want string
 	}{
-		{down, "--check", "pmxcfs does not answer; see 'systemctl status pve-cluster'"},
+		{nil, "--check --timeout 0", "--timeout needs at least one second"},
 		{down, "--check --dance", "pmxcfs does not answer"},
 		{func(c watched) { c.NotRoot = true }, "-check=yes", "please run as root"},
 		{nil, "--check --json", "--check does not go with"},
@@ -140,6 +141,31 @@ func TestCheckThatCannotBeMadeIsUnknown(t *testing.T) {
 		require.Equal(t, answer{stdout: a.stdout, exit: 3}, a)
 	}
 	require.Equal(t, watchedLab(nil).call("status"), watchedLab(nil).call("status", "--check", "0"))
+}
+
+// hanging is a cluster whose pmxcfs does not answer until the caller gives up.
+type hanging struct{ *Memory }
+
+func (hanging) Quorate(ctx context.Context) (bool, error) {
+	<-ctx.Done()
+	return false, ctx.Err()
+}
+
+func TestCheckWithoutPmxcfsIsCritical(t *testing.T) {
+	for _, down := range waysDown {
+		m := watchedLab(func(c watched) { c.AccessErr = down.err })
+		require.Equal(t, answer{stdout: "HA CRITICAL - " + down.ours, exit: 2}, m.call("status", "--check"))
+	}
+	for timeout, seconds := range map[string]int{"": 30, "--timeout 5": 5, "--timeout 1m": 60} {
+		synctest.Test(t, func(t *testing.T) {
+			m, out, began := watchedLab(nil), &strings.Builder{}, time.Now()
+			env := m.Env()
+			env.Cluster = hanging{m}
+			require.Equal(t, 2, Run(t.Context(), env, Stdio{Out: out, Err: out}, strings.Fields("status --check "+timeout)))
+			require.Equal(t, fmt.Sprintf("HA CRITICAL - the cluster file system has not answered within %d s\n", seconds), out.String())
+			require.Equal(t, time.Duration(seconds)*time.Second, time.Since(began))
+		})
+	}
 }
 
 func TestCheckIsOneShortLineWhateverTheFilesSay(t *testing.T) {

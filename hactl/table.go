@@ -22,16 +22,32 @@ import (
 // program is the table of all commands.
 var program = cmdline.Program{
 	Name: subcmd.Program,
-	Commands: slices.Concat(
+	Commands: withFormats(slices.Concat(
 		config.Commands, crmcommand.Commands,
 		[]cmdline.Command{status.Command, explain.Command, diagnose.History, diagnose.Doctor, metrics.Command, simulate.Command, shutdown.Shutdown, shutdown.Start},
 		fencing.Commands, []cmdline.Command{diagnose.Lint, helpCommand}, policies.Commands(),
-	),
+	)),
 	Aliases: map[string]string{
 		"migrate":  "crm-command migrate",
 		"relocate": "crm-command relocate",
 	},
 	NewMark: " (not in the Perl command)",
+}
+
+// withFormats gives --json and --output-format to each command that prints. A Perl command that changes
+// something prints only with --dry-run or --wait.
+func withFormats(commands []cmdline.Command) []cmdline.Command {
+	for i, c := range commands {
+		switch _, reads := c.Action.(subcmd.Reader); {
+		case reads || c.New:
+			commands[i] = c.WithFormats("")
+		case c.Option("dry-run") != nil:
+			commands[i] = c.WithFormats("dry-run")
+		case c.Option("wait") != nil:
+			commands[i] = c.WithFormats("wait")
+		}
+	}
+	return commands
 }
 
 // BashCompletion returns the completion file for bash.

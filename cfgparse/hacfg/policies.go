@@ -34,7 +34,7 @@ const (
 	DefaultMaxPause     = 3600
 )
 
-// Named is a service in a policy, written "vm:100" or "vm:100@MARK".
+// Named is a service in a policy, written "vm:100" or "vm:100@MARK". An editor may leave out "vm:" and "ct:".
 type Named struct {
 	SID ha.SID
 	// Mark is that of the guest which had the ID when it was named. "": any guest with the ID.
@@ -47,6 +47,9 @@ func (n Named) String() string {
 	}
 	return string(n.SID) + "@" + n.Mark
 }
+
+// Is reports whether it names a service.
+func (n Named) Is(sid ha.SID) bool { return n.SID == sid || string(n.SID) == sid.Name() }
 
 // Policy is one section of the policy file, with the defaults filled in. Times are in seconds.
 type Policy struct {
@@ -88,7 +91,7 @@ type Policies struct {
 	Skipped []Problem
 }
 
-var namedPattern = regexp.MustCompile(`^(?:[a-z]+:[^@\s]+(?:@[0-9a-f]{8})?|unit:\S+\.[a-z]+)$`)
+var namedPattern = regexp.MustCompile(`^(?:(?:[a-z]+:[^@\s]+|[0-9]+)(?:@[0-9a-f]{8})?|unit:\S+\.[a-z]+)$`)
 
 func checkNamed(item string) error {
 	if !namedPattern.MatchString(item) {
@@ -131,6 +134,7 @@ var policiesSchema = cfgparse.NewSchema(cfgparse.Schema{
 	Reserved:    []string{"policy", "type"},
 	CheckHeader: checkConfigHeader,
 	Lenient:     true,
+	Spelling:    policySpelling,
 })
 
 // PoliciesSchema returns the properties of all policies like ResourceSchema.

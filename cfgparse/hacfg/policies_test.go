@@ -69,6 +69,29 @@ func TestPoliciesAsEditorsSaveThem(t *testing.T) {
 	}
 }
 
+func TestPoliciesAsPeopleTypeThem(t *testing.T) {
+	for typed, plain := range map[string]string{
+		"retry: rr\n\tall yes\n\tpause 5m\n\tmax-pause 1h 30 min\n":   "retry: rr\n\tall 1\n\tpause 300\n\tmax-pause 5400\n",
+		"retry: rr\n\tall On\n\tdisable no\n\tpause 60s\n":            "retry: rr\n\tall 1\n",
+		"order: oo\n\tresources VM:101, CT:200\n\tafter Vm:100\n":     "order: oo\n\tservices vm:101,ct:200\n\tafter vm:100\n",
+		"order: oo\n\tservices vm:101,\u00a0ct:200\n\ttimeout 2 m\n":  "order: oo\n\tservices vm:101,ct:200\n\ttimeout 120\n",
+		"health:\u00a0hh\n\u00a0\u00a0tag\u00a0prod\u00a0\n\u00a0\n":  "health: hh\n\ttag prod\n",
+		"health: hh\n\u00a0# a\u00a0b\n\tcomment a\u00a0b\n\tall 1\n": "health: hh\n\tall 1\n",
+		"health: hh\n\tcomment\u00a0a\n\t#\u00a0b\n\tall 1\n":         "health: hh\n\tall 1\n",
+	} {
+		file, problems := ParsePolicies("f", []byte(typed))
+		require.Empty(t, problems, typed)
+		require.NotEmpty(t, meaningOf(file), typed)
+		require.Equal(t, meaningOf(policiesOf(t, plain)), meaningOf(file), typed)
+		require.Equal(t, meaningOf(file), meaningOf(policiesOf(t, textOf(t, file))), "after a change")
+	}
+	for _, line := range []string{"all 1\n\tpause 5 months", "all 1\n\tpause 1.5s", "all perhaps", "services vm:1\n\tresources vm:2"} {
+		file, problems := ParsePolicies("f", []byte("retry: rr\n\t"+line+"\n"))
+		require.NotEmpty(t, problems, line)
+		require.Empty(t, meaningOf(file), line)
+	}
+}
+
 func TestWhatANewerReleaseWroteIsKeptAndNotApplied(t *testing.T) {
 	const text = "probe: web\n\tservices vm:100\n\nhealth: alive\n\tall 1\n\texcept vm:100\n\norder: up\n\tready port\n\tall\n\nretry: again\n\tall 1\n"
 	file := policiesOf(t, text)
@@ -95,7 +118,7 @@ func TestChangesOfAPolicy(t *testing.T) {
 		{"again", Change{Set: map[string]string{"all": "0"}}, "it needs exactly one of"},
 		{"again", Change{Set: map[string]string{"all": "1", "tag": "db"}}, "it needs exactly one of"},
 		{"shop", Change{Set: map[string]string{"services": ","}}, "it needs exactly one of"},
-		{"shop", Change{Set: map[string]string{"after": "100"}}, "'100' does not look like a service"},
+		{"shop", Change{Set: map[string]string{"after": "db"}}, "'db' does not look like a service"},
 		{"again", Change{Set: map[string]string{"max-pause": "7199"}}, "'max-pause' of 7199 s is below 'pause' of 7200 s"},
 		{"again", Change{Delete: []string{"silence"}}, "the type retry has no property 'silence'"},
 		{"again", Change{Set: map[string]string{"pause": "20"}, Delete: []string{"pause"}}, "cannot set and delete"},

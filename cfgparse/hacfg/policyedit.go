@@ -92,7 +92,7 @@ func inFileForm(typ *cfgparse.SectionType, change Change) (Change, error) {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(change.Set)) {
-		value := strings.Trim(change.Set[key], " \t\n\v\f\r")
+		value := strings.TrimFunc(change.Set[key], cfgparse.LooksBlank)
 		switch key {
 		case "comment":
 			value = cfgparse.EncodeText(value)
@@ -127,7 +127,7 @@ func (p *Policies) Remove(id string) bool {
 // Purge takes a service out of all lists, and reports whether it was in one. A policy that lists no
 // other service is removed, so that nothing else in it can come to say to whom it applies.
 func (p *Policies) Purge(sid ha.SID) (found bool) {
-	is := func(n Named) bool { return n.SID == sid }
+	is := func(n Named) bool { return n.Is(sid) }
 	p.List = slices.DeleteFunc(p.List, func(policy *Policy) bool {
 		listed := policy.Services != nil
 		for key, list := range map[string][]Named{"services": policy.Services, "after": policy.After} {

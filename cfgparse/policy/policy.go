@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
@@ -36,7 +37,14 @@ type Applied struct {
 	// for some of them.
 	Members map[string][]ha.SID
 	Notes   []Note // in the order of the file, circles last
+	// Beyond has the IDs of the policies that are not applied because of [MaxPairs].
+	Beyond []string
 }
+
+// MaxPairs limits the time and the memory that policies take, since a few lines can say that thousands wait
+// for thousands. A policy counts once for each service to which it applies, or that many times for each in
+// its "after".
+const MaxPairs = 500_000
 
 // NoteKind is why something in a policy has no effect.
 type NoteKind string
@@ -85,6 +93,7 @@ type resolver struct {
 	sids    []ha.SID            // those that HA manages, sorted
 	tagged  map[string][]ha.SID // nil until it is needed
 	planned map[ha.SID]order.Guest
+	pairs   int // of the policies so far
 }
 
 // Apply works out the policies of each service. It asks only for the traits that it needs.
@@ -114,7 +123,14 @@ func breadth(p *hacfg.Policy) int {
 
 func (r *resolver) apply(p *hacfg.Policy) {
 	members, counts := r.members(p), r.Of(p.Type)
-	r.Members[p.ID] = members
+	pairs := r.pairs + len(members)*max(len(p.After), 1)
+	if pairs > MaxPairs {
+		r.Beyond = append(r.Beyond, p.ID)
+		r.note(Unusable, p, "", "is not applied: with it the policies would have %d pairs of a resource and a policy or an entry of 'after',"+
+			" and the limit is %d. Order large groups by the 'startup' of their guests", pairs, MaxPairs)
+		return
+	}
+	r.pairs, r.Members[p.ID] = pairs, members
 	for _, sid := range members {
 		if other := counts[sid]; other == nil || breadth(p) < breadth(other) {
 			counts[sid] = p
@@ -128,7 +144,7 @@ func (r *resolver) apply(p *hacfg.Policy) {
 	}
 	for _, sid := range members {
 		// "All after the database" does not mean the database.
-		if len(needs) > 0 && (p.Services != nil || !slices.Contains(first, sid)) {
+		if _, isFirst := slices.BinarySearch(first, sid); len(needs) > 0 && (p.Services != nil || !isFirst) {
 			r.planned[sid] = order.Guest{After: append(r.planned[sid].After, needs...)}
 		}
 	}
@@ -147,17 +163,18 @@ func (r *resolver) members(p *hacfg.Policy) []ha.SID {
 	if r.tagged == nil {
 		r.tagged = map[string][]ha.SID{}
 		for _, sid := range r.sids {
-			for _, tag := range r.Traits(sid).Tags {
+			for _, tag := range slices.Compact(slices.Sorted(slices.Values(r.Traits(sid).Tags))) {
 				r.tagged[tag] = append(r.tagged[tag], sid)
 			}
 		}
 	}
-	return slices.Compact(slices.Clone(r.tagged[p.Tag]))
+	return r.tagged[p.Tag]
 }
 
 // named returns the services of a list that HA manages, and whose guests are still the same.
 func (r *resolver) named(p *hacfg.Policy, list []hacfg.Named) (sids []ha.SID) {
 	for _, n := range list {
+		n.SID = r.service(n)
 		switch cfg, configured := r.Services[n.SID]; {
 		case !configured:
 			r.note(Missing, p, n.SID, "names %s, which is no HA resource or has no guest", n.SID)
@@ -171,6 +188,18 @@ func (r *resolver) named(p *hacfg.Policy, list []hacfg.Named) (sids []ha.SID) {
 	}
 	slices.Sort(sids)
 	return slices.Compact(sids)
+}
+
+// service returns the service that an entry names, also by its number alone.
+func (c Cluster) service(n hacfg.Named) ha.SID {
+	if !strings.Contains(string(n.SID), ":") {
+		for _, sid := range []ha.SID{"vm:" + n.SID, "ct:" + n.SID} {
+			if _, configured := c.Services[sid]; configured {
+				return sid
+			}
+		}
+	}
+	return n.SID
 }
 
 func birthmark(sid ha.SID) string {
@@ -190,14 +219,21 @@ func (r *resolver) plan(file *hacfg.Policies) {
 		r.planned[sid] = g
 	}
 	r.Plan = order.New(r.planned)
-	for _, circle := range r.Plan.Circles {
-		inside := func(sid ha.SID) bool {
-			_, found := slices.BinarySearch(circle, sid)
-			return found
+	circleOf := map[ha.SID]int{} // from 1
+	for i, circle := range r.Plan.Circles {
+		for _, sid := range circle {
+			circleOf[sid] = i + 1
 		}
-		for _, p := range file.List {
-			if slices.ContainsFunc(r.Members[p.ID], inside) && slices.ContainsFunc(p.After, func(n hacfg.Named) bool { return inside(n.SID) }) {
-				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", ha.Some(circle, maxNamed))
+	}
+	for _, p := range file.List {
+		awaited := map[int]bool{}
+		for _, n := range p.After {
+			awaited[circleOf[r.service(n)]] = true
+		}
+		for _, sid := range r.Members[p.ID] {
+			if i := circleOf[sid]; i > 0 && awaited[i] {
+				awaited[i] = false
+				r.note(Circle, p, "", "is part of a circle of waits, which is not applied: %s", ha.Some(r.Plan.Circles[i-1], maxNamed))
 			}
 		}
 	}

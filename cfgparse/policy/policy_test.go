@@ -106,6 +106,7 @@ func TestEachPolicyOfACircleIsNamed(t *testing.T) {
 }
 
 func TestReview(t *testing.T) {
+	const otherCase = "misspelled: policy 'ss' does not apply to ct:3: the tag there is 'DB', and only 'db' counts. Change the tag of the guest"
 	for text, want := range map[string][]string{
 		"health: hh; all": {
 			"idle: policy 'hh' does not check ct:3: a container needs 'command'",
@@ -121,10 +122,15 @@ func TestReview(t *testing.T) {
 			"bad-startup: policy 'oo' goes by 'startup' of vm:2, which is invalid and counts as absent: 'x'",
 			"idle: policy 'oo' cannot wait for an agent of vm:2: without one a guest is ready when it runs",
 		},
-		"order: oo; services vm:1@00000001; ready agent":                {"idle: policy 'oo' has 'ready agent' without 'after', so it waits for no agent"},
+		"order: oo; services vm:1@00000001; ready agent": {"idle: policy 'oo' has 'ready agent' without 'after', so it waits for no agent"},
+		`health: hh; services ct:3; command "curl -f localhost"`: {
+			"markless: policy 'hh' cannot tell ct:3 from a new guest with the same ID, for lack of a UUID or a MAC address on net0",
+			"misspelled: policy 'hh' has its command in quotes, so the shell of the container takes all of it for the name of a program. Remove the quotes",
+		},
+		`health: hh; tag unused; command "$A" = "$B"`:                   {"idle: policy 'hh' applies to nothing: no HA resource has the tag 'unused'"},
 		"retry: rr; tag unused":                                         {"idle: policy 'rr' applies to nothing: no HA resource has the tag 'unused'"},
-		"retry: rr; tag db | retry: ss; tag db":                         {"idle: policy 'ss' gives way to policy 'rr' for vm:1, vm:2"},
-		"retry: rr; all | retry: ss; tag db | health: hh; all; disable": nil,
+		"retry: rr; tag db | retry: ss; tag db":                         {strings.Replace(otherCase, "'ss'", "'rr'", 1), "idle: policy 'ss' gives way to policy 'rr' for vm:1, vm:2"},
+		"retry: rr; all | retry: ss; tag db | health: hh; all; disable": {otherCase},
 	} {
 		l := applied(t, text)
 		require.Equal(t, want, texts(l.Review(l.file, l.Cluster)), text)

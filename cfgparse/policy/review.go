@@ -3,6 +3,7 @@ package policy
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
@@ -14,6 +15,7 @@ const (
 	BadStartup NoteKind = "bad-startup" // the setting "startup" of a guest is invalid
 	Unmarked   NoteKind = "unmarked"    // an entry lacks the mark that its guest has
 	Markless   NoteKind = "markless"    // the guest has none
+	Misspelled NoteKind = "misspelled"  // a tag or a command does not mean what it seems to
 	Idle       NoteKind = "idle"        // a part of the policy does nothing for some services, or for all
 )
 
@@ -49,6 +51,7 @@ func (a *Applied) Review(file *hacfg.Policies, c Cluster) []Note {
 		r.lists()
 		served := a.Served(p)
 		r.reach(served)
+		r.otherCase()
 		switch p.Type {
 		case hacfg.OrderPolicy:
 			r.order(served)
@@ -66,6 +69,8 @@ type reviewer struct {
 	policy *hacfg.Policy
 	found  []Note
 	told   map[ha.SID]bool // their invalid "startup"
+	// spelled has the services by the lower case of their tags, and then by their spelling. It is nil until it is needed.
+	spelled map[string]map[string][]ha.SID
 }
 
 // about adds a note if there are services. format has a place for them.
@@ -91,8 +96,9 @@ func (r *reviewer) with(sids []ha.SID, has func(guest.Traits) bool) []ha.SID {
 func (r *reviewer) configured(list []hacfg.Named) []ha.SID {
 	all := map[ha.SID]bool{}
 	for _, n := range list {
-		if _, ok := r.Services[n.SID]; ok {
-			all[n.SID] = true
+		sid := r.service(n)
+		if _, ok := r.Services[sid]; ok {
+			all[sid] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(all))
@@ -129,6 +135,41 @@ func (r *reviewer) reach(served []ha.SID) {
 	}
 }
 
+// otherCase is about guests whose tag is that of the policy in other letters. Anybody may set such a tag, so it
+// does not count. Only the first policy for a tag tells.
+func (r *reviewer) otherCase() {
+	tag := r.policy.Tag
+	if tag == "" {
+		return
+	}
+	if r.spelled == nil {
+		r.spelled = map[string]map[string][]ha.SID{}
+		for _, sid := range slices.Sorted(maps.Keys(r.Services)) {
+			for _, own := range r.Traits(sid).Tags {
+				lower := strings.ToLower(own)
+				if r.spelled[lower] == nil {
+					r.spelled[lower] = map[string][]ha.SID{}
+				}
+				r.spelled[lower][own] = append(r.spelled[lower][own], sid)
+			}
+		}
+	}
+	spellings := r.spelled[strings.ToLower(tag)]
+	delete(r.spelled, strings.ToLower(tag))
+	for _, own := range slices.Sorted(maps.Keys(spellings)) {
+		left := only(spellings[own], func(sid ha.SID) bool { return !slices.Contains(r.Traits(sid).Tags, tag) })
+		if len(left) > 0 && !slices.Contains(r.RegisteredTags, own) {
+			r.found = append(r.found, newNote(Misspelled, r.policy, "", "does not apply to %s: the tag there is '%s', and only '%s' counts. Change the tag of the guest",
+				ha.Some(left, maxNamed), own, tag))
+		}
+	}
+}
+
+// inQuotes reports whether a command of several words stands in one pair of quotes.
+func inQuotes(command string) bool {
+	return strings.IndexAny(command, `"'`) == 0 && strings.IndexByte(command[1:], command[0]) == len(command)-2 && strings.Contains(command, " ")
+}
+
 func (r *reviewer) order(served []ha.SID) {
 	p := r.policy
 	first := r.configured(p.After)
@@ -148,6 +189,10 @@ func (r *reviewer) order(served []ha.SID) {
 }
 
 func (r *reviewer) health(served []ha.SID) {
+	if inQuotes(r.policy.Command) {
+		r.found = append(r.found, newNote(Misspelled, r.policy, "",
+			"has its command in quotes, so the shell of the container takes all of it for the name of a program. Remove the quotes"))
+	}
 	containers := ofType(served, "ct")
 	if r.policy.Command == "" {
 		r.about(Idle, containers, "does not check %s: a container needs 'command'")

@@ -83,6 +83,7 @@ func compare(r *recording, o outcome) []difference {
 	if r.refusedNewer() || o.refusedToTangle() {
 		return nil
 	}
+	o.stdout, o.stderr = withoutAdditions(o.stdout), withoutAdditions(o.stderr)
 	o = withoutDamageReport(r, o)
 	var all []difference
 	add := func(f field, what, want, got string) {

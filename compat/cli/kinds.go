@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"pveha/compat/formats"
+	"pveha/hactl/cmdline"
 )
 
 // Some differences affect many calls: output that later releases of the Perl command
@@ -33,6 +34,21 @@ func withoutNewer(want, got string) string {
 	}
 	return got
 }
+
+// withoutAdditions removes the lines below a help or a usage that name what the Perl command does not have.
+// Any other text stays whole, and so does one that has more than indented lines below the heading.
+func withoutAdditions(text string) string {
+	above, below, _ := strings.Cut(text, cmdline.AdditionsHeading)
+	if !patternSynopsis.MatchString(above) || patternUnindented.MatchString(below) {
+		return text
+	}
+	return above
+}
+
+var (
+	patternSynopsis   = regexp.MustCompile(`(?m)^(USAGE: )?ha-manager `)
+	patternUnindented = regexp.MustCompile(`(?m)^\S`)
+)
 
 // withoutAdded removes text wherever want does not have it.
 func withoutAdded(want, got, text string) string {

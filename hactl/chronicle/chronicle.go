@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"pveha/hactl/cmdline"
 	"pveha/hactl/story"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/when"
 	"pveha/node/recorder"
 )
 
@@ -31,15 +33,19 @@ type Machine struct {
 	Peers func(ctx context.Context) ([]Peer, error)
 }
 
+// Stretch is the time that is asked for.
+type Stretch when.Stretch
+
 // Request is a call of the command.
 type Request struct {
 	Subject string // a service, the number of a guest, a node, or ""
 	Why     bool   // only the last move of the subject
 	Stretch
 	JSON, Follow bool
-	Local        bool   // the other nodes are not asked
-	Export       string // a file, or "-"
-	Brief        bool   // the export has no files and rounds
+	Format       cmdline.Format // with JSON
+	Local        bool           // the other nodes are not asked
+	Export       string         // a file, or "-"
+	Brief        bool           // the export has no files and rounds
 
 	Out, Err io.Writer
 	Columns  int // of a terminal, at which lines are broken; 0: they are not

@@ -12,12 +12,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata" // the machine may have no zones
 
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/story"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/when"
 	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
 )
@@ -30,6 +32,15 @@ echo "$*" >"$here/$host.call"
 PATH=/usr/bin:/bin
 . "$here/$host.sh"
 `
+
+func inBerlin(tb testing.TB, wall string) time.Time {
+	tb.Helper()
+	zone, err := time.LoadLocation("Europe/Berlin")
+	require.NoError(tb, err)
+	at, err := time.ParseInLocation(time.DateTime, wall, zone)
+	require.NoError(tb, err)
+	return at
+}
 
 // bed is node1 with a running LRM. It is its own clock.
 type bed struct {
@@ -126,9 +137,9 @@ func (b *bed) whats(r Request) string {
 }
 
 func (b *bed) stretch(since, until string) Stretch {
-	s, err := ParseStretch(since, until, b.now)
+	s, err := when.ParseStretch(since, until, b.now)
 	require.NoError(b.t, err)
-	return s
+	return Stretch(s)
 }
 
 func peer(number int) Peer {

@@ -2,7 +2,6 @@ package chronicle
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -43,11 +42,11 @@ func (p *printer) lines(lines []story.Line) error {
 	var out bytes.Buffer
 	for _, l := range lines {
 		if l = p.inZone(l); p.JSON {
-			data, err := json.Marshal(l)
+			data, err := p.Format.InStream().Encode(l)
 			if err != nil {
-				return fmt.Errorf("cannot print JSON: %w", err)
+				return err
 			}
-			fmt.Fprintln(&out, inert.Text(string(data)))
+			out.WriteString(inert.Text(string(data)))
 			continue
 		}
 		// With the zone in it, a heading also shows where the clocks were changed.
@@ -69,15 +68,15 @@ func (p *printer) lines(lines []story.Line) error {
 }
 
 func (p *printer) report(node string, lines []story.Line, unasked []Unasked) error {
-	report := Report{Version: ReportVersion, Node: node, Lines: make([]story.Line, len(lines)), Unasked: append([]Unasked{}, unasked...)}
+	report := Report{Version: ReportVersion, Node: node, Lines: make([]story.Line, len(lines)), Unasked: unasked}
 	for i, l := range lines {
 		report.Lines[i] = p.inZone(l)
 	}
-	data, err := json.MarshalIndent(report, "", "  ")
+	data, err := p.Format.Encode(report)
 	if err != nil {
-		return fmt.Errorf("cannot print JSON: %w", err)
+		return err
 	}
-	_, err = fmt.Fprintln(p.Out, inert.Text(string(data)))
+	_, err = fmt.Fprint(p.Out, inert.Text(string(data)))
 	return err
 }
 

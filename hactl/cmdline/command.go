@@ -18,7 +18,9 @@ type Command struct {
 	Words   string // "rules add"
 	Family  string // help lists the commands of a family together; families are sorted
 	Help    string
+	Brief   string   // of a new command: what it is for, in a few words; "": the first sentence of Help
 	Args    []string // options that are given by position, in order
+	Lead    string   // an option that may be given by position before those
 	Options []Option
 	// ByType holds the options that depend on the value of the option "type".
 	ByType []Variant
@@ -76,7 +78,15 @@ func (c *Command) OptionNames() []string {
 	return slices.Compact(names)
 }
 
-func (c *Command) isArg(name string) bool { return slices.Contains(c.Args, name) }
+func (c *Command) isArg(name string) bool { return slices.Contains(c.allArgs(), name) }
+
+// allArgs returns Lead and Args.
+func (c *Command) allArgs() []string {
+	if c.Lead == "" {
+		return c.Args
+	}
+	return append([]string{c.Lead}, c.Args...)
+}
 
 // Lookup returns the command with exactly these words, or nil.
 func (p *Program) Lookup(words string) *Command {

@@ -72,6 +72,9 @@ func (c completer) ofCommand(m Match) []string {
 	if !c.fresh {
 		at--
 	}
+	if lead := m.Command.Option(m.Command.Lead); lead != nil && at > 0 && slices.Contains(lead.Enum, m.Args[0]) {
+		at--
+	}
 	if at >= 0 && at < len(m.Command.Args) && (!m.Command.New || !strings.HasPrefix(c.word, "-")) {
 		return c.ofOption(m.Command.Option(m.Command.Args[at]))
 	}

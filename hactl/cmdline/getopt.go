@@ -2,13 +2,18 @@ package cmdline
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"pveha/cfgparse"
 )
 
 // given has the arguments of a command as they were written.
 type given struct {
 	values map[string][]string // by option, in order
 	rest   []string            // arguments that are not options
+	help   bool                // --help is among them
+	below  string              // as in [UsageError]
 }
 
 // scan splits the arguments of a command into options and others. The syntax is that of
@@ -72,6 +77,15 @@ func (s *scanner) option(arg string) {
 	if o == nil {
 		return
 	}
+	if !inline && len(s.args) > 0 {
+		value = s.args[0]
+	}
+	// Without one of its values, a new option is as unknown as it is to the Perl command.
+	if o.New && !s.command.New && o.Enum != nil && !slices.Contains(o.Enum, value) {
+		s.complain("Unknown option: %s", name)
+		s.given.below = AdditionsHeading + o.describe("--"+o.Name)
+		return
+	}
 	optional := o.Kind == Boolean
 	if inline && value == "" || !inline && len(s.args) == 0 {
 		if !optional {
@@ -94,7 +108,7 @@ func (s *scanner) option(arg string) {
 // isBool reports whether an argument can be the value of a new boolean option. The
 // options of the Perl command accept any value.
 func isBool(value string) bool {
-	_, ok := parseBool(value)
+	_, ok := cfgparse.ParseBool(value)
 	return ok
 }
 
@@ -112,6 +126,7 @@ func (s *scanner) find(name string) *Option {
 	}
 	switch len(hits) {
 	case 0:
+		s.given.help = s.given.help || isHelp(name)
 		s.complain("Unknown option: %s", name)
 		return nil
 	case 1:

@@ -48,10 +48,11 @@ func (p *Program) ManCommands() string {
 func (p *Program) manCommand(b *strings.Builder, c *Command) {
 	fmt.Fprintf(b, ".SS \"%s\"\n", Roff(strings.TrimSpace(c.Synopsis(p.Name+" "+c.Words, true))))
 	b.WriteString(RoffParagraph(p.marked(c.Help, c.New)) + "\n")
-	for _, name := range c.Args {
+	for _, name := range c.allArgs() {
 		p.manOption(b, c.Option(name), "<"+Roff(name)+">")
 	}
 	for _, o := range shown(c.Options, c.isArg, true) {
+		o.New = o.New && !c.New
 		p.manOption(b, &o, "\\-\\-"+Roff(o.Name))
 	}
 	for _, v := range c.ByType {

@@ -36,10 +36,12 @@ type Option struct {
 	List     bool // several values, separated by commas, semicolons or white space
 	Path     bool // the name of a file: its bytes are not converted
 	// Check is an additional check of the value, or of each item of a list.
-	Check    func(string) error
+	Check func(string) error
+	// Normal turns other spellings of the value, or of each item of a list, into the one that is checked and used.
+	Normal   func(string) (string, error)
 	Complete string // what completion proposes: see Program.Complete
 	Needs    string // a boolean option that must be on if this one is given
-	New      bool   // not in the Perl command
+	New      bool   // not in the Perl command, or added to a new one later: it has no short form
 	// Standalone makes a call standalone in which this boolean option is on: see [Command].
 	Standalone bool
 }
@@ -50,8 +52,7 @@ const ExtraArgs = "extra-args"
 // formatOptions are the options of tabular commands that set the output format.
 var formatOptions = []Option{
 	{
-		Name: "output-format", Kind: String, Help: "Output format.", Default: "text",
-		Enum: []string{"text", "json", "json-pretty", "yaml"},
+		Name: formatOption, Kind: String, Help: "Output format.", Default: "text", Enum: formats,
 	},
 	{Name: "noheader", Kind: Boolean, Help: "Do not show column headers (for 'text' format).", Default: "0"},
 	{Name: "noborder", Kind: Boolean, Help: "Do not draw borders (for 'text' format).", Default: "0"},
@@ -64,6 +65,21 @@ func isFormatOption(name string) bool {
 }
 
 var patternInteger = regexp.MustCompile(`^[+-]?[0-9]+\n?$`)
+
+// normal returns a value in its normal spelling.
+func (o *Option) normal(value string) (string, error) {
+	if !o.List {
+		return o.Normal(value)
+	}
+	items := cfgparse.SplitList(value)
+	for i, item := range items {
+		var err error
+		if items[i], err = o.Normal(item); err != nil {
+			return value, err
+		}
+	}
+	return strings.Join(items, ","), nil
+}
 
 // verify returns the problem with a value, or "".
 func (o *Option) verify(value string) string {
@@ -93,15 +109,4 @@ func (o *Option) verify(value string) string {
 		return fmt.Sprintf("value '%s' does not have a value in the enumeration '%s'", value, strings.Join(o.Enum, ", "))
 	}
 	return ""
-}
-
-// parseBool parses the words for true and false.
-func parseBool(value string) (on, ok bool) {
-	switch strings.ToLower(strings.TrimSuffix(value, "\n")) {
-	case "1", "on", "yes", "true":
-		return true, true
-	case "0", "off", "no", "false":
-		return false, true
-	}
-	return false, false
 }

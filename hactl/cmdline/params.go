@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/cfgparse"
 	"pveha/internal/perljson"
 )
 
@@ -27,21 +28,26 @@ func (p Params) Has(name string) bool {
 // Flag reports whether a boolean option was given as true.
 func (p Params) Flag(name string) bool { return p.values[name] == "1" }
 
-// Except returns the given options, except for those with these names.
+// Except returns the given options, except for those with these names and those that choose a format.
 func (p Params) Except(names ...string) map[string]string {
 	rest := maps.Clone(p.values)
-	maps.DeleteFunc(rest, func(name, _ string) bool { return slices.Contains(names, name) })
+	maps.DeleteFunc(rest, func(name, _ string) bool {
+		return slices.Contains(names, name) || name == jsonOption || name == formatOption
+	})
 	return rest
 }
 
 // Without returns the same call without the options of these names.
 func (p Params) Without(names ...string) Params { return Params{p.Extra, p.Except(names...)} }
 
+const failedVerification = "Parameter verification failed."
+
 // UsageError is returned when the arguments of a call are invalid. The program then
 // shows the synopsis of the command.
 type UsageError struct {
 	Text     string            // in one line
 	Problems map[string]string // by option
+	Below    string            // lines that follow the synopsis
 }
 
 func (e *UsageError) Error() string {
@@ -62,10 +68,13 @@ func Misuse(text string) error { return &UsageError{Text: text} }
 func (c *Command) Parse(args []string, charset Charset, warn func(string)) (Params, error) {
 	g, ok := c.scan(args, warn)
 	if !ok {
-		return Params{}, Misuse("unable to parse option")
+		return Params{}, &UsageError{Text: "unable to parse option", Below: g.below}
 	}
 	p := Params{values: map[string]string{}}
 	rest := g.rest
+	if c.Lead != "" && len(rest) > len(c.Args) {
+		g.values[c.Lead], rest = rest[:1], rest[1:]
+	}
 	for _, name := range c.Args {
 		switch {
 		case name == ExtraArgs:
@@ -85,7 +94,7 @@ func (c *Command) Parse(args []string, charset Charset, warn func(string)) (Para
 			value = charset.decode(value)
 		}
 		if c.Option(name).Kind == Boolean {
-			on, ok := parseBool(value)
+			on, ok := cfgparse.ParseBool(value)
 			if !ok && value != "" {
 				return Params{}, Misuse("unable to parse boolean option")
 			}
@@ -93,7 +102,10 @@ func (c *Command) Parse(args []string, charset Charset, warn func(string)) (Para
 		}
 		p.values[name] = value
 	}
-	return p, c.check(p)
+	if err := c.check(p); err != nil {
+		return p, err
+	}
+	return p, c.settleFormat(p)
 }
 
 // check checks the values. It skips the options for the output format, as the Perl
@@ -105,7 +117,7 @@ func (c *Command) check(p Params) error {
 		c.checkType(p, problems)
 	}
 	if len(problems) > 0 {
-		return &UsageError{Text: "Parameter verification failed.", Problems: problems}
+		return &UsageError{Text: failedVerification, Problems: problems}
 	}
 	for _, o := range c.Options {
 		if o.Needs != "" && p.Has(o.Name) && !p.Flag(o.Needs) {
@@ -124,7 +136,14 @@ func verify(options []Option, prefix string, p Params, problems map[string]strin
 		case !ok && o.Required:
 			problems[prefix+o.Name] = "property is missing and it is not optional"
 		case ok:
-			if problem := o.verify(value); problem != "" {
+			var err error
+			if o.Normal != nil {
+				value, err = o.normal(value)
+				p.values[o.Name] = value
+			}
+			if err != nil {
+				problems[prefix+o.Name] = err.Error()
+			} else if problem := o.verify(value); problem != "" {
 				problems[prefix+o.Name] = problem
 			}
 		}

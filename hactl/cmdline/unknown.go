@@ -27,7 +27,7 @@ func (p *Program) Read(args []string) Reading {
 	m := p.Match(args)
 	r := Reading{Unknown: m.stray, Command: m.Command}
 	if m.Command == nil {
-		if len(p.following(m.words, false)) == 0 {
+		if p.InNewGroup(m) {
 			r.New, _, _ = strings.Cut(m.words, " ")
 		}
 		return r

@@ -51,7 +51,7 @@ func shown(options []Option, skip func(string) bool, withNew bool) []Option {
 // Synopsis returns the usage line of a command. prefix replaces its words.
 func (c *Command) Synopsis(prefix string, withNew bool) string {
 	var words []string
-	for _, name := range c.Args {
+	for _, name := range c.allArgs() {
 		o := c.Option(name)
 		switch {
 		case o.List:
@@ -83,11 +83,11 @@ func (p *Program) fullHelp(c *Command, called string, withNew bool) string {
 	var b strings.Builder
 	b.WriteString("USAGE: " + c.Synopsis(called, withNew))
 	b.WriteString("\n" + wrap("  ", "  ", p.marked(c.Help, c.New)) + "\n\n")
-	for _, name := range c.Args {
+	for _, name := range c.allArgs() {
 		b.WriteString(c.Option(name).describe("<" + name + ">"))
 	}
 	for _, o := range shown(c.Options, c.isArg, withNew) {
-		o.Help = p.marked(o.Help, o.New)
+		o.Help = p.marked(o.Help, o.New && !c.New)
 		b.WriteString(o.describe("--" + o.Name))
 	}
 	if c.ByType != nil {
@@ -119,9 +119,9 @@ func (p *Program) Help(m Match, verbose bool) string {
 	case m.Command != nil:
 		return "USAGE: " + m.Command.Synopsis(m.Shown, m.Command.New)
 	case verbose:
-		return p.each(m.words, m.Shown, func(c *Command, called string) string { return p.fullHelp(c, called, false) })
+		return p.each(m.words, m.Shown, func(c *Command, called string) string { return p.fullHelp(c, called, c.New) })
 	}
-	lines := p.each(m.words, m.Shown, func(c *Command, called string) string { return usageIndent + c.Synopsis(called, false) })
+	lines := p.each(m.words, m.Shown, func(c *Command, called string) string { return usageIndent + c.Synopsis(called, c.New) })
 	return "USAGE: " + strings.TrimLeft(lines, " ")
 }
 
@@ -148,8 +148,11 @@ func (p *Program) NewHelp() string {
 			b.WriteString(p.fullHelp(c, p.Name+" "+c.Words, true))
 			continue
 		}
-		for _, o := range shown(c.Options, func(name string) bool { return !c.Option(name).New }, true) {
-			b.WriteString("USAGE: " + p.Name + " " + c.Words + " --" + o.Name + "\n\n" + o.describe("--"+o.Name))
+		for i, o := range c.newOptions() {
+			if i == 0 {
+				b.WriteString("USAGE: " + c.Synopsis(p.Name+" "+c.Words, true) + "\n")
+			}
+			b.WriteString(o.describe("--" + o.Name))
 		}
 	}
 	return b.String()
@@ -188,7 +191,7 @@ func (p *Program) overview(words, called, separator string) string {
 			b.WriteString(separator)
 		}
 		last = c.Family
-		b.WriteString(usageIndent + c.Synopsis(called+" "+word, false))
+		b.WriteString(usageIndent + c.Synopsis(called+" "+word, c.New))
 	}
 	return b.String()
 }

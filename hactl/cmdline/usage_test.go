@@ -105,7 +105,7 @@ func TestHelp(t *testing.T) {
 	     In grams.
 
 `, help(true, "stock", "add"))
-	require.Equal(t, "USAGE: shop stock add --cooled\n\n  --cooled   <boolean>\n\t     Keep it cold.\n\n"+
+	require.Equal(t, "USAGE: shop stock add <item> <type> [OPTIONS]\n\n  --cooled   <boolean>\n\t     Keep it cold.\n\n"+
 		"USAGE: shop audit \n\n  Count everything. (new)\n\n", shop.NewHelp())
 }
 

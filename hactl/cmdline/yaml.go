@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"pveha/cfgparse"
 	"pveha/internal/inert"
 	"pveha/internal/perljson"
 )
@@ -18,6 +19,30 @@ func yamlText(value any) string {
 		return "--- " + yamlScalar(value) + "\n"
 	}
 	return "---\n" + yamlBlock(value, "", "")
+}
+
+// quoted is a text that is written in quotes.
+type quoted string
+
+// unambiguous quotes the texts that some readers of YAML take for a boolean, a number or a time, such as
+// off and 03:00. The Perl command does not.
+func unambiguous(value any) any {
+	switch v := value.(type) {
+	case []any:
+		for i := range v {
+			v[i] = unambiguous(v[i])
+		}
+	case map[string]any:
+		for key := range v {
+			v[key] = unambiguous(v[key])
+		}
+	case string:
+		_, boolean := cfgparse.ParseBool(v)
+		if boolean || strings.IndexAny(v, "0123456789+.=<") == 0 || slices.Contains([]string{"y", "n", "null"}, strings.ToLower(v)) {
+			return quoted(v)
+		}
+	}
+	return value
 }
 
 // yamlBlock writes a non-empty list or object. first is the prefix of the first line,
@@ -107,6 +132,10 @@ func yamlScalar(value any) string {
 		return "{}"
 	case string:
 		return yamlString(v)
+	case bool:
+		return strconv.FormatBool(v)
+	case quoted:
+		return yamlDouble(string(v))
 	}
 	return perljson.Text(value)
 }

@@ -15,7 +15,6 @@ var dryRunOptions = []cmdline.Option{
 		Name: "dry-run", Kind: cmdline.Boolean, New: true,
 		Help: "Change nothing, but show what would move, start or stop, and what would conflict. Exit status 1 means that there would be a problem.",
 	},
-	{Name: "json", Kind: cmdline.Boolean, New: true, Needs: "dry-run", Help: "With --dry-run: print JSON, for programs."},
 }
 
 // withDryRun gives the option --dry-run to those of the commands that change something.
@@ -27,7 +26,7 @@ func withDryRun(commands []cmdline.Command) []cmdline.Command {
 		}
 		commands[i].Options = slices.Concat(c.Options, dryRunOptions)
 		commands[i].Action = subcmd.Writer(func(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
-			settings := p.Without("dry-run", "json")
+			settings := p.Without("dry-run")
 			if !p.Flag("dry-run") {
 				return change(ctx, e, settings)
 			}

@@ -27,23 +27,24 @@ func listGroups(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
 		return err
 	}
 	var b strings.Builder
+	var rows []cmdline.Row
 	for _, id := range slices.Sorted(maps.Keys(groups.ByID)) {
 		g := groups.ByID[id]
 		fmt.Fprintf(&b, "group: %s\n", id)
+		var lines []string
 		if g.Comment != "" {
-			fmt.Fprintf(&b, "\tcomment %s\n", g.Comment)
+			lines = append(lines, "comment "+g.Comment)
 		}
-		fmt.Fprintf(&b, "\tnodes %s\n", strings.Join(g.Nodes, ","))
+		lines = append(lines, "nodes "+strings.Join(g.Nodes, ","))
 		if g.NoFailback != nil {
-			fmt.Fprintf(&b, "\tnofailback %s\n", perljson.Digit(*g.NoFailback))
+			lines = append(lines, "nofailback "+perljson.Digit(*g.NoFailback))
 		}
 		if g.Restricted != nil {
-			fmt.Fprintf(&b, "\trestricted %s\n", perljson.Digit(*g.Restricted))
+			lines = append(lines, "restricted "+perljson.Digit(*g.Restricted))
 		}
-		b.WriteByte('\n')
+		rows = append(rows, addSettings(&b, cmdline.Row{"group": id, "type": "group", "digest": groups.Digest}, lines))
 	}
-	fmt.Fprint(q.Stdio.Out, b.String())
-	return nil
+	return q.Print(rows, b.String())
 }
 
 // requireGroups returns an error if groups have been replaced by rules. If the cluster

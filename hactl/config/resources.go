@@ -31,22 +31,34 @@ func listResources(ctx context.Context, q *subcmd.Query, p cmdline.Params) error
 		return err
 	}
 	var b strings.Builder
+	var rows []cmdline.Row
 	for _, sid := range slices.Sorted(maps.Keys(resources.ByID)) {
 		r := resources.ByID[sid]
 		if p.Get("type") != "" && p.Get("type") != sid.Type() {
 			continue
 		}
 		b.WriteString(string(sid) + "\n")
-		for _, setting := range resourceLines(r, !groupsMigrated(groups)) {
-			b.WriteString("\t" + setting + "\n")
-		}
-		b.WriteByte('\n')
+		rows = append(rows, addSettings(&b, cmdline.Row{"sid": string(sid), "type": sid.Type(), "digest": resources.Digest},
+			resourceLines(r, !groupsMigrated(groups))))
 		if !groupsMigrated(groups) && r.Group != "" && r.Group != "0" && groups.ByID[r.Group] == nil {
 			fmt.Fprintf(q.Stdio.Err, "error: property 'group' - group '%s' does not exist\n", r.Group)
 		}
 	}
-	fmt.Fprint(q.Stdio.Out, b.String())
-	return nil
+	return q.Print(rows, b.String())
+}
+
+// addSettings adds the lines of a section to its text and to its row for programs, which it returns.
+func addSettings(b *strings.Builder, row cmdline.Row, lines []string) cmdline.Row {
+	for _, line := range lines {
+		b.WriteString("\t" + line + "\n")
+		key, value, _ := strings.Cut(line, " ")
+		row[key] = value
+		if number, err := strconv.Atoi(value); err == nil && !slices.Contains([]string{"comment", "group", "nodes"}, key) {
+			row[key] = number
+		}
+	}
+	b.WriteByte('\n')
+	return row
 }
 
 // resourceLines returns the settings of a resource, sorted.

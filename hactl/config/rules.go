@@ -167,7 +167,7 @@ func listRules(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	return q.Stdio.PrintRows([]string{"rule"}, rowsOf(list), p)
+	return q.PrintRows([]string{"rule"}, rowsOf(list), p)
 }
 
 // showRules is the command "rules config".
@@ -187,7 +187,7 @@ func showRules(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 			rule.row["state"] = "in use"
 		}
 	}
-	return q.Stdio.PrintRows([]string{"enabled", "state", "rule", "type", "resources", "comment"}, rowsOf(list), p)
+	return q.PrintRows([]string{"enabled", "state", "rule", "type", "resources", "comment"}, rowsOf(list), p)
 }
 
 func rowsOf(list []listedRule) []cmdline.Row {

@@ -25,9 +25,13 @@ import (
 // Most commands have ended by then.
 const heapGrowth = 1000
 
+// heapLimit ends that growth, which would take gigabytes for the largest files.
+const heapLimit = 256 << 20
+
 // Run executes the call of this process, and returns its exit status. environment also returns what ends it.
 func Run(environment func() (subcmd.Env, func(), error)) int {
 	debug.SetGCPercent(heapGrowth)
+	debug.SetMemoryLimit(heapLimit)
 	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()

@@ -19,11 +19,11 @@ import (
 // Doctor is the command "doctor".
 var Doctor = cmdline.Command{
 	Words: "doctor", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(runDoctor),
+	Brief: "what is wrong, and what to do about it",
 	Help: "Check the cluster and this node, and print a line for each finding, the worst first, with what to do. Nothing is changed." +
 		" Exit status: 0 healthy, 1 warning, 2 critical, 3 something is not known.",
 	Options: []cmdline.Option{
 		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
-		subcmd.JSONOption,
 		{
 			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: checkCheck,
 			Help: "Leave out these checks, for risks that you accept.",
@@ -93,19 +93,30 @@ func lint(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
 		return facts.Unread[0].Err
 	}
 	findings := facts.Run(doctor.Lint)
+	var text strings.Builder
 	for _, f := range findings {
-		fmt.Fprintln(q.Stdio.Out, f)
+		fmt.Fprintln(&text, f)
 	}
-	if len(findings) > 0 {
+	if err := q.Print(LintReport{findings}, text.String()); err != nil || len(findings) == 0 {
+		return err
+	}
+	if len(findings) == 1 {
+		fmt.Fprintln(q.Stdio.Err, "1 problem")
+	} else {
 		fmt.Fprintf(q.Stdio.Err, "%d problems\n", len(findings))
-		return subcmd.ExitError(subcmd.ExitProblem)
 	}
-	return nil
+	return subcmd.ExitError(subcmd.ExitProblem)
+}
+
+// LintReport is the output of "lint --json".
+type LintReport struct {
+	Findings []doctor.Finding `json:"findings"`
 }
 
 // Lint is the command "lint".
 var Lint = cmdline.Command{
 	Words: "lint", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(lint),
+	Brief: "mistakes in the HA files, with their lines",
 	Help: "Check all files of the HA stack and list every problem with its file and line." +
 		" Exit status 1: there are problems.",
 }

@@ -9,29 +9,30 @@ import (
 	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
+	"pveha/internal/when"
 )
 
-const timeHelp = " A time is 03:00 (the last such time), today, yesterday, 'yesterday 03:00', an age such as 90m, 2h or 3d," +
-	" a date such as 2026-11-21, a date with a time, or RFC 3339."
+const timeHelp = " A time is 03:00 or 3am (the last such time), today, yesterday, 'yesterday 03:00', an age such as 90m, 2h or 3d," +
+	" a date such as 2026-11-21 or 21.11.2026, a date with a time, or any time as ha-manager and the journal print it. UTC or an offset may follow."
 
 // History is the command "history".
 var History = cmdline.Command{
 	Words: "history", Family: subcmd.FamilyOwn, New: true, Standalone: true, Action: subcmd.Reader(showHistory), Args: []string{"subject"},
+	Brief: "what has happened, and why",
 	Help: "Tell what has happened in the cluster, in order and with the cause of each move. It reads the record of this node," +
 		" also without quorum or pmxcfs, and asks the other nodes for theirs over ssh.",
 	Options: []cmdline.Option{
-		{
+		subcmd.AnyCase(cmdline.Option{
 			Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", Check: checkSubject, Complete: subcmd.CompleteSubject,
 			Help: "Only what concerns this resource or node. The number of a guest will do.",
-		},
+		}),
 		{Name: "since", Kind: cmdline.String, TypeText: "<time>", Help: "Begin at this time." + timeHelp},
 		{Name: "until", Kind: cmdline.String, TypeText: "<time>", Help: "End after this day, minute or second."},
-		{
+		subcmd.AnyCase(cmdline.Option{
 			Name: "why", Kind: cmdline.String, TypeText: "<sid>", Check: subcmd.CheckSIDOrVMID, Complete: subcmd.CompleteSID,
 			Help: "Only the last move of this resource, with what led to it.",
-		},
-		{Name: "follow", Kind: cmdline.Boolean, Help: "Begin with the last hour, and go on printing what happens. Quit with ^C."},
-		{Name: "json", Kind: cmdline.Boolean, Help: "Print JSON, for programs. With --follow, one object on each line."},
+		}),
+		{Name: "follow", Kind: cmdline.Boolean, Help: "Begin with the last hour, and go on printing what happens. Quit with ^C. With --json: one object on each line."},
 		{Name: "local", Kind: cmdline.Boolean, Help: "Do not ask the other nodes."},
 		{
 			Name: "export", Kind: cmdline.String, TypeText: "<file>", Path: true,
@@ -79,7 +80,7 @@ func showHistory(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	case q.History == nil:
 		return errors.New("not possible here: there is no record")
 	}
-	stretch, err := chronicle.ParseStretch(p.Get("since"), p.Get("until"), q.Clock.Now())
+	stretch, err := when.ParseStretch(p.Get("since"), p.Get("until"), q.Clock.Now())
 	if err != nil {
 		return err
 	}
@@ -88,8 +89,8 @@ func showHistory(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 		out = q.Stdio.Raw()
 	}
 	return q.History.Run(ctx, chronicle.Request{
-		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), Stretch: stretch,
-		JSON: p.Flag("json"), Follow: p.Flag("follow"), Local: p.Flag("local"), Export: p.Get("export"), Brief: p.Flag("brief"),
+		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), Stretch: chronicle.Stretch(stretch),
+		JSON: p.Flag("json"), Format: p.Format(), Follow: p.Flag("follow"), Local: p.Flag("local"), Export: p.Get("export"), Brief: p.Flag("brief"),
 		Out: out, Err: q.Stdio.Err, Columns: q.Columns(),
 	})
 }

@@ -153,6 +153,7 @@ var Checks = []Check{
 	{"policy-names", Warning, files, 0, policyNotes(policy.Missing, policy.Replaced), "a service of a policy does not exist, or is another guest now", listAnew},
 	{"policy-unmarked", Note, files, 0, policyNotes(policy.Unmarked), "a service of a policy lacks the mark of its guest", listAnew},
 	{"policy-startup", Warning, files, 0, policyNotes(policy.BadStartup), "a guest with an order policy has an invalid `startup`", "Set its start order anew"},
+	{"policy-spelling", Warning, files, 0, policyNotes(policy.Misspelled), "a tag differs from that of a policy in its capitals, or a `command` is in quotes", "Correct it"},
 	{"policy-idle", Note, Doctor, 0, policyNotes(policy.Idle, policy.Markless), "a policy does less than it says, as for a VM without an agent", ""},
 	{
 		"policy-rests", Warning, Doctor, Quorum, restingPolicies, "an LRM or the master knows no policies",

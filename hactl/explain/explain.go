@@ -23,8 +23,9 @@ import (
 // Command is the command "explain".
 var Command = cmdline.Command{
 	Words: "explain", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run), Args: []string{"sid"},
+	Brief:   "why a resource is on its node",
 	Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
-	Options: []cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID), subcmd.JSONOption},
+	Options: []cmdline.Option{subcmd.AnyCase(subcmd.SIDArg(subcmd.CompleteSID))},
 }
 
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
@@ -60,6 +61,7 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	}
 	whole := explainPolicies(ctx, q, e)
 	explainAlarms(ctx, q, whole)
+	whole.RequestState = e.Request
 	if p.Flag("json") {
 		return q.PrintJSON(whole)
 	}

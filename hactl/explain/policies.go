@@ -21,8 +21,9 @@ import (
 // Report is the answer of "explain". What it adds is left out of the JSON if there is none of it.
 type Report struct {
 	*rationale.Explanation
-	Policies []explainedPolicy `json:"policies,omitempty"`
-	Startup  *explainedStartup `json:"startup,omitempty"`
+	RequestState ha.RequestState   `json:"request_state"` // "request", under the name that "status" has for it
+	Policies     []explainedPolicy `json:"policies,omitempty"`
+	Startup      *explainedStartup `json:"startup,omitempty"`
 	// After has the services that its order policies name, without those in a circle.
 	After []awaited `json:"after,omitempty"`
 	// Earlier has the other services that it waits for, since they or what needs them have a lower startup order.
@@ -88,8 +89,10 @@ func explainPolicies(ctx context.Context, q *subcmd.Query, base *rationale.Expla
 
 func (e *Report) addPolicies(facts *doctor.Facts) {
 	all := &facts.Policies
+	counts, lists := map[string]bool{}, map[string]bool{}
 	for _, p := range all.File.List {
-		if !all.Counts(p, e.SID) {
+		lists[p.ID] = slices.ContainsFunc(p.Services, func(named hacfg.Named) bool { return named.Is(e.SID) })
+		if counts[p.ID] = all.Counts(p, e.SID); !counts[p.ID] {
 			continue
 		}
 		one := explainedPolicy{ID: p.ID, Type: p.Type, Settings: map[string]string{}, Rests: facts.Rests(p.Type, e.SID), settings: p.Settings()}
@@ -102,9 +105,7 @@ func (e *Report) addPolicies(facts *doctor.Facts) {
 		e.Policies = append(e.Policies, one)
 	}
 	for _, n := range all.Notes {
-		p := all.File.Lookup(n.Policy)
-		listed := slices.ContainsFunc(p.Services, func(named hacfg.Named) bool { return named.SID == e.SID })
-		if n.SID == e.SID || all.Counts(p, e.SID) || listed && n.SID == "" {
+		if n.SID == e.SID || counts[n.Policy] || lists[n.Policy] && n.SID == "" {
 			e.Notes = append(e.Notes, n.Text)
 		}
 	}

@@ -13,17 +13,20 @@ import (
 // Commands are the subcommands of "fence" and "watchdog".
 var Commands = []cmdline.Command{
 	{
-		Words: "fence status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceStatus), Options: []cmdline.Option{subcmd.JSONOption},
-		Help: "Show for each node what would prove its death and after how many seconds, its fence devices, and what they did last.",
+		Words: "fence status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceStatus),
+		Brief: "how each node would be fenced, and how soon",
+		Help:  "Show for each node what would prove its death and after how many seconds, its fence devices, and what they did last.",
 	},
 	{
 		Words: "fence test", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceTest), Args: []string{"node"},
+		Brief:   "ask the fence devices of a node",
 		Options: []cmdline.Option{subcmd.NodeArg(subcmd.NodeHelp, subcmd.CompleteNode)},
 		Help: "Ask every fence device of a node for its power state. Nothing is switched." +
 			" Exit status 1 means that a device has failed or gave a wrong answer, or that there is none.",
 	},
 	{
 		Words: "fence confirm", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(fenceConfirm), Args: []string{"node"},
+		Brief: "state that a lost node is off",
 		Options: slices.Concat([]cmdline.Option{
 			subcmd.NodeArg(subcmd.NodeHelp, subcmd.CompleteNode),
 			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."},
@@ -34,10 +37,12 @@ var Commands = []cmdline.Command{
 	},
 	{
 		Words: "watchdog status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(watchdogStatus),
-		Help: "Show the watchdog of this node, how soon it is believed to reset the node and why, and the results of its drills.",
+		Brief: "the watchdog of this node",
+		Help:  "Show the watchdog of this node, how soon it is believed to reset the node and why, and the results of its drills.",
 	},
 	{
 		Words: "watchdog drill", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(watchdogDrill),
+		Brief:   "let the watchdog reset this node, as a test",
 		Options: []cmdline.Option{{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."}},
 		Help: "Let the watchdog reset this node, without a shutdown, and measure how long that takes. No guest may run here." +
 			" After the boot 'watchdog status' shows the result. If it is slower than expected, the node goes by it.",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
@@ -91,33 +92,52 @@ func fenceTest(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	}
 	unusable := ReviewDevices(ctx, q, &c).unusable(node)
 	levels, alive := c.Levels(node), seemsAlive(ctx, q, node)
-	failed := len(levels) == 0 || len(unusable) > 0
+	r := TestReport{Node: node, OK: len(levels) > 0 && len(unusable) == 0, Unusable: unusable}
+	out := q.Stdio.Out // a device may take long, so people get each line at once
+	if p.Flag("json") {
+		out = io.Discard
+	}
 	for _, u := range unusable {
-		fmt.Fprintln(q.Stdio.Out, u)
+		fmt.Fprintln(out, u)
 	}
 	if len(levels)+len(unusable) == 0 {
 		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, subcmd.Path(pmxcfsio.FenceFile))
 	}
 	for _, level := range levels {
 		for _, command := range level.Commands {
-			state := "on"
+			d := testedDevice{Device: partName(level, command), OK: true, Answer: "on"}
 			switch answer := q.Agents.Status(ctx, command, c.Timeout); {
 			case answer.Err != nil:
-				state, failed = "FAILED: "+answer.Err.Error(), true
+				d.Answer, d.OK = "FAILED: "+answer.Err.Error(), false
 			case (answer.Off || answer.SeemsOff) && alive:
-				state, failed = "WRONG: off, but the node is running: check address and plug", true
+				d.Answer, d.OK = "WRONG: off, but the node is running: check address and plug", false
 			case answer.Off:
-				state = "off"
+				d.Answer = "off"
 			case answer.SeemsOff:
-				state = "off (no proof: this agent also says it for other states)"
+				d.Answer = "off (no proof: this agent also says it for other states)"
 			}
-			fmt.Fprintf(q.Stdio.Out, "%s: %s\n", partName(level, command), state)
+			fmt.Fprintf(out, "%s: %s\n", d.Device, d.Answer)
+			r.Devices, r.OK = append(r.Devices, d), r.OK && d.OK
 		}
 	}
-	if failed {
-		return subcmd.ExitError(subcmd.ExitProblem)
+	if err := q.Print(r, ""); err != nil || r.OK {
+		return err
 	}
-	return nil
+	return subcmd.ExitError(subcmd.ExitProblem)
+}
+
+// TestReport is the output of "fence test --json".
+type TestReport struct {
+	Node     string           `json:"node"`
+	OK       bool             `json:"ok"`
+	Devices  []testedDevice   `json:"devices"`
+	Unusable []unusableDevice `json:"unusable_devices"`
+}
+
+type testedDevice struct {
+	Device string `json:"device"`
+	OK     bool   `json:"ok"`
+	Answer string `json:"answer"`
 }
 
 // seemsAlive reports whether a node is this one, or its LRM has just written its status.

@@ -55,7 +55,7 @@ func fenceStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
 		return err
 	}
-	r := Report{Mode: c.Mode, Nodes: []Node{}, Notes: append(fenceNotes(s, c), timeoutNotes(s, c)...)}
+	r := Report{Mode: c.Mode, Notes: append(fenceNotes(s, c), timeoutNotes(s, c)...)}
 	r.DamagedFiles = s.DamagedFiles()
 	review := ReviewDevices(ctx, q, &c)
 	for _, node := range s.WithWaiting(nodes) {
@@ -66,17 +66,13 @@ func fenceStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	if s.Doubt == "" && slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Proof == fence.ByPerson }) {
 		r.Notes = append(r.Notes, "a person is needed where the nodes that would remain are no majority")
 	}
-	if p.Flag("json") {
-		return cmp.Or(q.PrintJSON(r), clusterstate.FailIfDamaged(q, s))
-	}
-	fmt.Fprint(q.Stdio.Out, fenceText(s, r, q.Stdio.TableOptions(p)))
-	return clusterstate.FailIfDamaged(q, s)
+	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), clusterstate.FailIfDamaged(q, s))
 }
 
 // OfNode returns what would prove the death of a node, and how far its fencing is.
 func OfNode(s *clusterstate.State, c fence.Config, node string) Node {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
-	n := Node{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Devices: []string{}, Step: s.FenceStep(node)}
+	n := Node{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Step: s.FenceStep(node)}
 	if s.ManagerDamaged() || s.LRMDamaged(node) {
 		n.Estimate = fence.Estimate{Node: node, Proof: clusterstate.Unknown}
 	}
@@ -99,7 +95,7 @@ func OfNode(s *clusterstate.State, c fence.Config, node string) Node {
 
 // fenceNotes returns what limits fencing in the whole cluster.
 func fenceNotes(s *clusterstate.State, c fence.Config) []string {
-	notes := []string{}
+	var notes []string
 	switch {
 	case s.ManagerDamaged(): // nothing is known of the master
 	case s.IsDisarmed():

@@ -18,6 +18,12 @@ import (
 
 var errNoWatchdog = errors.New("there is no watchdog here")
 
+// WatchdogReport is the output of "watchdog status --json".
+type WatchdogReport struct {
+	Device *drill.Armed   `json:"device,omitempty"` // absent if the multiplexer does not tell
+	Drills []drill.Result `json:"drills"`           // the oldest first
+}
+
 // watchdogStatus is the command "watchdog status".
 func watchdogStatus(_ context.Context, q *subcmd.Query, _ cmdline.Params) error {
 	if q.Watchdog == nil {
@@ -25,7 +31,9 @@ func watchdogStatus(_ context.Context, q *subcmd.Query, _ cmdline.Params) error 
 	}
 	var b strings.Builder
 	armed, deviceErr := q.Watchdog.Device()
+	var report WatchdogReport
 	if deviceErr == nil {
+		report.Device = &armed
 		b.WriteString(describeWatchdog(armed))
 	}
 	results, resultsErr := q.Watchdog.Results()
@@ -38,8 +46,8 @@ func watchdogStatus(_ context.Context, q *subcmd.Query, _ cmdline.Params) error 
 	} else if resultsErr == nil {
 		b.WriteString("drill    none yet: 'ha-manager watchdog drill' measures the reset\n")
 	}
-	fmt.Fprint(q.Stdio.Out, b.String())
-	return errors.Join(deviceErr, resultsErr)
+	report.Drills = results
+	return errors.Join(q.Print(report, b.String()), deviceErr, resultsErr)
 }
 
 func describeWatchdog(a drill.Armed) string {

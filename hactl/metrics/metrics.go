@@ -22,6 +22,7 @@ import (
 // Command is the command "metrics".
 var Command = cmdline.Command{
 	Words: "metrics", Family: subcmd.FamilyOwn, New: true, Standalone: true, Action: subcmd.Reader(run),
+	Brief: "metrics for Prometheus",
 	Help: "Print metrics of the cluster and of this node's daemons, for Prometheus and other readers of OpenMetrics." +
 		" If the cluster cannot be read, they say so with pveha_up 0, and the command fails.",
 	Options: []cmdline.Option{
@@ -39,10 +40,17 @@ var Command = cmdline.Command{
 	},
 }
 
+// Report is the output of "metrics --json".
+type Report struct {
+	Metrics []monitor.Family `json:"metrics"`
+}
+
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	switch {
 	case p.Has("output") && p.Get("output") == "":
 		return cmdline.Misuse("--output needs the name of a file")
+	case p.Flag("json") && (p.Has("format") || p.Has("output")):
+		return cmdline.Misuse("--format and --output are for the text that Prometheus reads, and do not go with --json or --output-format")
 	case q.Exporter == nil:
 		return errors.New("not possible here: there is no encoder of metrics")
 	}
@@ -51,6 +59,9 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 		format = monitor.Format(p.Get("format"))
 	}
 	r, unread := gather(ctx, q, p.Get("simulate") != "0")
+	if p.Flag("json") {
+		return errors.Join(unread, q.PrintJSON(Report{r.Families()}))
+	}
 	// A reading that was interrupted still has to replace the last one.
 	text, err := q.Exporter.Encode(context.WithoutCancel(ctx), r.Families(), format)
 	switch file := p.Get("output"); {
@@ -82,6 +93,7 @@ func gather(ctx context.Context, q *subcmd.Query, simulate bool) (*monitor.Readi
 		}
 	}
 	if err := q.Reach(ctx); err != nil {
+		r.Down = true
 		return r, err
 	}
 	quiet := q.Quietly() // the same warnings would fill the journal

@@ -36,6 +36,9 @@ type Verdict struct {
 // Failed is the verdict of a check that could not be made.
 func Failed(reason string) Verdict { return Verdict{Level: Unknown, text: reason} }
 
+// Down is the verdict on a node whose cluster file system does not answer, so that HA does not work there.
+func Down(reason string) Verdict { return Verdict{Level: Critical, text: reason} }
+
 // maxText is the length of the text in bytes. With it the line fits the 1,024 bytes of older NRPE.
 const maxText = 700
 
@@ -109,6 +112,9 @@ func (c *Cluster) Check() Verdict {
 }
 
 func (c *Cluster) checkAlarms(list *findings) {
+	if c.Outage != "" {
+		list.add(Warning, "the cluster "+c.Outage)
+	}
 	for _, guest := range c.Twice {
 		list.add(Critical, "runs twice", guest)
 	}

@@ -19,6 +19,7 @@ type Cluster struct {
 	Master         string // the current or the last one; "": there has been none
 	MasterSign     Sign
 	Fencing        string // armed, standby, disarming, disarmed, unknown
+	Outage         string // how far a shutdown of the whole cluster is, or the start after it; "": there is none
 	KeepsGuards    bool   // the master says which services are guarded
 	IgnoredRules   int
 	Nodes          []Node

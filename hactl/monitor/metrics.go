@@ -28,6 +28,8 @@ var ownMetrics = []metric{
 		level := Unknown
 		if r.Cluster != nil {
 			level = r.Cluster.Check().Level
+		} else if r.Down {
+			level = Critical
 		}
 		out.add(float64(level))
 	}},

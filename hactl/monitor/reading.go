@@ -22,6 +22,7 @@ type Reading struct {
 	Failed  []Part
 
 	Cluster   *Cluster // nil: it cannot be read
+	Down      bool     // that is because its file system does not answer
 	Votes     *Votes
 	Proofs    []Proof
 	Losses    []Loss

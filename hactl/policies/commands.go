@@ -14,7 +14,7 @@ import (
 
 // policyHelp has the help and the default of each property of a policy.
 var policyHelp = map[string]struct{ text, preset string }{
-	"services": {text: "The resources to which it applies, bound to the guests that have these IDs now (example: vm:100,101)."},
+	"services": {text: "Another name of --resources, which the file has."},
 	"tag":      {text: "It applies to the resources whose guests have this tag, which has to be a registered one."},
 	"all":      {text: "It applies to all resources."},
 	"disable":  {text: "The policy is kept, and not applied."},
@@ -22,14 +22,14 @@ var policyHelp = map[string]struct{ text, preset string }{
 
 	"after":   {text: "The resources that have to be ready first. They stop last."},
 	"ready":   {"When a VM in --after is ready: when it runs, or when its guest agent answers.", "running"},
-	"timeout": {"For how many seconds one guest is waited for.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
+	"timeout": {"How long one guest is waited for.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
 
-	"silence":      {"For how many seconds a guest has to give no sign of life until it is restarted.", strconv.Itoa(hacfg.DefaultSilence)},
+	"silence":      {"How long a guest has to give no sign of life until it is restarted.", strconv.Itoa(hacfg.DefaultSilence)},
 	"max-restarts": {"How often a guest is restarted within an hour.", strconv.Itoa(hacfg.DefaultMaxRestarts)},
 	"command":      {text: "One line that is run in a container to check it. The web server can read it, so it is no place for a password."},
 
-	"pause":     {"Seconds until a resource in state error is first tried again.", strconv.Itoa(hacfg.DefaultPause)},
-	"max-pause": {"Seconds up to which the pauses grow. The default is no less than --pause.", strconv.Itoa(hacfg.DefaultMaxPause)},
+	"pause":     {"The time until a resource in state error is first tried again.", strconv.Itoa(hacfg.DefaultPause)},
+	"max-pause": {"The time up to which the pauses grow. The default is no less than --pause.", strconv.Itoa(hacfg.DefaultMaxPause)},
 	"tries":     {text: "How often it is tried again. Without it there is no limit."},
 }
 
@@ -43,10 +43,14 @@ func policyOption(p cfgparse.Property) cmdline.Option {
 	switch p.Name {
 	case "services", "after":
 		o.TypeText, o.List, o.Check, o.Complete = "<sid>{,<sid>}*", true, subcmd.CheckSIDOrVMID, subcmd.CompleteSID
+		o = subcmd.AnyCase(o)
 	case "tag":
 		o.Complete = subcmd.CompleteTag
 	case "command":
 		o.Path = true // a shell gets these bytes, whatever the locale of this call
+	}
+	if slices.Contains(hacfg.PolicyDurations, p.Name) {
+		o = subcmd.InSeconds(o)
 	}
 	return o
 }
@@ -64,7 +68,10 @@ func policyOptions() (common []cmdline.Option, variants []cmdline.Variant) {
 		}
 		variants = append(variants, v)
 	}
-	return common, variants
+	resources := policyOption(*hacfg.PolicySchema(hacfg.OrderPolicy).Property("services"))
+	resources.Name, resources.New = "resources", true
+	resources.Help = "The resources to which it applies, bound to the guests that have these IDs now (example: vm:100,101)."
+	return append(common, resources), variants
 }
 
 // Commands returns the subcommands of "policy".
@@ -83,30 +90,40 @@ func Commands() []cmdline.Command {
 	known := id
 	known.Complete = subcmd.CompletePolicy
 	dryRun := cmdline.Option{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and list the policies as they would be."}
-	return []cmdline.Command{
-		{
-			Words: "policy list", Family: subcmd.FamilyOwn, New: true, Tabular: true, Action: subcmd.Reader(listPolicies),
-			Help: "List the policies, the resources to which each applies now, and what has no effect.",
-			Options: []cmdline.Option{
-				subcmd.TypeOption("Only the policies of this type.", types, false),
-				{Name: "resource", Kind: cmdline.String, Check: subcmd.CheckSIDOrVMID, Complete: subcmd.CompleteSID, Help: "Only the policies that apply to this resource."},
-			},
+	ownType := subcmd.TypeOption("The type that the policy has. It may be left out.", types, false)
+	ownType.New = true
+	list := cmdline.Command{
+		Words: "policy list", Family: subcmd.FamilyOwn, New: true, Tabular: true, Action: subcmd.Reader(listPolicies),
+		Brief: "the policies, and to whom they apply",
+		Help:  "List the policies, the resources to which each applies now, and what has no effect.",
+		Options: []cmdline.Option{
+			subcmd.TypeOption("Only the policies of this type.", types, false),
+			subcmd.AnyCase(cmdline.Option{
+				Name: "resource", Kind: cmdline.String, Check: subcmd.CheckSIDOrVMID, Complete: subcmd.CompleteSID, Help: "Only the policies that apply to this resource.",
+			}),
 		},
+	}
+	config := list
+	config.Words, config.Brief = "policy config", "the same as 'policy list'"
+	return []cmdline.Command{
+		list, config,
 		{
 			Words: "policy add", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(addPolicy), Args: []string{"type", "policy"},
-			Help: "Create a policy. It needs one of --services, --tag and --all.",
+			Brief: "add a start order, a health check or retries",
+			Help:  "Create a policy. It needs one of --resources, --tag and --all.",
 			Options: slices.Concat([]cmdline.Option{subcmd.TypeOption("order: guests start and stop one after the other. health: a guest that is dead inside is restarted."+
 				" retry: a resource whose starts failed leaves the state error by itself.", types, true), id, dryRun}, common),
 			ByType: variants,
 		},
 		{
-			Words: "policy set", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(setPolicy), Args: []string{"policy"},
-			Help:    "Change a policy. One of --services, --tag and --all replaces the others.",
-			Options: slices.Concat([]cmdline.Option{known, dryRun}, common, typed, subcmd.EditOptions),
+			Words: "policy set", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(setPolicy), Lead: "type", Args: []string{"policy"},
+			Brief:   "change a policy",
+			Help:    "Change a policy. One of --resources, --tag and --all replaces the others.",
+			Options: slices.Concat([]cmdline.Option{ownType, known, dryRun}, common, typed, subcmd.EditOptions),
 		},
 		{
 			Words: "policy remove", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(removePolicy), Args: []string{"policy"},
-			Help: "Delete a policy.", Options: []cmdline.Option{known, dryRun, subcmd.DigestOption},
+			Brief: "delete a policy", Help: "Delete a policy.", Options: []cmdline.Option{known, dryRun, subcmd.DigestOption},
 		},
 	}
 }

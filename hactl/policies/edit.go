@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -31,14 +32,22 @@ func addPolicy(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 // setPolicy is the command "policy set".
 func setPolicy(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	return editPolicies(ctx, e, "update policy failed", p, func(ctx context.Context, file *hacfg.Policies) error {
-		if _, err := file.Find(p.Get("policy")); err != nil {
+		old, err := file.Find(p.Get("policy"))
+		if err != nil {
 			return err
+		}
+		if p.Has("type") && p.Get("type") != string(old.Type) {
+			return fmt.Errorf("policy '%s' has the type %s, not %s", old.ID, old.Type, p.Get("type"))
 		}
 		values, err := policyValues(ctx, e.Query, p)
 		if err != nil {
 			return err
 		}
-		return file.Change(p.Get("policy"), hacfg.Change{Set: values, Delete: cfgparse.SplitList(p.Get("delete"))})
+		deleted := cfgparse.SplitList(p.Get("delete"))
+		if i := slices.Index(deleted, "resources"); i >= 0 {
+			deleted[i] = "services"
+		}
+		return file.Change(old.ID, hacfg.Change{Set: values, Delete: deleted})
 	})
 }
 
@@ -73,7 +82,7 @@ func editPolicies(ctx context.Context, e *subcmd.Edit, prefix string, p cmdline.
 			if after.Err != nil {
 				return after.Err
 			}
-			if err := refuseCircles(ctx, e.Query, after.Plan.Circles); err != nil {
+			if err := cmp.Or(refuseCircles(ctx, e.Query, after.Plan.Circles), refuseExcess(ctx, e.Query, after.Beyond)); err != nil {
 				return err
 			}
 		}
@@ -84,7 +93,7 @@ func editPolicies(ctx context.Context, e *subcmd.Edit, prefix string, p cmdline.
 		return err
 	}
 	if p.Flag("dry-run") {
-		return listPolicies(ctx, planned.Query, cmdline.Params{})
+		return listPolicies(ctx, planned.Query, p.OnlyFormat())
 	}
 	for _, n := range notes {
 		if n.Policy == p.Get("policy") {
@@ -138,9 +147,21 @@ func refuseCircles(ctx context.Context, q *subcmd.Query, circles [][]ha.SID) err
 	return nil
 }
 
+// refuseExcess fails if more policies would be beyond the limit than are now.
+func refuseExcess(ctx context.Context, q *subcmd.Query, beyond []string) error {
+	if len(beyond) == 0 || len(beyond) <= len(q.Examine(ctx).Policies.Beyond) {
+		return nil
+	}
+	return fmt.Errorf("the policies would have more than %d pairs of a resource and a policy or an entry of 'after':"+
+		" order large groups by the 'startup' of their guests", policy.MaxPairs)
+}
+
 // policyValues returns the properties of a call, with the marks of the guests in its lists.
 func policyValues(ctx context.Context, q *subcmd.Query, p cmdline.Params) (map[string]string, error) {
-	values := p.Except("policy", "type", "delete", "digest", "dry-run")
+	values := p.Except("policy", "type", "delete", "digest", "dry-run", "resources")
+	if p.Has("resources") { // the file has the name that every release knows
+		values["services"] = strings.Trim(values["services"]+","+p.Get("resources"), ",")
+	}
 	for _, key := range []string{"services", "after"} {
 		if values[key] == "" {
 			continue

@@ -11,7 +11,6 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 )
@@ -33,7 +32,7 @@ type listedPolicy struct {
 	notes  []string
 }
 
-// listPolicies is the command "policy list".
+// listPolicies is the command "policy list", and "policy config".
 func listPolicies(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	if _, err := q.Policies(ctx); err != nil { // it prints the problems, and so the sections that are no policies
 		return err
@@ -49,21 +48,25 @@ func listPolicies(ctx context.Context, q *subcmd.Query, p cmdline.Params) error 
 	if all.Err != nil {
 		return all.Err
 	}
-	forPeople := !p.Has("output-format") || p.Get("output-format") == "text"
+	forPeople := p.Format() == cmdline.Text
 	var rows []cmdline.Row
 	var notes []string
+	findings := map[string][]policy.Note{}
+	for _, n := range all.Findings {
+		findings[n.Policy] = append(findings[n.Policy], n)
+	}
 	for _, one := range all.File.List {
 		if p.Has("type") && p.Get("type") != string(one.Type) || p.Has("resource") && !all.Counts(one, resource.SID) {
 			continue
 		}
-		listed := newListedPolicy(&all, one)
+		listed := newListedPolicy(one, all.Served(one), findings[one.ID])
 		if forPeople {
 			rows, notes = append(rows, listed.cells()), append(notes, listed.notes...)
 		} else {
 			rows = append(rows, listed.row(all.File.Digest))
 		}
 	}
-	if err := q.Stdio.PrintRows([]string{"policy", "type", "settings", "applies to"}, rows, p); err != nil || p.Flag("quiet") {
+	if err := q.PrintRows([]string{"policy", "type", "settings", "applies to"}, rows, p); err != nil || p.Flag("quiet") || !forPeople {
 		return err
 	}
 	var below subcmd.Page
@@ -72,14 +75,12 @@ func listPolicies(ctx context.Context, q *subcmd.Query, p cmdline.Params) error 
 	return nil
 }
 
-func newListedPolicy(all *doctor.Policies, p *hacfg.Policy) listedPolicy {
-	l := listedPolicy{Policy: p, state: policyInUse, served: all.Served(p), notes: []string{}}
-	for _, n := range all.Findings {
-		if n.Policy == p.ID {
-			l.notes = append(l.notes, n.Text)
-			if n.Kind == policy.Unusable || n.Kind == policy.Unregistered {
-				l.state = policyNotApplied
-			}
+func newListedPolicy(p *hacfg.Policy, served []ha.SID, findings []policy.Note) listedPolicy {
+	l := listedPolicy{Policy: p, state: policyInUse, served: served}
+	for _, n := range findings {
+		l.notes = append(l.notes, n.Text)
+		if n.Kind == policy.Unusable || n.Kind == policy.Unregistered {
+			l.state = policyNotApplied
 		}
 	}
 	if p.Disabled {
@@ -118,7 +119,10 @@ func SettingText(s hacfg.Setting) string {
 		for _, sid := range cfgparse.SplitList(s.Value) {
 			sids = append(sids, ha.SID(sid))
 		}
-		s.Value = ha.Some(sids, subcmd.MaxListed)
+		s.Key, s.Value = strings.Replace(s.Key, "services", "resources", 1), ha.Some(sids, subcmd.MaxListed)
+	}
+	if slices.Contains(hacfg.PolicyDurations, s.Key) {
+		s.Value += " s"
 	}
 	return s.String()
 }
@@ -136,8 +140,11 @@ func (l listedPolicy) row(digest string) cmdline.Row {
 			row[s.Key], _ = strconv.Atoi(s.Value) // it was a number
 		}
 	}
-	if l.Disabled {
-		row["disable"] = 1
+	if services, listed := row["services"]; listed {
+		row["resources"] = services // as a rule has it
+	}
+	if row["enabled"] = 1; l.Disabled {
+		row["disable"], row["enabled"] = 1, 0
 	}
 	if l.Comment != "" {
 		row["comment"] = l.Comment

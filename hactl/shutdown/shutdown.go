@@ -26,15 +26,15 @@ const (
 )
 
 func secondsOption(name string, least, absent int, help string) cmdline.Option {
-	return cmdline.Option{
-		Name: name, Kind: cmdline.Integer, Natural: true, TypeText: "<seconds>", Default: strconv.Itoa(absent), Help: help,
+	return subcmd.InSeconds(cmdline.Option{
+		Name: name, Kind: cmdline.Integer, Natural: true, Default: strconv.Itoa(absent), Help: help,
 		Check: func(text string) error {
 			if n, err := strconv.Atoi(text); err != nil || n < least || n > longestClusterTime {
 				return fmt.Errorf("value must be from %d to %d", least, longestClusterTime)
 			}
 			return nil
 		},
-	}
+	})
 }
 
 func secondsOf(p cmdline.Params, name string, absent ha.Epoch) ha.Epoch {
@@ -53,6 +53,7 @@ func nodeWaitOption(needs string) cmdline.Option {
 // Shutdown is the command "cluster shutdown".
 var Shutdown = cmdline.Command{
 	Words: "cluster shutdown", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(clusterShutdown),
+	Brief: "stop all HA guests, for a power cut",
 	Help: "Stop all HA guests, the last in the start order first, and disarm HA. Then the nodes can be switched off in any order." +
 		" It does not switch them off. The master goes on if the command is interrupted." +
 		" Exit status 1: a guest may still run, or the time was not enough.",
@@ -60,15 +61,20 @@ var Shutdown = cmdline.Command{
 		secondsOption("timeout", leastShutdownLimit, defaultShutdownLimit, "When the nodes have to be safe to switch off. Guests that are too slow are stopped by force."),
 		{Name: "start-at-boot", Kind: cmdline.Boolean, Help: "Start the cluster by itself once most nodes have booted again."},
 		nodeWaitOption("start-at-boot"),
+		{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and list the guests in the order in which they would be stopped."},
+		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin at once. Otherwise a call from a terminal can be called off for 10 seconds, unless --timeout is below its default."},
 	},
 }
 
 // Start is the command "cluster start".
 var Start = cmdline.Command{
 	Words: "cluster start", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(clusterStart), Options: []cmdline.Option{nodeWaitOption("")},
+	Brief: "start them again, in their order",
 	Help: "Undo 'cluster shutdown': wait for quorum, nodes and storage, arm HA, and start the guests in their order." +
 		" Once it has the command, the master goes on if this is interrupted. Exit status 1: a guest does not run.",
 }
+
+var errCalledOff = errors.New("called off: nothing was changed")
 
 func clusterShutdown(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	limit := secondsOf(p, "timeout", defaultShutdownLimit)
@@ -80,7 +86,7 @@ func clusterShutdown(ctx context.Context, e *subcmd.Edit, p cmdline.Params) erro
 	if err != nil {
 		return err
 	}
-	if len(s.Services) == 0 && len(s.Manager.ServiceStatus) == 0 && !s.IsManaged() {
+	if len(s.Services) == 0 && len(s.Manager.ServiceStatus) == 0 && !s.IsManaged() && !p.Flag("dry-run") {
 		fmt.Fprintln(e.Stdio.Out, "HA has no guests and no master: the nodes can be switched off")
 		return nil
 	}
@@ -90,7 +96,22 @@ func clusterShutdown(ctx context.Context, e *subcmd.Edit, p cmdline.Params) erro
 		if err := cmp.Or(shutdownRefusal(s), e.RequireFeature(ctx, release.Disarm)); err != nil {
 			return fmt.Errorf("cannot shut the cluster down: %w", err)
 		}
-		if err := e.Queue(ctx, command); err != nil {
+	}
+	if p.Flag("dry-run") {
+		r, err := preview(ctx, e.Query, s, command, limit)
+		if err != nil {
+			return err
+		}
+		return e.Print(r, r.text())
+	}
+	if !watch.seen {
+		if e.Stdio.Terminal != nil && !p.Flag("yes") && limit >= defaultShutdownLimit {
+			err = giveLastChance(ctx, e.Query)
+		}
+		if err == nil {
+			err = e.Queue(ctx, command)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -102,11 +123,7 @@ func clusterShutdown(ctx context.Context, e *subcmd.Edit, p cmdline.Params) erro
 	if err != nil {
 		return err
 	}
-	then := "'" + subcmd.Program + " cluster start' brings the guests back"
-	if command.AtBoot {
-		then = "the guests come back after the next boot"
-	}
-	fmt.Fprintf(e.Stdio.Out, "The nodes can be switched off in any order;\n%s.\n", then)
+	fmt.Fprintf(e.Stdio.Out, "The nodes can be switched off in any order;\n%s.\n", comeback(command.AtBoot))
 	return complainOf(e.Query, "may still run, and is left to the shutdown of its node", s, func(l clusterstate.Service) bool {
 		return l.Status.State != "" && l.Status.State != ha.Stopped
 	})

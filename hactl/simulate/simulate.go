@@ -21,6 +21,7 @@ import (
 // Command is the command "simulate".
 var Command = cmdline.Command{
 	Words: "simulate", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run),
+	Brief: "what would happen if a node failed",
 	Help: "Predict what would happen to the resources if nodes failed now, or if one rebooted or went into maintenance: where they would go," +
 		" and what would keep them from running. Nothing is changed. Exit status 1 means that a resource would not run or fit.",
 	Options: []cmdline.Option{
@@ -28,13 +29,12 @@ var Command = cmdline.Command{
 			Name: "fail", Kind: cmdline.String, TypeText: "<node>{,<node>}*",
 			Help: "The nodes that fail at the same time.", Check: subcmd.CheckNode, List: true, Complete: subcmd.CompleteNode,
 		},
-		{Name: "each", Kind: cmdline.Boolean, Help: "Let each node fail in turn: does the cluster survive the loss of any one?"},
+		{Name: "each", Kind: cmdline.Boolean, Help: "Let each node fail in turn: does the cluster survive the loss of any one? This is the default."},
 		{
 			Name: "reboot", Kind: cmdline.String, TypeText: "<node>", Check: subcmd.CheckNode, Complete: subcmd.CompleteNode,
 			Help: "The node that reboots, under the shutdown policy of datacenter.cfg.",
 		},
 		{Name: "maintenance", Kind: cmdline.String, TypeText: "<node>", Check: subcmd.CheckNode, Complete: subcmd.CompleteNode, Help: "The node that goes into maintenance."},
-		subcmd.JSONOption,
 	},
 }
 
@@ -42,10 +42,10 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	given := slices.DeleteFunc([]string{"fail", "each", "reboot", "maintenance"}, func(name string) bool {
 		return !p.Has(name) || name == "each" && !p.Flag(name)
 	})
-	if len(given) != 1 {
+	if len(given) > 1 {
 		return cmdline.Misuse("give one of --fail, --each, --reboot and --maintenance")
 	}
-	if given[0] == "each" {
+	if len(given) == 0 || given[0] == "each" {
 		return simulateEach(ctx, q, p)
 	}
 	nodes := slices.Compact(slices.Sorted(slices.Values(cfgparse.SplitList(p.Get(given[0])))))

@@ -2,28 +2,61 @@ package status
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"time"
 
 	"pveha/hactl/clusterstate"
+	"pveha/hactl/cmdline"
 	"pveha/hactl/monitor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
+	"pveha/pmxcfsio"
 )
 
+// checkTimeout is the default of --timeout. It is longer than pmxcfs hangs when a node leaves, and shorter than
+// the minute that Nagios and Icinga wait for a plugin.
+const checkTimeout = 30
+
 // checkStatus is "status --check".
-func checkStatus(ctx context.Context, q *subcmd.Query) error {
-	if err := q.Reach(ctx); err != nil {
+func checkStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
+	seconds := int64(checkTimeout)
+	if p.Has("timeout") {
+		seconds, _ = strconv.ParseInt(p.Get("timeout"), 10, 32) // too many digits give the largest
+	}
+	if seconds == 0 {
+		return cmdline.Misuse("--timeout needs at least one second")
+	}
+	limited, cancel := context.WithTimeout(ctx, time.Duration(seconds)*time.Second)
+	defer cancel()
+	verdict, err := judge(limited, q)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case limited.Err() != nil:
+		verdict = monitor.Down(fmt.Sprintf("the cluster file system has not answered within %d s", seconds))
+	case err != nil:
 		return err
 	}
-	_, cluster, err := Monitored(ctx, q.Quietly())
-	if err != nil {
-		return err
-	}
-	verdict := cluster.Check()
 	fmt.Fprintln(q.Stdio.Out, verdict)
 	return subcmd.ExitError(int(verdict.Level))
+}
+
+func judge(ctx context.Context, q *subcmd.Query) (monitor.Verdict, error) {
+	if down := q.Reach(ctx); down != nil {
+		return monitor.Down(down.Error()), nil //nolint:nilerr // that is the verdict
+	}
+	_, cluster, err := Monitored(ctx, q.Quietly())
+	switch {
+	case err == nil:
+		return cluster.Check(), nil
+	case errors.Is(err, pmxcfsio.ErrTimeout) || q.Reach(ctx) != nil: // it has gone down meanwhile
+		return monitor.Down(err.Error()), nil
+	}
+	return monitor.Verdict{}, err
 }
 
 // Monitored reads the status for a monitoring system.
@@ -34,7 +67,7 @@ func Monitored(ctx context.Context, q *subcmd.Query) (*clusterstate.State, *moni
 	}
 	c := &monitor.Cluster{
 		Node: s.Node, Quorate: s.Quorate, ManagerDamaged: s.ManagerDamaged(), Fencing: fencingReport(s).State,
-		IgnoredRules: len(s.Ignored), Waiting: s.Alarms.Waiting, Answer: s.Alarms.Answer,
+		Outage: s.ClusterText(), IgnoredRules: len(s.Ignored), Waiting: s.Alarms.Waiting, Answer: s.Alarms.Answer,
 	}
 	for _, m := range s.Alarms.Misplaced {
 		if m.Twice {

@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 
 	"pveha/hactl/cmdline"
@@ -19,9 +20,12 @@ var Command = cmdline.Command{
 	Words: "status", Family: subcmd.FamilyOwn, Help: "Display HA manager status.", Action: subcmd.Reader(run),
 	Options: []cmdline.Option{
 		subcmd.BoolOption("verbose", "Verbose output. Include complete CRM and LRM status (JSON).", "0"),
-		{Name: "json", Kind: cmdline.Boolean, New: true, Help: "Print the status as JSON, for programs."},
 		{Name: "watch", Kind: cmdline.Boolean, New: true, Help: "Show the status and update it continuously. Quit with q or ^C. With --json: one object on each line."},
 		checkOption,
+		subcmd.InSeconds(cmdline.Option{
+			Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, Needs: "check", Default: strconv.Itoa(checkTimeout),
+			Help: "With --check: say CRITICAL if the cluster file system has not answered after this time.",
+		}),
 	},
 }
 

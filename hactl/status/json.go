@@ -133,7 +133,7 @@ func statusReport(ctx context.Context, q *subcmd.Query) (*clusterstate.State, *R
 	if err != nil {
 		return nil, nil, err
 	}
-	report.PendingCommands = append(report.PendingCommands, commands...)
+	report.PendingCommands = commands
 	queued := subcmd.ParseCommands(commands)
 	for i := range report.Nodes {
 		report.Nodes[i].MaintenanceQueued = maintenanceQueued(queued, report.Nodes[i].Node)
@@ -145,7 +145,7 @@ func statusReport(ctx context.Context, q *subcmd.Query) (*clusterstate.State, *R
 func newReport(s *clusterstate.State, resources *hacfg.Resources) *Report {
 	r := &Report{
 		Version: Version, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.Ignored,
-		Fencing: fencingReport(s), Nodes: []NodeReport{}, Services: []ServiceReport{}, PendingCommands: []string{},
+		Fencing:      fencingReport(s),
 		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced,
 	}
 	if a := s.Alarms; a.Waiting != nil {

@@ -28,7 +28,7 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	case verbose && (json || watch):
 		return cmdline.Misuse("--verbose does not go with --json or --watch")
 	case p.Flag("check"):
-		return checkStatus(ctx, q)
+		return checkStatus(ctx, q, p)
 	case watch:
 		return watchStatus(ctx, q, json)
 	case json:

@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -93,7 +92,7 @@ type UnreadReport struct {
 // followJSON returns a function that prints the status as one line of JSON, if more than a time has changed.
 func followJSON(ctx context.Context, q *subcmd.Query) func() error {
 	var last *Report
-	lastFailure, out := "", json.NewEncoder(q.Stdio.Out)
+	lastFailure := ""
 	return func() error {
 		_, report, err := statusReport(ctx, q.Quietly())
 		switch {
@@ -102,13 +101,13 @@ func followJSON(ctx context.Context, q *subcmd.Query) func() error {
 		case err != nil:
 			failure := strings.TrimSpace(subcmd.ErrorText(cmp.Or(q.Reach(ctx), err)))
 			if err = nil; failure != lastFailure {
-				err = out.Encode(UnreadReport{Version, q.Host.Node(), q.Clock.Now().Unix(), failure})
+				err = q.PrintNext(UnreadReport{Version, q.Host.Node(), q.Clock.Now().Unix(), failure})
 			}
 			last, lastFailure = nil, failure
 		default:
 			timeless := report.withoutTimes()
 			if !reflect.DeepEqual(timeless, last) {
-				err = out.Encode(report)
+				err = q.PrintNext(report)
 			}
 			last, lastFailure = timeless, ""
 		}

@@ -1,7 +1,12 @@
 package subcmd
 
 import (
+	"cmp"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
+	"pveha/internal/when"
 )
 
 // Texts and limits of options that several commands have.
@@ -81,5 +86,16 @@ const (
 // NodeHelp describes a node that is not the target of a move.
 const NodeHelp = "The cluster node name."
 
-// JSONOption is the option for [Query.PrintJSON].
-var JSONOption = cmdline.Option{Name: "json", Kind: cmdline.Boolean, Help: "Print JSON, for programs."}
+// InSeconds returns an integer option that also takes a duration with units, and has it as seconds.
+func InSeconds(o cmdline.Option) cmdline.Option {
+	o.Normal, o.TypeText = when.Seconds, strings.Replace(cmp.Or(o.TypeText, "<integer>"), "<integer>", "<duration>", 1)
+	o.Help += " A duration is a number of seconds, or has units: 90s, 5m, 1h30m."
+	return o
+}
+
+// AnyCase returns an option for resources that also takes their type in capitals, as the web interface shows it.
+// The Perl commands refuse that.
+func AnyCase(o cmdline.Option) cmdline.Option {
+	o.Normal = func(sid string) (string, error) { return hacfg.LowerType(sid), nil }
+	return o
+}

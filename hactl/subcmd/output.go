@@ -2,7 +2,6 @@ package subcmd
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
@@ -55,16 +54,6 @@ func (q *Query) Columns() int {
 	}
 	columns, _ := q.Stdio.Terminal.Size()
 	return cmp.Or(columns, cmdline.Columns)
-}
-
-// PrintJSON prints a value as JSON.
-func (q *Query) PrintJSON(value any) error {
-	data, err := json.MarshalIndent(value, "", "  ")
-	if err != nil {
-		return fmt.Errorf("cannot print JSON: %w", err)
-	}
-	fmt.Fprintf(q.Stdio.Out, "%s\n", data)
-	return nil
 }
 
 // MaxListed is how many services a list for people names.

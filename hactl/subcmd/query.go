@@ -34,12 +34,13 @@ type Query struct {
 	Stdio cmdline.Stdio
 
 	warned map[string]bool // files whose problems have been printed
+	answer *forPrograms
 }
 
 // NewQuery begins a call.
 func NewQuery(env ReadEnv, stdio cmdline.Stdio) *Query {
 	env.Cluster = readOnly{env.Cluster}
-	return &Query{env, stdio, map[string]bool{}}
+	return &Query{env, stdio, map[string]bool{}, &forPrograms{format: cmdline.Text, out: stdio.Out}}
 }
 
 // readOnly hides all other methods of the file system.

@@ -95,10 +95,10 @@ var Options = []cmdline.Option{
 		Name: "wait", Kind: cmdline.Boolean, New: true,
 		Help: "Wait until the request is done, and show the progress and what it is waiting for.",
 	},
-	{
-		Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, TypeText: "<seconds>", Needs: "wait",
-		Help: "With --wait: stop waiting after this many seconds. The request itself stays active.",
-	},
+	subcmd.InSeconds(cmdline.Option{
+		Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, Needs: "wait",
+		Help: "With --wait: stop waiting after this time. The request itself stays active.",
+	}),
 }
 
 // NotTaken is the progress of a command that is pending.

@@ -73,8 +73,11 @@ func Lines(text []byte) []string {
 // release. Offered writes today's lists there.
 const recordVariable = "PVEHA_RELEASE"
 
+// Corrected is a line of a release that was a wrong result, and the line that has to be there in its place.
+type Corrected struct{ Was, Is string }
+
 // Offered fails the test for each line in a release's list that today's list lacks.
-func Offered(t *testing.T, list string, today []string) {
+func Offered(t *testing.T, list string, today []string, corrected ...Corrected) {
 	t.Helper()
 	if dir := os.Getenv(recordVariable); dir != "" {
 		text := strings.Join(slices.Compact(slices.Sorted(slices.Values(today))), "\n") + "\n"
@@ -84,7 +87,13 @@ func Offered(t *testing.T, list string, today []string) {
 		}
 	}
 	Files(t, list, func(t *testing.T, stored []byte) {
-		for _, line := range missing(Lines(stored), today) {
+		then := Lines(stored)
+		for _, c := range corrected {
+			if i := slices.Index(then, c.Was); i >= 0 {
+				then[i] = c.Is
+			}
+		}
+		for _, line := range missing(then, today) {
 			t.Errorf("was released, and is gone or has changed: %s", line)
 		}
 	})

@@ -1,6 +1,7 @@
-package chronicle
+package when
 
 import (
+	"strconv"
 	"testing"
 	"time"
 	_ "time/tzdata" // the machine may have no zones
@@ -74,4 +75,51 @@ func TestBothEnds(t *testing.T) {
 	}
 	_, err := ParseStretch("1h", "2h", now)
 	require.EqualError(t, err, "--until (2026-07-02 01:30:00) is before --since (2026-07-02 02:30:00)")
+}
+
+func TestEveryTimeThatIsPrintedIsRead(t *testing.T) {
+	now := inBerlin(t, "2026-12-28 09:30:00")
+	for _, wall := range []string{"2026-12-05 03:04:05", "2026-07-21 23:59:59", "2026-01-01 00:00:00"} {
+		at := inBerlin(t, wall)
+		printed := []string{strconv.FormatInt(at.Unix(), 10), at.UTC().Format(time.RFC3339), at.UTC().Format(time.DateTime + " MST")}
+		for _, layout := range []string{
+			time.ANSIC, time.DateTime, time.RFC3339, "2006-01-02T15:04:05.000Z07:00", // status, explain, JSON
+			"Jan 02 15:04:05", time.StampMicro, "2006-01-02T15:04:05-0700", "Mon 2006-01-02 15:04:05 MST", // journalctl, systemctl
+			time.UnixDate, time.RFC1123Z, "02.01.2006 15:04:05", "2006-01-02 3:04:05 PM",
+		} {
+			printed = append(printed, at.Format(layout))
+		}
+		for _, text := range printed {
+			s, err := ParseStretch(text, "", now)
+			require.NoError(t, err, text)
+			require.True(t, at.Equal(s.Since), "%s is read as %s", text, s.Since)
+		}
+	}
+	for typed, want := range map[string]string{
+		"3am": "2026-12-28 03:00:00", "3 pm": "2026-12-27 15:00:00", "12am": "2026-12-28 00:00:00", "26.12.2026": "2026-12-26 00:00:00",
+		"03:00 UTC": "2026-12-28 04:00:00", "Dec 30 10:00": "2025-12-30 10:00:00", "5 minutes ago": "2026-12-28 09:25:00", "92 s ago": "2026-12-28 09:28:28",
+		"Sat 2026-12-26 CET": "2026-12-26 00:00:00",
+	} {
+		s, err := ParseStretch(typed, "", now)
+		require.NoError(t, err, typed)
+		require.Equal(t, want, s.Since.Format(time.DateTime), typed)
+	}
+	for typed, want := range map[string]string{"13pm": "1 to 12", "Mon Dec 26 2026": "is a Saturday", "12.26.2026": "day, month, year", "03:00 EST": "is no time"} {
+		_, err := ParseStretch(typed, "", now)
+		require.ErrorContains(t, err, want, typed)
+	}
+}
+
+func TestSeconds(t *testing.T) {
+	for typed, want := range map[string]string{
+		"90": "90", "-1": "-1", "60s": "60", "92 s": "92", "5M": "300", "1.5h": "5400", "2 days": "172800", (3723 * time.Second).String(): "3723",
+	} {
+		got, err := Seconds(typed)
+		require.NoError(t, err, typed)
+		require.Equal(t, want, got, typed)
+	}
+	for _, typed := range []string{"1.5", "0.5s", "500ms", "-5m", "5m30", "m", "1e3s", "soon"} {
+		_, err := Seconds(typed)
+		require.ErrorContains(t, err, "is no duration", typed)
+	}
 }

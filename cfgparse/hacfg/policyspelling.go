@@ -1,0 +1,46 @@
+package hacfg
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"pveha/cfgparse"
+	"pveha/internal/when"
+)
+
+// PolicyDurations are the properties of policies that are numbers of seconds.
+var PolicyDurations = []string{"timeout", "silence", "pause", "max-pause"}
+
+// policySpelling returns a property as the command writes it, from any spelling that the command takes.
+// What it does not know stays as it is, for the checks.
+func policySpelling(key, value string) (string, string) {
+	if key == "resources" {
+		key = "services"
+	}
+	switch {
+	case key == "services", key == "after":
+		items := cfgparse.SplitList(strings.Join(strings.FieldsFunc(value, unicode.IsSpace), ","))
+		for i, item := range items {
+			items[i] = LowerType(item)
+		}
+		if len(items) > 0 {
+			value = strings.Join(items, ",")
+		}
+	case key == "all", key == "disable":
+		if on, known := cfgparse.ParseBool(value); known {
+			value = map[bool]string{true: "1", false: "0"}[on]
+		}
+	case slices.Contains(PolicyDurations, key):
+		value, _ = when.Seconds(value)
+	}
+	return key, value
+}
+
+// LowerType returns the ID of a service with its type in lower case: vm:101 for VM:101.
+func LowerType(sid string) string {
+	if typ, name, typed := strings.Cut(sid, ":"); typed {
+		return strings.ToLower(typ) + ":" + name
+	}
+	return sid
+}

@@ -1,0 +1,95 @@
+package cmdline
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// AdditionsHeading begins the lines that follow a text of the Perl command.
+const AdditionsHeading = "\nIn addition to the Perl command:\n\n"
+
+// Additions returns the lines that follow the help or the usage of a command, a group or the whole program:
+// what the help of the Perl command lacks. It is "" if there is nothing.
+func (p *Program) Additions(m Match, verbose bool) string {
+	var b strings.Builder
+	switch c := m.Command; {
+	case c != nil && !c.New && verbose:
+		for _, o := range c.newOptions() {
+			b.WriteString(o.describe("--" + o.Name))
+		}
+	case c != nil:
+		b.WriteString(optionLines([]Command{*c}))
+	case len(p.following(m.words, false)) > 0:
+		group := slices.DeleteFunc(slices.Clone(p.Commands), func(c Command) bool { return !strings.HasPrefix(c.Words, join(m.words, "")) })
+		slices.SortFunc(group, func(a, b Command) int { return strings.Compare(a.Words, b.Words) })
+		for _, c := range group {
+			if c.New {
+				first, _, _ := strings.Cut(c.Help, ". ")
+				call := fmt.Sprintf("  %s %-17s ", p.Name, c.Words)
+				b.WriteString(Fill(call, strings.Repeat(" ", len(call)), cmp.Or(c.Brief, strings.TrimSuffix(first, ".")), Columns))
+			}
+		}
+		if b.Len() > 0 {
+			b.WriteString("\n")
+		}
+		if b.WriteString(optionLines(group)); b.Len() > 0 {
+			fmt.Fprintf(&b, "\n  '%s <COMMAND> --help' describes one, '%[1]s help new' all.\n", p.Name)
+		}
+	}
+	if b.Len() == 0 {
+		return ""
+	}
+	return AdditionsHeading + b.String()
+}
+
+// newOptions returns the options that were added to a Perl command, sorted.
+func (c *Command) newOptions() []Option {
+	return shown(c.Options, func(name string) bool { return c.New || !c.Option(name).New }, true)
+}
+
+// optionLines names the options that were added to Perl commands, once for those that have the same.
+func optionLines(commands []Command) string {
+	var lists []string
+	users := map[string][]string{}
+	for _, c := range commands {
+		var names []string
+		for _, o := range c.newOptions() {
+			names = append(names, "--"+o.Name)
+		}
+		if list := strings.Join(names, ", "); list != "" {
+			if users[list] = append(users[list], c.Words); len(users[list]) == 1 {
+				lists = append(lists, list)
+			}
+		}
+	}
+	var b strings.Builder
+	for _, list := range lists {
+		b.WriteString(Fill("  ", "      ", strings.Join(users[list], ", ")+": "+list, Columns))
+	}
+	return b.String()
+}
+
+// AsHelp returns "help COMMAND" for a call of a command or a group with --help or -h, and any other call as it is.
+func (p *Program) AsHelp(args []string) []string {
+	m := p.Match(args)
+	if m.Command != nil {
+		if g, _ := m.Command.scan(m.Args, func(string) {}); g.help {
+			return append([]string{"help"}, args[:len(args)-len(m.Args)]...)
+		}
+	} else if words := strings.Fields(m.words); m.stray && len(words) > 0 && isOption(args[len(words)]) && isHelp(strings.TrimLeft(args[len(words)], "-")) {
+		return append([]string{"help"}, words...)
+	}
+	return args
+}
+
+func isHelp(option string) bool { return option == "help" || option == "h" }
+
+// WithoutStray returns the group in which the next word of a call names nothing.
+func (p *Program) WithoutStray(m Match) Match { return p.Match(strings.Fields(m.words)) }
+
+// InNewGroup reports whether the words of a call begin with a group that the Perl command does not have.
+func (p *Program) InNewGroup(m Match) bool {
+	return m.Command == nil && len(p.following(m.words, false)) == 0
+}

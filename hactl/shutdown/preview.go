@@ -1,0 +1,124 @@
+package shutdown
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"pveha/crm/outage"
+	"pveha/hactl/clusterstate"
+	"pveha/hactl/doctor"
+	"pveha/hactl/subcmd"
+	"pveha/internal/ha"
+	"pveha/internal/order"
+)
+
+// Preview is the output of "cluster shutdown --dry-run".
+type Preview struct {
+	Timeout     ha.Epoch `json:"timeout"`
+	StartAtBoot bool     `json:"start_at_boot"`
+	Stops       []Stop   `json:"stops"`        // in their order
+	Outside     []ha.SID `json:"not_under_ha"` // they are left to the shutdown of their nodes
+	Notes       []string `json:"notes"`
+}
+
+// Stop is a guest that would be stopped.
+type Stop struct {
+	Step    int      `json:"step"` // from 1; the guests of a step stop together
+	SID     ha.SID   `json:"sid"`
+	Node    string   `json:"node"`
+	Timeout ha.Epoch `json:"timeout"` // at most, until it is stopped by force
+}
+
+// preview works out what the master would do with a command.
+func preview(ctx context.Context, q *subcmd.Query, s *clusterstate.State, command ha.Command, limit ha.Epoch) (*Preview, error) {
+	guests, err := q.Guests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &Preview{Timeout: limit, StartAtBoot: command.AtBoot}
+	policies := q.Examine(ctx).Policies
+	if policies.Err != nil {
+		r.Notes = append(r.Notes, "the order may differ, as the policies are not known: "+policies.Err.Error())
+	}
+	if text := s.ClusterText(); text != "" {
+		r.Notes = append(r.Notes, "the cluster "+text)
+	} else if !s.IsManaged() && len(s.Services) > 0 {
+		r.Notes = append(r.Notes, s.NoManager())
+	}
+	planned := map[ha.SID]order.Guest{}
+	for sid := range s.Manager.ServiceStatus {
+		traits, _ := q.Traits(ctx, sid, guests[sid.Name()]) // the master too takes what it cannot read for absent
+		g, _ := policies.Plan.Guest(sid)
+		planned[sid] = order.Guest{Startup: traits.Startup, After: g.After, Timeout: g.Timeout}
+	}
+	plan, step := outage.NewPlan(planned), 1
+	for _, wave := range slices.Backward(plan.Waves) {
+		before := len(r.Stops)
+		for _, sid := range wave {
+			switch l := s.Service(sid); {
+			case l.Status.State == ha.Stopped:
+			case l.Status.State == ha.Error:
+				r.Notes = append(r.Notes, fmt.Sprintf("%s would not be stopped: it is in state error", sid))
+			case !s.Online[l.Status.Node] && l.Status.Node != s.Node:
+				r.Notes = append(r.Notes, fmt.Sprintf("%s would not be stopped: its node %s is offline", sid, l.Status.Node))
+			default:
+				r.Stops = append(r.Stops, Stop{step, sid, l.Status.Node, plan.Timeout(&ha.Cluster{Deadline: limit}, 0, sid)})
+			}
+		}
+		if len(r.Stops) > before {
+			step++
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(guests)) {
+		sid := ha.SID(doctor.ResourceTypes[guests[id].Type] + ":" + id)
+		if s.Manager.ServiceStatus[sid] == nil {
+			r.Outside = append(r.Outside, sid)
+		}
+	}
+	return r, nil
+}
+
+func (r *Preview) text() string {
+	var p subcmd.Page
+	if len(r.Stops) == 0 {
+		p.Say("Nothing was changed. No guest would be stopped. HA would be disarmed.")
+	} else {
+		p.Say("Nothing was changed. These guests would be stopped, step by step, and HA would be disarmed, all within %d s.", r.Timeout)
+	}
+	rows := [][]string{{"step", "resource", "node", "stopped by force after"}}
+	for _, stop := range r.Stops {
+		rows = append(rows, []string{strconv.Itoa(stop.Step), string(stop.SID), stop.Node, fmt.Sprintf("at most %d s", stop.Timeout)})
+	}
+	p.Columns(rows)
+	notes := r.Notes
+	if r.Outside != nil {
+		notes = append(notes, "guests that HA does not manage are left to the shutdown of their nodes: "+ha.Some(r.Outside, subcmd.MaxListed))
+	}
+	p.List("Notes", append(notes, "no node would be switched off; afterwards "+comeback(r.StartAtBoot)))
+	return p.String()
+}
+
+// comeback says how the guests are started again.
+func comeback(atBoot bool) string {
+	if atBoot {
+		return "the guests come back after the next boot"
+	}
+	return "'" + subcmd.Program + " cluster start' brings the guests back"
+}
+
+// lastChance is how long a person at a terminal can call a shutdown off. It is no question, as a script that
+// happens to have a terminal must not wait for an answer while the battery runs down.
+const lastChance = 10 * time.Second
+
+func giveLastChance(ctx context.Context, q *subcmd.Query) error {
+	fmt.Fprintf(q.Stdio.Err, "ALL HA guests of the cluster will be stopped in %.0f s. Press ^C to call it off.\n"+
+		"(--dry-run lists them, and --yes begins at once.)\n", lastChance.Seconds())
+	if err := q.Clock.Sleep(ctx, lastChance); err != nil {
+		return errCalledOff
+	}
+	return nil
+}
