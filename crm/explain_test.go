@@ -43,7 +43,7 @@ func TestExplainWithoutRules(t *testing.T) {
 	e := explained(t, f, 2, "vm:100")
 	require.Equal(t, "n1", e.Choice)
 	require.Equal(t, []string{
-		"it is wanted started, and 'n1' has it",
+		"it is requested to be started, and is on 'n1'",
 		"no rule asks for another node, and a running service is not moved for its score alone",
 	}, e.Because)
 	require.Equal(t, []string{"the loss or maintenance of 'n1': to 'n2'"}, e.Moves)
@@ -69,7 +69,7 @@ func TestExplainRules(t *testing.T) {
 	require.False(t, verdictOf(t, e, "n2").Usable)
 	require.Equal(t, "n1", e.Nodes[0].Node, "the best comes first")
 	require.Contains(t, e.Because, "it is the only node that rules and node states leave")
-	require.Contains(t, e.Moves, "the loss or maintenance of 'n1': nowhere: no other node may have it")
+	require.Contains(t, e.Moves, "the loss or maintenance of 'n1': nowhere: no other node is allowed for it")
 }
 
 // A rule in conflict is not applied, and the explanation says so.
@@ -107,7 +107,7 @@ func TestExplainPriorities(t *testing.T) {
 	f.guest("vm:100", "n1", ha.RequestStarted)
 	e := explained(t, f, 2, "vm:100")
 	require.Equal(t, []string{"rule 'pin' prefers it (priority 2)"}, verdictOf(t, e, "n1").Says)
-	require.Equal(t, []string{"rule 'pin' names it, and others before it (priority 1)"}, verdictOf(t, e, "n2").Says)
+	require.Equal(t, []string{"rule 'pin' names it, but gives other nodes more (priority 1)"}, verdictOf(t, e, "n2").Says)
 	require.Equal(t, []string{"rule 'pin' does not name it: only when none of its nodes is online"}, verdictOf(t, e, "n3").Says)
 	require.Equal(t, []string{"the loss or maintenance of 'n1': to 'n2'"}, e.Moves)
 }

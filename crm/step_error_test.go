@@ -67,14 +67,14 @@ func TestOnlyFailedStartsWithAPolicyAreOnRecord(t *testing.T) {
 }
 
 func TestWhatKeepsAServiceInStateError(t *testing.T) {
-	const away = "'node2' takes no orders now, and the guest may run there"
+	const away = "'node2' has no active LRM now, and the guest may run there"
 	for name, c := range map[string]struct {
 		change func(f *fake)
 		why    string
 	}{
 		"started by hand": {func(f *fake) { f.advisor.unrest = "its guest runs" }, "its guest runs"},
-		"wanted stopped":  {func(f *fake) { f.want("vm:1", ha.RequestStopped) }, "it is not wanted started"},
-		"told to stop":    {func(f *fake) { f.commands = "stop vm:1 60" }, "it is not wanted started"},
+		"wanted stopped":  {func(f *fake) { f.want("vm:1", ha.RequestStopped) }, "it is not requested to be started"},
+		"told to stop":    {func(f *fake) { f.commands = "stop vm:1 60" }, "it is not requested to be started"},
 		"moved by hand":   {func(f *fake) { f.guest("vm:1", "node3", ha.RequestStarted) }, "its guest was moved to 'node3'"},
 		"a lost node":     {func(f *fake) { f.members["node2"], f.agentLock = false, func(string) bool { return true } }, away},
 		"maintenance":     {func(f *fake) { f.setMode("node2", ha.ModeMaintenance) }, away},

@@ -152,7 +152,7 @@ func TestSimulateCountsWhatIsDownOrUnprotected(t *testing.T) {
 	s.says(1, failNode3, "vm:100 node3 nowhere", "vm:100: waits for 'ha-manager fence confirm node3': it is not guarded")
 	s.says(1, "simulate --each", "node3: NOT survived", "would not survive the loss of node3.")
 	s.files["datacenter.cfg"], s.files["ha/fence.cfg"] = "fencing: hardware\n", "device bmc fence_absent lanplus=1\nconnect bmc node=node3 ip=192.0.2.3\n"
-	s.says(1, failNode3, "fenced by promise", "vm:100 node3 nowhere")
+	s.says(1, failNode3, "fenced by its watchdog", "vm:100 node3 nowhere")
 
 	entry.State, entry.Running = ha.Error, false
 	s.says(1, failNode3, "Down already - vm:100: in state error", "vm:100 node3 node3 error")
@@ -216,7 +216,7 @@ func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
 		{"memory: 20480", "simulate --each", 1, "the guests on node1 would have 20.0 GiB of memory, and the node has 16.0 GiB"},
 		{"", "simulate --reboot node3", 1, "vm:100: stopped until node3 is back, by the shutdown policy 'conditional'"},
 		{"", "simulate --reboot node2", 0, "no problem is known"},
-		{"scsi0: nas:a", "explain vm:100", 0, "node1: online, allowed, CANNOT start, score 0 - storage 'nas' is not enabled there - node2: online, allowed, can start"},
+		{"scsi0: nas:a", "explain vm:100", 0, "node2: online, allowed, can start, score 0 - node1: online, allowed, CANNOT start, score 0 - storage 'nas' is not enabled there"},
 	} {
 		s := newSite(t)
 		s.service("vm:100", "node3", c.config)
@@ -285,7 +285,7 @@ func TestExplainKnowsWhatIsNotManaged(t *testing.T) {
 func TestExplainSaysWhatWaitsAndSinceWhen(t *testing.T) {
 	s := newSite(t)
 	entry := s.service("vm:100", "node3", "lock: backup")
-	s.says(0, "explain vm:100", "since when is not in the history of this node")
+	s.says(0, "explain vm:100", "the history on this node does not tell since when")
 
 	record := func(minutes int, e history.Event) {
 		then := func() time.Time { return s.now.Add(-time.Duration(minutes) * time.Minute) }
@@ -305,7 +305,7 @@ func TestExplainSaysWhatWaitsAndSinceWhen(t *testing.T) {
 
 	entry.State, entry.Running = ha.RequestStop, false
 	s.files["ha/crm_commands"] = "migrate vm:100 node2\nmigrate vm:1000 node2\n"
-	s.says(0, "explain vm:100", "since when is not in the history", "its guest is locked (backup)", "Notes - the command 'migrate vm:100 node2' is queued")
+	s.says(0, "explain vm:100", "the history on this node does not tell since when", "its guest is locked (backup)", "Notes - the command 'migrate vm:100 node2' is queued")
 	require.NotContains(t, s.call(0, "explain vm:100"), "vm:1000")
 
 	entry.State, entry.Guarded, s.status.Proofs.Waiting, s.offline = ha.Started, false, []ha.SID{"vm:100"}, "node3"

@@ -35,7 +35,7 @@ func TestExplainNamesPoliciesAndWaits(t *testing.T) {
 	s.lrms["node2"].Timestamp -= 31
 	require.NotContains(t, s.call(0, "explain 101"), "now it waits")
 	s.lrms["node2"] = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Timestamp: s.status.Timestamp}
-	s.says(0, "explain 101", "timeout 300 s. It rests while node2 runs the Perl stack", "tries 2 - startup")
+	s.says(0, "explain 101", "timeout 300 s. It has no effect while node2 runs the Perl stack", "tries 2 - startup")
 }
 
 func TestExplainTellsHealthAndAShutdownOfTheCluster(t *testing.T) {
@@ -49,4 +49,25 @@ func TestExplainTellsHealthAndAShutdownOfTheCluster(t *testing.T) {
 
 	s.status.Proofs = &ha.Proofs{Cluster: &ha.Cluster{Phase: ha.ClusterOff}}
 	s.says(0, "explain 100", "the cluster is shut down: 'ha-manager cluster start' starts it")
+}
+
+func TestExplainListsTheBestNodeFirst(t *testing.T) {
+	s := newSite(t)
+	s.service("vm:100", "node3", "scsi0: nas:a") // which node1 lacks
+	s.service("vm:101", "node2", "scsi0: ceph:b")
+	require.Regexp(t, `lower is better\) - node3: .* - node2: online, allowed, can start, .* - node1: online, allowed, CANNOT start, score 0`, s.call(0, "explain 100"))
+}
+
+func TestDoctorNamesAShutdownOfTheCluster(t *testing.T) {
+	for _, disarm := range []*ha.Disarm{nil, {Mode: ha.DisarmFreeze, State: ha.Disarmed}} {
+		s := newSite(t)
+		s.service("vm:100", "node3", "scsi0: ceph:a")
+		s.status.Disarm, s.status.Proofs.Cluster = disarm, &ha.Cluster{Phase: ha.ClusterStopping, Deadline: s.status.Timestamp + 3600}
+		if disarm != nil {
+			s.status.Proofs.Cluster.Phase = ha.ClusterOff
+		}
+		out := s.call(1, "doctor --json")
+		require.Contains(t, out, "'ha-manager cluster start' brings them back")
+		require.NotRegexp(t, "fence confirm|arm-ha", out)
+	}
 }

@@ -70,6 +70,10 @@ A boolean option without a value is on; its values are 1, on, yes, true and 0, o
 An argument that begins with a dash goes behind
 .BR \-\- .
 .PP
+Every command answers \-\-help.
+Every command that prints, except help, takes \-\-json and \-\-output\-format; a list is then never null.
+The terms that the manual of Proxmox VE does not have are explained in docs/glossary.md of the source of pve\-ha\-go.
+.PP
 If the installed pve\-ha\-manager is newer than the release that this command equals, a call that it does not know is handed to
 .BR /usr/sbin/ha\-manager.pve\-perl ,
 unless it has a command or an option that is marked as new.

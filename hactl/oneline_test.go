@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -209,4 +210,17 @@ func TestCheckWarnsWhileTheClusterIsShutDown(t *testing.T) {
 		a := watchedLab(func(c watched) { c.manager.Proofs.Cluster = &ha.Cluster{Phase: phase} }).call("status", "--check")
 		require.Contains(t, a.stdout, "HA WARNING - the cluster ", phase)
 	}
+}
+
+func TestPolicyBeyondTheLimitIsRefused(t *testing.T) {
+	m := policyLab()
+	var first []string
+	for id := 1000; id < 1710; id++ {
+		name := strconv.Itoa(id)
+		m.GuestList[name], first = pmxcfsio.Guest{Node: "node1", Type: "qemu"}, append(first, name)
+		m.Files[pmxcfsio.ResourcesFile] += "vm: " + name + "\n\n"
+		m.Files["nodes/node1/qemu-server/"+name+".conf"] = "cores: 1\n"
+	}
+	require.Contains(t, m.call("policy", "add", "order", "wide", "--all", "--after", strings.Join(first, ",")).stderr, "more than 500000 pairs")
+	require.NotContains(t, m.Files, policyFile)
 }

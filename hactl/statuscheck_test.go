@@ -78,13 +78,13 @@ func TestCheck(t *testing.T) {
 		"OK - 1 of 1 nodes online, no resources to manage": func(c watched) {
 			c.NodeNames, c.Files = nil, map[string]string{pmxcfsio.ManagerStatusFile: ""}
 		},
-		"WARNING - offline: node3":        func(c watched) { c.Offline = []string{"node3"} },
-		"WARNING - LRM is silent: node3":  func(c watched) { c.lrm["node3"].Timestamp -= 31 },
-		"WARNING - clock is ahead: node1": func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },
-		"WARNING - clock is ahead: node2": func(c watched) { c.lrm["node2"].Timestamp += 9 },
-		"WARNING - not guarded: ct:200":   func(c watched) { ct(c).Guarded = false },
-		"WARNING - freeze: ct:200":        func(c watched) { ct(c).State = ha.Freeze },
-		"WARNING - not found: vm:999":     func(c watched) { c.Files[pmxcfsio.ResourcesFile] += "vm: 999\n" },
+		"WARNING - offline: node3":                      func(c watched) { c.Offline = []string{"node3"} },
+		"WARNING - LRM is silent: node3":                func(c watched) { c.lrm["node3"].Timestamp -= 31 },
+		"WARNING - clock is ahead: node1":               func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },
+		"WARNING - clock is ahead: node2":               func(c watched) { c.lrm["node2"].Timestamp += 9 },
+		"WARNING - not guarded by the watchdog: ct:200": func(c watched) { ct(c).Guarded = false },
+		"WARNING - freeze: ct:200":                      func(c watched) { ct(c).State = ha.Freeze },
+		"WARNING - not found: vm:999":                   func(c watched) { c.Files[pmxcfsio.ResourcesFile] += "vm: 999\n" },
 		"WARNING - rules that are not applied: 1": func(c watched) {
 			c.Files[pmxcfsio.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
 		},
@@ -205,7 +205,7 @@ service vm:100 (node1, unknown)
 		a := m.call(strings.Fields(call)...)
 		require.Equal(t, answer{a.stdout, failure, subcmd.ExitFailed}, a, call)
 		require.Contains(t, a.stdout, "node3", call)
-		require.NotRegexp(t, `no active master|a person|"master": null`, a.stdout, call)
+		require.NotRegexp(t, `no active master|by hand|"master": null`, a.stdout, call)
 		if strings.HasSuffix(call, "--json") {
 			var report status.Report
 			require.NoError(t, json.Unmarshal([]byte(a.stdout), &report))
@@ -214,7 +214,7 @@ service vm:100 (node1, unknown)
 	}
 	m = watchedLab(damageLRM)
 	require.Equal(t, "ct:200 (node2, started), vm:100 (node1, started)", m.statusOf("service"))
-	require.Regexp(t, `node1 +\| none +\| none +\| lock .*\n.*\n.*node2 +\| unknown +\| none +\| unknown +\| unknown`, m.call("fence", "status").stdout)
+	require.Regexp(t, `node1 +\| - +\| none +\| lock .*\n.*\n.*node2 +\| unknown +\| none +\| unknown +\| unknown`, m.call("fence", "status").stdout)
 	m.Files[pmxcfsio.ManagerStatusFile] = `{"service_status":["vm:100"]}`
 	require.Contains(t, m.statusOf("damaged"), "manager_status line 1 (at byte 18: expected an object with service states, found '[')")
 }

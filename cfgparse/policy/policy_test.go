@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -115,7 +116,7 @@ func TestReview(t *testing.T) {
 		"health: hh; services vm:1@00000001; command true": {"idle: policy 'hh' applies to no container, and 'command' does not run in a VM"},
 		"retry: rr; services vm:1,ct:3,vm:4@00000004,vm:5": {
 			"idle: policy 'rr' leaves out what HA ignores: vm:4",
-			"unmarked: policy 'rr' names vm:1 without a mark, so a new guest with the same ID would inherit it",
+			"unmarked: policy 'rr' names vm:1 by its ID alone, so a new guest with the same ID would inherit it",
 			"markless: policy 'rr' cannot tell ct:3 from a new guest with the same ID, for lack of a UUID or a MAC address on net0",
 		},
 		"order: oo; all; after vm:1@00000001,vm:2@00000002; ready agent": {
@@ -135,4 +136,21 @@ func TestReview(t *testing.T) {
 		l := applied(t, text)
 		require.Equal(t, want, texts(l.Review(l.file, l.Cluster)), text)
 	}
+}
+
+func TestPolicyBeyondTheLimitIsNotAppliedAndTheOthersAre(t *testing.T) {
+	c := Cluster{Services: map[ha.SID]ha.ServiceConfig{}, Traits: func(ha.SID) guest.Traits { return guest.Traits{} }}
+	var sids []string
+	for i := range 1000 {
+		sids = append(sids, fmt.Sprint("vm:", 100+i))
+		c.Services[ha.SID(sids[i])] = ha.ServiceConfig{}
+	}
+	text := "order: wide\n\tall\n\tafter " + strings.Join(sids[:MaxPairs/1000+1], ",") + "\n\norder: narrow\n\tall\n\tafter vm:100\n"
+	file, _ := hacfg.ParsePolicies("f", []byte(text))
+	a := Apply(file, c)
+	require.Equal(t, []string{"wide"}, a.Beyond)
+	require.Len(t, a.Notes, 1)
+	require.Contains(t, a.Notes[0].Text, "policy 'wide' is not applied: with it the policies would have 501000 pairs")
+	g, _ := a.Plan.Guest("vm:1099")
+	require.Equal(t, []order.Need{{SID: "vm:100"}}, g.After)
 }

@@ -114,7 +114,7 @@ func (r *reviewer) lists() {
 		"leaves out what HA ignores: %s")
 	bare := r.configured(slices.DeleteFunc(named, func(n hacfg.Named) bool { return n.Mark != "" || n.SID.Type() == ha.UnitType }))
 	r.about(Unmarked, r.with(bare, func(t guest.Traits) bool { return t.Mark != "" }),
-		"names %s without a mark, so a new guest with the same ID would inherit it")
+		"names %s by its ID alone, so a new guest with the same ID would inherit it")
 	r.about(Markless, r.with(bare, func(t guest.Traits) bool { return t.Mark == "" }),
 		"cannot tell %s from a new guest with the same ID, for lack of a UUID or a MAC address on net0")
 }

@@ -108,14 +108,19 @@ type Estimate struct {
 	Fallback ha.Epoch `json:"fallback_seconds"`
 }
 
-// String returns "by promise after 106 s" and the like.
+// means has the proofs of an estimate in the words of Proxmox's manual.
+var means = map[Proof]string{
+	ByLock: "the expiry of its lock", ByPromise: "its watchdog", ByDevice: "its fence device", ByBoth: "its fence device and the expiry of its lock",
+}
+
+// String returns "by its watchdog after 106 s" and the like.
 func (e Estimate) String() string {
-	text := fmt.Sprintf("by %s after %d s", e.Proof, e.Seconds)
+	text := fmt.Sprintf("by %s after %d s", cmp.Or(means[e.Proof], string(e.Proof)), e.Seconds)
 	switch {
 	case e.Proof == ByPerson:
-		return "only by a person"
+		return "only by hand, with 'fence confirm'"
 	case e.Fallback == 0:
-		return text + " (by a person if the devices fail)"
+		return text + " (by hand if the devices fail)"
 	case e.Fallback != e.Seconds:
 		return text + fmt.Sprintf(" (%d s if the devices fail)", e.Fallback)
 	}

@@ -54,13 +54,13 @@ func (x *service) explainRetry(e *Explanation) {
 	case retry.Exhausted:
 		why = "it has had its " + retry.Tries(c.Record.Tries)
 	case retry.NotWanted:
-		why = "it is not wanted started"
+		why = "it is not requested to be started"
 	case retry.Disarmed:
 		why = "the HA stack is disarmed"
 	case retry.Moved:
 		why = fmt.Sprintf("its guest was moved to '%s'", x.config.Node)
 	case retry.NodeAway:
-		why = fmt.Sprintf("'%s' takes no orders now, and the guest may run there", x.Node)
+		why = fmt.Sprintf("'%s' has no active LRM now, and the guest may run there", x.Node)
 	case retry.Pausing, retry.None:
 		if c.Now >= c.Due() && !x.in.Recoverable(x.Status, x.ServiceStatus) {
 			why = x.cluster.Advisor.Unrest(x.sid, x.Node, x.Retry.Failed)

@@ -169,7 +169,7 @@ func (x *service) nodeRule(rule *hacfg.Rule, node string) []string {
 	case named && slices.Contains(x.preferred, node):
 		return []string{fmt.Sprintf("rule '%s' prefers it (priority %d)", rule.ID, priority)}
 	case named:
-		return []string{fmt.Sprintf("rule '%s' names it, and others before it (priority %d)", rule.ID, priority)}
+		return []string{fmt.Sprintf("rule '%s' names it, but gives other nodes more (priority %d)", rule.ID, priority)}
 	case rule.IsStrict():
 		return []string{fmt.Sprintf("strict rule '%s' forbids it", rule.ID)}
 	default:
@@ -224,17 +224,17 @@ func (x *service) because(e *Explanation) []string {
 		return because
 	}
 	if x.Cmd != nil {
-		add("it is told to %s", strings.Join(x.Cmd, " "))
+		add("it has the command '%s' to carry out", strings.Join(x.Cmd, " "))
 	}
 	switch {
 	case e.Choice == "":
-		add("no node may have it: it stays where it runs")
+		add("no node is allowed for it: it stays where it runs")
 	case e.Choice != e.Node && x.failures(e.Choice) != "":
 		add("it belongs on '%s', but %s", e.Choice, x.failures(e.Choice))
 	case e.Choice != e.Node:
 		add("it belongs on '%s' and moves there with the master's next round", e.Choice)
 	case len(x.passed) > 0:
-		add("it would move, but no node that comes before its own suits it")
+		add("it would move, but none of the nodes that are preferred to its own suits it")
 	case x.MaintenanceNode == e.Node:
 		add("it waits there for the end of the maintenance of its own node")
 	case len(x.preferred) == len(x.Targets(e.Node)) && len(x.ranked) == len(x.preferred):
@@ -255,9 +255,9 @@ var stateReasons = map[ha.ServiceState]string{
 	ha.RequestStop:         "it is being stopped on '%[1]s'",
 	ha.RequestStart:        "it is about to be started on '%[1]s'",
 	ha.RequestStartBalance: "it starts, and goes from '%[1]s' to '%[2]s' for that, where it fits better",
-	ha.Started:             "it is wanted started, and '%[1]s' has it",
+	ha.Started:             "it is requested to be started, and is on '%[1]s'",
 	ha.Fence:               "'%[1]s' is lost: it waits until that node is known to be dead",
-	ha.Recovery:            "'%[1]s' is dead: it waits for a node that may have it",
+	ha.Recovery:            "'%[1]s' is dead: it waits for a node that is allowed for it",
 	ha.Migrate:             "it moves from '%[1]s' to '%[2]s' while it runs",
 	ha.Relocate:            "it moves from '%[1]s' to '%[2]s', stopped meanwhile",
 	ha.Freeze:              "it stays untouched on '%[1]s' until the node's LRM is active again",
@@ -308,7 +308,7 @@ func (x *service) afterLoss(way feasible.Way) string {
 	next := func(tried []string) string { return among(placement.Without(partners.KeepApart(left), tried...)) }
 	node, passed := prefer.Choose(among(left), next, func(node string) prefer.Grade { return x.Grade(x.sid, node, way, partners) })
 	if node == "" {
-		return "nowhere: no other node may have it"
+		return "nowhere: no other node is allowed for it"
 	}
 	return strings.Join(append([]string{"to '" + node + "'"}, passedClauses(passed)...), "; ")
 }

@@ -57,7 +57,7 @@ func TestCommands(t *testing.T) {
 		"config --type unit":   sid,
 		"explain " + sid:       node,
 		"simulate --each":      node + ": survived, with 1 recovered",
-		"fence status":         "promise",
+		"fence status":         "fenced by watchdog",
 		"history --local":      sid,
 		"metrics":              `id="unit/` + web + `"`,
 		"doctor; echo exit $?": "exit 0",

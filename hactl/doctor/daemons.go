@@ -114,7 +114,9 @@ func clocks(x *exam) {
 }
 
 func disarmed(x *exam) {
-	if d := x.Manager.Disarm; d != nil {
+	if x.Manager.Cluster().GoingDown() {
+		x.say("'ha-manager cluster shutdown' was run: the guests are stopped, and none is recovered").do("'ha-manager cluster start' brings them back")
+	} else if d := x.Manager.Disarm; d != nil {
 		x.say("HA is %s (resource mode %s): no node is fenced, and no guest recovered", d.State, d.Mode)
 	}
 }

@@ -88,7 +88,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 		f.local = src.Machine.gather(f.fencing.Corosync)
 		src.Machine.gatherUnits(f)
 	}
-	if src.Losses != nil && f.Quorate && f.hasResources() {
+	if src.Losses != nil && f.Quorate && f.hasResources() && !f.Manager.Cluster().GoingDown() {
 		f.losses, f.lossesErr = src.Losses()
 	}
 	return f

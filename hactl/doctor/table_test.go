@@ -205,6 +205,7 @@ var stories = []story{
 	{"policy-names", both(policies("retry: again\n\tservices vm:101@"+mark), guestFile("smbios1: uuid=2")), func(w *world) { delete(w.files, firstGuest) }},
 	{"policy-unmarked", policies("retry: again\n\tservices vm:101"), policies("retry: again\n\tservices vm:101@" + mark)},
 	{"policy-startup", both(policies("order: up\n\tall"), guestFile("startup: order=1,upp=3")), guestFile("startup: order=1,up=3")},
+	{"policy-spelling", policies("health: alive\n\tall\n\tcommand 'test -e /x'"), policies("health: alive\n\tall\n\tcommand test -e /x")},
 	{"policy-idle", policies("health: alive\n\tall"), guestFile("agent: 1")},
 	{"policy-rests", both(policies("order: up\n\tall\n\nretry: again\n\tall"), func(w *world) { w.perl("node2") }), policies("retry: again\n\tall")},
 	{"policy-rests", both(policies("order: up\n\tall"), func(w *world) { w.lrms["node3"].Boot = "" }), nodes(3, "")},

@@ -113,31 +113,40 @@ func (e *Report) text(now time.Time) string {
 	if since := time.Unix(int64(began), 0).In(now.Location()); began != 0 {
 		p.Say("since %s (%s)", since.Format(time.DateTime), ago(now.Sub(since)))
 	} else if len(e.Nodes) > 0 {
-		p.Say("since when is not in the history of this node")
+		p.Say("the history on this node does not tell since when")
 	}
 	if e.Target != "" {
 		p.Say("on its way to %s", e.Target)
 	}
 	if len(e.Nodes) > 0 {
-		p.Say("best node now: %s (%s load)", cmp.Or(e.Choice, "none"), e.Scheduler)
+		p.Say("best node now: %s (scheduler mode: %s)", cmp.Or(e.Choice, "none"), e.Scheduler)
 	}
 	if e.Fencing != nil {
 		p.Say("if %s fails: fenced %s", e.Node, e.Fencing)
 		if e.Unguarded {
-			p.Say("it is not guarded: only a fence device or a person would be proof for it")
+			p.Say("it is not guarded by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
 		}
 	}
 	p.List("Why", e.Because)
 	if len(e.Nodes) > 0 {
-		p.WriteString("\nNodes, the best first\n")
+		p.WriteString("\nNodes, the best first (the score stands for load: lower is better)\n")
 	}
-	for _, v := range e.Nodes {
+	for _, v := range e.bestFirst() {
 		addVerdict(&p, v)
 	}
 	p.List("What would move it", e.Moves)
 	p.List("Policies and order", e.policyLines())
 	p.List("Notes", e.Notes)
 	return p.String()
+}
+
+// bestFirst returns the master's choice, and then the other nodes by their rank, but those last on which the
+// guest cannot start.
+func (e *Report) bestFirst() []rationale.Verdict {
+	place := func(v rationale.Verdict) int {
+		return slices.Index([]bool{v.Node == e.Choice, v.Usable && (v.Start == nil || v.Start.Verdict != feasible.No), v.Usable, true}, true)
+	}
+	return slices.SortedStableFunc(slices.Values(e.Nodes), func(a, b rationale.Verdict) int { return place(a) - place(b) })
 }
 
 // ago returns an age in its largest unit that leaves at least two.

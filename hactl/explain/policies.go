@@ -151,7 +151,7 @@ func (e *Report) policyLines() (lines []string) {
 		}
 		line := fmt.Sprintf("%s policy '%s': %s", p.Type, p.ID, strings.Join(settings, "; "))
 		if p.Rests != "" {
-			line += ". It rests while " + p.Rests
+			line += ". It has no effect while " + p.Rests
 		}
 		lines = append(lines, line)
 	}

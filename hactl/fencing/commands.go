@@ -15,7 +15,7 @@ var Commands = []cmdline.Command{
 	{
 		Words: "fence status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceStatus),
 		Brief: "how each node would be fenced, and how soon",
-		Help:  "Show for each node what would prove its death and after how many seconds, its fence devices, and what they did last.",
+		Help:  "Show for each node how it would be fenced and after how many seconds, its fence devices, and what they did last.",
 	},
 	{
 		Words: "fence test", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(fenceTest), Args: []string{"node"},
@@ -31,14 +31,14 @@ var Commands = []cmdline.Command{
 			subcmd.NodeArg(subcmd.NodeHelp, subcmd.CompleteNode),
 			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."},
 		}, wait.Options),
-		Help: "State that a lost node is off, so that its resources are recovered at once, also those that wait for proof." +
+		Help: "State that a lost node is off, so that its resources are recovered at once, also those that wait for proof that it is off." +
 			" If it is not off, guests run twice and destroy their disks. It holds until the node is seen again." +
 			" It also ends the wait of nodes that start no guest because the lost node may have newer files, and needs no master for that.",
 	},
 	{
 		Words: "watchdog status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(watchdogStatus),
 		Brief: "the watchdog of this node",
-		Help:  "Show the watchdog of this node, how soon it is believed to reset the node and why, and the results of its drills.",
+		Help:  "Show the watchdog of this node, how soon it is believed to reset the node and why, and the results of 'watchdog drill'.",
 	},
 	{
 		Words: "watchdog drill", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(watchdogDrill),

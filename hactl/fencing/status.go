@@ -64,7 +64,7 @@ func fenceStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 		r.Nodes = append(r.Nodes, n)
 	}
 	if s.Doubt == "" && slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Proof == fence.ByPerson }) {
-		r.Notes = append(r.Notes, "a person is needed where the nodes that would remain are no majority")
+		r.Notes = append(r.Notes, "'fence confirm' is needed where the nodes that would remain are no majority")
 	}
 	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), clusterstate.FailIfDamaged(q, s))
 }
@@ -103,7 +103,7 @@ func fenceNotes(s *clusterstate.State, c fence.Config) []string {
 	case !s.IsManaged():
 		notes = append(notes, "there is no active master")
 	case s.Manager.Promise == 0:
-		notes = append(notes, fmt.Sprintf("the master on %s goes by the lock alone", s.Manager.MasterNode))
+		notes = append(notes, fmt.Sprintf("the master on %s fences a node only by waiting for its lock", s.Manager.MasterNode))
 	case len(s.Nodes()) > 1 && !slices.ContainsFunc(s.Nodes(), func(node string) bool {
 		return node != s.Manager.MasterNode && (runsOurs(s, node) || s.LRMDamaged(node))
 	}):
@@ -135,7 +135,7 @@ func timeoutNotes(s *clusterstate.State, c fence.Config) (notes []string) {
 		t := s.LRMs[node].Promised()
 		return t.Client == least && t.Grace < ha.DefaultGrace
 	}) {
-		notes = append(notes, fmt.Sprintf("the shortest client timeout is %d s: by corosync.conf, writes can hang for %.0f s", least, hang.Seconds()))
+		notes = append(notes, fmt.Sprintf("watchdog-mux waits at least %d s for a silent daemon: by corosync.conf, writes can hang for %.0f s", least, hang.Seconds()))
 	}
 	return notes
 }
@@ -146,22 +146,44 @@ func runsOurs(s *clusterstate.State, node string) bool {
 	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
 }
 
+// way is a proof as the table calls it, with its line of the legend.
+type way struct{ word, meaning string }
+
+func (w way) String() string { return "fenced by " + w.word + ": " + w.meaning }
+
+var ways = map[fence.Proof]way{
+	fence.ByPromise: {"watchdog", "the master waits until it must have reset the node"},
+	fence.ByLock:    {"lock", "the master waits until the lock of the node has expired"},
+	fence.ByDevice:  {"device", "a fence device switches the node off"},
+	fence.ByBoth:    {"device, lock", "a fence device switches the node off, and its lock has to expire"},
+	fence.ByPerson:  {"hand", "you switch the node off, and run 'ha-manager fence confirm'"},
+}
+
+const fallbackColumn = "if devices fail"
+
 // fenceText formats a report for people.
 func fenceText(s *clusterstate.State, r Report, o cmdline.TableOptions) string {
 	var rows []cmdline.Row
 	var steps, results, exposed, unusable []string
+	legend := []string{
+		"watchdog: how soon it resets a node that is cut off, if the node reports that",
+		"after: from the failure of the node until the recovery of its resources begins",
+	}
 	for _, n := range r.Nodes {
 		row := cmdline.Row{
-			"node": n.Node, "promise": "none", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
-			"proof": string(n.Proof), "after": secondsOrPerson(n.Seconds), "fallback": secondsOrPerson(n.Fallback),
+			"node": n.Node, "watchdog": "-", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
+			"fenced by": cmp.Or(ways[n.Proof].word, string(n.Proof)), "after": secondsOrPerson(n.Seconds), fallbackColumn: secondsOrPerson(n.Fallback),
+		}
+		if way, known := ways[n.Proof]; known && !slices.Contains(legend, way.String()) {
+			legend = append(legend, way.String())
 		}
 		if n.Proof == clusterstate.Unknown {
-			row["after"], row["fallback"] = clusterstate.Unknown, clusterstate.Unknown
+			row["after"], row[fallbackColumn] = clusterstate.Unknown, clusterstate.Unknown
 		}
 		if s.LRMDamaged(n.Node) {
-			row["promise"] = clusterstate.Unknown
+			row["watchdog"] = clusterstate.Unknown
 		} else if n.Promise != 0 {
-			row["promise"] = fmt.Sprintf("%d s", n.Promise)
+			row["watchdog"] = fmt.Sprintf("%d s", n.Promise)
 		}
 		rows = append(rows, row)
 		for _, u := range n.Unusable {
@@ -182,10 +204,15 @@ func fenceText(s *clusterstate.State, r Report, o cmdline.TableOptions) string {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "fencing: %s\n", r.Mode)
-	b.WriteString(cmdline.Table([]string{"node", "promise", "devices", "proof", "after", "fallback"}, rows, o))
+	columns := []string{"node", "watchdog", "devices", "fenced by", "after"}
+	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Fallback != n.Seconds }) {
+		columns = append(columns, fallbackColumn)
+	}
+	b.WriteString(cmdline.Table(columns, rows, o))
+	subcmd.Section(&b, "Legend", legend, o.Width)
 	subcmd.Section(&b, "Devices that are not used", unusable, o.Width)
 	subcmd.Section(&b, "Under way", steps, o.Width)
-	subcmd.Section(&b, "Not guarded, so that only a device or a person is proof", exposed, o.Width)
+	subcmd.Section(&b, "Not guarded by the watchdog: recovery needs a fence device or 'fence confirm'", exposed, o.Width)
 	subcmd.Section(&b, "Last results of devices", results, o.Width)
 	subcmd.Section(&b, "Notes", r.Notes, o.Width)
 	return b.String()
@@ -194,7 +221,7 @@ func fenceText(s *clusterstate.State, r Report, o cmdline.TableOptions) string {
 // secondsOrPerson formats a time of an estimate.
 func secondsOrPerson(seconds ha.Epoch) string {
 	if seconds == 0 {
-		return "a person"
+		return "by hand"
 	}
 	return fmt.Sprintf("%d s", seconds)
 }

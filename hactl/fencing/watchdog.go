@@ -53,7 +53,7 @@ func watchdogStatus(_ context.Context, q *subcmd.Query, _ cmdline.Params) error 
 func describeWatchdog(a drill.Armed) string {
 	text := fmt.Sprintf("driver   %q with a timeout of %d s\nreset    within %d s of the last update: %s\n", a.Driver, a.Timeout, a.Reset, a.Why)
 	if a.NoPromise != "" {
-		text += "promise  none: " + a.NoPromise + "\n"
+		text += "fencing  waits for the lock of this node, not for that time: " + a.NoPromise + "\n"
 	}
 	return text
 }

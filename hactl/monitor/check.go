@@ -187,7 +187,7 @@ func (c *Cluster) checkServices(list *findings) {
 		case s.Waited >= ha.LongWait:
 			list.add(Critical, "down and waiting", string(s.SID))
 		case c.exposed(s):
-			list.add(Warning, "not guarded", string(s.SID))
+			list.add(Warning, "not guarded by the watchdog", string(s.SID))
 		}
 	}
 }

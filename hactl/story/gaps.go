@@ -55,7 +55,7 @@ func (c *coverage) follow(e *history.Event) {
 	switch k := e.Kind; {
 	case k == history.KindStart && e.Start != nil:
 		if c.running && witness {
-			c.open(gap{from: c.last, why: "it had ended without a word", vague: true})
+			c.open(gap{from: c.last, why: "it had ended without recording that", vague: true})
 		}
 		c.running, c.boot = true, e.Start.Boot
 	case k == history.KindStop:

@@ -90,11 +90,11 @@ func (r *reader) nodeChanged(e *history.Event) {
 
 var proofs = map[fence.Proof]string{
 	fence.ByLock:     "by its lock, which was free",
-	fence.ByPromise:  "by its promise",
+	fence.ByPromise:  "by its watchdog, whose time has run out",
 	fence.ByDevice:   "by its fence device",
 	fence.ByBoth:     "by its fence device and its lock",
 	fence.ByShutdown: "by its orderly shutdown",
-	fence.ByPerson:   "by the word of a person",
+	fence.ByPerson:   "by hand, with 'fence confirm'",
 }
 
 func (r *reader) proven(e *history.Event) {

@@ -102,7 +102,7 @@ func TestPersonPlays(t *testing.T) {
 	p.press("#guestrows tr:first-child", "vm:101")
 	p.waitFor(`document.querySelector('#sheet').innerText.includes('is here')`)
 	sheet := p.text("#sheet")
-	require.Contains(t, sheet, "it is wanted started, and 'node1' has it.")
+	require.Contains(t, sheet, "it is requested to be started, and is on 'node1'.")
 	require.Contains(t, sheet, "rule 'web-apart' is not applied")
 	p.picture("5-explained")
 	p.click("#autorebalance")
