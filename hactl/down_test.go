@@ -106,13 +106,12 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 				}
 			}
 		}
-		require.Equal(t, down.ours, callWithout(t, down.err, "fence").stderr)
 	}
 }
 
 func TestHelpAndHistoryWorkWithoutPmxcfs(t *testing.T) {
 	for _, down := range waysDown {
-		for _, call := range []string{"help", "help new", "help lint", "help rules", "he add --verbose"} {
+		for _, call := range []string{"help", "help new", "help lint", "help rules", "he add --verbose", "--help", "fence", "policy delete shop"} {
 			args := strings.Fields(call)
 			require.Equal(t, lab().call(args...), callWithout(t, down.err, args...), call)
 		}

@@ -52,7 +52,7 @@ func TestEveryCommandAnswersHelp(t *testing.T) {
 
 // Case 77 of the public reports.
 func TestMistypedPolicyCommandShowsTheOthers(t *testing.T) {
-	a := lab().call("policy", "delete", "shop")
+	a := callWithout(t, subcmd.ErrUnreachable, "policy", "delete", "shop")
 	require.Equal(t, subcmd.ExitFailed, a.exit)
 	require.Contains(t, a.stderr, "ha-manager policy remove <policy>")
 }

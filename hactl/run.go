@@ -53,7 +53,7 @@ func run(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, args []string)
 		return nil // tests verify the table
 	}
 	call := program.Read(args)
-	if call.Standalone {
+	if call.Standalone || program.InNewGroup(m) || m.First == "--help" || m.First == "-h" {
 		if !q.Host.IsRoot() {
 			return errNotRoot
 		}
@@ -73,14 +73,8 @@ func run(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, args []string)
 		program.Complete(q.Stdio, args[1:], func(kind string) []string { return complete(ctx, q, kind) })
 		return nil
 	}
-	if m.Group {
-		return misused(q, "incomplete command '"+m.Shown+"'", &m)
-	}
-	if access != nil {
+	if access != nil && !m.Group {
 		return access
-	}
-	if m.Command == nil {
-		return unknown(q, m.Shown, m)
 	}
 	return execute(ctx, q, edit, m)
 }
@@ -118,6 +112,12 @@ func unknown(q *subcmd.Query, words string, m cmdline.Match) error {
 }
 
 func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.Match) error {
+	if m.Group {
+		return misused(q, "incomplete command '"+m.Shown+"'", &m)
+	}
+	if m.Command == nil {
+		return unknown(q, m.Shown, m)
+	}
 	warn := func(text string) { fmt.Fprintln(q.Stdio.Err, text) }
 	p, err := m.Command.Parse(m.Args, q.Stdio.Charset(), warn)
 	if err == nil {

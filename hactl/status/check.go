@@ -47,14 +47,14 @@ func checkStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 
 func judge(ctx context.Context, q *subcmd.Query) (monitor.Verdict, error) {
 	if down := q.Reach(ctx); down != nil {
-		return monitor.Down(down.Error()), nil //nolint:nilerr // that is the verdict
+		return monitor.Down(down.Error()), nil
 	}
 	_, cluster, err := Monitored(ctx, q.Quietly())
 	switch {
 	case err == nil:
 		return cluster.Check(), nil
 	case errors.Is(err, pmxcfsio.ErrTimeout) || q.Reach(ctx) != nil: // it has gone down meanwhile
-		return monitor.Down(err.Error()), nil
+		return monitor.Down(err.Error()), nil //nolint:nilerr // that is the verdict
 	}
 	return monitor.Verdict{}, err
 }
