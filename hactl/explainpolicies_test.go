@@ -55,7 +55,7 @@ func TestExplainListsTheBestNodeFirst(t *testing.T) {
 	s := newSite(t)
 	s.service("vm:100", "node3", "scsi0: nas:a") // which node1 lacks
 	s.service("vm:101", "node2", "scsi0: ceph:b")
-	require.Regexp(t, `lower is better\) - node3: .* - node2: online, allowed, can start, .* - node1: online, allowed, CANNOT start, score 0`, s.call(0, "explain 100"))
+	require.Regexp(t, `lower is better\) - node3: .* - node2: online, allowed, can start, .* - node1: online, allowed, CANNOT start, score 0`, s.call(0, "explain VM:100"))
 }
 
 func TestDoctorNamesAShutdownOfTheCluster(t *testing.T) {

@@ -138,7 +138,7 @@ func TestCommandThatChangesSomethingAnswersAProgram(t *testing.T) {
 func TestPolicyTakesWhatRulesTakes(t *testing.T) {
 	old, twin := policyLab(), policyLab()
 	for _, calls := range [][2]string{
-		{"policy add order shop --services vm:101 --after vm:100 --timeout 120", "policy add order shop --resources VM:101 --after 100 --timeout 2m"},
+		{"policy add order shop --services vm:101 --after vm:100 --timeout 120", "policy add order shop --resources VM:101 --after VM:100 --timeout 2m"},
 		{"policy set shop --services vm:101,ct:200", "policy set order shop --resources vm:101,CT:200"},
 		{"policy set shop --all --delete services", "policy set order shop --all yes --delete resources"},
 		{"policy list --output-format json-pretty", "policy config --json"},

@@ -22,7 +22,7 @@ import (
 // program is the table of all commands.
 var program = cmdline.Program{
 	Name: subcmd.Program,
-	Commands: withFormats(slices.Concat(
+	Commands: uniform(slices.Concat(
 		config.Commands, crmcommand.Commands,
 		[]cmdline.Command{status.Command, explain.Command, diagnose.History, diagnose.Doctor, metrics.Command, simulate.Command, shutdown.Shutdown, shutdown.Start},
 		fencing.Commands, []cmdline.Command{diagnose.Lint, helpCommand}, policies.Commands(),
@@ -34,10 +34,13 @@ var program = cmdline.Program{
 	NewMark: " (not in the Perl command)",
 }
 
-// withFormats gives --json and --output-format to each command that prints. A Perl command that changes
-// something prints only with --dry-run or --wait.
-func withFormats(commands []cmdline.Command) []cmdline.Command {
+// uniform gives commands what all have in common. Each that prints gets --json and --output-format; a Perl
+// command that changes something prints only with --dry-run or --wait.
+func uniform(commands []cmdline.Command) []cmdline.Command {
 	for i, c := range commands {
+		if c.New {
+			anyCase(c)
+		}
 		switch _, reads := c.Action.(subcmd.Reader); {
 		case reads || c.New:
 			commands[i] = c.WithFormats("")
@@ -48,6 +51,22 @@ func withFormats(commands []cmdline.Command) []cmdline.Command {
 		}
 	}
 	return commands
+}
+
+// anyCase lets a command take the type of a resource in capitals, as the web interface shows it. The Perl
+// commands refuse that.
+func anyCase(c cmdline.Command) {
+	lists := [][]cmdline.Option{c.Options}
+	for _, v := range c.ByType {
+		lists = append(lists, v.Options)
+	}
+	for _, options := range lists {
+		for i, o := range options {
+			if o.Complete == subcmd.CompleteSID || o.Complete == subcmd.CompleteSubject {
+				options[i].Normal = func(sid string) (string, error) { return hacfg.LowerType(sid), nil }
+			}
+		}
+	}
 }
 
 // BashCompletion returns the completion file for bash.

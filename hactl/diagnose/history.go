@@ -22,16 +22,16 @@ var History = cmdline.Command{
 	Help: "Tell what has happened in the cluster, in order and with the cause of each move. It reads the record of this node," +
 		" also without quorum or pmxcfs, and asks the other nodes for theirs over ssh.",
 	Options: []cmdline.Option{
-		subcmd.AnyCase(cmdline.Option{
+		{
 			Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", Check: checkSubject, Complete: subcmd.CompleteSubject,
 			Help: "Only what concerns this resource or node. The number of a guest will do.",
-		}),
+		},
 		{Name: "since", Kind: cmdline.String, TypeText: "<time>", Help: "Begin at this time." + timeHelp},
 		{Name: "until", Kind: cmdline.String, TypeText: "<time>", Help: "End after this day, minute or second."},
-		subcmd.AnyCase(cmdline.Option{
+		{
 			Name: "why", Kind: cmdline.String, TypeText: "<sid>", Check: subcmd.CheckSIDOrVMID, Complete: subcmd.CompleteSID,
 			Help: "Only the last move of this resource, with what led to it.",
-		}),
+		},
 		{Name: "follow", Kind: cmdline.Boolean, Help: "Begin with the last hour, and go on printing what happens. Quit with ^C. With --json: one object on each line."},
 		{Name: "local", Kind: cmdline.Boolean, Help: "Do not ask the other nodes."},
 		{

@@ -25,7 +25,7 @@ var Command = cmdline.Command{
 	Words: "explain", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(run), Args: []string{"sid"},
 	Brief:   "why a resource is on its node",
 	Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
-	Options: []cmdline.Option{subcmd.AnyCase(subcmd.SIDArg(subcmd.CompleteSID))},
+	Options: []cmdline.Option{subcmd.SIDArg(subcmd.CompleteSID)},
 }
 
 func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {

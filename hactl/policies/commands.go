@@ -43,7 +43,6 @@ func policyOption(p cfgparse.Property) cmdline.Option {
 	switch p.Name {
 	case "services", "after":
 		o.TypeText, o.List, o.Check, o.Complete = "<sid>{,<sid>}*", true, subcmd.CheckSIDOrVMID, subcmd.CompleteSID
-		o = subcmd.AnyCase(o)
 	case "tag":
 		o.Complete = subcmd.CompleteTag
 	case "command":
@@ -98,9 +97,9 @@ func Commands() []cmdline.Command {
 		Help:  "List the policies, the resources to which each applies now, and what has no effect.",
 		Options: []cmdline.Option{
 			subcmd.TypeOption("Only the policies of this type.", types, false),
-			subcmd.AnyCase(cmdline.Option{
+			{
 				Name: "resource", Kind: cmdline.String, Check: subcmd.CheckSIDOrVMID, Complete: subcmd.CompleteSID, Help: "Only the policies that apply to this resource.",
-			}),
+			},
 		},
 	}
 	config := list

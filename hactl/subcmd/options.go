@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strings"
 
-	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/internal/when"
 )
@@ -90,12 +89,5 @@ const NodeHelp = "The cluster node name."
 func InSeconds(o cmdline.Option) cmdline.Option {
 	o.Normal, o.TypeText = when.Seconds, strings.Replace(cmp.Or(o.TypeText, "<integer>"), "<integer>", "<duration>", 1)
 	o.Help += " A duration is a number of seconds, or has units: 90s, 5m, 1h30m."
-	return o
-}
-
-// AnyCase returns an option for resources that also takes their type in capitals, as the web interface shows it.
-// The Perl commands refuse that.
-func AnyCase(o cmdline.Option) cmdline.Option {
-	o.Normal = func(sid string) (string, error) { return hacfg.LowerType(sid), nil }
 	return o
 }
