@@ -225,7 +225,7 @@ func TestSimulateKnowsWhatAGuestNeeds(t *testing.T) {
 		{"memory: 20480", "simulate --each", 1, "node1 would need 20.0 GiB of memory, and has 16.0 GiB"},
 		{"", "simulate --reboot node3", 1, "vm:100: stopped until node3 is back, by the shutdown policy 'conditional'"},
 		{"", "simulate --reboot node2", 0, "no problem is known"},
-		{"scsi0: nas:a", "explain vm:100", 0, "node1: online, allowed, CANNOT start, score 0 - storage 'nas' is not enabled there - node2: online, allowed, can start"},
+		{"scsi0: nas:a", "explain vm:100", 0, "node2: online, allowed, can start, score 0 - node1: online, allowed, CANNOT start, score 0 - storage 'nas' is not enabled there"},
 	} {
 		s := newSite(t)
 		s.service("vm:100", "node3", c.config)
@@ -294,7 +294,7 @@ func TestExplainKnowsWhatIsNotManaged(t *testing.T) {
 func TestExplainSaysWhatWaitsAndSinceWhen(t *testing.T) {
 	s := newSite(t)
 	entry := s.service("vm:100", "node3", "lock: backup")
-	s.says(0, "explain vm:100", "since when is not in the history of this node")
+	s.says(0, "explain vm:100", "the history on this node does not tell since when")
 
 	record := func(minutes int, e history.Event) {
 		then := func() time.Time { return s.now.Add(-time.Duration(minutes) * time.Minute) }
@@ -314,7 +314,7 @@ func TestExplainSaysWhatWaitsAndSinceWhen(t *testing.T) {
 
 	entry.State, entry.Running = ha.RequestStop, false
 	s.files["ha/crm_commands"] = "migrate vm:100 node2\nmigrate vm:1000 node2\n"
-	s.says(0, "explain vm:100", "since when is not in the history", "its guest is locked (backup)", "Notes - the command 'migrate vm:100 node2' is queued")
+	s.says(0, "explain vm:100", "the history on this node does not tell since when", "its guest is locked (backup)", "Notes - the command 'migrate vm:100 node2' is queued")
 	require.NotContains(t, s.call(0, "explain vm:100"), "vm:1000")
 
 	entry.State, entry.Guarded, s.status.Proofs.Waiting, s.offline = ha.Started, false, []ha.SID{"vm:100"}, "node3"

@@ -96,7 +96,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 				require.Equal(t, answer{stderr: down.perl, exit: subcmd.ExitFailed}, callWithout(t, down.err, args...), args)
 			}
 			for _, name := range c.OptionNames() {
-				with := append(slices.Clone(args), "--"+name+"=1")
+				with := append(slices.Clone(args), "--"+name+"="+append(slices.Clone(c.Option(name).Enum), "1")[0])
 				switch o := c.Option(name); {
 				case o.Standalone:
 					require.Equal(t, cmdline.Boolean, o.Kind, with)
@@ -106,13 +106,12 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 				}
 			}
 		}
-		require.Equal(t, down.ours, callWithout(t, down.err, "fence").stderr)
 	}
 }
 
 func TestHelpAndHistoryWorkWithoutPmxcfs(t *testing.T) {
 	for _, down := range waysDown {
-		for _, call := range []string{"help", "help new", "help lint", "help rules", "he add --verbose"} {
+		for _, call := range []string{"help", "help new", "help lint", "help rules", "he add --verbose", "--help", "fence", "policy delete shop"} {
 			args := strings.Fields(call)
 			require.Equal(t, lab().call(args...), callWithout(t, down.err, args...), call)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -77,13 +78,13 @@ func TestCheck(t *testing.T) {
 		"OK - 1 of 1 nodes online, no resources to manage": func(c watched) {
 			c.NodeNames, c.Files = nil, map[string]string{pmxcfsio.ManagerStatusFile: ""}
 		},
-		"WARNING - offline: node3":        func(c watched) { c.Offline = []string{"node3"} },
-		"WARNING - LRM is silent: node3":  func(c watched) { c.lrm["node3"].Timestamp -= 31 },
-		"WARNING - clock is ahead: node1": func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },
-		"WARNING - clock is ahead: node2": func(c watched) { c.lrm["node2"].Timestamp += 9 },
-		"WARNING - not guarded: ct:200":   func(c watched) { ct(c).Guarded = false },
-		"WARNING - freeze: ct:200":        func(c watched) { ct(c).State = ha.Freeze },
-		"WARNING - not found: vm:999":     func(c watched) { c.Files[pmxcfsio.ResourcesFile] += "vm: 999\n" },
+		"WARNING - offline: node3":                      func(c watched) { c.Offline = []string{"node3"} },
+		"WARNING - LRM is silent: node3":                func(c watched) { c.lrm["node3"].Timestamp -= 31 },
+		"WARNING - clock is ahead: node1":               func(c watched) { c.manager.Timestamp += 9; c.lrm["node1"].Timestamp += 9 },
+		"WARNING - clock is ahead: node2":               func(c watched) { c.lrm["node2"].Timestamp += 9 },
+		"WARNING - not guarded by the watchdog: ct:200": func(c watched) { ct(c).Guarded = false },
+		"WARNING - freeze: ct:200":                      func(c watched) { ct(c).State = ha.Freeze },
+		"WARNING - not found: vm:999":                   func(c watched) { c.Files[pmxcfsio.ResourcesFile] += "vm: 999\n" },
 		"WARNING - rules that are not applied: 1": func(c watched) {
 			c.Files[pmxcfsio.RulesFile] = "node-affinity: a\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
 		},
@@ -127,7 +128,7 @@ func TestCheckThatCannotBeMadeIsUnknown(t *testing.T) {
 		change     func(watched)
 		args, want string
 	}{
-		{down, "--check", "pmxcfs does not answer; see 'systemctl status pve-cluster'"},
+		{nil, "--check --timeout 0", "--timeout needs at least one second"},
 		{down, "--check --dance", "pmxcfs does not answer"},
 		{func(c watched) { c.NotRoot = true }, "-check=yes", "please run as root"},
 		{nil, "--check --json", "--check does not go with"},
@@ -140,6 +141,31 @@ func TestCheckThatCannotBeMadeIsUnknown(t *testing.T) {
 		require.Equal(t, answer{stdout: a.stdout, exit: 3}, a)
 	}
 	require.Equal(t, watchedLab(nil).call("status"), watchedLab(nil).call("status", "--check", "0"))
+}
+
+// hanging is a cluster whose pmxcfs does not answer until the caller gives up.
+type hanging struct{ *Memory }
+
+func (hanging) Quorate(ctx context.Context) (bool, error) {
+	<-ctx.Done()
+	return false, ctx.Err()
+}
+
+func TestCheckWithoutPmxcfsIsCritical(t *testing.T) {
+	for _, down := range waysDown {
+		m := watchedLab(func(c watched) { c.AccessErr = down.err })
+		require.Equal(t, answer{stdout: "HA CRITICAL - " + down.ours, exit: 2}, m.call("status", "--check"))
+	}
+	for timeout, seconds := range map[string]int{"": 30, "--timeout 5": 5, "--timeout 1m": 60} {
+		synctest.Test(t, func(t *testing.T) {
+			m, out, began := watchedLab(nil), &strings.Builder{}, time.Now()
+			env := m.Env()
+			env.Cluster = hanging{m}
+			require.Equal(t, 2, Run(t.Context(), env, Stdio{Out: out, Err: out}, strings.Fields("status --check "+timeout)))
+			require.Equal(t, fmt.Sprintf("HA CRITICAL - the cluster file system has not answered within %d s\n", seconds), out.String())
+			require.Equal(t, time.Duration(seconds)*time.Second, time.Since(began))
+		})
+	}
 }
 
 func TestCheckIsOneShortLineWhateverTheFilesSay(t *testing.T) {
@@ -179,7 +205,7 @@ service vm:100 (node1, unknown)
 		a := m.call(strings.Fields(call)...)
 		require.Equal(t, answer{a.stdout, failure, subcmd.ExitFailed}, a, call)
 		require.Contains(t, a.stdout, "node3", call)
-		require.NotRegexp(t, `no active master|a person|"master": null`, a.stdout, call)
+		require.NotRegexp(t, `no active master|by hand|"master": null`, a.stdout, call)
 		if strings.HasSuffix(call, "--json") {
 			var report status.Report
 			require.NoError(t, json.Unmarshal([]byte(a.stdout), &report))
@@ -188,7 +214,7 @@ service vm:100 (node1, unknown)
 	}
 	m = watchedLab(damageLRM)
 	require.Equal(t, "ct:200 (node2, started), vm:100 (node1, started)", m.statusOf("service"))
-	require.Regexp(t, `node1 +\| none +\| none +\| lock .*\n.*\n.*node2 +\| unknown +\| none +\| unknown +\| unknown`, m.call("fence", "status").stdout)
+	require.Regexp(t, `node1 +\| - +\| none +\| lock .*\n.*\n.*node2 +\| unknown +\| none +\| unknown +\| unknown`, m.call("fence", "status").stdout)
 	m.Files[pmxcfsio.ManagerStatusFile] = `{"service_status":["vm:100"]}`
 	require.Contains(t, m.statusOf("damaged"), "manager_status line 1 (at byte 18: expected an object with service states, found '[')")
 }

@@ -94,7 +94,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	if src.Guests {
 		g.guests(ctx)
 	}
-	if src.Losses != nil && f.Quorate && f.hasResources() {
+	if src.Losses != nil && f.Quorate && f.hasResources() && !f.Manager.Cluster().GoingDown() {
 		f.losses, f.lossesErr = src.Losses()
 	}
 	return f
