@@ -121,7 +121,7 @@ func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.
 	warn := func(text string) { fmt.Fprintln(q.Stdio.Err, text) }
 	p, err := m.Command.Parse(m.Args, q.Stdio.Charset(), warn)
 	if err == nil {
-		q.SetFormat(p.Format())
+		q.Answer.Format = p.Format()
 		switch action := m.Command.Action.(type) {
 		case subcmd.Reader:
 			err = action(ctx, q, p)

@@ -48,7 +48,7 @@ func runDoctor(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	r := facts.Report(cfgparse.SplitList(p.Get("skip")))
 	if !p.Flag("json") {
 		printFindings(q, r, p.Flag("all"))
-	} else if err := q.PrintJSON(r); err != nil {
+	} else if err := q.Answer.Print(r); err != nil {
 		return err
 	}
 	if r.Result != doctor.Healthy {

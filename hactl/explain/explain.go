@@ -63,7 +63,7 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	explainAlarms(ctx, q, whole)
 	whole.RequestState = e.Request
 	if p.Flag("json") {
-		return q.PrintJSON(whole)
+		return q.Answer.Print(whole)
 	}
 	fmt.Fprint(q.Stdio.Out, whole.text(q.Clock.Now()))
 	return nil

@@ -60,7 +60,7 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	}
 	r, unread := gather(ctx, q, p.Get("simulate") != "0")
 	if p.Flag("json") {
-		return errors.Join(unread, q.PrintJSON(Report{r.Families()}))
+		return errors.Join(unread, q.Answer.Print(Report{r.Families()}))
 	}
 	// A reading that was interrupted still has to replace the last one.
 	text, err := q.Exporter.Encode(context.WithoutCancel(ctx), r.Families(), format)

@@ -11,7 +11,6 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
-	"pveha/crm/fence"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
@@ -85,7 +84,7 @@ func predict(ctx context.Context, q *subcmd.Query, option string, nodes []string
 // PrintReport prints a report, and returns its exit status.
 func PrintReport(q *subcmd.Query, r *whatif.Report, p cmdline.Params) (err error) {
 	if p.Flag("json") {
-		err = q.PrintJSON(r)
+		err = q.Answer.Print(r)
 	} else {
 		fmt.Fprint(q.Stdio.Out, reportText(r))
 	}
@@ -100,7 +99,7 @@ func reportText(r *whatif.Report) string {
 	var p subcmd.Page
 	p.Say("%s", headline(r))
 	for _, e := range r.Fencing {
-		p.Say("%s would be fenced %s.", e.Node, fenced(e))
+		p.Say("%s would be fenced %s.", e.Node, e)
 	}
 	moves := [][]string{{"service", "from", "to", "state"}}
 	for _, c := range r.Services {
@@ -140,24 +139,6 @@ func reportText(r *whatif.Report) string {
 		p.Say("Not checked: %s.", open)
 	}
 	return p.String()
-}
-
-// fenced says when the master would know that a node is off, and how.
-func fenced(e fence.Estimate) string {
-	how := map[fence.Proof]string{
-		fence.ByPromise: "when its watchdog has reset it", fence.ByLock: "when its lock has expired", fence.ByDevice: "by a fence device",
-		fence.ByBoth: "by a fence device, and when its lock has expired", fence.ByShutdown: "when it has shut down",
-	}[e.Proof]
-	text := fmt.Sprintf("after %d s, %s", e.Seconds, how)
-	switch {
-	case e.Proof == fence.ByPerson:
-		return "only when you run '" + ha.ConfirmCommand(e.Node) + "'"
-	case e.Fallback == 0:
-		return text + ". If that fails, you have to run '" + ha.ConfirmCommand(e.Node) + "'"
-	case e.Fallback != e.Seconds:
-		return text + fmt.Sprintf(". If that fails, it takes %d s", e.Fallback)
-	}
-	return text
 }
 
 // unchecked returns what the notes of some reports leave open, "" if nothing.
@@ -238,7 +219,7 @@ func simulateEach(ctx context.Context, q *subcmd.Query, p cmdline.Params) error 
 	}
 	r := EachReport{len(losses) > 0 && !slices.ContainsFunc(losses, func(r *whatif.Report) bool { return !r.Survived() }), losses}
 	if p.Flag("json") {
-		err = q.PrintJSON(r)
+		err = q.Answer.Print(r)
 	} else {
 		fmt.Fprint(q.Stdio.Out, r.text())
 	}

@@ -109,7 +109,7 @@ func statusJSON(ctx context.Context, q *subcmd.Query) error {
 	if err != nil {
 		return err
 	}
-	if err := q.PrintJSON(report); err != nil {
+	if err := q.Answer.Print(report); err != nil {
 		return err
 	}
 	return clusterstate.FailIfDamaged(q, s)

@@ -101,13 +101,13 @@ func followJSON(ctx context.Context, q *subcmd.Query) func() error {
 		case err != nil:
 			failure := strings.TrimSpace(subcmd.ErrorText(cmp.Or(q.Reach(ctx), err)))
 			if err = nil; failure != lastFailure {
-				err = q.PrintNext(UnreadReport{Version, q.Host.Node(), q.Clock.Now().Unix(), failure})
+				err = q.Answer.PrintNext(UnreadReport{Version, q.Host.Node(), q.Clock.Now().Unix(), failure})
 			}
 			last, lastFailure = nil, failure
 		default:
 			timeless := report.withoutTimes()
 			if !reflect.DeepEqual(timeless, last) {
-				err = q.PrintNext(report)
+				err = q.Answer.PrintNext(report)
 			}
 			last, lastFailure = timeless, ""
 		}

@@ -32,16 +32,16 @@ type Writer func(ctx context.Context, e *Edit, p cmdline.Params) error
 // Query is the environment of a command that only reads.
 type Query struct {
 	ReadEnv
-	Stdio cmdline.Stdio
+	Stdio  cmdline.Stdio
+	Answer *Answer
 
 	warned map[string]bool // files whose problems have been printed
-	answer *forPrograms
 }
 
 // NewQuery begins a call.
 func NewQuery(env ReadEnv, stdio cmdline.Stdio) *Query {
 	env.Cluster = readOnly{env.Cluster}
-	return &Query{env, stdio, map[string]bool{}, &forPrograms{format: cmdline.Text, out: stdio.Out}}
+	return &Query{env, stdio, &Answer{Format: cmdline.Text, out: stdio.Out}, map[string]bool{}}
 }
 
 // readOnly hides all other methods of the file system.

@@ -175,7 +175,7 @@ func TestDeviceSwitchesOn(t *testing.T) {
 	require.Zero(t, c.bmcs[node].Offs.Load())
 	require.Contains(t, c.run(master, "ha-manager", "fence", "status"), "every node can use devices as master")
 	require.Contains(t, c.run(master, "ha-manager", "explain", guestOn(node)), "fenced by its fence device after 23 s (106 s if the devices fail)")
-	require.Contains(t, c.run(master, "ha-manager", "simulate", "--fail", node), "fenced after 23 s, by a fence device")
+	require.Contains(t, c.run(master, "ha-manager", "simulate", "--fail", node), "fenced by its fence device after 23 s")
 
 	c.recovers(node, losePower, fence.ByDevice)
 	c.eventually("the result in the status", func() (bool, error) {
