@@ -110,7 +110,7 @@ func (g *Guests) outagePlan(status *ha.ManagerStatus) *outage.Plan {
 	plan := &g.applied().Plan
 	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
 		planned, _ := plan.Guest(sid)
-		guests[sid] = order.Guest{Startup: g.Source.Traits(sid).Startup, After: planned.After}
+		guests[sid] = order.Guest{Startup: g.Source.Traits(sid).Startup, After: planned.After, Timeout: planned.Timeout}
 		g.progress()
 	}
 	return outage.NewPlan(guests)

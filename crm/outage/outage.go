@@ -22,17 +22,27 @@ type Plan struct {
 	Down  map[ha.SID]ha.Epoch `json:"down,omitempty"` // timeouts other than the default
 }
 
-// NewPlan returns the plan for some guests.
+// NewPlan returns the plan for some guests. The pauses that tenants may have set share one allowance.
 func NewPlan(guests map[ha.SID]order.Guest) *Plan {
 	all := order.New(guests)
 	p := &Plan{Waves: all.Waves(), Up: map[ha.SID]ha.Epoch{}, Down: map[ha.SID]ha.Epoch{}}
-	for sid, g := range guests {
-		if g.Up > 0 {
-			p.Up[sid] = min(g.Up, order.MaxWait)
+	var spent ha.Epoch
+	for _, wave := range p.Waves {
+		var longest ha.Epoch
+		for _, sid := range wave {
+			g, _ := all.Guest(sid)
+			if order.TenantSets(sid) {
+				g.Up = min(g.Up, all.Allowance(sid)-spent)
+				longest = max(longest, g.Up)
+			}
+			if g.Up > 0 {
+				p.Up[sid] = g.Up
+			}
+			if g.Down != nil {
+				p.Down[sid] = max(*g.Down, 1)
+			}
 		}
-		if g.Down != nil {
-			p.Down[sid] = max(*g.Down, 1)
-		}
+		spent += longest
 	}
 	return p
 }
@@ -57,7 +67,12 @@ func (p *Plan) down(sid ha.SID) ha.Epoch {
 
 // Timeout returns the timeout for the stop of a guest that begins now, in seconds. 0 is a hard stop.
 func (p *Plan) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Epoch {
-	return max(min(p.down(sid), c.GentleUntil()-now), 0)
+	left := c.GentleUntil() - now
+	// A stop takes a worker. So what a tenant has set leaves the default to those that may wait for it.
+	if order.TenantSets(sid) && len(p.Waves) > 0 && !slices.Equal(p.Waves[0], []ha.SID{sid}) {
+		left = min(left, max(left-ha.DefaultStopTimeout, ha.DefaultStopTimeout))
+	}
+	return max(min(p.down(sid), left), 0)
 }
 
 // Stop returns the guests whose turn to stop has not come, and whether all are down.

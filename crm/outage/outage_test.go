@@ -88,3 +88,25 @@ func TestTheStartWaitsForEachWaveButNotForEver(t *testing.T) {
 	states[sids[3]] = outage.Up
 	check(1326, nil, nil, true) // nor has the last
 }
+
+func TestContainersShareOneAllowance(t *testing.T) {
+	guests := map[ha.SID]order.Guest{}
+	for sid, text := range map[ha.SID]string{
+		"ct:1": "1,up=200,down=999999", "ct:2": "2,up=999999,down=999999", "ct:3": "2,up=50", "ct:4": "3,up=999999", "vm:5": "4,up=900,down=900",
+	} {
+		startup, _ := guest.ParseStartup(text)
+		guests[sid] = order.Guest{Startup: startup}
+	}
+	p := outage.NewPlan(guests)
+	require.Equal(t, map[ha.SID]ha.Epoch{"ct:1": 200, "ct:2": 100, "ct:3": 50, "vm:5": 900}, p.Up)
+
+	timeouts := func(seconds ha.Epoch) (all []ha.Epoch) {
+		for _, sid := range []ha.SID{"ct:1", "ct:2", "ct:3", "vm:5"} {
+			all = append(all, p.Timeout(&ha.Cluster{Deadline: seconds}, 0, sid))
+		}
+		return all
+	}
+	require.Equal(t, []ha.Epoch{300, 300, 60, 900}, timeouts(3600))
+	require.Equal(t, []ha.Epoch{140, 80, 60, 140}, timeouts(180), "only the last to stop may use up the time")
+	require.Equal(t, []ha.Epoch{40, 40, 40, 40}, timeouts(60))
+}

@@ -71,6 +71,7 @@ func New(guests map[ha.SID]Guest) Plan {
 		}
 	}
 	for _, sid := range slices.Backward(p.sids) {
+		p.curb(sid)
 		s := p.steps[sid]
 		for _, n := range s.After {
 			first := p.steps[n.SID]
@@ -119,7 +120,7 @@ func (p *Plan) components() (groups [][]ha.SID) {
 	return groups
 }
 
-// Guest returns a guest of the plan, without the names that were dropped.
+// Guest returns a guest of the plan, without the names that were dropped, and with the times that are allowed.
 func (p *Plan) Guest(sid ha.SID) (g Guest, planned bool) {
 	if s := p.steps[sid]; s != nil {
 		return s.Guest, true

@@ -23,10 +23,25 @@ const (
 //
 // A guest waits for another for its timeout. That time does not run while the other waits itself or has
 // its pause. So a long row keeps its order, and a broken guest costs all behind it one timeout.
+//
+// But a tenant can give any number of guests any rank and pause, see [TenantSets]. So their pauses count, and
+// all of them together cost a guest that does not name them one timeout.
 type Queue struct {
 	waited map[ha.SID]ha.Epoch // for a guest, since anything waits
-	since  map[ha.SID]ha.Epoch // when a guest began to wait
+	waits  map[ha.SID]wait
 	last   ha.Epoch
+}
+
+// wait is that of a guest that wants to go.
+type wait struct {
+	since   ha.Epoch
+	tenants ha.Epoch // for how long guests of tenants were under way before it
+}
+
+// patience is what a guest waits for.
+type patience struct {
+	timeout ha.Epoch
+	tenants bool // their guests too
 }
 
 // Verdict is what becomes of a guest that wants to go.
@@ -49,7 +64,7 @@ type look struct {
 	way    Way
 	stages map[ha.SID]ha.Stage
 	ranked []underWay            // in the order in which they go
-	firsts map[ha.Epoch]underWay // by timeout: the first of ranked that is still waited for
+	firsts map[patience]underWay // the first of ranked that is still waited for
 }
 
 // Decide returns a verdict for each guest that wants to go now. stage tells how far a guest is on this way:
@@ -59,7 +74,7 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 		*q = Queue{}
 		return nil
 	}
-	l := look{Queue: q, plan: p, way: way, stages: map[ha.SID]ha.Stage{}, firsts: map[ha.Epoch]underWay{}}
+	l := look{Queue: q, plan: p, way: way, stages: map[ha.SID]ha.Stage{}, firsts: map[patience]underWay{}}
 	waited := map[ha.SID]ha.Epoch{}
 	for _, sid := range p.sids {
 		at := stage(sid)
@@ -67,7 +82,7 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 			continue
 		}
 		time, known := q.waited[sid]
-		if known && at != ha.StageWaiting && at != ha.StagePause {
+		if known && at != ha.StageWaiting && (at != ha.StagePause || TenantSets(sid)) {
 			time += now - q.last
 		}
 		waited[sid], l.stages[sid] = time, at
@@ -76,21 +91,24 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 		}
 	}
 	slices.SortStableFunc(l.ranked, func(a, b underWay) int { return l.compare(a.rank, b.rank) })
-	q.waited, q.last = waited, now
+	q.waited = waited
+	tenant := slices.IndexFunc(l.ranked, func(g underWay) bool { return TenantSets(g.sid) && l.stages[g.sid] != ha.StageWaiting })
 
-	verdicts, since := make(map[ha.SID]Verdict, len(want)), map[ha.SID]ha.Epoch{}
+	verdicts, waits := make(map[ha.SID]Verdict, len(want)), map[ha.SID]wait{}
 	for _, sid := range want {
-		began, known := q.since[sid]
-		if !known {
-			began = now
+		w, known := q.waits[sid]
+		if s := p.steps[sid]; !known {
+			w.since = now
+		} else if s != nil && tenant >= 0 && l.compare(l.ranked[tenant].rank, s.rank) < 0 {
+			w.tenants += now - q.last
 		}
-		v := l.verdict(sid)
-		if v.For != "" && now-began >= MaxWait {
+		v := l.verdict(sid, w)
+		if v.For != "" && now-w.since >= MaxWait {
 			v = Verdict{GaveUp: v.For}
 		}
-		verdicts[sid], since[sid] = v, began
+		verdicts[sid], waits[sid] = v, w
 	}
-	q.since = since
+	q.waits, q.last = waits, now
 	return verdicts
 }
 
@@ -102,7 +120,7 @@ func (l *look) compare(a, b int) int {
 	return cmp.Compare(a, b)
 }
 
-func (l *look) verdict(sid ha.SID) (v Verdict) {
+func (l *look) verdict(sid ha.SID, w wait) (v Verdict) {
 	s := l.plan.steps[sid]
 	if s == nil {
 		return v
@@ -122,7 +140,7 @@ func (l *look) verdict(sid ha.SID) (v Verdict) {
 		return v
 	}
 	before := func(other underWay) bool { return other.sid != "" && l.compare(other.rank, s.rank) < 0 }
-	if first := l.first(s.Timeout); before(first) {
+	if first := l.first(patience{s.Timeout, w.tenants < s.Timeout}); before(first) {
 		return Verdict{For: first.sid}
 	}
 	if before(l.ranked[0]) {
@@ -144,13 +162,13 @@ func (l *look) named(s *step) (others []ha.SID) {
 	return others
 }
 
-func (l *look) first(timeout ha.Epoch) underWay {
-	first, known := l.firsts[timeout]
+func (l *look) first(p patience) underWay {
+	first, known := l.firsts[p]
 	if !known {
-		if i := slices.IndexFunc(l.ranked, func(g underWay) bool { return g.waited < timeout }); i >= 0 {
+		if i := slices.IndexFunc(l.ranked, func(g underWay) bool { return g.waited < p.timeout && (p.tenants || !TenantSets(g.sid)) }); i >= 0 {
 			first = l.ranked[i]
 		}
-		l.firsts[timeout] = first
+		l.firsts[p] = first
 	}
 	return first
 }

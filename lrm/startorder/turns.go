@@ -146,7 +146,7 @@ func (t *Turns) rise(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoc
 	}
 	g, _ := t.plan.Guest(sid)
 	switch {
-	case now-*since < min(g.Up, order.MaxWait):
+	case now-*since < g.Up:
 		rising[sid] = since
 		return ha.StagePause
 	case now-*since < g.Up+t.plan.AgentWait(sid) && t.plan.AgentWait(sid) > 0 && !t.env.AgentAnswers(sid):
