@@ -1,32 +1,24 @@
 package agent
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
-
-	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
 )
 
-// Census tells which guests run and which of them a task works on. It reads each list of the kernel
+// Census tells which guests run and which of them a task works on. It reads the list of containers
 // once, so it is for one moment and for many guests. It is safe for concurrent use.
 type Census struct {
 	paths      Paths
 	containers func() (map[string]string, error)
-	flocks     func() (map[string]bool, error)
 }
 
 // NewCensus returns a census that has read nothing yet.
 func NewCensus(p Paths) *Census {
 	p = p.withDefaults()
-	return &Census{paths: p, containers: sync.OnceValues(p.containers), flocks: sync.OnceValues(p.flocks)}
+	return &Census{paths: p, containers: sync.OnceValues(p.containers)}
 }
 
 // Paths returns the folders, with their defaults.
@@ -50,40 +42,20 @@ func (c *Census) Life(sid ha.SID) (string, error) {
 }
 
 // Task returns as a clause what works on a guest without a lock in its configuration, or "". A
-// replication freezes the guest so. No flock is taken to find out, so none is kept from its owner.
+// replication freezes the guest so. It tries the two flocks, since any container can make /proc/locks long.
+// A task that comes in that moment waits (pve-common, lock_file_full).
 func (c *Census) Task(sid ha.SID) (string, error) {
 	for _, f := range []struct{ name, task string }{
 		{filepath.Join(c.paths.Lock, "pve-manager", "pve-migrate-"+sid.Name()), "it is replicated or migrated"},
 		{c.paths.configLock(sid), "a task works on it"},
 	} {
-		var stat unix.Stat_t
-		if err := unix.Stat(f.name, &stat); errors.Is(err, fs.ErrNotExist) {
-			continue
-		} else if err != nil {
-			return "", fmt.Errorf("%s: %w", f.name, err)
-		}
-		held, err := c.flocks()
-		if err != nil {
+		if held, err := locked(f.name); err != nil {
 			return "", err
-		}
-		if held[fmt.Sprintf("%02x:%02x:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev), stat.Ino)] {
+		} else if held {
 			return f.task, nil
 		}
 	}
 	return "", nil
-}
-
-// flocks returns the files with an exclusive flock, by device and inode. See proc_locks(5).
-func (p Paths) flocks() (map[string]bool, error) {
-	data, err := os.ReadFile(filepath.Join(p.Proc, "locks"))
-	held := map[string]bool{}
-	for line := range strings.Lines(string(data)) {
-		const kind, mode, file = 1, 3, 5
-		if f := strings.Fields(line); len(f) > file && f[kind] == "FLOCK" && f[mode] == "WRITE" {
-			held[f[file]] = true
-		}
-	}
-	return held, err
 }
 
 // Life returns what [Census.Life] and [Census.Task] say now.

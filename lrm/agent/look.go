@@ -99,6 +99,6 @@ func locked(name string) (bool, error) {
 		case err != nil:
 			return false, fmt.Errorf("flock %s: %w", name, err)
 		}
-		return false, nil
+		return false, unix.Flock(int(f.Fd()), unix.LOCK_UN) // a child that is just being started shares the file
 	}
 }

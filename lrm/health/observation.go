@@ -5,7 +5,7 @@ import "pveha/internal/ha"
 // Request asks for one look at a guest.
 type Request struct {
 	SID     ha.SID
-	At      ha.Epoch // when it was made, on the monotonic clock
+	At      ha.Epoch // when it was made, on the monotonic clock; in an observation, when the look began
 	Command string   // to run in a container
 	// Ask allows a question to the agent of a VM. One that is not answered stays in the guest, and
 	// is in the way of other clients when the agent is back.

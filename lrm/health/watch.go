@@ -96,7 +96,7 @@ func (w *Watch) Request(now ha.Epoch) (Request, bool) {
 	a, q := w.agent, w.agent.quiet
 	r := Request{SID: w.sid, At: now, Command: w.rule.Command, Counters: a.answered && a.misses > 0}
 	if q != nil && now-q.since >= w.rule.Silence && now >= w.rest {
-		r.Decisive = !q.enough || !a.doubt && now-a.asked >= retryPause
+		r.Decisive = !q.enough || w.container() || !a.doubt && now-a.asked >= retryPause
 	}
 	r.Ask = w.container() || r.Decisive || a.misses == 0 || now-a.asked >= Pause(a.misses, firstPause)
 	return r, !w.container() || w.rule.Command != ""

@@ -17,8 +17,8 @@ import (
 )
 
 // launcher runs the command that is its first argument. lxc-attach ends with 1 both if the command does
-// and if it cannot attach, so the launcher first shows that it is inside. The container chooses what the
-// command prints, and that is not read.
+// and if it cannot attach, so the launcher first shows that it is inside. What the command prints is
+// dropped there. But the container chooses what its shell does, see [sign].
 const launcher = `echo; exec /bin/sh -c "$0" >/dev/null 2>&1`
 
 // examineContainer runs the command, unless the container is to be left alone.
@@ -79,9 +79,9 @@ func (p *Probe) runInside(id, command string) (failure string, err error) {
 	}
 	var exit *exec.ExitError
 	switch {
-	case err == nil || errors.Is(err, exec.ErrWaitDelay):
+	case err == nil || errors.Is(err, exec.ErrWaitDelay) || errors.Is(err, errEnough):
 		return "", nil
-	case !bool(inside) || p.ctx.Err() != nil:
+	case inside == 0 || p.ctx.Err() != nil:
 		return "", fmt.Errorf("cannot run the command with %s: %w", filepath.Base(p.cfg.Attach[0]), err)
 	case ctx.Err() != nil:
 		return fmt.Sprintf("no end within %v", limit), nil
@@ -91,10 +91,16 @@ func (p *Probe) runInside(id, command string) (failure string, err error) {
 	return "", err
 }
 
-// sign notes whether anything was written to it.
-type sign bool
+// sign counts what is written to it. After maxOutput it fails, upon which package exec closes the pipe.
+type sign int
+
+const maxOutput = 4096 // bytes
+
+var errEnough = errors.New("it prints too much")
 
 func (s *sign) Write(p []byte) (int, error) {
-	*s = *s || len(p) > 0
+	if *s += sign(len(p)); *s > maxOutput {
+		return 0, errEnough
+	}
 	return len(p), nil
 }

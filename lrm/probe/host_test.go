@@ -41,7 +41,6 @@ func newHost(t testing.TB, times probe.Times, attach ...string) *host {
 		Proc: root + "/proc", Run: root + "/run", Cgroup: root + "/cgroup", Lock: root + "/lock",
 	}}
 	h.write(h.paths.Proc+"/net/unix", "")
-	require.NoError(t, os.Symlink("/proc/locks", h.paths.Proc+"/locks"))
 	require.NoError(t, os.MkdirAll(h.paths.Run+"/qemu-server", 0o700))
 	h.Probe = probe.New(probe.Config{Node: "node1", Files: h.files, Paths: h.paths, Times: times, Attach: attach})
 	t.Cleanup(h.Close)

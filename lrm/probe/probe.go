@@ -13,10 +13,13 @@ import (
 )
 
 const (
-	// maxVMs and maxContainers are how many are examined at once. Each may take all its time.
+	// maxVMs and maxContainers are how many are examined at once.
 	maxVMs        = 8
 	maxContainers = 16
-	// censusAge is for how long the kernel's lists of containers and flocks are used.
+	// slotTime is after how long an examination no longer counts for that. It then only waits for its
+	// guest, and many that hang would keep all from being seen often enough for a verdict.
+	slotTime = time.Second
+	// censusAge is for how long the kernel's list of containers is used.
 	censusAge = 100 * time.Millisecond
 )
 
@@ -147,13 +150,17 @@ func (p *Probe) examine(r health.Request) health.Observation {
 	}
 }
 
-// within makes an observation as soon as there is a slot. After an error nothing is known.
+// within makes an observation as soon as there is a slot, and dates it from then. After an error nothing is known.
 func (p *Probe) within(slots chan struct{}, r health.Request, look func(*health.Observation) error) health.Observation {
-	o := health.Observation{Request: r}
+	asked := time.Now()
 	if !p.take(slots) {
-		return o
+		return health.Observation{Request: r}
 	}
-	defer func() { <-slots }()
+	free := sync.OnceFunc(func() { <-slots })
+	defer free()
+	defer time.AfterFunc(slotTime, free).Stop()
+	r.At += ha.Epoch(time.Since(asked) / time.Second)
+	o := health.Observation{Request: r}
 	if err := look(&o); err != nil {
 		return health.Observation{Request: r, Trouble: err.Error()}
 	}

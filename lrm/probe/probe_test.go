@@ -271,10 +271,10 @@ func TestFewQuestionsGoToASilentAgentThatIsWaitedFor(t *testing.T) {
 }
 
 // addContainer makes a container whose lxc-attach runs the command on this machine. As the real one
-// (src/lxc/tools/lxc_attach.c), it ends with 1 if it cannot attach.
-func addContainer(t *testing.T, times probe.Times) (h *host, dir string) {
+// (src/lxc/tools/lxc_attach.c), it ends with 1 if it cannot attach. first is what its shell does before.
+func addContainer(t *testing.T, times probe.Times, first ...string) (h *host, dir string) {
 	dir = t.TempDir()
-	h = newHost(t, times, "/bin/sh", "-c", fmt.Sprintf(`cd %q && [ ! -e detached ] && [ "$1 $2 $3 $4" = "-n 200 --clear-env --" ] || exit 1; shift 4; "$@"`, dir), "lxc-attach")
+	h = newHost(t, times, "/bin/sh", "-c", fmt.Sprintf(`cd %q && [ ! -e detached ] && [ "$1 $2 $3 $4" = "-n 200 --clear-env --" ] || exit 1; shift 4; %s "$@"`, dir, strings.Join(first, "")), "lxc-attach")
 	h.write(h.paths.Proc+"/net/unix", "0000000000000000: 00000002 00000000 00010000 0001 01 4711 @/var/lib/lxc/200/command\n")
 	h.write(h.paths.Cgroup+"/lxc/200/cgroup.events", "populated 1\nfrozen 0\n")
 	h.configure("ct:200", "arch: amd64\n")
@@ -326,4 +326,12 @@ func TestACommandThatHangsIsEndedWithItsChildren(t *testing.T) {
 		arguments, _ := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/cmdline")
 		return len(arguments) == 0
 	})
+}
+
+// The shell and /dev/null are the container's, so its output may reach the probe after all.
+func TestAContainerThatPrintsIsNotReadToItsEnd(t *testing.T) {
+	dir := t.TempDir()
+	h, _ := addContainer(t, patient, fmt.Sprintf("head -c 10000000 /dev/zero && touch %q/all-read; exit 0;", dir))
+	require.Equal(t, health.Answered, h.observe(inContainer("true")).Answer)
+	require.NoFileExists(t, dir+"/all-read")
 }
