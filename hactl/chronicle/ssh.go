@@ -21,6 +21,9 @@ var (
 	answerBytes int64 = 256 << 20
 )
 
+// answerMemory is enough for a real record of answerBytes.
+const answerMemory = 8 << 30
+
 var nodeName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9-]*$`)
 
 // sshArguments returns the arguments of ssh that ask a node for its record. The host key is checked as in
@@ -98,7 +101,7 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 		return nil, fmt.Errorf("cannot run ssh: %w", err)
 	}
 	limited := &io.LimitedReader{R: out, N: answerBytes}
-	events, undecoded := recorder.Decode(limited, recorder.Filter{})
+	events, undecoded := recorder.DecodeWithin(limited, recorder.Filter{}, answerMemory)
 	_, _ = io.Copy(io.Discard, limited) // after a later format
 	_ = out.Close()                     // ends a ssh that has more
 	if limited.N == 0 {

@@ -64,16 +64,18 @@ func (f Files) Apply(change File) error {
 		f[change.Name] = change.Text
 		return nil
 	}
-	old := slices.Collect(strings.Lines(f[change.Name]))
+	old := f[change.Name]
+	starts := make([]int32, 1, strings.Count(old, "\n")+2) // of the lines, and the end
+	for line := range strings.Lines(old) {
+		starts = append(starts, starts[len(starts)-1]+int32(len(line)))
+	}
 	delete(f, change.Name)
 	var text strings.Builder
 	for _, e := range change.Edits {
-		if e.From < 0 || e.Lines < 0 || e.From > len(old) || e.Lines > len(old)-e.From || text.Len() > maxText {
+		if e.From < 0 || e.Lines < 0 || e.From >= len(starts) || e.Lines >= len(starts)-e.From || text.Len() > maxText {
 			return ErrNoBase
 		}
-		for _, line := range old[e.From : e.From+e.Lines] {
-			text.WriteString(line)
-		}
+		text.WriteString(old[starts[e.From]:starts[e.From+e.Lines]])
 		text.WriteString(e.Text)
 	}
 	if crc32.ChecksumIEEE([]byte(text.String())) != change.Sum {

@@ -35,27 +35,36 @@ func Export(w io.Writer, events []history.Event) error {
 // ErrNoExport means that a file has nothing of a record.
 var ErrNoExport = errors.New("not a file from 'ha-manager history --export'")
 
-// maxExport is how much of an export is read, in bytes.
-const maxExport = 1 << 30
-
 // Decode returns the events of an export, one source after the other. It may have been compressed with
-// gzip, or saved with other line ends or as UTF-16. Damage is no error, as in [Read].
+// gzip, or saved with other line ends or as UTF-16. Damage is no error, as in [Read]. An export that is
+// too large for 1 GiB of memory, or for a higher GOMEMLIMIT, gives [ErrTooLarge].
 func Decode(r io.Reader, filter Filter) ([]history.Event, error) {
+	return DecodeWithin(r, filter, allowedMemory())
+}
+
+// DecodeWithin is [Decode] for so many bytes of memory.
+func DecodeWithin(r io.Reader, filter Filter, memory int64) ([]history.Event, error) {
 	in := &failure{Reader: r}
-	d := decoder{filter: filter, sieves: map[history.Source]*sieve{}}
-	err := scan(plain(in), d.frame)
+	d := decoder{filter: filter, sieves: map[history.Source]*sieve{}, room: room{memory}}
+	err := scan(&metered{plain(in), &d.room}, d.frame)
 	switch {
 	case in.err != nil:
 		return nil, in.err
 	case !d.valid:
 		return nil, ErrNoExport
+	case d.room.left < 0:
+		return nil, tooLarge(memory)
 	case err != nil:
 		d.lose(history.LossDamaged, "the export cannot be unpacked: "+err.Error())
 	case !d.ended:
 		d.lose(history.LossDamaged, "the export is cut off")
 	}
 	d.report(d.time)
-	return collect(d.order), nil
+	events := collect(d.order)
+	if !d.room.holdsFiles(events) {
+		return nil, tooLarge(memory)
+	}
+	return events, nil
 }
 
 // failure keeps the error of a reader, to tell it from damage to what was read.
@@ -80,25 +89,46 @@ func plain(r io.Reader) io.Reader {
 			in = bufio.NewReader(unpacked)
 		}
 	}
-	limited := io.LimitReader(in, maxExport)
 	var order binary.ByteOrder
 	switch start, _ := in.Peek(3); {
 	case string(start) == "\ufeff":
 		_, _ = in.Discard(len(start)) // they are in the buffer
-		return limited
+		return in
 	case bytes.HasPrefix(start, []byte("\xff\xfe")): // from ">" in Windows PowerShell
 		order = binary.LittleEndian
 	case bytes.HasPrefix(start, []byte("\xfe\xff")):
 		order = binary.BigEndian
 	default:
-		return limited
+		return in
 	}
-	data, _ := io.ReadAll(limited) // what is missing shows as a cut
-	units := make([]uint16, 0, len(data)/2)
-	for i := 2; i+1 < len(data); i += 2 {
-		units = append(units, order.Uint16(data[i:]))
+	_, _ = in.Discard(2) // the mark is in the buffer
+	return &utf16Reader{in: in, order: order}
+}
+
+// utf16Reader gives UTF-8.
+type utf16Reader struct {
+	in    *bufio.Reader
+	order binary.ByteOrder
+	text  bytes.Buffer
+}
+
+func (u *utf16Reader) Read(p []byte) (int, error) {
+	if u.text.Len() == 0 {
+		data, err := u.in.Peek(u.in.Size())
+		units := make([]uint16, len(data)/2)
+		for i := range units {
+			units[i] = u.order.Uint16(data[2*i:])
+		}
+		if len(units) == 0 {
+			return 0, err
+		}
+		if last := len(units) - 1; last > 0 && units[last]&0xfc00 == 0xd800 { // the first of a pair
+			units = units[:last]
+		}
+		_, _ = u.in.Discard(2 * len(units)) // they are in the buffer
+		u.text.WriteString(string(utf16.Decode(units)))
 	}
-	return bytes.NewReader([]byte(string(utf16.Decode(units))))
+	return u.text.Read(p)
 }
 
 // decoder reads an export. Seq says nothing there, because a filter may have left events out.
@@ -106,6 +136,7 @@ type decoder struct {
 	filter Filter
 	sieves map[history.Source]*sieve
 	order  []*sieve
+	room   room
 
 	valid, ended bool
 	count        uint64         // events since the first label
@@ -119,10 +150,13 @@ func (d *decoder) frame(f *frame) bool {
 	switch {
 	case f.json == nil:
 		// Text around an export is no damage: the greeting of a shell, or the rest of a mail.
-		if d.valid && !d.ended {
+		if d.valid && !d.ended && d.loss == nil {
 			d.lose(history.LossDamaged, fmt.Sprintf("byte %d of the export", f.offset))
 		}
 		return true
+	case !d.room.take(perEvent + perItem*bytes.Count(f.json, []byte(","))):
+		d.valid = true
+		return false
 	case f.label == nil:
 		d.event(f)
 	case f.label.Format > history.Format:
@@ -160,6 +194,7 @@ func (d *decoder) event(f *frame) {
 func (d *decoder) sieve() *sieve {
 	s := d.sieves[d.by]
 	if s == nil {
+		d.room.take(perSource)
 		s = &sieve{Filter: d.filter, by: d.by}
 		d.sieves[d.by], d.order = s, append(d.order, s)
 	}
@@ -174,6 +209,7 @@ func (d *decoder) lose(kind history.LossKind, detail string) {
 
 func (d *decoder) report(at history.Time) {
 	if d.loss != nil {
+		d.room.take(perEvent)
 		d.sieve().take(entryOf(history.Event{Time: at, Kind: history.KindLoss, Loss: d.loss}))
 		d.loss = nil
 	}

@@ -71,7 +71,7 @@ func scan(r io.Reader, take func(*frame) bool) error {
 	var offset int64
 	scanner := bufio.NewScanner(r)
 	scanner.Buffer(make([]byte, 64<<10), 2*maxFrame)
-	scanner.Split(splitFrames)
+	scanner.Split(new(splitter).split)
 	for scanner.Scan() {
 		piece := scanner.Bytes()
 		f = frame{offset: offset, open: piece[len(piece)-1] != '\n'}
@@ -88,13 +88,18 @@ func scan(r io.Reader, take func(*frame) bool) error {
 	return scanner.Err()
 }
 
-// splitFrames ends a piece after a newline and before a separator.
-func splitFrames(data []byte, atEOF bool) (int, []byte, error) {
+// splitter remembers how much of a piece has no end, since a long one is offered again after each read.
+type splitter struct{ searched int }
+
+// split ends a piece after a newline and before a separator.
+func (s *splitter) split(data []byte, atEOF bool) (int, []byte, error) {
+	from := s.searched
+	s.searched = 0
 	if len(data) == 0 {
 		return 0, nil, nil
 	}
 	// Looking at a little at a time keeps the work linear if one of the delimiters is rare.
-	for from := 0; from < len(data); from += 512 {
+	for ; from < len(data); from += 512 {
 		part := data[from:min(from+512, len(data))]
 		end := bytes.IndexByte(part, '\n') + 1
 		if end > 0 {
@@ -111,6 +116,7 @@ func splitFrames(data []byte, atEOF bool) (int, []byte, error) {
 	if atEOF || len(data) >= maxFrame {
 		return len(data), data, nil
 	}
+	s.searched = len(data)
 	return 0, nil, nil
 }
 
