@@ -21,9 +21,6 @@ var (
 	answerBytes int64 = 256 << 20
 )
 
-// answerMemory is enough for a real record of answerBytes.
-const answerMemory = 8 << 30
-
 var nodeName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9-]*$`)
 
 // sshArguments returns the arguments of ssh that ask a node for its record. The host key is checked as in
@@ -101,7 +98,7 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 		return nil, fmt.Errorf("cannot run ssh: %w", err)
 	}
 	limited := &io.LimitedReader{R: out, N: answerBytes}
-	events, undecoded := recorder.DecodeWithin(limited, recorder.Filter{}, answerMemory)
+	events, undecoded := recorder.Decode(limited, recorder.Filter{})
 	_, _ = io.Copy(io.Discard, limited) // after a later format
 	_ = out.Close()                     // ends a ssh that has more
 	if limited.N == 0 {
@@ -114,6 +111,8 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 		return nil, fmt.Errorf("it has more than %d MiB: ask for a shorter time with --since", answerBytes>>20)
 	case undecoded == nil && (err == nil || errors.Is(err, exec.ErrWaitDelay)):
 		return events, nil
+	case errors.Is(undecoded, recorder.ErrTooLarge):
+		return nil, undecoded
 	case complaint.unknownCommand():
 		return nil, errors.New("it runs the Perl stack, or a release without history")
 	case err == nil:

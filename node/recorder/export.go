@@ -36,24 +36,23 @@ func Export(w io.Writer, events []history.Event) error {
 var ErrNoExport = errors.New("not a file from 'ha-manager history --export'")
 
 // Decode returns the events of an export, one source after the other. It may have been compressed with
-// gzip, or saved with other line ends or as UTF-16. Damage is no error, as in [Read]. An export that is
-// too large for 1 GiB of memory, or for a higher GOMEMLIMIT, gives [ErrTooLarge].
+// gzip, or saved with other line ends or as UTF-16. Damage is no error, as in [Read]. An export that needs
+// more memory than the process may have, or than one of its size from any release, gives [ErrTooLarge].
 func Decode(r io.Reader, filter Filter) ([]history.Event, error) {
-	return DecodeWithin(r, filter, allowedMemory())
+	return decodeIn(roomOfProcess(), r, filter)
 }
 
-// DecodeWithin is [Decode] for so many bytes of memory.
-func DecodeWithin(r io.Reader, filter Filter, memory int64) ([]history.Event, error) {
-	in := &failure{Reader: r}
-	d := decoder{filter: filter, sieves: map[history.Source]*sieve{}, room: room{memory}}
+func decodeIn(memory room, r io.Reader, filter Filter) ([]history.Event, error) {
+	d := decoder{filter: filter, sieves: map[history.Source]*sieve{}, room: memory}
+	in := &failure{Reader: r, count: &d.room.file}
 	err := scan(&metered{plain(in), &d.room}, d.frame)
 	switch {
 	case in.err != nil:
 		return nil, in.err
 	case !d.valid:
 		return nil, ErrNoExport
-	case d.room.left < 0:
-		return nil, tooLarge(memory)
+	case d.room.full:
+		return nil, d.room.refusal()
 	case err != nil:
 		d.lose(history.LossDamaged, "the export cannot be unpacked: "+err.Error())
 	case !d.ended:
@@ -62,19 +61,21 @@ func DecodeWithin(r io.Reader, filter Filter, memory int64) ([]history.Event, er
 	d.report(d.time)
 	events := collect(d.order)
 	if !d.room.holdsFiles(events) {
-		return nil, tooLarge(memory)
+		return nil, d.room.refusal()
 	}
 	return events, nil
 }
 
-// failure keeps the error of a reader, to tell it from damage to what was read.
+// failure keeps the error of a reader, to tell it from damage to what was read, and counts its bytes.
 type failure struct {
 	io.Reader
-	err error
+	count *int64
+	err   error
 }
 
 func (f *failure) Read(p []byte) (int, error) {
 	n, err := f.Reader.Read(p)
+	*f.count += int64(n)
 	if err != nil && !errors.Is(err, io.EOF) {
 		f.err = err
 	}
@@ -147,6 +148,7 @@ type decoder struct {
 }
 
 func (d *decoder) frame(f *frame) bool {
+	d.room.frames += int64(len(f.json))
 	switch {
 	case f.json == nil:
 		// Text around an export is no damage: the greeting of a shell, or the rest of a mail.

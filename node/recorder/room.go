@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"os"
 	"runtime/debug"
 	"strings"
 
@@ -20,29 +21,56 @@ const (
 	perSource = 16 << 10
 )
 
+// An export may always take leastRoom. A release writes much larger ones, so the room grows with the file: by more
+// than its smallest events need, and than gzip can save on their checksums.
+const (
+	leastRoom    = 1 << 30
+	perFrameByte = 64
+	perFileByte  = 512
+)
+
 // ErrTooLarge means that an export needs more memory than it may have.
 var ErrTooLarge = errors.New("the export is too large")
 
-func tooLarge(memory int64) error {
-	return fmt.Errorf("%w for %d MiB of memory: export a shorter time with --since and --until, or allow more with GOMEMLIMIT=%dMiB in the environment",
-		ErrTooLarge, memory>>20, 4*(memory>>20))
+// room is the memory for an export, in bytes.
+type room struct {
+	least, most  int64
+	file, frames int64 // bytes so far: as they are read, and of valid frames
+	used         int64
+	full         bool
 }
 
-func allowedMemory() int64 {
-	const least = 1 << 30
+// roomOfProcess lets GOMEMLIMIT raise both bounds.
+func roomOfProcess() room {
+	r := room{least: leastRoom, most: memoryCap(os.DirFS("/"))}
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // that only asks
-		return max(limit, least)
+		r.least, r.most = max(r.least, limit), max(r.most, limit)
 	}
-	return least
+	return r
 }
 
-// room is the memory that is left for an export.
-type room struct{ left int64 }
+func (r *room) size() int64 {
+	return min(r.most, max(r.least, min(perFrameByte*r.frames, perFileByte*r.file)))
+}
 
-// take reports whether there was so much.
+// take reports whether there was so much, now and before.
 func (r *room) take(size int) bool {
-	r.left -= int64(size)
-	return r.left >= 0
+	r.used += int64(size)
+	return r.has(0)
+}
+
+func (r *room) has(size int64) bool {
+	r.full = r.full || r.used+size > r.size()
+	return !r.full
+}
+
+func (r *room) refusal() error {
+	advice := "export a shorter time with --since and --until"
+	if r.size() < r.most && perFileByte*r.file < perFrameByte*r.frames {
+		advice = "unpack it first"
+	}
+	return fmt.Errorf("%w for %d MiB of memory: %s, or allow more with GOMEMLIMIT=%dMiB in the environment",
+		ErrTooLarge, r.size()>>20, advice, 4*(r.size()>>20))
 }
 
 // holdsFiles reports whether there is room for the texts that the edits among the events give: to keep those
@@ -67,7 +95,7 @@ func (r *room) holdsFiles(events []history.Event) bool {
 		_ = files.Apply(*e.File) // without its base the file is left out
 		count(e.File.Name, 1)
 		r.take(perByte * max(size-largest, 0))
-		if largest = max(largest, size); 4*perItem*int64(items) > r.left {
+		if largest = max(largest, size); !r.has(4 * perItem * int64(items)) {
 			return false
 		}
 	}

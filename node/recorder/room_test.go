@@ -8,15 +8,18 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sort"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/fstest"
 	"time"
 	"unicode/utf16"
 
@@ -82,7 +85,7 @@ func (p *pieces) Read(into []byte) (int, error) {
 // most returns the largest count of pieces that is taken, to an eighth.
 func most(t testing.TB, piece func(int) string, memory int64) int {
 	refused := func(count int) bool {
-		_, err := DecodeWithin(exportOf(piece, count), Filter{}, memory)
+		_, err := decodeIn(room{least: memory, most: memory}, exportOf(piece, count), Filter{})
 		require.True(t, err == nil || errors.Is(err, ErrTooLarge), err)
 		return err != nil
 	}
@@ -104,7 +107,7 @@ func TestAnExportTakesNoMoreMemoryThanItMay(t *testing.T) {
 	for name, piece := range bulky {
 		count := most(t, piece, memory)
 		before := heap()
-		events, _ := DecodeWithin(exportOf(piece, count), Filter{}, memory)
+		events, _ := decodeIn(room{least: memory, most: memory}, exportOf(piece, count), Filter{})
 		files := map[history.Source]history.Files{}
 		for _, e := range events {
 			if e.File != nil {
@@ -121,12 +124,64 @@ func TestAnExportTakesNoMoreMemoryThanItMay(t *testing.T) {
 }
 
 func TestAnEndlessExportIsRefusedWithAdvice(t *testing.T) {
-	_, err := DecodeWithin(exportOf(bulky["one line"], 1<<40), Filter{}, 8<<20)
+	_, err := decodeIn(room{least: 8 << 20, most: math.MaxInt64}, exportOf(bulky["one line"], 1<<40), Filter{})
 	require.EqualError(t, err, "the export is too large for 8 MiB of memory: export a shorter time with --since and --until, "+
 		"or allow more with GOMEMLIMIT=32MiB in the environment")
 
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(3 << 30))
-	require.EqualValues(t, 3<<30, allowedMemory())
+	require.EqualValues(t, 3<<30, roomOfProcess().least)
+}
+
+func packed(t testing.TB, export io.Reader) *bytes.Buffer {
+	var out bytes.Buffer
+	packer := gzip.NewWriter(&out)
+	_, err := io.Copy(packer, export)
+	require.NoError(t, errors.Join(err, packer.Close()))
+	return &out
+}
+
+// 0.17.0 exports up to 1 GiB of its node and 256 MiB of each other. So these have to open by their size alone:
+// the room that every export has is made small here.
+func TestAReleasedExportOpensAtAnySize(t *testing.T) {
+	memory := room{least: leastRoom >> 8, most: math.MaxInt64}
+	night, err := os.Open("../../testbed/e2e/testdata/failover.history")
+	require.NoError(t, err)
+	defer night.Close()
+	failover, err := Decode(night, Filter{})
+	require.NoError(t, err)
+	for name, again := range map[string][]history.Event{"failovers": failover, "the smallest events": {{Kind: history.KindStop, By: "n/lrm"}}} {
+		events := slices.Repeat(again, 3000/len(again))
+		for i := range events {
+			events[i].Seq, events[i].Time = uint64(i+1), 1795295841000+history.Time(i)
+		}
+		var export bytes.Buffer
+		require.NoError(t, Export(&export, events))
+		_, err := decodeIn(room{most: memory.least, least: memory.least}, bytes.NewReader(export.Bytes()), Filter{})
+		require.ErrorIs(t, err, ErrTooLarge, "%s under a cap", name)
+		for _, file := range []io.Reader{packed(t, bytes.NewReader(export.Bytes())), &export} {
+			read, err := decodeIn(memory, file, Filter{})
+			require.NoError(t, err, name)
+			require.Len(t, read, len(events), name)
+		}
+	}
+}
+
+func TestAnExportThatSwellsGetsNoMoreRoom(t *testing.T) {
+	const least = 4 << 20
+	for name, piece := range bulky {
+		_, err := decodeIn(room{least: least, most: math.MaxInt64}, packed(t, exportOf(piece, 4*most(t, piece, least))), Filter{})
+		require.ErrorIs(t, err, ErrTooLarge, name)
+	}
+}
+
+func TestTheCapOfAControlGroupIsFound(t *testing.T) {
+	text := func(s string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(s + "\n")} }
+	for groups, want := range map[string]int64{"0::/a/b": 1000, "4:memory:/c\n0::/": 2000} {
+		require.Equal(t, want, memoryCap(fstest.MapFS{
+			"proc/self/cgroup": text(groups), "sys/fs/cgroup/a/b/memory.max": text("max"), "sys/fs/cgroup/a/memory.max": text("1000"),
+			"sys/fs/cgroup/memory/c/memory.limit_in_bytes": text("2000"),
+		}), groups)
+	}
 }
 
 func TestALongLineIsSearchedOnce(t *testing.T) {
@@ -174,17 +229,17 @@ func BenchmarkReplayUnderACap(b *testing.B) {
 }
 
 func replayUnderACap(b *testing.B, dir string, export io.Reader, what string) (complaint string) {
-	var packed bytes.Buffer
-	packer, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+	var file bytes.Buffer
+	packer, _ := gzip.NewWriterLevel(&file, gzip.BestSpeed)
 	size, err := io.Copy(packer, export)
-	require.NoError(b, errors.Join(err, packer.Close(), os.WriteFile(filepath.Join(dir, "export"), packed.Bytes(), 0o600)))
+	require.NoError(b, errors.Join(err, packer.Close(), os.WriteFile(filepath.Join(dir, "export"), file.Bytes(), 0o600)))
 	var stderr strings.Builder
 	cmd := exec.Command("sh", "-c", "ulimit -d 1048576 && ./pve-ha-tester replay export")
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	_ = cmd.Run() // most have no round
 	require.NotContains(b, stderr.String(), "goroutine")
 	usage, _ := cmd.ProcessState.SysUsage().(*syscall.Rusage)
-	b.Logf("%s: %d MiB, packed %d KiB: %v of CPU, %d MiB of memory: %.60s", what, size>>20, packed.Len()>>10,
+	b.Logf("%s: %d MiB, packed %d KiB: %v of CPU, %d MiB of memory: %.60s", what, size>>20, file.Len()>>10,
 		time.Duration(usage.Utime.Nano()+usage.Stime.Nano()).Round(100*time.Millisecond), usage.Maxrss>>10, stderr.String())
 	return stderr.String()
 }
