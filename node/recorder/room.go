@@ -66,7 +66,7 @@ func (r *room) has(size int64) bool {
 
 func (r *room) refusal() error {
 	advice := "export a shorter time with --since and --until"
-	if r.size() < r.most && perFileByte*r.file < perFrameByte*r.frames {
+	if r.size() < r.most && perFileByte*r.file < r.used && r.used < perFrameByte*r.frames {
 		advice = "unpack it first"
 	}
 	return fmt.Errorf("%w for %d MiB of memory: %s, or allow more with GOMEMLIMIT=%dMiB in the environment",
