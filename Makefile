@@ -141,6 +141,12 @@ deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>
 	GO=$(GO) NFPM=$(NFPM) packaging/build.sh amd64 arm64
 	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh amd64 $(if $(FULL),arm64)
 
+# Those of this version and machine; the others differ only in their programs.
+.PHONY: lintian
+lintian: ## check the packages that make deb has built, and fail on an error (needs lintian)
+	end=$$(sed -n '1s/.*(\(.*\)).*/\1/p' packaging/changelog)_$$($(GO) env GOARCH).deb && \
+		lintian --fail-on error --tag-display-limit 0 dist/pve-ha-go_$$end dist/pve-ha-go-simulator_$$end dist/pve-ha-go-etcd_$$end
+
 .PHONY: etcd-deb
 etcd-deb: $(NFPM) ## build only pve-ha-go-etcd, for this machine; FULL=1 for amd64 and arm64
 	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh $(if $(FULL),amd64 arm64,$$($(GO) env GOARCH))

@@ -8,16 +8,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . packaging/common.sh
 
-# licenses prints the licenses and notices of the modules that the programs link.
-licenses() {
-    "${GO:-go}" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./{crm,lrm,hactl,watchdogmux,packaging,sim,compat}/cmd/... |
-        sort -u | while read -r module dir; do
-        printf '\n==== %s\n\n' "$module"
-        cat "$dir"/LICENSE*
-        [ ! -e "$dir/NOTICE" ] || cat "$dir/NOTICE"
-    done
-}
-
 # stage ARCH creates all files that are not in the repository.
 stage() {
     rm -rf "$STAGE"
@@ -33,8 +23,10 @@ stage() {
     cp packaging/man/pve-ha-{crm,lrm}.8 "$STAGE/docs/"
     cp packaging/man/{pve-ha-switch,watchdog-mux}.8 "$STAGE/man8/"
     cp packaging/man/*.1 "$STAGE/man1/"
-    { cat packaging/copyright LICENSE; licenses; } >"$STAGE/copyright"
-    cp packaging/changelog "$STAGE/changelog"
+    modules . ./{crm,lrm,hactl,watchdogmux,packaging}/cmd/... | copyright >"$STAGE/copyright"
+    modules . ./{sim,compat}/cmd/... | copyright >"$STAGE/copyright-simulator"
+    cat packaging/lintian-overrides{,-diversions} >"$STAGE/lintian-overrides"
+    changelog pve-ha-go >"$STAGE/changelog"
     compress "$STAGE"/docs/*.[18] "$STAGE"/man[18]/* "$STAGE/changelog"
 }
 

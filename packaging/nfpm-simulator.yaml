@@ -22,5 +22,6 @@ deb:
 contents:
   - {expand: true, src: "${STAGE}/bin/*", dst: /usr/bin/, file_info: {mode: 0755}}
   - {expand: true, src: "${STAGE}/man1/*", dst: /usr/share/man/man1/, file_info: {mode: 0644}}
-  - {expand: true, src: "${STAGE}/copyright", dst: /usr/share/doc/pve-ha-go-simulator/copyright, file_info: {mode: 0644}}
+  - {expand: true, src: "${STAGE}/copyright-simulator", dst: /usr/share/doc/pve-ha-go-simulator/copyright, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/changelog.gz", dst: /usr/share/doc/pve-ha-go-simulator/changelog.gz, file_info: {mode: 0644}}
+  - {src: packaging/lintian-overrides, dst: /usr/share/lintian/overrides/pve-ha-go-simulator, file_info: {mode: 0644}}

@@ -54,3 +54,4 @@ contents:
   - {src: "docs/*", dst: /usr/share/doc/pve-ha-go/docs/, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/copyright", dst: /usr/share/doc/pve-ha-go/copyright, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/changelog.gz", dst: /usr/share/doc/pve-ha-go/changelog.gz, file_info: {mode: 0644}}
+  - {expand: true, src: "${STAGE}/lintian-overrides", dst: /usr/share/lintian/overrides/pve-ha-go, file_info: {mode: 0644}}

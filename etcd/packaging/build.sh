@@ -5,19 +5,6 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 . packaging/common.sh
 
-# licenses prints the licenses and notices of the modules that the programs link.
-licenses() {
-    local format='{{with .Module}}{{if .Version}}{{if not .Replace}}{{.Path}} {{.Dir}}{{end}}{{end}}{{end}}'
-    {
-        "${GO:-go}" list -C etcd -deps -f "$format" ./cmd/pve-ha-etcd
-        "${GO:-go}" list -deps -f "$format" ./hactl/cmd/pve-ha-exposition ./watchdogmux/cmd/watchdog-mux
-    } | sort -u -k1,1 | while read -r module dir; do
-        printf '\n==== %s\n\n' "$module"
-        cat "$dir"/LICENSE*
-        [ ! -e "$dir/NOTICE" ] || cat "$dir/NOTICE"
-    done
-}
-
 # stage ARCH creates all files that are not in the repository.
 stage() {
     rm -rf "$STAGE"
@@ -31,8 +18,8 @@ stage() {
     sed -i 's|doc/pve\\-ha\\-go/|doc/pve\\-ha\\-go\\-etcd/|; s|^\.BR pve\\-ha\\-switch (8)|.BR pve\\-ha\\-etcd (8)|' "$STAGE"/man/*.[18]
     sed -i -e '/^It has to be run by root/r etcd/packaging/man/ha-manager.part' -e '/^If the installed pve/,/^unless it has/d' "$STAGE/man/ha-manager.1"
     cp etcd/packaging/man/*.8 "$STAGE/man/"
-    { cat etcd/packaging/copyright LICENSE; licenses; } >"$STAGE/copyright"
-    sed 's/^pve-ha-go (/pve-ha-go-etcd (/' packaging/changelog >"$STAGE/changelog"
+    { modules etcd ./cmd/pve-ha-etcd && modules . ./hactl/cmd/pve-ha-exposition ./watchdogmux/cmd/watchdog-mux; } | copyright >"$STAGE/copyright"
+    changelog pve-ha-go-etcd >"$STAGE/changelog"
     compress "$STAGE"/man/*.[18] "$STAGE/changelog"
 }
 

@@ -56,3 +56,4 @@ contents:
   - {src: "docs/*", dst: /usr/share/doc/pve-ha-go-etcd/docs/, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/copyright", dst: /usr/share/doc/pve-ha-go-etcd/copyright, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/changelog.gz", dst: /usr/share/doc/pve-ha-go-etcd/changelog.gz, file_info: {mode: 0644}}
+  - {src: packaging/lintian-overrides, dst: /usr/share/lintian/overrides/pve-ha-go-etcd, file_info: {mode: 0644}}
