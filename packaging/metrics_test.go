@@ -119,6 +119,10 @@ func TestTimerExportsAFailover(t *testing.T) {
 		_, err := c.Node(n).Run("ha-manager", "status", "--check")
 		return err == nil, err
 	})
+	c.run(n, "dpkg", "-r", "pve-ha-go")
+	c.run(n, "dpkg", "-i", oursFile(firstOurs))
+	require.Equal(t, "ActiveState=active\nUnitFileState=enabled\n",
+		c.run(n, "systemctl", "show", "-p", "ActiveState", "-p", "UnitFileState", "pve-ha-metrics.timer"), "a removal forgets no choice")
 	c.run(n, "dpkg", "-P", "pve-ha-go")
 	require.Empty(t, c.shell(n, "systemctl list-units --all --no-legend 'pve-ha-metrics*'; ls -A "+collectorDir+
 		"; find /etc/systemd /usr/lib/systemd /var/lib/systemd -name '*pve-ha-metrics*'; ls /run/*.counts 2>/dev/null || true"))

@@ -55,6 +55,10 @@ func TestLifeOfThePackage(t *testing.T) {
 		c.settle()
 		t.Logf("MEASURED %s: %.1f s\n%s", step.name, time.Since(begun).Seconds(), out)
 		c.snapshot(n, step.name)
+		if strings.Contains(c.shell(n, "pve-ha-switch status 2>&1 || true"), "files                go\n") {
+			_, err := c.Node(n).Run("systemctl", "restart", "watchdog-mux")
+			require.ErrorContains(t, err, "Operation refused", step.name)
+		}
 	}
 	require.Equal(t, mux, c.run(n, "systemctl", "show", "-p", "MainPID", "--value", "watchdog-mux"), "the multiplexer that runs is left alone")
 	require.Equal(t, before, c.everything(n), "nothing is left behind")

@@ -87,7 +87,10 @@ func (m *Machine) leaveSelf(ctx context.Context, s *settings.Settings, store *et
 	if err := m.Systemctl(ctx, "disable", "--now", lrmUnit, crmUnit, nodeUnit); err != nil {
 		return err
 	}
-	if err := errors.Join(m.Systemctl(ctx, "stop", watchdogUnit), m.forget(ctx, s)); err != nil {
+	if m.Systemctl(ctx, "is-active", "--quiet", watchdogUnit) == nil {
+		err = m.Systemctl(ctx, "kill", watchdogUnit) // its unit refuses "stop"; without clients it ends in good order
+	}
+	if err := errors.Join(err, m.forget(ctx, s)); err != nil {
 		return err
 	}
 	fmt.Fprintf(m.Out, "Node '%s' has left the cluster '%s'.\n", s.Node, members.Cluster.Name)

@@ -132,7 +132,13 @@ func TestAnUpgradeAndALeaveStopNothing(t *testing.T) {
 
 	require.Contains(t, c.refused(node, "pve-ha-etcd leave"), web)
 	c.moves(c.guarded(db))
-	c.run(node, "pve-ha-etcd leave; dpkg --purge pve-ha-go-etcd")
+	require.Contains(t, c.refused(node, "systemctl restart watchdog-mux"), "Operation refused")
+	c.run(node, "pve-ha-etcd leave")
+	c.eventually("watchdog-mux has ended in good order", func() bool {
+		return strings.TrimSpace(c.run(node, "systemctl show --property ActiveState --value watchdog-mux")) == "inactive"
+	})
+	c.run(node, "systemctl enable --now pve-ha-metrics.timer; dpkg --purge pve-ha-go-etcd")
+	require.Empty(t, c.run(node, "systemctl list-units --all --no-legend 'pve-ha-metrics.timer'; find /etc/systemd -name 'pve-ha-*'"))
 	c.gone[node] = true
 	c.outlast()
 	require.Zero(t, c.Node(node).WatchdogFired())

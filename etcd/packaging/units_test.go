@@ -44,6 +44,7 @@ func TestNoUnitTakesWhatTheDaemonsNeed(t *testing.T) {
 		assert.Equal(t, []string{"0"}, values(t, unit, "StartLimitIntervalSec"), unit)
 	}
 	assert.Equal(t, []string{"no"}, values(t, "watchdog-mux", "Restart"))
+	assert.Equal(t, []string{"yes"}, values(t, "watchdog-mux", "RefuseManualStop"))
 }
 
 // script runs a script of the package with a systemctl that has all units in one state, and returns the calls
@@ -66,11 +67,12 @@ func TestScripts(t *testing.T) {
 	}{
 		{"postinst", "inactive", "configure", "daemon-reload\n", false},
 		{"postinst", "active", "configure 1", "daemon-reload\ntry-restart pve-ha-lrm.service pve-ha-crm.service pve-ha-node.service pve-ha-member.service\n", false},
+		{"postinst", "enabled", "configure", "daemon-reload\nstart pve-ha-metrics.timer\n", false},
 		{"postinst", "active", "abort-remove", "", false},
 		{"prerm", "active", "upgrade 2", "", false},
 		{"prerm", "active", "remove", "", true},
 		{"prerm", "activating", "remove", "", true},
-		{"prerm", "inactive", "remove", "stop watchdog-mux.service\n", false},
+		{"prerm", "inactive", "remove", "stop pve-ha-metrics.timer pve-ha-metrics.service\nkill watchdog-mux.service\n", false},
 	} {
 		calls, err := script(t, c.script, c.state, strings.Fields(c.args)...)
 		assert.Equal(t, c.calls, calls, c)

@@ -118,7 +118,7 @@ func (n *Node) checkWatchdog() finding {
 	case !u.Running():
 		return found(careful, subject, "the multiplexer does not run; the daemons start it")
 	case !n.there(muxSocket):
-		return found(harmful, subject, "%s is missing: restart %s while the daemons are stopped", muxSocket, unitMux)
+		return found(harmful, subject, "%s is missing: reboot this node", muxSocket)
 	}
 	switch name := n.machine().Driver(); name {
 	case "":
