@@ -22,13 +22,17 @@ agents=fence-agents-ipmilan
 [ "$suite" != bookworm ] || agents=fence-agents # all in one package
 packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,openssh-server,ipmitool,$agents${3:+,$3}
 
-if [ ! -d root ] || ! grep -qsxF "$packages" root.packages; then
+# These are only downloaded, to /opt/nut, for the tests that install them.
+spare="nut-client nut-server"
+download='mkdir -p "$1/opt/nut/partial" && APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq -o Dir::Cache::archives="$1/opt/nut" install --download-only'
+
+if [ ! -d root ] || ! grep -qsxF "$packages $spare" root.packages; then
     rm -rf root root.part
-    mmdebstrap --quiet --variant=minbase --include="$packages" \
+    mmdebstrap --quiet --variant=minbase --include="$packages" --customize-hook="$download $spare" \
         --dpkgopt='path-exclude=/usr/share/doc/*' \
         --dpkgopt='path-exclude=/usr/share/locale/*' \
         --dpkgopt='path-exclude=/usr/share/man/*' \
         "$suite" root.part
     mv root.part root
-    echo "$packages" >root.packages
+    echo "$packages $spare" >root.packages
 fi
