@@ -148,7 +148,6 @@ type decoder struct {
 }
 
 func (d *decoder) frame(f *frame) bool {
-	d.room.frames += int64(len(f.json))
 	switch {
 	case f.json == nil:
 		// Text around an export is no damage: the greeting of a shell, or the rest of a mail.
@@ -156,7 +155,7 @@ func (d *decoder) frame(f *frame) bool {
 			d.lose(history.LossDamaged, fmt.Sprintf("byte %d of the export", f.offset))
 		}
 		return true
-	case !d.room.take(perEvent + perItem*bytes.Count(f.json, []byte(","))):
+	case !d.room.takeFrame(f.json):
 		d.valid = true
 		return false
 	case f.label == nil:

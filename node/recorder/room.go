@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
+	"unicode/utf8"
 
 	"pveha/internal/history"
 )
@@ -15,7 +17,7 @@ import (
 // What a program needs for the parts of an export at worst, in bytes of memory: with its copies, and with the
 // garbage between two collections. The size of the file says little, as "{}," becomes a struct.
 const (
-	perByte   = 7   // one that is no UTF-8 becomes three
+	perByte   = 7
 	perItem   = 128 // of a list or an object, and a line of a file
 	perEvent  = 2 << 10
 	perSource = 16 << 10
@@ -57,6 +59,15 @@ func (r *room) size() int64 {
 func (r *room) take(size int) bool {
 	r.used += int64(size)
 	return r.has(0)
+}
+
+// takeFrame takes what a frame needs besides its bytes.
+func (r *room) takeFrame(text []byte) bool {
+	r.frames += int64(len(text))
+	if !utf8.Valid(text) { // each wrong byte becomes three
+		r.take(2 * perByte * len(text))
+	}
+	return r.take(perEvent + perItem*bytes.Count(text, []byte(",")))
 }
 
 func (r *room) has(size int64) bool {
