@@ -111,6 +111,8 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 		return nil, fmt.Errorf("it has more than %d MiB: ask for a shorter time with --since", answerBytes>>20)
 	case undecoded == nil && (err == nil || errors.Is(err, exec.ErrWaitDelay)):
 		return events, nil
+	case errors.Is(undecoded, recorder.ErrTooLarge):
+		return nil, undecoded
 	case complaint.unknownCommand():
 		return nil, errors.New("it runs the Perl stack, or a release without history")
 	case err == nil:

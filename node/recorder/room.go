@@ -1,0 +1,128 @@
+package recorder
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"runtime/debug"
+	"strings"
+	"unicode/utf8"
+
+	"pveha/internal/history"
+)
+
+// What a program needs for the parts of an export at worst, in bytes of memory: with its copies, and with the
+// garbage between two collections. The size of the file says little, as "{}," becomes a struct.
+const (
+	perByte   = 7
+	perItem   = 128 // of a list or an object, and a line of a file
+	perEvent  = 2 << 10
+	perSource = 16 << 10
+)
+
+// An export may always take leastRoom. A release writes much larger ones, so the room grows with the file: by more
+// than its smallest events need, and than gzip can save on their checksums.
+const (
+	leastRoom    = 1 << 30
+	perFrameByte = 64
+	perFileByte  = 512
+)
+
+// ErrTooLarge means that an export needs more memory than it may have.
+var ErrTooLarge = errors.New("the export is too large")
+
+// room is the memory for an export, in bytes.
+type room struct {
+	least, most  int64
+	file, frames int64 // bytes so far: as they are read, and of valid frames
+	used         int64
+	full         bool
+}
+
+// roomOfProcess lets GOMEMLIMIT raise both bounds.
+func roomOfProcess() room {
+	r := room{least: leastRoom, most: memoryCap(os.DirFS("/"))}
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // that only asks
+		r.least, r.most = max(r.least, limit), max(r.most, limit)
+	}
+	return r
+}
+
+func (r *room) size() int64 {
+	return min(r.most, max(r.least, min(perFrameByte*r.frames, perFileByte*r.file)))
+}
+
+// take reports whether there was so much, now and before.
+func (r *room) take(size int) bool {
+	r.used += int64(size)
+	return r.has(0)
+}
+
+// takeFrame takes what a frame needs besides its bytes.
+func (r *room) takeFrame(text []byte) bool {
+	r.frames += int64(len(text))
+	if !utf8.Valid(text) { // each wrong byte becomes three
+		r.take(2 * perByte * len(text))
+	}
+	return r.take(perEvent + perItem*bytes.Count(text, []byte(",")))
+}
+
+func (r *room) has(size int64) bool {
+	r.full = r.full || r.used+size > r.size()
+	return !r.full
+}
+
+func (r *room) refusal() error {
+	advice := "export a shorter time with --since and --until"
+	if r.size() < r.most && perFileByte*r.file < r.used && r.used < perFrameByte*r.frames {
+		advice = "unpack it first"
+	}
+	return fmt.Errorf("%w for %d MiB of memory: %s, or allow more with GOMEMLIMIT=%dMiB in the environment",
+		ErrTooLarge, r.size()>>20, advice, 4*(r.size()>>20))
+}
+
+// holdsFiles reports whether there is room for the texts that the edits among the events give: to keep those
+// of all sources, and to parse those of one. An edit of a few bytes can double a text.
+func (r *room) holdsFiles(events []history.Event) bool {
+	var by history.Source
+	var files history.Files
+	var size, items, largest int
+	count := func(name string, sign int) {
+		text := files[name]
+		size, items = size+sign*len(text), items+sign*(strings.Count(text, ",")+strings.Count(text, "\n"))
+	}
+	for i := range events {
+		e := &events[i]
+		if e.File == nil {
+			continue
+		}
+		if files == nil || e.By != by {
+			by, files, size, items, largest = e.By, history.Files{}, 0, 0, 0
+		}
+		count(e.File.Name, -1)
+		_ = files.Apply(*e.File) // without its base the file is left out
+		count(e.File.Name, 1)
+		r.take(perByte * max(size-largest, 0))
+		if largest = max(largest, size); !r.has(4 * perItem * int64(items)) {
+			return false
+		}
+	}
+	return true
+}
+
+// metered takes room for all that is read, and fails when there is none.
+type metered struct {
+	io.Reader
+	room *room
+}
+
+func (m *metered) Read(p []byte) (int, error) {
+	n, err := m.Reader.Read(p)
+	if !m.room.take(perByte * n) {
+		return 0, ErrTooLarge
+	}
+	return n, err
+}
