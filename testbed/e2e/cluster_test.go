@@ -80,7 +80,8 @@ func (c *cluster) start(places map[string]string) {
 	t.Helper()
 	c.guests = slices.Sorted(maps.Keys(places))
 	for _, guest := range c.guests {
-		require.NoError(t, c.Node("n1").Files().Write(configOf(places[guest], guest), []byte("name: "+strings.ReplaceAll(guest, ":", "")+"\n")))
+		key := map[string]string{"vm": "name", "ct": "hostname"}[guest[:2]]
+		require.NoError(t, c.Node("n1").Files().Write(configOf(places[guest], guest), []byte(key+": "+strings.ReplaceAll(guest, ":", "")+"\n")))
 		c.run("n1", "ha-manager", "add", guest)
 	}
 	c.settle()
