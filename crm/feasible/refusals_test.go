@@ -2,9 +2,7 @@ package feasible_test
 
 import (
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -67,15 +65,9 @@ func TestEachRefusalIsGiven(t *testing.T) {
 }
 
 func TestTheManualHasTheRefusals(t *testing.T) {
-	const page, begin, end = "../../docs/predictions.md", "<!-- refusals:begin -->\n", "<!-- refusals:end -->"
 	table := "| rule | when | where Proxmox VE refuses |\n|---|---|---|\n"
 	for _, r := range feasible.Refusals {
 		table += fmt.Sprintf("| %#q | %s | %s |\n", r.Name, r.When, r.Source)
 	}
-	text, err := os.ReadFile(page)
-	require.NoError(t, err)
-	before, rest, _ := strings.Cut(string(text), begin)
-	_, after, found := strings.Cut(rest, end)
-	require.True(t, found)
-	golden.Golden(t, page, []byte(before+begin+table+end+after))
+	golden.Section(t, "../../docs/predictions.md", "refusals", table)
 }
