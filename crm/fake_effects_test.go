@@ -166,6 +166,7 @@ func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
 // Promises and fence devices need a whole cluster. They are tested in testbed/storm.
 
 func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)        { return ha.Timeouts{}, false }
+func (*fakeWatchdog) Fed() ha.Epoch                         { return 0 }
 func (f *fake) Fencing() (fence.Config, error)              { return f.fencing, f.fencingErr }
 func (*fake) AgentLockStamp(string) (ha.Epoch, error)       { return 0, nil }
 func (*fake) ManagerLockStamp() (ha.Epoch, error)           { return 0, nil }

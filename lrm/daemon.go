@@ -8,6 +8,7 @@ import (
 	"pveha/lrm/action"
 	"pveha/lrm/census"
 	"pveha/lrm/healthcheck"
+	"pveha/lrm/isolation"
 	"pveha/lrm/migration"
 	"pveha/lrm/orders"
 	"pveha/lrm/protection"
@@ -36,12 +37,15 @@ type Config struct {
 	Record history.Sink
 	// Boot is published as [ha.LRMStatus.Boot].
 	Boot string
+	// Isolation stops guests in place of a reset, if that is asked for. Nil: the node is always reset.
+	Isolation isolation.Env
 }
 
 // LRM is the local resource manager of one node. It runs the rounds, and leaves the rest to its parts.
 type LRM struct {
 	env  Env
 	boot string
+	anew func() *LRM // returns the LRM as it would be after a boot
 
 	round      *view.Round
 	lock       *protection.Protection
@@ -54,6 +58,7 @@ type LRM struct {
 	migrations *migration.Records
 	file       *status.File
 	waits      *status.Waits
+	isolation  *isolation.Keeper
 
 	announced bool // this process has written its status
 	pace      ha.Pace
@@ -67,6 +72,9 @@ func New(env Env, agent action.Agent, cfg Config) *LRM {
 	l.turns = startorder.New(env, round, queue, cfg.Record)
 	l.shutdown = shutdown.New(env, round, queue, l.turns, cfg.Record)
 	l.lock = protection.New(env, round, queue, l.shutdown)
+	l.isolation = isolation.New(cfg.Isolation, round, l.lock, cfg.Record)
+	cfg.Adopted = nil
+	l.anew = func() *LRM { return New(env, agent, cfg) }
 	l.health = healthcheck.New(env, round, l.lock, cfg.Record)
 	l.warden = census.NewWarden(env, round, queue, cfg.Record)
 	l.migrations = migration.New(env, round)
@@ -91,13 +99,26 @@ func (l *LRM) Mode() ha.LRMMode { return l.shutdown.Mode() }
 // A round that an event started before the next full one was due is an extra round. It does
 // not refresh the lock, count as idle, or make routine checks of guests.
 func (l *LRM) Iterate() (alive bool, err error) {
+	if l.isolation.Within(0) {
+		if ends := l.shutdown.Requested(); l.isolation.Stop() {
+			if *l = *l.anew(); ends {
+				l.RequestShutdown()
+			}
+		}
+		return true, nil
+	}
 	consistent := l.env.Refresh()
 	l.round.Begin(l.pace.Full(l.env.Monotonic(), l.roundTime()), consistent)
 	if l.round.Full {
 		l.lock.UpdateInGrace()
 	}
+	l.isolation.Follow()
 	if alive, err = l.runRound(); err != nil {
 		l.pace.Reset() // so that the next round is a full one
+	}
+	if err != nil && l.isolation.Within(activeRoundTime) { // the pause of the caller would not end in time
+		l.round.Complain(ha.LevelErr, "", "got unexpected error - %v", err)
+		return l.endRound()
 	}
 	return alive, err
 }

@@ -12,6 +12,7 @@
 //	healthcheck  the restart of guests that are dead
 //	census       which guests are here, and that none runs twice
 //	migration    the moves that may have left something
+//	isolation    the stop of all guests in place of a reset
 //	status       when the status is written
 //
 // None of them uses a clock, goroutines or files. [Env] provides all of them, and [action.Agent]

@@ -401,5 +401,6 @@ func (a *agent) Migrate(sid ha.SID, target string, online bool, options ha.Migra
 }
 
 func (watchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
+func (watchdog) Fed() ha.Epoch                  { return 0 }
 
 func (a *agent) CheckTarget(ha.SID, string, bool) error { return a.checkErr }

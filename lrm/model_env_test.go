@@ -283,6 +283,7 @@ func (q quiet) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (
 }
 
 func (*client) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
+func (*client) Fed() ha.Epoch                  { return 0 }
 
 // CheckTarget accepts every node.
 func (h *modelRun) CheckTarget(ha.SID, string, bool) error { return nil }

@@ -28,7 +28,7 @@ func (n *Node) Lock(name string, guarded bool) *Lock {
 // Take takes the lock or refreshes it.
 func (l *Lock) Take() bool {
 	done := l.node.MayHang("the update of lock '" + l.name + "'")
-	err := l.lock.Take(l.node.ctx)
+	err := l.lock.Take(l.node.Context())
 	done()
 	got := err == nil
 	switch {
@@ -46,7 +46,7 @@ func (l *Lock) Take() bool {
 
 // Release releases the lock if this process holds it.
 func (l *Lock) Release() bool {
-	err := l.lock.Release(l.node.ctx)
+	err := l.lock.Release(l.node.Context())
 	l.held = false
 	return err == nil
 }
@@ -58,17 +58,17 @@ func (l *Lock) Held() bool { return l.lock.Left() != 0 }
 func (l *Lock) Kept() bool { return l.lock.HeldElsewhere() }
 
 // TakeOver takes the lock from another node.
-func (l *Lock) TakeOver() bool { return l.lock.TakeOver(l.node.ctx) == nil }
+func (l *Lock) TakeOver() bool { return l.lock.TakeOver(l.node.Context()) == nil }
 
 // Stamp returns a time that changes with every refresh, or 0 if the lock is free.
 func (l *Lock) Stamp() (ha.Epoch, error) {
-	stamp, err := l.lock.Stamp(l.node.ctx)
+	stamp, err := l.lock.Stamp(l.node.Context())
 	return ha.Epoch(stamp), err
 }
 
 // Break takes the lock from a dead holder, see [pmxcfsio.Lock.Break].
 func (l *Lock) Break(stamp ha.Epoch) bool {
-	if err := l.lock.Break(l.node.ctx, int64(stamp)); err != nil {
+	if err := l.lock.Break(l.node.Context(), int64(stamp)); err != nil {
 		l.node.Logf(ha.LevelWarning, "unable to take lock '%s' before it expires - %v", l.name, err)
 		return false
 	}
@@ -78,7 +78,7 @@ func (l *Lock) Break(stamp ha.Epoch) bool {
 // Return releases the lock if any process of this node holds it. returned reports that
 // this call released it for this process; done, that this node no longer holds it.
 func (l *Lock) Return() (returned, done bool) {
-	err := l.lock.Return(l.node.ctx)
+	err := l.lock.Return(l.node.Context())
 	returned = err == nil && l.held
 	done = err == nil || errors.Is(err, pmxcfsio.ErrHeld)
 	l.held = l.held && !done

@@ -39,7 +39,7 @@ func (n *Node) ClusterMembers() (pmxcfsio.Members, error) {
 	if v.known && now-v.at < membersAge {
 		return v.members, nil
 	}
-	members, err := n.Files.Members(n.ctx)
+	members, err := n.Files.Members(n.Context())
 	n.seeMembers(v.at, members, err)
 	v.known, v.at, v.members = err == nil, now, members
 	return members, err
@@ -50,7 +50,7 @@ func (n *Node) Quorate() bool {
 	members, err := n.ClusterMembers()
 	quorate := members.Quorate()
 	if err != nil {
-		quorate, err = n.Files.Quorate(n.ctx)
+		quorate, err = n.Files.Quorate(n.Context())
 	}
 	if err != nil {
 		n.resets.Files(false) // the quorum is unknown
@@ -102,7 +102,7 @@ func (n *Node) logQuorum(has bool) {
 func (n *Node) Refresh() bool {
 	n.begin()
 	n.members.forget()
-	err := n.Files.Answers(n.ctx)
+	err := n.Files.Answers(n.Context())
 	n.resets.Files(err == nil)
 	if err != nil {
 		n.Logf(ha.LevelWarning, "cluster file system update failed - %v", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"pveha/cfgparse/hacfg"
@@ -31,6 +32,7 @@ type Node struct {
 
 	cfg   Config
 	close context.CancelFunc
+	limit atomic.Pointer[limit]
 
 	managerStatus Cached[*ha.ManagerStatus]
 	known         lastKnown
@@ -83,9 +85,6 @@ func New(cfg Config, d Daemon) (*Node, error) {
 	})
 	return n, nil
 }
-
-// Context ends when the environment is closed. Calls that may take long use it.
-func (n *Node) Context() context.Context { return n.ctx }
 
 // ReportReset logs why the watchdog has reset this node, if it did since the last call.
 // A daemon calls it once, before anything else.

@@ -28,7 +28,7 @@ func (n *Node) Services() (map[ha.SID]ha.ServiceConfig, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	guests, err := n.Files.Guests(n.ctx)
+	guests, err := n.Files.Guests(n.Context())
 	if err != nil {
 		return nil, "", err
 	}

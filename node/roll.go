@@ -28,9 +28,9 @@ func (e rollEnv) NewWord() string {
 
 func (e rollEnv) Write(name string, text []byte) error {
 	defer e.MayHang("the write of " + name)()
-	err := e.Files.Write(e.ctx, name, text)
-	if errors.Is(err, pmxcfsio.ErrAbsent) && e.Files.Mkdir(e.ctx, path.Dir(name)) == nil { // HA has never been used
-		err = e.Files.Write(e.ctx, name, text)
+	err := e.Files.Write(e.Context(), name, text)
+	if errors.Is(err, pmxcfsio.ErrAbsent) && e.Files.Mkdir(e.Context(), path.Dir(name)) == nil { // HA has never been used
+		err = e.Files.Write(e.Context(), name, text)
 	}
 	return err
 }

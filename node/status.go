@@ -19,7 +19,7 @@ const (
 
 // Read returns the content of a file, nil when there is none.
 func (n *Node) Read(name string) ([]byte, error) {
-	raw, err := n.Files.Read(n.ctx, name)
+	raw, err := n.Files.Read(n.Context(), name)
 	if errors.Is(err, pmxcfsio.ErrAbsent) {
 		return nil, nil
 	}

@@ -45,6 +45,9 @@ func (w *watchdog) Update() error {
 	return err
 }
 
+// Fed returns when the multiplexer last heard of this client.
+func (w *watchdog) Fed() ha.Epoch { return wholeSeconds(w.client.Sent()) }
+
 // Negotiate asks for the timeouts of the node, lengthened to what corosync.conf needs.
 func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 	if corosync, err := w.node.Corosync(); err == nil {

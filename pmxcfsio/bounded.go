@@ -19,7 +19,7 @@ type bounded struct {
 
 func newBounded(cfg Config) *bounded {
 	return &bounded{
-		Mount: cfg.Mount, scheduler: schedulerOf(cfg.Clock), slots: newSemaphore(cfg.MaxHanging),
+		Mount: cfg.Mount, scheduler: SchedulerOf(cfg.Clock), slots: newSemaphore(cfg.MaxHanging),
 		read: cfg.ReadTimeout, write: cfg.WriteTimeout,
 	}
 }

@@ -19,7 +19,8 @@ type Scheduler interface {
 	Await(ctx context.Context, ready <-chan struct{}) error
 }
 
-func schedulerOf(c clock.Clock) Scheduler {
+// SchedulerOf returns the scheduler that belongs to a clock.
+func SchedulerOf(c clock.Clock) Scheduler {
 	if s, ok := c.(Scheduler); ok {
 		return s
 	}

@@ -53,7 +53,7 @@ func newCFS(s *Scenario, opts Options) *cfs {
 		digest:       opts.Digest,
 		statusSize:   cmp.Or(opts.StatusSize, ha.MaxStatusSize),
 		facts:        s.facts,
-		dc:           datacenter{s.scheduling, s.shutdownPolicy, s.maxWorkers, s.fencing},
+		dc:           datacenter{s.scheduling, s.shutdownPolicy, s.maxWorkers, s.fencing, ""},
 		manager:      s.manager,
 		lrms:         map[string]*ha.LRMStatus{},
 		rules:        s.rules,

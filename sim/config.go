@@ -176,10 +176,11 @@ func editGroups(raw []byte, cmd Command) ([]byte, error) {
 
 // datacenter has the settings of datacenter.cfg that HA uses.
 type datacenter struct {
-	scheduling placement.Scheduling
-	policy     ha.ShutdownPolicy
-	maxWorkers int
-	fencing    hacfg.FencingMode
+	scheduling  placement.Scheduling
+	policy      ha.ShutdownPolicy
+	maxWorkers  int
+	fencing     hacfg.FencingMode
+	onIsolation string // of fence-options.cfg; "" if it was never set
 }
 
 // maxMaxWorkers is more than any node could use. It catches typing errors.
@@ -217,6 +218,8 @@ func (d *datacenter) set(key, value string) (err error) {
 		return choose(&d.policy, value, ha.PolicyConditional, ha.PolicyFreeze, ha.PolicyFailover, ha.PolicyMigrate)
 	case "fencing":
 		return chooseFencing(&d.fencing, value)
+	case "on-isolation":
+		return choose(&d.onIsolation, value, isolationReset, isolationStop)
 	case "max_workers":
 		if d.maxWorkers, err = parseWhole(value, 0); d.maxWorkers > maxMaxWorkers {
 			err = fmt.Errorf("value is %q, want at most %d", value, maxMaxWorkers)

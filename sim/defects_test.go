@@ -356,3 +356,4 @@ func (d sleepsAlways) SleepUntil(t ha.Epoch) (woken bool) {
 }
 
 func (fakeDog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
+func (fakeDog) Fed() ha.Epoch                  { return 0 }

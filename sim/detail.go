@@ -49,6 +49,7 @@ type Settings struct {
 	ShutdownPolicy ha.ShutdownPolicy    `json:"shutdownPolicy"`
 	MaxWorkers     int                  `json:"maxWorkers"` // 0: orders are executed within the round
 	Fencing        hacfg.FencingMode    `json:"fencing"`
+	OnIsolation    string               `json:"on_isolation,omitempty"`
 }
 
 // NodeDetail is one node.
@@ -120,7 +121,7 @@ func (c *Cluster) clusterDetail() ClusterDetail {
 		Quorate:     quorate,
 		ManagerLock: c.cfs.lockDetail(managerLock),
 		Queue:       strings.FieldsFunc(c.cfs.commands, func(r rune) bool { return r == '\n' }),
-		Settings:    Settings{c.cfs.dc.scheduling, c.cfs.dc.policy, c.cfs.dc.maxWorkers, c.cfs.dc.fencing},
+		Settings:    Settings{c.cfs.dc.scheduling, c.cfs.dc.policy, c.cfs.dc.maxWorkers, c.cfs.dc.fencing, c.cfs.dc.onIsolation},
 	}
 	if disarm := c.cfs.manager.Disarm; disarm != nil {
 		d.Disarm = DisarmDetail{disarm.Mode, disarm.State}

@@ -30,6 +30,7 @@ type node struct {
 	workers   []worker
 	board     board
 	booted    ha.Epoch
+	isolated  *ha.Isolation
 
 	crm        CRM // nil: not running
 	lrm        LRM
@@ -88,7 +89,7 @@ func (h *hardware) powerOff(n *node) {
 			n.lrmEnv.info("killed by poweroff")
 			n.lrm, n.lrmRestart = nil, false
 		}
-		n.watchdogs, n.workers = nil, nil
+		n.watchdogs, n.workers, n.isolated = nil, nil, nil
 		n.running, n.husks = map[ha.SID]bool{}, map[ha.SID]*husk{}
 	}
 	n.power, n.shutdown = false, ""

@@ -87,7 +87,7 @@ func (s *supervisor) startLRM(n *node) {
 		if a := (needyAgent{agent{n.lrmEnv}}); s.asPerl() {
 			n.lrm = s.perl.LRM(n.lrmEnv, a)
 		} else {
-			n.lrm = lrm.New(n.lrmEnv, a, lrm.Config{Boot: fmt.Sprintf("%08x", n.booted)})
+			n.lrm = lrm.New(n.lrmEnv, a, lrm.Config{Boot: fmt.Sprintf("%08x", n.booted), Isolation: isolator{n.lrmEnv}})
 		}
 	}
 }

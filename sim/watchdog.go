@@ -41,6 +41,9 @@ func (w *watchdog) Update() error {
 	return nil
 }
 
+// Fed returns the time of the last update.
+func (w *watchdog) Fed() ha.Epoch { return w.updated }
+
 // Negotiate returns the default timeouts. The rounds of the simulation are too long for
 // shorter ones.
 func (w *watchdog) Negotiate() (ha.Timeouts, bool) { return ha.DefaultTimeouts, true }

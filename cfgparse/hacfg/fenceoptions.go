@@ -19,6 +19,7 @@ type FenceOptions struct {
 	Promises  bool     // take the promise of a node's watchdog as proof
 	// StartAlone lets nodes go on without those that may have newer files, once these have had the time to die.
 	StartAlone bool
+	Isolation  ha.IsolationPolicy
 
 	DelayGiven bool // the file sets Delay; otherwise a slow corosync lengthens it
 }
@@ -27,7 +28,10 @@ type FenceOptions struct {
 // corosync: two tries of pmxcfs to reconnect, and the join. The timeout is longer than the 20
 // questions, a second apart, after which fence agents give up by themselves.
 func DefaultFenceOptions() FenceOptions {
-	return FenceOptions{Delay: 15, Timeout: 30, Retries: 2, PowerOn: true, BootDelay: 300, Promises: true}
+	return FenceOptions{
+		Delay: 15, Timeout: 30, Retries: 2, PowerOn: true, BootDelay: 300, Promises: true,
+		Isolation: ha.IsolationPolicy{StopTime: ha.DefaultStopTime},
+	}
 }
 
 var fenceOptionProperties = cfgparse.PropertyString{
@@ -38,6 +42,9 @@ var fenceOptionProperties = cfgparse.PropertyString{
 	flagProperty("power-on"),
 	flagProperty("promises"),
 	flagProperty("start-alone"),
+	{Name: "on-isolation", Type: cfgparse.String, Enum: []string{"reset", "stop"}},
+	{Name: "isolation-stop-time", Type: cfgparse.Integer, Minimum: bound(3), Maximum: bound(20)},
+	{Name: "isolation-reset-minutes", Type: cfgparse.Integer, Minimum: bound(0), Maximum: bound(1440)},
 }
 
 // FenceOptionsSchema returns the settings of fence-options.cfg.
@@ -68,6 +75,12 @@ func ParseFenceOptions(file string, raw []byte) (FenceOptions, []Problem) {
 			o.Promises = number == 1
 		case "start-alone":
 			o.StartAlone = number == 1
+		case "on-isolation":
+			o.Isolation.Stop = text == "stop"
+		case "isolation-stop-time":
+			o.Isolation.StopTime = ha.Epoch(number)
+		case "isolation-reset-minutes":
+			o.Isolation.ResetAfter = 60 * ha.Epoch(number)
 		}
 	}
 	return o, problems

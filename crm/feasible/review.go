@@ -42,6 +42,7 @@ type Review struct {
 	Problems []Problem
 	Jobs     []Job
 	Files    []SharedFile
+	Shared   map[string][]ha.SID // the guests that have a disk on each shared storage, once for each
 }
 
 // Examine reads the files on which the answers for some guests rest. homes has the node of each. What cannot be
@@ -54,6 +55,7 @@ func Examine(read func(name string) ([]byte, error), homes map[ha.SID]string) (r
 	if _, err := c.sdn(); err != nil {
 		r.Problems = append(r.Problems, Problem{File: sdnFile, Text: err.Error(), Foreign: true})
 	}
+	r.Shared = map[string][]ha.SID{}
 	plugins := map[string]*section{}
 	for _, sid := range slices.Sorted(maps.Keys(homes)) {
 		k := c.check(Question{SID: sid, From: homes[sid], To: homes[sid]})
@@ -66,6 +68,8 @@ func Examine(read func(name string) ([]byte, error), homes map[ha.SID]string) (r
 		for _, v := range k.volumes() {
 			if s := c.storage(v.storage); s != nil && s.shared() == Unknown {
 				plugins[s.id] = s
+			} else if s != nil && s.shared() == Yes && v.isDisk() {
+				r.Shared[s.id] = append(r.Shared[s.id], sid)
 			}
 		}
 		delete(c.configs, sid)

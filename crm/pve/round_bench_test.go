@@ -195,6 +195,7 @@ type noWatchdog struct{}
 
 func (noWatchdog) Update() error                  { return nil }
 func (noWatchdog) Negotiate() (ha.Timeouts, bool) { return ha.Timeouts{}, false }
+func (noWatchdog) Fed() ha.Epoch                  { return 0 }
 func (noWatchdog) Close() error                   { return nil }
 
 func TestOnlyGuestsThatMoveAreRead(t *testing.T) {

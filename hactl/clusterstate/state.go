@@ -20,17 +20,18 @@ import (
 
 // State has the content of all files that the status uses.
 type State struct {
-	Node     string
-	Now      time.Time
-	Quorate  bool
-	Manager  *ha.ManagerStatus
-	Services map[ha.SID]ha.ServiceConfig
-	Settings *hacfg.Datacenter        // nil if not needed
-	LRMs     map[string]*ha.LRMStatus // by node, for all nodes in the manager status
-	Ignored  []subcmd.IgnoredRule     // rules that are not applied
-	Doubt    string                   // why lost nodes may have quorum; "": they have none
-	Online   map[string]bool          // of the members
-	Alarms   doctor.Alarms
+	Node      string
+	Now       time.Time
+	Quorate   bool
+	Manager   *ha.ManagerStatus
+	Services  map[ha.SID]ha.ServiceConfig
+	Settings  *hacfg.Datacenter        // nil if not needed
+	LRMs      map[string]*ha.LRMStatus // by node, for all nodes in the manager status
+	Ignored   []subcmd.IgnoredRule     // rules that are not applied
+	Doubt     string                   // why lost nodes may have quorum; "": they have none
+	Online    map[string]bool          // of the members
+	Alarms    doctor.Alarms
+	Isolation *ha.Isolation // of this node; nil: it has not stopped its guests in place of a reset
 	// Damaged are the status files that cannot be parsed. An empty status stands in for each.
 	Damaged []*ha.StatusError
 }
@@ -89,6 +90,9 @@ func Read(ctx context.Context, q *subcmd.Query) (*State, error) {
 		}
 	}
 	readAlarms(ctx, q, s)
+	if q.Machine != nil {
+		s.Isolation = q.Machine(ctx).Isolation()
+	}
 	return s, nil
 }
 

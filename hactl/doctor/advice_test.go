@@ -66,6 +66,8 @@ func addsVotes(w *world) {
 
 // deeds are tried in this order.
 var deeds = []deed{
+	{"Repair the network", does(rejoins)},
+	{"set 'on-isolation: stop'", does(options("on-isolation: stop"))},
 	{"Bring it back", does(offline())},
 	{"Bring the offline nodes back", does(offline())},
 	{"add a node or a QDevice|needs three nodes", does(addsVotes)},

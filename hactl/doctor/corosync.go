@@ -15,7 +15,11 @@ func quorum(x *exam) {
 	case x.QuorumErr != nil:
 		x.say("cannot ask for quorum: %v", x.QuorumErr).on(x.Node)
 	case !x.Quorate:
-		x.say("this node has no quorum: it can change nothing, is reset if it runs HA guests, and its view of the others is out of date").on(x.Node)
+		fate := "is reset if it runs HA guests"
+		if x.fencing.Isolation.Stop {
+			fate = "stops its HA guests"
+		}
+		x.say("this node has no quorum: it can change nothing, %s, and its view of the others is out of date", fate).on(x.Node)
 	}
 }
 

@@ -137,6 +137,7 @@ type localFacts struct {
 	runFree       uint64
 	runSize       uint64 // 0: not known
 	refusals      map[ha.SID]string
+	isolation     *ha.Isolation
 	unanswered    []unanswered
 }
 
@@ -156,7 +157,7 @@ func (l *localFacts) ask(what string, err error) {
 }
 
 func (m *Machine) gather(c hacfg.Corosync) localFacts {
-	l := localFacts{units: map[string]Unit{}, switched: map[string]bool{}, driver: m.Driver()}
+	l := localFacts{units: map[string]Unit{}, switched: map[string]bool{}, driver: m.Driver(), isolation: m.Isolation()}
 	l.ask("which daemons run", m.units(&l))
 	// Without the package, no setting is newer than ours.
 	if out, err := m.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "pve-ha-manager"); err == nil {

@@ -19,7 +19,7 @@ var defaults = map[string]string{
 	"state": "started", "failback": "1", "auto-rebalance": "1", "max_restart": "1", "max_relocate": "1",
 	"restricted": "0", "nofailback": "0",
 	"fencing": "watchdog", "ha": "shutdown_policy=conditional", "crs": "ha=basic", "max_workers": "4",
-	"promises": "1", "power-on": "1", "start-alone": "0",
+	"promises": "1", "power-on": "1", "start-alone": "0", "on-isolation": "reset",
 }
 
 // looseLine matches "KEY VALUE" as people write it: with ':' or '=', in quotes, with a comment.
@@ -180,7 +180,7 @@ func noEffect(x *exam) {
 	}
 	options, usual := x.fencing.FenceOptions, hacfg.DefaultFenceOptions()
 	options.Promises, options.StartAlone, options.DelayGiven = usual.Promises, usual.StartAlone, usual.DelayGiven
-	if options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
+	if options.Isolation = usual.Isolation; options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
 		x.at(pmxcfsio.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
 			do("Set 'fencing: hardware' or 'fencing: both' in datacenter.cfg, or remove them")
 	}

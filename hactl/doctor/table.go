@@ -70,6 +70,10 @@ var Checks = []Check{
 	{"unreadable", Critical, Doctor, 0, unreadable, "a file or list of pmxcfs cannot be read", "See 'journalctl -u pve-cluster'"},
 	{NoQuorum, Critical, shared, 0, quorum, "this node has no quorum", "See 'pvecm status', and ask a node that has quorum"},
 	{
+		"isolated", Critical, Doctor, 0, isolated, "this node has stopped its guests in place of a reset, and is not back in the cluster",
+		"Repair the network of the cluster; see 'pvecm status'. The node then comes back by itself",
+	},
+	{
 		RunsTwice, Critical, shared, Quorum, misplacedGuests(true), "two online nodes run the same guest",
 		"The LRM stops the copy that lacks the configuration; if it does not, end that process yourself now. Then check the disks of the guest",
 	},
@@ -122,6 +126,18 @@ var Checks = []Check{
 	},
 	{"even-votes", Note, Doctor, 0, evenVotes, "the votes can split into equal halves", "A QDevice decides such a tie"},
 	{"one-link", Warning, Doctor, Resources, oneLink, "corosync has one link", "Add a ring1_addr on another switch for each node"},
+	{
+		"isolation-reset", Note, Doctor, 0, resetsOnIsolation, "the failure of that link would reset every node",
+		"To stop only the HA resources, set 'on-isolation: stop' in fence-options.cfg",
+	},
+	{
+		"isolation-ignored", Warning, Doctor, Quorum | Resources, isolationIgnored, "an LRM does not know `on-isolation: stop`",
+		"Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+	},
+	{
+		"isolation-limit", Note, Doctor, 0, isolationLimits, "guests on shared storage, or a fence device, may cost the node in spite of that setting",
+		"Give the storage and corosync different switches",
+	},
 	{LinkDown, Warning, shared, 0, linksDown, "a link to an online node is down", "Repair it before the next one fails; see 'corosync-cfgtool -s'"},
 
 	{

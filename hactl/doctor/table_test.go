@@ -132,12 +132,27 @@ func sharedImage(w *world) {
 
 func restoreImage(w *world) { w.write("/mnt/nas/template/iso/setup.iso", "") }
 
+func rejoins(w *world) { require.NoError(w.t, os.RemoveAll(w.root+ha.IsolationFile)) }
+
+// listsGuests gives all nodes an LRM that does so.
+func listsGuests(w *world) {
+	for _, lrm := range w.lrms {
+		lrm.Guests = map[ha.SID]ha.Presence{}
+	}
+}
+
 // harmless is a problem of a loss that is no finding.
 var harmless = problem(whatif.Outside, "vm:900", "not under HA")
 
 var stories = []story{
 	{"unreadable", func(w *world) { w.fails[pmxcfsio.RulesFile] = syscall.EIO }, func(w *world) { clear(w.fails) }},
 	{"quorum", func(w *world) { w.quorate = false }, func(w *world) { w.quorate = true }},
+	{"isolated", func(w *world) {
+		w.write(ha.IsolationFile, fmt.Sprintf(`{"since":%d,"stopped":["vm:101"],"reset_at":%d}`, now-40, now+560))
+	}, rejoins},
+	{"isolation-reset", both(oneRing, listsGuests), options("on-isolation: stop")},
+	{"isolation-ignored", both(listsGuests, options("on-isolation: stop"), func(w *world) { w.lrms["node2"].Guests = nil }), listsGuests},
+	{"isolation-limit", both(listsGuests, options("on-isolation: stop"), file("storage.cfg", "rbd: ceph\n\tcontent images\n"), guestFile("scsi0: ceph:vm-101-disk-0")), options("")},
 	{"runs-twice", both(lists("node2", ha.RoleOwn), lists("node3", ha.RoleStray)), lists("node3", ha.RoleIncoming)},
 	{"stray-guest", lists("node3", ha.RoleStray), lists("node3", ha.RoleMoving)},
 	{"node-awaited", bootedAlone, offline()},

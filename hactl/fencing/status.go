@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -28,9 +30,11 @@ type Report struct {
 // Node is one node of a [Report].
 type Node struct {
 	fence.Estimate
-	Promise  ha.Epoch         `json:"promise"`            // seconds; 0: none
-	Timeouts string           `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
-	Devices  []string         `json:"devices"`            // by priority
+	Promise  ha.Epoch `json:"promise"`            // seconds; 0: none
+	Timeouts string   `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
+	// Survives is the longest outage, in seconds, that stops no guest with `on-isolation: stop`.
+	Survives *ha.Epoch        `json:"outage_survived,omitempty"`
+	Devices  []string         `json:"devices"` // by priority
 	Unusable []unusableDevice `json:"unusable_devices,omitempty"`
 	Step     string           `json:"step,omitempty"`
 	Last     *ha.FenceRecord  `json:"last,omitempty"`
@@ -55,7 +59,7 @@ func fenceStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
 		return err
 	}
-	r := Report{Mode: c.Mode, Notes: append(fenceNotes(s, c), timeoutNotes(s, c)...)}
+	r := Report{Mode: c.Mode, Notes: slices.Concat(fenceNotes(s, c), timeoutNotes(s, c), isolationNotes(s, c))}
 	r.DamagedFiles = s.DamagedFiles()
 	review := ReviewDevices(ctx, q, &c)
 	for _, node := range s.WithWaiting(nodes) {
@@ -78,6 +82,10 @@ func OfNode(s *clusterstate.State, c fence.Config, node string) Node {
 	}
 	if t := lrm.Promised(); t != (ha.Timeouts{}) {
 		n.Promise, n.Timeouts = t.Promise(), t.String()
+	}
+	if c.Isolation.Stop && doctor.StopsOnIsolation(lrm) {
+		survived, _ := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
+		n.Survives = &survived
 	}
 	for _, level := range c.Levels(node) {
 		var parts []string
@@ -136,6 +144,26 @@ func timeoutNotes(s *clusterstate.State, c fence.Config) (notes []string) {
 		return t.Client == least && t.Grace < ha.DefaultGrace
 	}) {
 		notes = append(notes, fmt.Sprintf("watchdog-mux waits at least %d s for a silent daemon: by corosync.conf, writes can hang for %.0f s", least, hang.Seconds()))
+	}
+	return notes
+}
+
+// isolationNotes says what `on-isolation: stop` does on the nodes.
+func isolationNotes(s *clusterstate.State, c fence.Config) (notes []string) {
+	if !c.Isolation.Stop {
+		return nil
+	}
+	nodes := map[string][]string{}
+	for _, node := range s.Nodes() {
+		text := "the LRM does not know it, so the node is reset"
+		if lrm := s.LRMs[node]; doctor.StopsOnIsolation(lrm) {
+			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
+			text = fmt.Sprintf("the resources survive an outage of %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
+		}
+		nodes[text] = append(nodes[text], node)
+	}
+	for _, text := range slices.Sorted(maps.Keys(nodes)) {
+		notes = append(notes, fmt.Sprintf("'on-isolation: stop' on %s: %s", whatif.SomeOf(nodes[text]), text))
 	}
 	return notes
 }

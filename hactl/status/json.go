@@ -31,6 +31,7 @@ type Report struct {
 	DamagedFiles    []clusterstate.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
 	Cluster         *ClusterReport             `json:"cluster,omitempty" doc:"There from 'cluster shutdown' until the guests run again."`
 	Wait            *WaitReport                `json:"wait,omitempty" doc:"There while nodes start no guest, because offline nodes may have gone on alone and have newer files."`
+	Isolation       *ha.Isolation              `json:"isolation,omitempty" doc:"Present if this node has stopped its guests in place of a reset, and is not back in the cluster."`
 	Misplaced       []doctor.Misplaced         `json:"misplaced,omitempty" doc:"Guests that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
@@ -146,7 +147,7 @@ func newReport(s *clusterstate.State, resources *hacfg.Resources) *Report {
 	r := &Report{
 		Version: Version, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.Ignored,
 		Fencing:      fencingReport(s),
-		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced,
+		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation,
 	}
 	if a := s.Alarms; a.Waiting != nil {
 		r.Wait = &WaitReport{Nodes: a.Waiting, Awaited: a.Answer.Awaits, Timed: a.Answer.Timed}

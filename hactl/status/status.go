@@ -162,6 +162,9 @@ func lrmText(s *clusterstate.State, node string) string {
 
 // alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or down.
 func alarmLines(s *clusterstate.State) (lines []statusLine) {
+	if s.Isolation != nil {
+		lines = append(lines, statusLine{"isolated", s.Node + " (" + doctor.IsolationText(s.Isolation, s.Now) + ")"})
+	}
 	for _, text := range s.WithWait() {
 		lines = append(lines, statusLine{"waiting", whatif.SomeOf(s.Alarms.Waiting) + " (" + text + ")"})
 	}

@@ -12,6 +12,7 @@ const (
 	SubjectHealth    Subject = "health"
 	SubjectRetry     Subject = "retry"
 	SubjectCluster   Subject = "cluster" // its shutdown and start
+	SubjectIsolation Subject = "isolation"
 )
 
 // Remark is something that a daemon did or left undone for the sake of a guest, and why.

@@ -53,6 +53,8 @@ type Config struct {
 	// that cannot be updated stays open, and the node will be reset. Otherwise it is
 	// replaced by a new one. Nil: never.
 	InUse func() bool
+	// Fed is called when the watchdog was opened, updated or closed, or has got other timeouts. Nil: nothing.
+	Fed func()
 	// Complain logs what is wrong with the watchdog.
 	Complain func(format string, args ...any)
 }
@@ -83,11 +85,22 @@ func New(env Env, cfg Config) *Lease {
 			*f = never
 		}
 	}
+	if cfg.Fed == nil {
+		cfg.Fed = func() {}
+	}
 	return &Lease{env: env, cfg: cfg, refreshed: -ha.DefaultGrace, timeouts: ha.DefaultTimeouts}
 }
 
 // Armed reports whether a watchdog is open.
 func (l *Lease) Armed() bool { return l.watchdog != nil }
+
+// Fed returns when the watchdog was last updated, and after how many seconds from then it runs out.
+func (l *Lease) Fed() (at, timeout ha.Epoch, armed bool) {
+	if l.watchdog == nil {
+		return 0, 0, false
+	}
+	return l.watchdog.Fed(), l.timeouts.Client, true
+}
 
 // Lapsed reports whether the last refresh within a round has failed.
 func (l *Lease) Lapsed() bool { return l.lapsed }
@@ -143,6 +156,7 @@ func (l *Lease) negotiate() {
 	if t, l.negotiated = l.watchdog.Negotiate(); l.negotiated {
 		t.Grace = min(t.Grace, cmp.Or(l.cfg.Patience, t.Grace))
 		l.timeouts = t
+		l.cfg.Fed()
 	}
 }
 
@@ -242,7 +256,7 @@ func (l *Lease) update() error {
 		return l.updateErr
 	}
 	l.updated, l.updateErr = now, l.watchdog.Update()
-	if l.updateErr != nil {
+	if l.cfg.Fed(); l.updateErr != nil {
 		l.cfg.Complain("watchdog update failed - %v", l.updateErr)
 	}
 	return l.updateErr
@@ -274,6 +288,7 @@ func (l *Lease) Arm() error {
 	watchdog, err := l.env.OpenWatchdog()
 	if err == nil {
 		l.watchdog, l.updated, l.updateErr = watchdog, l.env.Monotonic(), nil
+		l.cfg.Fed()
 	}
 	return err
 }
@@ -285,6 +300,7 @@ func (l *Lease) UpdateWithoutLock() error {
 	if l.watchdog == nil {
 		return l.Arm()
 	}
+	defer l.cfg.Fed()
 	return l.watchdog.Update()
 }
 
@@ -297,5 +313,6 @@ func (l *Lease) Disarm() error {
 	watchdog := l.watchdog
 	l.watchdog, l.updateErr, l.kept = nil, nil, false
 	l.timeouts, l.negotiated, l.answerBy = ha.DefaultTimeouts, false, 0
+	l.cfg.Fed()
 	return watchdog.Close()
 }

@@ -101,6 +101,7 @@ func (d watchdog) Update() error {
 }
 
 func (d watchdog) Negotiate() (ha.Timeouts, bool) { return d.w.timeouts, d.w.timeouts.Client != 0 }
+func (watchdog) Fed() ha.Epoch                    { return 0 }
 
 func (d watchdog) Close() error {
 	d.w.armed = false

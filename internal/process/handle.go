@@ -40,6 +40,29 @@ func (h *Handle) Wait() error {
 	return errors.Join(err, failed)
 }
 
+// Ended reports whether all threads of the process are known to have ended.
+func (h *Handle) Ended() (ended bool) {
+	return h.control(func(fd int) (err error) {
+		ended, err = readable(fd)
+		return err
+	}) == nil && ended
+}
+
+// Signal sends a signal to the process.
+func (h *Handle) Signal(signal unix.Signal) error {
+	return h.control(func(fd int) error { return unix.PidfdSendSignal(fd, signal, nil, 0) })
+}
+
+func (h *Handle) control(do func(fd int) error) error {
+	raw, err := h.file.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var failed error
+	err = raw.Control(func(fd uintptr) { failed = do(int(fd)) })
+	return errors.Join(err, failed)
+}
+
 func readable(fd int) (bool, error) {
 	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 	for {

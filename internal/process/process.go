@@ -5,6 +5,7 @@ package process
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,19 +24,21 @@ type Table struct {
 // State is the state of a process in the process table. The zero value means that the
 // process is gone.
 type State struct {
-	Alive bool   // neither gone nor a zombie
-	Start uint64 // start time in clock ticks since boot; together with the ID it identifies a process
+	Alive  bool   // neither gone nor a zombie
+	Start  uint64 // start time in clock ticks since boot; together with the ID it identifies a process
+	Parent int
 }
 
 // fields of proc_pid_stat(5), counted after the name.
 const (
-	fieldState = 0
-	fieldStart = 19
+	fieldState  = 0
+	fieldParent = 1
+	fieldStart  = 19
 )
 
 // State looks a process up.
 func (t Table) State(pid int) (State, error) {
-	data, err := t.read(pid, "stat")
+	data, err := t.Read(pid, "stat")
 	if err != nil || len(data) == 0 {
 		return State{}, err
 	}
@@ -48,28 +51,55 @@ func (t Table) State(pid int) (State, error) {
 	if err != nil {
 		return State{}, fmt.Errorf("%s: %w", t.file(pid, "stat"), err)
 	}
-	return State{Alive: fields[fieldState] != "Z" && fields[fieldState] != "X", Start: start}, nil
+	parent, _ := strconv.Atoi(fields[fieldParent]) // else 0, which is no process
+	return State{Alive: fields[fieldState] != "Z" && fields[fieldState] != "X", Start: start, Parent: parent}, nil
 }
 
 // Arguments returns the command line of a process, none when it has ended.
 func (t Table) Arguments(pid int) ([]string, error) {
-	data, err := t.read(pid, "cmdline")
+	data, err := t.Read(pid, "cmdline")
 	if err != nil || len(data) == 0 {
 		return nil, err
 	}
 	return strings.Split(strings.TrimSuffix(string(data), "\x00"), "\x00"), nil
 }
 
-func (t Table) file(pid int, name string) string {
-	root := t.Root
-	if root == "" {
-		root = "/proc"
+// List returns the IDs of all processes.
+func (t Table) List() ([]int, error) {
+	entries, err := os.ReadDir(t.root())
+	var pids []int
+	for _, e := range entries {
+		if pid, err := strconv.Atoi(e.Name()); err == nil {
+			pids = append(pids, pid)
+		}
 	}
-	return filepath.Join(root, strconv.Itoa(pid), name)
+	return pids, err
 }
 
-// read reads a file of a process. If the process is gone, the result is empty.
-func (t Table) read(pid int, name string) ([]byte, error) {
+// Link returns the target of a link of a process, or "".
+func (t Table) Link(pid int, name string) string {
+	target, _ := os.Readlink(t.file(pid, name)) // the process may be gone
+	return target
+}
+
+// OpenFiles returns the paths of the files that a process has open. It touches none of them.
+func (t Table) OpenFiles(pid int) []string {
+	entries, _ := os.ReadDir(t.file(pid, "fd")) // the process may be gone
+	var paths []string
+	for _, e := range entries {
+		paths = append(paths, t.Link(pid, "fd/"+e.Name()))
+	}
+	return paths
+}
+
+func (t Table) root() string { return cmp.Or(t.Root, "/proc") }
+
+func (t Table) file(pid int, name string) string {
+	return filepath.Join(t.root(), strconv.Itoa(pid), name)
+}
+
+// Read reads a file of a process. If the process is gone, the result is empty.
+func (t Table) Read(pid int, name string) ([]byte, error) {
 	data, err := os.ReadFile(t.file(pid, name))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
 		return nil, nil

@@ -46,7 +46,7 @@ func (c *Census) Life(sid ha.SID) (string, error) {
 // A task that comes in that moment waits (pve-common, lock_file_full).
 func (c *Census) Task(sid ha.SID) (string, error) {
 	for _, f := range []struct{ name, task string }{
-		{filepath.Join(c.paths.Lock, "pve-manager", "pve-migrate-"+sid.Name()), "it is replicated or migrated"},
+		{c.paths.migrationLock(sid), "it is replicated or migrated"},
 		{c.paths.configLock(sid), "a task works on it"},
 	} {
 		if held, err := locked(f.name); err != nil {
@@ -56,6 +56,11 @@ func (c *Census) Task(sid ha.SID) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+// migrationLock returns the file that is locked while a guest is replicated or migrated.
+func (p Paths) migrationLock(sid ha.SID) string {
+	return filepath.Join(p.Lock, "pve-manager", "pve-migrate-"+sid.Name())
 }
 
 // Life returns what [Census.Life] and [Census.Task] say now.

@@ -136,7 +136,7 @@ func (a *Agent) containerEnding(sid ha.SID) (ending, error) {
 	if a.cfg.Units != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), systemdWait)
 		defer cancel()
-		busy, err := a.cfg.Units(ctx, "pve-container@"+sid.Name()+".service", "pve-container-debug@"+sid.Name()+".service")
+		busy, err := a.cfg.Units(ctx, containerUnits(sid)...)
 		if err != nil {
 			a.log(ha.LevelWarning, sid, "is service %s just being restarted? %v", sid, err)
 		}
@@ -151,6 +151,11 @@ func (a *Agent) containerEnding(sid ha.SID) (ending, error) {
 	var e ending
 	err = e.add(filepath.Join(a.cfg.Paths.Containers, sid.Name(), "reboot"), "its reboot")
 	return e, err
+}
+
+// containerUnits returns the units of systemd that may run a container.
+func containerUnits(sid ha.SID) []string {
+	return []string{"pve-container@" + sid.Name() + ".service", "pve-container-debug@" + sid.Name() + ".service"}
 }
 
 // add takes a file for a sign of what still happens, if it exists.

@@ -59,6 +59,7 @@ type bed struct {
 	*api
 	t         *testing.T
 	disk      *os.File
+	drive     string // how QEMU reaches it
 	sourceRun string // the source's /run
 
 	mu      sync.Mutex
@@ -76,6 +77,7 @@ func newBed(t *testing.T) *bed {
 	var err error
 	b.disk, err = os.Open(put(t, string(image), dir, "disk"))
 	require.NoError(t, err)
+	b.drive = "cache=unsafe,file=" + b.disk.Name()
 	tasks, err := net.Listen("unix", filepath.Join(dir, "tasks"))
 	require.NoError(t, err)
 	var serving sync.WaitGroup
@@ -188,7 +190,7 @@ func (b *bed) start(run string, more ...string) (*qemu, error) {
 		"--map-root-user", "--mount", "sh", "-c", `mount -n --bind "$0" /run && exec "$@"`, run,
 		"qemu-system-x86_64", "-accel", "tcg", "-m", "128", "-nodefaults", "-no-user-config", "-display", "none", "-no-shutdown",
 		"-chardev", "socket,id=qmp,server=on,wait=off,path=/run/qemu-server/100.qmp", "-mon", "chardev=qmp,mode=control",
-		"-pidfile", "/run/qemu-server/100.pid", "-drive", "if=virtio,format=raw,cache=unsafe,file=" + b.disk.Name(),
+		"-pidfile", "/run/qemu-server/100.pid", "-drive", "if=virtio,format=raw," + b.drive,
 	}, more...)...)}
 	var said bytes.Buffer
 	q.cmd.Stderr, q.cmd.SysProcAttr = &said, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -46,7 +46,8 @@ func (q qmp) status() (string, error) {
 	return result.Status, nil
 }
 
-func (q qmp) ask(command string) (json.RawMessage, error) {
+// ask returns the result of a command. If that has succeeded, it sends the next ones, whose answers do not count.
+func (q qmp) ask(command string, next ...string) (json.RawMessage, error) {
 	conn, err := q.dial()
 	if err != nil {
 		return nil, fmt.Errorf("unable to connect to VM %s qmp socket - %w", q.vmid, err)
@@ -56,7 +57,11 @@ func (q qmp) ask(command string) (json.RawMessage, error) {
 	if _, err := q.command(conn, in, "qmp_capabilities"); err != nil {
 		return nil, err
 	}
-	return q.command(conn, in, command)
+	result, err := q.command(conn, in, command)
+	for i := 0; err == nil && i < len(next); i++ {
+		_, _ = q.command(conn, in, next[i]) // QEMU may end before it has answered
+	}
+	return result, err
 }
 
 // dial connects. While another client is connected, the queue may be full. Unix sockets

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -51,6 +52,7 @@ type watched struct {
 	armed   bool            // it runs, and its end counts
 	arming  bool            // of an armed container: its control group is not watched yet
 	absent  bool            // it did not run at the last check
+	killed  bool            // see Killed
 	vm      *process.Handle // of an armed VM
 	trouble string          // the last logged reason why it cannot be watched
 	run     runState        // see RunState
@@ -259,7 +261,7 @@ func (w *Watcher) arm(sid ha.SID, vm *process.Handle) bool {
 	if g == nil || g.armed {
 		return false
 	}
-	g.armed, g.arming, g.absent, g.vm = true, vm == nil, false, vm
+	g.armed, g.arming, g.absent, g.killed, g.vm = true, vm == nil, false, false, vm
 	if vm != nil {
 		w.loops.Go(func() {
 			if vm.Wait() == nil {
@@ -279,7 +281,9 @@ func (w *Watcher) end(sid ha.SID, vm *process.Handle) {
 		return
 	}
 	if vm != nil {
-		_ = vm.Close() // nothing was written to it
+		_ = vm.Close()                                          // nothing was written to it
+		_, err := os.Stat(w.agent.cfg.Paths.vmFile(sid, "pid")) // `qm cleanup` takes a second to load
+		g.killed = err == nil
 	}
 	g.armed, g.absent, g.vm, g.run = false, true, nil, runState{}
 	w.ended[sid] = true

@@ -39,10 +39,11 @@ type Config struct {
 
 // Services is what the daemon has for its kind of services.
 type Services struct {
-	Agent  action.Agent
-	Start  func() // is called before the first round
-	Reload func() // nil: nothing
-	Close  func()
+	Agent    action.Agent
+	Silencer pve.Silencer // nil: a node that is cut off is always reset
+	Start    func()       // is called before the first round
+	Reload   func()       // nil: nothing
+	Close    func()
 }
 
 // LRM returns the program.
@@ -75,7 +76,11 @@ func (c Config) open(cfg node.Config) (launch.Parts, error) {
 		Environment: env,
 		Start: func() launch.Rounds {
 			services.Start()
-			return lrm.New(env, services.Agent, lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: cfg.Boot})
+			own := lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: cfg.Boot}
+			if services.Silencer != nil {
+				own.Isolation = pve.Isolation{LRM: env, Silencer: services.Silencer, File: ha.IsolationFile}
+			}
+			return lrm.New(env, services.Agent, own)
 		},
 		Reload: services.Reload,
 		Close: func() { // workers go on

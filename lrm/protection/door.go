@@ -22,6 +22,9 @@ type door struct {
 	// managed has the services that a status has had since the watchdog was last closed. One that is gone
 	// from the status of this node may still be in that of the others.
 	managed map[ha.SID]bool
+	leaving []ha.SID // those of them that were gone when the roll was called for them
+	// quiet has the guests that were ended with all that works on them, and write no more, sorted.
+	quiet []ha.SID
 	// answers has the guards that the master may have: those written last, and since then in vain.
 	answers []string
 	asked   bool // the roll was called after a status that allows it was read
@@ -38,11 +41,12 @@ func (d *door) note(status *ha.ManagerStatus) {
 	for sid := range status.ServiceStatus {
 		d.managed[sid] = true
 	}
+	d.leaving = slices.DeleteFunc(d.leaving, func(sid ha.SID) bool { return status.ServiceStatus[sid] != nil })
 }
 
 // opens reports whether the watchdog may be closed now: no managed guest has a process here, or other nodes
 // are known to have the status that allows it. A guest counts as
-// having a process while a worker starts it, and as having none if stopped says so.
+// having a process while a worker starts it, and as having none if stopped says so or it is quiet.
 func (d *door) opens() bool {
 	status := d.round.Manager
 	if d.round.Unread {
@@ -64,6 +68,10 @@ func (d *door) opens() bool {
 			guests = append(guests, sid)
 		}
 	}
+	guests = slices.DeleteFunc(guests, func(sid ha.SID) bool {
+		_, quiet := slices.BinarySearch(d.quiet, sid)
+		return quiet
+	})
 	guests = append(guests, d.expected(status)...)
 	why := d.refusal(status, guests)
 	switch now := d.env.Monotonic(); {

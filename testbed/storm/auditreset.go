@@ -32,6 +32,7 @@ type vitals struct {
 	doubt   doubt
 	need    need
 	loss    loss
+	stop    stop
 }
 
 // lookForTrouble records the periods in which a node cannot refresh its lock or

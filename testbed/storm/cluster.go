@@ -123,7 +123,7 @@ func newCluster(h *History) (*Cluster, error) {
 		dice := c.dice("clock", i)
 		n := &node{c: c, id: i + 1, name: name, emu: c.emu.Node(name)}
 		n.clocks = clocks{loop: c.loop, rate: 1 + (2*dice.Float64()-1)*maxRateError}
-		n.units.n, n.cluster.n, n.devices.n, n.vitals.n = n, n, n, n
+		n.units.n, n.cluster.n, n.devices.n, n.vitals.n, n.disks.n = n, n, n, n, n
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}
 		n.stacks, n.units.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
 		n.units.installed, n.places = maps.Clone(n.stacks), map[string]string{}

@@ -30,6 +30,8 @@ type daemon struct {
 	stopping bool          // SIGTERM was sent at some time
 	state    func() string
 
+	read *ha.ManagerStatus // by an LRM of ours, last
+
 	recording bool
 	witness   *witness.Witness  // of an LRM of ours
 	status    *ha.ManagerStatus // that it was told last
@@ -175,6 +177,15 @@ func (e lrmEnv) OpenWatchdog() (ha.Watchdog, error) {
 	return e.Watchdog(client), err
 }
 
+// ReadManagerStatus implements [lrm.StatusStore].
+func (e lrmEnv) ReadManagerStatus() (*ha.ManagerStatus, error) {
+	status, err := e.LRM.ReadManagerStatus()
+	if err == nil {
+		e.read = status
+	}
+	return status, err
+}
+
 // NodeShutdown implements [lrm.ShutdownPending].
 func (e lrmEnv) NodeShutdown() (down, back bool, err error) {
 	e.point()
@@ -187,7 +198,7 @@ func (d *daemon) nativeLRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted(), Record: d.beginRecord(), Boot: cfg.Boot})
+	l := lrm.New(lrmEnv{env, d}, nil, lrm.Config{Adopted: d.node.orders.adopted(), Record: d.beginRecord(), Boot: cfg.Boot, Isolation: d.isolation(env)})
 	d.state = func() string { return string(l.State()) }
 	return l
 }

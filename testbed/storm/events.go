@@ -61,20 +61,21 @@ var verbs = map[string]verb{
 	// The words are a device and its fault, see devices.go.
 	"device": {"NODE WORD WORD", func(_ *Cluster, a args) { a.node.devices.faults[a.words[0]] = a.words[1] }},
 	// The word is one of watchdogProfiles. It applies from the next boot on.
-	"watchdog":     {"NODE WORD", func(_ *Cluster, a args) { a.node.watchdog = watchdogProfiles[a.words[0]] }},
-	"kill-workers": {"NODE", func(_ *Cluster, a args) { a.node.killWorkers() }},
-	"reboot":       {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(reboot) }},
-	"shutdown":     {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(shutdown) }},
-	"command":      {"...", func(c *Cluster, a args) { c.person(a.words, queueCommand) }},
-	"set":          {"...", func(c *Cluster, a args) { c.person(a.words, setState) }},
-	"write":        {"...", func(c *Cluster, a args) { c.person(a.words, writeFile) }},
-	"stop":         {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemon(a.daemon, a.d) }},
-	"switch":       {"NODE native|perl", func(_ *Cluster, a args) { a.node.units.switchStack(Stack(a.words[0])) }},
-	"stops-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
-	"writes-fail":  {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
+	"watchdog":      {"NODE WORD", func(_ *Cluster, a args) { a.node.watchdog = watchdogProfiles[a.words[0]] }},
+	"kill-workers":  {"NODE", func(_ *Cluster, a args) { a.node.killWorkers() }},
+	"reboot":        {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(reboot) }},
+	"shutdown":      {"NODE", func(_ *Cluster, a args) { a.node.units.goDown(shutdown) }},
+	"command":       {"...", func(c *Cluster, a args) { c.person(a.words, queueCommand) }},
+	"set":           {"...", func(c *Cluster, a args) { c.person(a.words, setState) }},
+	"write":         {"...", func(c *Cluster, a args) { c.person(a.words, writeFile) }},
+	"stop":          {"DAEMON SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemon(a.daemon, a.d) }},
+	"switch":        {"NODE native|perl", func(_ *Cluster, a args) { a.node.units.switchStack(Stack(a.words[0])) }},
+	"stops-fail":    {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
+	"storage-hangs": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disks.hang(a.d) }},
+	"writes-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
 	"guest-crash": {"GUEST", func(c *Cluster, a args) {
 		for _, n := range c.nodes {
-			n.end(a.sid, "crashes")
+			n.kill(a.sid, "crashes")
 		}
 	}},
 	"pause": {"GUEST", func(c *Cluster, a args) {
@@ -96,7 +97,7 @@ var verbs = map[string]verb{
 	"starts-fail": {"GUEST SECONDS", func(c *Cluster, a args) {
 		c.startsFail[a.sid] = c.loop.Now() + a.d
 		for _, n := range c.nodes {
-			n.end(a.sid, "crashes")
+			n.kill(a.sid, "crashes")
 		}
 	}},
 	"cluster-shutdown": {"SECONDS by-command|at-boot", func(c *Cluster, a args) { c.shutDown(a.d, a.words[0]) }},

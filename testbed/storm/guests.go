@@ -46,6 +46,7 @@ func (n *node) runAs(m *machine) {
 	}
 	m.node, m.since, n.guests[sid] = n, n.c.loop.Now(), m
 	n.note("guest", "%s runs", sid)
+	delete(n.disks.killed, sid)
 	n.c.paused[sid] = m.paused
 	for _, other := range n.c.nodes {
 		if h := other.husks[sid]; h != nil {
@@ -100,7 +101,7 @@ func (w watcher) RunState(sid ha.SID) string { return w.node.runState(sid) }
 
 // Kill implements [lrmpve.Guests].
 func (w watcher) Kill(sid ha.SID) error {
-	w.node.end(sid, "is killed")
+	w.node.kill(sid, "is killed")
 	return nil
 }
 
@@ -188,6 +189,7 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 		return err
 	}
 	a.take(startTime)
+	a.node.disks.await(a.process)
 	if c := a.node.c; c.loop.Now() < c.startsFail[sid] {
 		c.mayFail[sid] = false
 	} else if a.node.imageLocked(sid) {
@@ -216,6 +218,7 @@ func (a agent) stop(sid ha.SID, timeout string) error {
 		d = min(d, time.Duration(limit+1)*time.Second)
 	}
 	a.Pause(d)
+	a.node.disks.await(a.process)
 	if a.node.c.loop.Now() < a.node.stopsFailUntil { // as with a process that hangs in its storage
 		a.node.c.mayFail[sid] = false
 		return nil

@@ -24,6 +24,7 @@ type held struct {
 	fresh time.Duration // last refresh
 	by    *process      // that made it
 	died  time.Duration // when the node went off while it had the watchdog of that process; 0: it did not
+	quiet bool          // its guests were stopped in place of that
 }
 
 // taken is called when a process has created a folder.
@@ -66,7 +67,7 @@ func (l *locks) noteRival(p *process, path string) {
 // doomed reports whether the holder of a lock still has its watchdog open.
 func (h *held) doomed() bool {
 	m := h.owner.mux
-	return m != nil && m.watches(h.by)
+	return m != nil && m.watches(h.by) && !h.quiet
 }
 
 // dies is called just before a node goes off.
@@ -75,6 +76,13 @@ func (l *locks) dies(n *node) {
 		if h.owner == n && h.doomed() {
 			h.died = l.c.loop.Now()
 		}
+	}
+}
+
+// silenced is called when all guests of a node have been stopped in place of a reset. To the others that is its death.
+func (l *locks) silenced(n *node) {
+	if h := l.held[n.lockOf(nameLRM)]; h != nil && h.owner == n && h.doomed() {
+		h.died, h.quiet = l.c.loop.Now(), true
 	}
 }
 

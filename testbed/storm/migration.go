@@ -63,7 +63,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 	n.c.notePart(sid, a.name == namePerson, n, to)
 	n.tasks[sid] = true
 	n.start("task", func(p *process) {
-		p.peer = to
+		p.peer, p.moves = to, sid
 		m := &migration{agent: agent{p}, sid: sid, to: to, boots: to.boots, ownNetwork: p.rand.IntN(2) == 0}
 		moved = m.run(online)
 		delete(n.tasks, sid)
@@ -134,6 +134,7 @@ func (m *migration) transfer(online bool) bool {
 	m.to.husks[m.sid] = m.receiver
 	m.step("its target waits")
 	m.take(copyTime)
+	m.node.disks.await(m.process)
 	if m.fails() || !m.connected() || m.to.husks[m.sid] != m.receiver || m.node.guests[m.sid] != source {
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/watchdogmux"
+	"pveha/watchdogmux/expiry"
 	"pveha/watchdogmux/wdclient"
 )
 
@@ -62,6 +63,9 @@ func (m *mux) handle(e watchdogmux.Event) {
 	}
 	if m.core.Resetting() && !m.starved {
 		m.starved = true
+		if why, id := m.core.Reason(); why == expiry.Silent {
+			m.node.c.audit.expired(m.node, m.clients[id].process)
+		}
 		m.node.c.loop.After(m.node.resetTime(m.timeouts.Device), func() {
 			if m.node.mux == m && m.node.power {
 				m.node.reset("reset by its watchdog")
@@ -176,6 +180,16 @@ func (m *mux) armed(name string) bool {
 // watches reports whether a process is a client.
 func (m *mux) watches(p *process) bool {
 	return slices.ContainsFunc(m.clients, func(c *muxClient) bool { return c != nil && c.process == p })
+}
+
+// timeoutOf returns for how long a process may be silent.
+func (m *mux) timeoutOf(p *process) ha.Epoch {
+	for _, c := range m.clients {
+		if c != nil && c.process == p {
+			return c.timeout
+		}
+	}
+	return ha.DefaultClientTimeout
 }
 
 // openWatchdog returns the watchdog of a daemon, with the same client that real daemons

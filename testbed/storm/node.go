@@ -21,6 +21,8 @@ type node struct {
 	cluster clusterUnits
 	devices devices
 	vitals  vitals
+	disks   disks
+	alone   *ha.Isolation // in its run folder
 
 	power     bool
 	boots     int           // number of times it was switched on
@@ -112,6 +114,7 @@ func (n *node) forgetGuests() {
 		n.ended[sid] = n.c.loop.Now()
 	}
 	n.guests, n.husks, n.tasks = map[ha.SID]*machine{}, map[ha.SID]*husk{}, map[ha.SID]bool{}
+	n.disks.late, n.disks.killed, n.alone, n.vitals.stop = map[ha.SID]bool{}, map[ha.SID]bool{}, nil, stop{}
 }
 
 // ifAlive calls what after d, unless the machine was switched off in the meantime.

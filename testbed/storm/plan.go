@@ -34,6 +34,8 @@ type Profile struct {
 	QDevice bool
 	// Policies adds random policies, guests that need them, and shutdowns of the whole cluster.
 	Policies bool
+	// Isolation adds `on-isolation: stop`, and the faults that test it.
+	Isolation bool
 	// Ignored are the invariants to ignore, see [History].
 	Ignored []string
 }
@@ -81,6 +83,9 @@ func (w Profile) Random(seed uint64) *History {
 	p.addFencing()
 	if w.Policies {
 		p.addPolicies()
+	}
+	if w.Isolation {
+		p.addIsolation()
 	}
 	slices.SortStableFunc(p.h.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return p.h

@@ -24,6 +24,7 @@ type process struct {
 	informed bool   // it has read the manager status
 	peer     *node  // the target of its migration
 	guest    ha.SID // on which a worker acts
+	moves    ha.SID // the guest of a migration that it is a part of
 }
 
 // trap is an action that happens to a process at one of its next calls.

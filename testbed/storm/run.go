@@ -21,6 +21,7 @@ type Result struct {
 	// Limit is the documented limit at which the history has ended early, or "".
 	Limit  string
 	Losses Losses
+	Stops  Stops
 	Told   Told
 	Done   Done
 	// Events are those of all flight recorders, see [Record].
@@ -70,7 +71,7 @@ func (c *Cluster) play() (*Result, error) {
 		c.records.events = nil
 	}
 	return &Result{
-		Losses: c.audit.losses, Told: told, Done: c.audit.policies.done, Events: c.records.events,
+		Losses: c.audit.losses, Stops: c.audit.stops, Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
 		Limit: c.audit.limit, calls: c.cue.distinct(c.changedAt), excused: c.audit.excused,
 	}, nil

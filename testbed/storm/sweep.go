@@ -69,6 +69,7 @@ type Tally struct {
 	Broken    []Outcome
 	Limits    map[string]int // histories that ended early, by [Result.Limit]
 	Losses    Losses
+	Stops     Stops
 	Told      Told
 	Done      Done
 }
@@ -79,6 +80,7 @@ func (t *Tally) Add(o Outcome) {
 	t.Done.add(o.Done)
 	t.Time += o.Time
 	t.Losses.add(o.Losses)
+	t.Stops.add(o.Stops)
 	if t.Told.Moves += o.Told.Moves; t.Told.Causes == nil {
 		t.Told.Causes = map[history.Cause]int{}
 	}

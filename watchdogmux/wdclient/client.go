@@ -173,6 +173,9 @@ func (c *Client) Update() error {
 	return nil
 }
 
+// Sent returns when the last keep-alive was sent, by the clock of the configuration.
+func (c *Client) Sent() time.Duration { return c.sent }
+
 // Close signs off and closes the connection. It does not wait for MinInterval. After an
 // error the machine may be reset.
 func (c *Client) Close() error {

@@ -12,6 +12,7 @@ import (
 	"pveha/lrm/probe"
 	"pveha/lrm/program"
 	"pveha/lrm/pve"
+	"pveha/lrm/quiet"
 	"pveha/lrm/worker"
 	"pveha/node/bridges"
 	"pveha/node/launch"
@@ -45,9 +46,10 @@ func open(cfg *pve.Config) (program.Services, error) {
 	cfg.Guests, cfg.Probe = guests, insides
 	cfg.Bridges = func() []string { return bridges.List(bridges.SysDir) }
 	return program.Services{
-		Agent:  agent.New(agents),
-		Start:  forks.Retire, // that of an LRM that has died, or of an earlier release
-		Reload: forks.Retire,
+		Agent:    agent.New(agents),
+		Silencer: quiet.Silencer{Guests: guests, Action: actionProgram},
+		Start:    forks.Retire, // that of an LRM that has died, or of an earlier release
+		Reload:   forks.Retire,
 		Close: func() {
 			forks.Close()
 			insides.Close()

@@ -135,6 +135,7 @@ export function renderSettings(app) {
     figure(app, 'Margin', 'Least improvement worth a migration, in percent.', 'ha-auto-rebalance-margin', auto.Margin, 5),
     choice(app, 'Method', 'How migrations are compared.', 'ha-auto-rebalance-method', auto.Method, [['bruteforce', 'bruteforce'], ['topsis', 'topsis']]),
     choice(app, 'Shutdown policy', 'What happens to the guests of a node that shuts down.', 'shutdown_policy', s.shutdownPolicy, ['conditional', 'freeze', 'failover', 'migrate'].map((v) => [v, v])),
+    choice(app, 'On isolation', 'A node that cannot refresh its lock is reset, or stops its guests and stays up.', 'on-isolation', s.on_isolation ?? 'reset', ['reset', 'stop'].map((v) => [v, v])),
     choice(app, 'Fencing', 'What proves that a lost node is dead: its watchdog, its power board, or both.', 'fencing', s.fencing, ['watchdog', 'hardware', 'both'].map((v) => [v, v])),
     figure(app, 'Workers per node', 'Orders an LRM carries out at once; 0: each within its round.', 'max_workers', s.maxWorkers, 1),
   ]);

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // The run states of QEMU, and its monitor. The states of a migration were seen with QEMU 7.2
@@ -147,6 +149,11 @@ func (q *qemu) obey(c monitorCommand) (result any, err error) {
 		return nil, errors.New("NBD server not running")
 	case "cont":
 		return monitorValues{}, q.resume()
+	case "stop":
+		q.halt(stateArrived)
+		return monitorValues{}, nil
+	case "quit":
+		return monitorValues{}, unix.Kill(os.Getpid(), vmQuit)
 	case commandReceive:
 		return monitorValues{}, q.receive(c.Arguments.Memory)
 	case commandSend:

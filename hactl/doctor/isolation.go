@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// The checks of `on-isolation`.
+
+// Isolation returns the record of this node if it has stopped its guests in place of a reset, and is not back.
+func (m *Machine) Isolation() *ha.Isolation {
+	text, err := os.ReadFile(m.Root + ha.IsolationFile)
+	if err != nil {
+		return nil
+	}
+	record, _ := ha.ParseIsolation(ha.IsolationFile, text) // the LRM warns of that
+	return record
+}
+
+// IsolationText says what such a node has done, and what comes next.
+func IsolationText(i *ha.Isolation, now time.Time) string {
+	text := fmt.Sprintf("lost the cluster, and stopped %s %s ago in place of a reset; nothing is started before it is back", i.Guests(), span(now.Unix()-int64(i.Since)))
+	if i.ResetAt != 0 {
+		text += fmt.Sprintf("; without quorum in %s, it lets its watchdog reset it", span(max(int64(i.ResetAt)-now.Unix(), 0)))
+	}
+	return text
+}
+
+// StopsOnIsolation reports whether the LRM that has written a status knows the setting.
+func StopsOnIsolation(lrm *ha.LRMStatus) bool { return lrm != nil && lrm.Guests != nil }
+
+func isolated(x *exam) {
+	if i := x.local.isolation; i != nil {
+		x.say("this node has %s", IsolationText(i, x.Now)).on(x.Node).about(i.Stopped)
+	}
+}
+
+func resetsOnIsolation(x *exam) {
+	c := x.fencing
+	if !c.Isolation.Stop && x.hasResources() && len(x.Nodes) > 1 && !c.Corosync.Redundant() && !c.Mode.UsesDevices() && StopsOnIsolation(x.LRMs[x.Node]) {
+		x.say("if the only network of the cluster fails for a minute, every node with HA resources is reset, with all else that runs there")
+	}
+}
+
+func isolationIgnored(x *exam) {
+	const file = pmxcfsio.FenceOptionsFile
+	if nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool { return !StopsOnIsolation(lrm) }); x.fencing.Isolation.Stop && nodes != nil {
+		x.at(file, 0, "'on-isolation: stop' has no effect on %s, whose LRM does not know it", whatif.SomeOf(nodes)).on(nodes...)
+	}
+}
+
+func isolationLimits(x *exam) {
+	if !x.fencing.Isolation.Stop {
+		return
+	}
+	if x.fencing.Mode.UsesDevices() {
+		x.say("a master that still has quorum switches a lost node off by its fence device, in spite of 'on-isolation: stop'").
+			do("The setting then helps only when no part of the cluster has quorum")
+	}
+	for _, storage := range sorted(x.needs.Shared) {
+		sids := slices.Compact(x.needs.Shared[storage])
+		x.say("with 'on-isolation: stop', a node is reset all the same if storage '%s' fails with the network, so that %s cannot finish their writes",
+			storage, whatif.SomeOf(sids)).about(sids)
+	}
+}

@@ -1,0 +1,56 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"pveha/internal/ha"
+)
+
+// This file has what package quiet needs to know of guests. Nothing here uses the cluster file system.
+
+// Killed reports whether the last QEMU of a VM that was watched has ended without removing its pid file.
+func (w *Watcher) Killed(sid ha.SID) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.guests[sid] != nil && w.guests[sid].killed
+}
+
+// Quit stops a VM, and tells it to end. QEMU answers `stop` when all requests of its disks are done and they are
+// flushed (do_vm_stop). It serves one connection at a time, so nobody can resume the VM in between.
+func (w *Watcher) Quit(sid ha.SID) error {
+	_, err := w.agent.cfg.Paths.monitor(sid).ask("stop", "quit")
+	return err
+}
+
+// HeldLocks returns the files that workers, actions and tasks have locked while they work on a guest.
+func (w *Watcher) HeldLocks(sid ha.SID) (held []string, err error) {
+	a := w.agent
+	if !a.Handles(sid.Type()) {
+		return nil, nil
+	}
+	worker := filepath.Join(a.cfg.LockDir, sid.Type()+"-"+sid.Name()+".lock")
+	for _, file := range []string{worker, a.actionLock(sid), a.cfg.Paths.configLock(sid), a.cfg.Paths.migrationLock(sid)} {
+		if is, err := locked(file); err != nil {
+			return nil, err
+		} else if is {
+			held = append(held, file)
+		}
+	}
+	return held, nil
+}
+
+// Disown keeps the unit of a container from rebooting it, and reports whether that unit is still busy.
+func (w *Watcher) Disown(ctx context.Context, sid ha.SID) (busy bool, err error) {
+	cfg := w.agent.cfg
+	if err := os.Remove(filepath.Join(cfg.Paths.Containers, sid.Name(), "reboot")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	if cfg.Units == nil {
+		return false, nil
+	}
+	return cfg.Units(ctx, containerUnits(sid)...)
+}

@@ -1,0 +1,101 @@
+package pve
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+	"pveha/internal/ownfile"
+	"pveha/lrm/isolation"
+	"pveha/pmxcfsio"
+)
+
+// Silencer ends the services of the node without the cluster store. *quiet.Silencer does.
+type Silencer interface {
+	// Killed and Silence are those of [isolation.Env].
+	Killed(sid ha.SID) bool
+	Silence(ctx context.Context, services []ha.SID) (ended []ha.SID, err error)
+}
+
+// Isolation implements [isolation.Env].
+type Isolation struct {
+	*LRM
+	Silencer Silencer
+	File     string // [ha.IsolationFile]
+}
+
+var _ isolation.Env = Isolation{}
+
+// IsolationPolicy implements [isolation.Env].
+func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error) {
+	text, err := i.Read(pmxcfsio.FenceOptionsFile)
+	options, _ := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text) // the master logs the problems
+	if err != nil || !options.Isolation.Stop {
+		return policy, 0, err
+	}
+	corosync, err := i.Corosync()
+	return options.Isolation, ha.LeastClientTimeout(corosync.Hang(0)), err
+}
+
+// Killed implements [isolation.Env].
+func (i Isolation) Killed(sid ha.SID) bool { return i.Silencer.Killed(sid) }
+
+// Silence implements [isolation.Env]. It returns a little early, so that the reason of a reset is recorded.
+func (i Isolation) Silence(guests []ha.SID, by ha.Epoch) ([]ha.SID, error) {
+	const early = 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(by)*time.Second-i.Boot()-early)
+	defer cancel()
+	return i.Silencer.Silence(ctx, guests)
+}
+
+// Rejoin implements [isolation.Env].
+func (i Isolation) Rejoin() {
+	i.FinishedWorkers()
+	i.Doubt()
+	i.hadLock = false
+}
+
+// Isolated implements [isolation.Env].
+func (i Isolation) Isolated() *ha.Isolation {
+	text, err := ownfile.Read(i.File)
+	var record *ha.Isolation
+	if err == nil {
+		record, err = ha.ParseIsolation(i.File, text)
+	}
+	i.warnOfFile(err)
+	return record
+}
+
+// KeepIsolated implements [isolation.Env].
+func (i Isolation) KeepIsolated(record *ha.Isolation) {
+	if record == nil {
+		i.warnOfFile(os.Remove(i.File))
+		return
+	}
+	text, _ := json.Marshal(record) // it has only strings and numbers
+	i.warnOfFile(ownfile.WriteSynced(i.File, append(text, '\n')))
+}
+
+func (i Isolation) warnOfFile(err error) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		i.Logf(ha.LevelWarning, "the record of the stop without a reset is lost - %v", err)
+	}
+}
+
+// RemoveLock implements [isolation.Env].
+func (i Isolation) RemoveLock(sid ha.SID, locks []string) (string, error) {
+	services, _, err := i.Services()
+	if err != nil || services[sid].Node != i.NodeName() || guest.CheckType(sid.Type()) != nil {
+		return "", err
+	}
+	return guest.RemoveLocks(i.Context(), i.Files, sid, locks, i.NodeName())
+}
+
+// TellOfIsolation implements [isolation.Env].
+func (i Isolation) TellOfIsolation(subject, text string) { i.alert("fencing", subject, text) }

@@ -1,0 +1,60 @@
+package storm
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"pveha/pmxcfsio"
+)
+
+// addIsolation gives a finished history `on-isolation: stop`, and makes more of its cuts test that: they cut all
+// links, end about when the guests are stopped, or come with storage that hangs and stops that fail.
+func (p *planner) addIsolation() {
+	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 51))
+	options := slices.IndexFunc(p.h.Files, func(f File) bool { return f.Name == pmxcfsio.FenceOptionsFile })
+	if options < 0 {
+		options, p.h.Files = len(p.h.Files), append(p.h.Files, File{Name: pmxcfsio.FenceOptionsFile})
+	}
+	p.h.Files[options].Text += "on-isolation: stop\n" + pick(p, "", "", "isolation-reset-minutes: 1\n")
+	if p.Benign {
+		return
+	}
+	events := slices.Clone(p.h.Events)
+	slices.SortStableFunc(events, func(a, b Event) int { return int(a.At - b.At) })
+	for i, e := range events {
+		calm := slices.IndexFunc(events[i:], func(e Event) bool { return e.Verb == "calm" })
+		if calm < 0 || e.Verb != "stall" && (e.Verb != "cut" || len(e.Args) == 0) {
+			continue
+		}
+		p.at = e.At
+		p.isolate(events[i+calm].At)
+	}
+}
+
+// isolate adds faults that are over by a time.
+func (p *planner) isolate(calm time.Duration) {
+	within := func(d time.Duration) time.Duration { return min(p.at+p.between(0, d), calm) }
+	lasting := func(at time.Duration) string { return seconds(min(p.between(time.Second, 4*time.Minute), calm-at)) }
+	if p.one(3) {
+		var all []string
+		for i := range p.h.CRM {
+			all = append(all, strconv.Itoa(i+1))
+		}
+		p.event("cut", all...)
+	}
+	if p.one(3) {
+		p.eventAt(min(p.at+p.between(10*time.Second, 100*time.Second), calm), "cut")
+	}
+	for _, node := range p.h.NodeNames() {
+		if at := within(70 * time.Second); p.one(5) {
+			p.eventAt(at, "storage-hangs", node, lasting(at))
+		} else if p.one(12) {
+			p.eventAt(at, "stops-fail", node, lasting(at))
+		}
+	}
+	if p.one(3) {
+		p.eventAt(within(70*time.Second), "guest-crash", p.sid())
+	}
+}
