@@ -72,7 +72,7 @@ An argument that begins with a dash goes behind
 .PP
 Every command answers \-\-help.
 Every command that prints, except help, takes \-\-json and \-\-output\-format; a list is then never null.
-The terms that the manual of Proxmox VE does not have are explained in docs/glossary.md of the source of pve\-ha\-go.
+The terms that the manual of Proxmox VE does not have are explained in docs/reference/glossary.md of the source of pve\-ha\-go.
 .PP
 If the installed pve\-ha\-manager is newer than the release that this command equals, a call that it does not know is handed to
 .BR /usr/sbin/ha\-manager.pve\-perl ,
@@ -151,5 +151,5 @@ by default, from 1M to 1G; 0 switches it off.
 .BR pve\-ha\-switch (8),
 .BR watchdog\-mux (8);
 the administrator's guide in
-.I /usr/share/doc/pve\-ha\-go/docs/administration.md
+.I /usr/share/doc/pve\-ha\-go/docs/README.md
 `

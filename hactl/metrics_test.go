@@ -245,7 +245,7 @@ func TestTableOfMetricsInTheDocument(t *testing.T) {
 	for _, f := range monitor.Described() {
 		table += fmt.Sprintf("| %#q | %s | %s | %s |\n", f.Name, f.Type, strings.Join(f.Labels[1:], ", "), f.Help)
 	}
-	const name, begin, end = "../docs/monitoring.md", "<!-- metrics:begin -->\n", "<!-- metrics:end -->\n"
+	const name, begin, end = "../docs/reference/monitoring.md", "<!-- metrics:begin -->\n", "<!-- metrics:end -->\n"
 	text, err := os.ReadFile(name)
 	require.NoError(t, err)
 	head, rest, _ := strings.Cut(string(text), begin)

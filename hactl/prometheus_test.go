@@ -111,7 +111,7 @@ func queriesOfTheDashboard(t *testing.T) map[string]string {
 
 func TestPrometheusFilesNameOnlyWhatIsExported(t *testing.T) {
 	exported := strings.Join(slices.Collect(maps.Keys(series(watchedLab(eventful).metrics().stdout))), "\n")
-	for _, file := range []string{alertsFile, dashboardFile, "../docs/monitoring.md"} {
+	for _, file := range []string{alertsFile, dashboardFile, "../docs/reference/monitoring.md", "../docs/tasks/monitoring.md"} {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for _, name := range regexp.MustCompile(`pveha_\w+`).FindAllString(string(text), -1) {

@@ -51,7 +51,7 @@ contents:
   - {src: packaging/completions/pve-ha-switch, dst: /usr/share/bash-completion/completions/pve-ha-switch, file_info: {mode: 0644}}
   - {src: packaging/completions/_pve-ha-switch, dst: /usr/share/zsh/vendor-completions/_pve-ha-switch, file_info: {mode: 0644}}
   - {src: "*.md", dst: /usr/share/doc/pve-ha-go/, file_info: {mode: 0644}}
-  - {src: "docs/*", dst: /usr/share/doc/pve-ha-go/docs/, file_info: {mode: 0644}}
+  - {src: "docs/*", dst: /usr/share/doc/pve-ha-go/docs, file_info: {mode: 0644}} # a slash after dst would flatten the folders
   - {expand: true, src: "${STAGE}/copyright", dst: /usr/share/doc/pve-ha-go/copyright, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/changelog.gz", dst: /usr/share/doc/pve-ha-go/changelog.gz, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/lintian-overrides", dst: /usr/share/lintian/overrides/pve-ha-go, file_info: {mode: 0644}}

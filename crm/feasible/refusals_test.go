@@ -69,5 +69,5 @@ func TestTheManualHasTheRefusals(t *testing.T) {
 	for _, r := range feasible.Refusals {
 		table += fmt.Sprintf("| %#q | %s | %s |\n", r.Name, r.When, r.Source)
 	}
-	golden.Section(t, "../../docs/predictions.md", "refusals", table)
+	golden.Section(t, "../../docs/reference/predictions.md", "refusals", table)
 }

@@ -5,6 +5,6 @@
 // switches the node off and confirms it; [Switch] runs the fence agents for that. [Plan]
 // says which proofs count for a node, both for the master and for what ha-manager shows.
 //
-// It has no clock, goroutine or file of its own. docs/fencing.md derives
-// the times, and explains why the proofs hold.
+// It has no clock, goroutine or file of its own. docs/reference/fencing.md has
+// the times, and proofs.md beside it explains why the proofs hold.
 package fence

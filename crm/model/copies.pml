@@ -1,5 +1,5 @@
 /* The files of the cluster as a copy on each node, and the rules that make this safe: the roll call, the
- * door and the lists of guests. docs/model.md ties each step to the code.
+ * door and the lists of guests. README.md ties each step to the code.
  *
  * One guest, and two nodes with a QDevice or three nodes. Every fault can happen to every node. On node C
  * the guest is neither frozen nor migrated, and it gets there only by a recovery. The steps are atomic, and

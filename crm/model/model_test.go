@@ -134,7 +134,7 @@ func TestTheRulesHold(t *testing.T) {
 // The counterexamples are golden files; -update writes them.
 func TestEveryClauseIsNeeded(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/model.md")
+	page, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	for _, m := range models {
 		for _, clause := range m.clauses(t) {

@@ -2,7 +2,7 @@
 // since a slave watches too and may have to replace the master. A [Term] adds what only a master knows.
 //
 // Both are told what was seen, and what time it is on the monotonic clock. They do no I/O: package crm asks
-// the fence devices, and takes or breaks the locks. docs/fencing.md explains why the proofs hold.
+// the fence devices, and takes or breaks the locks. docs/reference/proofs.md explains why the proofs hold.
 package proof
 
 import (

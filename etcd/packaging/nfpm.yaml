@@ -53,7 +53,7 @@ contents:
   - {expand: true, src: "${STAGE}/man/ha-manager.bash", dst: /usr/share/bash-completion/completions/ha-manager, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/man/_ha-manager", dst: /usr/share/zsh/vendor-completions/_ha-manager, file_info: {mode: 0644}}
   - {src: "*.md", dst: /usr/share/doc/pve-ha-go-etcd/, file_info: {mode: 0644}}
-  - {src: "docs/*", dst: /usr/share/doc/pve-ha-go-etcd/docs/, file_info: {mode: 0644}}
+  - {src: "docs/*", dst: /usr/share/doc/pve-ha-go-etcd/docs, file_info: {mode: 0644}} # a slash after dst would flatten the folders
   - {expand: true, src: "${STAGE}/copyright", dst: /usr/share/doc/pve-ha-go-etcd/copyright, file_info: {mode: 0644}}
   - {expand: true, src: "${STAGE}/changelog.gz", dst: /usr/share/doc/pve-ha-go-etcd/changelog.gz, file_info: {mode: 0644}}
   - {src: packaging/lintian-overrides, dst: /usr/share/lintian/overrides/pve-ha-go-etcd, file_info: {mode: 0644}}

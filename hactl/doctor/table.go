@@ -97,7 +97,7 @@ var Checks = []Check{
 	{"disarmed", Warning, Doctor, 0, disarmed, "HA is disarmed", "When the work is done, run 'ha-manager crm-command arm-ha'"},
 	{"clocks", Warning, Doctor, 0, clocks, "a status is dated more than 2 s ahead", "Compare 'chronyc tracking' on the nodes"},
 	{"waiting-for-proof", Critical, Doctor, Quorum, waitingForProof, "guests of a lost node wait for a device or a person", ""},
-	{"guest-down", Critical, Doctor, Quorum, waitingGuests(true), "a started guest is [down, and has waited](#guests-that-are-down-and-wait) for five minutes", ""},
+	{"guest-down", Critical, Doctor, Quorum, waitingGuests(true), "a started guest is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes", ""},
 	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
 	{"stranded", Critical, Doctor, Quorum, strandedServices, "guests of a fenced node have no new one", ""},
 	{
@@ -226,7 +226,7 @@ var Checks = []Check{
 
 	{"daemon-down", Critical, Doctor, Resources, daemonsDown, "a daemon of this node does not run", ""},
 	{"daemon-disabled", Warning, Doctor, Resources, daemonsDisabled, "it would not start at boot", ""},
-	{"unit-refused", Warning, Doctor, 0, refusedUnits, "[on etcd](etcd.md#units), a unit is enabled at boot on this node, or cannot be started here", ""},
+	{"unit-refused", Warning, Doctor, 0, refusedUnits, "[on etcd](../etcd.md#units), a unit is enabled at boot on this node, or cannot be started here", ""},
 	{"old-daemon", Warning, Doctor, 0, oldDaemons, "the running CRM or LRM is not the installed one", "Run 'pve-ha-switch go', which restarts it; guests keep running"},
 	{"old-multiplexer", Note, Doctor, 0, oldMultiplexer, "the same for watchdog-mux", "The next boot changes that. Never restart it: the node would be reset"},
 	{"other-stack", Note, Doctor, 0, otherStacks, "nodes run the Perl stack, or an older release of ours", "'pve-ha-switch go' switches a node"},

@@ -341,7 +341,7 @@ func TestEachFindingAppearsAndVanishes(t *testing.T) {
 }
 
 func TestTheManualHasTheTable(t *testing.T) {
-	const page, begin, end = "../../docs/doctor.md", "<!-- checks:begin -->\n", "<!-- checks:end -->"
+	const page, begin, end = "../../docs/reference/doctor.md", "<!-- checks:begin -->\n", "<!-- checks:end -->"
 	table := "| check | severity | also in | finds that |\n|---|---|---|---|\n"
 	for _, c := range Checks {
 		by := map[Command]string{Doctor: "", files: "lint", shared: "switch", files | Switch: "lint, switch", Switch: "only switch"}[c.By]

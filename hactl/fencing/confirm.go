@@ -71,7 +71,7 @@ func passOn(ctx context.Context, e *subcmd.Edit, s *clusterstate.State, command 
 		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", whatif.SomeOf(s.Alarms.Waiting), given.By)
 	}
 	if !takesConfirmations(s) {
-		fmt.Fprintf(e.Stdio.Out, "The last master ran the Perl stack or pve-ha-go 0.9.0, which take none.\n"+
+		fmt.Fprintf(e.Stdio.Out, "The last master ran the Perl stack or an older pve-ha-go, which take none.\n"+
 			"If services then wait for proof, run '%s' once more.\n", ha.ConfirmCommand(node))
 		return nil
 	}
@@ -108,7 +108,7 @@ func confirmable(ctx context.Context, q *subcmd.Query, node string) (*clustersta
 	case !s.Quorate || !s.IsManaged():
 		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
 	case s.Manager.Proofs == nil:
-		return nil, fmt.Errorf("a confirmation has no effect: the master on %s runs the Perl stack, or pve-ha-go 0.9.0 or older, "+
+		return nil, fmt.Errorf("a confirmation has no effect: the master on %s runs the Perl stack or an older pve-ha-go, "+
 			"and goes by the lock of node '%s'", s.Manager.MasterNode, node)
 	}
 	return s, nil

@@ -9,5 +9,5 @@
 // files up to the question. A node that does not know the roll call answers by any write of its daemons.
 //
 // One rule follows from the answers, see [Roll.Current] and [Roll.Spread]: the nodes that have not
-// answered must be unable to go on by themselves. docs/fencing.md explains it.
+// answered must be unable to go on by themselves. docs/reference/fencing.md explains it.
 package rollcall

@@ -66,7 +66,7 @@ func TestPersonReadsARecord(t *testing.T) {
 	require.Contains(t, p.text("#card-node2"), "fence")
 }
 
-// The picture in docs/history.md. Its record is from a cluster of containers.
+// The picture in docs/tasks/history.md. Its record is from a cluster of containers.
 func TestARecordedFailoverIsShown(t *testing.T) {
 	_, p := visitRecord(t, "../../testbed/e2e/testdata/failover.history")
 	p.read("vm:100 recovered")

@@ -40,7 +40,7 @@ const outsideRuns = "/var/lib/guest-outside-ha"
 // nutLines returns the indented blocks below a heading of the manual, with the names of our nodes.
 func nutLines(t *testing.T, heading string) (blocks []string) {
 	t.Helper()
-	manual, err := os.ReadFile("../../docs/order.md")
+	manual, err := os.ReadFile("../../docs/tasks/ups.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(manual), "# "+heading+"\n")
 	require.True(t, found, heading)
@@ -73,7 +73,7 @@ func (c *cluster) installNUT(t *testing.T, node, primary, script string, seconds
 		"etc/nut/nut.conf":    "MODE=" + mode + "\n",
 		"etc/nut/upsd.conf":   "LISTEN " + n.Address() + "\n",
 		"etc/nut/upsd.users":  "[primary]\npassword = test\nupsmon primary\n[secondary]\npassword = test\nupsmon secondary\n",
-		"etc/nut/upsmon.conf": fmt.Sprintf("%s\nMONITOR ups@%s 1 %s test %[3]s\n%s", debian, primary, role, nutLines(t, "With NUT")[0]),
+		"etc/nut/upsmon.conf": fmt.Sprintf("%s\nMONITOR ups@%s 1 %s test %[3]s\n%s", debian, primary, role, nutLines(t, "Shut down by a UPS")[0]),
 
 		"usr/local/sbin/ups-shutdown":           script,
 		"etc/systemd/system/pve-guests.service": fmt.Sprintf(outsideUnit, seconds),

@@ -181,7 +181,7 @@ func (r *reference) checkLinks(name string) (findings []string) {
 			to = name
 		}
 		installed := func(name string) bool {
-			return path.Dir(name) == "docs" || path.Dir(name) == "." && path.Ext(name) == ".md"
+			return strings.HasPrefix(name, "docs/") || path.Dir(name) == "." && path.Ext(name) == ".md"
 		}
 		switch {
 		case !r.files[to]:

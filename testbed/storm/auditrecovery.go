@@ -13,7 +13,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// What comes on top of the seconds that "ha-manager fence status" gives. docs/fencing.md names each.
+// What comes on top of the seconds that "ha-manager fence status" gives. docs/reference/fencing.md names each.
 const (
 	lookSlack  = 5 * time.Second   // a CRM looks every other second, and both lock and status have to be written
 	secondLock = 2 * time.Second   // a lost master has two, and each is taken a look after it was asked to expire

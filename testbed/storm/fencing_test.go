@@ -157,7 +157,7 @@ func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	return fmt.Sprintf("%d %s", e.Seconds, e.Proof)
 }
 
-// The table in docs/fencing.md has the estimate for each case; -update writes it. Every
+// The table in docs/reference/fencing.md has the estimate for each case; -update writes it. Every
 // combination is played on a cluster, in simulated time, and must give the cells of its case.
 func TestSecondsToTheProof(t *testing.T) {
 	var cases []string
@@ -184,7 +184,7 @@ func TestSecondsToTheProof(t *testing.T) {
 	for _, name := range cases {
 		table += "| " + name + " | " + cells[name] + " |\n"
 	}
-	golden.Section(t, "../../docs/fencing.md", "proofs", table)
+	golden.Section(t, "../../docs/reference/fencing.md", "proofs", table)
 }
 
 // proofCase returns the first two cells of the row for a setup.
@@ -285,7 +285,7 @@ func TestFastNodesSurviveTheLossOfAnother(t *testing.T) {
 	}
 }
 
-// This number is in docs/fencing.md.
+// This number is in docs/reference/fencing.md.
 func TestFastNodesSurviveAHangOfTwelveSeconds(t *testing.T) {
 	b := setup{"fast", Native, Native, hacfg.FencingWatchdog, false}.start(t)
 	for range 30 {

@@ -9,7 +9,7 @@ import (
 )
 
 // How long the cluster file system may fail before a node is reset, at any time within
-// a round. These numbers are in docs/administration.md.
+// a round. These numbers are in docs/reference/behaviour.md.
 func TestAnOutageOfTheFileSystemCostsNoNode(t *testing.T) {
 	for _, outage := range []struct {
 		name   string

@@ -22,7 +22,7 @@ import (
 	"pveha/testbed/kit/golden"
 )
 
-const questionsPage = "../../docs/questions.md"
+const questionsPage = "../../docs/tasks/questions.md"
 
 // theNight is the history of that page. node2 loses its power just after vm:103 was put under HA.
 const theNight = `seed 1
