@@ -150,6 +150,6 @@ by default, from 1M to 1G; 0 switches it off.
 .BR pve\-ha\-lrm (8),
 .BR pve\-ha\-switch (8),
 .BR watchdog\-mux (8);
-the administrator's guide in
+the manual in
 .I /usr/share/doc/pve\-ha\-go/docs/README.md
 `
