@@ -37,7 +37,7 @@ func (i isolator) Limit(ha.Epoch) {}
 func (i isolator) Killed(ha.SID) bool { return false }
 
 // Silence implements [isolation.Env].
-func (i isolator) Silence(guests []ha.SID, _ ha.Epoch) ([]ha.SID, error) {
+func (i isolator) Silence(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
 	ended := slices.DeleteFunc(slices.Clone(guests), func(sid ha.SID) bool { return !i.node.hasProcess(sid) })
 	for _, sid := range ended {
 		delete(i.node.running, sid)

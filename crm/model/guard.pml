@@ -161,6 +161,8 @@ inline lrmWrites() {
 #define mayClose (alive && watchdog && job == NONE && (!viewGuarded || !runsA || NO_GUARDED_DOOR) && \
   (view != ARRIVING || !lrmVouch || viewDisarmed || NO_EXPECTED))
 
+#define maySilence (!PERL && alive && watchdog && (view != ARRIVING || !lrmVouch || NO_QUIET_ARRIVAL))
+
 inline lrmEnds() { alive = 0; view = NONE; viewDisarmed = 0; viewGuarded = 0; viewCurrent = 0; result = NONE }
 
 /* ---- Node B. It goes on with a migration until the master has its lock. */
@@ -204,6 +206,11 @@ end:
   :: d_step { mayClose && viewDisarmed && !fenced(view) ->
        step("the LRM closes its watchdog to disarm"); watchdog = 0 }
   :: d_step { mayClose && !runsA -> step("the LRM ends for a shutdown"); watchdog = 0; lrmEnds() }
+
+  /* on-isolation: stop. In place of the reset the LRM ends the guest and its worker, and begins anew. */
+  :: d_step { maySilence -> step("the LRM stops the guest in place of a reset, and closes its watchdog");
+       runsA = runsA && NO_QUIET_GUEST; job = (NO_QUIET_WORKER -> job : NONE); jobCurrent = 0;
+       lrmEnds(); alive = 1; watchdog = 0 }
 
   /* Node B */
   :: d_step { file.node == B && file.state == STARTED && config == B -> step("B starts the guest"); assert(!runsA); runsB = 1 }

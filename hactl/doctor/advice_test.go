@@ -46,6 +46,7 @@ func repairs(w *world) {
 func upgrades(w *world) {
 	sound := healthy(w.t)
 	w.manager, w.lrms, w.release, w.output = sound.manager, sound.lrms, sound.release, sound.output
+	listsGuests(w)
 	w.runs(crmDaemon, Programs+crmDaemon)
 	w.runs(lrmDaemon, Programs+lrmDaemon)
 }

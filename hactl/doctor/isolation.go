@@ -44,7 +44,7 @@ func isolated(x *exam) {
 func resetsOnIsolation(x *exam) {
 	c := x.fencing
 	if !c.Isolation.Stop && x.hasResources() && len(x.Nodes) > 1 && !c.Corosync.Redundant() && !c.Mode.UsesDevices() && StopsOnIsolation(x.LRMs[x.Node]) {
-		x.say("if the only network of the cluster fails for a minute, every node with HA resources is reset, with all else that runs there")
+		x.say("a node that loses its only link is reset with all that runs on it, also the guests outside of HA and Ceph")
 	}
 }
 
@@ -65,7 +65,7 @@ func isolationLimits(x *exam) {
 	}
 	for _, storage := range sorted(x.needs.Shared) {
 		sids := slices.Compact(x.needs.Shared[storage])
-		x.say("with 'on-isolation: stop', a node is reset all the same if storage '%s' fails with the network, so that %s cannot finish their writes",
+		x.say("with 'on-isolation: stop', a node is reset all the same if storage '%s' fails with the network, so that the writes of %s hang",
 			storage, whatif.SomeOf(sids)).about(sids)
 	}
 }

@@ -150,7 +150,7 @@ var stories = []story{
 	{"isolated", func(w *world) {
 		w.write(ha.IsolationFile, fmt.Sprintf(`{"since":%d,"stopped":["vm:101"],"reset_at":%d}`, now-40, now+560))
 	}, rejoins},
-	{"isolation-reset", both(oneRing, listsGuests), options("on-isolation: stop")},
+	{"isolation-reset", both(listsGuests, func(w *world) { w.replace(pmxcfsio.CorosyncFile, "ring1", "# ring1") }), options("on-isolation: stop")},
 	{"isolation-ignored", both(listsGuests, options("on-isolation: stop"), func(w *world) { w.lrms["node2"].Guests = nil }), listsGuests},
 	{"isolation-limit", both(listsGuests, options("on-isolation: stop"), file("storage.cfg", "rbd: ceph\n\tcontent images\n"), guestFile("scsi0: ceph:vm-101-disk-0")), options("")},
 	{"runs-twice", both(lists("node2", ha.RoleOwn), lists("node3", ha.RoleStray)), lists("node3", ha.RoleIncoming)},

@@ -39,6 +39,7 @@ type lonely struct {
 
 func newLonely(t *testing.T) *lonely {
 	l := &lonely{bed: newBed(t), limit: time.Until(await.Deadline())}
+	l.files.Set(vmConfig, plainConfig)
 	socket := filepath.Join(t.TempDir(), "nbd")
 	server := exec.Command("qemu-nbd", "--persistent", "--format", "raw", "--socket", socket, l.disk.Name())
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -70,10 +71,11 @@ func (l *lonely) KeepIsolated(*ha.Isolation)                {}
 func (l *lonely) Rejoin()                                   {}
 func (l *lonely) Fed() (at, timeout ha.Epoch, armed bool)   { return 0, 60, true }
 func (l *lonely) OnFeed(func())                             {}
+func (l *lonely) SetAlarm(ha.Epoch)                         {}
 func (l *lonely) Managed() []ha.SID                         { return []ha.SID{theVM} }
 func (l *lonely) Expected() []ha.SID                        { return nil }
 
-func (l *lonely) Silence(guests []ha.SID, _ ha.Epoch) ([]ha.SID, error) {
+func (l *lonely) Silence(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
 	ctx, cancel := context.WithTimeout(l.t.Context(), l.limit)
 	defer cancel()
 	return l.silencer.Silence(ctx, guests)
@@ -148,7 +150,7 @@ func TestQemuWithAStalledDiskKeepsTheWatchdogOpen(t *testing.T) {
 	l.limit = qmpWait + time.Second // for a second try
 	require.False(t, l.stop())
 	require.Nil(t, l.closedAt)
-	require.Contains(t, strings.Join(l.log.text(), "\n"), "is reset by its watchdog: vm:100 has not flushed its disks and ended; its storage may hang")
+	require.Contains(t, strings.Join(l.log.text(), "\n"), "is reset if its watchdog runs out: vm:100 has not flushed its disks and ended; its storage may hang")
 }
 
 // This is why the end of a process is no proof.

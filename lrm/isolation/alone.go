@@ -12,10 +12,9 @@ import (
 // migration is mended with the rest of it, see package migration.
 var deadLocks = []string{"backup", "clone", "disk", "snapshot", "snapshot-delete"}
 
-// goAlone records that guests were stopped.
-func (k *Keeper) goAlone(stopped []ha.SID) {
+// note records that guests were stopped.
+func (k *Keeper) note(stopped []ha.SID) {
 	now := &ha.Isolation{Since: k.env.Now(), Uptime: k.env.Monotonic(), Stopped: stopped}
-	k.tell(ha.LevelWarning, "%s could not refresh its lock, has stopped %s, and is not reset", k.round.Node, now.Guests())
 	if k.policy.ResetAfter > 0 {
 		now.ResetAt = now.Since + k.policy.ResetAfter
 	}

@@ -2,8 +2,8 @@
 // are gone. So shortly before the watchdog runs out, for whatever reason, the LRM stops them. With the proof that
 // they are quiet the door lets it close the watchdog, and it begins anew as after a boot.
 //
-// The watchdog is not updated for any of this, and a stop that has begun is not taken back. So without the proof
-// the node is reset as soon as it would have been, and the master need not know of the setting.
+// The watchdog is not updated for any of this, only after a refresh of the lock. So without the proof the node is
+// reset if and when it would have been, and the master need not know of the setting.
 package isolation
 
 import (
@@ -31,8 +31,8 @@ type Env interface {
 	Killed(sid ha.SID) bool
 	// Silence ends the guests and all that works on them, and returns those of which it has found something. Without
 	// an error that is the proof: none of them runs, none will write, and nothing is left that could start one. It
-	// returns by the given time, and needs no cluster store.
-	Silence(guests []ha.SID, by ha.Epoch) (ended []ha.SID, err error)
+	// needs no cluster store, and returns by the given time, or when giveUp says so, which it asks once a second.
+	Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error)
 	// Rejoin forgets what a boot would: the results of workers, and the proof that the files are current.
 	Rejoin()
 	// Isolated returns the record that was kept last, also by an earlier process; nil: none.
@@ -53,6 +53,7 @@ type Watchdog interface {
 	Managed() []ha.SID
 	Expected() []ha.SID
 	ForgetUnmanaged()
+	Confirm() bool
 	CloseOverQuiet(guests []ha.SID) error
 	RunOut() error
 }
@@ -64,14 +65,13 @@ type Keeper struct {
 	watchdog Watchdog
 	record   history.Sink
 
-	read   bool // the setting is known
-	policy ha.IsolationPolicy
-	least  ha.Epoch
-	member bool     // it has quorum, and is not to be fenced
-	alarm  ha.Epoch // when the guests are stopped; 0: never
-	barred error    // why there can be no proof before the watchdog is updated
-	failed bool     // the stop has begun, and there is no proof
-	alone  *ha.Isolation
+	read      bool // the setting is known
+	policy    ha.IsolationPolicy
+	least     ha.Epoch
+	alarm     ha.Epoch // when the guests are stopped; 0: never
+	postponed ha.Epoch // they are not stopped before
+	stopping  bool     // that has begun, and there is no proof yet
+	alone     *ha.Isolation
 }
 
 // New returns a keeper that has not read the setting yet.
@@ -79,10 +79,7 @@ func New(env Env, round *view.Round, watchdog Watchdog, record history.Sink) *Ke
 	k := &Keeper{env: env, round: round, watchdog: watchdog, record: record}
 	if env != nil {
 		k.alone = env.Isolated()
-		watchdog.OnFeed(func() {
-			k.barred = nil
-			k.setAlarm()
-		})
+		watchdog.OnFeed(k.setAlarm)
 	}
 	return k
 }
@@ -97,16 +94,12 @@ func (k *Keeper) Follow() {
 			k.policy, k.least, k.read = policy, least, true
 		}
 	}
-	if !k.policy.Stop && k.alone == nil && k.alarm == 0 {
-		return
-	}
-	quorate := k.round.Consistent && k.env.Quorate()
-	if k.member = quorate && !k.round.FenceRequested(); k.member && k.round.Full {
+	if k.policy.Stop && k.round.Full && k.round.Consistent {
 		k.watchdog.ForgetUnmanaged()
 	}
 	switch {
 	case k.alone == nil:
-	case !quorate:
+	case !k.round.Consistent || !k.env.Quorate():
 		k.endPatience()
 	case k.env.Current():
 		k.comeBack()
@@ -114,15 +107,11 @@ func (k *Keeper) Follow() {
 	k.setAlarm()
 }
 
-// setAlarm works out when the guests have to be stopped. A member first waits for as long as the failure of other
-// nodes can make its calls hang.
+// setAlarm works out when the guests have to be stopped.
 func (k *Keeper) setAlarm() {
 	fed, timeout, armed := k.watchdog.Fed()
-	alarm := fed + timeout - k.policy.Lead(timeout)
-	if k.member {
-		alarm = max(alarm, fed+k.least)
-	}
-	if !armed || alarm >= fed+timeout || k.barred != nil || k.overdue() {
+	alarm := max(fed+timeout-k.policy.Lead(timeout), k.postponed)
+	if !armed || alarm >= fed+timeout || k.overdue() {
 		alarm = 0
 	}
 	if alarm != k.alarm {
@@ -132,39 +121,87 @@ func (k *Keeper) setAlarm() {
 	}
 }
 
+// postpone lets the LRM go on until a time.
+func (k *Keeper) postpone(until ha.Epoch) {
+	k.postponed = until
+	k.setAlarm()
+}
+
+// waitsForOthers reports whether this node is a member whose calls may hang only because other nodes have failed.
+// A short timeout is just long enough for that.
+func (k *Keeper) waitsForOthers(fed ha.Epoch) bool {
+	now := k.env.Monotonic()
+	if now >= fed+k.least || k.round.FenceRequested() {
+		return false
+	}
+	k.postpone(now + lookTime)
+	return k.env.Quorate()
+}
+
+// lookTime is how many seconds a look at the cluster may take once the guests are due to be stopped.
+const lookTime = 2
+
 // Within reports whether the guests have to be stopped in so many seconds, or sooner.
 func (k *Keeper) Within(seconds ha.Epoch) bool {
-	return k.failed || k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
+	return k.stopping || k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
 }
 
 // Stop stops the guests, and reports whether the watchdog was closed. The LRM must then begin anew. If not, it
 // must do nothing else as long as Within(0) holds.
 func (k *Keeper) Stop() (closed bool) {
-	if k.failed {
-		k.env.Sleep(1)
+	if k.stopping {
+		if !k.regain() {
+			k.env.Sleep(1)
+		}
 		return false
 	}
 	guests := k.guests()
 	fed, timeout, _ := k.watchdog.Fed()
-	if k.barred = k.obstacle(guests, fed+timeout); k.barred != nil { // the cluster may still return in time
-		k.tell(ha.LevelErr, "%s does not stop its services, and is reset if its watchdog runs out: %v", k.round.Node, k.barred)
-		k.setAlarm()
+	if k.waitsForOthers(fed) {
+		return false
+	}
+	if err := k.obstacle(guests, fed+timeout); err != nil { // the cluster may still return in time
+		k.tell(ha.LevelErr, "%s does not stop its services, and is reset if its watchdog runs out: %v", k.round.Node, err)
+		k.postpone(fed + timeout)
 		return false
 	}
 	k.round.Logf(ha.LevelWarning, "", "the watchdog runs out in %d seconds: stopping all services of this node", fed+timeout-k.env.Monotonic())
-	ended, err := k.env.Silence(guests, fed+timeout)
+	k.stopping = true
+	ended, err := k.env.Silence(guests, fed+timeout, k.regain)
+	if k.stopping || ended != nil {
+		k.note(ended)
+	}
+	if !k.stopping {
+		return false
+	}
 	if err == nil {
 		err = k.obstacle(guests, fed+timeout)
 	}
 	if err == nil {
 		err = k.watchdog.CloseOverQuiet(guests)
 	}
-	if k.failed = err != nil; k.failed {
-		k.tell(ha.LevelErr, "%s could not stop its services in time, and is reset by its watchdog: %v", k.round.Node, err)
+	if err != nil {
+		k.tell(ha.LevelErr, "%s could not stop its services in time, and is reset if its watchdog runs out: %v", k.round.Node, err)
 		return false
 	}
-	k.goAlone(ended)
+	k.tell(ha.LevelWarning, "%s could not refresh its lock, has stopped %s, and is not reset", k.round.Node, k.alone.Guests())
 	k.env.Rejoin()
+	return true
+}
+
+// regain tries for the lock during a stop, and reports whether that has updated the watchdog. The stop is then
+// given up: a node that is back in time is not reset, whatever its guests do.
+func (k *Keeper) regain() bool {
+	fed, timeout, _ := k.watchdog.Fed()
+	k.env.Limit(min(k.env.Monotonic()+lookTime, fed+timeout))
+	if k.env.Quorate() && k.round.Read() {
+		k.watchdog.Confirm()
+	}
+	if now, _, _ := k.watchdog.Fed(); now == fed {
+		return false
+	}
+	k.stopping = false
+	k.round.Logf(ha.LevelNotice, "", "the lock is refreshed again: the services that were stopped start again")
 	return true
 }
 

@@ -47,11 +47,25 @@ func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch,
 func (i Isolation) Killed(sid ha.SID) bool { return i.Silencer.Killed(sid) }
 
 // Silence implements [isolation.Env]. It returns a little early, so that the reason of a reset is recorded.
-func (i Isolation) Silence(guests []ha.SID, by ha.Epoch) ([]ha.SID, error) {
+func (i Isolation) Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error) {
 	const early = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(by)*time.Second-i.Boot()-early)
 	defer cancel()
-	return i.Silencer.Silence(ctx, guests)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		ended, err = i.Silencer.Silence(ctx, guests)
+	}()
+	for {
+		select {
+		case <-done:
+			return ended, err
+		case <-time.After(time.Second):
+			if ctx.Err() == nil && giveUp() {
+				cancel()
+			}
+		}
+	}
 }
 
 // Rejoin implements [isolation.Env].

@@ -52,17 +52,26 @@ type Silencer struct {
 }
 
 // Silence ends the guests, and returns those that had a process. A nil error is the proof. It returns when the
-// context ends, even if a system call hangs.
+// context ends, even if a system call hangs. A VM that was told to stop is still ended then, as it would stay paused.
 func (s Silencer) Silence(ctx context.Context, guests []ha.SID) ([]ha.SID, error) {
 	r := &run{Silencer: s, guests: slices.Sorted(slices.Values(guests)), members: map[identity]*member{}, quits: map[ha.SID]*quit{}}
 	r.awaits("the processes could not be listed")
 	done := make(chan error, 1)
-	go func() { done <- r.silence(ctx) }()
+	go func() {
+		done <- r.silence(ctx)
+		for _, q := range r.quits {
+			<-q.done
+		}
+		for _, m := range r.members {
+			_ = m.handle.Close() // nothing was written to it
+		}
+	}()
 	select {
 	case err := <-done:
-		return r.found(), err
+		return r.progress.Load().found, err
 	case <-ctx.Done():
-		return nil, errors.New(*r.awaited.Load())
+		last := r.progress.Load()
+		return last.found, errors.New(last.missing)
 	}
 }
 
@@ -71,10 +80,16 @@ type run struct {
 	Silencer
 	guests []ha.SID // sorted
 
-	members map[identity]*member // all that were found
-	quits   map[ha.SID]*quit
-	volumes volumes
-	awaited atomic.Pointer[string] // what is missing for the proof
+	members  map[identity]*member // all that were found
+	quits    map[ha.SID]*quit
+	volumes  volumes
+	progress atomic.Pointer[progress]
+}
+
+// progress is how far a run is.
+type progress struct {
+	found   []ha.SID
+	missing string // for the proof
 }
 
 // quit is the stop of a QEMU by its monitor.
@@ -83,14 +98,9 @@ type quit struct {
 	err  error
 }
 
-func (r *run) awaits(format string, args ...any) { r.awaited.Store(new(fmt.Sprintf(format, args...))) }
+func (r *run) awaits(missing string) { r.progress.Store(&progress{r.found(), missing}) }
 
 func (r *run) silence(ctx context.Context) error {
-	defer func() {
-		for _, m := range r.members {
-			_ = m.handle.Close() // nothing was written to it
-		}
-	}()
 	for ; ; time.Sleep(lookPause) {
 		missing, err := r.step(ctx)
 		if err != nil {
@@ -99,7 +109,7 @@ func (r *run) silence(ctx context.Context) error {
 		if missing == "" {
 			break
 		}
-		if r.awaits("%s", missing); ctx.Err() != nil {
+		if r.awaits(missing); ctx.Err() != nil {
 			return errors.New(missing)
 		}
 	}
@@ -114,8 +124,8 @@ func (r *run) silence(ctx context.Context) error {
 // step ends what it finds, and returns what is still missing for the proof. After an error there can be none.
 func (r *run) step(ctx context.Context) (missing string, err error) {
 	settled := len(r.alive()) == 0 // else one that ends during the look may have left a child that is not seen
-	if err := r.look(); err != nil {
-		return "", err
+	if err := r.look(); err != nil || ctx.Err() != nil {
+		return r.progress.Load().missing, err
 	}
 	alive := r.alive()
 	for _, m := range alive {
@@ -125,7 +135,7 @@ func (r *run) step(ctx context.Context) (missing string, err error) {
 	}
 	for _, m := range alive {
 		if m.role == roleQEMU {
-			r.quit(m.sid)
+			r.quit(m)
 		} else if m.role == roleHelper && !slices.ContainsFunc(alive, func(o *member) bool { return o.role == roleQEMU && o.sid == m.sid }) {
 			_ = m.handle.Signal(unix.SIGTERM) // it finishes its writes
 		}
@@ -157,19 +167,23 @@ func (r *run) containersAtRest(ctx context.Context) (missing string, err error) 
 }
 
 // quit begins to stop a VM, unless that is under way or done.
-func (r *run) quit(sid ha.SID) {
-	if q := r.quits[sid]; q != nil && q.failure() == nil {
+func (r *run) quit(m *member) {
+	if q := r.quits[m.sid]; q != nil && q.failure() == nil {
 		return
 	}
 	q := &quit{done: make(chan struct{})}
-	r.quits[sid] = q
+	r.quits[m.sid] = q
 	go func() {
-		q.err = r.Quit(sid)
-		close(q.done)
+		defer close(q.done)
+		for q.err = r.Quit(m.sid); q.err != nil; q.err = r.Quit(m.sid) {
+			if time.Sleep(lookPause); m.handle.Ended() {
+				return
+			}
+		}
 	}()
 }
 
-// failure returns the error of a try that has ended.
+// failure returns the error if the QEMU has ended without an answer.
 func (q *quit) failure() error {
 	select {
 	case <-q.done:

@@ -32,6 +32,7 @@ func (s Stops) String() string {
 
 // stop is what the audit knows of the next one of a node.
 type stop struct {
+	began    time.Duration // the last
 	unproven bool          // one has failed, or has not ended in time
 	barred   time.Duration // when none could begin, or lead to a proof
 	informed *daemon       // an LRM that has had the time to read the setting
@@ -43,6 +44,7 @@ type stop struct {
 func (a *audit) stopBegins(n *node) {
 	a.stops.Begun++
 	now, h := a.c.loop.Now(), n.vitals.health
+	n.vitals.stop.began = now
 	waited := now-h.hang.begin+ha.DefaultStopTime*time.Second >= a.c.history.explained()
 	if left := !n.emu.Quorate() && now-h.restarted > settleTime; !left || !waited {
 		a.spares(n, "stopping its guests")
@@ -59,6 +61,9 @@ func (a *audit) recoveredFrom(n *node, sid ha.SID) {
 // lookForBars is called every second. It notes what the manual names as preventing a stop.
 func (a *audit) lookForBars(n *node) {
 	s, now := &n.vitals.stop, a.c.loop.Now()
+	if refreshed, held := a.c.locks.agentLock(n); held && refreshed > s.began {
+		s.unproven = false
+	}
 	if !a.c.fencing.Isolation.Stop || n.lrm == nil {
 		s.sound = 0
 		return
@@ -71,7 +76,8 @@ func (a *audit) lookForBars(n *node) {
 	barred := s.informed != n.lrm || n.lrm.Frozen()
 	barred = barred || n.alone != nil && n.alone.ResetAt != 0 && n.clocks.up() >= time.Duration(n.alone.Uptime+a.c.fencing.Isolation.ResetAfter)*time.Second
 	// A member waits for as long as others can make it hang.
-	barred = barred || n.emu.Quorate() && n.mux.timeoutOf(n.lrm.process) < ha.LeastClientTimeout(a.c.fencing.Corosync.Hang(0))+ha.DefaultStopTime
+	answers := n.stalledUntil <= now && n.emu.State() == cfsemu.StateRunning && n.emu.Quorate()
+	barred = barred || answers && n.mux.timeoutOf(n.lrm.process) < ha.LeastClientTimeout(a.c.fencing.Corosync.Hang(0))+ha.DefaultStopTime
 	if n.lrm.read != nil {
 		for sid, entry := range n.lrm.read.ServiceStatus {
 			barred = barred || entry.ArrivesAt(n.name) || entry.Node == n.name && n.disks.killed[sid]

@@ -72,46 +72,71 @@ func (e isolatedEnv) KeepIsolated(record *ha.Isolation) { e.lrm.node.alone = rec
 
 func (e isolatedEnv) TellOfIsolation(subject, _ string) { e.lrm.log("email %s", subject) }
 
-// Silence stands in for package lrm/quiet. It goes on when the LRM has given up.
-func (e isolatedEnv) Silence(guests []ha.SID, by ha.Epoch) (ended []ha.SID, err error) {
+// Silence stands in for package lrm/quiet.
+func (e isolatedEnv) Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
 	p, n := e.lrm.process, e.lrm.node
 	n.c.audit.stopBegins(n)
-	err = errors.New("the time is over")
-	done := false
-	p.Go(func() { ended, err = silence(p, guests); done = true })
-	p.Wait(n.c.loop.Now()+n.clocks.lasts(by-e.Monotonic()-1), func() bool { return done })
-	if n.vitals.stop.unproven = err != nil; err == nil {
+	s := &silence{process: p, err: errors.New("the time is over")}
+	p.Go(func() { s.run(guests) })
+	n.vitals.stop.unproven = true
+	for end := n.c.loop.Now() + n.clocks.lasts(by-e.Monotonic()-1); !s.over; {
+		if !p.Wait(min(end, n.c.loop.Now()+time.Second), func() bool { return s.over }) {
+			s.over = n.c.loop.Now() >= end || giveUp() || s.over
+		}
+	}
+	if s.err == nil {
+		n.vitals.stop.unproven = false
 		n.c.locks.silenced(n)
 	}
-	return ended, err
+	return s.ended, s.err
 }
 
-func silence(p *process, guests []ha.SID) (ended []ha.SID, err error) {
-	n := p.node
-	p.enter()
+// silence is one stop of all guests. When it is over, a VM that it has told to stop still ends.
+type silence struct {
+	*process
+	over  bool
+	ended []ha.SID
+	err   error
+}
+
+func (s *silence) run(guests []ha.SID) {
+	n := s.node
+	s.enter()
 	for _, other := range slices.Clone(n.processes) {
-		if slices.Contains(guests, other.guest) || slices.Contains(guests, other.moves) {
+		if !s.over && (slices.Contains(guests, other.guest) || slices.Contains(guests, other.moves)) {
 			delete(n.tasks, other.moves)
 			other.kill()
 		}
 	}
+	var err error
 	for _, sid := range guests {
-		if !n.hasProcess(sid) {
-			continue
+		if n.hasProcess(sid) && err == nil && !s.over {
+			s.ended = append(s.ended, sid)
+			err = s.stop(sid)
 		}
-		ended = append(ended, sid)
-		agent{p}.take(silenceTime)
-		switch p.enter(); {
-		case n.c.loop.Now() < n.stopsFailUntil:
-			return ended, fmt.Errorf("%s does not end", sid)
-		case agent{p}.fails():
-			n.kill(sid, "dies while it is stopped")
-			return ended, fmt.Errorf("%s has died before its disks were flushed", sid)
-		}
-		n.disks.await(p)
-		n.end(sid, "is stopped in place of a reset")
 	}
-	return ended, nil
+	if !s.over {
+		s.over, s.err = true, err
+	}
+}
+
+func (s *silence) stop(sid ha.SID) error {
+	n, a := s.node, agent{s.process}
+	machine, husk := n.guests[sid], n.husks[sid]
+	a.take(silenceTime)
+	s.enter()
+	n.disks.await(s.process)
+	switch {
+	case n.guests[sid] != machine || n.husks[sid] != husk:
+		return fmt.Errorf("%s has ended before its disks were flushed", sid)
+	case n.c.loop.Now() < n.stopsFailUntil:
+		return fmt.Errorf("%s does not end", sid)
+	case a.fails():
+		n.kill(sid, "dies while it is stopped")
+		return fmt.Errorf("%s has died before its disks were flushed", sid)
+	}
+	n.end(sid, "is stopped in place of a reset")
+	return nil
 }
 
 // silenceTime is how long the stop of one guest takes at most, unless it is slow.
