@@ -18,7 +18,9 @@ func (l *LRM) announce() bool {
 	if l.lock.FrozenWithoutLock() {
 		return l.file.Amend(l.warden.Guests())
 	}
-	l.turns.Take() // other nodes trust this status
+	if l.env.Quorate() { // else the time for which a guest waits for others would run out in vain
+		l.turns.Take() // other nodes trust this status
+	}
 	l.announced = l.publish()
 	return l.announced
 }

@@ -69,6 +69,7 @@ func addsVotes(w *world) {
 var deeds = []deed{
 	{"Repair the network", does(rejoins)},
 	{"set 'on-isolation: stop'", does(options("on-isolation: stop"))},
+	{"different switches", corrects},
 	{"Bring it back", does(offline())},
 	{"Bring the offline nodes back", does(offline())},
 	{"add a node or a QDevice|needs three nodes", does(addsVotes)},

@@ -135,7 +135,7 @@ var Checks = []Check{
 		"Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
 	},
 	{
-		"isolation-limit", Note, Doctor, 0, isolationLimits, "guests on shared storage, or a fence device, may cost the node in spite of that setting",
+		"isolation-limit", Note, Doctor, 0, isolationLimits, "what limits that setting: guests on shared storage, fence devices, a master of the Perl stack",
 		"Give the storage and corosync different switches",
 	},
 	{LinkDown, Warning, shared, 0, linksDown, "a link to an online node is down", "Repair it before the next one fails; see 'corosync-cfgtool -s'"},

@@ -152,7 +152,7 @@ var stories = []story{
 	}, rejoins},
 	{"isolation-reset", both(listsGuests, func(w *world) { w.replace(pmxcfsio.CorosyncFile, "ring1", "# ring1") }), options("on-isolation: stop")},
 	{"isolation-ignored", both(listsGuests, options("on-isolation: stop"), func(w *world) { w.lrms["node2"].Guests = nil }), listsGuests},
-	{"isolation-limit", both(listsGuests, options("on-isolation: stop"), file("storage.cfg", "rbd: ceph\n\tcontent images\n"), guestFile("scsi0: ceph:vm-101-disk-0")), options("")},
+	{"isolation-limit", both(listsGuests, options("on-isolation: stop"), file("storage.cfg", "rbd: ceph\n\tcontent images\n"), guestFile("scsi0: ceph:vm-101-disk-0")), guestFile("scsi0: local:101/a.raw")},
 	{"runs-twice", both(lists("node2", ha.RoleOwn), lists("node3", ha.RoleStray)), lists("node3", ha.RoleIncoming)},
 	{"stray-guest", lists("node3", ha.RoleStray), lists("node3", ha.RoleMoving)},
 	{"node-awaited", bootedAlone, offline()},

@@ -158,7 +158,7 @@ func isolationNotes(s *clusterstate.State, c fence.Config) (notes []string) {
 		text := "the LRM does not know it, so the node is reset"
 		if lrm := s.LRMs[node]; doctor.StopsOnIsolation(lrm) {
 			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
-			text = fmt.Sprintf("the resources survive an outage of %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
+			text = fmt.Sprintf("the resources survive an outage of about %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
 		}
 		nodes[text] = append(nodes[text], node)
 	}

@@ -25,13 +25,13 @@ func (p IsolationPolicy) Lead(client Epoch) Epoch {
 	return min(p.StopTime, client/3)
 }
 
-// Outage returns the seconds for which a node with these timeouts can be cut off without a stop of its guests, and
-// after how many it stops them at the latest. The lock was last refreshed up to a period before the cut, the last
-// update of a long timeout may not be sent, and it takes some seconds to join again.
+// Outage returns about how many seconds a node with these timeouts can be cut off without a stop of its guests, and
+// after how many it stops them at the latest. A refresh that hangs uses up the grace period. Without one, the last
+// update is up to a period before the cut. And it takes some seconds to join again.
 func (p IsolationPolicy) Outage(t Timeouts) (survived, stopped Epoch) {
-	const unsent, join = 5, 5
+	const join = 5
 	left := t.Client - p.Lead(t.Client)
-	return max(max(t.Grace-unsent, 0)+left-t.Period()-join, 0), t.Grace + left
+	return max(left+min(t.Grace-t.Period(), 0)-join, 0), t.Grace + left
 }
 
 // IsolationFile has the [Isolation] of the local node. It ends with the boot.

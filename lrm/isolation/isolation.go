@@ -150,7 +150,7 @@ func (k *Keeper) Within(seconds ha.Epoch) bool {
 // must do nothing else as long as Within(0) holds.
 func (k *Keeper) Stop() (closed bool) {
 	if k.stopping {
-		if !k.regain() {
+		if !k.regain(0) {
 			k.env.Sleep(1)
 		}
 		return false
@@ -167,7 +167,9 @@ func (k *Keeper) Stop() (closed bool) {
 	}
 	k.round.Logf(ha.LevelWarning, "", "the watchdog runs out in %d seconds: stopping all services of this node", fed+timeout-k.env.Monotonic())
 	k.stopping = true
-	ended, err := k.env.Silence(guests, fed+timeout, k.regain)
+	ended, err := k.env.Silence(guests, fed+timeout, func() bool {
+		return k.regain(min(k.env.Monotonic()+lookTime, fed+timeout)) // the proof may come meanwhile
+	})
 	if k.stopping || ended != nil {
 		k.note(ended)
 	}
@@ -191,9 +193,9 @@ func (k *Keeper) Stop() (closed bool) {
 
 // regain tries for the lock during a stop, and reports whether that has updated the watchdog. The stop is then
 // given up: a node that is back in time is not reset, whatever its guests do.
-func (k *Keeper) regain() bool {
-	fed, timeout, _ := k.watchdog.Fed()
-	k.env.Limit(min(k.env.Monotonic()+lookTime, fed+timeout))
+func (k *Keeper) regain(limit ha.Epoch) bool {
+	fed, _, _ := k.watchdog.Fed()
+	k.env.Limit(limit)
 	if k.env.Quorate() && k.round.Read() {
 		k.watchdog.Confirm()
 	}

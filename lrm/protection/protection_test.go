@@ -76,6 +76,21 @@ func TestTheDoorOpensOnlyByAStatusThatOtherNodesHave(t *testing.T) {
 	require.True(t, closes())
 }
 
+func TestAGuestStaysManagedUntilOthersKnow(t *testing.T) {
+	n, p := active(t)
+	delete(n.Round.Manager.ServiceStatus, "vm:100")
+	n.unspread = true
+	for range 3 {
+		p.ForgetUnmanaged()
+	}
+	require.Equal(t, []ha.SID{"vm:100"}, p.Managed())
+	require.Error(t, p.CloseOverQuiet(nil))
+	require.True(t, n.open)
+	n.unspread = false
+	p.ForgetUnmanaged()
+	require.Empty(t, p.Managed())
+}
+
 func TestALostLockEndsTheUpdatesAfterTheGracePeriod(t *testing.T) {
 	n, p := active(t)
 	refreshed := n.Time

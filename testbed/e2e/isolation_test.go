@@ -79,7 +79,7 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	c.add("vm:102", "n1")
 	c.awaitRefreshes()
 	c.awaitRefreshes()
-	require.Contains(t, c.run("n1", "ha-manager", "fence", "status"), "the resources survive an outage of 50 s")
+	require.Contains(t, c.run("n1", "ha-manager", "fence", "status"), "the resources survive an outage of about 45 s")
 
 	cut := time.Now()
 	for _, node := range names {

@@ -32,8 +32,7 @@ func (s Stops) String() string {
 
 // stop is what the audit knows of the next one of a node.
 type stop struct {
-	began    time.Duration // the last
-	unproven bool          // one has failed, or has not ended in time
+	unproven bool          // one has given no proof since the last update of the watchdog
 	barred   time.Duration // when none could begin, or lead to a proof
 	informed *daemon       // an LRM that has had the time to read the setting
 	sound    int           // for how many seconds it could
@@ -44,9 +43,8 @@ type stop struct {
 func (a *audit) stopBegins(n *node) {
 	a.stops.Begun++
 	now, h := a.c.loop.Now(), n.vitals.health
-	n.vitals.stop.began = now
 	waited := now-h.hang.begin+ha.DefaultStopTime*time.Second >= a.c.history.explained()
-	if left := !n.emu.Quorate() && now-h.restarted > settleTime; !left || !waited {
+	if left := !n.emu.Member() && now-h.restarted > settleTime; !left || !waited {
 		a.spares(n, "stopping its guests")
 	}
 }
@@ -61,9 +59,6 @@ func (a *audit) recoveredFrom(n *node, sid ha.SID) {
 // lookForBars is called every second. It notes what the manual names as preventing a stop.
 func (a *audit) lookForBars(n *node) {
 	s, now := &n.vitals.stop, a.c.loop.Now()
-	if refreshed, held := a.c.locks.agentLock(n); held && refreshed > s.began {
-		s.unproven = false
-	}
 	if !a.c.fencing.Isolation.Stop || n.lrm == nil {
 		s.sound = 0
 		return

@@ -1,0 +1,61 @@
+package storm
+
+const (
+	lrmIsolation = "lrm/isolation/isolation.go"
+	lrmQuiet     = "lrm/quiet/quiet.go"
+	noProof      = "./testbed/storm TestIsolationWithoutProofEndsInTheSameReset"
+)
+
+// isolationDamages are the rules for a stop in place of a reset.
+var isolationDamages = []damage{
+	{
+		name: "watchdog is closed without the proof of quiet", history: "isolation-with-storage-that-hangs",
+		rule: "The watchdog is closed in place of a reset only with the proof that the guests are quiet.",
+		edit: edit{lrmIsolation, "\tif err == nil {\n\t\terr = k.obstacle(guests, fed+timeout)\n\t}\n", "\terr = nil\n"},
+	},
+	{
+		name: "crashed guest counts as quiet", history: "isolation-after-a-crash",
+		rule: "A guest that was killed may still write.",
+		edit: edit{lrmIsolation, "&& k.env.Killed(sid) {", "&& false {"},
+	},
+	{
+		name: "guests are stopped while one may come", test: noProof,
+		rule: "A node that has answered a migration stops nothing, and is reset.",
+		edit: edit{lrmIsolation, "len(coming) > 0 {", "len(coming) > 9 {"},
+	},
+	{
+		name: "stop waits for the file system", history: "isolation-by-a-file-system-that-hangs",
+		rule: "No call of the cluster file system outlasts the moment of the stop.",
+		edit: edit{lrmIsolation, "\t\tk.env.Limit(alarm)\n", ""},
+	},
+	{
+		name: "stop is never given up", test: "./testbed/storm TestIsolationGivesUpAStopWhenTheLockIsBack",
+		rule: "A node that gets its lock back during the stop is not reset.",
+		edit: edit{lrmIsolation, "\t\tk.watchdog.Confirm()\n", ""},
+	},
+	{
+		name: "guest is forgotten before others know", test: "./lrm/protection TestAGuestStaysManagedUntilOthersKnow",
+		rule: "A guest that has left the status is stopped too, until enough nodes have that status.",
+		edit: edit{"lrm/protection/quiet.go", "case p.env.Spread():", "default:"},
+	},
+	{
+		name: "tasks outlive the stop", test: "./lrm/quiet TestEndsAllThatBelongsToTheGuestsAndNothingElse",
+		rule: "Workers and tasks end with their guests.",
+		edit: edit{"lrm/quiet/members.go", "m.role == 0 || m.role == roleSpared ||", "m.role == 0 || m.role >= roleActor ||"},
+	},
+	{
+		name: "end of a QEMU counts as its flush", test: "./lrm/quiet TestAVMThatDiesInItsStopIsNotQuiet",
+		rule: "A QEMU has to flush its disks before it ends.",
+		edit: edit{lrmQuiet, "r.quits[sid].err != nil {", "false {"},
+	},
+	{
+		name: "page cache is not written", test: "./lrm/quiet TestACacheThatIsNotWrittenIsNoProof",
+		rule: "The kernel has to write its cache before the watchdog is closed.",
+		edit: edit{lrmQuiet, "\tr.Sync()\n", ""},
+	},
+	{
+		name: "mounted volume counts as quiet", test: "./lrm/quiet TestAContainerThatIsMountedByHandIsNotQuiet",
+		rule: "No volume of a container may be mounted.",
+		edit: edit{lrmQuiet, "return r.volumes.mounted(r.proc(), r.Dev, r.guests)", `return "", nil`},
+	},
+}
