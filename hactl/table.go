@@ -87,13 +87,13 @@ var helpCommand = cmdline.Command{
 	},
 }
 
-// AllowUnits makes "unit" a type of resources, in files and options. A program calls it once, before [Run].
+// AllowUnits makes "unit" and "ip" types of resources, in files and options. A program calls it once, before [Run].
 func AllowUnits() {
 	hacfg.AllowUnits()
 	for _, command := range program.Commands {
 		for i, option := range command.Options {
 			if slices.Equal(option.Enum, subcmd.ResourceTypes) {
-				command.Options[i].Enum = append(slices.Clone(subcmd.ResourceTypes), ha.UnitType)
+				command.Options[i].Enum = append(slices.Clone(subcmd.ResourceTypes), ha.UnitType, ha.AddressType)
 			}
 		}
 	}

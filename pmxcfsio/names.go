@@ -3,6 +3,7 @@ package pmxcfsio
 import (
 	"fmt"
 	"path"
+	"strings"
 )
 
 // The files of the HA stack.
@@ -56,14 +57,15 @@ const (
 	GuestLXC    GuestType = "lxc"
 	GuestOpenVZ GuestType = "openvz"
 	GuestUnit   GuestType = "unit" // only in [Guests.Units]
+	GuestIP     GuestType = "ip"   // the same
 )
 
-// UnitFolder is the folder of a node that has a file for each systemd unit that the node owns.
+// UnitFolder is the folder of a node that has a file for each systemd unit and each address that the node owns.
 const UnitFolder = "units"
 
-// UnitFile returns that file. It is empty.
+// UnitFile returns that file. It is empty. The slash of an address is a plus sign there.
 func UnitFile(node, unit string) string {
-	return "nodes/" + node + "/" + UnitFolder + "/" + unit + ".conf"
+	return "nodes/" + node + "/" + UnitFolder + "/" + strings.ReplaceAll(unit, "/", "+") + ".conf"
 }
 
 // GuestFile returns the configuration file of a guest.

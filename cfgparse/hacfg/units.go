@@ -9,8 +9,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// AllowUnits adds the type [ha.UnitType] to resources.cfg. A program for clusters without Proxmox VE calls
-// it before anything is parsed. For all others the type stays unknown, as it is to the Perl stack.
+// AllowUnits adds the types [ha.UnitType] and [ha.AddressType] to resources.cfg. A program for clusters without Proxmox VE calls
+// it before anything is parsed. For all others they stay unknown, as they are to the Perl stack.
 func AllowUnits() {
 	if resourcesSchema.Type(ha.UnitType) != nil {
 		return
@@ -19,13 +19,17 @@ func AllowUnits() {
 	*resourcesSchema = *cfgparse.NewSchema(cfgparse.Schema{
 		Types: []cfgparse.SectionType{
 			{Name: "vm", Properties: guestProperties}, {Name: "ct", Properties: guestProperties}, {Name: ha.UnitType, Properties: guestProperties},
+			{Name: ha.AddressType, Properties: guestProperties},
 		},
 		Reserved: resourcesSchema.Reserved, Header: resourcesSchema.Header,
 		CheckHeader: func(typ, name string) (string, error) {
-			if typ != ha.UnitType {
-				return guests(typ, name)
+			switch typ {
+			case ha.UnitType:
+				return typ + ":" + name, checkUnitName(name)
+			case ha.AddressType:
+				return typ + ":" + name, checkAddressName(name)
 			}
-			return typ + ":" + name, checkUnitName(name)
+			return guests(typ, name)
 		},
 	})
 }
@@ -44,6 +48,16 @@ func checkUnitName(name string) error {
 		return fmt.Errorf("'%s' is not the full name of a unit, such as '%[1]s.service'", name)
 	case !unitName.MatchString(name):
 		return fmt.Errorf("%q is not the name of a unit, such as 'web.service' or 'web@1.service'", name)
+	}
+	return nil
+}
+
+// addressName is the shape of an address. The command that adds one checks its meaning.
+var addressName = regexp.MustCompile(`^[0-9a-fA-F.:]{2,45}/[0-9]{1,3}(%[a-zA-Z0-9_.-]{1,15})?$`)
+
+func checkAddressName(name string) error {
+	if !addressName.MatchString(name) {
+		return fmt.Errorf("%q is not an address with the length of its prefix, such as '192.0.2.10/24' or '2001:db8::10/64%%eth0'", name)
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func (r *reviewer) lists() {
 	named := slices.Concat(r.policy.Services, r.policy.After)
 	r.about(Idle, only(r.configured(named), func(sid ha.SID) bool { return r.Services[sid].State == ha.RequestIgnored }),
 		"leaves out what HA ignores: %s")
-	bare := r.configured(slices.DeleteFunc(named, func(n hacfg.Named) bool { return n.Mark != "" || n.SID.Type() == ha.UnitType }))
+	bare := r.configured(slices.DeleteFunc(named, func(n hacfg.Named) bool { return n.Mark != "" || n.SID.Guestless() }))
 	r.about(Unmarked, r.with(bare, func(t guest.Traits) bool { return t.Mark != "" }),
 		"names %s by its ID alone, so a new guest with the same ID would inherit it")
 	r.about(Markless, r.with(bare, func(t guest.Traits) bool { return t.Mark == "" }),

@@ -103,7 +103,7 @@ func serviceType(t pmxcfsio.GuestType) (string, bool) {
 		return "vm", true
 	case pmxcfsio.GuestLXC:
 		return "ct", true
-	case pmxcfsio.GuestOpenVZ, pmxcfsio.GuestUnit:
+	case pmxcfsio.GuestOpenVZ, pmxcfsio.GuestUnit, pmxcfsio.GuestIP:
 	}
 	return "", false
 }
@@ -143,7 +143,7 @@ func (c *loadReader) guestStats(
 		if stats != nil {
 			s.Stats = &usage.ServiceStats{MaxCPU: 1, MaxMem: defaultMemory << 20} // no unit tells its size, so all count alike
 		}
-		services[ha.SID(ha.UnitType+":"+name)] = s
+		services[ha.GuestlessSID(name)] = s
 	}
 	return services, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"pveha/etcd/member"
 	"pveha/etcd/settings"
 	"pveha/hactl/cmdline"
-	"pveha/pmxcfsio"
 )
 
 func (m *Machine) leave(ctx context.Context, p cmdline.Params) error {
@@ -136,11 +134,15 @@ func checkIdle(ctx context.Context, store *etcdstore.Store, node string) error {
 	if err != nil {
 		return err
 	}
-	owned := maps.Clone(guests.Units)
-	maps.DeleteFunc(owned, func(_ string, g pmxcfsio.Guest) bool { return g.Node != node })
+	var owned []string
+	for name, g := range guests.Units {
+		if g.Node == node {
+			owned = append(owned, string(g.Type)+":"+name)
+		}
+	}
 	if len(owned) > 0 {
-		return fmt.Errorf("node '%s' still owns unit:%s\nMove these services to other nodes, or remove them, with ha-manager",
-			node, strings.Join(slices.Sorted(maps.Keys(owned)), ", unit:"))
+		return fmt.Errorf("node '%s' still owns %s\nMove these services to other nodes, or remove them, with ha-manager",
+			node, strings.Join(slices.Sorted(slices.Values(owned)), ", "))
 	}
 	return nil
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"path/filepath"
 	"sync"
+	"time"
 
 	crmprogram "pveha/crm/program"
+	"pveha/etcd/address"
 	"pveha/etcd/settings"
 	"pveha/etcd/unit"
 	"pveha/internal/daemon"
@@ -31,7 +33,7 @@ func LRM() {
 	launch.Main(lrmprogram.LRM(lrmprogram.Config{
 		Store: openStore, Open: openUnits,
 		Agent: func(c launch.Cluster, o action.Order, log func(ha.Entry)) action.Agent {
-			return unit.NewAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
+			return newAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
 		},
 	}))
 }
@@ -52,14 +54,16 @@ func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
 	units := unit.Config{Node: cfg.Node, Files: cfg.Files, Log: cfg.Log, LockDir: lockDir}
 	watcher := unit.NewWatcher(units)
 	warden := unit.NewWarden(watcher)
-	cfg.Guests, cfg.Probe, cfg.Notify = warden, unit.Probe{Watcher: watcher}, hook
+	addresses := address.NewWatcher(addressesOf(units), time.Second, watcher.Wake)
+	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.Probe{Watcher: watcher}, hook
 	ctx, stop := context.WithCancel(context.Background())
 	var loops sync.WaitGroup
 	return lrmprogram.Services{
-		Agent: unit.NewAgent(units, action.Order{}),
+		Agent: newAgent(units, action.Order{}),
 		Start: func() {
 			loops.Go(func() { watcher.Run(ctx) })
 			loops.Go(func() { warden.Run(ctx) })
+			loops.Go(func() { addresses.Run(ctx) })
 		},
 		Close: func() {
 			stop()

@@ -14,7 +14,7 @@ var serviceFolders = map[string]pmxcfsio.GuestType{
 	pmxcfsio.UnitFolder: pmxcfsio.GuestUnit, "qemu-server": pmxcfsio.GuestQemu, "lxc": pmxcfsio.GuestLXC,
 }
 
-// service identifies a service among those of all nodes: a unit by its name, a guest by its ID.
+// service identifies a service among those of all nodes: a unit or an address by its name, a guest by its ID.
 type service struct {
 	unit string
 	id   uint32
@@ -29,6 +29,9 @@ func serviceOf(name string) (s service, place pmxcfsio.Guest, ok bool) {
 	place = pmxcfsio.Guest{Node: parts[1], Type: serviceFolders[parts[2]]}
 	base, ok := strings.CutSuffix(parts[3], ".conf")
 	if place.Type == pmxcfsio.GuestUnit {
+		if base = strings.ReplaceAll(base, "+", "/"); strings.Contains(base, "/") {
+			place.Type = pmxcfsio.GuestIP
+		}
 		return service{unit: base}, place, ok && base != ""
 	}
 	id, err := strconv.ParseUint(base, 10, 32)

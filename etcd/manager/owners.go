@@ -21,12 +21,13 @@ import (
 // answerLimit is how long the nodes have to say how a unit is. The master may wait meanwhile.
 const answerLimit = 5 * time.Second
 
-// finding is what a node answers about a unit.
+// finding is what a node answers about a unit or an address.
 type finding struct {
 	Exists  bool   `json:"exists"`
 	Runs    bool   `json:"runs"`
 	Refusal string `json:"refusal,omitempty"`
-	Error   string `json:"error,omitempty"` // systemd could not be asked
+	Error   string `json:"error,omitempty"`   // systemd could not be asked
+	Address bool   `json:"address,omitempty"` // the node knows that it is one
 }
 
 func (f finding) err() error {
@@ -36,8 +37,11 @@ func (f finding) err() error {
 	return errors.New(f.Error)
 }
 
-// look asks the systemd of this machine.
+// look asks the systemd or the kernel of this machine.
 func look(ctx context.Context, files *etcdstore.Store, name string) finding {
+	if isAddress(name) {
+		return lookForAddress(name)
+	}
 	raw, err := files.Read(ctx, pmxcfsio.ResourcesFile)
 	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
 		return finding{Error: err.Error()}
@@ -65,20 +69,25 @@ type Owners struct{ Files *etcdstore.Store }
 
 // Adopt asks every node that is online.
 func (o Owners) Adopt(ctx context.Context, name string, warn func(string)) error {
-	if err := unit.CheckName(name); err != nil {
-		return err
-	}
-	limited, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	answers, err := o.Files.Ask(limited, name)
-	if err != nil {
-		return err
-	}
 	members, err := o.Files.Members(ctx)
 	if err != nil {
 		return err
 	}
 	guests, err := o.Files.Guests(ctx)
+	if err != nil {
+		return err
+	}
+	if isAddress(name) {
+		err = checkAddress(name, members, guests)
+	} else {
+		err = unit.CheckName(name)
+	}
+	if err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	answers, err := o.Files.Ask(limited, name)
 	if err != nil {
 		return err
 	}
@@ -96,7 +105,7 @@ func (o Owners) Adopt(ctx context.Context, name string, warn func(string)) error
 // choose returns the node on which a unit runs, or else its last owner, or else one that has it.
 func choose(name, last string, members pmxcfsio.Members, answers map[string]string, warn func(string)) (string, error) {
 	var offline, missing, present, running []string
-	refusals := map[string][]string{}
+	refusals, lacks := map[string][]string{}, ""
 	for _, node := range slices.Sorted(maps.Keys(members.Nodes)) {
 		var f finding
 		answer, given := answers[node]
@@ -105,10 +114,12 @@ func choose(name, last string, members pmxcfsio.Members, answers map[string]stri
 			offline = append(offline, node)
 		case json.Unmarshal([]byte(answer), &f) != nil:
 			return "", fmt.Errorf("%s does not say whether %s runs there: see 'systemctl status pve-ha-node' on it", node, name)
+		case isAddress(name) && !f.Address:
+			return "", fmt.Errorf("%s does not know addresses: upgrade pve-ha-go-etcd there", node)
 		case f.Error != "":
 			return "", fmt.Errorf("%s cannot tell whether %s runs there: %s", node, name, f.Error)
 		case !f.Exists && !f.Runs:
-			missing = append(missing, node)
+			missing, lacks = append(missing, node), f.Refusal
 		case f.Refusal != "":
 			refusals[f.Refusal] = append(refusals[f.Refusal], node)
 		case f.Runs:
@@ -126,10 +137,14 @@ func choose(name, last string, members pmxcfsio.Members, answers map[string]stri
 		return "", errors.Join(refused...)
 	case len(running) > 1:
 		return "", fmt.Errorf("%s runs on %s: stop it on all but one", name, list(running))
+	case len(running)+len(present) == 0 && isAddress(name):
+		return "", fmt.Errorf("on %s, %s", list(missing), lacks)
 	case len(running)+len(present) == 0:
 		return "", fmt.Errorf("no node has a unit %s: install it on every node that may run it", name)
 	}
-	if missing != nil {
+	if missing != nil && isAddress(name) {
+		warn(fmt.Sprintf("on %s, %s", list(missing), lacks))
+	} else if missing != nil {
 		warn(fmt.Sprintf("%s does not exist on %s: install it, or keep it away with a strict rule", name, list(missing)))
 	}
 	if offline != nil {

@@ -50,3 +50,19 @@ func TestTheOwnerOfAUnitThatIsAdded(t *testing.T) {
 		})
 	}
 }
+
+func TestAnAddressThatCannotBeAdded(t *testing.T) {
+	const name = "192.0.2.10/24"
+	members := pmxcfsio.Members{Node: "a", Nodes: map[string]pmxcfsio.Member{"a": {Online: true, IP: "192.0.2.1"}}}
+	guests := pmxcfsio.Guests{Units: map[string]pmxcfsio.Guest{name: {}, "web.service": {}}}
+	require.NoError(t, checkAddress(name, members, guests))
+	require.ErrorContains(t, checkAddress("192.0.2.1/24", members, guests), "is the address of node a")
+	require.ErrorContains(t, checkAddress("192.0.2.10/32%eth0", members, guests), "is a service already, as ip:"+name)
+	for answer, want := range map[string]string{
+		`{"exists":false,"runs":false,"error":"not the name of a systemd unit"}`: "a does not know addresses: upgrade",
+		`{"address":true,"refusal":"it is in the network of no interface"}`:      "on a, it is in the network of no interface",
+	} {
+		_, err := choose(name, "", members, map[string]string{"a": answer}, nil)
+		require.ErrorContains(t, err, want)
+	}
+}

@@ -12,9 +12,9 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/etcd/etcdstore"
 	"pveha/etcd/etcdtest"
-	"pveha/etcd/unit"
 	"pveha/hactl"
 	"pveha/hactl/live"
+	"pveha/internal/ha"
 	"pveha/node/notify"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/released"
@@ -41,7 +41,7 @@ func TestReleasedClusterIsManaged(t *testing.T) {
 			require.Empty(t, strings.TrimPrefix(problems.String(), neverStarted), call)
 		}
 
-		refusals, err := files.Read(t.Context(), unit.RefusalsFile("node2"))
+		refusals, err := files.Read(t.Context(), ha.RefusalsFile(ha.UnitType, "node2"))
 		require.NoError(t, err)
 		require.Contains(t, string(refusals), "web@1.service does not exist")
 		for _, node := range []string{"node1", "node2"} {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync"
 
+	"pveha/etcd/owner"
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	"pveha/pmxcfsio"
@@ -51,7 +52,7 @@ func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	if a.order.State == ha.RequestStop || a.order.State == ha.Stopped {
 		return g, nil // whoever owns it, and without quorum too
 	}
-	if g.Here, err = a.Files.Exists(ctx, pmxcfsio.UnitFile(a.Node, name)); err != nil || a.order.State != ha.Started || s.up() {
+	if g.Here, err = a.local().Owns(ctx, name); err != nil || a.order.State != ha.Started || s.up() {
 		return g, err
 	}
 	if a.started { // and it has ended since
@@ -76,8 +77,8 @@ func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled 
 		pulled, err = a.bus.pulled(ctx, name, a.isService)
 	}
 	for _, other := range pulled {
-		if owner := guests.Units[other].Node; owner != a.Node {
-			return fmt.Sprintf("it would start %s of node %s", sidOf(other), owner), nil, nil
+		if node := guests.Units[other].Node; node != a.Node {
+			return fmt.Sprintf("it would start %s of node %s", sidOf(other), node), nil, nil
 		}
 	}
 	return "", pulled, err
@@ -92,7 +93,7 @@ func (a *Agent) Start(sid ha.SID, _ bool) error {
 		return err
 	}
 	if stuck := a.stop(ctx, name, ha.DefaultStopTimeout); stuck != nil || errors.Is(err, errSilent) {
-		return noResult(errors.Join(err, stuck))
+		return owner.NoResult(errors.Join(err, stuck))
 	}
 	return err
 }
@@ -111,13 +112,13 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 	lock, pulled, err := a.obstacle(ctx, name)
 	switch {
 	case err != nil:
-		return noResult(err)
+		return owner.NoResult(err)
 	case lock != "":
 		return fmt.Errorf("%s is not started now: %s", sidOf(name), lock)
 	}
 	all := slices.Compact(slices.Sorted(slices.Values(append(pulled, name))))
 	for _, one := range all {
-		release, err := a.exclude(ctx, one)
+		release, err := a.local().Exclude(ctx, one)
 		if err != nil {
 			return err
 		}
@@ -129,24 +130,12 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 		}
 	}
 	for _, one := range all {
-		if err := a.give(ctx, one, a.Node); err != nil {
-			return noResult(fmt.Errorf("%s is not started without proof that this node owns %s - %w", sidOf(name), one, err))
+		if err := a.local().Give(ctx, one, a.Node); err != nil {
+			return owner.NoResult(fmt.Errorf("%s is not started without proof that this node owns %s - %w", sidOf(name), one, err))
 		}
 	}
 	return a.start(ctx, name)
 }
-
-// give makes a node the owner, if this one is and holds its lock.
-func (a *Agent) give(ctx context.Context, name, node string) error {
-	return a.Files.Under(pmxcfsio.AgentLock(a.Node)).Rename(ctx, pmxcfsio.UnitFile(a.Node, name), pmxcfsio.UnitFile(node, name))
-}
-
-// noResult marks an error after which nothing is known.
-func noResult(err error) error { return unknownError{err} }
-
-type unknownError struct{ error }
-
-func (e unknownError) Unwrap() []error { return []error{e.error, ha.ErrNoResult} }
 
 // Shutdown implements [action.Agent]. Without a timeout, TimeoutStopSec= of the unit counts.
 func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
@@ -156,7 +145,7 @@ func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
 	}
 	err = a.stop(context.Background(), sid.Name(), int(seconds))
 	if errors.Is(err, errSilent) {
-		return noResult(err)
+		return owner.NoResult(err)
 	}
 	return err
 }
@@ -168,13 +157,13 @@ func (a *Agent) Halt(sid ha.SID) error { return a.Shutdown(sid, "0") }
 // start it.
 func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
 	ctx := context.Background()
-	refusal := readRefusals(ctx, a.Files, target)[sid.Name()]
+	refusal := a.local().Refusal(ctx, sid, target)
 	if refusal == "" {
 		return nil
 	}
 	switch p, err := a.bus.properties(ctx, sid.Name()); {
 	case err != nil:
-		return noResult(err)
+		return owner.NoResult(err)
 	case p.up():
 		return fmt.Errorf("on node '%s', %s", target, refusal)
 	}
@@ -185,17 +174,13 @@ func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
 func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
 	a.logf(ha.LevelInfo, sid.Name(), "stopping service %s to move it to node '%s'", sid, target)
 	// No start of another service brings it back before it has left. If /run is full, there is none either.
-	if release, err := a.exclude(context.Background(), sid.Name()); err == nil {
+	if release, err := a.local().Exclude(context.Background(), sid.Name()); err == nil {
 		defer release()
 	}
 	if err := a.Shutdown(sid, ""); err != nil {
 		return false, err
 	}
-	err = a.give(context.Background(), sid.Name(), target)
-	if errors.Is(err, pmxcfsio.ErrTimeout) {
-		return false, noResult(err)
-	}
-	return err == nil, err
+	return a.local().HandOver(context.Background(), sid.Name(), target)
 }
 
 // Life implements [action.Agent]. Only a health policy asks for it.

@@ -88,10 +88,10 @@ func TestAMoveChangesTheOwnerOnlyWhenNothingRuns(t *testing.T) {
 			n2.Install(web, spec{FileState: "enabled"})
 			n2.daemon()
 			published := func() string {
-				text, _ := n1.store.Read(t.Context(), unit.RefusalsFile("n2"))
+				text, _ := n1.store.Read(t.Context(), "nodes/n2/unit_refusals")
 				return string(text)
 			}
-			await.True(t, "the refusal", func() bool { return published() != "" })
+			await.True(t, "the refusal", func() bool { return len(published()) > len("{}") })
 			n1.expect(ha.ExitError, move)
 			require.Zero(t, n1.Calls("StopUnit"))
 			n1.said("service unit:web@1.service not moved - on node 'n2', web@1.service is enabled at boot")

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -167,25 +165,4 @@ func (d *driver) kill(ctx context.Context, p properties, whom string, killed map
 		text = p.id + " has left processes behind, killing them"
 	}
 	d.Log(ha.Entry{Level: ha.LevelWarning, Text: text})
-}
-
-// exclude waits until no other process of this node starts the unit, moves it, or stops it as a stray one.
-func (d *driver) exclude(ctx context.Context, name string) (release func(), err error) {
-	if err := os.MkdirAll(d.LockDir, 0o700); err != nil {
-		return nil, err
-	}
-	file, err := os.OpenFile(filepath.Join(d.LockDir, name), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	for {
-		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
-			return func() { _ = file.Close() }, nil
-		}
-		if !errors.Is(err, syscall.EWOULDBLOCK) || ctx.Err() != nil {
-			return nil, errors.Join(err, file.Close())
-		}
-		d.pause(ctx)
-	}
 }

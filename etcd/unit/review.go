@@ -3,7 +3,6 @@ package unit
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"os"
@@ -12,20 +11,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/node/store"
 )
-
-// RefusalsFile is the file in which a node tells why it would not start units: a JSON object with
-// [Report.Refusal] by unit. No proof rests on it.
-func RefusalsFile(node string) string { return "nodes/" + node + "/unit_refusals" }
-
-// readRefusals returns none if they cannot be read. The node itself looks again before a start.
-func readRefusals(ctx context.Context, files store.Files, node string) (refusals map[string]string) {
-	if raw, err := files.Read(ctx, RefusalsFile(node)); err == nil {
-		_ = json.Unmarshal(raw, &refusals)
-	}
-	return refusals
-}
 
 // afterLRM are units that start after the LRM. One that is After= them cannot be before it too: systemd would
 // break that circle by dropping a job.
@@ -53,25 +39,9 @@ func (w *Warden) review(ctx context.Context, names []string) error {
 		}
 	}
 	maps.DeleteFunc(refusals, func(_, text string) bool { return text == "" })
-	for _, name := range names {
-		switch text := refusals[name]; text {
-		case w.refusals[name]:
-		case "":
-			w.logf(ha.LevelInfo, name, "%s can be started on node '%s' again", sidOf(name), w.Node)
-		default:
-			w.logf(ha.LevelWarning, name, "%s will not be started on node '%s' - %s", sidOf(name), w.Node, text)
-		}
-	}
+	w.local().Tell(w.Log, ha.UnitType, names, w.refusals, refusals)
 	w.refusals = refusals
-	return errors.Join(w.order(ctx, early), w.publish(ctx))
-}
-
-func (w *Warden) publish(ctx context.Context) error {
-	if maps.Equal(readRefusals(ctx, w.Files, w.Node), w.refusals) {
-		return nil
-	}
-	text, _ := json.Marshal(w.refusals) // only strings
-	return w.Files.Write(ctx, RefusalsFile(w.Node), text)
+	return errors.Join(w.order(ctx, early), w.local().Publish(ctx, ha.UnitType, refusals))
 }
 
 // order makes the LRM start after these units, by a drop-in that lasts until the next boot. The point is the

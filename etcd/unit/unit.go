@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/etcd/owner"
 	"pveha/internal/ha"
 	"pveha/node/store"
 )
@@ -37,6 +38,10 @@ type Config struct {
 	Patience time.Duration
 	// Second is the length of a second in all other limits and pauses, for tests. Zero is a real one.
 	Second time.Duration
+}
+
+func (c *Config) local() owner.Node {
+	return owner.Node{Name: c.Node, Files: c.Files, LockDir: c.LockDir}
 }
 
 func (c *Config) seconds(n int) time.Duration {

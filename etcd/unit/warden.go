@@ -2,13 +2,12 @@ package unit
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"pveha/cfgparse/hacfg"
+	"pveha/etcd/owner"
 	"pveha/internal/ha"
 	"pveha/lrm/pve"
 	"pveha/pmxcfsio"
@@ -70,15 +69,7 @@ func (w *Warden) Kill(sid ha.SID) error {
 func (w *Warden) expel(ctx context.Context, name string) {
 	d := newDriver(w.Config, w.watches)
 	defer d.bus.close()
-	// While this is held, the unit may be given to this node, but is not started here. If /run is full, it
-	// is not started either.
-	if release, err := d.exclude(ctx, name); err == nil {
-		defer release()
-	}
-	if owners, err := w.services(ctx); err != nil || owners[name] == "" || owners[name] == w.Node {
-		return
-	}
-	if err := d.stop(ctx, name, straySeconds); err != nil && ctx.Err() == nil {
+	if err := w.local().Expel(ctx, sidOf(name), func() error { return d.stop(ctx, name, straySeconds) }); err != nil && ctx.Err() == nil {
 		w.logf(ha.LevelErr, name, "%s may still run on node '%s' - %v", sidOf(name), w.Node, err)
 	}
 }
@@ -97,9 +88,7 @@ func (w *Warden) Run(ctx context.Context) {
 		read, review = false, false
 		select {
 		case events := <-changes.Events():
-			read = slices.ContainsFunc(events, func(e pmxcfsio.Event) bool {
-				return e.Change != pmxcfsio.FileChanged || e.File == pmxcfsio.ResourcesFile
-			})
+			read = owner.Changed(events)
 		case name := <-w.kills:
 			if _, busy := w.stopping.LoadOrStore(name, true); !busy {
 				stops.Go(func() {
@@ -119,10 +108,11 @@ func (w *Warden) Run(ctx context.Context) {
 // tend reads the services, and reviews their units if they are others now or if that is due. It returns when
 // it wants to be called again.
 func (w *Warden) tend(ctx context.Context, due bool) <-chan time.Time {
-	owners, err := w.services(ctx)
+	owners, err := w.local().Services(ctx, ha.UnitType)
 	if err != nil {
 		return time.After(w.seconds(retrySeconds)) // the LRM says that the store fails
 	}
+	maps.DeleteFunc(owners, func(name, _ string) bool { return CheckName(name) != nil })
 	names := slices.Sorted(maps.Keys(owners))
 	due = due || w.complaint != "" || !slices.Equal(names, slices.Sorted(maps.Keys(w.owners)))
 	w.owners = owners
@@ -144,24 +134,4 @@ func (w *Warden) tend(ctx context.Context, due bool) <-chan time.Time {
 		return time.After(w.seconds(reviewSeconds))
 	}
 	return nil
-}
-
-// services returns the owners of the units that are in resources.cfg and not ignored.
-func (w *Warden) services(ctx context.Context) (map[string]string, error) {
-	raw, err := w.Files.Read(ctx, pmxcfsio.ResourcesFile)
-	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
-		return nil, err
-	}
-	guests, err := w.Files.Guests(ctx)
-	if err != nil {
-		return nil, err
-	}
-	file, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, raw) // the LRM logs the problems
-	owners := map[string]string{}
-	for name, place := range guests.Units {
-		if r, configured := file.ByID[sidOf(name)]; configured && r.Service().State != ha.RequestIgnored && CheckName(name) == nil {
-			owners[name] = place.Node
-		}
-	}
-	return owners, nil
 }

@@ -56,6 +56,9 @@ func (s state) alive() (alive, known bool) {
 // Changed implements [pve.Guests]. It is also readable when a unit has come up.
 func (w *Watcher) Changed() <-chan struct{} { return w.changed }
 
+// Wake makes Changed readable.
+func (w *Watcher) Wake() { poke(w.changed) }
+
 // Ended implements [pve.Guests].
 func (w *Watcher) Ended() []ha.SID {
 	w.mu.Lock()

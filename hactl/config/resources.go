@@ -136,7 +136,7 @@ func checkGuest(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID) error
 	if hacfg.ResourceSchema().Type(id.Type) == nil {
 		return fmt.Errorf("unknown section type '%s'", id.Type)
 	}
-	if _, err := hacfg.ResourceSchema().CheckHeader(id.Type, id.Name); err != nil || id.Type == ha.UnitType {
+	if _, err := hacfg.ResourceSchema().CheckHeader(id.Type, id.Name); err != nil || id.SID.Guestless() {
 		return err
 	}
 	guests, err := q.Guests(ctx)

@@ -10,7 +10,7 @@ import (
 
 // adopt is called before HA takes a service over: until then people may have started it anywhere.
 func adopt(ctx context.Context, e *subcmd.Edit, sid ha.SID) error {
-	if e.Units == nil || sid.Type() != ha.UnitType {
+	if e.Units == nil || !sid.Guestless() {
 		return nil
 	}
 	return e.Units.Adopt(ctx, sid.Name(), func(text string) { warnOfUnit(e, text) })
@@ -18,7 +18,7 @@ func adopt(ctx context.Context, e *subcmd.Edit, sid ha.SID) error {
 
 // drop is called after a service has left resources.cfg. An owner that stays behind does no harm.
 func drop(ctx context.Context, e *subcmd.Edit, sid ha.SID) {
-	if e.Units == nil || sid.Type() != ha.UnitType {
+	if e.Units == nil || !sid.Guestless() {
 		return
 	}
 	if err := e.Units.Drop(ctx, sid.Name()); err != nil {

@@ -129,7 +129,7 @@ func (g gatherer) read(ctx context.Context, name string) []byte {
 }
 
 // ResourceTypes has the type of the resource for each type of guest that can be one.
-var ResourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct", pmxcfsio.GuestUnit: ha.UnitType}
+var ResourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct", pmxcfsio.GuestUnit: ha.UnitType, pmxcfsio.GuestIP: ha.AddressType}
 
 func (g gatherer) lists(ctx context.Context) {
 	f := g.facts

@@ -37,7 +37,7 @@ const replicationState = "/var/lib/pve-manager/pve-replication-state.json"
 func (g gatherer) guests(ctx context.Context) {
 	f, homes := g.facts, map[ha.SID]string{}
 	for sid, resource := range f.resources.ByID {
-		if resource.State != ha.RequestIgnored && sid.Type() != ha.UnitType && f.guests[sid.Name()] == sid.Type() {
+		if resource.State != ha.RequestIgnored && !sid.Guestless() && f.guests[sid.Name()] == sid.Type() {
 			homes[sid] = f.places[sid.Name()]
 		}
 	}

@@ -20,7 +20,7 @@ var Here = Platform{Root: pmxcfsio.DefaultRoot + "/", Advice: strings.NewReplace
 func (m *Machine) gatherUnits(f *Facts) {
 	f.local.refusals = map[ha.SID]string{}
 	for _, sid := range sorted(f.resources.ByID) {
-		if m.Refusal == nil || sid.Type() != ha.UnitType || f.resources.ByID[sid].State == ha.RequestIgnored {
+		if m.Refusal == nil || !sid.Guestless() || f.resources.ByID[sid].State == ha.RequestIgnored {
 			continue
 		}
 		why, err := m.Refusal(sid.Name())

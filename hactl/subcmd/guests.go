@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/hactl/doctor"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
@@ -18,7 +19,7 @@ var (
 	patternPair   = regexp.MustCompile(`^([^\t\n\v\f\r ]+):([^\t\n\v\f\r ]+)$`)
 )
 
-// ServiceID is a parsed service ID. The name begins after the last colon.
+// ServiceID is a parsed service ID. The name begins after the last colon, except for an address.
 type ServiceID struct {
 	SID        ha.SID
 	Type, Name string
@@ -41,6 +42,9 @@ func (q *Query) ServiceID(ctx context.Context, text string) (ServiceID, error) {
 			return ServiceID{}, fmt.Errorf("unknown PVE resource type '%s'", guest.Type)
 		}
 		return ServiceID{SID: ha.SID(typ + ":" + text), Type: typ, Name: text}, nil
+	}
+	if sid := ha.SID(text); sid.Type() == ha.AddressType && hacfg.ResourceSchema().Type(ha.AddressType) != nil {
+		return ServiceID{SID: sid, Type: sid.Type(), Name: sid.Name()}, nil
 	}
 	parts := patternPair.FindStringSubmatch(text)
 	if parts == nil {

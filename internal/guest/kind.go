@@ -5,6 +5,7 @@ package guest
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
 	"pveha/internal/ha"
 )
@@ -25,11 +26,11 @@ var kinds = []kind{
 	{serviceType: "ct", folder: "lxc", section: regexp.MustCompile(`(?i)^\[(pve:pending|[a-z][a-z0-9_-]+)\]\s*$`)},
 }
 
-// unitKind is no guest, but has a file that tells its owner. That is empty.
+// unitKind is for units and addresses. They are no guests, but have a file that tells their owner. That is empty.
 var unitKind = kind{serviceType: ha.UnitType, folder: "units", section: kinds[0].section}
 
 func kindOf(serviceType string) (kind, error) {
-	if serviceType == ha.UnitType {
+	if serviceType == ha.UnitType || serviceType == ha.AddressType {
 		return unitKind, nil
 	}
 	return guestKind(serviceType)
@@ -57,5 +58,5 @@ func ConfigName(sid ha.SID, node string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, k.folder, sid.Name()), nil
+	return fmt.Sprintf("nodes/%s/%s/%s.conf", node, k.folder, strings.ReplaceAll(sid.Name(), "/", "+")), nil
 }

@@ -12,6 +12,20 @@ type SID string
 // UnitType is the type of a service that is a systemd unit: "unit:postgresql.service".
 const UnitType = "unit"
 
+// AddressType is the type of a service that is a floating address: "ip:192.0.2.10/24".
+const AddressType = "ip"
+
+// Guestless reports whether the service is a unit or an address. Only a cluster without Proxmox VE has those.
+func (s SID) Guestless() bool { return s.Type() == UnitType || s.Type() == AddressType }
+
+// GuestlessSID returns the unit or the address of a name. Only that of an address has a slash.
+func GuestlessSID(name string) SID {
+	if strings.Contains(name, "/") {
+		return SID(AddressType + ":" + name)
+	}
+	return SID(UnitType + ":" + name)
+}
+
 // Type returns the part before the first colon: "vm" of "vm:100".
 func (s SID) Type() string {
 	t, _, _ := strings.Cut(string(s), ":")

@@ -157,6 +157,18 @@ var homes = []home{
 		why: "kernel events are read where a link goes down",
 	},
 	{
+		module: "github.com/vishvananda/netlink", packages: []pattern{"etcd/address"},
+		why: "only floating addresses change the network",
+	},
+	{
+		module: "github.com/mdlayher/arp", packages: []pattern{"etcd/address"},
+		why: "it announces an IPv4 address",
+	},
+	{
+		module: "github.com/mdlayher/ndp", packages: []pattern{"etcd/address"},
+		why: "it announces an IPv6 address",
+	},
+	{
 		module: "github.com/hanwen/go-fuse/v2", packages: []pattern{"testbed/cfsemu/..."},
 		why: "only the emulated pmxcfs serves a file system",
 	},

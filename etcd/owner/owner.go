@@ -1,0 +1,152 @@
+// Package owner has what units and addresses have in common: which node owns one, how it is handed over, and how a
+// node tells that it would not start one.
+package owner
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+	"pveha/node/store"
+	"pveha/pmxcfsio"
+)
+
+// Node is the local node.
+type Node struct {
+	Name  string
+	Files store.Store
+	// LockDir is a folder below /run for [Node.Exclude].
+	LockDir string
+}
+
+// Owns reports whether the service of this name belongs to the node, as far as it has learnt.
+func (n Node) Owns(ctx context.Context, name string) (bool, error) {
+	return n.Files.Exists(ctx, pmxcfsio.UnitFile(n.Name, name))
+}
+
+// Give makes a node the owner, if this one is and holds its lock. To give a service to itself is the proof that a
+// node needs for a start.
+func (n Node) Give(ctx context.Context, name, to string) error {
+	return n.Files.Under(pmxcfsio.AgentLock(n.Name)).Rename(ctx, pmxcfsio.UnitFile(n.Name, name), pmxcfsio.UnitFile(to, name))
+}
+
+// HandOver is Give as the end of a move.
+func (n Node) HandOver(ctx context.Context, name, to string) (moved bool, err error) {
+	if err = n.Give(ctx, name, to); errors.Is(err, pmxcfsio.ErrTimeout) {
+		return false, NoResult(err)
+	}
+	return err == nil, err
+}
+
+// Services returns the owners of the services of a type that are in resources.cfg and not ignored, by name.
+func (n Node) Services(ctx context.Context, typ string) (map[string]string, error) {
+	raw, err := n.Files.Read(ctx, pmxcfsio.ResourcesFile)
+	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+		return nil, err
+	}
+	guests, err := n.Files.Guests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	file, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, raw) // the LRM logs the problems
+	owners := map[string]string{}
+	for name, place := range guests.Units {
+		if r, configured := file.ByID[ha.SID(typ+":"+name)]; configured && r.Service().State != ha.RequestIgnored {
+			owners[name] = place.Node
+		}
+	}
+	return owners, nil
+}
+
+// Changed reports whether events may change the result of [Node.Services].
+func Changed(events []pmxcfsio.Event) bool {
+	for _, e := range events {
+		if e.Change != pmxcfsio.FileChanged || e.File == pmxcfsio.ResourcesFile {
+			return true
+		}
+	}
+	return false
+}
+
+// lockPause is the time between two tries of [Node.Exclude].
+const lockPause = 20 * time.Millisecond
+
+// Exclude waits until no other process of this node starts the service, moves it, or stops it as a stray one.
+func (n Node) Exclude(ctx context.Context, name string) (release func(), err error) {
+	if err := os.MkdirAll(n.LockDir, 0o700); err != nil {
+		return nil, err
+	}
+	file, err := os.OpenFile(filepath.Join(n.LockDir, strings.ReplaceAll(name, "/", "+")), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		if err == nil {
+			return func() { _ = file.Close() }, nil
+		}
+		if !errors.Is(err, syscall.EWOULDBLOCK) || ctx.Err() != nil {
+			return nil, errors.Join(err, file.Close())
+		}
+		time.Sleep(lockPause)
+	}
+}
+
+// Expel calls stop for a service that runs here, unless it has been given to this node meanwhile.
+func (n Node) Expel(ctx context.Context, sid ha.SID, stop func() error) error {
+	// While this is held, the service may be given to this node, but is not started here. If /run is full, it
+	// is not started either.
+	if release, err := n.Exclude(ctx, sid.Name()); err == nil {
+		defer release()
+	}
+	owners, _ := n.Services(ctx, sid.Type()) // the LRM says that the store fails, and asks again
+	if node := owners[sid.Name()]; node == "" || node == n.Name {
+		return nil
+	}
+	return stop()
+}
+
+// Refusal returns why a node has said that it would not start a service, or "".
+func (n Node) Refusal(ctx context.Context, sid ha.SID, node string) string {
+	raw, err := n.Files.Read(ctx, ha.RefusalsFile(sid.Type(), node))
+	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+		return "" // the node itself looks again before a start
+	}
+	return ha.RefusalOf(sid, raw)
+}
+
+// Publish tells the other nodes why this one would not start services of a type.
+func (n Node) Publish(ctx context.Context, typ string, refusals ha.Refusals) error {
+	file := ha.RefusalsFile(typ, n.Name)
+	if raw, err := n.Files.Read(ctx, file); err == nil && maps.Equal(ha.ParseRefusals(raw), refusals) {
+		return nil
+	}
+	return n.Files.Write(ctx, file, refusals.Encode())
+}
+
+// Tell logs how the refusals for some services have changed.
+func (n Node) Tell(log func(ha.Entry), typ string, names []string, before, now ha.Refusals) {
+	for _, name := range names {
+		switch sid, text := ha.SID(typ+":"+name), now[name]; text {
+		case before[name]:
+		case "":
+			log(ha.Entry{Level: ha.LevelInfo, SID: sid, Text: string(sid) + " can be started on node '" + n.Name + "' again"})
+		default:
+			log(ha.Entry{Level: ha.LevelWarning, SID: sid, Text: string(sid) + " will not be started on node '" + n.Name + "' - " + text})
+		}
+	}
+}
+
+// NoResult marks an error after which nothing is known.
+func NoResult(err error) error { return unknownError{err} }
+
+type unknownError struct{ error }
+
+func (e unknownError) Unwrap() []error { return []error{e.error, ha.ErrNoResult} }
