@@ -241,5 +241,7 @@ func TestTheLifeOfAnAddress(t *testing.T) {
 	await.True(t, "the new owner", func() bool { owns, _ := n2.cfg.Owns(ctx, name); return owns })
 	n2.expect(ha.ExitSuccess, start)
 	require.Equal(t, []bool{false, true}, []bool{n1.has(), n2.has()})
+	require.NoError(t, address.Agent{Config: n1.cfg}.Stopped(sid))
+	require.Error(t, address.Agent{Config: n2.cfg}.Stopped(sid))
 
 }

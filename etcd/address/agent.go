@@ -73,6 +73,15 @@ func (g Agent) Shutdown(sid ha.SID, _ string) error {
 	return g.remove(a)
 }
 
+// Stopped returns nil if no interface has an address, so that another node may add it. It needs neither the store nor quorum.
+func (g Agent) Stopped(sid ha.SID) error {
+	found, err := Agent{g.Config, action.OwnStop(sid)}.Look(sid)
+	if found.Runs {
+		return fmt.Errorf("an interface still has %s", sid.Name())
+	}
+	return err
+}
+
 // Halt implements [action.Agent].
 func (g Agent) Halt(sid ha.SID) error { return g.Shutdown(sid, "") }
 

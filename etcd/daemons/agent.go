@@ -9,7 +9,10 @@ import (
 )
 
 // agent passes each call to the agent for the type of its service.
-type agent map[string]action.Agent
+type agent map[string]interface {
+	action.Agent
+	Stopped(sid ha.SID) error
+}
 
 var _ action.Agent = agent{}
 
@@ -27,6 +30,7 @@ func (a agent) Shutdown(sid ha.SID, timeout string) error {
 	return a[sid.Type()].Shutdown(sid, timeout)
 }
 func (a agent) Halt(sid ha.SID) error             { return a[sid.Type()].Halt(sid) }
+func (a agent) Stopped(sid ha.SID) error          { return a[sid.Type()].Stopped(sid) }
 func (a agent) Look(sid ha.SID) (ha.Guest, error) { return a[sid.Type()].Look(sid) }
 
 func (a agent) Life(sid ha.SID) (life, task string, err error) { return a[sid.Type()].Life(sid) }

@@ -124,7 +124,7 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 		}
 		defer release() //nolint:gocritic // all are held until the start has ended
 	}
-	if s[0].left {
+	if s[0].left { // of a crash
 		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
 			return err
 		}
@@ -134,14 +134,45 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 			return owner.NoResult(fmt.Errorf("%s is not started without proof that this node owns %s - %w", sidOf(name), one, err))
 		}
 	}
-	return a.start(ctx, name)
+	a.bus.marks.sweep(s)
+	return a.start(ctx, name, func() bool { return a.calledOff(ctx, sidOf(name)) })
+}
+
+// calledOff reports whether the master wants a service stopped or moved.
+func (a *Agent) calledOff(ctx context.Context, sid ha.SID) bool {
+	raw, err := a.Files.Read(ctx, pmxcfsio.ManagerStatusFile)
+	if err != nil {
+		return false
+	}
+	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw)
+	if err != nil {
+		return false
+	}
+	s := status.ServiceStatus[sid]
+	return s != nil && (s.State == ha.RequestStop || s.State.Moves())
+}
+
+// deadSeconds is how long a unit that was found dead may take to stop before it is killed.
+const deadSeconds = 5
+
+// Stopped returns nil if a unit has stopped cleanly, so that another node may start it, and else why not. That takes more
+// than the end of its processes, see [marks]. It needs neither the store nor quorum.
+func (a *Agent) Stopped(sid ha.SID) error {
+	s, err := a.state(context.Background(), sid.Name())
+	if err != nil {
+		return err
+	}
+	return s.stopped()
 }
 
 // Shutdown implements [action.Agent]. Without a timeout, TimeoutStopSec= of the unit counts.
 func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
-	seconds, err := strconv.ParseUint(timeout, 10, 31)
-	if err != nil {
-		seconds = jobSeconds
+	seconds, err := strconv.ParseInt(timeout, 10, 32)
+	if err != nil || seconds < 0 {
+		seconds = ownTimeouts
+	}
+	if a.order.DeadLife != "" {
+		seconds, a.crashed = deadSeconds, true
 	}
 	err = a.stop(context.Background(), sid.Name(), int(seconds))
 	if errors.Is(err, errSilent) {
@@ -183,7 +214,11 @@ func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) 
 	return a.local().HandOver(context.Background(), sid.Name(), target)
 }
 
-// Life implements [action.Agent]. Only a health policy asks for it.
-func (*Agent) Life(sid ha.SID) (life, task string, err error) {
-	return "", "", fmt.Errorf("health policies do not apply to %s", sid)
+// Life implements [action.Agent].
+func (a *Agent) Life(sid ha.SID) (life, task string, err error) {
+	s, err := a.state(context.Background(), sid.Name())
+	if err != nil {
+		return "", "", err
+	}
+	return s.life(), "", nil
 }

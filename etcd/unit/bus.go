@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -14,13 +15,18 @@ import (
 )
 
 // privateSocket is where root reaches systemd without a bus. A machine may have none, and at a shutdown
-// it ends before the LRM. systemd sends all its signals to each client of this socket.
-const privateSocket = "/run/systemd/private"
+// it ends before the LRM. systemd sends all its signals to each client of this socket. systemctl uses it, but it is no
+// public interface. So where it does not answer, the system bus is taken.
+const (
+	privateSocket = "/run/systemd/private"
+	publicSocket  = "/run/dbus/system_bus_socket"
+)
 
 const (
 	managerPath      = "/org/freedesktop/systemd1"
 	managerInterface = "org.freedesktop.systemd1.Manager"
 	unitInterface    = "org.freedesktop.systemd1.Unit"
+	serviceInterface = "org.freedesktop.systemd1.Service"
 )
 
 // nudgePause is the first pause between two pings of a new connection, and between two tries to make one.
@@ -37,8 +43,9 @@ var errSilent = errors.New("systemd does not answer")
 
 // bus is the connection to systemd. It is made when it is needed, and again when it has ended.
 type bus struct {
-	socket string
-	limit  time.Duration
+	socket, public string
+	marks          marks
+	limit          time.Duration
 	// heard is called with a unit that was asked about and has changed, or with anyUnit or hungUp. It
 	// must not block.
 	heard func(name string)
@@ -57,8 +64,12 @@ type heardOf struct {
 }
 
 func newBus(cfg *Config, heard func(name string)) *bus {
+	socket, public := cfg.Socket, ""
+	if socket == "" {
+		socket, public = privateSocket, publicSocket
+	}
 	return &bus{
-		socket: cmp.Or(cfg.Socket, privateSocket), limit: cmp.Or(cfg.Patience, 20*time.Second), heard: heard,
+		socket: socket, public: public, marks: marks(cfg.LockDir), limit: cmp.Or(cfg.Patience, 20*time.Second), heard: heard,
 		known: map[dbus.ObjectPath]*heardOf{},
 	}
 }
@@ -101,10 +112,13 @@ func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, a
 	}
 }
 
+// absent are the answers of the bus for a systemd that is not there.
+var absent = regexp.MustCompile(`^org\.freedesktop\.DBus\.Error\.(NoReply|ServiceUnknown|NameHasNoOwner|Disconnected|Time[dD]?[oO]ut|Spawn\..*)$`)
+
 // errorName returns the name of an error that systemd has answered with, or "".
 func errorName(err error) string {
 	var answer dbus.Error
-	if errors.As(err, &answer) {
+	if errors.As(err, &answer) && !absent.MatchString(answer.Name) {
 		return answer.Name
 	}
 	return ""
@@ -117,6 +131,11 @@ func (b *bus) connect(ctx context.Context) (*dbus.Conn, error) {
 		return b.conn, nil
 	}
 	socket, err := new(net.Dialer).DialContext(ctx, "unix", b.socket)
+	greet := nudge
+	if err != nil && b.public != "" {
+		socket, err = new(net.Dialer).DialContext(ctx, "unix", b.public)
+		greet = subscribe
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +145,7 @@ func (b *bus) connect(ctx context.Context) (*dbus.Conn, error) {
 		return nil, errors.Join(err, socket.Close())
 	}
 	if err = conn.Auth(nil); err == nil {
-		err = nudge(ctx, conn)
+		err = greet(ctx, conn)
 	}
 	if err != nil {
 		_ = conn.Close()
@@ -135,6 +154,17 @@ func (b *bus) connect(ctx context.Context) (*dbus.Conn, error) {
 	context.AfterFunc(conn.Context(), func() { b.heard(hungUp) })
 	b.conn = conn
 	return conn, nil
+}
+
+// subscribe asks the bus for the signals of systemd, and systemd to send them.
+func subscribe(ctx context.Context, conn *dbus.Conn) error {
+	if err := conn.Hello(); err != nil {
+		return err
+	}
+	if err := conn.AddMatchSignalContext(ctx, dbus.WithMatchSender("org.freedesktop.systemd1")); err != nil {
+		return err
+	}
+	return conn.Object("org.freedesktop.systemd1", managerPath).CallWithContext(ctx, managerInterface+".Subscribe", 0).Err
 }
 
 // nudge pings until systemd answers. If it reads the first call together with the end of the handshake, it

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 )
 
@@ -58,6 +59,8 @@ func (b *bus) refusal(ctx context.Context, name string, p properties, isService 
 		return fmt.Sprintf("%s is an alias: add %s instead", name, sidOf(p.id)), nil
 	case !p.byHand:
 		return name + " has RefuseManualStart= or RefuseManualStop=: remove that", nil
+	case p.fileState == "enabled-runtime":
+		return name + " is enabled at run time: " + runtimeAdvice(name), nil
 	case p.enabled():
 		return fmt.Sprintf("%s is enabled at boot: run 'systemctl disable %s'", name, word(name)), nil
 	}
@@ -82,6 +85,16 @@ func (b *bus) refusal(ctx context.Context, name string, p properties, isService 
 		return fmt.Sprintf("%s is started by %s, which runs and is no HA service: see 'systemctl list-dependencies --reverse %s'", name, c.unit, word(name)), nil
 	}
 	return "", nil
+}
+
+var postgresql = regexp.MustCompile(`^postgresql@([0-9.]+)-(.+)\.service$`)
+
+// runtimeAdvice is for a unit that is enabled below /run. Mostly a generator has done that, which no command of systemctl undoes.
+func runtimeAdvice(name string) string {
+	if m := postgresql.FindStringSubmatch(name); m != nil {
+		return fmt.Sprintf("run 'echo manual >/etc/postgresql/%s/%s/start.conf; systemctl daemon-reload'", m[1], m[2])
+	}
+	return fmt.Sprintf("run 'systemctl disable --runtime %s'. If it has a link in /run/systemd/generator, change what that generator reads", word(name))
 }
 
 // cause is why systemd would start a unit.

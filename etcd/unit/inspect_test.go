@@ -51,6 +51,7 @@ func TestWhySystemdWouldStartAUnitItself(t *testing.T) {
 		{`f\x2d.service`, spec{Load: "masked"}, `f\x2d.service is masked: run 'systemctl unmask 'f\x2d.service''`},
 		{"g.service", spec{AliasOf: "idle.service"}, "g.service is an alias: add unit:idle.service instead"},
 		{"h.target", with("Wants", "idle.service"), "h.target starts idle.service and would not stop it: give that PartOf=h.target"},
+		{"postgresql@15-main.service", spec{FileState: "enabled-runtime"}, "postgresql@15-main.service is enabled at run time: run 'echo manual >/etc/postgresql/15/main/start.conf; systemctl daemon-reload'"},
 		{"1.target", with("Wants", "ha.service", "graphical.target"), ""},
 	} {
 		systemd.Install(c.name, c.spec)

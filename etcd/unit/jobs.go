@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"syscall"
 	"time"
@@ -14,12 +15,14 @@ import (
 
 // Limits, in seconds.
 const (
-	// jobSeconds is for a start, and for a stop without a timeout. Usually those of the unit end it earlier.
-	jobSeconds = 600
+	// riseSeconds is how long a stop waits for the end of a start, so that systemd runs ExecStop=.
+	riseSeconds = 10
+	// queueSeconds is how long the job of a stop without a timeout may wait for those of other units.
+	queueSeconds = 600
 	// killSeconds is for ExecStop= and ExecStopPost= after the main process was killed, and then again for
 	// the end of all processes.
 	killSeconds = 10
-	// trialSeconds is how long a unit has to stay up for its start to count. One of Type=simple is active even
+	// trialSeconds is how long a service has to stay up for its start to count. One of Type=simple is active even
 	// if its program is missing, and would be started again and again instead of on another node.
 	trialSeconds = 1
 )
@@ -38,11 +41,12 @@ type driver struct {
 	bus       *bus
 	news      chan struct{}
 	isService func(string) bool
+	crashed   bool // a stop clears up after a failure, and leaves no mark
 }
 
 func newDriver(cfg *Config, isService func(string) bool) *driver {
 	news := make(chan struct{}, 1)
-	return &driver{cfg, newBus(cfg, func(string) { poke(news) }), news, isService}
+	return &driver{cfg, newBus(cfg, func(string) { poke(news) }), news, isService, false}
 }
 
 func (d *driver) state(ctx context.Context, name string) (state, error) {
@@ -58,8 +62,9 @@ func (d *driver) pause(ctx context.Context) {
 	}
 }
 
-// start returns when the unit is up, or its start has failed.
-func (d *driver) start(ctx context.Context, name string) error {
+// start returns when the unit is up, or its start has failed. Only the unit's own timeouts limit that, and
+// calledOff, which is asked every second.
+func (d *driver) start(ctx context.Context, name string, calledOff func() bool) error {
 	// This also resets the count for StartLimitBurst=: the restart policy of the service decides.
 	if err := d.bus.manage(ctx, "ResetFailedUnit", name); err != nil && !isNoSuchUnit(err) {
 		return err
@@ -67,18 +72,30 @@ func (d *driver) start(ctx context.Context, name string) error {
 	if err := d.bus.manage(ctx, "StartUnit", name, "replace"); err != nil {
 		return fmt.Errorf("%s was not started: %w", name, err)
 	}
-	for end := time.Now().Add(d.seconds(jobSeconds)); time.Now().Before(end); d.pause(ctx) {
-		p, err := d.bus.properties(ctx, name)
-		switch {
-		case err != nil:
+	jobs := map[string]uint32{} // as they were first seen
+	for asked := time.Now(); ; d.pause(ctx) {
+		s, err := d.state(ctx, name)
+		if err != nil {
 			return err
-		case p.up():
-			return d.lasts(ctx, name, p.since)
-		case p.job == 0 && p.active == "inactive" && d.bus.lastResult(name) == "done":
-			return fmt.Errorf("%s is inactive after its start: a condition is not met, or it has ended and lacks RemainAfterExit=yes", name)
+		}
+		p := s.lacks()
+		if p == nil {
+			return d.lasts(ctx, s)
+		}
+		jobs[p.id] = cmp.Or(jobs[p.id], p.job)
+		switch {
+		case p.job == 0 && p.active == "inactive" && d.bus.lastResult(p.id) == "done":
+			return fmt.Errorf("%s is inactive after its start: a condition is not met, or it has ended and lacks RemainAfterExit=yes", p.id)
 		case p.job == 0:
-			return fmt.Errorf("%s is %s after its start (job: %s): see 'journalctl -u %s'", name, p.active, cmp.Or(d.bus.lastResult(name), "unknown"), word(name))
-		case !p.ended():
+			return fmt.Errorf("%s is %s after its start (job: %s): see 'journalctl -u %s'", p.id, p.active, cmp.Or(d.bus.lastResult(p.id), "unknown"), word(p.id))
+		case p.job != jobs[p.id]: // as by the stop at a shutdown
+			return fmt.Errorf("the start of %s was replaced by another job", p.id)
+		case time.Since(asked) >= d.seconds(1):
+			if asked = time.Now(); calledOff() {
+				return fmt.Errorf("the start of %s is called off: the master has given another order", name)
+			}
+		}
+		if !p.ended() {
 			continue
 		}
 		// Its job still waits. Behind that of the LRM it would run when the watchdog is closed.
@@ -86,33 +103,57 @@ func (d *driver) start(ctx context.Context, name string) error {
 			return cmp.Or(err, fmt.Errorf("%s is not started while the LRM ends", name))
 		}
 	}
-	return fmt.Errorf("%s has not started within %d s", name, jobSeconds)
 }
 
-// lasts returns an error if a unit that has come up ends within trialSeconds.
-func (d *driver) lasts(ctx context.Context, name string, since uint64) error {
+// lasts returns an error if a unit that has come up ends within trialSeconds. Only a program can.
+func (d *driver) lasts(ctx context.Context, first state) error {
+	if !slices.ContainsFunc(first, func(p properties) bool { return path.Ext(p.id) == ".service" && !p.oneshot }) {
+		return nil
+	}
 	for end := time.Now().Add(d.seconds(trialSeconds)); time.Now().Before(end); {
 		d.pause(ctx)
-		if p, err := d.bus.properties(ctx, name); err != nil || !p.up() || p.since != since {
-			return cmp.Or(err, fmt.Errorf("%s has ended right after its start: see 'journalctl -u %s'", name, word(name)))
+		s, err := d.state(ctx, first[0].id)
+		if err != nil {
+			return err
+		}
+		if p := s.lacks(); p != nil || s[0].since != first[0].since {
+			name := cmp.Or(p, &s[0]).id
+			return fmt.Errorf("%s has ended right after its start: see 'journalctl -u %s'", name, word(name))
 		}
 	}
 	return nil
 }
 
+// ownTimeouts is the timeout of a stop that only those of the unit limit.
+const ownTimeouts = -1
+
 // stop returns nil when the unit is down. After timeout seconds it kills it.
 func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 	begun, tries, lateLooks := time.Now(), 1, 0
+	patient := timeout == ownTimeouts
+	if patient {
+		timeout = queueSeconds
+	}
 	var refused error
 	told := map[string]string{} // the mode of the last stop job, by unit
 	killed := map[string]bool{}
-	for ; ; d.pause(ctx) {
-		overdue := time.Since(begun) - d.seconds(timeout)
+	for rising := true; ; d.pause(ctx) {
 		s, err := d.state(ctx, name)
-		if err != nil || !s.runs() {
+		if err != nil {
 			return err
 		}
-		if len(told) > 0 && !slices.ContainsFunc(s, func(p properties) bool { return p.job != 0 || p.left || p.active == "deactivating" }) {
+		if d.bus.marks.sweep(s); !slices.ContainsFunc(s, properties.busy) {
+			return s.stopped()
+		}
+		if rising && !d.crashed && time.Since(begun) < d.seconds(min(timeout, riseSeconds)) && slices.ContainsFunc(s, properties.stopTooEarly) {
+			continue
+		}
+		ending := slices.ContainsFunc(s, func(p properties) bool { return p.active == "deactivating" })
+		if rising || patient && ending {
+			rising, begun = false, time.Now()
+		}
+		overdue := time.Since(begun) - d.seconds(timeout)
+		if len(told) > 0 && !ending && !slices.ContainsFunc(s, func(p properties) bool { return p.job != 0 || p.left }) {
 			clear(told)
 			tries++
 		}
@@ -120,7 +161,7 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 			lateLooks++
 		}
 		if tries > stopTries || lateLooks > lastLooks {
-			return errors.Join(fmt.Errorf("%s does not stop: see 'systemctl status %s'", name, word(name)), refused)
+			return errors.Join(s.stopped(), refused)
 		}
 		ends, err := d.bus.lrmEnds(ctx)
 		if err != nil {
@@ -130,8 +171,13 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 		if ends || overdue > 0 && len(told) > 0 {
 			mode = "ignore-dependencies" // a job that is queued already takes this on, and waits for no other
 		}
+		for _, p := range s { // first, as the stop of one takes its parts with it
+			if !d.crashed && told[p.id] == "" {
+				d.bus.marks.set(p)
+			}
+		}
 		for _, p := range s {
-			if p.runs() && told[p.id] != mode {
+			if p.busy() && told[p.id] != mode {
 				told[p.id] = mode
 				refused = cmp.Or(d.bus.manage(ctx, "StopUnit", p.id, mode), refused)
 				poke(d.news)
@@ -146,9 +192,9 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 // comes first: ExecStop= may still have to give up an address.
 func victims(p properties, overdue, grace time.Duration) string {
 	switch {
-	case p.left || p.runs() && overdue > grace:
+	case p.left || p.busy() && overdue > grace:
 		return "all"
-	case p.runs() && overdue > 0:
+	case p.busy() && overdue > 0:
 		return "main"
 	}
 	return ""

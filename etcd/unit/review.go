@@ -13,14 +13,34 @@ import (
 	"pveha/internal/ha"
 )
 
-// afterLRM are units that start after the LRM. One that is After= them cannot be before it too: systemd would
+// afterLRM are units that start after the LRM. One that comes after them cannot be before it too: systemd would
 // break that circle by dropping a job.
 var afterLRM = []string{lrmUnit, "multi-user.target", "graphical.target"}
+
+// lateness has for units whether they come after one of afterLRM, also by way of others.
+type lateness map[string]bool
+
+func (known lateness) of(ctx context.Context, b *bus, name string) (bool, error) {
+	if late, seen := known[name]; seen || slices.Contains(afterLRM, name) {
+		return late || !seen, nil
+	}
+	known[name] = false // the order may have a circle
+	p, err := b.properties(ctx, name)
+	if err != nil || name == "basic.target" || name == "sysinit.target" { // the LRM is after all that these are
+		return false, err
+	}
+	for _, other := range p.after {
+		if known[name], err = known.of(ctx, b, other); known[name] || err != nil {
+			break
+		}
+	}
+	return known[name], err
+}
 
 // review looks at the files of all units that are services.
 func (w *Warden) review(ctx context.Context, names []string) error {
 	b, isService := w.bus, w.watches
-	refusals := map[string]string{}
+	refusals, order := map[string]string{}, lateness{}
 	var early []string
 	for _, name := range names {
 		s, err := b.state(ctx, name, isService)
@@ -30,12 +50,16 @@ func (w *Warden) review(ctx context.Context, names []string) error {
 		if refusals[name], err = b.refusal(ctx, name, s[0], isService); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(s, func(p properties) bool {
-			return slices.ContainsFunc(p.after, func(other string) bool { return slices.Contains(afterLRM, other) })
-		}) {
-			for _, p := range s {
-				early = append(early, p.id)
+		parts, late := []string{}, false
+		for _, p := range s {
+			is, err := order.of(ctx, b, p.id)
+			if err != nil {
+				return err
 			}
+			parts, late = append(parts, p.id), late || is
+		}
+		if !late {
+			early = append(early, parts...)
 		}
 	}
 	maps.DeleteFunc(refusals, func(_, text string) bool { return text == "" })

@@ -3,23 +3,28 @@ package unit
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
+	"strconv"
 
 	"github.com/godbus/dbus/v5"
 )
 
 // properties are those of one unit, all from one moment.
 type properties struct {
-	id, load, active, fileState string
-	job                         uint32 // 0: none
-	since                       uint64 // when it last became active
-	byHand                      bool   // it may be started and stopped by a call
-	after, wants, triggers      []string
-	parts                       []string // units that are PartOf= it, or that it triggers
-	pullers                     []string // units that start it
-	// left means that it has processes although it has ended, as with KillMode=process. Only
-	// [bus.state] sets it.
-	left bool
+	id, load, active, sub, fileState string
+	job                              uint32 // 0: none
+	since                            uint64 // when it last became active
+	byHand                           bool   // it may be started and stopped by a call
+	after, wants, triggers           []string
+	parts                            []string // units that are PartOf= it, or that it triggers
+	pullers                          []string // units that start it
+	skipped                          bool     // a condition of its last start was not met
+
+	// Only [bus.state] sets these.
+	service
+	left    bool // it has processes although it has ended, as with KillMode=process
+	unclean bool // see [marks]
 }
 
 func (p properties) up() bool {
@@ -28,8 +33,11 @@ func (p properties) up() bool {
 
 func (p properties) ended() bool { return p.active == "inactive" || p.active == "failed" }
 
-// runs reports whether anything of it may run, or is about to.
-func (p properties) runs() bool { return !p.ended() || p.job != 0 || p.left }
+// busy reports whether systemd has anything of it, or is about to.
+func (p properties) busy() bool { return !p.ended() || p.job != 0 || p.left }
+
+// runs reports whether anything of it may run.
+func (p properties) runs() bool { return p.busy() || p.unclean }
 
 func (p properties) enabled() bool {
 	return p.fileState == "enabled" || p.fileState == "enabled-runtime"
@@ -55,8 +63,9 @@ func (b *bus) properties(ctx context.Context, name string) (properties, error) {
 		since:  property[uint64](all, "ActiveEnterTimestampMonotonic"),
 		byHand: !property[bool](all, "RefuseManualStart") && !property[bool](all, "RefuseManualStop"),
 		after:  list("After"), wants: list("Wants", "Requires", "BindsTo", "Upholds"), parts: list("ConsistsOf", "Triggers"),
-		triggers: list("Triggers"),
-		pullers:  list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
+		triggers: list("Triggers"), sub: property[string](all, "SubState"),
+		skipped: property[uint64](all, "ConditionTimestampMonotonic") != 0 && !property[bool](all, "ConditionResult"),
+		pullers: list("WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"),
 	}
 	if p.id == "" {
 		return properties{}, fmt.Errorf("cannot tell the state of %s: the answer of systemd has no Id", name)
@@ -69,8 +78,29 @@ func (b *bus) properties(ctx context.Context, name string) (properties, error) {
 // that are PartOf= it have stopped.
 type state []properties
 
-func (s state) up() bool   { return s[0].up() }
+func (s state) up() bool   { return s.lacks() == nil }
 func (s state) runs() bool { return slices.ContainsFunc(s, properties.runs) }
+
+// lacks returns the unit unless it is up. A target is up only with all the parts that it starts, except for
+// those that are meant to end, or not to begin.
+func (s state) lacks() *properties {
+	for i, p := range s {
+		needed := i == 0 || s.starts(p.id) && (p.active != "inactive" || p.job != 0 || !p.skipped && (!p.oneshot || p.remains))
+		if needed && !p.up() {
+			return &s[i]
+		}
+	}
+	return nil
+}
+
+func (s state) starts(part string) bool {
+	return slices.ContainsFunc(s, func(p properties) bool {
+		return path.Ext(p.id) == ".target" && p.up() && slices.Contains(p.wants, part)
+	})
+}
+
+// life names the time from the start of the unit to its end.
+func (s state) life() string { return strconv.FormatUint(s[0].since, 10) }
 
 func (s state) has(name string) bool {
 	return slices.ContainsFunc(s, func(p properties) bool { return p.id == name })
@@ -84,8 +114,12 @@ func (b *bus) state(ctx context.Context, name string, isService func(string) boo
 	var s state
 	for names := []string{name}; len(s) < len(names); {
 		p, err := b.properties(ctx, names[len(s)])
-		if err == nil && !p.runs() {
+		if err == nil && !p.busy() {
 			p.left, err = b.hasProcesses(ctx, p.id)
+		}
+		if err == nil && path.Ext(p.id) == ".service" && (p.active != "inactive" || s.starts(p.id)) {
+			p.service, err = b.service(ctx, p.id)
+			p.unclean = b.marks.unclean(p)
 		}
 		if err != nil {
 			return nil, err

@@ -3,7 +3,7 @@
 // An [Agent] starts, stops and moves them, a [Watcher] tells the LRM which run, and a [Warden] stops one that
 // runs twice. All of them talk D-Bus to systemd, see org.freedesktop.systemd1(5).
 //
-// A unit is up if it is active. It is down if it is inactive or has failed, has no job and no process, and
+// A unit is up if it is active, a target with its parts. It is down if it is inactive or has failed, has no job and no process, has stopped cleanly, and
 // the same is so for its parts. In between, and while systemd does not answer, it is neither: it counts as
 // running where a second copy is the danger, and as not running where somebody waits for it.
 package unit

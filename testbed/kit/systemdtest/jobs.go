@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +37,11 @@ type Spec struct {
 	Ignores    bool // SIGTERM does not end it
 	Unkillable bool // nor does SIGKILL
 	Busy       bool // a mount in use: its stop fails, and it stays active
+
+	// ExecStop is the exit status of that command, if it has one. As seen with systemd 252, it is skipped if the start is
+	// not over, the unit has failed then and when the status is not 0, and it also runs after a crash.
+	ExecStop *int32
+	Remains  bool // Type=oneshot with RemainAfterExit=yes
 }
 
 // loaded is a unit with its state.
@@ -46,6 +52,9 @@ type loaded struct {
 	left         bool // processes after its end
 	killed       bool
 	starts       int
+	restarts     uint32
+	stopRan      bool // a daemon-reload forgets that
+	cutShort     bool // it was stopped while it was activating
 
 	job      uint32
 	jobStops bool
@@ -70,11 +79,38 @@ func (s *Systemd) Run(name string) {
 	s.enter(s.find(name), "active")
 }
 
+// Activate begins a start behind the back of the cluster.
+func (s *Systemd) Activate(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue(s.find(name), false, false)
+	s.enter(s.find(name), "activating")
+}
+
 // Crash ends the main process of a unit.
 func (s *Systemd) Crash(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.fail(s.find(name))
+	u := s.find(name)
+	u.stopRan = true
+	s.fail(u)
+}
+
+// Bounce is a crash after which Restart= has started a unit again.
+func (s *Systemd) Bounce(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	u := s.find(name)
+	u.restarts++
+	s.enter(u, "activating")
+	s.enter(u, "active")
+}
+
+// ResetFailed is that command of systemctl.
+func (s *Systemd) ResetFailed(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ofLoaded("ResetFailedUnit", s.find(name), "")
 }
 
 // Runs reports whether a unit has a process or a job, or will restart.
@@ -189,6 +225,28 @@ func (s *Systemd) properties(object dbus.ObjectPath) []any {
 		"UnitFileState": dbus.MakeVariant(cmp.Or(u.FileState, "disabled")), "Job": dbus.MakeVariant(job{u.job, "/"}),
 		"ActiveEnterTimestampMonotonic": dbus.MakeVariant(u.since),
 	}
+	type command struct { // the stand-in answers for all interfaces alike
+		Path             string
+		Args             []string
+		Ignored          bool
+		Began, BeganMono uint64
+		Ended, EndedMono uint64
+		PID              uint32
+		Code, Status     int32
+	}
+	if u.ExecStop != nil {
+		c := command{Path: "/bin/stop", Args: []string{"stop"}}
+		if u.stopRan {
+			c.Began, c.BeganMono, c.Ended, c.EndedMono, c.Code, c.Status = 1, 1, 2, 2, 1, *u.ExecStop
+		}
+		all["ExecStop"] = dbus.MakeVariant([]command{c})
+	}
+	if all["NRestarts"], all["RemainAfterExit"] = dbus.MakeVariant(u.restarts), dbus.MakeVariant(u.Remains); u.Remains || u.Ends {
+		all["Type"] = dbus.MakeVariant("oneshot")
+	}
+	if u.active == "activating" && u.job == 0 {
+		all["SubState"] = dbus.MakeVariant("auto-restart")
+	}
 	for key, names := range u.Relations {
 		all[key] = dbus.MakeVariant(names)
 	}
@@ -203,6 +261,9 @@ func (s *Systemd) properties(object dbus.ObjectPath) []any {
 func (s *Systemd) reload() {
 	s.signal(root, managerIface, "Reloading", true)
 	s.ordered = ""
+	for _, u := range s.units {
+		u.stopRan = false
+	}
 	files, _ := filepath.Glob(filepath.Join(s.UnitDir, lrm+".d", "*.conf")) // the pattern is valid
 	for _, file := range files {
 		text, _ := os.ReadFile(file) // systemd skips it too
@@ -214,7 +275,7 @@ func (s *Systemd) reload() {
 
 func (s *Systemd) enter(u *loaded, active string) {
 	if u.active = active; active == "active" {
-		u.since, u.killed = u.since+1, false
+		u.since, u.killed, u.stopRan = u.since+1, false, false
 	}
 	s.signal(u.object(), "org.freedesktop.DBus.Properties", "PropertiesChanged",
 		"org.freedesktop.systemd1.Unit", map[string]dbus.Variant{"ActiveState": dbus.MakeVariant(active)}, []string{})
@@ -240,8 +301,8 @@ func (s *Systemd) queue(u *loaded, stops, anyOrder bool) {
 	}
 	u.anyOrder = u.anyOrder || anyOrder
 	for _, part := range u.Relations["ConsistsOf"] {
-		if stops && !anyOrder {
-			s.queue(s.find(part), true, false)
+		if stops && !anyOrder || !stops && slices.Contains(u.Relations["Wants"], part) {
+			s.queue(s.find(part), stops, false)
 		}
 	}
 	s.soon()
@@ -301,14 +362,19 @@ func (s *Systemd) stopStep(u *loaded) {
 	case u.ended():
 		s.finish(u, "done")
 	case u.active != "deactivating":
+		u.cutShort = u.active == "activating"
 		s.enter(u, "deactivating")
 		s.soon()
 	case u.Busy:
 		s.enter(u, "active")
 		s.finish(u, "failed")
 	case !u.Ignores || u.killed:
-		u.left = u.Leaves
-		s.enter(u, "inactive")
+		u.left, u.stopRan = u.Leaves, !u.cutShort
+		if u.ExecStop != nil && (u.cutShort || *u.ExecStop != 0) {
+			s.enter(u, "failed")
+		} else {
+			s.enter(u, "inactive")
+		}
 		s.finish(u, "done")
 	}
 }

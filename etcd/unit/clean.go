@@ -1,0 +1,97 @@
+package unit
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/godbus/dbus/v5"
+)
+
+// A unit may hold what no process shows: an address, a container of another daemon. Only its ExecStop= and
+// ExecStopPost= give that up. So one whose stop has failed or was skipped is unclean, and counts as running for as long
+// as it is in the state "failed".
+//
+// Not so after a crash, when most of these commands fail because there is nothing to stop. systemd does not tell
+// the two apart, and forgets the results at a daemon-reload. So a stop leaves a mark in a file until it is proven clean.
+
+// service has the properties of a unit of that type.
+type service struct {
+	oneshot, remains bool   // Type=oneshot, RemainAfterExit=
+	restarts         uint32 // by Restart=, since its last start by a call
+	stops            []command
+}
+
+// command is one of ExecStop= or ExecStopPost=.
+type command struct{ ran, failed bool }
+
+func (b *bus) service(ctx context.Context, name string) (service, error) {
+	body, err := b.call(ctx, b.listen(name), "org.freedesktop.DBus.Properties.GetAll", serviceInterface)
+	if err != nil {
+		return service{}, fmt.Errorf("cannot tell the state of %s: %w", name, err)
+	}
+	all := at[map[string]dbus.Variant](body, 0)
+	s := service{oneshot: property[string](all, "Type") == "oneshot", remains: property[bool](all, "RemainAfterExit"), restarts: property[uint32](all, "NRestarts")}
+	// The fields are: path, arguments, a leading "-", two times of the start and two of the end, process, si_code, status.
+	for _, c := range slices.Concat(property[[][]any](all, "ExecStop"), property[[][]any](all, "ExecStopPost")) {
+		const exited = 1
+		ran, succeeded := at[uint64](c, 4) != 0, at[int32](c, 8) == exited && at[int32](c, 9) == 0
+		s.stops = append(s.stops, command{ran: ran, failed: ran && !succeeded && !at[bool](c, 2)})
+	}
+	return s, nil
+}
+
+// stopTooEarly reports whether systemd would skip ExecStop=, which it runs only after a start that has succeeded.
+func (p properties) stopTooEarly() bool {
+	return p.active == "activating" && !strings.HasPrefix(p.sub, "auto-restart") && len(p.stops) > 0
+}
+
+// marks is the folder of the marks; "" for none. Each has the time at which its unit had last become active.
+type marks string
+
+func (m marks) file(p properties) string { return filepath.Join(string(m), p.id+".stopping") }
+
+// set is called before a stop. If /run is full, no worker gets that far.
+func (m marks) set(p properties) {
+	if len(p.stops) > 0 && (p.up() || p.remains && p.stopTooEarly()) && os.MkdirAll(string(m), 0o700) == nil {
+		_ = os.WriteFile(m.file(p), []byte(strconv.FormatUint(p.since, 10)), 0o600)
+	}
+}
+
+// sweep removes the marks of the units that are down.
+func (m marks) sweep(s state) {
+	for _, p := range s {
+		if m != "" && !p.runs() {
+			_ = os.Remove(m.file(p)) // mostly there is none
+		}
+	}
+}
+
+func (m marks) unclean(p properties) bool {
+	if p.active != "failed" {
+		return false
+	}
+	if m != "" {
+		text, _ := os.ReadFile(m.file(p)) // then it is no number
+		if since, err := strconv.ParseUint(string(text), 10, 64); err == nil && p.since <= since {
+			return slices.ContainsFunc(p.stops, func(c command) bool { return c.failed || !c.ran })
+		}
+	}
+	return p.oneshot && p.remains && p.since != 0 && slices.ContainsFunc(p.stops, func(c command) bool { return c.failed }) // it cannot crash
+}
+
+// stopped returns nil if a unit is down, and else why not.
+func (s state) stopped() error {
+	if i := slices.IndexFunc(s, func(p properties) bool { return p.unclean }); i >= 0 {
+		return fmt.Errorf("%s has not stopped cleanly, as its ExecStop= has failed or did not run: see 'journalctl -u %s',"+
+			" end what it has left, and run 'systemctl reset-failed %[2]s'", s[i].id, word(s[i].id))
+	}
+	if s.runs() {
+		return fmt.Errorf("%s does not stop: see 'systemctl status %s'", s[0].id, word(s[0].id))
+	}
+	return nil
+}
