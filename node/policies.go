@@ -36,6 +36,7 @@ type cachedPolicies struct {
 	env       policyEnv
 	resources *cachedResources
 	file      Cached[*hacfg.Policies]
+	rules     Cached[*hacfg.Rules]
 
 	mu      sync.Mutex
 	applied *policy.Applied
@@ -52,8 +53,9 @@ type policyInputs struct {
 	file       *hacfg.Policies
 	resources  *hacfg.Resources
 	datacenter *hacfg.Datacenter
-	guests     int64    // version of the guest list
-	period     ha.Epoch // changes after traitsAge
+	rules      *hacfg.Rules // only if a policy has "after"
+	guests     int64        // version of the guest list
+	period     ha.Epoch     // changes after traitsAge
 }
 
 type readTraits struct {
@@ -84,7 +86,7 @@ func (c *cachedPolicies) apply() *policy.Applied {
 	if err != nil || from == c.from {
 		return c.applied
 	}
-	cluster, misses := policy.Cluster{Services: services, Traits: c.traitsOf}, c.misses
+	cluster, misses := policy.Cluster{Services: services, Traits: c.traitsOf, Rules: from.rules}, c.misses
 	if from.datacenter != nil {
 		cluster.RegisteredTags = from.datacenter.RegisteredTags
 	}
@@ -113,6 +115,15 @@ func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.Ser
 	}
 	if from.file != c.from.file { // it may name services that this daemon has had no reason to read
 		if _, _, err = c.env.Services(); err != nil {
+			return from, nil, err
+		}
+	}
+	if slices.ContainsFunc(from.file.List, func(p *hacfg.Policy) bool { return p.After != nil }) {
+		from.rules, err = c.rules.Read(c.env, pmxcfsio.RulesFile, func(raw []byte) *hacfg.Rules {
+			rules, _ := hacfg.ParseRules(pmxcfsio.RulesFile, raw) // the master logs the problems
+			return rules
+		})
+		if err != nil {
 			return from, nil, err
 		}
 	}

@@ -272,7 +272,7 @@ func (m mount) WriteRules(r *hacfg.Rules) error {
 	if err != nil {
 		return err
 	}
-	m.cfs.rules = raw
+	m.cfs.rules, m.cfs.applied = raw, nil
 	return nil
 }
 

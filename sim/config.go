@@ -98,7 +98,7 @@ func (f *cfs) executeConfig(cmd Command) error {
 		if err != nil {
 			return err
 		}
-		f.rules = raw
+		f.rules, f.applied = raw, nil
 	case VerbPolicy:
 		return f.editPolicies(cmd)
 	case VerbGroup:

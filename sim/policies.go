@@ -74,6 +74,7 @@ func (f *cfs) Policies() *policy.Applied {
 	if services := f.services(); f.applied == nil {
 		file, _ := hacfg.ParsePolicies(filePolicies, f.policies)
 		cluster := policy.Cluster{Services: services, Traits: f.Traits}
+		cluster.Rules, _ = hacfg.ParseRules(fileRules, f.rules)
 		for _, p := range file.List {
 			cluster.RegisteredTags = append(cluster.RegisteredTags, p.Tag)
 		}

@@ -72,6 +72,7 @@ type Cluster struct {
 	Services       map[ha.SID]ha.ServiceConfig
 	RegisteredTags []string
 	Traits         func(sid ha.SID) guest.Traits
+	Rules          *hacfg.Rules // nil: none
 }
 
 // Of returns the policies of one type by service.
@@ -213,8 +214,12 @@ func (r *resolver) plan(file *hacfg.Policies) {
 	for sid, p := range r.Order {
 		r.planned[sid] = order.Guest{After: r.planned[sid].After, Ranked: true, Timeout: p.Timeout}
 	}
+	group := newTogether(r.Rules)
 	for _, sid := range slices.Sorted(maps.Keys(r.planned)) {
 		g := r.planned[sid]
+		for i, n := range g.After {
+			g.After[i].Beside = group.has(sid, n.SID)
+		}
 		g.Startup = r.Traits(sid).Startup
 		r.planned[sid] = g
 	}

@@ -47,9 +47,9 @@ var nativeKinds = []kind{
 	},
 	{
 		name: "failed start",
-		ours: "the last failed start is reported to the master 10 seconds later",
-		why:  "storage that is briefly unavailable has as much time to come back as with the Perl stack",
-		perl: "crm: (starting service .* failed, relocating service|recovery policy for service .* failed)",
+		ours: "the last failed start is reported to the master 10 seconds later. Guests that stay together with it follow to its next node",
+		why:  "storage that is briefly unavailable has as much time to come back as with the Perl stack, where two such guests fetch it back without end",
+		perl: "crm: (starting service .* failed, relocating service|recovery policy for service .* failed)", words: "goes to node .* with service",
 	},
 	{
 		name: "groups that cannot be replaced",

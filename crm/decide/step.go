@@ -195,6 +195,9 @@ func (s *service) moveFailed() error {
 	if err == nil && target != "" {
 		Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
 	}
+	if err == nil && s.sid.Guestless() && s.states.Online(s.Node) { // the others do not start without it
+		takeAlong(s, s.Node)
+	}
 	return err
 }
 

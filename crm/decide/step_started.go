@@ -137,6 +137,9 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 			task, text = ha.Migrate, fmt.Sprintf("migrate service '%s' to node '%s' (running)", s.sid, node)
 		}
 		s.log(ha.LevelInfo, "%s", text)
+		if pref == placement.Another && len(s.in.Rules.Together(s.sid)) > 1 { // a single one follows by itself
+			takeAlong(s, node)
+		}
 		return s.move(task, onNode(s.Node), toTarget(node))
 	}
 	if node == s.Node {

@@ -93,6 +93,9 @@ func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string 
 	}
 	if pref == Another {
 		preferred = Without(preferred, s.FailedNodes...)
+		if fresh := Without(preferred, p.failedForPartners(s.sid)...); len(partners.KeepApart(fresh)) > 0 {
+			preferred = fresh
+		}
 	}
 	preferred = partners.KeepTogether(partners.KeepApart(preferred))
 	if s.MaintenanceNode != "" && slices.Contains(preferred, s.MaintenanceNode) {
@@ -115,6 +118,16 @@ func (p *Placer) chooseAmong(s guest, targets []string, pref Preference) string 
 		return p.Budget.Affordable(s.Node, ranked)
 	}
 	return ranked[0]
+}
+
+// failedForPartners returns the nodes on which the services that stay with one could not start.
+func (p *Placer) failedForPartners(sid ha.SID) (nodes []string) {
+	for _, partner := range p.Rules.Together(sid) {
+		if s := p.Status.ServiceStatus[partner]; s != nil {
+			nodes = append(nodes, s.FailedNodes...)
+		}
+	}
+	return nodes
 }
 
 // Places returns the nodes that a service uses: its current one and its target.

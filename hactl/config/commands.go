@@ -22,7 +22,7 @@ const (
 var ruleTypes = []string{"node-affinity", "resource-affinity"}
 
 // Commands list and change resources, groups and rules.
-var Commands = withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands))
+var Commands = withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands, togetherCommands))
 
 // resourceSettings are the settings of a resource.
 var resourceSettings = []cmdline.Option{

@@ -180,16 +180,20 @@ func setResource(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 			Set:    p.Except("sid", "delete", "digest"),
 			Delete: cfgparse.SplitList(p.Get("delete")),
 		}
-		ignored := func() bool { return resources.ByID[id.SID] != nil && resources.ByID[id.SID].State == ha.RequestIgnored }
-		wasIgnored := ignored()
-		if err := resources.Change(id.SID, change); err != nil {
-			return err
-		}
-		if wasIgnored && !ignored() {
-			return adopt(ctx, e, id.SID)
-		}
-		return nil
+		return changeResource(ctx, e, resources, id.SID, change)
 	})
+}
+
+func changeResource(ctx context.Context, e *subcmd.Edit, resources *hacfg.Resources, sid ha.SID, change hacfg.Change) error {
+	ignored := func() bool { return resources.ByID[sid] != nil && resources.ByID[sid].State == ha.RequestIgnored }
+	wasIgnored := ignored()
+	if err := resources.Change(sid, change); err != nil {
+		return err
+	}
+	if wasIgnored && !ignored() {
+		return adopt(ctx, e, sid)
+	}
+	return nil
 }
 
 // checkGroup returns an error for a group that does not exist. "" and "0" mean no

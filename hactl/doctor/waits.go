@@ -28,7 +28,7 @@ func (d Down) Advice(node string) string {
 	case ha.WaitAPI:
 		return "See 'journalctl -u pve-ha-lrm' on " + node + ", and finish an interrupted upgrade with 'dpkg --configure -a'"
 	case ha.WaitGuest:
-		return "'ha-manager explain' says why that guest is not ready. The wait ends with the timeout of the order policy"
+		return "'ha-manager explain' says why that guest is not ready. The wait ends with the timeout of the order policy, unless a unit or an address needs the other on its own node"
 	case ha.WaitNode:
 		return "Do not start it by hand. See 'journalctl -u pve-ha-lrm' on that node, and whether the guest runs there"
 	}

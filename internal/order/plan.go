@@ -25,8 +25,9 @@ type Guest struct {
 
 // Need is a guest that has to be ready first.
 type Need struct {
-	SID   ha.SID
-	Agent bool // it is ready when its agent answers, and not when it runs
+	SID    ha.SID
+	Agent  bool // it is ready when its agent answers, and not when it runs
+	Beside bool // a rule keeps both on one node
 }
 
 // Plan is the order of some guests. The zero value has none.
@@ -42,6 +43,7 @@ type step struct {
 	Guest
 	rank       int
 	dependents []ha.SID // those that name it
+	neighbours []ha.SID // those of them that stay with it
 	agentWait  ha.Epoch // the longest time that one of them waits for its agent
 }
 
@@ -76,6 +78,9 @@ func New(guests map[ha.SID]Guest) Plan {
 		for _, n := range s.After {
 			first := p.steps[n.SID]
 			first.rank, first.dependents = min(first.rank, s.rank), append(first.dependents, sid)
+			if n.Beside {
+				first.neighbours = append(first.neighbours, sid)
+			}
 			if n.Agent {
 				first.agentWait = max(first.agentWait, s.Timeout)
 			}
@@ -133,6 +138,9 @@ func (p *Plan) SIDs() []ha.SID { return p.sids }
 
 // Rank returns the rank of a guest of the plan, which is lower than its order if an earlier guest needs it.
 func (p *Plan) Rank(sid ha.SID) int { return p.steps[sid].rank }
+
+// Neighbours returns the guests that name a guest of the plan, and stay on one node with it.
+func (p *Plan) Neighbours(sid ha.SID) []ha.SID { return p.steps[sid].neighbours }
 
 // AgentWait returns for how long other guests wait for the agent of a guest of the plan, in seconds.
 func (p *Plan) AgentWait(sid ha.SID) ha.Epoch { return p.steps[sid].agentWait }

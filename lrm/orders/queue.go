@@ -99,6 +99,11 @@ func (q *Queue) AddLater(o action.Order, notBefore ha.Epoch) {
 	}
 }
 
+// Fail answers the master's order for a service with a failure, without carrying it out.
+func (q *Queue) Fail(sid ha.SID, s *ha.ServiceStatus) {
+	q.answer(action.Order{SID: sid, UID: s.UID, State: s.State}, ha.ExitError)
+}
+
 // Stop queues a stop of a service. If an order of it is running, the stop follows that.
 func (q *Queue) Stop(sid ha.SID) {
 	if j := q.jobs[sid]; j != nil && j.Running {

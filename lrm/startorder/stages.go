@@ -46,10 +46,13 @@ func (v stages) up(sid ha.SID) ha.Stage {
 			return ha.StageStarting
 		}
 		return turn.Stage
-	case ha.Migrate:
+	case ha.Migrate, ha.Relocate:
 		turn, _ := v.published(sid, s.Node)
+		if turn.Stage == "" && stops(sid, s) && v.wanted[sid].State == ha.RequestStarted {
+			return ha.StageStarting
+		}
 		return turn.Stage
-	case ha.RequestStart, ha.RequestStartBalance, ha.Relocate, ha.Fence, ha.Recovery, ha.Freeze:
+	case ha.RequestStart, ha.RequestStartBalance, ha.Fence, ha.Recovery, ha.Freeze:
 		if v.wanted[sid].State == ha.RequestStarted {
 			return ha.StageStarting
 		}
@@ -58,11 +61,14 @@ func (v stages) up(sid ha.SID) ha.Stage {
 	return ""
 }
 
-// down returns how far a guest is on its way down. Nobody waits for one that is not told to stop.
+// down returns how far a guest is on its way down. Nobody waits for one that is not told to stop, or to move by a stop.
 func (v stages) down(sid ha.SID) ha.Stage {
 	s := v.round.Services[sid]
-	if s == nil || s.State != ha.RequestStop || v.round.Manager.NodeStatus[s.Node] != ha.NodeOnline && v.round.Manager.NodeStatus[s.Node] != ha.NodeMaintenance {
+	if s == nil || !stops(sid, s) || v.round.Manager.NodeStatus[s.Node] != ha.NodeOnline && v.round.Manager.NodeStatus[s.Node] != ha.NodeMaintenance {
 		return ""
+	}
+	if j, _ := v.queue.Job(sid); s.Node == v.round.Node && v.round.Rests(sid) && j.Order.State != ha.Started {
+		return "" // the master learns that later
 	}
 	if turn, _ := v.published(sid, s.Node); turn.Stage == ha.StageWaiting {
 		return turn.Stage

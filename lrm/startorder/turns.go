@@ -4,6 +4,7 @@
 package startorder
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 
@@ -39,6 +40,7 @@ type Turns struct {
 	policies map[ha.SID]*hacfg.Policy
 	queues   [2]order.Queue       // by way
 	held     map[ha.SID]ha.SID    // for whom a guest waits
+	since    map[ha.SID]ha.Epoch  // from when a start has waited
 	went     map[ha.SID]string    // the UID of the last order that had its turn: it does not wait again if it is repeated
 	rising   map[ha.SID]*ha.Epoch // guests that are not ready, and since when they run; nil: they do not
 	own      map[ha.SID]ha.Turn   // as published
@@ -90,7 +92,7 @@ func (t *Turns) Take() (news bool) {
 		}
 		_, answered := t.queue.Result(s.UID)
 		open := !answered && t.went[sid] != s.UID && !t.queue.Has(sid)
-		if s.State == ha.RequestStop && open && t.stopMayWait(sid, s) {
+		if stops(sid, s) && open && t.stopMayWait(sid, s) && (!s.State.Moves() || !t.staysFor(sid, s)) {
 			want[order.Down] = append(want[order.Down], sid)
 		}
 		if since, unready := t.rising[sid]; s.State == ha.Migrate && unready && since == nil { // as after a failed start
@@ -112,6 +114,11 @@ func (t *Turns) Take() (news bool) {
 	})
 	t.hold(want)
 	return !maps.Equal(before, t.own)
+}
+
+// stops reports whether the order of a service stops its guest. Only a VM can move while it runs.
+func stops(sid ha.SID, s *ha.ServiceStatus) bool {
+	return s.State == ha.RequestStop || s.State == ha.Relocate || s.State == ha.Migrate && sid.Type() != "vm"
 }
 
 // stopMayWait reports whether the stop of a guest can be held back. A hard stop is meant to be at once,
@@ -158,12 +165,18 @@ func (t *Turns) rise(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoc
 
 // hold asks the queues about the guests that want to go, and says what has changed.
 func (t *Turns) hold(want [2][]ha.SID) {
-	held := map[ha.SID]ha.SID{}
+	held, since := map[ha.SID]ha.SID{}, map[ha.SID]ha.Epoch{}
 	all := stages{Turns: t, statuses: map[string]*ha.LRMStatus{}}
 	for way, stage := range []func(ha.SID) ha.Stage{order.Up: all.up, order.Down: all.down} {
 		verdicts := t.queues[way].Decide(t.plan, order.Way(way), t.env.Monotonic(), want[way], stage)
 		for _, sid := range want[way] {
 			v := verdicts[sid]
+			if order.Way(way) == order.Up {
+				if since[sid] = t.env.Monotonic(); t.held[sid] != "" {
+					since[sid] = cmp.Or(t.since[sid], since[sid])
+				}
+				v.For = cmp.Or(v.For, all.missing(sid, since[sid]))
+			}
 			if v.For != "" {
 				held[sid] = v.For
 			} else {
@@ -175,7 +188,7 @@ func (t *Turns) hold(want [2][]ha.SID) {
 	for sid, other := range held {
 		t.own[sid] = ha.Turn{Stage: ha.StageWaiting, For: other}
 	}
-	t.held = held
+	t.held, t.since = held, since
 }
 
 // tellTurn logs and records when a guest begins to wait, and when it gives up.

@@ -1,0 +1,24 @@
+package decide
+
+import (
+	"pveha/crm/rules"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// takeAlong sends the services that stay together with one to its node. Their own choice goes by where most of them
+// are, so they would fetch it back to where it cannot be.
+func takeAlong(s *service, node string) {
+	for _, sid := range s.placer.Motion(s.sid, node).Along {
+		other, task := s.services[sid], taskRelocate
+		if other.Raw != nil || other.Cmd != nil || other.Node == node || other.State != ha.Started {
+			continue // one that does not run follows when it does
+		}
+		if sid.Type() == "vm" {
+			task = taskMigrate
+		}
+		s.round.log(ha.LevelInfo, sid, "service '%s' goes to node '%s' with service '%s'", sid, node, s.sid)
+		setCommand(other, task, node, "")
+		s.decided(sid, node, history.Reason{Cause: history.CauseRule, Rules: s.in.Rules.Book.About(sid, rules.Together)})
+	}
+}
