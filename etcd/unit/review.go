@@ -3,7 +3,6 @@ package unit
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"os"
@@ -12,29 +11,36 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/node/store"
 )
 
-// RefusalsFile is the file in which a node tells why it would not start units: a JSON object with
-// [Report.Refusal] by unit. No proof rests on it.
-func RefusalsFile(node string) string { return "nodes/" + node + "/unit_refusals" }
-
-// readRefusals returns none if they cannot be read. The node itself looks again before a start.
-func readRefusals(ctx context.Context, files store.Files, node string) (refusals map[string]string) {
-	if raw, err := files.Read(ctx, RefusalsFile(node)); err == nil {
-		_ = json.Unmarshal(raw, &refusals)
-	}
-	return refusals
-}
-
-// afterLRM are units that start after the LRM. One that is After= them cannot be before it too: systemd would
+// afterLRM are units that start after the LRM. One that comes after them cannot be before it too: systemd would
 // break that circle by dropping a job.
 var afterLRM = []string{lrmUnit, "multi-user.target", "graphical.target"}
+
+// lateness has for units whether they come after one of afterLRM, also by way of others.
+type lateness map[string]bool
+
+func (known lateness) of(ctx context.Context, b *bus, name string) (bool, error) {
+	if late, seen := known[name]; seen || slices.Contains(afterLRM, name) {
+		return late || !seen, nil
+	}
+	known[name] = false // the order may have a circle
+	p, err := b.properties(ctx, name)
+	if err != nil || name == "basic.target" || name == "sysinit.target" { // the LRM is after all that these are
+		return false, err
+	}
+	for _, other := range p.after {
+		if known[name], err = known.of(ctx, b, other); known[name] || err != nil {
+			break
+		}
+	}
+	return known[name], err
+}
 
 // review looks at the files of all units that are services.
 func (w *Warden) review(ctx context.Context, names []string) error {
 	b, isService := w.bus, w.watches
-	refusals := map[string]string{}
+	refusals, order := map[string]string{}, lateness{}
 	var early []string
 	for _, name := range names {
 		s, err := b.state(ctx, name, isService)
@@ -44,34 +50,22 @@ func (w *Warden) review(ctx context.Context, names []string) error {
 		if refusals[name], err = b.refusal(ctx, name, s[0], isService); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(s, func(p properties) bool {
-			return slices.ContainsFunc(p.after, func(other string) bool { return slices.Contains(afterLRM, other) })
-		}) {
-			for _, p := range s {
-				early = append(early, p.id)
+		parts, late := []string{}, false
+		for _, p := range s {
+			is, err := order.of(ctx, b, p.id)
+			if err != nil {
+				return err
 			}
+			parts, late = append(parts, p.id), late || is
+		}
+		if !late {
+			early = append(early, parts...)
 		}
 	}
 	maps.DeleteFunc(refusals, func(_, text string) bool { return text == "" })
-	for _, name := range names {
-		switch text := refusals[name]; text {
-		case w.refusals[name]:
-		case "":
-			w.logf(ha.LevelInfo, name, "%s can be started on node '%s' again", sidOf(name), w.Node)
-		default:
-			w.logf(ha.LevelWarning, name, "%s will not be started on node '%s' - %s", sidOf(name), w.Node, text)
-		}
-	}
+	w.local().Tell(w.Log, ha.UnitType, names, w.refusals, refusals)
 	w.refusals = refusals
-	return errors.Join(w.order(ctx, early), w.publish(ctx))
-}
-
-func (w *Warden) publish(ctx context.Context) error {
-	if maps.Equal(readRefusals(ctx, w.Files, w.Node), w.refusals) {
-		return nil
-	}
-	text, _ := json.Marshal(w.refusals) // only strings
-	return w.Files.Write(ctx, RefusalsFile(w.Node), text)
+	return errors.Join(w.order(ctx, early), w.local().Publish(ctx, ha.UnitType, refusals))
 }
 
 // order makes the LRM start after these units, by a drop-in that lasts until the next boot. The point is the

@@ -3,7 +3,7 @@
 // An [Agent] starts, stops and moves them, a [Watcher] tells the LRM which run, and a [Warden] stops one that
 // runs twice. All of them talk D-Bus to systemd, see org.freedesktop.systemd1(5).
 //
-// A unit is up if it is active. It is down if it is inactive or has failed, has no job and no process, and
+// A unit is up if it is active, a target with its parts. It is down if it is inactive or has failed, has no job and no process, has stopped cleanly, and
 // the same is so for its parts. In between, and while systemd does not answer, it is neither: it counts as
 // running where a second copy is the danger, and as not running where somebody waits for it.
 package unit
@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/etcd/owner"
 	"pveha/internal/ha"
 	"pveha/node/store"
 )
@@ -37,6 +38,10 @@ type Config struct {
 	Patience time.Duration
 	// Second is the length of a second in all other limits and pauses, for tests. Zero is a real one.
 	Second time.Duration
+}
+
+func (c *Config) local() owner.Node {
+	return owner.Node{Name: c.Node, Files: c.Files, LockDir: c.LockDir}
 }
 
 func (c *Config) seconds(n int) time.Duration {
