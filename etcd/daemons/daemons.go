@@ -60,6 +60,13 @@ func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
 	var loops sync.WaitGroup
 	return lrmprogram.Services{
 		Agent: newAgent(units, action.Order{}),
+		Silencer: silencer{workersIn(lrmprogram.RunDir).end, func(sid ha.SID) (stopper, func()) {
+			if sid.Type() == ha.AddressType {
+				return address.Agent{Config: addressesOf(units), Order: action.OwnStop(sid)}, func() {}
+			}
+			agent := unit.NewAgent(units, action.OwnStop(sid))
+			return agent, agent.Close
+		}},
 		Start: func() {
 			loops.Go(func() { watcher.Run(ctx) })
 			loops.Go(func() { warden.Run(ctx) })

@@ -30,7 +30,7 @@ const lookPause = 50 * time.Millisecond
 
 // Guests is what is known of guests elsewhere; package agent has it.
 type Guests interface {
-	// Killed reports whether the last QEMU of a VM has ended without its own clean-up.
+	// Killed reports whether the last QEMU of a VM has ended without its own clean-up. The LRM asks that.
 	Killed(sid ha.SID) bool
 	// Quit stops a VM, waits until its disks are drained and flushed, and tells it to end.
 	Quit(sid ha.SID) error

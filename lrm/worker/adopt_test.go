@@ -180,10 +180,10 @@ func TestWhatIsNoRecordStopsNobody(t *testing.T) {
 		require.NoError(t, put(sibling(recordFile(dir, number+3), pendingExt)))
 	}
 	require.NoError(t, syscall.Mkfifo(sibling(recordFile(dir, 4), crashExt), 0o600))
-	require.NoError(t, syscall.Mkfifo(lockFile(dir, "vm:100"), 0o600))
+	require.NoError(t, syscall.Mkfifo(LockFile(dir, "vm:100"), 0o600))
 	r := record{Job: job("vm:101", "died", ""), PID: os.Getpid(), Start: 1}
 	require.NoError(t, r.write(recordFile(dir, 9)))
-	require.NoError(t, os.MkdirAll(lockFile(dir, "vm:101")+"/full", 0o700))
+	require.NoError(t, os.MkdirAll(LockFile(dir, "vm:101")+"/full", 0o700))
 
 	p, log := open(t, dir)
 	said := strings.Join(log.all(), "\n")

@@ -14,8 +14,8 @@ import (
 // lockGuest takes the lock of a guest, or returns [ErrBusy]. The lock is held while the
 // file is open, here or in a child that inherits it.
 func lockGuest(dir string, sid ha.SID) (*os.File, error) {
-	ownfile.Clear(lockFile(dir, sid))
-	f, err := os.OpenFile(lockFile(dir, sid), os.O_RDWR|os.O_CREATE, 0o600)
+	ownfile.Clear(LockFile(dir, sid))
+	f, err := os.OpenFile(LockFile(dir, sid), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func acted(dir string, sid ha.SID) (bool, error) {
 // the guest and that it is held. Programs that the child starts do not inherit it.
 func inheritLock(fd uintptr, dir string, sid ha.SID) (*os.File, error) {
 	unix.CloseOnExec(int(fd))
-	f := os.NewFile(fd, lockFile(dir, sid))
+	f := os.NewFile(fd, LockFile(dir, sid))
 	given, err := f.Stat()
 	if err != nil {
 		return nil, fmt.Errorf("lock of the guest: %w", err)

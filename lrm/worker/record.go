@@ -73,8 +73,8 @@ func LockDir(dir string) string { return filepath.Join(dir, guestsFolder) }
 
 func ordersDir(dir string) string { return filepath.Join(dir, ordersFolder) }
 
-// lockFile returns the file that a child locks while it acts on a guest.
-func lockFile(dir string, sid ha.SID) string {
+// LockFile returns the file that a child locks while it acts on a guest.
+func LockFile(dir string, sid ha.SID) string {
 	return filepath.Join(LockDir(dir), strings.NewReplacer(":", "-", "/", "-").Replace(string(sid))+".lock")
 }
 

@@ -303,7 +303,7 @@ func TestChildRefusesWhatIsNotItsOrder(t *testing.T) {
 	other, err := lockGuest(dir, "vm:101")
 	require.NoError(t, err)
 	defer other.Close()
-	require.Contains(t, run(other), "was not given "+lockFile(dir, "vm:100"))
+	require.Contains(t, run(other), "was not given "+LockFile(dir, "vm:100"))
 	own, err := lockGuest(dir, "vm:100")
 	require.NoError(t, err)
 	defer own.Close()

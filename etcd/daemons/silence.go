@@ -1,0 +1,115 @@
+package daemons
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/lrm/pve"
+	"pveha/lrm/quiet"
+	"pveha/lrm/worker"
+)
+
+// stopper stops one service. It needs neither the store nor quorum.
+type stopper interface {
+	Shutdown(sid ha.SID, timeout string) error
+	// Stopped returns nil if the service has stopped cleanly.
+	Stopped(sid ha.SID) error
+}
+
+// silencer stops all services of the node in place of a reset, see package lrm/isolation.
+type silencer struct {
+	// workers ends those of the services. With flush it then waits until the kernel has written its cache.
+	workers func(ctx context.Context, services []ha.SID, flush bool) ([]ha.SID, error)
+	stopper func(sid ha.SID) (s stopper, done func())
+}
+
+var _ pve.Silencer = silencer{}
+
+// Killed is never so: whether a unit has left something is a part of its clean stop.
+func (silencer) Killed(ha.SID) bool { return false }
+
+// stopPause is the time between two tries to stop a service, such as a mount that another still uses.
+const stopPause = 100 * time.Millisecond
+
+// Silence implements [pve.Silencer].
+func (s silencer) Silence(ctx context.Context, services []ha.SID) ([]ha.SID, error) {
+	ended, err := s.workers(ctx, services, false)
+	if err != nil {
+		return ended, err
+	}
+	var mu sync.Mutex
+	open := map[ha.SID]error{} // why a service is not stopped
+	var stops sync.WaitGroup
+	for _, sid := range services {
+		open[sid] = errors.New("systemd does not answer")
+	}
+	for _, sid := range services {
+		stops.Go(func() {
+			s.stop(ctx, sid, func(why error) {
+				mu.Lock()
+				defer mu.Unlock()
+				if open[sid] = why; why != nil {
+					ended = append(ended, sid)
+				}
+			})
+		})
+	}
+	done := make(chan struct{})
+	go func() { stops.Wait(); close(done) }()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	found := slices.Compact(slices.Sorted(slices.Values(ended)))
+	for _, sid := range services {
+		if open[sid] != nil {
+			return found, fmt.Errorf("%s has not stopped - %w", sid, open[sid])
+		}
+	}
+	_, err = s.workers(ctx, services, true)
+	return found, err
+}
+
+// stop tries until the service has stopped cleanly. It reports each time why not, and at last nil.
+func (s silencer) stop(ctx context.Context, sid ha.SID, report func(why error)) {
+	agent, done := s.stopper(sid)
+	defer done()
+	if err := agent.Stopped(sid); err != nil {
+		report(err)
+	}
+	for ; ctx.Err() == nil; time.Sleep(stopPause) {
+		err := agent.Shutdown(sid, "") // that also ends a start which waits
+		if err == nil {
+			err = agent.Stopped(sid)
+		}
+		if report(err); err == nil {
+			return
+		}
+	}
+}
+
+// workersIn is [quiet.Guests] for the workers of a folder. A unit has none of the other parts of a guest.
+type workersIn string
+
+func (workersIn) Killed(ha.SID) bool                           { return false }
+func (workersIn) Quit(ha.SID) error                            { return nil }
+func (workersIn) Disown(context.Context, ha.SID) (bool, error) { return false, nil }
+
+func (dir workersIn) HeldLocks(sid ha.SID) ([]string, error) {
+	return []string{worker.LockFile(string(dir), sid)}, nil
+}
+
+func (dir workersIn) end(ctx context.Context, services []ha.SID, flush bool) ([]ha.SID, error) {
+	s := quiet.Silencer{Guests: dir}
+	if !flush {
+		s.Sync = func() {}
+	}
+	return s.Silence(ctx, services)
+}
