@@ -72,7 +72,7 @@ func New(env Env, agent action.Agent, cfg Config) *LRM {
 	l.turns = startorder.New(env, round, queue, cfg.Record)
 	l.shutdown = shutdown.New(env, round, queue, l.turns, cfg.Record)
 	l.lock = protection.New(env, round, queue, l.shutdown)
-	l.isolation = isolation.New(cfg.Isolation, round, l.lock, cfg.Record)
+	l.isolation = isolation.New(cfg.Isolation, round, &l.lock.Alarm, cfg.Record)
 	cfg.Adopted = nil
 	l.anew = func() *LRM { return New(env, agent, cfg) }
 	l.health = healthcheck.New(env, round, l.lock, cfg.Record)

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
 )
 
 func TestStrictFenceKeepsWholeNames(t *testing.T) {
@@ -27,9 +29,11 @@ func TestStrictFenceSkipsNoLine(t *testing.T) {
 }
 
 func TestFenceOptions(t *testing.T) {
-	o, problems := ParseFenceOptions("f", []byte("# ours\ndelay: 0\ntimeout: 9\nretries: 1\npower-on: no\nboot-delay: 7\npromises: 0\nstart-alone: 1\n"))
+	o, problems := ParseFenceOptions("f", []byte("# ours\ndelay: 0\ntimeout: 9\nretries: 1\npower-on: no\nboot-delay: 7\npromises: 0\nstart-alone: 1\n"+
+		"on-isolation: stop\nisolation-stop-time: 15\nisolation-reset-minutes: 2\n"))
 	require.Empty(t, problems)
-	require.Equal(t, FenceOptions{DelayGiven: true, Timeout: 9, Retries: 1, BootDelay: 7, StartAlone: true}, o)
+	isolation := ha.IsolationPolicy{Stop: true, StopTime: 15, ResetAfter: 120}
+	require.Equal(t, FenceOptions{DelayGiven: true, Timeout: 9, Retries: 1, BootDelay: 7, StartAlone: true, Isolation: isolation}, o)
 
 	o, problems = ParseFenceOptions("f", []byte("delay: -1\ntimeout: 0\nretries: 1.5\npower-on: perhaps\ndealy: 1\nboot-delay:\n"))
 	require.Len(t, problems, 6)

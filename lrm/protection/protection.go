@@ -39,6 +39,8 @@ type Ending interface {
 
 // Protection is the lock of a node and its watchdog.
 type Protection struct {
+	Alarm Alarm
+
 	env    Env
 	round  *view.Round
 	queue  *orders.Queue
@@ -50,19 +52,18 @@ type Protection struct {
 	door        door
 	refusedWith statusID   // the manager status when the lock was first refused
 	published   *published // nil: the last write of the status has failed, or there was none
-	alarm       ha.Epoch   // see SetAlarm
-	fed         func()     // see OnFeed
 }
 
 // New returns the protection of an LRM that waits for its lock.
 func New(env Env, round *view.Round, queue *orders.Queue, ending Ending) *Protection {
-	p := &Protection{env: env, round: round, queue: queue, ending: ending, state: ha.LRMStartup, fed: func() {}}
+	p := &Protection{env: env, round: round, queue: queue, ending: ending, state: ha.LRMStartup}
+	p.Alarm = Alarm{p: p, fed: func() {}}
 	p.door = door{env: env, round: round, queue: queue, stopped: ending.HasStopped, managed: map[ha.SID]bool{}}
 	round.OnRead(p.door.note)
 	p.lease = lease.New(env, lease.Config{
 		Refresh:  env.TakeAgentLock,
-		Hopeless: func() bool { return p.alarmed() || p.canTakeOver() }, // acquire then takes the lock over
-		Fed:      func() { p.fed() },
+		Hopeless: func() bool { return p.Alarm.rings() || p.canTakeOver() }, // acquire then takes the lock over
+		Fed:      func() { p.Alarm.fed() },
 		Grace:    ha.DefaultTimeouts.Grace,
 		// A node that shuts down has orders in the queue to stop services.
 		InUse:    func() bool { return round.ActiveServices() > 0 || queue.Len() > 0 },
@@ -116,13 +117,13 @@ func (p *Protection) Progress() {
 
 // SleepUntil waits until a time or an event, and keeps a lock that the LRM holds fresh. The alarm is an event.
 func (p *Protection) SleepUntil(t ha.Epoch) (woken bool) {
-	if p.alarm != 0 {
-		t = min(t, p.alarm)
+	if p.Alarm.at != 0 {
+		t = min(t, p.Alarm.at)
 	}
 	if p.HoldsLock() && !p.round.FenceRequested() {
-		return p.lease.SleepUntil(t) || p.alarmed()
+		return p.lease.SleepUntil(t) || p.Alarm.rings()
 	}
-	return p.env.SleepUntil(t) || p.alarmed()
+	return p.env.SleepUntil(t) || p.Alarm.rings()
 }
 
 // UpdateInGrace updates the watchdog in the grace period if the cluster file system does

@@ -81,14 +81,14 @@ func TestAGuestStaysManagedUntilOthersKnow(t *testing.T) {
 	delete(n.Round.Manager.ServiceStatus, "vm:100")
 	n.unspread = true
 	for range 3 {
-		p.ForgetUnmanaged()
+		p.Alarm.ForgetUnmanaged()
 	}
-	require.Equal(t, []ha.SID{"vm:100"}, p.Managed())
-	require.Error(t, p.CloseOverQuiet(nil))
+	require.Equal(t, []ha.SID{"vm:100"}, p.Alarm.Managed())
+	require.Error(t, p.Alarm.CloseOverQuiet(nil))
 	require.True(t, n.open)
 	n.unspread = false
-	p.ForgetUnmanaged()
-	require.Empty(t, p.Managed())
+	p.Alarm.ForgetUnmanaged()
+	require.Empty(t, p.Alarm.Managed())
 }
 
 func TestALostLockEndsTheUpdatesAfterTheGracePeriod(t *testing.T) {

@@ -64,7 +64,7 @@ var bans = []ban{
 		why: "the daemons see the cluster file system and the watchdog through the environment they declare, so that the simulator runs the same code",
 	},
 	{
-		from: []pattern{"crm/...", "lrm/..."}, except: append([]pattern{"lrm/agent", "lrm/probe"}, onTheNode...),
+		from: []pattern{"crm/...", "lrm/..."}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiet"}, onTheNode...),
 		to:  []pattern{"os/...", "net/...", "syscall/...", "golang.org/x/sys/..."},
 		why: "the daemons touch the machine through the environment they declare, so that a run can be replayed; the guests themselves are the agent's, under injected roots",
 	},
@@ -136,7 +136,7 @@ var homes = []home{
 	{
 		module: "golang.org/x/sys", packages: []pattern{
 			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "node/linkwatch",
-			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
+			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiet", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
 		},
 		why: "system calls stay behind the packages named for what they do",
 	},

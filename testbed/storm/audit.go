@@ -91,7 +91,7 @@ type audit struct {
 	vouchers vouchers
 	recovery recovery
 	losses   Losses
-	stops    Stops
+	stops    stopAudit
 	truth    truth
 	policies policies
 }
@@ -154,7 +154,7 @@ func (a *audit) moved(p *process, sid ha.SID, old, to string) {
 	}
 	if p.name == nameCRM {
 		p.log("takes %s from %s to %s", sid, from.name, to)
-		a.recoveredFrom(from, sid)
+		a.stops.recoveredFrom(from, sid)
 		if from.guests[sid] != nil {
 			a.takes(p, sid)
 			a.broken(from, sid, NotTwice, "%s is taken from %s, where it runs", sid, from.name)
@@ -249,7 +249,7 @@ func (a *audit) look() {
 		a.lookForOwnLock(n)
 		a.lookForLoss(n)
 		a.lookForNeed(n)
-		a.lookForBars(n)
+		a.stops.lookForBars(n)
 		a.lookForBrokenPromise(n)
 		if len(n.guests) == 0 {
 			continue

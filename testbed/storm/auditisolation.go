@@ -2,7 +2,6 @@ package storm
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"pveha/internal/ha"
@@ -30,6 +29,12 @@ func (s Stops) String() string {
 	return fmt.Sprintf("%d stops in place of a reset; resets: %d after a stop without proof, %d without a stop", s.Begun, s.Unproven, s.Barred)
 }
 
+// stopAudit checks the stops in place of a reset.
+type stopAudit struct {
+	*audit
+	count Stops
+}
+
 // stop is what the audit knows of the next one of a node.
 type stop struct {
 	unproven bool          // one has given no proof since the last update of the watchdog
@@ -40,8 +45,8 @@ type stop struct {
 
 // stopBegins is called when an LRM begins to stop its guests. That must be as rare as a reset, but for a node
 // that others have left without quorum: the time for the stop is taken from the time for which it waits for them.
-func (a *audit) stopBegins(n *node) {
-	a.stops.Begun++
+func (a *stopAudit) stopBegins(n *node) {
+	a.count.Begun++
 	now, h := a.c.loop.Now(), n.vitals.health
 	waited := now-h.hang.begin+ha.DefaultStopTime*time.Second >= a.c.history.explained()
 	if left := !n.emu.Member() && now-h.restarted > settleTime; !left || !waited {
@@ -50,14 +55,14 @@ func (a *audit) stopBegins(n *node) {
 }
 
 // recoveredFrom is called when a master has taken a guest from a node.
-func (a *audit) recoveredFrom(n *node, sid ha.SID) {
+func (a *stopAudit) recoveredFrom(n *node, sid ha.SID) {
 	if n.disks.late[sid] {
 		a.violated(NoLateWrite, "%s is taken from %s, where its writes are under way", sid, n.name)
 	}
 }
 
 // lookForBars is called every second. It notes what the manual names as preventing a stop.
-func (a *audit) lookForBars(n *node) {
+func (a *stopAudit) lookForBars(n *node) {
 	s, now := &n.vitals.stop, a.c.loop.Now()
 	if !a.c.fencing.Isolation.Stop || n.lrm == nil {
 		s.sound = 0
@@ -84,23 +89,14 @@ func (a *audit) lookForBars(n *node) {
 }
 
 // expired is called when the multiplexer of a node gives up on a daemon that is silent.
-func (a *audit) expired(n *node, p *process) {
+func (a *stopAudit) expired(n *node, p *process) {
 	switch s := &n.vitals.stop; {
 	case !a.c.fencing.Isolation.Stop || p.name != nameLRM || n.stacks[nameLRM] != Native:
 	case s.unproven:
-		a.stops.Unproven++
+		a.count.Unproven++
 	case a.c.loop.Now()-s.barred <= (ha.DefaultStopTime+2)*time.Second:
-		a.stops.Barred++
+		a.count.Barred++
 	default:
-		a.violated(NotReset, "the watchdog of %s runs out, with %s", n.name, strings.Join(a.guestNames(n), " "))
+		a.violated(NotReset, "the watchdog of %s runs out, and no stop has begun", n.name)
 	}
-}
-
-func (a *audit) guestNames(n *node) []string {
-	sids, _ := watcher{n}.Processes() // it never fails
-	names := []string{"these guests:"}
-	for _, sid := range sids {
-		names = append(names, string(sid))
-	}
-	return names
 }

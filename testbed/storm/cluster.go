@@ -105,7 +105,7 @@ func newCluster(h *History) (*Cluster, error) {
 	c := &Cluster{history: h, loop: &vtime.Loop{}, byName: map[string]*node{}, cut: map[[2]int]bool{}, mayFail: map[ha.SID]bool{}}
 	c.startsFail = map[ha.SID]time.Duration{}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
-	c.audit.recovery.a, c.audit.policies.a, c.audit.vouchers.a = &c.audit, &c.audit, &c.audit
+	c.audit.recovery.a, c.audit.policies.a, c.audit.vouchers.a, c.audit.stops.audit = &c.audit, &c.audit, &c.audit, &c.audit
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.movedTo, c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}

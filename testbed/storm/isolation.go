@@ -75,7 +75,7 @@ func (e isolatedEnv) TellOfIsolation(subject, _ string) { e.lrm.log("email %s", 
 // Silence stands in for package lrm/quiet.
 func (e isolatedEnv) Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
 	p, n := e.lrm.process, e.lrm.node
-	n.c.audit.stopBegins(n)
+	n.c.audit.stops.stopBegins(n)
 	s := &silence{process: p, err: errors.New("the time is over")}
 	p.Go(func() { s.run(guests) })
 	n.vitals.stop.unproven = true

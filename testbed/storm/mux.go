@@ -64,7 +64,7 @@ func (m *mux) handle(e watchdogmux.Event) {
 	if m.core.Resetting() && !m.starved {
 		m.starved = true
 		if why, id := m.core.Reason(); why == expiry.Silent {
-			m.node.c.audit.expired(m.node, m.clients[id].process)
+			m.node.c.audit.stops.expired(m.node, m.clients[id].process)
 		}
 		m.node.c.loop.After(m.node.resetTime(m.timeouts.Device), func() {
 			if m.node.mux == m && m.node.power {

@@ -71,7 +71,7 @@ func (c *Cluster) play() (*Result, error) {
 		c.records.events = nil
 	}
 	return &Result{
-		Losses: c.audit.losses, Stops: c.audit.stops, Told: told, Done: c.audit.policies.done, Events: c.records.events,
+		Losses: c.audit.losses, Stops: c.audit.stops.count, Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
 		Limit: c.audit.limit, calls: c.cue.distinct(c.changedAt), excused: c.audit.excused,
 	}, nil
