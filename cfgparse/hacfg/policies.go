@@ -29,6 +29,9 @@ var PolicyTypes = []PolicyType{OrderPolicy, HealthPolicy, RetryPolicy}
 const (
 	DefaultOrderTimeout = 300
 	DefaultSilence      = 120
+	DefaultUnitSilence  = 15
+	DefaultUnitCrashes  = 3
+	leastSilence        = 5
 	DefaultMaxRestarts  = 3
 	DefaultPause        = 60
 	DefaultMaxPause     = 3600
@@ -73,7 +76,9 @@ type Policy struct {
 	// Of a health policy.
 	Silence     ha.Epoch
 	MaxRestarts int    // within an hour
-	Command     string // runs in a container; the file has it as it is, without any encoding
+	Command     string // runs in a container, or for a unit on its node; the file has it as it is, without any encoding
+	TCP, HTTP   string // for a unit: a port or HOST:PORT, and a URL
+	MaxCrashes  *int   // see [Policy.CrashLimit]
 
 	// Of a retry policy.
 	Pause, MaxPause ha.Epoch
@@ -126,7 +131,8 @@ var policiesSchema = cfgparse.NewSchema(cfgparse.Schema{
 			cfgparse.Property{Name: "ready", Type: cfgparse.String, Enum: []string{"running", "agent"}},
 			rangeProperty("timeout", 1, 3600)),
 		policyType(HealthPolicy,
-			rangeProperty("silence", DefaultSilence, 3600), rangeProperty("max-restarts", 1, DefaultMaxRestarts),
+			rangeProperty("silence", leastSilence, 3600), rangeProperty("max-restarts", 1, DefaultMaxRestarts), rangeProperty("max-crashes", 0, 100),
+			cfgparse.Property{Name: "tcp", Type: cfgparse.String, Format: checkTCP}, cfgparse.Property{Name: "http", Type: cfgparse.String, Format: checkHTTP},
 			cfgparse.Property{Name: "command", Type: cfgparse.String, Format: checkCommand, MaxLength: maxComment}),
 		policyType(RetryPolicy,
 			rangeProperty("pause", 10, 86400), rangeProperty("max-pause", 10, 86400), rangeProperty("tries", 1, 1000)),
@@ -171,14 +177,21 @@ func newPolicy(entry *cfgparse.Entry) *Policy {
 		return absent
 	}
 	pause := number("pause", DefaultPause)
-	return &Policy{
+	p := &Policy{
 		ID: entry.ID, Type: PolicyType(entry.Type), Line: entry.Line, entry: entry,
 		Services: parseNamed(text("services")), Tag: text("tag"), All: text("all") == "1",
 		Disabled: text("disable") == "1", Comment: cfgparse.DecodeText(text("comment")),
 		After: parseNamed(text("after")), AwaitAgent: text("ready") == "agent", Timeout: ha.Epoch(number("timeout", DefaultOrderTimeout)),
-		Silence: ha.Epoch(number("silence", DefaultSilence)), MaxRestarts: number("max-restarts", DefaultMaxRestarts), Command: text("command"),
+		TCP: text("tcp"), HTTP: text("http"), MaxRestarts: number("max-restarts", DefaultMaxRestarts), Command: text("command"),
 		Pause: ha.Epoch(pause), MaxPause: ha.Epoch(number("max-pause", max(pause, DefaultMaxPause))), Tries: number("tries", 0),
 	}
+	if p.Silence = ha.Epoch(number("silence", DefaultSilence)); p.forUnits() {
+		p.Silence = ha.Epoch(number("silence", DefaultUnitSilence))
+	}
+	if n := number("max-crashes", -1); n >= 0 {
+		p.MaxCrashes = &n
+	}
+	return p
 }
 
 func parseNamed(list string) (all []Named) {
@@ -226,7 +239,10 @@ func (p *Policy) Settings() (all []Setting) {
 			all[1].Value = "agent"
 		}
 	case HealthPolicy:
-		all = []Setting{number("silence", p.Silence), {"max-restarts", strconv.Itoa(p.MaxRestarts)}, {"command", p.Command}}
+		all = []Setting{number("silence", p.Silence), {"max-restarts", strconv.Itoa(p.MaxRestarts)}, {"command", p.Command}, {"tcp", p.TCP}, {"http", p.HTTP}}
+		if p.MaxCrashes != nil {
+			all = append(all, Setting{"max-crashes", strconv.Itoa(*p.MaxCrashes)})
+		}
 	case RetryPolicy:
 		all = []Setting{number("pause", p.Pause), number("max-pause", p.MaxPause)}
 		if p.Tries > 0 {
@@ -262,6 +278,9 @@ func (p *Policy) Unusable() (line int, why error) {
 func (p *Policy) check() error {
 	if given := slices.DeleteFunc([]bool{p.Services != nil, p.Tag != "", p.All}, func(set bool) bool { return !set }); len(given) != 1 {
 		return errScope
+	}
+	if p.Silence < DefaultSilence && !p.forUnits() {
+		return fmt.Errorf("property 'silence': value must have a minimum value of %d, except in a policy that lists only units or has 'tcp' or 'http'", DefaultSilence)
 	}
 	if p.MaxPause < p.Pause {
 		return fmt.Errorf("'max-pause' of %d s is below 'pause' of %d s", p.MaxPause, p.Pause)

@@ -17,6 +17,7 @@ const (
 	Markless   NoteKind = "markless"    // the guest has none
 	Misspelled NoteKind = "misspelled"  // a tag or a command does not mean what it seems to
 	Idle       NoteKind = "idle"        // a part of the policy does nothing for some services, or for all
+	Futile     NoteKind = "futile"      // the whole policy can do nothing for any service that it lists
 )
 
 // maxNamed is how many services a note names.
@@ -188,15 +189,37 @@ func (r *reviewer) order(served []ha.SID) {
 	}
 }
 
+// mayAffect reports whether the health policy can do anything for a service. A container may get its command later.
+func (r *reviewer) mayAffect(sid ha.SID) bool {
+	p := r.policy
+	if p.MaxCrashes != nil && r.Services[sid].MaxRelocate > 0 {
+		return true
+	}
+	if sid.Guestless() {
+		return sid.Type() == ha.UnitType && p.Command+p.TCP+p.HTTP != ""
+	}
+	return sid.Type() == "vm" && p.TCP+p.HTTP == "" || p.Command != "" || p.TCP+p.HTTP == "" && p.MaxCrashes == nil
+}
+
 func (r *reviewer) health(served []ha.SID) {
 	if inQuotes(r.policy.Command) {
 		r.found = append(r.found, newNote(Misspelled, r.policy, "",
 			"has its command in quotes, so the shell of the container takes all of it for the name of a program. Remove the quotes"))
 	}
-	containers := ofType(served, "ct")
+	p, containers, units := r.policy, ofType(served, "ct"), ofType(served, ha.UnitType)
+	if p.Services != nil && len(served) > 0 && !slices.ContainsFunc(served, r.mayAffect) {
+		r.about(Futile, served, "can have no effect on %s: a unit needs 'command', 'tcp', 'http' or 'max-crashes', an address is watched without"+
+			" a policy, 'tcp' and 'http' are only for units, and 'max-crashes' needs a 'max_relocate' above 0")
+		return
+	}
+	if p.TCP+p.HTTP != "" {
+		r.about(Idle, only(served, func(sid ha.SID) bool { return !sid.Guestless() }), "does not connect to %s: 'tcp' and 'http' are only for units")
+	} else if p.Command == "" && p.MaxCrashes == nil {
+		r.about(Idle, units, "does not check %s: a unit needs 'command', 'tcp' or 'http'")
+	}
 	if r.policy.Command == "" {
 		r.about(Idle, containers, "does not check %s: a container needs 'command'")
-	} else if len(containers) == 0 && len(served) > 0 {
+	} else if len(containers)+len(units) == 0 && len(served) > 0 {
 		r.idle("applies to no container, and 'command' does not run in a VM")
 	}
 	r.about(Idle, r.with(ofType(served, "vm"), func(t guest.Traits) bool { return !t.Agent }),

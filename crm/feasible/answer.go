@@ -1,7 +1,7 @@
 // Package feasible answers whether a guest can run on a node, and why not: by its storage,
 // devices, networks and CPUs. It goes by the files and the status of pmxcfs, and knows nothing of
-// rules or load. The answer is yes, no or unknown. Only a rule of [Refusals] gives a no, and what is
-// not understood is unknown.
+// rules or load. The answer is yes, no or unknown. Only a rule of [Refusals] gives a no, or
+// the word of a node about a unit or an address. What is not understood is unknown.
 package feasible
 
 import (
@@ -109,6 +109,9 @@ type check struct {
 
 // Ask answers a question. If To is From, the guest has what is local to that node.
 func (c *Cluster) Ask(q Question) Answer {
+	if q.SID.Guestless() {
+		return c.askNode(q)
+	}
 	k := c.check(q)
 	if k.guest.err != nil {
 		k.doubt(Setting, "its configuration cannot be read: %v", k.guest.err)

@@ -14,6 +14,9 @@ const guestStatus = 2
 // Unrest returns why a guest is not known to be stopped and left alone, "" if it is. That takes a
 // recent report of pvestatd from after a given time, and a configuration on the node without a lock.
 func (c *Cluster) Unrest(sid ha.SID, node string, since ha.Epoch) string {
+	if sid.Guestless() {
+		return c.unrestByLRM(sid, node, since)
+	}
 	row, sent := c.row(guestRow, sid.Name())
 	if sent <= since || !c.isRecent(sent) {
 		return "pvestatd has not reported that its guest is stopped"

@@ -2,8 +2,8 @@ package feasible
 
 import "fmt"
 
-// Refusal is a rule by which Proxmox VE is certain to refuse a start or a move. Nothing else gives the
-// verdict [No], by which the master holds a guest back.
+// Refusal is a rule by which Proxmox VE is certain to refuse a start or a move. Nothing else gives a guest the
+// verdict [No], by which the master holds it back.
 type Refusal struct {
 	Name    string // in the JSON form of a reason
 	Subject Subject

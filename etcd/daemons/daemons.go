@@ -55,8 +55,8 @@ func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
 	watcher := unit.NewWatcher(units)
 	warden := unit.NewWarden(watcher)
 	addresses := address.NewWatcher(addressesOf(units), time.Second, watcher.Wake)
-	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.Probe{Watcher: watcher}, hook
 	ctx, stop := context.WithCancel(context.Background())
+	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.NewProbe(ctx, watcher), hook
 	var loops sync.WaitGroup
 	return lrmprogram.Services{
 		Agent: newAgent(units, action.Order{}),

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/lrm/health"
-	"pveha/lrm/pve"
 )
 
 // Watcher tells which units are up or down. It learns of changes by the signals of systemd.
@@ -20,11 +18,12 @@ type Watcher struct {
 	changed chan struct{} // for the LRM
 	reloads chan struct{} // for the warden, when files of units may have changed
 
-	mu     sync.Mutex
-	states map[string]state // nil: not known
-	told   bool             // which units are services
-	stale  map[string]bool
-	ended  map[ha.SID]bool
+	mu       sync.Mutex
+	states   map[string]state // nil: not known
+	told     bool             // which units are services
+	stale    map[string]bool
+	ended    map[ha.SID]bool
+	restarts map[ha.SID]int
 }
 
 // NewWatcher returns a watcher, which knows nothing until it runs.
@@ -32,13 +31,13 @@ func NewWatcher(cfg Config) *Watcher {
 	one := func() chan struct{} { return make(chan struct{}, 1) }
 	w := &Watcher{
 		cfg: &cfg, work: one(), changed: one(), reloads: one(),
-		states: map[string]state{}, stale: map[string]bool{}, ended: map[ha.SID]bool{},
+		states: map[string]state{}, stale: map[string]bool{}, ended: map[ha.SID]bool{}, restarts: map[ha.SID]int{},
 	}
 	w.bus = newBus(w.cfg, w.heard)
 	return w
 }
 
-// Alive implements [pve.Guests]. It is not known of a unit that is neither up nor down.
+// Alive is that of pve.Guests. It is not known of a unit that is neither up nor down.
 func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
 	if sid.Type() != ha.UnitType {
 		return false, false
@@ -53,13 +52,13 @@ func (s state) alive() (alive, known bool) {
 	return s != nil && s.up(), s != nil && (s.up() || !s.runs())
 }
 
-// Changed implements [pve.Guests]. It is also readable when a unit has come up.
+// Changed is that of pve.Guests. It is also readable when a unit has come up.
 func (w *Watcher) Changed() <-chan struct{} { return w.changed }
 
 // Wake makes Changed readable.
 func (w *Watcher) Wake() { poke(w.changed) }
 
-// Ended implements [pve.Guests].
+// Ended is that of pve.Guests.
 func (w *Watcher) Ended() []ha.SID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,25 +67,23 @@ func (w *Watcher) Ended() []ha.SID {
 	return ended
 }
 
-// Probe is what is known of the insides of units: one that is active is ready. Health policies do not apply.
-type Probe struct{ *Watcher }
-
-var _ pve.Probe = Probe{}
-
-// AgentAnswers implements [pve.Probe].
-func (p Probe) AgentAnswers(sid ha.SID) bool {
-	alive, _ := p.Alive(sid)
-	return alive
+// life returns that of a unit which is up, or "".
+func (w *Watcher) life(sid ha.SID) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if s := w.states[sid.Name()]; s != nil && s.up() {
+		return s.life()
+	}
+	return ""
 }
 
-// Examine implements [pve.Probe].
-func (Probe) Examine([]health.Request) {}
-
-// Observations implements [pve.Probe].
-func (Probe) Observations() []health.Observation { return nil }
-
-// Changed implements [pve.Probe]. The watcher wakes the LRM.
-func (Probe) Changed() <-chan struct{} { return nil }
+// restarted returns how often systemd has restarted units or their parts since its last call.
+func (w *Watcher) restarted() (counts map[ha.SID]int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	counts, w.restarts = w.restarts, map[ha.SID]int{}
+	return counts
+}
 
 // add needs the mutex.
 func (w *Watcher) add(name string) {
@@ -118,7 +115,7 @@ func (w *Watcher) watches(name string) bool {
 	return watched
 }
 
-// Processes implements [pve.Guests]. It has the units of which anything was seen to run, and fails while
+// Processes is that of pve.Guests. It has the units of which anything was seen to run, and fails while
 // the services are not known, or systemd has not told of all.
 func (w *Watcher) Processes() (sids []ha.SID, err error) {
 	w.mu.Lock()
@@ -207,6 +204,11 @@ func (w *Watcher) set(name string, s state) bool {
 		return true
 	}
 	w.states[name] = s
+	for i := range min(len(old), len(s)) {
+		if s[i].id == old[i].id && s[i].restarts > old[i].restarts {
+			w.restarts[sidOf(name)] += int(s[i].restarts - old[i].restarts)
+		}
+	}
 	was, knew := old.alive()
 	alive, known := s.alive()
 	if known && !alive && old.runs() {

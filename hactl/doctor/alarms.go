@@ -32,6 +32,7 @@ type Alarms struct {
 	Answer    ha.Answer
 	Misplaced []Misplaced     // sorted
 	Down      map[ha.SID]Down // the guests of started services that are down and wait
+	Ailing    map[ha.SID]Ailing
 }
 
 // Misplaced is a guest that runs twice, or without its configuration. Scripts read its JSON form.
@@ -80,6 +81,7 @@ func (s Survey) Alarms() (a Alarms) {
 		}
 	}
 	a.Answer.Awaits, a.Down = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits))), s.down()
+	a.Ailing = s.ailing()
 	for _, sid := range sorted(runs) {
 		if twice := len(runs[sid]) > 1; twice || strays[sid] != nil {
 			a.Misplaced = append(a.Misplaced, Misplaced{sid, runs[sid], strays[sid], twice})

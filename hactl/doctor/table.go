@@ -99,6 +99,10 @@ var Checks = []Check{
 	{"waiting-for-proof", Critical, Doctor, Quorum, waitingForProof, "guests of a lost node wait for a device or a person", ""},
 	{"guest-down", Critical, Doctor, Quorum, waitingGuests(true), "a started guest is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes", ""},
 	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
+	{
+		"ailing", Warning, Doctor, Quorum, ailingServices, "a unit fails the check of its health policy, or a guest is dead inside",
+		"'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
+	},
 	{"stranded", Critical, Doctor, Quorum, strandedServices, "guests of a fenced node have no new one", ""},
 	{
 		"unguarded", Warning, Doctor, Quorum, unguarded, "started or frozen guests are not known to run under an active watchdog",
@@ -172,7 +176,7 @@ var Checks = []Check{
 	{"policy-unmarked", Note, files, 0, policyNotes(policy.Unmarked), "a policy names a service by its ID alone, so that a later guest with that ID would get it", listAnew},
 	{"policy-startup", Warning, files, 0, policyNotes(policy.BadStartup), "a guest with an order policy has an invalid `startup`", "Set its start order anew"},
 	{"policy-spelling", Warning, files, 0, policyNotes(policy.Misspelled), "a tag differs from that of a policy in its capitals, or a `command` is in quotes", "Correct it"},
-	{"policy-idle", Note, Doctor, 0, policyNotes(policy.Idle, policy.Markless), "a policy does less than it says, as for a VM without an agent", ""},
+	{"policy-idle", Note, Doctor, 0, policyNotes(policy.Idle, policy.Futile, policy.Markless), "a policy does less than it says, as for a VM without an agent", ""},
 	{
 		"policy-rests", Warning, Doctor, Quorum, restingPolicies, "an LRM or the master knows no policies",
 		"Upgrade pve-ha-go there, or run 'pve-ha-switch go'",

@@ -161,6 +161,9 @@ var stories = []story{
 	{"guest-down", waits(ha.WaitAPI, "", 900), func(w *world) { w.lrms["node2"].Timestamp -= 31 }},
 	{"guest-waits", waits(ha.WaitGuest, "vm:101", 20), state(ha.RequestStop)},
 	{"guest-waits", waits(ha.WaitNode, "node3", 20), func(w *world) { w.service().Node = "node1" }},
+	{"ailing", func(w *world) {
+		w.lrms["node2"].Health = map[ha.SID]ha.GuestHealth{"vm:102": {Verdict: ha.VerdictDead, Reason: "it has panicked"}}
+	}, func(w *world) { w.lrms["node2"].Health["vm:102"] = ha.GuestHealth{Verdict: ha.VerdictSilent} }},
 	{"guest-waits", waits("newer", "", 20), func(w *world) { w.lrms["node2"].Waits = nil }},
 	{"stranded", state(ha.Recovery), state(ha.Started)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, state(ha.Migrate)},

@@ -186,6 +186,8 @@ func (c *Cluster) checkServices(list *findings) {
 			list.add(level, s.State, string(s.SID))
 		case s.Waited >= ha.LongWait:
 			list.add(Critical, "down and waiting", string(s.SID))
+		case s.Ailing:
+			list.add(Warning, "health check fails", string(s.SID))
 		case c.exposed(s):
 			list.add(Warning, "not guarded by the watchdog", string(s.SID))
 		}

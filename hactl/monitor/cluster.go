@@ -72,6 +72,7 @@ type Service struct {
 	// WaitsFor is set while its guest is down and waits, which it has done for Waited seconds.
 	WaitsFor ha.WaitKind
 	Waited   int64
+	Ailing   bool // its health check fails
 }
 
 // serviceStates are the states that "status" shows, each with what it means for a check. Those that

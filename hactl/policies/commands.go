@@ -24,9 +24,12 @@ var policyHelp = map[string]struct{ text, preset string }{
 	"ready":   {"When a VM in --after is ready: when it runs, or when its guest agent answers.", "running"},
 	"timeout": {"How long one guest is waited for.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
 
-	"silence":      {"How long a guest has to give no sign of life until it is restarted.", strconv.Itoa(hacfg.DefaultSilence)},
+	"silence":      {"How long a guest has to give no sign of life until it is restarted: at least 120 seconds. In a policy for units the default is 15.", strconv.Itoa(hacfg.DefaultSilence)},
 	"max-restarts": {"How often a guest is restarted within an hour.", strconv.Itoa(hacfg.DefaultMaxRestarts)},
-	"command":      {text: "One line that is run in a container to check it. The web server can read it, so it is no place for a password."},
+	"command":      {text: "One line that is run in a container to check it, or for a unit on its node. The web server can read it, so it is no place for a password."},
+	"tcp":          {text: "A port or HOST:PORT at which a unit has to accept connections. The default host is localhost."},
+	"http":         {text: "An address at which a unit has to answer with a status below 400."},
+	"max-crashes":  {text: "After so many crashes within an hour a resource moves to another node; 0: never. The default is 3 for a unit, and else 0."},
 
 	"pause":     {"The time until a resource in state error is first tried again.", strconv.Itoa(hacfg.DefaultPause)},
 	"max-pause": {"The time up to which the pauses grow. The default is no less than --pause.", strconv.Itoa(hacfg.DefaultMaxPause)},

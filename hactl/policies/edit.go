@@ -3,6 +3,7 @@ package policies
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -87,6 +88,9 @@ func editPolicies(ctx context.Context, e *subcmd.Edit, prefix string, p cmdline.
 			}
 		}
 		notes = after.Findings
+		if i := slices.IndexFunc(notes, func(n policy.Note) bool { return n.Kind == policy.Futile && n.Policy == p.Get("policy") }); i >= 0 {
+			return errors.New(notes[i].Text)
+		}
 		return e.Editor.Write(ctx, pmxcfsio.PoliciesFile, text)
 	})
 	if err != nil {

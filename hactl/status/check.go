@@ -87,6 +87,7 @@ func Monitored(ctx context.Context, q *subcmd.Query) (*clusterstate.State, *moni
 			SID: line.SID, Node: line.Node, State: line.State,
 			Unguarded: s.Manager.Proofs != nil && line.Status.State != "" && !line.Status.Guarded,
 		}
+		_, service.Ailing = s.Alarms.Ailing[line.SID]
 		if line.Down != nil {
 			service.WaitsFor, service.Waited = line.Down.For, line.Down.Seconds
 		}

@@ -4,9 +4,10 @@ import "pveha/internal/ha"
 
 // Request asks for one look at a guest.
 type Request struct {
-	SID     ha.SID
-	At      ha.Epoch // when it was made, on the monotonic clock; in an observation, when the look began
-	Command string   // to run in a container
+	SID       ha.SID
+	At        ha.Epoch // when it was made, on the monotonic clock; in an observation, when the look began
+	Command   string   // to run in a container, or for a unit on its node
+	TCP, HTTP string   // to connect to, for a unit
 	// Ask allows a question to the agent of a VM. One that is not answered stays in the guest, and
 	// is in the way of other clients when the agent is back.
 	Ask bool
@@ -58,6 +59,8 @@ type Observation struct {
 	Trouble string
 	// DiskRequests is how many the guest has completed since its start. Zero: unknown.
 	DiskRequests uint64
+	// Crashes is how often it was restarted without the LRM. An observation with any says nothing else.
+	Crashes int
 }
 
 // Urgent reports whether the observation may lead to a restart.

@@ -29,9 +29,14 @@ const (
 
 // Rule is what a policy asks for.
 type Rule struct {
-	Silence ha.Epoch
-	Command string // for a container
+	Silence   ha.Epoch
+	Command   string // for a container or a unit
+	TCP, HTTP string // for a unit
 }
+
+func (r Rule) checks() [3]string { return [...]string{r.Command, r.TCP, r.HTTP} }
+
+func (r Rule) empty() bool { return r.checks() == [3]string{} }
 
 // Finding is a verdict with its reason, which is a clause.
 type Finding struct {
@@ -80,7 +85,10 @@ func (w *Watch) Apply(rule Rule) {
 	if !w.container() {
 		rule.Command = ""
 	}
-	if rule.Command != w.rule.Command {
+	if w.sid.Type() != ha.UnitType {
+		rule.TCP, rule.HTTP = "", ""
+	}
+	if rule.checks() != w.rule.checks() {
 		w.agent = agent{}
 	}
 	if rule != w.rule {
@@ -89,17 +97,18 @@ func (w *Watch) Apply(rule Rule) {
 	w.rule = rule
 }
 
-func (w *Watch) container() bool { return w.sid.Type() == "ct" }
+// container reports whether it is checked by what the rule says, and not by QEMU. So is a unit.
+func (w *Watch) container() bool { return w.sid.Type() == "ct" || w.sid.Type() == ha.UnitType }
 
 // Request returns what is to be found out now, or false if the rule checks nothing.
 func (w *Watch) Request(now ha.Epoch) (Request, bool) {
 	a, q := w.agent, w.agent.quiet
-	r := Request{SID: w.sid, At: now, Command: w.rule.Command, Counters: a.answered && a.misses > 0}
+	r := Request{SID: w.sid, At: now, Command: w.rule.Command, TCP: w.rule.TCP, HTTP: w.rule.HTTP, Counters: a.answered && a.misses > 0}
 	if q != nil && now-q.since >= w.rule.Silence && now >= w.rest {
 		r.Decisive = !q.enough || w.container() || !a.doubt && now-a.asked >= retryPause
 	}
 	r.Ask = w.container() || r.Decisive || a.misses == 0 || now-a.asked >= Pause(a.misses, firstPause)
-	return r, !w.container() || w.rule.Command != ""
+	return r, w.sid.Type() != ha.AddressType && (!w.container() || !w.rule.empty())
 }
 
 // Pause returns the time from the last of some unanswered questions to the next. It doubles, so that
@@ -112,7 +121,7 @@ func Pause(misses int, first ha.Epoch) ha.Epoch {
 // See takes an observation. They must come in the order of their requests.
 func (w *Watch) See(o Observation, now ha.Epoch) {
 	w.proven, w.trouble = false, o.Trouble
-	if o.State == "" || o.Command != w.rule.Command || now-o.At > MaxGap {
+	if o.State == "" || [...]string{o.Command, o.TCP, o.HTTP} != w.rule.checks() || now-o.At > MaxGap {
 		w.agent.quiet = nil
 		return
 	}
@@ -170,6 +179,10 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 	a, words := &w.agent, agentWords
 	if w.container() {
 		words = commandWords
+	}
+	if w.sid.Guestless() {
+		words = wording{"its check succeeds", "its check has not succeeded since its start", "its check fails", "its check has failed for %d s"}
+		words.unproven, words.silent = fmt.Sprintf("%s (%.60s)", words.unproven, o.Trouble), fmt.Sprintf("%s (%.60s)", words.silent, o.Trouble)
 	}
 	switch {
 	case o.Hold != "":
@@ -234,7 +247,9 @@ var (
 // Finding returns the verdict, which is "" before the first observation.
 func (w *Watch) Finding(now ha.Epoch) Finding {
 	switch {
-	case w.container() && w.rule.Command == "":
+	case w.sid.Type() == ha.AddressType || w.sid.Guestless() && w.rule.empty():
+		return Finding{}
+	case w.container() && w.rule.empty():
 		return Finding{ha.VerdictUnproven, "the policy has no command, so nothing is checked"}
 	case now-w.seen > MaxGap:
 		return Finding{ha.VerdictUnknown, fmt.Sprintf("%.120s", w.trouble)}

@@ -53,12 +53,13 @@ type Checker struct {
 
 	guests   map[ha.SID]*checked // of this node, with a health policy
 	restarts restarts
+	crashes  crashes
 	alerts   []alert // to be sent at the end of the round
 }
 
 // New returns a checker that watches no guest yet.
 func New(env Env, round *view.Round, lock Protection, record history.Sink) *Checker {
-	return &Checker{env: env, round: round, lock: lock, record: record, guests: map[ha.SID]*checked{}}
+	return &Checker{env: env, round: round, lock: lock, record: record, guests: map[ha.SID]*checked{}, crashes: crashes{}}
 }
 
 // checked is a guest with a health policy.
@@ -96,12 +97,10 @@ func (c *Checker) Check(workers Workers, publish func() bool) {
 	if c.round.Full {
 		c.applyPolicies()
 	}
-	if len(c.guests) == 0 {
-		return
-	}
 	sids := slices.Sorted(maps.Keys(c.guests))
 	c.takeObservations()
-	if c.round.Full {
+	c.sendOn(workers)
+	if c.round.Full && len(sids) > 0 {
 		var requests []health.Request
 		for _, sid := range sids {
 			if r, needed := c.guests[sid].watch.Request(c.env.Monotonic()); needed && c.isChecked(sid) {
@@ -141,13 +140,15 @@ func (c *Checker) applyPolicies() {
 			g.watch.Tried(c.env.Monotonic())
 		}
 		g.policy = p
-		g.watch.Apply(health.Rule{Silence: p.Silence, Command: p.Command})
+		g.watch.Apply(health.Rule{Silence: p.SilenceOf(sid), Command: p.Command, TCP: p.TCP, HTTP: p.HTTP})
 	}
 }
 
 func (c *Checker) takeObservations() {
 	for _, o := range c.env.Observations() {
-		if g := c.guests[o.SID]; g != nil {
+		if g := c.guests[o.SID]; o.Crashes > 0 {
+			c.crashes.add(o.SID, o.Crashes, c.env.Monotonic())
+		} else if g != nil {
 			g.watch.See(o, c.env.Monotonic())
 		}
 	}

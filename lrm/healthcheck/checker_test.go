@@ -46,6 +46,7 @@ func (n *node) Confirm() bool { return !n.lockLost }
 func (*node) Progress()       {}
 func (*node) Published() bool { return false }
 
+func (*node) Fail(ha.SID) bool                              { return false }
 func (*node) Vacancy(ha.SID) (free, inline bool)            { return true, false }
 func (*node) RunInline(ha.SID, map[ha.SID]ha.ServiceConfig) {}
 

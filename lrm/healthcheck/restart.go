@@ -15,6 +15,8 @@ type Workers interface {
 	// Begin begins it. One that runs within the round only gets its place, and RunInline carries it out.
 	Begin(o action.Order, inline bool) bool
 	RunInline(sid ha.SID, services map[ha.SID]ha.ServiceConfig)
+	// Fail answers the order of a service with a failure, and reports whether it was open and at rest.
+	Fail(sid ha.SID) bool
 }
 
 // endIfDead starts the worker that ends a guest, if that has just been shown to be dead. The order

@@ -56,6 +56,9 @@ func (r *Runner) finish(j *Job, out action.Outcome, services map[ha.SID]ha.Servi
 		return
 	}
 	r.retries.ended(o, out, services[o.SID].MaxRestart)
+	if o.Ended && out.Acted && out.Code == ha.ExitSuccess && r.parts.Health.Restarted(o.SID) {
+		r.queue.answer(o, ha.ExitError)
+	}
 }
 
 // forgetOldResults removes the results of orders that the master has replaced.

@@ -52,6 +52,8 @@ type Parts struct {
 	// Health takes the outcome of an order that was to end a dead guest.
 	Health interface {
 		Ended(sid ha.SID, out action.Outcome)
+		// Restarted counts a crash, and reports whether the master is to move the service on.
+		Restarted(sid ha.SID) bool
 	}
 	Migrations Migrations
 	// Agent carries out orders within the round.
@@ -251,6 +253,17 @@ func (r *Runner) Begin(o action.Order, inline bool) bool {
 	}
 	r.queue.jobs[o.SID] = &Job{Order: o, Running: true}
 	return true
+}
+
+// Fail answers the order of a service with a failure, unless it has a job or an answer. It reports whether it has.
+func (r *Runner) Fail(sid ha.SID) bool {
+	s := r.round.Services[sid]
+	_, answered := r.queue.Result(s.UID)
+	open := !answered && !r.queue.Has(sid)
+	if open {
+		r.queue.Fail(sid, s)
+	}
+	return open
 }
 
 // RunInline carries out the order that Begin has taken for a service.

@@ -1,0 +1,35 @@
+package feasible
+
+import (
+	"fmt"
+
+	"pveha/internal/ha"
+)
+
+// byItsNode is the rule of a [No] for a unit or an address.
+const byItsNode = "refused-by-node"
+
+// askNode answers for a unit or an address. Each node looks at those itself, and says which it would not start.
+func (c *Cluster) askNode(q Question) Answer {
+	raw, err := c.read(ha.RefusalsFile(q.SID.Type(), q.To))
+	r := Reason{Verdict: No, Subject: Setting, Rule: byItsNode, Text: fmt.Sprintf("%.400s", ha.RefusalOf(q.SID, raw))}
+	if err != nil {
+		r = Reason{Verdict: Unknown, Subject: Setting, Text: fmt.Sprintf("what that node says of it cannot be read: %v", err)}
+	}
+	if r.Text == "" {
+		return Answer{Verdict: Yes}
+	}
+	return Answer{Verdict: r.Verdict, Reasons: []Reason{r}}
+}
+
+// unrestByLRM is [Cluster.Unrest] for a unit or an address, which pvestatd does not know.
+func (c *Cluster) unrestByLRM(sid ha.SID, node string, since ha.Epoch) string {
+	lrm, err := c.src.ReadLRMStatus(node)
+	if err != nil || lrm.Guests == nil || lrm.Timestamp <= since || !c.isRecent(lrm.Timestamp) {
+		return "the LRM of its node has not reported that it is stopped"
+	}
+	if _, listed := lrm.Guests[sid]; listed {
+		return "the LRM of its node reports that it may run"
+	}
+	return ""
+}

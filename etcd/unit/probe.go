@@ -1,0 +1,205 @@
+package unit
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"os/exec"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/lrm/health"
+	"pveha/lrm/pve"
+)
+
+// Times of the checks, in seconds.
+const (
+	networkSeconds = 5
+	commandSeconds = 10
+	// repeatSeconds is the pause after a check that has failed. The LRM itself asks only every ten seconds.
+	repeatSeconds = 1
+	// requestSeconds is for how long a request is repeated.
+	requestSeconds = 12
+)
+
+// Probe makes the checks of health policies for the units of a watcher.
+type Probe struct {
+	watcher *Watcher
+	ctx     context.Context //nolint:containedctx // the LRM asks without one
+	failed  chan struct{}
+
+	mu       sync.Mutex
+	requests map[ha.SID]request // the last for each unit that is being checked
+	made     []health.Observation
+}
+
+type request struct {
+	health.Request
+	came time.Time
+}
+
+var _ pve.Probe = (*Probe)(nil)
+
+// NewProbe returns a probe whose checks end with ctx.
+func NewProbe(ctx context.Context, w *Watcher) *Probe {
+	return &Probe{watcher: w, ctx: ctx, failed: make(chan struct{}, 1), requests: map[ha.SID]request{}}
+}
+
+// AgentAnswers implements [pve.Probe]. A unit that is up is ready.
+func (p *Probe) AgentAnswers(sid ha.SID) bool {
+	alive, _ := p.watcher.Alive(sid)
+	return alive
+}
+
+// Changed implements [pve.Probe].
+func (p *Probe) Changed() <-chan struct{} { return p.failed }
+
+// Observations implements [pve.Probe]. They include the restarts by Restart=, of any unit.
+func (p *Probe) Observations() (all []health.Observation) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all, p.made = p.made, nil
+	for sid, n := range p.watcher.restarted() {
+		all = append(all, health.Observation{Request: health.Request{SID: sid}, Crashes: n})
+	}
+	return all
+}
+
+// Examine implements [pve.Probe].
+func (p *Probe) Examine(requests []health.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range requests {
+		_, busy := p.requests[r.SID]
+		if p.requests[r.SID] = (request{r, time.Now()}); !busy {
+			go p.follow(r.SID)
+		}
+	}
+}
+
+// follow checks a unit until that succeeds, or the LRM asks no longer.
+func (p *Probe) follow(sid ha.SID) {
+	second := p.watcher.cfg.seconds(1)
+	for again := true; again; {
+		p.mu.Lock()
+		r := p.requests[sid]
+		p.mu.Unlock()
+		r.At += ha.Epoch(time.Since(r.came) / second)
+		o := p.observe(r.Request)
+		if o.Answer == health.Silent {
+			p.note(o)
+			poke(p.failed)
+			time.Sleep(repeatSeconds * second)
+		}
+		p.mu.Lock()
+		if o.Answer != health.Silent {
+			p.made = append(p.made, o)
+		}
+		if again = o.Answer == health.Silent && time.Since(p.requests[sid].came) < requestSeconds*second && p.ctx.Err() == nil; !again {
+			delete(p.requests, sid)
+		}
+		p.mu.Unlock()
+	}
+}
+
+func (p *Probe) note(o health.Observation) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.made = append(p.made, o)
+}
+
+func (p *Probe) observe(r health.Request) health.Observation {
+	o := health.Observation{Request: r, Trouble: "it is not active"}
+	life := p.watcher.life(r.SID)
+	if life == "" {
+		return o
+	}
+	err := p.check(r)
+	if life != p.watcher.life(r.SID) || p.ctx.Err() != nil {
+		return o
+	}
+	o.Life, o.State, o.Answer, o.Trouble = life, health.Running, health.Answered, ""
+	if err != nil {
+		o.Answer, o.Trouble = health.Silent, err.Error()
+	}
+	return o
+}
+
+// check makes all the checks of a request.
+func (p *Probe) check(r health.Request) error {
+	for _, c := range []struct {
+		what    string
+		seconds int
+		try     func(context.Context, string) error
+	}{{r.TCP, networkSeconds, connect}, {r.HTTP, networkSeconds, get}, {r.Command, commandSeconds, run}} {
+		if c.what == "" {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(p.ctx, p.watcher.cfg.seconds(c.seconds))
+		err := c.try(ctx, c.what)
+		if err != nil && ctx.Err() != nil {
+			err = errors.New("no answer in time")
+		}
+		if cancel(); err != nil {
+			return rootOf(err)
+		}
+	}
+	return nil
+}
+
+// rootOf leaves out what the policy says already.
+func rootOf(err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}
+
+func connect(ctx context.Context, address string) error {
+	if !strings.Contains(address, ":") {
+		address = "localhost:" + address
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err == nil {
+		_ = conn.Close() // it was accepted
+	}
+	return err
+}
+
+// transport uses no proxy, and follows no redirection. It takes any certificate: to restart a server does not renew one.
+var transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+
+func get(ctx context.Context, url string) error {
+	question, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
+	if err != nil {
+		return err
+	}
+	answer, err := transport.RoundTrip(question)
+	if err != nil {
+		return err
+	}
+	if _ = answer.Body.Close(); answer.StatusCode >= http.StatusBadRequest {
+		return errors.New("HTTP status " + answer.Status)
+	}
+	return nil
+}
+
+func run(ctx context.Context, line string) error {
+	command := exec.CommandContext(ctx, "/bin/sh", "-c", line)
+	command.Env, command.Dir = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, "/"
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGKILL) }
+	ended := make(chan error, 1)
+	go func() { ended <- command.Run() }()
+	select {
+	case err := <-ended:
+		return err
+	case <-ctx.Done(): // one that waits for a disk cannot be killed
+		return ctx.Err()
+	}
+}
