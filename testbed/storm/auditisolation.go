@@ -2,6 +2,8 @@ package storm
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"pveha/internal/ha"
@@ -17,16 +19,26 @@ const (
 // Stops counts the stops in place of a reset.
 type Stops struct {
 	Begun, Unproven int
-	Barred          int // the watchdog ran out, and no stop had begun, for a reason that the manual names
+	Barred          map[string]int // the watchdog ran out, and no stop had begun, by the reason
 }
 
 func (s *Stops) add(o Stops) {
-	s.Begun, s.Unproven, s.Barred = s.Begun+o.Begun, s.Unproven+o.Unproven, s.Barred+o.Barred
+	s.Begun, s.Unproven = s.Begun+o.Begun, s.Unproven+o.Unproven
+	for why, n := range o.Barred {
+		if s.Barred == nil {
+			s.Barred = map[string]int{}
+		}
+		s.Barred[why] += n
+	}
 }
 
 // String returns the counts in one line.
 func (s Stops) String() string {
-	return fmt.Sprintf("%d stops in place of a reset; resets: %d after a stop without proof, %d without a stop", s.Begun, s.Unproven, s.Barred)
+	text := fmt.Sprintf("%d stops in place of a reset; resets: %d after a stop without proof", s.Begun, s.Unproven)
+	for _, why := range slices.Sorted(maps.Keys(s.Barred)) {
+		text += fmt.Sprintf(", %d %s", s.Barred[why], why)
+	}
+	return text
 }
 
 // stopAudit checks the stops in place of a reset.
@@ -39,6 +51,7 @@ type stopAudit struct {
 type stop struct {
 	unproven bool          // one has given no proof since the last update of the watchdog
 	barred   time.Duration // when none could begin, or lead to a proof
+	bar      string        // why
 	informed *daemon       // an LRM that has had the time to read the setting
 	sound    int           // for how many seconds it could
 }
@@ -73,19 +86,34 @@ func (a *stopAudit) lookForBars(n *node) {
 	} else if s.sound > 15 {
 		s.informed = n.lrm
 	}
-	barred := s.informed != n.lrm || n.lrm.Frozen()
-	barred = barred || n.alone != nil && n.alone.ResetAt != 0 && n.clocks.up() >= time.Duration(n.alone.Uptime+a.c.fencing.Isolation.ResetAfter)*time.Second
-	// A member waits for as long as others can make it hang.
-	answers := n.stalledUntil <= now && n.emu.State() == cfsemu.StateRunning && n.emu.Quorate()
-	barred = barred || answers && n.mux.timeoutOf(n.lrm.process) < ha.LeastClientTimeout(a.c.fencing.Corosync.Hang(0))+ha.DefaultStopTime
-	if n.lrm.read != nil {
-		for sid, entry := range n.lrm.read.ServiceStatus {
-			barred = barred || entry.ArrivesAt(n.name) || entry.Node == n.name && n.disks.killed[sid]
+	if why := a.bar(n); why != "" {
+		s.barred, s.bar = now, why
+	}
+}
+
+// bar returns why a node cannot stop its guests now, or "".
+func (a *stopAudit) bar(n *node) string {
+	answers := n.stalledUntil <= a.c.loop.Now() && n.emu.State() == cfsemu.StateRunning && n.emu.Quorate()
+	switch {
+	case n.lrm.Frozen():
+		return "as the LRM stood still"
+	case n.vitals.stop.informed != n.lrm:
+		return "as the LRM had not read the setting"
+	case n.alone != nil && n.alone.ResetAt != 0 && n.clocks.up() >= time.Duration(n.alone.Uptime+a.c.fencing.Isolation.ResetAfter)*time.Second:
+		return "by isolation-reset-minutes"
+	case answers && n.mux.timeoutOf(n.lrm.process) < ha.LeastClientTimeout(a.c.fencing.Corosync.Hang(0))+ha.DefaultStopTime:
+		return "of a member with a short timeout"
+	case n.lrm.read == nil:
+		return ""
+	}
+	for _, sid := range slices.Sorted(maps.Keys(n.lrm.read.ServiceStatus)) {
+		if entry := n.lrm.read.ServiceStatus[sid]; entry.ArrivesAt(n.name) {
+			return "for a migration"
+		} else if entry.Node == n.name && n.disks.killed[sid] {
+			return "for a guest that had crashed"
 		}
 	}
-	if barred {
-		s.barred = now
-	}
+	return ""
 }
 
 // expired is called when the multiplexer of a node gives up on a daemon that is silent.
@@ -95,7 +123,7 @@ func (a *stopAudit) expired(n *node, p *process) {
 	case s.unproven:
 		a.count.Unproven++
 	case a.c.loop.Now()-s.barred <= (ha.DefaultStopTime+2)*time.Second:
-		a.count.Barred++
+		a.count.add(Stops{Barred: map[string]int{s.bar: 1}})
 	default:
 		a.violated(NotReset, "the watchdog of %s runs out, and no stop has begun", n.name)
 	}
