@@ -171,7 +171,12 @@ etcd-nodes: $(NFPM) nodes
 	$(GO) test -C etcd -trimpath -c -tags e2e -o ../$(NODES)/etcd.test ./e2e
 
 .PHONY: cluster
-cluster: etcd-nodes ## show a web service that fails over between three containers with etcd (needs root, Debian, mmdebstrap and iproute2)
+cluster: ## show nginx and its address, which fail over between three containers with etcd (needs root, Debian, mmdebstrap and iproute2)
+	@echo 'This needs root on Debian, the packages mmdebstrap and iproute2, a Debian mirror, and 2 GB of disk.'
+	@[ "$$(id -u)" = 0 ] || { echo 'Run it as root: sudo make cluster' >&2; exit 1; }
+	@command -v mmdebstrap >/dev/null && command -v ip >/dev/null || { echo 'Run first: apt install mmdebstrap iproute2' >&2; exit 1; }
+	@echo 'Building the package and the root of the containers. The first time that takes some minutes ...'
+	@$(MAKE) --no-print-directory etcd-nodes
 	@$(run-etcd) -tour
 
 .PHONY: etcd-e2e

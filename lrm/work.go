@@ -104,6 +104,9 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 // manageServices queues the master's orders for services of this node, and runs them.
 func (l *LRM) manageServices() error {
 	l.runner.Tidy()
+	if len(l.turns.Held()) > 0 {
+		l.runner.AwaitWorkers() // the end of one may be what another waits for
+	}
 	if news := l.turns.Take(); l.migrations.Follow() || news {
 		l.writeStatus()
 	}

@@ -36,9 +36,16 @@ type cluster struct {
 	gone map[string]bool // nodes that the test has harmed: they are not asked, and may be reset
 }
 
-// bare boots three machines and installs the package. At the end no unit may have run twice, and no node
-// that the test has spared may have been reset.
+// bare boots three machines and installs the package.
 func bare(t runner) *cluster {
+	c := machines(t)
+	c.everywhere("dpkg -i " + debInside + " && echo WATCHDOG_PROFILE=fast >>/etc/default/pve-ha-manager")
+	return c
+}
+
+// machines boots three. At the end no unit may have run twice, and no node
+// that the test has spared may have been reset.
+func machines(t runner) *cluster {
 	booted, err := lab.Boot(t.Name(), names, t.Logf)
 	require.NoError(t, err)
 	c := &cluster{Cluster: booted, t: t, gone: map[string]bool{}}
@@ -57,7 +64,6 @@ func bare(t runner) *cluster {
 			require.True(t, harmed || n.WatchdogFired().IsZero(), "%s was reset", n.Name)
 		}
 	})
-	c.everywhere("dpkg -i " + debInside + " && echo WATCHDOG_PROFILE=fast >>/etc/default/pve-ha-manager")
 	return c
 }
 

@@ -21,7 +21,7 @@ import (
 // debVariable is the environment variable with the path of the package. The Makefile sets it.
 const debVariable = "PVEHA_ETCD_DEB"
 
-const debInside = "/root/pve-ha-go-etcd.deb"
+const debInside = "/root/pve-ha-go-etcd_test.deb"
 
 // The units that every node has.
 const (

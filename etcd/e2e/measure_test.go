@@ -73,3 +73,24 @@ func BenchmarkIdle(b *testing.B) {
 		b.ReportMetric(float64(pss)/1024, "MiB/"+unit)
 	}
 }
+
+// BenchmarkClient measures for how long a client of the first recipe gets no answer. It cuts each node in turn.
+func BenchmarkClient(b *testing.B) {
+	c := machines(b)
+	c.follow(webRecipe, func(string, ...any) {})
+	s := c.watch(site)
+	var moves, cuts []time.Duration
+	for _, node := range slices.Concat(names, names, names) {
+		if s.settled() != node {
+			time.Sleep(3 * time.Second) // a steady stream of events is rate-limited
+			moves = append(moves, s.outage(func() { s.relocate(node) })...)
+		}
+	}
+	for _, node := range names {
+		s.relocate(node)
+		cuts = append(cuts, s.outage(func() { s.lose(node, powerCut) })...)
+		s.welcome(node)
+	}
+	report(b, "relocation", moves)
+	report(b, "power-cut", cuts)
+}

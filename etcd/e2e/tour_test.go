@@ -7,10 +7,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strings"
-	"time"
-
-	"pveha/testbed/e2e/bed"
 )
 
 // guide is the runner of the tour.
@@ -53,30 +49,29 @@ func runTour() int {
 	if g.failed {
 		return 1
 	}
-	fmt.Println("\nBy the ledger outside the nodes, nothing ran twice. The containers are gone.")
+	fmt.Println("\nThe address was never seen on two nodes. The containers are gone.")
 	return 0
 }
 
 func showFailover(g *guide) {
-	fmt.Println("Booting three containers, installing the package, founding a cluster ...")
-	c := bare(g).found("")
-	show := func(node, line string) { fmt.Printf("\n%s# %s\n%s", node, line, c.run(node, line)) }
-	ask := func() {
-		url := "http://" + c.place(web) + "/"
-		c.eventually("the web service answers", func() bool { return strings.HasPrefix(c.anywhere(bed.StandIns+"fetch "+url), "Hello") })
-		fmt.Printf("\nGET %s\n%s", url, c.anywhere(bed.StandIns+"fetch "+url))
-	}
-	show(names[0], "pve-ha-etcd status")
-	show(names[1], "ha-manager add unit:"+web)
-	node := c.guarded(web)
-	show(node, "ha-manager status")
-	ask()
+	fmt.Println("Booting three containers with Debian ...")
+	c := machines(g)
+	fmt.Printf("Following \"%s\" of docs/etcd.md ...\n", webRecipe)
+	c.follow(webRecipe, func(format string, args ...any) { fmt.Printf(format, args...) })
+	s := c.watch(site)
+	node := s.settled()
+	fmt.Printf("\n%s# ha-manager status\n%s", node, c.run(node, "ha-manager status"))
+	fmt.Printf("\nA client outside the nodes gets its answers from http://%s/, which is on %s.\n", site.address, node)
 
-	fmt.Printf("\nPulling the cable of %s, which goes on running %s ...\n", node, web)
-	began := time.Now()
-	took := c.recovers(node, networkCut)
-	fmt.Printf("%5.1f s  its watchdog resets %s\n", c.Node(node).WatchdogFired().Sub(began).Seconds(), node)
-	fmt.Printf("%5.1f s  %s runs on %s\n", took.Seconds(), web, c.guarded(web))
-	ask()
-	show(c.master(), "ha-manager history --local --why unit:"+web)
+	target := c.other(node)
+	line := "ha-manager relocate " + string(site.sids[0]) + " " + target
+	fmt.Printf("\n%s# %s\n", node, line)
+	gap := s.outage(func() { s.relocate(target) })
+	fmt.Printf("The answers come from %s, after %.1f s without one.\n", target, gap[0].Seconds())
+
+	fmt.Printf("\nPulling the cable of %s. Its watchdog has to reset it first, which takes half a minute ...\n", target)
+	gap = s.outage(func() { node = s.lose(target, networkCut) })
+	fmt.Printf("The answers come from %s, after %.1f s without one.\n", node, gap[0].Seconds())
+	line = "ha-manager history --local --why " + string(site.sids[0])
+	fmt.Printf("\n%s# %s\n%s", c.master(), line, c.run(c.master(), line))
 }

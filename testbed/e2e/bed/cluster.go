@@ -17,13 +17,14 @@ import (
 // Cluster is a set of nodes with the network switch between them, their cluster file
 // system and a shared folder.
 type Cluster struct {
-	lab   *Lab
-	dir   string // contains all files of the cluster
-	names []string
-	log   func(format string, args ...any)
-	tag   string // prefix for names that must be unique on the machine
-	nodes []*Node
-	bmcs  []*BMC
+	lab    *Lab
+	dir    string // contains all files of the cluster
+	names  []string
+	log    func(format string, args ...any)
+	tag    string // prefix for names that must be unique on the machine
+	nodes  []*Node
+	bmcs   []*BMC
+	extras []func() error // remove what a test has added
 
 	fs     fileSystem
 	Files  *cfsemu.Cluster // nil with a real pmxcfs
@@ -179,6 +180,9 @@ func (c *Cluster) Close() error {
 	problems := []error{c.removeBMCs()}
 	for _, n := range c.nodes {
 		problems = append(problems, n.remove())
+	}
+	for _, remove := range c.extras {
+		problems = append(problems, remove())
 	}
 	problems = append(problems, c.fs.close(), ip("link del "+c.bridge()), os.RemoveAll(c.dir))
 	return errors.Join(problems...)

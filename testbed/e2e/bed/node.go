@@ -190,6 +190,7 @@ func (n *Node) follow(m *machine) {
 	} else {
 		n.cluster.fs.powerLost(n)
 	}
+	n.forgetAddresses()
 	n.mu.Lock()
 	if n.machine == m {
 		n.machine = nil

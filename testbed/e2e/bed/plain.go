@@ -70,7 +70,7 @@ func runWeb(unit, address string) int {
 type noFiles struct{}
 
 func (noFiles) create(*Cluster) error                    { return nil }
-func (noFiles) options() []string                        { return nil }
+func (noFiles) options() []string                        { return []string{"--capability=CAP_NET_ADMIN"} }
 func (noFiles) start(_ *Node, container *exec.Cmd) error { return container.Start() }
 func (noFiles) powerOn(*Node) error                      { return nil }
 func (noFiles) powerLost(*Node)                          {}

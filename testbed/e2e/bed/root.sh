@@ -22,17 +22,22 @@ agents=fence-agents-ipmilan
 [ "$suite" != bookworm ] || agents=fence-agents # all in one package
 packages=systemd,systemd-sysv,dbus,iproute2,perl-base,procps,openssh-server,ipmitool,$agents${3:+,$3}
 
-# These are only downloaded, to /opt/nut, for the tests that install them.
-spare="nut-client nut-server"
-download='mkdir -p "$1/opt/nut/partial" && APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq -o Dir::Cache::archives="$1/opt/nut" install --download-only'
+# These are only downloaded, each set to its folder in /opt, for the tests that install them.
+spare=("nut nut-client nut-server" "nginx nginx" "postgresql postgresql")
+hooks=()
+for set in "${spare[@]}"; do
+    folder="\$1/opt/${set%% *}"
+    hooks+=("--customize-hook=mkdir -p \"$folder/partial\" && APT_CONFIG=\$MMDEBSTRAP_APT_CONFIG apt-get -qq -o Dir::Cache::archives=\"$folder\" install --download-only ${set#* }")
+done
 
-if [ ! -d root ] || ! grep -qsxF "$packages $spare" root.packages; then
+if [ ! -d root ] || ! grep -qsxF "$packages ${spare[*]}" root.packages; then
+    echo "Making a small Debian in $dir, once. That takes some minutes ..." >&2
     rm -rf root root.part
-    mmdebstrap --quiet --variant=minbase --include="$packages" --customize-hook="$download $spare" \
+    mmdebstrap --quiet --variant=minbase --include="$packages" "${hooks[@]}" \
         --dpkgopt='path-exclude=/usr/share/doc/*' \
         --dpkgopt='path-exclude=/usr/share/locale/*' \
         --dpkgopt='path-exclude=/usr/share/man/*' \
         "$suite" root.part
     mv root.part root
-    echo "$packages $spare" >root.packages
+    echo "$packages ${spare[*]}" >root.packages
 fi
