@@ -23,6 +23,12 @@ const (
 	maxRound   = time.Second
 )
 
+// The first rounds of a daemon with [Config.Brisk] are more, and follow each other sooner.
+const (
+	briskBurst = 24
+	briskRound = 20 * time.Millisecond
+)
+
 // maxPoll is the longest pause between two rounds that look for an answer of another node. The first come
 // sooner.
 const maxPoll = 2 * time.Second
@@ -104,6 +110,7 @@ type timekeeper struct {
 	share int           // see [Daemon]
 	extra budget.Budget // for extra rounds
 	round time.Duration // start of this round, by Boot
+	soon  time.Duration // the shortest time to the start of the next
 
 	polls   bool          // this round has missed an answer, so the next comes soon
 	polling time.Duration // since when each round has, by Boot
@@ -113,8 +120,10 @@ type timekeeper struct {
 }
 
 func newTimekeeper(ctx context.Context, c clock.Clock, w *Waker, share int) timekeeper {
-	return timekeeper{ctx: ctx, clock: c, waker: w, share: share, extra: budget.Budget{Burst: roundBurst}, round: c.Boot()}
+	return timekeeper{ctx: ctx, clock: c, waker: w, share: share, extra: budget.Budget{Burst: roundBurst}, round: c.Boot(), soon: minRound}
 }
+
+func (t *timekeeper) hasten() { t.extra.Burst, t.soon = briskBurst, briskRound }
 
 // begin is called when a round begins.
 func (t *timekeeper) begin() {
@@ -163,7 +172,7 @@ func (t *timekeeper) SleepUntil(end ha.Epoch) (woken bool) {
 		return false
 	}
 	now, gap := t.clock.Boot(), min(max(minRound, time.Duration(t.share)*took), maxRound)
-	rest := max(t.round+minRound-now, t.extra.Wait(now, gap))
+	rest := max(t.round+t.soon-now, t.extra.Wait(now, gap))
 	if rest = min(rest, left()); rest > 0 {
 		_ = t.clock.Sleep(t.ctx, rest)
 	}

@@ -183,3 +183,21 @@ func TestEachRoundIsMeasuredOnceWithoutItsWaits(t *testing.T) {
 		require.Equal(t, []time.Duration{time.Millisecond, 2 * time.Millisecond, 3 * time.Millisecond, 4 * time.Millisecond}, took)
 	})
 }
+
+func TestABriskDaemonIsQuickOnlyForAWhile(t *testing.T) {
+	inBubble(t, func(t *testing.T, k *timekeeper, at func() time.Duration) {
+		k.hasten()
+		rounds := func(n int) time.Duration {
+			began := at()
+			for range n {
+				k.begin()
+				k.waker.Wake()
+				require.True(t, k.SleepUntil(k.Monotonic()+10))
+			}
+			return at() - began
+		}
+		require.Equal(t, briskBurst*briskRound, rounds(briskBurst))
+		rounds(briskBurst)
+		require.InDelta(t, 10*minRound, rounds(10), float64(time.Millisecond))
+	})
+}

@@ -27,6 +27,9 @@ type Config struct {
 	Record history.Sink
 	// Round takes the time from the start of each round to its first wait. Nil: nobody.
 	Round func(took time.Duration)
+	// Brisk shortens the pause between rounds that events begin, for services that start and stop within
+	// milliseconds. A steady stream of events gets no more time.
+	Brisk bool
 	// Clock is the machine's clock if nil. It must be the same as that of Files.
 	Clock clock.Clock
 	// Waker ends a wait of the daemon, for example after a signal. Nil: only events

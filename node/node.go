@@ -65,6 +65,9 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		close:      closing,
 		lrmStatus:  map[string]*Cached[*ha.LRMStatus]{},
 	}
+	if cfg.Brisk {
+		n.hasten()
+	}
 	n.measure, n.policies.env, n.policies.resources = cfg.Round, n, &n.resources
 	n.Roll = rollcall.New(rollEnv{n}, cfg.Node, d.Name, cfg.Boot)
 	if cfg.Record != nil {

@@ -55,6 +55,7 @@ func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
 	watcher := unit.NewWatcher(units)
 	warden := unit.NewWarden(watcher)
 	addresses := address.NewWatcher(addressesOf(units), time.Second, watcher.Wake)
+	cfg.Brisk = true
 	ctx, stop := context.WithCancel(context.Background())
 	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.NewProbe(ctx, watcher), hook
 	var loops sync.WaitGroup

@@ -82,7 +82,7 @@ func BenchmarkClient(b *testing.B) {
 	var moves, cuts []time.Duration
 	for _, node := range slices.Concat(names, names, names) {
 		if s.settled() != node {
-			time.Sleep(3 * time.Second) // a steady stream of events is rate-limited
+			time.Sleep(10 * time.Second) // a steady stream of events is rate-limited
 			moves = append(moves, s.outage(func() { s.relocate(node) })...)
 		}
 	}
