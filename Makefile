@@ -154,7 +154,7 @@ deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>
 .PHONY: lintian
 lintian: ## check the packages that make deb has built, and fail on an error (needs lintian)
 	end=$$(sed -n '1s/.*(\(.*\)).*/\1/p' packaging/changelog)_$$($(GO) env GOARCH).deb && \
-		lintian --fail-on error --tag-display-limit 0 dist/pve-ha-go_$$end dist/pve-ha-go-simulator_$$end dist/pve-ha-go-etcd_$$end
+		lintian --fail-on error --tag-display-limit 0 dist/pve-ha-go_$$end dist/pve-ha-go-observer_$$end dist/pve-ha-go-simulator_$$end dist/pve-ha-go-etcd_$$end
 
 .PHONY: etcd-deb
 etcd-deb: $(NFPM) ## build only pve-ha-go-etcd, for this machine; FULL=1 for amd64 and arm64
@@ -195,7 +195,7 @@ etcd-debian: $(DEBIAN_ETCD) ## test the store on etcd, with both contract suites
 package-test: export PVEHA_LAST_RELEASE := b2b34f8
 
 .PHONY: package-test
-package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e)
+package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e, and strace)
 	for end in mod sum; do git show $$PVEHA_LAST_RELEASE:go.$$end >$(NODES)/last.$$end || exit; done
 	$(GO) mod download -modfile $(NODES)/last.mod
 	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging

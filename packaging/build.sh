@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# build.sh ARCH...: makes dist/pve-ha-go_VERSION_ARCH.deb and
-# dist/pve-ha-go-simulator_VERSION_ARCH.deb for each architecture, the same bytes from
+# build.sh ARCH...: makes dist/pve-ha-go_VERSION_ARCH.deb, and likewise
+# pve-ha-go-observer and pve-ha-go-simulator, for each architecture, the same bytes from
 # the same commit wherever they are built. Runs from the root of the repository, and
 # needs Go, git, gzip and nfpm ($NFPM). $MAINTAINER is the contact for the packages, as
 # in 'Jane Doe <jane@example.org>'.
@@ -11,30 +11,33 @@ cd "$(dirname "$0")/.."
 # stage ARCH creates all files that are not in the repository.
 stage() {
     rm -rf "$STAGE"
-    mkdir -p "$STAGE"/{bin,sbin,libexec,docs,man1,man8}
+    mkdir -p "$STAGE"/{bin,sbin,libexec,observer,docs,man1,man8}
     local build=(env GOOS=linux GOARCH="$1" "${GO:-go}" build -buildvcs=false -trimpath
         -ldflags "-s -w -buildid= -X pveha/internal/version.Number=$VERSION")
     "${build[@]}" -o "$STAGE/libexec/" ./crm/cmd/pve-ha-crm ./lrm/cmd/pve-ha-lrm ./hactl/cmd/{ha-manager,pve-ha-exposition} ./watchdogmux/cmd/watchdog-mux
     "${build[@]}" -o "$STAGE/sbin/" ./packaging/cmd/pve-ha-switch
+    "${build[@]}" -o "$STAGE/observer/" ./observer/cmd/pve-ha-observer
     "${build[@]}" -o "$STAGE/bin/" ./sim/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
     mv "$STAGE"/bin/pve-ha-{,go-}simulator # the package of the Perl stack has the first name
     cp lrm/agent/action/guest-action node/notify/helper/notify "$STAGE/libexec/"
     "${GO:-go}" run -trimpath ./hactl/cmd/ha-manager-docs "$STAGE/docs"
     cp packaging/man/pve-ha-{crm,lrm}.8 "$STAGE/docs/"
     cp packaging/man/{pve-ha-switch,watchdog-mux}.8 "$STAGE/man8/"
+    cp packaging/man/pve-ha-observer.8 "$STAGE/observer/"
     cp packaging/man/*.1 "$STAGE/man1/"
     modules . ./{crm,lrm,hactl,watchdogmux,packaging}/cmd/... | copyright >"$STAGE/copyright"
     modules . ./{sim,compat}/cmd/... | copyright >"$STAGE/copyright-simulator"
+    modules . ./observer/cmd/... | copyright >"$STAGE/observer/copyright"
     cat packaging/lintian-overrides{,-diversions} >"$STAGE/lintian-overrides"
     changelog pve-ha-go >"$STAGE/changelog"
-    compress "$STAGE"/docs/*.[18] "$STAGE"/man[18]/* "$STAGE/changelog"
+    compress "$STAGE"/docs/*.[18] "$STAGE"/man[18]/* "$STAGE"/observer/*.8 "$STAGE/changelog"
 }
 
 mkdir -p "$OUT"
 for ARCH in "$@"; do
     export ARCH
     stage "$ARCH"
-    for part in '' -simulator; do
+    for part in '' -observer -simulator; do
         deb=$OUT/pve-ha-go${part}_${VERSION}_$ARCH.deb
         "$NFPM" package --config "packaging/nfpm$part.yaml" --packager deb --target "$deb" >&2
         echo "$deb"

@@ -4,6 +4,7 @@ package packaging
 
 import (
 	"debug/elf"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,6 +30,7 @@ var packages = map[string]struct {
 		"usr/libexec/pveha/ha-manager", "usr/libexec/pveha/pve-ha-crm", "usr/libexec/pveha/pve-ha-lrm", "usr/libexec/pveha/watchdog-mux",
 		"usr/libexec/pveha/pve-ha-exposition",
 	}},
+	"pve-ha-go-observer":  {"contents-observer-", []string{"usr/sbin/pve-ha-observer"}},
 	"pve-ha-go-simulator": {"contents-simulator-", []string{"usr/bin/pve-ha-go-simulator", "usr/bin/pve-ha-tester"}},
 }
 
@@ -95,17 +97,43 @@ func checkProgram(t *testing.T, path, architecture string) {
 }
 
 // checkContents compares the list of files, with their modes, and the metadata of the
-// package.
+// package. The manual is compared with its folder here, so that a new page changes no list.
 func checkContents(t *testing.T, deb, name string) {
 	t.Helper()
 	out, err := exec.Command("dpkg-deb", "-c", deb).Output()
 	require.NoError(t, err)
 	var list strings.Builder
+	var packed []string
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Fields(line) // mode, owner, size, date, time, name
-		list.WriteString(fields[0] + " " + fields[1] + " " + fields[5] + "\n")
+		if page, ok := strings.CutPrefix(fields[5], manualInside); ok && page != "" {
+			packed = append(packed, fields[0]+" "+fields[1]+" "+page)
+		} else {
+			list.WriteString(fields[0] + " " + fields[1] + " " + fields[5] + "\n")
+		}
+	}
+	if strings.Contains(list.String(), manualInside) {
+		require.ElementsMatch(t, manual(t), packed)
 	}
 	control, err := exec.Command("dpkg-deb", "-f", deb, "Package", "Architecture", "Maintainer", "Depends", "Conflicts").Output()
 	require.NoError(t, err)
 	golden.Golden(t, filepath.Join("testdata", name+".golden"), append(control, list.String()...))
+}
+
+const manualInside = "./usr/share/doc/pve-ha-go/docs/"
+
+// manual lists the folder docs as a package has to have it.
+func manual(t *testing.T) (entries []string) {
+	t.Helper()
+	require.NoError(t, fs.WalkDir(os.DirFS("../docs"), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+		case entry.IsDir():
+			entries = append(entries, "drwxr-xr-x root/root "+name+"/")
+		default:
+			entries = append(entries, "-rw-r--r-- root/root "+name)
+		}
+		return err
+	}))
+	return entries
 }

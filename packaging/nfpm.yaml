@@ -28,6 +28,9 @@ suggests:
   - prometheus-node-exporter
 conflicts:
   - watchdog
+  - pve-ha-go-observer
+replaces:
+  - pve-ha-go-observer
 scripts:
   postinstall: packaging/scripts/postinst
   preremove: packaging/scripts/prerm

@@ -16,7 +16,7 @@ export LC_ALL=C
 echo "== files"
 find /usr/sbin /usr/libexec/pveha /usr/share/pve-ha-go /usr/share/bash-completion/completions /usr/share/zsh/vendor-completions \
     /usr/share/man/man1 /usr/share/man/man8 /usr/share/doc/pve-ha-go /etc/default /etc/systemd/system /usr/lib/systemd/system \
-    /var/lib/pve-ha /var/lib/pve-ha-go /run -xdev \( -path /run/systemd -o -path /run/udev \) -prune -o \
+    /var/lib/pve-ha /var/lib/pve-ha-go /run -xdev \( -path /run/systemd -o -path /run/udev -o -path /usr/share/doc/pve-ha-go/docs \) -prune -o \
     \( -path '*pve-ha*' -o -path '*pveha*' -o -name '*ha-manager*' -o -name '*watchdog-mux*' \) \
     ! -path '*.wants/*' ! -path '/run/pve-ha-lrm/*/*' -printf '%M %u:%g %p %l\n' 2>/dev/null | sed 's/ $//' | sort -k3
 echo "== versions in place"
@@ -58,6 +58,6 @@ func (c *cluster) snapshot(node, name string) {
 func (c *cluster) everything(node string) []string {
 	c.t.Helper()
 	out := c.shell(node, `find / -xdev \( -path /proc -o -path /sys -o -path /run -o -path /tmp -o -path /var/log -o -path /var/cache \
-		-o -path /var/lib/dpkg -o -path /var/lib/systemd -o -path /srv -o -path /dev -o -path /root \) -prune -o -printf '%M %u:%g %p %l\n' | sort -k3`)
+		-o -path /var/lib/apt -o -path /var/lib/dpkg -o -path /var/lib/systemd -o -path /srv -o -path /dev -o -path /root \) -prune -o -printf '%M %u:%g %p %l\n' | sort -k3`)
 	return strings.Split(out, "\n")
 }

@@ -16,6 +16,8 @@ type Config struct {
 	// RecentHang is the longest [hacfg.Corosync.Hang] of earlier settings that a lost node may
 	// still have.
 	RecentHang time.Duration
+	// OnlyPerl is for estimates: whichever node becomes the master runs the Perl stack.
+	OnlyPerl bool
 }
 
 // Levels returns the devices of a node in the order of their priority, even if the mode

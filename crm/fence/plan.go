@@ -139,6 +139,8 @@ func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatu
 		silence = max(silence, cmp.Or(own, ha.LockLifetime)) // both of its locks must be taken
 	}
 	switch {
+	case master.Proofs == nil && isMaster && c.OnlyPerl: // the next one begins its fence delay when it has the manager lock
+		e.Seconds, e.Fallback = ha.LockLifetime+LongDelay, ha.LockLifetime+LongDelay
 	case master.Proofs == nil: // a master of the Perl stack, or of an earlier release
 	case c.Doubt(members) != "":
 		e.Proof, e.Seconds, e.Fallback = ByPerson, 0, 0

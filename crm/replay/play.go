@@ -91,8 +91,17 @@ func (rec recorded) decide() (*ha.ManagerStatus, error) {
 	return d.Status, err
 }
 
-// states returns in words what a master decides about, by subject.
+// states adds to [Words] what only a master of ours decides.
 func states(status *ha.ManagerStatus) map[string]string {
+	all := Words(status)
+	for sid := range status.ServiceStatus {
+		all[string(sid)] += given(", unguarded", !status.Guarded(sid))
+	}
+	return all
+}
+
+// Words returns in words what any master decides about, by the subject of a [Difference].
+func Words(status *ha.ManagerStatus) map[string]string {
 	const stack = "the stack"
 	all := map[string]string{stack: "armed"}
 	if d := status.Disarm; d != nil {
@@ -106,7 +115,7 @@ func states(status *ha.ManagerStatus) map[string]string {
 		all[string(sid)] = strings.Join([]string{
 			fmt.Sprintf("%s on %s", e.State, e.Node), given(" to "+e.Target, e.Target != ""), given(", running", e.Running),
 			given(", failed on "+e.FailedNodes, e.FailedNodes != ""), given(", returns to "+e.MaintenanceNode, e.MaintenanceNode != ""),
-			given(", with the command "+e.Cmd, e.Cmd != ""), given(", unguarded", !status.Guarded(sid)),
+			given(", with the command "+e.Cmd, e.Cmd != ""), given(", within "+s.Timeout+" s", s.Timeout != ""),
 		}, "")
 	}
 	return all

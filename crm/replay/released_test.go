@@ -39,7 +39,7 @@ func requireWholeRound(t *testing.T, text json.RawMessage, files history.Files) 
 	require.NoError(t, err)
 	var before, after round
 	require.NoError(t, json.Unmarshal(text, &before))
-	for _, e := range store(rec.before, rec.after, rec.inputs) {
+	for _, e := range Store(rec.before, rec.after, rec.inputs) {
 		if e.File == nil {
 			require.NoError(t, json.Unmarshal(e.Round, &after))
 			after.Sum = before.Sum // it changes with every addition

@@ -30,7 +30,7 @@ var (
 	errRecorded   = errors.New("it failed in the recorded round")
 )
 
-// restore is the opposite of store.
+// restore is the opposite of [Store].
 func restore(text json.RawMessage, files history.Files) (rec recorded, err error) {
 	var r round
 	var set settings

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
 	"pveha/crm/decide"
 	"pveha/crm/fence"
 	"pveha/crm/outage"
@@ -121,11 +122,14 @@ func roundEvent(r round) history.Event {
 	return history.Event{Kind: history.KindRound, Round: text}
 }
 
-// store returns the events for a round.
-func store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
+// Store returns the events for a round, which [Play] plays again.
+func Store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
 	book, advice := in.Rules.Book, adviceText(in)
 	rules, rulesErr := bare(book.Rules.Source, book.Rules.Write)
-	groups, groupsErr := bare(book.Groups.Source, book.Groups.Write)
+	configured := *book.Groups // without those that only a service names
+	configured.ByID = maps.Clone(configured.ByID)
+	maps.DeleteFunc(configured.ByID, func(_ string, g *hacfg.Group) bool { return len(g.Nodes) == 0 })
+	groups, groupsErr := bare(configured.Source, configured.Write)
 	services, servicesErr := json.Marshal(mapped(in.Services, func(s ha.ServiceConfig) service { return service(s) }))
 	guests, guestsErr := json.Marshal(mapped(in.Load.Guests, func(g usage.Service) guest {
 		return guest{Node: g.Node, State: g.State, Running: g.Running, Missing: g.Missing, Load: (*load)(g.Stats)}

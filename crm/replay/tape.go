@@ -53,7 +53,7 @@ func (t *Tape) RoundEnded(in *decide.Inputs, err error) {
 	case t.ahead:
 		t.sink(roundEvent(round{Unplayable: "the round before it ended with an error"}))
 	default:
-		for _, e := range store(t.before, t.written, in) {
+		for _, e := range Store(t.before, t.written, in) {
 			t.sink(e)
 		}
 	}

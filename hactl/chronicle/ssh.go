@@ -25,7 +25,7 @@ var nodeName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9-]*$`)
 
 // sshArguments returns the arguments of ssh that ask a node for its record. The host key is checked as in
 // PVE/SSHInfo.pm of pve-cluster: under the name of the node, and in its own file if it has one.
-func sshArguments(p Peer, f recorder.Filter) ([]string, error) {
+func sshArguments(p Peer, program string, f recorder.Filter) ([]string, error) {
 	if !nodeName.MatchString(p.Name) {
 		return nil, errors.New("that is no name of a node")
 	}
@@ -41,7 +41,7 @@ func sshArguments(p Peer, f recorder.Filter) ([]string, error) {
 		args = append(args, "-o", "UserKnownHostsFile="+p.KnownHosts, "-o", "GlobalKnownHostsFile=none")
 	}
 	// A shell reads the words after the host.
-	args = append(args, "--", "root@"+address.String(), "ha-manager", "history", "--local", "--export", "-")
+	args = append(args, "--", "root@"+address.String(), program, "history", "--local", "--export", "-")
 	if f.NoReplay {
 		args = append(args, "--brief")
 	}
@@ -57,7 +57,19 @@ func sshArguments(p Peer, f recorder.Filter) ([]string, error) {
 
 // ask returns the record of another node. The error is a reason for [Unasked].
 func ask(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error) {
-	args, err := sshArguments(p, f)
+	events, err := askProgram(ctx, p, "ha-manager", f)
+	if errors.Is(err, errPerl) {
+		if observed, err := askProgram(ctx, p, "pve-ha-observer", f); err == nil {
+			return observed, nil
+		}
+	}
+	return events, err
+}
+
+var errPerl = errors.New("it runs the Perl stack, or a release without history")
+
+func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter) ([]history.Event, error) {
+	args, err := sshArguments(p, program, f)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +126,7 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 	case errors.Is(undecoded, recorder.ErrTooLarge):
 		return nil, undecoded
 	case complaint.unknownCommand():
-		return nil, errors.New("it runs the Perl stack, or a release without history")
+		return nil, errPerl
 	case err == nil:
 		return nil, errors.New("its answer is no record")
 	case said == "":

@@ -30,22 +30,29 @@ const heapLimit = 256 << 20
 
 // Run executes the call of this process, and returns its exit status. environment also returns what ends it.
 func Run(environment func() (subcmd.Env, func(), error)) int {
+	return Main(func(ctx context.Context, stdio hactl.Stdio) int {
+		env, end, err := environment()
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		defer end()
+		return hactl.Run(ctx, env, stdio, os.Args[1:])
+	})
+}
+
+// Main gives a call the signals and the streams of this process, and returns its exit status.
+func Main(call func(context.Context, hactl.Stdio) int) int {
 	debug.SetGCPercent(heapGrowth)
 	debug.SetMemoryLimit(heapLimit)
 	_ = process.NoCoreDumps() // for the passwords in fence.cfg; it fails only without /proc
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	env, end, err := environment()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer end()
 	stdio := hactl.Stdio{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}
 	if term.IsTerminal(int(os.Stdout.Fd())) {
 		stdio.Terminal = terminal{}
 	}
-	return hactl.Run(ctx, env, stdio, os.Args[1:])
+	return call(ctx, stdio)
 }
 
 // Snapshot takes a snapshot of the cluster through the environment of the master, which

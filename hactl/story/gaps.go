@@ -27,6 +27,15 @@ type coverage struct {
 
 	running bool // its daemon has started, and not recorded its end
 	boot    string
+	starts  []history.Time
+}
+
+// name is that of the program in a sentence.
+func (c *coverage) name() string {
+	if p := c.by.Program(); p == history.Manager || p == history.Observer {
+		return string(p)
+	}
+	return strings.ToUpper(string(c.by.Program()))
 }
 
 func (c *coverage) lastGap() *gap {
@@ -51,16 +60,16 @@ func (c *coverage) end(at history.Time) {
 }
 
 func (c *coverage) follow(e *history.Event) {
-	witness := c.by.Program() == history.LRM
+	witness := c.by.Program().IsWitness()
 	switch k := e.Kind; {
 	case k == history.KindStart && e.Start != nil:
 		if c.running && witness {
 			c.open(gap{from: c.last, why: "it had ended without recording that", vague: true})
 		}
-		c.running, c.boot = true, e.Start.Boot
+		c.running, c.boot, c.starts = true, e.Start.Boot, append(c.starts, e.Time)
 	case k == history.KindStop:
 		if c.running = false; witness {
-			c.open(gap{from: e.Time, why: "its LRM had stopped"})
+			c.open(gap{from: e.Time, why: "its " + c.name() + " had stopped"})
 		}
 	case k == history.KindView && e.View != nil && witness:
 		if e.View.Quorate {
@@ -81,12 +90,12 @@ func (c *coverage) lose(e *history.Event) {
 	if l.Events > 0 {
 		what = fmt.Sprint(l.Events, either(l.Events == 1, " event", " events"))
 	}
-	program := either(c.by.Program() == history.Manager, "ha-manager", strings.ToUpper(string(c.by.Program())))
+	program := c.name()
 	what += " of its " + program
 	switch l.Kind {
 	case history.LossEnded:
-		if c.by.Program() == history.LRM {
-			c.open(gap{from: g.from, why: "its LRM does not run, and has not recorded its end", vague: true})
+		if c.by.Program().IsWitness() {
+			c.open(gap{from: g.from, why: "its " + program + " does not run, and has not recorded its end", vague: true})
 		}
 		return
 	case history.LossExpired:
@@ -117,7 +126,7 @@ func (c *coverage) covers(g gap) bool {
 	overlaps := func(own gap) bool {
 		return (g.until == 0 || own.from < g.until) && (own.until == 0 || own.until > g.from) && own.counts()
 	}
-	return c.by.Program() == history.LRM && c.first.Time <= g.from && !slices.ContainsFunc(c.gaps, overlaps)
+	return c.by.Program().IsWitness() && c.first.Time <= g.from && !slices.ContainsFunc(c.gaps, overlaps)
 }
 
 // shortGap is the longest gap that is not told, such as the restart of a daemon. A move in it shows
@@ -143,8 +152,9 @@ func gaps(sources []*reader, accounts []*account) (told []*account) {
 			}
 		}
 	}
+	handOver(sources)
 	for _, s := range sources {
-		if f := s.first; f.Kind == history.KindStart && f.Seq <= 1 && s.by.Program() == history.LRM {
+		if f := s.first; f.Kind == history.KindStart && f.Seq <= 1 && s.by.Program().IsWitness() && !takesOver(s, sources) {
 			told = append(told, &account{Line: Line{What: Begin, Node: s.by.Node(), By: s.by, Text: "the record of " + s.by.Node() + " begins"}, at: f.Time})
 		}
 		for _, g := range s.gaps {
@@ -154,6 +164,33 @@ func gaps(sources []*reader, accounts []*account) (told []*account) {
 		}
 	}
 	return told
+}
+
+// observerOf returns the observer that the node of an LRM has had, or nil.
+func observerOf(lrm *reader, sources []*reader) *reader {
+	for _, s := range sources {
+		if lrm.by.Program() == history.LRM && s.by == history.SourceOf(lrm.by.Node(), history.Observer) {
+			return s
+		}
+	}
+	return nil
+}
+
+// takesOver reports whether an LRM goes on with a record that an observer has begun.
+func takesOver(s *reader, sources []*reader) bool {
+	o := observerOf(s, sources)
+	return o != nil && o.first.Time < s.first.Time
+}
+
+// handOver ends the last gap of each observer where the LRM of its node begins to record.
+func handOver(sources []*reader) {
+	for _, s := range sources {
+		if o := observerOf(s, sources); o != nil && !o.sees() {
+			if n, _ := slices.BinarySearch(s.starts, slices.Max(append(o.starts, 0))); n < len(s.starts) {
+				o.end(max(s.starts[n], o.lastGap().from))
+			}
+		}
+	}
 }
 
 func gapAccount(s *reader, g gap, sources []*reader) *account {
@@ -166,7 +203,7 @@ func gapAccount(s *reader, g gap, sources []*reader) *account {
 		length = ""
 	}
 	for _, other := range sources {
-		if other.by.Node() != a.Node && s.by.Program() == history.LRM && other.covers(g) {
+		if other.by.Node() != a.Node && s.by.Program().IsWitness() && other.covers(g) {
 			a.FilledBy = append(a.FilledBy, other.by.Node())
 		}
 	}

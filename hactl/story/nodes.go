@@ -165,7 +165,7 @@ const wrongClock = 60 * second
 // compareClock tells that the times of a node do not fit those of the others.
 func (r *reader) compareClock(e *history.Event) {
 	ahead := e.Time - history.Time(e.Stamp)*second
-	if e.Stamp == 0 || r.by.Program() != history.LRM || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {
+	if e.Stamp == 0 || !r.by.Program().IsWitness() || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {
 		return
 	}
 	if r.ahead = ahead; max(ahead, -ahead) > wrongClock {

@@ -121,7 +121,7 @@ func (r *reader) read(e *history.Event) {
 	case !slices.Contains(history.Kinds, k):
 		r.tell(e, Newer, "%s has recorded an event that only a newer release knows: %.40q", r.by.Node(), k).detail = string(k) + string(e.By)
 	}
-	if r.sees() && r.by.Program() == history.LRM {
+	if r.sees() && r.by.Program().IsWitness() {
 		r.placesAt = e.Time
 	}
 }

@@ -18,7 +18,7 @@ func (w *world) Advisor() feasible.Advisor { return advisor{w} }
 type advisor struct{ *world }
 
 func (a advisor) Ask(q feasible.Question) feasible.Answer {
-	if a.needs == nil || a.isUp(a.plainMaster) {
+	if a.needs == nil || a.staysPlain() {
 		return feasible.Answer{Verdict: feasible.Yes}
 	}
 	a.needs.Load(q.SID, cmp.Or(a.homes[q.SID].Node, q.From)) // it has moved only in the world
@@ -27,7 +27,7 @@ func (a advisor) Ask(q feasible.Question) feasible.Answer {
 
 // Unrest lets no service leave the state error in a prediction: its next try would fail as well.
 func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
-	if a.isUp(a.plainMaster) {
+	if a.staysPlain() {
 		return "the master is one of the Perl stack"
 	}
 	if a.running || a.needs == nil {

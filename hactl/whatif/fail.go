@@ -49,6 +49,9 @@ func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
 		r.Seconds = int64(took)
 	}
 	w.judge(r)
+	if s.fenceConfig.OnlyPerl {
+		return r, s.byPerl(r)
+	}
 	return r, nil
 }
 

@@ -89,11 +89,12 @@ const (
 	Held    Kind = "held"       // it does not follow a new rule to a node without its replica, or one that keeps failing
 	Replica Kind = "replica"    // it starts, and loses data
 	Unsure  Kind = "unknown"    // whether it would start
+	Better  Kind = "better"     // under a master of the Perl stack: what ours would do
 )
 
 // Fatal reports whether a problem of this kind means that the cluster does not survive the event.
 func (k Kind) Fatal() bool {
-	return !slices.Contains([]Kind{Down, Outside, Detour, Held, Replica, Unsure}, k)
+	return !slices.Contains([]Kind{Down, Outside, Detour, Held, Replica, Unsure, Better}, k)
 }
 
 // Survived reports whether every HA guest that runs now would run afterwards, as far as is known,

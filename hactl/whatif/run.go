@@ -195,7 +195,7 @@ func (m *master) proveOff() bool {
 	}
 	members := m.remaining()
 	now, c := m.Snapshot.status, m.fenceConfig
-	trusts := now.Proofs == nil && m.isUp(now.MasterNode)
+	trusts := now.Proofs == nil && (m.isUp(now.MasterNode) || c.OnlyPerl)
 	asked := map[string]bool{}
 	for _, sid := range m.status.Proofs.Waiting {
 		s := m.status.ServiceStatus[sid]

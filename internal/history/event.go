@@ -28,7 +28,12 @@ const (
 	CRM     Program = "crm"
 	LRM     Program = "lrm"
 	Manager Program = "ha-manager"
+	// Observer is pve-ha-observer, on a node with the Perl stack.
+	Observer Program = "observer"
 )
+
+// IsWitness reports whether the program records what changes in the cluster.
+func (p Program) IsWitness() bool { return p == LRM || p == Observer }
 
 // Source is a program on a node, as in "node1/lrm". Its events are in the order in which they happened.
 type Source string
@@ -88,13 +93,14 @@ const (
 	KindShutdown Kind = "shutdown" // Shutdown: the LRM learns that its node goes down
 	KindRemark   Kind = "remark"   // Remark; SID if it is about one
 	KindReset    Kind = "reset"    // Reset: at a boot, what is known of the end of the last one
+	KindCompared Kind = "compared" // Compared: the observer has compared a status of the Perl master
 )
 
 // Kinds are all that this release knows.
 var Kinds = []Kind{
 	KindStart, KindStop, KindLoss, KindView, KindLink, KindPlaces, KindMaster, KindNode, KindService, KindGuest, KindDevice, KindConfirm,
 	KindWaiting, KindDisarm, KindMode, KindConfig, KindCommand, KindRules, KindFile, KindDecision, KindFence, KindTakeover, KindRound, KindAction,
-	KindShutdown, KindReset, KindRemark,
+	KindShutdown, KindReset, KindRemark, KindCompared,
 }
 
 // Event is one entry of the record. The recorder sets Seq, Time and By.
@@ -133,6 +139,7 @@ type Event struct {
 	Shutdown      *Shutdown         `json:"shutdown,omitempty"`
 	Reset         *Reset            `json:"reset,omitempty"`
 	Remark        *Remark           `json:"remark,omitempty"`
+	Compared      *Compared         `json:"compared,omitempty"`
 }
 
 // Sink takes events. It returns at once, any goroutine may call it, and it may keep what an

@@ -61,7 +61,7 @@ func (n *Node) checkFiles() finding {
 			return found(harmful, subject, "%v", err)
 		case state == stateForeign:
 			return found(harmful, subject, "%s is diverted by another package", r.path)
-		case !n.there(r.ours) && strings.HasPrefix(r.ours, programs):
+		case !n.Ahead && !n.there(r.ours) && strings.HasPrefix(r.ours, programs):
 			return found(harmful, subject, "%s is missing: reinstall %s", r.ours, packageName)
 		}
 	}

@@ -26,7 +26,7 @@ var configured = []string{"installed", "triggers-awaited", "triggers-pending"}
 func (n *Node) checkPackage() finding {
 	const subject = "package"
 	out, err := n.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", perlPackage)
-	if err != nil {
+	if err != nil || strings.HasPrefix(out, "not-installed") { // dpkg also lists a package that another only names
 		return found(harmful, subject, "%s is not installed: the web interface and the guests need its modules", perlPackage)
 	}
 	status, version, _ := strings.Cut(strings.TrimSpace(out), " ")

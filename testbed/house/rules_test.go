@@ -9,7 +9,7 @@ type pattern string
 // a higher room, or of another room in the same row: the CRM and the LRM communicate
 // only through status files, even between nodes with different versions.
 var rooms = [][]string{
-	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"sim"}, {"reference"}, {"testbed"}, {"etcd"}, {"compat"}, {"fuzz"},
+	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"observer"}, {"sim"}, {"reference"}, {"testbed"}, {"etcd"}, {"compat"}, {"fuzz"},
 }
 
 // referenceFolder is the folder of the daemons that decide as the Perl stack does. It is a room of its own.
@@ -86,14 +86,19 @@ var bans = []ban{
 		why: "test kits are linked by tests and never by a command",
 	},
 	{
-		from: []pattern{"..."}, except: []pattern{"hactl/monitor/exposition", "hactl/cmd/pve-ha-exposition"},
+		from: []pattern{"..."}, except: []pattern{"hactl/monitor/exposition", "hactl/cmd/pve-ha-exposition", "observer/answer", "observer/cmd/*"},
 		to:  []pattern{"hactl/monitor/exposition"},
-		why: "the library of Prometheus slows down the start of a program and enlarges it: no daemon links it, nor ha-manager, which each start of a guest runs",
+		why: "the library of Prometheus slows down the start of a program and enlarges it: no daemon with a watchdog links it, nor ha-manager, which each start of a guest runs",
 	},
 	{
 		from: []pattern{"..."}, except: []pattern{"compat/...", "testbed/..."},
 		to:  []pattern{referenceFolder + "/..."},
 		why: "the reference can run a guest twice: no program for a node links it, nor the simulator",
+	},
+	{
+		from: []pattern{"observer/..."},
+		to:   []pattern{"lrm/...", "crm/program", "node/launch", "node/systemd", "watchdogmux", "watchdogmux/watchdog"},
+		why:  "the observer links nothing that runs a master, opens the socket of a guest or the device of the watchdog, or starts a unit",
 	},
 	{
 		from: []pattern{"..."}, to: commands, tests: true,
@@ -109,7 +114,7 @@ var bans = []ban{
 // the packages that each of them links, so that a new one is visible in review.
 var installed = []string{
 	"crm/cmd/pve-ha-crm", "hactl/cmd/ha-manager", "hactl/cmd/pve-ha-exposition", "lrm/cmd/pve-ha-lrm",
-	"packaging/cmd/pve-ha-switch", "watchdogmux/cmd/watchdog-mux",
+	"observer/cmd/pve-ha-observer", "packaging/cmd/pve-ha-switch", "watchdogmux/cmd/watchdog-mux",
 }
 
 // home lists the packages that may import a third-party module. Test files may import

@@ -1,0 +1,185 @@
+package compare
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"pveha/crm/decide"
+	"pveha/crm/placement"
+	"pveha/crm/replay"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// The reasons for which a decision is not compared. They are stored, and follow "because".
+const (
+	unseenStatus  = "a status of the master may have been missed"
+	unseenLate    = "the status was found too late, or the clocks of the nodes differ"
+	unseenFiles   = "a file could not be read"
+	unseenChange  = "the cluster changed while the master decided"
+	unseenCommand = "a command came and went between two looks"
+	unseenLoad    = "the load that the master went by is not known"
+	unseenBalance = "only the master knows since when the load was uneven; ours would have chosen the same move"
+	unseenLoss    = "the node was not seen to leave"
+)
+
+// consecutive is the longest time between two statuses that leaves no room for a third, in seconds.
+const consecutive = 12
+
+// compare compares a new status, and records the result.
+func (c *Comparer) compare(now *look, late bool) {
+	r := &round{Comparer: c, now: now, before: c.last.status, after: now.status}
+	if r.isQuiet() {
+		c.lasting = nil
+		return
+	}
+	v := &verdicts{round: r, before: replay.Words(r.before), perl: replay.Words(r.after), lasting: map[history.Difference]bool{}}
+	var err error
+	switch r.fencing, err = c.src.Fencing(); {
+	case c.blind && r.after.Timestamp-r.before.Timestamp > consecutive:
+		v.skip(unseenStatus)
+	case late:
+		v.skip(unseenLate)
+	case err != nil:
+		v.skip(unseenFiles)
+	default:
+		v.judge()
+	}
+	if c.lasting = v.lasting; v.Same+len(v.Unseen)+len(v.Differences) > 0 {
+		c.record(history.Event{Kind: history.KindCompared, Stamp: r.after.Timestamp, Compared: new(v.Compared)})
+	}
+}
+
+// verdicts are those on the decisions of a round.
+type verdicts struct {
+	*round
+	history.Compared
+	before, perl map[string]string
+	ours         []outcome // one for each look
+	balanced     bool      // in one of them
+	trials       []trial
+	lasting      map[history.Difference]bool
+}
+
+// changed returns the subjects about which another differs from the last status, sorted.
+func (v *verdicts) changed(others ...map[string]string) (subjects []string) {
+	for _, other := range others {
+		for _, side := range []map[string]string{v.before, other} {
+			for subject := range side {
+				if v.before[subject] != other[subject] {
+					subjects = append(subjects, subject)
+				}
+			}
+		}
+	}
+	slices.Sort(subjects)
+	return slices.Compact(subjects)
+}
+
+func (v *verdicts) skip(why string) {
+	for range v.changed(v.perl) {
+		v.unseen(why)
+	}
+}
+
+func (v *verdicts) unseen(why string) { decide.Set(&v.Unseen, why, v.Unseen[why]+1) }
+
+func (v *verdicts) judge() {
+	v.readGuests()
+	all := []map[string]string{v.perl}
+	for _, l := range v.looks {
+		balance := l.in.Scheduling.AutoRebalance.Enabled && v.balances(l)
+		v.balanced = v.balanced || balance
+		o := v.decide(v.inputs(l, balance))
+		o.words = words(o.status)
+		o.inputs = func() *decide.Inputs { return v.inputs(l, balance) }
+		v.ours, all = append(v.ours, o), append(all, o.words)
+	}
+	found, recovered := false, map[string][]ha.SID{}
+	for _, subject := range v.changed(all...) {
+		sid := ha.SID(subject)
+		found = v.judgeOne(subject) || found
+		if from, ours := v.source(sid), v.ours[0].status.ServiceStatus[sid]; v.takenAway(sid) && ours != nil && ours.Node != from {
+			recovered[from] = append(recovered[from], sid)
+		}
+	}
+	v.Recoveries = v.nodes.recoveries(recovered, v.now, v.fencing)
+	if found {
+		before := new(*v.ours[0].in.Status)
+		before.NodeStatus = v.round.before.NodeStatus
+		after := v.after.Clone() // a replay is to differ in nothing that the Perl master does not decide
+		after.Proofs = &ha.Proofs{}
+		for sid, s := range after.ServiceStatus {
+			s.Guarded = v.ours[0].status.Guarded(sid)
+		}
+		for _, e := range replay.Store(before, after, v.ours[0].in) {
+			v.record(e)
+		}
+	}
+}
+
+// balances reports whether the Perl master has moved the guest that ours would move to even out the load.
+func (v *verdicts) balances(l *look) bool {
+	for _, e := range v.decide(v.inputs(l, true)).effects {
+		if r, ok := e.(decide.Record); ok && r.Reason != nil && r.Reason.Cause == history.CauseBalance {
+			is, anyway := history.EntryOf(v.after.ServiceStatus[r.SID]), words(v.decide(v.inputs(l, false)).status)[string(r.SID)] == v.perl[string(r.SID)]
+			return !anyway && (is.Target == r.Node || strings.HasSuffix(is.Cmd, " "+r.Node))
+		}
+	}
+	return false
+}
+
+// judgeOne adds the verdict on one subject, and reports whether it is a finding.
+func (v *verdicts) judgeOne(subject string) (found bool) {
+	perl, ours := v.perl[subject], v.ours[0].words[subject]
+	agrees := func(o outcome) bool { return o.words[subject] == perl }
+	sid := ha.SID(subject)
+	_, timed := v.nodes.counted[v.source(sid)]
+	switch same := slices.ContainsFunc(v.ours, agrees); {
+	case same && perl == v.before[subject]:
+		return false // the next round decides
+	case same && !timed && v.takenAway(sid), v.before[subject] == string(ha.NodeGone) && !same:
+		v.unseen(unseenLoss)
+		return false
+	case same && v.balanced && words(v.decide(v.inputs(v.now, false)).status)[subject] != perl:
+		v.unseen(unseenBalance)
+		return false
+	case same:
+		v.Same++
+		return false
+	}
+	const none = "not in the status"
+	d := history.Difference{Subject: subject, Before: cmp.Or(v.before[subject], none), Perl: cmp.Or(perl, none), Ours: cmp.Or(ours, none)}
+	if k := v.kindOf(subject); k != nil {
+		d.Kind, d.Why = k.Name, k.Why
+	}
+	switch v.lasting[d] = true; {
+	case v.Comparer.lasting[d]: // the Perl master still does nothing
+	case d.Kind == "" && v.queue.missed():
+		v.unseen(unseenCommand)
+	case d.Kind == "" && slices.ContainsFunc(v.ours, func(o outcome) bool { return o.words[subject] != ours }),
+		d.Kind == "" && v.takenAway(sid) && v.home(sid) != v.looks[0].in.Services[sid].Node:
+		v.unseen(unseenChange)
+	case d.Kind == "" && v.byLoad(sid):
+		v.unseen(unseenLoad)
+	default:
+		v.Differences = append(v.Differences, d)
+		return d.Kind == ""
+	}
+	return false
+}
+
+// byLoad reports whether the Perl master may have chosen a node by other figures than ours.
+func (v *verdicts) byLoad(sid ha.SID) bool {
+	s := v.now.in.Scheduling
+	if s.Mode != placement.SchedulerDynamic && v.load.Err == nil {
+		return false
+	}
+	was, perl, ours := history.EntryOf(v.round.before.ServiceStatus[sid]), history.EntryOf(v.after.ServiceStatus[sid]), history.EntryOf(v.ours[0].status.ServiceStatus[sid])
+	moves := func(e history.Entry) bool {
+		return e.Moving() && !was.Moving() || v.takenAway(sid) && e.Node != was.Node
+	}
+	return moves(perl) && (moves(ours) || s.AutoRebalance.Enabled && perl.Moving()) ||
+		s.RebalanceOnStart && (perl.State == ha.RequestStartBalance || ours.State == ha.RequestStartBalance)
+}

@@ -1,0 +1,220 @@
+package compare
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"pveha/crm/decide"
+	"pveha/crm/feasible"
+	"pveha/crm/fence"
+	"pveha/crm/prefer"
+	"pveha/internal/ha"
+)
+
+// Kind is an intended difference. A decision is of that kind only if ours is exactly the same once it lacks
+// what the kind is about, or that and one more.
+type Kind struct {
+	Name, Why string
+	// without changes the inputs of our master, and undo an entry that it has decided, with that of the Perl
+	// master beside it. Either may be nil.
+	without func(in *decide.Inputs)
+	undo    func(in *decide.Inputs, ours, perl *ha.ServiceStatus)
+}
+
+// Kinds are all intended differences that one round can show.
+var Kinds = []Kind{
+	{
+		Name: "two quorums", Why: "corosync.conf lets the lost node have quorum too, so ours waits for a fence device or a person",
+		without: func(in *decide.Inputs) { in.Doubt = "" },
+	},
+	{
+		Name: "guest that is not guarded", Why: "the guest may run without a watchdog, so ours waits for a fence device or a person",
+		without: func(in *decide.Inputs) {
+			for node := range in.Lost {
+				decide.Set(&in.Off, node, fence.Confirmed)
+			}
+		},
+	},
+	{
+		Name: "silent LRM", Why: "ours sends no service to a node whose LRM has not written its status for 60 seconds",
+		without: func(in *decide.Inputs) {
+			for node := range in.Nodes.Members {
+				in.Nodes.Heard[node] = true
+			}
+		},
+	},
+	{Name: "node that goes down", Why: "ours sends no service to a node whose LRM shuts down or restarts", without: staysUp},
+	{
+		Name: "restart comes first", Why: "while an LRM restarts, ours freezes its services before it decides anything else about them",
+		without: func(in *decide.Inputs) { replace(in.Nodes.Modes, ha.ModeRestart, ha.ModeActive) },
+	},
+	{
+		Name: "node that does not suit", Why: "ours prefers a node that has the storage, the devices and the network of the guest",
+		without: func(in *decide.Inputs) { in.Fit = map[feasible.Question]prefer.Fit{} },
+	},
+	{Name: "move that keeps failing", Why: "after a failed move ours pauses, and the guest runs on its node meanwhile", without: forgetFailedMoves},
+	{
+		Name: "service that is elsewhere", Why: "ours goes by the node that has the configuration of the guest",
+		without: stayPut,
+	},
+	{
+		Name: "migration whose source dies", Why: "the guest may have reached its target, so ours recovers it there, and stops it first",
+		without: func(in *decide.Inputs) {
+			for sid := range in.Services {
+				for node := range in.Nodes.Members {
+					decide.Set(&in.Target, decide.Target{SID: sid, Node: node, Fenced: true}, &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}})
+				}
+			}
+		},
+	},
+	{Name: "answer from before a disarm", Why: "when HA is armed again, ours asks the LRMs anew whether the guests run", without: armedAlready},
+	{
+		Name: "stopped service in a disarm", Why: "a service that runs nowhere stays stopped, so that it does not hold up the disarm and can be recovered",
+		undo: func(in *decide.Inputs, ours, perl *ha.ServiceStatus) {
+			parked := perl.State == ha.Freeze && !in.Nodes.Members[ours.Node].Online
+			if disarms := in.Status.Disarm != nil || strings.Contains(in.Commands, string(ha.CommandDisarm)); disarms && ours.State == ha.Stopped && (parked || perl.State == ha.Recovery) {
+				ours.State, ours.FailedNodes = perl.State, perl.FailedNodes
+			}
+		},
+	},
+	{
+		Name: "move without a target", Why: "ours starts the guest where it is, and the Perl stack first orders a move to no node",
+		undo: func(_ *decide.Inputs, ours, perl *ha.ServiceStatus) {
+			if ours.State == ha.Started && perl.State == ha.RequestStartBalance && perl.Target == "" {
+				ours.State = perl.State
+			}
+		},
+	},
+}
+
+// staysUp hides that LRMs are about to end. The services of one that restarts are frozen all the same.
+func staysUp(in *decide.Inputs) {
+	for _, s := range in.Status.ServiceStatus {
+		if in.Nodes.Modes[s.Node] == ha.ModeRestart && freezes(s) {
+			become(s, ha.Freeze)
+		}
+	}
+	replace(in.Nodes.Modes, ha.ModeShutdown, ha.ModeActive)
+	replace(in.Nodes.Modes, ha.ModeRestart, ha.ModeUnknown)
+}
+
+func replace(modes map[string]ha.LRMMode, from, to ha.LRMMode) {
+	for node := range modes {
+		if modes[node] == from {
+			modes[node] = to
+		}
+	}
+}
+
+func freezes(s *ha.ServiceStatus) bool {
+	return s.State == ha.Started || s.State == ha.Stopped || s.State == ha.RequestStop
+}
+
+// become gives an entry a new order, which has no result.
+func become(s *ha.ServiceStatus, state ha.ServiceState) {
+	*s = ha.ServiceStatus{State: state, Node: s.Node, FailedNodes: s.FailedNodes, MaintenanceNode: s.MaintenanceNode, Guarded: s.Guarded}
+}
+
+func moving(s *ha.ServiceStatus) bool {
+	return s.State == ha.Migrate || s.State == ha.Relocate || s.State == ha.RequestStartBalance
+}
+
+// forgetFailedMoves gives them the result of a move that was not needed, which ends it without a pause.
+func forgetFailedMoves(in *decide.Inputs) {
+	for _, s := range in.Status.ServiceStatus {
+		if result := in.Nodes.Results[s.UID]; moving(s) && result.ExitCode != ha.ExitSuccess && result.ExitCode != ha.ExitWrongNode {
+			result.ExitCode = ha.ExitIgnored
+			in.Nodes.Results[s.UID] = result
+		}
+	}
+}
+
+// stayPut has guests where the status has them. A start that has missed its guest has failed, and a move is
+// an error, unless its node is to be fenced.
+func stayPut(in *decide.Inputs) {
+	for sid, s := range in.Status.ServiceStatus {
+		result := in.Nodes.Results[s.UID]
+		missed := result.ExitCode == ha.ExitWrongNode
+		if cfg, configured := in.Services[sid]; configured && (missed || s.State == ha.Started) {
+			cfg.Node = s.Node
+			in.Services[sid] = cfg
+		}
+		switch {
+		case !missed:
+		case !moving(s):
+			result.ExitCode = ha.ExitError
+			in.Nodes.Results[s.UID] = result
+		case in.Lost[s.Node]:
+			become(s, ha.Fence)
+		default:
+			become(s, ha.Error)
+		}
+	}
+}
+
+func armedAlready(in *decide.Inputs) {
+	lines := ha.CommandLines(in.Commands)
+	if !slices.Contains(lines, string(ha.CommandArm)) {
+		return
+	}
+	in.Commands = strings.Join(slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, string(ha.CommandDisarm)) }), "\n")
+	for sid, s := range in.Status.ServiceStatus {
+		if cfg, configured := in.Services[sid]; configured && in.Status.Disarm != nil && in.Status.Disarm.Mode == ha.DisarmIgnore && s.State != ha.Fence && s.State != ha.Recovery {
+			s.Node = cfg.Node
+		}
+	}
+	in.Status.Disarm = nil
+}
+
+// trial is our decision without one or two kinds.
+type trial struct {
+	kind  *Kind
+	words func() map[string]string
+}
+
+// without decides again without some kinds.
+func (r *round) without(in *decide.Inputs, kinds ...*Kind) *ha.ManagerStatus {
+	seen, view := in.Nodes, *in.Nodes
+	view.Heard, view.Modes, view.Results = maps.Clone(view.Heard), maps.Clone(view.Modes), maps.Clone(view.Results)
+	in.Nodes = &view
+	for _, k := range kinds {
+		if k.without != nil {
+			k.without(in)
+		}
+	}
+	status := r.decide(in).status
+	for sid, s := range status.ServiceStatus {
+		if seen.Modes[s.Node] != view.Modes[s.Node] && seen.Modes[s.Node] == ha.ModeRestart && freezes(s) {
+			become(s, ha.Freeze) // the Perl master does that last
+		}
+		for _, k := range kinds {
+			if perl := r.after.ServiceStatus[sid]; k.undo != nil && perl != nil {
+				k.undo(in, s, perl)
+			}
+		}
+	}
+	return status
+}
+
+// kindOf returns the kind of a difference, or nil.
+func (v *verdicts) kindOf(subject string) *Kind {
+	if v.trials == nil {
+		for distance := range Kinds { // first each by itself
+			for i := range Kinds[distance:] {
+				for _, o := range v.ours {
+					v.trials = append(v.trials, trial{&Kinds[i], sync.OnceValue(func() map[string]string {
+						return words(v.without(o.inputs(), &Kinds[i], &Kinds[i+distance]))
+					})})
+				}
+			}
+		}
+	}
+	for _, t := range v.trials {
+		if t.words()[subject] == v.perl[subject] {
+			return t.kind
+		}
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+// Package compare asks [decide.Round] what it would have done in the place of a master of the Perl stack.
+//
+// Nobody sees the moment at which that master reads the cluster. So a [Comparer] looks shortly before each
+// status is due, and again when it has come, and decides with each look. The locks cannot be seen at all: when
+// a node is dead is taken from the master. Each comparison begins with the master's last status, so one
+// difference does not cause others.
+package compare
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/crm/decide"
+	"pveha/crm/feasible"
+	"pveha/crm/fence"
+	"pveha/crm/gather"
+	"pveha/crm/nodestate"
+	"pveha/crm/placement"
+	"pveha/crm/usage"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// Source is a cluster that can only be read.
+type Source interface {
+	gather.ConfigReader
+	gather.StatusReader
+	gather.LRMReader
+	feasible.Advisors
+	// Members fails without quorum.
+	Members() (map[string]nodestate.Member, error)
+	Scheduling() (placement.Scheduling, error)
+	Fencing() (fence.Config, error)
+	// Queue returns the commands that wait for the master, and how often their file has been written. Each
+	// look begins with it.
+	Queue() (commands string, writes int64, err error)
+}
+
+// Comparer remembers what it has seen since the last status. It is for one goroutine.
+type Comparer struct {
+	src    Source
+	record history.Sink
+
+	last  *look   // the one that found the last status
+	looks []*look // since then, as far as the master may have read the same
+	blind bool    // a status may have been missed since
+	queue queue
+
+	config  gather.Config
+	lrms    *nodestate.Tracker
+	nodes   absences
+	lasting map[history.Difference]bool // those of the last status
+}
+
+// New returns a Comparer that has seen nothing. record gets an event of kind [history.KindCompared] for each
+// status with a decision, and the round of each finding, for package replay.
+func New(src Source, record history.Sink) *Comparer {
+	return &Comparer{src: src, record: record, lrms: nodestate.NewTracker(nil)}
+}
+
+// look is the cluster at one moment. The inputs lack commands, load and answers.
+type look struct {
+	at     ha.Epoch // by the monotonic clock
+	status *ha.ManagerStatus
+	in     decide.Inputs
+}
+
+// The times between two looks, in seconds. A round of the Perl master takes ten.
+const (
+	afterStatus = 8
+	meanwhile   = 3
+	longestGap  = 9
+)
+
+// Look reads the cluster, and compares its status if that is a new one. The caller looks again when the status or
+// the members have changed, and at the latest after the seconds that are returned.
+func (c *Comparer) Look() (next ha.Epoch, err error) {
+	now, err := c.read()
+	if err != nil || len(c.looks) > 0 && now.at-c.looks[len(c.looks)-1].at > longestGap {
+		c.blind, c.nodes = true, absences{}
+	}
+	if err != nil {
+		return afterStatus, err
+	}
+	c.nodes.see(now)
+	if now.status.MasterNode == "" { // also for a moment while the file is replaced
+		return afterStatus, nil
+	}
+	// The master has read the cluster in the last second or two.
+	for c.looks = append(c.looks, now); len(c.looks) > 1 && c.looks[1].at < now.at-1; {
+		c.looks = c.looks[1:]
+	}
+	if c.last != nil && c.last.status.Timestamp == now.status.Timestamp && c.last.status.MasterNode == now.status.MasterNode {
+		if age := now.at - c.last.at; age < afterStatus {
+			return afterStatus - age, nil
+		}
+		return meanwhile, nil
+	}
+	late := max(now.in.Now-now.status.Timestamp, now.status.Timestamp-now.in.Now) > maxAge
+	if c.last != nil && now.status.Proofs == nil {
+		c.compare(now, late)
+	}
+	c.nodes.noteStatus(now)
+	c.last, c.looks, c.blind = now, []*look{now}, late
+	c.queue = queue{waiting: c.queue.waiting, writes: c.queue.writes, known: true}
+	return afterStatus, nil
+}
+
+// maxAge is how old a status may be when it is found, in seconds. Later the LRMs have dropped the results that it rests on.
+const maxAge = 5
+
+func (c *Comparer) read() (*look, error) {
+	if err := c.LookAtQueue(); err != nil {
+		return nil, err
+	}
+	status, err := gather.Status(c.src)
+	if err != nil {
+		return nil, err
+	}
+	members, err := c.src.Members()
+	if err != nil {
+		return nil, err
+	}
+	last := cmp.Or(c.last, &look{status: status}).status
+	states := last.NodeStatus
+	readings, err := gather.LRMs(c.src, states, members, func(*ha.Entry) {})
+	if err != nil {
+		return nil, err
+	}
+	l := &look{at: c.src.Monotonic(), status: status}
+	in := &l.in
+	in.Now, in.Status, in.Nodes = c.src.Now(), &ha.ManagerStatus{}, c.lrms.View(states, members, readings, l.at)
+	in.Status.NodeStatus, _, _ = nodestate.States(states).Next(in.Nodes) // for the rules
+	if last.MasterNode != status.MasterNode || !maps.EqualFunc(states, members, func(ha.NodeState, nodestate.Member) bool { return true }) {
+		c.config.Expire() // as a master does
+	}
+	if err := c.config.Read(withoutLoad{c.src}, in); err != nil {
+		return nil, err
+	}
+	in.Scheduling, err = c.src.Scheduling()
+	return l, err
+}
+
+// withoutLoad leaves out what is costly to read, and matters only when a guest moves.
+type withoutLoad struct{ gather.ConfigReader }
+
+func (withoutLoad) BasicServices() (map[ha.SID]usage.Service, error) {
+	return map[ha.SID]usage.Service{}, nil
+}
+
+// queue is what has become of the commands since the last status.
+type queue struct {
+	waiting, taken string
+	writes         int64 // of the file, ever
+	known          bool  // writes is
+	unexplained    int   // writes that were not seen to add a command
+}
+
+// LookAtQueue is the part of a look that is needed whenever the queue of commands has changed.
+func (c *Comparer) LookAtQueue() error {
+	commands, writes, err := c.src.Queue()
+	if err != nil {
+		return err
+	}
+	q := &c.queue
+	added, kept := strings.CutPrefix(commands, q.waiting)
+	if !kept {
+		q.taken += q.waiting
+	}
+	if q.known {
+		q.unexplained += int(max(writes, q.writes)-q.writes) - len(ha.CommandLines(added))
+	}
+	q.waiting, q.writes, q.known = commands, writes, true
+	return nil
+}
+
+// missed reports whether a command may have come and gone between two looks. One write is the master's.
+func (q *queue) missed() bool { return q.unexplained > 1 }
+
+// stops reports whether the master has taken a command to stop a service.
+func (q *queue) stops(sid ha.SID) bool {
+	return slices.ContainsFunc(ha.CommandLines(q.taken), func(line string) bool {
+		cmd, err := ha.ParseCommand(line)
+		return err == nil && cmd.Kind == ha.CommandStop && cmd.SID == sid
+	})
+}

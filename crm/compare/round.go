@@ -1,0 +1,160 @@
+package compare
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"pveha/crm/decide"
+	"pveha/crm/feasible"
+	"pveha/crm/fence"
+	"pveha/crm/gather"
+	"pveha/crm/guard"
+	"pveha/crm/nodestate"
+	"pveha/crm/placement"
+	"pveha/crm/replay"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// round is one round of the Perl master, which ours decides again.
+type round struct {
+	*Comparer
+	now           *look
+	before, after *ha.ManagerStatus
+	fencing       fence.Config
+	load          placement.Load
+	advisor       feasible.Advisor
+}
+
+// outcome is what our master makes of a round.
+type outcome struct {
+	inputs  func() *decide.Inputs // anew
+	in      *decide.Inputs        // with the answers
+	status  *ha.ManagerStatus
+	words   map[string]string
+	effects []decide.Effect
+}
+
+// inputs returns those of a look, as they were before the master acted on them.
+func (r *round) inputs(l *look, balance bool) *decide.Inputs {
+	in := l.in
+	in.Status, in.Commands, in.Load, in.Release = r.before.Clone(), r.queue.taken, r.load, &decide.Releases{}
+	in.Status.MasterNode, in.Memory.Established = r.after.MasterNode, true
+	guard.Adopt(in.Status, in.Nodes)
+	for _, s := range in.Status.ServiceStatus { // if it was not, the round that began the fencing has said so
+		s.Guarded = s.Guarded || s.State == ha.Fence || s.State == ha.Recovery
+	}
+	in.Doubt, in.Services = r.fencing.Doubt(in.Nodes.Members), maps.Clone(in.Services)
+	// Since when the load has been uneven, only the master knows.
+	in.Scheduling.AutoRebalance.Enabled, in.Memory.Uneven = in.Scheduling.AutoRebalance.Enabled && balance, in.Scheduling.AutoRebalance.Hold
+	for sid, cfg := range in.Services {
+		if r.takenAway(sid) {
+			cfg.Node = r.home(sid)
+		}
+		s := r.before.ServiceStatus[sid]
+		if was, known := r.looks[0].in.Services[sid]; known && s != nil && (r.queue.stops(sid) || slices.Contains(s.Cmd, string(ha.CommandStop))) {
+			cfg.State = was.State
+		}
+		in.Services[sid] = cfg
+	}
+	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(r.after.NodeStatus)), maps.Keys(in.Nodes.Members)) {
+		if !in.Nodes.Members[node].Online {
+			decide.Set(&in.Lost, node, r.nodes.lost(node, r.now, r.fenced(node)))
+		}
+	}
+	return &in
+}
+
+// arrival returns the target of a move that has succeeded, or "".
+func (r *round) arrival(sid ha.SID) string {
+	if was := r.before.ServiceStatus[sid]; was != nil {
+		if result, answered := r.now.in.Nodes.Results[was.UID]; answered && result.ExitCode == ha.ExitSuccess {
+			return was.Target
+		}
+	}
+	return ""
+}
+
+// home returns the node that had the configuration of a guest before the round.
+func (r *round) home(sid ha.SID) string {
+	return cmp.Or(r.arrival(sid), r.last.in.Services[sid].Node, r.looks[0].in.Services[sid].Node)
+}
+
+// source returns the node on which the round has found a service, also a new one.
+func (r *round) source(sid ha.SID) string {
+	return cmp.Or(r.arrival(sid), history.EntryOf(r.before.ServiceStatus[sid]).Node, r.home(sid))
+}
+
+// takenAway reports whether the master has taken a service from a node that it has lost.
+func (r *round) takenAway(sid ha.SID) bool {
+	was, is, from := history.EntryOf(r.before.ServiceStatus[sid]), r.after.ServiceStatus[sid], r.source(sid)
+	return is != nil && from != "" && is.Node != from && (was.State == ha.Fence || was.State == ha.Recovery || !r.now.in.Nodes.Members[from].Online)
+}
+
+// fenced reports whether the status shows that the master has counted a node as lost in this round.
+func (r *round) fenced(node string) bool {
+	for sid, is := range r.after.ServiceStatus {
+		marked := is.State != history.EntryOf(r.before.ServiceStatus[sid]).State && (is.State == ha.Fence || is.State == ha.Recovery)
+		if marked && is.Node == node || r.source(sid) == node && r.takenAway(sid) {
+			return true
+		}
+	}
+	return false
+}
+
+// words leaves out the target that only our master keeps while it fences.
+func words(status *ha.ManagerStatus) map[string]string {
+	for _, s := range status.ServiceStatus {
+		if s.State == ha.Fence || s.State == ha.Recovery {
+			s.Target = ""
+		}
+	}
+	return replay.Words(status)
+}
+
+func (r *round) decide(in *decide.Inputs) outcome {
+	in.Status.NodeStatus, _, _ = nodestate.States(r.before.NodeStatus).Next(in.Nodes) // an invalid state stays
+	advised := r.advisor != nil && in.Fit == nil
+	d, err := decide.Settle(in, func(question decide.Question, _ *decide.Decision) {
+		switch q := question.(type) {
+		case decide.Dead:
+			q.Answer(in, r.after.NodeStatus[q.Node] != ha.NodeFence && (r.before.NodeStatus[q.Node] == ha.NodeFence || r.fenced(q.Node)))
+		case decide.Fit:
+			if q.Deny(in); advised {
+				in.Fit[feasible.Question(q)] = gather.Fit(r.advisor, feasible.Question(q))
+			}
+		default:
+			q.Deny(in)
+		}
+	})
+	if err != nil { // a bug of ours, which has to show
+		d.Status.NodeStatus["of our master"] = ha.NodeState("fails: " + err.Error())
+	}
+	return outcome{in: in, status: d.Status, effects: d.Effects}
+}
+
+// isQuiet reports whether neither master has decided anything, as in most rounds. It reads no file.
+func (r *round) isQuiet() bool {
+	same := func(status *ha.ManagerStatus) bool {
+		return len(history.Changes(r.before, status)) == 0 &&
+			maps.EqualFunc(r.before.NodeRequest, status.NodeRequest, func(a, b ha.NodeRequest) bool { return a.Maintenance == b.Maintenance })
+	}
+	return same(r.after) && same(r.decide(r.inputs(r.now, false)).status)
+}
+
+// readGuests reads what the choice of a node depends on.
+func (r *round) readGuests() {
+	var err error
+	if r.load, err = gather.Load(r.src, r.now.in.Scheduling.Mode); err != nil {
+		r.load.Err = err
+	}
+	r.advisor = r.src.Advisor()
+	if files, ok := r.advisor.(*feasible.Cluster); ok {
+		for sid := range r.before.ServiceStatus {
+			if r.takenAway(sid) {
+				files.Load(sid, r.now.in.Services[sid].Node) // ours asks about it where it was
+			}
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package whatif
+
+import (
+	"fmt"
+	"slices"
+
+	"pveha/crm/guard"
+	"pveha/crm/nodestate"
+	"pveha/internal/ha"
+)
+
+// WithPerlMasters returns a snapshot in which a master of the Perl stack is followed by another, unless some
+// node runs our daemons. Its reports of a failure say what ours would do better.
+func (s *Snapshot) WithPerlMasters() *Snapshot {
+	perl := *s
+	perl.fenceConfig.OnlyPerl = s.plainMaster != ""
+	for _, lrm := range s.lrms {
+		perl.fenceConfig.OnlyPerl = perl.fenceConfig.OnlyPerl && lrm.Daemons() == ""
+	}
+	return &perl
+}
+
+// staysPlain reports whether the master of a world knows nothing of guests.
+func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.plainMaster) }
+
+// switched returns the snapshot after all nodes have switched to our stack.
+func (s *Snapshot) switched() *Snapshot {
+	ours, key := *s, ha.PromiseKey(ha.DefaultTimeouts)
+	ours.plainMaster, ours.fenceConfig.OnlyPerl, ours.status, ours.lrms = "", false, s.status.Clone(), map[string]*ha.LRMStatus{}
+	guard.Adopt(ours.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
+	ours.status.Promise, ours.status.Watchdog = key, ha.DefaultTimeouts
+	for node, lrm := range s.lrms {
+		ours.lrms[node] = new(*lrm)
+		ours.lrms[node].Promise, ours.lrms[node].Watchdog = key, ha.DefaultTimeouts
+	}
+	return &ours
+}
+
+// byPerl gives the report of a failure the time of a Perl master, and notes where ours would do better.
+func (s *Snapshot) byPerl(r *Report) error {
+	ours, err := s.switched().Fail(r.Failed...)
+	if err != nil || len(r.Services) == 0 {
+		return err
+	}
+	r.Seconds += fullRound - fencingRound // it looks at the lock only in its rounds
+	troubled := func(r *Report, sid ha.SID) bool {
+		return slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.SID == sid && (p.Kind.Fatal() || p.Kind == Detour) })
+	}
+	for _, c := range ours.Services {
+		if troubled(r, c.SID) && !troubled(ours, c.SID) && !c.Lost {
+			r.note(Better, c.SID, c.To, "only a master of pve-ha-go would choose "+c.To+", where it can start")
+		}
+	}
+	if ours.Survived() && ours.Seconds < r.Seconds {
+		r.note(Better, "", "", fmt.Sprintf("with pve-ha-go on all nodes, the recovery would be over after %d s", ours.Seconds))
+	}
+	return nil
+}

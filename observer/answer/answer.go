@@ -1,0 +1,140 @@
+// Package answer has the commands of pve-ha-observer. Most are those of ha-manager that only read, in an
+// environment that has no editor, no watchdog, and a cluster file system without the means to write.
+package answer
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/hactl"
+	"pveha/hactl/console"
+	"pveha/hactl/doctor"
+	"pveha/hactl/live"
+	"pveha/hactl/monitor"
+	"pveha/hactl/monitor/exposition"
+	"pveha/hactl/subcmd"
+	"pveha/hactl/whatif"
+	"pveha/internal/inert"
+	"pveha/node/recorder"
+	"pveha/node/store"
+	"pveha/node/tally"
+	"pveha/observer/report"
+	"pveha/packaging/handover"
+	"pveha/pmxcfsio"
+)
+
+// Usage lists the commands.
+const Usage = `usage: pve-ha-observer COMMAND [OPTIONS]
+
+  report [--json]  compare the decisions of the Perl master with those of pve-ha-go
+  doctor           what is wrong, and what to do about it
+  simulate         what would happen if a node failed
+  explain SID      why a guest is on its node
+  lint             mistakes in the HA files, with their lines
+  history          what has happened, and why
+  metrics          metrics for Prometheus
+  status --check   one line for Nagios, Icinga and the like
+  help COMMAND     the options of a command
+
+None of them changes anything in the cluster.
+`
+
+// Borrowed are the commands of ha-manager.
+var Borrowed = []string{"doctor", "simulate", "explain", "lint", "history", "metrics", "status"}
+
+// The exit statuses beside those of the borrowed commands.
+const (
+	exitFindings = 1
+	exitUsage    = 2
+)
+
+// Node is the node on which the commands run.
+type Node struct {
+	Name string
+	Root string       // of pmxcfs; "": the usual one
+	IPC  pmxcfsio.IPC // may be nil
+	Dir  string       // of the record
+	// Machine is [doctor.ThisMachine] on a real node.
+	Machine func(context.Context) *doctor.Machine
+}
+
+// Run executes a call, and returns its exit status.
+func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
+	fs, err := pmxcfsio.NewReadOnly(n.Root, n.IPC)
+	if err != nil {
+		fmt.Fprintln(stdio.Err, err)
+		return subcmd.ExitFailed
+	}
+	call, helps := append(slices.Clone(args), "", ""), len(args) > 0 && slices.Contains([]string{"help", "--help", "-h"}, args[0])
+	if call[0] != "history" || slices.Contains(args, "--help") { // an export has checksums
+		stdio.Out = rewording{stdio.Out}
+	}
+	stdio.Err = rewording{stdio.Err}
+	switch {
+	case slices.Contains(Borrowed, call[0]), helps && slices.Contains(Borrowed, call[1]):
+		return hactl.Run(ctx, subcmd.Env{ReadEnv: n.environment(store.Pmxcfs{FS: fs})}, stdio, args)
+	case helps, call[0] == "report" && call[1] == "--help":
+		fmt.Fprint(stdio.Out, Usage)
+		return subcmd.ExitOK
+	case call[0] == "report" && (len(args) == 1 || len(args) == 2 && call[1] == "--json"):
+		return n.report(ctx, fs, stdio, len(args) == 2)
+	case len(args) > 0:
+		fmt.Fprintf(stdio.Err, "pve-ha-observer does not know '%s'.\n", inert.Line(strings.Join(args, " ")))
+	}
+	fmt.Fprint(stdio.Err, Usage)
+	return exitUsage
+}
+
+func (n Node) environment(files store.Pmxcfs) subcmd.ReadEnv {
+	env := live.New(live.Config{FS: files, IPC: n.IPC, Node: n.Name, Root: os.Geteuid() == 0, HistoryDir: n.Dir}).ReadEnv
+	env.Watchdog, env.Machine = nil, n.Machine
+	env.Exporter = exporter{live.Exporter{FS: files, Node: n.Name, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}}
+	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
+		snapshot, err := console.Snapshot(ctx, n.Name, files)
+		if s, ok := snapshot.(*whatif.Snapshot); ok && err == nil {
+			return s.WithPerlMasters(), nil
+		}
+		return nil, err
+	}
+	return env
+}
+
+// exporter needs no second program.
+type exporter struct{ live.Exporter }
+
+func (exporter) Encode(_ context.Context, families []monitor.Family, format monitor.Format) ([]byte, error) {
+	return exposition.Encode(families, format)
+}
+
+func (n Node) report(ctx context.Context, fs *pmxcfsio.FS, stdio hactl.Stdio, asJSON bool) int {
+	if os.Geteuid() != 0 {
+		fmt.Fprintln(stdio.Err, "please run as root")
+		return subcmd.ExitFailed
+	}
+	events, err := recorder.Read(n.Dir, recorder.Filter{NoReplay: true})
+	if err != nil {
+		fmt.Fprintln(stdio.Err, "cannot read the record:", err)
+		return subcmd.ExitFailed
+	}
+	r := report.Of(n.Name, events, time.Now())
+	var checks strings.Builder
+	machine := n.Machine(ctx)
+	node := handover.Node{Name: n.Name, Root: handover.Root(machine.Root), Cluster: fs, Out: &checks, Ahead: true, Run: machine.Run, Now: time.Now}
+	may := node.Check(ctx)
+	r.SetSwitch(may, checks.String())
+	text := r.Text()
+	if asJSON {
+		data, _ := json.MarshalIndent(r, "", "  ") // it has no value that could fail
+		text = string(data) + "\n"
+	}
+	fmt.Fprint(stdio.Out, inert.Text(text))
+	if len(r.Findings) > 0 {
+		return exitFindings
+	}
+	return subcmd.ExitOK
+}

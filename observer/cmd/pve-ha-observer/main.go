@@ -1,0 +1,59 @@
+// Command pve-ha-observer watches a cluster that runs the Perl stack, and changes nothing in it.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+
+	"pveha/hactl"
+	"pveha/hactl/console"
+	"pveha/hactl/doctor"
+	"pveha/internal/daemon"
+	"pveha/internal/ha"
+	"pveha/internal/inert"
+	"pveha/internal/version"
+	"pveha/observer/answer"
+	"pveha/observer/watch"
+	"pveha/pmxcfsio/ipcc"
+)
+
+func main() { os.Exit(run(os.Args[1:])) }
+
+func run(args []string) int {
+	if version.Answer("pve-ha-observer", args, os.Stdout) {
+		return 0
+	}
+	name, err := daemon.NodeName()
+	switch {
+	case err != nil:
+	case len(args) != 1 || args[0] != "daemon":
+		ipc := ipcc.New(ipcc.Config{})
+		defer func() { _ = ipc.Close() }() // the process ends
+		node := answer.Node{Name: name, IPC: ipc, Dir: watch.Dir, Machine: doctor.ThisMachine}
+		return console.Main(func(ctx context.Context, stdio hactl.Stdio) int { return node.Run(ctx, stdio, args) })
+	default:
+		err = serve(name)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return 0
+}
+
+// serve is what the unit runs.
+func serve(node string) error {
+	runtime.GOMAXPROCS(1)     // as in the other daemons
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	log := func(e ha.Entry) { fmt.Fprintln(os.Stderr, inert.Line(e.Text)) }
+	return watch.Run(ctx, watch.Config{Node: node, Dir: watch.Dir, Log: log, Program: program})
+}
