@@ -78,11 +78,15 @@ const (
 // the members have changed, and at the latest after the seconds that are returned.
 func (c *Comparer) Look() (next ha.Epoch, err error) {
 	now, err := c.read()
-	if err != nil || len(c.looks) > 0 && now.at-c.looks[len(c.looks)-1].at > longestGap {
-		c.blind, c.nodes = true, absences{}
-	}
 	if err != nil {
+		c.blind = true
 		return afterStatus, err
+	}
+	if n := len(c.looks); n > 0 && now.at-c.looks[n-1].at > longestGap {
+		c.blind = true
+		if now.at-c.looks[n-1].at > 2*longestGap { // one missed round is within the slack
+			c.nodes = absences{}
+		}
 	}
 	c.nodes.see(now)
 	if now.status.MasterNode == "" { // also for a moment while the file is replaced
