@@ -47,7 +47,7 @@ func run(args []string) int {
 
 // serve is what the unit runs.
 func serve(node string) error {
-	runtime.GOMAXPROCS(1)     // as in the other daemons
+	runtime.GOMAXPROCS(1) // as in the other daemons
 	program, err := os.Executable()
 	if err != nil {
 		return err
