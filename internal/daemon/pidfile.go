@@ -25,6 +25,15 @@ func (p pidFile) lockName() string { return string(p) + ".lock" }
 // daemon may be about to exit.
 const lockTries = 6
 
+// lockMode keeps other users from opening the file: whoever can read it can hold its lock.
+const lockMode = 0o600
+
+// exposed reports whether the lock file is one of the Perl stack or an older release, which anybody may have open.
+func (p pidFile) exposed() bool {
+	info, err := os.Stat(p.lockName())
+	return err == nil && info.Mode().Perm()&^lockMode != 0
+}
+
 // lock takes the lock. The file must stay open.
 func (p pidFile) lock(pause time.Duration) (*os.File, error) {
 	for try := 1; ; try++ {
@@ -39,6 +48,9 @@ func (p pidFile) lock(pause time.Duration) (*os.File, error) {
 			if pid, running := p.running(); running {
 				return nil, fmt.Errorf("can't acquire lock '%s' - daemon already started (pid = %d)", p.lockName(), pid)
 			}
+			if p.exposed() && os.Remove(p.lockName()) == nil { // no daemon holds it
+				return p.tryLock()
+			}
 			return nil, fmt.Errorf("can't acquire lock '%s' - %w", p.lockName(), unix.EWOULDBLOCK)
 		}
 		time.Sleep(pause)
@@ -48,9 +60,9 @@ func (p pidFile) lock(pause time.Duration) (*os.File, error) {
 // tryLock takes the lock if it is free. An exiting daemon removes the lock file, so a
 // lock on a removed file is worthless.
 func (p pidFile) tryLock() (*os.File, error) {
-	for {
+	for replaced := false; ; {
 		ownfile.Clear(p.lockName())
-		file, err := os.OpenFile(p.lockName(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+		file, err := os.OpenFile(p.lockName(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, lockMode)
 		if err != nil {
 			return nil, fmt.Errorf("can't open lock '%s' - %w", p.lockName(), cause(err))
 		}
@@ -59,7 +71,10 @@ func (p pidFile) tryLock() (*os.File, error) {
 		}
 		mine, err := file.Stat()
 		if there, errThere := os.Stat(p.lockName()); err == nil && errThere == nil && os.SameFile(mine, there) {
-			return file, nil
+			if !p.exposed() || replaced || os.Remove(p.lockName()) != nil {
+				return file, nil
+			}
+			replaced = true
 		}
 		if err := file.Close(); err != nil {
 			return nil, err
