@@ -357,7 +357,9 @@ type agent struct {
 	lateErr                                       error // of an action that still has its effect
 }
 
-func (a *agent) Handles(serviceType string) bool { return serviceType == "vm" || serviceType == "ct" }
+func (a *agent) Handles(serviceType string) bool {
+	return serviceType == "vm" || serviceType == "ct" || serviceType == ha.UnitType
+}
 
 func (a *agent) act(text string, err error, do func()) error {
 	sid := ha.SID(strings.Fields(text)[1])

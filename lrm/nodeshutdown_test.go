@@ -135,6 +135,19 @@ func TestAGuestWithoutAnotherNodeIsStoppedHere(t *testing.T) {
 	}
 }
 
+func TestAUnitWithoutAnotherNodeHoldsNoRebootUp(t *testing.T) {
+	const unit = ha.SID("unit:web.service")
+	w, l := goingDown(t, ha.PolicyMigrate, reboot, func(w *world) {
+		delete(w.manager.ServiceStatus, "vm:100")
+		delete(w.guests.running, "vm:100")
+		w.assign(unit, ha.Started, "u")
+		w.guests.running[unit] = true
+	})
+	require.GreaterOrEqual(t, w.downIn(l, 90, true), ha.Epoch(30))
+	w.leftNothing()
+	require.Contains(t, w.record, "warning: service 'unit:web.service' found no other node for 30s, stopping it here")
+}
+
 // As long as guests are leaving, the others wait for their turn.
 func TestGuestsThatLeaveOneByOneAreNotStopped(t *testing.T) {
 	w, l := goingDown(t, ha.PolicyMigrate, reboot, func(w *world) {

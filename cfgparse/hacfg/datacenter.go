@@ -22,9 +22,12 @@ type Datacenter struct {
 // DefaultMaxWorkers is the default of max_workers.
 const DefaultMaxWorkers = 4
 
+// DefaultShutdownPolicy applies if none is set. A program for another system changes it before anything else.
+var DefaultShutdownPolicy = ha.PolicyConditional
+
 // HASettings is the line "ha".
 type HASettings struct {
-	ShutdownPolicy ha.ShutdownPolicy // "" if not set: conditional
+	ShutdownPolicy ha.ShutdownPolicy // "" if not set: [DefaultShutdownPolicy]
 }
 
 // FencingMode says how nodes are fenced (fencing).

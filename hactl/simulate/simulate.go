@@ -78,7 +78,7 @@ func predict(ctx context.Context, q *subcmd.Query, option string, nodes []string
 	if err != nil {
 		return nil, err
 	}
-	return snapshot.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, ha.PolicyConditional))
+	return snapshot.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, hacfg.DefaultShutdownPolicy))
 }
 
 // PrintReport prints a report, and returns its exit status.

@@ -12,7 +12,7 @@ func (l *LRM) ShutdownPolicy() (ha.ShutdownPolicy, error) {
 		return "", err
 	}
 	if dc.HA.ShutdownPolicy == "" {
-		return ha.PolicyConditional, nil
+		return hacfg.DefaultShutdownPolicy, nil
 	}
 	return dc.HA.ShutdownPolicy, nil
 }

@@ -18,6 +18,9 @@ const (
 	// moveTimeout is how long a node in maintenance waits while no guest leaves it. Another
 	// node that was just rebooted can return in this time.
 	moveTimeout = 300
+	// quickMoveTimeout is the same for a node without guests. On etcd the policy migrate is the default, so it
+	// must not hold up the reboot of the last node, or of all.
+	quickMoveTimeout = 30
 	// lockedStopDelay is how long a locked guest is left alone before it is stopped by
 	// force. The task that has locked it ends with the node anyway.
 	lockedStopDelay = 120
@@ -142,14 +145,21 @@ func (s *Shutdown) MoveTimedOut() bool {
 		d.lastMove = now
 	}
 	d.guests = guests
-	return guests > 0 && now-d.lastMove >= moveTimeout
+	return guests > 0 && now-d.lastMove >= s.moveTimeout()
+}
+
+func (s *Shutdown) moveTimeout() ha.Epoch {
+	if slices.ContainsFunc(s.ownServices(), func(sid ha.SID) bool { return sid.Type() == "vm" || sid.Type() == "ct" }) {
+		return moveTimeout
+	}
+	return quickMoveTimeout
 }
 
 // StopRemaining stops the guests that could not be moved. The master then handles them as
 // without maintenance: those of a node that reboots stay on it.
 func (s *Shutdown) StopRemaining() {
 	for _, sid := range s.ownServices() {
-		s.round.Logf(ha.LevelWarning, sid, "service '%s' found no other node for %s, stopping it here", sid, view.Duration(moveTimeout))
+		s.round.Logf(ha.LevelWarning, sid, "service '%s' found no other node for %s, stopping it here", sid, view.Duration(s.moveTimeout()))
 	}
 	s.stopAll()
 }
