@@ -32,7 +32,8 @@ func (c Corosync) QDeviceVotes() int {
 // Quorum returns the votes that the online nodes have together, and how many they need. It takes for
 // granted that a QDevice answers, and that the other nodes are off. nodes are all nodes of the cluster.
 func (c Corosync) Quorum(online func(node string) bool, nodes []string) (votes, needed int) {
-	all, count := c.QDeviceVotes(), 0
+	all, votes := c.Witnesses()
+	all, count := all+c.QDeviceVotes(), 0
 	for _, node := range nodes {
 		all += c.Votes(node)
 		if online(node) {
@@ -112,3 +113,8 @@ func (c Corosync) Agreed() bool { return c.setting("store.agreed", 0) != 0 }
 
 // Outside reports whether the store runs on other machines, so that one node is enough for quorum.
 func (c Corosync) Outside() bool { return c.setting("store.outside", 0) != 0 }
+
+// Witnesses returns how many machines have a vote without being nodes, and how many of them are online.
+func (c Corosync) Witnesses() (all, online int) {
+	return c.setting("store.witnesses", 0), c.setting("store.witnesses_online", 0)
+}

@@ -29,7 +29,8 @@ const headStart = 30
 // votes returns those of the online and the offline nodes. The QDevice is on the side that has
 // quorum.
 func (c Config) votes(members Members) (online, offline int) {
-	online = c.Corosync.QDeviceVotes()
+	witnesses, online := c.Corosync.Witnesses()
+	online, offline = online+c.Corosync.QDeviceVotes(), witnesses-online
 	for node, m := range members {
 		if m.Online {
 			online += c.Corosync.Votes(node)

@@ -94,8 +94,9 @@ func quorumMargin(x *exam) {
 	}
 }
 
-// nodeVotes returns the votes of all nodes.
+// nodeVotes returns the votes of all nodes and witnesses.
 func (f *Facts) nodeVotes() (votes int) {
+	votes, _ = f.fencing.Corosync.Witnesses()
 	for _, node := range f.Nodes {
 		votes += f.fencing.Corosync.Votes(node)
 	}
