@@ -31,7 +31,13 @@ type Machine struct {
 	Clock Clock
 	// Peers returns the nodes of the cluster. It may fail or hang, as pmxcfs does.
 	Peers func(ctx context.Context) ([]Peer, error)
+	// Fetch is tried before ssh, if it is not nil.
+	Fetch Fetch
 }
+
+// Fetch returns what "ha-manager history --local --export -" prints on another node with further options. It is
+// [errors.ErrUnsupported] for a node that can be asked only over ssh.
+type Fetch func(ctx context.Context, p Peer, options []string) (io.ReadCloser, error)
 
 // Stretch is the time that is asked for.
 type Stretch when.Stretch

@@ -47,7 +47,7 @@ func (g *gatherer) gather(ctx context.Context, filter recorder.Filter) ([]histor
 	answers, failures := make([][]history.Event, len(peers)), make([]error, len(peers))
 	var asking sync.WaitGroup
 	for i, peer := range peers {
-		asking.Go(func() { answers[i], failures[i] = ask(ctx, peer, filter) })
+		asking.Go(func() { answers[i], failures[i] = ask(ctx, peer, filter, g.Fetch) })
 	}
 	asking.Wait()
 	if err := ctx.Err(); err != nil {

@@ -42,6 +42,10 @@ func sshArguments(p Peer, f recorder.Filter) ([]string, error) {
 	}
 	// A shell reads the words after the host.
 	args = append(args, "--", "root@"+address.String(), "ha-manager", "history", "--local", "--export", "-")
+	return append(args, exportOptions(f)...), nil
+}
+
+func exportOptions(f recorder.Filter) (args []string) {
 	if f.NoReplay {
 		args = append(args, "--brief")
 	}
@@ -52,11 +56,11 @@ func sshArguments(p Peer, f recorder.Filter) ([]string, error) {
 	if f.Until != 0 {
 		args = append(args, "--until", f.Until.Time().UTC().Format(layout))
 	}
-	return args, nil
+	return args
 }
 
 // ask returns the record of another node. The error is a reason for [Unasked].
-func ask(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error) {
+func ask(ctx context.Context, p Peer, f recorder.Filter, fetch Fetch) ([]history.Event, error) {
 	args, err := sshArguments(p, f)
 	if err != nil {
 		return nil, err
@@ -73,7 +77,10 @@ func ask(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error
 	}
 	answered := make(chan answer, 1)
 	go func() {
-		events, err := runSSH(ctx, args)
+		events, err := fetch.run(ctx, p, f)
+		if errors.Is(err, errors.ErrUnsupported) {
+			events, err = runSSH(ctx, args)
+		}
 		answered <- answer{events, err}
 	}()
 	select {
@@ -84,6 +91,30 @@ func ask(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error
 	case <-ctx.Done(): // ssh may not end, if it reads from a pmxcfs that hangs
 	}
 	return nil, fmt.Errorf("it has not answered within %s: ask for a shorter time with --since", limit)
+}
+
+func (fetch Fetch) run(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error) {
+	if fetch == nil {
+		return nil, errors.ErrUnsupported
+	}
+	out, err := fetch(ctx, p, exportOptions(f))
+	if err != nil {
+		return nil, err
+	}
+	defer out.Close()
+	limited := &io.LimitedReader{R: out, N: answerBytes}
+	events, undecoded := recorder.Decode(limited, recorder.Filter{})
+	if _, err := io.Copy(io.Discard, limited); err != nil {
+		return nil, fmt.Errorf("its answer has broken off: %w", err)
+	}
+	if limited.N == 0 {
+		return nil, tooLong()
+	}
+	return events, undecoded
+}
+
+func tooLong() error {
+	return fmt.Errorf("it has more than %d MiB: ask for a shorter time with --since", answerBytes>>20)
 }
 
 func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
@@ -108,7 +139,7 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 	said := strings.TrimSpace(string(complaint))
 	switch {
 	case limited.N == 0:
-		return nil, fmt.Errorf("it has more than %d MiB: ask for a shorter time with --since", answerBytes>>20)
+		return nil, tooLong()
 	case undecoded == nil && (err == nil || errors.Is(err, exec.ErrWaitDelay)):
 		return events, nil
 	case errors.Is(undecoded, recorder.ErrTooLarge):

@@ -38,6 +38,8 @@ type Config struct {
 	Clock subcmd.Clock
 	// HistoryDir is the folder of the record, and Settings the file with its size. "": there is none.
 	HistoryDir, Settings string
+	// Fetch asks other nodes for their record. Nil: only ssh does.
+	Fetch chronicle.Fetch
 }
 
 // New returns the environment of a real node.
@@ -50,7 +52,7 @@ func New(cfg Config) subcmd.Env {
 		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Watchdog: watchdog{drill.ThisMachine()},
 	}}
 	if cfg.HistoryDir != "" {
-		env.History = &chronicle.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers}
+		env.History = &chronicle.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers, Fetch: cfg.Fetch}
 		env.Record = l.recordCommand
 	}
 	return env
