@@ -6,6 +6,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/status"
+	"pveha/internal/wording"
 )
 
 // example is a common call.
@@ -40,7 +41,7 @@ func manExamples() string {
 		if i > 0 {
 			b.WriteString(".PP\n")
 		}
-		fmt.Fprintf(&b, "%s\n.RS\n.nf\n%s\n.fi\n.RE\n", cmdline.Roff(e.what), cmdline.Roff(e.call))
+		fmt.Fprintf(&b, "%s\n.RS\n.nf\n%s\n.fi\n.RE\n", cmdline.Roff(wording.Example(e.what)), cmdline.Roff(wording.Example(e.call)))
 	}
 	return b.String()
 }
@@ -82,7 +83,7 @@ unless it has a command or an option that is marked as new.
 	b.WriteString(status.ManKeys())
 	b.WriteString(manExamples())
 	b.WriteString(manEnd)
-	return b.String()
+	return wording.Text(b.String())
 }
 
 const manEnd = `.SH "EXIT STATUS"

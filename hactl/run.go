@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/monitor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/errno"
+	"pveha/internal/wording"
 )
 
 // Stdio connects a command with its caller.
@@ -21,8 +22,12 @@ type Stdio = cmdline.Stdio
 // the program. Run returns soon after ctx has ended.
 func Run(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
 	args = program.AsHelp(args)
-	stdio, end := stdio.Inert(program.Read(args))
+	call := program.Read(args)
+	stdio, end := stdio.Inert(call)
 	defer end()
+	if stdio.Err = wording.Writer(stdio.Err); !verbatim(call, args) {
+		stdio.Out = wording.Writer(stdio.Out)
+	}
 	if isCheck(args) {
 		return runCheck(ctx, env, stdio, args)
 	}

@@ -7,6 +7,7 @@ import (
 	"pveha/crm"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/wording"
 	"pveha/node/notify"
 )
 
@@ -15,6 +16,7 @@ const noticeTemplate = "pve-ha-go-notice"
 
 // Announce writes a notice to the cluster log and sends it as a notification. A failure is logged.
 func (c *CRM) Announce(n crm.Notice) {
+	n.Subject, n.Text = wording.Text(n.Subject), wording.Text(n.Text)
 	c.notifications.Send(notify.Message{
 		Template: noticeTemplate, Severity: "error", Data: n,
 		Fields: map[string]string{"type": cmp.Or(n.Type, "ha-command"), "hostname": n.Master},

@@ -11,6 +11,7 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/wording"
 	"pveha/node"
 	"pveha/node/notify"
 	"pveha/pmxcfsio"
@@ -102,6 +103,7 @@ func (c *CRM) WriteManagerStatus(s *ha.ManagerStatus) error {
 // Notify notifies the administrators that a node is fenced. It does not wait; a failure is
 // logged.
 func (c *CRM) Notify(n nodestate.FenceNotification) {
+	n.Subject = wording.Text(n.Subject)
 	m := notify.Message{
 		Template: nodestate.NotificationTemplate, Severity: "error", Data: n, Fields: n.Fields(),
 		Node: n.FailedNode, Summary: n.Prefix + ": " + n.Subject,

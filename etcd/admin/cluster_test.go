@@ -284,3 +284,19 @@ func TestFiles(t *testing.T) {
 	}
 	a.refuses("No such file", "cat", "nothing")
 }
+
+func TestPutNamesWhatItDrops(t *testing.T) {
+	t.Parallel()
+	a := newMachine(t, "a")
+	a.must("init", "--endpoints", etcdtest.Embedded(t, 0))
+	put := func(text string, options ...string) string {
+		out, code := a.run(text, append([]string{"put", "datacenter.cfg"}, options...)...)
+		require.Zero(t, code, out)
+		return out
+	}
+	assert.Empty(t, put("# ours: do not drop\nfencing: hardware\nmax_workers: 2"))
+	assert.Equal(t, "datacenter.cfg: replaced 'max_workers: 2'.\n", put("max_workers: 3\r\nha: shutdown_policy=freeze\r\n", "--merge"))
+	assert.Equal(t, "# ours: do not drop\nfencing: hardware\nmax_workers: 3\nha: shutdown_policy=freeze", a.must("cat", "datacenter.cfg"))
+	assert.Equal(t, "datacenter.cfg: dropped 'fencing: hardware'. With --merge, put keeps other settings.\n", put("max_workers: 3\nha: shutdown_policy=freeze\n"))
+	a.refuses("--merge does not go", "put", "--merge", "ha/fence.cfg")
+}

@@ -10,22 +10,38 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/internal/inert"
 	"pveha/internal/version"
+	"pveha/internal/wording"
 )
 
 const name = "pve-ha-etcd"
 
-// nodeOptions are the settings that init and join take.
-var nodeOptions = []cmdline.Option{
+// memberOptions are the settings that restore takes, and nodeOptions those of init and join.
+var memberOptions = []cmdline.Option{
 	text("address", "<IP>", "The address of this node. It must never change. By default its only one, or the one from which it reaches the node of the token."),
 	text("client-port", "<port>", "Where the member serves the nodes: 2379."),
 	text("peer-port", "<port>", "Where the member serves other members: 2380."),
 	text("join-port", "<port>", "Where the member takes tokens: 2382."),
 	text("quota", "<size>", "The size at which the database of the member is full: 256MiB."),
+}
+
+var nodeOptions = append(slices.Clone(memberOptions),
 	text("endpoints", "<URL,...>", "Use this existing etcd, and run no member. Name all its members."),
 	file("cacert", "The certificate that has signed those of the existing etcd."),
 	file("cert", "The certificate of this node for the existing etcd."),
 	file("key", "Its key."),
 	text("prefix", "<word/>", "What all keys in the existing etcd begin with: /pveha/."),
+)
+
+func flag(name, help string) cmdline.Option {
+	return cmdline.Option{Name: name, Kind: cmdline.Boolean, Help: help}
+}
+
+var yes = flag("yes", "Do not ask. You state that the old machines are off.")
+
+func backupFile(help string) cmdline.Option {
+	o := file("file", help)
+	o.Required = true
+	return o
 }
 
 func text(name, kind, help string) cmdline.Option {
@@ -56,7 +72,10 @@ var commands = []command{
 	}, (*Machine).token, false},
 	{cmdline.Command{
 		Words: "join", Help: "Make this machine a node of a cluster. It enables and starts the units, and can be repeated if it fails.", Args: []string{"token"},
-		Options: append([]cmdline.Option{text("token", "<word>", "What 'token' has printed on a node, or - to read that from the standard input. Not with --endpoints.")}, nodeOptions...),
+		Options: append([]cmdline.Option{
+			text("token", "<word>", "What 'token' has printed on a node, or - to read that from the standard input. Not with --endpoints."),
+			flag("witness", "Only vote: run no service, and do not get the key of the cluster."),
+		}, nodeOptions...),
 	}, (*Machine).join, true},
 	{cmdline.Command{
 		Words: "leave", Args: []string{"node"},
@@ -64,12 +83,29 @@ var commands = []command{
 			"This node stops its daemons, and erases its keys and its database.",
 		Options: []cmdline.Option{text("node", "<name>", "Another node, which is offline.")},
 	}, (*Machine).leave, true},
+	{cmdline.Command{
+		Words: "backup", Args: []string{"file"}, Help: "Write all files of the cluster to one. It has no keys, but the passwords of fence devices.",
+		Options: []cmdline.Option{
+			backupFile("It is replaced. - is the standard output."), flag("local", "Read the database of this machine, which needs no quorum and may be old."),
+		},
+	}, (*Machine).backup, false},
+	{cmdline.Command{
+		Words: "restore", Args: []string{"file"},
+		Help:    "Found the cluster again from a backup. Run it on one machine, and join the others. All old machines have to be off, or services run twice.",
+		Options: append([]cmdline.Option{backupFile("What 'backup' has written. - is the standard input, and needs --yes."), yes}, memberOptions...),
+	}, repairing((*repair).restore), true},
+	{cmdline.Command{
+		Words: "recover", Options: []cmdline.Option{yes},
+		Help: "Go on with this node alone, when the majority is gone for good. All other machines have to be off, or services run twice. They have to join again.",
+	}, repairing((*repair).recover), true},
 	{cmdline.Command{Words: "status", Help: "Show the nodes, the members of etcd and the size of the database."}, (*Machine).status, false},
 	{cmdline.Command{Words: "ls", Help: "List the files of the cluster."}, (*Machine).ls, false},
 	{cmdline.Command{Words: "cat", Help: "Print a file of the cluster.", Args: []string{"file"}, Options: fileArgument}, (*Machine).cat, false},
 	{cmdline.Command{
-		Words: "put", Args: []string{"file"}, Options: fileArgument,
-		Help: "Replace a file of the cluster by the standard input. It takes datacenter.cfg, ha/fence.cfg and ha/fence-options.cfg, if every line is understood.",
+		Words: "put", Args: []string{"file"},
+		Options: append(slices.Clone(fileArgument), flag("merge", "Keep the settings that the input does not name. Not for ha/fence.cfg.")),
+		Help: "Replace a file of the cluster by the standard input. It takes datacenter.cfg, ha/fence.cfg and ha/fence-options.cfg, if every line is understood." +
+			" It names each setting that it drops or changes.",
 	}, (*Machine).put, false},
 	{cmdline.Command{Words: "member", Help: "Be the member of etcd, for pve-ha-member.service."}, (*Machine).member, false},
 	{cmdline.Command{Words: "attend", Help: "Keep this node online, for pve-ha-node.service."}, (*Machine).attend, false},
@@ -104,7 +140,7 @@ const (
 func (m Machine) Run(ctx context.Context, args []string) int {
 	problems := inert.NewWriter(m.Err, inert.Rule{})
 	defer problems.Flush()
-	if m.Err = problems; m.Terminal {
+	if m.Err = wording.Writer(problems); m.Terminal {
 		out := inert.NewWriter(m.Out, inert.Rule{})
 		defer out.Flush()
 		m.Out = out
@@ -146,6 +182,12 @@ func (m Machine) Run(ctx context.Context, args []string) int {
 }
 
 func (m *Machine) run(ctx context.Context, c *command, args []string) error {
+	args = slices.Clone(args)
+	for i, arg := range args { // or the kit would take the token or the file behind a flag for its value
+		if o := c.Option(strings.TrimPrefix(arg, "--")); o != nil && o.Kind == cmdline.Boolean && arg != o.Name {
+			args[i] += "=1"
+		}
+	}
 	p, err := c.Parse(args, cmdline.Stdio{Getenv: m.Getenv}.Charset(), func(text string) { fmt.Fprintln(m.Err, strings.TrimSpace(text)) })
 	if err != nil {
 		return err

@@ -59,18 +59,18 @@ func (m *Machine) withStore(use func(store *etcdstore.Store) error) error {
 func fileName(p cmdline.Params) string { return strings.TrimPrefix(p.Get("file"), "/etc/pve/") }
 
 func (m *Machine) ls(ctx context.Context, _ cmdline.Params) error {
-	return m.withStore(func(store *etcdstore.Store) error { return m.list(ctx, store, ".") })
+	return m.withStore(func(store *etcdstore.Store) error { return list(ctx, m.Out, store, ".") })
 }
 
 // list prints all files below a name. What cannot be listed is a file.
-func (m *Machine) list(ctx context.Context, store *etcdstore.Store, name string) error {
+func list(ctx context.Context, to io.Writer, store *etcdstore.Store, name string) error {
 	below, err := store.List(ctx, name)
 	if errors.Is(err, pmxcfsio.ErrAbsent) {
-		_, err = fmt.Fprintln(m.Out, name)
+		_, err = fmt.Fprintln(to, name)
 	}
 	for _, inner := range below {
 		if err == nil {
-			err = m.list(ctx, store, path.Join(name, inner))
+			err = list(ctx, to, store, path.Join(name, inner))
 		}
 	}
 	return err
@@ -92,6 +92,10 @@ func (m *Machine) put(ctx context.Context, p cmdline.Params) error {
 	if check == nil {
 		return fmt.Errorf("'%s' cannot be put: only %s can", name, strings.Join(writableFiles(), ", "))
 	}
+	hasSettings := name != pmxcfsio.FenceFile // whose lines have no keys, and passwords
+	if p.Flag("merge") && !hasSettings {
+		return cmdline.Misuse("--merge does not go with " + name)
+	}
 	return m.withStore(func(store *etcdstore.Store) error {
 		data, err := io.ReadAll(io.LimitReader(m.In, pmxcfsio.MaxFileSize+1))
 		switch {
@@ -107,6 +111,60 @@ func (m *Machine) put(ctx context.Context, p cmdline.Params) error {
 			return fmt.Errorf("%w\nNothing was changed", err)
 		}
 		waiting := func(text string) { fmt.Fprintln(m.Err, text) }
-		return store.Domain(ctx, pmxcfsio.HADomain, waiting, func(ctx context.Context) error { return store.Write(ctx, name, data) })
+		return store.Domain(ctx, pmxcfsio.HADomain, waiting, func(ctx context.Context) error {
+			old, err := store.Read(ctx, name)
+			if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
+				return err
+			}
+			if p.Flag("merge") {
+				data = merge(old, data)
+			}
+			if err := store.Write(ctx, name, data); err != nil || !hasSettings {
+				return err
+			}
+			tellLosses(m.Err, name, old, data)
+			return nil
+		})
 	})
+}
+
+// keyOf returns the key of a line "key: value", or "".
+func keyOf(line string) string {
+	if key, _, found := strings.Cut(line, ":"); found && !strings.HasPrefix(strings.TrimSpace(key), "#") {
+		return strings.TrimSpace(key)
+	}
+	return ""
+}
+
+// settingsOf returns the lines of a file by their keys.
+func settingsOf(data []byte) map[string]string {
+	lines := map[string]string{}
+	for line := range strings.Lines(string(data)) {
+		if key := keyOf(line); key != "" {
+			lines[key] = strings.TrimSpace(line)
+		}
+	}
+	return lines
+}
+
+// merge returns the old lines whose keys are not among the new ones, and then those.
+func merge(old, data []byte) (merged []byte) {
+	given := settingsOf(data)
+	for line := range strings.Lines(string(old)) {
+		if line = strings.TrimSuffix(line, "\n") + "\n"; given[keyOf(line)] == "" && !bytes.Contains(append([]byte("\n"), data...), []byte("\n"+line)) {
+			merged = append(merged, line...)
+		}
+	}
+	return append(merged, data...)
+}
+
+func tellLosses(to io.Writer, name string, old, data []byte) {
+	before, now := settingsOf(old), settingsOf(data)
+	for _, key := range slices.Sorted(maps.Keys(before)) {
+		if now[key] == "" {
+			fmt.Fprintf(to, "%s: dropped '%s'. With --merge, put keeps other settings.\n", name, before[key])
+		} else if now[key] != before[key] {
+			fmt.Fprintf(to, "%s: replaced '%s'.\n", name, before[key])
+		}
+	}
 }

@@ -36,7 +36,7 @@ func (m *Machine) wanted(p cmdline.Params, door netip.AddrPort) (s *settings.Set
 			}
 		}
 	}
-	switch {
+	switch s.Witness = p.Flag("witness"); {
 	case s.Address.IsValid():
 	case door.IsValid():
 		s.Address, err = addressTowards(door)
@@ -81,7 +81,21 @@ func (m *Machine) init(ctx context.Context, p cmdline.Params) error {
 	case old != nil && !member.Founds(old):
 		return errOtherJoin
 	}
-	if err := m.found(ctx, s, cluster); err != nil {
+	return m.found(ctx, s, cluster, nil, nil)
+}
+
+// found makes a cluster with this machine as its first node. It begins with these files, and shows these wills.
+func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcdstore.Cluster, files map[string][]byte, wills []trust.Will) error {
+	err := m.startAlone(ctx, s, cluster.Name, wills)
+	if err == nil {
+		if err = m.furnish(ctx, s, files); err == nil {
+			err = m.enroll(ctx, s, &cluster, false)
+		}
+		if err != nil {
+			err = fmt.Errorf("%w\nSee 'journalctl -u pve-ha-member'", err)
+		}
+	}
+	if err != nil {
 		return errors.Join(err, m.forget(context.WithoutCancel(ctx), s))
 	}
 	if err := m.finish(ctx, s); err != nil {
@@ -91,9 +105,9 @@ func (m *Machine) init(ctx context.Context, p cmdline.Params) error {
 	return nil
 }
 
-// found starts the first member, and makes the cluster and its first node.
-func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcdstore.Cluster) error {
-	authority, err := trust.NewAuthority(cluster.Name)
+// startAlone starts the first member.
+func (m *Machine) startAlone(ctx context.Context, s *settings.Settings, cluster string, wills []trust.Will) error {
+	authority, err := trust.NewAuthority(cluster, wills...)
 	if err != nil {
 		return err
 	}
@@ -106,11 +120,19 @@ func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcds
 	if err := authority.Install(s); err != nil {
 		return err
 	}
-	if err := m.startMember(ctx, s, member.Alone(s)); err != nil {
+	return m.startMember(ctx, s, member.Alone(s))
+}
+
+func (m *Machine) furnish(ctx context.Context, s *settings.Settings, files map[string][]byte) error {
+	store, err := s.Open()
+	if err != nil {
 		return err
 	}
-	if err := m.enroll(ctx, s, &cluster, false); err != nil {
-		return fmt.Errorf("%w\nSee 'journalctl -u pve-ha-member'", err)
+	defer store.Close()
+	for name, data := range files {
+		if err := m.retry(ctx, func(ctx context.Context) error { return store.Furnish(ctx, name, data) }); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -161,7 +183,7 @@ func (m *Machine) enroll(ctx context.Context, s *settings.Settings, cluster *etc
 	defer store.Close()
 	return m.retry(ctx, func(ctx context.Context) (err error) {
 		defer func() { again = again || errors.Is(err, pmxcfsio.ErrTimeout) }()
-		members, err := store.Members(ctx)
+		members, _, err := store.Machines(ctx)
 		if err != nil {
 			return err
 		}
@@ -173,7 +195,9 @@ func (m *Machine) enroll(ctx context.Context, s *settings.Settings, cluster *etc
 				return final{fmt.Errorf("%w: use 'join', or another --prefix", err)}
 			}
 		}
-		if err == nil {
+		if err == nil && s.Witness {
+			err = store.EnrollWitness(ctx, s.Node, s.Address)
+		} else if err == nil {
 			err = store.Enroll(ctx, s.Node, s.Address)
 		}
 		switch {
@@ -190,10 +214,17 @@ func (m *Machine) enroll(ctx context.Context, s *settings.Settings, cluster *etc
 
 // finish starts the attendant, and the daemons once the node is online.
 func (m *Machine) finish(ctx context.Context, s *settings.Settings) error {
-	if err := m.Systemctl(ctx, "enable", nodeUnit, crmUnit, lrmUnit); err != nil {
+	enabled, started, role := []string{"enable", nodeUnit, crmUnit, lrmUnit}, []string{"start", watchdogUnit, crmUnit, lrmUnit}, "Node"
+	if s.Witness {
+		enabled, started, role = []string{"enable", nodeUnit}, []string{"start", nodeUnit}, "Witness"
+	}
+	if err := m.Systemctl(ctx, enabled...); err != nil {
 		return err
 	}
 	if err := settings.Remove(m.Place.Joining()); err != nil {
+		return err
+	}
+	if err := removeAll(string(m.Place.Rescued())); err != nil {
 		return err
 	}
 	store, err := s.Open()
@@ -204,18 +235,18 @@ func (m *Machine) finish(ctx context.Context, s *settings.Settings) error {
 	var members pmxcfsio.Members
 	if err = m.Systemctl(ctx, "start", nodeUnit); err == nil {
 		err = m.retry(ctx, func(ctx context.Context) (err error) {
-			if members, err = store.Members(ctx); err == nil && !members.Quorate() {
+			if members, _, err = store.Machines(ctx); err == nil && !members.Quorate() {
 				return errors.New("it is not online: see 'journalctl -u pve-ha-node'")
 			}
 			return err
 		})
 	}
-	if err = errors.Join(err, m.Systemctl(ctx, "start", watchdogUnit, crmUnit, lrmUnit)); err != nil {
+	if err = errors.Join(err, m.Systemctl(ctx, started...)); err != nil {
 		return fmt.Errorf("this node has joined, but does not work yet: %w", err)
 	}
-	fmt.Fprintf(m.Out, "Node '%s' at %s is in the cluster '%s'.\n", s.Node, s.Address, members.Cluster.Name)
+	fmt.Fprintf(m.Out, "%s '%s' at %s is in the cluster '%s'.\n", role, s.Node, s.Address, members.Cluster.Name)
 	if s.Embedded() && len(members.Nodes) == 2 {
-		fmt.Fprint(m.Out, "Two nodes have no quorum when one fails: join a third before you add services.\n")
+		fmt.Fprint(m.Out, "Two nodes have no quorum when one fails: join a third, or a witness.\n")
 	}
 	return nil
 }
@@ -227,6 +258,9 @@ func (m *Machine) token(ctx context.Context, _ cmdline.Params) error {
 	}
 	if !s.Embedded() {
 		return errors.New("an existing etcd needs no token: run 'join' with the options that 'init' had")
+	}
+	if s.Witness {
+		return errors.New("a witness does not have the key of the cluster: run this on a node")
 	}
 	roster, err := member.Ask(ctx, s, []string{s.ClientURL()})
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 )
 
 // A machine joins as a learner, which has no vote, and is promoted when it has the whole database. So a
-// join that breaks off costs no quorum. It keeps the key of the cluster, and can be repeated with its token.
+// join that breaks off costs no quorum. It keeps its certificate, and can be repeated with its token.
 
 func (m *Machine) join(ctx context.Context, p cmdline.Params) error {
 	if p.Has("token") == p.Has("endpoints") {
@@ -52,9 +52,10 @@ func (m *Machine) join(ctx context.Context, p cmdline.Params) error {
 		return err
 	}
 	authority, err := trust.LoadAuthority(m.Place)
-	known := err == nil && authority.Pin() == token.Pin
+	hasKey := err == nil
+	known := authority.Pin() == token.Pin && (hasKey || s.Witness && trust.Certified(s))
 	if old != nil {
-		if !known {
+		if !known || old.Witness != s.Witness {
 			return errOtherJoin
 		}
 		if voter, err := m.votes(ctx, old); err != nil {
@@ -70,17 +71,13 @@ func (m *Machine) join(ctx context.Context, p cmdline.Params) error {
 		return err
 	}
 	if !known {
-		welcome, err := token.Redeem(ctx, s.Node)
-		if err != nil {
+		if err := token.Join(ctx, s); err != nil {
 			return err
 		}
-		if err := s.Remember(welcome.Endpoints); err != nil {
+	} else if hasKey {
+		if err := authority.Install(s); err != nil {
 			return err
 		}
-		authority = welcome.Authority
-	}
-	if err := authority.Install(s); err != nil {
-		return err
 	}
 	if err := m.becomeVoter(ctx, s); err != nil {
 		return fmt.Errorf("%w\nThe same command can be run again", err)

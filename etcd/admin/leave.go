@@ -21,7 +21,7 @@ import (
 func (m *Machine) leave(ctx context.Context, p cmdline.Params) error {
 	s, err := m.Place.Load(m.Host)
 	other := p.Has("node") && p.Get("node") != m.Host
-	_, noKey := os.Stat(m.Place.CAKey())
+	_, noKey := os.Stat(m.Place.Key())
 	switch {
 	case !other && errors.Is(err, settings.ErrNotJoined) && noKey == nil: // a join has failed
 		return m.forget(ctx, settings.New(m.Place))
@@ -29,9 +29,13 @@ func (m *Machine) leave(ctx context.Context, p cmdline.Params) error {
 		return err
 	case !other && member.Founds(s):
 		return m.forget(ctx, s)
+	case !other && member.Replaced(s):
+		return m.leaveAlone(ctx, s)
 	}
 	roster, err := member.Ask(ctx, s, s.Endpoints())
-	if err != nil {
+	if !other && errors.Is(err, member.ErrLeft) {
+		return m.leaveAlone(ctx, s)
+	} else if err != nil {
 		return err
 	}
 	defer roster.Close()
@@ -47,7 +51,7 @@ func (m *Machine) leave(ctx context.Context, p cmdline.Params) error {
 }
 
 func (m *Machine) leaveSelf(ctx context.Context, s *settings.Settings, store *etcdstore.Store, roster *member.Roster) error {
-	members, err := store.Members(ctx)
+	members, _, err := store.Machines(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,37 +72,48 @@ func (m *Machine) leaveSelf(ctx context.Context, s *settings.Settings, store *et
 	// From here on a signal must not leave the node half stopped. The daemons need the quorum to close their
 	// watchdogs, so they stop first, one by one.
 	ctx = context.WithoutCancel(ctx)
-	for _, unit := range []string{lrmUnit, crmUnit, nodeUnit} {
-		if err == nil {
-			err = m.Systemctl(ctx, "stop", unit)
-		}
-	}
-	if err == nil && enrolled {
+	if err = m.stop(ctx, lrmUnit, crmUnit, nodeUnit); err == nil && enrolled {
 		err = store.Dismiss(ctx, s.Node)
 	}
 	if err != nil {
+		if s.Witness {
+			return errors.Join(err, m.Systemctl(ctx, "start", nodeUnit))
+		}
 		return errors.Join(err, m.Systemctl(ctx, "start", nodeUnit, crmUnit, lrmUnit))
 	}
 	if rest := slices.DeleteFunc(roster.Endpoints(), func(u string) bool { return u == s.ClientURL() }); own != nil && len(rest) > 0 {
-		if err := m.removeMember(ctx, s, rest, isOf(s)); err != nil {
+		if err := m.removeMember(ctx, s, rest, isOf(s)); err != nil && !errors.Is(err, member.ErrLeft) {
 			return fmt.Errorf("%w\nThe daemons are stopped, and the member still runs: run 'leave' again", err)
 		}
 	}
-	if err := m.Systemctl(ctx, "disable", "--now", lrmUnit, crmUnit, nodeUnit); err != nil {
-		return err
-	}
-	if m.Systemctl(ctx, "is-active", "--quiet", watchdogUnit) == nil {
-		err = m.Systemctl(ctx, "kill", watchdogUnit) // its unit refuses "stop"; without clients it ends in good order
-	}
-	if err := errors.Join(err, m.forget(ctx, s)); err != nil {
+	if err := m.erase(ctx, s); err != nil {
 		return err
 	}
 	fmt.Fprintf(m.Out, "Node '%s' has left the cluster '%s'.\n", s.Node, members.Cluster.Name)
 	return nil
 }
 
+// leaveAlone is for a machine that has proof that it is in no cluster any more.
+func (m *Machine) leaveAlone(ctx context.Context, s *settings.Settings) error {
+	if err := m.erase(context.WithoutCancel(ctx), s); err != nil {
+		return err
+	}
+	fmt.Fprintf(m.Out, "Node '%s' was in no cluster any more. Its keys and its database are erased.\n", s.Node)
+	return nil
+}
+
+func (m *Machine) erase(ctx context.Context, s *settings.Settings) (err error) {
+	if err := m.Systemctl(ctx, "disable", "--now", lrmUnit, crmUnit, nodeUnit); err != nil {
+		return err
+	}
+	if m.Systemctl(ctx, "is-active", "--quiet", watchdogUnit) == nil {
+		err = m.Systemctl(ctx, "kill", watchdogUnit) // its unit refuses "stop"; without clients it ends in good order
+	}
+	return errors.Join(err, m.forget(ctx, s), removeAll(string(m.Place.Rescued())))
+}
+
 func (m *Machine) removeDead(ctx context.Context, s *settings.Settings, store *etcdstore.Store, roster *member.Roster, node string) error {
-	members, err := store.Members(ctx)
+	members, _, err := store.Machines(ctx)
 	if err != nil {
 		return err
 	}
@@ -108,13 +123,20 @@ func (m *Machine) removeDead(ctx context.Context, s *settings.Settings, store *e
 	switch {
 	case !members.Quorate():
 		return errors.New("this node is not online, and cannot tell who is: use another")
-	case !enrolled && its == nil:
-		return fmt.Errorf("the cluster has no node '%s'", node)
 	case found.Online:
 		return fmt.Errorf("node '%s' is online: run 'pve-ha-etcd leave' there", node)
 	}
 	if err := errors.Join(checkIdle(ctx, store, node), checkQuorum(ctx, s, roster, its)); err != nil {
 		return err
+	}
+	invited := false
+	if s.Embedded() {
+		if invited, err = roster.Disinvite(ctx, node); err != nil {
+			return err
+		}
+	}
+	if !enrolled && !invited && its == nil {
+		return fmt.Errorf("the cluster has no node '%s'", node)
 	}
 	if enrolled {
 		if err := store.Dismiss(ctx, node); err != nil {
@@ -127,7 +149,7 @@ func (m *Machine) removeDead(ctx context.Context, s *settings.Settings, store *e
 			return fmt.Errorf("%w\nThe same command can be run again", err)
 		}
 	}
-	fmt.Fprintf(m.Out, "Node '%s' is removed. Its keys still open the cluster: erase its disk,\nor run 'pve-ha-etcd leave' there when it is back.\n", node)
+	fmt.Fprintf(m.Out, "Node '%s' is removed. Erase its disk, which has passwords and keys,\nor run 'pve-ha-etcd leave' there when it is back.\n", node)
 	return nil
 }
 
@@ -169,7 +191,9 @@ func checkQuorum(ctx context.Context, s *settings.Settings, roster *member.Roste
 func (m *Machine) removeMember(ctx context.Context, s *settings.Settings, through []string, is func(*etcdserverpb.Member) bool) error {
 	return m.retry(ctx, func(ctx context.Context) error {
 		roster, err := member.Ask(ctx, s, through)
-		if err != nil {
+		if errors.Is(err, member.ErrLeft) {
+			return final{err}
+		} else if err != nil {
 			return err
 		}
 		defer roster.Close()

@@ -1,4 +1,4 @@
-// Package admin has the commands of pve-ha-etcd: a machine founds, joins and leaves a cluster, and shows
+// Package admin has the commands of pve-ha-etcd: a machine founds, joins, leaves and repairs a cluster, and shows
 // and changes what ha-manager has no command for.
 package admin
 
@@ -71,7 +71,7 @@ func (m *Machine) retry(ctx context.Context, try func(ctx context.Context) error
 	}
 }
 
-// lock keeps a second init, join or leave from running on this machine.
+// lock keeps a second command from changing the membership of this machine.
 func (m *Machine) lock() (unlock func(), err error) {
 	if err := os.MkdirAll(m.Place.Data(), 0o700); err != nil {
 		return nil, err
@@ -83,9 +83,19 @@ func (m *Machine) lock() (unlock func(), err error) {
 	unlock = func() { _ = folder.Close() } // nothing was written
 	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		unlock()
-		return nil, fmt.Errorf("another init, join or leave runs on this machine: %w", err)
+		return nil, fmt.Errorf("another init, join, leave, restore or recover runs on this machine: %w", err)
 	}
 	return unlock, nil
+}
+
+// stop stops one unit after the other.
+func (m *Machine) stop(ctx context.Context, units ...string) error {
+	for _, unit := range units {
+		if err := m.Systemctl(ctx, "stop", unit); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // reset stops the member, and removes the settings and the database. The certificates stay.

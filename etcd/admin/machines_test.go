@@ -118,7 +118,7 @@ func (m *machine) run(input string, args ...string) (out string, code int) {
 	var text strings.Builder
 	p := m.Machine
 	p.In, p.Out, p.Err = strings.NewReader(input), &text, &text
-	if len(args) > 0 && (args[0] == "init" || args[0] == "join") {
+	if len(args) > 0 && (args[0] == "init" || args[0] == "join" || args[0] == "restore") {
 		args = slices.Concat(args[:1], m.ports, args[1:])
 	}
 	code = p.Run(m.t.Context(), args)

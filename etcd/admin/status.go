@@ -20,6 +20,9 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 	if err != nil {
 		return err
 	}
+	if why := member.Barred(s); why != "" {
+		fmt.Fprintf(m.Err, "The member on this machine does not run, as %s.\n", why)
+	}
 	roster, err := member.Ask(ctx, s, s.Endpoints())
 	if err != nil {
 		return err
@@ -30,7 +33,7 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 		return err
 	}
 	defer store.Close()
-	nodes, err := store.Members(ctx)
+	nodes, witnesses, err := store.Machines(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,6 +45,9 @@ func (m *Machine) status(ctx context.Context, _ cmdline.Params) error {
 			state = "unknown"
 		} else if nodes.Quorate() && nodes.Nodes[name].Online {
 			state = "online"
+		}
+		if witnesses[name] {
+			state += " (witness)"
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\n", name, nodes.Nodes[name].IP, state)
 	}

@@ -71,11 +71,19 @@ func (a *Attendant) Step(ctx context.Context) error {
 	first, err := a.beat(ctx)
 	switch {
 	case isFull(err):
-		a.keeper.makeRoom(ctx)
+		a.keeper.makeRoom(ctx, a.turn())
 	case err == nil && first:
 		a.keeper.compact(ctx)
 	}
 	return err
+}
+
+// turn returns how many online nodes come before this one, but at most two: the watchdogs are running.
+func (a *Attendant) turn() int {
+	a.s.mu.Lock()
+	defer a.s.mu.Unlock()
+	before, _ := slices.BinarySearch(slices.Sorted(maps.Keys(onlineNodes(a.s.replica.keys[onlineKey]))), a.s.cfg.Node)
+	return min(before, 2)
 }
 
 // beat also reports whether this node is the first of those that are online.
@@ -83,7 +91,7 @@ func (a *Attendant) beat(ctx context.Context) (first bool, err error) {
 	clock, local := a.s.cfg.Clock, a.s.cfg.Node
 	var before, online map[string]bool
 	err = a.s.transact(ctx, func(t *txn) error {
-		if !t.get(nodeKeys + local).exists() {
+		if !t.enrolled(local) {
 			return fail(pmxcfsio.ErrNoQuorum, "the cluster has no node '%s'", local)
 		}
 		now := clock.Boot()

@@ -44,12 +44,25 @@ func (s *Store) Found(ctx context.Context, c Cluster) error {
 // Enroll adds a node, which is offline until it attends. It is ErrExists if the name is taken: two machines
 // of one name would share their locks.
 func (s *Store) Enroll(ctx context.Context, node string, address netip.Addr) error {
+	return s.enroll(ctx, nodeKeys, node, address)
+}
+
+// EnrollWitness is [Store.Enroll] for a machine that only votes. No master of any release sees it as a node.
+func (s *Store) EnrollWitness(ctx context.Context, name string, address netip.Addr) error {
+	return s.enroll(ctx, witnessKeys, name, address)
+}
+
+func (t *txn) enrolled(name string) bool {
+	return t.get(nodeKeys+name).exists() || t.get(witnessKeys+name).exists()
+}
+
+func (s *Store) enroll(ctx context.Context, keys, node string, address netip.Addr) error {
 	if err := CheckName(node); err != nil {
 		return err
 	}
 	return s.transact(ctx, func(t *txn) error {
-		nodes, record := t.nodes(), nodeRecord{ID: 1, Address: address.String()}
-		switch taken := t.get(nodeKeys + node).exists(); {
+		nodes, record := t.records(keys), nodeRecord{ID: 1, Address: address.String()}
+		switch taken := t.enrolled(node); {
 		case !t.get(clusterKey).exists():
 			return fail(pmxcfsio.ErrAbsent, "etcd has no cluster under '%s'", t.prefix)
 		case taken && t.unsure && nodes[node].Address == record.Address:
@@ -61,17 +74,17 @@ func (s *Store) Enroll(ctx context.Context, node string, address netip.Addr) err
 			record.ID = max(record.ID, n.ID+1)
 		}
 		value, _ := json.Marshal(record) // a number and a string
-		t.put(nodeKeys+node, string(value))
+		t.put(keys+node, string(value))
 		t.putOnline(onlineNodes(t.get(onlineKey))) // counts as a change of the members
 		return nil
 	})
 }
 
-// Dismiss removes a node, which then has no quorum. Its files and locks stay. It is ErrExists while the
+// Dismiss removes a node or a witness, which then has no quorum. Its files and locks stay. It is ErrExists while the
 // node owns a service, and ErrAbsent if there is no such node.
 func (s *Store) Dismiss(ctx context.Context, node string) error {
 	return s.transact(ctx, func(t *txn) error {
-		if !t.get(nodeKeys+node).exists() && !t.unsure {
+		if !t.enrolled(node) && !t.unsure {
 			return fail(pmxcfsio.ErrAbsent, "the cluster has no node '%s'", node)
 		}
 		t.get(guestsKey)
@@ -83,7 +96,7 @@ func (s *Store) Dismiss(ctx context.Context, node string) error {
 		online := onlineNodes(t.get(onlineKey))
 		delete(online, node)
 		t.putOnline(online)
-		for _, keys := range []string{nodeKeys, beatKeys, publishedKeys, answerKeys} {
+		for _, keys := range []string{nodeKeys, witnessKeys, beatKeys, publishedKeys, answerKeys} {
 			t.remove(keys + node)
 		}
 		return nil

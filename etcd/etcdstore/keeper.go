@@ -3,7 +3,6 @@ package etcdstore
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,6 +21,8 @@ const (
 	// roomPause is the time between two tries to make room, and roomLimit that for a step of it.
 	roomPause = 3 * time.Second
 	roomLimit = 3 * time.Second
+	// roomTurn is how long a node waits for each that comes before it.
+	roomTurn = 2 * time.Second
 )
 
 // keeper keeps the database small.
@@ -62,12 +63,17 @@ func compactTo(ctx context.Context, client *clientv3.Client, revision int64, opt
 }
 
 // makeRoom drops all old revisions, shrinks the file of each member that answers, and clears the alarm.
-func (k *keeper) makeRoom(ctx context.Context) {
+// No lock can be taken in a full database. So each node waits for its turn, by which the first has mostly finished.
+func (k *keeper) makeRoom(ctx context.Context, turn int) {
 	clock := k.s.cfg.Clock
-	if k.full = clock.Boot(); k.full < k.nextRoom {
+	now := clock.Boot()
+	if now-k.full > roomPause+maxGap { // it is full anew
+		k.nextRoom = now + time.Duration(turn)*roomTurn
+	}
+	if k.full = now; now < k.nextRoom {
 		return
 	}
-	defer func() { k.nextRoom = clock.Boot() + roomPause }()
+	defer func() { k.full, k.nextRoom = clock.Boot(), clock.Boot()+roomPause }()
 	err := k.s.call(ctx, func(ctx context.Context, client *clientv3.Client) error {
 		last, err := client.Get(ctx, k.s.cfg.Prefix+headKey)
 		if err != nil {
@@ -86,20 +92,26 @@ func (k *keeper) makeRoom(ctx context.Context) {
 	k.logf(ha.LevelWarning, "the database of etcd was full: dropped its history and cleared the alarm")
 }
 
-// defragment ignores errors: a member that is still too large raises the alarm again.
+// defragment takes one member after the other, as each stands still meanwhile. It ignores errors: a member
+// that is still too large raises the alarm again.
 func (k *keeper) defragment(ctx context.Context) {
+	for _, endpoint := range k.s.cfg.Endpoints() {
+		if client, err := k.s.dial(endpoint); err == nil {
+			shrink(ctx, client, endpoint)
+			_ = client.Close()
+		}
+	}
+}
+
+// shrink waits only a moment for one that is dead.
+func shrink(ctx context.Context, client *clientv3.Client, endpoint string) {
 	ctx, cancel := context.WithTimeout(ctx, roomLimit)
 	defer cancel()
-	var members sync.WaitGroup
-	for _, endpoint := range k.s.cfg.Endpoints() {
-		members.Go(func() {
-			if client, err := k.s.dial(endpoint); err == nil {
-				_, _ = client.Defragment(ctx, endpoint)
-				_ = client.Close()
-			}
-		})
+	asking, stop := context.WithTimeout(ctx, roomLimit/3)
+	defer stop()
+	if _, err := client.Status(asking, endpoint); err == nil {
+		_, _ = client.Defragment(ctx, endpoint)
 	}
-	members.Wait()
 }
 
 // disarm clears the alarms about space, and leaves those about corruption.

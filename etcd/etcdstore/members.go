@@ -37,6 +37,19 @@ func (s *Store) Members(ctx context.Context) (members pmxcfsio.Members, err erro
 	return members, err
 }
 
+// Machines is [Store.Members] with the witnesses, and their names.
+func (s *Store) Machines(ctx context.Context) (all pmxcfsio.Members, witnesses map[string]bool, err error) {
+	err = s.read(ctx, func(r *replica, current bool) error {
+		all, witnesses = r.members(s.cfg.Node, current), map[string]bool{}
+		for name, w := range r.records(witnessKeys) {
+			online := name == s.cfg.Node || all.Quorate() && isOnline(r.keys[onlineKey], name)
+			all.Nodes[name], witnesses[name] = pmxcfsio.Member{IP: w.Address, Online: online}, true
+		}
+		return nil
+	})
+	return all, witnesses, err
+}
+
 func (r *replica) members(local string, current bool) pmxcfsio.Members {
 	list := r.keys[onlineKey]
 	online := onlineNodes(list)
@@ -83,6 +96,8 @@ totem {
 store {
   agreed: 1
   outside: %d
+  witnesses: %d
+  witnesses_online: %d
 }
 nodelist {
 %s}
@@ -98,7 +113,13 @@ func (r *replica) describe() []byte {
 	if cluster.Outside {
 		outside = 1
 	}
-	return fmt.Appendf(nil, description, cluster.Name, outside, list.String())
+	witnesses, online := r.records(witnessKeys), 0
+	for name := range witnesses {
+		if isOnline(r.keys[onlineKey], name) {
+			online++
+		}
+	}
+	return fmt.Appendf(nil, description, cluster.Name, outside, len(witnesses), online, list.String())
 }
 
 func (r *replica) cluster() (c Cluster) {
@@ -112,9 +133,11 @@ type nodeRecord struct {
 	Address string `json:"address"`
 }
 
-func (r *replica) nodes() map[string]nodeRecord {
+func (r *replica) nodes() map[string]nodeRecord { return r.records(nodeKeys) }
+
+func (r *replica) records(keys string) map[string]nodeRecord {
 	nodes := map[string]nodeRecord{}
-	for name, e := range r.below(nodeKeys) {
+	for name, e := range r.below(keys) {
 		var n nodeRecord
 		_ = json.Unmarshal(e.value, &n) // the key makes it a node, and the rest is for people
 		nodes[name] = n

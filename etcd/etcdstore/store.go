@@ -32,6 +32,7 @@ const (
 	questionKey = "question" // see [Store.Ask]
 
 	nodeKeys      = "node/"      // by node: its ID and address, as JSON
+	witnessKeys   = "witness/"   // the same for a machine that only votes. It beats, and is no node to the daemons
 	beatKeys      = "beat/"      // by node: empty, and put every second
 	publishedKeys = "published/" // by node: its figures, as JSON
 	answerKeys    = "answer/"    // by node: its answer to the question

@@ -5,9 +5,9 @@ package manager
 import (
 	"context"
 	"os"
-	"strings"
 
 	"pveha/etcd/etcdstore"
+	"pveha/etcd/records"
 	"pveha/etcd/settings"
 	"pveha/hactl"
 	"pveha/hactl/console"
@@ -21,25 +21,12 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-// advice replaces what hactl advises on Proxmox VE.
-var advice = strings.NewReplacer(
-	"-u pve-cluster", "-u pve-ha-member -u pve-ha-node",
-	"pvecm status", "pve-ha-etcd status",
-	"add a node or a QDevice", "add a node",
-	"three nodes, or two and a QDevice", "three nodes",
-	"A QDevice decides such a tie", "Add a node, or remove one",
-	"upgrade pve-ha-go", "upgrade pve-ha-go-etcd",
-	"Run 'pve-ha-switch go', which restarts it", "Restart it with systemctl",
-	"'pve-ha-switch go' switches a node", "Upgrade pve-ha-go-etcd there",
-)
-
 // Main runs the command and ends the process.
 func Main() {
 	if version.Answer("ha-manager", os.Args[1:], os.Stdout) {
 		os.Exit(0)
 	}
-	hactl.AllowUnits()
-	doctor.Here = doctor.Platform{Advice: advice}
+	hactl.UseEtcd()
 	os.Exit(console.Run(environment))
 }
 
@@ -53,7 +40,7 @@ func environment() (subcmd.Env, func(), error) {
 	if err != nil {
 		files = etcdstore.Unusable(err)
 	}
-	env := live.New(live.Config{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File})
+	env := live.New(live.Config{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File, Fetch: records.Fetcher(files)})
 	env.Units = Owners{files}
 	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return console.Snapshot(ctx, node, files) }
 	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: tally.DefaultDir}

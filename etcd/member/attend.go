@@ -10,6 +10,7 @@ import (
 
 	"pveha/etcd/etcdstore"
 	"pveha/etcd/manager"
+	"pveha/etcd/records"
 	"pveha/etcd/settings"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -35,14 +36,17 @@ func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error
 	if s.Embedded() {
 		beside.Go(func() { followRoster(ctx, s, store, log) })
 	}
-	store.Attendant(published(), log).Run(ctx)
+	store.Attendant(published(s), log).Run(ctx)
 	return nil
 }
 
 // published has what a node of Proxmox VE tells about itself. The release is the one that has all features
 // of these daemons.
-func published() map[string]string {
+func published(s *settings.Settings) map[string]string {
 	values := map[string]string{"version-info": fmt.Sprintf(`{"version":%q}`, release.EqualManager)}
+	if s.Embedded() {
+		values[records.URLKey] = s.PeerURL()
+	}
 	var machine syscall.Sysinfo_t
 	if syscall.Sysinfo(&machine) == nil {
 		values["static-info"] = fmt.Sprintf(`{"cpus":%d,"memory":%d}`, runtime.NumCPU(), machine.Totalram*uint64(machine.Unit))

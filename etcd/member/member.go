@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
+	"go.etcd.io/etcd/pkg/v3/featuregate"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/features"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"google.golang.org/grpc"
@@ -29,6 +31,20 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	if err != nil {
 		return err
 	}
+	if err := barIfReplaced(ctx, s); err != nil {
+		return err
+	}
+	if why := Barred(s); why != "" { // it stays, or systemd would start it twice a second
+		log(ha.Entry{Level: ha.LevelErr, Text: why})
+		<-ctx.Done()
+		return nil
+	}
+	return serve(ctx, s, cfg, log)
+}
+
+func serve(ctx context.Context, s *settings.Settings, cfg *embed.Config, log func(ha.Entry)) error {
+	gate := newGate(s)
+	cfg.GRPCAdditionalServerOptions = gate.interceptors()
 	// Close would wait seven seconds for the watches of the clients, which never end.
 	closing, disconnect := context.WithCancel(context.Background())
 	defer disconnect()
@@ -42,23 +58,30 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	if err != nil {
 		return fmt.Errorf("cannot start the member of etcd: %w", err)
 	}
+	gate.open(etcd.Server)
 	ctx, stop := context.WithCancel(ctx)
-	var door sync.WaitGroup
+	var beside sync.WaitGroup
+	failed, peers := make(chan error, 2), gate.peerServer(etcd)
 	defer func() {
 		stop()
 		disconnect()       // first, or the clients would wait for a member that no longer answers
 		etcd.Server.Stop() // a leader hands over
+		_ = peers.Close()  // nothing is left to say
 		etcd.Close()
-		door.Wait()
+		beside.Wait()
 	}()
+	beside.Go(func() { failed <- servePeers(s, peers) })
+	beside.Go(func() { failed <- (&caretaker{s: s, server: etcd.Server, log: log}).run(ctx) })
 	for ready := etcd.Server.ReadyNotify(); ; ready = nil {
 		select {
 		case <-ready:
 			log(ha.Entry{Level: ha.LevelInfo, Text: "the member of etcd serves at " + s.ClientURL()})
-			admit := func(node string) ([]string, error) { return admit(etcd, node) }
-			door.Go(func() { (&trust.Door{Settings: s, Admit: admit, Now: time.Now, Log: log}).Run(ctx) })
+			admit := func(node string) ([]string, error) { return admit(ctx, etcd, node) }
+			beside.Go(func() { (&trust.Door{Settings: s, Admit: admit, Now: time.Now, Log: log}).Run(ctx) })
 		case <-ctx.Done():
 			return nil
+		case err := <-failed:
+			return err
 		case err := <-etcd.Err():
 			return fmt.Errorf("the member of etcd has failed: %w", err)
 		case <-etcd.Server.StopNotify():
@@ -67,7 +90,7 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	}
 }
 
-func admit(etcd *embed.Etcd, node string) (endpoints []string, err error) {
+func admit(ctx context.Context, etcd *embed.Etcd, node string) (endpoints []string, err error) {
 	for _, m := range etcd.Server.Cluster().Members() {
 		if m.IsLearner {
 			continue
@@ -77,7 +100,7 @@ func admit(etcd *embed.Etcd, node string) (endpoints []string, err error) {
 		}
 		endpoints = append(endpoints, m.ClientURLs...)
 	}
-	return endpoints, nil
+	return endpoints, invite(ctx, etcd.Server, node)
 }
 
 // Taken is the error about a name that another node has.
@@ -110,7 +133,8 @@ func config(s *settings.Settings) (*embed.Config, error) {
 		return []url.URL{{Scheme: "https", Host: strings.TrimPrefix(text, "https://")}}
 	}
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = at(s.ClientURL()), at(s.ClientURL())
-	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = at(s.PeerURL()), at(s.PeerURL())
+	// The port for other members is served by the gate.
+	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = nil, at(s.PeerURL())
 	// With a socket for HTTP, which cannot be turned off, the client port has only gRPC.
 	cfg.ListenClientHttpUrls = []url.URL{{Scheme: "unixs", Path: filepath.Join(p.Data(), "http")}}
 	cfg.EnableGRPCGateway, cfg.TlsMinVersion = false, "TLS1.3"
@@ -119,13 +143,22 @@ func config(s *settings.Settings) (*embed.Config, error) {
 	cfg.ClientTLSInfo = cfg.PeerTLSInfo
 
 	// An election begins one to two seconds after the last heartbeat. A member that comes back starts none.
-	cfg.TickMs, cfg.ElectionMs, cfg.PreVote = 100, 1000, true
+	cfg.TickMs, cfg.ElectionMs, cfg.PreVote = 200, 1000, true
+	// The log has each write before it is answered. The database follows it, so it need not be synced ten times a second.
+	cfg.BackendBatchInterval = 5 * time.Second
 	// The attendants compact sooner.
 	cfg.QuotaBackendBytes, cfg.AutoCompactionMode, cfg.AutoCompactionRetention = s.Quota, embed.CompactorModePeriodic, "10m"
 	// The entries for a slow member are in memory, and the whole database is hardly larger.
 	cfg.SnapshotCount, cfg.SnapshotCatchUpEntries, cfg.MaxSnapFiles, cfg.MaxWalFiles = 2000, 500, 2, 2
 	cfg.WarningApplyDuration, cfg.WarningUnaryRequestDuration = time.Second, time.Second
-	return cfg, nil
+	// A member compares its database with the others when it starts, and the leader compares all after each compaction.
+	switches, mutable := cfg.ServerFeatureGate.(featuregate.MutableFeatureGate)
+	if !mutable {
+		return nil, errors.New("cannot turn the checks of etcd on")
+	}
+	return cfg, switches.SetFromMap(map[string]bool{
+		string(features.InitialCorruptCheck): true, string(features.CompactHashCheck): true,
+	})
 }
 
 // Founds reports whether the node is the first of its cluster, and init has not finished.

@@ -53,10 +53,13 @@ func Ask(ctx context.Context, s *settings.Settings, endpoints []string) (*Roster
 			_ = r.roster.Close() // it has only read
 		}
 	}
-	if first == nil {
-		return nil, errors.Join(failures...)
+	if first != nil {
+		return first, nil
 	}
-	return first, nil
+	if err := errors.Join(failures...); !errors.Is(err, ErrLeft) {
+		return nil, err
+	}
+	return nil, ErrLeft
 }
 
 func askOne(ctx context.Context, s *settings.Settings, endpoint string) (*Roster, error) {
@@ -68,7 +71,9 @@ func askOne(ctx context.Context, s *settings.Settings, endpoint string) (*Roster
 	list, err := client.MemberList(ctx)
 	if err != nil {
 		_ = client.Close() // it has only read
-		if cause != nil {
+		if status.Convert(err).Message() == ErrLeft.Error() {
+			err = ErrLeft
+		} else if cause != nil {
 			err = cause
 		}
 		return nil, fmt.Errorf("%s: %w", endpoint, err)

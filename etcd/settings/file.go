@@ -23,6 +23,7 @@ type Settings struct {
 	Place   Place
 	Node    string
 	Address netip.Addr
+	Witness bool // it votes, and runs no daemon of the HA stack
 
 	// Of the embedded member.
 	ClientPort, PeerPort, JoinPort uint16
@@ -89,6 +90,10 @@ func (s *Settings) Set(key, value string) (err error) {
 		s.Node, err = value, etcdstore.CheckName(value)
 	case "address":
 		s.Address, err = parseAddress(value)
+	case "witness":
+		if s.Witness = value == "1"; value != "0" && value != "1" {
+			err = fmt.Errorf("%q is neither 0 nor 1", value)
+		}
 	case "client-port":
 		s.ClientPort, err = parsePort(value)
 	case "peer-port":
@@ -129,6 +134,8 @@ func (s *Settings) Check() error {
 		return errors.New("'client-port', 'peer-port' and 'join-port' have to differ")
 	case s.Embedded() && cmp.Or(s.CACert, s.Cert, s.Key, s.Prefix) != "":
 		return errors.New("'cacert', 'cert', 'key' and 'prefix' are for an existing etcd, and need 'endpoints'")
+	case !s.Embedded() && s.Witness:
+		return errors.New("an existing etcd has its own votes, and needs no witness")
 	case !s.Embedded() && s.encrypted() && (s.CACert == "" || s.Cert == "" || s.Key == ""):
 		return errors.New("endpoints with https need 'cacert', 'cert' and 'key'")
 	}
@@ -140,6 +147,9 @@ func (s *Settings) Save() error {
 	text := fmt.Sprintf("# This node of the HA cluster: see pve-ha-etcd(8).\nnode: %s\naddress: %s\n", s.Node, s.Address)
 	if s.Embedded() {
 		text += fmt.Sprintf("client-port: %d\npeer-port: %d\njoin-port: %d\n", s.ClientPort, s.PeerPort, s.JoinPort)
+	}
+	if s.Witness {
+		text += "witness: 1\n"
 	}
 	if s.Quota != New(s.Place).Quota {
 		text += fmt.Sprintf("quota: %d\n", s.Quota)

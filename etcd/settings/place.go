@@ -57,7 +57,13 @@ func (p Place) Unfinished() bool {
 	return err == nil
 }
 
-// Open opens the store of this machine.
+// Barred exists if the member must never run again with its database. It has the reason.
+func (p Place) Barred() string { return filepath.Join(p.Database(), "barred") }
+
+// Rescued has the settings and a backup of the old cluster until recover has finished.
+func (p Place) Rescued() Place { return Place(filepath.Join(p.Data(), "rescued")) }
+
+// Open opens the store of this machine for the daemons and ha-manager.
 func Open() (*etcdstore.Store, error) {
 	host, err := daemon.NodeName()
 	if err != nil {
@@ -66,6 +72,9 @@ func Open() (*etcdstore.Store, error) {
 	s, err := Local.Joined(host)
 	if err != nil {
 		return nil, err
+	}
+	if s.Witness {
+		return nil, errors.New("this machine is a witness, which only votes: use another node")
 	}
 	return s.Open()
 }

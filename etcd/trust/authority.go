@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"time"
 
@@ -28,7 +29,7 @@ var (
 )
 
 // Authority is the certificate of a cluster and its key, in PEM format. Every node has both, so none is
-// needed more than another.
+// needed more than another. A witness has no key.
 type Authority struct {
 	Cert []byte `json:"cert"`
 	Key  []byte `json:"key"`
@@ -37,16 +38,21 @@ type Authority struct {
 // Pin identifies an authority.
 type Pin [sha256.Size]byte
 
-// NewAuthority makes that of a new cluster.
-func NewAuthority(cluster string) (a Authority, err error) {
-	a.Cert, a.Key, err = create(&x509.Certificate{
+// NewAuthority makes that of a new cluster, which replaces those of the wills.
+func NewAuthority(cluster string, wills ...Will) (a Authority, err error) {
+	private, key, err := newKey()
+	if err != nil {
+		return a, err
+	}
+	template := &x509.Certificate{
 		Subject: pkix.Name{Organization: []string{"pve-ha-etcd"}, CommonName: cluster},
-		IsCA:    true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
-	}, nil)
-	return a, err
+		IsCA:    true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign, URIs: asURIs(wills),
+	}
+	cert, err := sign(template, template, private.Public(), private)
+	return Authority{cert, key}, err
 }
 
-// LoadAuthority reads that of a node.
+// LoadAuthority reads that of a node. If only the key is missing, it has the certificate besides the error.
 func LoadAuthority(p settings.Place) (a Authority, err error) {
 	if a.Cert, err = os.ReadFile(p.CACert()); err != nil {
 		return a, err
@@ -72,37 +78,56 @@ func (a Authority) der() []byte {
 
 // Install writes the authority, and a new certificate with which the node is a server and a client.
 func (a Authority) Install(s *settings.Settings) error {
-	signer, err := tls.X509KeyPair(a.Cert, a.Key)
-	if err != nil {
-		return fmt.Errorf("cannot use the key of the cluster: %w", err)
-	}
-	cert, key, err := create(&x509.Certificate{
-		Subject: pkix.Name{CommonName: s.Node}, IPAddresses: []net.IP{s.Address.AsSlice()},
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}, &signer)
+	private, key, err := newKey()
 	if err != nil {
 		return err
 	}
-	return errors.Join(settings.Write(s.Place.CAKey(), a.Key), settings.Write(s.Place.CACert(), a.Cert),
-		settings.Write(s.Place.Key(), key), settings.Write(s.Place.Cert(), cert))
+	cert, err := a.certify(s.Node, s.Address, private.Public())
+	if err != nil {
+		return err
+	}
+	return a.store(s, cert, key)
 }
 
-// create makes a key and its certificate. Without a signer that signs itself.
-func create(template *x509.Certificate, signer *tls.Certificate) (cert, key []byte, err error) {
+// store writes the files. The key of the authority never reaches the disk of a witness.
+func (a Authority) store(s *settings.Settings, cert, key []byte) error {
+	err := os.RemoveAll(s.Place.CAKey())
+	if !s.Witness {
+		err = settings.Write(s.Place.CAKey(), a.Key)
+	}
+	return errors.Join(err, settings.Write(s.Place.CACert(), a.Cert), settings.Write(s.Place.Key(), key), settings.Write(s.Place.Cert(), cert))
+}
+
+// Certified reports whether a machine has a certificate for its name and address.
+func Certified(s *settings.Settings) bool {
+	own, err := tls.LoadX509KeyPair(s.Place.Cert(), s.Place.Key())
+	return err == nil && own.Leaf.Subject.CommonName == s.Node && own.Leaf.VerifyHostname(s.Address.String()) == nil
+}
+
+// certify returns the certificate of a node. It passes the wills of the authority on.
+func (a Authority) certify(node string, address netip.Addr, public crypto.PublicKey) ([]byte, error) {
+	signer, err := tls.X509KeyPair(a.Cert, a.Key)
+	if err != nil {
+		return nil, fmt.Errorf("cannot use the key of the cluster: %w", err)
+	}
+	return sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: node}, IPAddresses: []net.IP{address.AsSlice()}, URIs: signer.Leaf.URIs,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}, signer.Leaf, public, signer.PrivateKey)
+}
+
+// newKey also returns the key in PEM format.
+func newKey() (*ecdsa.PrivateKey, []byte, error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, err
 	}
+	der, err := x509.MarshalPKCS8PrivateKey(private)
+	return private, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
+}
+
+func sign(template, parent *x509.Certificate, public crypto.PublicKey, parentKey crypto.PrivateKey) ([]byte, error) {
 	template.NotBefore, template.NotAfter, template.BasicConstraintsValid = notBefore, notAfter, true
-	parent, parentKey := template, crypto.PrivateKey(private)
-	if signer != nil {
-		parent, parentKey = signer.Leaf, signer.PrivateKey
-	}
-	if cert, err = x509.CreateCertificate(rand.Reader, template, parent, private.Public(), parentKey); err != nil {
-		return nil, nil, err
-	}
-	if key, err = x509.MarshalPKCS8PrivateKey(private); err != nil {
-		return nil, nil, err
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), nil
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, parentKey)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -32,12 +33,20 @@ const (
 type request struct {
 	Secret Secret `json:"secret"`
 	Node   string `json:"node"`
+	// A witness asks for a certificate in place of the key. An older release knows none, and sends the key.
+	Witness *application `json:"witness,omitempty"`
+}
+
+type application struct {
+	Address string `json:"address"`
+	Public  []byte `json:"public"` // its key, as in PKIX
 }
 
 // Welcome is what a machine gets for its token.
 type Welcome struct {
 	Authority Authority `json:"authority"`
 	Endpoints []string  `json:"endpoints"`
+	Cert      []byte    `json:"certificate,omitempty"` // of a witness
 }
 
 type answer struct {
@@ -139,18 +148,63 @@ func (d *Door) answer(r request, from net.Addr) answer {
 		return answer{Refusal: err.Error()}
 	}
 	authority, err := LoadAuthority(d.Settings.Place)
+	welcome, given := Welcome{Authority: authority, Endpoints: endpoints}, "the key of the cluster"
+	if err == nil && r.Witness != nil {
+		welcome.Authority.Key, given = nil, "a certificate"
+		welcome.Cert, err = r.Witness.grant(authority, r.Node)
+	}
 	if err != nil {
 		return answer{Refusal: err.Error()}
 	}
 	if settings.Remove(file) != nil { // of two machines with one token, one succeeds
 		return refused
 	}
-	d.Log(ha.Entry{Level: ha.LevelNotice, Text: fmt.Sprintf("gave the key of the cluster to %q at %s, for a token", r.Node, from)})
-	return answer{Welcome: Welcome{authority, endpoints}}
+	d.Log(ha.Entry{Level: ha.LevelNotice, Text: fmt.Sprintf("gave %s to %q at %s, for a token", given, r.Node, from)})
+	return answer{Welcome: welcome}
 }
 
-// Redeem uses the token up for a node.
+func (a *application) grant(authority Authority, node string) ([]byte, error) {
+	address, err := netip.ParseAddr(a.Address)
+	if err != nil {
+		return nil, err
+	}
+	public, err := x509.ParsePKIXPublicKey(a.Public)
+	if err != nil {
+		return nil, err
+	}
+	return authority.certify(node, address, public)
+}
+
+// Join uses the token up, and stores the certificates and the list of members.
+func (t Token) Join(ctx context.Context, s *settings.Settings) error {
+	private, key, err := newKey()
+	if err != nil {
+		return err
+	}
+	r := request{Secret: t.Secret, Node: s.Node}
+	if s.Witness {
+		r.Witness = &application{Address: s.Address.String()}
+		r.Witness.Public, _ = x509.MarshalPKIXPublicKey(private.Public()) // it knows this kind of key
+	}
+	welcome, err := t.exchange(ctx, r)
+	if err == nil {
+		err = s.Remember(welcome.Endpoints)
+	}
+	switch {
+	case err != nil:
+		return err
+	case welcome.Cert == nil:
+		return welcome.Authority.Install(s)
+	}
+	return welcome.Authority.store(s, welcome.Cert, key)
+}
+
+// Redeem uses the token up for a node, and stores nothing.
 func (t Token) Redeem(ctx context.Context, node string) (Welcome, error) {
+	return t.exchange(ctx, request{Secret: t.Secret, Node: node})
+}
+
+func (t Token) exchange(ctx context.Context, r request) (Welcome, error) {
 	plain, err := t.knock(ctx)
 	if err != nil {
 		return Welcome{}, fmt.Errorf("%w\nThat port is open only while a token can be used: get a new one with\n'pve-ha-etcd token', and let the port through the firewall", err)
@@ -159,7 +213,7 @@ func (t Token) Redeem(ctx context.Context, node string) (Welcome, error) {
 	defer conn.Close()
 	var a answer
 	if err = conn.SetDeadline(time.Now().Add(2 * exchangeLimit)); err == nil {
-		err = json.NewEncoder(conn).Encode(request{t.Secret, node})
+		err = json.NewEncoder(conn).Encode(r)
 	}
 	if err == nil {
 		err = json.NewDecoder(io.LimitReader(conn, maxAnswer)).Decode(&a)

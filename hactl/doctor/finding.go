@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/wording"
 	"pveha/pmxcfsio"
 )
 
@@ -109,7 +110,8 @@ func (f *Facts) Run(command Command) []Finding {
 		x := &exam{Facts: f, check: c.Name}
 		c.run(x)
 		for _, found := range x.found {
-			found.Check, found.Severity, found.Advice = c.Name, c.Severity, Here.Advice.Replace(cmp.Or(found.Advice, c.Advice))
+			found.Check, found.Severity, found.Advice = c.Name, c.Severity, wording.Text(cmp.Or(found.Advice, c.Advice))
+			found.Text = wording.Text(found.Text)
 			f.accept(found)
 			if _, ok := order[found.File]; !ok {
 				order[found.File] = len(order)

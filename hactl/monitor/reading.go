@@ -9,6 +9,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/wording"
 	"pveha/node/tally"
 )
 
@@ -118,7 +119,7 @@ type metric struct {
 const prefix = "pveha_"
 
 func (m metric) family() Family {
-	return Family{Name: prefix + m.name, Type: m.typ, Help: m.help, Labels: strings.Fields("cluster " + m.labels)}
+	return Family{Name: prefix + m.name, Type: m.typ, Help: wording.Text(m.help), Labels: strings.Fields("cluster " + m.labels)}
 }
 
 // samples collects those of one family.

@@ -13,6 +13,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
 	"pveha/internal/inert"
+	"pveha/internal/wording"
 )
 
 // Keys that end a watch.
@@ -42,7 +43,7 @@ func watchStatus(ctx context.Context, q *subcmd.Query, asJSON bool) error {
 		fmt.Fprint(q.Stdio.Raw(), screenEnter)
 		defer fmt.Fprint(q.Stdio.Raw(), screenLeave)
 		show = func() error {
-			fmt.Fprint(q.Stdio.Raw(), screen(ctx, q))
+			fmt.Fprint(q.Stdio.Raw(), wording.Text(screen(ctx, q)))
 			return nil
 		}
 	}

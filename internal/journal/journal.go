@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/inert"
+	"pveha/internal/wording"
 )
 
 const (
@@ -91,7 +92,10 @@ func Open(config Config) *Journal {
 func (j *Journal) Log(text string) { j.Write(Entry{Priority: Info, Text: text}) }
 
 // Write queues an entry. After Close it does nothing.
-func (j *Journal) Write(e Entry) { j.put(queued{Entry: e}) }
+func (j *Journal) Write(e Entry) {
+	e.Text = wording.Text(e.Text)
+	j.put(queued{Entry: e})
+}
 
 // Sync makes the journal write all entries so far to disk, in the background.
 func (j *Journal) Sync() { j.put(queued{sync: true}) }

@@ -2,6 +2,7 @@ package pve
 
 import (
 	"pveha/internal/ha"
+	"pveha/internal/wording"
 	"pveha/lrm/health"
 	"pveha/node/notify"
 )
@@ -62,7 +63,7 @@ func (l *LRM) CallForHelp(subject, text string) { l.alert("fencing", subject, te
 func (l *LRM) alert(kind, subject, text string) {
 	node := l.NodeName()
 	l.notifications.Send(notify.Message{
-		Template: alertTemplate, Severity: "error", Data: alert{subject, text, node},
+		Template: alertTemplate, Severity: "error", Data: alert{wording.Text(subject), wording.Text(text), node},
 		Fields: map[string]string{"type": kind, "hostname": node}, Node: node, Summary: subject,
 	})
 	l.logging.Go(func() {

@@ -17,10 +17,15 @@ import (
 	"pveha/etcd/manager"
 	"pveha/etcd/settings"
 	"pveha/internal/daemon"
+	"pveha/internal/ha"
+	"pveha/internal/process"
+	"pveha/internal/wording"
 )
 
 func main() {
 	hacfg.AllowUnits()
+	hacfg.DefaultShutdownPolicy = ha.PolicyMigrate // no unit has memory that is worth the wait for its node
+	wording.UseEtcd()
 	switch filepath.Base(os.Args[0]) {
 	case "pve-ha-crm":
 		daemons.CRM()
@@ -45,9 +50,8 @@ func administer(args []string) int {
 	context.AfterFunc(ctx, stop) // a second signal ends it at once
 	if len(args) > 0 && (args[0] == "attend" || args[0] == "member") {
 		signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP) // the log may go away
-		if args[0] == "attend" {
-			runtime.GOMAXPROCS(1) // more threads only wake each other
-		}
+		runtime.GOMAXPROCS(1)                          // more threads only wake each other
+		_ = process.RelaxTimers()                      // or else it needs more CPU time
 	}
 	out, err := os.Stdout.Stat()
 	return admin.Machine{

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -32,4 +33,22 @@ func TestItTellsItsVersionUnderEachName(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 		assert.Equal(t, name+" (pve-ha-go) "+version.Number+"\n", string(out))
 	}
+}
+
+func TestNoHelpSpeaksOfProxmox(t *testing.T) {
+	self, err := os.Executable()
+	require.NoError(t, err)
+	help := func(name string, args ...string) string {
+		cmd := exec.CommandContext(t.Context(), self, args...)
+		cmd.Args[0], cmd.Env = name, append(os.Environ(), asProgram+"=1")
+		out, _ := cmd.CombinedOutput()
+		return string(out)
+	}
+	if os.Geteuid() != 0 {
+		t.Skip("ha-manager has no help for other users")
+	}
+	assert.Contains(t, help("ha-manager", "help", "add"), "unit:web.service")
+	all := help("ha-manager", "help") + help("ha-manager", "help", "new") + help("ha-manager", "add") + help("pve-ha-lrm", "help") + help("pve-ha-etcd", "help")
+	assert.Contains(t, all, "cluster shutdown")
+	assert.Empty(t, regexp.MustCompile(`(?i).*(guest|corosync|pmxcfs|proxmox|perl|ssh|/etc/pve/|\bvms?[ :]\w).*`).FindAllString(all, -1))
 }

@@ -15,8 +15,10 @@ func main() {
 	if version.Answer("ha-manager-docs", os.Args[1:], os.Stdout) {
 		return
 	}
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: ha-manager-docs FOLDER")
+	if len(os.Args) == 3 && os.Args[2] == "etcd" {
+		hactl.UseEtcd()
+	} else if len(os.Args) != 2 {
+		fmt.Fprintln(os.Stderr, "usage: ha-manager-docs FOLDER [etcd]")
 		os.Exit(2)
 	}
 	if err := write(os.Args[1]); err != nil {
