@@ -71,10 +71,10 @@ func (p pidFile) tryLock() (*os.File, error) {
 		}
 		mine, err := file.Stat()
 		if there, errThere := os.Stat(p.lockName()); err == nil && errThere == nil && os.SameFile(mine, there) {
-			if !p.exposed() || replaced || os.Remove(p.lockName()) != nil {
+			if replaced || !p.exposed() {
 				return file, nil
 			}
-			replaced = true
+			replaced, _ = true, os.Remove(p.lockName()) // or else the next try takes the old one
 		}
 		if err := file.Close(); err != nil {
 			return nil, err
