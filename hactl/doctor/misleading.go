@@ -18,8 +18,15 @@ import (
 var defaults = map[string]string{
 	"state": "started", "failback": "1", "auto-rebalance": "1", "max_restart": "1", "max_relocate": "1",
 	"restricted": "0", "nofailback": "0",
-	"fencing": "watchdog", "ha": "shutdown_policy=conditional", "crs": "ha=basic", "max_workers": "4",
+	"fencing": "watchdog", "crs": "ha=basic", "max_workers": "4",
 	"promises": "1", "power-on": "1", "start-alone": "0",
+}
+
+func defaultOf(key string) string {
+	if key == "ha" {
+		return "shutdown_policy=" + string(hacfg.DefaultShutdownPolicy)
+	}
+	return defaults[key]
 }
 
 // looseLine matches "KEY VALUE" as people write it: with ':' or '=', in quotes, with a comment.
@@ -30,7 +37,7 @@ var booleans = map[string]string{"yes": "1", "on": "1", "true": "1", "no": "0", 
 // meaning returns what a person would read in a line, if that is a valid setting with a default.
 func meaning(line string, properties []cfgparse.Property) (key, value string) {
 	m := looseLine.FindStringSubmatch(strings.ToLower(line))
-	if len(m) == 0 || defaults[m[1]] == "" {
+	if len(m) == 0 || defaultOf(m[1]) == "" {
 		return "", ""
 	}
 	key, value = m[1], m[2]
@@ -92,7 +99,7 @@ func (x *exam) ignoredProperties(file string) {
 		}
 		at := setting{p.Section(), key}
 		if applied[at] == "" {
-			applied[at] = defaults[key]
+			applied[at] = defaultOf(key)
 			if line, value := x.property(file, header, key, func(line int) bool { return !ignored[line] }); line != 0 {
 				applied[at] = strings.Replace(value, "enabled", "started", 1)
 			}
@@ -123,8 +130,8 @@ func (x *exam) misleadingSettings(file string, properties cfgparse.PropertyStrin
 		if !ignored[i+1] {
 			continue
 		}
-		if key, meant := meaning(line, properties); key != "" && meant != defaults[key] && (last[key] == 0 || last[key] == i+1) {
-			x.at(file, i+1, "this reads as '%s: %s', but the line is ignored, and '%s: %s' applies", key, meant, key, defaults[key]).
+		if key, meant := meaning(line, properties); key != "" && meant != defaultOf(key) && (last[key] == 0 || last[key] == i+1) {
+			x.at(file, i+1, "this reads as '%s: %s', but the line is ignored, and '%s: %s' applies", key, meant, key, defaultOf(key)).
 				do(fmt.Sprintf("Write '%s: %s', with nothing behind it", key, meant))
 		}
 	}
