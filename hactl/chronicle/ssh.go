@@ -42,6 +42,10 @@ func sshArguments(p Peer, program string, f recorder.Filter) ([]string, error) {
 	}
 	// A shell reads the words after the host.
 	args = append(args, "--", "root@"+address.String(), program, "history", "--local", "--export", "-")
+	return append(args, exportOptions(f)...), nil
+}
+
+func exportOptions(f recorder.Filter) (args []string) {
 	if f.NoReplay {
 		args = append(args, "--brief")
 	}
@@ -52,14 +56,14 @@ func sshArguments(p Peer, program string, f recorder.Filter) ([]string, error) {
 	if f.Until != 0 {
 		args = append(args, "--until", f.Until.Time().UTC().Format(layout))
 	}
-	return args, nil
+	return args
 }
 
 // ask returns the record of another node. The error is a reason for [Unasked].
-func ask(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error) {
-	events, err := askProgram(ctx, p, "ha-manager", f)
+func ask(ctx context.Context, p Peer, f recorder.Filter, fetch Fetch) ([]history.Event, error) {
+	events, err := askProgram(ctx, p, "ha-manager", f, fetch)
 	if errors.Is(err, errPerl) {
-		if observed, err := askProgram(ctx, p, "pve-ha-observer", f); err == nil {
+		if observed, err := askProgram(ctx, p, "pve-ha-observer", f, fetch); err == nil {
 			return observed, nil
 		}
 	}
@@ -68,7 +72,7 @@ func ask(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error
 
 var errPerl = errors.New("it runs the Perl stack, or a release without history")
 
-func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter) ([]history.Event, error) {
+func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter, fetch Fetch) ([]history.Event, error) {
 	args, err := sshArguments(p, program, f)
 	if err != nil {
 		return nil, err
@@ -85,7 +89,10 @@ func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter) 
 	}
 	answered := make(chan answer, 1)
 	go func() {
-		events, err := runSSH(ctx, args)
+		events, err := fetch.run(ctx, p, f)
+		if errors.Is(err, errors.ErrUnsupported) {
+			events, err = runSSH(ctx, args)
+		}
 		answered <- answer{events, err}
 	}()
 	select {
@@ -96,6 +103,30 @@ func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter) 
 	case <-ctx.Done(): // ssh may not end, if it reads from a pmxcfs that hangs
 	}
 	return nil, fmt.Errorf("it has not answered within %s: ask for a shorter time with --since", limit)
+}
+
+func (fetch Fetch) run(ctx context.Context, p Peer, f recorder.Filter) ([]history.Event, error) {
+	if fetch == nil {
+		return nil, errors.ErrUnsupported
+	}
+	out, err := fetch(ctx, p, exportOptions(f))
+	if err != nil {
+		return nil, err
+	}
+	defer out.Close()
+	limited := &io.LimitedReader{R: out, N: answerBytes}
+	events, undecoded := recorder.Decode(limited, recorder.Filter{})
+	if _, err := io.Copy(io.Discard, limited); err != nil {
+		return nil, fmt.Errorf("its answer has broken off: %w", err)
+	}
+	if limited.N == 0 {
+		return nil, tooLong()
+	}
+	return events, undecoded
+}
+
+func tooLong() error {
+	return fmt.Errorf("it has more than %d MiB: ask for a shorter time with --since", answerBytes>>20)
 }
 
 func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
@@ -120,7 +151,7 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 	said := strings.TrimSpace(string(complaint))
 	switch {
 	case limited.N == 0:
-		return nil, fmt.Errorf("it has more than %d MiB: ask for a shorter time with --since", answerBytes>>20)
+		return nil, tooLong()
 	case undecoded == nil && (err == nil || errors.Is(err, exec.ErrWaitDelay)):
 		return events, nil
 	case errors.Is(undecoded, recorder.ErrTooLarge):
