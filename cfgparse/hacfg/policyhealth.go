@@ -37,13 +37,13 @@ const hostPattern = `(?:[a-zA-Z0-9_][a-zA-Z0-9_.-]*|\[[0-9a-fA-F:.]+\])`
 
 var (
 	tcpPattern  = regexp.MustCompile(`^(?:` + hostPattern + `:)?([0-9]+)$`)
-	httpPattern = regexp.MustCompile(`^https?://` + hostPattern + `(?::([0-9]+))?(?:[/?](?:[!-$&-~]|%[0-9a-fA-F]{2})*)?$`)
+	httpPattern = regexp.MustCompile(`^https?://` + hostPattern + `(?::([0-9]+))?(?:[/?](?:[^%[:^graph:]]|%[0-9a-fA-F]{2})*)?$`)
 )
 
 // hasPort reports whether a text matches a pattern, and has a valid port if any.
 func hasPort(pattern *regexp.Regexp, text string) bool {
 	m := pattern.FindStringSubmatch(text)
-	if m == nil || m[1] == "" {
+	if len(m) < 2 || m[1] == "" {
 		return m != nil
 	}
 	port, err := strconv.ParseUint(m[1], 10, 16)

@@ -18,7 +18,9 @@ func AllowUnits() {
 	guests := resourcesSchema.CheckHeader
 	*resourcesSchema = *cfgparse.NewSchema(cfgparse.Schema{
 		Types: []cfgparse.SectionType{
-			{Name: "vm", Properties: guestProperties}, {Name: "ct", Properties: guestProperties}, {Name: ha.UnitType, Properties: guestProperties},
+			{Name: "vm", Properties: guestProperties},
+			{Name: "ct", Properties: guestProperties},
+			{Name: ha.UnitType, Properties: guestProperties},
 			{Name: ha.AddressType, Properties: guestProperties},
 		},
 		Reserved: resourcesSchema.Reserved, Header: resourcesSchema.Header,

@@ -243,5 +243,4 @@ func TestTheLifeOfAnAddress(t *testing.T) {
 	require.Equal(t, []bool{false, true}, []bool{n1.has(), n2.has()})
 	require.NoError(t, address.Agent{Config: n1.cfg}.Stopped(sid))
 	require.Error(t, address.Agent{Config: n2.cfg}.Stopped(sid))
-
 }

@@ -102,7 +102,7 @@ func (Kernel) Watch(done <-chan struct{}, changed func()) error {
 	defer func() {
 		close(over)
 		go func() {
-			for range updates { //nolint:revive // the library ends only when it can send
+			for range updates { // the library ends only when it can send
 			}
 		}()
 	}()

@@ -105,7 +105,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
 	defer changes.Close()
 	var owners map[string]string // perhaps old
-	pause := time.Duration(firstPause)
+	pause := firstPause * w.second
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -128,11 +128,11 @@ func (w *Watcher) Run(ctx context.Context) {
 		w.complain(ctx, err)
 		switch {
 		case news || err != nil || owners == nil:
-			pause = firstPause
-			timer.Reset(pause * w.second)
+			pause = firstPause * w.second
+			timer.Reset(pause)
 		case due && len(owners) > 0:
-			pause = min(2*pause, lastPause)
-			timer.Reset(pause * w.second)
+			pause = min(2*pause, lastPause*w.second)
+			timer.Reset(pause)
 		}
 	}
 }

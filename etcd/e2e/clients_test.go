@@ -125,8 +125,11 @@ func (s *served) sample() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	check := func(what string, holders func() []string) {
-		if len(holders()) > 1 && len(holders()) > 1 && len(s.twice) < 10 { // the first look may span a move
-			s.twice = append(s.twice, fmt.Sprint(time.Now().Format(time.StampMilli), " ", what, " is on ", holders()))
+		if len(holders()) < 2 {
+			return
+		}
+		if nodes := holders(); len(nodes) > 1 && len(s.twice) < 10 { // the first look may have spanned a move
+			s.twice = append(s.twice, fmt.Sprint(time.Now().Format(time.StampMilli), " ", what, " is on ", nodes))
 		}
 	}
 	for _, g := range s.groups {

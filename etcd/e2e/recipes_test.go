@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
@@ -24,6 +25,13 @@ func TestTheRecipesOutliveEveryFault(t *testing.T) {
 	s := c.watch(site, database)
 	node := s.settled()
 	s.relocate(node)
+	for line, want := range map[string]string{
+		"doctor; echo exit $?": "exit 0", "status --check": "5 of 5 services started", "simulate --each": node + ": survived, with 5 recovered",
+		"metrics": `id="ip/10.99.0.100/24"`, "history --local ip:10.99.0.100/24": "ip:10.99.0.100/24", "lint; echo exit $?": "exit 0",
+	} {
+		out := c.run(node, "set +e; ha-manager "+line+"; true")
+		assert.Contains(t, out, want, line)
+	}
 	step := func(name string, fault func()) {
 		t.Logf("%s: no answer from nginx and PostgreSQL for %v", name, s.outage(fault))
 	}

@@ -87,7 +87,7 @@ func (c *Cluster) AddDisk(bytes int64) error {
 	name := strings.TrimSpace(string(out))
 	device, err := os.Open(name)
 	// The kernel frees a detached device when its last user has closed it, also after a crash of the test.
-	if err = errors.Join(err, exec.Command("losetup", "--detach", name).Run()); err != nil {
+	if err := errors.Join(err, exec.Command("losetup", "--detach", name).Run()); err != nil {
 		return err
 	}
 	c.extras = append(c.extras, device.Close)
