@@ -51,7 +51,7 @@ func (c Client) Command(ctx context.Context, from *Node, args ...string) *exec.C
 }
 
 // addedAddresses returns those that a node has got since its boot.
-func (n *Node) addedAddresses() []string {
+func addedAddresses(n *Node) []string {
 	out, _ := exec.Command("ip", "-n", n.scope(), "-o", "addr", "show", "dev", "eth0", "scope", "global").Output() // none once the node is removed
 	var all []string
 	for line := range strings.Lines(string(out)) {
@@ -67,7 +67,7 @@ func (n *Node) forgetAddresses() {
 	if !n.cluster.lab.Plain {
 		return
 	}
-	for _, address := range n.addedAddresses() {
+	for _, address := range addedAddresses(n) {
 		if err := ip("-n " + n.scope() + " addr del " + address + " dev eth0"); err != nil {
 			n.cluster.problem(err)
 		}
