@@ -51,7 +51,7 @@ func (c Client) Command(ctx context.Context, from *Node, args ...string) *exec.C
 }
 
 // addedAddresses returns those that a node has got since its boot.
-func (n *Node) addedAddresses() []string {
+func addedAddresses(n *Node) []string {
 	out, _ := exec.Command("ip", "-n", n.scope(), "-o", "addr", "show", "dev", "eth0", "scope", "global").Output() // none once the node is removed
 	var all []string
 	for line := range strings.Lines(string(out)) {
@@ -67,7 +67,7 @@ func (n *Node) forgetAddresses() {
 	if !n.cluster.lab.Plain {
 		return
 	}
-	for _, address := range n.addedAddresses() {
+	for _, address := range addedAddresses(n) {
 		if err := ip("-n " + n.scope() + " addr del " + address + " dev eth0"); err != nil {
 			n.cluster.problem(err)
 		}
@@ -87,7 +87,7 @@ func (c *Cluster) AddDisk(bytes int64) error {
 	name := strings.TrimSpace(string(out))
 	device, err := os.Open(name)
 	// The kernel frees a detached device when its last user has closed it, also after a crash of the test.
-	if err = errors.Join(err, exec.Command("losetup", "--detach", name).Run()); err != nil {
+	if err := errors.Join(err, exec.Command("losetup", "--detach", name).Run()); err != nil {
 		return err
 	}
 	c.extras = append(c.extras, device.Close)
