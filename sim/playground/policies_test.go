@@ -24,7 +24,7 @@ func TestPoliciesAreShownAndKept(t *testing.T) {
 	}}, l.cluster().Policies)
 	require.Equal(t, map[ha.SID]map[string]string{"vm:101": {"tags": "db;web", "agent": "1"}}, l.cluster().GuestLines)
 
-	require.ErrorContains(t, l.Do([]string{"policy set alive silence=1"}), "minimum value of 120")
+	require.ErrorContains(t, l.Do([]string{"policy set alive silence=119"}), "minimum value of 120")
 	require.ErrorContains(t, l.Do([]string{"policy delete again"}), "no such policy")
 	require.NoError(t, l.Step(3))
 	require.Empty(t, l.cluster().Halted)
