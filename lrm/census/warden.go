@@ -157,7 +157,9 @@ func (w *Warden) carryOut(sid ha.SID, g stray.Guest, others []stray.Listing) {
 		err = w.env.Reclaim(sid, g.Owner)
 	case stray.Stop:
 		subject += ": stopping it here"
-		text = fmt.Sprintf("It runs on node '%s' too. Check its disks: both copies may have written to them.", other)
+		if text = fmt.Sprintf("It runs on node '%s' too.", other); sid.Type() != ha.AddressType {
+			text += " Check its disks: both copies may have written to them."
+		}
 		err = w.env.Kill(sid)
 	}
 	if err != nil {

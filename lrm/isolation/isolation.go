@@ -199,6 +199,7 @@ func (k *Keeper) regain(limit ha.Epoch) bool {
 	if k.env.Quorate() && k.round.Read() {
 		k.watchdog.Confirm()
 	}
+	k.env.Limit(k.alarm)
 	if now, _, _ := k.watchdog.Fed(); now == fed {
 		return false
 	}

@@ -1,0 +1,64 @@
+package isolation_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/isolation"
+	"pveha/testbed/kit/lrmtest"
+)
+
+// node has the shortest timeout, and last updated its watchdog at the time 1000. The storm tests the rest.
+type node struct {
+	isolation.Env
+	isolation.Watchdog
+	time, limit ha.Epoch
+	closed      bool
+	fed         func()
+}
+
+func (n *node) Now() ha.Epoch                             { return n.time }
+func (n *node) Monotonic() ha.Epoch                       { return n.time }
+func (n *node) Quorate() bool                             { return false }
+func (n *node) LastServices() map[ha.SID]ha.ServiceConfig { return nil }
+func (n *node) Limit(t ha.Epoch)                          { n.limit = t }
+func (n *node) Isolated() *ha.Isolation                   { return nil }
+func (n *node) KeepIsolated(*ha.Isolation)                {}
+func (n *node) Rejoin()                                   {}
+func (n *node) Fed() (at, timeout ha.Epoch, armed bool)   { return 1000, 15, !n.closed }
+func (n *node) OnFeed(fed func())                         { n.fed = fed }
+func (n *node) SetAlarm(ha.Epoch)                         {}
+func (n *node) Managed() []ha.SID                         { return nil }
+func (n *node) Expected() []ha.SID                        { return nil }
+func (n *node) ForgetUnmanaged()                          {}
+
+func (n *node) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error) {
+	return ha.IsolationPolicy{Stop: true, StopTime: ha.DefaultStopTime}, 15, nil
+}
+
+func (n *node) Silence(_ []ha.SID, _ ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
+	n.time++
+	giveUp()
+	return nil, nil
+}
+
+func (n *node) CloseOverQuiet([]ha.SID) error {
+	n.closed = true
+	n.fed()
+	return nil
+}
+
+func TestTheStoreCanBeCalledAgainAfterAStopAtAnyMoment(t *testing.T) {
+	for begin := ha.Epoch(1010); begin < 1014; begin++ {
+		n, round := &node{time: 1000}, lrmtest.New().Round
+		round.Begin(true, true)
+		k := isolation.New(n, round, n, nil)
+		k.Follow()
+		require.Equal(t, ha.Epoch(1010), n.limit, "a third of the timeout is for the stop")
+		n.time = begin
+		require.True(t, k.Stop())
+		require.Zero(t, n.limit, "from %d", begin)
+	}
+}
