@@ -100,7 +100,7 @@ linters:
       - path-except: ^(crm|lrm|internal/ha|cfgparse)/
         linters: [forbidigo]
       # Guests, workers and the environments on a node live in the time of the machine.
-      - path: ^(lrm/agent|lrm/probe|lrm/worker|lrm/pve|crm/pve)/
+      - path: ^(lrm/agent|lrm/probe|lrm/quiet|lrm/worker|lrm/pve|crm/pve)/
         linters: [forbidigo]
       - path: /cmd/
         linters: [forbidigo]

@@ -55,7 +55,7 @@ func (n *node) show(pid int, group string, args ...string) int {
 	n.put(pid, "cgroup", "0::"+group+"\n")
 	n.put(pid, "cmdline", strings.Join(args, "\x00")+"\x00")
 	for _, name := range []string{"stat", "fd"} {
-		require.NoError(n.t, os.Symlink(filepath.Join("/proc", strconv.Itoa(pid), name), filepath.Join(n.proc, strconv.Itoa(pid), name)))
+		require.NoError(n.t, os.Symlink("/proc/"+strconv.Itoa(pid)+"/"+name, filepath.Join(n.proc, strconv.Itoa(pid), name)))
 	}
 	return pid
 }

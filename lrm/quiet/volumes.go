@@ -73,7 +73,7 @@ func (v *volumes) mounted(proc process.Table, dev string, guests []ha.SID) (stri
 	}
 	devices := maps.Clone(v.devices)
 	for _, m := range own {
-		if id := mountedByHand.FindStringSubmatch(m.point); id != nil && slices.Contains(guests, ha.SID("ct:"+id[1])) {
+		if id := mountedByHand.FindStringSubmatch(m.point); len(id) == 2 && slices.Contains(guests, ha.SID("ct:"+id[1])) {
 			return fmt.Sprintf("ct:%s is mounted on %s", id[1], m.point), nil
 		} else if id == nil && !mountedToSave.MatchString(m.point) {
 			delete(devices, m.device)
@@ -96,7 +96,7 @@ func claimed(dev, device string) (bool, error) {
 	case errors.Is(err, unix.EBUSY):
 		return true, nil
 	case errors.Is(err, unix.ENXIO), errors.Is(err, fs.ErrNotExist):
-		_, err := os.Stat(filepath.Join("/sys/dev/block", device)) // without its link, a device must be gone
+		_, err := os.Stat("/sys/dev/block/" + device) // without its link, a device must be gone
 		return err == nil, nil
 	}
 	return false, err
