@@ -43,6 +43,17 @@ func TestAServiceIsWhereItsConfigurationIs(t *testing.T) {
 	}
 }
 
+// Its node has rebooted with it, and the command is there before the master's first round with that node.
+func TestAMoveByCommandIsNotUndoneByAMaintenanceThatIsOver(t *testing.T) {
+	f, c := ordered(t, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "order"})
+	s := c.manager.entries()["vm:1"]
+	s.MaintenanceNode, s.Cmd = "node1", []string{"relocate", "node2"}
+	mustIterate(t, c)
+	now := f.manager.ServiceStatus["vm:1"]
+	require.Equal(t, "node2", now.Target)
+	require.Empty(t, now.MaintenanceNode)
+}
+
 func TestAServiceIsFrozenBeforeItWouldMove(t *testing.T) {
 	f, c := ordered(t, &ha.ServiceStatus{State: ha.Started, Node: "node1", UID: "order"})
 	f.lrms["node1"] = &ha.LRMStatus{Mode: ha.ModeRestart}

@@ -32,6 +32,7 @@ func (s *service) stepStarted() error {
 		if s.config.Node != s.Node {
 			s.fixLocation() // else a relocation could succeed by finding the guest running at its target
 		}
+		clearStaleMaintenanceNode(s) // else a move by command would be undone at once
 		_, err := s.obey()
 		return err
 	}
@@ -149,17 +150,21 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 		s.log(ha.LevelWarning, "Start Error Recovery: Tried all available nodes for service '%s',"+
 			" retry start on current node. Tried nodes: %s", s.sid, strings.Join(s.FailedNodes, ", "))
 	}
-	if s.MaintenanceNode != "" && s.Node == s.MaintenanceNode && s.states.Online(s.Node) {
-		// It never left: there was no other node, or the whole cluster went down
-		// with the policy 'migrate'.
-		s.log(ha.LevelInfo, "service '%s': clearing stale maintenance node '%s' setting (is current node)",
-			s.sid, s.MaintenanceNode)
-		s.MaintenanceNode = ""
-	}
+	clearStaleMaintenanceNode(s)
 	if renew {
 		s.renew(s.ServiceStatus)
 	}
 	return nil
+}
+
+// clearStaleMaintenanceNode forgets the node to return to, if the service never left it: there was no other node, or
+// the whole cluster went down with the policy 'migrate'.
+func clearStaleMaintenanceNode(s *service) {
+	if s.MaintenanceNode != "" && s.Node == s.MaintenanceNode && s.states.Online(s.Node) {
+		s.log(ha.LevelInfo, "service '%s': clearing stale maintenance node '%s' setting (is current node)",
+			s.sid, s.MaintenanceNode)
+		s.MaintenanceNode = ""
+	}
 }
 
 // dropMaintenanceNode forgets the node to return to after maintenance, if the
