@@ -102,10 +102,12 @@ func (l *lonely) stop() (closed bool) {
 	return isolation.New(l, round, l, nil).Stop()
 }
 
-// stall stops the server, and waits until a write of the guest is in its socket. The guest writes 18 times a second.
+// stall stops the server while a write of the guest is in its socket. The guest writes 18 times a second, and one
+// at a time. So if the server has just read one, it has to go on for another try.
 func (l *lonely) stall() counters {
-	require.NoError(l.t, l.server.Signal(syscall.SIGSTOP))
 	await.True(l.t, "a write that waits", func() bool {
+		require.NoError(l.t, l.server.Signal(syscall.SIGSTOP))
+		time.Sleep(200 * time.Millisecond)
 		out, err := exec.Command("ss", "--unix", "--processes", "--no-header").Output()
 		require.NoError(l.t, err)
 		for line := range strings.Lines(string(out)) {
@@ -113,6 +115,8 @@ func (l *lonely) stall() counters {
 				return true
 			}
 		}
+		require.NoError(l.t, l.server.Signal(syscall.SIGCONT))
+		l.progress()
 		return false
 	})
 	return l.counters()
