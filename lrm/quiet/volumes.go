@@ -61,7 +61,7 @@ func (v *volumes) note(proc process.Table, pid int, sid ha.SID) error {
 
 // Where the node mounts the volumes of a container: for `pct mount`, and for a backup (VZDump/LXC.pm).
 var (
-	mountedByHand = regexp.MustCompile(`^/var/lib/lxc/(\d+)/rootfs(/|$)`)
+	mountedByHand = regexp.MustCompile(`^/var/lib/lxc/(\d+)/rootfs(?:/|$)`)
 	mountedToSave = regexp.MustCompile(`^/mnt/vzsnap0(/|$)`)
 )
 
