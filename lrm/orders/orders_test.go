@@ -17,6 +17,8 @@ type node struct {
 	*lrmtest.Node
 	code     ha.ExitCode // of every worker
 	held     bool        // by the warden
+	slow     bool        // workers do not end
+	waits    bool        // a guest, for its turn
 	started  []ha.SID
 	finished []action.Finished
 }
@@ -30,6 +32,9 @@ func (n *node) StartWorker(o action.Order) error {
 }
 
 func (n *node) FinishedWorkers() (all []action.Finished) {
+	if n.slow {
+		return nil
+	}
 	all, n.finished = n.finished, nil
 	return all
 }
@@ -41,11 +46,17 @@ func (n *node) Holds(due []action.Order) []action.Order {
 	return nil
 }
 
+func (n *node) Next(until ha.Epoch) ha.Epoch {
+	if n.waits {
+		return min(until, n.Time+1)
+	}
+	return until
+}
+
 func (*node) HoldsLock() bool                                     { return true }
 func (*node) Progress()                                           {}
 func (*node) Held() map[ha.SID]ha.SID                             { return nil }
 func (*node) Arrange([]action.Order)                              {}
-func (*node) Next(until ha.Epoch) ha.Epoch                        { return until }
 func (*node) WithoutEarlyStops(due []action.Order) []action.Order { return due }
 func (*node) StopEnded(action.Order, action.Outcome)              {}
 func (*node) Of(ha.SID) ha.Migration                              { return ha.Migration{} }
@@ -74,6 +85,19 @@ func TestAnOrderIsCarriedOutOnceAndOnlyIfTheWardenLetsIt(t *testing.T) {
 	run(5)
 	require.Equal(t, []ha.SID{"vm:100"}, n.started)
 	require.Equal(t, map[string]ha.Result{"a": {SID: "vm:100", State: ha.Started}}, q.Results())
+}
+
+func TestASlowWorkerDoesNotDelayTheTurnOfAnotherGuest(t *testing.T) {
+	round := func(waits bool) ha.Epoch {
+		n, _, run := newNode(t)
+		n.slow, n.waits = true, waits
+		n.Assign("vm:100", ha.Started, "a")
+		begin := n.Time
+		run(1)
+		require.Len(t, n.started, 1)
+		return n.Time - begin
+	}
+	require.Less(t, 4*round(true), round(false))
 }
 
 func TestOnlyTheLastFailedStartHasAResult(t *testing.T) {

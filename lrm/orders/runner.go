@@ -116,7 +116,8 @@ func (r *Runner) Run() error {
 			return nil // the next round handles the event
 		}
 		now := r.env.Monotonic()
-		woken = r.parts.Lock.SleepUntil(now+1) || r.nextTurn(now+2) < now+2
+		turn := r.nextTurn(now+2) < now+2 // asked first, because the answer counts from the time of the question
+		woken = r.parts.Lock.SleepUntil(now+1) || turn
 		if !woken && r.env.Monotonic()-start > workSlice {
 			return nil
 		}
