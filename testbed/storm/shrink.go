@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// Shrink returns the shortest history it can find that breaks the same invariant.
-func Shrink(h *History) *History {
-	s := &shrinker{best: h}
+// Shrink returns the shortest history that it finds to break the same invariant, until its tries
+// have together lived for the time of the budget.
+func Shrink(h *History, budget time.Duration) *History {
+	s := &shrinker{best: h, left: budget}
 	r, err := Run(h)
 	if err != nil || r.Violation == nil {
 		return h
@@ -32,16 +33,24 @@ func (h *History) size() int { return len(h.Events) + len(h.Guests) + len(h.File
 type shrinker struct {
 	best *History
 	want string
+	left time.Duration // of the budget
 }
 
 // try keeps a changed history if it breaks the same invariant.
 func (s *shrinker) try(change func(*History)) bool {
+	if s.left <= 0 {
+		return false
+	}
 	h := *s.best
 	h.Events, h.Guests, h.Files = slices.Clone(h.Events), slices.Clone(h.Guests), slices.Clone(h.Files)
 	h.CRM, h.LRM = slices.Clone(h.CRM), slices.Clone(h.LRM)
 	change(&h)
 	r, err := Run(&h)
-	if err != nil || r.Violation == nil || r.Violation.Invariant != s.want {
+	if err != nil {
+		return false
+	}
+	s.left -= r.Time
+	if r.Violation == nil || r.Violation.Invariant != s.want {
 		return false
 	}
 	h.End = min(h.End, r.Violation.At+time.Second)

@@ -37,6 +37,7 @@ Options:
   --jobs N      histories that are played at once (1)
   --ignore I2,I3  invariants to look past
   --keep DIR    folder for the shortest history of each broken invariant (.)
+  --shrink N    hours that the search for each such history may play (20)
 
 Modes: native is ours on all nodes. In mixed some nodes have the Perl stack. In
 masters all CRMs are the Perl stack's and most LRMs are ours.
@@ -55,7 +56,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
 // options are the command line options.
 type options struct {
-	hours          float64
+	hours, shrink  float64
 	seed           uint64
 	mode           string
 	benign, severe bool
@@ -89,6 +90,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.qdevice, "qdevice", false, "")
 	flags.IntVar(&o.jobs, "jobs", 1, "")
 	flags.StringVar(&o.keep, "keep", ".", "")
+	flags.Float64Var(&o.shrink, "shrink", 20, "")
 	flags.StringVar(&o.ignore, "ignore", "", "")
 	switch err := flags.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
@@ -195,7 +197,7 @@ func (o *options) keepShortest(w storm.Profile, broken []storm.Outcome, stdout i
 		done[invariant] = true
 		name := filepath.Join(o.keep, fmt.Sprintf("%s-%s-%d.storm", invariant, strings.ReplaceAll(w.String(), ", ", "-"), out.Seed))
 		var text strings.Builder
-		if err := storm.Shrink(w.Random(out.Seed)).Encode(&text); err != nil {
+		if err := storm.Shrink(w.Random(out.Seed), time.Duration(o.shrink*float64(time.Hour))).Encode(&text); err != nil {
 			return err
 		}
 		if err := os.WriteFile(name, []byte(text.String()), 0o644); err != nil {
