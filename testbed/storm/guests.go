@@ -13,6 +13,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/lrm/action"
+	"pveha/testbed/cfsemu"
 )
 
 // machine is a guest that runs on a node.
@@ -162,7 +163,8 @@ func (a agent) Look(sid ha.SID) (ha.Guest, error) {
 		return ha.Guest{}, err
 	}
 	_, text, err := a.config(sid)
-	if err != nil && !errors.Is(err, syscall.ENOENT) {
+	// The real agent asks pmxcfsio's Exists, which takes no file for absent while nothing is mounted.
+	if err != nil && (!errors.Is(err, syscall.ENOENT) || a.node.emu.State() != cfsemu.StateRunning) {
 		return ha.Guest{}, err
 	}
 	g := ha.Guest{Runs: runs, Here: err == nil}
