@@ -332,7 +332,8 @@ func TestANodeThatWasShutDownStaysOff(t *testing.T) {
 	b := withBMCs.start(t)
 	n := b.slave()
 	n.units.goDown(shutdown)
-	require.Less(t, b.until(acknowledged), float64(nodestate.FenceDelay), "it has said that its guests are stopped")
+	b.until("goes off: shutdown")
+	require.Less(t, b.until(acknowledged), float64(nodestate.FenceDelay)/2, "it has said that its guests are stopped")
 	b.pass(time.Minute)
 	require.False(t, n.power)
 }

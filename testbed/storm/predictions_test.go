@@ -154,10 +154,10 @@ func TestPredictedRebootsHappen(t *testing.T) {
 		answer := a.manager(questionAt, "node1", "simulate", "--json", "--reboot", "node2")
 		down := map[ha.SID]bool{}
 		for second := deedAt; second < 900; second += 5 {
-			places := a.places(second)
-			a.at(second+1, func() {
+			places, later := a.places(second), a.places(second+2) // a live migration pauses for less
+			a.at(second+3, func() {
 				for sid, node := range places {
-					if node == "" && sid != "vm:103" {
+					if node == "" && later[sid] == "" && sid != "vm:103" {
 						down[sid] = true
 					}
 				}
