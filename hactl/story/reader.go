@@ -70,7 +70,6 @@ func (r *reader) read(e *history.Event) {
 	}
 	r.followGuests(e)
 	r.follow(e)
-	r.compareClock(e)
 	switch k := e.Kind; {
 	case k == history.KindLoss && e.Loss != nil && e.Loss.Kind == history.LossPaused:
 		r.view = nil // who has left meanwhile has not left now

@@ -58,7 +58,8 @@ type voice struct {
 
 // Tell returns what has happened according to the events of any number of sources. The events of
 // each source must be in their order.
-func Tell(events []history.Event) []Line {
+func Tell(recorded []history.Event) []Line {
+	events := onOneClock(recorded)
 	readers := map[history.Source]*reader{}
 	var sources []*reader
 	var accounts []*account
@@ -69,6 +70,7 @@ func Tell(events []history.Event) []Line {
 			r = newReader(e, &accounts)
 			readers[e.By], sources = r, append(sources, r)
 		}
+		r.compareClock(e, recorded[i].Time)
 		r.read(e)
 	}
 	slices.SortStableFunc(accounts, byTime)
