@@ -18,9 +18,9 @@ import (
 type Kind struct {
 	Name, Why string
 	// without changes the inputs of our master, and undo an entry that it has decided, with that of the Perl
-	// master beside it. Either may be nil.
+	// master beside it, and its entries for the services that stay together with this one. Either may be nil.
 	without func(in *decide.Inputs)
-	undo    func(in *decide.Inputs, ours, perl *ha.ServiceStatus)
+	undo    func(in *decide.Inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus)
 }
 
 // Kinds are all intended differences that one round can show.
@@ -72,7 +72,7 @@ var Kinds = []Kind{
 	{Name: "answer from before a disarm", Why: "when HA is armed again, ours asks the LRMs anew whether the guests run", without: armedAlready},
 	{
 		Name: "stopped service in a disarm", Why: "a service that runs nowhere stays stopped, so that it does not hold up the disarm and can be recovered",
-		undo: func(in *decide.Inputs, ours, perl *ha.ServiceStatus) {
+		undo: func(in *decide.Inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
 			parked := perl.State == ha.Freeze && !in.Nodes.Members[ours.Node].Online
 			if disarms := in.Status.Disarm != nil || strings.Contains(in.Commands, string(ha.CommandDisarm)); disarms && ours.State == ha.Stopped && (parked || perl.State == ha.Recovery) {
 				ours.State, ours.FailedNodes = perl.State, perl.FailedNodes
@@ -81,12 +81,23 @@ var Kinds = []Kind{
 	},
 	{
 		Name: "move without a target", Why: "ours starts the guest where it is, and the Perl stack first orders a move to no node",
-		undo: func(_ *decide.Inputs, ours, perl *ha.ServiceStatus) {
+		undo: func(_ *decide.Inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
 			if ours.State == ha.Started && perl.State == ha.RequestStartBalance && perl.Target == "" {
 				ours.State = perl.State
 			}
 		},
 	},
+	{Name: "failed start", Why: "ours sends the services that stay together with it to its next node too", undo: leaveBehind},
+}
+
+// leaveBehind ends a move that only follows a service whose start has failed.
+func leaveBehind(_ *decide.Inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus) {
+	leads := func(s *ha.ServiceStatus) bool {
+		return s != nil && moving(s) && s.Target == ours.Target && slices.Contains(s.FailedNodes, s.Node)
+	}
+	if moving(ours) && perl.State == ha.Started && slices.ContainsFunc(partners, leads) {
+		ours.State, ours.Target, ours.Running = ha.Started, "", perl.Running
+	}
 }
 
 // staysUp hides that LRMs are about to end. The services of one that restarts are frozen all the same.
@@ -191,11 +202,19 @@ func (r *round) without(in *decide.Inputs, kinds ...*Kind) *ha.ManagerStatus {
 		}
 		for _, k := range kinds {
 			if perl := r.after.ServiceStatus[sid]; k.undo != nil && perl != nil {
-				k.undo(in, s, perl)
+				k.undo(in, s, perl, r.partners(in, sid))
 			}
 		}
 	}
 	return status
+}
+
+// partners returns the entries of the Perl master for the services that stay together with one.
+func (r *round) partners(in *decide.Inputs, sid ha.SID) (entries []*ha.ServiceStatus) {
+	for _, other := range in.Rules.Together(sid) {
+		entries = append(entries, r.after.ServiceStatus[other])
+	}
+	return entries
 }
 
 // kindOf returns the kind of a difference, or nil.
