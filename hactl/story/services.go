@@ -137,6 +137,8 @@ func (r *reader) leaves(e *history.Event) {
 		a.Cause = history.CauseCommand // it has waited, which a move for balance does not
 	case len(to.FailedNodes) > len(from.FailedNodes):
 		a.Cause = history.CauseFailedStart
+	case from.State == ha.Stopped && from.MaintenanceNode == from.Node:
+		a.Cause, a.certainty = history.CauseUnknown, seen // it rested in spite of the maintenance, so there may be a command
 	case from.Cmd == "" && to.MaintenanceNode == to.Node && to.Node == from.Node && c.Host == ha.NodeMaintenance:
 		a.Cause = history.CauseMaintenance
 	case from.MaintenanceNode == to.Target && to.MaintenanceNode == "":

@@ -115,6 +115,17 @@ func TestTheCauseOfAMove(t *testing.T) {
 	require.Empty(t, tellAll(on("n1/crm", 0, decides(history.CauseBalance))), "a decision that was never written")
 }
 
+func TestMaintenanceIsNoCauseForAServiceThatRestedDuringIt(t *testing.T) {
+	for was, want := range map[history.Entry]history.Cause{
+		onN2: history.CauseMaintenance,
+		{State: ha.Stopped, Node: "n2", MaintenanceNode: "n2"}: history.CauseUnknown,
+	} {
+		move := changes(was, leaving)
+		move.ServiceChange.To.MaintenanceNode, move.ServiceChange.Host = "n2", ha.NodeMaintenance
+		require.Equal(t, want, tellAll(on("n3/lrm", 0, move))[0].Cause)
+	}
+}
+
 func TestAGapIsNamedAndFilled(t *testing.T) {
 	places := func(node string) history.Event {
 		return history.Event{Kind: history.KindPlaces, Places: map[ha.SID]string{"vm:100": node}}
