@@ -38,9 +38,10 @@ func (h *modelRun) SleepUntil(t ha.Epoch) (woken bool) {
 }
 func (h *modelRun) Monotonic() ha.Epoch { return h.now }
 
-// GuestAlive reports deaths only in histories with events.
+// GuestAlive reports deaths only in histories with events. Each guest has dice of its own, because the daemon
+// looks at them in any order.
 func (h *modelRun) GuestAlive(sid ha.SID) (alive, known bool) {
-	return h.guests[sid] != nil, h.events && !h.one(10)
+	return h.guests[sid] != nil, h.events && h.looks[sid].IntN(10) != 0
 }
 func (h *modelRun) Log(e ha.Entry)   { h.note("%s: %s", e.Level, e.Text) }
 func (h *modelRun) NodeName() string { return here }

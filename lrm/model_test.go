@@ -91,11 +91,11 @@ func TestRandomHistories(t *testing.T) {
 }
 
 func TestAHistoryRepeats(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range sample.Size(uint64(1000)) {
 		a, b := newHistory(seed, true), newHistory(seed, true)
 		require.Empty(t, a.live())
 		require.Empty(t, b.live())
-		require.Equal(t, a.trace, b.trace)
+		require.Equal(t, a.trace, b.trace, "seed %d", seed)
 	}
 }
 
@@ -104,6 +104,7 @@ type modelRun struct {
 	fakePolicies
 	fakeInsides
 	rnd   *rand.Rand
+	looks map[ha.SID]*rand.Rand // see GuestAlive
 	now   ha.Epoch
 	storm bool
 	seen  map[string]int // how often each event happened
@@ -175,6 +176,10 @@ func newHistory(seed uint64, trail bool) *modelRun {
 		configs: map[ha.SID]ha.ServiceConfig{},
 	}
 	h.newMaster()
+	h.looks = map[ha.SID]*rand.Rand{}
+	for i, sid := range h.sids {
+		h.looks[sid] = rand.New(rand.NewPCG(seed, uint64(1+i)))
+	}
 	return h
 }
 

@@ -1,6 +1,8 @@
 package orders
 
 import (
+	"slices"
+
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 )
@@ -11,10 +13,8 @@ func (r *Runner) Tidy() { r.retries.tidy() }
 // QueueOrders queues the master's orders for services of this node. If the LRM is disarmed, those
 // are only the ones for which the disarm waits.
 func (r *Runner) QueueOrders(disarmed bool) {
-	for sid, s := range r.round.Services {
-		if s.Node != r.round.Node || s.UID == "" || s.Node == "" {
-			continue
-		}
+	for _, sid := range r.ordered() {
+		s := r.round.Services[sid]
 		if disarmed && !s.State.DefersDisarm() {
 			continue // the master is about to freeze it, or an administrator has to act
 		}
@@ -36,8 +36,9 @@ func (r *Runner) QueueOrders(disarmed bool) {
 // QueueMoves queues the moves that the master ordered before it knew that the LRM restarts.
 // The master does not freeze a service that moves, but waits for the result.
 func (r *Runner) QueueMoves() {
-	for sid, s := range r.round.Services {
-		if s.Node != r.round.Node || s.UID == "" || !s.State.Moves() {
+	for _, sid := range r.ordered() {
+		s := r.round.Services[sid]
+		if !s.State.Moves() {
 			continue
 		}
 		// If the node goes down too, a service that could not be moved must be stopped.
@@ -50,6 +51,17 @@ func (r *Runner) QueueMoves() {
 			now.ThenStop = waiting.Stops()
 		}
 	}
+}
+
+// ordered returns the services that have an order for this node, sorted, so that a round repeats.
+func (r *Runner) ordered() (sids []ha.SID) {
+	for sid, s := range r.round.Services {
+		if s.Node == r.round.Node && s.Node != "" && s.UID != "" {
+			sids = append(sids, sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
 }
 
 // isDue reports whether an order is to be carried out in this round. Orders for services
