@@ -36,7 +36,7 @@ var lrmDamages = []damage{
 		edit: edit{lrmServices, "return r.has(r.concerns)", "return false"},
 	},
 	{
-		name: "restart does not wait for the master", test: "./lrm TestRandomHistories",
+		name: "restart does not wait for the master", test: "./lrm TestARestartCarriesOutTheMovesThatTheMasterWaitsFor",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
 		edit: edit{lrmEnd, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.FreezeTimedOut() {", "if err != nil || working > 0 {"},
 	},
