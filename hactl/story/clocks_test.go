@@ -58,6 +58,13 @@ func TestOnlyEventsOfTheWrongClockAreMoved(t *testing.T) {
 	require.Equal(t, []int{-100, -50, 100, 200}, timesOf(lines, Link))
 }
 
+func TestARecoveryIsToldOnceIfOnlyOneRecordOfItsNodeIsCorrected(t *testing.T) {
+	recovered := changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)
+	lines := tellAll(migration("n1/crm", -3600, -3600), migration("n2/lrm", 0, -3600), migration("n3/lrm", 0, -3600),
+		on("n1/crm", -3400, decides(history.CauseRecovery), recovered), on("n1/lrm", -3400, recovered))
+	require.Len(t, timesOf(lines, Moved), 2, "the migration, and the recovery")
+}
+
 func TestAStatusThatComesLateShowsNoWrongClock(t *testing.T) {
 	lines := tellAll(migration("n1/crm", 0, 0)[:2], migration("n2/lrm", 300, 0)[:1], migration("n3/lrm", 300, 0)[:1])
 	require.Equal(t, []int{0}, timesOf(lines, Moving))

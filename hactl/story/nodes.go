@@ -163,8 +163,8 @@ func (r *reader) fencedUnseen(e *history.Event) {
 const wrongClock = 60 * second
 
 // compareClock tells that the times of a node do not fit those of the others.
-func (r *reader) compareClock(e *history.Event, recorded history.Time) {
-	ahead := recorded - history.Time(e.Stamp)*second
+func (r *reader) compareClock(e *history.Event) {
+	ahead := r.recorded - history.Time(e.Stamp)*second
 	if e.Stamp == 0 || !r.by.Program().IsWitness() || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {
 		return
 	}

@@ -16,6 +16,7 @@ type reader struct {
 	accounts *[]*account
 	ruling   ruling
 
+	recorded  history.Time              // of the event at hand, before a wrong clock was corrected
 	view      *history.View
 	tookOver  ha.Epoch                  // the stamp of the first status of the last master
 	ahead     history.Time              // of the master's clock, as it was told last
@@ -70,6 +71,7 @@ func (r *reader) read(e *history.Event) {
 	}
 	r.followGuests(e)
 	r.follow(e)
+	r.compareClock(e)
 	switch k := e.Kind; {
 	case k == history.KindLoss && e.Loss != nil && e.Loss.Kind == history.LossPaused:
 		r.view = nil // who has left meanwhile has not left now

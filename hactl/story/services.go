@@ -20,7 +20,7 @@ func (r *reader) decided(e *history.Event) {
 	r.decisions[e.SID] = e
 	if e.Reason.Cause == history.CauseRecovery && e.Reason.From != e.Node {
 		stolen := *e
-		stolen.Stamp, stolen.ServiceChange = ha.Epoch(e.Time/second), &history.ServiceChange{}
+		stolen.Stamp, stolen.ServiceChange = ha.Epoch(r.recorded/second), &history.ServiceChange{}
 		a := r.service(&stolen, Moved, e.Node, "moved")
 		a.From, a.Cause, a.reason, a.certainty = e.Reason.From, history.CauseRecovery, e.Reason, done
 	}

@@ -70,7 +70,7 @@ func Tell(recorded []history.Event) []Line {
 			r = newReader(e, &accounts)
 			readers[e.By], sources = r, append(sources, r)
 		}
-		r.compareClock(e, recorded[i].Time)
+		r.recorded = recorded[i].Time
 		r.read(e)
 	}
 	slices.SortStableFunc(accounts, byTime)
