@@ -27,7 +27,7 @@ type reading struct {
 
 // fix is an event that other nodes have too, and how far it is behind their time.
 type fix struct {
-	index int
+	place int // in the record of its source
 	stamp ha.Epoch
 	by    history.Time
 }
@@ -45,19 +45,14 @@ func onOneClock(events []history.Event) []history.Event {
 	c := readClocks(events)
 	var corrected []history.Event
 	for _, indexes := range c.sources {
-		fixes, next := c.fixes(indexes), 0
-		for _, i := range indexes {
-			for next < len(fixes) && fixes[next].index < i {
-				next++
-			}
-			by := c.correction(i, fixes[max(next-1, 0):min(next+1, len(fixes))])
+		for place, by := range c.corrections(indexes) {
 			if by == 0 {
 				continue
 			}
 			if corrected == nil {
 				corrected = slices.Clone(events)
 			}
-			shift(&corrected[i], by)
+			shift(&corrected[indexes[place]], by)
 		}
 	}
 	if corrected == nil {
@@ -90,10 +85,10 @@ func sightOf(e *history.Event) (s sight, seen bool) {
 // fixes returns those of a source. A difference counts only if it has lasted from one status to another:
 // a single one may reach a node late, with the files that win a join.
 func (c *clocks) fixes(indexes []int) (fixes []fix) {
-	for _, i := range indexes {
+	for place, i := range indexes {
 		e := &c.events[i]
 		if s, seen := sightOf(e); seen && len(c.readings[s]) > 1 {
-			fixes = append(fixes, fix{i, e.Stamp, c.agreed(c.readings[s]) - e.Time})
+			fixes = append(fixes, fix{place, e.Stamp, c.agreed(c.readings[s]) - e.Time})
 		}
 	}
 	for rest := fixes; len(rest) > 0; {
@@ -131,18 +126,31 @@ func (c *clocks) agreed(readings []reading) history.Time {
 	return slices.MaxFunc(readings, func(a, b reading) int { return cmp.Or(weight(a)-weight(b), cmp.Compare(b.at, a.at)) }).at
 }
 
-// correction returns that of the nearer of the fixes around an event. From too far away it does not hold:
-// the clock may have been set in between.
-func (c *clocks) correction(index int, around []fix) history.Time {
-	if len(around) == 0 {
-		return 0
+// corrections returns one for each event of a source. That of a fix holds on both sides of it, until the record
+// has a leap in which the clock may have been set, or another fix is nearer.
+func (c *clocks) corrections(indexes []int) []history.Time {
+	at := func(place int) history.Time { return c.events[indexes[place]].Time }
+	by, nearest := make([]history.Time, len(indexes)), map[int]history.Time{}
+	fixes := c.fixes(indexes)
+	if !slices.ContainsFunc(fixes, func(f fix) bool { return f.by != 0 }) {
+		return nil
 	}
-	away := func(f fix) history.Time { return distance(c.events[f.index].Time, c.events[index].Time) }
-	near := slices.MinFunc(around, func(a, b fix) int { return cmp.Compare(away(a), away(b)) })
-	if enclosed := len(around) == 2 && alike(around[0].by, around[1].by); enclosed || away(near) < distance(near.by, 0)/2 {
-		return near.by
+	for _, f := range fixes {
+		by[f.place], nearest[f.place] = f.by, -1
 	}
-	return 0
+	for _, f := range fixes {
+		for _, way := range []int{-1, 1} {
+			for place := f.place + way; place >= 0 && place < len(indexes); place += way {
+				leap, away := (at(place)-at(place-way))*history.Time(way), distance(at(place), at(f.place))
+				other, reached := nearest[place]
+				if leap < -apart || f.by != 0 && leap > distance(f.by, 0)/2 || reached && other <= away {
+					break
+				}
+				by[place], nearest[place] = f.by, away
+			}
+		}
+	}
+	return by
 }
 
 func shift(e *history.Event, by history.Time) {

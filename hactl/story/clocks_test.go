@@ -58,11 +58,11 @@ func TestOnlyEventsOfTheWrongClockAreMoved(t *testing.T) {
 	require.Equal(t, []int{-100, -50, 100, 200}, timesOf(lines, Link))
 }
 
-func TestARecoveryIsToldOnceIfOnlyOneRecordOfItsNodeIsCorrected(t *testing.T) {
-	recovered := changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)
-	lines := tellAll(migration("n1/crm", -3600, -3600), migration("n2/lrm", 0, -3600), migration("n3/lrm", 0, -3600),
-		on("n1/crm", -3400, decides(history.CauseRecovery), recovered), on("n1/lrm", -3400, recovered))
-	require.Len(t, timesOf(lines, Moved), 2, "the migration, and the recovery")
+func TestACorrectionHoldsBackToTheStepOfTheClock(t *testing.T) {
+	link := history.Event{Kind: history.KindLink, Link: &history.Link{Name: "eth0"}}
+	lines := tellAll(migration("n1/crm", 0, 0), migration("n3/lrm", 0, 0),
+		on("n2/lrm", -5000, link), on("n2/lrm", -8100, link), on("n2/lrm", -6600, link), on("n2/lrm", -5100, link), migration("n2/lrm", -3600, 0))
+	require.Equal(t, []int{-5000, -4500, -3000, -1500}, timesOf(lines, Link))
 }
 
 func TestAStatusThatComesLateShowsNoWrongClock(t *testing.T) {

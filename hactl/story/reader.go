@@ -16,7 +16,7 @@ type reader struct {
 	accounts *[]*account
 	ruling   ruling
 
-	recorded  history.Time              // of the event at hand, before a wrong clock was corrected
+	recorded  history.Time // of the event at hand, before a wrong clock was corrected
 	view      *history.View
 	tookOver  ha.Epoch                  // the stamp of the first status of the last master
 	ahead     history.Time              // of the master's clock, as it was told last
