@@ -47,19 +47,6 @@ func TestTheLockOfAFencedNodeIsGivenBackWhenTheNodeReturns(t *testing.T) {
 	}
 }
 
-func TestNoLockIsGivenBackByOldFiles(t *testing.T) {
-	f, c := following(t)
-	fenceNode3(t, f, c)
-	f.members["node3"], f.awaited = true, []string{"node2"}
-	for range 10 {
-		mustIterate(t, c)
-	}
-	require.NotContains(t, f.taken(), lockReturned)
-	f.awaited = nil
-	mustIterate(t, c)
-	require.Contains(t, f.taken(), lockReturned)
-}
-
 // A node may come back before the master gets its lock.
 func TestTheLockIsGivenBackThoughTheNodeHadReturned(t *testing.T) {
 	f, c := following(t)

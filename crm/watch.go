@@ -90,7 +90,7 @@ func (c *CRM) sleepUntil(end ha.Epoch) {
 // An earlier process of this node may have taken a lock. So each node is handled once
 // after it joined, after the CRM started, and after its lock was taken, since it may
 // have joined before. The status is written first: it tells the returning LRM where its
-// services are now. Old files may show a lock as ours that its node has long had again.
+// services are now. It must not wait for a roll call, which an LRM without its lock does not answer.
 func (c *CRM) returnLocks(members map[string]nodestate.Member) {
 	for _, node := range slices.Sorted(maps.Keys(members)) {
 		switch {
@@ -98,7 +98,7 @@ func (c *CRM) returnLocks(members map[string]nodestate.Member) {
 		case !members[node].Online, c.manager != nil && c.manager.file.locked[node]:
 			delete(c.returned, node)
 		case !c.returned[node]:
-			c.returned[node] = c.env.Current() && c.env.ReturnAgentLock(node)
+			c.returned[node] = c.env.ReturnAgentLock(node)
 		}
 	}
 }

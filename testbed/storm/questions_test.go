@@ -26,7 +26,6 @@ const questionsPage = "../../docs/tasks/questions.md"
 
 // theNight is the history of that page. node2 loses its power just after vm:103 was put under HA.
 const theNight = `seed 1
-master node3
 benign
 ignore I8
 node node1 native native
@@ -46,8 +45,8 @@ file nodes/node3/qemu-server/102.conf "memory: 4096\nscsi0: local-lvm:vm-102-dis
 file nodes/node2/qemu-server/103.conf "memory: 4096\nscsi0: ceph:vm-103-disk-0\n"
 file ha/rules.cfg "node-affinity: db\n\tnodes node1\n\tresources vm:100\n"
 at 100 set vm:103 ignored
-at 400.4 set vm:103 started
-at 400.5 leave node2 off
+at 399.9 set vm:103 started
+at 400 leave node2 off
 at 800 revive node2
 end 1200
 `
