@@ -82,24 +82,28 @@ func sightOf(e *history.Event) (s sight, seen bool) {
 	return sight{e.Stamp, e.Kind, e.SID, e.Node}, e.Stamp != 0 && !e.Late
 }
 
-// fixes returns those of a source. A difference counts only if it has lasted from one status to another:
-// a single one may reach a node late, with the files that win a join.
+// fixes returns those of a source. A difference counts only if the clock was seen to be set back, or if it has
+// lasted from one status to another: a single one may reach a node late, with the files that win a join.
 func (c *clocks) fixes(indexes []int) (fixes []fix) {
+	var rest []fix
 	for place, i := range indexes {
 		e := &c.events[i]
 		if s, seen := sightOf(e); seen && len(c.readings[s]) > 1 {
-			fixes = append(fixes, fix{place, e.Stamp, c.agreed(c.readings[s]) - e.Time})
+			by := c.agreed(c.readings[s]) - e.Time
+			if alike(by, 0) {
+				by = 0
+			}
+			rest = append(rest, fix{place, e.Stamp, by})
 		}
 	}
-	for rest := fixes; len(rest) > 0; {
+	setBack := c.setBack[c.events[indexes[0]].By.Node()]
+	for len(rest) > 0 {
 		first, end := rest[0], 1
 		for end < len(rest) && alike(rest[end].by, first.by) {
 			end++
 		}
-		if lasted := rest[end-1].stamp != first.stamp; !lasted || alike(first.by, 0) {
-			for i := range rest[:end] {
-				rest[i].by = 0
-			}
+		if first.by == 0 || first.by > 0 && setBack || rest[end-1].stamp != first.stamp {
+			fixes = append(fixes, rest[:end]...)
 		}
 		rest = rest[end:]
 	}

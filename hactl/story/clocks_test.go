@@ -65,6 +65,11 @@ func TestACorrectionHoldsBackToTheStepOfTheClock(t *testing.T) {
 	require.Equal(t, []int{-5000, -4500, -3000, -1500}, timesOf(lines, Link))
 }
 
+func TestOneStatusIsEnoughAfterAStepBack(t *testing.T) {
+	lines := tellAll(migration("n1/crm", 0, 0), on("n2/lrm", -60, sees("n1", "n2")), migration("n2/lrm", -3600, 0)[:1])
+	require.Equal(t, []int{0}, timesOf(lines, Moving))
+}
+
 func TestAStatusThatComesLateShowsNoWrongClock(t *testing.T) {
 	lines := tellAll(migration("n1/crm", 0, 0)[:2], migration("n2/lrm", 300, 0)[:1], migration("n3/lrm", 300, 0)[:1])
 	require.Equal(t, []int{0}, timesOf(lines, Moving))
