@@ -126,6 +126,7 @@ func TestPredictedLossesHappen(t *testing.T) {
 }
 
 func TestPredictedMaintenanceHappens(t *testing.T) {
+	const questionAt, deedAt, resultAt = 400, 405, 800 // a slow move at the start has ended by then
 	moved := 0
 	for seed := range uint64(sample.Size(100)) {
 		d := drawCluster(seed)
