@@ -31,6 +31,13 @@ type truth struct {
 	renames   map[trueMove]int  // by anyone, without the cause
 }
 
+func newTruth() truth {
+	return truth{
+		asked: map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
+		ordered: map[ha.SID]string{}, leftFor: map[trueMove]bool{}, orders: map[string]bool{}, renames: map[trueMove]int{},
+	}
+}
+
 // trueMove is an order to move a service, or its recovery.
 type trueMove struct {
 	sid      ha.SID

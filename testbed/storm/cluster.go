@@ -109,10 +109,7 @@ func newCluster(h *History) (*Cluster, error) {
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.movedTo, c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
-	c.audit.truth = truth{
-		asked: map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
-		ordered: map[ha.SID]string{}, leftFor: map[trueMove]bool{}, orders: map[string]bool{}, renames: map[trueMove]int{},
-	}
+	c.audit.truth = newTruth()
 	var err error
 	settings := h.corosync()
 	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: settings.timing(), Quorum: settings.Quorum})
