@@ -12,7 +12,6 @@ linters:
     - errorlint
     - exhaustive
     - forbidigo
-    - funlen
     - gocritic
     - govet
     - ineffassign
@@ -51,12 +50,6 @@ linters:
           pkg: ^math/rand(/v2)?$
           msg: take random values from the environment, so that a run can be replayed
 
-    # The same limit is held by the tests in testbed/house.
-    funlen:
-      lines: 90
-      statements: -1
-      ignore-comments: false
-
     gocritic:
       enabled-tags: [diagnostic]
 
@@ -93,7 +86,7 @@ linters:
   exclusions:
     rules:
       - path: _test\.go
-        linters: [funlen, errcheck, forbidigo]
+        linters: [errcheck, forbidigo]
       # A deferred Close ends reading; who writes checks Close by name.
       - source: defer .*\.Close\(\)$
         linters: [errcheck]

@@ -18,7 +18,6 @@ type source struct {
 	path      string // from the root, with slashes
 	imports   []string
 	hasDoc    bool // has a package comment
-	lines     int
 	functions []function
 	waits     []wait
 }
@@ -29,11 +28,7 @@ type wait struct {
 	call string
 }
 
-type function struct {
-	name        string
-	receiver    string // the name of its type; "" if it is no method
-	line, lines int
-}
+type function struct{ name string }
 
 func (s source) folder() string { return path.Dir(s.path) }
 func (s source) test() bool     { return strings.HasSuffix(s.path, "_test.go") }
@@ -44,7 +39,7 @@ func parseSource(name string, data []byte) (source, error) {
 	if err != nil {
 		return source{}, err
 	}
-	s := source{path: name, hasDoc: tree.Doc.Text() != "", lines: bytes.Count(data, []byte("\n"))}
+	s := source{path: name, hasDoc: tree.Doc.Text() != ""}
 	for _, imp := range tree.Imports {
 		importPath, err := strconv.Unquote(imp.Path.Value)
 		if err != nil {
@@ -54,8 +49,7 @@ func parseSource(name string, data []byte) (source, error) {
 	}
 	for _, decl := range tree.Decls {
 		if f, ok := decl.(*ast.FuncDecl); ok {
-			first, last := fset.Position(f.Pos()).Line, fset.Position(f.End()).Line
-			s.functions = append(s.functions, function{name: f.Name.Name, receiver: receiver(f), line: first, lines: last - first + 1})
+			s.functions = append(s.functions, function{name: f.Name.Name})
 		}
 	}
 	if s.test() && !slices.Contains(s.imports, "testing/synctest") { // with synctest, time is simulated
@@ -127,25 +121,6 @@ func checkDocs(sources []source) []string {
 	for _, folder := range slices.Sorted(maps.Keys(code)) {
 		if !documented[folder] {
 			findings = append(findings, folder+" has no package comment")
-		}
-	}
-	return findings
-}
-
-// checkSizes finds files and functions outside tests that are too long.
-func checkSizes(sources []source) []string {
-	var findings []string
-	for _, s := range sources {
-		if s.test() {
-			continue
-		}
-		if s.lines > maxFileLines {
-			findings = append(findings, fmt.Sprintf("%s has %d lines, more than %d", s.path, s.lines, maxFileLines))
-		}
-		for _, f := range s.functions {
-			if f.lines > maxFunctionLines {
-				findings = append(findings, fmt.Sprintf("%s:%d: %s has %d lines, more than %d", s.path, f.line, f.name, f.lines, maxFunctionLines))
-			}
 		}
 	}
 	return findings

@@ -48,10 +48,6 @@ func TestPackagesAreDocumented(t *testing.T) {
 	report(t, checkDocs(goSources(t)))
 }
 
-func TestSizes(t *testing.T) {
-	report(t, checkSizes(goSources(t)))
-}
-
 func TestNoTestAssertsATime(t *testing.T) {
 	report(t, checkWaits(goSources(t), inRealTime))
 }

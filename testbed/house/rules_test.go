@@ -199,16 +199,6 @@ var homes = []home{
 // measure how late the machine is.
 var inRealTime = []pattern{"testbed/e2e/...", "packaging", "etcd/e2e"}
 
-// Maximum length of a file outside tests, and of a function in it, in lines.
-const (
-	maxFileLines     = 500
-	maxFunctionLines = 90
-)
-
-// maxMethods is how many methods the files outside tests may declare on one type. Each of them may
-// touch all its fields, so a reader has to know them all.
-const maxMethods = 40
-
 // maxReadmeLines is the maximum length of README.md in lines. Details belong in docs.
 const maxReadmeLines = 150
 

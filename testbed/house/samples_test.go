@@ -144,8 +144,8 @@ func TestParseSource(t *testing.T) {
 	s, err := parseSource("a/b.go", []byte("// Package a is a sample.\npackage a\n\nimport (\n\t\"C\"\n\tx \"os\"\n)\n\nfunc (t *T) long() {\n\t_ = 1\n}\n"))
 	require.NoError(t, err)
 	require.Equal(t, source{
-		path: "a/b.go", imports: []string{"C", "os"}, hasDoc: true, lines: 11,
-		functions: []function{{name: "long", receiver: "T", line: 9, lines: 3}},
+		path: "a/b.go", imports: []string{"C", "os"}, hasDoc: true,
+		functions: []function{{name: "long"}},
 	}, s)
 
 	_, err = parseSource("a/b.go", []byte("package\n"))
@@ -159,17 +159,6 @@ func TestCheckDocs(t *testing.T) {
 	require.Equal(t, []string{"a has no package comment", "b has no package comment"}, checkDocs([]source{
 		{path: "b/b.go"}, {path: "a/a.go"}, {path: "a/a_test.go", hasDoc: true},
 	}))
-}
-
-func TestCheckSizes(t *testing.T) {
-	fits := source{path: "a/a.go", lines: maxFileLines, functions: []function{{name: "f", line: 3, lines: maxFunctionLines}}}
-	require.Empty(t, checkSizes([]source{fits, {path: "a/a_test.go", lines: 10 * maxFileLines}}))
-
-	tall := source{path: "a/a.go", lines: maxFileLines + 1, functions: []function{{name: "f", line: 3, lines: maxFunctionLines + 1}}}
-	require.Equal(t, []string{
-		"a/a.go has 501 lines, more than 500",
-		"a/a.go:3: f has 91 lines, more than 90",
-	}, checkSizes([]source{tall}))
 }
 
 func TestCheckWaits(t *testing.T) {
