@@ -27,13 +27,17 @@ type State struct {
 	Alive  bool   // neither gone nor a zombie
 	Start  uint64 // start time in clock ticks since boot; together with the ID it identifies a process
 	Parent int
+	// Group and Session are the IDs of their leaders. Unlike Parent, they stay when that process ends.
+	Group, Session int
 }
 
 // fields of proc_pid_stat(5), counted after the name.
 const (
-	fieldState  = 0
-	fieldParent = 1
-	fieldStart  = 19
+	fieldState   = 0
+	fieldParent  = 1
+	fieldGroup   = 2
+	fieldSession = 3
+	fieldStart   = 19
 )
 
 // State looks a process up.
@@ -52,7 +56,10 @@ func (t Table) State(pid int) (State, error) {
 		return State{}, fmt.Errorf("%s: %w", t.file(pid, "stat"), err)
 	}
 	parent, _ := strconv.Atoi(fields[fieldParent]) // else 0, which is no process
-	return State{Alive: fields[fieldState] != "Z" && fields[fieldState] != "X", Start: start, Parent: parent}, nil
+	group, _ := strconv.Atoi(fields[fieldGroup])
+	session, _ := strconv.Atoi(fields[fieldSession])
+	alive := fields[fieldState] != "Z" && fields[fieldState] != "X"
+	return State{Alive: alive, Start: start, Parent: parent, Group: group, Session: session}, nil
 }
 
 // Arguments returns the command line of a process, none when it has ended.

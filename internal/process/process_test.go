@@ -57,10 +57,10 @@ func TestStateReadsBehindAnyName(t *testing.T) {
 		want State
 		fail string
 	}{
-		"plain":             {stat: "7 (kvm) S" + tail, want: State{Alive: true, Start: 4711, Parent: 1}},
-		"brackets in it":    {stat: "7 (a) R (b) c) S" + tail, want: State{Alive: true, Start: 4711, Parent: 1}},
-		"a zombie":          {stat: "7 (kvm) Z" + tail, want: State{Start: 4711, Parent: 1}},
-		"dead":              {stat: "7 (kvm) X" + tail, want: State{Start: 4711, Parent: 1}},
+		"plain":             {stat: "7 (kvm) S" + tail, want: State{Alive: true, Start: 4711, Parent: 1, Group: 2, Session: 3}},
+		"brackets in it":    {stat: "7 (a) R (b) c) S" + tail, want: State{Alive: true, Start: 4711, Parent: 1, Group: 2, Session: 3}},
+		"a zombie":          {stat: "7 (kvm) Z" + tail, want: State{Start: 4711, Parent: 1, Group: 2, Session: 3}},
+		"dead":              {stat: "7 (kvm) X" + tail, want: State{Start: 4711, Parent: 1, Group: 2, Session: 3}},
 		"cut off":           {stat: "7 (kvm) S 1 2", fail: "3 fields behind the name"},
 		"no number":         {stat: "7 (kvm) S 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 x", fail: "invalid syntax"},
 		"gone while looked": {stat: ""},
