@@ -24,6 +24,7 @@ const (
 	roleContainer                 // of a container, its monitor or its unit: by SIGKILL
 	roleActor                     // a worker, a task, or a child of one: by SIGKILL
 	roleSpared                    // cleans up after a VM, and starts none: not at all
+	roleUnrelated                 // a task that leaves the managed guests alone, or a child of one: not at all
 )
 
 // identity names a process even after its ID was used again.
@@ -35,10 +36,11 @@ type identity struct {
 // member is a process that belongs to a guest.
 type member struct {
 	identity
-	parent int
-	sid    ha.SID // "" for the action program, which works only on managed guests
-	role   role   // 0: it is not known to belong to any guest
-	handle *process.Handle
+	parent  int
+	leaders [2]int // of its process group and its session
+	sid     ha.SID // "" for an actor that may work on any managed guest
+	role    role   // 0: it is not known to belong to any guest
+	handle  *process.Handle
 }
 
 func (m *member) compare(o *member) int {
@@ -50,17 +52,18 @@ func (m *member) describe(q *quit) string {
 	if m.role == roleQEMU && q != nil {
 		return fmt.Sprintf("%s has not flushed its disks and ended; its storage may hang", m.sid)
 	}
-	return fmt.Sprintf("process %d of %s does not end; its storage may hang", m.pid, cmp.Or(string(m.sid), "a worker"))
+	return fmt.Sprintf("process %d of %s does not end; its storage may hang", m.pid, cmp.Or(string(m.sid), "a task or worker"))
 }
 
 // How Proxmox VE marks the processes of a guest: QemuServer.pm, vm_start_nolock; lxc-pve-prestart-hook and
-// pve-container@.service; RESTEnvironment.pm, fork_worker.
+// pve-container@.service; QemuServer/OVMF.pm and QSD.pm; VZDump.pm, exec_backup_task.
 var (
 	vmGroup        = regexp.MustCompile(`(?m)^0::/qemu\.slice/(\d+)\.scope(/|$)`)
 	containerGroup = regexp.MustCompile(`(?m)^0::(?:/lxc(?:\.monitor)?/|/system\.slice/[^/]*/pve-container(?:-debug)?@)(\d+)(/|\.service|$)`)
 	cleanUpGroup   = regexp.MustCompile(`(?m)^0::/system\.slice/qmeventd\.service$`)
 	pidFile        = regexp.MustCompile(`^(?:/var)?/run/qemu-server/(\d+)\.pid$`)
-	taskTitle      = regexp.MustCompile(`^task UPID:[^:]+:[0-9A-F]+:[0-9A-F]+:[0-9A-F]+:[^:]+:(\d+):`)
+	storageDaemon  = regexp.MustCompile(`^\S*qemu-storage-daemon .*/run/qemu-server/qsd-(?:vm-)?(\d+)[-.]`)
+	backupLog      = regexp.MustCompile(`/vzdump/(?:qemu|lxc)-(\d+)\.log$`)
 )
 
 // classify sets the guest and the role of a process, as far as the process itself tells them. The control group of a
@@ -81,17 +84,43 @@ func (r *run) classify(m *member, group string, args []string) {
 		m.sid, m.role = ha.SID("ct:"+id(containerGroup, group)), roleContainer
 	case qemu != "":
 		m.sid, m.role = ha.SID("vm:"+qemu), roleQEMU
-	case id(taskTitle, title) != "":
-		if m.sid, m.role = ha.SID("vm:"+id(taskTitle, title)), roleActor; !r.manages(m.sid) {
-			m.sid = ha.SID("ct:" + m.sid.Name())
-		}
+	case strings.HasPrefix(title, taskPrefix):
+		r.classifyTask(m, title)
+	case id(storageDaemon, title) != "":
+		m.sid, m.role = ha.SID("vm:"+id(storageDaemon, title)), roleHelper
 	case id(vmGroup, group) != "":
 		m.sid, m.role = ha.SID("vm:"+id(vmGroup, group)), roleHelper
 	case cleanUpGroup.MatchString(group):
 		m.role = roleSpared
 	case len(words) > 0 && (words[0] == r.Action || strings.HasSuffix(words[0], "perl") && slices.Contains(words[:min(len(words), 3)], r.Action)):
 		m.role = roleActor
+	case commandConcerns(args, r.guests):
+		m.role = roleActor
 	}
+}
+
+func (r *run) classifyTask(m *member, title string) {
+	sid, end := judgeTask(title, r.guests)
+	if !end {
+		m.role = roleUnrelated
+		return
+	}
+	m.sid, m.role = sid, roleActor
+	if sid == "" {
+		m.sid = r.guestInBackup(m.pid)
+	}
+}
+
+// guestInBackup returns the managed guest that a backup job is working on, or "". The job has the guest's log open
+// for as long as it has locked its configuration. That guest must be reported as stopped even if it has no
+// process, so that the LRM removes the lock after its return.
+func (r *run) guestInBackup(pid int) ha.SID {
+	for _, file := range r.proc().OpenFiles(pid) {
+		if match := backupLog.FindStringSubmatch(file); match != nil {
+			return firstManaged(match[1:], r.guests)
+		}
+	}
+	return ""
 }
 
 func (r *run) manages(sid ha.SID) bool {
@@ -108,8 +137,15 @@ func (r *run) look() error {
 	if err != nil {
 		return err
 	}
+	r.addOrphans(all)
 	for _, m := range all {
-		if inherit(all, m); m.role == 0 || m.role == roleSpared || m.sid != "" && !r.manages(m.sid) {
+		inherit(all, m)
+	}
+	if err := r.volumes.noteTaskMounts(r.proc(), all); err != nil {
+		return err
+	}
+	for _, m := range all {
+		if m.role == 0 || m.role == roleSpared || m.role == roleUnrelated || m.sid != "" && !r.manages(m.sid) {
 			continue
 		}
 		if err := r.add(m); err != nil {
@@ -134,7 +170,7 @@ func (r *run) processes() (map[int]*member, error) {
 			return nil, err
 		}
 		if pid != os.Getpid() && state != (process.State{}) {
-			all[pid] = &member{identity: identity{pid, state.Start}, parent: state.Parent}
+			all[pid] = &member{identity: identity{pid, state.Start}, parent: state.Parent, leaders: [2]int{state.Group, state.Session}}
 			r.classify(all[pid], string(group), args)
 		}
 	}
@@ -156,7 +192,8 @@ func (r *run) addLockHolders(all map[int]*member) error {
 		}
 	}
 	for pid, m := range all {
-		if len(held) == 0 || m.role != 0 && (m.role != roleActor || m.sid != "") {
+		undecided := m.role == 0 || m.role == roleUnrelated || m.role == roleActor && m.sid == ""
+		if len(held) == 0 || !undecided {
 			continue
 		}
 		for _, file := range r.proc().OpenFiles(pid) {
@@ -168,11 +205,32 @@ func (r *run) addLockHolders(all map[int]*member) error {
 	return nil
 }
 
-// inherit makes the descendants of an actor actors too, unless they are known to be something else.
+// addOrphans makes each process an actor that is in the process group or session of one. Every task leads one of the
+// two (fork_worker). This finds the children that have lost their parent: one that a hook script has left in the
+// background, and one that the task has forked between the last look and its kill.
+func (r *run) addOrphans(all map[int]*member) {
+	actors := map[int]*member{}
+	for _, m := range r.members {
+		reused := all[m.pid] != nil && all[m.pid].start != m.start
+		if m.role == roleActor && !reused {
+			actors[m.pid] = m
+		}
+	}
+	for _, m := range all {
+		for _, pid := range m.leaders {
+			if leader := actors[pid]; leader != nil && m.role == 0 {
+				m.sid, m.role = leader.sid, roleActor
+			}
+		}
+	}
+}
+
+// inherit gives the role of an actor or of an unrelated task to its descendants, unless they are known to be
+// something else.
 func inherit(all map[int]*member, m *member) {
 	for above := all[m.parent]; m.role == 0 && above != nil && above.start <= m.start; above = all[above.parent] {
-		if above.role == roleActor {
-			m.sid, m.role = above.sid, roleActor
+		if above.role == roleActor || above.role == roleUnrelated {
+			m.sid, m.role = above.sid, above.role
 		} else if above.role != 0 {
 			return
 		}
@@ -188,7 +246,7 @@ func (r *run) add(m *member) error {
 	}
 	if known := r.members[m.identity]; known != nil {
 		if m.role == roleQEMU {
-			known.role = roleQEMU
+			known.sid, known.role = m.sid, roleQEMU
 		}
 		return nil
 	}

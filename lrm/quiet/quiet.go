@@ -4,6 +4,7 @@
 // An ended process is not the end of its writes, and a pause is no proof. So the proof has these parts:
 //
 //   - Every process that belongs to a guest has ended: its workers and tasks, and the container with its monitor.
+//   - So has every task that could start a guest or mount its volumes, see [MustEndTask].
 //   - Each QEMU has finished the requests of its disks before it ended. Those of io_uring would outlive it.
 //   - systemd is not about to start a container.
 //   - No volume of a container is mounted, in any namespace.
@@ -124,6 +125,7 @@ func (r *run) silence(ctx context.Context) error {
 // step ends what it finds, and returns what is still missing for the proof. After an error there can be none.
 func (r *run) step(ctx context.Context) (missing string, err error) {
 	settled := len(r.alive()) == 0 // else one that ends during the look may have left a child that is not seen
+	known := len(r.members)
 	if err := r.look(); err != nil || ctx.Err() != nil {
 		return r.progress.Load().missing, err
 	}
@@ -143,7 +145,7 @@ func (r *run) step(ctx context.Context) (missing string, err error) {
 	switch {
 	case len(alive) > 0:
 		return alive[0].describe(r.quits[alive[0].sid]), nil
-	case !settled:
+	case !settled || len(r.members) > known:
 		return "processes have just ended", nil
 	}
 	for _, sid := range slices.Sorted(maps.Keys(r.quits)) {

@@ -116,9 +116,6 @@ func TestEndsAllThatBelongsToTheGuestsAndNothingElse(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	const daemon, lrm = "/system.slice/pvedaemon.service", "/system.slice/pve-ha-lrm.service"
-	title := func(kind, id string) string {
-		return "task UPID:node1:0000A1B2:0001C3D4:6950AA00:" + kind + ":" + id + ":root@pam:"
-	}
 	lock := filepath.Join(t.TempDir(), "pve-migrate-102")
 	replication, child := n.shell("exec 3>" + lock + "; sleep 600 3>&- & echo $!; wait")
 	cleanUp, _ := n.shell("exec 3>" + lock + "; echo; exec sleep 600")
@@ -131,10 +128,12 @@ func TestEndsAllThatBelongsToTheGuestsAndNothingElse(t *testing.T) {
 		n.start(`/system.slice/system-pve\x2dcontainer.slice/pve-container@200.service`, "/usr/bin/perl", "/usr/share/lxc/pve-container-stop-wrapper", "200"),
 		n.start(daemon, title("vzreboot", "200")), n.start(lrm, "/usr/bin/perl", action, "--serve"), n.start(lrm, action+" start vm 100"),
 		n.show(replication, "/system.slice/pvescheduler.service", "pvescheduler"), n.show(sender, "/system.slice/pvescheduler.service", "zfs", "send"),
+		n.start(daemon, title("vzdump", "")), n.start("/user.slice", "/usr/bin/perl", "-T", "/usr/sbin/pct", "fstrim", "200"),
+		n.start("/user.slice", "qemu-storage-daemon", "--daemonize", "--pidfile", "/var/run/qemu-server/qsd-vm-101-efi-enroll.pid"),
 	}
 	others := []int{
 		n.startVM("1000"), n.start("/qemu.slice/1000.scope", "swtpm"), n.start("/lxc/2000/ns", "/sbin/init"), n.start(daemon, title("qmstart", "1000")),
-		n.start(daemon, title("vzdump", "")), n.start("/user.slice", "vi", action), n.start("/system.slice/ceph-osd@0.service", "ceph-osd"),
+		n.start(daemon, title("cephcreatepool", "100")), n.start("/user.slice", "vi", action), n.start("/system.slice/ceph-osd@0.service", "ceph-osd"),
 		n.start("/lxc/2000/ns/lxc/200", title("qmstart", "100")), n.show(cleanUp, "/system.slice/qmeventd.service", "qm", "cleanup", "102"),
 	}
 	n.synced = func() {
