@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -123,7 +125,52 @@ func TestReleasedExitCodes(t *testing.T) {
 	note("with a damaged status", watchedLab(damageLRM), calls...)
 	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = subcmd.ErrUnreachable }), calls...)
 	note("with a master that does nothing", watchedLab(nil), "cluster start", "cluster shutdown --timeout 60")
+	note("with policies", policyLab(), "together add shop --resources 101,100,200", "together add lonely --resources 100", "help", "status --help")
+	note("with a warning", labWithUnknownGroup(), "risk accept group-names 100 --reason later", "risk accept runs-twice 100 --reason later",
+		"risk list", "risk remove group-names vm:100", "risk remove group-names vm:101")
+	note("booted alone", aloneLab(), "status --check", "fence confirm node2 --yes")
+	note("watched", watchedLab(nil), "cluster shutdown --dry-run")
 	released.Offered(t, "ha-manager-exits.txt", today,
 		// By the guidelines for plugins, a service that does not answer is critical.
 		released.Corrected{Was: "without pmxcfs: status --check exits with 3", Is: "without pmxcfs: status --check exits with 2"})
+}
+
+// labWithUnknownGroup returns a cluster in which doctor warns about two guests.
+func labWithUnknownGroup() *Memory {
+	m := soundLab()
+	m.Files["ha/resources.cfg"] = "vm: 100\n\tgroup old\n\nvm: 101\n\tgroup old\n"
+	return m
+}
+
+func TestReleasedRisksStayAccepted(t *testing.T) {
+	released.Files(t, "go-risks.cfg", func(t *testing.T, stored []byte) {
+		m := labWithUnknownGroup()
+		require.NotZero(t, m.call("doctor").exit)
+		m.Files["ha/go-risks.cfg"] = string(stored)
+		m.must(t, "doctor")
+		listed := m.callIn(t.Context(), Stdio{Getenv: utf8Locale}, "risk", "list", "--json")
+		released.Whole(t, []byte(`[
+{"check": "group-names", "subject": "vm:100", "reason": "café: 100% a test # guest"},
+{"check": "group-names", "subject": "vm:101", "reason": "Later."}
+]`), []byte(listed.stdout))
+	})
+}
+
+// The daemons that wait for a confirmation may be of the release, so it must have all that they read.
+func TestReleasedRollCallIsConfirmed(t *testing.T) {
+	const questionsFile, confirmationFile = "ha/go-roll-call", "ha/go-confirmed-node2"
+	released.Folders(t, "roll-call", func(t *testing.T, dir string) {
+		questions, err := os.ReadFile(filepath.Join(dir, questionsFile))
+		require.NoError(t, err)
+		stored, err := os.ReadFile(filepath.Join(dir, confirmationFile))
+		require.NoError(t, err)
+		var given ha.Confirmation
+		require.NoError(t, json.Unmarshal(stored, &given))
+
+		m := aloneLab(func(c watched) { c.lrm["node1"].Timestamp = given.Time })
+		m.Time = time.Unix(int64(given.Time), 0)
+		m.Files[questionsFile] = string(questions)
+		m.must(t, "fence confirm node2 --yes")
+		released.Whole(t, stored, []byte(m.Files[confirmationFile]))
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
 	"pveha/testbed/kit/released"
 )
 
@@ -20,6 +21,15 @@ func TestReleasedFenceOptions(t *testing.T) {
 		want.DelayGiven = true
 		want.PowerOn, want.Promises = false, false
 		require.Equal(t, want, got)
+	})
+}
+
+func TestReleasedIsolationOptions(t *testing.T) {
+	released.Files(t, "fence-options-isolation.cfg", func(t *testing.T, stored []byte) {
+		got, problems := hacfg.ParseFenceOptions("fence-options.cfg", stored)
+		require.Empty(t, problems)
+		require.True(t, got.StartAlone)
+		require.Equal(t, ha.IsolationPolicy{Stop: true, StopTime: 15, ResetAfter: 30 * 60}, got.Isolation)
 	})
 }
 

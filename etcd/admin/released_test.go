@@ -1,6 +1,8 @@
 package admin_test
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,7 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/etcd/admin"
+	"pveha/etcd/backup"
 	"pveha/etcd/member"
+	"pveha/etcd/records"
 	"pveha/etcd/settings"
 	"pveha/etcd/trust"
 	"pveha/internal/ha"
@@ -34,9 +38,10 @@ func TestReleasedExitCodes(t *testing.T) {
 			today = append(today, fmt.Sprintf("%s: '%s' exits with %d", machine, call, exit))
 		}
 	}
-	note("in no cluster", "", "help", "help join", "--version", "dance", "status --dance", "cat", "status", "token", "join nonsense", "init")
+	note("in no cluster", "", "help", "help join", "--version", "dance", "status --dance", "cat", "status", "token", "join nonsense",
+		"backup -", "restore --yes -", "recover --yes", "init")
 	note("in a cluster", "init", "status", "token", "ls", "put datacenter.cfg", "cat datacenter.cfg", "cat /etc/pve/datacenter.cfg",
-		"cat missing", "put ha/resources.cfg", "put ha/fence-options.cfg", "leave b", "leave")
+		"cat missing", "put ha/resources.cfg", "put ha/fence-options.cfg", "backup", "backup -", "restore --yes -", "recover --yes", "leave b", "leave")
 	released.Offered(t, "pve-ha-etcd-exits.txt", today)
 }
 
@@ -46,6 +51,7 @@ func TestReleasedPlaces(t *testing.T) {
 	released.Offered(t, "etcd-places.txt", []string{
 		"settings: " + p.File(), "database: " + p.Database(), "members: " + p.Members(), "tokens: " + p.Tokens(), "joining: " + p.Joining(),
 		"certificate of the cluster: " + p.CACert(), "key of the cluster: " + p.CAKey(), "certificate: " + p.Cert(), "key: " + p.Key(),
+		"barred: " + p.Barred(), "rescued: " + string(p.Rescued()), "route of the history: " + records.Route, "key of its URL: " + records.URLKey,
 	})
 }
 
@@ -60,13 +66,16 @@ func TestReleasedSettings(t *testing.T) {
 	released.Folders(t, "etcd/*", func(t *testing.T, dir string) {
 		place, kind := settings.Place(dir), filepath.Base(t.Name())
 		stored := readFile(t, place.File())
-		s, err := place.Load("node1")
+		host := cmp.Or(map[string]string{"replaced": "node2", "witness": "node3"}[kind], "node1")
+		s, err := place.Load(host)
 		require.NoError(t, err)
 		require.NoError(t, s.Save())
 		require.Subset(t, released.Lines(readFile(t, place.File())), released.Lines(stored))
 		require.Equal(t, kind != "outside", s.Embedded())
 		require.Equal(t, kind == "founding", member.Founds(s))
-		require.Len(t, s.Endpoints(), map[string]int{"founding": 1, "member": 2, "outside": 2}[kind])
+		require.Len(t, s.Endpoints(), map[string]int{"founding": 1, "member": 2, "outside": 2, "witness": 3, "replaced": 3}[kind])
+		require.Equal(t, kind == "witness", s.Witness)
+		require.Equal(t, kind == "replaced", member.Replaced(s))
 	})
 }
 
@@ -105,5 +114,34 @@ func TestReleasedToken(t *testing.T) {
 		joining.Node, joining.Address = "node3", s.Address
 		require.NoError(t, welcome.Authority.Install(joining))
 		require.Equal(t, readFile(t, s.Place.CACert()), readFile(t, joining.Place.CACert()))
+	})
+}
+
+func TestReleasedBackupIsRestored(t *testing.T) {
+	released.Offered(t, "etcd-backup-json.txt", released.Keys[backup.Backup]("backup.json"))
+	released.Files(t, "etcd/backup.tar.gz", func(t *testing.T, stored []byte) {
+		b, err := backup.Decode(bytes.NewReader(stored))
+		require.NoError(t, err)
+		require.Equal(t, []string{"node1", "node2", "node3"}, b.Machines)
+		require.Len(t, b.Endpoints, 3)
+		require.Len(t, b.Wills, 1)
+
+		// A restore connects to the old members, and other programs may have their ports by now.
+		b.Endpoints = []string{"https://127.0.0.1:" + freePort()}
+		archive, err := b.Encode()
+		require.NoError(t, err)
+		m := newMachine(t, "fresh")
+		out, exit := m.run(string(archive), "restore", "--yes", "-")
+		require.Zero(t, exit, out)
+		require.Contains(t, out, "in the cluster 'shop'")
+		for _, name := range []string{"ha/resources.cfg", "ha/rules.cfg", "ha/go-policies.cfg"} {
+			require.Equal(t, strings.TrimSpace(string(b.Files[name])), m.must("cat", name))
+		}
+		status, err := ha.ParseManagerStatus("manager_status", []byte(m.must("cat", "ha/manager_status")))
+		require.NoError(t, err)
+		for _, sid := range []ha.SID{"ip:192.0.2.10/24", "ip:2001:db8::10/64%eth0", "unit:web.service", "unit:db.service"} {
+			require.Contains(t, status.ServiceStatus, sid)
+			require.Equal(t, ha.Recovery, status.ServiceStatus[sid].State, sid)
+		}
 	})
 }

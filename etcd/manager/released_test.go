@@ -12,6 +12,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/etcd/etcdstore"
 	"pveha/etcd/etcdtest"
+	"pveha/etcd/owner"
 	"pveha/hactl"
 	"pveha/hactl/live"
 	"pveha/internal/ha"
@@ -49,6 +50,40 @@ func TestReleasedClusterIsManaged(t *testing.T) {
 			var f finding
 			require.NoError(t, json.Unmarshal([]byte(answer), &f))
 			released.Again(t, []byte(answer), f)
+		}
+	})
+}
+
+// In the dump node1 owns all services, node2 refuses one address, and node3 is a witness.
+func TestReleasedAddressesAndWitness(t *testing.T) {
+	hactl.AllowUnits()
+	released.Files(t, "etcd/keys-addresses.json", func(t *testing.T, dump []byte) {
+		url := etcdtest.Embedded(t, 0)
+		etcdtest.Load(t, url, dump)
+		files := etcdstore.Open(etcdstore.Config{Node: "node1", Endpoints: func() []string { return []string{url} }, Patience: await.Limit})
+		defer files.Close()
+
+		node := owner.Node{Name: "node1", Files: files}
+		owners, err := node.Services(t.Context(), ha.AddressType)
+		require.NoError(t, err)
+		require.Equal(t, map[string]string{"192.0.2.10/24": "node1", "2001:db8::10/64%eth0": "node1"}, owners)
+		require.Equal(t, "it is in the network of no interface", node.Refusal(t.Context(), "ip:192.0.2.10/24", "node2"))
+		_, witnesses, err := files.Machines(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, map[string]bool{"node3": true}, witnesses)
+
+		for call, parts := range map[string][]string{
+			"config --type ip":                  {"ip:192.0.2.10/24", "ip:2001:db8::10/64%eth0"},
+			"rules config --output-format json": {"ip:192.0.2.10/24,unit:web.service"},
+			"policy list --output-format json":  {`"http":"http://192.0.2.10/up"`, `"max-crashes":5`, `"silence":20`, `"tcp":"5432"`, "ip:192.0.2.10/24"},
+		} {
+			var out, problems strings.Builder
+			env := live.New(live.Config{FS: files, Node: "node1", Root: true})
+			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: &problems}, strings.Fields(call)), "%s\n%s", call, &problems)
+			require.Empty(t, problems.String(), call)
+			for _, part := range parts {
+				require.Contains(t, out.String(), part, call)
+			}
 		}
 	})
 }

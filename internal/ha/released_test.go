@@ -45,6 +45,12 @@ func TestReleasedLRMStatus(t *testing.T) {
 		for _, turn := range status.Order {
 			require.Contains(t, []ha.Stage{ha.StageWaiting, ha.StageStarting, ha.StagePause, ha.StageAgent}, turn.Stage)
 		}
+		for _, guest := range status.Guests {
+			require.Contains(t, []ha.Role{ha.RoleOwn, ha.RoleStarting, ha.RoleIncoming, ha.RoleMoving, ha.RoleStray}, guest.Role)
+		}
+		for _, wait := range status.Waits {
+			require.Contains(t, ha.WaitKinds, wait.For)
+		}
 		for _, h := range status.Health {
 			require.NotContains(t, h.Describe(status.Timestamp), "unknown to this release")
 		}
@@ -66,5 +72,14 @@ func TestReleasedCommands(t *testing.T) {
 			{Kind: ha.CommandClusterShutdown, Deadline: 1798340580, AtBoot: true, Wait: 300},
 			{Kind: ha.CommandClusterStart, Wait: 120},
 		})
+	})
+}
+
+func TestReleasedIsolationRecord(t *testing.T) {
+	released.Files(t, "isolation.json", func(t *testing.T, stored []byte) {
+		record, err := ha.ParseIsolation("isolation.json", stored)
+		require.NoError(t, err)
+		released.Again(t, stored, record)
+		require.Equal(t, "ct:200, vm:100", record.Guests())
 	})
 }

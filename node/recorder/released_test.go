@@ -44,7 +44,7 @@ func TestReleasedRecord(t *testing.T) {
 		requireWhole(t, stored, events)
 		require.Contains(t, texts(t, events), "ha/manager_status")
 
-		b.run(history.LRM)
+		b.run(events[len(events)-1].By.Program())
 		require.Equal(t, brief(events)+" start stop", brief(b.read(Filter{})), "today's daemon goes on")
 	})
 }

@@ -2,12 +2,13 @@
 // written against a release keeps working, and what a release stored opens whole.
 //
 // testdata has a folder for each format version: v1 for commit 07a80df, v2 for
-// b2b34f8, which is 0.9.0, and v3 for fe02eea, which is 0.17.0. Records are as the code of that
+// b2b34f8, which is 0.9.0, v3 for fe02eea, which is 0.17.0, and v4 for a7c4c995, which
+// is 0.18.0. Records are as the code of that
 // release writes them; settings, calls and requests were accepted by it. Nothing in these folders is
 // ever changed, and -update does not touch them. The tests are in the packages that read the
 // data, in files named released_test.go.
 //
-// The private keys and the token in v3/etcd/member belong to a cluster on loopback that exists only
+// The private keys and the tokens in v3/etcd and v4/etcd belong to clusters on loopback that exist only
 // in tests.
 package released
 
