@@ -196,13 +196,16 @@ $(DEBIAN_ETCD):
 etcd-debian: $(DEBIAN_ETCD) ## test the store on etcd, with both contract suites, against Debian's etcd-server (needs Debian)
 	PVEHA_ETCD=$(CURDIR)/$(DEBIAN_ETCD) $(GO) test -C etcd -trimpath -vet=off -count=1 $(TESTFLAGS) ./etcdstore
 
-# The tests also build the last release, and have no network to fetch its modules.
-package-test: export PVEHA_LAST_RELEASE := b2b34f8
+# The tests also build the last and the oldest packaged release, and have no network to fetch their modules.
+package-test: export PVEHA_LAST_RELEASE := a7c4c995
+package-test: export PVEHA_OLDEST_RELEASE := b2b34f8
 
 .PHONY: package-test
 package-test: $(NFPM) nodes ## test the packages on containers with systemd (needs the same as e2e, and strace)
-	for end in mod sum; do git show $$PVEHA_LAST_RELEASE:go.$$end >$(NODES)/last.$$end || exit; done
-	$(GO) mod download -modfile $(NODES)/last.mod
+	for release in $$PVEHA_LAST_RELEASE $$PVEHA_OLDEST_RELEASE; do \
+		for end in mod sum; do git show $$release:go.$$end >$(NODES)/release.$$end || exit; done; \
+		$(GO) mod download -modfile $(NODES)/release.mod || exit; \
+	done
 	$(GO) test -trimpath -c -tags deb -o $(NODES)/ ./packaging
 	$(call run-clusters,packaging,50m) -test.parallel 64
 

@@ -17,32 +17,51 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// The environment variable with the commit of the last release, which the Makefile sets, and
-// the version that its package gets here.
+// The environment variables with the commits of two releases, which the Makefile sets, and
+// the version that their packages get here.
 const (
-	lastReleaseVariable = "PVEHA_LAST_RELEASE"
-	lastReleaseVersion  = "0.8.0"
+	lastReleaseVariable   = "PVEHA_LAST_RELEASE"
+	oldestReleaseVariable = "PVEHA_OLDEST_RELEASE"
+	releaseVersion        = "0.8.0"
 )
 
-// buildLastRelease builds the package of the last release from the history of this repository.
-func buildLastRelease(t *testing.T) []byte {
+// buildRelease builds the package of a release from the history of this repository.
+func buildRelease(t *testing.T, commit string) []byte {
 	t.Helper()
 	source, out := t.TempDir(), t.TempDir()
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec",
-		`git clone -q .. "$1"; cd "$1"; git checkout -q "$2"; packaging/build.sh "$3"`, "sh", source, os.Getenv(lastReleaseVariable), architecture())
-	cmd.Env = append(os.Environ(), "OUT="+out, "VERSION="+lastReleaseVersion)
+		`git clone -q .. "$1"; cd "$1"; git checkout -q "$2"; packaging/build.sh "$3"`, "sh", source, commit, architecture())
+	cmd.Env = append(os.Environ(), "OUT="+out, "VERSION="+releaseVersion)
 	said, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", said)
-	deb, err := os.ReadFile(filepath.Join(out, filepath.Base(oursFile(lastReleaseVersion))))
+	deb, err := os.ReadFile(filepath.Join(out, filepath.Base(oursFile(releaseVersion))))
 	require.NoError(t, err)
 	return deb
 }
 
-// Halfway through an upgrade from the last release a node loses its network. Its guest is
-// recovered once, whichever release the master has. The node has the other one, or is the master.
-// Before that, guests are moved with an option that the last release does not know.
 func TestRollingUpgrade(t *testing.T) {
-	deb := buildLastRelease(t) // before the other tests run, which a busy machine would disturb
+	rollingUpgrade(t, os.Getenv(lastReleaseVariable), func(c *cluster, old string, upgraded []string, _ bool) {
+		c.movesWithOption(upgraded[0], old)
+	})
+}
+
+// The oldest release knows neither proofs nor the options of a move.
+func TestUpgradeFromTheOldestRelease(t *testing.T) {
+	rollingUpgrade(t, os.Getenv(oldestReleaseVariable), func(c *cluster, old string, upgraded []string, newMaster bool) {
+		require.Equal(c.t, newMaster, c.activeMaster().Proofs != nil)
+		if newMaster {
+			c.movesAndWaits(old, upgraded[0], upgraded[1])
+		} else {
+			c.movesWithoutOption(upgraded[0], old)
+		}
+	})
+}
+
+// Halfway through an upgrade from a release a node loses its network. Its guest is
+// recovered once, whichever release the master has. The node has the other one, or is the master.
+// Before that, move takes guests from one release to the other and back.
+func rollingUpgrade(t *testing.T, commit string, move func(c *cluster, old string, upgraded []string, newMaster bool)) {
+	deb := buildRelease(t, commit) // before the other tests run, which a busy machine would disturb
 	t.Parallel()
 	for name, test := range map[string]struct{ newMaster, masterFails bool }{
 		"old master":       {},
@@ -70,15 +89,16 @@ func TestRollingUpgrade(t *testing.T) {
 			}
 			if test.newMaster {
 				c.run(old, "systemctl", "stop", "pve-ha-crm")
+				c.eventually("an upgraded master", func() (bool, error) {
+					status, err := c.status()
+					return err == nil && status.MasterNode != old, err
+				})
 				c.awaitGuards()
 				c.run(old, "systemctl", "start", "pve-ha-crm")
 			}
-			require.Equal(t, test.newMaster, c.activeMaster().Proofs != nil)
-			switch {
-			case test.newMaster:
-				c.movesAndWaits(old, upgraded[0], upgraded[1])
-			case !test.masterFails:
-				c.movesWithoutOption(upgraded[0], old)
+			require.Equal(t, test.newMaster, c.activeMaster().MasterNode != old)
+			if !test.masterFails {
+				move(c, old, upgraded, test.newMaster)
 			}
 			c.judge()
 
@@ -143,8 +163,22 @@ func (c *cluster) arrives(guest, node string) {
 	require.Equal(c.t, node, place, guest)
 }
 
+// movesWithOption moves the guest of an upgraded node as the web interface does, and back. The option
+// must reach the API under both releases.
+func (c *cluster) movesWithOption(node, old string) {
+	c.t.Helper()
+	c.standInForAPI()
+	guest := c.guestOn(node)
+	for i, target := range []string{old, node} {
+		require.Empty(c.t, c.run(c.places[guest], "ha-manager", "migrate", guest, target, "--with-conntrack-state", "1"))
+		c.arrives(guest, target)
+		require.Len(c.t, c.optionsUsed(), i+1)
+	}
+	c.awaitGuards()
+}
+
 // movesWithoutOption moves the guest of an upgraded node as the web interface does, and back. The
-// master is of the last release, although the packages of its node know the option.
+// master is of the oldest release, although the packages of its node know the option.
 func (c *cluster) movesWithoutOption(node, master string) {
 	c.t.Helper()
 	c.standInForAPI()
@@ -161,7 +195,7 @@ func (c *cluster) movesWithoutOption(node, master string) {
 }
 
 // movesAndWaits orders a second move with options while the guest still leaves the node that has
-// the last release. That release cannot read an entry whose command has three parts, and its LRM
+// the oldest release. That release cannot read an entry whose command has three parts, and its LRM
 // would not protect the guest.
 func (c *cluster) movesAndWaits(old, first, second string) {
 	c.t.Helper()
