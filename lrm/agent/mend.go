@@ -30,18 +30,6 @@ func (a *Agent) RunState(sid ha.SID) (string, error) {
 	return a.cfg.Paths.monitor(sid).status()
 }
 
-// Resume lets a VM go on that has arrived, with the steps of its source (qemu-server, QemuMigrate.pm,
-// phase3_cleanup). The API also tells the bridges of the VM's addresses.
-func (a *Agent) Resume(sid ha.SID) error {
-	_, _ = a.cfg.Paths.monitor(sid).ask("nbd-server-stop") // there is one only if local disks were copied
-	refused := a.act(sid, "resume", "skiplock=1")
-	state, err := a.RunState(sid)
-	if err != nil || state != ha.RunStatePaused {
-		return err
-	}
-	return errors.Join(refused, errors.New("it is still paused"))
-}
-
 // killWait is how long a process may take to end after SIGKILL. It frees its memory, and waits for its disks.
 const killWait = time.Minute
 

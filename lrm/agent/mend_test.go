@@ -2,12 +2,14 @@ package agent
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -37,16 +39,21 @@ func TestRunStateIsWhatQEMUSays(t *testing.T) {
 	}
 }
 
-// arrived serves the monitor of a VM without an NBD server, and adds its commands to the calls of the API.
-// It answers a question for the state with state, or not at all if that is "".
-func (a *api) arrived(t *testing.T, state string) {
-	socket := a.paths.vmFile("vm:100", "qmp")
+// monitored serves the monitor of a VM with serveStates, and adds its commands to the calls of the API.
+func (a *api) monitored(t *testing.T, states ...string) {
+	record, err := os.OpenFile(a.record, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	require.NoError(t, err)
+	t.Cleanup(func() { record.Close() })
+	serveStates(t, a.paths.vmFile("vm:100", "qmp"), record, states...)
+}
+
+// serveStates serves the monitor of a VM without disks or an NBD server. It answers the questions for the state with
+// the states in turn, and repeats the last. For "" it does not answer.
+func serveStates(t *testing.T, socket string, record io.Writer, states ...string) {
 	require.NoError(t, os.MkdirAll(filepath.Dir(socket), 0o755))
 	l, err := net.Listen("unix", socket)
 	require.NoError(t, err)
-	record, err := os.OpenFile(a.record, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	require.NoError(t, err)
-	t.Cleanup(func() { l.Close(); record.Close() })
+	t.Cleanup(func() { l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			var command struct{ Execute string }
@@ -55,10 +62,18 @@ func (a *api) arrived(t *testing.T, state string) {
 			fmt.Fprint(conn, greeting, `{"return": {}, "id": "qmp_capabilities"}`)
 			_ = in.Decode(&command)
 			fmt.Fprintln(record, command.Execute)
-			if command.Execute != "query-status" {
+			switch command.Execute {
+			case "query-status":
+				if states[0] != "" {
+					fmt.Fprintf(conn, `{"return": {"status": %q}, "id": "query-status"}`, states[0])
+				}
+				if len(states) > 1 {
+					states = states[1:]
+				}
+			case "query-block", "query-block-jobs":
+				fmt.Fprintf(conn, `{"return": [], "id": %q}`, command.Execute)
+			default:
 				fmt.Fprint(conn, `{"error": {"desc": "NBD server not running"}}`)
-			} else if state != "" {
-				fmt.Fprintf(conn, `{"return": {"status": %q}, "id": "query-status"}`, state)
 			}
 			conn.Close()
 		}
@@ -75,17 +90,68 @@ func TestResumeGoesByTheStateAfterIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newAPI(t, executing, map[string]string{"REFUSE": c.refusal})
-			a.arrived(t, c.state)
+			a.monitored(t, "paused", c.state)
 			if err := a.agent.Resume("vm:100"); c.fail == "" {
 				require.NoError(t, err)
 			} else {
 				require.EqualError(t, err, c.fail)
 			}
 			calls := a.recorded(t)
-			require.Equal(t, "nbd-server-stop", calls[0])
+			require.Equal(t, []string{"query-status", "nbd-server-stop"}, calls[:2])
 			require.Contains(t, calls, "Qemu vm_resume node=node1 skiplock=1 vmid=100")
 			require.Equal(t, "query-status", calls[len(calls)-1])
 		})
+	}
+}
+
+func TestResumeLeavesAMigrationInProgressAlone(t *testing.T) {
+	for _, state := range []string{"inmigrate", "finish-migrate"} {
+		a := newAPI(t, executing, nil)
+		a.monitored(t, state)
+		err := a.agent.Resume("vm:100")
+		require.EqualError(t, err, "a VM in the state '"+state+"' cannot be resumed")
+		require.NotErrorAs(t, err, &UnsafeResumeError{})
+		require.Equal(t, []string{"query-status"}, a.recorded(t))
+	}
+}
+
+func TestResumeOfASource(t *testing.T) {
+	for name, c := range map[string]struct {
+		config, after, fail string
+		unsafe              bool
+	}{
+		"it runs":                     {"lock: migrate\n", "running", "", false},
+		"the task has failed":         {"lock: migrate\n", "postmigrate", "it is still postmigrate", false},
+		"the lock is gone":            {"cores: 1\n", "running", "the lock of the migration is gone", true},
+		"the configuration has moved": {"", "running", "its configuration has left this node", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAPI(t, executing, nil)
+			if c.config != "" {
+				a.files.Set(vmConfig, c.config)
+			}
+			a.monitored(t, "postmigrate", c.after)
+			err := a.agent.Resume("vm:100")
+			if c.fail == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.fail)
+			}
+			require.Equal(t, c.unsafe, errors.As(err, &UnsafeResumeError{}))
+			require.Equal(t, !c.unsafe, slices.Contains(a.recorded(t), "Qemu vm_resume node=node1 skiplock=1 vmid=100"))
+		})
+	}
+}
+
+func TestTheConfigurationOfASourceMustNameItsOpenVolumes(t *testing.T) {
+	images := map[string]string{"scsi0": "/dev/pve/vm-100-disk-10", "efidisk0": "rbd:pool/vm-100-disk-1:conf=/etc/pve/ceph.conf", "ide2": ""}
+	for config, matches := range map[string]bool{
+		"efidisk0: ceph:base-9-disk-0/vm-100-disk-1\nscsi0: lvm:vm-100-disk-10,size=1G\n": true,
+		"ide2: none,media=cdrom\nunused0: lvm:vm-100-disk-3\n":                            true,
+		"scsi0: lvm:vm-100-disk-1,size=1G\n":                                              false,
+		"efidisk0: lvm:vm-100-disk-10\n":                                                  false,
+	} {
+		require.Equal(t, matches, checkVolumes(config, images) == nil, config)
 	}
 }
 

@@ -48,18 +48,23 @@ func (q qmp) status() (string, error) {
 
 // ask returns the result of a command. If that has succeeded, it sends the next ones, whose answers do not count.
 func (q qmp) ask(command string, next ...string) (json.RawMessage, error) {
+	return q.askWith(command, nil, next...)
+}
+
+// askWith is ask for a command with arguments.
+func (q qmp) askWith(command string, arguments map[string]string, next ...string) (json.RawMessage, error) {
 	conn, err := q.dial()
 	if err != nil {
 		return nil, fmt.Errorf("unable to connect to VM %s qmp socket - %w", q.vmid, err)
 	}
 	defer conn.Close()
 	in := json.NewDecoder(&bounded{conn: conn, left: maxQMPBytes})
-	if _, err := q.command(conn, in, "qmp_capabilities"); err != nil {
+	if _, err := q.command(conn, in, "qmp_capabilities", nil); err != nil {
 		return nil, err
 	}
-	result, err := q.command(conn, in, command)
+	result, err := q.command(conn, in, command, arguments)
 	for i := 0; err == nil && i < len(next); i++ {
-		_, _ = q.command(conn, in, next[i]) // QEMU may end before it has answered
+		_, _ = q.command(conn, in, next[i], nil) // QEMU may end before it has answered
 	}
 	return result, err
 }
@@ -84,11 +89,19 @@ func (q qmp) dial() (net.Conn, error) {
 }
 
 // command runs a command and returns its result. It skips the greeting and events.
-func (q qmp) command(conn net.Conn, in *json.Decoder, name string) (json.RawMessage, error) {
+func (q qmp) command(conn net.Conn, in *json.Decoder, name string, arguments map[string]string) (json.RawMessage, error) {
 	if err := conn.SetDeadline(time.Now().Add(q.wait)); err != nil {
 		return nil, err
 	}
-	if _, err := fmt.Fprintf(conn, `{"execute":%q,"id":%q}`, name, name); err != nil {
+	request, err := json.Marshal(struct {
+		Execute   string            `json:"execute"`
+		Arguments map[string]string `json:"arguments,omitempty"`
+		ID        string            `json:"id"`
+	}{name, arguments, name})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.Write(request); err != nil {
 		return nil, qmpError(err)
 	}
 	for {
