@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"pveha/internal/ha"
 )
@@ -17,6 +18,31 @@ func (w *Watcher) Killed(sid ha.SID) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.guests[sid] != nil && w.guests[sid].killed
+}
+
+// Recheck records at once that a guest has ended, if it has. The watcher would notice that by itself, but for a
+// container only after [emptyLook].
+func (w *Watcher) Recheck(sid ha.SID) {
+	w.mu.Lock()
+	w.containersAt = time.Time{}
+	g := w.guests[sid]
+	if g == nil || !g.armed {
+		w.mu.Unlock()
+		return
+	}
+	vm, groups := g.vm, w.groups
+	w.mu.Unlock()
+
+	if vm != nil {
+		if vm.Ended() {
+			w.end(sid, vm)
+		}
+		return
+	}
+	if runs, err := w.containerRuns(sid); err == nil && !runs {
+		groups.Remove(sid)
+		w.end(sid, nil)
+	}
 }
 
 // Quit stops a VM, and tells it to end. QEMU answers `stop` when all requests of its disks are done and they are

@@ -65,6 +65,11 @@ func (w *Watcher) RunState(sid ha.SID) string {
 	if g == nil {
 		return ""
 	}
+	return w.lastRunState(sid, g)
+}
+
+// lastRunState is RunState for a VM that is watched. The caller holds w.mu.
+func (w *Watcher) lastRunState(sid ha.SID, g *watched) string {
 	if time.Since(g.run.at) >= runStateLife {
 		g.run.state = ""
 	}

@@ -79,8 +79,8 @@ func NewWatcher(cfg Config) *Watcher {
 // be noticed. If not, that was checked just now. The guest is watched from now on.
 //
 // If a check hangs, Alive waits for it once for [lookWait], and then not again until the
-// check has ended. A VM that is locked for a backup is unknown, unless it was seen to run
-// before: it may only exist for the backup, and only its monitor can tell.
+// check has ended. A QEMU that exists only for a backup is unknown, and so is any other VM
+// with that lock until its monitor has been asked.
 func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -242,14 +242,28 @@ func (w *Watcher) takeUp(sid ha.SID) (absent bool, err error) {
 	}
 	// The handle keeps its process even if the ID is reused. Check that it is the VM.
 	again, err := w.agent.cfg.Paths.vmProcess(sid)
-	lock := "backup"
-	if err == nil && again == pid {
-		lock, err = w.agent.Lock(sid)
-	}
-	if err != nil || again != pid || lock == "backup" || !w.arm(sid, vm) {
+	if err != nil || again != pid || w.mayBeForBackup(sid) || vm.Ended() || !w.arm(sid, vm) {
 		_ = vm.Close() // nothing was written to it
 	}
 	return false, err
+}
+
+// mayBeForBackup reports whether a QEMU may have been started only to read the disks of a stopped VM. It does not
+// wait for the monitor. A VM counts as running if its monitor does not answer, or if its configuration cannot be
+// read here, as on the target of a migration: the watchdog must not depend on either.
+func (w *Watcher) mayBeForBackup(sid ha.SID) bool {
+	lock, err := w.agent.Lock(sid)
+	if err != nil || lock != "backup" {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	g := w.guests[sid]
+	if g == nil { // the watcher is closed
+		return true
+	}
+	state := w.lastRunState(sid, g)
+	return state == "" || state == ha.RunStateUnstarted
 }
 
 // arm records that a guest runs, and waits for the end of a VM in the background. It

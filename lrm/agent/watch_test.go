@@ -100,17 +100,57 @@ func TestEndOfAVMIsToldUnasked(t *testing.T) {
 	require.ElementsMatch(t, []ha.SID{"vm:100", "vm:101"}, ended)
 }
 
-func TestVMLockedForABackupIsNotTakenUp(t *testing.T) {
+func TestVMThatExistsOnlyForABackupIsNotTakenUp(t *testing.T) {
 	m, w := newWatcher(t, nil)
 	m.vmProcess(t, "vm:100")
 	m.vmProcess(t, "vm:101")
 	m.files.Set(vmConfig, "lock: backup\n")
+	serveStates(t, m.paths.vmFile("vm:100", "qmp"), io.Discard, "prelaunch")
+	w.Alive("vm:100")
+	await.Receive(t, "the answer of the monitor", w.Changed())
 	w.Alive("vm:100")
 	await.True(t, "the other one", isAlive(w, "vm:101"))
 	_, known := w.Alive("vm:100")
-	require.False(t, known, "only its monitor knows whether it runs")
+	require.False(t, known)
 	m.files.Set(vmConfig, "cores: 1\n")
 	await.True(t, "after the backup", isAlive(w, "vm:100"))
+}
+
+func TestVMThatRunsDuringItsBackupIsTakenUp(t *testing.T) {
+	for name, states := range map[string][]string{
+		"running": {"running"}, "suspended by the job": {"paused"}, "resumed by the job": {"prelaunch", "running"}, "no answer": {""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, w := newWatcher(t, nil)
+			vm := m.vmProcess(t, "vm:100")
+			m.files.Set(vmConfig, "lock: backup\n")
+			serveStates(t, m.paths.vmFile("vm:100", "qmp"), io.Discard, states...)
+			await.True(t, "taken up", isAlive(w, "vm:100"))
+			require.NoError(t, vm.Process.Kill())
+			await.True(t, "its crash is noticed", func() bool { return w.Killed("vm:100") })
+		})
+	}
+}
+
+func TestIncomingVMIsTakenUpWithoutAWarning(t *testing.T) {
+	m, w := newWatcher(t, nil)
+	m.vmProcess(t, "vm:100")
+	require.NoError(t, m.files.Rename(t.Context(), vmConfig, "nodes/node2/qemu-server/100.conf"))
+	await.True(t, "taken up", isAlive(w, "vm:100"))
+	require.NoError(t, w.Close())
+	require.Empty(t, m.log.text())
+}
+
+func TestRecheckDoesNotWaitForTheControlGroup(t *testing.T) {
+	m, w := emulated(t)
+	await.True(t, "taken up", isAlive(w, "ct:200"))
+	w.Recheck("ct:200")
+	require.True(t, isAlive(w, "ct:200")())
+
+	put(t, "", m.paths.Proc, "net", "unix")
+	w.Recheck("ct:200")
+	requireGone(t, w, "ct:200")
+	require.Equal(t, []ha.SID{"ct:200"}, w.Ended())
 }
 
 // The first call waits for lookWait, and the others do not. The second may wait if an earlier

@@ -39,6 +39,8 @@ type Guests interface {
 	HeldLocks(sid ha.SID) ([]string, error)
 	// Disown keeps a container from starting again by itself, and reports whether systemd still works on it.
 	Disown(ctx context.Context, sid ha.SID) (busy bool, err error)
+	// Recheck makes the end of a guest known at once. An LRM that still took it for running would open its watchdog again.
+	Recheck(sid ha.SID)
 }
 
 // Silencer ends guests.
@@ -113,6 +115,9 @@ func (r *run) silence(ctx context.Context) error {
 		if r.awaits(missing); ctx.Err() != nil {
 			return errors.New(missing)
 		}
+	}
+	for _, sid := range r.found() {
+		r.Recheck(sid)
 	}
 	r.awaits("the kernel has not written its cache to the storage")
 	if r.Sync == nil {

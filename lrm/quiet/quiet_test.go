@@ -32,6 +32,8 @@ type node struct {
 	held   map[ha.SID][]string
 	busy   int // looks for which systemd still works on a container
 	synced func()
+
+	rechecked []ha.SID
 }
 
 const (
@@ -83,6 +85,7 @@ func (n *node) startVM(id string) int {
 }
 
 func (n *node) Killed(ha.SID) bool                     { return false }
+func (n *node) Recheck(sid ha.SID)                     { n.rechecked = append(n.rechecked, sid) }
 func (n *node) Quit(sid ha.SID) error                  { return n.quit(n.qemus[sid]) }
 func (n *node) HeldLocks(sid ha.SID) ([]string, error) { return n.held[sid], nil }
 
@@ -146,6 +149,7 @@ func TestEndsAllThatBelongsToTheGuestsAndNothingElse(t *testing.T) {
 	ended, err := n.silence(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []ha.SID{"ct:200", "vm:100", "vm:101", "vm:102"}, ended)
+	require.Equal(t, ended, n.rechecked)
 	require.Negative(t, n.busy)
 	for i, pid := range others {
 		require.True(t, lives(t, pid), "other process %d", i)

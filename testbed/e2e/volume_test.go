@@ -19,6 +19,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm/quiet"
+	"pveha/testbed/kit/await"
 )
 
 // idleUnits is a node on which no task holds a lock, and no unit is busy.
@@ -26,12 +27,18 @@ type idleUnits struct{ quiet.Guests }
 
 func (idleUnits) HeldLocks(ha.SID) ([]string, error)           { return nil, nil }
 func (idleUnits) Disown(context.Context, ha.SID) (bool, error) { return false, nil }
+func (idleUnits) Recheck(ha.SID)                               {}
 
-// A real ext4 on a loop device, which a process outside of the container keeps mounted in a namespace of its own.
-func TestAContainerIsNotQuietWhileItsVolumeIsMountedAnywhere(t *testing.T) {
-	t.Parallel()
+// volume is a real ext4 on a loop device, and the processes of a node that use it.
+type volume struct {
+	t            *testing.T
+	loop, number string
+	silencer     quiet.Silencer // it sees no other process of this machine
+}
+
+func newVolume(t *testing.T) *volume {
 	dir := t.TempDir()
-	out, err := exec.Command("sh", "-ec", `cd "$0"; truncate -s 16M image; mkfs.ext4 -q image; mkdir root; losetup --find --show image`, dir).CombinedOutput()
+	out, err := exec.Command("sh", "-ec", `cd "$0"; truncate -s 16M image; mkfs.ext4 -q image; losetup --find --show image`, dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	loop := strings.TrimSpace(string(out))
 	t.Cleanup(func() { _ = exec.Command("losetup", "--detach", loop).Run() })
@@ -40,31 +47,91 @@ func TestAContainerIsNotQuietWhileItsVolumeIsMountedAnywhere(t *testing.T) {
 	number := fmt.Sprintf("%d:%d", unix.Major(device.Rdev), unix.Minor(device.Rdev))
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "dev", "block"), 0o755))
 	require.NoError(t, os.Symlink(loop, filepath.Join(dir, "dev", "block", number))) // as udev does
+	proc := t.TempDir()
+	require.NoError(t, os.Symlink("/proc/1", filepath.Join(proc, "1")))
+	return &volume{t, loop, number, quiet.Silencer{Guests: idleUnits{}, Proc: proc, Dev: filepath.Join(dir, "dev"), Sync: func() {}}}
+}
 
-	mount := func() *exec.Cmd {
-		cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "sh", "-ec", `mount "$0" "$1"; echo; exec sleep 600`, loop, filepath.Join(dir, "root"))
-		said, err := cmd.StdoutPipe()
-		require.NoError(t, err)
-		require.NoError(t, cmd.Start())
-		t.Cleanup(func() { _ = cmd.Wait() })
-		_, err = bufio.NewReader(said).ReadString('\n')
-		require.NoError(t, err)
-		return cmd
-	}
-	silence := func(ctx context.Context) error {
-		proc, first := t.TempDir(), strconv.Itoa(mount().Process.Pid) // with no other process of this machine
-		require.NoError(t, os.Mkdir(filepath.Join(proc, first), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(proc, first, "cgroup"), []byte("0::/lxc/200/ns\n"), 0o644))
-		for _, name := range []string{"1", first + "/stat", first + "/mountinfo", first + "/ns"} {
-			require.NoError(t, os.Symlink("/proc/"+name, filepath.Join(proc, name)))
-		}
-		_, err := quiet.Silencer{Guests: idleUnits{}, Proc: proc, Dev: filepath.Join(dir, "dev"), Sync: func() {}}.Silence(ctx, []ha.SID{"ct:200"})
-		return err
-	}
-	require.NoError(t, silence(t.Context()), "its namespace ends with it")
+// start runs a script in a mount namespace of its own, and returns the ID of its process, which stays.
+func (v *volume) start(script string) string {
+	cmd := exec.CommandContext(v.t.Context(), "unshare", "--mount", "sh", "-ec", script+"; echo; exec sleep 600")
+	said, err := cmd.StdoutPipe()
+	require.NoError(v.t, err)
+	require.NoError(v.t, cmd.Start())
+	v.t.Cleanup(func() { _ = cmd.Wait() })
+	_, err = bufio.NewReader(said).ReadString('\n')
+	require.NoError(v.t, err)
+	return strconv.Itoa(cmd.Process.Pid)
+}
 
-	mount()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+// mount starts a process that has the volume mounted below /mnt.
+func (v *volume) mount(name string) string {
+	return v.start("mount -t tmpfs none /mnt; cd /mnt; mkdir " + name + "; mount " + v.loop + " " + name)
+}
+
+// show makes a process one of the node.
+func (v *volume) show(pid, group, title string) {
+	dir := filepath.Join(v.silencer.Proc, pid)
+	require.NoError(v.t, os.Mkdir(dir, 0o755))
+	require.NoError(v.t, os.WriteFile(filepath.Join(dir, "cgroup"), []byte("0::"+group+"\n"), 0o644))
+	require.NoError(v.t, os.WriteFile(filepath.Join(dir, "cmdline"), []byte(title), 0o644))
+	for _, name := range []string{"stat", "mountinfo", "ns"} {
+		require.NoError(v.t, os.Symlink("/proc/"+pid+"/"+name, filepath.Join(dir, name)))
+	}
+}
+
+func (v *volume) showContainer(pid string) { v.show(pid, "/lxc/200/ns", "/sbin/init") }
+
+func (v *volume) showBackup(pid string) {
+	v.show(pid, "/system.slice/pvescheduler.service", "task UPID:n1:0000A1B2:0001C3D4:6950AA00:vzdump::root@pam:")
+}
+
+// requireProof wants the stop to succeed, and the kernel to have released the volume by then.
+func (v *volume) requireProof() {
+	ctx, cancel := context.WithDeadline(v.t.Context(), await.Deadline())
 	defer cancel()
-	require.EqualError(t, silence(ctx), "a volume of ct:200, device "+number+", is still mounted")
+	_, err := v.silencer.Silence(ctx, []ha.SID{"ct:200"})
+	require.NoError(v.t, err)
+	require.NoDirExists(v.t, "/proc/fs/ext4/"+filepath.Base(v.loop))
+}
+
+func (v *volume) requireRefusal(owner string) {
+	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
+	defer cancel()
+	_, err := v.silencer.Silence(ctx, []ha.SID{"ct:200"})
+	require.EqualError(v.t, err, "a volume of "+owner+", device "+v.number+", is still mounted")
+	require.DirExists(v.t, "/proc/fs/ext4/"+filepath.Base(v.loop))
+}
+
+func TestAContainerIsNotQuietWhileItsVolumeIsMountedAnywhere(t *testing.T) {
+	t.Parallel()
+	v := newVolume(t)
+	v.showContainer(v.mount("root"))
+	v.requireProof() // its namespace ends with it
+
+	v.mount("root")
+	v.showContainer(v.mount("root"))
+	v.requireRefusal("ct:200")
+}
+
+// vzdump mounts a stopped container read-write, in a namespace of its own (VZDump/LXC.pm, prepare and archive).
+func TestTheBackupOfAStoppedContainerReleasesItsVolume(t *testing.T) {
+	t.Parallel()
+	v := newVolume(t)
+	v.showBackup(v.mount("vzsnap0"))
+	v.requireProof()
+
+	v.mount("root")
+	v.showBackup(v.mount("vzsnap0"))
+	v.requireRefusal("a container")
+}
+
+// In the mode suspend, vzdump reads through /proc/PID/root. That keeps the file system after the container has ended.
+func TestTheBackupOfARunningContainerReleasesItsVolume(t *testing.T) {
+	t.Parallel()
+	v := newVolume(t)
+	container := v.mount("root")
+	v.showContainer(container)
+	v.showBackup(v.start("exec 3</proc/" + container + "/root/mnt/root"))
+	v.requireProof()
 }
