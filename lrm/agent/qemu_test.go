@@ -37,7 +37,7 @@ const (
 // target, and what the LRM there has recorded when it gets the service.
 func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 	t := b.t
-	source, err := b.start(b.sourceRun)
+	source, err := b.start(b.otherRun)
 	require.NoError(t, err)
 	b.progress()
 	if paused {
@@ -84,9 +84,6 @@ func (b *bed) order(record ha.Migration) {
 			require.Equal(b.t, ha.ExitSuccess, out.Code)
 			return true
 		}
-		if life, _, _ := b.agent.Life(theVM); life == "" {
-			require.False(b.t, b.imageLocked(), "the QEMU that was killed would keep the next from its image")
-		}
 		return false
 	})
 }
@@ -101,6 +98,17 @@ func (b *bed) theOne(tasks ...string) *qemu {
 	defer b.mu.Unlock()
 	require.Equal(b.t, tasks, b.tasks)
 	return living[0]
+}
+
+// Nothing but the HA stack keeps a second QEMU from the image.
+func TestQemuHasNoImageLock(t *testing.T) {
+	b := newBed(t)
+	for _, attach := range []func(string) []string{asDrive, asDrive, asBlockdev, asBlockdev} {
+		b.drive = attach(b.disk.Name())
+		_, err := b.start(t.TempDir(), "-S")
+		require.NoError(t, err)
+	}
+	require.Len(t, b.living(), 4)
 }
 
 func TestQemuRunsOnce(t *testing.T) {
@@ -119,10 +127,6 @@ func TestQemuRunsOnce(t *testing.T) {
 			b := newBed(t)
 			left, record := b.breakOff(c.when, false)
 			require.Equal(t, c.left, b.state(left))
-			if c.when != inTransfer {
-				_, err := b.start(t.TempDir())
-				require.ErrorContains(t, err, `"write" lock`, "no other node can start it")
-			}
 			// The LRM may still have its record when it checks the guest again.
 			for range 2 {
 				b.order(record)

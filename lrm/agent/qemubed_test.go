@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
 	"pveha/testbed/kit/await"
@@ -54,30 +53,30 @@ const countersAt = 0x100
 
 type counters struct{ Boots, Steps uint32 }
 
-// bed is the two nodes. The agent is on the target, and runs the real action program.
+// bed is the two nodes. The agent is on one of them, and runs the real action program.
 type bed struct {
 	*api
-	t         *testing.T
-	disk      *os.File
-	drive     string // how QEMU reaches it
-	sourceRun string // the source's /run
+	t        *testing.T
+	disk     *os.File
+	drive    []string // the options with which QEMU reaches it
+	otherRun string   // the /run of the other node
 
 	mu      sync.Mutex
 	started []*qemu
-	tasks   []string // of the API on the target, with their results
+	tasks   []string // of the API on the agent's node, with their results
 }
 
 func newBed(t *testing.T) *bed {
 	dir := t.TempDir()
-	b := &bed{t: t, sourceRun: filepath.Join(dir, "run")}
+	b := &bed{t: t, otherRun: filepath.Join(dir, "run")}
 	b.api = newAPI(t, executing, map[string]string{"TASK_SOCKET": filepath.Join(dir, "tasks")})
 	image := make([]byte, 1<<20)
 	copy(image, bootSector)
 	copy(image[510:], "\x55\xaa")
 	var err error
-	b.disk, err = os.Open(put(t, string(image), dir, "disk"))
+	b.disk, err = os.Open(put(t, string(image), dir, "vm-100-disk-0.raw"))
 	require.NoError(t, err)
-	b.drive = "cache=unsafe,file=" + b.disk.Name()
+	b.drive = asDrive(b.disk.Name())
 	tasks, err := net.Listen("unix", filepath.Join(dir, "tasks"))
 	require.NoError(t, err)
 	var serving sync.WaitGroup
@@ -96,6 +95,24 @@ func newBed(t *testing.T) *bed {
 	return b
 }
 
+// asDrive and asBlockdev attach an image as qemu-server does before machine version 10, and from then on (its
+// test/cfg2cmd). Proxmox builds QEMU with image locking off (pve-qemu, patch 0001), and Debian does not.
+func asDrive(image string) []string {
+	return []string{
+		"-drive", "if=none,id=drive-virtio0,format=raw,cache=unsafe,file.locking=off,file=" + image,
+		"-device", "virtio-blk-pci,id=virtio0,drive=drive-virtio0",
+	}
+}
+
+func asBlockdev(image string) []string {
+	return []string{
+		"-object", "throttle-group,id=limits",
+		"-blockdev", "driver=throttle,throttle-group=limits,node-name=drive-virtio0,file.driver=raw," +
+			"file.file.driver=file,file.file.cache.no-flush=on,file.file.locking=off,file.file.filename=" + image,
+		"-device", "virtio-blk-pci,id=virtio0,drive=drive-virtio0",
+	}
+}
+
 // NodeName and Log are the environment of a worker on the target.
 func (b *bed) NodeName() string { return b.agent.cfg.Node }
 func (b *bed) Log(e ha.Entry)   { b.log.log(e) }
@@ -112,13 +129,6 @@ func (b *bed) progress() counters {
 	return b.counters()
 }
 
-// imageLocked reports whether a QEMU has one of its locks on the image.
-func (b *bed) imageLocked() bool {
-	lock := unix.Flock_t{Type: unix.F_WRLCK}
-	require.NoError(b.t, unix.FcntlFlock(b.disk.Fd(), unix.F_OFD_GETLK, &lock))
-	return lock.Type != unix.F_UNLCK
-}
-
 // living returns the QEMUs of both nodes that have not ended.
 func (b *bed) living() []*qemu {
 	b.mu.Lock()
@@ -126,7 +136,7 @@ func (b *bed) living() []*qemu {
 	return slices.DeleteFunc(slices.Clone(b.started), (*qemu).over)
 }
 
-// serve does the work of the API's tasks on the target. Who has called the API is not told of a failure.
+// serve does the work of the API's tasks on the agent's node. Who has called the API is not told of a failure.
 func (b *bed) serve(tasks net.Listener) {
 	for {
 		conn, err := tasks.Accept()
@@ -179,19 +189,24 @@ type qemu struct {
 	ended chan struct{}
 }
 
-// start starts QEMU on a node, and waits for its monitor. The agent knows a VM by the path of its pid file on
-// the command line, so QEMU gets the node's folder as its /run.
+// commandLine returns the arguments of unshare that run QEMU on a node. The agent knows a VM by the path of its pid
+// file on the command line, so QEMU gets the node's directory as its /run.
+func (b *bed) commandLine(run string, more ...string) []string {
+	return slices.Concat([]string{
+		"--map-root-user", "--mount", "sh", "-c", `mount -n --bind "$0" /run && exec "$@"`, run,
+		"qemu-system-x86_64", "-accel", "tcg", "-m", "128", "-nodefaults", "-no-user-config", "-display", "none", "-no-shutdown",
+		"-chardev", "socket,id=qmp,server=on,wait=off,path=/run/qemu-server/100.qmp", "-mon", "chardev=qmp,mode=control",
+		"-pidfile", "/run/qemu-server/100.pid",
+	}, b.drive, more)
+}
+
+// start starts QEMU on a node, and waits for its monitor.
 func (b *bed) start(run string, more ...string) (*qemu, error) {
 	flag := filepath.Join(run, "qemu-server", "100.cleanup")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(flag), 0o755), os.WriteFile(flag, nil, 0o644)); err != nil {
 		return nil, err
 	}
-	q := &qemu{run: run, ended: make(chan struct{}), cmd: exec.Command("unshare", append([]string{
-		"--map-root-user", "--mount", "sh", "-c", `mount -n --bind "$0" /run && exec "$@"`, run,
-		"qemu-system-x86_64", "-accel", "tcg", "-m", "128", "-nodefaults", "-no-user-config", "-display", "none", "-no-shutdown",
-		"-chardev", "socket,id=qmp,server=on,wait=off,path=/run/qemu-server/100.qmp", "-mon", "chardev=qmp,mode=control",
-		"-pidfile", "/run/qemu-server/100.pid", "-drive", "if=virtio,format=raw," + b.drive,
-	}, more...)...)}
+	q := &qemu{run: run, ended: make(chan struct{}), cmd: exec.Command("unshare", b.commandLine(run, more...)...)}
 	var said bytes.Buffer
 	q.cmd.Stderr, q.cmd.SysProcAttr = &said, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := q.cmd.Start(); err != nil {
@@ -229,6 +244,17 @@ func (q *qemu) kill() {
 
 // ask runs a command of the monitor, and returns the field "status" of its result.
 func (q *qemu) ask(command, arguments string) (string, error) {
+	raw, err := q.result(command, arguments)
+	if err != nil {
+		return "", err
+	}
+	var result struct{ Status string }
+	err = json.Unmarshal([]byte(raw), &result)
+	return result.Status, err
+}
+
+// result runs a command of the monitor, and returns its result as JSON.
+func (q *qemu) result(command, arguments string) (string, error) {
 	conn, err := net.Dial("unix", Paths{Run: q.run}.vmFile(theVM, "qmp"))
 	if err != nil {
 		return "", err
@@ -239,7 +265,7 @@ func (q *qemu) ask(command, arguments string) (string, error) {
 	for in := json.NewDecoder(conn); ; {
 		var answer struct {
 			ID     string
-			Return struct{ Status string }
+			Return json.RawMessage
 			Error  *struct{ Desc string }
 		}
 		switch err := in.Decode(&answer); {
@@ -248,7 +274,7 @@ func (q *qemu) ask(command, arguments string) (string, error) {
 		case answer.Error != nil:
 			return "", errors.New(answer.Error.Desc)
 		case answer.ID == "test":
-			return answer.Return.Status, nil
+			return string(answer.Return), nil
 		}
 	}
 }

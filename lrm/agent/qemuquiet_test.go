@@ -30,6 +30,7 @@ type lonely struct {
 	*bed
 	vm       *qemu
 	server   *os.Process
+	export   string // the address of the disk on that server
 	watcher  *Watcher
 	silencer quiet.Silencer
 	limit    time.Duration // of the stop
@@ -38,28 +39,40 @@ type lonely struct {
 }
 
 func newLonely(t *testing.T) *lonely {
-	l := &lonely{bed: newBed(t), limit: time.Until(await.Deadline())}
-	l.files.Set(vmConfig, plainConfig)
+	l := &lonely{bed: newBed(t)}
 	socket := filepath.Join(t.TempDir(), "nbd")
-	server := exec.Command("qemu-nbd", "--persistent", "--format", "raw", "--socket", socket, l.disk.Name())
+	server := exec.Command("qemu-nbd", "--persistent", "--socket", socket, "--image-opts", "driver=raw,file.locking=off,file.filename="+l.disk.Name())
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	require.NoError(t, server.Start(), "it needs the package qemu-utils")
 	t.Cleanup(func() { _, _ = server.Process.Kill(), server.Wait() })
 	await.True(t, "the server", func() bool { _, err := os.Stat(socket); return err == nil })
-	l.server, l.drive = server.Process, "file=nbd+unix:///?socket="+socket
+	l.server, l.export = server.Process, "nbd+unix:///?socket="+socket
+	l.drive = []string{"-drive", "if=virtio,format=raw,file=" + l.export}
+	l.boot()
+	return l
+}
+
+// boot starts the VM, and watches it.
+func (l *lonely) boot() {
+	t := l.t
+	l.limit = time.Until(await.Deadline())
+	l.files.Set(vmConfig, plainConfig)
 	var err error
 	l.vm, err = l.start(l.paths.Run)
 	require.NoError(t, err)
 	l.watcher = NewWatcher(l.agent.cfg)
 	t.Cleanup(func() { _ = l.watcher.Close() })
 	await.True(t, "the watch", func() bool { alive, _ := l.watcher.Alive(theVM); return alive })
-	proc := t.TempDir() // with no other process of this machine
-	for _, pid := range []string{"1", strconv.Itoa(l.vm.cmd.Process.Pid)} {
-		require.NoError(t, os.Symlink("/proc/"+pid, filepath.Join(proc, pid)))
-	}
-	l.silencer = quiet.Silencer{Guests: l.watcher, Proc: proc}
+	l.silencer = quiet.Silencer{Guests: l.watcher, Proc: t.TempDir()}
+	l.show(1)
+	l.show(l.vm.cmd.Process.Pid)
 	l.progress()
-	return l
+}
+
+// show makes a process one of the node. The stop sees no other process of this machine.
+func (l *lonely) show(pid int) {
+	name := strconv.Itoa(pid)
+	require.NoError(l.t, os.Symlink("/proc/"+name, filepath.Join(l.silencer.Proc, name)))
 }
 
 func (l *lonely) Now() ha.Epoch                             { return 0 }
@@ -126,7 +139,7 @@ func (l *lonely) stall() counters {
 func (l *lonely) lastWrite() counters {
 	require.NoError(l.t, l.server.Signal(syscall.SIGCONT))
 	// It serves the next client when it is done with the last.
-	out, err := exec.Command("qemu-io", "--format", "raw", "--cmd", "flush", strings.TrimPrefix(l.drive, "file=")).CombinedOutput()
+	out, err := exec.Command("qemu-io", "--format", "raw", "--cmd", "flush", l.export).CombinedOutput()
 	require.NoError(l.t, err, "%s", out)
 	return l.counters()
 }

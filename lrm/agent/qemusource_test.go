@@ -1,0 +1,165 @@
+//go:build vm
+
+package agent
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/testbed/kit/await"
+)
+
+// In these tests the task of a live migration dies at the switch-over, and both nodes live on. The agent of the bed is
+// on the source. The test plays the task (qemu-server, QemuMigrate.pm).
+
+const (
+	diskConfig = plainConfig + "virtio0: store:100/vm-100-disk-0.raw,size=1M\n"
+	addBitmap  = `{"node":"drive-virtio0","name":"repl_virtio0"}`
+)
+
+// diskMove is what has become of the VM's disk when the task dies.
+type diskMove int
+
+const (
+	sharedDisk  diskMove = iota
+	mirrorReady          // a local disk is still mirrored to the target
+	mirrorEnded          // the task has cancelled that mirror, as it does before it moves the configuration
+)
+
+// switchOver is a source in "postmigrate" with the locked configuration, and a target in "paused".
+type switchOver struct {
+	*bed
+	source, target *qemu
+	targetAgent    *Agent
+}
+
+func newSwitchOver(t *testing.T, attach func(string) []string, disk diskMove) *switchOver {
+	s := &switchOver{bed: newBed(t)}
+	other := s.agent.cfg
+	other.Node, other.Paths.Run, other.LockDir = "node2", s.otherRun, t.TempDir()
+	s.targetAgent = New(other)
+
+	var err error
+	s.drive = attach(s.disk.Name())
+	s.source, err = s.start(s.paths.Run)
+	require.NoError(t, err)
+	s.progress()
+	s.files.Set(vmConfig, "lock: migrate\n"+diskConfig)
+	if disk != sharedDisk {
+		s.drive = attach(put(t, string(make([]byte, 1<<20)), t.TempDir(), "copy.raw"))
+	}
+	s.target, err = s.start(s.otherRun, "-incoming", "unix:/run/qemu-server/100.migrate", "-S")
+	require.NoError(t, err)
+	s.drive = attach(s.disk.Name())
+
+	if disk != sharedDisk {
+		s.startMirror()
+	}
+	s.migrate(s.source, s.target, math.MaxInt64)
+	await.True(t, "the end of the transfer", func() bool {
+		return s.state(s.source) == ha.RunStateHanded && s.state(s.target) == ha.RunStatePaused
+	})
+	if disk == mirrorEnded {
+		s.tell(s.source, "block-job-cancel", `{"device":"mirror-virtio0"}`)
+		s.awaitMirror("concluded")
+		s.tell(s.source, "job-dismiss", `{"id":"mirror-virtio0"}`)
+	}
+	return s
+}
+
+// startMirror copies the disk to the target. The disk gets the bitmap of a replicated one, but is copied in full: only
+// Proxmox's QEMU can mirror by a bitmap.
+func (s *switchOver) startMirror() {
+	s.tell(s.source, "block-dirty-bitmap-add", addBitmap)
+	s.tell(s.target, "nbd-server-start", `{"addr":{"type":"unix","data":{"path":"/run/nbd"}}}`)
+	s.tell(s.target, "nbd-server-add", `{"device":"drive-virtio0","writable":true}`)
+	s.tell(s.source, "drive-mirror", fmt.Sprintf(`{"job-id":"mirror-virtio0","device":"drive-virtio0","sync":"full","mode":"existing",`+
+		`"format":"nbd","target":"nbd:unix:%s/nbd:exportname=drive-virtio0","copy-mode":"write-blocking","auto-dismiss":false}`, s.otherRun))
+	s.awaitMirror("ready")
+}
+
+func (s *switchOver) awaitMirror(status string) {
+	await.True(s.t, "the mirror is "+status, func() bool {
+		jobs, err := s.source.result("query-block-jobs", "{}")
+		require.NoError(s.t, err)
+		require.NotContains(s.t, jobs, `"error"`)
+		return strings.Contains(jobs, `"status": "`+status+`"`)
+	})
+}
+
+// endTarget is what the LRM on the target does.
+func (s *switchOver) endTarget() {
+	require.NoError(s.t, s.targetAgent.Kill(theVM))
+	await.True(s.t, "the end of the target", s.target.over)
+}
+
+// resumeSource is what the LRM on the source does after that.
+func (s *switchOver) resumeSource() {
+	require.NoError(s.t, s.agent.Resume(theVM))
+	require.NoError(s.t, s.agent.Unlock(theVM))
+}
+
+// wipeDisk erases the program of the guest and its counters, so that only its memory has them. It returns the counters.
+func (s *switchOver) wipeDisk() counters {
+	before := s.counters()
+	require.NoError(s.t, os.WriteFile(s.disk.Name(), make([]byte, 1<<20), 0o644))
+	return before
+}
+
+var attachments = map[string]func(string) []string{"drive": asDrive, "blockdev": asBlockdev}
+
+func TestQemuSourceKeepsMemory(t *testing.T) {
+	for option, attach := range attachments {
+		for name, disk := range map[string]diskMove{"shared": sharedDisk, "local": mirrorEnded} {
+			t.Run(name+" "+option, func(t *testing.T) {
+				s := newSwitchOver(t, attach, disk)
+				before := s.wipeDisk()
+				s.endTarget()
+				require.Zero(t, s.counters(), "neither QEMU has run since the transfer")
+				s.resumeSource()
+
+				await.True(t, "the guest counts on", func() bool { return s.counters().Steps > before.Steps })
+				require.Equal(t, uint32(1), s.progress().Boots)
+				require.Equal(t, []*qemu{s.source}, s.living())
+				require.Equal(t, map[string]string{vmConfig: diskConfig}, s.files.Text)
+				s.tell(s.source, "block-dirty-bitmap-add", addBitmap) // as the next migration does
+			})
+		}
+	}
+}
+
+func TestQemuSourceIsRefused(t *testing.T) {
+	for option, attach := range attachments {
+		for name, c := range map[string]struct {
+			disk           diskMove
+			volume, reason string
+		}{
+			"mirror":  {mirrorReady, "vm-100-disk-0", "the block job 'mirror-virtio0' was not finished"},
+			"renamed": {mirrorEnded, "vm-100-disk-1", "its configuration has the volume 'vm-100-disk-1' as virtio0, which QEMU is not known to use"},
+		} {
+			t.Run(name+" "+option, func(t *testing.T) {
+				s := newSwitchOver(t, attach, c.disk)
+				s.files.Set(vmConfig, "lock: migrate\n"+strings.ReplaceAll(diskConfig, "vm-100-disk-0", c.volume))
+				s.endTarget()
+				require.Equal(t, UnsafeResumeError{c.reason}, s.agent.Resume(theVM))
+				require.Equal(t, ha.RunStateHanded, s.state(s.source))
+			})
+		}
+	}
+}
+
+// This is why the caller of Resume has to know what has become of the target.
+func TestQemuSourceCannotTellThatTheTargetRuns(t *testing.T) {
+	s := newSwitchOver(t, asDrive, sharedDisk)
+	s.tell(s.target, "cont", "{}")
+	s.progress()
+	s.tell(s.source, "cont", "{}")
+	require.Equal(t, ha.RunStateRunning, s.state(s.source))
+	require.Equal(t, ha.RunStateRunning, s.state(s.target))
+}
