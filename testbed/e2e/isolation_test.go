@@ -67,6 +67,12 @@ func (c *cluster) notifiedOfReturn(node string) {
 	require.Equal(c.t, 1, strings.Count(notified, words+node+"' had lost the cluster"), notified)
 }
 
+// startTask starts a process with the title of a task that has no ID, in a unit named after its type.
+func (c *cluster) startTask(node, taskType string) {
+	title := "task UPID:" + node + ":0000A1B2:0001C3D4:6950AA00:" + taskType + "::root@pam:"
+	c.run(node, "systemd-run", "--unit", taskType, "bash", "-c", "exec -a '"+title+"' sleep infinity")
+}
+
 // All nodes lose each other, and the guests of one are busy.
 func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	t.Parallel()
@@ -77,9 +83,12 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	require.NoError(t, c.Node("n1").Files().Write(configOf("n2", "vm:101"), []byte("lock: backup\nname: vm101\n")))
 	require.NoError(t, c.Ledger.Order("vm:102", "slow 100")) // a task that would start it after the stop
 	c.add("vm:102", "n1")
+	c.startTask("n2", "vzdump")
+	c.startTask("n2", "vncshell")
 	c.awaitRefreshes()
 	c.awaitRefreshes()
 	require.Contains(t, c.run("n1", "ha-manager", "fence", "status"), "the resources survive an outage of about 45 s")
+	require.Contains(t, c.run("n2", "pgrep", "-af", "^task UPID"), ":vzdump:")
 
 	cut := time.Now()
 	for _, node := range names {
@@ -92,6 +101,9 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	}
 	tasks, _ := c.Node("n1").Run("pgrep", "-af", "guest-action|pve-ha-lrm worker|lxc-start")
 	require.Empty(t, tasks)
+	tasks = c.run("n2", "pgrep", "-af", "^task UPID")
+	require.NotContains(t, tasks, ":vzdump:")
+	require.Contains(t, tasks, ":vncshell:")
 	require.Regexp(t, `(?m)^isolated n1 \(lost the cluster, and stopped ct:200, vm:100, vm:102 \d+ s ago in place of a reset`, c.run("n1", "ha-manager", "status"))
 	report, _ := c.Node("n1").Run("sh", "-c", "ha-manager doctor; true")
 	require.Contains(t, report, "this node has lost the cluster, and stopped")
@@ -115,6 +127,9 @@ func TestLostNetworkStopsGuestsAndNoNode(t *testing.T) {
 	require.Contains(t, told, "n1 is back in the cluster")
 	for _, n := range c.Nodes() {
 		require.Zero(t, n.WatchdogFired(), n.Name)
+		reopened, err := n.Said("pve-ha-lrm", "runs here without the agent lock", cut)
+		require.NoError(t, err)
+		require.Zero(t, reopened, "%s has opened its watchdog for a guest that it had stopped", n.Name)
 	}
 	t.Log(told)
 }
