@@ -79,7 +79,15 @@ connect c node=node2 plug=1
 		"but there is no device":  func(m *Memory) { delete(m.Files, "ha/fence.cfg") },
 		"set 'fencing: hardware'": func(m *Memory) { delete(m.Files, "datacenter.cfg") },
 		"not a minority":          func(m *Memory) { m.NodeNames = m.NodeNames[:2] },
-		"even a client timeout of 60 s is too short: writes can hang for 50 s": func(m *Memory) {
+		"even a client timeout of 60 s is too short: writes can hang for 72 s": func(m *Memory) {
+			m.Files["corosync.conf"] = "totem {\n token: 14350\n}\n"
+		},
+		"the grace period of 0 s has become too short: writes can hang for 50 s": func(m *Memory) {
+			m.Files["nodes/node1/lrm_status"] = `{"promise":120,"watchdog":{"client":60,"device":5,"grace":0}}`
+			m.Files["corosync.conf"] = "totem {\n token: 9350\n}\n"
+		},
+		"the grace period of 0 s is too short, and 20 s apply: writes can hang for 50 s": func(m *Memory) {
+			m.Files["nodes/node1/lrm_status"] = `{"promise":120,"watchdog":{"client":60,"device":5,"grace":20}}`
 			m.Files["corosync.conf"] = "totem {\n token: 9350\n}\n"
 		},
 		"and 40 s apply: writes can hang for 32 s": func(m *Memory) {

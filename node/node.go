@@ -47,6 +47,7 @@ type Node struct {
 	links     *linkwatch.Watch
 	linksDown func() map[string]time.Time
 	resets    *resetlog.Log
+	firstHang time.Duration // see fitGrace
 
 	witness   *witness.Witness // nil: nothing is recorded
 	seesFiles bool             // see [Daemon.Witness]

@@ -58,12 +58,26 @@ func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 	least := ha.LeastClientTimeout(w.hang)
 	t, answered := w.client.Negotiate(least)
 	w.node.resets.Timeout(t.Client)
-	if answered && t != w.logged && (t.Client < ha.DefaultClientTimeout || t.Grace < ha.DefaultGrace) {
+	if !answered {
+		return t, false
+	}
+	short := t.Client < ha.DefaultClientTimeout || t.Grace < ha.DefaultGrace
+	t = w.node.fitGrace(t, w.hang)
+	if short && t != w.logged {
 		w.node.Logf(ha.LevelInfo, "watchdog timeouts: %s - by corosync.conf, writes can hang for %.0f s, which needs a client timeout of %d s",
 			t, w.hang.Seconds(), least)
 		w.logged = t
 	}
-	return t, answered
+	return t, true
+}
+
+// fitGrace applies [ha.Timeouts.FitGrace] for the corosync.conf with which this daemon first learnt its
+// timeouts. Other nodes may rely on the grace period from then on, even if the watchdog is opened anew.
+func (n *Node) fitGrace(t ha.Timeouts, hang time.Duration) ha.Timeouts {
+	if n.firstHang == 0 {
+		n.firstHang = hang
+	}
+	return t.FitGrace(n.firstHang)
 }
 
 // Close disables the watchdog.

@@ -12,9 +12,6 @@ import (
 
 // Limits for a device, in seconds.
 const (
-	// lockBudget is when the node must be dead at the latest, counted from the last refresh
-	// of a lock that the other nodes have seen.
-	lockBudget = ha.LockLifetime - 5
 	// longestAsked is the longest time to the reset that is asked of a device.
 	longestAsked = 20
 	// shortestRest is how long a device that is fed once a second must leave the machine alone.
@@ -58,7 +55,7 @@ func (d *Daemon) arm(device Device) (drill.Armed, error) {
 		d.logf("this node promises nothing: %s", armed.NoPromise)
 		return armed, checkLock(ha.Timeouts{Grace: ha.DefaultGrace, Device: armed.Reset})
 	}
-	armed.Timeouts = fitLock(timeouts)
+	armed.Timeouts = timeouts.FitLock()
 	if err := checkLock(armed.Timeouts); err != nil {
 		return drill.Armed{}, err
 	}
@@ -142,24 +139,10 @@ func remarks(info watchdog.Info) []string {
 	return texts
 }
 
-// lastAlive returns how long the node may live after the last refresh of a lock that the
-// others have seen. One more refresh may have succeeded on this node alone, and any client
-// may have the longest timeout.
-func lastAlive(t ha.Timeouts) ha.Epoch {
-	t.Client = ha.DefaultClientTimeout
-	return t.Period() + t.Promise()
-}
-
-// fitLock shortens the grace period by as much as the device is too slow for the lock.
-func fitLock(t ha.Timeouts) ha.Timeouts {
-	t.Grace = max(0, t.Grace-max(0, lastAlive(t)-lockBudget))
-	return t
-}
-
 // checkLock refuses timeouts with which services could still run on this machine when
 // another one starts them.
 func checkLock(t ha.Timeouts) error {
-	if late := lastAlive(t) - lockBudget; late > 0 {
+	if late := t.LockOverrun(); late > 0 {
 		return fmt.Errorf("refusing to arm the watchdog: it may take %d s to reset the machine, and the lock of the node allows %d s",
 			t.Device, t.Device-late)
 	}

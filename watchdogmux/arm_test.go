@@ -91,7 +91,7 @@ func TestAWatchdogIsBelievedAsFarAsItIsKnown(t *testing.T) {
 func TestTheResetComesBeforeTheLockExpires(t *testing.T) {
 	for grace := range ha.Epoch(ha.DefaultGrace + 1) {
 		for device := ha.Epoch(1); device < 200; device++ {
-			fitted := fitLock(ha.Timeouts{Grace: grace, Client: 15, Device: device})
+			fitted := ha.Timeouts{Grace: grace, Client: 15, Device: device}.FitLock()
 			sum := func(grace ha.Epoch) ha.Epoch { return 10 + max(grace, 3) + 60 + device + 2 }
 			require.Equal(t, sum(0) <= 115, checkLock(fitted) == nil, "only what cannot be made safe is refused: %s", fitted)
 			if checkLock(fitted) == nil {

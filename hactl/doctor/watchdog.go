@@ -19,20 +19,27 @@ func refusedTimeouts(x *exam) {
 }
 
 // tokenTimeout checks the timeouts of this node. While corosync drops a failed node, no
-// other can refresh its lock. The daemons lengthen the client timeout for that, up to a limit.
+// other can refresh its lock. The daemons lengthen their timeouts for that, up to a limit.
 func tokenTimeout(x *exam) {
 	settings := x.watchdog.settings
 	t, _ := settings.Timeouts() // see refusedTimeouts
 	hang := x.fencing.Corosync.Hang(len(x.Nodes))
-	switch fitted := t.Fit(hang); {
+	var used ha.Timeouts
+	if lrm := x.LRMs[x.Node]; lrm != nil {
+		used = lrm.Promised()
+	}
+	t.Device = cmp.Or(used.Device, t.Device) // the driver may take longer than is set
+	switch fitted := t.Fit(hang).FitGrace(hang); {
 	case !fitted.Outlasts(hang):
-		advice := "Shorten the token timeout of corosync"
-		if ha.DefaultTimeouts.Outlasts(hang) {
-			advice += ", or use the default timeouts"
-		}
 		x.at(wdconfig.File, 0, "even a client timeout of %d s is too short: writes can hang for %.0f s when other nodes fail,"+
-			" which can reset this one. %s", fitted.Client, hang.Seconds(), advice)
-	case fitted != t && settings[wdconfig.ClientTimeout] != "":
+			" which can reset this one. Shorten the token timeout of corosync", fitted.Client, hang.Seconds())
+	case used != (ha.Timeouts{}) && !used.Fit(hang).Outlasts(hang):
+		x.at(wdconfig.File, 0, "the grace period of %d s has become too short: writes can hang for %.0f s when other nodes fail,"+
+			" which can reset this one. Run 'systemctl restart pve-ha-lrm' to lengthen it", used.Grace, hang.Seconds())
+	case fitted.Grace > t.Grace:
+		x.at(wdconfig.File, 0, "the grace period of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
+			" Use the default timeouts, or shorten the token timeout of corosync", t.Grace, fitted.Grace, hang.Seconds())
+	case fitted.Client > t.Client && settings[wdconfig.ClientTimeout] != "":
 		x.at(wdconfig.File, 0, "the client timeout of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
 			" Raise it, or shorten the token timeout of corosync", t.Client, fitted.Client, hang.Seconds())
 	}
@@ -109,6 +116,7 @@ func pendingTimeouts(x *exam) {
 	if err != nil || x.watchdog.settingsErr != nil || lrm == nil || lrm.Promised() == (ha.Timeouts{}) {
 		return
 	}
+	set = set.FitGrace(x.fencing.Corosync.Hang(len(x.Nodes)))
 	if used := lrm.Promised(); used.Grace > set.Grace || used.Client < set.Client {
 		x.at(wdconfig.File, 0, "its timeouts are not in use yet; the LRM has %s", used).on(x.Node)
 	}

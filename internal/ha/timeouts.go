@@ -47,6 +47,9 @@ const (
 	refreshesPerTimeout = 6
 	// hangReserve is what a daemon needs to refresh its lock after writes have hung.
 	hangReserve = 2
+	// lockBudget is when the node must be dead at the latest, counted from the last refresh
+	// of a lock that the other nodes have seen.
+	lockBudget = LockLifetime - 5
 )
 
 // FeedLimit returns the age of the last refresh from which on the watchdog must not be
@@ -76,9 +79,39 @@ func LeastClientTimeout(hang time.Duration) Epoch {
 	return t.Client
 }
 
-// Fit returns the timeouts that a node has in a cluster whose writes can hang for so long.
+// Fit returns the timeouts that a running daemon takes when writes can hang for so long.
+//
+// The node may be lost before it has published them, so the master applies Fit to the published
+// timeouts too. That master may be of an earlier release. Fit must therefore never return more than
+// it did there, or the master would recover guests that still run.
 func (t Timeouts) Fit(hang time.Duration) Timeouts {
 	t.Client = max(t.Client, LeastClientTimeout(hang))
+	return t
+}
+
+// FitGrace returns the timeouts with the default grace period, if even the longest client timeout does
+// not outlast a hang. A slow device may leave room for only a part of it.
+//
+// No master anticipates this, unlike [Timeouts.Fit]. So a daemon has to decide on it before it first
+// publishes its timeouts, and must not lengthen its grace period afterwards.
+func (t Timeouts) FitGrace(hang time.Duration) Timeouts {
+	if t.Fit(hang).Outlasts(hang) {
+		return t
+	}
+	t.Grace = DefaultGrace
+	return t.FitLock()
+}
+
+// LockOverrun returns by how many seconds the reset may come too late for the lock, or 0. One more
+// refresh may have succeeded on this node alone, and any client may have the longest timeout.
+func (t Timeouts) LockOverrun() Epoch {
+	t.Client = DefaultClientTimeout
+	return max(0, t.Period()+t.Promise()-lockBudget)
+}
+
+// FitLock shortens the grace period by as much as the device is too slow for the lock.
+func (t Timeouts) FitLock() Timeouts {
+	t.Grace = max(0, t.Grace-t.LockOverrun())
 	return t
 }
 
