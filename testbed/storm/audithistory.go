@@ -26,7 +26,6 @@ type truth struct {
 	ordered   map[ha.SID]string // the same, once the service has begun to move for it
 	changed   map[ha.SID]bool   // the state of a service, since the last status
 	placed    map[ha.SID]string // by the last status that was written
-	leftFor   map[trueMove]bool // a service, and a node that it was on during its maintenance
 	orders    map[string]bool   // UIDs of moves
 	renames   map[trueMove]int  // by anyone, without the cause
 }
@@ -34,7 +33,7 @@ type truth struct {
 func newTruth() truth {
 	return truth{
 		asked: map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
-		ordered: map[ha.SID]string{}, leftFor: map[trueMove]bool{}, orders: map[string]bool{}, renames: map[trueMove]int{},
+		ordered: map[ha.SID]string{}, orders: map[string]bool{}, renames: map[trueMove]int{},
 	}
 }
 
@@ -119,9 +118,6 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 			}
 		}
 		t.placed[sid] = s.Node
-		if status.NodeStatus[s.Node] == ha.NodeMaintenance {
-			t.leftFor[trueMove{sid: sid, to: s.Node}] = true
-		}
 	}
 	t.status = status
 	clear(t.changed)
@@ -147,7 +143,7 @@ func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cau
 	case status.NodeStatus[s.Node] == ha.NodeMaintenance,
 		status.NodeStatus[s.Node] == ha.NodeFence && t.status != nil && t.status.NodeStatus[s.Node] == ha.NodeMaintenance: // until this round
 		return history.CauseMaintenance
-	case t.leftFor[trueMove{sid: sid, to: s.Target}] && was.MaintenanceNode == s.Target:
+	case was.MaintenanceNode == s.Target:
 		return history.CauseReturn
 	}
 	text, _ := n.emu.IPC().Config(pmxcfsio.RulesFile) // there may be none
