@@ -103,10 +103,13 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 		if entry.Moving() {
 			t.orders[s.UID] = true
 		}
-		if entry.Moving() && !known && !renewed && s.Node != s.Target {
+		if entry.Moving() && !known && s.Node != s.Target {
 			t.renames[trueMove{sid: sid, to: s.Target}]++ // a rename may succeed although its call fails
 			move := trueMove{sid, s.Node, s.Target, t.cause(p.node, sid, status), p.node.crm, p.node.c.loop.Now()}
 			if p.node.emu.Muted() { // no other node gets the order: if the next master gives it too, that is one move
+				move.master = nil
+			}
+			if renewed { // it has no decision of its own
 				move.master = nil
 			}
 			t.moves = append(t.moves, move)
