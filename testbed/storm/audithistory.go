@@ -1,6 +1,7 @@
 package storm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -20,6 +21,7 @@ import (
 // the rules, which no history changes.
 type truth struct {
 	moves     []trueMove
+	places    places
 	status    *ha.ManagerStatus // the last one written, also by a node that cannot send
 	asked     map[ha.SID]string // the target of a command that a master has accepted
 	suspended map[ha.SID]string // the same, for a command that a disarm drops at the end of this round
@@ -32,7 +34,8 @@ type truth struct {
 
 func newTruth() truth {
 	return truth{
-		asked: map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
+		places: newPlaces(),
+		asked:  map[ha.SID]string{}, suspended: map[ha.SID]string{}, changed: map[ha.SID]bool{}, placed: map[ha.SID]string{},
 		ordered: map[ha.SID]string{}, orders: map[string]bool{}, renames: map[trueMove]int{},
 	}
 }
@@ -116,12 +119,11 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 		}
 		if last := t.placed[sid]; last != "" && last != s.Node { // even if the guest has not moved: a Perl master may go by old files
 			t.renames[trueMove{sid: sid, to: s.Node}]++
-			if p.node.emu.Muted() { // see renamed
-				t.renames[trueMove{sid: sid, to: last}]++
-			}
 		}
 		t.placed[sid] = s.Node
 	}
+	t.places.derived(cmp.Or(t.status, status), status)
+	t.places.copied(p.node.name, status)
 	t.status = status
 	clear(t.changed)
 	clear(t.suspended)
@@ -163,9 +165,6 @@ func (t *truth) cause(n *node, sid ha.SID, status *ha.ManagerStatus) history.Cau
 // renamed notes that the configuration of a guest has moved.
 func (t *truth) renamed(p *process, sid ha.SID, from, to string) {
 	t.renames[trueMove{sid: sid, to: to}]++
-	if p.node.emu.Muted() { // no other node has it, so this one sees the guest move back when it joins again
-		t.renames[trueMove{sid: sid, to: from}]++
-	}
 	if p.name == nameCRM && from != to {
 		t.moves = append(t.moves, trueMove{sid, from, to, history.CauseRecovery, p.node.crm, p.node.c.loop.Now()})
 	}
@@ -212,7 +211,7 @@ func (a *audit) checkHistory() Told {
 		counts[move]++
 		happened := counts[move] <= were[move]
 		if line.Cause == history.CauseUnknown || line.Cause == history.CauseFound {
-			happened = line.What == story.Moving || t.renames[trueMove{sid: line.SID, to: line.Node}] > 0
+			happened = line.What == story.Moving || t.renames[trueMove{sid: line.SID, to: line.Node}] > 0 || t.places.reverted[location{line.SID, line.Node}] > 0
 		}
 		if !happened {
 			a.violated(TrueHistory, "%s tells at %.2f: %s (%s); the moves were %s", line.By, line.Time.Sub(epoch).Seconds(), line.Text, line.Cause, t.movesOf(line.SID))

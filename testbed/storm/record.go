@@ -98,6 +98,7 @@ func (d *daemon) observe() {
 		d.witness.File(name, raw)
 	}
 	if status := n.c.records.status(n); status != nil && (status != d.status || d.witness.Behind()) {
+		n.c.audit.truth.places.copied(n.name, status)
 		d.status, news = status, d.witness.Status(status) || news
 	}
 	d.witness.Guests(n.placeOf)
