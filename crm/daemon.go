@@ -50,6 +50,9 @@ type Config struct {
 type Observer interface {
 	// TookOver is called with the status from which a new master goes on.
 	TookOver(status *ha.ManagerStatus)
+	// Reported is called with each effect of a round that only reports something, such as a decision or a
+	// change of a service's state, in the order in which they happen.
+	Reported(effect decide.Effect)
 	// Wrote is called after a status was written that differs from the last one.
 	Wrote(status *ha.ManagerStatus)
 	// RoundEnded is called with what a round went by, which is nil if it has not decided. After an error the

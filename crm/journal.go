@@ -88,6 +88,9 @@ func (j *journal) forgetSolved() {
 
 // tell carries out an effect that changes nothing in the cluster.
 func (j *journal) tell(effect decide.Effect) {
+	if j.cfg.Observer != nil {
+		j.cfg.Observer.Reported(effect)
+	}
 	switch e := effect.(type) {
 	case decide.Log:
 		j.env.Log(ha.Entry(e))

@@ -21,6 +21,7 @@ type Tape struct {
 	written *ha.ManagerStatus
 	changed bool // in this round
 	ahead   bool // the master may know more than before has
+	reasons reasons
 }
 
 var _ crm.Observer = (*Tape)(nil)
@@ -34,9 +35,15 @@ func (t *Tape) TookOver(status *ha.ManagerStatus) {
 	*t = Tape{sink: t.sink, before: status, written: status}
 }
 
+// Reported implements [crm.Observer].
+func (t *Tape) Reported(effect decide.Effect) { t.reasons.follow(effect) }
+
 // Wrote implements [crm.Observer].
 func (t *Tape) Wrote(status *ha.ManagerStatus) {
 	for _, e := range history.Changes(t.written, status) {
+		if e.ServiceChange != nil {
+			t.reasons.complete(e.SID, e.ServiceChange)
+		}
 		t.sink(e)
 		t.changed = true
 	}

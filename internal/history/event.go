@@ -114,6 +114,10 @@ type Event struct {
 	Node string `json:"node,omitempty"`
 	// Stamp is the time in the manager status that shows the change. It is the same on all nodes.
 	Stamp ha.Epoch `json:"stamp,omitempty"`
+	// Previous is the time in the status with which that one was compared. The source may have missed the statuses
+	// between the two, so another source may have the same change with a Stamp in that interval.
+	// Releases before 0.19 do not record it.
+	Previous ha.Epoch `json:"previous,omitempty"`
 	// Late means that it happened while the node could not see the cluster.
 	Late bool `json:"late,omitempty"`
 

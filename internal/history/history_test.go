@@ -86,7 +86,11 @@ func TestWhatAMasterRenewsIsNoChange(t *testing.T) {
 	before.ServiceStatus["vm:100"].State, after.ServiceStatus["vm:100"].State = ha.Migrate, ha.Migrate
 	require.True(t, Changes(before, after)[0].ServiceChange.Again)
 	before.Disarm = &ha.Disarm{State: ha.Disarming, Mode: ha.DisarmFreeze}
-	require.Equal(t, []Event{{Kind: KindDisarm, Stamp: 110, Disarm: &Disarm{}}}, Changes(before, after), "arming renews all orders")
+	renewal := Changes(before, after)[1]
+	require.False(t, renewal.ServiceChange.Again, "arming renews all orders")
+	require.Equal(t, before.ServiceStatus["vm:100"].UID, renewal.ServiceChange.FromUID)
+	require.Equal(t, "renewed", renewal.ServiceChange.ToUID)
+	require.Equal(t, before.Timestamp, renewal.Previous)
 }
 
 func TestASumHoldsForTheStoredText(t *testing.T) {

@@ -35,7 +35,14 @@ type ServiceChange struct {
 	From   Entry  `json:"from,omitzero"` // zero: the service is new
 	To     Entry  `json:"to,omitzero"`   // zero: it was removed
 	Master string `json:"master"`
-	// Again means that a move has ended, and that the master has ordered one again.
+	// FromUID and ToUID are the UIDs of the orders in the two entries, which are the same on all nodes. They are
+	// recorded if either entry is a move, or if the node has changed. Releases before 0.19 do not record them.
+	FromUID string `json:"from_uid,omitempty"`
+	ToUID   string `json:"to_uid,omitempty"`
+	// Reason is why the move ToUID was ordered. Only the master that has decided on the move records it.
+	Reason *Reason `json:"reason,omitempty"`
+	// Again means that a move has ended, and that the master has ordered one again. Without it, a new UID
+	// only renews the order of a move that continues.
 	Again bool `json:"again,omitempty"`
 	// Host is the state of From.Node in the new status, unless it is online. ByLock goes with it,
 	// and is as in [NodeChange].
@@ -44,6 +51,9 @@ type ServiceChange struct {
 	// Resource is the service's section of resources.cfg, if it moves and [Rules] were recorded for that.
 	Resource map[string]string `json:"resource,omitempty"`
 }
+
+// OrdersMove reports whether To is a move with a UID that From does not have.
+func (c *ServiceChange) OrdersMove() bool { return c.To.Moving() && c.ToUID != c.FromUID }
 
 // Rules is what says on which nodes services have to be.
 type Rules struct {

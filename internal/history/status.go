@@ -46,9 +46,10 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 		change := &NodeChange{From: before.NodeStatus[node], To: after.NodeStatus[node], ByLock: byLock}
 		events = append(events, Event{Kind: KindNode, Node: node, NodeChange: change})
 	}
-	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus, armed) {
-		change := &ServiceChange{From: EntryOf(before.ServiceStatus[sid]), To: EntryOf(after.ServiceStatus[sid]), Master: after.MasterNode}
-		change.Again = !armed && orderedAgain(before.ServiceStatus[sid], after.ServiceStatus[sid])
+	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus) {
+		change := serviceChange(before.ServiceStatus[sid], after.ServiceStatus[sid])
+		change.Master = after.MasterNode
+		change.Again = !armed && change.From.Moving() && change.OrdersMove() // arming renews all orders
 		if host := after.NodeStatus[change.From.Node]; host != ha.NodeOnline {
 			change.Host, change.ByLock = host, byLock
 		}
@@ -61,8 +62,25 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 	}
 	for i := range events {
 		events[i].Stamp = after.Timestamp
+		events[i].Previous = before.Timestamp
 	}
 	return events
+}
+
+func serviceChange(was, is *ha.ServiceStatus) *ServiceChange {
+	change := &ServiceChange{From: EntryOf(was), To: EntryOf(is)}
+	changesNode := was != nil && is != nil && was.Node != is.Node
+	if changesNode || change.From.Moving() || change.To.Moving() {
+		change.FromUID, change.ToUID = uidOf(was), uidOf(is)
+	}
+	return change
+}
+
+func uidOf(s *ha.ServiceStatus) string {
+	if s == nil {
+		return ""
+	}
+	return s.UID
 }
 
 // PlacesEvent returns the event for the first status that a source sees.
@@ -102,8 +120,8 @@ func orderedAgain(was, is *ha.ServiceStatus) bool {
 	return was != nil && is != nil && is.UID != was.UID && Entry{State: was.State}.Moving() && Entry{State: is.State}.Moving()
 }
 
-// changedServices counts a new order for the same move, unless all orders were renewed.
-func changedServices(before, after map[ha.SID]*ha.ServiceStatus, renewed bool) []ha.SID {
+// changedServices counts a new order for the same move.
+func changedServices(before, after map[ha.SID]*ha.ServiceStatus) []ha.SID {
 	var sids []ha.SID
 	kept := 0
 	for sid, is := range after {
@@ -111,7 +129,7 @@ func changedServices(before, after map[ha.SID]*ha.ServiceStatus, renewed bool) [
 		if known {
 			kept++
 		}
-		if EntryOf(is) != EntryOf(was) || !renewed && orderedAgain(was, is) {
+		if EntryOf(is) != EntryOf(was) || orderedAgain(was, is) {
 			sids = append(sids, sid)
 		}
 	}
