@@ -31,7 +31,7 @@ func timesOf(lines []Line, what ...What) (times []int) {
 	return times
 }
 
-func TestAMoveIsToldAtTheTimeThatMostNodesHave(t *testing.T) {
+func TestAMoveIsToldOnceAtTheTimeOfTheMaster(t *testing.T) {
 	for name, ahead := range map[string][3]int{
 		"the master is behind": {-3600, 0, 0}, "the master is ahead": {3600, 0, 0},
 		"another is behind": {0, -3600, 0}, "another is ahead": {0, 3600, 0},
@@ -39,35 +39,17 @@ func TestAMoveIsToldAtTheTimeThatMostNodesHave(t *testing.T) {
 		events := slices.Concat(migration("n1/crm", ahead[0], ahead[0]), migration("n2/lrm", ahead[1], ahead[0]), migration("n3/lrm", ahead[2], ahead[0]))
 		recorded := slices.Clone(events)
 		lines := Tell(events)
-		require.Equal(t, []int{0, 20}, timesOf(lines, Moving, Moved), name)
+		require.Equal(t, []int{ahead[0], ahead[0] + 20}, timesOf(lines, Moving, Moved), name)
 		require.Contains(t, texts(lines), "vm:100 migrates from n2 to n3, for balance", name)
 		require.NotEmpty(t, timesOf(lines, Clock), name)
 		require.Equal(t, recorded, events, name)
 	}
 }
 
-func TestOfTwoClocksTheOneThatWasSetBackIsWrong(t *testing.T) {
-	lines := tellAll(migration("n1/crm", 0, 0), on("n2/lrm", -60, sees("n1", "n2")), migration("n2/lrm", -3600, 0))
-	require.Equal(t, []int{0, 20}, timesOf(lines, Moving, Moved))
-}
-
-func TestOnlyEventsOfTheWrongClockAreMoved(t *testing.T) {
+func TestOtherLinesKeepTheTimeOfAWrongClock(t *testing.T) {
 	link := history.Event{Kind: history.KindLink, Link: &history.Link{Name: "eth0"}}
-	lines := tellAll(migration("n1/crm", 0, 0), migration("n3/lrm", 0, 0),
-		on("n2/lrm", -100, link), on("n2/lrm", -3650, link), migration("n2/lrm", -3600, 0), on("n2/lrm", -3500, link), on("n2/lrm", 200, link))
-	require.Equal(t, []int{-100, -50, 100, 200}, timesOf(lines, Link))
-}
-
-func TestACorrectionHoldsBackToTheStepOfTheClock(t *testing.T) {
-	link := history.Event{Kind: history.KindLink, Link: &history.Link{Name: "eth0"}}
-	lines := tellAll(migration("n1/crm", 0, 0), migration("n3/lrm", 0, 0),
-		on("n2/lrm", -5000, link), on("n2/lrm", -8100, link), on("n2/lrm", -6600, link), on("n2/lrm", -5100, link), migration("n2/lrm", -3600, 0))
-	require.Equal(t, []int{-5000, -4500, -3000, -1500}, timesOf(lines, Link))
-}
-
-func TestOneStatusIsEnoughAfterAStepBack(t *testing.T) {
-	lines := tellAll(migration("n1/crm", 0, 0), on("n2/lrm", -60, sees("n1", "n2")), migration("n2/lrm", -3600, 0)[:1])
-	require.Equal(t, []int{0}, timesOf(lines, Moving))
+	lines := tellAll(migration("n1/crm", 0, 0), on("n2/lrm", -3650, link), migration("n2/lrm", -3600, 0))
+	require.Equal(t, []int{-3650}, timesOf(lines, Link))
 }
 
 func TestAStatusThatComesLateShowsNoWrongClock(t *testing.T) {

@@ -145,7 +145,7 @@ func TestARestartOfPmxcfsIsNoLossOfTheNode(t *testing.T) {
 		return string(l.Cause) + ": " + l.Text
 	}
 	const plain = "unknown: n2 lost"
-	require.Equal(t, "restart: n2 has left for a restart of its cluster file system", lost(on("n2/lrm", 101, away), on("n2/lrm", 102, sees(), all)))
+	require.Equal(t, "restart: n2 has left, probably for a restart of its cluster file system", lost(on("n2/lrm", 101, away), on("n2/lrm", 102, sees(), all)))
 	require.Equal(t, plain, lost(on("n2/lrm", 100, sees()), on("n2/lrm", 103, all)), "its network was down")
 	require.Equal(t, plain, lost(on("n2/lrm", 100, away)), "it stays down")
 	require.Equal(t, plain, lost(on("n2/lrm", 100, away), on("n2/lrm", 200, all)), "it was down for long")

@@ -83,8 +83,12 @@ type Line struct {
 	Node string `json:"node,omitempty"`
 	From string `json:"from,omitempty"` // the node that a service leaves
 	// Cause is set for moves, fences and nodes that went down.
-	Cause  history.Cause `json:"cause,omitempty"`
-	Issuer string        `json:"issuer,omitempty"` // of the command, if that is known
+	Cause history.Cause `json:"cause,omitempty"`
+	// Probably means that the cause was inferred, because no record states it.
+	Probably bool   `json:"probably,omitempty"`
+	Issuer   string `json:"issuer,omitempty"` // of the command, if that is known
+	// Order is the UID of the order to move that the line begins or ends, if that was recorded.
+	Order string `json:"order,omitempty"`
 	// Text says it all, without the time. It may have any character of a file or a command.
 	Text string `json:"text"`
 	// Until is the end of a gap; zero if it lasts.

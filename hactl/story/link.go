@@ -63,6 +63,7 @@ func link(accounts []*account, events []history.Event) {
 			l.follow(a)
 		}
 	}
+	linkOrders(accounts)
 }
 
 func (l *linker) follow(a *account) {
@@ -131,45 +132,43 @@ func commandWaited(a *account) bool {
 }
 
 // borrowReason looks for the decision behind a change whose master has not recorded it too. It may have
-// died in between, or an earlier one has accepted the command.
+// died in between, or an earlier one has accepted the command. Only the times connect the two, so the cause
+// counts as inferred.
 func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
 	c := a.event.ServiceChange
 	age, waits := apart, commandWaited(a)
 	if waits {
 		age = waited
 	}
-	for _, d := range between(l.decisions[a.SID], a.at-age, a.at+second) {
+	written := history.Time(a.event.Stamp) * second // by the clock of the master, as the time of a decision
+	for _, d := range between(l.decisions[a.SID], written-age, written+2*second) {
 		accepted := waits && d.Reason.Cause == history.CauseCommand
-		justNow := d.By.Node() == c.Master && a.at-d.Time <= apart
+		justNow := d.By.Node() == c.Master && written-d.Time <= apart
 		if d.Node == a.Node && d.Reason.From == a.From && fits(d.Reason.Cause) && (accepted || justNow) {
-			a.reason, a.Cause = d.Reason, d.Reason.Cause
+			a.reason = d.Reason
+			a.infer(d.Reason.Cause)
 		}
 	}
 }
 
 func (l *linker) begins(a *account) {
-	c := a.event.ServiceChange
+	if a.renews != "" {
+		return // see linkOrders
+	}
 	if a.reason == nil {
 		l.borrowReason(a, func(cause history.Cause) bool { return cause != history.CauseRecovery && cause != history.CauseFound })
 	}
 	l.findCommand(a)
-	verb := "relocates"
-	if c.To.State == ha.Migrate {
-		verb = "migrates"
-	}
-	a.Text = fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, because(a)+passedText(a.reason))
-	if a.Node == "" {
-		a.Text = fmt.Sprintf("%s is to start on the best node, and no node can take it", a.SID)
-	}
+	a.Text = orderText(a)
 	if a.Cause == history.CauseUnknown && l.change != nil && a.at-l.change.at <= queued {
 		a.Text += fmt.Sprintf(", %s after this: %s", span(a.at-l.change.at), l.change.Text)
 	}
 	l.moves[a.SID], l.began[a.SID] = a, a.at
 }
 
-// findCommand looks for the command behind a move.
+// findCommand looks for the command behind a move. A master may refuse or drop a command without a trace in the
+// files. So one that was only seen in the queue is taken for the cause only if nothing else explains the move.
 func (l *linker) findCommand(a *account) {
-	c := a.event.ServiceChange
 	asked, age := append([]ha.SID{a.SID}, a.partners...), queued
 	if a.reason != nil || commandWaited(a) {
 		age = waited
@@ -177,30 +176,33 @@ func (l *linker) findCommand(a *account) {
 	if a.reason != nil {
 		asked = []ha.SID{cmp.Or(a.reason.Leader, a.SID)}
 	}
-	// A service at rest obeys a command before all else. Any other change of its state drops the command.
-	obeys := (c.From.State == ha.Started || c.From.State == ha.Stopped) && c.To.State != ha.RequestStartBalance && a.Cause != history.CauseFailedStart
 	for _, sid := range asked {
 		cmd := l.commands[sid]
-		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > waited {
+		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > age || cmd.since != 0 {
 			continue
 		}
-		late := a.at-cmd.at > age || cmd.since != 0 // it is gone, unless it has waited for a master
-		if a.reason == nil && obeys && cmd.at > l.began[a.SID] {
-			// The master has refused the command if it took it while the target was away, in maintenance, or still had the service.
-			if (late || a.Cause == history.CauseReturn || max(l.joined[a.Node], l.ended[a.SID]) > cmd.at) && !commandWaited(a) {
-				a.Cause = history.CauseUnknown
-				return
-			}
-			a.Cause, a.reason = history.CauseCommand, &history.Reason{}
-			if sid != a.SID {
-				a.reason.Leader = sid
-			}
+		if a.Cause == history.CauseUnknown && l.mayObey(a, cmd) {
+			a.infer(history.CauseCommand)
 		}
-		if a.Cause == history.CauseCommand && !late {
-			a.Issuer = cmd.Issuer
-			return
+		if a.Cause != history.CauseCommand {
+			continue
 		}
+		a.Issuer = cmd.Issuer
+		if a.reason == nil && sid != a.SID {
+			a.reason = &history.Reason{Leader: sid}
+		}
+		return
 	}
+}
+
+// mayObey reports whether a command could still be carried out when a move began. Only a service at rest obeys, and
+// another move drops the command. The master also refuses it while the target is away.
+func (l *linker) mayObey(move, cmd *account) bool {
+	state := move.event.ServiceChange.From.State
+	if state != ha.Started && state != ha.Stopped {
+		return false
+	}
+	return cmd.at > l.began[move.SID] && cmd.at >= l.ended[move.SID] && cmd.at >= l.joined[move.Node]
 }
 
 func (l *linker) ends(a *account) {
@@ -208,11 +210,11 @@ func (l *linker) ends(a *account) {
 	delete(l.moves, a.SID)
 	l.ended[a.SID] = a.at
 	l.running[a.SID] = from.State == ha.Migrate && from.Target == a.Node
-	if a.certainty != done && from.Moving() && from.Target == a.Node {
+	if a.endsMove() {
 		a.Text = fmt.Sprintf("%s has moved from %s to %s; cause unknown", a.SID, a.From, a.Node)
-		if begin != nil && begin.Node == a.Node && begin.From == a.From {
-			a.Cause, a.Issuer = begin.Cause, begin.Issuer
-			a.Text = fmt.Sprintf("%s has moved to %s, in %s", a.SID, a.Node, span(a.at-begin.at))
+		// Without UIDs, only the sequence of the lines says which move has ended. With them, linkOrders does.
+		if begin != nil && (begin.Order == "" || a.Order == "") && begin.Node == a.Node && begin.From == a.From {
+			completeArrival(a, begin)
 		}
 		return
 	}
@@ -220,16 +222,17 @@ func (l *linker) ends(a *account) {
 		// A person may have moved the guest, or it had left before its node died.
 		early := between(l.guests[a.SID], a.at-waited, a.at-stolen)
 		if n := len(early); n > 0 && early[n-1].Node == a.Node {
-			a.Cause = history.CauseUnknown
+			a.infer(history.CauseUnknown)
 		}
 		l.borrowReason(a, func(cause history.Cause) bool { return cause == history.CauseRecovery || cause == history.CauseFound })
 	}
 	switch cause := a.Cause; {
 	case cause == history.CauseRecovery:
-		a.Text = fmt.Sprintf("%s recovered from %s to %s%s", a.SID, a.From, a.Node, choiceText(a.reason)+passedText(a.reason))
+		verb := either(a.Probably, "was probably recovered", "recovered")
+		a.Text = fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, choiceText(a.reason)+passedText(a.reason))
 	case cause != history.CauseFound:
 		a.Text = fmt.Sprintf("%s is on %s instead of %s; cause unknown", a.SID, a.Node, a.From)
 	default:
-		a.Text = fmt.Sprintf("%s found on %s instead of %s; this master has not moved it", a.SID, a.Node, a.From)
+		a.Text = fmt.Sprintf("%s found on %s instead of %s; this master has %s moved it", a.SID, a.Node, a.From, either(a.Probably, "probably not", "not"))
 	}
 }

@@ -61,7 +61,8 @@ func explainRestarts(accounts []*account, sources []*reader) {
 	for _, a := range accounts {
 		during := func(s stretch) bool { return s.from-skew <= a.at && a.at <= s.until+skew }
 		if a.What == Lost && slices.ContainsFunc(restarts[a.Node], during) {
-			a.Text, a.Cause = a.Node+" has left for a restart of its cluster file system", CauseRestart
+			a.Text = a.Node + " has left, probably for a restart of its cluster file system"
+			a.infer(CauseRestart)
 		}
 	}
 }
@@ -155,8 +156,9 @@ func (r *reader) fencedUnseen(e *history.Event) {
 		return
 	}
 	r.fenced[node] = e.Stamp
-	a := r.tell(e, Fenced, "%s fenced %s", node, proofs[fence.ByLock])
-	a.SID, a.Node, a.Cause, a.certainty = "", node, history.Cause(fence.ByLock), inferred
+	a := r.tell(e, Fenced, "%s was probably fenced %s", node, proofs[fence.ByLock])
+	a.SID, a.Node = "", node
+	a.infer(history.Cause(fence.ByLock))
 }
 
 // wrongClock is how far a clock may differ from that of the master until it is told.
@@ -164,7 +166,7 @@ const wrongClock = 60 * second
 
 // compareClock tells that the times of a node do not fit those of the others.
 func (r *reader) compareClock(e *history.Event) {
-	ahead := r.recorded - history.Time(e.Stamp)*second
+	ahead := e.Time - history.Time(e.Stamp)*second
 	if e.Stamp == 0 || !r.by.Program().IsWitness() || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {
 		return
 	}

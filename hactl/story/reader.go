@@ -16,13 +16,13 @@ type reader struct {
 	accounts *[]*account
 	ruling   ruling
 
-	recorded  history.Time // of the event at hand, before a wrong clock was corrected
 	view      *history.View
 	tookOver  ha.Epoch                  // the stamp of the first status of the last master
 	ahead     history.Time              // of the master's clock, as it was told last
 	places    map[ha.SID]history.Entry  // after a gap, all count as started
 	placesAt  history.Time              // until when places were up to date
 	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
+	recovered map[ha.SID]*account       // recoveries that the status does not show yet
 	found     map[ha.SID]string         // where the master has found a guest
 	fenced    map[string]ha.Epoch       // the stamp of the last fencing that was inferred, by node
 	steps     map[string]ha.FenceRecord // the last of the fence devices, by node
@@ -37,7 +37,7 @@ func newReader(first *history.Event, accounts *[]*account) *reader {
 	return &reader{
 		coverage: coverage{by: first.By, first: first}, accounts: accounts,
 		places: map[ha.SID]history.Entry{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{}, fenced: map[string]ha.Epoch{},
-		steps: map[string]ha.FenceRecord{},
+		steps: map[string]ha.FenceRecord{}, recovered: map[ha.SID]*account{},
 	}
 }
 

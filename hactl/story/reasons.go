@@ -15,30 +15,33 @@ func because(a *account) string {
 		why = *a.reason
 	}
 	along := either(why.Leader != "", ", together with "+string(why.Leader), "")
+	lead := either(a.Probably, ", probably ", ", ")
+	as := either(a.Probably, ", probably because ", ", as ")
+	target := either(a.Probably, as+a.Node, ", which")
 	switch a.Cause {
 	case history.CauseCommand:
-		return along + ", by a command" + either(a.Issuer != "", " of "+a.Issuer, "")
+		return along + lead + "by a command" + either(a.Issuer != "", " of "+a.Issuer, "")
 	case history.CauseBalance:
 		if len(why.Imbalance) != 2 {
-			return along + ", for balance"
+			return along + lead + "for balance"
 		}
-		return fmt.Sprintf("%s, for balance (imbalance from %.0f%% to %.0f%%)", along, 100*why.Imbalance[0], 100*why.Imbalance[1])
+		return fmt.Sprintf("%sfor balance (imbalance from %.0f%% to %.0f%%)", along+lead, 100*why.Imbalance[0], 100*why.Imbalance[1])
 	case history.CauseStart:
-		return choiceText(a.reason) + ", to start there"
+		return choiceText(a.reason) + lead + "to start there"
 	case history.CauseFailedStart:
-		return choiceText(a.reason) + ", as it did not start on " + a.From
+		return choiceText(a.reason) + as + "it did not start on " + a.From
 	case history.CauseMaintenance:
-		return choiceText(a.reason) + ", as " + a.From + " is in maintenance"
+		return choiceText(a.reason) + as + a.From + " is in maintenance"
 	case history.CauseReturn:
-		return ", which is back from maintenance"
+		return target + " is back from maintenance"
 	case history.CauseRule:
-		return ", as required by " + rulesText(why.Rules)
+		return lead + "as required by " + rulesText(why.Rules)
 	case history.CauseFailback:
-		return ", which has a higher priority in " + rulesText(why.Rules) + " (failback)"
+		return target + " has a higher priority in " + rulesText(why.Rules) + " (failback)"
 	case history.CauseUnknown, history.CauseRecovery, history.CauseFound:
 		return "; cause unknown"
 	}
-	return fmt.Sprintf(", with the cause %.40q", a.Cause)
+	return fmt.Sprintf("%swith the cause %.40q", lead, a.Cause)
 }
 
 // choiceText returns a clause about the node that was chosen.

@@ -83,8 +83,10 @@ func (r *ruling) judge(a *account, entries map[ha.SID]history.Entry) {
 	if a.Cause != history.CauseUnknown || cfg.State != ha.RequestStarted || !objects || stays || !isOnline(a.From) || !slices.Contains(preferred, a.Node) {
 		return
 	}
-	a.Cause, a.rules, a.certainty = history.CauseRule, applied.book.About(a.SID, kind), inferred
+	a.rules = applied.book.About(a.SID, kind)
 	if priority && (r.changedAt == 0 || a.at-r.changedAt > queued) {
-		a.Cause = history.CauseFailback
+		a.infer(history.CauseFailback)
+	} else {
+		a.infer(history.CauseRule)
 	}
 }

@@ -13,26 +13,35 @@ import (
 // decided keeps a decision until the status shows it. One that was never written is never told, but for
 // a recovery: that is recorded when the guest's configuration has moved.
 func (r *reader) decided(e *history.Event) {
-	if e.Reason.Cause == history.CauseFound {
+	switch cause := e.Reason.Cause; {
+	case cause == history.CauseFound:
 		r.found[e.SID] = e.Node
-		return
-	}
-	r.decisions[e.SID] = e
-	if e.Reason.Cause == history.CauseRecovery && e.Reason.From != e.Node {
+	case cause != history.CauseRecovery:
+		r.decisions[e.SID] = e
+	case e.Reason.From != e.Node:
 		stolen := *e
-		stolen.Stamp, stolen.ServiceChange = ha.Epoch(r.recorded/second), &history.ServiceChange{}
+		stolen.Stamp = ha.Epoch(e.Time / second) // the source is the master
+		stolen.ServiceChange = &history.ServiceChange{}
 		a := r.service(&stolen, Moved, e.Node, "moved")
-		a.From, a.Cause, a.reason, a.certainty = e.Reason.From, history.CauseRecovery, e.Reason, done
+		a.From = e.Reason.From
+		a.unwritten = true
+		a.state(e.Reason)
+		r.recovered[e.SID] = a
 	}
 }
 
-// reasonFor returns why this source has sent a service to a node, or nil.
-func (r *reader) reasonFor(sid ha.SID, node string) *history.Reason {
-	d := r.decisions[sid]
-	if d == nil || d.Node != node {
+// reasonFor returns why this source has ordered the move that a change begins, or nil.
+func (r *reader) reasonFor(e *history.Event) *history.Reason {
+	c := e.ServiceChange
+	if c.ToUID != "" {
+		return c.Reason
+	}
+	// Releases before 0.19 have the reason only in the decision that precedes the change.
+	d := r.decisions[e.SID]
+	if d == nil || d.Node != c.To.Target {
 		return nil
 	}
-	delete(r.decisions, sid)
+	delete(r.decisions, e.SID)
 	return d.Reason
 }
 
@@ -60,11 +69,13 @@ func (r *reader) serviceChanged(e *history.Event) {
 	case arrived:
 		r.arrived(e)
 	case from.Moving() && !goesOn && to.State != ha.Error && from.Target != "" && from.Target != to.Node:
-		r.service(e, MoveFailed, from.Target, "was not moved to %s, and stays on %s", from.Target, to.Node).From = to.Node
+		a := r.service(e, MoveFailed, from.Target, "was not moved to %s, and stays on %s", from.Target, to.Node)
+		a.From = to.Node
+		a.Order = e.ServiceChange.FromUID
 	}
 	switch {
 	case to.Moving() && to.Target == to.Node: // the master has found it at its target
-	case to.Moving() && !goesOn:
+	case to.Moving() && !goesOn, e.ServiceChange.OrdersMove():
 		r.leaves(e)
 	case to.State == from.State && !arrived:
 	case to.State == ha.Error:
@@ -98,20 +109,26 @@ func errorText(from, to history.Entry) string {
 // arrived tells that a service has another node.
 func (r *reader) arrived(e *history.Event) {
 	c := e.ServiceChange
+	found, recovery := r.found[e.SID] == c.To.Node, r.recovered[e.SID]
+	delete(r.found, e.SID)
+	delete(r.recovered, e.SID)
+	if recovery != nil && recovery.Node == c.To.Node {
+		recovery.event = e // it has the stamp and the UIDs that other sources have too
+		recovery.unwritten = false
+		return
+	}
 	r.fencedUnseen(e)
 	a := r.service(e, Moved, c.To.Node, "moved")
 	a.From, a.Cause = c.From.Node, history.CauseUnknown
-	found, decision := r.found[e.SID] == c.To.Node, r.decisions[e.SID]
-	delete(r.found, e.SID)
 	switch {
-	case decision != nil && decision.Node == c.To.Node && decision.Reason.Cause == history.CauseRecovery:
-		a.reason, a.Cause, a.certainty = r.reasonFor(e.SID, c.To.Node), history.CauseRecovery, done
-	case c.From.Moving() && c.From.Target == c.To.Node:
+	case a.endsMove():
+		a.Order = c.FromUID
 		a.certainty = inferred // it has the cause of its begin
 	case found:
-		a.Cause, a.certainty = history.CauseFound, done
+		a.state(&history.Reason{Cause: history.CauseFound})
 	case c.From.State == ha.Fence || c.From.State == ha.Recovery || r.inOneRound(e):
-		a.Cause, a.certainty = history.CauseRecovery, inferred
+		a.infer(history.CauseRecovery)
+		a.certainty = inferred
 	}
 }
 
@@ -122,33 +139,50 @@ func (r *reader) inOneRound(e *history.Event) bool {
 	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver
 }
 
-// leaves tells that a move begins.
+// leaves tells of an order to move.
 func (r *reader) leaves(e *history.Event) {
 	c := e.ServiceChange
-	from, to := c.From, c.To
-	a := r.service(e, Moving, to.Target, "moves")
-	a.From, a.detail, a.certainty = to.Node, to.Node, inferred
-	switch a.reason = r.reasonFor(e.SID, to.Target); {
-	case a.reason != nil:
-		a.Cause, a.certainty = a.reason.Cause, done
-	case to.State == ha.RequestStartBalance:
-		a.Cause = history.CauseStart
-	case from.Cmd == string(to.State)+" "+to.Target && (from.State == ha.Started || from.State == ha.Stopped):
-		a.Cause = history.CauseCommand // it has waited, which a move for balance does not
-	case len(to.FailedNodes) > len(from.FailedNodes):
-		a.Cause = history.CauseFailedStart
-	case from.State == ha.Stopped && from.MaintenanceNode == from.Node:
-		a.Cause, a.certainty = history.CauseUnknown, seen // it rested in spite of the maintenance, so there may be a command
-	case from.Cmd == "" && to.MaintenanceNode == to.Node && to.Node == from.Node && c.Host == ha.NodeMaintenance:
-		a.Cause = history.CauseMaintenance
-	case from.MaintenanceNode == to.Target && to.MaintenanceNode == "":
-		a.Cause = history.CauseReturn
-	default:
-		a.Cause, a.certainty = history.CauseUnknown, seen
+	a := r.service(e, Moving, c.To.Target, "moves")
+	a.From, a.detail = c.To.Node, c.To.Node
+	a.Order = c.ToUID
+	if reason := r.reasonFor(e); reason != nil {
+		a.state(reason)
+		return
 	}
-	if a.reason == nil && c.Resource != nil {
+	if c.OrdersMove() && !c.Again && c.From.State == c.To.State && c.From.Target == c.To.Target {
+		a.renews = c.FromUID
+		a.Cause = history.CauseUnknown // until it is linked with that order
+		if r.by.Program() == history.CRM {
+			a.certainty = done
+		}
+		return
+	}
+	a.infer(apparentCause(c))
+	if c.Resource != nil {
 		r.ruling.judge(a, r.places)
 	}
+	if a.Cause != history.CauseUnknown {
+		a.certainty = inferred
+	}
+}
+
+// apparentCause returns the cause that the two entries suggest for the move that begins between them.
+func apparentCause(c *history.ServiceChange) history.Cause {
+	switch from, to := c.From, c.To; {
+	case to.State == ha.RequestStartBalance:
+		return history.CauseStart
+	case from.Cmd == string(to.State)+" "+to.Target && (from.State == ha.Started || from.State == ha.Stopped):
+		return history.CauseCommand // it has waited, which a move for balance does not
+	case len(to.FailedNodes) > len(from.FailedNodes):
+		return history.CauseFailedStart
+	case from.State == ha.Stopped && from.MaintenanceNode == from.Node:
+		return history.CauseUnknown // it rested in spite of the maintenance, so there may be a command
+	case from.Cmd == "" && to.MaintenanceNode == to.Node && to.Node == from.Node && c.Host == ha.NodeMaintenance:
+		return history.CauseMaintenance
+	case from.MaintenanceNode == to.Target && to.MaintenanceNode == "":
+		return history.CauseReturn
+	}
+	return history.CauseUnknown
 }
 
 // comparePlaces tells of services that have another node than before a gap.

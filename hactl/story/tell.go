@@ -30,10 +30,15 @@ type account struct {
 	at        history.Time
 	event     *history.Event
 	certainty certainty
+	group     *group // while accounts are merged; nil if since is set
 	// detail tells it from other things with the same What, SID and Node.
 	detail string
 	// since is set if it happened at some time between then and at, while its source saw nothing.
 	since history.Time
+
+	renews string // of a move that continues with a new order: the UID of the order before it
+	// unwritten marks a recovery that the master has carried out, and that is in no status which it has recorded.
+	unwritten bool
 
 	reason *history.Reason // of a move, if a master has recorded it
 	// Without that, what the rules say.
@@ -50,6 +55,34 @@ type key struct {
 
 func (a *account) key() key { return key{a.What, a.SID, a.Node, a.detail} }
 
+// infer gives the account a cause that no record states.
+func (a *account) infer(cause history.Cause) {
+	a.Cause = cause
+	a.Probably = cause != history.CauseUnknown
+}
+
+// state gives the account the cause that its source has recorded when it acted.
+func (a *account) state(reason *history.Reason) {
+	a.reason = reason
+	a.Cause = reason.Cause
+	a.Probably = false
+	a.certainty = done
+}
+
+// isRecordedRecovery reports whether the source is the master that has recovered the service.
+func (a *account) isRecordedRecovery() bool {
+	return a.certainty == done && a.Cause == history.CauseRecovery
+}
+
+// endsMove reports whether a service has arrived at the target of its order.
+func (a *account) endsMove() bool {
+	if a.What != Moved || a.certainty == done || a.event.ServiceChange == nil {
+		return false
+	}
+	from := a.event.ServiceChange.From
+	return from.Moving() && from.Target == a.Node
+}
+
 // voice is a source with one kind of event. It tells no thing twice.
 type voice struct {
 	by   history.Source
@@ -58,8 +91,7 @@ type voice struct {
 
 // Tell returns what has happened according to the events of any number of sources. The events of
 // each source must be in their order.
-func Tell(recorded []history.Event) []Line {
-	events := onOneClock(recorded)
+func Tell(events []history.Event) []Line {
 	readers := map[history.Source]*reader{}
 	var sources []*reader
 	var accounts []*account
@@ -70,7 +102,6 @@ func Tell(recorded []history.Event) []Line {
 			r = newReader(e, &accounts)
 			readers[e.By], sources = r, append(sources, r)
 		}
-		r.recorded = recorded[i].Time
 		r.read(e)
 	}
 	slices.SortStableFunc(accounts, byTime)

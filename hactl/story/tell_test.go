@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -85,12 +86,12 @@ func TestTheCauseOfAMove(t *testing.T) {
 	recovery.Reason.Choice = history.ChoiceFewest
 	move, lostNode := changes(onN2, leaving), changes(history.Entry{State: ha.Fence, Node: "n2"}, onN3)
 	for want, events := range map[string][][]history.Event{
-		"vm:100 migrates from n2 to n3, by a command of alice@pve on n2": {
+		"vm:100 migrates from n2 to n3, probably by a command of alice@pve on n2": {
 			on("n2/ha-manager", 0, given), on("n3/lrm", 1, asked), on("n3/lrm", 9, move),
 		},
 		"vm:100 migrates from n2 to n3, by a command": {on("n1/crm", 0, asked, decides(history.CauseCommand)), on("n1/crm", 900, move)},
 		// The master died after its write.
-		"vm:100 migrates from n2 to n3, for balance": {on("n1/crm", 0, decides(history.CauseBalance)), on("n3/lrm", 1, move)},
+		"vm:100 migrates from n2 to n3, probably for balance": {on("n1/crm", 0, decides(history.CauseBalance)), on("n3/lrm", 1, move)},
 		// Nothing here is why: a decision of another master, and a command that was refused.
 		"vm:100 migrates from n2 to n3; cause unknown": {
 			on("n2/crm", 0, decides(history.CauseBalance)), on("n1/crm", 1, asked, refusal), on("n3/lrm", 2, move),
@@ -99,14 +100,16 @@ func TestTheCauseOfAMove(t *testing.T) {
 		"vm:100 recovered from n2 to n3, which had the fewest guests": {
 			on("n1/crm", 0, recovery), on("n3/crm", 200, decides(history.CauseFound), lostNode),
 		},
-		"vm:100 recovered from n2 to n3": {on("n3/lrm", 60, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}, lostNode)},
+		"vm:100 was probably recovered from n2 to n3": {on("n3/lrm", 60, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}, lostNode)},
 		// A person has moved it while the master waited for the lock.
 		"vm:100 is on n3 instead of n2; cause unknown": {
 			on("n3/lrm", 0, history.Event{Kind: history.KindGuest, SID: "vm:100", Node: "n3"}), on("n3/lrm", 60, lostNode),
 		},
 	} {
-		told := texts(tellAll(events...))
-		require.Equal(t, want, told[len(told)-1])
+		lines := tellAll(events...)
+		last := lines[len(lines)-1]
+		require.Equal(t, want, last.Text)
+		require.Equal(t, strings.Contains(want, "probably"), last.Probably, want)
 	}
 	elsewhere := history.Entry{State: ha.Migrate, Node: "n1", Target: "n2"}
 	told := texts(tellAll(on("n3/lrm", 0, asked), on("n3/lrm", 5, changes(history.Entry{State: ha.Started, Node: "n1"}, elsewhere)),
@@ -137,7 +140,7 @@ func TestAGapIsNamedAndFilled(t *testing.T) {
 	require.Equal(t, []string{
 		"gap in the record of n2, of 5m0s: it had no quorum", "vm:100 is on n3, and was on n2 before the gap; cause unknown",
 	}, texts(About(tellAll(cut), "vm:100")))
-	require.Equal(t, []string{"vm:100 recovered from n2 to n3"}, texts(About(tellAll(cut, other), "vm:100")))
+	require.Equal(t, []string{"vm:100 was probably recovered from n2 to n3"}, texts(About(tellAll(cut, other), "vm:100")))
 	require.Contains(t, texts(tellAll(cut, other)), "gap in the record of n2, of 5m0s: it had no quorum; filled from n3")
 	require.Empty(t, About(tellAll(cut), "vm:999"))
 }
@@ -216,27 +219,27 @@ func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
 		before        []history.Event
 		want          string
 	}{
-		"failback":         {rules: home, want: ", which has a higher priority in rule 'home' (failback)"},
-		"a new rule":       {rules: home, before: []history.Event{edited}, want: ", as required by rule 'home'"},
+		"failback":         {rules: home, want: ", probably because n3 has a higher priority in rule 'home' (failback)"},
+		"a new rule":       {rules: home, before: []history.Event{edited}, want: ", probably as required by rule 'home'"},
 		"without failback": {rules: home, resource: map[string]string{"failback": "0"}, want: "; cause unknown"},
-		"a strict rule":    {rules: home + "\tstrict 1\n", resource: map[string]string{"failback": "0"}, want: ", as required by rule 'home'"},
+		"a strict rule":    {rules: home + "\tstrict 1\n", resource: map[string]string{"failback": "0"}, want: ", probably as required by rule 'home'"},
 		"a stopped guest":  {rules: home, resource: map[string]string{"state": "stopped"}, want: "; cause unknown"},
 		"a disabled rule":  {rules: home + "\tdisable 1\n", want: "; cause unknown"},
 		"to another node":  {rules: "node-affinity: home\n\tresources vm:100\n\tnodes n1\n", want: "; cause unknown"},
 		"a group": {
 			groups: "group: old\n\tnodes n3\n", resource: map[string]string{"group": "old"},
-			want: ", which has a higher priority in rule 'ha-group-old' (failback)",
+			want: ", probably because n3 has a higher priority in rule 'ha-group-old' (failback)",
 		},
-		"apart":        {rules: pair + "negative\n", before: []history.Event{partnerOn("n2")}, want: ", as required by rule 'pair'"},
+		"apart":        {rules: pair + "negative\n", before: []history.Event{partnerOn("n2")}, want: ", probably as required by rule 'pair'"},
 		"apart anyway": {rules: pair + "negative\n", before: []history.Event{partnerOn("n1")}, want: "; cause unknown"},
-		"to a partner": {rules: pair + "positive\n", before: []history.Event{partnerOn("n3")}, want: ", as required by rule 'pair'"},
+		"to a partner": {rules: pair + "positive\n", before: []history.Event{partnerOn("n3")}, want: ", probably as required by rule 'pair'"},
 		"after a partner, who may have been told to": {
 			rules: pair + "positive\n", want: "; cause unknown",
 			before: []history.Event{{Kind: history.KindService, SID: "vm:101", ServiceChange: &history.ServiceChange{From: onN2, To: leaving}}},
 		},
 		"with a partner": {
 			rules: pair + "positive\n", before: []history.Event{partnerOn("n2"), history.CommandEvent("migrate vm:101 n3")},
-			want: ", together with vm:101, by a command",
+			want: ", together with vm:101, probably by a command",
 		},
 	} {
 		nodes := map[string]ha.NodeState{"n1": ha.NodeOnline, "n2": ha.NodeOnline, "n3": ha.NodeOnline}
@@ -253,7 +256,7 @@ func TestTheRulesTellWhyAPerlMasterMoves(t *testing.T) {
 func TestARecoveryWithinOneRound(t *testing.T) {
 	move := changes(onN2, onN3)
 	move.Stamp, move.ServiceChange.Host, move.ServiceChange.ByLock = ha.Epoch(noon(0)/second), ha.NodeUnknown, true
-	require.Equal(t, []string{"n2 fenced by its lock, which was free", "vm:100 recovered from n2 to n3"}, texts(tellAll(on("n3/lrm", 0, move))))
+	require.Equal(t, []string{"n2 was probably fenced by its lock, which was free", "vm:100 was probably recovered from n2 to n3"}, texts(tellAll(on("n3/lrm", 0, move))))
 	require.Equal(t, []string{"n1 is the master", "vm:100 is on n3 instead of n2; cause unknown"},
 		texts(tellAll(on("n3/lrm", 0, history.Event{Kind: history.KindMaster, Node: "n1", Stamp: move.Stamp}, move))))
 }
@@ -264,7 +267,7 @@ func TestAMoveThatFailsAndIsOrderedAgainInOneRound(t *testing.T) {
 	again := changes(queued, leaving)
 	again.ServiceChange.Again = true
 	require.Equal(t, []string{
-		"vm:100 migrates from n2 to n3, by a command", "vm:100 was not moved to n3, and stays on n2", "vm:100 migrates from n2 to n3; cause unknown",
+		"vm:100 migrates from n2 to n3, probably by a command", "vm:100 was not moved to n3, and stays on n2", "vm:100 migrates from n2 to n3; cause unknown",
 	}, texts(tellAll(on("n3/lrm", 0, changes(waiting, leaving)), on("n3/lrm", 5, changes(leaving, queued)), on("n3/lrm", 10, again))))
 }
 

@@ -190,5 +190,32 @@ func TestAReturnFromMaintenanceIsNotToldAsACommandThatWasRefused(t *testing.T) {
 		{At: 10 * time.Minute, Verb: "command", Args: []string{"disable-node-maintenance", "node3"}},
 		{At: 10*time.Minute + time.Second, Verb: "command", Args: []string{"migrate", "vm:101", "node3"}},
 	}
-	require.Regexp(t, `vm:101 migrates from node\d to node3; cause unknown`, told(story.Tell(record(t, h))))
+	require.Regexp(t, `vm:101 migrates from node\d to node3, probably because node3 is back from maintenance`, told(story.Tell(record(t, h))))
+}
+
+// withoutUIDs returns the events as they are if some nodes have a release before 0.19.
+func withoutUIDs(events []history.Event, nodes []string) []history.Event {
+	events = slices.Clone(events)
+	for i := range events {
+		e := &events[i]
+		if !slices.Contains(nodes, e.By.Node()) {
+			continue
+		}
+		e.Previous = 0
+		if e.ServiceChange != nil {
+			change := *e.ServiceChange
+			change.FromUID, change.ToUID, change.Reason = "", "", nil
+			e.ServiceChange = &change
+		}
+	}
+	return events
+}
+
+func TestANightReadsTheSameWithRecordsOfOlderReleases(t *testing.T) {
+	for _, master := range []Stack{Native, Perl} {
+		events := record(t, night(master))
+		for _, older := range []string{"node1", "node2", "node3", "node1 node2", "node1 node3", "node2 node3", "node1 node2 node3"} {
+			require.Equal(t, told(story.Tell(events)), told(story.Tell(withoutUIDs(events, strings.Fields(older)))), "%s master, older: %s", master, older)
+		}
+	}
 }
