@@ -109,7 +109,7 @@ func newCluster(h *History) (*Cluster, error) {
 	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.movedTo, c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
-	c.audit.truth = newTruth()
+	c.audit.truth = newTruth(c)
 	var err error
 	settings := h.corosync()
 	c.emu, err = cfsemu.New(cfsemu.Config{Nodes: h.NodeNames(), Clock: clusterClock{c.loop}, Timing: settings.timing(), Quorum: settings.Quorum})

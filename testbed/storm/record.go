@@ -98,7 +98,7 @@ func (d *daemon) observe() {
 		d.witness.File(name, raw)
 	}
 	if status := n.c.records.status(n); status != nil && (status != d.status || d.witness.Behind()) {
-		n.c.audit.truth.places.copied(n.name, status)
+		n.c.audit.truth.read(n, status)
 		d.status, news = status, d.witness.Status(status) || news
 	}
 	d.witness.Guests(n.placeOf)
@@ -151,9 +151,16 @@ type tape struct {
 	master *daemon
 }
 
+// TookOver implements [crm.Observer].
+func (t tape) TookOver(status *ha.ManagerStatus) {
+	t.master.node.c.audit.truth.tookOver(status.Clone())
+	t.Tape.TookOver(status)
+}
+
 // Wrote implements [crm.Observer].
 func (t tape) Wrote(status *ha.ManagerStatus) {
 	t.master.wrote = append(t.master.wrote, t.master.node.c.loop.Now())
+	t.master.node.c.audit.truth.acknowledged(t.master, status.Clone())
 	t.Tape.Wrote(status)
 }
 

@@ -1,0 +1,78 @@
+package storm
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/story"
+	"pveha/internal/history"
+	"pveha/testbed/kit/sample"
+)
+
+func TestTheAuditFindsAFalseHistory(t *testing.T) {
+	type forgery func(story.Line) []story.Line
+	var twice forgery = func(l story.Line) []story.Line { return []story.Line{l, l} }
+	var omitted forgery = func(story.Line) []story.Line { return nil }
+	var backwards forgery = func(l story.Line) []story.Line {
+		return []story.Line{l, {What: story.Moved, SID: l.SID, From: l.Node, Node: l.From, Cause: history.CauseUnknown}}
+	}
+	toldAs := func(cause history.Cause, probably bool) forgery {
+		return func(l story.Line) []story.Line {
+			l.Cause, l.Probably = cause, probably
+			return []story.Line{l}
+		}
+	}
+	for master, tests := range map[Stack][]struct {
+		cause history.Cause // of the first line that is forged
+		forge forgery
+		want  string
+	}{
+		Native: {
+			{history.CauseMaintenance, twice, "has a line already"},
+			{history.CauseMaintenance, omitted, "is not told"},
+			{history.CauseMaintenance, toldAs(history.CauseCommand, false), "was not the cause"},
+			{history.CauseMaintenance, toldAs(history.CauseMaintenance, true), "without its recorded cause"},
+			{history.CauseMaintenance, toldAs(history.CauseUnknown, false), "without its recorded cause"},
+			{history.CauseRecovery, twice, "not so many recoveries"},
+			{history.CauseRecovery, toldAs(history.CauseRecovery, true), "not told as a fact"},
+			{history.CauseCommand, backwards, "has not come there"},
+		},
+		Perl: {
+			{history.CauseMaintenance, toldAs(history.CauseMaintenance, false), "no master of ours"},
+			{history.CauseMaintenance, toldAs(history.CauseCommand, true), "could not have been the cause"},
+			{history.CauseCommand, toldAs(history.CauseFailback, true), "could not have been the cause"},
+			{history.CauseRecovery, twice, "not so many recoveries"},
+			{history.CauseRecovery, toldAs(history.CauseRecovery, false), "no master of ours"},
+			{history.CauseRecovery, toldAs(history.CauseFound, true), "no master has found it"},
+		},
+	} {
+		c, err := newCluster(night(master))
+		require.NoError(t, err)
+		c.records.whole = true
+		r, err := c.play()
+		require.NoError(t, err)
+		require.Nil(t, r.Violation)
+		for _, test := range tests {
+			lines := story.Tell(r.Events)
+			i := slices.IndexFunc(lines, func(l story.Line) bool { return l.Cause == test.cause })
+			_, problems := c.audit.truth.check(slices.Replace(lines, i, i+1, test.forge(lines[i])...))
+			require.Contains(t, strings.Join(problems, "\n"), test.want, "%s master: %s", master, test.cause)
+		}
+	}
+}
+
+// The audit accepts a single inference that is plausible but wrong, and any "unknown" under a Perl master. Neither
+// may be common.
+func TestInferredCausesAreMostlyRight(t *testing.T) {
+	var tally Tally
+	for seed := range sample.Size(uint64(60)) {
+		tally.Add(Outcome{Seed: seed, Result: run(t, Profile{Mode: PerlMasters, Benign: true}.Random(seed))})
+	}
+	causes := tally.Told.Causes
+	t.Log(tally.Told)
+	require.Greater(t, causes[inferredRight], 19*causes[inferredWrong])
+	require.Greater(t, causes[inferredRight], 4*causes[history.CauseUnknown])
+}
