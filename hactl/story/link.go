@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -126,9 +125,13 @@ func between(list []*history.Event, from, until history.Time) []*history.Event {
 	return list[at(from):at(until+1)]
 }
 
-// commandWaited reports whether the entry of a service had a command to move to the account's node.
-func commandWaited(a *account) bool {
-	return strings.HasSuffix(a.event.ServiceChange.From.Cmd, " "+a.Node)
+// takesCommands reports whether a service carries out a command in this state. In any other, the command is dropped
+// with the next change of the state.
+func takesCommands(state ha.ServiceState) bool { return state == ha.Started || state == ha.Stopped }
+
+// commandWaited reports whether a change carries out the command that has waited in the entry of the service.
+func commandWaited(c *history.ServiceChange) bool {
+	return takesCommands(c.From.State) && c.From.Cmd == string(c.To.State)+" "+c.To.Target
 }
 
 // borrowReason looks for the decision behind a change whose master has not recorded it too. It may have
@@ -136,7 +139,7 @@ func commandWaited(a *account) bool {
 // counts as inferred.
 func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
 	c := a.event.ServiceChange
-	age, waits := apart, commandWaited(a)
+	age, waits := apart, commandWaited(c)
 	if waits {
 		age = waited
 	}
@@ -170,7 +173,7 @@ func (l *linker) begins(a *account) {
 // files. So one that was only seen in the queue is taken for the cause only if nothing else explains the move.
 func (l *linker) findCommand(a *account) {
 	asked, age := append([]ha.SID{a.SID}, a.partners...), queued
-	if a.reason != nil || commandWaited(a) {
+	if a.reason != nil || commandWaited(a.event.ServiceChange) {
 		age = waited
 	}
 	if a.reason != nil {
@@ -198,8 +201,7 @@ func (l *linker) findCommand(a *account) {
 // mayObey reports whether a command could still be carried out when a move began. Only a service at rest obeys, and
 // another move drops the command. The master also refuses it while the target is away.
 func (l *linker) mayObey(move, cmd *account) bool {
-	state := move.event.ServiceChange.From.State
-	if state != ha.Started && state != ha.Stopped {
+	if !takesCommands(move.event.ServiceChange.From.State) {
 		return false
 	}
 	return cmd.at > l.began[move.SID] && cmd.at >= l.ended[move.SID] && cmd.at >= l.joined[move.Node]

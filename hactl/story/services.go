@@ -171,7 +171,7 @@ func apparentCause(c *history.ServiceChange) history.Cause {
 	switch from, to := c.From, c.To; {
 	case to.State == ha.RequestStartBalance:
 		return history.CauseStart
-	case from.Cmd == string(to.State)+" "+to.Target && (from.State == ha.Started || from.State == ha.Stopped):
+	case commandWaited(c):
 		return history.CauseCommand // it has waited, which a move for balance does not
 	case len(to.FailedNodes) > len(from.FailedNodes):
 		return history.CauseFailedStart
