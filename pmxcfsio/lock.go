@@ -108,6 +108,11 @@ func (l *Lock) Take(ctx context.Context) error { return l.take(ctx, l.refresh) }
 // TakeOver takes the lock from another node, unless that is seen to refresh it. The caller
 // must know that the other node does not need it any more.
 func (l *Lock) TakeOver(ctx context.Context) error {
+	l.mu.Lock()
+	if l.lease.lost { // there is nothing left to refresh
+		l.lease = leaseState{}
+	}
+	l.mu.Unlock()
 	return l.take(ctx, func(s *leaseState, _ time.Duration) error {
 		if err := l.fs.mount.Rmdir(l.path); err != nil && !errors.Is(err, syscall.ENOENT) {
 			return err

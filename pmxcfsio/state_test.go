@@ -1,6 +1,7 @@
 package pmxcfsio_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -186,6 +187,15 @@ func TestPublishedValues(t *testing.T) {
 	_, err = b.fs(t, "node1", nil).KV(ctx, "node2", "static-info")
 	requireFailed(t, err, pmxcfsio.ErrNoIPC, 0)
 	require.NotErrorIs(t, err, pmxcfsio.ErrAbsent)
+
+	largest := bytes.Repeat([]byte("x"), pmxcfsio.MaxKVSize)
+	require.NoError(t, f.SetKV(ctx, "own", largest))
+	require.ErrorIs(t, f.SetKV(ctx, "own", append(largest, 'x')), syscall.EFBIG)
+	value, err = b.fs(t, "node2", client).KV(ctx, "node1", "own")
+	require.NoError(t, err)
+	require.Equal(t, largest, value)
+	requireFailed(t, b.fs(t, "node1", nil).SetKV(ctx, "own", largest), pmxcfsio.ErrNoIPC, 0)
+
 	require.NoError(t, b.Stop("node1"))
 	_, err = f.KV(ctx, "node2", "static-info")
 	requireFailed(t, err, pmxcfsio.ErrNoIPC, 0)
