@@ -87,3 +87,9 @@ func TestACommandInTheQueueYieldsToACauseInTheStatus(t *testing.T) {
 	require.Equal(t, []string{"vm:100 migrates from n2 to n3, probably because n2 is in maintenance"},
 		texts(moveLines(on("n3/lrm", 0, history.CommandEvent("migrate vm:100 n3"), move))))
 }
+
+func TestAnOrderThatADisarmHasSuspendedIsNoNewMove(t *testing.T) {
+	suspended := version{50, leaving, "suspended"}
+	suspended.entry.Target = ""
+	require.Empty(t, moveLines(on("n1/crm", 50, compared(ordered, suspended))))
+}

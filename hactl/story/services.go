@@ -62,6 +62,9 @@ func (r *reader) serviceChanged(e *history.Event) {
 	}
 	r.places[e.SID] = to
 	arrived := from.Node != "" && to.Node != "" && from.Node != to.Node
+	if from.Moving() && from.State == to.State && from.Target != "" && to.Target == "" && !arrived {
+		return // a disarm has suspended the order, and the move may still succeed
+	}
 	goesOn := !e.ServiceChange.Again && to.Moving() && from.State == to.State && from.Target == to.Target && !arrived
 	switch {
 	case from.State == "":

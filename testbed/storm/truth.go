@@ -138,6 +138,9 @@ func (t *truth) noteOrders(writer *term, status *ha.ManagerStatus) {
 		if !history.EntryOf(s).Moving() || s.Node == s.Target || t.orders[s.UID] != nil {
 			continue
 		}
+		if s.Target == "" && status.Disarm != nil && status.Disarm.Mode == ha.DisarmIgnore {
+			continue // suspended, and no order
+		}
 		m := writer.order(route{sid, s.Node, s.Target})
 		t.orders[s.UID] = m
 		t.moves = append(t.moves, m)
