@@ -85,6 +85,7 @@ type CRM struct {
 	returned map[string]bool
 	prover   *prover
 	takeover *takeover
+	absent   absentWait
 
 	abstainUntil  ha.Epoch // see giveWayIfStuck
 	gaveWayNotice ha.Epoch // when it last sent a notice of that
@@ -200,7 +201,9 @@ func (c *CRM) changeState() {
 		case !current:
 			c.enter(ha.CRMWaitForQuorum)
 			c.takeover.switchOffAwaited()
+			c.notifyOfAbsent()
 		default:
+			c.absent = absentWait{}
 			c.takeover.replaceLostMaster()
 			c.becomeMasterOr(ha.CRMSlave)
 		}

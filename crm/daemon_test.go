@@ -113,6 +113,18 @@ func TestMasterTriesItsLockSixTimesASecondApart(t *testing.T) {
 	require.Equal(t, 12, tries)
 }
 
+func TestAMasterStopsTryingBeforeItsWatchdogExpires(t *testing.T) {
+	f := newFake("node1")
+	c := New(f, f.config())
+	c.state = ha.CRMMaster
+	require.True(t, c.takeLock())
+	fed, timeout, _ := c.lock.Fed()
+	f.Sleep(int64(timeout) - 4)
+	f.managerLock = func() bool { return false }
+	require.False(t, c.takeLock())
+	require.Less(t, f.Monotonic(), fed+timeout)
+}
+
 // After more than five seconds there are no more tries, but the pause before
 // the last try may end later.
 func TestLockIsNotTriedForLongerThanFiveSeconds(t *testing.T) {

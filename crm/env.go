@@ -44,6 +44,10 @@ type Membership interface {
 	Awaited() []string
 	// Confirm tells the daemons of all online nodes that such a node is off.
 	Confirm(node string, c ha.Confirmation) error
+	// CollectClaims returns the guests that may run on a node although the files do not show it.
+	CollectClaims() ([]ha.Claim, error)
+	// VoidReport ends the claims of a node that is confirmed off.
+	VoidReport(node string)
 	// NodeRelease returns the known package versions of a node.
 	NodeRelease(node string) (release.Node, error)
 }

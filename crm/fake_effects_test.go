@@ -49,10 +49,13 @@ func yes(b bool) string {
 }
 
 // fakeWatchdog is a connection to the multiplexer.
-type fakeWatchdog struct{ *fake }
+type fakeWatchdog struct {
+	*fake
+	fed ha.Epoch
+}
 
 func (f *fake) OpenWatchdog() (ha.Watchdog, error) {
-	w := &fakeWatchdog{f}
+	w := &fakeWatchdog{f, f.Monotonic()}
 	err := f.do("OpenWatchdog", func() error {
 		if f.watchdog != nil {
 			return errors.New("watchdog already open")
@@ -71,6 +74,7 @@ func (f *fake) OpenWatchdog() (ha.Watchdog, error) {
 func (w *fakeWatchdog) Update() error {
 	return w.do("watchdog.Update", func() error {
 		w.note("update watchdog")
+		w.fed = w.Monotonic()
 		return w.mustBeOpen()
 	})
 }
@@ -166,7 +170,7 @@ func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
 // Promises and fence devices need a whole cluster. They are tested in testbed/storm.
 
 func (*fakeWatchdog) Negotiate() (ha.Timeouts, bool)        { return ha.Timeouts{}, false }
-func (*fakeWatchdog) Fed() ha.Epoch                         { return 0 }
+func (w *fakeWatchdog) Fed() ha.Epoch                       { return w.fed }
 func (f *fake) Fencing() (fence.Config, error)              { return f.fencing, f.fencingErr }
 func (*fake) AgentLockStamp(string) (ha.Epoch, error)       { return 0, nil }
 func (*fake) ManagerLockStamp() (ha.Epoch, error)           { return 0, nil }

@@ -230,7 +230,11 @@ func (f *fake) Quorate() bool {
 	return quorate
 }
 
-func (f *fake) Current() bool     { return f.awaited == nil }
+func (f *fake) Current() bool                      { return f.awaited == nil }
+func (f *fake) CollectClaims() ([]ha.Claim, error) { return nil, nil }
+
+func (f *fake) VoidReport(string) {}
+
 func (f *fake) Awaited() []string { return f.awaited }
 
 func (f *fake) Confirm(node string, _ ha.Confirmation) error {

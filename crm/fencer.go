@@ -47,6 +47,18 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 	f.prover.tell(f.term.Begin(in, f.env.Monotonic()))
 }
 
+// readClaims fills in [decide.Inputs.Unprotected]. A claim of another node than the service's is left to
+// the LRM that would start the guest.
+func (f *fencer) readClaims(in *decide.Inputs) error {
+	claims, err := f.env.CollectClaims()
+	for _, claim := range claims {
+		if s := in.Status.ServiceStatus[claim.SID]; claim.Unprotected && s != nil && s.Node == claim.Node {
+			decide.Set(&in.Unprotected, claim.SID, true)
+		}
+	}
+	return err
+}
+
 func (f *fencer) holder(in *decide.Inputs, node string) proof.Holder {
 	h := f.term.Holder(in, f.file.status, node)
 	h.Records = f.records
@@ -73,6 +85,7 @@ func (f *fencer) off(in *decide.Inputs, node string) fence.Outcome {
 	h, devices := f.holder(in, node), f.prover.devices
 	switch {
 	case h.Confirmed:
+		f.env.VoidReport(node)
 		return fence.Confirmed
 	case f.prover.turn(h) == proof.Later:
 		return fence.Pending
@@ -82,6 +95,9 @@ func (f *fencer) off(in *decide.Inputs, node string) fence.Outcome {
 	outcome := f.switchOff(h)
 	outcome, news := f.term.Off(h, proof.Devices{Outcome: outcome, FoundOn: devices.FoundOn(node), Spent: devices.Spent(node)}, f.env.Monotonic())
 	f.prover.tell(news)
+	if outcome == fence.Confirmed {
+		f.env.VoidReport(node)
+	}
 	f.switching[node] = devices.Begun(node) && !f.term.Resting(node, f.env.Monotonic())
 	return outcome
 }
@@ -98,6 +114,9 @@ func (f *fencer) dead(in *decide.Inputs, node string) bool {
 		if by = late; by == "" || !f.takeAgentLock(h) {
 			return false
 		}
+	}
+	if by == fence.ByPerson || by == fence.ByDevice {
+		f.env.VoidReport(node)
 	}
 	f.record.Record(proofEvent(history.KindFence, node, by))
 	f.prover.devices.Halt(node) // the next fencing of this node needs its own confirmation

@@ -118,9 +118,18 @@ func TestNodeInStateFenceWithoutServicesIsFencedAllTheSame(t *testing.T) {
 	require.Equal(t, ha.NodeUnknown, f.manager.NodeStatus["node3"])
 }
 
+// The state may come from a stale copy of the files, and the Perl LRM does not say what it runs.
+func TestAnInheritedRecoveryStaysOnAnOnlineNodeWithoutAGuestList(t *testing.T) {
+	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node3"}})
+	f.rounds(t, m, 1)
+	require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State)
+	require.Equal(t, "node3", f.manager.ServiceStatus["vm:1"].Node)
+}
+
 func TestRecoveryWaitsForANode(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Recovery, Node: "node3", FailedNodes: []string{"node1"}}})
 	f.rules = "node-affinity: home\n\tresources vm:1\n\tnodes node3\n\tstrict 1\n"
+	f.lrms["node3"].Guests = map[ha.SID]ha.Presence{}
 	f.members["node3"] = false
 	const failed = "err: recovering service 'vm:1' from fenced node 'node3' failed, no recovery node found"
 	require.Equal(t, []string{"info: node 'node3': state changed from 'online' => 'unknown'", failed, failed}, f.rounds(t, m, 2))

@@ -103,6 +103,9 @@ func (m *Manager) gather(extra bool) (*decide.Inputs, error) {
 		return nil, err
 	}
 	m.fencer.beginRound(in)
+	if err := m.fencer.readClaims(in); err != nil {
+		return nil, err
+	}
 	if self := nodestate.States(in.Status.NodeStatus); !self.Operational(m.env.NodeName()) && self[m.env.NodeName()] != ha.NodeFence {
 		m.journal.complain(ha.Entry{Level: ha.LevelInfo, Text: "master seems offline"})
 		return nil, nil //nolint:nilnil // as documented

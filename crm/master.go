@@ -113,7 +113,16 @@ const yieldTime = 5
 // oneTryIsEnough reports whether a round gives up on the lock after the first refusal. A CRM
 // that waits for the lock tries again in its next round, and watches the master in between.
 func (c *CRM) oneTryIsEnough() bool {
-	return c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave || c.env.ManagerLockKept()
+	return c.state == ha.CRMWaitForQuorum || c.state == ha.CRMSlave || c.env.ManagerLockKept() || c.watchdogIsDue()
+}
+
+// stepDownTime is how many seconds before the end of its watchdog a master stops trying for its lock.
+const stepDownTime = 2
+
+// watchdogIsDue reports whether another try could end in a reset, which stepping down avoids.
+func (c *CRM) watchdogIsDue() bool {
+	fed, timeout, armed := c.lock.Fed()
+	return armed && c.env.Monotonic()+stepDownTime >= fed+timeout
 }
 
 // needsNoWatchdog reports whether the stack is disarmed. A master that takes over a

@@ -142,6 +142,7 @@ func TestLRMThatRestartsKeepsItsServicesFrozen(t *testing.T) {
 	f.want("vm:request_stop", ha.RequestStopped)
 	f.want("vm:stopped", ha.RequestStopped)
 	f.setMode("node2", ha.ModeRestart)
+	f.lrms["node2"].Guests = map[ha.SID]ha.Presence{}
 	f.rounds(t, m, 1)
 	got := map[ha.SID]ha.ServiceState{}
 	for sid, s := range f.manager.ServiceStatus {

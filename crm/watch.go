@@ -90,14 +90,14 @@ func (c *CRM) sleepUntil(end ha.Epoch) {
 // An earlier process of this node may have taken a lock. So each node is handled once
 // after it joined, after the CRM started, and after its lock was taken, since it may
 // have joined before. The status is written first: it tells the returning LRM where its
-// services are now. It must not wait for a roll call, which an LRM without its lock does not answer.
+// services are now. Stale files may show a lock as taken here that its node has long had back.
 func (c *CRM) returnLocks(members map[string]nodestate.Member) {
 	for _, node := range slices.Sorted(maps.Keys(members)) {
 		switch {
 		case node == c.env.NodeName():
 		case !members[node].Online, c.manager != nil && c.manager.file.locked[node]:
 			delete(c.returned, node)
-		case !c.returned[node]:
+		case !c.returned[node] && c.env.Current():
 			c.returned[node] = c.env.ReturnAgentLock(node)
 		}
 	}

@@ -139,3 +139,29 @@ func TestConfirmWaits(t *testing.T) {
 		require.Equal(t, !accepts, strings.Contains(a.stderr, "has not accepted it"))
 	}
 }
+
+func TestConfirmReachesAnLRMThatWaitsUnderAPerlMaster(t *testing.T) {
+	m := waitingLab(func(s *ha.ManagerStatus) { s.Proofs = nil })
+	lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Waits: map[ha.SID]ha.Wait{"vm:100": {For: ha.WaitNode, What: "node2"}}}
+	m.Files["nodes/node1/lrm_status"] = string(lrm.Encode())
+	m.Files["ha/go-roll-call"] = "node1 lrm word\n"
+	a := m.call("fence", "confirm", "node2", "--yes")
+	require.Zero(t, a.exit, a.stderr)
+	require.Contains(t, a.stdout, "vm:100 (waits on node1)")
+	require.Contains(t, m.Files["ha/go-confirmed-node2"], "node1 lrm word")
+	require.Empty(t, m.Files[commandsFile])
+}
+
+func TestConfirmReachesACRMThatWaitsBesideAPerlLRM(t *testing.T) {
+	m := waitingLab(func(s *ha.ManagerStatus) {
+		s.Proofs = nil
+		s.Timestamp -= 600
+	})
+	lrm := ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart}
+	m.Files["nodes/node1/lrm_status"] = string(lrm.Encode())
+	require.Contains(t, m.call("fence", "confirm", "node2", "--yes").stderr, "cannot confirm now")
+	m.Files["ha/go-roll-call"] = "node1 crm word\n"
+	a := m.call("fence", "confirm", "node2", "--yes")
+	require.Zero(t, a.exit, a.stderr)
+	require.Contains(t, m.Files["ha/go-confirmed-node2"], "node1 crm word")
+}

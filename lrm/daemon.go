@@ -76,8 +76,8 @@ func New(env Env, agent action.Agent, cfg Config) *LRM {
 	cfg.Adopted = nil
 	l.anew = func() *LRM { return New(env, agent, cfg) }
 	l.health = healthcheck.New(env, round, l.lock, cfg.Record)
-	l.warden = census.NewWarden(env, round, queue, cfg.Record)
 	l.migrations = migration.New(env, round)
+	l.warden = census.NewWarden(env, round, queue, l.migrations, cfg.Record)
 	l.file, l.waits = status.NewFile(env, round, l.lock), status.NewWaits(env, round)
 	l.runner = orders.NewRunner(env, round, queue, orders.Parts{
 		Lock: l.lock, Turns: l.turns, Shutdown: l.shutdown, Warden: l.warden, Health: l.health,
@@ -162,7 +162,7 @@ func (l *LRM) readManager() bool {
 	if !l.round.Read() {
 		return false
 	}
-	if l.Mode() == ha.ModeDisarm && l.round.Mode != ha.ModeDisarm && l.lock.HoldsLock() {
+	if l.Mode() == ha.ModeDisarm && l.round.Mode != ha.ModeDisarm && (l.lock.HoldsLock() || l.queue.HasStops()) {
 		l.beginShutdown() // the LRM was to end while disarmed, and its services are active again
 	}
 	return true
@@ -191,7 +191,7 @@ func (l *LRM) endRound() (alive bool, err error) {
 	if l.State() == ha.LRMLostAgentLock && !l.round.FenceRequested() {
 		until = min(until, now+1) // its watchdog is running out
 	}
-	if l.warden.HasStrays() {
+	if l.warden.HasDoubts() {
 		until = min(until, now+1) // other nodes have their part in it, and no event tells of that
 	}
 	l.lock.SleepUntil(l.runner.Next(now, until))

@@ -59,6 +59,10 @@ func (l *LRM) finishShutdown() (done bool, err error) {
 
 // workLost waits until the lock can be taken again, or the watchdog resets the node.
 func (l *LRM) workLost() (alive bool, err error) {
+	// Other nodes wait for the answer, and one of them may have to give the lock back.
+	if l.round.Consistent && l.env.Quorate() && l.look() && l.file.WriteAnswer(l.warden.Guests()) {
+		l.warden.Settle()
+	}
 	if l.shutdown.OfNode() {
 		return l.shutDownAfterLoss()
 	}

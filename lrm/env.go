@@ -20,6 +20,7 @@ type Env interface {
 	ShutdownPending
 	Workers
 	RollCall
+	GuestReports
 	Guests
 	Strays
 	Insides
@@ -105,8 +106,23 @@ type RollCall interface {
 	Ask()
 	// Spread reports whether no other nodes can go on without the manager status as it was at Ask.
 	Spread() bool
-	// Listed reports whether the other LRMs have listed their guests since then, and since a node joined.
+	// CollectReplies returns how the other nodes have answered since Ask.
+	CollectReplies() ha.Replies
+	// Listed reports whether the other LRMs have listed their guests since a node last joined.
 	Listed() bool
+	// JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.
+	JoinedLately() bool
+}
+
+// GuestReports are kept outside the cluster files, where a join cannot roll them back.
+type GuestReports interface {
+	// ReportUnprotected publishes the guests that run here without a watchdog, and returns the version of
+	// that report.
+	ReportUnprotected(guests []ha.SID) (version int64)
+	// CollectClaims returns the guests that may run on a node although the files do not show it.
+	CollectClaims() ([]ha.Claim, error)
+	// ListIsVoid reports whether a node is known to have been off since its LRM wrote a status.
+	ListIsVoid(node string, status *ha.LRMStatus) bool
 }
 
 // Strays is what it takes to deal with a guest that runs here while its configuration is elsewhere.

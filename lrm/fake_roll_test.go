@@ -20,6 +20,9 @@ type fakeRoll struct {
 	asks     int
 	runState string // of every guest; "": it runs
 	migrates bool
+	silent   bool // the other LRM has not answered, and the wait for it is over
+	claims   []ha.Claim
+	reported []ha.SID
 }
 
 func (r *fakeRoll) Current() bool { return r.w.quorate && r.awaits == nil }
@@ -60,3 +63,16 @@ func (r *fakeRoll) Kill(sid ha.SID) error {
 	delete(r.w.guests.running, sid)
 	return nil
 }
+
+func (r *fakeRoll) CollectReplies() ha.Replies {
+	return ha.Replies{Current: map[string]bool{elsewhere: !r.unlisted && !r.offline && !r.silent}, Complete: !r.unlisted}
+}
+
+func (r *fakeRoll) ReportUnprotected(guests []ha.SID) int64 {
+	r.reported = guests
+	return 0
+}
+
+func (r *fakeRoll) CollectClaims() ([]ha.Claim, error)    { return r.claims, nil }
+func (r *fakeRoll) ListIsVoid(string, *ha.LRMStatus) bool { return false }
+func (r *fakeRoll) JoinedLately() bool                    { return false }

@@ -11,11 +11,16 @@ import (
 func TestAQEMUWhoseMigrationIsOverIsEnded(t *testing.T) {
 	for _, state := range []string{ha.RunStateEmpty, ha.RunStatePaused, ha.RunStateHanded} {
 		w, l := astray(t)
-		w.runState, w.migrates, w.offline = state, true, true
+		w.runState, w.migrates, w.offline = ha.RunStateEmpty, true, true
 		w.awaits = []string{elsewhere}
+		w.round(l)
+		w.runState = state
 		w.rounds(l, 3)
 		require.Empty(t, w.only("reclaim", "kill"), "%s: the files may be old", state)
 		w.awaits = nil
+		w.rounds(l, 30)
+		require.Empty(t, w.only("reclaim", "kill"), "%s: the source is away, and is not fenced", state)
+		w.offline = false
 		w.rounds(l, 3)
 		require.Equal(t, []string{"kill vm:100"}, w.only("reclaim", "kill"), state)
 	}

@@ -307,3 +307,9 @@ func (h *modelRun) GuestLock(ha.SID, string) (string, error) { return ha.LockMig
 func (h *modelRun) CallForHelp(string, string)               {}
 func (h *modelRun) Reclaim(ha.SID, string) error             { return errBroken }
 func (h *modelRun) Kill(ha.SID) error                        { return errBroken }
+
+func (h *modelRun) CollectReplies() ha.Replies            { return ha.Replies{Complete: true} }
+func (h *modelRun) ReportUnprotected([]ha.SID) int64      { return 0 }
+func (h *modelRun) CollectClaims() ([]ha.Claim, error)    { return nil, nil }
+func (h *modelRun) ListIsVoid(string, *ha.LRMStatus) bool { return false }
+func (h *modelRun) JoinedLately() bool                    { return false }

@@ -39,12 +39,13 @@ func (l *LRM) writeStatus() {
 // look finds out what the status has to say to the other LRMs, and reports whether it could. The guests are
 // listed after the questions were read, so that an answer stands for a list that is as new.
 func (l *LRM) look() bool {
-	if !l.round.Consistent || !l.file.ReadRollCall() {
+	if !l.round.Consistent || !l.file.ReadRollCall(l.readManager) {
 		return false
 	}
 	l.migrations.Follow()
 	l.waits.Update(l.runner.Waits(), l.warden.Holders(), l.turns.Held())
 	l.warden.Take()
+	l.file.SetReport(l.lock.Report(l.warden.Guests()))
 	l.waits.AlertOfAbsent(l.file.Answer())
 	return true
 }

@@ -94,9 +94,10 @@ func TestTheOnlyCopyGetsItsConfigurationBack(t *testing.T) {
 }
 
 func TestTheSecondCopyIsStopped(t *testing.T) {
-	for name, guests := range map[string]listed{"the owner lists it": {"vm:100": {}}, "the owner has no list": nil} {
+	for name, guests := range map[string]listed{"the owner lists it": {"vm:100": {}}, "a Perl LRM has started it": nil} {
 		w, l := astray(t)
 		w.lists(guests)
+		w.target.Results = map[string]ha.Result{"uid": {SID: "vm:100", State: ha.Started}}
 		w.round(l)
 		require.Equal(t, []string{"kill vm:100"}, w.only("reclaim", "kill"), name)
 		require.Equal(t, []string{"vm:100 runs on node 'node1' but belongs to node 'node2': stopping it here"}, w.alerts, name)

@@ -39,6 +39,8 @@ type Config struct {
 	WatchdogSocket string
 	// StateDir is a folder on the local disk; "" is [DefaultStateDir].
 	StateDir string
+	// Local keeps the guest reports across a reset. Nil: they are files in StateDir.
+	Local LocalFiles
 	// Links says how the network links are watched.
 	Links linkwatch.Config
 }

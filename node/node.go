@@ -48,6 +48,7 @@ type Node struct {
 	linksDown func() map[string]time.Time
 	resets    *resetlog.Log
 	firstHang time.Duration // see fitGrace
+	state     *stateDirectory
 
 	witness   *witness.Witness // nil: nothing is recorded
 	seesFiles bool             // see [Daemon.Witness]
@@ -72,7 +73,11 @@ func New(cfg Config, d Daemon) (*Node, error) {
 		n.hasten()
 	}
 	n.measure, n.policies.env, n.policies.resources = cfg.Round, n, &n.resources
-	n.Roll = rollcall.New(rollEnv{n}, cfg.Node, d.Name, cfg.Boot)
+	n.state = &stateDirectory{path: cfg.StateDir, log: cfg.Log}
+	if cfg.Local == nil {
+		cfg.Local = n.state
+	}
+	n.Roll = rollcall.New(rollEnv{n, cfg.Local}, cfg.Node, d.Name, cfg.Boot)
 	if cfg.Record != nil {
 		n.witness, n.seesFiles = witness.New(cfg.Record), d.Witness
 	}
@@ -183,4 +188,5 @@ func (n *Node) Close() {
 	n.close()
 	n.resets.Stop()
 	n.resets.Wait(resetLogTimeout)
+	n.state.wait(resetLogTimeout)
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"pveha/internal/ha"
+	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 
@@ -20,7 +21,10 @@ func (n *Node) Spread() bool {
 }
 
 // rollEnv is a node as the roll call uses it.
-type rollEnv struct{ *Node }
+type rollEnv struct {
+	*Node
+	LocalFiles
+}
 
 func (e rollEnv) NewWord() string {
 	return strconv.FormatInt(e.clock.Now().UnixNano(), 36) + "-" + strconv.FormatInt(int64(e.clock.Boot()), 36)
@@ -40,3 +44,19 @@ func (e rollEnv) AgentLockStamp(node string) (ha.Epoch, error) {
 }
 
 func (e rollEnv) Poll() { e.polls = true }
+
+func (e rollEnv) ReadValue(node, key string) ([]byte, error) {
+	value, err := e.Files.KV(e.Context(), node, key)
+	if errors.Is(err, pmxcfsio.ErrAbsent) {
+		return nil, nil
+	}
+	return value, err
+}
+
+func (e rollEnv) SetValue(key string, value []byte) error {
+	publisher, ok := e.Files.(store.Publisher)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return publisher.SetKV(e.Context(), key, value)
+}

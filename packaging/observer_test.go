@@ -185,7 +185,7 @@ func (c *cluster) checkNight() {
 	require.Less(t, disturbed.Same, whole.Same)
 	t.Log(c.run("n3", "pve-ha-observer", "report"))
 	told := c.run("n1", "pve-ha-observer", "history", "--local")
-	for _, line := range []string{"n3 lost", "vm:103 recovered from n3 to n1", "enable-node-maintenance n2", "rules.cfg: east added"} {
+	for _, line := range []string{"n3 lost", "vm:103 was probably recovered from n3 to n1", "enable-node-maintenance n2", "rules.cfg: east added"} {
 		require.Contains(t, told, line)
 	}
 	t.Log(told)

@@ -27,6 +27,9 @@ func (i isolator) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, 
 	return policy, 0, nil
 }
 
+// BesidePerl is false, as a simulated cluster has only one stack.
+func (i isolator) BesidePerl() (bool, error) { return false, nil }
+
 // LastServices implements [isolation.Env].
 func (i isolator) LastServices() map[ha.SID]ha.ServiceConfig { return nil } // the files are never out of reach
 

@@ -30,3 +30,24 @@ func (m mount) Spread() bool {
 
 // Listed is true, as no list is ever lost.
 func (m membership) Listed() bool { return true }
+
+// CollectReplies counts the status of each online node as current.
+func (m membership) CollectReplies() ha.Replies {
+	online, err := m.Online()
+	return ha.Replies{Current: online, Complete: err == nil}
+}
+
+// ReportUnprotected issues no report.
+func (m membership) ReportUnprotected([]ha.SID) (version int64) { return 0 }
+
+// CollectClaims returns none, as the files show everything.
+func (m membership) CollectClaims() ([]ha.Claim, error) { return nil, nil }
+
+// VoidReport has no report to withdraw.
+func (m membership) VoidReport(string) {}
+
+// ListIsVoid is false, as there are no reports.
+func (m membership) ListIsVoid(string, *ha.LRMStatus) bool { return false }
+
+// JoinedLately is false, as no join replaces the files.
+func (m membership) JoinedLately() bool { return false }

@@ -14,6 +14,12 @@ var nativeKinds = []kind{
 		native: waits, words: waits,
 	},
 	{
+		name:   "start on a node in state fence",
+		ours:   "if the node is online again, the service stays in `request_start` until the fencing has ended",
+		why:    "the guest may already run, and an LRM that gets no lock for an active service resets its node",
+		native: "waits until the fencing of node", words: "waits until the fencing of node",
+	},
+	{
 		name:   "disarmed node goes down",
 		ours:   "its frozen guests are shut down before the node",
 		why:    "the Perl stack does not stop them, and they are killed with the node",
@@ -29,7 +35,8 @@ var nativeKinds = []kind{
 		name:   "node without a lock goes down",
 		ours:   "all guests are stopped at once when a node goes down without quorum or lock",
 		why:    "the watchdog resets the node before it can get the lock again",
-		native: "has lost its lock, stopping all services here", words: "has lost its lock, stopping all services here",
+		native: "has lost its lock, stopping all services here",
+		words:  "has lost its lock, stopping all services here|unable to write lrm status file",
 	},
 	{
 		name:   "node waits for its guests",
@@ -67,7 +74,8 @@ var nativeKinds = []kind{
 		name:   "promise",
 		ours:   "the lock of a lost node is taken 98 seconds after it has left the cluster, and that of a lost master no later",
 		why:    "the node has promised that its watchdog resets it within 92 seconds",
-		native: "crm: (got lock 'ha_(agent_|takeover_lock)|fencing: took the lock)", words: "before it expired|got lock 'ha_takeover_lock'",
+		native: "crm: (got lock 'ha_(agent_|takeover_lock)|fencing: took the lock)",
+		words:  "before it expired|got lock 'ha_takeover_lock'|says that its guest may be there",
 	},
 	{
 		name:   "death with the master",

@@ -26,6 +26,9 @@ type Inputs struct {
 	Doubt string // why lost nodes may have quorum, so that no lock is proof
 	// Revived has the services in state recovery whose guest may run on its node again.
 	Revived map[ha.SID]bool
+	// Unprotected has the services whose node has reported that it runs them without a watchdog, while the
+	// files have been rolled back to a time before that.
+	Unprotected map[ha.SID]bool
 
 	Services map[ha.SID]ha.ServiceConfig // with the failback of their groups
 	Rules    *placement.Rules

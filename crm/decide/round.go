@@ -88,6 +88,7 @@ func (r *round) run() (done bool, err error) {
 		return false, err
 	}
 	guard.Update(r.status, r.in.Nodes)
+	guard.Revoke(r.status, r.in.Unprotected)
 	work := r.sids()
 	if d := r.status.Disarm; d == nil {
 		r.balance()

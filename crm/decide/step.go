@@ -133,6 +133,12 @@ func (s *service) logUnknownRequest() {
 }
 
 func (s *service) stepRequestStart() error {
+	if s.states[s.Node] == ha.NodeFence && s.isMember(s.Node) {
+		// The node has returned, and gets no lock before its fencing is over. A guest that was just added
+		// may already run there. If its service became active now, the node would have to reset itself.
+		s.do(Complaint{Level: ha.LevelNotice, SID: s.sid, Text: fmt.Sprintf("service '%s' waits until the fencing of node '%s' has ended", s.sid, s.Node)})
+		return nil
+	}
 	frozenNext := s.in.Nodes.Modes[s.Node] == ha.ModeRestart // see advance
 	if !s.in.Scheduling.RebalanceOnStart || frozenNext || s.status.Cluster().GoingDown() {
 		return s.move(ha.Started, onNode(s.Node))

@@ -29,6 +29,16 @@ func Update(status *ha.ManagerStatus, v *nodestate.View) {
 	}
 }
 
+// Revoke clears the flag of services that are known to run without a watchdog. A join can bring back both
+// the flag and the answer that has set it.
+func Revoke(status *ha.ManagerStatus, unprotected map[ha.SID]bool) {
+	for sid := range unprotected {
+		if s := status.ServiceStatus[sid]; s != nil {
+			s.Guarded = false
+		}
+	}
+}
+
 // vouches reports whether an LRM has answered the current order of a service, so that it has
 // read the order with its watchdog open, or has found the guest stopped. Our LRM says so before
 // it acts. For any other, the result of the order has to do.

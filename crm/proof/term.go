@@ -49,8 +49,11 @@ func (t *Term) Begin(in *decide.Inputs, now ha.Epoch) (news *ha.Entry) {
 	}
 	// The state recovery may be from a copy of the files that has won a join, after the node had come back.
 	for sid, s := range in.Status.ServiceStatus {
-		if lrm := in.Nodes.LRMs[s.Node]; t.inherited[s.UID] && guard.Lists(lrm) && guard.MayHave(lrm, sid) &&
-			(in.Nodes.Members[s.Node].Online || !t.MayBeDead(t.Holder(in, in.Status, s.Node), now)) {
+		lrm := in.Nodes.LRMs[s.Node]
+		if !t.inherited[s.UID] || !guard.MayHave(lrm, sid) {
+			continue
+		}
+		if in.Nodes.Members[s.Node].Online || guard.Lists(lrm) && !t.MayBeDead(t.Holder(in, in.Status, s.Node), now) {
 			decide.Set(&in.Revived, sid, true)
 		}
 	}

@@ -63,9 +63,13 @@ func isolationLimits(x *exam) {
 		x.say("a master that still has quorum switches a lost node off by its fence device, in spite of 'on-isolation: stop'").
 			do("The setting then helps only when no part of the cluster has quorum")
 	}
-	if m := x.Manager; m.MasterNode != "" && m.Proofs == nil {
-		x.say("with 'on-isolation: stop', guests outside of HA run on in a node that is cut off, and the master on %s would start one of them again if you added it to HA then", m.MasterNode).
-			on(m.MasterNode).do("Upgrade pve-ha-go there, or run 'pve-ha-switch go'")
+	perl := x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Release == "" })
+	if m := x.Manager; m.MasterNode != "" && m.Proofs == nil && !slices.Contains(perl, m.MasterNode) {
+		perl = append(perl, m.MasterNode)
+	}
+	if perl != nil {
+		x.say("with 'on-isolation: stop', a node is reset all the same if it runs a guest outside of HA, because a master on %s could start that guest a second time", whatif.SomeOf(perl)).
+			on(perl...).do("Upgrade pve-ha-go there, or run 'pve-ha-switch go'")
 	}
 	for _, storage := range sorted(x.needs.Shared) {
 		sids := slices.Compact(x.needs.Shared[storage])

@@ -105,6 +105,8 @@ func confirmable(ctx context.Context, q *subcmd.Query, node string) (*clustersta
 	case members[node]:
 		return nil, fmt.Errorf("node '%s' is a member of the cluster, so it is not off", node)
 	case s.Awaited(node): // there is no master until that wait ends
+	case s.Quorate && len(heldBy(s, node)) > 0: // the LRM that waits reads the confirmation, under any master
+	case s.Quorate && !s.IsManaged() && crmMayWait(ctx, q, s):
 	case !s.Quorate || !s.IsManaged():
 		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
 	case s.Manager.Proofs == nil:
@@ -112,6 +114,30 @@ func confirmable(ctx context.Context, q *subcmd.Query, node string) (*clustersta
 			"and goes by the lock of node '%s'", s.Manager.MasterNode, node)
 	}
 	return s, nil
+}
+
+// crmMayWait reports whether a CRM has called the roll on a node whose LRM is stopped or being replaced,
+// so that nothing publishes its wait.
+func crmMayWait(ctx context.Context, q *subcmd.Query, s *clusterstate.State) bool {
+	asked, err := q.Read(ctx, pmxcfsio.RollCallFile)
+	if err != nil {
+		return false
+	}
+	for node, lrm := range s.LRMs {
+		ending := lrm != nil && lrm.Mode == ha.ModeRestart
+		if s.Online[node] && ending && rollcall.HasAsked(asked, node, "crm") {
+			return true
+		}
+	}
+	return false
+}
+
+// heldBy returns the services that an LRM does not start because their guests may run on a node.
+func heldBy(s *clusterstate.State, node string) []clusterstate.Service {
+	return slices.DeleteFunc(s.ServiceList(), func(l clusterstate.Service) bool {
+		wait, _ := s.LRMs[l.Status.Node].WaitOf(l.SID, &l.Status)
+		return wait.For != ha.WaitNode || wait.What != node
+	})
 }
 
 // stuckOn returns the services that the master has on a node.
@@ -143,6 +169,9 @@ func stakes(s *clusterstate.State, node string, c hacfg.Corosync) string {
 		} else {
 			recovered = append(recovered, fmt.Sprintf("%s (%s)", l.SID, l.State))
 		}
+	}
+	for _, l := range heldBy(s, node) {
+		recovered = append(recovered, fmt.Sprintf("%s (waits on %s)", l.SID, l.Status.Node))
 	}
 	title := "These services will be recovered on other nodes"
 	if s.IsDisarmed() {

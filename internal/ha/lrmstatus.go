@@ -96,6 +96,7 @@ func (l *LRMStatus) Clone() *LRMStatus {
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
 	c.Guests, c.Answer.Awaits = maps.Clone(l.Guests), slices.Clone(l.Answer.Awaits)
 	c.Answer.Left, c.Answer.Lost = slices.Clone(l.Answer.Left), slices.Clone(l.Answer.Lost)
+	c.Answer.Down = slices.Clone(l.Answer.Down)
 	for sid, h := range c.Health {
 		h.Restarts = slices.Clone(h.Restarts)
 		c.Health[sid] = h

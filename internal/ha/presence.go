@@ -15,6 +15,9 @@ type Answer struct {
 	Boot string `json:"boot,omitempty"`
 	// Current means that it has the proof now.
 	Current bool `json:"current,omitempty"`
+	// Down has the offline nodes that are confirmed off, or were away for so long that an open watchdog has
+	// reset them.
+	Down []string `json:"down,omitempty"`
 	// Echo is the digest of the questions that it has read.
 	Echo string `json:"echo,omitempty"`
 	// Left has the nodes that have not been back since this one went on without them. It is empty
@@ -22,6 +25,9 @@ type Answer struct {
 	Left []string `json:"left,omitempty"`
 	// Lost has the offline nodes that this one has seen within the time to die.
 	Lost []string `json:"lost,omitempty"`
+	// Report is the version of the node's latest guest report, or 0 if its LRM issues none. A reader who
+	// knows a later one can tell that this status was rolled back.
+	Report int64 `json:"report,omitempty"`
 	// Timed means that the wait for Awaits ends by itself, once they have had the time to die.
 	Timed bool `json:"timed,omitempty"`
 }
@@ -29,6 +35,7 @@ type Answer struct {
 // Equal reports whether two answers say the same.
 func (a Answer) Equal(b Answer) bool {
 	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
+		a.Report == b.Report && slices.Equal(a.Down, b.Down) &&
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }
 
@@ -37,7 +44,8 @@ func (a Answer) Equal(b Answer) bool {
 type Presence struct {
 	Role Role `json:"role,omitempty"`
 	// State is the run state of a guest whose configuration is elsewhere, as QEMU names it. It is ""
-	// while there is no process, or QEMU has not answered yet.
+	// while there is no process, or QEMU has not answered yet. With the configuration here it is set only
+	// for the source of a migration that has sent the guest.
 	State string `json:"state,omitempty"`
 }
 

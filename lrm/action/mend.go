@@ -1,6 +1,11 @@
 package action
 
-import "pveha/internal/ha"
+import (
+	"errors"
+
+	"pveha/internal/ha"
+	"pveha/lrm/stray"
+)
 
 // Only the task on the source cleans up after a migration, on both nodes. If that has died, a lock stays,
 // and a QEMU that looks like the guest and does not run it. A master gives an order to the node that has
@@ -10,7 +15,7 @@ import "pveha/internal/ha"
 type Mender interface {
 	// RunState returns [ha.Presence.State] of a guest that has a process.
 	RunState(sid ha.SID) (string, error)
-	// Resume lets a VM go on that has arrived, although it is locked.
+	// Resume lets a VM go on at either end of a migration, although it is locked.
 	Resume(sid ha.SID) error
 	// Kill ends the process of a guest at once, and waits for that. It needs no configuration.
 	Kill(sid ha.SID) error
@@ -36,8 +41,9 @@ func (x *execution) look() (g ha.Guest, out *Outcome) {
 }
 
 func (x *execution) mend(mender Mender, g ha.Guest) (after ha.Guest, out *Outcome, err error) {
-	locked, arrived := g.Lock == ha.LockMigrate, x.Migration.From != x.env.NodeName()
-	if x.Migration.From == "" || !locked && (!arrived || !g.Runs) {
+	here := x.env.NodeName()
+	locked := g.Lock == ha.LockMigrate
+	if x.Migration.From == "" || !locked && !g.Runs {
 		return g, nil, nil
 	}
 	state, known := x.stateAfterTask(mender, g)
@@ -46,33 +52,68 @@ func (x *execution) mend(mender Mender, g ha.Guest) (after ha.Guest, out *Outcom
 	} else if !known {
 		return g, nil, nil
 	}
-	waits := state == ha.RunStatePaused && arrived && !x.Migration.Paused
-	kill := ha.Presence{State: state}.Hollow() || waits && x.Migration.Void
-	if waits && !kill {
-		x.log(ha.LevelWarning, "the migration of service %s has broken off after the guest had arrived: resuming it", x.SID)
-		if err := mender.Resume(x.SID); err != nil {
-			x.log(ha.LevelErr, "unable to resume service %s - %v", x.SID, err)
-			kill = true
-		}
+	stopping := x.State == ha.RequestStop || x.State == ha.Stopped
+	verdict, err := x.settle(mender, stray.Copy{Here: here, Owner: here, State: state, Migration: x.Migration, Stopping: stopping})
+	if err != nil {
+		return g, nil, err
 	}
-	if kill {
-		x.log(ha.LevelWarning, LeftoverText, x.SID, state)
-		if err := mender.Kill(x.SID); err != nil {
-			return g, nil, err
+	if locked {
+		if err := mender.Unlock(x.SID); err != nil {
+			return g, &Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}, nil //nolint:nilerr // the files cannot be written now
 		}
+		x.log(ha.LevelWarning, "removed leftover lock '%s' from service '%s', whose migration has broken off", g.Lock, x.SID)
+		g.Lock = ""
+	}
+	switch {
+	case verdict == stray.Wait:
+		if locked {
+			x.log(ha.LevelWarning, "service '%s' stays paused until the target of its migration has answered, or has fenced itself", x.SID)
+		}
+		out = &Outcome{Code: ha.ExitTryAgain}
+	case x.State == ha.Migrate && x.Migration.From == here && (ha.Presence{State: state}.Hollow() || !g.Runs):
+		out = &Outcome{Code: ha.ExitError} // the target may still have a QEMU, which a Perl LRM would take for the guest
+	case verdict == stray.Kill:
 		out = &Outcome{Code: ha.ExitTryAgain} // the order was let through as a check, and a start has to pass the warden
 	}
-	if !locked {
-		return g, out, nil
-	}
-	if err := mender.Unlock(x.SID); err != nil {
-		return g, &Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}, nil //nolint:nilerr // the files cannot be written now
-	}
-	x.log(ha.LevelWarning, "removed leftover lock '%s' from service '%s', whose migration has broken off", g.Lock, x.SID)
-	if g.Lock = ""; x.State == ha.Migrate && !arrived && (kill || !g.Runs) {
-		out = &Outcome{Code: ha.ExitError} // the target may still have a QEMU, which a Perl LRM would take for the guest
-	}
 	return g, out, nil
+}
+
+// settle carries out the verdict on a process that has its configuration, and returns it.
+func (x *execution) settle(mender Mender, c stray.Copy) (stray.Verdict, error) {
+	var evidence stray.Evidence
+	if x.Evidence != nil {
+		evidence = *x.Evidence
+	}
+	verdict, other := stray.Judge(c, evidence)
+	switch verdict {
+	case stray.Kill:
+		x.log(ha.LevelWarning, LeftoverText, x.SID, c.State)
+		return verdict, mender.Kill(x.SID)
+	case stray.Resume:
+		if c.State == ha.RunStateHanded {
+			x.log(ha.LevelWarning, "the migration of service %s has broken off, and the guest has not run on node '%s': resuming it here", x.SID, other)
+		} else {
+			x.log(ha.LevelWarning, "the migration of service %s has broken off after the guest had arrived: resuming it", x.SID)
+		}
+		return x.resume(mender, c)
+	case stray.Wait, stray.Keep, stray.Reclaim:
+	}
+	return verdict, nil
+}
+
+// resume lets a copy go on. If that fails, the copy is judged again in the state that it then has.
+func (x *execution) resume(mender Mender, c stray.Copy) (stray.Verdict, error) {
+	err := mender.Resume(x.SID)
+	if err == nil || errors.Is(err, ha.ErrNoResult) { // the order is repeated if the API has not answered
+		return stray.Resume, err
+	}
+	x.log(ha.LevelErr, "unable to resume service %s - %v", x.SID, err)
+	c.ResumeFailed = true
+	c.State, err = mender.RunState(x.SID)
+	if err != nil {
+		return stray.Wait, err
+	}
+	return x.settle(mender, c)
 }
 
 // LeftoverText is the log line for a QEMU that a migration has left. It takes the service and the run state.
@@ -89,7 +130,9 @@ func (x *execution) stateAfterTask(mender Mender, g ha.Guest) (state string, kno
 
 // turnAway ends a QEMU that waits for a guest on a node that goes down. The guest goes on at its source.
 func (x *execution) turnAway(mender Mender, g ha.Guest) (ha.Guest, error) {
-	if state, _ := mender.RunState(x.SID); state != ha.RunStateEmpty && !x.Force { // after an error it is tried again
+	state, _ := mender.RunState(x.SID) // after an error it is tried again
+	c := stray.Copy{Here: x.env.NodeName(), State: state, Stopping: true, Forced: x.Force}
+	if verdict, _ := stray.Judge(c, stray.Evidence{}); verdict != stray.Kill {
 		return g, nil
 	}
 	x.log(ha.LevelInfo, "ending the QEMU of service %s, whose configuration is on another node", x.SID)

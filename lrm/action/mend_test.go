@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm/action"
+	"pveha/lrm/stray"
 )
 
 // mender is an agent whose one VM has a run state.
@@ -53,7 +54,7 @@ func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
 		"one whose resume was lost": {mender{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
 		"one that runs":             {mender{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
 		"no QEMU":                   {mender{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
-		"a source that has sent it": {mender{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"kill", "unlock"}},
+		"a source that has sent it": {mender{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},
 		"a task that is at work":    {mender{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
 		"the lock of a person":      {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
 	} {
@@ -67,6 +68,36 @@ func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
 			want = append(want, "agent "+act+" vm:100")
 		}
 		require.ElementsMatch(t, want, w.acts(), name)
+		require.Equal(t, c.code, out.Code, name)
+	}
+}
+
+func TestTheSourceOfAMigrationIsJudgedByTheEvidence(t *testing.T) {
+	const sid = ha.SID("vm:100")
+	paused := ha.Presence{Role: ha.RoleIncoming, State: ha.RunStatePaused}
+	intact := &stray.Evidence{Listings: []stray.Listing{{Presence: paused, Node: elsewhere, Online: true, Current: true, Void: true}}}
+	for name, c := range map[string]struct {
+		order     ha.ServiceState
+		evidence  *stray.Evidence
+		resumeErr error
+		code      ha.ExitCode
+		want      []string
+	}{
+		"no answer yet":           {ha.Migrate, nil, nil, ha.ExitTryAgain, nil},
+		"the move fails":          {ha.Migrate, intact, nil, ha.ExitError, []string{"agent resume vm:100"}},
+		"a start succeeds":        {ha.Started, intact, nil, ha.ExitSuccess, []string{"agent resume vm:100"}},
+		"the resume is refused":   {ha.Started, intact, errBroken, ha.ExitTryAgain, []string{"agent resume vm:100", "agent kill vm:100"}},
+		"the API does not answer": {ha.Started, intact, ha.ErrNoResult, ha.ExitNotRun, []string{"agent resume vm:100"}},
+		"the target may have run": {ha.Started, &stray.Evidence{Complete: true}, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
+		"it is to be stopped":     {ha.RequestStop, nil, nil, ha.ExitTryAgain, []string{"agent kill vm:100"}},
+	} {
+		w := newWorld()
+		w.services[sid] = ha.ServiceConfig{Node: here}
+		w.guests.running[sid] = true
+		vm := &mender{agent: &w.guests, state: ha.RunStateHanded, resumeErr: c.resumeErr}
+		order := action.Order{SID: sid, UID: "uid", State: c.order, Migration: ha.Migration{From: here}, Evidence: c.evidence}
+		out := action.Execute(w, vm, order, w.services[sid], true)
+		require.ElementsMatch(t, c.want, w.acts(), name)
 		require.Equal(t, c.code, out.Code, name)
 	}
 }

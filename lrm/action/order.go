@@ -4,6 +4,7 @@ package action
 
 import (
 	"pveha/internal/ha"
+	"pveha/lrm/stray"
 )
 
 // Order is an order for one service.
@@ -27,6 +28,8 @@ type Order struct {
 	DeadLife string `json:",omitempty"`
 	// Migration is a move of the guest of which something may be left.
 	Migration ha.Migration `json:",omitzero"`
+	// Evidence is what other nodes say about the guest of that move; nil: nothing yet.
+	Evidence *stray.Evidence `json:",omitempty"`
 }
 
 // OwnStop returns a stop that the LRM orders itself.

@@ -122,7 +122,7 @@ func TestResumeOfASource(t *testing.T) {
 	}{
 		"it runs":                     {"lock: migrate\n", "running", "", false},
 		"the task has failed":         {"lock: migrate\n", "postmigrate", "it is still postmigrate", false},
-		"the lock is gone":            {"cores: 1\n", "running", "the lock of the migration is gone", true},
+		"the LRM has unlocked it":     {"cores: 1\n", "running", "", false},
 		"the configuration has moved": {"", "running", "its configuration has left this node", true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -86,6 +86,7 @@ func (l *lonely) Fed() (at, timeout ha.Epoch, armed bool)   { return 0, 60, true
 func (l *lonely) OnFeed(func())                             {}
 func (l *lonely) SetAlarm(ha.Epoch)                         {}
 func (l *lonely) Managed() []ha.SID                         { return []ha.SID{theVM} }
+func (l *lonely) Processes() ([]ha.SID, error)              { return l.Managed(), nil }
 func (l *lonely) Expected() []ha.SID                        { return nil }
 
 func (l *lonely) Silence(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {

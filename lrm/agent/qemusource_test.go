@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/lrm/action"
+	"pveha/lrm/stray"
 	"pveha/testbed/kit/await"
 )
 
@@ -99,10 +101,25 @@ func (s *switchOver) endTarget() {
 	await.True(s.t, "the end of the target", s.target.over)
 }
 
-// resumeSource is what the LRM on the source does after that.
-func (s *switchOver) resumeSource() {
-	require.NoError(s.t, s.agent.Resume(theVM))
-	require.NoError(s.t, s.agent.Unlock(theVM))
+// work lets a worker on the source carry out the order to migrate once more, as the LRM does when the task has died.
+func (s *switchOver) work(evidence *stray.Evidence) ha.ExitCode {
+	o := action.Order{SID: theVM, UID: "uid", State: ha.Migrate, Target: "node2", Migration: ha.Migration{From: s.NodeName()}, Evidence: evidence}
+	out := action.Execute(s.bed, s.agent, o, ha.ServiceConfig{Node: s.NodeName()}, true)
+	require.NoError(s.t, out.Err)
+	return out.Code
+}
+
+// answerOf returns the current answer of a node, with the state that its QEMU is in. The test stands in for the roll call.
+func (s *switchOver) answerOf(node string, role ha.Role, q *qemu) stray.Evidence {
+	l := stray.Listing{Presence: ha.Presence{Role: role, State: s.state(q)}, Node: node, Online: true, Current: true, Void: q == s.target}
+	return stray.Evidence{Listings: []stray.Listing{l}, OwnerAnswered: true, Complete: true}
+}
+
+// judgeTarget returns the verdict of the target's LRM on its QEMU.
+func (s *switchOver) judgeTarget() stray.Verdict {
+	c := stray.Copy{Here: "node2", Owner: s.NodeName(), State: s.state(s.target), Leftover: true}
+	verdict, _ := stray.Judge(c, s.answerOf(s.NodeName(), ha.RoleOwn, s.source))
+	return verdict
 }
 
 // wipeDisk erases the program of the guest and its counters, so that only its memory has them. It returns the counters.
@@ -120,9 +137,14 @@ func TestQemuSourceKeepsMemory(t *testing.T) {
 			t.Run(name+" "+option, func(t *testing.T) {
 				s := newSwitchOver(t, attach, disk)
 				before := s.wipeDisk()
-				s.endTarget()
+				require.Equal(t, ha.ExitTryAgain, s.work(nil))
+				require.Equal(t, stray.Wait, s.judgeTarget())
 				require.Zero(t, s.counters(), "neither QEMU has run since the transfer")
-				s.resumeSource()
+
+				answer := s.answerOf("node2", ha.RoleIncoming, s.target)
+				require.Equal(t, ha.ExitError, s.work(&answer), "the migration has failed")
+				require.Equal(t, stray.Kill, s.judgeTarget())
+				s.endTarget()
 
 				await.True(t, "the guest counts on", func() bool { return s.counters().Steps > before.Steps })
 				require.Equal(t, uint32(1), s.progress().Boots)

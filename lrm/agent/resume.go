@@ -21,9 +21,6 @@ func (e UnsafeResumeError) Error() string {
 	return "it is not safe to resume the source of the migration: " + e.Reason
 }
 
-// Unsafe lets packages that cannot import this one tell the error from a temporary failure.
-func (UnsafeResumeError) Unsafe() bool { return true }
-
 // Resume lets a VM go on that an interrupted migration has left stopped: on the target ("paused") or on the source
 // ("postmigrate"). It leaves the lock in the configuration.
 //
@@ -31,7 +28,7 @@ func (UnsafeResumeError) Unsafe() bool { return true }
 // that, and Proxmox VE builds it without image locks. So for a source the caller must know that
 //
 //   - the task of the migration has ended,
-//   - the QEMU on the target has never run, and has ended, and
+//   - the QEMU on the target has never run, and will not be resumed, and
 //   - the VM was not paused before the migration.
 //
 // Resume checks what can be seen on this node, and returns an [UnsafeResumeError] if that speaks against it.
@@ -69,7 +66,7 @@ func (a *Agent) resumeFrom(sid ha.SID, before string) error {
 // resumeSource takes the steps of qemu-server after a failed migration (QemuMigrate.pm, phase2_cleanup).
 func (a *Agent) resumeSource(sid ha.SID) error {
 	monitor := a.cfg.Paths.monitor(sid)
-	config, err := a.lockedConfig(sid)
+	config, err := a.localConfig(sid)
 	if err != nil {
 		return err
 	}
@@ -93,22 +90,15 @@ func (a *Agent) resumeSource(sid ha.SID) error {
 	return nil
 }
 
-// lockedConfig returns the main section of the configuration, which must be on this node and have the lock of the
-// migration. The task resumes the target only after it has moved the configuration, and a recovery removes the lock.
-func (a *Agent) lockedConfig(sid ha.SID) (string, error) {
+// localConfig returns the main section of the configuration, which must be on this node. The task resumes the target
+// only after it has moved the configuration.
+func (a *Agent) localConfig(sid ha.SID) (string, error) {
 	here, err := a.Here(sid)
 	if err != nil {
 		return "", err
 	}
 	if !here {
 		return "", UnsafeResumeError{"its configuration has left this node, so the guest may have run elsewhere"}
-	}
-	lock, err := a.Lock(sid)
-	if err != nil {
-		return "", err
-	}
-	if lock != ha.LockMigrate {
-		return "", UnsafeResumeError{"the lock of the migration is gone, so the guest may have run elsewhere"}
 	}
 	name, err := guest.ConfigName(sid, a.cfg.Node)
 	if err != nil {

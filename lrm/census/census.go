@@ -5,10 +5,10 @@ package census
 import (
 	"maps"
 	"slices"
+	"sync"
 
 	"pveha/internal/ha"
 	"pveha/lrm/orders"
-	"pveha/lrm/stray"
 	"pveha/lrm/view"
 )
 
@@ -18,6 +18,9 @@ type Env interface {
 	Current() bool
 	Ask()
 	Listed() bool
+	CollectReplies() ha.Replies
+	CollectClaims() ([]ha.Claim, error)
+	ListIsVoid(node string, status *ha.LRMStatus) bool
 	Online() (map[string]bool, error)
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
@@ -26,27 +29,56 @@ type Env interface {
 	Reclaim(sid ha.SID, from string) error
 	Kill(sid ha.SID) error
 	Alert(subject, text string)
+	CallForHelp(subject, text string)
+}
+
+// Migrations are the records of package migration.
+type Migrations interface {
+	Of(sid ha.SID) ha.Migration
 }
 
 // census has the lists of guests.
 type census struct {
-	env   Env
-	round *view.Round
-	queue *orders.Queue
+	env        Env
+	round      *view.Round
+	queue      *orders.Queue
+	migrations Migrations
 
-	guests    map[ha.SID]ha.Presence // as they are published
-	owners    map[ha.SID]string      // of those whose configuration is elsewhere
-	migrated  map[ha.SID]bool        // those of them that came by an order of the master
-	leftovers []ha.SID               // those of them that do not run, and whose migration is over
-	statuses  map[string]sighting    // of the other LRMs
+	guests   map[ha.SID]ha.Presence // as they are published
+	owners   map[ha.SID]string      // of those whose configuration is elsewhere
+	origins  map[ha.SID]origin      // of those that have a process
+	doubts   map[ha.SID]doubt
+	statuses map[string]sighting // of the other LRMs
 }
 
-// sighting is the time in a status, and since when this node has seen that, by its monotonic clock.
-type sighting struct{ written, since ha.Epoch }
+// origin is what this LRM has seen of a process. QEMU calls a VM "paused" both when an administrator has
+// paused it and when it has just arrived, so the run state alone cannot tell the two apart.
+type origin int
+
+const (
+	unknownOrigin origin = iota
+	received             // it was one end of a migration, and the guest was not seen to run in it since
+	resident             // the guest has run in it
+)
+
+// doubt is why a process needs a verdict of [stray.Judge].
+type doubt struct {
+	kind  doubtKind
+	owner string // the node that has the configuration
+}
+
+type doubtKind int
+
+const (
+	strayGuest      doubtKind = iota + 1 // it runs without its configuration
+	leftover                             // see [stray.Copy.Leftover]
+	abandonedSource                      // it has sent the guest, and the task has ended without moving the configuration
+)
 
 // Take looks at the processes, and then at the configuration. So the target of a migration is never found
-// running without the configuration, which has moved before. If that cannot be read, the last list stays.
-func (c *census) Take() {
+// running without the configuration, which has moved before. If that cannot be read, the last list stays,
+// and Take returns false.
+func (c *census) Take() bool {
 	status := c.round.Manager
 	here, entries := c.round.Node, status.ServiceStatus
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
@@ -54,18 +86,11 @@ func (c *census) Take() {
 			_, _, _ = c.sight(node) // the time to die begins now, and not when its guests are recovered
 		}
 	}
-	var sids []ha.SID
-	if len(entries) > 0 { // to list the containers costs as much as the rest of an idle round
-		sids = c.round.Processes(func(sid ha.SID) bool { return entries[sid] != nil }, maps.Keys(entries))
+	sids, configured, err := c.processes()
+	if err != nil {
+		return false
 	}
-	var configured map[ha.SID]ha.ServiceConfig
-	if len(sids) > 0 {
-		var err error
-		if configured, _, err = c.env.Services(); err != nil {
-			return
-		}
-	}
-	guests, owners, migrated := map[ha.SID]ha.Presence{}, map[ha.SID]string{}, map[ha.SID]bool{}
+	guests := map[ha.SID]ha.Presence{}
 	for sid, j := range c.queue.All() {
 		if j.Order.State == ha.Started {
 			guests[sid] = ha.Presence{Role: ha.RoleStarting}
@@ -73,98 +98,124 @@ func (c *census) Take() {
 	}
 	for sid, s := range entries {
 		if s.ArrivesAt(here) {
-			guests[sid], migrated[sid] = ha.Presence{Role: ha.RoleIncoming}, true
+			guests[sid] = ha.Presence{Role: ha.RoleIncoming}
 		}
 	}
-	var leftovers []ha.SID
+	origins := make(map[ha.SID]origin, len(sids))
+	c.owners = map[ha.SID]string{}
+	c.doubts = map[ha.SID]doubt{}
 	for _, sid := range sids {
-		cfg, s := configured[sid], entries[sid]
-		if cfg.Node == "" || cfg.Node == here {
-			guests[sid] = ha.Presence{}
-			continue
+		if cfg := configured[sid]; cfg.Node == "" || cfg.Node == here {
+			guests[sid], origins[sid] = c.takeOwn(sid)
+		} else {
+			guests[sid], origins[sid] = c.takeForeign(sid, cfg, entries[sid])
 		}
-		p := ha.Presence{Role: ha.RoleMoving, State: c.env.RunState(sid)}
-		switch j, _ := c.queue.Job(sid); {
-		case guests[sid].Role == ha.RoleIncoming:
-			p.Role = ha.RoleIncoming
-		case c.round.ByHand(cfg), s.State.Moves() && s.Node == here, j.Running && j.Order.State.Moves():
-		case p.State != ha.RunStateRunning && (p.State == "" || c.migrates(sid, cfg.Node)):
-		case p.Hollow() || p.State == ha.RunStatePaused:
-			leftovers = append(leftovers, sid)
-		default:
-			p.Role = ha.RoleStray
-		}
-		guests[sid], owners[sid], migrated[sid] = p, cfg.Node, migrated[sid] || c.migrated[sid]
 	}
-	c.guests, c.owners, c.migrated, c.leftovers = guests, owners, migrated, leftovers
+	c.guests, c.origins = guests, origins
+	return true
 }
 
-// migrates reports whether the node that has the configuration of a guest may be migrating it.
-func (c *census) migrates(sid ha.SID, owner string) bool {
-	online, unknown := c.env.Online()
-	lock, err := c.env.GuestLock(sid, owner)
-	if unknown != nil || err != nil || lock != ha.LockMigrate || !online[owner] {
-		return unknown != nil || err != nil
+// processes returns the guests to be listed that have a process here, and the configuration as it is afterwards.
+// Beside the managed ones, those are ignored guests that have lost their configuration: HA leaves them alone, but
+// must not start them a second time when they are handed back to it.
+func (c *census) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error) {
+	entries := c.round.Manager.ServiceStatus
+	if len(entries) == 0 && len(c.guests) == 0 { // to list the containers costs as much as the rest of an idle round
+		return nil, nil, nil
 	}
+	services := sync.OnceValues(func() (map[ha.SID]ha.ServiceConfig, error) {
+		configured, _, err := c.env.Services()
+		return configured, err
+	})
+	sids := c.round.Processes(func(sid ha.SID) bool {
+		if entries[sid] != nil {
+			return true
+		}
+		configured, _ := services() // without them the guest is left out
+		return configured[sid].Node != "" && configured[sid].Node != c.round.Node
+	}, maps.Keys(entries))
+	if len(sids) == 0 {
+		return nil, nil, nil
+	}
+	configured, err := services()
+	return sids, configured, err
+}
+
+// takeOwn looks at a process whose configuration is here.
+func (c *census) takeOwn(sid ha.SID) (ha.Presence, origin) {
+	here, record := c.round.Node, c.migrations.Of(sid)
+	if record.From == "" {
+		return ha.Presence{}, resident
+	}
+	state := c.env.RunState(sid)
+	if state == "" {
+		state = c.guests[sid].State
+	}
+	if record.From != here || state != ha.RunStateHanded {
+		return ha.Presence{}, c.originOf(sid, state)
+	}
+	// A worker removes the lock when it finds that the task has ended.
+	if lock, err := c.env.GuestLock(sid, here); err == nil && lock != ha.LockMigrate && !record.Paused {
+		c.doubts[sid] = doubt{abandonedSource, here}
+	}
+	return ha.Presence{State: state}, received
+}
+
+// takeForeign looks at a process whose configuration is on another node.
+func (c *census) takeForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.ServiceStatus) (ha.Presence, origin) {
+	here := c.round.Node
+	c.owners[sid] = cfg.Node
+	p := ha.Presence{Role: ha.RoleMoving, State: c.env.RunState(sid)}
+	from := c.originOf(sid, p.State)
+	job, _ := c.queue.Job(sid)
+	switch {
+	case s == nil:
+		return p, from
+	case s.ArrivesAt(here):
+		p.Role = ha.RoleIncoming
+		return p, from
+	case p.State == "", c.round.ByHand(cfg), s.State.Moves() && s.Node == here, job.Running && job.Order.State.Moves():
+		return p, from
+	}
+	if p.State != ha.RunStateRunning {
+		lock, err := c.env.GuestLock(sid, cfg.Node)
+		if lock == ha.LockMigrate && from == unknownOrigin {
+			from = received
+		}
+		if err != nil || lock == ha.LockMigrate && c.migrates(sid, cfg.Node) {
+			return p, from
+		}
+	}
+	if p.Hollow() || p.State == ha.RunStatePaused && from == received {
+		c.doubts[sid] = doubt{leftover, cfg.Node}
+		return p, from
+	}
+	p.Role = ha.RoleStray
+	c.doubts[sid] = doubt{strayGuest, cfg.Node}
+	return p, from
+}
+
+// originOf returns the origin of a process that is now in a run state.
+func (c *census) originOf(sid ha.SID, state string) origin {
+	source := c.migrations.Of(sid).From
+	switch {
+	case state == ha.RunStateRunning:
+		return resident
+	case ha.Presence{State: state}.Hollow():
+		return received
+	case c.origins[sid] == unknownOrigin && source != "" && source != c.round.Node:
+		return received
+	default:
+		return c.origins[sid]
+	}
+}
+
+// migrates reports whether a node that has the locked configuration of a guest may be migrating it.
+func (c *census) migrates(sid ha.SID, owner string) bool {
 	lrm, err := c.env.ReadLRMStatus(owner)
 	if err != nil || lrm.Guests == nil {
 		return true
 	}
 	p, listed := lrm.Guests[sid] // the lock outlasts a boot
 	return listed && p.Role != ha.RoleStarting
-}
-
-// strays returns the guests that run here without their configuration, sorted.
-func (c *census) strays() []ha.SID {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.owners)), func(sid ha.SID) bool { return c.guests[sid].Role != ha.RoleStray })
-}
-
-// sight reads the status of another LRM, and returns for how long this node has seen it unchanged.
-func (c *census) sight(node string) (*ha.LRMStatus, ha.Epoch, error) {
-	lrm, err := c.env.ReadLRMStatus(node)
-	if ha.OfOneFile(err) {
-		lrm = &ha.LRMStatus{} // the master says that it is damaged
-	} else if err != nil {
-		return nil, 0, err
-	}
-	now := c.env.Monotonic()
-	if last, known := c.statuses[node]; !known || last.written != lrm.Timestamp {
-		c.statuses[node] = sighting{lrm.Timestamp, now}
-	}
-	return lrm, now - c.statuses[node].since, nil
-}
-
-// lists is what the other nodes say, by guest.
-type lists map[ha.SID][]stray.Listing
-
-// others reads the lists of the other nodes. An LRM that writes none counts as running what the master
-// has started there, if it has the configuration.
-func (c *census) others() (lists, error) {
-	nodes, err := c.env.Online()
-	if err != nil {
-		return nil, err
-	}
-	all := lists{}
-	for _, node := range slices.Sorted(maps.Keys(nodes)) {
-		if node == c.round.Node {
-			continue
-		}
-		lrm, age, err := c.sight(node)
-		if err != nil {
-			return nil, err
-		}
-		// An LRM that has ended for a restart has left its guests running.
-		l := stray.Listing{Node: node, Online: nodes[node], Seen: c.statuses[node].since}
-		l.Silent = age > ha.LockLifetime && (!l.Online || lrm.Mode != ha.ModeRestart)
-		for sid, p := range lrm.Guests {
-			l.Presence = p
-			all[sid] = append(all[sid], l)
-		}
-		for sid, owner := range c.owners {
-			if s := c.round.Manager.ServiceStatus[sid]; lrm.Guests == nil && owner == node && s != nil && s.Node == node && s.State != ha.Stopped {
-				all[sid] = append(all[sid], l)
-			}
-		}
-	}
-	return all, nil
 }

@@ -18,10 +18,12 @@ type Warden struct {
 	census
 	record history.Sink
 
-	asked   map[ha.SID]bool   // strays that were published before the last roll call
-	wanted  map[ha.SID]wish   // starts for which the lists were read
-	told    map[ha.SID]string // what the log has about a stray, or about a start that is held back
-	holders map[ha.SID]string // the nodes because of which starts are held back
+	asked    map[ha.SID]doubt // the doubts that were published before the last roll call
+	evidence map[ha.SID]*stray.Evidence
+	listWait listWait
+	wanted   map[ha.SID]wish   // starts for which the lists were read
+	told     map[ha.SID]string // what the log has about a stray, or about a start that is held back
+	holders  map[ha.SID]string // the nodes because of which starts are held back
 }
 
 // wish is the order of a start, and when the lists were first read for it.
@@ -31,10 +33,10 @@ type wish struct {
 }
 
 // NewWarden returns a warden that has taken no census yet.
-func NewWarden(env Env, round *view.Round, queue *orders.Queue, record history.Sink) *Warden {
+func NewWarden(env Env, round *view.Round, queue *orders.Queue, migrations Migrations, record history.Sink) *Warden {
 	return &Warden{
-		census: census{env: env, round: round, queue: queue, guests: map[ha.SID]ha.Presence{}, statuses: map[string]sighting{}},
-		record: record, asked: map[ha.SID]bool{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}, holders: map[ha.SID]string{},
+		census: census{env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]sighting{}},
+		record: record, evidence: map[ha.SID]*stray.Evidence{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}, holders: map[ha.SID]string{},
 	}
 }
 
@@ -45,7 +47,17 @@ func (w *Warden) Guests() map[ha.SID]ha.Presence { return w.guests }
 func (w *Warden) Holders() map[ha.SID]string { return w.holders }
 
 // HasStrays reports whether the warden deals with a guest that runs here without its configuration.
-func (w *Warden) HasStrays() bool { return len(w.asked) > 0 }
+func (w *Warden) HasStrays() bool {
+	for _, d := range w.asked {
+		if d.kind == strayGuest {
+			return true
+		}
+	}
+	return false
+}
+
+// HasDoubts reports whether any process waits for a verdict.
+func (w *Warden) HasDoubts() bool { return len(w.asked) > 0 }
 
 // Holds returns which of the orders must wait. On old files no order is carried out, except for the
 // check of a guest that runs here. It changes the list.
@@ -60,10 +72,10 @@ func (w *Warden) Holds(held []action.Order) []action.Order {
 		return held
 	}
 	held = slices.DeleteFunc(held, func(o action.Order) bool { return o.State != ha.Started || w.round.Runs(o.SID) })
-	if len(held) == 0 || !w.env.Listed() {
+	if len(held) == 0 || !w.awaitLists() {
 		return held
 	}
-	others, err := w.others()
+	others, err := w.others(nil)
 	if err != nil {
 		return held
 	}
@@ -76,10 +88,10 @@ func (w *Warden) Holds(held []action.Order) []action.Order {
 		if w.holders[sid] = holder; holder == "" {
 			delete(w.holders, sid)
 		}
-		if holder == "" || w.guests[sid].Role != ha.RoleStarting { // else it has a process, and the order is a check
+		if _, hasProcess := w.origins[sid]; holder == "" || hasProcess { // with a process the order is only a check
 			delete(w.told, sid)
-		} else if text := fmt.Sprintf("service '%s' is not started while node '%s' says that its guest may be there", sid, holder); w.news(sid, text) {
-			w.round.Logf(ha.LevelWarning, sid, "%s", text)
+		} else {
+			w.explainHold(sid, holder, others[sid])
 		}
 		return holder == ""
 	})
@@ -91,83 +103,60 @@ func (w *Warden) news(sid ha.SID, text string) bool {
 	return last != text
 }
 
-// Settle deals with the strays. It is called when they have been published.
-//
-// Nothing is done before all nodes have answered a later roll call. Then this node has all that was
-// written before, and no other begins to start the guest.
-func (w *Warden) Settle() {
-	status := w.round.Manager
-	w.endLeftovers()
+// forgetFinished drops what is remembered of starts and doubts that are over.
+func (w *Warden) forgetFinished() {
+	services := w.round.Manager.ServiceStatus
 	maps.DeleteFunc(w.holders, func(sid ha.SID, _ string) bool {
-		s := status.ServiceStatus[sid]
+		s := services[sid]
 		return s == nil || s.State != ha.Started || s.Node != w.round.Node
 	})
-	strays := w.strays()
-	maps.DeleteFunc(w.asked, func(sid ha.SID, _ bool) bool { return !slices.Contains(strays, sid) })
-	maps.DeleteFunc(w.wanted, func(sid ha.SID, _ wish) bool { return status.ServiceStatus[sid] == nil })
+	maps.DeleteFunc(w.wanted, func(sid ha.SID, _ wish) bool { return services[sid] == nil })
 	maps.DeleteFunc(w.told, func(sid ha.SID, _ string) bool {
-		s := status.ServiceStatus[sid]
-		return !w.asked[sid] && (s == nil || s.Running)
+		_, doubted := w.doubts[sid]
+		return !doubted && w.holders[sid] == ""
 	})
-	if len(w.asked) < len(strays) {
-		w.env.Ask()
-		for _, sid := range strays {
-			w.asked[sid] = true
-		}
+}
+
+// explainHold logs once why a start is held back, and notifies the administrator if the wait does not end
+// by itself.
+func (w *Warden) explainHold(sid ha.SID, holder string, listings []stray.Listing) {
+	text := fmt.Sprintf("service '%s' is not started while node '%s' says that its guest may be there", sid, holder)
+	needsHelp := slices.ContainsFunc(listings, func(l stray.Listing) bool { return l.Node == holder && l.Unprotected && !l.Online })
+	if needsHelp {
+		text = fmt.Sprintf("service '%s' is not started: node '%s' is lost, and has reported that the guest runs there without a watchdog. "+
+			"Bring the node back, or switch it off and run '%s'", sid, holder, ha.ConfirmCommand(holder))
 	}
-	if len(strays) == 0 || !w.env.Current() || !w.env.Listed() {
+	if !w.news(sid, text) {
 		return
 	}
-	w.Take()
-	others, err := w.others()
-	for _, sid := range w.strays() {
-		if err == nil && w.asked[sid] {
-			w.carryOut(sid, stray.Guest{Here: w.round.Node, Owner: w.owners[sid], Migrated: w.migrated[sid]}, others[sid])
-		}
+	w.round.Logf(ha.LevelWarning, sid, "%s", text)
+	if needsHelp {
+		w.env.CallForHelp(fmt.Sprintf("HA needs a person: %s may still run on lost node '%s'", sid, holder), text+".")
 	}
 }
 
-// endLeftovers ends the QEMUs that a migration has left here. They would fail the next one, and one that
-// has the whole guest locks its disks.
-func (w *Warden) endLeftovers() {
-	if len(w.leftovers) == 0 || !w.env.Current() {
-		return
+// listWaitNotice is after how many seconds the log says that starts wait for guest lists.
+const listWaitNotice = 15
+
+// awaitLists reports whether the lists can be trusted, and logs a long wait for them once.
+func (w *Warden) awaitLists() bool {
+	if w.env.Listed() {
+		w.listWait = listWait{}
+		return true
 	}
-	for _, sid := range w.leftovers {
-		text := fmt.Sprintf(action.LeftoverText, sid, w.guests[sid].State)
-		if err := w.env.Kill(sid); err != nil {
-			text += fmt.Sprintf(" has failed - %v", err)
-		}
-		w.round.Logf(ha.LevelWarning, sid, "%s", text)
+	now := w.env.Monotonic()
+	if w.listWait.since == 0 {
+		w.listWait.since = now
 	}
-	w.leftovers = nil
+	if now-w.listWait.since >= listWaitNotice && !w.listWait.logged {
+		w.listWait.logged = true
+		w.round.Logf(ha.LevelNotice, "", "starts are delayed until each node has listed its guests, or has had %d seconds to fence itself", ha.LockLifetime)
+	}
+	return false
 }
 
-func (w *Warden) carryOut(sid ha.SID, g stray.Guest, others []stray.Listing) {
-	subject := fmt.Sprintf("%s runs on node '%s' but belongs to node '%s'", sid, g.Here, g.Owner)
-	var text string
-	var err error
-	switch verdict, other := stray.Judge(g, others); verdict {
-	case stray.Wait:
-		subject += fmt.Sprintf(": waiting for node '%s'", other)
-		text = fmt.Sprintf("It runs without its configuration. No node starts it meanwhile, and it is left alone until it is clear whether it runs on node '%s' too.", other)
-	case stray.Reclaim:
-		subject += ": moving its configuration here"
-		text = "It ran without its configuration, and no other node runs it. The cluster file system may have lost other changes of that time too."
-		err = w.env.Reclaim(sid, g.Owner)
-	case stray.Stop:
-		subject += ": stopping it here"
-		if text = fmt.Sprintf("It runs on node '%s' too.", other); sid.Type() != ha.AddressType {
-			text += " Check its disks: both copies may have written to them."
-		}
-		err = w.env.Kill(sid)
-	}
-	if err != nil {
-		subject += fmt.Sprintf(" has failed - %v", err)
-	}
-	if w.news(sid, subject) {
-		w.round.Logf(ha.LevelErr, sid, "%s", subject)
-		w.record.Remark(sid, history.Remark{Subject: history.SubjectPlacement, Text: subject})
-		w.env.Alert(subject, subject+".\n"+text)
-	}
+// listWait is the current wait of starts for guest lists.
+type listWait struct {
+	since  ha.Epoch // 0: there is none
+	logged bool
 }

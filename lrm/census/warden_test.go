@@ -23,12 +23,15 @@ func (n *node) Reclaim(ha.SID, string) error           { n.done = append(n.done,
 
 func (n *node) Kill(ha.SID) error { n.done = append(n.done, "kill"); return nil }
 
+func (*node) Of(ha.SID) ha.Migration  { return ha.Migration{} }
+func (*node) CallForHelp(_, _ string) {}
+
 // newNode returns a node that is to start vm:100, and another that lists some guests.
 func newNode(listed map[ha.SID]ha.Presence) (*node, *census.Warden) {
 	n := &node{Node: lrmtest.New()}
 	n.Assign("vm:100", ha.Started, "a")
 	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time, Guests: listed}
-	return n, census.NewWarden(n, n.Round, orders.NewQueue(nil), nil)
+	return n, census.NewWarden(n, n.Round, orders.NewQueue(nil), n, nil)
 }
 
 func TestAStartIsHeldWhileAnotherNodeListsTheGuest(t *testing.T) {

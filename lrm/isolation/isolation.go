@@ -23,6 +23,10 @@ type Env interface {
 	Current() bool
 	// IsolationPolicy returns the setting, and the shortest client timeout that outlasts the failure of other nodes.
 	IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error)
+	// BesidePerl reports whether a CRM of the Perl stack is master or may become so.
+	BesidePerl() (bool, error)
+	// Processes returns the guests that may have a process on this node, managed or not.
+	Processes() ([]ha.SID, error)
 	// LastServices returns the services as they were read last. It does not block.
 	LastServices() map[ha.SID]ha.ServiceConfig
 	// Limit makes all calls of the cluster store fail from a time on, also those that hang then. 0: never.
@@ -68,6 +72,7 @@ type Keeper struct {
 	read      bool // the setting is known
 	policy    ha.IsolationPolicy
 	least     ha.Epoch
+	onlyOurs  bool     // no CRM of the Perl stack can become master
 	alarm     ha.Epoch // when the guests are stopped; 0: never
 	postponed ha.Epoch // they are not stopped before
 	stopping  bool     // that has begun, and there is no proof yet
@@ -92,6 +97,9 @@ func (k *Keeper) Follow() {
 	if _, _, armed := k.watchdog.Fed(); k.round.Consistent && (!k.read || armed && k.round.Full) {
 		if policy, least, err := k.env.IsolationPolicy(); err == nil {
 			k.policy, k.least, k.read = policy, least, true
+		}
+		if k.policy.Stop {
+			k.readStacks()
 		}
 	}
 	if k.policy.Stop && k.round.Full && k.round.Consistent {
@@ -229,6 +237,9 @@ func (k *Keeper) obstacle(guests []ha.SID, end ha.Epoch) error {
 		if s := k.round.Services[sid]; s != nil && s.Node == k.round.Node && k.env.Killed(sid) {
 			return fmt.Errorf("%s has crashed or was killed, and its last writes may still be under way", sid)
 		}
+	}
+	if err := k.obstacleBesidePerl(guests); err != nil {
+		return err
 	}
 	if k.env.Monotonic() >= end {
 		return errors.New("the time is over")

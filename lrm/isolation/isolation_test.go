@@ -26,6 +26,7 @@ func (n *node) LastServices() map[ha.SID]ha.ServiceConfig { return nil }
 func (n *node) Limit(t ha.Epoch)                          { n.limit = t }
 func (n *node) Isolated() *ha.Isolation                   { return nil }
 func (n *node) KeepIsolated(*ha.Isolation)                {}
+func (n *node) BesidePerl() (bool, error)                 { return false, nil }
 func (n *node) Rejoin()                                   {}
 func (n *node) Fed() (at, timeout ha.Epoch, armed bool)   { return 1000, 15, !n.closed }
 func (n *node) OnFeed(fed func())                         { n.fed = fed }

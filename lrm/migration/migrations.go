@@ -133,6 +133,9 @@ func (m *Records) review(sid ha.SID, owner string, ordered, sourceOnline bool) {
 		record.Void = record.Void || !sourceOnline && !handedOver || !ordered && owner != here
 		if source, err := m.env.ReadLRMStatus(record.From); err == nil && source.Migrations[sid].From != "" {
 			record.Paused = source.Migrations[sid].Paused
+			// The source has given the migration up, and resumes its own copy once this one is void.
+			abandoned := owner == record.From && lock != ha.LockMigrate && source.Guests[sid].State == ha.RunStateHanded
+			record.Void = record.Void || abandoned
 		}
 	}
 	m.open[sid] = record

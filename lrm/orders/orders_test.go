@@ -9,6 +9,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	"pveha/lrm/orders"
+	"pveha/lrm/stray"
 	"pveha/testbed/kit/lrmtest"
 )
 
@@ -136,3 +137,5 @@ func TestAStopReplacesAWaitingOrderAndFollowsARunningOne(t *testing.T) {
 		"vm:101": {Order: action.OwnStop("vm:101")},
 	}, maps.Collect(q.All()))
 }
+
+func (*node) Evidence(ha.SID) *stray.Evidence { return nil }

@@ -6,6 +6,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/lrm/action"
+	"pveha/lrm/stray"
 	"pveha/lrm/view"
 )
 
@@ -48,6 +49,7 @@ type Parts struct {
 	// Warden returns the orders that must not begin, see package census.
 	Warden interface {
 		Holds(due []action.Order) []action.Order
+		Evidence(sid ha.SID) *stray.Evidence
 	}
 	// Health takes the outcome of an order that was to end a dead guest.
 	Health interface {
@@ -167,8 +169,9 @@ func (r *Runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
 func (r *Runner) waiting() []action.Order {
 	due := r.parts.Shutdown.WithoutEarlyStops(r.queue.due(r.env.Monotonic()))
 	r.parts.Turns.Arrange(due)
-	for _, o := range due {
+	for i, o := range due {
 		r.queue.jobs[o.SID].Order = o
+		due[i].Evidence = r.parts.Warden.Evidence(o.SID)
 	}
 	return due
 }

@@ -25,6 +25,8 @@ type door struct {
 	leaving []ha.SID // those of them that were gone when the roll was called for them
 	// quiet has the guests that were ended with all that works on them, and write no more, sorted.
 	quiet []ha.SID
+	// running has the guests that the last call of opens has found.
+	running []ha.SID
 	// answers has the guards that the master may have: those written last, and since then in vain.
 	answers []string
 	asked   bool // the roll was called after a status that allows it was read
@@ -73,6 +75,7 @@ func (d *door) opens() bool {
 		return quiet
 	})
 	guests = append(guests, d.expected(status)...)
+	d.running = guests
 	why := d.refusal(status, guests)
 	switch now := d.env.Monotonic(); {
 	case why == "" || now-d.tried > refusalDelay:

@@ -70,6 +70,7 @@ func (p *Protection) Publish(guards []string, write func() error) error {
 		return err
 	}
 	p.door.answers, p.published = guards, &published{p.ending.Mode(), guards}
+	p.listedArmed = p.lease.Armed()
 	return nil
 }
 

@@ -28,6 +28,8 @@ type Env interface {
 	RunState(sid ha.SID) string
 	Ask()
 	Spread() bool
+	JoinedLately() bool
+	ReportUnprotected(guests []ha.SID) (version int64)
 }
 
 // Ending tells whether and how the LRM ends, see package shutdown.
@@ -52,6 +54,9 @@ type Protection struct {
 	door        door
 	refusedWith statusID   // the manager status when the lock was first refused
 	published   *published // nil: the last write of the status has failed, or there was none
+	unprotected []ha.SID   // the guests in the last report
+	reported    bool       // this process has made one
+	listedArmed bool       // a status was written since the watchdog was opened
 }
 
 // New returns the protection of an LRM that waits for its lock.
@@ -148,6 +153,10 @@ func (p *Protection) CloseWatchdog() (closed bool, err error) {
 	if !p.MayClose() {
 		return false, nil
 	}
+	if p.lease.Armed() && len(p.door.running) > 0 {
+		p.report(p.door.running)
+	}
+	p.listedArmed = false
 	p.door.closed()
 	return true, p.lease.Disarm()
 }

@@ -18,6 +18,9 @@ func (p *Protection) ChangeState(strays bool) (kept bool, err error) {
 		p.lease.UpdateInGrace()
 	case p.state == ha.LRMLostAgentLock:
 		p.Activate()
+		if p.state == ha.LRMLostAgentLock && p.takeBackAfterJoin() {
+			p.Activate()
+		}
 	case p.state == ha.LRMMaintenance && fenced:
 		p.round.Logf(ha.LevelErr, "", "node needs to be fenced during maintenance mode - releasing agent_lock")
 		p.loseLock()

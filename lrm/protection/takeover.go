@@ -46,6 +46,27 @@ func (p *Protection) canTakeOver() bool {
 	return p.refusedWith != written || p.round.NodeState == ha.NodeOnline && p.round.ExpectsRunningVM()
 }
 
+// takeBackAfterJoin takes the lock from another node, for an LRM that has lost it with its watchdog open.
+//
+// A master gets the lock only after this node has died, and it has not. So a join has brought back the
+// lock of an earlier fencing. Our CRM returns such a lock. The Perl CRM does not, and the node would be
+// reset before the lock expires. If the files still ask for fencing or recovery, the master relies on that
+// reset, and the lock stays where it is.
+func (p *Protection) takeBackAfterJoin() bool {
+	if !p.lease.Armed() || !p.round.Consistent || !p.env.Current() || !p.env.JoinedLately() {
+		return false
+	}
+	if !p.round.Read() || p.round.FenceRequested() {
+		return false
+	}
+	for _, s := range p.round.Services {
+		if s.Node == p.round.Node && s.State == ha.Recovery {
+			return false
+		}
+	}
+	return p.env.TakeOverAgentLock()
+}
+
 // statusID identifies a version of the manager status.
 type statusID struct {
 	master string

@@ -23,17 +23,31 @@ func (l *LRM) TakeAgentLock() bool {
 	return got
 }
 
-// besidePerl reports whether the last master or an LRM was of the Perl stack, or that is not known.
+// besidePerl is true if BesidePerl is, or fails.
 func (l *LRM) besidePerl() bool {
+	perl, err := l.BesidePerl()
+	return perl || err != nil
+}
+
+// BesidePerl reports whether the last master or an LRM was of the Perl stack.
+func (l *LRM) BesidePerl() (bool, error) {
 	status, err := l.ReadManagerStatus()
 	if err != nil {
-		return true
+		return false, err
 	}
-	return status.MasterNode != "" && status.Proofs == nil ||
-		slices.ContainsFunc(slices.Sorted(maps.Keys(status.NodeStatus)), func(node string) bool {
-			other, err := l.ReadLRMStatus(node)
-			return err != nil || other.Timestamp != 0 && other.Release == ""
-		})
+	if status.MasterNode != "" && status.Proofs == nil {
+		return true, nil
+	}
+	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
+		other, err := l.ReadLRMStatus(node)
+		if err != nil {
+			return false, err
+		}
+		if other.Timestamp != 0 && other.Release == "" {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // TakeOverAgentLock takes the lock of the local node from another node that holds it.

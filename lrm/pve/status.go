@@ -1,6 +1,9 @@
 package pve
 
 import (
+	"maps"
+	"slices"
+
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -21,8 +24,10 @@ func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	}
 	defer l.MayHang("the write of the LRM's status")()
 	if err := l.Files.Write(l.Context(), pmxcfsio.LRMStatusFile(l.NodeName()), text); err != nil {
+		l.ReportUnwritten(slices.Sorted(maps.Keys(s.Guests)))
 		return err
 	}
+	l.ReportUnwritten(nil)
 	if l.unacknowledged {
 		l.unacknowledged = false
 		if err := l.workers.Acknowledge(); err != nil {

@@ -3,6 +3,7 @@ package status
 
 import (
 	"bytes"
+	"maps"
 
 	"pveha/internal/ha"
 	"pveha/lrm/view"
@@ -48,14 +49,23 @@ func NewFile(env Env, round *view.Round, lock Protection) *File {
 	return &File{env: env, round: round, lock: lock}
 }
 
-// ReadRollCall finds the answer of this LRM in the roll call, and reports whether it could.
-func (f *File) ReadRollCall() bool {
+// ReadRollCall finds the answer of this LRM in the roll call, and reports whether it could. For a new
+// question it calls reread: the manager status decides which guests are listed, so it must not be older.
+func (f *File) ReadRollCall(reread func() bool) bool {
 	answer, known := f.env.Answer()
-	if known {
-		f.answer = answer
+	if !known {
+		return false
 	}
-	return known
+	if answer.Echo != f.answer.Echo {
+		reread() // without a readable status there are no new services either
+	}
+	answer.Report = f.answer.Report
+	f.answer = answer
+	return true
 }
+
+// SetReport sets [ha.Answer.Report].
+func (f *File) SetReport(version int64) { f.answer.Report = version }
 
 // Answer returns the last one that was found.
 func (f *File) Answer() ha.Answer { return f.answer }
@@ -93,7 +103,7 @@ func (f *File) Write(s *ha.LRMStatus) bool {
 // now, so the LRM must not take its lock before that is gone. It returns false if it may still be there.
 func (f *File) Amend(guests map[ha.SID]ha.Presence) bool {
 	old, err := f.env.ReadLRMStatus(f.round.Node)
-	if err == nil && (old.Promise != 0 || old.Farewell != "" || !old.Answer.Equal(f.answer)) {
+	if err == nil && (old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)) {
 		s := old.Clone()
 		s.Promise, s.Watchdog, s.Answer, s.Guests, s.Farewell = 0, ha.Timeouts{}, f.answer, guests, ""
 		err = f.env.WriteLRMStatus(s)
@@ -103,6 +113,33 @@ func (f *File) Amend(guests map[ha.SID]ha.Presence) bool {
 		return false
 	}
 	return true
+}
+
+// WriteAnswer is for an LRM that has lost its lock. It answers a new question, and leaves the rest of the
+// status as it is: the master times the fencing of this node by the timestamp and the timeouts there.
+func (f *File) WriteAnswer(guests map[ha.SID]ha.Presence) bool {
+	old, err := f.env.ReadLRMStatus(f.round.Node)
+	if err != nil {
+		return false
+	}
+	if f.answeredIn(old, guests) {
+		return true
+	}
+	s := old.Clone()
+	s.Answer = f.answer
+	s.Guests = guests
+	s.Farewell = "" // a join may have brought back the status of an earlier boot
+	f.content = nil
+	if err := f.env.WriteLRMStatus(s); err != nil {
+		f.complain(err)
+		return false
+	}
+	return true
+}
+
+// answeredIn reports whether a status has the current answer, and no outdated list.
+func (f *File) answeredIn(s *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
+	return s.Answer.Equal(f.answer) && (s.Guests == nil || maps.Equal(s.Guests, guests))
 }
 
 func (f *File) complain(err error) {

@@ -3,7 +3,8 @@
 //
 // Each LRM lists the managed guests that are on its node ([ha.LRMStatus.Guests]). No LRM starts a guest
 // that another lists. One that runs without its configuration gets it back if it is the only copy, and is
-// stopped if not. The package decides, and does nothing itself.
+// killed if not. [Judge] decides that, and also what becomes of the processes that a migration has left.
+// The package does nothing itself.
 package stray
 
 import (
@@ -21,6 +22,12 @@ type Listing struct {
 	Silent bool
 	// Seen is since when this node has seen the listing, by its monotonic clock.
 	Seen ha.Epoch
+	// Current means that the node has a current answer to the latest roll call.
+	Current bool
+	// Void means that it has a QEMU of a migration from this node, and will never resume it.
+	Void bool
+	// Claimed marks a listing that comes from a [ha.Claim], and Unprotected is that of the claim.
+	Claimed, Unprotected bool
 }
 
 // holds reports whether the guest may run on that node, although its configuration is not there.
@@ -29,7 +36,7 @@ type Listing struct {
 // proven dead, or has moved the guest itself.
 func (l Listing) holds() bool {
 	own := l.Role == ha.RoleOwn || l.Role == ha.RoleStarting
-	return !l.Silent && (l.Online || !own) && (l.Role == ha.RoleIncoming || !l.Hollow())
+	return l.Claimed || !l.Silent && (l.Online || !own) && (l.Role == ha.RoleIncoming || !l.Hollow())
 }
 
 // Holder returns a node because of which a guest must not be started, or "". The start is wanted since a
@@ -40,37 +47,4 @@ func Holder(others []Listing, wanted ha.Epoch) string {
 		return others[i].Node
 	}
 	return ""
-}
-
-// Guest is one that runs on this node, and whose configuration is on another.
-type Guest struct {
-	Here, Owner string
-	// Migrated means that it came by a live migration, so that its old node has handed it over.
-	Migrated bool
-}
-
-// Verdict is what is to be done with such a guest.
-type Verdict int
-
-// The verdicts.
-const (
-	Wait    Verdict = iota // until the other nodes have done their part
-	Reclaim                // it is the only copy: its configuration comes here
-	Stop                   // it runs twice, and this copy ends
-)
-
-// Judge returns the verdict, and the other node that it rests on. Of two copies that both lack the
-// configuration, that on the node with the first name stays.
-func Judge(g Guest, others []Listing) (Verdict, string) {
-	verdict, with := Reclaim, ""
-	for _, l := range others {
-		owner := l.Node == g.Owner && l.Role == ha.RoleOwn
-		switch {
-		case owner && (l.Online || !g.Migrated), l.holds() && l.Online && l.Role == ha.RoleStray && l.Node < g.Here:
-			return Stop, l.Node
-		case l.Node == g.Owner && !l.Hollow(), l.holds():
-			verdict, with = Wait, l.Node
-		}
-	}
-	return verdict, with
 }

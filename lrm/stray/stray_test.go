@@ -40,25 +40,3 @@ func TestWhichListingHoldsBackAStart(t *testing.T) {
 	require.Empty(t, stray.Holder(nil, 0))
 	require.Equal(t, "n", stray.Holder([]stray.Listing{online("n", ha.RoleMoving, ha.RunStateEmpty)}, 0), "it has not said so since")
 }
-
-func TestVerdicts(t *testing.T) {
-	for name, c := range map[string]struct {
-		migrated bool
-		others   []stray.Listing
-		verdict  stray.Verdict
-		with     string
-	}{
-		"the only copy":                {false, nil, stray.Reclaim, ""},
-		"the owner runs it":            {false, []stray.Listing{online("owner", ha.RoleOwn, "")}, stray.Stop, "owner"},
-		"the owner starts it":          {false, []stray.Listing{online("owner", ha.RoleStarting, "")}, stray.Wait, "owner"},
-		"the owner has handed it over": {true, []stray.Listing{online("owner", ha.RoleMoving, ha.RunStateHanded)}, stray.Reclaim, ""},
-		"the lost owner ran it":        {false, []stray.Listing{offline("owner", ha.RoleOwn, false)}, stray.Stop, "owner"},
-		"the lost owner sent it here":  {true, []stray.Listing{offline("owner", ha.RoleOwn, false)}, stray.Wait, "owner"},
-		"a stray on an earlier node":   {false, []stray.Listing{online("a", ha.RoleStray, ha.RunStateRunning)}, stray.Stop, "a"},
-		"a stray on a later node":      {false, []stray.Listing{online("z", ha.RoleStray, ha.RunStateRunning)}, stray.Wait, "z"},
-	} {
-		verdict, with := stray.Judge(stray.Guest{Here: "here", Owner: "owner", Migrated: c.migrated}, c.others)
-		require.Equal(t, c.verdict, verdict, name)
-		require.Equal(t, c.with, with, name)
-	}
-}

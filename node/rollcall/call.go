@@ -16,10 +16,10 @@ import (
 
 // call is one question, and what has been heard since.
 type call struct {
-	until  ha.Epoch // when silent nodes have had the time to die, since it became necessary
-	listed bool     // see [Roll.Listed]
-	word   string   // "" until it is written
-	asked  ha.Epoch // when that was
+	until    ha.Epoch // when silent nodes have had the time to die, since it became necessary
+	complete bool     // see [ha.Replies.Complete]
+	word     string   // "" until it is written
+	asked    ha.Epoch // when that was
 
 	answered map[string]*ha.Answer
 	signs    map[string]sign     // of the other nodes, as they were last seen
@@ -27,6 +27,10 @@ type call struct {
 	shunned  map[string]bool     // nodes whose status says that this one has not been back
 	listless map[string]bool     // nodes whose LRM lists no guests
 	lost     map[string][]string // by node: [ha.Answer.Lost]
+
+	off          map[string]bool     // nodes that are confirmed off
+	statusWrites map[string]int      // how often the time in a node's LRM status has changed
+	lastWrite    map[string]ha.Epoch // when a node's status was last seen to be newer than the question
 }
 
 // sign changes whenever a daemon of a node writes.
@@ -37,6 +41,11 @@ type questions []byte
 
 func (q questions) has(word string) bool {
 	return word != "" && bytes.Contains(q, []byte(" "+word+"\n"))
+}
+
+// HasAsked reports whether the text of [pmxcfsio.RollCallFile] has a question of a daemon.
+func HasAsked(text []byte, node, daemon string) bool {
+	return strings.Contains("\n"+string(text), "\n"+node+" "+daemon+" ")
 }
 
 func (q questions) digest() string {
@@ -77,12 +86,14 @@ func (r *Roll) listen(v view) bool {
 	if !questions(q).has(c.word) {
 		word := r.env.NewWord()
 		q = questions(q).with(r.node, r.daemon, word, v.online)
-		if *c = (call{until: c.until}); r.env.Write(pmxcfsio.RollCallFile, q) != nil {
+		*c = call{until: c.until}
+		if r.env.Write(pmxcfsio.RollCallFile, q) != nil {
 			return false
 		}
 		c.word, c.asked = word, r.env.Monotonic()
 		c.answered, c.signs, c.writes = map[string]*ha.Answer{}, map[string]sign{}, map[string]int{}
 		c.shunned, c.listless, c.lost = map[string]bool{}, map[string]bool{}, map[string][]string{}
+		c.off, c.statusWrites, c.lastWrite = map[string]bool{}, map[string]int{}, map[string]ha.Epoch{}
 	}
 	master, err := r.env.ReadManagerStatus()
 	if err != nil {
@@ -105,24 +116,53 @@ func (r *Roll) hear(node, echo string, master *ha.ManagerStatus) {
 	}
 	c.shunned[node] = slices.Contains(status.Answer.Left, r.node)
 	c.listless[node], c.lost[node] = status.Guests == nil, status.Answer.Lost
+	last, known := c.signs[node]
+	rewritten := known && last.lrm != status.Timestamp
 	if status.Answer.Echo == echo && !c.shunned[node] {
+		rewritten = rewritten || c.answered[node] == nil
 		c.answered[node] = &status.Answer
+		r.relisted[node] = true
 	}
-	if node == r.node || c.answered[node] != nil {
+	now := sign{lrm: status.Timestamp, master: last.master}
+	if node == r.node {
 		return
 	}
-	now := sign{lrm: status.Timestamp}
+	if c.answered[node] != nil {
+		if rewritten {
+			c.lastWrite[node] = r.env.Monotonic()
+		}
+		c.signs[node] = now
+		return
+	}
 	if now.lock, err = r.env.AgentLockStamp(node); err != nil {
 		return
 	}
-	last, known := c.signs[node]
-	if now.master = last.master; master.MasterNode == node {
+	if master.MasterNode == node {
 		now.master = master.Timestamp
 	}
 	if known && now != last {
 		c.writes[node]++
 	}
 	c.signs[node] = now
+	if c.listless[node] {
+		r.hearListless(node, status, rewritten)
+	}
+}
+
+// hearListless decides whether the status of an LRM that does not know the roll call is newer than the
+// question. Its first write may end a round that began before, so it takes two. The Perl LRM starts
+// guests as soon as it has its lock, and says only at the end of the round that it is active.
+func (r *Roll) hearListless(node string, status *ha.LRMStatus, rewritten bool) {
+	c := &r.call
+	if rewritten {
+		c.statusWrites[node]++
+	}
+	switch {
+	case status.State == ha.LRMWaitForAgentLock && c.signs[node].lock >= status.Timestamp:
+		delete(c.lastWrite, node)
+	case rewritten && c.statusWrites[node] >= 2:
+		c.lastWrite[node] = r.env.Monotonic()
+	}
 }
 
 // confirmation is the content of [pmxcfsio.ConfirmedFile]: an answer in the name of a node that is off.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,6 +31,7 @@ type cluster struct {
 	words    int
 	corosync hacfg.Corosync
 	nodes    []*node
+	services map[ha.SID]*ha.ServiceStatus
 }
 
 // node is a machine with its LRM.
@@ -44,6 +46,10 @@ type node struct {
 	mute    bool // its writes succeed, and reach no other node
 	idle    bool // its LRM does not run
 	log     []string
+
+	values      map[string]map[string][]byte // its status store, by owner and key
+	disk        map[string][]byte
+	unprotected []ha.SID
 }
 
 // newCluster returns nodes n1, n2 ... that have just booted together.
@@ -51,7 +57,7 @@ func newCluster(t *testing.T, size int, quorum string) (*cluster, []*node) {
 	c := &cluster{t: t, now: 1000}
 	var list strings.Builder
 	for id := 1; id <= size; id++ {
-		n := &node{c: c, name: fmt.Sprint("n", id), files: map[string][]byte{}}
+		n := &node{c: c, name: fmt.Sprint("n", id), files: map[string][]byte{}, disk: map[string][]byte{}}
 		fmt.Fprintf(&list, "node {\nname: %s\nnodeid: %d\nquorum_votes: 1\n}\n", n.name, id)
 		c.nodes = append(c.nodes, n)
 		n.boot()
@@ -77,6 +83,7 @@ func (c *cluster) form(members ...*node) {
 		n.version++
 		if n.members = nil; slices.Contains(members, n) {
 			n.members, n.files = members, maps.Clone(members[0].files)
+			n.sendValues()
 		}
 	}
 }
@@ -91,6 +98,8 @@ func (c *cluster) powerCut() {
 
 func (n *node) boot() {
 	n.boots++
+	n.values = map[string]map[string][]byte{n.name: {}}
+	n.unprotected = nil
 	n.restart()
 }
 
@@ -104,6 +113,7 @@ func (c *cluster) run(seconds ha.Epoch) {
 				continue
 			}
 			answer, known := n.Answer()
+			answer.Report = n.ReportUnprotected(n.unprotected)
 			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now-last.Timestamp >= 5) {
 				n.publish(ha.LRMStatus{Answer: answer, Guests: map[ha.SID]ha.Presence{}})
 			}
@@ -125,7 +135,9 @@ func (n *node) Corosync() (hacfg.Corosync, error)       { return n.c.corosync, n
 func (n *node) Read(name string) ([]byte, error)        { return n.files[name], nil }
 func (n *node) AgentLockStamp(string) (ha.Epoch, error) { return 0, nil }
 
-func (n *node) ReadManagerStatus() (*ha.ManagerStatus, error) { return &ha.ManagerStatus{}, nil }
+func (n *node) ReadManagerStatus() (*ha.ManagerStatus, error) {
+	return &ha.ManagerStatus{ServiceStatus: n.c.services}, nil
+}
 
 func (n *node) NewWord() string {
 	n.c.words++
@@ -158,3 +170,26 @@ func (n *node) ReadLRMStatus(of string) (*ha.LRMStatus, error) {
 	}
 	return &ha.LRMStatus{}, nil
 }
+
+// sendValues is cfs_kvstore_sync in status.c of pmxcfs: a node sends only its own values, and the receivers
+// keep them until they restart.
+func (n *node) sendValues() {
+	for _, other := range n.members {
+		if other != n && !n.mute && len(n.values[n.name]) > 0 {
+			other.values[n.name] = maps.Clone(n.values[n.name])
+		}
+	}
+}
+
+func (n *node) SetValue(key string, value []byte) error {
+	if len(value) >= 32<<10 {
+		return syscall.EFBIG
+	}
+	n.values[n.name][key] = value
+	n.sendValues()
+	return nil
+}
+
+func (n *node) ReadValue(owner, key string) ([]byte, error) { return n.values[owner][key], nil }
+func (n *node) LoadLocal(name string) ([]byte, error)       { return n.disk[name], nil }
+func (n *node) SaveLocal(name string, text []byte)          { n.disk[name] = text }

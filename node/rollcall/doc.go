@@ -1,13 +1,15 @@
-// Package rollcall proves that a node has the files of the cluster, and that the cluster has those of
-// this node.
+// Package rollcall keeps the daemons from acting on stale files.
 //
-// pmxcfs is a copy on each node. A write needs only the quorum of corosync, and succeeds when its sender
-// has it. So a node with quorum may have old files, or new ones that no other node has.
+// pmxcfs keeps a copy of the files on each node. A write succeeds when its sender has it, and a join
+// keeps the copy with the most writes. So a node with quorum may have stale files, or new ones that no
+// other node has, and any change may be rolled back.
 //
-// A daemon asks by writing a new word into one file that all share. Each LRM answers with a digest of
-// that file in its status. All members get all writes in one order, so the two nodes then have the same
-// files up to the question. A node that does not know the roll call answers by any write of its daemons.
+// A daemon asks by writing a new word into a file that all share. Each LRM answers with a digest of that
+// file in its status. All members get all writes in one order, so the two nodes then have the same files
+// up to the question. [Roll.Current], [Roll.Spread] and [Roll.Listed] follow from the answers.
 //
-// One rule follows from the answers, see [Roll.Current] and [Roll.Spread]: the nodes that have not
-// answered must be unable to go on by themselves. docs/reference/fencing.md explains it.
+// A node that does not answer is reset by its watchdog, unless that is closed. For this case each LRM
+// keeps a report of its guests outside the files, see [Roll.ReportUnprotected] and [Roll.CollectClaims].
+//
+// docs/reference/roll-call.md specifies the protocol.
 package rollcall

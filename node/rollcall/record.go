@@ -22,7 +22,34 @@ func (r *Roll) recall() bool {
 	if a, age := own.Answer, r.env.Now()-own.Timestamp; a.Boot == r.boot {
 		r.record = ha.Answer{Boot: a.Boot, Left: slices.Clone(a.Left), Current: a.Current && max(age, -age) < aMoment}
 	}
+	clear(r.down)
+	if !r.record.Current {
+		r.rejoined = true
+		r.crashed = r.crashed || r.wasResetWithGuests(own)
+		return true
+	}
+	for _, node := range own.Answer.Down {
+		r.down[node] = true
+	}
 	return true
+}
+
+// wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
+// that no master has recovered them since.
+func (r *Roll) wasResetWithGuests(own *ha.LRMStatus) bool {
+	if own.Boot == r.boot || own.WatchdogClosed || len(own.Guests) == 0 {
+		return false
+	}
+	status, err := r.env.ReadManagerStatus()
+	if err != nil {
+		return true
+	}
+	for sid := range own.Guests {
+		if s := status.ServiceStatus[sid]; s != nil && s.Node == r.node && s.State == ha.Started {
+			return true
+		}
+	}
+	return false
 }
 
 // Answer returns what the LRM of this node has to publish, or false if that is not known.
@@ -40,7 +67,8 @@ func (r *Roll) Answer() (ha.Answer, bool) {
 			r.record.Left = r.left(v)
 		}
 		// The answers are collected now, as a node that is lost later cannot give one.
-		if r.Listed(); r.doubt.Load() {
+		r.awaitAll(v)
+		if r.doubt.Load() {
 			return ha.Answer{}, false
 		}
 	}
@@ -48,9 +76,14 @@ func (r *Roll) Answer() (ha.Answer, bool) {
 	if err != nil {
 		return ha.Answer{}, false
 	}
+	if echo := questions(q).digest(); echo != r.echo {
+		r.echo = echo
+		r.reports.run(v) // a node calls the roll when it closes its watchdog over guests
+	}
 	return ha.Answer{
+		Down:   v.nodes(func(node string) bool { return r.down[node] }),
 		Awaits: r.awaits, Timed: r.timed && r.awaits != nil, Boot: r.record.Boot, Current: current,
-		Echo: questions(q).digest(), Left: slices.Clone(r.record.Left), Lost: v.nodes(r.lost),
+		Echo: r.echo, Left: slices.Clone(r.record.Left), Lost: v.nodes(r.lost),
 	}, true
 }
 

@@ -14,6 +14,7 @@ import (
 // Env is the node, with its copy of the files.
 type Env interface {
 	ha.Journal
+	ReportStore
 	Now() ha.Epoch
 	Monotonic() ha.Epoch
 	// Poll makes the daemon look again soon. No event tells of an answer.
@@ -53,6 +54,16 @@ type Roll struct {
 	call  call
 	met   map[string]ha.Epoch // when each node was last seen online
 
+	quorateSince ha.Epoch        // without a doubt
+	down         map[string]bool // see [ha.Answer.Down]
+	listed       bool            // see [Roll.Listed]
+	joinEnds     ha.Epoch        // see [Roll.JoinedLately]
+	relisted     map[string]bool // the nodes that have answered since the last join
+	rejoined     bool            // this node was away for more than a moment, and Listed has not held since
+	crashed      bool            // it was reset with guests that the files still assign to it
+	reports      exchange
+	echo         string // of the last answer
+
 	current bool
 	record  ha.Answer // of this node: Boot and Left, and Current if it had the proof a moment ago
 	awaits  []string
@@ -63,6 +74,9 @@ type Roll struct {
 // New returns the roll call of a daemon that has just started. boot differs for each boot of the node.
 func New(env Env, node, daemon, boot string) *Roll {
 	r := &Roll{env: env, node: node, daemon: daemon, boot: boot, met: map[string]ha.Epoch{}}
+	r.down = map[string]bool{}
+	r.relisted = map[string]bool{}
+	r.reports = exchange{env: env, node: node, daemon: daemon, boot: boot, table: reportTable{}, lists: map[string]seenList{}}
 	r.Doubt()
 	return r
 }
@@ -93,17 +107,31 @@ func (r *Roll) look() (v view, quorate bool) {
 		r.Doubt()
 		return v, false
 	}
+	if doubt {
+		r.quorateSince = now
+	}
 	if doubt || v.version != r.last.version {
 		r.calm = now
+		r.reports.next = now
 	}
 	if (doubt || v.joinedSince(r.last)) && !v.alike() {
 		r.Ask()
+		r.joinEnds = now + ha.LockLifetime
+		r.listed = false
+		clear(r.relisted)
 	}
 	r.last, r.seen = v, now
 	for _, node := range v.nodes(v.isOnline) {
 		r.met[node] = now
 	}
 	r.record.Left = slices.DeleteFunc(r.record.Left, v.isOnline)
+	r.noteDown(v)
+	if now >= r.reports.next {
+		r.reports.run(v)
+	}
+	if now < r.calm+arrivalTime {
+		r.reports.next = min(r.reports.next, r.calm+arrivalTime)
+	}
 	return v, true
 }
 
@@ -239,29 +267,5 @@ func (r *Roll) spread(v view, writer string) bool {
 	return !v.mayGoOn(rest) || err == nil && !slices.ContainsFunc(v.nodes(rest), free)
 }
 
-// Listed reports whether every LRM that lists its guests has done so since the last call of Ask, and
-// since a node last joined: a join may bring back old lists. One that stays silent, or is lost before it
-// has answered, has the time to die.
-func (r *Roll) Listed() bool {
-	v, quorate := r.look()
-	c := &r.call
-	switch {
-	case !quorate:
-		return false
-	case c.listed || len(v.online) == 1 || r.env.Monotonic() >= c.until:
-		return true
-	}
-	missing := func(node string) bool {
-		if node == r.node || c.answered[node] != nil || c.listless[node] {
-			return false
-		}
-		lostBy := func(other string) bool { return v.online[other] && slices.Contains(c.lost[other], node) }
-		if v.online[node] || !r.lost(node) && len(v.nodes(lostBy)) == 0 {
-			return v.online[node]
-		}
-		_, confirmed := r.confirmed(node)
-		return !confirmed
-	}
-	c.listed = r.expect(r.listen(v) && len(v.nodes(missing)) == 0)
-	return c.listed
-}
+// JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.
+func (r *Roll) JoinedLately() bool { return r.env.Monotonic() < r.joinEnds }

@@ -187,7 +187,7 @@ func TestListsCountOnlyIfWrittenSinceTheLastJoin(t *testing.T) {
 	require.True(t, n[0].Listed(), "an open watchdog has reset the silent node")
 
 	n[2].publish(ha.LRMStatus{})
-	n[0].Ask()
+	c.form(n...)
 	require.False(t, n[0].Listed())
 	c.run(1)
 	require.True(t, n[0].Listed(), "the Perl stack has no list to wait for")
@@ -199,7 +199,8 @@ func TestANodeThatIsLostBeforeItHasAnsweredHasTheTimeToDie(t *testing.T) {
 			c.form(n...)
 			c.run(3)
 			n[2].idle = true
-			n[0].Ask()
+			c.form(n...)
+			c.run(1)
 		},
 		"another has": func(*cluster, []*node) {},
 	} {

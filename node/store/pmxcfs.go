@@ -9,7 +9,10 @@ import (
 // Pmxcfs is the cluster file system of Proxmox VE as a [Store].
 type Pmxcfs struct{ *pmxcfsio.FS }
 
-var _ Store = Pmxcfs{}
+var (
+	_ Store     = Pmxcfs{}
+	_ Publisher = Pmxcfs{}
+)
 
 // NodeLock implements [Locks].
 func (p Pmxcfs) NodeLock(name string) Lock { return p.FS.NodeLock(name) }

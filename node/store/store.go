@@ -94,7 +94,7 @@ type Owners interface {
 	Guests(ctx context.Context) (pmxcfsio.Guests, error)
 }
 
-// Figures are for the schedulers and for people. No proof rests on them, and a store may have none.
+// Figures are for the schedulers and for people. A store that is no [Publisher] may have none.
 type Figures interface {
 	// KV returns what a node has published under a key, or ErrAbsent.
 	KV(ctx context.Context, node, key string) ([]byte, error)
@@ -102,6 +102,12 @@ type Figures interface {
 	GuestProperties(ctx context.Context, properties []string) (map[uint32]map[string]string, error)
 	// LogError writes to the log of the cluster.
 	LogError(ctx context.Context, tag, text string) error
+}
+
+// Publisher is what a store needs in addition if a join can roll its files back. Each node owns its
+// values, so no join replaces them by older ones. They are read with [Figures.KV].
+type Publisher interface {
+	SetKV(ctx context.Context, key string, value []byte) error
 }
 
 // Watcher is described by [pmxcfsio.Watcher].

@@ -3,8 +3,11 @@ package storm
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"syscall"
 
+	"pveha/node/rollcall"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
@@ -56,7 +59,18 @@ func (i ipc) Usage(ctx context.Context) ([]byte, error) {
 
 // Status implements [pmxcfsio.IPC].
 func (i ipc) Status(ctx context.Context, node, name string) ([]byte, error) {
+	if strings.Contains(name, rollcall.ReportKeyPrefix) && !i.advised {
+		// These reads come in long runs between other calls, where a fault has the same effect.
+		i.advised = true
+		defer func() { i.advised = false }()
+	}
 	return i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return n.Status(node, name) })
+}
+
+// SetStatus publishes a value, with the zero byte that the real client appends.
+func (i ipc) SetStatus(ctx context.Context, name string, value []byte) error {
+	_, err := i.ask(ctx, func(n cfsemu.IPC) ([]byte, error) { return nil, n.SetStatus(name, append(slices.Clone(value), 0)) })
+	return err
 }
 
 // ReadFile implements [pmxcfsio.IPC].

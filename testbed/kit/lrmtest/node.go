@@ -88,6 +88,23 @@ func (*Node) Current() bool { return true }
 // Listed returns true.
 func (*Node) Listed() bool { return true }
 
+// CollectReplies returns a current answer of the other node.
+func (*Node) CollectReplies() ha.Replies {
+	return ha.Replies{Current: map[string]bool{Elsewhere: true}, Complete: true}
+}
+
+// ReportUnprotected issues no report.
+func (*Node) ReportUnprotected([]ha.SID) (version int64) { return 0 }
+
+// CollectClaims returns none.
+func (*Node) CollectClaims() ([]ha.Claim, error) { return nil, nil }
+
+// ListIsVoid returns false.
+func (*Node) ListIsVoid(string, *ha.LRMStatus) bool { return false }
+
+// JoinedLately returns false.
+func (*Node) JoinedLately() bool { return false }
+
 // Ask does nothing, as all nodes answer at once.
 func (*Node) Ask() {}
 

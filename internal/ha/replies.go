@@ -1,0 +1,19 @@
+package ha
+
+// Replies is how the other nodes have answered the latest roll call of a daemon.
+type Replies struct {
+	// Current has the online nodes whose LRM status was written after the question, and recently.
+	Current map[string]bool
+	// Complete means that no further answer has to be waited for: each other node has answered, is
+	// confirmed off, or has been silent for long enough for an open watchdog to reset it.
+	Complete bool
+}
+
+// Claim says that a guest may run on a node, although the cluster files do not show that. It comes
+// from the guest reports of package node/rollcall, which a join cannot roll back.
+type Claim struct {
+	SID  SID
+	Node string
+	// Unprotected means that the node's watchdog is closed, so waiting does not end the claim.
+	Unprotected bool
+}

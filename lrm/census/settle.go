@@ -1,0 +1,107 @@
+package census
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/lrm/action"
+	"pveha/lrm/stray"
+)
+
+// Settle deals with the local processes that are in doubt. It is called when they have been published.
+//
+// Each new doubt starts a roll call. A node that answers it has read this node's list, so it begins no
+// start of the guest, and its own list is newer than the doubt.
+func (w *Warden) Settle() {
+	w.forgetFinished()
+	clear(w.evidence)
+	for sid, d := range w.doubts {
+		if w.asked[sid] != d {
+			w.env.Ask()
+			break
+		}
+	}
+	w.asked = maps.Clone(w.doubts)
+	if len(w.doubts) == 0 || !w.env.Current() {
+		return
+	}
+	replies := w.env.CollectReplies()
+	if !w.Take() { // with the files as they are after the answers
+		return
+	}
+	others, err := w.others(replies.Current)
+	if err != nil {
+		return
+	}
+	for _, sid := range slices.Sorted(maps.Keys(w.doubts)) {
+		d := w.doubts[sid]
+		if w.asked[sid] != d {
+			continue
+		}
+		evidence := stray.Evidence{Listings: others[sid], OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
+		if d.kind != abandonedSource {
+			w.carryOut(sid, d, evidence)
+		} else if w.env.Listed() { // a resume needs what a start needs
+			w.evidence[sid] = &evidence
+		}
+	}
+}
+
+// Evidence returns what a worker needs to judge the source of a migration that has broken off, or nil.
+// That is left to a worker, because a resume calls the API.
+func (w *Warden) Evidence(sid ha.SID) *stray.Evidence { return w.evidence[sid] }
+
+// carryOut judges a process whose configuration is on another node.
+func (w *Warden) carryOut(sid ha.SID, d doubt, evidence stray.Evidence) {
+	c := stray.Copy{Here: w.round.Node, Owner: d.owner, State: w.guests[sid].State, Migration: w.migrations.Of(sid), Leftover: d.kind == leftover}
+	verdict, other := stray.Judge(c, evidence)
+	var err error
+	switch verdict {
+	case stray.Kill:
+		err = w.env.Kill(sid)
+	case stray.Reclaim:
+		err = w.env.Reclaim(sid, c.Owner)
+	case stray.Wait, stray.Keep, stray.Resume:
+		if c.Leftover || !evidence.Complete {
+			return
+		}
+	}
+	failure := ""
+	if err != nil {
+		failure = fmt.Sprintf(" has failed - %v", err)
+	}
+	if c.Leftover && verdict == stray.Kill {
+		if text := fmt.Sprintf(action.LeftoverText, sid, c.State) + failure; w.news(sid, text) {
+			w.round.Logf(ha.LevelWarning, sid, "%s", text)
+		}
+		return
+	}
+	step, explanation := describe(sid, verdict, other)
+	subject := fmt.Sprintf("%s runs on node '%s' but belongs to node '%s': %s%s", sid, c.Here, c.Owner, step, failure)
+	if w.news(sid, subject) {
+		w.round.Logf(ha.LevelErr, sid, "%s", subject)
+		w.record.Remark(sid, history.Remark{Subject: history.SubjectPlacement, Text: subject})
+		w.env.Alert(subject, subject+".\n"+explanation)
+	}
+}
+
+// describe returns what is done about a guest without its configuration, and why.
+func describe(sid ha.SID, verdict stray.Verdict, other string) (step, explanation string) {
+	switch verdict {
+	case stray.Reclaim:
+		return "moving its configuration here",
+			"It ran without its configuration, and no other node runs it. The cluster file system may have lost other changes of that time too."
+	case stray.Kill:
+		explanation = fmt.Sprintf("It runs on node '%s' too.", other)
+		if sid.Type() != ha.AddressType {
+			explanation += " Check its disks: both copies may have written to them."
+		}
+		return "stopping it here", explanation
+	case stray.Wait, stray.Keep, stray.Resume:
+	}
+	return fmt.Sprintf("waiting for node '%s'", other),
+		fmt.Sprintf("It runs without its configuration. No node starts it meanwhile, and it is left alone until it is clear whether it runs on node '%s' too.", other)
+}
