@@ -79,14 +79,16 @@ const (
 type audit struct {
 	c      *Cluster
 	found  *Violation
-	status *ha.ManagerStatus // the last one written
+	status *ha.ManagerStatus // the last one that was written, or has won a join
 	active map[ha.SID]active
 	armed  time.Duration // when the stack was last armed
-	limit  string        // why the history has ended without a violation, see broken
+	latest statusCopy    // status, with its text
 
-	excused      string            // the invariant that the limit breaks, if any
-	movedTo      map[ha.SID]string // by the last move of its configuration, in whatever copy of the files
-	fencedByPerl map[ha.SID]bool   // a master of the Perl stack has put it into state fence
+	failures map[string]bool // the UIDs of errors that the administrator may clear
+	wroteAt  time.Duration   // when a master last wrote the status
+
+	perlFaults []Violation // the first of each invariant, see blame.go
+	onlyCounts bool        // every violation is treated like those
 
 	vouchers vouchers
 	recovery recovery
@@ -103,7 +105,11 @@ type active struct {
 }
 
 func (a *audit) violated(invariant, format string, args ...any) {
-	if a.found == nil && a.limit == "" && !slices.Contains(a.c.history.Ignored, number(invariant)) {
+	if a.onlyCounts {
+		a.blame(Perl, invariant, format, args...)
+		return
+	}
+	if a.found == nil && !slices.Contains(a.c.history.Ignored, number(invariant)) {
 		a.found = &Violation{invariant, a.c.loop.Now(), fmt.Sprintf(format, args...)}
 		a.c.note("!!!", "%s: %s", invariant, a.found.Text)
 	}
@@ -131,33 +137,18 @@ func protected(state ha.ServiceState) bool {
 	return false
 }
 
-// runs is called when a guest begins to run on a node.
-func (a *audit) runs(sid ha.SID, n *node) {
-	for _, other := range a.c.nodes {
-		if m := other.guests[sid]; other != n && m != nil {
-			suspect := n
-			if m.outdated {
-				suspect = other
-			}
-			a.broken(suspect, sid, NotTwice, "%s runs on %s and on %s", sid, other.name, n.name)
-		}
-	}
-}
-
 // moved is called when the configuration of a guest has been moved.
 func (a *audit) moved(p *process, sid ha.SID, old, to string) {
 	a.truth.renamed(p, sid, old, to)
-	a.movedTo[sid] = to
 	from := a.c.byName[old]
 	if from == nil || old == to {
 		return
 	}
 	if p.name == nameCRM {
 		p.log("takes %s from %s to %s", sid, from.name, to)
-		a.stops.recoveredFrom(from, sid)
-		if from.guests[sid] != nil {
-			a.takes(p, sid)
-			a.broken(from, sid, NotTwice, "%s is taken from %s, where it runs", sid, from.name)
+		a.stops.recoveredFrom(from, sid, p)
+		if m := from.guests[sid]; m != nil {
+			a.takenFrom(m, p)
 		}
 	}
 }
@@ -171,8 +162,7 @@ func (a *audit) lockTaken(p *process, path string) {
 		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
 			if s := a.serviceOn(sid, n); s != nil && a.proves(p, sid, s) {
 				master := a.c.loop.Now() - a.c.locks.master
-				a.takes(p, sid)
-				a.broken(n, sid, HolderDead, "%s, master for %.0f s, has the agent lock of %s, where %s runs",
+				a.blame(p.node.stacks[nameCRM], HolderDead, "%s, master for %.0f s, has the agent lock of %s, where %s runs",
 					p.node.name, master.Seconds(), n.name, sid)
 			}
 		}
@@ -196,6 +186,7 @@ func (a *audit) written(p *process, name string, data []byte) {
 	}
 	if name == pmxcfsio.LRMStatusFile(p.node.name) {
 		a.notePromise(p, data)
+		p.node.rollback = rollback{lastStatus: data}
 	}
 	if name == pmxcfsio.PoliciesFile {
 		a.policies.policiesWritten(data)
@@ -208,20 +199,29 @@ func (a *audit) written(p *process, name string, data []byte) {
 		a.violated(Readable, "%s wrote %s: %v", p.node.name, name, err)
 		return
 	}
+	a.policies.noteRetries(status)
+	a.noteDisarm(p, status)
+	a.vouchers.noteGuards(status)
+	a.wroteAt = a.c.loop.Now()
+	a.adopt(statusCopy{data, status})
+}
+
+// adopt makes a status the one that the cluster goes by.
+func (a *audit) adopt(latest statusCopy) {
+	status := latest.status
 	if a.status != nil && a.status.Disarm != nil && status.Disarm == nil {
 		a.armed = a.c.loop.Now()
 		for _, n := range a.c.nodes {
 			n.armed = a.armed + n.delay
 		}
 	}
-	a.noteFences(p, status)
-	a.policies.noteRetries(status)
-	a.noteDisarm(p, status)
-	a.vouchers.noteGuards(status)
 	now := map[ha.SID]active{}
 	for sid, s := range status.ServiceStatus {
-		if s.State == ha.Error && p.node.stacks[nameCRM] == Perl && !a.was(sid, ha.Error) {
+		if s.State == ha.Error && !a.was(sid, ha.Error) && status.Proofs == nil {
 			a.c.mayFail[sid] = false
+		}
+		if _, excused := a.c.mayFail[sid]; excused && s.State == ha.Error {
+			a.failures[s.UID] = true
 		}
 		where := cmp.Or(s.Target, s.Node)
 		if old, ok := a.active[sid]; ok && old.node == where && a.wasProtected(sid) && a.status.Disarm == nil {
@@ -230,7 +230,7 @@ func (a *audit) written(p *process, name string, data []byte) {
 			now[sid] = active{where, a.c.loop.Now()}
 		}
 	}
-	a.status, a.active = status, now
+	a.status, a.active, a.latest = status, now, latest
 }
 
 func (a *audit) wasProtected(sid ha.SID) bool {
@@ -244,6 +244,8 @@ func (a *audit) was(sid ha.SID, state ha.ServiceState) bool {
 
 // look checks the invariants that must hold at all times.
 func (a *audit) look() {
+	a.followJoin()
+	a.lookForReturnedErrors()
 	now := a.c.loop.Now()
 	for _, n := range a.c.nodes {
 		a.lookForOwnLock(n)
@@ -254,6 +256,7 @@ func (a *audit) look() {
 		if len(n.guests) == 0 {
 			continue
 		}
+		a.lookForRollback(n)
 		a.lookForFalseGuard(n)
 		var late time.Duration
 		if n.stacks[nameLRM] == Perl {
@@ -261,7 +264,7 @@ func (a *audit) look() {
 		}
 		fresh, held := a.c.locks.agentLock(n)
 		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-			n.guests[sid].bare = n.guests[sid].bare && n.isBare()
+			a.lookForRepair(n.guests[sid])
 			since, managed := a.managed(sid, n)
 			if !managed {
 				a.lookForExposure(n.guests[sid])
@@ -281,9 +284,9 @@ func (a *audit) look() {
 			if n.guests[sid].unchecked {
 				since = max(since, n.vitals.noLRM)
 			}
-			if m := n.guests[sid]; m.exposed { // nothing can be done until its LRM reads of it
+			if m := n.guests[sid]; m.unmanaged { // nothing can be done until its LRM reads of it
 				since = max(since, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow)
-				m.exposed = now-since <= armDelay+late || !held
+				m.unmanaged = now-since <= armDelay+late || !held
 			}
 			if now-since > armDelay+late && !n.mux.armed(nameLRM) && !a.exempt(n, sid) {
 				a.violated(Watched, "%s runs on %s, which no watchdog resets", sid, n.name)
@@ -304,11 +307,15 @@ func (a *audit) look() {
 func (a *audit) lookForOwnLock(n *node) {
 	refreshed, held := a.c.locks.agentLock(n)
 	waits := held && n.lrm != nil && !n.lrm.stopping && n.stacks[nameLRM] == Native
-	if !waits || a.status == nil || a.status.NodeStatus[n.name] != ha.NodeOnline { // a node that is to be fenced must not get it
+	if !waits || a.c.loop.Now()-refreshed <= relockDelay {
 		return
 	}
-	for _, sid := range slices.Sorted(maps.Keys(a.status.ServiceStatus)) {
-		if s := a.serviceOn(sid, n); s == nil || s.State != ha.Started || n.guests[sid] != nil {
+	own := n.ownStatus()
+	if !n.holdsOwnLock() || own.NodeStatus[n.name] != ha.NodeOnline { // a node that is to be fenced must not get it
+		return
+	}
+	for _, sid := range slices.Sorted(maps.Keys(own.ServiceStatus)) {
+		if s := own.ServiceStatus[sid]; a.serviceOn(sid, n) == nil || s.Node != n.name || s.State != ha.Started || n.guests[sid] != nil {
 			continue
 		}
 		since := max(refreshed, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow, n.vitals.doubt.until, a.active[sid].since)

@@ -32,7 +32,7 @@ func (a *audit) lookForBrokenPromise(n *node) {
 		return
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
-		if s := a.serviceOn(sid, n); s != nil && (protected(s.State) || s.State == ha.Fence) && !n.guests[sid].exposed && !a.exempt(n, sid) {
+		if s := a.serviceOn(sid, n); s != nil && (protected(s.State) || s.State == ha.Fence) && !n.guests[sid].unmanaged && !a.exempt(n, sid) {
 			a.violated(Locked, "%s runs on %s %.1f s after the last refresh, and %d s were promised", sid, n.name, age.Seconds(), n.promise)
 		}
 	}

@@ -68,9 +68,9 @@ func (a *stopAudit) stopBegins(n *node) {
 }
 
 // recoveredFrom is called when a master has taken a guest from a node.
-func (a *stopAudit) recoveredFrom(n *node, sid ha.SID) {
+func (a *stopAudit) recoveredFrom(n *node, sid ha.SID, master *process) {
 	if n.disks.late[sid] {
-		a.violated(NoLateWrite, "%s is taken from %s, where its writes are under way", sid, n.name)
+		a.blame(master.node.stacks[nameCRM], NoLateWrite, "%s is taken from %s, where its writes are under way", sid, n.name)
 	}
 }
 
@@ -105,6 +105,8 @@ func (a *stopAudit) bar(n *node) string {
 		return "of a member with a short timeout"
 	case n.lrm.read == nil:
 		return ""
+	case a.sparesUnmanagedBesidePerl(n):
+		return "for a guest outside HA beside the Perl stack"
 	}
 	for _, sid := range slices.Sorted(maps.Keys(n.lrm.read.ServiceStatus)) {
 		if entry := n.lrm.read.ServiceStatus[sid]; entry.ArrivesAt(n.name) {
@@ -127,4 +129,12 @@ func (a *stopAudit) expired(n *node, p *process) {
 	default:
 		a.violated(NotReset, "the watchdog of %s runs out, and no stop has begun", n.name)
 	}
+}
+
+// sparesUnmanagedBesidePerl reports whether a stop would leave a guest running that a Perl master may
+// recover later. A node that is cut off cannot know that the last Perl daemon has gone.
+func (a *stopAudit) sparesUnmanagedBesidePerl(n *node) bool {
+	return slices.Contains(a.c.history.CRM, Perl) && slices.ContainsFunc(a.c.history.Guests, func(g Guest) bool {
+		return n.hasProcess(g.SID) && n.lrm.read.ServiceStatus[g.SID] == nil
+	})
 }

@@ -135,7 +135,7 @@ func (r *recovery) recovered() {
 		switch {
 		case n == nil || !n.dead && !n.isolated, s.State == ha.Stopped, s.State == ha.Freeze, s.State == ha.Error, r.waitsRightly(n):
 		case r.a.status.Proofs == nil || s.Guarded && !r.a.c.history.corosync().TwoNode: // with two_node no lock is proof
-			r.a.violated(InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
+			r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
 		case !r.a.status.WaitsForProof(sid):
 			r.a.violated(InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)
 		}
@@ -183,7 +183,7 @@ func (r *recovery) settled() {
 		}
 		runs, files := r.a.runsOn(sid), r.a.filesOn(sid)
 		if (len(runs) != 1 || !slices.Equal(runs, files)) && !r.awaitsPerson(sid) {
-			r.a.violated(Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
+			r.a.blame(r.a.blameForOutage(), Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
 				sid, strings.Join(runs, " "), strings.Join(files, " "), state)
 		}
 	}

@@ -90,6 +90,6 @@ func (a *audit) reset(n *node, why string) {
 	fatal := max(n.vitals.trouble.fatal, n.vitals.absence.fatal)
 	excused := n.units.leftOpen || fatal > 0 && a.c.loop.Now()-fatal < n.resetDeadline()
 	if a.c.history.Benign && !excused {
-		a.violated(NoReset, "%s is %s", n.name, why)
+		a.blame(a.blameForReset(n), NoReset, "%s is %s", n.name, why)
 	}
 }

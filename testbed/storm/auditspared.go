@@ -97,6 +97,6 @@ func (n *node) hasLinkDown() bool {
 // spares checks a node that is about to be reset or switched off.
 func (a *audit) spares(n *node, why string) {
 	if !n.vitals.ailedLately() {
-		a.violated(Spared, "%s is %s", n.name, why)
+		a.blame(a.blameForReset(n), Spared, "%s is %s", n.name, why)
 	}
 }

@@ -36,6 +36,27 @@ func (n *node) leave(how string) {
 	n.switchOff("it stays off")
 }
 
+// leaveAhead lets a node lose power after writes that no other has received, so that its stale copy can win
+// a later join. On real nodes 200 writes got lost so while pmxcfs of the others stood still for two seconds.
+func (n *node) leaveAhead(writes int) {
+	if !n.emu.Member() || !n.emu.Writable() || n.delay > 0 {
+		n.leave(powerLoss)
+		return
+	}
+	n.c.must(n.c.emu.Mute(n.name, unseenAtACall))
+	n.start(namePerson, func(*process) {
+		for range writes {
+			if n.emu.Write("notes", []byte("text")) != nil {
+				break
+			}
+		}
+	})
+	n.c.loop.After(sameMoment, func() {
+		n.leave(powerLoss)
+		n.c.relink()
+	})
+}
+
 // revive gives a node its power and network back.
 func (n *node) revive() {
 	if n.isolated {

@@ -1,7 +1,6 @@
 package storm
 
 import (
-	"bytes"
 	"slices"
 
 	"pveha/internal/guest"
@@ -54,7 +53,7 @@ func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
 func (c *Cluster) startByHand(sid ha.SID) {
 	c.byHand(sid, func(p *process) {
 		name, _ := guest.ConfigName(sid, p.node.name)
-		if text, err := p.node.emu.IPC().Config(name); err == nil && !bytes.Contains(text, []byte(migrateLock)) && !p.node.imageLocked(sid) {
+		if text, err := p.node.emu.IPC().Config(name); err == nil && lockIn(text) == "" {
 			p.node.run(sid)
 		}
 	})

@@ -23,6 +23,7 @@ type Cluster struct {
 	cut     map[[2]int]bool // broken links, by the lower and the higher ID
 	flaps   int
 	lives   int
+	renames int             // under way, so that the audit has not heard of them yet
 	isCalm  bool            // there are no faults, and an administrator repairs the cluster
 	mayFail map[ha.SID]bool // services that may end in state error, see clearErrors
 	inHand  map[ha.SID]bool // guests on which a person acts
@@ -30,14 +31,16 @@ type Cluster struct {
 	// othersHadPart has the guests that were migrated by hand, or beside an LRM of the Perl stack.
 	othersHadPart map[ha.SID]bool
 	startsFail    map[ha.SID]time.Duration // until when
-	fencing       fence.Config
-	cue           *cue // nil: none
-	changedAt     int  // calls of the cue until the last change of a status
-	locks         locks
-	notifier      notifier
-	audit         audit
-	journal       []Line
-	records       records
+	// switchoverFaults has for how long pmxcfs stops on the source when a guest is next transferred.
+	switchoverFaults map[ha.SID]time.Duration
+	fencing          fence.Config
+	cue              *cue // nil: none
+	changedAt        int  // calls of the cue until the last change of a status
+	locks            locks
+	notifier         notifier
+	audit            audit
+	journal          []Line
+	records          records
 }
 
 // Line is a line of the journal of all nodes.
@@ -106,8 +109,10 @@ func newCluster(h *History) (*Cluster, error) {
 	c.startsFail = map[ha.SID]time.Duration{}
 	c.locks.c, c.notifier.c, c.audit.c = c, c, c
 	c.audit.recovery.a, c.audit.policies.a, c.audit.vouchers.a, c.audit.stops.audit = &c.audit, &c.audit, &c.audit, &c.audit
-	c.inHand, c.audit.fencedByPerl = map[ha.SID]bool{}, map[ha.SID]bool{}
-	c.audit.movedTo, c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
+	c.audit.failures = map[string]bool{}
+	c.inHand = map[ha.SID]bool{}
+	c.switchoverFaults = map[ha.SID]time.Duration{}
+	c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
 	c.audit.truth = newTruth(c)
 	var err error
@@ -124,6 +129,7 @@ func newCluster(h *History) (*Cluster, error) {
 		n.watchdog, n.devices.faults = h.Watchdogs[name], map[string]string{}
 		n.stacks, n.units.stoppedUntil = map[string]Stack{nameCRM: h.CRM[i], nameLRM: h.LRM[i]}, map[string]time.Duration{}
 		n.units.installed, n.places = maps.Clone(n.stacks), map[string]string{}
+		n.local = localDisk{n, map[string][]byte{}}
 		n.ended = map[ha.SID]time.Duration{}
 		c.nodes, c.byName[name] = append(c.nodes, n), n
 	}

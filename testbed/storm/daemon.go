@@ -109,7 +109,7 @@ func (d *daemon) environment() hanode.Config {
 	d.waker = hanode.NewWaker()
 	return hanode.Config{
 		Node: d.node.name, Files: store.Pmxcfs{FS: d.client()}, Log: d.entry, Clock: d.clock(), Waker: d.waker,
-		Boot: fmt.Sprintf("%08x", d.node.boots), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
+		Boot: fmt.Sprintf("%08x", d.node.boots), StateDir: "/nonexistent", Local: d.node.local, Links: linkwatch.Config{Off: true},
 	}
 }
 

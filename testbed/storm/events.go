@@ -73,6 +73,10 @@ var verbs = map[string]verb{
 	"stops-fail":    {"NODE SECONDS", func(c *Cluster, a args) { a.node.stopsFailUntil = c.loop.Now() + a.d }},
 	"storage-hangs": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.disks.hang(a.d) }},
 	"writes-fail":   {"NODE SECONDS", func(c *Cluster, a args) { a.node.writesFailUntil = c.loop.Now() + a.d }},
+	// The seconds are those of the hook script.
+	"backup": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.backUp(a.d) }},
+	// When the guest has next been transferred, pmxcfs stops on its source.
+	"fs-stop-at-switchover": {"GUEST SECONDS", func(c *Cluster, a args) { c.switchoverFaults[a.sid] = a.d }},
 	"guest-crash": {"GUEST", func(c *Cluster, a args) {
 		for _, n := range c.nodes {
 			n.kill(a.sid, "crashes")
@@ -106,15 +110,16 @@ var verbs = map[string]verb{
 	"unplug":           {"NODE", func(_ *Cluster, a args) { a.node.switchOff("unplugged") }},
 	"hand-start":       {"GUEST", func(c *Cluster, a args) { c.startByHand(a.sid) }},
 	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
-	// The next three take a node away until "revive". After "fail" its guests must be recovered in time.
+	// The next four take a node away until "revive". After "fail" its guests must be recovered in time.
 	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},
 	"leave-at": {"NODE N off|cut|mute nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},
 	"fail": {"NODE off|cut", func(c *Cluster, a args) {
 		c.audit.recovery.expectRecovery(a.node)
 		a.node.leave(a.words[0])
 	}},
-	"revive":  {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
-	"confirm": {"NODE", func(_ *Cluster, a args) { a.node.confirm() }},
+	"leave-ahead": {"NODE N", func(_ *Cluster, a args) { a.node.leaveAhead(a.number) }},
+	"revive":      {"NODE", func(_ *Cluster, a args) { a.node.revive() }},
+	"confirm":     {"NODE", func(_ *Cluster, a args) { a.node.confirm() }},
 	"must-run": {"GUEST", func(c *Cluster, a args) {
 		if c.audit.runsOn(a.sid) == nil {
 			c.audit.violated(Runs, "%s does not run", a.sid)
@@ -188,14 +193,8 @@ func (a args) on(do func(*daemon)) {
 	}
 }
 
-// crash is SIGKILL. Where every master is the Perl stack's, it spares an LRM of that stack
-// that has no watchdog. No unit starts it again, and such a master goes on to send running
-// VMs there. They run twice when the node is cut off, which our LRMs cannot prevent. Our
-// master has to prevent it.
+// crash is SIGKILL.
 func (p *process) crash() {
-	if p.name == nameLRM && p.node.stacks[nameLRM] == Perl && !slices.Contains(p.node.c.history.CRM, Native) && !p.node.mux.watches(p) {
-		return
-	}
 	p.log("crashes")
 	p.kill()
 }
@@ -244,6 +243,7 @@ func (c *Cluster) calm() {
 	c.isCalm = true
 	c.audit.recovery.calm = c.loop.Now()
 	c.setLinks(nil)
+	clear(c.switchoverFaults)
 	for _, n := range c.nodes {
 		for _, p := range n.processes {
 			p.traps = nil // they would cause new faults

@@ -1,7 +1,6 @@
 package storm
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,16 +24,13 @@ type machine struct {
 	// LRM do not check whether the LRM of the target is alive (manage_resources in its
 	// LRM.pm).
 	unchecked bool
-	// bare: it came unchecked, and since then the node has had an LRM of the Perl stack without a watchdog.
-	bare bool
-	// exposed means that it has run outside the care of HA, and that its LRM has not had the time to
+	// unmanaged means that it has run outside the care of HA, and that its LRM has not had the time to
 	// protect it since.
-	exposed bool
-	// outdated means that an LRM of the Perl stack has started it after its configuration was moved to another
-	// node, by files that lack that move.
-	outdated bool
-	paused   bool    // by a person
-	ailment  ailment // "": it is well
+	unmanaged bool
+	// culprit is the stack to blame for a double run of this copy, or "". See blame.go.
+	culprit Stack
+	paused  bool    // by a person
+	ailment ailment // "": it is well
 }
 
 // run starts a guest on the node.
@@ -54,7 +50,7 @@ func (n *node) runAs(m *machine) {
 			h.stale = true
 		}
 	}
-	n.c.audit.runs(sid, n)
+	n.c.audit.runs(m)
 }
 
 // hasProcess reports whether a guest seems to run, to those who do not ask QEMU.
@@ -102,6 +98,7 @@ func (w watcher) RunState(sid ha.SID) string { return w.node.runState(sid) }
 
 // Kill implements [lrmpve.Guests].
 func (w watcher) Kill(sid ha.SID) error {
+	w.node.c.audit.kills(w.node, sid)
 	w.node.kill(sid, "is killed")
 	return nil
 }
@@ -167,11 +164,7 @@ func (a agent) Look(sid ha.SID) (ha.Guest, error) {
 	if err != nil && (!errors.Is(err, syscall.ENOENT) || a.node.emu.State() != cfsemu.StateRunning) {
 		return ha.Guest{}, err
 	}
-	g := ha.Guest{Runs: runs, Here: err == nil}
-	if bytes.Contains(text, []byte(migrateLock)) {
-		g.Lock = "migrate"
-	}
-	return g, nil
+	return ha.Guest{Runs: runs, Here: err == nil, Lock: lockIn(text)}, nil
 }
 
 // config reads the configuration of the guest on this node.
@@ -194,14 +187,8 @@ func (a agent) Start(sid ha.SID, _ bool) error {
 	a.node.disks.await(a.process)
 	if c := a.node.c; c.loop.Now() < c.startsFail[sid] {
 		c.mayFail[sid] = false
-	} else if a.node.imageLocked(sid) {
-		a.log(`err Failed to get "write" lock`)
-		if c.othersHadPart[sid] || a.node.stacks[nameLRM] == Perl {
-			c.mayFail[sid] = false
-		}
 	} else if !a.fails() {
-		owner := a.node.c.audit.movedTo[sid]
-		a.node.runAs(&machine{sid: sid, outdated: a.node.stacks[nameLRM] == Perl && owner != "" && owner != a.node.name})
+		a.node.run(sid)
 	}
 	return nil
 }

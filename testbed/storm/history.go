@@ -47,7 +47,7 @@ type History struct {
 	// Ignored has the numbers ("I3") of invariants that do not end the run when they
 	// break, because others may break later.
 	Ignored []string
-	// Breaks is the invariant that this history is known to break, or "".
+	// Breaks is the first invariant that a Perl daemon is known to break in this history, or "".
 	Breaks string
 	Events []Event // by time
 	End    time.Duration

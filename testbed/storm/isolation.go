@@ -9,6 +9,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/lrm/isolation"
 	lrmpve "pveha/lrm/pve"
+	"pveha/lrm/quiet"
 )
 
 // disks is the storage as a node reaches it. QEMU's `stop` answers only when all requests are done (do_vm_stop),
@@ -107,6 +108,12 @@ func (s *silence) run(guests []ha.SID) {
 			delete(n.tasks, other.moves)
 			other.kill()
 		}
+	}
+	if job := n.backupJob(); job != nil && !s.over && quiet.MustEndTask(job.title, guests) {
+		if slices.Contains(guests, job.backsUp) && !n.hasProcess(job.backsUp) {
+			s.ended = append(s.ended, job.backsUp)
+		}
+		job.kill()
 	}
 	var err error
 	for _, sid := range guests {

@@ -1,10 +1,8 @@
 package storm
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"time"
@@ -16,12 +14,15 @@ import (
 )
 
 // Migrations go as with qemu-server 9.2.6 on three real nodes, and as its QemuMigrate.pm has them for
-// failures: a task on the source does everything, and nothing else cleans up.
+// failures: a task on the source does everything, and nothing else cleans up. Proxmox builds QEMU without
+// image locks (pve-qemu, patch 0001), so no QEMU keeps another from starting.
 
 // husk is a QEMU that does not run its guest.
 type husk struct {
-	state string // as QEMU names it
-	stale bool   // the guest has run elsewhere since this copy of its memory was made
+	state     string     // as QEMU names it
+	stale     bool       // the guest has run elsewhere since this copy of its memory was made
+	refused   bool       // it cannot be resumed
+	migration *migration // that has left it
 }
 
 // The times of a migration after its transfer.
@@ -31,8 +32,6 @@ const (
 	cleanupTime = 15 * time.Second // at most
 )
 
-const migrateLock = "lock: migrate\n"
-
 // migration is the task of one.
 type migration struct {
 	agent
@@ -41,8 +40,10 @@ type migration struct {
 	boots int // of the target
 	// ownNetwork means that it does not use the links of corosync.
 	ownNetwork bool
-	paused     bool  // the VM is, by a person
-	receiver   *husk // nil if the guest does not run
+	paused     bool     // the VM is, by a person
+	over       bool     // the task has ended, or has given up
+	source     *machine // nil if the guest does not run
+	receiver   *husk    // nil if the guest does not run
 }
 
 // Migrate implements [action.Agent]. The task outlives the worker.
@@ -66,6 +67,7 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 		p.peer, p.moves = to, sid
 		m := &migration{agent: agent{p}, sid: sid, to: to, boots: to.boots, ownNetwork: p.rand.IntN(2) == 0}
 		moved = m.run(online)
+		m.over = true
 		delete(n.tasks, sid)
 	})
 	a.awaitTask(sid)
@@ -86,7 +88,7 @@ func (m *migration) connected() bool {
 }
 
 func (m *migration) run(online bool) (moved bool) {
-	if !m.connected() || m.setLock(m.sid, true) != nil {
+	if !m.connected() || m.writeLock(m.sid, ha.LockMigrate) != nil {
 		m.log("err migration of %s aborted", m.sid)
 		return false
 	}
@@ -113,7 +115,7 @@ func (m *migration) run(online bool) (moved bool) {
 	}
 	if m.connected() {
 		done := false
-		ssh := m.to.start("ssh", func(p *process) { _, done = agent{p}.setLock(m.sid, false), true }) // it may fail
+		ssh := m.to.start("ssh", func(p *process) { _, done = agent{p}.writeLock(m.sid, ""), true }) // it may fail
 		m.Wait(vtime.Never, func() bool { return done || ssh.Dead() })
 	}
 	return true
@@ -130,7 +132,8 @@ func (m *migration) transfer(online bool) bool {
 	if source == nil || !m.connected() || !m.to.emu.Quorate() || m.to.hasProcess(m.sid) {
 		return false
 	}
-	m.receiver = &husk{state: ha.RunStateEmpty}
+	m.source = source
+	m.receiver = &husk{state: ha.RunStateEmpty, migration: m}
 	m.to.husks[m.sid] = m.receiver
 	m.step("its target waits")
 	m.take(copyTime)
@@ -139,8 +142,12 @@ func (m *migration) transfer(online bool) bool {
 		return false
 	}
 	m.node.end(m.sid, "pauses to go on at "+m.to.name)
-	m.node.husks[m.sid], m.receiver.state, m.paused = &husk{state: ha.RunStateHanded}, ha.RunStatePaused, source.paused
+	m.node.husks[m.sid], m.receiver.state, m.paused = &husk{state: ha.RunStateHanded, migration: m}, ha.RunStatePaused, source.paused
 	m.step("is transferred")
+	if lasts, planned := m.node.c.switchoverFaults[m.sid]; planned {
+		delete(m.node.c.switchoverFaults, m.sid)
+		m.node.vitals.strike(lasts).cluster.endFiles(lasts, true)
+	}
 	m.Pause(m.upTo(configDelay))
 	if m.fails() && !source.paused && m.node.husks[m.sid] != nil { // as when the copy of a disk cannot be completed
 		delete(m.node.husks, m.sid)
@@ -152,8 +159,9 @@ func (m *migration) transfer(online bool) bool {
 
 // abort is phase2_cleanup.
 func (m *migration) abort() {
+	m.over = true
 	m.log("err migration of %s aborted", m.sid)
-	_ = m.setLock(m.sid, false) // it fails without quorum
+	_ = m.writeLock(m.sid, "") // it fails without quorum
 	if m.enter(); m.connected() && m.to.husks[m.sid] != nil {
 		m.to.end(m.sid, "is stopped by its source")
 	}
@@ -165,55 +173,18 @@ func (m *migration) goOn() {
 		return
 	}
 	unchecked := m.node.stacks[nameLRM] == Perl
-	m.to.resume(&machine{sid: m.sid, paused: m.paused, unchecked: unchecked, bare: unchecked && m.to.isBare(), exposed: m.node.c.inHand[m.sid]})
+	m.to.resume(&machine{sid: m.sid, paused: m.paused, unchecked: unchecked, unmanaged: m.node.c.inHand[m.sid]})
 }
 
 // resume lets a husk run.
 func (n *node) resume(m *machine) {
-	if n.husks[m.sid].stale {
-		n.c.audit.violated(NotTwice, "%s is resumed on %s with a memory that is older than its disks", m.sid, n.name)
+	h := n.husks[m.sid]
+	m.culprit = h.migration.source.culprit
+	if h.stale {
+		n.c.audit.blame(m.culprit, NotTwice, "%s is resumed on %s with a memory that is older than its disks", m.sid, n.name)
 	}
 	delete(n.husks, m.sid)
 	n.runAs(m)
-}
-
-// setLock changes the configuration on this node.
-func (a agent) setLock(sid ha.SID, locked bool) error {
-	name, text, err := a.config(sid)
-	if err != nil {
-		return err
-	}
-	if text = bytes.ReplaceAll(text, []byte(migrateLock), nil); locked {
-		text = append(text, migrateLock...)
-	}
-	err = mount(a).Create(name+".tmp", text)
-	if errors.Is(err, fs.ErrExist) { // left by a loss of power; file_set_contents of pve-common removes it too
-		err = errors.Join(mount(a).Unlink(name+".tmp"), mount(a).Create(name+".tmp", text))
-	}
-	if err != nil {
-		return err
-	}
-	return mount(a).Rename(name+".tmp", name)
-}
-
-// unlocked is the check of the API before it acts.
-func (a agent) unlocked(sid ha.SID) error {
-	_, text, err := a.config(sid)
-	if err == nil && bytes.Contains(text, []byte(migrateLock)) {
-		if a.node.c.othersHadPart[sid] {
-			a.node.c.mayFail[sid] = false
-		}
-		return errors.New("VM is locked (migrate)")
-	}
-	return err
-}
-
-// imageLocked reports whether a paused QEMU on another node keeps the guest from starting. It does so on a
-// directory, which half of the clusters have. One that waits for the guest does not.
-func (n *node) imageLocked(sid ha.SID) bool {
-	return n.c.history.Seed%2 == 1 && slices.ContainsFunc(n.c.nodes, func(other *node) bool {
-		return other != n && other.husks[sid] != nil && other.husks[sid].state == ha.RunStatePaused
-	})
 }
 
 var _ action.Mender = agent{}
@@ -232,7 +203,10 @@ func (a agent) Resume(sid ha.SID) error {
 	a.take(lookTime)
 	n := a.node
 	switch h, m := n.husks[sid], n.guests[sid]; {
-	case h != nil && h.state == ha.RunStatePaused:
+	case h != nil && h.state == ha.RunStateHanded && a.fails(): // as when the configuration names the disks of the target
+		h.refused = true
+		return errors.New("the configuration does not match the disks")
+	case h != nil && h.state != ha.RunStateEmpty:
 		n.resume(&machine{sid: sid})
 	case m == nil:
 		return fmt.Errorf("VM %s not running", sid.Name())
@@ -249,7 +223,7 @@ func (a agent) Resume(sid ha.SID) error {
 func (a agent) Kill(sid ha.SID) error { return watcher{a.node}.Kill(sid) }
 
 // Unlock implements [action.Mender].
-func (a agent) Unlock(sid ha.SID) error { return a.setLock(sid, false) }
+func (a agent) Unlock(sid ha.SID) error { return a.writeLock(sid, "") }
 
 // notePart notes whether a person or an LRM of the Perl stack has a part in a migration.
 func (c *Cluster) notePart(sid ha.SID, byHand bool, ends ...*node) {
@@ -261,7 +235,7 @@ func (c *Cluster) notePart(sid ha.SID, byHand bool, ends ...*node) {
 // That is allowed only where a person or an LRM of the Perl stack had a part, which mends nothing.
 func (c *Cluster) clearRemains() {
 	for _, sid := range slices.Sorted(maps.Keys(c.othersHadPart)) {
-		if !c.othersHadPart[sid] || slices.ContainsFunc(c.nodes, func(n *node) bool { return n.tasks[sid] }) {
+		if !c.othersHadPart[sid] || c.migrates(sid) {
 			continue
 		}
 		for _, n := range c.nodes {
@@ -269,7 +243,7 @@ func (c *Cluster) clearRemains() {
 				n.end(sid, "is ended by a person")
 			}
 			if n.hasLocked(sid) {
-				n.start(namePerson, func(p *process) { p.log("unlocks %s: %v", sid, agent{p}.setLock(sid, false)) })
+				n.start(namePerson, func(p *process) { p.log("unlocks %s: %v", sid, agent{p}.writeLock(sid, "")) })
 			}
 		}
 	}
@@ -277,8 +251,7 @@ func (c *Cluster) clearRemains() {
 
 // lookForRemains checks that a settled cluster has no QEMU without a guest, and no lock without a task.
 func (r *recovery) lookForRemains(sid ha.SID) {
-	if r.a.c.othersHadPart[sid] || r.a.status.ServiceStatus[sid] == nil || r.awaitsPerson(sid) ||
-		slices.ContainsFunc(r.a.c.nodes, func(n *node) bool { return n.tasks[sid] }) {
+	if r.a.c.othersHadPart[sid] || r.a.status.ServiceStatus[sid] == nil || r.awaitsPerson(sid) || r.a.c.migrates(sid) {
 		return
 	}
 	for _, n := range r.a.c.nodes {
@@ -290,10 +263,10 @@ func (r *recovery) lookForRemains(sid ha.SID) {
 
 // hasLocked reports whether a member has the configuration of a guest with the lock of a migration.
 func (n *node) hasLocked(sid ha.SID) bool {
-	if !n.emu.Member() {
-		return false
-	}
-	name, _ := guest.ConfigName(sid, n.name) // it is a guest
-	text, _ := n.emu.IPC().Config(name)
-	return bytes.Contains(text, []byte(migrateLock))
+	return n.emu.Member() && n.lockOfGuest(sid) == ha.LockMigrate
+}
+
+// migrates reports whether a task moves a guest.
+func (c *Cluster) migrates(sid ha.SID) bool {
+	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.tasks[sid] })
 }

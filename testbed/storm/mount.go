@@ -130,6 +130,8 @@ func (m mount) Create(name string, data []byte) error {
 // Rename implements [pmxcfsio.Mount].
 func (m mount) Rename(from, to string) error {
 	return m.call(func() error {
+		m.node.c.renames++
+		defer func() { m.node.c.renames-- }()
 		err := m.node.emu.Rename(from, to)
 		if err == nil {
 			m.node.c.renamed(m.process, from, to)

@@ -24,6 +24,7 @@ type mux struct {
 	core     *watchdogmux.Core
 	clients  []*muxClient // by slot
 	starved  bool
+	expired  Stack // of the daemon that has let it starve
 	timeouts ha.Timeouts
 }
 
@@ -64,6 +65,7 @@ func (m *mux) handle(e watchdogmux.Event) {
 	if m.core.Resetting() && !m.starved {
 		m.starved = true
 		if why, id := m.core.Reason(); why == expiry.Silent {
+			m.expired = m.node.stacks[m.clients[id].process.name]
 			m.node.c.audit.stops.expired(m.node, m.clients[id].process)
 		}
 		m.node.c.loop.After(m.node.resetTime(m.timeouts.Device), func() {

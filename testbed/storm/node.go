@@ -16,13 +16,16 @@ type node struct {
 	crm  *daemon // nil while it is not running
 	lrm  *daemon
 
-	clocks  clocks
-	units   units
-	cluster clusterUnits
-	devices devices
-	vitals  vitals
-	disks   disks
-	alone   *ha.Isolation // in its run folder
+	clocks   clocks
+	units    units
+	cluster  clusterUnits
+	devices  devices
+	vitals   vitals
+	disks    disks
+	rollback rollback
+	local    localDisk
+	copy     statusCopy    // see ownStatus
+	alone    *ha.Isolation // in its run folder
 
 	power     bool
 	boots     int           // number of times it was switched on

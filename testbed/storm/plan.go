@@ -87,6 +87,7 @@ func (w Profile) Random(seed uint64) *History {
 	if w.Isolation {
 		p.addIsolation()
 	}
+	p.addTasks()
 	slices.SortStableFunc(p.h.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return p.h
 }
@@ -109,7 +110,7 @@ func (p *planner) build() {
 			if p.one(4) {
 				l = Perl
 			}
-		case p.Mode == Mixed && (i == 0 && p.one(2) || i > 1 && p.one(2)):
+		case p.Mode == Mixed && (i == 0 && nodes > 2 && p.one(2) || i > 1 && p.one(2)):
 			c, l = Perl, Perl
 		}
 		p.h.CRM, p.h.LRM = append(p.h.CRM, c), append(p.h.LRM, l)

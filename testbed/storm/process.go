@@ -25,6 +25,8 @@ type process struct {
 	peer     *node  // the target of its migration
 	guest    ha.SID // on which a worker acts
 	moves    ha.SID // the guest of a migration that it is a part of
+	backsUp  ha.SID // the guest that its backup has locked
+	title    string // of a task, as ps shows it
 }
 
 // trap is an action that happens to a process at one of its next calls.

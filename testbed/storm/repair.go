@@ -39,6 +39,7 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 		return
 	}
 	c.clearRemains()
+	c.clearOrphans()
 	c.clearErrors()
 	c.startUp()
 	if times <= helpTimes {
@@ -49,6 +50,7 @@ func (c *Cluster) repair(begun time.Duration, times int) {
 			c.note(n.name, "its LRM never ends: a person switches it off")
 			n.cutPower(time.Second)
 		}
+		n.clearBackupLocks()
 		n.switchOn() // a fence device may have left it off
 	}
 	c.loop.After(repairDelay, func() { c.repair(begun, times-1) })
@@ -115,4 +117,16 @@ func (n *node) deadlocked() bool {
 		}
 	}
 	return false
+}
+
+// clearOrphans simulates an administrator who kills the guests that run without their configuration beside a
+// Perl LRM, which never looks at them.
+func (c *Cluster) clearOrphans() {
+	for _, n := range c.nodes {
+		for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
+			if n.stacks[nameLRM] == Perl && n.emu.Member() && !slices.Contains(c.audit.filesOn(sid), n.name) && !c.migrates(sid) {
+				n.end(sid, "is ended by a person")
+			}
+		}
+	}
 }

@@ -12,24 +12,22 @@ import (
 
 // Result is the result of a history.
 type Result struct {
-	Violation *Violation // nil: no invariant was broken
+	Violation *Violation // nil: our daemons have broken no invariant
 	Journal   []Line
 	Time      time.Duration // time that passed in the cluster
 	// Recovery has the time from the end of all faults until every wanted guest ran,
 	// for each period without faults.
 	Recovery []time.Duration
-	// Limit is the documented limit at which the history has ended early, or "".
-	Limit  string
-	Losses Losses
-	Stops  Stops
-	Told   Told
-	Done   Done
+	// PerlFaults has the first violation of each invariant that is blamed on a Perl daemon.
+	PerlFaults []Violation
+	Losses     Losses
+	Stops      Stops
+	Told       Told
+	Done       Done
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
 	calls []int // of a cue until the last change of a status
-
-	excused string // the number of the invariant that the limit breaks, if any
 }
 
 // Run runs a history until its end, or until an invariant breaks.
@@ -62,7 +60,7 @@ func (c *Cluster) play() (*Result, error) {
 	}
 	c.loop.After(time.Second, c.everySecond)
 	c.loop.After(pollInterval, c.poll)
-	c.loop.Run(h.End, func() bool { return c.audit.found != nil || c.audit.limit != "" })
+	c.loop.Run(h.End, func() bool { return c.audit.found != nil })
 	if defect := c.loop.Defect(); defect != nil {
 		c.audit.found = &Violation{NoDefect, c.loop.Now(), fmt.Sprintf("%s: %v\n%s", defect.Process, defect.Value, defect.Stack)}
 	}
@@ -73,7 +71,7 @@ func (c *Cluster) play() (*Result, error) {
 	return &Result{
 		Losses: c.audit.losses, Stops: c.audit.stops.count, Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
-		Limit: c.audit.limit, calls: c.cue.distinct(c.changedAt), excused: c.audit.excused,
+		PerlFaults: c.audit.perlFaults, calls: c.cue.distinct(c.changedAt),
 	}, nil
 }
 

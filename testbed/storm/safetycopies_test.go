@@ -9,4 +9,54 @@ var copyDamages = []damage{
 		rule: "After a start or a loss of quorum no daemon acts until it has proof that its files are current.",
 		edit: edit{rollcallRoll, "v.alike() || r.prove(v)", "true || r.prove(v)"},
 	},
+	{
+		name: "unseen node is not awaited", history: "stale-copy-wins-while-the-host-is-cut-off",
+		rule: "After a boot, starts wait until an absent node has had the time to fence itself.",
+		edit: edit{"node/rollcall/lists.go", "!r.down[node] || r.lostByAnother(node)", "false"},
+	},
+	{
+		name: "Perl node is not awaited", history: "our-lrm-starts-second-beside-a-perl-node",
+		rule: "Beside a Perl node, our LRM starts no guest sooner than the Perl LRM would.",
+		edit: edit{"node/rollcall/lists.go", "return r.awaitsListless(node)", "return false"},
+	},
+	{
+		name: "reports are not published", history: "stopped-lrm-and-returning-files-run-a-guest-twice",
+		rule: "An LRM reports the guests over which it closes its watchdog.",
+		edit: edit{"node/rollcall/claims.go", "x.unprotected = slices.Clone(guests)", "x.unprotected = nil"},
+	},
+	{
+		name: "reports are not saved", history: "stale-copy-loses-a-recovery-and-a-freeze",
+		rule: "Each node keeps the reports of the others across a boot.",
+		edit: edit{"node/rollcall/exchange.go", "x.env.SaveLocal(reportFile(x.daemon), text)", ""},
+	},
+	{
+		name: "master ignores reports", history: "stale-copy-loses-a-freeze",
+		rule: "A guest in a report that the files have lost is not guarded.",
+		edit: edit{"crm/decide/round.go", "guard.Revoke(r.status, r.in.Unprotected)", ""},
+	},
+	{
+		name: "unwritten list is not published", history: "stale-copy-wins-beside-an-lrm-that-cannot-write",
+		rule: "An LRM that cannot write its status publishes its list in the status store.",
+		edit: edit{"node/rollcall/exchange.go", ", Unwritten: x.unwritten", ""},
+	},
+	{
+		name: "stale list is evidence", history: "warden-kills-the-only-copy",
+		rule: "A copy is killed only on a current answer of the other node.",
+		edit: edit{lrmJudge, "takesPrecedence && l.Current", "takesPrecedence"},
+	},
+	{
+		name: "paused VM is a leftover", history: "paused-vm-loses-its-configuration",
+		rule: "A paused VM is a leftover only if a migration has brought it.",
+		edit: edit{"lrm/census/census.go", " && from == received", ""},
+	},
+	{
+		name: "lock stays lost after a join", history: "old-copy-of-a-perl-node-wins",
+		rule: "An LRM takes back a lock that a join has given to another node.",
+		edit: edit{"lrm/protection/states.go", "p.takeBackAfterJoin()", "false"},
+	},
+	{
+		name: "ending LRM ignores arm", history: "node-shuts-down-while-ha-is-armed-again",
+		rule: "An LRM that stops its guests during a disarm notices when HA is armed.",
+		edit: edit{"lrm/daemon.go", " || l.queue.HasStops()", ""},
+	},
 }

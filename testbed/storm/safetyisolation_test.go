@@ -58,4 +58,14 @@ var isolationDamages = []damage{
 		rule: "No volume of a container may be mounted.",
 		edit: edit{lrmQuiet, "return r.volumes.mounted(r.proc(), r.Dev, r.guests)", `return "", nil`},
 	},
+	{
+		name: "backup job survives the stop", history: "backup-job-on-an-isolated-node",
+		rule: "A task that names no guest may work on any, and is ended.",
+		edit: edit{"lrm/quiet/tasks.go", " || scope == namedGuests && len(ids) == 0", ""},
+	},
+	{
+		name: "stop spares guests beside Perl", history: "perl-master-recovers-a-guest-added-on-a-spared-node",
+		rule: "Beside the Perl stack, a node with a guest outside HA is reset.",
+		edit: edit{"lrm/isolation/perlmaster.go", "if k.onlyOurs {", "if true {"},
+	},
 }

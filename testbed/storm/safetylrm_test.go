@@ -7,6 +7,8 @@ const (
 	lrmServices = "lrm/view/services.go"
 	lrmDoor     = "lrm/protection/door.go"
 	lrmGuards   = "lrm/protection/guards.go"
+	lrmSettle   = "lrm/census/settle.go"
+	lrmJudge    = "lrm/stray/judge.go"
 	lrmWarden   = "lrm/census/warden.go"
 )
 
@@ -91,12 +93,12 @@ var lrmDamages = []damage{
 	{
 		name: "stray keeps no configuration", test: "./lrm TestTheOnlyCopyGetsItsConfigurationBack",
 		rule: "The only copy of a guest gets its configuration back.",
-		edit: edit{lrmWarden, "err = w.env.Reclaim(sid, g.Owner)", ""},
+		edit: edit{lrmSettle, "err = w.env.Reclaim(sid, c.Owner)", ""},
 	},
 	{
 		name: "second copy runs on", test: "./lrm TestTheSecondCopyIsStopped",
 		rule: "Of two copies of a guest, that without the configuration is stopped.",
-		edit: edit{lrmWarden, "err = w.env.Kill(sid)", ""},
+		edit: edit{lrmSettle, "err = w.env.Kill(sid)", ""},
 	},
 	{
 		name: "nothing is mended", history: "source-boots-in-a-migration",

@@ -17,4 +17,14 @@ var migrationDamages = []damage{
 		rule: "That answer is read after the source has ended.",
 		edit: edit{crmService, "guard.Answered(s.targetLRM(),", "guard.Answered(s.in.Nodes.LRMs[s.Target],"},
 	},
+	{
+		name: "source is not resumed", history: "source-loses-pmxcfs-at-the-switchover",
+		rule: "A source whose guest has not run on the target is resumed.",
+		edit: edit{lrmJudge, "return Resume, target", "return Kill, target"},
+	},
+	{
+		name: "leftover needs no answer", history: "vm-is-added-during-a-migration",
+		rule: "An incoming QEMU is killed only when its source has answered.",
+		edit: edit{lrmJudge, "if !e.OwnerAnswered {", "if false {"},
+	},
 }

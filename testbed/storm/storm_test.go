@@ -85,7 +85,7 @@ func TestHistoriesThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// Each saved history once broke an invariant. Those that still do are marked.
+// Each saved history once broke an invariant. Those in which a Perl daemon still does are marked.
 func TestKeptHistories(t *testing.T) {
 	names, err := filepath.Glob("testdata/*.storm")
 	require.NoError(t, err)
@@ -98,15 +98,14 @@ func TestKeptHistories(t *testing.T) {
 			defer f.Close()
 			h, err := Decode(f)
 			require.NoError(t, err)
-			r, broken := run(t, h), ""
-			if r.Violation != nil {
-				broken = r.Violation.Number()
+			r, err := Check(h)
+			require.NoError(t, err)
+			require.Nil(t, r.Violation, r.Story())
+			byPerl := ""
+			if len(r.PerlFaults) > 0 {
+				byPerl = r.PerlFaults[0].Number()
 			}
-			if r.Limit != "" {
-				require.NotEmpty(t, r.excused, r.Limit)
-				broken = r.excused
-			}
-			require.Equal(t, h.Breaks, broken, "%v\n%s", r.Violation, r.Story())
+			require.Equal(t, h.Breaks, byPerl, r.Story())
 		})
 	}
 }

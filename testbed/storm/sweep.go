@@ -39,7 +39,7 @@ func (s Sweep) Run(each func(Outcome) (more bool)) error {
 		jobs.Go(func() {
 			for {
 				seed := next.Add(1) - 1
-				r, err := Run(s.Random(seed))
+				r, err := Check(s.Random(seed))
 				mu.Lock()
 				if !over {
 					if err == nil {
@@ -63,15 +63,15 @@ func (s Sweep) Run(each func(Outcome) (more bool)) error {
 
 // Tally has the totals of a sweep.
 type Tally struct {
-	Histories int
-	Time      time.Duration
-	Recovery  []time.Duration // see [Result]
-	Broken    []Outcome
-	Limits    map[string]int // histories that ended early, by [Result.Limit]
-	Losses    Losses
-	Stops     Stops
-	Told      Told
-	Done      Done
+	Histories  int
+	Time       time.Duration
+	Recovery   []time.Duration // see [Result]
+	Broken     []Outcome
+	PerlFaults map[string]int // histories, by the invariant that a Perl daemon has broken
+	Losses     Losses
+	Stops      Stops
+	Told       Told
+	Done       Done
 }
 
 // Add adds an outcome.
@@ -88,11 +88,11 @@ func (t *Tally) Add(o Outcome) {
 		t.Told.Causes[cause] += n
 	}
 	t.Recovery = append(t.Recovery, o.Recovery...)
-	if o.Limit != "" {
-		if t.Limits == nil {
-			t.Limits = map[string]int{}
-		}
-		t.Limits[o.Limit]++
+	if t.PerlFaults == nil {
+		t.PerlFaults = map[string]int{}
+	}
+	for _, fault := range o.PerlFaults {
+		t.PerlFaults[fault.Invariant]++
 	}
 	if o.Violation != nil {
 		t.Broken = append(t.Broken, o)

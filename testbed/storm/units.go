@@ -115,6 +115,7 @@ func (u *units) goDown(how string) {
 		return
 	}
 	u.shutdown = how
+	u.n.stopBackup()
 	if u.n.lrm != nil {
 		u.n.lrm.terminate()
 		return

@@ -42,7 +42,10 @@ Options:
 Modes: native is ours on all nodes. In mixed some nodes have the Perl stack. In
 masters all CRMs are the Perl stack's and most LRMs are ours.
 
-Exit status: 0 nothing was broken, 1 something was, 2 wrong usage.
+A fault of a Perl daemon is counted. It fails the run only if replays show it
+clearly more often beside our daemons than in an all-Perl cluster.
+
+Exit status: 0 our daemons broke nothing, 1 they did, 2 wrong usage.
 `
 
 // Exit statuses.
@@ -161,8 +164,8 @@ func (o *options) sweep(stdout, stderr io.Writer) int {
 		if w.Isolation {
 			fmt.Fprintf(stdout, "%s: %v\n", w, t.Stops)
 		}
-		for _, limit := range slices.Sorted(maps.Keys(t.Limits)) {
-			fmt.Fprintf(stdout, "%s: %d ended at a known limit: %s\n", w, t.Limits[limit], limit)
+		for _, invariant := range slices.Sorted(maps.Keys(t.PerlFaults)) {
+			fmt.Fprintf(stdout, "%s: in %d a Perl daemon broke %s\n", w, t.PerlFaults[invariant], invariant)
 		}
 		if len(t.Broken) > 0 {
 			status = exitBroken
@@ -221,7 +224,7 @@ func replay(names []string, stdout, stderr io.Writer) int {
 		if err != nil {
 			return misuse(stderr, "%s: %v", name, err)
 		}
-		r, err := storm.Run(h)
+		r, err := storm.Check(h)
 		if err != nil {
 			return misuse(stderr, "%s: %v", name, err)
 		}
@@ -230,8 +233,8 @@ func replay(names []string, stdout, stderr io.Writer) int {
 		case r.Violation != nil:
 			fmt.Fprintf(stdout, "%s: %v\n", name, r.Violation)
 			status = exitBroken
-		case r.Limit != "":
-			fmt.Fprintf(stdout, "%s: it ended at a known limit: %s\n", name, r.Limit)
+		case len(r.PerlFaults) > 0:
+			fmt.Fprintf(stdout, "%s: only Perl daemons broke something, first %v\n", name, &r.PerlFaults[0])
 		default:
 			fmt.Fprintf(stdout, "%s: nothing was broken\n", name)
 		}

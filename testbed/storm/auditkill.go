@@ -1,0 +1,66 @@
+package storm
+
+import (
+	"slices"
+	"time"
+
+	"pveha/internal/ha"
+)
+
+// JustifiedKill is checked whenever an LRM of ours or one of its workers kills a process of a guest.
+const JustifiedKill = "I22 no kill hits the only copy of a guest, a migration in progress, or a VM that could be resumed"
+
+// newsTime is how long it may take until a node learns that the copy on another has ended: that node may
+// have lost power, and corosync has to notice.
+const newsTime = 30 * time.Second
+
+// kills is called before the kill. It goes by the processes that exist, and by nothing that a daemon has written.
+func (a *audit) kills(n *node, sid ha.SID) {
+	if why := a.objection(n, sid); why != "" {
+		a.violated(JustifiedKill, "%s is killed on %s, %s", sid, n.name, why)
+	}
+}
+
+func (a *audit) objection(n *node, sid ha.SID) string {
+	switch h := n.husks[sid]; {
+	case n.units.shutdown != "":
+		return "" // every process of the node is about to end
+	case n.guests[sid] != nil && !a.ranElsewhere(n, sid):
+		return "and runs nowhere else"
+	case h == nil || h.migration == nil:
+		return ""
+	case h == h.migration.receiver && h.migration.canSucceed():
+		return "and its migration is in progress"
+	case h.migration.canResume():
+		return "and its source could be resumed"
+	}
+	return ""
+}
+
+// ranElsewhere reports whether another node runs a second copy, or did so until a moment ago.
+func (a *audit) ranElsewhere(n *node, sid ha.SID) bool {
+	return slices.ContainsFunc(a.c.nodes, func(other *node) bool {
+		ended := other.ended[sid]
+		return other != n && (other.guests[sid] != nil || ended > n.guests[sid].since && a.c.loop.Now()-ended < newsTime)
+	})
+}
+
+// canSucceed reports whether the task is at work on a member of the cluster, and has not given up.
+func (m *migration) canSucceed() bool {
+	return !m.over && !m.Dead() && m.node.emu.Member() && m.node.hasLocked(m.sid)
+}
+
+// canResume reports whether a migration has broken off with both QEMUs intact, the guest is wanted, and
+// two LRMs of ours are able to find that out.
+func (m *migration) canResume() bool {
+	source, c := m.node.husks[m.sid], m.node.c
+	if source == nil || source.migration != m || source.stale || source.refused || m.to.husks[m.sid] != m.receiver || c.othersHadPart[m.sid] {
+		return false
+	}
+	s := m.node.ownStatus().ServiceStatus[m.sid]
+	wanted := s != nil && s.Node == m.node.name && (s.State == ha.Started || s.State == ha.Migrate)
+	able := func(n *node) bool {
+		return n.emu.Member() && c.loop.Now()-max(n.vitals.noLRM, n.vitals.slow, n.writesFailUntil, n.stalledUntil) > newsTime
+	}
+	return wanted && !m.paused && slices.Equal(c.audit.filesOn(m.sid), []string{m.node.name}) && able(m.node) && able(m.to)
+}

@@ -1,0 +1,85 @@
+package storm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// The Perl daemons have faults of their own, which no daemon of ours can prevent. So each violation is
+// blamed on the daemon whose decision has caused it. One of ours fails the run. One of a Perl daemon is
+// counted, the history continues, and compare.go checks that our daemons have not made it more likely.
+// Whatever has no rule in this file is ours.
+
+// blame records a violation by a daemon of a stack.
+func (a *audit) blame(stack Stack, invariant, format string, args ...any) {
+	if stack != Perl {
+		a.violated(invariant, format, args...)
+		return
+	}
+	if slices.ContainsFunc(a.perlFaults, func(v Violation) bool { return v.Invariant == invariant }) {
+		return
+	}
+	v := Violation{invariant, a.c.loop.Now(), fmt.Sprintf(format, args...)}
+	a.perlFaults = append(a.perlFaults, v)
+	a.c.note("...", "a Perl daemon breaks %s: %s", invariant, v.Text)
+}
+
+// runs is called when a guest begins to run on a node. A double run belongs to the master that took the
+// configuration from a running guest, or else to the LRM that made the second start.
+func (a *audit) runs(second *machine) {
+	for _, n := range a.c.nodes {
+		first := n.guests[second.sid]
+		if first == nil || first == second {
+			continue
+		}
+		culprit := cmp.Or(first.culprit, second.culprit, second.node.stacks[nameLRM])
+		first.culprit, second.culprit = culprit, culprit
+		a.blame(culprit, NotTwice, "%s runs on %s and on %s", second.sid, n.name, second.node.name)
+	}
+}
+
+// takenFrom is called when a master has taken the configuration of a guest that runs.
+func (a *audit) takenFrom(m *machine, master *process) {
+	m.culprit = master.node.stacks[nameCRM]
+	a.blame(m.culprit, NotTwice, "%s is taken from %s, where it runs", m.sid, m.node.name)
+}
+
+// lookForRepair ends the blame for a guest that runs only once again, on the node that has its configuration.
+func (a *audit) lookForRepair(m *machine) {
+	only := []string{m.node.name}
+	if m.culprit != "" && m.node.emu.Member() && slices.Equal(a.runsOn(m.sid), only) && slices.Equal(a.filesOn(m.sid), only) && !a.c.migrates(m.sid) {
+		m.culprit = ""
+	}
+}
+
+// blameForReset returns the stack of the daemon that has let the watchdog of a node expire.
+func (a *audit) blameForReset(n *node) Stack {
+	if n.mux == nil || n.mux.expired == "" {
+		return Native // only our master uses fence devices
+	}
+	return n.mux.expired
+}
+
+// blameForOutage returns who is to blame for guests that stay down. A Perl CRM does not manage the cluster
+// while its node is in state fence, and there may be no other.
+func (a *audit) blameForOutage() Stack {
+	stuck := false
+	for _, n := range a.c.nodes {
+		if !n.emu.Member() {
+			continue
+		}
+		status := n.ownStatus()
+		fenced := status.NodeStatus[n.name] == ha.NodeFence || ha.CountFencedServices(status.ServiceStatus, n.name) > 0
+		if n.stacks[nameCRM] != Perl || !fenced {
+			return Native
+		}
+		stuck = true
+	}
+	if stuck {
+		return Perl
+	}
+	return Native
+}

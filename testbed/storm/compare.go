@@ -1,0 +1,123 @@
+package storm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/pmxcfsio"
+)
+
+// NoWorse is checked for each history in which a Perl daemon was blamed.
+const NoWorse = "I23 a fault of the Perl stack is not clearly more frequent beside our daemons than without them"
+
+// One run decides nothing, because the seed changes which daemon is first. Two stacks that fail equally
+// often differ by clearMargin in about 1 of 500 comparisons at worst.
+const (
+	comparedSeeds = 8
+	clearMargin   = 6
+	// comparedAftermath is how long a replay goes on after the time of the fault. The Perl stack is slower.
+	comparedAftermath = 5 * time.Minute
+)
+
+// harms are the groups of invariants that mean the same to an administrator.
+var harms = [][]string{
+	{NotTwice, Locked, Watched, HolderDead, Guarded, NoLateWrite},
+	{NoReset, Spared},
+	{Runs, InTime},
+}
+
+func harmOf(invariant string) int {
+	return slices.IndexFunc(harms, func(group []string) bool { return slices.Contains(group, invariant) })
+}
+
+// Check runs a history, and compares the faults that it blames on Perl daemons with an all-Perl cluster.
+func Check(h *History) (*Result, error) {
+	r, err := Run(h)
+	if err != nil || !h.hasOurDaemons() {
+		return r, err
+	}
+	compared := map[int]bool{}
+	for _, fault := range r.PerlFaults {
+		if r.Violation != nil || compared[harmOf(fault.Invariant)] {
+			continue
+		}
+		compared[harmOf(fault.Invariant)] = true
+		if r.Violation, err = compare(h, fault); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// compare replays a history with several seeds, as it is and all-Perl. It stops when the result is certain.
+func compare(h *History, fault Violation) (*Violation, error) {
+	mixed, perl := 0, 0
+	for i := range comparedSeeds {
+		harmed, err := suffers(*h, h.Seed+uint64(i+1), fault)
+		if harmed {
+			mixed++
+		}
+		if err != nil || mixed+comparedSeeds-i-1 < clearMargin {
+			return nil, err
+		}
+	}
+	for i := range comparedSeeds {
+		harmed, err := suffers(h.allPerl(), h.Seed+uint64(i+1), fault)
+		if harmed {
+			perl++
+		}
+		if err != nil || mixed-perl < clearMargin {
+			return nil, err
+		}
+	}
+	text := fmt.Sprintf("%s (%s) with %d of %d seeds, and all-Perl with %d", fault.Number(), fault.Text, mixed, comparedSeeds, perl)
+	return &Violation{NoWorse, fault.At, text}, nil
+}
+
+// suffers reports whether a history has the harm of a fault with another seed, whoever is to blame.
+func suffers(h History, seed uint64, fault Violation) (bool, error) {
+	h.Seed = seed
+	h.End = fault.At + comparedAftermath
+	c, err := newCluster(&h)
+	if err != nil {
+		return false, err
+	}
+	c.audit.onlyCounts = true
+	r, err := c.play()
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(r.PerlFaults, func(v Violation) bool { return harmOf(v.Invariant) == harmOf(fault.Invariant) }), nil
+}
+
+func (h *History) hasOurDaemons() bool {
+	switches := slices.ContainsFunc(h.Events, func(e Event) bool { return e.Verb == "switch" })
+	return switches || slices.Contains(h.CRM, Native) || slices.Contains(h.LRM, Native)
+}
+
+// allPerl returns the history with the Perl stack on every node. That has no other timeouts, and no devices.
+func (h *History) allPerl() History {
+	perl := *h
+	perl.CRM = slices.Repeat([]Stack{Perl}, len(h.CRM))
+	perl.LRM = perl.CRM
+	perl.Watchdogs = nil
+	perl.Files = slices.Clone(h.Files)
+	for i, f := range perl.Files {
+		if f.Name == pmxcfsio.DatacenterFile {
+			perl.Files[i].Text = strings.NewReplacer("fencing: hardware\n", "", "fencing: both\n", "").Replace(f.Text)
+		}
+	}
+	perl.Events = nil
+	for _, e := range h.Events {
+		switch e.Verb {
+		case "watchdog", "device":
+		case "switch":
+			perl.Events = append(perl.Events, Event{e.At, e.Verb, []string{e.Args[0], string(Perl)}})
+		default:
+			perl.Events = append(perl.Events, e)
+		}
+	}
+	return perl
+}

@@ -1,0 +1,62 @@
+package storm
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+
+	"pveha/internal/guest"
+	"pveha/internal/ha"
+)
+
+var lockLine = regexp.MustCompile(`(?m)^lock: (.*)\n`)
+
+// lockIn returns the lock in the configuration of a guest, or "".
+func lockIn(config []byte) string {
+	if match := lockLine.FindSubmatch(config); match != nil {
+		return string(match[1])
+	}
+	return ""
+}
+
+// lockOfGuest returns the lock of a guest whose configuration is on the node, by its own copy of the files.
+func (n *node) lockOfGuest(sid ha.SID) string {
+	name, _ := guest.ConfigName(sid, n.name) // it is a guest
+	return lockIn(n.emu.Disk().File(name))
+}
+
+// writeLock changes the lock in the configuration on this node. "" removes it.
+func (a agent) writeLock(sid ha.SID, lock string) error {
+	name, text, err := a.config(sid)
+	if err != nil {
+		return err
+	}
+	if held := lockIn(text); held != "" && lock != "" {
+		return fmt.Errorf("VM is locked (%s)", held)
+	}
+	text = lockLine.ReplaceAll(text, nil)
+	if lock != "" {
+		text = fmt.Appendf(text, "lock: %s\n", lock)
+	}
+	err = mount(a).Create(name+".tmp", text)
+	if errors.Is(err, fs.ErrExist) { // left by a loss of power; file_set_contents of pve-common removes it too
+		err = errors.Join(mount(a).Unlink(name+".tmp"), mount(a).Create(name+".tmp", text))
+	}
+	if err != nil {
+		return err
+	}
+	return mount(a).Rename(name+".tmp", name)
+}
+
+// unlocked is the check of the API before it acts.
+func (a agent) unlocked(sid ha.SID) error {
+	_, text, err := a.config(sid)
+	if lock := lockIn(text); lock != "" {
+		if a.node.c.othersHadPart[sid] || a.node.stacks[nameLRM] == Perl { // the Perl LRM does not wait for a lock
+			a.node.c.mayFail[sid] = false
+		}
+		return fmt.Errorf("VM is locked (%s)", lock)
+	}
+	return err
+}

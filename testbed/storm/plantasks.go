@@ -1,0 +1,27 @@
+package storm
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// addTasks adds to a finished history what chance alone hardly ever does: backup jobs that are in their
+// hook script when a link fails, and migrations whose source loses pmxcfs at the switch-over.
+func (p *planner) addTasks() {
+	p.Rand = rand.New(rand.NewPCG(p.h.Seed, 64))
+	backupOneIn := 12
+	if p.Isolation {
+		backupOneIn = 2
+	}
+	for _, e := range slices.Clone(p.h.Events) {
+		switch {
+		case e.Verb == "cut" && len(e.Args) > 0 && p.one(backupOneIn):
+			for _, node := range p.h.NodeNames() {
+				p.eventAt(e.At-p.between(0, 10*time.Second), "backup", node, seconds(p.between(0, 150*time.Second)))
+			}
+		case e.Verb == "command" && e.Args[0] == "migrate" && p.one(4):
+			p.eventAt(e.At, "fs-stop-at-switchover", e.Args[1], seconds(p.between(2*time.Second, 20*time.Second)))
+		}
+	}
+}
