@@ -110,14 +110,15 @@ type vouchers struct {
 	disarmedBy string
 }
 
-// noteAnswers is called when an LRM has written its status. A target vouches by naming the order.
+// noteAnswers is called when an LRM has written its status. A target vouches by naming the order. That counts
+// only with a source of ours, because a Perl LRM sends the VM without waiting for it.
 func (v *vouchers) noteAnswers(n *node, lrm *ha.LRMStatus) {
 	if v.a.status == nil || v.a.status.Disarm != nil || v.a.status.Proofs == nil {
 		return
 	}
 	for sid, s := range v.a.status.ServiceStatus {
 		if s.State == ha.Migrate && s.Target == n.name {
-			v.vouch(sid, n, slices.Contains(lrm.Guards, s.UID))
+			v.vouch(sid, n, slices.Contains(lrm.Guards, s.UID) && v.a.c.byName[s.Node].stacks[nameLRM] == Native)
 		}
 	}
 }
