@@ -69,7 +69,8 @@ func (v *vitals) lookForTrouble() {
 // other trouble, that is only the time in which it is no member, without a break.
 func (v *vitals) lookForAbsence() {
 	now := v.n.c.loop.Now()
-	if v.n.power && v.n.emu.State() == cfsemu.StateRunning && v.n.emu.Quorate() && !v.n.emu.Blocked() {
+	apart := v.n.c.history.corosync().TwoNode && v.n.hasLinkDown() // it keeps its quorum, but the other node misses it
+	if v.n.power && v.n.emu.State() == cfsemu.StateRunning && v.n.emu.Quorate() && !v.n.emu.Blocked() && !apart {
 		v.absence.begin = now
 	} else if v.n.hasDevices() && now-v.absence.begin >= time.Duration(v.n.c.fencing.Delay-1)*time.Second { // the master counts whole seconds
 		v.absence.fatal = now
