@@ -126,10 +126,10 @@ func (c *muxClient) Write(b []byte) (int, error) {
 	if !c.open || c.process.Dead() {
 		return 0, os.ErrClosed
 	}
+	c.mux.tell(watchdogmux.Received(c.place, b)) // first, as the watchdog may just have expired
 	if c.process.name == nameLRM {
 		c.mux.node.vitals.stop.unproven = false
 	}
-	c.mux.tell(watchdogmux.Received(c.place, b))
 	c.lookLater()
 	return len(b), nil
 }
