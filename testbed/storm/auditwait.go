@@ -3,6 +3,8 @@ package storm
 import (
 	"slices"
 	"time"
+
+	"pveha/internal/ha"
 )
 
 // A node rightly starts nothing while others may have gone on without it. The storm knows that without the
@@ -19,12 +21,16 @@ func (v *vitals) lookForDoubt() {
 	now := v.n.c.loop.Now()
 	stands := func(d *daemon) bool { return d == nil || d.Frozen() || !d.informed }
 	answers := func(m *node) bool {
-		return !stands(m.lrm) && m.delay == 0 && max(m.stalledUntil, m.writesFailUntil) <= now
+		// The Perl LRM writes nothing once it has lost its lock (work in its LRM.pm).
+		mute := m.stacks[nameLRM] == Perl && !stands(m.lrm) && m.lrm.state() == string(ha.LRMLostAgentLock)
+		return !mute && !stands(m.lrm) && m.delay == 0 && max(m.stalledUntil, m.writesFailUntil) <= now
 	}
 	absent := slices.DeleteFunc(slices.Clone(v.n.c.nodes), func(m *node) bool { return m == v.n || m.emu.Member() && v.n.c.reaches(v.n, m) && answers(m) })
 	switch d := &v.doubt; {
 	case !v.n.emu.Member() || stands(v.n.crm) || stands(v.n.lrm) || v.n.stalledUntil > now:
 		d.interrupted, d.until = true, now
+	case d.interrupted && (v.n.writesFailUntil > now || v.n.delay > 0): // it cannot write its question
+		d.until = now
 	case !v.n.c.haveQuorum(absent):
 		d.interrupted = d.interrupted && now-d.until < answerTime
 	case d.interrupted:
