@@ -282,7 +282,7 @@ func (a *audit) look() {
 			}
 			since = max(since, n.guests[sid].since)
 			if n.guests[sid].unchecked {
-				since = max(since, n.vitals.noLRM)
+				since = max(since, n.vitals.noLRM, n.vitals.slow)
 			}
 			if m := n.guests[sid]; m.unmanaged { // nothing can be done until its LRM reads of it
 				since = max(since, n.vitals.trouble.end, n.vitals.noLRM, n.vitals.slow)
