@@ -109,6 +109,7 @@ func (m *term) loggedAbout(sid ha.SID, text string) {
 		s.failed = false
 	case strings.HasSuffix(text, "node came back from maintenance."):
 		s.returns = true
+		s.asked = request{} // a command would have come first, so a disarm has dropped it
 	}
 	if match := acceptedLine.FindStringSubmatch(text); match != nil {
 		s.asked = request{target: match[1] + match[2], cause: history.CauseCommand}
