@@ -64,8 +64,15 @@ func (r *recovery) expectRecovery(n *node) {
 	// After a step back of its clock, its stamps may be ahead of its status, and no promise counts.
 	if r.a.c.history.corosync().TwoNode && estimate.Proof == fence.ByDevice && n.clocks.setBack {
 		estimate.Seconds += fence.LongDelay
+		if n == r.a.c.master() { // nor is its manager lock broken
+			estimate.Seconds = max(estimate.Seconds, ha.LockLifetime)
+		}
 	} else if n.clocks.setBack && !r.a.c.history.corosync().TwoNode || n == r.a.c.master() && r.a.c.hasPerlCRM() {
-		estimate.Proof, estimate.Seconds, estimate.Fallback = fence.ByLock, ha.LockLifetime, ha.LockLifetime
+		byLock := ha.Epoch(ha.LockLifetime)
+		if n.clocks.setBack {
+			byLock = max(byLock, estimate.Fallback) // a slow watchdog outlasts the lock
+		}
+		estimate.Proof, estimate.Seconds, estimate.Fallback = fence.ByLock, byLock, byLock
 	}
 	within := time.Duration(estimate.Seconds)*time.Second + r.slack(n)
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
@@ -137,7 +144,7 @@ func (r *recovery) recovered() {
 		case r.a.status.Proofs == nil || s.Guarded && !r.a.c.history.corosync().TwoNode: // with two_node no lock is proof
 			r.a.blame(r.a.blameForOutage(), InTime, "%s is still on %s, in state %s", sid, n.name, s.State)
 		case !r.a.status.WaitsForProof(sid):
-			r.a.violated(InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)
+			r.a.blame(r.a.blameForOutage(), InTime, "%s waits for %s in state %s, and the status does not say so", sid, n.name, s.State)
 		}
 	}
 }
@@ -183,7 +190,7 @@ func (r *recovery) settled() {
 		}
 		runs, files := r.a.runsOn(sid), r.a.filesOn(sid)
 		if (len(runs) != 1 || !slices.Equal(runs, files)) && !r.awaitsPerson(sid) {
-			r.a.blame(r.a.blameForOutage(), Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
+			r.a.blame(r.a.blameForUnsettled(sid), Runs, "%s runs on [%s], its configuration is on [%s], its state is %s",
 				sid, strings.Join(runs, " "), strings.Join(files, " "), state)
 		}
 	}

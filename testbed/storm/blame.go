@@ -63,22 +63,44 @@ func (a *audit) blameForReset(n *node) Stack {
 	return n.mux.expired
 }
 
-// blameForOutage returns who is to blame for guests that stay down. A Perl CRM does not manage the cluster
-// while its node is in state fence, and there may be no other.
+// blameForUnsettled returns who is to blame if a guest does not run exactly once after the faults have ended.
+// A second copy that a Perl daemon has caused stays for as long as its node is cut off.
+func (a *audit) blameForUnsettled(sid ha.SID) Stack {
+	for _, n := range a.c.nodes {
+		m := n.guests[sid]
+		if m != nil && m.culprit == Perl && n.isolated && !slices.Contains(a.filesOn(sid), n.name) {
+			return Perl
+		}
+	}
+	return a.blameForOutage()
+}
+
+// blameForOutage returns who is to blame for guests that stay down. It is the Perl stack if no member runs a
+// daemon of ours. A Perl CRM also does not manage the cluster while its node is in state fence, which matters
+// if it holds the manager lock or if there is no other.
 func (a *audit) blameForOutage() Stack {
-	stuck := false
+	members, onlyPerl, stuck := 0, 0, 0
 	for _, n := range a.c.nodes {
 		if !n.emu.Member() {
 			continue
 		}
-		status := n.ownStatus()
-		fenced := status.NodeStatus[n.name] == ha.NodeFence || ha.CountFencedServices(status.ServiceStatus, n.name) > 0
-		if n.stacks[nameCRM] != Perl || !fenced {
-			return Native
+		members++
+		if n.stacks[nameCRM] != Perl {
+			continue
 		}
-		stuck = true
+		if n.stacks[nameLRM] == Perl {
+			onlyPerl++
+		}
+		status := n.ownStatus()
+		if status.NodeStatus[n.name] != ha.NodeFence && ha.CountFencedServices(status.ServiceStatus, n.name) == 0 {
+			continue
+		}
+		if n.crm != nil && n.crm.state() == string(ha.CRMMaster) {
+			return Perl
+		}
+		stuck++
 	}
-	if stuck {
+	if members > 0 && (stuck == members || onlyPerl == members) {
 		return Perl
 	}
 	return Native
