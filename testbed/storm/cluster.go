@@ -15,6 +15,8 @@ import (
 
 // Cluster is a simulated cluster that runs a history.
 type Cluster struct {
+	placements []Event // see notePlacement
+
 	history *History
 	loop    *vtime.Loop
 	emu     *cfsemu.Cluster

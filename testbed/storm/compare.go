@@ -38,17 +38,33 @@ func Check(h *History) (*Result, error) {
 	if err != nil || !h.hasOurDaemons() {
 		return r, err
 	}
+	replay := *h
+	replay.Events = slices.Concat(h.Events, r.placements)
 	compared := map[int]bool{}
 	for _, fault := range r.PerlFaults {
 		if r.Violation != nil || compared[harmOf(fault.Invariant)] {
 			continue
 		}
 		compared[harmOf(fault.Invariant)] = true
-		if r.Violation, err = compare(h, fault); err != nil {
+		if r.Violation, err = compare(&replay, fault); err != nil {
 			return nil, err
 		}
 	}
 	return r, nil
+}
+
+// placementLead is how long before the end of a calm period a replay moves its guests into place.
+const placementLead = 4 * time.Minute
+
+// notePlacement records the commands that put each guest where it runs now, at the end of a calm period. The
+// stacks place guests differently, and a replay proves nothing if its next fault hits an empty node.
+func (c *Cluster) notePlacement() {
+	at := max(c.loop.Now()-placementLead, 0)
+	for _, g := range c.history.Guests {
+		if nodes := c.audit.runsOn(g.SID); len(nodes) == 1 {
+			c.placements = append(c.placements, Event{at, "command", []string{"relocate", string(g.SID), nodes[0]}})
+		}
+	}
 }
 
 // compare replays a history with several seeds, as it is and all-Perl. It stops when the result is certain.

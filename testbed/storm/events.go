@@ -130,6 +130,7 @@ var verbs = map[string]verb{
 	"settled": {"", func(c *Cluster, _ args) {
 		c.isCalm = false
 		c.audit.recovery.settled()
+		c.notePlacement()
 	}},
 }
 

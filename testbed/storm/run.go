@@ -27,7 +27,8 @@ type Result struct {
 	// Events are those of all flight recorders, see [Record].
 	Events []history.Event
 
-	calls []int // of a cue until the last change of a status
+	placements []Event // see [Cluster.notePlacement]
+	calls      []int   // of a cue until the last change of a status
 }
 
 // Run runs a history until its end, or until an invariant breaks.
@@ -71,7 +72,7 @@ func (c *Cluster) play() (*Result, error) {
 	return &Result{
 		Losses: c.audit.losses, Stops: c.audit.stops.count, Told: told, Done: c.audit.policies.done, Events: c.records.events,
 		Violation: c.audit.found, Journal: c.journal, Time: c.loop.Now(), Recovery: c.audit.recovery.took,
-		PerlFaults: c.audit.perlFaults, calls: c.cue.distinct(c.changedAt),
+		PerlFaults: c.audit.perlFaults, placements: c.placements, calls: c.cue.distinct(c.changedAt),
 	}, nil
 }
 

@@ -1,0 +1,35 @@
+package storm
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Only our daemons have a short watchdog timeout, so with it a hanging LRM harms the mixed cluster alone.
+func TestTheComparisonFailsIfOnlyTheMixedClusterIsHarmed(t *testing.T) {
+	const cluster = `seed 1
+node node1 native native
+node node2 perl perl
+node node3 perl perl
+corosync token=1000 token_coefficient=0
+benign
+guest vm:100 node1 started
+at 250 freeze node1/lrm 35
+end 300
+`
+	compareWith := func(settings string) *Violation {
+		h, err := Decode(strings.NewReader(cluster + settings))
+		require.NoError(t, err)
+		violation, err := compare(h, Violation{Invariant: NoReset, At: 250 * time.Second})
+		require.NoError(t, err)
+		return violation
+	}
+	require.Nil(t, compareWith(""))
+	violation := compareWith("watchdog node1 grace 0 s, client 15 s, device 5 s\n")
+	require.NotNil(t, violation)
+	require.Equal(t, NoWorse, violation.Invariant)
+	require.Contains(t, violation.Text, "with 8 of 8 seeds, and all-Perl with 0")
+}
