@@ -145,11 +145,14 @@ func (e crmEnv) StartAgent(call fence.Call) fence.Run { return e.startAgent(call
 // Notify implements [crm.Notifier].
 func (e crmEnv) Notify(n nodestate.FenceNotification) {
 	e.log("email %s: %s", n.Prefix, n.Subject)
-	e.node.c.noteCallForHelp(n.Subject)
+	e.node.c.noteCallForHelp(e.node, n.Subject)
 }
 
 // Announce implements [crm.Notifier].
-func (e crmEnv) Announce(n crm.Notice) { e.log("email %s", n.Subject) }
+func (e crmEnv) Announce(n crm.Notice) {
+	e.log("email %s", n.Subject)
+	e.node.c.noteCallForHelp(e.node, n.Text)
+}
 
 func (d *daemon) nativeCRM() iterator {
 	cfg := d.environment()

@@ -146,5 +146,5 @@ func (e lrmEnv) Alert(subject, _ string) { e.log("email %s", subject) }
 // CallForHelp implements [lrm.HealthReports].
 func (e lrmEnv) CallForHelp(subject, text string) {
 	e.Alert(subject, text)
-	e.node.c.noteCallForHelp(text)
+	e.node.c.noteCallForHelp(e.node, text)
 }

@@ -47,12 +47,16 @@ type loss struct {
 	services bool          // it had some then
 	cause    string        // of that
 	asked    bool          // a daemon has asked a person to confirm that it is off
+	asker    *node
 }
 
 // lookForLoss is called every second.
 func (a *audit) lookForLoss(n *node) {
 	if !n.emu.Member() {
 		return
+	}
+	if asker := n.vitals.loss.asker; asker != nil && asker.power && !asker.emu.Member() {
+		return // it has quorum by itself, and the node that has asked still misses it
 	}
 	now := a.c.loop.Now()
 	if n.vitals.loss.services && now-n.vitals.loss.since > longAbsence {
@@ -69,7 +73,7 @@ func (a *audit) hasServices(n *node) bool {
 }
 
 // noteCallForHelp is a person who reads a notification.
-func (c *Cluster) noteCallForHelp(line string) {
+func (c *Cluster) noteCallForHelp(from *node, line string) {
 	if !strings.Contains(line, ha.ConfirmCommand("")) {
 		return
 	}
@@ -77,6 +81,7 @@ func (c *Cluster) noteCallForHelp(line string) {
 		if n.vitals.loss.asked || !strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'") {
 			continue
 		}
+		n.vitals.loss.asker = from
 		if n.vitals.loss.asked, n.vitals.loss.cause = true, "quorum"; c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
 			continue
 		}

@@ -68,9 +68,27 @@ func (c *Cluster) helpStranded(first bool) {
 		case !c.audit.hasServices(n) && !n.vitals.loss.asked:
 		case c.audit.status.Proofs == nil:
 			n.revive()
+			c.followReturn(c.audit.recovery.calm)
 		default:
 			n.confirm()
 		}
+	}
+}
+
+// followReturn simulates an administrator who has brought a node back, and looks at the cluster again. The
+// files of that node may win the join, and so undo the repairs.
+func (c *Cluster) followReturn(begun time.Duration) {
+	const lookEvery = 30 * time.Second
+	for wait := repairDelay; wait <= 3*repairDelay; wait += lookEvery {
+		c.loop.After(wait, func() {
+			if !c.isCalm || c.audit.recovery.calm != begun {
+				return
+			}
+			if wait == repairDelay {
+				c.resume(begun)
+			}
+			c.clearErrors()
+		})
 	}
 }
 
