@@ -96,7 +96,7 @@ func TestIsolationResetsANodeThatStaysAlone(t *testing.T) {
 }
 
 func TestIsolationLeavesAGuestAloneThatHasLeftHA(t *testing.T) {
-	const more = "guest vm:102 node1 started\nat 250 set vm:102 ignored\n"
+	const more = "benign\nguest vm:102 node1 started\nat 250 set vm:102 ignored\n"
 	r := lonely(t, "", more+"at 300 cut 1\nat 480 cut")
 	require.Len(t, r.times(isSpared), 1, r.Story())
 	require.Empty(t, r.times("vm:102 is stopped"))
