@@ -43,6 +43,7 @@ byte mute = N;     /* a node that can no longer send, and does not know it yet. 
 bit lockLost;      /* it has acted as master, so the others wait for its lock */
 byte current = ALL, listed = ALL; /* the nodes on which Current and Listed hold */
 byte runs = 1, closed;            /* where the guest runs, and where it does so with the watchdog closed */
+byte informed;                    /* the nodes that have the report of that closed watchdog on their disk */
 byte source = N;                  /* of a live migration. Its target has an empty QEMU */
 
 #define C       2
@@ -77,21 +78,26 @@ byte source = N;                  /* of a live migration. Its target has an empt
 #define sendTo(n) when(shares(n), copy(me, n); hears(n)); forget(n)
 inline send() { each(sendTo) }
 
-#define ends(n) drop(runs, n); drop(closed, n); when(source == n || receives(n), source = N)
+#define opens(n) drop(closed, n); when(!closed, informed = 0)
+#define ends(n) drop(runs, n); opens(n); when(source == n || receives(n), source = N)
 #define provesAgain() when(my.state == RECOVERY && !NO_NEW_PROOF, my.state = STARTED) /* a new master does */
 inline part() { drop(group, me); group = (several(group) -> group : 0) }
 inline comes() { add(online, me); listed = 0; lockLost = 0; each(forget) }
 inline leaves() {
   part(); mute = N; drop(online, me); drop(current, me); drop(listed, me); forget(me); provesAgain();
+  when(NO_DISK && !in(closed, me), drop(informed, me));
   when(THREE && !several(online) && !NO_MINORITY, current = 0; listed = 0; lockLost = 0; each(forget))
 }
 
-/* Either copy may win, with one exception: the status on which a closed watchdog rests is not lost. */
+/* Either copy may win. The reports are outside the files, and the nodes of a group pass them on. */
 #define unguarded(copy, n) (f[copy].node == n && f[copy].config == n && !f[copy].guarded)
 #define covers(copy)       (closed == only(f[copy].node) && unguarded(copy, f[copy].node))
-#define mayJoin(winner, loser) (up && in(online, next) && mute == N && !in(group, me) && (group == 0 || in(group, next)) && \
-  (covers(winner) || !covers(loser) || NO_KEPT_FREEZE))
-inline join() { add(group, me); add(group, next); provesAgain(); send() }
+#define mayJoin (up && in(online, next) && mute == N && !in(group, me) && (group == 0 || in(group, next)))
+#define passOn() when(group & (NO_RELAY -> closed : informed), informed = informed | group)
+inline join() { add(group, me); add(group, next); passOn(); provesAgain(); send() }
+
+/* A report makes a claim where the files do not account for it. */
+#define claimed (closed && !in(closed, me) && in(informed, me) && !covers(me) && !NO_REPORT)
 
 /* Time is this one effect: a node that has been away for long enough was reset, if its watchdog was open. */
 #define dies(n) when(!off(n) && !in(online | closed, n), printf("%c is reset by its watchdog\n", 'A' + n); ends(n))
@@ -116,7 +122,7 @@ inline confirm() { add(current, me); add(listed, me); when(!NO_BOOT, drop(my.lef
 
 #define acts     (up && (in(current, me) || NO_PROOF))
 #define knows    (acts && (in(listed, me) || NO_PROOF || NO_LISTED))
-#define held     ((my.other | my.own & online) & ~only(me))
+#define held     ((my.other | my.own & online) & ~only(me) || claimed)
 #define mayStart (knows && my.state == STARTED && my.node == me && my.config == me && !in(runs, me) && !receives(me) && !held)
 inline start() { assert(runs == 0); /* SAFETY: the guest never runs twice */ add(runs, me) }
 
@@ -129,9 +135,11 @@ inline settle() {
   fi
 }
 
-#define allows (my.state == FREEZE && unguarded(me, me) || NO_STRAY_WATCHDOG && (my.state == FREEZE || my.node != me && !expects(me)))
+#define allows (my.state == FREEZE && unguarded(me, me))
 #define spread (in(group, me) || my.foreign && (unguarded(next, me) || unguarded((me + N - 1) % N, me)) || \
   in(my.left, me) && alone)
+/* An assumption, not a rule of the code: of three nodes, another one gets the report. */
+#define delivers (!THREE || in(group, me) || NO_DELIVERY)
 
 /* ---- The master. It may be on any node that is current, and goes by the files of that node. */
 
@@ -159,8 +167,8 @@ end:
   :: d_step { off(me) -> step("boots, and has quorum"); comes() }
   :: d_step { !up && !off(me) -> step("has quorum again"); comes() }
   :: d_step { in(group, me) && settled -> step("can no longer send"); part(); mute = me }
-  :: d_step { mayJoin(me, next) -> step2("joins, and its files replace those of", next); join() }
-  :: d_step { mayJoin(next, me) -> step2("joins, and gets the files of", next); copy(next, me); join() }
+  :: d_step { mayJoin -> step2("joins, and its files replace those of", next); join() }
+  :: d_step { mayJoin -> step2("joins, and gets the files of", next); copy(next, me); join() }
   :: d_step { in(runs, me) -> step("loses the guest in a crash"); ends(me) }
 
   /* The roll call */
@@ -175,8 +183,10 @@ end:
   :: d_step { up -> step("writes its status"); publish(me); send() }
   :: d_step { up && NO_SILENCE -> step("announces the end of its LRM"); add(my.ended, me); send() }
   :: d_step { mayStart -> step("starts the guest"); start() }
-  :: d_step { up && in(runs & ~closed, me) && source != me && allows && (spread || NO_DOOR) -> step("closes its watchdog"); add(closed, me) }
-  :: d_step { up && in(closed, me) && my.node == me -> step("opens its watchdog"); drop(closed, me) }
+  :: d_step { up && in(runs & ~closed, me) && source != me && allows && (spread && delivers || NO_DOOR) ->
+       step("closes its watchdog"); add(closed, me); add(informed, me); passOn() }
+  :: d_step { settled && in(closed, me) && my.node == me ->
+       step("opens its watchdog, and withdraws its report"); when(!NO_LIST_FIRST, publish(me); send()); opens(me) }
   :: d_step { acts && moves && my.node == me && owns(me) && !in(closed, me) && source == N && shares(peer(me)) ->
        step2("begins to migrate the guest to", peer(me)); source = me; publish(peer(me)); send() }
   :: d_step { up && source == me && my.config == me ->
@@ -191,7 +201,7 @@ end:
   :: d_step { rules && my.state == STARTED && my.node != C && in(online, peer(my.node)) ->
        step("as master orders a migration"); order(MIGRATE, my.node, my.guarded) }
   :: d_step { mayResume -> step2("as master orders a start where the configuration is: on", my.config); resume() }
-  :: d_step { mayFence && my.guarded && settled && !(THREE && alone) -> step2("as master fences", my.node); fence() }
+  :: d_step { mayFence && my.guarded && !(claimed && in(closed, my.node)) && settled && !(THREE && alone) -> step2("as master fences", my.node); fence() }
   :: d_step { mayFence && off(my.node) -> step2("as master has a person confirm the death of", my.node); fence() }
   :: d_step { mayRecover(me) -> step2("as master recovers the guest to", me); recover(me) }
   :: d_step { mayRecover(next) -> step2("as master recovers the guest to", next); recover(next) }

@@ -38,6 +38,7 @@ var models = []model{{
 	searches: []search{{"three nodes", []string{"PROGRESS", "THREE"}}, {"two nodes", []string{"PROGRESS"}}},
 	with: map[string]string{
 		"NO_DOOR": "THREE", "NO_EMPTY": "THREE", "NO_MINORITY": "THREE",
+		"NO_DISK": "THREE", "NO_RELAY": "THREE", "NO_DELIVERY": "THREE",
 		"NO_CONFIRM": "PROGRESS", "NO_RECLAIM": "PROGRESS", "NO_STOP": "PROGRESS",
 	},
 	properties: map[string]string{
