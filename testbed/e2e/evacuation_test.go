@@ -44,16 +44,15 @@ var flights = map[string]inFlight{
 // again, once, with no command from a person.
 func TestEvacuationLosesANode(t *testing.T) {
 	t.Parallel()
-	for name, e := range map[string]struct{ victim, master, imageLocks string }{
-		"the source":           {emptied, bystander, ""},
-		"the target":           {receiver, bystander, ""},
-		"the source as master": {emptied, emptied, "none"},
-		"the target as master": {receiver, receiver, "none"},
+	for name, e := range map[string]struct{ victim, master string }{
+		"the source":           {emptied, bystander},
+		"the target":           {receiver, bystander},
+		"the source as master": {emptied, emptied},
+		"the target as master": {receiver, receiver},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := fullNode(t, e.master)
-			require.NoError(t, c.Ledger.Set(bed.SettingImageLocks, e.imageLocks))
 			c.evacuateHalfway()
 
 			cut := time.Now()

@@ -55,7 +55,6 @@ func (l *Ledger) notesFile() string             { return filepath.Join(l.dir, "n
 func (l *Ledger) lockFile(guest string) string  { return filepath.Join(l.dir, "guests", guest) }
 func (l *Ledger) orderFile(guest string) string { return filepath.Join(l.dir, "orders", guest) }
 func (l *Ledger) diskFile(guest string) string  { return l.lockFile(guest) + ".disk" }
-func (l *Ledger) imageFile(guest string) string { return l.lockFile(guest) + ".image" }
 func (l *Ledger) stepFile(guest string) string  { return l.lockFile(guest) + ".step" }
 func (l *Ledger) beatFile(guest string) string {
 	return filepath.Join(l.dir, "guests", guest+".beat")
@@ -193,7 +192,6 @@ const (
 	SettingStorage   = "storage"   // the name of an installed storage plugin
 	SettingOldNode   = "old-node"  // a node that is refused as the target of a move
 
-	SettingImageLocks = "image-locks" // "none": the storage has none
 )
 
 // Set changes a setting. "" restores the default.

@@ -36,19 +36,13 @@ type qemu struct {
 
 	mu        sync.Mutex
 	state     string
-	memory    int64  // the age of the disks that it fits, see Ledger.writeDisks
-	autostart bool   // it was told to continue before the guest had arrived
-	freeImage func() // nil unless it has the image lock
+	memory    int64 // the age of the disks that it fits, see Ledger.writeDisks
+	autostart bool  // it was told to continue before the guest had arrived
 }
 
-// boot starts the guest from its disks.
-func (q *qemu) boot() error {
-	ledger, guest := q.payload.ledger, q.payload.guest.String()
-	if locked, err := isHeld(ledger.imageFile(guest)); locked || err != nil {
-		return errors.Join(errors.New("the image is locked by another process"), err)
-	}
-	return q.execute(noteStarted)
-}
+// boot starts the guest from its disks. Proxmox builds QEMU without image locks (pve-qemu, patch 0001), so no other
+// QEMU can prevent that.
+func (q *qemu) boot() error { return q.execute(noteStarted) }
 
 func (q *qemu) execute(note string) (err error) {
 	if q.memory, err = q.payload.ledger.writeDisks(q.payload.guest.String()); err != nil {
@@ -68,19 +62,12 @@ func (q *qemu) halt(state string) bool {
 	return true
 }
 
-// receive ends the transfer on the target. From then on its image lock stops a start on
-// another node; seen on a directory. A QEMU that runs has no such lock here, so that the
-// ledger sees a second start.
-func (q *qemu) receive(memory int64) (err error) {
+// receive ends the transfer on the target.
+func (q *qemu) receive(memory int64) error {
 	if q.state != stateWaiting {
 		return errors.New("no migration is expected")
 	}
 	q.state, q.memory = stateArrived, memory
-	if ledger := q.payload.ledger; ledger.Setting(SettingImageLocks) != "none" {
-		if q.freeImage, _, err = take(ledger.imageFile(q.payload.guest.String())); err != nil {
-			return err
-		}
-	}
 	if q.autostart {
 		return q.resume()
 	}
@@ -101,10 +88,6 @@ func (q *qemu) resume() error {
 	}
 	if err := q.payload.ledger.checkMemory(q.payload.guest.String(), q.memory); err != nil {
 		return err
-	}
-	if q.freeImage != nil {
-		q.freeImage()
-		q.freeImage = nil
 	}
 	return q.execute(noteResumed)
 }

@@ -7,11 +7,10 @@ import (
 )
 
 // transferred returns the two QEMUs of a migration at the end of its transfer, and a way to make more.
-func transferred(t *testing.T, imageLocks string) (l *Ledger, source, target *qemu, another func() *qemu) {
+func transferred(t *testing.T) (l *Ledger, source, target *qemu, another func() *qemu) {
 	t.Helper()
 	l, err := NewLedger(t.TempDir())
 	require.NoError(t, err)
-	require.NoError(t, l.Set(SettingImageLocks, imageLocks))
 	another = func() *qemu {
 		q := &qemu{payload: &payload{guest: guestName{"vm", "100"}, ledger: l}, state: stateWaiting}
 		t.Cleanup(q.payload.pause)
@@ -35,7 +34,7 @@ func screamsOf(t *testing.T, l *Ledger) (all []string) {
 }
 
 func TestOnlyAQemuThatExecutesCounts(t *testing.T) {
-	l, source, target, _ := transferred(t, "")
+	l, source, target, _ := transferred(t)
 	running, err := l.Running("vm:100")
 	require.NoError(t, err)
 	require.False(t, running)
@@ -45,17 +44,8 @@ func TestOnlyAQemuThatExecutesCounts(t *testing.T) {
 	require.Equal(t, []string{noteStale, noteTwice}, screamsOf(t, l))
 }
 
-func TestAPausedQemuLocksTheImageAndARunningOneDoesNot(t *testing.T) {
-	l, _, target, another := transferred(t, "")
-	require.ErrorContains(t, another().boot(), "locked")
-	require.NoError(t, target.resume())
-	require.Empty(t, screamsOf(t, l))
-	require.NoError(t, another().boot())
-	require.Equal(t, []string{noteTwice}, screamsOf(t, l))
-}
-
 func TestLedgerKnowsAMemoryThatIsOlderThanTheDisks(t *testing.T) {
-	l, _, target, another := transferred(t, "none")
+	l, _, target, another := transferred(t)
 	third := another()
 	require.NoError(t, third.boot())
 	third.payload.pause()
