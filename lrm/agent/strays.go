@@ -99,6 +99,7 @@ func (w *Watcher) Kill(sid ha.SID) error {
 	if err := paths.kill(sid); err != nil || sid.Type() != "vm" {
 		return err
 	}
+	w.Recheck(sid) // it may be gone already
 	// Without the configuration `qm cleanup` does nothing, and the next start would wait for it.
 	if err := os.Remove(paths.vmFile(sid, "cleanup")); !errors.Is(err, fs.ErrNotExist) {
 		return err
