@@ -180,10 +180,11 @@ func (r *run) quit(m *member) {
 	}
 	q := &quit{done: make(chan struct{})}
 	r.quits[m.sid] = q
+	sid, handle := m.sid, m.handle // each look writes to the member again
 	go func() {
 		defer close(q.done)
-		for q.err = r.Quit(m.sid); q.err != nil; q.err = r.Quit(m.sid) {
-			if time.Sleep(lookPause); m.handle.Ended() {
+		for q.err = r.Quit(sid); q.err != nil; q.err = r.Quit(sid) {
+			if time.Sleep(lookPause); handle.Ended() {
 				return
 			}
 		}
