@@ -44,12 +44,12 @@ func (s Sweep) Run(each func(Outcome) (more bool)) error {
 				if !over {
 					if err == nil {
 						lived += r.Time
-						over = !each(Outcome{seed, r}) || lived >= s.Time
+						over = !each(Outcome{seed, r})
 					} else {
 						failed, over = err, true
 					}
 				}
-				end := over
+				end := over || lived >= s.Time // histories that have begun still count
 				mu.Unlock()
 				if end {
 					return
