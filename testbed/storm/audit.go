@@ -220,6 +220,7 @@ func (a *audit) adopt(latest statusCopy) {
 		if s.State == ha.Error && !a.was(sid, ha.Error) && status.Proofs == nil {
 			a.c.mayFail[sid] = false
 		}
+		// A join may bring this error back after the administrator has cleared it, see lookForReturnedErrors.
 		if _, excused := a.c.mayFail[sid]; excused && s.State == ha.Error {
 			a.failures[s.UID] = true
 		}
