@@ -139,6 +139,7 @@ func (c *Cluster) StartCorosync(name string) error {
 func (n *corosync) end() {
 	n.running, n.pmxcfs.quorate, n.voted = false, false, false
 	n.ring, n.mutedUntil = nil, time.Time{}
+	n.expected = 0
 	n.pmxcfs.detach(n.net.now.Add(n.net.cfg.Timing.Start))
 	n.pmxcfs.dropQueue(syscall.EACCES)
 	n.pmxcfs.failWaiting(syscall.EACCES)

@@ -49,6 +49,27 @@ func (c *Cluster) CutQDevice(name string, cut bool) error {
 	return c.relink([]string{name}, func(nodes []*Node) { nodes[0].corosync.noQDevice = cut })
 }
 
+// SetExpectedVotes is "pvecm expected" on a node. It applies to the ring of that node, and corosync.conf
+// does not show it.
+func (c *Cluster) SetExpectedVotes(name string, votes int) error {
+	return c.relink([]string{name}, func(nodes []*Node) {
+		for _, n := range nodes[0].corosync.ring {
+			n.expected = votes
+		}
+		c.net.topologyChanged(0)
+	})
+}
+
+// expectedVotes returns the highest number that a node of the ring expects, and at least the votes that
+// are present (calculate_quorum in exec/votequorum.c).
+func (net *network) expectedVotes(ring []*corosync) int {
+	highest := votesOf(ring)
+	for _, n := range ring {
+		highest = max(highest, cmp.Or(n.expected, net.allVotes()))
+	}
+	return highest
+}
+
 // favourite returns the ring that gets the vote of the QDevice: the largest with at least half
 // of the nodes. Of two halves it is one that has quorum, then that with the lowest ID.
 func (net *network) favourite() []*corosync {
@@ -70,7 +91,11 @@ func (net *network) countVotes() {
 	for _, n := range net.nodes {
 		n.waitsForAll = n.waitsForAll && len(n.ring) < len(net.nodes)
 		votes := votesOf(n.ring) + digit(slices.Contains(favourite, n))
-		n.voted = len(n.ring) > 0 && !n.waitsForAll && (2*votes > net.allVotes() || net.cfg.Quorum.TwoNode)
+		expected := net.expectedVotes(n.ring)
+		if n.expected > 0 {
+			n.expected = expected // it does not decrease again by itself
+		}
+		n.voted = len(n.ring) > 0 && !n.waitsForAll && (2*votes > expected || net.cfg.Quorum.TwoNode)
 		if n.pmxcfs.quorate = n.voted && !n.pmxcfs.detached; !n.pmxcfs.quorate {
 			n.pmxcfs.refuseWaiting()
 		}

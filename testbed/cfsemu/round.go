@@ -24,6 +24,7 @@ type corosync struct {
 	mutedUntil time.Time
 	ring       []*corosync // the current ring, by ID
 	voted      bool        // the ring has quorum
+	expected   int         // votes, if the administrator has set them
 
 	waitsForAll, noQDevice, overlooked bool
 }

@@ -239,6 +239,23 @@ func TestAQDeviceVotesLateAndKeepsToItsHalf(t *testing.T) {
 	require.InDelta(t, 9.41+5, b.writableAt(b.n2), 0.02)
 }
 
+func TestExpectedVotesLastUntilAJoinOrARestart(t *testing.T) {
+	b := newBedOf(t, 2, cfsemu.Timing{}, cfsemu.Quorum{})
+	require.NoError(t, b.PowerOff("node2"))
+	require.Empty(t, b.quorate())
+	require.NoError(t, b.SetExpectedVotes("node1", 1))
+	require.Equal(t, []int{1}, b.quorate())
+
+	require.NoError(t, b.PowerOn("node2"))
+	require.NoError(t, b.PowerOff("node2"))
+	require.Empty(t, b.quorate())
+
+	require.NoError(t, b.SetExpectedVotes("node1", 1))
+	require.NoError(t, b.PowerOff("node1"))
+	require.NoError(t, b.PowerOn("node1"))
+	require.Empty(t, b.quorate())
+}
+
 func TestWaitForAll(t *testing.T) {
 	b := newBedOf(t, 2, cfsemu.Timing{}, cfsemu.Quorum{TwoNode: true, WaitForAll: true})
 	require.NoError(t, b.PowerOff("node1"))
