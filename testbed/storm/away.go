@@ -77,6 +77,7 @@ func (n *node) confirm() {
 	n.leave(powerLoss)
 	n.confirmed = true
 	n.c.loop.After(walkTime, func() {
+		delete(n.c.calls.open, n)
 		n.c.person([]string{"confirm", n.name}, func(ctx context.Context, fs *pmxcfsio.FS, _ []string) error {
 			at := n.c.master()
 			if at == nil || !at.emu.Member() {

@@ -35,6 +35,7 @@ func (a *audit) runs(second *machine) {
 		if first == nil || first == second {
 			continue
 		}
+		a.c.meter.countDoubleRun()
 		culprit := cmp.Or(first.culprit, second.culprit, second.node.stacks[nameLRM])
 		first.culprit, second.culprit = culprit, culprit
 		a.blame(culprit, NotTwice, "%s runs on %s and on %s", second.sid, n.name, second.node.name)

@@ -43,6 +43,8 @@ type Cluster struct {
 	audit            audit
 	journal          []Line
 	records          records
+	calls            calls
+	meter            *meter // nil unless the history is measured
 }
 
 // Line is a line of the journal of all nodes.

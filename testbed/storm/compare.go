@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
 
@@ -113,27 +114,36 @@ func (h *History) hasOurDaemons() bool {
 	return switches || slices.Contains(h.CRM, Native) || slices.Contains(h.LRM, Native)
 }
 
-// allPerl returns the history with the Perl stack on every node. That has no other timeouts, and no devices.
-func (h *History) allPerl() History {
-	perl := *h
-	perl.CRM = slices.Repeat([]Stack{Perl}, len(h.CRM))
-	perl.LRM = perl.CRM
-	perl.Watchdogs = nil
-	perl.Files = slices.Clone(h.Files)
-	for i, f := range perl.Files {
-		if f.Name == pmxcfsio.DatacenterFile {
-			perl.Files[i].Text = strings.NewReplacer("fencing: hardware\n", "", "fencing: both\n", "").Replace(f.Text)
+// allPerl returns the history with the Perl stack on every node.
+func (h *History) allPerl() History { return h.OnStack(Perl) }
+
+// OnStack returns the history with one stack on every node. It has the default timeouts and no fence
+// devices, because the Perl stack has nothing else.
+func (h *History) OnStack(stack Stack) History {
+	other := *h
+	other.CRM = slices.Repeat([]Stack{stack}, len(h.CRM))
+	other.LRM = other.CRM
+	other.Watchdogs = map[string]ha.Timeouts{}
+	if stack == Native {
+		for _, name := range h.NodeNames() {
+			other.Watchdogs[name] = ha.DefaultTimeouts
 		}
 	}
-	perl.Events = nil
+	other.Files = slices.Clone(h.Files)
+	for i, f := range other.Files {
+		if f.Name == pmxcfsio.DatacenterFile {
+			other.Files[i].Text = strings.NewReplacer("fencing: hardware\n", "", "fencing: both\n", "").Replace(f.Text)
+		}
+	}
+	other.Events = nil
 	for _, e := range h.Events {
 		switch e.Verb {
 		case "watchdog", "device":
 		case "switch":
-			perl.Events = append(perl.Events, Event{e.At, e.Verb, []string{e.Args[0], string(Perl)}})
+			other.Events = append(other.Events, Event{e.At, e.Verb, []string{e.Args[0], string(stack)}})
 		default:
-			perl.Events = append(perl.Events, e)
+			other.Events = append(other.Events, e)
 		}
 	}
-	return perl
+	return other
 }

@@ -110,6 +110,12 @@ var verbs = map[string]verb{
 	"unplug":           {"NODE", func(_ *Cluster, a args) { a.node.switchOff("unplugged") }},
 	"hand-start":       {"GUEST", func(c *Cluster, a args) { c.startByHand(a.sid) }},
 	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
+	"stop-daemons":     {"NODE SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemons(a.d) }},
+	"expected-votes":   {"NODE N", func(c *Cluster, a args) { c.must(c.emu.SetExpectedVotes(a.node.name, a.number)) }},
+	// From now on the administrator confirms a node that stays off whenever a notification asks for that.
+	"on-call": {"", func(c *Cluster, _ args) { c.calls.answered = true }},
+	// What has happened so far only sets the scene, see [Measure].
+	"measure": {"", func(c *Cluster, _ args) { c.meter.restart() }},
 	// The next four take a node away until "revive". After "fail" its guests must be recovered in time.
 	"leave":    {"NODE off|cut", func(_ *Cluster, a args) { a.node.leave(a.words[0]) }},
 	"leave-at": {"NODE N off|cut|mute nothing|lrm|crm", func(_ *Cluster, a args) { a.node.leaveAt(a.number, a.words[0], a.words[1]) }},

@@ -132,13 +132,16 @@ func (a agent) take(typical time.Duration) { a.Pause(a.duration(typical)) }
 
 func (a agent) duration(typical time.Duration) time.Duration {
 	d := a.between(typical/10, typical)
-	if a.rand.IntN(slowOneIn) == 0 {
+	if a.rand.IntN(slowOneIn) == 0 && a.node.c.history.Steady == 0 {
 		d *= slowFactor
 	}
 	return d
 }
 
-func (a agent) fails() bool { return !a.node.c.history.Benign && a.rand.IntN(failureOneIn) == 0 }
+func (a agent) fails() bool {
+	h := a.node.c.history
+	return !h.Benign && h.Steady == 0 && a.rand.IntN(failureOneIn) == 0
+}
 
 // Handles implements [action.Agent].
 func (a agent) Handles(serviceType string) bool { return serviceType == "vm" || serviceType == "ct" }

@@ -40,6 +40,9 @@ type History struct {
 	Corosync *Corosync
 	// Master is the node whose CRM gets a head start at the first boot, or "" to leave that to chance.
 	Master string
+	// Steady is how long every boot takes, or 0 to leave that to chance. If it is set, the daemons start
+	// promptly, and no action on a guest fails or is unusually slow. That makes single runs comparable.
+	Steady time.Duration
 	Guests []Guest
 	Files  []File
 	// Benign means that no event may cause the reset of a node.
@@ -110,6 +113,9 @@ func (h *History) Encode(w io.Writer) error {
 	if h.Master != "" {
 		fmt.Fprintf(&b, "master %s\n", h.Master)
 	}
+	if h.Steady > 0 {
+		fmt.Fprintf(&b, "steady %s\n", seconds(h.Steady))
+	}
 	if h.Benign {
 		b.WriteString("benign\n")
 	}
@@ -172,6 +178,8 @@ func (h *History) line(text string) (err error) {
 		h.Corosync, err = parseCorosync(fields)
 	case word == "master" && len(fields) == 1:
 		h.Master = fields[0]
+	case word == "steady" && len(fields) == 1:
+		h.Steady, err = parseSeconds(fields[0])
 	case word == "benign":
 		h.Benign = true
 	case word == "ignore":

@@ -77,6 +77,7 @@ func (c *Cluster) noteCallForHelp(from *node, line string) {
 	if !strings.Contains(line, ha.ConfirmCommand("")) {
 		return
 	}
+	c.openCalls(from, line)
 	for _, n := range c.nodes {
 		if n.vitals.loss.asked || !strings.Contains(line, "'"+ha.ConfirmCommand(n.name)+"'") {
 			continue

@@ -60,6 +60,7 @@ type node struct {
 const (
 	bootFrom, bootTo   = 15 * time.Second, 70 * time.Second // from power on until pmxcfs runs
 	serviceDelay       = 8 * time.Second                    // from then until the daemons start, at most
+	steadyServiceDelay = 2 * time.Second                    // the same in a steady history
 	powerOffDelay      = 10 * time.Second                   // from the end of the daemons, at most
 	crmStopTimeout     = 65 * time.Second                   // TimeoutStopSec of its unit
 	restartDelay       = 2 * time.Second                    // RestartSec of the units
@@ -96,8 +97,12 @@ func (n *node) switchOn() {
 	n.forgetGuests()
 	n.orders = newOrders(n)
 	n.c.note(n.name, "is switched on")
+	n.c.meter.noteSwitch()
 	boots := n.boots
 	boot := bootFrom + time.Duration(dice.Int64N(int64(bootTo-bootFrom)))
+	if n.c.history.Steady > 0 {
+		boot = n.c.history.Steady
+	}
 	n.c.loop.After(boot, func() {
 		if n.boots != boots || !n.power {
 			return
@@ -137,6 +142,7 @@ func (n *node) switchOff(why string) {
 		return
 	}
 	n.c.note(n.name, "goes off: %s", why)
+	n.c.meter.noteSwitch()
 	n.c.locks.dies(n)
 	n.crm.endRecord()
 	n.lrm.endRecord()

@@ -77,7 +77,7 @@ func (d *daemon) endRecord() {
 // call of the daemon, so a history is the same with and without it.
 func (d *daemon) observe() {
 	n := d.node
-	if d.witness == nil || !d.recording || d.Frozen() {
+	if d.witness == nil || n.c.meter != nil || !d.recording || d.Frozen() {
 		return
 	}
 	now := n.c.loop.Now()

@@ -65,7 +65,10 @@ func (c *Cluster) play() (*Result, error) {
 	if defect := c.loop.Defect(); defect != nil {
 		c.audit.found = &Violation{NoDefect, c.loop.Now(), fmt.Sprintf("%s: %v\n%s", defect.Process, defect.Value, defect.Stack)}
 	}
-	told := c.audit.checkHistory()
+	var told Told
+	if c.meter == nil {
+		told = c.audit.checkHistory()
+	}
 	if !whole {
 		c.records.events = nil
 	}
@@ -92,6 +95,8 @@ func (c *Cluster) everySecond() {
 	}
 	c.audit.look()
 	c.audit.recovery.followRecovery()
+	c.closeCalls()
+	c.meter.sample()
 	c.loop.After(time.Second, c.everySecond)
 }
 

@@ -17,8 +17,12 @@ type units struct {
 
 // startServices starts the daemons when pmxcfs is running, like systemd.
 func (u *units) startServices(random func(int64) int64) {
+	latest := serviceDelay
+	if u.n.c.history.Steady > 0 {
+		latest = steadyServiceDelay
+	}
 	for _, start := range []func(){u.startCRM, u.startLRM} {
-		u.n.ifAlive(time.Duration(random(int64(serviceDelay))), start)
+		u.n.ifAlive(time.Duration(random(int64(latest))), start)
 	}
 }
 
@@ -93,6 +97,19 @@ func (u *units) stopDaemon(name string, d time.Duration) {
 	u.stoppedUntil[name] = u.n.c.loop.Now() + d
 	args{node: u.n, daemon: name}.on((*daemon).terminate)
 	u.n.ifAlive(d, u.startDaemons)
+}
+
+// stopDaemons is "systemctl stop" of both daemons, which stops the CRM when the LRM has ended. They start
+// again after d.
+func (u *units) stopDaemons(d time.Duration) {
+	until := u.n.c.loop.Now() + d
+	stopCRM := func() { u.stopDaemon(nameCRM, max(until-u.n.c.loop.Now(), 0)) }
+	if lrm := u.n.lrm; lrm != nil {
+		lrm.closers = append(lrm.closers, stopCRM)
+	} else {
+		stopCRM()
+	}
+	u.stopDaemon(nameLRM, d)
 }
 
 // switchStack restarts both daemons with a stack, as pve-ha-switch does. That refuses to work

@@ -23,6 +23,11 @@ import (
 const usage = `usage: pve-ha-storm [OPTION...]      play random histories
        pve-ha-storm --systematic     play each operation with a fault at each call
        pve-ha-storm replay FILE...   play histories that were kept, and tell them
+       pve-ha-storm compare [EVENT...]
+                                     compare ordinary events with the Perl stack
+       pve-ha-storm compare-random [--histories N] [--seed N] [--qdevice]
+                    [--stack native|perl] [--keep DIR] [--verbose]
+                                     compare N random histories (200) with it
        pve-ha-storm --version
 
 Options:
@@ -45,7 +50,8 @@ masters all CRMs are the Perl stack's and most LRMs are ours.
 A fault of a Perl daemon is counted. It fails the run only if replays show it
 clearly more often beside our daemons than in an all-Perl cluster.
 
-Exit status: 0 our daemons broke nothing, 1 they did, 2 wrong usage.
+Exit status: 0 our daemons broke nothing, 1 they did or an ordinary event is
+worse than with the Perl stack, 2 wrong usage.
 `
 
 // Exit statuses.
@@ -79,6 +85,13 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if len(args) > 1 && args[0] == "replay" {
 		return replay(args[1:], stdout, stderr)
 	}
+	debug.SetGCPercent(1000) // clusters are small, and many run one after the other
+	if len(args) > 0 && args[0] == "compare" {
+		return compareEvents(args[1:], stdout, stderr)
+	}
+	if len(args) > 0 && args[0] == "compare-random" {
+		return compareRandom(args[1:], stdout, stderr)
+	}
 	var o options
 	flags := flag.NewFlagSet("pve-ha-storm", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
@@ -106,7 +119,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 	case o.mode != "" && !slices.Contains(storm.Modes, storm.Mode(o.mode)):
 		return misuse(stderr, "unknown mode %q", o.mode)
 	}
-	debug.SetGCPercent(1000) // clusters are small, and many run one after the other
 	if o.systematic {
 		return o.playTrials(stdout, stderr)
 	}

@@ -1,0 +1,116 @@
+package availability
+
+import (
+	"fmt"
+	"time"
+
+	"pveha/testbed/storm"
+)
+
+// tolerance is how much slower our daemons may be on average.
+const tolerance = 10 * time.Second
+
+// outcome is how both stacks have done in a history.
+type outcome struct {
+	history    *storm.History
+	perl, ours runs
+}
+
+// playBoth plays a history all-Perl, and with the stacks that it names.
+func playBoth(name string) (outcome, error) {
+	h, err := load(name)
+	if err != nil {
+		return outcome{}, err
+	}
+	perl, err := playPhases(h.OnStack(storm.Perl))
+	if err != nil {
+		return outcome{}, fmt.Errorf("%s, all-Perl: %w", name, err)
+	}
+	ours, err := playPhases(*h)
+	if err != nil {
+		return outcome{}, fmt.Errorf("%s: %w", name, err)
+	}
+	return outcome{history: h, perl: perl, ours: ours}, nil
+}
+
+// Comparison is how both stacks have done in an event.
+type Comparison struct {
+	Event
+	outcome
+	hazard outcome // if the event has an exception
+}
+
+// Compare plays an event, and the hazard that it names, on both stacks.
+func Compare(e Event) (*Comparison, error) {
+	played, err := playBoth("events/" + e.Name)
+	if err != nil {
+		return nil, err
+	}
+	c := &Comparison{Event: e, outcome: played}
+	if e.Exception != nil {
+		c.hazard, err = playBoth("hazards/" + e.Exception.Hazard)
+	}
+	return c, err
+}
+
+// Failures returns each way in which our daemons do worse than they may.
+func (c *Comparison) Failures() []string {
+	var failures []string
+	if c.ours.doubleRuns() > 0 {
+		failures = append(failures, "a guest runs twice")
+	}
+	if c.ours.stillDown() > 0 {
+		failures = append(failures, "a guest is still down at the end")
+	}
+	if c.ours.resets() > c.perl.resets() {
+		failures = append(failures, fmt.Sprintf("%d resets in %d runs, with Perl %d", c.ours.resets(), len(c.ours), c.perl.resets()))
+	}
+	if c.Exception != nil {
+		return append(failures, c.exceptionFailures()...)
+	}
+	if c.ours.calls() > 0 {
+		failures = append(failures, "the administrator is called")
+	}
+	return append(failures, c.delays()...)
+}
+
+// delays returns what takes longer than with Perl. Each guest counts by itself, so that the quick recovery of
+// one does not hide the wait of another.
+func (o outcome) delays() []string {
+	var delays []string
+	check := func(what string, ours, perl time.Duration) {
+		if ours > perl+tolerance {
+			delays = append(delays, fmt.Sprintf("%s %.0f s, with Perl %.0f s", what, ours.Seconds(), perl.Seconds()))
+		}
+	}
+	for _, g := range o.history.Guests {
+		check(string(g.SID)+" is down for", o.ours.down(g.SID), o.perl.down(g.SID))
+		// A guest on a node that is cut off runs until the reset, but may be of no use. So a later reset
+		// does not make up for a later recovery.
+		if o.perl.down(g.SID) > 0 {
+			check(string(g.SID)+" runs again after", o.ours.recovered(g.SID), o.perl.recovered(g.SID))
+		}
+	}
+	for _, node := range o.history.NodeNames() {
+		check("the daemons of "+node+" stop in", o.ours.stopping(node), o.perl.stopping(node))
+	}
+	return delays
+}
+
+// exceptionFailures checks that the exception is needed, justified and not exceeded.
+func (c *Comparison) exceptionFailures() []string {
+	var failures []string
+	if c.ours.calls() == 0 && len(c.delays()) == 0 {
+		failures = append(failures, "the exception is not needed")
+	}
+	if c.ours.calls() > c.Exception.Calls {
+		failures = append(failures, fmt.Sprintf("%d calls for an administrator, and the exception allows %d", c.ours.calls(), c.Exception.Calls))
+	}
+	if c.hazard.perl.doubleRuns() == 0 {
+		failures = append(failures, "the Perl stack runs no guest twice in "+c.Exception.Hazard)
+	}
+	if c.hazard.ours.doubleRuns() > 0 {
+		failures = append(failures, "the wait does not prevent the double run in "+c.Exception.Hazard)
+	}
+	return failures
+}

@@ -1,0 +1,84 @@
+package availability
+
+import (
+	"bytes"
+	"embed"
+	"fmt"
+
+	"pveha/testbed/storm"
+)
+
+// Event is an ordinary event, in which our daemons must not do worse than the Perl stack.
+type Event struct {
+	Name      string // of its history in the directory events
+	Title     string
+	Exception *Exception
+}
+
+// Exception allows our daemons to wait in an event. It never allows a reset.
+type Exception struct {
+	// Hazard names a history in the directory hazards, which the waiting node cannot tell from the event.
+	// In it the Perl stack must run a guest twice, and our daemons must not.
+	Hazard string
+	// Calls is how often the administrator may be called in one run.
+	Calls int
+}
+
+// Events are the rows of the comparison. A pair is two nodes with a QDevice.
+var Events = []Event{
+	{Name: "power-cut", Title: "a node loses power"},
+	{Name: "power-cut-of-master", Title: "the master loses power"},
+	{Name: "power-off", Title: "a node is shut down"},
+	{Name: "reboot", Title: "a node reboots"},
+	{Name: "rolling-reboot", Title: "all nodes reboot, one after the other"},
+	{Name: "crash-and-boot-30", Title: "a node crashes, and boots after 30 s"},
+	{Name: "crash-and-boot-85", Title: "a node crashes, and boots after 85 s"},
+	{Name: "master-crash-and-boot-85", Title: "the master crashes, and boots after 85 s"},
+	{Name: "crash-beside-perl", Title: "our only node among Perl nodes crashes, and boots after 30 s"},
+	{Name: "reboot-beside-perl", Title: "our only node among Perl nodes reboots"},
+	{Name: "death-during-reboot", Title: "a node dies while another reboots"},
+	{Name: "cut-20", Title: "a node is cut off for 20 s"},
+	{Name: "cut-65", Title: "a node is cut off for 65 s"},
+	{Name: "cut-65-isolation-stop", Title: "a node with `on-isolation: stop` is cut off for 65 s"},
+	{Name: "flapping-link", Title: "a link flaps: down 75 s, up 15 s"},
+	{Name: "blackout", Title: "blackout, and all nodes return"},
+	{Name: "blackout-one-lost", Title: "blackout, and one node never returns"},
+	{Name: "guest-crash", Title: "a guest crashes"},
+	{Name: "migration-target-lost", Title: "the target of a migration loses power"},
+	{Name: "upgrade", Title: "an upgrade restarts the daemons on each node; then a guest crashes"},
+	{Name: "corosync-restart", Title: "corosync restarts; then a guest crashes"},
+	{Name: "pmxcfs-restart", Title: "pmxcfs restarts; then a guest crashes"},
+	{Name: "stopped-daemons-reboot", Title: "one node's daemons are stopped, and another node reboots"},
+	{Name: "stopped-daemons-guest-crash", Title: "one node's daemons are stopped, corosync restarts on another, and a guest crashes on the third"},
+	{Name: "ups-master-first", Title: "a UPS script stops the daemons on each node, the master first"},
+	{Name: "ups-master-last", Title: "a UPS script stops the daemons on each node, the master last"},
+	{Name: "ups-at-once", Title: "a UPS script stops the daemons on all nodes at once"},
+	{Name: "network-maintenance", Title: "all LRMs and then all CRMs are stopped, and the network goes down"},
+	{Name: "pair-power-cut", Title: "pair: a node loses power"},
+	{Name: "pair-reboot", Title: "pair: a node reboots"},
+	{Name: "pair-blackout", Title: "pair: blackout, and both nodes return"},
+	{Name: "pair-blackout-one-lost", Title: "pair: blackout, and one node never returns", Exception: &Exception{Hazard: "pair-peer-continued-alone", Calls: 1}},
+	{Name: "pair-survivor-reboots", Title: "pair: one node is fenced, and the survivor reboots"},
+	{Name: "pair-survivor-crashes", Title: "pair: one node is fenced, and the survivor crashes and boots after 30 s"},
+	{Name: "pair-survivor-upgrade", Title: "pair: one node is fenced, the daemons of the survivor restart, and a guest crashes"},
+	{Name: "pair-survivor-loses-qdevice", Title: "pair: one node is fenced, and the survivor loses the QDevice for 100 s"},
+	{Name: "expected-1-of-two", Title: "`pvecm expected 1` on the last of two nodes", Exception: &Exception{Hazard: "expected-1-on-both-sides", Calls: 1}},
+	{Name: "expected-1-of-three", Title: "`pvecm expected 1` on the last of three nodes", Exception: &Exception{Hazard: "expected-1-beside-a-majority", Calls: 2}},
+	{Name: "expected-1-after-a-fence", Title: "`pvecm expected 1` on the last of three nodes, one of which was fenced earlier", Exception: &Exception{Hazard: "expected-1-beside-a-returned-node", Calls: 1}},
+}
+
+//go:embed events hazards
+var histories embed.FS
+
+// load reads a history such as "events/reboot".
+func load(name string) (*storm.History, error) {
+	text, err := histories.ReadFile(name + ".storm")
+	if err != nil {
+		return nil, err
+	}
+	h, err := storm.Decode(bytes.NewReader(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return h, nil
+}

@@ -1,0 +1,88 @@
+package availability
+
+import (
+	"slices"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/testbed/storm"
+)
+
+// Each history is played several times, with another seed and at another phase of the daemons' round.
+const (
+	phases = 4
+	round  = 10 * time.Second
+)
+
+// runs are the measurements of one history on one stack.
+type runs []*storm.Measurement
+
+// playPhases measures a history at each phase. The first run is the history as it is written.
+func playPhases(h storm.History) (runs, error) {
+	var all runs
+	for phase := range phases {
+		shift := round * time.Duration(phase) / phases
+		shifted := h
+		shifted.Seed += uint64(phase)
+		shifted.End += shift
+		shifted.Events = slices.Clone(h.Events)
+		for i := range shifted.Events {
+			shifted.Events[i].At += shift
+		}
+		m, err := storm.Measure(&shifted)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}
+
+func (r runs) mean(of func(*storm.Measurement) time.Duration) time.Duration {
+	var sum time.Duration
+	for _, m := range r {
+		sum += of(m)
+	}
+	return sum / time.Duration(len(r))
+}
+
+func (r runs) sum(of func(*storm.Measurement) int) int {
+	sum := 0
+	for _, m := range r {
+		sum += of(m)
+	}
+	return sum
+}
+
+func (r runs) down(sid ha.SID) time.Duration {
+	return r.mean(func(m *storm.Measurement) time.Duration { return m.Down[sid] })
+}
+
+func (r runs) recovered(sid ha.SID) time.Duration {
+	return r.mean(func(m *storm.Measurement) time.Duration { return m.Recovered[sid] })
+}
+
+func (r runs) stopping(node string) time.Duration {
+	return r.mean(func(m *storm.Measurement) time.Duration { return m.Stopping[node] })
+}
+
+func (r runs) resets() int {
+	return r.sum(func(m *storm.Measurement) int { return m.Resets })
+}
+
+func (r runs) doubleRuns() int {
+	return r.sum(func(m *storm.Measurement) int { return m.DoubleRuns })
+}
+
+func (r runs) stillDown() int {
+	return r.sum(func(m *storm.Measurement) int { return len(m.StillDown) })
+}
+
+// calls returns the highest number of calls for an administrator in one run.
+func (r runs) calls() int {
+	most := 0
+	for _, m := range r {
+		most = max(most, len(m.Calls))
+	}
+	return most
+}

@@ -1,0 +1,45 @@
+package availability
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/internal/ha"
+)
+
+// Table returns comparisons as a Markdown table.
+func Table(comparisons []*Comparison) string {
+	var b strings.Builder
+	b.WriteString("| event | down: Perl | ours | running after: Perl | ours | resets: Perl | ours | calls | exception |\n")
+	b.WriteString("|---|---|---|---|---|---|---|---|---|\n")
+	for _, c := range comparisons {
+		hazard := ""
+		if c.Exception != nil {
+			hazard = c.Exception.Hazard
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %d | %d | %d | %s |\n", c.Title,
+			c.span(c.perl.down), c.span(c.ours.down), c.span(c.perl.recovered), c.span(c.ours.recovered),
+			c.perl.resets(), c.ours.resets(), c.ours.calls(), hazard)
+	}
+	return b.String()
+}
+
+// span returns the lowest and the highest number of seconds among the guests that were affected.
+func (o outcome) span(of func(ha.SID) time.Duration) string {
+	var seconds []float64
+	for _, g := range o.history.Guests {
+		if d := of(g.SID); d > 0 {
+			seconds = append(seconds, d.Round(time.Second).Seconds())
+		}
+	}
+	if len(seconds) == 0 {
+		return "0"
+	}
+	lowest, highest := slices.Min(seconds), slices.Max(seconds)
+	if lowest == highest {
+		return fmt.Sprintf("%.0f", lowest)
+	}
+	return fmt.Sprintf("%.0f–%.0f", lowest, highest)
+}

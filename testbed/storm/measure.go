@@ -1,0 +1,147 @@
+package storm
+
+import (
+	"bytes"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Measurement is what the users and the administrator of a cluster notice of a history. It is taken from the
+// simulated machines once a second, not from the status of any daemon.
+type Measurement struct {
+	// Wanted is for how long guests were configured as started, summed over all guests.
+	Wanted time.Duration
+	// Down is for how much of that time each guest ran nowhere.
+	Down map[ha.SID]time.Duration
+	// Recovered is when each guest was last down, counted from the beginning of the measurement.
+	Recovered map[ha.SID]time.Duration
+	// LastSwitch is when a node was last switched on or off, counted likewise.
+	LastSwitch time.Duration
+	// StillDown are the guests that are down at the end.
+	StillDown []ha.SID
+	// Stopping is for how long each node has waited for daemons that were told to stop.
+	Stopping map[string]time.Duration
+
+	DoubleRuns int
+	Resets     int
+	Calls      []*Call
+}
+
+// TotalDown returns the downtime of all guests together.
+func (m *Measurement) TotalDown() time.Duration {
+	var total time.Duration
+	for _, down := range m.Down {
+		total += down
+	}
+	return total
+}
+
+// Measure plays a history to its end, whichever invariants break. The measurement begins at the event
+// "measure", or else with the first event.
+func Measure(h *History) (*Measurement, error) {
+	c, err := newCluster(h)
+	if err != nil {
+		return nil, err
+	}
+	c.audit.onlyCounts = true
+	c.meter = &meter{c: c}
+	c.meter.restart()
+	if len(h.Events) > 0 {
+		c.loop.At(h.Events[0].At, c.meter.restart)
+	}
+	r, err := c.play()
+	if err != nil {
+		return nil, err
+	}
+	if r.Violation != nil { // a daemon has panicked
+		return nil, r.Violation
+	}
+	return c.meter.result, nil
+}
+
+// meter takes a measurement. A nil meter does nothing.
+type meter struct {
+	c      *Cluster
+	began  time.Duration
+	result *Measurement
+
+	resources []byte   // the configuration that a node with quorum had last
+	wanted    []ha.SID // the guests that it wants started
+}
+
+// restart forgets what was measured so far, except for double runs.
+func (m *meter) restart() {
+	if m == nil {
+		return
+	}
+	fresh := &Measurement{Down: map[ha.SID]time.Duration{}, Recovered: map[ha.SID]time.Duration{}, Stopping: map[string]time.Duration{}}
+	if m.result != nil {
+		fresh.DoubleRuns = m.result.DoubleRuns
+	}
+	m.result = fresh
+	m.began = m.c.loop.Now()
+}
+
+// sample is called every second.
+func (m *meter) sample() {
+	if m == nil {
+		return
+	}
+	m.readWanted()
+	m.result.StillDown = nil
+	for _, sid := range m.wanted {
+		m.result.Wanted += time.Second
+		if m.c.audit.runsOn(sid) != nil {
+			continue
+		}
+		m.result.Down[sid] += time.Second
+		m.result.Recovered[sid] = m.c.loop.Now() - m.began
+		m.result.StillDown = append(m.result.StillDown, sid)
+		for _, call := range m.c.calls.open {
+			call.Down += time.Second
+		}
+	}
+	for _, n := range m.c.nodes {
+		if n.lrm != nil && n.lrm.stopping || n.crm != nil && n.crm.stopping {
+			m.result.Stopping[n.name] += time.Second
+		}
+	}
+}
+
+func (m *meter) readWanted() {
+	member := m.c.quorate()
+	if member == nil {
+		return
+	}
+	resources := member.emu.Disk().File(pmxcfsio.ResourcesFile)
+	if !bytes.Equal(resources, m.resources) {
+		m.resources = resources
+		_, m.wanted = m.c.audit.wanted()
+	}
+}
+
+func (m *meter) noteSwitch() {
+	if m != nil {
+		m.result.LastSwitch = m.c.loop.Now() - m.began
+	}
+}
+
+func (m *meter) countReset() {
+	if m != nil {
+		m.result.Resets++
+	}
+}
+
+func (m *meter) countDoubleRun() {
+	if m != nil {
+		m.result.DoubleRuns++
+	}
+}
+
+func (m *meter) countCall(call *Call) {
+	if m != nil {
+		m.result.Calls = append(m.result.Calls, call)
+	}
+}
