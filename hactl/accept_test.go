@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 )
@@ -23,11 +24,85 @@ func TestAcceptingWarnings(t *testing.T) {
 		"risk accept group-names --reason \x1b[2Jtest\u00a0guest", "doctor", "doctor --all --skip other-stack", "risk list", "risk list --output-format json",
 		"risk accept group-names --reason again", "risk accept group-names node9 --reason x", "risk accept group-names vm:9 --reason x",
 		"risk accept runs-twice 100 --reason x", "risk accept group-nams 100 --reason x", "risk accept group-names 100 --reason \u00a0",
-		"risk remove group-names vm:101", "doctor", "risk remove group-names", "risk remove group-names",
+		"risk accept group-names VM:100 --reason x", "risk accept group-names ct:100 --reason x",
+		"risk remove group-names vm:101", "risk accept group-names node1 --reason x", "doctor", "risk remove group-names", "risk remove group-names",
 	} {
 		a := m.callIn(t.Context(), Stdio{Getenv: utf8Locale}, strings.Split(call, " ")...)
 		fmt.Fprintf(&session, "$ ha-manager %+q\n%s[error]\n%s[exit %d]\n\n", call, a.stdout, a.stderr, a.exit)
 	}
 	golden.Golden(t, "testdata/risks.txt", []byte(session.String()))
 	require.Equal(t, "# by hand\r\n", m.Files[pmxcfsio.RisksFile])
+}
+
+// accepting returns a change after which a risk, given as its check and subject, is accepted.
+func accepting(risk string, change func(watched)) func(watched) {
+	return func(c watched) {
+		change(c)
+		c.Files[pmxcfsio.RisksFile] += risk + " Known.\n"
+	}
+}
+
+func offline(nodes ...string) func(watched) { return func(c watched) { c.Offline = nodes } }
+
+func disarmedStack(c watched) {
+	c.manager.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarmed}
+}
+
+func newerRule(c watched) {
+	c.Files[pmxcfsio.RulesFile] = "node-affinity: pin\n\tresources vm:100\n\tnodes node1\n\tnew 1\n"
+}
+
+func clockAhead(c watched) { c.lrm["node2"].Timestamp += 9 }
+
+func missingGuest(c watched) { c.Files[pmxcfsio.ResourcesFile] += "vm: 999\n" }
+
+func unguardedGuest(c watched) { c.manager.ServiceStatus["ct:200"].Guarded = false }
+
+func deadInside(c watched) {
+	c.lrm["node2"].Health = map[ha.SID]ha.GuestHealth{"ct:200": {Verdict: ha.VerdictDead}}
+}
+
+// The subjects are those that "doctor" chooses, so that both commands have to agree on them.
+func TestAnAcceptedWarningQuietsTheCheck(t *testing.T) {
+	for check, change := range map[string]func(watched){
+		"node-offline":        offline("node3"),
+		"disarmed":            disarmedStack,
+		"rule-not-understood": newerRule,
+		"rules-file":          func(c watched) { c.Files[pmxcfsio.RulesFile] = "newer-type: pin\n\tresources vm:100\n" },
+		"clocks":              clockAhead,
+		"no-guest":            missingGuest,
+		"unguarded":           unguardedGuest,
+		"ailing":              deadInside,
+		"node-awaited-timed": func(c watched) {
+			bootedAlone(c)
+			timed(c)
+		},
+	} {
+		t.Run(check, func(t *testing.T) {
+			m := watchedLab(change)
+			require.Equal(t, 1, m.call("status", "--check").exit)
+			before := series(m.metrics().stdout)
+
+			require.Equal(t, answer{}, m.call("risk", "accept", check, "--reason", "Known."))
+			a := m.call("status", "--check")
+			require.Regexp(t, `^HA OK - .*\(accepted\)`, a.stdout)
+			require.Zero(t, a.exit)
+			before[`pveha_check_status{cluster="lab"}`] = series(watchedLab(nil).metrics().stdout)[`pveha_check_status{cluster="lab"}`]
+			require.Subset(t, series(m.metrics().stdout), before, "the other metrics keep their values")
+		})
+	}
+}
+
+func TestAnAcceptedWarningHidesNoOther(t *testing.T) {
+	for want, change := range map[string]func(watched){
+		"WARNING - offline: node3":  accepting("node-offline node2", offline("node3")),
+		"CRITICAL - offline: node2": accepting("node-offline node2", offline("node2")),
+		"WARNING - not guarded by the watchdog: ct:200; health check fails (accepted): ct:200": accepting("ailing ct:200", func(c watched) {
+			deadInside(c)
+			unguardedGuest(c)
+		}),
+	} {
+		text, _, _ := strings.Cut(watchedLab(change).call("status", "--check").stdout, " | ")
+		require.Equal(t, "HA "+want, text)
+	}
 }

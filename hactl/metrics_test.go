@@ -85,6 +85,7 @@ func eventful(c watched) {
 	lrm.Restarts["ct:200"], lrm.FailedStarts["vm:100"] = 3, 1
 	lrm.Recoveries, lrm.RecoveryTimes.Counts[5], lrm.RecoveryTimes.Sum = 1, 1, 107.5
 	c.Exports.Fatal = "node2"
+	c.Files[pmxcfsio.RisksFile] = "node-offline node3 A standby node.\n"
 	waiting(ha.WaitLock, "backup", 40)(c)
 }
 
@@ -119,7 +120,7 @@ func TestMetrics(t *testing.T) {
 	require.NotContains(t, older, "# EOF")
 	quick := watchedLab(func(c watched) { eventful(c); c.Exports.LossesErr = errors.New("was asked") }).metrics("--simulate", "0")
 	require.Empty(t, quick.stderr)
-	require.ElementsMatch(t, metricNames(a.stdout), append(metricNames(quick.stdout), "survives_loss", "imbalance_ratio"))
+	require.ElementsMatch(t, metricNames(a.stdout), append(metricNames(quick.stdout), "survives_loss", "loss_accepted", "imbalance_ratio"))
 }
 
 func TestMetricsOfAlarms(t *testing.T) {
@@ -135,7 +136,7 @@ func TestMetricsOfAlarms(t *testing.T) {
 func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 	all := metricNames(watchedLab(eventful).metrics().stdout)
 	const (
-		ofManager = "master_up master_age_seconds fencing_state imbalance_ratio survives_loss node_state node_services watchdog_promise_seconds" +
+		ofManager = "master_up master_age_seconds fencing_state imbalance_ratio survives_loss loss_accepted risk_accepted node_state node_services watchdog_promise_seconds" +
 			" proof_seconds proof_fallback_seconds services service_state service_wait_seconds service_unguarded "
 		ofQuorum = ofManager + "in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
 	)
@@ -148,7 +149,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		{func(c watched) { c.HasQuorum, c.Offline = false, c.NodeNames[1:] }, ofQuorum, `votes{cluster="lab"} 1`, "", 0},
 		{damageManager, ofManager, `part="status"} 1`, "cannot read /etc/pve/ha/manager_status line 2", 0},
 		{damageLRM, "watchdog_promise_seconds service_wait_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
-		{func(c watched) { c.Exports.LossesErr = errors.New("too hard") }, "survives_loss", `part="simulation"} 1`, "too hard", 0},
+		{func(c watched) { c.Exports.LossesErr = errors.New("too hard") }, "survives_loss loss_accepted", `part="simulation"} 1`, "too hard", 0},
 		{func(c watched) { c.manager.Proofs = nil }, "service_unguarded", `up{cluster="lab"} 1`, "", 0},
 		{
 			func(c watched) { c.manager.Timestamp -= 60 }, "watchdog_promise_seconds proof_seconds proof_fallback_seconds",

@@ -73,6 +73,11 @@ func (f *File) add(line string) {
 // Reason returns why a risk is accepted, or "" if it is not.
 func (f *File) Reason(r Risk) string { return f.reasons[r] }
 
+// Accepts reports whether the warning of a check is accepted for one of the subjects. A nil file accepts nothing.
+func (f *File) Accepts(check string, subjects ...string) bool {
+	return f != nil && slices.ContainsFunc(subjects, func(subject string) bool { return f.Reason(Risk{check, subject}) != "" })
+}
+
 // Without returns the text without the entries that are chosen.
 func (f *File) Without(chosen func(Risk) bool) []byte {
 	lines := slices.Clone(f.lines)

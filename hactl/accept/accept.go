@@ -84,7 +84,20 @@ func choose(ctx context.Context, q *subcmd.Query, p cmdline.Params) (chosen []ri
 			return nil, errors.New(why)
 		}
 	}
+	if p.Has("subject") && !facts.WarnsOf(chosen[0]) {
+		fmt.Fprintln(q.Stdio.Err, noEffect(facts, chosen[0]))
+	}
 	return chosen, nil
+}
+
+// noEffect returns the notice for a risk that silences nothing now, such as one that names a guest for a
+// check of nodes.
+func noEffect(facts *doctor.Facts, r risks.Risk) string {
+	text := fmt.Sprintf("'doctor' has no warning '%s' about '%s' on this node now", r.Check, r.Subject)
+	if warnedOf(facts, r.Check) != nil {
+		text += ": to accept the one that it has, leave out '" + r.Subject + "'"
+	}
+	return text
 }
 
 // warnedOf returns the risks of which a check warns now, sorted.

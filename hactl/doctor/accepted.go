@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pveha/cfgparse/risks"
+	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -69,6 +70,38 @@ func (x *exam) byAcceptance(sids []ha.SID) [][]ha.SID {
 	return slices.DeleteFunc([][]ha.SID{standing, accepted}, func(part []ha.SID) bool { return part == nil })
 }
 
+// LossAccepted reports whether the loss of a node is not survived, and the administrator has accepted every reason for
+// that. Binding a guest to the only node on which it can start counts as accepting its loss.
+func LossAccepted(r *whatif.Report, manager *ha.ManagerStatus, accepted *risks.File) bool {
+	node := r.Failed[0]
+	if !r.Quorate {
+		return accepted.Accepts(checkQuorumMargin, node)
+	}
+	stands := func(p whatif.Problem) bool {
+		return p.Kind.Fatal() && !p.Bound && !accepted.Accepts(warningOf(p, manager), string(p.SID), node)
+	}
+	return !r.Survived() && !slices.ContainsFunc(r.Problems, stands)
+}
+
+// warningOf returns the check that warns of a fatal problem, or "" if the problem is critical.
+func warningOf(p whatif.Problem, manager *ha.ManagerStatus) string {
+	switch {
+	case p.Kind == whatif.NoProof && manager.Proofs != nil && !manager.Guarded(p.SID):
+		return risks.Unguarded
+	case slices.Contains(toldElsewhere, p.Kind):
+		return lossWarnings[p.Kind]
+	}
+	return checkNotSurvived
+}
+
+// lossWarnings has the warnings about the loss of a node that stand for one kind of problem.
+var lossWarnings = map[whatif.Kind]string{
+	whatif.CannotStart: checkCannotStart,
+	whatif.AtRisk:      checkStartAtRisk,
+	whatif.NoStorage:   checkStorageLost,
+	whatif.Memory:      checkNoMemory,
+}
+
 // Acceptable returns why the findings of a check cannot be accepted, or "".
 func Acceptable(name string) (whyNot string) {
 	switch severity, known := severities[name]; {
@@ -93,13 +126,38 @@ func init() {
 
 // Stranger returns why there is no such subject of a risk, or "".
 func (f *Facts) Stranger(subject string) string {
-	switch isSID := strings.Contains(subject, ":"); {
-	case isSID && f.resources.ByID[ha.SID(subject)] == nil && f.guests[ha.SID(subject).Name()] == "" && f.read(pmxcfsio.ResourcesFile, guestList):
-		return "there is no guest or resource '" + subject + "'"
-	case !isSID && subject != risks.NoSubject && f.stranger(subject):
-		return "there is no node '" + subject + "'"
+	if strings.Contains(subject, ":") {
+		return f.unknownResource(ha.SID(subject))
 	}
-	return ""
+	if subject == risks.NoSubject || !f.stranger(subject) {
+		return ""
+	}
+	return "there is no node '" + subject + "'" + f.suggestGuest(subject)
+}
+
+// unknownResource returns why no finding can have this ID, or "". The type is part of the ID.
+func (f *Facts) unknownResource(sid ha.SID) string {
+	guestType := f.guests[sid.Name()]
+	isGuest := guestType != "" && guestType == sid.Type()
+	if isGuest || f.resources.ByID[sid] != nil || !f.read(pmxcfsio.ResourcesFile, guestList) {
+		return ""
+	}
+	return "there is no guest or resource '" + string(sid) + "'" + f.suggestGuest(sid.Name())
+}
+
+// suggestGuest returns a question for the resource ID of a guest, or "" if there is no such guest.
+func (f *Facts) suggestGuest(name string) string {
+	if f.guests[name] == "" {
+		return ""
+	}
+	return " (did you mean '" + f.guests[name] + ":" + name + "'?)"
+}
+
+// WarnsOf reports whether "doctor" has a warning now that this risk is about, accepted or not.
+func (f *Facts) WarnsOf(r risks.Risk) bool {
+	return slices.ContainsFunc(f.Run(Doctor), func(found Finding) bool {
+		return slices.Contains(found.Risks(), r) || slices.Contains(found.nodeRisks(), r)
+	})
 }
 
 // acceptedRisks reports the lines that accept nothing. One for a guest that is gone would hide the

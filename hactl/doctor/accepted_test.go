@@ -60,3 +60,27 @@ func TestAWarningOfOneNodeIsNotAcceptedForAnother(t *testing.T) {
 	w.settings, w.files[pmxcfsio.RisksFile] = "export WATCHDOG_MODULE=iTCO_wdt", "watchdog-file node2 Known.\nwatchdog-file - Known.\n"
 	require.Len(t, w.alarms("watchdog-file"), 1)
 }
+
+func TestALineWithTheWrongTypeOfGuestIsNamed(t *testing.T) {
+	for _, subject := range []string{"VM:102", "ct:102", "qemu:102", ":102", "102"} {
+		w := healthy(t)
+		w.files[pmxcfsio.RisksFile] = "cannot-start " + subject + " Known.\n"
+		found := w.alarms("risks-file")
+		require.Len(t, found, 1, subject)
+		require.Contains(t, found[0].Text, "did you mean 'vm:102'?")
+	}
+}
+
+func TestALossIsAcceptedWithTheWarningsAboutIt(t *testing.T) {
+	for _, kind := range []whatif.Kind{whatif.NoNode, whatif.NoProof, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory} {
+		w := healthy(t)
+		w.problems = []whatif.Problem{{Kind: kind, SID: "vm:102", Text: "it fails"}}
+		accepted := risks.Parse(risks.Parse(nil).With(w.report().Findings[0].Risks(), "Known."))
+		loss := &whatif.Report{Failed: []string{"node2"}, Quorate: true, Problems: w.problems}
+		require.False(t, LossAccepted(loss, &ha.ManagerStatus{}, nil), kind)
+		require.True(t, LossAccepted(loss, &ha.ManagerStatus{}, accepted), kind)
+
+		loss.Problems = append(loss.Problems, whatif.Problem{Kind: kind, SID: "vm:103"})
+		require.False(t, LossAccepted(loss, &ha.ManagerStatus{}, accepted), kind)
+	}
+}

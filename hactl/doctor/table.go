@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"pveha/cfgparse/policy"
+	"pveha/cfgparse/risks"
 	"pveha/hactl/whatif"
 	"pveha/pmxcfsio"
 )
@@ -42,8 +43,8 @@ const (
 	RunsTwice      = "runs-twice"
 	StrayGuest     = "stray-guest"
 	NodeAwaited    = "node-awaited"
-	TimedWait      = "node-awaited-timed"
-	NodeOffline    = "node-offline"
+	TimedWait      = risks.TimedWait
+	NodeOffline    = risks.NodeOffline
 	NodeFenced     = "node-fenced"
 	NoMaster       = "master"
 	IdleMaster     = "master-idle"
@@ -53,6 +54,16 @@ const (
 	UnknownRelease = "release-unknown"
 	NewerStack     = "newer-stack"
 	misleadingLine = "misleading-line"
+)
+
+// The names of the warnings about the loss of a node.
+const (
+	checkQuorumMargin = "quorum-margin"
+	checkCannotStart  = "cannot-start"
+	checkStartAtRisk  = "start-at-risk"
+	checkStorageLost  = "storage-lost"
+	checkNoMemory     = "no-memory"
+	checkNotSurvived  = "not-survived"
 )
 
 const (
@@ -98,24 +109,24 @@ var Checks = []Check{
 	{LostLock, Critical, shared, Quorum, lostLocks, "an LRM has lost its lock", "See 'journalctl -u pve-ha-lrm -u pve-cluster' there"},
 	{"lrm-leaving", Note, Doctor, Quorum, leavingLRMs, "an LRM restarts, or its node shuts down", "Wait until that is over"},
 	{"maintenance", Note, Doctor, Quorum, maintenance, "a node is in maintenance", ""},
-	{"disarmed", Warning, Doctor, 0, disarmed, "HA is disarmed", "When the work is done, run 'ha-manager crm-command arm-ha'"},
-	{"clocks", Warning, Doctor, 0, clocks, "a status is dated more than 2 s ahead", "Compare 'chronyc tracking' on the nodes"},
+	{risks.Disarmed, Warning, Doctor, 0, disarmed, "HA is disarmed", "When the work is done, run 'ha-manager crm-command arm-ha'"},
+	{risks.Clocks, Warning, Doctor, 0, clocks, "a status is dated more than 2 s ahead", "Compare 'chronyc tracking' on the nodes"},
 	{"waiting-for-proof", Critical, Doctor, Quorum, waitingForProof, "guests of a lost node wait for a device or a person", ""},
 	{"guest-down", Critical, Doctor, Quorum, waitingGuests(true), "a started guest is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes", ""},
 	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
 	{
-		"ailing", Warning, Doctor, Quorum, ailingServices, "a unit fails the check of its health policy, or a guest is dead inside",
+		risks.HealthFails, Warning, Doctor, Quorum, ailingServices, "a unit fails the check of its health policy, or a guest is dead inside",
 		"'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
 	},
 	{"stranded", Critical, Doctor, Quorum, strandedServices, "guests of a fenced node have no new one", ""},
 	{
-		"unguarded", Warning, Doctor, Quorum, unguarded, "started or frozen guests are not known to run under an active watchdog",
+		risks.Unguarded, Warning, Doctor, Quorum, unguarded, "started or frozen guests are not known to run under an active watchdog",
 		"This is usual for some seconds after a change; if it stays, see 'journalctl -u pve-ha-lrm' there",
 	},
 
 	{"corosync-file", Warning, Doctor, 0, damagedCorosync, "corosync.conf does not list a member", "Compare it with 'corosync-cmapctl nodelist' before corosync restarts"},
 	{
-		"quorum-margin", Warning, Doctor, Quorum | Resources, quorumMargin, "the loss of one node would end the quorum",
+		checkQuorumMargin, Warning, Doctor, Quorum | Resources, quorumMargin, "the loss of one node would end the quorum",
 		"Bring back what is offline, or add a node or a QDevice",
 	},
 	{
@@ -145,7 +156,7 @@ var Checks = []Check{
 	{LinkDown, Warning, shared, 0, linksDown, "a link to an online node is down", "Repair it before the next one fails; see 'corosync-cfgtool -s'"},
 
 	{
-		"cannot-start", Warning, Doctor, 0, lossWith(whatif.CannotStart), "a guest could not start where it would be recovered",
+		checkCannotStart, Warning, Doctor, 0, lossWith(whatif.CannotStart), "a guest could not start where it would be recovered",
 		"Give the other nodes what it needs, or bind it to those that have it with a strict rule",
 	},
 	{
@@ -153,11 +164,11 @@ var Checks = []Check{
 		"Bind it to the nodes that have what it needs with a strict rule",
 	},
 	{
-		"start-at-risk", Warning, Doctor, 0, lossWith(whatif.AtRisk), "the files speak against its start there, or its replication cannot run",
+		checkStartAtRisk, Warning, Doctor, 0, lossWith(whatif.AtRisk), "the files speak against its start there, or its replication cannot run",
 		"Correct what is named; " + simulate,
 	},
 	{
-		"storage-lost", Warning, Doctor, 0, lossWith(whatif.NoStorage), "a shared storage would fail with a node that serves it",
+		checkStorageLost, Warning, Doctor, 0, lossWith(whatif.NoStorage), "a shared storage would fail with a node that serves it",
 		"Serve the storage from outside the cluster, or move the disks to another; give Ceph three monitors",
 	},
 	{
@@ -166,8 +177,8 @@ var Checks = []Check{
 	},
 	{"replication", Warning, Doctor, 0, failingJobs, "a replication job of this node fails, has never run, or is overdue", ""},
 	{"file-missing", Warning, Doctor, 0, missingFiles, "an ISO image or a snippet of a guest is missing on shared storage", "Restore the file, or take it out of the guest's configuration"},
-	{"no-memory", Warning, Doctor, 0, lossWith(whatif.Memory), "the recovered guests would not fit", "Add memory or a node, or give the guests less; " + simulate},
-	{"not-survived", Warning, Doctor, 0, notSurvived, "a guest would not be recovered for another reason, such as a strict rule", "If a rule forbids the other nodes, allow one more in it; 'ha-manager explain SID' shows the rules of a guest"},
+	{checkNoMemory, Warning, Doctor, 0, lossWith(whatif.Memory), "the recovered guests would not fit", "Add memory or a node, or give the guests less; " + simulate},
+	{checkNotSurvived, Warning, Doctor, 0, notSurvived, "a guest would not be recovered for another reason, such as a strict rule", "If a rule forbids the other nodes, allow one more in it; 'ha-manager explain SID' shows the rules of a guest"},
 	{
 		"bound", Note, Doctor, 0, boundGuests, "a strict rule binds a guest to the only node on which it can start",
 		"It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule",
@@ -176,12 +187,12 @@ var Checks = []Check{
 	{"replica", Note, Doctor, 0, lossWith(whatif.Replica), "a guest would start from a replica", "To lose nothing, move its disks to shared storage"},
 
 	{"resources-file", Warning, files, 0, syntax(pmxcfsio.ResourcesFile), "a line of resources.cfg is not understood", editLine},
-	{"no-guest", Warning, files, 0, missingGuests, "a resource has no guest of its type", "Restore the guest, or run 'ha-manager remove' for the resource"},
+	{risks.NoGuest, Warning, files, 0, missingGuests, "a resource has no guest of its type", "Restore the guest, or run 'ha-manager remove' for the resource"},
 	{"groups-file", Warning, files, 0, syntax(pmxcfsio.GroupsFile), "a line of groups.cfg is not understood", editLine},
 	{"group-names", Warning, files, 0, groupNames, "a group or its node does not exist", "Correct or remove the name"},
-	{"rules-file", Warning, files, 0, syntax(pmxcfsio.RulesFile), "a line of rules.cfg is not understood", editLine},
+	{risks.RulesFile, Warning, files, 0, syntax(pmxcfsio.RulesFile), "a line of rules.cfg is not understood", editLine},
 	{"rule-names", Warning, files, 0, ruleNames, "a resource or node of a rule does not exist", "Correct the rule with 'ha-manager rules set'"},
-	{"rule-not-understood", Warning, files, 0, ruleNotUnderstood, "a rule is not applied because of such a line", "Correct that line"},
+	{risks.RuleNotUnderstood, Warning, files, 0, ruleNotUnderstood, "a rule is not applied because of such a line", "Correct that line"},
 	{"rule-conflict", Warning, files, 0, ruleConflicts, "a rule is not applied because it cannot be met", "Change or disable one of the rules"},
 	{"policies-file", Warning, files, 0, syntax(pmxcfsio.PoliciesFile), "a line of go-policies.cfg is not understood", editLine},
 	{

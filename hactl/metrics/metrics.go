@@ -10,6 +10,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
 	"pveha/hactl/fencing"
 	"pveha/hactl/monitor"
 	"pveha/hactl/status"
@@ -107,7 +108,7 @@ func gather(ctx context.Context, q *subcmd.Query, simulate bool) (*monitor.Readi
 	}
 	note(monitor.PartFencing, readFencing(ctx, quiet, s, r))
 	if simulate && s.Quorate && !s.ManagerDamaged() {
-		note(monitor.PartSimulation, readLosses(ctx, quiet, r))
+		note(monitor.PartSimulation, readLosses(ctx, quiet, s, r))
 	}
 	return r, nil
 }
@@ -144,7 +145,7 @@ func readFencing(ctx context.Context, q *subcmd.Query, s *clusterstate.State, r 
 }
 
 // readLosses adds what "simulate --each" tells.
-func readLosses(ctx context.Context, q *subcmd.Query, r *monitor.Reading) error {
+func readLosses(ctx context.Context, q *subcmd.Query, s *clusterstate.State, r *monitor.Reading) error {
 	snapshot, err := q.TakeSnapshot(ctx)
 	if err != nil {
 		return err
@@ -154,7 +155,8 @@ func readLosses(ctx context.Context, q *subcmd.Query, r *monitor.Reading) error 
 	}
 	reports, err := snapshot.Each()
 	for _, report := range reports {
-		r.Losses = append(r.Losses, monitor.Loss{Node: report.Failed[0], Survived: report.Survived()})
+		accepted := doctor.LossAccepted(report, s.Manager, r.Cluster.Risks)
+		r.Losses = append(r.Losses, monitor.Loss{Node: report.Failed[0], Survived: report.Survived(), Accepted: accepted})
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"pveha/cfgparse/risks"
 	"pveha/internal/ha"
 )
 
@@ -113,7 +114,7 @@ func (c *Cluster) Check() Verdict {
 
 func (c *Cluster) checkAlarms(list *findings) {
 	if c.Outage != "" {
-		list.add(Warning, "the cluster "+c.Outage)
+		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.Outage)
 	}
 	for _, guest := range c.Twice {
 		list.add(Critical, "runs twice", guest)
@@ -124,7 +125,7 @@ func (c *Cluster) checkAlarms(list *findings) {
 	switch {
 	case c.Waiting == nil || !c.inUse():
 	case c.Answer.Timed:
-		list.add(Warning, c.Answer.Wait())
+		list.warn(c.acceptsTimedWait(), c.Answer.Wait())
 	default:
 		list.add(Critical, c.Answer.Wait())
 	}
@@ -136,17 +137,17 @@ func (c *Cluster) checkMaster(list *findings) {
 	case c.Fencing == "unknown":
 		list.add(Unknown, "the state of fencing is not understood")
 	case c.disarmed():
-		list.add(Warning, "HA is "+c.Fencing)
+		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "HA is "+c.Fencing)
 	case !c.inUse(), c.Waiting != nil: // nodes that wait make no master
 	case c.Master == "":
 		list.add(Critical, "no master")
 	case c.MasterSign.Old:
 		list.add(Critical, fmt.Sprintf("master %s is silent for %d s", c.Master, c.MasterSign.Age))
 	case c.MasterSign.Early:
-		list.add(Warning, "clock is ahead", c.Master)
+		list.warn(c.accepts(risks.Clocks, c.Master), "clock is ahead", c.Master)
 	}
 	if c.IgnoredRules > 0 {
-		list.add(Warning, fmt.Sprintf("rules that are not applied: %d", c.IgnoredRules))
+		list.warn(c.acceptsIgnoredRules(), fmt.Sprintf("rules that are not applied: %d", c.IgnoredRules))
 	}
 }
 
@@ -154,22 +155,24 @@ func (c *Cluster) checkNodes(list *findings) {
 	inUse := c.inUse()
 	for _, n := range c.Nodes {
 		level := Warning
-		if n.Services > 0 && !c.disarmed() {
+		if c.dependsOn(n) {
 			level = Critical
 		}
 		switch lrm := n.LRM; {
 		case n.State == ha.NodeFence:
 			list.add(Critical, "being fenced", n.Name)
 		case inUse && slices.Contains(c.Answer.Awaits, n.Name): // told with the wait
+		case !n.Online && c.dependsOn(n):
+			list.add(Critical, "offline", n.Name)
 		case !n.Online:
-			list.add(level, "offline", n.Name)
+			list.warn(c.acceptsOffline(n), "offline", n.Name)
 		case lrm == nil || lrm.Damaged || !inUse:
 		case !lrm.Sign.alive() && !slices.Contains(c.Waiting, n.Name):
 			list.add(level, "LRM is silent", n.Name)
 		case lrm.State == ha.LRMLostAgentLock:
 			list.add(Critical, "LRM has lost its lock", n.Name)
 		case lrm.Sign.Early && (n.Name != c.Master || !c.MasterSign.Early):
-			list.add(Warning, "clock is ahead", n.Name)
+			list.warn(c.accepts(risks.Clocks, n.Name), "clock is ahead", n.Name)
 		case n.State == ha.NodeMaintenance:
 			list.add(OK, "in maintenance", n.Name)
 		}
@@ -182,15 +185,26 @@ func (c *Cluster) checkServices(list *findings) {
 		case c.ManagerDamaged && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // told with their cause
 		case !known || level == Unknown:
 			list.add(Unknown, "state not understood", string(s.SID))
+		case s.State == notFound:
+			list.warn(c.accepts(risks.NoGuest, string(s.SID)), s.State, string(s.SID))
 		case level != OK:
 			list.add(level, s.State, string(s.SID))
 		case s.Waited >= ha.LongWait:
 			list.add(Critical, "down and waiting", string(s.SID))
-		case s.Ailing:
-			list.add(Warning, "health check fails", string(s.SID))
-		case c.exposed(s):
-			list.add(Warning, "not guarded by the watchdog", string(s.SID))
+		default:
+			c.checkRunning(list, s)
 		}
+	}
+}
+
+// checkRunning adds each warning about a service in a good state, so that an accepted one hides no other.
+func (c *Cluster) checkRunning(list *findings, s Service) {
+	sid := string(s.SID)
+	if s.Ailing {
+		list.warn(c.accepts(risks.HealthFails, sid, s.Node), "health check fails", sid)
+	}
+	if c.exposed(s) {
+		list.warn(c.accepts(risks.Unguarded, sid, s.Node), "not guarded by the watchdog", sid)
 	}
 }
 

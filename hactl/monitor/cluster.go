@@ -5,6 +5,7 @@ package monitor
 import (
 	"slices"
 
+	"pveha/cfgparse/risks"
 	"pveha/internal/ha"
 )
 
@@ -29,6 +30,7 @@ type Cluster struct {
 	Answer  ha.Answer
 	// Twice and Strays describe the guests that run on two nodes, and on one that lacks their configuration.
 	Twice, Strays []string
+	Risks         *risks.File // the accepted warnings; nil: none
 }
 
 // Sign is the last sign of life of a daemon: the time in its status.
@@ -75,25 +77,31 @@ type Service struct {
 	Ailing   bool // its health check fails
 }
 
+// notFound is the state of a resource that has no guest.
+const notFound = "not found"
+
 // serviceStates are the states that "status" shows, each with what it means for a check. Those that
 // pass by themselves are OK.
 var serviceStates = map[string]Level{
 	"started": OK, "stopped": OK, "disabled": OK, "ignored": OK, "ignore": OK,
 	"queued": OK, "starting": OK, "stopping": OK, "deleting": OK, "clearing error flag": OK,
 	"request_start": OK, "request_start_balance": OK, "request_stop": OK, "migrate": OK, "relocate": OK,
-	"freeze": Warning, "not found": Warning,
+	"freeze": Warning, notFound: Warning,
 	"error": Critical, "fence": Critical, "recovery": Critical, "waiting for proof": Critical,
 	"unknown": Unknown,
 }
 
 // inUse reports whether there is a service that needs a master. Without one the daemons may rest.
 func (c *Cluster) inUse() bool {
-	return slices.ContainsFunc(c.Services, func(s Service) bool { return s.State != "ignored" && s.State != "not found" })
+	return slices.ContainsFunc(c.Services, func(s Service) bool { return s.State != "ignored" && s.State != notFound })
 }
 
 func (c *Cluster) disarmed() bool {
 	return c.Fencing == string(ha.Disarming) || c.Fencing == string(ha.Disarmed)
 }
+
+// dependsOn reports whether a node has services that HA is to keep running.
+func (c *Cluster) dependsOn(n Node) bool { return n.Services > 0 && !c.disarmed() }
 
 // exposed reports whether a service runs and would not be recovered without a device or a person.
 // On its way up each service is unguarded for a moment, and all are while the stack is disarmed.

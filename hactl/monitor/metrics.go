@@ -80,6 +80,14 @@ var clusterMetrics = []metric{
 			out.flag(loss.Survived, nodeID(loss.Node))
 		}
 	}},
+	{"loss_accepted", Gauge, "id", manager, "1 if the loss of this node would not be survived, and every reason is an accepted risk.", func(r *Reading, out *samples) {
+		for _, loss := range r.Losses {
+			if !loss.Survived {
+				out.flag(loss.Accepted, nodeID(loss.Node))
+			}
+		}
+	}},
+	{"risk_accepted", Gauge, "check id", manager, "1 for each accepted warning of doctor that silences an alert.", acceptedRisks},
 }
 
 var nodeMetrics = []metric{

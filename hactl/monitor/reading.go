@@ -56,6 +56,7 @@ type Proof struct {
 type Loss struct {
 	Node     string
 	Survived bool
+	Accepted bool // it is not survived, and every reason for that is an accepted risk
 }
 
 // Families returns the metrics that have a sample.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"pveha/cfgparse/risks"
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/monitor"
@@ -93,6 +94,11 @@ func Monitored(ctx context.Context, q *subcmd.Query) (*clusterstate.State, *moni
 		}
 		c.Services = append(c.Services, service)
 	}
+	accepted, err := q.Read(ctx, pmxcfsio.RisksFile)
+	if err != nil {
+		return nil, nil, err
+	}
+	c.Risks = risks.Parse(accepted)
 	c.KeepsGuards = s.Manager.Proofs != nil
 	c.Nodes, err = monitoredNodes(ctx, q, s)
 	return s, c, err

@@ -2,6 +2,8 @@
 #
 # Every node exports the state of the whole cluster. So an alert takes the maximum over the nodes, and fires
 # once. It goes only by nodes whose metrics are fresh: the node exporter serves an old file for ever.
+#
+# A warning does not fire for what 'ha-manager risk accept' has accepted.
 groups:
   - name: pve-ha
     rules:
@@ -66,7 +68,9 @@ groups:
           description: "Nothing is recovered. See 'systemctl status pve-ha-crm' on each node."
 
       - alert: PveHaDisarmed
-        expr: max by (cluster) (pveha_fencing_state{state=~"disarming|disarmed"} and on (instance) instance:pveha_up:fresh)
+        expr: |-
+          max by (cluster) (pveha_fencing_state{state=~"disarming|disarmed"} and on (instance) instance:pveha_up:fresh)
+          unless on (cluster) (pveha_risk_accepted{check="disarmed"} and on (instance) instance:pveha_up:fresh)
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -74,7 +78,9 @@ groups:
           description: "Nothing is recovered until 'ha-manager crm-command arm-ha'."
 
       - alert: PveHaRulesIgnored
-        expr: max by (cluster) (pveha_ignored_rules and on (instance) instance:pveha_up:fresh) > 0
+        expr: |-
+          max by (cluster) (pveha_ignored_rules and on (instance) instance:pveha_up:fresh) > 0
+          unless on (cluster) (pveha_risk_accepted{check="rule-not-understood"} and on (instance) instance:pveha_up:fresh)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -82,7 +88,11 @@ groups:
           description: "'ha-manager lint' names them."
 
       - alert: PveHaClocksDiffer
-        expr: min by (cluster) (min_over_time(pveha_lrm_age_seconds[5m]) and on (instance) instance:pveha_up:fresh) < -2
+        expr: |-
+          min by (cluster) (
+            min_over_time(pveha_lrm_age_seconds[5m]) and on (instance) instance:pveha_up:fresh
+            unless on (cluster, id) (pveha_risk_accepted{check="clocks"} and on (instance) instance:pveha_up:fresh)
+          ) < -2
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -93,6 +103,7 @@ groups:
         expr: |-
           max by (cluster, id) (pveha_survives_loss and on (instance) instance:pveha_up:fresh) == 0
           and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
+          unless on (cluster, id) (pveha_loss_accepted == 1 and on (instance) instance:pveha_up:fresh)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -102,7 +113,9 @@ groups:
       # Of a node
 
       - alert: PveHaNodeOffline
-        expr: max by (cluster, id) (pveha_node_online and on (instance) instance:pveha_up:fresh) == 0
+        expr: |-
+          max by (cluster, id) (pveha_node_online and on (instance) instance:pveha_up:fresh) == 0
+          unless on (cluster, id) (pveha_risk_accepted{check="node-offline"} and on (instance) instance:pveha_up:fresh)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -213,6 +226,7 @@ groups:
           max by (cluster, id) (pveha_service_state{state=~"queued|starting|stopping|request_.*|freeze|not_found|unknown"} and on (instance) instance:pveha_up:fresh)
           and on (cluster) max by (cluster) (pveha_fencing_state{state="armed"} and on (instance) instance:pveha_up:fresh)
           unless on (cluster, id) max by (cluster, id) (pveha_service_wait_seconds and on (instance) instance:pveha_up:fresh)
+          unless on (cluster, id) (pveha_risk_accepted{check="no-guest"} and on (instance) instance:pveha_up:fresh)
         for: 20m
         labels: {severity: warning}
         annotations:
@@ -220,7 +234,11 @@ groups:
           description: "'ha-manager explain' tells why."
 
       - alert: PveHaUnguarded
-        expr: count by (cluster) (max by (cluster, id) (pveha_service_unguarded and on (instance) instance:pveha_up:fresh) == 1)
+        expr: |-
+          count by (cluster) (
+            max by (cluster, id) (pveha_service_unguarded and on (instance) instance:pveha_up:fresh) == 1
+            unless on (cluster, id) (pveha_risk_accepted{check="unguarded"} and on (instance) instance:pveha_up:fresh)
+          )
         for: 10m
         labels: {severity: warning}
         annotations:

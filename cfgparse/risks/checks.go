@@ -1,0 +1,14 @@
+package risks
+
+// The checks of "doctor" whose warnings the monitoring reports too, unless they are accepted.
+const (
+	NodeOffline       = "node-offline"
+	TimedWait         = "node-awaited-timed"
+	Disarmed          = "disarmed"
+	Clocks            = "clocks"
+	HealthFails       = "ailing"
+	Unguarded         = "unguarded"
+	NoGuest           = "no-guest"
+	RuleNotUnderstood = "rule-not-understood"
+	RulesFile         = "rules-file"
+)
