@@ -110,6 +110,10 @@ type RollCall interface {
 	CollectReplies() ha.Replies
 	// Listed reports whether the other LRMs have listed their guests since a node last joined.
 	Listed() bool
+	// ExplainNotCurrent says why Current has just returned false.
+	ExplainNotCurrent() ha.Wait
+	// ExplainNotListed says why Listed has just returned false.
+	ExplainNotListed() ha.Wait
 	// JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.
 	JoinedLately() bool
 }

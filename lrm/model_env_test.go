@@ -313,3 +313,9 @@ func (h *modelRun) ReportUnprotected([]ha.SID) int64      { return 0 }
 func (h *modelRun) CollectClaims() ([]ha.Claim, error)    { return nil, nil }
 func (h *modelRun) ListIsVoid(string, *ha.LRMStatus) bool { return false }
 func (h *modelRun) JoinedLately() bool                    { return false }
+
+// ExplainNotCurrent names no node, as there is no roll call.
+func (h *modelRun) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
+
+// ExplainNotListed returns no wait, as Listed is always true.
+func (h *modelRun) ExplainNotListed() ha.Wait { return ha.Wait{} }

@@ -43,7 +43,7 @@ func (l *LRM) look() bool {
 		return false
 	}
 	l.migrations.Follow()
-	l.waits.Update(l.runner.Waits(), l.warden.Holders(), l.turns.Held())
+	l.waits.Update(l.runner.Waits(), l.turns.Held())
 	l.warden.Take()
 	l.file.SetReport(l.lock.Report(l.warden.Guests()))
 	l.waits.AlertOfAbsent(l.file.Answer())

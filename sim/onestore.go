@@ -51,3 +51,9 @@ func (m membership) ListIsVoid(string, *ha.LRMStatus) bool { return false }
 
 // JoinedLately is false, as no join replaces the files.
 func (m membership) JoinedLately() bool { return false }
+
+// ExplainNotCurrent names no node, as there is no roll call.
+func (m membership) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
+
+// ExplainNotListed returns no wait, as Listed is always true.
+func (m membership) ExplainNotListed() ha.Wait { return ha.Wait{} }

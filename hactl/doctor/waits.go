@@ -20,21 +20,6 @@ type Down struct {
 // Long reports whether the LRM notifies of the wait.
 func (d Down) Long() bool { return d.Seconds >= ha.LongWait }
 
-// Advice says what a person can do, without a full stop.
-func (d Down) Advice(node string) string {
-	switch d.For {
-	case ha.WaitLock:
-		return "Let the task that holds the lock end. If no task runs for the guest, run 'qm unlock' or 'pct unlock' on " + node
-	case ha.WaitAPI:
-		return "See 'journalctl -u pve-ha-lrm' on " + node + ", and finish an interrupted upgrade with 'dpkg --configure -a'"
-	case ha.WaitGuest:
-		return "'ha-manager explain' says why that guest is not ready. The wait ends with the timeout of the order policy, unless a unit or an address needs the other on its own node"
-	case ha.WaitNode:
-		return "Do not start it by hand. See 'journalctl -u pve-ha-lrm' on that node, and whether the guest runs there"
-	}
-	return "See 'journalctl -u pve-ha-lrm' on " + node
-}
-
 // down returns the waits that are believed: a dead or silent LRM may have left its own behind.
 func (s Survey) down() map[ha.SID]Down {
 	if !s.Quorate || s.Manager.Cluster().GoingDown() {
@@ -92,7 +77,7 @@ func waitingGuests(long bool) func(*exam) {
 	return func(x *exam) {
 		for _, g := range GroupDown(x.Alarms.Down, x.Manager) {
 			if g.Long() == long {
-				x.say("%s; the wait has lasted %s", g, span(g.Seconds)).on(g.Node).about(g.SIDs).do(g.Advice(g.Node))
+				x.say("%s; the wait has lasted %s", g, span(g.Seconds)).on(g.Node).about(g.SIDs).do(g.Remedy(g.Node))
 			}
 		}
 	}

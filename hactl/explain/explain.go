@@ -194,7 +194,7 @@ func explainAlarms(ctx context.Context, q *subcmd.Query, e *Report) {
 	}
 	var notes []string
 	if line := s.Service(e.SID); line.Down != nil && line.Node == e.Node {
-		e.Down, notes = line.DownReport(), []string{line.Down.Advice(line.Node)}
+		e.Down, notes = line.DownReport(), []string{line.Down.Remedy(line.Node)}
 	}
 	for _, m := range s.Alarms.Misplaced {
 		if m.SID == e.SID {

@@ -292,7 +292,14 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 		l.Migrations = ownMap[SID, Migration](p, key)
 		return false
 	case "waits":
-		l.Waits = ownMap[SID, Wait](p, key)
+		for sid, wait := range ownMap[SID, Wait](p, key) {
+			l.addWait(wait, sid)
+		}
+		return false
+	case "wait_groups":
+		for _, group := range ownKey[[]waitGroup](p, key) {
+			l.addWait(group.Wait, group.SIDs...)
+		}
 		return false
 	case "watchdog_closed":
 		p.Attempt(func() { l.WatchdogClosed = p.Bool("a truth value") })

@@ -83,7 +83,7 @@ func (l *LRMStatus) Encode() []byte {
 	}
 	w.Optional("state", string(l.State))
 	writeSeconds(w, "timestamp", l.Timestamp)
-	writeOwnMap(w, "waits", l.Waits)
+	writeWaits(w, l.Waits)
 	writeWatchdog(w, l.Watchdog)
 	w.Flag("watchdog_closed", l.WatchdogClosed)
 	w.Close()

@@ -1,45 +1,78 @@
 package ha
 
-import "fmt"
-
-// Wait is why a guest is down although its service is started. The fields are sorted by their keys.
-type Wait struct {
-	For   WaitKind `json:"for"`
-	Since Epoch    `json:"since"`          // by the wall clock of its node
-	What  string   `json:"what,omitempty"` // the lock, the guest or the node
-}
-
-// WaitKind is what a guest can wait for.
-type WaitKind string
-
-// The kinds.
-const (
-	WaitLock  WaitKind = "lock"  // in its configuration
-	WaitAPI   WaitKind = "api"   // of Proxmox VE, which does not load
-	WaitGuest WaitKind = "guest" // that an order policy starts first
-	WaitNode  WaitKind = "node"  // that lists the guest
+import (
+	"fmt"
+	"strings"
 )
 
-// WaitKinds lists them.
-var WaitKinds = []WaitKind{WaitLock, WaitAPI, WaitGuest, WaitNode}
+// Wait is why a start, a move or a recovery is delayed. Code that delays one returns a Wait instead of a
+// truth value, and the zero Wait means that nothing is delayed.
+//
+// A Wait is made by one of three methods of its kind, which differ in how it ends: [WaitKind.Until],
+// [WaitKind.UntilEvent] and [WaitKind.UntilAdminActs]. The kind also determines the remedy.
+//
+// In a file, the times are by the wall clock of the writer. The parts of the LRM give deadlines by the
+// monotonic clock, and package lrm/status converts them. The fields are sorted by their keys.
+type Wait struct {
+	Admin    bool     `json:"admin,omitempty"`    // it is not expected to end without the administrator
+	Deadline Epoch    `json:"deadline,omitempty"` // 0: there is none
+	For      WaitKind `json:"for"`
+	Since    Epoch    `json:"since"`          // set when the wait is published
+	What     string   `json:"what,omitempty"` // the lock, the guest, or the nodes separated by commas
+}
+
+// Until returns a wait that ends by itself, at the deadline or before.
+func (k WaitKind) Until(deadline Epoch, what ...string) Wait {
+	return Wait{For: k, What: strings.Join(what, ","), Deadline: deadline}
+}
+
+// UntilEvent returns a wait without a deadline. It ends with an event that normally needs no help, such
+// as the end of a task.
+func (k WaitKind) UntilEvent(what ...string) Wait {
+	return Wait{For: k, What: strings.Join(what, ",")}
+}
+
+// UntilAdminActs returns a wait that lasts until the administrator applies the remedy.
+func (k WaitKind) UntilAdminActs(what ...string) Wait {
+	return Wait{For: k, What: strings.Join(what, ","), Admin: true}
+}
+
+// Holds reports whether anything is delayed.
+func (w Wait) Holds() bool { return w.For != "" }
+
+// ByWallClock converts a deadline by the monotonic clock. ahead is the wall clock minus that one.
+func (w Wait) ByWallClock(ahead Epoch) Wait {
+	if w.Deadline != 0 {
+		w.Deadline += ahead
+	}
+	return w
+}
+
+// Names returns the parts of What.
+func (w Wait) Names() []string {
+	return strings.FieldsFunc(w.What, func(r rune) bool { return r == ',' })
+}
+
+// Ending says how the wait ends. now is by the clock of the deadline.
+func (w Wait) Ending(now Epoch) string {
+	switch {
+	case w.Admin:
+		return "needs the administrator"
+	case w.Deadline == 0:
+		return "no deadline"
+	case w.Deadline < now:
+		return fmt.Sprintf("%d s overdue", now-w.Deadline)
+	}
+	return fmt.Sprintf("up to %d s more", w.Deadline-now)
+}
+
+// Describe returns reason, deadline and remedy for the journal. node is that of the service.
+func (w Wait) Describe(node string, now Epoch) string {
+	return fmt.Sprintf("waiting %s (%s). %s", w, w.Ending(now), w.Remedy(node))
+}
 
 // LongWait is after how many seconds people are notified of a wait.
 const LongWait = 300
-
-// String returns what follows "waits" or "waiting" in a sentence.
-func (w Wait) String() string {
-	switch w.For {
-	case WaitLock:
-		return fmt.Sprintf("for the end of its lock '%.40s'", w.What)
-	case WaitAPI:
-		return "for the API of Proxmox VE to load"
-	case WaitGuest:
-		return fmt.Sprintf("until %.100s is ready", w.What)
-	case WaitNode:
-		return fmt.Sprintf("while node '%.64s' says that the guest may be there", w.What)
-	}
-	return fmt.Sprintf("for %.40q", w.For)
-}
 
 // WaitOf returns why the guest of a started service is down, by the status of the LRM of its node, which
 // may be nil.

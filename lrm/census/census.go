@@ -18,6 +18,8 @@ type Env interface {
 	Current() bool
 	Ask()
 	Listed() bool
+	ExplainNotCurrent() ha.Wait
+	ExplainNotListed() ha.Wait
 	CollectReplies() ha.Replies
 	CollectClaims() ([]ha.Claim, error)
 	ListIsVoid(node string, status *ha.LRMStatus) bool

@@ -20,10 +20,9 @@ type Warden struct {
 
 	asked    map[ha.SID]doubt // the doubts that were published before the last roll call
 	evidence map[ha.SID]*stray.Evidence
-	listWait listWait
-	wanted   map[ha.SID]wish   // starts for which the lists were read
-	told     map[ha.SID]string // what the log has about a stray, or about a start that is held back
-	holders  map[ha.SID]string // the nodes because of which starts are held back
+	wanted   map[ha.SID]wish    // starts for which the lists were read
+	told     map[ha.SID]string  // what the log has about a stray, or about a start that is held back
+	holders  map[ha.SID]ha.Wait // of the starts that are held back because of another node
 }
 
 // wish is the order of a start, and when the lists were first read for it.
@@ -36,15 +35,12 @@ type wish struct {
 func NewWarden(env Env, round *view.Round, queue *orders.Queue, migrations Migrations, record history.Sink) *Warden {
 	return &Warden{
 		census: census{env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]sighting{}},
-		record: record, evidence: map[ha.SID]*stray.Evidence{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}, holders: map[ha.SID]string{},
+		record: record, evidence: map[ha.SID]*stray.Evidence{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
 	}
 }
 
 // Guests returns the list that the status publishes. The caller must not change it.
 func (w *Warden) Guests() map[ha.SID]ha.Presence { return w.guests }
-
-// Holders returns the nodes because of which starts are held back. The caller must not change the map.
-func (w *Warden) Holders() map[ha.SID]string { return w.holders }
 
 // HasStrays reports whether the warden deals with a guest that runs here without its configuration.
 func (w *Warden) HasStrays() bool {
@@ -59,42 +55,90 @@ func (w *Warden) HasStrays() bool {
 // HasDoubts reports whether any process waits for a verdict.
 func (w *Warden) HasDoubts() bool { return len(w.asked) > 0 }
 
-// Holds returns which of the orders must wait. On old files no order is carried out, except for the
+// Holds returns which of the orders must wait, and why. On old files no order is carried out, except for the
 // check of a guest that runs here. It changes the list.
-func (w *Warden) Holds(held []action.Order) []action.Order {
+func (w *Warden) Holds(held []action.Order) []orders.Hold {
 	held = slices.DeleteFunc(held, func(o action.Order) bool {
 		if o.State != ha.Started {
 			return o.UID == ""
 		}
 		return w.round.Runs(o.SID) && o.Migration.From == "" // else it may be resumed
 	})
-	if len(held) == 0 || !w.env.Current() {
-		return held
+	if len(held) == 0 {
+		return nil
+	}
+	if !w.env.Current() {
+		return w.holdAll(held, w.env.ExplainNotCurrent())
 	}
 	held = slices.DeleteFunc(held, func(o action.Order) bool { return o.State != ha.Started || w.round.Runs(o.SID) })
-	if len(held) == 0 || !w.awaitLists() {
-		return held
+	if len(held) == 0 {
+		return nil
+	}
+	if !w.env.Listed() {
+		return w.holdAll(held, w.env.ExplainNotListed())
 	}
 	others, err := w.others(nil)
 	if err != nil {
-		return held
+		return w.holdAll(held, ha.WaitStore.UntilEvent())
 	}
-	return slices.DeleteFunc(held, func(o action.Order) bool {
-		sid := o.SID
-		if w.wanted[sid].uid != o.UID {
-			w.wanted[sid] = wish{o.UID, w.env.Monotonic()}
+	var holds []orders.Hold
+	for _, o := range held {
+		if wait := w.awaitHolder(o, others[o.SID]); wait.Holds() {
+			holds = append(holds, orders.Hold{Order: o, Wait: wait})
 		}
-		holder := stray.Holder(others[sid], w.wanted[sid].since)
-		if w.holders[sid] = holder; holder == "" {
-			delete(w.holders, sid)
+	}
+	return holds
+}
+
+// holdAll holds orders for one reason. A start that is known to need the administrator keeps that reason,
+// which will outlast the other.
+func (w *Warden) holdAll(held []action.Order, wait ha.Wait) []orders.Hold {
+	holds := make([]orders.Hold, len(held))
+	for i, o := range held {
+		holds[i] = orders.Hold{Order: o, Wait: wait}
+		if known := w.holders[o.SID]; known.Admin {
+			holds[i].Wait = known
 		}
-		if _, hasProcess := w.origins[sid]; holder == "" || hasProcess { // with a process the order is only a check
-			delete(w.told, sid)
-		} else {
-			w.explainHold(sid, holder, others[sid])
+	}
+	return holds
+}
+
+// awaitHolder returns the wait of a start for another node that may have its guest, if there is one.
+func (w *Warden) awaitHolder(o action.Order, listings []stray.Listing) ha.Wait {
+	sid := o.SID
+	if w.wanted[sid].uid != o.UID {
+		w.wanted[sid] = wish{o.UID, w.env.Monotonic()}
+	}
+	holder := stray.Holder(listings, w.wanted[sid].since)
+	if holder == "" {
+		delete(w.holders, sid)
+		delete(w.told, sid)
+		return ha.Wait{}
+	}
+	wait := waitForHolder(holder, listings)
+	w.holders[sid] = wait
+	if _, hasProcess := w.origins[sid]; hasProcess { // the order is only a check
+		delete(w.told, sid)
+	} else {
+		w.explainHold(sid, wait)
+	}
+	return wait
+}
+
+// waitForHolder says how the wait for a node ends. The list of an offline node expires, but its report of
+// a guest without a watchdog does not. An online node has to withdraw what it has said.
+func waitForHolder(holder string, listings []stray.Listing) ha.Wait {
+	wait := ha.WaitNode.UntilEvent(holder)
+	for _, l := range listings {
+		switch {
+		case l.Node != holder || l.Online:
+		case l.Unprotected:
+			return ha.WaitNode.UntilAdminActs(holder)
+		case !l.Claimed && !l.Silent:
+			wait = ha.WaitNode.Until(l.Seen+ha.LockLifetime+1, holder)
 		}
-		return holder == ""
-	})
+	}
+	return wait
 }
 
 func (w *Warden) news(sid ha.SID, text string) bool {
@@ -106,23 +150,23 @@ func (w *Warden) news(sid ha.SID, text string) bool {
 // forgetFinished drops what is remembered of starts and doubts that are over.
 func (w *Warden) forgetFinished() {
 	services := w.round.Manager.ServiceStatus
-	maps.DeleteFunc(w.holders, func(sid ha.SID, _ string) bool {
+	maps.DeleteFunc(w.holders, func(sid ha.SID, _ ha.Wait) bool {
 		s := services[sid]
 		return s == nil || s.State != ha.Started || s.Node != w.round.Node
 	})
 	maps.DeleteFunc(w.wanted, func(sid ha.SID, _ wish) bool { return services[sid] == nil })
 	maps.DeleteFunc(w.told, func(sid ha.SID, _ string) bool {
 		_, doubted := w.doubts[sid]
-		return !doubted && w.holders[sid] == ""
+		return !doubted && !w.holders[sid].Holds()
 	})
 }
 
 // explainHold logs once why a start is held back, and notifies the administrator if the wait does not end
 // by itself.
-func (w *Warden) explainHold(sid ha.SID, holder string, listings []stray.Listing) {
+func (w *Warden) explainHold(sid ha.SID, wait ha.Wait) {
+	holder := wait.What
 	text := fmt.Sprintf("service '%s' is not started while node '%s' says that its guest may be there", sid, holder)
-	needsHelp := slices.ContainsFunc(listings, func(l stray.Listing) bool { return l.Node == holder && l.Unprotected && !l.Online })
-	if needsHelp {
+	if wait.Admin {
 		text = fmt.Sprintf("service '%s' is not started: node '%s' is lost, and has reported that the guest runs there without a watchdog. "+
 			"Bring the node back, or switch it off and run '%s'", sid, holder, ha.ConfirmCommand(holder))
 	}
@@ -130,33 +174,7 @@ func (w *Warden) explainHold(sid ha.SID, holder string, listings []stray.Listing
 		return
 	}
 	w.round.Logf(ha.LevelWarning, sid, "%s", text)
-	if needsHelp {
+	if wait.Admin {
 		w.env.CallForHelp(fmt.Sprintf("HA needs a person: %s may still run on lost node '%s'", sid, holder), text+".")
 	}
-}
-
-// listWaitNotice is after how many seconds the log says that starts wait for guest lists.
-const listWaitNotice = 15
-
-// awaitLists reports whether the lists can be trusted, and logs a long wait for them once.
-func (w *Warden) awaitLists() bool {
-	if w.env.Listed() {
-		w.listWait = listWait{}
-		return true
-	}
-	now := w.env.Monotonic()
-	if w.listWait.since == 0 {
-		w.listWait.since = now
-	}
-	if now-w.listWait.since >= listWaitNotice && !w.listWait.logged {
-		w.listWait.logged = true
-		w.round.Logf(ha.LevelNotice, "", "starts are delayed until each node has listed its guests, or has had %d seconds to fence itself", ha.LockLifetime)
-	}
-	return false
-}
-
-// listWait is the current wait of starts for guest lists.
-type listWait struct {
-	since  ha.Epoch // 0: there is none
-	logged bool
 }

@@ -38,11 +38,10 @@ func TestAStartIsHeldWhileAnotherNodeListsTheGuest(t *testing.T) {
 	start := action.Order{SID: "vm:100", UID: "a", State: ha.Started}
 	listed := map[ha.SID]ha.Presence{"vm:100": {}}
 	_, w := newNode(listed)
-	require.Equal(t, []action.Order{start}, w.Holds([]action.Order{start, action.OwnStop("vm:101")}))
-	require.Equal(t, map[ha.SID]string{"vm:100": lrmtest.Elsewhere}, w.Holders())
+	hold := orders.Hold{Order: start, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}
+	require.Equal(t, []orders.Hold{hold}, w.Holds([]action.Order{start, action.OwnStop("vm:101")}))
 	clear(listed)
 	require.Empty(t, w.Holds([]action.Order{start}))
-	require.Empty(t, w.Holders())
 }
 
 func TestAStrayIsReclaimedUnlessItIsTheSecondCopy(t *testing.T) {

@@ -40,9 +40,13 @@ func (n *node) FinishedWorkers() (all []action.Finished) {
 	return all
 }
 
-func (n *node) Holds(due []action.Order) []action.Order {
+func (n *node) Holds(due []action.Order) []orders.Hold {
 	if n.held {
-		return due
+		var holds []orders.Hold
+		for _, o := range due {
+			holds = append(holds, orders.Hold{Order: o, Wait: ha.WaitLists.UntilEvent()})
+		}
+		return holds
 	}
 	return nil
 }

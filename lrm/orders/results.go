@@ -70,16 +70,3 @@ func (r *Runner) forgetOldResults() {
 	maps.DeleteFunc(r.queue.results, func(uid string, _ ha.Result) bool { return !valid[uid] })
 	maps.DeleteFunc(r.targets.moves, func(uid string, _ pendingMove) bool { return !valid[uid] })
 }
-
-// Waits returns what starts wait for that were tried in vain, without the times.
-func (r *Runner) Waits() map[ha.SID]ha.Wait {
-	all := map[ha.SID]ha.Wait{}
-	for key, try := range r.retries.unfinished {
-		if key.state == ha.Started && try.noAPI {
-			all[key.sid] = ha.Wait{For: ha.WaitAPI}
-		} else if key.state == ha.Started && try.lock != "" {
-			all[key.sid] = ha.Wait{For: ha.WaitLock, What: try.lock}
-		}
-	}
-	return all
-}

@@ -48,7 +48,7 @@ type Parts struct {
 	}
 	// Warden returns the orders that must not begin, see package census.
 	Warden interface {
-		Holds(due []action.Order) []action.Order
+		Holds(due []action.Order) []Hold
 		Evidence(sid ha.SID) *stray.Evidence
 	}
 	// Health takes the outcome of an order that was to end a dead guest.
@@ -80,6 +80,7 @@ type Runner struct {
 	retries  *retries
 	targets  targets
 	recorder recorder
+	held     map[ha.SID]Hold // by the warden, when it was last asked about the service
 }
 
 // NewRunner returns a runner that has tried nothing yet.
@@ -90,7 +91,7 @@ func NewRunner(env Env, round *view.Round, queue *Queue, parts Parts) *Runner {
 		unfinished: map[attempt]*unfinishedOrder{}, delayed: map[string]delayedResult{},
 	}
 	return &Runner{
-		env: env, round: round, queue: queue, parts: parts, retries: retries,
+		env: env, round: round, queue: queue, parts: parts, retries: retries, held: map[ha.SID]Hold{},
 		targets:  targets{env: env, round: round, queue: queue, retries: retries, moves: map[string]pendingMove{}},
 		recorder: recorder{round: round, sink: parts.Record, failures: map[ha.SID]history.Action{}},
 	}
@@ -151,13 +152,19 @@ func (r *Runner) nextTurn(until ha.Epoch) ha.Epoch {
 // holdBack takes the orders out of the queue that the warden does not let begin. The next round queues
 // them again. A start that has no configuration here fails without a worker, which might find one.
 func (r *Runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
-	for _, o := range r.parts.Warden.Holds(r.waiting()) {
+	due := r.waiting()
+	for _, o := range due {
+		delete(r.held, o.SID)
+	}
+	for _, hold := range r.parts.Warden.Holds(due) {
+		o := hold.Order
 		j := r.queue.jobs[o.SID]
 		if owner := services[o.SID].Node; o.State == ha.Started && owner != "" && owner != r.round.Node {
 			r.finish(j, action.Outcome{Code: ha.ExitWrongNode}, services)
 			continue
 		}
 		delete(r.queue.jobs, o.SID)
+		r.held[o.SID] = hold
 		r.retries.pause(o, r.env.Monotonic()+1)
 		if j.ThenStop {
 			r.queue.Stop(o.SID)

@@ -39,7 +39,7 @@ type File struct {
 	lock  Protection
 
 	answer  ha.Answer // in the roll call
-	content []byte    // as it was written last, without its timestamp; nil: unknown
+	content []byte    // the essence of what was written last; nil: unknown
 	at      ha.Epoch  // when, on the monotonic clock
 	ahead   ha.Epoch  // wall clock minus monotonic clock then
 }
@@ -75,10 +75,25 @@ func (f *File) Answer() ha.Answer { return f.answer }
 func (f *File) Outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
 	now := f.env.Monotonic()
 	step := f.env.Now() - now - f.ahead
-	changed := f.content == nil || !bytes.Equal(f.content, current().Encode()) ||
+	changed := f.content == nil || !bytes.Equal(f.content, essence(current())) ||
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
 	// Each write of a node that waits for newer files brings its own closer to winning over them.
 	return changed || f.round.Full && now+roundTime-f.at > maxAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
+}
+
+// essence encodes those parts of a status whose change is a reason to write it.
+//
+// Deadlines, and the waits that may affect a whole node, go out with the next write that is due anyway. They
+// are most common around a join, when each further write would help a stale copy of the files to win.
+func essence(s *ha.LRMStatus) []byte {
+	reduced := *s
+	reduced.Waits = map[ha.SID]ha.Wait{}
+	for sid, wait := range s.Waits {
+		if wait.For.PerGuest() {
+			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
+		}
+	}
+	return reduced.Encode()
 }
 
 // Write writes a status, and reports whether it could.
@@ -87,7 +102,7 @@ func (f *File) Write(s *ha.LRMStatus) bool {
 		return false
 	}
 	f.content = nil
-	now, content := f.env.Monotonic(), s.Encode()
+	now, content := f.env.Monotonic(), essence(s)
 	s.Timestamp = f.env.Now()
 	ahead := s.Timestamp - now
 	if err := f.lock.Publish(s.Guards, func() error { return f.env.WriteLRMStatus(s) }); err != nil {

@@ -46,7 +46,7 @@ func TestALongWaitIsToldOnceAndEndsWhenTheGuestRuns(t *testing.T) {
 	n := node{lrmtest.New()}
 	n.Assign("vm:100", ha.Started, "a")
 	w, began := status.NewWaits(n, n.Round), n.Time
-	update := func() { w.Update(map[ha.SID]ha.Wait{}, nil, map[ha.SID]ha.SID{"vm:100": "vm:101"}) }
+	update := func() { w.Update(map[ha.SID]ha.Wait{}, map[ha.SID]ha.SID{"vm:100": "vm:101"}) }
 	for ; n.Time < began+2*ha.LongWait; n.Time += 10 {
 		update()
 	}

@@ -16,10 +16,8 @@ type Waits struct {
 	env   Alerts
 	round *view.Round
 
-	of map[ha.SID]ha.Wait // as they are published
-	// began is since when each has waited for anything, by the monotonic clock.
-	began map[ha.SID]ha.Epoch
-	told  map[ha.SID]bool
+	of      map[ha.SID]ha.Wait // as they are published
+	tracked map[ha.SID]*trackedWait
 
 	waiting ha.Epoch // since when this node waits for a person; 0: it does not
 	alerted bool     // of that wait
@@ -36,42 +34,94 @@ type Alerts interface {
 
 // NewWaits returns the waits of a node where nothing waits.
 func NewWaits(env Alerts, round *view.Round) *Waits {
-	return &Waits{env: env, round: round, began: map[ha.SID]ha.Epoch{}, told: map[ha.SID]bool{}}
+	return &Waits{env: env, round: round, tracked: map[ha.SID]*trackedWait{}}
 }
 
 // Guests returns what the status publishes.
 func (w *Waits) Guests() map[ha.SID]ha.Wait { return w.of }
 
-// Update takes what starts wait for now: current without the times, which it changes, the nodes that hold
-// guests, and the guests that come first. It notifies once of each wait that lasts, and of all such in one message.
-func (w *Waits) Update(current map[ha.SID]ha.Wait, holders map[ha.SID]string, after map[ha.SID]ha.SID) {
-	for sid, node := range holders {
-		current[sid] = ha.Wait{For: ha.WaitNode, What: node}
-	}
+// trackedWait is what is remembered of a guest for as long as it waits for anything.
+type trackedWait struct {
+	since    ha.Epoch // by the wall clock
+	began    ha.Epoch // by the monotonic clock
+	logged   []ha.WaitKind
+	notified bool
+}
+
+// logDelay is after how many seconds a wait is logged. Most holds last only a moment.
+const logDelay = 15
+
+// namedGuests is how many guests a message names.
+const namedGuests = 3
+
+// Update takes the current waits, with deadlines by the monotonic clock, and changes that map. It is the one
+// place where waits are published, logged and notified.
+func (w *Waits) Update(current map[ha.SID]ha.Wait, after map[ha.SID]ha.SID) {
 	for sid, other := range after {
-		current[sid] = ha.Wait{For: ha.WaitGuest, What: string(other)}
+		current[sid] = ha.WaitGuest.UntilEvent(string(other))
 	}
 	maps.DeleteFunc(current, func(sid ha.SID, _ ha.Wait) bool {
 		s := w.round.Services[sid]
 		return s == nil || s.State != ha.Started || s.Node != w.round.Node || w.round.Runs(sid)
 	})
-	maps.DeleteFunc(w.began, func(sid ha.SID, _ ha.Epoch) bool { return current[sid].For == "" })
-	maps.DeleteFunc(w.told, func(sid ha.SID, _ bool) bool { return current[sid].For == "" })
+	maps.DeleteFunc(w.tracked, func(sid ha.SID, _ *trackedWait) bool { return !current[sid].Holds() })
+	if len(current) == 0 {
+		w.of = current
+		return
+	}
+	wall, now := w.env.Now(), w.env.Monotonic()
+	sids := slices.Sorted(maps.Keys(current))
+	published := map[ha.SID]ha.Wait{}
+	for _, sid := range sids {
+		if w.tracked[sid] == nil {
+			w.tracked[sid] = &trackedWait{since: wall, began: now}
+		}
+		wait := current[sid]
+		wait.Since = w.tracked[sid].since
+		published[sid] = wait.ByWallClock(wall - now)
+	}
+	w.of = published
+	w.log(sids, current, now)
+	w.notify(sids, current, now)
+}
+
+// log writes one line for all guests that share a new reason. The reasons that concern a single guest are
+// logged at once where they are found.
+func (w *Waits) log(sids []ha.SID, current map[ha.SID]ha.Wait, now ha.Epoch) {
+	var waits []ha.Wait
+	guests := map[ha.Wait][]ha.SID{}
+	for _, sid := range sids {
+		wait, tracked := current[sid], w.tracked[sid]
+		if wait.For.PerGuest() || now-tracked.began < logDelay || slices.Contains(tracked.logged, wait.For) {
+			continue
+		}
+		tracked.logged = append(tracked.logged, wait.For)
+		if guests[wait] == nil {
+			waits = append(waits, wait)
+		}
+		guests[wait] = append(guests[wait], sid)
+	}
+	for _, wait := range waits {
+		w.round.Logf(ha.LevelNotice, "", "%s: %s", ha.Some(guests[wait], namedGuests), wait.Describe(w.round.Node, now))
+	}
+}
+
+// notify sends one message about all waits that have become long. [Waits.AlertOfAbsent] covers stale files.
+func (w *Waits) notify(sids []ha.SID, current map[ha.SID]ha.Wait, now ha.Epoch) {
 	var long []ha.SID
 	var lines []string
-	for _, sid := range slices.Sorted(maps.Keys(current)) {
-		wait := current[sid]
-		if wait.Since = w.of[sid].Since; wait.Since == 0 {
-			wait.Since, w.began[sid] = w.env.Now(), w.env.Monotonic()
+	for _, sid := range sids {
+		wait, tracked := current[sid], w.tracked[sid]
+		if tracked.notified || now-tracked.began < ha.LongWait || wait.For == ha.WaitCurrent {
+			continue
 		}
-		if current[sid] = wait; !w.told[sid] && w.env.Monotonic()-w.began[sid] >= ha.LongWait {
-			w.told[sid], long = true, append(long, sid)
-			lines = append(lines, fmt.Sprintf("%s is not started: it waits %s.", sid, wait))
-		}
+		tracked.notified = true
+		long = append(long, sid)
+		lines = append(lines, fmt.Sprintf("%s is not started: it waits %s.", sid, wait))
 	}
-	if w.of = current; long != nil {
-		const named = 3
-		w.env.Alert(fmt.Sprintf("%s on %s: down and waiting for %s", ha.Some(long, named), w.round.Node, view.Duration(ha.LongWait)), strings.Join(lines, "\n"))
+	if long != nil {
+		subject := fmt.Sprintf("%s on %s: down and waiting for %s", ha.Some(long, namedGuests), w.round.Node, view.Duration(ha.LongWait))
+		w.env.Alert(subject, strings.Join(lines, "\n"))
 	}
 }
 

@@ -1,6 +1,8 @@
 package storm
 
 import (
+	"regexp"
+	"strings"
 	"time"
 
 	"pveha/cfgparse/policy"
@@ -61,4 +63,19 @@ func (a advisor) Unrest(sid ha.SID, _ string, _ ha.Epoch) string {
 		}
 	}
 	return ""
+}
+
+var (
+	reasons = regexp.MustCompile(`,"wait_groups":\[.*?\}\}\]|,"wait":\{[^}]*\}`)
+	endings = regexp.MustCompile(`("admin":true|"deadline":[0-9]+),"for":`)
+)
+
+// withoutReasons removes the parts of a status that only explain waits to the administrator. A daemon finds
+// nothing to do when they change, but to wake it would shift the random numbers of a kept history.
+func withoutReasons(status string) string {
+	if !strings.Contains(status, `"for":`) {
+		return status
+	}
+	status = reasons.ReplaceAllString(status, "")
+	return endings.ReplaceAllString(status, `"for":`)
 }

@@ -48,9 +48,10 @@ var (
 	guestFile = regexp.MustCompile(`^nodes/([^/]+)/(qemu-server|lxc)/([0-9]+)\.conf$`)
 )
 
-// isNews reports whether the content of a status has changed, apart from its time.
+// isNews reports whether the content of a status has changed, apart from its time and the reasons of waits.
 func (w *notifier) isNews(name string, data []byte) bool {
 	text := timeStamp.ReplaceAllString(string(data), "")
+	text = withoutReasons(text)
 	if w.last[name] == text {
 		return false
 	}

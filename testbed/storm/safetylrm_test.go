@@ -88,7 +88,7 @@ var lrmDamages = []damage{
 	{
 		name: "guest that another node lists is started", test: "./lrm TestAStartIsHeldBack",
 		rule: "No LRM starts a guest that another lists.",
-		edit: edit{lrmWarden, "\t\treturn holder == \"\"\n", "\t\treturn true\n"},
+		edit: edit{lrmWarden, `if holder == "" {`, "if true {"},
 	},
 	{
 		name: "stray keeps no configuration", test: "./lrm TestTheOnlyCopyGetsItsConfigurationBack",

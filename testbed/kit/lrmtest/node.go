@@ -135,3 +135,9 @@ func (n *Node) Processes() ([]ha.SID, error) { return slices.Sorted(maps.Keys(n.
 
 // RunState says that a guest runs.
 func (*Node) RunState(ha.SID) string { return ha.RunStateRunning }
+
+// ExplainNotCurrent names no node, as there is no roll call.
+func (*Node) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
+
+// ExplainNotListed returns no wait, as Listed is always true.
+func (*Node) ExplainNotListed() ha.Wait { return ha.Wait{} }
