@@ -2,6 +2,7 @@ package hactl
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -105,4 +106,26 @@ func TestAnAcceptedWarningHidesNoOther(t *testing.T) {
 		text, _, _ := strings.Cut(watchedLab(change).call("status", "--check").stdout, " | ")
 		require.Equal(t, "HA "+want, text)
 	}
+}
+
+// After a public report: three voters, and two nodes without a vote that are off to save power.
+func TestStandbyNodesThatAreOffCanBeAccepted(t *testing.T) {
+	corosync, err := os.ReadFile("testdata/standby-nodes.conf")
+	require.NoError(t, err)
+	m := watchedLab(func(c watched) {
+		c.Files[pmxcfsio.CorosyncFile] = string(corosync)
+		c.Offline = []string{"node4", "node5"}
+		for _, node := range c.Offline {
+			c.NodeNames = append(c.NodeNames, node)
+			c.manager.NodeStatus[node] = ha.NodeUnknown
+			c.lrm[node] = &ha.LRMStatus{State: ha.LRMWaitForAgentLock, Mode: ha.ModeShutdown, Timestamp: c.manager.Timestamp - 3600}
+		}
+	})
+	require.Equal(t, 1, m.call("status", "--check").exit)
+	require.Equal(t, answer{}, m.call("risk", "accept", "node-offline", "--reason", "Off to save power."))
+	require.Regexp(t, "^healthy: .*2 accepted warnings", m.call("doctor").stdout)
+	require.Regexp(t, `^HA OK - 3 of 5 nodes online, .*; offline \(accepted\): node4, node5 \| nodes_online=3;`, m.call("status", "--check").stdout)
+
+	m.Offline = append(m.Offline, "node3")
+	require.Regexp(t, "^HA WARNING - offline: node3; ", m.call("status", "--check").stdout)
 }

@@ -117,7 +117,7 @@ var portable = map[string][]string{
 		migrate_downtime migrate_speed name nameserver numa onboot ostype parent protection reboot rng running-nets-host-mtu runningcpu
 		runningmachine scsihw searchdomain shares smbios smp snaptime sockets spice_enhancements sshkeys startdate startup tablet tags
 		tdf template vcpus vga vmgenid vmstatestorage watchdog`),
-	"ct": strings.Fields(`arch cmode console cores cpulimit cpuunits debug description entrypoint env features hostname lock memory
+	"ct": strings.Fields(`arch cmode console cores cpulimit cpuunits debug description entrypoint env features hostname lock memory meta
 		nameserver onboot ostype parent protection searchdomain snaptime startup swap tags template timezone tty unprivileged`),
 }
 
@@ -139,7 +139,7 @@ func (k *check) settings() {
 	}
 }
 
-// isKnown reports whether the name of a setting is one of Proxmox VE 9.2.
+// isKnown reports whether the name of a setting is one of Proxmox VE 9.3.
 func isKnown(kind, name string) bool {
 	return needs[kind][name] != nil || slices.Contains(volumeKeys[kind], name) || slices.Contains(portable[kind], name) || slices.Contains(opaque, name)
 }

@@ -92,6 +92,8 @@ func (k *check) oddLines() (problems []Problem) {
 	for _, s := range k.guest.lines {
 		switch {
 		case s.snapshot != "":
+		case s.key != strings.ToLower(s.key):
+			note(s.line, false, fmt.Sprintf("Proxmox VE ignores '%s': the name of a setting has no capitals", s.key))
 		case !isKnown(k.SID.Type(), s.name()):
 			note(s.line, true, fmt.Sprintf("the setting '%s' is not known", s.key))
 		case slices.Contains(volumeKeys[k.SID.Type()], s.name()) && volumeOf(s).id == "":

@@ -163,6 +163,7 @@ func (f *sectionFile) property(s *section, line int, key, value string, given bo
 	case s.values[key] != nil && key != "map":
 		f.fault(line, "'%s' is given twice for '%s': the first counts", key, s.id)
 	default:
+		f.checkSpelling(s, line, key)
 		s.values[key] = append(s.values[key], value)
 		if word := unknownContent(value); key == "content" && word != "" {
 			f.problems = append(f.problems, Problem{File: f.name, Line: line, Text: fmt.Sprintf("the content type '%s' is not known", word), Foreign: true})

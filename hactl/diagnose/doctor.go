@@ -84,17 +84,29 @@ func lint(ctx context.Context, q *subcmd.Query, _ cmdline.Params) error {
 	findings := facts.Run(doctor.Lint)
 	var text strings.Builder
 	for _, f := range findings {
-		fmt.Fprintln(&text, f)
+		fmt.Fprintln(&text, lintLine(f))
 	}
-	if err := q.Print(LintReport{findings}, text.String()); err != nil || len(findings) == 0 {
+	problems := doctor.Problems(findings)
+	if err := q.Print(LintReport{findings}, text.String()); err != nil || len(problems) == 0 {
 		return err
 	}
-	if len(findings) == 1 {
+	if len(problems) == 1 {
 		fmt.Fprintln(q.Stdio.Err, "1 problem")
 	} else {
-		fmt.Fprintf(q.Stdio.Err, "%d problems\n", len(findings))
+		fmt.Fprintf(q.Stdio.Err, "%d problems\n", len(problems))
 	}
 	return subcmd.ExitError(subcmd.ExitProblem)
+}
+
+// lintLine returns the line of a finding, and marks one that is no problem.
+func lintLine(f doctor.Finding) string {
+	switch {
+	case f.Accepted != "":
+		return f.String() + " (accepted)"
+	case f.Severity == doctor.Note:
+		return f.String() + " (note)"
+	}
+	return f.String()
 }
 
 // LintReport is the output of "lint --json".
@@ -107,5 +119,5 @@ var Lint = cmdline.Command{
 	Words: "lint", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(lint),
 	Brief: "mistakes in the HA files, with their lines",
 	Help: "Check all files of the HA stack and list every problem with its file and line." +
-		" Exit status 1: there are problems.",
+		" Exit status 1: there are problems. Notes and accepted warnings are listed too, and do not count.",
 }

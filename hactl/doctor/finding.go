@@ -54,6 +54,11 @@ func (f Finding) String() string {
 	return f.Text
 }
 
+// Problems returns the findings that are more than a note.
+func Problems(all []Finding) []Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return f.Severity == Note })
+}
+
 func (f *Finding) on(nodes ...string) *Finding { f.Nodes = nodes; return f }
 
 func (f *Finding) do(advice string) *Finding { f.Advice = advice; return f }

@@ -180,8 +180,12 @@ func (e examination) formats() finding {
 	if len(e.Unread) > 0 {
 		return found(careful, subject, "'ha-manager lint' reports: %v", e.Unread[0].Err)
 	}
-	if problems := e.Run(doctor.Lint); len(problems) > 0 {
+	findings := e.Run(doctor.Lint)
+	if problems := doctor.Problems(findings); len(problems) > 0 {
 		return found(careful, subject, "'ha-manager lint' reports: %s", problems[0])
+	}
+	if len(findings) > 0 {
+		return found(fine, subject, "all files can be read; 'ha-manager lint' has only notes")
 	}
 	return found(fine, subject, "all files can be read, and nothing in them is ignored")
 }
