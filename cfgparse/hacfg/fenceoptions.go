@@ -21,7 +21,8 @@ type FenceOptions struct {
 	StartAlone bool
 	Isolation  ha.IsolationPolicy
 
-	DelayGiven bool // the file sets Delay; otherwise a slow corosync lengthens it
+	DelayGiven      bool // the file sets Delay; otherwise a slow corosync lengthens it
+	StartAloneGiven bool // the file sets StartAlone, so the administrator has made that choice
 }
 
 // DefaultFenceOptions returns the options without a file. The delay covers a restart of
@@ -75,6 +76,7 @@ func ParseFenceOptions(file string, raw []byte) (FenceOptions, []Problem) {
 			o.Promises = number == 1
 		case "start-alone":
 			o.StartAlone = number == 1
+			o.StartAloneGiven = true
 		case "on-isolation":
 			o.Isolation.Stop = text == "stop"
 		case "isolation-stop-time":

@@ -33,7 +33,7 @@ func TestFenceOptions(t *testing.T) {
 		"on-isolation: stop\nisolation-stop-time: 15\nisolation-reset-minutes: 2\n"))
 	require.Empty(t, problems)
 	isolation := ha.IsolationPolicy{Stop: true, StopTime: 15, ResetAfter: 120}
-	require.Equal(t, FenceOptions{DelayGiven: true, Timeout: 9, Retries: 1, BootDelay: 7, StartAlone: true, Isolation: isolation}, o)
+	require.Equal(t, FenceOptions{DelayGiven: true, Timeout: 9, Retries: 1, BootDelay: 7, StartAlone: true, StartAloneGiven: true, Isolation: isolation}, o)
 
 	o, problems = ParseFenceOptions("f", []byte("delay: -1\ntimeout: 0\nretries: 1.5\npower-on: perhaps\ndealy: 1\nboot-delay:\n"))
 	require.Len(t, problems, 6)

@@ -38,6 +38,8 @@ type Finding struct {
 	Advice   string   `json:"advice"` // what to do
 	// Accepted is the reason for which an administrator has accepted a warning, which makes it a note.
 	Accepted string `json:"accepted,omitempty"`
+	// Undecided marks a note about a choice that the administrator has yet to make. It is always shown.
+	Undecided bool `json:"undecided,omitempty"`
 
 	// many is the text before and after the list of resources, if several have this trouble.
 	many [2]string

@@ -86,7 +86,7 @@ func sumUp(all []Finding) []Finding {
 // maxLines is how many findings of one check are shown unless all are asked for.
 const maxLines = 5
 
-// Lines returns a line for each finding. Without all, it leaves out the notes, and sums up what
+// Lines returns a line for each finding. Without all, it leaves out the notes that ask for no choice, and sums up what
 // one check finds beyond its first few.
 func (r *Report) Lines(all bool) (lines []string) {
 	total, shown := map[string]int{}, map[string]int{}
@@ -102,7 +102,7 @@ func (r *Report) Lines(all bool) (lines []string) {
 		} else if f.Advice != "" {
 			text += " " + f.Advice + "."
 		}
-		if f.Severity == Note && !all {
+		if f.Severity == Note && !f.Undecided && !all {
 			continue
 		}
 		switch shown[f.Check]++; {

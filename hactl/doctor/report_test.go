@@ -18,7 +18,7 @@ func TestUsualClustersAreHealthy(t *testing.T) {
 	fresh := both(noResources, file(pmxcfsio.ManagerStatusFile, ""), func(w *world) { clear(w.lrms) })
 	for want, prepare := range map[string]func(*world){
 		"3 nodes, 3 HA resources":                             both(),
-		"2 nodes, 3 HA resources; notes (--all): start-alone": func(w *world) { w.qdevice(2, "ffsplit") },
+		"2 nodes, 3 HA resources; notes (--all): start-alone": both(qdevice, options("start-alone: 0")),
 		"3 nodes, 3 HA resources; notes (--all): softdog":     softdogRuns,
 		"3 nodes, no HA resources":                            both(noResources, func(w *world) { w.manager.Timestamp -= 86400 }),
 		"1 node, no HA resources; notes (--all): lrm, quorum-margin": both(fresh, func(w *world) {
@@ -36,6 +36,34 @@ func TestUsualClustersAreHealthy(t *testing.T) {
 		require.Empty(t, r.Lines(false))
 		require.Equal(t, "healthy: "+want, r.Summary(false))
 	}
+}
+
+func TestTheChoiceOfStartAloneIsShownUntilItIsMade(t *testing.T) {
+	for name, test := range map[string]struct {
+		prepare func(*world)
+		shown   bool
+	}{
+		"a pair with a QDevice":       {qdevice, true},
+		"four nodes with one":         {func(w *world) { w.qdevice(4, "ffsplit") }, true},
+		"last man standing":           {func(w *world) { w.qdevice(3, "lms") }, true},
+		"another setting":             {both(qdevice, options("promises: 1")), true},
+		"a comment":                   {both(qdevice, options("# start-alone: 0")), true},
+		"an invalid value":            {both(qdevice, options("start-alone: maybe")), true},
+		"chosen: 0":                   {both(qdevice, options("start-alone: 0")), false},
+		"chosen: no":                  {both(qdevice, options("start-alone: no # we are on call\r\n")), false},
+		"chosen: 1":                   {both(qdevice, options("start-alone: 1")), false},
+		"three nodes":                 {both(), false},
+		"four nodes":                  {nodes(4, ""), false},
+		"two_node, where 1 is unsafe": {nodes(2, "two_node: 1\nwait_for_all: 0"), false},
+	} {
+		w := healthy(t)
+		test.prepare(w)
+		lines := strings.Join(w.report().Lines(false), "\n")
+		require.Equal(t, test.shown, strings.Contains(lines, "note start-alone: "), name)
+	}
+	w := healthy(t)
+	qdevice(w)
+	require.Equal(t, Healthy, w.report().Result)
 }
 
 func read(t *testing.T, name string) string {

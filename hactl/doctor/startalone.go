@@ -1,25 +1,52 @@
 package doctor
 
 import (
+	"slices"
+
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
 
 // The checks of the setting start-alone.
 
-// startAlone explains the setting wherever a node can have quorum when it has booted alone.
+// startAlonePrice is what a node risks that continues without the other.
+const startAlonePrice = "it may use stale files, lose changes, and start a guest that the other node still runs without a watchdog"
+
+// startAlone explains the setting wherever a node can have quorum when it has booted alone. Where both values are
+// reasonable, it asks for the choice until the file has one.
 func startAlone(x *exam) {
-	const price = "it may go by old files, lose changes, and start a guest that the other node still runs without a watchdog"
+	const waits = "a node that boots alone and was not the last one running, as after a blackout, starts no guest until the other node is back," +
+		" a fence device has switched that off, or you run 'ha-manager fence confirm'"
 	c := x.fencing.Corosync
 	switch split, _ := c.Split(); {
 	case c.Agreed() || x.fencing.StartAlone && split != "":
 	case x.fencing.StartAlone:
-		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone goes on after %d s, as the Perl stack does: %s."+
-			" Without the setting it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, price)
-	case (c.QDevice || split != "") && !c.WaitForAll():
-		x.say("a node that boots alone starts no guest until the other node is back, a fence device has switched that off, or you run 'ha-manager fence confirm'."+
-			" With 'start-alone: 1' in %s it goes on after %d s, as the Perl stack does, but then %s", path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, price)
+		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
+			" With 0 it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, startAlonePrice)
+	case c.WaitForAll() || split == "" && !x.eitherPartMayHaveQuorum():
+	case split != "" || x.fencing.StartAloneGiven || !x.read(pmxcfsio.FenceOptionsFile):
+		x.say("%s", waits)
+	default:
+		found := x.say("a choice is open. With pve-ha-go, %s. To keep that, write 'start-alone: 0' in %s."+
+			" With 'start-alone: 1' the node continues after %d s, as the Perl stack does, but then %s",
+			waits, path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, startAlonePrice)
+		found.Undecided = true
 	}
+}
+
+// eitherPartMayHaveQuorum reports whether the nodes can be divided so that each part has quorum while the other
+// is off. That takes a QDevice, with which all nodes have one vote, so only the sizes of the parts matter.
+func (f *Facts) eitherPartMayHaveQuorum() bool {
+	hasQuorum := func(part []string) bool {
+		votes, needed := f.fencing.Corosync.Quorum(func(node string) bool { return slices.Contains(part, node) }, f.Nodes)
+		return votes >= needed
+	}
+	for size := 1; size < len(f.Nodes); size++ {
+		if hasQuorum(f.Nodes[:size]) && hasQuorum(f.Nodes[size:]) {
+			return true
+		}
+	}
+	return false
 }
 
 func unsafeStartAlone(x *exam) {

@@ -134,7 +134,7 @@ var Checks = []Check{
 		"See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server",
 	},
 	{"qdevice-odd", Warning, Doctor, Resources, qdeviceOdd, "a QDevice joins an odd number of votes", "Run 'pvecm qdevice remove'"},
-	{"start-alone", Note, Doctor, 0, startAlone, "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes", ""},
+	{"start-alone", Note, shared, 0, startAlone, "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes. With a QDevice it is always shown until [you have chosen](../tasks/switch.md#two-nodes-with-a-qdevice)", ""},
 	{
 		"start-alone-unsafe", Warning, Doctor, Resources, unsafeStartAlone, "`start-alone` is set with `two_node` or a low `expected_votes`",
 		"Remove 'start-alone', or use a QDevice",

@@ -137,6 +137,7 @@ func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 		for _, text := range n.outgrown() {
 			all = append(all, found(careful, "package", "%s", text))
 		}
+		all = append(all, e.choices()...)
 	} else {
 		all = append(all, e.policies()...)
 	}

@@ -40,6 +40,7 @@ func (n *Node) Check(ctx context.Context) bool {
 	all = append(all, n.handoverFindings(ctx, e)...)
 	all = append(all, e.nodes()...)
 	all = append(all, e.links(), e.formats())
+	all = append(all, e.choices()...)
 	return n.report(all)
 }
 

@@ -187,3 +187,17 @@ func TestWayBackAsksForLess(t *testing.T) {
 	require.NoError(t, err)
 	w.requireStack(Perl, "back")
 }
+
+func TestTheChoiceOfStartAloneIsNamedUntilItIsMade(t *testing.T) {
+	for options, named := range map[string]bool{"": true, "start-alone: 0\n": false, "start-alone: 1\n": false} {
+		w := newWorld(t)
+		w.files[pmxcfsio.CorosyncFile] = "nodelist {\nnode {\nname: n1\n}\nnode {\nname: n2\n}\n}\nquorum {\ndevice {\nmodel: net\nvotes: 1\n}\n}\n"
+		w.files[pmxcfsio.FenceOptionsFile] = options
+		require.NoError(t, w.node.Switch(t.Context(), Go, true))
+		require.Equal(t, named, strings.Contains(w.out.String(), "warn  start-alone  a choice is open"), w.out.String())
+
+		w.out.Reset()
+		require.True(t, w.node.checkFor(t.Context(), Go), "as for an upgrade")
+		require.Equal(t, named, strings.Contains(w.out.String(), "warn  start-alone"), w.out.String())
+	}
+}

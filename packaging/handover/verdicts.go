@@ -165,6 +165,16 @@ func (e examination) policies() (all []finding) {
 	return all
 }
 
+// choices names the settings that the administrator has yet to decide. They do not prevent a switch.
+func (e examination) choices() (all []finding) {
+	for _, f := range e.findings {
+		if f.Undecided {
+			all = append(all, found(careful, f.Check, "%s", f.Text))
+		}
+	}
+	return all
+}
+
 // formats checks that our stack can read the files.
 func (e examination) formats() finding {
 	const subject = "formats"
