@@ -170,7 +170,10 @@ func (v *vouchers) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.Mana
 	case s.State == ha.Freeze:
 		return "freeze", true
 	case s.State == ha.Error:
-		return "error", n.guests[sid] != nil || v.a.c.loop.Now()-n.ended[sid] < tellTime
+		// A new master may have files from before the node vouched.
+		was := v.a.status.ServiceStatus[sid]
+		otherFiles := v.a.status.MasterNode != status.MasterNode && (was == nil || was.UID != s.UID)
+		return "error", otherFiles || n.guests[sid] != nil || v.a.c.loop.Now()-n.ended[sid] < tellTime
 	case v.a.status.ServiceStatus[sid] == nil:
 		return "added", true
 	case v.a.status.ServiceStatus[sid].Target == s.Node:
