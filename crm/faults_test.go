@@ -253,7 +253,7 @@ func roundFailing(t *testing.T, kind string, mode placement.SchedulerMode, n int
 		h.members["node2"], h.died = false, h.now
 		h.crm.manager.groups.wait = 10
 		mustIterate(t, h.crm)
-		h.now += 120
+		h.passTime(h.crm, 120)
 		h.crm.look()
 	}
 	h.commands = "stop vm:105 30\n"

@@ -63,7 +63,7 @@ func TestSlowRoundThatGetsOnKeepsItsWatchdog(t *testing.T) {
 	require.NoError(t, err)
 	c.manager = m
 	f.quiet = true
-	f.now += ha.LockLifetime
+	f.passTime(c, ha.LockLifetime)
 	p := f.watch(t, 5)
 	begin := f.now
 	mustIterate(t, c)
@@ -120,4 +120,12 @@ func TestRoundThatHangsDoesNotFeedTheWatchdog(t *testing.T) {
 	mustIterate(t, c)
 	require.GreaterOrEqual(t, p.worst, ha.Epoch(300))
 	require.Empty(t, p.unsafe)
+}
+
+// passTime moves the clock while the master has no round, but keeps its lock and its watchdog.
+func (f *fake) passTime(c *CRM, seconds ha.Epoch) {
+	for range seconds / 10 {
+		f.now += 10
+		c.manager.lock.Confirm()
+	}
 }

@@ -61,8 +61,8 @@ func TestAMinuteWithoutTheFileSystemCostsNoNode(t *testing.T) {
 func TestTheGracePeriodOfTheWatchdogIsShort(t *testing.T) {
 	s, l, _ := outage(t, 100, 300, func(w *world, lost bool) { w.lockTaken, w.quorate = !lost, !lost })
 	require.Empty(t, s.unsafe)
-	require.Greater(t, s.worst, ha.Epoch(250))
-	require.Equal(t, ha.LRMActive, l.State())
+	require.Less(t, s.fed-s.locked, ha.Epoch(ha.DefaultGrace))
+	require.Equal(t, ha.LRMLostAgentLock, l.State(), "its watchdog has expired, so it does not take the lock again")
 }
 
 func TestANodeThatIsToBeFencedHasNoGracePeriod(t *testing.T) {

@@ -157,8 +157,9 @@ func TestRestartsOfOtherNodesCount(t *testing.T) {
 	w.round(l)
 	h := w.written.Health["vm:100"]
 	require.Equal(t, ha.GuestHealth{Restarts: h.Restarts[:1]}, h, "the next node needs them")
-	w.now += 1000
-	w.round(l)
+	for end := w.now + 1010; w.now < end; {
+		w.round(l)
+	}
 	require.Nil(t, w.written.Health)
 }
 

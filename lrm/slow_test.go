@@ -69,7 +69,8 @@ func TestARoundThatHangsDoesNotFeedTheWatchdog(t *testing.T) {
 	s := w.follow()
 	w.round(l)
 	w.round(l)
-	require.GreaterOrEqual(t, s.worst, ha.Epoch(300))
+	require.GreaterOrEqual(t, w.now-s.fed, ha.Epoch(300))
+	require.GreaterOrEqual(t, w.now-s.locked, ha.Epoch(300), "nor is the lock refreshed after the watchdog has expired")
 	require.Empty(t, s.unsafe)
 }
 
@@ -147,13 +148,13 @@ func TestALongRefreshIsFollowedByAnother(t *testing.T) {
 				tries++
 				follow()
 				w.lockTime = 0
-				if tries <= 2 {
+				if tries == 1 { // after a second one the watchdog would have expired
 					w.lockTime = 55
 				}
 			}
 			slow(w, l, s)
 			require.Empty(t, s.unsafe)
-			require.Greater(t, tries, 2)
+			require.Greater(t, tries, 1)
 			require.Equal(t, ha.LRMActive, l.State())
 		})
 	}

@@ -102,6 +102,26 @@ func (l *Lease) Fed() (at, timeout ha.Epoch, armed bool) {
 	return l.watchdog.Fed(), l.timeouts.Client, true
 }
 
+// ResetBy returns when the node is reset at the latest, if the open watchdog is not updated again.
+func (l *Lease) ResetBy() ha.Epoch {
+	return l.lastUpdate() + l.timeouts.Promise() - l.timeouts.FeedLimit()
+}
+
+// lastUpdate returns when the open watchdog was last updated, or may have been.
+func (l *Lease) lastUpdate() ha.Epoch { return max(l.updated, l.watchdog.Fed()) }
+
+// expired reports whether the watchdog has run out. Nothing can prevent the reset then, and a refresh would
+// only make the other nodes wait for a whole lifetime of the lock again.
+//
+// After a failed update there may be no multiplexer to reset the node, so the lock has to be kept.
+func (l *Lease) expired() bool {
+	const rounding = 1 // both the daemon and the multiplexer count whole seconds
+	if l.watchdog == nil || l.updateErr != nil {
+		return false
+	}
+	return l.env.Monotonic()-l.lastUpdate() > l.timeouts.Client+rounding
+}
+
 // Lapsed reports whether the last refresh within a round has failed.
 func (l *Lease) Lapsed() bool { return l.lapsed }
 
@@ -170,7 +190,7 @@ func (l *Lease) lookForAnswer() {
 
 // refresh tries once to refresh the lock. begin is the current time.
 func (l *Lease) refresh(begin ha.Epoch) bool {
-	got := l.cfg.Refresh()
+	got := !l.expired() && l.cfg.Refresh()
 	if got && l.mustBeSeen(begin) {
 		l.env.Sleep(1) // longer than a node holds the token
 		got = l.cfg.Refresh()
