@@ -42,8 +42,14 @@ type Membership interface {
 	Members() (map[string]nodestate.Member, error)
 	// Awaited returns the absent nodes without which Current stays false, unless they are known to be off.
 	Awaited() []string
+	// Unverified returns the absent nodes for which that wait ends by itself, but which are better switched off.
+	Unverified() []string
 	// Confirm tells the daemons of all online nodes that such a node is off.
 	Confirm(node string, c ha.Confirmation) error
+	// StandingConfirmation returns an administrator's statement that a node is off, unless it was seen since.
+	StandingConfirmation(node string) (ha.Confirmation, bool)
+	// IsFresh reports whether a status of an LRM is known not to have come back with a rollback.
+	IsFresh(node string, status *ha.LRMStatus) bool
 	// CollectClaims returns the guests that may run on a node although the files do not show it.
 	CollectClaims() ([]ha.Claim, error)
 	// VoidReport ends the claims of a node that is confirmed off.

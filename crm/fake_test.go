@@ -24,6 +24,9 @@ import (
 // the test, with a clock that advances with every sleep. Every call with an
 // effect is written to the trace, in order and together with the log lines.
 type fake struct {
+	standing   map[string]ha.Confirmation
+	rolledBack bool // no status of an LRM is known to be fresh
+
 	awaited []string // absent nodes that may have newer files
 
 	fakePolicies
@@ -234,6 +237,15 @@ func (f *fake) Current() bool                      { return f.awaited == nil }
 func (f *fake) CollectClaims() ([]ha.Claim, error) { return nil, nil }
 
 func (f *fake) VoidReport(string) {}
+
+func (f *fake) StandingConfirmation(node string) (ha.Confirmation, bool) {
+	c, stands := f.standing[node]
+	return c, stands
+}
+
+func (f *fake) Unverified() []string { return nil }
+
+func (f *fake) IsFresh(string, *ha.LRMStatus) bool { return !f.rolledBack }
 
 func (f *fake) Awaited() []string { return f.awaited }
 

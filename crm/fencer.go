@@ -3,6 +3,7 @@ package crm
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"pveha/crm/decide"
 	"pveha/crm/fence"
@@ -45,6 +46,14 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 	clear(f.switching)
 	f.lrms = in.Nodes.Read()
 	f.prover.tell(f.term.Begin(in, f.env.Monotonic()))
+	for _, node := range slices.Sorted(maps.Keys(in.Nodes.Members)) {
+		if in.Nodes.Members[node].Online {
+			continue
+		}
+		if c, stands := f.env.StandingConfirmation(node); stands {
+			decide.Set(&in.Confirmed, node, c)
+		}
+	}
 }
 
 // readClaims fills in [decide.Inputs.Unprotected]. A claim of another node than the service's is left to
@@ -110,7 +119,9 @@ func (f *fencer) dead(in *decide.Inputs, node string) bool {
 		devices = f.switchOff(h)
 	}
 	by, late := f.term.Proofs(h, devices, f.env.Monotonic())
-	if by == "" || !f.breakAgentLock(h, by) {
+	if f.hearReturned(in, node) == fence.ByReturn && f.breakLockOfReturned(node) {
+		by = fence.ByReturn
+	} else if by == "" || !f.breakAgentLock(h, by) {
 		if by = late; by == "" || !f.takeAgentLock(h) {
 			return false
 		}
@@ -122,6 +133,28 @@ func (f *fencer) dead(in *decide.Inputs, node string) bool {
 	f.prover.devices.Halt(node) // the next fencing of this node needs its own confirmation
 	f.file.locked[node] = true
 	delete(f.returned, node)
+	return true
+}
+
+// hearReturned passes on what the LRM of a node says that has rejoined in state fence.
+func (f *fencer) hearReturned(in *decide.Inputs, node string) fence.Proof {
+	lrm := in.Nodes.LRMs[node]
+	if lrm == nil || !in.Nodes.Members[node].Online || !proof.Acknowledges(f.file.status, node, lrm.Answer.Fence) {
+		return ""
+	}
+	if !f.env.IsFresh(node, lrm) {
+		return ""
+	}
+	return f.term.NoteReturn(node, lrm.Answer.Fence, f.env.Monotonic())
+}
+
+// breakLockOfReturned takes the lock that a node held before it lost its guests.
+func (f *fencer) breakLockOfReturned(node string) bool {
+	stamp, err := f.env.AgentLockStamp(node)
+	if err != nil || !f.file.announce() || !f.env.BreakAgentLock(node, stamp) {
+		return false
+	}
+	f.env.Log(ha.Entry{Level: ha.LevelInfo, Node: node, Text: fmt.Sprintf("fencing: node '%s' is back, and reports that its guests are gone (proof: %s)", node, fence.ByReturn)})
 	return true
 }
 

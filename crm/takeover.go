@@ -2,6 +2,7 @@ package crm
 
 import (
 	"fmt"
+	"slices"
 
 	"pveha/crm/fence"
 	"pveha/crm/proof"
@@ -99,16 +100,17 @@ func (t *takeover) lostMaster() (proof.Holder, fence.Proof) {
 // on no node being reset.
 func (t *takeover) switchOffAwaited() {
 	p := t.prover
-	for _, node := range t.env.Awaited() {
+	unverified := t.env.Unverified()
+	for _, node := range slices.Concat(t.env.Awaited(), unverified) {
 		if status, err := t.env.ReadManagerStatus(); err == nil && status.Disarm != nil && status.Cluster() == nil {
 			return
 		}
-		h := proof.Holder{Node: node, Plan: p.Config().Plan(node, ha.Timeouts{})}
+		h := proof.Holder{Node: node, Plan: p.Config().Plan(node, ha.Timeouts{}), LostBeforeBoot: slices.Contains(unverified, node)}
 		if !p.Reached(t.retryAt, t.env.Monotonic()) || !p.devicesDue(h) || !t.env.TakeoverLock() {
 			continue
 		}
 		t.master, t.locked = node, true
-		off := p.switchOff(node, false) == fence.Confirmed
+		off := p.switchOff(node, h.LostBeforeBoot) == fence.Confirmed
 		by := ha.Confirmation{By: "the fence device", Time: t.env.Now()}
 		if off && (h.Plan.OffSuffices || p.devices.FoundOn(node)) && t.env.Confirm(node, by) == nil {
 			t.record.Record(proofEvent(history.KindTakeover, node, fence.ByDevice))

@@ -61,8 +61,12 @@ type LRM struct {
 	isolation  *isolation.Keeper
 
 	announced bool // this process has written its status
-	pace      ha.Pace
-	idle      int // full rounds without work
+	inherited bool // it has read that of the last one
+	// cleanStart means that no task of an earlier process can still start a guest: the node has booted, the
+	// watchdog was closed in order, or the guests were stopped in place of a reset.
+	cleanStart bool
+	pace       ha.Pace
+	idle       int // full rounds without work
 }
 
 // New returns an LRM that waits for its agent lock.
@@ -101,7 +105,9 @@ func (l *LRM) Mode() ha.LRMMode { return l.shutdown.Mode() }
 func (l *LRM) Iterate() (alive bool, err error) {
 	if l.isolation.Within(0) {
 		if ends := l.shutdown.Requested(); l.isolation.Stop() {
-			if *l = *l.anew(); ends {
+			*l = *l.anew()
+			l.cleanStart = true
+			if ends {
 				l.RequestShutdown()
 			}
 		}
@@ -140,6 +146,7 @@ func (l *LRM) runRound() (alive bool, err error) {
 		// node give up earlier.
 		return l.endRound()
 	}
+	l.warden.NoteLock(l.lock.Armed())
 	if err := l.changeState(); err != nil {
 		return true, err
 	}

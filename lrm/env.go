@@ -123,6 +123,10 @@ type GuestReports interface {
 	// ReportUnprotected publishes the guests that run here without a watchdog, and returns the version of
 	// that report.
 	ReportUnprotected(guests []ha.SID) (version int64)
+	// ReportGuests takes the guests that are on this node or may be started here, and keeps the map.
+	ReportGuests(guests map[ha.SID]bool)
+	// IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
+	IsDown(node string) bool
 	// CollectClaims returns the guests that may run on a node although the files do not show it.
 	CollectClaims() ([]ha.Claim, error)
 	// ListIsVoid reports whether a node is known to have been off since its LRM wrote a status.

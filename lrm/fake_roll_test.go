@@ -79,3 +79,7 @@ func (r *fakeRoll) JoinedLately() bool                    { return false }
 
 func (r *fakeRoll) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilAdminActs(r.awaits...) }
 func (r *fakeRoll) ExplainNotListed() ha.Wait  { return ha.WaitLists.UntilEvent(elsewhere) }
+
+func (r *fakeRoll) ReportGuests(map[ha.SID]bool) {}
+
+func (r *fakeRoll) IsDown(string) bool { return false }

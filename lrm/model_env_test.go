@@ -319,3 +319,7 @@ func (h *modelRun) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEven
 
 // ExplainNotListed returns no wait, as Listed is always true.
 func (h *modelRun) ExplainNotListed() ha.Wait { return ha.Wait{} }
+
+func (h *modelRun) ReportGuests(map[ha.SID]bool) {}
+
+func (h *modelRun) IsDown(string) bool { return false }

@@ -11,6 +11,7 @@ func (l *LRM) announce() bool {
 	if !l.readManager() {
 		return false
 	}
+	l.inherit()
 	if !l.look() { // the status must not say that no guest is here, or that no migration is open
 		l.migrations.Recall()
 		l.warden.Take()
@@ -23,6 +24,17 @@ func (l *LRM) announce() bool {
 	}
 	l.announced = l.publish()
 	return l.announced
+}
+
+// inherit finds out how the last process has ended.
+func (l *LRM) inherit() {
+	if l.inherited {
+		return
+	}
+	if last := l.file.Inherit(); last != nil {
+		l.inherited = true
+		l.cleanStart = l.cleanStart || last.Boot != l.boot || last.WatchdogClosed
+	}
 }
 
 // writeStatus writes state, mode and results for the master if they have changed, or if the
@@ -44,7 +56,9 @@ func (l *LRM) look() bool {
 	}
 	l.migrations.Follow()
 	l.waits.Update(l.runner.Waits(), l.turns.Held())
-	l.warden.Take()
+	listed := l.warden.Take()
+	vacant := listed && l.cleanStart && len(l.warden.Guests()) == 0 && l.queue.Len() == 0
+	l.file.SetFence(l.lock.AcknowledgeFence(vacant))
 	l.file.SetReport(l.lock.Report(l.warden.Guests()))
 	l.waits.AlertOfAbsent(l.file.Answer())
 	return true

@@ -13,8 +13,19 @@ func (m membership) Current() bool { return m.Quorate() }
 // Awaited returns no node.
 func (m membership) Awaited() []string { return nil }
 
+// Unverified returns no node.
+func (m membership) Unverified() []string { return nil }
+
 // Confirm has nobody to tell.
 func (m membership) Confirm(string, ha.Confirmation) error { return nil }
+
+// StandingConfirmation returns none: only the command tells the master.
+func (m membership) StandingConfirmation(string) (ha.Confirmation, bool) {
+	return ha.Confirmation{}, false
+}
+
+// IsFresh is true, as no status is ever rolled back.
+func (m membership) IsFresh(string, *ha.LRMStatus) bool { return true }
 
 // Answer says nothing.
 func (m membership) Answer() (ha.Answer, bool) { return ha.Answer{}, true }
@@ -57,3 +68,9 @@ func (m membership) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEve
 
 // ExplainNotListed returns no wait, as Listed is always true.
 func (m membership) ExplainNotListed() ha.Wait { return ha.Wait{} }
+
+// ReportGuests issues no report.
+func (m membership) ReportGuests(map[ha.SID]bool) {}
+
+// IsDown is false, so a list expires only by its age.
+func (m membership) IsDown(string) bool { return false }

@@ -65,6 +65,12 @@ var nativeKinds = []kind{
 		perl: "crm: start ha group migration", words: "ha groups migration: lrm .* is in state",
 	},
 	{
+		name:   "node returns during its fencing",
+		ours:   "its services are recovered as soon as its LRM reports that their guests are gone",
+		why:    "the node has booted, so there is no need to wait until its old lock expires",
+		native: "is back, and reports that its guests are gone", words: "is back, and reports that its guests are gone",
+	},
+	{
 		name: "proof of death",
 		ours: "a free lock proves that a node is dead only after the node has been offline for 100 seconds",
 		why:  "pmxcfs measures the lifetime of a lock with the wall clock of one node, which may be changed",

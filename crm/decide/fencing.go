@@ -163,9 +163,15 @@ func (f *fencing) count(node string) {
 }
 
 // age drops what a person has said about nodes that have been seen again. A new master cannot rule that out
-// for the time before it began to watch. It also notes which fenced nodes are back, and forgets old fences.
+// for the time before it began to watch, unless the roll call can. It also notes which fenced nodes are back,
+// and forgets old fences.
 func (f *fencing) age() {
 	maps.DeleteFunc(f.status.Proofs.Confirmed, func(node string, c ha.Confirmation) bool { return !f.holds(node, c) })
+	for node, c := range f.in.Confirmed {
+		if !f.status.Confirmed(node) && !f.isMember(node) {
+			Set(&f.status.Proofs.Confirmed, node, c)
+		}
+	}
 	for node, fences := range f.status.Fenced {
 		fences.Away = fences.Away && !f.isMember(node)
 		f.status.Fenced[node] = fences
@@ -181,7 +187,8 @@ const confirmationSlack = 5
 
 // holds reports whether a node has been away all the time since a confirmation.
 func (f *fencing) holds(node string, c ha.Confirmation) bool {
-	return !f.isMember(node) && f.in.Now-c.Time <= f.in.Nodes.Away[node]+confirmationSlack
+	_, stands := f.in.Confirmed[node]
+	return !f.isMember(node) && (stands || f.in.Now-c.Time <= f.in.Nodes.Away[node]+confirmationSlack)
 }
 
 // confirm carries out the command with which a person states that a node is off.

@@ -29,6 +29,8 @@ type Inputs struct {
 	// Unprotected has the services whose node has reported that it runs them without a watchdog, while the
 	// files have been rolled back to a time before that.
 	Unprotected map[ha.SID]bool
+	// Confirmed has the offline nodes that an administrator has confirmed off, and that no node has seen since.
+	Confirmed map[string]ha.Confirmation
 
 	Services map[ha.SID]ha.ServiceConfig // with the failback of their groups
 	Rules    *placement.Rules

@@ -37,6 +37,7 @@ const (
 	ByBoth     Proof = "device and lock" // its lock has expired, and a device was used too
 	ByShutdown Proof = "shutdown"        // its LRM has stopped all guests and released its lock, and then it has left
 	ByPerson   Proof = "person"          // a person has stated that it is off
+	ByReturn   Proof = "return"          // it has rejoined, and its LRM reports that its guests are gone
 )
 
 // Plan says what proves that the holder of a lock is dead, beside the expiry of the lock.

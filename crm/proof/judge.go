@@ -98,10 +98,14 @@ type Holder struct {
 	Active    bool                      // its LRM had announced no shutdown, restart or maintenance
 	Confirmed bool                      // a person has stated that it is off
 	Records   map[string]ha.FenceRecord // what fence devices have done, on any node
+	// LostBeforeBoot means that it was already lost when this node went down. boot-delay does not protect it,
+	// because that is for nodes that boot together.
+	LostBeforeBoot bool
 
 	lostWith bool        // it was lost while it kept that lock, see [fence.Watch.AgentLock]
 	farewell ha.Farewell // what its LRM has said in the boot that was seen to end
 	promise  ha.Timeouts // of its LRM
+	deadBy   ha.Epoch    // by the reset that its LRM has announced; 0: it has not
 }
 
 // PromiseRanOut reports whether the holder is dead by its own promise.
@@ -150,7 +154,11 @@ func (j *Judge) MayAsk(h Holder, now ha.Epoch) bool {
 // Brake reports whether the devices of the holder must not be used now. A new reason comes with a line for
 // the log.
 func (j *Judge) Brake(h Holder, now ha.Epoch) (braked bool, news *ha.Entry) {
-	brake := j.config.Brake(h.Node, j.Watch, h.Records, now)
+	config := j.config
+	if h.LostBeforeBoot {
+		config.BootDelay = 0
+	}
+	brake := config.Brake(h.Node, j.Watch, h.Records, now)
 	if brake != "" && brake != j.brakes[h.Node] {
 		news = &ha.Entry{Level: ha.LevelWarning, Node: h.Node, Text: fmt.Sprintf("fencing: not using the devices of node '%s' - %s", h.Node, brake)}
 	}

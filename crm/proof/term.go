@@ -19,10 +19,11 @@ type Term struct {
 	*Judge
 	Nodes *nodestate.Tracker
 
-	began     ha.Epoch            // when this master took over
-	since     map[string]ha.Epoch // when this master began to fence a node
-	retryAt   map[string]ha.Epoch // when the devices of a node are tried again for a service that is not guarded
-	inherited map[string]bool     // the UIDs of the services that it found in state recovery
+	began     ha.Epoch                  // when this master took over
+	since     map[string]ha.Epoch       // when this master began to fence a node
+	retryAt   map[string]ha.Epoch       // when the devices of a node are tried again for a service that is not guarded
+	inherited map[string]bool           // the UIDs of the services that it found in state recovery
+	resets    map[string]announcedReset // by node
 }
 
 // NewTerm returns the term of a master that takes over a status. seen is what its CRM has seen before.
@@ -30,6 +31,7 @@ func NewTerm(j *Judge, status *ha.ManagerStatus, seen nodestate.Sightings, now h
 	t := &Term{
 		Judge: j, Nodes: nodestate.NewTracker(seen), began: now,
 		since: map[string]ha.Epoch{}, retryAt: map[string]ha.Epoch{}, inherited: map[string]bool{},
+		resets: map[string]announcedReset{},
 	}
 	for _, s := range status.ServiceStatus {
 		if s.State == ha.Recovery {
@@ -70,6 +72,9 @@ func (t *Term) Holder(in *decide.Inputs, status *ha.ManagerStatus, node string) 
 	h.Lock, h.lostWith = t.Watch.AgentLock(node, t.Nodes.Written(node))
 	if lrm := in.Nodes.LRMs[node]; lrm != nil && t.Watch.LeftAfter(node, lrm.Timestamp) {
 		h.farewell = lrm.Farewell
+	}
+	if reset := t.resets[node]; Acknowledges(status, node, reset.ack) {
+		h.deadBy = reset.deadBy
 	}
 	if len(h.Plan.Levels) > 0 && !needsOff(in, status, h) {
 		h.Plan.Levels, h.Plan.OffSuffices = nil, false
@@ -117,6 +122,9 @@ const minFencing = 110
 // proof. For a node that was in state fence already when this master took over, the time counts
 // from then. The Perl stack relies on the lock alone.
 func (t *Term) MayBeDead(h Holder, now ha.Epoch) bool {
+	if h.deadBy != 0 && now >= h.deadBy {
+		return true
+	}
 	since, known := t.since[h.Node]
 	if !known {
 		since = t.began

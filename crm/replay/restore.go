@@ -52,6 +52,7 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	}
 	in := &decide.Inputs{
 		Status: new(*rec.before), Now: r.Now, Extra: r.Extra, Doubt: set.Doubt, Revived: r.Revived, Unprotected: r.Unprotected,
+		Confirmed:  r.Confirmed,
 		Commands:   strings.Join(r.Commands, "\n"),
 		Memory:     decide.Memory{Established: !r.Inherited, Uneven: r.Uneven, Recovered: r.Recovered},
 		Nodes:      &nodestate.View{Away: r.Away, Booting: r.Booting},

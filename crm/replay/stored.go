@@ -37,20 +37,21 @@ type round struct {
 	// Sum is that of all files, as a lost event may have left an older text of one.
 	Sum uint32 `json:"sum,omitempty"`
 
-	Now         ha.Epoch            `json:"now,omitempty"`
-	Extra       bool                `json:"extra,omitempty"`
-	Inherited   bool                `json:"inherited,omitempty"`
-	Commands    []string            `json:"commands,omitempty"`
-	Away        map[string]ha.Epoch `json:"away,omitempty"`
-	Uneven      int                 `json:"uneven,omitempty"`
-	Recovered   map[ha.SID]bool     `json:"recovered,omitempty"`
-	Lost        map[string]bool     `json:"lost,omitempty"`
-	Dead        map[string]bool     `json:"dead,omitempty"`
-	Booting     map[string]bool     `json:"booting,omitempty"`
-	Off         map[string]string   `json:"off,omitempty"`
-	Failed      map[ha.SID]bool     `json:"failed,omitempty"`
-	Revived     map[ha.SID]bool     `json:"revived,omitempty"`
-	Unprotected map[ha.SID]bool     `json:"unprotected,omitempty"`
+	Now         ha.Epoch                   `json:"now,omitempty"`
+	Extra       bool                       `json:"extra,omitempty"`
+	Inherited   bool                       `json:"inherited,omitempty"`
+	Commands    []string                   `json:"commands,omitempty"`
+	Away        map[string]ha.Epoch        `json:"away,omitempty"`
+	Uneven      int                        `json:"uneven,omitempty"`
+	Recovered   map[ha.SID]bool            `json:"recovered,omitempty"`
+	Lost        map[string]bool            `json:"lost,omitempty"`
+	Dead        map[string]bool            `json:"dead,omitempty"`
+	Booting     map[string]bool            `json:"booting,omitempty"`
+	Off         map[string]string          `json:"off,omitempty"`
+	Failed      map[ha.SID]bool            `json:"failed,omitempty"`
+	Revived     map[ha.SID]bool            `json:"revived,omitempty"`
+	Unprotected map[ha.SID]bool            `json:"unprotected,omitempty"`
+	Confirmed   map[string]ha.Confirmation `json:"confirmed,omitempty"`
 }
 
 var outcomes = []string{fence.Pending: "pending", fence.Confirmed: "confirmed", fence.Failed: "failed"}
@@ -158,7 +159,7 @@ func Store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
 	r := round{
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.Uneven, Recovered: in.Memory.Recovered,
 		Lost: only(in.Lost, func(lost bool) bool { return lost }), Dead: only(in.Dead, func(proven []bool) bool { return slices.Contains(proven, true) }),
-		Revived: in.Revived, Unprotected: in.Unprotected, Booting: in.Nodes.Booting,
+		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
 		Away: maps.Clone(in.Nodes.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set),
 	}
 	for attempt := range in.Failed {

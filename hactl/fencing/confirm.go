@@ -60,7 +60,7 @@ func passOn(ctx context.Context, e *subcmd.Edit, s *clusterstate.State, command 
 	switch {
 	case err != nil:
 	case asked != nil:
-		err = e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(node), rollcall.Confirmation(given, asked))
+		err = e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(node), rollcall.Confirmation(given, node, asked, s.LRMs[node]))
 	case !takesConfirmations(s):
 		err = fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", subcmd.Path(pmxcfsio.RollCallFile))
 	}
@@ -72,7 +72,7 @@ func passOn(ctx context.Context, e *subcmd.Edit, s *clusterstate.State, command 
 	}
 	if !takesConfirmations(s) {
 		fmt.Fprintf(e.Stdio.Out, "The last master ran the Perl stack or an older pve-ha-go, which take none.\n"+
-			"If services then wait for proof, run '%s' once more.\n", ha.ConfirmCommand(node))
+			"A master of this release will find it, until node '%s' is seen again.\n", node)
 		return nil
 	}
 	if err := e.Queue(ctx, command); err != nil {
@@ -84,7 +84,21 @@ func passOn(ctx context.Context, e *subcmd.Edit, s *clusterstate.State, command 
 		fmt.Fprintln(e.Stdio.Out, "Queued for the next master, which may need two minutes to get the manager lock.")
 	}
 	fmt.Fprintf(e.Stdio.Out, "It holds until node '%s' is seen again.\n", node)
+	if s.Awaited(node) {
+		fmt.Fprint(e.Stdio.Out, otherAbsentNodes(s, node))
+	}
 	return nil
+}
+
+// otherAbsentNodes names the offline nodes that need no confirmation, but may still delay the start.
+func otherAbsentNodes(s *clusterstate.State, confirmed string) string {
+	var b strings.Builder
+	for _, node := range slices.Sorted(maps.Keys(s.Online)) {
+		if node != confirmed && !s.Online[node] && !s.Awaited(node) && !s.Manager.Confirmed(node) {
+			fmt.Fprintf(&b, "Node '%s' is away too. Unless it is confirmed off as well, it gets %d seconds to fence itself.\n", node, rollcall.TimeToDie)
+		}
+	}
+	return b.String()
 }
 
 // confirmable returns the state of the cluster, or why a confirmation for a node is refused.
@@ -190,6 +204,10 @@ func stakes(s *clusterstate.State, node string, c hacfg.Corosync) string {
 		fmt.Fprintf(&b, "Node '%s' may have gone on alone and have newer files. The cluster will go on\n"+
 			"by the files of this side. What that node did alone may be lost, or may come\n"+
 			"back and replace the changes of this side when it returns.\n\n", node)
+		b.WriteString("That includes guests that were created, removed or moved, disks and snapshots\n" +
+			"in their configurations, and HA settings. A guest on replicated storage starts\n" +
+			"from the last replica that this side has received. If that node was the last\n" +
+			"one to run, it is better to start it instead.\n\n")
 	}
 	if s.Awaited(node) || othersMayGoOn(s, c) {
 		fmt.Fprintf(&b, "Keep node '%s' off until it can reach this node again. If it boots while the\n"+

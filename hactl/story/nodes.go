@@ -95,6 +95,7 @@ var proofs = map[fence.Proof]string{
 	fence.ByDevice:   "by its fence device",
 	fence.ByBoth:     "by its fence device and its lock",
 	fence.ByShutdown: "by its orderly shutdown",
+	fence.ByReturn:   "by its return without its guests",
 	fence.ByPerson:   "by hand, with 'fence confirm'",
 }
 

@@ -94,6 +94,7 @@ func (l *LRMStatus) Clone() *LRMStatus {
 	c.Guards, c.Bridges = slices.Clone(l.Guards), slices.Clone(l.Bridges)
 	c.Migrations, c.Waits = maps.Clone(l.Migrations), maps.Clone(l.Waits)
 	c.Order, c.Health = maps.Clone(l.Order), maps.Clone(l.Health)
+	c.Answer.Watched = maps.Clone(l.Answer.Watched)
 	c.Guests, c.Answer.Awaits = maps.Clone(l.Guests), slices.Clone(l.Answer.Awaits)
 	c.Answer.Left, c.Answer.Lost = slices.Clone(l.Answer.Left), slices.Clone(l.Answer.Lost)
 	c.Answer.Down = slices.Clone(l.Answer.Down)

@@ -2,6 +2,7 @@ package ha
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -20,6 +21,10 @@ type Answer struct {
 	Down []string `json:"down,omitempty"`
 	// Echo is the digest of the questions that it has read.
 	Echo string `json:"echo,omitempty"`
+	// Fence is set while the master wants this node fenced.
+	Fence FenceAck `json:"fence,omitzero"`
+	// Fingerprint identifies the last writes of the nodes in Left. If they have written since, Left is void.
+	Fingerprint string `json:"fingerprint,omitempty"`
 	// Left has the nodes that have not been back since this one went on without them. It is empty
 	// unless they could have quorum by themselves.
 	Left []string `json:"left,omitempty"`
@@ -30,12 +35,15 @@ type Answer struct {
 	Report int64 `json:"report,omitempty"`
 	// Timed means that the wait for Awaits ends by itself, once they have had the time to die.
 	Timed bool `json:"timed,omitempty"`
+	// Watched has the version of the last guest report of nodes in Lost, where this node is sure to have it.
+	Watched map[string]int64 `json:"watched,omitempty"`
 }
 
 // Equal reports whether two answers say the same.
 func (a Answer) Equal(b Answer) bool {
 	return a.Boot == b.Boot && a.Current == b.Current && a.Echo == b.Echo && a.Timed == b.Timed &&
-		a.Report == b.Report && slices.Equal(a.Down, b.Down) &&
+		a.Report == b.Report && a.Fence == b.Fence && a.Fingerprint == b.Fingerprint &&
+		slices.Equal(a.Down, b.Down) && maps.Equal(a.Watched, b.Watched) &&
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }
 

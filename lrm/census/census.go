@@ -23,6 +23,8 @@ type Env interface {
 	CollectReplies() ha.Replies
 	CollectClaims() ([]ha.Claim, error)
 	ListIsVoid(node string, status *ha.LRMStatus) bool
+	ReportGuests(guests map[ha.SID]bool)
+	IsDown(node string) bool
 	Online() (map[string]bool, error)
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
@@ -51,6 +53,9 @@ type census struct {
 	origins  map[ha.SID]origin      // of those that have a process
 	doubts   map[ha.SID]doubt
 	statuses map[string]sighting // of the other LRMs
+
+	kept      map[ha.SID]bool // see kept.go
+	protected bool            // the watchdog is open
 }
 
 // origin is what this LRM has seen of a process. QEMU calls a VM "paused" both when an administrator has
@@ -114,6 +119,8 @@ func (c *census) Take() bool {
 		}
 	}
 	c.guests, c.origins = guests, origins
+	c.noteKept()
+	c.reportGuests()
 	return true
 }
 

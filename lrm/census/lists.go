@@ -47,7 +47,7 @@ func (c *census) others(current map[string]bool) (lists, error) {
 	}
 	all := lists{}
 	for _, claim := range claims {
-		if claim.Node != c.round.Node {
+		if claim.Node != c.round.Node && (claim.Unprotected || nodes[claim.Node] || !c.fencedSinceItsList(claim.Node)) {
 			l := stray.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
 			all[claim.SID] = append(all[claim.SID], l)
 		}
@@ -79,15 +79,31 @@ func (c *census) addList(all lists, base stray.Listing) error {
 	}
 	// An LRM that ends for a restart may not get to write that it has closed its watchdog.
 	unprotected := lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart
+	dead := !base.Online && (c.env.IsDown(base.Node) || c.fencedSinceItsList(base.Node))
 	for sid, p := range lrm.Guests {
 		l := base
 		l.Presence = p
 		onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
-		l.Silent = age > ha.LockLifetime && (!l.Online || !unprotected || onlyExpected)
+		l.Silent = dead || age > ha.LockLifetime && (!l.Online || !unprotected || onlyExpected)
 		l.Void = lrm.Migrations[sid].Void && lrm.Migrations[sid].From == c.round.Node
 		all[sid] = append(all[sid], l)
 	}
 	return nil
+}
+
+// fencedSinceItsList reports whether the master has fenced a node after its LRM wrote its last list. A join
+// can bring back the record of an earlier fencing, so the times are compared. Fencing proves nothing about
+// guests without a watchdog.
+func (c *census) fencedSinceItsList(node string) bool {
+	fenced := c.round.Manager.Fenced[node]
+	if !fenced.Away || len(fenced.Times) == 0 {
+		return false
+	}
+	lrm, err := c.env.ReadLRMStatus(node)
+	if err != nil || lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart {
+		return false
+	}
+	return lrm.Timestamp < fenced.Times[len(fenced.Times)-1]
 }
 
 // addListless adds what can be told of an LRM that publishes no list, such as the Perl one, about the

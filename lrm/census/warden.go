@@ -33,10 +33,13 @@ type wish struct {
 
 // NewWarden returns a warden that has taken no census yet.
 func NewWarden(env Env, round *view.Round, queue *orders.Queue, migrations Migrations, record history.Sink) *Warden {
-	return &Warden{
+	w := &Warden{
 		census: census{env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]sighting{}},
 		record: record, evidence: map[ha.SID]*stray.Evidence{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
 	}
+	w.kept = map[ha.SID]bool{}
+	round.OnRead(w.dropKept)
+	return w
 }
 
 // Guests returns the list that the status publishes. The caller must not change it.
@@ -74,14 +77,20 @@ func (w *Warden) Holds(held []action.Order) []orders.Hold {
 	if len(held) == 0 {
 		return nil
 	}
+	w.reportGuests()
+	var holds []orders.Hold
 	if !w.env.Listed() {
-		return w.holdAll(held, w.env.ExplainNotListed())
+		inDoubt := slices.DeleteFunc(slices.Clone(held), func(o action.Order) bool { return w.kept[o.SID] })
+		holds = w.holdAll(inDoubt, w.env.ExplainNotListed())
+		held = slices.DeleteFunc(held, func(o action.Order) bool { return !w.kept[o.SID] })
+	}
+	if len(held) == 0 {
+		return holds
 	}
 	others, err := w.others(nil)
 	if err != nil {
-		return w.holdAll(held, ha.WaitStore.UntilEvent())
+		return append(holds, w.holdAll(held, ha.WaitStore.UntilEvent())...)
 	}
-	var holds []orders.Hold
 	for _, o := range held {
 		if wait := w.awaitHolder(o, others[o.SID]); wait.Holds() {
 			holds = append(holds, orders.Hold{Order: o, Wait: wait})

@@ -52,11 +52,13 @@ type Protection struct {
 	since       ha.Epoch // when it was entered
 	lease       *lease.Lease
 	door        door
-	refusedWith statusID   // the manager status when the lock was first refused
-	published   *published // nil: the last write of the status has failed, or there was none
-	unprotected []ha.SID   // the guests in the last report
-	reported    bool       // this process has made one
-	listedArmed bool       // a status was written since the watchdog was opened
+	refusedWith statusID    // the manager status when the lock was first refused
+	published   *published  // nil: the last write of the status has failed, or there was none
+	unprotected []ha.SID    // the guests in the last report
+	reported    bool        // this process has made one
+	listedArmed bool        // a status was written since the watchdog was opened
+	fenceAck    ha.FenceAck // the last one that has announced a reset
+	resetBy     ha.Epoch    // when that reset is due
 }
 
 // New returns the protection of an LRM that waits for its lock.

@@ -14,6 +14,7 @@ func (p *Protection) ChangeState(strays bool) (kept bool, err error) {
 	case p.state == ha.LRMWaitForAgentLock:
 		return false, p.acquire(strays)
 	case p.state == ha.LRMLostAgentLock && fenced:
+		return false, p.standDownIfVacant()
 	case p.state == ha.LRMLostAgentLock && !p.env.Quorate():
 		p.lease.UpdateInGrace()
 	case p.state == ha.LRMLostAgentLock:

@@ -67,6 +67,20 @@ func (f *File) ReadRollCall(reread func() bool) bool {
 // SetReport sets [ha.Answer.Report].
 func (f *File) SetReport(version int64) { f.answer.Report = version }
 
+// SetFence sets [ha.Answer.Fence].
+func (f *File) SetFence(ack ha.FenceAck) { f.answer.Fence = ack }
+
+// Inherit reads the status of the last process, before this one writes its first. It returns nil if that
+// cannot be read. The record of a survivor is kept until the roll call has an answer.
+func (f *File) Inherit() *ha.LRMStatus {
+	last, err := f.env.ReadLRMStatus(f.round.Node)
+	if err != nil {
+		return nil
+	}
+	f.answer = ha.Answer{Boot: last.Answer.Boot, Left: last.Answer.Left, Fingerprint: last.Answer.Fingerprint}
+	return last
+}
+
 // Answer returns the last one that was found.
 func (f *File) Answer() ha.Answer { return f.answer }
 

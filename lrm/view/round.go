@@ -34,7 +34,7 @@ type Round struct {
 	Cluster   *ha.Cluster                  // its shutdown; nil: none
 
 	env         Env
-	onRead      func(*ha.ManagerStatus)
+	onRead      []func(*ha.ManagerStatus)
 	stamp       ha.Epoch        // the time in the manager status
 	stampRead   ha.Epoch        // when that was first read, by the monotonic clock
 	statusError string          // the last error of the manager status that was logged
@@ -45,7 +45,7 @@ type Round struct {
 func New(env Env) *Round {
 	return &Round{
 		Node: env.NodeName(), Manager: &ha.ManagerStatus{}, Mode: ha.ModeActive,
-		env: env, onRead: func(*ha.ManagerStatus) {}, logged: map[string]bool{},
+		env: env, logged: map[string]bool{},
 	}
 }
 
@@ -56,8 +56,8 @@ func (r *Round) Begin(full, consistent bool) {
 	}
 }
 
-// OnRead sets the one function that sees every status that is read.
-func (r *Round) OnRead(see func(*ha.ManagerStatus)) { r.onRead = see }
+// OnRead adds a function that sees every status that is read.
+func (r *Round) OnRead(see func(*ha.ManagerStatus)) { r.onRead = append(r.onRead, see) }
 
 // Read reads the status of the master, and reports whether it could.
 func (r *Round) Read() bool {
@@ -67,7 +67,9 @@ func (r *Round) Read() bool {
 		return false
 	}
 	r.statusError = ""
-	r.onRead(ms)
+	for _, see := range r.onRead {
+		see(ms)
+	}
 	r.Manager, r.Services = ms, r.withOwnGuests(ms.ServiceStatus)
 	r.NodeState, r.Cluster = ms.NodeStatus[r.Node], ms.Cluster()
 	if ms.Timestamp != r.stamp {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,10 +15,12 @@ import (
 
 // call is one question, and what has been heard since.
 type call struct {
-	until    ha.Epoch // when silent nodes have had the time to die, since it became necessary
-	complete bool     // see [ha.Replies.Complete]
-	word     string   // "" until it is written
-	asked    ha.Epoch // when that was
+	until      ha.Epoch // when silent nodes have had the time to die, since it became necessary
+	complete   bool     // see [ha.Replies.Complete]
+	word       string   // "" until it is written
+	asked      ha.Epoch // when that was
+	probed     ha.Epoch // when the probe was written; 0: not yet
+	timedSince ha.Epoch // since when the wait for absent nodes needs no administrator
 
 	answered map[string]*ha.Answer
 	signs    map[string]sign     // of the other nodes, as they were last seen
@@ -28,6 +29,7 @@ type call struct {
 	listless map[string]bool     // nodes whose LRM lists no guests
 	lost     map[string][]string // by node: [ha.Answer.Lost]
 
+	ended        map[string]bool     // the other online nodes whose LRM has announced its end
 	off          map[string]bool     // nodes that are confirmed off
 	statusWrites map[string]int      // how often the time in a node's LRM status has changed
 	lastWrite    map[string]ha.Epoch // when a node's status was last seen to be newer than the question
@@ -93,6 +95,7 @@ func (r *Roll) listen(v view) bool {
 		c.word, c.asked = word, r.env.Monotonic()
 		c.answered, c.signs, c.writes = map[string]*ha.Answer{}, map[string]sign{}, map[string]int{}
 		c.shunned, c.listless, c.lost = map[string]bool{}, map[string]bool{}, map[string][]string{}
+		c.ended = map[string]bool{}
 		c.off, c.statusWrites, c.lastWrite = map[string]bool{}, map[string]int{}, map[string]ha.Epoch{}
 	}
 	master, err := r.env.ReadManagerStatus()
@@ -127,6 +130,10 @@ func (r *Roll) hear(node, echo string, master *ha.ManagerStatus) {
 	if node == r.node {
 		return
 	}
+	delete(c.ended, node)
+	if hasEnded(status) {
+		c.ended[node] = true
+	}
 	if c.answered[node] != nil {
 		if rewritten {
 			c.lastWrite[node] = r.env.Monotonic()
@@ -149,6 +156,11 @@ func (r *Roll) hear(node, echo string, master *ha.ManagerStatus) {
 	}
 }
 
+// hasEnded reports whether an LRM has announced its end. It starts no guest after that.
+func hasEnded(status *ha.LRMStatus) bool {
+	return status.Mode == ha.ModeRestart || status.Mode == ha.ModeShutdown || status.Farewell != ""
+}
+
 // hearListless decides whether the status of an LRM that does not know the roll call is newer than the
 // question. Its first write may end a round that began before, so it takes two. The Perl LRM starts
 // guests as soon as it has its lock, and says only at the end of the round that it is active.
@@ -165,32 +177,12 @@ func (r *Roll) hearListless(node string, status *ha.LRMStatus, rewritten bool) {
 	}
 }
 
-// confirmation is the content of [pmxcfsio.ConfirmedFile]: an answer in the name of a node that is off.
-type confirmation struct {
-	ha.Confirmation
-	Questions string `json:"questions"`
-}
-
-// Confirmation returns the text of [pmxcfsio.ConfirmedFile] for the text of [pmxcfsio.RollCallFile]. It
-// answers only these questions, and so ends when a node joins or quorum is lost.
-func Confirmation(c ha.Confirmation, asked []byte) []byte {
-	text, _ := json.Marshal(confirmation{c, string(asked)}) // it has only strings and numbers
-	return text
-}
-
-// confirmed returns the statement that a node is off, if it answers the question of this daemon.
-func (r *Roll) confirmed(node string) (ha.Confirmation, bool) {
-	var c confirmation
-	text, err := r.env.Read(pmxcfsio.ConfirmedFile(node))
-	given := err == nil && json.Unmarshal(text, &c) == nil && questions(c.Questions).has(r.call.word)
-	return c.Confirmation, given
-}
-
-// Confirm answers in the name of a node that is known to be off.
-func (r *Roll) Confirm(node string, c ha.Confirmation) error {
-	q, err := r.env.Read(pmxcfsio.RollCallFile)
-	if err != nil {
-		return err
+// IsFresh reports whether an LRM has written its status since the last join, so that no rollback has
+// brought it back. It calls the roll if that is necessary.
+func (r *Roll) IsFresh(node string, status *ha.LRMStatus) bool {
+	v, quorate := r.look()
+	if !quorate || v.alike() {
+		return quorate
 	}
-	return r.env.Write(pmxcfsio.ConfirmedFile(node), Confirmation(c, q))
+	return r.expect(r.listen(v) && r.call.answered[node] != nil && r.call.answered[node].Equal(status.Answer))
 }

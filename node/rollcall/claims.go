@@ -50,7 +50,10 @@ func (r *Roll) VoidReport(node string) {
 // in the knowledge of it. In a cluster whose files were never rolled back, reports delay nothing.
 func (r *Roll) CollectClaims() ([]ha.Claim, error) {
 	x := &r.reports
-	var claims []ha.Claim
+	claims, err := r.collectTrustedLists()
+	if err != nil {
+		return nil, err
+	}
 	for _, node := range slices.Sorted(maps.Keys(x.table)) {
 		if len(x.table[node].Guests) == 0 {
 			continue
@@ -93,3 +96,6 @@ func (r *Roll) ListIsVoid(node string, status *ha.LRMStatus) bool {
 	report := r.reports.table[node]
 	return report.Void && report.Version == status.Answer.Report
 }
+
+// IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
+func (r *Roll) IsDown(node string) bool { return r.down[node] && !r.lostByAnother(node) }

@@ -31,7 +31,7 @@ type cluster struct {
 	words    int
 	corosync hacfg.Corosync
 	nodes    []*node
-	services map[ha.SID]*ha.ServiceStatus
+	manager  ha.ManagerStatus
 }
 
 // node is a machine with its LRM.
@@ -50,6 +50,7 @@ type node struct {
 	values      map[string]map[string][]byte // its status store, by owner and key
 	disk        map[string][]byte
 	unprotected []ha.SID
+	guests      map[ha.SID]ha.Presence
 }
 
 // newCluster returns nodes n1, n2 ... that have just booted together.
@@ -100,6 +101,7 @@ func (n *node) boot() {
 	n.boots++
 	n.values = map[string]map[string][]byte{n.name: {}}
 	n.unprotected = nil
+	n.guests = map[ha.SID]ha.Presence{}
 	n.restart()
 }
 
@@ -115,7 +117,7 @@ func (c *cluster) run(seconds ha.Epoch) {
 			answer, known := n.Answer()
 			answer.Report = n.ReportUnprotected(n.unprotected)
 			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now-last.Timestamp >= 5) {
-				n.publish(ha.LRMStatus{Answer: answer, Guests: map[ha.SID]ha.Presence{}})
+				n.publish(ha.LRMStatus{Answer: answer, Guests: n.guests})
 			}
 		}
 	}
@@ -136,7 +138,7 @@ func (n *node) Read(name string) ([]byte, error)        { return n.files[name], 
 func (n *node) AgentLockStamp(string) (ha.Epoch, error) { return 0, nil }
 
 func (n *node) ReadManagerStatus() (*ha.ManagerStatus, error) {
-	return &ha.ManagerStatus{ServiceStatus: n.c.services}, nil
+	return &n.c.manager, nil
 }
 
 func (n *node) NewWord() string {

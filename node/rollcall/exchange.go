@@ -55,6 +55,11 @@ type exchange struct {
 	issues      bool     // this daemon is the LRM, and has looked at its guests
 	unprotected []ha.SID // what its report has to say
 	unwritten   *unwrittenList
+	guests      map[ha.SID]bool // see [Roll.ReportGuests]
+	upToDate    bool            // this process has issued a report, and has gained no guest since
+
+	failed        bool     // the last exchange has
+	completeSince ha.Epoch // since when the status store of this node has kept all values that it received
 
 	lists   map[string]seenList // the unwritten lists of other nodes
 	warning string              // the last one that was logged
@@ -75,6 +80,9 @@ func (x *exchange) run(v view) {
 	if x.saved == nil || published == nil { // this daemon has just started, or pmxcfs has
 		x.load()
 	}
+	if published == nil && err == nil {
+		x.completeSince = x.env.Monotonic()
+	}
 	x.updateOwn()
 	maps.DeleteFunc(x.table, func(node string, _ report) bool {
 		_, member := v.online[node]
@@ -86,6 +94,7 @@ func (x *exchange) run(v view) {
 	}
 	now := x.env.Monotonic()
 	x.next = now + exchangeInterval
+	x.failed = err != nil
 	if err == nil {
 		return
 	}
@@ -152,10 +161,11 @@ func (x *exchange) updateOwn() {
 	if last.Boot != x.boot {
 		x.table.void(x.node)
 	}
-	accurate := known && !last.Void && last.Boot == x.boot && slices.Equal(last.Guests, x.unprotected)
+	accurate := x.upToDate && known && !last.Void && last.Boot == x.boot && slices.Equal(last.Guests, x.unprotected)
 	if !x.issues || accurate {
 		return
 	}
+	x.upToDate = true
 	// The clock keeps the versions growing on a node that has lost its disk.
 	now := x.env.Now()
 	x.table[x.node] = report{Version: max(last.Version+1, int64(now)), Time: now, Boot: x.boot, Guests: x.unprotected}
@@ -170,10 +180,12 @@ func (x *exchange) save() {
 }
 
 // publish writes the value of this daemon if it is missing or out of date. pmxcfs drops a message
-// silently when corosync is congested, so a report that names guests is sent again each time.
+// silently when corosync is congested, so a report that is new or names guests is sent again each time.
 func (x *exchange) publish(v view, published []byte) error {
 	text := reportMessage{Reports: x.table, Unwritten: x.unwritten}.encodeToFit(x.node, v.online)
-	if bytes.Equal(text, published) && len(x.table[x.node].Guests) == 0 {
+	own := x.table[x.node]
+	isNew := x.issues && x.env.Now()-own.Time < 2*exchangeInterval
+	if bytes.Equal(text, published) && len(own.Guests) == 0 && !isNew {
 		return nil
 	}
 	return x.env.SetValue(ReportKeyPrefix+x.daemon, text)

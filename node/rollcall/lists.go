@@ -15,10 +15,14 @@ const maxAnswerAge = 30
 // A join may replace the files by a stale copy, in which a guest belongs to this node although it
 // runs on another. So after each join and each loss of quorum, every other node has to list its
 // guests again, be confirmed off, or stay silent until an open watchdog has reset it. Guests under a
-// closed watchdog are covered by [Roll.CollectClaims].
+// closed watchdog are covered by [Roll.CollectClaims]. So are those of a silent node whose list is known to
+// be intact, see silent.go.
 func (r *Roll) Listed() bool {
 	v, quorate := r.look()
-	return quorate && (r.listed || r.awaitAll(v))
+	if quorate && !r.listed {
+		r.awaitAll(v)
+	}
+	return quorate && r.listed
 }
 
 // CollectReplies returns how the other nodes have answered since the last call of Ask.
@@ -43,14 +47,22 @@ func (r *Roll) awaitAll(v view) bool {
 		c.complete = true
 	case r.listen(v):
 		r.adoptDown(v)
-		c.complete = len(v.nodes(r.outstanding)) == 0
+		outstanding := v.nodes(r.outstanding)
+		c.complete = len(outstanding) == 0
+		if !c.complete && !r.listed {
+			r.trustIntactLists(v, outstanding)
+		}
 	}
 	if c.complete && !r.listed {
-		r.listed = true
-		r.rejoined, r.crashed = false, false
-		r.reports.run(v) // the values of a silent node may have arrived late
+		r.setListed(v)
 	}
 	return r.expect(c.complete)
+}
+
+func (r *Roll) setListed(v view) {
+	r.listed = true
+	r.rejoined, r.crashed = false, false
+	r.reports.run(v) // the values of a silent node may have arrived late
 }
 
 // outstanding reports whether a node may run guests under its watchdog that the files do not show.
@@ -110,7 +122,7 @@ func (r *Roll) noteDown(v view) {
 // that has just booted cannot know that by itself.
 func (r *Roll) adoptDown(v view) {
 	for _, node := range v.nodes(v.isOffline) {
-		if _, confirmed := r.confirmed(node); confirmed {
+		if _, confirmed := r.confirmed(node); confirmed && !r.mayReturnAsSurvivor(v, node) {
 			r.call.off[node] = true
 			r.down[node] = true
 			r.VoidReport(node)

@@ -55,14 +55,18 @@ func TestARollCallWithoutAJoinDelaysNoStart(t *testing.T) {
 }
 
 func TestStartsBesideAPerlNodeThatMayHaveGoneOnAlone(t *testing.T) {
-	for name, c := range map[string]struct{ crashed, perlWrites, waits bool }{
+	for name, c := range map[string]struct{ crashed, backSoon, perlWrites, waits bool }{
 		"its LRM is at work":           {perlWrites: true},
 		"its LRM has lost its lock":    {waits: true},
 		"Perl would wait for its lock": {crashed: true, perlWrites: true, waits: true},
+		"no master has had the time":   {crashed: true, backSoon: true, perlWrites: true},
 	} {
 		pair, n := newCluster(t, 2, qdevice)
-		pair.services = map[ha.SID]*ha.ServiceStatus{"vm:100": {Node: "n1", State: ha.Started}}
+		pair.manager.ServiceStatus = map[ha.SID]*ha.ServiceStatus{"vm:100": {Node: "n1", State: ha.Started}}
 		n[0].publish(ha.LRMStatus{Boot: "earlier", WatchdogClosed: !c.crashed, Guests: map[ha.SID]ha.Presence{"vm:100": {}}})
+		if !c.backSoon {
+			pair.now += 100
+		}
 		n[1].idle = true
 		n[1].publish(ha.LRMStatus{})
 		for range 11 {

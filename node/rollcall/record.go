@@ -1,43 +1,57 @@
 package rollcall
 
 import (
+	"cmp"
 	"slices"
 
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
 
-// The record of a node is its answer in the status of its LRM. It outlives the daemons, but not a
-// boot: while the node was off, a person or a device may have told the others so.
+// The record of a node is its answer in the status of its LRM. It outlives the daemons. survivor.go explains
+// when it outlives a boot too.
 
 // recall begins anew, with what the LRM of this node has written last.
-func (r *Roll) recall() bool {
-	own, err := r.env.ReadLRMStatus(r.node)
-	if ha.OfOneFile(err) {
-		own, err = &ha.LRMStatus{}, nil
+func (r *Roll) recall(v view) error {
+	r.current = false
+	r.record = ha.Answer{}
+	own, err := r.readStatus(r.node)
+	if err != nil {
+		return err
 	}
-	if r.current, r.record = false, (ha.Answer{}); err != nil {
-		return false
+	last := own.Answer
+	if last.Boot == r.boot || v.takesTurns() {
+		r.record = ha.Answer{Boot: last.Boot, Left: slices.Clone(last.Left), Fingerprint: last.Fingerprint}
 	}
-	if a, age := own.Answer, r.env.Now()-own.Timestamp; a.Boot == r.boot {
-		r.record = ha.Answer{Boot: a.Boot, Left: slices.Clone(a.Left), Current: a.Current && max(age, -age) < aMoment}
+	if err := r.dropOutdatedRecord(); err != nil {
+		return err
 	}
+	age := r.env.Now() - own.Timestamp
+	r.record.Current = last.Boot == r.boot && last.Current && max(age, -age) < aMoment || r.wasAwayBriefly(v, own)
 	clear(r.down)
-	if !r.record.Current {
+	if r.record.Current {
+		for _, node := range last.Down {
+			r.down[node] = true
+		}
+	} else {
 		r.rejoined = true
 		r.crashed = r.crashed || r.wasResetWithGuests(own)
-		return true
 	}
-	for _, node := range own.Answer.Down {
-		r.down[node] = true
+	if len(last.Left) == 0 && !v.alike() && v.mayGoOn(v.isOffline) {
+		return r.recallFromMaster(v, own)
 	}
-	return true
+	return nil
 }
 
 // wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
-// that no master has recovered them since.
+// that no master has recovered them since, although there was the time for that.
 func (r *Roll) wasResetWithGuests(own *ha.LRMStatus) bool {
 	if own.Boot == r.boot || own.WatchdogClosed || len(own.Guests) == 0 {
+		return false
+	}
+	// Without a fence device, no master recovers a guest before the promise of its node has run out.
+	promise := cmp.Or(own.Promised(), ha.DefaultTimeouts).Promise()
+	if absence := r.env.Now() - own.Timestamp; absence >= 0 && absence < promise && !own.HardwareFencing {
 		return false
 	}
 	status, err := r.env.ReadManagerStatus()
@@ -62,9 +76,9 @@ func (r *Roll) Answer() (ha.Answer, bool) {
 		r.record.Boot = r.boot
 		// Only a part that could go on by itself is waited for by the others.
 		if v.alike() || !v.mayGoOn(v.isOffline) {
-			r.record.Left = nil
+			r.setLeft(nil)
 		} else if v.mayGoOn(v.isOnline) {
-			r.record.Left = r.left(v)
+			r.setLeft(r.left(v))
 		}
 		// The answers are collected now, as a node that is lost later cannot give one.
 		r.awaitAll(v)
@@ -73,17 +87,20 @@ func (r *Roll) Answer() (ha.Answer, bool) {
 		}
 	}
 	q, err := r.env.Read(pmxcfsio.RollCallFile)
-	if err != nil {
+	if err != nil || !r.sealRecord() {
 		return ha.Answer{}, false
 	}
+	r.saveRecord(v)
 	if echo := questions(q).digest(); echo != r.echo {
 		r.echo = echo
 		r.reports.run(v) // a node calls the roll when it closes its watchdog over guests
 	}
+	r.missed = v.nodes(func(node string) bool { return r.lost(node) || r.down[node] })
 	return ha.Answer{
-		Down:   v.nodes(func(node string) bool { return r.down[node] }),
-		Awaits: r.awaits, Timed: r.timed && r.awaits != nil, Boot: r.record.Boot, Current: current,
-		Echo: r.echo, Left: slices.Clone(r.record.Left), Lost: v.nodes(r.lost),
+		Watched: r.watchedVersions(v),
+		Down:    v.nodes(func(node string) bool { return r.down[node] }),
+		Awaits:  r.awaits, Timed: r.timed && r.awaits != nil, Boot: r.record.Boot, Current: current,
+		Echo: r.echo, Left: slices.Clone(r.record.Left), Fingerprint: r.record.Fingerprint, Lost: v.nodes(r.lost),
 	}, true
 }
 

@@ -52,28 +52,36 @@ type Roll struct {
 	seen  ha.Epoch // when that was
 	calm  ha.Epoch // since when it has not changed
 	call  call
-	met   map[string]ha.Epoch // when each node was last seen online
+	met   map[string]ha.Epoch        // when each node was last seen online
+	ended map[string]ha.Confirmation // the last confirmation after which each node was seen
 
 	quorateSince ha.Epoch        // without a doubt
 	down         map[string]bool // see [ha.Answer.Down]
 	listed       bool            // see [Roll.Listed]
 	joinEnds     ha.Epoch        // see [Roll.JoinedLately]
 	relisted     map[string]bool // the nodes that have answered since the last join
-	rejoined     bool            // this node was away for more than a moment, and Listed has not held since
-	crashed      bool            // it was reset with guests that the files still assign to it
+	trusted      []string        // those that have not, and whose lists are intact
+	silent       map[string]silence
+	missed       []string // the nodes that the last answer had as lost or down
+	rejoined     bool     // this node was away for more than a moment, and Listed has not held since
+	crashed      bool     // it was reset with guests that the files still assign to it
 	reports      exchange
 	echo         string // of the last answer
 
-	current bool
-	record  ha.Answer // of this node: Boot and Left, and Current if it had the proof a moment ago
-	awaits  []string
-	timed   bool
-	logged  string
+	current  bool
+	record   ha.Answer // of this node: Boot, Left and Fingerprint, and Current if it had the proof a moment ago
+	saved    *string   // the content of survivorFile; nil: this process has not written it
+	awaits   []string
+	timed    bool
+	waitEnds ha.Epoch // if it is timed
+	logged   string
 }
 
 // New returns the roll call of a daemon that has just started. boot differs for each boot of the node.
 func New(env Env, node, daemon, boot string) *Roll {
 	r := &Roll{env: env, node: node, daemon: daemon, boot: boot, met: map[string]ha.Epoch{}}
+	r.ended = map[string]ha.Confirmation{}
+	r.silent = map[string]silence{}
 	r.down = map[string]bool{}
 	r.relisted = map[string]bool{}
 	r.reports = exchange{env: env, node: node, daemon: daemon, boot: boot, table: reportTable{}, lists: map[string]seenList{}}
@@ -103,9 +111,17 @@ func (r *Roll) look() (v view, quorate bool) {
 	// Nodes whose corosync votes without its pmxcfs can give quorum to a few, and later go on without them.
 	few := v.version != r.last.version && !v.mayGoOn(v.isOnline)
 	doubt := r.doubt.Swap(false) || now-r.seen > v.hang()+slack || few
-	if doubt && !r.recall() {
+	if doubt {
+		err = r.recall(v)
+	} else if v.joinedSince(r.last) {
+		err = r.dropOutdatedRecord()
+	}
+	if err != nil {
 		r.Doubt()
 		return v, false
+	}
+	if doubt || v.version != r.last.version {
+		r.endConfirmations(v)
 	}
 	if doubt {
 		r.quorateSince = now
@@ -118,13 +134,15 @@ func (r *Roll) look() (v view, quorate bool) {
 		r.Ask()
 		r.joinEnds = now + ha.LockLifetime
 		r.listed = false
+		r.trusted = nil
 		clear(r.relisted)
+		r.noteRollback(v)
 	}
 	r.last, r.seen = v, now
 	for _, node := range v.nodes(v.isOnline) {
 		r.met[node] = now
 	}
-	r.record.Left = slices.DeleteFunc(r.record.Left, v.isOnline)
+	r.setLeft(slices.DeleteFunc(slices.Clone(r.record.Left), v.isOnline))
 	r.noteDown(v)
 	if now >= r.reports.next {
 		r.reports.run(v)
@@ -141,11 +159,20 @@ func (r *Roll) Ask() { r.call = call{until: r.env.Monotonic() + TimeToDie} }
 // heard returns the test whether a node is known to have the files up to the question: by its answer,
 // or by so many writes. If its daemons do not run, it is enough that it has stayed online for longer
 // than corosync and pmxcfs can be wrong about that.
+//
+// A node that has this one in Left is a survivor until the question has reached it. Its first write
+// may have been under way before that.
 func (r *Roll) heard(v view, writes int) func(node string) bool {
 	c := &r.call
 	stayed := r.env.Monotonic()-max(c.asked, r.calm) > v.hang()+slack
 	return func(node string) bool {
-		return node == r.node || !c.shunned[node] && (c.answered[node] != nil || c.writes[node] >= writes || stayed && v.online[node])
+		switch {
+		case node == r.node || stayed && v.online[node]:
+			return true
+		case c.shunned[node]:
+			return c.writes[node] >= 2
+		}
+		return c.answered[node] != nil || c.writes[node] >= writes
 	}
 }
 
@@ -181,32 +208,12 @@ func (r *Roll) prove(v view) bool {
 	switch {
 	case !v.mayGoOn(rest), len(v.nodes(vouches)) > 0:
 	case len(r.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
-		r.record.Left = absent
+		r.setLeft(absent)
 	default:
 		return false
 	}
 	r.awaits = nil
 	return true
-}
-
-// awaited returns those of the absent nodes that may have gone on without this one.
-//
-// A node that had left waits for this one in turn, unless it runs the Perl stack. So its absence is proof
-// only if this node had the proof a moment ago. Else it gets the time to die.
-func (r *Roll) awaited(v view, absent []string) (awaits []string) {
-	text, _ := r.env.Read(pmxcfsio.FenceOptionsFile) // without it the defaults apply
-	options, _ := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text)
-	dead := r.env.Monotonic()-r.calm > TimeToDie
-	r.timed = true
-	for _, node := range absent {
-		left := slices.Contains(r.record.Left, node)
-		timed := options.StartAlone || left
-		_, confirmed := r.confirmed(node)
-		if settled := confirmed || left && r.record.Current || timed && dead; !settled {
-			awaits, r.timed = append(awaits, node), r.timed && timed
-		}
-	}
-	return awaits
 }
 
 // tell logs when a wait for absent nodes begins, changes or ends.
@@ -256,14 +263,23 @@ func (r *Roll) Spread(writer string) bool {
 	if r.last.corosync.Agreed() || r.last.online != nil && !r.last.mayGoOn(func(node string) bool { return node != r.node && node != writer }) {
 		return true
 	}
-	return quorate && r.expect(r.listen(v) && r.spread(v, writer))
+	if !quorate || !r.expect(r.listen(v)) {
+		return false
+	}
+	if r.spread(v, writer) {
+		return true
+	}
+	r.probe()
+	return r.expect(false)
 }
 
 func (r *Roll) spread(v view, writer string) bool {
 	own, err := r.env.ReadLRMStatus(r.node)
 	heard := r.heard(v, 2)
-	rest := func(node string) bool { return node != writer && !heard(node) }
-	free := func(node string) bool { return v.online[node] || !slices.Contains(own.Answer.Left, node) } // of the wait for this one
+	rest := func(node string) bool { return node != writer && !heard(node) && !r.reachedByProbe(v, node) }
+	free := func(node string) bool { // of the wait for this one
+		return v.online[node] || !slices.Contains(own.Answer.Left, node) || r.hasReturned(own.Answer)
+	}
 	return !v.mayGoOn(rest) || err == nil && !slices.ContainsFunc(v.nodes(rest), free)
 }
 

@@ -10,7 +10,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-const forever = 10 * rollcall.TimeToDie
+const forever ha.Epoch = 10 * rollcall.TimeToDie
 
 func TestNodesThatBootTogetherHaveTheProofByTheirAnswers(t *testing.T) {
 	for size, quorum := range map[int]string{2: qdevice, 3: plain, 4: qdevice, 5: plain} {
@@ -234,17 +234,4 @@ func TestTheProofEndsWhenTooFewNodesHaveTheFiles(t *testing.T) {
 	c.form(n[0]) // the corosync of another node votes, and its pmxcfs is stopped
 	c.run(1)
 	require.Equal(t, []string{"n2", "n3"}, n[0].Awaited())
-}
-
-// While it was off, the other may have been told so, and have gone on too.
-func TestNoRecordOutlastsABoot(t *testing.T) {
-	for _, quorum := range []string{qdevice, twoNode} {
-		c, n := running(t, 2, quorum)
-		c.form(n[0])
-		c.run(10)
-		c.powerCut()
-		c.form(n[0])
-		c.run(forever)
-		require.Equal(t, []string{"n2"}, n[0].Awaited())
-	}
 }

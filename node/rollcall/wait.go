@@ -13,7 +13,7 @@ func (r *Roll) ExplainNotCurrent() ha.Wait {
 		silent := r.last.nodes(func(node string) bool { return r.last.isOnline(node) && !heard(node) })
 		return ha.WaitCurrent.UntilEvent(silent...)
 	case r.timed:
-		return ha.WaitCurrent.Until(r.calm+TimeToDie+1, r.awaits...)
+		return ha.WaitCurrent.Until(r.waitEnds, r.awaits...)
 	}
 	return ha.WaitCurrent.UntilAdminActs(r.awaits...)
 }

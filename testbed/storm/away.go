@@ -88,9 +88,15 @@ func (n *node) confirm() {
 			}
 			given := ha.Confirmation{By: "root@" + at.name, Time: ha.Epoch(at.clocks.wall().Unix())}
 			questions, err := read(ctx, fs, pmxcfsio.RollCallFile)
-			if err == nil {
-				err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), rollcall.Confirmation(given, questions))
+			if err != nil {
+				return err
 			}
+			text, err := read(ctx, fs, pmxcfsio.LRMStatusFile(n.name))
+			if err != nil {
+				return err
+			}
+			status, _ := ha.ParseLRMStatus("lrm_status", text) // the command does without one that is damaged
+			err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), rollcall.Confirmation(given, n.name, questions, status))
 			if err != nil {
 				return err
 			}

@@ -141,3 +141,9 @@ func (*Node) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
 
 // ExplainNotListed returns no wait, as Listed is always true.
 func (*Node) ExplainNotListed() ha.Wait { return ha.Wait{} }
+
+// ReportGuests issues no report.
+func (*Node) ReportGuests(map[ha.SID]bool) {}
+
+// IsDown is false, so a list expires only by its age.
+func (*Node) IsDown(string) bool { return false }

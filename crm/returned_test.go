@@ -1,0 +1,65 @@
+package crm
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+)
+
+// backInStateFence returns a rack whose node3 has just rejoined, and the order that it has to acknowledge.
+func backInStateFence(t *testing.T) (r *rack, order string) {
+	r = newRack(t, fence.Config{})
+	r.setOnline(false)
+	r.until(func() bool { return r.manager.NodeStatus["node3"] == ha.NodeFence })
+	r.setOnline(true)
+	return r, r.manager.ServiceStatus["vm:1"].UID
+}
+
+func TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
+	for name, tc := range map[string]struct {
+		orderSuffix string
+		resetIn     ha.Epoch
+		rolledBack  bool
+		broken      int
+	}{
+		"its guests are gone":              {broken: 1},
+		"it answers an earlier fencing":    {orderSuffix: "-earlier"},
+		"its answer may be from old files": {rolledBack: true},
+		"it only announces its reset":      {resetIn: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, order := backInStateFence(t)
+			r.rolledBack = tc.rolledBack
+			r.lrms["node3"].Answer.Fence = ha.FenceAck{Order: order + tc.orderSuffix, ResetIn: tc.resetIn}
+			end := r.now + 30
+			r.until(func() bool { return r.now > end })
+			require.Equal(t, tc.broken, r.broken)
+			require.Equal(t, tc.broken == 0, r.manager.ServiceStatus["vm:1"].State == ha.Fence)
+		})
+	}
+}
+
+func TestAnAnnouncedResetLetsTheFreeLockCount(t *testing.T) {
+	r, order := backInStateFence(t)
+	r.lrms["node3"].Answer.Fence = ha.FenceAck{Order: order, ResetIn: 30}
+	announced := r.now
+	var taken ha.Epoch
+	r.agentLock = func(string) bool {
+		taken = r.now
+		return true
+	}
+	r.until(func() bool { return taken != 0 })
+	require.GreaterOrEqual(t, taken-announced, ha.Epoch(30+fence.Margin))
+	require.Less(t, taken-announced, ha.Epoch(50))
+}
+
+func TestANewMasterAdoptsAStandingConfirmation(t *testing.T) {
+	r := newRack(t, fence.Config{})
+	r.setOnline(false)
+	r.standing = map[string]ha.Confirmation{"node3": {By: "root@node1", Time: r.Now() - 900}}
+	r.until(r.recovered("vm:1"))
+	require.Equal(t, r.standing, r.manager.Proofs.Confirmed)
+}
