@@ -1,0 +1,37 @@
+package main
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCompareRejectsWrongUsage(t *testing.T) {
+	for _, args := range [][]string{
+		{"compare", "earthquake"},
+		{"compare-random", "--stack", "other"},
+		{"compare-random", "--histories", "0"},
+		{"compare-random", "more"},
+	} {
+		status, _, stderr := command(args...)
+		require.Equal(t, exitUsage, status, args)
+		require.NotEmpty(t, stderr, args)
+	}
+}
+
+func TestComparePrintsTheNamedEvent(t *testing.T) {
+	status, stdout, stderr := command("compare", "guest-crash")
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "| a guest crashes |")
+	require.NotContains(t, stdout, "blackout")
+}
+
+func TestCompareRandomPlaysBothStacks(t *testing.T) {
+	dir := t.TempDir()
+	status, stdout, stderr := command("compare-random", "--histories", "1", "--qdevice", "--keep", dir)
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "perl: 1 histories")
+	require.Contains(t, stdout, "native: 1 histories, 0 with a double run")
+	require.FileExists(t, filepath.Join(dir, "native-1.storm"))
+}
