@@ -57,6 +57,14 @@ func (n *node) leaveAhead(writes int) {
 	})
 }
 
+// beginsToReceive is called when a live migration to the node begins.
+func (n *node) beginsToReceive() {
+	if n.leavesAsTarget > 0 {
+		n.c.loop.After(n.leavesAsTarget, func() { n.leave(powerLoss) })
+		n.leavesAsTarget = 0
+	}
+}
+
 // revive gives a node its power and network back.
 func (n *node) revive() {
 	if n.isolated {

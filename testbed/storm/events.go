@@ -112,6 +112,8 @@ var verbs = map[string]verb{
 	"hand-move":        {"GUEST NODE", func(c *Cluster, a args) { c.moveByHand(a.sid, a.node) }},
 	"stop-daemons":     {"NODE SECONDS", func(_ *Cluster, a args) { a.node.units.stopDaemons(a.d) }},
 	"expected-votes":   {"NODE N", func(c *Cluster, a args) { c.must(c.emu.SetExpectedVotes(a.node.name, a.number)) }},
+	// The node loses power for good, so long after the next live migration to it has begun.
+	"leave-as-target": {"NODE SECONDS", func(_ *Cluster, a args) { a.node.leavesAsTarget = a.d }},
 	// From now on the administrator confirms a node that stays off whenever a notification asks for that.
 	"on-call": {"", func(c *Cluster, _ args) { c.calls.answered = true }},
 	// What has happened so far only sets the scene, see [Measure].

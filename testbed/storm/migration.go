@@ -135,6 +135,7 @@ func (m *migration) transfer(online bool) bool {
 	m.source = source
 	m.receiver = &husk{state: ha.RunStateEmpty, migration: m}
 	m.to.husks[m.sid] = m.receiver
+	m.to.beginsToReceive()
 	m.step("its target waits")
 	m.take(copyTime)
 	m.node.disks.await(m.process)

@@ -42,6 +42,8 @@ type node struct {
 	confirmed                       bool // a person has stated that it is off
 	stopsFailUntil, writesFailUntil time.Duration
 
+	leavesAsTarget time.Duration // see the event "leave-as-target"
+
 	watchdog ha.Timeouts // for the next boot; zero: the multiplexer of the Perl stack
 	promise  ha.Epoch    // that its LRM has published since the boot
 

@@ -71,15 +71,15 @@ func (c *Comparison) Failures() []string {
 	if c.ours.calls() > 0 {
 		failures = append(failures, "the administrator is called")
 	}
-	return append(failures, c.delays()...)
+	return append(failures, c.delays(tolerance)...)
 }
 
 // delays returns what takes longer than with Perl. Each guest counts by itself, so that the quick recovery of
 // one does not hide the wait of another.
-func (o outcome) delays() []string {
+func (o outcome) delays(allowed time.Duration) []string {
 	var delays []string
 	check := func(what string, ours, perl time.Duration) {
-		if ours > perl+tolerance {
+		if ours > perl+allowed {
 			delays = append(delays, fmt.Sprintf("%s %.0f s, with Perl %.0f s", what, ours.Seconds(), perl.Seconds()))
 		}
 	}
@@ -99,8 +99,8 @@ func (o outcome) delays() []string {
 
 // exceptionFailures checks that the exception is needed, justified and not exceeded.
 func (c *Comparison) exceptionFailures() []string {
-	var failures []string
-	if c.ours.calls() == 0 && len(c.delays()) == 0 {
+	failures := c.delays(tolerance + c.Exception.Delay)
+	if c.ours.calls() == 0 && len(c.delays(tolerance)) == 0 {
 		failures = append(failures, "the exception is not needed")
 	}
 	if c.ours.calls() > c.Exception.Calls {

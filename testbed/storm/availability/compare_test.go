@@ -49,7 +49,7 @@ func TestWhatFailsAnEvent(t *testing.T) {
 func TestWhatFailsAnException(t *testing.T) {
 	justified := func() *Comparison {
 		c := equalStacks()
-		c.Exception = &Exception{Hazard: "split", Calls: 1}
+		c.Exception = &Exception{Hazard: "split", Calls: 1, Delay: time.Minute}
 		c.ours[0].Calls = []*storm.Call{{}}
 		c.hazard = outcome{perl: runs{{DoubleRuns: 1}}, ours: runs{{}}}
 		return c
@@ -57,6 +57,7 @@ func TestWhatFailsAnException(t *testing.T) {
 	require.Empty(t, justified().Failures())
 
 	for failure, change := range map[string]func(*Comparison){
+		"vm:101 is down for 171 s, with Perl 100 s":                func(c *Comparison) { c.ours[0].Down["vm:101"] = 171 * time.Second },
 		"the exception is not needed":                              func(c *Comparison) { c.ours[0].Calls = nil },
 		"2 calls for an administrator, and the exception allows 1": func(c *Comparison) { c.ours[0].Calls = []*storm.Call{{}, {}} },
 		"the Perl stack runs no guest twice in split":              func(c *Comparison) { c.hazard.perl[0].DoubleRuns = 0 },

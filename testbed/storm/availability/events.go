@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"embed"
 	"fmt"
+	"time"
 
 	"pveha/testbed/storm"
 )
@@ -22,7 +23,12 @@ type Exception struct {
 	Hazard string
 	// Calls is how often the administrator may be called in one run.
 	Calls int
+	// Delay is how much slower our daemons may be, in addition to the usual tolerance.
+	Delay time.Duration
 }
+
+// selfFencing is the time after which a node without quorum has certainly been reset.
+const selfFencing = 120 * time.Second
 
 // Events are the rows of the comparison. A pair is two nodes with a QDevice.
 var Events = []Event{
@@ -43,8 +49,11 @@ var Events = []Event{
 	{Name: "flapping-link", Title: "a link flaps: down 75 s, up 15 s"},
 	{Name: "blackout", Title: "blackout, and all nodes return"},
 	{Name: "blackout-one-lost", Title: "blackout, and one node never returns"},
+	{Name: "cold-start", Title: "all nodes are shut down, and all return"},
+	{Name: "cold-start-one-lost", Title: "all nodes are shut down, and one never returns"},
 	{Name: "guest-crash", Title: "a guest crashes"},
-	{Name: "migration-target-lost", Title: "the target of a migration loses power"},
+	{Name: "migration-target-lost", Title: "the target of a migration loses power during the transfer"},
+	{Name: "migration-target-lost-late", Title: "the target of a migration loses power just after the transfer"},
 	{Name: "upgrade", Title: "an upgrade restarts the daemons on each node; then a guest crashes"},
 	{Name: "corosync-restart", Title: "corosync restarts; then a guest crashes"},
 	{Name: "pmxcfs-restart", Title: "pmxcfs restarts; then a guest crashes"},
@@ -56,15 +65,17 @@ var Events = []Event{
 	{Name: "network-maintenance", Title: "all LRMs and then all CRMs are stopped, and the network goes down"},
 	{Name: "pair-power-cut", Title: "pair: a node loses power"},
 	{Name: "pair-reboot", Title: "pair: a node reboots"},
+	{Name: "pair-stopped-daemons-reboot", Title: "pair: one node's daemons are stopped, and the other reboots"},
 	{Name: "pair-blackout", Title: "pair: blackout, and both nodes return"},
 	{Name: "pair-blackout-one-lost", Title: "pair: blackout, and one node never returns", Exception: &Exception{Hazard: "pair-peer-continued-alone", Calls: 1}},
 	{Name: "pair-survivor-reboots", Title: "pair: one node is fenced, and the survivor reboots"},
+	{Name: "pair-survivor-off-for-long", Title: "pair: one node is fenced, and the survivor is shut down for five minutes", Exception: &Exception{Hazard: "pair-peer-confirmed-meanwhile", Delay: selfFencing}},
 	{Name: "pair-survivor-crashes", Title: "pair: one node is fenced, and the survivor crashes and boots after 30 s"},
 	{Name: "pair-survivor-upgrade", Title: "pair: one node is fenced, the daemons of the survivor restart, and a guest crashes"},
 	{Name: "pair-survivor-loses-qdevice", Title: "pair: one node is fenced, and the survivor loses the QDevice for 100 s"},
 	{Name: "expected-1-of-two", Title: "`pvecm expected 1` on the last of two nodes", Exception: &Exception{Hazard: "expected-1-on-both-sides", Calls: 1}},
 	{Name: "expected-1-of-three", Title: "`pvecm expected 1` on the last of three nodes", Exception: &Exception{Hazard: "expected-1-beside-a-majority", Calls: 2}},
-	{Name: "expected-1-after-a-fence", Title: "`pvecm expected 1` on the last of three nodes, one of which was fenced earlier", Exception: &Exception{Hazard: "expected-1-beside-a-returned-node", Calls: 1}},
+	{Name: "expected-1-after-a-fence", Title: "`pvecm expected 1` on the last of three nodes, one of which was fenced earlier", Exception: &Exception{Hazard: "expected-1-beside-a-returned-node", Calls: 1, Delay: selfFencing}},
 }
 
 //go:embed events hazards
