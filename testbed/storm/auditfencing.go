@@ -64,6 +64,11 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.clocks.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
 		return // it has expired in the copy of this node
 	}
+	// A refresh by a node that could no longer send does not keep a lock from expiring for the others. No
+	// guest is recovered by the manager lock alone, and two masters are found by their writes.
+	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) && a.c.locks.holds(p.node, pmxcfsio.ManagerLock+".overdue") {
+		return
+	}
 	if lock.doomed() {
 		a.violated(Margin, "%s removes %s, and %s is not dead yet", p.node.name, path, n.name)
 	} else if since := a.c.loop.Now() - lock.died; lock.died > 0 && since < margin {
