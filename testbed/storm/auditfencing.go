@@ -64,6 +64,10 @@ func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	if own, err := p.node.emu.Stat(path); a.c.history.corosync().TwoNode && err == nil && n.clocks.wall().Sub(own.Mtime) > pmxcfsio.LockLifetime {
 		return // it has expired in the copy of this node
 	}
+	// A node that is back without any guest can say so itself.
+	if lock.by.name == nameLRM && n.emu.Member() && len(n.guests)+len(n.husks) == 0 && !n.mux.armed(nameLRM) {
+		return
+	}
 	// A refresh by a node that could no longer send does not keep a lock from expiring for the others. No
 	// guest is recovered by the manager lock alone, and two masters are found by their writes.
 	if path == pmxcfsio.LockPath(pmxcfsio.ManagerLock) && a.c.locks.holds(p.node, pmxcfsio.ManagerLock+".overdue") {
