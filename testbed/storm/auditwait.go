@@ -26,8 +26,10 @@ func (v *vitals) lookForDoubt() {
 		return !mute && !stands(m.lrm) && m.delay == 0 && max(m.stalledUntil, m.writesFailUntil) <= now
 	}
 	absent := slices.DeleteFunc(slices.Clone(v.n.c.nodes), func(m *node) bool { return m == v.n || m.emu.Member() && v.n.c.reaches(v.n, m) && answers(m) })
+	// The corosync of a node whose pmxcfs is stopped can give quorum to a minority.
+	withFiles := slices.DeleteFunc(slices.Clone(v.n.c.nodes), func(m *node) bool { return m != v.n && (!m.emu.Member() || !v.n.c.reaches(v.n, m)) })
 	switch d := &v.doubt; {
-	case !v.n.emu.Member() || stands(v.n.crm) || stands(v.n.lrm) || v.n.stalledUntil > now:
+	case !v.n.emu.Member() || !v.n.c.haveQuorum(withFiles) || stands(v.n.crm) || stands(v.n.lrm) || v.n.stalledUntil > now:
 		d.interrupted, d.until = true, now
 	case d.interrupted && (v.n.writesFailUntil > now || v.n.delay > 0): // it cannot write its question
 		d.until = now
