@@ -48,9 +48,10 @@ type exchange struct {
 	env                Env
 	node, daemon, boot string
 
-	table reportTable
-	saved []byte   // as it was last handed to the disk
-	next  ha.Epoch // when the next exchange is due
+	table     reportTable
+	firstHand map[string]int64 // the version of each node's report in the value of its own LRM
+	saved     []byte           // as it was last handed to the disk
+	next      ha.Epoch         // when the next exchange is due
 
 	issues      bool     // this daemon is the LRM, and has looked at its guests
 	unprotected []ha.SID // what its report has to say
@@ -122,6 +123,8 @@ func (x *exchange) load() {
 // collect merges the values of all nodes, and returns that of this daemon. pmxcfs keeps the last
 // value of a node that has gone offline.
 func (x *exchange) collect(v view) (published []byte, err error) {
+	known := maps.Clone(x.table) // most values have the same text as the saved table, and need no parsing
+	x.firstHand = map[string]int64{}
 	for _, node := range slices.Sorted(maps.Keys(v.online)) {
 		var unwritten *unwrittenList
 		for _, daemon := range daemons {
@@ -133,8 +136,16 @@ func (x *exchange) collect(v view) (published []byte, err error) {
 				published = text
 			}
 			var m reportMessage
-			if text == nil || bytes.Equal(text, x.saved) || json.Unmarshal(text, &m) != nil {
-				continue // nothing new, or a form that this release does not know
+			switch {
+			case text == nil:
+				continue
+			case bytes.Equal(text, x.saved):
+				m.Reports = known
+			case json.Unmarshal(text, &m) != nil:
+				continue // a form that this release does not know
+			}
+			if daemon == "lrm" {
+				x.firstHand[node] = m.Reports[node].Version
 			}
 			x.table.merge(m.Reports)
 			if m.Unwritten != nil {

@@ -42,6 +42,21 @@ func (r *Roll) probe() {
 func (r *Roll) reachedByProbe(v view, node string) bool {
 	lastJoin := r.joinEnds - ha.LockLifetime
 	hasFiles := r.relisted[node] || r.call.asked-lastJoin > v.hang()+slack
-	// pmxcfs needs a moment to show a new membership.
-	return hasFiles && r.call.ended[node] && v.online[node] && r.call.probed != 0 && r.seen > r.call.probed+1
+	return hasFiles && r.stayedAfterProbe(v, node)
+}
+
+// hasNothingNewer reports whether a node without an LRM can count as having answered right after a join. Its
+// report shows that these files have the last write of that LRM, so it has started no guest that they lack.
+func (r *Roll) hasNothingNewer(v view, node string) bool {
+	if !r.stayedAfterProbe(v, node) || r.reports.failed || r.seen < r.calm+arrivalTime {
+		return false
+	}
+	status, err := r.readStatus(node)
+	return err == nil && status.Answer.Report != 0 && status.Answer.Report == r.reports.firstHand[node]
+}
+
+// stayedAfterProbe reports whether a node whose LRM has ended is still online after the probe. pmxcfs needs
+// a moment to show a new membership.
+func (r *Roll) stayedAfterProbe(v view, node string) bool {
+	return r.call.ended[node] && v.online[node] && r.call.probed != 0 && r.seen > r.call.probed+1
 }

@@ -203,13 +203,14 @@ func (r *Roll) prove(v view) bool {
 		return false
 	}
 	heard := r.heard(v, 1)
-	rest := func(node string) bool { return !heard(node) }
+	rest := func(node string) bool { return !heard(node) && !r.hasNothingNewer(v, node) }
 	vouches := func(node string) bool { return r.call.answered[node] != nil && r.call.answered[node].Current }
 	switch {
 	case !v.mayGoOn(rest), len(v.nodes(vouches)) > 0:
 	case len(r.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
 		r.setLeft(absent)
 	default:
+		r.probe()
 		return false
 	}
 	r.awaits = nil

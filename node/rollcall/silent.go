@@ -55,7 +55,9 @@ func (r *Roll) listIsIntact(v view, node string) bool {
 	case status.Answer.Report == 0 || status.Answer.Report != latest:
 		return false
 	case v.online[node]:
-		return hasEnded(status) // any other LRM answers soon, or its node is reset
+		// Any other LRM answers soon, or its node is reset. One that can continue alone has to be its own witness.
+		alone := v.mayGoOn(func(other string) bool { return other != r.node && r.call.answered[other] == nil })
+		return hasEnded(status) && (!alone || r.reports.firstHand[node] == latest)
 	case v.mayGoOn(v.isOffline):
 		return false // it may have issued versions that no member has received
 	}

@@ -102,3 +102,29 @@ func TestTheLastLRMNeedsNoAnswerOfStoppedOnes(t *testing.T) {
 		require.Equal(t, stopped, n[0].Spread("n1"))
 	}
 }
+
+func TestARebootBesideAStoppedPartner(t *testing.T) {
+	for name, tc := range map[string]struct {
+		meanwhile func(c *cluster, n *node)
+		want      ha.Epoch
+	}{
+		"it has done nothing":    {func(*cluster, *node) {}, 8},
+		"it has lost its report": {func(_ *cluster, n *node) { n.boot() }, rollcall.TimeToDie},
+		"its LRM has run again": {func(c *cluster, n *node) {
+			n.restart()
+			n.idle = false
+			c.run(1)
+			n.idle = true
+		}, rollcall.TimeToDie},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, n := running(t, 2, qdevice)
+			n[1].stopLRM()
+			c.form(n[1])
+			tc.meanwhile(c, n[1])
+			n[0].boot()
+			c.form(n...)
+			require.Equal(t, tc.want, n[0].secondsUntilStart())
+		})
+	}
+}
