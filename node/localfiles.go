@@ -21,6 +21,14 @@ type LocalFiles interface {
 	SaveLocal(name string, text []byte)
 }
 
+// LocalFiles returns those of this node.
+func (n *Node) LocalFiles() LocalFiles {
+	if n.cfg.Local != nil {
+		return n.cfg.Local
+	}
+	return n.state
+}
+
 // stateDirectory implements [LocalFiles]. It writes in the background, because a daemon that waits
 // for a busy disk does not update its watchdog.
 type stateDirectory struct {

@@ -96,15 +96,10 @@ func (v *verdicts) judge() {
 		o.inputs = func() *decide.Inputs { return v.inputs(l, balance) }
 		v.ours, all = append(v.ours, o), append(all, o.words)
 	}
-	found, recovered := false, map[string][]ha.SID{}
+	found := false
 	for _, subject := range v.changed(all...) {
-		sid := ha.SID(subject)
 		found = v.judgeOne(subject) || found
-		if from, ours := v.source(sid), v.ours[0].status.ServiceStatus[sid]; v.takenAway(sid) && ours != nil && ours.Node != from {
-			recovered[from] = append(recovered[from], sid)
-		}
 	}
-	v.Recoveries = v.nodes.recoveries(recovered, v.now, v.fencing)
 	if found {
 		before := new(*v.ours[0].in.Status)
 		before.NodeStatus = v.round.before.NodeStatus

@@ -43,10 +43,11 @@ type Comparer struct {
 	src    Source
 	record history.Sink
 
-	last  *look   // the one that found the last status
-	looks []*look // since then, as far as the master may have read the same
-	blind bool    // a status may have been missed since
-	queue queue
+	newest *look   // of all
+	last   *look   // the one that found the last status
+	looks  []*look // since then, as far as the master may have read the same
+	blind  bool    // a status may have been missed since
+	queue  queue
 
 	config  gather.Config
 	lrms    *nodestate.Tracker
@@ -88,7 +89,7 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 			c.nodes = absences{}
 		}
 	}
-	c.nodes.see(now)
+	c.newest = now
 	if now.status.MasterNode == "" { // also for a moment while the file is replaced
 		return afterStatus, nil
 	}
@@ -110,6 +111,11 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 	c.last, c.looks, c.blind = now, []*look{now}, late
 	c.queue = queue{waiting: c.queue.waiting, writes: c.queue.writes, known: true}
 	return afterStatus, nil
+}
+
+// Seen returns what the last successful look has read, and its time by the monotonic clock. Nobody may change it.
+func (c *Comparer) Seen() (status *ha.ManagerStatus, in *decide.Inputs, at ha.Epoch) {
+	return c.newest.status, &c.newest.in, c.newest.at
 }
 
 // maxAge is how old a status may be when it is found, in seconds. Later the LRMs have dropped the results that it rests on.

@@ -10,7 +10,6 @@ import (
 
 	"pveha/hactl/story"
 	"pveha/hactl/subcmd"
-	"pveha/hactl/whatif"
 	"pveha/internal/history"
 )
 
@@ -28,6 +27,8 @@ type Report struct {
 	Listed      []Difference   `json:"listed"`
 	Findings    []Difference   `json:"findings"`
 	Recoveries  []Recovery     `json:"recoveries"`
+	// Interventions are the recoveries for which pve-ha-go would have needed an administrator.
+	Interventions []Intervention `json:"interventions"`
 
 	CanSwitch bool     `json:"can_switch"`
 	Checks    []string `json:"checks"` // those of pve-ha-switch that are not "ok"
@@ -48,6 +49,7 @@ type Recovery struct {
 // Of sums up the record of an observer. It leaves out the switch.
 func Of(node string, events []history.Event, now time.Time) *Report {
 	r := &Report{Node: node, NotCompared: map[string]int{}, Listed: []Difference{}, Findings: []Difference{}, Recoveries: []Recovery{}, Checks: []string{}}
+	r.Interventions = []Intervention{}
 	if len(events) == 0 {
 		return r
 	}
@@ -86,6 +88,9 @@ func (r *Report) add(at time.Time, c *history.Compared) {
 	for _, recovery := range c.Recoveries {
 		r.Recoveries = append(r.Recoveries, Recovery{at, recovery})
 	}
+	for _, intervention := range c.Interventions {
+		r.Interventions = append(r.Interventions, Intervention{at, intervention})
+	}
 }
 
 // Text returns the report for people.
@@ -103,16 +108,7 @@ func (r *Report) Text() string {
 		p.Say("It does not watch now: 'pve-ha-observer history --local' says why.")
 	}
 	r.decisions(&p)
-	var recoveries []string
-	for _, c := range r.Recoveries {
-		sooner := fmt.Sprintf("%d s sooner", c.Perl-c.Ours)
-		if c.Perl < c.Ours {
-			sooner = fmt.Sprintf("%d s later", c.Ours-c.Perl)
-		}
-		recoveries = append(recoveries, fmt.Sprintf("%s %s: recovered %d s after %s had left. With pve-ha-go on all nodes: about %s.",
-			c.Time.Format(time.DateTime), whatif.SomeOf(c.SIDs), c.Perl, c.Node, sooner))
-	}
-	p.List("Recoveries", recoveries)
+	r.forecast(&p)
 	p.WriteString("\n")
 	p.Say("%s", map[bool]string{true: "This node could switch to pve-ha-go.", false: "This node could not switch to pve-ha-go now."}[r.CanSwitch])
 	for _, check := range r.Checks {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/crm/compare"
 	"pveha/crm/pve"
 	"pveha/hactl/whatif"
 	"pveha/internal/clock"
@@ -135,7 +134,7 @@ func (s *stage) apply(c change) {
 
 // play lets a comparer look when the daemon would, and returns the report.
 func (s *stage) play(changes []change) *report.Report {
-	c := compare.New(source{s.master}, func(e history.Event) {
+	c := newObserver(s.master, "boot", func(e history.Event) {
 		e.Time, e.By = history.At(s.Now()), "node3/observer"
 		s.events = append(s.events, e)
 	})
@@ -213,7 +212,7 @@ func TestRecoveriesAreTimed(t *testing.T) {
 		got = append(got, fmt.Sprint(c.Node, c.SIDs, c.Perl, c.Ours))
 	}
 	// The third node was reset before it left, and its lock was that much older.
-	require.Equal(t, []string{"node2[vm:100 vm:101] 174 100", "node1[ct:200 vm:100 vm:101] 166 100", "node2[ct:200 vm:100 vm:101] 57 100"}, got)
+	require.Equal(t, []string{"node2[vm:100 vm:101] 174 98", "node1[ct:200 vm:100 vm:101] 166 98", "node2[ct:200 vm:100 vm:101] 57 98"}, got)
 }
 
 func TestWhatWasNotSeenIsNotCompared(t *testing.T) {

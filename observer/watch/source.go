@@ -15,11 +15,13 @@ type source struct{ *pve.CRM }
 
 var _ compare.Source = source{}
 
+var errNoQuorum = errors.New("this node has no quorum")
+
 // Members reads anew: the master may have seen a node leave a moment ago.
 func (s source) Members() (map[string]nodestate.Member, error) {
 	all, err := s.Files.Members(s.Context())
 	if err == nil && !all.Quorate() {
-		return nil, errors.New("this node has no quorum")
+		return nil, errNoQuorum
 	}
 	members := map[string]nodestate.Member{s.NodeName(): {Online: true}}
 	for name, m := range all.Nodes {

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"pveha/crm/compare"
 	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -29,6 +28,7 @@ const Dir = "/var/lib/pve-ha-observer/history"
 // Config is what the daemon needs.
 type Config struct {
 	Node string
+	Boot string // differs for each boot of the node
 	Root string // of pmxcfs; "": the usual one
 	Dir  string
 	Log  func(ha.Entry)
@@ -79,7 +79,7 @@ func Run(ctx context.Context, cfg Config) error {
 			return true
 		})
 	})
-	cfg.compare(ctx, compare.New(source{master}, record.Record), changed, queued)
+	cfg.compare(ctx, newObserver(master, cfg.Boot, record.Record), changed, queued)
 	return nil
 }
 
@@ -90,7 +90,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-func (cfg Config) compare(ctx context.Context, c *compare.Comparer, changed, queued <-chan struct{}) {
+func (cfg Config) compare(ctx context.Context, c *observer, changed, queued <-chan struct{}) {
 	due, told := time.NewTimer(0), ""
 	defer due.Stop()
 	for installed := time.Now(); time.Since(installed) < Linger; {

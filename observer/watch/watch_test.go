@@ -3,6 +3,8 @@ package watch
 import (
 	"context"
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,6 +35,25 @@ func TestDaemonRecordsFromItsStartToItsEnd(t *testing.T) {
 	stop()
 	require.NoError(t, <-ended)
 	require.Equal(t, []history.Kind{history.KindStart, history.KindView, history.KindPlaces, history.KindStop}, kinds())
+}
+
+func TestTheForecastKeepsItsStateBesideTheRecord(t *testing.T) {
+	s := newStage(t)
+	s.apply(change{File: "guests", Data: new("")})
+	s.write(pmxcfsio.ManagerStatusFile, `{"master_node":"node1","timestamp":1}`)
+	cfg := Config{Node: "node3", Boot: "first", Root: s.root, Dir: t.TempDir(), Log: func(e ha.Entry) { t.Log(e.Text) }, Program: os.Args[0]}
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- Run(ctx, cfg) }()
+	await.True(t, "the saved boot", func() bool {
+		text, _ := os.ReadFile(filepath.Join(cfg.Dir, "forecast-lrm-status.json"))
+		return strings.Contains(string(text), `"boot":"first"`)
+	})
+	stop()
+	require.NoError(t, <-ended)
+	events, err := recorder.Read(cfg.Dir, recorder.Filter{NoReplay: true})
+	require.NoError(t, err)
+	require.Equal(t, history.KindStop, events[len(events)-1].Kind)
 }
 
 func TestNothingCanBeChanged(t *testing.T) {

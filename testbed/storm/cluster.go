@@ -15,7 +15,8 @@ import (
 
 // Cluster is a simulated cluster that runs a history.
 type Cluster struct {
-	placements []Event // see notePlacement
+	placements []Event   // see notePlacement
+	bystander  Bystander // may be nil
 
 	history *History
 	loop    *vtime.Loop

@@ -40,12 +40,16 @@ func (m *Measurement) TotalDown() time.Duration {
 
 // Measure plays a history to its end, whichever invariants break. The measurement begins at the event
 // "measure", or else with the first event.
-func Measure(h *History) (*Measurement, error) {
+func Measure(h *History) (*Measurement, error) { return MeasureWith(h, nil) }
+
+// MeasureWith is [Measure] with a bystander on every node.
+func MeasureWith(h *History, bystander Bystander) (*Measurement, error) {
 	c, err := newCluster(h)
 	if err != nil {
 		return nil, err
 	}
 	c.audit.onlyCounts = true
+	c.bystander = bystander
 	c.meter = &meter{c: c}
 	c.meter.restart()
 	if len(h.Events) > 0 {

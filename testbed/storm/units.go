@@ -24,6 +24,9 @@ func (u *units) startServices(random func(int64) int64) {
 	for _, start := range []func(){u.startCRM, u.startLRM} {
 		u.n.ifAlive(time.Duration(random(int64(latest))), start)
 	}
+	if u.n.c.bystander != nil {
+		u.n.ifAlive(time.Duration(random(int64(latest))), u.n.startBystander)
+	}
 }
 
 // startDaemons starts the daemons that do not run.

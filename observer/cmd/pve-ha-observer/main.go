@@ -19,6 +19,7 @@ import (
 	"pveha/observer/answer"
 	"pveha/observer/watch"
 	"pveha/pmxcfsio/ipcc"
+	"pveha/watchdogmux/expiry"
 )
 
 func main() { os.Exit(run(os.Args[1:])) }
@@ -55,5 +56,5 @@ func serve(node string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	log := func(e ha.Entry) { fmt.Fprintln(os.Stderr, inert.Line(e.Text)) }
-	return watch.Run(ctx, watch.Config{Node: node, Dir: watch.Dir, Log: log, Program: program})
+	return watch.Run(ctx, watch.Config{Node: node, Boot: expiry.BootID(), Dir: watch.Dir, Log: log, Program: program})
 }

@@ -1,0 +1,210 @@
+package forecast
+
+import (
+	"maps"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/decide"
+	"pveha/crm/fence"
+	"pveha/crm/guard"
+	"pveha/crm/nodestate"
+	"pveha/crm/proof"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// timeouts are those that every node is assumed to promise.
+var timeouts = ha.DefaultTimeouts
+
+// master stands for our CRMs. It asks a [proof.Term] what package crm asks it, and takes no lock. One term
+// serves for all masters, because a new one inherits what its CRM has seen.
+type master struct {
+	term *proof.Term
+	// resetDelay is how much later than the Perl node a node of ours would have gone down.
+	resetDelay ha.Epoch
+	// lost is the last status of a master that was lost with its lock, until another has taken over.
+	lost       *ha.ManagerStatus
+	replaced   ha.Epoch // the time stamp of the last such status
+	recoveries map[*outage]*recovery
+}
+
+// recovery is how far our daemons have got with an outage.
+type recovery struct {
+	status   *ha.ManagerStatus         // with the services of that node
+	order    string                    // the UID of a service in state fence; "": the node is not being fenced
+	ack      ha.FenceAck               // the reset that its LRM has announced
+	unproven history.InterventionCause // why some of its services wait for an administrator
+
+	proof fence.Proof // "": the node is not fenced
+	done  bool        // the guests may start
+	at    ha.Epoch
+}
+
+func newMaster(node string, s *Sample, resetDelay ha.Epoch) *master {
+	term := proof.NewTerm(proof.NewJudge(node, s.At), &ha.ManagerStatus{}, nil, s.At)
+	return &master{term: term, resetDelay: resetDelay, recoveries: map[*outage]*recovery{}}
+}
+
+// step plays one round.
+func (m *master) step(s *Sample, outages map[string]*outage, allowed permission) {
+	maps.DeleteFunc(m.recoveries, func(o *outage, _ *recovery) bool { return outages[o.node] != o })
+	in := m.observe(s, outages)
+	hasMaster := m.hasManagerLock(s) && allowed.lock
+	for _, o := range outages {
+		r := m.track(o, s, in.Nodes)
+		if r.done || s.Status.Disarm != nil {
+			continue
+		}
+		if !s.online(o.node) {
+			m.term.Nodes.Overdue(o.node, s.At) // a CRM counts the absence before it is the master
+		}
+		if hasMaster && r.proof == "" {
+			m.fence(o, r, s, in)
+		}
+		restarts := r.order == "" && o.booted && s.online(o.node)
+		if (restarts || r.proof != "") && allowed.start {
+			r.done = true
+			r.at = s.At
+		}
+	}
+}
+
+// observe tells the term what a CRM would have seen, and returns the inputs of the round. A daemon refreshes its lock
+// in the round in which it writes its status, so the time of the status stands for the stamp of the lock.
+func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
+	config := s.Fencing
+	config.Mode = hacfg.FencingWatchdog
+	m.term.Configure(config, s.At)
+
+	look := fence.Look{
+		Members: s.Members, At: s.At, Wall: s.Wall, Manager: &s.Status.Timestamp, Agents: map[string]ha.Epoch{},
+		Version: fence.VersionLook{MembersVersion: s.Version, Known: true, Began: s.At, Ended: s.At},
+	}
+	readings := map[string]nodestate.Reading{}
+	for node, o := range outages {
+		readings[node] = nodestate.Reading{Status: ourStatus(o.before, s.Policy), At: s.At, Wall: s.Wall}
+		if keptLock(o.before) {
+			look.Agents[node] = o.before.Timestamp
+		}
+	}
+	m.term.See(look)
+	in := &decide.Inputs{Status: s.Status, Services: s.Services, Nodes: m.term.Nodes.View(s.Status.NodeStatus, s.Members, readings, s.At)}
+	m.term.Begin(in, s.At)
+	return in
+}
+
+// ourStatus returns what an LRM of ours would have written in place of a Perl LRM.
+func ourStatus(perl *ha.LRMStatus, policy ha.ShutdownPolicy) *ha.LRMStatus {
+	ours := &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: perl.Timestamp, Promise: ha.PromiseKey(timeouts), Watchdog: timeouts}
+	switch {
+	case perl.Mode != ha.ModeShutdown:
+	case policy == ha.PolicyFailover: // a reboot has the same mode, and is the slower case
+		ours.Farewell = ha.FarewellReboot
+	default:
+		ours.Farewell = ha.FarewellOff
+	}
+	return ours
+}
+
+// keptLock reports whether an LRM has left its lock behind.
+func keptLock(lrm *ha.LRMStatus) bool { return lrm.State != ha.LRMWaitForAgentLock && !hasEnded(lrm) }
+
+// hasManagerLock reports whether one of our CRMs would hold the manager lock.
+func (m *master) hasManagerLock(s *Sample) bool {
+	node, written := s.Status.MasterNode, s.Status.Timestamp
+	if m.lost == nil && !s.online(node) && !hasEnded(s.lrm(node)) && written != m.replaced {
+		m.lost = &ha.ManagerStatus{MasterNode: node, Timestamp: written, Promise: ha.PromiseKey(timeouts), Watchdog: timeouts}
+	}
+	if m.lost == nil {
+		return true
+	}
+	holder, _ := m.term.Master(m.lost)
+	isFree := written != m.lost.Timestamp || s.lockHasExpired(s.monotonic(written))
+	if !isFree && !m.term.PromiseRanOut(holder, s.At) {
+		return false
+	}
+	m.replaced = m.lost.Timestamp
+	m.lost = nil
+	return true
+}
+
+// track returns the recovery of an outage, with the guards that our master would have now.
+func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
+	r := m.recoveries[o]
+	isNew := r == nil
+	if isNew {
+		r = &recovery{status: &ha.ManagerStatus{ServiceStatus: map[ha.SID]*ha.ServiceStatus{}}}
+		m.recoveries[o] = r
+	}
+	maps.DeleteFunc(r.status.ServiceStatus, func(sid ha.SID, _ *ha.ServiceStatus) bool { return o.services[sid] == nil })
+	for sid, entry := range o.services {
+		if r.status.ServiceStatus[sid] == nil {
+			ours := entry.Clone()
+			ours.Running = true // the Perl master takes two rounds to learn what our LRM tells before it acts
+			r.status.ServiceStatus[sid] = ours
+		}
+	}
+	if isNew {
+		guard.Adopt(r.status, view)
+	}
+	r.status.Disarm = s.Status.Disarm
+	guard.Update(r.status, view)
+	return r
+}
+
+// fence takes the next step to fence a node.
+func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
+	if r.order == "" && !s.online(o.node) {
+		m.fenceIfLost(o, r, s, in)
+	}
+	if r.order == "" {
+		return
+	}
+	if s.online(o.node) {
+		r.proof = m.term.NoteReturn(o.node, m.acknowledge(o, r, s), s.At)
+	}
+	holder := m.term.Holder(in, r.status, o.node)
+	lockIsFree := !keptLock(o.before) || s.lockHasExpired(o.written)
+	switch early, late := m.term.Proofs(holder, fence.Failed, s.At); {
+	case r.proof != "":
+	case early != "":
+		r.proof = early
+	case lockIsFree && m.term.MayBeDead(holder, s.At):
+		r.proof = late
+	}
+}
+
+// fenceIfLost puts the services of a lost node into state fence, as far as its lock is proof for them. Those that
+// are frozen for a reboot stay on their node in both stacks.
+func (m *master) fenceIfLost(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
+	if lost, _ := m.term.Lost(m.term.Holder(in, r.status, o.node), nil, s.At); !lost {
+		return
+	}
+	for _, entry := range r.status.ServiceStatus {
+		switch {
+		case o.before.Mode == ha.ModeRestart && o.end != moved:
+		case guard.LockProves(entry, in.Doubt):
+			entry.State = ha.Fence
+			r.order = entry.UID
+		case in.Doubt != "":
+			r.unproven = history.TwoQuorums
+		default:
+			r.unproven = history.Unguarded
+		}
+	}
+	if r.order != "" {
+		m.term.Fencing(o.node, s.At)
+	}
+}
+
+// acknowledge returns the answer of an LRM of ours whose node is back in state fence: its guests are gone if it has
+// booted, and otherwise its watchdog is running out.
+func (m *master) acknowledge(o *outage, r *recovery, s *Sample) ha.FenceAck {
+	if o.booted && s.At >= o.bootedAt+m.resetDelay {
+		return ha.FenceAck{Order: r.order}
+	}
+	if r.ack.Order == "" {
+		r.ack = ha.FenceAck{Order: r.order, ResetIn: max(1, o.written+timeouts.Promise()-s.At)}
+	}
+	return r.ack
+}

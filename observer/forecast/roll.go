@@ -1,0 +1,90 @@
+package forecast
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/node/rollcall"
+)
+
+// filePrefix begins the names of all files of the forecast.
+const filePrefix = "forecast-"
+
+// statusFile keeps the status that an LRM of ours would have written on this node. It has the record of a survivor.
+const statusFile = filePrefix + "lrm-status.json"
+
+// savePeriod is how often that file is renewed while this node is a survivor, in seconds.
+const savePeriod = 30
+
+// roll runs the roll call of an LRM of ours on the observer's node. Its verdict stands for all online nodes.
+type roll struct {
+	calls *rollcall.Roll
+	env   *rollEnv
+	boot  string
+	disk  Disk
+	saved *ha.LRMStatus
+}
+
+// permission is what the roll call allows.
+type permission struct {
+	lock  bool // to take a lock
+	start bool // to start guests
+}
+
+// newRoll continues with the saved status. perl is the last status of the node's Perl LRM, or nil.
+func newRoll(node, boot string, perl *ha.LRMStatus, disk Disk) *roll {
+	saved := loadStatus(disk)
+	own := *saved
+	// That tells better when the last boot has ended, unless the next LRM has replaced it already.
+	if perl != nil && !isStarting(perl) && perl.Timestamp >= own.Timestamp {
+		own.Mode = perl.Mode
+		own.Timestamp = perl.Timestamp
+	}
+	env := &rollEnv{node: node, own: &own, disk: disk, files: map[string][]byte{}, values: map[string][]byte{}}
+	return &roll{calls: rollcall.New(env, node, "lrm", boot), env: env, boot: boot, disk: disk, saved: saved}
+}
+
+// loadStatus returns an empty status if there is none, or it is damaged.
+func loadStatus(disk Disk) *ha.LRMStatus {
+	text, err := disk.LoadLocal(statusFile)
+	if err != nil || len(text) == 0 {
+		return &ha.LRMStatus{}
+	}
+	status, err := ha.ParseLRMStatus(statusFile, text)
+	if err != nil {
+		return &ha.LRMStatus{}
+	}
+	return status
+}
+
+// hasBooted reports whether the observer last ran in an earlier boot.
+func (r *roll) hasBooted() bool { return r.saved.Boot != "" && r.saved.Boot != r.boot }
+
+// step plays one round of the LRM.
+func (r *roll) step(s *Sample) permission {
+	r.env.sample = s
+	if answer, known := r.calls.Answer(); known {
+		perl := s.lrm(r.env.node)
+		r.env.own = &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: s.Wall, Boot: r.boot, Guests: noGuests, Answer: answer}
+		r.save()
+	}
+	current := r.calls.Current()
+	return permission{lock: current, start: current && r.calls.Listed()}
+}
+
+// save writes once for each boot, unless this node is a survivor.
+func (r *roll) save() {
+	own := r.env.own
+	isDue := len(own.Answer.Left) > 0 && own.Timestamp-r.saved.Timestamp >= savePeriod
+	if isDue || own.Boot != r.saved.Boot || !slices.Equal(own.Answer.Left, r.saved.Answer.Left) {
+		r.disk.SaveLocal(statusFile, own.Encode())
+		r.saved = own
+	}
+}
+
+// confirm states that nodes are off, as an administrator would.
+func (r *roll) confirm(nodes []string) {
+	for _, node := range nodes {
+		_ = r.calls.Confirm(node, ha.Confirmation{By: "the forecast", Time: r.env.Now()}) // the files are in memory
+	}
+}

@@ -1,0 +1,122 @@
+package forecast
+
+import (
+	"fmt"
+	"strconv"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+	"pveha/node/rollcall"
+	"pveha/pmxcfsio"
+)
+
+// rollEnv shows a roll call the observed cluster as if all nodes ran our daemons. What the roll call writes
+// to the cluster stays in memory.
+type rollEnv struct {
+	node   string
+	sample *Sample
+	own    *ha.LRMStatus
+	files  map[string][]byte
+	values map[string][]byte // of this node in the status store
+	disk   Disk
+	words  int
+}
+
+var _ rollcall.Env = (*rollEnv)(nil)
+
+// reportVersion is that of the guest report of every other node. It never changes, so no join seems to roll back a list.
+const reportVersion = 1
+
+// noGuests marks a status as that of an LRM that lists its guests.
+var noGuests = map[ha.SID]ha.Presence{}
+
+func (e *rollEnv) Now() ha.Epoch       { return e.sample.Wall }
+func (e *rollEnv) Monotonic() ha.Epoch { return e.sample.At }
+
+func (e *rollEnv) NewWord() string {
+	e.words++
+	return strconv.Itoa(e.words)
+}
+
+func (e *rollEnv) ClusterMembers() (pmxcfsio.Members, error) {
+	members := pmxcfsio.Members{Node: e.node, Version: e.sample.Version.Changes, Nodes: map[string]pmxcfsio.Member{}}
+	for node, member := range e.sample.Members {
+		members.Nodes[node] = pmxcfsio.Member{Online: member.Online}
+	}
+	return members, nil
+}
+
+func (e *rollEnv) Corosync() (hacfg.Corosync, error) { return e.sample.Fencing.Corosync, nil }
+
+func (e *rollEnv) Read(name string) ([]byte, error) {
+	if name == pmxcfsio.FenceOptionsFile && e.sample.Fencing.StartAlone {
+		return []byte("start-alone: 1\n"), nil
+	}
+	return e.files[name], nil
+}
+
+func (e *rollEnv) Write(name string, text []byte) error {
+	e.files[name] = text
+	return nil
+}
+
+func (e *rollEnv) ReadManagerStatus() (*ha.ManagerStatus, error) { return e.sample.Status, nil }
+
+// ReadLRMStatus lets another node answer the roll call whenever its Perl LRM is running. A node that returns to be
+// fenced answers too, although its Perl LRM is silent.
+func (e *rollEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
+	if node == e.node {
+		return e.own, nil
+	}
+	perl := e.sample.lrm(node)
+	status := ourStatus(perl, e.sample.Policy)
+	status.Guests = noGuests
+	status.Answer.Report = reportVersion
+	status.WatchdogClosed = !keptLock(perl)
+	isRunning := !hasEnded(perl) && e.sample.Wall-perl.Timestamp <= recentStatus
+	if e.sample.online(node) && (isRunning || e.sample.Status.NodeStatus[node] == ha.NodeFence) {
+		status.Answer.Echo = e.own.Answer.Echo
+		e.addAbsences(&status.Answer)
+	}
+	return status, nil
+}
+
+// addAbsences adds what a node knows of the offline ones if the cluster has kept running without the observer's node.
+func (e *rollEnv) addAbsences(answer *ha.Answer) {
+	s := e.sample
+	if !s.runsWithout(e.node) {
+		return
+	}
+	answer.Watched = map[string]int64{}
+	for node := range s.Members {
+		switch {
+		case s.online(node):
+		case s.Wall-s.lrm(node).Timestamp >= rollcall.TimeToDie:
+			answer.Down = append(answer.Down, node)
+		default:
+			answer.Watched[node] = reportVersion
+		}
+	}
+}
+
+// ReadValue returns the guest report of a node, in the form of the protocol.
+func (e *rollEnv) ReadValue(node, key string) ([]byte, error) {
+	if node == e.node {
+		return e.values[key], nil
+	}
+	return fmt.Appendf(nil, `{"reports":{%q:{"version":%d}}}`, node, reportVersion), nil
+}
+
+func (e *rollEnv) SetValue(key string, value []byte) error {
+	e.values[key] = value
+	return nil
+}
+
+func (e *rollEnv) LoadLocal(name string) ([]byte, error) { return e.disk.LoadLocal(filePrefix + name) }
+func (e *rollEnv) SaveLocal(name string, text []byte)    { e.disk.SaveLocal(filePrefix+name, text) }
+
+// The observer sees no lock, and logs nothing for a daemon that does not exist.
+
+func (*rollEnv) AgentLockStamp(string) (ha.Epoch, error) { return 0, nil }
+func (*rollEnv) Log(ha.Entry)                            {}
+func (*rollEnv) Poll()                                   {}
