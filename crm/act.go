@@ -41,6 +41,7 @@ func (m *Manager) decide(in *decide.Inputs, began ha.Epoch) error {
 			return err
 		default:
 			m.journal.forgetSolved()
+			m.updateWaits(in, d)
 			return m.file.write()
 		}
 	}

@@ -23,7 +23,10 @@ func TestServicesOfALostNodeAreRecoveredOnceItsLockIsHad(t *testing.T) {
 	f.want("vm:4", ha.RequestDisabled)
 	f.setMode("node3", ha.ModeShutdown) // so that the frozen service is not thawed
 	f.members["node3"] = false
-	require.Equal(t, []string{"info: node 'node3': state changed from 'online' => 'unknown'"}, f.rounds(t, m, 6), "for 50 seconds")
+	require.Equal(t, []string{
+		"info: node 'node3': state changed from 'online' => 'unknown'",
+		"notice: delayed: vm:1, waiting until node 'node3' is fenced (up to 110 s more). " + fencingRemedy,
+	}, f.rounds(t, m, 6), "for 50 seconds")
 	require.Equal(t, []string{
 		"info: service 'ct:2': state changed from 'request_stop' to 'fence'",
 		"info: service 'vm:1': state changed from 'started' to 'fence'",
@@ -228,7 +231,9 @@ func TestNodeThatDiesInMaintenanceIsFenced(t *testing.T) {
 	f.rounds(t, m, 1)
 	require.Equal(t, "node3", f.manager.ServiceStatus["vm:1"].MaintenanceNode)
 	f.members["node3"] = false
-	require.Empty(t, f.rounds(t, m, 5), "it may boot")
+	require.Equal(t, []string{
+		"notice: delayed: vm:1, vm:2, vm:3, waiting until node 'node3' is fenced (up to 100 s more). " + fencingRemedy,
+	}, f.rounds(t, m, 5), "it may boot")
 
 	f.rules = "" // now other nodes are allowed
 	f.want("vm:3", ha.RequestStopped)

@@ -30,6 +30,7 @@ type Manager struct {
 	groups     groupMigration
 	fencer     *fencer
 	journal    *journal
+	waits      ha.WaitTracker
 }
 
 // newManager takes over the status that the last master wrote. lock is the manager lock, and seen when the
@@ -39,6 +40,7 @@ func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestat
 	if err != nil {
 		return nil, err
 	}
+	status = status.WithWaits(nil)
 	if cfg.Observer != nil {
 		cfg.Observer.TookOver(status)
 	}

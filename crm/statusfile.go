@@ -26,7 +26,8 @@ type statusFile struct {
 	shrinker capacity.Shrinker
 	publish  func(*ha.ManagerStatus, ha.Timeouts) // see [fencer.publish]
 
-	status *ha.ManagerStatus // as it was decided last, with effects that are all carried out
+	status *ha.ManagerStatus  // as it was decided last, with effects that are all carried out
+	waits  map[ha.SID]ha.Wait // of the last round
 
 	text    []byte                  // as it was written, without time and imbalance; nil before the first write
 	changed ha.Epoch                // when another text was written, or may have been
@@ -65,7 +66,7 @@ func (f *statusFile) write() error {
 	if same && !f.journal.full && !f.failure.status {
 		return nil
 	}
-	err := f.env.WriteManagerStatus(fitted)
+	err := f.env.WriteManagerStatus(f.withWaits(fitted))
 	if !same {
 		f.changed = f.env.Monotonic() // after an error, too: it may have been written
 	}

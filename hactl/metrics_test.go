@@ -87,6 +87,9 @@ func eventful(c watched) {
 	c.Exports.Fatal = "node2"
 	c.Files[pmxcfsio.RisksFile] = "node-offline node3 A standby node.\n"
 	waiting(ha.WaitLock, "backup", 40)(c)
+	wait := c.lrm["node2"].Waits["ct:200"]
+	wait.Deadline = wait.Since + 3600
+	c.lrm["node2"].Waits["ct:200"] = wait
 }
 
 // series returns the samples of a text, by name and labels.
@@ -137,7 +140,8 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 	all := metricNames(watchedLab(eventful).metrics().stdout)
 	const (
 		ofManager = "master_up master_age_seconds fencing_state imbalance_ratio survives_loss loss_accepted risk_accepted node_state node_services watchdog_promise_seconds" +
-			" proof_seconds proof_fallback_seconds services service_state service_wait_seconds service_unguarded "
+			" proof_seconds proof_fallback_seconds services service_state service_wait_seconds service_unguarded" +
+			" service_delay_seconds service_deadline_timestamp_seconds "
 		ofQuorum = ofManager + "in_use ignored_rules guests_running_twice stray_guests node_online node_awaited lrm_up lrm_age_seconds lrm_state watchdog_active "
 	)
 	for _, test := range []struct {
@@ -148,7 +152,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		{func(c watched) { c.AccessErr = subcmd.ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", subcmd.ExitFailed},
 		{func(c watched) { c.HasQuorum, c.Offline = false, c.NodeNames[1:] }, ofQuorum, `votes{cluster="lab"} 1`, "", 0},
 		{damageManager, ofManager, `part="status"} 1`, "cannot read /etc/pve/ha/manager_status line 2", 0},
-		{damageLRM, "watchdog_promise_seconds service_wait_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
+		{damageLRM, "watchdog_promise_seconds service_wait_seconds service_delay_seconds service_deadline_timestamp_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
 		{func(c watched) { c.Exports.LossesErr = errors.New("too hard") }, "survives_loss loss_accepted", `part="simulation"} 1`, "too hard", 0},
 		{func(c watched) { c.manager.Proofs = nil }, "service_unguarded", `up{cluster="lab"} 1`, "", 0},
 		{
@@ -265,7 +269,10 @@ func TestMetricOfAGuestThatWaits(t *testing.T) {
 		}).metrics("--format", "prometheus").stdout)
 	}
 	for _, kind := range ha.WaitKinds {
-		require.Equal(t, "70", of(waiting(kind, "x", 70))[name+`"`+string(kind)+`"}`], kind)
+		all := of(waiting(kind, "x", 70))
+		require.Equal(t, "70", all[`pveha_service_delay_seconds{cluster="lab",id="lxc/200",reason="`+string(kind)+`",ends="event"}`], kind)
+		alerts := slices.Contains([]ha.WaitKind{"lock", "api", "guest", "node", "guest-lists", "agent-lock", "store"}, kind)
+		require.Equal(t, alerts, all[name+`"`+string(kind)+`"}`] == "70", kind)
 	}
 	require.Contains(t, of(waiting("a\"}\n 1", "", 70)), name+"\"a\\\"}\uFFFD_1\"}")
 	require.NotContains(t, of(waiting(ha.WaitAPI, "", 70), func(c watched) { c.lrm["node2"].Timestamp -= 31 }), name+`"api"}`)

@@ -55,7 +55,7 @@ func (l *LRM) look() bool {
 		return false
 	}
 	l.migrations.Follow()
-	l.waits.Update(l.runner.Waits(), l.turns.Held())
+	l.updateWaits()
 	listed := l.warden.Take()
 	vacant := listed && l.cleanStart && len(l.warden.Guests()) == 0 && l.queue.Len() == 0
 	l.file.SetFence(l.lock.AcknowledgeFence(vacant))
@@ -75,7 +75,7 @@ func (l *LRM) status() *ha.LRMStatus {
 		Release: release.Equal, // the packages of the node may be older or newer
 		Promise: ha.PromiseKey(promise), Watchdog: promise, Guards: l.lock.Guards(), WatchdogClosed: !l.lock.Armed(),
 		Results: l.queue.Results(), Guests: l.warden.Guests(), Answer: l.file.Answer(), Migrations: l.migrations.All(),
-		Waits: l.waits.Guests(), Order: l.turns.Unready(), Health: l.health.Status(),
+		Waits: l.waits.Guests(), NodeWait: l.waits.Node(), Order: l.turns.Unready(), Health: l.health.Status(),
 	}
 	if s.WatchdogClosed && len(s.Guests) == 0 {
 		s.Farewell = l.shutdown.Farewell()

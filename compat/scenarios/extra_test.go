@@ -41,7 +41,7 @@ var soonerMatters = map[string]string{
 // bySource returns the log lines of each daemon, in order, without the times.
 func bySource(log []byte) map[string]string {
 	said := map[string]string{}
-	for line := range strings.Lines(string(log)) {
+	for line := range strings.Lines(string(withoutDelays(log))) {
 		fields := strings.Fields(line)
 		if len(fields) < 3 || !strings.Contains(fields[2], "/") {
 			continue // the simulator itself

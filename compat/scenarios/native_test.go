@@ -54,7 +54,8 @@ func TestRecordingsPlayedNatively(t *testing.T) {
 	parallel(len(cases), func(i int) {
 		perl, native := runs[cases[i].Path].perl(), runs[cases[i].Path].native() // an error of the first is in its log
 		assert.NoError(t, native.err, cases[i].Name)
-		logs[i] = played{perl.log, native.log, wordings(perl.log), wordings(native.log)}
+		ours := withoutDelays(native.log)
+		logs[i] = played{perl.log, ours, wordings(perl.log), wordings(ours)}
 	})
 	known := map[string]string{}
 	for _, l := range logs {
@@ -88,6 +89,12 @@ func TestRecordingsPlayedNatively(t *testing.T) {
 	t.Log(found)
 	golden.Golden(t, "testdata/native.golden", []byte(all.String()))
 }
+
+var delayLine = regexp.MustCompile(`(?m)^noti +\d+ +\S+: delayed: .*\n`)
+
+// withoutDelays removes the lines that say why a service waits. They decide nothing and depend on the time
+// alone. As a kind of difference they would come first in most recordings, and excuse whatever follows.
+func withoutDelays(log []byte) []byte { return delayLine.ReplaceAll(log, nil) }
 
 // differences returns the listed kinds with compiled patterns.
 func differences(t *testing.T) []kind {

@@ -17,6 +17,8 @@ type Decision struct {
 	// have no UID until [Decision.NameOrders] is called.
 	Status *ha.ManagerStatus
 	Memory Memory
+	// Waits says why the round has left services as they are. Deadlines are by the wall clock.
+	Waits map[ha.SID]ha.Wait
 	// Unknown means that the status has a disarm of an unknown mode, and is not to be written.
 	Unknown bool
 
@@ -112,6 +114,7 @@ const (
 type output struct {
 	effects   []Effect
 	orders    []order
+	waits     map[ha.SID]ha.Wait
 	questions []Question
 	asked     map[Question]bool
 	stopped   bool // by its first question

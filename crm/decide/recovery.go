@@ -30,7 +30,10 @@ func (s *service) stepRecovery() error {
 		if s.isMember(fenced) {
 			return s.move(s.wanted()) // the guest may run there, so it stays
 		}
-		return nil
+		if !provable {
+			return s.delay(ha.WaitProof.UntilEvent(fenced))
+		}
+		return s.delay(ha.WaitFencing.UntilEvent(fenced))
 	}
 	choice, migrated := placement.Choice{Node: s.Target}, s.ArrivesAt(s.Target) && guard.MayHave(s.targetLRM(), s.sid)
 	switch {
@@ -48,7 +51,7 @@ func (s *service) stepRecovery() error {
 			s.FailedNodes = nil
 			return s.move(ha.Stopped)
 		}
-		return nil
+		return s.delay(ha.WaitRecoveryNode.UntilEvent())
 	}
 	if node == fenced { // rules allow no other, and it is back
 		s.complain(ha.LevelInfo, "recover service '%s' to previous failed and fenced node '%s' again", s.sid, node)
@@ -59,7 +62,7 @@ func (s *service) stepRecovery() error {
 		// One guest that cannot be moved must not stop the recovery of the
 		// others. The next round tries again.
 		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
-		return nil
+		return s.delay(ha.WaitRecoveryError.UntilEvent())
 	}
 	if migrated {
 		s.decided(s.sid, node, history.Reason{Cause: history.CauseRecovery, Choice: history.ChoiceTarget})

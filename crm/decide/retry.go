@@ -64,14 +64,14 @@ func tryAgain(s *service) error {
 	}
 	c := retryCase(s)
 	if c.Obstacle() != retry.None {
-		return nil
+		return s.delay(retryWait(c))
 	}
 	if !s.in.Recoverable(s.status, s.ServiceStatus) {
 		if why := lookUp(s.output, s.in.Unrest, s.sid, Unrest{s.sid, s.Node, s.Retry.Failed}); why != "" {
 			if c.Now-c.Due() >= reportTime && s.isNews(why) {
 				remarkRetry(s, ha.LevelInfo, "is not tried again while "+why)
 			}
-			return nil
+			return s.delay(retryWait(c))
 		}
 	}
 	s.Retry.Tries++

@@ -39,7 +39,7 @@ type round struct {
 func Round(in *Inputs) (*Decision, error) {
 	r := newRound(in)
 	done, err := r.run()
-	d := &Decision{Effects: r.effects, Questions: r.questions}
+	d := &Decision{Effects: r.effects, Questions: r.questions, Waits: r.waits}
 	if r.questions == nil || r.stopped {
 		d.Status, d.Memory, d.orders, d.Unknown = r.status, r.memory, r.orders, !done && err == nil
 		if r.placer != nil {

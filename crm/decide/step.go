@@ -11,6 +11,7 @@ import (
 
 // advance takes a service through one pass of a round.
 func (s *service) advance() error {
+	delete(s.waits, s.sid) // of an earlier pass
 	// The LRM of the Perl stack carries out no new order while it waits for its services to be frozen. If
 	// anything else were decided first, LRM and master would wait for each other for ever.
 	if s.State == ha.Started && s.Cmd == nil && s.states.Online(s.Node) {
@@ -117,6 +118,9 @@ func (s *service) stepStopped() error {
 			return err
 		}
 	}
+	if s.outage.held[s.sid] && s.wantedStarted(s.sid) {
+		return s.delay(ha.WaitClusterStart.UntilEvent())
+	}
 	switch s.config.State {
 	case ha.RequestStopped:
 		return nil
@@ -137,7 +141,7 @@ func (s *service) stepRequestStart() error {
 		// The node has returned, and gets no lock before its fencing is over. A guest that was just added
 		// may already run there. If its service became active now, the node would have to reset itself.
 		s.do(Complaint{Level: ha.LevelNotice, SID: s.sid, Text: fmt.Sprintf("service '%s' waits until the fencing of node '%s' has ended", s.sid, s.Node)})
-		return nil
+		return s.delay(ha.WaitFencing.UntilEvent(s.Node))
 	}
 	frozenNext := s.in.Nodes.Modes[s.Node] == ha.ModeRestart // see advance
 	if !s.in.Scheduling.RebalanceOnStart || frozenNext || s.status.Cluster().GoingDown() {

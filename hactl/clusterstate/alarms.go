@@ -26,11 +26,16 @@ func readAlarms(ctx context.Context, q *subcmd.Query, s *State) {
 			}
 		}
 	}
+	var wanted []ha.SID
+	for sid, config := range s.Services {
+		if config.State == ha.RequestStarted {
+			wanted = append(wanted, sid)
+		}
+	}
 	s.Alarms = doctor.Survey{
-		Now: s.Now, Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: lrms,
+		Now: s.Now, Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: lrms, Wanted: wanted,
 		Home: func(sid ha.SID) string { return s.Services[sid].Node },
 	}.Alarms()
-	maps.DeleteFunc(s.Alarms.Down, func(sid ha.SID, _ doctor.Down) bool { return s.Services[sid].State != ha.RequestStarted })
 }
 
 // Awaited reports whether online nodes wait for an offline one.

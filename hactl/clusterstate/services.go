@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/hactl/doctor"
+	"pveha/hactl/delay"
 	"pveha/internal/ha"
 )
 
@@ -14,7 +14,7 @@ type Service struct {
 	Node   string // "" if unknown
 	State  string
 	Waits  bool             // for proof that its node is off
-	Down   *doctor.Down     // why its guest is down although it is started, or nil
+	Delay  delay.Delay      // zero unless it is known to be delayed
 	Status ha.ServiceStatus // record of the manager, empty if there is none; not running while it is down
 	Config *ha.ServiceConfig
 }
@@ -54,8 +54,11 @@ func (s *State) Service(sid ha.SID) Service {
 	} else if line.Config != nil {
 		line.Node = line.Config.Node
 	}
-	if down, is := s.Alarms.Down[sid]; is {
-		line.Down, line.Status.Running = &down, false
+	if d := s.Alarms.Delays[sid]; !d.IfDown {
+		line.Delay = d
+	}
+	if line.Delay.Down {
+		line.Status.Running = false
 	}
 	if line.State = VerboseState(line.Status, line.Config); line.State == "starting" {
 		line.State = startingIn(s.Manager.Cluster(), line.Status.State)
@@ -105,7 +108,7 @@ func VerboseState(status ha.ServiceStatus, config *ha.ServiceConfig) string {
 
 // DownReport says what a guest waits for.
 type DownReport struct {
-	Reason ha.WaitKind `json:"reason" doc:"What it waits for: lock, api, guest or node. A later release may add others."`
+	Reason ha.WaitKind `json:"reason" doc:"What it waits for: lock, api, guest, node, guest-lists, agent-lock or store. A later release may add others."`
 	What   string      `json:"what,omitempty" doc:"The name of that lock, guest or node."`
 	Since  int64       `json:"since" doc:"When it began to wait, in seconds since 1970, by the clock of its node."`
 	Text   string      `json:"text" doc:"The same in words."`
@@ -113,10 +116,10 @@ type DownReport struct {
 
 // DownReport returns what its guest waits for, or nil.
 func (l Service) DownReport() *DownReport {
-	if l.Down == nil {
+	if !l.Delay.Down {
 		return nil
 	}
-	return &DownReport{Reason: l.Down.For, What: l.Down.What, Since: int64(l.Down.Since), Text: "it waits " + l.Down.String()}
+	return &DownReport{Reason: l.Delay.For, What: l.Delay.What, Since: int64(l.Delay.Since), Text: "it waits " + l.Delay.String()}
 }
 
 // startingIn returns the state to show for a service that is to run and does not. From a shutdown of the

@@ -77,7 +77,7 @@ var deeds = []deed{
 	{"end that process", does(func(w *world) { delete(w.lrms["node3"].Guests, "vm:102") })},
 	{"node-maintenance disable|Wait until that is over", does(func(w *world) { w.lrms["node2"].Mode = ha.ModeActive })},
 	{"arm-ha", does(func(w *world) { w.manager.Disarm = nil })},
-	{"qm unlock|The wait ends with the timeout", does(func(w *world) { w.lrms["node2"].Waits = nil })},
+	{"qm unlock|raise max_workers|The wait ends with the timeout", does(func(w *world) { w.lrms["node2"].Waits = nil })},
 	{"--state disabled", does(state(ha.Started))},
 	{"corosync-qdevice", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
 	{"pvecm qdevice remove", does(nodes(3, ""))},

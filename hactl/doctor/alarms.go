@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"pveha/hactl/delay"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 )
@@ -21,6 +22,7 @@ type Survey struct {
 	Manager *ha.ManagerStatus
 	LRMs    map[string]*ha.LRMStatus
 	Home    func(ha.SID) string // the node that has the configuration of a guest
+	Wanted  []ha.SID            // the services whose requested state is started
 }
 
 // Alarms is what the LRMs of the online nodes report. All commands go by it.
@@ -29,8 +31,8 @@ type Alarms struct {
 	Waiting []string
 	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
 	Answer    ha.Answer
-	Misplaced []Misplaced     // sorted
-	Down      map[ha.SID]Down // the guests of started services that are down and wait
+	Misplaced []Misplaced // sorted
+	Delays    map[ha.SID]delay.Delay
 	Ailing    map[ha.SID]Ailing
 }
 
@@ -79,7 +81,8 @@ func (s Survey) Alarms() (a Alarms) {
 			}
 		}
 	}
-	a.Answer.Awaits, a.Down = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits))), s.down()
+	a.Answer.Awaits = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits)))
+	a.Delays = s.delays()
 	a.Ailing = s.ailing()
 	for _, sid := range sorted(runs) {
 		if twice := len(runs[sid]) > 1; twice || strays[sid] != nil {
@@ -99,7 +102,15 @@ func (s Survey) hasLeft(sid ha.SID, node string) bool {
 }
 
 func (f *Facts) survey() Survey {
-	s := Survey{f.Now, f.Quorate, map[string]bool{}, f.Manager, f.LRMs, func(sid ha.SID) string { return f.places[sid.Name()] }}
+	s := Survey{
+		Now: f.Now, Quorate: f.Quorate, Online: map[string]bool{}, Manager: f.Manager, LRMs: f.LRMs,
+		Home: func(sid ha.SID) string { return f.places[sid.Name()] },
+	}
+	for sid, resource := range f.resources.ByID {
+		if resource.Service().State == ha.RequestStarted {
+			s.Wanted = append(s.Wanted, sid)
+		}
+	}
 	for node, m := range f.members {
 		s.Online[node] = m.Online
 	}

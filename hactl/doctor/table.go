@@ -114,6 +114,7 @@ var Checks = []Check{
 	{"waiting-for-proof", Critical, Doctor, Quorum, waitingForProof, "guests of a lost node wait for a device or a person", ""},
 	{"guest-down", Critical, Doctor, Quorum, waitingGuests(true), "a started guest is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes", ""},
 	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
+	{"delayed", Note, Doctor, Quorum, delayedServices, "a start, a move or a recovery waits for another reason, such as the fencing of a node", ""},
 	{
 		risks.HealthFails, Warning, Doctor, Quorum, ailingServices, "a unit fails the check of its health policy, or a guest is dead inside",
 		"'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",

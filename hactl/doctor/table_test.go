@@ -180,6 +180,7 @@ var stories = []story{
 		w.lrms["node2"].Health = map[ha.SID]ha.GuestHealth{"vm:102": {Verdict: ha.VerdictDead, Reason: "it has panicked"}}
 	}, func(w *world) { w.lrms["node2"].Health["vm:102"] = ha.GuestHealth{Verdict: ha.VerdictSilent} }},
 	{"guest-waits", waits("newer", "", 20), func(w *world) { w.lrms["node2"].Waits = nil }},
+	{"delayed", waits(ha.WaitWorker, "", 900), waits(ha.WaitWorker, "", 1)},
 	{"stranded", state(ha.Recovery), state(ha.Started)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, state(ha.Migrate)},
 	{"unguarded", func(w *world) { w.service().Guarded = false }, func(w *world) { w.manager.Proofs = nil }},

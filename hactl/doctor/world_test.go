@@ -95,6 +95,11 @@ func (w *world) nodes(n int, quorum string) {
 		}
 		conf += fmt.Sprintf("node {\nname: %s\nnodeid: %d\nquorum_votes: 1\nring0_addr: %[1]s.example\nring1_addr: 192.0.2.%[2]d\n}\n", node, i)
 	}
+	for id, g := range w.guests {
+		if !w.online[g.Node] && w.manager.ServiceStatus[ha.SID(fmt.Sprint("vm:", id))] != nil {
+			w.guest(id, "node1") // its node has left the cluster
+		}
+	}
 	w.files[pmxcfsio.CorosyncFile] = conf + "}\nquorum {\n" + quorum + "\n}\n"
 }
 

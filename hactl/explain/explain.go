@@ -107,8 +107,8 @@ func (e *Report) text(now time.Time) string {
 		state, began = "down", ha.Epoch(e.Down.Since)
 	}
 	p.Say("%s: %s on %s, requested: %s", e.SID, state, cmp.Or(e.Node, "no node"), e.Request)
-	if e.Down != nil {
-		p.Say("%s", inert.Line(e.Down.Text))
+	if e.Delay != nil {
+		p.Say("%s (%s)", inert.Line(e.Delay.Text), e.outlook)
 	}
 	if since := time.Unix(int64(began), 0).In(now.Location()); began != 0 {
 		p.Say("since %s (%s)", since.Format(time.DateTime), ago(now.Sub(since)))
@@ -193,8 +193,17 @@ func explainAlarms(ctx context.Context, q *subcmd.Query, e *Report) {
 		return // the explanation stands without them
 	}
 	var notes []string
-	if line := s.Service(e.SID); line.Down != nil && line.Node == e.Node {
-		e.Down, notes = line.DownReport(), []string{line.Down.Remedy(line.Node)}
+	switch d := s.Alarms.Delays[e.SID]; {
+	case !d.Holds() || d.Node != e.Node:
+	case d.IfDown:
+		notes = []string{fmt.Sprintf("if its guest is down, it waits %s (%s). %s", d.Wait, d.Outlook(s.Now), d.Remedy(d.Node))}
+	default:
+		e.Down = s.Service(e.SID).DownReport()
+		e.Delay, e.outlook = d.Report(), d.Outlook(s.Now)
+		notes = []string{e.Delay.Remedy}
+	}
+	for i, note := range notes {
+		notes[i] = inert.Line(note)
 	}
 	for _, m := range s.Alarms.Misplaced {
 		if m.SID == e.SID {

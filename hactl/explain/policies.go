@@ -11,6 +11,7 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/crm/rationale"
 	"pveha/hactl/clusterstate"
+	"pveha/hactl/delay"
 	"pveha/hactl/doctor"
 	"pveha/hactl/policies"
 	"pveha/hactl/subcmd"
@@ -31,8 +32,10 @@ type Report struct {
 	Turn    *ha.Turn                 `json:"turn,omitempty"`   // as its LRM has published it
 	Health  *ha.GuestHealth          `json:"health,omitempty"` // the same
 	Down    *clusterstate.DownReport `json:"down,omitempty"`
+	Delay   *delay.Report            `json:"delay,omitempty"`
 
-	now ha.Epoch
+	now     ha.Epoch
+	outlook string // of the delay
 }
 
 type explainedPolicy struct {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"pveha/cfgparse/risks"
+	"pveha/hactl/delay"
 	"pveha/internal/ha"
 )
 
@@ -74,7 +75,8 @@ type Service struct {
 	// WaitsFor is set while its guest is down and waits, which it has done for Waited seconds.
 	WaitsFor ha.WaitKind
 	Waited   int64
-	Ailing   bool // its health check fails
+	Delay    delay.Delay // for any reason
+	Ailing   bool        // its health check fails
 }
 
 // notFound is the state of a resource that has no guest.

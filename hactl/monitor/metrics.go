@@ -152,10 +152,24 @@ var serviceMetrics = []metric{
 			out.add(1, guestID(s.SID), s.Node, word(s.State))
 		}
 	}},
-	{"service_wait_seconds", Gauge, "id reason", manager, "How long a started guest that is down has waited for: lock, api, guest, node.", func(r *Reading, out *samples) {
+	{"service_wait_seconds", Gauge, "id reason", manager, "How long a started guest that is down has waited for an obstacle that its LRM reports.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.Services {
 			if s.WaitsFor != "" {
 				out.add(float64(s.Waited), guestID(s.SID), word(string(s.WaitsFor)))
+			}
+		}
+	}},
+	{"service_delay_seconds", Gauge, "id reason ends", manager, "How long its start, move or recovery has been delayed; 0 if that is unknown.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			if s.Delay.Holds() {
+				out.add(float64(s.Delay.Seconds), guestID(s.SID), word(string(s.Delay.For)), s.Delay.Ends())
+			}
+		}
+	}},
+	{"service_deadline_timestamp_seconds", Gauge, "id", manager, "By when that delay is expected to end, if it has a deadline.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			if s.Delay.Deadline != 0 {
+				out.add(float64(s.Delay.Deadline), guestID(s.SID))
 			}
 		}
 	}},

@@ -89,8 +89,9 @@ func Monitored(ctx context.Context, q *subcmd.Query) (*clusterstate.State, *moni
 			Unguarded: s.Manager.Proofs != nil && line.Status.State != "" && !line.Status.Guarded,
 		}
 		_, service.Ailing = s.Alarms.Ailing[line.SID]
-		if line.Down != nil {
-			service.WaitsFor, service.Waited = line.Down.For, line.Down.Seconds
+		service.Delay = line.Delay
+		if line.Delay.Down {
+			service.WaitsFor, service.Waited = line.Delay.For, line.Delay.Seconds
 		}
 		c.Services = append(c.Services, service)
 	}

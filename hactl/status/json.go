@@ -7,6 +7,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/clusterstate"
+	"pveha/hactl/delay"
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
@@ -102,6 +103,7 @@ type ServiceReport struct {
 	WaitingForProof bool                     `json:"waiting_for_proof,omitempty" doc:"True if it is not guarded and its node is lost; otherwise absent."`
 	ConfirmCommand  string                   `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
 	Down            *clusterstate.DownReport `json:"down,omitempty" doc:"There while the service is started and its LRM says that the guest is down and waits. The state is then starting."`
+	Delay           *delay.Report            `json:"delay,omitempty" doc:"There while its start, move or recovery is delayed, for any reason."`
 }
 
 // statusJSON is "status --json".
@@ -218,7 +220,7 @@ func serviceReport(l clusterstate.Service, resource *hacfg.Resource) ServiceRepo
 	r := ServiceReport{
 		SID: l.SID, Node: l.Node, State: l.State, CRMState: string(l.Status.State),
 		Running: l.Status.Running, Target: l.Status.Target,
-		FailedNodes: l.Status.FailedNodes, MaintenanceNode: l.Status.MaintenanceNode, Down: l.DownReport(),
+		FailedNodes: l.Status.FailedNodes, MaintenanceNode: l.Status.MaintenanceNode, Down: l.DownReport(), Delay: l.Delay.Report(),
 	}
 	if l.Config != nil {
 		r.RequestState, r.Group, r.Failback = string(l.Config.State), l.Config.Group, l.Config.Failback

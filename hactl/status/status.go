@@ -10,6 +10,7 @@ import (
 
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/cmdline"
+	"pveha/hactl/delay"
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
@@ -160,7 +161,7 @@ func lrmText(s *clusterstate.State, node string) string {
 	return fmt.Sprintf("%s (%s, watchdog %s, %s)", node, state, watchdog, s.Time(lrm.Timestamp))
 }
 
-// alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or down.
+// alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or delayed.
 func alarmLines(s *clusterstate.State) (lines []statusLine) {
 	if s.Isolation != nil {
 		lines = append(lines, statusLine{"isolated", s.Node + " (" + doctor.IsolationText(s.Isolation, s.Now) + ")"})
@@ -171,8 +172,14 @@ func alarmLines(s *clusterstate.State) (lines []statusLine) {
 	for _, m := range s.Alarms.Misplaced {
 		lines = append(lines, statusLine{"misplaced", m.String()})
 	}
-	for _, g := range doctor.GroupDown(s.Alarms.Down, s.Manager) {
-		lines = append(lines, statusLine{"down", fmt.Sprintf("%s (%s, waiting %s)", whatif.SomeOf(g.SIDs), g.Node, g.Wait)})
+	for _, g := range delay.Groups(s.Alarms.Delays, delay.Delay.NeedsLine) {
+		kind := "delayed"
+		if g.Down {
+			kind = "down"
+		}
+		lines = append(lines,
+			statusLine{kind, fmt.Sprintf("%s (%s, waiting %s)", whatif.SomeOf(g.SIDs), g.Node, g.Wait)},
+			statusLine{"remedy", fmt.Sprintf("%s (%s)", g.Remedy(g.Node), g.Outlook(s.Now))})
 	}
 	return lines
 }

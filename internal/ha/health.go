@@ -88,7 +88,7 @@ func (h GuestHealth) Describe(now Epoch) string {
 }
 
 // DropAdvice leaves out what policies have added to the status, as far as it does not fit into size
-// bytes otherwise: the order, then the verdicts, then the restarts. It comes before [LRMStatus.Shrink].
+// bytes otherwise: the waits, the order, then the verdicts, then the restarts. It comes before [LRMStatus.Shrink].
 func (l *LRMStatus) DropAdvice(size int) {
 	const largest = 512 // bytes of an entry, by far
 	fits := func() bool {
@@ -99,7 +99,12 @@ func (l *LRMStatus) DropAdvice(size int) {
 	if fits() {
 		return
 	}
-	if l.Order, l.Waits, l.Migrations = nil, nil, nil; fits() {
+	l.Waits = nil // first, as only the administrator reads them
+	if fits() {
+		return
+	}
+	l.Order, l.Migrations = nil, nil
+	if fits() {
 		return
 	}
 	restarts := map[SID]GuestHealth{}

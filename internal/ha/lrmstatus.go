@@ -40,9 +40,11 @@ type LRMStatus struct {
 	// Answer is zero, for an LRM of the Perl stack or of a release before 0.18.
 	Guests map[SID]Presence
 	Answer Answer
-	// Migrations has the moves of which something may be left, and Waits the guests that are down and wait.
+	// Migrations has the moves of which something may be left, and Waits the services that are delayed.
 	Migrations map[SID]Migration
 	Waits      map[SID]Wait
+	// NodeWait is set while the node waits for current files, which delays services of other nodes too.
+	NodeWait Wait
 	// WatchdogClosed is set by an LRM that lists its guests while it has no watchdog open.
 	WatchdogClosed bool
 	// Farewell means that the node goes down, and that its LRM has stopped all guests and starts none.

@@ -111,6 +111,7 @@ func (m *ManagerStatus) Clone() *ManagerStatus {
 	c.Extra = maps.Clone(m.Extra)
 	if m.Proofs != nil {
 		c.Proofs = &Proofs{Confirmed: maps.Clone(m.Proofs.Confirmed), Waiting: slices.Clone(m.Proofs.Waiting)}
+		c.Proofs.Waits = maps.Clone(m.Proofs.Waits)
 		if cluster := m.Proofs.Cluster; cluster != nil {
 			c.Proofs.Cluster = new(*cluster)
 			c.Proofs.Cluster.Awaits, c.Proofs.Cluster.Boots = slices.Clone(cluster.Awaits), maps.Clone(cluster.Boots)

@@ -13,6 +13,8 @@ type Proofs struct {
 	Confirmed map[string]Confirmation `json:"confirmed"`
 	// Waiting has the services that are on a lost node and not guarded, sorted.
 	Waiting []SID `json:"waiting"`
+	// Waits says why the master delays services. It stands here so that any other master drops it.
+	Waits GroupedWaits `json:"wait_groups,omitempty"`
 }
 
 // Confirmation is the statement of a person that a node is off.

@@ -292,14 +292,13 @@ func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 		l.Migrations = ownMap[SID, Migration](p, key)
 		return false
 	case "waits":
-		for sid, wait := range ownMap[SID, Wait](p, key) {
-			l.addWait(wait, sid)
-		}
+		l.addWaits(ownMap[SID, Wait](p, key))
 		return false
 	case "wait_groups":
-		for _, group := range ownKey[[]waitGroup](p, key) {
-			l.addWait(group.Wait, group.SIDs...)
-		}
+		l.addWaits(ownKey[GroupedWaits](p, key))
+		return false
+	case "wait":
+		l.NodeWait = ownKey[Wait](p, key)
 		return false
 	case "watchdog_closed":
 		p.Attempt(func() { l.WatchdogClosed = p.Bool("a truth value") })

@@ -83,7 +83,7 @@ func (l *LRMStatus) Encode() []byte {
 	}
 	w.Optional("state", string(l.State))
 	writeSeconds(w, "timestamp", l.Timestamp)
-	writeWaits(w, l.Waits)
+	l.writeWaits(w)
 	writeWatchdog(w, l.Watchdog)
 	w.Flag("watchdog_closed", l.WatchdogClosed)
 	w.Close()
@@ -145,6 +145,7 @@ func (p *Proofs) write(w *perljson.Writer) {
 			w.Close()
 		})
 	}
+	writeWaitGroups(w, p.Waits)
 	var waiting []string
 	for _, sid := range p.Waiting {
 		waiting = append(waiting, string(sid))

@@ -11,8 +11,8 @@ import (
 // A Wait is made by one of three methods of its kind, which differ in how it ends: [WaitKind.Until],
 // [WaitKind.UntilEvent] and [WaitKind.UntilAdminActs]. The kind also determines the remedy.
 //
-// In a file, the times are by the wall clock of the writer. The parts of the LRM give deadlines by the
-// monotonic clock, and package lrm/status converts them. The fields are sorted by their keys.
+// In a file, the times are by the wall clock of the writer. The parts of a daemon give deadlines by the
+// monotonic clock, and a [WaitTracker] converts them. The fields are sorted by their keys.
 type Wait struct {
 	Admin    bool     `json:"admin,omitempty"`    // it is not expected to end without the administrator
 	Deadline Epoch    `json:"deadline,omitempty"` // 0: there is none
@@ -21,7 +21,7 @@ type Wait struct {
 	What     string   `json:"what,omitempty"` // the lock, the guest, or the nodes separated by commas
 }
 
-// Until returns a wait that ends by itself, at the deadline or before.
+// Until returns a wait that is expected to end by itself at the deadline, or before.
 func (k WaitKind) Until(deadline Epoch, what ...string) Wait {
 	return Wait{For: k, What: strings.Join(what, ","), Deadline: deadline}
 }
@@ -40,8 +40,8 @@ func (k WaitKind) UntilAdminActs(what ...string) Wait {
 // Holds reports whether anything is delayed.
 func (w Wait) Holds() bool { return w.For != "" }
 
-// ByWallClock converts a deadline by the monotonic clock. ahead is the wall clock minus that one.
-func (w Wait) ByWallClock(ahead Epoch) Wait {
+// Shifted converts the deadline to a clock that is ahead by some seconds.
+func (w Wait) Shifted(ahead Epoch) Wait {
 	if w.Deadline != 0 {
 		w.Deadline += ahead
 	}
@@ -66,11 +66,6 @@ func (w Wait) Ending(now Epoch) string {
 	return fmt.Sprintf("up to %d s more", w.Deadline-now)
 }
 
-// Describe returns reason, deadline and remedy for the journal. node is that of the service.
-func (w Wait) Describe(node string, now Epoch) string {
-	return fmt.Sprintf("waiting %s (%s). %s", w, w.Ending(now), w.Remedy(node))
-}
-
 // LongWait is after how many seconds people are notified of a wait.
 const LongWait = 300
 
@@ -81,4 +76,23 @@ func (l *LRMStatus) WaitOf(sid SID, s *ServiceStatus) (w Wait, waits bool) {
 		w, waits = l.Waits[sid]
 	}
 	return w, waits
+}
+
+// WaitOf returns why the master delays a service, if it has published that.
+func (m *ManagerStatus) WaitOf(sid SID) Wait {
+	if m.Proofs == nil {
+		return Wait{}
+	}
+	return m.Proofs.Waits[sid]
+}
+
+// WithWaits returns the status with other waits. It shares everything else with m.
+func (m *ManagerStatus) WithWaits(waits map[SID]Wait) *ManagerStatus {
+	if m.Proofs == nil {
+		return m
+	}
+	status, proofs := *m, *m.Proofs
+	proofs.Waits = waits
+	status.Proofs = &proofs
+	return &status
 }

@@ -12,14 +12,51 @@ type WaitKind string
 
 // The reasons for which an LRM delays an order.
 const (
-	WaitLock    WaitKind = "lock"        // in the guest's configuration
-	WaitAPI     WaitKind = "api"         // of Proxmox VE, which does not load
-	WaitGuest   WaitKind = "guest"       // that an order policy starts first
-	WaitNode    WaitKind = "node"        // that lists or reports the guest
-	WaitCurrent WaitKind = "stale-files" // the node does not know yet that its files are current
-	WaitLists   WaitKind = "guest-lists" // of other nodes, after a join
-	WaitStore   WaitKind = "store"       // the cluster files cannot be read
+	WaitLock      WaitKind = "lock"        // in the guest's configuration
+	WaitAPI       WaitKind = "api"         // of Proxmox VE, which does not load
+	WaitGuest     WaitKind = "guest"       // that an order policy starts first
+	WaitNode      WaitKind = "node"        // that lists or reports the guest
+	WaitCurrent   WaitKind = "stale-files" // the node does not know yet that its files are current
+	WaitLists     WaitKind = "guest-lists" // of other nodes, after a join
+	WaitStore     WaitKind = "store"       // the cluster files cannot be read
+	WaitAgentLock WaitKind = "agent-lock"  // the LRM does not have its lock
+	WaitWorker    WaitKind = "worker"      // all are busy
+	WaitTask      WaitKind = "task"        // a worker is carrying out the order
+	WaitNextTry   WaitKind = "next-try"    // the pause after a failure
+	WaitTarget    WaitKind = "target"      // of a migration, which has to arm its watchdog
+	WaitMigration WaitKind = "migration"   // it was interrupted, and has left a paused process
 )
+
+// The reasons for which the master delays a service.
+const (
+	WaitFencing       WaitKind = "fencing"        // its node is lost
+	WaitFenceLock     WaitKind = "fence-lock"     // the same, and its lock outlasts the forecast
+	WaitFenceDevice   WaitKind = "fence-device"   // the same, and so does a fence agent
+	WaitProof         WaitKind = "proof"          // the same, but no watchdog covers the guest
+	WaitRecoveryNode  WaitKind = "recovery-node"  // no node can take it
+	WaitRecoveryError WaitKind = "recovery-error" // its configuration could not be moved
+	WaitClusterStart  WaitKind = "cluster-start"  // for nodes, storage or earlier guests
+	WaitRetry         WaitKind = "retry"          // in state error, with a retry policy
+	WaitError         WaitKind = "error"          // in state error
+)
+
+// The reasons that follow from the files, without a daemon that publishes them.
+const (
+	WaitQuorum     WaitKind = "quorum"      // the local node has none
+	WaitMaster     WaitKind = "master"      // no CRM is at work
+	WaitLRM        WaitKind = "lrm"         // it is stopped, hangs, or has lost its lock
+	WaitShutdown   WaitKind = "shutdown"    // its node goes down
+	WaitFrozen     WaitKind = "frozen"      // for a reboot, or a restart of the LRM
+	WaitDisarmed   WaitKind = "disarmed"    // the stack is
+	WaitClusterOff WaitKind = "cluster-off" // the cluster is shut down
+)
+
+// Alerts reports whether a long wait of a started service is notified, and fails "status --check". The other
+// kinds belong to normal operation, or their cause has an alert of its own.
+func (k WaitKind) Alerts() bool {
+	_, known := waitTexts[k]
+	return !known || k.PerGuest() || k == WaitLists || k == WaitStore || k == WaitAgentLock
+}
 
 // waitText describes a kind. In the texts, {what} stands for [Wait.What], {nodes} for the nodes in it,
 // {confirm} for the commands that confirm them as off, and {here} for the node of the service.
@@ -27,6 +64,7 @@ type waitText struct {
 	reason      string
 	remedy      string
 	adminRemedy string // replaces remedy if the wait needs the administrator
+	ownMessage  bool   // the code that finds the reason logs it, with more detail
 }
 
 const (
@@ -36,22 +74,26 @@ const (
 
 var waitTexts = map[WaitKind]waitText{
 	WaitLock: {
-		reason: "for the end of its lock '{what}'",
-		remedy: "Let the task that holds the lock end. If no task runs for the guest, run 'qm unlock' or 'pct unlock' on {here}",
+		reason:     "for the end of its lock '{what}'",
+		remedy:     "Let the task that holds the lock end. If no task runs for the guest, run 'qm unlock' or 'pct unlock' on {here}",
+		ownMessage: true,
 	},
 	WaitAPI: {
-		reason: "for the API of Proxmox VE to load",
-		remedy: seeLRMJournal + ", and finish an interrupted upgrade with 'dpkg --configure -a'",
+		reason:     "for the API of Proxmox VE to load",
+		remedy:     seeLRMJournal + ", and finish an interrupted upgrade with 'dpkg --configure -a'",
+		ownMessage: true,
 	},
 	WaitGuest: {
 		reason: "until {what} is ready",
 		remedy: "'ha-manager explain' says why that guest is not ready. The wait ends with the timeout of the order policy, " +
 			"unless a unit or an address needs the other on its own node",
+		ownMessage: true,
 	},
 	WaitNode: {
 		reason:      "while {nodes} says that the guest may be there",
 		remedy:      "Do not start it by hand. See 'journalctl -u pve-ha-lrm' on that node, and whether the guest runs there",
 		adminRemedy: returnOrConfirm,
+		ownMessage:  true,
 	},
 	WaitCurrent: {
 		reason:      "for {nodes}, which may have newer cluster files",
@@ -65,6 +107,103 @@ var waitTexts = map[WaitKind]waitText{
 	WaitStore: {
 		reason: "until the cluster files can be read",
 		remedy: "See 'journalctl -u pve-ha-lrm -u pve-cluster' on {here}",
+	},
+	WaitAgentLock: {
+		reason: "until the LRM of its node has the agent lock",
+		remedy: seeLRMJournal + ". A lock that another node has taken expires after 120 seconds",
+	},
+	WaitWorker: {
+		reason: "for a free worker",
+		remedy: "Let the other tasks on {here} end, or raise max_workers in datacenter.cfg",
+	},
+	WaitTask: {
+		reason:     "for the end of its {what} task",
+		remedy:     "See the task log of the guest on {here}",
+		ownMessage: true,
+	},
+	WaitNextTry: {
+		reason:     "for the next attempt after a failure",
+		remedy:     seeLRMJournal + ", and the task log of the guest",
+		ownMessage: true,
+	},
+	WaitTarget: {
+		reason: "until {nodes} is ready for its migration",
+		remedy: "Check that pve-ha-lrm runs on {nodes}",
+	},
+	WaitMigration: {
+		reason: "until its migration is completed or undone",
+		remedy: "Do not resume it by hand. Bring both nodes of the migration online, with pve-ha-lrm running",
+	},
+	WaitFencing: {
+		reason: "until {nodes} is fenced",
+		remedy: "It ends by itself. If it does not, see 'journalctl -u pve-ha-crm' on the master",
+	},
+	WaitFenceLock: {
+		reason: "for the lock of {nodes} to expire, which takes longer than usual",
+		remedy: "A restart of pmxcfs or a change of the clock delays that. If the node is off, run {confirm}",
+	},
+	WaitFenceDevice: {
+		reason:     "for the fence device of {nodes}",
+		remedy:     "See 'ha-manager fence status'. If the node is off, run {confirm}",
+		ownMessage: true,
+	},
+	WaitProof: {
+		reason:     "for proof that {nodes} is off",
+		remedy:     returnOrConfirm,
+		ownMessage: true,
+	},
+	WaitRecoveryNode: {
+		reason:     "for a node to be recovered to",
+		remedy:     "'ha-manager explain' says what excludes each node",
+		ownMessage: true,
+	},
+	WaitRecoveryError: {
+		reason:     "until the master can move its configuration",
+		remedy:     "See 'journalctl -u pve-ha-crm' on the master",
+		ownMessage: true,
+	},
+	WaitClusterStart: {
+		reason:     "for its turn in the start of the cluster",
+		remedy:     "The line 'cluster' of 'ha-manager status' shows the progress",
+		ownMessage: true,
+	},
+	WaitRetry: {
+		reason:     "for the next try of the retry policy '{what}'",
+		remedy:     "Fix the cause. To try at once, set its state to disabled and then to started",
+		ownMessage: true,
+	},
+	WaitError: {
+		reason:     "until its error is cleared",
+		remedy:     "Fix the cause, then set its state to disabled and then to started",
+		ownMessage: true,
+	},
+	WaitQuorum: {
+		reason: "for quorum",
+		remedy: "See 'pvecm status', and ask on a node that has quorum",
+	},
+	WaitMaster: {
+		reason: "for a working master",
+		remedy: "See 'systemctl status pve-ha-crm' on the online nodes, and check that their clocks agree",
+	},
+	WaitLRM: {
+		reason: "for the LRM of {nodes}, which does not report",
+		remedy: "See 'systemctl status pve-ha-lrm' on {here}, and check that the clocks agree",
+	},
+	WaitShutdown: {
+		reason: "until {nodes} has shut down",
+		remedy: "If that takes long, see 'journalctl -u pve-ha-lrm' on {here}",
+	},
+	WaitFrozen: {
+		reason: "until the LRM of {nodes} is active again",
+		remedy: "Bring {nodes} online, with pve-ha-lrm running. If it stays off, run {confirm}",
+	},
+	WaitDisarmed: {
+		reason: "until HA is armed",
+		remedy: "Run 'ha-manager crm-command arm-ha'",
+	},
+	WaitClusterOff: {
+		reason: "until the cluster is started",
+		remedy: "Run 'ha-manager cluster start'",
 	},
 }
 

@@ -112,6 +112,9 @@ func (q *Queue) Decide(p *Plan, way Way, now ha.Epoch, want []ha.SID, stage func
 	return verdicts
 }
 
+// Waited returns how much of the timeout for a guest has been used up.
+func (q *Queue) Waited(sid ha.SID) ha.Epoch { return q.waited[sid] }
+
 // compare is negative if the first rank goes before the second.
 func (l *look) compare(a, b int) int {
 	if l.way == Down {

@@ -59,6 +59,7 @@ type retries struct {
 
 	failedStarts map[ha.SID]int               // in a row
 	notBefore    map[attempt]ha.Epoch         // end of the pause after a failure
+	held         map[ha.SID]pausedOrder       // the reason of the last pause
 	unfinished   map[attempt]*unfinishedOrder // orders that have no result yet
 	delayed      map[string]delayedResult     // by UID
 }
@@ -68,9 +69,6 @@ type attempt struct {
 	sid   ha.SID
 	state ha.ServiceState
 }
-
-// pause lets nothing like the order begin before a time.
-func (r *retries) pause(o action.Order, until ha.Epoch) { r.notBefore[attempt{o.SID, o.State}] = until }
 
 // unfinishedOrder is the state of an order that is tried again until it has a result.
 type unfinishedOrder struct {
@@ -113,12 +111,12 @@ func (r *retries) ended(o action.Order, out action.Outcome, maxRestart int) {
 	}
 	now := r.env.Monotonic()
 	if r.awaitAPI(o, w, out) {
-		r.notBefore[key] = now + apiPause
+		r.pause(o, now+apiPause, w.obstacle(o.State))
 		return
 	}
 	if out.Unknown() && !w.noAPI && w.lostWorkers < lostWorkerTries {
 		w.lostWorkers++
-		r.notBefore[key] = now + lostWorkerPause
+		r.pauseAfterFailure(o, now+lostWorkerPause)
 		return
 	}
 	w.lostWorkers = 0
@@ -130,12 +128,12 @@ func (r *retries) ended(o action.Order, out action.Outcome, maxRestart int) {
 			r.migrations.Adopt(o.SID)
 		}
 		if r.awaitLock(o, w, out.Lock) {
-			r.notBefore[key] = now + w.pause
+			r.pause(o, now+w.pause, w.obstacle(o.State))
 			return
 		}
 		out = action.Outcome{Code: ha.ExitError}
 	case out.Code == ha.ExitTryAgain:
-		r.notBefore[key] = now + lostWorkerPause
+		r.pauseAfterFailure(o, now+lostWorkerPause)
 		return
 	}
 	if w.noAPI && o.State == ha.Started {
@@ -143,8 +141,9 @@ func (r *retries) ended(o action.Order, out action.Outcome, maxRestart int) {
 	} else {
 		delete(r.unfinished, key)
 	}
-	if delete(r.notBefore, key); out.Code != ha.ExitSuccess {
-		r.notBefore[key] = r.env.Monotonic() + retryPause
+	delete(r.notBefore, key)
+	if out.Code != ha.ExitSuccess {
+		r.pauseAfterFailure(o, r.env.Monotonic()+retryPause)
 	}
 	result := ha.Result{SID: o.SID, State: o.State, ExitCode: out.Code}
 	if o.State == ha.Started && out.Code != ha.ExitWrongNode {
@@ -154,7 +153,7 @@ func (r *retries) ended(o action.Order, out action.Outcome, maxRestart int) {
 		r.queue.results[o.UID] = result
 		return
 	}
-	r.notBefore[key] = now + startPause
+	r.pauseAfterFailure(o, now+startPause)
 	if result.ExitCode != ha.ExitTryAgain {
 		r.delayed[o.UID] = delayedResult{result, now + startPause}
 	}

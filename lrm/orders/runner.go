@@ -80,18 +80,17 @@ type Runner struct {
 	retries  *retries
 	targets  targets
 	recorder recorder
-	held     map[ha.SID]Hold // by the warden, when it was last asked about the service
 }
 
 // NewRunner returns a runner that has tried nothing yet.
 func NewRunner(env Env, round *view.Round, queue *Queue, parts Parts) *Runner {
 	retries := &retries{
 		env: env, round: round, queue: queue, migrations: parts.Migrations,
-		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{},
+		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{}, held: map[ha.SID]pausedOrder{},
 		unfinished: map[attempt]*unfinishedOrder{}, delayed: map[string]delayedResult{},
 	}
 	return &Runner{
-		env: env, round: round, queue: queue, parts: parts, retries: retries, held: map[ha.SID]Hold{},
+		env: env, round: round, queue: queue, parts: parts, retries: retries,
 		targets:  targets{env: env, round: round, queue: queue, retries: retries, moves: map[string]pendingMove{}},
 		recorder: recorder{round: round, sink: parts.Record, failures: map[ha.SID]history.Action{}},
 	}
@@ -154,7 +153,7 @@ func (r *Runner) nextTurn(until ha.Epoch) ha.Epoch {
 func (r *Runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
 	due := r.waiting()
 	for _, o := range due {
-		delete(r.held, o.SID)
+		delete(r.retries.held, o.SID)
 	}
 	for _, hold := range r.parts.Warden.Holds(due) {
 		o := hold.Order
@@ -164,8 +163,7 @@ func (r *Runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
 			continue
 		}
 		delete(r.queue.jobs, o.SID)
-		r.held[o.SID] = hold
-		r.retries.pause(o, r.env.Monotonic()+1)
+		r.retries.pause(o, r.env.Monotonic()+1, hold.Wait)
 		if j.ThenStop {
 			r.queue.Stop(o.SID)
 		}

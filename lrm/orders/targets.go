@@ -127,6 +127,10 @@ func (t *targets) isReady(o action.Order) (ready bool) {
 		t.queue.answer(o, ha.ExitError)
 		return false
 	}
-	t.retries.pause(o, now+targetPollInterval)
+	deadline := move.since + targetTimeout
+	if restarts {
+		deadline = move.since + restartTimeout
+	}
+	t.retries.pause(o, now+targetPollInterval, ha.WaitTarget.Until(deadline, o.Target))
 	return false
 }

@@ -1,6 +1,8 @@
 package orders
 
 import (
+	"maps"
+
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 )
@@ -11,22 +13,79 @@ type Hold struct {
 	Wait  ha.Wait
 }
 
-// Waits returns why orders of the master are delayed.
+// pausedOrder is a hold with the end of its pause.
+type pausedOrder struct {
+	Hold
+	until ha.Epoch
+}
+
+// renewalTime is how many seconds after its pause an order is considered again at the latest, unless the LRM
+// has stopped taking orders. The state of the other nodes is then no longer its reason.
+const renewalTime = 15
+
+// pause lets nothing like the order begin before a time, when it is considered again. This is the only way
+// to put off an order of the master, so each delay has a reason. The reason stands until the order is due.
+func (r *retries) pause(o action.Order, until ha.Epoch, reason ha.Wait) {
+	r.notBefore[attempt{o.SID, o.State}] = until
+	r.held[o.SID] = pausedOrder{Hold{o, reason}, until}
+}
+
+// pauseAfterFailure is pause for an order that is tried again at that time.
+func (r *retries) pauseAfterFailure(o action.Order, until ha.Epoch) {
+	r.pause(o, until, ha.WaitNextTry.Until(until))
+}
+
+// obstacle returns what the last try of an order has run into, if that was a lock or the API.
+func (w *unfinishedOrder) obstacle(state ha.ServiceState) ha.Wait {
+	switch {
+	case w.noAPI:
+		return ha.WaitAPI.Until(w.noAPISince + apiLimit)
+	case w.lock != "":
+		return ha.WaitLock.Until(w.since+lockLimit(state), w.lock)
+	}
+	return ha.Wait{}
+}
+
+// Waits returns why orders of the master have no result yet.
 func (r *Runner) Waits() map[ha.SID]ha.Wait {
+	maps.DeleteFunc(r.retries.held, func(sid ha.SID, hold pausedOrder) bool {
+		if !hold.Wait.For.PerGuest() && r.env.Monotonic() > hold.until+renewalTime {
+			return true
+		}
+		s := r.round.Services[sid]
+		return s == nil || s.Node != r.round.Node || s.UID != hold.Order.UID || r.queue.answered(hold.Order)
+	})
 	all := map[ha.SID]ha.Wait{}
-	for key, try := range r.retries.unfinished {
-		if key.state == ha.Started && try.noAPI {
-			all[key.sid] = ha.WaitAPI.Until(try.noAPISince + apiLimit)
-		} else if key.state == ha.Started && try.lock != "" {
-			all[key.sid] = ha.WaitLock.Until(try.since+lockLimit(key.state), try.lock)
+	for sid, j := range r.queue.jobs {
+		switch {
+		case j.Order.UID == "":
+		case j.Running:
+			all[sid] = ha.WaitTask.UntilEvent(taskName(j.Order.State))
+		default:
+			all[sid] = ha.WaitWorker.UntilEvent()
 		}
 	}
-	for sid, hold := range r.held {
-		if s := r.round.Services[sid]; s == nil || s.Node != r.round.Node || s.State != hold.Order.State {
-			delete(r.held, sid)
-			continue
+	// A lock remains the reason while a worker checks whether it is still there.
+	for key, try := range r.retries.unfinished {
+		s, wait := r.round.Services[key.sid], try.obstacle(key.state)
+		if s != nil && s.State == key.state && wait.Holds() {
+			all[key.sid] = wait
 		}
-		all[sid] = hold.Wait
+	}
+	for sid, hold := range r.retries.held {
+		if hold.Wait.For != ha.WaitNextTry || !all[sid].Holds() {
+			all[sid] = hold.Wait
+		}
 	}
 	return all
+}
+
+func taskName(state ha.ServiceState) string {
+	switch {
+	case state == ha.Started:
+		return "start"
+	case state.Moves():
+		return "move"
+	}
+	return "stop"
 }

@@ -40,6 +40,7 @@ type Turns struct {
 	policies map[ha.SID]*hacfg.Policy
 	queues   [2]order.Queue       // by way
 	held     map[ha.SID]ha.SID    // for whom a guest waits
+	waits    map[ha.SID]ha.Wait   // the same for starts, with the deadline
 	since    map[ha.SID]ha.Epoch  // from when a start has waited
 	went     map[ha.SID]string    // the UID of the last order that had its turn: it does not wait again if it is repeated
 	rising   map[ha.SID]*ha.Epoch // guests that are not ready, and since when they run; nil: they do not
@@ -78,6 +79,7 @@ func (t *Turns) ReadPlan() {
 func (t *Turns) Take() (news bool) {
 	t.ReadPlan()
 	before := t.own
+	t.waits = nil
 	if len(t.plan.SIDs()) == 0 {
 		t.queues, t.held, t.rising, t.own = [2]order.Queue{}, nil, nil, nil
 		return len(before) > 0
@@ -189,6 +191,12 @@ func (t *Turns) hold(want [2][]ha.SID) {
 		t.own[sid] = ha.Turn{Stage: ha.StageWaiting, For: other}
 	}
 	t.held, t.since = held, since
+	t.waits = map[ha.SID]ha.Wait{}
+	for _, sid := range want[order.Up] {
+		if held[sid] != "" {
+			t.waits[sid] = all.waitFor(sid, held[sid])
+		}
+	}
 }
 
 // tellTurn logs and records when a guest begins to wait, and when it gives up.

@@ -39,6 +39,7 @@ type File struct {
 	lock  Protection
 
 	answer  ha.Answer // in the roll call
+	wait    ha.Wait   // of the node, which goes with the answer
 	content []byte    // the essence of what was written last; nil: unknown
 	at      ha.Epoch  // when, on the monotonic clock
 	ahead   ha.Epoch  // wall clock minus monotonic clock then
@@ -84,12 +85,15 @@ func (f *File) Inherit() *ha.LRMStatus {
 // Answer returns the last one that was found.
 func (f *File) Answer() ha.Answer { return f.answer }
 
+// SetNodeWait sets [ha.LRMStatus.NodeWait] for the writes that leave the rest of the status as it is.
+func (f *File) SetNodeWait(wait ha.Wait) { f.wait = wait }
+
 // Outdated reports whether the current status differs from the file, or the file would be too old in the next
 // full round, which is due after roundTime.
 func (f *File) Outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
 	now := f.env.Monotonic()
 	step := f.env.Now() - now - f.ahead
-	changed := f.content == nil || !bytes.Equal(f.content, essence(current())) ||
+	changed := f.content == nil || !bytes.Equal(f.content, f.essence(current())) ||
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
 	// Each write of a node that waits for newer files brings its own closer to winning over them.
 	return changed || f.round.Full && now+roundTime-f.at > maxAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
@@ -99,11 +103,12 @@ func (f *File) Outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
 //
 // Deadlines, and the waits that may affect a whole node, go out with the next write that is due anyway. They
 // are most common around a join, when each further write would help a stale copy of the files to win.
-func essence(s *ha.LRMStatus) []byte {
+func (f *File) essence(s *ha.LRMStatus) []byte {
 	reduced := *s
+	reduced.NodeWait = ha.Wait{}
 	reduced.Waits = map[ha.SID]ha.Wait{}
 	for sid, wait := range s.Waits {
-		if wait.For.PerGuest() {
+		if entry := f.round.Services[sid]; wait.For.PerGuest() && entry != nil && entry.State == ha.Started {
 			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
 		}
 	}
@@ -116,7 +121,7 @@ func (f *File) Write(s *ha.LRMStatus) bool {
 		return false
 	}
 	f.content = nil
-	now, content := f.env.Monotonic(), essence(s)
+	now, content := f.env.Monotonic(), f.essence(s)
 	s.Timestamp = f.env.Now()
 	ahead := s.Timestamp - now
 	if err := f.lock.Publish(s.Guards, func() error { return f.env.WriteLRMStatus(s) }); err != nil {
@@ -135,6 +140,7 @@ func (f *File) Amend(guests map[ha.SID]ha.Presence) bool {
 	if err == nil && (old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)) {
 		s := old.Clone()
 		s.Promise, s.Watchdog, s.Answer, s.Guests, s.Farewell = 0, ha.Timeouts{}, f.answer, guests, ""
+		s.NodeWait = f.wait
 		err = f.env.WriteLRMStatus(s)
 	}
 	if err != nil && !ha.OfOneFile(err) { // then the master cannot read a promise either
@@ -157,6 +163,7 @@ func (f *File) WriteAnswer(guests map[ha.SID]ha.Presence) bool {
 	s := old.Clone()
 	s.Answer = f.answer
 	s.Guests = guests
+	s.NodeWait = f.wait
 	s.Farewell = "" // a join may have brought back the status of an earlier boot
 	f.content = nil
 	if err := f.env.WriteLRMStatus(s); err != nil {

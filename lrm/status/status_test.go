@@ -46,7 +46,7 @@ func TestALongWaitIsToldOnceAndEndsWhenTheGuestRuns(t *testing.T) {
 	n := node{lrmtest.New()}
 	n.Assign("vm:100", ha.Started, "a")
 	w, began := status.NewWaits(n, n.Round), n.Time
-	update := func() { w.Update(map[ha.SID]ha.Wait{}, map[ha.SID]ha.SID{"vm:100": "vm:101"}) }
+	update := func() { w.Update(ha.Wait{}, map[ha.SID]ha.Wait{"vm:100": ha.WaitGuest.UntilEvent("vm:101")}) }
 	for ; n.Time < began+2*ha.LongWait; n.Time += 10 {
 		update()
 	}
@@ -55,4 +55,16 @@ func TestALongWaitIsToldOnceAndEndsWhenTheGuestRuns(t *testing.T) {
 	n.Runs["vm:100"] = true
 	update()
 	require.Empty(t, w.Guests())
+}
+
+func TestOnlyTheWaitOfASingleGuestCausesAWrite(t *testing.T) {
+	n := node{lrmtest.New()}
+	n.Assign("vm:100", ha.Started, "a")
+	f := status.NewFile(n, n.Round, n)
+	require.True(t, f.Write(&ha.LRMStatus{}))
+	for kind, writes := range map[ha.WaitKind]bool{ha.WaitCurrent: false, ha.WaitLists: false, ha.WaitLock: true} {
+		wait := kind.Until(n.Time + 60)
+		s := &ha.LRMStatus{NodeWait: wait, Waits: map[ha.SID]ha.Wait{"vm:100": wait}}
+		require.Equal(t, writes, f.Outdated(func() *ha.LRMStatus { return s }, 10), kind)
+	}
 }

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +18,8 @@ type Waits struct {
 	round *view.Round
 
 	of      map[ha.SID]ha.Wait // as they are published
-	tracked map[ha.SID]*trackedWait
+	node    ha.Wait            // the same
+	tracker ha.WaitTracker
 
 	waiting ha.Epoch // since when this node waits for a person; 0: it does not
 	alerted bool     // of that wait
@@ -34,95 +36,60 @@ type Alerts interface {
 
 // NewWaits returns the waits of a node where nothing waits.
 func NewWaits(env Alerts, round *view.Round) *Waits {
-	return &Waits{env: env, round: round, tracked: map[ha.SID]*trackedWait{}}
+	return &Waits{env: env, round: round}
 }
 
 // Guests returns what the status publishes.
 func (w *Waits) Guests() map[ha.SID]ha.Wait { return w.of }
 
-// trackedWait is what is remembered of a guest for as long as it waits for anything.
-type trackedWait struct {
-	since    ha.Epoch // by the wall clock
-	began    ha.Epoch // by the monotonic clock
-	logged   []ha.WaitKind
-	notified bool
+// Node returns [ha.LRMStatus.NodeWait].
+func (w *Waits) Node() ha.Wait { return w.node }
+
+// Update takes the current waits of the node and of its services, with deadlines by the monotonic clock, and
+// changes the map. It logs and notifies what is due.
+func (w *Waits) Update(node ha.Wait, current map[ha.SID]ha.Wait) {
+	maps.DeleteFunc(current, func(sid ha.SID, wait ha.Wait) bool { return !w.matters(sid, wait) })
+	wall, now := w.env.Now(), w.env.Monotonic()
+	node.Since = cmp.Or(w.node.Since, wall)
+	w.node = ha.Wait{}
+	if node.For == ha.WaitCurrent {
+		w.node = node.Shifted(wall - now)
+	}
+	w.of = w.tracker.Update(current, wall, now)
+	for _, line := range w.tracker.TakeLines(w.round.Node) {
+		w.round.Logf(ha.LevelNotice, "", "%s", line)
+	}
+	w.notify()
 }
 
-// logDelay is after how many seconds a wait is logged. Most holds last only a moment.
-const logDelay = 15
-
-// namedGuests is how many guests a message names.
-const namedGuests = 3
-
-// Update takes the current waits, with deadlines by the monotonic clock, and changes that map. It is the one
-// place where waits are published, logged and notified.
-func (w *Waits) Update(current map[ha.SID]ha.Wait, after map[ha.SID]ha.SID) {
-	for sid, other := range after {
-		current[sid] = ha.WaitGuest.UntilEvent(string(other))
+// matters reports whether a wait keeps a guest down or a migration from beginning. An order for a guest
+// that runs is only a check.
+func (w *Waits) matters(sid ha.SID, wait ha.Wait) bool {
+	s := w.round.Services[sid]
+	switch {
+	case s == nil || s.Node != w.round.Node:
+		return false
+	case wait.For == ha.WaitTarget || wait.For == ha.WaitMigration:
+		return true
+	case s.State == ha.Started && (wait.For.PerGuest() || !s.Running):
+		return !w.round.Runs(sid)
 	}
-	maps.DeleteFunc(current, func(sid ha.SID, _ ha.Wait) bool {
-		s := w.round.Services[sid]
-		return s == nil || s.State != ha.Started || s.Node != w.round.Node || w.round.Runs(sid)
-	})
-	maps.DeleteFunc(w.tracked, func(sid ha.SID, _ *trackedWait) bool { return !current[sid].Holds() })
-	if len(current) == 0 {
-		w.of = current
+	return s.State.KeepsWatchdog() && w.round.Rests(sid)
+}
+
+// notify sends one message about all starts whose wait has become long.
+func (w *Waits) notify() {
+	const named = 3
+	long := slices.DeleteFunc(w.tracker.TakeLong(), func(sid ha.SID) bool { return w.round.Services[sid].State != ha.Started })
+	if len(long) == 0 {
 		return
 	}
-	wall, now := w.env.Now(), w.env.Monotonic()
-	sids := slices.Sorted(maps.Keys(current))
-	published := map[ha.SID]ha.Wait{}
-	for _, sid := range sids {
-		if w.tracked[sid] == nil {
-			w.tracked[sid] = &trackedWait{since: wall, began: now}
-		}
-		wait := current[sid]
-		wait.Since = w.tracked[sid].since
-		published[sid] = wait.ByWallClock(wall - now)
-	}
-	w.of = published
-	w.log(sids, current, now)
-	w.notify(sids, current, now)
-}
-
-// log writes one line for all guests that share a new reason. The reasons that concern a single guest are
-// logged at once where they are found.
-func (w *Waits) log(sids []ha.SID, current map[ha.SID]ha.Wait, now ha.Epoch) {
-	var waits []ha.Wait
-	guests := map[ha.Wait][]ha.SID{}
-	for _, sid := range sids {
-		wait, tracked := current[sid], w.tracked[sid]
-		if wait.For.PerGuest() || now-tracked.began < logDelay || slices.Contains(tracked.logged, wait.For) {
-			continue
-		}
-		tracked.logged = append(tracked.logged, wait.For)
-		if guests[wait] == nil {
-			waits = append(waits, wait)
-		}
-		guests[wait] = append(guests[wait], sid)
-	}
-	for _, wait := range waits {
-		w.round.Logf(ha.LevelNotice, "", "%s: %s", ha.Some(guests[wait], namedGuests), wait.Describe(w.round.Node, now))
-	}
-}
-
-// notify sends one message about all waits that have become long. [Waits.AlertOfAbsent] covers stale files.
-func (w *Waits) notify(sids []ha.SID, current map[ha.SID]ha.Wait, now ha.Epoch) {
-	var long []ha.SID
 	var lines []string
-	for _, sid := range sids {
-		wait, tracked := current[sid], w.tracked[sid]
-		if tracked.notified || now-tracked.began < ha.LongWait || wait.For == ha.WaitCurrent {
-			continue
-		}
-		tracked.notified = true
-		long = append(long, sid)
-		lines = append(lines, fmt.Sprintf("%s is not started: it waits %s.", sid, wait))
+	for _, sid := range long {
+		lines = append(lines, fmt.Sprintf("%s is not started: it waits %s.", sid, w.of[sid]))
 	}
-	if long != nil {
-		subject := fmt.Sprintf("%s on %s: down and waiting for %s", ha.Some(long, namedGuests), w.round.Node, view.Duration(ha.LongWait))
-		w.env.Alert(subject, strings.Join(lines, "\n"))
-	}
+	subject := fmt.Sprintf("%s on %s: down and waiting for %s", ha.Some(long, named), w.round.Node, view.Duration(ha.LongWait))
+	w.env.Alert(subject, strings.Join(lines, "\n"))
 }
 
 // alertDelay is after how many seconds people are notified that this node waits for others. Those of a

@@ -66,7 +66,7 @@ func (a advisor) Unrest(sid ha.SID, _ string, _ ha.Epoch) string {
 }
 
 var (
-	reasons = regexp.MustCompile(`,"wait_groups":\[.*?\}\}\]|,"wait":\{[^}]*\}`)
+	reasons = regexp.MustCompile(`,"wait_groups":\[.*?\}\}\]|"wait_groups":\[.*?\}\}\],?|,"wait":\{[^}]*\}`)
 	endings = regexp.MustCompile(`("admin":true|"deadline":[0-9]+),"for":`)
 )
 

@@ -1,0 +1,25 @@
+package proof
+
+import (
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+)
+
+// roundTime is how much later than a proof the master may notice it, in seconds.
+const roundTime = 10
+
+// ExpectedBy returns when a lost node should be fenced if nothing else happens. A fence device may be faster.
+// This is a forecast for the administrator, and no decision depends on it.
+func (t *Term) ExpectedBy(h Holder, state ha.NodeState, now ha.Epoch) ha.Epoch {
+	// The lock is refreshed until the node leaves, or until its LRM reads that it is to be fenced.
+	refreshed := now - t.Nodes.Away(h.Node, now)
+	if state == ha.NodeFence {
+		refreshed = min(refreshed, max(t.since[h.Node], t.began))
+	}
+	expected := refreshed + max(ha.LockLifetime, fence.TimeToDie(h.promise))
+	if h.lostWith && h.Plan.Silence > 0 {
+		calm, _ := t.Watch.Calm(now)
+		expected = min(expected, calm+h.Plan.Silence)
+	}
+	return expected + roundTime
+}

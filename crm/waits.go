@@ -1,0 +1,72 @@
+package crm
+
+import (
+	"pveha/crm/decide"
+	"pveha/internal/ha"
+)
+
+// updateWaits collects why the master delays services that are to run: what the round has decided, and the
+// fencing of nodes, whose timing only the daemon knows.
+func (m *Manager) updateWaits(in *decide.Inputs, d *decide.Decision) {
+	wall, now := m.env.Now(), m.env.Monotonic()
+	waits := map[ha.SID]ha.Wait{}
+	for sid, wait := range d.Waits {
+		if in.Services[sid].State == ha.RequestStarted {
+			waits[sid] = wait.Shifted(now - wall)
+		}
+	}
+	if len(in.Lost)+len(in.Dead)+len(waits) > 0 {
+		m.addFencingWaits(waits, in, now)
+	}
+	m.file.waits = m.waits.Update(waits, wall, now)
+	for _, line := range m.waits.TakeLines(m.env.NodeName()) {
+		m.env.Log(ha.Entry{Level: ha.LevelNotice, Text: line})
+	}
+}
+
+func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, in *decide.Inputs, now ha.Epoch) {
+	status := m.file.status
+	byNode := map[string]ha.Wait{}
+	for sid, s := range status.ServiceStatus {
+		_, offline := in.Lost[s.Node]
+		fenced := s.State == ha.Fence || waits[sid].For == ha.WaitFencing || offline && (s.State.KeepsWatchdog() || s.State == ha.Stopped)
+		if !fenced || in.Services[sid].State != ha.RequestStarted {
+			continue
+		}
+		if s.State != ha.Fence && offline && (!s.Guarded || in.Doubt != "") {
+			waits[sid] = ha.WaitProof.UntilEvent(s.Node) // a fence device may still give it
+			continue
+		}
+		if !byNode[s.Node].Holds() {
+			byNode[s.Node] = m.fencingWait(in, s.Node, now)
+		}
+		waits[sid] = byNode[s.Node]
+	}
+}
+
+// fencingWait returns the wait for the fencing of a node. Once the node has had its time to die, the rest is
+// up to a fence agent or to pmxcfs, and the master cannot tell how long they take.
+func (m *Manager) fencingWait(in *decide.Inputs, node string, now ha.Epoch) ha.Wait {
+	h, state := m.fencer.holder(in, node), m.file.status.NodeStatus[node]
+	deadline := m.fencer.term.ExpectedBy(h, state, now)
+	switch {
+	case now <= deadline || state != ha.NodeFence:
+		return ha.WaitFencing.Until(deadline, node)
+	case h.Records[node].Step.UnderWay():
+		return ha.WaitFenceDevice.UntilEvent(node)
+	}
+	return ha.WaitFenceLock.UntilEvent(node)
+}
+
+// withWaits returns a copy of a status with the waits, or the status itself if there is no room for them.
+// Waits are no reason to write and no input of a round, so only the file has them.
+func (f *statusFile) withWaits(status *ha.ManagerStatus) *ha.ManagerStatus {
+	if len(f.waits) == 0 || status.Proofs == nil {
+		return status
+	}
+	full := status.WithWaits(f.waits)
+	if len(full.Encode()) > f.shrinker.Size {
+		return status
+	}
+	return full
+}

@@ -1,0 +1,264 @@
+// Package delay says why a service that is to run is delayed. "status", "explain", "doctor" and the metrics all
+// show the result of [Cluster.Of].
+//
+// The reason is what a daemon has published, as long as that daemon is alive. A daemon that is stopped, dead or
+// without quorum cannot publish, and neither does a Perl daemon. Then the reason is derived from the files.
+package delay
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// Times, in seconds.
+const (
+	// maxStatusAge is for how long a published wait is believed. "status" then shows its daemon as dead.
+	maxStatusAge = 30
+	// lateAfter is the age from which a status is late: an LRM writes at least every 22 seconds.
+	lateAfter = 25
+	// moment is how long a hold may last in normal operation without being shown.
+	moment = 5
+	// takeoverTime is how long after the last write of a master another CRM should have its lock.
+	takeoverTime = ha.LockLifetime + 10
+)
+
+// Cluster is the cluster as one node sees it.
+type Cluster struct {
+	Now     ha.Epoch
+	Quorate bool
+	Online  map[string]bool // of all members
+	Manager *ha.ManagerStatus
+	LRMs    map[string]*ha.LRMStatus
+}
+
+// isOnline goes by the master for a node that is not listed, as when the members could not be read.
+func (c *Cluster) isOnline(node string) bool {
+	if online, listed := c.Online[node]; listed {
+		return online
+	}
+	state := c.Manager.NodeStatus[node]
+	return state == ha.NodeOnline || state == ha.NodeMaintenance
+}
+
+// isRecent reports whether the time of a status shows that its daemon is at work. One in the future does not.
+func (c *Cluster) isRecent(written ha.Epoch) bool {
+	return c.Now-written <= lateAfter && written-c.Now <= moment
+}
+
+// Delay is the wait of a service.
+type Delay struct {
+	ha.Wait
+	Node    string // of the service
+	Seconds int64  // that it is known to have lasted
+	// Down means that the service is started, and that its LRM reports an obstacle to the start of its guest.
+	Down bool
+	// IfDown means that the guest may well run: nothing shows that it has stopped. If it has, this is why
+	// it is not started again.
+	IfDown bool
+}
+
+// Long reports whether the wait has lasted for [ha.LongWait].
+func (d Delay) Long() bool { return d.Seconds >= ha.LongWait }
+
+// service is one service of the cluster.
+type service struct {
+	*Cluster
+	*ha.ServiceStatus
+	sid ha.SID
+	lrm *ha.LRMStatus
+}
+
+// Of returns the delay of a service whose requested state is started, if it has one. home is the node that
+// has the configuration of its guest. A service that only Perl daemons deal with has none.
+func (c *Cluster) Of(sid ha.SID, home string) (Delay, bool) {
+	s := service{Cluster: c, sid: sid, ServiceStatus: cmp.Or(c.Manager.ServiceStatus[sid], &ha.ServiceStatus{Node: home})}
+	s.lrm = cmp.Or(c.LRMs[s.Node], &ha.LRMStatus{})
+	if wait := s.publishedByLRM(); wait.Holds() {
+		seconds := max(0, s.lrm.Timestamp-cmp.Or(wait.Since, s.lrm.Timestamp))
+		return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), Down: s.State == ha.Started && wait.For.Alerts()}, true
+	}
+	if s.Node == "" || !s.isOurs() {
+		return Delay{}, false
+	}
+	wait := s.derive()
+	seconds := max(0, c.Now-cmp.Or(wait.Since, c.Now))
+	return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), IfDown: s.mayRun()}, wait.Holds()
+}
+
+// isOurs reports whether the files show that a daemon of ours deals with the service, or will do so.
+func (s service) isOurs() bool {
+	if s.Manager.Proofs != nil || s.lrm.Guests != nil {
+		return true
+	}
+	isOurs := func(lrm *ha.LRMStatus) bool { return lrm.Guests != nil }
+	return s.Manager.MasterNode == "" && slices.ContainsFunc(slices.Collect(maps.Values(s.LRMs)), isOurs)
+}
+
+// publishedByLRM returns the wait that the LRM of the service has published, unless it is out of date.
+func (s service) publishedByLRM() ha.Wait {
+	wait := s.lrm.Waits[s.sid]
+	switch {
+	case !s.Quorate || !s.isOnline(s.Node) || s.Now-s.lrm.Timestamp > maxStatusAge:
+		return ha.Wait{}
+	case !s.hasOrder() || s.suspension().Holds():
+		return ha.Wait{}
+	case wait.For.PerGuest() && s.State == ha.RequestStop:
+		return ha.Wait{} // it is about the start before
+	case !wait.For.PerGuest() && max(s.Now, s.lrm.Timestamp)-wait.Since < moment:
+		return ha.Wait{}
+	}
+	return wait
+}
+
+// hasOrder reports whether the state of the service is one in which its LRM has to act.
+func (s service) hasOrder() bool { return s.State.KeepsWatchdog() }
+
+// mayRun reports whether the files give no reason to think that the guest is down.
+func (s service) mayRun() bool {
+	switch {
+	case !s.Quorate:
+		return true
+	case !s.isOnline(s.Node) || s.State == ha.Fence || s.State == ha.Recovery || s.State == ha.Stopped:
+		return false
+	case s.State == "": // LRMs list only managed guests
+		return true
+	case s.lrm.Guests == nil:
+		return s.Running || s.State == ha.Freeze || s.State == ha.Migrate
+	}
+	p, listed := s.lrm.Guests[s.sid]
+	return listed && p.Role != ha.RoleStarting
+}
+
+// derive returns the reason that has to go away first, of those that the LRM of the service cannot publish.
+func (s service) derive() ha.Wait {
+	if !s.Quorate {
+		return ha.WaitQuorum.UntilEvent()
+	}
+	if wait := s.staleFiles(s.Node); wait.Holds() {
+		return wait
+	}
+	if wait := s.suspension(); wait.Holds() {
+		return wait
+	}
+	if s.hasOrder() && s.isOnline(s.Node) {
+		if wait := s.absentLRM(); wait.Holds() {
+			return wait
+		}
+	}
+	if wait := s.absentMaster(); wait.Holds() {
+		return wait
+	}
+	return cmp.Or(s.heldByMaster(), s.offlineMove())
+}
+
+// offlineMove returns the wait for the move of a stopped guest. The start of that task changes nothing in the
+// status of the LRM, so it may be over before it is published.
+func (s service) offlineMove() ha.Wait {
+	if !s.State.Moves() || s.mayRun() || s.lrm.State == ha.LRMWaitForAgentLock {
+		return ha.Wait{}
+	}
+	return ha.WaitTask.UntilEvent("move")
+}
+
+// staleFiles returns the wait of an online node for offline ones. Its LRM does not write while it waits, so
+// the age of the status does not matter.
+func (c *Cluster) staleFiles(node string) ha.Wait {
+	lrm := c.LRMs[node]
+	if lrm == nil || !c.Online[node] {
+		return ha.Wait{}
+	}
+	awaits := slices.DeleteFunc(slices.Clone(lrm.Answer.Awaits), func(other string) bool {
+		online, member := c.Online[other]
+		return online || !member
+	})
+	if len(awaits) == 0 {
+		return ha.Wait{}
+	}
+	wait := ha.WaitCurrent.UntilAdminActs(awaits...)
+	if lrm.Answer.Timed {
+		wait = ha.WaitCurrent.UntilEvent(awaits...)
+	}
+	if lrm.NodeWait.For == ha.WaitCurrent {
+		wait.Since, wait.Deadline = lrm.NodeWait.Since, lrm.NodeWait.Deadline
+	}
+	if wait.Deadline != 0 && c.Now-wait.Deadline > lateAfter {
+		return ha.Wait{} // an LRM that is at work would have written by now
+	}
+	return wait
+}
+
+// suspension returns the wait for the end of a shutdown of the cluster, or of a disarm.
+func (s service) suspension() ha.Wait {
+	outage := s.Manager.Cluster()
+	switch {
+	case outage.GoingDown() && outage.AtBoot:
+		return ha.WaitClusterOff.UntilEvent()
+	case outage.GoingDown():
+		return ha.WaitClusterOff.UntilAdminActs()
+	case outage == nil && s.Manager.Disarm != nil && !s.State.DefersDisarm():
+		return ha.WaitDisarmed.UntilAdminActs()
+	}
+	return ha.Wait{}
+}
+
+// absentLRM returns the wait for an LRM that carries out no orders although its node is online.
+func (s service) absentLRM() ha.Wait {
+	switch {
+	case !s.isRecent(s.lrm.Timestamp), s.lrm.Mode == ha.ModeRestart:
+		wait := ha.WaitLRM.UntilEvent(s.Node)
+		wait.Since = s.lrm.Timestamp
+		return wait
+	case s.lrm.Mode == ha.ModeShutdown:
+		return ha.WaitShutdown.UntilEvent(s.Node)
+	}
+	return ha.Wait{}
+}
+
+// absentMaster returns the wait for a master if there is none, or the reason why there can be none.
+func (c *Cluster) absentMaster() ha.Wait {
+	m := c.Manager
+	if c.isOnline(m.MasterNode) && c.isRecent(m.Timestamp) {
+		return ha.Wait{}
+	}
+	for _, node := range slices.Sorted(maps.Keys(c.LRMs)) {
+		if wait := c.staleFiles(node); wait.Holds() {
+			return wait
+		}
+	}
+	wait := ha.WaitMaster.UntilEvent()
+	if age := c.Now - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not tell when the lock expires
+		wait = ha.WaitMaster.Until(m.Timestamp + takeoverTime)
+	}
+	wait.Since = m.Timestamp
+	return wait
+}
+
+// heldByMaster returns why a master that is alive does not let the service run.
+func (s service) heldByMaster() ha.Wait {
+	published, outage := s.Manager.WaitOf(s.sid), s.Manager.Cluster()
+	switch {
+	case s.Manager.WaitsForProof(s.sid):
+		wait := ha.WaitProof.UntilAdminActs(s.Node)
+		wait.Since = published.Since
+		return wait
+	case outage != nil && outage.Phase == ha.ClusterWaiting:
+		wait := ha.WaitClusterStart.Until(outage.Since + outage.Wait)
+		wait.Since = outage.Since
+		return wait
+	case published.Holds():
+		return published
+	case s.State == ha.Error:
+		return ha.WaitError.UntilAdminActs()
+	case s.State == ha.Freeze:
+		return ha.WaitFrozen.UntilEvent(s.Node)
+	// The rest is for a master that publishes no waits, or has not written since the node has left.
+	case s.State == ha.Recovery:
+		return ha.WaitRecoveryNode.UntilEvent()
+	case s.State == ha.Fence, !s.isOnline(s.Node), s.Manager.NodeStatus[s.Node] == ha.NodeFence:
+		return ha.WaitFencing.UntilEvent(s.Node)
+	}
+	return ha.Wait{}
+}

@@ -1,0 +1,140 @@
+package delay_test
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/hactl/delay"
+	"pveha/internal/ha"
+)
+
+const (
+	now ha.Epoch = 10_000
+	sid ha.SID   = "vm:100"
+)
+
+// cluster has the master on node1, and a service on node2 whose guest is down.
+type cluster struct {
+	delay.Cluster
+	entry *ha.ServiceStatus
+	lrm   *ha.LRMStatus
+}
+
+func newCluster() *cluster {
+	c := &cluster{
+		entry: &ha.ServiceStatus{State: ha.Started, Node: "node2", Running: true},
+		lrm:   &ha.LRMStatus{Timestamp: now - 2, Guests: map[ha.SID]ha.Presence{}},
+	}
+	c.Cluster = delay.Cluster{
+		Now: now, Quorate: true, Online: map[string]bool{"node1": true, "node2": true, "node3": false},
+		LRMs: map[string]*ha.LRMStatus{"node2": c.lrm},
+		Manager: &ha.ManagerStatus{
+			MasterNode: "node1", Timestamp: now - 5, Proofs: &ha.Proofs{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{sid: c.entry},
+		},
+	}
+	return c
+}
+
+func (c *cluster) awaitLists(seconds ha.Epoch) {
+	wait := ha.WaitLists.Until(now+60, "node3")
+	wait.Since = now - seconds
+	c.lrm.Waits = map[ha.SID]ha.Wait{sid: wait}
+}
+
+func (c *cluster) fence() {
+	c.Online["node2"] = false
+	c.Manager.Proofs.Waits = ha.GroupedWaits{sid: ha.WaitFencing.Until(now+40, "node2")}
+}
+
+func TestReasons(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*cluster)
+		want   ha.Wait
+	}{
+		"no reason is made up":    {func(*cluster) {}, ha.Wait{}},
+		"a hold of a moment":      {func(c *cluster) { c.awaitLists(2) }, ha.Wait{}},
+		"published by the LRM":    {func(c *cluster) { c.awaitLists(20) }, ha.WaitLists.Until(now+60, "node3")},
+		"published by the master": {(*cluster).fence, ha.WaitFencing.Until(now+40, "node2")},
+		"no quorum":               {func(c *cluster) { c.Quorate = false }, ha.WaitQuorum.UntilEvent()},
+		"no master yet":           {func(c *cluster) { c.Manager = &ha.ManagerStatus{} }, ha.WaitMaster.UntilEvent()},
+		"frozen":                  {func(c *cluster) { c.entry.State = ha.Freeze }, ha.WaitFrozen.UntilEvent("node2")},
+		"error":                   {func(c *cluster) { c.entry.State = ha.Error }, ha.WaitError.UntilAdminActs()},
+		"disarmed":                {func(c *cluster) { c.Manager.Disarm = &ha.Disarm{} }, ha.WaitDisarmed.UntilAdminActs()},
+		"its node goes down":      {func(c *cluster) { c.lrm.Mode = ha.ModeShutdown }, ha.WaitShutdown.UntilEvent("node2")},
+		"the LRM has died since": {func(c *cluster) {
+			c.awaitLists(50)
+			c.lrm.Timestamp = now - 31
+		}, ha.WaitLRM.UntilEvent("node2")},
+		"the master has died since": {func(c *cluster) {
+			c.fence()
+			c.Online["node1"] = false
+		}, ha.WaitMaster.Until(now + 125)},
+		"no proof": {func(c *cluster) {
+			c.fence()
+			c.Manager.Proofs.Waiting = []ha.SID{sid}
+		}, ha.WaitProof.UntilAdminActs("node2")},
+		"a node that waits for files writes nothing": {func(c *cluster) {
+			c.lrm.Timestamp = now - 100
+			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}
+			c.lrm.NodeWait = ha.WaitCurrent.Until(now+20, "node3")
+		}, ha.WaitCurrent.Until(now+20, "node3")},
+		"that wait is long over": {func(c *cluster) {
+			c.lrm.Timestamp = now - 200
+			c.lrm.Answer = ha.Answer{Awaits: []string{"node3"}, Timed: true}
+			c.lrm.NodeWait = ha.WaitCurrent.Until(now-80, "node3")
+		}, ha.WaitLRM.UntilEvent("node2")},
+		"the clock was set back": {func(c *cluster) { c.Manager.Timestamp = now + 900 }, ha.WaitMaster.UntilEvent()},
+		"a disarm outlasts the hold": {func(c *cluster) {
+			c.awaitLists(20)
+			c.Manager.Disarm = &ha.Disarm{}
+		}, ha.WaitDisarmed.UntilAdminActs()},
+		"the cluster starts": {func(c *cluster) {
+			c.Manager.Disarm = &ha.Disarm{}
+			c.Manager.Proofs.Cluster = &ha.Cluster{Phase: ha.ClusterWaiting, Since: now - 10, Wait: 300}
+		}, ha.WaitClusterStart.Until(now + 290)},
+		"only Perl daemons": {func(c *cluster) {
+			c.fence()
+			c.Manager.Proofs, c.lrm.Guests = nil, nil
+		}, ha.Wait{}},
+	} {
+		c := newCluster()
+		test.change(c)
+		d, delayed := c.Of(sid, "node2")
+		d.Since = 0
+		require.Equal(t, test.want, d.Wait, name)
+		require.Equal(t, test.want.Holds(), delayed, name)
+	}
+}
+
+func TestAGuestThatRanLastIsNotCalledDelayed(t *testing.T) {
+	c := newCluster()
+	c.entry.State = ha.Freeze
+	d, _ := c.Of(sid, "node2")
+	require.True(t, d.NeedsLine())
+
+	c.lrm.Guests[sid] = ha.Presence{}
+	d, _ = c.Of(sid, "node2")
+	require.True(t, d.IfDown)
+	require.False(t, d.NeedsLine())
+}
+
+func TestAMissedDeadlineIsShown(t *testing.T) {
+	d := delay.Delay{Wait: ha.WaitFencing.Until(60, "node2")}
+	require.Equal(t, "expected to end by 00:01:00", d.Outlook(time.Unix(60, 0).UTC()))
+	require.Equal(t, "overdue since 00:01:00", d.Outlook(time.Unix(61, 0).UTC()))
+}
+
+func TestEveryReasonHasARemedyAndIsInTheManual(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/tasks/troubleshooting.md")
+	require.NoError(t, err)
+	for _, kind := range ha.WaitKinds {
+		require.Contains(t, string(manual), "\n| `"+string(kind)+"` |")
+		for _, wait := range []ha.Wait{kind.UntilEvent("a"), kind.UntilAdminActs("a", "b")} {
+			require.Regexp(t, `^[^{}]+$`, wait.String(), kind)
+			require.Regexp(t, `^[^{}]+$`, wait.Remedy("node1"), kind)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package lrm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+)
+
+func TestAWaitForGuestListsIsPublishedWhileItLasts(t *testing.T) {
+	w := newWorld(t)
+	l := w.active()
+	w.unlisted = true
+	w.assign("vm:101", ha.Started, "uid")
+	for end := w.Now() + 25; w.Now() < end; {
+		w.round(l)
+	}
+	require.Equal(t, "for the guest list of node 'node2'", w.written.Waits["vm:101"].String())
+	w.unlisted = false
+	w.rounds(l, 3)
+	require.Empty(t, w.written.Waits)
+}
+
+func TestAnLRMWithoutItsLockSaysWhy(t *testing.T) {
+	w := newWorld(t)
+	w.assign("vm:100", ha.Started, "uid")
+	w.lockTaken = false
+	w.awaits = []string{elsewhere}
+	l := w.lrm()
+	w.rounds(l, 2)
+	require.Equal(t, ha.WaitCurrent, w.written.NodeWait.For)
+	require.True(t, w.written.Waits["vm:100"].Admin)
+
+	w.awaits = nil
+	w.round(l)
+	require.Zero(t, w.written.NodeWait)
+	require.Equal(t, ha.WaitAgentLock, w.written.Waits["vm:100"].For)
+}
