@@ -96,6 +96,7 @@ type audit struct {
 	stops    stopAudit
 	truth    truth
 	policies policies
+	reasons  reasonAudit
 }
 
 // active is the time since which the master wants a service on a node.
@@ -247,6 +248,7 @@ func (a *audit) was(sid ha.SID, state ha.ServiceState) bool {
 func (a *audit) look() {
 	a.followJoin()
 	a.lookForReturnedErrors()
+	a.reasons.look(a)
 	now := a.c.loop.Now()
 	for _, n := range a.c.nodes {
 		a.lookForOwnLock(n)

@@ -119,6 +119,7 @@ func newCluster(h *History) (*Cluster, error) {
 	c.switchoverFaults = map[ha.SID]time.Duration{}
 	c.audit.vouchers.unguarded, c.audit.vouchers.vouched = map[ha.SID]string{}, map[ha.SID]map[*node]bool{}
 	c.paused, c.othersHadPart = map[ha.SID]bool{}, map[ha.SID]bool{}
+	c.audit.reasons = newReasonAudit()
 	c.audit.truth = newTruth(c)
 	var err error
 	settings := h.corosync()

@@ -1,0 +1,139 @@
+package storm
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/delay"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Explained is the invariant that no wait is silent.
+const Explained = "I24 a wanted guest is not down for 30 seconds without a true reason that the administrator can see"
+
+const (
+	// silenceLimit is for how long a guest may be down while no valid reason is shown.
+	silenceLimit = 30 * time.Second
+	// overdueLimit is how many seconds after its deadline a reason is no longer valid.
+	overdueLimit = 60
+	// skewLimit is how much two wall clocks may differ before the age of a status says nothing.
+	skewLimit = 3 * time.Second
+)
+
+// reasonAudit checks [Explained]. It gives the files of one member to the function behind "ha-manager status",
+// and compares the reason with what really happens. It reads that member's disk, which takes no simulated time.
+type reasonAudit struct {
+	silentSince map[ha.SID]time.Duration
+	lockSeen    map[heldLock]time.Duration // when it last was there
+	resources   parsed[*hacfg.Resources]
+	lrms        map[string]*parsed[*ha.LRMStatus]
+}
+
+// heldLock is a lock in the configuration of a guest.
+type heldLock struct {
+	sid  ha.SID
+	name string
+}
+
+func newReasonAudit() reasonAudit {
+	return reasonAudit{lockSeen: map[heldLock]time.Duration{}, lrms: map[string]*parsed[*ha.LRMStatus]{}}
+}
+
+// parsed is the content of a file, which is parsed again only when it has changed.
+type parsed[T comparable] struct {
+	text  []byte
+	value T
+}
+
+func (p *parsed[T]) get(text []byte, parse func() T) T {
+	var none T
+	if p.value == none || !bytes.Equal(text, p.text) {
+		p.text, p.value = bytes.Clone(text), parse()
+	}
+	return p.value
+}
+
+// look is called every second.
+func (r *reasonAudit) look(a *audit) {
+	c, before := a.c, r.silentSince
+	r.silentSince = map[ha.SID]time.Duration{}
+	viewer := c.quorate()
+	if viewer == nil {
+		return
+	}
+	var shown *delay.Cluster
+	for _, g := range c.history.Guests {
+		if a.runsOn(g.SID) != nil || !r.isWanted(viewer, g.SID) {
+			continue
+		}
+		if shown == nil {
+			shown = r.read(viewer)
+		}
+		facts := newReasonFacts(viewer, g.SID)
+		r.lockSeen[heldLock{g.SID, lockIn(facts.config)}] = c.loop.Now()
+		flaw := facts.flawOf(shown)
+		if flaw == "" || facts.beyondDaemons(shown.LRMs[facts.host.name]) {
+			continue
+		}
+		since, known := before[g.SID]
+		if !known {
+			since = c.loop.Now()
+		}
+		r.silentSince[g.SID] = since
+		if c.loop.Now()-since >= silenceLimit {
+			a.violated(Explained, "%s is down (%s on %s), and %s shows %s", g.SID, facts.entry.State, facts.host.name, viewer.name, flaw)
+		}
+	}
+}
+
+func (r *reasonAudit) isWanted(viewer *node, sid ha.SID) bool {
+	text := viewer.emu.Disk().File(pmxcfsio.ResourcesFile)
+	resources := r.resources.get(text, func() *hacfg.Resources {
+		resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, text) // another invariant is about its problems
+		return resources
+	})
+	return resources.ByID[sid] != nil && resources.ByID[sid].Service().State == ha.RequestStarted
+}
+
+// read returns what a command on a member would read.
+func (r *reasonAudit) read(viewer *node) *delay.Cluster {
+	shown := &delay.Cluster{
+		Now: ha.Epoch(viewer.clocks.wall().Unix()), Quorate: true, Manager: viewer.ownStatus(),
+		Online: map[string]bool{}, LRMs: map[string]*ha.LRMStatus{},
+	}
+	online := viewer.emu.Online()
+	for _, n := range viewer.c.nodes {
+		shown.Online[n.name] = n == viewer || slices.Contains(online, n.name)
+		if r.lrms[n.name] == nil {
+			r.lrms[n.name] = &parsed[*ha.LRMStatus]{}
+		}
+		name := pmxcfsio.LRMStatusFile(n.name)
+		text := viewer.emu.Disk().File(name)
+		shown.LRMs[n.name] = r.lrms[n.name].get(text, func() *ha.LRMStatus {
+			status, err := ha.ParseLRMStatus(name, text)
+			if err != nil {
+				return &ha.LRMStatus{}
+			}
+			return status
+		})
+	}
+	return shown
+}
+
+// flawOf returns what is wrong with the reason that is shown, or "".
+func (f reasonFacts) flawOf(shown *delay.Cluster) string {
+	d, delayed := shown.Of(f.sid, f.host.name)
+	switch {
+	case !delayed:
+		return "no reason"
+	case d.Deadline != 0 && shown.Now-d.Deadline > overdueLimit:
+		return fmt.Sprintf("a wait %s that is %s", d.Wait, d.Ending(shown.Now))
+	case !f.supports(d.Wait):
+		return fmt.Sprintf("a wait %s, which is not true", d.Wait)
+	}
+	return ""
+}

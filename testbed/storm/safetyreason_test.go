@@ -1,0 +1,20 @@
+package storm
+
+// reasonDamages make waits silent, or their reasons untrue.
+var reasonDamages = []damage{
+	{
+		name: "LRM waits silently", profile: severe, seed: 1,
+		rule: "An LRM publishes why it delays a start.",
+		edit: edit{"lrm/status/waits.go", "{ return w.of }", "{ return nil }"},
+	},
+	{
+		name: "fencing has no deadline", profile: severe, seed: 1,
+		rule: "The master publishes by when it expects a lost node to be fenced.",
+		edit: edit{"crm/statusfile.go", "f.withWaits(fitted)", "fitted"},
+	},
+	{
+		name: "reason is untrue", profile: severe, seed: 1,
+		rule: "The reason that is shown is what really delays the guest.",
+		edit: edit{"crm/waits.go", "ha.WaitFencing.Until(", "ha.WaitMaster.Until("},
+	},
+}
