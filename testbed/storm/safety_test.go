@@ -29,7 +29,7 @@ type damage struct {
 func (d damage) historyFile() string { return filepath.Join("testdata", d.history+".storm") }
 
 func allDamages() []damage {
-	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages, copyDamages, migrationDamages, lrmDamages, isolationDamages, reasonDamages)
+	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages, copyDamages, shortcutDamages, migrationDamages, lrmDamages, isolationDamages, reasonDamages)
 }
 
 // edit replaces a text that occurs exactly once in a file.

@@ -1,0 +1,40 @@
+package storm
+
+const (
+	rollcallSilent   = "node/rollcall/silent.go"
+	rollcallSurvivor = "node/rollcall/survivor.go"
+)
+
+// shortcutDamages are the conditions under which a wait may be left out.
+var shortcutDamages = []damage{
+	{
+		name: "every list is intact", history: "stale-copy-wins-beside-a-witness",
+		rule: "A silent node is waited for unless its list is known to be intact.",
+		edit: edit{rollcallSilent, "if !intact {", "if !intact && false {"},
+	},
+	{
+		name: "ended LRM is believed", history: "stale-copy-shows-a-stopped-lrm",
+		rule: "A list is intact only if it has the version of the latest report.",
+		edit: edit{rollcallSilent, " || status.Answer.Report != latest", ""},
+	},
+	{
+		name: "every absence is short", history: "overruled-survivor-returns-alone",
+		rule: "After a long absence the survivor gives the other node the time to fence itself.",
+		edit: edit{rollcallSurvivor, " || absence > shortAbsence", ""},
+	},
+	{
+		name: "survivor uses no device", history: "qdevice-both-have-gone-on-alone",
+		rule: "After a boot the survivor switches the other node off if it can.",
+		edit: edit{"crm/takeover.go", "slices.Concat(t.env.Awaited(), unverified)", "t.env.Awaited()"},
+	},
+	{
+		name: "record outlasts a return", test: "./node/rollcall TestTheRecordEndsEvenIfNoDaemonSeesTheReturn",
+		rule: "The record of a survivor ends when the other node has written again.",
+		edit: edit{rollcallSurvivor, "err == nil && current != r.record.Fingerprint", "err == nil && current == \"\""},
+	},
+	{
+		name: "announced reset is a return", test: "./crm TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce",
+		rule: "The lock of a returned node is broken only if its guests are gone.",
+		edit: edit{"crm/proof/returned.go", "ack.ResetIn == 0", "ack.ResetIn >= 0"},
+	},
+}
