@@ -102,7 +102,8 @@ func (h *historyCheck) faultOf(line story.Line) string {
 		return "there was no such order"
 	}
 	h.ended[m]++
-	if h.ended[m] > 1+h.undone(r) {
+	// The stale status of a second master may also show the service on its target too early.
+	if h.ended[m] > 1+h.undone(r)+h.places.reverted[target] {
 		return "that move has ended already"
 	}
 	return faultOfCause(line, m)
