@@ -217,9 +217,10 @@ func TestConfirmAnswersTheRollCall(t *testing.T) {
 	} {
 		a := test.m.call("fence", "confirm", "node2", "--yes")
 		require.Equal(t, test.m.LockErr == nil && (test.written || test.queued), a.exit == 0, name)
-		status, err := ha.ParseLRMStatus("", []byte(test.m.Files[pmxcfsio.LRMStatusFile("node2")]))
+		lrm, err := ha.ParseLRMStatus("lrm_status", []byte(test.m.Files[pmxcfsio.LRMStatusFile("node2")]))
 		require.NoError(t, err)
-		require.Equal(t, test.written, test.m.Files[pmxcfsio.ConfirmedFile("node2")] == string(rollcall.Confirmation(given, "node2", []byte(rollCall), status)), name)
+		want := rollcall.Confirmation(given, "node2", []byte(rollCall), lrm)
+		require.Equal(t, test.written, test.m.Files[pmxcfsio.ConfirmedFile("node2")] == string(want), name)
 		require.Equal(t, test.written, test.m.Files[pmxcfsio.ConfirmedFile("node2")] != "", name)
 		require.Equal(t, test.queued, test.m.Files[commandsFile] != "", name)
 	}

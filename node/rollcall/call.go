@@ -128,6 +128,7 @@ func (r *Roll) hear(node, echo string, master *ha.ManagerStatus) {
 	}
 	now := sign{lrm: status.Timestamp, master: last.master}
 	if node == r.node {
+		r.hearOwnMaster(master)
 		return
 	}
 	delete(c.ended, node)
@@ -154,6 +155,17 @@ func (r *Roll) hear(node, echo string, master *ha.ManagerStatus) {
 	if c.listless[node] {
 		r.hearListless(node, status, rewritten)
 	}
+}
+
+// hearOwnMaster counts the writes of a master on this node. Ours writes only while it is current, and it has the
+// same files. The first write may have been under way at the question, so the second vouches for them.
+func (r *Roll) hearOwnMaster(master *ha.ManagerStatus) {
+	c := &r.call
+	last, known := c.signs[r.node]
+	if known && last.master != master.Timestamp && master.MasterNode == r.node && master.Proofs != nil {
+		c.writes[r.node]++
+	}
+	c.signs[r.node] = sign{master: master.Timestamp}
 }
 
 // hasEnded reports whether an LRM has announced its end. It starts no guest after that.

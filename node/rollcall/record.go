@@ -20,7 +20,7 @@ func (r *Roll) recall(v view) error {
 		return err
 	}
 	last := own.Answer
-	if last.Boot == r.boot || v.takesTurns() {
+	if last.Boot == r.boot || v.takesTurns() && !r.endedBeforeBoot(last) {
 		r.record = ha.Answer{Boot: last.Boot, Left: slices.Clone(last.Left), Fingerprint: last.Fingerprint}
 	}
 	if err := r.dropOutdatedRecord(); err != nil {

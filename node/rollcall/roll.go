@@ -70,7 +70,7 @@ type Roll struct {
 
 	current  bool
 	record   ha.Answer // of this node: Boot, Left and Fingerprint, and Current if it had the proof a moment ago
-	saved    *string   // the content of survivorFile; nil: this process has not written it
+	saved    string    // the content of survivorFile; "": this process has not written it
 	awaits   []string
 	timed    bool
 	waitEnds ha.Epoch // if it is timed
@@ -206,7 +206,7 @@ func (r *Roll) prove(v view) bool {
 	rest := func(node string) bool { return !heard(node) && !r.hasNothingNewer(v, node) }
 	vouches := func(node string) bool { return r.call.answered[node] != nil && r.call.answered[node].Current }
 	switch {
-	case !v.mayGoOn(rest), len(v.nodes(vouches)) > 0:
+	case !v.mayGoOn(rest), len(v.nodes(vouches)) > 0, r.call.writes[r.node] >= 2:
 	case len(r.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
 		r.setLeft(absent)
 	default:

@@ -235,3 +235,15 @@ func TestTheProofEndsWhenTooFewNodesHaveTheFiles(t *testing.T) {
 	c.run(1)
 	require.Equal(t, []string{"n2", "n3"}, n[0].Awaited())
 }
+
+func TestOurMasterOnTheSameNodeVouchesForTheFiles(t *testing.T) {
+	for _, proofs := range []*ha.Proofs{nil, {}} {
+		c, n := alone(t)
+		for range 2 {
+			c.run(10)
+			require.False(t, n[0].Current())
+			c.manager = ha.ManagerStatus{MasterNode: "n1", Timestamp: c.now, Proofs: proofs}
+		}
+		require.Equal(t, proofs != nil, n[0].Current())
+	}
+}

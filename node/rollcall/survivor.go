@@ -1,6 +1,7 @@
 package rollcall
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -105,17 +106,27 @@ func (r *Roll) sealRecord() bool {
 	return true
 }
 
-// survivorFile on the local disk repeats the fingerprint of the record, and is empty without one. pmxcfs does
+// survivorFile on the local disk repeats the fingerprint of the record, or has noRecord. pmxcfs does
 // not sync each write, so a crash can bring back a record that had ended. This file is synced.
-const survivorFile = "survivor"
+const (
+	survivorFile = "survivor"
+	noRecord     = "none"
+)
 
 // saveRecord brings that file up to date. Only the LRM calls it.
 func (r *Roll) saveRecord(v view) {
-	if v.alike() || r.saved != nil && *r.saved == r.record.Fingerprint {
+	text := cmp.Or(r.record.Fingerprint, noRecord)
+	if v.alike() || text == r.saved {
 		return
 	}
-	r.saved = new(r.record.Fingerprint)
-	r.env.SaveLocal(survivorFile, []byte(r.record.Fingerprint))
+	r.saved = text
+	r.env.SaveLocal(survivorFile, []byte(text))
+}
+
+// endedBeforeBoot reports whether the local disk contradicts the record of an earlier boot.
+func (r *Roll) endedBeforeBoot(record ha.Answer) bool {
+	saved, err := r.env.LoadLocal(survivorFile)
+	return err == nil && record.Fingerprint != "" && string(saved) == noRecord
 }
 
 // dropOutdatedRecord ends the record if one of its nodes has written since.

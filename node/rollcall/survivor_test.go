@@ -1,6 +1,7 @@
 package rollcall_test
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -158,4 +159,14 @@ func TestANodeThatWasLostEarlierNeedsNoConfirmation(t *testing.T) {
 	require.Equal(t, []string{"n2"}, n[0].Awaited())
 	n[0].confirmOff(n[1])
 	require.EqualValues(t, rollcall.TimeToDie+1, n[0].secondsUntilStart(), "the two may have had quorum until now")
+}
+
+func TestACrashOfPmxcfsDoesNotBringTheRecordBack(t *testing.T) {
+	c, n := survivor(t, qdevice)
+	synced := maps.Clone(n[0].files)
+	c.form(n...)
+	c.run(10)
+	n[0].files = synced
+	c.bootAlone(n[0], 10)
+	require.Equal(t, forever, n[0].secondsUntilStart())
 }
