@@ -158,6 +158,7 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 		return nil
 	}
 	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
+	kept.Guarded = s.Guarded && mode == ha.DisarmFreeze && guard.MissesDisarm(s.ServiceStatus, s.in.Nodes)
 	if mode == ha.DisarmIgnore {
 		if s.Target != "" || s.Timeout != "" {
 			// Without them it is another order, for which the result of the old one

@@ -26,6 +26,9 @@ func Update(status *ha.ManagerStatus, v *nodestate.View) {
 	for sid, s := range status.ServiceStatus {
 		lrm := v.LRMs[s.Node]
 		s.Guarded = (s.Guarded || vouches(lrm, s)) && (s.State != ha.Error || FoundStopped(lrm, sid))
+		if s.State == ha.Freeze && !MissesDisarm(s, v) {
+			s.Guarded = false
+		}
 	}
 }
 
@@ -73,12 +76,23 @@ func Stays(sid ha.SID, s, next *ha.ServiceStatus, v *nodestate.View) bool {
 }
 
 // Drop is for a disarmed stack, in which LRMs close their watchdogs. Only a service that
-// is being fenced or recovered stays guarded, unless a person could start its guest; and one that is parked.
+// is being fenced or recovered stays guarded, unless a person could start its guest; one that is parked; and one
+// whose node misses the disarm.
 func Drop(status *ha.ManagerStatus, v *nodestate.View) {
 	for _, s := range status.ServiceStatus {
 		byHand := status.Disarm.Mode != ha.DisarmFreeze && v.Members[s.Node].Online
-		s.Guarded = s.Guarded && (Parked(status, s, v) || (s.State == ha.Fence || s.State == ha.Recovery) && !byHand)
+		missed := status.Disarm.Mode == ha.DisarmFreeze && MissesDisarm(s, v)
+		s.Guarded = s.Guarded && (Parked(status, s, v) || missed || (s.State == ha.Fence || s.State == ha.Recovery) && !byHand)
 	}
+}
+
+// MissesDisarm reports whether a guarded service may stay so through a disarm, because its node was already lost.
+// The watchdog of that node resets it as usual, so the service can be recovered once HA is armed again. If the
+// node returns, our LRM keeps its watchdog open until the master has cleared the flag. This holds only
+// in the mode freeze: with ignore, the node may boot and an administrator may start the guest there.
+func MissesDisarm(s *ha.ServiceStatus, v *nodestate.View) bool {
+	lrm := v.LRMs[s.Node]
+	return !v.Members[s.Node].Online && !s.State.Moves() && Lists(lrm) && lrm.Mode == ha.ModeActive
 }
 
 // Parked reports whether a service stays stopped through a disarm: after a shutdown of the cluster, or while

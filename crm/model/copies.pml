@@ -44,7 +44,7 @@ bit lockLost;      /* it has acted as master, so the others wait for its lock */
 byte current = ALL, listed = ALL; /* the nodes on which Current and Listed hold */
 byte runs = 1, closed;            /* where the guest runs, and where it does so with the watchdog closed */
 byte informed;                    /* the nodes that have the report of that closed watchdog on their disk */
-bit overruled;                    /* the last survivor was confirmed off, and the nodes have not joined since */
+bit overruled;                    /* the last survivor was confirmed off, and has not heard from the other node since */
 byte source = N;                  /* of a live migration. Its target has an empty QEMU */
 
 #define C       2
@@ -95,7 +95,7 @@ inline leaves() {
 #define covers(copy)       (closed == only(f[copy].node) && unguarded(copy, f[copy].node))
 #define mayJoin (up && in(online, next) && mute == N && !in(group, me) && (group == 0 || in(group, next)))
 #define passOn() when(group & (NO_RELAY -> closed : informed), informed = informed | group)
-inline join() { add(group, me); add(group, next); passOn(); provesAgain(); when(!several(my.left), overruled = 0); send() }
+inline join() { add(group, me); add(group, next); passOn(); provesAgain(); send() }
 
 /* A report makes a claim where the files do not account for it. */
 #define claimed (closed && !in(closed, me) && in(informed, me) && !covers(me) && !NO_REPORT)
@@ -119,7 +119,7 @@ inline timePasses() { each(waitFor); listed = online; lockLost = 0; send() }
 
 #define mayConfirm (!THREE && alone && !in(current, me) && off(next) && !NO_CONFIRM)
 /* Left outlasts a boot, so after a confirmation both nodes may have it. */
-inline confirm() { add(current, me); add(listed, me); when(in(f[next].left, next), overruled = 1) }
+inline confirm() { add(current, me); add(listed, me); when(in(f[next].left | my.left, next), overruled = 1) }
 /* An assumption, not a rule of the code: the two then do not take turns while the guest runs without a watchdog. */
 #define keptApart (!overruled || !(closed & ~only(me)) || NO_BOOT)
 
@@ -177,7 +177,8 @@ end:
   /* The roll call */
   :: d_step { !THREE && alone && !in(current, me) && (in(my.left, me) && keptApart || NO_LEFT) ->
        step2("goes on without", next); when(NO_ABSENT || NO_LISTED, dies(next)); add(current, me) }
-  :: d_step { !THREE && in(group, me) -> step2("writes its question, which ends the record of", next); drop(my.left, next); send() }
+  :: d_step { !THREE && in(group, me) -> step2("writes its question, which ends the record of", next); drop(my.left, next);
+       when(!my.left, overruled = 0); send() }
   :: d_step { mayConfirm -> step2("goes on, as a person confirms the death of", next); confirm() }
   :: d_step { !THREE && in(current, me) && (alone || mute == me && NO_CALM) -> step2("records in Left:", next); add(my.left, me) }
   :: d_step { acts && settled && (online == ALL || NO_ABSENT) -> step("has the answers that it waits for"); callRoll() }

@@ -55,6 +55,8 @@ bit oldBoot;                             /* its answer to a migration is from be
 #define noOldStart       (view != STARTED && job != STARTED)
 #define leftAlone        (file.state == NONE || file.disarm == DISARM_IGNORE && mem.disarm == DISARM_IGNORE)
 
+#define missesDisarm     (mem.disarm == DISARM_FREEZE && link != UP && !moves(mem.state) && !PERL)
+
 #define unlisted (mem.state == RECOVERY && mem.node == B && (!listed || NO_TARGET))
 #define provable (mem.guarded || NO_CHECK)
 
@@ -68,7 +70,7 @@ inline copy(from, to) { to.state = from.state; to.node = from.node; to.guarded =
 inline newUID() { unwritten = 1; readVouch = 0; readResult = NONE }
 
 inline move(to) {
-  mem.guarded = mem.guarded && (to != FREEZE || NO_FREEZE) && (to != ERROR || !PERL || NO_ERROR);
+  mem.guarded = mem.guarded && (to != FREEZE || missesDisarm || NO_FREEZE) && (to != ERROR || !PERL || NO_ERROR);
   mem.state = to; newUID()
 }
 
@@ -80,6 +82,7 @@ inline migrated() { arrive(A, (mem.disarm == ARMED && answered && !NO_ARRIVAL ||
 
 inline dropGuards() {
   mem.guarded = mem.guarded && (NO_DISARM || mem.state == STOPPED && mem.disarm == DISARM_FREEZE || /* parked */
+    missesDisarm ||
     fenced(mem.state) && (mem.disarm == DISARM_FREEZE || link != UP || NO_BY_HAND))
 }
 
@@ -139,7 +142,7 @@ inline recoverAlone() {
 
 inline lrmReads() {
   view = (file.node == A -> file.state : (arrives(file) -> ARRIVING : (file.state == RELOCATE -> AWAITED : NONE)));
-  viewDisarmed = (file.disarm != ARMED); viewGuarded = !PERL && file.guarded && !busy(view); viewCurrent = 1
+  viewDisarmed = (file.disarm != ARMED); viewGuarded = !PERL && file.guarded && (!busy(view) || viewDisarmed && file.node == A); viewCurrent = 1
 }
 
 #define mayLock (alive && link == UP && !watchdog && !hasLock && busy(view) && view != FENCE)
