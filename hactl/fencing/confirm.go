@@ -60,7 +60,7 @@ func passOn(ctx context.Context, e *subcmd.Edit, s *clusterstate.State, command 
 	switch {
 	case err != nil:
 	case asked != nil:
-		err = e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(node), rollcall.Confirmation(given, node, asked, s.LRMs[node]))
+		err = answerRollCall(ctx, e, command, asked)
 	case !takesConfirmations(s):
 		err = fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", subcmd.Path(pmxcfsio.RollCallFile))
 	}
@@ -88,6 +88,20 @@ func passOn(ctx context.Context, e *subcmd.Edit, s *clusterstate.State, command 
 		fmt.Fprint(e.Stdio.Out, otherAbsentNodes(s, node))
 	}
 	return nil
+}
+
+// answerRollCall writes a confirmation for the questions that were asked.
+func answerRollCall(ctx context.Context, e *subcmd.Edit, command ha.Command, asked []byte) error {
+	name := pmxcfsio.LRMStatusFile(command.Node)
+	text, err := e.Read(ctx, name)
+	if err != nil {
+		return err
+	}
+	status, err := ha.ParseLRMStatus(name, text)
+	if err != nil {
+		status = nil // the daemons also take a damaged status for none
+	}
+	return e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(command.Node), rollcall.Confirmation(command.Confirmation, command.Node, asked, status))
 }
 
 // otherAbsentNodes names the offline nodes that need no confirmation, but may still delay the start.
