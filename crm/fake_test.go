@@ -245,6 +245,8 @@ func (f *fake) StandingConfirmation(node string) (ha.Confirmation, bool) {
 
 func (f *fake) Unverified() []string { return nil }
 
+func (f *fake) IsDown(string) bool { return false }
+
 func (f *fake) IsFresh(string, *ha.LRMStatus) bool { return !f.rolledBack }
 
 func (f *fake) Awaited() []string { return f.awaited }

@@ -46,6 +46,11 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 	clear(f.switching)
 	f.lrms = in.Nodes.Read()
 	f.prover.tell(f.term.Begin(in, f.env.Monotonic()))
+	// The roll call may know of an absence that began before this CRM did.
+	maps.DeleteFunc(in.Revived, func(sid ha.SID, _ bool) bool {
+		node := in.Status.ServiceStatus[sid].Node
+		return !in.Nodes.Members[node].Online && f.env.IsDown(node)
+	})
 	for _, node := range slices.Sorted(maps.Keys(in.Nodes.Members)) {
 		if in.Nodes.Members[node].Online {
 			continue

@@ -44,7 +44,10 @@ func (p *Protection) fenceOrder() (uid string) {
 // standDownIfVacant closes the watchdog of a node that has rejoined, is to be fenced, and has no guest. A reset
 // would end nothing, and its acknowledgement lets the master recover the services at once.
 func (p *Protection) standDownIfVacant() error {
-	if !p.env.Quorate() || !p.env.JoinedLately() || p.queue.Len() > 0 || !p.MayClose() || len(p.door.running) > 0 {
+	if !p.env.Quorate() || !p.env.JoinedLately() || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
+		return nil
+	}
+	if !p.MayClose() || len(p.door.running) > 0 {
 		return nil
 	}
 	closed, err := p.CloseWatchdog()
