@@ -119,6 +119,8 @@ func (v *vouchers) noteAnswers(n *node, lrm *ha.LRMStatus) {
 	for sid, s := range v.a.status.ServiceStatus {
 		if s.State == ha.Migrate && s.Target == n.name {
 			v.vouch(sid, n, slices.Contains(lrm.Guards, s.UID) && v.a.c.byName[s.Node].stacks[nameLRM] == Native)
+		} else if s.ArrivesAt(n.name) && !slices.Contains(lrm.Guards, s.UID) {
+			v.vouch(sid, n, false) // it has withdrawn its answer while the source is being fenced
 		}
 	}
 }
