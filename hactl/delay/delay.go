@@ -107,6 +107,8 @@ func (s service) publishedByLRM() ha.Wait {
 		return ha.Wait{}
 	case wait.For.PerGuest() && s.State == ha.RequestStop:
 		return ha.Wait{} // it is about the start before
+	case !wait.For.Alerts() && s.Now-s.lrm.Timestamp > lateAfter:
+		return ha.Wait{} // a short wait that is probably over
 	case !wait.For.PerGuest() && max(s.Now, s.lrm.Timestamp)-wait.Since < moment:
 		return ha.Wait{}
 	}

@@ -18,6 +18,7 @@ type Job struct {
 	Running  bool
 	ThenStop bool // the node goes down: stop the service after this order
 
+	began     ha.Epoch // when it got its worker
 	tries     int      // times the service was considered for a worker
 	notBefore ha.Epoch // end of the pause after a failure
 }

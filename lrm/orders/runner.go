@@ -199,6 +199,7 @@ func (r *Runner) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) i
 			return 0
 		}
 		j.Running = true
+		j.began = r.env.Monotonic()
 		running++
 		r.parts.Lock.Progress()
 	}

@@ -46,6 +46,9 @@ func (w *unfinishedOrder) obstacle(state ha.ServiceState) ha.Wait {
 	return ha.Wait{}
 }
 
+// checkTime is how many seconds a worker may need to find a lock. One that takes longer has got past it.
+const checkTime = 10
+
 // Waits returns why orders of the master have no result yet.
 func (r *Runner) Waits() map[ha.SID]ha.Wait {
 	maps.DeleteFunc(r.retries.held, func(sid ha.SID, hold pausedOrder) bool {
@@ -67,6 +70,9 @@ func (r *Runner) Waits() map[ha.SID]ha.Wait {
 	}
 	// A lock remains the reason while a worker checks whether it is still there.
 	for key, try := range r.retries.unfinished {
+		if j, _ := r.queue.Job(key.sid); j.Running && r.env.Monotonic()-j.began > checkTime {
+			continue
+		}
 		s, wait := r.round.Services[key.sid], try.obstacle(key.state)
 		if s != nil && s.State == key.state && wait.Holds() {
 			all[key.sid] = wait
