@@ -76,7 +76,8 @@ func (r *reasonAudit) look(a *audit) {
 		facts := newReasonFacts(viewer, g.SID)
 		r.lockSeen[heldLock{g.SID, lockIn(facts.config)}] = c.loop.Now()
 		flaw := facts.flawOf(shown)
-		if flaw == "" || facts.beyondDaemons(shown.LRMs[facts.host.name]) {
+		lrm := shown.LRMs[facts.host.name]
+		if flaw == "" || facts.beyondDaemons(lrm) || facts.leftPausedByOthers(lrm) {
 			continue
 		}
 		since, known := before[g.SID]

@@ -53,6 +53,12 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 	return !f.viewer.emu.Writable() || f.skewed(f.host) || master != nil && f.skewed(master)
 }
 
+// leftPausedByOthers reports whether a migration that our LRM had no part in has left the guest paused. HA
+// takes its process for a guest that runs, as it does after "qm suspend", and so delays nothing.
+func (f reasonFacts) leftPausedByOthers(lrm *ha.LRMStatus) bool {
+	return f.host.husks[f.sid] != nil && f.c.othersHadPart[f.sid] && lrm.Migrations[f.sid].From == ""
+}
+
 func (f reasonFacts) isTurnOfLRM() bool {
 	return f.entry.State.KeepsWatchdog()
 }

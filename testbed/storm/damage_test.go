@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -128,6 +129,10 @@ func (d damage) find(t *testing.T, from uint64) (seed uint64, violation string) 
 	}
 	storm := exec.CommandContext(t.Context(), d.build(t), "--mode", string(d.profile.Mode), kind,
 		"--seed", strconv.FormatUint(from, 10), "--hours", damageHours, "--keep", t.TempDir())
+	if !slices.ContainsFunc(reasonDamages, func(other damage) bool { return other.name == d.name }) {
+		// A silent wait does not show that the storm finds the harm that a safety rule prevents.
+		storm.Args = append(storm.Args, "--ignore", number(Explained))
+	}
 	out, err := storm.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, storm.Start())
