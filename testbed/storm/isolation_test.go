@@ -46,7 +46,7 @@ func TestIsolationSparesTheNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := lonely(t, "", c.events+"\nat 899 must-run vm:100")
+			r := lonely(t, "", "steady 20\n"+c.events+"\nat 899 must-run vm:100")
 			require.Empty(t, r.times("goes off"), r.Story())
 			require.Len(t, r.times(isSpared), 1, r.Story())
 			require.Len(t, r.times("email node 'node1' had lost the cluster and stopped vm:100"), 1)
