@@ -30,6 +30,7 @@ type call struct {
 	lost     map[string][]string // by node: [ha.Answer.Lost]
 
 	ended        map[string]bool     // the other online nodes whose LRM has announced its end
+	fenced       map[string]bool     // offline nodes: false once seen unfenced, and true if fenced after that
 	off          map[string]bool     // nodes that are confirmed off
 	statusWrites map[string]int      // how often the time in a node's LRM status has changed
 	lastWrite    map[string]ha.Epoch // when a node's status was last seen to be newer than the question
@@ -95,6 +96,7 @@ func (r *Roll) listen(v view) bool {
 		c.word, c.asked = word, r.env.Monotonic()
 		c.answered, c.signs, c.writes = map[string]*ha.Answer{}, map[string]sign{}, map[string]int{}
 		c.shunned, c.listless, c.lost = map[string]bool{}, map[string]bool{}, map[string][]string{}
+		c.fenced = map[string]bool{}
 		c.ended = map[string]bool{}
 		c.off, c.statusWrites, c.lastWrite = map[string]bool{}, map[string]int{}, map[string]ha.Epoch{}
 	}
@@ -105,6 +107,8 @@ func (r *Roll) listen(v view) bool {
 	for _, node := range slices.Sorted(maps.Keys(v.online)) {
 		if v.online[node] {
 			r.hear(node, questions(q).digest(), master)
+		} else {
+			c.noteFencing(node, master)
 		}
 	}
 	q, err = r.env.Read(pmxcfsio.RollCallFile)

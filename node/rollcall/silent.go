@@ -48,6 +48,8 @@ func (r *Roll) listIsIntact(v view, node string) bool {
 	latest := r.reports.table[node].Version
 	silentForLong := v.online[node] && r.timeSilence(node, status.Timestamp, latest) >= TimeToDie
 	switch {
+	case r.call.fenced[node]:
+		return true
 	case r.seen < r.calm+arrivalTime:
 		return false
 	case silentForLong:
@@ -62,6 +64,19 @@ func (r *Roll) listIsIntact(v view, node string) bool {
 		return false // it may have issued versions that no member has received
 	}
 	return hasEnded(status) || r.wasWatched(v, node)
+}
+
+// noteFencing records that a master has fenced an offline node since the question, so that it runs no guest
+// under its watchdog. A fencing that was already in the files may be an old one, which a join has brought back.
+func (c *call) noteFencing(node string, master *ha.ManagerStatus) {
+	_, seenUnfenced := c.fenced[node]
+	switch {
+	case master.MasterNode == "": // it could not be read
+	case !master.Fenced[node].Away:
+		c.fenced[node] = false
+	case seenUnfenced:
+		c.fenced[node] = true
+	}
 }
 
 // timeSilence returns for how long a node has neither written its status nor issued a report.

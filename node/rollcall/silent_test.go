@@ -128,3 +128,16 @@ func TestARebootBesideAStoppedPartner(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAFencingAfterTheQuestionEndsTheWait(t *testing.T) {
+	for _, before := range []bool{false, true} {
+		c, n := running(t, 3, plain)
+		c.manager = ha.ManagerStatus{MasterNode: "n1", Fenced: map[string]ha.Fenced{"n3": {Away: before}}}
+		c.powerCut()
+		c.form(n[0], n[1])
+		c.run(20)
+		require.False(t, n[0].Listed())
+		c.manager.Fenced["n3"] = ha.Fenced{Away: true}
+		require.Equal(t, !before, n[0].Listed())
+	}
+}
