@@ -47,6 +47,7 @@ var Events = []Event{
 	{Name: "cut-65", Title: "a node is cut off for 65 s"},
 	{Name: "cut-65-isolation-stop", Title: "a node with `on-isolation: stop` is cut off for 65 s"},
 	{Name: "flapping-link", Title: "a link flaps: down 75 s, up 15 s"},
+	{Name: "flapping-link-at-a-join", Title: "a link flaps, and goes down just as the node has rejoined"},
 	{Name: "blackout", Title: "blackout, and all nodes return"},
 	{Name: "blackout-one-lost", Title: "blackout, and one node never returns"},
 	{Name: "cold-start", Title: "all nodes are shut down, and all return"},
