@@ -29,7 +29,8 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, in *decide.Inputs, n
 	byNode := map[string]ha.Wait{}
 	for sid, s := range status.ServiceStatus {
 		_, offline := in.Lost[s.Node]
-		fenced := s.State == ha.Fence || waits[sid].For == ha.WaitFencing || offline && (s.State.KeepsWatchdog() || s.State == ha.Stopped)
+		lost := offline || status.NodeStatus[s.Node] == ha.NodeFence
+		fenced := s.State == ha.Fence || waits[sid].For == ha.WaitFencing || lost && (s.State.KeepsWatchdog() || s.State == ha.Stopped)
 		if !fenced || in.Services[sid].State != ha.RequestStarted {
 			continue
 		}

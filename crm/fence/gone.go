@@ -40,6 +40,9 @@ func (w *Watch) account(now ha.Epoch) {
 	t.members, t.version, t.until = w.members, w.calm.version, w.calm.until
 }
 
+// GoneSince returns since when an offline node cannot have been back, or 0 if that is not known.
+func (w *Watch) GoneSince(node string) ha.Epoch { return w.tally.gone[node] }
+
 // WasBack reports whether an offline node may have been back within so many seconds, too shortly to
 // be seen. Unlike [Watch.Calm], it is not misled when another node is seen to join or leave.
 func (w *Watch) WasBack(node string, within ha.Epoch) bool {

@@ -17,6 +17,8 @@ func (t *Term) ExpectedBy(h Holder, state ha.NodeState, now ha.Epoch) ha.Epoch {
 		refreshed = min(refreshed, max(t.since[h.Node], t.began))
 	}
 	expected := refreshed + max(ha.LockLifetime, fence.TimeToDie(h.promise))
+	// Even a free lock counts only when the node cannot have been back for its time to die.
+	expected = max(expected, t.Watch.GoneSince(h.Node)+fence.TimeToDie(h.promise))
 	if h.lostWith && h.Plan.Silence > 0 {
 		calm, _ := t.Watch.Calm(now)
 		expected = min(expected, calm+h.Plan.Silence)
