@@ -342,7 +342,7 @@ func (a *audit) exempt(n *node, sid ha.SID) bool {
 
 // expiryBegan returns the time since which the deciding node has measured the lifetime
 // of locks. The running node with the lowest ID decides, and pmxcfs starts measuring
-// again when it starts.
+// again when it starts, and when a join has replaced its files.
 func (a *audit) expiryBegan() time.Duration {
 	for _, n := range a.c.nodes {
 		if n.power && n.emu.State() == cfsemu.StateRunning {

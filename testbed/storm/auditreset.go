@@ -26,7 +26,7 @@ type vitals struct {
 	trouble trouble       // the last one
 	absence trouble       // see lookForAbsence
 	noLRM   time.Duration // when the LRM was last not running, suspended, or without a list of services
-	noFiles time.Duration // when pmxcfs was last not running
+	noFiles time.Duration // when pmxcfs was last not running, or not a member
 	slow    time.Duration // when messages were last delayed
 	health  health
 	doubt   doubt
@@ -44,7 +44,7 @@ func (v *vitals) lookForTrouble() {
 	if v.n.lrm == nil || v.n.lrm.Frozen() || !v.n.lrm.informed {
 		v.noLRM = now
 	}
-	if !v.n.power || v.n.emu.State() != cfsemu.StateRunning {
+	if !v.n.power || v.n.emu.State() != cfsemu.StateRunning || !v.n.emu.Member() {
 		v.noFiles = now
 	}
 	if v.n.delay > 0 {
