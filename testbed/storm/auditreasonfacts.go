@@ -47,6 +47,8 @@ func (f reasonFacts) beyondDaemons(lrm *ha.LRMStatus) bool {
 	switch {
 	case perlLRM && f.present(f.host) && f.isTurnOfLRM():
 		return true
+	case f.host.lrm != nil && f.host.lrm.Frozen() && f.isTurnOfLRM() && ha.Epoch(f.viewer.clocks.wall().Unix())-lrm.Timestamp <= 22:
+		return true // it is suspended, and its next status is not due yet
 	case f.status.Proofs == nil && (perlLRM || lrm.Guests == nil || turnOfMaster):
 		return true
 	}
