@@ -144,10 +144,13 @@ func (f *fencer) dead(in *decide.Inputs, node string) bool {
 // hearReturned passes on what the LRM of a node says that has rejoined in state fence.
 func (f *fencer) hearReturned(in *decide.Inputs, node string) fence.Proof {
 	lrm := in.Nodes.LRMs[node]
-	if lrm == nil || !in.Nodes.Members[node].Online || !proof.Acknowledges(f.file.status, node, lrm.Answer.Fence) {
+	if lrm == nil || !proof.Acknowledges(f.file.status, node, lrm.Answer.Fence) {
 		return ""
 	}
-	if !f.env.IsFresh(node, lrm) {
+	// A node that is about to be reset may not live to answer a roll call. If this master has given the order,
+	// the announcement cannot be left from an earlier fencing.
+	announcedToUs := lrm.Answer.Fence.ResetIn > 0 && f.term.BeganFencing(node)
+	if !announcedToUs && (!in.Nodes.Members[node].Online || !f.env.IsFresh(node, lrm)) {
 		return ""
 	}
 	return f.term.NoteReturn(node, lrm.Answer.Fence, f.env.Monotonic())

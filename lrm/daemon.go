@@ -195,8 +195,8 @@ func (l *LRM) endRound() (alive bool, err error) {
 	if l.round.Full && !l.lock.HoldsLock() && l.State() != ha.LRMMaintenance {
 		until = now + l.roundTime() // tries to take the lock may have taken that long already
 	}
-	if l.State() == ha.LRMLostAgentLock && !l.round.FenceRequested() {
-		until = min(until, now+1) // its watchdog is running out
+	if l.State() == ha.LRMLostAgentLock && (!l.round.FenceRequested() || l.env.JoinedLately()) {
+		until = min(until, now+1) // its watchdog is running out, and a master may wait for its answer
 	}
 	if l.warden.HasDoubts() {
 		until = min(until, now+1) // other nodes have their part in it, and no event tells of that

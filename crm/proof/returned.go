@@ -27,7 +27,13 @@ func Acknowledges(status *ha.ManagerStatus, node string, ack ha.FenceAck) bool {
 	return false
 }
 
-// NoteReturn takes such an answer of an online node. It returns [fence.ByReturn] if the guests are gone, so
+// BeganFencing reports whether this master has put a node into the state fence.
+func (t *Term) BeganFencing(node string) bool {
+	_, began := t.since[node]
+	return began
+}
+
+// NoteReturn takes such an answer. It returns [fence.ByReturn] if the guests are gone, so
 // that the lock may be broken, and otherwise "".
 //
 // An announced reset only lets the expired lock count. The LRM would carry on if a join took the state fence
