@@ -79,7 +79,11 @@ func Stays(sid ha.SID, s, next *ha.ServiceStatus, v *nodestate.View) bool {
 // is being fenced or recovered stays guarded, unless a person could start its guest; one that is parked; and one
 // whose node misses the disarm.
 func Drop(status *ha.ManagerStatus, v *nodestate.View) {
-	for _, s := range status.ServiceStatus {
+	for sid, s := range status.ServiceStatus {
+		// A backup job can start a parked guest again.
+		if lrm := v.LRMs[s.Node]; s.State == ha.Stopped && Lists(lrm) && lrm.WatchdogClosed && MayHave(lrm, sid) {
+			s.Guarded = false
+		}
 		byHand := status.Disarm.Mode != ha.DisarmFreeze && v.Members[s.Node].Online
 		missed := status.Disarm.Mode == ha.DisarmFreeze && MissesDisarm(s, v)
 		s.Guarded = s.Guarded && (Parked(status, s, v) || missed || (s.State == ha.Fence || s.State == ha.Recovery) && !byHand)
