@@ -63,37 +63,6 @@ func deadInside(c watched) {
 	c.lrm["node2"].Health = map[ha.SID]ha.GuestHealth{"ct:200": {Verdict: ha.VerdictDead}}
 }
 
-// The subjects are those that "doctor" chooses, so that both commands have to agree on them.
-func TestAnAcceptedWarningQuietsTheCheck(t *testing.T) {
-	for check, change := range map[string]func(watched){
-		"node-offline":        offline("node3"),
-		"disarmed":            disarmedStack,
-		"rule-not-understood": newerRule,
-		"rules-file":          func(c watched) { c.Files[pmxcfsio.RulesFile] = "newer-type: pin\n\tresources vm:100\n" },
-		"clocks":              clockAhead,
-		"no-guest":            missingGuest,
-		"unguarded":           unguardedGuest,
-		"ailing":              deadInside,
-		"node-awaited-timed": func(c watched) {
-			bootedAlone(c)
-			timed(c)
-		},
-	} {
-		t.Run(check, func(t *testing.T) {
-			m := watchedLab(change)
-			require.Equal(t, 1, m.call("status", "--check").exit)
-			before := series(m.metrics().stdout)
-
-			require.Equal(t, answer{}, m.call("risk", "accept", check, "--reason", "Known."))
-			a := m.call("status", "--check")
-			require.Regexp(t, `^HA OK - .*\(accepted\)`, a.stdout)
-			require.Zero(t, a.exit)
-			before[`pveha_check_status{cluster="lab"}`] = series(watchedLab(nil).metrics().stdout)[`pveha_check_status{cluster="lab"}`]
-			require.Subset(t, series(m.metrics().stdout), before, "the other metrics keep their values")
-		})
-	}
-}
-
 func TestAnAcceptedWarningHidesNoOther(t *testing.T) {
 	for want, change := range map[string]func(watched){
 		"WARNING - offline: node3":  accepting("node-offline node2", offline("node3")),

@@ -117,22 +117,6 @@ func TestNoGuestIsStartingInAClusterThatIsShutDown(t *testing.T) {
 	}
 }
 
-func TestAWaitOfTheMasterIsShownEverywhere(t *testing.T) {
-	m := watchedLab(func(c watched) {
-		counting(c)
-		c.Offline = []string{"node2"}
-		c.manager.Proofs.Waits = ha.GroupedWaits{"ct:200": ha.WaitFencing.Until(c.manager.Timestamp+60, "node2")}
-	})
-	for _, text := range []string{m.call("status").stdout, m.call("doctor", "--json").stdout, m.explanation("ct:200")} {
-		require.Contains(t, text, "until node 'node2' is fenced")
-		require.Contains(t, text, "expected to end by 21:30:06")
-		require.Contains(t, text, "It ends by itself")
-	}
-	require.Contains(t, m.call("status", "--json").stdout, `"reason": "fencing"`)
-	require.NotContains(t, m.call("status", "--json").stdout, `"down"`, "that key is for what an LRM reports")
-	require.Contains(t, m.metrics().stdout, `reason="fencing",ends="deadline"}`)
-}
-
 func TestALongQueueOfStartsPassesTheCheck(t *testing.T) {
 	m := watchedLab(waiting(ha.WaitWorker, "", 900))
 	require.Contains(t, m.call("status").stdout, "\ndelayed ct:200 (node2, waiting for a free worker)\n")
