@@ -122,6 +122,9 @@ func TestRollingChangeAndBack(t *testing.T) {
 		lines := strings.Split(c.run(n, "ha-manager", "status"), "\n")
 		return slices.DeleteFunc(lines, func(l string) bool { return !strings.HasPrefix(l, "service") })
 	}
+	c.eventually("the results of all starts", func() (bool, error) { // until then the status still changes
+		return !strings.Contains(strings.Join(listing("n1"), "\n"), "starting"), nil
+	})
 	require.Len(t, listing("n1"), len(c.places))
 	for _, n := range nodes {
 		require.Equal(t, listing("n1"), listing(n), "status on %s", n)
