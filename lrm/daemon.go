@@ -146,7 +146,7 @@ func (l *LRM) runRound() (alive bool, err error) {
 		// node give up earlier.
 		return l.endRound()
 	}
-	l.warden.NoteLock(l.lock.Armed())
+	l.warden.NoteWatchdog(l.lock.Armed())
 	if err := l.changeState(); err != nil {
 		return true, err
 	}

@@ -6,13 +6,13 @@ import (
 	"pveha/internal/ha"
 )
 
-// A guest is kept if it has run here with its configuration, and since then this LRM has held its lock and
+// A guest is kept if it has run here with its configuration, and since then its watchdog has stayed open and
 // every status has ordered the guest to run here. No master can have given it to another node meanwhile:
-// that takes either an order to this LRM or its lock. So after a crash it restarts without the lists of the
+// that takes either an order to this LRM or a reset. So after a crash it restarts without the lists of the
 // other nodes, whatever a join has done to the files.
 
-// NoteLock is called in each round, with whether the watchdog has been open since the last.
-func (c *census) NoteLock(protected bool) {
+// NoteWatchdog is called in each round, with whether the watchdog has been open since the last.
+func (c *census) NoteWatchdog(protected bool) {
 	c.protected = protected
 	if !protected {
 		clear(c.kept)

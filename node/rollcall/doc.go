@@ -11,5 +11,7 @@
 // A node that does not answer is reset by its watchdog, unless that is closed. For this case each LRM
 // keeps a report of its guests outside the files, see [Roll.ReportUnprotected] and [Roll.CollectClaims].
 //
+// survivor.go, silent.go and probe.go explain when a wait for another node can be shortened or left out.
+//
 // docs/reference/roll-call.md specifies the protocol.
 package rollcall

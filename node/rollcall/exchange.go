@@ -59,7 +59,7 @@ type exchange struct {
 	guests      map[ha.SID]bool // see [Roll.ReportGuests]
 	upToDate    bool            // this process has issued a report, and has gained no guest since
 
-	failed        bool     // the last exchange has
+	failed        bool     // the last exchange has failed, so the table may be out of date
 	completeSince ha.Epoch // since when the status store of this node has kept all values that it received
 
 	lists   map[string]seenList // the unwritten lists of other nodes
