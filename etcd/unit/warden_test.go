@@ -27,21 +27,39 @@ func (m *machine) kill(w *unit.Warden, until func() bool) {
 	await.True(m.t, "the end of the stops", func() bool { return w.Kill(webSID) == nil && until() })
 }
 
+// listsAndStops checks that web is listed until it is stopped. Use it once for each warden: a stop that is
+// still in progress afterwards would end a new start of the unit before the test has seen it in the list.
+func (m *machine) listsAndStops(w *unit.Warden) {
+	m.t.Helper()
+	m.lists(w, true)
+	require.Equal(m.t, ha.RunStateRunning, w.RunState(webSID))
+	m.kill(w, func() bool { return !m.Runs(web) })
+	m.lists(w, false)
+	require.Empty(m.t, w.RunState(webSID))
+}
+
 func TestAUnitOnTheWrongNodeIsListedAndStoppedWhenTheLRMSaysSo(t *testing.T) {
 	each(t, tests{
-		"at the start and by signal": func(t *testing.T, etcd string) {
+		"at the start": func(t *testing.T, etcd string) {
 			_, n2 := cluster(t, etcd, spec{Ignores: true})
 			n2.Run(web)
 			_, err := unit.NewWarden(unit.NewWatcher(n2.cfg)).Processes()
 			require.Error(t, err, "a warden that has not read the services knows nothing")
+			n2.listsAndStops(n2.daemon())
+		},
+		"by signal": func(t *testing.T, etcd string) {
+			_, n2 := cluster(t, etcd, spec{Ignores: true})
 			w := n2.daemon()
-			for range 2 {
-				n2.lists(w, true)
-				require.Equal(t, ha.RunStateRunning, w.RunState(webSID))
-				n2.kill(w, func() bool { return !n2.Runs(web) })
-				n2.lists(w, false)
-				require.Empty(t, w.RunState(webSID))
+			n2.lists(w, false)
+			n2.Run(web)
+			n2.listsAndStops(w)
+		},
+		"each time that it is started": func(t *testing.T, etcd string) {
+			_, n2 := cluster(t, etcd, spec{Ignores: true})
+			w := n2.daemon()
+			for range 5 { // more often than one stop tries
 				n2.Run(web)
+				n2.kill(w, func() bool { return !n2.Runs(web) })
 			}
 		},
 		"not by itself": func(t *testing.T, etcd string) {
