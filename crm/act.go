@@ -28,7 +28,7 @@ func (m *Manager) decide(in *decide.Inputs, began ha.Epoch) error {
 			continue
 		}
 		if d.Status != nil {
-			uids = d.NameOrders(uids, m.cfg.NewUID)
+			uids = d.AssignUIDs(uids, m.cfg.NewUID)
 			m.file.status, m.memory = d.Status, d.Memory
 		}
 		for _, q := range d.Questions {
@@ -47,7 +47,7 @@ func (m *Manager) decide(in *decide.Inputs, began ha.Epoch) error {
 	}
 }
 
-func (m *Manager) answer(in *decide.Inputs, question decide.Question, d *decide.Decision, began ha.Epoch) {
+func (m *Manager) answer(in *decide.Inputs, question decide.Question, d *decide.Plan, began ha.Epoch) {
 	switch q := question.(type) {
 	case decide.Lost:
 		decide.Set(&in.Lost, q.Node, m.fencer.lost(in, q.Node, began))
@@ -91,15 +91,15 @@ func (m *Manager) carryOut(in *decide.Inputs, effects []decide.Effect) int {
 		case decide.Unlock:
 			m.lock.Progress()
 			if err := m.unlock(e.SID, e.Node, []string{ha.LockMigrate}); err != nil {
-				m.journal.complain(ha.Entry{Level: ha.LevelErr, SID: e.SID, Text: fmt.Sprintf("recovering service '%s' from fenced node '%s' failed: %v", e.SID, e.From, err)})
+				m.journal.logRepeated(ha.Entry{Level: ha.LevelErr, SID: e.SID, Text: fmt.Sprintf("recovering service '%s' from fenced node '%s' failed: %v", e.SID, e.From, err)})
 			}
 		case decide.Notify:
 			if e.Prefix == nodestate.PrefixStart {
 				m.fencer.term.Fencing(e.FailedNode, m.env.Monotonic())
 			}
-			m.journal.tell(e)
+			m.journal.report(e)
 		default:
-			m.journal.tell(e)
+			m.journal.report(e)
 		}
 	}
 	return len(effects)
@@ -110,7 +110,7 @@ func (m *Manager) mayAct() error {
 	if m.lock.Progress(); m.lock.Lapsed() {
 		return errLockLost // another master may know better
 	}
-	if !m.file.caughtUp() {
+	if !m.file.retryFailedWrite() {
 		return errWriteFailed
 	}
 	return nil

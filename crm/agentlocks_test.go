@@ -130,6 +130,6 @@ func TestANextMasterDoesNotBelieveAFreeLockAtOnce(t *testing.T) {
 	for f.manager.ServiceStatus["vm:1"].Node == "node3" {
 		mustIterate(t, c)
 	}
-	require.InDelta(t, int64(gone+fence.MinAway), int64(f.now), masterRoundTime)
-	require.GreaterOrEqual(t, f.now-gone+masterRoundTime, ha.Epoch(fence.MinAway))
+	require.InDelta(t, int64(gone+fence.MinAbsence), int64(f.now), masterRoundTime)
+	require.GreaterOrEqual(t, f.now-gone+masterRoundTime, ha.Epoch(fence.MinAbsence))
 }

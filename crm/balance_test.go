@@ -40,7 +40,7 @@ func TestBalancingHoldsOnForSomeRounds(t *testing.T) {
 		"info: service 'vm:1': state changed from 'started' to 'migrate'  (node = node1, target = node2)",
 	}, f.rounds(t, m, 1))
 	require.Empty(t, f.rounds(t, m, 5), "not while something moves")
-	require.Zero(t, m.memory.Uneven)
+	require.Zero(t, m.memory.ImbalancedRounds)
 }
 
 func TestBalancingCountsRoundsInARow(t *testing.T) {

@@ -78,7 +78,7 @@ type CRM struct {
 
 	// seen is when each node was online last. It is empty without quorum. So when a node died together
 	// with the master, the next master need not wait for the whole fence delay again.
-	seen        nodestate.Sightings
+	seen        nodestate.LastSeen
 	seenUpdated ha.Epoch
 	// returned has the nodes whose agent lock this node has certainly released, see
 	// returnLocks.
@@ -87,10 +87,10 @@ type CRM struct {
 	takeover *takeover
 	absent   absentWait
 
-	abstainUntil  ha.Epoch // see giveWayIfStuck
-	gaveWayNotice ha.Epoch // when it last sent a notice of that
+	abstainUntil   ha.Epoch // see stepDownIfStuck
+	stepDownNotice ha.Epoch // when it last sent a notice of that
 
-	complaints  complaints
+	repeats     repeatFilter
 	statusError string // why the manager status cannot be read, as the log says already
 }
 
@@ -99,9 +99,9 @@ func New(env Env, cfg Config) *CRM {
 	if cfg.NewUID == nil {
 		cfg.NewUID = randomUID
 	}
-	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.Sightings{}, returned: map[string]bool{}, complaints: complaints{}}
+	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.LastSeen{}, returned: map[string]bool{}, repeats: repeatFilter{}}
 	c.lock, c.prover = c.newLease(), newProver(env)
-	c.takeover = &takeover{env: env, prover: c.prover, record: cfg.Record, look: func() { c.look() }}
+	c.takeover = &takeover{env: env, prover: c.prover, record: cfg.Record, look: func() { c.observeNodes() }}
 	if w, waits := env.(Waiter); waits {
 		w.WhileWaiting(c.lock.Progress) // only the master changes the configuration
 	}
@@ -141,7 +141,7 @@ func (c *CRM) Iterate() (alive bool, err error) {
 	c.refreshed = c.env.Refresh()
 	c.full = c.pace.Full(c.env.Monotonic(), c.roundTime())
 	if c.full {
-		clear(c.complaints)
+		clear(c.repeats)
 	}
 	c.watchNodes()
 	if len(c.seen) > 0 && (c.full || c.state != ha.CRMMaster) {
@@ -208,7 +208,7 @@ func (c *CRM) changeState() {
 			c.becomeMasterOr(ha.CRMSlave)
 		}
 	case ha.CRMLostManagerLock:
-		if _, ok := c.healthy(); ok {
+		if _, ok := c.checkEligibility(); ok {
 			c.becomeMasterOr(ha.CRMLostManagerLock)
 		}
 	case ha.CRMMaster:
@@ -226,7 +226,7 @@ func (c *CRM) becomeMasterOr(other ha.CRMState) {
 }
 
 func (c *CRM) stayMaster() {
-	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.file.hasRival()
+	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.file.writtenByOtherMaster()
 	if !c.full && !c.stopping && !rival && c.env.Current() {
 		return // the lock was taken less than ten seconds ago, and lives for 120
 	}
@@ -235,7 +235,7 @@ func (c *CRM) stayMaster() {
 		return
 	}
 	if rival {
-		c.readAgain()
+		c.reloadStatus()
 	}
 	if !c.full {
 		return
@@ -294,9 +294,9 @@ func (c *CRM) logState(state ha.CRMState) {
 	c.state = state
 }
 
-// complain logs what every full round repeats until its cause is gone.
-func (c *CRM) complain(level ha.Level, text string) {
-	if c.complaints.due(text, c.full) {
+// logRepeated logs what every full round repeats until its cause is gone.
+func (c *CRM) logRepeated(level ha.Level, text string) {
+	if c.repeats.admit(text, c.full) {
 		c.log(level, text)
 	}
 }

@@ -38,9 +38,9 @@ func placer(t testing.TB, m *Manager) *placement.Placer {
 
 // trustLocks makes a free lock proof at once, as if the nodes that are offline had been so for long.
 func (f *fake) trustLocks(m *Manager) {
-	longAgo := nodestate.Sightings{}
+	longAgo := nodestate.LastSeen{}
 	for node := range f.members {
-		longAgo[node] = f.now - fence.MinAway
+		longAgo[node] = f.now - fence.MinAbsence
 	}
 	m.fencer.term.Nodes = nodestate.NewTracker(longAgo)
 }

@@ -141,7 +141,7 @@ type Waiter interface {
 // death, and must have refreshed a lock of its own since. A lock is broken only if it still
 // has the given stamp.
 type EarlyLocks interface {
-	// These three are for a [fence.Look].
+	// These three are for a [fence.Sample].
 	MembersVersion() (fence.MembersVersion, error)
 	AgentLockStamp(node string) (ha.Epoch, error)
 	ManagerLockStamp() (ha.Epoch, error)

@@ -116,19 +116,19 @@ func TestExtraRoundsCountNothing(t *testing.T) {
 	f.scheduling.AutoRebalance.Enabled = true
 	f.extra(t, m, 30)
 	require.Equal(t, groupFirstTry, m.groups.wait)
-	require.Zero(t, m.memory.Uneven)
+	require.Zero(t, m.memory.ImbalancedRounds)
 	require.NotContains(t, f.rounds(t, m, 2), startGroups)
 	require.Contains(t, f.rounds(t, m, 1), startGroups)
 
 	f, m = uneven(t, "vm")
 	f.rounds(t, m, 2)
-	require.Equal(t, 2, m.memory.Uneven)
+	require.Equal(t, 2, m.memory.ImbalancedRounds)
 	f.extra(t, m, 20)
 	busy := f.sizes["node1"]
 	f.sizes["node1"] = f.sizes["node2"] // for a moment between two full rounds
 	f.extra(t, m, 1)
 	f.sizes["node1"] = busy
-	require.Equal(t, 2, m.memory.Uneven)
+	require.Equal(t, 2, m.memory.ImbalancedRounds)
 	require.NotEmpty(t, f.rounds(t, m, 1))
 }
 

@@ -176,9 +176,9 @@ func (*fake) AgentLockStamp(string) (ha.Epoch, error)       { return 0, nil }
 func (*fake) ManagerLockStamp() (ha.Epoch, error)           { return 0, nil }
 func (*fake) MembersVersion() (fence.MembersVersion, error) { return fence.MembersVersion{}, nil }
 
-func (*fake) BreakManagerLock(ha.Epoch) bool  { panic("no proof") }
-func (*fake) TakeoverLock() bool              { panic("no proof") }
-func (*fake) ReleaseTakeoverLock()            { panic("not held") }
-func (*fake) StartAgent(fence.Call) fence.Run { panic("no device") }
+func (*fake) BreakManagerLock(ha.Epoch) bool       { panic("no proof") }
+func (*fake) TakeoverLock() bool                   { panic("no proof") }
+func (*fake) ReleaseTakeoverLock()                 { panic("not held") }
+func (*fake) StartAgent(fence.Call) fence.AgentRun { panic("no device") }
 
 func (f *fake) Announce(n Notice) { f.note("announce: %s", n.Text) }

@@ -48,7 +48,7 @@ func newHistory() *faultRun {
 	f.guestLocks["vm:102"] = "backup"
 	h := &faultRun{lrms: newLRMs(f)}
 	f.agentLock = func(node string) bool {
-		return node == "node2" && !f.members[node] && f.now >= h.died+fence.MinAway
+		return node == "node2" && !f.members[node] && f.now >= h.died+fence.MinAbsence
 	}
 	h.crm = New(f, f.config())
 	return h
@@ -254,7 +254,7 @@ func roundFailing(t *testing.T, kind string, mode placement.SchedulerMode, n int
 		h.crm.manager.groups.wait = 10
 		mustIterate(t, h.crm)
 		h.passTime(h.crm, 120)
-		h.crm.look()
+		h.crm.observeNodes()
 	}
 	h.commands = "stop vm:105 30\n"
 	h.taken()

@@ -73,8 +73,8 @@ func (f *fencer) readClaims(in *decide.Inputs) error {
 	return err
 }
 
-func (f *fencer) holder(in *decide.Inputs, node string) proof.Holder {
-	h := f.term.Holder(in, f.file.status, node)
+func (f *fencer) holder(in *decide.Inputs, node string) proof.Suspect {
+	h := f.term.Suspect(in, f.file.status, node)
 	h.Records = f.records
 	return h
 }
@@ -107,12 +107,12 @@ func (f *fencer) off(in *decide.Inputs, node string) fence.Outcome {
 		return fence.Failed
 	}
 	outcome := f.switchOff(h)
-	outcome, news := f.term.Off(h, proof.Devices{Outcome: outcome, FoundOn: devices.FoundOn(node), Spent: devices.Spent(node)}, f.env.Monotonic())
+	outcome, news := f.term.Off(h, proof.Devices{Outcome: outcome, FoundOn: devices.FoundOn(node), Spent: devices.Exhausted(node)}, f.env.Monotonic())
 	f.prover.tell(news)
 	if outcome == fence.Confirmed {
 		f.env.VoidReport(node)
 	}
-	f.switching[node] = devices.Begun(node) && !f.term.Resting(node, f.env.Monotonic())
+	f.switching[node] = devices.Running(node) && !f.term.Resting(node, f.env.Monotonic())
 	return outcome
 }
 
@@ -131,18 +131,18 @@ func (f *fencer) dead(in *decide.Inputs, node string) bool {
 			return false
 		}
 	}
-	if by == fence.ByPerson || by == fence.ByDevice {
+	if by == fence.ByAdministrator || by == fence.ByDevice {
 		f.env.VoidReport(node)
 	}
 	f.record.Record(proofEvent(history.KindFence, node, by))
-	f.prover.devices.Halt(node) // the next fencing of this node needs its own confirmation
+	f.prover.devices.Stop(node) // the next fencing of this node needs its own confirmation
 	f.file.locked[node] = true
 	delete(f.returned, node)
 	return true
 }
 
 // hearReturned passes on what the LRM of a node says that has rejoined in state fence.
-func (f *fencer) hearReturned(in *decide.Inputs, node string) fence.Proof {
+func (f *fencer) hearReturned(in *decide.Inputs, node string) fence.Method {
 	lrm := in.Nodes.LRMs[node]
 	if lrm == nil || !proof.Acknowledges(f.file.status, node, lrm.Answer.Fence) {
 		return ""
@@ -168,12 +168,12 @@ func (f *fencer) breakLockOfReturned(node string) bool {
 
 // switchOff takes the next step with the devices of a node. Devices that must not be used
 // count as failed.
-func (f *fencer) switchOff(h proof.Holder) fence.Outcome {
+func (f *fencer) switchOff(h proof.Suspect) fence.Outcome {
 	if !f.prover.devicesDue(h) {
-		f.prover.devices.Halt(h.Node)
+		f.prover.devices.Stop(h.Node)
 		return fence.Failed
 	}
-	if !f.prover.devices.Begun(h.Node) && !f.file.announce() {
+	if !f.prover.devices.Running(h.Node) && !f.file.announce() {
 		return fence.Pending
 	}
 	return f.prover.switchOff(h.Node, !h.Active)
@@ -181,7 +181,7 @@ func (f *fencer) switchOff(h proof.Holder) fence.Outcome {
 
 // breakAgentLock takes the lock of a dead node before it expires, unless the node may have come
 // back before the announcement.
-func (f *fencer) breakAgentLock(h proof.Holder, by fence.Proof) bool {
+func (f *fencer) breakAgentLock(h proof.Suspect, by fence.Method) bool {
 	if !f.file.announce() || !f.prover.stillCalm() || !f.env.BreakAgentLock(h.Node, h.Lock.Stamp) {
 		return false
 	}
@@ -193,8 +193,8 @@ func (f *fencer) breakAgentLock(h proof.Holder, by fence.Proof) bool {
 // written status must not call the node online any more, as the status of the last
 // master may do: an LRM takes its lock back when it finds the lock taken and its node
 // online.
-func (f *fencer) takeAgentLock(h proof.Holder) bool {
-	if !f.term.MayBeDead(h, f.env.Monotonic()) || !f.file.caughtUp() {
+func (f *fencer) takeAgentLock(h proof.Suspect) bool {
+	if !f.term.MayBeDead(h, f.env.Monotonic()) || !f.file.retryFailedWrite() {
 		return false
 	}
 	if f.file.nodes[h.Node] == ha.NodeOnline && f.file.write() != nil {

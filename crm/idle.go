@@ -8,12 +8,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// healthy returns the manager status, and whether this node may be master. It needs
+// checkEligibility returns the manager status, and whether this node may be master. It needs
 // quorum, a consistent view of the cluster and a readable status.
-func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
+func (c *CRM) checkEligibility() (*ha.ManagerStatus, bool) {
 	ms, err := gather.Status(c.env)
 	if err != nil {
-		c.complainOfStatus(err)
+		c.logStatusError(err)
 		return nil, false
 	}
 	c.statusError = ""
@@ -36,13 +36,13 @@ func (c *CRM) healthy() (*ha.ManagerStatus, bool) {
 	return ms, true
 }
 
-// complainOfStatus logs why the manager status cannot be read. For a damaged file, which
+// logStatusError logs why the manager status cannot be read. For a damaged file, which
 // an administrator has to restore, it does so only once.
-func (c *CRM) complainOfStatus(err error) {
+func (c *CRM) logStatusError(err error) {
 	text := fmt.Sprintf("could not read manager status: %v", err)
 	var file *ha.StatusError
 	if !errors.As(err, &file) {
-		c.complain(ha.LevelErr, text)
+		c.logRepeated(ha.LevelErr, text)
 		return
 	}
 	if text != c.statusError {
@@ -55,7 +55,7 @@ func (c *CRM) complainOfStatus(err error) {
 func (c *CRM) configured() (bool, error) {
 	services, _, err := c.env.Services()
 	if err != nil {
-		c.complain(ha.LevelErr, fmt.Sprintf("could not read service config: %v", err))
+		c.logRepeated(ha.LevelErr, fmt.Sprintf("could not read service config: %v", err))
 		return false, err
 	}
 	return len(services) > 0, nil
@@ -63,7 +63,7 @@ func (c *CRM) configured() (bool, error) {
 
 // hasWork reports whether the cluster needs a master and this node may be it.
 func (c *CRM) hasWork() bool {
-	ms, ok := c.healthy()
+	ms, ok := c.checkEligibility()
 	if !ok {
 		return false
 	}
@@ -96,7 +96,7 @@ func (c *CRM) leftover(ms *ha.ManagerStatus) bool {
 
 // mayIdle reports whether a master has nothing to do.
 func (c *CRM) mayIdle() bool {
-	ms, ok := c.healthy()
+	ms, ok := c.checkEligibility()
 	if !ok || ms.Disarm != nil || len(ms.ServiceStatus) > 0 {
 		return false // a disarmed stack waits for arm-ha
 	}

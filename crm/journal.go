@@ -28,13 +28,13 @@ const (
 	noticePause = 3600
 )
 
-// complaints are the texts that were logged since the last full round began.
+// repeatFilter are the texts that were logged since the last full round began.
 // Every full round repeats them until the cause is gone. An extra round logs
 // only new ones.
-type complaints map[string]bool
+type repeatFilter map[string]bool
 
-// due reports whether a round has to log the text, and notes that it does.
-func (c complaints) due(text string, full bool) bool {
+// admit reports whether a round has to log the text, and notes that it does.
+func (c repeatFilter) admit(text string, full bool) bool {
 	due := full || !c[text]
 	c[text] = true
 	return due
@@ -43,40 +43,40 @@ func (c complaints) due(text string, full bool) bool {
 // journal tells the log, the history and the administrators what a master does. It remembers what it has
 // told, so as not to repeat it.
 type journal struct {
-	env        Env
-	cfg        Config
-	full       bool // the round is a full one
-	complaints complaints
-	problems   map[string]bool // that were told; true if this round has met them too
-	dropped    []string        // commands of this round that were not understood, quoted
-	notice     string          // the text of the last notice about such
-	noticeAt   ha.Epoch
+	env      Env
+	cfg      Config
+	full     bool // the round is a full one
+	repeats  repeatFilter
+	problems map[string]bool // that were told; true if this round has met them too
+	dropped  []string        // commands of this round that were not understood, quoted
+	notice   string          // the text of the last notice about such
+	noticeAt ha.Epoch
 }
 
 func (j *journal) beginRound(full bool) {
 	if j.full = full; full {
-		clear(j.complaints)
+		clear(j.repeats)
 	}
 	for problem := range j.problems {
 		j.problems[problem] = false
 	}
 }
 
-func (j *journal) complain(e ha.Entry) {
-	if j.complaints.due(e.Text, j.full) {
+func (j *journal) logRepeated(e ha.Entry) {
+	if j.repeats.admit(e.Text, j.full) {
 		j.env.Log(e)
 	}
 }
 
-// isNew reports whether a problem has to be told, and notes that it lasts.
-func (j *journal) isNew(problem string) bool {
+// noteProblem reports whether a problem has to be told, and notes that it lasts.
+func (j *journal) noteProblem(problem string) bool {
 	_, told := j.problems[problem]
 	j.problems[problem] = true
 	return !told
 }
 
 func (j *journal) problem(e ha.Entry) {
-	if j.isNew(e.Text) {
+	if j.noteProblem(e.Text) {
 		j.env.Log(e)
 	}
 }
@@ -86,16 +86,16 @@ func (j *journal) forgetSolved() {
 	maps.DeleteFunc(j.problems, func(_ string, met bool) bool { return !met })
 }
 
-// tell carries out an effect that changes nothing in the cluster.
-func (j *journal) tell(effect decide.Effect) {
+// report carries out an effect that changes nothing in the cluster.
+func (j *journal) report(effect decide.Effect) {
 	if j.cfg.Observer != nil {
 		j.cfg.Observer.Reported(effect)
 	}
 	switch e := effect.(type) {
 	case decide.Log:
 		j.env.Log(ha.Entry(e))
-	case decide.Complaint:
-		j.complain(ha.Entry(e))
+	case decide.RepeatedLog:
+		j.logRepeated(ha.Entry(e))
 	case decide.Problem:
 		j.problem(ha.Entry(e))
 	case decide.Record:
@@ -105,7 +105,7 @@ func (j *journal) tell(effect decide.Effect) {
 	case decide.Announce:
 		j.env.Announce(Notice{Subject: e.Subject, Text: e.Text, Master: j.env.NodeName(), Type: e.Type})
 	case decide.Dropped:
-		if strings.TrimSpace(e.Command) != "" && (!e.Waiting || j.isNew(e.Command)) {
+		if strings.TrimSpace(e.Command) != "" && (!e.Waiting || j.noteProblem(e.Command)) {
 			j.dropped = append(j.dropped, fmt.Sprintf("%.200q", e.Command))
 		}
 	case decide.Change:

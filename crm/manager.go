@@ -35,7 +35,7 @@ type Manager struct {
 
 // newManager takes over the status that the last master wrote. lock is the manager lock, and seen when the
 // CRM has last seen each node.
-func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestate.Sightings) (*Manager, error) {
+func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestate.LastSeen) (*Manager, error) {
 	status, err := gather.Status(env)
 	if err != nil {
 		return nil, err
@@ -50,14 +50,14 @@ func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestat
 		env: env, cfg: cfg, lock: lock,
 		guests:  gather.Guests{Source: env, Progress: lock.Progress},
 		groups:  groupMigration{env: env, progress: lock.Progress, wait: groupFirstTry},
-		journal: &journal{env: env, cfg: cfg, complaints: complaints{}, problems: map[string]bool{}},
+		journal: &journal{env: env, cfg: cfg, repeats: repeatFilter{}, problems: map[string]bool{}},
 	}
 	m.file = &statusFile{
 		env: env, lock: lock, journal: m.journal, observer: cfg.Observer, status: status, nodes: status.NodeStatus, locked: map[string]bool{},
 		shrinker: capacity.Shrinker{Size: cmp.Or(cfg.StatusSize, ha.MaxStatusSize), NewUID: cfg.NewUID},
 	}
 	m.fencer = &fencer{
-		env: env, term: proof.NewTerm(p.Judge, status, seen, env.Monotonic()), prover: p, file: m.file, record: cfg.Record,
+		env: env, term: proof.NewTerm(p.Detector, status, seen, env.Monotonic()), prover: p, file: m.file, record: cfg.Record,
 		records: inheritRecords(status.Fencing), switching: map[string]bool{},
 	}
 	m.file.publish = m.fencer.publish
@@ -71,8 +71,8 @@ func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestat
 // master needs no watchdog.
 func (m *Manager) FullyDisarmed() bool { return m.memory.Disarmed }
 
-// hurries reports whether the master has to look at locks or at the clock more often than its rounds do.
-func (m *Manager) hurries() bool { return decide.Hurries(m.file.status, m.memory) }
+// needsEarlyRound reports whether the master has to look at locks or at the clock more often than its rounds do.
+func (m *Manager) needsEarlyRound() bool { return decide.NeedsEarlyRound(m.file.status, m.memory) }
 
 // Round is one full round of the master. After an error the status in memory may be newer than the written
 // one. The next round goes on from memory.
@@ -109,7 +109,7 @@ func (m *Manager) gather(extra bool) (*decide.Inputs, error) {
 		return nil, err
 	}
 	if self := nodestate.States(in.Status.NodeStatus); !self.Operational(m.env.NodeName()) && self[m.env.NodeName()] != ha.NodeFence {
-		m.journal.complain(ha.Entry{Level: ha.LevelInfo, Text: "master seems offline"})
+		m.journal.logRepeated(ha.Entry{Level: ha.LevelInfo, Text: "master seems offline"})
 		return nil, nil //nolint:nilnil // as documented
 	}
 	if err := m.readScheduling(); err != nil {
@@ -128,7 +128,7 @@ func (m *Manager) gather(extra bool) (*decide.Inputs, error) {
 	commands, err := m.env.TakeCommands()
 	if err != nil {
 		m.config.Expire() // so that a round tells of conflicts among the rules
-		return nil, m.file.failed(err)
+		return nil, m.file.noteFailure(err)
 	}
 	in.Commands = commands
 	return in, nil

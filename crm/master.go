@@ -14,7 +14,7 @@ func (c *CRM) masterRound() (alive bool) {
 	if c.stopping {
 		if c.manager != nil {
 			if wait := c.manager.file.settlesIn(); wait > 0 {
-				c.complain(ha.LevelInfo, fmt.Sprintf("manager status has just changed, keeping the manager lock for %d more seconds", wait))
+				c.logRepeated(ha.LevelInfo, fmt.Sprintf("manager status has just changed, keeping the manager lock for %d more seconds", wait))
 				c.sleepUntil(c.env.Monotonic() + wait)
 				return true
 			}
@@ -23,8 +23,8 @@ func (c *CRM) masterRound() (alive bool) {
 		return false
 	}
 	if err := c.manage(); err != nil {
-		c.complain(ha.LevelErr, fmt.Sprintf("got unexpected error - %v", err))
-		c.giveWayIfStuck()
+		c.logRepeated(ha.LevelErr, fmt.Sprintf("got unexpected error - %v", err))
+		c.stepDownIfStuck()
 	}
 	c.endRound()
 	return true
@@ -33,7 +33,7 @@ func (c *CRM) masterRound() (alive bool) {
 // endRound waits for the next full round of the master, or for an event.
 func (c *CRM) endRound() {
 	until := c.pace.Next(masterRoundTime)
-	if c.manager != nil && c.manager.hurries() {
+	if c.manager != nil && c.manager.needsEarlyRound() {
 		until = min(until, c.env.Monotonic()+fencingRoundTime)
 	}
 	c.sleepUntil(until)
@@ -76,7 +76,7 @@ func (c *CRM) manage() error {
 // resign releases the manager lock, so that another node can become master without
 // waiting until the lock expires.
 func (c *CRM) resign() {
-	withdrawn := c.withdrawPromise() // a write to the status needs the watchdog
+	withdrawn := c.withdrawTimeouts() // a write to the status needs the watchdog
 	c.closeWatchdog()
 	c.log(ha.LevelInfo, "voluntary release CRM lock")
 	if !withdrawn || !c.env.ReleaseManagerLock() {
@@ -88,7 +88,7 @@ func (c *CRM) resign() {
 func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
 		Refresh:  func() bool { return c.env.Current() && c.env.ManagerLock() },
-		Hopeless: c.oneTryIsEnough, Exempt: c.needsNoWatchdog,
+		Hopeless: c.oneTryIsEnough, Exempt: c.adoptDisarm,
 		Patience: masterRoundTime, // so the next master is there when the promise of this node's LRM runs out
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },
 	})
@@ -125,9 +125,9 @@ func (c *CRM) watchdogIsDue() bool {
 	return armed && c.env.Monotonic()+stepDownTime >= fed+timeout
 }
 
-// needsNoWatchdog reports whether the stack is disarmed. A master that takes over a
+// adoptDisarm reports whether the stack is disarmed. A master that takes over a
 // disarmed stack must not open a watchdog, not even for one round.
-func (c *CRM) needsNoWatchdog() bool {
+func (c *CRM) adoptDisarm() bool {
 	if c.disarmed {
 		return true
 	}
@@ -149,9 +149,9 @@ func (c *CRM) closeWatchdog() {
 	}
 }
 
-// withdrawPromise removes the promise from the status, and reports whether it is gone. The
+// withdrawTimeouts removes the promise from the status, and reports whether it is gone. The
 // lock must not be released before, because slaves would apply the promise to its next holder.
-func (c *CRM) withdrawPromise() bool {
+func (c *CRM) withdrawTimeouts() bool {
 	status, err := c.env.ReadManagerStatus()
 	if err != nil || status.Promise == 0 {
 		return err == nil
@@ -163,14 +163,14 @@ func (c *CRM) withdrawPromise() bool {
 
 // releaseLock releases the manager lock. If that fails, the lock expires.
 func (c *CRM) releaseLock() {
-	if c.withdrawPromise() {
+	if c.withdrawTimeouts() {
 		c.env.ReleaseManagerLock()
 	}
 }
 
-// readAgain is for the master that has the lock, although it has a rival. LRMs may have
+// reloadStatus is for the master that has the lock, although it has a rival. LRMs may have
 // acted on either status. So it goes on from that in the file, and a service is guarded only if it is in both.
-func (c *CRM) readAgain() {
+func (c *CRM) reloadStatus() {
 	own := c.manager.file.status.ServiceStatus
 	m, err := c.takeOver()
 	if err != nil {

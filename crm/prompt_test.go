@@ -247,8 +247,8 @@ func TestAFreeLockIsNoProofBeforeTheNodeCanBeDead(t *testing.T) {
 	for f.manager.ServiceStatus["vm:1"].Node == "node3" {
 		mustIterate(t, c)
 	}
-	require.InDelta(t, int64(died+fence.MinAway), int64(f.now), masterRoundTime)
-	require.GreaterOrEqual(t, f.now-died+masterRoundTime, ha.Epoch(fence.MinAway), "since it was seen last")
+	require.InDelta(t, int64(died+fence.MinAbsence), int64(f.now), masterRoundTime)
+	require.GreaterOrEqual(t, f.now-died+masterRoundTime, ha.Epoch(fence.MinAbsence), "since it was seen last")
 }
 
 // The time offline does not count for a node that is back. But once the node

@@ -35,7 +35,7 @@ type agentRun struct {
 func (a *agentRun) Answer() (fence.Answer, bool) { return a.answer, !a.rack.hangs }
 func (a *agentRun) Cancel()                      { a.killed = true }
 
-func (r *rack) StartAgent(call fence.Call) fence.Run {
+func (r *rack) StartAgent(call fence.Call) fence.AgentRun {
 	if call.Action != fence.Status {
 		r.on = call.Action == fence.On
 	}

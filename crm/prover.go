@@ -11,16 +11,16 @@ import (
 	"pveha/internal/history"
 )
 
-// prover does what a [proof.Judge] cannot: it looks at members and locks, and works the fence devices. It
+// prover does what a [proof.Detector] cannot: it looks at members and locks, and works the fence devices. It
 // outlives the manager.
 type prover struct {
-	*proof.Judge
+	*proof.Detector
 	env     Env
-	devices *fence.Switch
+	devices *fence.Controller
 }
 
 func newProver(env Env) *prover {
-	return &prover{Judge: proof.NewJudge(env.NodeName(), env.Monotonic()), env: env, devices: fence.NewSwitch(env)}
+	return &prover{Detector: proof.NewDetector(env.NodeName(), env.Monotonic()), env: env, devices: fence.NewController(env)}
 }
 
 // readConfig reads the fencing configuration. After an error the file system is away, which the round logs.
@@ -28,14 +28,14 @@ func (p *prover) readConfig() {
 	if config, err := p.env.Fencing(); err == nil {
 		p.Configure(config, p.env.Monotonic())
 	} else {
-		p.Unreadable()
+		p.MarkConfigUnreadable()
 	}
 }
 
 // observe looks at the locks, and stops switching off nodes that are back. It reports whether
 // a node has joined or left.
 func (p *prover) observe(members map[string]nodestate.Member) (changed bool) {
-	look := fence.Look{Members: members, At: p.env.Monotonic()}
+	look := fence.Sample{Members: members, At: p.env.Monotonic()}
 	if stamp, err := p.env.ManagerLockStamp(); err == nil {
 		look.Manager = &stamp
 	}
@@ -55,48 +55,48 @@ func (p *prover) observe(members map[string]nodestate.Member) (changed bool) {
 	if offline != nil {
 		look.Version = p.version()
 	}
-	changed = p.See(look)
+	changed = p.Observe(look)
 	for _, node := range p.devices.Nodes() {
 		if members[node].Online {
-			p.devices.Halt(node)
+			p.devices.Stop(node)
 		}
 	}
-	p.devices.ForgetInquiries(func(node string) bool { return !members[node].Online })
+	p.devices.CancelQueries(func(node string) bool { return !members[node].Online })
 	return changed
 }
 
-func (p *prover) version() fence.VersionLook {
+func (p *prover) version() fence.VersionSample {
 	began := p.env.Monotonic()
 	version, err := p.env.MembersVersion()
-	return fence.VersionLook{MembersVersion: version, Known: err == nil, Began: began, Ended: p.env.Monotonic()}
+	return fence.VersionSample{MembersVersion: version, Known: err == nil, Began: began, Ended: p.env.Monotonic()}
 }
 
 // stillCalm reports whether the membership has not changed since the last look.
-func (p *prover) stillCalm() bool { return p.Watch.StillCalm(p.version()) }
+func (p *prover) stillCalm() bool { return p.Watch.ConfirmStable(p.version()) }
 
 // haltDevices stops the work of all devices, but for one node if it is named.
 func (p *prover) haltDevices(except string) {
 	for _, node := range p.devices.Nodes() {
 		if node != except {
-			p.devices.Halt(node)
+			p.devices.Stop(node)
 		}
 	}
-	p.devices.ForgetInquiries(func(node string) bool { return node == except })
+	p.devices.CancelQueries(func(node string) bool { return node == except })
 }
 
 // turn returns whether it is the turn of the devices of the holder, and asks them if that depends on it.
-func (p *prover) turn(h proof.Holder) proof.Turn {
+func (p *prover) turn(h proof.Suspect) proof.Turn {
 	switch turn := p.Devices(h, p.env.Monotonic()); {
 	case turn != proof.IfOff:
 		return turn
-	case p.devices.FindsOff(h.Node, p.Config()):
+	case p.devices.QueryPower(h.Node, p.Config()):
 		return proof.Switched
 	}
 	return proof.Later
 }
 
 // devicesDue reports whether the holder is to be switched off now.
-func (p *prover) devicesDue(h proof.Holder) bool {
+func (p *prover) devicesDue(h proof.Suspect) bool {
 	if p.turn(h) != proof.Switched {
 		return false
 	}
@@ -106,12 +106,12 @@ func (p *prover) devicesDue(h proof.Holder) bool {
 }
 
 // switchOff takes the next step to switch off a node whose devices are due. planned is that of
-// [fence.Switch.Begin].
+// [fence.Controller.Begin].
 func (p *prover) switchOff(node string, planned bool) fence.Outcome {
-	if !p.devices.Begun(node) {
+	if !p.devices.Running(node) {
 		p.devices.Begin(node, p.Config(), planned)
 	}
-	return p.devices.Off(node)
+	return p.devices.PowerOff(node)
 }
 
 // tendDevices comes last in a round. It switches on the nodes that need not be off any more.
@@ -131,6 +131,6 @@ func (p *prover) tell(news *ha.Entry) {
 }
 
 // proofEvent is the record that a node is dead.
-func proofEvent(kind history.Kind, node string, by fence.Proof) history.Event {
+func proofEvent(kind history.Kind, node string, by fence.Method) history.Event {
 	return history.Event{Kind: kind, Node: node, Fence: &history.Fence{Proof: string(by)}}
 }

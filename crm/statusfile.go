@@ -58,7 +58,7 @@ func (f *statusFile) write() error {
 	f.status.Timestamp, f.status.Imbalance = 0, nil // they are no reason to write
 	fitted, text := f.shrinker.Fit(f.status)
 	if fitted != f.status {
-		f.journal.complain(ha.Entry{Level: ha.LevelWarning, Text: "the manager status is too large, and is written without some details"})
+		f.journal.logRepeated(ha.Entry{Level: ha.LevelWarning, Text: "the manager status is too large, and is written without some details"})
 	}
 	f.status.Timestamp, f.status.Imbalance = f.env.Now(), imbalance
 	fitted.Timestamp, fitted.Imbalance = f.status.Timestamp, imbalance
@@ -72,7 +72,7 @@ func (f *statusFile) write() error {
 	}
 	if err != nil {
 		f.failure.status = true
-		return f.failed(err)
+		return f.noteFailure(err)
 	}
 	f.failure = writeFailure{}
 	if f.observer != nil && !same {
@@ -88,8 +88,8 @@ func (f *statusFile) write() error {
 // anything newer. The write at the end of the round logs an error.
 func (f *statusFile) announce() bool { return f.lock.Confirm() && f.write() == nil }
 
-// failed notes the error of a write, and returns it.
-func (f *statusFile) failed(err error) error {
+// noteFailure notes the error of a write, and returns it.
+func (f *statusFile) noteFailure(err error) error {
 	if f.failure.err == nil {
 		f.failure.since = f.env.Monotonic()
 	}
@@ -97,9 +97,9 @@ func (f *statusFile) failed(err error) error {
 	return err
 }
 
-// caughtUp reports whether the master may act on what it has decided. Nobody learns of that while it cannot
+// retryFailedWrite reports whether the master may act on what it has decided. Nobody learns of that while it cannot
 // write. So after a failed write it tries another first, once in a round.
-func (f *statusFile) caughtUp() bool {
+func (f *statusFile) retryFailedWrite() bool {
 	if f.failure.status && !f.retried {
 		f.retried, f.status = true, f.status.Clone() // a write changes it, and it may be the input of the round
 		_ = f.write()                                // the write at the end of the round logs the error
@@ -117,7 +117,7 @@ func (f *statusFile) hideWaitingOptions() (restore func()) {
 			waiting[s] = s.CmdOptions
 		}
 	}
-	if len(waiting) > 0 && slices.ContainsFunc(nodestate.States(f.status.NodeStatus).Nodes(), f.mayTripOverOptions) {
+	if len(waiting) > 0 && slices.ContainsFunc(nodestate.States(f.status.NodeStatus).Nodes(), f.mayNotParseOptions) {
 		for s := range waiting {
 			s.CmdOptions = ""
 		}
@@ -129,9 +129,9 @@ func (f *statusFile) hideWaitingOptions() (restore func()) {
 	}
 }
 
-// mayTripOverOptions reports whether a node may be unable to read a waiting move of three parts. Every
+// mayNotParseOptions reports whether a node may be unable to read a waiting move of three parts. Every
 // release of the Perl stack can.
-func (f *statusFile) mayTripOverOptions(node string) bool {
+func (f *statusFile) mayNotParseOptions(node string) bool {
 	packages, err := f.env.NodeRelease(node)
 	if err != nil || packages.MayBeOurs {
 		return true
@@ -140,10 +140,10 @@ func (f *statusFile) mayTripOverOptions(node string) bool {
 	return packages.Daemons != "" && !knows
 }
 
-// hasRival reports whether another master has written the status since this one did. Where two parts of a
+// writtenByOtherMaster reports whether another master has written the status since this one did. Where two parts of a
 // cluster have quorum, or have it in turns, each has a master. When they join, the files of one part win, and
 // with them its lock.
-func (f *statusFile) hasRival() bool {
+func (f *statusFile) writtenByOtherMaster() bool {
 	if f.text == nil {
 		return false
 	}

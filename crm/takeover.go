@@ -31,7 +31,7 @@ type takeover struct {
 // replaceLostMaster takes the next step to get the manager lock from a lost master.
 func (t *takeover) replaceLostMaster() {
 	p := t.prover
-	if !p.Watch.Busy() {
+	if !p.Watch.HasMaster() {
 		return
 	}
 	h, by := t.lostMaster()
@@ -60,12 +60,12 @@ func (t *takeover) replaceLostMaster() {
 }
 
 // switchOff takes the next step with the devices of the master, and reports whether they confirm that it is off.
-func (t *takeover) switchOff(h proof.Holder) bool {
+func (t *takeover) switchOff(h proof.Suspect) bool {
 	if !t.prover.devicesDue(h) {
 		return false
 	}
 	outcome := t.prover.switchOff(h.Node, !h.Active)
-	if step := t.prover.devices.Untaken(h.Node); step.Step != "" && step != t.step {
+	if step := t.prover.devices.PendingRecord(h.Node); step.Step != "" && step != t.step {
 		t.step = step
 		t.record.Record(history.Event{Kind: history.KindDevice, Node: h.Node, Device: &step})
 	}
@@ -74,18 +74,18 @@ func (t *takeover) switchOff(h proof.Holder) bool {
 
 // lostMaster returns the master if it was lost with its lock, and the proof to pursue now or "". Only the
 // holder of the takeover lock may ask a device: each CRM that finds the node off would switch it on again.
-func (t *takeover) lostMaster() (proof.Holder, fence.Proof) {
+func (t *takeover) lostMaster() (proof.Suspect, fence.Method) {
 	p := t.prover
 	status, err := t.env.ReadManagerStatus()
 	if err != nil {
-		return proof.Holder{}, ""
+		return proof.Suspect{}, ""
 	}
-	h, lost := p.Master(status)
+	h, lost := p.SuspectMaster(status)
 	switch {
 	case !lost:
 		return h, ""
-	case p.PromiseRanOut(h, t.env.Monotonic()):
-		return h, fence.ByPromise
+	case p.CheckSelfFenced(h, t.env.Monotonic()):
+		return h, fence.BySelfFencing
 	}
 	lrm, err := t.env.ReadLRMStatus(h.Node)
 	h.Active = err == nil && lrm.Mode == ha.ModeActive
@@ -105,7 +105,7 @@ func (t *takeover) switchOffAwaited() {
 		if status, err := t.env.ReadManagerStatus(); err == nil && status.Disarm != nil && status.Cluster() == nil {
 			return
 		}
-		h := proof.Holder{Node: node, Plan: p.Config().Plan(node, ha.Timeouts{}), LostBeforeBoot: slices.Contains(unverified, node)}
+		h := proof.Suspect{Node: node, Plan: p.Config().Plan(node, ha.Timeouts{}), LostBeforeBoot: slices.Contains(unverified, node)}
 		if !p.Reached(t.retryAt, t.env.Monotonic()) || !p.devicesDue(h) || !t.env.TakeoverLock() {
 			continue
 		}
@@ -114,7 +114,7 @@ func (t *takeover) switchOffAwaited() {
 		by := ha.Confirmation{By: "the fence device", Time: t.env.Now()}
 		if off && (h.Plan.OffSuffices || p.devices.FoundOn(node)) && t.env.Confirm(node, by) == nil {
 			t.record.Record(proofEvent(history.KindTakeover, node, fence.ByDevice))
-		} else if off || p.devices.Spent(node) {
+		} else if off || p.devices.Exhausted(node) {
 			t.retryAt = t.env.Monotonic() + proof.DeviceRetryPause
 		}
 		return

@@ -7,7 +7,7 @@ import (
 
 // updateWaits collects why the master delays services that are to run: what the round has decided, and the
 // fencing of nodes, whose timing only the daemon knows.
-func (m *Manager) updateWaits(in *decide.Inputs, d *decide.Decision) {
+func (m *Manager) updateWaits(in *decide.Inputs, d *decide.Plan) {
 	wall, now := m.env.Now(), m.env.Monotonic()
 	waits := map[ha.SID]ha.Wait{}
 	for sid, wait := range d.Waits {
@@ -34,7 +34,7 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, in *decide.Inputs, n
 		if !fenced || in.Services[sid].State != ha.RequestStarted {
 			continue
 		}
-		if s.State != ha.Fence && offline && (!s.Guarded || in.Doubt != "") {
+		if s.State != ha.Fence && offline && (!s.Guarded || in.SplitBrainRisk != "") {
 			waits[sid] = ha.WaitProof.UntilEvent(s.Node) // a fence device may still give it
 			continue
 		}

@@ -16,21 +16,21 @@ const maxSeenGap = 30
 // The time between two looks at the members while the CRM waits, in seconds. A proof
 // is late by up to as much.
 const (
-	lookInterval       = 2
-	deviceLookInterval = 1 // if the cluster uses fence devices
+	sampleInterval       = 2
+	deviceSampleInterval = 1 // if the cluster uses fence devices
 )
 
 // watchNodes notes at the begin of a round which nodes are online. Without quorum this node
 // cannot know, and forgets what it had seen.
 func (c *CRM) watchNodes() {
-	if members, _ := c.look(); members != nil {
+	if members, _ := c.observeNodes(); members != nil {
 		c.returnLocks(members)
 	}
 }
 
-// look updates what was seen of nodes and locks. It returns the members, or nil if they are
+// observeNodes updates what was seen of nodes and locks. It returns the members, or nil if they are
 // not known, and whether they have changed.
-func (c *CRM) look() (members map[string]nodestate.Member, changed bool) {
+func (c *CRM) observeNodes() (members map[string]nodestate.Member, changed bool) {
 	now := c.env.Monotonic()
 	if now-c.seenUpdated > maxSeenGap {
 		c.forgetNodes()
@@ -65,18 +65,18 @@ func (c *CRM) sleepUntil(end ha.Epoch) {
 	})
 	c.takeover.end()
 	end = c.prover.TakeDeadline(end)
-	sleep, interval := c.env.SleepUntil, ha.Epoch(lookInterval)
+	sleep, interval := c.env.SleepUntil, ha.Epoch(sampleInterval)
 	if c.state == ha.CRMMaster {
 		sleep = c.lock.SleepUntil
 	}
 	if c.prover.Config().Mode.UsesDevices() {
-		interval = deviceLookInterval
+		interval = deviceSampleInterval
 	}
-	for next := c.env.Monotonic() + interval; next < end && c.prover.Watch.Busy(); next = max(next, c.env.Monotonic()) + interval {
+	for next := c.env.Monotonic() + interval; next < end && c.prover.Watch.HasMaster(); next = max(next, c.env.Monotonic()) + interval {
 		if woken := sleep(next); woken {
 			return
 		}
-		if _, changed := c.look(); changed {
+		if _, changed := c.observeNodes(); changed {
 			return
 		}
 	}

@@ -54,7 +54,7 @@ func (b boardAgent) Fencing() (fence.Config, error) {
 }
 
 // StartAgent uses the board of a node. One that answers does so at once.
-func (b boardAgent) StartAgent(call fence.Call) fence.Run {
+func (b boardAgent) StartAgent(call fence.Call) fence.AgentRun {
 	n := b.by.hw.nodes[call.Node]
 	b.by.woken = true // by the answer
 	switch {

@@ -34,7 +34,7 @@ func needy(t *testing.T, commands ...string) *lab {
 	l := &lab{t: t}
 	l.Cluster, err = New(s, Options{
 		Wire: true, Endless: true, OnLine: func(line Line) { l.log = append(l.log, line.String()) },
-		Observer: func() crm.Observer { return replay.NewTape(func(e history.Event) { events = append(events, e) }) },
+		Observer: func() crm.Observer { return replay.NewRecorder(func(e history.Event) { events = append(events, e) }) },
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() {

@@ -21,7 +21,7 @@ func TestEveryRecordedRoundReplays(t *testing.T) {
 	var played, skipped atomic.Int64
 	parallel(len(cases), func(i int) {
 		var events []history.Event
-		tape := func() crm.Observer { return replay.NewTape(func(e history.Event) { events = append(events, e) }) }
+		tape := func() crm.Observer { return replay.NewRecorder(func(e history.Event) { events = append(events, e) }) }
 		_ = Play(cases[i], io.Discard, sim.Options{Observer: tape, Digest: true}) // some recordings end with an error
 		for _, round := range replay.Play(events) {
 			assert.Empty(t, round.Differences, cases[i].Name)

@@ -34,7 +34,7 @@ func (c *Comparer) compare(now *look, late bool) {
 		c.lasting = nil
 		return
 	}
-	v := &verdicts{round: r, before: replay.Words(r.before), perl: replay.Words(r.after), lasting: map[history.Difference]bool{}}
+	v := &verdicts{round: r, before: replay.Describe(r.before), perl: replay.Describe(r.after), lasting: map[history.Difference]bool{}}
 	var err error
 	switch r.fencing, err = c.src.Fencing(); {
 	case c.blind && r.after.Timestamp-r.before.Timestamp > consecutive:

@@ -27,7 +27,7 @@ type Kind struct {
 var Kinds = []Kind{
 	{
 		Name: "two quorums", Why: "corosync.conf lets the lost node have quorum too, so ours waits for a fence device or a person",
-		without: func(in *decide.Inputs) { in.Doubt = "" },
+		without: func(in *decide.Inputs) { in.SplitBrainRisk = "" },
 	},
 	{
 		Name: "guest that is not guarded", Why: "the guest may run without a watchdog, so ours waits for a fence device or a person",

@@ -45,9 +45,9 @@ func (r *round) inputs(l *look, balance bool) *decide.Inputs {
 	for _, s := range in.Status.ServiceStatus { // if it was not, the round that began the fencing has said so
 		s.Guarded = s.Guarded || s.State == ha.Fence || s.State == ha.Recovery
 	}
-	in.Doubt, in.Services = r.fencing.Doubt(in.Nodes.Members), maps.Clone(in.Services)
+	in.SplitBrainRisk, in.Services = r.fencing.SplitBrainRisk(in.Nodes.Members), maps.Clone(in.Services)
 	// Since when the load has been uneven, only the master knows.
-	in.Scheduling.AutoRebalance.Enabled, in.Memory.Uneven = in.Scheduling.AutoRebalance.Enabled && balance, in.Scheduling.AutoRebalance.Hold
+	in.Scheduling.AutoRebalance.Enabled, in.Memory.ImbalancedRounds = in.Scheduling.AutoRebalance.Enabled && balance, in.Scheduling.AutoRebalance.Hold
 	for sid, cfg := range in.Services {
 		if r.takenAway(sid) {
 			cfg.Node = r.home(sid)
@@ -110,13 +110,13 @@ func words(status *ha.ManagerStatus) map[string]string {
 			s.Target = ""
 		}
 	}
-	return replay.Words(status)
+	return replay.Describe(status)
 }
 
 func (r *round) decide(in *decide.Inputs) outcome {
 	in.Status.NodeStatus, _, _ = nodestate.States(r.before.NodeStatus).Next(in.Nodes) // an invalid state stays
 	advised := r.advisor != nil && in.Fit == nil
-	d, err := decide.Settle(in, func(question decide.Question, _ *decide.Decision) {
+	d, err := decide.Settle(in, func(question decide.Question, _ *decide.Plan) {
 		switch q := question.(type) {
 		case decide.Dead:
 			q.Answer(in, r.after.NodeStatus[q.Node] != ha.NodeFence && (r.before.NodeStatus[q.Node] == ha.NodeFence || r.fenced(q.Node)))

@@ -11,21 +11,21 @@ import (
 // services wait in the service's status until its next step.
 func (r *round) takeCommands() {
 	for _, line := range ha.CommandLines(r.in.Commands) {
-		r.do(Record(history.CommandEvent(line)))
+		r.emit(Record(history.CommandEvent(line)))
 		cmd, err := ha.ParseCommand(line)
 		if err != nil {
 			r.refuse(ha.LevelErr, "", "%v", err)
-			r.do(Dropped{Command: line})
+			r.emit(Dropped{Command: line})
 			continue
 		}
 		if strings.HasPrefix(line, "{") {
 			line = cmd.Name()
 		}
-		r.obey(cmd, line)
+		r.acceptCommand(cmd, line)
 	}
 }
 
-func (r *round) obey(cmd ha.Command, line string) {
+func (r *round) acceptCommand(cmd ha.Command, line string) {
 	s := r.services[cmd.SID]
 	switch {
 	case cmd.SID == "": // it is not about a service
@@ -84,12 +84,12 @@ func (r *round) enableMaintenance(node string) {
 	case ha.RefusalRequested:
 		level = ha.LevelInfo
 	}
-	r.refusal(Log{Level: level, Node: node, Text: "ignoring maintenance mode request for node '" + node + "' - " + reason})
+	r.recordRefusal(Log{Level: level, Node: node, Text: "ignoring maintenance mode request for node '" + node + "' - " + reason})
 }
 
 func (r *round) disableMaintenance(node string) {
 	if state := r.states.Of(node); state != ha.NodeMaintenance {
-		r.do(Log{Level: ha.LevelWarning, Node: node, Text: "clearing maintenance of node " + node + " requested, but it's in state " + string(state)})
+		r.emit(Log{Level: ha.LevelWarning, Node: node, Text: "clearing maintenance of node " + node + " requested, but it's in state " + string(state)})
 	}
 	r.requestMaintenance(node, false)
 }

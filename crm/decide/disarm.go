@@ -50,7 +50,7 @@ func (r *round) cannotDisarm() string {
 // disarming.
 func (r *round) warnOfOldNodes() {
 	if nodes, err := r.releases(); err == nil && len(nodes.Lack(release.Disarm)) > 0 {
-		r.complain(ha.LevelWarning, "", "HA stack is disarmed, which an old node does not know: it must not become master - %s",
+		r.logRepeated(ha.LevelWarning, "", "HA stack is disarmed, which an old node does not know: it must not become master - %s",
 			nodes.Unsupported(release.Disarm))
 	}
 }
@@ -83,7 +83,7 @@ func (r *round) rearm() {
 	guard.Drop(r.status, r.in.Nodes)
 	for _, sid := range r.sids() { // what LRMs have answered before must not guard a service again
 		if s := r.services[sid]; s.Raw == nil {
-			r.renew(s)
+			r.renewCommand(s)
 		}
 	}
 	r.status.Disarm = nil
@@ -101,9 +101,9 @@ func (r *round) followManualMoves() {
 		}
 		r.log(ha.LevelInfo, sid, "service '%s': updating node '%s' => '%s' (changed while disarmed)",
 			sid, s.Node, cfg.Node)
-		r.decided(sid, cfg.Node, history.Reason{Cause: history.CauseFound})
+		r.recordDecision(sid, cfg.Node, history.Reason{Cause: history.CauseFound})
 		s.Node, s.Guarded = cfg.Node, false
-		r.renew(s) // the results of the old node do not count for the new one
+		r.renewCommand(s) // the results of the old node do not count for the new one
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *round) deferDisarm() (busy []ha.SID) {
 		if state == ha.Fence || state == ha.Recovery {
 			level = ha.LevelWarning
 		}
-		r.complain(level, sid, "deferring disarm - service '%s' is in '%s' state", sid, state)
+		r.logRepeated(level, sid, "deferring disarm - service '%s' is in '%s' state", sid, state)
 		busy = append(busy, sid)
 	}
 	return busy
@@ -154,7 +154,7 @@ func (r *round) deferDisarm() (busy []ha.SID) {
 // the like, so that the service starts afresh when the stack is armed again. Only the
 // node to return to after maintenance is kept.
 func (s *service) suspend(mode ha.DisarmMode) error {
-	if s.unreadable() || guard.Parked(s.status, s.ServiceStatus, s.in.Nodes) {
+	if s.reportIfUnreadable() || guard.Parked(s.status, s.ServiceStatus, s.in.Nodes) {
 		return nil
 	}
 	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
@@ -163,7 +163,7 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 		if s.Target != "" || s.Timeout != "" {
 			// Without them it is another order, for which the result of the old one
 			// must not count.
-			s.renew(s.ServiceStatus)
+			s.renewCommand(s.ServiceStatus)
 			kept.UID = s.UID
 		}
 		*s.ServiceStatus = kept
@@ -189,7 +189,7 @@ func (r *round) allLRMsDisarmed() bool {
 	for _, node := range r.states.Nodes() {
 		if r.isMember(node) && !closedWatchdog(r.in.Nodes.LRMs[node], ha.CountActiveServices(r.services, node)) {
 			if r.in.Nodes.Modes[node] == ha.ModeMaintenance && !guard.Lists(r.in.Nodes.LRMs[node]) {
-				r.complain(ha.LevelWarning, "", "deferring disarm - node '%s' is in maintenance, and its LRM keeps the watchdog open for its services", node)
+				r.logRepeated(ha.LevelWarning, "", "deferring disarm - node '%s' is in maintenance, and its LRM keeps the watchdog open for its services", node)
 			}
 			return false
 		}

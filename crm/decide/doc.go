@@ -1,6 +1,6 @@
 // Package decide is the master's decision as a function. [Round] gets a snapshot of the cluster, and
 // returns the next manager status, with what has to be done and why. It has no clock, does no I/O and
-// changes none of its [Inputs], so the same inputs always give the same [Decision].
+// changes none of its [Inputs], so the same inputs always give the same [Plan].
 //
 // The daemon, predictions and replays all call it in the same way:
 //

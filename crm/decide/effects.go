@@ -8,13 +8,13 @@ import (
 	"pveha/internal/history"
 )
 
-// Decision is the result of a round.
-type Decision struct {
+// Plan is the result of a round.
+type Plan struct {
 	// Effects are what has to be done and told, up to the first question.
 	Effects   []Effect
 	Questions []Question
 	// Status is the status after the effects. It is nil if it rests on a guess at an answer. Its new orders
-	// have no UID until [Decision.NameOrders] is called.
+	// have no UID until [Plan.AssignUIDs] is called.
 	Status *ha.ManagerStatus
 	Memory Memory
 	// Waits says why the round has left services as they are. Deadlines are by the wall clock.
@@ -22,19 +22,19 @@ type Decision struct {
 	// Unknown means that the status has a disarm of an unknown mode, and is not to be written.
 	Unknown bool
 
-	orders []order
+	commands []newCommand
 }
 
-// order is a new order to an LRM.
-type order struct {
+// newCommand is a new order to an LRM.
+type newCommand struct {
 	entry *ha.ServiceStatus
 	state ha.ServiceState
 }
 
-// NameOrders gives the new orders of Status their UIDs, which must be unique in the cluster for ever. uids are
+// AssignUIDs gives the new orders of Status their UIDs, which must be unique in the cluster for ever. uids are
 // those that it has returned for the same round, so that an order that was written keeps its UID.
-func (d *Decision) NameOrders(uids []string, newUID func(ha.ServiceState) string) []string {
-	for i, o := range d.orders {
+func (d *Plan) AssignUIDs(uids []string, newUID func(ha.ServiceState) string) []string {
+	for i, o := range d.commands {
 		if i == len(uids) {
 			uids = append(uids, newUID(o.state))
 		}
@@ -69,8 +69,8 @@ type (
 type (
 	// Log is a line for the log.
 	Log ha.Entry
-	// Complaint is a line that every full round repeats until its cause is gone.
-	Complaint ha.Entry
+	// RepeatedLog is a line that every full round repeats until its cause is gone.
+	RepeatedLog ha.Entry
 	// Problem is a line about what the master cannot read or does not understand, logged once while it
 	// lasts. The master neither acts on such a thing nor rewrites it, and goes on with everything else.
 	Problem ha.Entry
@@ -96,7 +96,7 @@ func (Steal) effect()       {}
 func (RequestStop) effect() {}
 func (Unlock) effect()      {}
 func (Log) effect()         {}
-func (Complaint) effect()   {}
+func (RepeatedLog) effect() {}
 func (Problem) effect()     {}
 func (Record) effect()      {}
 func (Notify) effect()      {}
@@ -113,43 +113,43 @@ const (
 // output collects what a round returns beside the status.
 type output struct {
 	effects   []Effect
-	orders    []order
+	commands  []newCommand
 	waits     map[ha.SID]ha.Wait
 	questions []Question
 	asked     map[Question]bool
 	stopped   bool // by its first question
 }
 
-func (o *output) do(e Effect) {
+func (o *output) emit(e Effect) {
 	if o.questions == nil {
 		o.effects = append(o.effects, e)
 	}
 }
 
-// renew gives a service a new order. Until that is named, no result and no answer is for it.
-func (o *output) renew(s *ha.ServiceStatus) {
+// renewCommand gives a service a new order. Until that is named, no result and no answer is for it.
+func (o *output) renewCommand(s *ha.ServiceStatus) {
 	s.UID = ""
-	o.orders = append(o.orders, order{s, s.State})
+	o.commands = append(o.commands, newCommand{s, s.State})
 }
 
 func (o *output) log(level ha.Level, sid ha.SID, format string, args ...any) {
-	o.do(Log{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
+	o.emit(Log{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
 }
 
-func (o *output) complain(level ha.Level, sid ha.SID, format string, args ...any) {
-	o.do(Complaint{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
+func (o *output) logRepeated(level ha.Level, sid ha.SID, format string, args ...any) {
+	o.emit(RepeatedLog{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
 }
 
 func (o *output) remark(sid ha.SID, r history.Remark) {
-	o.do(Record{Kind: history.KindRemark, SID: sid, Remark: &r})
+	o.emit(Record{Kind: history.KindRemark, SID: sid, Remark: &r})
 }
 
 // refuse logs and records why a command is not carried out.
 func (o *output) refuse(level ha.Level, sid ha.SID, format string, args ...any) {
-	o.refusal(Log{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
+	o.recordRefusal(Log{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
 }
 
-func (o *output) refusal(e Log) {
-	o.do(e)
-	o.do(Record{Kind: history.KindCommand, SID: e.SID, Node: e.Node, Command: &history.Command{Refusal: fmt.Sprintf("%.300s", e.Text)}})
+func (o *output) recordRefusal(e Log) {
+	o.emit(e)
+	o.emit(Record{Kind: history.KindCommand, SID: e.SID, Node: e.Node, Command: &history.Command{Refusal: fmt.Sprintf("%.300s", e.Text)}})
 }

@@ -62,7 +62,7 @@ func (f *fencing) fenceIfLost(s *service) (marked bool, err error) {
 // which makes it guarded.
 func (f *fencing) provable(s *service) (bool, error) {
 	switch {
-	case guard.LockProves(s.ServiceStatus, f.in.Doubt):
+	case guard.LockSuffices(s.ServiceStatus, f.in.SplitBrainRisk):
 		return true, nil
 	case s.config.Node != s.Node: // the guest has left, or a person has moved it
 		s.fixLocation()
@@ -110,7 +110,7 @@ func (f *fencing) fenceNodes(sids []ha.SID) (changed bool, err error) {
 		}
 		// An administrator has removed its services. The node must not stay in
 		// this state for ever.
-		f.do(Complaint{Level: ha.LevelNotice, Node: node, Text: "node '" + node + "' in fence state but no services to-fence! admin interference?!"})
+		f.emit(RepeatedLog{Level: ha.LevelNotice, Node: node, Text: "node '" + node + "' in fence state but no services to-fence! admin interference?!"})
 		if fenced[node], err = f.fence(node, fenced); err != nil {
 			return changed, err
 		}
@@ -124,8 +124,8 @@ func (f *fencing) fenceNodes(sids []ha.SID) (changed bool, err error) {
 // tried has the nodes that this pass has come to.
 func (f *fencing) fence(node string, tried map[string]bool) (bool, error) {
 	if f.states[node] != ha.NodeFence {
-		f.do(Log(f.states.Move(node, ha.NodeFence)))
-		f.do(Notify{Prefix: nodestate.PrefixStart, FailedNode: node, Subject: fmt.Sprintf("Try to fence node '%s'", node)})
+		f.emit(Log(f.states.Move(node, ha.NodeFence)))
+		f.emit(Notify{Prefix: nodestate.PrefixStart, FailedNode: node, Subject: fmt.Sprintf("Try to fence node '%s'", node)})
 	}
 	answers := f.in.Dead[node][f.proofs[node]:]
 	if len(answers) == 0 {
@@ -142,9 +142,9 @@ func (f *fencing) fence(node string, tried map[string]bool) (bool, error) {
 		return false, nil
 	}
 	text := fmt.Sprintf("fencing: acknowledged - got agent lock for node '%s'", node)
-	f.do(Log{Level: ha.LevelInfo, Node: node, Text: text})
-	f.do(Log(f.states.Move(node, ha.NodeUnknown)))
-	f.do(Notify{Prefix: nodestate.PrefixSuccess, FailedNode: node, Subject: text})
+	f.emit(Log{Level: ha.LevelInfo, Node: node, Text: text})
+	f.emit(Log(f.states.Move(node, ha.NodeUnknown)))
+	f.emit(Notify{Prefix: nodestate.PrefixSuccess, FailedNode: node, Subject: text})
 	f.count(node)
 	return true, nil
 }
@@ -195,12 +195,12 @@ func (f *fencing) holds(node string, c ha.Confirmation) bool {
 func (f *fencing) confirm(node string, c ha.Confirmation, line string) {
 	switch {
 	case f.isMember(node):
-		f.refusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node is a member of the cluster: " + line})
+		f.recordRefusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node is a member of the cluster: " + line})
 	case !f.holds(node, c):
-		f.refusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node may have been back since, or the clocks differ: " + line})
+		f.recordRefusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node may have been back since, or the clocks differ: " + line})
 	default:
 		Set(&f.status.Proofs.Confirmed, node, c)
-		f.do(Log{Level: ha.LevelWarning, Node: node, Text: fmt.Sprintf("fencing: %s confirms that node '%s' is off (given at %s)",
+		f.emit(Log{Level: ha.LevelWarning, Node: node, Text: fmt.Sprintf("fencing: %s confirms that node '%s' is off (given at %s)",
 			c.By, node, time.Unix(int64(c.Time), 0).UTC().Format(time.RFC3339))})
 	}
 }
@@ -210,7 +210,7 @@ func (f *fencing) confirm(node string, c ha.Confirmation, line string) {
 func (f *fencing) reportWaiting() {
 	over := func(sid ha.SID) bool {
 		s := f.services[sid]
-		return s == nil || guard.LockProves(s, f.in.Doubt) || f.isMember(s.Node)
+		return s == nil || guard.LockSuffices(s, f.in.SplitBrainRisk) || f.isMember(s.Node)
 	}
 	waiting, news := slices.DeleteFunc(f.status.Proofs.Waiting, over), map[string][]ha.SID{}
 	for _, sid := range slices.DeleteFunc(slices.Sorted(maps.Keys(f.unproven)), over) {
@@ -222,8 +222,8 @@ func (f *fencing) reportWaiting() {
 		waiting = append(waiting, news[node]...)
 		text := fmt.Sprintf("node '%s' is lost, and guests may still run there without a watchdog. "+
 			"Switch it off, then recover them with '%s'", node, ha.ConfirmCommand(node))
-		f.do(Log{Level: ha.LevelWarning, Node: node, Text: text})
-		f.do(Notify{Prefix: nodestate.PrefixWaiting, FailedNode: node, Subject: text, Waiting: news[node]})
+		f.emit(Log{Level: ha.LevelWarning, Node: node, Text: text})
+		f.emit(Notify{Prefix: nodestate.PrefixWaiting, FailedNode: node, Subject: text, Waiting: news[node]})
 	}
 	slices.Sort(waiting)
 	f.status.Proofs.Waiting = slices.Compact(waiting)

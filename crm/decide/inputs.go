@@ -22,8 +22,8 @@ type Inputs struct {
 	// does not count, and does not renew orders that were carried out.
 	Extra bool
 
-	Nodes *nodestate.View
-	Doubt string // why lost nodes may have quorum, so that no lock is proof
+	Nodes          *nodestate.View
+	SplitBrainRisk string // why lost nodes may have quorum, so that no lock is proof
 	// Revived has the services in state recovery whose guest may run on its node again.
 	Revived map[ha.SID]bool
 	// Unprotected has the services whose node has reported that it runs them without a watchdog, while the
@@ -55,12 +55,12 @@ type Limits struct {
 
 // Memory is what a master takes from one round to the next beside the status. A new one has the zero value.
 type Memory struct {
-	Established bool              // this master has written the status
-	Uneven      int               // full rounds in a row with too high an imbalance
-	Recovered   map[ha.SID]bool   // during a disarm, since the last full round began
-	Disarmed    bool              // every LRM has released its lock, so that the master needs no watchdog
-	Full        bool              // services wait for space in the status
-	Told        map[ha.SID]string // why the master leaves a service as it is, as it has said last
+	Established      bool              // this master has written the status
+	ImbalancedRounds int               // full rounds in a row with too high an imbalance
+	Recovered        map[ha.SID]bool   // during a disarm, since the last full round began
+	Disarmed         bool              // every LRM has released its lock, so that the master needs no watchdog
+	Full             bool              // services wait for space in the status
+	HoldReasons      map[ha.SID]string // why the master leaves a service as it is, as it has said last
 
 	sids []ha.SID // those of the status, sorted, if that is known
 }

@@ -94,15 +94,15 @@ func (s *service) enter(next ha.ServiceStatus) error {
 	if !declared[[2]ha.ServiceState{s.State, next.State}] {
 		return fmt.Errorf("service '%s' must not change from '%s' to '%s'", s.sid, s.State, next.State)
 	}
-	s.do(Change{SID: s.sid, From: s.State, To: next.State})
-	delete(s.memory.Told, s.sid)
+	s.emit(Change{SID: s.sid, From: s.State, To: next.State})
+	delete(s.memory.HoldReasons, s.sid)
 	keeps := guard.KeepsTarget(s.sid, s.ServiceStatus, next.State)
 	if keeps {
 		next.Target, next.UID = s.Target, s.UID
 	}
 	*s.ServiceStatus = next
 	if !keeps {
-		s.renew(s.ServiceStatus)
+		s.renewCommand(s.ServiceStatus)
 	}
 	return nil
 }

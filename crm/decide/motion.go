@@ -28,7 +28,7 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 	}
 	r.log(ha.LevelInfo, sid, "got crm command: %s", line)
 	setCommand(r.services[sid], task, target, cmd.Options)
-	r.decided(sid, target, why)
+	r.recordDecision(sid, target, why)
 	why.Leader, why.Passed = sid, nil
 
 	for _, other := range motion.Along {
@@ -40,7 +40,7 @@ func (r *round) queueMotion(cmd ha.Command, line string, why history.Reason) {
 			"crm command '%s' - %s service '%s' to node '%s' (service '%s' in positive affinity with service '%s')",
 			line, task, other, target, other, sid)
 		setCommand(s, task, target, r.optionsAlong(cmd, other))
-		r.decided(other, target, why)
+		r.recordDecision(other, target, why)
 	}
 }
 
@@ -81,19 +81,19 @@ func (r *round) balance() {
 		return
 	}
 	if opts.Threshold <= 0 && opts.Margin <= 0 {
-		r.complain(ha.LevelWarning, "", "auto-rebalance threshold and margin both 0%%, skipping load balancing -"+
+		r.logRepeated(ha.LevelWarning, "", "auto-rebalance threshold and margin both 0%%, skipping load balancing -"+
 			" set at least one to a positive value to avoid migration churn")
 		return
 	}
 	imbalance := r.placer.Usage.Imbalance()
 	if imbalance <= opts.Threshold/100 {
-		r.memory.Uneven = 0
+		r.memory.ImbalancedRounds = 0
 		return
 	}
-	if r.memory.Uneven++; r.memory.Uneven < opts.Hold {
+	if r.memory.ImbalancedRounds++; r.memory.ImbalancedRounds < opts.Hold {
 		return
 	}
-	r.memory.Uneven = 0
+	r.memory.ImbalancedRounds = 0
 	found, passed, ok := r.placer.Rebalance(opts)
 	if !ok {
 		return

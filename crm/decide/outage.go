@@ -19,7 +19,7 @@ type clusterOutage struct {
 	held map[ha.SID]bool // services that count as wanted stopped
 }
 
-func (o *clusterOutage) tell(level ha.Level, format string, args ...any) {
+func (o *clusterOutage) report(level ha.Level, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	o.log(level, "", "%s", text)
 	o.remark("", history.Remark{Subject: history.SubjectCluster, Text: text})
@@ -62,7 +62,7 @@ func (o *clusterOutage) shutDown(cmd ha.Command, line string) {
 		c.Phase, c.Since, c.Deadline = old.Phase, old.Since, min(old.Deadline, c.Deadline)
 	default:
 		o.enter(ha.ClusterStopping)
-		o.tell(ha.LevelWarning, "the cluster shuts down, within %d s", c.Deadline-c.Since)
+		o.report(ha.LevelWarning, "the cluster shuts down, within %d s", c.Deadline-c.Since)
 	}
 }
 
@@ -75,7 +75,7 @@ func (o *clusterOutage) start(cmd ha.Command) {
 	case c.Phase != ha.ClusterStarting:
 		c.Wait, c.AtBoot, c.Boots = cmd.Wait, false, nil
 		o.enter(ha.ClusterWaiting)
-		o.tell(ha.LevelInfo, "the cluster is to start")
+		o.report(ha.LevelInfo, "the cluster is to start")
 	}
 }
 
@@ -116,13 +116,13 @@ func (o *clusterOutage) adjust(c *ha.Cluster) {
 	switch inherited := !o.memory.Established; {
 	case c.AtBoot && o.status.Cluster().GoingDown() && o.hasRebooted(c):
 		o.enter(ha.ClusterWaiting)
-		o.tell(ha.LevelInfo, "the cluster has booted, and is to start")
+		o.report(ha.LevelInfo, "the cluster has booted, and is to start")
 	case inherited && !c.GoingDown():
 		c.Since = o.in.Now // the power may have failed again, so the wait begins anew
 	case inherited && c.Stopping() && o.in.Now >= c.GentleUntil():
 		// The last master has not finished. Whatever runs now may have been started after a power cut.
 		c.Since, c.Deadline = o.in.Now, o.in.Now+c.Deadline-c.Since
-		o.tell(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")
+		o.report(ha.LevelWarning, "the shutdown of the cluster was interrupted, and begins again")
 	}
 }
 

@@ -49,7 +49,7 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 	for _, sid := range o.sids() {
 		s := o.service(sid)
 		next := ha.ServiceStatus{State: ha.RequestStop, Timeout: strconv.FormatInt(int64(plan.Timeout(c, o.in.Now, sid)), 10)}
-		if o.held[sid] && s.State == ha.Started && o.isMember(s.Node) && s.mayOrder(next) {
+		if o.held[sid] && s.State == ha.Started && o.isMember(s.Node) && s.reserveSpace(next) {
 			if err := s.move(ha.RequestStop, withTimeout(next.Timeout)); err != nil {
 				return err
 			}
@@ -63,7 +63,7 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 func (o *clusterOutage) awaitsDeath(c *ha.Cluster) bool {
 	return slices.ContainsFunc(o.sids(), func(sid ha.SID) bool {
 		s := o.services[sid]
-		if o.isMember(s.Node) || s.State == ha.Stopped || s.State == ha.Error || !guard.LockProves(s, o.in.Doubt) {
+		if o.isMember(s.Node) || s.State == ha.Stopped || s.State == ha.Error || !guard.LockSuffices(s, o.in.SplitBrainRisk) {
 			return false
 		}
 		need := ha.Epoch(ha.LockLifetime)
@@ -74,31 +74,31 @@ func (o *clusterOutage) awaitsDeath(c *ha.Cluster) bool {
 	})
 }
 
-// stopsHarder replaces the order to stop a guest by one for a hard stop, if the cluster shuts down and the
+// escalateStop replaces the order to stop a guest by one for a hard stop, if the cluster shuts down and the
 // stop has failed or its time is over. It reports whether it did.
-func (o *clusterOutage) stopsHarder(s *service) bool {
+func (o *clusterOutage) escalateStop(s *service) bool {
 	c := o.status.Cluster()
 	if !c.Stopping() || s.Timeout == "0" {
 		return false
 	}
 	failed, overdue := s.result != nil && s.result.ExitCode != ha.ExitSuccess, s.result == nil && s.in.Now >= c.GentleUntil()
-	if !failed && !overdue || s.Timeout == "" && !s.mayOrder(ha.ServiceStatus{State: ha.RequestStop, Timeout: "0"}) {
+	if !failed && !overdue || s.Timeout == "" && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStop, Timeout: "0"}) {
 		return false
 	}
 	text := fmt.Sprintf("%s has not shut down in time, and is stopped by force", s.sid)
 	s.log(ha.LevelWarning, "%s", text)
 	s.remark(s.sid, history.Remark{Subject: history.SubjectCluster, Text: text})
 	s.Timeout = "0"
-	o.renew(s.ServiceStatus)
+	o.renewCommand(s.ServiceStatus)
 	return true
 }
 
 func (o *clusterOutage) endStopping() {
 	left := slices.DeleteFunc(slices.Clone(o.sids()), func(sid ha.SID) bool { return o.services[sid].State == ha.Stopped })
 	if len(left) == 0 {
-		o.tell(ha.LevelInfo, "all guests are stopped, and the HA stack is disarmed")
+		o.report(ha.LevelInfo, "all guests are stopped, and the HA stack is disarmed")
 	} else {
-		o.tell(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", ha.Some(left, maxNamed))
+		o.report(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", ha.Some(left, maxNamed))
 	}
 	o.enter(ha.ClusterOff)
 	o.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarming}

@@ -20,8 +20,8 @@ func (o *clusterOutage) await(c *ha.Cluster) error {
 	}
 	if c.Awaits != nil {
 		text := "the cluster starts without " + strings.Join(c.Awaits, ", ")
-		o.tell(ha.LevelWarning, "%s", text)
-		o.do(Announce{Type: NoticeCluster, Subject: "HA: " + text, Text: text})
+		o.report(ha.LevelWarning, "%s", text)
+		o.emit(Announce{Type: NoticeCluster, Subject: "HA: " + text, Text: text})
 	}
 	o.enter(ha.ClusterStarting)
 	if o.status.Disarm != nil {
@@ -72,11 +72,11 @@ func (o *clusterOutage) startGuests(c *ha.Cluster) error {
 		return outage.Between
 	})
 	if late != nil {
-		o.tell(ha.LevelWarning, "the start of the cluster waits no longer for %s", ha.Some(late, maxNamed))
+		o.report(ha.LevelWarning, "the start of the cluster waits no longer for %s", ha.Some(late, maxNamed))
 	}
 	if o.hold(held); done {
 		o.status.Proofs.Cluster = nil
-		o.tell(ha.LevelInfo, "the start of the cluster is over")
+		o.report(ha.LevelInfo, "the start of the cluster is over")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ type Question interface {
 }
 
 // The questions that are about the status as it is then. A round ends where it needs the answer, so
-// that [Decision.Status] is that status. The caller may write it.
+// that [Plan.Status] is that status. The caller may write it.
 type (
 	// Lost asks whether an offline node has been away for long enough to be fenced.
 	Lost struct{ Node string }
@@ -89,7 +89,7 @@ func (q Unrest) Deny(in *Inputs) { Set(&in.Unrest, q.SID, "it may run") }
 func (Release) Deny(in *Inputs) { in.Release = &Releases{Err: errors.New("they were not read")} }
 
 // Settle calls [Round] until it has no questions, for a caller whose effects cannot fail.
-func Settle(in *Inputs, answer func(Question, *Decision)) (*Decision, error) {
+func Settle(in *Inputs, answer func(Question, *Plan)) (*Plan, error) {
 	for {
 		d, err := Round(in)
 		if len(d.Questions) == 0 {

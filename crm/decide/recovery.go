@@ -45,7 +45,7 @@ func (s *service) stepRecovery() error {
 	}
 	node := choice.Node
 	if node == "" {
-		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)
+		s.logRepeated(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed, no recovery node found", s.sid, fenced)
 		if s.config.State == ha.RequestDisabled || s.status.Disarm != nil {
 			// It runs nowhere, so it need not be stopped first.
 			s.FailedNodes = nil
@@ -54,20 +54,20 @@ func (s *service) stepRecovery() error {
 		return s.delay(ha.WaitRecoveryNode.UntilEvent())
 	}
 	if node == fenced { // rules allow no other, and it is back
-		s.complain(ha.LevelInfo, "recover service '%s' to previous failed and fenced node '%s' again", s.sid, node)
+		s.logRepeated(ha.LevelInfo, "recover service '%s' to previous failed and fenced node '%s' again", s.sid, node)
 	} else {
-		s.complain(ha.LevelInfo, "recover service '%s' from fenced node '%s' to node '%s'", s.sid, fenced, node)
+		s.logRepeated(ha.LevelInfo, "recover service '%s' from fenced node '%s' to node '%s'", s.sid, fenced, node)
 	}
 	if err := s.steal(node); err != nil {
 		// One guest that cannot be moved must not stop the recovery of the
 		// others. The next round tries again.
-		s.complain(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
+		s.logRepeated(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
 		return s.delay(ha.WaitRecoveryError.UntilEvent())
 	}
 	if migrated {
-		s.decided(s.sid, node, history.Reason{Cause: history.CauseRecovery, Choice: history.ChoiceTarget})
+		s.recordDecision(s.sid, node, history.Reason{Cause: history.CauseRecovery, Choice: history.ChoiceTarget})
 	} else {
-		s.chose(choice)
+		s.recordChoice(choice)
 	}
 	if s.status.Disarm != nil {
 		Set(&s.memory.Recovered, s.sid, true)
@@ -87,10 +87,10 @@ func (s *service) stepRecovery() error {
 func (s *service) recoverInPlace() error {
 	node := s.config.Node
 	if !guard.Lists(s.in.Nodes.LRMs[node]) { // else its LRM needs the lock to tell that the guest has arrived
-		s.do(Unlock{SID: s.sid, From: s.Node, Node: node})
+		s.emit(Unlock{SID: s.sid, From: s.Node, Node: node})
 	}
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, node)
-	s.decided(s.sid, node, history.Reason{Cause: history.CauseFound})
+	s.recordDecision(s.sid, node, history.Reason{Cause: history.CauseFound})
 	if s.ArrivesAt(node) {
 		return s.arrive(s.wanted())
 	}

@@ -31,7 +31,7 @@ func (in *Inputs) RetryCase(status *ha.ManagerStatus, s *ha.ServiceStatus, confi
 // Recoverable reports whether the guest of a service in state error is known to be stopped on a node that
 // is lost. A try then leads to its recovery.
 func (in *Inputs) Recoverable(status *ha.ManagerStatus, s *ha.ServiceStatus) bool {
-	return guard.LockProves(s, in.Doubt) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
+	return guard.LockSuffices(s, in.SplitBrainRisk) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
 }
 
 func retryCase(s *service) retry.Case {
@@ -68,7 +68,7 @@ func tryAgain(s *service) error {
 	}
 	if !s.in.Recoverable(s.status, s.ServiceStatus) {
 		if why := lookUp(s.output, s.in.Unrest, s.sid, Unrest{s.sid, s.Node, s.Retry.Failed}); why != "" {
-			if c.Now-c.Due() >= reportTime && s.isNews(why) {
+			if c.Now-c.Due() >= reportTime && s.noteHoldReason(why) {
 				remarkRetry(s, ha.LevelInfo, "is not tried again while "+why)
 			}
 			return s.delay(retryWait(c))

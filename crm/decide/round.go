@@ -36,12 +36,12 @@ type round struct {
 }
 
 // Round decides. The error is a bug, after which the status has what was decided until then.
-func Round(in *Inputs) (*Decision, error) {
+func Round(in *Inputs) (*Plan, error) {
 	r := newRound(in)
 	done, err := r.run()
-	d := &Decision{Effects: r.effects, Questions: r.questions, Waits: r.waits}
+	d := &Plan{Effects: r.effects, Questions: r.questions, Waits: r.waits}
 	if r.questions == nil || r.stopped {
-		d.Status, d.Memory, d.orders, d.Unknown = r.status, r.memory, r.orders, !done && err == nil
+		d.Status, d.Memory, d.commands, d.Unknown = r.status, r.memory, r.commands, !done && err == nil
 		if r.placer != nil {
 			d.Status.Imbalance = new(r.placer.Usage.Imbalance())
 		}
@@ -61,7 +61,7 @@ func newRound(in *Inputs) *round {
 		r.status.NodeStatus = map[string]ha.NodeState{}
 	}
 	r.services, r.states = r.status.ServiceStatus, r.status.NodeStatus
-	r.memory.Told, r.memory.Recovered = maps.Clone(in.Memory.Told), nil
+	r.memory.HoldReasons, r.memory.Recovered = maps.Clone(in.Memory.HoldReasons), nil
 	if in.Extra {
 		r.memory.Recovered = maps.Clone(in.Memory.Recovered)
 	}
@@ -93,7 +93,7 @@ func (r *round) run() (done bool, err error) {
 	if d := r.status.Disarm; d == nil {
 		r.balance()
 	} else if d.Mode != ha.DisarmFreeze && d.Mode != ha.DisarmIgnore {
-		r.complain(ha.LevelErr, "", "unknown disarm-mode '%s', ignoring", d.Mode)
+		r.logRepeated(ha.LevelErr, "", "unknown disarm-mode '%s', ignoring", d.Mode)
 		return false, nil
 	} else if work, err = r.disarm(); err != nil {
 		return false, err
@@ -159,20 +159,20 @@ func (r *round) isMember(node string) bool { return r.in.Nodes.Members[node].Onl
 
 func (r *round) preparePlacement() {
 	r.placer = placement.New(placement.Cluster{
-		Status: r.status, Config: r.config, Nodes: r.in.Nodes, Rules: r.in.Rules, Now: r.in.Now, Budget: r.budget, Complain: r.complain,
+		Status: r.status, Config: r.config, Nodes: r.in.Nodes, Rules: r.in.Rules, Now: r.in.Now, Budget: r.budget, Complain: r.logRepeated,
 		Fit: func(q feasible.Question) prefer.Fit { return lookUp(r.output, r.in.Fit, q, Fit(q)) },
 	}, r.sids(), r.in.Scheduling.Mode, r.in.Load)
 	if r.in.Compiled {
 		for _, text := range r.in.Rules.Conflicts {
-			r.complain(ha.LevelInfo, "", "%s", text)
+			r.logRepeated(ha.LevelInfo, "", "%s", text)
 		}
 	}
 }
 
-// decided records that a service is sent to a node, or was found there. It comes before the change.
-func (r *round) decided(sid ha.SID, node string, why history.Reason) {
+// recordDecision records that a service is sent to a node, or was found there. It comes before the change.
+func (r *round) recordDecision(sid ha.SID, node string, why history.Reason) {
 	why.From = r.services[sid].Node
-	r.do(Record{Kind: history.KindDecision, SID: sid, Node: node, Reason: &why})
+	r.emit(Record{Kind: history.KindDecision, SID: sid, Node: node, Reason: &why})
 }
 
 // syncServices adds services that are newly configured and removes those that are
@@ -235,16 +235,16 @@ func (r *round) reportQueued(queued []ha.SID, managed int) {
 		text := fmt.Sprintf("the manager status is full with %d services: %d more stay queued and are not protected, first '%s' - "+
 			"remove resources from HA, or set them to 'ignored'", managed, len(queued), queued[0])
 		r.log(ha.LevelErr, "", "%s", text)
-		r.do(Announce{Type: NoticeStatus, Subject: "HA resources are not managed", Text: text})
+		r.emit(Announce{Type: NoticeStatus, Subject: "HA resources are not managed", Text: text})
 	case len(queued) == 0 && was:
 		r.log(ha.LevelNotice, "", "no service waits for room in the manager status any more")
 	}
 	r.memory.Full = len(queued) > 0
 }
 
-// Hurries reports whether the next round after a status depends on locks or on the clock, and should come
+// NeedsEarlyRound reports whether the next round after a status depends on locks or on the clock, and should come
 // sooner than the next full one.
-func Hurries(status *ha.ManagerStatus, m Memory) bool {
+func NeedsEarlyRound(status *ha.ManagerStatus, m Memory) bool {
 	c := status.Cluster()
 	return slices.Contains(slices.Collect(maps.Values(status.NodeStatus)), ha.NodeFence) || c != nil && (c.Phase != ha.ClusterOff || !m.Disarmed)
 }

@@ -52,7 +52,7 @@ func logged(effects []Effect) (lines []string) {
 		switch e := effect.(type) {
 		case Log:
 			lines = append(lines, fmt.Sprintf("%s: %s", e.Level, e.Text))
-		case Complaint:
+		case RepeatedLog:
 			lines = append(lines, fmt.Sprintf("%s: %s", e.Level, e.Text))
 		}
 	}
@@ -72,7 +72,7 @@ func TestAFailoverIsThreeQuestions(t *testing.T) {
 	guarded := ha.ServiceStatus{State: ha.Started, Node: "node3", UID: "a", Guarded: true}
 	in := cluster(map[ha.SID]*ha.ServiceStatus{"vm:1": new(guarded), "vm:2": new(guarded)})
 	leave(in, "node3")
-	round := func() *Decision {
+	round := func() *Plan {
 		d, err := Round(in)
 		require.NoError(t, err)
 		return d
@@ -99,7 +99,7 @@ func TestAFailoverIsThreeQuestions(t *testing.T) {
 	require.Equal(t, []string{"vm:1 to node1", "vm:2 to node2"}, steals(d.Effects))
 
 	Set(&in.Failed, Attempt{SID: "vm:1"}, errors.New("no such file"))
-	d, err := Settle(in, func(q Question, _ *Decision) { q.Deny(in) })
+	d, err := Settle(in, func(q Question, _ *Plan) { q.Deny(in) })
 	require.NoError(t, err)
 	require.Equal(t, []string{"vm:2 to node1"}, steals(d.Effects))
 	require.Equal(t, ha.Recovery, d.Status.ServiceStatus["vm:1"].State)
@@ -152,9 +152,9 @@ func TestACallChangesNoInputAndRepeatsWhatWasDone(t *testing.T) {
 				continue
 			}
 			if d.Status != nil {
-				require.GreaterOrEqual(t, len(d.orders), len(uids), seed)
-				uids = d.NameOrders(uids, func(state ha.ServiceState) string { return string(state) })
-				for i, o := range d.orders {
+				require.GreaterOrEqual(t, len(d.commands), len(uids), seed)
+				uids = d.AssignUIDs(uids, func(state ha.ServiceState) string { return string(state) })
+				for i, o := range d.commands {
 					require.Equal(t, string(o.state), uids[i], seed)
 				}
 			}

@@ -36,36 +36,36 @@ func (s *service) log(level ha.Level, format string, args ...any) {
 	s.round.log(level, s.sid, format, args...)
 }
 
-func (s *service) complain(level ha.Level, format string, args ...any) {
-	s.round.complain(level, s.sid, format, args...)
+func (s *service) logRepeated(level ha.Level, format string, args ...any) {
+	s.round.logRepeated(level, s.sid, format, args...)
 }
 
-// isNews reports whether the master has not yet said this about a service that it leaves as it is. The
+// noteHoldReason reports whether the master has not yet said this about a service that it leaves as it is. The
 // next change of its state ends that.
-func (s *service) isNews(text string) bool {
-	if s.memory.Told[s.sid] == text {
+func (s *service) noteHoldReason(text string) bool {
+	if s.memory.HoldReasons[s.sid] == text {
 		return false
 	}
-	Set(&s.memory.Told, s.sid, text)
+	Set(&s.memory.HoldReasons, s.sid, text)
 	return true
 }
 
-// mayOrder reports whether the status has space for an order with a target, a timeout or options.
-func (s *service) mayOrder(order ha.ServiceStatus) bool {
+// reserveSpace reports whether the status has space for an order with a target, a timeout or options.
+func (s *service) reserveSpace(order ha.ServiceStatus) bool {
 	order.Node = s.Node
 	fits := s.budget.Order(s.sid, order)
 	if !fits {
-		s.round.complain(ha.LevelWarning, "", "the manager status has no room for more moves until some have ended")
+		s.round.logRepeated(ha.LevelWarning, "", "the manager status has no room for more moves until some have ended")
 	}
 	return fits
 }
 
-// chose records why the service goes to the node of a choice.
-func (s *service) chose(c placement.Choice) {
+// recordChoice records why the service goes to the node of a choice.
+func (s *service) recordChoice(c placement.Choice) {
 	if len(c.Passed) > 0 {
 		s.log(ha.LevelInfo, "service '%s': %s", s.sid, c.PassedText())
 	}
-	s.decided(s.sid, c.Node, s.placer.Reason(s.sid, c, s.in.NewRules))
+	s.recordDecision(s.sid, c.Node, s.placer.Reason(s.sid, c, s.in.NewRules))
 }
 
 // act adds an effect on the configuration of the service, or returns why it has failed.
@@ -74,7 +74,7 @@ func (s *service) act(effect func(Attempt) Effect) error {
 	Set(&s.attempts, s.sid, attempt.Number)
 	err := cmp.Or(s.in.Failed[attempt], s.in.Failed[Attempt{SID: s.sid}])
 	if err == nil {
-		s.do(effect(attempt))
+		s.emit(effect(attempt))
 	}
 	return err
 }
@@ -107,7 +107,7 @@ func (s *service) place(node string) error {
 // guest may run there, and nothing that is known of the old node counts.
 func (s *service) fixLocation() {
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, s.config.Node)
-	s.decided(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
+	s.recordDecision(s.sid, s.config.Node, history.Reason{Cause: history.CauseFound})
 	s.Node, s.Guarded, s.Running = s.config.Node, false, false
-	s.renew(s.ServiceStatus)
+	s.renewCommand(s.ServiceStatus)
 }

@@ -27,14 +27,14 @@ func (s *service) advance() error {
 
 // step takes a service through at most one step of its lifecycle.
 func (s *service) step() error {
-	if s.unreadable() {
+	if s.reportIfUnreadable() {
 		return nil
 	}
 	if s.Node == "" { // it is configured again, see stepStopped
 		s.Node = s.config.Node
 	}
 	if raw := s.Extra["cmd"]; raw != nil { // it stays until the state changes, in case a master that knows it takes over
-		s.do(Dropped{Command: fmt.Sprintf("%s %s", s.sid, raw), Waiting: true})
+		s.emit(Dropped{Command: fmt.Sprintf("%s %s", s.sid, raw), Waiting: true})
 	}
 	if s.FailedMoves != nil {
 		s.FailedMoves = placement.ForgetFailedMoves(s.FailedMoves, s.in.Now)
@@ -44,7 +44,7 @@ func (s *service) step() error {
 	}
 	if s.Extra["uid"] != nil && s.State.KeepsWatchdog() { // no LRM of ours could answer this order
 		delete(s.Extra, "uid")
-		s.renew(s.ServiceStatus)
+		s.renewCommand(s.ServiceStatus)
 	}
 	if result, ok := s.in.Nodes.Results[s.UID]; ok {
 		s.result = new(result)
@@ -70,18 +70,18 @@ func (s *service) step() error {
 	case ha.Error:
 		return s.stepError()
 	default: // written by a newer stack
-		s.do(Problem{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("unknown service state '%s%.200s'", s.State, s.Extra["state"])})
+		s.emit(Problem{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("unknown service state '%s%.200s'", s.State, s.Extra["state"])})
 		return nil
 	}
 }
 
-// unreadable reports whether the status entry of the service has a form that this
+// reportIfUnreadable reports whether the status entry of the service has a form that this
 // master does not know, and logs that.
-func (s *service) unreadable() bool {
+func (s *service) reportIfUnreadable() bool {
 	if s.Raw == nil {
 		return false
 	}
-	s.do(Problem{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("service '%s' is left alone: its entry in the manager status "+
+	s.emit(Problem{Level: ha.LevelErr, SID: s.sid, Text: fmt.Sprintf("service '%s' is left alone: its entry in the manager status "+
 		"cannot be read: %.200s - to have it managed anew, remove it from HA and add it again", s.sid, s.Raw)})
 	return true
 }
@@ -100,7 +100,7 @@ func (s *service) stepStopped() error {
 		s.fixLocation()
 	}
 	if s.Cmd != nil {
-		moved, err := s.obey()
+		moved, err := s.runCommand()
 		if moved || err != nil {
 			return err
 		}
@@ -133,14 +133,14 @@ func (s *service) stepStopped() error {
 }
 
 func (s *service) logUnknownRequest() {
-	s.complain(ha.LevelErr, "service '%s' - unknown state '%s' in service configuration", s.sid, s.config.State)
+	s.logRepeated(ha.LevelErr, "service '%s' - unknown state '%s' in service configuration", s.sid, s.config.State)
 }
 
 func (s *service) stepRequestStart() error {
 	if s.states[s.Node] == ha.NodeFence && s.isMember(s.Node) {
 		// The node has returned, and gets no lock before its fencing is over. A guest that was just added
 		// may already run there. If its service became active now, the node would have to reset itself.
-		s.do(Complaint{Level: ha.LevelNotice, SID: s.sid, Text: fmt.Sprintf("service '%s' waits until the fencing of node '%s' has ended", s.sid, s.Node)})
+		s.emit(RepeatedLog{Level: ha.LevelNotice, SID: s.sid, Text: fmt.Sprintf("service '%s' waits until the fencing of node '%s' has ended", s.sid, s.Node)})
 		return s.delay(ha.WaitFencing.UntilEvent(s.Node))
 	}
 	frozenNext := s.in.Nodes.Modes[s.Node] == ha.ModeRestart // see advance
@@ -149,7 +149,7 @@ func (s *service) stepRequestStart() error {
 	}
 	choice := s.placer.Choose(s.sid, placement.Best)
 	node := choice.Node
-	if node == "" || node != s.Node && !s.mayOrder(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
+	if node == "" || node != s.Node && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStartBalance, Target: node}) {
 		node = s.Node // the start waits neither for an allowed node nor for space in the status
 	}
 	which := "new"
@@ -160,7 +160,7 @@ func (s *service) stepRequestStart() error {
 	if node == s.Node {
 		return s.move(ha.Started, onNode(s.Node))
 	}
-	s.chose(choice)
+	s.recordChoice(choice)
 	return s.move(ha.RequestStartBalance, onNode(s.Node), toTarget(node))
 }
 
@@ -227,7 +227,7 @@ func (s *service) followGuest() bool {
 }
 
 func (s *service) stepRequestStop() error {
-	if s.outage.stopsHarder(s) {
+	if s.outage.escalateStop(s) {
 		return nil
 	}
 	if s.result != nil {

@@ -15,9 +15,9 @@ const (
 	taskStop     = "stop"
 )
 
-// obey carries out the command that waits for a stopped or started service. It
+// runCommand carries out the command that waits for a stopped or started service. It
 // returns whether the service is in another state now.
-func (s *service) obey() (moved bool, err error) {
+func (s *service) runCommand() (moved bool, err error) {
 	var command [2]string
 	copy(command[:], s.Cmd)
 	task, arg, options := command[0], command[1], s.CmdOptions
@@ -28,7 +28,7 @@ func (s *service) obey() (moved bool, err error) {
 	stopped := s.State == ha.Stopped
 	switch {
 	case task == taskMigrate || task == taskRelocate:
-		if !s.canMove(task, arg, options) {
+		if !s.admitMove(task, arg, options) {
 			return false, nil
 		}
 		s.log(ha.LevelInfo, "%s service '%s' to node '%s'", task, s.sid, arg)
@@ -39,21 +39,21 @@ func (s *service) obey() (moved bool, err error) {
 		return true, s.move(ha.ServiceState(task), params...)
 	case task == taskStop && stopped:
 		s.log(ha.LevelInfo, "ignore service '%s' %s request - service already stopped", s.sid, task)
-	case task == taskStop && !s.mayOrder(ha.ServiceStatus{State: ha.RequestStop, Timeout: arg}):
+	case task == taskStop && !s.reserveSpace(ha.ServiceStatus{State: ha.RequestStop, Timeout: arg}):
 		s.refuse(ha.LevelErr, s.sid, "ignore service '%s' %s request - the manager status is full", s.sid, task)
 	case task == taskStop:
-		return true, s.obeyStop(arg)
+		return true, s.runStop(arg)
 	default:
 		s.log(ha.LevelErr, "unknown command '%s' for service '%s'", task, s.sid)
 		if task != "" {
-			s.do(Dropped{Command: strings.TrimSpace(task + " " + string(s.sid) + " " + arg)})
+			s.emit(Dropped{Command: strings.TrimSpace(task + " " + string(s.sid) + " " + arg)})
 		}
 	}
 	return false, nil
 }
 
-// obeyStop stops the service and requests state stopped in its configuration.
-func (s *service) obeyStop(timeout string) error {
+// runStop stops the service and requests state stopped in its configuration.
+func (s *service) runStop(timeout string) error {
 	if isZero(timeout) {
 		s.log(ha.LevelInfo, "request immediate service hard-stop for service '%s'", s.sid)
 	} else {
@@ -63,7 +63,7 @@ func (s *service) obeyStop(timeout string) error {
 	// would be started again. If it cannot be written, the command waits for the next
 	// round, and the other services go on.
 	if err := s.act(func(a Attempt) Effect { return RequestStop{a} }); err != nil {
-		s.complain(ha.LevelErr, "stopping service '%s' failed, trying again: %v", s.sid, err)
+		s.logRepeated(ha.LevelErr, "stopping service '%s' failed, trying again: %v", s.sid, err)
 		s.Cmd = []string{taskStop, timeout}
 		return nil
 	}
@@ -81,9 +81,9 @@ func isZero(timeout string) bool {
 	return err != nil || seconds == 0
 }
 
-// canMove reports whether the service can be moved to target, and logs why not. It
+// admitMove reports whether the service can be moved to target, and logs why not. It
 // cannot while its LRM restarts: it is about to be frozen, see advance.
-func (s *service) canMove(task, target string, options ha.MigrateOptions) bool {
+func (s *service) admitMove(task, target string, options ha.MigrateOptions) bool {
 	level, why := ha.LevelErr, ""
 	switch {
 	case s.status.Cluster().GoingDown():
@@ -98,7 +98,7 @@ func (s *service) canMove(task, target string, options ha.MigrateOptions) bool {
 		why = "node '" + target + "' shuts down"
 	case s.in.Nodes.Modes[s.Node] == ha.ModeRestart:
 		why = "the LRM of node '" + s.Node + "' restarts"
-	case !s.mayOrder(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):
+	case !s.reserveSpace(ha.ServiceStatus{State: ha.ServiceState(task), Target: target, MigrateOptions: options}):
 		why = "the manager status is full"
 	default:
 		return true

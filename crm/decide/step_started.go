@@ -33,14 +33,14 @@ func (s *service) stepStarted() error {
 			s.fixLocation() // else a relocation could succeed by finding the guest running at its target
 		}
 		clearStaleMaintenanceNode(s) // else a move by command would be undone at once
-		_, err := s.obey()
+		_, err := s.runCommand()
 		return err
 	}
 	if s.followGuest() {
 		if !s.states.Online(s.Node) {
 			// The next round finds out whether the node is lost, or the service has to
 			// leave it. A new order makes sure that the same result is not used again.
-			s.renew(s.ServiceStatus)
+			s.renewCommand(s.ServiceStatus)
 			return nil
 		}
 		return s.moveOrRenew(placement.Stay, true)
@@ -62,7 +62,7 @@ func (s *service) stepStarted() error {
 		return s.moveOrRenew(pref, renew)
 	}
 	if renew {
-		s.renew(s.ServiceStatus)
+		s.renewCommand(s.ServiceStatus)
 	}
 	return nil
 }
@@ -130,8 +130,8 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 	choice := s.placer.Choose(s.sid, pref)
 	node := choice.Node
 	if node != "" && node != s.Node && !s.status.Cluster().GoingDown() && (pref == placement.Another || s.placer.PauseLeft(s.sid, node) == 0) &&
-		s.mayOrder(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
-		s.chose(choice)
+		s.reserveSpace(ha.ServiceStatus{State: ha.Relocate, Target: node}) {
+		s.recordChoice(choice)
 		s.dropMaintenanceNode(node)
 		task, text := ha.Relocate, fmt.Sprintf("relocate service '%s' to node '%s'", s.sid, node)
 		if s.sid.Type() == "vm" {
@@ -144,7 +144,7 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 		return s.move(task, onNode(s.Node), toTarget(node))
 	}
 	if node == s.Node {
-		s.tellHeld(choice)
+		s.reportHeld(choice)
 	}
 	if pref == placement.Another && node == "" {
 		s.log(ha.LevelWarning, "Start Error Recovery: Tried all available nodes for service '%s',"+
@@ -152,7 +152,7 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 	}
 	clearStaleMaintenanceNode(s)
 	if renew {
-		s.renew(s.ServiceStatus)
+		s.renewCommand(s.ServiceStatus)
 	}
 	return nil
 }
@@ -184,12 +184,12 @@ func (s *service) dropMaintenanceNode(node string) {
 	s.MaintenanceNode = ""
 }
 
-// tellHeld says once that the service stays on its node only because its guest cannot run on another.
-func (s *service) tellHeld(c placement.Choice) {
+// reportHeld says once that the service stays on its node only because its guest cannot run on another.
+func (s *service) reportHeld(c placement.Choice) {
 	if len(c.Passed) == 0 || c.Passed[0].Flaw == prefer.Unasked {
 		return
 	}
-	if p := c.Passed[0]; s.isNews(p.Node + p.Why) {
+	if p := c.Passed[0]; s.noteHoldReason(p.Node + p.Why) {
 		text := fmt.Sprintf("stays on node '%s' - %s", s.Node, c.PassedText())
 		s.log(ha.LevelInfo, "service '%s' %s", s.sid, text)
 		s.remark(s.sid, history.Remark{Subject: history.SubjectPlacement, Text: fmt.Sprintf("%s %s", s.sid, text)})

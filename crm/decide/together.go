@@ -19,6 +19,6 @@ func takeAlong(s *service, node string) {
 		}
 		s.round.log(ha.LevelInfo, sid, "service '%s' goes to node '%s' with service '%s'", sid, node, s.sid)
 		setCommand(other, task, node, "")
-		s.decided(sid, node, history.Reason{Cause: history.CauseRule, Rules: s.in.Rules.Book.About(sid, rules.Together)})
+		s.recordDecision(sid, node, history.Reason{Cause: history.CauseRule, Rules: s.in.Rules.Book.About(sid, rules.Together)})
 	}
 }

@@ -8,29 +8,29 @@ import (
 // Agents runs fence agents.
 type Agents interface {
 	// StartAgent starts a fence agent and returns at once. Its end wakes the daemon.
-	StartAgent(Call) Run
+	StartAgent(Call) AgentRun
 }
 
-// Action is what a fence agent is asked to do.
-type Action string
+// AgentAction is what a fence agent is asked to do.
+type AgentAction string
 
 // The actions. "reboot" is never used: it gives no chance to confirm that the node was off.
 const (
-	Status Action = "status"
-	Off    Action = "off"
-	On     Action = "on"
+	Status AgentAction = "status"
+	Off    AgentAction = "off"
+	On     AgentAction = "on"
 )
 
 // Call is one call of a fence agent.
 type Call struct {
 	hacfg.FenceCommand
 	Node    string // the one to fence
-	Action  Action
+	Action  AgentAction
 	Timeout ha.Epoch // seconds after which the agent is killed, and has failed
 }
 
-// Run is a fence agent that was started.
-type Run interface {
+// AgentRun is a fence agent that was started.
+type AgentRun interface {
 	// Answer returns the answer once the agent has ended. It does not wait.
 	Answer() (a Answer, ended bool)
 	// Cancel kills the agent. The device may still do what it was told.
@@ -49,11 +49,11 @@ type Answer struct {
 	Fabric bool
 }
 
-// Answered is a [Run] that has ended already, as in simulations.
+// Answered is a [AgentRun] that has ended already, as in simulations.
 type Answered Answer
 
-// Answer implements [Run].
+// Answer implements [AgentRun].
 func (a Answered) Answer() (Answer, bool) { return Answer(a), true }
 
-// Cancel implements [Run].
+// Cancel implements [AgentRun].
 func (Answered) Cancel() {}

@@ -9,27 +9,27 @@ import (
 // A node that returns for a moment may refresh its lock without any other node seeing it. Its lock
 // then expires before its watchdog does. Only the count of the changes tells of such a return.
 
-// tally compares that count with the changes that were seen. It outlasts [Watch.Forget], since
+// changeCounter compares that count with the changes that were seen. It outlasts [Watch.Forget], since
 // pmxcfs goes on counting.
-type tally struct {
+type changeCounter struct {
 	members Members
 	version MembersVersion
 	gone    map[string]ha.Epoch // by offline node: since when it cannot have been back
 	until   ha.Epoch
 }
 
-// account is called after a look at the members.
-func (w *Watch) account(now ha.Epoch) {
-	t := &w.tally
+// countChanges is called after a look at the members.
+func (w *Watch) countChanges(now ha.Epoch) {
+	t := &w.changes
 	maps.DeleteFunc(t.gone, func(node string, _ ha.Epoch) bool { return w.away[node] == nil })
-	if len(w.away) == 0 || !w.calm.known {
+	if len(w.away) == 0 || !w.stable.known {
 		return
 	}
 	expected := t.version
 	if !maps.Equal(t.members, w.members) {
 		expected.Changes++
 	}
-	if t.gone == nil || w.calm.version != expected && w.calm.version != t.version {
+	if t.gone == nil || w.stable.version != expected && w.stable.version != t.version {
 		t.gone = map[string]ha.Epoch{}
 	}
 	for node := range w.away {
@@ -37,15 +37,15 @@ func (w *Watch) account(now ha.Epoch) {
 			t.gone[node] = now
 		}
 	}
-	t.members, t.version, t.until = w.members, w.calm.version, w.calm.until
+	t.members, t.version, t.until = w.members, w.stable.version, w.stable.until
 }
 
 // GoneSince returns since when an offline node cannot have been back, or 0 if that is not known.
-func (w *Watch) GoneSince(node string) ha.Epoch { return w.tally.gone[node] }
+func (w *Watch) GoneSince(node string) ha.Epoch { return w.changes.gone[node] }
 
-// WasBack reports whether an offline node may have been back within so many seconds, too shortly to
-// be seen. Unlike [Watch.Calm], it is not misled when another node is seen to join or leave.
-func (w *Watch) WasBack(node string, within ha.Epoch) bool {
-	since, offline := w.tally.gone[node]
-	return offline && w.tally.until-since < within
+// MayHaveRejoined reports whether an offline node may have been back within so many seconds, too shortly to
+// be seen. Unlike [Watch.StableInterval], it is not misled when another node is seen to join or leave.
+func (w *Watch) MayHaveRejoined(node string, within ha.Epoch) bool {
+	since, offline := w.changes.gone[node]
+	return offline && w.changes.until-since < within
 }

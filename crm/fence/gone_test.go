@@ -18,7 +18,7 @@ func TestWhenANodeMayHaveBeenBack(t *testing.T) {
 		"join leave wait blind wait":      true,
 	} {
 		watch, _ := watched(steps)
-		require.Equal(t, want, watch.WasBack("b", 20), steps)
+		require.Equal(t, want, watch.MayHaveRejoined("b", 20), steps)
 	}
 }
 
@@ -27,6 +27,6 @@ func TestAChangeThatWasSeenIsNoReturn(t *testing.T) {
 		watch, w := watched("join leave wait wait")
 		w.version.Changes += changes
 		watch.Update(w.look("b", "c"))
-		require.Equal(t, want, watch.WasBack("b", 20), changes)
+		require.Equal(t, want, watch.MayHaveRejoined("b", 20), changes)
 	}
 }

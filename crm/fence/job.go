@@ -16,7 +16,7 @@ const retryPause = 2
 // state, switch off, ask again. All its parts take a step at the same time, and the next
 // step waits for all of them. So two power supplies are confirmed off together.
 type job struct {
-	*Switch
+	*Controller
 	node    string
 	options hacfg.FenceOptions
 	levels  []hacfg.FenceLevel
@@ -25,7 +25,7 @@ type job struct {
 
 	device hacfg.FenceLevel // in use
 	step   ha.FenceStep     // "" before the first
-	runs   []Run            // of this step, by part; nil: none runs
+	runs   []AgentRun       // of this step, by part; nil: none runs
 
 	foundOn     bool // every part of the device in use said "on" when it was asked first
 	offFailures int  // of any device; the remainder by the number of levels is the next to try
@@ -55,12 +55,12 @@ func (j *job) switchOff() Outcome {
 	return Pending
 }
 
-func (j *job) spent() bool { return j.offFailures/len(j.levels) > j.options.Retries }
+func (j *job) exhausted() bool { return j.offFailures/len(j.levels) > j.options.Retries }
 
 // nextOffStep takes one step, and returns false if none is possible now.
 func (j *job) nextOffStep() bool {
 	if j.runs == nil {
-		if j.spent() || j.env.Monotonic() < j.notBefore {
+		if j.exhausted() || j.env.Monotonic() < j.notBefore {
 			return false
 		}
 		j.device = j.levels[j.offFailures%len(j.levels)]
@@ -156,12 +156,12 @@ func (j *job) switchOn() (done bool) {
 }
 
 // start starts the agents of all parts of the device.
-func (j *job) start(step ha.FenceStep, action Action) {
+func (j *job) start(step ha.FenceStep, action AgentAction) {
 	j.enter(step)
 	j.runs = j.startAgents(j.node, j.device, action, j.options.Timeout)
 }
 
-func (s *Switch) startAgents(node string, device hacfg.FenceLevel, action Action, timeout ha.Epoch) (runs []Run) {
+func (s *Controller) startAgents(node string, device hacfg.FenceLevel, action AgentAction, timeout ha.Epoch) (runs []AgentRun) {
 	for _, command := range device.Commands {
 		runs = append(runs, s.env.StartAgent(Call{FenceCommand: command, Node: node, Action: action, Timeout: timeout}))
 	}
@@ -176,7 +176,7 @@ func (j *job) collect() (answers []Answer, ended bool) {
 	return answers, ended
 }
 
-func collect(runs []Run) (answers []Answer, ended bool) {
+func collect(runs []AgentRun) (answers []Answer, ended bool) {
 	for _, run := range runs {
 		answer, ended := run.Answer()
 		if !ended {

@@ -15,36 +15,36 @@ import (
 // seconds. Five are for what we do not know.
 const Margin = 6
 
-// MinAway is for how long a node must have been away before its free lock proves that
+// MinAbsence is for how long a node must have been away before its free lock proves that
 // it is dead, in seconds, unless it promises more. The watchdog of a node that is cut off
 // resets it up to 92 seconds after the last refresh of its lock. The lock lives for 120
 // seconds, so this costs no time. But pmxcfs measures those by the wall clock of one node,
 // and when that clock is set forward the lock is free too early. So it is after a refresh that
 // no other node has seen.
-const MinAway = 100
+const MinAbsence = 100
 
-// TimeToDie returns that time for a node that has promised these timeouts; zero for none.
-func TimeToDie(promised ha.Timeouts) ha.Epoch { return max(MinAway, promised.Promise()+Margin) }
+// ResetBound returns that time for a node that has promised these timeouts; zero for none.
+func ResetBound(promised ha.Timeouts) ha.Epoch { return max(MinAbsence, promised.Promise()+Margin) }
 
-// Proof is a way to prove that a node is dead.
-type Proof string
+// Method is a way to prove that a node is dead.
+type Method string
 
 // The proofs.
 const (
-	ByLock     Proof = "lock"            // its lock has expired
-	ByPromise  Proof = "promise"         // it has been away for as long as it promised
-	ByDevice   Proof = "device"          // a fence device has confirmed that it is off
-	ByBoth     Proof = "device and lock" // its lock has expired, and a device was used too
-	ByShutdown Proof = "shutdown"        // its LRM has stopped all guests and released its lock, and then it has left
-	ByPerson   Proof = "person"          // a person has stated that it is off
-	ByReturn   Proof = "return"          // it has rejoined, and its LRM reports that its guests are gone
+	ByLock          Method = "lock"            // its lock has expired
+	BySelfFencing   Method = "promise"         // it has been away for as long as it promised
+	ByDevice        Method = "device"          // a fence device has confirmed that it is off
+	ByBoth          Method = "device and lock" // its lock has expired, and a device was used too
+	ByShutdown      Method = "shutdown"        // its LRM has stopped all guests and released its lock, and then it has left
+	ByAdministrator Method = "person"          // a person has stated that it is off
+	ByReturn        Method = "return"          // it has rejoined, and its LRM reports that its guests are gone
 )
 
 // Plan says what proves that the holder of a lock is dead, beside the expiry of the lock.
 type Plan struct {
-	// Silence is after how many seconds of absence the holder is dead. Zero: it has no
+	// SelfFenceTime is after how many seconds of absence the holder is dead. Zero: it has no
 	// promise that counts.
-	Silence ha.Epoch
+	SelfFenceTime ha.Epoch
 	// Levels are the fence devices to use.
 	Levels []hacfg.FenceLevel
 	// OffSuffices means that a confirmed "off" is proof without the lock.
@@ -62,7 +62,7 @@ func (c Config) Plan(node string, promised ha.Timeouts) Plan {
 	p.OffSuffices = len(p.Levels) > 0 && c.Mode == hacfg.FencingHardware
 	silence := promised.Fit(max(c.Corosync.Hang(0), c.RecentHang)).Promise() + Margin
 	if c.Promises && promised != (ha.Timeouts{}) && silence < ha.LockLifetime && !p.NeedsBoth() {
-		p.Silence = silence
+		p.SelfFenceTime = silence
 	}
 	return p
 }
@@ -100,8 +100,8 @@ func (c Config) SafeDelay(nodes int) ha.Epoch {
 
 // Estimate says how the death of a node would be proven. Scripts read its JSON form.
 type Estimate struct {
-	Node  string `json:"node"`
-	Proof Proof  `json:"proof"`
+	Node   string `json:"node"`
+	Method Method `json:"proof"`
 	// Seconds count from the failure, without the time that fence agents take. They are zero if
 	// only a person can tell.
 	Seconds ha.Epoch `json:"seconds"`
@@ -109,16 +109,16 @@ type Estimate struct {
 	Fallback ha.Epoch `json:"fallback_seconds"`
 }
 
-// means has the proofs of an estimate in the words of Proxmox's manual.
-var means = map[Proof]string{
-	ByLock: "the expiry of its lock", ByPromise: "its watchdog", ByDevice: "its fence device", ByBoth: "its fence device and the expiry of its lock",
+// methodTexts has the proofs of an estimate in the words of Proxmox's manual.
+var methodTexts = map[Method]string{
+	ByLock: "the expiry of its lock", BySelfFencing: "its watchdog", ByDevice: "its fence device", ByBoth: "its fence device and the expiry of its lock",
 }
 
 // String returns "by its watchdog after 106 s" and the like.
 func (e Estimate) String() string {
-	text := fmt.Sprintf("by %s after %d s", cmp.Or(means[e.Proof], string(e.Proof)), e.Seconds)
+	text := fmt.Sprintf("by %s after %d s", cmp.Or(methodTexts[e.Method], string(e.Method)), e.Seconds)
 	switch {
-	case e.Proof == ByPerson:
+	case e.Method == ByAdministrator:
 		return "only by hand, with 'fence confirm'"
 	case e.Fallback == 0:
 		return text + " (by hand if the devices fail)"
@@ -131,35 +131,35 @@ func (e Estimate) String() string {
 // Estimate returns what would prove the death of a node that fails now, from the status of
 // the master and that of the node's LRM.
 func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatus) Estimate {
-	e := Estimate{Node: node, Proof: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
+	e := Estimate{Node: node, Method: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
 	members := after(master, node)
 	detection := ha.Epoch(c.Corosync.Detection(len(members)).Round(time.Second).Seconds())
 	p, isMaster := c.Plan(node, lrm.Promised()), node == master.MasterNode
-	silence := p.Silence
-	if own := c.Plan(node, master.Promised()).Silence; isMaster && silence > 0 {
+	silence := p.SelfFenceTime
+	if own := c.Plan(node, master.Promised()).SelfFenceTime; isMaster && silence > 0 {
 		silence = max(silence, cmp.Or(own, ha.LockLifetime)) // both of its locks must be taken
 	}
 	switch {
 	case master.Proofs == nil && isMaster && c.OnlyPerl: // the next one begins its fence delay when it has the manager lock
 		e.Seconds, e.Fallback = ha.LockLifetime+LongDelay, ha.LockLifetime+LongDelay
 	case master.Proofs == nil: // a master of the Perl stack, or of an earlier release
-	case c.Doubt(members) != "":
-		e.Proof, e.Seconds, e.Fallback = ByPerson, 0, 0
+	case c.SplitBrainRisk(members) != "":
+		e.Method, e.Seconds, e.Fallback = ByAdministrator, 0, 0
 	case silence > 0 && master.Promise != 0 && detection+silence < ha.LockLifetime:
-		e.Proof, e.Seconds, e.Fallback = ByPromise, detection+silence, detection+silence
+		e.Method, e.Seconds, e.Fallback = BySelfFencing, detection+silence, detection+silence
 	default:
-		e.Seconds = max(e.Seconds, detection+TimeToDie(lrm.Promised()))
+		e.Seconds = max(e.Seconds, detection+ResetBound(lrm.Promised()))
 		e.Fallback = e.Seconds
 	}
-	if master.Promise == 0 || c.Veto(members) != "" || master.Proofs == nil && c.Doubt(members) != "" {
+	if master.Promise == 0 || c.QuorumInhibit(members) != "" || master.Proofs == nil && c.SplitBrainRisk(members) != "" {
 		return e
 	}
 	off := detection + c.DeviceDelay(lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive, members)
 	switch {
 	case p.NeedsBoth():
-		e.Proof, e.Seconds = ByBoth, max(e.Seconds, ha.LockLifetime)
-	case p.OffSuffices && (off < e.Seconds || e.Proof == ByPerson) && (!isMaster || MasterNeedsOff(master)):
-		e.Proof, e.Seconds = ByDevice, off
+		e.Method, e.Seconds = ByBoth, max(e.Seconds, ha.LockLifetime)
+	case p.OffSuffices && (off < e.Seconds || e.Method == ByAdministrator) && (!isMaster || MasterNeedsOff(master)):
+		e.Method, e.Seconds = ByDevice, off
 	}
 	return e
 }

@@ -47,9 +47,9 @@ func (c Config) Majority(members Members) bool {
 	return online > offline
 }
 
-// Doubt returns why offline nodes may have quorum too, or "". It is so if corosync.conf allows
+// SplitBrainRisk returns why offline nodes may have quorum too, or "". It is so if corosync.conf allows
 // it, and if a person has lowered the expected votes to give a minority its quorum.
-func (c Config) Doubt(members Members) string {
+func (c Config) SplitBrainRisk(members Members) string {
 	if c.Corosync.Agreed() {
 		return ""
 	}
@@ -63,13 +63,13 @@ func (c Config) Doubt(members Members) string {
 	return ""
 }
 
-// Veto returns why the votes forbid to switch off the offline nodes, or "". Where both sides
+// QuorumInhibit returns why the votes forbid to switch off the offline nodes, or "". Where both sides
 // have quorum, one must win the race, and the loser must not have quorum when it has booted.
-func (c Config) Veto(members Members) string {
+func (c Config) QuorumInhibit(members Members) string {
 	online, offline := c.votes(members)
 	switch setting, _ := c.Corosync.Split(); {
 	case setting == "":
-		return c.Doubt(members)
+		return c.SplitBrainRisk(members)
 	case !c.Corosync.WaitForAll():
 		return fmt.Sprintf("with '%s' and without wait_for_all in corosync.conf, a node has quorum on its own when it has booted", setting)
 	case offline > online:

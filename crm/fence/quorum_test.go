@@ -52,8 +52,8 @@ func TestWhatTheVotesAllow(t *testing.T) {
 		{"1 1 3-", "", false, 0},
 	} {
 		config, members := voting(c.votes, c.quorum)
-		require.Equal(t, c.lock, config.Doubt(members) == "", c)
-		require.Equal(t, c.delay != 0, config.Veto(members) == "", c)
+		require.Equal(t, c.lock, config.SplitBrainRisk(members) == "", c)
+		require.Equal(t, c.delay != 0, config.QuorumInhibit(members) == "", c)
 		if c.delay != 0 {
 			require.Equal(t, c.delay, config.DeviceDelay(true, members), c)
 		}
@@ -91,10 +91,10 @@ func TestEstimateCountsTheNodesThatAreOffAlready(t *testing.T) {
 	c.Devices, err = hacfg.ParseFenceStrictly("fence.cfg", []byte("device bmc fence_ipmilan ip=192.0.2.2\nconnect bmc node=node2\n"))
 	require.NoError(t, err)
 	lrm := &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeActive, Promise: ha.LockLifetime, Watchdog: ha.DefaultTimeouts}
-	for fifth, want := range map[ha.NodeState]Proof{ha.NodeOnline: ByDevice, ha.NodeMaintenance: ByDevice, ha.NodeUnknown: ByPerson, ha.NodeFence: ByPerson} {
+	for fifth, want := range map[ha.NodeState]Method{ha.NodeOnline: ByDevice, ha.NodeMaintenance: ByDevice, ha.NodeUnknown: ByAdministrator, ha.NodeFence: ByAdministrator} {
 		master := &ha.ManagerStatus{MasterNode: "node1", Promise: ha.LockLifetime, Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{
 			"node1": ha.NodeOnline, "node2": ha.NodeOnline, "node3": ha.NodeOnline, "node4": ha.NodeUnknown, "node5": fifth, "deleted": ha.NodeGone,
 		}}
-		require.Equal(t, want, c.Estimate("node2", master, lrm).Proof, fifth)
+		require.Equal(t, want, c.Estimate("node2", master, lrm).Method, fifth)
 	}
 }

@@ -16,9 +16,9 @@ func TestAVagueOffIsProofOnlyAfterOn(t *testing.T) {
 	b.after("bmc status", vague, Confirmed)
 
 	w := &world{}
-	s := NewSwitch(w)
-	require.False(t, s.FindsOff("b", b.config))
+	s := NewController(w)
+	require.False(t, s.QueryPower("b", b.config))
 	w.answer(t, "bmc status", vague)
-	require.False(t, s.FindsOff("b", b.config))
-	require.False(t, s.Begun("b"))
+	require.False(t, s.QueryPower("b", b.config))
+	require.False(t, s.Running("b"))
 }

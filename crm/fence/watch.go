@@ -13,19 +13,19 @@ type MembersVersion struct {
 	Changes int64
 }
 
-// Look is what a CRM has read of the members and the locks at one time. A stamp is the wall clock of a
+// Sample is what a CRM has read of the members and the locks at one time. A stamp is the wall clock of a
 // lock's holder at the last refresh that reached this node, and is 0 for a free lock.
-type Look struct {
+type Sample struct {
 	Members Members
 	At      ha.Epoch            // after the members were read, and before the stamps
 	Manager *ha.Epoch           // the stamp of the manager lock; nil if it could not be read
 	Wall    ha.Epoch            // the wall clock after that
 	Agents  map[string]ha.Epoch // the stamps of offline nodes that could be read
-	Version VersionLook         // read last, and only if a node is offline
+	Version VersionSample       // read last, and only if a node is offline
 }
 
-// VersionLook is the version of the membership as it was read between two times.
-type VersionLook struct {
+// VersionSample is the version of the membership as it was read between two times.
+type VersionSample struct {
 	MembersVersion
 	Known        bool
 	Began, Ended ha.Epoch
@@ -35,19 +35,19 @@ type VersionLook struct {
 // have to replace the master. Its times are from the own monotonic clock, and are taken so that
 // a late look only makes a proof later.
 type Watch struct {
-	self    string
-	started ha.Epoch
-	met     map[string]bool     // nodes that were online at some time since then
-	came    map[string]ha.Epoch // since when each was last seen online without a break, by the wall clock
-	members Members
-	away    map[string]*absence
-	calm    calm
-	tally   tally
-	manager managerLock
+	self       string
+	started    ha.Epoch
+	seenOnline map[string]bool     // nodes that were online at some time since then
+	joinedAt   map[string]ha.Epoch // since when each was last seen online without a break, by the wall clock
+	members    Members
+	away       map[string]*absence
+	stable     stableInterval
+	changes    changeCounter
+	manager    managerLock
 }
 
-// calm is a time in which the membership has not changed.
-type calm struct {
+// stableInterval is a time in which the membership has not changed.
+type stableInterval struct {
 	version     MembersVersion
 	known       bool
 	from, until ha.Epoch
@@ -55,13 +55,13 @@ type calm struct {
 
 // absence is what was seen of an offline node.
 type absence struct {
-	since          ha.Epoch // when it was first seen offline
-	lost           bool     // it was online before
-	agent, manager Sighting // of its own lock, and of the manager lock
+	since          ha.Epoch    // when it was first seen offline
+	lost           bool        // it was online before
+	agent, manager LockHistory // of its own lock, and of the manager lock
 }
 
-// Sighting is what was seen of a lock since a node left.
-type Sighting struct {
+// LockHistory is what was seen of a lock since a node left.
+type LockHistory struct {
 	Stamp ha.Epoch
 	// Expires is a time before which the manager lock does not expire. Until a refresh was seen it
 	// is from the wall clocks, and so must never serve as proof of a death.
@@ -70,7 +70,7 @@ type Sighting struct {
 	known, changed bool
 }
 
-func (s *Sighting) note(stamp ha.Epoch) {
+func (s *LockHistory) note(stamp ha.Epoch) {
 	s.Stamp, s.known, s.changed = stamp, true, s.changed || s.known && stamp != s.Stamp
 }
 
@@ -83,18 +83,18 @@ type managerLock struct {
 
 // NewWatch returns the watch of a node that has seen nothing.
 func NewWatch(self string, now ha.Epoch) *Watch {
-	return &Watch{self: self, started: now, met: map[string]bool{}, came: map[string]ha.Epoch{}, away: map[string]*absence{}}
+	return &Watch{self: self, started: now, seenOnline: map[string]bool{}, joinedAt: map[string]ha.Epoch{}, away: map[string]*absence{}}
 }
 
 // Forget drops all observations. The CRM calls it when it may have missed something.
 func (w *Watch) Forget() {
 	clear(w.away)
-	w.members, w.calm, w.manager = nil, calm{}, managerLock{}
+	w.members, w.stable, w.manager = nil, stableInterval{}, managerLock{}
 }
 
 // Update notes which nodes are online, and the locks of the others. It reports whether
 // a node has joined or left.
-func (w *Watch) Update(look Look) (changed bool) {
+func (w *Watch) Update(look Sample) (changed bool) {
 	members := look.Members
 	changed = !maps.Equal(w.members, members)
 	maps.DeleteFunc(w.away, func(node string, _ *absence) bool {
@@ -102,9 +102,9 @@ func (w *Watch) Update(look Look) (changed bool) {
 		return m.Online || !configured
 	})
 	for node, m := range members {
-		w.met[node] = w.met[node] || m.Online
+		w.seenOnline[node] = w.seenOnline[node] || m.Online
 		if m.Online && !w.members[node].Online {
-			w.came[node] = look.Wall
+			w.joinedAt[node] = look.Wall
 		}
 		if !m.Online && w.away[node] == nil {
 			w.away[node] = &absence{since: look.At, lost: w.members[node].Online}
@@ -112,7 +112,7 @@ func (w *Watch) Update(look Look) (changed bool) {
 	}
 	w.members = maps.Clone(members)
 	if changed {
-		w.calm = calm{}
+		w.stable = stableInterval{}
 	}
 	if look.Manager != nil {
 		w.manager.note(*look.Manager, look.At, look.Wall)
@@ -126,8 +126,8 @@ func (w *Watch) Update(look Look) (changed bool) {
 			a.manager.Expires = w.manager.expires
 		}
 	}
-	w.StillCalm(look.Version)
-	w.account(look.Version.Ended)
+	w.ConfirmStable(look.Version)
+	w.countChanges(look.Version.Ended)
 	return changed
 }
 
@@ -141,34 +141,34 @@ func (m *managerLock) note(stamp, at, wall ha.Epoch) {
 	m.stamp, m.known, m.looked = stamp, true, at
 }
 
-// StillCalm reports whether the membership has not changed since the last look.
-func (w *Watch) StillCalm(look VersionLook) bool {
+// ConfirmStable reports whether the membership has not changed since the last look.
+func (w *Watch) ConfirmStable(look VersionSample) bool {
 	switch {
 	case !look.Known:
 		return false // like a look that was left out
-	case w.calm.known && look.MembersVersion == w.calm.version:
-		w.calm.until = max(look.Began, w.calm.from)
+	case w.stable.known && look.MembersVersion == w.stable.version:
+		w.stable.until = max(look.Began, w.stable.from)
 		return true
 	}
-	w.calm = calm{version: look.MembersVersion, known: true, from: look.Ended, until: look.Ended}
+	w.stable = stableInterval{version: look.MembersVersion, known: true, from: look.Ended, until: look.Ended}
 	return false
 }
 
-// Calm returns the time in which the offline nodes have certainly been away without a break. It
+// StableInterval returns the time in which the offline nodes have certainly been away without a break. It
 // begins at the last change of the membership: that may have been the return of any of them, too
 // short to be seen and long enough for a refresh.
-func (w *Watch) Calm(now ha.Epoch) (from, until ha.Epoch) {
-	if !w.calm.known {
+func (w *Watch) StableInterval(now ha.Epoch) (from, until ha.Epoch) {
+	if !w.stable.known {
 		return now, now
 	}
-	return w.calm.from, w.calm.until
+	return w.stable.from, w.stable.until
 }
 
 // Members returns the members at the last look.
 func (w *Watch) Members() Members { return w.members }
 
-// Busy reports whether the cluster has a master, so that lost nodes matter.
-func (w *Watch) Busy() bool { return w.manager.stamp != 0 }
+// HasMaster reports whether the cluster has a master, so that lost nodes matter.
+func (w *Watch) HasMaster() bool { return w.manager.stamp != 0 }
 
 // Absent reports whether a node is known to be offline, and since when.
 func (w *Watch) Absent(node string) (since ha.Epoch, absent bool) {
@@ -182,7 +182,7 @@ func (w *Watch) Absent(node string) (since ha.Epoch, absent bool) {
 // joined. An older one may be from before a boot.
 func (w *Watch) LeftAfter(node string, written ha.Epoch) bool {
 	a := w.away[node]
-	return a != nil && a.lost && written > w.came[node]
+	return a != nil && a.lost && written > w.joinedAt[node]
 }
 
 // A status and a lock were left by the same daemon only if their times are close. Both are
@@ -196,10 +196,10 @@ const (
 // AgentLock returns what was seen of the lock of an offline node. lostWith reports that the node
 // was lost while its LRM kept this lock and wrote the status with the given time. Only then
 // does the promise in that status hold.
-func (w *Watch) AgentLock(node string, written ha.Epoch) (s Sighting, lostWith bool) {
+func (w *Watch) AgentLock(node string, written ha.Epoch) (s LockHistory, lostWith bool) {
 	a := w.away[node]
 	if a == nil {
-		return Sighting{}, false
+		return LockHistory{}, false
 	}
 	return a.agent, a.lostWith(a.agent, written, lrmStatusLag)
 }
@@ -207,16 +207,16 @@ func (w *Watch) AgentLock(node string, written ha.Epoch) (s Sighting, lostWith b
 // ManagerLock is the same for the manager lock and the master that wrote a status. pmxcfs
 // does not tell who holds a lock. But a master withdraws its promise before it releases the
 // lock, and a node that takes the lock in any other way gives it a later stamp.
-func (w *Watch) ManagerLock(status *ha.ManagerStatus) (s Sighting, lostWith bool) {
+func (w *Watch) ManagerLock(status *ha.ManagerStatus) (s LockHistory, lostWith bool) {
 	a := w.away[status.MasterNode]
 	if a == nil {
-		return Sighting{}, false
+		return LockHistory{}, false
 	}
 	return a.manager, status.Promise != 0 && a.lostWith(a.manager, status.Timestamp, masterStatusLag)
 }
 
 // lostWith reports whether the node was seen to leave, and a lock is as it was then. A node that
 // is shown as offline and still refreshes it has not really left.
-func (a *absence) lostWith(lock Sighting, written, lag ha.Epoch) bool {
+func (a *absence) lostWith(lock LockHistory, written, lag ha.Epoch) bool {
 	return a.lost && lock.Stamp != 0 && !lock.changed && max(lock.Stamp-written, written-lock.Stamp) <= lag
 }

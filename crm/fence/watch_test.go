@@ -73,13 +73,13 @@ func TestAPromiseCountsFromTheLastChangeOfTheMembers(t *testing.T) {
 		"join refresh blind leave wait wait":   0,
 	} {
 		watch, w := watched(steps)
-		from, until := watch.Calm(w.now)
+		from, until := watch.StableInterval(w.now)
 		require.Equal(t, want, until-from, steps)
 	}
 	watch, w := watched("join leave wait")
-	require.True(t, watch.StillCalm(w.versionLook()))
+	require.True(t, watch.ConfirmStable(w.versionLook()))
 	w.version.Changes += 2
-	require.False(t, watch.StillCalm(w.versionLook()))
+	require.False(t, watch.ConfirmStable(w.versionLook()))
 }
 
 func TestWhoseManagerLockItIs(t *testing.T) {
@@ -104,33 +104,33 @@ func TestHowLongAPromiseTakes(t *testing.T) {
 	for promised, want := range map[ha.Timeouts]ha.Epoch{
 		{}: 0, ha.FastTimeouts: 31, ha.DefaultTimeouts: 98, {Grace: 20, Client: 60, Device: 20}: 108, {Grace: 20, Client: 60, Device: 40}: 0,
 	} {
-		require.Equal(t, want, c.Plan("b", promised).Silence, promised)
+		require.Equal(t, want, c.Plan("b", promised).SelfFenceTime, promised)
 	}
 	c.RecentHang = 22 * time.Second
-	require.EqualValues(t, 44, c.Plan("b", ha.FastTimeouts).Silence, "it may still have the timeouts for the old settings")
-	require.EqualValues(t, 76, configWith("totem {\n token: 20000\n}\n").Plan("b", ha.FastTimeouts).Silence, "it may have those for the new ones")
+	require.EqualValues(t, 44, c.Plan("b", ha.FastTimeouts).SelfFenceTime, "it may still have the timeouts for the old settings")
+	require.EqualValues(t, 76, configWith("totem {\n token: 20000\n}\n").Plan("b", ha.FastTimeouts).SelfFenceTime, "it may have those for the new ones")
 	c.Promises = false
-	require.Zero(t, c.Plan("b", ha.DefaultTimeouts).Silence)
+	require.Zero(t, c.Plan("b", ha.DefaultTimeouts).SelfFenceTime)
 }
 
 func TestBrakes(t *testing.T) {
 	c := Config{FenceOptions: hacfg.DefaultFenceOptions()}
 	fight := map[string]ha.FenceRecord{"b": {By: "a", Time: 100}, "a": {By: "b", Time: 400}}
 	watch, w := watched("join leave")
-	require.Empty(t, c.Brake("b", watch, nil, w.now))
-	require.Contains(t, c.Brake("a", watch, nil, w.now), "this node")
-	require.Contains(t, c.Brake("c", watch, nil, w.now), "not known to be offline")
-	require.Contains(t, c.Brake("b", watch, fight, w.now), "fenced in turn")
-	require.Empty(t, c.Brake("b", watch, map[string]ha.FenceRecord{"a": fight["a"], "b": {By: "a", Time: 500}}, w.now), "its first fence")
+	require.Empty(t, c.Inhibit("b", watch, nil, w.now))
+	require.Contains(t, c.Inhibit("a", watch, nil, w.now), "this node")
+	require.Contains(t, c.Inhibit("c", watch, nil, w.now), "not known to be offline")
+	require.Contains(t, c.Inhibit("b", watch, fight, w.now), "fenced in turn")
+	require.Empty(t, c.Inhibit("b", watch, map[string]ha.FenceRecord{"a": fight["a"], "b": {By: "a", Time: 500}}, w.now), "its first fence")
 	w.now += c.BootDelay
-	require.Empty(t, c.Brake("b", watch, fight, w.now))
+	require.Empty(t, c.Inhibit("b", watch, fight, w.now))
 	watch.Update(w.look("b", "c"))
-	require.Empty(t, c.Brake("b", watch, nil, w.now))
+	require.Empty(t, c.Inhibit("b", watch, nil, w.now))
 	watch.Update(w.look("b", "c", "d"))
-	require.Contains(t, c.Brake("b", watch, nil, w.now), "3 of 5")
+	require.Contains(t, c.Inhibit("b", watch, nil, w.now), "3 of 5")
 
 	watch, w = watched("leave")
-	require.Contains(t, c.Brake("b", watch, nil, w.now), "not seen it online")
+	require.Contains(t, c.Inhibit("b", watch, nil, w.now), "not seen it online")
 	w.now += c.BootDelay
-	require.Empty(t, c.Brake("b", watch, nil, w.now))
+	require.Empty(t, c.Inhibit("b", watch, nil, w.now))
 }

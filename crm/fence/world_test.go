@@ -34,20 +34,20 @@ func (w *world) Now() ha.Epoch       { return w.now }
 func (w *world) Monotonic() ha.Epoch { return w.now }
 func (w *world) Log(ha.Entry)        {}
 
-func (w *world) versionLook() VersionLook {
-	return VersionLook{w.version, w.blind == nil, w.now, w.now}
+func (w *world) versionLook() VersionSample {
+	return VersionSample{w.version, w.blind == nil, w.now, w.now}
 }
 
 // look is one at which the given nodes are offline.
-func (w *world) look(offline ...string) Look {
-	l := Look{Members: members(offline...), At: w.now, Wall: w.now, Manager: new(w.stamps[""]), Agents: map[string]ha.Epoch{}}
+func (w *world) look(offline ...string) Sample {
+	l := Sample{Members: members(offline...), At: w.now, Wall: w.now, Manager: new(w.stamps[""]), Agents: map[string]ha.Epoch{}}
 	for _, node := range offline {
 		l.Agents[node], l.Version = w.stamps[node], w.versionLook()
 	}
 	return l
 }
 
-func (w *world) StartAgent(call Call) Run {
+func (w *world) StartAgent(call Call) AgentRun {
 	w.running = append(w.running, &run{Call: call})
 	return w.running[len(w.running)-1]
 }

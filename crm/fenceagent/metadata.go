@@ -76,7 +76,7 @@ func (r *Runner) Describe(ctx context.Context, agent string) (*Metadata, error) 
 	if err != nil {
 		return nil, fmt.Errorf("%s does not describe itself with '-o metadata': %w", agent, err)
 	}
-	for _, action := range []fence.Action{fence.Off, fence.Status} {
+	for _, action := range []fence.AgentAction{fence.Off, fence.Status} {
 		if !m.can(string(action)) {
 			return nil, fmt.Errorf("%s has no action '%s', so it cannot prove that a node is off", agent, action)
 		}

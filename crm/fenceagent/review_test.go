@@ -185,7 +185,7 @@ func TestNothingRunsForAnUnusableDeviceThatWasNotKnownInTime(t *testing.T) {
 	r.Wait()
 	require.NoError(t, os.Remove(pipe))
 
-	ask := func(node, as string, action fence.Action) fence.Answer {
+	ask := func(node, as string, action fence.AgentAction) fence.Answer {
 		run := r.Start(t.Context(), f, fence.Call{FenceCommand: f.Commands(node, 0)[0], Node: as, Action: action, Timeout: 600}, func() {})
 		r.Wait()
 		answer, _ := run.Answer()

@@ -86,7 +86,7 @@ func (r result) meansOff() bool {
 
 // Start runs an agent in the background, and calls ended when its answer is there. It
 // runs nothing for a device that is unusable among those of f.
-func (r *Runner) Start(ctx context.Context, f *hacfg.Fence, call fence.Call, ended func()) fence.Run {
+func (r *Runner) Start(ctx context.Context, f *hacfg.Fence, call fence.Call, ended func()) fence.AgentRun {
 	ctx, cancel := context.WithCancel(ctx)
 	b := &background{cancel: cancel}
 	r.running.Go(func() {

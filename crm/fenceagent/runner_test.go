@@ -22,7 +22,7 @@ func runner(t *testing.T) *Runner {
 	return &Runner{Dirs: []string{dir}}
 }
 
-func call(action fence.Action, args ...string) fence.Call {
+func call(action fence.AgentAction, args ...string) fence.Call {
 	return fence.Call{FenceCommand: hacfg.FenceCommand{Agent: "fence_test", Args: args}, Action: action, Timeout: 600}
 }
 

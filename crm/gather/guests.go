@@ -48,7 +48,7 @@ func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
 }
 
 // Answer answers a question, and reports whether it was one about guests.
-func (g *Guests) Answer(in *decide.Inputs, question decide.Question, d *decide.Decision) bool {
+func (g *Guests) Answer(in *decide.Inputs, question decide.Question, d *decide.Plan) bool {
 	switch q := question.(type) {
 	case decide.Fit:
 		g.fit(in, feasible.Question(q))

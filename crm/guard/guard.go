@@ -25,7 +25,7 @@ func Update(status *ha.ManagerStatus, v *nodestate.View) {
 	}
 	for sid, s := range status.ServiceStatus {
 		lrm := v.LRMs[s.Node]
-		s.Guarded = (s.Guarded || vouches(lrm, s)) && (s.State != ha.Error || FoundStopped(lrm, sid))
+		s.Guarded = (s.Guarded || acknowledged(lrm, s)) && (s.State != ha.Error || FoundStopped(lrm, sid))
 		if s.State == ha.Freeze && !MissesDisarm(s, v) {
 			s.Guarded = false
 		}
@@ -42,10 +42,10 @@ func Revoke(status *ha.ManagerStatus, unprotected map[ha.SID]bool) {
 	}
 }
 
-// vouches reports whether an LRM has answered the current order of a service, so that it has
+// acknowledged reports whether an LRM has answered the current order of a service, so that it has
 // read the order with its watchdog open, or has found the guest stopped. Our LRM says so before
 // it acts. For any other, the result of the order has to do.
-func vouches(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
+func acknowledged(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 	if lrm == nil || s.UID == "" {
 		return false
 	}
@@ -106,9 +106,9 @@ func Parked(status *ha.ManagerStatus, s *ha.ServiceStatus, v *nodestate.View) bo
 	return s.State == ha.Stopped && status.Disarm.Mode == ha.DisarmFreeze && (status.Cluster() != nil || s.Guarded && !v.Members[s.Node].Online)
 }
 
-// LockProves reports whether the lock of its node is proof for a service. It is not if there is a doubt,
+// LockSuffices reports whether the lock of its node is proof for a service. It is not if there is a doubt,
 // because that node may have quorum. But a fencing that has begun had another proof, or a sound quorum.
-func LockProves(s *ha.ServiceStatus, doubt string) bool {
+func LockSuffices(s *ha.ServiceStatus, doubt string) bool {
 	return s.Guarded && (doubt == "" || s.State == ha.Fence || s.State == ha.Recovery)
 }
 

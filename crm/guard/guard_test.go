@@ -30,6 +30,6 @@ func TestWhatGuardsAService(t *testing.T) {
 		"could not be stopped":          {ha.Stopped, active(result(ha.ExitError)), false},
 		"a result in state error":       {ha.Error, active(result(ha.ExitSuccess)), false},
 	} {
-		require.Equal(t, c.want, vouches(&c.lrm, &ha.ServiceStatus{State: c.state, UID: "o"}), name)
+		require.Equal(t, c.want, acknowledged(&c.lrm, &ha.ServiceStatus{State: c.state, UID: "o"}), name)
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"pveha/internal/ha"
 )
 
-// Sightings contains the time when each node was last seen online.
-type Sightings map[string]ha.Epoch
+// LastSeen contains the time when each node was last seen online.
+type LastSeen map[string]ha.Epoch
 
 // Update records which nodes are online now. For a node that was never seen
 // online, the time of the first check counts, as in a Tracker. Nodes that have
 // left the cluster are removed.
-func (s Sightings) Update(members map[string]Member, now ha.Epoch) {
+func (s LastSeen) Update(members map[string]Member, now ha.Epoch) {
 	for node, member := range members {
 		if _, known := s[node]; member.Online || !known {
 			s[node] = now
@@ -31,7 +31,7 @@ const usualPause = 20
 // DiscountPause is called before an update, with the time of the one before. Nodes that were
 // online then may have left only just now. So however long the process was held up, they
 // count as online until usualPause ago.
-func (s Sightings) DiscountPause(updated, now ha.Epoch) {
+func (s LastSeen) DiscountPause(updated, now ha.Epoch) {
 	for node, at := range s {
 		if at == updated {
 			s[node] = max(at, now-usualPause)

@@ -15,7 +15,7 @@ const SilentAfter = 60
 type Tracker struct {
 	// lastOnline is when a node was last seen online or, if it never was, when it was first asked
 	// about. It is not part of the manager status.
-	lastOnline Sightings
+	lastOnline LastSeen
 	updated    ha.Epoch // by the last View; 0 before the first
 	lrms       map[string]*lrm
 }
@@ -31,8 +31,8 @@ type lrm struct {
 
 // NewTracker returns the tracker of a new master. It gives every node the full fence delay again,
 // unless seen has an earlier time from before this node became master.
-func NewTracker(seen Sightings) *Tracker {
-	t := &Tracker{lastOnline: Sightings{}, lrms: map[string]*lrm{}}
+func NewTracker(seen LastSeen) *Tracker {
+	t := &Tracker{lastOnline: LastSeen{}, lrms: map[string]*lrm{}}
 	maps.Copy(t.lastOnline, seen)
 	return t
 }
@@ -97,7 +97,7 @@ func (t *Tracker) see(states States, members map[string]Member, now ha.Epoch) {
 	}
 	for node, state := range states {
 		if state == ha.NodeGone {
-			t.Overdue(node, now) // starts its clock
+			t.CheckFenceDelay(node, now) // starts its clock
 		}
 	}
 }
@@ -120,9 +120,9 @@ func (l *lrm) note(r Reading) {
 // Written returns the time stamp of the last status of an LRM that could be read.
 func (t *Tracker) Written(node string) ha.Epoch { return cmp.Or(t.lrms[node], &lrm{}).written }
 
-// Overdue reports whether an offline node has been away for [FenceDelay]. If it was neither seen online
+// CheckFenceDelay reports whether an offline node has been away for [FenceDelay]. If it was neither seen online
 // nor asked about before, the delay starts with this call.
-func (t *Tracker) Overdue(node string, now ha.Epoch) bool {
+func (t *Tracker) CheckFenceDelay(node string, now ha.Epoch) bool {
 	if _, running := t.lastOnline[node]; !running {
 		t.lastOnline[node] = now
 	}

@@ -35,7 +35,7 @@ func (w *world) Update(members map[string]nodestate.Member, modes map[string]ha.
 }
 
 // lost asks as a round does: only about a node that is not online.
-func (w *world) lost(node string) bool { return !w.Online(node) && w.Overdue(node, w.now) }
+func (w *world) lost(node string) bool { return !w.Online(node) && w.CheckFenceDelay(node, w.now) }
 
 func TestOfflineClockStartsWithTheFirstQuestion(t *testing.T) {
 	w := &world{now: 1000}
@@ -143,17 +143,17 @@ func TestStateThatDoesNotExist(t *testing.T) {
 }
 
 func TestTrackerTakesOverWhenNodesWereSeen(t *testing.T) {
-	tracker := nodestate.NewTracker(nodestate.Sightings{"node2": 40})
-	require.True(t, tracker.Overdue("node2", 100), "for 60 seconds")
-	require.False(t, tracker.Overdue("node3", 100), "nobody has seen it")
+	tracker := nodestate.NewTracker(nodestate.LastSeen{"node2": 40})
+	require.True(t, tracker.CheckFenceDelay("node2", 100), "for 60 seconds")
+	require.False(t, tracker.CheckFenceDelay("node3", 100), "nobody has seen it")
 }
 
 func TestSightings(t *testing.T) {
-	s := nodestate.Sightings{}
+	s := nodestate.LastSeen{}
 	s.Update(map[string]nodestate.Member{"node1": {Online: true}, "node2": {}}, 10)
-	require.Equal(t, nodestate.Sightings{"node1": 10, "node2": 10}, s, "a node counts from the first look at it")
+	require.Equal(t, nodestate.LastSeen{"node1": 10, "node2": 10}, s, "a node counts from the first look at it")
 	s.Update(map[string]nodestate.Member{"node1": {}, "node2": {}, "node3": {Online: true}}, 20)
-	require.Equal(t, nodestate.Sightings{"node1": 10, "node2": 10, "node3": 20}, s)
+	require.Equal(t, nodestate.LastSeen{"node1": 10, "node2": 10, "node3": 20}, s)
 	s.Update(map[string]nodestate.Member{"node1": {Online: true}}, 30)
-	require.Equal(t, nodestate.Sightings{"node1": 30}, s, "who left the cluster is forgotten")
+	require.Equal(t, nodestate.LastSeen{"node1": 30}, s, "who left the cluster is forgotten")
 }

@@ -49,7 +49,7 @@ func (c Config) open(cfg node.Config) (parts launch.Parts, err error) {
 	}
 	core := crm.Config{Record: cfg.Record}
 	if recorded {
-		core.Observer = replay.NewTape(cfg.Record)
+		core.Observer = replay.NewRecorder(cfg.Record)
 	}
 	parts.Environment, parts.Start = env, func() launch.Rounds { return crm.New(env, core) }
 	return parts, nil

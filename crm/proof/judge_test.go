@@ -13,7 +13,7 @@ import (
 
 func TestTheLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
 	now := ha.Epoch(1000)
-	p := NewJudge("node1", now)
+	p := NewDetector("node1", now)
 	hangWith := func(token string) time.Duration {
 		p.Configure(fence.Config{Corosync: hacfg.ParseCorosync([]byte("totem {\ntoken: " + token + "\n}\n"))}, now)
 		return p.config.RecentHang

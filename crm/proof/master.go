@@ -5,9 +5,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// Master returns the master that has written a status, and whether it was lost with its lock.
-func (j *Judge) Master(status *ha.ManagerStatus) (h Holder, lost bool) {
-	h = Holder{Node: status.MasterNode, Plan: j.config.Plan(status.MasterNode, status.Promised()), Records: status.Fencing}
+// SuspectMaster returns the master that has written a status, and whether it was lost with its lock.
+func (j *Detector) SuspectMaster(status *ha.ManagerStatus) (h Suspect, lost bool) {
+	h = Suspect{Node: status.MasterNode, Plan: j.config.Plan(status.MasterNode, status.Promised()), Records: status.Fencing}
 	h.Lock, h.lostWith = j.Watch.ManagerLock(status)
 	return h, h.lostWith
 }
@@ -29,6 +29,6 @@ const (
 // the stamp and the removal, this node removes the new master's lock, and there are two
 // masters. So a lock that may expire soon is left alone. And the check counts only if the
 // refresh was quick: this node has the messages up to when it began, and may lack later ones.
-func MayBreakManagerLock(lock fence.Sighting, began, now ha.Epoch) bool {
+func MayBreakManagerLock(lock fence.LockHistory, began, now ha.Epoch) bool {
 	return now-began <= maxViewAge && now+expiryMargin <= lock.Expires
 }

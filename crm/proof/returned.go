@@ -38,7 +38,7 @@ func (t *Term) BeganFencing(node string) bool {
 //
 // An announced reset only lets the expired lock count. The LRM would carry on if a join took the state fence
 // away, and would then refresh the lock.
-func (t *Term) NoteReturn(node string, ack ha.FenceAck, now ha.Epoch) fence.Proof {
+func (t *Term) NoteReturn(node string, ack ha.FenceAck, now ha.Epoch) fence.Method {
 	if ack.ResetIn == 0 {
 		return fence.ByReturn
 	}

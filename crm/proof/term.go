@@ -16,7 +16,7 @@ const DeviceRetryPause = 300
 
 // Term is what one master knows about the death of nodes.
 type Term struct {
-	*Judge
+	*Detector
 	Nodes *nodestate.Tracker
 
 	began     ha.Epoch                  // when this master took over
@@ -27,9 +27,9 @@ type Term struct {
 }
 
 // NewTerm returns the term of a master that takes over a status. seen is what its CRM has seen before.
-func NewTerm(j *Judge, status *ha.ManagerStatus, seen nodestate.Sightings, now ha.Epoch) *Term {
+func NewTerm(j *Detector, status *ha.ManagerStatus, seen nodestate.LastSeen, now ha.Epoch) *Term {
 	t := &Term{
-		Judge: j, Nodes: nodestate.NewTracker(seen), began: now,
+		Detector: j, Nodes: nodestate.NewTracker(seen), began: now,
 		since: map[string]ha.Epoch{}, retryAt: map[string]ha.Epoch{}, inherited: map[string]bool{},
 		resets: map[string]announcedReset{},
 	}
@@ -45,7 +45,7 @@ func NewTerm(j *Judge, status *ha.ManagerStatus, seen nodestate.Sightings, now h
 // doubt has changed.
 func (t *Term) Begin(in *decide.Inputs, now ha.Epoch) (news *ha.Entry) {
 	maps.DeleteFunc(t.retryAt, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })
-	in.Doubt, news = t.Doubt(in.Nodes.Members)
+	in.SplitBrainRisk, news = t.Doubt(in.Nodes.Members)
 	if len(t.inherited) == 0 {
 		return news
 	}
@@ -55,16 +55,16 @@ func (t *Term) Begin(in *decide.Inputs, now ha.Epoch) (news *ha.Entry) {
 		if !t.inherited[s.UID] || !guard.MayHave(lrm, sid) {
 			continue
 		}
-		if in.Nodes.Members[s.Node].Online || guard.Lists(lrm) && !t.MayBeDead(t.Holder(in, in.Status, s.Node), now) {
+		if in.Nodes.Members[s.Node].Online || guard.Lists(lrm) && !t.MayBeDead(t.Suspect(in, in.Status, s.Node), now) {
 			decide.Set(&in.Revived, sid, true)
 		}
 	}
 	return news
 }
 
-// Holder returns a node with the lock of its LRM. status is that of the round so far.
-func (t *Term) Holder(in *decide.Inputs, status *ha.ManagerStatus, node string) Holder {
-	h := Holder{
+// Suspect returns a node with the lock of its LRM. status is that of the round so far.
+func (t *Term) Suspect(in *decide.Inputs, status *ha.ManagerStatus, node string) Suspect {
+	h := Suspect{
 		Node: node, Active: in.Nodes.Modes[node] == ha.ModeActive, Confirmed: status.Confirmed(node),
 		Records: status.Fencing, promise: in.Nodes.Promise(node),
 	}
@@ -84,7 +84,7 @@ func (t *Term) Holder(in *decide.Inputs, status *ha.ManagerStatus, node string) 
 
 // needsOff reports whether a guest of a node may run, or waits to run elsewhere until the node is dead.
 // Otherwise a device would only end the guests outside of HA.
-func needsOff(in *decide.Inputs, status *ha.ManagerStatus, h Holder) bool {
+func needsOff(in *decide.Inputs, status *ha.ManagerStatus, h Suspect) bool {
 	lrm := in.Nodes.LRMs[h.Node]
 	for sid, s := range status.ServiceStatus {
 		if s.Node != h.Node {
@@ -92,7 +92,7 @@ func needsOff(in *decide.Inputs, status *ha.ManagerStatus, h Holder) bool {
 		}
 		mayRun := lrm == nil || lrm.State != ha.LRMWaitForAgentLock && !guard.FoundStopped(lrm, sid)
 		wanted := in.Services[sid].State == ha.RequestStarted && h.farewell == ""
-		if mayRun || wanted || !guard.LockProves(s, in.Doubt) {
+		if mayRun || wanted || !guard.LockSuffices(s, in.SplitBrainRisk) {
 			return true
 		}
 	}
@@ -103,25 +103,25 @@ func needsOff(in *decide.Inputs, status *ha.ManagerStatus, h Holder) bool {
 // One that reboots gets that delay, as the shutdown policy "failover" promises. It is cut short for one that
 // is dead by its promise or by the word of a person, or has switched itself off; and, where devicesCount,
 // when its fence devices are due.
-func (t *Term) Lost(h Holder, cluster *ha.Cluster, now ha.Epoch) (lost, devicesCount bool) {
+func (t *Term) Lost(h Suspect, cluster *ha.Cluster, now ha.Epoch) (lost, devicesCount bool) {
 	if cluster.GoingDown() { // a fencing defers the disarm, so it begins only when it can end at once
 		expired := t.Nodes.Away(h.Node, now) > ha.LockLifetime && t.MayBeDead(h, now)
-		return cluster.Stopping() && (h.Confirmed || h.farewell != "" || t.PromiseRanOut(h, now) || expired), false
+		return cluster.Stopping() && (h.Confirmed || h.farewell != "" || t.CheckSelfFenced(h, now) || expired), false
 	}
-	return t.Nodes.Overdue(h.Node, now) || h.Confirmed || h.farewell == ha.FarewellOff || t.PromiseRanOut(h, now), true
+	return t.Nodes.CheckFenceDelay(h.Node, now) || h.Confirmed || h.farewell == ha.FarewellOff || t.CheckSelfFenced(h, now), true
 }
 
 // Fencing notes that a node has entered the state fence.
 func (t *Term) Fencing(node string, now ha.Epoch) { t.since[node] = now }
 
-// minFencing is [fence.MinAway] for a node that came back while it was to be fenced, counted
+// minFencing is [fence.MinAbsence] for a node that came back while it was to be fenced, counted
 // from the begin of the fencing: its LRM reads of that within a round.
 const minFencing = 110
 
 // MayBeDead reports whether a node that is being fenced has had the time to die, so that its free lock is
 // proof. For a node that was in state fence already when this master took over, the time counts
 // from then. The Perl stack relies on the lock alone.
-func (t *Term) MayBeDead(h Holder, now ha.Epoch) bool {
+func (t *Term) MayBeDead(h Suspect, now ha.Epoch) bool {
 	if h.deadBy != 0 && now >= h.deadBy {
 		return true
 	}
@@ -129,23 +129,23 @@ func (t *Term) MayBeDead(h Holder, now ha.Epoch) bool {
 	if !known {
 		since = t.began
 	}
-	away := fence.TimeToDie(h.promise)
-	return h.farewell != "" || t.Nodes.Away(h.Node, now) >= away && !t.Watch.WasBack(h.Node, away) || now-since >= minFencing
+	away := fence.ResetBound(h.promise)
+	return h.farewell != "" || t.Nodes.Away(h.Node, now) >= away && !t.Watch.MayHaveRejoined(h.Node, away) || now-since >= minFencing
 }
 
 // Proofs returns what proves the death of a node in state fence, given how far its devices have got. With
 // early its lock may be broken. late is the name of the proof if the lock is free instead. Both are "" while
 // the devices have to be waited for.
-func (t *Term) Proofs(h Holder, devices fence.Outcome, now ha.Epoch) (early, late fence.Proof) {
+func (t *Term) Proofs(h Suspect, devices fence.Outcome, now ha.Epoch) (early, late fence.Method) {
 	switch {
 	case h.Confirmed:
-		early = fence.ByPerson
+		early = fence.ByAdministrator
 	case h.Plan.NeedsBoth() && devices == fence.Pending:
 		return "", ""
 	case h.Plan.OffSuffices && devices == fence.Confirmed:
 		early = fence.ByDevice
-	case t.PromiseRanOut(h, now):
-		early = fence.ByPromise
+	case t.CheckSelfFenced(h, now):
+		early = fence.BySelfFencing
 	}
 	switch {
 	case h.Plan.NeedsBoth() && devices == fence.Confirmed:
@@ -168,7 +168,7 @@ type Devices struct {
 
 // Off returns whether devices prove that a node is off, for a service that is not guarded. If it gives up on
 // them, they rest for a while. A line for the log comes with an answer that is not believed.
-func (t *Term) Off(h Holder, d Devices, now ha.Epoch) (outcome fence.Outcome, news *ha.Entry) {
+func (t *Term) Off(h Suspect, d Devices, now ha.Epoch) (outcome fence.Outcome, news *ha.Entry) {
 	// "fencing: both" distrusts a device that is the only witness, unless it was seen to act.
 	if d.Outcome == fence.Confirmed && h.Plan.NeedsBoth() && !d.FoundOn {
 		news = &ha.Entry{Level: ha.LevelNotice, Node: h.Node, Text: "fencing: with 'fencing: both', a device that finds node '" + h.Node + "' off is no proof on its own"}

@@ -66,6 +66,6 @@ func (c *CRM) parseFence(raw []byte) *hacfg.Fence {
 }
 
 // StartAgent starts a fence agent. It is killed when the environment is closed.
-func (c *CRM) StartAgent(call fence.Call) fence.Run {
+func (c *CRM) StartAgent(call fence.Call) fence.AgentRun {
 	return c.fenceAgents.Start(c.Context(), c.fencing.written, call, c.Wake)
 }

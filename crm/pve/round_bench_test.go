@@ -88,7 +88,7 @@ func newLarge(t testing.TB, guests int, advised bool) *large {
 			l.passed++
 		}
 	}
-	l.master = crm.New(l, crm.Config{Record: record, Observer: replay.NewTape(record)})
+	l.master = crm.New(l, crm.Config{Record: record, Observer: replay.NewRecorder(record)})
 	l.round()
 	l.round()
 	require.Equal(t, ha.CRMMaster, l.master.State())

@@ -31,7 +31,7 @@ func BenchmarkTape(b *testing.B) {
 	}
 	for _, decides := range []bool{false, true} {
 		b.Run(fmt.Sprint("decides=", decides), func(b *testing.B) {
-			tape, s := NewTape(func(history.Event) {}), status.ServiceStatus["vm:100"]
+			tape, s := NewRecorder(func(history.Event) {}), status.ServiceStatus["vm:100"]
 			tape.TookOver(status)
 			for b.Loop() {
 				s.Running = s.Running != decides

@@ -81,7 +81,7 @@ func (rec recorded) play() (decisions int, differences []Difference) {
 // the master did something, so any other question is denied.
 func (rec recorded) decide() (*ha.ManagerStatus, error) {
 	in := rec.inputs
-	d, err := decide.Settle(in, func(q decide.Question, _ *decide.Decision) {
+	d, err := decide.Settle(in, func(q decide.Question, _ *decide.Plan) {
 		if dead, again := q.(decide.Dead); again && slices.Contains(in.Dead[dead.Node], true) {
 			dead.Answer(in, true) // a node that is fenced twice in a round is recorded once
 		} else {
@@ -91,17 +91,17 @@ func (rec recorded) decide() (*ha.ManagerStatus, error) {
 	return d.Status, err
 }
 
-// states adds to [Words] what only a master of ours decides.
+// states adds to [Describe] what only a master of ours decides.
 func states(status *ha.ManagerStatus) map[string]string {
-	all := Words(status)
+	all := Describe(status)
 	for sid := range status.ServiceStatus {
 		all[string(sid)] += given(", unguarded", !status.Guarded(sid))
 	}
 	return all
 }
 
-// Words returns in words what any master decides about, by the subject of a [Difference].
-func Words(status *ha.ManagerStatus) map[string]string {
+// Describe returns in words what any master decides about, by the subject of a [Difference].
+func Describe(status *ha.ManagerStatus) map[string]string {
 	const stack = "the stack"
 	all := map[string]string{stack: "armed"}
 	if d := status.Disarm; d != nil {

@@ -30,7 +30,7 @@ func TestAnOrderIsRecordedWithTheDecisionBehindIt(t *testing.T) {
 		"the order is only renewed":        {[]decide.Effect{command}, nil, false},
 	} {
 		var change *history.ServiceChange
-		tape := NewTape(func(e history.Event) { change = e.ServiceChange })
+		tape := NewRecorder(func(e history.Event) { change = e.ServiceChange })
 		tape.TookOver(status("old"))
 		for _, effect := range test.effects {
 			tape.Reported(effect)

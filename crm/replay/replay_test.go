@@ -79,7 +79,7 @@ func TestARoundThatLacksAnInputIsNotPlayed(t *testing.T) {
 // After an error the master goes on from its memory, of which the record knows nothing.
 func TestRoundsAroundAnErrorAreNotPlayed(t *testing.T) {
 	var events []history.Event
-	tape := NewTape(func(e history.Event) { events = append(events, e) })
+	tape := NewRecorder(func(e history.Event) { events = append(events, e) })
 	tape.TookOver(&ha.ManagerStatus{})
 	in := &decide.Inputs{Services: map[ha.SID]ha.ServiceConfig{}}
 	tape.Wrote(&ha.ManagerStatus{MasterNode: "n1"})

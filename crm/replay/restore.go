@@ -51,10 +51,10 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 		return rec, err
 	}
 	in := &decide.Inputs{
-		Status: new(*rec.before), Now: r.Now, Extra: r.Extra, Doubt: set.Doubt, Revived: r.Revived, Unprotected: r.Unprotected,
+		Status: new(*rec.before), Now: r.Now, Extra: r.Extra, SplitBrainRisk: set.Doubt, Revived: r.Revived, Unprotected: r.Unprotected,
 		Confirmed:  r.Confirmed,
 		Commands:   strings.Join(r.Commands, "\n"),
-		Memory:     decide.Memory{Established: !r.Inherited, Uneven: r.Uneven, Recovered: r.Recovered},
+		Memory:     decide.Memory{Established: !r.Inherited, ImbalancedRounds: r.Uneven, Recovered: r.Recovered},
 		Nodes:      &nodestate.View{Away: r.Away, Booting: r.Booting},
 		Scheduling: placement.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: placement.AutoRebalance(set.AutoRebalance)},
 		Answers: decide.Answers{

@@ -157,7 +157,7 @@ func Store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
 		files[fileLRM+node] = lrmText(status, orders)
 	}
 	r := round{
-		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.Uneven, Recovered: in.Memory.Recovered,
+		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
 		Lost: only(in.Lost, func(lost bool) bool { return lost }), Dead: only(in.Dead, func(proven []bool) bool { return slices.Contains(proven, true) }),
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
 		Away: maps.Clone(in.Nodes.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set),
@@ -189,7 +189,7 @@ func bare(source string, write func() ([]byte, error)) (string, error) {
 
 func settingsOf(in *decide.Inputs) settings {
 	s := settings{
-		Master: in.Status.MasterNode, Doubt: in.Doubt, Nodes: map[string]member{}, Outage: in.Outage, Awaits: *cmp.Or(in.Awaits, new([]string)),
+		Master: in.Status.MasterNode, Doubt: in.SplitBrainRisk, Nodes: map[string]member{}, Outage: in.Outage, Awaits: *cmp.Or(in.Awaits, new([]string)),
 		Scheduler: in.Scheduling.Mode, RebalanceOnStart: in.Scheduling.RebalanceOnStart, AutoRebalance: autoRebalance(in.Scheduling.AutoRebalance),
 	}
 	v, read, releases := in.Nodes, in.Nodes.Read(), cmp.Or(in.Release, &decide.Releases{}).Nodes

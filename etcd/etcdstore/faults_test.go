@@ -291,7 +291,7 @@ func TestTheStoreDescribesItsVotesAndTimes(t *testing.T) {
 	config := fence.Config{Corosync: hacfg.ParseCorosync(raw)}
 	require.Equal(t, ha.FastTimeouts, ha.FastTimeouts.Fit(config.Corosync.Hang(0)), "the fast profile needs no lengthening")
 	alone := fence.Members{"node1": {Online: true}, "node2": {}, "node3": {}}
-	require.Empty(t, config.Doubt(alone), "an offline node has no quorum")
+	require.Empty(t, config.SplitBrainRisk(alone), "an offline node has no quorum")
 	require.True(t, config.Corosync.Agreed(), "no roll call is needed")
 	_, needed := config.Corosync.Quorum(func(string) bool { return true }, names)
 	require.Equal(t, 2, needed)

@@ -86,7 +86,7 @@ func readDoubt(ctx context.Context, q *subcmd.Query, s *State) error {
 	if s.Manager.Proofs == nil || len(s.Manager.Proofs.Waiting) == 0 {
 		clear(members) // the states may be old, or list deleted nodes
 	}
-	s.Doubt = fence.Config{Corosync: hacfg.ParseCorosync(data)}.Doubt(members)
+	s.Doubt = fence.Config{Corosync: hacfg.ParseCorosync(data)}.SplitBrainRisk(members)
 	return err
 }
 

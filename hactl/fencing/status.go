@@ -67,7 +67,7 @@ func fenceStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 		n.Unusable = review.unusable(node)
 		r.Nodes = append(r.Nodes, n)
 	}
-	if s.Doubt == "" && slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Proof == fence.ByPerson }) {
+	if s.Doubt == "" && slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Method == fence.ByAdministrator }) {
 		r.Notes = append(r.Notes, "'fence confirm' is needed where the nodes that would remain are no majority")
 	}
 	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), clusterstate.FailIfDamaged(q, s))
@@ -78,7 +78,7 @@ func OfNode(s *clusterstate.State, c fence.Config, node string) Node {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
 	n := Node{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Step: s.FenceStep(node)}
 	if s.ManagerDamaged() || s.LRMDamaged(node) {
-		n.Estimate = fence.Estimate{Node: node, Proof: clusterstate.Unknown}
+		n.Estimate = fence.Estimate{Node: node, Method: clusterstate.Unknown}
 	}
 	if t := lrm.Promised(); t != (ha.Timeouts{}) {
 		n.Promise, n.Timeouts = t.Promise(), t.String()
@@ -179,12 +179,12 @@ type way struct{ word, meaning string }
 
 func (w way) String() string { return "fenced by " + w.word + ": " + w.meaning }
 
-var ways = map[fence.Proof]way{
-	fence.ByPromise: {"watchdog", "the master waits until it must have reset the node"},
-	fence.ByLock:    {"lock", "the master waits until the lock of the node has expired"},
-	fence.ByDevice:  {"device", "a fence device switches the node off"},
-	fence.ByBoth:    {"device, lock", "a fence device switches the node off, and its lock has to expire"},
-	fence.ByPerson:  {"hand", "you switch the node off, and run 'ha-manager fence confirm'"},
+var ways = map[fence.Method]way{
+	fence.BySelfFencing:   {"watchdog", "the master waits until it must have reset the node"},
+	fence.ByLock:          {"lock", "the master waits until the lock of the node has expired"},
+	fence.ByDevice:        {"device", "a fence device switches the node off"},
+	fence.ByBoth:          {"device, lock", "a fence device switches the node off, and its lock has to expire"},
+	fence.ByAdministrator: {"hand", "you switch the node off, and run 'ha-manager fence confirm'"},
 }
 
 const fallbackColumn = "if devices fail"
@@ -200,12 +200,12 @@ func fenceText(s *clusterstate.State, r Report, o cmdline.TableOptions) string {
 	for _, n := range r.Nodes {
 		row := cmdline.Row{
 			"node": n.Node, "watchdog": "-", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
-			"fenced by": cmp.Or(ways[n.Proof].word, string(n.Proof)), "after": secondsOrPerson(n.Seconds), fallbackColumn: secondsOrPerson(n.Fallback),
+			"fenced by": cmp.Or(ways[n.Method].word, string(n.Method)), "after": secondsOrPerson(n.Seconds), fallbackColumn: secondsOrPerson(n.Fallback),
 		}
-		if way, known := ways[n.Proof]; known && !slices.Contains(legend, way.String()) {
+		if way, known := ways[n.Method]; known && !slices.Contains(legend, way.String()) {
 			legend = append(legend, way.String())
 		}
-		if n.Proof == clusterstate.Unknown {
+		if n.Method == clusterstate.Unknown {
 			row["after"], row[fallbackColumn] = clusterstate.Unknown, clusterstate.Unknown
 		}
 		if s.LRMDamaged(n.Node) {

@@ -127,7 +127,7 @@ var nodeMetrics = []metric{
 		}
 	})},
 	{"proof_seconds", Gauge, "id proof", manager, "From a failure of the node to the proof of its death; +Inf: by a person.", eachProof(func(p Proof, id string, out *samples) {
-		out.add(secondsOrNever(p.Seconds), id, word(string(p.Proof)))
+		out.add(secondsOrNever(p.Seconds), id, word(string(p.Method)))
 	})},
 	{"proof_fallback_seconds", Gauge, "id", manager, "The same if all fence devices fail.", eachProof(func(p Proof, id string, out *samples) {
 		out.add(secondsOrNever(p.Fallback), id)

@@ -89,18 +89,18 @@ func (r *reader) nodeChanged(e *history.Event) {
 	}
 }
 
-var proofs = map[fence.Proof]string{
-	fence.ByLock:     "by its lock, which was free",
-	fence.ByPromise:  "by its watchdog, whose time has run out",
-	fence.ByDevice:   "by its fence device",
-	fence.ByBoth:     "by its fence device and its lock",
-	fence.ByShutdown: "by its orderly shutdown",
-	fence.ByReturn:   "by its return without its guests",
-	fence.ByPerson:   "by hand, with 'fence confirm'",
+var proofs = map[fence.Method]string{
+	fence.ByLock:          "by its lock, which was free",
+	fence.BySelfFencing:   "by its watchdog, whose time has run out",
+	fence.ByDevice:        "by its fence device",
+	fence.ByBoth:          "by its fence device and its lock",
+	fence.ByShutdown:      "by its orderly shutdown",
+	fence.ByReturn:        "by its return without its guests",
+	fence.ByAdministrator: "by hand, with 'fence confirm'",
 }
 
 func (r *reader) proven(e *history.Event) {
-	proof, known := proofs[fence.Proof(e.Fence.Proof)]
+	proof, known := proofs[fence.Method(e.Fence.Proof)]
 	if !known {
 		proof = fmt.Sprintf("by the proof %.40q", e.Fence.Proof)
 	}

@@ -162,7 +162,7 @@ func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) 
 	case s.State == ha.Freeze && !j.status.WaitsForProof(sid):
 		return []string{fmt.Sprintf("frozen: it waits for the LRM of %s, or for '%s'", s.Node, ha.ConfirmCommand(s.Node))}
 	case s.State != ha.Recovery && !j.isUp(s.Node):
-		why := cmp.Or(j.fenceConfig.Doubt(j.remaining()), "it may run without an active watchdog, so its node may not have been reset")
+		why := cmp.Or(j.fenceConfig.SplitBrainRisk(j.remaining()), "it may run without an active watchdog, so its node may not have been reset")
 		return []string{fmt.Sprintf("waits for '%s': %s", ha.ConfirmCommand(s.Node), why)}
 	}
 	if j.reasons == nil {

@@ -47,9 +47,9 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 	}
 	w.running = true
 	defer func() { w.running = false }()
-	self, seen := w.survivor(), nodestate.Sightings{} // the local node may be among the failed ones
+	self, seen := w.survivor(), nodestate.LastSeen{} // the local node may be among the failed ones
 	seen.Update(w.members, w.clock)
-	judge := proof.NewJudge(self, w.clock)
+	judge := proof.NewDetector(self, w.clock)
 	judge.Configure(fence.Config{Corosync: w.fenceConfig.Corosync}, w.clock)
 	w.status = new(*w.status)
 	w.status.MasterNode = self
@@ -61,7 +61,7 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 		return max(m.changed-w.now, 0), err
 	}
 	before := m.changed
-	w.clock += max(ha.LockLifetime, fence.TimeToDie(w.longestPromise()))
+	w.clock += max(ha.LockLifetime, fence.ResetBound(w.longestPromise()))
 	resumed := w.clock
 	if err := m.settle(1); err != nil {
 		return 0, err
@@ -103,31 +103,31 @@ func (m *master) round() error {
 	in.Scheduling.AutoRebalance.Enabled, in.Release = false, &decide.Releases{Nodes: m.releases}
 	m.term.Begin(in, m.clock)
 	m.guests.Begin(in, m.clock)
-	d, err := decide.Settle(in, func(q decide.Question, d *decide.Decision) { m.answer(in, q, d) })
+	d, err := decide.Settle(in, func(q decide.Question, d *decide.Plan) { m.answer(in, q, d) })
 	if err != nil {
 		return err
 	}
 	for _, e := range d.Effects {
 		m.carryOut(e)
 	}
-	d.NameOrders(nil, func(ha.ServiceState) string {
+	d.AssignUIDs(nil, func(ha.ServiceState) string {
 		m.orders++
 		return "whatif-" + strconv.Itoa(int(m.now)) + "-" + strconv.Itoa(m.orders)
 	})
 	m.status, m.memory, m.commands = d.Status, d.Memory, ""
 	m.status.Timestamp, m.memory.Established = m.clock, true
 	next := m.pace.Next(fullRound)
-	if decide.Hurries(m.status, m.memory) {
+	if decide.NeedsEarlyRound(m.status, m.memory) {
 		next = min(next, m.clock+fencingRound)
 	}
 	m.clock = max(m.clock, next)
 	return nil
 }
 
-func (m *master) answer(in *decide.Inputs, question decide.Question, d *decide.Decision) {
+func (m *master) answer(in *decide.Inputs, question decide.Question, d *decide.Plan) {
 	switch q := question.(type) {
 	case decide.Lost:
-		lost, _ := m.term.Lost(m.term.Holder(in, d.Status, q.Node), d.Status.Cluster(), m.clock)
+		lost, _ := m.term.Lost(m.term.Suspect(in, d.Status, q.Node), d.Status.Cluster(), m.clock)
 		decide.Set(&in.Lost, q.Node, lost)
 	case decide.Off:
 		if q.Deny(in); d.Status.Confirmed(q.Node) {
@@ -138,7 +138,7 @@ func (m *master) answer(in *decide.Inputs, question decide.Question, d *decide.D
 			m.term.Fencing(q.Node, m.clock)
 		}
 		expired := !m.members[q.Node].Online || m.down[q.Node] && m.clock-m.now > ha.LockLifetime
-		q.Answer(in, expired && m.term.MayBeDead(m.term.Holder(in, d.Status, q.Node), m.clock))
+		q.Answer(in, expired && m.term.MayBeDead(m.term.Suspect(in, d.Status, q.Node), m.clock))
 	default:
 		if !m.guests.Answer(in, q, d) {
 			q.Deny(in)
@@ -204,7 +204,7 @@ func (m *master) proveOff() bool {
 		}
 		node := s.Node
 		asked[node] = true
-		switches := now.Proofs != nil && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.Veto(members) == ""
+		switches := now.Proofs != nil && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.QuorumInhibit(members) == ""
 		if m.down[node] && (trusts || switches) { // on a node that is lost already, they have failed
 			m.commands += ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: m.clock}}.String() + "\n"
 		}

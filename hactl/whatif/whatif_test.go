@@ -91,7 +91,7 @@ func TestFailMovesServices(t *testing.T) {
 	require.True(t, r.AllRun())
 	require.True(t, r.Quorate)
 	require.Equal(t, []whatif.Change{{SID: "vm:103", From: "node3", To: "node1", State: ha.Started}}, r.Services)
-	require.Equal(t, []fence.Estimate{{Node: "node3", Proof: fence.ByPromise, Seconds: 106, Fallback: 106}}, r.Fencing)
+	require.Equal(t, []fence.Estimate{{Node: "node3", Method: fence.BySelfFencing, Seconds: 106, Fallback: 106}}, r.Fencing)
 	require.EqualValues(t, 108, r.Seconds, "one round after its promise has run out")
 	require.Len(t, r.Nodes, 2)
 	require.Equal(t, whatif.NodeLoad{

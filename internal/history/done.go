@@ -58,7 +58,7 @@ type Passed struct {
 
 // Fence is the proof that a node is dead.
 type Fence struct {
-	Proof string `json:"proof"` // a fence.Proof
+	Proof string `json:"proof"` // a fence.Method
 }
 
 // Action is the end of an order for a guest.

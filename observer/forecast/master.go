@@ -35,13 +35,13 @@ type recovery struct {
 	ack      ha.FenceAck               // the reset that its LRM has announced
 	unproven history.InterventionCause // why some of its services wait for an administrator
 
-	proof fence.Proof // "": the node is not fenced
-	done  bool        // the guests may start
+	proof fence.Method // "": the node is not fenced
+	done  bool         // the guests may start
 	at    ha.Epoch
 }
 
 func newMaster(node string, s *Sample, resetDelay ha.Epoch) *master {
-	term := proof.NewTerm(proof.NewJudge(node, s.At), &ha.ManagerStatus{}, nil, s.At)
+	term := proof.NewTerm(proof.NewDetector(node, s.At), &ha.ManagerStatus{}, nil, s.At)
 	return &master{term: term, resetDelay: resetDelay, recoveries: map[*outage]*recovery{}}
 }
 
@@ -56,7 +56,7 @@ func (m *master) step(s *Sample, outages map[string]*outage, allowed permission)
 			continue
 		}
 		if !s.online(o.node) {
-			m.term.Nodes.Overdue(o.node, s.At) // a CRM counts the absence before it is the master
+			m.term.Nodes.CheckFenceDelay(o.node, s.At) // a CRM counts the absence before it is the master
 		}
 		if hasMaster && r.proof == "" {
 			m.fence(o, r, s, in)
@@ -76,9 +76,9 @@ func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 	config.Mode = hacfg.FencingWatchdog
 	m.term.Configure(config, s.At)
 
-	look := fence.Look{
+	look := fence.Sample{
 		Members: s.Members, At: s.At, Wall: s.Wall, Manager: &s.Status.Timestamp, Agents: map[string]ha.Epoch{},
-		Version: fence.VersionLook{MembersVersion: s.Version, Known: true, Began: s.At, Ended: s.At},
+		Version: fence.VersionSample{MembersVersion: s.Version, Known: true, Began: s.At, Ended: s.At},
 	}
 	readings := map[string]nodestate.Reading{}
 	for node, o := range outages {
@@ -87,7 +87,7 @@ func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 			look.Agents[node] = o.before.Timestamp
 		}
 	}
-	m.term.See(look)
+	m.term.Observe(look)
 	in := &decide.Inputs{Status: s.Status, Services: s.Services, Nodes: m.term.Nodes.View(s.Status.NodeStatus, s.Members, readings, s.At)}
 	m.term.Begin(in, s.At)
 	return in
@@ -118,9 +118,9 @@ func (m *master) hasManagerLock(s *Sample) bool {
 	if m.lost == nil {
 		return true
 	}
-	holder, _ := m.term.Master(m.lost)
+	holder, _ := m.term.SuspectMaster(m.lost)
 	isFree := written != m.lost.Timestamp || s.lockHasExpired(s.monotonic(written))
-	if !isFree && !m.term.PromiseRanOut(holder, s.At) {
+	if !isFree && !m.term.CheckSelfFenced(holder, s.At) {
 		return false
 	}
 	m.replaced = m.lost.Timestamp
@@ -163,7 +163,7 @@ func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
 	if s.online(o.node) {
 		r.proof = m.term.NoteReturn(o.node, m.acknowledge(o, r, s), s.At)
 	}
-	holder := m.term.Holder(in, r.status, o.node)
+	holder := m.term.Suspect(in, r.status, o.node)
 	lockIsFree := !keptLock(o.before) || s.lockHasExpired(o.written)
 	switch early, late := m.term.Proofs(holder, fence.Failed, s.At); {
 	case r.proof != "":
@@ -177,16 +177,16 @@ func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
 // fenceIfLost puts the services of a lost node into state fence, as far as its lock is proof for them. Those that
 // are frozen for a reboot stay on their node in both stacks.
 func (m *master) fenceIfLost(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
-	if lost, _ := m.term.Lost(m.term.Holder(in, r.status, o.node), nil, s.At); !lost {
+	if lost, _ := m.term.Lost(m.term.Suspect(in, r.status, o.node), nil, s.At); !lost {
 		return
 	}
 	for _, entry := range r.status.ServiceStatus {
 		switch {
 		case o.before.Mode == ha.ModeRestart && o.end != moved:
-		case guard.LockProves(entry, in.Doubt):
+		case guard.LockSuffices(entry, in.SplitBrainRisk):
 			entry.State = ha.Fence
 			r.order = entry.UID
-		case in.Doubt != "":
+		case in.SplitBrainRisk != "":
 			r.unproven = history.TwoQuorums
 		default:
 			r.unproven = history.Unguarded

@@ -145,7 +145,7 @@ func TestRecordedSizesAreUsed(t *testing.T) {
 		r := openRecord(t, changedRecord(t, func(events []recorded.Event) []recorded.Event {
 			events = slices.DeleteFunc(events, func(e recorded.Event) bool { return e.By.Program() == recorded.CRM })
 			cluster, err := sim.New(scenario, sim.Options{Observer: func() crm.Observer {
-				return replay.NewTape(func(e recorded.Event) {
+				return replay.NewRecorder(func(e recorded.Event) {
 					e.By, e.Time = "node1/crm", at
 					events = append(events, e)
 				})

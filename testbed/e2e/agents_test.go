@@ -37,7 +37,7 @@ func TestAgentForSBD(t *testing.T) {
 	output(t, "sbd", "-d", disk, "allocate", "n2")
 
 	var agents fenceagent.Runner
-	call := func(node string, action fence.Action) fence.Answer {
+	call := func(node string, action fence.AgentAction) fence.Answer {
 		command := hacfg.FenceCommand{Agent: "fence_sbd", Args: []string{"devices=" + disk, "plug=" + node}}
 		return agents.Run(t.Context(), fence.Call{FenceCommand: command, Action: action, Timeout: 300})
 	}

@@ -103,14 +103,14 @@ func (c *cluster) awaitCRM(format string, args ...any) time.Time {
 
 // recovers lets a node fail, and checks that its VM runs elsewhere after the given proof. It
 // returns how long that took.
-func (c *cluster) recovers(node string, fail func(*cluster, string) error, proof fence.Proof) time.Duration {
+func (c *cluster) recovers(node string, fail func(*cluster, string) error, proof fence.Method) time.Duration {
 	c.t.Helper()
 	failed := time.Now()
 	require.NoError(c.t, fail(c, node))
 	took := c.elsewhere(guestOn(node), node, failed).Sub(failed)
 	c.t.Logf("MEASURED failure to restart elsewhere, by %s: %.1f s", proof, took.Seconds())
 	c.awaitCRM("fencing: acknowledged - got agent lock for node '%s'", node)
-	for _, early := range []fence.Proof{fence.ByDevice, fence.ByPromise} {
+	for _, early := range []fence.Method{fence.ByDevice, fence.BySelfFencing} {
 		said := c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, early))
 		require.Equal(c.t, early == proof, !said.IsZero(), "proof by %s", early)
 	}
@@ -208,7 +208,7 @@ func TestDeviceFails(t *testing.T) {
 			// A retry would find the node off once its watchdog has cut the power.
 			c := newFenced(t, "hardware", leaveOff+"retries: 0\ntimeout: 15\n", devices)
 			node, cut := c.victim(false), time.Now()
-			took := c.recovers(node, (*cluster).Cut, fence.ByPromise)
+			took := c.recovers(node, (*cluster).Cut, fence.BySelfFencing)
 			require.True(t, c.wasReset(node, cut).Before(cut.Add(took)), "the node was dead before")
 			c.awaitCRM("fencing: device 'ipmi' of node '%s' failed", node)
 			c.settle()
@@ -298,7 +298,7 @@ func TestFastProfile(t *testing.T) {
 	status, err := c.status()
 	require.NoError(t, err)
 	require.Equal(t, ha.Timeouts{Client: 29, Device: 5}, status.Promised(), "what three nodes with the defaults of corosync allow")
-	took := c.recovers(node, (*cluster).Cut, fence.ByPromise)
+	took := c.recovers(node, (*cluster).Cut, fence.BySelfFencing)
 	require.True(t, c.wasReset(node, cut).Before(cut.Add(took)), "the node was dead before")
 	c.settle()
 	for _, n := range c.Nodes() {

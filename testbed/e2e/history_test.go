@@ -40,7 +40,7 @@ func TestHistoryOfAFailover(t *testing.T) {
 	c.awaitRefreshes()
 	master, node := c.master(), c.victim(false)
 	guest := guestOn(node)
-	c.recovers(node, (*cluster).Cut, fence.ByPromise)
+	c.recovers(node, (*cluster).Cut, fence.BySelfFencing)
 	c.settle()
 	target, reset := c.place(guest), c.Node(node).WatchdogFired()
 	c.logs(other(master, node), "4 fenced node '%s' (proof: promise)", node)

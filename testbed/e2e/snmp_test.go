@@ -72,7 +72,7 @@ func TestAgentForSNMP(t *testing.T) {
 		"3":  {"username=fence", "snmp_auth_prot=SHA", "snmp_priv_prot=AES", "password=" + auth, "snmp_priv_passwd_script=echo '" + priv + "'"},
 	} {
 		t.Run("version "+version, func(t *testing.T) {
-			call := func(plug string, action fence.Action) fence.Answer {
+			call := func(plug string, action fence.AgentAction) fence.Answer {
 				args := slices.Concat(common, login, []string{"snmp_version=" + version, "plug=" + plug})
 				command := hacfg.FenceCommand{Agent: "fence_apc_snmp", Args: args}
 				return agents.Run(t.Context(), fence.Call{FenceCommand: command, Action: action, Timeout: 300})

@@ -76,7 +76,7 @@ func (c *cluster) tells(node, subject string, want ...string) (lines []story.Lin
 }
 
 // tellsFailover checks that the master tells one fence of a node, and the recovery of its VM.
-func (c *cluster) tellsFailover(node string, proof fence.Proof) {
+func (c *cluster) tellsFailover(node string, proof fence.Method) {
 	c.t.Helper()
 	master, guest := c.master(), guestOn(node)
 	fenced := c.tells(master, node, fmt.Sprintf("fenced %s (%s)", node, proof))
@@ -86,12 +86,12 @@ func (c *cluster) tellsFailover(node string, proof fence.Proof) {
 
 // proofOf returns the proof of a fence by the journal. Without devices it depends on whether the
 // master had yet seen the node keep its lock.
-func (c *cluster) proofOf(node string) fence.Proof {
+func (c *cluster) proofOf(node string) fence.Method {
 	c.awaitCRM("acknowledged - got agent lock for node '%s'", node) // the copy of the journal may be late
-	if c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, fence.ByPromise)).IsZero() {
+	if c.crmSaid(fmt.Sprintf("took the lock of node '%s' before it expired (proof: %s)", node, fence.BySelfFencing)).IsZero() {
 		return fence.ByLock
 	}
-	return fence.ByPromise
+	return fence.BySelfFencing
 }
 
 // tellsDown checks that a node tells that it went down once, and returns its words.

@@ -119,7 +119,7 @@ func TestDeathWhileDisarmedIsProven(t *testing.T) {
 			t.Log(c.run(master, "sh", "-c", "echo yes | "+ha.ConfirmCommand(node)+" --wait"))
 			t.Logf("MEASURED confirmation to restart elsewhere: %.1f s", c.elsewhere(guestOn(node), node, died).Sub(confirmed).Seconds())
 			c.awaitCRM("fencing: root@%s confirms that node '%s' is off", master, node)
-			c.tellsFailover(node, fence.ByPerson)
+			c.tellsFailover(node, fence.ByAdministrator)
 			c.tells(master, guestOn(node), "waiting "+guestOn(node)+" "+node)
 			c.tells(master, node, "confirmed "+node+" (by root@"+master+")")
 			c.logs(master, "3 service '%s' waits for proof that node '%s' is off: if it is, run '%s'", guestOn(node), node, ha.ConfirmCommand(node))

@@ -62,7 +62,7 @@ func (r *recovery) expectRecovery(n *node) {
 		estimate.Seconds = estimate.Fallback
 	}
 	// After a step back of its clock, its stamps may be ahead of its status, and no promise counts.
-	if r.a.c.history.corosync().TwoNode && estimate.Proof == fence.ByDevice && n.clocks.setBack {
+	if r.a.c.history.corosync().TwoNode && estimate.Method == fence.ByDevice && n.clocks.setBack {
 		estimate.Seconds += fence.LongDelay
 		if n == r.a.c.master() { // nor is its manager lock broken
 			estimate.Seconds = max(estimate.Seconds, ha.LockLifetime)
@@ -72,7 +72,7 @@ func (r *recovery) expectRecovery(n *node) {
 		if n.clocks.setBack {
 			byLock = max(byLock, estimate.Fallback) // a slow watchdog outlasts the lock
 		}
-		estimate.Proof, estimate.Seconds, estimate.Fallback = fence.ByLock, byLock, byLock
+		estimate.Method, estimate.Seconds, estimate.Fallback = fence.ByLock, byLock, byLock
 	}
 	within := time.Duration(estimate.Seconds)*time.Second + r.slack(n)
 	for _, sid := range slices.Sorted(maps.Keys(n.guests)) {
@@ -82,7 +82,7 @@ func (r *recovery) expectRecovery(n *node) {
 		if r.a.status.Proofs != nil && !r.a.status.Guarded(sid) {
 			r.a.violated(InTime, "%s runs on %s of a settled cluster, and is not guarded", sid, n.name)
 		}
-		if estimate.Seconds == 0 || estimate.Fallback == 0 && estimate.Proof == fence.ByBoth {
+		if estimate.Seconds == 0 || estimate.Fallback == 0 && estimate.Method == fence.ByBoth {
 			r.expectWait(n, sid)
 			continue
 		}

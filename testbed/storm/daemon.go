@@ -140,7 +140,7 @@ func (e crmEnv) OpenWatchdog() (ha.Watchdog, error) {
 }
 
 // StartAgent implements [fence.Agents].
-func (e crmEnv) StartAgent(call fence.Call) fence.Run { return e.startAgent(call) }
+func (e crmEnv) StartAgent(call fence.Call) fence.AgentRun { return e.startAgent(call) }
 
 // Notify implements [crm.Notifier].
 func (e crmEnv) Notify(n nodestate.FenceNotification) {
@@ -161,7 +161,7 @@ func (d *daemon) nativeCRM() iterator {
 	if err != nil {
 		panic(err) // the configuration is correct
 	}
-	c := crm.New(crmEnv{env, d}, crm.Config{NewUID: d.uid, Record: cfg.Record, Observer: tape{replay.NewTape(cfg.Record), d}})
+	c := crm.New(crmEnv{env, d}, crm.Config{NewUID: d.uid, Record: cfg.Record, Observer: tape{replay.NewRecorder(cfg.Record), d}})
 	d.state = func() string { return string(c.State()) }
 	return c
 }

@@ -46,7 +46,7 @@ type fenceAgent struct {
 }
 
 // startAgent starts an agent in a process that ends with the daemon.
-func (d *daemon) startAgent(call fence.Call) fence.Run {
+func (d *daemon) startAgent(call fence.Call) fence.AgentRun {
 	d.point()
 	a, target := &fenceAgent{}, d.node.c.byName[call.Node]
 	if call.Action == fence.Off {
@@ -66,7 +66,7 @@ func (d *daemon) startAgent(call fence.Call) fence.Run {
 	return a
 }
 
-// Answer implements [fence.Run].
+// Answer implements [fence.AgentRun].
 func (a *fenceAgent) Answer() (fence.Answer, bool) {
 	if a.answer == nil {
 		return fence.Answer{}, false
@@ -74,7 +74,7 @@ func (a *fenceAgent) Answer() (fence.Answer, bool) {
 	return *a.answer, true
 }
 
-// Cancel implements [fence.Run].
+// Cancel implements [fence.AgentRun].
 func (a *fenceAgent) Cancel() { a.kill() }
 
 // useDevice carries out the call of an agent.
@@ -101,7 +101,7 @@ func (d *devices) useDevice(agent *process, call fence.Call) fence.Answer {
 	return fence.Answer{}
 }
 
-func (d *devices) switchDevice(kind string, action fence.Action) {
+func (d *devices) switchDevice(kind string, action fence.AgentAction) {
 	d.n.note(kind, "switches %s", action)
 	if kind != bmc {
 		d.cut[outlets[kind]] = action == fence.Off

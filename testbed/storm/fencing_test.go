@@ -139,22 +139,22 @@ func (b fenceBed) prove(victim func(fenceBed) *node) string {
 	if b.history.CRM[0] == Perl {
 		later = 21 // one round asks pmxcfs to expire the lock, and the next one takes it
 	}
-	if n == b.master() && e.Proof == fence.ByLock {
+	if n == b.master() && e.Method == fence.ByLock {
 		later += lookInterval + 1 // two locks have to expire, and each is taken a look after it was asked to
 	}
-	if e.Proof == fence.ByDevice || e.Proof == fence.ByBoth {
+	if e.Method == fence.ByDevice || e.Method == fence.ByBoth {
 		later = 2 + 4*2*agentTime.Seconds() // four calls for a lost master
 	}
 	took, story := b.until(acknowledged), b.story()
 	require.True(b.t, took >= float64(e.Seconds)-sooner && took <= float64(e.Seconds)+later, "%s, and it took %.1f s\n%s", e, took, story)
-	for _, early := range []fence.Proof{fence.ByPromise, fence.ByDevice} {
-		require.Equal(b.t, e.Proof == early, strings.Contains(story, fmt.Sprintf("node '%s' before it expired (proof: %s)", n.name, early)), story)
+	for _, early := range []fence.Method{fence.BySelfFencing, fence.ByDevice} {
+		require.Equal(b.t, e.Method == early, strings.Contains(story, fmt.Sprintf("node '%s' before it expired (proof: %s)", n.name, early)), story)
 	}
-	require.Equal(b.t, e.Proof == fence.ByDevice || e.Proof == fence.ByBoth, strings.Contains(story, "confirms that node"), story)
+	require.Equal(b.t, e.Method == fence.ByDevice || e.Method == fence.ByBoth, strings.Contains(story, "confirms that node"), story)
 	if e.Fallback != e.Seconds {
-		return fmt.Sprintf("%d %s (%d)", e.Seconds, e.Proof, e.Fallback)
+		return fmt.Sprintf("%d %s (%d)", e.Seconds, e.Method, e.Fallback)
 	}
-	return fmt.Sprintf("%d %s", e.Seconds, e.Proof)
+	return fmt.Sprintf("%d %s", e.Seconds, e.Method)
 }
 
 // The table in docs/reference/fencing.md has the estimate for each case; -update writes it. Every

@@ -147,27 +147,27 @@ func (n *node) placeOf(vmid string) string {
 
 // tape is that of a master. It stores rounds only if they are kept.
 type tape struct {
-	*replay.Tape
+	*replay.Recorder
 	master *daemon
 }
 
 // TookOver implements [crm.Observer].
 func (t tape) TookOver(status *ha.ManagerStatus) {
 	t.master.node.c.audit.truth.tookOver(status.Clone())
-	t.Tape.TookOver(status)
+	t.Recorder.TookOver(status)
 }
 
 // Wrote implements [crm.Observer].
 func (t tape) Wrote(status *ha.ManagerStatus) {
 	t.master.wrote = append(t.master.wrote, t.master.node.c.loop.Now())
 	t.master.node.c.audit.truth.acknowledged(t.master, status.Clone())
-	t.Tape.Wrote(status)
+	t.Recorder.Wrote(status)
 }
 
 // RoundEnded implements [crm.Observer].
 func (t tape) RoundEnded(in *decide.Inputs, err error) {
 	if t.master.node.c.records.whole {
-		t.Tape.RoundEnded(in, err)
+		t.Recorder.RoundEnded(in, err)
 	}
 }
 

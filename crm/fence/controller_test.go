@@ -24,7 +24,7 @@ var (
 
 // bench is a switch that fences node b.
 type bench struct {
-	*Switch
+	*Controller
 	*world
 	t      *testing.T
 	config Config
@@ -34,16 +34,16 @@ func begin(t *testing.T, devices string, planned bool) bench {
 	parsed, err := hacfg.ParseFenceStrictly("", []byte(devices))
 	require.NoError(t, err)
 	w := &world{}
-	b := bench{NewSwitch(w), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
+	b := bench{NewController(w), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
 	b.Begin("b", b.config, planned)
-	require.Equal(t, Pending, b.Off("b"))
+	require.Equal(t, Pending, b.PowerOff("b"))
 	return b
 }
 
 func (b bench) after(call string, a Answer, want Outcome) {
 	b.t.Helper()
 	b.answer(b.t, call, a)
-	require.Equal(b.t, want, b.Off("b"))
+	require.Equal(b.t, want, b.PowerOff("b"))
 }
 
 func TestOnlyThePowerStateConfirms(t *testing.T) {
@@ -81,7 +81,7 @@ func TestRetriesPauseAndEnd(t *testing.T) {
 		b.after("bmc status", broken, Failed)
 		require.Empty(t, b.running)
 		b.now += retryPause
-		b.Off("b")
+		b.PowerOff("b")
 	}
 	require.Empty(t, b.running)
 }
@@ -101,7 +101,7 @@ func TestSwitchingOnIsRetried(t *testing.T) {
 
 func TestNoAnswerCountsAfterAHalt(t *testing.T) {
 	b := begin(t, withBMC, false)
-	b.Halt("b")
+	b.Stop("b")
 	require.True(t, b.running[0].cancelled)
 	b.Begin("b", b.config, false)
 	b.after("bmc status", isOff, Pending) // the answer of the old agent

@@ -6,10 +6,10 @@ import "pveha/internal/ha"
 // for the two to count as one fight, in seconds.
 const retaliationWindow = 3600
 
-// Brake returns why this node must not switch off another one now, or "". Brakes prevent
+// Inhibit returns why this node must not switch off another one now, or "". Brakes prevent
 // that nodes fence each other in turn. While one holds, promise and lock remain as proof.
-func (c Config) Brake(node string, w *Watch, records map[string]ha.FenceRecord, now ha.Epoch) string {
-	self, veto := w.self, c.Veto(w.Members())
+func (c Config) Inhibit(node string, w *Watch, records map[string]ha.FenceRecord, now ha.Epoch) string {
+	self, veto := w.self, c.QuorumInhibit(w.Members())
 	booting := now-w.started < c.BootDelay
 	switch _, away := w.Absent(node); {
 	case node == self:
@@ -18,7 +18,7 @@ func (c Config) Brake(node string, w *Watch, records map[string]ha.FenceRecord, 
 		return "it is not known to be offline" // the quorum may depend on it
 	case veto != "":
 		return veto
-	case booting && !w.met[node]:
+	case booting && !w.seenOnline[node]:
 		return "this CRM has just started and has not seen it online yet"
 	case booting && fencedInTurn(self, records):
 		return "this node has fenced another, was fenced in turn, and has just started"

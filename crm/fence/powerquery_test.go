@@ -13,8 +13,8 @@ func inquire(t *testing.T) bench {
 	parsed, err := hacfg.ParseFenceStrictly("", []byte(withBMC+withPDU))
 	require.NoError(t, err)
 	w := &world{}
-	b := bench{NewSwitch(w), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
-	require.False(t, b.FindsOff("b", b.config))
+	b := bench{NewController(w), w, t, Config{FenceOptions: hacfg.DefaultFenceOptions(), Devices: parsed}}
+	require.False(t, b.QueryPower("b", b.config))
 	return b
 }
 
@@ -23,10 +23,10 @@ func TestOneDeviceThatFindsTheNodeOffIsEnough(t *testing.T) {
 	bmc := b.running[0] // it has lost its power too
 	b.running = b.running[1:]
 	b.answer(t, "left status", isOff)
-	require.False(t, b.FindsOff("b", b.config), "one of two power supplies")
+	require.False(t, b.QueryPower("b", b.config), "one of two power supplies")
 	b.answer(t, "right status", isOff)
-	require.True(t, b.FindsOff("b", b.config))
-	require.Equal(t, Confirmed, b.Off("b"))
+	require.True(t, b.QueryPower("b", b.config))
+	require.Equal(t, Confirmed, b.PowerOff("b"))
 	require.True(t, bmc.cancelled)
 	require.Empty(t, b.running)
 	b.End("b")
@@ -39,7 +39,7 @@ func TestAnInquiryHarmsNobody(t *testing.T) {
 		b.answer(t, "bmc status", answer)
 		b.answer(t, "left status", isOff)
 		b.answer(t, "right status", answer)
-		require.False(t, b.FindsOff("b", b.config))
+		require.False(t, b.QueryPower("b", b.config))
 		require.Empty(t, b.running, "it is asked once")
 		require.Empty(t, b.Nodes())
 		require.Empty(t, b.TakeRecords())
@@ -50,7 +50,7 @@ func TestAnAnswerIsForOneAbsence(t *testing.T) {
 	b := inquire(t)
 	b.answer(t, "bmc status", isOff)
 	left := b.running[0]
-	b.ForgetInquiries(func(string) bool { return false })
+	b.CancelQueries(func(string) bool { return false })
 	require.True(t, left.cancelled)
-	require.False(t, b.FindsOff("b", b.config))
+	require.False(t, b.QueryPower("b", b.config))
 }

@@ -14,8 +14,8 @@ import (
 	"pveha/internal/history"
 )
 
-// Tape records the changes of each status that a master writes, and its rounds.
-type Tape struct {
+// Recorder records the changes of each status that a master writes, and its rounds.
+type Recorder struct {
 	sink    history.Sink
 	before  *ha.ManagerStatus // when the round began
 	written *ha.ManagerStatus
@@ -24,22 +24,22 @@ type Tape struct {
 	reasons reasons
 }
 
-var _ crm.Observer = (*Tape)(nil)
+var _ crm.Observer = (*Recorder)(nil)
 
-// NewTape returns a tape that hands its events to a sink.
-func NewTape(sink history.Sink) *Tape { return &Tape{sink: sink} }
+// NewRecorder returns a tape that hands its events to a sink.
+func NewRecorder(sink history.Sink) *Recorder { return &Recorder{sink: sink} }
 
 // TookOver implements [crm.Observer].
-func (t *Tape) TookOver(status *ha.ManagerStatus) {
+func (t *Recorder) TookOver(status *ha.ManagerStatus) {
 	status = status.Clone()
-	*t = Tape{sink: t.sink, before: status, written: status}
+	*t = Recorder{sink: t.sink, before: status, written: status}
 }
 
 // Reported implements [crm.Observer].
-func (t *Tape) Reported(effect decide.Effect) { t.reasons.follow(effect) }
+func (t *Recorder) Reported(effect decide.Effect) { t.reasons.follow(effect) }
 
 // Wrote implements [crm.Observer].
-func (t *Tape) Wrote(status *ha.ManagerStatus) {
+func (t *Recorder) Wrote(status *ha.ManagerStatus) {
 	for _, e := range history.Changes(t.written, status) {
 		if e.ServiceChange != nil {
 			t.reasons.complete(e.SID, e.ServiceChange)
@@ -51,7 +51,7 @@ func (t *Tape) Wrote(status *ha.ManagerStatus) {
 }
 
 // RoundEnded implements [crm.Observer].
-func (t *Tape) RoundEnded(in *decide.Inputs, err error) {
+func (t *Recorder) RoundEnded(in *decide.Inputs, err error) {
 	whole := err == nil && in != nil
 	switch {
 	case !t.changed:

@@ -19,8 +19,8 @@ const (
 	abstention = ha.LockLifetime + 2*masterRoundTime
 )
 
-// giveWayIfStuck ends the term of a master whose writes have failed for long.
-func (c *CRM) giveWayIfStuck() {
+// stepDownIfStuck ends the term of a master whose writes have failed for long.
+func (c *CRM) stepDownIfStuck() {
 	if c.manager == nil {
 		return
 	}
@@ -35,8 +35,8 @@ func (c *CRM) giveWayIfStuck() {
 	c.releaseLock()
 	c.closeWatchdog()
 	c.enter(ha.CRMWaitForQuorum)
-	if c.abstainUntil == 0 || now-c.gaveWayNotice >= noticePause {
-		c.gaveWayNotice = now
+	if c.abstainUntil == 0 || now-c.stepDownNotice >= noticePause {
+		c.stepDownNotice = now
 		c.env.Announce(n)
 	}
 	c.abstainUntil = c.env.Monotonic() + abstention

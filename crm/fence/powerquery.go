@@ -1,0 +1,63 @@
+package fence
+
+import (
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/ha"
+)
+
+// powerQuery asks all devices of a node for its power state, once for each time that it is lost.
+// That harms no node, so it needs no delay. A device that fails here is no news: it gets its
+// turn after the delay.
+type powerQuery []deviceQuery
+
+type deviceQuery struct {
+	device hacfg.FenceLevel
+	runs   []AgentRun // by part
+}
+
+// QueryPower takes the next step to learn whether a node is off already. If it is, the switch is
+// as after Begin and an Off that was confirmed.
+func (s *Controller) QueryPower(node string, cfg Config) bool {
+	if s.Running(node) {
+		return s.jobs[node].step == ha.FenceOff
+	}
+	questions, asked := s.queries[node]
+	if !asked {
+		for _, device := range cfg.Levels(node) {
+			questions = append(questions, deviceQuery{device, s.startAgents(node, device, Status, cfg.Timeout)})
+		}
+		s.queries[node] = questions
+	}
+	for _, q := range questions {
+		answers, ended := collect(q.runs)
+		if ended && !slices.ContainsFunc(answers, func(a Answer) bool { return a.Err != nil || a.Fabric || !a.Off }) {
+			s.Begin(node, cfg, false)
+			j := s.jobs[node]
+			j.device, j.step = q.device, ha.FenceAsking
+			return j.proceed(answers) == nil
+		}
+	}
+	return false
+}
+
+// CancelQueries drops the inquiries of all nodes but those to keep.
+func (s *Controller) CancelQueries(keep func(node string) bool) {
+	for node := range s.queries {
+		if !keep(node) {
+			s.cancelQuery(node)
+			delete(s.queries, node)
+		}
+	}
+}
+
+// cancelQuery kills the agents of an inquiry. The node is not asked again.
+func (s *Controller) cancelQuery(node string) {
+	for _, q := range s.queries[node] {
+		for _, run := range q.runs {
+			run.Cancel()
+		}
+	}
+	s.queries[node] = nil
+}
