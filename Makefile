@@ -64,7 +64,7 @@ test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLA
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
 SEQUENTIAL := cfgparse.* compat/.* fuzz packaging/handover sim sim/(demo|night) \
-	crm crm/(clusterlog|decide|feasible|fence|guard|nodestate|outage|placement|prefer|proof|rationale|replay|retry|rules|usage.*) \
+	crm crm/(clusterlog|decide|feasible|fence|guard|nodestate|outage|placement|prefer|rationale|replay|retry|rules|usage.*) \
 	lrm lrm/(action|census|health|healthcheck|isolation|migration|orders|protection|shutdown|startorder|status|stray|view) \
 	hactl/(doctor|story|whatif) node/(bridges|witness) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
 	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)

@@ -57,7 +57,7 @@ type Observer interface {
 	Wrote(status *ha.ManagerStatus)
 	// RoundEnded is called with what a round went by, which is nil if it has not decided. After an error the
 	// master may know more than the status has.
-	RoundEnded(in *decide.Inputs, err error)
+	RoundEnded(trace *decide.Trace, err error)
 }
 
 // CRM is the cluster resource manager of one node.
@@ -83,7 +83,7 @@ type CRM struct {
 	// returned has the nodes whose agent lock this node has certainly released, see
 	// returnLocks.
 	returned map[string]bool
-	prover   *prover
+	monitor  *monitor
 	takeover *takeover
 	absent   absentWait
 
@@ -100,8 +100,8 @@ func New(env Env, cfg Config) *CRM {
 		cfg.NewUID = randomUID
 	}
 	c := &CRM{env: env, cfg: cfg, state: ha.CRMStartup, seen: nodestate.LastSeen{}, returned: map[string]bool{}, repeats: repeatFilter{}}
-	c.lock, c.prover = c.newLease(), newProver(env)
-	c.takeover = &takeover{env: env, prover: c.prover, record: cfg.Record, look: func() { c.observeNodes() }}
+	c.lock, c.monitor = c.newLease(), newMonitor(env)
+	c.takeover = &takeover{env: env, monitor: c.monitor, record: cfg.Record, observe: func() { c.observeNodes() }}
 	if w, waits := env.(Waiter); waits {
 		w.WhileWaiting(c.lock.Progress) // only the master changes the configuration
 	}
@@ -145,7 +145,7 @@ func (c *CRM) Iterate() (alive bool, err error) {
 	}
 	c.watchNodes()
 	if len(c.seen) > 0 && (c.full || c.state != ha.CRMMaster) {
-		c.prover.readConfig()
+		c.monitor.readConfig()
 	}
 	if c.state == ha.CRMMaster && !c.full && !c.stopping && (!c.refreshed || !c.env.Quorate()) {
 		// Only a full round decides whether quorum is lost: an event must not make the
@@ -265,7 +265,7 @@ func (c *CRM) enter(state ha.CRMState) {
 	c.manager = nil
 	// What devices confirm counts only for the role that began it, and for the master that
 	// this round's takeover makes.
-	c.prover.haltDevices(c.takeover.master)
+	c.monitor.haltDevices(c.takeover.target)
 	if state != ha.CRMMaster {
 		return
 	}
@@ -282,7 +282,7 @@ func (c *CRM) takeOver() (*Manager, error) {
 	if c.env.Monotonic()-c.seenUpdated > maxSeenGap {
 		seen = nil
 	}
-	m, err := newManager(c.env, c.cfg, c.lock, c.prover, seen)
+	m, err := newManager(c.env, c.cfg, c.lock, c.monitor, seen)
 	if err == nil {
 		m.fencer.returned = c.returned
 	}

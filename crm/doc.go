@@ -1,6 +1,6 @@
 // Package crm is the cluster resource manager, the daemon that runs on every node. One of them is master.
 // It gathers what package decide goes by, carries out what that returns, and writes manager_status.
-// Package proof tells it which nodes are dead.
+// It also executes the actions of the fencing state machine in package fence.
 //
 // The package has no clock, goroutine or file of its own: they are in [Env]. The daemon, the simulator and
 // the tests all call [CRM.Iterate]. [Manager.Round] is one round of the master.

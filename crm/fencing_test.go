@@ -88,8 +88,8 @@ func TestLockOfANodeIsAskedForOnceForAllItsServices(t *testing.T) {
 	f.members["node2"], f.members["node3"] = false, false
 	require.NoError(t, m.Round())
 	require.Equal(t, []string{
-		"notify: FENCE: Try to fence node 'node2'", "write manager status", "agent lock of node2: no",
-		"notify: FENCE: Try to fence node 'node3'", "agent lock of node3: no", "write manager status",
+		"notify: FENCE: Try to fence node 'node2'", "notify: FENCE: Try to fence node 'node3'",
+		"write manager status", "agent lock of node2: no", "agent lock of node3: no", "write manager status",
 	}, f.effects())
 }
 
@@ -182,7 +182,7 @@ func TestGuestThatCannotBeTakenOverDoesNotHoldUpTheOthers(t *testing.T) {
 			}), log)
 			require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:2"].State)
 			require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:3"].State)
-			// Another pass in the same round has also recovered the first one.
+			// A follow-up of the same round has also recovered the first one.
 			require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State)
 		})
 	}

@@ -195,6 +195,9 @@ func TestAConfirmationRecoversWhatWasFrozenForAReboot(t *testing.T) {
 	f.setMode("node2", ha.ModeRestart)
 	f.members["node2"] = false
 	require.Empty(t, about(f.rounds(t, m, 30), "fence"))
+	members, err := f.Members()
+	require.NoError(t, err)
+	m.fencer.monitor.observe(members) // as the daemon does before each round
 	f.confirm("node2")
 	log := f.rounds(t, m, 1)
 	require.NotEqual(t, "node2", f.services["vm:1"].Node, log)

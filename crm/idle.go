@@ -28,7 +28,7 @@ func (c *CRM) checkEligibility() (*ha.ManagerStatus, bool) {
 	}
 	// Its watchdog may be running out, so it is master only if no other node can be. It then fences itself:
 	// if it outlives the time to die, no guarded guest runs here.
-	for node, m := range c.prover.Watch.Members() {
+	for node, m := range c.monitor.Watch.Members() {
 		if m.Online && !fenced(node) {
 			return nil, false
 		}

@@ -54,7 +54,8 @@ type journal struct {
 }
 
 func (j *journal) beginRound(full bool) {
-	if j.full = full; full {
+	j.full = full
+	if full {
 		clear(j.repeats)
 	}
 	for problem := range j.problems {

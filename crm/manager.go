@@ -7,10 +7,10 @@ import (
 
 	"pveha/crm/capacity"
 	"pveha/crm/decide"
+	"pveha/crm/fence"
 	"pveha/crm/gather"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
-	"pveha/crm/proof"
 	"pveha/internal/ha"
 	"pveha/internal/lease"
 )
@@ -35,7 +35,7 @@ type Manager struct {
 
 // newManager takes over the status that the last master wrote. lock is the manager lock, and seen when the
 // CRM has last seen each node.
-func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestate.LastSeen) (*Manager, error) {
+func newManager(env Env, cfg Config, lock *lease.Lease, p *monitor, seen nodestate.LastSeen) (*Manager, error) {
 	status, err := gather.Status(env)
 	if err != nil {
 		return nil, err
@@ -57,8 +57,8 @@ func newManager(env Env, cfg Config, lock *lease.Lease, p *prover, seen nodestat
 		shrinker: capacity.Shrinker{Size: cmp.Or(cfg.StatusSize, ha.MaxStatusSize), NewUID: cfg.NewUID},
 	}
 	m.fencer = &fencer{
-		env: env, term: proof.NewTerm(p.Detector, status, seen, env.Monotonic()), prover: p, file: m.file, record: cfg.Record,
-		records: inheritRecords(status.Fencing), switching: map[string]bool{},
+		env: env, term: fence.NewTerm(p.Detector, status, seen, env.Monotonic()), monitor: p, file: m.file, record: cfg.Record,
+		records: inheritRecords(status.Fencing),
 	}
 	m.file.publish = m.fencer.publish
 	if err := m.readScheduling(); err != nil {
@@ -84,15 +84,16 @@ func (m *Manager) ExtraRound() error { return m.round(true) }
 func (m *Manager) round(extra bool) (err error) {
 	m.journal.beginRound(!extra)
 	m.file.retried = false
-	began := m.env.Monotonic()
+	m.fencer.began = m.env.Monotonic()
+	var trace *decide.Trace
 	in, err := m.gather(extra)
 	if in != nil {
-		m.guests.Begin(in, began)
-		err = m.decide(in, began)
+		m.guests.Begin(in, m.fencer.began)
+		trace, err = m.decide(in)
 		m.journal.announceDropped(nodestate.States(in.Status.NodeStatus).Nodes())
 	}
 	if m.cfg.Observer != nil {
-		m.cfg.Observer.RoundEnded(in, err)
+		m.cfg.Observer.RoundEnded(trace, err)
 	}
 	return err
 }

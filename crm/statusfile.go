@@ -88,6 +88,17 @@ func (f *statusFile) write() error {
 // anything newer. The write at the end of the round logs an error.
 func (f *statusFile) announce() bool { return f.lock.Confirm() && f.write() == nil }
 
+// publishOffline executes [fence.PublishOffline]. The write at the end of the round logs an error.
+func (f *statusFile) publishOffline(node string) bool {
+	if !f.retryFailedWrite() {
+		return false
+	}
+	if f.nodes[node] != ha.NodeOnline {
+		return true
+	}
+	return f.write() == nil
+}
+
 // noteFailure notes the error of a write, and returns it.
 func (f *statusFile) noteFailure(err error) error {
 	if f.failure.err == nil {

@@ -1,132 +1,140 @@
 package crm
 
 import (
-	"fmt"
 	"slices"
 
 	"pveha/crm/fence"
-	"pveha/crm/proof"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
 
-// takeover is the attempt of a slave to replace a lost master.
-//
-// If the lost node was the master, nothing is recovered before another CRM has the manager
-// lock. So a slave proves the death of the master as the master proves that of other nodes,
-// and breaks the lock. The takeover lock lets one slave at a time do that.
+// takeover connects a CRM that is not master to the fencing state machine, and executes its actions. Such a CRM
+// fences a lost master, or the absent nodes that keep every CRM from becoming master.
 type takeover struct {
-	env    Env
-	prover *prover
-	record history.Sink
-	look   func() // at the members and the locks
+	env     Env
+	monitor *monitor
+	record  history.Sink
+	observe func() // samples the members and the locks
 
-	master string // the one that this round has tried to replace; "" for none
+	target string // the node that this round has tried to fence; "" for none
 	locked bool   // this node holds the takeover lock
-	// step is the last step of the fence devices that was recorded. A slave writes no status that shows it.
-	step    ha.FenceRecord
-	retryAt ha.Epoch // see switchOffAwaited
+	// step is the last recorded step of the fence devices. There is no manager status that would show it.
+	step ha.FenceRecord
 }
 
 // replaceLostMaster takes the next step to get the manager lock from a lost master.
+//
+// Only the holder of the takeover lock may use a device, even to query it: each CRM that finds the node off would
+// power it on again.
 func (t *takeover) replaceLostMaster() {
-	p := t.prover
-	if !p.Watch.HasMaster() {
+	if !t.monitor.Watch.HasMaster() {
 		return
 	}
-	h, by := t.lostMaster()
-	if by == "" {
+	master, method := t.findLostMaster()
+	if method == "" {
 		return
 	}
-	p.WakeAt(t.env.Monotonic() + fencingRoundTime)
+	t.monitor.WakeAt(t.env.Monotonic() + fencingRoundTime)
 	if !t.env.TakeoverLock() {
 		return
 	}
 	t.locked = true
-	t.look() // the last holder of that lock may have replaced the master
-	again, same := t.lostMaster()
-	if same != by || again.Node != h.Node || again.Lock.Stamp != h.Lock.Stamp {
+	t.observe() // the previous holder of that lock may have replaced the master
+	current, currentMethod := t.findLostMaster()
+	if currentMethod != method || current.Node != master.Node || current.Lock.Stamp != master.Lock.Stamp {
 		return
 	}
-	t.master, h.Records = h.Node, again.Records
-	if by == fence.ByDevice && !t.switchOff(h) {
-		return
-	}
-	began := t.env.Monotonic()
-	if t.env.TakeoverLock() && proof.MayBreakManagerLock(h.Lock, began, t.env.Monotonic()) && p.stillCalm() && t.env.BreakManagerLock(h.Lock.Stamp) {
-		t.env.Log(ha.Entry{Level: ha.LevelNotice, Text: fmt.Sprintf("took the manager lock from lost master '%s' before it expired (proof: %s)", h.Node, by)})
-		t.record.Record(proofEvent(history.KindTakeover, h.Node, by))
-	}
+	t.target = master.Node
+	master.Records = current.Records
+	t.run(t.monitor.ReplaceMaster(master, method), func(action fence.Action) fence.Observation {
+		o := t.execute(action)
+		if action.Kind == fence.PowerOff {
+			t.recordDeviceStep(action.Node)
+		}
+		return o
+	})
 }
 
-// switchOff takes the next step with the devices of the master, and reports whether they confirm that it is off.
-func (t *takeover) switchOff(h proof.Suspect) bool {
-	if !t.prover.devicesDue(h) {
-		return false
-	}
-	outcome := t.prover.switchOff(h.Node, !h.Active)
-	if step := t.prover.devices.PendingRecord(h.Node); step.Step != "" && step != t.step {
-		t.step = step
-		t.record.Record(history.Event{Kind: history.KindDevice, Node: h.Node, Device: &step})
-	}
-	return outcome == fence.Confirmed
-}
-
-// lostMaster returns the master if it was lost with its lock, and the proof to pursue now or "". Only the
-// holder of the takeover lock may ask a device: each CRM that finds the node off would switch it on again.
-func (t *takeover) lostMaster() (proof.Suspect, fence.Method) {
-	p := t.prover
+// findLostMaster returns the master if it was lost with its lock, and the method that can fence it now, or "".
+func (t *takeover) findLostMaster() (fence.Suspect, fence.Method) {
 	status, err := t.env.ReadManagerStatus()
 	if err != nil {
-		return proof.Suspect{}, ""
+		return fence.Suspect{}, ""
 	}
-	h, lost := p.SuspectMaster(status)
-	switch {
-	case !lost:
-		return h, ""
-	case p.CheckSelfFenced(h, t.env.Monotonic()):
-		return h, fence.BySelfFencing
+	master, lost := t.monitor.SuspectMaster(status)
+	if !lost {
+		return master, ""
 	}
-	lrm, err := t.env.ReadLRMStatus(h.Node)
-	h.Active = err == nil && lrm.Mode == ha.ModeActive
-	if h.Plan.OffSuffices && fence.MasterNeedsOff(status) && (p.MayAsk(h, t.env.Monotonic()) || p.devicesDue(h)) {
-		return h, fence.ByDevice
+	if t.monitor.CheckSelfFenced(master, t.env.Monotonic()) {
+		return master, fence.BySelfFencing
 	}
-	return h, ""
+	lrm, err := t.env.ReadLRMStatus(master.Node)
+	master.Active = err == nil && lrm.Mode == ha.ModeActive
+	if t.monitor.CheckMasterDevices(master, status, t.env.Monotonic()) {
+		return master, fence.ByDevice
+	}
+	return master, ""
 }
 
-// switchOffAwaited takes the next step to end a wait for absent nodes with their fence devices. There is no
-// master to do that, so the takeover lock lets one CRM at a time. A person who has disarmed the stack counts
-// on no node being reset.
+func (t *takeover) recordDeviceStep(node string) {
+	step := t.monitor.devices.PendingRecord(node)
+	if step.Step != "" && step != t.step {
+		t.step = step
+		t.record.Record(history.Event{Kind: history.KindDevice, Node: node, Device: &step})
+	}
+}
+
+// switchOffAwaited takes the next step to end a wait for absent nodes with their fence devices, one node at a time.
+// It does nothing while the administrator has disarmed the stack, and so relies on no node being reset.
 func (t *takeover) switchOffAwaited() {
-	p := t.prover
 	unverified := t.env.Unverified()
 	for _, node := range slices.Concat(t.env.Awaited(), unverified) {
 		if status, err := t.env.ReadManagerStatus(); err == nil && status.Disarm != nil && status.Cluster() == nil {
 			return
 		}
-		h := proof.Suspect{Node: node, Plan: p.Config().Plan(node, ha.Timeouts{}), LostBeforeBoot: slices.Contains(unverified, node)}
-		if !p.Reached(t.retryAt, t.env.Monotonic()) || !p.devicesDue(h) || !t.env.TakeoverLock() {
-			continue
+		t.run(t.monitor.PowerOffAbsent(node, slices.Contains(unverified, node)), t.execute)
+		if t.target == node {
+			return
 		}
-		t.master, t.locked = node, true
-		off := p.switchOff(node, h.LostBeforeBoot) == fence.Confirmed
-		by := ha.Confirmation{By: "the fence device", Time: t.env.Now()}
-		if off && (h.Plan.OffSuffices || p.devices.FoundOn(node)) && t.env.Confirm(node, by) == nil {
-			t.record.Record(proofEvent(history.KindTakeover, node, fence.ByDevice))
-		} else if off || p.devices.Exhausted(node) {
-			t.retryAt = t.env.Monotonic() + proof.DeviceRetryPause
-		}
-		return
 	}
+}
+
+func (t *takeover) run(attempt *fence.Attempt, execute func(fence.Action) fence.Observation) {
+	verdict := t.monitor.run(attempt, execute)
+	if verdict.Outcome == fence.Confirmed {
+		t.record.Record(fencedEvent(history.KindTakeover, t.target, verdict.Method))
+	}
+}
+
+// execute executes the actions that need the takeover lock.
+func (t *takeover) execute(action fence.Action) (o fence.Observation) {
+	switch action.Kind {
+	case fence.TakeTakeoverLock:
+		o.OK = t.env.TakeoverLock()
+		if o.OK {
+			t.target = action.Node
+			t.locked = true
+		}
+	case fence.BreakManagerLock:
+		o.OK = t.env.BreakManagerLock(action.Stamp)
+	case fence.PublishOff:
+		err := t.env.Confirm(action.Node, ha.Confirmation{By: "the fence device", Time: t.env.Now()})
+		o.OK = err == nil
+	case fence.Observe, fence.ReadMembership, fence.QueryPower, fence.PowerOff, fence.StopDevices:
+		o = t.monitor.execute(action)
+	case fence.CheckOffline, fence.CheckFresh, fence.ReadAgentLock, fence.Announce, fence.PublishOffline,
+		fence.BreakAgentLock, fence.TakeAgentLock, fence.VoidReport, fence.Done:
+		// Only a master does these.
+	}
+	return o
 }
 
 // end releases the takeover lock unless this round has used it. So a new master
 // keeps it until it has written its first status.
 func (t *takeover) end() {
-	if t.locked && t.master == "" {
+	if t.locked && t.target == "" {
 		t.env.ReleaseTakeoverLock()
 		t.locked = false
 	}
-	t.master = ""
+	t.target = ""
 }

@@ -2,21 +2,23 @@ package crm
 
 import (
 	"pveha/crm/decide"
+	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
 
 // updateWaits collects why the master delays services that are to run: what the round has decided, and the
 // fencing of nodes, whose timing only the daemon knows.
-func (m *Manager) updateWaits(in *decide.Inputs, d *decide.Plan) {
+func (m *Manager) updateWaits(trace *decide.Trace, plan *decide.Plan) {
+	in := trace.Inputs
 	wall, now := m.env.Now(), m.env.Monotonic()
 	waits := map[ha.SID]ha.Wait{}
-	for sid, wait := range d.Waits {
+	for sid, wait := range plan.Waits {
 		if in.Services[sid].State == ha.RequestStarted {
 			waits[sid] = wait.Shifted(now - wall)
 		}
 	}
-	if len(in.Lost)+len(in.Dead)+len(waits) > 0 {
-		m.addFencingWaits(waits, in, now)
+	if len(trace.Facts.Lost)+len(waits) > 0 || nodestate.States(plan.Status.NodeStatus).AnyInFence() {
+		m.addFencingWaits(waits, trace, now)
 	}
 	m.file.waits = m.waits.Update(waits, wall, now)
 	for _, line := range m.waits.TakeLines(m.env.NodeName()) {
@@ -24,11 +26,12 @@ func (m *Manager) updateWaits(in *decide.Inputs, d *decide.Plan) {
 	}
 }
 
-func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, in *decide.Inputs, now ha.Epoch) {
+func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace, now ha.Epoch) {
+	in := trace.Inputs
 	status := m.file.status
 	byNode := map[string]ha.Wait{}
 	for sid, s := range status.ServiceStatus {
-		_, offline := in.Lost[s.Node]
+		_, offline := trace.Facts.Lost[s.Node]
 		lost := offline || status.NodeStatus[s.Node] == ha.NodeFence
 		fenced := s.State == ha.Fence || waits[sid].For == ha.WaitFencing || lost && (s.State.KeepsWatchdog() || s.State == ha.Stopped)
 		if !fenced || in.Services[sid].State != ha.RequestStarted {
@@ -39,7 +42,7 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, in *decide.Inputs, n
 			continue
 		}
 		if !byNode[s.Node].Holds() {
-			byNode[s.Node] = m.fencingWait(in, s.Node, now)
+			byNode[s.Node] = m.fencingWait(s.Node, now)
 		}
 		waits[sid] = byNode[s.Node]
 	}
@@ -47,13 +50,13 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, in *decide.Inputs, n
 
 // fencingWait returns the wait for the fencing of a node. Once the node has had its time to die, the rest is
 // up to a fence agent or to pmxcfs, and the master cannot tell how long they take.
-func (m *Manager) fencingWait(in *decide.Inputs, node string, now ha.Epoch) ha.Wait {
-	h, state := m.fencer.holder(in, node), m.file.status.NodeStatus[node]
-	deadline := m.fencer.term.ExpectedBy(h, state, now)
+func (m *Manager) fencingWait(node string, now ha.Epoch) ha.Wait {
+	state := m.file.status.NodeStatus[node]
+	deadline := m.fencer.term.ExpectedBy(m.fencer.cluster(m.file.status), node, now)
 	switch {
 	case now <= deadline || state != ha.NodeFence:
 		return ha.WaitFencing.Until(deadline, node)
-	case h.Records[node].Step.UnderWay():
+	case m.fencer.records[node].Step.UnderWay():
 		return ha.WaitFenceDevice.UntilEvent(node)
 	}
 	return ha.WaitFenceLock.UntilEvent(node)

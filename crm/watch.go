@@ -48,31 +48,31 @@ func (c *CRM) observeNodes() (members map[string]nodestate.Member, changed bool)
 	c.seen.DiscountPause(c.seenUpdated, now)
 	c.seen.Update(members, now)
 	c.seenUpdated = now
-	return members, c.prover.observe(members)
+	return members, c.monitor.observe(members)
 }
 
 func (c *CRM) forgetNodes() {
 	clear(c.seen)
-	c.prover.Watch.Forget()
-	c.prover.haltDevices("")
+	c.monitor.Watch.Forget()
+	c.monitor.haltDevices("")
 }
 
 // sleepUntil ends a round. It waits until a time, an event, or the moment at which a proof
 // is due. Meanwhile it watches nodes and locks, and the master keeps its own lock fresh.
 func (c *CRM) sleepUntil(end ha.Epoch) {
-	c.prover.tendDevices(func(node string) bool {
-		return node == c.takeover.master || c.manager != nil && c.manager.fencer.needsOff(node)
+	c.monitor.tendDevices(func(node string) bool {
+		return node == c.takeover.target || c.manager != nil && c.manager.fencer.needsOff(node)
 	})
 	c.takeover.end()
-	end = c.prover.TakeDeadline(end)
+	end = c.monitor.TakeDeadline(end)
 	sleep, interval := c.env.SleepUntil, ha.Epoch(sampleInterval)
 	if c.state == ha.CRMMaster {
 		sleep = c.lock.SleepUntil
 	}
-	if c.prover.Config().Mode.UsesDevices() {
+	if c.monitor.Config().Mode.UsesDevices() {
 		interval = deviceSampleInterval
 	}
-	for next := c.env.Monotonic() + interval; next < end && c.prover.Watch.HasMaster(); next = max(next, c.env.Monotonic()) + interval {
+	for next := c.env.Monotonic() + interval; next < end && c.monitor.Watch.HasMaster(); next = max(next, c.env.Monotonic()) + interval {
 		if woken := sleep(next); woken {
 			return
 		}

@@ -34,7 +34,7 @@ func (a *absences) continues(l *look) bool {
 // slack is how much the fence delay may seem to be off, in seconds: a round of the master.
 const slack = 15
 
-// lost answers [decide.Lost]. Near the end of the fence delay, and for a master that is too new to have waited
+// lost stands for [decide.Reader.NodeLost]. Near the end of the fence delay, and for a master that is too new to have waited
 // that long, the answer is that of the Perl master. Package forecast tells when ours would fence.
 func (a *absences) lost(node string, now *look, fenced bool) bool {
 	counted, seen := a.counted[node]

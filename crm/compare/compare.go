@@ -93,7 +93,7 @@ func (v *verdicts) judge() {
 		v.balanced = v.balanced || balance
 		o := v.decide(v.inputs(l, balance))
 		o.words = words(o.status)
-		o.inputs = func() *decide.Inputs { return v.inputs(l, balance) }
+		o.inputs = func() *inputs { return v.inputs(l, balance) }
 		v.ours, all = append(v.ours, o), append(all, o.words)
 	}
 	found := false
@@ -101,14 +101,14 @@ func (v *verdicts) judge() {
 		found = v.judgeOne(subject) || found
 	}
 	if found {
-		before := new(*v.ours[0].in.Status)
+		before := new(*v.ours[0].trace.Inputs.Status)
 		before.NodeStatus = v.round.before.NodeStatus
 		after := v.after.Clone() // a replay is to differ in nothing that the Perl master does not decide
 		after.Proofs = &ha.Proofs{}
 		for sid, s := range after.ServiceStatus {
 			s.Guarded = v.ours[0].status.Guarded(sid)
 		}
-		for _, e := range replay.Store(before, after, v.ours[0].in) {
+		for _, e := range replay.Store(before, after, v.ours[0].trace) {
 			v.record(e)
 		}
 	}
@@ -149,7 +149,8 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	if k := v.kindOf(subject); k != nil {
 		d.Kind, d.Why = k.Name, k.Why
 	}
-	switch v.lasting[d] = true; {
+	v.lasting[d] = true
+	switch {
 	case v.Comparer.lasting[d]: // the Perl master still does nothing
 	case d.Kind == "" && v.queue.missed():
 		v.unseen(unseenCommand)

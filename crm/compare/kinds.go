@@ -7,9 +7,7 @@ import (
 	"sync"
 
 	"pveha/crm/decide"
-	"pveha/crm/feasible"
 	"pveha/crm/fence"
-	"pveha/crm/prefer"
 	"pveha/internal/ha"
 )
 
@@ -19,27 +17,27 @@ type Kind struct {
 	Name, Why string
 	// without changes the inputs of our master, and undo an entry that it has decided, with that of the Perl
 	// master beside it, and its entries for the services that stay together with this one. Either may be nil.
-	without func(in *decide.Inputs)
-	undo    func(in *decide.Inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus)
+	without func(in *inputs)
+	undo    func(in *inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus)
 }
 
 // Kinds are all intended differences that one round can show.
 var Kinds = []Kind{
 	{
 		Name: "two quorums", Why: "corosync.conf lets the lost node have quorum too, so ours waits for a fence device or a person",
-		without: func(in *decide.Inputs) { in.SplitBrainRisk = "" },
+		without: func(in *inputs) { in.SplitBrainRisk = "" },
 	},
 	{
 		Name: "guest that is not guarded", Why: "the guest may run without a watchdog, so ours waits for a fence device or a person",
-		without: func(in *decide.Inputs) {
-			for node := range in.Lost {
-				decide.Set(&in.Off, node, fence.Confirmed)
+		without: func(in *inputs) {
+			for node := range in.facts.Lost {
+				decide.Set(&in.Results.Off, node, fence.Confirmed)
 			}
 		},
 	},
 	{
 		Name: "silent LRM", Why: "ours sends no service to a node whose LRM has not written its status for 60 seconds",
-		without: func(in *decide.Inputs) {
+		without: func(in *inputs) {
 			for node := range in.Nodes.Members {
 				in.Nodes.Heard[node] = true
 			}
@@ -48,11 +46,11 @@ var Kinds = []Kind{
 	{Name: "node that goes down", Why: "ours sends no service to a node whose LRM shuts down or restarts", without: staysUp},
 	{
 		Name: "restart comes first", Why: "while an LRM restarts, ours freezes its services before it decides anything else about them",
-		without: func(in *decide.Inputs) { replace(in.Nodes.Modes, ha.ModeRestart, ha.ModeActive) },
+		without: func(in *inputs) { replace(in.Nodes.Modes, ha.ModeRestart, ha.ModeActive) },
 	},
 	{
 		Name: "node that does not suit", Why: "ours prefers a node that has the storage, the devices and the network of the guest",
-		without: func(in *decide.Inputs) { in.Fit = map[feasible.Question]prefer.Fit{} },
+		without: func(in *inputs) { in.advisor = nil },
 	},
 	{Name: "move that keeps failing", Why: "after a failed move ours pauses, and the guest runs on its node meanwhile", without: forgetFailedMoves},
 	{
@@ -61,10 +59,10 @@ var Kinds = []Kind{
 	},
 	{
 		Name: "migration whose source dies", Why: "the guest may have reached its target, so ours recovers it there, and stops it first",
-		without: func(in *decide.Inputs) {
+		without: func(in *inputs) {
 			for sid := range in.Services {
 				for node := range in.Nodes.Members {
-					decide.Set(&in.Target, decide.Target{SID: sid, Node: node, Fenced: true}, &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}})
+					decide.Set(&in.facts.Targets, decide.Target{SID: sid, Node: node, Fenced: true}, &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}})
 				}
 			}
 		},
@@ -72,7 +70,7 @@ var Kinds = []Kind{
 	{Name: "answer from before a disarm", Why: "when HA is armed again, ours asks the LRMs anew whether the guests run", without: armedAlready},
 	{
 		Name: "stopped service in a disarm", Why: "a service that runs nowhere stays stopped, so that it does not hold up the disarm and can be recovered",
-		undo: func(in *decide.Inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
+		undo: func(in *inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
 			parked := perl.State == ha.Freeze && !in.Nodes.Members[ours.Node].Online
 			if disarms := in.Status.Disarm != nil || strings.Contains(in.Commands, string(ha.CommandDisarm)); disarms && ours.State == ha.Stopped && (parked || perl.State == ha.Recovery) {
 				ours.State, ours.FailedNodes = perl.State, perl.FailedNodes
@@ -81,7 +79,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: "move without a target", Why: "ours starts the guest where it is, and the Perl stack first orders a move to no node",
-		undo: func(_ *decide.Inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
+		undo: func(_ *inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
 			if ours.State == ha.Started && perl.State == ha.RequestStartBalance && perl.Target == "" {
 				ours.State = perl.State
 			}
@@ -91,7 +89,7 @@ var Kinds = []Kind{
 }
 
 // leaveBehind ends a move that only follows a service whose start has failed.
-func leaveBehind(_ *decide.Inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus) {
+func leaveBehind(_ *inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus) {
 	leads := func(s *ha.ServiceStatus) bool {
 		return s != nil && moving(s) && s.Target == ours.Target && slices.Contains(s.FailedNodes, s.Node)
 	}
@@ -101,7 +99,7 @@ func leaveBehind(_ *decide.Inputs, ours, perl *ha.ServiceStatus, partners []*ha.
 }
 
 // staysUp hides that LRMs are about to end. The services of one that restarts are frozen all the same.
-func staysUp(in *decide.Inputs) {
+func staysUp(in *inputs) {
 	for _, s := range in.Status.ServiceStatus {
 		if in.Nodes.Modes[s.Node] == ha.ModeRestart && freezes(s) {
 			become(s, ha.Freeze)
@@ -133,7 +131,7 @@ func moving(s *ha.ServiceStatus) bool {
 }
 
 // forgetFailedMoves gives them the result of a move that was not needed, which ends it without a pause.
-func forgetFailedMoves(in *decide.Inputs) {
+func forgetFailedMoves(in *inputs) {
 	for _, s := range in.Status.ServiceStatus {
 		if result := in.Nodes.Results[s.UID]; moving(s) && result.ExitCode != ha.ExitSuccess && result.ExitCode != ha.ExitWrongNode {
 			result.ExitCode = ha.ExitIgnored
@@ -144,7 +142,7 @@ func forgetFailedMoves(in *decide.Inputs) {
 
 // stayPut has guests where the status has them. A start that has missed its guest has failed, and a move is
 // an error, unless its node is to be fenced.
-func stayPut(in *decide.Inputs) {
+func stayPut(in *inputs) {
 	for sid, s := range in.Status.ServiceStatus {
 		result := in.Nodes.Results[s.UID]
 		missed := result.ExitCode == ha.ExitWrongNode
@@ -157,7 +155,7 @@ func stayPut(in *decide.Inputs) {
 		case !moving(s):
 			result.ExitCode = ha.ExitError
 			in.Nodes.Results[s.UID] = result
-		case in.Lost[s.Node]:
+		case in.facts.Lost[s.Node]:
 			become(s, ha.Fence)
 		default:
 			become(s, ha.Error)
@@ -165,7 +163,7 @@ func stayPut(in *decide.Inputs) {
 	}
 }
 
-func armedAlready(in *decide.Inputs) {
+func armedAlready(in *inputs) {
 	lines := ha.CommandLines(in.Commands)
 	if !slices.Contains(lines, string(ha.CommandArm)) {
 		return
@@ -186,7 +184,7 @@ type trial struct {
 }
 
 // without decides again without some kinds.
-func (r *round) without(in *decide.Inputs, kinds ...*Kind) *ha.ManagerStatus {
+func (r *round) without(in *inputs, kinds ...*Kind) *ha.ManagerStatus {
 	seen, view := in.Nodes, *in.Nodes
 	view.Heard, view.Modes, view.Results = maps.Clone(view.Heard), maps.Clone(view.Modes), maps.Clone(view.Results)
 	in.Nodes = &view
@@ -210,7 +208,7 @@ func (r *round) without(in *decide.Inputs, kinds ...*Kind) *ha.ManagerStatus {
 }
 
 // partners returns the entries of the Perl master for the services that stay together with one.
-func (r *round) partners(in *decide.Inputs, sid ha.SID) (entries []*ha.ServiceStatus) {
+func (r *round) partners(in *inputs, sid ha.SID) (entries []*ha.ServiceStatus) {
 	for _, other := range in.Rules.Together(sid) {
 		entries = append(entries, r.after.ServiceStatus[other])
 	}

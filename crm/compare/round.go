@@ -12,6 +12,7 @@ import (
 	"pveha/crm/guard"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
+	"pveha/crm/prefer"
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -27,19 +28,37 @@ type round struct {
 	advisor       feasible.Advisor
 }
 
+// inputs are everything that one of our rounds depends on. The Perl master has already fenced, so the results
+// of fencing are known in advance.
+type inputs struct {
+	decide.Inputs
+	facts   decide.Facts
+	advisor feasible.Advisor // nil: every guest fits on every node
+}
+
+// advisedReader is a [decide.Reader] that also reads the configuration of guests.
+type advisedReader struct {
+	*decide.Facts
+	advisor feasible.Advisor
+}
+
+func (r advisedReader) GuestFit(q feasible.Question) prefer.Fit { return gather.Fit(r.advisor, q) }
+
 // outcome is what our master makes of a round.
 type outcome struct {
-	inputs  func() *decide.Inputs // anew
-	in      *decide.Inputs        // with the answers
+	inputs  func() *inputs // anew
+	trace   *decide.Trace
 	status  *ha.ManagerStatus
 	words   map[string]string
 	effects []decide.Effect
 }
 
 // inputs returns those of a look, as they were before the master acted on them.
-func (r *round) inputs(l *look, balance bool) *decide.Inputs {
-	in := l.in
-	in.Status, in.Commands, in.Load, in.Release = r.before.Clone(), r.queue.taken, r.load, &decide.Releases{}
+func (r *round) inputs(l *look, balance bool) *inputs {
+	in := inputs{Inputs: l.in}
+	in.facts = decide.Facts{Releases: &decide.Releases{}, LRMs: in.Nodes.LRMs}
+	in.advisor = r.advisor
+	in.Status, in.Commands, in.Load = r.before.Clone(), r.queue.taken, r.load
 	in.Status.MasterNode, in.Memory.Established = r.after.MasterNode, true
 	guard.Adopt(in.Status, in.Nodes)
 	for _, s := range in.Status.ServiceStatus { // if it was not, the round that began the fencing has said so
@@ -60,7 +79,13 @@ func (r *round) inputs(l *look, balance bool) *decide.Inputs {
 	}
 	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(r.after.NodeStatus)), maps.Keys(in.Nodes.Members)) {
 		if !in.Nodes.Members[node].Online {
-			decide.Set(&in.Lost, node, r.nodes.lost(node, r.now, r.fenced(node)))
+			decide.Set(&in.facts.Lost, node, r.nodes.lost(node, r.now, r.fenced(node)))
+		}
+		decide.Set(&in.Results.Off, node, fence.Failed)
+	}
+	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(r.before.NodeStatus)), maps.Keys(in.Results.Off)) {
+		if r.completedFencing(node) {
+			decide.Set(&in.Results.Fenced, node, decide.AlwaysFenced)
 		}
 	}
 	return &in
@@ -103,6 +128,14 @@ func (r *round) fenced(node string) bool {
 	return false
 }
 
+// completedFencing reports whether the Perl master has taken the lock of a node in this round.
+func (r *round) completedFencing(node string) bool {
+	if r.after.NodeStatus[node] == ha.NodeFence {
+		return false
+	}
+	return r.before.NodeStatus[node] == ha.NodeFence || r.after.NodeStatus[node] != ha.NodeOnline && r.fenced(node)
+}
+
 // words leaves out the target that only our master keeps while it fences.
 func words(status *ha.ManagerStatus) map[string]string {
 	for _, s := range status.ServiceStatus {
@@ -113,25 +146,17 @@ func words(status *ha.ManagerStatus) map[string]string {
 	return replay.Describe(status)
 }
 
-func (r *round) decide(in *decide.Inputs) outcome {
+func (r *round) decide(in *inputs) outcome {
 	in.Status.NodeStatus, _, _ = nodestate.States(r.before.NodeStatus).Next(in.Nodes) // an invalid state stays
-	advised := r.advisor != nil && in.Fit == nil
-	d, err := decide.Settle(in, func(question decide.Question, _ *decide.Plan) {
-		switch q := question.(type) {
-		case decide.Dead:
-			q.Answer(in, r.after.NodeStatus[q.Node] != ha.NodeFence && (r.before.NodeStatus[q.Node] == ha.NodeFence || r.fenced(q.Node)))
-		case decide.Fit:
-			if q.Deny(in); advised {
-				in.Fit[feasible.Question(q)] = gather.Fit(r.advisor, feasible.Question(q))
-			}
-		default:
-			q.Deny(in)
-		}
-	})
+	var reader decide.Reader = &in.facts
+	if in.advisor != nil {
+		reader = advisedReader{Facts: &in.facts, advisor: in.advisor}
+	}
+	d, trace, err := decide.Run(&in.Inputs, reader, func(*decide.Plan) decide.Results { return decide.Results{} })
 	if err != nil { // a bug of ours, which has to show
 		d.Status.NodeStatus["of our master"] = ha.NodeState("fails: " + err.Error())
 	}
-	return outcome{in: in, status: d.Status, effects: d.Effects}
+	return outcome{trace: trace, status: d.Status, effects: d.Effects}
 }
 
 // isQuiet reports whether neither master has decided anything, as in most rounds. It reads no file.

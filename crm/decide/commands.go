@@ -58,7 +58,7 @@ func (r *round) acceptCommand(cmd ha.Command, line string) {
 	case ha.CommandArm:
 		r.arm()
 	case ha.CommandConfirm:
-		r.fencing.confirm(cmd.Node, cmd.Confirmation, line)
+		r.confirmOff(cmd.Node, cmd.Confirmation, line)
 	case ha.CommandClusterShutdown:
 		r.outage.shutDown(cmd, line)
 	case ha.CommandClusterStart:

@@ -56,11 +56,8 @@ func (r *round) warnOfOldNodes() {
 }
 
 func (r *round) releases() (release.Cluster, error) {
-	if r.in.Release == nil {
-		r.ask(Release{})
-		return nil, nil
-	}
-	return r.in.Release.Nodes, r.in.Release.Err
+	read := r.reader.NodeReleases()
+	return read.Nodes, read.Err
 }
 
 // arm ends the suspension.

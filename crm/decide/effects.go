@@ -3,61 +3,29 @@ package decide
 import (
 	"fmt"
 
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
 
-// Plan is the result of a round.
-type Plan struct {
-	// Effects are what has to be done and told, up to the first question.
-	Effects   []Effect
-	Questions []Question
-	// Status is the status after the effects. It is nil if it rests on a guess at an answer. Its new orders
-	// have no UID until [Plan.AssignUIDs] is called.
-	Status *ha.ManagerStatus
-	Memory Memory
-	// Waits says why the round has left services as they are. Deadlines are by the wall clock.
-	Waits map[ha.SID]ha.Wait
-	// Unknown means that the status has a disarm of an unknown mode, and is not to be written.
-	Unknown bool
-
-	commands []newCommand
-}
-
-// newCommand is a new order to an LRM.
-type newCommand struct {
-	entry *ha.ServiceStatus
-	state ha.ServiceState
-}
-
-// AssignUIDs gives the new orders of Status their UIDs, which must be unique in the cluster for ever. uids are
-// those that it has returned for the same round, so that an order that was written keeps its UID.
-func (d *Plan) AssignUIDs(uids []string, newUID func(ha.ServiceState) string) []string {
-	for i, o := range d.commands {
-		if i == len(uids) {
-			uids = append(uids, newUID(o.state))
-		}
-		o.entry.UID = uids[i]
-	}
-	return uids
-}
-
 // Effect is something that a master does beside writing its status.
-type Effect interface{ effect() }
+type Effect interface {
+	// subject returns the service that the effect is about, or "".
+	subject() ha.SID
+}
 
-// The effects that change the cluster. A round counts on the success of the first two, unless
-// [Answers.Failed] has their attempt.
+// The effects that change the cluster. The first two can fail, see [Plan.Apply].
 type (
 	// Steal moves the configuration of a guest from a fenced node to another, without Locks, which would
 	// prevent its start there.
 	Steal struct {
-		Attempt
+		SID      ha.SID
 		From, To string
 		Locks    []string
 	}
 	// RequestStop sets the state of a service in its configuration to stopped.
-	RequestStop struct{ Attempt }
+	RequestStop struct{ SID ha.SID }
 	// Unlock removes the lock of a migration from a guest that has left a fenced node.
 	Unlock struct {
 		SID        ha.SID
@@ -65,7 +33,7 @@ type (
 	}
 )
 
-// The effects that tell.
+// The effects that only report.
 type (
 	// Log is a line for the log.
 	Log ha.Entry
@@ -92,17 +60,17 @@ type (
 	}
 )
 
-func (Steal) effect()       {}
-func (RequestStop) effect() {}
-func (Unlock) effect()      {}
-func (Log) effect()         {}
-func (RepeatedLog) effect() {}
-func (Problem) effect()     {}
-func (Record) effect()      {}
-func (Notify) effect()      {}
-func (Announce) effect()    {}
-func (Dropped) effect()     {}
-func (Change) effect()      {}
+func (e Steal) subject() ha.SID       { return e.SID }
+func (e RequestStop) subject() ha.SID { return e.SID }
+func (e Unlock) subject() ha.SID      { return e.SID }
+func (e Log) subject() ha.SID         { return e.SID }
+func (e RepeatedLog) subject() ha.SID { return e.SID }
+func (e Problem) subject() ha.SID     { return e.SID }
+func (e Record) subject() ha.SID      { return e.SID }
+func (Notify) subject() ha.SID        { return "" }
+func (Announce) subject() ha.SID      { return "" }
+func (Dropped) subject() ha.SID       { return "" }
+func (e Change) subject() ha.SID      { return e.SID }
 
 // The types of notices, for the matchers of notifications.
 const (
@@ -115,16 +83,11 @@ type output struct {
 	effects   []Effect
 	commands  []newCommand
 	waits     map[ha.SID]ha.Wait
-	questions []Question
-	asked     map[Question]bool
-	stopped   bool // by its first question
+	requests  []fence.Request
+	fallbacks map[int]fallback
 }
 
-func (o *output) emit(e Effect) {
-	if o.questions == nil {
-		o.effects = append(o.effects, e)
-	}
-}
+func (o *output) emit(e Effect) { o.effects = append(o.effects, e) }
 
 // renewCommand gives a service a new order. Until that is named, no result and no answer is for it.
 func (o *output) renewCommand(s *ha.ServiceStatus) {

@@ -14,169 +14,146 @@ import (
 	"pveha/internal/history"
 )
 
-// fencing is what follows from the loss and the death of nodes. Package proof finds out about both.
-type fencing struct {
-	*round
-	proofs   map[string]int  // how many answers of [Answers.Dead] were used up
-	unproven map[ha.SID]bool // services for which there is no proof
+// This file has what follows from the loss and the fencing of a node. Package fence decides when either is certain.
+
+// request asks the fencing state machine for a goal, once in a round and its follow-ups.
+func (r *round) request(node string, goal fence.Goal) {
+	request := fence.Request{Node: node, Goal: goal}
+	if !r.progress.requested[request] {
+		Set(&r.progress.requested, request, true)
+		r.requests = append(r.requests, request)
+	}
 }
 
-// lost reports whether a node is to be fenced. To save calls, it also asks about the other offline nodes
-// that this pass is sure to come to.
-func (f *fencing) lost(node string) (bool, error) {
-	open := func(node string) bool {
-		_, known := f.in.Lost[node]
-		return !known && !f.isMember(node)
+// markIfLost puts a service into state fence if its node is lost, and if the fencing of that node would show that
+// the guest has stopped. Any master recovers a service from that state, also one of the Perl stack.
+func (s *service) markIfLost() (marked bool, err error) {
+	if s.isMember(s.Node) {
+		return false, nil
 	}
-	if !open(node) {
-		return f.in.Lost[node], nil
-	}
-	others := map[string]bool{}
-	for _, s := range f.services {
-		if s.State == ha.Started && s.Node != node && s.Node != "" && f.status.Disarm == nil && open(s.Node) {
-			others[s.Node] = true
+	if !s.reader.NodeLost(s.Node, s.status) && !s.in.Results.Lost[s.Node] {
+		if !s.status.Cluster().GoingDown() {
+			s.request(s.Node, fence.GoalLost)
 		}
+		return false, nil
 	}
-	questions := []Question{Lost{node}}
-	for _, other := range slices.Sorted(maps.Keys(others)) {
-		questions = append(questions, Lost{other})
-	}
-	return false, f.stop(questions...)
-}
-
-// fenceIfLost marks a service for fencing if its node is lost, and its death would be proof for the service.
-func (f *fencing) fenceIfLost(s *service) (marked bool, err error) {
-	if lost, err := f.lost(s.Node); !lost {
-		return false, err
-	}
-	if provable, err := f.provable(s); !provable {
-		return false, err
+	if !s.ensureFenceable() {
+		return false, nil
 	}
 	return true, s.move(ha.Fence)
 }
 
-// provable reports whether the lock of its node is proof for a service whose node is lost.
+// ensureFenceable reports whether taking the agent lock of its lost node shows that a guest has stopped.
 //
-// A guest that is not guarded may run on although the lock is free. Its service keeps its state, and goes
-// on as before if the node comes back. Only a fence device or a person can prove that it does not run,
-// which makes it guarded.
-func (f *fencing) provable(s *service) (bool, error) {
+// A guest that no watchdog protects may keep running although the lock is free. Its service keeps its state, and
+// continues as before if the node returns. The round requests a power-off instead: once a fence device or the
+// administrator confirms it, the guest runs nowhere, which is as good as being protected.
+func (s *service) ensureFenceable() bool {
 	switch {
-	case guard.LockSuffices(s.ServiceStatus, f.in.SplitBrainRisk):
-		return true, nil
-	case s.config.Node != s.Node: // the guest has left, or a person has moved it
+	case guard.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):
+		return true
+	case s.config.Node != s.Node: // the guest has migrated, or the administrator has moved it
 		s.fixLocation()
-		return false, nil
+		return false
 	}
-	outcome, known := f.in.Off[s.Node]
-	switch {
-	case !known:
-		return false, f.stop(Off{s.Node})
-	case outcome == fence.Confirmed:
+	switch s.in.Results.Off[s.Node] {
+	case fence.Confirmed:
 		s.Guarded = true
-	case outcome == fence.Failed:
-		Set(&f.unproven, s.sid, true)
+		return true
+	case fence.Failed:
+		Set(&s.unconfirmed, s.sid, true)
+	case fence.Pending:
+		s.request(s.Node, fence.GoalPowerOff)
 	}
-	return outcome == fence.Confirmed, nil
+	return false
 }
 
-// fenceNodes tries to fence every node that has to be fenced, and moves the services
-// of fenced nodes to state recovery. Those in state fence are among sids.
-func (f *fencing) fenceNodes(sids []ha.SID) (changed bool, err error) {
+// fenceNodes advances the fencing of every node that needs it, and moves the services of fenced nodes to state
+// recovery. It reports whether a fencing has completed.
+func (r *round) fenceNodes() (changed bool, err error) {
 	fenced := map[string]bool{}
-	for _, sid := range sids {
-		s := f.services[sid]
+	for _, sid := range r.progress.open {
+		s := r.services[sid]
 		if s.State != ha.Fence {
 			continue
 		}
-		done, tried := fenced[s.Node]
-		if !tried {
-			if done, err = f.fence(s.Node, fenced); err != nil {
-				return changed, err
-			}
-			fenced[s.Node] = done
+		if _, tried := fenced[s.Node]; !tried {
+			fenced[s.Node] = r.fenceNode(s.Node)
 		}
-		if !done {
+		if !fenced[s.Node] {
 			continue
 		}
-		if err := f.service(sid).move(ha.Recovery); err != nil {
+		if err := r.service(sid).move(ha.Recovery); err != nil {
 			return changed, err
 		}
 		changed = true
 	}
-	for _, node := range f.states.Nodes() {
-		if _, tried := fenced[node]; tried || f.states[node] != ha.NodeFence {
+	for _, node := range r.states.Nodes() {
+		if _, tried := fenced[node]; tried || r.states[node] != ha.NodeFence {
 			continue
 		}
-		// An administrator has removed its services. The node must not stay in
-		// this state for ever.
-		f.emit(RepeatedLog{Level: ha.LevelNotice, Node: node, Text: "node '" + node + "' in fence state but no services to-fence! admin interference?!"})
-		if fenced[node], err = f.fence(node, fenced); err != nil {
-			return changed, err
+		// The administrator has removed its services. The node must not stay in this state for ever.
+		if r.in.followUp == nil {
+			r.emit(RepeatedLog{Level: ha.LevelNotice, Node: node, Text: "node '" + node + "' in fence state but no services to-fence! admin interference?!"})
 		}
-		changed = changed || fenced[node]
+		if r.fenceNode(node) {
+			changed = true
+		}
 	}
 	return changed, nil
 }
 
-// fence takes the next step to fence a node, and reports whether it is fenced now. The first step sets its
-// state to fence. With the proof of its death the state becomes unknown, and its services may be recovered.
-// tried has the nodes that this pass has come to.
-func (f *fencing) fence(node string, tried map[string]bool) (bool, error) {
-	if f.states[node] != ha.NodeFence {
-		f.emit(Log(f.states.Move(node, ha.NodeFence)))
-		f.emit(Notify{Prefix: nodestate.PrefixStart, FailedNode: node, Subject: fmt.Sprintf("Try to fence node '%s'", node)})
+// fenceNode puts a node into state fence and requests its agent lock. Once the results show that the master has
+// that lock, the state becomes unknown, and fenceNode reports that the node's services may be recovered.
+func (r *round) fenceNode(node string) (fenced bool) {
+	if r.states[node] != ha.NodeFence {
+		r.emit(Log(r.states.Move(node, ha.NodeFence)))
+		r.emit(Notify{Prefix: nodestate.PrefixStart, FailedNode: node, Subject: fmt.Sprintf("Try to fence node '%s'", node)})
+		Set(&r.progress.requested, fence.Request{Node: node, Goal: fence.GoalAgentLock}, true)
+		r.requests = append(r.requests, fence.Request{Node: node, Goal: fence.GoalAgentLock, Began: true})
 	}
-	answers := f.in.Dead[node][f.proofs[node]:]
-	if len(answers) == 0 {
-		questions := []Question{Dead{node}}
-		for _, other := range f.states.Nodes() { // this pass comes to them too, so one call does for all
-			if _, past := tried[other]; !past && other != node && f.states[other] == ha.NodeFence && len(f.in.Dead[other]) == f.proofs[other] {
-				questions = append(questions, Dead{other})
-			}
-		}
-		return false, f.stop(questions...)
+	used := r.progress.fencings[node]
+	if used >= r.in.Results.Fenced[node] {
+		r.request(node, fence.GoalAgentLock)
+		return false
 	}
-	Set(&f.proofs, node, f.proofs[node]+1)
-	if !answers[0] {
-		return false, nil
-	}
+	Set(&r.progress.fencings, node, used+1)
 	text := fmt.Sprintf("fencing: acknowledged - got agent lock for node '%s'", node)
-	f.emit(Log{Level: ha.LevelInfo, Node: node, Text: text})
-	f.emit(Log(f.states.Move(node, ha.NodeUnknown)))
-	f.emit(Notify{Prefix: nodestate.PrefixSuccess, FailedNode: node, Subject: text})
-	f.count(node)
-	return true, nil
+	r.emit(Log{Level: ha.LevelInfo, Node: node, Text: text})
+	r.emit(Log(r.states.Move(node, ha.NodeUnknown)))
+	r.emit(Notify{Prefix: nodestate.PrefixSuccess, FailedNode: node, Subject: text})
+	r.countFencing(node)
+	return true
 }
 
-// count notes that a node was fenced.
-func (f *fencing) count(node string) {
-	was := f.status.Fenced[node]
+// countFencing notes that a node was fenced.
+func (r *round) countFencing(node string) {
+	was := r.status.Fenced[node]
 	if was.Away {
 		return
 	}
-	Set(&f.status.Fenced, node, prefer.Count(was, f.in.Now))
-	if left := f.placer.AvoidedFor(node); left > 0 {
+	Set(&r.status.Fenced, node, prefer.Count(was, r.in.Now))
+	if left := r.placer.AvoidedFor(node); left > 0 {
 		text := fmt.Sprintf("node '%s' was fenced %d times within an hour: for %v it gets only guests that no other node suits", node, prefer.Fences, left)
-		f.remark("", history.Remark{Subject: history.SubjectPlacement, Text: text})
+		r.remark("", history.Remark{Subject: history.SubjectPlacement, Text: text})
 	}
 }
 
-// age drops what a person has said about nodes that have been seen again. A new master cannot rule that out
+// expireFenceRecords drops what a person has said about nodes that have been seen again. A new master cannot rule that out
 // for the time before it began to watch, unless the roll call can. It also notes which fenced nodes are back,
 // and forgets old fences.
-func (f *fencing) age() {
-	maps.DeleteFunc(f.status.Proofs.Confirmed, func(node string, c ha.Confirmation) bool { return !f.holds(node, c) })
-	for node, c := range f.in.Confirmed {
-		if !f.status.Confirmed(node) && !f.isMember(node) {
-			Set(&f.status.Proofs.Confirmed, node, c)
+func (r *round) expireFenceRecords() {
+	maps.DeleteFunc(r.status.Proofs.Confirmed, func(node string, c ha.Confirmation) bool { return !r.confirmationHolds(node, c) })
+	for node, c := range r.in.Confirmed {
+		if !r.status.Confirmed(node) && !r.isMember(node) {
+			Set(&r.status.Proofs.Confirmed, node, c)
 		}
 	}
-	for node, fences := range f.status.Fenced {
-		fences.Away = fences.Away && !f.isMember(node)
-		f.status.Fenced[node] = fences
-		if !prefer.Matters(fences, f.in.Now) {
-			delete(f.status.Fenced, node)
+	for node, fences := range r.status.Fenced {
+		fences.Away = fences.Away && !r.isMember(node)
+		r.status.Fenced[node] = fences
+		if !prefer.Matters(fences, r.in.Now) {
+			delete(r.status.Fenced, node)
 		}
 	}
 }
@@ -185,46 +162,46 @@ func (f *fencing) age() {
 // seconds. The two are measured on different nodes.
 const confirmationSlack = 5
 
-// holds reports whether a node has been away all the time since a confirmation.
-func (f *fencing) holds(node string, c ha.Confirmation) bool {
-	_, stands := f.in.Confirmed[node]
-	return !f.isMember(node) && (stands || f.in.Now-c.Time <= f.in.Nodes.Away[node]+confirmationSlack)
+// confirmationHolds reports whether a node has been away all the time since a confirmation.
+func (r *round) confirmationHolds(node string, c ha.Confirmation) bool {
+	_, stands := r.in.Confirmed[node]
+	return !r.isMember(node) && (stands || r.in.Now-c.Time <= r.in.Nodes.Away[node]+confirmationSlack)
 }
 
-// confirm carries out the command with which a person states that a node is off.
-func (f *fencing) confirm(node string, c ha.Confirmation, line string) {
+// confirmOff carries out the command with which a person states that a node is off.
+func (r *round) confirmOff(node string, c ha.Confirmation, line string) {
 	switch {
-	case f.isMember(node):
-		f.recordRefusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node is a member of the cluster: " + line})
-	case !f.holds(node, c):
-		f.recordRefusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node may have been back since, or the clocks differ: " + line})
+	case r.isMember(node):
+		r.recordRefusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node is a member of the cluster: " + line})
+	case !r.confirmationHolds(node, c):
+		r.recordRefusal(Log{Level: ha.LevelErr, Node: node, Text: "crm command error - node may have been back since, or the clocks differ: " + line})
 	default:
-		Set(&f.status.Proofs.Confirmed, node, c)
-		f.emit(Log{Level: ha.LevelWarning, Node: node, Text: fmt.Sprintf("fencing: %s confirms that node '%s' is off (given at %s)",
+		Set(&r.status.Proofs.Confirmed, node, c)
+		r.emit(Log{Level: ha.LevelWarning, Node: node, Text: fmt.Sprintf("fencing: %s confirms that node '%s' is off (given at %s)",
 			c.By, node, time.Unix(int64(c.Time), 0).UTC().Format(time.RFC3339))})
 	}
 }
 
 // reportWaiting puts the services that wait for proof into the status. When some of a node
 // begin to wait, it says so in the log and in a notification.
-func (f *fencing) reportWaiting() {
+func (r *round) reportWaiting() {
 	over := func(sid ha.SID) bool {
-		s := f.services[sid]
-		return s == nil || guard.LockSuffices(s, f.in.SplitBrainRisk) || f.isMember(s.Node)
+		s := r.services[sid]
+		return s == nil || guard.LockSuffices(s, r.in.SplitBrainRisk) || r.isMember(s.Node)
 	}
-	waiting, news := slices.DeleteFunc(f.status.Proofs.Waiting, over), map[string][]ha.SID{}
-	for _, sid := range slices.DeleteFunc(slices.Sorted(maps.Keys(f.unproven)), over) {
+	waiting, news := slices.DeleteFunc(r.status.Proofs.Waiting, over), map[string][]ha.SID{}
+	for _, sid := range slices.DeleteFunc(slices.Sorted(maps.Keys(r.unconfirmed)), over) {
 		if _, known := slices.BinarySearch(waiting, sid); !known {
-			news[f.services[sid].Node] = append(news[f.services[sid].Node], sid)
+			news[r.services[sid].Node] = append(news[r.services[sid].Node], sid)
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(news)) {
 		waiting = append(waiting, news[node]...)
 		text := fmt.Sprintf("node '%s' is lost, and guests may still run there without a watchdog. "+
 			"Switch it off, then recover them with '%s'", node, ha.ConfirmCommand(node))
-		f.emit(Log{Level: ha.LevelWarning, Node: node, Text: text})
-		f.emit(Notify{Prefix: nodestate.PrefixWaiting, FailedNode: node, Subject: text, Waiting: news[node]})
+		r.emit(Log{Level: ha.LevelWarning, Node: node, Text: text})
+		r.emit(Notify{Prefix: nodestate.PrefixWaiting, FailedNode: node, Subject: text, Waiting: news[node]})
 	}
 	slices.Sort(waiting)
-	f.status.Proofs.Waiting = slices.Compact(waiting)
+	r.status.Proofs.Waiting = slices.Compact(waiting)
 }

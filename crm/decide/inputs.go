@@ -1,15 +1,9 @@
 package decide
 
 import (
-	"pveha/crm/feasible"
-	"pveha/crm/fence"
 	"pveha/crm/nodestate"
-	"pveha/crm/outage"
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
-	"pveha/crm/retry"
 	"pveha/internal/ha"
-	"pveha/internal/release"
 )
 
 // Inputs are all that a round goes by.
@@ -41,7 +35,10 @@ type Inputs struct {
 	Commands           string // one in each line
 
 	Limits
-	Answers
+
+	// Results are those of the earlier plans of this round. A replay may also know them in advance.
+	Results  Results
+	followUp *followUp // nil in a regular round
 }
 
 // Limits differ between the programs that decide, and not between rounds.
@@ -65,36 +62,6 @@ type Memory struct {
 	sids []ha.SID // those of the status, sorted, if that is known
 }
 
-// Answers are those to the questions of earlier calls for the same round, each under the name of its
-// [Question], and the effects that have failed.
-type Answers struct {
-	Lost map[string]bool
-	Off  map[string]fence.Outcome
-	Dead map[string][]bool // an answer for each pass of the round that asks
-
-	Fit     map[feasible.Question]prefer.Fit
-	Target  map[Target]*ha.LRMStatus // nil for one that cannot be read
-	Retry   map[ha.SID]retry.Policy
-	Unrest  map[ha.SID]string
-	Outage  *outage.Plan
-	Awaits  *[]string
-	Release *Releases
-
-	Failed map[Attempt]error
-}
-
-// Releases are those of all nodes, or why they are not known.
-type Releases struct {
-	Nodes release.Cluster
-	Err   error
-}
-
-// Attempt identifies an effect on the configuration of a service. A later pass of the round may try again.
-type Attempt struct {
-	SID    ha.SID
-	Number int // within the round, from 1; 0 stands for all
-}
-
 // Config returns the configuration of a managed service, and whether it has one. If not, it counts as disabled.
 func (in *Inputs) Config(sid ha.SID, s *ha.ServiceStatus) (ha.ServiceConfig, bool) {
 	config, configured := in.Services[sid]
@@ -107,7 +74,7 @@ func (in *Inputs) Config(sid ha.SID, s *ha.ServiceStatus) (ha.ServiceConfig, boo
 	return config, configured
 }
 
-// Set sets a value in a map that may be nil, as those of [Answers] are at first.
+// Set sets a value in a map that may be nil.
 func Set[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
 	if *m == nil {
 		*m = M{}

@@ -35,7 +35,7 @@ func TestLifecycleTableIsSound(t *testing.T) {
 
 func TestUndeclaredChangeIsRefused(t *testing.T) {
 	s := &ha.ServiceStatus{State: ha.Stopped, Node: "node1", UID: "old"}
-	err := (&service{round: &round{output: &output{}}, ServiceStatus: s, sid: "vm:100"}).enter(ha.ServiceStatus{State: ha.Recovery, Node: "node1"})
+	err := (&service{round: &round{}, ServiceStatus: s, sid: "vm:100"}).enter(ha.ServiceStatus{State: ha.Recovery, Node: "node1"})
 	require.EqualError(t, err, "service 'vm:100' must not change from 'stopped' to 'recovery'")
 	require.Equal(t, &ha.ServiceStatus{State: ha.Stopped, Node: "node1", UID: "old"}, s)
 }

@@ -90,7 +90,8 @@ func (r *round) balance() {
 		r.memory.ImbalancedRounds = 0
 		return
 	}
-	if r.memory.ImbalancedRounds++; r.memory.ImbalancedRounds < opts.Hold {
+	r.memory.ImbalancedRounds++
+	if r.memory.ImbalancedRounds < opts.Hold {
 		return
 	}
 	r.memory.ImbalancedRounds = 0

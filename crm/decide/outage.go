@@ -16,7 +16,6 @@ import (
 // On the way down no guest is moved: that would take longer than there is, and put off the disarm.
 type clusterOutage struct {
 	*round
-	held map[ha.SID]bool // services that count as wanted stopped
 }
 
 func (o *clusterOutage) report(level ha.Level, format string, args ...any) {
@@ -92,16 +91,14 @@ func (o *clusterOutage) step() error {
 		}
 	}
 	if c.Phase == ha.ClusterWaiting {
-		if err := o.await(c); err != nil {
-			return err
-		}
+		o.await(c)
 	}
 	switch c.Phase {
 	case ha.ClusterStopping:
 	case ha.ClusterOff, ha.ClusterWaiting:
 		o.hold(o.sids())
 	case ha.ClusterStarting:
-		return o.startGuests(c)
+		o.startGuests(c)
 	default: // of a newer release
 		o.status.Proofs.Cluster = nil
 	}
@@ -151,7 +148,7 @@ func hasBooted(c *ha.Cluster, node string, v *nodestate.View) bool {
 func (o *clusterOutage) hold(sids []ha.SID) {
 	for _, sid := range sids {
 		if s := o.services[sid]; s != nil && (o.status.Cluster().GoingDown() || isAtRest(s.State)) {
-			Set(&o.held, sid, true)
+			Set(&o.progress.held, sid, true)
 		}
 	}
 }

@@ -20,10 +20,7 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 			}
 		}
 	}
-	plan := o.in.Outage
-	if plan == nil {
-		return o.stop(Outage{})
-	}
+	plan := o.reader.OutagePlan(o.status)
 	state := func(sid ha.SID) outage.State {
 		switch s := o.services[sid]; {
 		case s == nil || s.Raw != nil || s.State == ha.Error || !o.isMember(s.Node):
@@ -43,13 +40,13 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 	o.hold(o.sids())
 	for _, sid := range spared {
 		if !isAtRest(o.services[sid].State) {
-			delete(o.held, sid)
+			delete(o.progress.held, sid)
 		}
 	}
 	for _, sid := range o.sids() {
 		s := o.service(sid)
 		next := ha.ServiceStatus{State: ha.RequestStop, Timeout: strconv.FormatInt(int64(plan.Timeout(c, o.in.Now, sid)), 10)}
-		if o.held[sid] && s.State == ha.Started && o.isMember(s.Node) && s.reserveSpace(next) {
+		if o.progress.held[sid] && s.State == ha.Started && o.isMember(s.Node) && s.reserveSpace(next) {
 			if err := s.move(ha.RequestStop, withTimeout(next.Timeout)); err != nil {
 				return err
 			}

@@ -11,12 +11,10 @@ import (
 )
 
 // await arms the stack when all nodes and their storage are there, or have had their time.
-func (o *clusterOutage) await(c *ha.Cluster) error {
-	if o.in.Awaits == nil {
-		return o.stop(Awaits{})
-	}
-	if c.Awaits = *o.in.Awaits; c.Awaits != nil && o.in.Now-c.Since < c.Wait {
-		return nil
+func (o *clusterOutage) await(c *ha.Cluster) {
+	c.Awaits = o.reader.StartBlockers(o.status)
+	if c.Awaits != nil && o.in.Now-c.Since < c.Wait {
+		return
 	}
 	if c.Awaits != nil {
 		text := "the cluster starts without " + strings.Join(c.Awaits, ", ")
@@ -27,10 +25,9 @@ func (o *clusterOutage) await(c *ha.Cluster) error {
 	if o.status.Disarm != nil {
 		o.rearm()
 	}
-	return nil
 }
 
-// Awaited returns a few of the things that are not there yet, as the answer to [Awaits]. inactive returns
+// Awaited returns a few of the things that are not there yet, for [Reader.StartBlockers]. inactive returns
 // the storages of a guest that are not active on a node.
 func Awaited(in *Inputs, status *ha.ManagerStatus, inactive func(sid ha.SID, node string) []string) (things []string) {
 	c, v := status.Cluster(), in.Nodes
@@ -58,11 +55,8 @@ func Awaited(in *Inputs, status *ha.ManagerStatus, inactive func(sid ha.SID, nod
 	return things[:min(len(things), maxNamed)]
 }
 
-func (o *clusterOutage) startGuests(c *ha.Cluster) error {
-	if o.in.Outage == nil {
-		return o.stop(Outage{})
-	}
-	held, late, done := o.in.Outage.Start(c, o.in.Now, func(sid ha.SID) outage.State {
+func (o *clusterOutage) startGuests(c *ha.Cluster) {
+	held, late, done := o.reader.OutagePlan(o.status).Start(c, o.in.Now, func(sid ha.SID) outage.State {
 		switch s := o.services[sid]; {
 		case s == nil || s.Raw != nil || s.State == ha.Error || !o.wantedStarted(sid) || o.status.WaitsForProof(sid):
 			return outage.Aside
@@ -74,9 +68,9 @@ func (o *clusterOutage) startGuests(c *ha.Cluster) error {
 	if late != nil {
 		o.report(ha.LevelWarning, "the start of the cluster waits no longer for %s", ha.Some(late, maxNamed))
 	}
-	if o.hold(held); done {
+	o.hold(held)
+	if done {
 		o.status.Proofs.Cluster = nil
 		o.report(ha.LevelInfo, "the start of the cluster is over")
 	}
-	return nil
 }

@@ -1,6 +1,8 @@
 package decide
 
 import (
+	"fmt"
+
 	"pveha/crm/capacity"
 	"pveha/crm/guard"
 	"pveha/crm/placement"
@@ -22,20 +24,19 @@ func (s *service) stepRecovery() error {
 	if s.config.Node != fenced {
 		return s.recoverInPlace()
 	}
-	provable, err := s.fencing.provable(s)
-	if err != nil {
-		return err
-	}
-	if !provable || s.in.Revived[s.sid] { // the one check that every theft of a configuration has to pass
+	// The master takes a configuration from a node only below this check, which is what prevents a split-brain.
+	fenceable := s.ensureFenceable()
+	if !fenceable || s.in.Revived[s.sid] {
 		if s.isMember(fenced) {
 			return s.move(s.wanted()) // the guest may run there, so it stays
 		}
-		if !provable {
+		if !fenceable {
 			return s.delay(ha.WaitProof.UntilEvent(fenced))
 		}
 		return s.delay(ha.WaitFencing.UntilEvent(fenced))
 	}
-	choice, migrated := placement.Choice{Node: s.Target}, s.ArrivesAt(s.Target) && guard.MayHave(s.targetLRM(), s.sid)
+	choice := placement.Choice{Node: s.Target}
+	migrated := s.ArrivesAt(s.Target) && guard.MayHave(s.targetLRM(), s.sid)
 	switch {
 	case migrated:
 	case s.status.Cluster().GoingDown():
@@ -58,11 +59,8 @@ func (s *service) stepRecovery() error {
 	} else {
 		s.logRepeated(ha.LevelInfo, "recover service '%s' from fenced node '%s' to node '%s'", s.sid, fenced, node)
 	}
-	if err := s.steal(node); err != nil {
-		// One guest that cannot be moved must not stop the recovery of the
-		// others. The next round tries again.
-		s.logRepeated(ha.LevelErr, "recovering service '%s' from fenced node '%s' failed: %v", s.sid, fenced, err)
-		return s.delay(ha.WaitRecoveryError.UntilEvent())
+	if !s.planSteal(node) {
+		return nil
 	}
 	if migrated {
 		s.recordDecision(s.sid, node, history.Reason{Cause: history.CauseRecovery, Choice: history.ChoiceTarget})
@@ -72,7 +70,7 @@ func (s *service) stepRecovery() error {
 	if s.status.Disarm != nil {
 		Set(&s.memory.Recovered, s.sid, true)
 	}
-	Set(&s.stolen, s.sid, node)
+	Set(&s.progress.stolen, s.sid, node)
 	switch {
 	case !migrated:
 		return s.place(node)
@@ -97,10 +95,17 @@ func (s *service) recoverInPlace() error {
 	return s.move(s.wanted(), onNode(node))
 }
 
-// steal moves the guest's configuration from the fenced node to another.
-func (s *service) steal(to string) error {
-	if !s.budget.Recover(s.Node, to) {
-		return capacity.ErrFull
+// planSteal plans to move the guest's configuration from the fenced node to another, and reports whether it
+// could. Otherwise the service stays in state recovery, and the next round tries again.
+func (s *service) planSteal(to string) bool {
+	otherwise := fallback{
+		entry:   s.Clone(),
+		wait:    ha.WaitRecoveryError.UntilEvent(),
+		message: fmt.Sprintf("recovering service '%s' from fenced node '%s' failed", s.sid, s.Node),
 	}
-	return s.act(func(a Attempt) Effect { return Steal{a, s.Node, to, removableLocks} })
+	if !s.budget.Recover(s.Node, to) {
+		s.fallBack(otherwise, capacity.ErrFull)
+		return false
+	}
+	return s.planChange(Steal{SID: s.sid, From: s.Node, To: to, Locks: removableLocks}, otherwise)
 }

@@ -34,22 +34,22 @@ func (in *Inputs) Recoverable(status *ha.ManagerStatus, s *ha.ServiceStatus) boo
 	return guard.LockSuffices(s, in.SplitBrainRisk) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
 }
 
-func retryCase(s *service) retry.Case {
-	return s.in.RetryCase(s.status, s.ServiceStatus, s.config, lookUp(s.output, s.in.Retry, s.sid, Retry{s.sid}))
+func (s *service) retryCase() retry.Case {
+	return s.in.RetryCase(s.status, s.ServiceStatus, s.config, s.reader.RetryPolicy(s.sid))
 }
 
 // startsFailed ends a service in state error whose last start has failed, with the record of that if it
 // has a policy.
-func startsFailed(s *service) error {
-	recorded := s.State == ha.Started && retryCase(s).Policy != retry.Policy{}
+func (s *service) startsFailed() error {
+	recorded := s.State == ha.Started && s.retryCase().Policy != retry.Policy{}
 	if err := s.move(ha.Error); err != nil || !recorded {
 		return err
 	}
 	s.Retry.Failed = s.in.Now
-	if c := retryCase(s); c.Obstacle() == retry.Exhausted {
-		remarkRetry(s, ha.LevelErr, "stays in state error: it has had its "+retry.Tries(c.Record.Tries))
+	if c := s.retryCase(); c.Obstacle() == retry.Exhausted {
+		s.remarkRetry(ha.LevelErr, "stays in state error: it has had its "+retry.Tries(c.Record.Tries))
 	} else {
-		remarkRetry(s, ha.LevelInfo, fmt.Sprintf("is tried again in %v", time.Duration(c.Due()-c.Now)*time.Second))
+		s.remarkRetry(ha.LevelInfo, fmt.Sprintf("is tried again in %v", time.Duration(c.Due()-c.Now)*time.Second))
 	}
 	return nil
 }
@@ -58,30 +58,30 @@ func startsFailed(s *service) error {
 const reportTime = 20
 
 // tryAgain starts a service in state error when its policy says so, and its guest is known to be stopped.
-func tryAgain(s *service) error {
+func (s *service) tryAgain() error {
 	if s.Retry.Failed == 0 {
 		return nil
 	}
-	c := retryCase(s)
+	c := s.retryCase()
 	if c.Obstacle() != retry.None {
 		return s.delay(retryWait(c))
 	}
 	if !s.in.Recoverable(s.status, s.ServiceStatus) {
-		if why := lookUp(s.output, s.in.Unrest, s.sid, Unrest{s.sid, s.Node, s.Retry.Failed}); why != "" {
+		if why := s.reader.WhyNotStopped(s.sid, s.Node, s.Retry.Failed); why != "" {
 			if c.Now-c.Due() >= reportTime && s.noteHoldReason(why) {
-				remarkRetry(s, ha.LevelInfo, "is not tried again while "+why)
+				s.remarkRetry(ha.LevelInfo, "is not tried again while "+why)
 			}
 			return s.delay(retryWait(c))
 		}
 	}
 	s.Retry.Tries++
-	remarkRetry(s, ha.LevelInfo, fmt.Sprintf("leaves the state error for try %d", s.Retry.Tries))
+	s.remarkRetry(ha.LevelInfo, fmt.Sprintf("leaves the state error for try %d", s.Retry.Tries))
 	s.FailedNodes = nil
 	return s.move(ha.RequestStart, onNode(s.Node))
 }
 
-func remarkRetry(s *service, level ha.Level, text string) {
-	policy := s.in.Retry[s.sid].ID
+func (s *service) remarkRetry(level ha.Level, text string) {
+	policy := s.reader.RetryPolicy(s.sid).ID
 	s.log(level, "retry policy '%s': service '%s' %s", policy, s.sid, text)
 	s.remark(s.sid, history.Remark{Subject: history.SubjectRetry, Policy: policy, Text: fmt.Sprintf("%s %s", s.sid, text)})
 }

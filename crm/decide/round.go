@@ -2,58 +2,62 @@ package decide
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"pveha/crm/capacity"
-	"pveha/crm/feasible"
 	"pveha/crm/guard"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
 
 // round is the status while a round works on it.
 type round struct {
-	in *Inputs
-	*output
+	in     *Inputs
+	reader Reader
+	output
 
 	status   *ha.ManagerStatus
 	services map[ha.SID]*ha.ServiceStatus // of status
-	states   nodestate.States             // the same
+	states   nodestate.States             // of status
 	memory   Memory
+	progress progress
 
-	stolen   map[ha.SID]string // the new nodes of configurations
-	attempts map[ha.SID]int    // how many effects on the configuration of a service there were
-	budget   *capacity.Budget
-	placer   *placement.Placer
-	fencing  fencing
-	outage   clusterOutage
+	unconfirmed map[ha.SID]bool // services whose fencing only the administrator can confirm
+	unknown     bool            // see [Plan.Unknown]
+	budget      *capacity.Budget
+	placer      *placement.Placer
+	outage      clusterOutage
 }
 
-// Round decides. The error is a bug, after which the status has what was decided until then.
-func Round(in *Inputs) (*Plan, error) {
-	r := newRound(in)
-	done, err := r.run()
-	d := &Plan{Effects: r.effects, Questions: r.questions, Waits: r.waits}
-	if r.questions == nil || r.stopped {
-		d.Status, d.Memory, d.commands, d.Unknown = r.status, r.memory, r.commands, !done && err == nil
-		if r.placer != nil {
-			d.Status.Imbalance = new(r.placer.Usage.Imbalance())
-		}
+// Round decides. An error is a bug, after which the plan has what was decided until then, and fences no node.
+func Round(in *Inputs, reader Reader) (*Plan, error) {
+	r := newRound(in, reader)
+	err := r.run()
+	if err != nil {
+		r.requests = nil
 	}
-	if r.questions != nil || errors.Is(err, errAsked) {
-		return d, nil
+	if r.placer != nil {
+		r.status.Imbalance = new(r.placer.Usage.Imbalance())
 	}
-	return d, err
+	return &Plan{
+		Status:    r.status,
+		Memory:    r.memory,
+		Effects:   r.effects,
+		Fencing:   r.requests,
+		Waits:     r.waits,
+		Unknown:   r.unknown,
+		commands:  r.commands,
+		fallbacks: r.fallbacks,
+		progress:  r.progress,
+	}, err
 }
 
-func newRound(in *Inputs) *round {
-	r := &round{in: in, output: &output{}, status: in.Status.Clone(), memory: in.Memory}
+func newRound(in *Inputs, reader Reader) *round {
+	r := &round{in: in, reader: reader, status: in.Status.Clone(), memory: in.Memory}
 	if r.status.ServiceStatus == nil {
 		r.status.ServiceStatus = map[ha.SID]*ha.ServiceStatus{}
 	}
@@ -62,79 +66,111 @@ func newRound(in *Inputs) *round {
 	}
 	r.services, r.states = r.status.ServiceStatus, r.status.NodeStatus
 	r.memory.HoldReasons, r.memory.Recovered = maps.Clone(in.Memory.HoldReasons), nil
-	if in.Extra {
+	if in.Extra || in.followUp != nil {
 		r.memory.Recovered = maps.Clone(in.Memory.Recovered)
 	}
 	if len(r.memory.sids) != len(r.services) {
 		r.sort()
 	}
 	r.budget = capacity.NewBudget(r.status, cmp.Or(in.StatusSize, ha.MaxStatusSize))
-	r.fencing.round, r.outage.round = r, r
+	r.outage.round = r
 	return r
 }
 
-// run has the phases of a round. It is not done if it must leave the status alone.
-func (r *round) run() (done bool, err error) {
+// run has the phases of a round.
+func (r *round) run() error {
+	if r.in.followUp != nil {
+		return r.runFollowUp(r.in.followUp)
+	}
 	guard.Adopt(r.status, r.in.Nodes)
-	r.fencing.age()
+	r.expireFenceRecords()
 	if r.status.Disarm == nil {
 		if err := r.syncServices(); err != nil {
-			return false, err
+			return err
 		}
 	}
 	r.preparePlacement()
 	r.takeCommands()
 	if err := r.outage.step(); err != nil {
-		return false, err
+		return err
 	}
 	guard.Update(r.status, r.in.Nodes)
 	guard.Revoke(r.status, r.in.Unprotected)
-	work := r.sids()
-	if d := r.status.Disarm; d == nil {
+
+	switch disarm := r.status.Disarm; {
+	case disarm == nil:
 		r.balance()
-	} else if d.Mode != ha.DisarmFreeze && d.Mode != ha.DisarmIgnore {
-		r.logRepeated(ha.LevelErr, "", "unknown disarm-mode '%s', ignoring", d.Mode)
-		return false, nil
-	} else if work, err = r.disarm(); err != nil {
-		return false, err
+		r.progress.open = r.sids()
+	case disarm.Mode == ha.DisarmFreeze || disarm.Mode == ha.DisarmIgnore:
+		busy, err := r.disarm()
+		if err != nil {
+			return err
+		}
+		r.progress.open = busy
+	default:
+		r.logRepeated(ha.LevelErr, "", "unknown disarm-mode '%s', ignoring", disarm.Mode)
+		r.unknown = true
+		return nil
 	}
-	if r.status.Disarm == nil || work != nil {
+	if r.status.Disarm == nil || r.progress.open != nil {
 		r.memory.Disarmed = false
-		if err := r.settle(work); err != nil {
-			return false, err
+		if err := r.settle(everyService); err != nil {
+			return err
 		}
 	}
-	r.fencing.reportWaiting()
-	return true, nil
+	r.reportWaiting()
+	return nil
 }
 
 // maxPasses is far more than any service needs to go through its lifecycle.
 const maxPasses = 100
 
-// settle steps services and fences nodes until nothing changes any more: a service may go through
-// several states in one round. The limit ends a round in which a service changes for ever.
-func (r *round) settle(sids []ha.SID) error {
-	var s service // one for all, to save allocations
-	for range maxPasses {
-		var open []ha.SID
-		stepped := false
-		for _, sid := range sids {
-			s = r.serviceOf(sid)
-			before := s.State
-			if err := s.advance(); err != nil {
-				return err
-			}
-			if stepped = stepped || s.State != before; !s.settled {
-				open = append(open, sid)
-			}
-		}
-		if fenced, err := r.fencing.fenceNodes(open); err != nil || !stepped && !fenced {
+func everyService(*service) bool { return true }
+
+// settle steps the open services until nothing changes any more, because a service may go through several states
+// in one round. The first pass steps only the selected ones. The limit ends a round in which a bug makes a service
+// change for ever.
+func (r *round) settle(selected func(*service) bool) error {
+	for r.progress.passes < maxPasses {
+		stepped, err := r.stepServices(selected)
+		if err != nil {
 			return err
 		}
-		sids = open
+		fenced, err := r.fenceNodes()
+		if err != nil {
+			return err
+		}
+		if !stepped && !fenced {
+			return nil
+		}
+		r.progress.passes++
+		selected = everyService
 	}
 	r.log(ha.LevelErr, "", "services do not come to rest, going on in the next round")
 	return nil
+}
+
+// stepServices is one pass over the open services. It reports whether one has changed its state.
+func (r *round) stepServices(selected func(*service) bool) (changed bool, err error) {
+	var open []ha.SID
+	var s service // reused, to save allocations
+	for _, sid := range r.progress.open {
+		s = r.serviceOf(sid)
+		before := s.State
+		if selected(&s) {
+			if err := s.advance(); err != nil {
+				return changed, err
+			}
+		}
+		if s.State != before {
+			changed = true
+		}
+		if !s.settled {
+			open = append(open, sid)
+		}
+	}
+	r.progress.open = open
+	return changed, nil
 }
 
 // sids returns the IDs of all managed services, sorted. Callers must not change the list.
@@ -148,7 +184,7 @@ func (r *round) config(sid ha.SID) (ha.ServiceConfig, bool) {
 	if !configured {
 		return r.in.Config(sid, r.services[sid])
 	}
-	config.Node = cmp.Or(r.stolen[sid], config.Node)
+	config.Node = cmp.Or(r.progress.stolen[sid], config.Node)
 	return config, true
 }
 
@@ -160,7 +196,7 @@ func (r *round) isMember(node string) bool { return r.in.Nodes.Members[node].Onl
 func (r *round) preparePlacement() {
 	r.placer = placement.New(placement.Cluster{
 		Status: r.status, Config: r.config, Nodes: r.in.Nodes, Rules: r.in.Rules, Now: r.in.Now, Budget: r.budget, Complain: r.logRepeated,
-		Fit: func(q feasible.Question) prefer.Fit { return lookUp(r.output, r.in.Fit, q, Fit(q)) },
+		Fit: r.reader.GuestFit,
 	}, r.sids(), r.in.Scheduling.Mode, r.in.Load)
 	if r.in.Compiled {
 		for _, text := range r.in.Rules.Conflicts {
@@ -246,5 +282,5 @@ func (r *round) reportQueued(queued []ha.SID, managed int) {
 // sooner than the next full one.
 func NeedsEarlyRound(status *ha.ManagerStatus, m Memory) bool {
 	c := status.Cluster()
-	return slices.Contains(slices.Collect(maps.Values(status.NodeStatus)), ha.NodeFence) || c != nil && (c.Phase != ha.ClusterOff || !m.Disarmed)
+	return nodestate.States(status.NodeStatus).AnyInFence() || c != nil && (c.Phase != ha.ClusterOff || !m.Disarmed)
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,11 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
 	"pveha/internal/ha"
 )
 
@@ -68,43 +67,6 @@ func steals(effects []Effect) (moves []string) {
 	return moves
 }
 
-func TestAFailoverIsThreeQuestions(t *testing.T) {
-	guarded := ha.ServiceStatus{State: ha.Started, Node: "node3", UID: "a", Guarded: true}
-	in := cluster(map[ha.SID]*ha.ServiceStatus{"vm:1": new(guarded), "vm:2": new(guarded)})
-	leave(in, "node3")
-	round := func() *Plan {
-		d, err := Round(in)
-		require.NoError(t, err)
-		return d
-	}
-	require.Equal(t, []Question{Lost{"node3"}}, round().Questions)
-
-	Set(&in.Lost, "node3", true)
-	d := round()
-	require.Equal(t, []Question{Dead{"node3"}}, d.Questions)
-	require.Equal(t, ha.NodeFence, d.Status.NodeStatus["node3"], "the caller can announce the fencing")
-	require.Equal(t, ha.Fence, d.Status.ServiceStatus["vm:1"].State)
-
-	Dead{"node3"}.Answer(in, true)
-	d = round()
-	require.Len(t, d.Questions, 2, "whether each guest can run on its new node")
-	require.Nil(t, d.Status)
-	require.Empty(t, steals(d.Effects), "nothing is done on a guess")
-
-	for _, q := range d.Questions {
-		q.Deny(in)
-	}
-	d = round()
-	require.Empty(t, d.Questions)
-	require.Equal(t, []string{"vm:1 to node1", "vm:2 to node2"}, steals(d.Effects))
-
-	Set(&in.Failed, Attempt{SID: "vm:1"}, errors.New("no such file"))
-	d, err := Settle(in, func(q Question, _ *Plan) { q.Deny(in) })
-	require.NoError(t, err)
-	require.Equal(t, []string{"vm:2 to node1"}, steals(d.Effects))
-	require.Equal(t, ha.Recovery, d.Status.ServiceStatus["vm:1"].State)
-}
-
 // randomCluster has services in any state, with any result, on nodes that may be away.
 func randomCluster(random *rand.Rand) *Inputs {
 	node := func() string { return nodes[random.IntN(len(nodes))] }
@@ -130,76 +92,97 @@ func randomCluster(random *rand.Rand) *Inputs {
 	return in
 }
 
-// The daemon relies on all of this when it calls again within a round.
-func TestACallChangesNoInputAndRepeatsWhatWasDone(t *testing.T) {
-	calls := 0
+// randomExecutor executes plans with random results, and keeps track of where the configurations really are.
+type randomExecutor struct {
+	random   *rand.Rand
+	stolen   map[ha.SID]string
+	failed   map[ha.SID]bool
+	requests []fence.Request
+	uids     int
+}
+
+func (x *randomExecutor) apply(effect Effect) error {
+	switch e := effect.(type) {
+	case Steal:
+		if x.random.IntN(4) == 0 {
+			Set(&x.failed, e.SID, true)
+			return errors.ErrUnsupported
+		}
+		Set(&x.stolen, e.SID, e.To)
+	case RequestStop:
+		if x.random.IntN(4) == 0 {
+			return errors.ErrUnsupported
+		}
+	}
+	return nil
+}
+
+func (x *randomExecutor) execute(plan *Plan) Results {
+	results := Results{Failed: plan.Apply(x.apply)}
+	plan.AssignUIDs(func(ha.ServiceState) string {
+		x.uids++
+		return fmt.Sprint("new-", x.uids)
+	})
+	for _, request := range plan.Fencing {
+		x.requests = append(x.requests, request)
+		results.Add(request, fence.Outcome(x.random.IntN(3)))
+	}
+	return results
+}
+
+func randomFacts(in *Inputs, random *rand.Rand) *Facts {
+	facts := &Facts{Releases: &Releases{}, LRMs: in.Nodes.LRMs}
+	for _, node := range nodes {
+		Set(&facts.Lost, node, random.IntN(4) > 0)
+	}
+	return facts
+}
+
+func TestARoundIsAFunctionOfItsInputs(t *testing.T) {
+	followUps := 0
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		in := randomCluster(random)
-		status, services := in.Status.Clone(), maps.Clone(in.Services)
-		var done []Effect
-		var uids []string
-		for more := true; more; calls++ {
-			d, err := Round(in)
-			require.NoError(t, err, seed)
-			again, _ := Round(in)
-			require.Equal(t, d, again, seed)
+		facts := randomFacts(in, random)
+		executor := &randomExecutor{random: random}
+		for {
+			status := in.Status.Clone()
+			services := maps.Clone(in.Services)
+			plan := mustDecide(t, in, facts)
+			require.Equal(t, plan, mustDecide(t, in, facts), seed)
+			results := executor.execute(plan)
 			require.Equal(t, status, in.Status, seed)
 			require.Equal(t, services, in.Services, seed)
-			require.Zero(t, in.Memory, seed)
-			require.Equal(t, done, append([]Effect(nil), d.Effects[:len(done)]...), seed)
-			if done, more = carryOut(in, d.Effects, len(done), random), true; len(done) < len(d.Effects) {
-				continue
+			if results.empty() {
+				break
 			}
-			if d.Status != nil {
-				require.GreaterOrEqual(t, len(d.commands), len(uids), seed)
-				uids = d.AssignUIDs(uids, func(state ha.ServiceState) string { return string(state) })
-				for i, o := range d.commands {
-					require.Equal(t, string(o.state), uids[i], seed)
-				}
-			}
-			for _, q := range d.Questions {
-				answer(in, q, random)
-			}
-			more = d.Questions != nil
+			in = in.FollowUp(plan, results)
+			followUps++
 		}
 	}
-	require.Greater(t, calls, 800)
+	require.Greater(t, followUps, 100)
 }
 
-// carryOut lets some effects fail, and returns those before the first.
-func carryOut(in *Inputs, effects []Effect, done int, random *rand.Rand) []Effect {
-	for ; done < len(effects); done++ {
-		switch e := effects[done].(type) {
-		case Steal:
-			if random.IntN(4) == 0 {
-				Set(&in.Failed, e.Attempt, errors.ErrUnsupported)
-				return append([]Effect(nil), effects[:done]...)
-			}
-		case RequestStop:
-			if random.IntN(4) == 0 {
-				Set(&in.Failed, e.Attempt, errors.ErrUnsupported)
-				return append([]Effect(nil), effects[:done]...)
+func TestTheStatusAgreesWithWhatWasExecuted(t *testing.T) {
+	failures := 0
+	for seed := range uint64(1000) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		in := randomCluster(random)
+		executor := &randomExecutor{random: random}
+		plan, _, err := Run(in, randomFacts(in, random), executor.execute)
+		require.NoError(t, err, seed)
+		for sid, s := range plan.Status.ServiceStatus {
+			require.NotEmpty(t, s.UID, seed)
+			if executor.failed[sid] || executor.stolen[sid] != "" {
+				require.Equal(t, cmp.Or(executor.stolen[sid], in.Services[sid].Node), s.Node, seed)
 			}
 		}
+		for i, request := range executor.requests {
+			if !request.Began {
+				require.NotContains(t, executor.requests[:i], request, seed)
+			}
+		}
+		failures += len(executor.failed)
 	}
-	return effects
-}
-
-func answer(in *Inputs, question Question, random *rand.Rand) {
-	yes := random.IntN(4) > 0
-	switch q := question.(type) {
-	case Lost:
-		Set(&in.Lost, q.Node, yes)
-	case Dead:
-		q.Answer(in, yes)
-	case Off:
-		Set(&in.Off, q.Node, fence.Outcome(random.IntN(3)))
-	case Fit:
-		Set(&in.Fit, feasible.Question(q), prefer.Fit{Flaw: prefer.Flaw(random.IntN(2)) * prefer.CannotStart})
-	case Release:
-		in.Release = &Releases{}
-	default:
-		q.Deny(in)
-	}
+	require.Greater(t, failures, 100)
 }

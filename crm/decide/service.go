@@ -1,8 +1,6 @@
 package decide
 
 import (
-	"cmp"
-
 	"pveha/crm/guard"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
@@ -26,7 +24,7 @@ func (r *round) service(sid ha.SID) *service { return new(r.serviceOf(sid)) }
 func (r *round) serviceOf(sid ha.SID) service {
 	s := service{round: r, ServiceStatus: r.services[sid], sid: sid}
 	s.config, _ = r.config(sid)
-	if r.outage.held[sid] && s.config.State == ha.RequestStarted {
+	if r.progress.held[sid] && s.config.State == ha.RequestStarted {
 		s.config.State = ha.RequestStopped
 	}
 	return s
@@ -68,21 +66,32 @@ func (s *service) recordChoice(c placement.Choice) {
 	s.recordDecision(s.sid, c.Node, s.placer.Reason(s.sid, c, s.in.NewRules))
 }
 
-// act adds an effect on the configuration of the service, or returns why it has failed.
-func (s *service) act(effect func(Attempt) Effect) error {
-	attempt := Attempt{s.sid, s.attempts[s.sid] + 1}
-	Set(&s.attempts, s.sid, attempt.Number)
-	err := cmp.Or(s.in.Failed[attempt], s.in.Failed[Attempt{SID: s.sid}])
-	if err == nil {
-		s.emit(effect(attempt))
+// planChange plans a change of the service's configuration, and reports whether the round may assume that it
+// succeeds. [Inputs.FollowUp] decides whether a change that has failed is tried again.
+func (s *service) planChange(change Effect, otherwise fallback) bool {
+	if err := s.in.Results.Failed[s.sid]; err != nil {
+		s.fallBack(otherwise, err)
+		return false
 	}
-	return err
+	otherwise.configNode = s.config.Node
+	otherwise.commands = len(s.commands)
+	Set(&s.fallbacks, len(s.effects), otherwise)
+	s.emit(change)
+	return true
+}
+
+// fallBack ends the step of a service whose configuration cannot be changed.
+func (s *service) fallBack(f fallback, err error) {
+	*s.ServiceStatus = *f.entry
+	s.emit(f.logLine(s.sid, err))
+	if f.wait.Holds() {
+		Set(&s.waits, s.sid, f.wait)
+	}
 }
 
 // targetLRM returns the status of the LRM at the target of a migration whose source has ended.
 func (s *service) targetLRM() *ha.LRMStatus {
-	q := Target{SID: s.sid, Node: s.Target, Fenced: s.State == ha.Recovery}
-	return lookUp(s.output, s.in.Target, q, q)
+	return s.reader.TargetLRM(Target{SID: s.sid, Node: s.Target, Fenced: s.State == ha.Recovery})
 }
 
 // arrive gives the service to the target of its migration, where its guest may run. The answer of the

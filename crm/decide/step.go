@@ -114,11 +114,11 @@ func (s *service) stepStopped() error {
 		return nil // it is parked
 	}
 	if s.states[s.Node] != ha.NodeMaintenance {
-		if marked, err := s.fencing.fenceIfLost(s); marked || err != nil {
+		if marked, err := s.markIfLost(); marked || err != nil {
 			return err
 		}
 	}
-	if s.outage.held[s.sid] && s.wantedStarted(s.sid) {
+	if s.progress.held[s.sid] && s.wantedStarted(s.sid) {
 		return s.delay(ha.WaitClusterStart.UntilEvent())
 	}
 	switch s.config.State {
@@ -206,7 +206,7 @@ func (s *service) moveFailed() error {
 		Set(&s.FailedMoves, target, ha.FailedMove{Count: s.FailedMoves[target].Count + 1, Time: s.in.Now})
 	}
 	if err == nil && s.sid.Guestless() && s.states.Online(s.Node) { // the others do not start without it
-		takeAlong(s, s.Node)
+		s.takeAlong(s.Node)
 	}
 	return err
 }
@@ -241,7 +241,7 @@ func (s *service) stepRequestStop() error {
 }
 
 func (s *service) fenceIfLost() error {
-	_, err := s.fencing.fenceIfLost(s)
+	_, err := s.markIfLost()
 	return err
 }
 
@@ -275,7 +275,7 @@ func (s *service) freezeForRestart() error {
 
 func (s *service) stepError() error {
 	if s.config.State != ha.RequestDisabled {
-		return tryAgain(s)
+		return s.tryAgain()
 	}
 	s.FailedNodes = nil
 	return s.move(ha.Stopped)

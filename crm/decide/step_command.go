@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,9 +63,9 @@ func (s *service) runStop(timeout string) error {
 	// The configuration comes first: with state started in it, the stopped service
 	// would be started again. If it cannot be written, the command waits for the next
 	// round, and the other services go on.
-	if err := s.act(func(a Attempt) Effect { return RequestStop{a} }); err != nil {
-		s.logRepeated(ha.LevelErr, "stopping service '%s' failed, trying again: %v", s.sid, err)
-		s.Cmd = []string{taskStop, timeout}
+	otherwise := fallback{entry: s.Clone(), message: fmt.Sprintf("stopping service '%s' failed, trying again", s.sid)}
+	otherwise.entry.Cmd = []string{taskStop, timeout}
+	if !s.planChange(RequestStop{SID: s.sid}, otherwise) {
 		return nil
 	}
 	return s.move(ha.RequestStop, withTimeout(timeout))

@@ -32,7 +32,7 @@ func (s *service) stepStarted() error {
 		if s.config.Node != s.Node {
 			s.fixLocation() // else a relocation could succeed by finding the guest running at its target
 		}
-		clearStaleMaintenanceNode(s) // else a move by command would be undone at once
+		s.clearStaleMaintenanceNode() // else a move by command would be undone at once
 		_, err := s.runCommand()
 		return err
 	}
@@ -112,7 +112,7 @@ func (s *service) handleStart() (pref placement.Preference, failed bool, err err
 		}
 		s.log(ha.LevelErr, "recovery policy for service %s failed, entering error state. Failed nodes: %s",
 			s.sid, strings.Join(s.FailedNodes, ", "))
-		return placement.Stay, true, startsFailed(s)
+		return placement.Stay, true, s.startsFailed()
 
 	case ha.ExitWrongNode, ha.ExitTryAgain, ha.ExitUnknownServiceType, ha.ExitUnknownCommand,
 		ha.ExitInvalidParameter, ha.ExitUnknownService, ha.ExitIgnored, ha.ExitNotRun:
@@ -139,7 +139,7 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 		}
 		s.log(ha.LevelInfo, "%s", text)
 		if pref == placement.Another && len(s.in.Rules.Together(s.sid)) > 1 { // a single one follows by itself
-			takeAlong(s, node)
+			s.takeAlong(node)
 		}
 		return s.move(task, onNode(s.Node), toTarget(node))
 	}
@@ -150,7 +150,7 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 		s.log(ha.LevelWarning, "Start Error Recovery: Tried all available nodes for service '%s',"+
 			" retry start on current node. Tried nodes: %s", s.sid, strings.Join(s.FailedNodes, ", "))
 	}
-	clearStaleMaintenanceNode(s)
+	s.clearStaleMaintenanceNode()
 	if renew {
 		s.renewCommand(s.ServiceStatus)
 	}
@@ -159,7 +159,7 @@ func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 
 // clearStaleMaintenanceNode forgets the node to return to, if the service never left it: there was no other node, or
 // the whole cluster went down with the policy 'migrate'.
-func clearStaleMaintenanceNode(s *service) {
+func (s *service) clearStaleMaintenanceNode() {
 	if s.MaintenanceNode != "" && s.Node == s.MaintenanceNode && s.states.Online(s.Node) {
 		s.log(ha.LevelInfo, "service '%s': clearing stale maintenance node '%s' setting (is current node)",
 			s.sid, s.MaintenanceNode)

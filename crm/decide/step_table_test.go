@@ -85,7 +85,6 @@ func stepOutcome(t *testing.T, state ha.ServiceState, facts map[string]string) s
 		in.Status.NodeStatus["node1"] = ha.NodeMaintenance
 	case "lost", "lost for long":
 		leave(in, "node1")
-		in.Lost = map[string]bool{"node1": facts["node"] == "lost for long"}
 	}
 	if code, ok := map[string]ha.ExitCode{
 		"success": ha.ExitSuccess, "error": ha.ExitError, "wrong node": ha.ExitWrongNode,
@@ -93,18 +92,11 @@ func stepOutcome(t *testing.T, state ha.ServiceState, facts map[string]string) s
 	}[facts["report"]]; ok {
 		in.Nodes.Results = map[string]ha.Result{"order": {SID: sid, State: state, ExitCode: code}}
 	}
-	for {
-		r := newRound(in)
-		r.preparePlacement()
-		s := r.service(sid)
-		require.NoError(t, s.advance())
-		if r.questions == nil {
-			return describe(before, s.ServiceStatus, logged(r.effects))
-		}
-		for _, q := range r.questions {
-			q.Deny(in)
-		}
-	}
+	r := newRound(in, &Facts{Lost: map[string]bool{"node1": facts["node"] == "lost for long"}, LRMs: in.Nodes.LRMs})
+	r.preparePlacement()
+	s := r.service(sid)
+	require.NoError(t, s.advance())
+	return describe(before, s.ServiceStatus, logged(r.effects))
 }
 
 // describe returns how a service has changed. It omits log lines about the

@@ -50,10 +50,11 @@ func (s saboteur) Remove(ha.SID) {
 
 // A round that never ended would have its node reset.
 func TestRoundEndsThoughServicesDoNotComeToRest(t *testing.T) {
-	r := newRound(cluster(map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node1"}}))
+	r := newRound(cluster(map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node1"}}), &Facts{})
 	r.preparePlacement()
 	r.placer.Usage = saboteur{r.placer.Usage, r.services["vm:1"]}
-	require.NoError(t, r.settle(r.sids()))
+	r.progress.open = r.sids()
+	require.NoError(t, r.settle(everyService))
 	lines := logged(r.effects)
 	require.Contains(t, lines, "err: services do not come to rest, going on in the next round")
 	require.Less(t, len(lines), 10*maxPasses)

@@ -8,7 +8,7 @@ import (
 
 // takeAlong sends the services that stay together with one to its node. Their own choice goes by where most of them
 // are, so they would fetch it back to where it cannot be.
-func takeAlong(s *service, node string) {
+func (s *service) takeAlong(node string) {
 	for _, sid := range s.placer.Motion(s.sid, node).Along {
 		other, task := s.services[sid], taskRelocate
 		if other.Raw != nil || other.Cmd != nil || other.Node == node || other.State != ha.Started {

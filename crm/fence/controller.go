@@ -7,7 +7,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// ControllerEnv is the environment of a Switch.
+// ControllerEnv is the environment of a Controller.
 type ControllerEnv interface {
 	Agents
 	ha.Journal
@@ -35,7 +35,7 @@ const (
 	Failed                   // every device has failed at least once; a retry may still confirm
 )
 
-// NewController returns a switch that has nothing to do.
+// NewController returns a controller that has nothing to do.
 func NewController(env ControllerEnv) *Controller {
 	return &Controller{env: env, jobs: map[string]*job{}, queries: map[string]powerQuery{}, records: map[string]ha.FenceRecord{}}
 }
@@ -53,7 +53,7 @@ func (s *Controller) Begin(node string, cfg Config, planned bool) {
 	s.cancelQuery(node)
 }
 
-// Running reports whether Begin was called for a node, and neither Halt nor End since.
+// Running reports whether Begin was called for a node, and neither Stop nor End since.
 func (s *Controller) Running(node string) bool { return s.jobs[node] != nil && s.jobs[node].wanted }
 
 // PowerOff takes the next steps to switch off a node after Begin. Nothing else switches a node

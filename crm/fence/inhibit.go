@@ -6,8 +6,8 @@ import "pveha/internal/ha"
 // for the two to count as one fight, in seconds.
 const retaliationWindow = 3600
 
-// Inhibit returns why this node must not switch off another one now, or "". Brakes prevent
-// that nodes fence each other in turn. While one holds, promise and lock remain as proof.
+// Inhibit returns why this node must not switch off another one now, or "". An inhibit prevents
+// a fence race. While one holds, self-fencing and the expiry of the lock still count.
 func (c Config) Inhibit(node string, w *Watch, records map[string]ha.FenceRecord, now ha.Epoch) string {
 	self, veto := w.self, c.QuorumInhibit(w.Members())
 	booting := now-w.started < c.BootDelay

@@ -17,8 +17,8 @@ type deviceQuery struct {
 	runs   []AgentRun // by part
 }
 
-// QueryPower takes the next step to learn whether a node is off already. If it is, the switch is
-// as after Begin and an Off that was confirmed.
+// QueryPower takes the next step to learn whether a node is off already. If it is, the controller is
+// as after Begin and a PowerOff that was confirmed.
 func (s *Controller) QueryPower(node string, cfg Config) bool {
 	if s.Running(node) {
 		return s.jobs[node].step == ha.FenceOff
@@ -42,7 +42,7 @@ func (s *Controller) QueryPower(node string, cfg Config) bool {
 	return false
 }
 
-// CancelQueries drops the inquiries of all nodes but those to keep.
+// CancelQueries drops the queries of all nodes but those to keep.
 func (s *Controller) CancelQueries(keep func(node string) bool) {
 	for node := range s.queries {
 		if !keep(node) {
@@ -52,7 +52,7 @@ func (s *Controller) CancelQueries(keep func(node string) bool) {
 	}
 }
 
-// cancelQuery kills the agents of an inquiry. The node is not asked again.
+// cancelQuery kills the agents of a query. The node is not asked again.
 func (s *Controller) cancelQuery(node string) {
 	for _, q := range s.queries[node] {
 		for _, run := range q.runs {

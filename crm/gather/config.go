@@ -49,7 +49,8 @@ func (c *Config) Read(src ConfigReader, in *decide.Inputs) error {
 	}
 	in.Services = placement.WithGroups(services, groups)
 	now := digests{rules.Digest, groups.Digest, digest}
-	if in.Compiled = c.rules == nil || now != c.digests || c.stale; in.Compiled {
+	in.Compiled = c.rules == nil || now != c.digests || c.stale
+	if in.Compiled {
 		in.NewRules = c.rules != nil && (now.rules != c.digests.rules || now.groups != c.digests.groups)
 		*c = Config{rules: placement.Compile(rules, groups, in.Services, nodestate.States(in.Status.NodeStatus).Nodes()), digests: now}
 	}

@@ -77,14 +77,14 @@ type ReleaseReader interface {
 }
 
 // Releases reads what is known of the packages of the nodes in a status.
-func Releases(src ReleaseReader, status *ha.ManagerStatus) *decide.Releases {
+func Releases(src ReleaseReader, status *ha.ManagerStatus) decide.Releases {
 	nodes := release.Cluster{}
 	for _, node := range nodestate.States(status.NodeStatus).Nodes() {
 		packages, err := src.NodeRelease(node)
 		if err != nil {
-			return &decide.Releases{Err: err}
+			return decide.Releases{Err: err}
 		}
 		nodes[node] = packages
 	}
-	return &decide.Releases{Nodes: nodes}
+	return decide.Releases{Nodes: nodes}
 }

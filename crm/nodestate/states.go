@@ -119,3 +119,13 @@ func (v *View) nextState(node string, state ha.NodeState) (next ha.NodeState, va
 	}
 	return state, false
 }
+
+// AnyInFence reports whether a node is in state fence.
+func (s States) AnyInFence() bool {
+	for _, state := range s {
+		if state == ha.NodeFence {
+			return true
+		}
+	}
+	return false
+}

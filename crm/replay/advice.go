@@ -37,7 +37,7 @@ var (
 )
 
 // adviceText returns the text of fileAdvice, or "" if the round needs none.
-func adviceText(in *decide.Inputs) string {
+func adviceText(facts *decide.Facts) string {
 	all := map[ha.SID]*advice{}
 	of := func(sid ha.SID) *advice {
 		if all[sid] == nil {
@@ -45,17 +45,17 @@ func adviceText(in *decide.Inputs) string {
 		}
 		return all[sid]
 	}
-	for q, fit := range in.Fit {
+	for q, fit := range facts.Fits {
 		if fit.Flaw != prefer.None {
 			of(q.SID).Flaws[ways[q.Way]+"/"+q.From+"/"+q.To] = flaws[fit.Flaw]
 		}
 	}
-	for sid, p := range in.Retry {
+	for sid, p := range facts.Retry {
 		if p != (retry.Policy{}) {
 			of(sid).Retry = new(retryPolicy(p))
 		}
 	}
-	for sid, why := range in.Unrest {
+	for sid, why := range facts.NotStopped {
 		if why == "" {
 			of(sid).AtRest = true
 		}
@@ -67,7 +67,7 @@ func adviceText(in *decide.Inputs) string {
 	return history.Lines(text)
 }
 
-func restoreAdvice(in *decide.Inputs, text string) error {
+func restoreAdvice(facts *decide.Facts, text string) error {
 	var all map[ha.SID]advice
 	if err := json.Unmarshal([]byte(text), &all); err != nil {
 		return err
@@ -81,13 +81,13 @@ func restoreAdvice(in *decide.Inputs, text string) error {
 			if !knownWay || !knownFlaw {
 				return fmt.Errorf("the answer %.40q to %.100q is of a newer release", word, key)
 			}
-			decide.Set(&in.Fit, feasible.Question{SID: sid, From: from, To: to, Way: way}, prefer.Fit{Flaw: flaw})
+			decide.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, prefer.Fit{Flaw: flaw})
 		}
 		if a.Retry != nil {
-			decide.Set(&in.Retry, sid, retry.Policy(*a.Retry))
+			decide.Set(&facts.Retry, sid, retry.Policy(*a.Retry))
 		}
 		if a.AtRest {
-			decide.Set(&in.Unrest, sid, "")
+			decide.Set(&facts.NotStopped, sid, "")
 		}
 	}
 	return nil

@@ -13,8 +13,8 @@ import (
 	"pveha/internal/history"
 )
 
-// BenchmarkTape measures what the tape adds to a round with 10,000 guests on 32 nodes.
-func BenchmarkTape(b *testing.B) {
+// BenchmarkRecorder measures what the recorder adds to a round with 10,000 guests on 32 nodes.
+func BenchmarkRecorder(b *testing.B) {
 	status := &ha.ManagerStatus{ServiceStatus: map[ha.SID]*ha.ServiceStatus{}}
 	in := &decide.Inputs{
 		Status: status, Services: map[ha.SID]ha.ServiceConfig{}, Load: placement.Load{Guests: map[ha.SID]usage.Service{}},
@@ -31,12 +31,12 @@ func BenchmarkTape(b *testing.B) {
 	}
 	for _, decides := range []bool{false, true} {
 		b.Run(fmt.Sprint("decides=", decides), func(b *testing.B) {
-			tape, s := NewRecorder(func(history.Event) {}), status.ServiceStatus["vm:100"]
-			tape.TookOver(status)
+			recorder, s := NewRecorder(func(history.Event) {}), status.ServiceStatus["vm:100"]
+			recorder.TookOver(status)
 			for b.Loop() {
 				s.Running = s.Running != decides
-				tape.Wrote(status)
-				tape.RoundEnded(in, nil)
+				recorder.Wrote(status)
+				recorder.RoundEnded(&decide.Trace{Inputs: in}, nil)
 			}
 		})
 	}

@@ -77,18 +77,27 @@ func (rec recorded) play() (decisions int, differences []Difference) {
 	return decisions, differences
 }
 
-// decide runs the round again, and returns the status after it. The record has only the answers on which
-// the master did something, so any other question is denied.
+// decide runs the round again, with the recorded facts and results, and returns the status after it.
 func (rec recorded) decide() (*ha.ManagerStatus, error) {
-	in := rec.inputs
-	d, err := decide.Settle(in, func(q decide.Question, _ *decide.Plan) {
-		if dead, again := q.(decide.Dead); again && slices.Contains(in.Dead[dead.Node], true) {
-			dead.Answer(in, true) // a node that is fenced twice in a round is recorded once
-		} else {
-			q.Deny(in)
+	remaining := rec.followUps
+	plan, _, err := decide.Run(rec.inputs, &rec.facts, func(plan *decide.Plan) decide.Results {
+		if len(remaining) == 0 {
+			return decide.Results{}
 		}
+		results := remaining[0]
+		remaining = remaining[1:]
+		plan.Apply(func(effect decide.Effect) error {
+			switch e := effect.(type) {
+			case decide.Steal:
+				return results.Failed[e.SID]
+			case decide.RequestStop:
+				return results.Failed[e.SID]
+			}
+			return nil
+		})
+		return results
 	})
-	return d.Status, err
+	return plan.Status, err
 }
 
 // states adds to [Describe] what only a master of ours decides.

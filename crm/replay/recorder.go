@@ -26,7 +26,7 @@ type Recorder struct {
 
 var _ crm.Observer = (*Recorder)(nil)
 
-// NewRecorder returns a tape that hands its events to a sink.
+// NewRecorder returns a recorder that hands its events to a sink.
 func NewRecorder(sink history.Sink) *Recorder { return &Recorder{sink: sink} }
 
 // TookOver implements [crm.Observer].
@@ -51,8 +51,8 @@ func (t *Recorder) Wrote(status *ha.ManagerStatus) {
 }
 
 // RoundEnded implements [crm.Observer].
-func (t *Recorder) RoundEnded(in *decide.Inputs, err error) {
-	whole := err == nil && in != nil
+func (t *Recorder) RoundEnded(trace *decide.Trace, err error) {
+	whole := err == nil && trace != nil
 	switch {
 	case !t.changed:
 	case !whole:
@@ -60,7 +60,7 @@ func (t *Recorder) RoundEnded(in *decide.Inputs, err error) {
 	case t.ahead:
 		t.sink(roundEvent(round{Unplayable: "the round before it ended with an error"}))
 	default:
-		for _, e := range Store(t.before, t.written, in) {
+		for _, e := range Store(t.before, t.written, trace) {
 			t.sink(e)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/decide"
 	"pveha/internal/history"
 	"pveha/node/recorder"
 	"pveha/testbed/kit/released"
@@ -33,13 +34,25 @@ func TestReleasedRounds(t *testing.T) {
 	})
 }
 
+// Formats 3 and 4 store the results of fencing as one sum, and have no follow-up rounds.
+func TestReleasedRoundsReplayToTheSameDecisions(t *testing.T) {
+	released.Files(t, "history-*.export", func(t *testing.T, stored []byte) {
+		events, err := recorder.Decode(bytes.NewReader(stored), recorder.Filter{})
+		require.NoError(t, err)
+		for _, r := range Play(events) {
+			require.NoError(t, r.Skipped)
+			require.Empty(t, r.Differences)
+		}
+	})
+}
+
 // requireWholeRound reads a round, and requires that nothing is lost when it is stored again.
 func requireWholeRound(t *testing.T, text json.RawMessage, files history.Files) {
 	rec, err := restore(text, files)
 	require.NoError(t, err)
 	var before, after round
 	require.NoError(t, json.Unmarshal(text, &before))
-	for _, e := range Store(rec.before, rec.after, rec.inputs) {
+	for _, e := range Store(rec.before, rec.after, &decide.Trace{Inputs: rec.inputs, Facts: rec.facts, FollowUps: rec.followUps}) {
 		if e.File == nil {
 			require.NoError(t, json.Unmarshal(e.Round, &after))
 			after.Sum = before.Sum // it changes with every addition

@@ -81,7 +81,7 @@ func TestRoundsAroundAnErrorAreNotPlayed(t *testing.T) {
 	var events []history.Event
 	tape := NewRecorder(func(e history.Event) { events = append(events, e) })
 	tape.TookOver(&ha.ManagerStatus{})
-	in := &decide.Inputs{Services: map[ha.SID]ha.ServiceConfig{}}
+	in := &decide.Trace{Inputs: &decide.Inputs{Services: map[ha.SID]ha.ServiceConfig{}}}
 	tape.Wrote(&ha.ManagerStatus{MasterNode: "n1"})
 	tape.RoundEnded(in, os.ErrDeadlineExceeded)
 	tape.Wrote(&ha.ManagerStatus{MasterNode: "n2"})

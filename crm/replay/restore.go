@@ -5,12 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/decide"
-	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/crm/usage"
@@ -23,6 +21,8 @@ import (
 type recorded struct {
 	before, after *ha.ManagerStatus
 	inputs        *decide.Inputs
+	facts         decide.Facts
+	followUps     []decide.Results
 }
 
 var (
@@ -57,20 +57,15 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 		Memory:     decide.Memory{Established: !r.Inherited, ImbalancedRounds: r.Uneven, Recovered: r.Recovered},
 		Nodes:      &nodestate.View{Away: r.Away, Booting: r.Booting},
 		Scheduling: placement.Scheduling{Mode: set.Scheduler, RebalanceOnStart: set.RebalanceOnStart, AutoRebalance: placement.AutoRebalance(set.AutoRebalance)},
-		Answers: decide.Answers{
-			Lost: r.Lost, Outage: set.Outage, Awaits: &set.Awaits,
-			Off:  mapped(r.Off, func(o string) fence.Outcome { return fence.Outcome(max(slices.Index(outcomes, o), 0)) }),
-			Dead: mapped(r.Dead, func(proven bool) []bool { return []bool{proven} }),
-		},
 	}
 	in.Status.MasterNode = set.Master
-	for sid := range r.Failed {
-		decide.Set(&in.Failed, decide.Attempt{SID: sid}, errRecorded)
-	}
+	rec.inputs = in
+	rec.facts = decide.Facts{Outage: set.Outage, Blockers: set.Awaits}
+	rec.restoreResults(&r)
 	in.Load.Guests = mapped(guests, func(g guest) usage.Service {
 		return usage.Service{Node: g.Node, State: g.State, Running: g.Running, Missing: g.Missing, Stats: (*usage.ServiceStats)(g.Load)}
 	})
-	if err := restoreNodes(in, set.Nodes, files); err != nil {
+	if err := rec.restoreNodes(set.Nodes, files); err != nil {
 		return rec, err
 	}
 	rules, _ := hacfg.ParseRules(fileRules, []byte(files[fileRules])) // the master has logged the problems
@@ -78,14 +73,14 @@ func restore(text json.RawMessage, files history.Files) (rec recorded, err error
 	in.Services = placement.WithGroups(mapped(services, func(s service) ha.ServiceConfig { return ha.ServiceConfig(s) }), groups)
 	in.Rules = placement.Compile(rules, groups, in.Services, nodestate.States(in.Status.NodeStatus).Nodes())
 	if set.Advised {
-		err = restoreAdvice(in, files[fileAdvice])
+		err = restoreAdvice(&rec.facts, files[fileAdvice])
 	}
-	rec.inputs = in
 	return rec, err
 }
 
 // restoreNodes also works out the node states again.
-func restoreNodes(in *decide.Inputs, nodes map[string]member, files history.Files) (err error) {
+func (rec *recorded) restoreNodes(nodes map[string]member, files history.Files) (err error) {
+	in := rec.inputs
 	v := in.Nodes
 	v.Heard = mapped(nodes, func(m member) bool { return m.Read && !m.Silent })
 	v.Modes = mapped(nodes, func(m member) ha.LRMMode { return m.Mode })
@@ -100,7 +95,7 @@ func restoreNodes(in *decide.Inputs, nodes map[string]member, files history.File
 		}
 		if m.Release != nil {
 			decide.Set(&releases, node, release.Node(*m.Release))
-			in.Release = &decide.Releases{Nodes: releases}
+			rec.facts.Releases = &decide.Releases{Nodes: releases}
 		}
 		if !m.Read {
 			continue
@@ -113,6 +108,7 @@ func restoreNodes(in *decide.Inputs, nodes map[string]member, files history.File
 			return fmt.Errorf("the LRM of node %q: %w", node, err)
 		}
 	}
+	rec.facts.LRMs = v.LRMs
 	v.Results = nodestate.Results(v.LRMs)
 	if in.Load.Nodes == nil && in.Scheduling.Mode != placement.SchedulerBasic {
 		in.Load.Err = errRecorded

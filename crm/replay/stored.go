@@ -10,7 +10,6 @@ import (
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/decide"
-	"pveha/crm/fence"
 	"pveha/crm/outage"
 	"pveha/crm/placement"
 	"pveha/crm/usage"
@@ -44,17 +43,14 @@ type round struct {
 	Away        map[string]ha.Epoch        `json:"away,omitempty"`
 	Uneven      int                        `json:"uneven,omitempty"`
 	Recovered   map[ha.SID]bool            `json:"recovered,omitempty"`
-	Lost        map[string]bool            `json:"lost,omitempty"`
-	Dead        map[string]bool            `json:"dead,omitempty"`
 	Booting     map[string]bool            `json:"booting,omitempty"`
-	Off         map[string]string          `json:"off,omitempty"`
-	Failed      map[ha.SID]bool            `json:"failed,omitempty"`
 	Revived     map[ha.SID]bool            `json:"revived,omitempty"`
 	Unprotected map[ha.SID]bool            `json:"unprotected,omitempty"`
 	Confirmed   map[string]ha.Confirmation `json:"confirmed,omitempty"`
-}
 
-var outcomes = []string{fence.Pending: "pending", fence.Confirmed: "confirmed", fence.Failed: "failed"}
+	results
+	FollowUps []results `json:"follow_ups,omitempty"`
+}
 
 // settings is the part that seldom changes.
 type settings struct {
@@ -125,8 +121,9 @@ func roundEvent(r round) history.Event {
 }
 
 // Store returns the events for a round, which [Play] plays again.
-func Store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
-	book, advice := in.Rules.Book, adviceText(in)
+func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event {
+	in := trace.Inputs
+	book, advice := in.Rules.Book, adviceText(&trace.Facts)
 	rules, rulesErr := bare(book.Rules.Source, book.Rules.Write)
 	configured := *book.Groups // without those that only a service names
 	configured.ByID = maps.Clone(configured.ByID)
@@ -136,7 +133,7 @@ func Store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
 	guests, guestsErr := json.Marshal(mapped(in.Load.Guests, func(g usage.Service) guest {
 		return guest{Node: g.Node, State: g.State, Running: g.Running, Missing: g.Missing, Load: (*load)(g.Stats)}
 	}))
-	set := settingsOf(in)
+	set := settingsOf(in, &trace.Facts)
 	set.Advised = advice != ""
 	setText, setErr := json.Marshal(set)
 	if err := errors.Join(rulesErr, groupsErr, servicesErr, guestsErr, setErr); err != nil {
@@ -158,13 +155,10 @@ func Store(before, after *ha.ManagerStatus, in *decide.Inputs) []history.Event {
 	}
 	r := round{
 		Now: in.Now, Extra: in.Extra, Inherited: !in.Memory.Established, Uneven: in.Memory.ImbalancedRounds, Recovered: in.Memory.Recovered,
-		Lost: only(in.Lost, func(lost bool) bool { return lost }), Dead: only(in.Dead, func(proven []bool) bool { return slices.Contains(proven, true) }),
 		Revived: in.Revived, Unprotected: in.Unprotected, Confirmed: in.Confirmed, Booting: in.Nodes.Booting,
-		Away: maps.Clone(in.Nodes.Away), Off: mapped(in.Off, func(o fence.Outcome) string { return outcomes[o] }), Sum: sum(files, set),
+		Away: maps.Clone(in.Nodes.Away), Sum: sum(files, set),
 	}
-	for attempt := range in.Failed {
-		decide.Set(&r.Failed, attempt.SID, true)
-	}
+	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })
 	for _, line := range ha.CommandLines(in.Commands) {
 		if _, err := ha.ParseCommand(line); err == nil { // another decides nothing, and may hold anything
@@ -187,12 +181,12 @@ func bare(source string, write func() ([]byte, error)) (string, error) {
 	return cfgparse.Bare(text), err
 }
 
-func settingsOf(in *decide.Inputs) settings {
+func settingsOf(in *decide.Inputs, facts *decide.Facts) settings {
 	s := settings{
-		Master: in.Status.MasterNode, Doubt: in.SplitBrainRisk, Nodes: map[string]member{}, Outage: in.Outage, Awaits: *cmp.Or(in.Awaits, new([]string)),
+		Master: in.Status.MasterNode, Doubt: in.SplitBrainRisk, Nodes: map[string]member{}, Outage: facts.Outage, Awaits: facts.Blockers,
 		Scheduler: in.Scheduling.Mode, RebalanceOnStart: in.Scheduling.RebalanceOnStart, AutoRebalance: autoRebalance(in.Scheduling.AutoRebalance),
 	}
-	v, read, releases := in.Nodes, in.Nodes.Read(), cmp.Or(in.Release, &decide.Releases{}).Nodes
+	v, read, releases := in.Nodes, in.Nodes.Read(), cmp.Or(facts.Releases, &decide.Releases{}).Nodes
 	for _, node := range slices.AppendSeq(slices.Collect(maps.Keys(v.Members)), maps.Keys(v.Modes)) {
 		m := member{Read: read[node] != nil, Mode: v.Modes[node], Silent: read[node] != nil && v.Silent(node)}
 		if seen, configured := v.Members[node]; configured {

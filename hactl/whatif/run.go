@@ -2,14 +2,12 @@ package whatif
 
 import (
 	"slices"
-	"strconv"
 
 	"pveha/crm/decide"
 	"pveha/crm/fence"
 	"pveha/crm/gather"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
-	"pveha/crm/proof"
 	"pveha/internal/ha"
 )
 
@@ -29,8 +27,9 @@ const (
 // on the load over several rounds, and on what guests will use on other nodes.
 type master struct {
 	*world
-	term     *proof.Term
+	term     *fence.Term
 	guests   gather.Guests
+	in       *decide.Inputs // of the current round
 	load     placement.Load
 	pace     ha.Pace
 	memory   decide.Memory
@@ -49,13 +48,13 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 	defer func() { w.running = false }()
 	self, seen := w.survivor(), nodestate.LastSeen{} // the local node may be among the failed ones
 	seen.Update(w.members, w.clock)
-	judge := proof.NewDetector(self, w.clock)
-	judge.Configure(fence.Config{Corosync: w.fenceConfig.Corosync}, w.clock)
+	detector := fence.NewDetector(self, w.clock, nil)
+	detector.Configure(fence.Config{Corosync: w.fenceConfig.Corosync}, w.clock)
 	w.status = new(*w.status)
 	w.status.MasterNode = self
 	load, restore := w.withoutBystanders()
 	defer restore()
-	m := &master{world: w, load: load, term: proof.NewTerm(judge, w.status, seen, w.clock), guests: gather.Guests{Source: w}}
+	m := &master{world: w, load: load, term: fence.NewTerm(detector, w.status, seen, w.clock), guests: gather.Guests{Source: w}}
 	// Two rounds, as a master takes a gap after its first sight of a loss for a pause of its own.
 	if err := m.settle(2); err != nil || !w.waitsForLostNode() {
 		return max(m.changed-w.now, 0), err
@@ -100,21 +99,18 @@ func (m *master) round() error {
 	in.Status.NodeStatus, _, _ = nodestate.States(in.Status.NodeStatus).Next(in.Nodes) // an invalid state stays
 	in.Load = m.load
 	in.Memory, in.Extra, in.Commands = m.memory, !m.pace.Full(m.clock, fullRound), m.commands
-	in.Scheduling.AutoRebalance.Enabled, in.Release = false, &decide.Releases{Nodes: m.releases}
-	m.term.Begin(in, m.clock)
+	in.Scheduling.AutoRebalance.Enabled = false
+	m.in = in
+	in.SplitBrainRisk = m.term.BeginRound(in.Nodes.Members)
+	in.Revived = m.term.Revived(m.fencingView(in.Status), m.clock)
 	m.guests.Begin(in, m.clock)
-	d, err := decide.Settle(in, func(q decide.Question, d *decide.Plan) { m.answer(in, q, d) })
+	plan, _, err := decide.Run(in, snapshotReader{Guests: &m.guests, master: m}, m.execute)
 	if err != nil {
 		return err
 	}
-	for _, e := range d.Effects {
-		m.carryOut(e)
-	}
-	d.AssignUIDs(nil, func(ha.ServiceState) string {
-		m.orders++
-		return "whatif-" + strconv.Itoa(int(m.now)) + "-" + strconv.Itoa(m.orders)
-	})
-	m.status, m.memory, m.commands = d.Status, d.Memory, ""
+	m.status = plan.Status
+	m.memory = plan.Memory
+	m.commands = ""
 	m.status.Timestamp, m.memory.Established = m.clock, true
 	next := m.pace.Next(fullRound)
 	if decide.NeedsEarlyRound(m.status, m.memory) {
@@ -122,43 +118,6 @@ func (m *master) round() error {
 	}
 	m.clock = max(m.clock, next)
 	return nil
-}
-
-func (m *master) answer(in *decide.Inputs, question decide.Question, d *decide.Plan) {
-	switch q := question.(type) {
-	case decide.Lost:
-		lost, _ := m.term.Lost(m.term.Suspect(in, d.Status, q.Node), d.Status.Cluster(), m.clock)
-		decide.Set(&in.Lost, q.Node, lost)
-	case decide.Off:
-		if q.Deny(in); d.Status.Confirmed(q.Node) {
-			in.Off[q.Node] = fence.Confirmed
-		}
-	case decide.Dead:
-		if m.status.NodeStatus[q.Node] != ha.NodeFence {
-			m.term.Fencing(q.Node, m.clock)
-		}
-		expired := !m.members[q.Node].Online || m.down[q.Node] && m.clock-m.now > ha.LockLifetime
-		q.Answer(in, expired && m.term.MayBeDead(m.term.Suspect(in, d.Status, q.Node), m.clock))
-	default:
-		if !m.guests.Answer(in, q, d) {
-			q.Deny(in)
-		}
-	}
-}
-
-func (m *master) carryOut(effect decide.Effect) {
-	switch e := effect.(type) {
-	case decide.Change:
-		m.changed = m.clock
-	case decide.Steal:
-		m.place(e.SID, e.To)
-		m.stolen[e.SID] = true
-	case decide.RequestStop:
-		if cfg, configured := m.services[e.SID]; configured {
-			cfg.State = ha.RequestStopped
-			m.services[e.SID] = cfg
-		}
-	}
 }
 
 func (w *world) survivor() string {

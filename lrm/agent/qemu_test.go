@@ -65,7 +65,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 	}
 	source.kill()
 
-	if when < afterHandover { // as steal in crm/act.go
+	if when < afterHandover { // as steal in crm/execute.go
 		_, err := guest.RemoveLocks(t.Context(), b.files, theVM, []string{ha.LockMigrate}, sourceNode)
 		require.NoError(t, err)
 		require.NoError(t, guest.Steal(t.Context(), b.files, theVM, sourceNode, b.NodeName()))

@@ -1,7 +1,7 @@
 // Package forecast computes how our daemons would have handled the outages of a cluster that runs the Perl stack.
 //
 // It has no rules of its own for when a node is fenced or may start guests. It feeds what the observer sees into
-// the code of the daemons: packages proof and guard in master.go, and package rollcall in roll.go. What it adds is
+// the code of the daemons: packages fence and guard in master.go, and package rollcall in roll.go. What it adds is
 // the part that cannot be observed: the locks, and what an LRM of ours would have published. It assumes that all
 // nodes have switched, with the default timeouts and without fence devices.
 package forecast
@@ -28,6 +28,10 @@ type Sample struct {
 }
 
 func (s *Sample) online(node string) bool { return s.Members[node].Online }
+
+func (s *Sample) version() fence.VersionSample {
+	return fence.VersionSample{MembersVersion: s.Version, Known: true, Began: s.At, Ended: s.At}
+}
 
 // lrm returns the status of an LRM, which is empty if there is none.
 func (s *Sample) lrm(node string) *ha.LRMStatus {

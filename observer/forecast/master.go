@@ -8,7 +8,6 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/guard"
 	"pveha/crm/nodestate"
-	"pveha/crm/proof"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -16,10 +15,10 @@ import (
 // timeouts are those that every node is assumed to promise.
 var timeouts = ha.DefaultTimeouts
 
-// master stands for our CRMs. It asks a [proof.Term] what package crm asks it, and takes no lock. One term
+// master stands for our CRMs. It runs their fencing state machine, but takes no real lock. One term
 // serves for all masters, because a new one inherits what its CRM has seen.
 type master struct {
-	term *proof.Term
+	term *fence.Term
 	// resetDelay is how much later than the Perl node a node of ours would have gone down.
 	resetDelay ha.Epoch
 	// lost is the last status of a master that was lost with its lock, until another has taken over.
@@ -41,7 +40,7 @@ type recovery struct {
 }
 
 func newMaster(node string, s *Sample, resetDelay ha.Epoch) *master {
-	term := proof.NewTerm(proof.NewDetector(node, s.At), &ha.ManagerStatus{}, nil, s.At)
+	term := fence.NewTerm(fence.NewDetector(node, s.At, nil), &ha.ManagerStatus{}, nil, s.At)
 	return &master{term: term, resetDelay: resetDelay, recoveries: map[*outage]*recovery{}}
 }
 
@@ -74,11 +73,11 @@ func (m *master) step(s *Sample, outages map[string]*outage, allowed permission)
 func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 	config := s.Fencing
 	config.Mode = hacfg.FencingWatchdog
-	m.term.Configure(config, s.At)
+	m.term.Detector.Configure(config, s.At)
 
 	look := fence.Sample{
 		Members: s.Members, At: s.At, Wall: s.Wall, Manager: &s.Status.Timestamp, Agents: map[string]ha.Epoch{},
-		Version: fence.VersionSample{MembersVersion: s.Version, Known: true, Began: s.At, Ended: s.At},
+		Version: s.version(),
 	}
 	readings := map[string]nodestate.Reading{}
 	for node, o := range outages {
@@ -87,9 +86,9 @@ func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 			look.Agents[node] = o.before.Timestamp
 		}
 	}
-	m.term.Observe(look)
+	m.term.Detector.Observe(look)
 	in := &decide.Inputs{Status: s.Status, Services: s.Services, Nodes: m.term.Nodes.View(s.Status.NodeStatus, s.Members, readings, s.At)}
-	m.term.Begin(in, s.At)
+	in.SplitBrainRisk = m.term.BeginRound(s.Members)
 	return in
 }
 
@@ -118,9 +117,9 @@ func (m *master) hasManagerLock(s *Sample) bool {
 	if m.lost == nil {
 		return true
 	}
-	holder, _ := m.term.SuspectMaster(m.lost)
+	holder, _ := m.term.Detector.SuspectMaster(m.lost)
 	isFree := written != m.lost.Timestamp || s.lockHasExpired(s.monotonic(written))
-	if !isFree && !m.term.CheckSelfFenced(holder, s.At) {
+	if !isFree && !m.term.Detector.CheckSelfFenced(holder, s.At) {
 		return false
 	}
 	m.replaced = m.lost.Timestamp
@@ -152,34 +151,29 @@ func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 	return r
 }
 
-// fence takes the next step to fence a node.
+// fence runs the fencing state machine for a node. Every action succeeds, except taking a lock that has not expired.
 func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
-	if r.order == "" && !s.online(o.node) {
-		m.fenceIfLost(o, r, s, in)
+	request := fence.Request{Node: o.node, Goal: fence.GoalAgentLock, Began: r.order == ""}
+	cluster := fence.Cluster{Status: r.status, Nodes: in.Nodes, Services: in.Services}
+	if request.Began && !s.online(o.node) && m.term.CheckLost(cluster, o.node, s.At) {
+		r.markForFencing(o, in)
 	}
 	if r.order == "" {
 		return
 	}
-	if s.online(o.node) {
-		r.proof = m.term.NoteReturn(o.node, m.acknowledge(o, r, s), s.At)
+	if lrm := in.Nodes.LRMs[o.node]; lrm != nil && s.online(o.node) {
+		lrm.Answer.Fence = m.acknowledge(o, r, s)
 	}
-	holder := m.term.Suspect(in, r.status, o.node)
 	lockIsFree := !keptLock(o.before) || s.lockHasExpired(o.written)
-	switch early, late := m.term.Proofs(holder, fence.Failed, s.At); {
-	case r.proof != "":
-	case early != "":
-		r.proof = early
-	case lockIsFree && m.term.MayBeDead(holder, s.At):
-		r.proof = late
-	}
+	verdict := m.term.Start(request, cluster, s.At).Run(func(action fence.Action) fence.Observation {
+		return fence.Observation{At: s.At, Version: s.version(), OK: action.Kind != fence.TakeAgentLock || lockIsFree}
+	})
+	r.proof = verdict.Method
 }
 
-// fenceIfLost puts the services of a lost node into state fence, as far as its lock is proof for them. Those that
+// markForFencing puts the services of a lost node into state fence, as far as its lock is proof for them. Those that
 // are frozen for a reboot stay on their node in both stacks.
-func (m *master) fenceIfLost(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
-	if lost, _ := m.term.Lost(m.term.Suspect(in, r.status, o.node), nil, s.At); !lost {
-		return
-	}
+func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 	for _, entry := range r.status.ServiceStatus {
 		switch {
 		case o.before.Mode == ha.ModeRestart && o.end != moved:
@@ -191,9 +185,6 @@ func (m *master) fenceIfLost(o *outage, r *recovery, s *Sample, in *decide.Input
 		default:
 			r.unproven = history.Unguarded
 		}
-	}
-	if r.order != "" {
-		m.term.Fencing(o.node, s.At)
 	}
 }
 

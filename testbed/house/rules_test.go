@@ -47,7 +47,7 @@ var testKits = []pattern{
 }
 
 // deciding are the packages in which the master decides.
-var deciding = []pattern{"crm/decide", "crm/proof", "crm/nodestate", "crm/guard", "crm/placement", "crm/capacity"}
+var deciding = []pattern{"crm/decide", "crm/fence", "crm/nodestate", "crm/guard", "crm/placement", "crm/capacity"}
 
 var bans = []ban{
 	{

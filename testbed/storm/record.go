@@ -165,9 +165,9 @@ func (t tape) Wrote(status *ha.ManagerStatus) {
 }
 
 // RoundEnded implements [crm.Observer].
-func (t tape) RoundEnded(in *decide.Inputs, err error) {
+func (t tape) RoundEnded(trace *decide.Trace, err error) {
 	if t.master.node.c.records.whole {
-		t.Recorder.RoundEnded(in, err)
+		t.Recorder.RoundEnded(trace, err)
 	}
 }
 

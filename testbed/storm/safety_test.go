@@ -63,7 +63,7 @@ func TestDamagesFitTheCode(t *testing.T) {
 // Files with several rules.
 const (
 	crmFencing   = "crm/decide/fencing.go"
-	proofTerm    = "crm/proof/term.go"
+	fenceTerm    = "crm/fence/term.go"
 	fenceJob     = "crm/fence/job.go"
 	leaseLease   = "internal/lease/lease.go"
 	muxCore      = "watchdogmux/core.go"
@@ -101,17 +101,17 @@ var damages = []damage{
 	{
 		name: "node gets no time to die", history: "clock-set-forward-in-a-cut",
 		rule: "A free lock proves the death of a node only when it has been away for long enough to die.",
-		edit: edit{proofTerm, "away := fence.TimeToDie(h.promise)", "away := 0 * fence.TimeToDie(h.promise)"},
+		edit: edit{fenceTerm, "bound := ResetBound(s.timeouts)", "bound := 0 * ResetBound(s.timeouts)"},
 	},
 	{
 		name: "services are taken before the fence", history: "restart-without-the-lock",
 		rule: "Services leave a lost node only when it is fenced.",
-		edit: edit{crmFencing, "\t\tif !done {\n\t\t\tcontinue\n\t\t}\n", ""},
+		edit: edit{crmFencing, "\t\tif !fenced[s.Node] {\n\t\t\tcontinue\n\t\t}\n", ""},
 	},
 	{
 		name: "node is fenced without its lock", history: "restart-without-the-lock",
 		rule: "A node is fenced when its agent lock was taken.",
-		edit: edit{crmFencing, "\tif !answers[0] {\n", "\tif false {\n"},
+		edit: edit{crmFencing, "\tif used >= r.in.Results.Fenced[node] {\n", "\tif false {\n"},
 	},
 	{
 		name: "master has no lock", profile: severe, seed: 2,
@@ -126,7 +126,7 @@ var damages = []damage{
 	{
 		name: "old results are believed", profile: severe, seed: 3,
 		rule: "A result counts only for the order that it came of.",
-		edit: edit{"crm/decide/lifecycle.go", "s.renew(s.ServiceStatus)", "s.UID = string(s.sid)"},
+		edit: edit{"crm/decide/lifecycle.go", "s.renewCommand(s.ServiceStatus)", "s.UID = string(s.sid)"},
 	},
 	{
 		name: "lock of another node counts", profile: severe, seed: 1,
@@ -139,7 +139,7 @@ var damages = []damage{
 	{
 		name: "promise is cut short", history: "fast-node-fails",
 		rule: "A promise proves the death of a node only when all of it has passed.",
-		edit: edit{"crm/fence/plan.go", "p.Silence = silence", "p.Silence = silence / 2"},
+		edit: edit{"crm/fence/plan.go", "p.SelfFenceTime = silence", "p.SelfFenceTime = silence / 2"},
 	},
 	{
 		name: "promise leaves out the device", history: "watchdog-counts-double",

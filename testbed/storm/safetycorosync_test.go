@@ -15,12 +15,12 @@ var corosyncDamages = []damage{
 	{
 		name: "changes of the membership are not counted", history: "unseen-refresh-in-a-short-return",
 		rule: "A promise counts again from a change of the membership that no look has shown.",
-		edit: edit{"crm/fence/watch.go", "case w.calm.known && look.MembersVersion == w.calm.version:", "case w.calm.known:"},
+		edit: edit{"crm/fence/watch.go", "case w.stable.known && look.MembersVersion == w.stable.version:", "case w.stable.known:"},
 	},
 	{
 		name: "lock is proof after a short return", history: "unseen-refresh-in-a-short-return",
 		rule: "So does the time that a node needs to die before its free lock is proof.",
-		edit: edit{proofTerm, " && !t.Watch.WasBack(h.Node, away)", ""},
+		edit: edit{fenceTerm, " && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)", ""},
 	},
 	{
 		name: "default delay is five seconds", history: "corosync-restarts",
@@ -45,7 +45,7 @@ var corosyncDamages = []damage{
 	{
 		name: "two_node is a quorum like any other", history: "two-node-cut",
 		rule: "Where both halves can have quorum, neither lock nor promise is proof.",
-		edit: edit{"crm/fence/quorum.go", "Doubt(members Members) string {\n", "Doubt(members Members) string {\n\treturn \"\"\n"},
+		edit: edit{"crm/fence/quorum.go", "SplitBrainRisk(members Members) string {\n", "SplitBrainRisk(members Members) string {\n\treturn \"\"\n"},
 	},
 	{
 		name: "watchdog is believed", history: "watchdog-counts-double",
@@ -57,6 +57,6 @@ var corosyncDamages = []damage{
 const fencePlan = "crm/fence/plan.go"
 
 var fromLastStamp = edit{
-	"crm/fence/watch.go", "\tw.account(look.Version.Ended)\n",
-	"\tw.account(look.Version.Ended)\n\tfor _, a := range w.away {\n\t\tw.calm.from = min(w.calm.from, look.At-(look.Wall-a.agent.Stamp))\n\t}\n",
+	"crm/fence/watch.go", "\tw.countChanges(look.Version.Ended)\n",
+	"\tw.countChanges(look.Version.Ended)\n\tfor _, a := range w.away {\n\t\tw.stable.from = min(w.stable.from, look.At-(look.Wall-a.agent.Stamp))\n\t}\n",
 }

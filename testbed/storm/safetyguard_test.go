@@ -12,17 +12,17 @@ var guardDamages = []damage{
 	{
 		name: "master never fences", history: "fast-node-fails",
 		rule: "The guests of a lost node are recovered.",
-		edit: edit{proofTerm, "return t.Nodes.Overdue(h.Node, now) ||", "return false, false\n\treturn t.Nodes.Overdue(h.Node, now) ||"},
+		edit: edit{fenceTerm, "return t.Nodes.CheckFenceDelay(node, now) ||", "return false\n\treturn t.Nodes.CheckFenceDelay(node, now) ||"},
 	},
 	{
 		name: "promise is not used", history: "fast-node-fails",
 		rule: "They are recovered in the time that 'fence status' gives.",
-		edit: edit{"crm/proof/judge.go", "if !h.lostWith || h.Plan.Silence == 0 ||", "if true ||"},
+		edit: edit{"crm/fence/detector.go", "if !s.lostWithLock || s.Plan.SelfFenceTime == 0 ||", "if true ||"},
 	},
 	{
 		name: "guard is not checked", history: "added-on-cut-off-node",
 		rule: "Only a guarded service is fenced and recovered.",
-		edit: edit{crmFencing, "case guard.LockProves(s.ServiceStatus, f.in.Doubt):", "case true:"},
+		edit: edit{crmFencing, "case guard.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
 	},
 	{
 		name: "new service is guarded", history: "added-on-cut-off-node",
@@ -67,7 +67,7 @@ var guardDamages = []damage{
 	{
 		name: "arming keeps the orders", test: "./crm TestWhatEndsAGuard",
 		rule: "Arming renews every order.",
-		edit: edit{"crm/decide/disarm.go", "s.Raw == nil {\n\t\t\tr.renew(s)", "false {\n\t\t\tr.renew(s)"},
+		edit: edit{"crm/decide/disarm.go", "s.Raw == nil {\n\t\t\tr.renewCommand(s)", "false {\n\t\t\tr.renewCommand(s)"},
 	},
 	{
 		name: "any answer guards", history: "added-on-cut-off-node",
@@ -77,7 +77,7 @@ var guardDamages = []damage{
 	{
 		name: "confirmation holds for ever", history: "confirmed-and-back",
 		rule: "A confirmation ends when the node is back.",
-		edit: edit{crmFencing, "return !f.holds(node, c) })", "return false })"},
+		edit: edit{crmFencing, "return !r.confirmationHolds(node, c) })", "return false })"},
 	},
 	{
 		name: "guard is not written", profile: severe, seed: 3,
@@ -87,7 +87,7 @@ var guardDamages = []damage{
 	{
 		name: "answer does not guard", profile: severe, seed: 2,
 		rule: "An answer makes the service guarded.",
-		edit: edit{crmGuard, "(s.Guarded || vouches(", "(s.Guarded && vouches("},
+		edit: edit{crmGuard, "(s.Guarded || acknowledged(", "(s.Guarded && acknowledged("},
 	},
 	{
 		name: "flags of another master are believed", test: "./crm TestEntriesOfOtherMasters",
@@ -97,12 +97,12 @@ var guardDamages = []damage{
 	{
 		name: "device is only for guarded services", history: "dies-while-disarmed",
 		rule: "Fence devices are used for every lost node that has services.",
-		edit: edit{crmFencer, "outcome := f.switchOff(h)", "outcome := fence.Failed"},
+		edit: edit{"crm/fence/poweroff.go", "if a.term.devicesPaused(a.suspect.Node, a.observed.At) {", "if true {"},
 	},
 	{
 		name: "both believes a device that did nothing", history: "both-and-a-liar-after-a-disarm",
 		rule: "With 'fencing: both', a device is the only witness only if it was seen to switch.",
-		edit: edit{proofTerm, "h.Plan.NeedsBoth() && !d.FoundOn", "false"},
+		edit: edit{"crm/fence/poweroff.go", "a.suspect.Plan.NeedsBoth() && !devices.FoundOn", "false"},
 	},
 	{
 		name: "both believes a device of which one part switched", history: "both-and-one-outlet-that-lies",

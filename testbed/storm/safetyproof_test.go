@@ -1,22 +1,22 @@
 package storm
 
-const crmFencer = "crm/fencer.go"
+const fenceAttempt = "crm/fence/attempt.go"
 
 // proofDamages are the rules that keep a proof from outliving what it has shown.
 var proofDamages = []damage{
 	{
 		name: "lock is broken after a change of the membership", test: "./crm TestAReturnDuringTheAnnouncementBeginsThePromiseAnew",
 		rule: "The master checks the membership again after it has written the state fence.",
-		edit: edit{crmFencer, " || !f.prover.stillCalm()", ""},
+		edit: edit{fenceAttempt, " && a.detector.Watch.ConfirmStable(a.observed.Version)", ""},
 	},
 	{
 		name: "off outlives its fencing", test: "./crm TestAnOffProvesOneFencingOnly",
 		rule: "The next fencing of a node needs its own confirmation.",
-		edit: edit{crmFencer, "f.prover.devices.Halt(node)", ""},
+		edit: edit{fenceAttempt, "a.enter(releasingDevices, StopDevices)", "a.finish(Confirmed)"},
 	},
 	{
 		name: "agents go on when the node is back", test: "./crm TestAgentsEndWhenTheirNodeIsSeenAgain",
 		rule: "When a node is seen again, its agents are killed and their answers dropped.",
-		edit: edit{"crm/prover.go", "if members[node].Online {", "if false {"},
+		edit: edit{"crm/monitor.go", "if members[node].Online {", "if false {"},
 	},
 }

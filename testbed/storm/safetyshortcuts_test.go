@@ -35,6 +35,6 @@ var shortcutDamages = []damage{
 	{
 		name: "announced reset is a return", test: "./crm TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce",
 		rule: "The lock of a returned node is broken only if its guests are gone.",
-		edit: edit{"crm/proof/returned.go", "ack.ResetIn == 0", "ack.ResetIn >= 0"},
+		edit: edit{"crm/fence/rejoin.go", "ack.ResetIn == 0", "ack.ResetIn >= 0"},
 	},
 }

@@ -1,4 +1,4 @@
-package proof
+package fence
 
 import (
 	"testing"
@@ -7,15 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm/fence"
 	"pveha/internal/ha"
 )
 
 func TestTheLongestHangIsKeptForTheLifeOfALock(t *testing.T) {
 	now := ha.Epoch(1000)
-	p := NewDetector("node1", now)
+	p := NewDetector("node1", now, nil)
 	hangWith := func(token string) time.Duration {
-		p.Configure(fence.Config{Corosync: hacfg.ParseCorosync([]byte("totem {\ntoken: " + token + "\n}\n"))}, now)
+		p.Configure(Config{Corosync: hacfg.ParseCorosync([]byte("totem {\ntoken: " + token + "\n}\n"))}, now)
 		return p.config.RecentHang
 	}
 	short, long := hangWith("1000"), hangWith("5000")

@@ -1,0 +1,104 @@
+package decide
+
+import (
+	"cmp"
+	"errors"
+
+	"pveha/crm/feasible"
+	"pveha/crm/outage"
+	"pveha/crm/prefer"
+	"pveha/crm/retry"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+)
+
+// Reader gives a round the facts that are too expensive to put into every snapshot, or that depend on the status
+// as the round has decided it so far. It changes nothing in the cluster, and must not change or keep a status.
+// Most rounds read nothing.
+type Reader interface {
+	// NodeLost reports whether an offline node has been away for long enough to be fenced.
+	NodeLost(node string, status *ha.ManagerStatus) bool
+	// NodeReleases returns the package versions of all nodes.
+	NodeReleases() Releases
+	// TargetLRM returns the status of the LRM at the target of a migration, or nil if it cannot be read. What it
+	// says counts only if it was read after the source had ended, so a daemon must not use its snapshot.
+	TargetLRM(t Target) *ha.LRMStatus
+
+	// GuestFit returns whether a guest can run on a node.
+	GuestFit(q feasible.Question) prefer.Fit
+	// RetryPolicy returns the retry policy of a service, zero for none.
+	RetryPolicy(sid ha.SID) retry.Policy
+	// WhyNotStopped returns why a guest is not known to be stopped on a node since a time, or "" if it is.
+	WhyNotStopped(sid ha.SID, node string, since ha.Epoch) string
+	// OutagePlan returns the order in which guests stop and start with the whole cluster.
+	OutagePlan(status *ha.ManagerStatus) *outage.Plan
+	// StartBlockers returns what the start of the cluster still waits for, see [Awaited].
+	StartBlockers(status *ha.ManagerStatus) []string
+}
+
+// Target is the destination of a migration whose source has ended.
+type Target struct {
+	SID    ha.SID
+	Node   string
+	Fenced bool // the source was fenced, and has not handed the guest over
+}
+
+// Releases are the package versions of all nodes, or why they are not known.
+type Releases struct {
+	Nodes release.Cluster
+	Err   error
+}
+
+// Facts is a [Reader] made of values, for tests and replays. For a missing fact it returns the value on which
+// the master does least.
+type Facts struct {
+	Lost     map[string]bool
+	Releases *Releases
+	Targets  map[Target]*ha.LRMStatus
+	LRMs     map[string]*ha.LRMStatus // by node, for what Targets lacks
+
+	Fits       map[feasible.Question]prefer.Fit
+	Retry      map[ha.SID]retry.Policy
+	NotStopped map[ha.SID]string
+	Outage     *outage.Plan
+	Blockers   []string
+}
+
+// NodeLost implements [Reader].
+func (f *Facts) NodeLost(node string, _ *ha.ManagerStatus) bool { return f.Lost[node] }
+
+// NodeReleases implements [Reader].
+func (f *Facts) NodeReleases() Releases {
+	if f.Releases == nil {
+		return Releases{Err: errors.New("they were not read")}
+	}
+	return *f.Releases
+}
+
+// TargetLRM implements [Reader].
+func (f *Facts) TargetLRM(t Target) *ha.LRMStatus {
+	if status, known := f.Targets[t]; known {
+		return status
+	}
+	return f.LRMs[t.Node]
+}
+
+// GuestFit implements [Reader].
+func (f *Facts) GuestFit(q feasible.Question) prefer.Fit { return f.Fits[q] }
+
+// RetryPolicy implements [Reader].
+func (f *Facts) RetryPolicy(sid ha.SID) retry.Policy { return f.Retry[sid] }
+
+// WhyNotStopped implements [Reader].
+func (f *Facts) WhyNotStopped(sid ha.SID, _ string, _ ha.Epoch) string {
+	if why, known := f.NotStopped[sid]; known {
+		return why
+	}
+	return "it may run"
+}
+
+// OutagePlan implements [Reader].
+func (f *Facts) OutagePlan(*ha.ManagerStatus) *outage.Plan { return cmp.Or(f.Outage, &outage.Plan{}) }
+
+// StartBlockers implements [Reader].
+func (f *Facts) StartBlockers(*ha.ManagerStatus) []string { return f.Blockers }

@@ -1,0 +1,181 @@
+package fence
+
+import (
+	"maps"
+
+	"pveha/crm/guard"
+	"pveha/crm/nodestate"
+	"pveha/internal/ha"
+)
+
+// Term is what one master remembers about lost nodes, from its takeover until it loses the manager lock.
+type Term struct {
+	Detector *Detector
+	Nodes    *nodestate.Tracker
+
+	began        ha.Epoch                  // when this master took over
+	fencingSince map[string]ha.Epoch       // when this master began to fence a node
+	retryAt      map[string]ha.Epoch       // when the devices of a node are tried again for [GoalPowerOff]
+	poweringOff  map[string]bool           // the nodes whose devices work for that goal in this round
+	inherited    map[string]bool           // the UIDs of the services that it found in state recovery
+	resets       map[string]announcedReset // by node
+}
+
+// Cluster is the part of a round's snapshot that fencing depends on.
+type Cluster struct {
+	Status   *ha.ManagerStatus // as the round has decided it so far
+	Nodes    *nodestate.View
+	Services map[ha.SID]ha.ServiceConfig
+	Records  map[string]ha.FenceRecord // what fence devices have done, by node
+}
+
+// NewTerm returns the term of a master that takes over a status. seen is what its CRM has seen before.
+func NewTerm(d *Detector, status *ha.ManagerStatus, seen nodestate.LastSeen, now ha.Epoch) *Term {
+	t := &Term{
+		Detector:     d,
+		Nodes:        nodestate.NewTracker(seen),
+		began:        now,
+		fencingSince: map[string]ha.Epoch{},
+		retryAt:      map[string]ha.Epoch{},
+		poweringOff:  map[string]bool{},
+		inherited:    map[string]bool{},
+		resets:       map[string]announcedReset{},
+	}
+	for _, s := range status.ServiceStatus {
+		if s.State == ha.Recovery {
+			t.inherited[s.UID] = true
+		}
+	}
+	return t
+}
+
+// BeginRound returns why the offline nodes may have quorum too, or "".
+func (t *Term) BeginRound(members Members) (splitBrainRisk string) {
+	clear(t.poweringOff)
+	maps.DeleteFunc(t.retryAt, func(node string, _ ha.Epoch) bool { return members[node].Online })
+	t.Detector.updateRisk(members)
+	return t.Detector.risk
+}
+
+// Revived returns the services in state recovery whose guest may be running on its old node again.
+//
+// This master has not seen the fencing behind a state recovery that it inherited. The state may come from a stale
+// copy of the files that replaced the newer one in a join, after the node had returned and started the guest.
+func (t *Term) Revived(c Cluster, now ha.Epoch) map[ha.SID]bool {
+	if len(t.inherited) == 0 {
+		return nil
+	}
+	revived := map[ha.SID]bool{}
+	for sid, s := range c.Status.ServiceStatus {
+		lrm := c.Nodes.LRMs[s.Node]
+		if !t.inherited[s.UID] || !guard.MayHave(lrm, sid) {
+			continue
+		}
+		if c.Nodes.Members[s.Node].Online || guard.Lists(lrm) && !t.hadTimeToReset(t.suspect(c, s.Node), now) {
+			revived[sid] = true
+		}
+	}
+	return revived
+}
+
+// CheckLost reports whether an offline node has been away for long enough to be fenced.
+//
+// A node gets the fence delay, so that a reboot causes no recovery. The delay ends early if the node is known to
+// be down, or if its fence devices are due. For a node that was never seen online, it starts with the first call.
+func (t *Term) CheckLost(c Cluster, node string, now ha.Epoch) bool {
+	s := t.suspect(c, node)
+	if cluster := c.Status.Cluster(); cluster.GoingDown() {
+		// A fencing defers the disarm of a cluster shutdown, so it begins only when it can end at once.
+		expired := t.Nodes.Away(node, now) > ha.LockLifetime && t.hadTimeToReset(s, now)
+		return cluster.Stopping() && (s.Confirmed || s.cleanShutdown != "" || t.Detector.CheckSelfFenced(s, now) || expired)
+	}
+	return t.Nodes.CheckFenceDelay(node, now) ||
+		s.Confirmed ||
+		s.cleanShutdown == ha.FarewellOff ||
+		t.Detector.CheckSelfFenced(s, now) ||
+		t.Detector.checkPowerOffDue(s, now)
+}
+
+// Start returns the attempt that serves a request.
+func (t *Term) Start(r Request, c Cluster, now ha.Epoch) *Attempt {
+	if r.Began {
+		t.fencingSince[r.Node] = now
+	}
+	return &Attempt{detector: t.Detector, term: t, goal: r.Goal, suspect: t.suspect(c, r.Node)}
+}
+
+// PoweringOff reports whether the devices of a node are working for [GoalPowerOff] in this round.
+func (t *Term) PoweringOff(node string) bool { return t.poweringOff[node] }
+
+// suspect collects what is known of a node and of the lock of its LRM.
+func (t *Term) suspect(c Cluster, node string) Suspect {
+	watch := t.Detector.Watch
+	active := c.Nodes.Modes[node] == ha.ModeActive
+	s := Suspect{
+		Node:      node,
+		Active:    active,
+		Confirmed: c.Status.Confirmed(node),
+		Records:   c.Records,
+		online:    c.Nodes.Members[node].Online,
+		planned:   !active,
+		timeouts:  c.Nodes.Promise(node),
+	}
+	s.Plan = t.Detector.config.Plan(node, s.timeouts)
+	s.Lock, s.lostWithLock = watch.AgentLock(node, t.Nodes.Written(node))
+	lrm := c.Nodes.LRMs[node]
+	if lrm != nil && watch.LeftAfter(node, lrm.Timestamp) {
+		s.cleanShutdown = lrm.Farewell
+	}
+	if lrm != nil && acknowledges(c.Status, node, lrm.Answer.Fence) {
+		s.ack = lrm.Answer.Fence
+	}
+	if reset := t.resets[node]; acknowledges(c.Status, node, reset.ack) {
+		s.resetBy = reset.resetBy
+	}
+	if len(s.Plan.Levels) > 0 && !t.needsOff(c, s) {
+		s.Plan.Levels = nil
+		s.Plan.OffSuffices = false
+	}
+	return s
+}
+
+// needsOff reports whether a guest of a node may be running, or waits for the fencing to run elsewhere.
+// Otherwise a power-off would only kill the guests that HA does not manage.
+func (t *Term) needsOff(c Cluster, suspect Suspect) bool {
+	lrm := c.Nodes.LRMs[suspect.Node]
+	for sid, s := range c.Status.ServiceStatus {
+		if s.Node != suspect.Node {
+			continue
+		}
+		mayRun := lrm == nil || lrm.State != ha.LRMWaitForAgentLock && !guard.FoundStopped(lrm, sid)
+		wanted := c.Services[sid].State == ha.RequestStarted && suspect.cleanShutdown == ""
+		if mayRun || wanted || !guard.LockSuffices(s, t.Detector.risk) {
+			return true
+		}
+	}
+	return false
+}
+
+// minFencing replaces [MinAbsence] for a node that has rejoined during its fencing. It counts from the start of
+// the fencing, which the node's LRM reads within a round.
+const minFencing = 110
+
+// hadTimeToReset reports whether the watchdog of a node has had the time to reset it. Only then does a free lock
+// count, because a lock can expire early, see [MinAbsence]. The Perl stack relies on the lock alone.
+//
+// For a node that was already in state fence when this master took over, the time counts from the takeover.
+func (t *Term) hadTimeToReset(s Suspect, now ha.Epoch) bool {
+	if s.resetBy != 0 && now >= s.resetBy {
+		return true
+	}
+	since, known := t.fencingSince[s.Node]
+	if !known {
+		since = t.began
+	}
+	bound := ResetBound(s.timeouts)
+	stayedAway := t.Nodes.Away(s.Node, now) >= bound && !t.Detector.Watch.MayHaveRejoined(s.Node, bound)
+	return s.cleanShutdown != "" || stayedAway || now-since >= minFencing
+}
+
+// devicesPaused reports whether the devices of a node are in their [deviceRetryPause].
+func (t *Term) devicesPaused(node string, now ha.Epoch) bool { return now < t.retryAt[node] }

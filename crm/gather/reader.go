@@ -1,0 +1,133 @@
+package gather
+
+import (
+	"maps"
+	"slices"
+
+	"pveha/cfgparse/policy"
+	"pveha/crm/decide"
+	"pveha/crm/feasible"
+	"pveha/crm/outage"
+	"pveha/crm/prefer"
+	"pveha/crm/retry"
+	"pveha/internal/ha"
+	"pveha/internal/order"
+)
+
+// GuestReader knows the guests themselves, and their policies. No safety rule depends on it.
+type GuestReader interface {
+	feasible.Advisors
+	policy.Source
+}
+
+// fitAge is for how long [Guests.GuestFit] keeps a result, in seconds. Otherwise the configuration of a guest
+// whose move is held back would be read in every round.
+const fitAge = 60
+
+// Guests is the part of a [decide.Reader] that reads guests and their policies.
+type Guests struct {
+	Source   GuestReader
+	Progress func() // called between reads, so that the master can refresh its lock; may be nil
+
+	fits  map[feasible.Question]prefer.Fit
+	since ha.Epoch // when fits was created
+
+	in       *decide.Inputs   // of this round
+	advisor  feasible.Advisor // of this round; nil until it is needed
+	policies *policy.Applied  // likewise
+}
+
+// Begin begins a round at a time of the monotonic clock.
+func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
+	if g.fits == nil || now-g.since >= fitAge {
+		g.fits = map[feasible.Question]prefer.Fit{}
+		g.since = now
+	}
+	g.in = in
+	g.advisor = nil
+	g.policies = nil
+}
+
+// GuestFit implements [decide.Reader].
+func (g *Guests) GuestFit(q feasible.Question) prefer.Fit {
+	if fit, known := g.fits[q]; known {
+		return fit
+	}
+	g.progress()
+	fit := Fit(g.advise(), q)
+	if fit.Flaw != prefer.Unasked {
+		g.fits[q] = fit
+	}
+	return fit
+}
+
+// RetryPolicy implements [decide.Reader].
+func (g *Guests) RetryPolicy(sid ha.SID) retry.Policy {
+	g.progress()
+	return RetryPolicy(g.applied(), sid)
+}
+
+// WhyNotStopped implements [decide.Reader].
+func (g *Guests) WhyNotStopped(sid ha.SID, node string, since ha.Epoch) string {
+	g.progress()
+	return g.advise().Unrest(sid, node, since)
+}
+
+// StartBlockers implements [decide.Reader].
+func (g *Guests) StartBlockers(status *ha.ManagerStatus) []string {
+	return decide.Awaited(g.in, status, func(sid ha.SID, node string) []string {
+		defer g.progress()
+		return g.advise().Inactive(sid, node)
+	})
+}
+
+// Fit asks an advisor whether a guest can run on a node.
+func Fit(advisor feasible.Advisor, q feasible.Question) (fit prefer.Fit) {
+	if !advisor.Spent() {
+		fit = prefer.FitOf(advisor.Ask(q))
+	}
+	if advisor.Spent() {
+		return prefer.Fit{Flaw: prefer.Unasked, Why: "the cluster file system was too slow to tell"}
+	}
+	return fit
+}
+
+// RetryPolicy returns the retry policy of a service, zero for none.
+func RetryPolicy(policies *policy.Applied, sid ha.SID) retry.Policy {
+	if p := policies.Retry[sid]; p != nil {
+		return retry.Policy{ID: p.ID, Pause: p.Pause, MaxPause: p.MaxPause, Tries: p.Tries}
+	}
+	return retry.Policy{}
+}
+
+// OutagePlan returns the order of all services. It holds without a policy too.
+func (g *Guests) OutagePlan(status *ha.ManagerStatus) *outage.Plan {
+	guests := make(map[ha.SID]order.Guest, len(status.ServiceStatus))
+	plan := &g.applied().Plan
+	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
+		planned, _ := plan.Guest(sid)
+		guests[sid] = order.Guest{Startup: g.Source.Traits(sid).Startup, After: planned.After, Timeout: planned.Timeout}
+		g.progress()
+	}
+	return outage.NewPlan(guests)
+}
+
+func (g *Guests) advise() feasible.Advisor {
+	if g.advisor == nil {
+		g.advisor = g.Source.Advisor()
+	}
+	return g.advisor
+}
+
+func (g *Guests) applied() *policy.Applied {
+	if g.policies == nil {
+		g.policies = g.Source.Policies()
+	}
+	return g.policies
+}
+
+func (g *Guests) progress() {
+	if g.Progress != nil {
+		g.Progress()
+	}
+}

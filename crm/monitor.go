@@ -1,0 +1,131 @@
+package crm
+
+import (
+	"slices"
+
+	"pveha/crm/decide"
+	"pveha/crm/fence"
+	"pveha/crm/nodestate"
+	"pveha/internal/history"
+)
+
+// monitor feeds the failure detector with samples of the members and locks, and runs the fence devices. It lives
+// as long as the CRM, whether that is master or not.
+type monitor struct {
+	*fence.Detector
+	env     Env
+	devices *fence.Controller
+}
+
+func newMonitor(env Env) *monitor {
+	return &monitor{Detector: fence.NewDetector(env.NodeName(), env.Monotonic(), env.Log), env: env, devices: fence.NewController(env)}
+}
+
+// readConfig reads the fencing configuration. After an error the file system is away, which the round logs.
+func (m *monitor) readConfig() {
+	if config, err := m.env.Fencing(); err == nil {
+		m.Configure(config, m.env.Monotonic())
+	} else {
+		m.MarkConfigUnreadable()
+	}
+}
+
+// observe looks at the locks, and stops switching off nodes that are back. It reports whether
+// a node has joined or left.
+func (m *monitor) observe(members map[string]nodestate.Member) (changed bool) {
+	sample := fence.Sample{Members: members, At: m.env.Monotonic()}
+	if stamp, err := m.env.ManagerLockStamp(); err == nil {
+		sample.Manager = &stamp
+	}
+	sample.Wall = m.env.Now()
+	var offline []string
+	for node, member := range members {
+		if !member.Online {
+			offline = append(offline, node)
+		}
+	}
+	slices.Sort(offline)
+	for _, node := range offline {
+		if stamp, err := m.env.AgentLockStamp(node); err == nil {
+			decide.Set(&sample.Agents, node, stamp)
+		}
+	}
+	if offline != nil {
+		sample.Version = m.version()
+	}
+	changed = m.Observe(sample)
+	for _, node := range m.devices.Nodes() {
+		if members[node].Online {
+			m.devices.Stop(node)
+		}
+	}
+	m.devices.CancelQueries(func(node string) bool { return !members[node].Online })
+	return changed
+}
+
+func (m *monitor) version() fence.VersionSample {
+	began := m.env.Monotonic()
+	version, err := m.env.MembersVersion()
+	return fence.VersionSample{MembersVersion: version, Known: err == nil, Began: began, Ended: m.env.Monotonic()}
+}
+
+// haltDevices stops the work of all devices, but for one node if it is named.
+func (m *monitor) haltDevices(except string) {
+	for _, node := range m.devices.Nodes() {
+		if node != except {
+			m.devices.Stop(node)
+		}
+	}
+	m.devices.CancelQueries(func(node string) bool { return node == except })
+}
+
+// run drives an attempt of the fencing state machine, and completes each observation with the time and the state of
+// the devices.
+func (m *monitor) run(attempt *fence.Attempt, execute func(fence.Action) fence.Observation) fence.Verdict {
+	return attempt.Run(func(action fence.Action) fence.Observation {
+		o := execute(action)
+		o.At = m.env.Monotonic()
+		o.Devices.Running = m.devices.Running(action.Node)
+		o.Devices.FoundOn = m.devices.FoundOn(action.Node)
+		o.Devices.Exhausted = m.devices.Exhausted(action.Node)
+		return o
+	})
+}
+
+// execute executes the actions that are the same for a master and for a takeover.
+func (m *monitor) execute(action fence.Action) (o fence.Observation) {
+	switch action.Kind {
+	case fence.ReadMembership:
+		o.Version = m.version()
+	case fence.QueryPower:
+		o.OK = m.devices.QueryPower(action.Node, m.Config())
+	case fence.PowerOff:
+		if !m.devices.Running(action.Node) {
+			m.devices.Begin(action.Node, m.Config(), action.Planned)
+		}
+		o.Devices.Outcome = m.devices.PowerOff(action.Node)
+	case fence.StopDevices:
+		m.devices.Stop(action.Node)
+	case fence.Observe, fence.Done:
+	case fence.CheckOffline, fence.CheckFresh, fence.ReadAgentLock, fence.Announce, fence.PublishOffline,
+		fence.BreakAgentLock, fence.TakeAgentLock, fence.VoidReport,
+		fence.TakeTakeoverLock, fence.BreakManagerLock, fence.PublishOff:
+		// The caller does these.
+	}
+	return o
+}
+
+// tendDevices comes last in a round. It switches on the nodes that need not be off any more.
+func (m *monitor) tendDevices(needsOff func(node string) bool) {
+	for _, node := range m.devices.Nodes() {
+		if !needsOff(node) {
+			m.devices.End(node)
+		}
+		m.WakeAt(m.env.Monotonic() + fencingRoundTime) // for retries, and to write the result
+	}
+}
+
+// fencedEvent is the record that a node is fenced.
+func fencedEvent(kind history.Kind, node string, by fence.Method) history.Event {
+	return history.Event{Kind: kind, Node: node, Fence: &history.Fence{Proof: string(by)}}
+}
