@@ -78,7 +78,7 @@ var nativeKinds = []kind{
 	},
 	{
 		name:   "promise",
-		ours:   "the lock of a lost node is taken 98 seconds after it has left the cluster, and that of a lost master no later",
+		ours:   "the lock of a lost node is taken 98 seconds after it has left the cluster, and that of a lost master no later. Nodes that are lost together all enter the state `fence` before the first lock is taken",
 		why:    "the node has promised that its watchdog resets it within 92 seconds",
 		native: "crm: (got lock 'ha_(agent_|takeover_lock)|fencing: took the lock)",
 		words:  "before it expired|got lock 'ha_takeover_lock'|says that its guest may be there",
