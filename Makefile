@@ -63,10 +63,10 @@ test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLA
 	$(GO) test -C etcd -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
-SEQUENTIAL := cfgparse.* compat/.* fuzz packaging/handover sim sim/(demo|night) \
-	crm crm/(clusterlog|decide|feasible|fence|guard|nodestate|outage|placement|prefer|rationale|replay|retry|rules|usage.*) \
+SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|night) \
+	crm crm/(decide|feasible|fence|nodestate|placement|rationale|replay|rules|usage) \
 	lrm lrm/(action|census|health|healthcheck|isolation|migration|orders|protection|shutdown|startorder|status|stray|view) \
-	hactl/(doctor|story|whatif) node/(bridges|witness) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
+	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
 	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)
 
 .PHONY: race

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 // withSums makes a frame of each line that begins with '{'. The fuzzer would not find the sums.
@@ -57,7 +57,7 @@ func FuzzHistory(f *testing.F) {
 		if !slices.ContainsFunc(events, func(e history.Event) bool { return e.Node == last.Node }) {
 			require.Regexp(t, `(?i)history|\\u`, string(raw), "only the label of a later format ends a segment")
 		}
-		story.Tell(events)
+		timeline.Build(events)
 
 		if bytes.HasPrefix(data, []byte("\x1f\x8b")) {
 			return // gzip may give much more than it takes
@@ -66,7 +66,7 @@ func FuzzHistory(f *testing.F) {
 		if err != nil {
 			require.ErrorIs(t, err, recorder.ErrNoExport)
 		}
-		story.Tell(events)
+		timeline.Build(events)
 		require.NoError(t, recorder.Export(&bytes.Buffer{}, events))
 	})
 }

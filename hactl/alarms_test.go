@@ -12,8 +12,8 @@ import (
 
 	"pveha/crm/rationale"
 	"pveha/hactl/subcmd"
+	"pveha/internal/barrier"
 	"pveha/internal/ha"
-	"pveha/node/rollcall"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 )
@@ -219,7 +219,7 @@ func TestConfirmAnswersTheRollCall(t *testing.T) {
 		require.Equal(t, test.m.LockErr == nil && (test.written || test.queued), a.exit == 0, name)
 		lrm, err := ha.ParseLRMStatus("lrm_status", []byte(test.m.Files[pmxcfsio.LRMStatusFile("node2")]))
 		require.NoError(t, err)
-		want := rollcall.Confirmation(given, "node2", []byte(rollCall), lrm)
+		want := barrier.Confirmation(given, "node2", []byte(rollCall), lrm)
 		require.Equal(t, test.written, test.m.Files[pmxcfsio.ConfirmedFile("node2")] == string(want), name)
 		require.Equal(t, test.written, test.m.Files[pmxcfsio.ConfirmedFile("node2")] != "", name)
 		require.Equal(t, test.queued, test.m.Files[commandsFile] != "", name)

@@ -6,21 +6,21 @@ import (
 	"encoding/json"
 
 	"pveha/hactl/monitor"
+	"pveha/internal/counters"
 	"pveha/internal/history"
-	"pveha/node/tally"
 )
 
 // Exports is the exporter of a [Memory], and the answers of its snapshot.
 type Exports struct {
 	Name                            string
-	Daemons                         map[history.Program]*tally.Counts
+	Daemons                         map[history.Program]*counters.Counts
 	Fatal                           string // the node whose loss is not survived
 	CountsErr, EncodeErr, LossesErr error
 }
 
 func (e Exports) ClusterName(context.Context) string { return cmp.Or(e.Name, "lab") }
 
-func (e Exports) Counts(daemon history.Program) (*tally.Counts, error) {
+func (e Exports) Counts(daemon history.Program) (*counters.Counts, error) {
 	return e.Daemons[daemon], e.CountsErr
 }
 

@@ -16,7 +16,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 var patternNull = regexp.MustCompile(`(?:"([^"]*)":)?null\b`)

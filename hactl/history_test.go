@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/chronicle"
 	"pveha/hactl/subcmd"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/testbed/kit/await"
 )
 

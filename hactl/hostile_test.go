@@ -22,11 +22,11 @@ import (
 	"pveha/hactl/monitor"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
+	"pveha/internal/counters"
 	"pveha/internal/history"
 	"pveha/internal/inert"
-	"pveha/node"
-	"pveha/node/store"
-	"pveha/node/tally"
+	"pveha/internal/node"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 
@@ -105,7 +105,7 @@ type plainExporter struct{}
 
 func (plainExporter) ClusterName(context.Context) string { return "lab" }
 
-func (plainExporter) Counts(history.Program) (*tally.Counts, error) { return nil, os.ErrNotExist }
+func (plainExporter) Counts(history.Program) (*counters.Counts, error) { return nil, os.ErrNotExist }
 
 func (plainExporter) Encode(_ context.Context, families []monitor.Family, _ monitor.Format) ([]byte, error) {
 	return fmt.Append(nil, families), nil

@@ -12,7 +12,7 @@ import (
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
 	"pveha/internal/daemon"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/live"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

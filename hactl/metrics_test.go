@@ -25,11 +25,11 @@ import (
 	"pveha/hactl/monitor/exposition"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
+	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/store"
 	"pveha/internal/version"
-	"pveha/node/store"
-	"pveha/node/tally"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 )
@@ -70,7 +70,7 @@ func (m *Memory) metrics(args ...string) answer {
 
 // counting gives a cluster daemons that promise, and have counted nothing yet.
 func counting(c watched) {
-	c.Exports.Daemons = map[history.Program]*tally.Counts{history.CRM: tally.NewCounts(), history.LRM: tally.NewCounts()}
+	c.Exports.Daemons = map[history.Program]*counters.Counts{history.CRM: counters.NewCounts(), history.LRM: counters.NewCounts()}
 	fast := ha.Timeouts{Client: 26, Device: 5}
 	c.manager.Promise, c.manager.Watchdog = ha.PromiseKey(fast), fast
 	c.lrm["node2"].Promise, c.lrm["node2"].Watchdog = ha.PromiseKey(fast), fast

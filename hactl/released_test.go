@@ -24,8 +24,8 @@ import (
 	"pveha/hactl/shutdown"
 	"pveha/hactl/simulate"
 	"pveha/hactl/status"
-	"pveha/hactl/story"
 	"pveha/hactl/subcmd"
+	"pveha/hactl/timeline"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/released"
@@ -61,7 +61,7 @@ func TestReleasedJSONKeys(t *testing.T) {
 		released.Keys[status.UnreadReport]("status --watch"),
 		released.Keys[simulate.EachReport]("simulate --each"),
 		released.Keys[whatif.Report]("--dry-run"),
-		released.Keys[story.Line]("history --follow"),
+		released.Keys[timeline.Line]("history --follow"),
 		released.Keys[diagnose.LintReport]("lint"),
 		released.Keys[fencing.TestReport]("fence test"),
 		released.Keys[fencing.WatchdogReport]("watchdog status"),

@@ -97,7 +97,7 @@ type Guests interface {
 	Processes() ([]ha.SID, error)
 }
 
-// RollCall proves what the other nodes have of the files, see package node/rollcall. After an answer
+// RollCall proves what the other nodes have of the files, see package internal/barrier. After an answer
 // that is missing, the daemon is woken to ask again.
 type RollCall interface {
 	// Answer returns what the status of this LRM has to say in it, or false if that is not known.

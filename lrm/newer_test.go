@@ -11,7 +11,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/lrm"
 	"pveha/lrm/action"
-	"pveha/testbed/kit/anyjson"
+	"pveha/testbed/kit/sample"
 )
 
 // masterWrites replaces the entry of vm:100, whose guest runs here, by one in JSON.
@@ -46,7 +46,7 @@ func TestARunningGuestIsProtectedWhateverAFieldHolds(t *testing.T) {
 		"maintenance_node", "timeout", "new",
 	}
 	for i, key := range keys {
-		for _, value := range anyjson.Values(uint64(i), 12) {
+		for _, value := range sample.JSONValues(uint64(i), 12) {
 			// Of two equal keys the last counts.
 			entry := fmt.Sprintf(`{"node":"node1","state":"started","uid":"u","running":1,%q:%s}`, key, value)
 			w := newWorld(t)

@@ -19,7 +19,7 @@ stage() {
     "${build[@]}" -o "$STAGE/observer/" ./observer/cmd/pve-ha-observer
     "${build[@]}" -o "$STAGE/bin/" ./sim/cmd/pve-ha-simulator ./compat/cmd/pve-ha-tester
     mv "$STAGE"/bin/pve-ha-{,go-}simulator # the package of the Perl stack has the first name
-    cp lrm/agent/action/guest-action node/notify/helper/notify "$STAGE/libexec/"
+    cp lrm/agent/action/guest-action internal/node/notify/helper/notify "$STAGE/libexec/"
     "${GO:-go}" run -trimpath ./hactl/cmd/ha-manager-docs "$STAGE/docs"
     cp packaging/man/pve-ha-{crm,lrm}.8 "$STAGE/docs/"
     cp packaging/man/{pve-ha-switch,watchdog-mux}.8 "$STAGE/man8/"

@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/chronicle"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/observer/report"
 )
 
@@ -285,7 +285,7 @@ func TestObserverIsReplaced(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(c.run("n2", "ha-manager", "history", "--local", "--json")), &told))
 	var got []string
 	for _, line := range told.Lines {
-		if slices.Contains([]story.What{story.Begin, story.Gap, story.Moving, story.Frozen, story.Thawed}, line.What) {
+		if slices.Contains([]timeline.What{timeline.Begin, timeline.Gap, timeline.Moving, timeline.Frozen, timeline.Thawed}, line.What) {
 			got = append(got, strings.TrimSpace(fmt.Sprint(line.What, " ", line.SID)))
 		}
 	}

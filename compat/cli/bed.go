@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 )

@@ -9,10 +9,8 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/gather"
-	"pveha/crm/guard"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -42,7 +40,7 @@ type advisedReader struct {
 	advisor feasible.Advisor
 }
 
-func (r advisedReader) GuestFit(q feasible.Question) prefer.Fit { return gather.Fit(r.advisor, q) }
+func (r advisedReader) GuestFit(q feasible.Question) placement.Fit { return gather.Fit(r.advisor, q) }
 
 // outcome is what our master makes of a round.
 type outcome struct {
@@ -60,7 +58,7 @@ func (r *round) inputs(l *look, balance bool) *inputs {
 	in.advisor = r.advisor
 	in.Status, in.Commands, in.Load = r.before.Clone(), r.queue.taken, r.load
 	in.Status.MasterNode, in.Memory.Established = r.after.MasterNode, true
-	guard.Adopt(in.Status, in.Nodes)
+	fence.AdoptProtection(in.Status, in.Nodes)
 	for _, s := range in.Status.ServiceStatus { // if it was not, the round that began the fencing has said so
 		s.Guarded = s.Guarded || s.State == ha.Fence || s.State == ha.Recovery
 	}

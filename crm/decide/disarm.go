@@ -3,7 +3,7 @@ package decide
 import (
 	"fmt"
 
-	"pveha/crm/guard"
+	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/release"
@@ -77,7 +77,7 @@ func (r *round) rearm() {
 	if r.status.Disarm.Mode == ha.DisarmIgnore {
 		r.followManualMoves()
 	}
-	guard.Drop(r.status, r.in.Nodes)
+	fence.DropProtection(r.status, r.in.Nodes)
 	for _, sid := range r.sids() { // what LRMs have answered before must not guard a service again
 		if s := r.services[sid]; s.Raw == nil {
 			r.renewCommand(s)
@@ -151,11 +151,11 @@ func (r *round) deferDisarm() (busy []ha.SID) {
 // the like, so that the service starts afresh when the stack is armed again. Only the
 // node to return to after maintenance is kept.
 func (s *service) suspend(mode ha.DisarmMode) error {
-	if s.reportIfUnreadable() || guard.Parked(s.status, s.ServiceStatus, s.in.Nodes) {
+	if s.reportIfUnreadable() || fence.StoppedForShutdown(s.status, s.ServiceStatus, s.in.Nodes) {
 		return nil
 	}
 	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
-	kept.Guarded = s.Guarded && mode == ha.DisarmFreeze && guard.MissesDisarm(s.ServiceStatus, s.in.Nodes)
+	kept.Guarded = s.Guarded && mode == ha.DisarmFreeze && fence.MissesDisarm(s.ServiceStatus, s.in.Nodes)
 	if mode == ha.DisarmIgnore {
 		if s.Target != "" || s.Timeout != "" {
 			// Without them it is another order, for which the result of the old one
@@ -185,7 +185,7 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 func (r *round) allLRMsDisarmed() bool {
 	for _, node := range r.states.Nodes() {
 		if r.isMember(node) && !closedWatchdog(r.in.Nodes.LRMs[node], ha.CountActiveServices(r.services, node)) {
-			if r.in.Nodes.Modes[node] == ha.ModeMaintenance && !guard.Lists(r.in.Nodes.LRMs[node]) {
+			if r.in.Nodes.Modes[node] == ha.ModeMaintenance && !fence.ListsProtected(r.in.Nodes.LRMs[node]) {
 				r.logRepeated(ha.LevelWarning, "", "deferring disarm - node '%s' is in maintenance, and its LRM keeps the watchdog open for its services", node)
 			}
 			return false

@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"pveha/crm/fence"
-	"pveha/crm/guard"
 	"pveha/crm/nodestate"
-	"pveha/crm/prefer"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -50,7 +49,7 @@ func (s *service) markIfLost() (marked bool, err error) {
 // administrator confirms it, the guest runs nowhere, which is as good as being protected.
 func (s *service) ensureFenceable() bool {
 	switch {
-	case guard.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):
+	case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):
 		return true
 	case s.config.Node != s.Node: // the guest has migrated, or the administrator has moved it
 		s.fixLocation()
@@ -132,9 +131,9 @@ func (r *round) countFencing(node string) {
 	if was.Away {
 		return
 	}
-	Set(&r.status.Fenced, node, prefer.Count(was, r.in.Now))
+	Set(&r.status.Fenced, node, placement.CountFencing(was, r.in.Now))
 	if left := r.placer.AvoidedFor(node); left > 0 {
-		text := fmt.Sprintf("node '%s' was fenced %d times within an hour: for %v it gets only guests that no other node suits", node, prefer.Fences, left)
+		text := fmt.Sprintf("node '%s' was fenced %d times within an hour: for %v it gets only guests that no other node suits", node, placement.FlappingFences, left)
 		r.remark("", history.Remark{Subject: history.SubjectPlacement, Text: text})
 	}
 }
@@ -152,7 +151,7 @@ func (r *round) expireFenceRecords() {
 	for node, fences := range r.status.Fenced {
 		fences.Away = fences.Away && !r.isMember(node)
 		r.status.Fenced[node] = fences
-		if !prefer.Matters(fences, r.in.Now) {
+		if !placement.FencingsMatter(fences, r.in.Now) {
 			delete(r.status.Fenced, node)
 		}
 	}
@@ -187,7 +186,7 @@ func (r *round) confirmOff(node string, c ha.Confirmation, line string) {
 func (r *round) reportWaiting() {
 	over := func(sid ha.SID) bool {
 		s := r.services[sid]
-		return s == nil || guard.LockSuffices(s, r.in.SplitBrainRisk) || r.isMember(s.Node)
+		return s == nil || fence.LockSuffices(s, r.in.SplitBrainRisk) || r.isMember(s.Node)
 	}
 	waiting, news := slices.DeleteFunc(r.status.Proofs.Waiting, over), map[string][]ha.SID{}
 	for _, sid := range slices.DeleteFunc(slices.Sorted(maps.Keys(r.unconfirmed)), over) {

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"pveha/crm/guard"
-	"pveha/crm/retry"
+	"pveha/crm/fence"
 	"pveha/internal/ha"
 )
 
@@ -96,7 +95,7 @@ func (s *service) enter(next ha.ServiceStatus) error {
 	}
 	s.emit(Change{SID: s.sid, From: s.State, To: next.State})
 	delete(s.memory.HoldReasons, s.sid)
-	keeps := guard.KeepsTarget(s.sid, s.ServiceStatus, next.State)
+	keeps := fence.KeepsTarget(s.sid, s.ServiceStatus, next.State)
 	if keeps {
 		next.Target, next.UID = s.Target, s.UID
 	}
@@ -126,7 +125,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 		Node:            s.Node,
 		FailedNodes:     s.FailedNodes,
 		MaintenanceNode: s.MaintenanceNode,
-		Retry:           retry.Carried(s.Retry, to),
+		Retry:           carryRetry(s.Retry, to),
 	}
 	var shown []string
 	for _, p := range ps {
@@ -145,7 +144,7 @@ func (s *service) move(to ha.ServiceState, ps ...param) error {
 	if next.Node == s.Node {
 		next.FailedMoves = s.FailedMoves
 	}
-	next.Guarded = guard.Stays(s.sid, s.ServiceStatus, &next, s.in.Nodes)
+	next.Guarded = fence.StaysProtected(s.sid, s.ServiceStatus, &next, s.in.Nodes)
 	if err := s.enter(next); err != nil {
 		return err
 	}

@@ -6,8 +6,6 @@ import (
 	"strconv"
 
 	"pveha/crm/fence"
-	"pveha/crm/guard"
-	"pveha/crm/outage"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -21,16 +19,16 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 		}
 	}
 	plan := o.reader.OutagePlan(o.status)
-	state := func(sid ha.SID) outage.State {
+	state := func(sid ha.SID) WaveState {
 		switch s := o.services[sid]; {
 		case s == nil || s.Raw != nil || s.State == ha.Error || !o.isMember(s.Node):
-			return outage.Aside
+			return WaveSkipped
 		case s.State != ha.Stopped:
-			return outage.Between
+			return WaveChanging
 		case o.wantedStarted(sid):
-			return outage.Down
+			return WaveDown
 		}
-		return outage.Aside
+		return WaveSkipped
 	}
 	spared, done := plan.Stop(c, o.in.Now, state)
 	if done && !o.awaitsDeath(c) || o.in.Now >= c.DisarmAt() {
@@ -60,7 +58,7 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 func (o *clusterOutage) awaitsDeath(c *ha.Cluster) bool {
 	return slices.ContainsFunc(o.sids(), func(sid ha.SID) bool {
 		s := o.services[sid]
-		if o.isMember(s.Node) || s.State == ha.Stopped || s.State == ha.Error || !guard.LockSuffices(s, o.in.SplitBrainRisk) {
+		if o.isMember(s.Node) || s.State == ha.Stopped || s.State == ha.Error || !fence.LockSuffices(s, o.in.SplitBrainRisk) {
 			return false
 		}
 		need := ha.Epoch(ha.LockLifetime)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/crm/outage"
 	"pveha/internal/ha"
 )
 
@@ -56,14 +55,14 @@ func Awaited(in *Inputs, status *ha.ManagerStatus, inactive func(sid ha.SID, nod
 }
 
 func (o *clusterOutage) startGuests(c *ha.Cluster) {
-	held, late, done := o.reader.OutagePlan(o.status).Start(c, o.in.Now, func(sid ha.SID) outage.State {
+	held, late, done := o.reader.OutagePlan(o.status).Start(c, o.in.Now, func(sid ha.SID) WaveState {
 		switch s := o.services[sid]; {
 		case s == nil || s.Raw != nil || s.State == ha.Error || !o.wantedStarted(sid) || o.status.WaitsForProof(sid):
-			return outage.Aside
+			return WaveSkipped
 		case s.State == ha.Started && (s.Running || o.succeeded(s)) && o.isMember(s.Node):
-			return outage.Up
+			return WaveUp
 		}
-		return outage.Between
+		return WaveChanging
 	})
 	if late != nil {
 		o.report(ha.LevelWarning, "the start of the cluster waits no longer for %s", ha.Some(late, maxNamed))

@@ -5,9 +5,7 @@ import (
 	"errors"
 
 	"pveha/crm/feasible"
-	"pveha/crm/outage"
-	"pveha/crm/prefer"
-	"pveha/crm/retry"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/release"
 )
@@ -25,13 +23,13 @@ type Reader interface {
 	TargetLRM(t Target) *ha.LRMStatus
 
 	// GuestFit returns whether a guest can run on a node.
-	GuestFit(q feasible.Question) prefer.Fit
+	GuestFit(q feasible.Question) placement.Fit
 	// RetryPolicy returns the retry policy of a service, zero for none.
-	RetryPolicy(sid ha.SID) retry.Policy
+	RetryPolicy(sid ha.SID) RetryPolicy
 	// WhyNotStopped returns why a guest is not known to be stopped on a node since a time, or "" if it is.
 	WhyNotStopped(sid ha.SID, node string, since ha.Epoch) string
 	// OutagePlan returns the order in which guests stop and start with the whole cluster.
-	OutagePlan(status *ha.ManagerStatus) *outage.Plan
+	OutagePlan(status *ha.ManagerStatus) *Waves
 	// StartBlockers returns what the start of the cluster still waits for, see [Awaited].
 	StartBlockers(status *ha.ManagerStatus) []string
 }
@@ -57,10 +55,10 @@ type Facts struct {
 	Targets  map[Target]*ha.LRMStatus
 	LRMs     map[string]*ha.LRMStatus // by node, for what Targets lacks
 
-	Fits       map[feasible.Question]prefer.Fit
-	Retry      map[ha.SID]retry.Policy
+	Fits       map[feasible.Question]placement.Fit
+	Retry      map[ha.SID]RetryPolicy
 	NotStopped map[ha.SID]string
-	Outage     *outage.Plan
+	Outage     *Waves
 	Blockers   []string
 }
 
@@ -84,10 +82,10 @@ func (f *Facts) TargetLRM(t Target) *ha.LRMStatus {
 }
 
 // GuestFit implements [Reader].
-func (f *Facts) GuestFit(q feasible.Question) prefer.Fit { return f.Fits[q] }
+func (f *Facts) GuestFit(q feasible.Question) placement.Fit { return f.Fits[q] }
 
 // RetryPolicy implements [Reader].
-func (f *Facts) RetryPolicy(sid ha.SID) retry.Policy { return f.Retry[sid] }
+func (f *Facts) RetryPolicy(sid ha.SID) RetryPolicy { return f.Retry[sid] }
 
 // WhyNotStopped implements [Reader].
 func (f *Facts) WhyNotStopped(sid ha.SID, _ string, _ ha.Epoch) string {
@@ -98,7 +96,7 @@ func (f *Facts) WhyNotStopped(sid ha.SID, _ string, _ ha.Epoch) string {
 }
 
 // OutagePlan implements [Reader].
-func (f *Facts) OutagePlan(*ha.ManagerStatus) *outage.Plan { return cmp.Or(f.Outage, &outage.Plan{}) }
+func (f *Facts) OutagePlan(*ha.ManagerStatus) *Waves { return cmp.Or(f.Outage, &Waves{}) }
 
 // StartBlockers implements [Reader].
 func (f *Facts) StartBlockers(*ha.ManagerStatus) []string { return f.Blockers }

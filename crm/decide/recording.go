@@ -2,9 +2,7 @@ package decide
 
 import (
 	"pveha/crm/feasible"
-	"pveha/crm/outage"
-	"pveha/crm/prefer"
-	"pveha/crm/retry"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 )
 
@@ -40,19 +38,19 @@ func (r recordingReader) TargetLRM(t Target) *ha.LRMStatus {
 	return readOnce(&r.facts.Targets, t, func() *ha.LRMStatus { return r.source.TargetLRM(t) })
 }
 
-func (r recordingReader) GuestFit(q feasible.Question) prefer.Fit {
-	return readOnce(&r.facts.Fits, q, func() prefer.Fit { return r.source.GuestFit(q) })
+func (r recordingReader) GuestFit(q feasible.Question) placement.Fit {
+	return readOnce(&r.facts.Fits, q, func() placement.Fit { return r.source.GuestFit(q) })
 }
 
-func (r recordingReader) RetryPolicy(sid ha.SID) retry.Policy {
-	return readOnce(&r.facts.Retry, sid, func() retry.Policy { return r.source.RetryPolicy(sid) })
+func (r recordingReader) RetryPolicy(sid ha.SID) RetryPolicy {
+	return readOnce(&r.facts.Retry, sid, func() RetryPolicy { return r.source.RetryPolicy(sid) })
 }
 
 func (r recordingReader) WhyNotStopped(sid ha.SID, node string, since ha.Epoch) string {
 	return readOnce(&r.facts.NotStopped, sid, func() string { return r.source.WhyNotStopped(sid, node, since) })
 }
 
-func (r recordingReader) OutagePlan(status *ha.ManagerStatus) *outage.Plan {
+func (r recordingReader) OutagePlan(status *ha.ManagerStatus) *Waves {
 	if r.facts.Outage == nil {
 		r.facts.Outage = r.source.OutagePlan(status)
 	}

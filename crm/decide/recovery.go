@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"pveha/crm/capacity"
-	"pveha/crm/guard"
+	"pveha/crm/fence"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -36,7 +36,7 @@ func (s *service) stepRecovery() error {
 		return s.delay(ha.WaitFencing.UntilEvent(fenced))
 	}
 	choice := placement.Choice{Node: s.Target}
-	migrated := s.ArrivesAt(s.Target) && guard.MayHave(s.targetLRM(), s.sid)
+	migrated := s.ArrivesAt(s.Target) && fence.MayHaveGuest(s.targetLRM(), s.sid)
 	switch {
 	case migrated:
 	case s.status.Cluster().GoingDown():
@@ -74,7 +74,7 @@ func (s *service) stepRecovery() error {
 	switch {
 	case !migrated:
 		return s.place(node)
-	case guard.Lists(s.in.Nodes.LRMs[node]):
+	case fence.ListsProtected(s.in.Nodes.LRMs[node]):
 		return s.arrive(s.wanted())
 	}
 	return s.arrive(ha.RequestStop, withTimeout("0")) // that LRM would take an empty QEMU for the guest
@@ -84,7 +84,7 @@ func (s *service) stepRecovery() error {
 // lost. Or an earlier master has moved it and died.
 func (s *service) recoverInPlace() error {
 	node := s.config.Node
-	if !guard.Lists(s.in.Nodes.LRMs[node]) { // else its LRM needs the lock to tell that the guest has arrived
+	if !fence.ListsProtected(s.in.Nodes.LRMs[node]) { // else its LRM needs the lock to tell that the guest has arrived
 		s.emit(Unlock{SID: s.sid, From: s.Node, Node: node})
 	}
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, node)

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"pveha/crm/guard"
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
-	"pveha/crm/retry"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -19,10 +18,10 @@ import (
 // takes a report of pvestatd.
 
 // RetryCase returns what the next try of a service in a status depends on.
-func (in *Inputs) RetryCase(status *ha.ManagerStatus, s *ha.ServiceStatus, config ha.ServiceConfig, policy retry.Policy) retry.Case {
+func (in *Inputs) RetryCase(status *ha.ManagerStatus, s *ha.ServiceStatus, config ha.ServiceConfig, policy RetryPolicy) RetryCase {
 	stop := len(s.Cmd) > 0 && s.Cmd[0] == taskStop
 	ready := status.NodeStatus[s.Node] == ha.NodeOnline && in.Nodes.Modes[s.Node] == ha.ModeActive && !in.Nodes.Silent(s.Node)
-	return retry.Case{
+	return RetryCase{
 		Policy: policy, Record: s.Retry, Now: in.Now, NodeReady: ready || in.Recoverable(status, s),
 		Wanted: config.State == ha.RequestStarted && !stop, Armed: status.Disarm == nil, AtHome: config.Node == s.Node,
 	}
@@ -31,23 +30,23 @@ func (in *Inputs) RetryCase(status *ha.ManagerStatus, s *ha.ServiceStatus, confi
 // Recoverable reports whether the guest of a service in state error is known to be stopped on a node that
 // is lost. A try then leads to its recovery.
 func (in *Inputs) Recoverable(status *ha.ManagerStatus, s *ha.ServiceStatus) bool {
-	return guard.LockSuffices(s, in.SplitBrainRisk) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
+	return fence.LockSuffices(s, in.SplitBrainRisk) && !nodestate.States(status.NodeStatus).Operational(s.Node) && in.Nodes.Modes[s.Node] != ha.ModeRestart
 }
 
-func (s *service) retryCase() retry.Case {
+func (s *service) retryCase() RetryCase {
 	return s.in.RetryCase(s.status, s.ServiceStatus, s.config, s.reader.RetryPolicy(s.sid))
 }
 
 // startsFailed ends a service in state error whose last start has failed, with the record of that if it
 // has a policy.
 func (s *service) startsFailed() error {
-	recorded := s.State == ha.Started && s.retryCase().Policy != retry.Policy{}
+	recorded := s.State == ha.Started && s.retryCase().Policy != RetryPolicy{}
 	if err := s.move(ha.Error); err != nil || !recorded {
 		return err
 	}
 	s.Retry.Failed = s.in.Now
-	if c := s.retryCase(); c.Obstacle() == retry.Exhausted {
-		s.remarkRetry(ha.LevelErr, "stays in state error: it has had its "+retry.Tries(c.Record.Tries))
+	if c := s.retryCase(); c.Obstacle() == RetryExhausted {
+		s.remarkRetry(ha.LevelErr, "stays in state error: it has had its "+FormatTries(c.Record.Tries))
 	} else {
 		s.remarkRetry(ha.LevelInfo, fmt.Sprintf("is tried again in %v", time.Duration(c.Due()-c.Now)*time.Second))
 	}
@@ -63,7 +62,7 @@ func (s *service) tryAgain() error {
 		return nil
 	}
 	c := s.retryCase()
-	if c.Obstacle() != retry.None {
+	if c.Obstacle() != RetryAllowed {
 		return s.delay(retryWait(c))
 	}
 	if !s.in.Recoverable(s.status, s.ServiceStatus) {

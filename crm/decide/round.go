@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pveha/crm/capacity"
-	"pveha/crm/guard"
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
@@ -82,7 +82,7 @@ func (r *round) run() error {
 	if r.in.followUp != nil {
 		return r.runFollowUp(r.in.followUp)
 	}
-	guard.Adopt(r.status, r.in.Nodes)
+	fence.AdoptProtection(r.status, r.in.Nodes)
 	r.expireFenceRecords()
 	if r.status.Disarm == nil {
 		if err := r.syncServices(); err != nil {
@@ -94,8 +94,8 @@ func (r *round) run() error {
 	if err := r.outage.step(); err != nil {
 		return err
 	}
-	guard.Update(r.status, r.in.Nodes)
-	guard.Revoke(r.status, r.in.Unprotected)
+	fence.UpdateProtection(r.status, r.in.Nodes)
+	fence.RevokeProtection(r.status, r.in.Unprotected)
 
 	switch disarm := r.status.Disarm; {
 	case disarm == nil:

@@ -1,7 +1,7 @@
 package decide
 
 import (
-	"pveha/crm/guard"
+	"pveha/crm/fence"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -98,7 +98,7 @@ func (s *service) targetLRM() *ha.LRMStatus {
 // target guards it, unless the stack is being disarmed. An older source may have sent the guest to a node
 // that has booted since that answer.
 func (s *service) arrive(state ha.ServiceState, params ...param) error {
-	guarded := s.status.Disarm == nil && guard.Lists(s.in.Nodes.LRMs[s.Node]) && guard.Answered(s.targetLRM(), s.UID)
+	guarded := s.status.Disarm == nil && fence.ListsProtected(s.in.Nodes.LRMs[s.Node]) && fence.HasResult(s.targetLRM(), s.UID)
 	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
 	s.Guarded = guarded && err == nil
 	return err

@@ -3,9 +3,8 @@ package decide
 import (
 	"fmt"
 
-	"pveha/crm/guard"
+	"pveha/crm/fence"
 	"pveha/crm/placement"
-	"pveha/crm/retry"
 	"pveha/internal/ha"
 )
 
@@ -40,7 +39,7 @@ func (s *service) step() error {
 		s.FailedMoves = placement.ForgetFailedMoves(s.FailedMoves, s.in.Now)
 	}
 	if s.Retry != (ha.Retry{}) {
-		s.Retry = retry.Aged(s.Retry, s.State == ha.Started && s.Running, s.in.Now)
+		s.Retry = ageRetry(s.Retry, s.State == ha.Started && s.Running, s.in.Now)
 	}
 	if s.Extra["uid"] != nil && s.State.KeepsWatchdog() { // no LRM of ours could answer this order
 		delete(s.Extra, "uid")
@@ -191,7 +190,7 @@ func (s *service) stepMoving() error {
 		}
 	}
 	// A source that has handed the guest over need not be proven dead. The target does what it has left.
-	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && guard.Lists(s.in.Nodes.LRMs[s.Target]) {
+	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && fence.ListsProtected(s.in.Nodes.LRMs[s.Target]) {
 		return s.arrive(s.wanted())
 	}
 	return s.fenceIfLost()

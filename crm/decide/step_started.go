@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -186,7 +185,7 @@ func (s *service) dropMaintenanceNode(node string) {
 
 // reportHeld says once that the service stays on its node only because its guest cannot run on another.
 func (s *service) reportHeld(c placement.Choice) {
-	if len(c.Passed) == 0 || c.Passed[0].Flaw == prefer.Unasked {
+	if len(c.Passed) == 0 || c.Passed[0].Flaw == placement.Unasked {
 		return
 	}
 	if p := c.Passed[0]; s.noteHoldReason(p.Node + p.Why) {

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"pveha/crm/retry"
 	"pveha/internal/ha"
 )
 
@@ -12,13 +11,13 @@ func (s *service) delay(reason ha.Wait) error {
 }
 
 // retryWait returns what a service in state error waits for.
-func retryWait(c retry.Case) ha.Wait {
+func retryWait(c RetryCase) ha.Wait {
 	switch c.Obstacle() {
-	case retry.Pausing:
+	case RetryPausing:
 		return ha.WaitRetry.Until(c.Due(), c.Policy.ID)
-	case retry.None, retry.Disarmed, retry.NodeAway:
+	case RetryAllowed, RetryDisarmed, RetryNodeAway:
 		return ha.WaitRetry.UntilEvent(c.Policy.ID)
-	case retry.NoPolicy, retry.NoRecord, retry.Exhausted, retry.NotWanted, retry.Moved:
+	case RetryNoPolicy, RetryNoRecord, RetryExhausted, RetryNotWanted, RetryMoved:
 	}
 	return ha.WaitError.UntilAdminActs()
 }

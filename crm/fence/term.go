@@ -3,7 +3,6 @@ package fence
 import (
 	"maps"
 
-	"pveha/crm/guard"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
@@ -68,10 +67,10 @@ func (t *Term) Revived(c Cluster, now ha.Epoch) map[ha.SID]bool {
 	revived := map[ha.SID]bool{}
 	for sid, s := range c.Status.ServiceStatus {
 		lrm := c.Nodes.LRMs[s.Node]
-		if !t.inherited[s.UID] || !guard.MayHave(lrm, sid) {
+		if !t.inherited[s.UID] || !MayHaveGuest(lrm, sid) {
 			continue
 		}
-		if c.Nodes.Members[s.Node].Online || guard.Lists(lrm) && !t.hadTimeToReset(t.suspect(c, s.Node), now) {
+		if c.Nodes.Members[s.Node].Online || ListsProtected(lrm) && !t.hadTimeToReset(t.suspect(c, s.Node), now) {
 			revived[sid] = true
 		}
 	}
@@ -147,9 +146,9 @@ func (t *Term) needsOff(c Cluster, suspect Suspect) bool {
 		if s.Node != suspect.Node {
 			continue
 		}
-		mayRun := lrm == nil || lrm.State != ha.LRMWaitForAgentLock && !guard.FoundStopped(lrm, sid)
+		mayRun := lrm == nil || lrm.State != ha.LRMWaitForAgentLock && !FoundStopped(lrm, sid)
 		wanted := c.Services[sid].State == ha.RequestStarted && suspect.cleanShutdown == ""
-		if mayRun || wanted || !guard.LockSuffices(s, t.Detector.risk) {
+		if mayRun || wanted || !LockSuffices(s, t.Detector.risk) {
 			return true
 		}
 	}

@@ -7,9 +7,7 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/crm/decide"
 	"pveha/crm/feasible"
-	"pveha/crm/outage"
-	"pveha/crm/prefer"
-	"pveha/crm/retry"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/order"
 )
@@ -29,7 +27,7 @@ type Guests struct {
 	Source   GuestReader
 	Progress func() // called between reads, so that the master can refresh its lock; may be nil
 
-	fits  map[feasible.Question]prefer.Fit
+	fits  map[feasible.Question]placement.Fit
 	since ha.Epoch // when fits was created
 
 	in       *decide.Inputs   // of this round
@@ -40,7 +38,7 @@ type Guests struct {
 // Begin begins a round at a time of the monotonic clock.
 func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
 	if g.fits == nil || now-g.since >= fitAge {
-		g.fits = map[feasible.Question]prefer.Fit{}
+		g.fits = map[feasible.Question]placement.Fit{}
 		g.since = now
 	}
 	g.in = in
@@ -49,20 +47,20 @@ func (g *Guests) Begin(in *decide.Inputs, now ha.Epoch) {
 }
 
 // GuestFit implements [decide.Reader].
-func (g *Guests) GuestFit(q feasible.Question) prefer.Fit {
+func (g *Guests) GuestFit(q feasible.Question) placement.Fit {
 	if fit, known := g.fits[q]; known {
 		return fit
 	}
 	g.progress()
 	fit := Fit(g.advise(), q)
-	if fit.Flaw != prefer.Unasked {
+	if fit.Flaw != placement.Unasked {
 		g.fits[q] = fit
 	}
 	return fit
 }
 
 // RetryPolicy implements [decide.Reader].
-func (g *Guests) RetryPolicy(sid ha.SID) retry.Policy {
+func (g *Guests) RetryPolicy(sid ha.SID) decide.RetryPolicy {
 	g.progress()
 	return RetryPolicy(g.applied(), sid)
 }
@@ -82,26 +80,26 @@ func (g *Guests) StartBlockers(status *ha.ManagerStatus) []string {
 }
 
 // Fit asks an advisor whether a guest can run on a node.
-func Fit(advisor feasible.Advisor, q feasible.Question) (fit prefer.Fit) {
+func Fit(advisor feasible.Advisor, q feasible.Question) (fit placement.Fit) {
 	if !advisor.Spent() {
-		fit = prefer.FitOf(advisor.Ask(q))
+		fit = placement.FitOf(advisor.Ask(q))
 	}
 	if advisor.Spent() {
-		return prefer.Fit{Flaw: prefer.Unasked, Why: "the cluster file system was too slow to tell"}
+		return placement.Fit{Flaw: placement.Unasked, Why: "the cluster file system was too slow to tell"}
 	}
 	return fit
 }
 
 // RetryPolicy returns the retry policy of a service, zero for none.
-func RetryPolicy(policies *policy.Applied, sid ha.SID) retry.Policy {
+func RetryPolicy(policies *policy.Applied, sid ha.SID) decide.RetryPolicy {
 	if p := policies.Retry[sid]; p != nil {
-		return retry.Policy{ID: p.ID, Pause: p.Pause, MaxPause: p.MaxPause, Tries: p.Tries}
+		return decide.RetryPolicy{ID: p.ID, Pause: p.Pause, MaxPause: p.MaxPause, Tries: p.Tries}
 	}
-	return retry.Policy{}
+	return decide.RetryPolicy{}
 }
 
 // OutagePlan returns the order of all services. It holds without a policy too.
-func (g *Guests) OutagePlan(status *ha.ManagerStatus) *outage.Plan {
+func (g *Guests) OutagePlan(status *ha.ManagerStatus) *decide.Waves {
 	guests := make(map[ha.SID]order.Guest, len(status.ServiceStatus))
 	plan := &g.applied().Plan
 	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
@@ -109,7 +107,7 @@ func (g *Guests) OutagePlan(status *ha.ManagerStatus) *outage.Plan {
 		guests[sid] = order.Guest{Startup: g.Source.Traits(sid).Startup, After: planned.After, Timeout: planned.Timeout}
 		g.progress()
 	}
-	return outage.NewPlan(guests)
+	return decide.NewWaves(guests)
 }
 
 func (g *Guests) advise() feasible.Advisor {

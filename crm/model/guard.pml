@@ -1,4 +1,4 @@
-/* The rule of crm/guard as a model for spin. README.md ties each step to the code.
+/* The rule of crm/fence as a model for spin. README.md ties each step to the code.
  *
  * One guest, two nodes, and a master on a third. Everything can happen to node A. Node B stands
  * for all others: it only sends and receives the guest, and may die. It is in state fence or

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/crm/prefer"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -32,16 +31,16 @@ func (p *Placer) Rebalance(opts AutoRebalance) (usage.ScoredMigration, []history
 			break
 		}
 		way := Way(p.Status.ServiceStatus[found.SID])
-		worst := func(node string) prefer.Fit { return p.Grade(found.SID, node, way, rules.Placement{}).Worst }
-		if worst(found.Target).Flaw == prefer.None {
+		worst := func(node string) Fit { return p.Grade(found.SID, node, way, rules.Placement{}).Worst }
+		if worst(found.Target).Flaw == NoFlaw {
 			return found, passed[found.SID], true
 		}
-		passed[found.SID] = Choice{Passed: []prefer.Passed{{Node: found.Target, Fit: worst(found.Target)}}}.passedOver()
+		passed[found.SID] = Choice{Passed: []SkippedNode{{Node: found.Target, Fit: worst(found.Target)}}}.passedOver()
 		wrong[found.Target]++
 		for i := range candidates {
 			switch c := &candidates[i]; {
 			case c.Leader == found.SID:
-				c.Nodes = slices.DeleteFunc(c.Nodes, func(node string) bool { return worst(node).Flaw != prefer.None })
+				c.Nodes = slices.DeleteFunc(c.Nodes, func(node string) bool { return worst(node).Flaw != NoFlaw })
 			case wrong[found.Target] == searches/2:
 				c.Nodes = Without(c.Nodes, found.Target)
 			}

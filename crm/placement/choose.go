@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"pveha/crm/feasible"
-	"pveha/crm/prefer"
 	"pveha/crm/rules"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -15,8 +14,8 @@ import (
 
 // Choice is the node on which a service should be.
 type Choice struct {
-	Node   string          // "" when no node is allowed
-	Passed []prefer.Passed // the nodes that would have come before it, and why they do not
+	Node   string        // "" when no node is allowed
+	Passed []SkippedNode // the nodes that would have come before it, and why they do not
 	pref   Preference
 }
 
@@ -34,22 +33,22 @@ func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 	if pref == Another {
 		// Where it has failed for a known reason, the priority of that node need not keep it from the others.
 		free = slices.DeleteFunc(slices.Clone(free), func(node string) bool {
-			return slices.Contains(s.FailedNodes, node) && p.fit(sid, node, way).Flaw == prefer.CannotStart
+			return slices.Contains(s.FailedNodes, node) && p.fit(sid, node, way).Flaw == CannotStart
 		})
 	}
 	next := func(tried []string) string { return p.chooseAmong(s, Without(free, tried...), pref) }
-	grade := func(node string) prefer.Grade {
+	grade := func(node string) Grade {
 		if pref == Stay && node == s.Node {
-			return prefer.Grade{}
+			return Grade{}
 		}
 		return p.Grade(sid, node, way, partners)
 	}
 	if first == "" && len(free) < len(partners.KeepApart(targets)) {
-		if node, passed := prefer.Choose(next(nil), next, grade); node != "" && grade(node).Worst.Flaw != prefer.CannotStart {
+		if node, passed := ChooseFeasible(next(nil), next, grade); node != "" && grade(node).Worst.Flaw != CannotStart {
 			return Choice{node, passed, pref}
 		}
 	}
-	node, passed := prefer.Choose(first, next, grade)
+	node, passed := ChooseFeasible(first, next, grade)
 	return Choice{node, passed, pref}
 }
 
@@ -75,18 +74,18 @@ func Way(s *ha.ServiceStatus) feasible.Way {
 	return feasible.Relocation
 }
 
-func (p *Placer) fit(sid ha.SID, node string, way feasible.Way) prefer.Fit {
+func (p *Placer) fit(sid ha.SID, node string, way feasible.Way) Fit {
 	return p.Fit(feasible.Question{SID: sid, From: p.guest(sid).config.Node, To: node, Way: way})
 }
 
 // Grade returns what speaks against a node for a service, and for those that have to follow it. Where one
 // of them is already, the rule has decided.
-func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules.Placement) (g prefer.Grade) {
+func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules.Placement) (g Grade) {
 	if partners.Gathers(node) {
 		return g
 	}
 	if p.AvoidedFor(node) > 0 {
-		g.Add(prefer.Fit{Flaw: prefer.Flapping, Why: fmt.Sprintf("that node was fenced %d times within an hour", prefer.Fences)})
+		g.Add(Fit{Flaw: Flapping, Why: fmt.Sprintf("that node was fenced %d times within an hour", FlappingFences)})
 	}
 	g.Add(p.fit(sid, node, way))
 	for _, partner := range p.Rules.Together(sid) {
@@ -113,7 +112,7 @@ func (p *Placer) AvoidedFor(node string) time.Duration {
 	if !fenced {
 		return 0
 	}
-	return time.Duration(max(prefer.HeldUntil(f, p.Now)-p.Now, 0)) * time.Second
+	return time.Duration(max(FailbackHeldUntil(f, p.Now)-p.Now, 0)) * time.Second
 }
 
 // maxPassed is how many of the nodes that were passed over a decision names.

@@ -1,5 +1,5 @@
 // Package placement chooses nodes for services: crm/rules says which are allowed, crm/usage which is
-// best, and crm/prefer which of those the guest can run on. It changes no service, has no clock and does
+// best, and crm/placement which of those the guest can run on. It changes no service, has no clock and does
 // no I/O.
 package placement
 
@@ -11,7 +11,6 @@ import (
 	"pveha/crm/capacity"
 	"pveha/crm/feasible"
 	"pveha/crm/nodestate"
-	"pveha/crm/prefer"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -28,7 +27,7 @@ type Cluster struct {
 	Now    ha.Epoch
 	Budget *capacity.Budget
 	// Fit returns whether a guest can run on a node.
-	Fit func(feasible.Question) prefer.Fit
+	Fit func(feasible.Question) Fit
 	// Complain takes the warnings of the scheduler.
 	Complain func(level ha.Level, sid ha.SID, format string, args ...any)
 }

@@ -10,7 +10,6 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/capacity"
 	"pveha/crm/feasible"
-	"pveha/crm/prefer"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -32,7 +31,7 @@ func placing(rs *rules.Compiled, u usage.Usage, services map[ha.SID]*ha.ServiceS
 	return &Placer{Usage: u, noneClosed: true, Cluster: Cluster{
 		Status: status, Rules: &Rules{Compiled: rs}, Budget: capacity.NewBudget(status, ha.MaxStatusSize),
 		Config: func(ha.SID) (ha.ServiceConfig, bool) { return ha.ServiceConfig{Failback: true}, true },
-		Fit:    func(feasible.Question) prefer.Fit { return prefer.Fit{} },
+		Fit:    func(feasible.Question) Fit { return Fit{} },
 		Complain: func(_ ha.Level, sid ha.SID, format string, args ...any) {
 			warned(ha.Entry{SID: sid, Text: fmt.Sprintf(format, args...)})
 		},

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"pveha/crm/clusterlog"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -16,7 +15,7 @@ type ClusterLog struct {
 	began time.Time
 
 	mu     sync.Mutex
-	digest clusterlog.Digest
+	digest clusterLogDigest
 
 	added, closing, closed chan struct{}
 }

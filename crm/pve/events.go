@@ -4,7 +4,7 @@ import (
 	"context"
 	"regexp"
 
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/pmxcfsio"
 )
 

@@ -16,17 +16,17 @@ import (
 	"pveha/crm/pve"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
-	"pveha/node"
-	"pveha/node/linkwatch"
-	"pveha/node/store"
+	"pveha/internal/node"
+	"pveha/internal/node/linkwatch"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
-	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/fake"
 	"pveha/testbed/nodes"
 )
 
 // answering returns an environment with a pmxcfs that only answers queries.
-func answering(t *testing.T, ipc *nodes.Answers) (*pve.CRM, *nodes.TickClock, *recorder.Lines) {
+func answering(t *testing.T, ipc *nodes.Answers) (*pve.CRM, *nodes.TickClock, *fake.Journal) {
 	t.Helper()
 	cfg, clock, lines := ipc.Config(t)
 	env, err := pve.New(pve.Config{Config: cfg})
@@ -121,7 +121,7 @@ func TestAFileSystemThatHangsFailsEveryCall(t *testing.T) {
 		Root: w.Mounts.Path("node1"), ReadTimeout: 200 * time.Millisecond, WriteTimeout: 400 * time.Millisecond,
 	})
 	require.NoError(t, err)
-	var lines recorder.Lines
+	var lines fake.Journal
 	c, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: store.Pmxcfs{FS: fs}, Log: lines.Log, StateDir: t.TempDir(), Links: linkwatch.Config{Off: true}}})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)

@@ -2,7 +2,7 @@ package pve
 
 import (
 	"pveha/internal/ha"
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/pmxcfsio"
 )
 

@@ -11,9 +11,9 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
+	"pveha/internal/node"
+	"pveha/internal/node/notify"
 	"pveha/internal/wording"
-	"pveha/node"
-	"pveha/node/notify"
 	"pveha/pmxcfsio"
 )
 

@@ -20,9 +20,9 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node"
-	"pveha/node/linkwatch"
-	"pveha/node/store"
+	"pveha/internal/node"
+	"pveha/internal/node/linkwatch"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/nodes"
 )

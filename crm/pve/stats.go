@@ -14,7 +14,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/pmxcfsio"
 )
 

@@ -16,7 +16,6 @@ import (
 	"pveha/crm/gather"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
 	"pveha/crm/rules"
 	"pveha/internal/ha"
 )
@@ -53,7 +52,7 @@ func New(c Cluster) *Explainer {
 	x.Placer = placement.New(placement.Cluster{
 		Status: in.Status, Nodes: in.Nodes, Rules: in.Rules, Now: in.Now, Budget: capacity.NewBudget(in.Status, ha.MaxStatusSize),
 		Config: func(sid ha.SID) (ha.ServiceConfig, bool) { return in.Config(sid, in.Status.ServiceStatus[sid]) },
-		Fit:    func(q feasible.Question) prefer.Fit { return gather.Fit(c.Advisor, q) },
+		Fit:    func(q feasible.Question) placement.Fit { return gather.Fit(c.Advisor, q) },
 		Complain: func(_ ha.Level, _ ha.SID, format string, args ...any) {
 			x.notes = append(x.notes, fmt.Sprintf(format, args...))
 		},

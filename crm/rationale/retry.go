@@ -4,15 +4,14 @@ import (
 	"fmt"
 	"time"
 
+	"pveha/crm/decide"
 	"pveha/crm/gather"
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
-	"pveha/crm/retry"
 	"pveha/internal/ha"
 )
 
 // passedClauses returns a clause for each node that was passed over.
-func passedClauses(passed []prefer.Passed) (clauses []string) {
+func passedClauses(passed []placement.SkippedNode) (clauses []string) {
 	for _, p := range passed {
 		clauses = append(clauses, fmt.Sprintf("'%s' is passed over: %s", p.Node, p.Why))
 	}
@@ -20,8 +19,8 @@ func passedClauses(passed []prefer.Passed) (clauses []string) {
 }
 
 // Held returns the started services that stay where they are only because their guest cannot run on a node.
-func (x *Explainer) Held() map[ha.SID]prefer.Passed {
-	held := map[ha.SID]prefer.Passed{}
+func (x *Explainer) Held() map[ha.SID]placement.SkippedNode {
+	held := map[ha.SID]placement.SkippedNode{}
 	for sid, s := range x.Status.ServiceStatus {
 		if s.State != ha.Started {
 			continue
@@ -40,28 +39,28 @@ func (x *service) explainRetry(e *Explanation) {
 	if x.State != ha.Error {
 		if x.Retry.Tries > 0 {
 			e.Because = append(e.Because, fmt.Sprintf("it has left the state error by itself, in %s: the count ends when it has run for %v",
-				retry.Tries(x.Retry.Tries), seconds(retry.Steady)))
+				decide.FormatTries(x.Retry.Tries), seconds(decide.RetryResetAfter)))
 		}
 		return
 	}
 	c := x.in.RetryCase(x.Status, x.ServiceStatus, x.config, gather.RetryPolicy(x.cluster.Policies(), x.sid))
 	var why string
 	switch c.Obstacle() {
-	case retry.NoPolicy:
+	case decide.RetryNoPolicy:
 		return
-	case retry.NoRecord:
+	case decide.RetryNoRecord:
 		why = "nothing on record shows that the error came from failed starts"
-	case retry.Exhausted:
-		why = "it has had its " + retry.Tries(c.Record.Tries)
-	case retry.NotWanted:
+	case decide.RetryExhausted:
+		why = "it has had its " + decide.FormatTries(c.Record.Tries)
+	case decide.RetryNotWanted:
 		why = "it is not requested to be started"
-	case retry.Disarmed:
+	case decide.RetryDisarmed:
 		why = "the HA stack is disarmed"
-	case retry.Moved:
+	case decide.RetryMoved:
 		why = fmt.Sprintf("its guest was moved to '%s'", x.config.Node)
-	case retry.NodeAway:
+	case decide.RetryNodeAway:
 		why = fmt.Sprintf("'%s' has no active LRM now, and the guest may run there", x.Node)
-	case retry.Pausing, retry.None:
+	case decide.RetryPausing, decide.RetryAllowed:
 		if c.Now >= c.Due() && !x.in.Recoverable(x.Status, x.ServiceStatus) {
 			why = x.cluster.Advisor.Unrest(x.sid, x.Node, x.Retry.Failed)
 		}

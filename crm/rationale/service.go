@@ -11,7 +11,6 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
-	"pveha/crm/prefer"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -23,8 +22,8 @@ type service struct {
 	*ha.ServiceStatus
 	sid     ha.SID
 	config  ha.ServiceConfig
-	passed  []prefer.Passed // the nodes that come before the master's choice
-	applied []*hacfg.Rule   // the configured rules that apply to it, by ID
+	passed  []placement.SkippedNode // the nodes that come before the master's choice
+	applied []*hacfg.Rule           // the configured rules that apply to it, by ID
 
 	allowed, preferred []string // by node affinity
 	partners           rules.Placement
@@ -112,7 +111,7 @@ func (x *service) says(node string) []string {
 		add("%s", text)
 	}
 	if left := x.AvoidedFor(node); left > 0 {
-		add("it was fenced %d times within an hour: for another %v it gets only guests that no other node suits", prefer.Fences, left)
+		add("it was fenced %d times within an hour: for another %v it gets only guests that no other node suits", placement.FlappingFences, left)
 	}
 	for _, rule := range x.applied {
 		switch rule.Type {
@@ -306,7 +305,7 @@ func (x *service) afterLoss(way feasible.Way) string {
 		return append(x.Rank(x.sid, partners.KeepTogether(partners.KeepApart(preferred))), "")[0]
 	}
 	next := func(tried []string) string { return among(placement.Without(partners.KeepApart(left), tried...)) }
-	node, passed := prefer.Choose(among(left), next, func(node string) prefer.Grade { return x.Grade(x.sid, node, way, partners) })
+	node, passed := placement.ChooseFeasible(among(left), next, func(node string) placement.Grade { return x.Grade(x.sid, node, way, partners) })
 	if node == "" {
 		return "nowhere: no other node is allowed for it"
 	}

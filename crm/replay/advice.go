@@ -7,8 +7,7 @@ import (
 
 	"pveha/crm/decide"
 	"pveha/crm/feasible"
-	"pveha/crm/prefer"
-	"pveha/crm/retry"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 )
@@ -33,7 +32,7 @@ type retryPolicy struct {
 
 var (
 	ways  = map[feasible.Way]string{feasible.Recovery: "recovery", feasible.Relocation: "relocation", feasible.Migration: "migration"}
-	flaws = map[prefer.Flaw]string{prefer.Unasked: "unasked", prefer.Flapping: "shaky", prefer.NoReplica: "no-replica", prefer.CannotStart: "cannot-start"}
+	flaws = map[placement.Flaw]string{placement.Unasked: "unasked", placement.Flapping: "shaky", placement.NoReplica: "no-replica", placement.CannotStart: "cannot-start"}
 )
 
 // adviceText returns the text of fileAdvice, or "" if the round needs none.
@@ -46,12 +45,12 @@ func adviceText(facts *decide.Facts) string {
 		return all[sid]
 	}
 	for q, fit := range facts.Fits {
-		if fit.Flaw != prefer.None {
+		if fit.Flaw != placement.NoFlaw {
 			of(q.SID).Flaws[ways[q.Way]+"/"+q.From+"/"+q.To] = flaws[fit.Flaw]
 		}
 	}
 	for sid, p := range facts.Retry {
-		if p != (retry.Policy{}) {
+		if p != (decide.RetryPolicy{}) {
 			of(sid).Retry = new(retryPolicy(p))
 		}
 	}
@@ -81,10 +80,10 @@ func restoreAdvice(facts *decide.Facts, text string) error {
 			if !knownWay || !knownFlaw {
 				return fmt.Errorf("the answer %.40q to %.100q is of a newer release", word, key)
 			}
-			decide.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, prefer.Fit{Flaw: flaw})
+			decide.Set(&facts.Fits, feasible.Question{SID: sid, From: from, To: to, Way: way}, placement.Fit{Flaw: flaw})
 		}
 		if a.Retry != nil {
-			decide.Set(&facts.Retry, sid, retry.Policy(*a.Retry))
+			decide.Set(&facts.Retry, sid, decide.RetryPolicy(*a.Retry))
 		}
 		if a.AtRest {
 			decide.Set(&facts.NotStopped, sid, "")

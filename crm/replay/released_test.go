@@ -10,7 +10,7 @@ import (
 
 	"pveha/crm/decide"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/testbed/kit/released"
 )
 

@@ -10,7 +10,6 @@ import (
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/decide"
-	"pveha/crm/outage"
 	"pveha/crm/placement"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
@@ -61,7 +60,7 @@ type settings struct {
 	RebalanceOnStart bool                    `json:"rebalance_on_start,omitempty"`
 	AutoRebalance    autoRebalance           `json:"auto_rebalance"`
 	Advised          bool                    `json:"advised,omitempty"` // the round has a fileAdvice
-	Outage           *outage.Plan            `json:"outage,omitempty"`
+	Outage           *decide.Waves           `json:"outage,omitempty"`
 	Awaits           []string                `json:"awaits,omitempty"`
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 
-	"pveha/crm/usage/topsis"
 	"pveha/internal/ha"
 )
 
@@ -12,7 +11,7 @@ import (
 // cannot. The highest load counts more than the average, so that no node is
 // overloaded while others are idle. The weights are negative because less load
 // is better.
-var loadCriteria = []topsis.Criterion{
+var loadCriteria = []Criterion{
 	{Name: "average CPU", Weight: -1},
 	{Name: "highest CPU", Weight: -2},
 	{Name: "average memory", Weight: -5},

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"pveha/crm/usage/topsis"
 	"pveha/internal/ha"
 )
 
@@ -14,7 +13,7 @@ type Weighted struct {
 	nodes
 	kind     string // "static" or "dynamic", as in the messages
 	measured bool   // dynamic: the figures of the nodes include running guests
-	criteria topsis.Criteria
+	criteria Criteria
 
 	onNode []nodeLoad // in the order of names
 	stats  map[ha.SID]Service
@@ -60,7 +59,7 @@ func newWeighted(
 	kind string, measured bool,
 	names []string, stats map[string]NodeStats, services map[ha.SID]Service,
 ) (*Weighted, error) {
-	criteria, err := topsis.NewCriteria(loadCriteria...)
+	criteria, err := NewCriteria(loadCriteria...)
 	if err != nil {
 		return nil, err
 	}

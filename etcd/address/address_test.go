@@ -20,7 +20,7 @@ import (
 	"pveha/lrm/action"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
-	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/fake"
 )
 
 func init() { hacfg.AllowUnits() }
@@ -90,7 +90,7 @@ const (
 
 // machine is a node with one interface. The real kernel is tested on containers.
 type machine struct {
-	*recorder.Lines
+	*fake.Journal
 	t   *testing.T
 	cfg address.Config
 
@@ -188,7 +188,7 @@ func TestTheLifeOfAnAddress(t *testing.T) {
 		}
 		require.NoError(t, store.Enroll(ctx, name, netip.MustParseAddr("127.0.0.1")))
 		require.NoError(t, store.Attendant(nil, func(ha.Entry) {}).Step(ctx))
-		m := &machine{Lines: &recorder.Lines{}, t: t, eth: link(2, "eth0", net.FlagUp, "192.0.2.1/24"), changed: func() {}}
+		m := &machine{Journal: &fake.Journal{}, t: t, eth: link(2, "eth0", net.FlagUp, "192.0.2.1/24"), changed: func() {}}
 		m.cfg = address.Config{Node: owner.Node{Name: name, Files: store, LockDir: t.TempDir()}, Log: m.Log, Network: m}
 		return m
 	}

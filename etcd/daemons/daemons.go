@@ -13,11 +13,11 @@ import (
 	"pveha/etcd/unit"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
+	"pveha/internal/node/launch"
+	"pveha/internal/node/notify"
 	"pveha/lrm/action"
 	lrmprogram "pveha/lrm/program"
 	"pveha/lrm/pve"
-	"pveha/node/launch"
-	"pveha/node/notify"
 )
 
 // hook is a program that the administrator may install. It gets each notification as JSON on its standard input.

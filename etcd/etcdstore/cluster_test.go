@@ -15,7 +15,7 @@ import (
 	"pveha/etcd/etcdtest"
 	"pveha/internal/clock"
 	"pveha/testbed/kit/await"
-	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/fake"
 	"pveha/testbed/nodes"
 )
 
@@ -46,7 +46,7 @@ type cluster struct {
 	attendants     map[string]*etcdstore.Attendant
 	beats          handClock // of the attendants
 	cutOff         map[string]bool
-	log            recorder.Lines
+	log            fake.Journal
 }
 
 func newCluster(t testing.TB, server string) *cluster {

@@ -13,7 +13,7 @@ import (
 	"pveha/crm"
 	"pveha/etcd/etcdstore"
 	"pveha/internal/ha"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/envtest"
 	"pveha/testbed/nodes"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

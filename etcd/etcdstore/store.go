@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"pveha/internal/clock"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

@@ -14,10 +14,10 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
+	"pveha/internal/counters"
 	"pveha/internal/daemon"
+	"pveha/internal/history/recorder"
 	"pveha/internal/version"
-	"pveha/node/recorder"
-	"pveha/node/tally"
 	"pveha/watchdogmux/wdconfig"
 )
 
@@ -43,7 +43,7 @@ func environment() (subcmd.Env, func(), error) {
 	env := live.New(live.Config{FS: files, Node: node, Root: os.Geteuid() == 0, HistoryDir: recorder.DefaultDir, Settings: wdconfig.File, Fetch: records.Fetcher(files)})
 	env.Units = Owners{files}
 	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return console.Snapshot(ctx, node, files) }
-	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: tally.DefaultDir}
+	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: counters.DefaultDir}
 	env.Machine = func(ctx context.Context) *doctor.Machine {
 		m := doctor.ThisMachine(ctx)
 		m.Refusal = func(name string) (string, error) {

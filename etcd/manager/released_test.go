@@ -16,7 +16,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/live"
 	"pveha/internal/ha"
-	"pveha/node/notify"
+	"pveha/internal/node/notify"
 	"pveha/testbed/kit/await"
 	"pveha/testbed/kit/released"
 )

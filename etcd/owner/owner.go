@@ -14,7 +14,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

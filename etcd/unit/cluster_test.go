@@ -17,7 +17,7 @@ import (
 	"pveha/lrm/action"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
-	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/fake"
 	"pveha/testbed/kit/systemdtest"
 )
 
@@ -33,7 +33,7 @@ func init() { hacfg.AllowUnits() }
 // machine is a node with a stand-in for systemd. It holds its lock.
 type machine struct {
 	*systemdtest.Systemd
-	*recorder.Lines
+	*fake.Journal
 	t     *testing.T
 	cfg   unit.Config
 	store *etcdstore.Store
@@ -44,7 +44,7 @@ func cluster(t *testing.T, etcd string, s spec) (n1, n2 *machine) {
 	t.Helper()
 	var nodes []*machine
 	for _, name := range []string{"n1", "n2"} {
-		m := &machine{Systemd: systemdtest.StartPrivate(t), Lines: &recorder.Lines{}, t: t}
+		m := &machine{Systemd: systemdtest.StartPrivate(t), Journal: &fake.Journal{}, t: t}
 		m.store = etcdstore.Open(etcdstore.Config{
 			Node: name, Prefix: "/" + t.Name() + "/", Endpoints: func() []string { return []string{etcd} },
 		})

@@ -19,7 +19,7 @@ import (
 
 	"pveha/etcd/owner"
 	"pveha/internal/ha"
-	"pveha/node/store"
+	"pveha/internal/store"
 )
 
 // lrmUnit is the unit of the LRM.

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/history/recorder"
 	"pveha/internal/when"
-	"pveha/node/recorder"
 )
 
 // Clock is the clock of this node, in the time zone for output.
@@ -70,7 +70,7 @@ func (m *Machine) Run(ctx context.Context, r Request) error {
 	if err != nil {
 		return err
 	}
-	lines, nothing := r.pick(story.Tell(events))
+	lines, nothing := r.pick(timeline.Build(events))
 	p := newPrinter(r, m.Clock.Now())
 	if r.JSON {
 		return p.report(m.Node, lines, unasked)
@@ -111,34 +111,34 @@ func (s Stretch) filter(before, after time.Duration) (f recorder.Filter) {
 	return f
 }
 
-func (s Stretch) endsBefore(l story.Line) bool { return !s.Until.IsZero() && l.Time.After(s.Until) }
+func (s Stretch) endsBefore(l timeline.Line) bool { return !s.Until.IsZero() && l.Time.After(s.Until) }
 
 // beginsAfter is false for a gap that reaches into the stretch.
-func (s Stretch) beginsAfter(l story.Line) bool {
-	return l.Time.Before(s.Since) && (l.What != story.Gap || !l.Until.IsZero() && l.Until.Before(s.Since))
+func (s Stretch) beginsAfter(l timeline.Line) bool {
+	return l.Time.Before(s.Since) && (l.What != timeline.Gap || !l.Until.IsZero() && l.Until.Before(s.Since))
 }
 
 // pick returns the lines that were asked for, and a sentence if they are no answer.
-func (r *Request) pick(lines []story.Line) (picked []story.Line, nothing string) {
+func (r *Request) pick(lines []timeline.Line) (picked []timeline.Line, nothing string) {
 	lines = slices.DeleteFunc(lines, r.endsBefore)
 	subject := resolve(lines, r.Subject)
-	answers := func(l story.Line) bool {
+	answers := func(l timeline.Line) bool {
 		return !r.beginsAfter(l) && (subject == "" || slices.Contains([]string{string(l.SID), l.Node, l.From}, subject))
 	}
 	nothing = "nothing is recorded"
 	picked = lines
 	switch {
 	case r.Why:
-		picked, nothing = story.Why(lines, ha.SID(subject)), "no move of "+subject+" is recorded"
+		picked, nothing = timeline.Why(lines, ha.SID(subject)), "no move of "+subject+" is recorded"
 	case subject != "":
-		picked, nothing = story.About(lines, subject), fmt.Sprintf("nothing is recorded about a resource or node '%s'", subject)
+		picked, nothing = timeline.About(lines, subject), fmt.Sprintf("nothing is recorded about a resource or node '%s'", subject)
 	}
 	if !slices.ContainsFunc(picked, answers) {
 		if !r.Since.IsZero() || !r.Until.IsZero() {
 			nothing += " in that time"
 		}
 		// It may have happened in a gap.
-		return slices.DeleteFunc(lines, func(l story.Line) bool { return l.What != story.Gap || l.FilledBy != nil || r.beginsAfter(l) }), nothing
+		return slices.DeleteFunc(lines, func(l timeline.Line) bool { return l.What != timeline.Gap || l.FilledBy != nil || r.beginsAfter(l) }), nothing
 	}
 	if r.Why {
 		return picked, "" // with all its causes
@@ -148,7 +148,7 @@ func (r *Request) pick(lines []story.Line) (picked []story.Line, nothing string)
 
 // resolve returns the service for the number of a guest. It goes by the record, because the guest may be
 // gone, and pmxcfs down.
-func resolve(lines []story.Line, subject string) string {
+func resolve(lines []timeline.Line, subject string) string {
 	if subject == "" || strings.Trim(subject, "0123456789") != "" {
 		return subject
 	}

@@ -16,11 +16,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/history/recorder"
 	"pveha/internal/when"
-	"pveha/node/recorder"
 	"pveha/testbed/kit/await"
 )
 
@@ -371,7 +371,7 @@ func TestFollow(t *testing.T) {
 	out, notes := b.run(Request{Follow: true, JSON: true})
 	var told []string
 	for text := range strings.Lines(out) {
-		var l story.Line
+		var l timeline.Line
 		require.NoError(t, json.Unmarshal([]byte(text), &l))
 		told = append(told, strings.TrimSpace(fmt.Sprint(l.Time.Format(time.TimeOnly), " ", l.What, " ", l.Node, " ", l.Issuer)))
 	}

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 const (
@@ -52,8 +52,8 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 				return slices.ContainsFunc(missing, func(known Unasked) bool { return known.Node == u.Node })
 			}))
 			missing, due = unasked, now.Add(askAgain)
-			lines, _ := r.pick(story.Tell(events))
-			if young := slices.IndexFunc(lines, func(l story.Line) bool { return now.Sub(l.Time).Abs() < ripe }); young >= 0 {
+			lines, _ := r.pick(timeline.Build(events))
+			if young := slices.IndexFunc(lines, func(l timeline.Line) bool { return now.Sub(l.Time).Abs() < ripe }); young >= 0 {
 				lines, due = lines[:young], now.Add(ripe)
 			}
 			if err := p.lines(told.add(lines)); err != nil {
@@ -72,28 +72,28 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 
 // thing is what stays the same when a line is told again with more events.
 type thing struct {
-	what story.What
+	what timeline.What
 	sid  ha.SID
 	node string
 	by   history.Source // of a gap
 }
 
 // printed has the lines that were printed, as they were last told.
-type printed map[thing][]story.Line
+type printed map[thing][]timeline.Line
 
 // add returns the lines that are new. Each printed line stands for one of those that are told now, so
 // what happens twice is printed twice.
-func (p printed) add(lines []story.Line) (fresh []story.Line) {
+func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
 	free := printed{}
 	for t, old := range p {
 		free[t] = old
 		delete(p, t)
 	}
 	known := make([]bool, len(lines))
-	for _, same := range []func(old, l *story.Line) bool{identical, alike} {
+	for _, same := range []func(old, l *timeline.Line) bool{identical, alike} {
 		for i := range lines {
 			t := thingOf(&lines[i])
-			if at := slices.IndexFunc(free[t], func(old story.Line) bool { return !known[i] && same(&old, &lines[i]) }); at >= 0 {
+			if at := slices.IndexFunc(free[t], func(old timeline.Line) bool { return !known[i] && same(&old, &lines[i]) }); at >= 0 {
 				known[i], free[t] = true, slices.Delete(free[t], at, at+1)
 			}
 		}
@@ -109,17 +109,17 @@ func (p printed) add(lines []story.Line) (fresh []story.Line) {
 	return fresh
 }
 
-func thingOf(l *story.Line) thing {
-	if l.What == story.Gap {
+func thingOf(l *timeline.Line) thing {
+	if l.What == timeline.Gap {
 		return thing{what: l.What, by: l.By}
 	}
 	return thing{what: l.What, sid: l.SID, node: l.Node}
 }
 
-func identical(old, l *story.Line) bool { return old.Time.Equal(l.Time) && old.Text == l.Text }
+func identical(old, l *timeline.Line) bool { return old.Time.Equal(l.Time) && old.Text == l.Text }
 
-func alike(old, l *story.Line) bool {
-	if l.What == story.Gap {
+func alike(old, l *timeline.Line) bool {
+	if l.What == timeline.Gap {
 		return (old.Until.IsZero() || !old.Until.Before(l.Time)) && (l.Until.IsZero() || !l.Until.Before(old.Time))
 	}
 	return old.Time.Sub(l.Time).Abs() <= shift

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 // Peer is a node of the cluster.

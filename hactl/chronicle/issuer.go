@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 // RecordCommand records a line that this process has put into the queue of CRM commands. user is who

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/inert"
 )
 
@@ -16,10 +16,10 @@ const ReportVersion = 1
 
 // Report is the output of "history --json".
 type Report struct {
-	Version int          `json:"version"`
-	Node    string       `json:"node"` // where the command ran
-	Lines   []story.Line `json:"lines"`
-	Unasked []Unasked    `json:"unasked"` // sorted by name
+	Version int             `json:"version"`
+	Node    string          `json:"node"` // where the command ran
+	Lines   []timeline.Line `json:"lines"`
+	Unasked []Unasked       `json:"unasked"` // sorted by name
 }
 
 type printer struct {
@@ -30,7 +30,7 @@ type printer struct {
 
 func newPrinter(r Request, now time.Time) *printer { return &printer{Request: r, zone: now.Location()} }
 
-func (p *printer) inZone(l story.Line) story.Line {
+func (p *printer) inZone(l timeline.Line) timeline.Line {
 	if l.Time = l.Time.In(p.zone); !l.Until.IsZero() {
 		l.Until = l.Until.In(p.zone)
 	}
@@ -38,7 +38,7 @@ func (p *printer) inZone(l story.Line) story.Line {
 }
 
 // lines prints lines as text, or each as an object.
-func (p *printer) lines(lines []story.Line) error {
+func (p *printer) lines(lines []timeline.Line) error {
 	var out bytes.Buffer
 	for _, l := range lines {
 		if l = p.inZone(l); p.JSON {
@@ -67,8 +67,8 @@ func (p *printer) lines(lines []story.Line) error {
 	return err
 }
 
-func (p *printer) report(node string, lines []story.Line, unasked []Unasked) error {
-	report := Report{Version: ReportVersion, Node: node, Lines: make([]story.Line, len(lines)), Unasked: unasked}
+func (p *printer) report(node string, lines []timeline.Line, unasked []Unasked) error {
+	report := Report{Version: ReportVersion, Node: node, Lines: make([]timeline.Line, len(lines)), Unasked: unasked}
 	for i, l := range lines {
 		report.Lines[i] = p.inZone(l)
 	}

@@ -3,7 +3,7 @@ package chronicle
 import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 // Since returns when a service got its present state and node, by the record of this node. It is 0

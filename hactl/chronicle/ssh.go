@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 // Limits for the answer of a node. One with files and rounds may take four times as long.

@@ -16,9 +16,9 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
+	hanode "pveha/internal/node"
 	"pveha/internal/process"
-	hanode "pveha/node"
-	"pveha/node/store"
+	"pveha/internal/store"
 )
 
 // heapGrowth lets the heap grow to a few dozen MB before the first garbage collection.

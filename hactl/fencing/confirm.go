@@ -14,8 +14,8 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/hactl/wait"
 	"pveha/hactl/whatif"
+	"pveha/internal/barrier"
 	"pveha/internal/ha"
-	"pveha/node/rollcall"
 	"pveha/pmxcfsio"
 )
 
@@ -101,7 +101,7 @@ func answerRollCall(ctx context.Context, e *subcmd.Edit, command ha.Command, ask
 	if err != nil {
 		status = nil // the daemons also take a damaged status for none
 	}
-	return e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(command.Node), rollcall.Confirmation(command.Confirmation, command.Node, asked, status))
+	return e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(command.Node), barrier.Confirmation(command.Confirmation, command.Node, asked, status))
 }
 
 // otherAbsentNodes names the offline nodes that need no confirmation, but may still delay the start.
@@ -109,7 +109,7 @@ func otherAbsentNodes(s *clusterstate.State, confirmed string) string {
 	var b strings.Builder
 	for _, node := range slices.Sorted(maps.Keys(s.Online)) {
 		if node != confirmed && !s.Online[node] && !s.Awaited(node) && !s.Manager.Confirmed(node) {
-			fmt.Fprintf(&b, "Node '%s' is away too. Unless it is confirmed off as well, it gets %d seconds to fence itself.\n", node, rollcall.TimeToDie)
+			fmt.Fprintf(&b, "Node '%s' is away too. Unless it is confirmed off as well, it gets %d seconds to fence itself.\n", node, barrier.TimeToDie)
 		}
 	}
 	return b.String()
@@ -153,7 +153,7 @@ func crmMayWait(ctx context.Context, q *subcmd.Query, s *clusterstate.State) boo
 	}
 	for node, lrm := range s.LRMs {
 		ending := lrm != nil && lrm.Mode == ha.ModeRestart
-		if s.Online[node] && ending && rollcall.HasAsked(asked, node, "crm") {
+		if s.Online[node] && ending && barrier.HasAsked(asked, node, "crm") {
 			return true
 		}
 	}

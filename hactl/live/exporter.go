@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"pveha/hactl/monitor"
+	"pveha/internal/counters"
 	"pveha/internal/errno"
 	"pveha/internal/history"
-	"pveha/node/store"
-	"pveha/node/tally"
+	"pveha/internal/store"
 )
 
 // Exporter is the [subcmd.Exporter] of a real node.
@@ -43,8 +43,8 @@ func (e Exporter) ClusterName(ctx context.Context) string {
 }
 
 // Counts implements [subcmd.Exporter].
-func (e Exporter) Counts(daemon history.Program) (*tally.Counts, error) {
-	return tally.Read(e.CountsDir, daemon)
+func (e Exporter) Counts(daemon history.Program) (*counters.Counts, error) {
+	return counters.Read(e.CountsDir, daemon)
 }
 
 // Encode implements [subcmd.Exporter].

@@ -15,9 +15,9 @@ import (
 	"pveha/hactl/monitor"
 	"pveha/hactl/status"
 	"pveha/hactl/subcmd"
+	"pveha/internal/counters"
 	"pveha/internal/history"
 	"pveha/internal/version"
-	"pveha/node/tally"
 )
 
 // Command is the command "metrics".
@@ -79,7 +79,7 @@ func run(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 func gather(ctx context.Context, q *subcmd.Query, simulate bool) (*monitor.Reading, error) {
 	r := &monitor.Reading{
 		Time: q.Clock.Now(), Name: q.Exporter.ClusterName(ctx), Node: q.Host.Node(), Version: version.Number,
-		Counts: map[history.Program]*tally.Counts{},
+		Counts: map[history.Program]*counters.Counts{},
 	}
 	note := func(part monitor.Part, err error) {
 		if err != nil {

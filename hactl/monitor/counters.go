@@ -5,30 +5,30 @@ import (
 	"slices"
 
 	"pveha/crm/fence"
+	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/tally"
 )
 
 // daemonMetrics are what the daemons of this node have counted. A series is there with 0 before its first
 // event, or Prometheus would see no increase.
 var daemonMetrics = []metric{
 	{"fences_total", Counter, "id proof", nothing, "Nodes whose death this node has proven as master.", counted(history.CRM, collectFences)},
-	{"moves_total", Counter, "cause", nothing, "Moves that this node has ordered as master.", counted(history.CRM, func(_ *Reading, c *tally.Counts, out *samples) {
+	{"moves_total", Counter, "cause", nothing, "Moves that this node has ordered as master.", counted(history.CRM, func(_ *Reading, c *counters.Counts, out *samples) {
 		for _, cause := range withKeys(causes, c.Moves) {
 			out.add(float64(c.Moves[cause]), string(cause))
 		}
 	})},
-	{"restarts_total", Counter, "id", nothing, "Starts on this node of a guest that had ended by itself.", counted(history.LRM, func(r *Reading, c *tally.Counts, out *samples) {
+	{"restarts_total", Counter, "id", nothing, "Starts on this node of a guest that had ended by itself.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
 		r.byGuest(c.Restarts, out)
 	})},
-	{"failed_starts_total", Counter, "id", nothing, "Starts on this node that have failed.", counted(history.LRM, func(r *Reading, c *tally.Counts, out *samples) {
+	{"failed_starts_total", Counter, "id", nothing, "Starts on this node that have failed.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
 		r.byGuest(c.FailedStarts, out)
 	})},
-	{"recoveries_total", Counter, "", nothing, "Services of a lost node that came to run on this one.", counted(history.LRM, func(_ *Reading, c *tally.Counts, out *samples) {
+	{"recoveries_total", Counter, "", nothing, "Services of a lost node that came to run on this one.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
 		out.add(float64(c.Recoveries))
 	})},
-	{"recovery_duration_seconds", Histogram, "", nothing, "From when their node left the cluster until they ran.", counted(history.LRM, func(_ *Reading, c *tally.Counts, out *samples) {
+	{"recovery_duration_seconds", Histogram, "", nothing, "From when their node left the cluster until they ran.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
 		out.histogram(c.RecoveryTimes)
 	})},
 	{"round_duration_seconds", Histogram, "daemon", nothing, "From the start of a round of the crm or lrm to its first wait.", func(r *Reading, out *samples) {
@@ -46,7 +46,7 @@ var (
 	}
 )
 
-func counted(daemon history.Program, f func(r *Reading, c *tally.Counts, out *samples)) collector {
+func counted(daemon history.Program, f func(r *Reading, c *counters.Counts, out *samples)) collector {
 	return func(r *Reading, out *samples) {
 		if c := r.Counts[daemon]; c != nil {
 			f(r, c, out)
@@ -61,7 +61,7 @@ func withKeys[K ~string, V any](expected []K, m map[K]V) []K {
 	return slices.Compact(keys)
 }
 
-func collectFences(r *Reading, c *tally.Counts, out *samples) {
+func collectFences(r *Reading, c *counters.Counts, out *samples) {
 	var nodes []string
 	if r.Cluster != nil {
 		for _, n := range r.Cluster.Nodes {

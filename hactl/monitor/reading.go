@@ -7,10 +7,10 @@ import (
 	"unicode"
 
 	"pveha/crm/fence"
+	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/wording"
-	"pveha/node/tally"
 )
 
 // Reading is all that the metrics are made of. What is nil or missing is not known, and gives no sample.
@@ -19,7 +19,7 @@ type Reading struct {
 	Name    string // of the cluster
 	Node    string
 	Version string
-	Counts  map[history.Program]*tally.Counts // of the daemons of this node
+	Counts  map[history.Program]*counters.Counts // of the daemons of this node
 	Failed  []Part
 
 	Cluster   *Cluster // nil: it cannot be read
@@ -151,7 +151,7 @@ func (s *samples) flag(on bool, labels ...string) {
 	s.add(value, labels...)
 }
 
-func (s *samples) histogram(h tally.Histogram, labels ...string) {
+func (s *samples) histogram(h counters.Histogram, labels ...string) {
 	s.put(Sample{Value: Number(h.Sum), Bounds: h.Bounds, Counts: h.Counts}, labels)
 }
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"pveha/crm/outage"
+	"pveha/crm/decide"
 	"pveha/hactl/clusterstate"
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
@@ -55,7 +55,7 @@ func preview(ctx context.Context, q *subcmd.Query, s *clusterstate.State, comman
 		g, _ := policies.Plan.Guest(sid)
 		planned[sid] = order.Guest{Startup: traits.Startup, After: g.After, Timeout: g.Timeout}
 	}
-	plan, step := outage.NewPlan(planned), 1
+	plan, step := decide.NewWaves(planned), 1
 	for _, wave := range slices.Backward(plan.Waves) {
 		before := len(r.Stops)
 		for _, sid := range wave {

@@ -10,9 +10,9 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/monitor"
 	"pveha/hactl/whatif"
+	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/tally"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -112,8 +112,8 @@ type Watcher interface {
 type Exporter interface {
 	// ClusterName returns the name of the cluster, also while pmxcfs is down, or else that of the node.
 	ClusterName(ctx context.Context) string
-	// Counts is [tally.Read] for a daemon of this node.
-	Counts(daemon history.Program) (*tally.Counts, error)
+	// Counts is [counters.Read] for a daemon of this node.
+	Counts(daemon history.Program) (*counters.Counts, error)
 	Encode(ctx context.Context, families []monitor.Family, format monitor.Format) ([]byte, error)
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"pveha/crm/feasible"
-	"pveha/crm/prefer"
+	"pveha/crm/placement"
 	"pveha/internal/ha"
 )
 
@@ -42,12 +42,12 @@ func (advisor) Inactive(ha.SID, string) []string { return nil }
 func (advisor) Spent() bool { return false }
 
 // noteHeld notes the services that do not follow a change of the rules, but for those that were held before.
-func (w *world) noteHeld(r *Report, before map[ha.SID]prefer.Passed) {
+func (w *world) noteHeld(r *Report, before map[ha.SID]placement.SkippedNode) {
 	held := w.explainer().Held()
 	for _, sid := range slices.Sorted(maps.Keys(held)) {
 		switch p := held[sid]; {
 		case p == before[sid]:
-		case p.Flaw == prefer.CannotStart:
+		case p.Flaw == placement.CannotStart:
 			r.note(CannotMove, sid, p.Node, fmt.Sprintf("cannot move to %s: %s", p.Node, p.Why))
 		default:
 			r.note(Held, sid, p.Node, fmt.Sprintf("is not moved to %s: %s", p.Node, p.Why))

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pveha/crm/guard"
+	"pveha/crm/fence"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 )
@@ -27,7 +27,7 @@ func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.pl
 func (s *Snapshot) switched() *Snapshot {
 	ours, key := *s, ha.PromiseKey(ha.DefaultTimeouts)
 	ours.plainMaster, ours.fenceConfig.OnlyPerl, ours.status, ours.lrms = "", false, s.status.Clone(), map[string]*ha.LRMStatus{}
-	guard.Adopt(ours.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
+	fence.AdoptProtection(ours.status, &nodestate.View{Members: s.members, LRMs: s.lrms})
 	ours.status.Promise, ours.status.Watchdog = key, ha.DefaultTimeouts
 	for node, lrm := range s.lrms {
 		ours.lrms[node] = new(*lrm)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/testbed/kit/guesttest"
+	"pveha/testbed/kit/fake"
 )
 
 var removable = []string{"backup", "mounted", "migrate", "clone", "rollback", "snapshot", "snapshot-delete", "suspending", "suspended"}
@@ -63,7 +63,7 @@ func TestRemoveLocksCutsOneLine(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			file, err := ConfigName(c.sid, "node2")
 			require.NoError(t, err)
-			files := &guesttest.Files{Text: map[string]string{file: c.before}}
+			files := &fake.Files{Text: map[string]string{file: c.before}}
 			lock, err := RemoveLocks(context.Background(), files, c.sid, removable, "node2")
 			require.NoError(t, err)
 			require.Equal(t, c.lock, lock)
@@ -78,7 +78,7 @@ func TestRemoveLocksCutsOneLine(t *testing.T) {
 
 func TestRemoveLocksFails(t *testing.T) {
 	ctx := context.Background()
-	files := &guesttest.Files{Text: map[string]string{}}
+	files := &fake.Files{Text: map[string]string{}}
 	_, err := RemoveLocks(ctx, files, "vm:100", removable, "node2")
 	require.EqualError(t, err, "Configuration file 'nodes/node2/qemu-server/100.conf' does not exist")
 	_, err = RemoveLocks(ctx, files, "fa:100", removable, "node2")
@@ -111,7 +111,7 @@ func TestSteal(t *testing.T) {
 		"from where it is gone": {files: map[string]string{}, to: "node2", want: map[string]string{}, fail: "rename '/etc/pve/" + source + "' to '/etc/pve/" + source + "' failed - No such file or directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			files := &guesttest.Files{Text: c.files, Broken: c.broken}
+			files := &fake.Files{Text: c.files, Broken: c.broken}
 			err := Steal(context.Background(), files, "ct:200", "node2", c.to)
 			if c.fail == "" {
 				require.NoError(t, err)

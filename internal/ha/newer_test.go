@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/testbed/kit/anyjson"
+	"pveha/testbed/kit/sample"
 )
 
 func entryOf(t *testing.T, entry string) (*ManagerStatus, *ServiceStatus) {
@@ -45,7 +45,7 @@ func TestAFieldOfAnUnknownShapeCostsOnlyThatField(t *testing.T) {
 	}
 	for _, key := range keys {
 		kept := 0
-		for _, value := range anyjson.Values(1, 60) {
+		for _, value := range sample.JSONValues(1, 60) {
 			m, s := entryOf(t, fmt.Sprintf(`{"node":"a","state":"started","uid":"u",%q:%s}`, key, value))
 			require.Equal(t, "a", s.Node, "%s: %s", key, value)
 			require.True(t, key == "state" || s.State == Started, "%s: %s", key, value)

@@ -8,7 +8,7 @@ import (
 )
 
 // Answer is what an LRM says in the roll call, by which the nodes prove that they have the same
-// files (package node/rollcall). The fields are sorted by their keys.
+// files (package internal/barrier). The fields are sorted by their keys.
 type Answer struct {
 	// Awaits has the offline nodes that may have newer files. This node starts nothing meanwhile.
 	Awaits []string `json:"awaits,omitempty"`

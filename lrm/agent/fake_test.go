@@ -11,7 +11,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/lrm/action"
 	"pveha/pmxcfsio"
-	"pveha/testbed/kit/guesttest"
+	"pveha/testbed/kit/fake"
 )
 
 var (
@@ -46,7 +46,7 @@ func (j *journal) text() []string {
 // machine is a machine under a folder, and an agent on it.
 type machine struct {
 	paths Paths
-	files *guesttest.Files
+	files *fake.Files
 	log   *journal
 	agent *Agent
 }
@@ -59,7 +59,7 @@ func newMachine(t testing.TB, change func(*Config)) *machine {
 			Proc: filepath.Join(root, "proc"), Run: filepath.Join(root, "run"), Cgroup: filepath.Join(root, "cgroup"),
 			Lock: filepath.Join(root, "lock"), Containers: filepath.Join(root, "lxc"),
 		},
-		files: &guesttest.Files{Text: map[string]string{}},
+		files: &fake.Files{Text: map[string]string{}},
 		log:   &journal{},
 	}
 	cfg := Config{Node: "node1", Files: m.files, Paths: m.paths, Log: m.log.log}

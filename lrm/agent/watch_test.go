@@ -15,7 +15,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/testbed/kit/await"
-	"pveha/testbed/kit/guesttest"
+	"pveha/testbed/kit/fake"
 )
 
 // vmProcess starts a process that looks like a VM's, and its pid file.
@@ -356,7 +356,7 @@ func BenchmarkAlive(b *testing.B) {
 	proc := b.TempDir()
 	require.NoError(b, os.MkdirAll(filepath.Join(proc, "net"), 0o755))
 	require.NoError(b, os.WriteFile(filepath.Join(proc, "net", "unix"), []byte(strings.Repeat(sockets, 100)), 0o644))
-	w := NewWatcher(Config{Node: "node1", Files: &guesttest.Files{}, Paths: Paths{Proc: proc, Run: b.TempDir()}})
+	w := NewWatcher(Config{Node: "node1", Files: &fake.Files{}, Paths: Paths{Proc: proc, Run: b.TempDir()}})
 	defer w.Close()
 	for b.Loop() {
 		for i := range 100 {

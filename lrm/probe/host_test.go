@@ -22,14 +22,14 @@ import (
 	"pveha/lrm/health"
 	"pveha/lrm/probe"
 	"pveha/testbed/kit/await"
-	"pveha/testbed/kit/guesttest"
+	"pveha/testbed/kit/fake"
 )
 
 // host is a node below a folder, with a probe.
 type host struct {
 	t     testing.TB
 	paths agent.Paths
-	files *guesttest.Files
+	files *fake.Files
 	*probe.Probe
 }
 
@@ -37,7 +37,7 @@ func newHost(t testing.TB, times probe.Times, attach ...string) *host {
 	root, err := os.MkdirTemp("", "probe") // the path of a socket must be short
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(root) })
-	h := &host{t: t, files: &guesttest.Files{Text: map[string]string{}}, paths: agent.Paths{
+	h := &host{t: t, files: &fake.Files{Text: map[string]string{}}, paths: agent.Paths{
 		Proc: root + "/proc", Run: root + "/run", Cgroup: root + "/cgroup", Lock: root + "/lock",
 	}}
 	h.write(h.paths.Proc+"/net/unix", "")

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/node/launch"
 	"pveha/lrm/action"
 	"pveha/lrm/worker"
-	"pveha/node/launch"
 )
 
 // lastWords is how long a worker that has ended waits for the journal.

@@ -3,7 +3,7 @@ package pve
 import (
 	"context"
 
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/pmxcfsio"
 )
 

@@ -2,9 +2,9 @@ package pve
 
 import (
 	"pveha/internal/ha"
+	"pveha/internal/node/notify"
 	"pveha/internal/wording"
 	"pveha/lrm/health"
-	"pveha/node/notify"
 )
 
 // Probe looks into the guests of the local node, in the background. *probe.Probe does.
@@ -44,7 +44,7 @@ func (l *LRM) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
 	return status.Health, nil
 }
 
-// alertTemplate is the template for an alert. The package installs it from node/notify/templates.
+// alertTemplate is the template for an alert. The package installs it from internal/node/notify/templates.
 const alertTemplate = "pve-ha-go-health"
 
 // alert has the values of that template.

@@ -6,11 +6,11 @@ import (
 	"sync"
 
 	"pveha/internal/ha"
+	"pveha/internal/node"
+	"pveha/internal/node/notify"
+	"pveha/internal/node/systemd"
 	"pveha/lrm"
 	"pveha/lrm/action"
-	"pveha/node"
-	"pveha/node/notify"
-	"pveha/node/systemd"
 	"pveha/pmxcfsio"
 )
 

@@ -8,12 +8,12 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm/pve"
-	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/fake"
 	"pveha/testbed/nodes"
 )
 
 // answering returns an environment on a pmxcfs that only answers questions.
-func answering(t *testing.T, ipc *nodes.Answers, workers pve.Workers) (*pve.LRM, *recorder.Lines) {
+func answering(t *testing.T, ipc *nodes.Answers, workers pve.Workers) (*pve.LRM, *fake.Journal) {
 	t.Helper()
 	cfg, _, lines := ipc.Config(t)
 	env, err := pve.New(pve.Config{Config: cfg, Workers: workers, SystemBus: "unix:path=/nowhere/bus"})

@@ -19,12 +19,12 @@ import (
 	"pveha/hactl/monitor/exposition"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
+	"pveha/internal/counters"
+	"pveha/internal/history/recorder"
 	"pveha/internal/inert"
-	"pveha/node/recorder"
-	"pveha/node/store"
-	"pveha/node/tally"
+	"pveha/internal/store"
+	"pveha/internal/switchover"
 	"pveha/observer/report"
-	"pveha/packaging/handover"
 	"pveha/pmxcfsio"
 )
 
@@ -93,7 +93,7 @@ func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
 func (n Node) environment(files store.Pmxcfs) subcmd.ReadEnv {
 	env := live.New(live.Config{FS: files, IPC: n.IPC, Node: n.Name, Root: os.Geteuid() == 0, HistoryDir: n.Dir}).ReadEnv
 	env.Watchdog, env.Machine = nil, n.Machine
-	env.Exporter = exporter{live.Exporter{FS: files, Node: n.Name, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}}
+	env.Exporter = exporter{live.Exporter{FS: files, Node: n.Name, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}}
 	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
 		snapshot, err := console.Snapshot(ctx, n.Name, files)
 		if s, ok := snapshot.(*whatif.Snapshot); ok && err == nil {
@@ -124,7 +124,7 @@ func (n Node) report(ctx context.Context, fs *pmxcfsio.FS, stdio hactl.Stdio, as
 	r := report.Of(n.Name, events, time.Now())
 	var checks strings.Builder
 	machine := n.Machine(ctx)
-	node := handover.Node{Name: n.Name, Root: handover.Root(machine.Root), Cluster: fs, Out: &checks, Ahead: true, Run: machine.Run, Now: time.Now}
+	node := switchover.Node{Name: n.Name, Root: switchover.Root(machine.Root), Cluster: fs, Out: &checks, Ahead: true, Run: machine.Run, Now: time.Now}
 	may := node.Check(ctx)
 	r.SetSwitch(may, checks.String())
 	text := r.Text()

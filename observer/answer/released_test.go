@@ -15,7 +15,7 @@ import (
 
 	"pveha/hactl"
 	"pveha/hactl/doctor"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/observer/report"
 	"pveha/observer/watch"
 	"pveha/testbed/kit/released"

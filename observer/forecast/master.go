@@ -6,7 +6,6 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/decide"
 	"pveha/crm/fence"
-	"pveha/crm/guard"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -144,10 +143,10 @@ func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 		}
 	}
 	if isNew {
-		guard.Adopt(r.status, view)
+		fence.AdoptProtection(r.status, view)
 	}
 	r.status.Disarm = s.Status.Disarm
-	guard.Update(r.status, view)
+	fence.UpdateProtection(r.status, view)
 	return r
 }
 
@@ -177,7 +176,7 @@ func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 	for _, entry := range r.status.ServiceStatus {
 		switch {
 		case o.before.Mode == ha.ModeRestart && o.end != moved:
-		case guard.LockSuffices(entry, in.SplitBrainRisk):
+		case fence.LockSuffices(entry, in.SplitBrainRisk):
 			entry.State = ha.Fence
 			r.order = entry.UID
 		case in.SplitBrainRisk != "":

@@ -3,8 +3,8 @@ package forecast
 import (
 	"slices"
 
+	"pveha/internal/barrier"
 	"pveha/internal/ha"
-	"pveha/node/rollcall"
 )
 
 // filePrefix begins the names of all files of the forecast.
@@ -18,7 +18,7 @@ const savePeriod = 30
 
 // roll runs the roll call of an LRM of ours on the observer's node. Its verdict stands for all online nodes.
 type roll struct {
-	calls *rollcall.Roll
+	calls *barrier.Barrier
 	env   *rollEnv
 	boot  string
 	disk  Disk
@@ -41,7 +41,7 @@ func newRoll(node, boot string, perl *ha.LRMStatus, disk Disk) *roll {
 		own.Timestamp = perl.Timestamp
 	}
 	env := &rollEnv{node: node, own: &own, disk: disk, files: map[string][]byte{}, values: map[string][]byte{}}
-	return &roll{calls: rollcall.New(env, node, "lrm", boot), env: env, boot: boot, disk: disk, saved: saved}
+	return &roll{calls: barrier.New(env, node, "lrm", boot), env: env, boot: boot, disk: disk, saved: saved}
 }
 
 // loadStatus returns an empty status if there is none, or it is damaged.

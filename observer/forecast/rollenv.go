@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"pveha/cfgparse/hacfg"
+	"pveha/internal/barrier"
 	"pveha/internal/ha"
-	"pveha/node/rollcall"
 	"pveha/pmxcfsio"
 )
 
@@ -22,7 +22,7 @@ type rollEnv struct {
 	words  int
 }
 
-var _ rollcall.Env = (*rollEnv)(nil)
+var _ barrier.Env = (*rollEnv)(nil)
 
 // reportVersion is that of the guest report of every other node. It never changes, so no join seems to roll back a list.
 const reportVersion = 1
@@ -91,7 +91,7 @@ func (e *rollEnv) addAbsences(answer *ha.Answer) {
 	for node := range s.Members {
 		switch {
 		case s.online(node):
-		case s.Wall-s.lrm(node).Timestamp >= rollcall.TimeToDie:
+		case s.Wall-s.lrm(node).Timestamp >= barrier.TimeToDie:
 			answer.Down = append(answer.Down, node)
 		default:
 			answer.Watched[node] = reportVersion

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"pveha/hactl/story"
 	"pveha/hactl/subcmd"
+	"pveha/hactl/timeline"
 	"pveha/internal/history"
 )
 
@@ -55,9 +55,9 @@ func Of(node string, events []history.Event, now time.Time) *Report {
 	}
 	r.Since, r.Watching = events[0].Time.Time(), true
 	var blind time.Duration
-	for _, line := range story.Tell(events) {
+	for _, line := range timeline.Build(events) {
 		switch {
-		case line.What != story.Gap || line.Time.Before(r.Since):
+		case line.What != timeline.Gap || line.Time.Before(r.Since):
 		case line.Until.IsZero():
 			r.Watching, blind = false, blind+now.Sub(line.Time)
 		default:

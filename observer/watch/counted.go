@@ -5,7 +5,7 @@ import (
 	"errors"
 	"maps"
 
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

@@ -14,7 +14,7 @@ import (
 	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/observer/report"
 	"pveha/pmxcfsio"
 	"pveha/testbed/storm"

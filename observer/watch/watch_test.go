@@ -11,7 +11,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/await"
 )

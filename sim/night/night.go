@@ -11,15 +11,15 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 // Night is what an export has.
 type Night struct {
 	From, Until history.Time
-	Lines       []story.Line
+	Lines       []timeline.Line
 	// Damage says what of the export or the records cannot be read, each thing once.
 	Damage []string
 
@@ -50,7 +50,7 @@ func New(events []history.Event) (*Night, error) {
 	if len(possible) < len(events) {
 		n.Damage = []string{"events with a time that no clock has"}
 	}
-	events, n.Lines = possible, story.Tell(possible)
+	events, n.Lines = possible, timeline.Build(possible)
 	nodes, records := map[string]bool{}, map[history.Source][]history.Event{}
 	for _, e := range events {
 		if l := e.Loss; e.Kind == history.KindLoss {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/sim"
 )
 
@@ -37,9 +37,9 @@ func only(t *testing.T, filter recorder.Filter, keep func(history.Event) bool) *
 func all(history.Event) bool { return true }
 
 // when returns the time of the first such line.
-func when(t *testing.T, n *Night, what story.What) history.Time {
+func when(t *testing.T, n *Night, what timeline.What) history.Time {
 	t.Helper()
-	i := slices.IndexFunc(n.Lines, func(l story.Line) bool { return l.What == what })
+	i := slices.IndexFunc(n.Lines, func(l timeline.Line) bool { return l.What == what })
 	require.GreaterOrEqual(t, i, 0, what)
 	return history.At(n.Lines[i].Time)
 }
@@ -74,7 +74,7 @@ func TestTheRecordedStatesAreShown(t *testing.T) {
 	for m := range n.Moments() {
 		require.Equal(t, m, n.At(m.Time))
 	}
-	m := n.At(when(t, n, story.Lost) + 5000)
+	m := n.At(when(t, n, timeline.Lost) + 5000)
 	require.NotEqual(t, "node2", m.By, "it has no quorum")
 	require.False(t, m.Detail().Nodes[1].Power)
 	require.Empty(t, guest(m, "vm:100").Runs, "nobody knows that it runs")
@@ -90,7 +90,7 @@ func TestNoMasterOfOursIsNeeded(t *testing.T) {
 
 // The node boots with its old status, in which vm:100 was never recovered.
 func TestANodeWithoutQuorumIsNoWitness(t *testing.T) {
-	lost := when(t, only(t, recorder.Filter{}, all), story.Lost)
+	lost := when(t, only(t, recorder.Filter{}, all), timeline.Lost)
 	n := only(t, recorder.Filter{}, func(e history.Event) bool { return e.By.Node() == "node2" })
 	require.Equal(t, []string{"started node2", "gap", "started node1", "migrate node1", "started node2"}, way(n, "vm:100"))
 	m := n.At(lost + 5000)
@@ -101,7 +101,7 @@ func TestANodeWithoutQuorumIsNoWitness(t *testing.T) {
 
 // A node that loses power records nothing, and its last view has quorum.
 func TestAnotherNodeGoesOnWhereARecordEnds(t *testing.T) {
-	lost := when(t, only(t, recorder.Filter{}, all), story.Lost)
+	lost := when(t, only(t, recorder.Filter{}, all), timeline.Lost)
 	for _, node := range []string{"node1", "node3"} {
 		n := only(t, recorder.Filter{}, func(e history.Event) bool { return e.By.Node() != node || e.Time < lost-5000 })
 		require.Equal(t, failover, way(n, "vm:100"), node)
@@ -109,7 +109,7 @@ func TestAnotherNodeGoesOnWhereARecordEnds(t *testing.T) {
 }
 
 func TestAStretchStandsAlone(t *testing.T) {
-	fencing := when(t, only(t, recorder.Filter{}, all), story.Fencing)
+	fencing := when(t, only(t, recorder.Filter{}, all), timeline.Fencing)
 	n := only(t, recorder.Filter{Since: fencing + 5000}, all)
 	require.Equal(t, failover[1:], way(n, "vm:100"))
 	_, notes, err := n.At(fencing + 6000).Copies()
@@ -150,7 +150,7 @@ func TestWhatIsNoExportIsRefused(t *testing.T) {
 
 func TestOtherNodesAreUp(t *testing.T) {
 	n := only(t, recorder.Filter{}, all)
-	m := n.At(when(t, n, story.Fencing) + 5000)
+	m := n.At(when(t, n, timeline.Fencing) + 5000)
 	other, err := m.With([]string{"node2", "node3"})
 	require.NoError(t, err)
 	status, err := other.Status()

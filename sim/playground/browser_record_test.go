@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	recorded "pveha/internal/history"
 )
 
@@ -34,7 +34,7 @@ func TestPersonReadsARecord(t *testing.T) {
 	s, p := visitRecord(t, failover)
 	const row = `#guestrows [data-sid="vm:100"]`
 	p.read("node2 is to be fenced")
-	moment := (s.record.after(t, story.Fencing) - 5000).Time().Format("2006-01-02 15:04:05")
+	moment := (s.record.after(t, timeline.Fencing) - 5000).Time().Format("2006-01-02 15:04:05")
 	require.Equal(t, moment, p.text("#now"), "the wall clock of that night")
 	require.Contains(t, p.text("#card-node2"), "fence")
 	require.Contains(t, p.text(row), "fence")

@@ -12,7 +12,7 @@ import (
 	"pveha/crm"
 	"pveha/crm/nodestate"
 	"pveha/crm/rationale"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	recorded "pveha/internal/history"
 	"pveha/sim"
@@ -31,7 +31,7 @@ type recordView struct {
 	Name   string          `json:"name"`
 	Frames []*Frame        `json:"frames"`
 	Times  []recorded.Time `json:"times"` // of the frames
-	Lines  []story.Line    `json:"lines"`
+	Lines  []timeline.Line `json:"lines"`
 	Notes  []string        `json:"notes"`
 }
 
@@ -56,7 +56,7 @@ func OpenRecord(path string) (*Record, error) {
 	}
 	r := &Record{name: filepath.Base(path), night: n}
 	// A time that JSON cannot have is none that a clock had.
-	v := recordView{Name: r.name, Lines: slices.DeleteFunc(slices.Clone(n.Lines), func(l story.Line) bool { return !possible(l) })}
+	v := recordView{Name: r.name, Lines: slices.DeleteFunc(slices.Clone(n.Lines), func(l timeline.Line) bool { return !possible(l) })}
 	seen := v.addFrames(n)
 	if len(n.Damage) > 0 {
 		places := strings.Join(n.Damage[:min(len(n.Damage), maxDamage)], "; ")
@@ -72,7 +72,7 @@ func OpenRecord(path string) (*Record, error) {
 	return r, nil
 }
 
-func possible(l story.Line) bool {
+func possible(l timeline.Line) bool {
 	_, timeErr := l.Time.MarshalJSON()
 	_, untilErr := l.Until.MarshalJSON()
 	return timeErr == nil && untilErr == nil
@@ -128,8 +128,8 @@ func (r *Record) startOf(m night.Moment) (Files, []string, error) {
 // pastExplanation is the explanation for a service at a recorded moment.
 type pastExplanation struct {
 	*rationale.Explanation
-	Assumed  []string     `json:"assumed"`
-	LastMove []story.Line `json:"last_move"` // until then, with what led to it
+	Assumed  []string        `json:"assumed"`
+	LastMove []timeline.Line `json:"last_move"` // until then, with what led to it
 }
 
 // explain explains why a service was where it was, from the view of a new master of this release.
@@ -156,8 +156,8 @@ func (r *Record) explain(at recorded.Time, sid ha.SID) (*pastExplanation, error)
 		return nil, err
 	}
 	e.Fencing = nil // neither devices nor timeouts are recorded
-	told := slices.DeleteFunc(slices.Clone(r.night.Lines), func(l story.Line) bool { return recorded.At(l.Time) > at || !possible(l) })
-	return &pastExplanation{e, notes, story.Why(told, sid)}, nil
+	told := slices.DeleteFunc(slices.Clone(r.night.Lines), func(l timeline.Line) bool { return recorded.At(l.Time) > at || !possible(l) })
+	return &pastExplanation{e, notes, timeline.Why(told, sid)}, nil
 }
 
 // pastEnv is a simulated cluster that has not booted, with the members and the LRMs of a moment.

@@ -15,10 +15,10 @@ import (
 
 	"pveha/crm"
 	"pveha/crm/replay"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	recorded "pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/sim"
 )
 
@@ -47,9 +47,9 @@ func changedRecord(t testing.TB, change func([]recorded.Event) []recorded.Event)
 }
 
 // after returns a time shortly after the first such line.
-func (r *Record) after(t testing.TB, what story.What) recorded.Time {
+func (r *Record) after(t testing.TB, what timeline.What) recorded.Time {
 	t.Helper()
-	i := slices.IndexFunc(r.night.Lines, func(l story.Line) bool { return l.What == what })
+	i := slices.IndexFunc(r.night.Lines, func(l timeline.Line) bool { return l.What == what })
 	require.GreaterOrEqual(t, i, 0, what)
 	return recorded.At(r.night.Lines[i].Time) + 5000
 }
@@ -79,14 +79,14 @@ func underPerl(t testing.TB) func([]recorded.Event) []recorded.Event {
 func TestAMomentIsExplained(t *testing.T) {
 	for master, path := range map[string]string{"ours": failover, "Perl": changedRecord(t, underPerl(t))} {
 		r := openRecord(t, path)
-		e, err := r.explain(r.after(t, story.Lost)-10000, "vm:100")
+		e, err := r.explain(r.after(t, timeline.Lost)-10000, "vm:100")
 		require.NoError(t, err, master)
 		require.Equal(t, []string{"node2", "node2"}, []string{e.Node, e.Choice}, master)
 		require.Contains(t, strings.Join(e.Nodes[0].Says, " "), "home", "its rule")
 		require.Empty(t, e.LastMove, master)
 		require.Equal(t, []string{assumed}, e.Assumed)
 
-		e, err = r.explain(r.after(t, story.Fenced), "vm:100")
+		e, err = r.explain(r.after(t, timeline.Fenced), "vm:100")
 		require.NoError(t, err, master)
 		require.Equal(t, "node1", e.Node)
 		usable := map[string]bool{}
@@ -104,7 +104,7 @@ func TestABranchTakesItsOwnCourse(t *testing.T) {
 		l := openLab(t, dir)
 		l.playFor(t, 60)
 		l.do("service vm:104 stopped")
-		at := r.after(t, story.Fencing)
+		at := r.after(t, timeline.Fencing)
 
 		require.NoError(t, l.branch(r, at, []string{"node1", "node3"}))
 		require.Contains(t, tree(t, dir)["recordings/1.txtar"], "service vm:104 stopped", "the session is not lost")
@@ -133,7 +133,7 @@ func TestRecordedSizesAreUsed(t *testing.T) {
 		note string
 		cpu  float64
 	}{"static": {"and loads are assumed", 7.0 / 4}, "dynamic": {"sizes and loads are those that the master knew", 6}} {
-		at := openRecord(t, failover).after(t, story.Lost)
+		at := openRecord(t, failover).after(t, timeline.Lost)
 		files, err := Fresh(3, 2)
 		require.NoError(t, err)
 		files[fileDatacenter] = []byte(`{"crs": {"ha": "` + scheduler + `"}}`)
@@ -171,7 +171,7 @@ func TestAFailedSessionIsPutAsideToo(t *testing.T) {
 	l.do("service vm:104 stopped")
 	l.play.halted = "a fault of the simulator"
 	r := openRecord(t, failover)
-	require.NoError(t, l.branch(r, r.after(t, story.Lost), nil))
+	require.NoError(t, l.branch(r, r.after(t, timeline.Lost), nil))
 	require.Contains(t, tree(t, dir)["recordings/1.txtar"], "service vm:104 stopped")
 }
 
@@ -199,7 +199,7 @@ func TestRequestsAboutARecordAreChecked(t *testing.T) {
 	require.Contains(t, body, "without --history")
 	r := openRecord(t, failover)
 	d.lab.Show(r)
-	at, before := r.after(t, story.Lost), d.lab.shown()
+	at, before := r.after(t, timeline.Lost), d.lab.shown()
 	for _, test := range []struct{ method, path, body, want string }{
 		{"GET", "explain?at=night&service=vm:100", "", "want milliseconds"},
 		{"GET", "explain?at=5&service=vm:100", "", "no node with quorum has recorded"},

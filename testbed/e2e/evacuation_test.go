@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/testbed/e2e/bed"
 )
@@ -69,7 +69,7 @@ func TestEvacuationLosesANode(t *testing.T) {
 					require.Equal(t, 1, count, "starts of %s", guest)
 				}
 			}
-			c.neverTells(bystander, story.Error)
+			c.neverTells(bystander, timeline.Error)
 
 			// Nothing is left that would keep a guest from another migration.
 			require.NoError(t, c.Boot(e.victim))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/history"
 )
 
@@ -97,7 +97,7 @@ func TestNetworkCut(t *testing.T) {
 			require.NoError(t, c.Mend(node))
 			require.NoError(t, c.Boot(node))
 			c.settle()
-			require.Contains(t, c.tellsDown(node, story.CauseWatchdog), "quorum")
+			require.Contains(t, c.tellsDown(node, timeline.CauseWatchdog), "quorum")
 		})
 	}
 }
@@ -133,7 +133,7 @@ func TestKilledDaemon(t *testing.T) {
 			if daemon == "watchdog-mux" { // it cannot leave a record
 				c.tellsDown(node, history.CauseUnknown)
 			} else {
-				require.Contains(t, c.tellsDown(node, story.CauseWatchdog), daemon+" had died")
+				require.Contains(t, c.tellsDown(node, timeline.CauseWatchdog), daemon+" had died")
 			}
 		})
 	}
@@ -151,7 +151,7 @@ func TestKilledSlave(t *testing.T) {
 	require.True(t, c.Node(node).On())
 	c.settle()
 	require.Equal(t, before, c.starts())
-	c.neverTells(node, story.Down, story.Fenced, story.Moved)
+	c.neverTells(node, timeline.Down, timeline.Fenced, timeline.Moved)
 }
 
 // starts returns how often each guest was started.

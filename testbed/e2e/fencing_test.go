@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/pmxcfsio"
@@ -161,7 +161,7 @@ func TestDeviceFences(t *testing.T) {
 			require.NoError(t, c.Mend(node))
 			require.NoError(t, c.Boot(node))
 			c.connectSSH() // only the others have seen what the device did
-			c.tellsDown(node, []history.Cause{history.CauseUnknown, story.CauseDevice}[test.offs])
+			c.tellsDown(node, []history.Cause{history.CauseUnknown, timeline.CauseDevice}[test.offs])
 		})
 	}
 }
@@ -263,7 +263,7 @@ func TestDeviceNodeComesBack(t *testing.T) {
 	c.settle()
 	require.NoError(t, c.Boot(node))
 	c.connectSSH()
-	c.tellsDown(node, story.CauseWatchdog) // and not the device, which did nothing
+	c.tellsDown(node, timeline.CauseWatchdog) // and not the device, which did nothing
 }
 
 // The master's node boots again, so that there is quorum for the next master.

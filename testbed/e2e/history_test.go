@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/testbed/kit/golden"
@@ -51,10 +51,10 @@ func TestHistoryOfAFailover(t *testing.T) {
 	require.NoError(t, c.Boot(node))
 	c.settle()
 
-	require.Contains(t, c.tellsDown(node, story.CauseWatchdog), "eth0")
-	c.neverTells(node, story.Fenced)
-	require.True(t, slices.ContainsFunc(c.history(node), func(l story.Line) bool {
-		return l.What == story.Gap && l.Time.Before(reset) && l.Until.After(booted) && l.FilledBy == nil
+	require.Contains(t, c.tellsDown(node, timeline.CauseWatchdog), "eth0")
+	c.neverTells(node, timeline.Fenced)
+	require.True(t, slices.ContainsFunc(c.history(node), func(l timeline.Line) bool {
+		return l.What == timeline.Gap && l.Time.Before(reset) && l.Until.After(booted) && l.FilledBy == nil
 	}), "no gap is named:\n%s", c.run(node, "ha-manager", "history"))
 
 	c.connectSSH()
@@ -64,7 +64,7 @@ func TestHistoryOfAFailover(t *testing.T) {
 	}
 	require.Equal(t, slices.Sorted(slices.Values([]string{master, other(master, node)})), c.tells(node, node, "gap "+node)[0].FilledBy)
 	why := c.history(node, "--why", guest)
-	require.True(t, slices.ContainsFunc(why, func(l story.Line) bool { return l.What == story.Fenced }), "%v", why)
+	require.True(t, slices.ContainsFunc(why, func(l timeline.Line) bool { return l.What == timeline.Fenced }), "%v", why)
 	t.Logf("%s tells:\n%s", node, c.run(node, "ha-manager", "history"))
 
 	c.run(node, "ha-manager", "history", "--export", "/var/tmp/failover")
@@ -78,7 +78,7 @@ func TestHistoryOfAFailover(t *testing.T) {
 	replays(t, exported)
 
 	require.NoError(t, c.Files.Stop(node))
-	c.tellsDown(node, story.CauseWatchdog) // without pmxcfs
+	c.tellsDown(node, timeline.CauseWatchdog) // without pmxcfs
 }
 
 // A link that is down has nothing to do with the reset that follows the death of an LRM.
@@ -96,7 +96,7 @@ func TestHistoryOfAKilledLRMWithADeadLink(t *testing.T) {
 	require.NoError(t, c.Node(node).Link(true))
 	require.NoError(t, c.Boot(node))
 
-	text := c.tellsDown(node, story.CauseWatchdog)
+	text := c.tellsDown(node, timeline.CauseWatchdog)
 	require.Contains(t, text, "pve-ha-lrm had died")
 	require.NotContains(t, text, "eth0")
 	c.eventually("the line in the journal", func() (bool, error) {
@@ -227,7 +227,7 @@ func TestHistoryOfABalance(t *testing.T) {
 		return guest != "", nil
 	})
 	c.settle()
-	lines := slices.DeleteFunc(c.history(c.master(), "--why", guest), func(l story.Line) bool { return l.What != story.Moved })
+	lines := slices.DeleteFunc(c.history(c.master(), "--why", guest), func(l timeline.Line) bool { return l.What != timeline.Moved })
 	require.Len(t, lines, 1)
 	require.Equal(t, fmt.Sprintf("moved %s n2>n3 (%s)", guest, history.CauseBalance), brief(lines[0]))
 }

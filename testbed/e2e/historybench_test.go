@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/testbed/e2e/bed"
 )
 

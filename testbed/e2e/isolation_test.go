@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
-	"pveha/node/notify"
+	"pveha/internal/node/notify"
 	"pveha/pmxcfsio"
 )
 

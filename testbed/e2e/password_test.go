@@ -18,9 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/e2e/bed"
 )
@@ -87,8 +87,8 @@ func TestDevicePasswordStaysSecret(t *testing.T) {
 	// their steps. What is read from them is searched here, in case they are encoded.
 	require.NoError(t, c.Node(master).Files().Write(pmxcfsio.FenceFile, []byte(oneBMC(c))))
 	c.eventually("the record of the change", func() (bool, error) {
-		return slices.ContainsFunc(c.history(master), func(l story.Line) bool {
-			return l.What == story.Config && strings.Contains(l.Text, "fence.cfg") && l.Time.After(cut)
+		return slices.ContainsFunc(c.history(master), func(l timeline.Line) bool {
+			return l.What == timeline.Config && strings.Contains(l.Text, "fence.cfg") && l.Time.After(cut)
 		}), nil
 	})
 	for _, name := range []string{master, other(master, node)} {

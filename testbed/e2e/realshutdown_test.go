@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/testbed/e2e/bed"
 )
 
@@ -42,7 +42,7 @@ func (c *cluster) leaves(node, policy string) {
 	c.settle()
 	c.eventually("the master tells the proof", func() (bool, error) {
 		for _, l := range c.history(c.master(), node) {
-			if l.What == story.Fenced && l.Time.After(began) {
+			if l.What == timeline.Fenced && l.Time.After(began) {
 				require.EqualValues(c.t, fence.ByShutdown, l.Cause, l.Text)
 				return true, nil
 			}

@@ -14,7 +14,7 @@ import (
 
 	"pveha/crm/fence"
 	"pveha/hactl/chronicle"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/history"
 )
 
@@ -28,7 +28,7 @@ func (c *cluster) connectSSH() {
 
 // history returns what ha-manager history tells on a node: from its own record, or after connectSSH
 // from all that it can get.
-func (c *cluster) history(node string, args ...string) []story.Line {
+func (c *cluster) history(node string, args ...string) []timeline.Line {
 	c.t.Helper()
 	if !c.ssh {
 		args = append(args, "--local")
@@ -40,7 +40,7 @@ func (c *cluster) history(node string, args ...string) []story.Line {
 }
 
 // brief returns a line as the tests write it: "moved vm:100 n1>n2 (command by root@pam on n1)".
-func brief(l story.Line) string {
+func brief(l timeline.Line) string {
 	text := strings.Join(strings.Fields(fmt.Sprint(l.What, " ", l.SID, " ", strings.TrimPrefix(l.From+">"+l.Node, ">"))), " ")
 	cause := string(l.Cause)
 	if l.Issuer != "" {
@@ -54,7 +54,7 @@ func brief(l story.Line) string {
 
 // tells waits until a node tells just these lines about a node or service, among those of the same
 // kinds, and returns them. It has to wait because each recorder writes in its own time.
-func (c *cluster) tells(node, subject string, want ...string) (lines []story.Line) {
+func (c *cluster) tells(node, subject string, want ...string) (lines []timeline.Line) {
 	c.t.Helper()
 	c.eventually(fmt.Sprintf("%s tells %q", node, want), func() (bool, error) {
 		var got, all []string
@@ -101,7 +101,7 @@ func (c *cluster) tellsDown(node string, cause history.Cause) string {
 }
 
 // neverTells checks that a node has no line of these kinds.
-func (c *cluster) neverTells(node string, kinds ...story.What) {
+func (c *cluster) neverTells(node string, kinds ...timeline.What) {
 	c.t.Helper()
 	for _, l := range c.history(node) {
 		require.NotContains(c.t, kinds, l.What, l.Text)

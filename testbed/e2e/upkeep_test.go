@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
-	"pveha/node/notify"
+	"pveha/hactl/timeline"
+	"pveha/internal/node/notify"
 )
 
 // daemons are the daemons of a node.
@@ -58,7 +58,7 @@ func TestRebootOfEveryNode(t *testing.T) {
 				}
 				require.True(t, c.Node(name).WatchdogFired().IsZero(), "%s was reset", name)
 				c.tells(name, name, "shutdown "+name+" (shutdown)")
-				c.neverTells(name, story.Down, story.Daemon)
+				c.neverTells(name, timeline.Down, timeline.Daemon)
 			}
 		})
 	}

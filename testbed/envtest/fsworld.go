@@ -3,7 +3,7 @@ package envtest
 import (
 	"context"
 
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

@@ -89,8 +89,8 @@ func newReference(files []file, sources []source, manual string) *reference {
 
 // onNodes reports whether a file is part of the programs on nodes, and may log there.
 func onNodes(name string) bool {
-	room, _, _ := strings.Cut(name, "/")
-	return !slices.Contains([]string{"compat", "sim", "testbed"}, room)
+	layer, _, _ := strings.Cut(name, "/")
+	return !slices.Contains([]string{"compat", "sim", "testbed"}, layer)
 }
 
 // examplesOf returns the examples of a manual page, indented as in the other documents.

@@ -5,14 +5,21 @@ package house_test
 // as well, and "..." alone for every package.
 type pattern string
 
-// rooms are the top folders, from the lowest up. A package must not import packages of
-// a higher room, or of another room in the same row: the CRM and the LRM communicate
+// layers are the top folders, from the lowest up. A package must not import packages of
+// a higher layer, or of another layer in the same row: the CRM and the LRM communicate
 // only through status files, even between nodes with different versions.
-var rooms = [][]string{
+var layers = [][]string{
 	{"internal"}, {"cfgparse"}, {"pmxcfsio"}, {"watchdogmux"}, {"node"}, {"crm", "lrm"}, {"hactl"}, {"packaging"}, {"observer"}, {"sim"}, {"reference"}, {"testbed"}, {"etcd"}, {"compat"}, {"fuzz"},
 }
 
-// referenceFolder is the folder of the daemons that decide as the Perl stack does. It is a room of its own.
+// layerMembers lists the packages whose layer is not named after their top-level directory.
+var layerMembers = map[string][]pattern{
+	"node":      {"internal/node/...", "internal/store", "internal/barrier", "internal/counters", "internal/history/recorder"},
+	"packaging": {"internal/switchover"},
+	"reference": {referenceFolder + "/..."},
+}
+
+// referenceFolder is the folder of the daemons that decide as the Perl stack does. It is a layer of its own.
 const referenceFolder = "compat/reference"
 
 // sharedWithReference are the packages that the reference may use as a whole: formats, rules and scores.
@@ -42,19 +49,20 @@ var commands = []pattern{"*/cmd/..."}
 var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/program", "lrm/pve", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
-	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/recorder", "testbed/kit/guesttest", "testbed/kit/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
+	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "testbed/kit/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
 	"testbed/kit/truthtable", "testbed/envtest", "testbed/nodes", "etcd/etcdtest",
 }
 
 // deciding are the packages in which the master decides.
-var deciding = []pattern{"crm/decide", "crm/fence", "crm/nodestate", "crm/guard", "crm/placement", "crm/capacity"}
+var deciding = []pattern{"crm/decide", "crm/fence", "crm/nodestate", "crm/placement", "crm/capacity"}
 
 var bans = []ban{
 	{
 		from: deciding,
 		to: []pattern{
 			"os/...", "net/...", "syscall/...", "log/...", "crypto/rand", "math/rand/...", "*.*/...",
-			"crm", "crm/gather", "crm/pve", "crm/fenceagent", "node/...", "pmxcfsio/...", "internal/clock", "internal/lease",
+			"crm", "crm/gather", "crm/pve", "crm/fenceagent", "internal/node/...", "internal/store", "internal/barrier", "internal/counters",
+			"internal/history/recorder", "pmxcfsio/...", "internal/clock", "internal/lease",
 		},
 		why: "a decision is a function of its inputs, so that the daemon, a prediction and a replay come to the same",
 	},
@@ -97,7 +105,7 @@ var bans = []ban{
 	},
 	{
 		from: []pattern{"observer/..."},
-		to:   []pattern{"lrm/...", "crm/program", "node/launch", "node/systemd", "watchdogmux", "watchdogmux/watchdog"},
+		to:   []pattern{"lrm/...", "crm/program", "internal/node/launch", "internal/node/systemd", "watchdogmux", "watchdogmux/watchdog"},
 		why:  "the observer links nothing that runs a master, opens the socket of a guest or the device of the watchdog, or starts a unit",
 	},
 	{
@@ -140,7 +148,7 @@ var homes = []home{
 	},
 	{
 		module: "golang.org/x/sys", packages: []pattern{
-			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "node/linkwatch",
+			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "internal/node/linkwatch",
 			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiet", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
 		},
 		why: "system calls stay behind the packages named for what they do",
@@ -150,7 +158,7 @@ var homes = []home{
 		why: "only what draws on a terminal asks about it",
 	},
 	{
-		module: "github.com/godbus/dbus/v5", packages: []pattern{"node/systemd", "etcd/unit", "testbed/kit/systemdtest"},
+		module: "github.com/godbus/dbus/v5", packages: []pattern{"internal/node/systemd", "etcd/unit", "testbed/kit/systemdtest"},
 		why: "only systemd is called over D-Bus",
 	},
 	{
@@ -158,7 +166,7 @@ var homes = []home{
 		why: "a changed file is news of the cluster file system or of a guest's control group",
 	},
 	{
-		module: "github.com/mdlayher/netlink", packages: []pattern{"node/linkwatch"},
+		module: "github.com/mdlayher/netlink", packages: []pattern{"internal/node/linkwatch"},
 		why: "kernel events are read where a link goes down",
 	},
 	{

@@ -19,7 +19,7 @@ func TestPatterns(t *testing.T) {
 		others  []string
 	}{
 		{"crm", []string{"crm"}, []string{"crm/rules", "crmx", "."}},
-		{"crm/...", []string{"crm", "crm/rules", "crm/usage/topsis"}, []string{"crmx", "lrm/crm"}},
+		{"crm/...", []string{"crm", "crm/rules", "crm/usage"}, []string{"crmx", "lrm/crm"}},
 		{"*/cmd/*", []string{"crm/cmd/pve-ha-crm"}, []string{"crm/cmd", "cmd/x", "crm/cmd/x/y"}},
 		{"*/cmd/...", []string{"crm/cmd", "crm/cmd/x/y"}, []string{"crm/cmdx", "cmd"}},
 		{"*.*/...", []string{"golang.org/x/sys/unix", "gopkg.in/yaml.v3"}, []string{"encoding/json", "pveha/crm"}},
@@ -69,7 +69,7 @@ func TestRulesOfTheHouse(t *testing.T) {
 		imports("crm/a.go", "pveha/lrm"),
 		imports("crm/cmd/pve-ha-crm/main.go", "pveha/lrm/agent"),
 		imports("crm/pve/a.go", "pveha/lrm/pve"),
-		imports("node/a.go", "pveha/crm/nodestate"),
+		imports("internal/node/a.go", "pveha/crm/nodestate"),
 		imports("lrm/agent/a.go", "pveha/crm/rules"),
 		imports("crm/a.go", "pveha/pmxcfsio"),
 		imports("lrm/a.go", "pveha/watchdogmux/wdclient"),
@@ -84,7 +84,7 @@ func TestRulesOfTheHouse(t *testing.T) {
 		imports("pmxcfsio/ipcc/a_test.go", "C"),
 		imports("hactl/a.go", "runtime/cgo"),
 	} {
-		findings := append(checkBans([]source{s}, bans), checkRooms(roomUses([]source{s}), rooms)...)
+		findings := append(checkBans([]source{s}, bans), checkLayers(layerUses([]source{s}), layers)...)
 		require.NotEmpty(t, findings, "%s may import %s", s.path, s.imports)
 	}
 	require.Empty(t, checkBans([]source{

@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/node"
-	"pveha/node/store"
+	"pveha/internal/node"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
-	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/fake"
 )
 
 // Answers are the answers of a pmxcfs over IPC. Fields that are not set mean that the
@@ -131,9 +131,9 @@ func (c *TickClock) Sleep(_ context.Context, d time.Duration) error {
 
 // Config returns the configuration of an environment on a cluster file system that
 // answers only over IPC, with its clock and its log.
-func (a *Answers) Config(t testing.TB) (node.Config, *TickClock, *recorder.Lines) {
+func (a *Answers) Config(t testing.TB) (node.Config, *TickClock, *fake.Journal) {
 	t.Helper()
-	ticks, lines := &TickClock{now: time.Hour}, &recorder.Lines{}
+	ticks, lines := &TickClock{now: time.Hour}, &fake.Journal{}
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: "/etc/pve", Mount: noMount{}, IPC: ipc{a}, Clock: ticks, Journal: "/nowhere"})
 	require.NoError(t, err)
 	return node.Config{

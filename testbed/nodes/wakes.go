@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/kit/await"
 )

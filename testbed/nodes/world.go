@@ -19,18 +19,18 @@ import (
 	crmpve "pveha/crm/pve"
 	"pveha/internal/clock"
 	"pveha/internal/ha"
+	"pveha/internal/node"
+	"pveha/internal/node/linkwatch"
+	"pveha/internal/store"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
-	"pveha/node"
-	"pveha/node/linkwatch"
-	"pveha/node/store"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
 	"pveha/testbed/cfsemu/fusemount"
 	"pveha/testbed/cfsemu/ipcserve"
 	"pveha/testbed/envtest"
-	"pveha/testbed/kit/recorder"
+	"pveha/testbed/kit/fake"
 	"pveha/testbed/kit/systemdtest"
 )
 
@@ -121,7 +121,7 @@ type World struct {
 	Cluster  *cfsemu.Cluster
 	Mounts   *fusemount.Mounts
 	Machines map[string]*Machine
-	Log      recorder.Lines // of all daemons
+	Log      fake.Journal // of all daemons
 
 	t       testing.TB
 	servers *ipcserve.Servers

@@ -14,9 +14,9 @@ import (
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
-	hanode "pveha/node"
-	"pveha/node/linkwatch"
-	"pveha/node/store"
+	hanode "pveha/internal/node"
+	"pveha/internal/node/linkwatch"
+	"pveha/internal/store"
 	"pveha/watchdogmux/wdconfig"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/history"
 )
 
@@ -42,7 +42,7 @@ type historyCheck struct {
 	*truth
 	told Told
 
-	begun    map[*trueMove]story.Line
+	begun    map[*trueMove]timeline.Line
 	ended    map[*trueMove]int
 	stated   map[route]int // recoveries
 	inferred map[route]int // the same, with "probably"
@@ -50,18 +50,18 @@ type historyCheck struct {
 
 // checkHistory compares what the records of all nodes tell with the truth.
 func (a *audit) checkHistory() Told {
-	told, problems := a.truth.check(story.Tell(a.c.records.events))
+	told, problems := a.truth.check(timeline.Build(a.c.records.events))
 	for _, problem := range problems {
 		a.violated(TrueHistory, "%s", problem)
 	}
 	return told
 }
 
-func (t *truth) check(lines []story.Line) (told Told, problems []string) {
+func (t *truth) check(lines []timeline.Line) (told Told, problems []string) {
 	h := historyCheck{
 		truth:    t,
 		told:     Told{Causes: map[history.Cause]int{}, Moves: len(t.moves)},
-		begun:    map[*trueMove]story.Line{},
+		begun:    map[*trueMove]timeline.Line{},
 		ended:    map[*trueMove]int{},
 		stated:   map[route]int{},
 		inferred: map[route]int{},
@@ -81,12 +81,12 @@ func (t *truth) check(lines []story.Line) (told Told, problems []string) {
 }
 
 // faultOf returns what is wrong with a line, or "".
-func (h *historyCheck) faultOf(line story.Line) string {
+func (h *historyCheck) faultOf(line timeline.Line) string {
 	r, target := route{line.SID, line.From, line.Node}, location{line.SID, line.Node}
 	switch {
-	case line.What == story.Moving:
+	case line.What == timeline.Moving:
 		return h.faultOfOrder(line, r)
-	case line.What != story.Moved:
+	case line.What != timeline.Moved:
 		return ""
 	case line.Cause == history.CauseRecovery:
 		return h.faultOfRecovery(line, r)
@@ -112,7 +112,7 @@ func (h *historyCheck) faultOf(line story.Line) string {
 // undone returns how often other files have put a service back at the start of a route, so that it could arrive again.
 func (h *historyCheck) undone(r route) int { return h.places.reverted[location{r.sid, r.from}] }
 
-func (h *historyCheck) faultOfOrder(line story.Line, r route) string {
+func (h *historyCheck) faultOfOrder(line timeline.Line, r route) string {
 	m := h.orders[line.Order]
 	if m == nil || m.route != r {
 		return "there was no such order"
@@ -125,7 +125,7 @@ func (h *historyCheck) faultOfOrder(line story.Line, r route) string {
 	return faultOfCause(line, m)
 }
 
-func faultOfCause(line story.Line, m *trueMove) string {
+func faultOfCause(line timeline.Line, m *trueMove) string {
 	switch {
 	case line.Cause == history.CauseUnknown:
 		return ""
@@ -141,7 +141,7 @@ func faultOfCause(line story.Line, m *trueMove) string {
 
 // faultOfRecovery allows one line for each recovery. The files look the same if a master has fenced a node and then
 // found that the guest had left it, so that may be told as a probable recovery.
-func (h *historyCheck) faultOfRecovery(line story.Line, r route) string {
+func (h *historyCheck) faultOfRecovery(line timeline.Line, r route) string {
 	if line.Probably {
 		h.inferred[r]++
 	} else {
@@ -158,7 +158,7 @@ func (h *historyCheck) faultOfRecovery(line story.Line, r route) string {
 	return ""
 }
 
-func (h *historyCheck) count(line story.Line, right bool) {
+func (h *historyCheck) count(line timeline.Line, right bool) {
 	switch {
 	case !line.Probably:
 		h.told.Causes[line.Cause]++

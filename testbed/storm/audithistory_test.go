@@ -7,22 +7,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/history"
 	"pveha/testbed/kit/sample"
 )
 
 func TestTheAuditFindsAFalseHistory(t *testing.T) {
-	type forgery func(story.Line) []story.Line
-	var twice forgery = func(l story.Line) []story.Line { return []story.Line{l, l} }
-	var omitted forgery = func(story.Line) []story.Line { return nil }
-	var backwards forgery = func(l story.Line) []story.Line {
-		return []story.Line{l, {What: story.Moved, SID: l.SID, From: l.Node, Node: l.From, Cause: history.CauseUnknown}}
+	type forgery func(timeline.Line) []timeline.Line
+	var twice forgery = func(l timeline.Line) []timeline.Line { return []timeline.Line{l, l} }
+	var omitted forgery = func(timeline.Line) []timeline.Line { return nil }
+	var backwards forgery = func(l timeline.Line) []timeline.Line {
+		return []timeline.Line{l, {What: timeline.Moved, SID: l.SID, From: l.Node, Node: l.From, Cause: history.CauseUnknown}}
 	}
 	toldAs := func(cause history.Cause, probably bool) forgery {
-		return func(l story.Line) []story.Line {
+		return func(l timeline.Line) []timeline.Line {
 			l.Cause, l.Probably = cause, probably
-			return []story.Line{l}
+			return []timeline.Line{l}
 		}
 	}
 	for master, tests := range map[Stack][]struct {
@@ -56,8 +56,8 @@ func TestTheAuditFindsAFalseHistory(t *testing.T) {
 		require.NoError(t, err)
 		require.Nil(t, r.Violation)
 		for _, test := range tests {
-			lines := story.Tell(r.Events)
-			i := slices.IndexFunc(lines, func(l story.Line) bool { return l.Cause == test.cause })
+			lines := timeline.Build(r.Events)
+			i := slices.IndexFunc(lines, func(l timeline.Line) bool { return l.Cause == test.cause })
 			_, problems := c.audit.truth.check(slices.Replace(lines, i, i+1, test.forge(lines[i])...))
 			require.Contains(t, strings.Join(problems, "\n"), test.want, "%s master: %s", master, test.cause)
 		}

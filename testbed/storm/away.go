@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"pveha/internal/barrier"
 	"pveha/internal/ha"
-	"pveha/node/rollcall"
 	"pveha/pmxcfsio"
 )
 
@@ -104,7 +104,7 @@ func (n *node) confirm() {
 				return err
 			}
 			status, _ := ha.ParseLRMStatus("lrm_status", text) // the command does without one that is damaged
-			err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), rollcall.Confirmation(given, n.name, questions, status))
+			err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), barrier.Confirmation(given, n.name, questions, status))
 			if err != nil {
 				return err
 			}

@@ -13,12 +13,12 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+	hanode "pveha/internal/node"
+	"pveha/internal/node/linkwatch"
+	"pveha/internal/store"
 	"pveha/lrm"
 	lrmpve "pveha/lrm/pve"
-	hanode "pveha/node"
-	"pveha/node/linkwatch"
-	"pveha/node/store"
-	"pveha/node/witness"
 )
 
 // daemon is a CRM or an LRM.
@@ -33,10 +33,10 @@ type daemon struct {
 	read *ha.ManagerStatus // by an LRM of ours, last
 
 	recording bool
-	witness   *witness.Witness  // of an LRM of ours
-	status    *ha.ManagerStatus // that it was told last
-	looked    time.Duration     // when that was
-	wrote     []time.Duration   // when a CRM of ours has learnt that its status was written
+	witness   *recorder.ChangeRecorder // of an LRM of ours
+	status    *ha.ManagerStatus        // that it was told last
+	looked    time.Duration            // when that was
+	wrote     []time.Duration          // when a CRM of ours has learnt that its status was written
 	diedAt    time.Duration
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"syscall"
 
-	"pveha/node/rollcall"
+	"pveha/internal/barrier"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/testbed/cfsemu"
@@ -59,7 +59,7 @@ func (i ipc) Usage(ctx context.Context) ([]byte, error) {
 
 // Status implements [pmxcfsio.IPC].
 func (i ipc) Status(ctx context.Context, node, name string) ([]byte, error) {
-	if strings.Contains(name, rollcall.ReportKeyPrefix) && !i.advised {
+	if strings.Contains(name, barrier.ReportKeyPrefix) && !i.advised {
 		// These reads come in long runs between other calls, where a fault has the same effect.
 		i.advised = true
 		defer func() { i.advised = false }()

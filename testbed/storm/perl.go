@@ -7,9 +7,9 @@ import (
 	"pveha/compat/reference/perllrm"
 	crmpve "pveha/crm/pve"
 	"pveha/internal/ha"
+	hanode "pveha/internal/node"
+	"pveha/internal/store"
 	lrmpve "pveha/lrm/pve"
-	hanode "pveha/node"
-	"pveha/node/store"
 	"pveha/pmxcfsio"
 )
 

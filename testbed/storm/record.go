@@ -9,8 +9,8 @@ import (
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/history/recorder"
 	"pveha/internal/version"
-	"pveha/node/witness"
 	"pveha/pmxcfsio"
 	"pveha/testbed/cfsemu"
 )
@@ -52,7 +52,7 @@ func (d *daemon) beginRecord() history.Sink {
 	d.recording = true
 	d.record(history.Event{Kind: history.KindStart, Start: &history.Start{Release: version.Number, Boot: strconv.Itoa(d.node.boots)}})
 	if d.name == nameLRM {
-		d.witness = witness.New(d.record)
+		d.witness = recorder.NewChangeRecorder(d.record)
 		d.observe()
 	}
 	return d.record
@@ -81,7 +81,7 @@ func (d *daemon) observe() {
 		return
 	}
 	now := n.c.loop.Now()
-	if pause := now - d.looked; d.looked != 0 && pause > witness.Pause {
+	if pause := now - d.looked; d.looked != 0 && pause > recorder.ObservationGap {
 		d.witness.Paused(n.clocks.wall().Add(-pause))
 	}
 	if d.looked = now; n.emu.State() != cfsemu.StateRunning || now < n.stalledUntil {
@@ -93,7 +93,7 @@ func (d *daemon) observe() {
 		view.Nodes[other.name] = history.Member{Online: slices.Contains(online, other.name)}
 	}
 	news := d.witness.View(view)
-	for _, name := range witness.Files {
+	for _, name := range recorder.WatchedFiles {
 		raw, _ := n.emu.IPC().Config(name) // it may be missing
 		d.witness.File(name, raw)
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/replay"
-	"pveha/hactl/story"
+	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
@@ -71,7 +71,7 @@ func night(master Stack) *History {
 	return h
 }
 
-func told(lines []story.Line) string {
+func told(lines []timeline.Line) string {
 	var text strings.Builder
 	for _, l := range lines {
 		fmt.Fprintf(&text, "%s %s\n", l.Time.UTC().Format(time.TimeOnly), l.Text)
@@ -82,11 +82,11 @@ func told(lines []story.Line) string {
 func TestANightIsTold(t *testing.T) {
 	for _, master := range []Stack{Native, Perl} {
 		events := record(t, night(master))
-		lines := story.Tell(events)
+		lines := timeline.Build(events)
 		alone := slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.By.Node() != "node2" })
 		golden.Golden(t, "testdata/night-"+string(master)+".golden", []byte(told(lines)+
-			"\nwhy ct:200\n"+told(story.Why(lines, "ct:200"))+"\nwhy vm:100\n"+told(story.Why(lines, "vm:100"))+
-			"\nvm:100, as node2 alone has it\n"+told(story.About(story.Tell(alone), "vm:100"))))
+			"\nwhy ct:200\n"+told(timeline.Why(lines, "ct:200"))+"\nwhy vm:100\n"+told(timeline.Why(lines, "vm:100"))+
+			"\nvm:100, as node2 alone has it\n"+told(timeline.About(timeline.Build(alone), "vm:100"))))
 	}
 }
 
@@ -175,7 +175,7 @@ func BenchmarkRecordOfAFailover(b *testing.B) {
 		failed := *h
 		failed.Events, failed.End = []Event{{At: h.End, Verb: "leave", Args: []string{"node2", powerLoss}}}, 2*h.End
 		events, after := stored(b, record(b, &failed))
-		require.Len(b, slices.DeleteFunc(story.Tell(events), func(l story.Line) bool { return l.Cause != history.CauseRecovery }), 100)
+		require.Len(b, slices.DeleteFunc(timeline.Build(events), func(l timeline.Line) bool { return l.Cause != history.CauseRecovery }), 100)
 		one, other := after["node1"]-before["node1"], after["node3"]-before["node3"]
 		b.ReportMetric(float64(max(one, other)), "bytes/master")
 		b.ReportMetric(float64(min(one, other)), "bytes/other")
@@ -190,7 +190,7 @@ func TestAReturnFromMaintenanceIsNotToldAsACommandThatWasRefused(t *testing.T) {
 		{At: 10 * time.Minute, Verb: "command", Args: []string{"disable-node-maintenance", "node3"}},
 		{At: 10*time.Minute + time.Second, Verb: "command", Args: []string{"migrate", "vm:101", "node3"}},
 	}
-	require.Regexp(t, `vm:101 migrates from node\d to node3, probably because node3 is back from maintenance`, told(story.Tell(record(t, h))))
+	require.Regexp(t, `vm:101 migrates from node\d to node3, probably because node3 is back from maintenance`, told(timeline.Build(record(t, h))))
 }
 
 // withoutUIDs returns the events as they are if some nodes have a release before 0.19.
@@ -215,7 +215,7 @@ func TestANightReadsTheSameWithRecordsOfOlderReleases(t *testing.T) {
 	for _, master := range []Stack{Native, Perl} {
 		events := record(t, night(master))
 		for _, older := range []string{"node1", "node2", "node3", "node1 node2", "node1 node3", "node2 node3", "node1 node2 node3"} {
-			require.Equal(t, told(story.Tell(events)), told(story.Tell(withoutUIDs(events, strings.Fields(older)))), "%s master, older: %s", master, older)
+			require.Equal(t, told(timeline.Build(events)), told(timeline.Build(withoutUIDs(events, strings.Fields(older)))), "%s master, older: %s", master, older)
 		}
 	}
 }

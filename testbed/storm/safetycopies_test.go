@@ -1,6 +1,6 @@
 package storm
 
-const rollcallRoll = "node/rollcall/roll.go"
+const rollcallRoll = "internal/barrier/barrier.go"
 
 // copyDamages are the rules for files that are a copy on each node.
 var copyDamages = []damage{
@@ -12,32 +12,32 @@ var copyDamages = []damage{
 	{
 		name: "unseen node is not awaited", history: "stale-copy-wins-while-the-host-is-cut-off",
 		rule: "After a boot, starts wait until an absent node has had the time to fence itself.",
-		edit: edit{"node/rollcall/lists.go", "!r.down[node] || r.lostByAnother(node)", "false"},
+		edit: edit{"internal/barrier/lists.go", "!r.down[node] || r.lostByAnother(node)", "false"},
 	},
 	{
 		name: "Perl node is not awaited", history: "our-lrm-starts-second-beside-a-perl-node",
 		rule: "Beside a Perl node, our LRM starts no guest sooner than the Perl LRM would.",
-		edit: edit{"node/rollcall/lists.go", "return r.awaitsListless(node)", "return false"},
+		edit: edit{"internal/barrier/lists.go", "return r.awaitsListless(node)", "return false"},
 	},
 	{
 		name: "reports are not published", history: "stopped-lrm-and-returning-files-run-a-guest-twice",
 		rule: "An LRM reports the guests over which it closes its watchdog.",
-		edit: edit{"node/rollcall/claims.go", "x.unprotected = slices.Clone(guests)", "x.unprotected = nil"},
+		edit: edit{"internal/barrier/claims.go", "x.unprotected = slices.Clone(guests)", "x.unprotected = nil"},
 	},
 	{
 		name: "reports are not saved", history: "stale-copy-loses-a-recovery-and-a-freeze",
 		rule: "Each node keeps the reports of the others across a boot.",
-		edit: edit{"node/rollcall/exchange.go", "x.env.SaveLocal(reportFile(x.daemon), text)", ""},
+		edit: edit{"internal/barrier/exchange.go", "x.env.SaveLocal(reportFile(x.daemon), text)", ""},
 	},
 	{
 		name: "master ignores reports", history: "stale-copy-loses-a-freeze",
 		rule: "A guest in a report that the files have lost is not guarded.",
-		edit: edit{"crm/decide/round.go", "guard.Revoke(r.status, r.in.Unprotected)", ""},
+		edit: edit{"crm/decide/round.go", "fence.RevokeProtection(r.status, r.in.Unprotected)", ""},
 	},
 	{
 		name: "unwritten list is not published", history: "stale-copy-wins-beside-an-lrm-that-cannot-write",
 		rule: "An LRM that cannot write its status publishes its list in the status store.",
-		edit: edit{"node/rollcall/exchange.go", ", Unwritten: x.unwritten", ""},
+		edit: edit{"internal/barrier/exchange.go", ", Unwritten: x.unwritten", ""},
 	},
 	{
 		name: "stale list is evidence", history: "warden-kills-the-only-copy",

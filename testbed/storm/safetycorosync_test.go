@@ -30,7 +30,7 @@ var corosyncDamages = []damage{
 	{
 		name: "timeouts do not fit corosync", history: "fast-nodes-and-a-second-round",
 		rule: "A daemon lengthens its timeout to the hang that corosync.conf allows.",
-		edit: edit{"node/watchdog.go", "least := ha.LeastClientTimeout(w.hang)", "least := ha.FastTimeouts.Client"},
+		edit: edit{"internal/node/watchdog.go", "least := ha.LeastClientTimeout(w.hang)", "least := ha.FastTimeouts.Client"},
 	},
 	{
 		name: "timeouts leave out the pause of pmxcfs", history: "fast-bystander",

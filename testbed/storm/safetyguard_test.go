@@ -2,7 +2,7 @@ package storm
 
 // Files with several clauses.
 const (
-	crmGuard   = "crm/guard/guard.go"
+	crmGuard   = "crm/fence/protection.go"
 	crmService = "crm/decide/service.go"
 )
 
@@ -22,7 +22,7 @@ var guardDamages = []damage{
 	{
 		name: "guard is not checked", history: "added-on-cut-off-node",
 		rule: "Only a guarded service is fenced and recovered.",
-		edit: edit{crmFencing, "case guard.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
+		edit: edit{crmFencing, "case fence.LockSuffices(s.ServiceStatus, s.in.SplitBrainRisk):", "case true:"},
 	},
 	{
 		name: "new service is guarded", history: "added-on-cut-off-node",
@@ -37,7 +37,7 @@ var guardDamages = []damage{
 	{
 		name: "failed service stays guarded", test: "./crm TestWhatEndsAGuard",
 		rule: "State error ends the guard, unless the guest is known to be stopped.",
-		edit: edit{crmGuard, "return !MayHave(lrm, sid)", "return true"},
+		edit: edit{crmGuard, "return !MayHaveGuest(lrm, sid)", "return true"},
 	},
 	{
 		name: "migrated service stays guarded", history: "migrated-to-perl-lrm-that-hangs",
@@ -57,7 +57,7 @@ var guardDamages = []damage{
 	{
 		name: "disarmed service stays guarded", history: "started-by-hand-while-fenced",
 		rule: "A disarm ends the guard.",
-		edit: edit{crmGuard, "func Drop(status *ha.ManagerStatus, v *nodestate.View) {\n", "func Drop(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
+		edit: edit{crmGuard, "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n", "func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {\n\treturn\n"},
 	},
 	{
 		name: "service in a person's reach stays guarded", history: "started-by-hand-while-fenced",

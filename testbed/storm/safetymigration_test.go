@@ -5,7 +5,7 @@ var migrationDamages = []damage{
 	{
 		name: "target of a lost source is forgotten", test: "./crm TestAVMWhoseSourceIsLostGoesToItsTarget",
 		rule: "A VM whose source is lost goes to its target.",
-		edit: edit{"crm/guard/target.go", `return sid.Type() == "vm" &&`, "return false &&"},
+		edit: edit{"crm/fence/protection_target.go", `return sid.Type() == "vm" &&`, "return false &&"},
 	},
 	{
 		name: "answer of the target does not guard", history: "target-dies-after-the-switchover",
@@ -15,7 +15,7 @@ var migrationDamages = []damage{
 	{
 		name: "old answer of the target guards", test: "./crm TestAnAnswerThatIsWithdrawnDuringTheRoundDoesNotGuard",
 		rule: "That answer is read after the source has ended.",
-		edit: edit{crmService, "guard.Answered(s.targetLRM(),", "guard.Answered(s.in.Nodes.LRMs[s.Target],"},
+		edit: edit{crmService, "fence.HasResult(s.targetLRM(),", "fence.HasResult(s.in.Nodes.LRMs[s.Target],"},
 	},
 	{
 		name: "source is not resumed", history: "source-loses-pmxcfs-at-the-switchover",

@@ -1,8 +1,8 @@
 package storm
 
 const (
-	rollcallSilent   = "node/rollcall/silent.go"
-	rollcallSurvivor = "node/rollcall/survivor.go"
+	rollcallSilent   = "internal/barrier/silent.go"
+	rollcallSurvivor = "internal/barrier/survivor.go"
 )
 
 // shortcutDamages are the conditions under which a wait may be left out.
@@ -28,7 +28,7 @@ var shortcutDamages = []damage{
 		edit: edit{"crm/takeover.go", "slices.Concat(t.env.Awaited(), unverified)", "t.env.Awaited()"},
 	},
 	{
-		name: "record outlasts a return", test: "./node/rollcall TestTheRecordEndsEvenIfNoDaemonSeesTheReturn",
+		name: "record outlasts a return", test: "./internal/barrier TestTheRecordEndsEvenIfNoDaemonSeesTheReturn",
 		rule: "The record of a survivor ends when the other node has written again.",
 		edit: edit{rollcallSurvivor, "err == nil && current != r.record.Fingerprint", "err == nil && current == \"\""},
 	},

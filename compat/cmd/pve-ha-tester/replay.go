@@ -11,7 +11,7 @@ import (
 
 	"pveha/crm/replay"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 // harmless are the losses that take nothing from a round.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 )
 
 const failover = "../../../crm/replay/testdata/failover.history"

@@ -7,7 +7,7 @@ import (
 	"pveha/crm/pve"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node"
+	"pveha/internal/node"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 )

@@ -4,7 +4,7 @@ package main
 
 import (
 	"pveha/crm/program"
-	"pveha/node/launch"
+	"pveha/internal/node/launch"
 )
 
 func main() { launch.Main(program.CRM(program.Config{Tap: addClusterLog})) }

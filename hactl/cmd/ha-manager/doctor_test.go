@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/console"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

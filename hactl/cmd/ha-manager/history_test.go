@@ -14,7 +14,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/node/recorder"
+	"pveha/internal/history/recorder"
 	"pveha/testbed/kit/await"
 )
 

@@ -12,11 +12,11 @@ import (
 	"pveha/hactl/live"
 	"pveha/hactl/perlcmd"
 	"pveha/hactl/subcmd"
+	"pveha/internal/counters"
 	"pveha/internal/daemon"
+	"pveha/internal/history/recorder"
+	"pveha/internal/store"
 	"pveha/internal/version"
-	"pveha/node/recorder"
-	"pveha/node/store"
-	"pveha/node/tally"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/watchdogmux/wdconfig"
@@ -67,6 +67,6 @@ func environment() (subcmd.Env, func(), error) {
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
-	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: tally.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
+	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
 	return env, end, nil
 }

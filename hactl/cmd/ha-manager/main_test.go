@@ -14,7 +14,7 @@ import (
 	"pveha/hactl"
 	"pveha/hactl/live"
 	"pveha/hactl/subcmd"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 
 	"github.com/stretchr/testify/require"

@@ -14,7 +14,7 @@ import (
 	"pveha/hactl/live"
 	"pveha/hactl/monitor"
 	"pveha/hactl/subcmd"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

@@ -23,7 +23,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
-	"pveha/node/store"
+	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 

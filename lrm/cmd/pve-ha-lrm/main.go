@@ -7,6 +7,8 @@ import (
 
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/node/launch"
+	"pveha/internal/node/systemd"
 	"pveha/lrm/action"
 	"pveha/lrm/agent"
 	"pveha/lrm/probe"
@@ -14,9 +16,6 @@ import (
 	"pveha/lrm/pve"
 	"pveha/lrm/quiet"
 	"pveha/lrm/worker"
-	"pveha/node/bridges"
-	"pveha/node/launch"
-	"pveha/node/systemd"
 	"pveha/pmxcfsio"
 )
 
@@ -44,7 +43,7 @@ func open(cfg *pve.Config) (program.Services, error) {
 	insides := probe.New(probe.Config{Node: cfg.Node, Files: configs})
 	cfg.Workers = announced{cfg.Workers, guests, forks.Announce, map[ha.SID]bool{}}
 	cfg.Guests, cfg.Probe = guests, insides
-	cfg.Bridges = func() []string { return bridges.List(bridges.SysDir) }
+	cfg.Bridges = func() []string { return pve.List(pve.SysDir) }
 	return program.Services{
 		Agent:    agent.New(agents),
 		Silencer: quiet.Silencer{Guests: guests, Action: actionProgram},

@@ -18,8 +18,8 @@ import (
 	"pveha/internal/daemon"
 	"pveha/internal/inert"
 	"pveha/internal/process"
+	"pveha/internal/switchover"
 	"pveha/internal/version"
-	"pveha/packaging/handover"
 	"pveha/pmxcfsio"
 	"pveha/pmxcfsio/ipcc"
 )
@@ -111,7 +111,7 @@ func run(args []string, out, diag io.Writer) int {
 	return obey(node, args[0], here, diag)
 }
 
-func obey(node *handover.Node, verb string, here bool, diag io.Writer) int {
+func obey(node *switchover.Node, verb string, here bool, diag io.Writer) int {
 	switch verb {
 	case verbStatus:
 		whole, err := node.Status()
@@ -130,18 +130,18 @@ func obey(node *handover.Node, verb string, here bool, diag io.Writer) int {
 	if !here && booted() {
 		return elsewhere(verb, node.Force, diag)
 	}
-	to, choice := handover.Stack(verb), true
+	to, choice := switchover.Stack(verb), true
 	switch verb {
 	case verbConfigure:
 		to, choice = node.Wanted(), false
 	case verbRetire:
-		to, choice = handover.Perl, false
+		to, choice = switchover.Perl, false
 	}
 	err := node.Switch(context.Background(), to, choice)
 	switch {
 	case err == nil:
 		return exitOK
-	case errors.Is(err, handover.ErrRefused):
+	case errors.Is(err, switchover.ErrRefused):
 		fmt.Fprintln(diag, err)
 		return exitRefused
 	}
@@ -193,7 +193,7 @@ func elsewhere(verb string, force bool, diag io.Writer) int {
 	return exitBroken
 }
 
-func thisNode(out io.Writer) (*handover.Node, func(), error) {
+func thisNode(out io.Writer) (*switchover.Node, func(), error) {
 	name, err := daemon.NodeName()
 	if err != nil {
 		return nil, nil, err
@@ -205,7 +205,7 @@ func thisNode(out io.Writer) (*handover.Node, func(), error) {
 		end()
 		return nil, nil, fmt.Errorf("cluster file system: %w", err)
 	}
-	return &handover.Node{Name: name, Cluster: fs, Out: out, Run: command, Now: time.Now, Sleep: time.Sleep}, end, nil
+	return &switchover.Node{Name: name, Cluster: fs, Out: out, Run: command, Now: time.Now, Sleep: time.Sleep}, end, nil
 }
 
 func command(name string, args ...string) (string, error) {

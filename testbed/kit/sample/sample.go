@@ -1,4 +1,4 @@
-// Package sample is a test kit that makes long tests short. With -short, as in `make
+// Package sample selects and generates test cases. With -short, as in `make
 // test`, a test plays a fixed tenth of its cases; without it, all of them.
 package sample
 

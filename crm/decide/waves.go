@@ -1,0 +1,149 @@
+package decide
+
+import (
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/order"
+)
+
+// This file decides which guests stop or start when, while the whole cluster goes down or comes
+// back. It does no I/O, and keeps nothing but the record [ha.Cluster].
+//
+// Guests go in waves. A wave waits for the one before it, but only for so long: when time is short, the order
+// gives way before a guest is stopped by force.
+
+// waveLimit is how long a wave that starts is waited for, in seconds.
+const waveLimit = 300
+
+// Waves is the order of all guests. It is stored with the rounds of the master.
+type Waves struct {
+	Waves [][]ha.SID          `json:"waves"`          // the first to start first
+	Up    map[ha.SID]ha.Epoch `json:"up,omitempty"`   // pauses after a start
+	Down  map[ha.SID]ha.Epoch `json:"down,omitempty"` // timeouts other than the default
+}
+
+// NewWaves returns the plan for some guests. The pauses that tenants may have set share one allowance.
+func NewWaves(guests map[ha.SID]order.Guest) *Waves {
+	all := order.New(guests)
+	p := &Waves{Waves: all.Waves(), Up: map[ha.SID]ha.Epoch{}, Down: map[ha.SID]ha.Epoch{}}
+	var spent ha.Epoch
+	for _, wave := range p.Waves {
+		var longest ha.Epoch
+		for _, sid := range wave {
+			g, _ := all.Guest(sid)
+			if order.TenantSets(sid) {
+				g.Up = min(g.Up, all.Allowance(sid)-spent)
+				longest = max(longest, g.Up)
+			}
+			if g.Up > 0 {
+				p.Up[sid] = g.Up
+			}
+			if g.Down != nil {
+				p.Down[sid] = max(*g.Down, 1)
+			}
+		}
+		spent += longest
+	}
+	return p
+}
+
+// WaveState is how a guest is.
+type WaveState int
+
+// The states.
+const (
+	WaveSkipped  WaveState = iota // it is not to run, or nothing can be done about it
+	WaveDown                      // it is to run, and does not
+	WaveChanging                  // it is being started or stopped
+	WaveUp
+)
+
+func (p *Waves) down(sid ha.SID) ha.Epoch {
+	if seconds, given := p.Down[sid]; given {
+		return seconds
+	}
+	return ha.DefaultStopTimeout
+}
+
+// Timeout returns the timeout for the stop of a guest that begins now, in seconds. 0 is a hard stop.
+func (p *Waves) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Epoch {
+	left := c.GentleUntil() - now
+	// A stop takes a worker. So what a tenant has set leaves the default to those that may wait for it.
+	if order.TenantSets(sid) && len(p.Waves) > 0 && !slices.Equal(p.Waves[0], []ha.SID{sid}) {
+		left = min(left, max(left-ha.DefaultStopTimeout, ha.DefaultStopTimeout))
+	}
+	return max(min(p.down(sid), left), 0)
+}
+
+// Stop returns the guests whose turn to stop has not come, and whether all are down.
+func (p *Waves) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) (spared []ha.SID, done bool) {
+	var waves [][]ha.SID
+	var needs []ha.Epoch // of each wave: its longest timeout
+	var total ha.Epoch
+	for _, wave := range slices.Backward(p.Waves) {
+		if wave = slices.DeleteFunc(slices.Clone(wave), func(sid ha.SID) bool { return state(sid) == WaveSkipped }); len(wave) == 0 {
+			continue
+		}
+		var need ha.Epoch
+		for _, sid := range wave {
+			need = max(need, p.down(sid))
+		}
+		waves, needs, total = append(waves, wave), append(needs, need), total+need
+	}
+	done = true
+	for i, wave := range waves {
+		// A wave begins at the latest when the rest just has its timeouts. If there never was that much time,
+		// the waves are spread evenly, and the last keeps its timeout or half of the time.
+		if !done {
+			window := c.GentleUntil() - c.Since
+			spread := window - min(needs[len(needs)-1], window/2)
+			if now < max(c.GentleUntil()-total, c.Since+spread*ha.Epoch(i)/ha.Epoch(len(waves)-1)) {
+				spared = append(spared, wave...)
+			}
+		}
+		total -= needs[i]
+		done = done && !slices.ContainsFunc(wave, func(sid ha.SID) bool { return state(sid) != WaveDown })
+	}
+	return spared, done
+}
+
+// Start lets the next waves go if their turn has come, and notes that in c. It returns the guests that still
+// have to wait, those that are not waited for any longer, and whether the start is over.
+func (p *Waves) Start(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) (held, late []ha.SID, done bool) {
+	for c.Next = min(max(c.Next, 0), len(p.Waves)); ; c.Next, c.Since, c.Ready = c.Next+1, now, 0 {
+		if c.Next > 0 {
+			through, missing := p.through(c, now, state)
+			if late = append(late, missing...); !through {
+				return slices.Concat(p.Waves[c.Next:]...), late, false
+			}
+		}
+		if c.Next == len(p.Waves) {
+			return nil, late, true
+		}
+	}
+}
+
+// through reports whether the last wave that was let go runs, and has had its pause. late are its guests that
+// are given up on now.
+func (p *Waves) through(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) (through bool, late []ha.SID) {
+	var pause ha.Epoch
+	for _, sid := range p.Waves[c.Next-1] {
+		switch state(sid) {
+		case WaveUp:
+			pause = max(pause, p.Up[sid])
+		case WaveDown, WaveChanging:
+			late = append(late, sid)
+		case WaveSkipped:
+		}
+	}
+	switch {
+	case c.Ready != 0:
+		late = nil
+	case late != nil && now-c.Since < waveLimit:
+		return false, nil
+	default:
+		c.Ready = now
+	}
+	return now-c.Ready >= pause || c.Next == len(p.Waves), late
+}

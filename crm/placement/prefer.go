@@ -1,0 +1,91 @@
+package placement
+
+import (
+	"slices"
+	"strings"
+
+	"pveha/crm/feasible"
+)
+
+// This file says which of the allowed nodes suit a guest, and which node is fenced too often for
+// a failback. It knows nothing of rules or load, and does no I/O.
+
+// Flaw is what speaks against a node for one guest. A higher one is worse.
+type Flaw int
+
+// The flaws. What is unknown is none: otherwise the few nodes that tell most would get all guests.
+const (
+	NoFlaw      Flaw = iota
+	Unasked          // the round had no time left to find out
+	Flapping         // see [FailbackHeldUntil]
+	NoReplica        // the guest is replicated, but not to there
+	CannotStart      // it lacks something there, or cannot get there
+)
+
+// Fit is a flaw with its reason.
+type Fit struct {
+	Flaw Flaw
+	Why  string // a clause in which "it" is the guest, and "there" the node
+}
+
+// FitOf returns what an answer means for the choice of a node.
+func FitOf(a feasible.Answer) Fit {
+	switch {
+	case a.Verdict == feasible.No:
+		return Fit{CannotStart, strings.Join(a.Why(), ", and ")}
+	case a.NoReplica:
+		return Fit{NoReplica, "it is replicated, but not to there"}
+	}
+	return Fit{}
+}
+
+// Grade sums up a node for guests that stay together. The zero value suits them all.
+type Grade struct {
+	counts [CannotStart]int // of the flaws, the worst first
+	Worst  Fit
+}
+
+// Add counts the fit of one guest.
+func (g *Grade) Add(f Fit) {
+	if f.Flaw == NoFlaw {
+		return
+	}
+	g.counts[CannotStart-f.Flaw]++
+	if f.Flaw > g.Worst.Flaw {
+		g.Worst = f
+	}
+}
+
+// Better reports whether fewer guests have the worst flaw in which two grades differ.
+func (g Grade) Better(than Grade) bool { return slices.Compare(g.counts[:], than.counts[:]) < 0 }
+
+// SkippedNode is a node that would have been chosen, and was not.
+type SkippedNode struct {
+	Node string
+	Fit
+}
+
+// ChooseFeasible returns the first node that suits, or else the first of the least bad ones, and the nodes
+// that came before it. first is the choice without any preference. next returns the choice without
+// some nodes, "" for none. So if the first node suits, no other is asked about, and if all are
+// alike, it is chosen.
+func ChooseFeasible(first string, next func(without []string) string, grade func(node string) Grade) (string, []SkippedNode) {
+	var tried []string
+	var passed []SkippedNode
+	var least Grade
+	best := 0
+	for node := first; node != "" && !slices.Contains(tried, node); node = next(tried) {
+		g := grade(node)
+		if g.Worst.Flaw == NoFlaw {
+			return node, passed
+		}
+		if tried == nil || g.Better(least) {
+			best, least = len(tried), g
+		}
+		tried, passed = append(tried, node), append(passed, SkippedNode{node, g.Worst})
+	}
+	if best == 0 {
+		return first, nil
+	}
+	return tried[best], passed[:best]
+}

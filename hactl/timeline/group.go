@@ -1,0 +1,97 @@
+package timeline
+
+import (
+	"cmp"
+	"slices"
+
+	"pveha/internal/history"
+)
+
+// group is the accounts of one thing.
+type group struct {
+	accounts []*account
+	best     *account // the one that is told
+	order    string   // the first [Line.Order] that an account has
+	// dated means that an account says between which two statuses the thing has happened.
+	dated bool
+	// inSync means that the time of an account agrees with the master's timestamp.
+	inSync bool
+	placed bool // see takesPlaceOf
+}
+
+func newGroup(a *account) *group {
+	return &group{
+		accounts: []*account{a},
+		best:     a,
+		order:    a.Order,
+		dated:    a.event.Previous != 0 && a.event.Previous <= a.event.Stamp,
+		inSync:   a.inSync(),
+	}
+}
+
+func (a *account) voice() voice { return voice{a.By, a.event.Kind} }
+
+// inSync reports whether the account was recorded at about the time that is in its status.
+func (a *account) inSync() bool {
+	ahead := a.at - history.Time(a.event.Stamp)*second
+	return -apart <= ahead && ahead <= apart
+}
+
+// accepts reports whether another group with the same key may be about the same thing.
+//
+// An order to move is identified by its UID, however often a source has seen it appear. Each recovery that a master
+// has recorded is a separate one. Everything else is paired one to one, so what a voice tells twice stays twice.
+func (g *group) accepts(other *group) bool {
+	switch {
+	case g == other:
+		return false
+	case g.best.What == Moving && g.order != "" && other.order != "":
+		return g.order == other.order
+	case g.best.isRecordedRecovery() && other.best.isRecordedRecovery():
+		return false
+	}
+	for _, a := range other.accounts {
+		if slices.ContainsFunc(g.accounts, func(b *account) bool { return a.voice() == b.voice() }) {
+			return false
+		}
+	}
+	return true
+}
+
+// absorb takes over the accounts of another group.
+func (g *group) absorb(other *group) {
+	if g == other {
+		return
+	}
+	for _, a := range other.accounts {
+		a.group = g
+	}
+	g.accounts = append(g.accounts, other.accounts...)
+	g.order = cmp.Or(g.order, other.order)
+	g.dated = g.dated || other.dated
+	g.inSync = g.inSync || other.inSync
+	if other.best.certainty > g.best.certainty || other.best.isRecordedRecovery() {
+		g.best = other.best
+	}
+}
+
+// takesPlaceOf is called with the accounts of the group in the order of their times, and is true for the one at whose
+// time the thing is told. That is the first, but for those of nodes whose clock contradicts the master's timestamp.
+func (g *group) takesPlaceOf(a *account) bool {
+	contradicts := func(b *account) bool { return b.By.Node() == a.By.Node() && b.event.Stamp != 0 && !b.inSync() }
+	if g.placed || g.inSync && !a.inSync() && slices.ContainsFunc(g.accounts, contradicts) {
+		return false
+	}
+	g.placed = true
+	return true
+}
+
+// summary returns the account that is told for the group.
+func (g *group) summary(at history.Time) *account {
+	told := g.best
+	told.at = at
+	if told.What != Moved || told.endsMove() {
+		told.Order = cmp.Or(told.Order, g.order)
+	}
+	return told
+}

@@ -1,0 +1,240 @@
+package timeline
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// How long before a move its causes may lie.
+const (
+	// queued is for a command that a master has yet to take. One of the Perl stack does so every ten seconds.
+	queued = 30 * second
+	// waited is for a command that is known to have waited, in the queue or in the entry of a busy service.
+	waited = 3600 * second
+	// stolen is for the move of a guest's configuration by the master that then writes the status.
+	stolen = 5 * second
+)
+
+// shutdownTime is for how long the announcement of a shutdown holds. A stop waits an hour for the LRM.
+const shutdownTime = 3900 * second
+
+// linker joins causes and effects that different events have. It goes through the accounts in order.
+type linker struct {
+	decisions map[ha.SID][]*history.Event
+	guests    map[ha.SID][]*history.Event
+
+	commands  map[ha.SID]*account     // the last move that was asked for
+	began     map[ha.SID]history.Time // its last move, which has ended all commands before it
+	ended     map[ha.SID]history.Time // when it last arrived
+	moves     map[ha.SID]*account     // under way
+	running   map[ha.SID]bool         // the guest has not stopped, so it is no news that it runs
+	announced map[string]*account     // nodes that shut down
+	lost      map[string]*account     // nodes that have not joined since
+	joined    map[string]history.Time // when a node last did
+	change    *account                // the last one that may make rules move a service
+}
+
+// link completes the accounts. Those that say nothing new lose their text.
+func link(accounts []*account, events []history.Event) {
+	l := linker{
+		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
+		began: map[ha.SID]history.Time{}, moves: map[ha.SID]*account{}, running: map[ha.SID]bool{}, announced: map[string]*account{}, lost: map[string]*account{},
+		joined: map[string]history.Time{}, ended: map[ha.SID]history.Time{},
+	}
+	for i := range events {
+		if e := &events[i]; e.Kind == history.KindDecision && e.Reason != nil {
+			l.decisions[e.SID] = append(l.decisions[e.SID], e)
+		} else if e.Kind == history.KindGuest && !e.Late {
+			l.guests[e.SID] = append(l.guests[e.SID], e)
+		}
+	}
+	for _, index := range []map[ha.SID][]*history.Event{l.decisions, l.guests} {
+		for _, list := range index {
+			slices.SortStableFunc(list, func(a, b *history.Event) int { return cmp.Compare(a.Time, b.Time) })
+		}
+	}
+	for _, a := range accounts {
+		if a.since == 0 || a.What == Command {
+			l.follow(a)
+		}
+	}
+	linkOrders(accounts)
+}
+
+func (l *linker) follow(a *account) {
+	if last := l.announced[a.Node]; last != nil && a.at-last.at > shutdownTime {
+		delete(l.announced, a.Node)
+	}
+	switch what := a.What; {
+	case what == Command && a.SID != "" && a.Node != "":
+		l.commands[a.SID] = a
+	case what == Refused:
+		delete(l.commands, a.SID)
+	case what == Config && a.event.Config.File != "ha/fence.cfg" && a.event.Config.File != "ha/go-policies.cfg":
+		l.change = a
+	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
+		a.Text = "" // a mode may be seen long after the node has told it
+	case what == Shutdown && a.certainty != done && l.lost[a.Node] != nil && a.at-l.lost[a.Node].at <= apart:
+		a.Text = "" // its mode was read only when it had left
+		left(l.lost[a.Node], a)
+	case what == Shutdown:
+		l.announced[a.Node] = a
+	case what == Lost:
+		l.lost[a.Node] = a
+		left(a, l.announced[a.Node])
+	case what == Joined:
+		l.change, l.joined[a.Node] = a, a.at
+		fallthrough
+	case what == Quorum && a.event.View != nil && a.event.View.Quorate: // when all nodes boot, none is seen to join
+		delete(l.announced, a.Node)
+		delete(l.lost, a.Node)
+	case what == Moving:
+		l.begins(a)
+	case what == Moved:
+		l.ends(a)
+	case what == MoveFailed:
+		delete(l.moves, a.SID)
+		l.running[a.SID] = true
+	case what == Thawed:
+		l.running[a.SID] = true
+	case what == Started && a.certainty != done && l.running[a.SID]:
+		a.Text = ""
+		fallthrough
+	case what == Started || what == Stopped || what == StartFailed:
+		delete(l.running, a.SID)
+	}
+}
+
+// left tells the loss of a node as what it is if the node has announced a shutdown.
+func left(lost, announcement *account) {
+	if announcement != nil && announcement.Cause == CauseShutdown {
+		lost.Text, lost.Cause = lost.Node+" has left, as it announced", CauseShutdown
+	}
+}
+
+// between returns the events of a sorted list that lie in a stretch of time.
+func between(list []*history.Event, from, until history.Time) []*history.Event {
+	at := func(t history.Time) int {
+		i, _ := slices.BinarySearchFunc(list, t, func(e *history.Event, t history.Time) int { return cmp.Compare(e.Time, t) })
+		return i
+	}
+	return list[at(from):at(until+1)]
+}
+
+// takesCommands reports whether a service carries out a command in this state. In any other, the command is dropped
+// with the next change of the state.
+func takesCommands(state ha.ServiceState) bool { return state == ha.Started || state == ha.Stopped }
+
+// commandWaited reports whether a change carries out the command that has waited in the entry of the service.
+func commandWaited(c *history.ServiceChange) bool {
+	return takesCommands(c.From.State) && c.From.Cmd == string(c.To.State)+" "+c.To.Target
+}
+
+// borrowReason looks for the decision behind a change whose master has not recorded it too. It may have
+// died in between, or an earlier one has accepted the command. Only the times connect the two, so the cause
+// counts as inferred.
+func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
+	c := a.event.ServiceChange
+	age, waits := apart, commandWaited(c)
+	if waits {
+		age = waited
+	}
+	written := history.Time(a.event.Stamp) * second // by the clock of the master, as the time of a decision
+	for _, d := range between(l.decisions[a.SID], written-age, written+2*second) {
+		accepted := waits && d.Reason.Cause == history.CauseCommand
+		justNow := d.By.Node() == c.Master && written-d.Time <= apart
+		if d.Node == a.Node && d.Reason.From == a.From && fits(d.Reason.Cause) && (accepted || justNow) {
+			a.reason = d.Reason
+			a.infer(d.Reason.Cause)
+		}
+	}
+}
+
+func (l *linker) begins(a *account) {
+	if a.renews != "" {
+		return // see linkOrders
+	}
+	if a.reason == nil {
+		l.borrowReason(a, func(cause history.Cause) bool { return cause != history.CauseRecovery && cause != history.CauseFound })
+	}
+	l.findCommand(a)
+	a.Text = orderText(a)
+	if a.Cause == history.CauseUnknown && l.change != nil && a.at-l.change.at <= queued {
+		a.Text += fmt.Sprintf(", %s after this: %s", span(a.at-l.change.at), l.change.Text)
+	}
+	l.moves[a.SID], l.began[a.SID] = a, a.at
+}
+
+// findCommand looks for the command behind a move. A master may refuse or drop a command without a trace in the
+// files. So one that was only seen in the queue is taken for the cause only if nothing else explains the move.
+func (l *linker) findCommand(a *account) {
+	asked, age := append([]ha.SID{a.SID}, a.partners...), queued
+	if a.reason != nil || commandWaited(a.event.ServiceChange) {
+		age = waited
+	}
+	if a.reason != nil {
+		asked = []ha.SID{cmp.Or(a.reason.Leader, a.SID)}
+	}
+	for _, sid := range asked {
+		cmd := l.commands[sid]
+		if cmd == nil || cmd.Node != a.Node || a.at-cmd.at > age || cmd.since != 0 {
+			continue
+		}
+		if a.Cause == history.CauseUnknown && l.mayObey(a, cmd) {
+			a.infer(history.CauseCommand)
+		}
+		if a.Cause != history.CauseCommand {
+			continue
+		}
+		a.Issuer = cmd.Issuer
+		if a.reason == nil && sid != a.SID {
+			a.reason = &history.Reason{Leader: sid}
+		}
+		return
+	}
+}
+
+// mayObey reports whether a command could still be carried out when a move began. Only a service at rest obeys, and
+// another move drops the command. The master also refuses it while the target is away.
+func (l *linker) mayObey(move, cmd *account) bool {
+	if !takesCommands(move.event.ServiceChange.From.State) {
+		return false
+	}
+	return cmd.at > l.began[move.SID] && cmd.at >= l.ended[move.SID] && cmd.at >= l.joined[move.Node]
+}
+
+func (l *linker) ends(a *account) {
+	from, begin := a.event.ServiceChange.From, l.moves[a.SID]
+	delete(l.moves, a.SID)
+	l.ended[a.SID] = a.at
+	l.running[a.SID] = from.State == ha.Migrate && from.Target == a.Node
+	if a.endsMove() {
+		a.Text = fmt.Sprintf("%s has moved from %s to %s; cause unknown", a.SID, a.From, a.Node)
+		// Without UIDs, only the sequence of the lines says which move has ended. With them, linkOrders does.
+		if begin != nil && (begin.Order == "" || a.Order == "") && begin.Node == a.Node && begin.From == a.From {
+			completeArrival(a, begin)
+		}
+		return
+	}
+	if a.certainty != done {
+		// A person may have moved the guest, or it had left before its node died.
+		early := between(l.guests[a.SID], a.at-waited, a.at-stolen)
+		if n := len(early); n > 0 && early[n-1].Node == a.Node {
+			a.infer(history.CauseUnknown)
+		}
+		l.borrowReason(a, func(cause history.Cause) bool { return cause == history.CauseRecovery || cause == history.CauseFound })
+	}
+	switch cause := a.Cause; {
+	case cause == history.CauseRecovery:
+		verb := either(a.Probably, "was probably recovered", "recovered")
+		a.Text = fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, choiceText(a.reason)+passedText(a.reason))
+	case cause != history.CauseFound:
+		a.Text = fmt.Sprintf("%s is on %s instead of %s; cause unknown", a.SID, a.Node, a.From)
+	default:
+		a.Text = fmt.Sprintf("%s found on %s instead of %s; this master has %s moved it", a.SID, a.Node, a.From, either(a.Probably, "probably not", "not"))
+	}
+}

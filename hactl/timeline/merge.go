@@ -1,0 +1,185 @@
+package timeline
+
+import (
+	"cmp"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// stampsApart is how far the stamps of a thing may always differ, in seconds. It covers a small step of the
+// master's clock, and the statuses that a source has missed if its record has no [history.Event.Previous].
+const stampsApart = 30
+
+// moveSteps are what begins or ends a move. A service cannot take the same twice in a row.
+var moveSteps = []What{Moving, Moved, MoveFailed, Error, Removed}
+
+// heldUp is how much later than others a master may record a step, if its write has hung or failed.
+const heldUp = 600 * second
+
+// merge leaves one account of each thing. Both its argument and its result are sorted by time.
+//
+// It pairs accounts by what is the same on all nodes: the UIDs of orders and the master's timestamps. The
+// clocks of the nodes only pair what has neither. The strongest evidence comes first, because a voice that is
+// paired is not available for weaker evidence, see [group.accepts].
+func merge(accounts []*account) []*account {
+	timely := slices.DeleteFunc(slices.Clone(accounts), func(a *account) bool { return a.since != 0 })
+	for _, a := range timely {
+		a.group = newGroup(a)
+	}
+	stamped := slices.DeleteFunc(slices.Clone(timely), func(a *account) bool { return a.event.Stamp == 0 })
+	slices.SortStableFunc(stamped, func(a, b *account) int { return cmp.Compare(a.event.Stamp, b.event.Stamp) })
+
+	pairByUID(stamped, newOrder)
+	pairByStamp(stamped)
+	pairByUID(stamped, endedOrder)
+	pairByTime(timely)
+	pairBySequence(timely)
+
+	var merged []*account
+	for _, a := range accounts {
+		if a.group == nil {
+			merged = append(merged, a)
+		} else if a.group.takesPlaceOf(a) {
+			merged = append(merged, a.group.summary(a.at))
+		}
+	}
+	return merged
+}
+
+// newOrder returns the UID that a service got with a step of a move, or "".
+func newOrder(a *account) string {
+	if a.event.ServiceChange == nil || !slices.Contains(moveSteps, a.What) {
+		return ""
+	}
+	return a.event.ServiceChange.ToUID
+}
+
+// endedOrder returns the UID that a service had before it arrived or failed to, or "". It is weaker evidence than
+// the new UID: old files may bring an order back, which then ends a second time.
+func endedOrder(a *account) string {
+	if a.event.ServiceChange == nil || a.What != Moved && a.What != MoveFailed {
+		return ""
+	}
+	return a.event.ServiceChange.FromUID
+}
+
+func pairByUID(accounts []*account, uidOf func(*account) string) {
+	type step struct {
+		key
+		uid string
+	}
+	earlier := map[step][]*account{}
+	for _, a := range accounts {
+		s := step{a.key(), uidOf(a)}
+		if s.uid != "" && !pairWithFirst(a, earlier[s], nil) {
+			earlier[s] = append(earlier[s], a)
+		}
+	}
+}
+
+// pairByStamp pairs an account with the latest one from the same status, or from a status that its source has
+// missed. The accounts are sorted by their stamps.
+func pairByStamp(accounts []*account) {
+	earlier := map[key][]*account{}
+	for _, a := range accounts {
+		oldest := a.event.Stamp - stampsApart
+		if a.event.Previous != 0 {
+			oldest = min(oldest, a.event.Previous)
+		}
+		var match *account
+		for _, b := range slices.Backward(earlier[a.key()]) {
+			if b.event.Stamp < oldest {
+				break
+			}
+			if b.group == a.group || b.group.accepts(a.group) {
+				match, oldest = b, b.event.Stamp // of several in one second, the first is taken
+			}
+		}
+		if match != nil {
+			match.group.absorb(a.group)
+		}
+		if match == nil || match.event.Stamp != a.event.Stamp {
+			earlier[a.key()] = append(earlier[a.key()], a)
+		}
+	}
+}
+
+// pairByTime pairs accounts that were recorded at about the same time, unless the stamps have kept them apart. A
+// node records both what it does and the status that shows it, so one clock is enough to pair these.
+func pairByTime(accounts []*account) {
+	recent := map[key][]*account{}
+	for _, a := range accounts {
+		candidates := recent[a.key()]
+		for len(candidates) > 0 && a.at-candidates[0].at > apart {
+			candidates = candidates[1:]
+		}
+		pairWithFirst(a, candidates, func(b *account) bool { return !a.group.dated || !b.group.dated })
+		recent[a.key()] = append(candidates, a)
+	}
+}
+
+// pairBySequence pairs a step of a move with the step before it if that is the same, unless the stamps have kept
+// them apart.
+func pairBySequence(accounts []*account) {
+	last := map[ha.SID]*account{}
+	for _, a := range accounts {
+		if !slices.Contains(moveSteps, a.What) {
+			continue
+		}
+		b := last[a.SID]
+		last[a.SID] = a
+		if b == nil || b.key() != a.key() || b.From != a.From || !b.group.accepts(a.group) {
+			continue
+		}
+		// A master may die between a recovery and its status, and the next may come only when a person helps.
+		if b.unwritten || a.at-b.at <= heldUp && (!a.group.dated || !b.group.dated) {
+			b.group.absorb(a.group)
+		}
+	}
+}
+
+// pairWithFirst pairs an account with the first candidate that fits, and reports whether there was one. With a nil
+// function all of them fit.
+func pairWithFirst(a *account, candidates []*account, fits func(*account) bool) bool {
+	for _, b := range candidates {
+		if (fits == nil || fits(b)) && b.group.accepts(a.group) {
+			b.group.absorb(a.group)
+			return true
+		}
+	}
+	return false
+}
+
+// withoutKnown drops what a source has noticed after a gap, if another has told it meanwhile.
+func withoutKnown(accounts []*account) []*account {
+	times := map[key][]history.Time{}
+	about := func(a *account) key {
+		if a.What == Config { // several changes of a section may have become one
+			return key{what: Config, detail: a.event.Config.File + " " + a.event.Config.Section}
+		}
+		return a.key()
+	}
+	for _, a := range accounts {
+		if a.since != 0 {
+			times[about(a)] = nil
+		}
+	}
+	for _, a := range accounts {
+		if known, wanted := times[about(a)]; wanted && a.since == 0 {
+			times[about(a)] = append(known, a.at)
+		}
+	}
+	return slices.DeleteFunc(accounts, func(a *account) bool {
+		if a.since == 0 {
+			return false
+		}
+		k := about(a)
+		if slices.ContainsFunc(times[k], func(t history.Time) bool { return t >= a.since-apart && t <= a.at+apart }) {
+			return true
+		}
+		times[k] = append(times[k], a.at)
+		return false
+	})
+}

@@ -1,0 +1,179 @@
+package timeline
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/crm/fence"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// viewChanged tells who has left or joined. Only a node with quorum can say that of others.
+func (r *reader) viewChanged(e *history.Event) {
+	old, now, self := r.view, e.View, r.by.Node()
+	r.view = now
+	var away []string
+	for _, node := range slices.Sorted(maps.Keys(now.Nodes)) {
+		online := now.Nodes[node].Online
+		if !online && node != self {
+			away = append(away, node)
+		}
+		if old == nil || !old.Quorate || !now.Quorate || node == self || old.Nodes[node].Online == online {
+			continue
+		}
+		if online {
+			r.tell(e, Joined, "%s joins", node).Node = node
+		} else {
+			a := r.tell(e, Lost, "%s lost", node)
+			a.Node, a.Cause = node, history.CauseUnknown
+		}
+	}
+	switch {
+	case old == nil:
+	case old.Files && !now.Files:
+		r.own(e, Quorum, "the cluster file system of %s does not answer", self).detail = "files"
+		r.filesEnded = e.Time
+	case old.Quorate && !now.Quorate:
+		r.own(e, Quorum, "%s has no quorum%s", self, either(away != nil, ": it does not see "+strings.Join(away, ", "), "")).detail = "lost"
+	case !old.Quorate && now.Quorate:
+		r.own(e, Quorum, "%s has quorum%s", self, either(away != nil, ", without "+strings.Join(away, ", "), ""))
+		if r.filesEnded != 0 && e.Time-r.filesEnded <= apart {
+			r.restarts = append(r.restarts, stretch{r.filesEnded, e.Time})
+		}
+	}
+	if old == nil || now.Quorate {
+		r.filesEnded = 0
+	}
+}
+
+// stretch is a time from one event to another.
+type stretch struct{ from, until history.Time }
+
+// explainRestarts tells the loss of a node as what it is if only its pmxcfs was away, and for a moment.
+func explainRestarts(accounts []*account, sources []*reader) {
+	restarts := map[string][]stretch{}
+	for _, r := range sources {
+		restarts[r.by.Node()] = append(restarts[r.by.Node()], r.restarts...)
+	}
+	for _, a := range accounts {
+		during := func(s stretch) bool { return s.from-skew <= a.at && a.at <= s.until+skew }
+		if a.What == Lost && slices.ContainsFunc(restarts[a.Node], during) {
+			a.Text = a.Node + " has left, probably for a restart of its cluster file system"
+			a.infer(CauseRestart)
+		}
+	}
+}
+
+func (r *reader) nodeChanged(e *history.Event) {
+	c := e.NodeChange
+	switch {
+	case c.From == ha.NodeFence && c.ByLock:
+		a := r.tell(e, Fenced, "%s fenced %s", e.Node, proofs[fence.ByLock])
+		a.Cause, a.certainty = history.Cause(fence.ByLock), inferred
+	case c.From == ha.NodeFence:
+		r.tell(e, Fenced, "%s fenced; the proof is not known", e.Node).Cause = history.CauseUnknown
+	case c.From == ha.NodeMaintenance && c.To == ha.NodeOnline:
+		r.tell(e, Maintenance, "%s is back from maintenance", e.Node).detail = "over"
+	}
+	switch c.To {
+	case ha.NodeFence:
+		r.tell(e, Fencing, "%s is to be fenced", e.Node)
+	case ha.NodeMaintenance:
+		r.tell(e, Maintenance, "%s is in maintenance", e.Node)
+	case ha.NodeGone:
+		r.tell(e, Removed, "%s was removed from the cluster", e.Node)
+	case ha.NodeOnline, ha.NodeUnknown: // the members have shown that sooner
+	}
+}
+
+var proofs = map[fence.Method]string{
+	fence.ByLock:          "by its lock, which was free",
+	fence.BySelfFencing:   "by its watchdog, whose time has run out",
+	fence.ByDevice:        "by its fence device",
+	fence.ByBoth:          "by its fence device and its lock",
+	fence.ByShutdown:      "by its orderly shutdown",
+	fence.ByReturn:        "by its return without its guests",
+	fence.ByAdministrator: "by hand, with 'fence confirm'",
+}
+
+func (r *reader) proven(e *history.Event) {
+	proof, known := proofs[fence.Method(e.Fence.Proof)]
+	if !known {
+		proof = fmt.Sprintf("by the proof %.40q", e.Fence.Proof)
+	}
+	var a *account
+	if e.Kind == history.KindTakeover {
+		a = r.tell(e, Takeover, "%s replaces the lost master %s, which is dead %s", r.by.Node(), e.Node, proof)
+	} else {
+		a = r.tell(e, Fenced, "%s fenced %s", e.Node, proof)
+	}
+	a.Cause, a.certainty = history.Cause(e.Fence.Proof), done
+}
+
+func (r *reader) deviceStep(e *history.Event) {
+	d := e.Device
+	if r.steps[e.Node] == *d {
+		return // a CRM has recorded it as a slave, and again in its first status
+	}
+	r.steps[e.Node] = *d
+	if d.Step == ha.FenceAsking || d.Step == ha.FenceConfirming || d.Step == ha.FenceSwitchingOn {
+		return // the next step says how that went
+	}
+	a := r.tell(e, Device, "fence device '%s' of %s: %s%s", d.Device, e.Node, d.Step, either(d.Error != "", " (last error: "+d.Error+")", ""))
+	a.detail = fmt.Sprint(d.Device, d.Step, d.Time)
+}
+
+// modeChanged tells what an LRM has announced. The mode "restart" is that of a reboot too.
+func (r *reader) modeChanged(e *history.Event) {
+	switch e.Mode {
+	case ha.ModeShutdown:
+		r.tell(e, Shutdown, "%s shuts down", e.Node).Cause = CauseShutdown
+	case ha.ModeRestart:
+		r.tell(e, Shutdown, "%s restarts its LRM, or reboots", e.Node).Cause = history.CauseUnknown
+	case ha.ModeActive, ha.ModeMaintenance, ha.ModeDisarm, ha.ModeUnknown: // the manager status shows these
+	}
+}
+
+// endedUnawares is for the start of a daemon that had not recorded its end.
+func (r *reader) endedUnawares(e *history.Event) {
+	switch {
+	case r.boot == "" || e.Start.Boot == "":
+	case r.boot == e.Start.Boot:
+		r.own(e, Daemon, "pve-ha-%s on %s had died, and starts again", r.by.Program(), r.by.Node()).detail = string(r.by)
+	default:
+		r.bootedUnawares(e)
+	}
+}
+
+// fencedUnseen tells of a fencing that no status shows. If the lock is free at once, a master of the Perl stack
+// takes it and recovers the services within one round.
+func (r *reader) fencedUnseen(e *history.Event) {
+	c := e.ServiceChange
+	node := c.From.Node
+	if !c.ByLock || !r.inOneRound(e) || c.From.State != ha.Started || r.fenced[node] == e.Stamp {
+		return
+	}
+	r.fenced[node] = e.Stamp
+	a := r.tell(e, Fenced, "%s was probably fenced %s", node, proofs[fence.ByLock])
+	a.SID, a.Node = "", node
+	a.infer(history.Cause(fence.ByLock))
+}
+
+// wrongClock is how far a clock may differ from that of the master until it is told.
+const wrongClock = 60 * second
+
+// compareClock tells that the times of a node do not fit those of the others.
+func (r *reader) compareClock(e *history.Event) {
+	ahead := e.Time - history.Time(e.Stamp)*second
+	if e.Stamp == 0 || !r.by.Program().IsWitness() || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {
+		return
+	}
+	if r.ahead = ahead; max(ahead, -ahead) > wrongClock {
+		a := r.own(e, Clock, "the clock of %s is %s %s the time in the master's status, so its lines may be out of order",
+			r.by.Node(), span(max(ahead, -ahead)), either(ahead > 0, "ahead of", "behind"))
+		a.SID = ""
+	}
+}

@@ -1,0 +1,85 @@
+package timeline
+
+import (
+	"fmt"
+
+	"pveha/internal/ha"
+)
+
+// orders has the accounts [Moving] by their service and UID.
+type orders map[orderID]*account
+
+type orderID struct {
+	sid ha.SID
+	uid string
+}
+
+// linkOrders hands the cause of each move on to the renewals of its order and to its arrival. It goes only by
+// UIDs, so it also works where a wrong clock has put the end of a move before its beginning.
+func linkOrders(accounts []*account) {
+	all, renewed := orders{}, map[orderID]bool{}
+	for _, a := range accounts {
+		if a.What == Moving && a.Order != "" {
+			all[orderID{a.SID, a.Order}] = a
+		}
+		if a.renews != "" && a.certainty == done {
+			renewed[orderID{a.SID, a.renews}] = true
+		}
+	}
+	for _, a := range accounts {
+		if a.renews != "" {
+			all.inherit(a)
+			a.Text = orderText(a)
+		}
+	}
+	for _, a := range accounts {
+		switch id := (orderID{a.SID, a.Order}); {
+		case a.endsMove() && all[id] != nil:
+			completeArrival(a, all[id])
+		case a.What == MoveFailed && a.certainty != done && renewed[id]:
+			a.Text = "" // a witness has taken the new UID for another attempt
+		}
+	}
+}
+
+// maxRenewals bounds the search for the first order of a move, because the UIDs of an export may form a cycle.
+const maxRenewals = 20
+
+// inherit gives a renewed order the cause of the first order of its move. Only the master knows for certain that a
+// new UID is a renewal, so the cause is a fact only if each renewal is from the master's record.
+func (o orders) inherit(renewal *account) {
+	first, recorded := renewal, true
+	for steps := 0; first.renews != ""; steps++ {
+		recorded = recorded && first.certainty == done
+		first = o[orderID{first.SID, first.renews}]
+		if first == nil || steps == maxRenewals {
+			return
+		}
+	}
+	renewal.reason, renewal.rules, renewal.Issuer = first.reason, first.rules, first.Issuer
+	renewal.infer(first.Cause)
+	if recorded {
+		renewal.Probably = first.Probably
+	}
+}
+
+// orderText returns the text of an account [Moving].
+func orderText(a *account) string {
+	if a.Node == "" {
+		return fmt.Sprintf("%s is to start on the best node, and no node can take it", a.SID)
+	}
+	verb := either(a.event.ServiceChange.To.State == ha.Migrate, "migrates", "relocates")
+	if a.renews != "" {
+		verb = "still " + verb
+	}
+	return fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, because(a)+passedText(a.reason))
+}
+
+// completeArrival gives the end of a move what is known of its order.
+func completeArrival(end, order *account) {
+	end.Cause, end.Probably, end.Issuer = order.Cause, order.Probably, order.Issuer
+	end.Text = fmt.Sprintf("%s has moved to %s", end.SID, end.Node)
+	if end.at >= order.at && order.renews == "" {
+		end.Text += ", in " + span(end.at-order.at)
+	}
+}

@@ -1,0 +1,196 @@
+package timeline
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// reader turns the events of one source into accounts.
+type reader struct {
+	coverage
+	accounts *[]*account
+	ruling   ruling
+
+	view      *history.View
+	tookOver  ha.Epoch                  // the stamp of the first status of the last master
+	ahead     history.Time              // of the master's clock, as it was told last
+	places    map[ha.SID]history.Entry  // after a gap, all count as started
+	placesAt  history.Time              // until when places were up to date
+	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
+	recovered map[ha.SID]*account       // recoveries that the status does not show yet
+	found     map[ha.SID]string         // where the master has found a guest
+	fenced    map[string]ha.Epoch       // the stamp of the last fencing that was inferred, by node
+	steps     map[string]ha.FenceRecord // the last of the fence devices, by node
+
+	filesEnded history.Time // when pmxcfs ceased to answer, until there is quorum again
+	restarts   []stretch    // of pmxcfs
+	// ran has the guests that may have run on this node since its boot; nil if that is not in the record.
+	ran map[ha.SID]bool
+}
+
+func newReader(first *history.Event, accounts *[]*account) *reader {
+	return &reader{
+		coverage: coverage{by: first.By, first: first}, accounts: accounts,
+		places: map[ha.SID]history.Entry{}, decisions: map[ha.SID]*history.Event{}, found: map[ha.SID]string{}, fenced: map[string]ha.Epoch{},
+		steps: map[string]ha.FenceRecord{}, recovered: map[ha.SID]*account{},
+	}
+}
+
+// catchUp is for how long after a gap an event may be about something within it.
+const catchUp = 60 * second
+
+// tell adds an account of an event, about its service and node.
+func (r *reader) tell(e *history.Event, what What, format string, args ...any) *account {
+	a := &account{Line: Line{What: what, SID: e.SID, Node: e.Node, By: e.By, Text: fmt.Sprintf(format, args...)}, at: e.Time, event: e}
+	if gap := r.lastGap(); e.Late && gap != nil && (gap.until == 0 || e.Time-gap.until <= catchUp) {
+		a.since, a.Text = gap.from, a.Text+", noticed after a gap"
+	}
+	*r.accounts = append(*r.accounts, a)
+	return a
+}
+
+// own is the same for an event about the recording node.
+func (r *reader) own(e *history.Event, what What, format string, args ...any) *account {
+	a := r.tell(e, what, format, args...)
+	a.Node, a.certainty = r.by.Node(), done
+	return a
+}
+
+// read skips an event that lacks the part which its kind needs.
+func (r *reader) read(e *history.Event) {
+	if e.Kind == history.KindStart && e.Start != nil && r.running {
+		r.endedUnawares(e)
+	}
+	if e.Kind == history.KindStart && e.Start != nil && e.Start.Boot != r.boot {
+		r.view = nil // the first one of a boot is no change
+	}
+	r.followGuests(e)
+	r.follow(e)
+	r.compareClock(e)
+	switch k := e.Kind; {
+	case k == history.KindLoss && e.Loss != nil && e.Loss.Kind == history.LossPaused:
+		r.view = nil // who has left meanwhile has not left now
+	case k == history.KindView && e.View != nil:
+		r.viewChanged(e)
+	case k == history.KindLink && e.Link != nil:
+		a := r.own(e, Link, "network link '%s' of %s %s", e.Link.Name, r.by.Node(), either(e.Link.Up, "is up again", "is down"))
+		a.detail = a.Text
+	case k == history.KindPlaces:
+		r.comparePlaces(e)
+	case k == history.KindMaster:
+		r.tookOver = e.Stamp
+		r.tell(e, Master, "%s is the master", e.Node)
+	case k == history.KindNode && e.NodeChange != nil:
+		r.nodeChanged(e)
+	case k == history.KindService && e.ServiceChange != nil:
+		r.serviceChanged(e)
+	case k == history.KindDevice && e.Device != nil:
+		r.deviceStep(e)
+	case k == history.KindConfirm && e.Confirmation != nil:
+		r.tell(e, Confirmed, "%s confirms that %s is off", e.Confirmation.By, e.Node).Issuer = e.Confirmation.By
+	case k == history.KindWaiting:
+		r.tell(e, Waiting, "%s waits for proof that %s is off: its guest may run there without a watchdog", e.SID, e.Node).detail = "proof"
+	case k == history.KindDisarm && e.Disarm != nil:
+		r.disarmed(e)
+	case k == history.KindMode:
+		r.modeChanged(e)
+	case k == history.KindConfig && e.Config != nil:
+		text := configText(e.Config)
+		r.ruling.changed(e)
+		r.tell(e, Config, "%s", text).detail = text
+	case k == history.KindCommand && e.Command != nil:
+		r.command(e)
+	case k == history.KindRules && e.Rules != nil:
+		r.ruling.take(e.Rules)
+	case k == history.KindDecision && e.Reason != nil:
+		r.decided(e)
+	case (k == history.KindFence || k == history.KindTakeover) && e.Fence != nil:
+		r.proven(e)
+	case k == history.KindAction && e.Action != nil:
+		r.acted(e)
+	case k == history.KindShutdown && e.Shutdown != nil:
+		r.own(e, Shutdown, "%s %s, with the shutdown policy '%s'", r.by.Node(), either(e.Shutdown.Reboot, "reboots", "shuts down"), e.Shutdown.Policy).Cause = CauseShutdown
+	case k == history.KindReset && e.Reset != nil:
+		r.wentDown(e)
+	case k == history.KindRemark && e.Remark != nil:
+		r.remark(e)
+	case !slices.Contains(history.Kinds, k):
+		r.tell(e, Newer, "%s has recorded an event that only a newer release knows: %.40q", r.by.Node(), k).detail = string(k) + string(e.By)
+	}
+	if r.sees() && r.by.Program().IsWitness() {
+		r.placesAt = e.Time
+	}
+}
+
+// remark tells what a daemon says in its own words. The subject is the kind of the line.
+func (r *reader) remark(e *history.Event) {
+	text := e.Remark.Text
+	if e.Remark.Policy != "" {
+		text += " (policy '" + e.Remark.Policy + "')"
+	}
+	r.tell(e, What(e.Remark.Subject), "%s", text).detail = text + string(e.By)
+}
+
+func (r *reader) disarmed(e *history.Event) {
+	text := "HA is armed again"
+	switch d := e.Disarm; d.State {
+	case "":
+	case ha.Disarming:
+		text = fmt.Sprintf("HA is being disarmed (%s)", d.Mode)
+	case ha.Disarmed:
+		text = fmt.Sprintf("HA is disarmed (%s)", d.Mode)
+	default:
+		text = fmt.Sprintf("HA is in the state '%s'", d.State)
+	}
+	r.tell(e, Disarm, "%s", text).detail = text
+}
+
+func (r *reader) command(e *history.Event) {
+	c := e.Command
+	if c.Refusal != "" {
+		r.tell(e, Refused, "the master refuses: %s", c.Refusal).detail = c.Refusal
+		return
+	}
+	a := r.tell(e, Command, "command '%s'", c.Line)
+	if a.detail = c.Line; c.Issuer != "" {
+		a.Issuer, a.Text, a.certainty = c.Issuer, a.Text+" from "+c.Issuer, done
+	}
+}
+
+func configText(c *history.Config) string {
+	text := strings.TrimPrefix(c.File, "ha/")
+	if c.Section != "" {
+		text += ": " + c.Section
+	}
+	switch {
+	case c.Removed:
+		return text + " removed"
+	case c.Added:
+		text += " added"
+	default:
+		text += " changed"
+	}
+	var parts []string
+	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
+		parts = append(parts, strings.TrimSpace(fmt.Sprintf("%s %.200s", key, c.Set[key])))
+	}
+	for _, key := range c.Unset {
+		parts = append(parts, "no "+key)
+	}
+	if parts == nil {
+		return text
+	}
+	return text + " (" + strings.Join(parts, "; ") + ")"
+}
+
+func either(first bool, a, b string) string {
+	if first {
+		return a
+	}
+	return b
+}

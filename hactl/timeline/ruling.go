@@ -1,0 +1,92 @@
+package timeline
+
+import (
+	"maps"
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/rules"
+	"pveha/crm/usage"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// ruling asks the rules about the moves of a master that records no reasons. If they take a service off
+// its node and allow the target, that master had to move it.
+type ruling struct {
+	recorded  *history.Rules
+	changedAt history.Time
+	shared    *applied // for the services without a group
+}
+
+// applied are rules as a master applies them.
+type applied struct {
+	*rules.Compiled
+	book *rules.Book
+}
+
+func (r *ruling) take(recorded *history.Rules) { r.recorded, r.shared = recorded, nil }
+
+func (r *ruling) changed(e *history.Event) {
+	if e.Config.File == "ha/rules.cfg" || e.Config.File == "ha/groups.cfg" || e.Config.Set["group"] != "" {
+		r.changedAt = e.Time
+	}
+}
+
+// apply returns the rules for a service, and its configuration.
+func (r *ruling) apply(sid ha.SID, section map[string]string) (*applied, ha.ServiceConfig) {
+	text := sid.Type() + ": " + sid.Name() + "\n"
+	for key, value := range section {
+		text += "\t" + key + " " + value + "\n"
+	}
+	resources, _ := hacfg.ParseResources("", []byte(text)) // the master has logged all problems
+	services := map[ha.SID]ha.ServiceConfig{}
+	if resource := resources.ByID[sid]; resource != nil {
+		services[sid] = resource.Service()
+	}
+	grouped := services[sid].Group != ""
+	if r.shared != nil && !grouped {
+		return r.shared, services[sid]
+	}
+	configured, _ := hacfg.ParseRules("", []byte(r.recorded.Rules))
+	groups, _ := hacfg.ParseGroups("", []byte(r.recorded.Groups))
+	nodes := slices.Sorted(maps.Keys(r.recorded.Nodes))
+	rules.FailbackFromGroups(groups, services)
+	a := &applied{book: rules.NewBook(configured, groups, services, nodes)}
+	rules.MigrateGroups(configured, groups, services)
+	rules.Transform(configured, nodes)
+	if a.Compiled = rules.Compile(configured, nodes); !grouped {
+		r.shared = a
+	}
+	return a, services[sid]
+}
+
+// judge adds what the rules say to the account of a move that begins.
+func (r *ruling) judge(a *account, entries map[ha.SID]history.Entry) {
+	if r.recorded == nil {
+		return
+	}
+	applied, cfg := r.apply(a.SID, a.event.ServiceChange.Resource)
+	a.partners = applied.Together(a.SID)
+	isOnline := func(node string) bool { return r.recorded.Nodes[node] == ha.NodeOnline }
+	online := slices.DeleteFunc(slices.Sorted(maps.Keys(r.recorded.Nodes)), func(node string) bool { return !isOnline(node) })
+	kind, priority, objects := applied.Objection(a.SID, a.From, online, func(other ha.SID) (current, target string) {
+		e := entries[other]
+		used := usage.PlacementOf(&ha.ServiceStatus{State: e.State, Node: e.Node, Target: e.Target}, isOnline)
+		return used.Current, used.Target
+	})
+	_, preferred := applied.NodeAffinity(a.SID, online)
+	stays := !cfg.Failback && (priority || kind == rules.Together)
+	if kind == rules.Together && slices.ContainsFunc(a.partners, func(other ha.SID) bool { return entries[other].Moving() }) {
+		return // it goes for the same reason as its partner, which may be a command that was not seen
+	}
+	if a.Cause != history.CauseUnknown || cfg.State != ha.RequestStarted || !objects || stays || !isOnline(a.From) || !slices.Contains(preferred, a.Node) {
+		return
+	}
+	a.rules = applied.book.About(a.SID, kind)
+	if priority && (r.changedAt == 0 || a.at-r.changedAt > queued) {
+		a.infer(history.CauseFailback)
+	} else {
+		a.infer(history.CauseRule)
+	}
+}

@@ -1,0 +1,111 @@
+package barrier
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// report names the managed guests that run on a node while its watchdog is closed. Such a node is
+// not reset when it is cut off, so no timeout says anything about these guests.
+//
+// Only the LRM of that node issues reports. Any daemon may copy one, or declare it void.
+type report struct {
+	// Version grows with each report of the node, also across boots.
+	Version int64    `json:"version"`
+	Time    ha.Epoch `json:"time"` // by the wall clock of the node
+	Boot    string   `json:"boot"`
+	Guests  []ha.SID `json:"guests,omitempty"` // sorted
+	// Void means that the node has been off since.
+	Void bool `json:"void,omitempty"`
+}
+
+// supersedes orders the reports about one node. It does not depend on who holds them, so daemons
+// that exchange their tables in any order end with the same one.
+func (r report) supersedes(other report) bool {
+	if r.Version != other.Version {
+		return r.Version > other.Version
+	}
+	return r.Void && !other.Void
+}
+
+// missingFrom returns the guests of the report that the files do not account for. status is that of the
+// report's node.
+func (r report) missingFrom(status *ha.LRMStatus) []ha.SID {
+	switch {
+	case status.Answer.Report > r.Version:
+		return nil
+	case status.Answer.Report == 0 && status.Timestamp > r.Time:
+		return nil // the node has switched to an LRM that issues no reports
+	case status.Answer.Report < r.Version:
+		return r.Guests
+	}
+	// The LRM may have written its status after a join that took configurations away from it.
+	return slices.DeleteFunc(slices.Clone(r.Guests), func(sid ha.SID) bool {
+		p := status.Guests[sid]
+		return p.Role != ha.RoleStray && p.State != ha.RunStateRunning
+	})
+}
+
+// reportTable has the latest known report of each node.
+type reportTable map[string]report
+
+// merge adopts the reports that supersede those in the table.
+func (t reportTable) merge(other reportTable) {
+	for node, r := range other {
+		if r.supersedes(t[node]) {
+			t[node] = r
+		}
+	}
+}
+
+// void declares the report of a node void, if it names any guest.
+func (t reportTable) void(node string) {
+	if r := t[node]; len(r.Guests) > 0 {
+		t[node] = report{Version: r.Version, Time: r.Time, Boot: r.Boot, Void: true}
+	}
+}
+
+// unwrittenList is the guest list of an LRM that runs but cannot write its status.
+type unwrittenList struct {
+	Time   ha.Epoch `json:"time"` // of the last attempt. It only has to change
+	Guests []ha.SID `json:"guests"`
+}
+
+// reportMessage is what a daemon publishes in the status store. Its file on the local disk has the
+// same form, without Unwritten.
+type reportMessage struct {
+	Reports   reportTable    `json:"reports"`
+	Unwritten *unwrittenList `json:"unwritten,omitempty"`
+}
+
+func (m reportMessage) encode() []byte {
+	text, _ := json.Marshal(m) // it has only strings and numbers
+	return text
+}
+
+// encodeToFit leaves out reports of other nodes until the message fits into the status store. Those
+// of online nodes go first, because these nodes publish their own.
+func (m reportMessage) encodeToFit(local string, online map[string]bool) []byte {
+	text := m.encode()
+	if len(text) <= pmxcfsio.MaxKVSize {
+		return text
+	}
+	m.Reports = maps.Clone(m.Reports)
+	largestFirst := slices.SortedFunc(maps.Keys(m.Reports), func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(m.Reports[b].Guests), len(m.Reports[a].Guests)), cmp.Compare(a, b))
+	})
+	for _, isOnline := range []bool{true, false} {
+		for _, node := range largestFirst {
+			if node != local && online[node] == isOnline && len(text) > pmxcfsio.MaxKVSize {
+				delete(m.Reports, node)
+				text = m.encode()
+			}
+		}
+	}
+	return text
+}

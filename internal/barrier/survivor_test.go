@@ -1,0 +1,172 @@
+package barrier_test
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/barrier"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// survivor returns a pair whose first node has long continued without the second.
+func survivor(t *testing.T, quorum string) (*cluster, []*node) {
+	c, n := running(t, 2, quorum)
+	c.form(n[0])
+	c.run(2 * barrier.TimeToDie)
+	return c, n
+}
+
+// bootAlone cuts the power of all nodes for some seconds, after which only one returns.
+func (c *cluster) bootAlone(n *node, after ha.Epoch) {
+	c.powerCut()
+	c.now += after
+	c.form(n)
+}
+
+// secondsUntilStart returns after how long a node may start guests, or forever.
+func (n *node) secondsUntilStart() ha.Epoch {
+	for waited := range forever {
+		if n.Current() && n.Listed() {
+			return waited
+		}
+		n.c.run(1)
+	}
+	return forever
+}
+
+// confirmOff is "ha-manager fence confirm".
+func (n *node) confirmOff(other *node) {
+	status, err := n.ReadLRMStatus(other.name)
+	require.NoError(n.c.t, err)
+	given := ha.Confirmation{By: "root@" + n.name, Time: n.c.now}
+	text := barrier.Confirmation(given, other.name, n.files[pmxcfsio.RollCallFile], status)
+	require.NoError(n.c.t, n.Write(pmxcfsio.ConfirmedFile(other.name), text))
+}
+
+func TestTheSurvivorContinuesAfterABoot(t *testing.T) {
+	const timed = barrier.TimeToDie + 1
+	for name, tc := range map[string]struct {
+		quorum        string
+		absence, want ha.Epoch
+		prepare       func(n *node)
+	}{
+		"after a short absence":                   {quorum: qdevice, absence: 100},
+		"after a long absence":                    {quorum: qdevice, absence: 111, want: timed},
+		"with a clock that went back":             {quorum: qdevice, absence: -20, want: timed},
+		"where both can have a quorum":            {quorum: twoNode, absence: 10, want: forever},
+		"with a record that the local disk lacks": {quorum: qdevice, absence: 10, want: timed, prepare: func(n *node) { clear(n.disk) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, n := survivor(t, tc.quorum)
+			if tc.prepare != nil {
+				tc.prepare(n[0])
+			}
+			c.bootAlone(n[0], tc.absence)
+			require.Equal(t, tc.want, n[0].secondsUntilStart())
+		})
+	}
+}
+
+func TestTheSurvivorOfAPerlNodeAlwaysWaitsAfterABoot(t *testing.T) {
+	c, n := running(t, 2, qdevice)
+	n[1].publish(ha.LRMStatus{})
+	c.form(n[0])
+	c.run(2 * barrier.TimeToDie)
+	c.bootAlone(n[0], 10)
+	require.False(t, n[0].Current())
+	require.Equal(t, []string{"n2"}, n[0].Unverified())
+	require.EqualValues(t, barrier.TimeToDie+1, n[0].secondsUntilStart())
+}
+
+func TestAConfirmedNodeMayStillReturnAsTheSurvivor(t *testing.T) {
+	c, n := survivor(t, qdevice)
+	c.bootAlone(n[1], 0)
+	c.run(10)
+	n[1].confirmOff(n[0])
+	require.True(t, n[1].Current())
+	require.EqualValues(t, barrier.TimeToDie-10, n[1].secondsUntilStart())
+}
+
+func TestTheRecordEndsEvenIfNoDaemonSeesTheReturn(t *testing.T) {
+	c, n := survivor(t, qdevice)
+	n[0].idle = true
+	c.form(n...)
+	require.LessOrEqual(t, n[1].secondsUntilStart(), ha.Epoch(barrier.TimeToDie), "the stopped LRM does not block its partner")
+
+	n[0].idle = false
+	c.bootAlone(n[0], 0)
+	require.Equal(t, forever, n[0].secondsUntilStart())
+}
+
+func TestTheManagerStatusShowsASurvivorToo(t *testing.T) {
+	for name, tc := range map[string]struct {
+		master       string
+		silence, age ha.Epoch
+		current      bool
+		awaited      []string
+	}{
+		"upgraded while it runs":     {master: "n1", silence: 500, current: true},
+		"upgraded while it was down": {master: "n1", silence: 500, age: 500},
+		"the loser of a cut":         {master: "n1", silence: 20, awaited: []string{"n2"}},
+		"the other node was master":  {master: "n2", silence: 500, awaited: []string{"n2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, n := newCluster(t, 2, qdevice)
+			n[1].publish(ha.LRMStatus{})
+			c.form(n[0])
+			c.now += tc.silence
+			n[0].publish(ha.LRMStatus{})
+			c.manager = ha.ManagerStatus{MasterNode: tc.master, Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown}}
+			c.now += tc.age
+			require.Equal(t, tc.current, n[0].Current())
+			require.Equal(t, tc.awaited, n[0].Awaited())
+		})
+	}
+}
+
+func TestAConfirmationStandsUntilTheNodeIsSeen(t *testing.T) {
+	for name, idle := range map[string]int{"by its writes": 0, "as a member": 1} {
+		t.Run(name, func(t *testing.T) {
+			c, n := running(t, 2, twoNode)
+			c.bootAlone(n[0], 0)
+			c.run(1)
+			n[0].confirmOff(n[1])
+			for range 2 {
+				c.bootAlone(n[0], 0)
+				require.EqualValues(t, barrier.TimeToDie+1, n[0].secondsUntilStart())
+			}
+
+			n[idle].idle = true
+			c.form(n...)
+			c.run(3)
+			n[idle].idle = false
+			c.bootAlone(n[0], 0)
+			require.Equal(t, forever, n[0].secondsUntilStart())
+		})
+	}
+}
+
+func TestANodeThatWasLostEarlierNeedsNoConfirmation(t *testing.T) {
+	c, n := running(t, 3, plain)
+	c.form(n[0], n[1])
+	c.run(200)
+	c.manager = ha.ManagerStatus{Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeOnline, "n3": ha.NodeUnknown}}
+	c.bootAlone(n[0], 0) // with "pvecm expected 1"
+	c.run(200)
+	require.Equal(t, []string{"n2"}, n[0].Awaited())
+	n[0].confirmOff(n[1])
+	require.EqualValues(t, barrier.TimeToDie+1, n[0].secondsUntilStart(), "the two may have had quorum until now")
+}
+
+func TestACrashOfPmxcfsDoesNotBringTheRecordBack(t *testing.T) {
+	c, n := survivor(t, qdevice)
+	synced := maps.Clone(n[0].files)
+	c.form(n...)
+	c.run(10)
+	n[0].files = synced
+	c.bootAlone(n[0], 10)
+	require.Equal(t, forever, n[0].secondsUntilStart())
+}

@@ -1,0 +1,104 @@
+package counters
+
+import (
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// maxGuests is for how many guests each count is kept, so that the file stays small.
+const maxGuests = 10_000
+
+// counter turns events into counts.
+type counter struct {
+	*Counts
+	node string
+
+	online map[string]bool          // in the last view with quorum
+	left   map[string]time.Duration // when a node was last seen to leave
+	// lost has the services of lost nodes that do not run yet, with the time of left; unseen: there is none.
+	lost map[ha.SID]time.Duration
+}
+
+const unseen = time.Duration(-1)
+
+func newCounter(node string) counter {
+	return counter{Counts: NewCounts(), node: node, online: map[string]bool{}, left: map[string]time.Duration{}, lost: map[ha.SID]time.Duration{}}
+}
+
+// count takes an event at a time of the monotonic clock, and reports whether a count has changed.
+func (c *counter) count(e history.Event, now time.Duration) bool {
+	switch {
+	case e.Kind == history.KindFence && e.Fence != nil:
+		if c.Fences[e.Node] == nil {
+			c.Fences[e.Node] = map[string]uint64{}
+		}
+		c.Fences[e.Node][e.Fence.Proof]++
+		return true
+	case e.Kind == history.KindDecision && e.Reason != nil && e.Reason.Cause != history.CauseFound:
+		c.Moves[e.Reason.Cause]++
+		return true
+	case e.Kind == history.KindAction && e.Action != nil && e.Action.Order == ha.Started:
+		restarted := e.Action.Again && e.Action.Code != ha.ExitTryAgain && countGuest(c.Restarts, e.SID)
+		failed := e.Action.Code == ha.ExitError && countGuest(c.FailedStarts, e.SID)
+		return restarted || failed
+	case e.Kind == history.KindService && e.ServiceChange != nil:
+		return c.follow(e.SID, e.ServiceChange, now)
+	case e.Kind == history.KindView && e.View != nil:
+		c.see(e.View, now)
+	case e.Kind == history.KindPlaces: // changes were missed
+		clear(c.lost)
+	}
+	return false
+}
+
+func countGuest(counts map[ha.SID]uint64, sid ha.SID) bool {
+	if counts[sid] == 0 && len(counts) >= maxGuests {
+		return false
+	}
+	counts[sid]++
+	return true
+}
+
+// see notes which nodes have left. Without quorum this node cannot tell who has left whom.
+func (c *counter) see(view *history.View, now time.Duration) {
+	if !view.Quorate {
+		clear(c.online)
+		clear(c.left)
+		return
+	}
+	for node, member := range view.Nodes {
+		if c.online[node] && !member.Online {
+			c.left[node] = now
+		}
+		c.online[node] = member.Online
+	}
+}
+
+// follow follows a service from the loss of its node until it runs again. Every node does, and the one
+// on which it then runs counts. The master may take all steps between two of its writes.
+func (c *counter) follow(sid ha.SID, change *history.ServiceChange, now time.Duration) bool {
+	from, to := change.From, change.To
+	stranded := func(e history.Entry) bool { return e.State == ha.Fence || e.State == ha.Recovery }
+	taken := from.Node != "" && to.Node != from.Node && !from.Moving() && (change.Host == ha.NodeUnknown || change.Host == ha.NodeFence)
+	since, lost := c.lost[sid]
+	if !lost && (stranded(from) || stranded(to) || taken) {
+		if since, lost = c.left[from.Node]; !lost {
+			since, lost = unseen, true
+		}
+		c.lost[sid] = since
+	}
+	runs := to.State == ha.Started && to.Running
+	if runs || to.State == "" || to.State == ha.Stopped || to.State == ha.RequestStop || to.State == ha.Error {
+		delete(c.lost, sid)
+	}
+	if !lost || !runs || to.Node != c.node {
+		return false
+	}
+	c.Recoveries++
+	if since != unseen {
+		c.RecoveryTimes.observe(now - since)
+	}
+	return true
+}

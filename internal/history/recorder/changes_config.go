@@ -1,0 +1,157 @@
+package recorder
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// WatchedFiles are the files that [ChangeRecorder.File] takes.
+var WatchedFiles = []string{resourcesFile, rulesFile, groupsFile, datacenterFile, "ha/fence.cfg", PoliciesFile, commandsFile}
+
+const (
+	resourcesFile  = "ha/resources.cfg"
+	rulesFile      = "ha/rules.cfg"
+	groupsFile     = "ha/groups.cfg"
+	datacenterFile = "datacenter.cfg"
+)
+
+// datacenterKeys are the keys of datacenter.cfg that concern HA. Another has the password of a proxy.
+var datacenterKeys = []string{"crs", "fencing", "ha", "max_workers"}
+
+// configFile is the last content of a configuration file.
+type configFile struct {
+	digest   string
+	text     string
+	sections sections
+}
+
+// sections are the properties of a file by the ID of their section, "" in a file without sections.
+type sections map[string]map[string]string
+
+// File is told the content of one of [WatchedFiles], nil if it is missing. Of a file that may hold
+// passwords, only the fact that it has changed is recorded.
+func (w *ChangeRecorder) File(name string, raw []byte) {
+	if name == commandsFile {
+		w.commands(string(raw))
+		return
+	}
+	last, known := w.files[name]
+	now := configFile{digest: cfgparse.Digest(raw)}
+	if known && last.digest == now.digest {
+		return
+	}
+	var text string
+	switch name {
+	case resourcesFile, rulesFile, groupsFile:
+		text = cfgparse.Bare(raw)
+		now.sections = sectionsOf(text, name == resourcesFile)
+	case datacenterFile:
+		text, now.sections = settingsOf(raw)
+	case PoliciesFile:
+		text, now.sections = policiesOf(raw)
+	}
+	now.text = text
+	w.files[name] = now
+	if now.sections != nil && (name != PoliciesFile || text != last.text) { // most clusters have no policies
+		w.text(name, text)
+	}
+	if !known {
+		return
+	}
+	changes := []history.Config{{}}
+	if now.sections != nil {
+		changes = compare(last.sections, now.sections)
+	}
+	for _, change := range changes {
+		change.File = name
+		if name == PoliciesFile {
+			withoutSecret(&change)
+		}
+		e := history.Event{Kind: history.KindConfig, Config: &change, Late: w.behind}
+		if name == resourcesFile {
+			e.SID = ha.SID(change.Section)
+		}
+		w.sink(e)
+	}
+}
+
+// rulesLast is for how long recorded rules serve further moves, in seconds. So a stretch of the record
+// has its own.
+const rulesLast = 300
+
+// addRules records what shows whether a rule is the reason for a move. A master of the Perl stack does not say.
+func (w *ChangeRecorder) addRules(move *history.Event) {
+	now := history.Rules{Rules: w.files[rulesFile].text, Groups: w.files[groupsFile].text, Nodes: w.status.NodeStatus}
+	if now.Rules == "" && now.Groups == "" && w.rules.Nodes == nil {
+		return
+	}
+	age := move.Stamp - w.rulesAt
+	if age < 0 || age > rulesLast || now.Rules != w.rules.Rules || now.Groups != w.rules.Groups || !maps.Equal(now.Nodes, w.rules.Nodes) {
+		w.rules, w.rulesAt = now, move.Stamp
+		w.sink(history.Event{Kind: history.KindRules, Rules: &now})
+	}
+	move.ServiceChange.Resource = map[string]string{"state": string(ha.RequestStarted)}
+	maps.Copy(move.ServiceChange.Resource, w.files[resourcesFile].sections[string(move.SID)])
+}
+
+// sectionsOf reads a file without any check. typed means that the type is a part of the ID.
+func sectionsOf(text string, typed bool) sections {
+	tree, all := cfgparse.Parse([]byte(text)), sections{}
+	for _, s := range tree.Sections {
+		values := map[string]string{}
+		for number := s.Header + 1; number <= s.Last; number++ {
+			if key, value, _, ok := cfgparse.SplitProperty(tree.Line(number).Text); ok {
+				values[key] = value
+			}
+		}
+		if typed {
+			all[s.Type+":"+s.ID] = values
+		} else {
+			all[s.ID] = values
+		}
+	}
+	return all
+}
+
+func settingsOf(raw []byte) (text string, all sections) {
+	values := map[string]string{}
+	for line := range strings.Lines(strings.TrimPrefix(string(raw), "\ufeff")) {
+		if key, value, _ := strings.Cut(line, ":"); slices.Contains(datacenterKeys, key) {
+			values[key] = strings.TrimSpace(value)
+			text += key + ": " + values[key] + "\n"
+		}
+	}
+	return text, sections{"": values}
+}
+
+// compare returns a change for each section that differs, sorted.
+func compare(before, after sections) []history.Config {
+	var changes []history.Config
+	for id, is := range after {
+		was, known := before[id]
+		if known && maps.Equal(was, is) {
+			continue
+		}
+		change := history.Config{Section: id, Added: !known, Set: maps.Clone(is)}
+		for _, key := range slices.Sorted(maps.Keys(was)) {
+			if value, kept := is[key]; !kept {
+				change.Unset = append(change.Unset, key)
+			} else if value == was[key] {
+				delete(change.Set, key)
+			}
+		}
+		changes = append(changes, change)
+	}
+	for id := range before {
+		if _, kept := after[id]; !kept {
+			changes = append(changes, history.Config{Section: id, Removed: true})
+		}
+	}
+	slices.SortFunc(changes, func(a, b history.Config) int { return strings.Compare(a.Section, b.Section) })
+	return changes
+}

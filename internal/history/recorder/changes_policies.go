@@ -1,0 +1,48 @@
+package recorder
+
+import (
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/internal/history"
+)
+
+// PoliciesFile is the one of [WatchedFiles] whose changes pmxcfs does not count.
+const PoliciesFile = "ha/go-policies.cfg"
+
+// policiesOf returns the policies by their values, without marks, and a text of those that are applied.
+// Neither has anything that is not understood, which may be a misspelt command. The text has no command.
+func policiesOf(raw []byte) (text string, all sections) {
+	file, _ := hacfg.ParsePolicies(PoliciesFile, raw) // the rounds log the problems
+	all = sections{}
+	for _, p := range file.List {
+		values, lines := map[string]string{"type": string(p.Type)}, ""
+		for _, s := range slices.Concat(p.Scope(), p.Settings()) {
+			if _, given := p.Get(s.Key); !given {
+				continue
+			}
+			if values[s.Key] = s.Value; s.Key != secretKey {
+				lines += "\t" + s.String() + "\n"
+			}
+		}
+		switch _, why := p.Unusable(); {
+		case p.Disabled:
+			values["disable"] = ""
+		case why != nil:
+			values["error"] = "that keeps it from being applied"
+		default:
+			text += string(p.Type) + ": " + p.ID + "\n" + lines + "\n"
+		}
+		all[p.ID] = values
+	}
+	return text, all
+}
+
+// secretKey is the property of a policy that may hold a password.
+const secretKey = "command"
+
+func withoutSecret(change *history.Config) {
+	if _, set := change.Set[secretKey]; set {
+		change.Set[secretKey] = "(not recorded)"
+	}
+}

@@ -1,0 +1,148 @@
+package recorder
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// changesBed is a witness that has seen a cluster with quorum and a master.
+type changesBed struct {
+	*ChangeRecorder
+	events []history.Event
+}
+
+func newChangesBed() *changesBed {
+	b := &changesBed{}
+	b.ChangeRecorder = NewChangeRecorder(func(e history.Event) { b.events = append(b.events, e) })
+	b.View(history.View{Files: true, Quorate: true})
+	b.Status(status(100, "n1"))
+	b.Status(status(110, "n1"))
+	for _, name := range WatchedFiles {
+		b.File(name, nil)
+	}
+	b.events = nil
+	return b
+}
+
+func status(at ha.Epoch, node string) *ha.ManagerStatus {
+	return &ha.ManagerStatus{MasterNode: "n1", Timestamp: at, ServiceStatus: map[ha.SID]*ha.ServiceStatus{"vm:100": {State: ha.Started, Node: node}}}
+}
+
+// take returns the events since the last call, without the texts of files.
+func (b *changesBed) take() (events []history.Event) {
+	for _, e := range b.events {
+		if e.Kind != history.KindFile {
+			events = append(events, e)
+		}
+	}
+	b.events = nil
+	return events
+}
+
+func TestAfterAGapOnlyThePlacesAreRecorded(t *testing.T) {
+	for name, test := range map[string]struct {
+		next ha.Epoch
+		want history.Kind
+	}{"the next status": {130, history.KindService}, "a later one": {400, history.KindPlaces}} {
+		b := newChangesBed()
+		b.View(history.View{Files: true})
+		b.Status(status(120, "n1"))
+		b.View(history.View{Files: true, Quorate: true})
+		b.Status(status(120, "n1")) // pmxcfs has not caught up
+		require.Len(t, b.take(), 2, name)
+		require.True(t, b.Behind(), name)
+		require.True(t, b.Status(status(test.next, "n2")), name)
+		require.Equal(t, test.want, b.take()[0].Kind, name)
+		require.False(t, b.Behind(), name)
+	}
+}
+
+func TestChangesOfTheConfiguration(t *testing.T) {
+	b := newChangesBed()
+	b.File(resourcesFile, []byte("vm: 100\n\tstate started\n\tgroup a\n\nct: 200\n"))
+	require.Len(t, b.take(), 2)
+	b.File(resourcesFile, []byte("# mine\r\nvm: 100\r\n\tgroup a\r\n\tstate started\r\n\tcomment new\r\n\nct: 200\r\n"))
+	require.Empty(t, b.take(), "the same, as a person has saved it")
+	b.File(resourcesFile, []byte("vm: 100\n\tstate stopped\n"))
+	require.Equal(t, []history.Event{
+		{Kind: history.KindConfig, SID: "ct:200", Config: &history.Config{File: resourcesFile, Section: "ct:200", Removed: true}},
+		{Kind: history.KindConfig, SID: "vm:100", Config: &history.Config{
+			File: resourcesFile, Section: "vm:100", Set: map[string]string{"state": "stopped"}, Unset: []string{"group"},
+		}},
+	}, b.take())
+}
+
+func TestNoPasswordIsRecorded(t *testing.T) {
+	b := newChangesBed()
+	b.File("ha/fence.cfg", []byte("device bmc fence_ipmilan password=hunter2\n"))
+	b.File(datacenterFile, []byte("# hunter2\nhttp_proxy: http://me:hunter2@proxy\ncrs: ha=static\n"))
+	for _, name := range []string{resourcesFile, rulesFile, groupsFile} {
+		b.File(name, []byte("# hunter2\nhunter2 \nvm: 100\n\tcomment hunter2\n  # hunter2\nhunter2 again\n\tstate started\n"))
+	}
+	text, err := json.Marshal(b.events)
+	require.NoError(t, err)
+	require.NotContains(t, string(text), "hunter2")
+	require.Contains(t, string(text), `"crs":"ha=static"`)
+	require.Len(t, b.take(), 5, "one change for each file")
+}
+
+func TestACommandIsRecordedOnce(t *testing.T) {
+	b := newChangesBed()
+	for _, queue := range []string{"arm-ha\n", "arm-ha\n", "arm-ha\nmigrate vm:100 n2\n", "", "arm-ha\n"} {
+		b.File(commandsFile, []byte(queue))
+	}
+	var lines []string
+	for _, e := range b.take() {
+		lines = append(lines, e.Command.Line)
+	}
+	require.Equal(t, "arm-ha, migrate vm:100 n2, arm-ha", strings.Join(lines, ", "))
+}
+
+func TestModesAndGuests(t *testing.T) {
+	b := newChangesBed()
+	for _, raw := range []string{
+		`{"state":"active","mode":"active","timestamp":1}`, `{"mode":"active","timestamp":2,"state":"active"}`, `{"mo`, ``,
+		`{"state":"active","mode":"shutdown"}`,
+	} {
+		b.LRM("n2", []byte(raw))
+	}
+	for _, node := range []string{"n1", "n1", "n3"} {
+		b.Guests(func(string) string { return node })
+	}
+	require.Equal(t, []history.Event{{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown}, {Kind: history.KindGuest, SID: "vm:100", Node: "n3"}}, b.take())
+}
+
+func TestChangesOfPoliciesAreRecordedWithoutCommands(t *testing.T) {
+	b := newChangesBed()
+	var told []history.Config
+	for _, text := range []string{
+		"health: alive\n\tservices ct:200@0123abcd\n\tcommand check hunter2\n",
+		"\ufeff# hunter2\r\nhealth: alive\r\n\tcomment hunter2\r\n\tservices ct:200@0123abcd\r\n\tcommand check hunter2\r\n",
+		"health: alive\n\tservices ct:200@0123abcd\n\tcommand check hunter22\n\tsilence 200\n",
+		"health: alive\n\tall\n\tcomand check hunter2\n\nprobe: future\n\tpassword hunter2\n",
+		"",
+	} {
+		b.File(PoliciesFile, []byte(text))
+	}
+	all, err := json.Marshal(b.events)
+	require.NoError(t, err)
+	require.NotContains(t, string(all), "hunter2")
+	require.Equal(t, "health: alive\n\tservices ct:200\n\n", b.events[0].File.Text)
+	for _, e := range b.take() {
+		require.Equal(t, PoliciesFile, e.Config.File)
+		e.Config.File = ""
+		told = append(told, *e.Config)
+	}
+	require.Equal(t, []history.Config{
+		{Section: "alive", Added: true, Set: map[string]string{"type": "health", "services": "ct:200", "command": "(not recorded)"}},
+		{Section: "alive", Set: map[string]string{"silence": "200", "command": "(not recorded)"}},
+		{Section: "alive", Set: map[string]string{"all": "1", "error": "that keeps it from being applied"}, Unset: []string{"command", "services", "silence"}},
+		{Section: "alive", Removed: true},
+	}, told)
+}

@@ -1,0 +1,144 @@
+// Package launch is the common main function of the CRM and the LRM. It sets up the
+// journal, the flight recorder, the cluster file system and the watch for events, and runs the rounds.
+package launch
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"time"
+
+	"pveha/internal/counters"
+	"pveha/internal/daemon"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+	"pveha/internal/node"
+	"pveha/internal/process"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// Program describes the differences between the two.
+type Program struct {
+	Name     string        // "pve-ha-crm"
+	StopWait time.Duration // how long a stop waits for the daemon
+	// Verbs are commands of the program for internal use.
+	Verbs map[string]func(args []string) int
+	// Store opens the cluster store. Nil is [OpenPmxcfs].
+	Store func() (Cluster, error)
+	// Open creates the parts of the daemon, in its own process.
+	Open func(node.Config) (Parts, error)
+}
+
+// Parts are the parts of a daemon.
+type Parts struct {
+	Environment Environment
+	Start       func() Rounds // creates the daemon, which may log
+	Reload      func()        // see [daemon.Loop]; nil: nothing
+	Close       func()        // ends what else belongs to it; nil: nothing
+}
+
+// Environment is the environment of the daemon; crm/pve and lrm/pve have one each.
+type Environment interface {
+	ReportReset()
+	Run(ctx context.Context)
+	Close()
+}
+
+// Rounds is a *crm.CRM or a *lrm.LRM, as [daemon.Loop] describes it.
+type Rounds interface {
+	Iterate() (alive bool, err error)
+	RequestShutdown()
+}
+
+// Main runs the program and ends the process.
+func Main(p Program) {
+	// A daemon is mostly idle. With more than one processor, Go would wake a second
+	// thread for each event, only to find no work. Blocked system calls do not count
+	// towards this limit.
+	runtime.GOMAXPROCS(1)
+	program := daemon.Program{
+		Name: p.Name, StopWait: p.StopWait, Verbs: p.Verbs,
+		OpenJournal: func(watched bool) daemon.Journal { return OpenJournal(p.Name, watched) },
+		Open:        p.open,
+	}
+	os.Exit(program.Main(daemon.ThisMachine(), os.Args[1:]))
+}
+
+// recordWait is how long the end of a daemon waits for a busy disk. Without its last event, the history
+// says that it has died.
+const recordWait = 3 * time.Second
+
+// launched is a running daemon.
+type launched struct {
+	Rounds
+	parts  Parts
+	waker  *node.Waker
+	leave  func() // closes the store
+	stop   context.CancelFunc
+	watch  sync.WaitGroup
+	record *recorder.Recorder
+	tally  *counters.Counters
+}
+
+func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
+	cluster, err := p.OpenStore()
+	if err != nil {
+		return nil, err
+	}
+	if err := process.RelaxTimers(); err != nil {
+		log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("cannot relax the timers, which costs CPU time - %v", err)})
+	}
+	l := &launched{waker: node.NewWaker(), leave: cluster.Close}
+	source := history.SourceOf(cluster.Node, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
+	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
+	l.tally = counters.Open(counters.DefaultDir, source)
+	record := func(e history.Event) {
+		l.tally.Record(e)
+		l.record.Record(e)
+	}
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
+		l.tally.Close()
+		l.record.Close()
+		l.leave()
+		return nil, err
+	}
+	l.parts.Environment.ReportReset()
+	ctx, stop := context.WithCancel(context.Background())
+	l.stop = stop
+	l.watch.Go(func() { l.parts.Environment.Run(ctx) })
+	l.Rounds = l.parts.Start()
+	return l, nil
+}
+
+// Reload drops what the daemon keeps of other packages.
+func (l *launched) Reload() {
+	if l.parts.Reload != nil {
+		l.parts.Reload()
+	}
+}
+
+// Wake ends the wait between two rounds.
+func (l *launched) Wake() { l.waker.Wake() }
+
+// Close ends everything but the workers of an LRM.
+func (l *launched) Close() {
+	l.stop()
+	l.parts.Environment.Close()
+	l.watch.Wait()
+	if l.parts.Close != nil {
+		l.parts.Close()
+	}
+	l.record.Close()
+	l.tally.Close()
+	l.leave()
+}
+
+// boot returns the first digits of the ID that the kernel has made up for this boot, "" if there is none.
+func boot() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return fmt.Sprintf("%.8s", id)
+}

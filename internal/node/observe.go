@@ -1,0 +1,143 @@
+package node
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+	"pveha/pmxcfsio"
+)
+
+// observer reads for the witness. It skips a file that cannot be read, which the rounds log.
+type observer struct {
+	*Node
+	nodes  []string
+	paused atomic.Pointer[time.Time] // since when the watch stood still, until the witness knows
+}
+
+// observer returns nil if this daemon is no witness.
+func (n *Node) observer() *observer {
+	if n.witness == nil || !n.seesFiles {
+		return nil
+	}
+	return &observer{Node: n}
+}
+
+func (o *observer) late(by time.Duration) {
+	if by > recorder.ObservationGap {
+		o.paused.CompareAndSwap(nil, new(o.clock.Now().Add(-by)))
+	}
+}
+
+// see tells the witness about a batch of changes. It runs in the goroutine of the watch after the daemon
+// was woken, and reads only the policy file for a status that was only written again: woken says whether
+// the batch had any news for the daemon.
+func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
+	if o == nil {
+		return
+	}
+	if since := o.paused.Swap(nil); since != nil {
+		o.witness.Paused(*since)
+	}
+	has := func(change pmxcfsio.Change, file string) bool {
+		return slices.Contains(batch, pmxcfsio.Event{Change: change, File: file})
+	}
+	all, news := has(pmxcfsio.MountBack, "") || has(pmxcfsio.QuorumChanged, ""), false
+	if all || has(pmxcfsio.MembersChanged, "") || has(pmxcfsio.MountLost, "") || o.witness.Behind() {
+		members, err := o.Files.Members(o.ctx)
+		if o.ctx.Err() != nil {
+			return // the daemon ends
+		}
+		if news = o.witness.View(viewOf(members, err)); err != nil {
+			return
+		}
+		o.nodes = o.nodes[:0]
+		for name := range members.Nodes {
+			o.nodes = append(o.nodes, name)
+		}
+		slices.Sort(o.nodes)
+	}
+	all = all || o.witness.Behind()
+	for _, name := range recorder.WatchedFiles {
+		sign := name
+		if name == recorder.PoliciesFile { // also an idle LRM, which asks for no policies, has to see a change in time
+			sign = pmxcfsio.ManagerStatusFile
+		}
+		if !all && !has(pmxcfsio.FileChanged, sign) {
+			continue
+		}
+		switch raw, err := o.Read(name); {
+		case err == nil:
+			o.witness.File(name, raw)
+		case errors.Is(err, pmxcfsio.ErrTimeout): // each further read would keep the daemon from being woken
+			o.witness.View(history.View{})
+			return
+		}
+	}
+	if all || woken && has(pmxcfsio.FileChanged, pmxcfsio.ManagerStatusFile) {
+		news = o.seeStatus() || news
+	}
+	if news || has(pmxcfsio.GuestsChanged, "") {
+		o.seeGuests()
+	}
+	if news {
+		o.seeLRMs()
+	}
+}
+
+func (o *observer) seeStatus() (changed bool) {
+	raw, err := o.readStatus(pmxcfsio.ManagerStatusFile)
+	status := &ha.ManagerStatus{}
+	if err == nil && raw != nil {
+		status, err = o.managerStatus.parsed(raw, parseManagerStatus) // the round needs the same
+	}
+	return err == nil && o.witness.Status(status)
+}
+
+func (o *observer) seeGuests() {
+	if guests, err := o.Files.Guests(o.ctx); err == nil {
+		o.witness.Guests(func(vmid string) string {
+			guest, _ := guests.Named(vmid)
+			return guest.Node
+		})
+	}
+}
+
+// seeLRMs reads the status of each LRM. pmxcfs does not count their changes, and to poll them would cost
+// time while nothing happens. So a new mode is seen when the master acts on it.
+func (o *observer) seeLRMs() {
+	for _, node := range o.nodes {
+		raw, err := o.Read(pmxcfsio.LRMStatusFile(node))
+		if errors.Is(err, pmxcfsio.ErrTimeout) {
+			return
+		}
+		o.witness.LRM(node, raw)
+	}
+}
+
+// seeMembers is for the daemon that is no witness of the files. last is when it has asked before, by Boot.
+func (n *Node) seeMembers(last time.Duration, members pmxcfsio.Members, err error) {
+	if n.witness == nil || n.seesFiles || n.ctx.Err() != nil {
+		return
+	}
+	if pause := n.clock.Boot() - last; last != 0 && pause > 2*recorder.ObservationGap { // a round may wait for a write
+		n.witness.Paused(n.clock.Now().Add(-pause))
+	}
+	n.witness.View(viewOf(members, err))
+}
+
+// viewOf returns an answer about the members as the history has it.
+func viewOf(members pmxcfsio.Members, err error) history.View {
+	if err != nil {
+		return history.View{}
+	}
+	v := history.View{Files: true, Quorate: members.Quorate(), Nodes: make(map[string]history.Member, len(members.Nodes))}
+	for name, m := range members.Nodes {
+		v.Nodes[name] = history.Member{Online: m.Online, Address: m.IP}
+	}
+	return v
+}

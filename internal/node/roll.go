@@ -1,0 +1,62 @@
+package node
+
+import (
+	"errors"
+	"path"
+	"strconv"
+
+	"pveha/internal/ha"
+	"pveha/internal/store"
+	"pveha/pmxcfsio"
+)
+
+// Spread is [barrier.Barrier.Spread] for the manager status. It is false for one that is missing or damaged.
+func (n *Node) Spread() bool {
+	raw, err := n.readStatus(pmxcfsio.ManagerStatusFile)
+	if err != nil {
+		return false
+	}
+	status, err := n.managerStatus.parsed(raw, parseManagerStatus)
+	return err == nil && status.MasterNode != "" && n.Barrier.Spread(status.MasterNode)
+}
+
+// rollEnv is a node as the roll call uses it.
+type rollEnv struct {
+	*Node
+	LocalFiles
+}
+
+func (e rollEnv) NewWord() string {
+	return strconv.FormatInt(e.clock.Now().UnixNano(), 36) + "-" + strconv.FormatInt(int64(e.clock.Boot()), 36)
+}
+
+func (e rollEnv) Write(name string, text []byte) error {
+	defer e.MayHang("the write of " + name)()
+	err := e.Files.Write(e.Context(), name, text)
+	if errors.Is(err, pmxcfsio.ErrAbsent) && e.Files.Mkdir(e.Context(), path.Dir(name)) == nil { // HA has never been used
+		err = e.Files.Write(e.Context(), name, text)
+	}
+	return err
+}
+
+func (e rollEnv) AgentLockStamp(node string) (ha.Epoch, error) {
+	return e.Lock(pmxcfsio.AgentLock(node), false).Stamp()
+}
+
+func (e rollEnv) Poll() { e.polls = true }
+
+func (e rollEnv) ReadValue(node, key string) ([]byte, error) {
+	value, err := e.Files.KV(e.Context(), node, key)
+	if errors.Is(err, pmxcfsio.ErrAbsent) {
+		return nil, nil
+	}
+	return value, err
+}
+
+func (e rollEnv) SetValue(key string, value []byte) error {
+	publisher, ok := e.Files.(store.Publisher)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return publisher.SetKV(e.Context(), key, value)
+}
