@@ -106,7 +106,8 @@ func daemonOutcome(t *testing.T, state ha.CRMState, facts map[string]string) str
 			strings.HasPrefix(line, "info: status change"), strings.Contains(line, "adding new service"),
 			strings.HasPrefix(line, "err: could not read manager status"):
 		case line == "manager lock: no":
-			if tries++; tries == 1 {
+			tries++
+			if tries == 1 {
 				did = append(did, line)
 			} else {
 				did[len(did)-1] = fmt.Sprintf("%d tries for the manager lock", tries)

@@ -252,7 +252,8 @@ func (f *fake) IsFresh(string, *ha.LRMStatus) bool { return !f.rolledBack }
 func (f *fake) Awaited() []string { return f.awaited }
 
 func (f *fake) Confirm(node string, _ ha.Confirmation) error {
-	if f.awaited = slices.DeleteFunc(f.awaited, func(n string) bool { return n == node }); len(f.awaited) == 0 {
+	f.awaited = slices.DeleteFunc(f.awaited, func(n string) bool { return n == node })
+	if len(f.awaited) == 0 {
 		f.awaited = nil
 	}
 	return nil

@@ -58,7 +58,8 @@ func (g *groupMigration) try(status *ha.ManagerStatus, extra bool) error {
 	if len(groups.ByID)+len(groups.Broken) == 0 || extra {
 		return nil
 	}
-	if g.wait--; g.wait > 0 {
+	g.wait--
+	if g.wait > 0 {
 		return nil
 	}
 	g.wait, g.status = groupRetry, status

@@ -112,7 +112,8 @@ func afterTheStatuses(f *fake, change func()) {
 		if call != "ReadLRMStatus" {
 			return
 		}
-		if reads++; reads == len(f.members)+1 {
+		reads++
+		if reads == len(f.members)+1 {
 			changed := *f.lrms["node3"]
 			f.lrms["node3"] = &changed
 			change()

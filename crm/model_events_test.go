@@ -81,7 +81,8 @@ func (m *model) event(seen map[string]int) {
 	}
 	at := m.IntN(total)
 	for _, e := range modelEvents {
-		if at -= e.weight; at < 0 {
+		at -= e.weight
+		if at < 0 {
 			seen[e.name]++
 			e.happen(m)
 			return

@@ -28,7 +28,8 @@ func (f *fake) watch(t testing.TB, perSecond int) *protection {
 	p := &protection{locked: f.now, fed: f.now}
 	calls := 0
 	f.takes = func(name string) {
-		if calls++; calls%perSecond == 0 {
+		calls++
+		if calls%perSecond == 0 {
 			f.now++
 		}
 		switch name {

@@ -264,7 +264,8 @@ func TestConfirmWaitsWithoutAMaster(t *testing.T) {
 	} {
 		m, looks := aloneLab(test.before), 0
 		m.OnSleep = func() {
-			if looks++; !test.deaf {
+			looks++
+			if !test.deaf {
 				m.Files[pmxcfsio.LRMStatusFile("node1")] = watchedLab(nil).Files[pmxcfsio.LRMStatusFile("node1")]
 			}
 			if test.master == nil || looks != ha.LockLifetime {

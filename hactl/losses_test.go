@@ -130,7 +130,8 @@ func TestWhoFollowsAnAdviceAboutALossIsRidOfIt(t *testing.T) {
 		s := soundSite(t)
 		s.storages(s.files["storage.cfg"])
 		s.service("vm:100", "node3", onCeph)
-		if s.lrms["node2"].Bridges = []string{"vmbr1"}; c.perlMaster {
+		s.lrms["node2"].Bridges = []string{"vmbr1"}
+		if c.perlMaster {
 			s.status.Proofs = nil
 		}
 		for name, text := range c.harm {

@@ -162,7 +162,8 @@ func TestWaitFindsItsCommandInEitherForm(t *testing.T) {
 	for _, m := range []*Memory{lab(), labOf93()} {
 		looks := 0
 		m.OnSleep = func() {
-			if looks++; looks == 2 {
+			looks++
+			if looks == 2 {
 				delete(m.Files, pmxcfsio.CommandsFile)
 				m.Files[pmxcfsio.ManagerStatusFile] = managerJSON(m.Time, `"vm:100":{"node":"node2","state":"started","running":1,"uid":"b"}`)
 			}

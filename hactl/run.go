@@ -25,7 +25,8 @@ func Run(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
 	call := program.Read(args)
 	stdio, end := stdio.Inert(call)
 	defer end()
-	if stdio.Err = wording.Writer(stdio.Err); !verbatim(call, args) {
+	stdio.Err = wording.Writer(stdio.Err)
+	if !verbatim(call, args) {
 		stdio.Out = wording.Writer(stdio.Out)
 	}
 	if isCheck(args) {

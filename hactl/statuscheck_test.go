@@ -253,7 +253,8 @@ type stepped struct {
 
 func (s *stepped) Quorate(ctx context.Context) (bool, error) {
 	s.steps[0]()
-	if s.steps = s.steps[1:]; len(s.steps) > 0 {
+	s.steps = s.steps[1:]
+	if len(s.steps) > 0 {
 		s.changes <- struct{}{}
 	} else {
 		close(s.changes)

@@ -199,7 +199,8 @@ func TestChecksCostNoWriteOfTheStatus(t *testing.T) {
 		w.setPolicies(policy, "vm:100")
 		w.inside["vm:100"] = health.Observation{Life: "1", State: health.Running, Answer: answer}
 		for i := range 70 {
-			if w.round(l); i == 9 {
+			w.round(l)
+			if i == 9 {
 				w.take()
 			}
 		}

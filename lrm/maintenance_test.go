@@ -126,7 +126,8 @@ func TestMaintenanceDoesNotTouchWhatCameWhileItHadNoLock(t *testing.T) {
 	w.take()
 	reads := 0
 	w.onRead = func() {
-		if reads++; reads == 2 {
+		reads++
+		if reads == 2 {
 			w.assign("vm:101", ha.Started, "b")
 		}
 	}
@@ -254,7 +255,8 @@ func TestMaintenanceThatLosesTheConfigurationWithinARound(t *testing.T) {
 	l := w.inMaintenance()
 	reads := 0
 	w.onRead = func() {
-		if reads++; reads == 2 {
+		reads++
+		if reads == 2 {
 			w.drop("vm:100")
 			w.confErr = errBroken
 		}

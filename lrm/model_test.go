@@ -258,7 +258,8 @@ func (h *modelRun) iterate() (alive, dead bool, err error) {
 	defer func() {
 		h.inside = false
 		if r := recover(); r != nil {
-			if _, dead = r.(killed); !dead {
+			_, dead = r.(killed)
+			if !dead {
 				panic(r)
 			}
 		}

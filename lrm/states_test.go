@@ -316,7 +316,8 @@ func TestCountsTheRoundsWithoutAServiceAnew(t *testing.T) {
 			w.workers = 1
 			reads := 0
 			w.onRead = func() {
-				if reads++; reads == 2 {
+				reads++
+				if reads == 2 {
 					w.assign("vm:100", ha.Migrate, "b").Target = elsewhere
 				}
 			}

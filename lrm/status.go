@@ -82,7 +82,8 @@ func (l *LRM) status() *ha.LRMStatus {
 	}
 	if s.Mode == ha.ModeDisarm && l.round.Manager.NodeRequest[l.round.Node].Maintenance {
 		// Any master takes another mode for the end of the maintenance, and sends the guests back.
-		if s.Mode = ha.ModeMaintenance; s.State == ha.LRMActive {
+		s.Mode = ha.ModeMaintenance
+		if s.State == ha.LRMActive {
 			s.State = ha.LRMMaintenance
 		}
 	}

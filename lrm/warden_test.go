@@ -49,13 +49,15 @@ func TestWithoutProofNoLockIsTakenAndPeopleAreToldOnce(t *testing.T) {
 func TestAStartIsHeldBack(t *testing.T) {
 	for name, hold := range map[string]func(w *world, on bool){
 		"without proof": func(w *world, on bool) {
-			if w.awaits = nil; on {
+			w.awaits = nil
+			if on {
 				w.awaits = []string{elsewhere}
 			}
 		},
 		"by lists that may be old": func(w *world, on bool) { w.unlisted = on },
 		"by a node that lists it": func(w *world, on bool) {
-			if w.lists(listed{}); on {
+			w.lists(listed{})
+			if on {
 				w.lists(listed{"vm:101": {Role: ha.RoleStray, State: ha.RunStateRunning}})
 			}
 		},

@@ -80,7 +80,8 @@ func parseProperties(text string, properties []string) map[string]string {
 		}
 		key, value, ok := strings.Cut(line, ":")
 		if ok && value != "" && slices.Contains(properties, key) {
-			if value = strings.Trim(value, space); value != "" {
+			value = strings.Trim(value, space)
+			if value != "" {
 				found[key] = value
 			}
 		}

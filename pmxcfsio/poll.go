@@ -80,7 +80,8 @@ func (l *poller) poll(ctx context.Context, why hint) []Event {
 
 // pollAwaited returns the folder of [WatchConfig.Awaits], and whether it was removed.
 func (l *poller) pollAwaited(ctx context.Context) (name string, gone bool) {
-	if name = l.awaits(); name == "" {
+	name = l.awaits()
+	if name == "" {
 		return "", false
 	}
 	m := l.fs.mount
@@ -92,7 +93,8 @@ func (l *poller) pollAwaited(ctx context.Context) (name string, gone bool) {
 // the next poll gets a whole one.
 func (l *poller) failed(ctx context.Context, err error) []Event {
 	if errors.Is(err, ErrGarbled) {
-		if l.garbled++; l.garbled < garbledTries {
+		l.garbled++
+		if l.garbled < garbledTries {
 			return nil
 		}
 	}
@@ -111,7 +113,8 @@ func (l *poller) counters(ctx context.Context, why hint) (quorate bool, text []b
 	quorate = l.quorate
 	if unanswered := errors.Is(err, errUnanswered); unanswered || err == nil && (l.lost || why != journalHint) {
 		var now localView
-		if now, err = l.local(ctx, unanswered); unanswered {
+		now, err = l.local(ctx, unanswered)
+		if unanswered {
 			text = now.counters
 		}
 		quorate = now.quorate
@@ -191,7 +194,8 @@ func (l *poller) pollStatuses(ctx context.Context, why hint) []Event {
 	case why&localHint != 0 && slices.Contains(nodes, l.node):
 		chosen = []string{l.node}
 	default:
-		if l.skipped++; l.journal && l.skipped < pollsPerStatuses {
+		l.skipped++
+		if l.journal && l.skipped < pollsPerStatuses {
 			return nil
 		}
 		l.skipped = 0

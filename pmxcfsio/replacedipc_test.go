@@ -41,7 +41,8 @@ type listedMount struct {
 }
 
 func (m *listedMount) ReadDir(name string) ([]string, error) {
-	if m.listings++; m.err != nil {
+	m.listings++
+	if m.err != nil {
 		return nil, m.err
 	}
 	return m.emuMount.ReadDir(name)
@@ -90,7 +91,8 @@ func (r *reader) beginReplacing(name string, pauses int) {
 	require.NoError(r.t, r.node.Rename(name, hidden))
 	r.clock.sleep = func(d time.Duration) {
 		r.clock.manual.Advance(d)
-		if pauses--; pauses == 0 {
+		pauses--
+		if pauses == 0 {
 			require.NoError(r.t, r.node.Rename(tmp, name))
 			require.NoError(r.t, r.node.Unlink(hidden))
 		}

@@ -145,7 +145,8 @@ func (w *Watcher) run(ctx context.Context) {
 			timer.Reset(w.pause())
 		case ev, open := <-w.hints.events():
 			h := w.hints.classify(ctx, ev, open)
-			if why |= h; h == noHint {
+			why |= h
+			if h == noHint {
 				continue
 			}
 			wait := hintDelay

@@ -221,7 +221,8 @@ func (d *datacenter) set(key, value string) (err error) {
 	case "on-isolation":
 		return choose(&d.onIsolation, value, isolationReset, isolationStop)
 	case "max_workers":
-		if d.maxWorkers, err = parseWhole(value, 0); d.maxWorkers > maxMaxWorkers {
+		d.maxWorkers, err = parseWhole(value, 0)
+		if d.maxWorkers > maxMaxWorkers {
 			err = fmt.Errorf("value is %q, want at most %d", value, maxMaxWorkers)
 		}
 	default:

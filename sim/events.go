@@ -30,7 +30,8 @@ func (p *parser) daemons() error {
 // eventRound runs the daemons that were woken, or all if a full round is due. It takes one second, so
 // that the time of a command says whether it came before or after it.
 func (s *supervisor) eventRound() error {
-	if s.full = s.hw.now >= s.nextFull; s.full {
+	s.full = s.hw.now >= s.nextFull
+	if s.full {
 		s.nextFull = s.hw.now + fullRoundTime
 		s.hw.wake(daemonCRM, daemonLRM)
 	}
@@ -110,7 +111,8 @@ func (m mount) tellOfLRM(node string, before, after *ha.LRMStatus) {
 	if before != nil {
 		was = *before
 	}
-	if was.Timestamp = after.Timestamp; reflect.DeepEqual(&was, after.Clone()) {
+	was.Timestamp = after.Timestamp
+	if reflect.DeepEqual(&was, after.Clone()) {
 		return
 	}
 	master.crmEnv.woken = true

@@ -118,7 +118,8 @@ func (f simFS) Read(_ context.Context, name string) ([]byte, error) {
 		if err != nil {
 			return err
 		}
-		if text = s.Encode(); string(text) == string((&ha.ManagerStatus{}).Encode()) {
+		text = s.Encode()
+		if string(text) == string((&ha.ManagerStatus{}).Encode()) {
 			return pmxcfsio.ErrAbsent
 		}
 		return nil

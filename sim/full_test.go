@@ -88,7 +88,8 @@ func TestTakeoverOfAFullStatus(t *testing.T) {
 	for i, size := 0, len(old.Encode()); ; i++ {
 		sid := ha.SID(fmt.Sprint("vm:", 10000+i))
 		s := &ha.ServiceStatus{State: ha.Started, Node: fmt.Sprint("node", i%3+1), Running: true, UID: fmt.Sprintf("%022d", i)}
-		if size += s.Size(sid); size > statusSize() {
+		size += s.Size(sid)
+		if size > statusSize() {
 			break
 		}
 		old.ServiceStatus[sid] = s

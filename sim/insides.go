@@ -67,7 +67,8 @@ func (n *node) life(sid ha.SID) string {
 // observe returns what the probe of a node would.
 func (in *insides) observe(r health.Request) health.Observation {
 	o, g := health.Observation{Request: r}, in.cfs.guests[r.SID]
-	if o.Life = in.lrm.node.life(r.SID); g == nil || o.Life == "" {
+	o.Life = in.lrm.node.life(r.SID)
+	if g == nil || o.Life == "" {
 		return o
 	}
 	has := func(ailment string) bool {
@@ -92,7 +93,8 @@ func (in *insides) observe(r health.Request) health.Observation {
 		o.Answer = health.Answered
 	}
 	if vm {
-		if o.DiskRequests = 1; !has(ailHang) {
+		o.DiskRequests = 1
+		if !has(ailHang) {
 			o.DiskRequests += uint64(in.lrm.Now())
 		}
 	}

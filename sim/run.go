@@ -98,7 +98,8 @@ func (c *Cluster) EndRound() (done bool, err error) {
 	if timed {
 		end = min(end, at)
 	}
-	if end = max(end, c.now); end > c.limit {
+	end = max(end, c.now)
+	if end > c.limit {
 		c.now = end
 		return true, fmt.Errorf("simulation exceeded maximum time (%d) - force end", c.limit)
 	}

@@ -41,11 +41,13 @@ func (e *env) stepMigrations() {
 			t := w.task
 			e.hw.wake(daemonLRM)
 			ok := transferSteps[t.next].do(t, agent{e})
-			if t.next++; ok && t.next < len(transferSteps) {
+			t.next++
+			if ok && t.next < len(transferSteps) {
 				w.until += transferSteps[t.next].after
 				continue
 			}
-			if w.task, w.Result = nil, (action.Outcome{Code: ha.ExitSuccess, Acted: true}); !ok {
+			w.task, w.Result = nil, (action.Outcome{Code: ha.ExitSuccess, Acted: true})
+			if !ok {
 				w.Result.Code = ha.ExitError
 				agent{e}.logf(ha.LevelErr, "service %s not moved (migration error)", t.sid)
 			}

@@ -149,7 +149,8 @@ func TestEveryFaultAtEverySecondOfAMigration(t *testing.T) {
 							l := migrating(t, ends[0], ends[1], ByEvents)
 							l.pass(second)
 							l.do(fmt.Sprintf(fault[0], node))
-							if l.pass(away); l.nodes[node].shutdown == "" {
+							l.pass(away)
+							if l.nodes[node].shutdown == "" {
 								l.do(fmt.Sprintf(fault[1], node))
 							}
 							l.pass(400)

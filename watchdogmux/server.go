@@ -158,7 +158,8 @@ func (s *Server) round() {
 	n, err := unix.EpollWait(s.epoll, s.events[:], int((wait+time.Millisecond-1)/time.Millisecond))
 	now := s.Clock()
 	if err != nil {
-		if n = 0; !errors.Is(err, unix.EINTR) {
+		n = 0
+		if !errors.Is(err, unix.EINTR) {
 			s.complain(&s.waiting, now, "epoll_wait", err)
 			n = 1 // limit the rate of rounds
 		}

@@ -185,7 +185,8 @@ func newPolicy(entry *cfgparse.Entry) *Policy {
 		TCP: text("tcp"), HTTP: text("http"), MaxRestarts: number("max-restarts", DefaultMaxRestarts), Command: text("command"),
 		Pause: ha.Epoch(pause), MaxPause: ha.Epoch(number("max-pause", max(pause, DefaultMaxPause))), Tries: number("tries", 0),
 	}
-	if p.Silence = ha.Epoch(number("silence", DefaultSilence)); p.forUnits() {
+	p.Silence = ha.Epoch(number("silence", DefaultSilence))
+	if p.forUnits() {
 		p.Silence = ha.Epoch(number("silence", DefaultUnitSilence))
 	}
 	if n := number("max-crashes", -1); n >= 0 {

@@ -89,7 +89,8 @@ func items(text string) (list []string) {
 			if item := strings.TrimSpace(text[begin:i]); item != "" {
 				list = append(list, item)
 			}
-			if begin = i + 1; c != ',' {
+			begin = i + 1
+			if c != ',' {
 				return list
 			}
 		}

@@ -32,7 +32,8 @@ func (k *Shrinker) Fit(status *ha.ManagerStatus) (*ha.ManagerStatus, []byte) {
 	for _, sid := range sids {
 		k.shorten(status.ServiceStatus[sid])
 	}
-	if text = status.Encode(); len(text) <= size {
+	text = status.Encode()
+	if len(text) <= size {
 		return status, text
 	}
 	lean, excess := status.Clone(), len(text)-size

@@ -46,7 +46,8 @@ func (c *Comparer) compare(now *look, late bool) {
 	default:
 		v.judge()
 	}
-	if c.lasting = v.lasting; v.Same+len(v.Unseen)+len(v.Differences) > 0 {
+	c.lasting = v.lasting
+	if v.Same+len(v.Unseen)+len(v.Differences) > 0 {
 		c.record(history.Event{Kind: history.KindCompared, Stamp: r.after.Timestamp, Compared: new(v.Compared)})
 	}
 }

@@ -81,7 +81,8 @@ func randomCluster(random *rand.Rand) *Inputs {
 	in := cluster(services)
 	for i := range 8 {
 		lrm := in.Nodes.LRMs[services[ha.SID(fmt.Sprint("vm:", i))].Node]
-		if lrm.Guests = map[ha.SID]ha.Presence{}; random.IntN(2) == 0 {
+		lrm.Guests = map[ha.SID]ha.Presence{}
+		if random.IntN(2) == 0 {
 			Set(&lrm.Results, fmt.Sprint(i), ha.Result{ExitCode: ha.ExitCode(random.IntN(2))})
 		}
 	}

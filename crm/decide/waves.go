@@ -82,7 +82,8 @@ func (p *Waves) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) 
 	var needs []ha.Epoch // of each wave: its longest timeout
 	var total ha.Epoch
 	for _, wave := range slices.Backward(p.Waves) {
-		if wave = slices.DeleteFunc(slices.Clone(wave), func(sid ha.SID) bool { return state(sid) == WaveSkipped }); len(wave) == 0 {
+		wave = slices.DeleteFunc(slices.Clone(wave), func(sid ha.SID) bool { return state(sid) == WaveSkipped })
+		if len(wave) == 0 {
 			continue
 		}
 		var need ha.Epoch
@@ -114,7 +115,8 @@ func (p *Waves) Start(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState)
 	for c.Next = min(max(c.Next, 0), len(p.Waves)); ; c.Next, c.Since, c.Ready = c.Next+1, now, 0 {
 		if c.Next > 0 {
 			through, missing := p.through(c, now, state)
-			if late = append(late, missing...); !through {
+			late = append(late, missing...)
+			if !through {
 				return slices.Concat(p.Waves[c.Next:]...), late, false
 			}
 		}

@@ -130,7 +130,8 @@ func (c *Cluster) check(q Question) *check {
 	if q.Way == Migration && !k.isVM() {
 		k.Way = Relocation
 	}
-	if k.values = k.guest.next; k.live() {
+	k.values = k.guest.next
+	if k.live() {
 		k.values = k.guest.current
 	}
 	return k

@@ -66,7 +66,8 @@ func parseConfig(text string) *config {
 		value = strings.TrimSpace(value)
 		switch {
 		case strings.EqualFold(line, "[pending]"), strings.EqualFold(line, "[pve:pending]"):
-			if snapshot = ""; !pending {
+			snapshot = ""
+			if !pending {
 				g.next, pending = maps.Clone(g.current), true
 			}
 		case strings.HasPrefix(line, "["):
@@ -81,7 +82,8 @@ func parseConfig(text string) *config {
 				delete(g.next, strings.TrimPrefix(name, "!"))
 			}
 		default:
-			if g.lines = append(g.lines, setting{key, value, i + 1, snapshot}); snapshot == "" {
+			g.lines = append(g.lines, setting{key, value, i + 1, snapshot})
+			if snapshot == "" {
 				g.next[key] = value
 			}
 		}

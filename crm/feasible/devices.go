@@ -16,7 +16,8 @@ func (k *check) pci(key, value string) {
 		k.mapped(key, "pci", p["mapping"])
 		return
 	}
-	if k.raw(key, p["host"]); k.live() {
+	k.raw(key, p["host"])
+	if k.live() {
 		k.refuse(pciLive, key)
 	}
 }

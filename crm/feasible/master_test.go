@@ -20,7 +20,8 @@ type hanging struct {
 func (h *hanging) Now() ha.Epoch { return now + ha.Epoch(5*h.timeouts) }
 
 func hang[T any](h *hanging, call func() (T, error)) (none T, _ error) {
-	if h.working--; h.working >= 0 {
+	h.working--
+	if h.working >= 0 {
 		return call()
 	}
 	h.timeouts++

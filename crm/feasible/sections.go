@@ -46,7 +46,8 @@ func isTrue(value string) bool {
 func (c *Cluster) file(name string) *sectionFile {
 	if c.files[name] == nil {
 		raw, err := c.read(name)
-		if c.files[name] = parseSections(name, string(raw)); err != nil {
+		c.files[name] = parseSections(name, string(raw))
+		if err != nil {
 			c.files[name].err = fmt.Errorf("%s cannot be read: %w", name, err)
 		}
 	}
@@ -66,7 +67,8 @@ func (k *check) known(subject Subject, f *sectionFile, s *section, name string) 
 			odd = f.strays[i].line
 		}
 	default:
-		if odd = s.odd; s.unseen {
+		odd = s.odd
+		if s.unseen {
 			k.risk(subject, "Proxmox VE does not see the section '%s' in line %d of %s", s.id, s.line, f.name)
 		}
 	}

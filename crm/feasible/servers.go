@@ -66,7 +66,8 @@ func (c *Cluster) monitors() (monitors [][]string) {
 	for line := range strings.Lines(string(raw)) {
 		line, _, _ = strings.Cut(line, "#")
 		key, value, _ := strings.Cut(line, "=")
-		switch key = strings.ReplaceAll(strings.TrimSpace(key), " ", "_"); {
+		key = strings.ReplaceAll(strings.TrimSpace(key), " ", "_")
+		switch {
 		case strings.HasPrefix(key, "["):
 			section = strings.Trim(key, "[]")
 		case key == "mon_host":

@@ -24,7 +24,8 @@ func volumeOf(s setting) volume {
 	}
 	if v.id != "" && v.id != "none" && !v.isPath() {
 		var named bool
-		if v.storage, v.file, named = strings.Cut(v.id, ":"); !named {
+		v.storage, v.file, named = strings.Cut(v.id, ":")
+		if !named {
 			v.storage, v.file = "local", v.id
 		}
 	}

@@ -73,7 +73,8 @@ func (j *job) nextOffStep() bool {
 	}
 	if err := j.proceed(answers); err != nil {
 		j.fail(err)
-		if j.offFailures++; j.offFailures%len(j.levels) == 0 {
+		j.offFailures++
+		if j.offFailures%len(j.levels) == 0 {
 			j.notBefore = j.env.Monotonic() + retryPause
 		}
 	}
@@ -146,9 +147,12 @@ func (j *job) switchOn() (done bool) {
 		if err := j.firstError(answers); err == nil {
 			j.log(ha.LevelInfo, "fencing: device '%s' has switched node '%s' on again", j.device.Device, j.node)
 			j.enter(ha.FenceOnAgain)
-		} else if j.fail(err); j.onFailures < j.options.Retries {
-			j.onFailures, j.notBefore = j.onFailures+1, j.env.Monotonic()+retryPause
-			return false
+		} else {
+			j.fail(err)
+			if j.onFailures < j.options.Retries {
+				j.onFailures, j.notBefore = j.onFailures+1, j.env.Monotonic()+retryPause
+				return false
+			}
 		}
 		j.switched, j.onFailures = j.switched[:last], 0
 	}
@@ -170,7 +174,8 @@ func (s *Controller) startAgents(node string, device hacfg.FenceLevel, action Ag
 
 // collect ends a step once its last agent has ended, and returns the answers of all parts.
 func (j *job) collect() (answers []Answer, ended bool) {
-	if answers, ended = collect(j.runs); ended {
+	answers, ended = collect(j.runs)
+	if ended {
 		j.runs = nil
 	}
 	return answers, ended

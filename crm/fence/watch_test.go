@@ -18,7 +18,8 @@ func watched(steps string) (*Watch, *world) {
 	watch := NewWatch("a", w.now)
 	var offline []string
 	for step := range strings.FieldsSeq(steps) {
-		switch w.now += 10; step {
+		w.now += 10
+		switch step {
 		case "refresh":
 			w.stamps["b"], w.stamps[""] = w.now, w.now
 		case "release":

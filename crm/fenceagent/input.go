@@ -51,7 +51,8 @@ var (
 // skip it, and might then switch another outlet. So is a secret that cannot be hidden.
 func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 	key, value, hasValue := strings.Cut(arg, "=")
-	switch p = m.Parameter(key); {
+	p = m.Parameter(key)
+	switch {
 	case strings.IndexAny(key, "-–—") == 0:
 		return nil, "", errDashes
 	case key == "" && hasValue:

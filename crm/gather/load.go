@@ -25,7 +25,8 @@ func Load(src Stats, mode placement.SchedulerMode) (load placement.Load, err err
 		guests, nodes = src.DynamicServices, src.DynamicNodes
 	}
 	if mode == placement.SchedulerStatic || mode == placement.SchedulerDynamic {
-		if load.Guests, load.Err = guests(); load.Err == nil {
+		load.Guests, load.Err = guests()
+		if load.Err == nil {
 			if load.Nodes, err = nodes(); err == nil {
 				return load, nil
 			}

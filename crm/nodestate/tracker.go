@@ -52,7 +52,8 @@ func (t *Tracker) View(states States, members map[string]Member, readings map[st
 	}
 	t.see(states, members, now)
 	for node, since := range t.lastOnline {
-		if v.Away[node] = now - since; states[node] == ha.NodeGone && v.Away[node] >= ForgetDelay {
+		v.Away[node] = now - since
+		if states[node] == ha.NodeGone && v.Away[node] >= ForgetDelay {
 			delete(t.lastOnline, node) // it is forgotten in this round
 		}
 	}
@@ -77,7 +78,8 @@ func (t *Tracker) View(states States, members map[string]Member, readings map[st
 		if !known {
 			continue
 		}
-		if v.Modes[node] = cmp.Or(l.mode, ha.ModeUnknown); l.mode == "" && states[node] == ha.NodeMaintenance {
+		v.Modes[node] = cmp.Or(l.mode, ha.ModeUnknown)
+		if l.mode == "" && states[node] == ha.NodeMaintenance {
 			v.Modes[node] = ha.ModeMaintenance
 		}
 	}

@@ -56,7 +56,8 @@ func (p *Placer) schedule(mode SchedulerMode, online []string, load Load) {
 	if err != nil {
 		p.Complain(ha.LevelWarning, "", "fallback to 'basic' scheduler mode, init for '%s' failed - %v", mode, err)
 	}
-	if p.weighted = p.Usage != nil && err == nil; !p.weighted {
+	p.weighted = p.Usage != nil && err == nil
+	if !p.weighted {
 		p.Usage = usage.NewBasic(online).Expect(len(load.Guests))
 	}
 }

@@ -24,7 +24,8 @@ func (p *Placer) Reason(sid ha.SID, c Choice, newRules bool) history.Reason {
 		why.Cause = history.CauseReturn
 	default:
 		kind, priority, _ := p.Rules.Objection(sid, s.Node, p.Targets(s.Node), p.Places)
-		if why.Cause, why.Rules = history.CauseRule, p.Rules.Book.About(sid, kind); priority && !newRules {
+		why.Cause, why.Rules = history.CauseRule, p.Rules.Book.About(sid, kind)
+		if priority && !newRules {
 			why.Cause = history.CauseFailback
 		}
 	}

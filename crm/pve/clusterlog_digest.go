@@ -80,7 +80,8 @@ func (d *clusterLogDigest) Take(now time.Duration, all bool) (lines []ha.Entry) 
 			lines = append(lines, ha.Entry{Level: topics[t].level, Text: text})
 		}
 		b.batch, b.wrote = batch{}, now
-		if b.lines += len(texts); b.lines >= burst {
+		b.lines += len(texts)
+		if b.lines >= burst {
 			b.pause = min(max(2*b.pause, firstPause), longestPause)
 		}
 	}

@@ -85,18 +85,21 @@ type group struct {
 }
 
 func (b *batch) add(it item) {
-	if b.count++; b.count <= burst {
+	b.count++
+	if b.count <= burst {
 		b.lines = append(b.lines, it.line)
 	}
 	i := slices.IndexFunc(b.groups, func(g group) bool { return g.text == it.group })
 	if i < 0 {
-		if i = len(b.groups); i == maxGroups {
+		i = len(b.groups)
+		if i == maxGroups {
 			return
 		}
 		b.groups = append(b.groups, group{text: it.group})
 	}
 	g := &b.groups[i]
-	if g.count++; g.count <= maxNames {
+	g.count++
+	if g.count <= maxNames {
 		g.names = append(g.names, it.name)
 	}
 }

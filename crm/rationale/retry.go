@@ -89,7 +89,8 @@ func (x *service) explainGuard(e *Explanation) {
 	}
 	e.Unguarded = true
 	confirm := fmt.Sprintf("'%s', once that node is off", ha.ConfirmCommand(e.Node))
-	switch e.WaitingForProof = x.Status.WaitsForProof(x.sid); {
+	e.WaitingForProof = x.Status.WaitsForProof(x.sid)
+	switch {
 	case e.WaitingForProof:
 		e.Because = []string{fmt.Sprintf("'%s' is lost, and the guest may still run there without a watchdog: it waits for proof that the node is off", e.Node)}
 		e.Moves, e.Fencing = []string{confirm, "a fence device that confirms that the node is off"}, nil

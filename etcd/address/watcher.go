@@ -139,10 +139,12 @@ func (w *Watcher) Run(ctx context.Context) {
 
 func (w *Watcher) complain(ctx context.Context, err error) {
 	last := w.complaint
-	if w.complaint = ""; err == nil || ctx.Err() != nil {
+	w.complaint = ""
+	if err == nil || ctx.Err() != nil {
 		return
 	}
-	if w.complaint = err.Error(); w.complaint != last {
+	w.complaint = err.Error()
+	if w.complaint != last {
 		w.Log(ha.Entry{Level: ha.LevelWarning, Text: "cannot look after the addresses of this node - " + w.complaint})
 	}
 }
@@ -171,7 +173,8 @@ func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce b
 			refusals[name] = refusal
 		}
 		here := links.holding(a.Addr())
-		switch runs[a.sid()] = here != nil; {
+		runs[a.sid()] = here != nil
+		switch {
 		case here == nil:
 		case kills[a.sid()]:
 			chores = append(chores, func() error { return w.Expel(ctx, a.sid(), func() error { return w.remove(a) }) })
@@ -204,7 +207,8 @@ func (w *Watcher) set(runs map[ha.SID]bool) (news bool) {
 			w.ended = append(w.ended, sid)
 		}
 	}
-	if news, w.runs = !maps.Equal(w.runs, runs), runs; news {
+	news, w.runs = !maps.Equal(w.runs, runs), runs
+	if news {
 		w.wake()
 	}
 	return news

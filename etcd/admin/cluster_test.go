@@ -207,7 +207,8 @@ func TestAbandonedLearnerMakesRoom(t *testing.T) {
 		c.run("", "join", token) // a slow machine needs more patience for the rest
 		return !strings.Contains(a.must("status"), b.settings().PeerURL())
 	})
-	if c.Patience = patience; c.Place.Unfinished() || !slices.Contains(c.files(), "node.conf") {
+	c.Patience = patience
+	if c.Place.Unfinished() || !slices.Contains(c.files(), "node.conf") {
 		c.must("join", token)
 	}
 	b.must("leave")

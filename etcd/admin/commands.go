@@ -140,7 +140,8 @@ const (
 func (m Machine) Run(ctx context.Context, args []string) int {
 	problems := inert.NewWriter(m.Err, inert.Rule{})
 	defer problems.Flush()
-	if m.Err = wording.Writer(problems); m.Terminal {
+	m.Err = wording.Writer(problems)
+	if m.Terminal {
 		out := inert.NewWriter(m.Out, inert.Rule{})
 		defer out.Flush()
 		m.Out = out

@@ -151,7 +151,8 @@ func settingsOf(data []byte) map[string]string {
 func merge(old, data []byte) (merged []byte) {
 	given := settingsOf(data)
 	for line := range strings.Lines(string(old)) {
-		if line = strings.TrimSuffix(line, "\n") + "\n"; given[keyOf(line)] == "" && !bytes.Contains(append([]byte("\n"), data...), []byte("\n"+line)) {
+		line = strings.TrimSuffix(line, "\n") + "\n"
+		if given[keyOf(line)] == "" && !bytes.Contains(append([]byte("\n"), data...), []byte("\n"+line)) {
 			merged = append(merged, line...)
 		}
 	}

@@ -36,7 +36,8 @@ func (m *Machine) wanted(p cmdline.Params, door netip.AddrPort) (s *settings.Set
 			}
 		}
 	}
-	switch s.Witness = p.Flag("witness"); {
+	s.Witness = p.Flag("witness")
+	switch {
 	case s.Address.IsValid():
 	case door.IsValid():
 		s.Address, err = addressTowards(door)

@@ -85,7 +85,8 @@ func (r *repair) recover(ctx context.Context, _ cmdline.Params) (err error) {
 	if err := r.confirmOff(ctx, slices.DeleteFunc(slices.Clone(r.b.Machines), func(name string) bool { return name == m.Host })); err != nil {
 		return err
 	}
-	if ctx = context.WithoutCancel(ctx); intact {
+	ctx = context.WithoutCancel(ctx)
+	if intact {
 		if err := r.rescue(ctx); err != nil {
 			return errors.Join(err, m.Systemctl(ctx, "start", memberUnit, nodeUnit, crmUnit, lrmUnit))
 		}

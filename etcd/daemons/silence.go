@@ -53,7 +53,8 @@ func (s silencer) Silence(ctx context.Context, services []ha.SID) ([]ha.SID, err
 			s.stop(ctx, sid, func(why error) {
 				mu.Lock()
 				defer mu.Unlock()
-				if open[sid] = why; why != nil {
+				open[sid] = why
+				if why != nil {
 					ended = append(ended, sid)
 				}
 			})
@@ -89,7 +90,8 @@ func (s silencer) stop(ctx context.Context, sid ha.SID, report func(why error)) 
 		if err == nil {
 			err = agent.Stopped(sid)
 		}
-		if report(err); err == nil {
+		report(err)
+		if err == nil {
 			return
 		}
 	}

@@ -87,7 +87,8 @@ func serving(t runner, onMaster bool) (c *cluster, victim string) {
 func (c *cluster) serve(onMaster bool) (victim string) {
 	c.run(names[0], "ha-manager add unit:"+db)
 	c.guarded(db)
-	if victim = c.master(); !onMaster {
+	victim = c.master()
+	if !onMaster {
 		victim = c.other(victim)
 	}
 	c.run(victim, "ha-manager add unit:"+web)
@@ -182,7 +183,8 @@ func (c *cluster) starts(unit string) int {
 // guarded waits until a unit runs and would be recovered by a promise, and returns its node.
 func (c *cluster) guarded(unit string) (node string) {
 	c.eventually(unit+" runs, and is guarded", func() bool {
-		if node = c.place(unit); node == "" {
+		node = c.place(unit)
+		if node == "" {
 			return false
 		}
 		sid, status := ha.SID("unit:"+unit), c.status()

@@ -65,7 +65,8 @@ func fetch(url string) int {
 		var answer *http.Response
 		if answer, err = client.Do(request); err == nil {
 			_, err = io.Copy(os.Stdout, answer.Body)
-			if err = errors.Join(err, answer.Body.Close()); answer.StatusCode != http.StatusOK {
+			err = errors.Join(err, answer.Body.Close())
+			if answer.StatusCode != http.StatusOK {
 				err = errors.New(answer.Status)
 			}
 		}

@@ -104,7 +104,8 @@ func (w *daemonWorld) Set(c envtest.Condition, node string, on bool) error {
 	case envtest.ShuttingDown, envtest.Rebooting:
 		return w.World.Set(c, node, on)
 	case envtest.PoweredOff:
-		if c = envtest.CutOff; on {
+		c = envtest.CutOff
+		if on {
 			w.Machines[node].Mux.Stop()
 		}
 	}

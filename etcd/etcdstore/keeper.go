@@ -70,7 +70,8 @@ func (k *keeper) makeRoom(ctx context.Context, turn int) {
 	if now-k.full > roomPause+maxGap { // it is full anew
 		k.nextRoom = now + time.Duration(turn)*roomTurn
 	}
-	if k.full = now; now < k.nextRoom {
+	k.full = now
+	if now < k.nextRoom {
 		return
 	}
 	defer func() { k.full, k.nextRoom = clock.Boot(), clock.Boot()+roomPause }()

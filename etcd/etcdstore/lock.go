@@ -98,7 +98,8 @@ func (l *lock) take(ctx context.Context, mayTake func(stamp entry) bool) error {
 	switch {
 	case err == nil:
 		l.refused = entry{}
-		if l.note(began+pmxcfsio.LockLifetime, 0); l.Left() == 0 {
+		l.note(began+pmxcfsio.LockLifetime, 0)
+		if l.Left() == 0 {
 			err = errTimeout // this process was stopped meanwhile
 		}
 	case !errors.Is(err, pmxcfsio.ErrHeld):
@@ -122,7 +123,8 @@ func (l *lock) Stamp(ctx context.Context) (value int64, err error) {
 	defer l.calls.Unlock()
 	err = l.s.read(ctx, func(r *replica, _ bool) error {
 		stamp := r.keys[stampKeys+l.name]
-		if value = seconds(stamp); value != seconds(l.sighted) {
+		value = seconds(stamp)
+		if value != seconds(l.sighted) {
 			l.sighted = stamp
 		}
 		return nil

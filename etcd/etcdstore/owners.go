@@ -29,7 +29,8 @@ func serviceOf(name string) (s service, place pmxcfsio.Guest, ok bool) {
 	place = pmxcfsio.Guest{Node: parts[1], Type: serviceFolders[parts[2]]}
 	base, ok := strings.CutSuffix(parts[3], ".conf")
 	if place.Type == pmxcfsio.GuestUnit {
-		if base = strings.ReplaceAll(base, "+", "/"); strings.Contains(base, "/") {
+		base = strings.ReplaceAll(base, "+", "/")
+		if strings.Contains(base, "/") {
 			place.Type = pmxcfsio.GuestIP
 		}
 		return service{unit: base}, place, ok && base != ""
@@ -78,7 +79,8 @@ func (r *replica) owners() pmxcfsio.Guests {
 	all := pmxcfsio.Guests{Version: r.keys[guestsKey].revision, ByID: map[uint32]pmxcfsio.Guest{}, Units: map[string]pmxcfsio.Guest{}}
 	for name, e := range r.below(fileKeys) {
 		s, place, ok := serviceOf(name)
-		switch place.Version = e.revision; {
+		place.Version = e.revision
+		switch {
 		case !ok:
 		case s.unit != "":
 			all.Units[s.unit] = place

@@ -24,7 +24,8 @@ func (s *Store) Ask(ctx context.Context, question string) (map[string]string, er
 		all = true
 		for node := range onlineNodes(s.replica.keys[onlineKey]) {
 			answer, given := strings.CutPrefix(string(s.replica.keys[answerKeys+node].value), id)
-			if all = all && given; given {
+			all = all && given
+			if given {
 				answers[node] = answer
 			}
 		}

@@ -33,7 +33,8 @@ func TestTheOwnerOfAUnitThatIsAdded(t *testing.T) {
 			members, answers := pmxcfsio.Members{Node: "b", Nodes: map[string]pmxcfsio.Member{}}, map[string]string{}
 			for i, node := range []string{"a", "b", "c"} {
 				answer := test.answers[i]
-				if members.Nodes[node] = (pmxcfsio.Member{Online: answer != offline}); answer != offline && answer != silent {
+				members.Nodes[node] = (pmxcfsio.Member{Online: answer != offline})
+				if answer != offline && answer != silent {
 					answers[node] = answer
 				}
 			}

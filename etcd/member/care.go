@@ -86,7 +86,8 @@ func (c *caretaker) run(ctx context.Context) error {
 			recorded = true
 			tick.Reset(carePeriod)
 		}
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 	}

@@ -119,7 +119,8 @@ func config(s *settings.Settings) (*embed.Config, error) {
 	if err != nil && !wal.Exist(datadir.ToWALDir(cfg.Dir)) {
 		return nil, fmt.Errorf("the database in %s is gone: run 'pve-ha-etcd leave', and join again", cfg.Dir)
 	}
-	if cfg.InitialCluster = string(first); !Founds(s) {
+	cfg.InitialCluster = string(first)
+	if !Founds(s) {
 		cfg.ClusterState = embed.ClusterStateFlagExisting
 	}
 	// The identity of a cluster is a digest of this and its first address.

@@ -47,7 +47,8 @@ func Stored(ctx context.Context, s *settings.Settings) (c etcdstore.Contents, er
 	if err != nil {
 		return c, err
 	}
-	if c = etcdstore.ContentsOf(all.KVs); c.Cluster == "" {
+	c = etcdstore.ContentsOf(all.KVs)
+	if c.Cluster == "" {
 		return c, fmt.Errorf("%s has no cluster", file)
 	}
 	return c, nil

@@ -56,11 +56,13 @@ func (p Place) Load(host string) (*Settings, error) {
 	}
 	s, seen := New(p), map[string]int{}
 	for i, line := range strings.Split(strings.TrimPrefix(string(raw), "\ufeff"), "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		key, value, found := strings.Cut(line, ":")
-		switch key = strings.TrimSpace(key); {
+		key = strings.TrimSpace(key)
+		switch {
 		case !found:
 			err = fmt.Errorf("%q is not of the form 'key: value'", line)
 		case seen[key] != 0:
@@ -91,7 +93,8 @@ func (s *Settings) Set(key, value string) (err error) {
 	case "address":
 		s.Address, err = parseAddress(value)
 	case "witness":
-		if s.Witness = value == "1"; value != "0" && value != "1" {
+		s.Witness = value == "1"
+		if value != "0" && value != "1" {
 			err = fmt.Errorf("%q is neither 0 nor 1", value)
 		}
 	case "client-port":
@@ -111,7 +114,8 @@ func (s *Settings) Set(key, value string) (err error) {
 	case "key":
 		s.Key, err = value, checkPath(value)
 	case "prefix":
-		if s.Prefix = value; !strings.HasSuffix(value, "/") || strings.ContainsAny(value, " \t\r\n") {
+		s.Prefix = value
+		if !strings.HasSuffix(value, "/") || strings.ContainsAny(value, " \t\r\n") {
 			err = fmt.Errorf("%q has to be one word that ends with a slash", value)
 		}
 	default:
@@ -166,7 +170,8 @@ func (s *Settings) Save() error {
 
 func parseAddress(text string) (netip.Addr, error) {
 	address, err := netip.ParseAddr(text)
-	if address = address.Unmap(); err != nil || address.Zone() != "" || !address.IsGlobalUnicast() && !address.IsLoopback() {
+	address = address.Unmap()
+	if err != nil || address.Zone() != "" || !address.IsGlobalUnicast() && !address.IsLoopback() {
 		return netip.Addr{}, fmt.Errorf("%q is not the IP address of a machine", text)
 	}
 	return address, nil

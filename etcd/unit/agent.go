@@ -89,7 +89,8 @@ func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled 
 func (a *Agent) Start(sid ha.SID, _ bool) error {
 	ctx, name := context.Background(), sid.Name()
 	err := a.tryStart(ctx, name)
-	if a.started = err == nil; a.started || errors.Is(err, ha.ErrNoResult) {
+	a.started = err == nil
+	if a.started || errors.Is(err, ha.ErrNoResult) {
 		return err
 	}
 	if stuck := a.stop(ctx, name, ha.DefaultStopTimeout); stuck != nil || errors.Is(err, errSilent) {

@@ -91,7 +91,8 @@ func (d *driver) start(ctx context.Context, name string, calledOff func() bool) 
 		case p.job != jobs[p.id]: // as by the stop at a shutdown
 			return fmt.Errorf("the start of %s was replaced by another job", p.id)
 		case time.Since(asked) >= d.seconds(1):
-			if asked = time.Now(); calledOff() {
+			asked = time.Now()
+			if calledOff() {
 				return fmt.Errorf("the start of %s is called off: the master has given another order", name)
 			}
 		}
@@ -142,7 +143,8 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 		if err != nil {
 			return err
 		}
-		if d.bus.marks.sweep(s); !slices.ContainsFunc(s, properties.busy) {
+		d.bus.marks.sweep(s)
+		if !slices.ContainsFunc(s, properties.busy) {
 			return s.stopped()
 		}
 		if rising && !d.crashed && time.Since(begun) < d.seconds(min(timeout, riseSeconds)) && slices.ContainsFunc(s, properties.stopTooEarly) {

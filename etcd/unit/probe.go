@@ -76,7 +76,8 @@ func (p *Probe) Examine(requests []health.Request) {
 	defer p.mu.Unlock()
 	for _, r := range requests {
 		_, busy := p.requests[r.SID]
-		if p.requests[r.SID] = (request{r, time.Now()}); !busy {
+		p.requests[r.SID] = (request{r, time.Now()})
+		if !busy {
 			go p.follow(r.SID)
 		}
 	}
@@ -100,7 +101,8 @@ func (p *Probe) follow(sid ha.SID) {
 		if o.Answer != health.Silent {
 			p.made = append(p.made, o)
 		}
-		if again = o.Answer == health.Silent && time.Since(p.requests[sid].came) < requestSeconds*second && p.ctx.Err() == nil; !again {
+		again = o.Answer == health.Silent && time.Since(p.requests[sid].came) < requestSeconds*second && p.ctx.Err() == nil
+		if !again {
 			delete(p.requests, sid)
 		}
 		p.mu.Unlock()
@@ -145,7 +147,8 @@ func (p *Probe) check(r health.Request) error {
 		if err != nil && ctx.Err() != nil {
 			err = errors.New("no answer in time")
 		}
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return rootOf(err)
 		}
 	}
@@ -183,7 +186,8 @@ func get(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	if _ = answer.Body.Close(); answer.StatusCode >= http.StatusBadRequest {
+	_ = answer.Body.Close()
+	if answer.StatusCode >= http.StatusBadRequest {
 		return errors.New("HTTP status " + answer.Status)
 	}
 	return nil

@@ -97,7 +97,8 @@ func (w *Watcher) add(name string) {
 func (w *Watcher) watch(names []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.told = true; slices.Equal(names, slices.Sorted(maps.Keys(w.states))) {
+	w.told = true
+	if slices.Equal(names, slices.Sorted(maps.Keys(w.states))) {
 		return
 	}
 	maps.DeleteFunc(w.states, func(name string, _ state) bool { return !slices.Contains(names, name) })

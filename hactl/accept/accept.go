@@ -76,8 +76,11 @@ func choose(ctx context.Context, q *subcmd.Query, p cmdline.Params) (chosen []ri
 			return nil, err
 		}
 		chosen = []risks.Risk{{Check: check, Subject: subject}}
-	} else if chosen = warnedOf(facts, check); chosen == nil {
-		return nil, fmt.Errorf("'doctor' has no warning '%s' on this node: name the resource or node", check)
+	} else {
+		chosen = warnedOf(facts, check)
+		if chosen == nil {
+			return nil, fmt.Errorf("'doctor' has no warning '%s' on this node: name the resource or node", check)
+		}
 	}
 	for _, r := range chosen {
 		if why := facts.Stranger(r.Subject); why != "" {

@@ -361,7 +361,8 @@ func TestFollow(t *testing.T) {
 	}
 	seconds := 0
 	b.onSleep = func() error {
-		if seconds++; script[seconds] != nil {
+		seconds++
+		if script[seconds] != nil {
 			script[seconds]()
 		} else if seconds > 125 {
 			return errors.New("interrupted")

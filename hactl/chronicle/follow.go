@@ -37,7 +37,8 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 	for {
 		now := m.Clock.Now()
 		if next := recorder.Stamp(m.Dir); next != stamp {
-			if stamp = next; due.After(now.Add(ripe)) {
+			stamp = next
+			if due.After(now.Add(ripe)) {
 				due = now.Add(ripe)
 			}
 		}
@@ -102,7 +103,8 @@ func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
 		p[t] = old
 	}
 	for i, l := range lines {
-		if p[thingOf(&l)] = append(p[thingOf(&l)], l); !known[i] {
+		p[thingOf(&l)] = append(p[thingOf(&l)], l)
+		if !known[i] {
 			fresh = append(fresh, l)
 		}
 	}
@@ -127,7 +129,8 @@ func alike(old, l *timeline.Line) bool {
 
 func (p printed) forget(before Stretch) {
 	for t := range p {
-		if p[t] = slices.DeleteFunc(p[t], before.beginsAfter); len(p[t]) == 0 {
+		p[t] = slices.DeleteFunc(p[t], before.beginsAfter)
+		if len(p[t]) == 0 {
 			delete(p, t)
 		}
 	}

@@ -111,7 +111,8 @@ func members(events []history.Event) (last []Peer, addresses map[string]string) 
 	for _, e := range views {
 		last = nil
 		for name, member := range e.View.Nodes {
-			if last = append(last, Peer{Name: name}); member.Address != "" {
+			last = append(last, Peer{Name: name})
+			if member.Address != "" {
 				addresses[name] = member.Address
 			}
 		}

@@ -31,7 +31,8 @@ type printer struct {
 func newPrinter(r Request, now time.Time) *printer { return &printer{Request: r, zone: now.Location()} }
 
 func (p *printer) inZone(l timeline.Line) timeline.Line {
-	if l.Time = l.Time.In(p.zone); !l.Until.IsZero() {
+	l.Time = l.Time.In(p.zone)
+	if !l.Until.IsZero() {
 		l.Until = l.Until.In(p.zone)
 	}
 	return l
@@ -41,7 +42,8 @@ func (p *printer) inZone(l timeline.Line) timeline.Line {
 func (p *printer) lines(lines []timeline.Line) error {
 	var out bytes.Buffer
 	for _, l := range lines {
-		if l = p.inZone(l); p.JSON {
+		l = p.inZone(l)
+		if p.JSON {
 			data, err := p.Format.InStream().Encode(l)
 			if err != nil {
 				return err

@@ -60,7 +60,8 @@ func (s *State) Service(sid ha.SID) Service {
 	if line.Delay.Down {
 		line.Status.Running = false
 	}
-	if line.State = VerboseState(line.Status, line.Config); line.State == "starting" {
+	line.State = VerboseState(line.Status, line.Config)
+	if line.State == "starting" {
 		line.State = startingIn(s.Manager.Cluster(), line.Status.State)
 	}
 	if line.State == "queued" && s.ManagerDamaged() {
@@ -69,7 +70,8 @@ func (s *State) Service(sid ha.SID) Service {
 	if s.IsDisarmed() && s.Manager.Disarm.Mode == ha.DisarmIgnore {
 		line.State = "ignore"
 	}
-	if line.Waits = s.Manager.WaitsForProof(sid); line.Waits {
+	line.Waits = s.Manager.WaitsForProof(sid)
+	if line.Waits {
 		line.State = WaitingForProof
 	}
 	return line

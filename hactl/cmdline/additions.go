@@ -34,7 +34,8 @@ func (p *Program) Additions(m Match, verbose bool) string {
 		if b.Len() > 0 {
 			b.WriteString("\n")
 		}
-		if b.WriteString(optionLines(group)); b.Len() > 0 {
+		b.WriteString(optionLines(group))
+		if b.Len() > 0 {
 			fmt.Fprintf(&b, "\n  '%s <COMMAND> --help' describes one, '%[1]s help new' all.\n", p.Name)
 		}
 	}
@@ -59,7 +60,8 @@ func optionLines(commands []Command) string {
 			names = append(names, "--"+o.Name)
 		}
 		if list := strings.Join(names, ", "); list != "" {
-			if users[list] = append(users[list], c.Words); len(users[list]) == 1 {
+			users[list] = append(users[list], c.Words)
+			if len(users[list]) == 1 {
 				lists = append(lists, list)
 			}
 		}

@@ -19,7 +19,8 @@ const (
 func (s Stdio) Charset() Charset {
 	name := ""
 	for _, variable := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {
-		if name = s.getenv(variable); name != "" {
+		name = s.getenv(variable)
+		if name != "" {
 			break
 		}
 	}

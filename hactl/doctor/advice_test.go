@@ -58,7 +58,8 @@ func reboots(w *world) {
 
 // addsVotes brings back the nodes, and gives one or two nodes what they lack.
 func addsVotes(w *world) {
-	if offline()(w); len(w.online) == 2 {
+	offline()(w)
+	if len(w.online) == 2 {
 		w.qdevice(2, "ffsplit")
 	} else if len(w.online) < 5 {
 		w.nodes(len(w.online)+2, "")
@@ -116,7 +117,8 @@ func TestWhoFollowsAnAdviceIsRidOfTheFinding(t *testing.T) {
 	used := map[string]bool{}
 	for _, s := range stories {
 		w := healthy(t)
-		if s.harm(w); aboutLosses(w) {
+		s.harm(w)
+		if aboutLosses(w) {
 			continue
 		}
 		before := w.report().Findings

@@ -57,7 +57,8 @@ func fenceCoverage(x *exam) {
 // commonVeto returns why the votes let no node be switched off, or "".
 func (x *exam) commonVeto() (veto string) {
 	for _, node := range x.Nodes {
-		if veto = x.fencing.QuorumInhibit(fence.Without(slices.Values(x.Nodes), node)); veto == "" {
+		veto = x.fencing.QuorumInhibit(fence.Without(slices.Values(x.Nodes), node))
+		if veto == "" {
 			break
 		}
 	}

@@ -77,7 +77,8 @@ func (m *Machine) replication(f *Facts) {
 		}
 		f.local.ask("whether the replication from this node works", err)
 	}
-	if delete(nodes, f.Node); len(nodes) > 0 {
+	delete(nodes, f.Node)
+	if len(nodes) > 0 {
 		f.local.ask("whether the replication from "+whatif.SomeOf(sorted(nodes))+" works", errElsewhere)
 	}
 }

@@ -188,7 +188,8 @@ func noEffect(x *exam) {
 	options, usual := x.fencing.FenceOptions, hacfg.DefaultFenceOptions()
 	options.Promises, options.StartAlone, options.DelayGiven = usual.Promises, usual.StartAlone, usual.DelayGiven
 	options.StartAloneGiven = usual.StartAloneGiven
-	if options.Isolation = usual.Isolation; options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
+	options.Isolation = usual.Isolation
+	if options != usual && !x.fencing.Mode.UsesDevices() && x.read(file) {
 		x.at(pmxcfsio.FenceOptionsFile, 0, "its settings for fence devices have no effect with 'fencing: watchdog'").
 			do("Set 'fencing: hardware' or 'fencing: both' in datacenter.cfg, or remove them")
 	}

@@ -21,7 +21,8 @@ func (m *Machine) gatherUnits(f *Facts) {
 			continue
 		}
 		why, err := m.Refusal(sid.Name())
-		if f.local.ask("whether units can be started here", err); err != nil {
+		f.local.ask("whether units can be started here", err)
+		if err != nil {
 			return
 		}
 		if why != "" {

@@ -32,14 +32,16 @@ func (g gatherer) policies(ctx context.Context) {
 	p := &f.Policies
 	p.Applied = &policy.Applied{}
 	for _, name := range []string{pmxcfsio.PoliciesFile, pmxcfsio.ResourcesFile, pmxcfsio.DatacenterFile, guestList} {
-		if p.Err = f.Fault(name); p.Err != nil || len(p.File.List) == 0 {
+		p.Err = f.Fault(name)
+		if p.Err != nil || len(p.File.List) == 0 {
 			return
 		}
 	}
 	c := policy.Cluster{Services: map[ha.SID]ha.ServiceConfig{}, RegisteredTags: f.datacenter.RegisteredTags}
 	for sid, resource := range f.resources.ByID {
 		service := resource.Service()
-		if service.Node = f.places[sid.Name()]; service.Node != "" {
+		service.Node = f.places[sid.Name()]
+		if service.Node != "" {
 			c.Services[sid] = service
 		}
 	}

@@ -105,7 +105,8 @@ func (r *Report) Lines(all bool) (lines []string) {
 		if f.Severity == Note && !f.Undecided && !all {
 			continue
 		}
-		switch shown[f.Check]++; {
+		shown[f.Check]++
+		switch {
 		case all:
 		case shown[f.Check] > maxLines:
 			continue
@@ -125,8 +126,11 @@ func (r *Report) Summary(all bool) string {
 	for _, f := range r.Findings {
 		if f.Accepted != "" {
 			accepted++
-		} else if counts[f.Severity]++; f.Severity == Note && !slices.Contains(notes, f.Check) {
-			notes = append(notes, f.Check)
+		} else {
+			counts[f.Severity]++
+			if f.Severity == Note && !slices.Contains(notes, f.Check) {
+				notes = append(notes, f.Check)
+			}
 		}
 	}
 	for _, s := range Severities {

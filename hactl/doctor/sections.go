@@ -89,7 +89,8 @@ func ruleConflicts(x *exam) {
 	rules.MigrateGroups(&all, x.groups, services)
 	nodes := sorted(x.Manager.NodeStatus)
 	if len(nodes) == 0 { // the status is damaged, or the cluster is new
-		if nodes = x.Nodes; !x.read(memberList) {
+		nodes = x.Nodes
+		if !x.read(memberList) {
 			return
 		}
 	}

@@ -29,14 +29,16 @@ func unchecked(findings []Finding) string {
 			what, _, _ := strings.Cut(strings.TrimPrefix(f.Text, notKnown), ": ")
 			open = append(open, what)
 		case checkUnsure:
-			if sids = append(sids, f.SIDs...); len(f.SIDs) == 0 {
+			sids = append(sids, f.SIDs...)
+			if len(f.SIDs) == 0 {
 				nodes = append(nodes, f.Nodes...)
 			}
 		case checkForeign:
 			lines++
 		}
 	}
-	if slices.Sort(sids); sids != nil {
+	slices.Sort(sids)
+	if sids != nil {
 		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start on another node")
 	}
 	if nodes != nil {

@@ -208,7 +208,8 @@ func (w *world) KV(_ context.Context, node, _ string) ([]byte, error) {
 
 // Describe knows one agent, with parameters as in the metadata of fence-agents 4.12.
 func (w *world) Describe(_ context.Context, agent string) (*fenceagent.Metadata, error) {
-	if w.reads[agent]++; agent != "fence_ipmilan" {
+	w.reads[agent]++
+	if agent != "fence_ipmilan" {
 		return nil, errors.New(agent + " is not installed")
 	}
 	text := "<a><parameters>"

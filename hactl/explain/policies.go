@@ -95,7 +95,8 @@ func (e *Report) addPolicies(facts *doctor.Facts) {
 	counts, lists := map[string]bool{}, map[string]bool{}
 	for _, p := range all.File.List {
 		lists[p.ID] = slices.ContainsFunc(p.Services, func(named hacfg.Named) bool { return named.Is(e.SID) })
-		if counts[p.ID] = all.Counts(p, e.SID); !counts[p.ID] {
+		counts[p.ID] = all.Counts(p, e.SID)
+		if !counts[p.ID] {
 			continue
 		}
 		one := explainedPolicy{ID: p.ID, Type: p.Type, Settings: map[string]string{}, Rests: facts.Rests(p.Type, e.SID), settings: p.Settings()}

@@ -271,7 +271,8 @@ func waitForRecovery(ctx context.Context, e *subcmd.Edit, command ha.Command, qu
 		default:
 			v.Err = wait.Refused(s)
 		}
-		if v.Blockers = v.Lines; accepted && v.Lines == nil && v.Err == nil {
+		v.Blockers = v.Lines
+		if accepted && v.Lines == nil && v.Err == nil {
 			return wait.Progress{Lines: []string{fmt.Sprintf("no service waits for node %s any more", node)}, Done: true}
 		}
 		return v

@@ -123,7 +123,8 @@ func canSpareNode(ctx context.Context, q *subcmd.Query) error {
 	online[s.Node] = false
 	missing, members := 0, fence.Members{}
 	for node, is := range online {
-		if members[node] = (nodestate.Member{Online: is}); !is {
+		members[node] = (nodestate.Member{Online: is})
+		if !is {
 			missing++
 		}
 	}

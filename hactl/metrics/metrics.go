@@ -89,7 +89,8 @@ func gather(ctx context.Context, q *subcmd.Query, simulate bool) (*monitor.Readi
 	}
 	for _, daemon := range []history.Program{history.CRM, history.LRM} {
 		counts, err := q.Exporter.Counts(daemon)
-		if note(monitor.PartCounts, err); counts != nil {
+		note(monitor.PartCounts, err)
+		if counts != nil {
 			r.Counts[daemon] = counts
 		}
 	}

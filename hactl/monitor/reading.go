@@ -66,7 +66,8 @@ func (r *Reading) Families() (families []Family) {
 			continue
 		}
 		out := &samples{cluster: labelValue(r.Name), seen: map[string]bool{}}
-		if m.collect(r, out); len(out.list) > 0 {
+		m.collect(r, out)
+		if len(out.list) > 0 {
 			f := m.family()
 			f.Samples = out.list
 			families = append(families, f)

@@ -213,7 +213,8 @@ func markedList(ctx context.Context, q *subcmd.Query, list string) (string, erro
 		if resources.ByID[sid] == nil {
 			return "", fmt.Errorf("%s is no HA resource: see 'ha-manager config', and 'ha-manager add'", sid)
 		}
-		if named[sid] = item; sid.Guestless() {
+		named[sid] = item
+		if sid.Guestless() {
 			continue // it has no mark
 		}
 		traits, err := q.Traits(ctx, sid, guests[sid.Name()])

@@ -143,7 +143,8 @@ func (l listedPolicy) row(digest string) cmdline.Row {
 	if services, listed := row["services"]; listed {
 		row["resources"] = services // as a rule has it
 	}
-	if row["enabled"] = 1; l.Disabled {
+	row["enabled"] = 1
+	if l.Disabled {
 		row["disable"], row["enabled"] = 1, 0
 	}
 	if l.Comment != "" {

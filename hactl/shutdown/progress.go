@@ -103,7 +103,8 @@ func progress(s *clusterstate.State, through string, isThrough func(clusterstate
 	var busy []string
 	wanted, done := 0, 0
 	for _, l := range slices.DeleteFunc(s.ServiceList(), func(l clusterstate.Service) bool { return !isWanted(l) }) {
-		if wanted++; isThrough(l) {
+		wanted++
+		if isThrough(l) {
 			done++
 		} else if slices.Contains(states, l.Status.State) {
 			busy = append(busy, fmt.Sprintf("%s (%s)", l.SID, l.Place()))

@@ -79,7 +79,8 @@ var errCalledOff = errors.New("called off: nothing was changed")
 func clusterShutdown(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	limit := secondsOf(p, "timeout", defaultShutdownLimit)
 	command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(e.Clock.Now().Unix()) + limit}
-	if command.AtBoot = p.Flag("start-at-boot"); command.AtBoot {
+	command.AtBoot = p.Flag("start-at-boot")
+	if command.AtBoot {
 		command.Wait = secondsOf(p, "node-wait", defaultNodeWait)
 	}
 	s, err := clusterstate.ReadIntact(ctx, e.Quietly())
@@ -164,7 +165,8 @@ func clusterStart(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	var s *clusterstate.State
 	// Until there is a master, this node may have old files.
 	err := wait.AtMost(ctx, e.Query, nil, func(now *clusterstate.State, _ time.Duration) wait.Progress {
-		if s = now; s.Quorate && (s.IsManaged() || len(s.Services) == 0) {
+		s = now
+		if s.Quorate && (s.IsManaged() || len(s.Services) == 0) {
 			return wait.Progress{Done: true}
 		}
 		if s.Quorate {

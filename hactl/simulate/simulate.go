@@ -158,13 +158,16 @@ func unchecked(reports ...*whatif.Report) string {
 			}
 		}
 	}
-	if slices.Sort(sids); sids != nil {
+	slices.Sort(sids)
+	if sids != nil {
 		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start")
 	}
-	if slices.Sort(replicated); replicated != nil {
+	slices.Sort(replicated)
+	if replicated != nil {
 		open = append(open, "whether the replication of "+whatif.SomeOf(slices.Compact(replicated))+" works (see 'ha-manager doctor')")
 	}
-	if slices.Sort(nodes); nodes != nil {
+	slices.Sort(nodes)
+	if nodes != nil {
 		open = append(open, "whether "+whatif.SomeOf(slices.Compact(nodes))+" could take more guests")
 	}
 	return strings.Join(open, ", and ")

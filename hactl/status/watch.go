@@ -101,7 +101,8 @@ func followJSON(ctx context.Context, q *subcmd.Query) func() error {
 			return ended(ctx)
 		case err != nil:
 			failure := strings.TrimSpace(subcmd.ErrorText(cmp.Or(q.Reach(ctx), err)))
-			if err = nil; failure != lastFailure {
+			err = nil
+			if failure != lastFailure {
 				err = q.Answer.PrintNext(UnreadReport{Version, q.Host.Node(), q.Clock.Now().Unix(), failure})
 			}
 			last, lastFailure = nil, failure

@@ -68,7 +68,8 @@ func (c *coverage) follow(e *history.Event) {
 		}
 		c.running, c.boot, c.starts = true, e.Start.Boot, append(c.starts, e.Time)
 	case k == history.KindStop:
-		if c.running = false; witness {
+		c.running = false
+		if witness {
 			c.open(gap{from: e.Time, why: "its " + c.name() + " had stopped"})
 		}
 	case k == history.KindView && e.View != nil && witness:

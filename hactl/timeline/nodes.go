@@ -171,7 +171,8 @@ func (r *reader) compareClock(e *history.Event) {
 	if e.Stamp == 0 || !r.by.Program().IsWitness() || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {
 		return
 	}
-	if r.ahead = ahead; max(ahead, -ahead) > wrongClock {
+	r.ahead = ahead
+	if max(ahead, -ahead) > wrongClock {
 		a := r.own(e, Clock, "the clock of %s is %s %s the time in the master's status, so its lines may be out of order",
 			r.by.Node(), span(max(ahead, -ahead)), either(ahead > 0, "ahead of", "behind"))
 		a.SID = ""

@@ -157,7 +157,8 @@ func (r *reader) command(e *history.Event) {
 		return
 	}
 	a := r.tell(e, Command, "command '%s'", c.Line)
-	if a.detail = c.Line; c.Issuer != "" {
+	a.detail = c.Line
+	if c.Issuer != "" {
 		a.Issuer, a.Text, a.certainty = c.Issuer, a.Text+" from "+c.Issuer, done
 	}
 }

@@ -55,7 +55,8 @@ func (r *ruling) apply(sid ha.SID, section map[string]string) (*applied, ha.Serv
 	a := &applied{book: rules.NewBook(configured, groups, services, nodes)}
 	rules.MigrateGroups(configured, groups, services)
 	rules.Transform(configured, nodes)
-	if a.Compiled = rules.Compile(configured, nodes); !grouped {
+	a.Compiled = rules.Compile(configured, nodes)
+	if !grouped {
 		r.shared = a
 	}
 	return a, services[sid]

@@ -63,7 +63,8 @@ func markCauses(lines []Line, i int, keep []bool) {
 			return
 		}
 		counts, first := leadsTo(l, move)
-		if keep[j] = keep[j] || counts; first {
+		keep[j] = keep[j] || counts
+		if first {
 			return
 		}
 	}

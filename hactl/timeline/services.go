@@ -236,7 +236,8 @@ func (r *reader) acted(e *history.Event) {
 	default:
 		return
 	}
-	if a.certainty = done; ok && start && r.ran != nil {
+	a.certainty = done
+	if ok && start && r.ran != nil {
 		r.ran[e.SID] = true
 	}
 }

@@ -20,7 +20,8 @@ func on(by history.Source, seconds int, events ...history.Event) []history.Event
 	events = slices.Clone(events)
 	for i := range events {
 		e := &events[i]
-		if e.By, e.Time = by, noon(seconds); e.Stamp == 0 && (e.ServiceChange != nil || e.NodeChange != nil) {
+		e.By, e.Time = by, noon(seconds)
+		if e.Stamp == 0 && (e.ServiceChange != nil || e.NodeChange != nil) {
 			e.Stamp = ha.Epoch(e.Time / second)
 		}
 	}

@@ -55,7 +55,8 @@ func AtMost(ctx context.Context, q *subcmd.Query, limit *time.Duration, check fu
 				fmt.Fprintf(q.Stdio.Out, "[%4d s] %s\n", int(waited.Seconds()), line)
 			}
 		}
-		switch told = v.Lines; {
+		told = v.Lines
+		switch {
 		case v.Err != nil:
 			return v.Err
 		case v.Done:

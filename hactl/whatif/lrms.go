@@ -119,7 +119,8 @@ func (w *world) move(sid ha.SID, s *ha.ServiceStatus) bool {
 		return w.fail(sid, s.Target, there)
 	}
 	w.place(sid, s.Target)
-	if w.runs[sid] = ""; way == feasible.Migration {
+	w.runs[sid] = ""
+	if way == feasible.Migration {
 		w.runs[sid] = s.Target
 	}
 	return true

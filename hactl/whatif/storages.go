@@ -68,7 +68,8 @@ func (s *Snapshot) findServed(src Source) (all []served) {
 				found.others++
 			}
 		}
-		if slices.Sort(found.nodes); found.nodes != nil {
+		slices.Sort(found.nodes)
+		if found.nodes != nil {
 			found.nodes = slices.Compact(found.nodes)
 			all = append(all, found)
 		}

@@ -196,7 +196,8 @@ func (r *Barrier) Current() bool {
 
 func (r *Barrier) prove(v view) bool {
 	absent := v.nodes(v.isOffline)
-	if r.awaits = nil; v.mayGoOn(v.isOffline) {
+	r.awaits = nil
+	if v.mayGoOn(v.isOffline) {
 		r.awaits = r.awaited(v, absent)
 	}
 	if !r.listen(v) {
@@ -230,7 +231,8 @@ func (r *Barrier) tell() {
 	if entry.Text != r.logged {
 		r.env.Log(entry)
 	}
-	if r.logged = entry.Text; r.current {
+	r.logged = entry.Text
+	if r.current {
 		r.logged = ""
 	}
 }

@@ -82,7 +82,8 @@ func running(t *testing.T, size int, quorum string) (*cluster, []*node) {
 func (c *cluster) form(members ...*node) {
 	for _, n := range c.nodes {
 		n.version++
-		if n.members = nil; slices.Contains(members, n) {
+		n.members = nil
+		if slices.Contains(members, n) {
 			n.members, n.files = members, maps.Clone(members[0].files)
 			n.sendValues()
 		}

@@ -84,7 +84,8 @@ func (c *counter) follow(sid ha.SID, change *history.ServiceChange, now time.Dur
 	taken := from.Node != "" && to.Node != from.Node && !from.Moving() && (change.Host == ha.NodeUnknown || change.Host == ha.NodeFence)
 	since, lost := c.lost[sid]
 	if !lost && (stranded(from) || stranded(to) || taken) {
-		if since, lost = c.left[from.Node]; !lost {
+		since, lost = c.left[from.Node]
+		if !lost {
 			since, lost = unseen, true
 		}
 		c.lost[sid] = since

@@ -63,7 +63,8 @@ func (c *command) help(args []string) int {
 	args = slices.DeleteFunc(args, func(a string) bool { return strings.HasPrefix(a, "-") })
 	which := ""
 	if len(args) > 0 {
-		if which = c.resolve(args[0]); which == "" {
+		which = c.resolve(args[0])
+		if which == "" {
 			return c.usage(fmt.Sprintf("unknown command '%s'", args[0]))
 		}
 	}

@@ -84,7 +84,8 @@ func ParseTraits(config []byte) Traits {
 	}
 	t := Traits{Mark: markOf(values)}
 	var valid bool
-	if t.Startup, valid = ParseStartup(values["startup"]); !valid {
+	t.Startup, valid = ParseStartup(values["startup"])
+	if !valid {
 		t.BadStartup = strings.Clone(values["startup"])
 	}
 	if tags := values["tags"]; tags != "" {

@@ -113,7 +113,8 @@ func (l *LRMStatus) DropAdvice(size int) {
 			restarts[sid] = GuestHealth{Restarts: h.Restarts}
 		}
 	}
-	if l.Health = restarts; !fits() {
+	l.Health = restarts
+	if !fits() {
 		l.Health = nil
 	}
 }

@@ -41,7 +41,8 @@ func parseJSONCommand(line string) (Command, error) {
 			}
 		}) == nil && shaped
 	})
-	switch r.End(); {
+	r.End()
+	switch {
 	case r.Err != nil:
 		return Command{}, fmt.Errorf("unable to decode JSON command: '%s' - %s", line, r.Err.Perl)
 	case shaped && c.Kind == "":

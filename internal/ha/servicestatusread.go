@@ -97,7 +97,8 @@ func (p *statusParser) waitingCommand(what string) (cmd waitingCommand) {
 	cmd.words = []string{}
 	parts := 0
 	p.List(what, func() {
-		switch parts++; {
+		parts++
+		switch {
 		case parts <= 2:
 			cmd.words = append(cmd.words, p.Scalar(what))
 		case parts == 3:

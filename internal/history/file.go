@@ -105,7 +105,8 @@ func editsBetween(old, text string) []Edit {
 	var edit Edit
 	var added strings.Builder
 	end := func() {
-		if edit.Text = added.String(); edit != (Edit{}) {
+		edit.Text = added.String()
+		if edit != (Edit{}) {
 			edits = append(edits, edit)
 		}
 		added.Reset()

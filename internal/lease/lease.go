@@ -173,7 +173,8 @@ func (l *Lease) negotiate() {
 		l.answerBy = l.env.Monotonic() + ha.FastTimeouts.Client
 	}
 	var t ha.Timeouts
-	if t, l.negotiated = l.watchdog.Negotiate(); l.negotiated {
+	t, l.negotiated = l.watchdog.Negotiate()
+	if l.negotiated {
 		t.Grace = min(t.Grace, cmp.Or(l.cfg.Patience, t.Grace))
 		l.timeouts = t
 		l.cfg.Fed()
@@ -276,7 +277,8 @@ func (l *Lease) update() error {
 		return l.updateErr
 	}
 	l.updated, l.updateErr = now, l.watchdog.Update()
-	if l.cfg.Fed(); l.updateErr != nil {
+	l.cfg.Fed()
+	if l.updateErr != nil {
 		l.cfg.Complain("watchdog update failed - %v", l.updateErr)
 	}
 	return l.updateErr

@@ -129,7 +129,8 @@ func (t *timekeeper) hasten() { t.extra.Burst, t.soon = briskBurst, briskRound }
 func (t *timekeeper) begin() {
 	t.measureRound()
 	t.waker.Begin()
-	if t.round, t.unwaited = t.clock.Boot(), true; !t.polls {
+	t.round, t.unwaited = t.clock.Boot(), true
+	if !t.polls {
 		t.polling = t.round
 	}
 	t.polls = false
@@ -173,7 +174,8 @@ func (t *timekeeper) SleepUntil(end ha.Epoch) (woken bool) {
 	}
 	now, gap := t.clock.Boot(), min(max(minRound, time.Duration(t.share)*took), maxRound)
 	rest := max(t.round+t.soon-now, t.extra.Wait(now, gap))
-	if rest = min(rest, left()); rest > 0 {
+	rest = min(rest, left())
+	if rest > 0 {
 		_ = t.clock.Sleep(t.ctx, rest)
 	}
 	t.extra.Spend(t.clock.Boot(), gap)

@@ -52,7 +52,8 @@ func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 		if o.ctx.Err() != nil {
 			return // the daemon ends
 		}
-		if news = o.witness.View(viewOf(members, err)); err != nil {
+		news = o.witness.View(viewOf(members, err))
+		if err != nil {
 			return
 		}
 		o.nodes = o.nodes[:0]

@@ -78,7 +78,8 @@ func TestEveryGuestGoesAndNoneTooEarly(t *testing.T) {
 		for i := range 8 {
 			g := ranked(rnd.IntN(4), []ha.SID{name(rnd.IntN(8)), name(rnd.IntN(8))}[:rnd.IntN(3)]...)
 			g.Up = ha.Epoch(rnd.IntN(2) * 2 * timeout) // a pause is no reason to give up
-			if guests[name(i)] = g; rnd.IntN(8) == 0 {
+			guests[name(i)] = g
+			if rnd.IntN(8) == 0 {
 				broken[name(i)] = true
 			}
 		}

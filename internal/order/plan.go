@@ -68,7 +68,8 @@ func New(guests map[ha.SID]Guest) Plan {
 				return inside
 			})
 		}
-		if p.sids = append(p.sids, group...); circle {
+		p.sids = append(p.sids, group...)
+		if circle {
 			p.Circles = append(p.Circles, group)
 		}
 	}

@@ -27,11 +27,13 @@ func (p *Plan) Allowance(sid ha.SID) ha.Epoch {
 // curb cuts the times of a guest down to what an administrator has allowed.
 func (p *Plan) curb(sid ha.SID) {
 	s := p.steps[sid]
-	if s.Up = min(s.Up, MaxWait); !TenantSets(sid) {
+	s.Up = min(s.Up, MaxWait)
+	if !TenantSets(sid) {
 		return
 	}
 	allowed := p.Allowance(sid)
-	if s.Up = min(s.Up, allowed); s.Down != nil {
+	s.Up = min(s.Up, allowed)
+	if s.Down != nil {
 		s.Down = new(min(*s.Down, max(allowed, ha.DefaultStopTimeout)))
 	}
 }

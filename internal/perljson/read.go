@@ -50,7 +50,8 @@ func NewReader(data []byte) *Reader { return &Reader{data: data} }
 func Parse(data []byte) (any, error) {
 	r := Reader{data: data, normal: true}
 	value := r.Value()
-	if r.End(); r.Err != nil {
+	r.End()
+	if r.Err != nil {
 		return nil, r.Err
 	}
 	return value, nil
@@ -58,7 +59,8 @@ func Parse(data []byte) (any, error) {
 
 // End checks that only white space is left.
 func (r *Reader) End() {
-	if r.next(); r.pos < len(r.data) {
+	r.next()
+	if r.pos < len(r.data) {
 		r.fail("the end of the file", "garbage after JSON object")
 	}
 }
@@ -168,7 +170,8 @@ func (r *Reader) members(open, end byte, what, unfinished string, read func()) {
 	}
 	start := r.pos
 	r.pos++
-	if r.depth++; r.depth > maxDepth {
+	r.depth++
+	if r.depth > maxDepth {
 		r.failAt(start, "a value that is not nested that deep",
 			"json text or perl structure exceeds maximum nesting level (max_depth set too low?)")
 	}

@@ -183,7 +183,8 @@ func (r *Reader) Strings(what string) []string {
 func (r *Reader) Attempt(read func()) json.RawMessage {
 	r.next()
 	start, depth := r.pos, r.depth
-	if read(); r.Err == nil {
+	read()
+	if r.Err == nil {
 		return nil
 	}
 	failure := r.Err

@@ -75,7 +75,8 @@ func (n *Node) handoverFindings(ctx context.Context, e examination) []finding {
 	if err := n.Cluster.Mounted(ctx); err != nil {
 		return append(all, found(harmful, "cluster", "%v", err))
 	}
-	if all = append(all, e.quorum()); !e.Quorate {
+	all = append(all, e.quorum())
+	if !e.Quorate {
 		return all
 	}
 	if err := e.statusErr(); err != nil {

@@ -30,7 +30,8 @@ func ParseStretch(since, until string, now time.Time) (s Stretch, err error) {
 			named = today
 		}
 	}
-	if s.Until = named.Until; s.Until.Before(s.Since) {
+	s.Until = named.Until
+	if s.Until.Before(s.Since) {
 		return s, fmt.Errorf("--until (%s) is before --since (%s)", s.Until.Format(time.DateTime), s.Since.Format(time.DateTime))
 	}
 	return s, nil
@@ -50,7 +51,8 @@ func moments(wall time.Time, zone *time.Location) (first, last time.Time) {
 		_, offset := near.Zone()
 		t := wall.Add(-time.Duration(offset) * time.Second).In(zone)
 		if _, then := t.Zone(); then == offset {
-			if last = t; first.IsZero() {
+			last = t
+			if first.IsZero() {
 				first = t
 			}
 		}

@@ -59,7 +59,8 @@ func onTheCalendar(text string, now time.Time) (Stretch, error) {
 	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		if named, local := zoneOf(word, now); named != nil && !own {
 			// The name of the local zone does not shorten a day on which the clocks are changed.
-			if own = true; !local || length != day {
+			own = true
+			if !local || length != day {
 				zone = named
 			}
 		} else if word != "at" {
@@ -94,7 +95,8 @@ func timeOfDay(hour, minute, second, fraction, half string) (clock, length time.
 	if err != nil {
 		return 0, 0, fmt.Errorf("there is no time %s: a day has 00:00 to 23:59", typed)
 	}
-	switch length = time.Minute; {
+	length = time.Minute
+	switch {
 	case fraction != "":
 		length = time.Millisecond
 	case second != "":
@@ -142,7 +144,8 @@ func dayOf(words []string, now time.Time) (time.Time, error) {
 	for _, layout := range dateLayouts {
 		date, err := time.Parse(layout, text)
 		for back := 0; err != nil && back <= 1; back++ {
-			if date, err = time.Parse(layout, text+" "+strconv.Itoa(year-back)); date.After(today) {
+			date, err = time.Parse(layout, text+" "+strconv.Itoa(year-back))
+			if date.After(today) {
 				err = errNoTime
 			}
 		}

@@ -302,7 +302,8 @@ func taskKeepsOthersOut(t *testing.T, w way) {
 // with that as well.
 func (m *machine) impatient(line string, mild bool) {
 	m.agent.cfg.Log = func(e ha.Entry) { // called by the goroutine that waits for the program
-		switch m.log.log(e); {
+		m.log.log(e)
+		switch {
 		case e.Text == line:
 			m.agent.cfg.Silence = 10 * time.Millisecond
 		case mild && strings.HasSuffix(e.Text, ", ending it"):

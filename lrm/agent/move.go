@@ -27,7 +27,8 @@ func (a *Agent) CheckTarget(sid ha.SID, target string, online bool) error {
 // is shut down first, as every container is. It returns false if the guest is still here.
 // Options that this node does not know are logged and left out.
 func (a *Agent) Migrate(sid ha.SID, target string, online bool, options ha.MigrateOptions) (moved bool, err error) {
-	if online = online && sid.Type() == "vm"; !online {
+	online = online && sid.Type() == "vm"
+	if !online {
 		if err := a.shutDownToMove(sid); err != nil {
 			return false, err
 		}

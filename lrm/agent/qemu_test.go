@@ -80,7 +80,8 @@ func (b *bed) order(record ha.Migration) {
 	await.True(b.t, "the end of the order", func() bool {
 		out := action.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
 		require.NoError(b.t, out.Err)
-		if o.Lock = out.Lock; out.Code != ha.ExitTryAgain {
+		o.Lock = out.Lock
+		if out.Code != ha.ExitTryAgain {
 			require.Equal(b.t, ha.ExitSuccess, out.Code)
 			return true
 		}

@@ -34,7 +34,8 @@ func newGuest(sid ha.SID) *guest {
 // play returns after how many seconds a restart is due, or 0 if it is not within the given ones.
 func (g *guest) play(seconds ha.Epoch) ha.Epoch {
 	for passed := ha.Epoch(10); passed <= seconds; passed += 10 {
-		if g.now += 10; g.busy {
+		g.now += 10
+		if g.busy {
 			g.is.DiskRequests++
 		}
 		o := g.is

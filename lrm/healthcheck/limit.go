@@ -38,7 +38,8 @@ func (c *Checker) ownRestarts() map[ha.SID][]ha.Epoch {
 		for i := range times {
 			times[i] += step // to set the clock does not make a restart older
 		}
-		if r.of[sid] = (ha.GuestHealth{Restarts: times}).RecentRestarts(now); r.of[sid] == nil {
+		r.of[sid] = (ha.GuestHealth{Restarts: times}).RecentRestarts(now)
+		if r.of[sid] == nil {
 			delete(r.of, sid)
 		}
 	}

@@ -47,7 +47,8 @@ func (m *Records) Recall() {
 	if err != nil && !ha.OfOneFile(err) {
 		return
 	}
-	if m.open, m.still = map[ha.SID]ha.Migration{}, map[ha.SID]bool{}; err == nil {
+	m.open, m.still = map[ha.SID]ha.Migration{}, map[ha.SID]bool{}
+	if err == nil {
 		maps.Copy(m.open, last.Migrations)
 	}
 }
@@ -55,7 +56,8 @@ func (m *Records) Recall() {
 // Follow brings the records up to date, and reports whether they have changed.
 func (m *Records) Follow() (changed bool) {
 	here := m.round.Node
-	if m.Recall(); m.open == nil {
+	m.Recall()
+	if m.open == nil {
 		return false
 	}
 	before, ordered := maps.Clone(m.open), map[ha.SID]bool{}

@@ -182,7 +182,8 @@ func (r *retries) applyRestartPolicy(sid ha.SID, code ha.ExitCode, maxRestart in
 // to the guest, so such a try counts for nothing.
 func (r *retries) awaitAPI(o action.Order, w *unfinishedOrder, out action.Outcome) bool {
 	now, first := r.env.Monotonic(), !w.noAPI
-	if w.noAPI = errors.Is(out.Err, ha.ErrNoAPI); !w.noAPI {
+	w.noAPI = errors.Is(out.Err, ha.ErrNoAPI)
+	if !w.noAPI {
 		return false
 	}
 	if first {

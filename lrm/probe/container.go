@@ -53,7 +53,8 @@ func (p *Probe) lookAtContainer(o *health.Observation) (err error) {
 	if err != nil {
 		return err
 	}
-	if o.State = health.Running; strings.Contains(string(events), "frozen 1") {
+	o.State = health.Running
+	if strings.Contains(string(events), "frozen 1") {
 		o.State = health.Paused
 	}
 	o.Hold, err = p.hold(o.SID)
@@ -99,7 +100,8 @@ const maxOutput = 4096 // bytes
 var errEnough = errors.New("it prints too much")
 
 func (s *sign) Write(p []byte) (int, error) {
-	if *s += sign(len(p)); *s > maxOutput {
+	*s += sign(len(p))
+	if *s > maxOutput {
 		return 0, errEnough
 	}
 	return len(p), nil

@@ -30,7 +30,8 @@ func (c *crowd) look(o *health.Observation) error {
 	if o.At > c.now() || o.At < c.now()-1 {
 		c.t.Errorf("a look at %d s is dated %d s", c.now(), o.At)
 	}
-	if o.Life, o.State, o.Answer = "1", health.Running, health.Answered; c.now() > 10 {
+	o.Life, o.State, o.Answer = "1", health.Running, health.Answered
+	if c.now() > 10 {
 		time.Sleep(c.cfg.Times.Command + time.Millisecond)
 		o.Answer = health.Silent
 	}
@@ -48,7 +49,8 @@ func (c *crowd) play(limit ha.Epoch) {
 		case <-rounds:
 			full = true
 		case o := <-c.seen:
-			if waiting, c.looking[o.SID] = append(waiting, o), false; !o.Urgent() {
+			waiting, c.looking[o.SID] = append(waiting, o), false
+			if !o.Urgent() {
 				continue
 			}
 		}

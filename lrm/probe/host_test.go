@@ -129,7 +129,8 @@ func (p *proxmox) call(command string, limit time.Duration) (string, error) {
 		if err := json.Unmarshal(m[1], &sync); err != nil || sync.Return == 0 || sync.Return > id {
 			return "", fmt.Errorf("got wrong command id in %q", m[1])
 		}
-		if input = m[3]; sync.Return < id {
+		input = m[3]
+		if sync.Return < id {
 			continue
 		}
 		if strings.Contains(string(m[2]), `"error"`) {

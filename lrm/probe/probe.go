@@ -115,7 +115,8 @@ func (p *Probe) Examine(requests []health.Request) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			delete(p.busy, r.SID)
-			if p.observations = append(p.observations, o); o.Urgent() {
+			p.observations = append(p.observations, o)
+			if o.Urgent() {
 				p.wake()
 			}
 		})

@@ -241,7 +241,8 @@ func TestQemuPingsOfProxmoxNeverFailBesideTheProbe(t *testing.T) {
 			began := time.Now()
 			_, err := m.other.call("guest-ping", pingLimit)
 			mu.Lock()
-			if sent, slowest = sent+1, max(slowest, time.Since(began)); err != nil {
+			sent, slowest = sent+1, max(slowest, time.Since(began))
+			if err != nil {
 				failures = append(failures, err)
 			}
 			more = !done

@@ -68,7 +68,8 @@ func (p *Probe) confirmSilence(o *health.Observation, monitor string) error {
 	if err != nil {
 		return err
 	}
-	if o.State, o.DiskRequests = vm.state, vm.diskRequests; !vm.portOpen {
+	o.State, o.DiskRequests = vm.state, vm.diskRequests
+	if !vm.portOpen {
 		o.Answer = health.NoAgent
 	}
 	return nil

@@ -51,7 +51,8 @@ func (a *Alarm) ForgetUnmanaged() {
 	switch {
 	case d.round.Unread || status.MasterNode == "" || len(d.managed) == len(status.ServiceStatus):
 	case len(d.leaving) == 0:
-		if d.leaving = d.round.Processes(left, maps.Keys(d.managed)); len(d.leaving) > 0 {
+		d.leaving = d.round.Processes(left, maps.Keys(d.managed))
+		if len(d.leaving) > 0 {
 			d.env.Ask()
 		}
 	case d.env.Spread():

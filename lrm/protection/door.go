@@ -106,7 +106,8 @@ func (d *door) expected(status *ha.ManagerStatus) (guests []ha.SID) {
 // refusal returns why the watchdog must stay open over some guests, or "".
 func (d *door) refusal(status *ha.ManagerStatus, guests []ha.SID) string {
 	asked := d.asked
-	switch d.asked = false; {
+	d.asked = false
+	switch {
 	case len(guests) == 0:
 		return ""
 	case status == nil || status.MasterNode == "":
@@ -118,7 +119,8 @@ func (d *door) refusal(status *ha.ManagerStatus, guests []ha.SID) string {
 	case !asked:
 		d.env.Ask()
 	}
-	if d.asked = true; !d.env.Spread() {
+	d.asked = true
+	if !d.env.Spread() {
 		return "too few other nodes are known to have the manager status"
 	}
 	return ""
@@ -138,7 +140,8 @@ func (d *door) astray(status *ha.ManagerStatus, guests []ha.SID) bool {
 
 // closed is called when the watchdog has been closed.
 func (d *door) closed() {
-	if d.asked = false; d.round.Manager.MasterNode != "" {
+	d.asked = false
+	if d.round.Manager.MasterNode != "" {
 		clear(d.managed)
 		d.note(d.round.Manager)
 	}

@@ -23,7 +23,8 @@ func (l *LRM) StartWorker(o action.Order) error {
 	if err != nil {
 		// A node that goes down may be cut off from its cluster. The last known
 		// configuration is enough to stop a service.
-		if services = l.LastServices(); services == nil {
+		services = l.LastServices()
+		if services == nil {
 			return err
 		}
 	}

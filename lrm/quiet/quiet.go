@@ -112,7 +112,8 @@ func (r *run) silence(ctx context.Context) error {
 		if missing == "" {
 			break
 		}
-		if r.awaits(missing); ctx.Err() != nil {
+		r.awaits(missing)
+		if ctx.Err() != nil {
 			return errors.New(missing)
 		}
 	}
@@ -154,7 +155,8 @@ func (r *run) step(ctx context.Context) (missing string, err error) {
 		return "processes have just ended", nil
 	}
 	for _, sid := range slices.Sorted(maps.Keys(r.quits)) {
-		if <-r.quits[sid].done; r.quits[sid].err != nil {
+		<-r.quits[sid].done
+		if r.quits[sid].err != nil {
 			return "", fmt.Errorf("%s has ended before its disks were flushed - %w", sid, r.quits[sid].err)
 		}
 	}
@@ -184,7 +186,8 @@ func (r *run) quit(m *member) {
 	go func() {
 		defer close(q.done)
 		for q.err = r.Quit(sid); q.err != nil; q.err = r.Quit(sid) {
-			if time.Sleep(lookPause); handle.Ended() {
+			time.Sleep(lookPause)
+			if handle.Ended() {
 				return
 			}
 		}

@@ -70,7 +70,8 @@ func (s *Shutdown) Begin() (tell bool) {
 	if !s.requested {
 		s.requested, s.failedStops = true, 0
 	}
-	if s.mode = s.round.Mode; s.mode == ha.ModeDisarm {
+	s.mode = s.round.Mode
+	if s.mode == ha.ModeDisarm {
 		s.beginDisarmed()
 		return false
 	}

@@ -174,7 +174,8 @@ func (t *Turns) hold(want [2][]ha.SID) {
 		for _, sid := range want[way] {
 			v := verdicts[sid]
 			if order.Way(way) == order.Up {
-				if since[sid] = t.env.Monotonic(); t.held[sid] != "" {
+				since[sid] = t.env.Monotonic()
+				if t.held[sid] != "" {
 					since[sid] = cmp.Or(t.since[sid], since[sid])
 				}
 				v.For = cmp.Or(v.For, all.missing(sid, since[sid]))

@@ -51,7 +51,8 @@ func New(env Env) *Round {
 
 // Begin begins a round.
 func (r *Round) Begin(full, consistent bool) {
-	if r.Full, r.Consistent = full, consistent; full {
+	r.Full, r.Consistent = full, consistent
+	if full {
 		r.ForgetComplaints()
 	}
 }
@@ -62,7 +63,8 @@ func (r *Round) OnRead(see func(*ha.ManagerStatus)) { r.onRead = append(r.onRead
 // Read reads the status of the master, and reports whether it could.
 func (r *Round) Read() bool {
 	ms, err := r.env.ReadManagerStatus()
-	if r.Unread = err != nil; r.Unread {
+	r.Unread = err != nil
+	if r.Unread {
 		r.complainAboutStatus(err)
 		return false
 	}

@@ -157,7 +157,8 @@ func (s *stage) play(changes []change) *report.Report {
 			require.NoError(s, c.LookAtQueue())
 		}
 		// What was recorded at one time has no order.
-		if looks = looks || next.File == pmxcfsio.ManagerStatusFile || next.File == "member"; looks && (i+1 == len(changes) || changes[i+1].T > next.T) {
+		looks = looks || next.File == pmxcfsio.ManagerStatusFile || next.File == "member"
+		if looks && (i+1 == len(changes) || changes[i+1].T > next.T) {
 			looks = false
 			look(next.T)
 		}

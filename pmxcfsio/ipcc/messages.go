@@ -187,7 +187,8 @@ func parseLogQuery(b []byte) (user string, limit uint32, err error) {
 	if len(b) <= 16 {
 		return "", 0, syscall.EINVAL
 	}
-	if limit = binary.LittleEndian.Uint32(b); limit == 0 {
+	limit = binary.LittleEndian.Uint32(b)
+	if limit == 0 {
 		limit = defaultLogLimit
 	}
 	return fixed(b[16:]), limit, nil
@@ -198,7 +199,8 @@ func parseGuest(b []byte) (vmid uint32, rest []byte, err error) {
 	if len(b) < 4 {
 		return 0, nil, syscall.EINVAL
 	}
-	if vmid = binary.LittleEndian.Uint32(b); vmid < minGuest && vmid != 0 {
+	vmid = binary.LittleEndian.Uint32(b)
+	if vmid < minGuest && vmid != 0 {
 		return 0, nil, syscall.EINVAL
 	}
 	return vmid, b[4:], nil

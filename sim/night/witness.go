@@ -120,7 +120,8 @@ func shiftsOf(watches []watch, from, until history.Time) (shifts []shift) {
 		}
 		s := shift{from: t, until: next}
 		if best != nil {
-			if s.record = best.record; best.until > t {
+			s.record = best.record
+			if best.until > t {
 				s.until = best.until
 			}
 		}

@@ -34,7 +34,8 @@ func (p *play) replayOfAnother(release string, actions []Action, rounds int) (no
 		}
 		for i := range commands {
 			if done, err := p.execute(a.At, commands[i:i+1]); done == 0 {
-				if leftOut++; leftOut <= maxLeftOut {
+				leftOut++
+				if leftOut <= maxLeftOut {
 					notes = append(notes, fmt.Sprintf("Left out at %d s: %v.", a.At, err))
 				}
 			}

@@ -96,7 +96,8 @@ func (im *importer) policies() {
 			im.note("the tag '%s' of policy '%s' is not registered in the given files; here every tag counts", p.Tag, p.ID)
 		}
 	}
-	if im.raw[filePolicies] = raw; len(unknown) > 0 && len(file.List) > 0 {
+	im.raw[filePolicies] = raw
+	if len(unknown) > 0 && len(file.List) > 0 {
 		im.note("the policies know no tags, startup order or agent of %s, whose configuration was not given", ha.Some(slices.Sorted(maps.Keys(unknown)), 5))
 	}
 }

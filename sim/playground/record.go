@@ -86,12 +86,14 @@ func (v *recordView) addFrames(n *night.Night) (seen bool) {
 		f := &Frame{At: d.Now, End: d.Now, Nodes: d.Nodes, Guests: d.Guests, State: &ClusterView{ClusterDetail: d.Cluster}}
 		rules, groups := m.Config()
 		f.State.Rules, f.State.Groups, f.State.Problems = viewConfig(rules, groups, nodeNames(d.Nodes))
-		if seen = seen || d.Cluster.Quorate; !d.Cluster.Quorate {
+		seen = seen || d.Cluster.Quorate
+		if !d.Cluster.Quorate {
 			for _, sid := range slices.Sorted(maps.Keys(now.guests)) {
 				f.Guests = append(f.Guests, sim.GuestDetail{SID: sid, State: night.Unrecorded})
 			}
 		}
-		if now.reduce(f); !f.quiet() {
+		now.reduce(f)
+		if !f.quiet() {
 			v.Frames, v.Times = append(v.Frames, f), append(v.Times, m.Time)
 		}
 	}

@@ -96,7 +96,8 @@ func (net *network) countVotes() {
 			n.expected = expected // it does not decrease again by itself
 		}
 		n.voted = len(n.ring) > 0 && !n.waitsForAll && (2*votes > expected || net.cfg.Quorum.TwoNode)
-		if n.pmxcfs.quorate = n.voted && !n.pmxcfs.detached; !n.pmxcfs.quorate {
+		n.pmxcfs.quorate = n.voted && !n.pmxcfs.detached
+		if !n.pmxcfs.quorate {
 			n.pmxcfs.refuseWaiting()
 		}
 	}

@@ -82,7 +82,8 @@ func (t *tree) lookup(name string) *entry {
 		if part == "" {
 			continue
 		}
-		if e = e.entries[part]; e == nil {
+		e = e.entries[part]
+		if e == nil {
 			return nil
 		}
 	}

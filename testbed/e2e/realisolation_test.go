@@ -150,7 +150,8 @@ func TestTimeWithoutAStop(t *testing.T) {
 						return !n.On() || !stopped.IsZero() || !expired.IsZero()
 					})
 					c.judge()
-					if c.measured("cut for %d s, all guests ran on: %t", seconds, !hit); hit {
+					c.measured("cut for %d s, all guests ran on: %t", seconds, !hit)
+					if hit {
 						break
 					}
 				}

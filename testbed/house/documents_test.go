@@ -100,7 +100,8 @@ func examplesOf(page string) string {
 		if line == ".nf" || line == ".fi" {
 			example = line == ".nf"
 		}
-		if lines[i] = ""; example {
+		lines[i] = ""
+		if example {
 			lines[i] = "    " + line
 		}
 	}

@@ -69,8 +69,11 @@ func pump(t testing.TB, clock *cfsemu.ManualClock) {
 			}
 			if clock.Waiting() == 0 {
 				quiet = 0
-			} else if quiet++; quiet > 2 {
-				clock.Advance(100 * time.Millisecond)
+			} else {
+				quiet++
+				if quiet > 2 {
+					clock.Advance(100 * time.Millisecond)
+				}
 			}
 		}
 	}()

@@ -81,7 +81,8 @@ func (a *stopAudit) lookForBars(n *node) {
 		s.sound = 0
 		return
 	}
-	if s.sound++; n.lrm.Frozen() || n.emu.State() != cfsemu.StateRunning || n.stalledUntil > now || n.emu.Blocked() {
+	s.sound++
+	if n.lrm.Frozen() || n.emu.State() != cfsemu.StateRunning || n.stalledUntil > now || n.emu.Blocked() {
 		s.sound = 0
 	} else if s.sound > 15 {
 		s.informed = n.lrm

@@ -52,7 +52,8 @@ func (v *vitals) lookAtHealth() {
 	if now-hang.end > breather {
 		hang.begin = now
 	}
-	if hang.end = now; !v.outlasts(now - hang.begin + time.Second) {
+	hang.end = now
+	if !v.outlasts(now - hang.begin + time.Second) {
 		hang.fatal = now
 	}
 }
@@ -72,7 +73,8 @@ func (v *vitals) lookAtFencing() {
 	if fenced && !h.fenced {
 		h.deserved = v.ailedLately()
 	}
-	if h.fenced = fenced; fenced && h.deserved && len(v.n.guests) > 0 {
+	h.fenced = fenced
+	if fenced && h.deserved && len(v.n.guests) > 0 {
 		v.strike(0)
 	}
 }

@@ -154,7 +154,8 @@ func (c *Cluster) count(p *process, reads bool) {
 	}
 	q.calls++
 	now := c.loop.Now()
-	if q.alike[q.calls] = reads && now-q.readAt < sameMoment; !reads {
+	q.alike[q.calls] = reads && now-q.readAt < sameMoment
+	if !reads {
 		q.readAt = 0
 	} else if !q.alike[q.calls] {
 		q.readAt = now

@@ -168,7 +168,8 @@ func (c *Cluster) arguments(usage string, given []string) (a args, err error) {
 		switch what {
 		case "DAEMON", "NODE":
 			name, daemon, _ := strings.Cut(given[i], "/")
-			if a.node, a.daemon = c.byName[name], daemon; a.node == nil {
+			a.node, a.daemon = c.byName[name], daemon
+			if a.node == nil {
 				return a, fmt.Errorf("no node is called %q", name)
 			}
 		case "SECONDS":
@@ -180,7 +181,8 @@ func (c *Cluster) arguments(usage string, given []string) (a args, err error) {
 		case "GUEST":
 			a.sid, err = ha.ParseSID(given[i])
 		default:
-			if a.words = append(a.words, given[i]); !slices.Contains(strings.Split(what, "|"), given[i]) {
+			a.words = append(a.words, given[i])
+			if !slices.Contains(strings.Split(what, "|"), given[i]) {
 				err = fmt.Errorf("%q is no choice", given[i])
 			}
 		}

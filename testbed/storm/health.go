@@ -62,7 +62,8 @@ func (m *machine) observe(r lrmhealth.Request) lrmhealth.Observation {
 		o.Answer = lrmhealth.Answered
 	}
 	if vm {
-		if o.DiskRequests = 1; m.ailment != hung {
+		o.DiskRequests = 1
+		if m.ailment != hung {
 			o.DiskRequests += uint64(age)
 		}
 	}
@@ -105,7 +106,8 @@ func (p *prober) Examine(requests []lrmhealth.Request) {
 	n.ifAlive(examineTime, func() {
 		for _, r := range requests {
 			o := n.guests[r.SID].observe(r)
-			if p.observations = append(p.observations, o); o.Urgent() {
+			p.observations = append(p.observations, o)
+			if o.Urgent() {
 				p.lrm.wake()
 			}
 		}

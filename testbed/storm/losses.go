@@ -83,7 +83,8 @@ func (c *Cluster) noteCallForHelp(from *node, line string) {
 			continue
 		}
 		n.vitals.loss.asker = from
-		if n.vitals.loss.asked, n.vitals.loss.cause = true, "quorum"; c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
+		n.vitals.loss.asked, n.vitals.loss.cause = true, "quorum"
+		if c.history.corosync().TwoNode || strings.Contains(line, "newer files") {
 			continue
 		}
 		for _, g := range c.history.Guests {

@@ -52,7 +52,8 @@ func (a agent) Migrate(sid ha.SID, target string, online bool, _ ha.MigrateOptio
 	if err := a.unlocked(sid); err != nil {
 		return false, err
 	}
-	if online = online && n.hasProcess(sid) && sid.Type() == "vm"; n.hasProcess(sid) && !online {
+	online = online && n.hasProcess(sid) && sid.Type() == "vm"
+	if n.hasProcess(sid) && !online {
 		if err := a.Shutdown(sid, ""); err != nil || n.hasProcess(sid) {
 			return false, err
 		}
@@ -163,7 +164,8 @@ func (m *migration) abort() {
 	m.over = true
 	m.log("err migration of %s aborted", m.sid)
 	_ = m.writeLock(m.sid, "") // it fails without quorum
-	if m.enter(); m.connected() && m.to.husks[m.sid] != nil {
+	m.enter()
+	if m.connected() && m.to.husks[m.sid] != nil {
 		m.to.end(m.sid, "is stopped by its source")
 	}
 }

@@ -167,7 +167,8 @@ func (p *planner) trouble(until time.Duration) {
 	for p.at < until {
 		draw := p.IntN(total)
 		for _, k := range kinds {
-			if draw -= k.weight; draw < 0 {
+			draw -= k.weight
+			if draw < 0 {
 				k.do()
 				break
 			}
@@ -205,7 +206,8 @@ func (p *planner) kinds() []kind {
 		{4, func() { p.event("halt-at", p.daemon(), p.call(), p.length(30*time.Second, 200*time.Second)) }},
 		{4, func() { p.event("off", p.node(), p.off()) }},
 	}
-	if kinds = slices.Concat(kinds, p.people(), p.membership()); p.Benign {
+	kinds = slices.Concat(kinds, p.people(), p.membership())
+	if p.Benign {
 		return kinds
 	}
 	kinds = append(kinds,

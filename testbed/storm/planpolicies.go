@@ -40,7 +40,8 @@ func (p *planner) addPolicies() {
 			begin = e.At
 		}
 	}
-	if p.at = p.h.End; p.Mode == AllNative && !p.h.Corosync.TwoNode && p.one(2) {
+	p.at = p.h.End
+	if p.Mode == AllNative && !p.h.Corosync.TwoNode && p.one(2) {
 		p.blackout()
 	}
 }
@@ -110,7 +111,8 @@ func (p *planner) blackout() {
 		p.at += 3 * time.Minute
 		p.event("confirm", nodes[missing])
 	}
-	if p.at += 3 * time.Minute; how == byCommand {
+	p.at += 3 * time.Minute
+	if how == byCommand {
 		p.event("command", string(ha.CommandClusterStart), strconv.Itoa(startWait))
 	}
 	p.at += bound

@@ -74,7 +74,8 @@ func (a *asked) places(second int) map[ha.SID]string {
 func predicted(before map[ha.SID]string, r *whatif.Report) map[ha.SID]string {
 	after := maps.Clone(before)
 	for _, c := range r.Services {
-		if after[c.SID] = c.To; c.Lost || c.State == ha.Stopped {
+		after[c.SID] = c.To
+		if c.Lost || c.State == ha.Stopped {
 			after[c.SID] = ""
 		}
 	}

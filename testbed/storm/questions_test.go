@@ -89,7 +89,8 @@ func (a *asked) recordOf(node string) string {
 		r := recorder.Open(recorder.Config{Dir: dir, Source: source, Now: func() time.Time { return history.Time(now.Load()).Time() }})
 		a.t.Cleanup(r.Close) // not before, as that records the end of a daemon
 		for _, e := range a.records.events {
-			if now.Store(int64(e.Time)); e.By == source {
+			now.Store(int64(e.Time))
+			if e.By == source {
 				r.Record(e)
 				count++
 			}

@@ -84,7 +84,8 @@ func (d *daemon) observe() {
 	if pause := now - d.looked; d.looked != 0 && pause > recorder.ObservationGap {
 		d.witness.Paused(n.clocks.wall().Add(-pause))
 	}
-	if d.looked = now; n.emu.State() != cfsemu.StateRunning || now < n.stalledUntil {
+	d.looked = now
+	if n.emu.State() != cfsemu.StateRunning || now < n.stalledUntil {
 		d.witness.View(history.View{})
 		return
 	}

@@ -81,7 +81,8 @@ func (t *Tally) Add(o Outcome) {
 	t.Time += o.Time
 	t.Losses.add(o.Losses)
 	t.Stops.add(o.Stops)
-	if t.Told.Moves += o.Told.Moves; t.Told.Causes == nil {
+	t.Told.Moves += o.Told.Moves
+	if t.Told.Causes == nil {
 		t.Told.Causes = map[history.Cause]int{}
 	}
 	for cause, n := range o.Told.Causes {

@@ -57,7 +57,8 @@ func (u *units) startDaemon(slot **daemon, name string, native, perl func(*daemo
 	if name == nameLRM && u.n.stacks[name] != u.installed[name] {
 		u.n.orders = newOrders(u.n) // the results of the other stack are lost
 	}
-	if u.n.stacks[name] = u.installed[name]; name == nameLRM {
+	u.n.stacks[name] = u.installed[name]
+	if name == nameLRM {
 		for sid := range u.n.c.othersHadPart {
 			u.n.c.notePart(sid, false, u.n)
 		}

@@ -260,7 +260,8 @@ func (d *Device) failed(what string, err error) error {
 // after Disarm.
 func (d *Device) Close() error {
 	fd := d.fd
-	if d.fd = -1; fd < 0 {
+	d.fd = -1
+	if fd < 0 {
 		return nil
 	}
 	if err := d.kernel.close(fd); err != nil {

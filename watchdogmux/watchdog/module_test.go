@@ -59,7 +59,8 @@ func TestLoadFindsOrMakesTheDevice(t *testing.T) {
 					return nil
 				},
 				Sleep: func(d time.Duration) {
-					if waited += d; waited >= test.appears {
+					waited += d
+					if waited >= test.appears {
 						create()
 					}
 				},

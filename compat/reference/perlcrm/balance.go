@@ -24,7 +24,8 @@ func (p *placer) balance(configured map[ha.SID]ha.ServiceConfig) (cmd ha.Command
 		p.unevenRounds = 0
 		return cmd, false
 	}
-	if p.unevenRounds++; p.unevenRounds < opts.Hold {
+	p.unevenRounds++
+	if p.unevenRounds < opts.Hold {
 		return cmd, false
 	}
 	p.unevenRounds = 0

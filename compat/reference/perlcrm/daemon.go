@@ -107,7 +107,8 @@ func (c *CRM) Iterate() (alive bool, err error) {
 		c.env.SleepUntil(c.began + roundTime)
 		return true, nil
 	case c.state == ha.CRMLostManagerLock:
-		if c.closeWatchdog(); c.stopping {
+		c.closeWatchdog()
+		if c.stopping {
 			return false, nil
 		}
 		c.enter(ha.CRMWaitForQuorum)
@@ -128,7 +129,8 @@ func (c *CRM) stayMaster() {
 		c.idle = 0
 		return
 	}
-	if c.idle++; c.idle <= idleRounds {
+	c.idle++
+	if c.idle <= idleRounds {
 		return
 	}
 	c.idle = 0

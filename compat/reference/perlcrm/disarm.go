@@ -39,7 +39,8 @@ func (m *manager) arm() {
 		return
 	}
 	m.log(ha.LevelInfo, "got crm command: arm-ha")
-	if m.status.Disarm = nil; d.Mode != ha.DisarmIgnore {
+	m.status.Disarm = nil
+	if d.Mode != ha.DisarmIgnore {
 		return
 	}
 	for _, sid := range m.services.sids() {

@@ -40,7 +40,8 @@ func (g *groupMigration) try() error {
 	if len(groups.ByID)+len(groups.Broken) == 0 {
 		return nil
 	}
-	if g.wait--; g.wait > 0 {
+	g.wait--
+	if g.wait > 0 {
 		return nil
 	}
 	g.wait = groupRetry

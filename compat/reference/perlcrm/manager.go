@@ -92,7 +92,8 @@ func (m *manager) round() error {
 		m.log(ha.LevelErr, "unknown disarm-mode '%s', ignoring", d.Mode)
 		return nil
 	default:
-		if sids = m.disarm(); sids == nil {
+		sids = m.disarm()
+		if sids == nil {
 			return m.writeStatus()
 		}
 	}
@@ -220,7 +221,8 @@ func (m *manager) fenceNodes() (changed bool) {
 }
 
 func (m *manager) writeStatus() error {
-	if m.lock.Progress(); m.lock.Lapsed() {
+	m.lock.Progress()
+	if m.lock.Lapsed() {
 		return errors.New("manager lock was lost in this round, status is not written")
 	}
 	m.status.NodeStatus = maps.Clone(m.nodes.states)

@@ -13,7 +13,8 @@ import (
 func (s *service) stepStarted() {
 	if nodes := s.m.nodes; !nodes.online(s.Node) {
 		// On a node that died in maintenance, the service goes on from state fence as if it were started.
-		if s.fenceIfLost(); nodes.state(s.Node) != ha.NodeMaintenance {
+		s.fenceIfLost()
+		if nodes.state(s.Node) != ha.NodeMaintenance {
 			return
 		}
 		s.MaintenanceNode = s.Node // to return to

@@ -83,7 +83,8 @@ func (l *LRM) Iterate() (alive bool, err error) {
 	l.consistent = l.env.Refresh()
 	l.round.begin(l.env.Monotonic(), l.roundTime())
 	if !l.process.statusWritten {
-		if l.process.statusWritten = l.publish(); !l.process.statusWritten {
+		l.process.statusWritten = l.publish()
+		if !l.process.statusWritten {
 			l.endRound()
 			return !l.stopping, nil
 		}
@@ -147,7 +148,8 @@ func (l *LRM) workLost() (done bool, err error) {
 	if n > 0 && l.round.full {
 		l.round.log(ha.LevelErr, "got shutdown request in state 'lost_agent_lock' - detected %d running services", n)
 	}
-	if done = l.mode == ha.ModeRestart && l.env.Monotonic()-l.stateSince > lostLockTimeout; done {
+	done = l.mode == ha.ModeRestart && l.env.Monotonic()-l.stateSince > lostLockTimeout
+	if done {
 		l.round.log(ha.LevelErr, "lost agent lock and restart request for over %d seconds - giving up!", lostLockTimeout)
 	}
 	return done, nil

@@ -63,7 +63,8 @@ type rounds struct {
 }
 
 func (r *rounds) begin(now, period ha.Epoch) {
-	if r.full = r.pace.Full(now, period); r.full {
+	r.full = r.pace.Full(now, period)
+	if r.full {
 		clear(r.logged)
 	}
 }

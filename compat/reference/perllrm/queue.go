@@ -129,7 +129,8 @@ func (q *queue) run() (int, error) {
 		if q.startWorkers(limit) == 0 || woken {
 			break
 		}
-		if woken = q.env.SleepUntil(q.env.Monotonic() + 1); !woken && q.env.Monotonic()-start > workSlice {
+		woken = q.env.SleepUntil(q.env.Monotonic() + 1)
+		if !woken && q.env.Monotonic()-start > workSlice {
 			break
 		}
 	}
@@ -150,7 +151,8 @@ func (q *queue) startWorkers(limit int) int {
 	waiting := q.waiting()
 	running := len(q.jobs) - len(waiting)
 	for _, j := range waiting {
-		if j.tries++; running >= limit {
+		j.tries++
+		if running >= limit {
 			continue
 		}
 		if err := q.env.StartWorker(j.order); err != nil {

@@ -42,7 +42,8 @@ func (m machine) fillRecord(b *testing.B) (size int64) {
 					require.NoError(b, files.Apply(*e.File))
 					e.File = &history.File{Name: e.File.Name, Text: files[e.File.Name]}
 				}
-				if now = e.Time.Time().Add(shift); e.Stamp != 0 {
+				now = e.Time.Time().Add(shift)
+				if e.Stamp != 0 {
 					e.Stamp += 3600 * ha.Epoch(hour)
 				}
 				r.Record(e)

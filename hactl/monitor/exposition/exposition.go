@@ -91,7 +91,8 @@ func convert(f monitor.Family) (*dto.MetricFamily, error) {
 func histogram(s monitor.Sample) *dto.Histogram {
 	h, total := &dto.Histogram{SampleSum: new(float64(s.Value))}, uint64(0)
 	for i, count := range s.Counts {
-		if total += count; i < len(s.Bounds) {
+		total += count
+		if i < len(s.Bounds) {
 			h.Bucket = append(h.Bucket, &dto.Bucket{UpperBound: &s.Bounds[i], CumulativeCount: new(total)})
 		}
 	}

@@ -21,7 +21,8 @@ func policiesOf(raw []byte) (text string, all sections) {
 			if _, given := p.Get(s.Key); !given {
 				continue
 			}
-			if values[s.Key] = s.Value; s.Key != secretKey {
+			values[s.Key] = s.Value
+			if s.Key != secretKey {
 				lines += "\t" + s.String() + "\n"
 			}
 		}

@@ -203,7 +203,8 @@ func (d *decoder) sieve() *sieve {
 }
 
 func (d *decoder) lose(kind history.LossKind, detail string) {
-	if d.told = true; d.loss == nil {
+	d.told = true
+	if d.loss == nil {
 		d.loss = &history.Loss{Kind: kind, Since: d.time, Detail: detail}
 	}
 }

@@ -77,7 +77,8 @@ func scan(r io.Reader, take func(*frame) bool) error {
 		f = frame{offset: offset, open: piece[len(piece)-1] != '\n'}
 		offset += int64(len(piece))
 		// The separator and the line end are not required: mail and editors change them.
-		if piece = bytes.TrimSpace(piece); len(piece) == 0 {
+		piece = bytes.TrimSpace(piece)
+		if len(piece) == 0 {
 			continue
 		}
 		f.parse(bytes.TrimPrefix(piece, []byte{separator}))

@@ -106,7 +106,8 @@ func (r *room) holdsFiles(events []history.Event) bool {
 		_ = files.Apply(*e.File) // without its base the file is left out
 		count(e.File.Name, 1)
 		r.take(perByte * max(size-largest, 0))
-		if largest = max(largest, size); !r.has(4 * perItem * int64(items)) {
+		largest = max(largest, size)
+		if !r.has(4 * perItem * int64(items)) {
 			return false
 		}
 	}

@@ -48,7 +48,8 @@ func (f *frame) entry(by history.Source) entry {
 // copied returns an entry that can be decoded after the next frame has been read.
 func (e *entry) copied() entry {
 	c := *e
-	if c.json = bytes.Clone(e.json); e.rest {
+	c.json = bytes.Clone(e.json)
+	if e.rest {
 		c.json[0] = '{'
 	}
 	return c
@@ -56,7 +57,8 @@ func (e *entry) copied() entry {
 
 // decodeInto decodes the event of a source.
 func (e *entry) decodeInto(event *history.Event, by history.Source) {
-	if *event = (history.Event{Seq: e.seq, Time: e.time, Kind: e.kind}); e.made != nil {
+	*event = (history.Event{Seq: e.seq, Time: e.time, Kind: e.kind})
+	if e.made != nil {
 		*event = *e.made
 	} else if !decode(e.json, event) {
 		loss := &history.Loss{Kind: history.LossDamaged, Since: e.time, Events: 1, Detail: "it is not JSON"}
@@ -132,7 +134,8 @@ func (s *sieve) updatePlaces() {
 	for _, move := range s.moves {
 		if e := s.decoded(move); e.ServiceChange != nil {
 			places.Seq, places.Time, places.Node = e.Seq, e.Time, e.ServiceChange.Master
-			if places.Places[e.SID] = e.ServiceChange.To.Node; e.ServiceChange.To.Node == "" {
+			places.Places[e.SID] = e.ServiceChange.To.Node
+			if e.ServiceChange.To.Node == "" {
 				delete(places.Places, e.SID)
 			}
 		}

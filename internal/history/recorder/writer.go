@@ -52,7 +52,8 @@ func (w *writer) store(b batch) error {
 			w.lose(e, err)
 		}
 	}
-	if w.lost.add(b.dropped); b.dropped.events > 0 {
+	w.lost.add(b.dropped)
+	if b.dropped.events > 0 {
 		for name, text := range b.files {
 			w.files[name] = history.ValidText(text)
 		}

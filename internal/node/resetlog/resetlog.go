@@ -161,7 +161,8 @@ func (l *Log) Watchdog(err error) {
 
 // note records whether something is wrong now, and when it first was.
 func (l *Log) note(since *time.Time, still *bool, wrong bool) {
-	if *still = wrong; wrong && since.IsZero() {
+	*still = wrong
+	if wrong && since.IsZero() {
 		*since = l.config.Now()
 	}
 }

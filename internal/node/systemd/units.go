@@ -24,7 +24,8 @@ func (s *Manager) Busy(ctx context.Context, names ...string) (bool, error) {
 	var units []unit
 	if err := s.call(ctx, &units, "ListUnitsByNames", names); err != nil {
 		var err2 error
-		if units, err2 = s.show(ctx, names); err2 != nil {
+		units, err2 = s.show(ctx, names)
+		if err2 != nil {
 			return false, &Error{s.address, errors.Join(err, err2)}
 		}
 	}

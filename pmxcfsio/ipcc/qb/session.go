@@ -76,7 +76,8 @@ func (c *session) greet() error {
 		return err
 	}
 	answer := welcome{transport: shmTransport, maxMessage: asked}
-	if answer.failure = c.judge(asked); answer.failure == 0 {
+	answer.failure = c.judge(asked)
+	if answer.failure == 0 {
 		if err := c.createRings(&answer); err != nil {
 			answer.failure = failureOf(err)
 		}

@@ -101,7 +101,8 @@ func parse(args []string) (options, error) {
 		if err := flags.Parse(args); err != nil {
 			return options{}, err
 		}
-		if args = flags.Args(); len(args) > 0 {
+		args = flags.Args()
+		if len(args) > 0 {
 			folders, args = append(folders, args[0]), args[1:]
 		}
 	}

@@ -129,7 +129,8 @@ func (b *BMC) answer(request string) string {
 	case request == "get power":
 		return "power:0\n"
 	case request == "set power 0":
-		if b.Offs.Add(1); !b.Ignores.Load() {
+		b.Offs.Add(1)
+		if !b.Ignores.Load() {
 			go b.node.PowerCut()
 		}
 	case request == "set power 1" && !b.Ignores.Load():

@@ -201,7 +201,8 @@ func (s *Systemd) ofLoaded(method string, u *loaded, whom string) []any {
 	case method == "GetUnitProcesses":
 		return []any{[]process{}}
 	case method == "ResetFailedUnit":
-		if u.starts = 0; u.active == "failed" {
+		u.starts = 0
+		if u.active == "failed" {
 			s.enter(u, "inactive")
 		}
 	case !u.Unkillable:
@@ -241,7 +242,8 @@ func (s *Systemd) properties(object dbus.ObjectPath) []any {
 		}
 		all["ExecStop"] = dbus.MakeVariant([]command{c})
 	}
-	if all["NRestarts"], all["RemainAfterExit"] = dbus.MakeVariant(u.restarts), dbus.MakeVariant(u.Remains); u.Remains || u.Ends {
+	all["NRestarts"], all["RemainAfterExit"] = dbus.MakeVariant(u.restarts), dbus.MakeVariant(u.Remains)
+	if u.Remains || u.Ends {
 		all["Type"] = dbus.MakeVariant("oneshot")
 	}
 	if u.active == "activating" && u.job == 0 {
@@ -274,7 +276,8 @@ func (s *Systemd) reload() {
 }
 
 func (s *Systemd) enter(u *loaded, active string) {
-	if u.active = active; active == "active" {
+	u.active = active
+	if active == "active" {
 		u.since, u.killed, u.stopRan = u.since+1, false, false
 	}
 	s.signal(u.object(), "org.freedesktop.DBus.Properties", "PropertiesChanged",
@@ -282,7 +285,8 @@ func (s *Systemd) enter(u *loaded, active string) {
 }
 
 func (s *Systemd) fail(u *loaded) {
-	if u.left = u.Leaves; u.Restart {
+	u.left = u.Leaves
+	if u.Restart {
 		s.enter(u, "activating")
 	} else {
 		s.enter(u, "failed")
@@ -351,7 +355,8 @@ func (s *Systemd) startStep(u *loaded) {
 		s.finish(u, "done")
 	default:
 		s.enter(u, "active")
-		if s.finish(u, "done"); u.Crashes {
+		s.finish(u, "done")
+		if u.Crashes {
 			s.fail(u)
 		}
 	}

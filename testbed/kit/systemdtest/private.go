@@ -93,7 +93,8 @@ func (s *Systemd) serve(client net.Conn) {
 		if err != nil {
 			return
 		}
-		if line = strings.Trim(line, "\x00\r\n "); line == "BEGIN" {
+		line = strings.Trim(line, "\x00\r\n ")
+		if line == "BEGIN" {
 			break
 		}
 		_, _ = client.Write([]byte(answers[line] + "\r\n")) // the next read fails too
@@ -108,7 +109,8 @@ func (s *Systemd) serve(client net.Conn) {
 		if err != nil {
 			return
 		}
-		if calls = append(calls, call); !first {
+		calls = append(calls, call)
+		if !first {
 			for _, call := range calls {
 				s.answer(client, call)
 			}
@@ -122,7 +124,8 @@ func (s *Systemd) answer(client net.Conn, call *dbus.Message) {
 	defer s.mu.Unlock()
 	method, _ := call.Headers[dbus.FieldMember].Value().(string)
 	object, _ := call.Headers[dbus.FieldPath].Value().(dbus.ObjectPath)
-	if s.calls[method]++; s.hung {
+	s.calls[method]++
+	if s.hung {
 		return
 	}
 	body, failure := s.method(method, object, call.Body)
