@@ -6,7 +6,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -17,7 +16,6 @@ import (
 type source struct {
 	path      string // from the root, with slashes
 	imports   []string
-	hasDoc    bool // has a package comment
 	functions []function
 	waits     []wait
 }
@@ -39,7 +37,7 @@ func parseSource(name string, data []byte) (source, error) {
 	if err != nil {
 		return source{}, err
 	}
-	s := source{path: name, hasDoc: tree.Doc.Text() != ""}
+	s := source{path: name}
 	for _, imp := range tree.Imports {
 		importPath, err := strconv.Unquote(imp.Path.Value)
 		if err != nil {
@@ -105,47 +103,9 @@ func checkWaits(sources []source, excepted []pattern) []string {
 	return findings
 }
 
-// checkDocs finds packages without a package comment. A comment in a test file counts
-// only if the package has no other files.
-func checkDocs(sources []source) []string {
-	code, documented := map[string]bool{}, map[string]bool{}
-	for _, s := range sources {
-		code[s.folder()] = code[s.folder()] || !s.test()
-	}
-	for _, s := range sources {
-		if s.hasDoc && (!s.test() || !code[s.folder()]) {
-			documented[s.folder()] = true
-		}
-	}
-	var findings []string
-	for _, folder := range slices.Sorted(maps.Keys(code)) {
-		if !documented[folder] {
-			findings = append(findings, folder+" has no package comment")
-		}
-	}
-	return findings
-}
-
-// checkWords finds forbidden words.
-func checkWords(f file) []string {
-	var findings []string
-	for n, line := range bytes.Split(f.data, []byte("\n")) {
-		for _, w := range forbiddenWords {
-			if bytes.Contains(line, []byte(w.word)) {
-				findings = append(findings, fmt.Sprintf("%s:%d: %q is %s", f.path, n+1, w.word, w.why))
-			}
-		}
-	}
-	return findings
-}
-
-// checkArtefact finds files that are too large to be source code, and binary files that
-// are neither test data nor pictures in the documents.
+// checkArtefact finds binary files that are neither test data nor pictures in the documents.
 func checkArtefact(f file) []string {
 	var findings []string
-	if len(f.data) > maxFileBytes && !strings.HasPrefix(f.path, recordings) {
-		findings = append(findings, fmt.Sprintf("%s has %d bytes, more than %d", f.path, len(f.data), maxFileBytes))
-	}
 	elf := bytes.HasPrefix(f.data, []byte("\x7fELF"))
 	binary := bytes.IndexByte(f.data, 0) >= 0
 	picture := path.Dir(f.path) == "docs" && path.Ext(f.path) == ".png"

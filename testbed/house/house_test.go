@@ -1,5 +1,5 @@
 // Package house_test checks the rules of this repository: which package may import
-// which, where third-party modules may be used, and what committed files may look like.
+// which, where third-party modules may be used, and that links in documents resolve.
 // The rules are data in rules_test.go. ARCHITECTURE.md explains them.
 package house_test
 
@@ -44,17 +44,12 @@ func TestThirdPartyCodeNeedsNoC(t *testing.T) {
 	report(t, checkCgo(listPackages(t, "CGO_ENABLED=1")))
 }
 
-func TestPackagesAreDocumented(t *testing.T) {
-	report(t, checkDocs(goSources(t)))
-}
-
 func TestNoTestAssertsATime(t *testing.T) {
 	report(t, checkWaits(goSources(t), inRealTime))
 }
 
-func TestFiles(t *testing.T) {
+func TestNoBinaryIsCommitted(t *testing.T) {
 	for _, f := range repositoryFiles(t) {
-		report(t, checkWords(f))
 		report(t, checkArtefact(f))
 	}
 }

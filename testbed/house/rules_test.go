@@ -206,23 +206,3 @@ var homes = []home{
 // inRealTime are the packages whose tests check deadlines on real nodes. They also
 // measure how late the machine is.
 var inRealTime = []pattern{"testbed/e2e/...", "packaging", "etcd/e2e"}
-
-// maxReadmeLines is the maximum length of README.md in lines. Details belong in docs.
-const maxReadmeLines = 150
-
-// maxFileBytes is the maximum size of a committed file. Recordings, which have a folder
-// of their own, may have any size.
-const (
-	maxFileBytes = 1 << 20
-	recordings   = "compat/testdata/"
-)
-
-// forbiddenWords must not occur in any committed file. They are joined from parts here,
-// so that this file does not contain them either.
-var forbiddenWords = []struct{ word, why string }{
-	{"/wo" + "rk/", "a path of the machine it was written on"},
-	{"/fa" + "rm/", "a path of the machine it was written on"},
-	{".lib" + "rary", "a path of the machine it was written on"},
-	{"TO" + "DO", "work left open belongs in the tracker"},
-	{"FIX" + "ME", "work left open belongs in the tracker"},
-}

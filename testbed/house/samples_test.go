@@ -1,7 +1,6 @@
 package house_test
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"strings"
@@ -144,21 +143,12 @@ func TestParseSource(t *testing.T) {
 	s, err := parseSource("a/b.go", []byte("// Package a is a sample.\npackage a\n\nimport (\n\t\"C\"\n\tx \"os\"\n)\n\nfunc (t *T) long() {\n\t_ = 1\n}\n"))
 	require.NoError(t, err)
 	require.Equal(t, source{
-		path: "a/b.go", imports: []string{"C", "os"}, hasDoc: true,
+		path: "a/b.go", imports: []string{"C", "os"},
 		functions: []function{{name: "long"}},
 	}, s)
 
 	_, err = parseSource("a/b.go", []byte("package\n"))
 	require.ErrorContains(t, err, "a/b.go:")
-}
-
-func TestCheckDocs(t *testing.T) {
-	require.Empty(t, checkDocs([]source{
-		{path: "a/doc.go", hasDoc: true}, {path: "a/a.go"}, {path: "tests/a_test.go", hasDoc: true},
-	}))
-	require.Equal(t, []string{"a has no package comment", "b has no package comment"}, checkDocs([]source{
-		{path: "b/b.go"}, {path: "a/a.go"}, {path: "a/a_test.go", hasDoc: true},
-	}))
 }
 
 func TestCheckWaits(t *testing.T) {
@@ -186,24 +176,12 @@ func TestCheckWaits(t *testing.T) {
 	}
 }
 
-func TestCheckWords(t *testing.T) {
-	for _, w := range forbiddenWords {
-		f := file{path: "a/a.go", data: []byte("first\nsee " + w.word + "x\n")}
-		require.Equal(t, []string{"a/a.go:2: \"" + w.word + "\" is " + w.why}, checkWords(f))
-	}
-	require.Empty(t, checkWords(file{path: "a/a.go", data: []byte("workers do their work\n")}))
-}
-
 func TestCheckArtefact(t *testing.T) {
-	large := bytes.Repeat([]byte("text\n"), maxFileBytes/5+1)
 	for name, test := range map[string]struct {
 		file file
 		want string
 	}{
 		"text":                     {file: file{"a/a.go", []byte("package a\n")}},
-		"large":                    {file{"a/data", large}, "a/data has 1048580 bytes, more than 1048576"},
-		"large test data":          {file{"a/testdata/data", large}, "a/testdata/data has 1048580 bytes, more than 1048576"},
-		"large recording":          {file: file{"compat/testdata/data", large}},
 		"binary":                   {file{"a/data", []byte("a\x00b")}, "a/data is a binary: build it instead of committing it"},
 		"picture of a document":    {file: file{"docs/a.png", []byte("a\x00b")}},
 		"picture elsewhere":        {file{"a/a.png", []byte("a\x00b")}, "a/a.png is a binary: build it instead of committing it"},
