@@ -195,7 +195,7 @@ func (c *CRM) roundTime() ha.Epoch {
 func (c *CRM) changeState() {
 	switch c.state {
 	case ha.CRMWaitForQuorum, ha.CRMSlave:
-		switch current := c.refreshed && c.env.Current(); {
+		switch current := c.refreshed && c.env.EnsureCurrent(); {
 		case c.abstains() || !c.hasWork():
 			c.enter(ha.CRMWaitForQuorum)
 		case !current:
@@ -227,7 +227,7 @@ func (c *CRM) becomeMasterOr(other ha.CRMState) {
 
 func (c *CRM) stayMaster() {
 	rival := c.refreshed && !c.stopping && c.manager != nil && c.manager.file.writtenByOtherMaster()
-	if !c.full && !c.stopping && !rival && c.env.Current() {
+	if !c.full && !c.stopping && !rival && c.env.EnsureCurrent() {
 		return // the lock was taken less than ten seconds ago, and lives for 120
 	}
 	if !c.takeLock() {

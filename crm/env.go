@@ -50,8 +50,8 @@ type Membership interface {
 	StandingConfirmation(node string) (ha.Confirmation, bool)
 	// IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
 	IsDown(node string) bool
-	// IsFresh reports whether a status of an LRM is known not to have come back with a rollback.
-	IsFresh(node string, status *ha.LRMStatus) bool
+	// EnsureFresh reports whether a status of an LRM is known not to have come back with a rollback.
+	EnsureFresh(node string, status *ha.LRMStatus) bool
 	// CollectClaims returns the guests that may run on a node although the files do not show it.
 	CollectClaims() ([]ha.Claim, error)
 	// VoidReport ends the claims of a node that is confirmed off.

@@ -233,7 +233,7 @@ func (f *fake) Quorate() bool {
 	return quorate
 }
 
-func (f *fake) Current() bool                      { return f.awaited == nil }
+func (f *fake) EnsureCurrent() bool                { return f.awaited == nil }
 func (f *fake) CollectClaims() ([]ha.Claim, error) { return nil, nil }
 
 func (f *fake) VoidReport(string) {}
@@ -247,7 +247,7 @@ func (f *fake) Unverified() []string { return nil }
 
 func (f *fake) IsDown(string) bool { return false }
 
-func (f *fake) IsFresh(string, *ha.LRMStatus) bool { return !f.rolledBack }
+func (f *fake) EnsureFresh(string, *ha.LRMStatus) bool { return !f.rolledBack }
 
 func (f *fake) Awaited() []string { return f.awaited }
 

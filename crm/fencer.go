@@ -105,7 +105,7 @@ func (f *fencer) execute(action fence.Action) (o fence.Observation) {
 	case fence.CheckOffline:
 		o.OK = f.stillOffline(node, f.file.status)
 	case fence.CheckFresh:
-		o.OK = f.env.IsFresh(node, f.in.Nodes.LRMs[node])
+		o.OK = f.env.EnsureFresh(node, f.in.Nodes.LRMs[node])
 	case fence.ReadAgentLock:
 		stamp, err := f.env.AgentLockStamp(node)
 		o = fence.Observation{OK: err == nil, Stamp: stamp}

@@ -87,7 +87,7 @@ func (c *CRM) resign() {
 // newLease returns the manager lock with its watchdog.
 func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
-		Refresh:  func() bool { return c.env.Current() && c.env.ManagerLock() },
+		Refresh:  func() bool { return c.env.EnsureCurrent() && c.env.ManagerLock() },
 		Hopeless: c.oneTryIsEnough, Exempt: c.adoptDisarm,
 		Patience: masterRoundTime, // so the next master is there when the promise of this node's LRM runs out
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },

@@ -49,7 +49,7 @@ type writeFailure struct {
 // older than 30 seconds.
 func (f *statusFile) write() error {
 	f.lock.Progress()
-	if f.lock.Lapsed() || !f.env.Current() {
+	if f.lock.Lapsed() || !f.env.EnsureCurrent() {
 		return errLockLost // another master may have written a newer one
 	}
 	f.publish(f.status, f.lock.Promise())

@@ -97,7 +97,7 @@ func (c *CRM) returnLocks(members map[string]nodestate.Member) {
 		case node == c.env.NodeName():
 		case !members[node].Online, c.manager != nil && c.manager.file.locked[node]:
 			delete(c.returned, node)
-		case !c.returned[node] && c.env.Current():
+		case !c.returned[node] && c.env.EnsureCurrent():
 			c.returned[node] = c.env.ReturnAgentLock(node)
 		}
 	}

@@ -100,16 +100,16 @@ type Guests interface {
 // RollCall proves what the other nodes have of the files, see package internal/barrier. After an answer
 // that is missing, the daemon is woken to ask again.
 type RollCall interface {
-	// Answer returns what the status of this LRM has to say in it, or false if that is not known.
-	Answer() (ha.Answer, bool)
-	// Ask calls the roll anew.
-	Ask()
-	// Spread reports whether no other nodes can go on without the manager status as it was at Ask.
-	Spread() bool
+	// PrepareAnswer returns what the status of this LRM has to say in it, or false if that is not known.
+	PrepareAnswer() (ha.Answer, bool)
+	// RestartBarrier calls the roll anew.
+	RestartBarrier()
+	// EnsureReplicated reports whether no other nodes can go on without the manager status as it was at Ask.
+	EnsureReplicated() bool
 	// CollectReplies returns how the other nodes have answered since Ask.
 	CollectReplies() ha.Replies
-	// Listed reports whether the other LRMs have listed their guests since a node last joined.
-	Listed() bool
+	// EnsureGuestLists reports whether the other LRMs have listed their guests since a node last joined.
+	EnsureGuestLists() bool
 	// ExplainNotCurrent says why Current has just returned false.
 	ExplainNotCurrent() ha.Wait
 	// ExplainNotListed says why Listed has just returned false.

@@ -25,12 +25,12 @@ type fakeRoll struct {
 	reported []ha.SID
 }
 
-func (r *fakeRoll) Current() bool { return r.w.quorate && r.awaits == nil }
-func (r *fakeRoll) Ask()          { r.asks++ }
-func (r *fakeRoll) Spread() bool  { return !r.unspread }
-func (r *fakeRoll) Listed() bool  { return !r.unlisted }
+func (r *fakeRoll) EnsureCurrent() bool    { return r.w.quorate && r.awaits == nil }
+func (r *fakeRoll) RestartBarrier()        { r.asks++ }
+func (r *fakeRoll) EnsureReplicated() bool { return !r.unspread }
+func (r *fakeRoll) EnsureGuestLists() bool { return !r.unlisted }
 
-func (r *fakeRoll) Answer() (ha.Answer, bool) { return ha.Answer{Awaits: r.awaits}, true }
+func (r *fakeRoll) PrepareAnswer() (ha.Answer, bool) { return ha.Answer{Awaits: r.awaits}, true }
 
 func (r *fakeRoll) Online() (map[string]bool, error) {
 	return map[string]bool{here: true, elsewhere: !r.offline}, nil

@@ -294,11 +294,11 @@ func (q quiet) CheckTarget(ha.SID, string, bool) error { return nil }
 
 // There is one copy of the files, and no other LRM lists a guest.
 
-func (h *modelRun) Current() bool                    { return h.quorate }
-func (h *modelRun) Answer() (ha.Answer, bool)        { return ha.Answer{}, true }
-func (h *modelRun) Ask()                             {}
-func (h *modelRun) Spread() bool                     { return true }
-func (h *modelRun) Listed() bool                     { return true }
+func (h *modelRun) EnsureCurrent() bool              { return h.quorate }
+func (h *modelRun) PrepareAnswer() (ha.Answer, bool) { return ha.Answer{}, true }
+func (h *modelRun) RestartBarrier()                  {}
+func (h *modelRun) EnsureReplicated() bool           { return true }
+func (h *modelRun) EnsureGuestLists() bool           { return true }
 func (h *modelRun) Online() (map[string]bool, error) { return map[string]bool{here: true}, nil }
 
 func (h *modelRun) Processes() ([]ha.SID, error)             { return slices.Sorted(maps.Keys(h.guests)), nil }

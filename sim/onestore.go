@@ -7,8 +7,8 @@ import (
 // All simulated nodes share one copy of the files, so the roll call has nothing to prove. The storms have
 // a copy on each node.
 
-// Current reports whether the node has quorum.
-func (m membership) Current() bool { return m.Quorate() }
+// EnsureCurrent reports whether the node has quorum.
+func (m membership) EnsureCurrent() bool { return m.Quorate() }
 
 // Awaited returns no node.
 func (m membership) Awaited() []string { return nil }
@@ -24,23 +24,23 @@ func (m membership) StandingConfirmation(string) (ha.Confirmation, bool) {
 	return ha.Confirmation{}, false
 }
 
-// IsFresh is true, as no status is ever rolled back.
-func (m membership) IsFresh(string, *ha.LRMStatus) bool { return true }
+// EnsureFresh is true, as no status is ever rolled back.
+func (m membership) EnsureFresh(string, *ha.LRMStatus) bool { return true }
 
-// Answer says nothing.
-func (m membership) Answer() (ha.Answer, bool) { return ha.Answer{}, true }
+// PrepareAnswer says nothing.
+func (m membership) PrepareAnswer() (ha.Answer, bool) { return ha.Answer{}, true }
 
-// Ask has nobody to ask.
-func (m membership) Ask() {}
+// RestartBarrier has nobody to ask.
+func (m membership) RestartBarrier() {}
 
-// Spread reports whether there is a status.
-func (m mount) Spread() bool {
+// EnsureReplicated reports whether there is a status.
+func (m mount) EnsureReplicated() bool {
 	status, err := m.ReadManagerStatus()
 	return err == nil && status.MasterNode != ""
 }
 
-// Listed is true, as no list is ever lost.
-func (m membership) Listed() bool { return true }
+// EnsureGuestLists is true, as no list is ever lost.
+func (m membership) EnsureGuestLists() bool { return true }
 
 // CollectReplies counts the status of each online node as current.
 func (m membership) CollectReplies() ha.Replies {

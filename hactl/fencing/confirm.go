@@ -109,7 +109,7 @@ func otherAbsentNodes(s *clusterstate.State, confirmed string) string {
 	var b strings.Builder
 	for _, node := range slices.Sorted(maps.Keys(s.Online)) {
 		if node != confirmed && !s.Online[node] && !s.Awaited(node) && !s.Manager.Confirmed(node) {
-			fmt.Fprintf(&b, "Node '%s' is away too. Unless it is confirmed off as well, it gets %d seconds to fence itself.\n", node, barrier.TimeToDie)
+			fmt.Fprintf(&b, "Node '%s' is away too. Unless it is confirmed off as well, it gets %d seconds to fence itself.\n", node, barrier.SelfFenceTimeout)
 		}
 	}
 	return b.String()

@@ -38,9 +38,9 @@ func (r *Barrier) awaited(v view, absent []string) []string {
 		return unknown
 	}
 	r.call.timedSince = cmp.Or(r.call.timedSince, now)
-	r.waitEnds = r.calm + TimeToDie + 1
+	r.waitEnds = r.calm + SelfFenceTimeout + 1
 	if len(lostEarlier) > 0 { // they may have had quorum until the administrator switched the others off
-		r.waitEnds = max(r.calm, r.call.timedSince) + TimeToDie + 1
+		r.waitEnds = max(r.calm, r.call.timedSince) + SelfFenceTimeout + 1
 	}
 	if now >= r.waitEnds {
 		return nil

@@ -33,9 +33,9 @@ type Env interface {
 
 // Times, in seconds.
 const (
-	// TimeToDie is after how long a node without quorum, or whose LRM is silent, has been reset if its
+	// SelfFenceTimeout is after how long a node without quorum, or whose LRM is silent, has been reset if its
 	// watchdog was open. The Perl LRM waits as long after a reset, for its old lock.
-	TimeToDie = ha.LockLifetime
+	SelfFenceTimeout = ha.LockLifetime
 	// aMoment is too short for a node that had left to come back and go on without this one.
 	aMoment = 60
 	// slack is added to the time for which corosync may hang: a full round of a daemon, twice.
@@ -57,7 +57,7 @@ type Barrier struct {
 
 	quorateSince ha.Epoch        // without a doubt
 	down         map[string]bool // see [ha.Answer.Down]
-	listed       bool            // see [Barrier.Listed]
+	listed       bool            // see [Barrier.EnsureGuestLists]
 	joinEnds     ha.Epoch        // see [Barrier.JoinedLately]
 	relisted     map[string]bool // the nodes that have answered since the last join
 	trusted      []string        // those that have not, and whose lists are intact
@@ -85,12 +85,12 @@ func New(env Env, node, daemon, boot string) *Barrier {
 	r.down = map[string]bool{}
 	r.relisted = map[string]bool{}
 	r.reports = exchange{env: env, node: node, daemon: daemon, boot: boot, table: reportTable{}, lists: map[string]seenList{}}
-	r.Doubt()
+	r.Invalidate()
 	return r
 }
 
-// Doubt ends the proof. It is called whenever the node is found without quorum.
-func (r *Barrier) Doubt() { r.doubt.Store(true) }
+// Invalidate ends the proof. It is called whenever the node is found without quorum.
+func (r *Barrier) Invalidate() { r.doubt.Store(true) }
 
 // look returns the cluster, and whether this node has quorum. A daemon that has not looked for long may
 // have missed a loss of it.
@@ -100,7 +100,7 @@ func (r *Barrier) look() (v view, quorate bool) {
 		v.corosync, err = r.env.Corosync()
 	}
 	if err != nil || !members.Quorate() {
-		r.Doubt()
+		r.Invalidate()
 		return v, false
 	}
 	v.online, v.version = map[string]bool{r.node: true}, members.Version
@@ -117,7 +117,7 @@ func (r *Barrier) look() (v view, quorate bool) {
 		err = r.dropOutdatedRecord()
 	}
 	if err != nil {
-		r.Doubt()
+		r.Invalidate()
 		return v, false
 	}
 	if doubt || v.version != r.last.version {
@@ -131,7 +131,7 @@ func (r *Barrier) look() (v view, quorate bool) {
 		r.reports.next = now
 	}
 	if (doubt || v.joinedSince(r.last)) && !v.alike() {
-		r.Ask()
+		r.RestartBarrier()
 		r.joinEnds = now + ha.LockLifetime
 		r.listed = false
 		r.trusted = nil
@@ -153,8 +153,8 @@ func (r *Barrier) look() (v view, quorate bool) {
 	return v, true
 }
 
-// Ask makes the answers so far count no more. The question is written when an answer is needed.
-func (r *Barrier) Ask() { r.call = call{until: r.env.Monotonic() + TimeToDie} }
+// RestartBarrier makes the answers so far count no more. The question is written when an answer is needed.
+func (r *Barrier) RestartBarrier() { r.call = call{until: r.env.Monotonic() + SelfFenceTimeout} }
 
 // heard returns the test whether a node is known to have the files up to the question: by its answer,
 // or by so many writes. If its daemons do not run, it is enough that it has stayed online for longer
@@ -183,9 +183,9 @@ func (r *Barrier) expect(answered bool) bool {
 	return answered
 }
 
-// Current reports whether this node has quorum, and no node can have gone on with newer files. Once that
+// EnsureCurrent reports whether this node has quorum, and no node can have gone on with newer files. Once that
 // is proven, it holds until quorum is lost.
-func (r *Barrier) Current() bool {
+func (r *Barrier) EnsureCurrent() bool {
 	v, quorate := r.look()
 	if quorate && !r.current {
 		r.current = r.expect(v.alike() || r.prove(v))
@@ -256,12 +256,12 @@ func (r *Barrier) Awaited() []string {
 	return r.awaits
 }
 
-// Spread reports whether the nodes that may lack something of the files, as they were at the last call
+// EnsureReplicated reports whether the nodes that may lack something of the files, as they were at the last call
 // of Ask, cannot go on by themselves, or wait for this node. writer is known to have what matters.
 //
 // The first write of another node after the question may have been under way before it. The second is
 // proof that the question has arrived.
-func (r *Barrier) Spread(writer string) bool {
+func (r *Barrier) EnsureReplicated(writer string) bool {
 	v, quorate := r.look()
 	if r.last.corosync.Agreed() || r.last.online != nil && !r.last.mayGoOn(func(node string) bool { return node != r.node && node != writer }) {
 		return true

@@ -10,15 +10,15 @@ import (
 	"pveha/pmxcfsio"
 )
 
-const forever ha.Epoch = 10 * barrier.TimeToDie
+const forever ha.Epoch = 10 * barrier.SelfFenceTimeout
 
 func TestNodesThatBootTogetherHaveTheProofByTheirAnswers(t *testing.T) {
 	for size, quorum := range map[int]string{2: qdevice, 3: plain, 4: qdevice, 5: plain} {
 		c, nodes := newCluster(t, size, quorum)
-		require.False(t, nodes[0].Current(), "being online is no proof")
+		require.False(t, nodes[0].EnsureCurrent(), "being online is no proof")
 		c.run(2)
 		for _, n := range nodes {
-			require.True(t, n.Current(), "%s of %d", n.name, size)
+			require.True(t, n.EnsureCurrent(), "%s of %d", n.name, size)
 			require.Empty(t, n.log)
 		}
 	}
@@ -29,27 +29,27 @@ func TestAMajorityOfTheNodesDoesNotWaitForTheRest(t *testing.T) {
 	c.powerCut()
 	c.form(n[0], n[1])
 	c.run(2)
-	require.True(t, n[0].Current())
+	require.True(t, n[0].EnsureCurrent())
 }
 
 func TestTheProofEndsWithQuorum(t *testing.T) {
 	c, n := running(t, 3, plain)
 	c.form(n[1], n[2])
 	c.run(1)
-	require.False(t, n[0].Current())
+	require.False(t, n[0].EnsureCurrent())
 	c.form(n[1], n[2], n[0])
 	n[1].idle, n[2].idle = true, true
 	c.run(5)
-	require.False(t, n[0].Current(), "the answers that it reads are to other questions")
+	require.False(t, n[0].EnsureCurrent(), "the answers that it reads are to other questions")
 	n[1].idle = false
 	c.run(2)
-	require.True(t, n[0].Current())
+	require.True(t, n[0].EnsureCurrent())
 }
 
 func TestADaemonThatHasNotLookedForLongAsksAgain(t *testing.T) {
 	c, n := running(t, 3, plain)
 	c.now += forever
-	require.False(t, n[0].Current())
+	require.False(t, n[0].EnsureCurrent())
 }
 
 // alone returns the first of two nodes with a QDevice, which has booted while the second is away.
@@ -69,12 +69,12 @@ func TestANodeWaitsForOneThatMayHaveGoneOnAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, n := alone(t)
 			c.run(forever)
-			require.False(t, n[0].Current())
+			require.False(t, n[0].EnsureCurrent())
 			require.Equal(t, []string{"n2"}, n[0].Awaited())
 			require.Equal(t, []string{ha.Answer{Awaits: []string{"n2"}}.Wait()}, n[0].log)
 			end(c, n)
 			c.run(2)
-			require.True(t, n[0].Current())
+			require.True(t, n[0].EnsureCurrent())
 			require.Empty(t, n[0].Awaited())
 			require.Len(t, n[0].log, 2)
 		})
@@ -84,11 +84,11 @@ func TestANodeWaitsForOneThatMayHaveGoneOnAlone(t *testing.T) {
 func TestStartAloneLeavesTheTimeToDie(t *testing.T) {
 	c, n := alone(t)
 	n[0].files[pmxcfsio.FenceOptionsFile] = []byte("start-alone: 1\n")
-	c.run(barrier.TimeToDie)
-	require.False(t, n[0].Current())
+	c.run(barrier.SelfFenceTimeout)
+	require.False(t, n[0].EnsureCurrent())
 	require.Empty(t, n[0].Awaited(), "no person is needed")
 	c.run(2)
-	require.True(t, n[0].Current())
+	require.True(t, n[0].EnsureCurrent())
 }
 
 func TestAConfirmationCountsOnce(t *testing.T) {
@@ -100,7 +100,7 @@ func TestAConfirmationCountsOnce(t *testing.T) {
 	c.powerCut()
 	c.form(n[0])
 	c.run(forever)
-	require.False(t, n[0].Current())
+	require.False(t, n[0].EnsureCurrent())
 }
 
 func TestOnlyTheNodeThatWasLeftBehindGoesOn(t *testing.T) {
@@ -108,17 +108,17 @@ func TestOnlyTheNodeThatWasLeftBehindGoesOn(t *testing.T) {
 		c, n := running(t, 2, qdevice)
 		c.form(n[0])
 		c.run(10)
-		require.True(t, n[0].Current())
+		require.True(t, n[0].EnsureCurrent())
 		n[0].restart()
-		require.True(t, n[0].Current(), "a restart of the daemon costs no time")
+		require.True(t, n[0].EnsureCurrent(), "a restart of the daemon costs no time")
 
 		c.form()
 		c.run(forever)
 		c.form(n[last])
-		c.run(barrier.TimeToDie)
-		require.False(t, n[last].Current(), "a Perl daemon on the other node would not have waited")
+		c.run(barrier.SelfFenceTimeout)
+		require.False(t, n[last].EnsureCurrent(), "a Perl daemon on the other node would not have waited")
 		c.run(forever)
-		require.Equal(t, goesOn, n[last].Current())
+		require.Equal(t, goesOn, n[last].EnsureCurrent())
 	}
 }
 
@@ -127,13 +127,13 @@ func TestAPerlNodeAnswersByWriting(t *testing.T) {
 	n[1].idle = true
 	n[1].publish(ha.LRMStatus{})
 	c.run(5)
-	require.False(t, n[0].Current(), "what it wrote before the question is no answer")
+	require.False(t, n[0].EnsureCurrent(), "what it wrote before the question is no answer")
 	n[1].publish(ha.LRMStatus{})
-	require.True(t, n[0].Current())
+	require.True(t, n[0].EnsureCurrent())
 
-	n[0].Ask()
+	n[0].RestartBarrier()
 	for _, want := range []bool{false, false, true} {
-		require.Equal(t, want, n[0].Spread("n1"), "its first write may have been under way")
+		require.Equal(t, want, n[0].EnsureReplicated("n1"), "its first write may have been under way")
 		c.run(1)
 		n[1].publish(ha.LRMStatus{})
 	}
@@ -143,54 +143,54 @@ func TestANodeWithoutDaemonsCountsOnceItHasStayedOnline(t *testing.T) {
 	c, n := newCluster(t, 2, qdevice)
 	n[1].idle = true
 	c.run(ha.Epoch(c.corosync.Hang(2).Seconds()))
-	require.False(t, n[0].Current())
+	require.False(t, n[0].EnsureCurrent())
 	c.run(30)
-	require.True(t, n[0].Current())
+	require.True(t, n[0].EnsureCurrent())
 }
 
 func TestAWriteHasSpreadWhenTheRestCannotGoOn(t *testing.T) {
 	c, n := running(t, 3, plain)
-	require.True(t, n[0].Spread("n2"), "its writer and this node are a majority")
+	require.True(t, n[0].EnsureReplicated("n2"), "its writer and this node are a majority")
 
 	n[0].mute = true
-	n[0].Ask()
+	n[0].RestartBarrier()
 	for range 10 {
-		require.False(t, n[0].Spread("n1"))
+		require.False(t, n[0].EnsureReplicated("n1"))
 		c.now++
 	}
 	c.form(n[1], n[2])
 	c.run(forever)
-	require.False(t, n[0].Spread("n1"), "no time makes up for it")
+	require.False(t, n[0].EnsureReplicated("n1"), "no time makes up for it")
 
 	c, n = running(t, 5, plain)
 	n[3].idle, n[4].idle, n[2].idle = true, true, true
-	n[0].Ask()
-	require.False(t, n[0].Spread("n1"))
+	n[0].RestartBarrier()
+	require.False(t, n[0].EnsureReplicated("n1"))
 	c.run(1)
-	require.False(t, n[0].Spread("n1"), "three nodes may lack it")
+	require.False(t, n[0].EnsureReplicated("n1"), "three nodes may lack it")
 	n[2].idle = false
 	c.run(1)
-	require.True(t, n[0].Spread("n1"))
+	require.True(t, n[0].EnsureReplicated("n1"))
 }
 
 func TestListsCountOnlyIfWrittenSinceTheLastJoin(t *testing.T) {
 	c, n := running(t, 3, plain)
-	require.True(t, n[0].Listed())
+	require.True(t, n[0].EnsureGuestLists())
 	c.form(n[0], n[1])
-	require.True(t, n[0].Listed(), "a node that leaves changes no list")
+	require.True(t, n[0].EnsureGuestLists(), "a node that leaves changes no list")
 	n[2].idle = true
 	c.form(n[0], n[1], n[2])
-	require.False(t, n[0].Listed())
-	c.run(barrier.TimeToDie - 1)
-	require.False(t, n[0].Listed())
+	require.False(t, n[0].EnsureGuestLists())
+	c.run(barrier.SelfFenceTimeout - 1)
+	require.False(t, n[0].EnsureGuestLists())
 	c.run(1)
-	require.True(t, n[0].Listed(), "an open watchdog has reset the silent node")
+	require.True(t, n[0].EnsureGuestLists(), "an open watchdog has reset the silent node")
 
 	n[2].publish(ha.LRMStatus{})
 	c.form(n...)
-	require.False(t, n[0].Listed())
+	require.False(t, n[0].EnsureGuestLists())
 	c.run(1)
-	require.True(t, n[0].Listed(), "the Perl stack has no list to wait for")
+	require.True(t, n[0].EnsureGuestLists(), "the Perl stack has no list to wait for")
 }
 
 func TestANodeThatIsLostBeforeItHasAnsweredHasTheTimeToDie(t *testing.T) {
@@ -210,11 +210,11 @@ func TestANodeThatIsLostBeforeItHasAnsweredHasTheTimeToDie(t *testing.T) {
 		c.run(forever)
 		join(c, n)
 		c.form(n[0], n[1])
-		c.run(barrier.TimeToDie - 5)
-		require.True(t, n[0].Current(), name)
-		require.False(t, n[0].Listed(), name)
+		c.run(barrier.SelfFenceTimeout - 5)
+		require.True(t, n[0].EnsureCurrent(), name)
+		require.False(t, n[0].EnsureGuestLists(), name)
 		c.run(6)
-		require.True(t, n[0].Listed(), name)
+		require.True(t, n[0].EnsureGuestLists(), name)
 	}
 }
 
@@ -226,7 +226,7 @@ func TestTheLoserOfACutDoesNotNoteThatTheOtherHasLeft(t *testing.T) {
 	c.run(10)
 	c.form(n[0])
 	c.run(forever)
-	require.False(t, n[0].Current())
+	require.False(t, n[0].EnsureCurrent())
 }
 
 func TestTheProofEndsWhenTooFewNodesHaveTheFiles(t *testing.T) {
@@ -241,9 +241,9 @@ func TestOurMasterOnTheSameNodeVouchesForTheFiles(t *testing.T) {
 		c, n := alone(t)
 		for range 2 {
 			c.run(10)
-			require.False(t, n[0].Current())
+			require.False(t, n[0].EnsureCurrent())
 			c.manager = ha.ManagerStatus{MasterNode: "n1", Timestamp: c.now, Proofs: proofs}
 		}
-		require.Equal(t, proofs != nil, n[0].Current())
+		require.Equal(t, proofs != nil, n[0].EnsureCurrent())
 	}
 }

@@ -193,9 +193,9 @@ func (r *Barrier) hearListless(node string, status *ha.LRMStatus, rewritten bool
 	}
 }
 
-// IsFresh reports whether an LRM has written its status since the last join, so that no rollback has
+// EnsureFresh reports whether an LRM has written its status since the last join, so that no rollback has
 // brought it back. It calls the roll if that is necessary.
-func (r *Barrier) IsFresh(node string, status *ha.LRMStatus) bool {
+func (r *Barrier) EnsureFresh(node string, status *ha.LRMStatus) bool {
 	v, quorate := r.look()
 	if !quorate || v.alike() {
 		return quorate

@@ -81,7 +81,7 @@ func (r *Barrier) CollectClaims() ([]ha.Claim, error) {
 	for _, node := range slices.Sorted(maps.Keys(x.lists)) {
 		list := x.lists[node]
 		// A node that has answered since the last join has a list in the files that was not rolled back.
-		if r.relisted[node] || r.down[node] || r.env.Monotonic()-list.since > TimeToDie+exchangeInterval {
+		if r.relisted[node] || r.down[node] || r.env.Monotonic()-list.since > SelfFenceTimeout+exchangeInterval {
 			continue
 		}
 		for _, sid := range list.Guests {

@@ -22,7 +22,7 @@ func frozenOnN3(t *testing.T) (*cluster, []*node) {
 	c.form(n[1], n[2])
 	c.run(60)
 	n[2].unprotected = []ha.SID{"vm:100"}
-	n[2].Ask()
+	n[2].RestartBarrier()
 	c.run(2)
 	n[2].idle = true
 	return c, n
@@ -55,7 +55,7 @@ func TestAReportOutlastsARollbackAndABoot(t *testing.T) {
 		"it has booted, and only its CRM runs": func(c *cluster, n []*node) {
 			n[2].boot()
 			c.form(n...)
-			barrier.New(n[2], "n3", "crm", "new boot").Current()
+			barrier.New(n[2], "n3", "crm", "new boot").EnsureCurrent()
 		},
 		"it has switched to Perl": func(c *cluster, n []*node) {
 			c.form(n...)
@@ -105,11 +105,11 @@ func TestAnLRMThatCannotWriteClaimsItsGuestsForAsLongAsItTries(t *testing.T) {
 	c.form(n...)
 	for range 60 {
 		n[2].ReportUnwritten([]ha.SID{"vm:100"})
-		n[2].Current()
+		n[2].EnsureCurrent()
 		c.run(10)
 	}
-	require.True(t, n[0].Listed())
+	require.True(t, n[0].EnsureGuestLists())
 	require.Equal(t, []ha.Claim{{SID: "vm:100", Node: "n3"}}, n[0].claims())
-	c.run(2 * barrier.TimeToDie)
+	c.run(2 * barrier.SelfFenceTimeout)
 	require.Empty(t, n[0].claims())
 }

@@ -73,7 +73,7 @@ func running(t *testing.T, size int, quorum string) (*cluster, []*node) {
 	c, nodes := newCluster(t, size, quorum)
 	c.run(3)
 	for _, n := range nodes {
-		require.True(t, n.Current())
+		require.True(t, n.EnsureCurrent())
 	}
 	return c, nodes
 }
@@ -115,7 +115,7 @@ func (c *cluster) run(seconds ha.Epoch) {
 			if n.idle {
 				continue
 			}
-			answer, known := n.Answer()
+			answer, known := n.PrepareAnswer()
 			answer.Report = n.ReportUnprotected(n.unprotected)
 			if last, _ := n.ReadLRMStatus(n.name); known && (!last.Answer.Equal(answer) || c.now-last.Timestamp >= 5) {
 				n.publish(ha.LRMStatus{Answer: answer, Guests: n.guests})

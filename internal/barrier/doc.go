@@ -6,7 +6,7 @@
 //
 // A daemon asks by writing a new word into a file that all share. Each LRM answers with a digest of that
 // file in its status. All members get all writes in one order, so the two nodes then have the same files
-// up to the question. [Barrier.Current], [Barrier.Spread] and [Barrier.Listed] follow from the answers.
+// up to the question. [Barrier.EnsureCurrent], [Barrier.EnsureReplicated] and [Barrier.EnsureGuestLists] follow from the answers.
 //
 // A node that does not answer is reset by its watchdog, unless that is closed. For this case each LRM
 // keeps a report of its guests outside the files, see [Barrier.ReportUnprotected] and [Barrier.CollectClaims].

@@ -10,14 +10,14 @@ import (
 // LRM. One that runs writes its status at least every 22 seconds.
 const maxAnswerAge = 30
 
-// Listed reports whether the guest lists in the files can be trusted for a start.
+// EnsureGuestLists reports whether the guest lists in the files can be trusted for a start.
 //
 // A join may replace the files by a stale copy, in which a guest belongs to this node although it
 // runs on another. So after each join and each loss of quorum, every other node has to list its
 // guests again, be confirmed off, or stay silent until an open watchdog has reset it. Guests under a
 // closed watchdog are covered by [Barrier.CollectClaims]. So are those of a silent node whose list is known to
 // be intact, see silent.go.
-func (r *Barrier) Listed() bool {
+func (r *Barrier) EnsureGuestLists() bool {
 	v, quorate := r.look()
 	if quorate && !r.listed {
 		r.awaitAll(v)
@@ -112,7 +112,7 @@ func (r *Barrier) noteDown(v view) {
 		switch {
 		case online:
 			delete(r.down, node)
-		case !v.alike() && r.seen-max(r.met[node], r.quorateSince) >= TimeToDie:
+		case !v.alike() && r.seen-max(r.met[node], r.quorateSince) >= SelfFenceTimeout:
 			r.down[node] = true
 		}
 	}

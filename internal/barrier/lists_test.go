@@ -18,11 +18,11 @@ func TestAfterABootStartsWaitForANodeThatNobodyHasSeen(t *testing.T) {
 		c, n := running(t, 3, plain)
 		c.powerCut()
 		c.form(n[0], n[1])
-		c.run(barrier.TimeToDie - 10)
-		require.False(t, n[0].Listed(), name)
+		c.run(barrier.SelfFenceTimeout - 10)
+		require.False(t, n[0].EnsureGuestLists(), name)
 		end(c, n)
 		c.run(3)
-		require.True(t, n[0].Listed(), name)
+		require.True(t, n[0].EnsureGuestLists(), name)
 	}
 }
 
@@ -33,24 +33,24 @@ func TestANodeThatIsKnownToBeDownDelaysNoStart(t *testing.T) {
 	n[0].boot()
 	c.form(n[1], n[0], n[2], n[3])
 	c.run(3)
-	require.True(t, n[0].Listed(), "the others vouch for it")
+	require.True(t, n[0].EnsureGuestLists(), "the others vouch for it")
 
 	c, n = running(t, 2, qdevice)
 	c.form(n[0])
 	c.run(forever)
 	n[0].restart()
-	require.True(t, n[0].Listed(), "the last process does")
+	require.True(t, n[0].EnsureGuestLists(), "the last process does")
 }
 
 func TestARollCallWithoutAJoinDelaysNoStart(t *testing.T) {
 	c, n := running(t, 3, plain)
 	n[2].idle = true
-	n[0].Ask()
+	n[0].RestartBarrier()
 	c.run(3)
-	require.True(t, n[0].Listed())
+	require.True(t, n[0].EnsureGuestLists())
 	require.Equal(t, ha.Replies{Current: map[string]bool{"n2": true}}, n[0].CollectReplies())
 	n[1].idle = true
-	c.run(barrier.TimeToDie)
+	c.run(barrier.SelfFenceTimeout)
 	require.Equal(t, ha.Replies{Current: map[string]bool{"n2": false}, Complete: true}, n[0].CollectReplies())
 }
 
@@ -75,8 +75,8 @@ func TestStartsBesideAPerlNodeThatMayHaveGoneOnAlone(t *testing.T) {
 				n[1].publish(ha.LRMStatus{})
 			}
 		}
-		require.Equal(t, !c.waits, n[0].Listed(), name)
+		require.Equal(t, !c.waits, n[0].EnsureGuestLists(), name)
 		pair.run(10)
-		require.True(t, n[0].Listed(), name)
+		require.True(t, n[0].EnsureGuestLists(), name)
 	}
 }

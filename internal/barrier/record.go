@@ -66,9 +66,9 @@ func (r *Barrier) wasResetWithGuests(own *ha.LRMStatus) bool {
 	return false
 }
 
-// Answer returns what the LRM of this node has to publish, or false if that is not known.
-func (r *Barrier) Answer() (ha.Answer, bool) {
-	current, v := r.Current(), r.last
+// PrepareAnswer returns what the LRM of this node has to publish, or false if that is not known.
+func (r *Barrier) PrepareAnswer() (ha.Answer, bool) {
+	current, v := r.EnsureCurrent(), r.last
 	if r.doubt.Load() {
 		return ha.Answer{}, false
 	}
@@ -107,7 +107,7 @@ func (r *Barrier) Answer() (ha.Answer, bool) {
 // lost reports whether a node is offline, and was seen so recently that it may still run guests.
 func (r *Barrier) lost(node string) bool {
 	at, met := r.met[node]
-	return met && r.last.isOffline(node) && !r.last.alike() && r.seen-at < TimeToDie
+	return met && r.last.isOffline(node) && !r.last.alike() && r.seen-at < SelfFenceTimeout
 }
 
 // left returns the offline nodes without which this one has gone on. The loser of a cut may see them

@@ -46,7 +46,7 @@ func (r *Barrier) listIsIntact(v view, node string) bool {
 		return false
 	}
 	latest := r.reports.table[node].Version
-	silentForLong := v.online[node] && r.timeSilence(node, status.Timestamp, latest) >= TimeToDie
+	silentForLong := v.online[node] && r.timeSilence(node, status.Timestamp, latest) >= SelfFenceTimeout
 	switch {
 	case r.call.fenced[node]:
 		return true

@@ -45,7 +45,7 @@ func TestASilentNodeHoldsBackOnlyItsOwnGuests(t *testing.T) {
 			c.run(30)
 			tc.join(c, n)
 			c.run(10)
-			require.Equal(t, tc.intact, n[0].Listed())
+			require.Equal(t, tc.intact, n[0].EnsureGuestLists())
 			require.False(t, n[0].CollectReplies().Complete, "a kill still needs an answer")
 			if !tc.intact {
 				return
@@ -53,7 +53,7 @@ func TestASilentNodeHoldsBackOnlyItsOwnGuests(t *testing.T) {
 			claims, err := n[0].CollectClaims()
 			require.NoError(t, err)
 			require.Equal(t, []ha.Claim{{SID: "vm:100", Node: "n3"}}, claims)
-			c.run(barrier.TimeToDie)
+			c.run(barrier.SelfFenceTimeout)
 			claims, err = n[0].CollectClaims()
 			require.NoError(t, err)
 			require.Empty(t, claims)
@@ -71,7 +71,7 @@ func TestARollbackToAnEarlierStopIsNoticed(t *testing.T) {
 	n[0].boot()
 	n[1].boot()
 	c.form(n[0], n[1])
-	require.EqualValues(t, barrier.TimeToDie, n[0].secondsUntilStart())
+	require.EqualValues(t, barrier.SelfFenceTimeout, n[0].secondsUntilStart())
 }
 
 func TestJoinsDoNotRestartTheWaitForASilentMember(t *testing.T) {
@@ -82,7 +82,7 @@ func TestJoinsDoNotRestartTheWaitForASilentMember(t *testing.T) {
 		c.run(50)
 	}
 	c.form(n...)
-	require.EqualValues(t, barrier.TimeToDie-100, n[0].secondsUntilStart())
+	require.EqualValues(t, barrier.SelfFenceTimeout-100, n[0].secondsUntilStart())
 }
 
 func TestTheLastLRMNeedsNoAnswerOfStoppedOnes(t *testing.T) {
@@ -94,12 +94,12 @@ func TestTheLastLRMNeedsNoAnswerOfStoppedOnes(t *testing.T) {
 				other.stopLRM()
 			}
 		}
-		n[0].Ask()
+		n[0].RestartBarrier()
 		for range 8 {
-			require.False(t, n[0].Spread("n1"))
+			require.False(t, n[0].EnsureReplicated("n1"))
 			c.now++
 		}
-		require.Equal(t, stopped, n[0].Spread("n1"))
+		require.Equal(t, stopped, n[0].EnsureReplicated("n1"))
 	}
 }
 
@@ -109,13 +109,13 @@ func TestARebootBesideAStoppedPartner(t *testing.T) {
 		want      ha.Epoch
 	}{
 		"it has done nothing":    {func(*cluster, *node) {}, 8},
-		"it has lost its report": {func(_ *cluster, n *node) { n.boot() }, barrier.TimeToDie},
+		"it has lost its report": {func(_ *cluster, n *node) { n.boot() }, barrier.SelfFenceTimeout},
 		"its LRM has run again": {func(c *cluster, n *node) {
 			n.restart()
 			n.idle = false
 			c.run(1)
 			n.idle = true
-		}, barrier.TimeToDie},
+		}, barrier.SelfFenceTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, n := running(t, 2, qdevice)
@@ -136,8 +136,8 @@ func TestOnlyAFencingAfterTheQuestionEndsTheWait(t *testing.T) {
 		c.powerCut()
 		c.form(n[0], n[1])
 		c.run(20)
-		require.False(t, n[0].Listed())
+		require.False(t, n[0].EnsureGuestLists())
 		c.manager.Fenced["n3"] = ha.Fenced{Away: true}
-		require.Equal(t, !before, n[0].Listed())
+		require.Equal(t, !before, n[0].EnsureGuestLists())
 	}
 }

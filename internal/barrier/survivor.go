@@ -24,12 +24,12 @@ import (
 // lost quorum by the time the survivor has it, so the survivor waits until it has fenced itself.
 //
 // That wait is left out after a short absence. A half without a fresh record starts no guest in its first
-// TimeToDie seconds with quorum, not even after a confirmation. So a survivor that is back sooner has missed
+// SelfFenceTimeout seconds with quorum, not even after a confirmation. So a survivor that is back sooner has missed
 // nothing.
 
 // shortAbsence is the longest such absence, in seconds. The margin is the time for which a node may still
 // count the vote of a QDevice that it can no longer reach.
-const shortAbsence = TimeToDie - 10
+const shortAbsence = SelfFenceTimeout - 10
 
 // takesTurns reports whether both the online and the offline nodes can have quorum, but never at the same
 // time. Only then does waiting with quorum show that the others have fenced themselves.
@@ -180,7 +180,7 @@ func (r *Barrier) knowsShortAbsence(node string) bool {
 // mayReturnAsSurvivor reports whether an offline node could still come back from a short absence, and start
 // guests without a wait.
 func (r *Barrier) mayReturnAsSurvivor(v view, node string) bool {
-	if !v.takesTurns() || r.met[node] >= r.quorateSince || r.seen-r.quorateSince >= TimeToDie {
+	if !v.takesTurns() || r.met[node] >= r.quorateSince || r.seen-r.quorateSince >= SelfFenceTimeout {
 		return false
 	}
 	status, err := r.readStatus(node)

@@ -15,7 +15,7 @@ import (
 func survivor(t *testing.T, quorum string) (*cluster, []*node) {
 	c, n := running(t, 2, quorum)
 	c.form(n[0])
-	c.run(2 * barrier.TimeToDie)
+	c.run(2 * barrier.SelfFenceTimeout)
 	return c, n
 }
 
@@ -29,7 +29,7 @@ func (c *cluster) bootAlone(n *node, after ha.Epoch) {
 // secondsUntilStart returns after how long a node may start guests, or forever.
 func (n *node) secondsUntilStart() ha.Epoch {
 	for waited := range forever {
-		if n.Current() && n.Listed() {
+		if n.EnsureCurrent() && n.EnsureGuestLists() {
 			return waited
 		}
 		n.c.run(1)
@@ -47,7 +47,7 @@ func (n *node) confirmOff(other *node) {
 }
 
 func TestTheSurvivorContinuesAfterABoot(t *testing.T) {
-	const timed = barrier.TimeToDie + 1
+	const timed = barrier.SelfFenceTimeout + 1
 	for name, tc := range map[string]struct {
 		quorum        string
 		absence, want ha.Epoch
@@ -74,11 +74,11 @@ func TestTheSurvivorOfAPerlNodeAlwaysWaitsAfterABoot(t *testing.T) {
 	c, n := running(t, 2, qdevice)
 	n[1].publish(ha.LRMStatus{})
 	c.form(n[0])
-	c.run(2 * barrier.TimeToDie)
+	c.run(2 * barrier.SelfFenceTimeout)
 	c.bootAlone(n[0], 10)
-	require.False(t, n[0].Current())
+	require.False(t, n[0].EnsureCurrent())
 	require.Equal(t, []string{"n2"}, n[0].Unverified())
-	require.EqualValues(t, barrier.TimeToDie+1, n[0].secondsUntilStart())
+	require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart())
 }
 
 func TestAConfirmedNodeMayStillReturnAsTheSurvivor(t *testing.T) {
@@ -86,15 +86,15 @@ func TestAConfirmedNodeMayStillReturnAsTheSurvivor(t *testing.T) {
 	c.bootAlone(n[1], 0)
 	c.run(10)
 	n[1].confirmOff(n[0])
-	require.True(t, n[1].Current())
-	require.EqualValues(t, barrier.TimeToDie-10, n[1].secondsUntilStart())
+	require.True(t, n[1].EnsureCurrent())
+	require.EqualValues(t, barrier.SelfFenceTimeout-10, n[1].secondsUntilStart())
 }
 
 func TestTheRecordEndsEvenIfNoDaemonSeesTheReturn(t *testing.T) {
 	c, n := survivor(t, qdevice)
 	n[0].idle = true
 	c.form(n...)
-	require.LessOrEqual(t, n[1].secondsUntilStart(), ha.Epoch(barrier.TimeToDie), "the stopped LRM does not block its partner")
+	require.LessOrEqual(t, n[1].secondsUntilStart(), ha.Epoch(barrier.SelfFenceTimeout), "the stopped LRM does not block its partner")
 
 	n[0].idle = false
 	c.bootAlone(n[0], 0)
@@ -121,7 +121,7 @@ func TestTheManagerStatusShowsASurvivorToo(t *testing.T) {
 			n[0].publish(ha.LRMStatus{})
 			c.manager = ha.ManagerStatus{MasterNode: tc.master, Timestamp: c.now, NodeStatus: map[string]ha.NodeState{"n2": ha.NodeUnknown}}
 			c.now += tc.age
-			require.Equal(t, tc.current, n[0].Current())
+			require.Equal(t, tc.current, n[0].EnsureCurrent())
 			require.Equal(t, tc.awaited, n[0].Awaited())
 		})
 	}
@@ -136,7 +136,7 @@ func TestAConfirmationStandsUntilTheNodeIsSeen(t *testing.T) {
 			n[0].confirmOff(n[1])
 			for range 2 {
 				c.bootAlone(n[0], 0)
-				require.EqualValues(t, barrier.TimeToDie+1, n[0].secondsUntilStart())
+				require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart())
 			}
 
 			n[idle].idle = true
@@ -158,7 +158,7 @@ func TestANodeThatWasLostEarlierNeedsNoConfirmation(t *testing.T) {
 	c.run(200)
 	require.Equal(t, []string{"n2"}, n[0].Awaited())
 	n[0].confirmOff(n[1])
-	require.EqualValues(t, barrier.TimeToDie+1, n[0].secondsUntilStart(), "the two may have had quorum until now")
+	require.EqualValues(t, barrier.SelfFenceTimeout+1, n[0].secondsUntilStart(), "the two may have had quorum until now")
 }
 
 func TestACrashOfPmxcfsDoesNotBringTheRecordBack(t *testing.T) {

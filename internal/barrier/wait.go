@@ -5,7 +5,7 @@ import "pveha/internal/ha"
 // These methods say why the last call of Current or Listed has returned false. They read no file and
 // change nothing. Deadlines are by the monotonic clock.
 
-// ExplainNotCurrent returns what [Barrier.Current] waits for.
+// ExplainNotCurrent returns what [Barrier.EnsureCurrent] waits for.
 func (r *Barrier) ExplainNotCurrent() ha.Wait {
 	switch {
 	case len(r.awaits) == 0:
@@ -18,7 +18,7 @@ func (r *Barrier) ExplainNotCurrent() ha.Wait {
 	return ha.WaitCurrent.UntilAdminActs(r.awaits...)
 }
 
-// ExplainNotListed returns what [Barrier.Listed] waits for.
+// ExplainNotListed returns what [Barrier.EnsureGuestLists] waits for.
 func (r *Barrier) ExplainNotListed() ha.Wait {
 	return ha.WaitLists.Until(r.call.until, r.last.nodes(r.outstanding)...)
 }

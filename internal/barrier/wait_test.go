@@ -13,10 +13,10 @@ func TestTheWaitForListsNamesTheNodeAndEndsAtItsDeadline(t *testing.T) {
 	c.powerCut()
 	c.form(n[0], n[1])
 	c.run(10)
-	require.False(t, n[0].Listed())
+	require.False(t, n[0].EnsureGuestLists())
 	wait := n[0].ExplainNotListed()
 	require.Equal(t, "for the guest list of node 'n3'", wait.String())
-	for !n[0].Listed() {
+	for !n[0].EnsureGuestLists() {
 		c.run(1)
 	}
 	require.Equal(t, wait.Deadline, n[0].Monotonic())
@@ -27,6 +27,6 @@ func TestTheWaitForAnAbsentPeerNeedsTheAdministrator(t *testing.T) {
 	c.powerCut()
 	c.form(n[0])
 	c.run(10)
-	require.False(t, n[0].Current())
+	require.False(t, n[0].EnsureCurrent())
 	require.Equal(t, ha.WaitCurrent.UntilAdminActs("n2"), n[0].ExplainNotCurrent())
 }

@@ -32,9 +32,9 @@ type Membership interface {
 	// Quorate reports whether the local node is in the quorate partition. The answer
 	// may be up to a second old, but is never older than the round.
 	Quorate() bool
-	// Current reports whether it also has proof that its files are not old. It has none after a start
+	// EnsureCurrent reports whether it also has proof that its files are not old. It has none after a start
 	// or a loss of quorum, until other nodes have answered. The daemon is woken to ask again.
-	Current() bool
+	EnsureCurrent() bool
 	// Refresh begins a round and updates the view of the cluster file system. If it
 	// returns false, the view may be inconsistent in this round. Events before the call
 	// no longer wake the daemon.

@@ -59,7 +59,7 @@ func (n *Node) Quorate() bool {
 		n.logQuorum(quorate)
 	}
 	if !quorate {
-		n.Doubt()
+		n.Invalidate()
 	}
 	return quorate
 }

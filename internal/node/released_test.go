@@ -62,7 +62,7 @@ func TestReleasedRollCallIsAnswered(t *testing.T) {
 		stored, err := n.ReadLRMStatus("node1")
 		require.NoError(t, err)
 		require.NotEmpty(t, stored.Answer.Echo)
-		answer, known := n.Answer()
+		answer, known := n.PrepareAnswer()
 		require.True(t, known)
 		require.Equal(t, stored.Answer.Echo, answer.Echo)
 	})
@@ -74,7 +74,7 @@ func TestReleasedConfirmationIsAccepted(t *testing.T) {
 		before, confirmation := f.read(releasedQuestions), f.read(releasedConfirmation)
 		n := f.boot(`"node1":{"id":1,"online":1},"node2":{"id":2,"online":0}`)
 		for range 2 { // the first call writes the question
-			require.False(t, n.Current(), "the confirmation is for an earlier boot")
+			require.False(t, n.EnsureCurrent(), "the confirmation is for an earlier boot")
 		}
 
 		// The release drops a line that does not have three fields.
@@ -85,6 +85,6 @@ func TestReleasedConfirmationIsAccepted(t *testing.T) {
 		require.Equal(t, strings.Replace(before, oldQuestion, newQuestion, 1), after, "the other questions are kept")
 
 		f.write(releasedConfirmation, strings.Replace(confirmation, oldQuestion, newQuestion, 1))
-		require.True(t, n.Current())
+		require.True(t, n.EnsureCurrent())
 	})
 }

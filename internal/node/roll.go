@@ -10,14 +10,14 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Spread is [barrier.Barrier.Spread] for the manager status. It is false for one that is missing or damaged.
-func (n *Node) Spread() bool {
+// EnsureReplicated is [barrier.Barrier.EnsureReplicated] for the manager status. It is false for one that is missing or damaged.
+func (n *Node) EnsureReplicated() bool {
 	raw, err := n.readStatus(pmxcfsio.ManagerStatusFile)
 	if err != nil {
 		return false
 	}
 	status, err := n.managerStatus.parsed(raw, parseManagerStatus)
-	return err == nil && status.MasterNode != "" && n.Barrier.Spread(status.MasterNode)
+	return err == nil && status.MasterNode != "" && n.Barrier.EnsureReplicated(status.MasterNode)
 }
 
 // rollEnv is a node as the roll call uses it.

@@ -15,9 +15,9 @@ import (
 // Env is the part of lrm.Env that census and warden need.
 type Env interface {
 	Monotonic() ha.Epoch
-	Current() bool
-	Ask()
-	Listed() bool
+	EnsureCurrent() bool
+	RestartBarrier()
+	EnsureGuestLists() bool
 	ExplainNotCurrent() ha.Wait
 	ExplainNotListed() ha.Wait
 	CollectReplies() ha.Replies

@@ -20,12 +20,12 @@ func (w *Warden) Settle() {
 	clear(w.evidence)
 	for sid, d := range w.doubts {
 		if w.asked[sid] != d {
-			w.env.Ask()
+			w.env.RestartBarrier()
 			break
 		}
 	}
 	w.asked = maps.Clone(w.doubts)
-	if len(w.doubts) == 0 || !w.env.Current() {
+	if len(w.doubts) == 0 || !w.env.EnsureCurrent() {
 		return
 	}
 	replies := w.env.CollectReplies()
@@ -44,7 +44,7 @@ func (w *Warden) Settle() {
 		evidence := stray.Evidence{Listings: others[sid], OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
 		if d.kind != abandonedSource {
 			w.carryOut(sid, d, evidence)
-		} else if w.env.Listed() { // a resume needs what a start needs
+		} else if w.env.EnsureGuestLists() { // a resume needs what a start needs
 			w.evidence[sid] = &evidence
 		}
 	}

@@ -70,7 +70,7 @@ func (w *Warden) Holds(held []action.Order) []orders.Hold {
 	if len(held) == 0 {
 		return nil
 	}
-	if !w.env.Current() {
+	if !w.env.EnsureCurrent() {
 		return w.holdAll(held, w.env.ExplainNotCurrent())
 	}
 	held = slices.DeleteFunc(held, func(o action.Order) bool { return o.State != ha.Started || w.round.Runs(o.SID) })
@@ -79,7 +79,7 @@ func (w *Warden) Holds(held []action.Order) []orders.Hold {
 	}
 	w.reportGuests()
 	var holds []orders.Hold
-	if !w.env.Listed() {
+	if !w.env.EnsureGuestLists() {
 		inDoubt := slices.DeleteFunc(slices.Clone(held), func(o action.Order) bool { return w.kept[o.SID] })
 		holds = w.holdAll(inDoubt, w.env.ExplainNotListed())
 		held = slices.DeleteFunc(held, func(o action.Order) bool { return !w.kept[o.SID] })

@@ -20,7 +20,7 @@ import (
 type Env interface {
 	ha.Clock
 	Quorate() bool
-	Current() bool
+	EnsureCurrent() bool
 	// IsolationPolicy returns the setting, and the shortest client timeout that outlasts the failure of other nodes.
 	IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error)
 	// BesidePerl reports whether a CRM of the Perl stack is master or may become so.
@@ -109,7 +109,7 @@ func (k *Keeper) Follow() {
 	case k.alone == nil:
 	case !k.round.Consistent || !k.env.Quorate():
 		k.endPatience()
-	case k.env.Current():
+	case k.env.EnsureCurrent():
 		k.comeBack()
 	}
 	k.setAlarm()

@@ -20,7 +20,7 @@ type Env interface {
 	Monotonic() ha.Epoch
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
-	Listed() bool
+	EnsureGuestLists() bool
 	GuestAlive(sid ha.SID) (alive, known bool)
 	MaxWorkers() (int, error)
 	StartWorker(o action.Order) error

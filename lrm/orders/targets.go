@@ -113,7 +113,7 @@ func (t *targets) isReady(o action.Order) (ready bool) {
 	stays := status.Mode != ha.ModeShutdown && status.Mode != ha.ModeRestart
 	runs := stays && (max(age, -age) <= maxStatusAge || status.Timestamp != move.firstStatus)
 	if status.Guards != nil {
-		runs = runs && slices.Contains(status.Guards, o.UID) && t.env.Listed()
+		runs = runs && slices.Contains(status.Guards, o.UID) && t.env.EnsureGuestLists()
 	}
 	restarts := status.Mode == ha.ModeRestart && status.State == ha.LRMActive && now-move.changedAt <= maxStatusAge
 	switch {

@@ -53,9 +53,9 @@ func (a *Alarm) ForgetUnmanaged() {
 	case len(d.leaving) == 0:
 		d.leaving = d.round.Processes(left, maps.Keys(d.managed))
 		if len(d.leaving) > 0 {
-			d.env.Ask()
+			d.env.RestartBarrier()
 		}
-	case d.env.Spread():
+	case d.env.EnsureReplicated():
 		for _, sid := range d.leaving {
 			delete(d.managed, sid)
 		}

@@ -117,10 +117,10 @@ func (d *door) refusal(status *ha.ManagerStatus, guests []ha.SID) string {
 	case d.astray(status, guests):
 		return "a guest may run without its configuration"
 	case !asked:
-		d.env.Ask()
+		d.env.RestartBarrier()
 	}
 	d.asked = true
-	if !d.env.Spread() {
+	if !d.env.EnsureReplicated() {
 		return "too few other nodes are known to have the manager status"
 	}
 	return ""

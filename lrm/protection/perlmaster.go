@@ -37,7 +37,7 @@ func (p *Protection) releasedForMaintenance() bool {
 // hold its lock. It comes before the try to take the lock, which may take long. If there
 // are no such guests, it closes the watchdog, which would not be updated any more.
 func (p *Protection) protectGuests() {
-	expects := p.round.ExpectsRunningVM() && (p.lease.Armed() || p.env.Current())
+	expects := p.round.ExpectsRunningVM() && (p.lease.Armed() || p.env.EnsureCurrent())
 	if !expects && len(p.round.Guests(p.lease.Armed())) == 0 {
 		closed, err := p.CloseWatchdog()
 		if err != nil {

@@ -19,15 +19,15 @@ import (
 type Env interface {
 	lease.Env
 	Quorate() bool
-	Current() bool
+	EnsureCurrent() bool
 	TakeAgentLock() bool
 	TakeOverAgentLock() bool
 	ReleaseAgentLock() bool
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	RunState(sid ha.SID) string
-	Ask()
-	Spread() bool
+	RestartBarrier()
+	EnsureReplicated() bool
 	JoinedLately() bool
 	ReportUnprotected(guests []ha.SID) (version int64)
 }
@@ -105,7 +105,7 @@ func (p *Protection) Steady() bool {
 // On files that may be old it does so only for a watchdog that is open already. This node has not been
 // dead since, so no guest was taken from it, and without the lock it would be reset for nothing.
 func (p *Protection) takeLock() bool {
-	if !p.lease.Armed() && !p.env.Current() {
+	if !p.lease.Armed() && !p.env.EnsureCurrent() {
 		return false
 	}
 	err := p.lease.Take()

@@ -23,7 +23,7 @@ type node struct {
 func (n *node) TakeAgentLock() bool     { return !n.refused }
 func (n *node) TakeOverAgentLock() bool { return false }
 func (n *node) ReleaseAgentLock() bool  { return true }
-func (n *node) Spread() bool            { return !n.unspread }
+func (n *node) EnsureReplicated() bool  { return !n.unspread }
 
 func (n *node) OpenWatchdog() (ha.Watchdog, error) { n.open = true; return n, nil }
 func (n *node) Update() error                      { n.fed = n.Time; return nil }

@@ -29,7 +29,7 @@ func (p *Protection) takeOverLock() bool {
 // node. So in this case it is enough that the status says that this node is online. No
 // master takes the lock before it has written that the node is away.
 func (p *Protection) canTakeOver() bool {
-	if p.state != ha.LRMWaitForAgentLock || !p.env.Current() {
+	if p.state != ha.LRMWaitForAgentLock || !p.env.EnsureCurrent() {
 		return false
 	}
 	status, err := p.env.ReadManagerStatus()
@@ -53,7 +53,7 @@ func (p *Protection) canTakeOver() bool {
 // reset before the lock expires. If the files still ask for fencing or recovery, the master relies on that
 // reset, and the lock stays where it is.
 func (p *Protection) takeBackAfterJoin() bool {
-	if !p.lease.Armed() || !p.round.Consistent || !p.env.Current() || !p.env.JoinedLately() {
+	if !p.lease.Armed() || !p.round.Consistent || !p.env.EnsureCurrent() || !p.env.JoinedLately() {
 		return false
 	}
 	if !p.round.Read() || p.round.FenceRequested() {

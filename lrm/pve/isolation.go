@@ -71,7 +71,7 @@ func (i Isolation) Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) (en
 // Rejoin implements [isolation.Env].
 func (i Isolation) Rejoin() {
 	i.FinishedWorkers()
-	i.Doubt()
+	i.Invalidate()
 	i.hadLock = false
 }
 

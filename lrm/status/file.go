@@ -21,7 +21,7 @@ type Env interface {
 	Now() ha.Epoch
 	Monotonic() ha.Epoch
 	Quorate() bool
-	Answer() (ha.Answer, bool)
+	PrepareAnswer() (ha.Answer, bool)
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	WriteLRMStatus(s *ha.LRMStatus) error
 }
@@ -53,7 +53,7 @@ func NewFile(env Env, round *view.Round, lock Protection) *File {
 // ReadRollCall finds the answer of this LRM in the roll call, and reports whether it could. For a new
 // question it calls reread: the manager status decides which guests are listed, so it must not be older.
 func (f *File) ReadRollCall(reread func() bool) bool {
-	answer, known := f.env.Answer()
+	answer, known := f.env.PrepareAnswer()
 	if !known {
 		return false
 	}

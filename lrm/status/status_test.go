@@ -13,7 +13,7 @@ import (
 // node has a status file, and a lock that it does not hold.
 type node struct{ *lrmtest.Node }
 
-func (node) Answer() (ha.Answer, bool)                    { return ha.Answer{}, true }
+func (node) PrepareAnswer() (ha.Answer, bool)             { return ha.Answer{}, true }
 func (node) HoldsLock() bool                              { return false }
 func (node) Publish(_ []string, write func() error) error { return write() }
 func (n node) CallForHelp(subject, text string)           { n.Alert(subject, text) }

@@ -102,7 +102,7 @@ func New(node, boot string, own *ha.LRMStatus, disk Disk, record history.Sink) *
 func (f *Forecaster) NoQuorum() {
 	f.last = nil
 	f.hadNoQuorum = true
-	f.roll.calls.Doubt()
+	f.roll.calls.Invalidate()
 }
 
 // AwaitsLRM reports whether the LRM of a node is expected to start. No event tells of that, so samples should be frequent.

@@ -63,13 +63,13 @@ func (r *roll) hasBooted() bool { return r.saved.Boot != "" && r.saved.Boot != r
 // step plays one round of the LRM.
 func (r *roll) step(s *Sample) permission {
 	r.env.sample = s
-	if answer, known := r.calls.Answer(); known {
+	if answer, known := r.calls.PrepareAnswer(); known {
 		perl := s.lrm(r.env.node)
 		r.env.own = &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: s.Wall, Boot: r.boot, Guests: noGuests, Answer: answer}
 		r.save()
 	}
-	current := r.calls.Current()
-	return permission{lock: current, start: current && r.calls.Listed()}
+	current := r.calls.EnsureCurrent()
+	return permission{lock: current, start: current && r.calls.EnsureGuestLists()}
 }
 
 // save writes once for each boot, unless this node is a survivor.

@@ -91,7 +91,7 @@ func (e *rollEnv) addAbsences(answer *ha.Answer) {
 	for node := range s.Members {
 		switch {
 		case s.online(node):
-		case s.Wall-s.lrm(node).Timestamp >= barrier.TimeToDie:
+		case s.Wall-s.lrm(node).Timestamp >= barrier.SelfFenceTimeout:
 			answer.Down = append(answer.Down, node)
 		default:
 			answer.Watched[node] = reportVersion

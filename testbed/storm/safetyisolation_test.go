@@ -36,7 +36,7 @@ var isolationDamages = []damage{
 	{
 		name: "guest is forgotten before others know", test: "./lrm/protection TestAGuestStaysManagedUntilOthersKnow",
 		rule: "A guest that has left the status is stopped too, until enough nodes have that status.",
-		edit: edit{"lrm/protection/alarm.go", "case d.env.Spread():", "default:"},
+		edit: edit{"lrm/protection/alarm.go", "case d.env.EnsureReplicated():", "default:"},
 	},
 	{
 		name: "tasks outlive the stop", test: "./lrm/quiet TestEndsAllThatBelongsToTheGuestsAndNothingElse",

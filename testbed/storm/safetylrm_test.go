@@ -73,7 +73,7 @@ var lrmDamages = []damage{
 	{
 		name: "watchdog is closed by a status that no other node has", history: "freeze-that-no-other-node-has",
 		rule: "The watchdog is closed over a guest only when other nodes are known to have the status that allows it.",
-		edit: edit{lrmDoor, "!d.env.Spread()", "false"},
+		edit: edit{lrmDoor, "!d.env.EnsureReplicated()", "false"},
 	},
 	{
 		name: "watchdog is closed although a stop has failed", test: "./lrm TestTheWatchdogStaysOpenOverAGuestWhoseStopHasFailed",

@@ -82,11 +82,11 @@ func (*Node) NodeName() string { return Here }
 // Quorate returns true.
 func (*Node) Quorate() bool { return true }
 
-// Current returns true.
-func (*Node) Current() bool { return true }
+// EnsureCurrent returns true.
+func (*Node) EnsureCurrent() bool { return true }
 
-// Listed returns true.
-func (*Node) Listed() bool { return true }
+// EnsureGuestLists returns true.
+func (*Node) EnsureGuestLists() bool { return true }
 
 // CollectReplies returns a current answer of the other node.
 func (*Node) CollectReplies() ha.Replies {
@@ -105,8 +105,8 @@ func (*Node) ListIsVoid(string, *ha.LRMStatus) bool { return false }
 // JoinedLately returns false.
 func (*Node) JoinedLately() bool { return false }
 
-// Ask does nothing, as all nodes answer at once.
-func (*Node) Ask() {}
+// RestartBarrier does nothing, as all nodes answer at once.
+func (*Node) RestartBarrier() {}
 
 // Online returns both nodes.
 func (*Node) Online() (map[string]bool, error) {
