@@ -153,6 +153,7 @@ _ha-manager
 
 func TestManPage(t *testing.T) {
 	page := ManPage()
+	require.NotRegexp(t, `\{[\w /]`, page, "a template is not expanded")
 	for _, c := range program.Commands {
 		require.Contains(t, page, "\n.SS \"ha\\-manager "+cmdline.Roff(c.Words), c.Words)
 		for _, name := range c.OptionNames() {

@@ -7,11 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/subcmd"
+	"pveha/internal/platform"
 )
 
 func TestExamplesAreUnderstood(t *testing.T) {
 	for _, e := range examples {
-		for _, call := range strings.Split(e.call, "\n") {
+		for _, call := range strings.Split(platform.Text(e.call), "\n") {
 			words := strings.Fields(call)
 			require.Equal(t, subcmd.Program, words[0])
 			m := program.Match(words[1:])

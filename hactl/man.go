@@ -6,7 +6,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/status"
-	"pveha/internal/wording"
+	"pveha/internal/platform"
 )
 
 // example is a common call.
@@ -14,21 +14,21 @@ type example struct{ what, call string }
 
 // examples are those of the manual page.
 var examples = []example{
-	{"Manage a VM with HA. If it fails to start, retry twice on the same node before another one is tried:", "ha-manager add vm:100 --max_restart 2"},
-	{"Keep a VM on two nodes as long as one of them is online:", "ha-manager rules add node-affinity prefer-fast --resources vm:100 --nodes node1,node2"},
-	{"Keep two guests on different nodes:", "ha-manager rules add resource-affinity apart --resources vm:100,vm:101 --affinity negative"},
-	{"See what a rule would do, before you add it:", "ha-manager rules add node-affinity pin --resources vm:100 --nodes node2 --dry-run"},
-	{"Start two applications only when the guest agent of their database answers:", "ha-manager policy add order shop --resources vm:101,vm:102 --after vm:100 --ready agent"},
-	{"Restart VMs with a registered tag when they are dead inside, and retry failed starts of all resources:", "ha-manager policy add health alive --tag prod\nha-manager policy add retry again --all\nha-manager policy list"},
+	{"Manage a {VM} with HA. If it fails to start, retry twice on the same node before another one is tried:", "ha-manager add {vm:100} --max_restart 2"},
+	{"Keep a {VM} on two nodes as long as one of them is online:", "ha-manager rules add node-affinity prefer-fast --resources {vm:100} --nodes node1,node2"},
+	{"Keep two {guests} on different nodes:", "ha-manager rules add resource-affinity apart --resources {vm:100},{vm:101} --affinity negative"},
+	{"See what a rule would do, before you add it:", "ha-manager rules add node-affinity pin --resources {vm:100} --nodes node2 --dry-run"},
+	{"Start two applications {only when the guest agent of their database answers|after their database}:", "ha-manager policy add order shop --resources {vm:101},{vm:102} --after {vm:100}{ --ready agent|}"},
+	{"Restart {VMs} with a registered tag when they are dead inside, and retry failed starts of all resources:", "ha-manager policy add health alive --tag prod\nha-manager policy add retry again --all\nha-manager policy list"},
 	{"Find out whether the cluster survives the loss of any one node:", "ha-manager simulate --each"},
-	{"Migrate a running VM, and wait until it has moved:", "ha-manager migrate vm:100 node2 --wait"},
+	{"Migrate a running {VM}, and wait until it has moved:", "ha-manager migrate {vm:100} node2 --wait"},
 	{"Check whether the other nodes can take the load of node2, and then empty it:", "ha-manager simulate --maintenance node2\nha-manager crm-command node-maintenance enable node2 --wait"},
 	{"Move the services back after the maintenance:", "ha-manager crm-command node-maintenance disable node2"},
-	{"Restart a service in state error, after you have fixed the cause:", "ha-manager set vm:100 --state disabled\nha-manager set vm:100 --state started"},
+	{"Restart a service in state error, after you have fixed the cause:", "ha-manager set {vm:100} --state disabled\nha-manager set {vm:100} --state started"},
 	{"See how soon each node would be fenced, and check the fence devices of one:", "ha-manager fence status\nha-manager fence test node2"},
 	{"Ask whether the cluster is healthy, and would survive the loss of a node:", "ha-manager doctor"},
-	{"Find out why a VM is on its node, and check the configuration:", "ha-manager explain vm:100\nha-manager lint"},
-	{"See what happened last night, and why a VM has last moved:", "ha-manager history --since 22:00 --until 06:00\nha-manager history --why vm:100"},
+	{"Find out why a {VM} is on its node, and check the configuration:", "ha-manager explain {vm:100}\nha-manager lint"},
+	{"See what happened last night, and why a {VM} has last moved:", "ha-manager history --since 22:00 --until 06:00\nha-manager history --why {vm:100}"},
 	{"Check the cluster for Nagios, and write metrics for the node exporter:", "ha-manager status --check\nha-manager metrics --format prometheus --output /var/lib/prometheus/node-exporter/pve-ha.prom"},
 	{"Save the last two hours of all nodes for a bug report:", "ha-manager history --since 2h --export night.history"},
 }
@@ -41,7 +41,7 @@ func manExamples() string {
 		if i > 0 {
 			b.WriteString(".PP\n")
 		}
-		fmt.Fprintf(&b, "%s\n.RS\n.nf\n%s\n.fi\n.RE\n", cmdline.Roff(wording.Example(e.what)), cmdline.Roff(wording.Example(e.call)))
+		fmt.Fprintf(&b, "%s\n.RS\n.nf\n%s\n.fi\n.RE\n", cmdline.Roff(platform.Text(e.what)), cmdline.Roff(platform.Text(e.call)))
 	}
 	return b.String()
 }
@@ -49,9 +49,9 @@ func manExamples() string {
 // ManPage returns the manual page in man(7) format.
 func ManPage() string {
 	var b strings.Builder
-	b.WriteString(`.TH HA\-MANAGER 1 "" "pve\-ha\-manager" "Proxmox VE"
+	b.WriteString(platform.Text(`.TH HA\-MANAGER 1 "" "pve\-ha\-manager" "Proxmox VE"
 .SH NAME
-ha\-manager \- Proxmox VE HA manager command line
+ha\-manager \- {Proxmox VE |}HA manager command line
 .SH SYNOPSIS
 .B ha\-manager
 .I COMMAND
@@ -78,12 +78,12 @@ The terms that the manual of Proxmox VE does not have are explained in docs/refe
 If the installed pve\-ha\-manager is newer than the release that this command equals, a call that it does not know is handed to
 .BR /usr/sbin/ha\-manager.pve\-perl ,
 unless it has a command or an option that is marked as new.
-`)
+`))
 	b.WriteString(program.ManCommands())
 	b.WriteString(status.ManKeys())
 	b.WriteString(manExamples())
-	b.WriteString(manEnd)
-	return wording.Text(b.String())
+	b.WriteString(platform.Text(manEnd))
+	return b.String()
 }
 
 const manEnd = `.SH "EXIT STATUS"
@@ -103,22 +103,22 @@ Failure; the reason is on standard error.
 has those of a Nagios plugin instead: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 .SH FILES
 .TP
-.I /etc/pve/ha/resources.cfg
+.I {/etc/pve/}ha/resources.cfg
 Resources.
 .TP
-.I /etc/pve/ha/rules.cfg
+.I {/etc/pve/}ha/rules.cfg
 Rules.
 .TP
-.I /etc/pve/ha/go\-policies.cfg
+.I {/etc/pve/}ha/go\-policies.cfg
 Policies.
 .TP
-.I /etc/pve/ha/groups.cfg
+.I {/etc/pve/}ha/groups.cfg
 Groups, of clusters that have not become users of rules yet.
 .TP
-.I /etc/pve/ha/fence.cfg
+.I {/etc/pve/}ha/fence.cfg
 Fence devices.
 .TP
-.I /etc/pve/ha/fence\-options.cfg
+.I {/etc/pve/}ha/fence\-options.cfg
 When and how they are used.
 With
 .B start\-alone: 1
@@ -126,13 +126,13 @@ a node that boots alone waits only 120 seconds for nodes that may have newer fil
 .B doctor \-\-all
 tells the price.
 .TP
-.I /etc/pve/ha/manager_status
+.I {/etc/pve/}ha/manager_status
 The status of the manager.
 .TP
-.I /etc/pve/ha/crm_commands
+.I {/etc/pve/}ha/crm_commands
 Commands that the manager has not taken yet.
 .TP
-.I /etc/pve/ha/go\-confirmed\-NODE
+.I {/etc/pve/}ha/go\-confirmed\-NODE
 What
 .B fence confirm
 tells the nodes that wait for NODE.

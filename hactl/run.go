@@ -12,7 +12,7 @@ import (
 	"pveha/hactl/monitor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/errno"
-	"pveha/internal/wording"
+	"pveha/internal/platform"
 )
 
 // Stdio connects a command with its caller.
@@ -25,10 +25,6 @@ func Run(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
 	call := program.Read(args)
 	stdio, end := stdio.Inert(call)
 	defer end()
-	stdio.Err = wording.Writer(stdio.Err)
-	if !verbatim(call, args) {
-		stdio.Out = wording.Writer(stdio.Out)
-	}
 	if isCheck(args) {
 		return runCheck(ctx, env, stdio, args)
 	}
@@ -148,7 +144,7 @@ func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.
 // showHelp is the command "help".
 func showHelp(q *subcmd.Query, p cmdline.Params) error {
 	if len(p.Extra) == 1 && p.Extra[0] == "new" {
-		fmt.Fprint(q.Stdio.Out, "What the Perl command does not have. It is written out in full, never shortened.\n\n", program.NewHelp())
+		fmt.Fprint(q.Stdio.Out, platform.Text("{What the Perl command does not have. It is|These commands are} written out in full, never shortened.\n\n"), program.NewHelp())
 		return nil
 	}
 	m := program.Match(p.Extra)

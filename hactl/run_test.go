@@ -81,7 +81,7 @@ func TestHelpOfWhatIsNew(t *testing.T) {
 	golden.Golden(t, "testdata/help-new.txt", []byte(a.stdout))
 	require.Contains(t, lab().call("help", "lint").stdout, "(not in the Perl command)")
 
-	perl, added, _ := strings.Cut(lab().call("help").stdout, cmdline.AdditionsHeading)
+	perl, added, _ := strings.Cut(lab().call("help").stdout, cmdline.AdditionsHeading())
 	require.NotContains(t, perl, "lint")
 	require.NotContains(t, perl, "--wait")
 	golden.Golden(t, "testdata/help-added.txt", []byte(added))

@@ -18,6 +18,7 @@ import (
 	"pveha/hactl/status"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // program is the table of all commands.
@@ -32,7 +33,7 @@ var program = cmdline.Program{
 		"migrate":  "crm-command migrate",
 		"relocate": "crm-command relocate",
 	},
-	NewMark: " (not in the Perl command)",
+	NewMark: "{ (not in the Perl command)|}",
 }
 
 // uniform gives commands what all have in common. Each that prints gets --json and --output-format; a Perl
@@ -97,4 +98,10 @@ func AllowUnits() {
 			}
 		}
 	}
+}
+
+// UseEtcd selects the resource types and the nouns of a cluster on etcd. A program calls it once, before [Run].
+func UseEtcd() {
+	AllowUnits()
+	platform.UseEtcd()
 }

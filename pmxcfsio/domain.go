@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"pveha/internal/platform"
 )
 
 // Limits of the Perl stack: how long to try for a domain lock, and how long to hold it.
@@ -66,7 +68,7 @@ func (d domain) take(ctx context.Context) (time.Duration, error) {
 			return 0, err
 		}
 		if d.waiting != nil && next > slept.Truncate(time.Second) {
-			d.waiting(fmt.Sprintf("trying to acquire cfs lock '%s' ...", d.id))
+			d.waiting(platform.Sprintf("trying to acquire {cfs |}lock '%s' ...", d.id))
 		}
 		d.requestExpiry(ctx)
 		began := clock.Boot()
@@ -162,6 +164,6 @@ func (d domain) failure(ctx context.Context, err error) error {
 	case errors.Is(e.Err, syscall.EEXIST):
 		e.Kind = ErrHeld
 	}
-	e.text = fmt.Sprintf("cfs-lock '%s' error: %s", d.id, why)
+	e.text = platform.Sprintf("{cfs-|}lock '%s' error: %s", d.id, why)
 	return e
 }

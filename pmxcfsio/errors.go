@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"pveha/internal/errno"
+	"pveha/internal/platform"
 )
 
 // Kinds of errors, for errors.Is. It also finds the errno, if there is one
@@ -19,7 +20,7 @@ var (
 	// ErrNotMounted: pmxcfs is not mounted; the root is an ordinary folder.
 	ErrNotMounted = errors.New("cluster file system not mounted")
 	// ErrStaleMount: pmxcfs died and left its mount behind.
-	ErrStaleMount = errors.New("mount of the cluster file system is dead")
+	ErrStaleMount = platform.NewError("mount of {the cluster file system} is dead")
 	// ErrNoQuorum: this node has no quorum, so its file system is read-only.
 	ErrNoQuorum = errors.New("no quorum")
 	// ErrBusy: the cluster's communication broke down during the call (EBUSY,
@@ -27,14 +28,14 @@ var (
 	ErrBusy = errors.New("cluster communication interrupted")
 	// ErrDenied: pmxcfs refuses although it has quorum: another node holds the lock, or the
 	// user has no permission.
-	ErrDenied = errors.New("refused by the cluster file system")
+	ErrDenied = platform.NewError("refused by {the cluster file system}")
 	// ErrBroken: pmxcfs failed (EIO). It does so for all writes once its
 	// database has an error, until it is restarted.
 	ErrBroken = errors.New("cluster file system is broken")
 	// ErrFull: there is no space left, here or in the database of pmxcfs.
 	ErrFull = errors.New("cluster file system is full")
 	// ErrTooLarge: more than [MaxFileSize] bytes.
-	ErrTooLarge = errors.New("larger than a file of the cluster file system may be")
+	ErrTooLarge = platform.NewError("larger than a file of {the cluster file system} may be")
 	// ErrTimeout: the call still hangs, and may yet succeed.
 	ErrTimeout = errors.New("cluster file system does not answer")
 	// ErrHeld: the lock is held by another node, or was lost to one.
@@ -42,9 +43,9 @@ var (
 	// ErrGarbled: a file that pmxcfs generates is incomplete or cannot be parsed.
 	ErrGarbled = errors.New("cannot be understood")
 	// ErrNoIPC: only the IPC of pmxcfs has the answer, and it is not available.
-	ErrNoIPC = errors.New("needs the IPC of pmxcfs")
+	ErrNoIPC = platform.NewError("needs the IPC of {pmxcfs}")
 	// ErrBadName: the name is outside of the file system, or not in its shortest form.
-	ErrBadName = errors.New("not a name in the cluster file system")
+	ErrBadName = platform.NewError("not a name in {the cluster file system}")
 )
 
 // Error is an error of any method of [FS].

@@ -2,11 +2,11 @@ package pmxcfsio
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
 	"pveha/internal/clock"
+	"pveha/internal/platform"
 )
 
 // DefaultRoot is where pmxcfs is mounted.
@@ -83,7 +83,7 @@ type ipcState struct {
 // first call fails.
 func New(cfg Config) (*FS, error) {
 	if cfg.ReadTimeout < 0 || cfg.WriteTimeout < 0 || cfg.MaxHanging < 0 {
-		return nil, errors.New("limits of the cluster file system must not be negative")
+		return nil, platform.NewError("limits of {the cluster file system} must not be negative")
 	}
 	if cfg.Root == "" {
 		cfg.Root = DefaultRoot

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pveha/internal/platform"
 )
 
 // kvPrefix begins the names of values that nodes publish.
@@ -39,7 +41,7 @@ func (f *FS) GuestProperties(ctx context.Context, properties []string) (map[uint
 		err = decode(text, &all)
 	}
 	if err != nil {
-		return nil, failure("ask for properties of", "all guests", err)
+		return nil, failure("ask for properties of", platform.Text("all {guests}"), err)
 	}
 	return all, nil
 }

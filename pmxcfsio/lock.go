@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/errno"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // How a lock of pmxcfs works. A lock is a folder in priv/lock.
@@ -152,9 +153,9 @@ func (l *Lock) takeFailure(ctx context.Context, refreshing bool, err error) erro
 	}
 	switch {
 	case errors.Is(e.Kind, ErrNotMounted):
-		e.text = "can't create '" + path.Join(l.fs.cfg.Root, lockFolder) + "' (pmxcfs not mounted?)"
+		e.text = "can't create '" + path.Join(l.fs.cfg.Root, lockFolder) + platform.Text("' ({pmxcfs} not mounted?)")
 	case refreshing:
-		e.text = "cfs lock update failed - " + errno.Text(e.cause())
+		e.text = platform.Text("{cfs |}lock update failed - ") + errno.Text(e.cause())
 	default:
 		e.text = "can't get cfs lock"
 	}

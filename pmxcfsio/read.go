@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"pveha/internal/platform"
 	"pveha/pmxcfsio/ipcc"
 )
 
@@ -33,7 +34,7 @@ func (f *FS) Read(ctx context.Context, name string) ([]byte, error) {
 }
 
 // errUnanswered means that the IPC was not used, or did not answer.
-var errUnanswered = errors.New("no answer of pmxcfs")
+var errUnanswered = platform.NewError("no answer of {pmxcfs}")
 
 // ipcBackoff is how long the IPC is not used after it did not answer. Each request waits
 // while pmxcfs restarts, and a daemon makes many in one round.

@@ -10,6 +10,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // PolicyType is what a policy asks for.
@@ -100,7 +101,7 @@ var namedPattern = regexp.MustCompile(`^(?:(?:[a-z]+:[^@\s]+|[0-9]+)(?:@[0-9a-f]
 
 func checkNamed(item string) error {
 	if !namedPattern.MatchString(item) {
-		return fmt.Errorf("'%s' does not look like a service, such as vm:100", item)
+		return platform.Errorf("'%s' does not look like a service, such as {vm:100|unit:web.service}", item)
 	}
 	return nil
 }

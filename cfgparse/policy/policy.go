@@ -12,6 +12,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/order"
+	"pveha/internal/platform"
 )
 
 // Source is a part of the environment of both daemons. Nothing in it fails, since no safety rule
@@ -127,8 +128,8 @@ func (r *resolver) apply(p *hacfg.Policy) {
 	pairs := r.pairs + len(members)*max(len(p.After), 1)
 	if pairs > MaxPairs {
 		r.Beyond = append(r.Beyond, p.ID)
-		r.note(Unusable, p, "", "is not applied: with it the policies would have %d pairs of a resource and a policy or an entry of 'after',"+
-			" and the limit is %d. Order large groups by the 'startup' of their guests", pairs, MaxPairs)
+		r.note(Unusable, p, "", platform.Text("is not applied: with it the policies would have %d pairs of a resource and a policy or an entry of 'after',"+
+			" and the limit is %d. Order large groups by the 'startup' of their {guests}"), pairs, MaxPairs)
 		return
 	}
 	r.pairs, r.Members[p.ID] = pairs, members
@@ -158,7 +159,7 @@ func (r *resolver) members(p *hacfg.Policy) []ha.SID {
 	case p.Tag == "":
 		return r.named(p, p.Services)
 	case !slices.Contains(r.RegisteredTags, p.Tag):
-		r.note(Unregistered, p, "", "is not applied: '%s' is not among the registered-tags of datacenter.cfg, so anybody who may edit a guest can set it", p.Tag)
+		r.note(Unregistered, p, "", platform.Text("is not applied: '%s' is not among the registered-tags of datacenter.cfg, so anybody who may edit a {guest} can set it"), p.Tag)
 		return nil
 	}
 	if r.tagged == nil {
@@ -178,10 +179,10 @@ func (r *resolver) named(p *hacfg.Policy, list []hacfg.Named) (sids []ha.SID) {
 		n.SID = r.service(n)
 		switch cfg, configured := r.Services[n.SID]; {
 		case !configured:
-			r.note(Missing, p, n.SID, "names %s, which is no HA resource or has no guest", n.SID)
+			r.note(Missing, p, n.SID, platform.Text("names %s, which is no HA resource or has no {guest}"), n.SID)
 		case n.Mark != "" && n.Mark != r.Traits(n.SID).Mark:
 			if !r.Traits(n.SID).Unread {
-				r.note(Replaced, p, n.SID, "names %s, but the guest with that ID is another one now, or has another %s", n.SID, birthmark(n.SID))
+				r.note(Replaced, p, n.SID, platform.Text("names %s, but the {guest} with that ID is another one now, or has another %s"), n.SID, birthmark(n.SID))
 			}
 		case cfg.State != ha.RequestIgnored:
 			sids = append(sids, n.SID)

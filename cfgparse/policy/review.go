@@ -8,6 +8,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // The kinds of notes that only [Applied.Review] makes.
@@ -115,9 +116,9 @@ func (r *reviewer) lists() {
 		"leaves out what HA ignores: %s")
 	bare := r.configured(slices.DeleteFunc(named, func(n hacfg.Named) bool { return n.Mark != "" || n.SID.Guestless() }))
 	r.about(Unmarked, r.with(bare, func(t guest.Traits) bool { return t.Mark != "" }),
-		"names %s by its ID alone, so a new guest with the same ID would inherit it")
+		platform.Text("names %s by its ID alone, so a new {guest} with the same ID would inherit it"))
 	r.about(Markless, r.with(bare, func(t guest.Traits) bool { return t.Mark == "" }),
-		"cannot tell %s from a new guest with the same ID, for lack of a UUID or a MAC address on net0")
+		platform.Text("cannot tell %s from a new {guest} with the same ID, for lack of a UUID or a MAC address on net0"))
 }
 
 // reach is about services for which another policy counts. That a narrower one does is no surprise.
@@ -160,7 +161,7 @@ func (r *reviewer) otherCase() {
 	for _, own := range slices.Sorted(maps.Keys(spellings)) {
 		left := only(spellings[own], func(sid ha.SID) bool { return !slices.Contains(r.Traits(sid).Tags, tag) })
 		if len(left) > 0 && !slices.Contains(r.RegisteredTags, own) {
-			r.found = append(r.found, newNote(Misspelled, r.policy, "", "does not apply to %s: the tag there is '%s', and only '%s' counts. Change the tag of the guest",
+			r.found = append(r.found, newNote(Misspelled, r.policy, "", platform.Text("does not apply to %s: the tag there is '%s', and only '%s' counts. Change the tag of the {guest}"),
 				ha.Some(left, maxNamed), own, tag))
 		}
 	}
@@ -185,7 +186,7 @@ func (r *reviewer) order(served []ha.SID) {
 	case p.After == nil:
 		r.idle("has 'ready agent' without 'after', so it waits for no agent")
 	default:
-		r.about(Idle, r.with(first, func(t guest.Traits) bool { return !t.Agent }), "cannot wait for an agent of %s: without one a guest is ready when it runs")
+		r.about(Idle, r.with(first, func(t guest.Traits) bool { return !t.Agent }), platform.Text("cannot wait for an agent of %s: without one a {guest} is ready when it runs"))
 	}
 }
 
@@ -220,7 +221,7 @@ func (r *reviewer) health(served []ha.SID) {
 	if r.policy.Command == "" {
 		r.about(Idle, containers, "does not check %s: a container needs 'command'")
 	} else if len(containers)+len(units) == 0 && len(served) > 0 {
-		r.idle("applies to no container, and 'command' does not run in a VM")
+		r.idle(platform.Text("applies to no container, and 'command' does not run in a {VM}"))
 	}
 	r.about(Idle, r.with(ofType(served, "vm"), func(t guest.Traits) bool { return !t.Agent }),
 		"cannot notice that %s falls silent: without 'agent: 1' only what QEMU reports counts")

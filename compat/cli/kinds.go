@@ -38,7 +38,7 @@ func withoutNewer(want, got string) string {
 // withoutAdditions removes the lines below a help or a usage that name what the Perl command does not have.
 // Any other text stays whole, and so does one that has more than indented lines below the heading.
 func withoutAdditions(text string) string {
-	above, below, _ := strings.Cut(text, cmdline.AdditionsHeading)
+	above, below, _ := strings.Cut(text, cmdline.AdditionsHeading())
 	if !patternSynopsis.MatchString(above) || patternUnindented.MatchString(below) {
 		return text
 	}

@@ -11,6 +11,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 )
 
 // This file has what follows from the loss and the fencing of a node. Package fence decides when either is certain.
@@ -133,7 +134,7 @@ func (r *round) countFencing(node string) {
 	}
 	Set(&r.status.Fenced, node, placement.CountFencing(was, r.in.Now))
 	if left := r.placer.AvoidedFor(node); left > 0 {
-		text := fmt.Sprintf("node '%s' was fenced %d times within an hour: for %v it gets only guests that no other node suits", node, placement.FlappingFences, left)
+		text := platform.Sprintf("node '%s' was fenced %d times within an hour: for %v it gets only {guests} that no other node suits", node, placement.FlappingFences, left)
 		r.remark("", history.Remark{Subject: history.SubjectPlacement, Text: text})
 	}
 }
@@ -196,7 +197,7 @@ func (r *round) reportWaiting() {
 	}
 	for _, node := range slices.Sorted(maps.Keys(news)) {
 		waiting = append(waiting, news[node]...)
-		text := fmt.Sprintf("node '%s' is lost, and guests may still run there without a watchdog. "+
+		text := platform.Sprintf("node '%s' is lost, and {guests} may still run there without a watchdog. "+
 			"Switch it off, then recover them with '%s'", node, ha.ConfirmCommand(node))
 		r.emit(Log{Level: ha.LevelWarning, Node: node, Text: text})
 		r.emit(Notify{Prefix: nodestate.PrefixWaiting, FailedNode: node, Subject: text, Waiting: news[node]})

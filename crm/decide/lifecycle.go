@@ -76,7 +76,7 @@ var Lifecycle = []Edge{
 	{From: ha.Freeze, To: ha.Fence, Why: "its node is lost, and proven to be off"},
 
 	{From: ha.Error, To: ha.Stopped, Why: "disabled by a person"},
-	{From: ha.Error, To: ha.RequestStart, Why: "its starts had failed, its guest is stopped, and a retry policy asks for it"},
+	{From: ha.Error, To: ha.RequestStart, Why: "its starts had failed, its {guest} is stopped, and a retry policy asks for it"},
 }
 
 var declared = func() map[[2]ha.ServiceState]bool {

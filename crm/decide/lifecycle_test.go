@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/testbed/kit/golden"
 )
 
@@ -63,7 +64,7 @@ func diagram() string {
 		if from == "" {
 			from = "(new)"
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", from, e.To, e.Why)
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", from, e.To, platform.Text(e.Why))
 	}
 	return b.String()
 }

@@ -8,6 +8,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 )
 
 func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
@@ -91,9 +92,9 @@ func (o *clusterOutage) escalateStop(s *service) bool {
 func (o *clusterOutage) endStopping() {
 	left := slices.DeleteFunc(slices.Clone(o.sids()), func(sid ha.SID) bool { return o.services[sid].State == ha.Stopped })
 	if len(left) == 0 {
-		o.report(ha.LevelInfo, "all guests are stopped, and the HA stack is disarmed")
+		o.report(ha.LevelInfo, "%s", platform.Text("all {guests} are stopped, and the HA stack is disarmed"))
 	} else {
-		o.report(ha.LevelWarning, "the HA stack is disarmed, although these guests may still run: %s", ha.Some(left, maxNamed))
+		o.report(ha.LevelWarning, platform.Text("the HA stack is disarmed, although these {guests} may still run: %s"), ha.Some(left, maxNamed))
 	}
 	o.enter(ha.ClusterOff)
 	o.status.Disarm = &ha.Disarm{Mode: ha.DisarmFreeze, State: ha.Disarming}

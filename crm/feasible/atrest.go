@@ -1,9 +1,8 @@
 package feasible
 
 import (
-	"fmt"
-
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 var guestRow = rowKind{[2]string{"pve-vm-9.0/", "pve2.3-vm/"}, 4}
@@ -19,16 +18,16 @@ func (c *Cluster) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 	}
 	row, sent := c.row(guestRow, sid.Name())
 	if sent <= since || !c.isRecent(sent) {
-		return "pvestatd has not reported that its guest is stopped"
+		return platform.Text("pvestatd has not reported that its {guest} is stopped")
 	}
 	if row[guestStatus] != "stopped" {
-		return fmt.Sprintf("pvestatd reports its guest as %.40q", row[guestStatus])
+		return platform.Sprintf("pvestatd reports its {guest} as %.40q", row[guestStatus])
 	}
 	switch g := c.config(sid, node); {
 	case g.err != nil:
-		return fmt.Sprintf("the configuration of its guest cannot be read: %v", g.err)
+		return platform.Sprintf("the configuration of its {guest} cannot be read: %v", g.err)
 	case g.current["lock"] != "":
-		return fmt.Sprintf("its guest is locked (%.40s)", g.current["lock"])
+		return platform.Sprintf("its {guest} is locked (%.40s)", g.current["lock"])
 	}
 	return ""
 }

@@ -1,15 +1,14 @@
 package feasible
 
 import (
-	"errors"
-
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Patience is for how many seconds in all a Cluster from [NewHurried] waits for its source.
 const Patience = 3
 
-var errNoTime = errors.New("the cluster file system is too slow")
+var errNoTime = platform.NewError("{the cluster file system} is too slow")
 
 // NewHurried returns a Cluster for a round of the master. It reads nothing more once it has used up its
 // patience, so that a file system that hangs costs one timeout.

@@ -1,6 +1,8 @@
 package feasible
 
-import "fmt"
+import (
+	"pveha/internal/platform"
+)
 
 // Refusal is a rule by which Proxmox VE is certain to refuse a start or a move. Nothing else gives a guest the
 // verdict [No], by which the master holds it back.
@@ -85,8 +87,8 @@ var Refusals = [...]Refusal{
 		"a migration refuses the local CD image of %s",
 	},
 	foreignVolume: {
-		"foreign-volume", Storage, "in a move: a local disk belongs to another guest", allVolumes,
-		"a migration refuses the local disk of %s, which belongs to guest %s",
+		"foreign-volume", Storage, "in a move: a local disk belongs to another {guest}", allVolumes,
+		"a migration refuses the local disk of %s, which belongs to {guest} %s",
 	},
 	linkedClone: {
 		"linked-clone", Storage, "in a move: a local disk is a linked clone", allVolumes,
@@ -101,7 +103,7 @@ var Refusals = [...]Refusal{
 		"a migration cannot copy its snapshots on the local storage '%s'",
 	},
 	jobRemoved: {
-		"replication-removed", Storage, "in a move of a VM: its replication job to the node is being removed", vmMigration,
+		"replication-removed", Storage, "in a move of a {VM}: its replication job to the node is being removed", vmMigration,
 		"a migration is refused while its replication job to there is being removed",
 	},
 	jobFails: {
@@ -119,7 +121,7 @@ var Refusals = [...]Refusal{
 		"it cannot migrate while it runs, because of %s",
 	},
 	pciTaken: {
-		"pci-taken", Device, "only in predictions: running VMs hold all devices of its PCI mapping on the node", "QemuServer/PCI.pm `reserve_pci_usage`",
+		"pci-taken", Device, "only in predictions: running {VMs} hold all devices of its PCI mapping on the node", "QemuServer/PCI.pm `reserve_pci_usage`",
 		"the pci mapping '%s' has no free device there: it is used by %s",
 	},
 	zoneElsewhere: {
@@ -128,7 +130,7 @@ var Refusals = [...]Refusal{
 	},
 	bridgeMissing: {"bridge", Network, "the node lacks its bridge", "Network.pm `read_bridge_mtu`", "there is no bridge '%s'"},
 	tooManyCPUs: {
-		"cpus", CPU, "a VM has more CPUs than the node", "QemuServer.pm `config_to_command`",
+		"cpus", CPU, "a {VM} has more CPUs than the node", "QemuServer.pm `config_to_command`",
 		"it has %d CPUs, and that node only %d",
 	},
 }
@@ -136,5 +138,5 @@ var Refusals = [...]Refusal{
 // refuse gives the verdict [No].
 func (k *check) refuse(by rule, args ...any) {
 	r := Refusals[by]
-	k.add(Reason{Verdict: No, Subject: r.Subject, Rule: r.Name, Text: fmt.Sprintf(r.text, args...)})
+	k.add(Reason{Verdict: No, Subject: r.Subject, Rule: r.Name, Text: platform.Sprintf(r.text, args...)})
 }

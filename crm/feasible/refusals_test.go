@@ -10,6 +10,7 @@ import (
 
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/testbed/kit/golden"
 )
 
@@ -67,7 +68,7 @@ func TestEachRefusalIsGiven(t *testing.T) {
 func TestTheManualHasTheRefusals(t *testing.T) {
 	table := "| rule | when | where Proxmox VE refuses |\n|---|---|---|\n"
 	for _, r := range feasible.Refusals {
-		table += fmt.Sprintf("| %#q | %s | %s |\n", r.Name, r.When, r.Source)
+		table += fmt.Sprintf("| %#q | %s | %s |\n", r.Name, platform.Text(r.When), r.Source)
 	}
 	golden.Section(t, "../../docs/reference/predictions.md", "refusals", table)
 }

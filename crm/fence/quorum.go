@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"pveha/crm/nodestate"
+	"pveha/internal/platform"
 )
 
 // A lock or a promise is proof because a node without quorum stops updating its watchdog. So
@@ -54,7 +55,7 @@ func (c Config) SplitBrainRisk(members Members) string {
 		return ""
 	}
 	if setting, _ := c.Corosync.Split(); setting != "" {
-		return fmt.Sprintf("with '%s' in corosync.conf, two parts of the cluster can have quorum", setting)
+		return platform.Sprintf("with '%s' in {corosync.conf}, two parts of the cluster can have quorum", setting)
 	}
 	online, offline := c.votes(members)
 	if offline > online || offline == online && offline > 0 && !c.Corosync.BreaksTies() {
@@ -71,7 +72,7 @@ func (c Config) QuorumInhibit(members Members) string {
 	case setting == "":
 		return c.SplitBrainRisk(members)
 	case !c.Corosync.WaitForAll():
-		return fmt.Sprintf("with '%s' and without wait_for_all in corosync.conf, a node has quorum on its own when it has booted", setting)
+		return platform.Sprintf("with '%s' and without wait_for_all in {corosync.conf}, a node has quorum on its own when it has booted", setting)
 	case offline > online:
 		return fmt.Sprintf("the offline nodes have %d of %d votes, which is a majority", offline, online+offline)
 	}

@@ -1,6 +1,9 @@
 package fence
 
-import "pveha/internal/ha"
+import (
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+)
 
 // A node that rejoins during its fencing invalidates every method that relies on its absence. Its LRM can give a
 // better confirmation instead: an [ha.FenceAck] says that its guests are gone, or when its watchdog will reset it.
@@ -70,6 +73,6 @@ func (a *Attempt) stepRejoined() Action {
 		return action
 	}
 	node := a.suspect.Node
-	a.detector.logf(ha.LevelInfo, node, "fencing: node '%s' is back, and reports that its guests are gone (proof: %s)", node, ByReturn)
+	a.detector.logf(ha.LevelInfo, node, platform.Text("fencing: node '%s' is back, and reports that its {guests} are gone (proof: %s)"), node, ByReturn)
 	return a.confirm(ByReturn)
 }

@@ -10,6 +10,7 @@ import (
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/order"
+	"pveha/internal/platform"
 )
 
 // GuestReader knows the guests themselves, and their policies. No safety rule depends on it.
@@ -85,7 +86,7 @@ func Fit(advisor feasible.Advisor, q feasible.Question) (fit placement.Fit) {
 		fit = placement.FitOf(advisor.Ask(q))
 	}
 	if advisor.Spent() {
-		return placement.Fit{Flaw: placement.Unasked, Why: "the cluster file system was too slow to tell"}
+		return placement.Fit{Flaw: placement.Unasked, Why: platform.Text("{the cluster file system} was too slow to tell")}
 	}
 	return fit
 }

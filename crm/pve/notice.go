@@ -8,7 +8,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/node/notify"
-	"pveha/internal/wording"
+	"pveha/internal/platform"
 )
 
 // noticeTemplate is the template for a notice. The package installs it from internal/node/notify/templates.
@@ -16,7 +16,6 @@ const noticeTemplate = "pve-ha-go-notice"
 
 // Announce writes a notice to the cluster log and sends it as a notification. A failure is logged.
 func (c *CRM) Announce(n crm.Notice) {
-	n.Subject, n.Text = wording.Text(n.Subject), wording.Text(n.Text)
 	c.notifications.Send(notify.Message{
 		Template: noticeTemplate, Severity: "error", Data: n,
 		Fields: map[string]string{"type": cmp.Or(n.Type, "ha-command"), "hostname": n.Master},
@@ -40,6 +39,6 @@ func callForHelp(n nodestate.FenceNotification) helpWanted {
 	return helpWanted{
 		FenceNotification: n,
 		Title:             fmt.Sprintf("HA needs a person: confirm that node '%s' is off", n.FailedNode),
-		Text:              fmt.Sprintf("These guests are not recovered: %s. Their %s.", ha.Some(n.Waiting, named), n.Subject),
+		Text:              platform.Sprintf("These {guests} are not recovered: %s. Their %s.", ha.Some(n.Waiting, named), n.Subject),
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/node"
 	"pveha/internal/node/notify"
-	"pveha/internal/wording"
 	"pveha/pmxcfsio"
 )
 
@@ -103,7 +102,6 @@ func (c *CRM) WriteManagerStatus(s *ha.ManagerStatus) error {
 // Notify notifies the administrators that a node is fenced. It does not wait; a failure is
 // logged.
 func (c *CRM) Notify(n nodestate.FenceNotification) {
-	n.Subject = wording.Text(n.Subject)
 	m := notify.Message{
 		Template: nodestate.NotificationTemplate, Severity: "error", Data: n, Fields: n.Fields(),
 		Node: n.FailedNode, Summary: n.Prefix + ": " + n.Subject,

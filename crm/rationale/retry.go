@@ -8,6 +8,7 @@ import (
 	"pveha/crm/gather"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // passedClauses returns a clause for each node that was passed over.
@@ -57,9 +58,9 @@ func (x *service) explainRetry(e *Explanation) {
 	case decide.RetryDisarmed:
 		why = "the HA stack is disarmed"
 	case decide.RetryMoved:
-		why = fmt.Sprintf("its guest was moved to '%s'", x.config.Node)
+		why = platform.Sprintf("its {guest} was moved to '%s'", x.config.Node)
 	case decide.RetryNodeAway:
-		why = fmt.Sprintf("'%s' has no active LRM now, and the guest may run there", x.Node)
+		why = platform.Sprintf("'%s' has no active LRM now, and the {guest} may run there", x.Node)
 	case decide.RetryPausing, decide.RetryAllowed:
 		if c.Now >= c.Due() && !x.in.Recoverable(x.Status, x.ServiceStatus) {
 			why = x.cluster.Advisor.Unrest(x.sid, x.Node, x.Retry.Failed)
@@ -72,7 +73,7 @@ func (x *service) explainRetry(e *Explanation) {
 	e.NextTry = max(c.Due(), c.Now)
 	when := "with the master's next round"
 	if c.Now < c.Due() {
-		when = fmt.Sprintf("in %v, if its guest is stopped then", seconds(c.Due()-c.Now))
+		when = platform.Sprintf("in %v, if its {guest} is stopped then", seconds(c.Due()-c.Now))
 	}
 	try := fmt.Sprintf("try %d", c.Record.Tries+1)
 	if c.Policy.Tries > 0 {
@@ -92,7 +93,7 @@ func (x *service) explainGuard(e *Explanation) {
 	e.WaitingForProof = x.Status.WaitsForProof(x.sid)
 	switch {
 	case e.WaitingForProof:
-		e.Because = []string{fmt.Sprintf("'%s' is lost, and the guest may still run there without a watchdog: it waits for proof that the node is off", e.Node)}
+		e.Because = []string{platform.Sprintf("'%s' is lost, and the {guest} may still run there without a watchdog: it waits for proof that the node is off", e.Node)}
 		e.Moves, e.Fencing = []string{confirm, "a fence device that confirms that the node is off"}, nil
 	case e.State == ha.Freeze && !x.states.Online(e.Node):
 		e.Moves = append(e.Moves, confirm)

@@ -14,6 +14,7 @@ import (
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // service is a service with everything that explains its node.
@@ -111,7 +112,7 @@ func (x *service) says(node string) []string {
 		add("%s", text)
 	}
 	if left := x.AvoidedFor(node); left > 0 {
-		add("it was fenced %d times within an hour: for another %v it gets only guests that no other node suits", placement.FlappingFences, left)
+		add(platform.Text("it was fenced %d times within an hour: for another %v it gets only {guests} that no other node suits"), placement.FlappingFences, left)
 	}
 	for _, rule := range x.applied {
 		switch rule.Type {

@@ -10,7 +10,6 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/internal/inert"
 	"pveha/internal/version"
-	"pveha/internal/wording"
 )
 
 const name = "pve-ha-etcd"
@@ -140,7 +139,7 @@ const (
 func (m Machine) Run(ctx context.Context, args []string) int {
 	problems := inert.NewWriter(m.Err, inert.Rule{})
 	defer problems.Flush()
-	m.Err = wording.Writer(problems)
+	m.Err = problems
 	if m.Terminal {
 		out := inert.NewWriter(m.Out, inert.Rule{})
 		defer out.Flush()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -37,11 +37,11 @@ func (s *Store) Domain(ctx context.Context, name string, waiting func(string), b
 	}
 	switch {
 	case errors.Is(err, pmxcfsio.ErrHeld):
-		return fail(err, "cfs-lock 'domain-%s' error: got lock request timeout", name)
+		return fail(err, platform.Text("{cfs-|}lock 'domain-%s' error: got lock request timeout"), name)
 	case errors.Is(err, pmxcfsio.ErrNoQuorum):
-		return fail(err, "cfs-lock 'domain-%s' error: no quorum!", name)
+		return fail(err, platform.Text("{cfs-|}lock 'domain-%s' error: no quorum!"), name)
 	case err != nil:
-		return fmt.Errorf("cfs-lock 'domain-%s' error: %w", name, err)
+		return platform.Errorf("{cfs-|}lock 'domain-%s' error: %w", name, err)
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, inDomain{}, d), pmxcfsio.DomainHold)
 	defer cancel()
@@ -65,7 +65,7 @@ func (s *Store) enter(ctx context.Context, d domain, waiting func(string)) error
 		}
 		if waiting != nil && waited >= told+time.Second {
 			told += time.Second
-			waiting(fmt.Sprintf("trying to acquire cfs lock 'domain-%s' ...", d.name))
+			waiting(platform.Sprintf("trying to acquire {cfs |}lock 'domain-%s' ...", d.name))
 		}
 		if err := clock.Sleep(ctx, pause); err != nil {
 			return err

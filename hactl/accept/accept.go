@@ -13,6 +13,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -153,7 +154,7 @@ func edit(ctx context.Context, e *subcmd.Edit, change func(*risks.File) ([]byte,
 			return err
 		}
 		if len(text) > pmxcfsio.MaxFileSize {
-			return fmt.Errorf("%s would have %d bytes, and pmxcfs allows %d: give a shorter reason", subcmd.Path(pmxcfsio.RisksFile), len(text), pmxcfsio.MaxFileSize)
+			return platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: give a shorter reason", subcmd.Path(pmxcfsio.RisksFile), len(text), pmxcfsio.MaxFileSize)
 		}
 		return e.Editor.Write(ctx, pmxcfsio.RisksFile, text)
 	})

@@ -13,6 +13,7 @@ import (
 
 	"pveha/internal/history"
 	"pveha/internal/history/recorder"
+	"pveha/internal/platform"
 )
 
 // Limits for the answer of a node. One with files and rounds may take four times as long.
@@ -70,7 +71,7 @@ func ask(ctx context.Context, p Peer, f recorder.Filter, fetch Fetch) ([]history
 	return events, err
 }
 
-var errPerl = errors.New("it runs the Perl stack, or a release without history")
+var errPerl = platform.NewError("it runs {the Perl stack, or |}a release without history")
 
 func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter, fetch Fetch) ([]history.Event, error) {
 	args, err := sshArguments(p, program, f)

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -93,7 +94,7 @@ func readDoubt(ctx context.Context, q *subcmd.Query, s *State) error {
 // DoubtNote says what follows if lost nodes may have quorum.
 func (s *State) DoubtNote() string {
 	if s.Manager.Proofs == nil {
-		return "unsafe (" + s.Doubt + ", and this master would run guests twice)"
+		return "unsafe (" + s.Doubt + platform.Text(", and this master would run {guests} twice)")
 	}
 	return "only by a device or a person (" + s.Doubt + ")"
 }

@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -233,7 +234,7 @@ func (s *State) ClusterText() string {
 	case ha.ClusterWaiting:
 		return fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait))
 	case ha.ClusterStarting:
-		return "starts its guests in their order"
+		return platform.Text("starts its {guests} in their order")
 	}
 	return fmt.Sprintf("is in the phase '%s'", c.Phase)
 }

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"pveha/internal/platform"
 )
 
 // AdditionsHeading begins the lines that follow a text of the Perl command.
-const AdditionsHeading = "\nIn addition to the Perl command:\n\n"
+func AdditionsHeading() string {
+	return platform.Text("\n{In addition to the Perl command:|Also:}\n\n")
+}
 
 // Additions returns the lines that follow the help or the usage of a command, a group or the whole program:
 // what the help of the Perl command lacks. It is "" if there is nothing.
@@ -26,9 +30,9 @@ func (p *Program) Additions(m Match, verbose bool) string {
 		slices.SortFunc(group, func(a, b Command) int { return strings.Compare(a.Words, b.Words) })
 		for _, c := range group {
 			if c.New {
-				first, _, _ := strings.Cut(c.Help, ". ")
+				first, _, _ := strings.Cut(platform.Text(c.Help), ". ")
 				call := fmt.Sprintf("  %s %-17s ", p.Name, c.Words)
-				b.WriteString(Fill(call, strings.Repeat(" ", len(call)), cmp.Or(c.Brief, strings.TrimSuffix(first, ".")), Columns))
+				b.WriteString(Fill(call, strings.Repeat(" ", len(call)), cmp.Or(platform.Text(c.Brief), strings.TrimSuffix(first, ".")), Columns))
 			}
 		}
 		if b.Len() > 0 {
@@ -42,7 +46,7 @@ func (p *Program) Additions(m Match, verbose bool) string {
 	if b.Len() == 0 {
 		return ""
 	}
-	return AdditionsHeading + b.String()
+	return AdditionsHeading() + b.String()
 }
 
 // newOptions returns the options that were added to a Perl command, sorted.

@@ -83,7 +83,7 @@ func (s *scanner) option(arg string) {
 	// Without one of its values, a new option is as unknown as it is to the Perl command.
 	if o.New && !s.command.New && o.Enum != nil && !slices.Contains(o.Enum, value) {
 		s.complain("Unknown option: %s", name)
-		s.given.below = AdditionsHeading + o.describe("--"+o.Name)
+		s.given.below = AdditionsHeading() + o.describe("--"+o.Name)
 		return
 	}
 	optional := o.Kind == Boolean

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pveha/internal/platform"
 )
 
 // Roff escapes text for a line of a manual page in man(7) format.
@@ -64,7 +66,7 @@ func (p *Program) manCommand(b *strings.Builder, c *Command) {
 }
 
 func (p *Program) manOption(b *strings.Builder, o *Option, name string) {
-	help := o.Help
+	help := platform.Text(o.Help)
 	if o.Default != "" {
 		help = strings.TrimSuffix(help, ".") + " (default: " + o.Default + ")."
 	}

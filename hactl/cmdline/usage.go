@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"pveha/internal/platform"
 )
 
 // usageIndent is the indentation of the list of commands.
@@ -32,7 +34,7 @@ func (o *Option) describe(shown string) string {
 		preset = "   (default=" + o.Default + ")"
 	}
 	head := fmt.Sprintf("  %-10s %s%s\n", shown, o.typeText(), preset)
-	return wrap("", indent, head) + wrap(indent, indent, o.Help) + "\n\n"
+	return wrap("", indent, head) + wrap(indent, indent, platform.Text(o.Help)) + "\n\n"
 }
 
 // shown returns the options that help lists, sorted by name: those of the Perl command,
@@ -105,9 +107,9 @@ func (p *Program) fullHelp(c *Command, called string, withNew bool) string {
 // marked returns a description, with a mark if it is new.
 func (p *Program) marked(help string, isNew bool) string {
 	if isNew {
-		return help + p.NewMark
+		help += p.NewMark
 	}
-	return help
+	return platform.Text(help)
 }
 
 // Help returns the help for the arguments of "help": a command, a group of commands, or

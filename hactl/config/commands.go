@@ -11,7 +11,7 @@ import (
 // Texts and limits of options.
 const (
 	sidsHelp = "List of HA resource IDs. This consists of a list of resource types followed" +
-		" by a resource specific name separated with a colon (example: vm:100,ct:101)."
+		" by a resource specific name separated with a colon (example: {vm:100,ct:101)|unit:db.service,unit:web.service)}."
 	nodesHelp    = "List of cluster node names with optional priority."
 	nodesText    = "<node>[:<pri>]{,<node>[:<pri>]}*"
 	failbackHelp = "Automatically migrate HA resource to the node with the highest priority according to their" +

@@ -16,6 +16,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/internal/perljson"
+	"pveha/internal/platform"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
 )
@@ -152,7 +153,7 @@ func checkGuest(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID) error
 		if id.Type == "ct" {
 			what = "container"
 		}
-		return fmt.Errorf("resource '%s' - guest with ID %s is not a %s", id.SID, id.Name, what)
+		return platform.Errorf("resource '%s' - {guest} with ID %s is not a %s", id.SID, id.Name, what)
 	}
 	return nil
 }

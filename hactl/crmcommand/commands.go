@@ -66,7 +66,7 @@ var motionOptions = slices.Concat([]cmdline.Option{subcmd.SIDArg(subcmd.Complete
 // migrateOptions are those that "migrate" has and "relocate" has not.
 var migrateOptions = []cmdline.Option{
 	{Name: "resource-type", Kind: cmdline.String, Enum: subcmd.ResourceTypes, Help: "Type of the resource. It follows from the ID, and must agree with it."},
-	subcmd.BoolOption("skip-config-check", "Migrate even if the target cannot parse the configuration of the guest."+
+	subcmd.BoolOption("skip-config-check", "{Migrate even if the target cannot parse the configuration of the guest.|It has no effect on etcd.}"+
 		" An older target may then drop settings.", "0"),
-	subcmd.BoolOption("with-conntrack-state", "Take the conntrack entries of a running VM along. Not for containers.", "0"),
+	subcmd.BoolOption("with-conntrack-state", "{Take the conntrack entries of a running VM along. Not for containers.|It has no effect on etcd.}", "0"),
 }

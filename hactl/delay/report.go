@@ -9,7 +9,7 @@ import (
 // Report is a delay in JSON.
 type Report struct {
 	Reason   ha.WaitKind `json:"reason" doc:"What it waits for, as one of the words in the manual. A later release may add others."`
-	What     string      `json:"what,omitempty" doc:"The lock, guest, task or policy, or the nodes separated by commas."`
+	What     string      `json:"what,omitempty" doc:"The lock, {guest}, task or policy, or the nodes separated by commas."`
 	Since    int64       `json:"since,omitempty" doc:"When it began to wait, in seconds since 1970; absent if unknown."`
 	Ends     string      `json:"ends" doc:"What ends the wait: deadline, event or administrator."`
 	Deadline int64       `json:"deadline,omitempty" doc:"By when the wait is expected to end, in seconds since 1970."`

@@ -13,6 +13,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
+	"pveha/internal/platform"
 )
 
 // Doctor is the command "doctor".
@@ -71,7 +72,7 @@ func printFindings(q *subcmd.Query, r *doctor.Report, all bool) {
 		out = q.Stdio.Out
 	}
 	if r.Result == doctor.Warning {
-		fmt.Fprintln(out, "To live with a warning: ha-manager risk accept CHECK [GUEST|NODE] --reason TEXT")
+		fmt.Fprintln(out, platform.Text("To live with a warning: ha-manager risk accept CHECK [{GUEST|SID}|NODE] --reason TEXT"))
 	}
 	fmt.Fprintln(out, r.Summary(all))
 }

@@ -20,11 +20,11 @@ var History = cmdline.Command{
 	Words: "history", Family: subcmd.FamilyOwn, New: true, Standalone: true, Action: subcmd.Reader(showHistory), Args: []string{"subject"},
 	Brief: "what has happened, and why",
 	Help: "Tell what has happened in the cluster, in order and with the cause of each move. It reads the record of this node," +
-		" also without quorum or pmxcfs, and asks the other nodes for theirs over ssh.",
+		" also without quorum{ or pmxcfs|}, and asks the other nodes for theirs{ over ssh|}.",
 	Options: []cmdline.Option{
 		{
 			Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", Check: checkSubject, Complete: subcmd.CompleteSubject,
-			Help: "Only what concerns this resource or node. The number of a guest will do.",
+			Help: "Only what concerns this resource or node.{ The number of a guest will do.|}",
 		},
 		{Name: "since", Kind: cmdline.String, TypeText: "<time>", Help: "Begin at this time." + timeHelp},
 		{Name: "until", Kind: cmdline.String, TypeText: "<time>", Help: "End after this day, minute or second."},

@@ -7,6 +7,7 @@ import (
 	"pveha/cfgparse/risks"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -142,7 +143,7 @@ func (f *Facts) unknownResource(sid ha.SID) string {
 	if isGuest || f.resources.ByID[sid] != nil || !f.read(pmxcfsio.ResourcesFile, guestList) {
 		return ""
 	}
-	return "there is no guest or resource '" + string(sid) + "'" + f.suggestGuest(sid.Name())
+	return platform.Text("there is no {guest or |}resource '") + string(sid) + "'" + f.suggestGuest(sid.Name())
 }
 
 // suggestGuest returns a question for the resource ID of a guest, or "" if there is no such guest.

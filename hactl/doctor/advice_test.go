@@ -28,7 +28,7 @@ func corrects(w *world, _ Finding, cure func(*world)) { cure(w) }
 
 // removesLine takes out the line that the finding names.
 func removesLine(w *world, f Finding, _ func(*world)) {
-	name := strings.TrimPrefix(f.File, Here.Root)
+	name := strings.TrimPrefix(f.File, "/etc/pve/")
 	require.Positive(w.t, f.Line, f.Text)
 	w.files[name] = strings.Join(slices.Delete(strings.SplitAfter(w.files[name], "\n"), f.Line-1, f.Line), "")
 }

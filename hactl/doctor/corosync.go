@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"pveha/hactl/whatif"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -15,9 +16,9 @@ func quorum(x *exam) {
 	case x.QuorumErr != nil:
 		x.say("cannot ask for quorum: %v", x.QuorumErr).on(x.Node)
 	case !x.Quorate:
-		fate := "is reset if it runs HA guests"
+		fate := platform.Text("is reset if it runs HA {guests}")
 		if x.fencing.Isolation.Stop {
-			fate = "stops its HA guests"
+			fate = platform.Text("stops its HA {guests}")
 		}
 		x.say("this node has no quorum: it can change nothing, %s, and its view of the others is out of date", fate).on(x.Node)
 	}
@@ -25,7 +26,7 @@ func quorum(x *exam) {
 
 func twoQuorums(x *exam) {
 	if setting, line := x.fencing.Corosync.Split(); setting != "" && len(x.sections[pmxcfsio.ResourcesFile]) > 0 {
-		x.at(pmxcfsio.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. Guests are recovered"+
+		x.at(pmxcfsio.CorosyncFile, line, "with '%s', two parts of the cluster can have quorum, and no watchdog resets either. {Guests} are recovered"+
 			" only after a fence device or 'ha-manager fence confirm'; a master of the Perl stack runs them twice. Use a QDevice instead", setting)
 	}
 }
@@ -52,7 +53,7 @@ func (f *Facts) countable() bool {
 
 func minority(x *exam) {
 	if doubt := x.fencing.SplitBrainRisk(x.members); x.countable() && doubt != "" {
-		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so only a person can have their guests recovered", doubt)
+		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so only a person can have their {guests} recovered", doubt)
 	}
 }
 
@@ -87,13 +88,13 @@ func quorumMargin(x *exam) {
 	switch votes, needed := x.votes(""); {
 	case !x.countable() || nodes == nil || votes < needed:
 	case len(x.Nodes) == 1:
-		x.say("this is the only node, so no guest can be recovered").on(nodes...).do("HA needs three nodes, or two and a QDevice")
+		x.say("this is the only node, so no {guest} can be recovered").on(nodes...).do(platform.Text("HA needs three nodes, or two and a {QDevice}"))
 	default:
 		which := "one of " + whatif.SomeOf(nodes)
 		if len(nodes) == 1 {
 			which = nodes[0]
 		}
-		x.say("the cluster has %d votes and needs %d: if %s fails, nothing is recovered, and the other nodes with HA guests are reset",
+		x.say("the cluster has %d votes and needs %d: if %s fails, nothing is recovered, and the other nodes with HA {guests} are reset",
 			votes, needed, which).on(nodes...)
 	}
 }
@@ -128,7 +129,7 @@ func evenVotes(x *exam) {
 
 func oneLink(x *exam) {
 	if nodes := x.fencing.Corosync.SingleLinked(); nodes != nil && len(x.Nodes) > 1 && !x.fencing.Corosync.Agreed() {
-		x.at(pmxcfsio.CorosyncFile, 0, "corosync has only one link to %s: if that network fails for a minute, those with HA guests are reset",
+		x.at(pmxcfsio.CorosyncFile, 0, "{corosync} has only one link to %s: if that network fails for a minute, those with HA {guests} are reset",
 			whatif.SomeOf(nodes)).on(nodes...)
 	}
 }
@@ -145,6 +146,6 @@ func linksDown(x *exam) {
 		}
 	}
 	for _, number := range sorted(nodes) {
-		x.say("link %s of corosync is down from this node to %s", number, whatif.SomeOf(nodes[number])).on(x.Node)
+		x.say("link %s of {corosync} is down from this node to %s", number, whatif.SomeOf(nodes[number])).on(x.Node)
 	}
 }

@@ -27,7 +27,7 @@ func offlineNodes(x *exam) {
 func fencedNodes(x *exam) {
 	for _, node := range sorted(x.Manager.NodeStatus) {
 		if x.Manager.NodeStatus[node] == ha.NodeFence {
-			x.say("%s is being fenced, and its guests wait for that", node).on(node)
+			x.say("%s is being fenced, and its {guests} wait for that", node).on(node)
 		}
 	}
 }
@@ -63,17 +63,17 @@ func silentLRMs(x *exam) {
 		case lrm == nil:
 			never = append(never, node)
 		case lrm.Timestamp != 0 && x.age(lrm.Timestamp) > MaxStatusAge:
-			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no guest", node, span(x.age(lrm.Timestamp))).on(node)
+			x.say("the LRM of %s has not written its status for %s, so the node starts and stops no {guest}", node, span(x.age(lrm.Timestamp))).on(node)
 		}
 	}
 	if never != nil {
-		x.say("no LRM has ever run on %s, so no guest can be started there", whatif.SomeOf(never)).on(never...)
+		x.say("no LRM has ever run on %s, so no {guest} can be started there", whatif.SomeOf(never)).on(never...)
 	}
 }
 
 func lostLocks(x *exam) {
 	for _, node := range x.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.State == ha.LRMLostAgentLock }) {
-		x.say("the LRM of %s has lost its lock, and the node is about to be reset if it has HA guests", node).on(node)
+		x.say("the LRM of %s has lost its lock, and the node is about to be reset if it has HA {guests}", node).on(node)
 	}
 }
 
@@ -88,7 +88,7 @@ func leavingLRMs(x *exam) {
 func maintenance(x *exam) {
 	for _, node := range x.Nodes {
 		if lrm := x.LRMs[node]; x.Manager.NodeRequest[node].Maintenance || lrm != nil && lrm.Mode == ha.ModeMaintenance {
-			x.say("%s is in maintenance, and takes no guests", node).on(node).
+			x.say("%s is in maintenance, and takes no {guests}", node).on(node).
 				do("When the work is done, run 'ha-manager crm-command node-maintenance disable " + node + "'")
 		}
 	}
@@ -115,8 +115,8 @@ func clocks(x *exam) {
 
 func disarmed(x *exam) {
 	if x.Manager.Cluster().GoingDown() {
-		x.say("'ha-manager cluster shutdown' was run: the guests are stopped, and none is recovered").do("'ha-manager cluster start' brings them back")
+		x.say("'ha-manager cluster shutdown' was run: the {guests} are stopped, and none is recovered").do("'ha-manager cluster start' brings them back")
 	} else if d := x.Manager.Disarm; d != nil {
-		x.say("HA is %s (resource mode %s): no node is fenced, and no guest recovered", d.State, d.Mode)
+		x.say("HA is %s (resource mode %s): no node is fenced, and no {guest} recovered", d.State, d.Mode)
 	}
 }

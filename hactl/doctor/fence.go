@@ -11,6 +11,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -25,7 +26,7 @@ func fenceLines(x *exam) {
 func fenceDelay(x *exam) {
 	c := x.fencing
 	if safe := min(c.SafeDelay(len(x.Nodes)), fence.LongDelay); c.Mode.UsesDevices() && c.DelayGiven && c.Delay < safe {
-		x.at(pmxcfsio.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when corosync restarts: %d s are needed",
+		x.at(pmxcfsio.FenceOptionsFile, 0, "with a delay of %d s a healthy node can be switched off, as when {corosync} restarts: %d s are needed",
 			c.Delay, safe)
 	}
 }
@@ -110,7 +111,7 @@ func (x *exam) advisePart(device string, part *hacfg.FencePart) {
 		return // that is a fault
 	}
 	if meta.LeavesRunning() && x.fencing.Mode == hacfg.FencingHardware {
-		report("", part.Agent+" does not stop the guests of a node: use it with 'fencing: both'")
+		report("", part.Agent+platform.Text(" does not stop the {guests} of a node: use it with 'fencing: both'"))
 	}
 	slow := meta.Slowness(part.Args, x.fencing.Timeout)
 	report("", append(meta.Advice(part.Args), slow)...)

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
-	"pveha/internal/wording"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -86,7 +86,7 @@ func (x *exam) say(format string, args ...any) *Finding { return x.at("", 0, for
 
 // at adds a finding about a file; line 0 is the whole file.
 func (x *exam) at(file string, line int, format string, args ...any) *Finding {
-	found := &Finding{File: path(file), Line: line, Text: fmt.Sprintf(format, args...)}
+	found := &Finding{File: path(file), Line: line, Text: platform.Sprintf(format, args...)}
 	if strings.HasPrefix(file, "/") { // each node has its own
 		found.on(x.Node)
 	}
@@ -99,7 +99,7 @@ func path(file string) string {
 	if file == "" || strings.HasPrefix(file, "/") {
 		return file
 	}
-	return Here.Root + file
+	return platform.Text("{/etc/pve/}") + file
 }
 
 // Run runs the checks of a command. The findings are sorted by file, in the order of the checks,
@@ -117,8 +117,7 @@ func (f *Facts) Run(command Command) []Finding {
 		x := &exam{Facts: f, check: c.Name}
 		c.run(x)
 		for _, found := range x.found {
-			found.Check, found.Severity, found.Advice = c.Name, c.Severity, wording.Text(cmp.Or(found.Advice, c.Advice))
-			found.Text = wording.Text(found.Text)
+			found.Check, found.Severity, found.Advice = c.Name, c.Severity, cmp.Or(found.Advice, platform.Text(c.Advice))
 			f.accept(found)
 			if _, ok := order[found.File]; !ok {
 				order[found.File] = len(order)

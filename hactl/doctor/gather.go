@@ -17,6 +17,7 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/drill"
@@ -135,7 +136,7 @@ func (g gatherer) lists(ctx context.Context) {
 	f := g.facts
 	f.Quorate, f.QuorumErr = g.Cluster.Quorate(ctx)
 	guests, err := g.Cluster.Guests(ctx)
-	g.fail(guestList, "list the guests", err)
+	g.fail(guestList, platform.Text("list the {guests}"), err)
 	for name, guest := range guests.All() {
 		f.guests[name], f.places[name] = ResourceTypes[guest.Type], guest.Node
 	}

@@ -13,6 +13,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // The checks of what guests need: the files of other packages of Proxmox VE, replication, and shared files.
@@ -57,7 +58,7 @@ func (g gatherer) guests(ctx context.Context) {
 }
 
 // errElsewhere means that only another node knows.
-var errElsewhere = errors.New("only the node of a guest has the state of its jobs")
+var errElsewhere = platform.NewError("only the node of a {guest} has the state of its jobs")
 
 // replication reads the state of this node's jobs.
 func (m *Machine) replication(f *Facts) {

@@ -44,7 +44,7 @@ func isolated(x *exam) {
 func resetsOnIsolation(x *exam) {
 	c := x.fencing
 	if !c.Isolation.Stop && x.hasResources() && len(x.Nodes) > 1 && !c.Corosync.Redundant() && !c.Mode.UsesDevices() && StopsOnIsolation(x.LRMs[x.Node]) {
-		x.say("a node that loses its only link is reset with all that runs on it, also the guests outside of HA and Ceph")
+		x.say("a node that loses its only link is reset with all that runs on it, also the {guests} outside of HA and Ceph")
 	}
 }
 
@@ -68,7 +68,7 @@ func isolationLimits(x *exam) {
 		perl = append(perl, m.MasterNode)
 	}
 	if perl != nil {
-		x.say("with 'on-isolation: stop', a node is reset all the same if it runs a guest outside of HA, because a master on %s could start that guest a second time", whatif.SomeOf(perl)).
+		x.say("with 'on-isolation: stop', a node is reset all the same if it runs a {guest} outside of HA, because a master on %s could start that {guest} a second time", whatif.SomeOf(perl)).
 			on(perl...).do("Upgrade pve-ha-go there, or run 'pve-ha-switch go'")
 	}
 	for _, storage := range sorted(x.needs.Shared) {

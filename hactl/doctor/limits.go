@@ -13,7 +13,7 @@ const nearPercent = 80
 func largeFiles(x *exam) {
 	for _, file := range sorted(x.files) {
 		if percent := 100 * len(x.files[file]) / pmxcfsio.MaxFileSize; percent >= nearPercent {
-			x.at(file, 0, "it has %d %% of the 1 MiB that pmxcfs allows, beyond which it cannot be written", percent)
+			x.at(file, 0, "it has %d %% of the 1 MiB that {pmxcfs} allows, beyond which it cannot be written", percent)
 		}
 	}
 }
@@ -44,6 +44,6 @@ func crowdedStatus(x *exam) {
 func fullRun(x *exam) {
 	const plenty = 64 << 20
 	if l := x.local; l.runFree < min(l.runSize/10, plenty) {
-		x.say("/run has only %d of %d KiB free: when it is full, this node cannot start guests", l.runFree>>10, l.runSize>>10).on(x.Node)
+		x.say("/run has only %d of %d KiB free: when it is full, this node cannot start {guests}", l.runFree>>10, l.runSize>>10).on(x.Node)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Programs is the folder of our programs.
@@ -166,7 +167,7 @@ func (m *Machine) gather(c hacfg.Corosync) localFacts {
 	out, err := m.corosync("corosync-cfgtool")
 	l.downLinks, l.linksErr = brokenLinks(out), err
 	if c.Redundant() { // otherwise a node is offline when its link is down
-		l.ask("whether the links of corosync work", err)
+		l.ask(platform.Text("whether the links of {corosync} work"), err)
 	}
 	if c.QDevice {
 		l.qdeviceSilent, err = m.qdevice()

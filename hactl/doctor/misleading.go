@@ -154,7 +154,7 @@ func (x *exam) misleadingRules() {
 	for _, id := range sorted(x.rules.ByID) {
 		if rule := x.rules.ByID[id]; rule.Disable != nil && !*rule.Disable {
 			line, _ := x.property(file, x.sections[file][id], "disable", nil)
-			x.at(file, line, "'disable 0' disables rule '%s', as in the Perl stack: any such line does", id).do("Remove the line")
+			x.at(file, line, "'disable 0' disables rule '%s'{, as in the Perl stack|}: any such line does", id).do("Remove the line")
 		}
 		x.repeatedNodes(file, id)
 	}

@@ -144,7 +144,7 @@ var policyAdvice = map[policy.NoteKind]string{
 // "other-stack" says enough.
 func masterWithoutPolicies(x *exam) {
 	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
-		x.say("nodes are chosen without a look at what a guest needs, and 'ha-manager cluster shutdown' does not work, while %s", why).on(x.Manager.MasterNode)
+		x.say("nodes are chosen without a look at what a {guest} needs, and 'ha-manager cluster shutdown' does not work, while %s", why).on(x.Manager.MasterNode)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
 )
@@ -76,7 +77,7 @@ func (f *Facts) perlNodes() []string {
 
 func otherStacks(x *exam) {
 	if nodes := x.perlNodes(); nodes != nil {
-		text := "the Perl stack, the HA services that come with Proxmox VE, runs on %s: as master it recovers guests only when the lock of their node has expired"
+		text := platform.Text("the Perl stack, the HA services that come with Proxmox VE, runs on %s: as master it recovers {guests} only when the lock of their node has expired")
 		if x.fencing.Mode.UsesDevices() {
 			text += ", and uses no fence device"
 		}

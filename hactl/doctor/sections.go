@@ -7,6 +7,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/rules"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -21,9 +22,9 @@ func missingGuests(x *exam) {
 		line := x.sections[file][string(sid)]
 		switch typ, ok := x.guests[sid.Name()]; {
 		case !ok:
-			x.at(file, line, "resource '%s' has no guest", sid).of(sid, "", " have no guest")
+			x.at(file, line, "resource '%s' has no {guest}", sid).of(sid, "", platform.Text(" have no {guest}"))
 		case typ != sid.Type():
-			x.at(file, line, "resource '%s': guest %s is of type %s", sid, sid.Name(), typ).of(sid, "the guests of ", " are of type "+typ)
+			x.at(file, line, "resource '%s': {guest} %s is of type %s", sid, sid.Name(), typ).of(sid, platform.Text("the {guests} of "), " are of type "+typ)
 		}
 	}
 }

@@ -4,32 +4,33 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
 // The checks of the setting start-alone.
 
 // startAlonePrice is what a node risks that continues without the other.
-const startAlonePrice = "it may use stale files, lose changes, and start a guest that the other node still runs without a watchdog"
+const startAlonePrice = "it may use stale files, lose changes, and start a {guest} that the other node still runs without a watchdog"
 
 // startAlone explains the setting wherever a node can have quorum when it has booted alone. Where both values are
 // reasonable, it asks for the choice until the file has one.
 func startAlone(x *exam) {
-	const waits = "a node that boots alone and was not the last one running, as after a blackout, starts no guest until the other node is back," +
-		" a fence device has switched that off, or you run 'ha-manager fence confirm'"
+	waits := platform.Text("a node that boots alone and was not the last one running, as after a blackout, starts no {guest} until the other node is back," +
+		" a fence device has switched that off, or you run 'ha-manager fence confirm'")
 	c := x.fencing.Corosync
 	switch split, _ := c.Split(); {
 	case c.Agreed() || x.fencing.StartAlone && split != "":
 	case x.fencing.StartAlone:
 		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
-			" With 0 it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, startAlonePrice)
+			" With 0 it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, platform.Text(startAlonePrice))
 	case c.WaitForAll() || split == "" && !x.eitherPartMayHaveQuorum():
 	case split != "" || x.fencing.StartAloneGiven || !x.read(pmxcfsio.FenceOptionsFile):
 		x.say("%s", waits)
 	default:
 		found := x.say("a choice is open. With pve-ha-go, %s. To keep that, write 'start-alone: 0' in %s."+
 			" With 'start-alone: 1' the node continues after %d s, as the Perl stack does, but then %s",
-			waits, path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, startAlonePrice)
+			waits, path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, platform.Text(startAlonePrice))
 		found.Undecided = true
 	}
 }
@@ -52,6 +53,6 @@ func (f *Facts) eitherPartMayHaveQuorum() bool {
 func unsafeStartAlone(x *exam) {
 	if split, _ := x.fencing.Corosync.Split(); split != "" && x.fencing.StartAlone {
 		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone goes on after %d s, but with '%s' the other node keeps its quorum and"+
-			" is not reset: both may run the same guest, and the changes of one are lost", ha.LockLifetime, split)
+			" is not reset: both may run the same {guest}, and the changes of one are lost", ha.LockLifetime, split)
 	}
 }

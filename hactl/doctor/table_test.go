@@ -13,6 +13,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
 	"pveha/watchdogmux/drill"
@@ -365,7 +366,7 @@ func TestTheManualHasTheTable(t *testing.T) {
 	for _, c := range Checks {
 		by := map[Command]string{Doctor: "", files: "lint", shared: "switch", files | Switch: "lint, switch", Switch: "only switch"}[c.By]
 		marks := map[Need]string{Quorum: " q", Resources: " r", Quorum | Resources: " q r"}[c.Needs]
-		table += fmt.Sprintf("| %#q | %s%s | %s | %s |\n", c.Name, c.Severity, marks, by, c.Finds)
+		table += fmt.Sprintf("| %#q | %s%s | %s | %s |\n", c.Name, c.Severity, marks, by, platform.Text(c.Finds))
 	}
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // The checks whose notes say that something could not be checked.
@@ -42,7 +43,7 @@ func unchecked(findings []Finding) string {
 		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start on another node")
 	}
 	if nodes != nil {
-		open = append(open, "whether the other nodes could take the guests of "+whatif.SomeOf(slices.Compact(nodes)))
+		open = append(open, platform.Text("whether the other nodes could take the {guests} of ")+whatif.SomeOf(slices.Compact(nodes)))
 	}
 	if lines > 0 {
 		open = append(open, count(lines, "line")+" that 'ha-manager lint' names")

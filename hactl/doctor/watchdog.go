@@ -32,16 +32,16 @@ func tokenTimeout(x *exam) {
 	switch fitted := t.Fit(hang).FitGrace(hang); {
 	case !fitted.Outlasts(hang):
 		x.at(wdconfig.File, 0, "even a client timeout of %d s is too short: writes can hang for %.0f s when other nodes fail,"+
-			" which can reset this one. Shorten the token timeout of corosync", fitted.Client, hang.Seconds())
+			" which can reset this one. {Shorten the token timeout of corosync|Raise WATCHDOG_CLIENT_TIMEOUT}", fitted.Client, hang.Seconds())
 	case used != (ha.Timeouts{}) && !used.Fit(hang).Outlasts(hang):
 		x.at(wdconfig.File, 0, "the grace period of %d s has become too short: writes can hang for %.0f s when other nodes fail,"+
 			" which can reset this one. Run 'systemctl restart pve-ha-lrm' to lengthen it", used.Grace, hang.Seconds())
 	case fitted.Grace > t.Grace:
 		x.at(wdconfig.File, 0, "the grace period of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
-			" Use the default timeouts, or shorten the token timeout of corosync", t.Grace, fitted.Grace, hang.Seconds())
+			" Use the default timeouts, or shorten the token timeout of {corosync}", t.Grace, fitted.Grace, hang.Seconds())
 	case fitted.Client > t.Client && settings[wdconfig.ClientTimeout] != "":
 		x.at(wdconfig.File, 0, "the client timeout of %d s is too short, and %d s apply: writes can hang for %.0f s when other nodes fail."+
-			" Raise it, or shorten the token timeout of corosync", t.Client, fitted.Client, hang.Seconds())
+			" Raise it{, or shorten the token timeout of corosync|}", t.Client, fitted.Client, hang.Seconds())
 	}
 }
 
@@ -104,7 +104,7 @@ func watchdogModule(x *exam) {
 
 func failedDrill(x *exam) {
 	if slices.ContainsFunc(x.watchdog.drills, func(r drill.Result) bool { return r.Survived && r.Driver == x.driver() }) {
-		x.say("in 'ha-manager watchdog drill' the watchdog %q has not reset this node, so its guests can run twice", x.driver()).on(x.Node)
+		x.say("in 'ha-manager watchdog drill' the watchdog %q has not reset this node, so its {guests} can run twice", x.driver()).on(x.Node)
 	}
 }
 

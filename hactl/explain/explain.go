@@ -18,6 +18,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
+	"pveha/internal/platform"
 )
 
 // Command is the command "explain".
@@ -93,7 +94,7 @@ func explainUnmanaged(ctx context.Context, q *subcmd.Query, id subcmd.ServiceID,
 	service := resources.ByID[id.SID].Service()
 	return &rationale.Explanation{
 		SID: id.SID, State: "not found", Request: service.State,
-		Because: []string{fmt.Sprintf("it is in resources.cfg, but no node has a guest %s: restore that, or run 'ha-manager remove %s'", id.Name, id.SID)},
+		Because: []string{platform.Sprintf("it is in resources.cfg, but no node has a {guest} %s: restore that, or run 'ha-manager remove %s'", id.Name, id.SID)},
 	}, nil
 }
 
@@ -196,7 +197,7 @@ func explainAlarms(ctx context.Context, q *subcmd.Query, e *Report) {
 	switch d := s.Alarms.Delays[e.SID]; {
 	case !d.Holds() || d.Node != e.Node:
 	case d.IfDown:
-		notes = []string{fmt.Sprintf("if its guest is down, it waits %s (%s). %s", d.Wait, d.Outlook(s.Now), d.Remedy(d.Node))}
+		notes = []string{platform.Sprintf("if its {guest} is down, it waits %s (%s). %s", d.Wait, d.Outlook(s.Now), d.Remedy(d.Node))}
 	default:
 		e.Down = s.Service(e.SID).DownReport()
 		e.Delay, e.outlook = d.Report(), d.Outlook(s.Now)

@@ -17,6 +17,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Report is the answer of "explain". What it adds is left out of the JSON if there is none of it.
@@ -162,7 +163,7 @@ func (e *Report) policyLines() (lines []string) {
 	if e.Startup != nil {
 		lines = append(lines, e.Startup.text())
 	}
-	for agent, until := range []string{"running", "answering through the guest agent"} {
+	for agent, until := range []string{"running", platform.Text("answering through the {guest} agent")} {
 		var sids []ha.SID
 		for _, a := range e.After {
 			if a.Agent == (agent == 1) {
@@ -196,7 +197,7 @@ func (s *explainedStartup) text() string {
 	if s.Down != nil {
 		parts = append(parts, fmt.Sprintf("down %d s", *s.Down))
 	}
-	return "startup of the guest: " + strings.Join(parts, "; ")
+	return platform.Text("startup of the {guest}: ") + strings.Join(parts, "; ")
 }
 
 func turnText(t ha.Turn) string {
@@ -210,7 +211,7 @@ func turnText(t ha.Turn) string {
 	case ha.StagePause:
 		return "it runs, and those after it wait until its 'up' is over"
 	case ha.StageAgent:
-		return "it runs, and its guest agent has not answered yet"
+		return platform.Text("it runs, and its {guest} agent has not answered yet")
 	}
 	return fmt.Sprintf("it is in the stage '%s' of a newer release", t.Stage)
 }

@@ -32,8 +32,8 @@ var Commands = []cmdline.Command{
 			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."},
 		}, wait.Options),
 		Help: "State that a lost node is off, so that its resources are recovered at once, also those that wait for proof that it is off." +
-			" If it is not off, guests run twice and destroy their disks. It holds until the node is seen again." +
-			" It also ends the wait of nodes that start no guest because the lost node may have newer files, and needs no master for that.",
+			" If it is not off, {guests} run twice and destroy their {disks}. It holds until the node is seen again." +
+			" It also ends the wait of nodes that start no {guest} because the lost node may have newer files, and needs no master for that.",
 	},
 	{
 		Words: "watchdog status", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Reader(watchdogStatus),
@@ -44,7 +44,7 @@ var Commands = []cmdline.Command{
 		Words: "watchdog drill", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(watchdogDrill),
 		Brief:   "let the watchdog reset this node, as a test",
 		Options: []cmdline.Option{{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."}},
-		Help: "Let the watchdog reset this node, without a shutdown, and measure how long that takes. No guest may run here." +
+		Help: "Let the watchdog reset this node, without a shutdown, and measure how long that takes. No {guest} may run here." +
 			" After the boot 'watchdog status' shows the result. If it is slower than expected, the node goes by it.",
 	},
 }

@@ -16,6 +16,7 @@ import (
 	"pveha/hactl/whatif"
 	"pveha/internal/barrier"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -71,8 +72,8 @@ func passOn(ctx context.Context, e *subcmd.Edit, s *clusterstate.State, command 
 		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", whatif.SomeOf(s.Alarms.Waiting), given.By)
 	}
 	if !takesConfirmations(s) {
-		fmt.Fprintf(e.Stdio.Out, "The last master ran the Perl stack or an older pve-ha-go, which take none.\n"+
-			"A master of this release will find it, until node '%s' is seen again.\n", node)
+		fmt.Fprintf(e.Stdio.Out, platform.Text("The last master ran {the Perl stack or an older pve-ha-go|an older release}, which take none.\n"+
+			"A master of this release will find it, until node '%s' is seen again.\n"), node)
 		return nil
 	}
 	if err := e.Queue(ctx, command); err != nil {
@@ -138,7 +139,7 @@ func confirmable(ctx context.Context, q *subcmd.Query, node string) (*clustersta
 	case !s.Quorate || !s.IsManaged():
 		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
 	case s.Manager.Proofs == nil:
-		return nil, fmt.Errorf("a confirmation has no effect: the master on %s runs the Perl stack or an older pve-ha-go, "+
+		return nil, platform.Errorf("a confirmation has no effect: the master on %s runs {the Perl stack or an older pve-ha-go|an older release}, "+
 			"and goes by the lock of node '%s'", s.Manager.MasterNode, node)
 	}
 	return s, nil
@@ -212,20 +213,19 @@ func stakes(s *clusterstate.State, node string, c hacfg.Corosync) string {
 	fmt.Fprintf(&b, "Node '%s' is not a member of the cluster. That does not prove that it is off.\n", node)
 	subcmd.Section(&b, title, recovered, 0)
 	subcmd.Section(&b, "These stay", left, 0)
-	b.WriteString("\nIf the node still runs one of these guests, the guest will run twice and destroy\n" +
-		"its disks. Cut the power of the node first, or see for yourself that it is off.\n\n")
+	b.WriteString(platform.Text("\nIf the node still runs one of these {guests}, the {guest} will run twice and destroy\nits {disks}. Cut the power of the node first, or see for yourself that it is off.\n\n"))
 	if s.Awaited(node) {
 		fmt.Fprintf(&b, "Node '%s' may have gone on alone and have newer files. The cluster will go on\n"+
 			"by the files of this side. What that node did alone may be lost, or may come\n"+
 			"back and replace the changes of this side when it returns.\n\n", node)
-		b.WriteString("That includes guests that were created, removed or moved, disks and snapshots\n" +
-			"in their configurations, and HA settings. A guest on replicated storage starts\n" +
+		b.WriteString(platform.Text("That includes {guests} that were created, removed or moved, disks and snapshots\n" +
+			"in their configurations, and HA settings. A {guest} on replicated storage starts\n" +
 			"from the last replica that this side has received. If that node was the last\n" +
-			"one to run, it is better to start it instead.\n\n")
+			"one to run, it is better to start it instead.\n\n"))
 	}
 	if s.Awaited(node) || othersMayGoOn(s, c) {
-		fmt.Fprintf(&b, "Keep node '%s' off until it can reach this node again. If it boots while the\n"+
-			"network between them is down, it can get quorum and run the same guests.\n\n", node)
+		fmt.Fprintf(&b, platform.Text("Keep node '%s' off until it can reach this node again. If it boots while the\n"+
+			"network between them is down, it can get quorum and run the same {guests}.\n\n"), node)
 	}
 	return b.String()
 }

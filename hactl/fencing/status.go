@@ -17,6 +17,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Report is the output of "fence status".
@@ -143,7 +144,7 @@ func timeoutNotes(s *clusterstate.State, c fence.Config) (notes []string) {
 		t := s.LRMs[node].Promised()
 		return t.Client == least && t.Grace < ha.DefaultGrace
 	}) {
-		notes = append(notes, fmt.Sprintf("watchdog-mux waits at least %d s for a silent daemon: by corosync.conf, writes can hang for %.0f s", least, hang.Seconds()))
+		notes = append(notes, platform.Sprintf("watchdog-mux waits at least %d s for a silent daemon: {by corosync.conf,|on etcd,} writes can hang for %.0f s", least, hang.Seconds()))
 	}
 	return notes
 }

@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -87,8 +88,8 @@ func watchdogDrill(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error 
 	if !result.Survived {
 		return err
 	}
-	return errors.Join(fmt.Errorf("the watchdog has NOT reset this node within %.0f s, so it does not fence it:"+
-		" choose another module in %s, and reboot before guests run here", result.Alive, wdconfig.File), err)
+	return errors.Join(platform.Errorf("the watchdog has NOT reset this node within %.0f s, so it does not fence it:"+
+		" choose another module in %s, and reboot before {guests} run here", result.Alive, wdconfig.File), err)
 }
 
 // readyForDrill returns the device, or what a reset of this node would harm.

@@ -19,7 +19,7 @@ var daemonMetrics = []metric{
 			out.add(float64(c.Moves[cause]), string(cause))
 		}
 	})},
-	{"restarts_total", Counter, "id", nothing, "Starts on this node of a guest that had ended by itself.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
+	{"restarts_total", Counter, "id", nothing, "Starts on this node of a {guest} that had ended by itself.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
 		r.byGuest(c.Restarts, out)
 	})},
 	{"failed_starts_total", Counter, "id", nothing, "Starts on this node that have failed.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {

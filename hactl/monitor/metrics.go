@@ -34,7 +34,7 @@ var ownMetrics = []metric{
 		out.add(float64(level))
 	}},
 	{"quorate", Gauge, "", files, "1 if this node has quorum.", func(r *Reading, out *samples) { out.flag(r.Cluster.Quorate) }},
-	{"votes", Gauge, "", files, "Votes of this node's partition. A QDevice is taken to answer.", func(r *Reading, out *samples) {
+	{"votes", Gauge, "", files, "Votes of this node's partition.{ A QDevice is taken to answer.|}", func(r *Reading, out *samples) {
 		if r.Votes != nil {
 			out.add(float64(r.Votes.Present))
 		}
@@ -64,10 +64,10 @@ var clusterMetrics = []metric{
 	{"ignored_rules", Gauge, "", quorum, "Rules that are not applied, as they are not understood.", func(r *Reading, out *samples) {
 		out.add(float64(r.Cluster.IgnoredRules))
 	}},
-	{"guests_running_twice", Gauge, "", quorum, "Guests that run on more than one online node.", func(r *Reading, out *samples) {
+	{"guests_running_twice", Gauge, "", quorum, "{Guests} that run on more than one online node.", func(r *Reading, out *samples) {
 		out.add(float64(len(r.Cluster.Twice)))
 	}},
-	{"stray_guests", Gauge, "", quorum, "Guests that run once, on a node that does not have their configuration.", func(r *Reading, out *samples) {
+	{"stray_guests", Gauge, "", quorum, "{Guests} that run once, on a node that does not have their configuration.", func(r *Reading, out *samples) {
 		out.add(float64(len(r.Cluster.Strays)))
 	}},
 	{"imbalance_ratio", Gauge, "", manager, "How unevenly the nodes are loaded, from 0 to 1.", func(r *Reading, out *samples) {
@@ -94,7 +94,7 @@ var nodeMetrics = []metric{
 	{"node_online", Gauge, "id", quorum, "1 if the node is a member of the quorate partition.", eachNode(func(n Node, id string, out *samples) {
 		out.flag(n.Online, id)
 	})},
-	{"node_awaited", Gauge, "id", quorum, "1 if no guest is started while this node is offline, as it may have newer files.", func(r *Reading, out *samples) {
+	{"node_awaited", Gauge, "id", quorum, "1 if no {guest} is started while this node is offline, as it may have newer files.", func(r *Reading, out *samples) {
 		for _, n := range r.Cluster.Nodes {
 			out.flag(slices.Contains(r.Cluster.Answer.Awaits, n.Name), nodeID(n.Name))
 		}
@@ -152,7 +152,7 @@ var serviceMetrics = []metric{
 			out.add(1, guestID(s.SID), s.Node, word(s.State))
 		}
 	}},
-	{"service_wait_seconds", Gauge, "id reason", manager, "How long a started guest that is down has waited for an obstacle that its LRM reports.", func(r *Reading, out *samples) {
+	{"service_wait_seconds", Gauge, "id reason", manager, "How long a started {guest} that is down has waited for an obstacle that its LRM reports.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.Services {
 			if s.WaitsFor != "" {
 				out.add(float64(s.Waited), guestID(s.SID), word(string(s.WaitsFor)))

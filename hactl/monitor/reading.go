@@ -10,7 +10,7 @@ import (
 	"pveha/internal/counters"
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/internal/wording"
+	"pveha/internal/platform"
 )
 
 // Reading is all that the metrics are made of. What is nil or missing is not known, and gives no sample.
@@ -121,7 +121,7 @@ type metric struct {
 const prefix = "pveha_"
 
 func (m metric) family() Family {
-	return Family{Name: prefix + m.name, Type: m.typ, Help: wording.Text(m.help), Labels: strings.Fields("cluster " + m.labels)}
+	return Family{Name: prefix + m.name, Type: m.typ, Help: platform.Text(m.help), Labels: strings.Fields("cluster " + m.labels)}
 }
 
 // samples collects those of one family.

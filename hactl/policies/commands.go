@@ -12,21 +12,27 @@ import (
 	"pveha/hactl/subcmd"
 )
 
+const (
+	resourcesHelp  = "The resources to which it applies{, bound to the guests that have these IDs now (example: vm:100,101)| (example: unit:db.service,unit:web.service)}."
+	policyTypeHelp = "order: {guests} start and stop one after the other. health: a {guest} that is dead inside is restarted." +
+		" retry: a resource whose starts failed leaves the state error by itself."
+)
+
 // policyHelp has the help and the default of each property of a policy.
 var policyHelp = map[string]struct{ text, preset string }{
 	"services": {text: "Another name of --resources, which the file has."},
-	"tag":      {text: "It applies to the resources whose guests have this tag, which has to be a registered one."},
+	"tag":      {text: "It applies to the resources whose {guests} have this tag, which has to be a registered one."},
 	"all":      {text: "It applies to all resources."},
 	"disable":  {text: "The policy is kept, and not applied."},
 	"comment":  {text: "Description."},
 
 	"after":   {text: "The resources that have to be ready first. They stop last."},
-	"ready":   {"When a VM in --after is ready: when it runs, or when its guest agent answers.", "running"},
-	"timeout": {"How long one guest is waited for.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
+	"ready":   {"When a {VM} in --after is ready: when it runs, or when its {guest |}agent answers.", "running"},
+	"timeout": {"How long one {guest} is waited for.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
 
-	"silence":      {"How long a guest has to give no sign of life until it is restarted: at least 120 seconds. In a policy for units the default is 15.", strconv.Itoa(hacfg.DefaultSilence)},
-	"max-restarts": {"How often a guest is restarted within an hour.", strconv.Itoa(hacfg.DefaultMaxRestarts)},
-	"command":      {text: "One line that is run in a container to check it, or for a unit on its node. The web server can read it, so it is no place for a password."},
+	"silence":      {"How long a {guest} has to give no sign of life until it is restarted: at least 120 seconds. In a policy for units the default is 15.", strconv.Itoa(hacfg.DefaultSilence)},
+	"max-restarts": {"How often a {guest} is restarted within an hour.", strconv.Itoa(hacfg.DefaultMaxRestarts)},
+	"command":      {text: "One line that is run in a container to check it, or for a unit on its node.{ The web server can read it, so it is no place for a password.|}"},
 	"tcp":          {text: "A port or HOST:PORT at which a unit has to accept connections. The default host is localhost."},
 	"http":         {text: "An address at which a unit has to answer with a status below 400."},
 	"max-crashes":  {text: "After so many crashes within an hour a resource moves to another node; 0: never. The default is 3 for a unit, and else 0."},
@@ -72,7 +78,7 @@ func policyOptions() (common []cmdline.Option, variants []cmdline.Variant) {
 	}
 	resources := policyOption(*hacfg.PolicySchema(hacfg.OrderPolicy).Property("services"))
 	resources.Name, resources.New = "resources", true
-	resources.Help = "The resources to which it applies, bound to the guests that have these IDs now (example: vm:100,101)."
+	resources.Help = resourcesHelp
 	return append(common, resources), variants
 }
 
@@ -111,11 +117,10 @@ func Commands() []cmdline.Command {
 		list, config,
 		{
 			Words: "policy add", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(addPolicy), Args: []string{"type", "policy"},
-			Brief: "add a start order, a health check or retries",
-			Help:  "Create a policy. It needs one of --resources, --tag and --all.",
-			Options: slices.Concat([]cmdline.Option{subcmd.TypeOption("order: guests start and stop one after the other. health: a guest that is dead inside is restarted."+
-				" retry: a resource whose starts failed leaves the state error by itself.", types, true), id, dryRun}, common),
-			ByType: variants,
+			Brief:   "add a start order, a health check or retries",
+			Help:    "Create a policy. It needs one of --resources, --tag and --all.",
+			Options: slices.Concat([]cmdline.Option{subcmd.TypeOption(policyTypeHelp, types, true), id, dryRun}, common),
+			ByType:  variants,
 		},
 		{
 			Words: "policy set", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(setPolicy), Lead: "type", Args: []string{"policy"},

@@ -16,6 +16,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -121,7 +122,7 @@ func editedPolicies(ctx context.Context, q *subcmd.Query, p cmdline.Params, edit
 	}
 	text, err := file.Write()
 	if len(text) > pmxcfsio.MaxFileSize {
-		return nil, fmt.Errorf("%s would have %d bytes, and pmxcfs allows %d: use a tag in place of long lists",
+		return nil, platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: use a tag in place of long lists",
 			subcmd.Path(pmxcfsio.PoliciesFile), len(text), pmxcfsio.MaxFileSize)
 	}
 	return text, err
@@ -156,8 +157,8 @@ func refuseExcess(ctx context.Context, q *subcmd.Query, beyond []string) error {
 	if len(beyond) == 0 || len(beyond) <= len(q.Examine(ctx).Policies.Beyond) {
 		return nil
 	}
-	return fmt.Errorf("the policies would have more than %d pairs of a resource and a policy or an entry of 'after':"+
-		" order large groups by the 'startup' of their guests", policy.MaxPairs)
+	return platform.Errorf("the policies would have more than %d pairs of a resource and a policy or an entry of 'after':"+
+		" order large groups by the 'startup' of their {guests}", policy.MaxPairs)
 }
 
 // policyValues returns the properties of a call, with the marks of the guests in its lists.
@@ -186,7 +187,7 @@ func policyValues(ctx context.Context, q *subcmd.Query, p cmdline.Params) (map[s
 	if err := hacfg.PolicySchema(hacfg.OrderPolicy).Property("tag").Verify(tag); err != nil {
 		return nil, fmt.Errorf("'%s' is not one tag", tag)
 	}
-	return nil, fmt.Errorf("the tag '%s' is not registered, so anybody who may edit a guest could set it. Register it under"+
+	return nil, platform.Errorf("the tag '%s' is not registered, so anybody who may edit a {guest} could set it. Register it under"+
 		" Datacenter, Options, Registered Tags, or with:\n  pvesh set /cluster/options --registered-tags '%s'", tag, strings.Join(append(registered, tag), ";"))
 }
 
@@ -206,7 +207,7 @@ func markedList(ctx context.Context, q *subcmd.Query, list string) (string, erro
 		if subcmd.PatternNumber.MatchString(item) {
 			typ, known := doctor.ResourceTypes[guests[item].Type]
 			if !known {
-				return "", fmt.Errorf("unable to detect SID from VMID - VM/CT %s does not exist", item)
+				return "", platform.Errorf("{unable to detect SID from VMID - VM/CT|a resource begins with its type, as unit:web.service does:} %s does not exist", item)
 			}
 			sid = ha.SID(typ + ":" + item)
 		}

@@ -14,6 +14,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
 	"pveha/internal/order"
+	"pveha/internal/platform"
 )
 
 // Preview is the output of "cluster shutdown --dry-run".
@@ -85,9 +86,9 @@ func preview(ctx context.Context, q *subcmd.Query, s *clusterstate.State, comman
 func (r *Preview) text() string {
 	var p subcmd.Page
 	if len(r.Stops) == 0 {
-		p.Say("Nothing was changed. No guest would be stopped. HA would be disarmed.")
+		p.Item("", platform.Text("Nothing was changed. No {guest} would be stopped. HA would be disarmed."))
 	} else {
-		p.Say("Nothing was changed. These guests would be stopped, step by step, and HA would be disarmed, all within %d s.", r.Timeout)
+		p.Say(platform.Text("Nothing was changed. These {guests} would be stopped, step by step, and HA would be disarmed, all within %d s."), r.Timeout)
 	}
 	rows := [][]string{{"step", "resource", "node", "stopped by force after"}}
 	for _, stop := range r.Stops {
@@ -96,7 +97,7 @@ func (r *Preview) text() string {
 	p.Columns(rows)
 	notes := r.Notes
 	if r.Outside != nil {
-		notes = append(notes, "guests that HA does not manage are left to the shutdown of their nodes: "+ha.Some(r.Outside, subcmd.MaxListed))
+		notes = append(notes, platform.Text("{guests} that HA does not manage are left to the shutdown of their nodes: ")+ha.Some(r.Outside, subcmd.MaxListed))
 	}
 	p.List("Notes", append(notes, "no node would be switched off; afterwards "+comeback(r.StartAtBoot)))
 	return p.String()
@@ -105,9 +106,9 @@ func (r *Preview) text() string {
 // comeback says how the guests are started again.
 func comeback(atBoot bool) string {
 	if atBoot {
-		return "the guests come back after the next boot"
+		return platform.Text("the {guests} come back after the next boot")
 	}
-	return "'" + subcmd.Program + " cluster start' brings the guests back"
+	return "'" + subcmd.Program + platform.Text(" cluster start' brings the {guests} back")
 }
 
 // lastChance is how long a person at a terminal can call a shutdown off. It is no question, as a script that
@@ -115,8 +116,8 @@ func comeback(atBoot bool) string {
 const lastChance = 10 * time.Second
 
 func giveLastChance(ctx context.Context, q *subcmd.Query) error {
-	fmt.Fprintf(q.Stdio.Err, "ALL HA guests of the cluster will be stopped in %.0f s. Press ^C to call it off.\n"+
-		"(--dry-run lists them, and --yes begins at once.)\n", lastChance.Seconds())
+	fmt.Fprintf(q.Stdio.Err, platform.Text("ALL HA {guests} of the cluster will be stopped in %.0f s. Press ^C to call it off.\n"+
+		"(--dry-run lists them, and --yes begins at once.)\n"), lastChance.Seconds())
 	if err := q.Clock.Sleep(ctx, lastChance); err != nil {
 		return errCalledOff
 	}

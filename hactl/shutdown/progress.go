@@ -12,6 +12,7 @@ import (
 	"pveha/hactl/wait"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // clusterWatch follows a command for the whole cluster.
@@ -110,7 +111,7 @@ func progress(s *clusterstate.State, through string, isThrough func(clusterstate
 			busy = append(busy, fmt.Sprintf("%s (%s)", l.SID, l.Place()))
 		}
 	}
-	lines := []string{fmt.Sprintf("%d of %d guests %s", done, wanted, through)}
+	lines := []string{platform.Sprintf("%d of %d {guests} %s", done, wanted, through)}
 	if busy != nil {
 		lines = append(lines, doing+" "+whatif.SomeOf(busy))
 	}

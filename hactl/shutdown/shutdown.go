@@ -14,6 +14,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/hactl/wait"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/release"
 )
 
@@ -53,15 +54,15 @@ func nodeWaitOption(needs string) cmdline.Option {
 // Shutdown is the command "cluster shutdown".
 var Shutdown = cmdline.Command{
 	Words: "cluster shutdown", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(clusterShutdown),
-	Brief: "stop all HA guests, for a power cut",
-	Help: "Stop all HA guests, the last in the start order first, and disarm HA. Then the nodes can be switched off in any order." +
+	Brief: "stop all HA {guests}, for a power cut",
+	Help: "Stop all HA {guests}, the last in the start order first, and disarm HA. Then the nodes can be switched off in any order." +
 		" It does not switch them off. The master goes on if the command is interrupted." +
-		" Exit status 1: a guest may still run, or the time was not enough.",
+		" Exit status 1: a {guest} may still run, or the time was not enough.",
 	Options: []cmdline.Option{
-		secondsOption("timeout", leastShutdownLimit, defaultShutdownLimit, "When the nodes have to be safe to switch off. Guests that are too slow are stopped by force."),
+		secondsOption("timeout", leastShutdownLimit, defaultShutdownLimit, "When the nodes have to be safe to switch off. {Guests} that are too slow are stopped by force."),
 		{Name: "start-at-boot", Kind: cmdline.Boolean, Help: "Start the cluster by itself once most nodes have booted again."},
 		nodeWaitOption("start-at-boot"),
-		{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and list the guests in the order in which they would be stopped."},
+		{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and list the {guests} in the order in which they would be stopped."},
 		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin at once. Otherwise a call from a terminal can be called off for 10 seconds, unless --timeout is below its default."},
 	},
 }
@@ -70,8 +71,8 @@ var Shutdown = cmdline.Command{
 var Start = cmdline.Command{
 	Words: "cluster start", Family: subcmd.FamilyOwn, New: true, Action: subcmd.Writer(clusterStart), Options: []cmdline.Option{nodeWaitOption("")},
 	Brief: "start them again, in their order",
-	Help: "Undo 'cluster shutdown': wait for quorum, nodes and storage, arm HA, and start the guests in their order." +
-		" Once it has the command, the master goes on if this is interrupted. Exit status 1: a guest does not run.",
+	Help: "Undo 'cluster shutdown': wait for quorum, nodes and storage, arm HA, and start the {guests} in their order." +
+		" Once it has the command, the master goes on if this is interrupted. Exit status 1: a {guest} does not run.",
 }
 
 var errCalledOff = errors.New("called off: nothing was changed")
@@ -88,7 +89,7 @@ func clusterShutdown(ctx context.Context, e *subcmd.Edit, p cmdline.Params) erro
 		return err
 	}
 	if len(s.Services) == 0 && len(s.Manager.ServiceStatus) == 0 && !s.IsManaged() && !p.Flag("dry-run") {
-		fmt.Fprintln(e.Stdio.Out, "HA has no guests and no master: the nodes can be switched off")
+		fmt.Fprintln(e.Stdio.Out, platform.Text("HA has no {guests} and no master: the nodes can be switched off"))
 		return nil
 	}
 	// A UPS calls this on every node. The last may find the master gone, and the quorum too.
@@ -141,9 +142,9 @@ func shutdownRefusal(s *clusterstate.State) error {
 	case !s.Quorate:
 		return errors.New(s.NoManager())
 	case s.IsDisarmed() && s.Manager.Cluster() == nil:
-		return errors.New("HA is disarmed and stops no guest; the nodes can be shut down as they are")
+		return platform.NewError("HA is disarmed and stops no {guest}; the nodes can be shut down as they are")
 	case s.IsManaged() && s.Manager.Proofs == nil:
-		return fmt.Errorf("the master on %s runs the Perl stack; after '%s crm-command disarm-ha ignore' each node stops its guests when it shuts down",
+		return platform.Errorf("the master on %s runs the Perl stack; after '%s crm-command disarm-ha ignore' each node stops its {guests} when it shuts down",
 			s.Manager.MasterNode, subcmd.Program)
 	}
 	return nil
@@ -178,7 +179,7 @@ func clusterStart(ctx context.Context, e *subcmd.Edit, p cmdline.Params) error {
 	case err != nil:
 		return err
 	case s.Manager.Cluster() == nil && s.IsDisarmed():
-		return fmt.Errorf("the master has no record of a shutdown, and HA is disarmed: '%s crm-command arm-ha' starts the guests", subcmd.Program)
+		return platform.Errorf("the master has no record of a shutdown, and HA is disarmed: '%s crm-command arm-ha' starts the {guests}", subcmd.Program)
 	case s.Manager.Cluster() == nil:
 		fmt.Fprintln(e.Stdio.Out, "the cluster is not shut down")
 		return nil

@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -116,7 +117,7 @@ func reportText(r *whatif.Report) string {
 	p.List("Problems", whatif.Summarize(r.Problems, whatif.Kind.Fatal))
 	p.List("Down already", whatif.Summarize(r.Problems, isDown))
 	notes := whatif.Summarize(r.Problems, isNote)
-	loads := [][]string{{"node", "guests", "memory in use", "cores of guests"}}
+	loads := [][]string{{"node", platform.Text("{guests}"), "memory in use", platform.Text("cores of {guests}")}}
 	for _, n := range r.Nodes {
 		loads = append(loads, []string{
 			n.Node, strconv.Itoa(n.Guests),
@@ -124,10 +125,10 @@ func reportText(r *whatif.Report) string {
 			fmt.Sprintf("%g -> %g of %s", n.CPUBefore, n.CPUAfter, known(fmt.Sprint(n.CPUSize), n.CPUSize > 0)),
 		})
 		if n.Overcommitted() {
-			notes = append(notes, fmt.Sprintf("the guests on %s may use up to %s of memory, and the node has %s", n.Node, whatif.Gibibytes(n.MemAfter), whatif.Gibibytes(n.MemSize)))
+			notes = append(notes, platform.Sprintf("the {guests} on %s may use up to %s of memory, and the node has %s", n.Node, whatif.Gibibytes(n.MemAfter), whatif.Gibibytes(n.MemSize)))
 		}
 		if !n.CPUFits() {
-			notes = append(notes, fmt.Sprintf("the guests on %s would have %g cores, and the node has %g", n.Node, n.CPUAfter, n.CPUSize))
+			notes = append(notes, platform.Sprintf("the {guests} on %s would have %g cores, and the node has %g", n.Node, n.CPUAfter, n.CPUSize))
 		}
 	}
 	p.List("Notes", notes)
@@ -168,7 +169,7 @@ func unchecked(reports ...*whatif.Report) string {
 	}
 	slices.Sort(nodes)
 	if nodes != nil {
-		open = append(open, "whether "+whatif.SomeOf(slices.Compact(nodes))+" could take more guests")
+		open = append(open, "whether "+whatif.SomeOf(slices.Compact(nodes))+platform.Text(" could take more {guests}"))
 	}
 	return strings.Join(open, ", and ")
 }

@@ -15,6 +15,7 @@ import (
 	"pveha/hactl/monitor"
 	"pveha/hactl/subcmd"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -38,7 +39,7 @@ func checkStatus(ctx context.Context, q *subcmd.Query, p cmdline.Params) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case limited.Err() != nil:
-		verdict = monitor.Down(fmt.Sprintf("the cluster file system has not answered within %d s", seconds))
+		verdict = monitor.Down(platform.Sprintf("{the cluster file system} has not answered within %d s", seconds))
 	case err != nil:
 		return err
 	}

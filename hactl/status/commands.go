@@ -8,6 +8,7 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
+	"pveha/internal/platform"
 )
 
 var checkOption = cmdline.Option{
@@ -24,7 +25,7 @@ var Command = cmdline.Command{
 		checkOption,
 		subcmd.InSeconds(cmdline.Option{
 			Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, Needs: "check", Default: strconv.Itoa(checkTimeout),
-			Help: "With --check: say CRITICAL if the cluster file system has not answered after this time.",
+			Help: "With --check: say CRITICAL if {the cluster file system} has not answered after this time.",
 		}),
 	},
 }
@@ -49,7 +50,7 @@ func describeKeys(b *strings.Builder, prefix string, typ reflect.Type) {
 	}
 	for field := range typ.Fields() {
 		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", cmdline.Roff(prefix+key), cmdline.RoffParagraph(field.Tag.Get("doc")))
+		fmt.Fprintf(b, ".TP\n.B %s\n%s\n", cmdline.Roff(prefix+key), cmdline.RoffParagraph(platform.Text(field.Tag.Get("doc"))))
 		describeKeys(b, prefix+key+".", field.Type)
 	}
 }

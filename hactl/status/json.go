@@ -30,10 +30,10 @@ type Report struct {
 	IgnoredRules    []subcmd.IgnoredRule       `json:"ignored_rules" doc:"Rules that are not applied because a part of them is not understood, in the order of the file."`
 	PendingCommands []string                   `json:"pending_commands" doc:"Commands that the CRM has not read yet, in order."`
 	DamagedFiles    []clusterstate.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
-	Cluster         *ClusterReport             `json:"cluster,omitempty" doc:"There from 'cluster shutdown' until the guests run again."`
-	Wait            *WaitReport                `json:"wait,omitempty" doc:"There while nodes start no guest, because offline nodes may have gone on alone and have newer files."`
-	Isolation       *ha.Isolation              `json:"isolation,omitempty" doc:"Present if this node has stopped its guests in place of a reset, and is not back in the cluster."`
-	Misplaced       []doctor.Misplaced         `json:"misplaced,omitempty" doc:"Guests that run twice, or on a node that does not have their configuration; absent if there are none."`
+	Cluster         *ClusterReport             `json:"cluster,omitempty" doc:"There from 'cluster shutdown' until the {guests} run again."`
+	Wait            *WaitReport                `json:"wait,omitempty" doc:"There while nodes start no {guest}, because offline nodes may have gone on alone and have newer files."`
+	Isolation       *ha.Isolation              `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} in place of a reset, and is not back in the cluster."`
+	Misplaced       []doctor.Misplaced         `json:"misplaced,omitempty" doc:"{Guests} that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
 // WaitReport describes a wait for offline nodes.
@@ -102,7 +102,7 @@ type ServiceReport struct {
 	Guarded         *bool                    `json:"guarded,omitempty" doc:"Whether it would be recovered without a fence device or a person; absent under a master that does not keep this."`
 	WaitingForProof bool                     `json:"waiting_for_proof,omitempty" doc:"True if it is not guarded and its node is lost; otherwise absent."`
 	ConfirmCommand  string                   `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
-	Down            *clusterstate.DownReport `json:"down,omitempty" doc:"There while the service is started and its LRM says that the guest is down and waits. The state is then starting."`
+	Down            *clusterstate.DownReport `json:"down,omitempty" doc:"There while the service is started and its LRM says that the {guest} is down and waits. The state is then starting."`
 	Delay           *delay.Report            `json:"delay,omitempty" doc:"There while its start, move or recovery is delayed, for any reason."`
 }
 

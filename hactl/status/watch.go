@@ -13,7 +13,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/subcmd"
 	"pveha/internal/inert"
-	"pveha/internal/wording"
+	"pveha/internal/platform"
 )
 
 // Keys that end a watch.
@@ -22,13 +22,13 @@ const (
 	keyInterrupt = 3 // ^C as a character, because signals of the terminal are off
 )
 
-var errWatchEnded = errors.New("the cluster file system reports no more changes")
+var errWatchEnded = platform.NewError("{the cluster file system} reports no more changes")
 
 // watchStatus is "status --watch". It shows the status at once, and after each change or key.
 func watchStatus(ctx context.Context, q *subcmd.Query, asJSON bool) error {
 	changes, err := q.Watcher.Changes(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot watch the cluster file system: %w", err)
+		return platform.Errorf("cannot watch {the cluster file system}: %w", err)
 	}
 	var keys <-chan byte
 	show := followText(ctx, q)
@@ -43,7 +43,7 @@ func watchStatus(ctx context.Context, q *subcmd.Query, asJSON bool) error {
 		fmt.Fprint(q.Stdio.Raw(), screenEnter)
 		defer fmt.Fprint(q.Stdio.Raw(), screenLeave)
 		show = func() error {
-			fmt.Fprint(q.Stdio.Raw(), wording.Text(screen(ctx, q)))
+			fmt.Fprint(q.Stdio.Raw(), screen(ctx, q))
 			return nil
 		}
 	}

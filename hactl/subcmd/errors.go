@@ -7,6 +7,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Exit statuses. The Perl command fails with 255, or with an error number that an
@@ -22,7 +23,7 @@ var (
 	// ErrUnreachable: pmxcfs does not answer.
 	ErrUnreachable = errors.New("cluster file system does not answer")
 	// ErrNotMounted: pmxcfs answers, but is not mounted.
-	ErrNotMounted = errors.New("pve configuration filesystem (pmxcfs) not mounted")
+	ErrNotMounted = platform.NewError("pve configuration filesystem ({pmxcfs}) not mounted")
 	// ErrNoQuorum: the cluster file system is read-only.
 	ErrNoQuorum = errors.New("cluster not ready - no quorum?")
 )
@@ -84,9 +85,9 @@ func (e downError) Unwrap() error { return e.cause }
 
 func (e downError) Error() string {
 	if errors.Is(e.cause, ErrNotMounted) {
-		return "pmxcfs is not mounted on /etc/pve"
+		return platform.Text("{pmxcfs} is not mounted{ on /etc/pve|}")
 	}
-	return "pmxcfs does not answer"
+	return platform.Text("{pmxcfs} does not answer")
 }
 
 // cannot adds to an error what has failed. It returns nil for nil.

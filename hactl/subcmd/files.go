@@ -9,14 +9,14 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
-	"pveha/hactl/doctor"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
 // Path returns the full path of a file, for messages.
-func Path(name string) string { return doctor.Here.Root + name }
+func Path(name string) string { return platform.Text("{/etc/pve/}") + name }
 
 // Read returns the content of a file, nil if it is missing.
 func (q *Query) Read(ctx context.Context, name string) ([]byte, error) {

@@ -10,6 +10,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -35,7 +36,7 @@ func (q *Query) ServiceID(ctx context.Context, text string) (ServiceID, error) {
 		}
 		guest, ok := guests[text]
 		if !ok {
-			return ServiceID{}, fmt.Errorf("unable to detect SID from VMID - VM/CT %s does not exist", text)
+			return ServiceID{}, platform.Errorf("{unable to detect SID from VMID - VM/CT|a resource begins with its type, as unit:web.service does:} %s does not exist", text)
 		}
 		typ, ok := doctor.ResourceTypes[guest.Type]
 		if !ok {
@@ -57,7 +58,7 @@ func (q *Query) ServiceID(ctx context.Context, text string) (ServiceID, error) {
 func (q *Query) Traits(ctx context.Context, sid ha.SID, g pmxcfsio.Guest) (guest.Traits, error) {
 	name, err := guest.ConfigName(ha.SID(doctor.ResourceTypes[g.Type]+":"+sid.Name()), g.Node)
 	if err != nil {
-		return guest.Traits{}, fmt.Errorf("resource '%s' has no guest", sid)
+		return guest.Traits{}, platform.Errorf("resource '%s' has no {guest}", sid)
 	}
 	raw, err := q.Cluster.Read(ctx, name)
 	if err != nil {

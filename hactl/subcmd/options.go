@@ -10,9 +10,7 @@ import (
 
 // Texts and limits of options that several commands have.
 const (
-	sidHelp = "HA resource ID. This consists of a resource type followed by a resource" +
-		" specific name, separated with colon (example: vm:100 / ct:100). For virtual machines and" +
-		" containers, you can simply use the VM or CT id as a shortcut (example: 100)."
+	sidHelp   = "HA resource ID. This consists of a resource type followed by a resource specific name, separated with colon (example: {vm:100 / ct:100). For virtual machines and containers, you can simply use the VM or CT id as a shortcut (example: 100).|unit:web.service for a unit of systemd, ip:192.0.2.10/24 for an address).}"
 	maxDelete = 4096
 	maxDigest = 64
 )
@@ -59,7 +57,7 @@ var DigestOption = cmdline.Option{
 // The kinds of values that completion can propose.
 const (
 	CompleteSID       = "resource"
-	CompleteNewSID    = "guest without HA"
+	CompleteNewSID    = "unmanaged resource"
 	CompleteGroup     = "group"
 	CompleteRule      = "rule"
 	CompletePolicy    = "policy"

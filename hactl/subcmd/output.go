@@ -8,7 +8,6 @@ import (
 	"text/tabwriter"
 
 	"pveha/hactl/cmdline"
-	"pveha/internal/wording"
 )
 
 // Page is an answer for people, in 80 columns.
@@ -43,7 +42,7 @@ func (p *Page) Columns(rows [][]string) {
 	p.WriteString("\n")
 	w := tabwriter.NewWriter(p, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
-		_, _ = fmt.Fprintln(w, wording.Text(strings.Join(row, "\t")))
+		_, _ = fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
 	_ = w.Flush() // a builder does not fail
 }

@@ -20,6 +20,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/whatif"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -77,7 +78,7 @@ func (q *Query) Nodes(ctx context.Context) ([]string, error) {
 // Guests returns all guests of the cluster by ID.
 func (q *Query) Guests(ctx context.Context) (map[string]pmxcfsio.Guest, error) {
 	guests, err := q.Cluster.Guests(ctx)
-	return maps.Collect(guests.All()), cannot("list the guests", err)
+	return maps.Collect(guests.All()), cannot(platform.Text("list the {guests}"), err)
 }
 
 // Quorate tells whether this node is in the quorate partition.

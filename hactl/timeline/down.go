@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 )
 
 // bootedUnawares is for the first start of a daemon after a boot, if it had not recorded its end. The
@@ -179,7 +180,7 @@ func problems(r *history.Reset) string {
 	for _, name := range slices.Sorted(maps.Keys(r.LinksDown)) {
 		add(r.QuorumLost != 0 || r.Hung != 0, "network link '"+name+"' down")
 	}
-	add(r.Hung != 0, "a write to the cluster file system hung")
+	add(r.Hung != 0, platform.Text("a write to {the cluster file system} hung"))
 	add(r.FilesLost != 0, "no cluster file system")
 	add(r.QuorumLost != 0, "no quorum")
 	add(r.LockLost != 0, "lock lost")

@@ -9,6 +9,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 )
 
 // viewChanged tells who has left or joined. Only a node with quorum can say that of others.
@@ -34,7 +35,7 @@ func (r *reader) viewChanged(e *history.Event) {
 	switch {
 	case old == nil:
 	case old.Files && !now.Files:
-		r.own(e, Quorum, "the cluster file system of %s does not answer", self).detail = "files"
+		r.own(e, Quorum, platform.Text("{the cluster file system} of %s does not answer"), self).detail = "files"
 		r.filesEnded = e.Time
 	case old.Quorate && !now.Quorate:
 		r.own(e, Quorum, "%s has no quorum%s", self, either(away != nil, ": it does not see "+strings.Join(away, ", "), "")).detail = "lost"
@@ -95,12 +96,13 @@ var proofs = map[fence.Method]string{
 	fence.ByDevice:        "by its fence device",
 	fence.ByBoth:          "by its fence device and its lock",
 	fence.ByShutdown:      "by its orderly shutdown",
-	fence.ByReturn:        "by its return without its guests",
+	fence.ByReturn:        "by its return without its {guests}",
 	fence.ByAdministrator: "by hand, with 'fence confirm'",
 }
 
 func (r *reader) proven(e *history.Event) {
 	proof, known := proofs[fence.Method(e.Fence.Proof)]
+	proof = platform.Text(proof)
 	if !known {
 		proof = fmt.Sprintf("by the proof %.40q", e.Fence.Proof)
 	}

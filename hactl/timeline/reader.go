@@ -8,6 +8,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 )
 
 // reader turns the events of one source into accounts.
@@ -94,7 +95,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindConfirm && e.Confirmation != nil:
 		r.tell(e, Confirmed, "%s confirms that %s is off", e.Confirmation.By, e.Node).Issuer = e.Confirmation.By
 	case k == history.KindWaiting:
-		r.tell(e, Waiting, "%s waits for proof that %s is off: its guest may run there without a watchdog", e.SID, e.Node).detail = "proof"
+		r.tell(e, Waiting, platform.Text("%s waits for proof that %s is off: its {guest} may run there without a watchdog"), e.SID, e.Node).detail = "proof"
 	case k == history.KindDisarm && e.Disarm != nil:
 		r.disarmed(e)
 	case k == history.KindMode:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/history"
+	"pveha/internal/platform"
 )
 
 // because returns the end of the sentence about a move that begins.
@@ -59,7 +60,7 @@ func choiceText(why *history.Reason) string {
 	case history.ChoiceApart:
 		return ", the only node left by " + rulesText(why.Rules)
 	case history.ChoiceFewest:
-		return ", which had the fewest guests"
+		return platform.Text(", which had the fewest {guests}")
 	case history.ChoiceLoad:
 		return ", which had the most room"
 	case history.ChoiceTarget:

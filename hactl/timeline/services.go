@@ -8,6 +8,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 )
 
 // decided keeps a decision until the status shows it. One that was never written is never told, but for
@@ -100,7 +101,7 @@ func (r *reader) serviceChanged(e *history.Event) {
 func errorText(from, to history.Entry) string {
 	switch {
 	case from.Moving():
-		return ": its guest was not where it should be"
+		return platform.Text(": its {guest} was not where it should be")
 	case from.State == ha.RequestStop:
 		return ": it could not be stopped"
 	case to.FailedNodes != "":
@@ -214,7 +215,7 @@ func (r *reader) acted(e *history.Event) {
 	var a *account
 	switch {
 	case act.Lock != "":
-		a = r.service(e, Waiting, node, "waits on %s, as its guest is locked (%s)", node, act.Lock)
+		a = r.service(e, Waiting, node, platform.Text("waits on %s, as its {guest} is locked (%s)"), node, act.Lock)
 		a.detail = "lock"
 	case act.Code == ha.ExitTryAgain || act.Code == ha.ExitIgnored || ok && move:
 		return
@@ -258,7 +259,7 @@ func (r *reader) followGuests(e *history.Event) {
 
 func codeText(code ha.ExitCode) string {
 	if code == ha.ExitWrongNode {
-		return ": its guest is not there"
+		return platform.Text(": its {guest} is not there")
 	}
 	if code == ha.ExitNotRun {
 		return ": the worker ended without a result"

@@ -9,6 +9,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Advisor implements [feasible.Advisors].
@@ -31,7 +32,7 @@ func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 		return "the master is one of the Perl stack"
 	}
 	if a.running || a.needs == nil {
-		return "nothing is known of its guest"
+		return platform.Text("nothing is known of its {guest}")
 	}
 	return a.needs.Unrest(sid, node, since)
 }

@@ -7,6 +7,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/rationale"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Explain explains why a service is where it is, and on which nodes its guest could start.
@@ -27,7 +28,7 @@ func (s *Snapshot) Explain(sid ha.SID) (*rationale.Explanation, error) {
 		}
 	}
 	if lock := s.needs.Lock(sid, home); lock != "" && awaitsLRM(s.status.ServiceStatus[sid]) {
-		e.Because = append(e.Because, fmt.Sprintf("its guest is locked (%s): the order may wait until the lock is gone", lock))
+		e.Because = append(e.Because, platform.Sprintf("its {guest} is locked (%s): the order may wait until the lock is gone", lock))
 	}
 	return e, nil
 }

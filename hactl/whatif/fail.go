@@ -8,6 +8,7 @@ import (
 
 	"pveha/crm/rationale"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Each computes what would happen if one node failed, for each node that is online.
@@ -82,7 +83,7 @@ func (s *Snapshot) report(event Event, nodes ...string) (*Report, error) {
 		r.Quorate = s.quorate // a person may have lowered the expected votes
 	}
 	if !r.Quorate {
-		r.note(NoQuorum, "", "", fmt.Sprintf("%d of the %d votes for a quorum are left%s: nothing is recovered, and nodes with HA guests are reset", r.Votes, r.VotesNeeded, why))
+		r.note(NoQuorum, "", "", platform.Sprintf("%d of the %d votes for a quorum are left%s: nothing is recovered, and nodes with HA {guests} are reset", r.Votes, r.VotesNeeded, why))
 	}
 	return r, nil
 }

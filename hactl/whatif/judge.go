@@ -10,6 +10,7 @@ import (
 	"pveha/crm/feasible"
 	"pveha/crm/rationale"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // judgement compares a world with the snapshot from which it began.
@@ -33,7 +34,7 @@ func (w *world) judge(r *Report) {
 	switch {
 	case !r.Quorate:
 	case w.Snapshot.status.Disarm != nil && j.stranded:
-		r.note(Disarmed, "", "", "HA is disarmed: no guest is moved or recovered until 'ha-manager crm-command arm-ha'")
+		r.note(Disarmed, "", "", platform.Text("HA is disarmed: no {guest} is moved or recovered until 'ha-manager crm-command arm-ha'"))
 	case !w.hasMaster() && wanted:
 		r.note(NoMaster, "", "", noMaster)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -224,7 +225,7 @@ func (r *Barrier) tell() {
 	switch {
 	case entry.Text != "":
 	case r.current && r.logged != "":
-		entry = ha.Entry{Level: ha.LevelNotice, Text: "no other node can have newer files, or run a guest by them" + r.confirmations()}
+		entry = ha.Entry{Level: ha.LevelNotice, Text: platform.Text("no other node can have newer files, or run a {guest} by them") + r.confirmations()}
 	default:
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -101,7 +102,7 @@ func (x *exchange) run(v view) {
 	}
 	x.next = now + arrivalTime
 	if !errors.Is(err, pmxcfsio.ErrNoIPC) { // pmxcfs does not answer, which other calls report
-		x.warn("unable to exchange guest reports with the other nodes - %v", err)
+		x.warn(platform.Text("unable to exchange {guest} reports with the other nodes - %v"), err)
 	}
 }
 
@@ -113,7 +114,7 @@ func (x *exchange) load() {
 			err = json.Unmarshal(text, &m)
 		}
 		if err != nil {
-			x.warn("ignoring %s, and relying on the guest reports of the other daemons - %v", reportFile(daemon), err)
+			x.warn(platform.Text("ignoring %s, and relying on the {guest} reports of the other daemons - %v"), reportFile(daemon), err)
 			continue
 		}
 		x.table.merge(m.Reports)

@@ -10,6 +10,7 @@ import (
 
 	"pveha/internal/errno"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // RemoveLocks removes the lock of a guest whose configuration is on node, if it is one
@@ -47,7 +48,7 @@ func Steal(ctx context.Context, files Files, sid ha.SID, from, to string) error 
 		return err
 	}
 	if err := rename(ctx, files, source, target); err != nil {
-		return fmt.Errorf("rename '/etc/pve/%s' to '/etc/pve/%s' failed - %w", source, target, errno.Plain(err))
+		return platform.Errorf("rename '{/etc/pve/}%s' to '{/etc/pve/}%s' failed - %w", source, target, errno.Plain(err))
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pveha/internal/platform"
 )
 
 // WaitKind is the reason of a [Wait].
@@ -75,7 +77,7 @@ const (
 var waitTexts = map[WaitKind]waitText{
 	WaitLock: {
 		reason:     "for the end of its lock '{what}'",
-		remedy:     "Let the task that holds the lock end. If no task runs for the guest, run 'qm unlock' or 'pct unlock' on {here}",
+		remedy:     "Let the task that holds the lock end. If no task runs for the {guest}, run 'qm unlock' or 'pct unlock' on {here}",
 		ownMessage: true,
 	},
 	WaitAPI: {
@@ -85,13 +87,13 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitGuest: {
 		reason: "until {what} is ready",
-		remedy: "'ha-manager explain' says why that guest is not ready. The wait ends with the timeout of the order policy, " +
+		remedy: "'ha-manager explain' says why that {guest} is not ready. The wait ends with the timeout of the order policy, " +
 			"unless a unit or an address needs the other on its own node",
 		ownMessage: true,
 	},
 	WaitNode: {
-		reason:      "while {nodes} says that the guest may be there",
-		remedy:      "Do not start it by hand. See 'journalctl -u pve-ha-lrm' on that node, and whether the guest runs there",
+		reason:      "while {nodes} says that the {guest} may be there",
+		remedy:      "Do not start it by hand. See 'journalctl -u pve-ha-lrm' on that node, and whether the {guest} runs there",
 		adminRemedy: returnOrConfirm,
 		ownMessage:  true,
 	},
@@ -101,12 +103,12 @@ var waitTexts = map[WaitKind]waitText{
 		adminRemedy: returnOrConfirm,
 	},
 	WaitLists: {
-		reason: "for the guest list of {nodes}",
+		reason: "for the {guest} list of {nodes}",
 		remedy: "Bring {nodes} online, with pve-ha-lrm running",
 	},
 	WaitStore: {
 		reason: "until the cluster files can be read",
-		remedy: "See 'journalctl -u pve-ha-lrm -u pve-cluster' on {here}",
+		remedy: "See 'journalctl -u pve-ha-lrm {-u pve-cluster}' on {here}",
 	},
 	WaitAgentLock: {
 		reason: "until the LRM of its node has the agent lock",
@@ -118,12 +120,12 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitTask: {
 		reason:     "for the end of its {what} task",
-		remedy:     "See the task log of the guest on {here}",
+		remedy:     "See the task log of the {guest} on {here}",
 		ownMessage: true,
 	},
 	WaitNextTry: {
 		reason:     "for the next attempt after a failure",
-		remedy:     seeLRMJournal + ", and the task log of the guest",
+		remedy:     seeLRMJournal + ", and the task log of the {guest}",
 		ownMessage: true,
 	},
 	WaitTarget: {
@@ -140,7 +142,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitFenceLock: {
 		reason: "for the lock of {nodes} to expire, which takes longer than usual",
-		remedy: "A restart of pmxcfs or a change of the clock delays that. If the node is off, run {confirm}",
+		remedy: "A restart of {pmxcfs} or a change of the clock delays that. If the node is off, run {confirm}",
 	},
 	WaitFenceDevice: {
 		reason:     "for the fence device of {nodes}",
@@ -179,7 +181,7 @@ var waitTexts = map[WaitKind]waitText{
 	},
 	WaitQuorum: {
 		reason: "for quorum",
-		remedy: "See 'pvecm status', and ask on a node that has quorum",
+		remedy: "See '{pvecm status}', and ask on a node that has quorum",
 	},
 	WaitMaster: {
 		reason: "for a working master",
@@ -251,5 +253,5 @@ func (w Wait) expand(text, here string) string {
 		"{nodes}", nodes,
 		"{confirm}", strings.Join(commands, " and "),
 		"{here}", here,
-	).Replace(text)
+	).Replace(platform.Text(text))
 }

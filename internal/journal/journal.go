@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"pveha/internal/inert"
-	"pveha/internal/wording"
 )
 
 const (
@@ -93,7 +92,6 @@ func (j *Journal) Log(text string) { j.Write(Entry{Priority: Info, Text: text}) 
 
 // Write queues an entry. After Close it does nothing.
 func (j *Journal) Write(e Entry) {
-	e.Text = wording.Text(e.Text)
 	j.put(queued{Entry: e})
 }
 

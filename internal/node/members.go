@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
@@ -105,7 +106,7 @@ func (n *Node) Refresh() bool {
 	err := n.Files.Answers(n.Context())
 	n.resets.Files(err == nil)
 	if err != nil {
-		n.Logf(ha.LevelWarning, "cluster file system update failed - %v", err)
+		n.Logf(ha.LevelWarning, platform.Text("{cluster file system update|reading from etcd has} failed - %v"), err)
 		return false
 	}
 	return true

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/watchdogmux/wdclient"
 )
 
@@ -64,7 +65,7 @@ func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 	short := t.Client < ha.DefaultClientTimeout || t.Grace < ha.DefaultGrace
 	t = w.node.fitGrace(t, w.hang)
 	if short && t != w.logged {
-		w.node.Logf(ha.LevelInfo, "watchdog timeouts: %s - by corosync.conf, writes can hang for %.0f s, which needs a client timeout of %d s",
+		w.node.Logf(ha.LevelInfo, platform.Text("watchdog timeouts: %s - {by corosync.conf,|on etcd,} writes can hang for %.0f s, which needs a client timeout of %d s"),
 			t, w.hang.Seconds(), least)
 		w.logged = t
 	}

@@ -16,6 +16,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pveha/internal/platform"
 )
 
 // Equal is the release of pve-ha-manager that the daemons of this project are equal to.
@@ -75,7 +77,7 @@ var (
 	// released together with pve-ha-manager 5.1.3.
 	Disarm = Feature{
 		Name: "disarm-ha", Manager: "9.1.7", Daemons: "5.1.3",
-		Older: "as master it arms the stack again, and recovers guests that still run",
+		Older: "as master it arms the stack again, and recovers {guests} that still run",
 	}
 	// Exemption is the property auto-rebalance of a resource. pve-manager 9.1.14
 	// needs pve-ha-manager 5.2.3, which has it.
@@ -157,7 +159,7 @@ func (c Cluster) Warning(f Feature) string {
 	if reason == "" {
 		return ""
 	}
-	return reason + ": " + f.Older
+	return reason + ": " + platform.Text(f.Older)
 }
 
 func (c Cluster) where(f Feature, is func(knows, told bool) bool) []string {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/lrm/stray"
 )
 
@@ -91,9 +92,9 @@ func (x *execution) settle(mender Mender, c stray.Copy) (stray.Verdict, error) {
 		return verdict, mender.Kill(x.SID)
 	case stray.Resume:
 		if c.State == ha.RunStateHanded {
-			x.log(ha.LevelWarning, "the migration of service %s has broken off, and the guest has not run on node '%s': resuming it here", x.SID, other)
+			x.log(ha.LevelWarning, platform.Text("the migration of service %s has broken off, and the {guest} has not run on node '%s': resuming it here"), x.SID, other)
 		} else {
-			x.log(ha.LevelWarning, "the migration of service %s has broken off after the guest had arrived: resuming it", x.SID)
+			x.log(ha.LevelWarning, platform.Text("the migration of service %s has broken off after the {guest} had arrived: resuming it"), x.SID)
 		}
 		return x.resume(mender, c)
 	case stray.Wait, stray.Keep, stray.Reclaim:

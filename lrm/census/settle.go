@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 	"pveha/lrm/action"
 	"pveha/lrm/stray"
 )
@@ -93,7 +94,7 @@ func describe(sid ha.SID, verdict stray.Verdict, other string) (step, explanatio
 	switch verdict {
 	case stray.Reclaim:
 		return "moving its configuration here",
-			"It ran without its configuration, and no other node runs it. The cluster file system may have lost other changes of that time too."
+			platform.Text("It ran without its configuration, and no other node runs it. {The cluster file system|The cluster store} may have lost other changes of that time too.")
 	case stray.Kill:
 		explanation = fmt.Sprintf("It runs on node '%s' too.", other)
 		if sid.Type() != ha.AddressType {

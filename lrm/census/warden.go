@@ -7,6 +7,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 	"pveha/lrm/action"
 	"pveha/lrm/orders"
 	"pveha/lrm/stray"
@@ -174,9 +175,9 @@ func (w *Warden) forgetFinished() {
 // by itself.
 func (w *Warden) explainHold(sid ha.SID, wait ha.Wait) {
 	holder := wait.What
-	text := fmt.Sprintf("service '%s' is not started while node '%s' says that its guest may be there", sid, holder)
+	text := platform.Sprintf("service '%s' is not started while node '%s' says that its {guest} may be there", sid, holder)
 	if wait.Admin {
-		text = fmt.Sprintf("service '%s' is not started: node '%s' is lost, and has reported that the guest runs there without a watchdog. "+
+		text = platform.Sprintf("service '%s' is not started: node '%s' is lost, and has reported that the {guest} runs there without a watchdog. "+
 			"Bring the node back, or switch it off and run '%s'", sid, holder, ha.ConfirmCommand(holder))
 	}
 	if !w.news(sid, text) {

@@ -12,6 +12,7 @@ import (
 	"pveha/cfgparse/policy"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	"pveha/internal/platform"
 	"pveha/lrm/health"
 	"pveha/lrm/view"
 )
@@ -170,7 +171,7 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 	case ha.VerdictWell, ha.VerdictUnproven:
 		g.told = ""
 	case ha.VerdictIOError:
-		subject, text = "is paused by an I/O error", "is paused and is not restarted: "+f.Reason+". Repair the storage, then resume the guest"
+		subject, text = "is paused by an I/O error", "is paused and is not restarted: "+f.Reason+platform.Text(". Repair the storage, then resume the {guest}")
 	case ha.VerdictUnsure:
 		subject, text = "seems dead or frozen", "is not restarted, as its file systems may be frozen: "+f.Reason
 	case ha.VerdictLimit:

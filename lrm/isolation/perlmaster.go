@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // readStacks notes whether the cluster has daemons of the Perl stack. After an error the last answer stays.
@@ -24,7 +25,7 @@ func (k *Keeper) obstacleBesidePerl(managed []ha.SID) error {
 	}
 	running, err := k.env.Processes()
 	if err != nil {
-		return fmt.Errorf("its guests cannot be listed - %w", err)
+		return platform.Errorf("its {guests} cannot be listed - %w", err)
 	}
 	for _, sid := range running {
 		if !slices.Contains(managed, sid) && !k.round.Rests(sid) {

@@ -1,11 +1,11 @@
 package protection
 
 import (
-	"errors"
 	"maps"
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
 // Alarm is the time at which the guests are stopped in place of a reset, with what package isolation needs of the
@@ -70,7 +70,7 @@ func (a *Alarm) CloseOverQuiet(guests []ha.SID) error {
 	defer func() { a.p.door.quiet = nil }()
 	closed, err := a.p.CloseWatchdog()
 	if !closed {
-		return errors.New("another guest may still run")
+		return platform.NewError("another {guest} may still run")
 	}
 	return err
 }

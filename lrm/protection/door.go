@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/lrm/orders"
 	"pveha/lrm/view"
 )
@@ -115,7 +116,7 @@ func (d *door) refusal(status *ha.ManagerStatus, guests []ha.SID) string {
 	case slices.ContainsFunc(guests, func(sid ha.SID) bool { return needsWatchdog(status, sid, d.round.Node) }):
 		return "the master counts on it"
 	case d.astray(status, guests):
-		return "a guest may run without its configuration"
+		return platform.Text("a {guest} may run without its configuration")
 	case !asked:
 		d.env.RestartBarrier()
 	}

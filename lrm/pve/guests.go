@@ -1,13 +1,12 @@
 package pve
 
 import (
-	"errors"
-
 	"pveha/internal/guest"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 )
 
-var errNoGuests = errors.New("the guests of this node are not watched")
+var errNoGuests = platform.NewError("the {guests} of this node are not watched")
 
 // GuestAlive reports whether a guest runs, and whether that is known.
 func (l *LRM) GuestAlive(sid ha.SID) (alive, known bool) {

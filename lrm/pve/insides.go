@@ -3,7 +3,6 @@ package pve
 import (
 	"pveha/internal/ha"
 	"pveha/internal/node/notify"
-	"pveha/internal/wording"
 	"pveha/lrm/health"
 )
 
@@ -63,7 +62,7 @@ func (l *LRM) CallForHelp(subject, text string) { l.alert("fencing", subject, te
 func (l *LRM) alert(kind, subject, text string) {
 	node := l.NodeName()
 	l.notifications.Send(notify.Message{
-		Template: alertTemplate, Severity: "error", Data: alert{wording.Text(subject), wording.Text(text), node},
+		Template: alertTemplate, Severity: "error", Data: alert{subject, text, node},
 		Fields: map[string]string{"type": kind, "hostname": node}, Node: node, Summary: subject,
 	})
 	l.logging.Go(func() {

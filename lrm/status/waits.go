@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/lrm/view"
 )
 
@@ -111,7 +112,7 @@ func (w *Waits) AlertOfAbsent(a ha.Answer) {
 		}
 		w.alerted = true
 		node := w.round.Node
-		w.env.CallForHelp(fmt.Sprintf("HA needs a person: node '%s' starts no guest while '%s' is away", node, a.Awaits[0]),
+		w.env.CallForHelp(platform.Sprintf("HA needs a person: node '%s' starts no {guest} while '%s' is away", node, a.Awaits[0]),
 			fmt.Sprintf("On node '%s' %s.", node, a.Wait()))
 	}
 }

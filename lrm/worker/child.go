@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/process"
 	"pveha/lrm/action"
 )
@@ -45,7 +46,7 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 	}
 	outcome := run(job)
 	if r.Unfiled != "" && (outcome.Acted || outcome.Code != ha.ExitSuccess) {
-		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: "no guest is started on this node while its run folder is full - " + r.Unfiled})
+		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: platform.Text("no {guest} is started on this node while its run folder is full - ") + r.Unfiled})
 	}
 	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock, Acted: outcome.Acted}
 	if outcome.Err != nil {

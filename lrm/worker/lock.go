@@ -9,6 +9,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
+	"pveha/internal/platform"
 )
 
 // lockGuest takes the lock of a guest, or returns [ErrBusy]. The lock is held while the
@@ -59,11 +60,11 @@ func inheritLock(fd uintptr, dir string, sid ha.SID) (*os.File, error) {
 	f := os.NewFile(fd, LockFile(dir, sid))
 	given, err := f.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("lock of the guest: %w", err)
+		return nil, platform.Errorf("lock of the {guest}: %w", err)
 	}
 	wanted, err := os.Stat(f.Name())
 	if err != nil {
-		return nil, fmt.Errorf("lock of the guest: %w", err)
+		return nil, platform.Errorf("lock of the {guest}: %w", err)
 	}
 	if !os.SameFile(given, wanted) {
 		return nil, fmt.Errorf("was not given %s", f.Name())

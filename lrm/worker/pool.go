@@ -13,12 +13,13 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
+	"pveha/internal/platform"
 	"pveha/internal/process"
 	"pveha/lrm/action"
 )
 
 // ErrBusy means that another action on the guest still runs.
-var ErrBusy = errors.New("another action on the guest still runs")
+var ErrBusy = platform.NewError("another action on the {guest} still runs")
 
 // Config configures a pool.
 type Config struct {

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
+	"pveha/internal/platform"
 	"pveha/internal/version"
 )
 
@@ -127,7 +128,7 @@ func texts(f file) (all []*regexp.Regexp) {
 		switch e := e.(type) {
 		case *ast.BasicLit:
 			if text, err := strconv.Unquote(e.Value); err == nil && e.Kind == token.STRING {
-				fixed := verbs.Split(strings.ReplaceAll(text, "%%", "\x00"), -1)
+				fixed := verbs.Split(strings.ReplaceAll(platform.Text(text), "%%", "\x00"), -1)
 				for i := range fixed {
 					fixed[i] = regexp.QuoteMeta(strings.ReplaceAll(fixed[i], "\x00", "%"))
 				}

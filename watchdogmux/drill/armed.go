@@ -12,6 +12,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/ownfile"
+	"pveha/internal/platform"
 )
 
 // Armed is what the running multiplexer believes of its device. Times are in seconds.
@@ -28,8 +29,7 @@ type Armed struct {
 }
 
 // ErrNoMultiplexer means that no multiplexer tells of its device.
-var ErrNoMultiplexer = errors.New("watchdog-mux does not run, has refused its device, or is still that of the Perl stack" +
-	" or of an earlier release, which runs until the next boot")
+var ErrNoMultiplexer = platform.NewError("watchdog-mux does not run, has refused its device, or is still that of {the Perl stack or of |}an earlier release, which runs until the next boot")
 
 // Device returns what the running multiplexer has armed.
 func (f Files) Device() (Armed, error) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pveha/internal/clock"
+	"pveha/internal/platform"
 	"pveha/watchdogmux/wdclient"
 )
 
@@ -56,9 +57,9 @@ func (m Machine) Ready() (Armed, error) {
 	}
 	guests, err := m.guests()
 	if err != nil {
-		return armed, fmt.Errorf("cannot tell whether guests run: %w", err)
+		return armed, platform.Errorf("cannot tell whether {guests} run: %w", err)
 	} else if len(guests) > 0 {
-		return armed, fmt.Errorf("guests run on this node: %s", strings.Join(guests, ", "))
+		return armed, platform.Errorf("{guests} run on this node: %s", strings.Join(guests, ", "))
 	}
 	if _, err := os.Stat(m.Marker); err == nil {
 		return armed, errors.New("the watchdog is in use by the CRM or the LRM, or has expired already")

@@ -18,14 +18,14 @@ import (
 	"pveha/etcd/settings"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
+	"pveha/internal/platform"
 	"pveha/internal/process"
-	"pveha/internal/wording"
 )
 
 func main() {
 	hacfg.AllowUnits()
 	hacfg.DefaultShutdownPolicy = ha.PolicyMigrate // no unit has memory that is worth the wait for its node
-	wording.UseEtcd()
+	platform.UseEtcd()
 	switch filepath.Base(os.Args[0]) {
 	case "pve-ha-crm":
 		daemons.CRM()

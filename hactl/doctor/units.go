@@ -2,16 +2,7 @@ package doctor
 
 import (
 	"pveha/internal/ha"
-	"pveha/pmxcfsio"
 )
-
-// Platform is what differs for people between the systems that the stack runs on.
-type Platform struct {
-	Root string // comes before the name of a cluster's file
-}
-
-// Here is the platform of this program. One for another system sets it before anything else.
-var Here = Platform{Root: pmxcfsio.DefaultRoot + "/"}
 
 // gatherUnits asks why this node would not start the units among the services.
 func (m *Machine) gatherUnits(f *Facts) {
