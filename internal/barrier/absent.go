@@ -8,61 +8,62 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// awaited returns those of the absent nodes that may have continued without this one. If some of them need the
+// updateAbsentWait returns those of the absent nodes that may have continued without this one. If some of them need the
 // administrator, it returns only those.
 //
 // A node is settled if it is confirmed off, or if it had left and this node was current a moment ago. It gets
 // the time to fence itself if it is unlikely to have continued, or if start-alone accepts that risk.
-func (r *Barrier) awaited(v view, absent []string) []string {
-	text, _ := r.env.Read(pmxcfsio.FenceOptionsFile) // without it the defaults apply
+func (b *Barrier) updateAbsentWait(v view, absent []string) []string {
+	text, _ := b.env.Read(pmxcfsio.FenceOptionsFile) // without it the defaults apply
 	options, _ := hacfg.ParseFenceOptions(pmxcfsio.FenceOptionsFile, text)
 	var timed, unknown []string
 	for _, node := range absent {
-		left := slices.Contains(r.record.Left, node)
-		_, confirmed := r.confirmed(node)
-		_, stands := r.StandingConfirmation(node)
+		left := slices.Contains(b.record.Left, node)
+		_, confirmed := b.confirmed(node)
+		_, stands := b.StandingConfirmation(node)
 		switch {
-		case confirmed, left && r.record.Current:
+		case confirmed, left && b.record.Current:
 		case options.StartAlone, left, stands:
 			timed = append(timed, node)
 		default:
 			unknown = append(unknown, node)
 		}
 	}
-	now := r.env.Monotonic()
-	lostEarlier := r.lostEarlier(v, unknown)
+	now := b.env.Monotonic()
+	lostEarlier := b.lostEarlier(v, unknown)
 	unknown = slices.DeleteFunc(unknown, func(node string) bool { return slices.Contains(lostEarlier, node) })
-	r.timed = len(unknown) == 0
-	if !r.timed {
-		r.call.timedSince = 0
+	b.timed = len(unknown) == 0
+	if !b.timed {
+		b.request.timedSince = 0
 		return unknown
 	}
-	r.call.timedSince = cmp.Or(r.call.timedSince, now)
-	r.waitEnds = r.calm + SelfFenceTimeout + 1
+	b.request.timedSince = cmp.Or(b.request.timedSince, now)
+	b.waitEnds = b.stableSince + SelfFenceTimeout + 1
 	if len(lostEarlier) > 0 { // they may have had quorum until the administrator switched the others off
-		r.waitEnds = max(r.calm, r.call.timedSince) + SelfFenceTimeout + 1
+		b.waitEnds = max(b.stableSince, b.request.timedSince) + SelfFenceTimeout + 1
 	}
-	if now >= r.waitEnds {
+	if now >= b.waitEnds {
 		return nil
 	}
 	return slices.Sorted(slices.Values(append(timed, lostEarlier...)))
 }
 
-// lostEarlier returns those of some nodes that the cluster had lost while it still had a master, if they cannot
-// have quorum by themselves. Once the other absent nodes are confirmed off, they have to fence themselves.
-func (r *Barrier) lostEarlier(v view, nodes []string) []string {
-	if len(nodes) == 0 || v.split() {
+// lostEarlier selects the nodes that the cluster had lost while it still had a master, provided
+// that they cannot have quorum by themselves. Once the other absent nodes are confirmed off, these
+// have no quorum and fence themselves.
+func (b *Barrier) lostEarlier(v view, nodes []string) []string {
+	if len(nodes) == 0 || v.allowsSplitBrain() {
 		return nil
 	}
-	master, err := r.env.ReadManagerStatus()
+	master, err := b.env.ReadManagerStatus()
 	if err != nil {
 		return nil
 	}
 	lost := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
-		status, err := r.readStatus(node)
+		status, err := b.readStatus(node)
 		return err != nil || !outlived(master, node, status)
 	})
-	if v.mayGoOn(func(node string) bool { return slices.Contains(lost, node) }) {
+	if v.canHaveQuorum(func(node string) bool { return slices.Contains(lost, node) }) {
 		return nil
 	}
 	return lost

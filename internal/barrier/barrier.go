@@ -8,19 +8,18 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
 
-// Env is the node, with its copy of the files.
+// Env gives access to the local node and its replica of the files.
 type Env interface {
 	ha.Journal
 	ReportStore
 	Now() ha.Epoch
 	Monotonic() ha.Epoch
-	// Poll makes the daemon look again soon. No event tells of an answer.
+	// Poll schedules another round soon, because the arrival of an answer raises no event.
 	Poll()
-	// NewWord returns a word that no daemon has had before.
+	// NewWord returns a nonce that no daemon has used before.
 	NewWord() string
 	ClusterMembers() (pmxcfsio.Members, error)
 	Corosync() (hacfg.Corosync, error)
@@ -34,258 +33,272 @@ type Env interface {
 
 // Times, in seconds.
 const (
-	// SelfFenceTimeout is after how long a node without quorum, or whose LRM is silent, has been reset if its
-	// watchdog was open. The Perl LRM waits as long after a reset, for its old lock.
+	// SelfFenceTimeout is the time after which a node with an open watchdog has been reset if it
+	// lost quorum or its LRM hangs. After a reset, the Perl LRM waits equally long for its old
+	// lock.
 	SelfFenceTimeout = ha.LockLifetime
-	// aMoment is too short for a node that had left to come back and go on without this one.
-	aMoment = 60
-	// slack is added to the time for which corosync may hang: a full round of a daemon, twice.
+	// minRejoinTime is a lower bound for a departed node to restart and resume alone.
+	minRejoinTime = 60
+	// slack is added to the time for which corosync may hang. It covers two full rounds of a
+	// daemon.
 	slack = 20
 )
 
-// Barrier is the roll call of one daemon. Only Doubt may be called by other goroutines.
+// Barrier holds one daemon's state of the protocol. Only Invalidate may be called from other
+// goroutines.
 type Barrier struct {
 	env                Env
 	node, daemon, boot string
 
-	doubt atomic.Bool // quorum was lost, and the rest of the fields do not know yet
-	last  view
-	seen  ha.Epoch // when that was
-	calm  ha.Epoch // since when it has not changed
-	call  call
-	met   map[string]ha.Epoch        // when each node was last seen online
-	ended map[string]ha.Confirmation // the last confirmation after which each node was seen
+	invalidated atomic.Bool // quorum was lost, and the other fields do not reflect that yet
+	last        view
+	refreshed   ha.Epoch // when that was
+	stableSince ha.Epoch // when the membership last changed
+	request     request
+	lastOnline  map[string]ha.Epoch        // when each node was last seen online
+	ended       map[string]ha.Confirmation // the last confirmation after which each node was seen
 
-	quorateSince ha.Epoch        // without a doubt
+	quorateSince ha.Epoch        // the start of the current uninterrupted period of quorum
 	down         map[string]bool // see [ha.Answer.Down]
 	listed       bool            // see [Barrier.EnsureGuestLists]
 	joinEnds     ha.Epoch        // see [Barrier.JoinedLately]
 	relisted     map[string]bool // the nodes that have answered since the last join
-	trusted      []string        // those that have not, and whose lists are intact
+	trusted      []string        // the silent nodes whose guest lists are known to be intact
 	silent       map[string]silence
-	missed       []string // the nodes that the last answer had as lost or down
-	rejoined     bool     // this node was away for more than a moment, and Listed has not held since
+	missed       []string // the nodes that our last answer named as lost or down
+	rejoined     bool     // this node was away for long, and is still waiting for the guest lists
 	crashed      bool     // it was reset with guests that the files still assign to it
 	reports      exchange
-	echo         string // of the last answer
+	echo         string // the digest in our last answer
 
 	current  bool
-	record   ha.Answer // of this node: Boot, Left and Fingerprint, and Current if it had the proof a moment ago
+	record   ha.Answer // the part of our answer that outlives the process; see record.go
 	saved    string    // the content of survivorFile; "": this process has not written it
 	awaits   []string
 	timed    bool
-	waitEnds ha.Epoch // if it is timed
+	waitEnds ha.Epoch // valid if timed is set
 	logged   string
 }
 
-// New returns the roll call of a daemon that has just started. boot differs for each boot of the node.
+// New returns the barrier of a daemon that has just started. boot identifies the node's current
+// boot.
 func New(env Env, node, daemon, boot string) *Barrier {
-	r := &Barrier{env: env, node: node, daemon: daemon, boot: boot, met: map[string]ha.Epoch{}}
-	r.ended = map[string]ha.Confirmation{}
-	r.silent = map[string]silence{}
-	r.down = map[string]bool{}
-	r.relisted = map[string]bool{}
-	r.reports = exchange{env: env, node: node, daemon: daemon, boot: boot, table: reportTable{}, lists: map[string]seenList{}}
-	r.Invalidate()
-	return r
+	b := &Barrier{env: env, node: node, daemon: daemon, boot: boot, lastOnline: map[string]ha.Epoch{}}
+	b.ended = map[string]ha.Confirmation{}
+	b.silent = map[string]silence{}
+	b.down = map[string]bool{}
+	b.relisted = map[string]bool{}
+	b.reports = exchange{env: env, node: node, daemon: daemon, boot: boot, table: reportTable{}, lists: map[string]seenList{}}
+	b.Invalidate()
+	return b
 }
 
-// Invalidate ends the proof. It is called whenever the node is found without quorum.
-func (r *Barrier) Invalidate() { r.doubt.Store(true) }
+// Invalidate withdraws all guarantees. It must be called whenever the node is found without quorum.
+func (b *Barrier) Invalidate() { b.invalidated.Store(true) }
 
-// look returns the cluster, and whether this node has quorum. A daemon that has not looked for long may
-// have missed a loss of it.
-func (r *Barrier) look() (v view, quorate bool) {
-	members, err := r.env.ClusterMembers()
+// refresh reads the membership, updates the state for any change, and reports whether this node has
+// quorum. A daemon that has not refreshed for a long time may have missed a loss of quorum, and so
+// starts over.
+func (b *Barrier) refresh() (v view, quorate bool) {
+	members, err := b.env.ClusterMembers()
 	if err == nil && members.Quorate() {
-		v.corosync, err = r.env.Corosync()
+		v.corosync, err = b.env.Corosync()
 	}
 	if err != nil || !members.Quorate() {
-		r.Invalidate()
+		b.Invalidate()
 		return v, false
 	}
-	v.online, v.version = map[string]bool{r.node: true}, members.Version
+	v.online, v.version = map[string]bool{b.node: true}, members.Version
 	for node, m := range members.Nodes {
-		v.online[node] = m.Online || node == r.node
+		v.online[node] = m.Online || node == b.node
 	}
-	now := r.env.Monotonic()
-	// Nodes whose corosync votes without its pmxcfs can give quorum to a few, and later go on without them.
-	few := v.version != r.last.version && !v.mayGoOn(v.isOnline)
-	doubt := r.doubt.Swap(false) || now-r.seen > v.hang()+slack || few
-	if doubt {
-		err = r.recall(v)
-	} else if v.joinedSince(r.last) {
-		err = r.dropOutdatedRecord()
+	now := b.env.Monotonic()
+	// A node whose corosync runs without its pmxcfs still votes. Such nodes can give quorum to a
+	// minority, and later continue without it.
+	minority := v.version != b.last.version && !v.canHaveQuorum(v.isOnline)
+	startOver := b.invalidated.Swap(false) || now-b.refreshed > v.maxHang()+slack || minority
+	if startOver {
+		err = b.restoreRecord(v)
+	} else if v.joinedSince(b.last) {
+		err = b.dropOutdatedRecord()
 	}
 	if err != nil {
-		r.Invalidate()
+		b.Invalidate()
 		return v, false
 	}
-	if doubt || v.version != r.last.version {
-		r.endConfirmations(v)
+	if startOver || v.version != b.last.version {
+		b.endConfirmations(v)
 	}
-	if doubt {
-		r.quorateSince = now
+	if startOver {
+		b.quorateSince = now
 	}
-	if doubt || v.version != r.last.version {
-		r.calm = now
-		r.reports.next = now
+	if startOver || v.version != b.last.version {
+		b.stableSince = now
+		b.reports.next = now
 	}
-	if (doubt || v.joinedSince(r.last)) && !v.alike() {
-		r.RestartBarrier()
-		r.joinEnds = now + ha.LockLifetime
-		r.listed = false
-		r.trusted = nil
-		clear(r.relisted)
-		r.noteRollback(v)
+	if (startOver || v.joinedSince(b.last)) && !v.alwaysConsistent() {
+		b.RestartBarrier()
+		b.joinEnds = now + ha.LockLifetime
+		b.listed = false
+		b.trusted = nil
+		clear(b.relisted)
+		b.noteRollback(v)
 	}
-	r.last, r.seen = v, now
+	b.last, b.refreshed = v, now
 	for _, node := range v.nodes(v.isOnline) {
-		r.met[node] = now
+		b.lastOnline[node] = now
 	}
-	r.setLeft(slices.DeleteFunc(slices.Clone(r.record.Left), v.isOnline))
-	r.noteDown(v)
-	if now >= r.reports.next {
-		r.reports.run(v)
+	b.setLeft(slices.DeleteFunc(slices.Clone(b.record.Left), v.isOnline))
+	b.noteDown(v)
+	if now >= b.reports.next {
+		b.reports.run(v)
 	}
-	if now < r.calm+arrivalTime {
-		r.reports.next = min(r.reports.next, r.calm+arrivalTime)
+	if now < b.stableSince+arrivalTime {
+		b.reports.next = min(b.reports.next, b.stableSince+arrivalTime)
 	}
 	return v, true
 }
 
-// RestartBarrier makes the answers so far count no more. The question is written when an answer is needed.
-func (r *Barrier) RestartBarrier() { r.call = call{until: r.env.Monotonic() + SelfFenceTimeout} }
+// RestartBarrier discards the answers received so far. The new request is written when a caller
+// first needs an answer.
+func (b *Barrier) RestartBarrier() { b.request = request{until: b.env.Monotonic() + SelfFenceTimeout} }
 
-// heard returns the test whether a node is known to have the files up to the question: by its answer,
-// or by so many writes. If its daemons do not run, it is enough that it has stayed online for longer
-// than corosync and pmxcfs can be wrong about that.
+// acknowledged returns a predicate that reports whether a node has the files up to the request.
+// That is known from its answer, or from the given number of later writes. For a node whose daemons
+// do not run, it is enough that it has stayed online for longer than corosync and pmxcfs can be
+// wrong about a member.
 //
-// A node that has this one in Left is a survivor until the question has reached it. Its first write
-// may have been under way before that.
-func (r *Barrier) heard(v view, writes int) func(node string) bool {
-	c := &r.call
-	stayed := r.env.Monotonic()-max(c.asked, r.calm) > v.hang()+slack
+// A node that has this one in [ha.Answer.Left] considers itself the last survivor until the request
+// reaches it. Its first write may have been in flight by then, so it always takes two.
+func (b *Barrier) acknowledged(v view, writes int) func(node string) bool {
+	req := &b.request
+	stayed := b.env.Monotonic()-max(req.sent, b.stableSince) > v.maxHang()+slack
 	return func(node string) bool {
 		switch {
-		case node == r.node || stayed && v.online[node]:
+		case node == b.node || stayed && v.online[node]:
 			return true
-		case c.shunned[node]:
-			return c.writes[node] >= 2
+		case req.continuedAlone[node]:
+			return req.writes[node] >= 2
 		}
-		return c.answered[node] != nil || c.writes[node] >= writes
+		return req.answered[node] != nil || req.writes[node] >= writes
 	}
 }
 
-func (r *Barrier) expect(answered bool) bool {
+// pollUnless schedules another round if an answer is outstanding, and returns its argument.
+func (b *Barrier) pollUnless(answered bool) bool {
 	if !answered {
-		r.env.Poll()
+		b.env.Poll()
 	}
 	return answered
 }
 
-// EnsureCurrent reports whether this node has quorum, and no node can have gone on with newer files. Once that
-// is proven, it holds until quorum is lost.
-func (r *Barrier) EnsureCurrent() bool {
-	v, quorate := r.look()
-	if quorate && !r.current {
-		r.current = r.expect(v.alike() || r.prove(v))
-		r.tell()
+// EnsureCurrent reports whether this node has quorum and no other nodes can have continued with
+// newer files. Once established, that holds until quorum is lost.
+func (b *Barrier) EnsureCurrent() bool {
+	v, quorate := b.refresh()
+	if quorate && !b.current {
+		b.current = b.pollUnless(v.alwaysConsistent() || b.establishCurrent(v))
+		b.logWait()
 	}
-	return quorate && r.current
+	return quorate && b.current
 }
 
-func (r *Barrier) prove(v view) bool {
+// establishCurrent collects answers and reports whether they show that the local replica is
+// current. Newer files can only have been written by a quorum, so it is enough that the nodes that
+// have not answered cannot form one. The word of a daemon that is itself current is enough too.
+// Otherwise every online node must have answered, and the wait for the offline nodes must be over.
+func (b *Barrier) establishCurrent(v view) bool {
 	absent := v.nodes(v.isOffline)
-	r.awaits = nil
-	if v.mayGoOn(v.isOffline) {
-		r.awaits = r.awaited(v, absent)
+	b.awaits = nil
+	if v.canHaveQuorum(v.isOffline) {
+		b.awaits = b.updateAbsentWait(v, absent)
 	}
-	if !r.listen(v) {
+	if !b.collectAnswers(v) {
 		return false
 	}
-	heard := r.heard(v, 1)
-	rest := func(node string) bool { return !heard(node) && !r.hasNothingNewer(v, node) }
-	vouches := func(node string) bool { return r.call.answered[node] != nil && r.call.answered[node].Current }
+	heard := b.acknowledged(v, 1)
+	rest := func(node string) bool { return !heard(node) && !b.hasNothingNewer(v, node) }
+	vouches := func(node string) bool { return b.request.answered[node] != nil && b.request.answered[node].Current }
 	switch {
-	case !v.mayGoOn(rest), len(v.nodes(vouches)) > 0, r.call.writes[r.node] >= 2:
-	case len(r.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
-		r.setLeft(absent)
+	case !v.canHaveQuorum(rest), len(v.nodes(vouches)) > 0, b.request.writes[b.node] >= 2:
+	case len(b.awaits) == 0 && slices.Equal(v.nodes(rest), absent):
+		b.setLeft(absent)
 	default:
-		r.probe()
+		b.probe()
 		return false
 	}
-	r.awaits = nil
+	b.awaits = nil
 	return true
 }
 
-// tell logs when a wait for absent nodes begins, changes or ends.
-func (r *Barrier) tell() {
-	entry := ha.Entry{Level: ha.LevelWarning, Text: ha.Answer{Awaits: r.awaits, Timed: r.timed}.Wait()}
+// logWait logs when a wait for absent nodes begins, changes or ends.
+func (b *Barrier) logWait() {
+	entry := ha.Entry{Level: ha.LevelWarning, Text: ha.Answer{Awaits: b.awaits, Timed: b.timed}.Wait()}
 	switch {
 	case entry.Text != "":
-	case r.current && r.logged != "":
-		entry = ha.Entry{Level: ha.LevelNotice, Text: platform.Text("no other node can have newer files, or run a {guest} by them") + r.confirmations()}
+	case b.current && b.logged != "":
+		entry = ha.Entry{Level: ha.LevelNotice, Text: "the local replica of the cluster files is up to date; resuming HA" + b.confirmations()}
 	default:
 		return
 	}
-	if entry.Text != r.logged {
-		r.env.Log(entry)
+	if entry.Text != b.logged {
+		b.env.Log(entry)
 	}
-	r.logged = entry.Text
-	if r.current {
-		r.logged = ""
+	b.logged = entry.Text
+	if b.current {
+		b.logged = ""
 	}
 }
 
-func (r *Barrier) confirmations() string {
-	var b strings.Builder
-	for _, node := range r.record.Left {
-		if c, given := r.confirmed(node); given {
-			fmt.Fprintf(&b, "; %s confirms that node '%s' is off", c.By, node)
+func (b *Barrier) confirmations() string {
+	var text strings.Builder
+	for _, node := range b.record.Left {
+		if c, given := b.confirmed(node); given {
+			fmt.Fprintf(&text, "; %s confirms that node '%s' is off", c.By, node)
 		}
 	}
-	return b.String()
+	return text.String()
 }
 
-// Awaited returns the absent nodes for which only a person or a fence device can answer, as of the last
-// call of Current.
-func (r *Barrier) Awaited() []string {
-	if r.timed {
+// Awaited returns the absent nodes that the administrator or a fence device has to confirm as off,
+// as of the last call of EnsureCurrent.
+func (b *Barrier) Awaited() []string {
+	if b.timed {
 		return nil
 	}
-	return r.awaits
+	return b.awaits
 }
 
-// EnsureReplicated reports whether the nodes that may lack something of the files, as they were at the last call
-// of Ask, cannot go on by themselves, or wait for this node. writer is known to have what matters.
+// EnsureReplicated reports whether every possible quorum has the files as they were at the last
+// call of RestartBarrier. Nodes that would wait for this one before they continue need not have
+// them. writer is the node that wrote the change in request, and so has it already.
 //
-// The first write of another node after the question may have been under way before it. The second is
-// proof that the question has arrived.
-func (r *Barrier) EnsureReplicated(writer string) bool {
-	v, quorate := r.look()
-	if r.last.corosync.Agreed() || r.last.online != nil && !r.last.mayGoOn(func(node string) bool { return node != r.node && node != writer }) {
+// A node's first write after the request may have been in flight before it. Only the second shows
+// that the request has arrived.
+func (b *Barrier) EnsureReplicated(writer string) bool {
+	v, quorate := b.refresh()
+	if b.last.corosync.Agreed() || b.last.online != nil && !b.last.canHaveQuorum(func(node string) bool { return node != b.node && node != writer }) {
 		return true
 	}
-	if !quorate || !r.expect(r.listen(v)) {
+	if !quorate || !b.pollUnless(b.collectAnswers(v)) {
 		return false
 	}
-	if r.spread(v, writer) {
+	if b.isReplicated(v, writer) {
 		return true
 	}
-	r.probe()
-	return r.expect(false)
+	b.probe()
+	return b.pollUnless(false)
 }
 
-func (r *Barrier) spread(v view, writer string) bool {
-	own, err := r.env.ReadLRMStatus(r.node)
-	heard := r.heard(v, 2)
-	rest := func(node string) bool { return node != writer && !heard(node) && !r.reachedByProbe(v, node) }
-	free := func(node string) bool { // of the wait for this one
-		return v.online[node] || !slices.Contains(own.Answer.Left, node) || r.hasReturned(own.Answer)
+func (b *Barrier) isReplicated(v view, writer string) bool {
+	own, err := b.env.ReadLRMStatus(b.node)
+	heard := b.acknowledged(v, 2)
+	rest := func(node string) bool { return node != writer && !heard(node) && !b.reachedByProbe(v, node) }
+	free := func(node string) bool { // the node would not wait for this one
+		return v.online[node] || !slices.Contains(own.Answer.Left, node) || b.hasReturned(own.Answer)
 	}
-	return !v.mayGoOn(rest) || err == nil && !slices.ContainsFunc(v.nodes(rest), free)
+	return !v.canHaveQuorum(rest) || err == nil && !slices.ContainsFunc(v.nodes(rest), free)
 }
 
 // JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.
-func (r *Barrier) JoinedLately() bool { return r.env.Monotonic() < r.joinEnds }
+func (b *Barrier) JoinedLately() bool { return b.env.Monotonic() < b.joinEnds }

@@ -7,27 +7,27 @@ import (
 	"pveha/internal/ha"
 )
 
-// ReportUnprotected tells the other nodes which managed guests run here without a watchdog, and returns
-// the version for [ha.Answer.Report]. The LRM calls it before it closes its watchdog, and whenever it
-// has listed its guests. They are sorted.
-func (r *Barrier) ReportUnprotected(guests []ha.SID) (version int64) {
-	x := &r.reports
+// ReportUnprotected publishes which managed guests run here without a watchdog, and returns the
+// version for [ha.Answer.Report]. The LRM calls it before it closes its watchdog, and whenever it
+// has listed its guests. guests must be sorted.
+func (b *Barrier) ReportUnprotected(guests []ha.SID) (version int64) {
+	x := &b.reports
 	if !x.issues || !slices.Equal(x.unprotected, guests) {
 		x.issues = true
 		x.unprotected = slices.Clone(guests)
-		x.run(r.last)
+		x.run(b.last)
 	}
-	return x.table[r.node].Version
+	return x.table[b.node].Version
 }
 
 // ReportUnwritten takes the guests of an LRM that has failed to write its status, and nil after a
 // success. Such an LRM may keep its watchdog from expiring, so its silence must not be taken for a
 // reset. The list goes out with the next exchange, long before another node stops waiting.
-func (r *Barrier) ReportUnwritten(guests []ha.SID) {
-	x := &r.reports
+func (b *Barrier) ReportUnwritten(guests []ha.SID) {
+	x := &b.reports
 	switch {
 	case len(guests) > 0:
-		x.unwritten = &unwrittenList{Time: r.env.Now(), Guests: guests}
+		x.unwritten = &unwrittenList{Time: b.env.Now(), Guests: guests}
 	case x.unwritten != nil:
 		x.unwritten = nil
 		x.next = 0
@@ -35,11 +35,11 @@ func (r *Barrier) ReportUnwritten(guests []ha.SID) {
 }
 
 // VoidReport withdraws the report of a node that a fence device or an administrator has confirmed off.
-func (r *Barrier) VoidReport(node string) {
-	x := &r.reports
-	if len(x.table[node].Guests) > 0 && r.last.isOffline(node) {
+func (b *Barrier) VoidReport(node string) {
+	x := &b.reports
+	if len(x.table[node].Guests) > 0 && b.last.isOffline(node) {
 		x.table.void(node)
-		x.run(r.last)
+		x.run(b.last)
 	}
 }
 
@@ -48,9 +48,9 @@ func (r *Barrier) VoidReport(node string) {
 // A report that the node's LRM status already reflects makes no claim. The files then include
 // whatever allowed the node to close its watchdog, so the master and the administrator have decided
 // in the knowledge of it. In a cluster whose files were never rolled back, reports delay nothing.
-func (r *Barrier) CollectClaims() ([]ha.Claim, error) {
-	x := &r.reports
-	claims, err := r.collectTrustedLists()
+func (b *Barrier) CollectClaims() ([]ha.Claim, error) {
+	x := &b.reports
+	claims, err := b.collectTrustedLists()
 	if err != nil {
 		return nil, err
 	}
@@ -58,21 +58,21 @@ func (r *Barrier) CollectClaims() ([]ha.Claim, error) {
 		if len(x.table[node].Guests) == 0 {
 			continue
 		}
-		status, err := r.env.ReadLRMStatus(node)
+		status, err := b.env.ReadLRMStatus(node)
 		if ha.OfOneFile(err) {
 			status = &ha.LRMStatus{}
 		} else if err != nil {
 			return nil, err
 		}
 		guests := x.table[node].missingFrom(status)
-		if len(guests) > 0 && r.last.isOffline(node) && r.listen(r.last) {
-			if _, confirmed := r.confirmed(node); confirmed {
-				r.VoidReport(node)
+		if len(guests) > 0 && b.last.isOffline(node) && b.collectAnswers(b.last) {
+			if _, confirmed := b.confirmed(node); confirmed {
+				b.VoidReport(node)
 				continue
 			}
 		}
 		if len(guests) > 0 {
-			x.next = min(x.next, r.env.Monotonic()+1) // another daemon may know that the claim has ended
+			x.next = min(x.next, b.env.Monotonic()+1) // another daemon may know that the claim has ended
 		}
 		for _, sid := range guests {
 			claims = append(claims, ha.Claim{SID: sid, Node: node, Unprotected: true})
@@ -81,7 +81,7 @@ func (r *Barrier) CollectClaims() ([]ha.Claim, error) {
 	for _, node := range slices.Sorted(maps.Keys(x.lists)) {
 		list := x.lists[node]
 		// A node that has answered since the last join has a list in the files that was not rolled back.
-		if r.relisted[node] || r.down[node] || r.env.Monotonic()-list.since > SelfFenceTimeout+exchangeInterval {
+		if b.relisted[node] || b.down[node] || b.env.Monotonic()-list.since > SelfFenceTimeout+exchangeInterval {
 			continue
 		}
 		for _, sid := range list.Guests {
@@ -92,10 +92,10 @@ func (r *Barrier) CollectClaims() ([]ha.Claim, error) {
 }
 
 // ListIsVoid reports whether a node has been off since its LRM wrote a status with its watchdog closed.
-func (r *Barrier) ListIsVoid(node string, status *ha.LRMStatus) bool {
-	report := r.reports.table[node]
+func (b *Barrier) ListIsVoid(node string, status *ha.LRMStatus) bool {
+	report := b.reports.table[node]
 	return report.Void && report.Version == status.Answer.Report
 }
 
 // IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
-func (r *Barrier) IsDown(node string) bool { return r.down[node] && !r.lostByAnother(node) }
+func (b *Barrier) IsDown(node string) bool { return b.down[node] && !b.lostByAnother(node) }

@@ -7,14 +7,16 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// confirmation is the content of [pmxcfsio.ConfirmedFile]: an answer in the name of a node that is off.
+// confirmation is the content of [pmxcfsio.ConfirmedFile]: an answer on behalf of a node that is
+// powered off.
 //
-// For the questions that it quotes, it proves that the node is off now. For later ones it only stands: the
-// node has not been seen since, but it may have been switched on while this one had no quorum.
+// For the requests that it quotes, it proves that the node is off now. For later requests it is
+// only a standing confirmation, which is weaker: the node has not been seen since, but it may have
+// been powered on while this one had no quorum.
 type confirmation struct {
 	ha.Confirmation
 	Questions string `json:"questions"`
-	// Fingerprint is that of the node. Without it the confirmation does not stand.
+	// Fingerprint identifies the node's last writes. A standing confirmation requires it.
 	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
@@ -29,68 +31,68 @@ func Confirmation(c ha.Confirmation, node string, asked []byte, status *ha.LRMSt
 	return confirmation{c, string(asked), fingerprint(node, asked, status)}.encode()
 }
 
-// Confirm answers in the name of a node that a fence device has switched off. That does not stand, because
-// the device switches it on again.
-func (r *Barrier) Confirm(node string, c ha.Confirmation) error {
-	q, err := r.env.Read(pmxcfsio.RollCallFile)
+// Confirm answers on behalf of a node that a fence device has powered off. It creates no standing
+// confirmation, because the device powers the node on again.
+func (b *Barrier) Confirm(node string, c ha.Confirmation) error {
+	q, err := b.env.Read(pmxcfsio.RollCallFile)
 	if err != nil {
 		return err
 	}
-	return r.env.Write(pmxcfsio.ConfirmedFile(node), confirmation{Confirmation: c, Questions: string(q)}.encode())
+	return b.env.Write(pmxcfsio.ConfirmedFile(node), confirmation{Confirmation: c, Questions: string(q)}.encode())
 }
 
 // readConfirmation returns the zero value if there is none, or it cannot be read.
-func (r *Barrier) readConfirmation(node string) confirmation {
+func (b *Barrier) readConfirmation(node string) confirmation {
 	var c confirmation
-	text, err := r.env.Read(pmxcfsio.ConfirmedFile(node))
+	text, err := b.env.Read(pmxcfsio.ConfirmedFile(node))
 	if err != nil || json.Unmarshal(text, &c) != nil {
 		return confirmation{}
 	}
 	return c
 }
 
-// confirmed returns the statement that a node is off, if it answers the question of this daemon.
-func (r *Barrier) confirmed(node string) (ha.Confirmation, bool) {
-	c := r.readConfirmation(node)
-	return c.Confirmation, questions(c.Questions).has(r.call.word)
+// confirmed returns the statement that a node is off, if it answers the request of this daemon.
+func (b *Barrier) confirmed(node string) (ha.Confirmation, bool) {
+	c := b.readConfirmation(node)
+	return c.Confirmation, requestFile(c.Questions).has(b.request.nonce)
 }
 
 // StandingConfirmation returns an administrator's statement that a node is off, unless the node has been
 // seen since. It outlasts restarts of the daemons, boots and changes of the master.
-func (r *Barrier) StandingConfirmation(node string) (ha.Confirmation, bool) {
-	c := r.readConfirmation(node)
-	if c.Fingerprint == "" || r.last.isOnline(node) || c.Confirmation == r.ended[node] {
+func (b *Barrier) StandingConfirmation(node string) (ha.Confirmation, bool) {
+	c := b.readConfirmation(node)
+	if c.Fingerprint == "" || b.last.isOnline(node) || c.Confirmation == b.ended[node] {
 		return ha.Confirmation{}, false
 	}
-	asked, err := r.env.Read(pmxcfsio.RollCallFile)
+	asked, err := b.env.Read(pmxcfsio.RollCallFile)
 	if err != nil {
 		return ha.Confirmation{}, false
 	}
-	status, err := r.readStatus(node)
+	status, err := b.readStatus(node)
 	if err != nil || fingerprint(node, asked, status) != c.Fingerprint {
 		return ha.Confirmation{}, false
 	}
 	// A join can bring back the confirmation together with the old writes. The node's report then shows
 	// that it has booted since.
-	if report := r.reports.table[node]; report.Version > status.Answer.Report && report.Boot != status.Boot && status.Answer.Report != 0 {
+	if report := b.reports.table[node]; report.Version > status.Answer.Report && report.Boot != status.Boot && status.Answer.Report != 0 {
 		return ha.Confirmation{}, false
 	}
 	return c.Confirmation, true
 }
 
-// endConfirmations ends those of the nodes that have come online. A node whose daemons do not run leaves no
-// other trace of its return.
-func (r *Barrier) endConfirmations(v view) {
+// endConfirmations withdraws the standing confirmations of the nodes that have come online. A node
+// whose daemons do not run leaves no other trace of its return.
+func (b *Barrier) endConfirmations(v view) {
 	for _, node := range v.nodes(v.isOnline) {
-		if node == r.node || r.last.isOnline(node) {
+		if node == b.node || b.last.isOnline(node) {
 			continue
 		}
-		c := r.readConfirmation(node)
+		c := b.readConfirmation(node)
 		if c.Fingerprint == "" {
 			continue
 		}
-		r.ended[node] = c.Confirmation
+		b.ended[node] = c.Confirmation
 		c.Fingerprint = ""
-		_ = r.env.Write(pmxcfsio.ConfirmedFile(node), c.encode()) // the other daemons try too, and the node's first write ends it
+		_ = b.env.Write(pmxcfsio.ConfirmedFile(node), c.encode()) // the other daemons try too, and the node's first write ends it
 	}
 }

@@ -1,17 +1,27 @@
-// Package barrier keeps the daemons from acting on stale files.
+// Package barrier implements the sync barrier, which keeps the daemons from acting on a stale
+// replica of /etc/pve.
 //
-// pmxcfs keeps a copy of the files on each node. A write succeeds when its sender has it, and a join
-// keeps the copy with the most writes. So a node with quorum may have stale files, or new ones that no
-// other node has, and any change may be rolled back.
+// pmxcfs keeps a replica of the files on each node. A write succeeds as soon as its sender has
+// applied it, and when partitions join, the replica with the most writes replaces the others. A
+// node with quorum may therefore have stale files, or changes that no other node has, and any
+// change can be rolled back. A daemon that trusted its files could start a guest that already runs
+// elsewhere.
 //
-// A daemon asks by writing a new word into a file that all share. Each LRM answers with a digest of that
-// file in its status. All members get all writes in one order, so the two nodes then have the same files
-// up to the question. [Barrier.EnsureCurrent], [Barrier.EnsureReplicated] and [Barrier.EnsureGuestLists] follow from the answers.
+// A daemon starts a barrier by writing a request with a fresh nonce into a shared file. Each LRM
+// answers with a digest of that file in its status. All members receive all writes in the same
+// order, so a matching digest shows that both nodes have the same files up to the request. Three
+// guarantees are built on these answers:
+//   - [Barrier.EnsureCurrent]: no other nodes can have continued with newer files.
+//   - [Barrier.EnsureReplicated]: every possible quorum has the files that this node has read.
+//   - [Barrier.EnsureGuestLists]: the guest lists in the files have not been rolled back.
 //
-// A node that does not answer is reset by its watchdog, unless that is closed. For this case each LRM
-// keeps a report of its guests outside the files, see [Barrier.ReportUnprotected] and [Barrier.CollectClaims].
+// These methods do not wait. Each call advances the protocol, which may write to the cluster, and
+// reports whether the guarantee holds yet. The daemon calls again in its next round.
 //
-// survivor.go, silent.go and probe.go explain when a wait for another node can be shortened or left out.
+// A node that does not answer is reset by its watchdog, unless the watchdog is closed. For that
+// case each LRM keeps a report of its guests outside the files; see [Barrier.ReportUnprotected] and
+// [Barrier.CollectClaims].
 //
-// docs/reference/roll-call.md specifies the protocol.
+// survivor.go, silent.go and probe.go explain when the wait for another node can be shortened.
+// docs/reference/sync-barrier.md specifies the protocol.
 package barrier

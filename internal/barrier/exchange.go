@@ -75,7 +75,7 @@ type seenList struct {
 
 // run collects the reports that all daemons have published, and passes the result on.
 func (x *exchange) run(v view) {
-	if v.alike() {
+	if v.alwaysConsistent() {
 		return // nothing can be rolled back
 	}
 	published, err := x.collect(v)
@@ -167,7 +167,7 @@ func (x *exchange) noteUnwritten(node string, list *unwrittenList) {
 	}
 }
 
-// updateOwn makes the table tell the truth about the local node.
+// updateOwn brings the report of the local node up to date.
 func (x *exchange) updateOwn() {
 	last, known := x.table[x.node]
 	if last.Boot != x.boot {

@@ -17,119 +17,119 @@ const maxAnswerAge = 30
 // guests again, be confirmed off, or stay silent until an open watchdog has reset it. Guests under a
 // closed watchdog are covered by [Barrier.CollectClaims]. So are those of a silent node whose list is known to
 // be intact, see silent.go.
-func (r *Barrier) EnsureGuestLists() bool {
-	v, quorate := r.look()
-	if quorate && !r.listed {
-		r.awaitAll(v)
+func (b *Barrier) EnsureGuestLists() bool {
+	v, quorate := b.refresh()
+	if quorate && !b.listed {
+		b.awaitAll(v)
 	}
-	return quorate && r.listed
+	return quorate && b.listed
 }
 
-// CollectReplies returns how the other nodes have answered since the last call of Ask.
-func (r *Barrier) CollectReplies() ha.Replies {
-	v, quorate := r.look()
-	if !quorate || !r.listen(v) {
+// CollectReplies returns how the other nodes have answered since the last call of RestartBarrier.
+func (b *Barrier) CollectReplies() ha.Replies {
+	v, quorate := b.refresh()
+	if !quorate || !b.collectAnswers(v) {
 		return ha.Replies{}
 	}
-	replies := ha.Replies{Current: map[string]bool{}, Complete: r.awaitAll(v)}
-	for node, at := range r.call.lastWrite {
-		replies.Current[node] = v.online[node] && r.env.Monotonic()-at <= maxAnswerAge
+	replies := ha.Replies{Current: map[string]bool{}, Complete: b.awaitAll(v)}
+	for node, at := range b.request.lastWrite {
+		replies.Current[node] = v.online[node] && b.env.Monotonic()-at <= maxAnswerAge
 	}
 	return replies
 }
 
 // awaitAll collects answers, and reports whether none is outstanding.
-func (r *Barrier) awaitAll(v view) bool {
-	c := &r.call
+func (b *Barrier) awaitAll(v view) bool {
+	req := &b.request
 	switch {
-	case c.complete:
-	case len(v.online) == 1 || r.env.Monotonic() >= c.until:
-		c.complete = true
-	case r.listen(v):
-		r.adoptDown(v)
-		outstanding := v.nodes(r.outstanding)
-		c.complete = len(outstanding) == 0
-		if !c.complete && !r.listed {
-			r.trustIntactLists(v, outstanding)
+	case req.complete:
+	case len(v.online) == 1 || b.env.Monotonic() >= req.until:
+		req.complete = true
+	case b.collectAnswers(v):
+		b.adoptDown(v)
+		outstanding := v.nodes(b.outstanding)
+		req.complete = len(outstanding) == 0
+		if !req.complete && !b.listed {
+			b.trustIntactLists(v, outstanding)
 		}
 	}
-	if c.complete && !r.listed {
-		r.setListed(v)
+	if req.complete && !b.listed {
+		b.setListed(v)
 	}
-	return r.expect(c.complete)
+	return b.pollUnless(req.complete)
 }
 
-func (r *Barrier) setListed(v view) {
-	r.listed = true
-	r.rejoined, r.crashed = false, false
-	r.reports.run(v) // the values of a silent node may have arrived late
+func (b *Barrier) setListed(v view) {
+	b.listed = true
+	b.rejoined, b.crashed = false, false
+	b.reports.run(v) // the values of a silent node may have arrived late
 }
 
 // outstanding reports whether a node may run guests under its watchdog that the files do not show.
-func (r *Barrier) outstanding(node string) bool {
-	c, v := &r.call, r.last
+func (b *Barrier) outstanding(node string) bool {
+	req, v := &b.request, b.last
 	switch {
-	case node == r.node || c.answered[node] != nil:
+	case node == b.node || req.answered[node] != nil:
 		return false
-	case c.listless[node]:
-		return r.awaitsListless(node)
+	case req.legacy[node]:
+		return b.awaitsLegacyLRM(node)
 	case v.online[node]:
 		return true
-	case v.alike() || c.off[node]:
+	case v.alwaysConsistent() || req.off[node]:
 		return false
 	}
-	return !r.down[node] || r.lostByAnother(node)
+	return !b.down[node] || b.lostByAnother(node)
 }
 
-// awaitsListless decides about a node whose LRM publishes no list, such as the Perl one. While this
-// node was away, it may have started guests by orders that a join has discarded.
+// awaitsLegacyLRM decides about a node whose LRM publishes no list, such as the Perl one. While this
+// node was away, it may have started guests by commands that a join has discarded.
 //
-// After a crash the Perl LRM waits until its old lock has expired, so ours waits as long. Otherwise
+// After a crash the Perl LRM waits until its old lock has expired, so this one waits as long. Otherwise
 // a wait helps only if the join has cost that node its lock, so that it is about to be reset. An LRM
 // in that state no longer writes its status.
-func (r *Barrier) awaitsListless(node string) bool {
-	c := &r.call
-	if !r.rejoined || c.signs[node].lrm == 0 || c.off[node] {
+func (b *Barrier) awaitsLegacyLRM(node string) bool {
+	req := &b.request
+	if !b.rejoined || req.stamps[node].lrm == 0 || req.off[node] {
 		return false
 	}
-	canGoOnAlone := r.last.mayGoOn(func(other string) bool { return other != r.node && (c.listless[other] || r.last.isOffline(other)) })
-	return r.crashed || canGoOnAlone && c.statusWrites[node] < 2
+	canGoOnAlone := b.last.canHaveQuorum(func(other string) bool { return other != b.node && (req.legacy[other] || b.last.isOffline(other)) })
+	return b.crashed || canGoOnAlone && req.statusWrites[node] < 2
 }
 
-// lostByAnother reports whether an online node has seen an offline one within the time to die.
-func (r *Barrier) lostByAnother(node string) bool {
-	for other, lost := range r.call.lost {
-		if other != r.node && r.last.online[other] && slices.Contains(lost, node) {
+// lostByAnother reports whether an online node has seen an offline one within the self-fencing timeout.
+func (b *Barrier) lostByAnother(node string) bool {
+	for other, lost := range b.request.lost {
+		if other != b.node && b.last.online[other] && slices.Contains(lost, node) {
 			return true
 		}
 	}
 	return false
 }
 
-// noteDown records the nodes that this one, having quorum all the time, has not seen for the time to die.
-func (r *Barrier) noteDown(v view) {
+// noteDown records the nodes that this one, having quorum all the time, has not seen for the self-fencing timeout.
+func (b *Barrier) noteDown(v view) {
 	for node, online := range v.online {
 		switch {
 		case online:
-			delete(r.down, node)
-		case !v.alike() && r.seen-max(r.met[node], r.quorateSince) >= SelfFenceTimeout:
-			r.down[node] = true
+			delete(b.down, node)
+		case !v.alwaysConsistent() && b.refreshed-max(b.lastOnline[node], b.quorateSince) >= SelfFenceTimeout:
+			b.down[node] = true
 		}
 	}
 }
 
 // adoptDown records the offline nodes that are confirmed off, or that an answer names as down. A node
 // that has just booted cannot know that by itself.
-func (r *Barrier) adoptDown(v view) {
+func (b *Barrier) adoptDown(v view) {
 	for _, node := range v.nodes(v.isOffline) {
-		if _, confirmed := r.confirmed(node); confirmed && !r.mayReturnAsSurvivor(v, node) {
-			r.call.off[node] = true
-			r.down[node] = true
-			r.VoidReport(node)
+		if _, confirmed := b.confirmed(node); confirmed && !b.mayReturnAsSurvivor(v, node) {
+			b.request.off[node] = true
+			b.down[node] = true
+			b.VoidReport(node)
 		}
-		for _, answer := range r.call.answered {
-			if slices.Contains(answer.Down, node) && !r.lost(node) {
-				r.down[node] = true
+		for _, answer := range b.request.answered {
+			if slices.Contains(answer.Down, node) && !b.lost(node) {
+				b.down[node] = true
 			}
 		}
 	}

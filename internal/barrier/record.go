@@ -8,58 +8,59 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// The record of a node is its answer in the status of its LRM. It outlives the daemons. survivor.go explains
-// when it outlives a boot too.
+// The record of a node is the last answer in its LRM status. It lets a restarted daemon continue
+// where the previous process stopped. survivor.go explains when it also remains valid across a
+// boot.
 
-// recall begins anew, with what the LRM of this node has written last.
-func (r *Barrier) recall(v view) error {
-	r.current = false
-	r.record = ha.Answer{}
-	own, err := r.readStatus(r.node)
+// restoreRecord resets the state to what the LRM of this node has written last.
+func (b *Barrier) restoreRecord(v view) error {
+	b.current = false
+	b.record = ha.Answer{}
+	own, err := b.readStatus(b.node)
 	if err != nil {
 		return err
 	}
 	last := own.Answer
-	if last.Boot == r.boot || v.takesTurns() && !r.endedBeforeBoot(last) {
-		r.record = ha.Answer{Boot: last.Boot, Left: slices.Clone(last.Left), Fingerprint: last.Fingerprint}
+	if last.Boot == b.boot || v.quorumAlternates() && !b.endedBeforeBoot(last) {
+		b.record = ha.Answer{Boot: last.Boot, Left: slices.Clone(last.Left), Fingerprint: last.Fingerprint}
 	}
-	if err := r.dropOutdatedRecord(); err != nil {
+	if err := b.dropOutdatedRecord(); err != nil {
 		return err
 	}
-	age := r.env.Now() - own.Timestamp
-	r.record.Current = last.Boot == r.boot && last.Current && max(age, -age) < aMoment || r.wasAwayBriefly(v, own)
-	clear(r.down)
-	if r.record.Current {
+	age := b.env.Now() - own.Timestamp
+	b.record.Current = last.Boot == b.boot && last.Current && max(age, -age) < minRejoinTime || b.wasAwayBriefly(v, own)
+	clear(b.down)
+	if b.record.Current {
 		for _, node := range last.Down {
-			r.down[node] = true
+			b.down[node] = true
 		}
 	} else {
-		r.rejoined = true
-		r.crashed = r.crashed || r.wasResetWithGuests(own)
+		b.rejoined = true
+		b.crashed = b.crashed || b.wasResetWithGuests(own)
 	}
-	if len(last.Left) == 0 && !v.alike() && v.mayGoOn(v.isOffline) {
-		return r.recallFromMaster(v, own)
+	if len(last.Left) == 0 && !v.alwaysConsistent() && v.canHaveQuorum(v.isOffline) {
+		return b.restoreFromMaster(v, own)
 	}
 	return nil
 }
 
 // wasResetWithGuests reports whether an earlier boot has ended while guests ran here, and the files say
 // that no master has recovered them since, although there was the time for that.
-func (r *Barrier) wasResetWithGuests(own *ha.LRMStatus) bool {
-	if own.Boot == r.boot || own.WatchdogClosed || len(own.Guests) == 0 {
+func (b *Barrier) wasResetWithGuests(own *ha.LRMStatus) bool {
+	if own.Boot == b.boot || own.WatchdogClosed || len(own.Guests) == 0 {
 		return false
 	}
-	// Without a fence device, no master recovers a guest before the promise of its node has run out.
+	// Without a fence device, no master recovers a guest before the self-fencing timeout of its node has run out.
 	promise := cmp.Or(own.Promised(), ha.DefaultTimeouts).Promise()
-	if absence := r.env.Now() - own.Timestamp; absence >= 0 && absence < promise && !own.HardwareFencing {
+	if absence := b.env.Now() - own.Timestamp; absence >= 0 && absence < promise && !own.HardwareFencing {
 		return false
 	}
-	status, err := r.env.ReadManagerStatus()
+	status, err := b.env.ReadManagerStatus()
 	if err != nil {
 		return true
 	}
 	for sid := range own.Guests {
-		if s := status.ServiceStatus[sid]; s != nil && s.Node == r.node && s.State == ha.Started {
+		if s := status.ServiceStatus[sid]; s != nil && s.Node == b.node && s.State == ha.Started {
 			return true
 		}
 	}
@@ -67,55 +68,56 @@ func (r *Barrier) wasResetWithGuests(own *ha.LRMStatus) bool {
 }
 
 // PrepareAnswer returns what the LRM of this node has to publish, or false if that is not known.
-func (r *Barrier) PrepareAnswer() (ha.Answer, bool) {
-	current, v := r.EnsureCurrent(), r.last
-	if r.doubt.Load() {
+func (b *Barrier) PrepareAnswer() (ha.Answer, bool) {
+	current, v := b.EnsureCurrent(), b.last
+	if b.invalidated.Load() {
 		return ha.Answer{}, false
 	}
 	if current {
-		r.record.Boot = r.boot
-		// Only a part that could go on by itself is waited for by the others.
-		if v.alike() || !v.mayGoOn(v.isOffline) {
-			r.setLeft(nil)
-		} else if v.mayGoOn(v.isOnline) {
-			r.setLeft(r.left(v))
+		b.record.Boot = b.boot
+		// Only a part that could continue by itself is waited for by the others.
+		if v.alwaysConsistent() || !v.canHaveQuorum(v.isOffline) {
+			b.setLeft(nil)
+		} else if v.canHaveQuorum(v.isOnline) {
+			b.setLeft(b.collectDeparted(v))
 		}
 		// The answers are collected now, as a node that is lost later cannot give one.
-		r.awaitAll(v)
-		if r.doubt.Load() {
+		b.awaitAll(v)
+		if b.invalidated.Load() {
 			return ha.Answer{}, false
 		}
 	}
-	q, err := r.env.Read(pmxcfsio.RollCallFile)
-	if err != nil || !r.sealRecord() {
+	q, err := b.env.Read(pmxcfsio.RollCallFile)
+	if err != nil || !b.sealRecord() {
 		return ha.Answer{}, false
 	}
-	r.saveRecord(v)
-	if echo := questions(q).digest(); echo != r.echo {
-		r.echo = echo
-		r.reports.run(v) // a node calls the roll when it closes its watchdog over guests
+	b.saveRecord(v)
+	if echo := requestFile(q).digest(); echo != b.echo {
+		b.echo = echo
+		b.reports.run(v) // a new request may mean that a node is closing its watchdog
 	}
-	r.missed = v.nodes(func(node string) bool { return r.lost(node) || r.down[node] })
+	b.missed = v.nodes(func(node string) bool { return b.lost(node) || b.down[node] })
 	return ha.Answer{
-		Watched: r.watchedVersions(v),
-		Down:    v.nodes(func(node string) bool { return r.down[node] }),
-		Awaits:  r.awaits, Timed: r.timed && r.awaits != nil, Boot: r.record.Boot, Current: current,
-		Echo: r.echo, Left: slices.Clone(r.record.Left), Fingerprint: r.record.Fingerprint, Lost: v.nodes(r.lost),
+		Watched: b.watchedVersions(v),
+		Down:    v.nodes(func(node string) bool { return b.down[node] }),
+		Awaits:  b.awaits, Timed: b.timed && b.awaits != nil, Boot: b.record.Boot, Current: current,
+		Echo: b.echo, Left: slices.Clone(b.record.Left), Fingerprint: b.record.Fingerprint, Lost: v.nodes(b.lost),
 	}, true
 }
 
 // lost reports whether a node is offline, and was seen so recently that it may still run guests.
-func (r *Barrier) lost(node string) bool {
-	at, met := r.met[node]
-	return met && r.last.isOffline(node) && !r.last.alike() && r.seen-at < SelfFenceTimeout
+func (b *Barrier) lost(node string) bool {
+	at, met := b.lastOnline[node]
+	return met && b.last.isOffline(node) && !b.last.alwaysConsistent() && b.refreshed-at < SelfFenceTimeout
 }
 
-// left returns the offline nodes without which this one has gone on. The loser of a cut may see them
-// leave before it loses quorum. So that counts only when this node has since written that they are lost.
-func (r *Barrier) left(v view) []string {
-	own, err := r.env.ReadLRMStatus(r.node)
+// collectDeparted returns the offline nodes without which this one has continued. The minority of a partition
+// may also see nodes leave before it loses quorum. So a departure counts only after this node has
+// successfully written that the node is lost.
+func (b *Barrier) collectDeparted(v view) []string {
+	own, err := b.env.ReadLRMStatus(b.node)
 	return v.nodes(func(node string) bool {
-		return v.isOffline(node) && r.expect(!r.lost(node) || slices.Contains(r.record.Left, node) ||
-			err == nil && slices.Contains(own.Answer.Lost, node) && r.seen > r.calm+1)
+		return v.isOffline(node) && b.pollUnless(!b.lost(node) || slices.Contains(b.record.Left, node) ||
+			err == nil && slices.Contains(own.Answer.Lost, node) && b.refreshed > b.stableSince+1)
 	})
 }

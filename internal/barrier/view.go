@@ -23,21 +23,22 @@ func (v view) nodes(is func(node string) bool) []string {
 func (v view) isOnline(node string) bool  { return v.online[node] }
 func (v view) isOffline(node string) bool { return !v.online[node] }
 
-// split reports whether two parts of the cluster can have quorum at the same time.
-func (v view) split() bool {
+// allowsSplitBrain reports whether two parts of the cluster can have quorum at the same time.
+func (v view) allowsSplitBrain() bool {
 	setting, _ := v.corosync.Split()
 	return setting != ""
 }
 
-// mayGoOn reports whether some nodes can have quorum without the others. A QDevice may vote for them.
-func (v view) mayGoOn(part func(node string) bool) bool {
+// canHaveQuorum reports whether the selected nodes can have quorum without the others. It assumes
+// that a QDevice votes for them.
+func (v view) canHaveQuorum(part func(node string) bool) bool {
 	votes, needed := v.corosync.Quorum(part, slices.Collect(maps.Keys(v.online)))
-	return votes >= needed || votes > 0 && v.split()
+	return votes >= needed || votes > 0 && v.allowsSplitBrain()
 }
 
-// alike reports whether all copies of the files are the same without any proof: there is only one, or
-// the store has a majority for each write.
-func (v view) alike() bool { return len(v.online) <= 1 || v.corosync.Agreed() }
+// alwaysConsistent reports whether the barrier is unnecessary, because there is only one replica or
+// the store commits each write to a majority.
+func (v view) alwaysConsistent() bool { return len(v.online) <= 1 || v.corosync.Agreed() }
 
 // joinedSince reports whether a node may have joined since an earlier view.
 func (v view) joinedSince(earlier view) bool {
@@ -49,5 +50,5 @@ func (v view) joinedSince(earlier view) bool {
 	return came || changes != 0 && (changes != 1 || !left)
 }
 
-// hang returns for how long corosync may hold writes, or show a node as online that is not.
-func (v view) hang() ha.Epoch { return ha.Epoch(v.corosync.Hang(len(v.online)).Seconds()) }
+// maxHang returns for how long corosync may hold writes, or show a node as online that is not.
+func (v view) maxHang() ha.Epoch { return ha.Epoch(v.corosync.Hang(len(v.online)).Seconds()) }

@@ -2,23 +2,23 @@ package barrier
 
 import "pveha/internal/ha"
 
-// These methods say why the last call of Current or Listed has returned false. They read no file and
-// change nothing. Deadlines are by the monotonic clock.
+// These methods explain why the last call of EnsureCurrent or EnsureGuestLists returned false. They
+// do no I/O and change nothing. Deadlines refer to the monotonic clock.
 
 // ExplainNotCurrent returns what [Barrier.EnsureCurrent] waits for.
-func (r *Barrier) ExplainNotCurrent() ha.Wait {
+func (b *Barrier) ExplainNotCurrent() ha.Wait {
 	switch {
-	case len(r.awaits) == 0:
-		heard := r.heard(r.last, 1)
-		silent := r.last.nodes(func(node string) bool { return r.last.isOnline(node) && !heard(node) })
+	case len(b.awaits) == 0:
+		heard := b.acknowledged(b.last, 1)
+		silent := b.last.nodes(func(node string) bool { return b.last.isOnline(node) && !heard(node) })
 		return ha.WaitCurrent.UntilEvent(silent...)
-	case r.timed:
-		return ha.WaitCurrent.Until(r.waitEnds, r.awaits...)
+	case b.timed:
+		return ha.WaitCurrent.Until(b.waitEnds, b.awaits...)
 	}
-	return ha.WaitCurrent.UntilAdminActs(r.awaits...)
+	return ha.WaitCurrent.UntilAdminActs(b.awaits...)
 }
 
 // ExplainNotListed returns what [Barrier.EnsureGuestLists] waits for.
-func (r *Barrier) ExplainNotListed() ha.Wait {
-	return ha.WaitLists.Until(r.call.until, r.last.nodes(r.outstanding)...)
+func (b *Barrier) ExplainNotListed() ha.Wait {
+	return ha.WaitLists.Until(b.request.until, b.last.nodes(b.outstanding)...)
 }

@@ -1,23 +1,23 @@
 package storm
 
-const rollcallRoll = "internal/barrier/barrier.go"
+const barrierCore = "internal/barrier/barrier.go"
 
 // copyDamages are the rules for files that are a copy on each node.
 var copyDamages = []damage{
 	{
 		name: "files need no proof", history: "confirmed-node-boots-with-quorum-of-its-own",
 		rule: "After a start or a loss of quorum no daemon acts until it has proof that its files are current.",
-		edit: edit{rollcallRoll, "v.alike() || r.prove(v)", "true || r.prove(v)"},
+		edit: edit{barrierCore, "v.alwaysConsistent() || b.establishCurrent(v)", "true || b.establishCurrent(v)"},
 	},
 	{
 		name: "unseen node is not awaited", history: "stale-copy-wins-while-the-host-is-cut-off",
 		rule: "After a boot, starts wait until an absent node has had the time to fence itself.",
-		edit: edit{"internal/barrier/lists.go", "!r.down[node] || r.lostByAnother(node)", "false"},
+		edit: edit{"internal/barrier/lists.go", "!b.down[node] || b.lostByAnother(node)", "false"},
 	},
 	{
 		name: "Perl node is not awaited", history: "our-lrm-starts-second-beside-a-perl-node",
 		rule: "Beside a Perl node, our LRM starts no guest sooner than the Perl LRM would.",
-		edit: edit{"internal/barrier/lists.go", "return r.awaitsListless(node)", "return false"},
+		edit: edit{"internal/barrier/lists.go", "return b.awaitsLegacyLRM(node)", "return false"},
 	},
 	{
 		name: "reports are not published", history: "stopped-lrm-and-returning-files-run-a-guest-twice",

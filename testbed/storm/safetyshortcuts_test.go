@@ -1,8 +1,8 @@
 package storm
 
 const (
-	rollcallSilent   = "internal/barrier/silent.go"
-	rollcallSurvivor = "internal/barrier/survivor.go"
+	barrierSilent   = "internal/barrier/silent.go"
+	barrierSurvivor = "internal/barrier/survivor.go"
 )
 
 // shortcutDamages are the conditions under which a wait may be left out.
@@ -10,17 +10,17 @@ var shortcutDamages = []damage{
 	{
 		name: "every list is intact", history: "stale-copy-wins-beside-a-witness",
 		rule: "A silent node is waited for unless its list is known to be intact.",
-		edit: edit{rollcallSilent, "if !intact {", "if !intact && false {"},
+		edit: edit{barrierSilent, "if !intact {", "if !intact && false {"},
 	},
 	{
 		name: "ended LRM is believed", history: "stale-copy-shows-a-stopped-lrm",
 		rule: "A list is intact only if it has the version of the latest report.",
-		edit: edit{rollcallSilent, " || status.Answer.Report != latest", ""},
+		edit: edit{barrierSilent, " || status.Answer.Report != latest", ""},
 	},
 	{
 		name: "every absence is short", history: "overruled-survivor-returns-alone",
 		rule: "After a long absence the survivor gives the other node the time to fence itself.",
-		edit: edit{rollcallSurvivor, " || absence > shortAbsence", ""},
+		edit: edit{barrierSurvivor, " || absence > shortAbsence", ""},
 	},
 	{
 		name: "survivor uses no device", history: "qdevice-both-have-gone-on-alone",
@@ -30,7 +30,7 @@ var shortcutDamages = []damage{
 	{
 		name: "record outlasts a return", test: "./internal/barrier TestTheRecordEndsEvenIfNoDaemonSeesTheReturn",
 		rule: "The record of a survivor ends when the other node has written again.",
-		edit: edit{rollcallSurvivor, "err == nil && current != r.record.Fingerprint", "err == nil && current == \"\""},
+		edit: edit{barrierSurvivor, "err == nil && current != b.record.Fingerprint", "err == nil && current == \"\""},
 	},
 	{
 		name: "announced reset is a return", test: "./crm TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce",
