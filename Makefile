@@ -9,7 +9,7 @@ SHARED   ?= $(or $(PVEHA_SHARED),../shared)
 
 COMMANDS     := $(filter-out etcd/%,$(wildcard */cmd/*))
 TESTER       := bin/pve-ha-tester
-TAGS         := vm browser e2e deb damage model real
+TAGS         := vm browser e2e deb damage upstream model real
 LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
@@ -18,6 +18,8 @@ DEBIAN_ETCD  := bin/tools/etcd-server/usr/bin/etcd
 AXE_VERSION  := 4.14.1
 AXE_SHA256   := e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 AXE          := bin/tools/axe-core-$(AXE_VERSION).js
+
+##@ Build and try
 
 .PHONY: build
 build: ## build every command into bin/ (the default)
@@ -40,7 +42,7 @@ install: $(if $(shell command -v $(GO)),build) ## install simulator and tester b
 uninstall: ## remove them again
 	for name in pve-ha-go-simulator pve-ha-tester; do rm -f "$(BINDIR)/$$name" "$(MANDIR)/$$name.1"; done
 
-# The folder etcd is a module of its own, which build and demo leave alone.
+# The directory etcd is a module of its own, which build and demo leave alone.
 .PHONY: etcd
 etcd: build ## build the program for clusters on etcd into bin/ too
 	$(GO) build -C etcd -trimpath -o ../bin/ ./cmd/...
@@ -56,6 +58,8 @@ SHORT := $(if $(FULL),,-short)
 
 # Compiler, linker and tests make much garbage and keep little.
 test race: export GOGC ?= 400
+
+##@ Test with Go alone
 
 .PHONY: test
 test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLAGS=-v shows each
@@ -78,6 +82,8 @@ race: ## the same under the race detector, where goroutines run; FULL=1 everywhe
 		$(if $(FULL),./...,$$($(GO) list ./... | grep -vxE $(foreach name,$(SEQUENTIAL),-e 'pveha/$(name)')))
 	$(if $(FULL),$(GO) test -C etcd -trimpath -vet=off -race -timeout 60m $(TESTFLAGS) ./...)
 
+##@ Test with virtual machines, containers and other programs
+
 .PHONY: vm
 vm: ## test watchdog-mux with a real kernel in virtual machines (needs Debian and qemu-system-x86)
 	watchdogmux/vmtest/kernel.sh bin/vm
@@ -92,6 +98,10 @@ vm-health: ## test the health checks with real QEMU and qemu-guest-agent (needs 
 .PHONY: vm-migration
 vm-migration: ## test live migrations that break off, backup jobs and stalled disks, with real QEMUs (needs qemu-system-x86, qemu-utils, and root or user namespaces)
 	$(GO) test -trimpath -count=1 -timeout 30m -tags vm -run '^TestQemu' $(TESTFLAGS) ./lrm/agent
+
+.PHONY: prometheus
+prometheus: ## test metrics, alerts and dashboard (needs prometheus, prometheus-node-exporter and python3-prometheus-client)
+	$(GO) test -trimpath -vet=off -count=1 -tags prometheus -run '^TestPrometheus' $(TESTFLAGS) ./hactl
 
 .PHONY: browser
 browser: $(AXE) ## test the simulator in a real browser (needs chromium and npm)
@@ -110,8 +120,8 @@ NODES := bin/e2e$(patsubst %,-%,$(filter-out bookworm,$(SUITE)))
 
 # The test binary is not started by the go command, so that it notices the end of make
 # and can stop all clusters.
-e2e measure real package-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
-e2e measure real: export PVEHA_E2E_BIN = $(CURDIR)/bin
+e2e measure e2e-corosync package-test: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
+e2e measure e2e-corosync: export PVEHA_E2E_BIN = $(CURDIR)/bin
 package-test: export NFPM := $(CURDIR)/$(NFPM)
 run-clusters = cd $(1) && exec $(CURDIR)/$(NODES)/$(notdir $(1)).test -test.timeout $(2) $(subst -test.update,-update,$(patsubst -%,-test.%,$(TESTFLAGS)))
 
@@ -132,18 +142,20 @@ measure: build nodes ## measure the daemons on such a cluster; BENCH=name choose
 	$(call run-clusters,testbed/e2e,50m) -test.run '^$$' -test.bench '$(or $(BENCH),.)' -test.benchtime 1x
 
 # These nodes have Debian's corosync. The last -test.run counts, so TESTFLAGS can choose others.
-.PHONY: real
-real: NODES := $(NODES)-real
-real: export PVEHA_PMXCFS := $(abspath $(or $(PMXCFS),$(PVEHA_PMXCFS)))
-real: export PVEHA_E2E_FROM := $(abspath $(PVEHA_E2E_FROM))
-real: override TESTFLAGS := -run '^TestReal' $(TESTFLAGS)
-real: build ## test fencing on such clusters with real corosync and pmxcfs; PMXCFS=path is its program (needs the same as e2e, and nftables)
-	@test -f "$$PVEHA_PMXCFS" -a -x "$$PVEHA_PMXCFS" || { echo "PMXCFS must name the program pmxcfs of Proxmox VE, as in: make real PMXCFS=/usr/bin/pmxcfs" >&2; exit 2; }
+.PHONY: e2e-corosync
+e2e-corosync: NODES := $(NODES)-real
+e2e-corosync: export PVEHA_PMXCFS := $(abspath $(or $(PMXCFS),$(PVEHA_PMXCFS)))
+e2e-corosync: export PVEHA_E2E_FROM := $(abspath $(PVEHA_E2E_FROM))
+e2e-corosync: override TESTFLAGS := -run '^TestReal' $(TESTFLAGS)
+e2e-corosync: build ## test fencing on such clusters with real corosync and pmxcfs; PMXCFS=path is its program (needs the same as e2e, and nftables)
+	@test -f "$$PVEHA_PMXCFS" -a -x "$$PVEHA_PMXCFS" || { echo "PMXCFS must name the program pmxcfs of Proxmox VE, as in: make e2e-corosync PMXCFS=/usr/bin/pmxcfs" >&2; exit 2; }
 	$(make-nodes) corosync,corosync-qdevice,corosync-qnetd
 	$(GO) test -trimpath -c -tags e2e,real -o $(NODES)/ ./testbed/e2e
 	$(call run-clusters,testbed/e2e,90m) -test.parallel 64
 
 ARCHES ?= amd64 arm64
+
+##@ Packages, and clusters on etcd
 
 .PHONY: deb
 deb: $(NFPM) ## build the Debian packages into dist/; MAINTAINER='Name <address>' is the contact for them
@@ -161,8 +173,8 @@ etcd-deb: $(NFPM) ## build only pve-ha-go-etcd, for this machine; FULL=1 for amd
 	GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh $(if $(FULL),amd64 arm64,$$($(GO) env GOARCH))
 
 # Clusters on etcd: containers on which that package is installed.
-cluster etcd-e2e etcd-measure: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
-cluster etcd-e2e etcd-measure: export PVEHA_ETCD_DEB = $(CURDIR)/$(NODES)/etcd.deb
+etcd-demo etcd-e2e etcd-measure: export PVEHA_E2E_ROOT = $(CURDIR)/$(NODES)
+etcd-demo etcd-e2e etcd-measure: export PVEHA_ETCD_DEB = $(CURDIR)/$(NODES)/etcd.deb
 run-etcd = cd etcd/e2e && exec $(CURDIR)/$(NODES)/etcd.test -test.timeout 50m $(patsubst -%,-test.%,$(TESTFLAGS))
 
 .PHONY: etcd-nodes
@@ -170,10 +182,10 @@ etcd-nodes: $(NFPM) nodes
 	deb=$$(GO=$(GO) NFPM=$(NFPM) etcd/packaging/build.sh $$($(GO) env GOARCH)) && cp "$$deb" $(NODES)/etcd.deb
 	$(GO) test -C etcd -trimpath -c -tags e2e -o ../$(NODES)/etcd.test ./e2e
 
-.PHONY: cluster
-cluster: ## show nginx and its address, which fail over between three containers with etcd (needs root, Debian, mmdebstrap and iproute2)
+.PHONY: etcd-demo
+etcd-demo: ## show nginx and its address, which fail over between three containers with etcd (needs root, Debian, mmdebstrap and iproute2)
 	@echo 'This needs root on Debian, the packages mmdebstrap and iproute2, a Debian mirror, and 2 GB of disk.'
-	@[ "$$(id -u)" = 0 ] || { echo 'Run it as root: sudo make cluster' >&2; exit 1; }
+	@[ "$$(id -u)" = 0 ] || { echo 'Run it as root: sudo make etcd-demo' >&2; exit 1; }
 	@command -v mmdebstrap >/dev/null && command -v ip >/dev/null || { echo 'Run first: apt install mmdebstrap iproute2' >&2; exit 1; }
 	@echo 'Building the package and the root of the containers. The first time that takes some minutes ...'
 	@$(MAKE) --no-print-directory etcd-nodes
@@ -213,6 +225,8 @@ $(NFPM):
 	GOBIN=$(CURDIR)/bin/tools $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 	mv bin/tools/nfpm $@
 
+##@ Lint, benchmarks and fuzzing
+
 .PHONY: lint
 lint: $(LINT) ## run go vet and the linters, and check the formatting; FULL=1 also on the tests with Grafana's large SDK
 	$(GO) vet -trimpath -tags '$(TAGS)$(if $(FULL), prometheus)' ./...
@@ -238,28 +252,37 @@ bench: ## run the benchmarks
 fuzz: ## run each fuzz target of the module for FUZZTIME (10s)
 	GO=$(GO) fuzz/run.sh $(FUZZTIME)
 
+##@ Compatibility with the Perl stack
+
 .PHONY: scenarios
 scenarios: build ## run every recorded scenario and compare the logs
-	$(TESTER) check scenarios compat/testdata $(foreach golden,upstream/scenarios replay upstream-newer/scenarios \
-		upstream-newer/scenarios-changed newer/replay newer/replay-changed upstream-5.2.8/scenarios,$(wildcard $(SHARED)/golden/$(golden)))
-
-# The last recording with an ID counts, so the newer ones come last.
-recordings = $(wildcard $(SHARED)/golden/$(1)/*.jsonl compat/testdata/$(1)/*.jsonl $(SHARED)/golden/newer/$(1)/*.jsonl $(SHARED)/golden/newer/$(1)-changed/*.jsonl)
+	$(TESTER) check scenarios compat/testdata
 
 .PHONY: formats
 formats: build ## read and write every recorded configuration file and compare the results
-	$(TESTER) check formats $(call recordings,formats)
+	$(TESTER) check formats compat/testdata/formats/*.jsonl
 
-.PHONY: cli
-cli: build ## replay every recorded call of the ha-manager command
-	$(TESTER) check cli $(call recordings,cli)
+.PHONY: cli-recordings
+cli-recordings: build ## replay every recorded call of the ha-manager command
+	$(TESTER) check cli compat/testdata/cli/*.jsonl
+
+.PHONY: upstream
+upstream: ## run the tests that are published with the Perl stack, if SHARED (../shared) has them
+ifeq ($(wildcard $(SHARED)/golden/upstream),)
+	@echo "Not run: Proxmox's test data is optional, and is not in $(SHARED)/golden. See docs/development/testing.md."
+else
+	PVEHA_SHARED=$(SHARED) $(GO) test -trimpath -vet=off -count=1 -tags upstream -run Published $(SHORT) $(TESTFLAGS) \
+		./compat/scenarios ./compat/formats ./compat/drift
+endif
 
 .PHONY: drift
-drift: build ## compare with checkouts of the original: PVE_HA_MANAGER=DIR, QEMU_SERVER=DIR, PVE_CONTAINER=DIR, PVE_MANAGER=DIR
+drift: build ## compare with checkouts of the Perl stack: PVE_HA_MANAGER=DIR, QEMU_SERVER=DIR, PVE_CONTAINER=DIR, PVE_MANAGER=DIR
 	$(TESTER) drift $(PVE_HA_MANAGER) $(QEMU_SERVER) $(PVE_CONTAINER) $(PVE_MANAGER)
 
-.PHONY: storm
-storm: build ## run the real daemons in simulated clusters with random faults; HOURS=n, SEED=n
+##@ Safety
+
+.PHONY: fault-injection
+fault-injection: build ## run the real daemons in simulated clusters with random faults; HOURS=n, SEED=n
 	bin/pve-ha-storm --hours $(or $(HOURS),1000) --seed $(or $(SEED),1) --jobs $$(nproc) $(STORMFLAGS)
 
 .PHONY: systematic
@@ -270,13 +293,11 @@ systematic: build ## the same daemons, with a cut or a power loss at each call o
 model: ## check the models of the safety rules, and that each clause is needed (needs spin and gcc)
 	$(GO) test -trimpath -count=1 -tags model $(TESTFLAGS) ./crm/model
 
-.PHONY: prometheus
-prometheus: ## test metrics, alerts and dashboard (needs prometheus, prometheus-node-exporter and python3-prometheus-client)
-	$(GO) test -trimpath -vet=off -count=1 -tags prometheus -run '^TestPrometheus' $(TESTFLAGS) ./hactl
-
-.PHONY: damage
-damage: ## remove each safety rule from the daemons, and check that a storm fails; SEED=1 searches for a seed
+.PHONY: mutation
+mutation: ## remove each safety rule from the daemons, and check that the fault injection notices; SEED=1 searches for a seed
 	$(GO) test -trimpath -count=1 -timeout 120m -tags damage -run Damage $(TESTFLAGS) ./testbed/storm $(if $(SEED),-seed $(SEED))
+
+##@ Other
 
 .PHONY: clean
 clean: ## remove everything that was built, including bin/tools
@@ -284,4 +305,12 @@ clean: ## remove everything that was built, including bin/tools
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@/ {printf "\n%s:\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+# Former names of some targets.
+.PHONY: cli cluster damage real storm
+cli: cli-recordings
+cluster: etcd-demo
+damage: mutation
+real: e2e-corosync
+storm: fault-injection

@@ -98,12 +98,9 @@ esac
 	return dir + ":" + os.Getenv("PATH"), asked
 }
 
-// needTool skips the test if a program is missing, except in continuous integration.
+// needTool skips the test if a program is missing. .ci/run fails on a skipped test.
 func needTool(t *testing.T, name string) {
 	if _, err := exec.LookPath(name); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
 		t.Skip(err)
 	}
 }

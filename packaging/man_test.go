@@ -12,9 +12,6 @@ import (
 
 func TestManPagesRenderWithoutWarnings(t *testing.T) {
 	if _, err := exec.LookPath("groff"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
 		t.Skip(err)
 	}
 	pages, err := filepath.Glob("man/*.[18]")

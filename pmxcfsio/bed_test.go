@@ -40,13 +40,10 @@ type bed struct {
 // machine's, where these tests may run more than once at a time.
 var beds atomic.Int32
 
-// needFUSE skips where there is no FUSE, but never in CI.
+// needFUSE skips where there is no FUSE. .ci/run fails on a skipped test.
 func needFUSE(t testing.TB) {
 	t.Helper()
 	if err := fusemount.Available(); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("no FUSE: %v", err)
-		}
 		t.Skipf("no FUSE: %v", err)
 	}
 }

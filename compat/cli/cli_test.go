@@ -11,24 +11,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse"
-	"pveha/testbed/kit/golden"
 )
 
 // recordedFiles returns the files with recordings and the number of calls in each.
-func recordedFiles(t *testing.T) map[string]int {
+func recordedFiles() map[string]int {
 	own := func(name string) string { return filepath.Join("..", "testdata", "cli", name) }
 	return map[string]int{
-		golden.Shared(t, "golden", "cli", "recordings.jsonl"): 300, // on a real cluster
-		own("commands.jsonl"):  438, // all commands and options
-		own("values.jsonl"):    431, // unusual values, states and spellings of options
-		own("5.2.5.jsonl"):     90,  // options added after 5.2.0
-		own("placement.jsonl"): 179, // rules that avoid nodes, moves that are rejected
-		own("odd-files.jsonl"): 60,  // edits of files with lines that are not understood
+		own("real-cluster.jsonl"): 300, // on a real cluster
+		own("commands.jsonl"):     438, // all commands and options
+		own("values.jsonl"):       431, // unusual values, states and spellings of options
+		own("5.2.5.jsonl"):        90,  // options added after 5.2.0
+		own("placement.jsonl"):    179, // rules that avoid nodes, moves that are rejected
+		own("odd-files.jsonl"):    60,  // edits of files with lines that are not understood
 	}
 }
 
 func TestRecordingsOfThePerlCommand(t *testing.T) {
-	for file, count := range recordedFiles(t) {
+	for file, count := range recordedFiles() {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			var out bytes.Buffer
 			passed, failed, err := Check([]string{file}, &out)
@@ -44,7 +43,7 @@ func TestRecordingsOfThePerlCommand(t *testing.T) {
 func TestEveryExceptionIsListedAndNeeded(t *testing.T) {
 	list, err := loadExceptions()
 	require.NoError(t, err)
-	for file := range recordedFiles(t) {
+	for file := range recordedFiles() {
 		recordings, err := load(file)
 		require.NoError(t, err)
 		for i := range recordings {

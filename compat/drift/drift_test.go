@@ -11,7 +11,6 @@ import (
 
 	"pveha/internal/release"
 	"pveha/testbed/kit/corpus"
-	"pveha/testbed/kit/golden"
 )
 
 const rules = "node-affinity: a\n\tnodes node1\n\tresources vm:101\n"
@@ -167,27 +166,9 @@ Calls that are new:
 `, text)
 }
 
-// The saved list can be read and written without changes, and contains the latest
-// release.
+// The saved list can be read and written without changes.
 func TestKnownList(t *testing.T) {
 	var out bytes.Buffer
 	require.NoError(t, known().write(&out))
 	require.Equal(t, knownText, out.String())
-
-	out.Reset()
-	equal, err := Check(golden.Shared(t, "golden", "upstream-5.2.8"), &out)
-	require.NoError(t, err)
-	require.True(t, equal, out.String())
-	require.Equal(t, "\n10 published tests are equal, 0 differ\n", out.String())
-
-	out.Reset()
-	_, err = Check(golden.Shared(t, "golden", "upstream-newer"), &out)
-	require.NoError(t, err)
-	require.Equal(t, `
-Published tests that are new, or differ:
-  equal    changed   scenario test-node-affinity-nonstrict7
-  equal    changed   scenario test-node-affinity-strict7
-
-40 published tests are equal, 0 differ
-`, out.String(), "5.2.8 has changed two tests of 5.2.5")
 }

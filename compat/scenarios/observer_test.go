@@ -21,7 +21,6 @@ import (
 	"pveha/internal/history"
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
-	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
 )
 
@@ -118,10 +117,6 @@ func TestObserverOnRecordedScenarios(t *testing.T) {
 			assert.Equal(t, k.Name == "two quorums" || k.Name == "node that does not suit", counts[k.Name] == 0, k.Name)
 		}
 	}
-}
-
-func TestObserverOnPublishedScenarios(t *testing.T) {
-	observe(t, sample.Of(golden.Cases(t, published(t)...)))
 }
 
 // observe checks that every decision is the same or of a listed kind, and returns how many there are of each.

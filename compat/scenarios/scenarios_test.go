@@ -21,17 +21,6 @@ import (
 // testdata has the scenarios recorded from the Perl stack.
 const testdata = "../testdata"
 
-// published returns the folders with the scenarios published with the Perl stack,
-// newest last: some have a different log since 5.2.0.
-func published(t *testing.T) []string {
-	return []string{
-		golden.Shared(t, "golden", "upstream", "scenarios"),
-		golden.Shared(t, "golden", "upstream-newer", "scenarios"),
-		golden.Shared(t, "golden", "upstream-newer", "scenarios-changed"),
-		golden.Shared(t, "golden", "upstream-5.2.8", "scenarios"),
-	}
-}
-
 func TestRecordedScenarios(t *testing.T) {
 	cases, runs := recordings(t)
 	parallel(len(cases), func(i int) {
@@ -39,15 +28,6 @@ func TestRecordedScenarios(t *testing.T) {
 		assert.Empty(t, compare(cases[i], r.log, r.err))
 	})
 	t.Logf("%d scenarios", len(cases))
-}
-
-func TestPublishedScenarios(t *testing.T) {
-	var report strings.Builder
-	passed, failed, err := Check(published(t), &report, sim.Options{})
-	require.NoError(t, err)
-	require.Zero(t, failed, report.String())
-	require.NotZero(t, passed)
-	t.Logf("%d scenarios", passed)
 }
 
 // On a real cluster, daemons communicate only through files. If the text form of a

@@ -16,7 +16,6 @@ import (
 	"pveha/internal/ha"
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
-	"pveha/testbed/kit/golden"
 	"pveha/testbed/kit/sample"
 )
 
@@ -32,10 +31,6 @@ const (
 func TestSimulatedFailureAgrees(t *testing.T) {
 	cases, _ := recordings(t)
 	require.Greater(t, compareFailures(t, sample.Of(cases)), sample.Size(300), "the recordings lose nodes")
-}
-
-func TestSimulatedFailureAgreesInPublishedScenarios(t *testing.T) {
-	require.Greater(t, compareFailures(t, golden.Cases(t, published(t)...)), 20)
 }
 
 func compareFailures(t *testing.T, cases []corpus.Case) (count int) {

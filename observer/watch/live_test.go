@@ -20,7 +20,6 @@ import (
 	"pveha/internal/store"
 	"pveha/observer/report"
 	"pveha/pmxcfsio"
-	"pveha/testbed/kit/golden"
 )
 
 // change is a line of a live recording: a file with its new content, or a step of the experiment.
@@ -44,7 +43,7 @@ var memberSteps = map[string]struct {
 // live returns a recording of the Perl stack on real corosync and pmxcfs.
 func live(t *testing.T, name string) (changes []change) {
 	t.Helper()
-	text, err := os.ReadFile(golden.Shared(t, "golden", "live", name+".jsonl"))
+	text, err := os.ReadFile("../../compat/testdata/live/" + name + ".jsonl")
 	require.NoError(t, err)
 	for line := range strings.Lines(string(text)) {
 		var c change

@@ -67,7 +67,7 @@ func libqbProgram(t testing.TB, name string) string {
 		}
 	})
 	switch {
-	case errors.Is(programs.err, errNoLibqb) && os.Getenv("CI") != "true":
+	case errors.Is(programs.err, errNoLibqb):
 		t.Skipf("%v: apt-get install gcc libqb-dev", programs.err)
 	case programs.err != nil:
 		t.Fatal(programs.err)

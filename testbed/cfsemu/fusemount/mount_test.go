@@ -26,13 +26,10 @@ type bed struct {
 	mounts  *fusemount.Mounts
 }
 
-// needFUSE skips the test if there is no FUSE, but fails in CI.
+// needFUSE skips the test if there is no FUSE. .ci/run fails on a skipped test.
 func needFUSE(t *testing.T) {
 	t.Helper()
 	if err := fusemount.Available(); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("no FUSE: %v", err)
-		}
 		t.Skipf("no FUSE: %v", err)
 	}
 }

@@ -19,9 +19,6 @@ import (
 func needFUSE(t *testing.T) {
 	t.Helper()
 	if err := fusemount.Available(); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
 		t.Skip(err)
 	}
 }

@@ -12,14 +12,11 @@ import (
 // that is not beside the checkout.
 const sharedVariable = "PVEHA_SHARED"
 
-// Shared returns the path of an entry in the shared folder, which has the recordings of
-// the Perl stack that are not copied into the repository. The folder is ../shared
-// beside the checkout, or $PVEHA_SHARED, which may be relative to the checkout.
+// Shared returns the path of an entry in the directory with Proxmox's own test data, which is not
+// part of this repository. The directory is ../shared beside the checkout, or $PVEHA_SHARED, which
+// may be relative to the checkout.
 //
-// Without the folder the test is skipped. With CI=true it fails, because continuous
-// integration must have the folder. If the folder exists but the entry does not, the
-// test always fails. Go does not notice changes to files outside the module: after new
-// recordings, run the tests with -count=1.
+// The test fails if the entry is missing. So only tests with the build tag "upstream" may call it.
 func Shared(t testing.TB, sub ...string) string {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -27,15 +24,10 @@ func Shared(t testing.TB, sub ...string) string {
 		t.Fatal(err)
 	}
 	path, err := locate(dir, os.Getenv(sharedVariable), sub)
-	switch {
-	case err == nil:
-		return path
-	case errors.Is(err, errNoFolder) && os.Getenv("CI") != "true":
-		t.Skip(err)
-	default:
+	if err != nil {
 		t.Fatal(err)
 	}
-	return ""
+	return path
 }
 
 // errNoFolder says that there is no shared folder at all.

@@ -42,25 +42,12 @@ func TestLocate(t *testing.T) {
 	}
 }
 
-func TestSharedSkipsOnlyWhereTheFolderMayBeAbsent(t *testing.T) {
+func TestSharedFailsWithoutTheEntry(t *testing.T) {
 	dir := t.TempDir()
-	for name, test := range map[string]struct {
-		ci, shared, sub string
-		skips, fails    bool
-	}{
-		"there":                          {ci: "true", shared: dir},
-		"absent on somebody's machine":   {shared: dir + "/gone", skips: true},
-		"absent in CI":                   {ci: "true", shared: dir + "/gone", fails: true},
-		"misspelt on somebody's machine": {shared: dir, sub: "gloden", fails: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Setenv("CI", test.ci)
-			t.Setenv(sharedVariable, test.shared)
-			r := &recorder{}
-			got := Shared(r, test.sub)
-			require.Equal(t, test.skips, len(r.skipped) > 0, r.skipped)
-			require.Equal(t, test.fails, len(r.fatal) > 0, r.fatal)
-			require.Equal(t, !test.skips && !test.fails, got == dir)
-		})
-	}
+	t.Setenv(sharedVariable, dir)
+	r := &recorder{}
+	require.Equal(t, dir, Shared(r))
+	require.Empty(t, r.fatal)
+	Shared(r, "missing")
+	require.Len(t, r.fatal, 1)
 }
