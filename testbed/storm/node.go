@@ -176,7 +176,7 @@ func (n *node) switchOff(why string) {
 // reset resets the machine, like a watchdog or the reset button.
 func (n *node) reset(why string) {
 	n.c.loop.After(time.Second, n.switchOn)
-	n.c.audit.reset(n, why)
+	n.c.audit.reset(n, why, n.vitals.need.safe)
 	n.switchOff(why)
 }
 
