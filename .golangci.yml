@@ -90,7 +90,7 @@ linters:
       # A deferred Close ends reading; who writes checks Close by name.
       - source: defer .*\.Close\(\)$
         linters: [errcheck]
-      - path-except: ^(crm|lrm|internal/ha|cfgparse)/
+      - path-except: ^(crm|lrm|internal/ha|cfgparse|observer/compare)/
         linters: [forbidigo]
       # Guests, workers and the environments on a node live in the time of the machine.
       - path: ^(lrm/agent|lrm/probe|lrm/quiet|lrm/worker|lrm/pve|crm/pve)/

@@ -67,7 +67,7 @@ test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLA
 	$(GO) test -C etcd -trimpath -vet=off -timeout 30m $(SHORT) $(TESTFLAGS) ./...
 
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
-SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|night) \
+SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|internal/recording) \
 	crm crm/(decide|feasible|fence|nodestate|placement|rationale|replay|rules|usage) \
 	lrm lrm/(action|census|health|healthcheck|isolation|migration|orders|protection|shutdown|startorder|status|stray|view) \
 	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
@@ -105,7 +105,7 @@ prometheus: ## test metrics, alerts and dashboard (needs prometheus, prometheus-
 
 .PHONY: browser
 browser: $(AXE) ## test the simulator in a real browser (needs chromium and npm)
-	PVEHA_AXE=$(CURDIR)/$(AXE) $(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/playground/... ./sim/cmd/pve-ha-simulator
+	PVEHA_AXE=$(CURDIR)/$(AXE) $(GO) test -trimpath -count=1 -timeout 30m -tags browser $(TESTFLAGS) ./sim/internal/playground/... ./sim/cmd/pve-ha-simulator
 
 $(AXE):
 	mkdir -p $(@D)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/rationale"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/barrier"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -175,7 +175,7 @@ func TestStatusNeedsNoListOfMembers(t *testing.T) {
 }
 
 // terse is a snapshot that has nothing to say of a service.
-type terse struct{ subcmd.Snapshot }
+type terse struct{ cli.Predictor }
 
 func (terse) Explain(sid ha.SID) (*rationale.Explanation, error) {
 	return &rationale.Explanation{SID: sid}, nil
@@ -184,7 +184,7 @@ func (terse) Explain(sid ha.SID) (*rationale.Explanation, error) {
 func TestOtherCommandsNameTheAlarms(t *testing.T) {
 	m := aloneLab(listing(ha.RoleStray))
 	env, out := m.Env(), &strings.Builder{}
-	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return terse{}, nil }
+	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return terse{}, nil }
 	require.Zero(t, Run(t.Context(), env, Stdio{Out: out, Err: out}, []string{"explain", "vm:100", "--json"}))
 	require.Contains(t, out.String(), waitText)
 	require.Contains(t, out.String(), "vm:100 runs on node1, but")

@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/pmxcfsio"
@@ -67,7 +67,7 @@ var troubles = []trouble{
 	{name: "one restart", change: on("node2", func(c watched) { c.Exports.Daemons[history.LRM].Restarts["ct:200"] = 1 })},
 	{name: "an old file with old trouble", frozen: "node3", change: on("node3", inState(ha.Error)), alerts: []string{"MetricsStale node3"}},
 	{name: "all are off", change: func(c watched) { c.Offline = c.NodeNames }, alerts: []string{"MetricsAbsent"}},
-	{name: "pmxcfs down", change: on("node3", func(c watched) { c.AccessErr = subcmd.ErrUnreachable }), alerts: []string{"ClusterUnreadable node3"}},
+	{name: "pmxcfs down", change: on("node3", func(c watched) { c.AccessErr = cli.ErrUnreachable }), alerts: []string{"ClusterUnreadable node3"}},
 	{name: "damaged", change: damageManager, alerts: []string{"PartFailed status"}},
 	{name: "no quorum", change: func(c watched) { c.HasQuorum, c.manager.Timestamp = false, 1 }, alerts: []string{"NoQuorum"}},
 	{name: "a node is cut off, with an old status", alerts: []string{"NodeOffline node/node3"}, change: func(c watched) {

@@ -15,10 +15,9 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl"
-	"pveha/hactl/chronicle"
 	"pveha/hactl/doctor"
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/historyquery"
+	"pveha/hactl/internal/cli"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/history"
@@ -105,18 +104,18 @@ func (s *site) answers() *nodes.Answers {
 }
 
 // reachable is a cluster that answers without a mount.
-type reachable struct{ subcmd.Cluster }
+type reachable struct{ cli.Cluster }
 
 func (reachable) Access(context.Context) error { return nil }
 
 // run returns the output and the exit status.
 func (s *site) run(words string) (string, int) {
 	cfg, clock, _ := s.answers().Config(s.t)
-	env := live.New(live.Config{FS: cfg.Files, Node: "node1", Root: true, Clock: clock})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: cfg.Files, Node: "node1", Root: true, Clock: clock})
 	env.Cluster, env.Editor = reachable{env.Cluster}, nil // a write would panic
 	env.Watchdog, env.Machine = nil, s.machine
-	env.History = &chronicle.Machine{Node: "node1", Dir: s.record, Clock: clock}
-	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) {
+	env.History = &historyquery.Machine{Node: "node1", Dir: s.record, Clock: clock}
+	env.NewPredictor = func(context.Context) (cli.Predictor, error) {
 		master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
 		require.NoError(s.t, err)
 		s.t.Cleanup(master.Close)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/pmxcfsio"
 )
 
@@ -78,7 +78,7 @@ func (w noWriter) Locked(context.Context, func(string), func(context.Context) er
 
 func TestReadersChangeNothing(t *testing.T) {
 	for _, c := range program.Commands {
-		if _, reads := c.Action.(subcmd.Reader); !reads {
+		if _, reads := c.Action.(cli.Reader); !reads {
 			continue
 		}
 		m := lab()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -26,7 +26,7 @@ func TestAddRefusesWhatTheMasterHasNoRoomFor(t *testing.T) {
 	require.Equal(t, answer{}, m.call("add", "vm:50000"), "the last one that fits")
 	before := m.Files["ha/resources.cfg"]
 	refusal := fmt.Sprintf("create resource failed: HA has %d resources, and room for %d\n", limit, limit)
-	require.Equal(t, answer{stderr: refusal, exit: subcmd.ExitFailed}, m.call("add", "vm:50001"))
+	require.Equal(t, answer{stderr: refusal, exit: cli.ExitFailed}, m.call("add", "vm:50001"))
 	require.Equal(t, before, m.Files["ha/resources.cfg"])
 	require.Equal(t, answer{}, m.call("add", "vm:50001", "--state", "ignored"))
 }

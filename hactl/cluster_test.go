@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/status"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -98,13 +98,13 @@ The nodes can be switched off in any order;
 `}, o.call("cluster", "shutdown"))
 	require.EqualValues(t, 31, o.Time.Sub(testTime).Seconds())
 	require.Contains(t, o.call("status").stdout, "\ncluster is shut down: 'ha-manager cluster start' starts it\n")
-	var report status.Report
+	var report commands.StatusReport
 	require.NoError(t, json.Unmarshal([]byte(o.call("status", "--json").stdout), &report))
 	require.Equal(t, ha.ClusterOff, report.Cluster.Phase)
 
 	o.HasQuorum = false // the other nodes were quicker
 	again := o.call("cluster", "shutdown")
-	require.Equal(t, subcmd.ExitOK, again.exit, again.stderr)
+	require.Equal(t, cli.ExitOK, again.exit, again.stderr)
 	require.Empty(t, o.Files[pmxcfsio.CommandsFile])
 }
 
@@ -114,17 +114,17 @@ func TestClusterShutdownSaysWhatWentWrong(t *testing.T) {
 		story func(o *outageLab) map[int]func()
 	}{
 		"not done after 60 s; the request stays active\n- 2 of 2 guests stopped\n- the watchdog is still open on node1, node2\n": {
-			subcmd.ExitProblem, func(o *outageLab) map[int]func() {
+			cli.ExitProblem, func(o *outageLab) map[int]func() {
 				return map[int]func(){1: o.step(ha.ClusterOff, ha.Stopped, ha.Stopped)}
 			},
 		},
-		"vm:101 (node2, freeze) may still run, and is left to the shutdown of its node\n": {subcmd.ExitProblem, func(o *outageLab) map[int]func() {
+		"vm:101 (node2, freeze) may still run, and is left to the shutdown of its node\n": {cli.ExitProblem, func(o *outageLab) map[int]func() {
 			o.lrms(ha.LRMWaitForAgentLock, "node1", "node2")
 			return map[int]func(){1: o.step(ha.ClusterOff, ha.Stopped, ha.Freeze)}
 		}},
-		"- no master has begun the shutdown": {subcmd.ExitProblem, func(*outageLab) map[int]func() { return nil }},
-		"the master has not accepted it":     {subcmd.ExitFailed, func(o *outageLab) map[int]func() { return map[int]func(){1: o.step("", ha.Started)} }},
-		"was called off": {subcmd.ExitFailed, func(o *outageLab) map[int]func() {
+		"- no master has begun the shutdown": {cli.ExitProblem, func(*outageLab) map[int]func() { return nil }},
+		"the master has not accepted it":     {cli.ExitFailed, func(o *outageLab) map[int]func() { return map[int]func(){1: o.step("", ha.Started)} }},
+		"was called off": {cli.ExitFailed, func(o *outageLab) map[int]func() {
 			return map[int]func(){1: o.step(ha.ClusterStopping, ha.Started), 5: o.step("", ha.Started)}
 		}},
 	} {
@@ -150,7 +150,7 @@ func TestClusterShutdownIsRefusedAtOnce(t *testing.T) {
 		o.write()
 		a := o.call(args...)
 		require.Contains(t, a.stderr, want)
-		require.Equal(t, subcmd.ExitFailed, a.exit)
+		require.Equal(t, cli.ExitFailed, a.exit)
 		require.Empty(t, o.Files[pmxcfsio.CommandsFile])
 		require.Equal(t, testTime, o.Time)
 	}
@@ -167,7 +167,7 @@ func TestClusterStartWaitsForQuorumAndTheGuests(t *testing.T) {
 		20: o.step(ha.ClusterStarting, ha.Started, ha.Recovery),
 		40: o.step("", ha.Started, ha.Error),
 	})
-	require.Equal(t, answer{exit: subcmd.ExitProblem, stderr: "vm:101 (node2, error) does not run: see 'ha-manager explain'\n", stdout: `[   0 s] waiting for quorum
+	require.Equal(t, answer{exit: cli.ExitProblem, stderr: "vm:101 (node2, error) does not run: see 'ha-manager explain'\n", stdout: `[   0 s] waiting for quorum
 [   0 s] the CRM has not taken the command yet
 [   2 s] waiting for node node3, for up to 300 s
 [  10 s] 1 of 2 guests running

@@ -6,33 +6,33 @@ import (
 	"slices"
 
 	"pveha/hactl/doctor"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 )
 
 // complete returns the proposals of a kind, sorted. A file that cannot be read gives no
 // proposals, and its problems are not printed, because they would disturb the line in
 // the shell.
-func complete(ctx context.Context, q *subcmd.Query, kind string) []string {
+func complete(ctx context.Context, q *cli.Query, kind string) []string {
 	q = q.Quietly()
 	switch kind {
-	case subcmd.CompleteSID:
+	case cli.CompleteSID:
 		if resources, err := q.Resources(ctx); err == nil {
 			return sortedKeys(resources.ByID)
 		}
-	case subcmd.CompleteSubject:
-		return append(complete(ctx, q, subcmd.CompleteNode), complete(ctx, q, subcmd.CompleteSID)...)
-	case subcmd.CompleteNewSID:
+	case cli.CompleteSubject:
+		return append(complete(ctx, q, cli.CompleteNode), complete(ctx, q, cli.CompleteSID)...)
+	case cli.CompleteNewSID:
 		return newSIDs(ctx, q)
-	case subcmd.CompleteGroup:
+	case cli.CompleteGroup:
 		if groups, err := q.Groups(ctx); err == nil {
 			return sortedKeys(groups.ByID)
 		}
-	case subcmd.CompleteRule:
+	case cli.CompleteRule:
 		if rules, err := q.Rules(ctx); err == nil {
 			return sortedKeys(rules.ByID)
 		}
-	case subcmd.CompletePolicy:
+	case cli.CompletePolicy:
 		var ids []string
 		if file, err := q.Policies(ctx); err == nil {
 			for _, p := range file.List {
@@ -40,20 +40,20 @@ func complete(ctx context.Context, q *subcmd.Query, kind string) []string {
 			}
 		}
 		return slices.Sorted(slices.Values(ids))
-	case subcmd.CompleteTag:
+	case cli.CompleteTag:
 		tags, _ := q.RegisteredTags(ctx)
 		return slices.Sorted(slices.Values(tags))
-	case subcmd.CompleteNode, subcmd.CompleteOtherNode:
+	case cli.CompleteNode, cli.CompleteOtherNode:
 		nodes, _ := q.Nodes(ctx)
 		return slices.DeleteFunc(nodes, func(node string) bool {
-			return kind == subcmd.CompleteOtherNode && node == q.Host.Node()
+			return kind == cli.CompleteOtherNode && node == q.Host.Node()
 		})
 	}
 	return nil
 }
 
 // newSIDs returns the IDs of the guests that are not under HA.
-func newSIDs(ctx context.Context, q *subcmd.Query) []string {
+func newSIDs(ctx context.Context, q *cli.Query) []string {
 	guests, err := q.Guests(ctx)
 	if err != nil {
 		return nil

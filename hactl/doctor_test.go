@@ -12,7 +12,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -59,7 +59,7 @@ func TestDoctorSession(t *testing.T) {
 
 func TestDoctorGivesNoAllClearWithoutTheSimulation(t *testing.T) {
 	env := soundLab().Env()
-	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return nil, errors.New("no statistics") }
+	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return nil, errors.New("no statistics") }
 	var out strings.Builder
 	require.Equal(t, 3, Run(t.Context(), env, Stdio{Out: &out, Err: io.Discard}, []string{"doctor"}))
 	require.Regexp(t, `^unknown no-answer: it is not known what the loss of a node would bring: .*no statistics.*\n$`, out.String())
@@ -76,7 +76,7 @@ func TestDoctorAsksNoFenceDevice(t *testing.T) {
 }
 
 type onlyDescribing struct {
-	subcmd.Agents
+	cli.Agents
 	t *testing.T
 }
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/chronicle"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/historyquery"
+	"pveha/hactl/internal/cli"
 )
 
 // waysDown has the two ways in which pmxcfs is down, with what the Perl command and ours say then.
@@ -21,13 +21,13 @@ var waysDown = []struct {
 	perl, ours string
 }{
 	{
-		fmt.Errorf("%w: %w", subcmd.ErrUnreachable, syscall.ECONNREFUSED),
+		fmt.Errorf("%w: %w", cli.ErrUnreachable, syscall.ECONNREFUSED),
 		"ipcc_send_rec[1] failed: Connection refused\nipcc_send_rec[2] failed: Connection refused\n" +
 			"ipcc_send_rec[3] failed: Connection refused\nUnable to load access control list: Connection refused\n",
 		"pmxcfs does not answer; see 'systemctl status pve-cluster'\n",
 	},
 	{
-		subcmd.ErrNotMounted,
+		cli.ErrNotMounted,
 		"pve configuration filesystem (pmxcfs) not mounted\n",
 		"pmxcfs is not mounted on /etc/pve; see 'systemctl status pve-cluster'\n",
 	},
@@ -64,9 +64,9 @@ func callWithout(t *testing.T, access error, args ...string) answer {
 	m := &Memory{NodeName: "node1", Time: testTime, AccessErr: access}
 	env := m.Env()
 	env.Editor = noWriter{t}
-	env.History = &chronicle.Machine{
+	env.History = &historyquery.Machine{
 		Node: "node1", Dir: t.TempDir(), Clock: m,
-		Peers: func(context.Context) ([]chronicle.Peer, error) { return nil, access },
+		Peers: func(context.Context) ([]historyquery.Peer, error) { return nil, access },
 	}
 	var out, problems strings.Builder
 	exit := Run(t.Context(), env, Stdio{Out: &out, Err: &problems}, args)
@@ -79,7 +79,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 		standalone := func(args []string) {
 			a := callWithout(t, down.err, args...)
 			require.NotContains(t, a.stdout+a.stderr, down.perl, args)
-			if a.exit != subcmd.ExitOK {
+			if a.exit != cli.ExitOK {
 				require.Contains(t, a.stdout+a.stderr, down.ours, args)
 			}
 		}
@@ -91,9 +91,9 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 				standalone(args)
 				continue
 			case c.New:
-				require.Equal(t, answer{stderr: down.ours, exit: subcmd.ExitFailed}, callWithout(t, down.err, args...), args)
+				require.Equal(t, answer{stderr: down.ours, exit: cli.ExitFailed}, callWithout(t, down.err, args...), args)
 			default:
-				require.Equal(t, answer{stderr: down.perl, exit: subcmd.ExitFailed}, callWithout(t, down.err, args...), args)
+				require.Equal(t, answer{stderr: down.perl, exit: cli.ExitFailed}, callWithout(t, down.err, args...), args)
 			}
 			for _, name := range c.OptionNames() {
 				with := append(slices.Clone(args), "--"+name+"="+append(slices.Clone(c.Option(name).Enum), "1")[0])
@@ -102,7 +102,7 @@ func TestEveryCommandWithoutPmxcfs(t *testing.T) {
 					require.Equal(t, cmdline.Boolean, o.Kind, with)
 					standalone(with)
 				case o.New && o.Needs == "":
-					require.Equal(t, answer{stderr: down.ours, exit: subcmd.ExitFailed}, callWithout(t, down.err, with...), with)
+					require.Equal(t, answer{stderr: down.ours, exit: cli.ExitFailed}, callWithout(t, down.err, with...), with)
 				}
 			}
 		}
@@ -127,9 +127,9 @@ func TestStandaloneOptionCountsOnlyWhenItIsOn(t *testing.T) {
 		require.Equal(t, want, p.Read(strings.Fields(call)).Standalone, call)
 	}
 	for _, down := range waysDown {
-		err := subcmd.NewQuery(subcmd.ReadEnv{Cluster: &Memory{AccessErr: down.err}}, Stdio{}).Reach(t.Context())
+		err := cli.NewQuery(cli.ReadEnv{Cluster: &Memory{AccessErr: down.err}}, Stdio{}).Reach(t.Context())
 		require.ErrorIs(t, err, down.err)
-		require.Equal(t, down.ours, subcmd.ErrorText(err))
+		require.Equal(t, down.ours, cli.ErrorText(err))
 	}
-	require.NoError(t, subcmd.NewQuery(subcmd.ReadEnv{Cluster: lab()}, Stdio{}).Reach(t.Context()))
+	require.NoError(t, cli.NewQuery(cli.ReadEnv{Cluster: lab()}, Stdio{}).Reach(t.Context()))
 }

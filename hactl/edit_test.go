@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 )
 
 // The content of the file after a call.
@@ -78,7 +78,7 @@ func TestGroups(t *testing.T) {
 
 		"rules add node-affinity r1 --resources vm:100 --nodes node1": "cannot create ha rule: ha groups have not been migrated yet\n",
 	} {
-		require.Equal(t, answer{stderr: want, exit: subcmd.ExitFailed}, m.call(strings.Fields(args)...), args)
+		require.Equal(t, answer{stderr: want, exit: cli.ExitFailed}, m.call(strings.Fields(args)...), args)
 	}
 
 	require.Zero(t, m.call("groupadd", "g2", "--nodes", "node3", "--nofailback").exit)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/platform"
 )
 
@@ -14,7 +14,7 @@ func TestExamplesAreUnderstood(t *testing.T) {
 	for _, e := range examples {
 		for _, call := range strings.Split(platform.Text(e.call), "\n") {
 			words := strings.Fields(call)
-			require.Equal(t, subcmd.Program, words[0])
+			require.Equal(t, cli.Program, words[0])
 			m := program.Match(words[1:])
 			require.NotNil(t, m.Command, call)
 			_, err := m.Command.Parse(m.Args, Stdio{}.Charset(), func(warning string) { t.Error(call, warning) })

@@ -5,7 +5,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"pveha/hactl/monitor"
+	"pveha/hactl/internal/metrics"
 	"pveha/internal/counters"
 	"pveha/internal/history"
 )
@@ -25,6 +25,6 @@ func (e Exports) Counts(daemon history.Program) (*counters.Counts, error) {
 }
 
 // Encode returns what the encoder would get.
-func (Exports) Encode(_ context.Context, families []monitor.Family, _ monitor.Format) ([]byte, error) {
+func (Exports) Encode(_ context.Context, families []metrics.Family, _ metrics.Format) ([]byte, error) {
 	return json.Marshal(families)
 }

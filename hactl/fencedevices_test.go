@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 )
 
 func TestNoCommandCountsOnAnUnusableDevice(t *testing.T) {
@@ -20,7 +20,7 @@ func TestNoCommandCountsOnAnUnusableDevice(t *testing.T) {
 		m.Files["ha/fence.cfg"] = "device a fence_test ip=1 password=secret\n" + line + "\n"
 		lint, test, status := m.call("lint").stdout, m.call("fence", "test", "node1"), m.call("fence", "status", "--json").stdout
 		require.NotContains(t, lint+test.stdout+status, "secret")
-		require.Equal(t, want == "", test.exit == subcmd.ExitOK, line)
+		require.Equal(t, want == "", test.exit == cli.ExitOK, line)
 		require.Equal(t, want == "", strings.Contains(strings.Join(strings.Fields(status), ""), `"proof":"device"`), status)
 		if want != "" {
 			require.Regexp(t, `fence.cfg:2: device 'a' is unusable: .*`+want, lint)

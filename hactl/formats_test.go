@@ -12,8 +12,8 @@ import (
 
 	"pveha/crm/pve"
 	"pveha/hactl"
-	"pveha/hactl/chronicle"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/historyquery"
+	"pveha/hactl/internal/cli"
 	"pveha/hactl/whatif"
 	"pveha/internal/history"
 	"pveha/internal/history/recorder"
@@ -29,8 +29,8 @@ func TestEveryCommandPrintsJSONWithoutANullList(t *testing.T) {
 	recorder.Open(recorder.Config{Dir: s.record, Source: history.Source("node1/lrm"), Now: clock.Now}).Close()
 	call := func(args []string, format ...string) (stdout, stderr string, exit int) {
 		env := hactl.PrintingLab(args[0])
-		env.History = &chronicle.Machine{Node: "node1", Dir: s.record, Clock: clock, Peers: func(context.Context) ([]chronicle.Peer, error) { return nil, nil }}
-		env.Snapshot = func(context.Context) (subcmd.Snapshot, error) {
+		env.History = &historyquery.Machine{Node: "node1", Dir: s.record, Clock: clock, Peers: func(context.Context) ([]historyquery.Peer, error) { return nil, nil }}
+		env.NewPredictor = func(context.Context) (cli.Predictor, error) {
 			master, err := pve.New(pve.Config{Config: cfg, OnlyKnownAgents: true})
 			require.NoError(t, err)
 			t.Cleanup(master.Close)
@@ -44,7 +44,7 @@ func TestEveryCommandPrintsJSONWithoutANullList(t *testing.T) {
 		t.Run(strings.Join(c.Args, " "), func(t *testing.T) {
 			line, problems, exit := call(c.Args, "--output-format", "json")
 			require.NotContains(t, problems, "Unknown option")
-			if exit == subcmd.ExitFailed {
+			if exit == cli.ExitFailed {
 				require.True(t, c.MayRefuse, problems)
 				require.Empty(t, line)
 				return

@@ -7,13 +7,13 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/crmcommand"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
 	"pveha/internal/ha"
 )
 
-// Original is the command of the Perl package: a perlcmd.Program.
-type Original interface {
+// PerlCommand is the command of the Perl package: a perlcmd.PerlProgram.
+type PerlCommand interface {
 	fmt.Stringer // its path
 	// Newer returns its version if it is newer than the release that we equal, else "".
 	Newer() string
@@ -27,7 +27,7 @@ type Original interface {
 //
 // If it returns, the call is for Run. note is then "" or a line for standard error, to follow the
 // refusal of Run.
-func HandOver(original Original, args []string) (note string) {
+func HandOver(original PerlCommand, args []string) (note string) {
 	unknown, ours := unknownCall(program.AsHelp(args))
 	if !unknown {
 		return ""
@@ -69,7 +69,7 @@ func unknownCall(args []string) (unknown bool, ours string) {
 // that ours does not have, or an option that it does not have for this type.
 func unknownValue(c *cmdline.Command, p cmdline.Params) bool {
 	for _, sid := range append(cfgparse.SplitList(p.Get("resources")), p.Get("sid")) {
-		if typ, _, typed := strings.Cut(sid, ":"); typed && (!slices.Contains(subcmd.ResourceTypes, typ) || len(crmcommand.UnfitOptions(ha.SID(sid), p)) > 0) {
+		if typ, _, typed := strings.Cut(sid, ":"); typed && (!slices.Contains(cli.ResourceTypes, typ) || len(commands.UnfitOptions(ha.SID(sid), p)) > 0) {
 			return true
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 )
 
 // perlCommand notes what is asked of the Perl command.
@@ -80,7 +80,7 @@ func TestOursRefusesWhatItHandsOver(t *testing.T) {
 	for _, call := range callsOfTomorrow {
 		m := lab()
 		a := m.call(strings.Fields(call)...)
-		require.Equal(t, subcmd.ExitFailed, a.exit, call)
+		require.Equal(t, cli.ExitFailed, a.exit, call)
 		require.Equal(t, lab().Files, m.Files, call)
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/chronicle"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/historyquery"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/history"
 	"pveha/internal/history/recorder"
 	"pveha/testbed/kit/await"
@@ -20,9 +20,9 @@ import (
 // withRecord returns a function that makes calls on a node with a record, as the user alice.
 func (m *Memory) withRecord(t *testing.T) func(args ...string) answer {
 	env, dir := m.Env(), t.TempDir()
-	env.History = &chronicle.Machine{Node: m.NodeName, Dir: dir, Clock: m, Peers: func(context.Context) ([]chronicle.Peer, error) { return nil, m.AccessErr }}
+	env.History = &historyquery.Machine{Node: m.NodeName, Dir: dir, Clock: m, Peers: func(context.Context) ([]historyquery.Peer, error) { return nil, m.AccessErr }}
 	env.Record = func(line, user string) {
-		chronicle.RecordCommand(recorder.Config{Dir: dir, Source: history.SourceOf(m.NodeName, history.Manager), Now: m.Now, Patience: await.Limit}, line, user)
+		historyquery.RecordCommand(recorder.Config{Dir: dir, Source: history.SourceOf(m.NodeName, history.Manager), Now: m.Now, Patience: await.Limit}, line, user)
 	}
 	return func(args ...string) answer {
 		var out, errs strings.Builder
@@ -38,9 +38,9 @@ func TestHistoryTellsWhoGaveACommand(t *testing.T) {
 		require.Zero(t, call(strings.Fields(queued)...).exit, queued)
 	}
 	m.WriteErr = errors.New("read-only")
-	require.Equal(t, subcmd.ExitFailed, call("relocate", "vm:100", "node3").exit)
+	require.Equal(t, cli.ExitFailed, call("relocate", "vm:100", "node3").exit)
 
-	m.AccessErr, m.HasQuorum = subcmd.ErrUnreachable, false
+	m.AccessErr, m.HasQuorum = cli.ErrUnreachable, false
 	require.Equal(t, answer{stdout: `Sat 2026-11-21 UTC
 21:29:09 command 'migrate vm:100 node2' from alice on node1
 21:29:09 command 'stop vm:101 0' from alice on node1
@@ -63,7 +63,7 @@ func TestHistoryTellsWhoGaveACommand(t *testing.T) {
 	require.NoError(t, err, "the name is kept in the C locale")
 
 	m.NotRoot = true
-	require.Equal(t, answer{stderr: "please run as root\n", exit: subcmd.ExitFailed}, call("history"))
+	require.Equal(t, answer{stderr: "please run as root\n", exit: cli.ExitFailed}, call("history"))
 }
 
 func TestHistoryRefusals(t *testing.T) {
@@ -80,7 +80,7 @@ func TestHistoryRefusals(t *testing.T) {
 		"--brief":                 "--brief needs --export",
 	} {
 		a := call(strings.Fields("history " + args)...)
-		require.Equal(t, subcmd.ExitFailed, a.exit, args)
+		require.Equal(t, cli.ExitFailed, a.exit, args)
 		require.Empty(t, a.stdout, args)
 		require.Contains(t, a.stderr, want, args)
 	}

@@ -18,9 +18,8 @@ import (
 	"pveha/crm/fenceagent"
 	"pveha/crm/pve"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/live"
-	"pveha/hactl/monitor"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/metrics"
 	"pveha/hactl/whatif"
 	"pveha/internal/counters"
 	"pveha/internal/history"
@@ -70,7 +69,7 @@ var hostileFiles = map[string][]string{
 type hostileCluster struct {
 	t    *testing.T
 	root string
-	env  subcmd.Env
+	env  cli.Env
 	text string
 }
 
@@ -86,10 +85,10 @@ func newHostileCluster(t *testing.T, text string) *hostileCluster {
 	require.NoError(t, os.WriteFile(filepath.Join(agents, "fence_test"), []byte(script), 0o700))
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: c.root})
 	require.NoError(t, err)
-	c.env = live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
+	c.env = NewEnv(NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: t.TempDir()})
 	c.env.Agents, c.env.Watchdog = &fenceagent.Runner{Dirs: []string{agents}}, &idleDog{settings: "WATCHDOG_MODULE=" + text}
 	c.env.Exporter = plainExporter{}
-	c.env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
+	c.env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
 		master, err := pve.New(pve.Config{Config: node.Config{Node: "node1", Files: store.Pmxcfs{FS: fs}}})
 		if err != nil {
 			return nil, err
@@ -107,7 +106,7 @@ func (plainExporter) ClusterName(context.Context) string { return "lab" }
 
 func (plainExporter) Counts(history.Program) (*counters.Counts, error) { return nil, os.ErrNotExist }
 
-func (plainExporter) Encode(_ context.Context, families []monitor.Family, _ monitor.Format) ([]byte, error) {
+func (plainExporter) Encode(_ context.Context, families []metrics.Family, _ metrics.Format) ([]byte, error) {
 	return fmt.Append(nil, families), nil
 }
 
@@ -161,7 +160,7 @@ func (c *hostileCluster) call(terminal cmdline.Terminal, args ...string) answer 
 func readingCalls() (calls [][]string) {
 	for i := range program.Commands {
 		c := &program.Commands[i]
-		if _, reads := c.Action.(subcmd.Reader); !reads {
+		if _, reads := c.Action.(cli.Reader); !reads {
 			continue
 		}
 		args := callOf(c)

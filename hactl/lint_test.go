@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/testbed/kit/golden"
 )
 
@@ -36,7 +36,7 @@ func TestLintFindsEverything(t *testing.T) {
 		"nodes/stranger/lrm_status": "not looked at",
 	}
 	a := m.call("lint")
-	require.Equal(t, subcmd.ExitProblem, a.exit)
+	require.Equal(t, cli.ExitProblem, a.exit)
 	require.Regexp(t, `^\d+ problems\n$`, a.stderr)
 	golden.Golden(t, "testdata/lint.txt", []byte(a.stdout))
 }
@@ -59,7 +59,7 @@ func TestLintOfFenceDevicesThatContradictEachOther(t *testing.T) {
 	m := lab()
 	m.Files["ha/fence.cfg"] = "device one fence_one ip=1\n\nconnect two node=node1 plug=1\n"
 	a := m.call("lint")
-	require.Equal(t, subcmd.ExitProblem, a.exit)
+	require.Equal(t, cli.ExitProblem, a.exit)
 	require.Regexp(t, `^/etc/pve/ha/fence.cfg:\d+: .*two.*\n$`, a.stdout)
 }
 
@@ -72,6 +72,6 @@ func TestLintNamesWhatIsNotUnderstood(t *testing.T) {
 		"location: r2\n\tplace x\n\n"
 	m.Files["datacenter.cfg"] = "max_worker: 8\ncrs: ha=static,zzz=1,ha-rebalance-on-starts=1\nzzz: 1\n"
 	a := m.call("lint")
-	require.Equal(t, subcmd.ExitProblem, a.exit)
+	require.Equal(t, cli.ExitProblem, a.exit)
 	golden.Golden(t, "testdata/lint-unknown.txt", []byte(a.stdout))
 }

@@ -9,18 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/daemon"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
 
 // live returns the environment of a node with an emulated cluster file system.
-func (m *mounted) live(node string) subcmd.Env {
+func (m *mounted) live(node string) cli.Env {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.mounts.Path(node)})
 	require.NoError(m.t, err)
-	return live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true})
+	return hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true})
 }
 
 func TestLiveEnvironment(t *testing.T) {
@@ -31,7 +30,7 @@ func TestLiveEnvironment(t *testing.T) {
 	quorate, err := env.Cluster.Quorate(ctx)
 	require.NoError(t, err)
 	require.True(t, quorate)
-	q := subcmd.NewQuery(env.ReadEnv, hactl.Stdio{})
+	q := cli.NewQuery(env.ReadEnv, hactl.Stdio{})
 	nodes, err := q.Nodes(ctx)
 	require.NoError(t, err)
 	require.Equal(t, []string{"node1", "node2"}, nodes)
@@ -71,9 +70,9 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 func TestWithoutAMountNothingAnswers(t *testing.T) {
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: filepath.Join(t.TempDir(), "nothing")})
 	require.NoError(t, err)
-	env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	err = env.Cluster.Access(t.Context())
-	require.ErrorIs(t, err, subcmd.ErrUnreachable)
+	require.ErrorIs(t, err, cli.ErrUnreachable)
 	require.ErrorContains(t, err, "cluster file system does not answer")
 }
 

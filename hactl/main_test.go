@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"pveha/hactl"
-	"pveha/hactl/live"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
@@ -44,7 +43,7 @@ func command(root, node, kill string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	env := live.New(live.Config{FS: store.Pmxcfs{FS: fsys}, Node: node, Root: true})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fsys}, Node: node, Root: true})
 	stdio := hactl.Stdio{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv}
 	return hactl.Run(context.Background(), env, stdio, os.Args[1:])
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/status"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -81,7 +81,7 @@ func TestMaintenanceIsRefusedWhereTheMasterWouldIgnoreIt(t *testing.T) {
 			m := c.lab()
 			want, queue := answer{}, c.queue+"enable-node-maintenance node2\n"
 			if c.refusal != "" {
-				want, queue = answer{stderr: "cannot enable maintenance mode for node 'node2' - " + c.refusal + "\n", exit: subcmd.ExitFailed}, c.queue
+				want, queue = answer{stderr: "cannot enable maintenance mode for node 'node2' - " + c.refusal + "\n", exit: cli.ExitFailed}, c.queue
 			}
 			require.Equal(t, want, m.call(enableNode2...))
 			require.Equal(t, queue, m.Files[pmxcfsio.CommandsFile])
@@ -108,8 +108,8 @@ func TestMaintenanceRightAfterTheMasterHasTakenArmHA(t *testing.T) {
 
 func TestMaintenanceWithoutQuorumBlamesNoNode(t *testing.T) {
 	m := maintenanceCase{state: ha.NodeOnline, offline: true}.lab()
-	m.HasQuorum, m.LockErr = false, subcmd.ErrNoQuorum
-	require.Equal(t, answer{stderr: subcmd.ErrNoQuorum.Error() + "\n", exit: subcmd.ExitFailed}, m.call(enableNode2...))
+	m.HasQuorum, m.LockErr = false, cli.ErrNoQuorum
+	require.Equal(t, answer{stderr: cli.ErrNoQuorum.Error() + "\n", exit: cli.ExitFailed}, m.call(enableNode2...))
 }
 
 func TestStatusShowsRequestsForMaintenance(t *testing.T) {
@@ -118,7 +118,7 @@ func TestStatusShowsRequestsForMaintenance(t *testing.T) {
 		"disable-node-maintenance node2\n": {false, true, false},
 		"enable-node-maintenance node3\n":  {false, false, true},
 	} {
-		var report status.Report
+		var report commands.StatusReport
 		a := maintenanceCase{state: ha.NodeMaintenance, requested: true, queue: queue}.lab().call("status", "--json")
 		require.NoError(t, json.Unmarshal([]byte(a.stdout), &report))
 		require.Len(t, report.Nodes, 3)

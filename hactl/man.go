@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/status"
+	"pveha/hactl/internal/commands"
 	"pveha/internal/platform"
 )
 
@@ -80,7 +80,7 @@ If the installed pve\-ha\-manager is newer than the release that this command eq
 unless it has a command or an option that is marked as new.
 `))
 	b.WriteString(program.ManCommands())
-	b.WriteString(status.ManKeys())
+	b.WriteString(commands.ManKeys())
 	b.WriteString(manExamples())
 	b.WriteString(platform.Text(manEnd))
 	return b.String()

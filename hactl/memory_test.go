@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pveha/crm/fenceagent"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/wdconfig"
 )
@@ -32,15 +32,15 @@ type Memory struct {
 	OnSleep    func() // called by Sleep, which advances the clock
 	Watchdog   wdconfig.Settings
 	AgentDirs  []string // with fence agents
-	Dog        subcmd.Watchdog
+	Dog        cli.Watchdog
 	ChangeFeed <-chan struct{}
 	Exports    Exports
 }
 
 // Env returns m as an environment.
-func (m *Memory) Env() subcmd.Env {
+func (m *Memory) Env() cli.Env {
 	agents := &fenceagent.Runner{Dirs: append([]string{}, m.AgentDirs...)} // never those of the machine
-	return subcmd.Env{Editor: m, ReadEnv: subcmd.ReadEnv{Clock: m, Host: m, Cluster: m, Watcher: m, Agents: agents, Watchdog: m.Dog, Exporter: m.Exports}}
+	return cli.Env{Editor: m, ReadEnv: cli.ReadEnv{Clock: m, Host: m, Cluster: m, Watcher: m, Agents: agents, Watchdog: m.Dog, Exporter: m.Exports}}
 }
 
 // Now implements Clock.

@@ -20,10 +20,9 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/live"
-	"pveha/hactl/monitor"
-	"pveha/hactl/monitor/exposition"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/exposition"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/metrics"
 	"pveha/hactl/whatif"
 	"pveha/internal/counters"
 	"pveha/internal/ha"
@@ -37,14 +36,14 @@ import (
 // encoding is an exporter with the real encoder.
 type encoding struct{ Exports }
 
-func (e encoding) Encode(_ context.Context, families []monitor.Family, format monitor.Format) ([]byte, error) {
+func (e encoding) Encode(_ context.Context, families []metrics.Family, format metrics.Format) ([]byte, error) {
 	text, err := exposition.Encode(families, format)
 	return text, cmp.Or(e.EncodeErr, err)
 }
 
 // losses is a snapshot with given answers. The tests of the program have a real one.
 type losses struct {
-	subcmd.Snapshot
+	cli.Predictor
 	m *Memory
 }
 
@@ -62,7 +61,7 @@ func (l losses) Each() (reports []*whatif.Report, err error) {
 func (m *Memory) metrics(args ...string) answer {
 	env := m.Env()
 	env.Exporter = encoding{m.Exports}
-	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return losses{m: m}, nil }
+	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return losses{m: m}, nil }
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, append([]string{"metrics"}, args...))
 	return answer{out.String(), problems.String(), exit}
@@ -116,7 +115,7 @@ func TestMetrics(t *testing.T) {
 	a := watchedLab(eventful).metrics()
 	require.Equal(t, answer{stdout: a.stdout}, a)
 	golden.Golden(t, "testdata/metrics.txt", []byte(strings.Replace(a.stdout, `version="`+version.Number, `version="VERSION`, 1)))
-	require.Len(t, metricNames(a.stdout), len(monitor.Described()))
+	require.Len(t, metricNames(a.stdout), len(metrics.Described()))
 	require.Contains(t, watchedLab(eventful).metrics("--format", "openmetrics").stdout, "# TYPE pveha_fences counter\n")
 	older := watchedLab(eventful).metrics("--format", "prometheus").stdout
 	require.Contains(t, older, "# TYPE pveha_fences_total counter\n")
@@ -149,7 +148,7 @@ func TestMetricsLeaveOutWhatIsNotKnown(t *testing.T) {
 		missing, says, stderr string
 		exit                  int
 	}{
-		{func(c watched) { c.AccessErr = subcmd.ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", subcmd.ExitFailed},
+		{func(c watched) { c.AccessErr = cli.ErrUnreachable }, ofQuorum + "quorate votes votes_needed", `up{cluster="lab"} 0`, "pmxcfs does not answer", cli.ExitFailed},
 		{func(c watched) { c.HasQuorum, c.Offline = false, c.NodeNames[1:] }, ofQuorum, `votes{cluster="lab"} 1`, "", 0},
 		{damageManager, ofManager, `part="status"} 1`, "cannot read /etc/pve/ha/manager_status line 2", 0},
 		{damageLRM, "watchdog_promise_seconds service_wait_seconds service_delay_seconds service_deadline_timestamp_seconds", `check_status{cluster="lab"} 3`, "cannot read /etc/pve/nodes/node2/lrm_status line 1", 0},
@@ -188,7 +187,7 @@ func TestTextOfFilesStaysInItsLabel(t *testing.T) {
 	text := watchedLab(odd).metrics().stdout
 	families, err := parser.TextToMetricFamilies(strings.NewReader(text))
 	require.NoError(t, err)
-	require.Len(t, slices.Collect(maps.Keys(families)), len(monitor.Described()))
+	require.Len(t, slices.Collect(maps.Keys(families)), len(metrics.Described()))
 	require.Len(t, families["pveha_up"].GetMetric(), 1)
 	require.Equal(t, "a\"b\\\ufffd# EOF\ufffd\ufffd\ufffd[2J", families["pveha_up"].GetMetric()[0].GetLabel()[0].GetValue())
 	require.Len(t, series(text), strings.Count(text, "\npveha_"), "no series is there twice")
@@ -214,14 +213,14 @@ func TestMetricsFileIsNeverAnOldAllClear(t *testing.T) {
 	require.Equal(t, os.FileMode(0o644), before.Mode(), "the collector is not root")
 
 	require.NoError(t, os.Symlink(file, link))
-	m.AccessErr = subcmd.ErrUnreachable
-	require.Equal(t, answer{stderr: "pmxcfs does not answer; see 'systemctl status pve-cluster'\n", exit: subcmd.ExitFailed}, m.metrics("--output", link))
+	m.AccessErr = cli.ErrUnreachable
+	require.Equal(t, answer{stderr: "pmxcfs does not answer; see 'systemctl status pve-cluster'\n", exit: cli.ExitFailed}, m.metrics("--output", link))
 	requireFile(`pveha_up{cluster="lab"} 0`)
 	after, _ := os.Stat(file)
 	require.False(t, os.SameFile(before, after), "a reader of the old file sees it whole")
 
 	m.AccessErr, m.Exports.EncodeErr = nil, errors.New("no encoder")
-	require.Equal(t, answer{stderr: "no encoder\n", exit: subcmd.ExitFailed}, m.metrics("--output", file))
+	require.Equal(t, answer{stderr: "no encoder\n", exit: cli.ExitFailed}, m.metrics("--output", file))
 	require.NoFileExists(t, file)
 
 	m.Exports.EncodeErr = nil
@@ -230,7 +229,7 @@ func TestMetricsFileIsNeverAnOldAllClear(t *testing.T) {
 		file: "cannot replace %s: it is not a regular file\n", dir: "cannot replace %s: it is not a regular file\n",
 		dir + "/no/ha.prom": "cannot write %s: No such file or directory\n",
 	} {
-		require.Equal(t, answer{stderr: fmt.Sprintf(want, name), exit: subcmd.ExitFailed}, m.metrics("--output", name))
+		require.Equal(t, answer{stderr: fmt.Sprintf(want, name), exit: cli.ExitFailed}, m.metrics("--output", name))
 	}
 	require.FileExists(t, file)
 }
@@ -239,7 +238,7 @@ func TestClusterHasItsNameWithoutPmxcfs(t *testing.T) {
 	root := t.TempDir()
 	files, err := pmxcfsio.New(pmxcfsio.Config{Root: root})
 	require.NoError(t, err)
-	e := live.Exporter{FS: store.Pmxcfs{FS: files}, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
+	e := Exporter{FS: store.Pmxcfs{FS: files}, Node: "node1", Corosync: filepath.Join(t.TempDir(), "corosync.conf")}
 	require.Equal(t, "node1", e.ClusterName(t.Context()))
 	require.NoError(t, os.WriteFile(e.Corosync, []byte("totem {\r\n  # cluster_name: old\r\n  cluster_name: prod-1\r\n}\r\n"), 0o644))
 	require.Equal(t, "prod-1", e.ClusterName(t.Context()))
@@ -247,7 +246,7 @@ func TestClusterHasItsNameWithoutPmxcfs(t *testing.T) {
 
 func TestTableOfMetricsInTheDocument(t *testing.T) {
 	table := "| metric | type | labels | meaning |\n|---|---|---|---|\n"
-	for _, f := range monitor.Described() {
+	for _, f := range metrics.Described() {
 		table += fmt.Sprintf("| %#q | %s | %s | %s |\n", f.Name, f.Type, strings.Join(f.Labels[1:], ", "), f.Help)
 	}
 	const name, begin, end = "../docs/reference/monitoring.md", "<!-- metrics:begin -->\n", "<!-- metrics:end -->\n"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/released"
@@ -64,7 +64,7 @@ func TestOptionsOfAMigrationThatAreRefused(t *testing.T) {
 	} {
 		m := labOf93()
 		a := m.call(strings.Fields(call)...)
-		require.Equal(t, subcmd.ExitFailed, a.exit, call)
+		require.Equal(t, cli.ExitFailed, a.exit, call)
 		require.Contains(t, a.stderr, problem, call)
 		require.NotContains(t, m.Files, pmxcfsio.CommandsFile, call)
 	}

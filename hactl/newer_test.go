@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/status"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
 	"pveha/pmxcfsio"
 )
 
@@ -26,7 +26,7 @@ func requireShown(t *testing.T, field, state string) *Memory {
 	require.Zero(t, plain.exit, field)
 	require.Contains(t, plain.stdout, "\nservice vm:100 (node1, "+state+")\n", field)
 
-	var report status.Report
+	var report commands.StatusReport
 	require.NoError(t, json.Unmarshal([]byte(m.call("status", "--json").stdout), &report), field)
 	require.Equal(t, []string{"vm:100", "node1", state}, []string{string(report.Services[1].SID), report.Services[1].Node, report.Services[1].State}, field)
 
@@ -75,7 +75,7 @@ func TestValueOfAnUnknownShapeCostsOnlyItsField(t *testing.T) {
 			for _, form := range []string{"--verbose", "--json"} {
 				require.Zero(t, m.call("status", form).exit, key)
 			}
-			require.Contains(t, m.call("lint").stdout, subcmd.Path(file)+": "+problem(key, test.of))
+			require.Contains(t, m.call("lint").stdout, cli.Path(file)+": "+problem(key, test.of))
 		}
 	}
 }

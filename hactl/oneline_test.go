@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -37,7 +37,7 @@ func TestEveryCommandAnswersHelp(t *testing.T) {
 			}
 		}
 		for _, call := range [][]string{words, callOf(c)} {
-			require.Equal(t, help, callWithout(t, subcmd.ErrNotMounted, append(slices.Clone(call), "--help")...), call)
+			require.Equal(t, help, callWithout(t, cli.ErrNotMounted, append(slices.Clone(call), "--help")...), call)
 		}
 		for n := 1; n < len(words); n++ {
 			group := strings.Join(words[:n], " ")
@@ -52,8 +52,8 @@ func TestEveryCommandAnswersHelp(t *testing.T) {
 
 // Case 77 of the public reports.
 func TestMistypedPolicyCommandShowsTheOthers(t *testing.T) {
-	a := callWithout(t, subcmd.ErrUnreachable, "policy", "delete", "shop")
-	require.Equal(t, subcmd.ExitFailed, a.exit)
+	a := callWithout(t, cli.ErrUnreachable, "policy", "delete", "shop")
+	require.Equal(t, cli.ExitFailed, a.exit)
 	require.Contains(t, a.stderr, "ha-manager policy remove <policy>")
 }
 
@@ -88,7 +88,7 @@ func PrintingCalls() (calls []PrintingCall) {
 		if c.Option("json") == nil {
 			continue
 		}
-		_, writes := c.Action.(subcmd.Writer)
+		_, writes := c.Action.(cli.Writer)
 		call := PrintingCall{callOf(c), writes}
 		if rest, known := printingCalls[c.Words]; known {
 			call = PrintingCall{strings.Fields(c.Words + " " + rest), false}
@@ -105,7 +105,7 @@ func PrintingCalls() (calls []PrintingCall) {
 }
 
 // PrintingLab returns a cluster for one of them, in which most lists are empty.
-func PrintingLab(command string) subcmd.Env {
+func PrintingLab(command string) cli.Env {
 	m := watchedLab(func(c watched) {
 		c.Offline, c.Dog = []string{"node3"}, &idleDog{}
 		c.Files[policyFile] = "retry: again\n\tall 1\n"
@@ -122,13 +122,13 @@ func TestCommandThatChangesSomethingAnswersAProgram(t *testing.T) {
 	m := watchedLab(func(c watched) { c.Offline = []string{"node2"} })
 	forPeople := watchedLab(func(c watched) { c.Offline = []string{"node2"} }).must(t, "fence confirm node2 --yes").stdout
 	a := m.must(t, "fence confirm node2 --yes --json")
-	var got subcmd.Outcome
+	var got cli.Outcome
 	require.NoError(t, json.Unmarshal([]byte(a.stdout), &got))
-	require.Equal(t, subcmd.Outcome{Done: true, Messages: strings.FieldsFunc(forPeople, func(r rune) bool { return r == '\n' })}, got)
+	require.Equal(t, cli.Outcome{Done: true, Messages: strings.FieldsFunc(forPeople, func(r rune) bool { return r == '\n' })}, got)
 	require.Equal(t, forPeople, a.stderr, "a person who is asked sees why")
 
 	a = m.call("migrate", "vm:100", "node3", "--wait", "--timeout", "1", "--output-format", "json")
-	require.Equal(t, subcmd.ExitProblem, a.exit)
+	require.Equal(t, cli.ExitProblem, a.exit)
 	require.Contains(t, a.stdout, `{"version":1,"done":false,`)
 	require.Empty(t, m.call("fence", "confirm", "node1", "--json").stdout, "a refusal has no answer")
 	require.Contains(t, m.call("lint", "--json", "--output-format", "yaml").stderr, "--json does not go with --output-format yaml")

@@ -13,7 +13,7 @@ import (
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -121,7 +121,7 @@ func TestPolicyRefusals(t *testing.T) {
 	} {
 		before := maps.Clone(m.Files)
 		a := m.call(strings.Fields("policy " + call)...)
-		require.Equal(t, subcmd.ExitFailed, a.exit, call)
+		require.Equal(t, cli.ExitFailed, a.exit, call)
 		require.Contains(t, a.stderr, want, call)
 		require.Equal(t, before, m.Files, call)
 	}
@@ -132,7 +132,7 @@ func TestPolicyRefusals(t *testing.T) {
 	m.LockErr = syscall.EBUSY
 	require.Contains(t, m.call("policy", "remove", "again").stderr, "busy")
 	m.HasQuorum = false
-	require.Contains(t, m.call("policy", "remove", "again").stderr, subcmd.ErrNoQuorum.Error())
+	require.Contains(t, m.call("policy", "remove", "again").stderr, cli.ErrNoQuorum.Error())
 }
 
 func TestACircleOfAnEditorCanBeUndoneStepByStep(t *testing.T) {
@@ -158,7 +158,7 @@ func TestANewGuestInheritsNothing(t *testing.T) {
 	require.Equal(t, "ct:200 vm:100 vm:101", m.appliesTo(t, "")["again"])
 
 	before := m.Files[policyFile]
-	require.Equal(t, subcmd.ExitFailed, m.call("add", "ct:200").exit)
+	require.Equal(t, cli.ExitFailed, m.call("add", "ct:200").exit)
 	require.Equal(t, before, m.Files[policyFile], "it was refused")
 	require.Equal(t, answer{}, m.call("remove", "vm:101", "--purge", "0"))
 	require.NotContains(t, m.Files[policyFile], "vm:101")

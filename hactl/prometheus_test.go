@@ -29,7 +29,7 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/timeseries"
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/testbed/kit/await"
@@ -50,7 +50,7 @@ func TestPrometheusAcceptsTheFormats(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return fmt.Sprint(string(out), err), err == nil
 	}
-	for _, change := range []func(watched){eventful, odd, func(c watched) { eventful(c); c.AccessErr = subcmd.ErrUnreachable }} {
+	for _, change := range []func(watched){eventful, odd, func(c watched) { eventful(c); c.AccessErr = cli.ErrUnreachable }} {
 		for format, want := range map[string][2]bool{"both": {true, true}, "openmetrics": {false, true}, "prometheus": {true, false}} {
 			text := watchedLab(change).metrics("--format", format).stdout
 			for i, reader := range [][]string{promtool, strict} {
@@ -218,7 +218,7 @@ func TestPrometheusScrapesAndAnswersTheDashboard(t *testing.T) {
 	require.Empty(t, want)
 
 	down := node("lab", "node1")
-	down.AccessErr = subcmd.ErrUnreachable
+	down.AccessErr = cli.ErrUnreachable
 	down.metrics("--format", "prometheus", "--output", filepath.Join(dir, "pve-ha.prom"))
 	comes(`count(ALERTS{alertname="PveHaClusterUnreadable"})`, "1")
 	comes(`count(pveha_master_up{cluster="lab"})`, "2")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 )
 
 // troubled returns a cluster that has a case for every kind of error.
@@ -71,7 +71,7 @@ func TestRefusals(t *testing.T) {
 			m := troubled()
 			before := maps.Clone(m.Files)
 			a := m.call(strings.Fields(args)...)
-			require.Equal(t, subcmd.ExitFailed, a.exit)
+			require.Equal(t, cli.ExitFailed, a.exit)
 			require.Empty(t, a.stdout)
 			require.True(t, strings.HasPrefix(a.stderr, want), a.stderr)
 			require.Equal(t, before, m.Files)
@@ -83,7 +83,7 @@ func TestRefusals(t *testing.T) {
 func TestMoveThatRulesForbidIsTold(t *testing.T) {
 	m := troubled()
 	a := m.call("relocate", "100", "node3")
-	require.Equal(t, answer{exit: subcmd.ExitFailed, stderr: `cannot relocate resource 'vm:100' to node 'node3':
+	require.Equal(t, answer{exit: cli.ExitFailed, stderr: `cannot relocate resource 'vm:100' to node 'node3':
 
 - resource 'vm:100' not allowed on target node 'node3'
 - resource 'ct:200' on target node 'node3' in negative affinity with resource 'vm:100'

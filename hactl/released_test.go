@@ -14,17 +14,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/chronicle"
-	"pveha/hactl/diagnose"
 	"pveha/hactl/doctor"
-	"pveha/hactl/explain"
-	"pveha/hactl/fencing"
-	"pveha/hactl/metrics"
-	"pveha/hactl/monitor"
-	"pveha/hactl/shutdown"
-	"pveha/hactl/simulate"
-	"pveha/hactl/status"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/historyquery"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
+	"pveha/hactl/internal/metrics"
 	"pveha/hactl/timeline"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -52,22 +46,22 @@ func TestReleasedOptionsOnEtcd(t *testing.T) {
 // The JSON of the commands that the Perl stack has too is in the recordings of compat/cli.
 func TestReleasedJSONKeys(t *testing.T) {
 	released.Offered(t, "ha-manager-json.txt", slices.Concat(
-		released.Keys[status.Report]("status"),
-		released.Keys[explain.Report]("explain"),
+		released.Keys[commands.StatusReport]("status"),
+		released.Keys[commands.ExplainReport]("explain"),
 		released.Keys[whatif.Report]("simulate"),
-		released.Keys[chronicle.Report]("history"),
+		released.Keys[historyquery.Report]("history"),
 		released.Keys[doctor.Report]("doctor"),
-		released.Keys[fencing.Report]("fence status"),
-		released.Keys[status.UnreadReport]("status --watch"),
-		released.Keys[simulate.EachReport]("simulate --each"),
+		released.Keys[commands.FenceStatusReport]("fence status"),
+		released.Keys[commands.UnreadReport]("status --watch"),
+		released.Keys[commands.EachReport]("simulate --each"),
 		released.Keys[whatif.Report]("--dry-run"),
 		released.Keys[timeline.Line]("history --follow"),
-		released.Keys[diagnose.LintReport]("lint"),
-		released.Keys[fencing.TestReport]("fence test"),
-		released.Keys[fencing.WatchdogReport]("watchdog status"),
-		released.Keys[shutdown.Preview]("cluster shutdown --dry-run"),
-		released.Keys[metrics.Report]("metrics"),
-		released.Keys[subcmd.Outcome]("a command that changes something"),
+		released.Keys[commands.LintReport]("lint"),
+		released.Keys[commands.FenceTestReport]("fence test"),
+		released.Keys[commands.WatchdogReport]("watchdog status"),
+		released.Keys[commands.ShutdownPreview]("cluster shutdown --dry-run"),
+		released.Keys[commands.MetricsReport]("metrics"),
+		released.Keys[cli.Outcome]("a command that changes something"),
 		policyKeys(t),
 	))
 }
@@ -92,7 +86,7 @@ func policyKeys(t *testing.T) (lines []string) {
 
 func TestReleasedMetrics(t *testing.T) {
 	var today []string
-	for _, f := range monitor.Described() {
+	for _, f := range metrics.Described() {
 		today = append(today, fmt.Sprintf("%s is a %s", f.Name, f.Type))
 		for _, label := range f.Labels {
 			today = append(today, f.Name+" has the label "+label)
@@ -123,7 +117,7 @@ func TestReleasedExitCodes(t *testing.T) {
 	note("with a silent master", watchedLab(func(c watched) { c.manager.Timestamp -= 600 }), calls...)
 	note("with an idle node offline", watchedLab(func(c watched) { c.Offline, c.manager.NodeStatus["node3"] = []string{"node3"}, ha.NodeUnknown }), calls[0])
 	note("with a damaged status", watchedLab(damageLRM), calls...)
-	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = subcmd.ErrUnreachable }), calls...)
+	note("without pmxcfs", watchedLab(func(c watched) { c.AccessErr = cli.ErrUnreachable }), calls...)
 	note("with a master that does nothing", watchedLab(nil), "cluster start", "cluster shutdown --timeout 60")
 	note("with policies", policyLab(), "together add shop --resources 101,100,200", "together add lonely --resources 100", "help", "status --help")
 	note("with a warning", labWithUnknownGroup(), "risk accept group-names 100 --reason later", "risk accept runs-twice 100 --reason later",

@@ -9,18 +9,37 @@ import (
 	"strings"
 
 	"pveha/hactl/cmdline"
-	"pveha/hactl/monitor"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/metrics"
 	"pveha/internal/errno"
 	"pveha/internal/platform"
 )
 
-// Stdio connects a command with its caller.
-type Stdio = cmdline.Stdio
+// The types with which other programs run the commands in an environment of their own.
+type (
+	// Stdio connects a command with its caller.
+	Stdio = cmdline.Stdio
+	// Env is the node and the cluster, as the commands see them.
+	Env = cli.Env
+	// ReadEnv is the part of [Env] that cannot write.
+	ReadEnv = cli.ReadEnv
+	// Clock is the clock of an [Env].
+	Clock = cli.Clock
+	// Host describes the node and the user of an [Env].
+	Host = cli.Host
+	// Predictor answers "explain", "simulate" and dry runs.
+	Predictor = cli.Predictor
+)
+
+// Exit statuses of [Run].
+const (
+	ExitOK     = cli.ExitOK
+	ExitFailed = cli.ExitFailed
+)
 
 // Run executes a call and returns its exit status. args does not include the name of
 // the program. Run returns soon after ctx has ended.
-func Run(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
+func Run(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	args = program.AsHelp(args)
 	call := program.Read(args)
 	stdio, end := stdio.Inert(call)
@@ -31,22 +50,22 @@ func Run(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
 	return runCall(ctx, env, stdio, args)
 }
 
-func runCall(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
-	q := subcmd.NewQuery(env.ReadEnv, stdio)
-	err := run(ctx, q, &subcmd.Edit{Query: q, Editor: env.Editor, Units: env.Units, Record: env.Record}, args)
-	var exit subcmd.ExitError
+func runCall(ctx context.Context, env Env, stdio Stdio, args []string) int {
+	q := cli.NewQuery(env.ReadEnv, stdio)
+	err := run(ctx, q, &cli.Edit{Query: q, Editor: env.Editor, Units: env.Units, Record: env.Record}, args)
+	var exit cli.ExitError
 	switch {
 	case err == nil:
-		return subcmd.ExitOK
+		return cli.ExitOK
 	case errors.As(err, &exit):
 		return int(exit)
 	}
-	fmt.Fprint(stdio.Err, subcmd.ErrorText(err))
-	return subcmd.ExitFailed
+	fmt.Fprint(stdio.Err, cli.ErrorText(err))
+	return cli.ExitFailed
 }
 
 // run executes a call. Run prints its error.
-func run(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, args []string) error {
+func run(ctx context.Context, q *cli.Query, edit *cli.Edit, args []string) error {
 	m := program.Match(args)
 	if m.First == "" || m.First == "0" {
 		return misused(q, "no command specified", nil)
@@ -65,8 +84,8 @@ func run(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, args []string)
 	access := q.Cluster.Access(ctx)
 	switch {
 	case access != nil && call.New != "":
-		return subcmd.WithNextStep(access)
-	case errors.Is(access, subcmd.ErrUnreachable):
+		return cli.WithNextStep(access)
+	case errors.Is(access, cli.ErrUnreachable):
 		return ipcError(access)
 	case !q.Host.IsRoot():
 		return errNotRoot
@@ -95,17 +114,17 @@ func ipcError(err error) error {
 }
 
 // misused prints the problem with the words of a call, and the available commands.
-func misused(q *subcmd.Query, problem string, m *cmdline.Match) error {
+func misused(q *cli.Query, problem string, m *cmdline.Match) error {
 	var group cmdline.Match
 	if m != nil {
 		group = *m
 	}
 	fmt.Fprint(q.Stdio.Err, program.Usage(problem, m), program.Additions(group, false))
-	return subcmd.ExitError(subcmd.ExitFailed)
+	return cli.ExitError(cli.ExitFailed)
 }
 
 // unknown is misused for words that name no command. The Perl command then lists all, whatever the group.
-func unknown(q *subcmd.Query, words string, m cmdline.Match) error {
+func unknown(q *cli.Query, words string, m cmdline.Match) error {
 	if program.InNewGroup(m) {
 		group := program.WithoutStray(m)
 		return misused(q, "unknown command '"+m.Shown+"'", &group)
@@ -113,7 +132,7 @@ func unknown(q *subcmd.Query, words string, m cmdline.Match) error {
 	return misused(q, "unknown command '"+words+"'", nil)
 }
 
-func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.Match) error {
+func execute(ctx context.Context, q *cli.Query, edit *cli.Edit, m cmdline.Match) error {
 	if m.Group {
 		return misused(q, "incomplete command '"+m.Shown+"'", &m)
 	}
@@ -125,9 +144,9 @@ func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.
 	if err == nil {
 		q.Answer.Format = p.Format()
 		switch action := m.Command.Action.(type) {
-		case subcmd.Reader:
+		case cli.Reader:
 			err = action(ctx, q, p)
-		case subcmd.Writer:
+		case cli.Writer:
 			err = q.Narrated(func() error { return action(ctx, edit, p) })
 		default:
 			err = showHelp(q, p)
@@ -136,13 +155,13 @@ func execute(ctx context.Context, q *subcmd.Query, edit *subcmd.Edit, m cmdline.
 	var usage *cmdline.UsageError
 	if errors.As(err, &usage) {
 		fmt.Fprint(q.Stdio.Err, usage.Error(), m.Command.Synopsis(m.Shown, m.Command.New), usage.Below)
-		return subcmd.ExitError(subcmd.ExitFailed)
+		return cli.ExitError(cli.ExitFailed)
 	}
 	return err
 }
 
 // showHelp is the command "help".
-func showHelp(q *subcmd.Query, p cmdline.Params) error {
+func showHelp(q *cli.Query, p cmdline.Params) error {
 	if len(p.Extra) == 1 && p.Extra[0] == "new" {
 		fmt.Fprint(q.Stdio.Out, platform.Text("{What the Perl command does not have. It is|These commands are} written out in full, never shortened.\n\n"), program.NewHelp())
 		return nil
@@ -169,15 +188,15 @@ func isCheck(args []string) bool {
 
 // runCheck keeps the conventions of a plugin whatever fails: a call that ends without a verdict is
 // UNKNOWN, with the reason in its line.
-func runCheck(ctx context.Context, env subcmd.Env, stdio Stdio, args []string) int {
+func runCheck(ctx context.Context, env Env, stdio Stdio, args []string) int {
 	var line, failure strings.Builder
 	status := runCall(ctx, env, Stdio{Out: &line, Err: &failure, Getenv: stdio.Getenv}, args)
 	if line.Len() > 0 {
 		fmt.Fprint(stdio.Out, line.String())
 		return status
 	}
-	reason, _, _ := strings.Cut(failure.String(), subcmd.Program+" status ") // the synopsis follows a misuse
-	verdict := monitor.Failed(strings.TrimPrefix(reason, "400 "))
+	reason, _, _ := strings.Cut(failure.String(), cli.Program+" status ") // the synopsis follows a misuse
+	verdict := metrics.Failed(strings.TrimPrefix(reason, "400 "))
 	fmt.Fprintln(stdio.Out, verdict)
 	return int(verdict.Level)
 }

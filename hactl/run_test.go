@@ -13,14 +13,14 @@ import (
 	"pveha/crm/placement"
 	"pveha/crm/rationale"
 	"pveha/hactl/cmdline"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
 )
 
 func TestPermissionsAndEnvironment(t *testing.T) {
-	unreachable := fmt.Errorf("%w: %w", subcmd.ErrUnreachable, syscall.ECONNREFUSED)
+	unreachable := fmt.Errorf("%w: %w", cli.ErrUnreachable, syscall.ECONNREFUSED)
 	const ipc = "ipcc_send_rec[1] failed: Connection refused\nipcc_send_rec[2] failed: Connection refused\n" +
 		"ipcc_send_rec[3] failed: Connection refused\nUnable to load access control list: Connection refused\n"
 	for name, test := range map[string]struct {
@@ -29,19 +29,19 @@ func TestPermissionsAndEnvironment(t *testing.T) {
 		stderr  string
 		exit    int
 	}{
-		"pmxcfs does not run":          {Memory{AccessErr: unreachable}, "status", ipc, subcmd.ExitFailed},
-		"it is told before the rest":   {Memory{AccessErr: unreachable, NotRoot: true}, "nosuch", ipc, subcmd.ExitFailed},
-		"not root":                     {Memory{NotRoot: true}, "help", "please run as root\n", subcmd.ExitFailed},
-		"not mounted":                  {Memory{AccessErr: subcmd.ErrNotMounted}, "status", "pve configuration filesystem (pmxcfs) not mounted\n", subcmd.ExitFailed},
-		"the API is verified anywhere": {Memory{AccessErr: unreachable, NotRoot: true}, "verifyapi", "", subcmd.ExitOK},
-		"no quorum":                    {Memory{}, "add vm:100", "cluster not ready - no quorum?\n", subcmd.ExitFailed},
+		"pmxcfs does not run":          {Memory{AccessErr: unreachable}, "status", ipc, cli.ExitFailed},
+		"it is told before the rest":   {Memory{AccessErr: unreachable, NotRoot: true}, "nosuch", ipc, cli.ExitFailed},
+		"not root":                     {Memory{NotRoot: true}, "help", "please run as root\n", cli.ExitFailed},
+		"not mounted":                  {Memory{AccessErr: cli.ErrNotMounted}, "status", "pve configuration filesystem (pmxcfs) not mounted\n", cli.ExitFailed},
+		"the API is verified anywhere": {Memory{AccessErr: unreachable, NotRoot: true}, "verifyapi", "", cli.ExitOK},
+		"no quorum":                    {Memory{}, "add vm:100", "cluster not ready - no quorum?\n", cli.ExitFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.cluster.NodeName = "node1"
 			require.Equal(t, answer{stderr: test.stderr, exit: test.exit}, test.cluster.call(strings.Fields(test.args)...))
 		})
 	}
-	a := (&Memory{AccessErr: subcmd.ErrNotMounted}).call("rules")
+	a := (&Memory{AccessErr: cli.ErrNotMounted}).call("rules")
 	require.Contains(t, a.stderr, "ERROR: incomplete command 'ha-manager rules'\n", "help needs no mount")
 }
 
@@ -63,7 +63,7 @@ func TestRemoveThatCannotChangeTheRules(t *testing.T) {
 	m.Files["ha/rules.cfg"] = "node-affinity: r1\n\tnodes node1\n\tresources vm:100,vm:101\n\nnode-affinity: broken\n\tnodes node2\n\n"
 	before := m.Files["ha/resources.cfg"]
 	a := m.call("remove", "vm:100")
-	require.Equal(t, subcmd.ExitFailed, a.exit)
+	require.Equal(t, cli.ExitFailed, a.exit)
 	require.Contains(t, a.stderr, "delete resource failed: ")
 	require.Equal(t, before, m.Files["ha/resources.cfg"])
 
@@ -98,26 +98,26 @@ func TestTableIsCutAtTheEdgeOfTheTerminal(t *testing.T) {
 	require.Equal(t, "┌─────────┬────────┬\n│ enabled │ state  │\n╞═════════╪════════╪\n│ 1       │ in use │\n└─────────┴────────┴\n", out.String())
 }
 
-// snapshot is a snapshot with fixed answers.
-type snapshot struct {
-	subcmd.Snapshot
+// fakePredictor is a snapshot with fixed answers.
+type fakePredictor struct {
+	cli.Predictor
 	explanation *rationale.Explanation
 	report      *whatif.Report
 	err         error
 	failed      *[]string
 }
 
-func (s snapshot) Explain(ha.SID) (*rationale.Explanation, error) { return s.explanation, s.err }
+func (s fakePredictor) Explain(ha.SID) (*rationale.Explanation, error) { return s.explanation, s.err }
 
-func (s snapshot) Fail(nodes ...string) (*whatif.Report, error) {
+func (s fakePredictor) Fail(nodes ...string) (*whatif.Report, error) {
 	*s.failed = nodes
 	return s.report, s.err
 }
 
 // ask makes a call with a snapshot.
-func ask(s snapshot, args ...string) answer {
+func ask(s fakePredictor, args ...string) answer {
 	env := lab().Env()
-	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return s, nil }
+	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return s, nil }
 	var out, problems strings.Builder
 	exit := Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, args)
 	return answer{out.String(), problems.String(), exit}
@@ -125,7 +125,7 @@ func ask(s snapshot, args ...string) answer {
 
 func TestExplain(t *testing.T) {
 	score := 0.25
-	s := snapshot{explanation: &rationale.Explanation{
+	s := fakePredictor{explanation: &rationale.Explanation{
 		SID: "vm:100", State: ha.Started, Request: ha.RequestStarted, Node: "node1", Choice: "node2", Scheduler: placement.SchedulerBasic,
 		Because: []string{"it was started there"},
 		Nodes: []rationale.Verdict{
@@ -140,13 +140,13 @@ func TestExplain(t *testing.T) {
 	require.Contains(t, ask(s, "explain", "vm:100", "--json").stdout, `"choice": "node2"`)
 
 	s.err = errors.New("no such service 'vm:102'")
-	require.Equal(t, answer{stderr: "no such service 'vm:102'\n", exit: subcmd.ExitFailed}, ask(s, "explain", "102"))
-	require.Equal(t, subcmd.ExitFailed, lab().call("explain", "vm:100").exit, "there is no snapshot")
+	require.Equal(t, answer{stderr: "no such service 'vm:102'\n", exit: cli.ExitFailed}, ask(s, "explain", "102"))
+	require.Equal(t, cli.ExitFailed, lab().call("explain", "vm:100").exit, "there is no snapshot")
 }
 
 func TestSimulate(t *testing.T) {
 	var failed []string
-	s := snapshot{failed: &failed, report: &whatif.Report{
+	s := fakePredictor{failed: &failed, report: &whatif.Report{
 		Event: whatif.Failure, Failed: []string{"node1", "node2"}, Quorate: true, Seconds: 190,
 		Problems: []whatif.Problem{
 			{Kind: whatif.NoNode, SID: "vm:101", Text: "cannot be recovered: no other node is allowed (node3: rule r1 allows node2 alone)"},
@@ -161,7 +161,7 @@ func TestSimulate(t *testing.T) {
 		Nodes: []whatif.NodeLoad{{Node: "node3", Guests: 3, MemBefore: 1 << 30, MemAfter: 9 << 30, MemSize: 8 << 30, UsedBefore: 1 << 30, UsedAfter: 5 << 30, CPUBefore: 1, CPUAfter: 3}},
 	}}
 	a := ask(s, "simulate", "--fail", "node2,node1", "--fail=node2")
-	require.Equal(t, subcmd.ExitProblem, a.exit, a.stderr)
+	require.Equal(t, cli.ExitProblem, a.exit, a.stderr)
 	require.Equal(t, []string{"node1", "node2"}, failed)
 	golden.Golden(t, "testdata/simulate.txt", []byte(a.stdout))
 	require.Contains(t, ask(s, "simulate", "--fail", "node1", "--json").stdout, `"quorate": true`)
@@ -172,7 +172,7 @@ func TestSimulate(t *testing.T) {
 	s.report = &whatif.Report{Failed: []string{"node3"}, Services: []whatif.Change{{SID: "vm:102", From: "node3", Lost: true}}}
 	require.Contains(t, ask(s, "simulate", "--fail", "node3").stdout, "vm:102   node3  nowhere")
 	for _, option := range []string{"--fail", "--reboot", "--maintenance"} {
-		require.Equal(t, answer{stderr: "no such cluster node 'node9'\n", exit: subcmd.ExitFailed}, ask(s, "simulate", option, "node9"))
+		require.Equal(t, answer{stderr: "no such cluster node 'node9'\n", exit: cli.ExitFailed}, ask(s, "simulate", option, "node9"))
 		require.Contains(t, ask(s, "simulate", option, "node1", "--each").stderr, "give one of --fail, --each, --reboot and --maintenance")
 	}
 }

@@ -13,10 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/clusterstate"
-	"pveha/hactl/status"
-	"pveha/hactl/subcmd"
-	"pveha/hactl/wait"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
+	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 )
@@ -122,7 +121,7 @@ func TestCheck(t *testing.T) {
 
 func TestCheckThatCannotBeMadeIsUnknown(t *testing.T) {
 	down := func(c watched) {
-		c.AccessErr = &subcmd.AccessError{Kind: subcmd.ErrUnreachable, Cause: syscall.ECONNREFUSED}
+		c.AccessErr = &cli.AccessError{Kind: cli.ErrUnreachable, Cause: syscall.ECONNREFUSED}
 	}
 	for _, test := range []struct {
 		change     func(watched)
@@ -189,7 +188,7 @@ func TestDamagedStatusIsNamedAndTheRestIsShown(t *testing.T) {
 	failure := `cannot read /etc/pve/ha/manager_status line 2: '"' expected, at character offset 24 (before "(end of string)")` + "\n" +
 		`cannot read /etc/pve/nodes/node2/lrm_status line 1: malformed JSON string, neither tag, array, object, number, string or atom,` +
 		` at character offset 0 (before "\x{0}\x{0}")` + "\n"
-	require.Equal(t, answer{exit: subcmd.ExitFailed, stderr: failure, stdout: `quorum OK
+	require.Equal(t, answer{exit: cli.ExitFailed, stderr: failure, stdout: `quorum OK
 damaged /etc/pve/ha/manager_status line 2 (at byte 24: expected a key of the manager status, found the end of the file)
 damaged /etc/pve/nodes/node2/lrm_status line 1 (at byte 0: expected an object with the LRM status, found '\x00')
 master unknown
@@ -203,11 +202,11 @@ service vm:100 (node1, unknown)
 	require.Equal(t, m.call("status"), m.call("status", "--verbose"))
 	for _, call := range []string{"status --json", "fence status --json", "fence status"} {
 		a := m.call(strings.Fields(call)...)
-		require.Equal(t, answer{a.stdout, failure, subcmd.ExitFailed}, a, call)
+		require.Equal(t, answer{a.stdout, failure, cli.ExitFailed}, a, call)
 		require.Contains(t, a.stdout, "node3", call)
 		require.NotRegexp(t, `no active master|by hand|"master": null`, a.stdout, call)
 		if strings.HasSuffix(call, "--json") {
-			var report status.Report
+			var report commands.StatusReport
 			require.NoError(t, json.Unmarshal([]byte(a.stdout), &report))
 			require.Len(t, report.DamagedFiles, 2)
 		}
@@ -223,7 +222,7 @@ func TestNothingIsDecidedByADamagedStatus(t *testing.T) {
 	for _, damage := range []func(watched){damageManager, damageLRM} {
 		m := watchedLab(func(c watched) { damage(c); c.NodeName, c.Offline = "node3", []string{"node2"} })
 		a := m.call("fence", "confirm", "node2", "--yes")
-		require.Equal(t, subcmd.ExitFailed, a.exit)
+		require.Equal(t, cli.ExitFailed, a.exit)
 		require.Regexp(t, `^cannot read /etc/pve/.*_status line`, a.stderr)
 		require.NotContains(t, m.Files, pmxcfsio.CommandsFile)
 
@@ -233,8 +232,8 @@ func TestNothingIsDecidedByADamagedStatus(t *testing.T) {
 		require.Zero(t, dog.drills)
 
 		var out strings.Builder
-		q := subcmd.NewQuery(m.Env().ReadEnv, Stdio{Out: &out, Err: io.Discard})
-		require.Error(t, wait.AtMost(t.Context(), q, new(time.Duration(0)), func(*clusterstate.State, time.Duration) wait.Progress { panic("--wait has judged it") }))
+		q := cli.NewQuery(m.Env().ReadEnv, Stdio{Out: &out, Err: io.Discard})
+		require.Error(t, commands.AtMost(t.Context(), q, new(time.Duration(0)), func(*snapshot.State, time.Duration) commands.Progress { panic("--wait has judged it") }))
 		require.Contains(t, out.String(), "_status line")
 	}
 }
@@ -274,7 +273,7 @@ func TestWatchAsJSON(t *testing.T) {
 			}).Files
 		}
 	}
-	same, down := later(func(watched) {}), func() { m.AccessErr = subcmd.ErrUnreachable }
+	same, down := later(func(watched) {}), func() { m.AccessErr = cli.ErrUnreachable }
 	s.steps = []func(){same, same, later(func(c watched) { c.manager.ServiceStatus["ct:200"].State = ha.Error }), later(damageManager), same, down, down, same}
 	m.ChangeFeed = s.changes
 	env, out := m.Env(), &strings.Builder{}
@@ -283,7 +282,7 @@ func TestWatchAsJSON(t *testing.T) {
 	var told []string
 	for line := range strings.Lines(out.String()) {
 		var r struct {
-			status.Report
+			commands.StatusReport
 			Error string `json:"error"`
 		}
 		require.NoError(t, json.Unmarshal([]byte(line), &r))

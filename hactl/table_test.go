@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 )
 
 func TestEveryPrefixOfACommandIsTheCommandOrAmbiguous(t *testing.T) {
@@ -38,8 +38,8 @@ func TestTable(t *testing.T) {
 		require.False(t, seen[c.Words], c.Words)
 		seen[c.Words] = true
 		require.NotEmpty(t, c.Help, c.Words)
-		_, reads := c.Action.(subcmd.Reader)
-		_, writes := c.Action.(subcmd.Writer)
+		_, reads := c.Action.(cli.Reader)
+		_, writes := c.Action.(cli.Writer)
 		require.True(t, reads || writes || c.Words == "help", "%s does nothing", c.Words)
 		for _, name := range c.Args {
 			require.NotNil(t, c.Option(name), "%s %s", c.Words, name)

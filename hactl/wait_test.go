@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 )
 
 // play changes the cluster while the command waits: story has a function for each
@@ -69,31 +69,31 @@ func TestMigrateTellsWhyItFailed(t *testing.T) {
 		"migration fails": {
 			func(m *Memory) map[int]func() {
 				return map[int]func(){1: taken(m), 2: m.services(vm100Moving), 9: m.services(vm100Started)}
-			}, nil, "vm:100 was not moved: it is started on node1\n", subcmd.ExitFailed,
+			}, nil, "vm:100 was not moved: it is started on node1\n", cli.ExitFailed,
 		},
 		"service fails": {
 			func(m *Memory) map[int]func() {
 				return map[int]func(){1: taken(m), 2: m.services(strings.Replace(vm100Started, "started", "error", 1))}
-			}, nil, "vm:100 is in error state on node1\n", subcmd.ExitFailed,
+			}, nil, "vm:100 is in error state on node1\n", cli.ExitFailed,
 		},
 		"target is not online": {
 			func(m *Memory) map[int]func() {
 				return map[int]func(){1: taken(m), 2: func() { m.nodeState("node2", "maintenance") }}
-			}, nil, "vm:100 is not being moved: node 'node2' is maintenance\n", subcmd.ExitFailed,
+			}, nil, "vm:100 is not being moved: node 'node2' is maintenance\n", cli.ExitFailed,
 		},
 		"command is dropped": {
 			func(m *Memory) map[int]func() { return map[int]func(){1: taken(m)} },
-			nil, "vm:100 is not being moved: the CRM dropped the command, and it is started on node1\n", subcmd.ExitFailed,
+			nil, "vm:100 is not being moved: the CRM dropped the command, and it is started on node1\n", cli.ExitFailed,
 		},
 		"time is over": {
 			func(m *Memory) map[int]func() { return map[int]func(){1: taken(m), 2: m.services(vm100Moving)} },
 			[]string{"--timeout", "60"},
-			"not done after 60 s; the request stays active\n- vm:100: migrate on node1 to node2\n", subcmd.ExitProblem,
+			"not done after 60 s; the request stays active\n- vm:100: migrate on node1 to node2\n", cli.ExitProblem,
 		},
 		"no master reads the command": {
 			func(*Memory) map[int]func() { return nil },
 			[]string{"--timeout", "3"},
-			"not done after 3 s; the request stays active\n- the CRM has not taken the command yet\n- vm:100: started on node1\n", subcmd.ExitProblem,
+			"not done after 3 s; the request stays active\n- the CRM has not taken the command yet\n- vm:100: started on node1\n", cli.ExitProblem,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -110,7 +110,7 @@ func TestWaitReportsThatNoMasterExecutesCommands(t *testing.T) {
 	m := lab()
 	m.Files["ha/manager_status"] = managerJSON(testTime.Add(-time.Hour), vm100Started)
 	a := m.call("migrate", "vm:100", "node2", "--wait", "--timeout", "0")
-	require.Equal(t, subcmd.ExitProblem, a.exit)
+	require.Equal(t, cli.ExitProblem, a.exit)
 	require.Contains(t, a.stdout, "no CRM is at work: master node1 (old timestamp - dead?, Sat Nov 21 20:29:09 2026)")
 	require.Equal(t, "migrate vm:100 node2\n", m.Files["ha/crm_commands"], "the request stays")
 }
@@ -119,13 +119,13 @@ func TestWaitEndsWithTheCommand(t *testing.T) {
 	m := lab()
 	ctx, cancel := context.WithCancel(context.Background())
 	m.OnSleep = cancel
-	require.Equal(t, subcmd.ExitProblem, m.callIn(ctx, Stdio{}, "migrate", "vm:100", "node2", "--wait").exit)
+	require.Equal(t, cli.ExitProblem, m.callIn(ctx, Stdio{}, "migrate", "vm:100", "node2", "--wait").exit)
 }
 
 func TestTimeoutNeedsWait(t *testing.T) {
 	m := lab()
 	a := m.call("migrate", "vm:100", "node2", "--timeout", "5")
-	require.Equal(t, subcmd.ExitFailed, a.exit)
+	require.Equal(t, cli.ExitFailed, a.exit)
 	require.Equal(t, "400 --timeout needs --wait\nha-manager crm-command migrate <sid> <node> [OPTIONS]\n", a.stderr)
 	require.NotContains(t, m.Files, "ha/crm_commands")
 }
@@ -162,7 +162,7 @@ func TestMaintenanceTellsWhatBlocksAndWhy(t *testing.T) {
 		m.nodeState("node1", "maintenance")
 	}})
 	a := m.call("crm-command", "node-maintenance", "enable", "node1", "--wait", "--timeout", "40")
-	require.Equal(t, subcmd.ExitProblem, a.exit)
+	require.Equal(t, cli.ExitProblem, a.exit)
 	require.Equal(t, `not done after 40 s; the request stays active
 - node node1 is in maintenance, 2 services are left
 - vm:100: started, cannot be moved: a strict node affinity rule does not allow node2, a strict node affinity rule does not allow node3
@@ -199,7 +199,7 @@ func TestWatchThatCannotWatch(t *testing.T) {
 		env := m.Env()
 		env.Watcher = w
 		var out, problems strings.Builder
-		require.Equal(t, subcmd.ExitFailed, Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, []string{"status", "--watch"}))
+		require.Equal(t, cli.ExitFailed, Run(context.Background(), env, Stdio{Out: &out, Err: &problems}, []string{"status", "--watch"}))
 		require.NotEmpty(t, problems.String())
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/rationale"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
@@ -24,7 +24,7 @@ func waiting(kind ha.WaitKind, what string, seconds ha.Epoch) func(watched) {
 }
 
 // onNode2 is a snapshot in which every service is started there.
-type onNode2 struct{ subcmd.Snapshot }
+type onNode2 struct{ cli.Predictor }
 
 func (onNode2) Explain(sid ha.SID) (*rationale.Explanation, error) {
 	return &rationale.Explanation{SID: sid, State: ha.Started, Request: ha.RequestStarted, Node: "node2"}, nil
@@ -32,7 +32,7 @@ func (onNode2) Explain(sid ha.SID) (*rationale.Explanation, error) {
 
 func (m *Memory) explanation(args ...string) string {
 	env, out := m.Env(), &strings.Builder{}
-	env.Snapshot = func(context.Context) (subcmd.Snapshot, error) { return onNode2{}, nil }
+	env.NewPredictor = func(context.Context) (cli.Predictor, error) { return onNode2{}, nil }
 	Run(context.Background(), env, Stdio{Out: out, Err: out}, append([]string{"explain"}, args...))
 	return out.String()
 }

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/status"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/commands"
 	"pveha/testbed/kit/golden"
 )
 
@@ -146,9 +146,9 @@ func TestStatusJSON(t *testing.T) {
 	require.Equal(t, "unable to read file '/etc/pve/nodes/node3/lrm_status'\n", a.stderr)
 	golden.Golden(t, "testdata/status.json", []byte(a.stdout))
 
-	var report status.Report
+	var report commands.StatusReport
 	require.NoError(t, json.Unmarshal([]byte(a.stdout), &report))
-	require.Equal(t, status.Version, report.Version)
+	require.Equal(t, commands.StatusVersion, report.Version)
 
 	empty := &Memory{NodeName: "node1", Time: testTime}
 	a = empty.call("status", "--json")
@@ -160,7 +160,7 @@ func TestStatusJSON(t *testing.T) {
 func TestStatusShowsOneThingAtATime(t *testing.T) {
 	for _, args := range [][]string{{"--verbose", "--json"}, {"--watch", "--verbose"}} {
 		a := lab().call(append([]string{"status"}, args...)...)
-		require.Equal(t, subcmd.ExitFailed, a.exit)
+		require.Equal(t, cli.ExitFailed, a.exit)
 		require.Equal(t, "400 --verbose does not go with --json or --watch\nha-manager status  [OPTIONS]\n", a.stderr)
 	}
 }
@@ -182,9 +182,9 @@ func TestStatusKeysAreDescribed(t *testing.T) {
 			collect(prefix+key+".", typ.Field(i).Type)
 		}
 	}
-	collect("", reflect.TypeFor[status.Report]())
+	collect("", reflect.TypeFor[commands.StatusReport]())
 	var described []string
-	for _, k := range regexp.MustCompile(`(?m)^\.TP\n\.B (.*)\n[^.\n]`).FindAllStringSubmatch(status.ManKeys(), -1) {
+	for _, k := range regexp.MustCompile(`(?m)^\.TP\n\.B (.*)\n[^.\n]`).FindAllStringSubmatch(commands.ManKeys(), -1) {
 		described = append(described, k[1])
 	}
 	require.Equal(t, keys, described)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
 	"pveha/watchdogmux/drill"
@@ -105,7 +105,7 @@ func TestNoDrillThatWouldHarm(t *testing.T) {
 		require.Contains(t, a.stderr, want, "while the question was open")
 		a = m.call("watchdog", "drill", "--yes")
 		require.Contains(t, a.stderr, want)
-		require.Equal(t, subcmd.ExitFailed, a.exit)
+		require.Equal(t, cli.ExitFailed, a.exit)
 		require.Zero(t, dog.drills)
 	}
 }

@@ -17,12 +17,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/chronicle"
+	"pveha/hactl/historyquery"
 	"pveha/hactl/timeline"
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/internal/history/recorder"
-	"pveha/observer/report"
+	"pveha/observer"
 )
 
 const observerUnit = "pve-ha-observer.service"
@@ -36,7 +36,7 @@ func (c *cluster) observerPID(node string) string {
 }
 
 // report returns that of a node, which must have no finding.
-func (c *cluster) report(node string) (r report.Report) {
+func (c *cluster) report(node string) (r observer.Report) {
 	c.t.Helper()
 	require.NoError(c.t, json.Unmarshal([]byte(c.run(node, "pve-ha-observer", "report", "--json")), &r))
 	return r
@@ -281,7 +281,7 @@ func TestObserverIsReplaced(t *testing.T) {
 	c.settle()
 	c.change("ha/crm_commands", "migrate vm:101 n1\n", "vm:101", "n1")
 	t.Log(c.run("n2", "ha-manager", "history", "--local"))
-	var told chronicle.Report
+	var told historyquery.Report
 	require.NoError(t, json.Unmarshal([]byte(c.run("n2", "ha-manager", "history", "--local", "--json")), &told))
 	var got []string
 	for _, line := range told.Lines {

@@ -9,7 +9,7 @@ import (
 
 	"pveha/crm/feasible"
 	"pveha/internal/ha"
-	"pveha/sim/needs"
+	"pveha/sim/internal/needs"
 )
 
 // The files of a scenario that say what its nodes have. They have the format of a cluster. What a guest

@@ -10,8 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
+	"pveha/hactl"
 	"pveha/internal/ha"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
@@ -149,15 +148,15 @@ func (b *bed) prepare() error {
 }
 
 // env is the environment of the command.
-func (b *bed) env() (subcmd.Env, error) {
+func (b *bed) env() (hactl.Env, error) {
 	ipc := bedIPC{b.node.IPC()}
 	fs, err := pmxcfsio.New(pmxcfsio.Config{
 		Root: pmxcfsio.DefaultRoot, Mount: bedMount{b.node}, IPC: ipc, Clock: b.clock, Journal: "none",
 	})
 	if err != nil {
-		return subcmd.Env{}, err
+		return hactl.Env{}, err
 	}
-	return live.New(live.Config{FS: store.Pmxcfs{FS: fs}, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
+	return hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, IPC: ipc, Node: b.r.Node, Root: b.root, Clock: b.clock}), nil
 }
 
 // filesAfter reads the files after the command, as its node sees them.

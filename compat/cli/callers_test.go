@@ -15,7 +15,7 @@ import (
 
 // stranger fails the test if a call is taken for one of a newer release.
 type stranger struct {
-	hactl.Original
+	hactl.PerlCommand
 	t *testing.T
 }
 

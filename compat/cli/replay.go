@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"pveha/hactl"
-	"pveha/hactl/subcmd"
 	"pveha/pmxcfsio"
 )
 
@@ -77,7 +76,7 @@ func (r *recording) replay(ctx context.Context) (o outcome, err error) {
 }
 
 // call runs the command in an environment.
-func (r *recording) call(ctx context.Context, env subcmd.Env) outcome {
+func (r *recording) call(ctx context.Context, env hactl.Env) outcome {
 	var stdout, stderr bytes.Buffer
 	exit := hactl.Run(ctx, env, hactl.Stdio{
 		Out: &stdout, Err: &stderr,

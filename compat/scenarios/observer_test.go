@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm"
-	comparing "pveha/crm/compare"
 	"pveha/crm/nodestate"
 	"pveha/crm/replay"
 	"pveha/internal/ha"
 	"pveha/internal/history"
+	comparing "pveha/observer/compare"
 	"pveha/sim"
 	"pveha/testbed/kit/corpus"
 	"pveha/testbed/kit/sample"
@@ -113,7 +113,7 @@ func TestObserverOnRecordedScenarios(t *testing.T) {
 	counts := observe(t, sample.Of(cases))
 	if !testing.Short() {
 		for _, k := range comparing.Kinds {
-			// No recording has corosync.conf or storages, see TestKindsOfNoScenario in observer/watch.
+			// No recording has corosync.conf or storages, see TestKindsOfNoScenario in observer.
 			assert.Equal(t, k.Name == "two quorums" || k.Name == "node that does not suit", counts[k.Name] == 0, k.Name)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pveha/etcd/settings"
+	"pveha/etcd/internal/settings"
 )
 
 // values returns the words of all lines of a unit that set a key.

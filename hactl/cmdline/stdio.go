@@ -1,7 +1,12 @@
 package cmdline
 
 import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
 	"io"
+	"strings"
 
 	"pveha/internal/inert"
 )
@@ -66,4 +71,29 @@ func (s Stdio) getenv(name string) string {
 		return ""
 	}
 	return s.Getenv(name)
+}
+
+// Confirm asks a question, and fails unless the answer is yes.
+func (s Stdio) Confirm(ctx context.Context, question string) error {
+	refused := errors.New("not confirmed: nothing was changed (scripts pass --yes)")
+	if s.In == nil {
+		return refused
+	}
+	fmt.Fprint(s.Err, question, " Type 'yes': ")
+	answer, line := make(chan string, 1), ""
+	go func() {
+		typed, _ := bufio.NewReader(s.In).ReadString('\n') // the end of the input ends the line
+		answer <- typed
+	}()
+	select {
+	case line = <-answer:
+	case <-ctx.Done():
+	}
+	if !strings.HasSuffix(line, "\n") {
+		fmt.Fprintln(s.Err)
+	}
+	if !strings.EqualFold(strings.TrimSpace(line), "yes") {
+		return refused
+	}
+	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/crm/fence"
-	"pveha/hactl/chronicle"
+	"pveha/hactl/historyquery"
 	"pveha/hactl/timeline"
 	"pveha/internal/history"
 )
@@ -34,7 +34,7 @@ func (c *cluster) history(node string, args ...string) []timeline.Line {
 		args = append(args, "--local")
 	}
 	out := c.run(node, append([]string{"ha-manager", "history", "--json"}, args...)...)
-	var report chronicle.Report
+	var report historyquery.Report
 	require.NoError(c.t, json.Unmarshal([]byte(out), &report), out)
 	return report.Lines
 }

@@ -103,7 +103,7 @@ var jsImport = regexp.MustCompile(`(?m)^import .* from '\./(.+)';$`)
 
 // The page of the simulator is made of modules too. Go itself refuses circles.
 func TestScriptsImportInNoCircle(t *testing.T) {
-	const dir = "sim/playground/web/"
+	const dir = "sim/internal/playground/web/"
 	all := uses{}
 	for _, f := range repositoryFiles(t) {
 		name, found := strings.CutPrefix(f.path, dir)

@@ -50,7 +50,7 @@ var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lr
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "testbed/kit/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
-	"testbed/kit/truthtable", "testbed/envtest", "testbed/nodes", "etcd/etcdtest",
+	"testbed/kit/truthtable", "testbed/envtest", "testbed/nodes", "etcd/internal/etcdtest",
 }
 
 // deciding are the packages in which the master decides.
@@ -67,12 +67,12 @@ var bans = []ban{
 		why: "a decision is a function of its inputs, so that the daemon, a prediction and a replay come to the same",
 	},
 	{
-		from: []pattern{"crm/...", "lrm/..."}, except: onTheNode,
+		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: onTheNode,
 		to:  []pattern{"pmxcfsio/...", "watchdogmux/..."},
 		why: "the daemons see the cluster file system and the watchdog through the environment they declare, so that the simulator runs the same code",
 	},
 	{
-		from: []pattern{"crm/...", "lrm/..."}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiet"}, onTheNode...),
+		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiet"}, onTheNode...),
 		to:  []pattern{"os/...", "net/...", "syscall/...", "golang.org/x/sys/..."},
 		why: "the daemons touch the machine through the environment they declare, so that a run can be replayed; the guests themselves are the agent's, under injected roots",
 	},
@@ -81,7 +81,7 @@ var bans = []ban{
 		why: "the vocabulary is values and text: the standard library without the machine is enough",
 	},
 	{
-		from: []pattern{"sim/needs"}, to: []pattern{"crm/...", "cfgparse/..."},
+		from: []pattern{"sim/internal/needs"}, to: []pattern{"crm/...", "cfgparse/..."},
 		why: "a stand-in shares nothing with the code that it judges",
 	},
 	{
@@ -94,8 +94,8 @@ var bans = []ban{
 		why: "test kits are linked by tests and never by a command",
 	},
 	{
-		from: []pattern{"..."}, except: []pattern{"hactl/monitor/exposition", "hactl/cmd/pve-ha-exposition", "observer/answer", "observer/cmd/*"},
-		to:  []pattern{"hactl/monitor/exposition"},
+		from: []pattern{"..."}, except: []pattern{"hactl/exposition", "hactl/cmd/pve-ha-exposition", "observer", "observer/cmd/*"},
+		to:  []pattern{"hactl/exposition"},
 		why: "the library of Prometheus slows down the start of a program and enlarges it: no daemon with a watchdog links it, nor ha-manager, which each start of a guest runs",
 	},
 	{
@@ -143,7 +143,7 @@ var homes = []home{
 		why: "etcd logs with it",
 	},
 	{
-		module: "google.golang.org/grpc", packages: []pattern{"etcd/member"},
+		module: "google.golang.org/grpc", packages: []pattern{"etcd/internal/member"},
 		why: "a member ends the connections of its clients, and a command tells why it has none",
 	},
 	{
@@ -154,11 +154,11 @@ var homes = []home{
 		why: "system calls stay behind the packages named for what they do",
 	},
 	{
-		module: "golang.org/x/term", packages: []pattern{"sim/demo", "compat/cmd/*", "hactl/console"},
+		module: "golang.org/x/term", packages: []pattern{"sim/demo", "compat/cmd/*", "hactl"},
 		why: "only what draws on a terminal asks about it",
 	},
 	{
-		module: "github.com/godbus/dbus/v5", packages: []pattern{"internal/node/systemd", "etcd/unit", "testbed/kit/systemdtest"},
+		module: "github.com/godbus/dbus/v5", packages: []pattern{"internal/node/systemd", "etcd/internal/unit", "testbed/kit/systemdtest"},
 		why: "only systemd is called over D-Bus",
 	},
 	{
@@ -170,15 +170,15 @@ var homes = []home{
 		why: "kernel events are read where a link goes down",
 	},
 	{
-		module: "github.com/vishvananda/netlink", packages: []pattern{"etcd/address"},
+		module: "github.com/vishvananda/netlink", packages: []pattern{"etcd/internal/address"},
 		why: "only floating addresses change the network",
 	},
 	{
-		module: "github.com/mdlayher/arp", packages: []pattern{"etcd/address"},
+		module: "github.com/mdlayher/arp", packages: []pattern{"etcd/internal/address"},
 		why: "it announces an IPv4 address",
 	},
 	{
-		module: "github.com/mdlayher/ndp", packages: []pattern{"etcd/address"},
+		module: "github.com/mdlayher/ndp", packages: []pattern{"etcd/internal/address"},
 		why: "it announces an IPv6 address",
 	},
 	{
@@ -186,11 +186,11 @@ var homes = []home{
 		why: "only the emulated pmxcfs serves a file system",
 	},
 	{
-		module: "github.com/prometheus/common", packages: []pattern{"hactl/monitor/exposition"},
+		module: "github.com/prometheus/common", packages: []pattern{"hactl/exposition"},
 		why: "the text formats of metrics",
 	},
 	{
-		module: "github.com/prometheus/client_model", packages: []pattern{"hactl/monitor/exposition"},
+		module: "github.com/prometheus/client_model", packages: []pattern{"hactl/exposition"},
 		why: "the types that these formats are written from",
 	},
 	{

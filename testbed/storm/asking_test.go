@@ -11,8 +11,6 @@ import (
 
 	crmpve "pveha/crm/pve"
 	"pveha/hactl"
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
 	"pveha/hactl/whatif"
 	hanode "pveha/internal/node"
 	"pveha/internal/node/linkwatch"
@@ -25,7 +23,7 @@ type asked struct {
 	*Cluster
 	t *testing.T
 	// prepare may change the environment of a call.
-	prepare func(env *subcmd.Env, stdio *hactl.Stdio)
+	prepare func(env *hactl.Env, stdio *hactl.Stdio)
 }
 
 // call is the result of a call of ha-manager.
@@ -40,16 +38,16 @@ func newAsked(t *testing.T, text string) *asked {
 	require.NoError(t, err, text)
 	c, err := newCluster(h)
 	require.NoError(t, err)
-	return &asked{Cluster: c, t: t, prepare: func(*subcmd.Env, *hactl.Stdio) {}}
+	return &asked{Cluster: c, t: t, prepare: func(*hactl.Env, *hactl.Stdio) {}}
 }
 
 // atNight is the clock of a process in a time zone in which a history begins at 03:13.
-type atNight struct{ subcmd.Clock }
+type atNight struct{ hactl.Clock }
 
 func (c atNight) Now() time.Time { return c.Clock.Now().In(time.FixedZone("", 5*60*60)) }
 
 // plainHost is a node without a file of watchdog settings.
-type plainHost struct{ subcmd.Host }
+type plainHost struct{ hactl.Host }
 
 func (plainHost) WatchdogSettings() (wdconfig.Settings, error) { return wdconfig.Settings{}, nil }
 
@@ -59,9 +57,9 @@ func (a *asked) manager(at int, node string, args ...string) *call {
 	a.loop.At(time.Duration(at)*time.Second, func() {
 		a.byName[node].start(namePerson, func(p *process) {
 			fs := p.client()
-			env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
+			env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: node, Root: true, Clock: atNight{p.clock()}})
 			env.Host, env.Watchdog = plainHost{env.Host}, nil
-			env.Snapshot = func(context.Context) (subcmd.Snapshot, error) {
+			env.NewPredictor = func(context.Context) (hactl.Predictor, error) {
 				master, err := crmpve.New(crmpve.Config{Config: hanode.Config{
 					Node: node, Files: store.Pmxcfs{FS: fs}, Clock: p.clock(), StateDir: "/nonexistent", Links: linkwatch.Config{Off: true},
 				}})

@@ -14,8 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
-	"pveha/hactl/chronicle"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/historyquery"
 	"pveha/internal/history"
 	"pveha/internal/history/recorder"
 	"pveha/testbed/kit/await"
@@ -120,10 +119,10 @@ func TestTenQuestions(t *testing.T) {
 	const master = "node3"
 	a := newAsked(t, theNight)
 	a.pvestatd()
-	a.prepare = func(env *subcmd.Env, stdio *hactl.Stdio) {
+	a.prepare = func(env *hactl.Env, stdio *hactl.Stdio) {
 		stdio.Terminal, env.Machine = terminal{}, nil
-		env.History = &chronicle.Machine{Node: master, Dir: a.recordOf(master), Clock: env.Clock}
-		env.History.Peers = func(context.Context) ([]chronicle.Peer, error) { return nil, nil }
+		env.History = &historyquery.Machine{Node: master, Dir: a.recordOf(master), Clock: env.Clock}
+		env.History.Peers = func(context.Context) ([]historyquery.Peer, error) { return nil, nil }
 	}
 	var calls []*call
 	for i, command := range commands {

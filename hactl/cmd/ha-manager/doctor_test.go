@@ -10,9 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
-	"pveha/hactl/console"
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
@@ -24,9 +22,9 @@ func TestDoctorFindsGuestsThatWouldNotBeRecovered(t *testing.T) {
 	doctor := func() string {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
-			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
 		}
 		var out strings.Builder
 		hactl.Run(t.Context(), env, hactl.Stdio{Out: &out, Err: io.Discard}, []string{"doctor", "--all"})

@@ -7,11 +7,8 @@ import (
 	"os"
 
 	"pveha/hactl"
-	"pveha/hactl/console"
 	"pveha/hactl/doctor"
-	"pveha/hactl/live"
-	"pveha/hactl/perlcmd"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/counters"
 	"pveha/internal/daemon"
 	"pveha/internal/history/recorder"
@@ -29,7 +26,7 @@ var root = pmxcfsio.DefaultRoot
 var historyDir = recorder.DefaultDir
 
 // perlProgram is the command of the Perl package. Test builds set a different one.
-var perlProgram = perlcmd.Diverted
+var perlProgram = hactl.DivertedPerlProgram
 
 func main() { os.Exit(run()) }
 
@@ -38,18 +35,18 @@ func run() int {
 		return 0
 	}
 	// This comes first, so that the Perl program inherits no signal settings or limits of ours.
-	if note := hactl.HandOver(perlcmd.Program{Path: perlProgram}, os.Args[1:]); note != "" {
+	if note := hactl.HandOver(hactl.PerlProgram{Path: perlProgram}, os.Args[1:]); note != "" {
 		defer fmt.Fprintln(os.Stderr, note)
 	}
-	return console.Run(environment)
+	return hactl.Main(environment)
 }
 
 // environment returns the cluster of this node. pmxcfs can only be asked if the file
 // system is at its usual mount point.
-func environment() (subcmd.Env, func(), error) {
+func environment() (cli.Env, func(), error) {
 	node, err := daemon.NodeName()
 	if err != nil {
-		return subcmd.Env{}, nil, err
+		return cli.Env{}, nil, err
 	}
 	cfg := pmxcfsio.Config{Root: root}
 	end := func() {}
@@ -59,14 +56,14 @@ func environment() (subcmd.Env, func(), error) {
 	}
 	fs, err := pmxcfsio.New(cfg)
 	if err != nil {
-		return subcmd.Env{}, nil, err
+		return cli.Env{}, nil, err
 	}
 	files := store.Pmxcfs{FS: fs}
-	env := live.New(live.Config{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
-	env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) { return console.Snapshot(ctx, node, files) }
+	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: cfg.IPC, Node: node, Root: os.Geteuid() == 0, HistoryDir: historyDir, Settings: wdconfig.File})
+	env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) { return hactl.NewPredictor(ctx, node, files) }
 	if root == pmxcfsio.DefaultRoot { // another mount is not that of this machine
 		env.Machine = doctor.ThisMachine
 	}
-	env.Exporter = live.Exporter{FS: files, Node: node, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
+	env.Exporter = hactl.Exporter{FS: files, Node: node, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}
 	return env, end, nil
 }

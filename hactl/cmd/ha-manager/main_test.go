@@ -12,8 +12,7 @@ import (
 	"time"
 
 	"pveha/hactl"
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
 
@@ -28,15 +27,34 @@ type machine struct{ program, root, perl, history string }
 // guests is the number of guests in a cluster; all are managed by HA.
 const guests = 1000
 
+// buildDir holds the compiled command and, below "node", the paths that are compiled into it.
+var buildDir string
+
+func TestMain(m *testing.M) {
+	var err error
+	if buildDir, err = os.MkdirTemp("", "ha-manager"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(buildDir)
+	m.Run()
+}
+
+// build returns a fresh machine. The command is compiled only once, so all machines have the same
+// paths, and the tests that use one cannot run in parallel.
 func build(t testing.TB) machine {
 	t.Helper()
-	dir := t.TempDir()
+	dir, compiled := filepath.Join(buildDir, "node"), filepath.Join(buildDir, "ha-manager")
 	m := machine{program: filepath.Join(dir, "ha-manager"), root: filepath.Join(dir, "pve"), perl: filepath.Join(dir, "perl")}
 	m.history = filepath.Join(dir, "history")
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w -X main.root="+m.root+" -X main.perlProgram="+m.perl+" -X main.historyDir="+m.history, "-o", m.program, ".")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, string(out))
+	if _, err := os.Stat(compiled); err != nil {
+		cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w -X main.root="+m.root+" -X main.perlProgram="+m.perl+" -X main.historyDir="+m.history, "-o", compiled, ".")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, string(out))
+	}
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
+	require.NoError(t, os.Link(compiled, m.program))
 	m.fill(t, guests)
 	return m
 }
@@ -86,7 +104,7 @@ func (m machine) fill(t testing.TB, guests int) {
 
 // questions counts the requests of a command to the cluster file system.
 type questions struct {
-	subcmd.Cluster
+	cli.Cluster
 	asked int
 }
 
@@ -118,7 +136,7 @@ func statusCost(t *testing.T, guests int) (asked int, allocations float64) {
 	m.fill(t, guests)
 	fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 	require.NoError(t, err)
-	env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+	env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
 	q := &questions{Cluster: env.Cluster}
 	env.Cluster = q
 	allocations = testing.AllocsPerRun(5, func() {

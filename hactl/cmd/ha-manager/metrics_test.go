@@ -10,10 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
-	"pveha/hactl/console"
-	"pveha/hactl/live"
-	"pveha/hactl/monitor"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/metrics"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
 )
@@ -46,11 +44,11 @@ func TestMetricsGoThroughTheEncoder(t *testing.T) {
 
 // unencoded counts samples in place of encoding them.
 type unencoded struct {
-	live.Exporter
+	hactl.Exporter
 	samples *int
 }
 
-func (u unencoded) Encode(_ context.Context, families []monitor.Family, _ monitor.Format) ([]byte, error) {
+func (u unencoded) Encode(_ context.Context, families []metrics.Family, _ metrics.Format) ([]byte, error) {
 	*u.samples = 0
 	for _, f := range families {
 		*u.samples += len(f.Samples)
@@ -64,11 +62,11 @@ func TestMetricsCostNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fill(t, guests)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
-			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
 		}
-		env.Exporter = unencoded{live.Exporter{FS: store.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
+		env.Exporter = unencoded{hactl.Exporter{FS: store.Pmxcfs{FS: fs}, CountsDir: m.root}, &samples}
 		allocations = testing.AllocsPerRun(1, func() {
 			var errs strings.Builder
 			require.Zero(t, hactl.Run(t.Context(), env, hactl.Stdio{Out: &errs, Err: &errs}, []string{"metrics"}))

@@ -10,9 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
-	"pveha/hactl/console"
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/store"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/released"
@@ -26,9 +24,9 @@ func TestReleasedExitCodes(t *testing.T) {
 	note := func(cluster string, calls ...string) {
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
-			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true, HistoryDir: m.history})
+		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
 		}
 		for _, call := range calls {
 			exit := hactl.Run(t.Context(), env, hactl.Stdio{Out: io.Discard, Err: io.Discard}, strings.Fields(call))

@@ -18,9 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/hactl"
-	"pveha/hactl/console"
-	"pveha/hactl/live"
-	"pveha/hactl/subcmd"
+	"pveha/hactl/internal/cli"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/store"
@@ -84,9 +82,9 @@ func TestEachLossCostsNoMorePerGuestInALargeCluster(t *testing.T) {
 		m.fillBusy(t, "node1", guests, 3)
 		fs, err := pmxcfsio.New(pmxcfsio.Config{Root: m.root})
 		require.NoError(t, err)
-		env := live.New(live.Config{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
-		env.Snapshot = func(ctx context.Context) (subcmd.Snapshot, error) {
-			return console.Snapshot(ctx, "node1", store.Pmxcfs{FS: fs})
+		env := hactl.NewEnv(hactl.NodeConfig{FS: store.Pmxcfs{FS: fs}, Node: "node1", Root: true})
+		env.NewPredictor = func(ctx context.Context) (cli.Predictor, error) {
+			return hactl.NewPredictor(ctx, "node1", store.Pmxcfs{FS: fs})
 		}
 		var before, after runtime.MemStats
 		var out strings.Builder

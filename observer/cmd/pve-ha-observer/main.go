@@ -10,14 +10,12 @@ import (
 	"syscall"
 
 	"pveha/hactl"
-	"pveha/hactl/console"
 	"pveha/hactl/doctor"
 	"pveha/internal/daemon"
 	"pveha/internal/ha"
 	"pveha/internal/inert"
 	"pveha/internal/version"
-	"pveha/observer/answer"
-	"pveha/observer/watch"
+	"pveha/observer"
 	"pveha/pmxcfsio/ipcc"
 	"pveha/watchdogmux/expiry"
 )
@@ -34,8 +32,8 @@ func run(args []string) int {
 	case len(args) != 1 || args[0] != "daemon":
 		ipc := ipcc.New(ipcc.Config{})
 		defer func() { _ = ipc.Close() }() // the process ends
-		node := answer.Node{Name: name, IPC: ipc, Dir: watch.Dir, Machine: doctor.ThisMachine}
-		return console.Main(func(ctx context.Context, stdio hactl.Stdio) int { return node.Run(ctx, stdio, args) })
+		node := observer.Node{Name: name, IPC: ipc, Dir: observer.Dir, Machine: doctor.ThisMachine}
+		return hactl.WithConsole(func(ctx context.Context, stdio hactl.Stdio) int { return node.Run(ctx, stdio, args) })
 	default:
 		err = serve(name)
 	}
@@ -56,5 +54,5 @@ func serve(node string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	log := func(e ha.Entry) { fmt.Fprintln(os.Stderr, inert.Line(e.Text)) }
-	return watch.Run(ctx, watch.Config{Node: node, Boot: expiry.BootID(), Dir: watch.Dir, Log: log, Program: program})
+	return observer.Watch(ctx, observer.WatchConfig{Node: node, Boot: expiry.BootID(), Dir: observer.Dir, Log: log, Program: program})
 }

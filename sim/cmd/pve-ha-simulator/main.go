@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"pveha/internal/version"
-	"pveha/sim/playground"
+	"pveha/sim/internal/playground"
 )
 
 // name is that of the program in messages. It is installed as pve-ha-go-simulator, because

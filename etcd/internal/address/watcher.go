@@ -1,0 +1,215 @@
+package address
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"pveha/etcd/internal/owner"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Times of the watcher, in seconds.
+const (
+	// firstPause is the time from the arrival of an address to its second announcement, and the pause after a failure.
+	firstPause = 1
+	// lastPause is that up to which it doubles. The owner never stops: a neighbour may have been away, or misled by a
+	// node that had the address wrongly.
+	lastPause = 16
+)
+
+// Watcher tells which addresses are on this node, whoever owns them.
+type Watcher struct {
+	Config
+	second time.Duration
+	wake   func()
+	work   chan struct{}
+
+	mu        sync.Mutex
+	listening bool
+	runs      map[ha.SID]bool // of all services; nil: not known
+	ended     []ha.SID
+	kills     map[ha.SID]bool
+
+	// These belong to the goroutine of Run.
+	refusals  ha.Refusals
+	complaint string
+}
+
+// NewWatcher returns a watcher, which knows nothing until it runs. It calls wake when an address has come or
+// gone. second is the length of one, for tests.
+func NewWatcher(cfg Config, second time.Duration, wake func()) *Watcher {
+	return &Watcher{Config: cfg, second: second, wake: wake, work: make(chan struct{}, 1), kills: map[ha.SID]bool{}}
+}
+
+// Alive reports whether an address is here, and whether that is known.
+func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	alive, known = w.runs[sid]
+	return alive, known
+}
+
+// Processes returns the addresses that are here. It fails while that is not known.
+func (w *Watcher) Processes() ([]ha.SID, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.runs == nil {
+		return nil, fmt.Errorf("the addresses of node '%s' are not known", w.Name)
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.runs)), func(sid ha.SID) bool { return !w.runs[sid] }), nil
+}
+
+// Ended returns the addresses that have gone since its last call.
+func (w *Watcher) Ended() (ended []ha.SID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	ended, w.ended = w.ended, nil
+	return ended
+}
+
+// Kill begins to remove an address that belongs to another node.
+func (w *Watcher) Kill(sid ha.SID) { w.note(func() { w.kills[sid] = true }) }
+
+// note makes a change, and then Run look again.
+func (w *Watcher) note(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change()
+	select {
+	case w.work <- struct{}{}:
+	default:
+	}
+}
+
+func (w *Watcher) listen(ctx context.Context) {
+	for ctx.Err() == nil {
+		_ = w.Network.Watch(ctx.Done(), func() { w.note(func() { w.listening = true }) }) // meanwhile workers check the addresses
+		w.note(func() { w.listening = false })
+		select {
+		case <-time.After(firstPause * w.second):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Run watches until ctx ends.
+func (w *Watcher) Run(ctx context.Context) {
+	var listener sync.WaitGroup
+	defer listener.Wait()
+	listener.Go(func() { w.listen(ctx) })
+	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
+	defer changes.Close()
+	var owners map[string]string // perhaps old
+	pause := firstPause * w.second
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		due := false
+		select {
+		case events := <-changes.Events():
+			if !owner.Changed(events) {
+				continue
+			}
+		case <-w.work:
+		case <-timer.C:
+			due = true
+		case <-ctx.Done():
+			return
+		}
+		if now, err := w.Services(ctx, ha.AddressType); err == nil { // the LRM says that the store fails
+			owners = now
+		}
+		news, err := w.tend(ctx, owners, due)
+		w.complain(ctx, err)
+		switch {
+		case news || err != nil || owners == nil:
+			pause = firstPause * w.second
+			timer.Reset(pause)
+		case due && len(owners) > 0:
+			pause = min(2*pause, lastPause*w.second)
+			timer.Reset(pause)
+		}
+	}
+}
+
+func (w *Watcher) complain(ctx context.Context, err error) {
+	last := w.complaint
+	w.complaint = ""
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	w.complaint = err.Error()
+	if w.complaint != last {
+		w.Log(ha.Entry{Level: ha.LevelWarning, Text: "cannot look after the addresses of this node - " + w.complaint})
+	}
+}
+
+// tend looks at all addresses, and reports whether that has changed what the LRM is told.
+func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce bool) (news bool, failure error) {
+	if owners == nil {
+		return false, nil
+	}
+	w.mu.Lock()
+	kills, listening := w.kills, w.listening
+	w.kills = map[ha.SID]bool{}
+	w.mu.Unlock()
+	links, err := w.Network.Links()
+	if err != nil {
+		return w.set(nil), err
+	}
+	names, runs, refusals := slices.Sorted(maps.Keys(owners)), map[ha.SID]bool{}, ha.Refusals{}
+	var chores []func() error
+	for _, name := range names {
+		a, err := Parse(name)
+		if err != nil {
+			continue // it is never added
+		}
+		if _, refusal := links.Place(a); refusal != "" {
+			refusals[name] = refusal
+		}
+		here := links.holding(a.Addr())
+		runs[a.sid()] = here != nil
+		switch {
+		case here == nil:
+		case kills[a.sid()]:
+			chores = append(chores, func() error { return w.Expel(ctx, a.sid(), func() error { return w.remove(a) }) })
+		case announce && owners[name] == w.Name:
+			chores = append(chores, func() error { return w.Network.Announce(here[0].Link, a.Addr()) })
+		}
+	}
+	if !listening && len(runs) > 0 {
+		runs = nil
+	}
+	news = w.set(runs)
+	for _, chore := range chores {
+		if err := chore(); err != nil {
+			failure = err
+		}
+	}
+	w.Tell(w.Log, ha.AddressType, names, w.refusals, refusals)
+	w.refusals = refusals
+	if err := w.Publish(ctx, ha.AddressType, refusals); err != nil {
+		return news, err
+	}
+	return news, failure
+}
+
+func (w *Watcher) set(runs map[ha.SID]bool) (news bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for sid, alive := range runs {
+		if w.runs[sid] && !alive {
+			w.ended = append(w.ended, sid)
+		}
+	}
+	news, w.runs = !maps.Equal(w.runs, runs), runs
+	if news {
+		w.wake()
+	}
+	return news
+}

@@ -1,0 +1,68 @@
+package admin
+
+import (
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/etcd/internal/etcdstore"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Fresh is what a new cluster begins with.
+type Fresh struct {
+	Files     map[string][]byte
+	Recovered []ha.SID // the services of the other machines, sorted
+	Disarmed  bool
+}
+
+// Fresh returns the files for a cluster whose first node is founder, once a person has stated that all other
+// machines are off.
+//
+// It keeps the configuration and the owners. No lock, promise, guard, order, command or result of the old
+// cluster is carried over. The services of the other nodes are in the state in which a fencing leaves them, so
+// the master places them by the rules. A disarmed cluster stays so: people may have started its services anywhere.
+func (b Backup) Fresh(founder string) (Fresh, error) {
+	old := &ha.ManagerStatus{}
+	if raw := b.Files[pmxcfsio.ManagerStatusFile]; len(raw) > 0 {
+		var err error
+		if old, err = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw); err != nil {
+			return Fresh{}, fmt.Errorf("cannot tell whether HA was disarmed: %w", err)
+		}
+	}
+	status := &ha.ManagerStatus{Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{}}
+	fresh := Fresh{Files: map[string][]byte{}, Disarmed: old.Disarm != nil}
+	status.Disarm = old.Disarm
+	resources, _ := hacfg.ParseResources(pmxcfsio.ResourcesFile, b.Files[pmxcfsio.ResourcesFile]) // the master reports its problems
+	managed := map[string]ha.SID{}
+	for sid, r := range resources.ByID {
+		if r.State != ha.RequestIgnored {
+			managed[sid.Name()] = sid
+		}
+	}
+	for file, data := range b.Files {
+		node, name, isOwner := etcdstore.Owner(file)
+		switch sid := managed[name]; {
+		case !isOwner && passing(file):
+			continue
+		case !isOwner:
+		case sid == "": // no master moves it, and its node may never return
+			file = strings.Replace(file, "nodes/"+node, "nodes/"+founder, 1)
+		case node != founder && !fresh.Disarmed:
+			status.ServiceStatus[sid] = &ha.ServiceStatus{State: ha.Recovery, Node: node, UID: rand.Text(), Guarded: true}
+		}
+		fresh.Files[file] = data
+	}
+	fresh.Files[pmxcfsio.ManagerStatusFile], fresh.Recovered = status.Encode(), slices.Sorted(maps.Keys(status.ServiceStatus))
+	return fresh, nil
+}
+
+// passing reports whether a file holds only for the daemons that have written it.
+func passing(file string) bool {
+	return strings.HasPrefix(file, "nodes/") || strings.HasPrefix(file, pmxcfsio.ConfirmedFile("")) ||
+		file == pmxcfsio.CommandsFile || file == pmxcfsio.RollCallFile
+}

@@ -1,0 +1,81 @@
+// Package daemons has the main functions of the CRM and the LRM of a cluster on etcd.
+package daemons
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+	"time"
+
+	crmprogram "pveha/crm/program"
+	"pveha/etcd/internal/address"
+	"pveha/etcd/internal/settings"
+	"pveha/etcd/internal/unit"
+	"pveha/internal/daemon"
+	"pveha/internal/ha"
+	"pveha/internal/node/launch"
+	"pveha/internal/node/notify"
+	"pveha/lrm/action"
+	lrmprogram "pveha/lrm/program"
+	"pveha/lrm/pve"
+)
+
+// hook is a program that the administrator may install. It gets each notification as JSON on its standard input.
+var hook = notify.Config{Program: []string{filepath.Join(settings.Local.Config(), "notify")}, Optional: true}
+
+var lockDir = filepath.Join(lrmprogram.RunDir, "units")
+
+// CRM is the program pve-ha-crm. It ends the process.
+func CRM() { launch.Main(crmprogram.CRM(crmprogram.Config{Store: openStore, Notify: hook})) }
+
+// LRM is the program pve-ha-lrm. It ends the process.
+func LRM() {
+	launch.Main(lrmprogram.LRM(lrmprogram.Config{
+		Store: openStore, Open: openUnits,
+		Agent: func(c launch.Cluster, o action.Order, log func(ha.Entry)) action.Agent {
+			return newAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
+		},
+	}))
+}
+
+func openStore() (launch.Cluster, error) {
+	name, err := daemon.NodeName()
+	if err != nil {
+		return launch.Cluster{}, err
+	}
+	files, err := settings.Open()
+	if err != nil {
+		return launch.Cluster{}, err
+	}
+	return launch.Cluster{Node: name, Files: files, Close: files.Close}, nil
+}
+
+func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
+	units := unit.Config{Node: cfg.Node, Files: cfg.Files, Log: cfg.Log, LockDir: lockDir}
+	watcher := unit.NewWatcher(units)
+	warden := unit.NewWarden(watcher)
+	addresses := address.NewWatcher(addressesOf(units), time.Second, watcher.Wake)
+	cfg.Brisk = true
+	ctx, stop := context.WithCancel(context.Background())
+	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.NewProbe(ctx, watcher), hook
+	var loops sync.WaitGroup
+	return lrmprogram.Services{
+		Agent: newAgent(units, action.Order{}),
+		Silencer: silencer{workersIn(lrmprogram.RunDir).end, func(sid ha.SID) (stopper, func()) {
+			if sid.Type() == ha.AddressType {
+				return address.Agent{Config: addressesOf(units), Order: action.OwnStop(sid)}, func() {}
+			}
+			agent := unit.NewAgent(units, action.OwnStop(sid))
+			return agent, agent.Close
+		}},
+		Start: func() {
+			loops.Go(func() { watcher.Run(ctx) })
+			loops.Go(func() { warden.Run(ctx) })
+			loops.Go(func() { addresses.Run(ctx) })
+		},
+		Close: func() {
+			stop()
+			loops.Wait()
+		},
+	}, nil
+}

@@ -1,0 +1,49 @@
+package daemons
+
+import (
+	"errors"
+	"slices"
+
+	"pveha/etcd/internal/address"
+	"pveha/etcd/internal/unit"
+	"pveha/internal/ha"
+	"pveha/lrm/pve"
+)
+
+// services is what the LRM sees of both kinds. The addresses wake it through the units.
+type services struct {
+	*unit.Warden
+	addresses *address.Watcher
+}
+
+var _ pve.Guests = services{}
+
+func (s services) Alive(sid ha.SID) (alive, known bool) {
+	if sid.Type() == ha.AddressType {
+		return s.addresses.Alive(sid)
+	}
+	return s.Warden.Alive(sid)
+}
+
+func (s services) Processes() ([]ha.SID, error) {
+	addresses, failure := s.addresses.Processes()
+	units, err := s.Warden.Processes()
+	return append(addresses, units...), errors.Join(failure, err)
+}
+
+func (s services) RunState(sid ha.SID) string {
+	if alive, _ := s.addresses.Alive(sid); alive {
+		return ha.RunStateRunning
+	}
+	return s.Warden.RunState(sid)
+}
+
+func (s services) Kill(sid ha.SID) error {
+	if sid.Type() == ha.AddressType {
+		s.addresses.Kill(sid)
+		return nil
+	}
+	return s.Warden.Kill(sid)
+}
+
+func (s services) Ended() []ha.SID { return slices.Concat(s.addresses.Ended(), s.Warden.Ended()) }

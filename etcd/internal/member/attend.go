@@ -1,0 +1,85 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync"
+	"syscall"
+	"time"
+
+	"pveha/etcd/internal/etcdstore"
+	"pveha/etcd/internal/manager"
+	"pveha/etcd/internal/settings"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+)
+
+// The list of members is read again when the nodes change, and otherwise after these times.
+const (
+	rosterPeriod = 5 * time.Minute
+	rosterRetry  = 5 * time.Second
+)
+
+// Attend keeps the node online, and its list of members current, until ctx ends.
+func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
+	store, err := s.Open()
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { manager.Answer(ctx, store) })
+	if s.Embedded() {
+		beside.Go(func() { followRoster(ctx, s, store, log) })
+	}
+	store.Attendant(published(s), log).Run(ctx)
+	return nil
+}
+
+// published has what a node of Proxmox VE tells about itself. The release is the one that has all features
+// of these daemons.
+func published(s *settings.Settings) map[string]string {
+	values := map[string]string{"version-info": fmt.Sprintf(`{"version":%q}`, release.EqualManager)}
+	if s.Embedded() {
+		values[manager.HistoryURLKey] = s.PeerURL()
+	}
+	var machine syscall.Sysinfo_t
+	if syscall.Sysinfo(&machine) == nil {
+		values["static-info"] = fmt.Sprintf(`{"cpus":%d,"memory":%d}`, runtime.NumCPU(), machine.Totalram*uint64(machine.Unit))
+	}
+	return values
+}
+
+func followRoster(ctx context.Context, s *settings.Settings, store *etcdstore.Store, log func(ha.Entry)) {
+	watcher := store.Watch(ctx, pmxcfsio.WatchConfig{})
+	defer watcher.Close()
+	due := time.NewTimer(0)
+	defer due.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case events := <-watcher.Events():
+			for _, e := range events {
+				if e.Change == pmxcfsio.MembersChanged {
+					due.Reset(0)
+				}
+			}
+		case <-due.C:
+			due.Reset(rosterRetry)
+			roster, err := Ask(ctx, s, s.Endpoints())
+			if err != nil {
+				continue // the attendant reports that
+			}
+			_ = roster.Close() // it has only read
+			if err := s.Remember(roster.Endpoints()); err != nil {
+				log(ha.Entry{Level: ha.LevelWarning, Text: fmt.Sprintf("cannot store the list of members - %v", err)})
+				continue
+			}
+			due.Reset(rosterPeriod)
+		}
+	}
+}

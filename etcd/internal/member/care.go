@@ -1,0 +1,123 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/etcdserver"
+
+	"pveha/etcd/internal/settings"
+	"pveha/etcd/internal/trust"
+	"pveha/internal/ha"
+)
+
+const (
+	carePeriod = time.Second
+	// lookLimit is how long a member waits for the port of another. It delays a start while one is dead.
+	lookLimit = time.Second
+	// lookPeriod is the longest time between two looks for an heir. The first come sooner, as a network may be late.
+	lookPeriod = 30 * time.Second
+)
+
+// The reasons for which a member is barred.
+const (
+	replaced = "this cluster was replaced by 'restore' or 'recover'"
+	damaged  = "the database of this member differs from that of the others: check its disk and memory, move its services away"
+	rejoin   = ": run 'pve-ha-etcd leave' here, and join again"
+)
+
+// Barred returns why the member of a node must not run, and what helps, or "".
+func Barred(s *settings.Settings) string {
+	why, _ := os.ReadFile(s.Place.Barred()) // then it is not
+	return strings.TrimSpace(string(why))
+}
+
+// Replaced reports whether the node has found that its cluster is no more.
+func Replaced(s *settings.Settings) bool { return strings.HasPrefix(Barred(s), replaced) }
+
+func look(ctx context.Context, s *settings.Settings, endpoints []string) map[string]trust.Sight {
+	authority, _ := trust.LoadAuthority(s.Place) // it needs no key
+	return authority.Look(ctx, s, endpoints, lookLimit)
+}
+
+func barIfReplaced(ctx context.Context, s *settings.Settings) error {
+	for endpoint, sight := range look(ctx, s, s.Endpoints()) {
+		if sight == trust.Heir {
+			return settings.Write(s.Place.Barred(), fmt.Appendf(nil, "%s, and goes on at %s%s\n", replaced, endpoint, rejoin))
+		}
+	}
+	return nil
+}
+
+// caretaker does what a running member has to do by itself.
+type caretaker struct {
+	s      *settings.Settings
+	server *etcdserver.EtcdServer
+	log    func(ha.Entry)
+}
+
+// run returns an error when the member has to end, or else nil when ctx has.
+func (c *caretaker) run(ctx context.Context) error {
+	tick := time.NewTicker(carePeriod / 4) // until it is on record
+	defer tick.Stop()
+	for recorded, pause, due := false, carePeriod, time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		step, cancel := context.WithTimeout(ctx, 2*lookLimit)
+		err := c.heedAlarms(step)
+		if err == nil && time.Now().After(due) {
+			pause, due = min(2*pause, lookPeriod), time.Now().Add(pause)
+			err = barIfReplaced(step, c.s)
+		}
+		if why := Barred(c.s); err == nil && why != "" {
+			err = errors.New(why)
+		}
+		// A join that is taken back may be repeated, so its certificate is not recorded yet.
+		if err == nil && !recorded && !c.s.Place.Unfinished() && record(step, c.s, c.server) == nil {
+			recorded = true
+			tick.Reset(carePeriod)
+		}
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// heedAlarms lets the others go on without a member that is corrupt. While that alarm stands, etcd refuses
+// every write, which would reset every node. It stays if no majority agrees on the data: then it names no member.
+func (c *caretaker) heedAlarms(ctx context.Context) error {
+	for _, alarm := range c.server.Alarms() {
+		id := types.ID(alarm.MemberID)
+		if alarm.Alarm != etcdserverpb.AlarmType_CORRUPT || id == 0 {
+			continue
+		}
+		if id == c.server.MemberID() {
+			return settings.Write(c.s.Place.Barred(), []byte(damaged+rejoin+"\n"))
+		}
+		name, runs := id.String(), false
+		if m := c.server.Cluster().Member(id); m != nil {
+			for _, sight := range look(ctx, c.s, m.ClientURLs) {
+				runs = runs || sight == trust.Fellow
+			}
+			name = m.Name
+		}
+		if runs {
+			continue
+		}
+		request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_DEACTIVATE, MemberID: alarm.MemberID, Alarm: alarm.Alarm}
+		if _, err := c.server.Alarm(ctx, request); err == nil { // or else with the next tick
+			c.log(ha.Entry{Level: ha.LevelErr, Text: fmt.Sprintf("the database of the member on '%s' is corrupt: the cluster goes on without its vote", name)})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,253 @@
+package member
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/client/pkg/v3/transport"
+	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/etcdhttp"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/rafthttp"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"pveha/etcd/internal/manager"
+	"pveha/etcd/internal/settings"
+)
+
+// A signature of the authority is not enough to be let in, since every node has had its key. Each member
+// records its certificate under its ID, and that counts for as long as etcd has this member. So a node loses
+// its access by being removed, whichever release removes it.
+
+// The keys lie beside those of the store, so no replica has them.
+const (
+	certKeys   = "/pveha-gate/cert/"    // by the ID of a member: the digest of its certificate
+	inviteKeys = "/pveha-gate/invited/" // by name: empty, from the use of a token until the machine has joined
+)
+
+const (
+	// verdictLimit is how long a member may take to learn what the majority has.
+	verdictLimit = time.Second
+	// verdictLife is for how long a certificate that is not on record is let in without a new look.
+	verdictLife = 2 * time.Second
+)
+
+// ErrLeft is the answer to a machine whose certificate counts no more.
+var ErrLeft = errors.New("this node was removed from the cluster: run 'pve-ha-etcd leave'")
+
+var errUnsure = errors.New("this member has no quorum, and does not know the certificate")
+
+type digest = [sha256.Size]byte
+
+// gate decides on each request, on both ports.
+type gate struct {
+	s      *settings.Settings
+	server *etcdserver.EtcdServer
+	opened chan struct{} // then there is a server
+
+	mu       sync.Mutex
+	recorded map[digest]types.ID
+	passed   map[digest]verdict
+}
+
+type verdict struct {
+	err   error
+	until time.Time
+}
+
+func newGate(s *settings.Settings) *gate {
+	return &gate{s: s, opened: make(chan struct{}), recorded: map[digest]types.ID{}, passed: map[digest]verdict{}}
+}
+
+func (g *gate) open(server *etcdserver.EtcdServer) {
+	g.server = server
+	close(g.opened)
+}
+
+// check returns nil, [ErrLeft] or errUnsure.
+func (g *gate) check(ctx context.Context, cert *x509.Certificate) error {
+	<-g.opened
+	sum := sha256.Sum256(cert.Raw)
+	g.mu.Lock()
+	id, known := g.recorded[sum]
+	last := g.passed[sum]
+	g.mu.Unlock()
+	switch {
+	case known && g.server.Cluster().Member(id) != nil:
+		return nil
+	case time.Now().Before(last.until):
+		return last.err
+	}
+	ctx, cancel := context.WithTimeout(ctx, verdictLimit)
+	defer cancel()
+	id, err := g.judge(ctx, cert)
+	if err != nil && id == 0 { // this member may be behind
+		if g.server.LinearizableReadNotify(ctx) != nil {
+			err = errUnsure
+		} else {
+			id, err = g.judge(ctx, cert)
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if id != 0 {
+		g.recorded[sum] = id
+	} else if !errors.Is(err, ErrLeft) {
+		g.passed[sum] = verdict{err, time.Now().Add(verdictLife)}
+	}
+	return err
+}
+
+// judge goes by the database of this member. It also returns the member that has recorded the certificate, or 0.
+func (g *gate) judge(ctx context.Context, cert *x509.Certificate) (types.ID, error) {
+	certs, err := below(ctx, g.server, certKeys)
+	invited, errInvited := below(ctx, g.server, inviteKeys)
+	if err != nil || errInvited != nil {
+		return 0, errUnsure
+	}
+	members, name := g.server.Cluster().Members(), cert.Subject.CommonName
+	for key, sum := range certs {
+		if id, _ := strconv.ParseUint(key, 16, 64); sum == fingerprint(cert) {
+			if g.server.Cluster().Member(types.ID(id)) == nil {
+				return types.ID(id), ErrLeft
+			}
+			return types.ID(id), nil
+		}
+	}
+	// A member without a record is joining, or has an older release, which records no invitation either.
+	unrecorded := func(m *membership.Member) bool { return !m.IsLearner && certs[m.ID.String()] == "" }
+	taken := func(m *membership.Member) bool { return m.Name == name && certs[m.ID.String()] != "" }
+	if _, expected := invited[name]; !slices.ContainsFunc(members, taken) && (expected || slices.ContainsFunc(members, unrecorded)) {
+		return 0, nil
+	}
+	return 0, ErrLeft
+}
+
+func fingerprint(cert *x509.Certificate) string { return fmt.Sprintf("%x", sha256.Sum256(cert.Raw)) }
+
+// below returns the keys with a prefix that ends in a slash, without it.
+func below(ctx context.Context, server *etcdserver.EtcdServer, prefix string) (map[string]string, error) {
+	found, err := server.KV().Range(ctx, []byte(prefix), []byte(strings.TrimSuffix(prefix, "/")+"0"), mvcc.RangeOptions{})
+	if err != nil {
+		return nil, err
+	}
+	values := map[string]string{}
+	for _, kv := range found.KVs {
+		values[strings.TrimPrefix(string(kv.Key), prefix)] = string(kv.Value)
+	}
+	return values, nil
+}
+
+func invite(ctx context.Context, server *etcdserver.EtcdServer, node string) error {
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	_, err := server.Put(ctx, &etcdserverpb.PutRequest{Key: []byte(inviteKeys + node)})
+	return err
+}
+
+// Disinvite ends the access of a machine that has used a token, and reports whether it had any.
+func (r *Roster) Disinvite(ctx context.Context, node string) (bool, error) {
+	answer, err := r.Delete(ctx, inviteKeys+node)
+	return err == nil && answer.Deleted > 0, err
+}
+
+// record stores the certificate of this member, which ends its invitation.
+func record(ctx context.Context, s *settings.Settings, server *etcdserver.EtcdServer) error {
+	own, err := tls.LoadX509KeyPair(s.Place.Cert(), s.Place.Key())
+	if err != nil {
+		return err
+	}
+	put := &etcdserverpb.PutRequest{Key: []byte(certKeys + server.MemberID().String()), Value: []byte(fingerprint(own.Leaf))}
+	_, err = server.Txn(ctx, &etcdserverpb.TxnRequest{Success: []*etcdserverpb.RequestOp{
+		{Request: &etcdserverpb.RequestOp_RequestPut{RequestPut: put}},
+		{Request: &etcdserverpb.RequestOp_RequestDeleteRange{RequestDeleteRange: &etcdserverpb.DeleteRangeRequest{Key: []byte(inviteKeys + s.Node)}}},
+	}})
+	return err
+}
+
+// interceptors guard the port for clients.
+func (g *gate) interceptors() []grpc.ServerOption {
+	check := func(ctx context.Context) error {
+		err := ErrLeft
+		if p, found := peer.FromContext(ctx); found {
+			if info, secure := p.AuthInfo.(credentials.TLSInfo); secure && len(info.State.PeerCertificates) > 0 {
+				err = g.check(ctx, info.State.PeerCertificates[0])
+			}
+		}
+		if err != nil {
+			return status.Error(codes.FailedPrecondition, err.Error())
+		}
+		return nil
+	}
+	return []grpc.ServerOption{
+		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+			if err := check(ctx); err != nil {
+				return nil, err
+			}
+			return next(ctx, request)
+		}),
+		grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+			if err := check(stream.Context()); err != nil {
+				return err
+			}
+			return next(server, stream)
+		}),
+	}
+}
+
+// peerServer serves other members as etcd does. A member that was away may know nothing of the leader, so
+// one without quorum lets in whom it does not know to have left.
+func (g *gate) peerServer(etcd *embed.Etcd) *http.Server {
+	routes := http.NewServeMux()
+	routes.Handle("/", etcdhttp.NewPeerHandler(etcd.GetLogger(), etcd.Server))
+	routes.Handle(manager.HistoryRoute, manager.HistoryHandler(manager.HistoryCommand))
+	return &http.Server{
+		ReadTimeout: 5 * time.Minute, ErrorLog: log.New(io.Discard, "", 0),
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if err := g.check(r.Context(), r.TLS.PeerCertificates[0]); errors.Is(err, ErrLeft) {
+				http.Error(w, err.Error(), http.StatusUnauthorized) // at 403 and 410 a member would stop
+				return
+			}
+			routes.ServeHTTP(w, r)
+		}),
+	}
+}
+
+func servePeers(s *settings.Settings, server *http.Server) error {
+	secure, err := s.TLS()
+	if err != nil {
+		return err
+	}
+	own, err := tls.LoadX509KeyPair(s.Place.Cert(), s.Place.Key())
+	if err != nil {
+		return err
+	}
+	plain, err := transport.NewListenerWithOpts(strings.TrimPrefix(s.PeerURL(), "https://"), "http",
+		transport.WithTimeout(rafthttp.ConnReadTimeout, rafthttp.ConnWriteTimeout))
+	if err == nil {
+		err = server.Serve(tls.NewListener(plain, &tls.Config{
+			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, ClientCAs: secure.RootCAs, ClientAuth: tls.RequireAndVerifyClientCert,
+		}))
+	}
+	return fmt.Errorf("cannot serve the other members: %w", err)
+}

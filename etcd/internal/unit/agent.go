@@ -1,0 +1,225 @@
+package unit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+
+	"pveha/etcd/internal/owner"
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+	"pveha/pmxcfsio"
+)
+
+// Agent carries out one order for a unit.
+type Agent struct {
+	*driver
+	owners  func() (pmxcfsio.Guests, error) // as of the first call
+	order   action.Order
+	started bool // Start has succeeded
+}
+
+var _ action.Agent = (*Agent)(nil)
+
+// NewAgent returns the agent for an order. The order decides how [Agent.Look] counts a unit that is neither
+// up nor down. With the zero order it counts as running.
+func NewAgent(cfg Config, o action.Order) *Agent {
+	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })
+	isService := func(name string) bool {
+		guests, _ := owners() // without them a stop takes more parts with it, and there is no start
+		return guests.Units[name].Node != ""
+	}
+	return &Agent{driver: newDriver(&cfg, isService), owners: owners, order: o}
+}
+
+// Close ends the connection to systemd.
+func (a *Agent) Close() { a.bus.close() }
+
+// Handles implements [action.Agent].
+func (*Agent) Handles(kind string) bool { return kind == ha.UnitType }
+
+// Look implements [action.Agent].
+func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
+	ctx, name := context.Background(), sid.Name()
+	s, err := a.state(ctx, name)
+	if err != nil {
+		return ha.Guest{}, err
+	}
+	g := ha.Guest{Runs: s.runs(), Here: true}
+	if a.order.State == ha.RequestStop || a.order.State == ha.Stopped {
+		return g, nil // whoever owns it, and without quorum too
+	}
+	if g.Here, err = a.local().Owns(ctx, name); err != nil || a.order.State != ha.Started || s.up() {
+		return g, err
+	}
+	if a.started { // and it has ended since
+		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
+			return g, err
+		}
+	}
+	// No start follows that of a lost worker, and so nothing would clear up after it.
+	g.Runs = g.Runs && a.order.Lost
+	g.Lock, _, err = a.obstacle(ctx, name)
+	return g, err
+}
+
+// obstacle returns what a start has to wait for, or "". To the LRM that is a lock, and no failure. pulled are the
+// services that the start brings up too.
+func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled []string, err error) {
+	if ends, err := a.bus.lrmEnds(ctx); err != nil || ends {
+		return "the LRM ends", nil, err
+	}
+	guests, err := a.owners()
+	if err == nil {
+		pulled, err = a.bus.pulled(ctx, name, a.isService)
+	}
+	for _, other := range pulled {
+		if node := guests.Units[other].Node; node != a.Node {
+			return fmt.Sprintf("it would start %s of node %s", sidOf(other), node), nil, nil
+		}
+	}
+	return "", pulled, err
+}
+
+// Start implements [action.Agent]. After a start that has failed, the unit is down: it may get the state error,
+// in which no watchdog protects it.
+func (a *Agent) Start(sid ha.SID, _ bool) error {
+	ctx, name := context.Background(), sid.Name()
+	err := a.tryStart(ctx, name)
+	a.started = err == nil
+	if a.started || errors.Is(err, ha.ErrNoResult) {
+		return err
+	}
+	if stuck := a.stop(ctx, name, ha.DefaultStopTimeout); stuck != nil || errors.Is(err, errSilent) {
+		return owner.NoResult(errors.Join(err, stuck))
+	}
+	return err
+}
+
+func (a *Agent) tryStart(ctx context.Context, name string) error {
+	s, err := a.state(ctx, name)
+	if err != nil {
+		return err
+	}
+	switch refusal, err := a.bus.refusal(ctx, name, s[0], a.isService); {
+	case err != nil:
+		return err
+	case refusal != "":
+		return fmt.Errorf("refusing to start %s on node '%s' - %s", sidOf(name), a.Node, refusal)
+	}
+	lock, pulled, err := a.obstacle(ctx, name)
+	switch {
+	case err != nil:
+		return owner.NoResult(err)
+	case lock != "":
+		return fmt.Errorf("%s is not started now: %s", sidOf(name), lock)
+	}
+	all := slices.Compact(slices.Sorted(slices.Values(append(pulled, name))))
+	for _, one := range all {
+		release, err := a.local().Exclude(ctx, one)
+		if err != nil {
+			return err
+		}
+		defer release() //nolint:gocritic // all are held until the start has ended
+	}
+	if s[0].left { // of a crash
+		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
+			return err
+		}
+	}
+	for _, one := range all {
+		if err := a.local().Give(ctx, one, a.Node); err != nil {
+			return owner.NoResult(fmt.Errorf("%s is not started without proof that this node owns %s - %w", sidOf(name), one, err))
+		}
+	}
+	a.bus.marks.sweep(s)
+	return a.start(ctx, name, func() bool { return a.calledOff(ctx, sidOf(name)) })
+}
+
+// calledOff reports whether the master wants a service stopped or moved.
+func (a *Agent) calledOff(ctx context.Context, sid ha.SID) bool {
+	raw, err := a.Files.Read(ctx, pmxcfsio.ManagerStatusFile)
+	if err != nil {
+		return false
+	}
+	status, err := ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw)
+	if err != nil {
+		return false
+	}
+	s := status.ServiceStatus[sid]
+	return s != nil && (s.State == ha.RequestStop || s.State.Moves())
+}
+
+// deadSeconds is how long a unit that was found dead may take to stop before it is killed.
+const deadSeconds = 5
+
+// Stopped returns nil if a unit has stopped cleanly, so that another node may start it, and else why not. That takes more
+// than the end of its processes, see [marks]. It needs neither the store nor quorum.
+func (a *Agent) Stopped(sid ha.SID) error {
+	s, err := a.state(context.Background(), sid.Name())
+	if err != nil {
+		return err
+	}
+	return s.stopped()
+}
+
+// Shutdown implements [action.Agent]. Without a timeout, TimeoutStopSec= of the unit counts.
+func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
+	seconds, err := strconv.ParseInt(timeout, 10, 32)
+	if err != nil || seconds < 0 {
+		seconds = ownTimeouts
+	}
+	if a.order.DeadLife != "" {
+		seconds, a.crashed = deadSeconds, true
+	}
+	err = a.stop(context.Background(), sid.Name(), int(seconds))
+	if errors.Is(err, errSilent) {
+		return owner.NoResult(err)
+	}
+	return err
+}
+
+// Halt implements [action.Agent].
+func (a *Agent) Halt(sid ha.SID) error { return a.Shutdown(sid, "0") }
+
+// CheckTarget implements [action.Agent]. A unit that is up is not stopped for a node that would refuse to
+// start it.
+func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
+	ctx := context.Background()
+	refusal := a.local().Refusal(ctx, sid, target)
+	if refusal == "" {
+		return nil
+	}
+	switch p, err := a.bus.properties(ctx, sid.Name()); {
+	case err != nil:
+		return owner.NoResult(err)
+	case p.up():
+		return fmt.Errorf("on node '%s', %s", target, refusal)
+	}
+	return nil
+}
+
+// Migrate implements [action.Agent]. It stops the unit, and the LRM of the target starts it.
+func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
+	a.logf(ha.LevelInfo, sid.Name(), "stopping service %s to move it to node '%s'", sid, target)
+	// No start of another service brings it back before it has left. If /run is full, there is none either.
+	if release, err := a.local().Exclude(context.Background(), sid.Name()); err == nil {
+		defer release()
+	}
+	if err := a.Shutdown(sid, ""); err != nil {
+		return false, err
+	}
+	return a.local().HandOver(context.Background(), sid.Name(), target)
+}
+
+// Life implements [action.Agent].
+func (a *Agent) Life(sid ha.SID) (life, task string, err error) {
+	s, err := a.state(context.Background(), sid.Name())
+	if err != nil {
+		return "", "", err
+	}
+	return s.life(), "", nil
+}

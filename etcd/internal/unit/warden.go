@@ -1,0 +1,137 @@
+package unit
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"pveha/etcd/internal/owner"
+	"pveha/internal/ha"
+	"pveha/lrm/pve"
+	"pveha/pmxcfsio"
+)
+
+// Times of the warden, in seconds.
+const (
+	// straySeconds is how long a unit on the wrong node may take to stop before it is killed.
+	straySeconds = 10
+	// retrySeconds is the pause after a failure.
+	retrySeconds = 2
+	// reviewSeconds is the time between two reviews while a unit is refused. No signal tells that a missing
+	// file has come, or that another unit has ended.
+	reviewSeconds = 10
+)
+
+// Warden looks after the units of all services on this node, whoever owns them. It tells which could not
+// be started here, and keeps systemd from stopping them ahead of the LRM. It stops a unit that runs twice
+// when the LRM says so, by the rule of package stray.
+type Warden struct {
+	*Config
+	*Watcher
+	kills chan string
+
+	// These belong to the goroutine of Run.
+	owners    map[string]string // of the services, by unit; perhaps old
+	refusals  map[string]string // as they were logged
+	ordered   string            // the drop-in that systemd has loaded
+	complaint string
+
+	stopping sync.Map // the units that are being stopped
+}
+
+var _ pve.Guests = (*Warden)(nil)
+
+// NewWarden returns the warden for the units of a watcher.
+func NewWarden(w *Watcher) *Warden {
+	return &Warden{Config: w.cfg, Watcher: w, kills: make(chan string, 64)}
+}
+
+// RunState implements [pve.Guests].
+func (w *Warden) RunState(sid ha.SID) string {
+	if sids, _ := w.Processes(); slices.Contains(sids, sid) { // after an error nothing is known
+		return ha.RunStateRunning
+	}
+	return ""
+}
+
+// Kill implements [pve.Guests]. The LRM calls it again for as long as the unit runs.
+func (w *Warden) Kill(sid ha.SID) error {
+	select {
+	case w.kills <- sid.Name():
+	default:
+	}
+	return nil
+}
+
+// expel stops a unit, unless it has been given to this node meanwhile.
+func (w *Warden) expel(ctx context.Context, name string) {
+	d := newDriver(w.Config, w.watches)
+	defer d.bus.close()
+	if err := w.local().Expel(ctx, sidOf(name), func() error { return d.stop(ctx, name, straySeconds) }); err != nil && ctx.Err() == nil {
+		w.logf(ha.LevelErr, name, "%s may still run on node '%s' - %v", sidOf(name), w.Node, err)
+	}
+}
+
+// Run works until ctx ends.
+func (w *Warden) Run(ctx context.Context) {
+	var stops sync.WaitGroup
+	defer stops.Wait()
+	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
+	defer changes.Close()
+	var again <-chan time.Time
+	for read, review := true, true; ctx.Err() == nil; {
+		if read || review {
+			again = w.tend(ctx, review)
+		}
+		read, review = false, false
+		select {
+		case events := <-changes.Events():
+			read = owner.Changed(events)
+		case name := <-w.kills:
+			if _, busy := w.stopping.LoadOrStore(name, true); !busy {
+				stops.Go(func() {
+					defer w.stopping.Delete(name)
+					w.expel(ctx, name)
+				})
+			}
+		case <-w.reloads:
+			review = true
+		case <-again:
+			review = true
+		case <-ctx.Done():
+		}
+	}
+}
+
+// tend reads the services, and reviews their units if they are others now or if that is due. It returns when
+// it wants to be called again.
+func (w *Warden) tend(ctx context.Context, due bool) <-chan time.Time {
+	owners, err := w.local().Services(ctx, ha.UnitType)
+	if err != nil {
+		return time.After(w.seconds(retrySeconds)) // the LRM says that the store fails
+	}
+	maps.DeleteFunc(owners, func(name, _ string) bool { return CheckName(name) != nil })
+	names := slices.Sorted(maps.Keys(owners))
+	due = due || w.complaint != "" || !slices.Equal(names, slices.Sorted(maps.Keys(w.owners)))
+	w.owners = owners
+	w.watch(names)
+	if due {
+		complaint := ""
+		if err := w.review(ctx, names); err != nil && ctx.Err() == nil {
+			complaint = err.Error()
+		}
+		if complaint != "" && w.complaint == "" {
+			w.Log(ha.Entry{Level: ha.LevelWarning, Text: "cannot prepare the units of this node - " + complaint})
+		}
+		w.complaint = complaint
+	}
+	switch {
+	case w.complaint != "":
+		return time.After(w.seconds(retrySeconds))
+	case len(w.refusals) > 0:
+		return time.After(w.seconds(reviewSeconds))
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+package historyquery
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"pveha/hactl/timeline"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+)
+
+const (
+	// look is how often the own record is checked for changes.
+	look = time.Second
+	// ripe is how old a line is before it is printed, because its cause may be recorded a little later.
+	ripe = 5 * time.Second
+	// askAgain is how often the other nodes are asked while the own record does not change.
+	askAgain = time.Minute
+	// window is how far back lines are printed, at the start without --since, and when they come late.
+	window = time.Hour
+	// shift is how far a line may move when another node's account of it arrives.
+	shift = 30 * time.Second
+)
+
+// follow prints lines as they come, until ctx ends.
+func (m *Machine) follow(ctx context.Context, r Request) error {
+	g, p := gatherer{Machine: m, local: r.Local}, newPrinter(r, m.Clock.Now())
+	if r.Since.IsZero() {
+		r.Since = m.Clock.Now().Add(-window)
+	}
+	told := printed{}
+	var stamp string
+	var due time.Time
+	var missing []Unasked
+	for {
+		now := m.Clock.Now()
+		if next := recorder.Stamp(m.Dir); next != stamp {
+			stamp = next
+			if due.After(now.Add(ripe)) {
+				due = now.Add(ripe)
+			}
+		}
+		if !now.Before(due) {
+			events, unasked, err := g.gather(ctx, r.around())
+			if ctx.Err() != nil {
+				return nil //nolint:nilerr // that is how it ends
+			} else if err != nil {
+				return err
+			}
+			p.unasked(slices.DeleteFunc(slices.Clone(unasked), func(u Unasked) bool {
+				return slices.ContainsFunc(missing, func(known Unasked) bool { return known.Node == u.Node })
+			}))
+			missing, due = unasked, now.Add(askAgain)
+			lines, _ := r.pick(timeline.Build(events))
+			if young := slices.IndexFunc(lines, func(l timeline.Line) bool { return now.Sub(l.Time).Abs() < ripe }); young >= 0 {
+				lines, due = lines[:young], now.Add(ripe)
+			}
+			if err := p.lines(told.add(lines)); err != nil {
+				return err
+			}
+			if start := now.Add(-window); start.After(r.Since) {
+				r.Since = start
+				told.forget(Stretch{Since: start.Add(-shift)})
+			}
+		}
+		if m.Clock.Sleep(ctx, look) != nil {
+			return nil //nolint:nilerr // that is how it ends
+		}
+	}
+}
+
+// thing is what stays the same when a line is told again with more events.
+type thing struct {
+	what timeline.What
+	sid  ha.SID
+	node string
+	by   history.Source // of a gap
+}
+
+// printed has the lines that were printed, as they were last told.
+type printed map[thing][]timeline.Line
+
+// add returns the lines that are new. Each printed line stands for one of those that are told now, so
+// what happens twice is printed twice.
+func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
+	free := printed{}
+	for t, old := range p {
+		free[t] = old
+		delete(p, t)
+	}
+	known := make([]bool, len(lines))
+	for _, same := range []func(old, l *timeline.Line) bool{identical, alike} {
+		for i := range lines {
+			t := thingOf(&lines[i])
+			if at := slices.IndexFunc(free[t], func(old timeline.Line) bool { return !known[i] && same(&old, &lines[i]) }); at >= 0 {
+				known[i], free[t] = true, slices.Delete(free[t], at, at+1)
+			}
+		}
+	}
+	for t, old := range free {
+		p[t] = old
+	}
+	for i, l := range lines {
+		p[thingOf(&l)] = append(p[thingOf(&l)], l)
+		if !known[i] {
+			fresh = append(fresh, l)
+		}
+	}
+	return fresh
+}
+
+func thingOf(l *timeline.Line) thing {
+	if l.What == timeline.Gap {
+		return thing{what: l.What, by: l.By}
+	}
+	return thing{what: l.What, sid: l.SID, node: l.Node}
+}
+
+func identical(old, l *timeline.Line) bool { return old.Time.Equal(l.Time) && old.Text == l.Text }
+
+func alike(old, l *timeline.Line) bool {
+	if l.What == timeline.Gap {
+		return (old.Until.IsZero() || !old.Until.Before(l.Time)) && (l.Until.IsZero() || !l.Until.Before(old.Time))
+	}
+	return old.Time.Sub(l.Time).Abs() <= shift
+}
+
+func (p printed) forget(before Stretch) {
+	for t := range p {
+		p[t] = slices.DeleteFunc(p[t], before.beginsAfter)
+		if len(p[t]) == 0 {
+			delete(p, t)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package historyquery
+
+import (
+	"bytes"
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+)
+
+// RecordCommand records a line that this process has put into the queue of CRM commands. user is who
+// runs it, unless it belongs to a task of Proxmox VE. It waits for the disk for a second at most, and
+// does not fail.
+func RecordCommand(cfg recorder.Config, line, user string) {
+	e := history.CommandEvent(line)
+	e.Command.Issuer = cmp.Or(taskUser("/proc", os.Getppid()), user) + " on " + cfg.Source.Node()
+	r := recorder.Open(cfg)
+	r.Record(e)
+	r.Close()
+}
+
+// taskTitle is what fork_worker in PVE/RESTEnvironment.pm calls a task. The fields are the node, three
+// numbers, the type, the ID and the user.
+var taskTitle = regexp.MustCompile(`^task UPID:[^:]+(?::[0-9A-Fa-f]{8,9}){3}:[^:]+:[^:]*:([^:\s]+):`)
+
+// taskUser returns the user of the nearest task among a process and its ancestors, or "".
+func taskUser(proc string, pid int) string {
+	for depth := 0; pid > 1 && depth < 64; depth++ {
+		dir := filepath.Join(proc, strconv.Itoa(pid))
+		title, _ := os.ReadFile(filepath.Join(dir, "cmdline")) // the process may have ended
+		if found := taskTitle.FindSubmatch(title); found != nil {
+			return string(found[1])
+		}
+		stat, _ := os.ReadFile(filepath.Join(dir, "stat"))
+		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]) // state, parent, ...
+		if len(fields) < 2 {
+			break
+		}
+		pid, _ = strconv.Atoi(string(fields[1]))
+	}
+	return ""
+}

@@ -1,0 +1,161 @@
+// Package historyquery is the command "ha-manager history". It gathers the records of the nodes, has
+// package story tell them, and prints or exports a stretch. It also records who gives a command.
+package historyquery
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/hactl/cmdline"
+	"pveha/hactl/timeline"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+	"pveha/internal/when"
+)
+
+// Clock is the clock of this node, in the time zone for output.
+type Clock interface {
+	Now() time.Time
+	Sleep(ctx context.Context, d time.Duration) error
+}
+
+// Machine is the node on which the command runs.
+type Machine struct {
+	Node  string
+	Dir   string // of its record
+	Clock Clock
+	// Peers returns the nodes of the cluster. It may fail or hang, as pmxcfs does.
+	Peers func(ctx context.Context) ([]Peer, error)
+	// Fetch is tried before ssh, if it is not nil.
+	Fetch Fetch
+}
+
+// Fetch returns what "ha-manager history --local --export -" prints on another node with further options. It is
+// [errors.ErrUnsupported] for a node that can be asked only over ssh.
+type Fetch func(ctx context.Context, p Peer, options []string) (io.ReadCloser, error)
+
+// Stretch is the time that is asked for.
+type Stretch when.Stretch
+
+// Request is a call of the command.
+type Request struct {
+	Subject string // a service, the number of a guest, a node, or ""
+	Why     bool   // only the last move of the subject
+	Stretch
+	JSON, Follow bool
+	Format       cmdline.Format // with JSON
+	Local        bool           // the other nodes are not asked
+	Export       string         // a file, or "-"
+	Brief        bool           // the export has no files and rounds
+
+	Out, Err io.Writer
+	Columns  int // of a terminal, at which lines are broken; 0: they are not
+}
+
+// Run carries out a request.
+func (m *Machine) Run(ctx context.Context, r Request) error {
+	switch {
+	case r.Export != "":
+		return m.export(ctx, r)
+	case r.Follow:
+		return m.follow(ctx, r)
+	}
+	g := gatherer{Machine: m, local: r.Local}
+	events, unasked, err := g.gather(ctx, r.around())
+	if err != nil {
+		return err
+	}
+	lines, nothing := r.pick(timeline.Build(events))
+	p := newPrinter(r, m.Clock.Now())
+	if r.JSON {
+		return p.report(m.Node, lines, unasked)
+	}
+	if err := p.lines(lines); err != nil {
+		return err
+	}
+	if len(events) == 0 && r.Since.IsZero() && r.Until.IsZero() {
+		nothing = "nothing is recorded: the daemons of this stack write to " + m.Dir + " unless HISTORY_MAX_SIZE is 0"
+	}
+	if nothing != "" {
+		p.note(nothing)
+	}
+	p.unasked(unasked)
+	return nil
+}
+
+// How much is read before and after a stretch, so that its lines have their causes.
+const (
+	before = time.Hour
+	after  = 5 * time.Minute
+)
+
+// around returns the filter for the events that tell a stretch.
+func (s Stretch) around() recorder.Filter {
+	f := s.filter(before, after)
+	f.NoReplay = true
+	return f
+}
+
+func (s Stretch) filter(before, after time.Duration) (f recorder.Filter) {
+	if !s.Since.IsZero() {
+		f.Since = max(history.At(s.Since.Add(-before)), 0)
+	}
+	if !s.Until.IsZero() {
+		f.Until = max(history.At(s.Until.Add(after)), 1)
+	}
+	return f
+}
+
+func (s Stretch) endsBefore(l timeline.Line) bool { return !s.Until.IsZero() && l.Time.After(s.Until) }
+
+// beginsAfter is false for a gap that reaches into the stretch.
+func (s Stretch) beginsAfter(l timeline.Line) bool {
+	return l.Time.Before(s.Since) && (l.What != timeline.Gap || !l.Until.IsZero() && l.Until.Before(s.Since))
+}
+
+// pick returns the lines that were asked for, and a sentence if they are no answer.
+func (r *Request) pick(lines []timeline.Line) (picked []timeline.Line, nothing string) {
+	lines = slices.DeleteFunc(lines, r.endsBefore)
+	subject := resolve(lines, r.Subject)
+	answers := func(l timeline.Line) bool {
+		return !r.beginsAfter(l) && (subject == "" || slices.Contains([]string{string(l.SID), l.Node, l.From}, subject))
+	}
+	nothing = "nothing is recorded"
+	picked = lines
+	switch {
+	case r.Why:
+		picked, nothing = timeline.Why(lines, ha.SID(subject)), "no move of "+subject+" is recorded"
+	case subject != "":
+		picked, nothing = timeline.About(lines, subject), fmt.Sprintf("nothing is recorded about a resource or node '%s'", subject)
+	}
+	if !slices.ContainsFunc(picked, answers) {
+		if !r.Since.IsZero() || !r.Until.IsZero() {
+			nothing += " in that time"
+		}
+		// It may have happened in a gap.
+		return slices.DeleteFunc(lines, func(l timeline.Line) bool { return l.What != timeline.Gap || l.FilledBy != nil || r.beginsAfter(l) }), nothing
+	}
+	if r.Why {
+		return picked, "" // with all its causes
+	}
+	return slices.DeleteFunc(picked, r.beginsAfter), ""
+}
+
+// resolve returns the service for the number of a guest. It goes by the record, because the guest may be
+// gone, and pmxcfs down.
+func resolve(lines []timeline.Line, subject string) string {
+	if subject == "" || strings.Trim(subject, "0123456789") != "" {
+		return subject
+	}
+	for _, l := range slices.Backward(lines) {
+		if _, id, _ := strings.Cut(string(l.SID), ":"); id == subject {
+			return string(l.SID)
+		}
+	}
+	return subject
+}

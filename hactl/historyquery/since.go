@@ -1,0 +1,39 @@
+package historyquery
+
+import (
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+)
+
+// Since returns when a service got its present state and node, by the record of this node. It is 0
+// if the last change that is recorded led to something else, or happened while this node was away.
+func (m *Machine) Since(sid ha.SID, state ha.ServiceState, node string) ha.Epoch {
+	return m.last(history.KindService, sid, func(e history.Event) (counts, fits bool) {
+		c := e.ServiceChange
+		return c != nil && (c.From.State != c.To.State || c.From.Node != c.To.Node), c != nil && c.To.State == state && c.To.Node == node
+	})
+}
+
+// WaitsSince returns the same for the wait for proof that a node is off.
+func (m *Machine) WaitsSince(sid ha.SID, node string) ha.Epoch {
+	return m.last(history.KindWaiting, sid, func(e history.Event) (counts, fits bool) { return true, e.Node == node })
+}
+
+// last returns the time of the last event about a service that counts, if that one fits.
+func (m *Machine) last(kind history.Kind, sid ha.SID, judge func(history.Event) (counts, fits bool)) (since ha.Epoch) {
+	events, _ := recorder.Read(m.Dir, recorder.Filter{Only: kind}) // without a record the time is not known
+	var newest history.Time
+	for _, e := range events {
+		if e.Kind != kind || e.SID != sid || e.Time < newest {
+			continue
+		}
+		if counts, fits := judge(e); counts {
+			newest, since = e.Time, 0
+			if fits && !e.Late {
+				since = ha.Epoch(e.Time.Time().Unix())
+			}
+		}
+	}
+	return since
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"pveha/hactl/cmdline"
+)
+
+// Answer is the output of a call that has asked for another format than text.
+type Answer struct {
+	Format  cmdline.Format
+	out     io.Writer
+	printed bool
+}
+
+// Print prints an answer for programs, in the format of the call.
+func (a *Answer) Print(answer any) error { return a.printAs(a.Format, answer) }
+
+// PrintNext is Print for one of many answers.
+func (a *Answer) PrintNext(answer any) error { return a.printAs(a.Format.InStream(), answer) }
+
+func (a *Answer) printAs(format cmdline.Format, answer any) error {
+	data, err := format.Encode(answer)
+	if err == nil {
+		a.printed = true
+		_, err = a.out.Write(data)
+	}
+	return err
+}
+
+// Print prints an answer in the format of the call. text is its form for people.
+func (q *Query) Print(answer any, text string) error {
+	if q.Answer.Format != cmdline.Text {
+		return q.Answer.Print(answer)
+	}
+	fmt.Fprint(q.Stdio.Out, text)
+	return nil
+}
+
+// PrintRows is [cmdline.Stdio.PrintRows] for the answer of a call.
+func (q *Query) PrintRows(columns []string, rows []cmdline.Row, p cmdline.Params) error {
+	stdio := q.Stdio
+	stdio.Out, q.Answer.printed = q.Answer.out, true
+	return stdio.PrintRows(columns, rows, p)
+}
+
+// Outcome is the answer for programs of a command that changes something, and has no other.
+type Outcome struct {
+	Done     bool     `json:"done"`     // the exit status is 0
+	Messages []string `json:"messages"` // the lines that it prints for people
+}
+
+// Narrated runs a command that tells people what it does. For a program these lines go to the standard error as
+// they come, and the answer is an [Outcome], unless the command has printed another or has failed.
+func (q *Query) Narrated(run func() error) error {
+	if q.Answer.Format == cmdline.Text {
+		return run()
+	}
+	var told bytes.Buffer
+	q.Stdio.Out = io.MultiWriter(q.Stdio.Err, &told)
+	err := run()
+	if exit, ended := errors.AsType[ExitError](err); !q.Answer.printed && (err == nil || ended && exit != ExitFailed) {
+		lines := strings.FieldsFunc(told.String(), func(r rune) bool { return r == '\n' })
+		if failed := q.Answer.Print(Outcome{err == nil, lines}); err == nil {
+			err = failed
+		}
+	}
+	return err
+}

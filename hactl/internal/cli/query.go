@@ -1,0 +1,222 @@
+// Package cli has what all subcommands of ha-manager share: their environment, the readers of the
+// cluster's files, common options, errors and output.
+//
+// A subcommand is a [Reader] or a [Writer]. A reader gets a [Query], which cannot change files; a
+// writer gets an [Edit].
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"unicode"
+
+	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/hactl/whatif"
+	"pveha/internal/platform"
+	"pveha/internal/release"
+	"pveha/pmxcfsio"
+)
+
+// Reader is the action of a command that changes nothing.
+type Reader func(ctx context.Context, q *Query, p cmdline.Params) error
+
+// Writer is the action of any other command.
+type Writer func(ctx context.Context, e *Edit, p cmdline.Params) error
+
+// Query is the environment of a command that only reads.
+type Query struct {
+	ReadEnv
+	Stdio  cmdline.Stdio
+	Answer *Answer
+
+	warned map[string]bool // files whose problems have been printed
+}
+
+// NewQuery begins a call.
+func NewQuery(env ReadEnv, stdio cmdline.Stdio) *Query {
+	env.Cluster = readOnly{env.Cluster}
+	return &Query{env, stdio, &Answer{Format: cmdline.Text, out: stdio.Out}, map[string]bool{}}
+}
+
+// readOnly hides all other methods of the file system.
+type readOnly struct{ Cluster }
+
+// Quietly returns a query that prints no warnings.
+func (q *Query) Quietly() *Query {
+	quiet := *q
+	quiet.Stdio.Err = io.Discard
+	return &quiet
+}
+
+// Reach returns nil if pmxcfs can be read, and otherwise one line that says so, with the next step.
+// Only a standalone command has to ask: no other is run without pmxcfs.
+func (q *Query) Reach(ctx context.Context) error { return WithNextStep(q.Cluster.Access(ctx)) }
+
+// Members tells for each node of the cluster whether it is in this node's partition.
+func (q *Query) Members(ctx context.Context) (map[string]bool, error) {
+	members, err := q.Cluster.Members(ctx)
+	online := map[string]bool{}
+	for node, m := range members.Nodes {
+		online[node] = m.Online
+	}
+	return online, cannot("list the nodes", err)
+}
+
+// Nodes returns the names of the cluster's nodes, sorted.
+func (q *Query) Nodes(ctx context.Context) ([]string, error) {
+	members, err := q.Members(ctx)
+	return slices.Sorted(maps.Keys(members)), err
+}
+
+// Guests returns all guests of the cluster by ID.
+func (q *Query) Guests(ctx context.Context) (map[string]pmxcfsio.Guest, error) {
+	guests, err := q.Cluster.Guests(ctx)
+	return maps.Collect(guests.All()), cannot(platform.Text("list the {guests}"), err)
+}
+
+// Quorate tells whether this node is in the quorate partition.
+func (q *Query) Quorate(ctx context.Context) (bool, error) {
+	quorate, err := q.Cluster.Quorate(ctx)
+	return quorate, cannot("ask for quorum", err)
+}
+
+// RequireQuorum fails without quorum.
+func (q *Query) RequireQuorum(ctx context.Context) error {
+	quorate, err := q.Quorate(ctx)
+	if err != nil {
+		return err
+	}
+	if !quorate {
+		return ErrNoQuorum
+	}
+	return nil
+}
+
+// CheckNode refuses a node that is not in the cluster.
+func (q *Query) CheckNode(ctx context.Context, node string) error {
+	nodes, err := q.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(nodes, node) {
+		return fmt.Errorf("no such cluster node '%s'", node)
+	}
+	return nil
+}
+
+var errNoSnapshot = errors.New("not possible here: there is no snapshot of the cluster")
+
+// Predictor returns the state of the cluster for a prediction.
+func (q *Query) Predictor(ctx context.Context) (Predictor, error) {
+	if q.NewPredictor == nil {
+		return nil, errNoSnapshot
+	}
+	predictor, err := q.NewPredictor(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot take a snapshot of the cluster: %w", err)
+	}
+	if s, ok := predictor.(*whatif.Snapshot); ok && q.Machine != nil {
+		return s.WithQDevice(q.Machine(ctx).QDeviceSilent), nil
+	}
+	return predictor, nil
+}
+
+// maxUserName is the length of a user name on Linux, at most.
+const maxUserName = 32
+
+// User returns who runs the command, as one word.
+func (q *Query) User() string {
+	name := ""
+	if q.Stdio.Getenv != nil {
+		name = cmp.Or(q.Stdio.Getenv("SUDO_USER"), q.Stdio.Getenv("LOGNAME"))
+	}
+	letters := []rune(cmp.Or(name, "root"))
+	for i, r := range letters {
+		if unicode.IsSpace(r) || !unicode.IsPrint(r) {
+			letters[i] = '_'
+		}
+	}
+	return string(letters[:min(len(letters), maxUserName)])
+}
+
+// Examine returns the facts about the files alone.
+func (q *Query) Examine(ctx context.Context) *doctor.Facts {
+	return doctor.Gather(ctx, doctor.Sources{Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster})
+}
+
+// Sources returns where the facts about the files and this node's watchdog come from.
+func (q *Query) Sources() doctor.Sources {
+	return doctor.Sources{
+		Node: q.Host.Node(), Now: q.Clock.Now, Cluster: q.Cluster,
+		Agents: q.Agents, Settings: q.Host.WatchdogSettings, Watchdog: q.Watchdog, Guests: true,
+	}
+}
+
+// ExamineAll returns all facts that "doctor" goes by.
+func (q *Query) ExamineAll(ctx context.Context) *doctor.Facts {
+	src := q.Sources()
+	if q.Machine != nil {
+		src.Machine = q.Machine(ctx)
+	}
+	if q.NewPredictor != nil {
+		src.Losses = func() ([]*whatif.Report, error) {
+			predictor, err := q.Predictor(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return doctor.Predict(predictor)
+		}
+	}
+	return doctor.Gather(ctx, src)
+}
+
+// Releases returns the releases of the nodes, as far as they are known.
+func (q *Query) Releases(ctx context.Context) (release.Cluster, error) {
+	nodes, err := q.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	known := release.Cluster{}
+	for _, node := range nodes {
+		known[node] = q.ReleaseOf(ctx, node)
+	}
+	return known, nil
+}
+
+// ReleaseOf returns the release of a node, as far as it is known.
+func (q *Query) ReleaseOf(ctx context.Context, node string) release.Node {
+	info, _ := q.Cluster.KV(ctx, node, "version-info")
+	lrm, err := q.Quietly().LRMStatus(ctx, node)
+	if err != nil {
+		return release.Of(info, "")
+	}
+	return release.Of(info, lrm.Daemons())
+}
+
+// RequireFeature fails if a node of the cluster is too old for a feature. Such a
+// node would drop the setting, or do the opposite.
+func (q *Query) RequireFeature(ctx context.Context, f release.Feature) error {
+	nodes, err := q.Releases(ctx)
+	if err != nil {
+		return err
+	}
+	if len(nodes.Lack(f)) == 0 {
+		return nil
+	}
+	return errors.New(nodes.Warning(f))
+}
+
+// Columns returns the width of the terminal, or 0 if the output goes elsewhere.
+func (q *Query) Columns() int {
+	if q.Stdio.Terminal == nil {
+		return 0
+	}
+	columns, _ := q.Stdio.Terminal.Size()
+	return cmp.Or(columns, cmdline.Columns)
+}

@@ -1,0 +1,118 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+)
+
+// clusterWatch follows a command for the whole cluster.
+type clusterWatch struct {
+	*cli.Query
+	command ha.Command
+	unread  time.Duration // when the command was last seen in the queue
+	seen    bool          // its record
+	safe    bool          // at the last look
+}
+
+// accepted reports whether the master has carried out the command, which shows tells. If not, it returns
+// the verdict.
+func (w *clusterWatch) accepted(ctx context.Context, s *snapshot.State, waited time.Duration, shows bool) (v Progress, accepted bool) {
+	switch {
+	case w.seen:
+	case Pending(ctx, w.Query, w.command):
+		w.unread, v.Lines = waited, s.WithWait(NotTaken)
+	case shows:
+		w.seen = true
+	case waited-w.unread >= Grace:
+		v.Err = Refused(s)
+	}
+	v.Blockers = v.Lines
+	return v, w.seen
+}
+
+func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.State, waited time.Duration) Progress {
+	c := s.Manager.Cluster()
+	down := c.GoingDown()
+	v, accepted := w.accepted(ctx, s, waited, down && c.AtBoot == w.command.AtBoot)
+	if !accepted {
+		v.Blockers = append(v.Blockers, "no master has begun the shutdown, and none will once its time is over: HA is still armed")
+		return v
+	}
+	if !down {
+		return Progress{Err: errors.New("the shutdown was called off: by a command, or by a master that does not know it")}
+	}
+	v.Lines = clusterProgress(s, "stopped", func(l snapshot.Service) bool { return l.Status.State == ha.Stopped }, "stopping", ha.RequestStop)
+	if c.Phase == ha.ClusterOff {
+		armed := w.armedNodes(ctx, s)
+		if armed != nil {
+			v.Lines = append(v.Lines, "the watchdog is still open on "+whatif.SomeOf(armed))
+		}
+		// The master closes its own after it has written the status.
+		v.Done, w.safe = w.safe && armed == nil, armed == nil
+	}
+	v.Blockers = v.Lines
+	return v
+}
+
+// armedNodes returns the nodes that would be reset if they lost quorum.
+func (w *clusterWatch) armedNodes(ctx context.Context, s *snapshot.State) (nodes []string) {
+	members, err := w.Members(ctx)
+	for _, node := range s.Nodes() {
+		lrm := s.LRMs[node]
+		// An LRM names its mode before it closes its watchdog.
+		closed := lrm.State == "" || lrm.State == ha.LRMWaitForAgentLock || lrm.State == ha.LRMMaintenance && s.ActiveServices(node) == 0
+		if node == s.Manager.MasterNode && (!s.IsDisarmed() || s.Manager.Disarm.State != ha.Disarmed) {
+			closed = false
+		}
+		if !closed && (members[node] || err != nil || node == s.Node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func (w *clusterWatch) start(ctx context.Context, s *snapshot.State, waited time.Duration) Progress {
+	c := s.Manager.Cluster()
+	down := c.GoingDown()
+	v, accepted := w.accepted(ctx, s, waited, !down)
+	switch {
+	case !accepted:
+	case down || c == nil && s.IsDisarmed():
+		v.Err = errors.New("the start was called off by another command")
+	case c != nil && c.Phase == ha.ClusterWaiting:
+		for _, thing := range c.Awaits {
+			v.Lines = append(v.Lines, fmt.Sprintf("waiting for %s, for up to %d s", thing, c.Wait))
+		}
+	default:
+		v.Lines, v.Done = clusterProgress(s, "running", isRunning, "starting", ha.Started, ha.Fence, ha.Recovery), c == nil
+	}
+	return v
+}
+
+// clusterProgress counts the guests that are to run and are through, and names those that are in one of some states.
+func clusterProgress(s *snapshot.State, through string, isThrough func(snapshot.Service) bool, doing string, states ...ha.ServiceState) []string {
+	var busy []string
+	wanted, done := 0, 0
+	for _, l := range slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool { return !isWanted(l) }) {
+		wanted++
+		if isThrough(l) {
+			done++
+		} else if slices.Contains(states, l.Status.State) {
+			busy = append(busy, fmt.Sprintf("%s (%s)", l.SID, l.Place()))
+		}
+	}
+	lines := []string{platform.Sprintf("%d of %d {guests} %s", done, wanted, through)}
+	if busy != nil {
+		lines = append(lines, doing+" "+whatif.SomeOf(busy))
+	}
+	return lines
+}

@@ -1,0 +1,190 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/internal/cli"
+	"pveha/internal/ha"
+	"pveha/pmxcfsio"
+)
+
+// Resources that belong together are a positive resource affinity rule, and order policies that are named after it.
+// Nothing else is stored, so every other command shows and changes them as such.
+
+var togetherName = cmdline.Option{
+	Name: "rule", Kind: cmdline.String, Help: "The name of their resource affinity rule.", Required: true,
+	Check: cli.CheckConfigID, Complete: cli.CompleteRule,
+}
+
+var togetherCommands = []cmdline.Command{
+	{
+		Words: "together add", Family: cli.FamilyOwn, New: true, Action: cli.Writer(addTogether), Args: []string{"rule"},
+		Brief: "keep resources on one node, and in order",
+		Help: "Keep resources on one node. They start in the given order, stop in reverse, and move as a whole. Those that are no HA resources yet are added." +
+			" This creates a resource affinity rule, and an order policy for each resource but the first.",
+		Options: []cmdline.Option{togetherName, {
+			Name: "resources", Kind: cmdline.String, TypeText: "<sid>{,<sid>}*", Help: "The resources, in the order in which they start.",
+			Required: true, List: true, Check: cli.CheckSIDOrVMID, Complete: cli.CompleteSID,
+		}},
+	},
+	{
+		Words: "together set", Family: cli.FamilyOwn, New: true, Action: cli.Writer(setTogether), Args: []string{"rule"},
+		Brief: "start or stop them all", Help: "Request one state for all resources of a positive resource affinity rule at once, so that their order holds.",
+		Options: []cmdline.Option{togetherName, {
+			Name: "state", Kind: cmdline.String, Help: "Requested resource state.", Required: true, Enum: []string{"started", "stopped", "disabled", "ignored"},
+		}},
+	},
+	{
+		Words: "together remove", Family: cli.FamilyOwn, New: true, Action: cli.Writer(removeTogether), Args: []string{"rule"},
+		Brief: "let them go their own ways", Help: "Delete the rule and the policies of 'together add'. The resources stay.",
+		Options: []cmdline.Option{togetherName},
+	},
+}
+
+// addTogether is the command "together add".
+func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	if err := e.Begin(ctx); err != nil {
+		return err
+	}
+	if err := requireRules(ctx, e.Query, "create"); err != nil {
+		return err
+	}
+	var sids []ha.SID
+	for _, item := range cfgparse.SplitList(p.Get("resources")) {
+		id, err := e.ServiceID(ctx, hacfg.LowerType(item))
+		if err == nil {
+			err = checkGuest(ctx, e.Query, id)
+		}
+		if err != nil {
+			return err
+		}
+		if slices.Contains(sids, id.SID) {
+			return fmt.Errorf("%s is named twice", id.SID)
+		}
+		sids = append(sids, id.SID)
+	}
+	if len(sids) < 2 {
+		return errors.New("name at least two resources, with commas between them")
+	}
+	return e.Locked(ctx, "", func(ctx context.Context) error {
+		planned := e.Draft()
+		added, err := planResources(ctx, e, planned, sids)
+		if err == nil {
+			err = planRule(ctx, planned, p.Get("rule"), sids)
+		}
+		if err == nil {
+			err = Chain(ctx, planned, p.Get("rule"), sids)
+		}
+		// The resources come last, so that no daemon sees one of them without its order.
+		for _, name := range []string{pmxcfsio.PoliciesFile, pmxcfsio.RulesFile, pmxcfsio.ResourcesFile} {
+			if err == nil {
+				err = e.Write(ctx, name, func() ([]byte, error) { return planned.Read(ctx, name) })
+			}
+		}
+		if err != nil && !errors.Is(err, pmxcfsio.ErrTimeout) { // after that the resources may be written
+			for _, sid := range added {
+				dropUnit(ctx, e, sid)
+			}
+		}
+		return err
+	})
+}
+
+// planResources adds to a draft those that are no resources yet, and returns the ones that it has given an owner.
+func planResources(ctx context.Context, e, planned *cli.Edit, sids []ha.SID) (added []ha.SID, err error) {
+	resources, err := e.Resources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, sid := range sids {
+		if resources.ByID[sid] != nil {
+			continue
+		}
+		if err := resources.Add(sid, map[string]string{}); err != nil {
+			return added, err
+		}
+		if err := checkCapacity(ctx, e.Query, resources, sid); err != nil {
+			return added, err
+		}
+		if err := adoptUnit(ctx, e, sid); err != nil {
+			return added, err
+		}
+		added = append(added, sid)
+		Drop(ctx, planned, sid)
+	}
+	return added, planned.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
+}
+
+func planRule(ctx context.Context, planned *cli.Edit, id string, sids []ha.SID) error {
+	items := make([]string, len(sids))
+	for i, sid := range sids {
+		items[i] = string(sid)
+	}
+	return cli.Change(ctx, planned, "", pmxcfsio.RulesFile, planned.Rules, func(ctx context.Context, r *hacfg.Rules) error {
+		values := map[string]string{"type": string(hacfg.ResourceAffinity), "resources": strings.Join(items, ","), "affinity": string(hacfg.Positive)}
+		if err := r.Add(id, hacfg.ResourceAffinity, values); err != nil {
+			return err
+		}
+		return checkFeasible(ctx, planned.Query, r, id)
+	})
+}
+
+// togetherRule returns the rules, and the resources of the one that keeps them together.
+func togetherRule(ctx context.Context, q *cli.Query, id string) (*hacfg.Rules, []ha.SID, error) {
+	rules, err := q.Rules(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	rule := rules.ByID[id]
+	if rule == nil || rule.Type != hacfg.ResourceAffinity || rule.Affinity != hacfg.Positive {
+		return nil, nil, fmt.Errorf("'%s' is no rule that keeps resources together: see 'ha-manager rules config'", id)
+	}
+	return rules, slices.Sorted(maps.Keys(rule.Resources)), nil
+}
+
+// setTogether is the command "together set".
+func setTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	return cli.Change(ctx, e, "", pmxcfsio.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
+		_, sids, err := togetherRule(ctx, e.Query, p.Get("rule"))
+		if err != nil {
+			return err
+		}
+		for _, sid := range sids {
+			if _, err := CheckServiceState(ctx, e.Query, sid, p.Get("state")); err != nil {
+				return err
+			}
+			if err := changeResource(ctx, e, resources, sid, hacfg.Change{Set: map[string]string{"state": p.Get("state")}}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// removeTogether is the command "together remove".
+func removeTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	return e.Locked(ctx, "", func(ctx context.Context) error {
+		id := p.Get("rule")
+		rules, sids, err := togetherRule(ctx, e.Query, id)
+		if err != nil {
+			return err
+		}
+		rules.Remove(id)
+		text, err := rules.Write()
+		if err == nil {
+			err = Unchain(ctx, e, id, sids)
+		}
+		if err != nil {
+			return err
+		}
+		return e.Editor.Write(ctx, pmxcfsio.RulesFile, text)
+	})
+}

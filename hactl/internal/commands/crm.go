@@ -1,0 +1,121 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"pveha/hactl/cmdline"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
+	"pveha/internal/ha"
+	"pveha/internal/release"
+)
+
+// crmCommands are the subcommands of "crm-command".
+var crmCommands = []cmdline.Command{
+	{
+		Words: "crm-command migrate", Family: cli.FamilyResources,
+		Help: "Request resource migration (online) to another node.",
+		Args: []string{"sid", "node"}, Options: slices.Concat(motionOptions, migrateOptions), Action: cli.Writer(migrate),
+	},
+	{
+		Words: "crm-command relocate", Family: cli.FamilyResources,
+		Help: "Request resource relocation to another node. This stops the service on the old node," +
+			" and restarts it on the target node.",
+		Args: []string{"sid", "node"}, Options: motionOptions, Action: cli.Writer(relocate),
+	},
+	{
+		Words: "crm-command stop", Family: cli.FamilyOwn, Help: "Request the service to be stopped.",
+		Args: []string{"sid", "timeout"}, Action: cli.Writer(requestStop),
+		Options: []cmdline.Option{cli.SIDArg(cli.CompleteSID), {
+			Name: "timeout", Kind: cmdline.Integer, Required: true, Natural: true,
+			Help: "Timeout in seconds. If set to 0 a hard stop will be performed.",
+		}},
+	},
+	{
+		Words: "crm-command node-maintenance enable", Family: cli.FamilyOwn,
+		Help: "Change the node-maintenance request state.",
+		Args: []string{"node"}, Action: cli.Writer(enableMaintenance),
+		Options: slices.Concat([]cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, Options),
+	},
+	{
+		Words: "crm-command node-maintenance disable", Family: cli.FamilyOwn,
+		Help: "Change the node-maintenance request state.",
+		Args: []string{"node"}, Options: []cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, Action: cli.Writer(disableMaintenance),
+	},
+	{
+		Words: "crm-command disarm-ha", Family: cli.FamilyStatus,
+		Help: "Request disarming the HA stack, releasing all watchdogs cluster-wide.",
+		Args: []string{"resource-mode"}, Action: cli.Writer(requestDisarm),
+		Options: []cmdline.Option{{
+			Name: "resource-mode", Kind: cmdline.String, Required: true, Enum: []string{"freeze", "ignore"},
+			Help: "Controls how HA managed resources are handled while disarmed." +
+				" The current state of resources is not affected." +
+				" 'freeze': new commands and state changes are not applied." +
+				" 'ignore': resources are removed from HA tracking and can be" +
+				" managed as if they were not HA managed.",
+		}},
+	},
+	{
+		Words: "crm-command arm-ha", Family: cli.FamilyStatus,
+		Help: "Request re-arming the HA stack after it was disarmed.", Action: cli.Writer(requestArm),
+	},
+}
+
+var motionOptions = slices.Concat([]cmdline.Option{cli.SIDArg(cli.CompleteSID), cli.NodeArg("Target node.", cli.CompleteOtherNode)}, Options)
+
+// migrateOptions are those that "migrate" has and "relocate" has not.
+var migrateOptions = []cmdline.Option{
+	{Name: "resource-type", Kind: cmdline.String, Enum: cli.ResourceTypes, Help: "Type of the resource. It follows from the ID, and must agree with it."},
+	cli.BoolOption("skip-config-check", "{Migrate even if the target cannot parse the configuration of the guest.|It has no effect on etcd.}"+
+		" An older target may then drop settings.", "0"),
+	cli.BoolOption("with-conntrack-state", "{Take the conntrack entries of a running VM along. Not for containers.|It has no effect on etcd.}", "0"),
+}
+
+// serviceForCommand returns the service of a call, and checks that the CRM accepts
+// a command for it.
+func serviceForCommand(ctx context.Context, e *cli.Edit, p cmdline.Params) (ha.SID, error) {
+	id, err := e.ServiceID(ctx, p.Get("sid"))
+	if err != nil {
+		return "", err
+	}
+	managed, err := CheckServiceState(ctx, e.Query, id.SID, "")
+	if err == nil && !managed {
+		err = fmt.Errorf("resource '%s' is not HA managed", id.SID)
+	}
+	return id.SID, err
+}
+
+// requestStop is the command "crm-command stop".
+func requestStop(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	sid, err := serviceForCommand(ctx, e, p)
+	if err != nil {
+		return err
+	}
+	return e.Queue(ctx, ha.Command{Kind: ha.CommandStop, SID: sid, Timeout: p.Get("timeout")})
+}
+
+// requestDisarm is the command "crm-command disarm-ha".
+func requestDisarm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	if err := e.RequireFeature(ctx, release.Disarm); err != nil {
+		return fmt.Errorf("cannot disarm: %w", err)
+	}
+	return e.Queue(ctx, ha.Command{Kind: ha.CommandDisarm, Mode: ha.DisarmMode(p.Get("resource-mode"))})
+}
+
+// requestArm is the command "crm-command arm-ha".
+func requestArm(ctx context.Context, e *cli.Edit, _ cmdline.Params) error {
+	return e.Queue(ctx, ha.Command{Kind: ha.CommandArm})
+}
+
+// stillQueued returns the lines about a command that the CRM has not read yet, or nil.
+func stillQueued(ctx context.Context, q *cli.Query, s *snapshot.State, command ha.Command) []string {
+	if !Pending(ctx, q, command) {
+		return nil
+	}
+	if reason := s.NoManager(); reason != "" {
+		return []string{NotTaken, reason}
+	}
+	return []string{NotTaken}
+}

@@ -1,0 +1,122 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/hactl/internal/cli"
+	"pveha/internal/platform"
+)
+
+// doctorCommand is the command "doctor".
+var doctorCommand = cmdline.Command{
+	Words: "doctor", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runDoctor),
+	Brief: "what is wrong, and what to do about it",
+	Help: "Check the cluster and this node, and print a line for each finding, the worst first, with what to do. Nothing is changed." +
+		" Exit status: 0 healthy, 1 warning, 2 critical, 3 something is not known.",
+	Options: []cmdline.Option{
+		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
+		{
+			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: validateCheckName,
+			Help: "Leave out these checks in this call. 'risk accept' accepts one warning for good.",
+		},
+	},
+}
+
+func validateCheckName(name string) error {
+	if !slices.ContainsFunc(doctor.Checks, func(c doctor.Check) bool { return c.Name == name }) {
+		return errors.New("there is no such check: its name is the second word of a finding")
+	}
+	return nil
+}
+
+// doctorExits are the exit statuses of "doctor", which are those of a Nagios plugin.
+var doctorExits = map[doctor.Severity]int{doctor.Warning: 1, doctor.Critical: 2, doctor.Unknown: 3}
+
+func runDoctor(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	facts := q.ExamineAll(ctx)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	r := facts.Report(cfgparse.SplitList(p.Get("skip")))
+	if !p.Flag("json") {
+		printFindings(q, r, p.Flag("all"))
+	} else if err := q.Answer.Print(r); err != nil {
+		return err
+	}
+	if r.Result != doctor.Healthy {
+		return cli.ExitError(doctorExits[r.Result])
+	}
+	return nil
+}
+
+func printFindings(q *cli.Query, r *doctor.Report, all bool) {
+	for _, line := range r.Lines(all) {
+		if columns := q.Columns(); columns > 0 {
+			severity, rest, _ := strings.Cut(line, " ")
+			fmt.Fprint(q.Stdio.Out, cmdline.Fill(fmt.Sprintf("%-9s", severity), strings.Repeat(" ", 9), rest, columns))
+		} else {
+			fmt.Fprintln(q.Stdio.Out, line)
+		}
+	}
+	out := q.Stdio.Err // so that each line of the output is a finding
+	if r.Result == doctor.Healthy {
+		out = q.Stdio.Out
+	}
+	if r.Result == doctor.Warning {
+		fmt.Fprintln(out, platform.Text("To live with a warning: ha-manager risk accept CHECK [{GUEST|SID}|NODE] --reason TEXT"))
+	}
+	fmt.Fprintln(out, r.Summary(all))
+}
+
+func runLint(ctx context.Context, q *cli.Query, _ cmdline.Params) error {
+	facts := doctor.Gather(ctx, q.Sources())
+	if len(facts.Unread) > 0 {
+		return facts.Unread[0].Err
+	}
+	findings := facts.Run(doctor.Lint)
+	var text strings.Builder
+	for _, f := range findings {
+		fmt.Fprintln(&text, lintLine(f))
+	}
+	problems := doctor.Problems(findings)
+	if err := q.Print(LintReport{findings}, text.String()); err != nil || len(problems) == 0 {
+		return err
+	}
+	if len(problems) == 1 {
+		fmt.Fprintln(q.Stdio.Err, "1 problem")
+	} else {
+		fmt.Fprintf(q.Stdio.Err, "%d problems\n", len(problems))
+	}
+	return cli.ExitError(cli.ExitProblem)
+}
+
+// lintLine returns the line of a finding, and marks one that is no problem.
+func lintLine(f doctor.Finding) string {
+	switch {
+	case f.Accepted != "":
+		return f.String() + " (accepted)"
+	case f.Severity == doctor.Note:
+		return f.String() + " (note)"
+	}
+	return f.String()
+}
+
+// LintReport is the output of "lint --json".
+type LintReport struct {
+	Findings []doctor.Finding `json:"findings"`
+}
+
+// lintCommand is the command "lint".
+var lintCommand = cmdline.Command{
+	Words: "lint", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runLint),
+	Brief: "mistakes in the HA files, with their lines",
+	Help: "Check all files of the HA stack and list every problem with its file and line." +
+		" Exit status 1: there are problems. Notes and accepted warnings are listed too, and do not count.",
+}

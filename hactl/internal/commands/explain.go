@@ -1,0 +1,214 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"pveha/crm/feasible"
+	"pveha/crm/rationale"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
+	"pveha/internal/ha"
+	"pveha/internal/inert"
+	"pveha/internal/platform"
+)
+
+// explainCommand is the command "explain".
+var explainCommand = cmdline.Command{
+	Words: "explain", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runExplain), Args: []string{"sid"},
+	Brief:   "why a resource is on its node",
+	Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
+	Options: []cmdline.Option{cli.SIDArg(cli.CompleteSID)},
+}
+
+func runExplain(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	id, err := q.ServiceID(ctx, p.Get("sid"))
+	if err != nil {
+		return err
+	}
+	predictor, err := q.Predictor(ctx)
+	if err != nil {
+		printConfigured(ctx, q, id.SID, p)
+		return err
+	}
+	e, err := predictor.Explain(id.SID)
+	switch {
+	case err != nil:
+		if e, err = explainUnmanaged(ctx, q, id, err); err != nil {
+			return err
+		}
+	case q.History == nil:
+	case e.WaitingForProof:
+		e.Since = q.History.WaitsSince(e.SID, e.Node)
+	default:
+		e.Since = q.History.Since(e.SID, e.State, e.Node)
+	}
+	commands, err := q.PendingCommands(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range cli.ParseCommands(commands) {
+		if c.SID == id.SID {
+			e.Notes = append(e.Notes, fmt.Sprintf("the command '%s' is queued: no master has read it yet", c.Name()))
+		}
+	}
+	whole := explainPolicies(ctx, q, e)
+	explainAlarms(ctx, q, whole)
+	whole.RequestState = e.Request
+	if p.Flag("json") {
+		return q.Answer.Print(whole)
+	}
+	fmt.Fprint(q.Stdio.Out, whole.text(q.Clock.Now()))
+	return nil
+}
+
+// printConfigured prints what is known of a resource without the status of the master.
+func printConfigured(ctx context.Context, q *cli.Query, sid ha.SID, p cmdline.Params) {
+	c, err := q.Quietly().WholeConfig(ctx)
+	if s, configured := c.Services[sid]; err == nil && configured && !p.Flag("json") {
+		e := ExplainReport{Explanation: &rationale.Explanation{SID: sid, State: "unknown", Request: s.State, Node: s.Node}}
+		fmt.Fprint(q.Stdio.Out, e.text(q.Clock.Now()))
+	}
+}
+
+// explainUnmanaged explains a configured resource that is not in the status of the master, with the
+// state that "status" shows for it. For any other it returns cause.
+func explainUnmanaged(ctx context.Context, q *cli.Query, id cli.ServiceID, cause error) (*rationale.Explanation, error) {
+	if queued, ok := errors.AsType[*rationale.NotTakenUpError](cause); ok {
+		state := ha.ServiceState(snapshot.VerboseState(ha.ServiceStatus{}, &queued.Config))
+		because := []string{"it is not managed: " + queued.Why}
+		return &rationale.Explanation{SID: id.SID, State: state, Request: queued.Config.State, Node: queued.Config.Node, Because: because}, nil
+	}
+	resources, err := q.Quietly().Resources(ctx)
+	if err != nil || !errors.Is(cause, rationale.ErrNotManaged) || resources.ByID[id.SID] == nil {
+		return nil, cmp.Or(err, cause)
+	}
+	service := resources.ByID[id.SID].Service()
+	return &rationale.Explanation{
+		SID: id.SID, State: "not found", Request: service.State,
+		Because: []string{platform.Sprintf("it is in resources.cfg, but no node has a {guest} %s: restore that, or run 'ha-manager remove %s'", id.Name, id.SID)},
+	}, nil
+}
+
+// text formats an explanation for people.
+func (e *ExplainReport) text(now time.Time) string {
+	var p cmdline.Page
+	state, began := string(e.State), e.Since
+	if e.WaitingForProof {
+		state = snapshot.WaitingForProof
+	} else if e.Down != nil {
+		state, began = "down", ha.Epoch(e.Down.Since)
+	}
+	p.Say("%s: %s on %s, requested: %s", e.SID, state, cmp.Or(e.Node, "no node"), e.Request)
+	if e.Delay != nil {
+		p.Say("%s (%s)", inert.Line(e.Delay.Text), e.outlook)
+	}
+	if since := time.Unix(int64(began), 0).In(now.Location()); began != 0 {
+		p.Say("since %s (%s)", since.Format(time.DateTime), ago(now.Sub(since)))
+	} else if len(e.Nodes) > 0 {
+		p.Say("the history on this node does not tell since when")
+	}
+	if e.Target != "" {
+		p.Say("on its way to %s", e.Target)
+	}
+	if len(e.Nodes) > 0 {
+		p.Say("best node now: %s (scheduler mode: %s)", cmp.Or(e.Choice, "none"), e.Scheduler)
+	}
+	if e.Fencing != nil {
+		p.Say("if %s fails: fenced %s", e.Node, e.Fencing)
+		if e.Unguarded {
+			p.Say("it is not guarded by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
+		}
+	}
+	p.List("Why", e.Because)
+	if len(e.Nodes) > 0 {
+		p.WriteString("\nNodes, the best first (the score stands for load: lower is better)\n")
+	}
+	for _, v := range e.bestFirst() {
+		addVerdict(&p, v)
+	}
+	p.List("What would move it", e.Moves)
+	p.List("Policies and order", e.policyLines())
+	p.List("Notes", e.Notes)
+	return p.String()
+}
+
+// bestFirst returns the master's choice, and then the other nodes by their rank, but those last on which the
+// guest cannot start.
+func (e *ExplainReport) bestFirst() []rationale.Verdict {
+	place := func(v rationale.Verdict) int {
+		return slices.Index([]bool{v.Node == e.Choice, v.Usable && (v.Start == nil || v.Start.Verdict != feasible.No), v.Usable, true}, true)
+	}
+	return slices.SortedStableFunc(slices.Values(e.Nodes), func(a, b rationale.Verdict) int { return place(a) - place(b) })
+}
+
+// ago returns an age in its largest unit that leaves at least two.
+func ago(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return fmt.Sprintf("%d days ago", d/day)
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%d hours ago", d/time.Hour)
+	case d >= 2*time.Minute:
+		return fmt.Sprintf("%d minutes ago", d/time.Minute)
+	}
+	return fmt.Sprintf("%d s ago", max(d, 0)/time.Second)
+}
+
+var startWords = map[feasible.Verdict]string{feasible.Yes: "can start", feasible.No: "CANNOT start", feasible.Unknown: "might not start"}
+
+// addVerdict adds a node, and what speaks for and against it.
+func addVerdict(p *cmdline.Page, v rationale.Verdict) {
+	facts, says := []string{string(v.State), "not allowed"}, slices.Clone(v.Says)
+	if v.Usable {
+		facts[1] = "allowed"
+	}
+	if v.Refused != "" {
+		says = append(says, "migrate and relocate are refused: "+v.Refused)
+	}
+	if v.Start != nil {
+		facts, says = append(facts, startWords[v.Start.Verdict]), append(says, v.Start.Why()...)
+	}
+	if v.Score != nil {
+		facts = append(facts, "score "+strconv.FormatFloat(*v.Score, 'g', 4, 64))
+	}
+	p.Item("- ", v.Node+": "+strings.Join(facts, ", "))
+	for _, text := range says {
+		p.Item("  - ", text)
+	}
+}
+
+// explainAlarms adds to an explanation what the LRMs report.
+func explainAlarms(ctx context.Context, q *cli.Query, e *ExplainReport) {
+	s, err := snapshot.Read(ctx, q.Quietly())
+	if err != nil {
+		return // the explanation stands without them
+	}
+	var notes []string
+	switch d := s.Alarms.Delays[e.SID]; {
+	case !d.Holds() || d.Node != e.Node:
+	case d.IfDown:
+		notes = []string{platform.Sprintf("if its {guest} is down, it waits %s (%s). %s", d.Wait, d.Outlook(s.Now), d.Remedy(d.Node))}
+	default:
+		e.Down = s.Service(e.SID).DownReport()
+		e.Delay, e.outlook = d.Report(), d.Outlook(s.Now)
+		notes = []string{e.Delay.Remedy}
+	}
+	for i, note := range notes {
+		notes[i] = inert.Line(note)
+	}
+	for _, m := range s.Alarms.Misplaced {
+		if m.SID == e.SID {
+			notes = append(notes, m.String())
+		}
+	}
+	e.Notes = append(s.WithWait(notes...), e.Notes...)
+}

@@ -1,0 +1,279 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/whatif"
+	"pveha/internal/barrier"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+	"pveha/pmxcfsio"
+)
+
+// fenceConfirm is the command "fence confirm".
+func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	node := p.Get("node")
+	s, err := confirmable(ctx, e.Query, node)
+	if err != nil {
+		return err
+	}
+	corosync, err := e.Read(ctx, pmxcfsio.CorosyncFile)
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(e.Stdio.Out, confirmationWarning(s, node, hacfg.ParseCorosync(corosync)))
+	if !p.Flag("yes") {
+		if err := e.Stdio.Confirm(ctx, fmt.Sprintf("Have you made sure that node '%s' is off?", node)); err != nil {
+			return err
+		}
+		if s, err = confirmable(ctx, e.Query, node); err != nil { // the answer may have taken long
+			return err
+		}
+	}
+	given := ha.Confirmation{By: e.User() + "@" + e.Host.Node(), Time: ha.Epoch(e.Clock.Now().Unix())}
+	command := ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: given}
+	if err := passOn(ctx, e, s, command); err != nil {
+		return err
+	}
+	if p.Flag("wait") {
+		return waitForRecovery(ctx, e, command, takesConfirmations(s), p)
+	}
+	return nil
+}
+
+// takesConfirmations is false if the current or last master does not know the command.
+func takesConfirmations(s *snapshot.State) bool { return s.Manager.Proofs != nil || !s.HasMaster() }
+
+// passOn gives a confirmation to the nodes that may wait for it, and then to the master.
+func passOn(ctx context.Context, e *cli.Edit, s *snapshot.State, command ha.Command) error {
+	node, given := command.Node, command.Confirmation
+	asked, err := e.Read(ctx, pmxcfsio.RollCallFile)
+	switch {
+	case err != nil:
+	case asked != nil:
+		err = releaseBarrier(ctx, e, command, asked)
+	case !takesConfirmations(s):
+		err = fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", cli.Path(pmxcfsio.RollCallFile))
+	}
+	if err != nil {
+		return err
+	}
+	if asked != nil && s.Awaited(node) {
+		fmt.Fprintf(e.Stdio.Out, "Passed to the nodes that wait (%s), in the name of %s.\n", whatif.SomeOf(s.Alarms.Waiting), given.By)
+	}
+	if !takesConfirmations(s) {
+		fmt.Fprintf(e.Stdio.Out, platform.Text("The last master ran {the Perl stack or an older pve-ha-go|an older release}, which take none.\n"+
+			"A master of this release will find it, until node '%s' is seen again.\n"), node)
+		return nil
+	}
+	if err := e.Queue(ctx, command); err != nil {
+		return err
+	}
+	if s.IsManaged() {
+		fmt.Fprintf(e.Stdio.Out, "Passed to the master on %s, in the name of %s.\n", s.Manager.MasterNode, given.By)
+	} else {
+		fmt.Fprintln(e.Stdio.Out, "Queued for the next master, which may need two minutes to get the manager lock.")
+	}
+	fmt.Fprintf(e.Stdio.Out, "It holds until node '%s' is seen again.\n", node)
+	if s.Awaited(node) {
+		fmt.Fprint(e.Stdio.Out, otherAbsentNodes(s, node))
+	}
+	return nil
+}
+
+// releaseBarrier writes a confirmation for the questions that were asked.
+func releaseBarrier(ctx context.Context, e *cli.Edit, command ha.Command, asked []byte) error {
+	name := pmxcfsio.LRMStatusFile(command.Node)
+	text, err := e.Read(ctx, name)
+	if err != nil {
+		return err
+	}
+	status, err := ha.ParseLRMStatus(name, text)
+	if err != nil {
+		status = nil // the daemons also take a damaged status for none
+	}
+	return e.Editor.Write(ctx, pmxcfsio.ConfirmedFile(command.Node), barrier.Confirmation(command.Confirmation, command.Node, asked, status))
+}
+
+// otherAbsentNodes names the offline nodes that need no confirmation, but may still delay the start.
+func otherAbsentNodes(s *snapshot.State, confirmed string) string {
+	var b strings.Builder
+	for _, node := range slices.Sorted(maps.Keys(s.Online)) {
+		if node != confirmed && !s.Online[node] && !s.Awaited(node) && !s.Manager.Confirmed(node) {
+			fmt.Fprintf(&b, "Node '%s' is away too. Unless it is confirmed off as well, it gets %d seconds to fence itself.\n", node, barrier.SelfFenceTimeout)
+		}
+	}
+	return b.String()
+}
+
+// confirmable returns the state of the cluster, or why a confirmation for a node is refused.
+func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.State, error) {
+	s, err := snapshot.ReadIntact(ctx, q.Quietly())
+	if err != nil {
+		return nil, err
+	}
+	if s.Manager.NodeStatus[node] == "" && len(stuckOn(s, node)) == 0 { // a deleted node may still have services
+		if err := q.CheckNode(ctx, node); err != nil {
+			return nil, err
+		}
+	}
+	members, err := q.Members(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case members[node]:
+		return nil, fmt.Errorf("node '%s' is a member of the cluster, so it is not off", node)
+	case s.Awaited(node): // there is no master until that wait ends
+	case s.Quorate && len(heldBy(s, node)) > 0: // the LRM that waits reads the confirmation, under any master
+	case s.Quorate && !s.IsManaged() && crmMayWait(ctx, q, s):
+	case !s.Quorate || !s.IsManaged():
+		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
+	case s.Manager.Proofs == nil:
+		return nil, platform.Errorf("a confirmation has no effect: the master on %s runs {the Perl stack or an older pve-ha-go|an older release}, "+
+			"and goes by the lock of node '%s'", s.Manager.MasterNode, node)
+	}
+	return s, nil
+}
+
+// crmMayWait reports whether a CRM has called the roll on a node whose LRM is stopped or being replaced,
+// so that nothing publishes its wait.
+func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.State) bool {
+	asked, err := q.Read(ctx, pmxcfsio.RollCallFile)
+	if err != nil {
+		return false
+	}
+	for node, lrm := range s.LRMs {
+		ending := lrm != nil && lrm.Mode == ha.ModeRestart
+		if s.Online[node] && ending && barrier.HasAsked(asked, node, "crm") {
+			return true
+		}
+	}
+	return false
+}
+
+// heldBy returns the services that an LRM does not start because their guests may run on a node.
+func heldBy(s *snapshot.State, node string) []snapshot.Service {
+	return slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool {
+		wait, _ := s.LRMs[l.Status.Node].WaitOf(l.SID, &l.Status)
+		return wait.For != ha.WaitNode || wait.What != node
+	})
+}
+
+// stuckOn returns the services that the master has on a node.
+func stuckOn(s *snapshot.State, node string) []snapshot.Service {
+	return slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool { return l.Status.Node != node })
+}
+
+// staysOnLostNode returns why the master does not recover a service, or "".
+func staysOnLostNode(s *snapshot.State, l snapshot.Service) string {
+	switch {
+	case l.Status.State == ha.Error:
+		return "in state error, until it is disabled and started"
+	case l.Status.State != ha.Stopped:
+		return ""
+	case l.Config == nil || l.Config.State == ha.RequestDisabled:
+		return "disabled"
+	case s.Manager.NodeStatus[l.Node] == ha.NodeMaintenance:
+		return "stopped, and its node is in maintenance"
+	}
+	return ""
+}
+
+// confirmationWarning says what a confirmation recovers, and what a false one does.
+func confirmationWarning(s *snapshot.State, node string, c hacfg.Corosync) string {
+	var recovered, left []string
+	for _, l := range stuckOn(s, node) {
+		if why := staysOnLostNode(s, l); why != "" {
+			left = append(left, fmt.Sprintf("%s (%s)", l.SID, why))
+		} else {
+			recovered = append(recovered, fmt.Sprintf("%s (%s)", l.SID, l.State))
+		}
+	}
+	for _, l := range heldBy(s, node) {
+		recovered = append(recovered, fmt.Sprintf("%s (waits on %s)", l.SID, l.Status.Node))
+	}
+	title := "These services will be recovered on other nodes"
+	if s.IsDisarmed() {
+		title += ", once HA is armed again"
+	}
+	if recovered == nil {
+		recovered = []string{"none now, but any that is added on this node later"}
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "Node '%s' is not a member of the cluster. That does not prove that it is off.\n", node)
+	cmdline.Section(&b, title, recovered, 0)
+	cmdline.Section(&b, "These stay", left, 0)
+	b.WriteString(platform.Text("\nIf the node still runs one of these {guests}, the {guest} will run twice and destroy\nits {disks}. Cut the power of the node first, or see for yourself that it is off.\n\n"))
+	if s.Awaited(node) {
+		fmt.Fprintf(&b, "Node '%s' may have gone on alone and have newer files. The cluster will go on\n"+
+			"by the files of this side. What that node did alone may be lost, or may come\n"+
+			"back and replace the changes of this side when it returns.\n\n", node)
+		b.WriteString(platform.Text("That includes {guests} that were created, removed or moved, disks and snapshots\n" +
+			"in their configurations, and HA settings. A {guest} on replicated storage starts\n" +
+			"from the last replica that this side has received. If that node was the last\n" +
+			"one to run, it is better to start it instead.\n\n"))
+	}
+	if s.Awaited(node) || othersMayGoOn(s, c) {
+		fmt.Fprintf(&b, platform.Text("Keep node '%s' off until it can reach this node again. If it boots while the\n"+
+			"network between them is down, it can get quorum and run the same {guests}.\n\n"), node)
+	}
+	return b.String()
+}
+
+// othersMayGoOn reports whether the offline nodes can have quorum by themselves. A QDevice may vote for them.
+func othersMayGoOn(s *snapshot.State, c hacfg.Corosync) bool {
+	votes, needed := c.Quorum(func(node string) bool { return !s.Online[node] }, slices.Collect(maps.Keys(s.Online)))
+	split, _ := c.Split()
+	return !c.Agreed() && (votes >= needed || split != "")
+}
+
+// waitForRecovery waits until the waiting nodes and, if it was queued, the master have accepted a
+// confirmation, and the services have left the node.
+func waitForRecovery(ctx context.Context, e *cli.Edit, command ha.Command, queued bool, p cmdline.Params) error {
+	node, accepted, unread := command.Node, false, time.Duration(0)
+	return Until(ctx, e.Query, p, func(s *snapshot.State, waited time.Duration) Progress {
+		var v Progress
+		switch {
+		case s.Manager.Proofs != nil && s.Manager.Proofs.Confirmed[node] == command.Confirmation:
+			accepted = true
+		case !queued && s.IsManaged(), !s.IsManaged() && len(s.Services)+len(stuckOn(s, node)) == 0: // no master will take it
+			accepted = true
+		}
+		switch {
+		case s.Awaited(node) && waited >= Grace:
+			v.Err = fmt.Errorf("the wait for node '%s' has not ended: see 'journalctl -u pve-ha-lrm' on %s, and confirm again", node, s.Alarms.Waiting[0])
+		case s.Awaited(node):
+			v.Lines, unread = []string{"the nodes that wait have not read the confirmation yet"}, waited
+		case accepted && !queued && s.WaitingByNode()[node] != nil:
+			v.Err = fmt.Errorf("the new master needs the confirmation too: run '%s' once more", ha.ConfirmCommand(node))
+		case accepted:
+			for _, l := range stuckOn(s, node) {
+				if staysOnLostNode(s, l) == "" {
+					v.Lines = append(v.Lines, fmt.Sprintf("%s: %s on %s", l.SID, l.State, node))
+				}
+			}
+		case !s.IsManaged() && (!queued || Pending(ctx, e.Query, command)):
+			v.Lines, unread = s.WithWait("waiting for a master, which may need two minutes to get the manager lock"), waited
+		case Pending(ctx, e.Query, command):
+			v.Lines, unread = []string{NotTaken}, waited
+		case waited-unread < Grace:
+			v.Lines = []string{"the CRM has taken the command"}
+		default:
+			v.Err = Refused(s)
+		}
+		v.Blockers = v.Lines
+		if accepted && v.Lines == nil && v.Err == nil {
+			return Progress{Lines: []string{fmt.Sprintf("no service waits for node %s any more", node)}, Done: true}
+		}
+		return v
+	})
+}

@@ -1,0 +1,277 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+)
+
+// FenceStatusReport is the output of "fence status".
+type FenceStatusReport struct {
+	Mode         hacfg.FencingMode      `json:"mode"`
+	Nodes        []FenceNodeReport      `json:"nodes"`
+	Notes        []string               `json:"notes"`
+	DamagedFiles []snapshot.DamagedFile `json:"damaged_files,omitempty"`
+}
+
+// FenceNodeReport is one node of a [FenceStatusReport].
+type FenceNodeReport struct {
+	fence.Estimate
+	Promise  ha.Epoch `json:"promise"`            // seconds; 0: none
+	Timeouts string   `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
+	// Survives is the longest outage, in seconds, that stops no guest with `on-isolation: stop`.
+	Survives *ha.Epoch        `json:"outage_survived,omitempty"`
+	Devices  []string         `json:"devices"` // by priority
+	Unusable []unusableDevice `json:"unusable_devices,omitempty"`
+	Step     string           `json:"step,omitempty"`
+	Last     *ha.FenceRecord  `json:"last,omitempty"`
+	// Unguarded are the services for which only a device or a person is proof. Waiting are those
+	// of them whose node is lost.
+	Unguarded []ha.SID         `json:"unguarded,omitempty"`
+	Waiting   []ha.SID         `json:"waiting_for_proof,omitempty"`
+	Confirmed *ha.Confirmation `json:"confirmed,omitempty"`
+}
+
+// fenceStatus is the command "fence status".
+func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	s, err := snapshot.Read(ctx, q)
+	if err != nil {
+		return err
+	}
+	nodes, err := q.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := ReadConfig(ctx, q)
+	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
+		return err
+	}
+	r := FenceStatusReport{Mode: c.Mode, Notes: slices.Concat(fenceNotes(s, c), timeoutNotes(s, c), isolationNotes(s, c))}
+	r.DamagedFiles = s.DamagedFiles()
+	review := ReviewDevices(ctx, q, &c)
+	for _, node := range s.WithWaiting(nodes) {
+		n := OfNode(s, c, node)
+		n.Unusable = review.unusable(node)
+		r.Nodes = append(r.Nodes, n)
+	}
+	if s.Doubt == "" && slices.ContainsFunc(r.Nodes, func(n FenceNodeReport) bool { return n.Method == fence.ByAdministrator }) {
+		r.Notes = append(r.Notes, "'fence confirm' is needed where the nodes that would remain are no majority")
+	}
+	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), snapshot.FailIfDamaged(q, s))
+}
+
+// OfNode returns what would prove the death of a node, and how far its fencing is.
+func OfNode(s *snapshot.State, c fence.Config, node string) FenceNodeReport {
+	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
+	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Step: s.FenceStep(node)}
+	if s.ManagerDamaged() || s.LRMDamaged(node) {
+		n.Estimate = fence.Estimate{Node: node, Method: snapshot.Unknown}
+	}
+	if t := lrm.Promised(); t != (ha.Timeouts{}) {
+		n.Promise, n.Timeouts = t.Promise(), t.String()
+	}
+	if c.Isolation.Stop && doctor.StopsOnIsolation(lrm) {
+		survived, _ := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
+		n.Survives = &survived
+	}
+	for _, level := range c.Levels(node) {
+		var parts []string
+		for _, command := range level.Commands {
+			parts = append(parts, partName(level, command))
+		}
+		n.Devices = append(n.Devices, strings.Join(parts, " + "))
+	}
+	if record, ok := s.Manager.Fencing[node]; ok {
+		n.Last = &record
+	}
+	n.Unguarded, n.Waiting, n.Confirmed = s.Unguarded(node), s.WaitingByNode()[node], s.Confirmation(node)
+	return n
+}
+
+// fenceNotes returns what limits fencing in the whole cluster.
+func fenceNotes(s *snapshot.State, c fence.Config) []string {
+	var notes []string
+	switch {
+	case s.ManagerDamaged(): // nothing is known of the master
+	case s.IsDisarmed():
+		notes = append(notes, "HA is disarmed: no node is fenced")
+	case !s.IsManaged():
+		notes = append(notes, "there is no active master")
+	case s.Manager.Promise == 0:
+		notes = append(notes, fmt.Sprintf("the master on %s fences a node only by waiting for its lock", s.Manager.MasterNode))
+	case len(s.Nodes()) > 1 && !slices.ContainsFunc(s.Nodes(), func(node string) bool {
+		return node != s.Manager.MasterNode && (runsGoStack(s, node) || s.LRMDamaged(node))
+	}):
+		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.Manager.MasterNode))
+	}
+	notes = s.WithWait(notes...)
+	if c.StartAlone && !c.Corosync.Agreed() {
+		notes = append(notes, fmt.Sprintf("with 'start-alone: 1', a node that boots alone goes on after %d s, although its files may be old", ha.LockLifetime))
+	}
+	if s.Doubt != "" {
+		notes = append(notes, "recovery is "+s.DoubtNote())
+	}
+	switch {
+	case c.Devices == nil:
+		notes = append(notes, "no device is used, because fence.cfg has errors: see 'ha-manager lint'")
+	case c.Mode.UsesDevices():
+		notes = append(notes, hardwareMasters(s), "the seconds do not include the time that a fence agent takes")
+	case len(c.Devices.Devices) > 0:
+		notes = append(notes, "no device is used without 'fencing: hardware' or 'both' in datacenter.cfg")
+	}
+	return notes
+}
+
+// timeoutNotes says why nodes have longer timeouts than the fast profile begins with.
+func timeoutNotes(s *snapshot.State, c fence.Config) (notes []string) {
+	hang := c.Corosync.Hang(0)
+	least := ha.LeastClientTimeout(hang)
+	if slices.ContainsFunc(s.Nodes(), func(node string) bool {
+		t := s.LRMs[node].Promised()
+		return t.Client == least && t.Grace < ha.DefaultGrace
+	}) {
+		notes = append(notes, platform.Sprintf("watchdog-mux waits at least %d s for a silent daemon: {by corosync.conf,|on etcd,} writes can hang for %.0f s", least, hang.Seconds()))
+	}
+	return notes
+}
+
+// isolationNotes says what `on-isolation: stop` does on the nodes.
+func isolationNotes(s *snapshot.State, c fence.Config) (notes []string) {
+	if !c.Isolation.Stop {
+		return nil
+	}
+	nodes := map[string][]string{}
+	for _, node := range s.Nodes() {
+		text := "the LRM does not know it, so the node is reset"
+		if lrm := s.LRMs[node]; doctor.StopsOnIsolation(lrm) {
+			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
+			text = fmt.Sprintf("the resources survive an outage of about %d s; after %d s at most they are stopped, and the node stays up", survived, stopped)
+		}
+		nodes[text] = append(nodes[text], node)
+	}
+	for _, text := range slices.Sorted(maps.Keys(nodes)) {
+		notes = append(notes, fmt.Sprintf("'on-isolation: stop' on %s: %s", whatif.SomeOf(nodes[text]), text))
+	}
+	return notes
+}
+
+// runsGoStack reports whether the LRM of a node writes any key that the Perl stack does not have.
+func runsGoStack(s *snapshot.State, node string) bool {
+	lrm := s.LRMs[node]
+	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
+}
+
+// way is a proof as the table calls it, with its line of the legend.
+type way struct{ word, meaning string }
+
+func (w way) String() string { return "fenced by " + w.word + ": " + w.meaning }
+
+var ways = map[fence.Method]way{
+	fence.BySelfFencing:   {"watchdog", "the master waits until it must have reset the node"},
+	fence.ByLock:          {"lock", "the master waits until the lock of the node has expired"},
+	fence.ByDevice:        {"device", "a fence device switches the node off"},
+	fence.ByBoth:          {"device, lock", "a fence device switches the node off, and its lock has to expire"},
+	fence.ByAdministrator: {"hand", "you switch the node off, and run 'ha-manager fence confirm'"},
+}
+
+const fallbackColumn = "if devices fail"
+
+// fenceText formats a report for people.
+func fenceText(s *snapshot.State, r FenceStatusReport, o cmdline.TableOptions) string {
+	var rows []cmdline.Row
+	var steps, results, exposed, unusable []string
+	legend := []string{
+		"watchdog: how soon it resets a node that is cut off, if the node reports that",
+		"after: from the failure of the node until the recovery of its resources begins",
+	}
+	for _, n := range r.Nodes {
+		row := cmdline.Row{
+			"node": n.Node, "watchdog": "-", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
+			"fenced by": cmp.Or(ways[n.Method].word, string(n.Method)), "after": secondsOrManual(n.Seconds), fallbackColumn: secondsOrManual(n.Fallback),
+		}
+		if way, known := ways[n.Method]; known && !slices.Contains(legend, way.String()) {
+			legend = append(legend, way.String())
+		}
+		if n.Method == snapshot.Unknown {
+			row["after"], row[fallbackColumn] = snapshot.Unknown, snapshot.Unknown
+		}
+		if s.LRMDamaged(n.Node) {
+			row["watchdog"] = snapshot.Unknown
+		} else if n.Promise != 0 {
+			row["watchdog"] = fmt.Sprintf("%d s", n.Promise)
+		}
+		rows = append(rows, row)
+		for _, u := range n.Unusable {
+			unusable = append(unusable, n.Node+": "+u.String())
+		}
+		if n.Step != "" {
+			steps = append(steps, n.Node+": "+n.Step)
+		}
+		if len(n.Unguarded) > 0 && !s.IsDisarmed() {
+			exposed = append(exposed, n.Node+": "+whatif.SomeOf(n.Unguarded))
+		}
+		if last := n.Last; last != nil {
+			results = append(results, fmt.Sprintf("%s: %s ('%s', by %s, %s)", n.Node, last.Step, last.Device, last.By, s.Time(last.Time)))
+			if last.Error != "" {
+				results = append(results, n.Node+": last error: "+last.Error)
+			}
+		}
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "fencing: %s\n", r.Mode)
+	columns := []string{"node", "watchdog", "devices", "fenced by", "after"}
+	if slices.ContainsFunc(r.Nodes, func(n FenceNodeReport) bool { return n.Fallback != n.Seconds }) {
+		columns = append(columns, fallbackColumn)
+	}
+	b.WriteString(cmdline.Table(columns, rows, o))
+	cmdline.Section(&b, "Legend", legend, o.Width)
+	cmdline.Section(&b, "Devices that are not used", unusable, o.Width)
+	cmdline.Section(&b, "Under way", steps, o.Width)
+	cmdline.Section(&b, "Not guarded by the watchdog: recovery needs a fence device or 'fence confirm'", exposed, o.Width)
+	cmdline.Section(&b, "Last results of devices", results, o.Width)
+	cmdline.Section(&b, "Notes", r.Notes, o.Width)
+	return b.String()
+}
+
+// secondsOrManual formats a time of an estimate.
+func secondsOrManual(seconds ha.Epoch) string {
+	if seconds == 0 {
+		return "by hand"
+	}
+	return fmt.Sprintf("%d s", seconds)
+}
+
+// hardwareMasters says which nodes could fence by hardware. Those with the Perl stack cannot.
+func hardwareMasters(s *snapshot.State) string {
+	var able, unable []string
+	for _, node := range s.Nodes() {
+		if s.LRMs[node].HardwareFencing {
+			able = append(able, node)
+		} else if !s.LRMDamaged(node) {
+			unable = append(unable, node)
+		}
+	}
+	switch {
+	case len(able) == 0:
+		return "no node has reported yet that it can use devices"
+	case len(unable) == 0 && len(able) < len(s.Nodes()):
+		return "as master, " + strings.Join(able, " and ") + " can use devices"
+	case len(unable) == 0:
+		return "every node can use devices as master"
+	}
+	return fmt.Sprintf("as master, %s can use devices, %s only the lock", strings.Join(able, " and "), strings.Join(unable, " and "))
+}

@@ -1,0 +1,197 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/metrics"
+	"pveha/hactl/internal/snapshot"
+	"pveha/internal/counters"
+	"pveha/internal/errno"
+	"pveha/internal/history"
+	"pveha/internal/version"
+)
+
+// metricsCommand is the command "metrics".
+var metricsCommand = cmdline.Command{
+	Words: "metrics", Family: cli.FamilyOwn, New: true, Standalone: true, Action: cli.Reader(runMetrics),
+	Brief: "metrics for Prometheus",
+	Help: "Print metrics of the cluster and of this node's daemons, for Prometheus and other readers of OpenMetrics." +
+		" If the cluster cannot be read, they say so with pveha_up 0, and the command fails.",
+	Options: []cmdline.Option{
+		{
+			Name: "format", Kind: cmdline.String, Enum: []string{string(metrics.Both), string(metrics.OpenMetrics), string(metrics.Prometheus)},
+			Help: "'prometheus' is the older text format, which the node exporter reads. 'both', the default, is OpenMetrics that" +
+				" readers of the older format accept too: its counters have no declared type.",
+		},
+		{
+			Name: "output", Kind: cmdline.String, TypeText: "<file>", Path: true,
+			Help: "Replace this file in one step, and print nothing. If that fails, the old file is removed.",
+		},
+		cli.BoolOption("simulate", "Find out whether the loss of each node would be survived, and export that with the imbalance."+
+			" In a large cluster this takes most of the time.", "1"),
+	},
+}
+
+// MetricsReport is the output of "metrics --json".
+type MetricsReport struct {
+	Metrics []metrics.Family `json:"metrics"`
+}
+
+func runMetrics(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	switch {
+	case p.Has("output") && p.Get("output") == "":
+		return cmdline.Misuse("--output needs the name of a file")
+	case p.Flag("json") && (p.Has("format") || p.Has("output")):
+		return cmdline.Misuse("--format and --output are for the text that Prometheus reads, and do not go with --json or --output-format")
+	case q.Exporter == nil:
+		return errors.New("not possible here: there is no encoder of metrics")
+	}
+	format := metrics.Both
+	if p.Has("format") {
+		format = metrics.Format(p.Get("format"))
+	}
+	r, unread := gatherMetrics(ctx, q, p.Get("simulate") != "0")
+	if p.Flag("json") {
+		return errors.Join(unread, q.Answer.Print(MetricsReport{r.Families()}))
+	}
+	// A reading that was interrupted still has to replace the last one.
+	text, err := q.Exporter.Encode(context.WithoutCancel(ctx), r.Families(), format)
+	switch file := p.Get("output"); {
+	case file != "" && file != "-":
+		err = publishMetrics(file, text, err)
+	case err == nil:
+		_, err = q.Stdio.Raw().Write(text) // its labels are printable, and it has other escapes
+	}
+	return errors.Join(unread, err)
+}
+
+// gatherMetrics gathers all that can be had. The error says why that does not include the cluster; what else is
+// missing is printed.
+func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.Reading, error) {
+	r := &metrics.Reading{
+		Time: q.Clock.Now(), Name: q.Exporter.ClusterName(ctx), Node: q.Host.Node(), Version: version.Number,
+		Counts: map[history.Program]*counters.Counts{},
+	}
+	note := func(part metrics.Part, err error) {
+		if err != nil {
+			r.Failed = append(r.Failed, part)
+			fmt.Fprint(q.Stdio.Err, cli.ErrorText(err))
+		}
+	}
+	for _, daemon := range []history.Program{history.CRM, history.LRM} {
+		counts, err := q.Exporter.Counts(daemon)
+		note(metrics.PartCounts, err)
+		if counts != nil {
+			r.Counts[daemon] = counts
+		}
+	}
+	if err := q.Reach(ctx); err != nil {
+		r.Down = true
+		return r, err
+	}
+	quiet := q.Quietly() // the same warnings would fill the journal
+	s, cluster, err := Monitored(ctx, quiet)
+	if err != nil {
+		return r, err
+	}
+	r.Cluster = cluster
+	for _, damage := range s.Damaged {
+		note(metrics.PartStatus, damage)
+	}
+	note(metrics.PartFencing, readFencing(ctx, quiet, s, r))
+	if simulate && s.Quorate && !s.ManagerDamaged() {
+		note(metrics.PartSimulation, readLosses(ctx, quiet, s, r))
+	}
+	return r, nil
+}
+
+// readFencing adds the votes, and what "fence status" tells of each node.
+func readFencing(ctx context.Context, q *cli.Query, s *snapshot.State, r *metrics.Reading) error {
+	c, err := ReadConfig(ctx, q)
+	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
+		return err
+	}
+	members, err := q.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	if len(members) > 0 {
+		r.Votes = &metrics.Votes{}
+		r.Votes.Present, r.Votes.Needed = c.Corosync.Quorum(func(node string) bool {
+			return slices.ContainsFunc(r.Cluster.Nodes, func(n metrics.Node) bool { return n.Name == node && n.Online })
+		}, members)
+	}
+	if !s.IsManaged() || s.IsDisarmed() {
+		return nil // nobody would be fenced
+	}
+	if c.Mode.UsesDevices() {
+		ReviewDevices(ctx, q, &c)
+	}
+	for _, node := range s.Nodes() {
+		if !s.LRMDamaged(node) {
+			n := OfNode(s, c, node)
+			r.Proofs = append(r.Proofs, metrics.Proof{Estimate: n.Estimate, Promise: n.Promise})
+		}
+	}
+	return nil
+}
+
+// readLosses adds what "simulate --each" tells.
+func readLosses(ctx context.Context, q *cli.Query, s *snapshot.State, r *metrics.Reading) error {
+	predictor, err := q.Predictor(ctx)
+	if err != nil {
+		return err
+	}
+	if imbalance, known := predictor.Imbalance(); known {
+		r.Imbalance = &imbalance
+	}
+	reports, err := predictor.Each()
+	for _, report := range reports {
+		accepted := doctor.LossAccepted(report, s.Manager, r.Cluster.Risks)
+		r.Losses = append(r.Losses, metrics.Loss{Node: report.Failed[0], Survived: report.Survived(), Accepted: accepted})
+	}
+	return err
+}
+
+// publishMetrics replaces a file with the text, which failure may have prevented. If it cannot, it removes the
+// file, as a collector would go on serving old metrics as new ones.
+func publishMetrics(name string, text []byte, failure error) error {
+	if target, err := filepath.EvalSymlinks(name); err == nil {
+		name = target
+	}
+	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("cannot replace %s: it is not a regular file", name)
+	}
+	if failure == nil {
+		if err := replaceFile(name, text); err != nil {
+			failure = fmt.Errorf("cannot write %s: %s", name, errno.Text(err))
+		}
+	}
+	if failure != nil {
+		_ = os.Remove(name) // if it stays, its time tells
+	}
+	return failure
+}
+
+// replaceFile writes a file that everybody can read. Until it is complete, it has a name that a collector ignores.
+func replaceFile(name string, text []byte) error {
+	file, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".*.tmp")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(file.Name()) }() // after the renaming there is none
+	_, err = file.Write(text)
+	if err := errors.Join(err, file.Chmod(0o644), file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), name)
+}

@@ -1,0 +1,173 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pveha/cfgparse/risks"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/doctor"
+	"pveha/hactl/internal/cli"
+	"pveha/internal/platform"
+	"pveha/pmxcfsio"
+)
+
+// maxReason is the length of a reason in characters, at most.
+const maxReason = 200
+
+var (
+	checkArg   = cmdline.Option{Name: "check", Kind: cmdline.String, Required: true, Help: "The name of the check: the second word of a finding of 'doctor'."}
+	subjectArg = cmdline.Option{
+		Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", Complete: cli.CompleteSubject,
+		Help: "The resource or node.",
+	}
+)
+
+// riskCommands are the subcommands of "risk".
+var riskCommands = []cmdline.Command{
+	{
+		Words: "risk accept", Family: cli.FamilyOwn, New: true, Action: cli.Writer(acceptRisk), Args: []string{"check", "subject"},
+		Help: "Accept a warning of 'doctor' for one resource or node, so that it counts as a note on all nodes." +
+			" Without a subject it is accepted for those that 'doctor' names now, and for no later one.",
+		Options: []cmdline.Option{
+			checkArg, subjectArg,
+			{Name: "reason", Kind: cmdline.String, Required: true, MaxChars: maxReason, Help: "Why it is accepted, for the next administrator."},
+		},
+	},
+	{
+		Words: "risk list", Family: cli.FamilyOwn, New: true, Tabular: true, Action: cli.Reader(listRisks),
+		Help: "List the accepted warnings with their reasons.",
+	},
+	{
+		Words: "risk remove", Family: cli.FamilyOwn, New: true, Action: cli.Writer(removeRisk), Args: []string{"check", "subject"},
+		Help:    "Let 'doctor' warn again. Without a subject that applies to all for which the check was accepted.",
+		Options: []cmdline.Option{checkArg, subjectArg},
+	},
+}
+
+func acceptRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	if why := doctor.Acceptable(p.Get("check")); why != "" {
+		return errors.New(why)
+	}
+	if risks.Clean(p.Get("reason")) == "" {
+		return errors.New("the reason is empty")
+	}
+	chosen, err := chooseRisks(ctx, e.Query, p)
+	if err != nil {
+		return err
+	}
+	return editRisks(ctx, e, func(file *risks.File) ([]byte, error) { return file.With(chosen, p.Get("reason")), nil })
+}
+
+// chooseRisks returns the risks that a call accepts. A subject need not have the warning now: it may
+// show only on another node.
+func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []risks.Risk, err error) {
+	check, facts := p.Get("check"), q.ExamineAll(ctx)
+	if len(facts.Unread) > 0 {
+		return nil, facts.Unread[0].Err
+	}
+	if p.Has("subject") {
+		subject, err := subjectOf(ctx, q, p)
+		if err != nil {
+			return nil, err
+		}
+		chosen = []risks.Risk{{Check: check, Subject: subject}}
+	} else {
+		chosen = warnedOf(facts, check)
+		if chosen == nil {
+			return nil, fmt.Errorf("'doctor' has no warning '%s' on this node: name the resource or node", check)
+		}
+	}
+	for _, r := range chosen {
+		if why := facts.Stranger(r.Subject); why != "" {
+			return nil, errors.New(why)
+		}
+	}
+	if p.Has("subject") && !facts.WarnsOf(chosen[0]) {
+		fmt.Fprintln(q.Stdio.Err, noEffect(facts, chosen[0]))
+	}
+	return chosen, nil
+}
+
+// noEffect returns the notice for a risk that silences nothing now, such as one that names a guest for a
+// check of nodes.
+func noEffect(facts *doctor.Facts, r risks.Risk) string {
+	text := fmt.Sprintf("'doctor' has no warning '%s' about '%s' on this node now", r.Check, r.Subject)
+	if warnedOf(facts, r.Check) != nil {
+		text += ": to accept the one that it has, leave out '" + r.Subject + "'"
+	}
+	return text
+}
+
+// warnedOf returns the risks of which a check warns now, sorted.
+func warnedOf(facts *doctor.Facts, check string) (all []risks.Risk) {
+	for _, f := range facts.Report(nil).Findings {
+		if f.Check == check && f.Severity == doctor.Warning {
+			all = append(all, f.Risks()...)
+		}
+	}
+	slices.SortFunc(all, func(a, b risks.Risk) int { return strings.Compare(a.Subject, b.Subject) })
+	return slices.Compact(all)
+}
+
+// subjectOf returns the subject of a call, with the type before the ID of a guest.
+func subjectOf(ctx context.Context, q *cli.Query, p cmdline.Params) (string, error) {
+	subject := p.Get("subject")
+	if !cli.PatternNumber.MatchString(subject) {
+		return subject, nil
+	}
+	id, err := q.ServiceID(ctx, subject)
+	return string(id.SID), err
+}
+
+func removeRisk(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	subject, err := subjectOf(ctx, e.Query, p)
+	if err != nil {
+		return err
+	}
+	chosen := func(r risks.Risk) bool { return r.Check == p.Get("check") && (subject == "" || r.Subject == subject) }
+	return editRisks(ctx, e, func(file *risks.File) ([]byte, error) {
+		if !slices.ContainsFunc(file.Entries, func(e risks.Entry) bool { return chosen(e.Risk) }) {
+			return nil, errors.New("no such risk is accepted: see 'ha-manager risk list'")
+		}
+		return file.Without(chosen), nil
+	})
+}
+
+// editRisks changes the file under the lock of the HA domain.
+func editRisks(ctx context.Context, e *cli.Edit, change func(*risks.File) ([]byte, error)) error {
+	if err := e.Begin(ctx); err != nil {
+		return err
+	}
+	return e.Locked(ctx, "", func(ctx context.Context) error {
+		raw, err := e.Read(ctx, pmxcfsio.RisksFile)
+		if err != nil {
+			return err
+		}
+		text, err := change(risks.Parse(raw))
+		if err != nil {
+			return err
+		}
+		if len(text) > pmxcfsio.MaxFileSize {
+			return platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: give a shorter reason", cli.Path(pmxcfsio.RisksFile), len(text), pmxcfsio.MaxFileSize)
+		}
+		return e.Editor.Write(ctx, pmxcfsio.RisksFile, text)
+	})
+}
+
+func listRisks(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	raw, err := q.Read(ctx, pmxcfsio.RisksFile)
+	if err != nil {
+		return err
+	}
+	var rows []cmdline.Row
+	for _, e := range risks.Parse(raw).Entries {
+		if e.Reason != "" {
+			rows = append(rows, cmdline.Row{"check": e.Check, "subject": e.Subject, "reason": e.Reason})
+		}
+	}
+	return q.Stdio.PrintRows([]string{"check", "subject", "reason"}, rows, p)
+}

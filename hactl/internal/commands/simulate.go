@@ -1,0 +1,288 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pveha/cfgparse"
+	"pveha/cfgparse/hacfg"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+	"pveha/pmxcfsio"
+)
+
+// simulateCommand is the command "simulate".
+var simulateCommand = cmdline.Command{
+	Words: "simulate", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runSimulate),
+	Brief: "what would happen if a node failed",
+	Help: "Predict what would happen to the resources if nodes failed now, or if one rebooted or went into maintenance: where they would go," +
+		" and what would keep them from running. Nothing is changed. Exit status 1 means that a resource would not run or fit.",
+	Options: []cmdline.Option{
+		{
+			Name: "fail", Kind: cmdline.String, TypeText: "<node>{,<node>}*",
+			Help: "The nodes that fail at the same time.", Check: cli.CheckNode, List: true, Complete: cli.CompleteNode,
+		},
+		{Name: "each", Kind: cmdline.Boolean, Help: "Let each node fail in turn: does the cluster survive the loss of any one? This is the default."},
+		{
+			Name: "reboot", Kind: cmdline.String, TypeText: "<node>", Check: cli.CheckNode, Complete: cli.CompleteNode,
+			Help: "The node that reboots, under the shutdown policy of datacenter.cfg.",
+		},
+		{Name: "maintenance", Kind: cmdline.String, TypeText: "<node>", Check: cli.CheckNode, Complete: cli.CompleteNode, Help: "The node that goes into maintenance."},
+	},
+}
+
+func runSimulate(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	given := slices.DeleteFunc([]string{"fail", "each", "reboot", "maintenance"}, func(name string) bool {
+		return !p.Has(name) || name == "each" && !p.Flag(name)
+	})
+	if len(given) > 1 {
+		return cmdline.Misuse("give one of --fail, --each, --reboot and --maintenance")
+	}
+	if len(given) == 0 || given[0] == "each" {
+		return simulateEach(ctx, q, p)
+	}
+	nodes := slices.Compact(slices.Sorted(slices.Values(cfgparse.SplitList(p.Get(given[0])))))
+	if len(nodes) == 0 {
+		return cmdline.Misuse("no nodes were specified")
+	}
+	for _, node := range nodes {
+		if err := q.CheckNode(ctx, node); err != nil {
+			return err
+		}
+	}
+	report, err := predict(ctx, q, given[0], nodes)
+	if err != nil {
+		return err
+	}
+	return PrintReport(q, report, p)
+}
+
+func predict(ctx context.Context, q *cli.Query, option string, nodes []string) (*whatif.Report, error) {
+	predictor, err := q.Predictor(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case option == "fail":
+		return predictor.Fail(nodes...)
+	case option == "maintenance":
+		return predictor.Maintain(nodes[0])
+	}
+	dc, err := cli.ReadConfig(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	if err != nil {
+		return nil, err
+	}
+	return predictor.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, hacfg.DefaultShutdownPolicy))
+}
+
+// PrintReport prints a report, and returns its exit status.
+func PrintReport(q *cli.Query, r *whatif.Report, p cmdline.Params) (err error) {
+	if p.Flag("json") {
+		err = q.Answer.Print(r)
+	} else {
+		fmt.Fprint(q.Stdio.Out, reportText(r))
+	}
+	if err == nil && !r.AllRun() {
+		return cli.ExitError(cli.ExitProblem)
+	}
+	return err
+}
+
+// reportText formats a report for people.
+func reportText(r *whatif.Report) string {
+	var p cmdline.Page
+	p.Say("%s", headline(r))
+	for _, e := range r.Fencing {
+		p.Say("%s would be fenced %s.", e.Node, e)
+	}
+	moves := [][]string{{"service", "from", "to", "state"}}
+	for _, c := range r.Services {
+		state := cmp.Or(string(c.State), "not under HA")
+		if c.Lost && c.State == ha.Started && c.To != "" {
+			state += ", but down"
+		}
+		moves = append(moves, []string{string(c.SID), c.From, cmp.Or(c.To, "nowhere"), state})
+	}
+	if len(r.Services) == 0 {
+		p.Say("No resource would move.")
+	}
+	p.Columns(moves)
+	p.List("Problems", whatif.Summarize(r.Problems, whatif.Kind.Fatal))
+	p.List("Down already", whatif.Summarize(r.Problems, isDown))
+	notes := whatif.Summarize(r.Problems, isNote)
+	loads := [][]string{{"node", platform.Text("{guests}"), "memory in use", platform.Text("cores of {guests}")}}
+	for _, n := range r.Nodes {
+		loads = append(loads, []string{
+			n.Node, strconv.Itoa(n.Guests),
+			fmt.Sprintf("%s -> %s of %s", whatif.Gibibytes(n.UsedBefore), whatif.Gibibytes(n.UsedAfter), known(whatif.Gibibytes(n.MemSize), n.MemSize > 0)),
+			fmt.Sprintf("%g -> %g of %s", n.CPUBefore, n.CPUAfter, known(fmt.Sprint(n.CPUSize), n.CPUSize > 0)),
+		})
+		if n.Overcommitted() {
+			notes = append(notes, platform.Sprintf("the {guests} on %s may use up to %s of memory, and the node has %s", n.Node, whatif.Gibibytes(n.MemAfter), whatif.Gibibytes(n.MemSize)))
+		}
+		if !n.CPUFits() {
+			notes = append(notes, platform.Sprintf("the {guests} on %s would have %g cores, and the node has %g", n.Node, n.CPUAfter, n.CPUSize))
+		}
+	}
+	p.List("Notes", notes)
+	if len(r.Services) > 0 && r.Quorate {
+		p.Columns(loads)
+	}
+	if open := unchecked(r); open != "" {
+		p.WriteString("\n")
+		p.Say("Not checked: %s.", open)
+	}
+	return p.String()
+}
+
+// unchecked returns what the notes of some reports leave open, "" if nothing.
+func unchecked(reports ...*whatif.Report) string {
+	var sids, replicated []ha.SID
+	var nodes, open []string
+	for _, r := range reports {
+		for _, p := range r.Problems {
+			switch {
+			case p.Kind == whatif.Replica:
+				replicated = append(replicated, p.SID)
+			case p.Kind != whatif.Unsure:
+			case p.SID != "":
+				sids = append(sids, p.SID)
+			case p.Node != "":
+				nodes = append(nodes, p.Node)
+			}
+		}
+	}
+	slices.Sort(sids)
+	if sids != nil {
+		open = append(open, "whether "+whatif.SomeOf(slices.Compact(sids))+" would start")
+	}
+	slices.Sort(replicated)
+	if replicated != nil {
+		open = append(open, "whether the replication of "+whatif.SomeOf(slices.Compact(replicated))+" works (see 'ha-manager doctor')")
+	}
+	slices.Sort(nodes)
+	if nodes != nil {
+		open = append(open, "whether "+whatif.SomeOf(slices.Compact(nodes))+platform.Text(" could take more {guests}"))
+	}
+	return strings.Join(open, ", and ")
+}
+
+func isDown(k whatif.Kind) bool { return k == whatif.Down }
+
+func isNote(k whatif.Kind) bool { return !k.Fatal() && !isDown(k) }
+
+// headline returns the answer in one sentence.
+func headline(r *whatif.Report) string {
+	nodes := strings.Join(r.Failed, " and ")
+	event := map[whatif.Event]string{
+		whatif.Failure: "If " + nodes + " failed now", whatif.Reboot: "If " + nodes + " rebooted now",
+		whatif.Maintenance: "If " + nodes + " went into maintenance now", whatif.Edit: "Nothing was changed. With this change",
+	}[r.Event]
+	switch {
+	case !r.Quorate:
+		return event + ", there would be no quorum: nothing would be recovered."
+	case !r.Survived():
+		return event + ", there would be problems."
+	case !r.AllRun():
+		return event + ", it would get no worse, but resources are down already."
+	case r.Event == whatif.Failure && len(r.Services) > 0:
+		return fmt.Sprintf("%s, the recovery would be over after %d s.", event, r.Seconds)
+	}
+	return event + ", no problem is known."
+}
+
+func known(size string, isKnown bool) string {
+	if !isKnown {
+		return "unknown"
+	}
+	return size
+}
+
+// EachReport is the output of "simulate --each".
+type EachReport struct {
+	Survives bool             `json:"survives"` // the loss of any one node
+	Losses   []*whatif.Report `json:"losses"`
+}
+
+// simulateEach is "simulate --each".
+func simulateEach(ctx context.Context, q *cli.Query, p cmdline.Params) error {
+	predictor, err := q.Predictor(ctx)
+	if err != nil {
+		return err
+	}
+	losses, err := predictor.Each()
+	if err != nil {
+		return err
+	}
+	r := EachReport{len(losses) > 0 && !slices.ContainsFunc(losses, func(r *whatif.Report) bool { return !r.Survived() }), losses}
+	if p.Flag("json") {
+		err = q.Answer.Print(r)
+	} else {
+		fmt.Fprint(q.Stdio.Out, r.text())
+	}
+	if err == nil && (!r.Survives || !losses[0].AllRun()) {
+		return cli.ExitError(cli.ExitProblem)
+	}
+	return err
+}
+
+func (r EachReport) text() string {
+	if len(r.Losses) == 0 {
+		return "No node is online.\n"
+	}
+	var p cmdline.Page
+	var fatal []string
+	for _, loss := range r.Losses {
+		node, moved := loss.Failed[0], 0
+		for _, c := range loss.Services {
+			if c.From == node && c.To != "" && c.To != node && !c.Lost {
+				moved++
+			}
+		}
+		switch {
+		case !loss.Survived():
+			fatal = append(fatal, node)
+			p.Say("%s: NOT survived", node)
+		case moved == 0:
+			p.Say("%s: survived, with nothing to recover", node)
+		default:
+			p.Say("%s: survived, with %d recovered after %d s", node, moved, loss.Seconds)
+		}
+		someOf(&p, "  - ", whatif.Summarize(loss.Problems, whatif.Kind.Fatal), node)
+		someOf(&p, "  - note: ", whatif.Summarize(loss.Problems, isNote), node)
+	}
+	down := whatif.Summarize(r.Losses[0].Problems, isDown)
+	p.List("Down already", down)
+	p.WriteString("\n")
+	verdict, open := "The cluster would survive the loss of any one node.", unchecked(r.Losses...)
+	switch {
+	case !r.Survives:
+		verdict = fmt.Sprintf("The cluster would not survive the loss of %s.", strings.Join(fatal, " or "))
+	case !r.Losses[0].AllRun():
+		verdict = "Resources are down already. What runs now would survive the loss of any one node."
+	case open != "":
+		verdict = "No loss of one node is known to do harm."
+	}
+	if open != "" {
+		verdict += " Not checked: " + open + "."
+	}
+	p.Say("%s", verdict)
+	return p.String()
+}
+
+// someOf adds the first of the lines about the loss of a node.
+func someOf(p *cmdline.Page, mark string, lines []string, node string) {
+	const most = 5
+	for _, text := range lines[:min(len(lines), most)] {
+		p.Item(mark, text)
+	}
+	if len(lines) > most {
+		p.Item(mark, fmt.Sprintf("and %d more: see 'ha-manager simulate --fail %s'", len(lines)-most, node))
+	}
+}

@@ -1,0 +1,110 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"pveha/hactl/cmdline"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
+	"pveha/internal/ha"
+)
+
+const (
+	// Pause is the time between two checks.
+	Pause = time.Second
+	// Grace is how long a CRM may take to start the requested action: three of its
+	// rounds, which are 10 s apart.
+	Grace = 30 * time.Second
+)
+
+// Progress is the result of one check.
+type Progress struct {
+	Lines []string // progress, printed when it changes
+	Done  bool
+	Err   error // the request has failed for good
+	// Blockers are the reasons for a timeout.
+	Blockers []string
+}
+
+// Until calls check once a second until the request is done or has failed, or until the
+// timeout. It prints the progress with the seconds passed. It keeps trying if the
+// cluster cannot be read for a while.
+func Until(ctx context.Context, q *cli.Query, p cmdline.Params, check func(s *snapshot.State, waited time.Duration) Progress) error {
+	if !p.Has("timeout") {
+		return AtMost(ctx, q, nil, check)
+	}
+	n, _ := strconv.ParseInt(p.Get("timeout"), 10, 32) // too many digits give the largest
+	return AtMost(ctx, q, new(time.Duration(n)*time.Second), check)
+}
+
+// AtMost is Until with a limit; nil for none.
+func AtMost(ctx context.Context, q *cli.Query, limit *time.Duration, check func(s *snapshot.State, waited time.Duration) Progress) error {
+	start := q.Clock.Now()
+	var told []string
+	for {
+		waited := q.Clock.Now().Sub(start)
+		v := checkOnce(ctx, q, waited, check)
+		for _, line := range v.Lines {
+			if !slices.Contains(told, line) {
+				fmt.Fprintf(q.Stdio.Out, "[%4d s] %s\n", int(waited.Seconds()), line)
+			}
+		}
+		told = v.Lines
+		switch {
+		case v.Err != nil:
+			return v.Err
+		case v.Done:
+			return nil
+		case limit != nil && waited >= *limit, q.Clock.Sleep(ctx, Pause) != nil:
+			return giveUp(q, int(waited.Seconds()), v.Blockers)
+		}
+	}
+}
+
+func checkOnce(ctx context.Context, q *cli.Query, waited time.Duration, check func(*snapshot.State, time.Duration) Progress) Progress {
+	s, err := snapshot.ReadIntact(ctx, q.Quietly())
+	if err != nil {
+		return Progress{Lines: []string{"the cluster cannot be read: " + strings.TrimSpace(cli.ErrorText(err))}}
+	}
+	return check(s, waited)
+}
+
+// giveUp ends a wait after its timeout. It does not withdraw the request.
+func giveUp(q *cli.Query, waited int, blockers []string) error {
+	fmt.Fprintf(q.Stdio.Err, "not done after %d s; the request stays active\n", waited)
+	for _, blocker := range blockers {
+		fmt.Fprintf(q.Stdio.Err, "- %s\n", blocker)
+	}
+	return cli.ExitError(cli.ExitProblem)
+}
+
+// Pending reports whether the CRM has not read a command yet.
+func Pending(ctx context.Context, q *cli.Query, command ha.Command) bool {
+	lines, err := q.PendingCommands(ctx)
+	return err == nil && slices.Contains(lines, command.String())
+}
+
+// Options belong to the commands that can wait for their result.
+var Options = []cmdline.Option{
+	{
+		Name: "wait", Kind: cmdline.Boolean, New: true,
+		Help: "Wait until the request is done, and show the progress and what it is waiting for.",
+	},
+	cli.InSeconds(cmdline.Option{
+		Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, Needs: "wait",
+		Help: "With --wait: stop waiting after this time. The request itself stays active.",
+	}),
+}
+
+// NotTaken is the progress of a command that is pending.
+const NotTaken = "the CRM has not taken the command yet"
+
+// Refused is the error for a command that the master has taken, and that has had no effect.
+func Refused(s *snapshot.State) error {
+	return fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.Manager.MasterNode)
+}

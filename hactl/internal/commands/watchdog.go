@@ -1,0 +1,137 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"pveha/crm/fence"
+	"pveha/crm/nodestate"
+	"pveha/hactl/cmdline"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/wdconfig"
+)
+
+var errNoWatchdog = errors.New("there is no watchdog here")
+
+// WatchdogReport is the output of "watchdog status --json".
+type WatchdogReport struct {
+	Device *drill.Armed   `json:"device,omitempty"` // absent if the multiplexer does not tell
+	Drills []drill.Result `json:"drills"`           // the oldest first
+}
+
+// watchdogStatus is the command "watchdog status".
+func watchdogStatus(_ context.Context, q *cli.Query, _ cmdline.Params) error {
+	if q.Watchdog == nil {
+		return errNoWatchdog
+	}
+	var b strings.Builder
+	armed, deviceErr := q.Watchdog.Device()
+	var report WatchdogReport
+	if deviceErr == nil {
+		report.Device = &armed
+		b.WriteString(describeWatchdog(armed))
+	}
+	results, resultsErr := q.Watchdog.Results()
+	for _, r := range results {
+		fmt.Fprintf(&b, "drill    %s\n", r)
+	}
+	if len(results) > 0 {
+		fmt.Fprintf(&b, "\nThe slowest drill of a driver counts from the next boot on. After a repair, remove\n%s and repeat the drill.\n",
+			drill.DefaultFiles.Record)
+	} else if resultsErr == nil {
+		b.WriteString("drill    none yet: 'ha-manager watchdog drill' measures the reset\n")
+	}
+	report.Drills = results
+	return errors.Join(q.Print(report, b.String()), deviceErr, resultsErr)
+}
+
+func describeWatchdog(a drill.Armed) string {
+	text := fmt.Sprintf("driver   %q with a timeout of %d s\nreset    within %d s of the last update: %s\n", a.Driver, a.Timeout, a.Reset, a.Why)
+	if a.NoPromise != "" {
+		text += "fencing  waits for the lock of this node, not for that time: " + a.NoPromise + "\n"
+	}
+	return text
+}
+
+// watchdogDrill is the command "watchdog drill".
+func watchdogDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
+	if e.Watchdog == nil {
+		return errNoWatchdog
+	}
+	armed, err := readyForDrill(ctx, e.Query)
+	if err != nil {
+		return err
+	}
+	node := e.Host.Node()
+	fmt.Fprintf(e.Stdio.Out, "%s\nThe drill resets node '%s' without a shutdown. Whatever else it serves, such as storage,\n"+
+		"is gone until it has booted, and data that is not on its disks yet is lost.\n\n", describeWatchdog(armed), node)
+	if !p.Flag("yes") {
+		if err := e.Stdio.Confirm(ctx, fmt.Sprintf("Reset node '%s' now?", node)); err != nil {
+			return err
+		}
+		if _, err := readyForDrill(ctx, e.Query); err != nil { // the answer may have taken long
+			return err
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	// From here on the end of ctx is ignored: a terminal that closes must not end the measurement.
+	fmt.Fprintln(e.Stdio.Out, "The watchdog expires now; this cannot be stopped. After the boot, run 'ha-manager watchdog status'.")
+	result, err := e.Watchdog.Run()
+	if !result.Survived {
+		return err
+	}
+	return errors.Join(platform.Errorf("the watchdog has NOT reset this node within %.0f s, so it does not fence it:"+
+		" choose another module in %s, and reboot before {guests} run here", result.Alive, wdconfig.File), err)
+}
+
+// readyForDrill returns the device, or what a reset of this node would harm.
+func readyForDrill(ctx context.Context, q *cli.Query) (drill.Armed, error) {
+	armed, err := q.Watchdog.Ready()
+	if err == nil {
+		err = canSpareNode(ctx, q.Quietly())
+	}
+	if err != nil {
+		return armed, fmt.Errorf("no drill now: %w", err)
+	}
+	return armed, nil
+}
+
+// canSpareNode returns why HA needs this node, or nil.
+func canSpareNode(ctx context.Context, q *cli.Query) error {
+	s, err := snapshot.ReadIntact(ctx, q)
+	if err != nil || len(s.Services) == 0 && len(s.Manager.ServiceStatus) == 0 {
+		return err // without services no node has an active watchdog
+	}
+	if !s.Quorate {
+		return errors.New("this node has no quorum, so it cannot tell what its reset would harm")
+	}
+	if n := ha.CountActiveServices(s.Manager.ServiceStatus, s.Node); n > 0 {
+		return fmt.Errorf("HA services are on this node or on their way (%d): run 'ha-manager crm-command node-maintenance enable %s --wait'",
+			n, s.Node)
+	}
+	online, err := q.Members(ctx)
+	if err != nil {
+		return err
+	}
+	online[s.Node] = false
+	missing, members := 0, fence.Members{}
+	for node, is := range online {
+		members[node] = (nodestate.Member{Online: is})
+		if !is {
+			missing++
+		}
+	}
+	c, _ := ReadConfig(ctx, q) // an error is about the devices, or leaves a QDevice uncounted
+	if len(members) > 1 && !c.Majority(members) {
+		return fmt.Errorf("%d of %d nodes would be missing, so the others could lose quorum and be reset too", missing, len(members))
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package metrics
+
+import (
+	"slices"
+
+	"pveha/cfgparse/risks"
+)
+
+// The warnings that an administrator has accepted with "ha-manager risk accept". They are named after the
+// checks of "doctor", and are accepted for the same subjects as there. Nothing critical can be accepted.
+
+// accepts reports whether the warning of a check is accepted for one of the subjects.
+func (c *Cluster) accepts(check string, subjects ...string) bool {
+	return c.Risks.Accepts(check, subjects...)
+}
+
+// acceptsOffline reports whether a node may be offline. It may not while services depend on it.
+func (c *Cluster) acceptsOffline(n Node) bool {
+	return !c.dependsOn(n) && c.accepts(risks.NodeOffline, n.Name)
+}
+
+// acceptsTimedWait reports whether the wait for offline nodes is accepted for every node that waits.
+func (c *Cluster) acceptsTimedWait() bool {
+	return !slices.ContainsFunc(c.Waiting, func(node string) bool { return !c.accepts(risks.TimedWait, node) })
+}
+
+// acceptsIgnoredRules reports whether rules may be ignored. For a rule whose header is not understood, "doctor"
+// warns only of the line.
+func (c *Cluster) acceptsIgnoredRules() bool {
+	return c.accepts(risks.RuleNotUnderstood, risks.NoSubject) || c.accepts(risks.RulesFile, risks.NoSubject)
+}
+
+// warn adds a warning. An accepted one is still named, but does not raise the level.
+func (list *findings) warn(accepted bool, text string, subjects ...string) {
+	if accepted {
+		list.add(OK, text+" (accepted)", subjects...)
+		return
+	}
+	list.add(Warning, text, subjects...)
+}
+
+// acceptedRisks collects the accepted warnings that have an alert, with the label "id" of that alert.
+func acceptedRisks(r *Reading, out *samples) {
+	c := r.Cluster
+	if c.accepts(risks.Disarmed, risks.NoSubject) {
+		out.add(1, risks.Disarmed, "cluster/"+r.Name)
+	}
+	if c.acceptsIgnoredRules() {
+		out.add(1, risks.RuleNotUnderstood, "cluster/"+r.Name)
+	}
+	for _, n := range c.Nodes {
+		if c.acceptsOffline(n) {
+			out.add(1, risks.NodeOffline, nodeID(n.Name))
+		}
+		if c.accepts(risks.Clocks, n.Name) {
+			out.add(1, risks.Clocks, nodeID(n.Name))
+		}
+	}
+	for _, s := range c.Services {
+		if s.State == notFound && c.accepts(risks.NoGuest, string(s.SID)) {
+			out.add(1, risks.NoGuest, guestID(s.SID))
+		}
+		if c.accepts(risks.Unguarded, string(s.SID), s.Node) {
+			out.add(1, risks.Unguarded, guestID(s.SID))
+		}
+	}
+}

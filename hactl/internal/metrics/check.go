@@ -1,0 +1,260 @@
+package metrics
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"pveha/cfgparse/risks"
+	"pveha/internal/ha"
+)
+
+// Level is the exit status of a Nagios plugin.
+type Level int
+
+// The levels.
+const (
+	OK Level = iota
+	Warning
+	Critical
+	Unknown
+)
+
+func (l Level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
+
+// weight orders the levels. What is unknown may be worse than a warning, and hides nothing critical.
+func (l Level) weight() int { return slices.Index([]Level{OK, Warning, Unknown, Critical}, l) }
+
+// Verdict is the result of a check.
+type Verdict struct {
+	Level Level
+	text  string
+	data  []string // performance data
+}
+
+// Failed is the verdict of a check that could not be made.
+func Failed(reason string) Verdict { return Verdict{Level: Unknown, text: reason} }
+
+// Down is the verdict on a node whose cluster file system does not answer, so that HA does not work there.
+func Down(reason string) Verdict { return Verdict{Level: Critical, text: reason} }
+
+// maxText is the length of the text in bytes. With it the line fits the 1,024 bytes of older NRPE.
+const maxText = 700
+
+// String returns the line of a plugin. No text can end it, or begin its performance data.
+func (v Verdict) String() string {
+	text := strings.Join(strings.FieldsFunc(v.text, func(r rune) bool { return r == '|' || r == ' ' || !unicode.IsPrint(r) }), " ")
+	if len(text) > maxText {
+		text = text[:maxText] + "..."
+	}
+	line := "HA " + v.Level.String() + " - " + strings.ToValidUTF8(text, "?")
+	if len(v.data) > 0 {
+		line += " | " + strings.Join(v.data, " ")
+	}
+	return line
+}
+
+// finding is something that a check tells, with the nodes or services of which it is true.
+type finding struct {
+	level    Level
+	text     string
+	subjects []string
+}
+
+// maxSubjects is how many nodes or services a finding names.
+const maxSubjects = 3
+
+func (f finding) String() string {
+	if len(f.subjects) == 0 {
+		return f.text
+	}
+	return f.text + ": " + ha.Some(f.subjects, maxSubjects)
+}
+
+type findings []finding
+
+func (list *findings) add(level Level, text string, subjects ...string) {
+	i := slices.IndexFunc(*list, func(f finding) bool { return f.level == level && f.text == text })
+	if i < 0 {
+		i, *list = len(*list), append(*list, finding{level: level, text: text})
+	}
+	(*list)[i].subjects = append((*list)[i].subjects, subjects...)
+}
+
+// Check judges the cluster. The line tells the worst first.
+func (c *Cluster) Check() Verdict {
+	var list findings
+	if c.Quorate {
+		c.checkAlarms(&list)
+		c.checkMaster(&list)
+		c.checkNodes(&list)
+		c.checkServices(&list)
+	} else { // the files are those of the last quorum
+		list.add(Critical, "no quorum on "+c.Node)
+	}
+	if len(c.Damaged) > 0 {
+		list.add(Unknown, "damaged", c.Damaged...)
+	}
+	slices.SortStableFunc(list, func(a, b finding) int { return cmp.Compare(b.level.weight(), a.level.weight()) })
+	v := Verdict{data: c.performanceData()}
+	var texts []string
+	if len(list) > 0 && list[0].level != OK {
+		v.Level = list[0].level
+	} else {
+		texts = append(texts, c.summary())
+	}
+	for _, f := range list {
+		texts = append(texts, f.String())
+	}
+	v.text = strings.Join(texts, "; ")
+	return v
+}
+
+func (c *Cluster) checkAlarms(list *findings) {
+	if c.Outage != "" {
+		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.Outage)
+	}
+	for _, guest := range c.Twice {
+		list.add(Critical, "runs twice", guest)
+	}
+	for _, guest := range c.Strays {
+		list.add(Critical, "runs without its configuration", guest)
+	}
+	switch {
+	case c.Waiting == nil || !c.inUse():
+	case c.Answer.Timed:
+		list.warn(c.acceptsTimedWait(), c.Answer.Wait())
+	default:
+		list.add(Critical, c.Answer.Wait())
+	}
+}
+
+func (c *Cluster) checkMaster(list *findings) {
+	switch {
+	case c.ManagerDamaged:
+	case c.Fencing == "unknown":
+		list.add(Unknown, "the state of fencing is not understood")
+	case c.disarmed():
+		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "HA is "+c.Fencing)
+	case !c.inUse(), c.Waiting != nil: // nodes that wait make no master
+	case c.Master == "":
+		list.add(Critical, "no master")
+	case c.MasterSign.Old:
+		list.add(Critical, fmt.Sprintf("master %s is silent for %d s", c.Master, c.MasterSign.Age))
+	case c.MasterSign.Early:
+		list.warn(c.accepts(risks.Clocks, c.Master), "clock is ahead", c.Master)
+	}
+	if c.IgnoredRules > 0 {
+		list.warn(c.acceptsIgnoredRules(), fmt.Sprintf("rules that are not applied: %d", c.IgnoredRules))
+	}
+}
+
+func (c *Cluster) checkNodes(list *findings) {
+	inUse := c.inUse()
+	for _, n := range c.Nodes {
+		level := Warning
+		if c.dependsOn(n) {
+			level = Critical
+		}
+		switch lrm := n.LRM; {
+		case n.State == ha.NodeFence:
+			list.add(Critical, "being fenced", n.Name)
+		case inUse && slices.Contains(c.Answer.Awaits, n.Name): // told with the wait
+		case !n.Online && c.dependsOn(n):
+			list.add(Critical, "offline", n.Name)
+		case !n.Online:
+			list.warn(c.acceptsOffline(n), "offline", n.Name)
+		case lrm == nil || lrm.Damaged || !inUse:
+		case !lrm.Sign.alive() && !slices.Contains(c.Waiting, n.Name):
+			list.add(level, "LRM is silent", n.Name)
+		case lrm.State == ha.LRMLostAgentLock:
+			list.add(Critical, "LRM has lost its lock", n.Name)
+		case lrm.Sign.Early && (n.Name != c.Master || !c.MasterSign.Early):
+			list.warn(c.accepts(risks.Clocks, n.Name), "clock is ahead", n.Name)
+		case n.State == ha.NodeMaintenance:
+			list.add(OK, "in maintenance", n.Name)
+		}
+	}
+}
+
+func (c *Cluster) checkServices(list *findings) {
+	for _, s := range c.Services {
+		switch level, known := serviceStates[s.State]; {
+		case c.ManagerDamaged && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // told with their cause
+		case !known || level == Unknown:
+			list.add(Unknown, "state not understood", string(s.SID))
+		case s.State == notFound:
+			list.warn(c.accepts(risks.NoGuest, string(s.SID)), s.State, string(s.SID))
+		case level != OK:
+			list.add(level, s.State, string(s.SID))
+		case s.Waited >= ha.LongWait:
+			list.add(Critical, "down and waiting", string(s.SID))
+		default:
+			c.checkRunning(list, s)
+		}
+	}
+}
+
+// checkRunning adds each warning about a service in a good state, so that an accepted one hides no other.
+func (c *Cluster) checkRunning(list *findings, s Service) {
+	sid := string(s.SID)
+	if s.Ailing {
+		list.warn(c.accepts(risks.HealthFails, sid, s.Node), "health check fails", sid)
+	}
+	if c.exposed(s) {
+		list.warn(c.accepts(risks.Unguarded, sid, s.Node), "not guarded by the watchdog", sid)
+	}
+}
+
+func (c *Cluster) summary() string {
+	text := fmt.Sprintf("%d of %d nodes online", c.online(), len(c.Nodes))
+	if !c.inUse() {
+		return text + ", no resources to manage"
+	}
+	started := c.count(func(s Service) bool { return s.State == "started" })
+	return fmt.Sprintf("%s, master %s, %d of %d services started", text, c.Master, started, len(c.Services))
+}
+
+func (c *Cluster) online() (online int) {
+	for _, n := range c.Nodes {
+		if n.Online {
+			online++
+		}
+	}
+	return online
+}
+
+func (c *Cluster) count(is func(Service) bool) (n int) {
+	for _, s := range c.Services {
+		if is(s) {
+			n++
+		}
+	}
+	return n
+}
+
+// performanceData always has the same labels in the same order, as graphing tools need it. U is a
+// value that is not known.
+func (c *Cluster) performanceData() []string {
+	current := c.Quorate && !c.ManagerDamaged
+	services := func(label string, known bool, is func(Service) bool) string {
+		if !known {
+			return label + "=U"
+		}
+		return fmt.Sprintf("%s=%d;;;0;%d", label, c.count(is), len(c.Services))
+	}
+	age := "master_age=U"
+	if current && c.MasterSign.Given && c.inUse() {
+		age = fmt.Sprintf("master_age=%ds", c.MasterSign.Age)
+	}
+	return []string{
+		fmt.Sprintf("nodes_online=%d;;;0;%d", c.online(), len(c.Nodes)),
+		services("started", current, func(s Service) bool { return s.State == "started" }),
+		services("error", current, func(s Service) bool { return s.State == "error" }),
+		services("recovering", current, func(s Service) bool { return serviceStates[s.State] == Critical && s.State != "error" }),
+		services("unguarded", current && c.KeepsGuards, c.exposed),
+		age,
+	}
+}

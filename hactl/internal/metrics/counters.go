@@ -1,0 +1,91 @@
+package metrics
+
+import (
+	"maps"
+	"slices"
+
+	"pveha/crm/fence"
+	"pveha/internal/counters"
+	"pveha/internal/ha"
+	"pveha/internal/history"
+)
+
+// daemonMetrics are what the daemons of this node have counted. A series is there with 0 before its first
+// event, or Prometheus would see no increase.
+var daemonMetrics = []metric{
+	{"fences_total", Counter, "id proof", nothing, "Nodes whose death this node has proven as master.", counted(history.CRM, collectFences)},
+	{"moves_total", Counter, "cause", nothing, "Moves that this node has ordered as master.", counted(history.CRM, func(_ *Reading, c *counters.Counts, out *samples) {
+		for _, cause := range withKeys(causes, c.Moves) {
+			out.add(float64(c.Moves[cause]), string(cause))
+		}
+	})},
+	{"restarts_total", Counter, "id", nothing, "Starts on this node of a {guest} that had ended by itself.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
+		r.byGuest(c.Restarts, out)
+	})},
+	{"failed_starts_total", Counter, "id", nothing, "Starts on this node that have failed.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
+		r.byGuest(c.FailedStarts, out)
+	})},
+	{"recoveries_total", Counter, "", nothing, "Services of a lost node that came to run on this one.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
+		out.add(float64(c.Recoveries))
+	})},
+	{"recovery_duration_seconds", Histogram, "", nothing, "From when their node left the cluster until they ran.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
+		out.histogram(c.RecoveryTimes)
+	})},
+	{"round_duration_seconds", Histogram, "daemon", nothing, "From the start of a round of the crm or lrm to its first wait.", func(r *Reading, out *samples) {
+		for _, daemon := range slices.Sorted(maps.Keys(r.Counts)) {
+			out.histogram(r.Counts[daemon].Rounds, string(daemon))
+		}
+	}},
+}
+
+var (
+	proofs = []string{string(fence.ByLock), string(fence.BySelfFencing), string(fence.ByDevice), string(fence.ByBoth), string(fence.ByAdministrator), string(fence.ByShutdown), string(fence.ByReturn)}
+	causes = []history.Cause{
+		history.CauseRecovery, history.CauseCommand, history.CauseBalance, history.CauseStart, history.CauseFailedStart,
+		history.CauseMaintenance, history.CauseReturn, history.CauseRule, history.CauseFailback,
+	}
+)
+
+func counted(daemon history.Program, f func(r *Reading, c *counters.Counts, out *samples)) collector {
+	return func(r *Reading, out *samples) {
+		if c := r.Counts[daemon]; c != nil {
+			f(r, c, out)
+		}
+	}
+}
+
+// withKeys returns the expected keys and those that a map has, sorted.
+func withKeys[K ~string, V any](expected []K, m map[K]V) []K {
+	keys := slices.AppendSeq(slices.Clone(expected), maps.Keys(m))
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+func collectFences(r *Reading, c *counters.Counts, out *samples) {
+	var nodes []string
+	if r.Cluster != nil {
+		for _, n := range r.Cluster.Nodes {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	for _, node := range withKeys(nodes, c.Fences) {
+		for _, proof := range withKeys(proofs, c.Fences[node]) {
+			out.add(float64(c.Fences[node][proof]), nodeID(node), word(proof))
+		}
+	}
+}
+
+// byGuest adds the guests that have a count, and those of this node.
+func (r *Reading) byGuest(counts map[ha.SID]uint64, out *samples) {
+	var here []ha.SID
+	if r.Cluster != nil {
+		for _, s := range r.Cluster.Services {
+			if s.Node == r.Node {
+				here = append(here, s.SID)
+			}
+		}
+	}
+	for _, sid := range withKeys(here, counts) {
+		out.add(float64(counts[sid]), guestID(sid))
+	}
+}

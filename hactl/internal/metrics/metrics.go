@@ -1,0 +1,216 @@
+package metrics
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// metrics is the table of all metrics. Their names and labels are interface.
+var metrics = slices.Concat(ownMetrics, clusterMetrics, nodeMetrics, serviceMetrics, daemonMetrics)
+
+// ownMetrics are about the node that exports them.
+var ownMetrics = []metric{
+	{"up", Gauge, "", nothing, "1 if this node could read the cluster.", func(r *Reading, out *samples) { out.flag(r.Cluster != nil) }},
+	{"timestamp_seconds", Gauge, "", nothing, "When these metrics were made.", func(r *Reading, out *samples) { out.add(float64(r.Time.Unix())) }},
+	{"exporter_info", Gauge, "id version", nothing, "This node, and the release of its ha-manager.", func(r *Reading, out *samples) {
+		out.add(1, nodeID(r.Node), r.Version)
+	}},
+	{"part_failed", Gauge, "part", nothing, "1 if a part could not be read, and its metrics are missing.", func(r *Reading, out *samples) {
+		for _, p := range parts {
+			out.flag(r.failed(p), string(p))
+		}
+	}},
+	{"check_status", Gauge, "", nothing, "Exit status of status --check on this node.", func(r *Reading, out *samples) {
+		level := Unknown
+		if r.Cluster != nil {
+			level = r.Cluster.Check().Level
+		} else if r.Down {
+			level = Critical
+		}
+		out.add(float64(level))
+	}},
+	{"quorate", Gauge, "", files, "1 if this node has quorum.", func(r *Reading, out *samples) { out.flag(r.Cluster.Quorate) }},
+	{"votes", Gauge, "", files, "Votes of this node's partition.{ A QDevice is taken to answer.|}", func(r *Reading, out *samples) {
+		if r.Votes != nil {
+			out.add(float64(r.Votes.Present))
+		}
+	}},
+	{"votes_needed", Gauge, "", files, "Votes that make a quorum.", func(r *Reading, out *samples) {
+		if r.Votes != nil {
+			out.add(float64(r.Votes.Needed))
+		}
+	}},
+}
+
+var clusterMetrics = []metric{
+	{"in_use", Gauge, "", quorum, "1 if there are resources to manage. Without them no master is needed.", func(r *Reading, out *samples) {
+		out.flag(r.Cluster.inUse())
+	}},
+	{"master_up", Gauge, "", manager, "1 if a master has written its status within 30 s.", func(r *Reading, out *samples) {
+		out.flag(r.Cluster.MasterSign.alive())
+	}},
+	{"master_age_seconds", Gauge, "id", manager, "Age of the status of the current or last master.", func(r *Reading, out *samples) {
+		if c := r.Cluster; c.MasterSign.Given {
+			out.add(float64(c.MasterSign.Age), nodeID(c.Master))
+		}
+	}},
+	{"fencing_state", Gauge, "state", manager, "1 for the state of fencing: armed, standby, disarming, disarmed.", func(r *Reading, out *samples) {
+		out.add(1, r.Cluster.Fencing)
+	}},
+	{"ignored_rules", Gauge, "", quorum, "Rules that are not applied, as they are not understood.", func(r *Reading, out *samples) {
+		out.add(float64(r.Cluster.IgnoredRules))
+	}},
+	{"guests_running_twice", Gauge, "", quorum, "{Guests} that run on more than one online node.", func(r *Reading, out *samples) {
+		out.add(float64(len(r.Cluster.Twice)))
+	}},
+	{"stray_guests", Gauge, "", quorum, "{Guests} that run once, on a node that does not have their configuration.", func(r *Reading, out *samples) {
+		out.add(float64(len(r.Cluster.Strays)))
+	}},
+	{"imbalance_ratio", Gauge, "", manager, "How unevenly the nodes are loaded, from 0 to 1.", func(r *Reading, out *samples) {
+		if r.Imbalance != nil {
+			out.add(*r.Imbalance)
+		}
+	}},
+	{"survives_loss", Gauge, "id", manager, "1 if the cluster would survive the loss of this online node.", func(r *Reading, out *samples) {
+		for _, loss := range r.Losses {
+			out.flag(loss.Survived, nodeID(loss.Node))
+		}
+	}},
+	{"loss_accepted", Gauge, "id", manager, "1 if the loss of this node would not be survived, and every reason is an accepted risk.", func(r *Reading, out *samples) {
+		for _, loss := range r.Losses {
+			if !loss.Survived {
+				out.flag(loss.Accepted, nodeID(loss.Node))
+			}
+		}
+	}},
+	{"risk_accepted", Gauge, "check id", manager, "1 for each accepted warning of doctor that silences an alert.", acceptedRisks},
+}
+
+var nodeMetrics = []metric{
+	{"node_online", Gauge, "id", quorum, "1 if the node is a member of the quorate partition.", eachNode(func(n Node, id string, out *samples) {
+		out.flag(n.Online, id)
+	})},
+	{"node_awaited", Gauge, "id", quorum, "1 if no {guest} is started while this node is offline, as it may have newer files.", func(r *Reading, out *samples) {
+		for _, n := range r.Cluster.Nodes {
+			out.flag(slices.Contains(r.Cluster.Answer.Awaits, n.Name), nodeID(n.Name))
+		}
+	}},
+	{"node_state", Gauge, "id state", manager, "1 for the state of the node, as the master sees it.", eachNode(func(n Node, id string, out *samples) {
+		if n.State != "" {
+			out.add(1, id, string(n.State))
+		}
+	})},
+	{"node_services", Gauge, "id", manager, "Services that keep the node busy.", eachNode(func(n Node, id string, out *samples) {
+		out.add(float64(n.Services), id)
+	})},
+	{"lrm_up", Gauge, "id", quorum, "1 if the LRM has written its status within 30 s.", eachLRM(func(l *LRM, id string, out *samples) {
+		out.flag(l.Sign.alive(), id)
+	})},
+	{"lrm_age_seconds", Gauge, "id", quorum, "Age of that status. It is negative if the node's clock is ahead.", eachLRM(func(l *LRM, id string, out *samples) {
+		if l.Sign.Given {
+			out.add(float64(l.Sign.Age), id)
+		}
+	})},
+	{"lrm_state", Gauge, "id state mode", quorum, "1 for the state and the mode that the LRM has written.", eachLRM(func(l *LRM, id string, out *samples) {
+		out.add(1, id, cmp.Or(string(l.State), "unknown"), cmp.Or(string(l.Mode), "unknown"))
+	})},
+	{"watchdog_active", Gauge, "id", quorum, "1 if the LRM holds a watchdog.", eachLRM(func(l *LRM, id string, out *samples) {
+		out.flag(l.holdsWatchdog(), id)
+	})},
+	{"watchdog_promise_seconds", Gauge, "id", manager, "How soon the node promises to be dead once it is cut off.", eachProof(func(p Proof, id string, out *samples) {
+		if p.Promise != 0 {
+			out.add(float64(p.Promise), id)
+		}
+	})},
+	{"proof_seconds", Gauge, "id proof", manager, "From a failure of the node to the proof of its death; +Inf: by a person.", eachProof(func(p Proof, id string, out *samples) {
+		out.add(secondsOrNever(p.Seconds), id, word(string(p.Method)))
+	})},
+	{"proof_fallback_seconds", Gauge, "id", manager, "The same if all fence devices fail.", eachProof(func(p Proof, id string, out *samples) {
+		out.add(secondsOrNever(p.Fallback), id)
+	})},
+}
+
+var serviceMetrics = []metric{
+	{"services", Gauge, "state", manager, "Services in each state.", func(r *Reading, out *samples) {
+		counts := map[string]int{}
+		for state := range serviceStates {
+			counts[word(state)] = 0
+		}
+		for _, s := range r.Cluster.Services {
+			counts[word(s.State)]++
+		}
+		for _, state := range slices.Sorted(maps.Keys(counts)) {
+			out.add(float64(counts[state]), state)
+		}
+	}},
+	{"service_state", Gauge, "id node state", manager, "1 for the node of the service and its state, as status shows it.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			out.add(1, guestID(s.SID), s.Node, word(s.State))
+		}
+	}},
+	{"service_wait_seconds", Gauge, "id reason", manager, "How long a started {guest} that is down has waited for an obstacle that its LRM reports.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			if s.WaitsFor != "" {
+				out.add(float64(s.Waited), guestID(s.SID), word(string(s.WaitsFor)))
+			}
+		}
+	}},
+	{"service_delay_seconds", Gauge, "id reason ends", manager, "How long its start, move or recovery has been delayed; 0 if that is unknown.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			if s.Delay.Holds() {
+				out.add(float64(s.Delay.Seconds), guestID(s.SID), word(string(s.Delay.For)), s.Delay.Ends())
+			}
+		}
+	}},
+	{"service_deadline_timestamp_seconds", Gauge, "id", manager, "By when that delay is expected to end, if it has a deadline.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			if s.Delay.Deadline != 0 {
+				out.add(float64(s.Delay.Deadline), guestID(s.SID))
+			}
+		}
+	}},
+	{"service_unguarded", Gauge, "id", manager, "1 if it runs, and only a fence device or a person would be proof for it.", func(r *Reading, out *samples) {
+		for _, s := range r.Cluster.Services {
+			if r.Cluster.KeepsGuards {
+				out.flag(r.Cluster.exposed(s), guestID(s.SID))
+			}
+		}
+	}},
+}
+
+type collector = func(r *Reading, out *samples)
+
+func eachNode(f func(n Node, id string, out *samples)) collector {
+	return func(r *Reading, out *samples) {
+		for _, n := range r.Cluster.Nodes {
+			f(n, nodeID(n.Name), out)
+		}
+	}
+}
+
+func eachLRM(f func(l *LRM, id string, out *samples)) collector {
+	return eachNode(func(n Node, id string, out *samples) {
+		if n.LRM != nil && !n.LRM.Damaged {
+			f(n.LRM, id, out)
+		}
+	})
+}
+
+func eachProof(f func(p Proof, id string, out *samples)) collector {
+	return func(r *Reading, out *samples) {
+		for _, p := range r.Proofs {
+			f(p, nodeID(p.Node), out)
+		}
+	}
+}
+
+func secondsOrNever(seconds ha.Epoch) float64 {
+	if seconds == 0 {
+		return math.Inf(1)
+	}
+	return float64(seconds)
+}

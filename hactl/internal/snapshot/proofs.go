@@ -1,0 +1,115 @@
+package snapshot
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/cfgparse/hacfg"
+	"pveha/crm/fence"
+	"pveha/crm/nodestate"
+	"pveha/hactl/internal/cli"
+	"pveha/hactl/whatif"
+	"pveha/internal/ha"
+	"pveha/internal/platform"
+	"pveha/pmxcfsio"
+)
+
+// WaitingForProof is shown in place of the state of a service that is not guarded, and whose
+// node is lost.
+const WaitingForProof = "waiting for proof"
+
+// Unguarded returns the services of a node for which its lock is no proof, sorted. It returns
+// none if the master does not keep that.
+func (s *State) Unguarded(node string) (sids []ha.SID) {
+	if s.Manager.Proofs == nil {
+		return nil
+	}
+	for _, sid := range slices.Sorted(maps.Keys(s.Manager.ServiceStatus)) {
+		if entry := s.Manager.ServiceStatus[sid]; entry.Node == node && !entry.Guarded {
+			sids = append(sids, sid)
+		}
+	}
+	return sids
+}
+
+// WaitingByNode returns the services that wait for proof.
+func (s *State) WaitingByNode() map[string][]ha.SID {
+	waiting := map[string][]ha.SID{}
+	if s.Manager.Proofs == nil {
+		return waiting
+	}
+	for _, sid := range s.Manager.Proofs.Waiting {
+		if entry := s.Manager.ServiceStatus[sid]; entry != nil {
+			waiting[entry.Node] = append(waiting[entry.Node], sid)
+		}
+	}
+	return waiting
+}
+
+// WithWaiting adds the nodes on which services wait. They may have been deleted from the cluster.
+func (s *State) WithWaiting(nodes []string) []string {
+	all := slices.AppendSeq(slices.Clone(nodes), maps.Keys(s.WaitingByNode()))
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Confirmation returns the statement of a person that a node is off, or nil.
+func (s *State) Confirmation(node string) *ha.Confirmation {
+	if s.Manager.Proofs == nil {
+		return nil
+	}
+	if c, given := s.Manager.Proofs.Confirmed[node]; given {
+		return &c
+	}
+	return nil
+}
+
+// WaitStep says that services of a node wait for proof, or that a person has given it; else "".
+func (s *State) WaitStep(node string) string {
+	if c := s.Confirmation(node); c != nil {
+		return fmt.Sprintf("confirmed off by %q, %s", c.By, s.Time(c.Time))
+	}
+	if sids := s.WaitingByNode()[node]; sids != nil {
+		return fmt.Sprintf("%s: %s may still run there; switch the node off, then run '%s'", WaitingForProof, whatif.SomeOf(sids), ha.ConfirmCommand(node))
+	}
+	return ""
+}
+
+// readDoubt finds out whether lost nodes may have quorum, as the master would.
+func readDoubt(ctx context.Context, q *cli.Query, s *State) error {
+	data, err := q.Read(ctx, pmxcfsio.CorosyncFile)
+	members := fence.Members{}
+	for node, state := range s.Manager.NodeStatus {
+		members[node] = nodestate.Member{Online: state == ha.NodeOnline || state == ha.NodeMaintenance}
+	}
+	if s.Manager.Proofs == nil || len(s.Manager.Proofs.Waiting) == 0 {
+		clear(members) // the states may be old, or list deleted nodes
+	}
+	s.Doubt = fence.Config{Corosync: hacfg.ParseCorosync(data)}.SplitBrainRisk(members)
+	return err
+}
+
+// DoubtNote says what follows if lost nodes may have quorum.
+func (s *State) DoubtNote() string {
+	if s.Manager.Proofs == nil {
+		return "unsafe (" + s.Doubt + platform.Text(", and this master would run {guests} twice)")
+	}
+	return "only by a device or a person (" + s.Doubt + ")"
+}
+
+// FenceStep returns what the master is doing to fence a node, or "".
+func (s *State) FenceStep(node string) string {
+	switch record := s.Manager.Fencing[node]; {
+	case record.Step.UnderWay():
+		return fmt.Sprintf("device '%s': %s", record.Device, record.Step)
+	case s.WaitStep(node) != "":
+		return s.WaitStep(node)
+	case s.Manager.NodeStatus[node] != ha.NodeFence:
+		return ""
+	case record.Time > s.LRMs[node].Timestamp: // not from an earlier fencing
+		return fmt.Sprintf("device '%s': %s, waiting for its lock", record.Device, record.Step)
+	}
+	return "waiting for its lock"
+}

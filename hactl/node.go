@@ -1,0 +1,188 @@
+package hactl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"pveha/crm/fenceagent"
+	"pveha/hactl/doctor"
+	"pveha/hactl/historyquery"
+	"pveha/hactl/internal/cli"
+	"pveha/internal/clock"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+	hanode "pveha/internal/node"
+	"pveha/internal/node/resetlog"
+	"pveha/internal/store"
+	"pveha/pmxcfsio"
+	"pveha/watchdogmux/drill"
+	"pveha/watchdogmux/wdconfig"
+)
+
+// NodeConfig configures the environment of a real node.
+type NodeConfig struct {
+	FS store.Store
+	// IPC is the connection to pmxcfs, or nil. With it, a file system that is not
+	// mounted can be distinguished from a pmxcfs that is not running.
+	IPC  pmxcfsio.IPC
+	Node string // name of this node
+	Root bool   // run by root
+	// Clock is the clock of the machine if nil.
+	Clock cli.Clock
+	// HistoryDir is the folder of the record, and Settings the file with its size. "": there is none.
+	HistoryDir, Settings string
+	// Fetch asks other nodes for their record. Nil: only ssh does.
+	Fetch historyquery.Fetch
+}
+
+// NewEnv returns the environment of a real node.
+func NewEnv(cfg NodeConfig) cli.Env {
+	if cfg.Clock == nil {
+		cfg.Clock = clock.System{}
+	}
+	l := &localNode{cfg.FS, cfg}
+	env := cli.Env{Editor: l, ReadEnv: cli.ReadEnv{
+		Clock: cfg.Clock, Host: l, Cluster: l, Watcher: l, Agents: &fenceagent.Runner{}, Watchdog: localWatchdog{drill.ThisMachine()},
+	}}
+	if cfg.HistoryDir != "" {
+		env.History = &historyquery.Machine{Node: cfg.Node, Dir: cfg.HistoryDir, Clock: cfg.Clock, Peers: l.peers, Fetch: cfg.Fetch}
+		env.Record = l.recordCommand
+	}
+	return env
+}
+
+type localNode struct {
+	doctor.Cluster
+	cfg NodeConfig
+}
+
+func (l *localNode) Node() string { return l.cfg.Node }
+
+func (l *localNode) IsRoot() bool { return l.cfg.Root }
+
+func (l *localNode) WatchdogSettings() (wdconfig.Settings, error) {
+	return wdconfig.Read(func(string) string { return "" }, wdconfig.File) // our environment is not that of the unit
+}
+
+func (l *localNode) Access(ctx context.Context) error {
+	mount, mounted := l.cfg.FS.(store.Pmxcfs)
+	if !mounted {
+		if err := l.cfg.FS.Answers(ctx); err != nil {
+			return cli.StoreError{Cause: err}
+		}
+		return nil
+	}
+	err := mount.Mounted(ctx)
+	if err == nil {
+		return nil
+	}
+	// If it does not answer over IPC, pmxcfs is not running.
+	cause := error(syscall.ECONNREFUSED)
+	if l.cfg.IPC != nil {
+		_, asked := l.cfg.IPC.Versions(ctx)
+		if asked == nil {
+			return &cli.AccessError{Kind: cli.ErrNotMounted, Cause: err}
+		}
+		var errno syscall.Errno
+		if errors.As(asked, &errno) {
+			cause = errno
+		}
+	}
+	return &cli.AccessError{Kind: cli.ErrUnreachable, Cause: cause}
+}
+
+func (l *localNode) MakeFolder(ctx context.Context, name string) error {
+	err := l.cfg.FS.Mkdir(ctx, name)
+	if errors.Is(err, pmxcfsio.ErrExists) {
+		return nil
+	}
+	return err
+}
+
+func (l *localNode) Write(ctx context.Context, name string, data []byte) error {
+	return l.cfg.FS.Write(ctx, name, data)
+}
+
+func (l *localNode) Locked(ctx context.Context, waiting func(string), body func(context.Context) error) error {
+	return l.cfg.FS.Domain(ctx, pmxcfsio.HADomain, waiting, body)
+}
+
+// changeTick is how often a change is reported even if there is none. See
+// Watcher.Changes.
+const changeTick = 5 * time.Second
+
+func (l *localNode) Changes(ctx context.Context) (<-chan struct{}, error) {
+	if _, err := l.Members(ctx); err != nil {
+		return nil, err
+	}
+	nodes := func() []string {
+		members, _ := l.Members(ctx) // no LRM status is watched while the members are unknown
+		return slices.Sorted(maps.Keys(members.Nodes))
+	}
+	watcher := l.cfg.FS.Watch(ctx, pmxcfsio.WatchConfig{Nodes: nodes})
+	changes := make(chan struct{}, 1)
+	go func() {
+		defer close(changes)
+		defer watcher.Close()
+		tick := time.NewTicker(changeTick)
+		defer tick.Stop()
+		for {
+			select {
+			case _, open := <-watcher.Events():
+				if !open {
+					return
+				}
+			case <-tick.C:
+			}
+			select {
+			case changes <- struct{}{}:
+			default: // the previous change has not been received yet
+			}
+		}
+	}()
+	return changes, nil
+}
+
+// peers returns the nodes of the cluster, for ssh.
+func (l *localNode) peers(ctx context.Context) ([]historyquery.Peer, error) {
+	members, err := l.cfg.FS.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var peers []historyquery.Peer
+	for name, member := range members.Nodes {
+		peer := historyquery.Peer{Name: name, Address: member.IP}
+		keys := "nodes/" + name + "/ssh_known_hosts"
+		if found, _ := l.cfg.FS.Exists(ctx, keys); found {
+			peer.KnownHosts = filepath.Join(pmxcfsio.DefaultRoot, keys)
+		}
+		peers = append(peers, peer)
+	}
+	return peers, nil
+}
+
+// recordCommand implements [cli.Env.Record].
+func (l *localNode) recordCommand(line, user string) {
+	cfg := recorder.Config{Dir: l.cfg.HistoryDir, Source: history.SourceOf(l.cfg.Node, history.Manager), Settings: l.cfg.Settings}
+	historyquery.RecordCommand(cfg, line, user)
+}
+
+type localWatchdog struct{ drill.Machine }
+
+func (localWatchdog) Problems() []wdconfig.Problem { return wdconfig.Problems(wdconfig.File) }
+
+// Run also leaves the reason for the reset to the next boot.
+func (w localWatchdog) Run() (drill.Result, error) {
+	forget, err := resetlog.Drill(hanode.DefaultStateDir, w.Now())
+	if err != nil {
+		return drill.Result{}, fmt.Errorf("the drill could not be recorded: %w", err)
+	}
+	result, err := w.Machine.Run()
+	return result, errors.Join(err, forget())
+}

@@ -1,0 +1,133 @@
+package observer
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"pveha/hactl"
+	"pveha/hactl/doctor"
+	"pveha/hactl/exposition"
+	"pveha/hactl/whatif"
+	"pveha/internal/counters"
+	"pveha/internal/history/recorder"
+	"pveha/internal/inert"
+	"pveha/internal/store"
+	"pveha/internal/switchover"
+	"pveha/pmxcfsio"
+)
+
+// Usage lists the commands.
+const Usage = `usage: pve-ha-observer COMMAND [OPTIONS]
+
+  report [--json]  compare the decisions of the Perl master with those of pve-ha-go
+  doctor           what is wrong, and what to do about it
+  simulate         what would happen if a node failed
+  explain SID      why a guest is on its node
+  lint             mistakes in the HA files, with their lines
+  history          what has happened, and why
+  metrics          metrics for Prometheus
+  status --check   one line for Nagios, Icinga and the like
+  help COMMAND     the options of a command
+
+None of them changes anything in the cluster.
+`
+
+// Borrowed are the commands of ha-manager.
+var Borrowed = []string{"doctor", "simulate", "explain", "lint", "history", "metrics", "status"}
+
+// The exit statuses beside those of the borrowed commands.
+const (
+	exitFindings = 1
+	exitUsage    = 2
+)
+
+// Node is the node on which the commands run.
+type Node struct {
+	Name string
+	Root string       // of pmxcfs; "": the usual one
+	IPC  pmxcfsio.IPC // may be nil
+	Dir  string       // of the record
+	// Machine is [doctor.ThisMachine] on a real node.
+	Machine func(context.Context) *doctor.Machine
+}
+
+// Run executes a call, and returns its exit status.
+func (n Node) Run(ctx context.Context, stdio hactl.Stdio, args []string) int {
+	fs, err := pmxcfsio.NewReadOnly(n.Root, n.IPC)
+	if err != nil {
+		fmt.Fprintln(stdio.Err, err)
+		return hactl.ExitFailed
+	}
+	call, helps := append(slices.Clone(args), "", ""), len(args) > 0 && slices.Contains([]string{"help", "--help", "-h"}, args[0])
+	if call[0] != "history" || slices.Contains(args, "--help") { // an export has checksums
+		stdio.Out = rewording{stdio.Out}
+	}
+	stdio.Err = rewording{stdio.Err}
+	switch {
+	case slices.Contains(Borrowed, call[0]), helps && slices.Contains(Borrowed, call[1]):
+		return hactl.Run(ctx, hactl.Env{ReadEnv: n.environment(store.Pmxcfs{FS: fs})}, stdio, args)
+	case helps, call[0] == "report" && call[1] == "--help":
+		fmt.Fprint(stdio.Out, Usage)
+		return hactl.ExitOK
+	case call[0] == "report" && (len(args) == 1 || len(args) == 2 && call[1] == "--json"):
+		return n.report(ctx, fs, stdio, len(args) == 2)
+	case len(args) > 0:
+		fmt.Fprintf(stdio.Err, "pve-ha-observer does not know '%s'.\n", inert.Line(strings.Join(args, " ")))
+	}
+	fmt.Fprint(stdio.Err, Usage)
+	return exitUsage
+}
+
+func (n Node) environment(files store.Pmxcfs) hactl.ReadEnv {
+	env := hactl.NewEnv(hactl.NodeConfig{FS: files, IPC: n.IPC, Node: n.Name, Root: os.Geteuid() == 0, HistoryDir: n.Dir}).ReadEnv
+	env.Watchdog, env.Machine = nil, n.Machine
+	env.Exporter = exporter{hactl.Exporter{FS: files, Node: n.Name, CountsDir: counters.DefaultDir, Corosync: "/etc/corosync/corosync.conf"}}
+	env.NewPredictor = func(ctx context.Context) (hactl.Predictor, error) {
+		snapshot, err := hactl.NewPredictor(ctx, n.Name, files)
+		if s, ok := snapshot.(*whatif.Snapshot); ok && err == nil {
+			return s.WithPerlMasters(), nil
+		}
+		return nil, err
+	}
+	return env
+}
+
+// exporter needs no second program.
+type exporter struct{ hactl.Exporter }
+
+func (exporter) Encode(_ context.Context, families []exposition.Family, format exposition.Format) ([]byte, error) {
+	return exposition.Encode(families, format)
+}
+
+func (n Node) report(ctx context.Context, fs *pmxcfsio.FS, stdio hactl.Stdio, asJSON bool) int {
+	if os.Geteuid() != 0 {
+		fmt.Fprintln(stdio.Err, "please run as root")
+		return hactl.ExitFailed
+	}
+	events, err := recorder.Read(n.Dir, recorder.Filter{NoReplay: true})
+	if err != nil {
+		fmt.Fprintln(stdio.Err, "cannot read the record:", err)
+		return hactl.ExitFailed
+	}
+	r := NewReport(n.Name, events, time.Now())
+	var checks strings.Builder
+	machine := n.Machine(ctx)
+	node := switchover.Node{Name: n.Name, Root: switchover.Root(machine.Root), Cluster: fs, Out: &checks, Ahead: true, Run: machine.Run, Now: time.Now}
+	may := node.Check(ctx)
+	r.SetSwitch(may, checks.String())
+	text := r.Text()
+	if asJSON {
+		data, _ := json.MarshalIndent(r, "", "  ") // it has no value that could fail
+		text = string(data) + "\n"
+	}
+	fmt.Fprint(stdio.Out, inert.Text(text))
+	if len(r.Findings) > 0 {
+		return exitFindings
+	}
+	return hactl.ExitOK
+}

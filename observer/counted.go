@@ -1,0 +1,61 @@
+package observer
+
+import (
+	"context"
+	"errors"
+	"maps"
+
+	"pveha/internal/store"
+	"pveha/pmxcfsio"
+)
+
+// counted reads a file whose changes pmxcfs counts only if its counter had changed at the last call of Versions.
+// Each request through the mount costs as much as a round of the master. It is for one goroutine.
+type counted struct {
+	store.Store
+	versions pmxcfsio.Versions
+	files    map[string]content
+	guests   *pmxcfsio.Guests
+}
+
+type content struct {
+	data []byte
+	err  error
+}
+
+func (c *counted) Under(string) store.Store { return c }
+
+func (c *counted) Versions(ctx context.Context) (pmxcfsio.Versions, error) {
+	v, err := c.Store.Versions(ctx)
+	if err != nil || v.StartTime != c.versions.StartTime {
+		c.files, c.guests = map[string]content{}, nil
+	}
+	maps.DeleteFunc(c.files, func(name string, _ content) bool { return v.Files[name] != c.versions.Files[name] })
+	if v.Guests != c.versions.Guests {
+		c.guests = nil
+	}
+	c.versions = v
+	return v, err
+}
+
+func (c *counted) Read(ctx context.Context, name string) ([]byte, error) {
+	if kept, ok := c.files[name]; ok {
+		return kept.data, kept.err
+	}
+	data, err := c.Store.Read(ctx, name)
+	if _, counts := c.versions.Files[name]; counts && (err == nil || errors.Is(err, pmxcfsio.ErrAbsent)) {
+		c.files[name] = content{data, err}
+	}
+	return data, err
+}
+
+func (c *counted) Guests(ctx context.Context) (pmxcfsio.Guests, error) {
+	if c.guests != nil {
+		return *c.guests, nil
+	}
+	guests, err := c.Store.Guests(ctx)
+	if err == nil {
+		c.guests = &guests
+	}
+	return guests, err
+}

@@ -1,0 +1,135 @@
+package recording
+
+import (
+	"maps"
+
+	"pveha/internal/history"
+)
+
+// nodeRecord follows the record of one LRM.
+type nodeRecord struct {
+	record []history.Event
+	next   int
+
+	view  history.View
+	files history.Files
+	// behind: it had no quorum, and may still read its own old status.
+	// unsure: events are missing, and the status has not been recorded since.
+	behind, unsure bool
+}
+
+func newNodeRecord(record []history.Event) *nodeRecord {
+	return &nodeRecord{record: record, files: history.Files{}}
+}
+
+// sees reports whether its files are those of the cluster.
+func (w *nodeRecord) sees() bool {
+	_, known := w.files[fileStatus]
+	return w.view.Quorate && known && !w.behind && !w.unsure
+}
+
+// nextTime returns the time of its next event, at most limit.
+func (w *nodeRecord) nextTime(limit history.Time) history.Time {
+	if w.next == len(w.record) {
+		return limit
+	}
+	return min(limit, w.record[w.next].Time)
+}
+
+// advance takes the events up to a time, and reports whether one has changed the view or a file.
+func (w *nodeRecord) advance(t history.Time) (changed bool) {
+	for w.next < len(w.record) && w.record[w.next].Time <= t {
+		changed = w.take() || changed
+	}
+	return changed
+}
+
+func (w *nodeRecord) take() (changed bool) {
+	e := &w.record[w.next]
+	w.next++
+	switch k := e.Kind; {
+	case k == history.KindView && e.View != nil:
+		w.view, w.behind = *e.View, w.behind || !e.View.Quorate
+		return true
+	case k == history.KindFile && e.File != nil:
+		err := w.files.Apply(*e.File) // after an error the file is not there
+		w.unsure = w.unsure && (err != nil || e.File.Name != fileStatus)
+		return true
+	case k == history.KindPlaces, k == history.KindService, k == history.KindNode:
+		w.behind = w.behind && !w.view.Quorate
+	case k == history.KindStart, k == history.KindStop:
+		w.view, w.behind = history.View{}, false
+	case k == history.KindLoss:
+		w.unsure = true
+	}
+	return false
+}
+
+func (w *nodeRecord) moment(t history.Time) Moment {
+	return Moment{Time: t, By: w.record[0].By.Node(), View: w.view, Files: maps.Clone(w.files)}
+}
+
+// shift is a time for which the night goes by one record. That is nil in a gap.
+type shift struct {
+	record      []history.Event
+	from, until history.Time
+}
+
+// watch is a time in which an LRM saw the cluster.
+type watch struct {
+	shift
+	lasts bool // its record ends here only because nothing more has happened
+}
+
+// watchesOf returns when an LRM saw the cluster. If it has died or its events are lost, that is known only
+// up to its last event before.
+func watchesOf(record []history.Event) (watches []watch) {
+	w, seeing := newNodeRecord(record), false
+	for i, e := range record {
+		w.take()
+		switch sees, last := w.sees(), len(watches)-1; {
+		case sees && !seeing:
+			watches = append(watches, watch{shift{record, e.Time, e.Time + 1}, true})
+		case sees:
+			watches[last].until = e.Time + 1
+		case seeing && e.Loss != nil && e.Loss.Kind != history.LossEnded: // what is missing may be of the same time
+			watches[last].until, watches[last].lasts = record[i-1].Time, false
+		case seeing && (e.Kind == history.KindStart || e.Kind == history.KindLoss):
+			watches[last].until, watches[last].lasts = record[i-1].Time+1, false
+		case seeing:
+			watches[last].until, watches[last].lasts = e.Time, false
+		}
+		seeing = w.sees()
+	}
+	return watches
+}
+
+// shiftsOf covers a night with as few changes of the witness as it can, because two nodes never see a
+// change at quite the same time.
+func shiftsOf(watches []watch, from, until history.Time) (shifts []shift) {
+	for t := from; t <= until; t = shifts[len(shifts)-1].until {
+		var best *watch
+		next := until + 1
+		for i := range watches {
+			switch w := &watches[i]; {
+			case w.from > t:
+				next = min(next, w.from)
+			case (w.until > t || w.lasts) && (best == nil || w.until > best.until):
+				best = w
+			}
+		}
+		s := shift{from: t, until: next}
+		if best != nil {
+			s.record = best.record
+			if best.until > t {
+				s.until = best.until
+			}
+		}
+		if n := len(shifts); n > 0 && s.record == nil && shifts[n-1].record == nil {
+			shifts[n-1].until = s.until
+		} else {
+			shifts = append(shifts, s)
+		}
+	}
+	return shifts
+}

@@ -1,0 +1,131 @@
+// Package recording is a stretch of a real cluster's history, read from an export of its flight recorders.
+// It has the state of the cluster at any moment as one of its nodes saw it, and knows the moments that
+// no node has seen. It simulates nothing.
+package recording
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"slices"
+
+	"pveha/hactl/timeline"
+	"pveha/internal/history"
+	"pveha/internal/history/recorder"
+)
+
+// Recording is what an export has.
+type Recording struct {
+	From, Until history.Time
+	Lines       []timeline.Line
+	// Damage says what of the export or the records cannot be read, each thing once.
+	Damage []string
+
+	nodes  []string // all that a node has seen, or that have recorded
+	shifts []shift
+	rounds []history.Event // of the masters, with their files
+}
+
+// lastTime is in the year 9000. JSON has no time after 9999.
+const lastTime = 222e12
+
+// ErrEmpty means that an export has no event that can be read.
+var ErrEmpty = errors.New("the export has no events that can be read")
+
+// Read reads an export. Damage is no error, unless it has left nothing.
+func Read(r io.Reader) (*Recording, error) {
+	events, err := recorder.Decode(r, recorder.Filter{})
+	if err != nil {
+		return nil, err
+	}
+	return New(events)
+}
+
+// New returns the night of some events. Those of each source must be in their order.
+func New(events []history.Event) (*Recording, error) {
+	n := &Recording{}
+	possible := slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.Time < 0 || e.Time > lastTime })
+	if len(possible) < len(events) {
+		n.Damage = []string{"events with a time that no clock has"}
+	}
+	events, n.Lines = possible, timeline.Build(possible)
+	nodes, records := map[string]bool{}, map[history.Source][]history.Event{}
+	for _, e := range events {
+		if l := e.Loss; e.Kind == history.KindLoss {
+			if l != nil && (l.Kind == history.LossDamaged || l.Kind == history.LossNewer) && l.Detail != "" && !slices.Contains(n.Damage, l.Detail) {
+				n.Damage = append(n.Damage, l.Detail)
+			}
+		} else {
+			if len(nodes) == 0 || e.Time < n.From {
+				n.From = e.Time
+			}
+			n.Until, nodes[e.By.Node()] = max(n.Until, e.Time), true
+		}
+		if e.View != nil {
+			for node := range e.View.Nodes {
+				nodes[node] = true
+			}
+		}
+		if e.By.Program() == history.CRM && (e.Kind == history.KindRound || e.Kind == history.KindFile) {
+			n.rounds = append(n.rounds, e)
+		}
+		if own := records[e.By]; e.By.Program() == history.LRM {
+			if len(own) > 0 { // its clock may have been set back
+				e.Time = max(e.Time, own[len(own)-1].Time)
+			}
+			records[e.By] = append(own, e)
+		}
+	}
+	switch {
+	case len(nodes) == 0 && len(n.Damage) > 0:
+		return nil, fmt.Errorf("%w: %s", ErrEmpty, n.Damage[0])
+	case len(nodes) == 0:
+		return nil, ErrEmpty
+	}
+	n.nodes = slices.Sorted(maps.Keys(nodes))
+	var watches []watch
+	for _, by := range slices.Sorted(maps.Keys(records)) {
+		watches = append(watches, watchesOf(records[by])...)
+	}
+	n.shifts = shiftsOf(watches, n.From, n.Until)
+	return n, nil
+}
+
+// Moments returns the first moment of the night, and each one at which something may have changed.
+func (n *Recording) Moments() iter.Seq[Moment] {
+	return func(yield func(Moment) bool) {
+		witnesses := map[history.Source]*nodeRecord{}
+		for _, s := range n.shifts {
+			if s.record == nil {
+				if !yield(Moment{Time: s.from, nodes: n.nodes}) {
+					return
+				}
+				continue
+			}
+			by := s.record[0].By
+			if witnesses[by] == nil {
+				witnesses[by] = newNodeRecord(s.record)
+			}
+			w := witnesses[by]
+			for t, first := s.from, true; t < s.until; t, first = w.nextTime(s.until), false {
+				if changed := w.advance(t); (changed || first) && !yield(w.moment(t)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// At returns the moment at a time. Outside the night it is a gap.
+func (n *Recording) At(t history.Time) Moment {
+	for _, s := range n.shifts {
+		if s.from <= t && t < s.until && s.record != nil {
+			w := newNodeRecord(s.record)
+			w.advance(t)
+			return w.moment(t)
+		}
+	}
+	return Moment{Time: t, nodes: n.nodes}
+}
