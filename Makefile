@@ -206,7 +206,7 @@ $(DEBIAN_ETCD):
 
 .PHONY: etcd-debian
 etcd-debian: $(DEBIAN_ETCD) ## test the store on etcd, with both contract suites, against Debian's etcd-server (needs Debian)
-	PVEHA_ETCD=$(CURDIR)/$(DEBIAN_ETCD) $(GO) test -C etcd -trimpath -vet=off -count=1 $(TESTFLAGS) ./etcdstore
+	PVEHA_ETCD=$(CURDIR)/$(DEBIAN_ETCD) $(GO) test -C etcd -trimpath -vet=off -count=1 $(TESTFLAGS) ./internal/etcdstore
 
 # The tests also build the last and the oldest packaged release, and have no network to fetch their modules.
 package-test: export PVEHA_LAST_RELEASE := a7c4c995
