@@ -15,8 +15,9 @@ type absentWait struct {
 	notified bool
 }
 
-// notifyOfAbsent tells the administrator of a wait that does not end by itself, unless the LRM of this node
-// does. The Perl LRM does not, and it keeps running during a switch until a master has frozen its services.
+// notifyOfAbsent notifies the administrator of a wait that does not end by itself, unless the local
+// LRM does so. The Perl LRM does not, and during a switch of stacks it keeps running until a master
+// has frozen its services.
 func (c *CRM) notifyOfAbsent() {
 	wait := ha.Answer{Awaits: c.env.Awaited()}
 	if len(wait.Awaits) == 0 {

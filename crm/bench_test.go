@@ -41,8 +41,8 @@ func benchNode(guest int) string { return fmt.Sprintf("node%02d", guest%benchNod
 func benchSID(guest int) ha.SID  { return ha.SID(fmt.Sprintf("vm:%d", 10_000+guest)) }
 
 // newBenchEnv distributes the guests evenly over the nodes. All of them are
-// running, and each LRM has just reported on all orders, so each service gets a
-// new order, as in a real cluster without changes.
+// running, and each LRM has just reported on all commands, so each service gets a
+// new command, as in a real cluster without changes.
 func newBenchEnv(tb testing.TB, mode placement.SchedulerMode, rules bool) (*benchEnv, *Manager) {
 	tb.Helper()
 	var nodes []string

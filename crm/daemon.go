@@ -34,12 +34,12 @@ const (
 
 // Config holds what a CRM needs beside its environment.
 type Config struct {
-	// NewUID returns the UID of a new order to an LRM, which must be unique in the
+	// NewUID returns the UID of a new command to an LRM, which must be unique in the
 	// cluster for ever. Nil: random.
 	NewUID func(state ha.ServiceState) string
 	// OnChange, when set, is called for every change of a service's state.
 	OnChange func(sid ha.SID, from, to ha.ServiceState)
-	// Record takes the decisions, the commands and the proofs of a death, for the history. Nil: none.
+	// Record takes the decisions, the commands and the fencings, for the history. Nil: none.
 	Record history.Sink
 	// Observer follows the rounds of the master. Nil: none.
 	Observer Observer
@@ -48,15 +48,15 @@ type Config struct {
 
 // Observer follows the work of a master. It must not change what it gets, nor keep a status.
 type Observer interface {
-	// TookOver is called with the status from which a new master goes on.
+	// TookOver is called with the status from which a new master continues.
 	TookOver(status *ha.ManagerStatus)
 	// Reported is called with each effect of a round that only reports something, such as a decision or a
 	// change of a service's state, in the order in which they happen.
 	Reported(effect decide.Effect)
 	// Wrote is called after a status was written that differs from the last one.
 	Wrote(status *ha.ManagerStatus)
-	// RoundEnded is called with what a round went by, which is nil if it has not decided. After an error the
-	// master may know more than the status has.
+	// RoundEnded is called with the inputs of a round, or with nil if it decided nothing. After an
+	// error, the master's memory may be ahead of the written status.
 	RoundEnded(trace *decide.Trace, err error)
 }
 
@@ -109,7 +109,7 @@ func New(env Env, cfg Config) *CRM {
 	return c
 }
 
-// randomUID returns 22 characters, as many as the orders of the Perl stack
+// randomUID returns 22 characters, as many as the commands of the Perl stack
 // have.
 func randomUID(ha.ServiceState) string {
 	var b [16]byte
@@ -263,8 +263,8 @@ func (c *CRM) enter(state ha.CRMState) {
 	}
 	c.logState(state)
 	c.manager = nil
-	// What devices confirm counts only for the role that began it, and for the master that
-	// this round's takeover makes.
+	// A device's confirmation is valid only for the role that requested it, and for the master that
+	// results from this round's takeover.
 	c.monitor.haltDevices(c.takeover.target)
 	if state != ha.CRMMaster {
 		return

@@ -67,7 +67,7 @@ func TestDisarmIgnoreLeavesServicesAsTheyAreButForgetsWhatWentOn(t *testing.T) {
 }
 
 // The order to move before the start loses its target, so it gets a new UID. In
-// the Perl stack, the UID stays the same, and a report on the old order moves
+// the Perl stack, the UID stays the same, and a report on the old command moves
 // the service to a node without a name.
 func TestDisarmIgnoreMakesAnOrderWithoutItsTargetAnother(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{

@@ -40,7 +40,8 @@ type Membership interface {
 	// Members returns the nodes of the cluster and whether they are online. Within a
 	// round the answer may be up to a second old.
 	Members() (map[string]nodestate.Member, error)
-	// Awaited returns the absent nodes without which Current stays false, unless they are known to be off.
+	// Awaited returns the absent nodes that keep EnsureCurrent false until they return or are
+	// confirmed off.
 	Awaited() []string
 	// Unverified returns the absent nodes for which that wait ends by itself, but which are better switched off.
 	Unverified() []string
@@ -69,7 +70,7 @@ type StatusStore interface {
 	// afterwards.
 	WriteManagerStatus(s *ha.ManagerStatus) error
 	// ReadLRMStatus returns an empty status when the node has not written any yet. If only
-	// this file is damaged, the error is a [*ha.StatusError].
+	// this file is corrupt, the error is a [*ha.StatusError].
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 }
 
@@ -137,9 +138,9 @@ type Waiter interface {
 	WhileWaiting(do func())
 }
 
-// EarlyLocks takes locks from a dead node before they expire. The caller needs proof of the
-// death, and must have refreshed a lock of its own since. A lock is broken only if it still
-// has the given stamp.
+// EarlyLocks takes locks from a fenced node before they expire. The caller must have confirmed the
+// fencing, and refreshed a lock of its own since then. A lock is broken only if it still has the
+// given stamp.
 type EarlyLocks interface {
 	// These three are for a [fence.Sample].
 	MembersVersion() (fence.MembersVersion, error)

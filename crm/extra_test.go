@@ -63,7 +63,7 @@ func TestStatusThatCouldNotBeWrittenIsWrittenByTheNextRound(t *testing.T) {
 	require.True(t, f.manager.NodeRequest["node3"].Maintenance)
 }
 
-// A running guest is checked once per full round. If its order were renewed as
+// A running guest is checked once per full round. If its command were renewed as
 // soon as the LRM has reported on it, master and LRM would do nothing else.
 func TestExtraRoundsDoNotRenewTheOrderOfAServiceThatRuns(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Started, Node: "node1", UID: "o"}})

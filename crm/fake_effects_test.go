@@ -159,7 +159,7 @@ func (f *fake) DynamicNodes() (map[string]usage.NodeStats, error) {
 
 func (f *fake) Notify(n nodestate.FenceNotification) { f.note("notify: %s: %s", n.Prefix, n.Subject) }
 
-// BreakAgentLock is for the word of a person, the only early proof that this cluster has.
+// BreakAgentLock is for the word of the administrator, the only early proof that this cluster has.
 func (f *fake) BreakAgentLock(node string, _ ha.Epoch) bool {
 	if _, confirmed := f.manager.Proofs.Confirmed[node]; !confirmed {
 		panic("no proof")

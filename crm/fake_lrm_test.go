@@ -8,12 +8,12 @@ import (
 )
 
 // lrms simulates the LRMs of all nodes and their guests. Each node reads the
-// status as it was written, carries out its orders at once, and reports the
+// status as it was written, carries out its commands at once, and reports the
 // results.
 type lrms struct {
 	*fake
 	running map[ha.SID][]string // nodes on which a guest runs; more than one is the worst case
-	// outcome returns the result of an order. If it is nil, every order
+	// outcome returns the result of a command. If it is nil, every order
 	// succeeds.
 	outcome func(sid ha.SID, order ha.ServiceState) ha.ExitCode
 	moves   []string // migrations and recoveries, in order

@@ -126,7 +126,7 @@ func (f *fake) configure(sid ha.SID, cfg ha.ServiceConfig) {
 	f.edits++
 }
 
-// config returns a configuration that numbers the orders.
+// config returns a configuration that numbers the commands.
 func (f *fake) config() Config {
 	return Config{NewUID: func(state ha.ServiceState) string {
 		f.uids++

@@ -41,7 +41,7 @@ func (f *fencer) beginRound(in *decide.Inputs) {
 	f.in = in
 	in.SplitBrainRisk = f.term.BeginRound(in.Nodes.Members)
 	in.Revived = f.term.Revived(f.cluster(in.Status), f.env.Monotonic())
-	// The roll call may know of an absence that began before this CRM did.
+	// The sync barrier may know of an absence that began before this CRM did.
 	maps.DeleteFunc(in.Revived, func(sid ha.SID, _ bool) bool {
 		node := in.Status.ServiceStatus[sid].Node
 		return !in.Nodes.Members[node].Online && f.env.IsDown(node)
@@ -128,14 +128,15 @@ func (f *fencer) execute(action fence.Action) (o fence.Observation) {
 }
 
 // needsOff reports whether a node is in state fence, here or in the written status, or is
-// being switched off for a service that is not guarded.
+// being switched off for a service that is not protected.
 func (f *fencer) needsOff(node string) bool {
 	return f.file.status.NodeStatus[node] == ha.NodeFence || f.file.nodes[node] == ha.NodeFence || f.term.PoweringOff(node)
 }
 
-// publish adds to a status what the fence devices have done, and the promise for the slaves: by these
-// timeouts this master is dead, or has stepped down. Its key is set even without them if the master uses
-// promises or devices, which tells it apart from a master of the Perl stack.
+// publish adds the progress of the fence devices to a status, and the master's own self-fencing
+// timeouts. Standby CRMs rely on them: after that time, this master has been reset or has stepped
+// down. If the master uses self-fencing timeouts or devices, the key is set even when it has no
+// timeouts itself, which distinguishes it from a Perl master.
 func (f *fencer) publish(status *ha.ManagerStatus, own ha.Timeouts) {
 	for node, record := range f.monitor.devices.TakeRecords() {
 		// This node may have made the record long ago, as a slave.

@@ -259,7 +259,7 @@ func TestNodeThatDiesInMaintenanceIsFenced(t *testing.T) {
 		"info: service 'vm:4': state changed from 'stopped' to 'fence'", // on its own, it would wait
 	}, f.logged())
 
-	f.rounds(t, m, 4) // until it has had the time to die
+	f.rounds(t, m, 4) // until it has had the self-fencing timeout
 	require.Equal(t, "node1", f.manager.ServiceStatus["vm:1"].Node)
 	require.Equal(t, ha.Error, f.manager.ServiceStatus["vm:2"].State)
 }

@@ -21,7 +21,7 @@ func keeping(t *testing.T, services map[ha.SID]*ha.ServiceStatus) (*fake, *Manag
 	return f, m
 }
 
-// guardedOn returns a started service that is guarded.
+// guardedOn returns a started service that is protected.
 func guardedOn(node string) *ha.ServiceStatus {
 	return &ha.ServiceStatus{State: ha.Started, Node: node, UID: "g", Running: true, Guarded: true}
 }
@@ -111,7 +111,7 @@ func TestEntriesOfOtherMasters(t *testing.T) {
 	}
 }
 
-// A Perl LRM takes no lock for stopped services alone, and so leaves a guest running that a person has started.
+// A Perl LRM takes no lock for stopped services alone, and so leaves a guest running that the administrator has started.
 func TestAStoppedServiceOfAnotherMasterIsNotGuardedOnANodeThatCanBeAsked(t *testing.T) {
 	for state, guarded := range map[ha.LRMState]bool{ha.LRMActive: true, ha.LRMWaitForAgentLock: false} {
 		f, m := managing(t, map[ha.SID]*ha.ServiceStatus{"vm:1": {State: ha.Stopped, Node: "node2", UID: "old"}})
@@ -128,8 +128,8 @@ func TestAServiceInRecoveryThatIsNotGuardedStaysWhenItsNodeIsBack(t *testing.T) 
 	require.Equal(t, "node2", f.services["vm:1"].Node)
 }
 
-// stranded returns a cluster that has lost node2 with vm:1, which waits for proof, and vm:2,
-// which was guarded.
+// stranded returns a cluster that has lost node2 with vm:1, which waits for a fencing confirmation, and vm:2,
+// which was protected.
 func stranded(t *testing.T) (*fake, *Manager) {
 	t.Helper()
 	f, m := keeping(t, map[ha.SID]*ha.ServiceStatus{"vm:1": started("node2"), "vm:2": guardedOn("node2")})

@@ -26,8 +26,9 @@ func (c *CRM) checkEligibility() (*ha.ManagerStatus, bool) {
 	if !fenced(c.env.NodeName()) {
 		return ms, true
 	}
-	// Its watchdog may be running out, so it is master only if no other node can be. It then fences itself:
-	// if it outlives the time to die, no guarded guest runs here.
+	// This node's watchdog may be about to expire, so it becomes master only if no other node can.
+	// It then completes its own fencing: if it is still alive after the self-fencing timeout, no
+	// protected guest runs here.
 	for node, m := range c.monitor.Watch.Members() {
 		if m.Online && !fenced(node) {
 			return nil, false
@@ -36,7 +37,7 @@ func (c *CRM) checkEligibility() (*ha.ManagerStatus, bool) {
 	return ms, true
 }
 
-// logStatusError logs why the manager status cannot be read. For a damaged file, which
+// logStatusError logs why the manager status cannot be read. For a corrupt file, which
 // an administrator has to restore, it does so only once.
 func (c *CRM) logStatusError(err error) {
 	text := fmt.Sprintf("could not read manager status: %v", err)

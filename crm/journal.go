@@ -40,14 +40,14 @@ func (c repeatFilter) admit(text string, full bool) bool {
 	return due
 }
 
-// journal tells the log, the history and the administrators what a master does. It remembers what it has
-// told, so as not to repeat it.
+// journal reports what a master does to the log, the history and the administrators. It suppresses
+// repetitions.
 type journal struct {
 	env      Env
 	cfg      Config
 	full     bool // the round is a full one
 	repeats  repeatFilter
-	problems map[string]bool // that were told; true if this round has met them too
+	problems map[string]bool // already logged; true if this round has found them too
 	dropped  []string        // commands of this round that were not understood, quoted
 	notice   string          // the text of the last notice about such
 	noticeAt ha.Epoch
@@ -69,7 +69,7 @@ func (j *journal) logRepeated(e ha.Entry) {
 	}
 }
 
-// noteProblem reports whether a problem has to be told, and notes that it lasts.
+// noteProblem records that a problem persists, and reports whether it is new and has to be logged.
 func (j *journal) noteProblem(problem string) bool {
 	_, told := j.problems[problem]
 	j.problems[problem] = true
@@ -82,7 +82,7 @@ func (j *journal) problem(e ha.Entry) {
 	}
 }
 
-// forgetSolved is for the end of a round that has looked at everything.
+// forgetSolved forgets the problems that a complete round has not found again.
 func (j *journal) forgetSolved() {
 	maps.DeleteFunc(j.problems, func(_ string, met bool) bool { return !met })
 }
@@ -118,7 +118,7 @@ func (j *journal) report(effect decide.Effect) {
 
 // notify sends a notification with the last written state of the cluster. If
 // that cannot be read, the notification is sent without it: administrators must
-// still learn of the fencing, and the fencing must go on.
+// still learn of the fencing, and the fencing must continue.
 func (j *journal) notify(n nodestate.FenceNotification) {
 	status, err := j.env.ReadManagerStatus()
 	if err != nil {
@@ -129,8 +129,8 @@ func (j *journal) notify(n nodestate.FenceNotification) {
 	j.env.Notify(n.With(status))
 }
 
-// announceDropped sends one notice for the commands of this round that were not understood. Who gave
-// them was told that they are queued, and does not read the master's journal.
+// announceDropped sends one notification for the CRM commands that this round did not understand.
+// The administrator only saw that they were queued, and is unlikely to read the master's log.
 func (j *journal) announceDropped(nodes []string) {
 	if len(j.dropped) == 0 {
 		return

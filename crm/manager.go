@@ -75,7 +75,7 @@ func (m *Manager) FullyDisarmed() bool { return m.memory.Disarmed }
 func (m *Manager) needsEarlyRound() bool { return decide.NeedsEarlyRound(m.file.status, m.memory) }
 
 // Round is one full round of the master. After an error the status in memory may be newer than the written
-// one. The next round goes on from memory.
+// one. The next round continues from memory.
 func (m *Manager) Round() error { return m.round(false) }
 
 // ExtraRound is a round that an event brought between two full ones. It does not write an unchanged status.
@@ -128,7 +128,7 @@ func (m *Manager) gather(extra bool) (*decide.Inputs, error) {
 	}
 	commands, err := m.env.TakeCommands()
 	if err != nil {
-		m.config.Expire() // so that a round tells of conflicts among the rules
+		m.config.Expire() // so that a round logs conflicts among the rules
 		return nil, m.file.noteFailure(err)
 	}
 	in.Commands = commands

@@ -89,7 +89,7 @@ func (c *CRM) newLease() *lease.Lease {
 	return lease.New(c.env, lease.Config{
 		Refresh:  func() bool { return c.env.EnsureCurrent() && c.env.ManagerLock() },
 		Hopeless: c.oneTryIsEnough, Exempt: c.adoptDisarm,
-		Patience: masterRoundTime, // so the next master is there when the promise of this node's LRM runs out
+		Patience: masterRoundTime, // so the next master is there when the self-fencing timeout of this node's LRM runs out
 		Complain: func(format string, args ...any) { c.log(ha.LevelErr, fmt.Sprintf(format, args...)) },
 	})
 }
@@ -149,8 +149,9 @@ func (c *CRM) closeWatchdog() {
 	}
 }
 
-// withdrawTimeouts removes the promise from the status, and reports whether it is gone. The
-// lock must not be released before, because slaves would apply the promise to its next holder.
+// withdrawTimeouts removes the master's self-fencing timeouts from the status, and reports whether
+// they are gone. The lock must not be released earlier, because standby CRMs would apply these
+// timeouts to its next holder.
 func (c *CRM) withdrawTimeouts() bool {
 	status, err := c.env.ReadManagerStatus()
 	if err != nil || status.Promise == 0 {
@@ -168,8 +169,9 @@ func (c *CRM) releaseLock() {
 	}
 }
 
-// reloadStatus is for the master that has the lock, although it has a rival. LRMs may have
-// acted on either status. So it goes on from that in the file, and a service is guarded only if it is in both.
+// reloadStatus handles a master that holds the lock but finds the status of another master in the
+// file. LRMs may have acted on either status. It continues from the file, and treats a service as
+// protected only if both statuses say so.
 func (c *CRM) reloadStatus() {
 	own := c.manager.file.status.ServiceStatus
 	m, err := c.takeOver()

@@ -102,7 +102,7 @@ func (m *model) lead(node string) {
 }
 
 // changed checks a state change against the lifecycle, and that a fenced node
-// was proven dead.
+// was fenced.
 func (m *model) changed(sid ha.SID, from, to ha.ServiceState) {
 	m.mustf(m.state[sid] == from, "%s changes from %s, but was in %s", sid, from, m.state[sid])
 	m.mustf(slices.ContainsFunc(decide.Lifecycle, func(e decide.Edge) bool { return e.From == from && e.To == to }),
@@ -147,7 +147,7 @@ func (m *model) written(s *ha.ManagerStatus) {
 	}
 }
 
-// checkOrder checks that the content of an order never changes for the same
+// checkOrder checks that the content of a command never changes for the same
 // UID.
 func (m *model) checkOrder(sid ha.SID, s *ha.ServiceStatus) {
 	switch s.State {
@@ -205,7 +205,7 @@ func (m *model) round() {
 	}
 }
 
-// work lets an LRM take or refresh its lock and carry out its orders.
+// work lets an LRM take or refresh its lock and carry out its commands.
 func (m *model) work(node string) {
 	if !m.members[node] || m.manager == nil {
 		return

@@ -69,7 +69,7 @@ func (m *monitor) version() fence.VersionSample {
 	return fence.VersionSample{MembersVersion: version, Known: err == nil, Began: began, Ended: m.env.Monotonic()}
 }
 
-// haltDevices stops the work of all devices, but for one node if it is named.
+// haltDevices stops all fence agents, except those for the given node.
 func (m *monitor) haltDevices(except string) {
 	for _, node := range m.devices.Nodes() {
 		if node != except {

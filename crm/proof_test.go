@@ -10,7 +10,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// rack is a cluster in which node3, with vm:1, can be proven dead before its lock expires.
+// rack is a cluster in which node3, with vm:1, can be fenced before its lock expires.
 // That lock never does.
 type rack struct {
 	*fake
@@ -138,7 +138,7 @@ func TestAnOffProvesOneFencingOnly(t *testing.T) {
 	r.until(r.recovered("vm:1"))
 
 	r.fault = nil
-	r.on = true // by a person, and without a network
+	r.on = true // by the administrator, and without a network
 	r.guest("vm:2", "node3", ha.RequestStarted)
 	r.until(r.recovered("vm:2"))
 }

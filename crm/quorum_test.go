@@ -35,7 +35,7 @@ func TestNoLockIsProofWhereTheLostNodesMayHaveQuorum(t *testing.T) {
 			require.Equal(t, ha.Started, f.manager.ServiceStatus["vm:1"].State)
 			require.Equal(t, "node2", f.manager.ServiceStatus["vm:1"].Node)
 			require.True(t, f.manager.WaitsForProof("vm:1"))
-			require.Contains(t, strings.Join(f.taken(), "\n"), "no lock or promise is proof that a node is dead - "+reason)
+			require.Contains(t, strings.Join(f.taken(), "\n"), "possible split-brain, recovery needs a fence device or 'ha-manager fence confirm' - "+reason)
 
 			f.commands = fmt.Sprintf("fence-confirm node2 root@node1 %d\n", f.Now())
 			f.runFor(t, c, 200)

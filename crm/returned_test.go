@@ -45,7 +45,7 @@ func TestANodeThatReturnsWithoutItsGuestsIsFencedAtOnce(t *testing.T) {
 func TestAnAnnouncedResetLetsTheFreeLockCount(t *testing.T) {
 	r, order := backInStateFence(t)
 	r.lrms["node3"].Answer.Fence = ha.FenceAck{Order: order, ResetIn: 30}
-	r.setOnline(false) // before it could answer a roll call
+	r.setOnline(false) // before it could answer a sync barrier
 	r.rolledBack = true
 	announced := r.now
 	var taken ha.Epoch

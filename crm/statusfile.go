@@ -34,7 +34,7 @@ type statusFile struct {
 	nodes   map[string]ha.NodeState // in the file; before the first write those of the last master
 	locked  map[string]bool         // nodes whose agent lock this master has taken since
 	failure writeFailure
-	retried bool // a failed write in this round, see caughtUp
+	retried bool // a failed write was retried in this round, see retryFailedWrite
 }
 
 // writeFailure is a series of failed writes of a master, since it last wrote its status.
@@ -108,8 +108,9 @@ func (f *statusFile) noteFailure(err error) error {
 	return err
 }
 
-// retryFailedWrite reports whether the master may act on what it has decided. Nobody learns of that while it cannot
-// write. So after a failed write it tries another first, once in a round.
+// retryFailedWrite reports whether the master may execute its decisions. No other node learns of
+// them while it cannot write. So after a failed write, it first tries to write again, once per
+// round.
 func (f *statusFile) retryFailedWrite() bool {
 	if f.failure.status && !f.retried {
 		f.retried, f.status = true, f.status.Clone() // a write changes it, and it may be the input of the round
@@ -165,7 +166,7 @@ func (f *statusFile) writtenByOtherMaster() bool {
 // settleTime is how old the last change of the status must be, in seconds, before a
 // master releases the lock. A CRM of the Perl stack that takes over uses the status
 // as it was when it began to try for the lock, up to six seconds before. It would
-// repeat orders that have been carried out meanwhile. To move a guest off a node
+// repeat commands that have been carried out meanwhile. To move a guest off a node
 // that it has left, for example, ends in state error.
 const settleTime = 7
 

@@ -33,7 +33,7 @@ func (f *fake) want(sid ha.SID, state ha.RequestState) {
 	f.configure(sid, cfg)
 }
 
-// report makes the LRM of a node report the result of an order.
+// report makes the LRM of a node report the result of a command.
 func (f *fake) report(node, uid string, code ha.ExitCode) {
 	old := f.lrms[node]
 	f.lrms[node] = &ha.LRMStatus{State: old.State, Mode: old.Mode, Guests: old.Guests, Results: map[string]ha.Result{uid: {ExitCode: code}}}
@@ -178,7 +178,7 @@ func TestLRMWithoutAModeIsActive(t *testing.T) {
 func TestReportCountsForItsOrderOnly(t *testing.T) {
 	f, m := managing(t, map[ha.SID]*ha.ServiceStatus{
 		"vm:1": {State: ha.Started, Node: "node1", UID: "mine"},
-		"vm:2": {State: ha.RequestStop, Node: "node1"}, // written without an order
+		"vm:2": {State: ha.RequestStop, Node: "node1"}, // written without a command
 	})
 	f.report("node1", "other", ha.ExitError)
 	f.report("node2", "", ha.ExitSuccess)

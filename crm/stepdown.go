@@ -7,8 +7,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// A master that cannot write decides nothing that anyone learns of, and no node is fenced. So in the end it
-// gives way to another.
+// A master that cannot write can neither command an LRM nor fence a node. It therefore steps down
+// after a while, so that another node can take over.
 
 const (
 	// maxWriteFailure is for how long a master tries to write, in seconds. It outlasts the lock of

@@ -38,7 +38,7 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace,
 			continue
 		}
 		if s.State != ha.Fence && offline && (!s.Guarded || in.SplitBrainRisk != "") {
-			waits[sid] = ha.WaitProof.UntilEvent(s.Node) // a fence device may still give it
+			waits[sid] = ha.WaitProof.UntilEvent(s.Node) // a fence device may still confirm the power-off
 			continue
 		}
 		if !byNode[s.Node].Holds() {
@@ -48,8 +48,8 @@ func (m *Manager) addFencingWaits(waits map[ha.SID]ha.Wait, trace *decide.Trace,
 	}
 }
 
-// fencingWait returns the wait for the fencing of a node. Once the node has had its time to die, the rest is
-// up to a fence agent or to pmxcfs, and the master cannot tell how long they take.
+// fencingWait returns the wait for the fencing of a node. Once the self-fencing timeout has passed,
+// the rest depends on a fence agent or on pmxcfs, and has no predictable end.
 func (m *Manager) fencingWait(node string, now ha.Epoch) ha.Wait {
 	state := m.file.status.NodeStatus[node]
 	deadline := m.fencer.term.ExpectedBy(m.fencer.cluster(m.file.status), node, now)

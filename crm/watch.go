@@ -13,14 +13,14 @@ import (
 // longer pause of the process, a node may have been away without notice.
 const maxSeenGap = 30
 
-// The time between two looks at the members while the CRM waits, in seconds. A proof
-// is late by up to as much.
+// The interval between two samples of the membership while the CRM sleeps, in seconds. A fencing is
+// delayed by at most this much.
 const (
 	sampleInterval       = 2
 	deviceSampleInterval = 1 // if the cluster uses fence devices
 )
 
-// watchNodes notes at the begin of a round which nodes are online. Without quorum this node
+// watchNodes notes at the start of a round which nodes are online. Without quorum this node
 // cannot know, and forgets what it had seen.
 func (c *CRM) watchNodes() {
 	if members, _ := c.observeNodes(); members != nil {
@@ -57,8 +57,8 @@ func (c *CRM) forgetNodes() {
 	c.monitor.haltDevices("")
 }
 
-// sleepUntil ends a round. It waits until a time, an event, or the moment at which a proof
-// is due. Meanwhile it watches nodes and locks, and the master keeps its own lock fresh.
+// sleepUntil ends a round. It waits for a deadline, an event, or the moment at which a fencing can
+// proceed. Meanwhile it samples the members and locks, and the master refreshes its own lock.
 func (c *CRM) sleepUntil(end ha.Epoch) {
 	c.monitor.tendDevices(func(node string) bool {
 		return node == c.takeover.target || c.manager != nil && c.manager.fencer.needsOff(node)

@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// ordered returns a master and a service that has an order on node1 in the written status.
+// ordered returns a master and a service that has a command on node1 in the written status.
 func ordered(t *testing.T, s *ha.ServiceStatus) (*fake, *CRM) {
 	t.Helper()
 	f := newFake("node1", "node2", "node3")

@@ -1,8 +1,9 @@
 // Package capacity keeps the manager status within the size that the cluster store accepts.
 //
-// pmxcfs refuses a status that is too large, and without a write no node is fenced. So a service is
-// taken up only if it fits on every node, and a move begins only if its target fits too ([Budget]). All
-// else is left out of a status that is too large for it ([Shrinker]).
+// pmxcfs rejects a status that is too large, and a master that cannot write cannot fence. A service
+// is therefore admitted only if its entry fits with the name of any node, and a move begins only if
+// its target fits too ([Budget]). If the status is still too large, optional fields are omitted
+// ([Shrinker]).
 package capacity
 
 import (
@@ -90,9 +91,9 @@ func (b *Budget) spare() *freeBytes {
 	return b.free
 }
 
-// Order takes the bytes for an order with a target, a timeout or options, and reports whether there
-// were enough. There are again when other such orders have ended.
-func (b *Budget) Order(sid ha.SID, order ha.ServiceStatus) bool {
+// Reserve reserves space for a command with a target, a timeout or options, and reports whether
+// there was enough. Space becomes free again when other such commands complete.
+func (b *Budget) Reserve(sid ha.SID, order ha.ServiceStatus) bool {
 	size, atRest := order.LeastSize(sid)
 	free := b.spare()
 	if size-atRest > free.moves || !free.take(size-atRest) {

@@ -20,9 +20,9 @@ type Shrinker struct {
 	shortUID uint64                       // the last one, see nextShortUID
 }
 
-// Fit returns the status as it is to be written, and its text. If it is too large, its orders get
+// Fit returns the status as it is to be written, and its text. If it is too large, its commands get
 // short UIDs. If that is not enough, a copy is returned that lacks some of what no LRM needs. The
-// master goes on with the whole, so that only a change of master loses anything.
+// master continues with the whole, so that only a change of master loses anything.
 func (k *Shrinker) Fit(status *ha.ManagerStatus) (*ha.ManagerStatus, []byte) {
 	size, text := k.Size-stampSize, status.Encode()
 	if len(text) <= size {
@@ -70,7 +70,7 @@ var omissions = []func(s *ha.ServiceStatus){
 	func(s *ha.ServiceStatus) { s.Running = false },
 }
 
-// shorten replaces an order with a long UID. That frees more bytes than the flag Guarded takes,
+// shorten replaces a command with a long UID. That frees more bytes than the flag Guarded takes,
 // so a status of the Perl stack still fits. A move keeps its UID: an LRM would carry it out again,
 // and not find the guest.
 func (k *Shrinker) shorten(s *ha.ServiceStatus) {
@@ -79,8 +79,8 @@ func (k *Shrinker) shorten(s *ha.ServiceStatus) {
 	}
 }
 
-// nextShortUID returns 48 bits as text. So few random ones would repeat. So a master counts, and
-// begins at a number that it gets from a long UID.
+// nextShortUID returns 48 bits as text. Random values of that size would collide, so a master
+// counts upwards from a number that it derives from a long UID.
 func (k *Shrinker) nextShortUID(long string) string {
 	if k.shortUID == 0 {
 		h := fnv.New64a()

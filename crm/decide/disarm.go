@@ -25,16 +25,16 @@ func (r *round) requestDisarm(mode ha.DisarmMode) {
 			r.log(ha.LevelInfo, sid, "disarm: suspending HA tracking for service '%s'", sid)
 		}
 	}
-	if r.status.Cluster() != nil { // a person takes over
+	if r.status.Cluster() != nil { // the administrator takes over
 		r.status.Proofs.Cluster = nil
 	}
 	r.status.Disarm = &ha.Disarm{Mode: mode, State: ha.Disarming}
 }
 
-// cannotDisarm returns why the stack must not be disarmed, or "". An old node does not
-// know of disarming and goes on as usual. As master it would arm the stack again without
-// a word. It would also take the lock that an LRM has released for the proof that its
-// node is dead, while the guests there run.
+// cannotDisarm returns why HA must not be disarmed, or "". A node with an old release does not know
+// about disarming. As master it would silently arm HA again. It would also mistake the lock that a
+// disarmed LRM has released for a sign that its node is fenced, and recover guests that still run
+// there.
 func (r *round) cannotDisarm() string {
 	nodes, err := r.releases()
 	switch {
@@ -78,7 +78,7 @@ func (r *round) rearm() {
 		r.followManualMoves()
 	}
 	fence.DropProtection(r.status, r.in.Nodes)
-	for _, sid := range r.sids() { // what LRMs have answered before must not guard a service again
+	for _, sid := range r.sids() { // an acknowledgement from before the disarm must not count as protection
 		if s := r.services[sid]; s.Raw == nil {
 			r.renewCommand(s)
 		}
@@ -104,7 +104,7 @@ func (r *round) followManualMoves() {
 	}
 }
 
-// disarm continues to suspend the stack. Services that are being fenced, recovered or moved go on until
+// disarm continues to suspend the stack. Services that are being fenced, recovered or moved continue until
 // that is done: disarm returns them. All others are suspended at once, so that their LRMs can
 // release their locks, or end.
 func (r *round) disarm() (busy []ha.SID, err error) {
@@ -151,15 +151,15 @@ func (r *round) deferDisarm() (busy []ha.SID) {
 // the like, so that the service starts afresh when the stack is armed again. Only the
 // node to return to after maintenance is kept.
 func (s *service) suspend(mode ha.DisarmMode) error {
-	if s.reportIfUnreadable() || fence.StoppedForShutdown(s.status, s.ServiceStatus, s.in.Nodes) {
+	if s.reportIfUnreadable() || fence.StaysStopped(s.status, s.ServiceStatus, s.in.Nodes) {
 		return nil
 	}
 	kept := ha.ServiceStatus{State: s.State, Node: s.Node, UID: s.UID, MaintenanceNode: s.MaintenanceNode}
 	kept.Guarded = s.Guarded && mode == ha.DisarmFreeze && fence.MissesDisarm(s.ServiceStatus, s.in.Nodes)
 	if mode == ha.DisarmIgnore {
 		if s.Target != "" || s.Timeout != "" {
-			// Without them it is another order, for which the result of the old one
-			// must not count.
+			// Without these fields it is a different command, to which the old result must not
+			// apply.
 			s.renewCommand(s.ServiceStatus)
 			kept.UID = s.UID
 		}
@@ -180,12 +180,12 @@ func (s *service) suspend(mode ha.DisarmMode) error {
 	return nil
 }
 
-// allLRMsDisarmed reports whether no member has an open watchdog. The Perl stack goes by the mode, which an
+// allLRMsDisarmed reports whether no member has an open watchdog. The Perl stack depends on the mode, which an
 // LRM announces before it closes its watchdog, and does not ask nodes in maintenance.
 func (r *round) allLRMsDisarmed() bool {
 	for _, node := range r.states.Nodes() {
 		if r.isMember(node) && !closedWatchdog(r.in.Nodes.LRMs[node], ha.CountActiveServices(r.services, node)) {
-			if r.in.Nodes.Modes[node] == ha.ModeMaintenance && !fence.ListsProtected(r.in.Nodes.LRMs[node]) {
+			if r.in.Nodes.Modes[node] == ha.ModeMaintenance && !fence.ListsGuests(r.in.Nodes.LRMs[node]) {
 				r.logRepeated(ha.LevelWarning, "", "deferring disarm - node '%s' is in maintenance, and its LRM keeps the watchdog open for its services", node)
 			}
 			return false
@@ -194,7 +194,8 @@ func (r *round) allLRMsDisarmed() bool {
 	return true
 }
 
-// closedWatchdog reports whether an LRM with so many active services has closed its watchdog for a disarm.
+// closedWatchdog reports whether an LRM has closed its watchdog for a disarm, given the number of
+// its active services.
 func closedWatchdog(lrm *ha.LRMStatus, active int) bool {
 	switch {
 	case lrm == nil || lrm.Mode != ha.ModeDisarm && lrm.Mode != ha.ModeMaintenance:

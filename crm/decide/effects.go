@@ -40,7 +40,7 @@ type (
 	// RepeatedLog is a line that every full round repeats until its cause is gone.
 	RepeatedLog ha.Entry
 	// Problem is a line about what the master cannot read or does not understand, logged once while it
-	// lasts. The master neither acts on such a thing nor rewrites it, and goes on with everything else.
+	// lasts. The master neither acts on such a thing nor rewrites it, and continues with everything else.
 	Problem ha.Entry
 	// Record is an event for the history.
 	Record history.Event
@@ -89,7 +89,8 @@ type output struct {
 
 func (o *output) emit(e Effect) { o.effects = append(o.effects, e) }
 
-// renewCommand gives a service a new order. Until that is named, no result and no answer is for it.
+// renewCommand makes the entry a new command for the LRM. Until [Plan.AssignUIDs] gives it a UID,
+// no result or acknowledgement matches it.
 func (o *output) renewCommand(s *ha.ServiceStatus) {
 	s.UID = ""
 	o.commands = append(o.commands, newCommand{s, s.State})

@@ -139,9 +139,9 @@ func (r *round) countFencing(node string) {
 	}
 }
 
-// expireFenceRecords drops what a person has said about nodes that have been seen again. A new master cannot rule that out
-// for the time before it began to watch, unless the roll call can. It also notes which fenced nodes are back,
-// and forgets old fences.
+// expireFenceRecords drops the administrator's confirmations for nodes that have been seen again. A
+// new master cannot rule out a return before its term began, unless the sync barrier can. It also
+// records which fenced nodes are back, and forgets old fencings.
 func (r *round) expireFenceRecords() {
 	maps.DeleteFunc(r.status.Proofs.Confirmed, func(node string, c ha.Confirmation) bool { return !r.confirmationHolds(node, c) })
 	for node, c := range r.in.Confirmed {
@@ -168,7 +168,7 @@ func (r *round) confirmationHolds(node string, c ha.Confirmation) bool {
 	return !r.isMember(node) && (stands || r.in.Now-c.Time <= r.in.Nodes.Away[node]+confirmationSlack)
 }
 
-// confirmOff carries out the command with which a person states that a node is off.
+// confirmOff carries out the command with which the administrator states that a node is off.
 func (r *round) confirmOff(node string, c ha.Confirmation, line string) {
 	switch {
 	case r.isMember(node):
@@ -182,7 +182,7 @@ func (r *round) confirmOff(node string, c ha.Confirmation, line string) {
 	}
 }
 
-// reportWaiting puts the services that wait for proof into the status. When some of a node
+// reportWaiting puts the services that wait for a fencing confirmation into the status. When some of a node
 // begin to wait, it says so in the log and in a notification.
 func (r *round) reportWaiting() {
 	over := func(sid ha.SID) bool {

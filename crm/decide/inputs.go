@@ -6,18 +6,18 @@ import (
 	"pveha/internal/ha"
 )
 
-// Inputs are all that a round goes by.
+// Inputs are the snapshot on which a round decides.
 type Inputs struct {
-	// Status is that after the last round, with the node states that follow from Nodes.
+	// Status is the result of the previous round, with the node states updated from Nodes.
 	Status *ha.ManagerStatus
 	Memory Memory
 	Now    ha.Epoch // by the wall clock
-	// Extra means that an event brought the round between two full ones. It decides as they do, but
-	// does not count, and does not renew orders that were carried out.
+	// Extra marks a round that an event has triggered between two full rounds. It makes the same
+	// decisions, but advances no counters and does not renew completed commands.
 	Extra bool
 
 	Nodes          *nodestate.View
-	SplitBrainRisk string // why lost nodes may have quorum, so that no lock is proof
+	SplitBrainRisk string // why offline nodes may have quorum too; a free lock then confirms nothing
 	// Revived has the services in state recovery whose guest may run on its node again.
 	Revived map[ha.SID]bool
 	// Unprotected has the services whose node has reported that it runs them without a watchdog, while the
@@ -57,9 +57,9 @@ type Memory struct {
 	Recovered        map[ha.SID]bool   // during a disarm, since the last full round began
 	Disarmed         bool              // every LRM has released its lock, so that the master needs no watchdog
 	Full             bool              // services wait for space in the status
-	HoldReasons      map[ha.SID]string // why the master leaves a service as it is, as it has said last
+	HoldReasons      map[ha.SID]string // the last logged reason for leaving a service unchanged
 
-	sids []ha.SID // those of the status, sorted, if that is known
+	sids []ha.SID // cache of the sorted service IDs
 }
 
 // Config returns the configuration of a managed service, and whether it has one. If not, it counts as disabled.

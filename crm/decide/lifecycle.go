@@ -73,9 +73,9 @@ var Lifecycle = []Edge{
 
 	{From: ha.Freeze, To: ha.Started, Why: "its LRM is active again, wanted started"},
 	{From: ha.Freeze, To: ha.RequestStop, Why: "its LRM is active again, no longer wanted started"},
-	{From: ha.Freeze, To: ha.Fence, Why: "its node is lost, and proven to be off"},
+	{From: ha.Freeze, To: ha.Fence, Why: "its node is lost, and confirmed off"},
 
-	{From: ha.Error, To: ha.Stopped, Why: "disabled by a person"},
+	{From: ha.Error, To: ha.Stopped, Why: "disabled by the administrator"},
 	{From: ha.Error, To: ha.RequestStart, Why: "its starts had failed, its {guest} is stopped, and a retry policy asks for it"},
 }
 
@@ -115,9 +115,10 @@ func withTimeout(seconds string) param { return param{"timeout", seconds} }
 
 func withOptions(options ha.MigrateOptions) param { return param{"migrate-options", string(options)} }
 
-// move changes the state of a service. It keeps only its node, failed nodes and moves,
-// maintenance node, tries and guard, and sets what the params give, which must be in the
-// order of their keys. Unknown keys belong to the old order, as in the Perl stack.
+// move changes the state of a service. It keeps only the node, the failed nodes and moves, the
+// maintenance node, the retry record and the watchdog protection. The params set further fields,
+// and must be sorted by key. Unknown keys belong to the old command and are dropped, as in the Perl
+// stack.
 func (s *service) move(to ha.ServiceState, ps ...param) error {
 	from := s.State
 	next := ha.ServiceStatus{

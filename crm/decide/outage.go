@@ -9,11 +9,12 @@ import (
 	"pveha/internal/history"
 )
 
-// clusterOutage takes the whole cluster down and up. resources.cfg is not changed: while it is not their turn,
-// services count as wanted stopped. So the configuration is the list of what ran, and under a master that
-// knows nothing of this, arm-ha starts the same guests.
+// clusterOutage shuts down and restarts the whole cluster. It does not edit resources.cfg, but
+// treats services as if their requested state were stopped. The configuration therefore still
+// records what was running, and arm-ha starts the same guests even under a master without this
+// feature.
 //
-// On the way down no guest is moved: that would take longer than there is, and put off the disarm.
+// No guest is moved during a shutdown, because that would take too long and delay the disarm.
 type clusterOutage struct {
 	*round
 }
@@ -105,7 +106,7 @@ func (o *clusterOutage) step() error {
 	return nil
 }
 
-// adjust brings the record up to what has happened to the cluster meanwhile.
+// adjust updates the record after a clock step, a reboot or a change of master.
 func (o *clusterOutage) adjust(c *ha.Cluster) {
 	if back := c.Since - o.in.Now; back > 0 { // the clock was set back
 		c.Since, c.Deadline, c.Ready = c.Since-back, c.Deadline-back, 0
@@ -123,8 +124,9 @@ func (o *clusterOutage) adjust(c *ha.Cluster) {
 	}
 }
 
-// hasRebooted reports whether most nodes have booted since the shutdown was asked for. So one that comes back
-// early starts nothing while the others go down. Nodes of the Perl stack do not tell, and do not count.
+// hasRebooted reports whether most nodes have booted since the shutdown was requested. This keeps a
+// node that comes back early from starting guests while the others are still going down. Nodes with
+// the Perl stack publish no boot ID and are not counted.
 func (o *clusterOutage) hasRebooted(c *ha.Cluster) bool {
 	votes := 0
 	for node := range c.Boots {
@@ -144,7 +146,8 @@ func hasBooted(c *ha.Cluster, node string, v *nodestate.View) bool {
 	return status != nil && status.Boot != "" && status.Boot != c.Boots[node]
 }
 
-// hold makes services count as wanted stopped in this round. One that may run does only on the way down.
+// hold treats services as if their requested state were stopped in this round. A service that may
+// already be running is held only during a shutdown.
 func (o *clusterOutage) hold(sids []ha.SID) {
 	for _, sid := range sids {
 		if s := o.services[sid]; s != nil && (o.status.Cluster().GoingDown() || isAtRest(s.State)) {
@@ -153,12 +156,12 @@ func (o *clusterOutage) hold(sids []ha.SID) {
 	}
 }
 
-// isAtRest reports whether a service in this state has no order to run.
+// isAtRest reports whether a service in this state has no command to run.
 func isAtRest(state ha.ServiceState) bool {
 	return slices.Contains([]ha.ServiceState{ha.Stopped, ha.RequestStop, ha.Fence, ha.Recovery, ha.Error}, state)
 }
 
-// succeeded reports whether the order of a service has been carried out.
+// succeeded reports whether the command of a service has been carried out.
 func (o *clusterOutage) succeeded(s *ha.ServiceStatus) bool {
 	result, answered := o.in.Nodes.Results[s.UID]
 	return answered && result.ExitCode == ha.ExitSuccess

@@ -32,7 +32,7 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 		return WaveSkipped
 	}
 	spared, done := plan.Stop(c, o.in.Now, state)
-	if done && !o.awaitsDeath(c) || o.in.Now >= c.DisarmAt() {
+	if done && !o.awaitsFencing(c) || o.in.Now >= c.DisarmAt() {
 		o.endStopping()
 		return nil
 	}
@@ -54,23 +54,23 @@ func (o *clusterOutage) stopGuests(c *ha.Cluster) error {
 	return nil
 }
 
-// awaitsDeath reports whether a guarded service is on a lost node whose death can be proven in time. It
-// is then parked, and starts with the cluster.
-func (o *clusterOutage) awaitsDeath(c *ha.Cluster) bool {
+// awaitsFencing reports whether a protected service is on a lost node that can be fenced before the
+// deadline. The service is then recorded as stopped, and starts with the cluster.
+func (o *clusterOutage) awaitsFencing(c *ha.Cluster) bool {
 	return slices.ContainsFunc(o.sids(), func(sid ha.SID) bool {
 		s := o.services[sid]
 		if o.isMember(s.Node) || s.State == ha.Stopped || s.State == ha.Error || !fence.LockSuffices(s, o.in.SplitBrainRisk) {
 			return false
 		}
 		need := ha.Epoch(ha.LockLifetime)
-		if promise := o.in.Nodes.Promise(s.Node); promise != (ha.Timeouts{}) {
+		if promise := o.in.Nodes.SelfFencingTimeouts(s.Node); promise != (ha.Timeouts{}) {
 			need = promise.Promise() + fence.Margin
 		}
 		return o.in.Nodes.Away[s.Node]+c.DisarmAt()-o.in.Now > need
 	})
 }
 
-// escalateStop replaces the order to stop a guest by one for a hard stop, if the cluster shuts down and the
+// escalateStop replaces the command to stop a guest by one for a hard stop, if the cluster shuts down and the
 // stop has failed or its time is over. It reports whether it did.
 func (o *clusterOutage) escalateStop(s *service) bool {
 	c := o.status.Cluster()

@@ -9,7 +9,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// await arms the stack when all nodes and their storage are there, or have had their time.
+// await arms HA when all nodes and their storage are available, or the wait for them has timed out.
 func (o *clusterOutage) await(c *ha.Cluster) {
 	c.Awaits = o.reader.StartBlockers(o.status)
 	if c.Awaits != nil && o.in.Now-c.Since < c.Wait {

@@ -74,17 +74,17 @@ func (s *service) stepRecovery() error {
 	switch {
 	case !migrated:
 		return s.place(node)
-	case fence.ListsProtected(s.in.Nodes.LRMs[node]):
+	case fence.ListsGuests(s.in.Nodes.LRMs[node]):
 		return s.arrive(s.wanted())
 	}
-	return s.arrive(ha.RequestStop, withTimeout("0")) // that LRM would take an empty QEMU for the guest
+	return s.arrive(ha.RequestStop, withTimeout("0")) // that LRM would mistake an empty QEMU process for the guest
 }
 
-// recoverInPlace is for a guest that had left before its node died, so that only the result of that was
-// lost. Or an earlier master has moved it and died.
+// recoverInPlace handles a guest whose configuration has already left the fenced node. Either its
+// migration completed and the result was lost, or an earlier master moved it and then failed.
 func (s *service) recoverInPlace() error {
 	node := s.config.Node
-	if !fence.ListsProtected(s.in.Nodes.LRMs[node]) { // else its LRM needs the lock to tell that the guest has arrived
+	if !fence.ListsGuests(s.in.Nodes.LRMs[node]) { // else its LRM needs the lock to tell that the guest has arrived
 		s.emit(Unlock{SID: s.sid, From: s.Node, Node: node})
 	}
 	s.log(ha.LevelInfo, "fixup service '%s' location (%s => %s)", s.sid, s.Node, node)

@@ -10,12 +10,13 @@ import (
 	"pveha/internal/history"
 )
 
-// A service leaves the state error by itself only towards a start on the node that it has. That is
-// harmless if the guest runs there after all, and the service is unguarded until its LRM has answered.
+// A retry policy only ever restarts a failed service on its current node. That is harmless if the
+// guest turns out to run there, and the service counts as unprotected until its LRM acknowledges
+// the command.
 //
-// The result of a start is no proof that the guest is stopped: an LRM also reports a failure when it has
-// lost its workers or could not load the API. And a person may have started the guest since. So every try
-// takes a report of pvestatd.
+// A failed start does not show that the guest is stopped. An LRM also reports a failure when it has
+// lost its workers or could not load the API, and the administrator may have started the guest
+// since. Every retry therefore requires a report from pvestatd.
 
 // RetryCase returns what the next try of a service in a status depends on.
 func (in *Inputs) RetryCase(status *ha.ManagerStatus, s *ha.ServiceStatus, config ha.ServiceConfig, policy RetryPolicy) RetryCase {
@@ -37,8 +38,8 @@ func (s *service) retryCase() RetryCase {
 	return s.in.RetryCase(s.status, s.ServiceStatus, s.config, s.reader.RetryPolicy(s.sid))
 }
 
-// startsFailed ends a service in state error whose last start has failed, with the record of that if it
-// has a policy.
+// startsFailed puts a service into state error after its last start has failed. If it has a retry
+// policy, the failure is recorded.
 func (s *service) startsFailed() error {
 	recorded := s.State == ha.Started && s.retryCase().Policy != RetryPolicy{}
 	if err := s.move(ha.Error); err != nil || !recorded {
@@ -53,7 +54,8 @@ func (s *service) startsFailed() error {
 	return nil
 }
 
-// reportTime is how long the report of pvestatd may take without a word, in seconds.
+// reportTime is how many seconds the master waits for the report from pvestatd before it logs the
+// wait.
 const reportTime = 20
 
 // tryAgain starts a service in state error when its policy says so, and its guest is known to be stopped.

@@ -35,11 +35,11 @@ const (
 	RetryAllowed   RetryObstacle = iota
 	RetryNoPolicy                // nobody has asked for it
 	RetryNoRecord                // nothing shows that the error came from failed starts
-	RetryExhausted               // it has had its tries
+	RetryExhausted               // the maximum number of tries is reached
 	RetryNotWanted               // it is not to run
-	RetryDisarmed                // the stack is
+	RetryDisarmed                // HA is disarmed
 	RetryMoved                   // its guest is on another node than the service
-	RetryNodeAway                // its node is lost or in maintenance, or its LRM takes no orders
+	RetryNodeAway                // its node is lost or in maintenance, or its LRM takes no commands
 	RetryPausing                 // it is not due yet
 )
 
@@ -55,8 +55,8 @@ type RetryCase struct {
 // Due returns when the pause is over.
 func (c RetryCase) Due() ha.Epoch { return c.Record.Failed + c.Policy.PauseAfter(c.Record.Tries) }
 
-// Obstacle returns the most lasting reason against a try. With none, the caller still needs to know
-// that the guest does not run.
+// Obstacle returns the most permanent reason against a retry. Even if there is none, the caller has
+// to verify that the guest is stopped.
 func (c RetryCase) Obstacle() RetryObstacle {
 	switch {
 	case c.Policy == RetryPolicy{}:
@@ -79,8 +79,8 @@ func (c RetryCase) Obstacle() RetryObstacle {
 	return RetryAllowed
 }
 
-// carryRetry returns what is left of a record when its service enters a state. Once a person has had it
-// stopped, the count begins anew.
+// carryRetry returns the part of a retry record that survives a change of state. The count restarts
+// once the administrator has stopped the service.
 func carryRetry(r ha.Retry, to ha.ServiceState) ha.Retry {
 	if to == ha.Stopped {
 		return ha.Retry{}

@@ -195,7 +195,7 @@ func (r *round) isMember(node string) bool { return r.in.Nodes.Members[node].Onl
 
 func (r *round) preparePlacement() {
 	r.placer = placement.New(placement.Cluster{
-		Status: r.status, Config: r.config, Nodes: r.in.Nodes, Rules: r.in.Rules, Now: r.in.Now, Budget: r.budget, Complain: r.logRepeated,
+		Status: r.status, Config: r.config, Nodes: r.in.Nodes, Rules: r.in.Rules, Now: r.in.Now, Budget: r.budget, Warn: r.logRepeated,
 		Fit: r.reader.GuestFit,
 	}, r.sids(), r.in.Scheduling.Mode, r.in.Load)
 	if r.in.Compiled {
@@ -237,7 +237,7 @@ func (r *round) syncServices() error {
 	for _, sid := range admitted {
 		cfg := r.in.Services[sid]
 		r.log(ha.LevelInfo, sid, "adding new service '%s' on node '%s'", sid, cfg.Node)
-		// It may be running already. An order to stop or start finds out, and
+		// It may be running already. A command to stop or start finds out, and
 		// does not move it.
 		state := ha.RequestStop
 		if cfg.State == ha.RequestStarted {

@@ -13,7 +13,7 @@ type service struct {
 	*ha.ServiceStatus
 	sid    ha.SID
 	config ha.ServiceConfig
-	result *ha.Result // of its order, as its LRM reported it; nil for none
+	result *ha.Result // of its command, as its LRM reported it; nil for none
 	// settled means that it runs where it belongs, whatever becomes of the others in this round.
 	settled bool
 }
@@ -38,8 +38,8 @@ func (s *service) logRepeated(level ha.Level, format string, args ...any) {
 	s.round.logRepeated(level, s.sid, format, args...)
 }
 
-// noteHoldReason reports whether the master has not yet said this about a service that it leaves as it is. The
-// next change of its state ends that.
+// noteHoldReason records why the master leaves a service unchanged, and reports whether that reason
+// is new and should be logged. The next change of state clears it.
 func (s *service) noteHoldReason(text string) bool {
 	if s.memory.HoldReasons[s.sid] == text {
 		return false
@@ -48,10 +48,10 @@ func (s *service) noteHoldReason(text string) bool {
 	return true
 }
 
-// reserveSpace reports whether the status has space for an order with a target, a timeout or options.
+// reserveSpace reports whether the status has space for a command with a target, a timeout or options.
 func (s *service) reserveSpace(order ha.ServiceStatus) bool {
 	order.Node = s.Node
-	fits := s.budget.Order(s.sid, order)
+	fits := s.budget.Reserve(s.sid, order)
 	if !fits {
 		s.round.logRepeated(ha.LevelWarning, "", "the manager status has no room for more moves until some have ended")
 	}
@@ -94,17 +94,18 @@ func (s *service) targetLRM() *ha.LRMStatus {
 	return s.reader.TargetLRM(Target{SID: s.sid, Node: s.Target, Fenced: s.State == ha.Recovery})
 }
 
-// arrive gives the service to the target of its migration, where its guest may run. The answer of the
-// target guards it, unless the stack is being disarmed. An older source may have sent the guest to a node
-// that has booted since that answer.
+// arrive assigns the service to the target of its migration, where the guest may already run. It
+// counts as protected if the target has acknowledged the command and HA is not being disarmed. A
+// source with an older release may have sent the guest to a node that has rebooted since that
+// acknowledgement.
 func (s *service) arrive(state ha.ServiceState, params ...param) error {
-	guarded := s.status.Disarm == nil && fence.ListsProtected(s.in.Nodes.LRMs[s.Node]) && fence.HasResult(s.targetLRM(), s.UID)
+	guarded := s.status.Disarm == nil && fence.ListsGuests(s.in.Nodes.LRMs[s.Node]) && fence.TargetAcknowledged(s.targetLRM(), s.UID)
 	err := s.move(state, append([]param{onNode(s.Target)}, params...)...)
 	s.Guarded = guarded && err == nil
 	return err
 }
 
-// place gives the service a new node while its guest runs nowhere. It is guarded there at
+// place gives the service a new node while its guest runs nowhere. It is protected there at
 // once, because an LRM starts a guest only with an open watchdog.
 func (s *service) place(node string) error {
 	err := s.move(s.wanted(), onNode(node))

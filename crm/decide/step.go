@@ -11,7 +11,7 @@ import (
 // advance takes a service through one pass of a round.
 func (s *service) advance() error {
 	delete(s.waits, s.sid) // of an earlier pass
-	// The LRM of the Perl stack carries out no new order while it waits for its services to be frozen. If
+	// The LRM of the Perl stack carries out no new command while it waits for its services to be frozen. If
 	// anything else were decided first, LRM and master would wait for each other for ever.
 	if s.State == ha.Started && s.Cmd == nil && s.states.Online(s.Node) {
 		if err := s.freezeForRestart(); err != nil {
@@ -41,7 +41,7 @@ func (s *service) step() error {
 	if s.Retry != (ha.Retry{}) {
 		s.Retry = ageRetry(s.Retry, s.State == ha.Started && s.Running, s.in.Now)
 	}
-	if s.Extra["uid"] != nil && s.State.KeepsWatchdog() { // no LRM of ours could answer this order
+	if s.Extra["uid"] != nil && s.State.KeepsWatchdog() { // no pve-ha-go LRM could answer this command
 		delete(s.Extra, "uid")
 		s.renewCommand(s.ServiceStatus)
 	}
@@ -59,7 +59,7 @@ func (s *service) step() error {
 	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
 		return s.stepMoving()
 	case ha.Fence:
-		return nil // fenceNodes goes on from here
+		return nil // fenceNodes continues from here
 	case ha.Recovery:
 		return s.stepRecovery()
 	case ha.RequestStop:
@@ -189,8 +189,9 @@ func (s *service) stepMoving() error {
 			return s.moveFailed()
 		}
 	}
-	// A source that has handed the guest over need not be proven dead. The target does what it has left.
-	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && fence.ListsProtected(s.in.Nodes.LRMs[s.Target]) {
+	// A source that has handed the guest over need not be fenced. The target completes the
+	// migration.
+	if s.ArrivesAt(s.config.Node) && !s.isMember(s.Node) && fence.ListsGuests(s.in.Nodes.LRMs[s.Target]) {
 		return s.arrive(s.wanted())
 	}
 	return s.fenceIfLost()
@@ -245,7 +246,7 @@ func (s *service) fenceIfLost() error {
 }
 
 // stepFreeze thaws a service when its LRM is active. A node that announced a restart or
-// maintenance is waited for, unless a person says that it is off.
+// maintenance is waited for, unless the administrator says that it is off.
 func (s *service) stepFreeze() error {
 	switch mode := s.in.Nodes.Modes[s.Node]; {
 	case mode == ha.ModeActive:

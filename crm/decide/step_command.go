@@ -23,7 +23,7 @@ func (s *service) runCommand() (moved bool, err error) {
 	copy(command[:], s.Cmd)
 	task, arg, options := command[0], command[1], s.CmdOptions
 	if (task == taskMigrate || task == taskRelocate) && s.in.Nodes.Silent(arg) && s.in.Nodes.Booting[arg] {
-		return false, nil // the command waits for the first word of that LRM
+		return false, nil // the command waits until that LRM has written a status
 	}
 	s.Cmd, s.CmdOptions = nil, ""
 	stopped := s.State == ha.Stopped
@@ -62,7 +62,7 @@ func (s *service) runStop(timeout string) error {
 	}
 	// The configuration comes first: with state started in it, the stopped service
 	// would be started again. If it cannot be written, the command waits for the next
-	// round, and the other services go on.
+	// round, and the other services continue.
 	otherwise := fallback{entry: s.Clone(), message: fmt.Sprintf("stopping service '%s' failed, trying again", s.sid)}
 	otherwise.entry.Cmd = []string{taskStop, timeout}
 	if !s.planChange(RequestStop{SID: s.sid}, otherwise) {

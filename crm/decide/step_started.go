@@ -38,7 +38,7 @@ func (s *service) stepStarted() error {
 	if s.followGuest() {
 		if !s.states.Online(s.Node) {
 			// The next round finds out whether the node is lost, or the service has to
-			// leave it. A new order makes sure that the same result is not used again.
+			// leave it. A new command makes sure that the same result is not used again.
 			s.renewCommand(s.ServiceStatus)
 			return nil
 		}
@@ -48,15 +48,15 @@ func (s *service) stepStarted() error {
 	if failed || err != nil {
 		return err
 	}
-	// With a new order the LRM starts the service again when it dies. The result
-	// of the last order has been handled, so none is lost.
+	// With a new command the LRM starts the service again when it dies. The result
+	// of the last command has been handled, so none is lost.
 	renew := s.result != nil
 	if s.in.Extra && wasRunning && s.Running {
-		// The LRM has checked that the service still runs. If the order were
+		// The LRM has checked that the service still runs. If the command were
 		// renewed at once, the LRM would check again at once, and so on.
 		renew = false
 	}
-	s.settled = pref == placement.Stay && s.State == ha.Started && s.placer.Content(s.sid, s.ServiceStatus)
+	s.settled = pref == placement.Stay && s.State == ha.Started && s.placer.IsSettled(s.sid, s.ServiceStatus)
 	if !s.settled {
 		return s.moveOrRenew(pref, renew)
 	}
@@ -124,7 +124,7 @@ func (s *service) handleStart() (pref placement.Preference, failed bool, err err
 }
 
 // moveOrRenew moves a started service to the node where it should be. When it is
-// there already, it renews the order if asked to.
+// there already, it renews the command if asked to.
 func (s *service) moveOrRenew(pref placement.Preference, renew bool) error {
 	choice := s.placer.Choose(s.sid, pref)
 	node := choice.Node

@@ -6,8 +6,9 @@ import (
 	"pveha/internal/history"
 )
 
-// takeAlong sends the services that stay together with one to its node. Their own choice goes by where most of them
-// are, so they would fetch it back to where it cannot be.
+// takeAlong sends the services that have a positive affinity with this one to the same node.
+// Placement follows the majority of such a group, so they would otherwise pull the service back to
+// a node where it cannot run.
 func (s *service) takeAlong(node string) {
 	for _, sid := range s.placer.Motion(s.sid, node).Along {
 		other, task := s.services[sid], taskRelocate

@@ -7,11 +7,11 @@ import (
 	"pveha/internal/order"
 )
 
-// This file decides which guests stop or start when, while the whole cluster goes down or comes
-// back. It does no I/O, and keeps nothing but the record [ha.Cluster].
+// This file decides when each guest stops or starts during a cluster shutdown or restart. Its only
+// state is the record [ha.Cluster].
 //
-// Guests go in waves. A wave waits for the one before it, but only for so long: when time is short, the order
-// gives way before a guest is stopped by force.
+// Guests are handled in waves, and each wave waits for the previous one for a limited time. When
+// time is short, the sequence is given up before any guest is stopped by force.
 
 // waveLimit is how long a wave that starts is waited for, in seconds.
 const waveLimit = 300
@@ -48,12 +48,12 @@ func NewWaves(guests map[ha.SID]order.Guest) *Waves {
 	return p
 }
 
-// WaveState is how a guest is.
+// WaveState is the progress of one guest during a cluster shutdown or restart.
 type WaveState int
 
 // The states.
 const (
-	WaveSkipped  WaveState = iota // it is not to run, or nothing can be done about it
+	WaveSkipped  WaveState = iota // it is not meant to run, or the master cannot act on it
 	WaveDown                      // it is to run, and does not
 	WaveChanging                  // it is being started or stopped
 	WaveUp
@@ -69,7 +69,8 @@ func (p *Waves) down(sid ha.SID) ha.Epoch {
 // Timeout returns the timeout for the stop of a guest that begins now, in seconds. 0 is a hard stop.
 func (p *Waves) Timeout(c *ha.Cluster, now ha.Epoch, sid ha.SID) ha.Epoch {
 	left := c.GentleUntil() - now
-	// A stop takes a worker. So what a tenant has set leaves the default to those that may wait for it.
+	// Each stop occupies a worker. A timeout that a tenant has set is therefore capped, so that the
+	// guests queued behind it still get the default timeout.
 	if order.TenantSets(sid) && len(p.Waves) > 0 && !slices.Equal(p.Waves[0], []ha.SID{sid}) {
 		left = min(left, max(left-ha.DefaultStopTimeout, ha.DefaultStopTimeout))
 	}
@@ -94,8 +95,9 @@ func (p *Waves) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) 
 	}
 	done = true
 	for i, wave := range waves {
-		// A wave begins at the latest when the rest just has its timeouts. If there never was that much time,
-		// the waves are spread evenly, and the last keeps its timeout or half of the time.
+		// A wave begins no later than when the remaining time equals the timeouts of the remaining
+		// waves. If there never was that much time, the waves are spread evenly, and the last one
+		// keeps its timeout or half of the time.
 		if !done {
 			window := c.GentleUntil() - c.Since
 			spread := window - min(needs[len(needs)-1], window/2)
@@ -109,8 +111,8 @@ func (p *Waves) Stop(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) 
 	return spared, done
 }
 
-// Start lets the next waves go if their turn has come, and notes that in c. It returns the guests that still
-// have to wait, those that are not waited for any longer, and whether the start is over.
+// Start releases the waves that are due, and records that in c. It returns the guests that still
+// have to wait, those that have timed out, and whether the restart is complete.
 func (p *Waves) Start(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) (held, late []ha.SID, done bool) {
 	for c.Next = min(max(c.Next, 0), len(p.Waves)); ; c.Next, c.Since, c.Ready = c.Next+1, now, 0 {
 		if c.Next > 0 {
@@ -126,8 +128,8 @@ func (p *Waves) Start(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState)
 	}
 }
 
-// through reports whether the last wave that was let go runs, and has had its pause. late are its guests that
-// are given up on now.
+// through reports whether the most recently released wave is running and its delay has passed. late
+// has the guests of that wave that have just timed out.
 func (p *Waves) through(c *ha.Cluster, now ha.Epoch, state func(ha.SID) WaveState) (through bool, late []ha.SID) {
 	var pause ha.Epoch
 	for _, sid := range p.Waves[c.Next-1] {

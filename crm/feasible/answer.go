@@ -1,5 +1,5 @@
 // Package feasible answers whether a guest can run on a node, and why not: by its storage,
-// devices, networks and CPUs. It goes by the files and the status of pmxcfs, and knows nothing of
+// devices, networks and CPUs. It depends on the files and the status of pmxcfs, and knows nothing of
 // rules or load. The answer is yes, no or unknown. Only a rule of [Refusals] gives a no, or
 // the word of a node about a unit or an address. What is not understood is unknown.
 package feasible

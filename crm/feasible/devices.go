@@ -32,7 +32,7 @@ func (k *check) usb(key, value string) {
 	}
 }
 
-// directory checks a folder that is passed to a VM.
+// directory checks a directory that is passed to a VM.
 func (k *check) directory(key, value string) {
 	k.mapped(key, "directory", parts(value, "dirid")["dirid"])
 }

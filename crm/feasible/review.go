@@ -34,7 +34,7 @@ type Job struct {
 type SharedFile struct {
 	SID          ha.SID
 	Volume       string
-	Folder, Path string // on every node; the folder is there while the storage is mounted
+	Folder, Path string // on every node; the directory is there while the storage is mounted
 }
 
 // Review is what the files say of some guests, and leave to a look at a node.

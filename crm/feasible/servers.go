@@ -87,7 +87,7 @@ func (c *Cluster) monitors() (monitors [][]string) {
 	return monitors
 }
 
-// Storages returns those that a guest needs: to go on running, or else to start.
+// Storages returns those that a guest needs: to continue running, or else to start.
 func (c *Cluster) Storages(sid ha.SID, node string, running bool) (ids []string) {
 	for _, v := range c.check(Question{SID: sid, From: node, To: node}).startVolumes() {
 		if !running || v.key != "" && v.isDisk() {

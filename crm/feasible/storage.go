@@ -68,7 +68,7 @@ func (k *check) unknownType(s *section) {
 	k.doubt(Storage, "storage '%s' is of type '%s', which may or may not be shared", s.id, s.kind)
 }
 
-// storage returns the section of a storage, nil if there is none. "local" always exists, as a folder of each
+// storage returns the section of a storage, nil if there is none. "local" always exists, as a directory of each
 // node (pve-storage, Storage/Plugin.pm parse_config).
 func (c *Cluster) storage(id string) *section {
 	s := c.file(storageFile).byID[id]

@@ -32,7 +32,7 @@ func volumeOf(s setting) volume {
 	return v
 }
 
-// isPath reports whether it is a device or folder of the node, or its CD drive.
+// isPath reports whether it is a device or directory of the node, or its CD drive.
 func (v volume) isPath() bool { return v.id == "cdrom" || strings.HasPrefix(v.id, "/") }
 
 // isCloudInit reports whether it is made anew where it is missing.
@@ -118,7 +118,7 @@ func (k *check) sameFile(s *section, v volume) {
 	}
 }
 
-// hookScript checks the hook script. It is run from the folder of its storage, whatever state that has
+// hookScript checks the hook script. It is run from the directory of its storage, whatever state that has
 // (pve-guest-common, GuestHelpers.pm check_hookscript).
 func (k *check) hookScript(key, value string) {
 	inner := &check{Cluster: k.Cluster, Question: k.Question}

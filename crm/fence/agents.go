@@ -41,15 +41,15 @@ type AgentRun interface {
 type Answer struct {
 	Err error // its text has no passwords
 	Off bool  // after Status: the device says that the node is off
-	// SeemsOff stands in place of Off for an agent that also says "off" for other states. It
-	// is proof only after the device has said "on" and has switched.
+	// SeemsOff replaces Off for an agent that also reports "off" for other states. It confirms a
+	// fencing only if the device reported "on" before it was switched.
 	SeemsOff bool
 	// Fabric means that the device acts through storage or network, and does not switch
 	// power.
 	Fabric bool
 }
 
-// Answered is a [AgentRun] that has ended already, as in simulations.
+// Answered is an [AgentRun] that has already ended, as in simulations.
 type Answered Answer
 
 // Answer implements [AgentRun].

@@ -6,8 +6,8 @@ import (
 	"pveha/cfgparse/hacfg"
 )
 
-// Config is the fencing configuration of a cluster. With the zero value, only the expiry
-// of a lock is proof.
+// Config is the fencing configuration of a cluster. With the zero value, a node is fenced only by
+// the expiry of its lock.
 type Config struct {
 	hacfg.FenceOptions
 	Mode     hacfg.FencingMode // "" is watchdog

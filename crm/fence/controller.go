@@ -80,8 +80,8 @@ func (s *Controller) Stop(node string) {
 	}
 }
 
-// End is for a node that need not be off any more. It takes the next steps to switch the
-// node on, if the options say so. The caller repeats it while the node is among Nodes.
+// End releases a node that no longer has to be off, and takes the next steps to power it on if the
+// options ask for that. The caller repeats it while the node is among Nodes.
 func (s *Controller) End(node string) {
 	s.Stop(node)
 	if j := s.jobs[node]; j != nil && j.switchOn() {

@@ -69,9 +69,9 @@ func (d *Detector) updateRisk(members Members) {
 	switch risk {
 	case d.risk:
 	case "":
-		d.logf(ha.LevelNotice, "", "fencing: locks and promises count as proof again")
+		d.logf(ha.LevelNotice, "", "fencing: the split-brain risk has ended, self-fencing is trusted again")
 	default:
-		d.logf(ha.LevelWarning, "", "fencing: no lock or promise is proof that a node is dead - %s", risk)
+		d.logf(ha.LevelWarning, "", "fencing: possible split-brain, recovery needs a fence device or 'ha-manager fence confirm' - %s", risk)
 	}
 	d.risk = risk
 }

@@ -6,11 +6,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// A node that returns for a moment may refresh its lock without any other node seeing it. Its lock
-// then expires before its watchdog does. Only the count of the changes tells of such a return.
+// A node that rejoins briefly may refresh its lock without any other node seeing the refresh. The
+// lock then expires before the node's watchdog does. The only trace of such a return is pmxcfs's
+// counter of membership changes.
 
-// changeCounter compares that count with the changes that were seen. It outlasts [Watch.Forget], since
-// pmxcfs goes on counting.
+// changeCounter compares that counter with the changes that were observed. It survives
+// [Watch.Forget], because pmxcfs keeps counting.
 type changeCounter struct {
 	members Members
 	version MembersVersion
@@ -18,7 +19,7 @@ type changeCounter struct {
 	until   ha.Epoch
 }
 
-// countChanges is called after a look at the members.
+// countChanges is called after a sample at the members.
 func (w *Watch) countChanges(now ha.Epoch) {
 	t := &w.changes
 	maps.DeleteFunc(t.gone, func(node string, _ ha.Epoch) bool { return w.away[node] == nil })

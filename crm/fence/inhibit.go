@@ -2,8 +2,8 @@ package fence
 
 import "pveha/internal/ha"
 
-// retaliationWindow is how soon after fencing another node this one must have been fenced
-// for the two to count as one fight, in seconds.
+// retaliationWindow is how soon after fencing another node this one must have been fenced for the
+// two events to count as a fencing loop, in seconds.
 const retaliationWindow = 3600
 
 // Inhibit returns why this node must not switch off another one now, or "". An inhibit prevents

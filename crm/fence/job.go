@@ -20,7 +20,7 @@ type job struct {
 	node    string
 	options hacfg.FenceOptions
 	levels  []hacfg.FenceLevel
-	planned bool // see Switch.Begin
+	planned bool // see Controller.Begin
 	wanted  bool // the node is still to be switched off
 
 	device hacfg.FenceLevel // in use
@@ -81,7 +81,7 @@ func (j *job) nextOffStep() bool {
 	return true
 }
 
-// proceed goes on after the answers to a step. An error means that this device has failed.
+// proceed continues after the answers to a step. An error means that this device has failed.
 func (j *job) proceed(answers []Answer) error {
 	if err := j.firstError(answers); err != nil {
 		return err

@@ -11,49 +11,51 @@ import (
 	"pveha/internal/ha"
 )
 
-// Margin is added to a promise, in seconds. One is for the master, which counts whole
-// seconds. Five are for what we do not know.
+// Margin is added to a self-fencing timeout, in seconds. One second covers the master's rounding,
+// and five are a safety margin.
 const Margin = 6
 
-// MinAbsence is for how long a node must have been away before its free lock proves that
-// it is dead, in seconds, unless it promises more. The watchdog of a node that is cut off
-// resets it up to 92 seconds after the last refresh of its lock. The lock lives for 120
-// seconds, so this costs no time. But pmxcfs measures those by the wall clock of one node,
-// and when that clock is set forward the lock is free too early. So it is after a refresh that
-// no other node has seen.
+// MinAbsence is how many seconds a node must have been offline before its free lock counts, unless
+// it has published a longer self-fencing timeout.
+//
+// The watchdog resets an isolated node at most 92 seconds after the last refresh of its lock. The
+// lock lasts 120 seconds, so this normally costs no time. But pmxcfs measures that lifetime by the
+// wall clock of one node, and frees the lock too early if the clock is set forward. The same
+// happens after a refresh that no other node has seen.
 const MinAbsence = 100
 
-// ResetBound returns that time for a node that has promised these timeouts; zero for none.
+// ResetBound returns that time for a node that has published these timeouts; zero for none.
 func ResetBound(promised ha.Timeouts) ha.Epoch { return max(MinAbsence, promised.Promise()+Margin) }
 
-// Method is a way to prove that a node is dead.
+// Method is how a fencing was confirmed. The values appear in JSON output and in the history.
 type Method string
 
-// The proofs.
+// The fencing methods.
 const (
 	ByLock          Method = "lock"            // its lock has expired
-	BySelfFencing   Method = "promise"         // it has been away for as long as it promised
+	BySelfFencing   Method = "promise"         // it has been offline for its self-fencing timeout
 	ByDevice        Method = "device"          // a fence device has confirmed that it is off
 	ByBoth          Method = "device and lock" // its lock has expired, and a device was used too
 	ByShutdown      Method = "shutdown"        // its LRM has stopped all guests and released its lock, and then it has left
-	ByAdministrator Method = "person"          // a person has stated that it is off
+	ByAdministrator Method = "person"          // the administrator has stated that it is off
 	ByReturn        Method = "return"          // it has rejoined, and its LRM reports that its guests are gone
 )
 
-// Plan says what proves that the holder of a lock is dead, beside the expiry of the lock.
+// Plan has the methods that can fence the holder of a lock before the lock expires.
 type Plan struct {
-	// SelfFenceTime is after how many seconds of absence the holder is dead. Zero: it has no
-	// promise that counts.
+	// SelfFenceTime is the number of seconds offline after which the holder has been reset. It is
+	// zero if the holder has published no usable timeout.
 	SelfFenceTime ha.Epoch
 	// Levels are the fence devices to use.
 	Levels []hacfg.FenceLevel
-	// OffSuffices means that a confirmed "off" is proof without the lock.
+	// OffSuffices means that a confirmed power-off completes the fencing without a wait for the
+	// lock.
 	OffSuffices bool
 }
 
-// Plan returns the plan for a node that has promised these timeouts; zero for none. It may
-// have lengthened them for a new corosync.conf, and been lost before it could tell. With
-// "fencing: both" a node that has devices gets no shortcut.
+// Plan returns the plan for a node that has published these timeouts, which are zero if it has not.
+// The node may have lengthened them for a new corosync.conf, and been lost before it could publish
+// that. With "fencing: both", a node that has devices is never fenced before its lock expires.
 func (c Config) Plan(node string, promised ha.Timeouts) Plan {
 	var p Plan
 	if c.Mode.UsesDevices() {
@@ -98,18 +100,18 @@ func (c Config) SafeDelay(nodes int) ha.Epoch {
 	return max(hacfg.DefaultFenceOptions().Delay, ha.Epoch(math.Ceil(dropped.Seconds())))
 }
 
-// Estimate says how the death of a node would be proven. Scripts read its JSON form.
+// Estimate predicts how a node would be fenced. Scripts read its JSON form.
 type Estimate struct {
 	Node   string `json:"node"`
 	Method Method `json:"proof"`
-	// Seconds count from the failure, without the time that fence agents take. They are zero if
-	// only a person can tell.
+	// Seconds count from the failure, and exclude the run time of fence agents. They are zero if
+	// the administrator has to confirm the fencing.
 	Seconds ha.Epoch `json:"seconds"`
 	// Fallback is the same if all devices fail.
 	Fallback ha.Epoch `json:"fallback_seconds"`
 }
 
-// methodTexts has the proofs of an estimate in the words of Proxmox's manual.
+// methodTexts describes the methods in the words of Proxmox's manual.
 var methodTexts = map[Method]string{
 	ByLock: "the expiry of its lock", BySelfFencing: "its watchdog", ByDevice: "its fence device", ByBoth: "its fence device and the expiry of its lock",
 }
@@ -128,8 +130,8 @@ func (e Estimate) String() string {
 	return text
 }
 
-// Estimate returns what would prove the death of a node that fails now, from the status of
-// the master and that of the node's LRM.
+// Estimate predicts the fencing of a node that fails now, from the manager status and the status of
+// the node's LRM.
 func (c Config) Estimate(node string, master *ha.ManagerStatus, lrm *ha.LRMStatus) Estimate {
 	e := Estimate{Node: node, Method: ByLock, Seconds: ha.LockLifetime, Fallback: ha.LockLifetime}
 	members := after(master, node)
@@ -177,7 +179,7 @@ func after(master *ha.ManagerStatus, lost string) Members {
 
 // MasterNeedsOff reports whether a lost master may be switched off to replace it sooner.
 // That is so only if its node has to be fenced anyway. Otherwise guests outside of HA may
-// go on running there.
+// continue running there.
 func MasterNeedsOff(master *ha.ManagerStatus) bool {
 	return ha.CountActiveServices(master.ServiceStatus, master.MasterNode) > 0
 }

@@ -92,7 +92,7 @@ func (a *Attempt) concludePowerOff(outcome Outcome) Action {
 	devices := a.observed.Devices
 	distrusted := outcome == Confirmed && a.suspect.Plan.NeedsBoth() && !devices.FoundOn
 	if distrusted {
-		a.detector.logf(ha.LevelNotice, node, "fencing: with 'fencing: both', a device that finds node '%s' off is no proof on its own", node)
+		a.detector.logf(ha.LevelNotice, node, "fencing: with 'fencing: both', it is not enough that a device finds node '%s' already off", node)
 	}
 	if distrusted || devices.Exhausted {
 		a.term.retryAt[node] = a.observed.At + deviceRetryPause

@@ -7,9 +7,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// powerQuery asks all devices of a node for its power state, once for each time that it is lost.
-// That harms no node, so it needs no delay. A device that fails here is no news: it gets its
-// turn after the delay.
+// powerQuery asks all devices of a node for its power state, once each time the node is lost. A
+// query is harmless, so it needs no delay. A failure is not reported, because the device is tried
+// again after the delay.
 type powerQuery []deviceQuery
 
 type deviceQuery struct {

@@ -7,18 +7,25 @@ import (
 	"pveha/internal/ha"
 )
 
-// This file has the rule that makes a lock a proof: a lock or a promise proves something about a
-// service only if its entry is guarded. That means that its guest does not run on that node, or runs
-// under the watchdog of that node. crm/model has the same steps as a model.
+// This file maintains [ha.ServiceStatus.Guarded], which says whether a service is
+// watchdog-protected.
 //
-// An LRM closes its watchdog only after it has read a status that allows it, and the write
-// that allows it clears the flag. So an old view of an LRM, an old lrm_status and a change of
-// master do no harm.
+// An expired lock or self-fencing timeout shows that a node has been reset only if its watchdog was
+// open. LRMs close their watchdog when they restart or HA is disarmed, and their guests keep
+// running. Recovering such a guest would cause a split-brain.
 //
-// Beside the functions here, package decide sets the flag for a guest that runs nowhere, and clears it
-// for one that is found on another node.
+// The invariant: while the flag is set, the guest either does not run on the service's node, or
+// runs under that node's watchdog. The master sets the flag when the LRM has acknowledged the
+// current command. An LRM closes its watchdog only after it has read a status that allows this, and
+// the same write clears the flag. The invariant therefore holds even if the LRM acts on an old
+// manager status, the master reads an old LRM status, or the master changes. crm/model checks these
+// steps.
+//
+// Package decide also sets the flag for a guest that runs nowhere, and clears it for one that is
+// found on another node.
 
-// UpdateProtection runs in every round, after the commands and before any service is stepped.
+// UpdateProtection sets and clears the flags according to the LRMs' reports. It runs in every
+// round, after the CRM commands and before any service changes state.
 func UpdateProtection(status *ha.ManagerStatus, v *nodestate.View) {
 	if status.Disarm != nil {
 		DropProtection(status, v)
@@ -43,9 +50,9 @@ func RevokeProtection(status *ha.ManagerStatus, unprotected map[ha.SID]bool) {
 	}
 }
 
-// acknowledged reports whether an LRM has answered the current order of a service, so that it has
-// read the order with its watchdog open, or has found the guest stopped. Our LRM says so before
-// it acts. For any other, the result of the order has to do.
+// acknowledged reports whether an LRM has read the current command of a service with its watchdog
+// open, or has found the guest stopped. A pve-ha-go LRM publishes that before it acts. For any
+// other LRM, it is inferred from the result of the command.
 func acknowledged(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 	if lrm == nil || s.UID == "" {
 		return false
@@ -53,7 +60,7 @@ func acknowledged(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 	if slices.Contains(lrm.Guards, s.UID) {
 		return true
 	}
-	// Other masters keep the UID over a disarm, and so a result from before it.
+	// Other masters keep the UID across a disarm, so the result may be older than the disarm.
 	result, answered := lrm.Results[s.UID]
 	stopped := s.State == ha.Stopped && result.ExitCode == ha.ExitSuccess
 	return answered && hadLock(lrm) && (s.State.KeepsWatchdog() || stopped)
@@ -69,48 +76,52 @@ func hadLock(lrm *ha.LRMStatus) bool {
 // FoundStopped reports whether an LRM lists its guests, and not this one.
 func FoundStopped(lrm *ha.LRMStatus, sid ha.SID) bool { return !MayHaveGuest(lrm, sid) }
 
-// StaysProtected reports whether a service is still guarded as next. An LRM may close its
-// watchdog while the guest of a frozen or failed service runs.
+// StaysProtected reports whether a service remains protected when its entry is replaced by next. An
+// LRM may close its watchdog while the guest of a frozen or failed service runs.
 func StaysProtected(sid ha.SID, s, next *ha.ServiceStatus, v *nodestate.View) bool {
 	return s.Guarded && next.Node == s.Node && next.State != ha.Freeze &&
 		(next.State != ha.Error || FoundStopped(v.LRMs[s.Node], sid))
 }
 
-// DropProtection is for a disarmed stack, in which LRMs close their watchdogs. Only a service that
-// is being fenced or recovered stays guarded, unless a person could start its guest; one that is parked; and one
-// whose node misses the disarm.
+// DropProtection clears the flags while HA is disarmed, because LRMs then close their watchdogs. A
+// service remains protected in three cases:
+//   - It is being fenced or recovered, and the administrator cannot start its guest on that node.
+//   - It stays stopped throughout the disarm; see [StaysStopped].
+//   - Its node was lost before the disarm; see [MissesDisarm].
 func DropProtection(status *ha.ManagerStatus, v *nodestate.View) {
 	for sid, s := range status.ServiceStatus {
-		// A backup job can start a parked guest again.
-		if lrm := v.LRMs[s.Node]; s.State == ha.Stopped && ListsProtected(lrm) && lrm.WatchdogClosed && MayHaveGuest(lrm, sid) {
+		// A backup job can start a stopped guest again.
+		if lrm := v.LRMs[s.Node]; s.State == ha.Stopped && ListsGuests(lrm) && lrm.WatchdogClosed && MayHaveGuest(lrm, sid) {
 			s.Guarded = false
 		}
 		byHand := status.Disarm.Mode != ha.DisarmFreeze && v.Members[s.Node].Online
 		missed := status.Disarm.Mode == ha.DisarmFreeze && MissesDisarm(s, v)
-		s.Guarded = s.Guarded && (StoppedForShutdown(status, s, v) || missed || (s.State == ha.Fence || s.State == ha.Recovery) && !byHand)
+		s.Guarded = s.Guarded && (StaysStopped(status, s, v) || missed || (s.State == ha.Fence || s.State == ha.Recovery) && !byHand)
 	}
 }
 
-// MissesDisarm reports whether a guarded service may stay so through a disarm, because its node was already lost.
+// MissesDisarm reports whether a protected service may stay so through a disarm, because its node was already lost.
 // The watchdog of that node resets it as usual, so the service can be recovered once HA is armed again. If the
 // node returns, our LRM keeps its watchdog open until the master has cleared the flag. This holds only
 // in the mode freeze: with ignore, the node may boot and an administrator may start the guest there.
 func MissesDisarm(s *ha.ServiceStatus, v *nodestate.View) bool {
 	lrm := v.LRMs[s.Node]
-	return !v.Members[s.Node].Online && !s.State.Moves() && ListsProtected(lrm) && lrm.Mode == ha.ModeActive
+	return !v.Members[s.Node].Online && !s.State.Moves() && ListsGuests(lrm) && lrm.Mode == ha.ModeActive
 }
 
-// StoppedForShutdown reports whether a service stays stopped through a disarm: after a shutdown of the cluster, or while
-// its node is away. It is not frozen, and keeps its flag: its guest does not run, and only an order to an
+// StaysStopped reports whether a service stays stopped through a disarm: after a shutdown of the cluster, or while
+// its node is away. It is not frozen, and keeps its flag: its guest does not run, and only a command to an
 // LRM starts it. So it can be recovered if its node does not come back.
-func StoppedForShutdown(status *ha.ManagerStatus, s *ha.ServiceStatus, v *nodestate.View) bool {
+func StaysStopped(status *ha.ManagerStatus, s *ha.ServiceStatus, v *nodestate.View) bool {
 	return s.State == ha.Stopped && status.Disarm.Mode == ha.DisarmFreeze && (status.Cluster() != nil || s.Guarded && !v.Members[s.Node].Online)
 }
 
-// LockSuffices reports whether the lock of its node is proof for a service. It is not if there is a doubt,
-// because that node may have quorum. But a fencing that has begun had another proof, or a sound quorum.
-func LockSuffices(s *ha.ServiceStatus, doubt string) bool {
-	return s.Guarded && (doubt == "" || s.State == ha.Fence || s.State == ha.Recovery)
+// LockSuffices reports whether taking the agent lock of its node shows that a guest has stopped. It
+// does not while there is a split-brain risk, because the node may have its own quorum and keep
+// updating its watchdog. A fencing that has already begun continues: it was confirmed by another
+// method, or began before the risk arose.
+func LockSuffices(s *ha.ServiceStatus, splitBrainRisk string) bool {
+	return s.Guarded && (splitBrainRisk == "" || s.State == ha.Fence || s.State == ha.Recovery)
 }
 
 // AdoptProtection works out the flags once if the last master did not keep them: one of the Perl
@@ -122,15 +133,15 @@ func AdoptProtection(status *ha.ManagerStatus, v *nodestate.View) {
 	status.Proofs = &ha.Proofs{}
 	for _, s := range status.ServiceStatus {
 		lrm := v.LRMs[s.Node]
-		// An LRM without its lock does not stop a guest that a person started while HA was disarmed. If its
+		// An LRM without its lock does not stop a guest that the administrator started while HA was disarmed. If its
 		// node is there, it can still be asked.
-		s.Guarded = wasGuarded(lrm, s) && (hadLock(lrm) || !v.Members[s.Node].Online)
+		s.Guarded = wasProtected(lrm, s) && (hadLock(lrm) || !v.Members[s.Node].Online)
 	}
 }
 
-// wasGuarded reports whether an entry of a master that keeps no flags counts as guarded, given
+// wasProtected reports whether an entry of a master that keeps no flags counts as protected, given
 // the status of the LRM of its node.
-func wasGuarded(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
+func wasProtected(lrm *ha.LRMStatus, s *ha.ServiceStatus) bool {
 	if lrm == nil || lrm.Timestamp == 0 || lrm.Mode == ha.ModeDisarm {
 		return false
 	}

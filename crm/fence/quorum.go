@@ -8,8 +8,9 @@ import (
 	"pveha/internal/platform"
 )
 
-// A lock or a promise is proof because a node without quorum stops updating its watchdog. So
-// neither proves anything if the lost nodes may have a quorum of their own.
+// Self-fencing works because a node without quorum stops updating its watchdog. If the lost nodes
+// may have a quorum of their own, neither an expired lock nor a self-fencing timeout shows that
+// they were reset.
 
 // Members are the nodes of a cluster as a node with quorum sees them.
 type Members map[string]nodestate.Member
@@ -23,8 +24,8 @@ func Without(nodes iter.Seq[string], lost string) Members {
 	return members
 }
 
-// headStart is for how many more seconds the half without the first node waits, if both halves
-// have quorum and switch each other off.
+// headStart decides a fence race between two halves that both have quorum: the half without the
+// first node waits this many seconds longer.
 const headStart = 30
 
 // votes returns those of the online and the offline nodes. The QDevice is on the side that has
@@ -49,7 +50,7 @@ func (c Config) Majority(members Members) bool {
 }
 
 // SplitBrainRisk returns why offline nodes may have quorum too, or "". It is so if corosync.conf allows
-// it, and if a person has lowered the expected votes to give a minority its quorum.
+// it, and if the administrator has lowered the expected votes to give a minority its quorum.
 func (c Config) SplitBrainRisk(members Members) string {
 	if c.Corosync.Agreed() {
 		return ""

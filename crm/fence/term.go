@@ -70,7 +70,7 @@ func (t *Term) Revived(c Cluster, now ha.Epoch) map[ha.SID]bool {
 		if !t.inherited[s.UID] || !MayHaveGuest(lrm, sid) {
 			continue
 		}
-		if c.Nodes.Members[s.Node].Online || ListsProtected(lrm) && !t.hadTimeToReset(t.suspect(c, s.Node), now) {
+		if c.Nodes.Members[s.Node].Online || ListsGuests(lrm) && !t.hadTimeToReset(t.suspect(c, s.Node), now) {
 			revived[sid] = true
 		}
 	}
@@ -117,7 +117,7 @@ func (t *Term) suspect(c Cluster, node string) Suspect {
 		Records:   c.Records,
 		online:    c.Nodes.Members[node].Online,
 		planned:   !active,
-		timeouts:  c.Nodes.Promise(node),
+		timeouts:  c.Nodes.SelfFencingTimeouts(node),
 	}
 	s.Plan = t.Detector.config.Plan(node, s.timeouts)
 	s.Lock, s.lostWithLock = watch.AgentLock(node, t.Nodes.Written(node))

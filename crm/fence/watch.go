@@ -31,9 +31,9 @@ type VersionSample struct {
 	Began, Ended ha.Epoch
 }
 
-// Watch observes for how long other nodes have been away. Every CRM has one, because each may
-// have to replace the master. Its times are from the own monotonic clock, and are taken so that
-// a late look only makes a proof later.
+// Watch measures how long other nodes have been offline. Every CRM has one, because each may have
+// to replace the master. It uses the local monotonic clock, and takes its times so that a late
+// sample can only delay a fencing.
 type Watch struct {
 	self       string
 	started    ha.Epoch
@@ -63,8 +63,9 @@ type absence struct {
 // LockHistory is what was seen of a lock since a node left.
 type LockHistory struct {
 	Stamp ha.Epoch
-	// Expires is a time before which the manager lock does not expire. Until a refresh was seen it
-	// is from the wall clocks, and so must never serve as proof of a death.
+	// Expires is a time before which the manager lock does not expire. Until a refresh has been
+	// observed it is derived from wall clocks, so it must never be used to conclude that a node is
+	// fenced.
 	Expires ha.Epoch
 
 	known, changed bool
@@ -74,7 +75,7 @@ func (s *LockHistory) note(stamp ha.Epoch) {
 	s.Stamp, s.known, s.changed = stamp, true, s.changed || s.known && stamp != s.Stamp
 }
 
-// managerLock is the last look at the manager lock that succeeded.
+// managerLock is the last sample at the manager lock that succeeded.
 type managerLock struct {
 	stamp           ha.Epoch
 	known           bool
@@ -136,16 +137,16 @@ func (m *managerLock) note(stamp, at, wall ha.Epoch) {
 	case !m.known:
 		m.expires = at - max(0, wall-stamp) + ha.LockLifetime
 	case stamp != m.stamp:
-		m.expires = m.looked + ha.LockLifetime // the refresh came after the last look
+		m.expires = m.looked + ha.LockLifetime // the refresh came after the last sample
 	}
 	m.stamp, m.known, m.looked = stamp, true, at
 }
 
-// ConfirmStable reports whether the membership has not changed since the last look.
+// ConfirmStable reports whether the membership has not changed since the last sample.
 func (w *Watch) ConfirmStable(look VersionSample) bool {
 	switch {
 	case !look.Known:
-		return false // like a look that was left out
+		return false // like a sample that was left out
 	case w.stable.known && look.MembersVersion == w.stable.version:
 		w.stable.until = max(look.Began, w.stable.from)
 		return true
@@ -164,7 +165,7 @@ func (w *Watch) StableInterval(now ha.Epoch) (from, until ha.Epoch) {
 	return w.stable.from, w.stable.until
 }
 
-// Members returns the members at the last look.
+// Members returns the members at the last sample.
 func (w *Watch) Members() Members { return w.members }
 
 // HasMaster reports whether the cluster has a master, so that lost nodes matter.
@@ -193,9 +194,9 @@ const (
 	masterStatusLag = 20
 )
 
-// AgentLock returns what was seen of the lock of an offline node. lostWith reports that the node
-// was lost while its LRM kept this lock and wrote the status with the given time. Only then
-// does the promise in that status hold.
+// AgentLock returns what was observed of the lock of an offline node. lostWith reports that the
+// node was lost while the LRM that wrote the status with the given time held this lock. Only then
+// does the self-fencing timeout in that status apply.
 func (w *Watch) AgentLock(node string, written ha.Epoch) (s LockHistory, lostWith bool) {
 	a := w.away[node]
 	if a == nil {
@@ -205,7 +206,7 @@ func (w *Watch) AgentLock(node string, written ha.Epoch) (s LockHistory, lostWit
 }
 
 // ManagerLock is the same for the manager lock and the master that wrote a status. pmxcfs
-// does not tell who holds a lock. But a master withdraws its promise before it releases the
+// does not tell who holds a lock. But a master withdraws its self-fencing timeout before it releases the
 // lock, and a node that takes the lock in any other way gives it a later stamp.
 func (w *Watch) ManagerLock(status *ha.ManagerStatus) (s LockHistory, lostWith bool) {
 	a := w.away[status.MasterNode]

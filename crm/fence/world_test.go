@@ -16,7 +16,7 @@ type world struct {
 	now     ha.Epoch
 	stamps  map[string]ha.Epoch // by node; under "" that of the manager lock
 	version MembersVersion
-	blind   error // of a look at the version
+	blind   error // of a sample at the version
 	running []*run
 }
 

@@ -24,10 +24,10 @@ var quirks = []quirk{
 	{agents: []string{"dummy"}, useless: "it switches nothing"},                                // dummy/fence_dummy.py
 	{agents: []string{"crosslink"}, useless: "it says 'off' when a ping gets no answer"},       // crosslink/fence_crosslink.py
 	{agents: []string{"virsh"}, vague: true},                                                   // virsh/fence_virsh.py: any unknown output
-	{agents: []string{"vmware_rest", "vmware_soap", "amt"}, vague: true},                       // their folders: a suspended machine
+	{agents: []string{"vmware_rest", "vmware_soap", "amt"}, vague: true},                       // their directories: a suspended machine
 	{agents: []string{"ilo_ssh", "ilo3_ssh", "ilo4_ssh", "ilo5_ssh", "ilo6_ssh"}, vague: true}, // ilo_ssh/: all but "enabled"
-	{agents: []string{"apc_snmp", "tripplite_snmp", "ipdu", "emerson"}, vague: true},           // their folders: all but "on"
-	{agents: []string{"powerman", "vmware"}, usesPlug: true},                                   // their folders
+	{agents: []string{"apc_snmp", "tripplite_snmp", "ipdu", "emerson"}, vague: true},           // their directories: all but "on"
+	{agents: []string{"powerman", "vmware"}, usesPlug: true},                                   // their directories
 }
 
 func (m *Metadata) quirk() quirk {

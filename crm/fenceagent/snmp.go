@@ -20,7 +20,7 @@ var snmpSecrets = []struct{ parameter, directive string }{
 var snmpEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 const (
-	// snmpPrologue drops the options with a placeholder. It adds a folder to those in which
+	// snmpPrologue drops the options with a placeholder. It adds a directory to those in which
 	// the tools look for snmp.conf. There, that is a link to descriptor 9.
 	snmpPrologue = `
 for arg; do
@@ -53,7 +53,7 @@ func (in *input) wrapSNMPTools(ctx context.Context) (err error) {
 			fmt.Fprintf(&config, "%s \"%s\"\n", s.directive, snmpEscaper.Replace(secret))
 		}
 	}
-	// The folder is in memory, so that a full disk does not prevent fencing.
+	// The directory is in memory, so that a full disk does not prevent fencing.
 	if in.folder, err = os.MkdirTemp("/dev/shm", "pve-ha-fence-"); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-// Package gather reads what package decide goes by. It changes nothing in the cluster.
+// Package gather reads the inputs of package decide. It changes nothing in the cluster.
 package gather
 
 import (
@@ -19,8 +19,8 @@ type StatusReader interface {
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 }
 
-// Status reads the manager status, and fails if no master of ours may go on from it. With a
-// disarm of an unknown shape it could only arm the stack or guess the mode.
+// Status reads the manager status, and fails if the master cannot safely continue from it. With a
+// disarm record of an unknown form, it could only arm HA or guess the mode.
 func Status(store StatusReader) (*ha.ManagerStatus, error) {
 	status, err := store.ReadManagerStatus()
 	if err == nil && status.Extra["disarm"] != nil {
@@ -37,7 +37,7 @@ type LRMReader interface {
 }
 
 // LRMs reads the LRMs of the nodes that have a state or are online.
-// If a file is damaged, no service moves to that node, and the results of its orders are not known: read
+// If a file is corrupt, no service moves to that node, and the results of its commands are not known: read
 // is called after each file, with that problem or nil. An error means that the file system is away.
 func LRMs(src LRMReader, states nodestate.States, members map[string]nodestate.Member, read func(problem *ha.Entry)) (map[string]nodestate.Reading, error) {
 	nodes := states.Nodes()
@@ -62,7 +62,7 @@ func LRMs(src LRMReader, states nodestate.States, members map[string]nodestate.M
 	return readings, nil
 }
 
-// DamagedLRM returns the line for the log about a damaged status of an LRM.
+// DamagedLRM returns the line for the log about a corrupt status of an LRM.
 func DamagedLRM(node string, err error) *ha.Entry {
 	advice := "restart its LRM, or remove the file if the node is gone"
 	if node == "" || strings.Contains(node, "/") {

@@ -29,7 +29,8 @@ type FenceNotification struct {
 	Timestamp  ha.Epoch       `json:"fence-timestamp"` // of the manager status
 	Nodes      []NodeEntry    `json:"nodes"`           // sorted
 	Resources  []ServiceEntry `json:"resources"`       // sorted
-	// Waiting has the services that have begun to wait for a person. The template cannot say that.
+	// Waiting has the services that have begun to wait for 'fence confirm'. The fencing template
+	// cannot express that.
 	Waiting []ha.SID `json:"waiting,omitempty"`
 }
 

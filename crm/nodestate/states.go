@@ -1,4 +1,4 @@
-// Package nodestate knows who is lost. A [Tracker] is told what the master has seen and when, and
+// Package nodestate tracks the states of nodes. A [Tracker] records what the master has seen and when, and
 // returns a [View] of the nodes. [States] follows from that:
 //
 //	unknown      member  -> online
@@ -10,7 +10,7 @@
 //	gone         member -> online
 //	             after ForgetDelay -> forgotten
 //
-// Package decide changes any state to fence, and then to unknown once the node is proven dead. There is
+// Package decide changes any state to fence, and then to unknown once the node is fenced. There is
 // no other way out of state fence.
 //
 // The package has no clock and does no I/O. Its times are from a clock that is never set, so a step of

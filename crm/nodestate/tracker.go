@@ -39,7 +39,7 @@ func NewTracker(seen LastSeen) *Tracker {
 
 // Reading is the status of an LRM, and when it was read: a round may take longer than [SilentAfter].
 type Reading struct {
-	Status   *ha.LRMStatus // nil if it is damaged
+	Status   *ha.LRMStatus // nil if it is corrupt
 	At, Wall ha.Epoch
 }
 

@@ -49,15 +49,15 @@ func (v *View) Read() map[string]*ha.LRMStatus {
 	return all
 }
 
-// Promise returns the timeouts that the LRM of a node keeps to, zero if that is not known.
-func (v *View) Promise(node string) ha.Timeouts {
+// SelfFencingTimeouts returns the timeouts that the LRM of a node keeps to, zero if that is not known.
+func (v *View) SelfFencingTimeouts(node string) ha.Timeouts {
 	if lrm := v.LRMs[node]; lrm != nil {
 		return lrm.Promised()
 	}
 	return ha.Timeouts{}
 }
 
-// Results returns the results of LRMs by the UID of their order. Of two with one UID, that of the first
+// Results returns the results of LRMs by the UID of their command. Of two with one UID, that of the first
 // node counts.
 func Results(lrms map[string]*ha.LRMStatus) map[string]ha.Result {
 	count := 0
@@ -68,6 +68,6 @@ func Results(lrms map[string]*ha.LRMStatus) map[string]ha.Result {
 	for _, node := range slices.Backward(slices.Sorted(maps.Keys(lrms))) {
 		maps.Copy(all, lrms[node].Results)
 	}
-	delete(all, "") // that of no order
+	delete(all, "") // that of no command
 	return all
 }

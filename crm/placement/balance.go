@@ -10,8 +10,8 @@ import (
 	"pveha/internal/history"
 )
 
-// searchWork limits the searches for a migration in one round: their number times that of the
-// candidates. There may always be leastSearches.
+// searchWork limits the cost of rebalancing in one round, as the number of searches times the
+// number of candidates. At least leastSearches are always allowed.
 const searchWork, leastSearches = 40_000, 8
 
 // Rebalance returns the best migration whose guests can run on its target, if that improves the
@@ -25,7 +25,7 @@ func (p *Placer) Rebalance(opts AutoRebalance) (usage.ScoredMigration, []history
 	for range searches {
 		found, ok, err := p.Usage.BestMigration(opts.Method, candidates)
 		if err != nil {
-			p.Complain(ha.LevelWarning, "", "%v", err)
+			p.Warn(ha.LevelWarning, "", "%v", err)
 		}
 		if !ok || (imbalance-found.Imbalance)/imbalance < opts.Margin/100 {
 			break

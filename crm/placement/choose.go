@@ -19,8 +19,8 @@ type Choice struct {
 	pref   Preference
 }
 
-// Choose returns the choice of rules and load, unless the guest cannot run there and can on another
-// allowed node. Nothing is asked about a service that may stay.
+// Choose returns the best node by rules and load, unless the guest cannot run there and can run on
+// another allowed node. It does no feasibility check for a service that may stay where it is.
 func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 	s := p.guest(sid)
 	targets := p.Targets(s.Node)
@@ -31,7 +31,8 @@ func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 	partners := p.Rules.ResourceAffinity(sid, p.Places)
 	free, way := partners.KeepApart(targets), Way(s.ServiceStatus)
 	if pref == Another {
-		// Where it has failed for a known reason, the priority of that node need not keep it from the others.
+		// If the start has failed on a node for a known reason, that node's priority must not block
+		// the other nodes.
 		free = slices.DeleteFunc(slices.Clone(free), func(node string) bool {
 			return slices.Contains(s.FailedNodes, node) && p.fit(sid, node, way).Flaw == CannotStart
 		})
@@ -52,9 +53,9 @@ func (p *Placer) Choose(sid ha.SID, pref Preference) Choice {
 	return Choice{node, passed, pref}
 }
 
-// Content reports whether a service stays on its node wherever the others are. That is true of most, and
-// cheaper to find out than their [Choice].
-func (p *Placer) Content(sid ha.SID, s *ha.ServiceStatus) bool {
+// IsSettled reports whether a service stays on its node regardless of where the other services are.
+// That is true of most services, and is cheaper to determine than a [Choice].
+func (p *Placer) IsSettled(sid ha.SID, s *ha.ServiceStatus) bool {
 	if s.MaintenanceNode != "" || !p.Usage.Contains(s.Node) || p.Rules.HasPeers(sid) {
 		return false
 	}
@@ -78,8 +79,8 @@ func (p *Placer) fit(sid ha.SID, node string, way feasible.Way) Fit {
 	return p.Fit(feasible.Question{SID: sid, From: p.guest(sid).config.Node, To: node, Way: way})
 }
 
-// Grade returns what speaks against a node for a service, and for those that have to follow it. Where one
-// of them is already, the rule has decided.
+// Grade rates a node for a service and for the services that must stay with it. If one of them is
+// already there, the affinity rule takes precedence.
 func (p *Placer) Grade(sid ha.SID, node string, way feasible.Way, partners rules.Placement) (g Grade) {
 	if partners.Gathers(node) {
 		return g

@@ -6,9 +6,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// The pauses before the master repeats a move of its own that has failed, in seconds. The first is
-// the round of the Perl stack, which always tries that often. Each further one is twice as long.
-// The longest is longer than a node that shuts down waits for its guests to leave.
+// The backoff before the master repeats a failed automatic move, in seconds. It starts at one
+// round, which is how often the Perl stack retries, and doubles with each failure. Its maximum
+// exceeds the time for which a node that shuts down waits for its guests to leave.
 const (
 	firstMovePause = 10
 	maxMovePause   = 600

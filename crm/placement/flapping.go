@@ -6,7 +6,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// A node that was fenced Fences times within Window seconds is flapping for as long after the last time.
+// A node that was fenced FlappingFences times within Window seconds counts as flapping until Window
+// seconds after the last fencing.
 const (
 	FlappingFences = 3
 	Window         = 3600

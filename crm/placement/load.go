@@ -35,7 +35,7 @@ func New(c Cluster, sids []ha.SID, mode SchedulerMode, load Load) *Placer {
 		}
 	}
 	for _, sid := range slices.Sorted(maps.Keys(failed)) {
-		p.Complain(ha.LevelWarning, sid, "%v", failed[sid])
+		p.Warn(ha.LevelWarning, sid, "%v", failed[sid])
 	}
 	return p
 }
@@ -51,10 +51,10 @@ func (p *Placer) schedule(mode SchedulerMode, online []string, load Load) {
 	case mode == SchedulerDynamic:
 		p.Usage, err = usage.NewDynamic(online, load.Nodes, load.Guests)
 	default:
-		p.Complain(ha.LevelWarning, "", "got unknown scheduler mode '%s', using 'basic'", mode)
+		p.Warn(ha.LevelWarning, "", "got unknown scheduler mode '%s', using 'basic'", mode)
 	}
 	if err != nil {
-		p.Complain(ha.LevelWarning, "", "fallback to 'basic' scheduler mode, init for '%s' failed - %v", mode, err)
+		p.Warn(ha.LevelWarning, "", "fallback to 'basic' scheduler mode, init for '%s' failed - %v", mode, err)
 	}
 	p.weighted = p.Usage != nil && err == nil
 	if !p.weighted {
@@ -64,7 +64,7 @@ func (p *Placer) schedule(mode SchedulerMode, online []string, load Load) {
 
 func (p *Placer) add(sid ha.SID, at usage.Placement) {
 	if err := p.Usage.Add(sid, at); err != nil {
-		p.Complain(ha.LevelWarning, sid, "%v", err)
+		p.Warn(ha.LevelWarning, sid, "%v", err)
 	}
 }
 

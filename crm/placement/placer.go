@@ -1,6 +1,6 @@
-// Package placement chooses nodes for services: crm/rules says which are allowed, crm/usage which is
-// best, and crm/placement which of those the guest can run on. It changes no service, has no clock and does
-// no I/O.
+// Package placement chooses nodes for services. crm/rules determines the allowed nodes, crm/usage
+// ranks them, and crm/feasible checks whether the guest can run there. The package changes no
+// service, has no clock and does no I/O.
 package placement
 
 import (
@@ -28,15 +28,15 @@ type Cluster struct {
 	Budget *capacity.Budget
 	// Fit returns whether a guest can run on a node.
 	Fit func(feasible.Question) Fit
-	// Complain takes the warnings of the scheduler.
-	Complain func(level ha.Level, sid ha.SID, format string, args ...any)
+	// Warn takes the warnings of the scheduler.
+	Warn func(level ha.Level, sid ha.SID, format string, args ...any)
 }
 
 // Placer chooses nodes within one round.
 type Placer struct {
 	Cluster
 	Usage      usage.Usage // of the nodes that are online
-	weighted   bool        // Usage goes by CPU and memory, and does not only count
+	weighted   bool        // Usage depends on CPU and memory, and does not only count
 	noneClosed bool        // no online node is closed
 }
 
@@ -66,7 +66,7 @@ func (p *Placer) guest(sid ha.SID) guest {
 // The service may always stay there.
 func (p *Placer) Targets(current string) []string {
 	nodes := p.Usage.Nodes()
-	if p.noneClosed { // as always but after failures, and asked for each service
+	if p.noneClosed { // fast path for the usual case
 		return nodes
 	}
 	closed := func(node string) bool { return node != current && p.Nodes.Closed(node) }
@@ -144,7 +144,7 @@ func (p *Placer) Places(sid ha.SID) (current, target string) {
 func (p *Placer) Rank(sid ha.SID, nodes []string) []string {
 	scores, err := p.Usage.Scores(sid)
 	if err != nil {
-		p.Complain(ha.LevelErr, sid, "%v", err)
+		p.Warn(ha.LevelErr, sid, "%v", err)
 	}
 	type scored struct {
 		node  string

@@ -32,7 +32,7 @@ func placing(rs *rules.Compiled, u usage.Usage, services map[ha.SID]*ha.ServiceS
 		Status: status, Rules: &Rules{Compiled: rs}, Budget: capacity.NewBudget(status, ha.MaxStatusSize),
 		Config: func(ha.SID) (ha.ServiceConfig, bool) { return ha.ServiceConfig{Failback: true}, true },
 		Fit:    func(feasible.Question) Fit { return Fit{} },
-		Complain: func(_ ha.Level, sid ha.SID, format string, args ...any) {
+		Warn: func(_ ha.Level, sid ha.SID, format string, args ...any) {
 			warned(ha.Entry{SID: sid, Text: fmt.Sprintf(format, args...)})
 		},
 	}}

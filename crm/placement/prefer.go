@@ -7,13 +7,14 @@ import (
 	"pveha/crm/feasible"
 )
 
-// This file says which of the allowed nodes suit a guest, and which node is fenced too often for
-// a failback. It knows nothing of rules or load, and does no I/O.
+// This file ranks the allowed nodes by whether a guest can run on them, independently of rules and
+// load.
 
-// Flaw is what speaks against a node for one guest. A higher one is worse.
+// Flaw is a reason against placing a guest on a node. A higher value is worse.
 type Flaw int
 
-// The flaws. What is unknown is none: otherwise the few nodes that tell most would get all guests.
+// The flaws. Missing information is not a flaw, or else the nodes that publish the most would get
+// all guests.
 const (
 	NoFlaw      Flaw = iota
 	Unasked          // the round had no time left to find out
@@ -65,10 +66,10 @@ type SkippedNode struct {
 	Fit
 }
 
-// ChooseFeasible returns the first node that suits, or else the first of the least bad ones, and the nodes
-// that came before it. first is the choice without any preference. next returns the choice without
-// some nodes, "" for none. So if the first node suits, no other is asked about, and if all are
-// alike, it is chosen.
+// ChooseFeasible returns the first node without a flaw, or else the first of the least flawed ones,
+// together with the nodes that it skipped. first is the choice by rules and load alone. next
+// returns that choice with some nodes excluded, or "" if none is left. If the first node has no
+// flaw, no other node is checked.
 func ChooseFeasible(first string, next func(without []string) string, grade func(node string) Grade) (string, []SkippedNode) {
 	var tried []string
 	var passed []SkippedNode

@@ -31,7 +31,7 @@ func TestMasterKeepsGuestsOffTheNodesToAvoid(t *testing.T) {
 			}
 			master := crm.New(w.CRM("node1"), crm.Config{})
 			for rounds := 0; rounds < 6; {
-				if master.State() == ha.CRMMaster { // no other daemon answers its roll call, so that takes a while
+				if master.State() == ha.CRMMaster { // no other daemon answers its sync barrier, so that takes a while
 					rounds++
 				}
 				alive, err := master.Iterate()

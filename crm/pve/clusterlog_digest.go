@@ -7,22 +7,23 @@ import (
 	"pveha/internal/history"
 )
 
-// This file writes what a master does about failures to the cluster log of Proxmox VE:
-// fences, recoveries, errors, services that wait for proof, and the shutdown of the cluster. The web interface shows only the
-// newest 50 lines of all programs, so many events are summed up.
+// The master reports fencings, recoveries, errors, waits for 'fence confirm' and cluster shutdowns
+// to the cluster log of Proxmox VE. The web interface shows only the newest 50 lines of all
+// programs, so bursts of events are summarized.
 //
-// Digest decides which lines are written, and when. The goroutine around it is in crm/pve.
+// This file decides which lines are written and when. clusterlog.go has the goroutine that writes
+// them.
 
 const (
-	// gather is how long an event waits for others of its round.
-	gather = time.Second
+	// batchDelay is how long an event waits for the other events of its round.
+	batchDelay = time.Second
 	// burst is how many lines of a topic are written without a pause.
 	burst = 5
 	// After them each line doubles the pause, from firstPause to longestPause.
 	firstPause   = 30 * time.Second
 	longestPause = 32 * time.Minute
-	// calm is the time without an event or a line after which a topic has its burst again.
-	calm = 10 * time.Minute
+	// burstResetAfter is the idle time after which a topic may write a full burst again.
+	burstResetAfter = 10 * time.Minute
 )
 
 // clusterLogDigest turns events into lines. It has no clock: times are given, and count from any start. The
@@ -33,7 +34,7 @@ type clusterLogDigest struct{ topics [topicCount]backlog }
 type backlog struct {
 	batch batch
 	due   time.Duration // of the batch
-	lines int           // written since the last calm
+	lines int           // written since the last reset
 	pause time.Duration // after the last line
 	wrote time.Duration // time of the last line
 }
@@ -46,10 +47,10 @@ func (d *clusterLogDigest) Add(now time.Duration, e history.Event) bool {
 	}
 	b := &d.topics[it.topic]
 	if b.batch.count == 0 {
-		if now-b.wrote >= calm {
+		if now-b.wrote >= burstResetAfter {
 			b.lines, b.pause = 0, 0
 		}
-		b.due = max(now+gather, b.wrote+b.pause)
+		b.due = max(now+batchDelay, b.wrote+b.pause)
 	}
 	b.batch.add(it)
 	return true

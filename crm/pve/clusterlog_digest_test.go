@@ -51,7 +51,7 @@ func (p *play) pass(d time.Duration, events ...history.Event) {
 
 func TestFewEventsHaveALineEach(t *testing.T) {
 	var p play
-	p.pass(gather,
+	p.pass(batchDelay,
 		history.Event{Kind: history.KindTakeover, Node: "n2", Fence: &history.Fence{Proof: "device"}},
 		fenced("n2"), moved(100, "n1", history.CauseRecovery), moved(101, "n3", history.CauseRecovery),
 		changed(102, ha.Started, ha.Error), history.Event{Kind: history.KindWaiting, SID: vm(103), Node: "n2"},
@@ -91,13 +91,13 @@ func TestErrorsThatTrickleInTakeFewLinesAndHideNoFence(t *testing.T) {
 		p.pass(10*time.Second, changed(100+i, ha.Started, ha.Error))
 	}
 	require.Len(t, p.lines, 10)
-	p.pass(gather, fenced("n2"))
+	p.pass(batchDelay, fenced("n2"))
 	require.Contains(t, p.lines[10], "fenced node 'n2'")
 
-	p.pass(longestPause + calm)
+	p.pass(longestPause + burstResetAfter)
 	require.Len(t, p.lines, 12, "the fence, and eleven for the errors")
 	p.lines = nil
-	p.pass(gather, changed(300, ha.Started, ha.Error), changed(301, ha.Started, ha.Error))
+	p.pass(batchDelay, changed(300, ha.Started, ha.Error), changed(301, ha.Started, ha.Error))
 	require.Len(t, p.lines, 2, "after a calm each has its line again")
 }
 

@@ -26,7 +26,8 @@ func (c *CRM) Announce(n crm.Notice) {
 	}
 }
 
-// helpWanted has the values of both templates. That of fencing would promise that the guests are recovered.
+// helpWanted has the values for both templates. The fencing template would wrongly say that the
+// guests are being recovered.
 type helpWanted struct {
 	nodestate.FenceNotification
 

@@ -29,7 +29,7 @@ import (
 
 const largeNodes, largeGuests = 32, 10_000
 
-// large is a master with the real environment on a folder, but for locks, watchdog, notifications and waits.
+// large is a master with the real environment on a directory, but for locks, watchdog, notifications and waits.
 type large struct {
 	*pve.CRM
 	t       testing.TB

@@ -44,7 +44,7 @@ func TestMasterNeitherObeysNorLosesWhatItDoesNotUnderstand(t *testing.T) {
 			master := crm.New(w.CRM("node1"), crm.Config{})
 			rounds := func(until func() bool) {
 				for n := 0; n < 8; {
-					if master.State() == ha.CRMMaster { // no other daemon answers its roll call, so that takes a while
+					if master.State() == ha.CRMMaster { // no other daemon answers its sync barrier, so that takes a while
 						n++
 					}
 					alive, err := master.Iterate()

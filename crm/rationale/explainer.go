@@ -20,7 +20,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// Cluster is what an explanation goes by.
+// Cluster is what an explanation depends on.
 type Cluster struct {
 	Inputs   *decide.Inputs // of a master that has just taken over
 	Quorate  bool
@@ -53,7 +53,7 @@ func New(c Cluster) *Explainer {
 		Status: in.Status, Nodes: in.Nodes, Rules: in.Rules, Now: in.Now, Budget: capacity.NewBudget(in.Status, ha.MaxStatusSize),
 		Config: func(sid ha.SID) (ha.ServiceConfig, bool) { return in.Config(sid, in.Status.ServiceStatus[sid]) },
 		Fit:    func(q feasible.Question) placement.Fit { return gather.Fit(c.Advisor, q) },
-		Complain: func(_ ha.Level, _ ha.SID, format string, args ...any) {
+		Warn: func(_ ha.Level, _ ha.SID, format string, args ...any) {
 			x.notes = append(x.notes, fmt.Sprintf(format, args...))
 		},
 	}, slices.Sorted(maps.Keys(in.Status.ServiceStatus)), in.Scheduling.Mode, in.Load)

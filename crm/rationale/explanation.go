@@ -34,7 +34,7 @@ type Explanation struct {
 	// Fencing is how the death of Node would be proven; nil if that is not known, or the
 	// stack is disarmed.
 	Fencing *fence.Estimate `json:"fencing"`
-	// Unguarded means that only a device or a person would be proof for the service. It is
+	// Unguarded means that only a device or the administrator would be proof for the service. It is
 	// WaitingForProof if Node is lost.
 	Unguarded       bool `json:"unguarded,omitempty"`
 	WaitingForProof bool `json:"waiting_for_proof,omitempty"`

@@ -83,7 +83,7 @@ func (x *service) explainRetry(e *Explanation) {
 	e.Because = append(e.Because, fmt.Sprintf("policy '%s' starts it again %s (%s)", c.Policy.ID, when, try))
 }
 
-// explainGuard corrects the explanation of a service that is not guarded.
+// explainGuard corrects the explanation of a service that is not protected.
 func (x *service) explainGuard(e *Explanation) {
 	if x.Status.Proofs == nil || x.Guarded && !x.Status.WaitsForProof(x.sid) {
 		return

@@ -100,7 +100,7 @@ func (rec recorded) decide() (*ha.ManagerStatus, error) {
 	return plan.Status, err
 }
 
-// states adds to [Describe] what only a master of ours decides.
+// states adds to [Describe] what only a pve-ha-go master decides.
 func states(status *ha.ManagerStatus) map[string]string {
 	all := Describe(status)
 	for sid := range status.ServiceStatus {

@@ -32,7 +32,7 @@ func (r *reasons) follow(effect decide.Effect) {
 }
 
 // complete adds what only the master knows to a change that it has written: whether a new UID begins a move or
-// only renews its order, and why the move begins.
+// only renews its command, and why the move begins.
 func (r *reasons) complete(sid ha.SID, change *history.ServiceChange) {
 	if !change.OrdersMove() {
 		return

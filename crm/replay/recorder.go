@@ -1,10 +1,10 @@
-// Package replay records the rounds in which a master has decided something, and plays them through
-// the core again.
+// Package replay records the rounds in which a master has made a decision, and runs them through
+// package decide again.
 //
-// A round is stored as an event of kind round, after the events for those of its files that have
-// changed. So it stands alone, and costs only what has changed since the last one. What the master
-// has found out by clocks, locks and devices is an input: a replay shows what follows from the death
-// of a node, and not whether it was dead.
+// A round is stored as an event of kind round, preceded by events for those of its input files that
+// have changed. It can therefore be replayed by itself, and takes only the space of the changes.
+// What the master learned from clocks, locks and devices is stored as an input: a replay checks the
+// decisions that follow from a fencing, not the fencing itself.
 package replay
 
 import (

@@ -17,7 +17,7 @@ import (
 )
 
 // failover returns an export of format 1, which must stay readable: never write it again. Three
-// simulated nodes lose one, and go on to a failback, a migration and a maintenance.
+// simulated nodes lose one, and continue to a failback, a migration and a maintenance.
 func failover(t *testing.T) []history.Event {
 	t.Helper()
 	f, err := os.Open("testdata/failover.history")
@@ -76,7 +76,7 @@ func TestARoundThatLacksAnInputIsNotPlayed(t *testing.T) {
 	require.Greater(t, tried, 10)
 }
 
-// After an error the master goes on from its memory, of which the record knows nothing.
+// After an error the master continues from its memory, of which the record knows nothing.
 func TestRoundsAroundAnErrorAreNotPlayed(t *testing.T) {
 	var events []history.Event
 	tape := NewRecorder(func(e history.Event) { events = append(events, e) })

@@ -11,7 +11,7 @@ import (
 // cannot. The highest load counts more than the average, so that no node is
 // overloaded while others are idle. The weights are negative because less load
 // is better.
-var loadCriteria = []Criterion{
+var loadCriteria = []topsisCriterion{
 	{Name: "average CPU", Weight: -1},
 	{Name: "highest CPU", Weight: -2},
 	{Name: "average memory", Weight: -5},

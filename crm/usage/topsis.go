@@ -16,26 +16,26 @@ import (
 // conversions float64(x*y) prevent fused multiply-add, which Go uses on some
 // architectures and which rounds once instead of twice.
 
-// Criterion is one measure of an alternative. With a positive weight, more is
+// topsisCriterion is one measure of an alternative. With a positive weight, more is
 // better; with a negative weight, less is better. The absolute value is the
 // importance of the criterion relative to the others.
-type Criterion struct {
+type topsisCriterion struct {
 	Name   string // for messages
 	Weight float64
 }
 
-// Criteria is a set of criteria whose weights have been normalised to a sum of
+// topsisCriteria is a set of criteria whose weights have been normalised to a sum of
 // one.
-type Criteria []criterion
+type topsisCriteria []criterion
 
 type criterion struct {
 	weight   float64
 	maximize bool
 }
 
-// NewCriteria normalises the weights. It fails if all of them are zero, or if
+// newTopsisCriteria normalises the weights. It fails if all of them are zero, or if
 // one is infinite or not a number.
-func NewCriteria(list ...Criterion) (Criteria, error) {
+func newTopsisCriteria(list ...topsisCriterion) (topsisCriteria, error) {
 	sum := 0.0
 	for _, c := range list {
 		sum += math.Abs(c.Weight)
@@ -43,7 +43,7 @@ func NewCriteria(list ...Criterion) (Criteria, error) {
 	if sum == 0 {
 		return nil, errors.New("no criterion has a non-zero weight")
 	}
-	criteria := make(Criteria, len(list))
+	criteria := make(topsisCriteria, len(list))
 	for i, c := range list {
 		weight := math.Abs(c.Weight) / sum
 		if math.IsNaN(weight) {
@@ -59,7 +59,7 @@ func NewCriteria(list ...Criterion) (Criteria, error) {
 // criterion. It is overwritten. If all alternatives are equal, each scores 0.
 //
 // It fails if a value is infinite or not a number.
-func (c Criteria) Score(values []float64) ([]float64, error) {
+func (c topsisCriteria) Score(values []float64) ([]float64, error) {
 	if len(c) == 0 || len(values)%len(c) != 0 {
 		return nil, fmt.Errorf("%d values cannot be divided among %d criteria", len(values), len(c))
 	}
@@ -84,7 +84,7 @@ func (c Criteria) Score(values []float64) ([]float64, error) {
 // normalize divides the values of each criterion by their Euclidean norm, so
 // that criteria with different units can be compared. If all values are zero,
 // they stay as they are.
-func (c Criteria) normalize(values []float64) error {
+func (c topsisCriteria) normalize(values []float64) error {
 	for n := range c {
 		squares := 0.0
 		for i := n; i < len(values); i += len(c) {
@@ -106,7 +106,7 @@ func (c Criteria) normalize(values []float64) error {
 
 // ideals returns two artificial alternatives, with the best and with the worst
 // value of each criterion.
-func (c Criteria) ideals(values []float64) (best, worst []float64) {
+func (c topsisCriteria) ideals(values []float64) (best, worst []float64) {
 	best = make([]float64, len(c))
 	worst = make([]float64, len(c))
 	for n := range c {
@@ -126,7 +126,7 @@ func (c Criteria) ideals(values []float64) (best, worst []float64) {
 
 // distance returns the weighted Euclidean distance between ideal and the first
 // alternative in values.
-func (c Criteria) distance(values, ideal []float64) float64 {
+func (c topsisCriteria) distance(values, ideal []float64) float64 {
 	squares := 0.0
 	for n := range c {
 		d := float64((values[n] - ideal[n]) * c[n].weight)

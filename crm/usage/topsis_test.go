@@ -1,4 +1,4 @@
-package usage_test
+package usage
 
 import (
 	"math"
@@ -6,22 +6,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"pveha/crm/usage"
 )
 
-func weights(list ...float64) []usage.Criterion {
-	criteria := make([]usage.Criterion, len(list))
+func weights(list ...float64) []topsisCriterion {
+	criteria := make([]topsisCriterion, len(list))
 	for i, w := range list {
-		criteria[i] = usage.Criterion{Name: "c", Weight: w}
+		criteria[i] = topsisCriterion{Name: "c", Weight: w}
 	}
 	return criteria
 }
 
 // rank returns the indices of the alternatives, best first, ties in their order.
-func rank(t *testing.T, criteria []usage.Criterion, rows [][]float64) []int {
+func rank(t *testing.T, criteria []topsisCriterion, rows [][]float64) []int {
 	t.Helper()
-	c, err := usage.NewCriteria(criteria...)
+	c, err := newTopsisCriteria(criteria...)
 	require.NoError(t, err)
 	scores, err := c.Score(slices.Concat(rows...))
 	require.NoError(t, err)
@@ -104,7 +102,7 @@ func TestRanking(t *testing.T) {
 }
 
 func TestScoreBounds(t *testing.T) {
-	c, err := usage.NewCriteria(weights(-1, -2)...)
+	c, err := newTopsisCriteria(weights(-1, -2)...)
 	require.NoError(t, err)
 
 	scores, err := c.Score([]float64{1, 1, 2, 3, 4, 5})
@@ -127,13 +125,13 @@ func TestCriteriaErrors(t *testing.T) {
 		{[]float64{1, math.NaN()}, "criterion 'c' got invalid weight NaN"},
 		{[]float64{math.Inf(-1)}, "criterion 'c' got invalid weight NaN"},
 	} {
-		_, err := usage.NewCriteria(weights(c.weights...)...)
+		_, err := newTopsisCriteria(weights(c.weights...)...)
 		require.EqualError(t, err, c.want)
 	}
 }
 
 func TestScoreErrors(t *testing.T) {
-	c, err := usage.NewCriteria(weights(1, 1, 1)...)
+	c, err := newTopsisCriteria(weights(1, 1, 1)...)
 	require.NoError(t, err)
 	for _, v := range []struct {
 		values []float64
@@ -146,6 +144,6 @@ func TestScoreErrors(t *testing.T) {
 		_, err := c.Score(v.values)
 		require.EqualError(t, err, v.want)
 	}
-	_, err = usage.Criteria(nil).Score([]float64{1})
+	_, err = topsisCriteria(nil).Score([]float64{1})
 	require.Error(t, err)
 }

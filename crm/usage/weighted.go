@@ -13,7 +13,7 @@ type Weighted struct {
 	nodes
 	kind     string // "static" or "dynamic", as in the messages
 	measured bool   // dynamic: the figures of the nodes include running guests
-	criteria Criteria
+	criteria topsisCriteria
 
 	onNode []nodeLoad // in the order of names
 	stats  map[ha.SID]Service
@@ -59,7 +59,7 @@ func newWeighted(
 	kind string, measured bool,
 	names []string, stats map[string]NodeStats, services map[ha.SID]Service,
 ) (*Weighted, error) {
-	criteria, err := NewCriteria(loadCriteria...)
+	criteria, err := newTopsisCriteria(loadCriteria...)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 // MaxStatusSize is the size that pmxcfs allows a file, and so each status, in bytes.
 const MaxStatusSize = 1 << 20
 
-// ShortUIDSize is the length of the UID of an order in a crowded status. Others have 22 characters.
+// ShortUIDSize is the length of the UID of a command in a crowded status. Others have 22 characters.
 const ShortUIDSize = 8
 
 const (
@@ -23,7 +23,7 @@ const (
 	moveShare = 8
 )
 
-// Capacity is the account of how many services the manager status holds. Each is counted as guarded and
+// Capacity is the account of how many services the manager status holds. Each is counted as protected and
 // running on the node with the longest name, so that it fits wherever it is recovered.
 type Capacity struct {
 	Services int // that were counted
@@ -118,8 +118,8 @@ func (s *ServiceStatus) LeastSize(sid SID) (now, atRest int) {
 }
 
 // Shrink makes the status fit into size bytes, if it does not. It leaves out what the results say
-// about their orders, which a master knows by the UID. Then it is smaller than the manager status
-// with these orders.
+// about their commands, which a master knows by the UID. Then it is smaller than the manager status
+// with these commands.
 func (l *LRMStatus) Shrink(size int) {
 	const largest = 256 // bytes of a result or a guard, by far
 	if largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)) <= size || len(l.Encode())+len(`"timestamp":12345678901,`) <= size {

@@ -49,7 +49,7 @@ func TestHeadSizeHoldsTheLargestHead(t *testing.T) {
 	}
 }
 
-// All services of the fullest manager status are on one node, and none is guarded yet.
+// All services of the fullest manager status are on one node, and none is protected yet.
 func TestLRMStatusFitsWhereTheManagerStatusDoes(t *testing.T) {
 	l := &ha.LRMStatus{State: ha.LRMActive, Results: map[string]ha.Result{}}
 	for i, size := 0, 0; size < ha.MaxStatusSize; i++ {

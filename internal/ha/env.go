@@ -3,7 +3,7 @@ package ha
 // Clock gives the time in whole seconds, from two clocks. Now is for files and for
 // comparison with other nodes, Monotonic for the delays within a daemon.
 type Clock interface {
-	// Now is the wall clock. A person or a time server may change it, even by hours.
+	// Now is the wall clock. The administrator or a time server may change it, even by hours.
 	Now() Epoch
 	// Monotonic is the time since a fixed moment. It never jumps, and it includes the
 	// time the machine was suspended.
@@ -32,8 +32,9 @@ type Membership interface {
 	// Quorate reports whether the local node is in the quorate partition. The answer
 	// may be up to a second old, but is never older than the round.
 	Quorate() bool
-	// EnsureCurrent reports whether it also has proof that its files are not old. It has none after a start
-	// or a loss of quorum, until other nodes have answered. The daemon is woken to ask again.
+	// EnsureCurrent reports whether the node has quorum and its replica of the files is known to be
+	// up to date. After a start or a loss of quorum, it writes a request of the sync barrier and
+	// returns false until enough nodes have answered. The daemon is woken to call it again.
 	EnsureCurrent() bool
 	// Refresh begins a round and updates the view of the cluster file system. If it
 	// returns false, the view may be inconsistent in this round. Events before the call

@@ -1,7 +1,8 @@
 package ha
 
-// FenceRecord says what the fence devices of a node are doing, or what they did last. It
-// is for people and for the brake at boot. No master takes it as proof of anything.
+// FenceRecord says what the fence devices of a node are doing, or what they did last. It informs
+// the administrator, and lets a node that has just booted detect a fencing loop. No master takes it
+// as a fencing confirmation.
 type FenceRecord struct {
 	By     string    `json:"by"` // node that runs the fence agents
 	Device string    `json:"device"`

@@ -11,12 +11,12 @@ type Migration struct {
 	// Paused means that the VM was paused on its source, and so is to stay paused.
 	Paused bool `json:"paused,omitempty"`
 	// Void means that the QEMU on this node must not be resumed. The source may not have handed the guest
-	// over, and may have gone on writing to its disks.
+	// over, and may have continued writing to its disks.
 	Void bool `json:"void,omitempty"`
 }
 
 // ArrivesAt reports whether a live migration may bring the guest to a node, or may have brought it. A
-// master of ours keeps the target while it fences the source.
+// pve-ha-go master keeps the target while it fences the source.
 func (s *ServiceStatus) ArrivesAt(node string) bool {
 	return node != "" && s.Target == node && s.Node != node && (s.State == Migrate || s.State == Fence || s.State == Recovery)
 }

@@ -9,19 +9,19 @@ import (
 	"pveha/internal/platform"
 )
 
-// Answer is what an LRM says in the roll call, by which the nodes prove that they have the same
-// files (package internal/barrier). The fields are sorted by their keys.
+// Answer is an LRM's part in the sync barrier, by which the nodes establish that they have the same
+// files (package internal/barrier). The fields are sorted by their JSON keys.
 type Answer struct {
 	// Awaits has the offline nodes that may have newer files. This node starts nothing meanwhile.
 	Awaits []string `json:"awaits,omitempty"`
-	// Boot is the boot of this node in which it last had the proof.
+	// Boot identifies the boot in which this node's replica was last known to be up to date.
 	Boot string `json:"boot,omitempty"`
-	// Current means that it has the proof now.
+	// Current means that the replica is known to be up to date now.
 	Current bool `json:"current,omitempty"`
 	// Down has the offline nodes that are confirmed off, or were away for so long that an open watchdog has
 	// reset them.
 	Down []string `json:"down,omitempty"`
-	// Echo is the digest of the questions that it has read.
+	// Echo is the digest of the barrier requests that the LRM has read.
 	Echo string `json:"echo,omitempty"`
 	// Fence is set while the master wants this node fenced.
 	Fence FenceAck `json:"fence,omitzero"`
@@ -30,12 +30,12 @@ type Answer struct {
 	// Left has the nodes that have not been back since this one went on without them. It is empty
 	// unless they could have quorum by themselves.
 	Left []string `json:"left,omitempty"`
-	// Lost has the offline nodes that this one has seen within the time to die.
+	// Lost has the offline nodes that this one has seen within the self-fencing timeout.
 	Lost []string `json:"lost,omitempty"`
 	// Report is the version of the node's latest guest report, or 0 if its LRM issues none. A reader who
 	// knows a later one can tell that this status was rolled back.
 	Report int64 `json:"report,omitempty"`
-	// Timed means that the wait for Awaits ends by itself, once they have had the time to die.
+	// Timed means that the wait for Awaits ends by itself, once they have had the self-fencing timeout.
 	Timed bool `json:"timed,omitempty"`
 	// Watched has the version of the last guest report of nodes in Lost, where this node is sure to have it.
 	Watched map[string]int64 `json:"watched,omitempty"`
@@ -75,7 +75,7 @@ const (
 const (
 	RunStateRunning   = "running"
 	RunStateUnknown   = "unknown" // QEMU does not answer
-	RunStatePaused    = "paused"  // by a person, or it has arrived and was not resumed
+	RunStatePaused    = "paused"  // by the administrator, or it has arrived and was not resumed
 	RunStateUnstarted = "prelaunch"
 	RunStateEmpty     = "inmigrate"   // the guest has not arrived
 	RunStateHanded    = "postmigrate" // it has left
@@ -84,7 +84,7 @@ const (
 // Hollow reports whether the process is known to have no guest in it.
 func (p Presence) Hollow() bool { return p.State == RunStateEmpty || p.State == RunStateHanded }
 
-// Wait returns for people what the node waits for, or "" if it does not.
+// Wait describes what the node waits for, or returns "" if it does not wait.
 func (a Answer) Wait() string {
 	if len(a.Awaits) == 0 {
 		return ""

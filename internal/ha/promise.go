@@ -6,10 +6,10 @@ import (
 	"pveha/internal/perljson"
 )
 
-// A status promises through two keys. "watchdog" has the timeouts. "promise" is a number of
-// seconds since the last refresh that other nodes have seen, which masters before 0.17 rely on.
-// A refresh can go unseen, so we write the only number that is true: the lifetime of the lock.
-// Those releases withdraw a promise by removing "promise" alone.
+// A status publishes its self-fencing timeout under two keys. "watchdog" has the individual
+// timeouts. "promise" is for masters before 0.17, which count that many seconds from the last lock
+// refresh that they have seen. A refresh can go unseen, so the only safe value is the lifetime of
+// the lock. Those releases withdraw the timeout by removing "promise" alone.
 
 // PromiseKey returns the value of "promise" that goes with these timeouts, which may be zero.
 func PromiseKey(t Timeouts) Epoch {

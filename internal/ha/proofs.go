@@ -2,40 +2,39 @@ package ha
 
 import "slices"
 
-// Proofs is the part of the manager status about lost nodes that need more than a lock or a
-// promise as proof. A master that keeps [ServiceStatus.Guarded] always writes it, and any
-// other master drops it.
+// Proofs is the part of the manager status about lost nodes for which self-fencing is not enough. A
+// master that maintains [ServiceStatus.Guarded] always writes it, and any other master drops it.
 type Proofs struct {
 	// Cluster is the record of a shutdown of the whole cluster. It stands here because a master that
 	// does not know it must drop it: that master arms and starts guests, and the record is then wrong.
 	Cluster *Cluster `json:"cluster,omitempty"`
-	// Confirmed has the lost nodes that a person has declared to be off.
+	// Confirmed has the lost nodes that the administrator has declared to be off.
 	Confirmed map[string]Confirmation `json:"confirmed"`
-	// Waiting has the services that are on a lost node and not guarded, sorted.
+	// Waiting has the services that are on a lost node and not protected, sorted.
 	Waiting []SID `json:"waiting"`
 	// Waits says why the master delays services. It stands here so that any other master drops it.
 	Waits GroupedWaits `json:"wait_groups,omitempty"`
 }
 
-// Confirmation is the statement of a person that a node is off.
+// Confirmation is the statement of the administrator that a node is off.
 type Confirmation struct {
 	By   string `json:"by"`   // user and node, as in "root@node1"
 	Time Epoch  `json:"time"` // by the wall clock of that node
 }
 
-// Guarded reports whether the lock of a service's node is proof for that service. Without
-// Proofs the flag of an entry may be out of date, and does not count.
+// Guarded reports whether a service is watchdog-protected. If Proofs is missing, the last master
+// did not maintain the flags, and none of them counts.
 func (m *ManagerStatus) Guarded(sid SID) bool {
 	return m.Proofs != nil && m.ServiceStatus[sid] != nil && m.ServiceStatus[sid].Guarded
 }
 
-// WaitsForProof reports whether a service stays on its lost node until a fence device or a
-// person proves that the node is off, or until the node is back.
+// WaitsForProof reports whether a service stays on its lost node until the node returns, or until a
+// fence device or the administrator confirms that it is off.
 func (m *ManagerStatus) WaitsForProof(sid SID) bool {
 	return m.Proofs != nil && slices.Contains(m.Proofs.Waiting, sid)
 }
 
-// Confirmed reports whether a person has stated that a node is off.
+// Confirmed reports whether the administrator has stated that a node is off.
 func (m *ManagerStatus) Confirmed(node string) bool {
 	if m.Proofs == nil {
 		return false
@@ -44,5 +43,5 @@ func (m *ManagerStatus) Confirmed(node string) bool {
 	return confirmed
 }
 
-// ConfirmCommand returns the command line with which a person states that a node is off.
+// ConfirmCommand returns the command line with which the administrator states that a node is off.
 func ConfirmCommand(node string) string { return "ha-manager fence confirm " + node }

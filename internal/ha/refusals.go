@@ -2,8 +2,8 @@ package ha
 
 import "encoding/json"
 
-// Refusals say why a node would not start units or addresses, by their names. Each text begins with that name, and
-// says what helps. No proof rests on them.
+// Refusals say why a node would not start certain units or addresses, by name. Each text begins
+// with that name and includes a remedy. No safety rule depends on them.
 type Refusals map[string]string
 
 // RefusalsFile is the file in which a node has its refusals for one type of services.
@@ -11,7 +11,7 @@ func RefusalsFile(serviceType, node string) string {
 	return "nodes/" + node + "/" + serviceType + "_refusals"
 }
 
-// ParseRefusals returns none for a file that is damaged.
+// ParseRefusals returns none for a file that is corrupt.
 func ParseRefusals(raw []byte) (r Refusals) {
 	if json.Unmarshal(raw, &r) != nil {
 		return nil

@@ -1,6 +1,6 @@
 package ha
 
-// Replies is how the other nodes have answered the latest roll call of a daemon.
+// Replies is how the other nodes have answered the latest sync barrier of a daemon.
 type Replies struct {
 	// Current has the online nodes whose LRM status was written after the question, and recently.
 	Current map[string]bool

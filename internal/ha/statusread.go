@@ -161,7 +161,7 @@ func (p *statusParser) imbalance(m *ManagerStatus, key string) {
 	}
 }
 
-// promise reads a number of seconds. Anything else promises nothing.
+// promise reads a self-fencing timeout in seconds. Any other value counts as missing.
 func (p *statusParser) promise() (seconds Epoch) {
 	if p.Attempt(func() { seconds = Epoch(p.Int("a time in seconds")) }) != nil {
 		return 0

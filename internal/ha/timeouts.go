@@ -59,9 +59,9 @@ func (t Timeouts) FeedLimit() Epoch { return max(t.Grace, minFeedLimit) }
 // Period returns the time between two refreshes of a lock.
 func (t Timeouts) Period() Epoch { return t.Client / refreshesPerTimeout }
 
-// Promise returns how long after the begin of its last successful refresh a node is dead, at
-// the latest. Other nodes may not have seen that refresh. But none begins after they have seen
-// the node leave.
+// Promise returns the self-fencing timeout: the longest time from the start of a node's last
+// successful lock refresh until its reset. Other nodes may not have seen that refresh, but no
+// refresh succeeds after they have seen the node leave, so they count from then.
 func (t Timeouts) Promise() Epoch { return t.FeedLimit() + t.Client + t.Device + resetSlack }
 
 // Outlasts reports whether a node survives if it cannot refresh its lock for so long.

@@ -12,7 +12,7 @@ import (
 // WaitKind is the reason of a [Wait].
 type WaitKind string
 
-// The reasons for which an LRM delays an order.
+// The reasons for which an LRM delays a command.
 const (
 	WaitLock      WaitKind = "lock"        // in the guest's configuration
 	WaitAPI       WaitKind = "api"         // of Proxmox VE, which does not load
@@ -23,7 +23,7 @@ const (
 	WaitStore     WaitKind = "store"       // the cluster files cannot be read
 	WaitAgentLock WaitKind = "agent-lock"  // the LRM does not have its lock
 	WaitWorker    WaitKind = "worker"      // all are busy
-	WaitTask      WaitKind = "task"        // a worker is carrying out the order
+	WaitTask      WaitKind = "task"        // a worker is carrying out the command
 	WaitNextTry   WaitKind = "next-try"    // the pause after a failure
 	WaitTarget    WaitKind = "target"      // of a migration, which has to arm its watchdog
 	WaitMigration WaitKind = "migration"   // it was interrupted, and has left a paused process
@@ -233,7 +233,7 @@ func (w Wait) Remedy(node string) string {
 	return w.expand(text.remedy, node)
 }
 
-// expand fills in a text. It limits what it takes from the wait, which may come from a damaged file.
+// expand fills in a text. It limits what it takes from the wait, which may come from a corrupt file.
 func (w Wait) expand(text, here string) string {
 	const mostNodes = 32
 	names := w.Names()

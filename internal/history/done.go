@@ -9,7 +9,7 @@ type Cause string
 const (
 	CauseUnknown     Cause = "unknown"
 	CauseRecovery    Cause = "recovery"     // its node was fenced
-	CauseCommand     Cause = "command"      // a person or a program asked for it
+	CauseCommand     Cause = "command"      // the administrator or a program asked for it
 	CauseBalance     Cause = "balance"      // the nodes were loaded unevenly
 	CauseStart       Cause = "start"        // another node was better when it was to start
 	CauseFailedStart Cause = "failed-start" // it did not start on its node
@@ -56,17 +56,17 @@ type Passed struct {
 	Why  string `json:"why"` // a clause in which "it" is the guest, and "there" the node
 }
 
-// Fence is the proof that a node is dead.
+// Fence records how the fencing of a node was confirmed.
 type Fence struct {
 	Proof string `json:"proof"` // a fence.Method
 }
 
-// Action is the end of an order for a guest.
+// Action is the end of a command for a guest.
 type Action struct {
 	Order  ha.ServiceState `json:"order"`
 	Target string          `json:"target,omitempty"`
 	Code   ha.ExitCode     `json:"code"`
-	Lock   string          `json:"lock,omitempty"`  // of the guest, if that prevented the order
+	Lock   string          `json:"lock,omitempty"`  // of the guest, if that prevented the command
 	Again  bool            `json:"again,omitempty"` // the guest to start had been running, and had ended
 	Own    bool            `json:"own,omitempty"`   // the LRM has ordered it itself, as its node goes down
 }

@@ -74,7 +74,7 @@ const (
 	KindGuest   Kind = "guest"   // SID, Node: the configuration of the guest is on another node
 	KindDevice  Kind = "device"  // Node, Device: a step of its fence devices
 	KindConfirm Kind = "confirm" // Node, Confirmation: the master has accepted that it is off
-	KindWaiting Kind = "waiting" // SID, Node: the service waits for proof that its node is off
+	KindWaiting Kind = "waiting" // SID, Node: the service waits for a fencing confirmation that its node is off
 	KindDisarm  Kind = "disarm"  // Disarm
 	KindMode    Kind = "mode"    // Node, Mode: the mode of its LRM has changed
 	KindConfig  Kind = "config"  // Config; SID for a section of resources.cfg
@@ -89,7 +89,7 @@ const (
 	KindFence    Kind = "fence"    // Node, Fence: the master has proof that it is dead
 	KindTakeover Kind = "takeover" // Node, Fence: a CRM took the manager lock from this lost master
 	KindRound    Kind = "round"    // Round: the master has decided something, see crm/replay
-	KindAction   Kind = "action"   // SID, Action: an order of the LRM has ended
+	KindAction   Kind = "action"   // SID, Action: a command of the LRM has ended
 	KindShutdown Kind = "shutdown" // Shutdown: the LRM learns that its node goes down
 	KindRemark   Kind = "remark"   // Remark; SID if it is about one
 	KindReset    Kind = "reset"    // Reset: at a boot, what is known of the end of the last one

@@ -25,7 +25,7 @@ type Link struct {
 type NodeChange struct {
 	From ha.NodeState `json:"from,omitempty"`
 	To   ha.NodeState `json:"to,omitempty"`
-	// ByLock means that the master knows no other proof of a death than the lock, as that of the Perl stack.
+	// ByLock means that the master knows no other fencing confirmation than the lock, as that of the Perl stack.
 	ByLock bool `json:"by_lock,omitempty"`
 }
 
@@ -35,14 +35,14 @@ type ServiceChange struct {
 	From   Entry  `json:"from,omitzero"` // zero: the service is new
 	To     Entry  `json:"to,omitzero"`   // zero: it was removed
 	Master string `json:"master"`
-	// FromUID and ToUID are the UIDs of the orders in the two entries, which are the same on all nodes. They are
+	// FromUID and ToUID are the UIDs of the commands in the two entries, which are the same on all nodes. They are
 	// recorded if either entry is a move, or if the node has changed. Releases before 0.19 do not record them.
 	FromUID string `json:"from_uid,omitempty"`
 	ToUID   string `json:"to_uid,omitempty"`
 	// Reason is why the move ToUID was ordered. Only the master that has decided on the move records it.
 	Reason *Reason `json:"reason,omitempty"`
 	// Again means that a move has ended, and that the master has ordered one again. Without it, a new UID
-	// only renews the order of a move that continues.
+	// only renews the command of a move that continues.
 	Again bool `json:"again,omitempty"`
 	// Host is the state of From.Node in the new status, unless it is online. ByLock goes with it,
 	// and is as in [NodeChange].

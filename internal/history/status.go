@@ -20,7 +20,7 @@ func EntryOf(s *ha.ServiceStatus) Entry {
 }
 
 // Changes returns the events that lead from one manager status to the next. What a master renews in
-// every round is no change: the time, the imbalance, and the UIDs of orders other than moves.
+// every round is no change: the time, the imbalance, and the UIDs of commands other than moves.
 func Changes(before, after *ha.ManagerStatus) []Event {
 	var events []Event
 	if after.MasterNode != before.MasterNode && after.MasterNode != "" {
@@ -49,7 +49,7 @@ func Changes(before, after *ha.ManagerStatus) []Event {
 	for _, sid := range changedServices(before.ServiceStatus, after.ServiceStatus) {
 		change := serviceChange(before.ServiceStatus[sid], after.ServiceStatus[sid])
 		change.Master = after.MasterNode
-		change.Again = !armed && change.From.Moving() && change.OrdersMove() // arming renews all orders
+		change.Again = !armed && change.From.Moving() && change.OrdersMove() // arming renews all commands
 		if host := after.NodeStatus[change.From.Node]; host != ha.NodeOnline {
 			change.Host, change.ByLock = host, byLock
 		}
@@ -120,7 +120,7 @@ func orderedAgain(was, is *ha.ServiceStatus) bool {
 	return was != nil && is != nil && is.UID != was.UID && Entry{State: was.State}.Moving() && Entry{State: is.State}.Moving()
 }
 
-// changedServices counts a new order for the same move.
+// changedServices counts a new command for the same move.
 func changedServices(before, after map[ha.SID]*ha.ServiceStatus) []ha.SID {
 	var sids []ha.SID
 	kept := 0
@@ -145,7 +145,7 @@ func changedServices(before, after map[ha.SID]*ha.ServiceStatus) []ha.SID {
 }
 
 // StatusText returns a manager status as a [File] has it: with a line for each service, and without
-// what a master renews in every round. The UID of each order is the ID of its service.
+// what a master renews in every round. The UID of each command is the ID of its service.
 func StatusText(status *ha.ManagerStatus) string {
 	s := status.Clone()
 	s.Timestamp, s.Imbalance = 0, nil

@@ -1,11 +1,12 @@
-// Package lease refreshes a lock of the cluster together with the watchdog that protects
-// it. Fencing relies on this rule: if a daemon cannot refresh its lock, its node is reset
-// before another node can take the lock.
+// Package lease refreshes a cluster lock together with the watchdog that protects it.
 //
-// A lock expires 120 seconds after its last refresh. The watchdog is updated for at most
-// 20 seconds after it. The multiplexer then waits for 60 seconds, and the device
-// for 10. A node may have shorter timeouts ([ha.Timeouts]). The lease learns them from the
-// multiplexer, keeps to them, and says what the daemon may promise to other nodes.
+// Self-fencing relies on one invariant: if a daemon cannot refresh its lock, its node is reset
+// before another node can take the lock. A lock expires 120 seconds after its last refresh. The
+// daemon updates its watchdog for at most 20 seconds after that refresh. The multiplexer then waits
+// for 60 seconds and the device for 10, so the reset comes about 30 seconds before the expiry.
+//
+// A node may be configured with shorter timeouts ([ha.Timeouts]). The lease learns them from the
+// multiplexer and observes them, so that the daemon can publish them as its self-fencing timeout.
 package lease
 
 import (
@@ -42,7 +43,7 @@ type Config struct {
 	// is updated only after a refresh.
 	Grace ha.Epoch
 	// Patience limits how long a refresh may take, in seconds, if the watchdog is to be updated
-	// after it. That shortens the promise. Zero: the node's grace period is the limit.
+	// after it. That shortens the self-fencing timeout. Zero: the node's grace period is the limit.
 	Patience ha.Epoch
 	// Hopeless reports that this round need not try again to take the lock. Nil: never.
 	Hopeless func() bool
@@ -68,7 +69,7 @@ type Lease struct {
 	updated   ha.Epoch    // the last update, or when it was opened
 	updateErr error       // of that update
 	tried     ha.Epoch    // the last try
-	refreshed ha.Epoch    // the begin of the last refresh that succeeded
+	refreshed ha.Epoch    // the start of the last refresh that succeeded
 	kept      bool        // there was one since the last watchdog was closed
 	lapsed    bool        // the last try in a long round failed
 
@@ -125,8 +126,8 @@ func (l *Lease) expired() bool {
 // Lapsed reports whether the last refresh within a round has failed.
 func (l *Lease) Lapsed() bool { return l.lapsed }
 
-// Promise returns the timeouts that the daemon keeps to. They are zero if there is no
-// watchdog, or the multiplexer does not tell.
+// Promise returns the self-fencing timeouts that the daemon may publish. They are zero if no
+// watchdog is open, or the multiplexer has not reported its timeouts.
 func (l *Lease) Promise() ha.Timeouts {
 	if !l.negotiated {
 		return ha.Timeouts{}
@@ -181,8 +182,8 @@ func (l *Lease) negotiate() {
 	}
 }
 
-// lookForAnswer looks for a late answer of the multiplexer. A short timeout applies from the question
-// on, and is over before the next full round if that waits for the end of a long one.
+// lookForAnswer polls for a late answer from the multiplexer. A short timeout applies from the
+// moment of the request, and could expire before the next full round.
 func (l *Lease) lookForAnswer() {
 	if !l.negotiated && l.answerBy != 0 && l.env.Monotonic() < l.answerBy {
 		l.negotiate()

@@ -46,7 +46,7 @@ func (w *world) SleepUntil(t ha.Epoch) bool {
 }
 
 // pass lets time pass. A machine that its watchdog does not reset before another
-// node can have the lock breaks the promise.
+// node can have the lock breaks the self-fencing timeout.
 func (w *world) pass(d ha.Epoch) {
 	w.now += d
 	if w.armed && w.fed+resetTime >= w.refreshed+lockLifetime && w.failed == nil {

@@ -15,7 +15,7 @@ var migrationDamages = []damage{
 	{
 		name: "old answer of the target guards", test: "./crm TestAnAnswerThatIsWithdrawnDuringTheRoundDoesNotGuard",
 		rule: "That answer is read after the source has ended.",
-		edit: edit{crmService, "fence.HasResult(s.targetLRM(),", "fence.HasResult(s.in.Nodes.LRMs[s.Target],"},
+		edit: edit{crmService, "fence.TargetAcknowledged(s.targetLRM(),", "fence.TargetAcknowledged(s.in.Nodes.LRMs[s.Target],"},
 	},
 	{
 		name: "source is not resumed", history: "source-loses-pmxcfs-at-the-switchover",
