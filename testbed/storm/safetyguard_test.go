@@ -92,7 +92,7 @@ var guardDamages = []damage{
 	{
 		name: "flags of another master are believed", test: "./crm TestEntriesOfOtherMasters",
 		rule: "A flag counts only if the last master has kept it.",
-		edit: edit{crmGuard, "s.Guarded = wasGuarded(", "s.Guarded = s.Guarded || wasGuarded("},
+		edit: edit{crmGuard, "s.Guarded = wasProtected(", "s.Guarded = s.Guarded || wasProtected("},
 	},
 	{
 		name: "device is only for guarded services", history: "dies-while-disarmed",
