@@ -32,7 +32,7 @@ const (
 // Config configures an LRM.
 type Config struct {
 	// Adopted are running orders of an earlier process of this daemon.
-	Adopted []action.Order
+	Adopted []action.Command
 	// Record takes the results of actions and the shutdown of the node, for the history. Nil: none.
 	Record history.Sink
 	// Boot is published as [ha.LRMStatus.Boot].
@@ -48,17 +48,17 @@ type LRM struct {
 	anew func() *LRM // returns the LRM as it would be after a boot
 
 	round      *view.Round
-	lock       *protection.Protection
+	lock       *protection.Lock
 	queue      *orders.Queue
 	runner     *orders.Runner
 	shutdown   *shutdown.Shutdown
-	turns      *startorder.Turns
+	startOrder *startorder.Sequencer
 	health     *healthcheck.Checker
-	warden     *census.Warden
+	inventory  *census.Inventory
 	migrations *migration.Records
 	file       *status.File
 	waits      *status.Waits
-	isolation  *isolation.Keeper
+	isolation  *isolation.Handler
 
 	announced bool // this process has written its status
 	inherited bool // it has read that of the last one
@@ -73,18 +73,18 @@ type LRM struct {
 func New(env Env, agent action.Agent, cfg Config) *LRM {
 	round, queue := view.New(env), orders.NewQueue(cfg.Adopted)
 	l := &LRM{env: env, boot: cfg.Boot, round: round, queue: queue}
-	l.turns = startorder.New(env, round, queue, cfg.Record)
-	l.shutdown = shutdown.New(env, round, queue, l.turns, cfg.Record)
+	l.startOrder = startorder.New(env, round, queue, cfg.Record)
+	l.shutdown = shutdown.New(env, round, queue, l.startOrder, cfg.Record)
 	l.lock = protection.New(env, round, queue, l.shutdown)
 	l.isolation = isolation.New(cfg.Isolation, round, &l.lock.Alarm, cfg.Record)
 	cfg.Adopted = nil
 	l.anew = func() *LRM { return New(env, agent, cfg) }
-	l.health = healthcheck.New(env, round, l.lock, cfg.Record)
-	l.migrations = migration.New(env, round)
-	l.warden = census.NewWarden(env, round, queue, l.migrations, cfg.Record)
+	l.health = healthcheck.NewChecker(env, round, l.lock, cfg.Record)
+	l.migrations = migration.NewMigrations(env, round)
+	l.inventory = census.New(env, round, queue, l.migrations, cfg.Record)
 	l.file, l.waits = status.NewFile(env, round, l.lock), status.NewWaits(env, round)
 	l.runner = orders.NewRunner(env, round, queue, orders.Parts{
-		Lock: l.lock, Turns: l.turns, Shutdown: l.shutdown, Warden: l.warden, Health: l.health,
+		Lock: l.lock, Turns: l.startOrder, Shutdown: l.shutdown, Warden: l.inventory, Health: l.health,
 		Migrations: l.migrations, Agent: agent, Record: cfg.Record,
 	})
 	return l
@@ -103,8 +103,8 @@ func (l *LRM) Mode() ha.LRMMode { return l.shutdown.Mode() }
 // A round that an event started before the next full one was due is an extra round. It does
 // not refresh the lock, count as idle, or make routine checks of guests.
 func (l *LRM) Iterate() (alive bool, err error) {
-	if l.isolation.Within(0) {
-		if ends := l.shutdown.Requested(); l.isolation.Stop() {
+	if l.isolation.StopDueWithin(0) {
+		if ends := l.shutdown.Requested(); l.isolation.StopGuests() {
 			*l = *l.anew()
 			l.cleanStart = true
 			if ends {
@@ -118,12 +118,12 @@ func (l *LRM) Iterate() (alive bool, err error) {
 	if l.round.Full {
 		l.lock.UpdateInGrace()
 	}
-	l.isolation.Follow()
+	l.isolation.Update()
 	if alive, err = l.runRound(); err != nil {
 		l.pace.Reset() // so that the next round is a full one
 	}
-	if err != nil && l.isolation.Within(activeRoundTime) { // the pause of the caller would not end in time
-		l.round.Complain(ha.LevelErr, "", "got unexpected error - %v", err)
+	if err != nil && l.isolation.StopDueWithin(activeRoundTime) { // the pause of the caller would not end in time
+		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 		return l.endRound()
 	}
 	return alive, err
@@ -133,7 +133,7 @@ func (l *LRM) runRound() (alive bool, err error) {
 	if !l.announced && !l.announce() {
 		l.lock.ArmForGuests()
 		if l.shutdown.Requested() {
-			return l.endWithoutLock() // guests may run here
+			return l.exitWithoutLock() // guests may run here
 		}
 		return l.endRound()
 	}
@@ -146,7 +146,7 @@ func (l *LRM) runRound() (alive bool, err error) {
 		// node give up earlier.
 		return l.endRound()
 	}
-	l.warden.NoteWatchdog(l.lock.Armed())
+	l.inventory.NoteWatchdog(l.lock.Armed())
 	if err := l.changeState(); err != nil {
 		return true, err
 	}
@@ -166,7 +166,7 @@ func (l *LRM) runRound() (alive bool, err error) {
 
 // readManager reads the status of the master: the orders, and the requested mode of this node.
 func (l *LRM) readManager() bool {
-	if !l.round.Read() {
+	if !l.round.Reload() {
 		return false
 	}
 	if l.Mode() == ha.ModeDisarm && l.round.Mode != ha.ModeDisarm && (l.lock.HoldsLock() || l.queue.HasStops()) {
@@ -198,9 +198,9 @@ func (l *LRM) endRound() (alive bool, err error) {
 	if l.State() == ha.LRMLostAgentLock && (!l.round.FenceRequested() || l.env.JoinedLately()) {
 		until = min(until, now+1) // its watchdog is running out, and a master may wait for its answer
 	}
-	if l.warden.HasDoubts() {
+	if l.inventory.HasConflicts() {
 		until = min(until, now+1) // other nodes have their part in it, and no event tells of that
 	}
-	l.lock.SleepUntil(l.runner.Next(now, until))
+	l.lock.SleepUntil(l.runner.NextWakeup(now, until))
 	return true, nil
 }

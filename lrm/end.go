@@ -15,7 +15,7 @@ func (l *LRM) RequestShutdown() {
 	if l.shutdown.Requested() {
 		return
 	}
-	l.round.ForgetComplaints() // this is not a part of a round
+	l.round.ResetLoggedProblems() // this is not a part of a round
 	if l.round.Services == nil {
 		l.readManager() // there was no round yet
 	}
@@ -32,18 +32,18 @@ func (l *LRM) beginShutdown() {
 // finishRestart ends the daemon once the master has frozen all services.
 func (l *LRM) finishRestart() (done bool, err error) {
 	l.runner.QueueMoves()
-	working, err := l.runOrders()
-	if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.FreezeTimedOut() {
+	working, err := l.runQueue()
+	if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {
 		return false, err
 	}
 	closed, err := l.lock.CloseAndRelease()
-	return closed || l.shutdown.FreezeTimedOut(), err
+	return closed || l.shutdown.TickFreezeTimeout(), err
 }
 
 // finishShutdown ends the daemon once all guests are stopped. If a stop has failed, the
 // guest may still run, so lock and watchdog are not released.
 func (l *LRM) finishShutdown() (done bool, err error) {
-	working, err := l.runOrders()
+	working, err := l.runQueue()
 	if err != nil || working > 0 {
 		return false, err
 	}
@@ -54,21 +54,21 @@ func (l *LRM) finishShutdown() (done bool, err error) {
 		return false, nil
 	}
 	closed, err := l.lock.CloseAndRelease()
-	return closed || l.shutdown.FreezeTimedOut(), err
+	return closed || l.shutdown.TickFreezeTimeout(), err
 }
 
 // workLost waits until the lock can be taken again, or the watchdog resets the node.
 func (l *LRM) workLost() (alive bool, err error) {
 	// Other nodes wait for the answer, and one of them may have to give the lock back.
-	if l.round.Consistent && l.env.Quorate() && l.look() && l.file.WriteAnswer(l.warden.Guests()) {
-		l.warden.Settle()
+	if l.round.Consistent && l.env.Quorate() && l.prepareStatus() && l.file.WriteAnswer(l.inventory.Guests()) {
+		l.inventory.ResolveConflicts()
 	}
 	if l.shutdown.OfNode() {
 		return l.shutDownAfterLoss()
 	}
 	if l.shutdown.Requested() {
 		n := l.round.ActiveServices()
-		if n == 0 && l.runner.AwaitWorkers() == 0 && (!l.lock.MayThaw() || l.publish()) {
+		if n == 0 && l.runner.CollectResults() == 0 && (!l.lock.MayBeUnfrozen() || l.publish()) {
 			if closed, err := l.lock.CloseWatchdog(); closed {
 				return false, err
 			}
@@ -89,9 +89,9 @@ func (l *LRM) workLost() (alive bool, err error) {
 // shutDownAfterLoss ends the daemon of a node that goes down and has lost its lock, once no guest runs any more.
 func (l *LRM) shutDownAfterLoss() (alive bool, err error) {
 	l.shutdown.StopWithoutLock()
-	working, err := l.runOrders()
+	working, err := l.runQueue()
 	if err != nil {
-		l.round.Complain(ha.LevelErr, "", "got unexpected error - %v", err)
+		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 	}
 	if err == nil && working == 0 && !l.shutdown.Failed() && !l.shutdown.StopArrived() {
 		if closed, err := l.lock.CloseWatchdog(); closed {
@@ -101,13 +101,13 @@ func (l *LRM) shutDownAfterLoss() (alive bool, err error) {
 	return l.endRound()
 }
 
-// endWithoutLock ends an LRM that waits for its lock. If the watchdog protects guests and
+// exitWithoutLock ends an LRM that waits for its lock. If the watchdog protects guests and
 // the node goes down, it stops them first. If only the LRM ends, it first waits for the
 // lock, so that the master can freeze these guests.
-func (l *LRM) endWithoutLock() (alive bool, err error) {
+func (l *LRM) exitWithoutLock() (alive bool, err error) {
 	if l.queue.HasStops() { // the node goes down, perhaps while the stack is disarmed
 		if err := l.runner.Run(); err != nil {
-			l.round.Complain(ha.LevelErr, "", "got unexpected error - %v", err)
+			l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 		}
 		if l.queue.HasStops() {
 			return l.endRound()

@@ -19,11 +19,11 @@ type Env interface {
 	WatchdogOpener
 	ShutdownPending
 	Workers
-	RollCall
+	SyncBarrier
 	GuestReports
 	Guests
 	Strays
-	Insides
+	HealthProber
 	HealthReports
 }
 
@@ -78,10 +78,10 @@ type Workers interface {
 	// round.
 	MaxWorkers() (int, error)
 	// StartWorker starts an order, which continues even if the daemon dies.
-	StartWorker(o action.Order) error
-	// FinishedWorkers returns the results of orders that ended since the last call. The end
+	StartWorker(o action.Command) error
+	// ReapWorkers returns the results of orders that ended since the last call. The end
 	// of an order wakes the daemon.
-	FinishedWorkers() []action.Finished
+	ReapWorkers() []action.Finished
 }
 
 // Guests tells which guests run on the local node.
@@ -97,9 +97,9 @@ type Guests interface {
 	Processes() ([]ha.SID, error)
 }
 
-// RollCall proves what the other nodes have of the files, see package internal/barrier. After an answer
+// SyncBarrier proves what the other nodes have of the files, see package internal/barrier. After an answer
 // that is missing, the daemon is woken to ask again.
-type RollCall interface {
+type SyncBarrier interface {
 	// PrepareAnswer returns what the status of this LRM has to say in it, or false if that is not known.
 	PrepareAnswer() (ha.Answer, bool)
 	// RestartBarrier calls the roll anew.
@@ -147,15 +147,15 @@ type Strays interface {
 	Kill(sid ha.SID) error
 }
 
-// Insides tells how local guests are inside. No call blocks.
-type Insides interface {
-	// AgentAnswers reports whether the agent of a VM has answered since the VM's start. If not, it
+// HealthProber tells how local guests are inside. No call blocks.
+type HealthProber interface {
+	// PollAgent reports whether the agent of a VM has answered since the VM's start. If not, it
 	// is asked in the background, and its answer wakes the daemon. It needs no health policy.
-	AgentAnswers(sid ha.SID) bool
+	PollAgent(sid ha.SID) bool
 	// Examine begins to look at guests. A request is dropped while the last for its guest is not done.
 	Examine(requests []health.Request)
 	// Observations returns those that were made since the last call. An urgent one wakes the daemon.
-	Observations() []health.Observation
+	TakeObservations() []health.Observation
 }
 
 // HealthReports is where the health of guests is told.
@@ -164,6 +164,6 @@ type HealthReports interface {
 	PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error)
 	// Alert notifies the administrators. It does not wait.
 	Alert(subject, text string)
-	// CallForHelp is the same for a node that a person has to confirm as off. It counts as about fencing.
-	CallForHelp(subject, text string)
+	// AlertFencing is the same for a node that a person has to confirm as off. It counts as about fencing.
+	AlertFencing(subject, text string)
 }

@@ -94,7 +94,7 @@ func TestAGuestThatIsNotWatchedIsLookedAfterEveryTenSeconds(t *testing.T) {
 		w, l := guarded(t)
 		w.watched, w.wake = false, wake
 		looked := 0
-		w.onStart = func(o action.Order) {
+		w.onStart = func(o action.Command) {
 			looked++
 			w.end(o.SID, ha.ExitSuccess)
 			// The master renews the order as soon as it reads the result.
@@ -124,7 +124,7 @@ func TestAStoppedServiceIsStoppedAgainInFullRoundsOnly(t *testing.T) {
 				w.guests.running["vm:101"] = true
 			}
 			stops := 0
-			w.onStart = func(o action.Order) {
+			w.onStart = func(o action.Command) {
 				if o.SID == "vm:101" {
 					stops++
 				}
@@ -146,7 +146,7 @@ func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 		w, l := guarded(t)
 		w.wake = 1
 		tries := []ha.Epoch{}
-		w.onStart = func(o action.Order) {
+		w.onStart = func(o action.Command) {
 			tries = append(tries, w.now)
 			w.end(o.SID, ha.ExitError)
 			// The master gives a new order as soon as it reads of the failure.
@@ -167,7 +167,7 @@ func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 func TestAStopIsNotPutOffByAStartThatFailed(t *testing.T) {
 	w, l := guarded(t)
 	w.wake = 1
-	w.onStart = func(o action.Order) { w.end(o.SID, ha.ExitError) }
+	w.onStart = func(o action.Command) { w.end(o.SID, ha.ExitError) }
 	w.assign("vm:101", ha.Started, "b")
 	w.round(l)
 	w.assign("vm:101", ha.RequestStop, "c")
@@ -207,7 +207,7 @@ func TestAWorkerThatEndsEndsTheWaitForWorkers(t *testing.T) {
 	w, l := guarded(t)
 	w.assign("vm:101", ha.Started, "b")
 	w.assign("vm:102", ha.Migrate, "c").Target = elsewhere
-	w.onStart = func(o action.Order) {
+	w.onStart = func(o action.Command) {
 		if o.SID == "vm:101" {
 			w.end("vm:101", ha.ExitSuccess)
 			w.wake = 0

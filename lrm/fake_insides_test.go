@@ -5,8 +5,8 @@ import (
 	"pveha/lrm/health"
 )
 
-// fakeInsides is how the guests are inside, and what is told about it.
-type fakeInsides struct {
+// fakeProber is how the guests are inside, and what is told about it.
+type fakeProber struct {
 	agentAnswers map[ha.SID]bool
 
 	inside       map[ha.SID]health.Observation // without its request
@@ -17,9 +17,9 @@ type fakeInsides struct {
 	alerts       []string // their subjects
 }
 
-func (f *fakeInsides) AgentAnswers(sid ha.SID) bool { return f.agentAnswers[sid] }
+func (f *fakeProber) PollAgent(sid ha.SID) bool { return f.agentAnswers[sid] }
 
-func (f *fakeInsides) Examine(requests []health.Request) {
+func (f *fakeProber) Examine(requests []health.Request) {
 	f.examined = append(f.examined, requests...)
 	for _, r := range requests {
 		o := f.inside[r.SID]
@@ -28,22 +28,22 @@ func (f *fakeInsides) Examine(requests []health.Request) {
 	}
 }
 
-func (f *fakeInsides) Observations() []health.Observation {
+func (f *fakeProber) TakeObservations() []health.Observation {
 	all := f.observations
 	f.observations = nil
 	return all
 }
 
-func (f *fakeInsides) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
+func (f *fakeProber) PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
 	return f.healthOf[node], f.healthErr
 }
 
-func (f *fakeInsides) Alert(subject, _ string) { f.alerts = append(f.alerts, subject) }
+func (f *fakeProber) Alert(subject, _ string) { f.alerts = append(f.alerts, subject) }
 
-func (f *fakeInsides) Life(sid ha.SID) (life, task string, err error) {
+func (f *fakeProber) Life(sid ha.SID) (life, task string, err error) {
 	return f.inside[sid].Life, f.inside[sid].Hold, nil
 }
 
 func (a *agent) Life(sid ha.SID) (life, task string, err error) { return a.w.Life(sid) }
 
-func (f *fakeInsides) CallForHelp(subject, text string) { f.Alert(subject, text) }
+func (f *fakeProber) AlertFencing(subject, text string) { f.Alert(subject, text) }

@@ -26,7 +26,7 @@ var errBroken = errors.New("cfs connection refused")
 // effect, in order. Reading has no effect.
 type world struct {
 	fakePolicies
-	fakeInsides
+	fakeProber
 	fakeRoll
 	t      *testing.T
 	record []string
@@ -67,7 +67,7 @@ type world struct {
 	startErr   error
 	busy       ha.SID // a guest on which another action still runs
 	startTime  int64  // of one start, in seconds
-	onStart    func(action.Order)
+	onStart    func(action.Command)
 	ended      []action.Finished
 
 	guests agent
@@ -315,7 +315,7 @@ func (w *world) ShutdownPolicy() (ha.ShutdownPolicy, error) { return w.policy, w
 
 func (w *world) MaxWorkers() (int, error) { return w.workers, w.workersErr }
 
-func (w *world) StartWorker(o action.Order) error {
+func (w *world) StartWorker(o action.Command) error {
 	if w.startErr != nil {
 		return w.startErr
 	}
@@ -335,7 +335,7 @@ func (w *world) end(sid ha.SID, code ha.ExitCode) {
 	w.ended = append(w.ended, action.Finished{SID: sid, Result: action.Outcome{Code: code}})
 }
 
-func (w *world) FinishedWorkers() []action.Finished {
+func (w *world) ReapWorkers() []action.Finished {
 	ended := w.ended
 	w.ended = nil
 	return ended

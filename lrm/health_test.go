@@ -69,8 +69,8 @@ func TestADeadGuestIsCountedThenEndedThenStarted(t *testing.T) {
 	w.round(l)
 	w.take()
 	w.setState(health.Panicked)
-	w.onStart = func(o action.Order) {
-		require.Equal(t, action.Order{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
+	w.onStart = func(o action.Command) {
+		require.Equal(t, action.Command{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, o)
 		require.Equal(t, []ha.Epoch{w.now}, w.written.Health["vm:100"].Restarts)
 	}
 	w.round(l)

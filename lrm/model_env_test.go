@@ -180,7 +180,7 @@ func (h *modelRun) ShutdownPolicy() (ha.ShutdownPolicy, error) { return h.policy
 
 func (h *modelRun) MaxWorkers() (int, error) { return h.limit, h.fails() }
 
-func (h *modelRun) StartWorker(o action.Order) error {
+func (h *modelRun) StartWorker(o action.Command) error {
 	if h.storm && h.one(30) {
 		return errBroken
 	}
@@ -194,7 +194,7 @@ func (h *modelRun) StartWorker(o action.Order) error {
 	return nil
 }
 
-func (h *modelRun) FinishedWorkers() []action.Finished {
+func (h *modelRun) ReapWorkers() []action.Finished {
 	ended := h.ended
 	h.ended = nil
 	return ended
@@ -304,7 +304,7 @@ func (h *modelRun) Online() (map[string]bool, error) { return map[string]bool{he
 func (h *modelRun) Processes() ([]ha.SID, error)             { return slices.Sorted(maps.Keys(h.guests)), nil }
 func (h *modelRun) RunState(ha.SID) string                   { return ha.RunStateEmpty }
 func (h *modelRun) GuestLock(ha.SID, string) (string, error) { return ha.LockMigrate, nil }
-func (h *modelRun) CallForHelp(string, string)               {}
+func (h *modelRun) AlertFencing(string, string)              {}
 func (h *modelRun) Reclaim(ha.SID, string) error             { return errBroken }
 func (h *modelRun) Kill(ha.SID) error                        { return errBroken }
 

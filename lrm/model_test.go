@@ -102,7 +102,7 @@ func TestAHistoryRepeats(t *testing.T) {
 // modelRun simulates the life of a node.
 type modelRun struct {
 	fakePolicies
-	fakeInsides
+	fakeProber
 	rnd   *rand.Rand
 	looks map[ha.SID]*rand.Rand // see GuestAlive
 	now   ha.Epoch
@@ -149,7 +149,7 @@ type guest struct {
 }
 
 type worker struct {
-	order action.Order
+	order action.Command
 	until ha.Epoch
 }
 

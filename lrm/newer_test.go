@@ -102,10 +102,10 @@ func TestAMoveIsCarriedOutWithItsOptionsWhileAnotherWaits(t *testing.T) {
 	for _, cmd := range []string{`["migrate","node3",{}]`, `["migrate","node3",null]`, `{"task":"migrate"}`} {
 		w := newWorld(t)
 		w.masterWrites(`{"node":"node1","state":"migrate","target":"node2","uid":"u","migrate-options":{"a":1},"cmd":` + cmd + `}`)
-		var orders []action.Order
-		w.workers, w.onStart = 1, func(o action.Order) { orders = append(orders, o) }
+		var orders []action.Command
+		w.workers, w.onStart = 1, func(o action.Command) { orders = append(orders, o) }
 		w.round(w.lrm())
-		require.Equal(t, []action.Order{{SID: "vm:100", UID: "u", State: ha.Migrate, Target: "node2", Options: `{"a":1}`, Migration: ha.Migration{From: here}}}, orders)
+		require.Equal(t, []action.Command{{SID: "vm:100", UID: "u", State: ha.Migrate, Target: "node2", Options: `{"a":1}`, Migration: ha.Migration{From: here}}}, orders)
 	}
 }
 

@@ -21,7 +21,7 @@ func goingDown(t *testing.T, policy ha.ShutdownPolicy, e ending, prepare func(*w
 	w := newWorld(t)
 	w.watched, w.workers, w.policy = true, 4, policy
 	l := w.active()
-	w.worked(func(o action.Order) action.Outcome { return action.Execute(w, &w.guests, o, w.services[o.SID], true) })
+	w.worked(func(o action.Command) action.Outcome { return action.Execute(w, &w.guests, o, w.services[o.SID], true) })
 	if prepare != nil {
 		prepare(w)
 	}

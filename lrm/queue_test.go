@@ -13,7 +13,7 @@ import (
 
 // oneEach makes each worker end in the second after its start.
 func (w *world) oneEach() {
-	w.onStart = func(o action.Order) { w.end(o.SID, ha.ExitSuccess) }
+	w.onStart = func(o action.Command) { w.end(o.SID, ha.ExitSuccess) }
 }
 
 func TestOrdersTheMasterDoesNotGiveToThisNode(t *testing.T) {
@@ -41,12 +41,12 @@ func TestAnOrderCarriesWhatTheMasterWrote(t *testing.T) {
 	w := newWorld(t)
 	w.workers = 4
 	l := w.active()
-	var orders []action.Order
-	w.onStart = func(o action.Order) { orders = append(orders, o) }
+	var orders []action.Command
+	w.onStart = func(o action.Command) { orders = append(orders, o) }
 	w.assign("vm:101", ha.Migrate, "b").Target = elsewhere
 	w.assign("vm:102", ha.RequestStop, "c").Timeout = "30"
 	w.round(l)
-	require.Equal(t, []action.Order{
+	require.Equal(t, []action.Command{
 		{SID: "vm:101", UID: "b", State: ha.Migrate, Target: elsewhere, Migration: ha.Migration{From: here}},
 		{SID: "vm:102", UID: "c", State: ha.RequestStop, Timeout: "30"},
 	}, orders)
@@ -284,7 +284,7 @@ func TestAnOrderIsNotReplacedWhileItRuns(t *testing.T) {
 func TestAnOrderIsCarriedOutOnce(t *testing.T) {
 	w := newWorld(t)
 	w.workers = 4
-	w.onStart = func(o action.Order) { w.end(o.SID, ha.ExitError) }
+	w.onStart = func(o action.Command) { w.end(o.SID, ha.ExitError) }
 	l := w.active()
 	w.assign("vm:101", ha.RequestStop, "b")
 	for range 5 {
@@ -316,7 +316,7 @@ func TestAnAgentThatWantsAnotherTryGetsIt(t *testing.T) {
 	w.workers = 4
 	l := w.active()
 	w.assign("vm:101", ha.RequestStop, "b")
-	w.onStart = func(o action.Order) { w.end(o.SID, ha.ExitTryAgain) }
+	w.onStart = func(o action.Command) { w.end(o.SID, ha.ExitTryAgain) }
 	w.round(l)
 	require.NotContains(t, w.written.Results, "b", "nobody is told")
 	w.oneEach()
@@ -344,7 +344,7 @@ func TestAWorkerThatDoesNotEndByItself(t *testing.T) {
 			w.workers = 4
 			l := w.active()
 			w.assign("vm:101", ha.Migrate, "b").Target = elsewhere
-			w.onStart = func(o action.Order) { w.ended = []action.Finished{{SID: o.SID, Result: test.out}} }
+			w.onStart = func(o action.Command) { w.ended = []action.Finished{{SID: o.SID, Result: test.out}} }
 			w.round(l)
 			require.Equal(t, []string{test.want}, w.only("err"))
 			require.NotContains(t, w.written.Results, "b", "another worker has to look at the guest")
@@ -431,7 +431,7 @@ func TestAWorkerOfAnEarlierDaemonIsAdopted(t *testing.T) {
 	w.workers = 2
 	w.assign("vm:101", ha.Migrate, "b").Target = elsewhere
 	w.assign("vm:102", ha.Started, "c")
-	l := lrm.New(w, &w.guests, lrm.Config{Adopted: []action.Order{{SID: "vm:101", UID: "b", State: ha.Migrate, Target: elsewhere}}})
+	l := lrm.New(w, &w.guests, lrm.Config{Adopted: []action.Command{{SID: "vm:101", UID: "b", State: ha.Migrate, Target: elsewhere}}})
 	w.round(l)
 	require.Equal(t, []string{"worker vm:102 started c"}, w.only("worker"))
 	w.end("vm:102", ha.ExitSuccess)
@@ -445,10 +445,10 @@ func TestAWorkerOfAnEarlierDaemonIsAdopted(t *testing.T) {
 func TestAStopOfAnEarlierShutdownThatFailedDoesNotResetTheNode(t *testing.T) {
 	w := newWorld(t)
 	w.workers = 1
-	w.onStart = func(o action.Order) { w.end(o.SID, ha.ExitSuccess) }
+	w.onStart = func(o action.Command) { w.end(o.SID, ha.ExitSuccess) }
 	w.assign("vm:100", ha.Started, "a")
 	w.guests.running["vm:100"] = true
-	l := lrm.New(w, &w.guests, lrm.Config{Adopted: []action.Order{{SID: "vm:100", State: ha.RequestStop}}})
+	l := lrm.New(w, &w.guests, lrm.Config{Adopted: []action.Command{{SID: "vm:100", State: ha.RequestStop}}})
 	w.end("vm:100", ha.ExitError)
 	w.round(l)
 	w.take()

@@ -16,7 +16,7 @@ func starting(t *testing.T, maxRestart int, code *ha.ExitCode) (*world, *lrm.LRM
 	w := newWorld(t)
 	w.workers = 1
 	l := w.active()
-	w.onStart = func(o action.Order) { w.end(o.SID, *code) }
+	w.onStart = func(o action.Command) { w.end(o.SID, *code) }
 	w.assign("vm:101", ha.Started, "b")
 	w.services["vm:101"] = ha.ServiceConfig{Node: here, MaxRestart: maxRestart}
 	return w, l

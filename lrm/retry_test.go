@@ -26,8 +26,8 @@ func heeding(t *testing.T, state ha.ServiceState) (*world, *lrm.LRM) {
 }
 
 // worked makes every worker end at once with the result of execute.
-func (w *world) worked(execute func(action.Order) action.Outcome) {
-	w.onStart = func(o action.Order) { w.ended = append(w.ended, action.Finished{SID: o.SID, Result: execute(o)}) }
+func (w *world) worked(execute func(action.Command) action.Outcome) {
+	w.onStart = func(o action.Command) { w.ended = append(w.ended, action.Finished{SID: o.SID, Result: execute(o)}) }
 }
 
 // tries runs rounds for some seconds and returns when workers were started for
@@ -36,7 +36,7 @@ func (w *world) tries(l *lrm.LRM, seconds ha.Epoch) []ha.Epoch {
 	w.t.Helper()
 	var at []ha.Epoch
 	begin, next := w.now, w.onStart
-	w.onStart = func(o action.Order) {
+	w.onStart = func(o action.Command) {
 		if o.SID == "vm:101" {
 			at = append(at, w.now-begin)
 		}
@@ -65,7 +65,7 @@ func TestALockedGuestIsTriedAgainLessAndLessOften(t *testing.T) {
 			w, l := heeding(t, state)
 			w.guests.running["vm:101"] = state != ha.Started
 			var locks []string
-			w.worked(func(o action.Order) action.Outcome {
+			w.worked(func(o action.Command) action.Outcome {
 				locks = append(locks, o.Lock)
 				return action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
 			})
@@ -73,7 +73,7 @@ func TestALockedGuestIsTriedAgainLessAndLessOften(t *testing.T) {
 			require.Equal(t, []string{"", "backup", "backup", "backup", "backup"}, locks)
 			require.NotContains(t, w.written.Results, "b", "the master is told of no try")
 
-			w.worked(func(action.Order) action.Outcome { return action.Outcome{} })
+			w.worked(func(action.Command) action.Outcome { return action.Outcome{} })
 			w.tries(l, 60)
 			require.Equal(t, ha.ExitSuccess, w.written.Results["b"].ExitCode)
 		})
@@ -87,7 +87,7 @@ func TestALockThatStaysIsAnErrorInTheEnd(t *testing.T) {
 		t.Run(string(state), func(t *testing.T) {
 			w, l := heeding(t, state)
 			w.guests.running["vm:101"] = state == ha.RequestStop
-			w.worked(func(action.Order) action.Outcome { return action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"} })
+			w.worked(func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"} })
 			begin := w.now
 			for w.written.Results["b"].ExitCode != ha.ExitError {
 				require.Less(t, w.now, begin+2*limit+1000)
@@ -107,8 +107,8 @@ func TestALockThatStaysIsAnErrorInTheEnd(t *testing.T) {
 // A worker that died has not reported what it did, so another one checks the guest.
 func TestALostWorkerIsFollowedByAnother(t *testing.T) {
 	w, l := heeding(t, ha.Started)
-	var orders []action.Order
-	w.worked(func(o action.Order) action.Outcome {
+	var orders []action.Command
+	w.worked(func(o action.Command) action.Outcome {
 		orders = append(orders, o)
 		if o.Lost {
 			return action.Outcome{} // it finds the guest running
@@ -124,7 +124,7 @@ func TestALostWorkerIsFollowedByAnother(t *testing.T) {
 // If every worker is killed, the service must try another node.
 func TestLostWorkersFallUnderTheRestartPolicy(t *testing.T) {
 	w, l := heeding(t, ha.Started)
-	w.worked(func(action.Order) action.Outcome { return action.Outcome{Code: ha.ExitNotRun, Err: errBroken} })
+	w.worked(func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitNotRun, Err: errBroken} })
 	begin := w.now
 	for w.written.Results["b"].ExitCode != ha.ExitError {
 		require.Less(t, w.now, begin+300)
@@ -142,7 +142,7 @@ func TestFailingStartsHaveTheTimeOfThePerlStack(t *testing.T) {
 			w, l := heeding(t, ha.Started)
 			w.services["vm:101"] = ha.ServiceConfig{Node: here, MaxRestart: maxRestart}
 			w.wake = 1 // events come all the time
-			w.worked(func(action.Order) action.Outcome { return action.Outcome{Code: ha.ExitError} })
+			w.worked(func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitError} })
 			begin := w.now
 			require.Equal(t, slices.Repeat([]ha.Epoch{10}, maxRestart), pauses(w.tries(l, ha.Epoch(11*maxRestart+9))))
 			require.NotContains(t, w.written.Results, "b")
@@ -159,10 +159,10 @@ func TestFailingStartsHaveTheTimeOfThePerlStack(t *testing.T) {
 func TestAHeldBackResultOfAnOldOrderIsForgotten(t *testing.T) {
 	w, l := heeding(t, ha.Started)
 	w.services["vm:101"] = ha.ServiceConfig{Node: here}
-	w.worked(func(action.Order) action.Outcome { return action.Outcome{Code: ha.ExitError} })
+	w.worked(func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitError} })
 	w.round(l)
 	w.assign("vm:101", ha.RequestStop, "c")
-	w.worked(func(action.Order) action.Outcome { return action.Outcome{} })
+	w.worked(func(action.Command) action.Outcome { return action.Outcome{} })
 	w.tries(l, 30)
 	require.NotContains(t, w.written.Results, "b")
 	require.Contains(t, w.written.Results, "c")
@@ -174,10 +174,10 @@ func TestAGuestThatEndedIsStartedAtOnce(t *testing.T) {
 	w, l := heeding(t, ha.Started)
 	w.manager.ServiceStatus["vm:101"].Running = true
 	w.guests.running["vm:101"] = true
-	w.worked(func(action.Order) action.Outcome { return action.Outcome{} })
+	w.worked(func(action.Command) action.Outcome { return action.Outcome{} })
 	require.Empty(t, w.tries(l, 30))
 	w.guests.running["vm:101"] = false
-	w.worked(func(o action.Order) action.Outcome {
+	w.worked(func(o action.Command) action.Outcome {
 		require.True(t, o.Ended)
 		w.guests.running["vm:101"] = true
 		return action.Outcome{}
@@ -187,7 +187,7 @@ func TestAGuestThatEndedIsStartedAtOnce(t *testing.T) {
 
 // While packages are upgraded, the API may not load. Nothing is tried with the guest then.
 func TestAnOrderWaitsForTheAPI(t *testing.T) {
-	noAPI := func(action.Order) action.Outcome { return action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI} }
+	noAPI := func(action.Command) action.Outcome { return action.Outcome{Code: ha.ExitNotRun, Err: ha.ErrNoAPI} }
 	for _, state := range []ha.ServiceState{ha.Started, ha.RequestStop, ha.Migrate, ha.Relocate, ha.RequestStartBalance} {
 		t.Run(string(state)+", and it comes", func(t *testing.T) {
 			w, l := heeding(t, state)
@@ -197,7 +197,7 @@ func TestAnOrderWaitsForTheAPI(t *testing.T) {
 			require.Equal(t, slices.Repeat([]ha.Epoch{10}, 20), pauses(w.tries(l, 225)))
 			require.NotContains(t, w.written.Results, "b")
 			require.Len(t, w.only("warning"), 1)
-			w.worked(func(o action.Order) action.Outcome {
+			w.worked(func(o action.Command) action.Outcome {
 				require.False(t, o.Lost, "or a start would not be tried")
 				return action.Outcome{}
 			})

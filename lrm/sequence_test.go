@@ -78,7 +78,7 @@ func TestAStopThatHasWaitedForAWorkerGetsOnlyTheTimeThatIsLeft(t *testing.T) {
 	w.manager.Proofs = &ha.Proofs{Cluster: &ha.Cluster{Phase: ha.ClusterStopping, Since: 900, Deadline: 1090}}
 	w.workers, w.manager.Timestamp, w.wallStep = 1, 1000, 7200 // the clock of this node is wrong
 	var timeouts []string
-	w.onStart = func(o action.Order) {
+	w.onStart = func(o action.Command) {
 		timeouts, w.now = append(timeouts, o.Timeout), w.now+19 // and a second until the LRM looks
 		w.end(o.SID, ha.ExitSuccess)
 	}

@@ -332,7 +332,7 @@ func TestAfterAFailedStopTheWatchdogStaysOpen(t *testing.T) {
 			w.workers = 4
 			l := w.active()
 			w.request(l, poweroff)
-			w.onStart = func(o action.Order) { w.ended = []action.Finished{{SID: o.SID, Result: out}} }
+			w.onStart = func(o action.Command) { w.ended = []action.Finished{{SID: o.SID, Result: out}} }
 			w.take()
 			for alive, begin := true, w.now; alive; alive, _ = l.Iterate() {
 				require.Less(t, w.now-begin, ha.Epoch(300), "the LRM gives up")

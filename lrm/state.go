@@ -10,13 +10,13 @@ const idleRounds = 60
 
 // changeState takes or refreshes the lock, and gives it back if nothing needs it.
 func (l *LRM) changeState() error {
-	switch kept, err := l.lock.ChangeState(l.warden.HasStrays()); {
+	switch kept, err := l.lock.ChangeState(l.inventory.HasStrays()); {
 	case !kept:
 		return err
 	case l.State() == ha.LRMMaintenance:
 		return l.stayInMaintenance()
 	case l.Mode() == ha.ModeDisarm:
-		working, err := l.runOrders()
+		working, err := l.runQueue()
 		if err != nil {
 			return err
 		}
@@ -25,7 +25,7 @@ func (l *LRM) changeState() error {
 		}
 		// The status has to be written first. The master could not distinguish a disarmed
 		// node without its lock from a dead one.
-		if working == 0 && l.lock.MayClose() && l.publish() {
+		if working == 0 && l.lock.PrepareClose() && l.publish() {
 			l.round.Logf(ha.LevelInfo, "", "HA disarm requested, releasing agent lock and watchdog")
 			return l.releaseLock()
 		}
@@ -39,7 +39,7 @@ func (l *LRM) countIdle() error {
 		l.idle = 0
 		return nil
 	}
-	working, err := l.runOrders()
+	working, err := l.runQueue()
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (l *LRM) countIdle() error {
 		return nil
 	}
 	l.idle++
-	if l.idle <= idleRounds || !l.lock.MayClose() || !l.announceIdle() {
+	if l.idle <= idleRounds || !l.lock.PrepareClose() || !l.announceIdle() {
 		return nil
 	}
 	l.idle = 0
@@ -63,7 +63,7 @@ func (l *LRM) countIdle() error {
 // come meanwhile. Other LRMs send a running VM as long as they read that this one is active.
 // Messages of the cluster arrive in order, so after the write this node sees all such moves.
 func (l *LRM) announceIdle() bool {
-	s := l.status()
+	s := l.collectStatus()
 	s.State, s.Promise, s.Watchdog = ha.LRMWaitForAgentLock, 0, ha.Timeouts{}
 	return l.file.Write(s) && l.readManager() && !l.round.HasServices()
 }
@@ -73,14 +73,14 @@ func (l *LRM) announceIdle() bool {
 func (l *LRM) stayInMaintenance() error {
 	busy := l.round.ActiveServices() > 0
 	if !busy {
-		working, err := l.runOrders()
+		working, err := l.runQueue()
 		if err != nil {
 			if l.lock.Armed() {
 				l.lock.KeepLock() // workers may still run
 			}
 			return err
 		}
-		busy = working > 0 || !l.lock.MayClose()
+		busy = working > 0 || !l.lock.PrepareClose()
 	}
 	switch {
 	case l.Mode() == ha.ModeDisarm && !busy:
@@ -96,5 +96,5 @@ func (l *LRM) stayInMaintenance() error {
 
 // releaseLock releases lock and watchdog. The watchdog stays open if the master has had work for it meanwhile.
 func (l *LRM) releaseLock() error {
-	return l.lock.Release(func() bool { return l.readManager() && l.lock.NeedsLock(l.warden.HasStrays()) })
+	return l.lock.Release(func() bool { return l.readManager() && l.lock.NeedsLock(l.inventory.HasStrays()) })
 }

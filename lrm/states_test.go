@@ -321,7 +321,7 @@ func TestCountsTheRoundsWithoutAServiceAnew(t *testing.T) {
 					w.assign("vm:100", ha.Migrate, "b").Target = elsewhere
 				}
 			}
-			w.onStart = func(action.Order) { w.drop("vm:100") }
+			w.onStart = func(action.Command) { w.drop("vm:100") }
 			round()
 			round()
 			require.Equal(w.t, []string{"worker vm:100 migrate b"}, w.only("worker"))

@@ -12,15 +12,15 @@ func (l *LRM) announce() bool {
 		return false
 	}
 	l.inherit()
-	if !l.look() { // the status must not say that no guest is here, or that no migration is open
-		l.migrations.Recall()
-		l.warden.Take()
+	if !l.prepareStatus() { // the status must not say that no guest is here, or that no migration is open
+		l.migrations.Load()
+		l.inventory.Scan()
 	}
 	if l.lock.FrozenWithoutLock() {
-		return l.file.Amend(l.warden.Guests())
+		return l.file.Amend(l.inventory.Guests())
 	}
 	if l.env.Quorate() { // else the time for which a guest waits for others would run out in vain
-		l.turns.Take() // other nodes trust this status
+		l.startOrder.Update() // other nodes trust this status
 	}
 	l.announced = l.publish()
 	return l.announced
@@ -40,45 +40,45 @@ func (l *LRM) inherit() {
 // writeStatus writes state, mode and results for the master if they have changed, or if the
 // status is about to become too old.
 func (l *LRM) writeStatus() {
-	l.look()
+	l.prepareStatus()
 	if l.lock.FrozenWithoutLock() {
-		l.file.Amend(l.warden.Guests())
-	} else if !l.file.Outdated(l.status, l.roundTime()) || l.publish() {
-		l.warden.Settle()
+		l.file.Amend(l.inventory.Guests())
+	} else if !l.file.Outdated(l.collectStatus, l.roundTime()) || l.publish() {
+		l.inventory.ResolveConflicts()
 	}
 }
 
-// look finds out what the status has to say to the other LRMs, and reports whether it could. The guests are
+// prepareStatus finds out what the status has to say to the other LRMs, and reports whether it could. The guests are
 // listed after the questions were read, so that an answer stands for a list that is as new.
-func (l *LRM) look() bool {
-	if !l.round.Consistent || !l.file.ReadRollCall(l.readManager) {
+func (l *LRM) prepareStatus() bool {
+	if !l.round.Consistent || !l.file.UpdateAnswer(l.readManager) {
 		return false
 	}
-	l.migrations.Follow()
+	l.migrations.Update()
 	l.updateWaits()
-	listed := l.warden.Take()
-	vacant := listed && l.cleanStart && len(l.warden.Guests()) == 0 && l.queue.Len() == 0
+	listed := l.inventory.Scan()
+	vacant := listed && l.cleanStart && len(l.inventory.Guests()) == 0 && l.queue.Len() == 0
 	l.file.SetFence(l.lock.AcknowledgeFence(vacant))
-	l.file.SetReport(l.lock.Report(l.warden.Guests()))
+	l.file.SetReport(l.lock.ReportUnprotected(l.inventory.Guests()))
 	l.waits.AlertOfAbsent(l.file.Answer())
 	return true
 }
 
 // publish writes the status. It returns false if that failed.
-func (l *LRM) publish() bool { return l.file.Write(l.status()) }
+func (l *LRM) publish() bool { return l.file.Write(l.collectStatus()) }
 
-// status gathers what each part has to tell.
-func (l *LRM) status() *ha.LRMStatus {
-	promise := l.lock.Promise()
+// collectStatus gathers what each part has to tell.
+func (l *LRM) collectStatus() *ha.LRMStatus {
+	promise := l.lock.SelfFenceTimeouts()
 	s := &ha.LRMStatus{
 		State: l.State(), Mode: l.Mode(), Boot: l.boot,
 		Release: release.Equal, // the packages of the node may be older or newer
-		Promise: ha.PromiseKey(promise), Watchdog: promise, Guards: l.lock.Guards(), WatchdogClosed: !l.lock.Armed(),
-		Results: l.queue.Results(), Guests: l.warden.Guests(), Answer: l.file.Answer(), Migrations: l.migrations.All(),
-		Waits: l.waits.Guests(), NodeWait: l.waits.Node(), Order: l.turns.Unready(), Health: l.health.Status(),
+		Promise: ha.PromiseKey(promise), Watchdog: promise, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
+		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.Answer(), Migrations: l.migrations.All(),
+		Waits: l.waits.Guests(), NodeWait: l.waits.Node(), Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
 	}
 	if s.WatchdogClosed && len(s.Guests) == 0 {
-		s.Farewell = l.shutdown.Farewell()
+		s.Farewell = l.shutdown.CleanMarker()
 	}
 	if s.Mode == ha.ModeDisarm && l.round.Manager.NodeRequest[l.round.Node].Maintenance {
 		// Any master takes another mode for the end of the maintenance, and sends the guests back.

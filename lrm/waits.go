@@ -8,8 +8,8 @@ import (
 
 // updateWaits collects from all parts why services of this node are delayed.
 func (l *LRM) updateWaits() {
-	waits := l.runner.Waits()
-	maps.Copy(waits, l.turns.Waits())
+	waits := l.runner.CollectWaits()
+	maps.Copy(waits, l.startOrder.Waits())
 	node := l.nodeWait()
 	if node.Holds() {
 		for sid, s := range l.round.Services {
@@ -45,7 +45,7 @@ func (l *LRM) nodeWait() ha.Wait {
 // does not run.
 func (l *LRM) awaitsRepair(sid ha.SID) bool {
 	s := l.round.Services[sid]
-	if s == nil || !s.State.KeepsWatchdog() || s.Node != l.round.Node || !l.round.Runs(sid) || l.migrations.Of(sid).Paused {
+	if s == nil || !s.State.KeepsWatchdog() || s.Node != l.round.Node || !l.round.IsRunning(sid) || l.migrations.Of(sid).Paused {
 		return false
 	}
 	state := l.env.RunState(sid)

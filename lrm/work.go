@@ -10,10 +10,10 @@ func (l *LRM) workWaiting() (alive bool, err error) {
 		if l.Mode() == ha.ModeDisarm {
 			l.writeStatus() // the master waits for the word that the watchdog is closed
 		}
-		return l.endWithoutLock()
+		return l.exitWithoutLock()
 	}
-	if len(l.turns.Unready()) > 0 {
-		l.turns.Take() // its guests may have left
+	if len(l.startOrder.Unready()) > 0 {
+		l.startOrder.Update() // its guests may have left
 	}
 	l.writeStatus()
 	if !l.round.Consistent {
@@ -26,7 +26,7 @@ func (l *LRM) workWaiting() (alive bool, err error) {
 func (l *LRM) workActive() (alive bool, err error) {
 	done, err := l.activeRound()
 	if err != nil {
-		l.round.Complain(ha.LevelErr, "", "got unexpected error - %v", err)
+		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 	}
 	l.writeStatus()
 	if done {
@@ -68,7 +68,7 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 		// The file system may come back soon.
 		return l.endRound()
 	}
-	if l.shutdown.MoveTimedOut() {
+	if l.shutdown.TickMoveTimeout() {
 		l.shutdown.StopRemaining()
 		l.lock.EndMaintenance()
 		l.writeStatus()
@@ -76,7 +76,7 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 	}
 	done := false
 	if l.round.ActiveServices() == 0 {
-		working, err := l.runOrders()
+		working, err := l.runQueue()
 		if err != nil {
 			return true, err
 		}
@@ -103,22 +103,22 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 
 // manageServices queues the master's orders for services of this node, and runs them.
 func (l *LRM) manageServices() error {
-	l.runner.Tidy()
-	if len(l.turns.Held()) > 0 {
-		l.runner.AwaitWorkers() // the end of one may be what another waits for
+	l.runner.Prune()
+	if len(l.startOrder.Held()) > 0 {
+		l.runner.CollectResults() // the end of one may be what another waits for
 	}
-	if news := l.turns.Take(); l.migrations.Follow() || news {
+	if news := l.startOrder.Update(); l.migrations.Update() || news {
 		l.writeStatus()
 	}
-	if l.lock.HasNewGuards() {
+	if l.lock.HasUnpublishedProtection() {
 		l.writeStatus()
 	}
-	l.runner.QueueOrders(l.Mode() == ha.ModeDisarm)
+	l.runner.QueueCommands(l.Mode() == ha.ModeDisarm)
 	return l.runner.Run()
 }
 
-// runOrders runs the orders in the queue, and returns how many are not finished.
-func (l *LRM) runOrders() (working int, err error) {
+// runQueue runs the orders in the queue, and returns how many are not finished.
+func (l *LRM) runQueue() (working int, err error) {
 	err = l.runner.Run()
 	return l.queue.Len(), err
 }

@@ -101,22 +101,22 @@ func (in *insides) observe(r health.Request) health.Observation {
 	return o
 }
 
-// Examine implements [lrm.Insides]. It takes no time.
+// Examine implements [lrm.HealthProber]. It takes no time.
 func (in *insides) Examine(requests []health.Request) {
 	for _, r := range requests {
 		in.observations = append(in.observations, in.observe(r))
 	}
 }
 
-// Observations implements [lrm.Insides].
-func (in *insides) Observations() []health.Observation {
+// Observations implements [lrm.HealthProber].
+func (in *insides) TakeObservations() []health.Observation {
 	all := in.observations
 	in.observations = nil
 	return all
 }
 
-// AgentAnswers implements [lrm.Insides].
-func (in *insides) AgentAnswers(sid ha.SID) bool {
+// PollAgent implements [lrm.HealthProber].
+func (in *insides) PollAgent(sid ha.SID) bool {
 	g := in.cfs.guests[sid]
 	if g == nil || !in.lrm.node.running[sid] || sid.Type() != "vm" || !in.cfs.Traits(sid).Agent || g.failures[ailAgent] != 0 {
 		return false

@@ -27,8 +27,8 @@ func (i isolator) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, 
 	return policy, 0, nil
 }
 
-// BesidePerl is false, as a simulated cluster has only one stack.
-func (i isolator) BesidePerl() (bool, error) { return false, nil }
+// HasPerlDaemons is false, as a simulated cluster has only one stack.
+func (i isolator) HasPerlDaemons() (bool, error) { return false, nil }
 
 // LastServices implements [isolation.Env].
 func (i isolator) LastServices() map[ha.SID]ha.ServiceConfig { return nil } // the files are never out of reach
@@ -40,7 +40,7 @@ func (i isolator) Limit(ha.Epoch) {}
 func (i isolator) Killed(ha.SID) bool { return false }
 
 // Silence implements [isolation.Env].
-func (i isolator) Silence(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
+func (i isolator) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
 	ended := slices.DeleteFunc(slices.Clone(guests), func(sid ha.SID) bool { return !i.node.hasProcess(sid) })
 	for _, sid := range ended {
 		delete(i.node.running, sid)
@@ -53,10 +53,10 @@ func (i isolator) Silence(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID,
 func (i isolator) Rejoin() { i.node.workers = nil }
 
 // Isolated implements [isolation.Env].
-func (i isolator) Isolated() *ha.Isolation { return i.node.isolated }
+func (i isolator) LoadIsolation() *ha.Isolation { return i.node.isolated }
 
-// KeepIsolated implements [isolation.Env].
-func (i isolator) KeepIsolated(record *ha.Isolation) { i.node.isolated = record }
+// SaveIsolation implements [isolation.Env].
+func (i isolator) SaveIsolation(record *ha.Isolation) { i.node.isolated = record }
 
 // RemoveLock implements [isolation.Env].
 func (i isolator) RemoveLock(sid ha.SID, locks []string) (string, error) {
@@ -66,5 +66,5 @@ func (i isolator) RemoveLock(sid ha.SID, locks []string) (string, error) {
 	return i.RemoveLocks(sid, locks, i.node.name)
 }
 
-// TellOfIsolation logs the subject of the notification.
-func (i isolator) TellOfIsolation(subject, text string) { i.Alert(subject, text) }
+// AlertIsolation logs the subject of the notification.
+func (i isolator) AlertIsolation(subject, text string) { i.Alert(subject, text) }

@@ -11,7 +11,7 @@ import (
 type Daemons struct {
 	CRM     func(env crm.Env, cfg crm.Config) CRM
 	LRM     func(env lrm.Env, agent Agent) LRM
-	Execute func(env action.Env, agent Agent, o action.Order, cfg ha.ServiceConfig, configured bool) action.Outcome
+	Execute func(env action.Env, agent Agent, o action.Command, cfg ha.ServiceConfig, configured bool) action.Outcome
 }
 
 // Agent handles the guests for such a stack, which may also ask whether one runs.

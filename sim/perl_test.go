@@ -19,7 +19,7 @@ func reference() Daemons {
 		LRM: func(env lrm.Env, agent Agent) LRM {
 			return perllrm.New(env, agent, perllrm.Config{Process: process})
 		},
-		Execute: func(env action.Env, agent Agent, o action.Order, cfg ha.ServiceConfig, configured bool) action.Outcome {
+		Execute: func(env action.Env, agent Agent, o action.Command, cfg ha.ServiceConfig, configured bool) action.Outcome {
 			return perllrm.Execute(env, agent, o, cfg, configured)
 		},
 	}

@@ -71,8 +71,8 @@ func (p *process) Announce(n crm.Notice) { p.logAs("email", n.Subject) }
 // Alert logs the subject of the notification.
 func (p *process) Alert(subject, _ string) { p.logAs("email", subject) }
 
-// CallForHelp is the same.
-func (p *process) CallForHelp(subject, text string) { p.Alert(subject, text) }
+// AlertFencing is the same.
+func (p *process) AlertFencing(subject, text string) { p.Alert(subject, text) }
 
 // NodeName returns the name of the node.
 func (p *process) NodeName() string { return p.node.name }

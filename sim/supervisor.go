@@ -93,7 +93,7 @@ func (s *supervisor) startLRM(n *node) {
 }
 
 // execute executes an order of an LRM.
-func (s *supervisor) execute(e action.Env, plain agent, o action.Order, cfg ha.ServiceConfig, configured bool) action.Outcome {
+func (s *supervisor) execute(e action.Env, plain agent, o action.Command, cfg ha.ServiceConfig, configured bool) action.Outcome {
 	a := needyAgent{plain}
 	if s.asPerl() {
 		return s.perl.Execute(e, a, o, cfg, configured)

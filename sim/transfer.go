@@ -144,12 +144,12 @@ func (n *node) resume(sid ha.SID) {
 	n.running[sid] = true
 }
 
-var _ action.Mender = needyAgent{}
+var _ action.Repairer = needyAgent{}
 
-// RunState implements [action.Mender].
+// RunState implements [action.Repairer].
 func (a agent) RunState(sid ha.SID) (string, error) { return a.env.RunState(sid), nil }
 
-// Resume implements [action.Mender].
+// Resume implements [action.Repairer].
 func (a agent) Resume(sid ha.SID) error {
 	if a.env.RunState(sid) != ha.RunStatePaused {
 		return fmt.Errorf("service '%s' is not paused", sid)
@@ -158,7 +158,7 @@ func (a agent) Resume(sid ha.SID) error {
 	return nil
 }
 
-// Unlock implements [action.Mender].
+// Unlock implements [action.Repairer].
 func (a agent) Unlock(sid ha.SID) error {
 	if g := a.cfs.guests[sid]; g == nil || g.Node != a.node.name {
 		return fmt.Errorf("service '%s' is not on node '%s'", sid, a.node.name)

@@ -16,7 +16,7 @@ type worker struct {
 }
 
 // StartWorker starts an order.
-func (e *env) StartWorker(o action.Order) error {
+func (e *env) StartWorker(o action.Command) error {
 	if e.dc.maxWorkers == 0 {
 		return errors.New("the simulation has no workers")
 	}
@@ -37,8 +37,8 @@ func (e *env) StartWorker(o action.Order) error {
 	return nil
 }
 
-// FinishedWorkers returns the workers that have finished.
-func (e *env) FinishedWorkers() []action.Finished {
+// ReapWorkers returns the workers that have finished.
+func (e *env) ReapWorkers() []action.Finished {
 	e.stepMigrations()
 	var done []action.Finished
 	left := e.node.workers[:0]

@@ -20,7 +20,7 @@ func Reference() sim.Daemons {
 		LRM: func(env lrm.Env, agent sim.Agent) sim.LRM {
 			return perllrm.New(env, agent, perllrm.Config{Process: process})
 		},
-		Execute: func(env action.Env, agent sim.Agent, o action.Order, cfg ha.ServiceConfig, configured bool) action.Outcome {
+		Execute: func(env action.Env, agent sim.Agent, o action.Command, cfg ha.ServiceConfig, configured bool) action.Outcome {
 			return perllrm.Execute(env, agent, o, cfg, configured)
 		},
 	}

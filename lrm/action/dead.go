@@ -6,9 +6,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// endDead ends a guest that was found dead, unless it is not the same any more or must be left alone.
+// stopDead ends a guest that was found dead, unless it is not the same any more or must be left alone.
 // A container may shut down first, as its kernel works.
-func (x *execution) endDead() Outcome {
+func (x *execution) stopDead() Outcome {
 	timeouts := []string{x.Timeout}
 	if x.SID.Type() == "ct" {
 		timeouts = []string{"", x.Timeout}

@@ -29,7 +29,7 @@ func TestTheWorkerLooksAgainBeforeItEndsAGuest(t *testing.T) {
 		w.services[c.sid] = ha.ServiceConfig{Node: here}
 		w.guests.running[c.sid], w.guests.life = true, "1"
 		c.change(w)
-		out := action.Execute(w, &w.guests, action.Order{SID: c.sid, State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, w.services[c.sid], true)
+		out := action.Execute(w, &w.guests, action.Command{SID: c.sid, State: ha.RequestStop, Timeout: "0", DeadLife: "1"}, w.services[c.sid], true)
 		require.Equal(t, c.code, out.Code, name)
 		require.Equal(t, c.acts, w.acts(), name)
 	}

@@ -19,22 +19,22 @@ type Env interface {
 // The outcome depends only on the state of the guest before and after the action, see
 // judge. Errors of the API are only logged: a start that was refused because the guest runs
 // has succeeded.
-func Execute(env Env, agent Agent, o Order, cfg ha.ServiceConfig, configured bool) Outcome {
-	x := execution{env: env, agent: agent, Order: o}
+func Execute(env Env, agent Agent, o Command, cfg ha.ServiceConfig, configured bool) Outcome {
+	x := execution{env: env, agent: agent, Command: o}
 	// The LRM itself orders a stop when the node goes down. The guest must end even if it
 	// was removed from the configuration.
 	own := o.UID == "" && o.State == ha.RequestStop
-	if code, refused := x.refused(configured || own); refused {
+	if code, refused := x.precheck(configured || own); refused {
 		return Outcome{Code: code}
 	}
 	if o.DeadLife != "" {
-		return x.endDead()
+		return x.stopDead()
 	}
-	before, ended := x.look()
+	before, ended := x.inspectAndRepair()
 	if ended != nil {
 		return *ended
 	}
-	out := judge(o, env.NodeName(), cfg.Node, before)
+	out := outcomeOf(o, env.NodeName(), cfg.Node, before)
 	switch {
 	case out.Code != ha.ExitError && out.Lock == "":
 		x.logSkipped(out.Code)
@@ -61,7 +61,7 @@ func Execute(env Env, agent Agent, o Order, cfg ha.ServiceConfig, configured boo
 	if !after.Here {
 		listed = o.Target // the list of guests may be older than the move
 	}
-	out = judge(o, env.NodeName(), listed, after)
+	out = outcomeOf(o, env.NodeName(), listed, after)
 	if errors.Is(apiErr, ha.ErrNoResult) && out.Code == ha.ExitError {
 		return Outcome{Code: ha.ExitNotRun, Err: apiErr} // the action may never have begun
 	}
@@ -74,15 +74,15 @@ func Execute(env Env, agent Agent, o Order, cfg ha.ServiceConfig, configured boo
 type execution struct {
 	env   Env
 	agent Agent
-	Order
+	Command
 }
 
 func (x *execution) log(level ha.Level, format string, args ...any) {
 	x.env.Log(ha.Entry{Level: level, SID: x.SID, Text: fmt.Sprintf(format, args...)})
 }
 
-// refused returns the exit code of orders that fail without a look at the guest.
-func (x *execution) refused(configured bool) (code ha.ExitCode, refused bool) {
+// precheck returns the exit code of orders that fail without a look at the guest.
+func (x *execution) precheck(configured bool) (code ha.ExitCode, refused bool) {
 	switch {
 	case !x.agent.Handles(x.SID.Type()):
 		x.log(ha.LevelErr, "service type '%s' not implemented", x.SID.Type())

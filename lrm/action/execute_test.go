@@ -15,20 +15,20 @@ import (
 // For each order: what the LRM does, what it logs, and the result.
 func TestExecute(t *testing.T) {
 	const sid = ha.SID("vm:100")
-	start, stop := action.Order{State: ha.Started}, action.Order{State: ha.RequestStop}
-	move := func(state ha.ServiceState) action.Order { return action.Order{State: state, Target: elsewhere} }
+	start, stop := action.Command{State: ha.Started}, action.Command{State: ha.RequestStop}
+	move := func(state ha.ServiceState) action.Command { return action.Command{State: state, Target: elsewhere} }
 	running := func(a *agent) { a.running[sid] = true }
 	locked := func(a *agent) { a.locks[sid] = "backup" }
 	fails := func(a *agent) { a.startErr, a.shutdownErr, a.migrateErr = errBroken, errBroken, errBroken }
 	late := func(a *agent) { a.lateErr = errors.New("rename of the task list failed") }
 	refuses := func(a *agent) { a.checkErr = errors.New("too old") }
 	notMoved := []string{"err: service vm:100 not moved - too old"}
-	with := func(o action.Order, change func(*action.Order)) action.Order { change(&o); return o }
+	with := func(o action.Command, change func(*action.Command)) action.Command { change(&o); return o }
 	failed := action.Outcome{Code: ha.ExitError}
 	byLock := action.Outcome{Code: ha.ExitTryAgain, Lock: "backup"}
 
 	for name, test := range map[string]struct {
-		order action.Order
+		order action.Command
 		guest []func(*agent)
 		out   action.Outcome
 		want  []string
@@ -55,18 +55,18 @@ func TestExecute(t *testing.T) {
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"start, still locked": {
-			order: with(start, func(o *action.Order) { o.Lock = "backup" }), guest: []func(*agent){locked}, out: byLock,
+			order: with(start, func(o *action.Command) { o.Lock = "backup" }), guest: []func(*agent){locked}, out: byLock,
 		},
 		"start, locked by another one now": {
-			order: with(start, func(o *action.Order) { o.Lock = "snapshot" }), guest: []func(*agent){locked}, out: byLock,
+			order: with(start, func(o *action.Command) { o.Lock = "snapshot" }), guest: []func(*agent){locked}, out: byLock,
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"start, whose worker was killed": {
-			order: with(start, func(o *action.Order) { o.Lost = true }), out: failed,
+			order: with(start, func(o *action.Command) { o.Lost = true }), out: failed,
 			want: []string{"warning: unable to start service vm:100"},
 		},
 		"start, whose worker was killed behind it": {
-			order: with(start, func(o *action.Order) { o.Lost = true }), guest: []func(*agent){running},
+			order: with(start, func(o *action.Command) { o.Lost = true }), guest: []func(*agent){running},
 		},
 		"stop": {
 			order: stop, guest: []func(*agent){running},
@@ -80,7 +80,7 @@ func TestExecute(t *testing.T) {
 			},
 		},
 		"stop, whose worker was killed": {
-			order: with(stop, func(o *action.Order) { o.Lost = true }), guest: []func(*agent){running},
+			order: with(stop, func(o *action.Command) { o.Lost = true }), guest: []func(*agent){running},
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"},
 		},
 		"stop, refused": {
@@ -100,7 +100,7 @@ func TestExecute(t *testing.T) {
 			want: []string{"info: stopping service vm:100", "agent shutdown vm:100 "},
 		},
 		"stop by force, locked": {
-			order: with(stop, func(o *action.Order) { o.Force = true }), guest: []func(*agent){running, locked},
+			order: with(stop, func(o *action.Command) { o.Force = true }), guest: []func(*agent){running, locked},
 			want: []string{"info: stopping service vm:100", "agent halt vm:100", "info: service status vm:100 stopped"},
 		},
 		"migrate": {order: move(ha.Migrate), guest: []func(*agent){running}, want: []string{"agent migrate vm:100 node2"}},
@@ -115,7 +115,7 @@ func TestExecute(t *testing.T) {
 			},
 		},
 		"migrate with options": {
-			order: with(move(ha.Migrate), func(o *action.Order) { o.Options = `{"a":1}` }), want: []string{`agent migrate vm:100 node2{"a":1}`},
+			order: with(move(ha.Migrate), func(o *action.Command) { o.Options = `{"a":1}` }), want: []string{`agent migrate vm:100 node2{"a":1}`},
 		},
 		"migrate, target refused":  {order: move(ha.Migrate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
 		"relocate, target refused": {order: move(ha.Relocate), guest: []func(*agent){running, refuses}, out: failed, want: notMoved},
@@ -130,7 +130,7 @@ func TestExecute(t *testing.T) {
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"migrate to nowhere": {
-			order: action.Order{State: ha.Migrate}, out: failed,
+			order: action.Command{State: ha.Migrate}, out: failed,
 			want: []string{"err: migrate 'vm:100' failed - missing target", "err: service vm:100 not moved (migration error)"},
 		},
 		"balance, runs": {
@@ -147,12 +147,12 @@ func TestExecute(t *testing.T) {
 			want: []string{"info: starting service vm:100", "agent start vm:100"},
 		},
 		"error": {
-			order: action.Order{State: ha.Error},
+			order: action.Command{State: ha.Error},
 			want: []string{"err: service vm:100 is in an error state and needs manual intervention." +
 				" Look up 'ERROR RECOVERY' in the documentation."},
 		},
 		"a state of a newer stack": {
-			order: action.Order{State: "dance"}, out: action.Outcome{Code: ha.ExitUnknownCommand}, want: []string{"err: implement me (cmd 'dance')"},
+			order: action.Command{State: "dance"}, out: action.Outcome{Code: ha.ExitUnknownCommand}, want: []string{"err: implement me (cmd 'dance')"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -183,13 +183,13 @@ func TestExecuteElsewhere(t *testing.T) {
 	} {
 		w := newWorld()
 		w.services["vm:100"] = ha.ServiceConfig{Node: elsewhere}
-		out := action.Execute(w, &w.guests, action.Order{SID: "vm:100", State: state, Target: elsewhere}, w.services["vm:100"], true)
+		out := action.Execute(w, &w.guests, action.Command{SID: "vm:100", State: state, Target: elsewhere}, w.services["vm:100"], true)
 		require.Equal(t, action.Outcome{Code: want.code}, out, state)
 		require.Equal(t, want.log, w.take())
 	}
 	w := newWorld()
-	require.Equal(t, action.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, action.Order{SID: "vm:100"}, ha.ServiceConfig{}, false))
-	require.Equal(t, action.Outcome{Code: ha.ExitUnknownServiceType}, action.Execute(w, &w.guests, action.Order{SID: "fa:1"}, ha.ServiceConfig{}, true))
+	require.Equal(t, action.Outcome{Code: ha.ExitUnknownService}, action.Execute(w, &w.guests, action.Command{SID: "vm:100"}, ha.ServiceConfig{}, false))
+	require.Equal(t, action.Outcome{Code: ha.ExitUnknownServiceType}, action.Execute(w, &w.guests, action.Command{SID: "fa:1"}, ha.ServiceConfig{}, true))
 }
 
 // A service is removed from the configuration while its node goes down. Its guest is
@@ -198,7 +198,7 @@ func TestExecuteStopsAGuestThatIsNoServiceAnyMore(t *testing.T) {
 	w := newWorld()
 	w.services["vm:100"] = ha.ServiceConfig{Node: here} // the node of the guest
 	w.guests.running["vm:100"] = true
-	own := action.Order{SID: "vm:100", State: ha.RequestStop}
+	own := action.Command{SID: "vm:100", State: ha.RequestStop}
 	require.Equal(t, action.Outcome{Acted: true}, action.Execute(w, &w.guests, own, ha.ServiceConfig{}, false))
 	require.False(t, w.guests.running["vm:100"])
 	require.Equal(t, []string{"info: stopping service vm:100", "agent shutdown vm:100 ", "info: service status vm:100 stopped"}, w.take())

@@ -10,8 +10,8 @@ import (
 	"pveha/lrm/stray"
 )
 
-// mender is an agent whose one VM has a run state.
-type mender struct {
+// repairer is an agent whose one VM has a run state.
+type repairer struct {
 	*agent
 
 	state     string
@@ -19,19 +19,19 @@ type mender struct {
 	resumeErr error
 }
 
-func (m *mender) RunState(ha.SID) (string, error) { return m.state, nil }
+func (m *repairer) RunState(ha.SID) (string, error) { return m.state, nil }
 
-func (m *mender) Life(ha.SID) (life, task string, err error) { return "", m.task, nil }
+func (m *repairer) Life(ha.SID) (life, task string, err error) { return "", m.task, nil }
 
-func (m *mender) Resume(ha.SID) error {
+func (m *repairer) Resume(ha.SID) error {
 	return m.act("resume vm:100", m.resumeErr, func() { m.state = ha.RunStateRunning })
 }
 
-func (m *mender) Kill(sid ha.SID) error {
+func (m *repairer) Kill(sid ha.SID) error {
 	return m.act("kill vm:100", nil, func() { delete(m.running, sid) })
 }
 
-func (m *mender) Unlock(sid ha.SID) error {
+func (m *repairer) Unlock(sid ha.SID) error {
 	delete(m.locks, sid)
 	return m.act("unlock vm:100", nil, func() {})
 }
@@ -40,29 +40,29 @@ func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
 	const sid, done, again = ha.SID("vm:100"), ha.ExitSuccess, ha.ExitTryAgain
 	came, void := ha.Migration{From: elsewhere}, ha.Migration{From: elsewhere, Void: true}
 	for name, c := range map[string]struct {
-		vm     mender
+		vm     repairer
 		lock   string
 		record ha.Migration
 		code   ha.ExitCode
 		want   []string
 	}{
-		"an empty QEMU":             {mender{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
-		"a copy that may be old":    {mender{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
-		"a guest that has arrived":  {mender{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
-		"one that does not resume":  {mender{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
-		"one that was paused":       {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
-		"one whose resume was lost": {mender{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
-		"one that runs":             {mender{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
-		"no QEMU":                   {mender{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
-		"a source that has sent it": {mender{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},
-		"a task that is at work":    {mender{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
-		"the lock of a person":      {mender{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
+		"an empty QEMU":             {repairer{state: ha.RunStateEmpty}, "", void, again, []string{"kill"}},
+		"a copy that may be old":    {repairer{state: ha.RunStatePaused}, "", void, again, []string{"kill"}},
+		"a guest that has arrived":  {repairer{state: ha.RunStatePaused}, ha.LockMigrate, came, done, []string{"resume", "unlock"}},
+		"one that does not resume":  {repairer{state: ha.RunStatePaused, resumeErr: errBroken}, ha.LockMigrate, came, again, []string{"resume", "kill", "unlock"}},
+		"one that was paused":       {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{From: elsewhere, Paused: true}, done, []string{"unlock"}},
+		"one whose resume was lost": {repairer{state: ha.RunStatePaused}, "", came, done, []string{"resume"}},
+		"one that runs":             {repairer{state: ha.RunStateRunning}, ha.LockMigrate, came, done, []string{"unlock"}},
+		"no QEMU":                   {repairer{}, ha.LockMigrate, came, done, []string{"unlock", "start"}},
+		"a source that has sent it": {repairer{state: ha.RunStateHanded}, ha.LockMigrate, ha.Migration{From: here}, again, []string{"unlock"}},
+		"a task that is at work":    {repairer{state: ha.RunStateHanded, task: "qmigrate"}, ha.LockMigrate, ha.Migration{From: here}, again, nil},
+		"the lock of a person":      {repairer{state: ha.RunStatePaused}, ha.LockMigrate, ha.Migration{}, done, nil},
 	} {
 		w := newWorld()
 		w.services[sid] = ha.ServiceConfig{Node: here}
 		c.vm.agent = &w.guests
 		w.guests.running[sid], w.guests.locks[sid] = c.vm.state != "", c.lock
-		out := action.Execute(w, &c.vm, action.Order{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
+		out := action.Execute(w, &c.vm, action.Command{SID: sid, UID: "uid", State: ha.Started, Migration: c.record}, w.services[sid], true)
 		var want []string
 		for _, act := range c.want {
 			want = append(want, "agent "+act+" vm:100")
@@ -94,8 +94,8 @@ func TestTheSourceOfAMigrationIsJudgedByTheEvidence(t *testing.T) {
 		w := newWorld()
 		w.services[sid] = ha.ServiceConfig{Node: here}
 		w.guests.running[sid] = true
-		vm := &mender{agent: &w.guests, state: ha.RunStateHanded, resumeErr: c.resumeErr}
-		order := action.Order{SID: sid, UID: "uid", State: c.order, Migration: ha.Migration{From: here}, Evidence: c.evidence}
+		vm := &repairer{agent: &w.guests, state: ha.RunStateHanded, resumeErr: c.resumeErr}
+		order := action.Command{SID: sid, UID: "uid", State: c.order, Migration: ha.Migration{From: here}, Evidence: c.evidence}
 		out := action.Execute(w, vm, order, w.services[sid], true)
 		require.ElementsMatch(t, c.want, w.acts(), name)
 		require.Equal(t, c.code, out.Code, name)

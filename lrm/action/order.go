@@ -7,8 +7,8 @@ import (
 	"pveha/lrm/stray"
 )
 
-// Order is an order for one service.
-type Order struct {
+// Command is an order for one service.
+type Command struct {
 	SID     ha.SID
 	UID     string          // from the master; "" for a stop that the LRM orders itself
 	State   ha.ServiceState // the requested state
@@ -33,7 +33,7 @@ type Order struct {
 }
 
 // OwnStop returns a stop that the LRM orders itself.
-func OwnStop(sid ha.SID) Order { return Order{SID: sid, State: ha.RequestStop} }
+func OwnStop(sid ha.SID) Command { return Command{SID: sid, State: ha.RequestStop} }
 
 // Finished is an order that has ended.
 type Finished struct {

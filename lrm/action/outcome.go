@@ -2,10 +2,10 @@ package action
 
 import "pveha/internal/ha"
 
-// judge returns the outcome of an order from the state g of the guest on node. All exit
+// outcomeOf returns the outcome of an order from the state g of the guest on node. All exit
 // codes for guests come from here. listed is the node of the guest in the guest list, which
 // may be slightly out of date.
-func judge(o Order, node, listed string, g ha.Guest) Outcome {
+func outcomeOf(o Command, node, listed string, g ha.Guest) Outcome {
 	switch o.State {
 	case ha.Started:
 		if g.Here && g.Runs {

@@ -65,14 +65,14 @@ func TestJudge(t *testing.T) {
 	} {
 		for _, state := range c.states {
 			t.Run(c.what+", "+string(state), func(t *testing.T) {
-				o := Order{State: state}
+				o := Command{State: state}
 				if slices.Contains(moves, state) {
 					o.Target = other
 				}
-				require.Equal(t, c.want, judge(o, node, c.listed, c.guest))
+				require.Equal(t, c.want, outcomeOf(o, node, c.listed, c.guest))
 			})
 		}
 	}
-	require.Equal(t, success, judge(Order{State: ha.Relocate, Target: node}, node, node, rests), "it is there already")
-	require.Equal(t, failed, judge(Order{State: ha.Migrate}, node, node, runs), "to nowhere")
+	require.Equal(t, success, outcomeOf(Command{State: ha.Relocate, Target: node}, node, node, rests), "it is there already")
+	require.Equal(t, failed, outcomeOf(Command{State: ha.Migrate}, node, node, runs), "to nowhere")
 }

@@ -20,7 +20,7 @@ import (
 	"pveha/testbed/kit/await"
 )
 
-var _ action.Mender = (*Agent)(nil)
+var _ action.Repairer = (*Agent)(nil)
 
 func stateAnswer(state string) string {
 	return fmt.Sprintf(`{"return": {"status": %q}, "id": "$ID"}`, state)

@@ -76,7 +76,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 
 // order carries out the master's order to start the service, and repeats it as the LRM does.
 func (b *bed) order(record ha.Migration) {
-	o := action.Order{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
+	o := action.Command{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
 	await.True(b.t, "the end of the order", func() bool {
 		out := action.Execute(b, b.agent, o, ha.ServiceConfig{Node: b.NodeName()}, true)
 		require.NoError(b.t, out.Err)

@@ -32,7 +32,7 @@ type lonely struct {
 	server   *os.Process
 	export   string // the address of the disk on that server
 	watcher  *Watcher
-	silencer quiet.Silencer
+	silencer quiet.Quiescer
 	limit    time.Duration // of the stop
 
 	closedAt *counters // of the disk, when the watchdog was closed
@@ -63,7 +63,7 @@ func (l *lonely) boot() {
 	l.watcher = NewWatcher(l.agent.cfg)
 	t.Cleanup(func() { _ = l.watcher.Close() })
 	await.True(t, "the watch", func() bool { alive, _ := l.watcher.Alive(theVM); return alive })
-	l.silencer = quiet.Silencer{Guests: l.watcher, Proc: t.TempDir()}
+	l.silencer = quiet.Quiescer{Guests: l.watcher, Proc: t.TempDir()}
 	l.show(1)
 	l.show(l.vm.cmd.Process.Pid)
 	l.progress()
@@ -79,23 +79,23 @@ func (l *lonely) Now() ha.Epoch                             { return 0 }
 func (l *lonely) Monotonic() ha.Epoch                       { return 50 }
 func (l *lonely) LastServices() map[ha.SID]ha.ServiceConfig { return nil }
 func (l *lonely) Killed(sid ha.SID) bool                    { return l.watcher.Killed(sid) }
-func (l *lonely) Isolated() *ha.Isolation                   { return nil }
-func (l *lonely) KeepIsolated(*ha.Isolation)                {}
+func (l *lonely) LoadIsolation() *ha.Isolation              { return nil }
+func (l *lonely) SaveIsolation(*ha.Isolation)               {}
 func (l *lonely) Rejoin()                                   {}
 func (l *lonely) Fed() (at, timeout ha.Epoch, armed bool)   { return 0, 60, true }
 func (l *lonely) OnFeed(func())                             {}
 func (l *lonely) SetAlarm(ha.Epoch)                         {}
 func (l *lonely) Managed() []ha.SID                         { return []ha.SID{theVM} }
 func (l *lonely) Processes() ([]ha.SID, error)              { return l.Managed(), nil }
-func (l *lonely) Expected() []ha.SID                        { return nil }
+func (l *lonely) Incoming() []ha.SID                        { return nil }
 
-func (l *lonely) Silence(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
+func (l *lonely) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
 	ctx, cancel := context.WithTimeout(l.t.Context(), l.limit)
 	defer cancel()
-	return l.silencer.Silence(ctx, guests)
+	return l.silencer.Quiesce(ctx, guests)
 }
 
-func (l *lonely) CloseOverQuiet([]ha.SID) error {
+func (l *lonely) CloseAfterQuiesce([]ha.SID) error {
 	l.closedAt = new(l.counters())
 	return nil
 }
@@ -113,7 +113,7 @@ func (j onlyLog) Log(e ha.Entry)   { j.bed.Log(e) }
 func (l *lonely) stop() (closed bool) {
 	round := view.New(onlyLog{bed: l.bed})
 	round.Services = map[ha.SID]*ha.ServiceStatus{theVM: {Node: round.Node, State: ha.Started}}
-	return isolation.New(l, round, l, nil).Stop()
+	return isolation.New(l, round, l, nil).StopGuests()
 }
 
 // stall stops the server while a write of the guest is in its socket. The guest writes 18 times a second, and one

@@ -103,7 +103,7 @@ func (s *switchOver) endTarget() {
 
 // work lets a worker on the source carry out the order to migrate once more, as the LRM does when the task has died.
 func (s *switchOver) work(evidence *stray.Evidence) ha.ExitCode {
-	o := action.Order{SID: theVM, UID: "uid", State: ha.Migrate, Target: "node2", Migration: ha.Migration{From: s.NodeName()}, Evidence: evidence}
+	o := action.Command{SID: theVM, UID: "uid", State: ha.Migrate, Target: "node2", Migration: ha.Migration{From: s.NodeName()}, Evidence: evidence}
 	out := action.Execute(s.bed, s.agent, o, ha.ServiceConfig{Node: s.NodeName()}, true)
 	require.NoError(s.t, out.Err)
 	return out.Code
@@ -117,8 +117,8 @@ func (s *switchOver) answerOf(node string, role ha.Role, q *qemu) stray.Evidence
 
 // judgeTarget returns the verdict of the target's LRM on its QEMU.
 func (s *switchOver) judgeTarget() stray.Verdict {
-	c := stray.Copy{Here: "node2", Owner: s.NodeName(), State: s.state(s.target), Leftover: true}
-	verdict, _ := stray.Judge(c, s.answerOf(s.NodeName(), ha.RoleOwn, s.source))
+	c := stray.GuestCopy{Here: "node2", Owner: s.NodeName(), State: s.state(s.target), Leftover: true}
+	verdict, _ := stray.JudgeCopy(c, s.answerOf(s.NodeName(), ha.RoleOwn, s.source))
 	return verdict
 }
 
@@ -138,12 +138,12 @@ func TestQemuSourceKeepsMemory(t *testing.T) {
 				s := newSwitchOver(t, attach, disk)
 				before := s.wipeDisk()
 				require.Equal(t, ha.ExitTryAgain, s.work(nil))
-				require.Equal(t, stray.Wait, s.judgeTarget())
+				require.Equal(t, stray.VerdictWait, s.judgeTarget())
 				require.Zero(t, s.counters(), "neither QEMU has run since the transfer")
 
 				answer := s.answerOf("node2", ha.RoleIncoming, s.target)
 				require.Equal(t, ha.ExitError, s.work(&answer), "the migration has failed")
-				require.Equal(t, stray.Kill, s.judgeTarget())
+				require.Equal(t, stray.VerdictKill, s.judgeTarget())
 				s.endTarget()
 
 				await.True(t, "the guest counts on", func() bool { return s.counters().Steps > before.Steps })

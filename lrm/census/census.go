@@ -1,5 +1,5 @@
 // Package census knows which managed guests are on this node, and what the other nodes say of theirs. Its
-// [Warden] acts on that by the rule of package stray.
+// [Inventory] acts on that by the rule of package stray.
 package census
 
 import (
@@ -33,7 +33,7 @@ type Env interface {
 	Reclaim(sid ha.SID, from string) error
 	Kill(sid ha.SID) error
 	Alert(subject, text string)
-	CallForHelp(subject, text string)
+	AlertFencing(subject, text string)
 }
 
 // Migrations are the records of package migration.
@@ -48,13 +48,13 @@ type census struct {
 	queue      *orders.Queue
 	migrations Migrations
 
-	guests   map[ha.SID]ha.Presence // as they are published
-	owners   map[ha.SID]string      // of those whose configuration is elsewhere
-	origins  map[ha.SID]origin      // of those that have a process
-	doubts   map[ha.SID]doubt
-	statuses map[string]sighting // of the other LRMs
+	guests    map[ha.SID]ha.Presence // as they are published
+	owners    map[ha.SID]string      // of those whose configuration is elsewhere
+	origins   map[ha.SID]origin      // of those that have a process
+	conflicts map[ha.SID]conflict
+	statuses  map[string]seenStatus // of the other LRMs
 
-	kept      map[ha.SID]bool // see kept.go
+	exclusive map[ha.SID]bool // see kept.go
 	protected bool            // the watchdog is open
 }
 
@@ -68,29 +68,29 @@ const (
 	resident             // the guest has run in it
 )
 
-// doubt is why a process needs a verdict of [stray.Judge].
-type doubt struct {
-	kind  doubtKind
+// conflict is why a process needs a verdict of [stray.JudgeCopy].
+type conflict struct {
+	kind  conflictKind
 	owner string // the node that has the configuration
 }
 
-type doubtKind int
+type conflictKind int
 
 const (
-	strayGuest      doubtKind = iota + 1 // it runs without its configuration
-	leftover                             // see [stray.Copy.Leftover]
-	abandonedSource                      // it has sent the guest, and the task has ended without moving the configuration
+	strayGuest      conflictKind = iota + 1 // it runs without its configuration
+	leftover                                // see [stray.GuestCopy.Leftover]
+	abandonedSource                         // it has sent the guest, and the task has ended without moving the configuration
 )
 
-// Take looks at the processes, and then at the configuration. So the target of a migration is never found
+// Scan looks at the processes, and then at the configuration. So the target of a migration is never found
 // running without the configuration, which has moved before. If that cannot be read, the last list stays,
 // and Take returns false.
-func (c *census) Take() bool {
+func (c *census) Scan() bool {
 	status := c.round.Manager
 	here, entries := c.round.Node, status.ServiceStatus
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
 		if node != here && status.NodeStatus[node] == ha.NodeUnknown {
-			_, _, _ = c.sight(node) // the time to die begins now, and not when its guests are recovered
+			_, _, _ = c.observeStatus(node) // the time to die begins now, and not when its guests are recovered
 		}
 	}
 	sids, configured, err := c.processes()
@@ -99,7 +99,7 @@ func (c *census) Take() bool {
 	}
 	guests := map[ha.SID]ha.Presence{}
 	for sid, j := range c.queue.All() {
-		if j.Order.State == ha.Started {
+		if j.Command.State == ha.Started {
 			guests[sid] = ha.Presence{Role: ha.RoleStarting}
 		}
 	}
@@ -110,16 +110,16 @@ func (c *census) Take() bool {
 	}
 	origins := make(map[ha.SID]origin, len(sids))
 	c.owners = map[ha.SID]string{}
-	c.doubts = map[ha.SID]doubt{}
+	c.conflicts = map[ha.SID]conflict{}
 	for _, sid := range sids {
 		if cfg := configured[sid]; cfg.Node == "" || cfg.Node == here {
-			guests[sid], origins[sid] = c.takeOwn(sid)
+			guests[sid], origins[sid] = c.classifyOwn(sid)
 		} else {
-			guests[sid], origins[sid] = c.takeForeign(sid, cfg, entries[sid])
+			guests[sid], origins[sid] = c.classifyForeign(sid, cfg, entries[sid])
 		}
 	}
 	c.guests, c.origins = guests, origins
-	c.noteKept()
+	c.updateExclusive()
 	c.reportGuests()
 	return true
 }
@@ -150,8 +150,8 @@ func (c *census) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error) {
 	return sids, configured, err
 }
 
-// takeOwn looks at a process whose configuration is here.
-func (c *census) takeOwn(sid ha.SID) (ha.Presence, origin) {
+// classifyOwn looks at a process whose configuration is here.
+func (c *census) classifyOwn(sid ha.SID) (ha.Presence, origin) {
 	here, record := c.round.Node, c.migrations.Of(sid)
 	if record.From == "" {
 		return ha.Presence{}, resident
@@ -165,13 +165,13 @@ func (c *census) takeOwn(sid ha.SID) (ha.Presence, origin) {
 	}
 	// A worker removes the lock when it finds that the task has ended.
 	if lock, err := c.env.GuestLock(sid, here); err == nil && lock != ha.LockMigrate && !record.Paused {
-		c.doubts[sid] = doubt{abandonedSource, here}
+		c.conflicts[sid] = conflict{abandonedSource, here}
 	}
 	return ha.Presence{State: state}, received
 }
 
-// takeForeign looks at a process whose configuration is on another node.
-func (c *census) takeForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.ServiceStatus) (ha.Presence, origin) {
+// classifyForeign looks at a process whose configuration is on another node.
+func (c *census) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.ServiceStatus) (ha.Presence, origin) {
 	here := c.round.Node
 	c.owners[sid] = cfg.Node
 	p := ha.Presence{Role: ha.RoleMoving, State: c.env.RunState(sid)}
@@ -183,7 +183,7 @@ func (c *census) takeForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.ServiceStat
 	case s.ArrivesAt(here):
 		p.Role = ha.RoleIncoming
 		return p, from
-	case p.State == "", c.round.ByHand(cfg), s.State.Moves() && s.Node == here, job.Running && job.Order.State.Moves():
+	case p.State == "", c.round.ManuallyControlled(cfg), s.State.Moves() && s.Node == here, job.Running && job.Command.State.Moves():
 		return p, from
 	}
 	if p.State != ha.RunStateRunning {
@@ -196,11 +196,11 @@ func (c *census) takeForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.ServiceStat
 		}
 	}
 	if p.Hollow() || p.State == ha.RunStatePaused && from == received {
-		c.doubts[sid] = doubt{leftover, cfg.Node}
+		c.conflicts[sid] = conflict{leftover, cfg.Node}
 		return p, from
 	}
 	p.Role = ha.RoleStray
-	c.doubts[sid] = doubt{strayGuest, cfg.Node}
+	c.conflicts[sid] = conflict{strayGuest, cfg.Node}
 	return p, from
 }
 

@@ -15,25 +15,25 @@ import (
 func (c *census) NoteWatchdog(protected bool) {
 	c.protected = protected
 	if !protected {
-		clear(c.kept)
+		clear(c.exclusive)
 	}
 }
 
-// dropKept is called with each manager status that is read.
-func (c *census) dropKept(status *ha.ManagerStatus) {
-	maps.DeleteFunc(c.kept, func(sid ha.SID, _ bool) bool { return !c.startedHere(status.ServiceStatus[sid]) })
+// dropExclusive is called with each manager status that is read.
+func (c *census) dropExclusive(status *ha.ManagerStatus) {
+	maps.DeleteFunc(c.exclusive, func(sid ha.SID, _ bool) bool { return !c.startedHere(status.ServiceStatus[sid]) })
 }
 
-// noteKept is called with each new list.
-func (c *census) noteKept() {
+// updateExclusive is called with each new list.
+func (c *census) updateExclusive() {
 	for sid, p := range c.guests {
 		if p.Role == ha.RoleStarting {
 			continue
 		}
 		if c.protected && p == (ha.Presence{}) && c.startedHere(c.round.Manager.ServiceStatus[sid]) {
-			c.kept[sid] = true
+			c.exclusive[sid] = true
 		} else {
-			delete(c.kept, sid)
+			delete(c.exclusive, sid)
 		}
 	}
 }

@@ -8,16 +8,16 @@ import (
 	"pveha/lrm/stray"
 )
 
-// sighting identifies a status of another LRM, and says since when this node has seen it, by its
+// seenStatus identifies a status of another LRM, and says since when this node has seen it, by its
 // monotonic clock. An LRM without its lock answers roll calls and leaves the timestamp as it is.
-type sighting struct {
+type seenStatus struct {
 	written ha.Epoch
 	echo    string
 	since   ha.Epoch
 }
 
-// sight reads the status of another LRM, and returns for how long this node has seen it unchanged.
-func (c *census) sight(node string) (*ha.LRMStatus, ha.Epoch, error) {
+// observeStatus reads the status of another LRM, and returns for how long this node has seen it unchanged.
+func (c *census) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error) {
 	lrm, err := c.env.ReadLRMStatus(node)
 	if ha.OfOneFile(err) {
 		lrm = &ha.LRMStatus{} // the master says that it is damaged
@@ -26,17 +26,17 @@ func (c *census) sight(node string) (*ha.LRMStatus, ha.Epoch, error) {
 	}
 	now := c.env.Monotonic()
 	if last, known := c.statuses[node]; !known || last.written != lrm.Timestamp || last.echo != lrm.Answer.Echo {
-		c.statuses[node] = sighting{lrm.Timestamp, lrm.Answer.Echo, now}
+		c.statuses[node] = seenStatus{lrm.Timestamp, lrm.Answer.Echo, now}
 	}
 	return lrm, now - c.statuses[node].since, nil
 }
 
-// lists is what the other nodes say, by guest.
-type lists map[ha.SID][]stray.Listing
+// listingsByGuest is what the other nodes say, by guest.
+type listingsByGuest map[ha.SID][]stray.Listing
 
-// others reads what the other nodes say about their guests, in the files and in their guest reports.
+// collectListings reads what the other nodes say about their guests, in the files and in their guest reports.
 // current has the nodes with a current answer.
-func (c *census) others(current map[string]bool) (lists, error) {
+func (c *census) collectListings(current map[string]bool) (listingsByGuest, error) {
 	nodes, err := c.env.Online()
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func (c *census) others(current map[string]bool) (lists, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := lists{}
+	all := listingsByGuest{}
 	for _, claim := range claims {
 		if claim.Node != c.round.Node && (claim.Unprotected || nodes[claim.Node] || !c.fencedSinceItsList(claim.Node)) {
 			l := stray.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
@@ -64,14 +64,14 @@ func (c *census) others(current map[string]bool) (lists, error) {
 }
 
 // addList adds the guests in the status of one node. base has what its listings have in common.
-func (c *census) addList(all lists, base stray.Listing) error {
-	lrm, age, err := c.sight(base.Node)
+func (c *census) addList(all listingsByGuest, base stray.Listing) error {
+	lrm, age, err := c.observeStatus(base.Node)
 	if err != nil {
 		return err
 	}
 	base.Seen = c.statuses[base.Node].since
 	if lrm.Guests == nil {
-		c.addListless(all, base, lrm)
+		c.addInferred(all, base, lrm)
 		return nil
 	}
 	if c.env.ListIsVoid(base.Node, lrm) {
@@ -106,11 +106,11 @@ func (c *census) fencedSinceItsList(node string) bool {
 	return lrm.Timestamp < fenced.Times[len(fenced.Times)-1]
 }
 
-// addListless adds what can be told of an LRM that publishes no list, such as the Perl one, about the
+// addInferred adds what can be told of an LRM that publishes no list, such as the Perl one, about the
 // guests that are here while that node has their configuration. It runs one if its current status has
 // the result of a successful start, which it renews in each round. It starts nothing while it waits for
 // its lock. In any other case the guest may be about to run there.
-func (c *census) addListless(all lists, base stray.Listing, lrm *ha.LRMStatus) {
+func (c *census) addInferred(all listingsByGuest, base stray.Listing, lrm *ha.LRMStatus) {
 	if base.Current && lrm.State == ha.LRMWaitForAgentLock {
 		return
 	}

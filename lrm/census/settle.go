@@ -12,39 +12,39 @@ import (
 	"pveha/lrm/stray"
 )
 
-// Settle deals with the local processes that are in doubt. It is called when they have been published.
+// ResolveConflicts deals with the local processes that are in doubt. It is called when they have been published.
 //
 // Each new doubt starts a roll call. A node that answers it has read this node's list, so it begins no
 // start of the guest, and its own list is newer than the doubt.
-func (w *Warden) Settle() {
+func (w *Inventory) ResolveConflicts() {
 	w.forgetFinished()
 	clear(w.evidence)
-	for sid, d := range w.doubts {
-		if w.asked[sid] != d {
+	for sid, d := range w.conflicts {
+		if w.announced[sid] != d {
 			w.env.RestartBarrier()
 			break
 		}
 	}
-	w.asked = maps.Clone(w.doubts)
-	if len(w.doubts) == 0 || !w.env.EnsureCurrent() {
+	w.announced = maps.Clone(w.conflicts)
+	if len(w.conflicts) == 0 || !w.env.EnsureCurrent() {
 		return
 	}
 	replies := w.env.CollectReplies()
-	if !w.Take() { // with the files as they are after the answers
+	if !w.Scan() { // with the files as they are after the answers
 		return
 	}
-	others, err := w.others(replies.Current)
+	others, err := w.collectListings(replies.Current)
 	if err != nil {
 		return
 	}
-	for _, sid := range slices.Sorted(maps.Keys(w.doubts)) {
-		d := w.doubts[sid]
-		if w.asked[sid] != d {
+	for _, sid := range slices.Sorted(maps.Keys(w.conflicts)) {
+		d := w.conflicts[sid]
+		if w.announced[sid] != d {
 			continue
 		}
 		evidence := stray.Evidence{Listings: others[sid], OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
 		if d.kind != abandonedSource {
-			w.carryOut(sid, d, evidence)
+			w.resolve(sid, d, evidence)
 		} else if w.env.EnsureGuestLists() { // a resume needs what a start needs
 			w.evidence[sid] = &evidence
 		}
@@ -53,19 +53,19 @@ func (w *Warden) Settle() {
 
 // Evidence returns what a worker needs to judge the source of a migration that has broken off, or nil.
 // That is left to a worker, because a resume calls the API.
-func (w *Warden) Evidence(sid ha.SID) *stray.Evidence { return w.evidence[sid] }
+func (w *Inventory) Evidence(sid ha.SID) *stray.Evidence { return w.evidence[sid] }
 
-// carryOut judges a process whose configuration is on another node.
-func (w *Warden) carryOut(sid ha.SID, d doubt, evidence stray.Evidence) {
-	c := stray.Copy{Here: w.round.Node, Owner: d.owner, State: w.guests[sid].State, Migration: w.migrations.Of(sid), Leftover: d.kind == leftover}
-	verdict, other := stray.Judge(c, evidence)
+// resolve judges a process whose configuration is on another node.
+func (w *Inventory) resolve(sid ha.SID, d conflict, evidence stray.Evidence) {
+	c := stray.GuestCopy{Here: w.round.Node, Owner: d.owner, State: w.guests[sid].State, Migration: w.migrations.Of(sid), Leftover: d.kind == leftover}
+	verdict, other := stray.JudgeCopy(c, evidence)
 	var err error
 	switch verdict {
-	case stray.Kill:
+	case stray.VerdictKill:
 		err = w.env.Kill(sid)
-	case stray.Reclaim:
+	case stray.VerdictReclaim:
 		err = w.env.Reclaim(sid, c.Owner)
-	case stray.Wait, stray.Keep, stray.Resume:
+	case stray.VerdictWait, stray.VerdictKeep, stray.VerdictResume:
 		if c.Leftover || !evidence.Complete {
 			return
 		}
@@ -74,15 +74,15 @@ func (w *Warden) carryOut(sid ha.SID, d doubt, evidence stray.Evidence) {
 	if err != nil {
 		failure = fmt.Sprintf(" has failed - %v", err)
 	}
-	if c.Leftover && verdict == stray.Kill {
-		if text := fmt.Sprintf(action.LeftoverText, sid, c.State) + failure; w.news(sid, text) {
+	if c.Leftover && verdict == stray.VerdictKill {
+		if text := fmt.Sprintf(action.LeftoverText, sid, c.State) + failure; w.markLogged(sid, text) {
 			w.round.Logf(ha.LevelWarning, sid, "%s", text)
 		}
 		return
 	}
 	step, explanation := describe(sid, verdict, other)
 	subject := fmt.Sprintf("%s runs on node '%s' but belongs to node '%s': %s%s", sid, c.Here, c.Owner, step, failure)
-	if w.news(sid, subject) {
+	if w.markLogged(sid, subject) {
 		w.round.Logf(ha.LevelErr, sid, "%s", subject)
 		w.record.Remark(sid, history.Remark{Subject: history.SubjectPlacement, Text: subject})
 		w.env.Alert(subject, subject+".\n"+explanation)
@@ -92,16 +92,16 @@ func (w *Warden) carryOut(sid ha.SID, d doubt, evidence stray.Evidence) {
 // describe returns what is done about a guest without its configuration, and why.
 func describe(sid ha.SID, verdict stray.Verdict, other string) (step, explanation string) {
 	switch verdict {
-	case stray.Reclaim:
+	case stray.VerdictReclaim:
 		return "moving its configuration here",
 			platform.Text("It ran without its configuration, and no other node runs it. {The cluster file system|The cluster store} may have lost other changes of that time too.")
-	case stray.Kill:
+	case stray.VerdictKill:
 		explanation = fmt.Sprintf("It runs on node '%s' too.", other)
 		if sid.Type() != ha.AddressType {
 			explanation += " Check its disks: both copies may have written to them."
 		}
 		return "stopping it here", explanation
-	case stray.Wait, stray.Keep, stray.Resume:
+	case stray.VerdictWait, stray.VerdictKeep, stray.VerdictResume:
 	}
 	return fmt.Sprintf("waiting for node '%s'", other),
 		fmt.Sprintf("It runs without its configuration. No node starts it meanwhile, and it is left alone until it is clear whether it runs on node '%s' too.", other)

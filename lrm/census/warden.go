@@ -14,41 +14,41 @@ import (
 	"pveha/lrm/view"
 )
 
-// Warden holds back what could make a guest run twice, and deals with guests that run without their configuration.
-type Warden struct {
+// Inventory holds back what could make a guest run twice, and deals with guests that run without their configuration.
+type Inventory struct {
 	census
 	record history.Sink
 
-	asked    map[ha.SID]doubt // the doubts that were published before the last roll call
-	evidence map[ha.SID]*stray.Evidence
-	wanted   map[ha.SID]wish    // starts for which the lists were read
-	told     map[ha.SID]string  // what the log has about a stray, or about a start that is held back
-	holders  map[ha.SID]ha.Wait // of the starts that are held back because of another node
+	announced map[ha.SID]conflict // the doubts that were published before the last roll call
+	evidence  map[ha.SID]*stray.Evidence
+	starts    map[ha.SID]pendingStart // starts for which the lists were read
+	logged    map[ha.SID]string       // what the log has about a stray, or about a start that is held back
+	holders   map[ha.SID]ha.Wait      // of the starts that are held back because of another node
 }
 
-// wish is the order of a start, and when the lists were first read for it.
-type wish struct {
+// pendingStart is the order of a start, and when the lists were first read for it.
+type pendingStart struct {
 	uid   string
 	since ha.Epoch
 }
 
-// NewWarden returns a warden that has taken no census yet.
-func NewWarden(env Env, round *view.Round, queue *orders.Queue, migrations Migrations, record history.Sink) *Warden {
-	w := &Warden{
-		census: census{env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]sighting{}},
-		record: record, evidence: map[ha.SID]*stray.Evidence{}, wanted: map[ha.SID]wish{}, told: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
+// New returns a warden that has taken no census yet.
+func New(env Env, round *view.Round, queue *orders.Queue, migrations Migrations, record history.Sink) *Inventory {
+	w := &Inventory{
+		census: census{env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]seenStatus{}},
+		record: record, evidence: map[ha.SID]*stray.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
 	}
-	w.kept = map[ha.SID]bool{}
-	round.OnRead(w.dropKept)
+	w.exclusive = map[ha.SID]bool{}
+	round.OnRead(w.dropExclusive)
 	return w
 }
 
 // Guests returns the list that the status publishes. The caller must not change it.
-func (w *Warden) Guests() map[ha.SID]ha.Presence { return w.guests }
+func (w *Inventory) Guests() map[ha.SID]ha.Presence { return w.guests }
 
 // HasStrays reports whether the warden deals with a guest that runs here without its configuration.
-func (w *Warden) HasStrays() bool {
-	for _, d := range w.asked {
+func (w *Inventory) HasStrays() bool {
+	for _, d := range w.announced {
 		if d.kind == strayGuest {
 			return true
 		}
@@ -56,17 +56,17 @@ func (w *Warden) HasStrays() bool {
 	return false
 }
 
-// HasDoubts reports whether any process waits for a verdict.
-func (w *Warden) HasDoubts() bool { return len(w.asked) > 0 }
+// HasConflicts reports whether any process waits for a verdict.
+func (w *Inventory) HasConflicts() bool { return len(w.announced) > 0 }
 
-// Holds returns which of the orders must wait, and why. On old files no order is carried out, except for the
+// HoldBack returns which of the orders must wait, and why. On old files no order is carried out, except for the
 // check of a guest that runs here. It changes the list.
-func (w *Warden) Holds(held []action.Order) []orders.Hold {
-	held = slices.DeleteFunc(held, func(o action.Order) bool {
+func (w *Inventory) HoldBack(held []action.Command) []orders.Hold {
+	held = slices.DeleteFunc(held, func(o action.Command) bool {
 		if o.State != ha.Started {
 			return o.UID == ""
 		}
-		return w.round.Runs(o.SID) && o.Migration.From == "" // else it may be resumed
+		return w.round.IsRunning(o.SID) && o.Migration.From == "" // else it may be resumed
 	})
 	if len(held) == 0 {
 		return nil
@@ -74,27 +74,27 @@ func (w *Warden) Holds(held []action.Order) []orders.Hold {
 	if !w.env.EnsureCurrent() {
 		return w.holdAll(held, w.env.ExplainNotCurrent())
 	}
-	held = slices.DeleteFunc(held, func(o action.Order) bool { return o.State != ha.Started || w.round.Runs(o.SID) })
+	held = slices.DeleteFunc(held, func(o action.Command) bool { return o.State != ha.Started || w.round.IsRunning(o.SID) })
 	if len(held) == 0 {
 		return nil
 	}
 	w.reportGuests()
 	var holds []orders.Hold
 	if !w.env.EnsureGuestLists() {
-		inDoubt := slices.DeleteFunc(slices.Clone(held), func(o action.Order) bool { return w.kept[o.SID] })
+		inDoubt := slices.DeleteFunc(slices.Clone(held), func(o action.Command) bool { return w.exclusive[o.SID] })
 		holds = w.holdAll(inDoubt, w.env.ExplainNotListed())
-		held = slices.DeleteFunc(held, func(o action.Order) bool { return !w.kept[o.SID] })
+		held = slices.DeleteFunc(held, func(o action.Command) bool { return !w.exclusive[o.SID] })
 	}
 	if len(held) == 0 {
 		return holds
 	}
-	others, err := w.others(nil)
+	others, err := w.collectListings(nil)
 	if err != nil {
 		return append(holds, w.holdAll(held, ha.WaitStore.UntilEvent())...)
 	}
 	for _, o := range held {
 		if wait := w.awaitHolder(o, others[o.SID]); wait.Holds() {
-			holds = append(holds, orders.Hold{Order: o, Wait: wait})
+			holds = append(holds, orders.Hold{Command: o, Wait: wait})
 		}
 	}
 	return holds
@@ -102,10 +102,10 @@ func (w *Warden) Holds(held []action.Order) []orders.Hold {
 
 // holdAll holds orders for one reason. A start that is known to need the administrator keeps that reason,
 // which will outlast the other.
-func (w *Warden) holdAll(held []action.Order, wait ha.Wait) []orders.Hold {
+func (w *Inventory) holdAll(held []action.Command, wait ha.Wait) []orders.Hold {
 	holds := make([]orders.Hold, len(held))
 	for i, o := range held {
-		holds[i] = orders.Hold{Order: o, Wait: wait}
+		holds[i] = orders.Hold{Command: o, Wait: wait}
 		if known := w.holders[o.SID]; known.Admin {
 			holds[i].Wait = known
 		}
@@ -114,23 +114,23 @@ func (w *Warden) holdAll(held []action.Order, wait ha.Wait) []orders.Hold {
 }
 
 // awaitHolder returns the wait of a start for another node that may have its guest, if there is one.
-func (w *Warden) awaitHolder(o action.Order, listings []stray.Listing) ha.Wait {
+func (w *Inventory) awaitHolder(o action.Command, listings []stray.Listing) ha.Wait {
 	sid := o.SID
-	if w.wanted[sid].uid != o.UID {
-		w.wanted[sid] = wish{o.UID, w.env.Monotonic()}
+	if w.starts[sid].uid != o.UID {
+		w.starts[sid] = pendingStart{o.UID, w.env.Monotonic()}
 	}
-	holder := stray.Holder(listings, w.wanted[sid].since)
+	holder := stray.Holder(listings, w.starts[sid].since)
 	if holder == "" {
 		delete(w.holders, sid)
-		delete(w.told, sid)
+		delete(w.logged, sid)
 		return ha.Wait{}
 	}
 	wait := waitForHolder(holder, listings)
 	w.holders[sid] = wait
 	if _, hasProcess := w.origins[sid]; hasProcess { // the order is only a check
-		delete(w.told, sid)
+		delete(w.logged, sid)
 	} else {
-		w.explainHold(sid, wait)
+		w.reportHold(sid, wait)
 	}
 	return wait
 }
@@ -151,40 +151,40 @@ func waitForHolder(holder string, listings []stray.Listing) ha.Wait {
 	return wait
 }
 
-func (w *Warden) news(sid ha.SID, text string) bool {
-	last := w.told[sid]
-	w.told[sid] = text
+func (w *Inventory) markLogged(sid ha.SID, text string) bool {
+	last := w.logged[sid]
+	w.logged[sid] = text
 	return last != text
 }
 
 // forgetFinished drops what is remembered of starts and doubts that are over.
-func (w *Warden) forgetFinished() {
+func (w *Inventory) forgetFinished() {
 	services := w.round.Manager.ServiceStatus
 	maps.DeleteFunc(w.holders, func(sid ha.SID, _ ha.Wait) bool {
 		s := services[sid]
 		return s == nil || s.State != ha.Started || s.Node != w.round.Node
 	})
-	maps.DeleteFunc(w.wanted, func(sid ha.SID, _ wish) bool { return services[sid] == nil })
-	maps.DeleteFunc(w.told, func(sid ha.SID, _ string) bool {
-		_, doubted := w.doubts[sid]
+	maps.DeleteFunc(w.starts, func(sid ha.SID, _ pendingStart) bool { return services[sid] == nil })
+	maps.DeleteFunc(w.logged, func(sid ha.SID, _ string) bool {
+		_, doubted := w.conflicts[sid]
 		return !doubted && !w.holders[sid].Holds()
 	})
 }
 
-// explainHold logs once why a start is held back, and notifies the administrator if the wait does not end
+// reportHold logs once why a start is held back, and notifies the administrator if the wait does not end
 // by itself.
-func (w *Warden) explainHold(sid ha.SID, wait ha.Wait) {
+func (w *Inventory) reportHold(sid ha.SID, wait ha.Wait) {
 	holder := wait.What
 	text := platform.Sprintf("service '%s' is not started while node '%s' says that its {guest} may be there", sid, holder)
 	if wait.Admin {
 		text = platform.Sprintf("service '%s' is not started: node '%s' is lost, and has reported that the {guest} runs there without a watchdog. "+
 			"Bring the node back, or switch it off and run '%s'", sid, holder, ha.ConfirmCommand(holder))
 	}
-	if !w.news(sid, text) {
+	if !w.markLogged(sid, text) {
 		return
 	}
 	w.round.Logf(ha.LevelWarning, sid, "%s", text)
 	if wait.Admin {
-		w.env.CallForHelp(fmt.Sprintf("HA needs a person: %s may still run on lost node '%s'", sid, holder), text+".")
+		w.env.AlertFencing(fmt.Sprintf("HA needs a person: %s may still run on lost node '%s'", sid, holder), text+".")
 	}
 }

@@ -23,35 +23,35 @@ func (n *node) Reclaim(ha.SID, string) error           { n.done = append(n.done,
 
 func (n *node) Kill(ha.SID) error { n.done = append(n.done, "kill"); return nil }
 
-func (*node) Of(ha.SID) ha.Migration  { return ha.Migration{} }
-func (*node) CallForHelp(_, _ string) {}
+func (*node) Of(ha.SID) ha.Migration   { return ha.Migration{} }
+func (*node) AlertFencing(_, _ string) {}
 
 // newNode returns a node that is to start vm:100, and another that lists some guests.
-func newNode(listed map[ha.SID]ha.Presence) (*node, *census.Warden) {
+func newNode(listed map[ha.SID]ha.Presence) (*node, *census.Inventory) {
 	n := &node{Node: lrmtest.New()}
 	n.Assign("vm:100", ha.Started, "a")
 	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time, Guests: listed}
-	return n, census.NewWarden(n, n.Round, orders.NewQueue(nil), n, nil)
+	return n, census.New(n, n.Round, orders.NewQueue(nil), n, nil)
 }
 
 func TestAStartIsHeldWhileAnotherNodeListsTheGuest(t *testing.T) {
-	start := action.Order{SID: "vm:100", UID: "a", State: ha.Started}
+	start := action.Command{SID: "vm:100", UID: "a", State: ha.Started}
 	listed := map[ha.SID]ha.Presence{"vm:100": {}}
 	_, w := newNode(listed)
-	hold := orders.Hold{Order: start, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}
-	require.Equal(t, []orders.Hold{hold}, w.Holds([]action.Order{start, action.OwnStop("vm:101")}))
+	hold := orders.Hold{Command: start, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}
+	require.Equal(t, []orders.Hold{hold}, w.HoldBack([]action.Command{start, action.OwnStop("vm:101")}))
 	clear(listed)
-	require.Empty(t, w.Holds([]action.Order{start}))
+	require.Empty(t, w.HoldBack([]action.Command{start}))
 }
 
 func TestAStrayIsReclaimedUnlessItIsTheSecondCopy(t *testing.T) {
 	for want, listed := range map[string]map[ha.SID]ha.Presence{"reclaim": {}, "kill": {"vm:100": {}}} {
 		n, w := newNode(listed)
 		n.Runs["vm:100"], n.Configs["vm:100"] = true, ha.ServiceConfig{Node: lrmtest.Elsewhere}
-		w.Take()
+		w.Scan()
 		require.Equal(t, ha.RoleStray, w.Guests()["vm:100"].Role)
 		require.Empty(t, n.done, "it is published first")
-		w.Settle()
+		w.ResolveConflicts()
 		require.True(t, w.HasStrays())
 		require.Equal(t, []string{want}, n.done)
 	}

@@ -21,8 +21,8 @@ const (
 )
 
 const (
-	// proofMisses is how many questions must stay unanswered within the time without disk I/O.
-	proofMisses = 3
+	// deadMisses is how many questions must stay unanswered within the time without disk I/O.
+	deadMisses = 3
 	// sureMisses is after how many an agent is known to be silent. No freeze can begin then.
 	sureMisses = 2
 )
@@ -49,28 +49,28 @@ type Watch struct {
 	sid  ha.SID
 	rule Rule
 
-	life    string
-	seen    ha.Epoch // the last request about which something is known; at first the begin of the watch
-	finding Finding
-	trouble string   // why the last observation is unknown
-	proven  bool     // the last observation shows that the guest is dead
-	rest    ha.Epoch // no restart before
+	life          string
+	seen          ha.Epoch // the last request about which something is known; at first the begin of the watch
+	finding       Finding
+	trouble       string   // why the last observation is unknown
+	confirmedDead bool     // the last observation shows that the guest is dead
+	notBefore     ha.Epoch // no restart before
 
 	agent agent
 }
 
 // agent is what is known of the agent of a VM, or of the command in a container.
 type agent struct {
-	answered bool
-	frozen   bool // by its last answer
-	doubt    bool // a freeze may have begun since its last answer, and may keep it busy
-	misses   int  // questions since its last answer
-	asked    ha.Epoch
-	quiet    *quiet // nil: silence is not counted now
+	answered    bool
+	frozen      bool // by its last answer
+	maybeFrozen bool // a freeze may have begun since its last answer, and may keep it busy
+	misses      int  // questions since its last answer
+	asked       ha.Epoch
+	silence     *silence // nil: silence is not counted now
 }
 
-// quiet is a time without answers and without disk I/O.
-type quiet struct {
+// silence is a time without answers and without disk I/O.
+type silence struct {
 	since    ha.Epoch
 	requests uint64
 	misses   int
@@ -92,7 +92,7 @@ func (w *Watch) Apply(rule Rule) {
 		w.agent = agent{}
 	}
 	if rule != w.rule {
-		w.finding, w.proven, w.agent.quiet = Finding{}, false, nil
+		w.finding, w.confirmedDead, w.agent.silence = Finding{}, false, nil
 	}
 	w.rule = rule
 }
@@ -102,10 +102,10 @@ func (w *Watch) container() bool { return w.sid.Type() == "ct" || w.sid.Type() =
 
 // Request returns what is to be found out now, or false if the rule checks nothing.
 func (w *Watch) Request(now ha.Epoch) (Request, bool) {
-	a, q := w.agent, w.agent.quiet
+	a, q := w.agent, w.agent.silence
 	r := Request{SID: w.sid, At: now, Command: w.rule.Command, TCP: w.rule.TCP, HTTP: w.rule.HTTP, Counters: a.answered && a.misses > 0}
-	if q != nil && now-q.since >= w.rule.Silence && now >= w.rest {
-		r.Decisive = !q.enough || w.container() || !a.doubt && now-a.asked >= retryPause
+	if q != nil && now-q.since >= w.rule.Silence && now >= w.notBefore {
+		r.Decisive = !q.enough || w.container() || !a.maybeFrozen && now-a.asked >= retryPause
 	}
 	r.Ask = w.container() || r.Decisive || a.misses == 0 || now-a.asked >= Pause(a.misses, firstPause)
 	return r, w.sid.Type() != ha.AddressType && (!w.container() || !w.rule.empty())
@@ -118,11 +118,11 @@ func Pause(misses int, first ha.Epoch) ha.Epoch {
 	return min(first<<min(max(misses-1, 0), enough), maxPause)
 }
 
-// See takes an observation. They must come in the order of their requests.
-func (w *Watch) See(o Observation, now ha.Epoch) {
-	w.proven, w.trouble = false, o.Trouble
+// Observe takes an observation. They must come in the order of their requests.
+func (w *Watch) Observe(o Observation, now ha.Epoch) {
+	w.confirmedDead, w.trouble = false, o.Trouble
 	if o.State == "" || [...]string{o.Command, o.TCP, o.HTTP} != w.rule.checks() || now-o.At > MaxGap {
-		w.agent.quiet = nil
+		w.agent.silence = nil
 		return
 	}
 	if o.Life != w.life {
@@ -132,11 +132,11 @@ func (w *Watch) See(o Observation, now ha.Epoch) {
 		w.agent.suspectFreeze()
 	}
 	if o.At-w.seen > MaxGap || o.Hold != "" {
-		w.agent.quiet = nil
+		w.agent.silence = nil
 	}
 	w.seen, w.trouble = o.At, ""
 	if o.State == Running {
-		w.agent.hear(o)
+		w.agent.observe(o)
 		w.finding = w.judgeRunning(o, now)
 		return
 	}
@@ -147,7 +147,7 @@ func (w *Watch) See(o Observation, now ha.Epoch) {
 	case o.Hold != "":
 		w.finding = Finding{ha.VerdictHeld, o.Hold}
 	case o.State.Dead():
-		w.finding, w.proven = Finding{ha.VerdictDead, fmt.Sprintf("QEMU reports the state '%s'", o.State)}, true
+		w.finding, w.confirmedDead = Finding{ha.VerdictDead, fmt.Sprintf("QEMU reports the state '%s'", o.State)}, true
 	default:
 		w.finding = Finding{ha.VerdictHeld, fmt.Sprintf("it is in the state '%.40s'", o.State)}
 	}
@@ -156,19 +156,19 @@ func (w *Watch) See(o Observation, now ha.Epoch) {
 // suspectFreeze notes that somebody may have begun a freeze. The agent does one command at a time, so
 // it is silent until that has ended, also if its client has left.
 func (a *agent) suspectFreeze() {
-	a.doubt, a.quiet = a.doubt || a.misses < sureMisses, nil
+	a.maybeFrozen, a.silence = a.maybeFrozen || a.misses < sureMisses, nil
 }
 
-func (a *agent) hear(o Observation) {
+func (a *agent) observe(o Observation) {
 	switch o.Answer {
 	case NoAgent: // it was stopped on purpose, or the guest reboots
 		*a = agent{}
 	case Occupied:
 		a.suspectFreeze()
 	case Answered, Frozen:
-		*a = agent{answered: true, frozen: o.Answer == Frozen, doubt: o.Answer == Frozen}
+		*a = agent{answered: true, frozen: o.Answer == Frozen, maybeFrozen: o.Answer == Frozen}
 	case Late:
-		*a = agent{answered: true, frozen: a.frozen, doubt: a.doubt}
+		*a = agent{answered: true, frozen: a.frozen, maybeFrozen: a.maybeFrozen}
 	case Silent:
 		a.misses, a.asked = a.misses+1, o.At
 	case NotAsked:
@@ -181,7 +181,7 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 		words = commandWords
 	}
 	if w.sid.Guestless() {
-		words = wording{"its check succeeds", "its check has not succeeded since its start", "its check fails", "its check has failed for %d s"}
+		words = reasons{"its check succeeds", "its check has not succeeded since its start", "its check fails", "its check has failed for %d s"}
 		words.unproven, words.silent = fmt.Sprintf("%s (%.60s)", words.unproven, o.Trouble), fmt.Sprintf("%s (%.60s)", words.silent, o.Trouble)
 	}
 	switch {
@@ -195,15 +195,15 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 	if a.misses > 0 {
 		w.count(o, now)
 	}
-	enough := a.quiet != nil && a.quiet.enough
+	enough := a.silence != nil && a.silence.enough
 	switch {
-	case enough && a.doubt:
+	case enough && a.maybeFrozen:
 		return Finding{ha.VerdictUnsure, fmt.Sprintf(words.dead, w.rule.Silence)}
 	case enough && w.container():
-		w.proven = o.Answer == Silent
+		w.confirmedDead = o.Answer == Silent
 		return Finding{ha.VerdictDead, fmt.Sprintf(words.dead+" (%.60s)", w.rule.Silence, o.Trouble)}
 	case enough:
-		w.proven = o.Answer == Silent
+		w.confirmedDead = o.Answer == Silent
 		return Finding{ha.VerdictDead, fmt.Sprintf(words.dead, w.rule.Silence)}
 	case a.frozen:
 		return Finding{ha.VerdictHeld, "its file systems are frozen"}
@@ -218,27 +218,27 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 func (w *Watch) count(o Observation, now ha.Epoch) {
 	a := &w.agent
 	if o.DiskRequests == 0 && !w.container() {
-		a.quiet = nil
+		a.silence = nil
 		return
 	}
-	if a.quiet == nil || a.quiet.requests != o.DiskRequests {
-		a.quiet = &quiet{since: now, requests: o.DiskRequests}
+	if a.silence == nil || a.silence.requests != o.DiskRequests {
+		a.silence = &silence{since: now, requests: o.DiskRequests}
 	}
-	if q := a.quiet; o.Answer == Silent {
+	if q := a.silence; o.Answer == Silent {
 		q.misses++
-		q.enough = q.misses >= proofMisses && o.At-q.since >= w.rule.Silence
+		q.enough = q.misses >= deadMisses && o.At-q.since >= w.rule.Silence
 	}
 }
 
-// wording has the reasons for one kind of guest.
-type wording struct{ well, unproven, silent, dead string }
+// reasons has the reasons for one kind of guest.
+type reasons struct{ well, unproven, silent, dead string }
 
 var (
-	agentWords = wording{
+	agentWords = reasons{
 		well: "its agent answers", unproven: "no agent has answered, so only QEMU's state is checked",
 		silent: "its agent does not answer", dead: "its agent was silent for %d s, without any disk I/O",
 	}
-	commandWords = wording{
+	commandWords = reasons{
 		well: "its command succeeds", unproven: "its command has not succeeded yet",
 		silent: "its command fails", dead: "its command has failed for %d s",
 	}
@@ -259,11 +259,11 @@ func (w *Watch) Finding(now ha.Epoch) Finding {
 
 // Due reports whether the guest has just been shown to be dead, and in which life.
 func (w *Watch) Due(now ha.Epoch) (life string, due bool) {
-	return w.life, w.proven && now-w.seen <= maxAge && now >= w.rest
+	return w.life, w.confirmedDead && now-w.seen <= maxAge && now >= w.notBefore
 }
 
-// Tried notes an attempt to restart the guest. If it lives on, the next needs a new proof and a pause.
-func (w *Watch) Tried(now ha.Epoch) { w.Rest(now + retryPause) }
+// RecordAttempt notes an attempt to restart the guest. If it lives on, the next needs a new proof and a pause.
+func (w *Watch) RecordAttempt(now ha.Epoch) { w.Postpone(now + retryPause) }
 
-// Rest makes the guest not due before a time. Its agent is spared the questions for a proof until then.
-func (w *Watch) Rest(until ha.Epoch) { w.rest, w.proven = until, false }
+// Postpone makes the guest not due before a time. Its agent is spared the questions for a proof until then.
+func (w *Watch) Postpone(until ha.Epoch) { w.notBefore, w.confirmedDead = until, false }

@@ -48,7 +48,7 @@ func (g *guest) play(seconds ha.Epoch) ha.Epoch {
 		} else if !o.Counters {
 			o.DiskRequests = 0
 		}
-		g.See(o, g.now)
+		g.Observe(o, g.now)
 		if _, due := g.Due(g.now); due {
 			return passed
 		}
@@ -81,7 +81,7 @@ func TestSilenceWithoutDiskIOIsDeath(t *testing.T) {
 		require.Equal(t, health.Finding{Verdict: ha.VerdictDead, Reason: reason}, g.Finding(g.now))
 		_, due := g.Due(g.now + 20)
 		require.False(t, due, "the proof is too old")
-		g.Tried(g.now)
+		g.RecordAttempt(g.now)
 		require.Equal(t, ha.Epoch(60), g.play(day), "it lives on")
 	}
 }
@@ -158,7 +158,7 @@ func TestTheCountBeginsAnew(t *testing.T) {
 func TestAnObservationThatComesLateIsNoProof(t *testing.T) {
 	w := health.NewWatch("vm:100", 0)
 	for _, late := range []ha.Epoch{20, 100} {
-		w.See(health.Observation{Request: health.Request{At: 10}, Life: "1", State: health.Panicked}, 10+late)
+		w.Observe(health.Observation{Request: health.Request{At: 10}, Life: "1", State: health.Panicked}, 10+late)
 		_, due := w.Due(10 + late)
 		require.False(t, due)
 	}

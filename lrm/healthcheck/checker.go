@@ -28,13 +28,13 @@ type Env interface {
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	Policies() *policy.Applied
 	Examine(requests []health.Request)
-	Observations() []health.Observation
+	TakeObservations() []health.Observation
 	PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error)
 	Alert(subject, text string)
 }
 
-// Protection is the lock of the node and its watchdog.
-type Protection interface {
+// Lock is the lock of the node and its watchdog.
+type Lock interface {
 	// Steady reports whether the LRM is active, and nothing asks it to give up its guests.
 	Steady() bool
 	// Confirm refreshes lock and watchdog, and reports whether the node has both and is not to be fenced.
@@ -49,7 +49,7 @@ type Protection interface {
 type Checker struct {
 	env    Env
 	round  *view.Round
-	lock   Protection
+	lock   Lock
 	record history.Sink
 
 	guests   map[ha.SID]*checked // of this node, with a health policy
@@ -58,8 +58,8 @@ type Checker struct {
 	alerts   []alert // to be sent at the end of the round
 }
 
-// New returns a checker that watches no guest yet.
-func New(env Env, round *view.Round, lock Protection, record history.Sink) *Checker {
+// NewChecker returns a checker that watches no guest yet.
+func NewChecker(env Env, round *view.Round, lock Lock, record history.Sink) *Checker {
 	return &Checker{env: env, round: round, lock: lock, record: record, guests: map[ha.SID]*checked{}, crashes: crashes{}}
 }
 
@@ -73,8 +73,8 @@ type checked struct {
 	limitedUntil ha.Epoch // on the monotonic clock
 	until        ha.Epoch // the same on the wall clock
 
-	told   ha.Verdict // people know of this trouble, and the guest has not been well since
-	toldAt map[ha.Verdict]ha.Epoch
+	reported   ha.Verdict // people know of this trouble, and the guest has not been well since
+	reportedAt map[ha.Verdict]ha.Epoch
 }
 
 // alert is a line of a notification.
@@ -100,7 +100,7 @@ func (c *Checker) Check(workers Workers, publish func() bool) {
 	}
 	sids := slices.Sorted(maps.Keys(c.guests))
 	c.takeObservations()
-	c.sendOn(workers)
+	c.relocateCrashing(workers)
 	if c.round.Full && len(sids) > 0 {
 		var requests []health.Request
 		for _, sid := range sids {
@@ -113,7 +113,7 @@ func (c *Checker) Check(workers Workers, publish func() bool) {
 	}
 	for _, sid := range sids {
 		if g := c.guests[sid]; c.isChecked(sid) {
-			c.endIfDead(sid, g, workers, publish)
+			c.stopIfDead(sid, g, workers, publish)
 			c.noteFinding(sid, g)
 		}
 	}
@@ -130,7 +130,7 @@ func (c *Checker) applyPolicies() {
 	for sid, p := range policies {
 		g := c.guests[sid]
 		if g == nil && c.isChecked(sid) {
-			g = &checked{watch: health.NewWatch(sid, c.env.Monotonic()), policy: p, toldAt: map[ha.Verdict]ha.Epoch{}}
+			g = &checked{watch: health.NewWatch(sid, c.env.Monotonic()), policy: p, reportedAt: map[ha.Verdict]ha.Epoch{}}
 			c.guests[sid] = g
 		}
 		if g == nil {
@@ -138,7 +138,7 @@ func (c *Checker) applyPolicies() {
 		}
 		if p.MaxRestarts != g.policy.MaxRestarts {
 			g.limitedUntil = 0
-			g.watch.Tried(c.env.Monotonic())
+			g.watch.RecordAttempt(c.env.Monotonic())
 		}
 		g.policy = p
 		g.watch.Apply(health.Rule{Silence: p.SilenceOf(sid), Command: p.Command, TCP: p.TCP, HTTP: p.HTTP})
@@ -146,11 +146,11 @@ func (c *Checker) applyPolicies() {
 }
 
 func (c *Checker) takeObservations() {
-	for _, o := range c.env.Observations() {
+	for _, o := range c.env.TakeObservations() {
 		if g := c.guests[o.SID]; o.Crashes > 0 {
 			c.crashes.add(o.SID, o.Crashes, c.env.Monotonic())
 		} else if g != nil {
-			g.watch.See(o, c.env.Monotonic())
+			g.watch.Observe(o, c.env.Monotonic())
 		}
 	}
 }
@@ -169,7 +169,7 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 	var subject, text string
 	switch f.Verdict {
 	case ha.VerdictWell, ha.VerdictUnproven:
-		g.told = ""
+		g.reported = ""
 	case ha.VerdictIOError:
 		subject, text = "is paused by an I/O error", "is paused and is not restarted: "+f.Reason+platform.Text(". Repair the storage, then resume the {guest}")
 	case ha.VerdictUnsure:
@@ -180,15 +180,15 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 			f.Reason, view.Duration(g.limitedUntil-now), g.policy.MaxRestarts)
 	case ha.VerdictHeld, ha.VerdictSilent, ha.VerdictDead, ha.VerdictUnknown:
 	}
-	if at, before := g.toldAt[f.Verdict]; text != "" && g.told != f.Verdict && (!before || now-at >= alertPause) {
-		g.told, g.toldAt[f.Verdict] = f.Verdict, now
-		c.tell(sid, g.policy.ID, subject, text)
+	if at, before := g.reportedAt[f.Verdict]; text != "" && g.reported != f.Verdict && (!before || now-at >= alertPause) {
+		g.reported, g.reportedAt[f.Verdict] = f.Verdict, now
+		c.report(sid, g.policy.ID, subject, text)
 	}
 }
 
-// tell tells the log, the history and the administrators. subject and text go on after the name
+// report tells the log, the history and the administrators. subject and text go on after the name
 // of the guest.
-func (c *Checker) tell(sid ha.SID, policy, subject, text string) {
+func (c *Checker) report(sid ha.SID, policy, subject, text string) {
 	name := fmt.Sprintf("%s on %s ", sid, c.round.Node)
 	c.round.Logf(ha.LevelWarning, sid, "health: %s%s", name, text)
 	c.record.Remark(sid, history.Remark{Subject: history.SubjectHealth, Policy: policy, Text: name + text})
@@ -212,10 +212,10 @@ func (c *Checker) sendAlerts() {
 	c.env.Alert(subject, strings.Join(lines, "\n"))
 }
 
-// Status returns the key of the status.
-func (c *Checker) Status() map[ha.SID]ha.GuestHealth {
+// CollectStatus returns the key of the status.
+func (c *Checker) CollectStatus() map[ha.SID]ha.GuestHealth {
 	all := map[ha.SID]ha.GuestHealth{}
-	for sid, times := range c.ownRestarts() {
+	for sid, times := range c.refreshRestarts() {
 		all[sid] = ha.GuestHealth{Restarts: slices.Clone(times)}
 	}
 	for sid, g := range c.guests {

@@ -23,7 +23,7 @@ type node struct {
 	lockLost     bool
 	writeFails   bool
 	published    map[ha.SID]ha.GuestHealth
-	begun        []action.Order
+	begun        []action.Command
 }
 
 func (n *node) Policies() *policy.Applied { return n.applied }
@@ -34,7 +34,7 @@ func (n *node) Examine(requests []health.Request) {
 	}
 }
 
-func (n *node) Observations() (all []health.Observation) {
+func (n *node) TakeObservations() (all []health.Observation) {
 	all, n.observations = n.observations, nil
 	return all
 }
@@ -47,10 +47,10 @@ func (*node) Progress()       {}
 func (*node) Published() bool { return false }
 
 func (*node) Fail(ha.SID) bool                              { return false }
-func (*node) Vacancy(ha.SID) (free, inline bool)            { return true, false }
+func (*node) FreeSlot(ha.SID) (free, inline bool)           { return true, false }
 func (*node) RunInline(ha.SID, map[ha.SID]ha.ServiceConfig) {}
 
-func (n *node) Begin(o action.Order, _ bool) bool {
+func (n *node) Begin(o action.Command, _ bool) bool {
 	n.begun = append(n.begun, o)
 	return true
 }
@@ -61,10 +61,10 @@ func (n *node) check() *healthcheck.Checker {
 	n.Assign("vm:100", ha.Started, "a").Running = true
 	file, _ := hacfg.ParsePolicies("policies", []byte("health: alive\n\tall 1\n"))
 	n.applied = policy.Apply(file, policy.Cluster{Services: n.Configs, Traits: func(ha.SID) guest.Traits { return guest.Traits{} }})
-	c := healthcheck.New(n, n.Round, n, nil)
+	c := healthcheck.NewChecker(n, n.Round, n, nil)
 	for end := n.Time + 60; n.Time < end && n.begun == nil; n.Time += 10 {
 		c.Check(n, func() bool {
-			n.published = c.Status()
+			n.published = c.CollectStatus()
 			return !n.writeFails
 		})
 	}
@@ -74,14 +74,14 @@ func (n *node) check() *healthcheck.Checker {
 func TestADeadGuestIsEndedAfterItsRestartIsPublished(t *testing.T) {
 	n := &node{}
 	n.check()
-	require.Equal(t, []action.Order{{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}}, n.begun)
+	require.Equal(t, []action.Command{{SID: "vm:100", State: ha.RequestStop, Timeout: "0", DeadLife: "1"}}, n.begun)
 	require.Len(t, n.published["vm:100"].Restarts, 1)
 	require.Equal(t, []string{"vm:100 on node1 is dead and is restarted"}, n.Alerts)
 }
 
 func TestWithoutTheLockOrTheStatusNothingIsEndedOrCounted(t *testing.T) {
 	for _, n := range []*node{{lockLost: true}, {writeFails: true}} {
-		h := n.check().Status()["vm:100"]
+		h := n.check().CollectStatus()["vm:100"]
 		require.Empty(t, n.begun)
 		require.Equal(t, ha.VerdictDead, h.Verdict)
 		require.Empty(t, h.Restarts)

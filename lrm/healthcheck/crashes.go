@@ -22,26 +22,26 @@ func (all crashes) recent(sid ha.SID, now ha.Epoch) []ha.Epoch {
 	return slices.DeleteFunc(slices.Clone(all[sid]), func(at ha.Epoch) bool { return now-at >= ha.RestartWindow })
 }
 
-// Restarted counts the start of a service that had ended, and reports whether it is to move on.
-func (c *Checker) Restarted(sid ha.SID) (movesOn bool) {
+// RecordCrash counts the start of a service that had ended, and reports whether it is to move on.
+func (c *Checker) RecordCrash(sid ha.SID) (movesOn bool) {
 	c.crashes.add(sid, 1, c.env.Monotonic())
 	movesOn = c.keepsCrashing(sid)
 	if movesOn {
-		c.tellCrashes(sid)
+		c.reportCrashes(sid)
 		c.sendAlerts()
 	}
 	return movesOn
 }
 
-// sendOn is the same for services that have restarted without the LRM.
-func (c *Checker) sendOn(workers Workers) {
+// relocateCrashing is the same for services that have restarted without the LRM.
+func (c *Checker) relocateCrashing(workers Workers) {
 	maps.DeleteFunc(c.crashes, func(sid ha.SID, _ []ha.Epoch) bool {
 		s := c.round.Services[sid]
 		return s == nil || s.Node != c.round.Node || s.State != ha.Started
 	})
 	for _, sid := range slices.Sorted(maps.Keys(c.crashes)) {
 		if c.keepsCrashing(sid) && workers.Fail(sid) {
-			c.tellCrashes(sid)
+			c.reportCrashes(sid)
 		}
 	}
 }
@@ -55,11 +55,11 @@ func (c *Checker) keepsCrashing(sid ha.SID) bool {
 	return err == nil && services[sid].MaxRelocate > len(c.round.Services[sid].FailedNodes) // else it would get the state error
 }
 
-func (c *Checker) tellCrashes(sid ha.SID) {
+func (c *Checker) reportCrashes(sid ha.SID) {
 	policy := ""
 	if p := c.env.Policies().Health[sid]; p != nil {
 		policy = p.ID
 	}
-	c.tell(sid, policy, "keeps crashing", fmt.Sprintf("has crashed %d times within an hour, and moves on if another node can take it", len(c.crashes[sid])))
+	c.report(sid, policy, "keeps crashing", fmt.Sprintf("has crashed %d times within an hour, and moves on if another node can take it", len(c.crashes[sid])))
 	delete(c.crashes, sid)
 }

@@ -18,12 +18,12 @@ type restarts struct {
 	blindUntil ha.Epoch              // on the monotonic clock, if the old status was lost
 }
 
-// ownRestarts returns the restarts that still count. The first call comes before the first write of
+// refreshRestarts returns the restarts that still count. The first call comes before the first write of
 // the status.
-func (c *Checker) ownRestarts() map[ha.SID][]ha.Epoch {
+func (c *Checker) refreshRestarts() map[ha.SID][]ha.Epoch {
 	r := &c.restarts
 	if r.of == nil {
-		c.recallRestarts()
+		c.loadRestarts()
 	}
 	if len(r.of) == 0 {
 		return nil
@@ -46,9 +46,9 @@ func (c *Checker) ownRestarts() map[ha.SID][]ha.Epoch {
 	return r.of
 }
 
-// recallRestarts reads the restarts of the process before. If its status is overwritten unread, all
+// loadRestarts reads the restarts of the process before. If its status is overwritten unread, all
 // that the limit allows may have been used.
-func (c *Checker) recallRestarts() {
+func (c *Checker) loadRestarts() {
 	r := &c.restarts
 	if c.lock.Published() {
 		r.of, r.blindUntil = map[ha.SID][]ha.Epoch{}, c.env.Monotonic()+ha.RestartWindow
@@ -75,7 +75,7 @@ func (c *Checker) publishedHealth(node string) (map[ha.SID]ha.GuestHealth, error
 
 // restartWait returns for how many seconds the limit forbids to restart a guest.
 func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
-	times := slices.Clone(c.ownRestarts()[sid])
+	times := slices.Clone(c.refreshRestarts()[sid])
 	ms, err := c.env.ReadManagerStatus()
 	if err != nil {
 		return 0, err
@@ -102,7 +102,7 @@ func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
 func (c *Checker) countRestart(sid ha.SID) (undo func()) {
 	r := &c.restarts
 	now := c.env.Now()
-	if len(c.ownRestarts()) == 0 {
+	if len(c.refreshRestarts()) == 0 {
 		r.ahead = now - c.env.Monotonic()
 	}
 	r.of[sid] = append(r.of[sid], now)

@@ -8,19 +8,19 @@ import (
 	"pveha/internal/platform"
 )
 
-// readStacks notes whether the cluster has daemons of the Perl stack. After an error the last answer stays.
-func (k *Keeper) readStacks() {
-	if perl, err := k.env.BesidePerl(); err == nil {
-		k.onlyOurs = !perl
+// detectPerl notes whether the cluster has daemons of the Perl stack. After an error the last answer stays.
+func (k *Handler) detectPerl() {
+	if perl, err := k.env.HasPerlDaemons(); err == nil {
+		k.noPerl = !perl
 	}
 }
 
-// obstacleBesidePerl returns why a stop would be less safe than a reset in a cluster with Perl daemons.
+// perlObstacle returns why a stop would be less safe than a reset in a cluster with Perl daemons.
 //
 // A Perl master takes the free lock of a node as proof that nothing runs there, even for a guest that is
 // added to HA later. That is true after a reset. After a stop it is true only if no guest is left running.
-func (k *Keeper) obstacleBesidePerl(managed []ha.SID) error {
-	if k.onlyOurs {
+func (k *Handler) perlObstacle(managed []ha.SID) error {
+	if k.noPerl {
 		return nil
 	}
 	running, err := k.env.Processes()
@@ -28,7 +28,7 @@ func (k *Keeper) obstacleBesidePerl(managed []ha.SID) error {
 		return platform.Errorf("its {guests} cannot be listed - %w", err)
 	}
 	for _, sid := range running {
-		if !slices.Contains(managed, sid) && !k.round.Rests(sid) {
+		if !slices.Contains(managed, sid) && !k.round.IsStopped(sid) {
 			return fmt.Errorf("%s would keep running outside HA, and a Perl master would start it a second time if it is added", sid)
 		}
 	}

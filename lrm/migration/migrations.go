@@ -25,12 +25,12 @@ type Records struct {
 	env   Env
 	round *view.Round
 	open  map[ha.SID]ha.Migration // nil until those of the last process were read
-	// still has the services that this process has seen without an order to move. Of others it may have lost a record.
-	still map[ha.SID]bool
+	// seenAtRest has the services that this process has seen without an order to move. Of others it may have lost a record.
+	seenAtRest map[ha.SID]bool
 }
 
-// New returns records that are not read yet.
-func New(env Env, round *view.Round) *Records { return &Records{env: env, round: round} }
+// NewMigrations returns records that are not read yet.
+func NewMigrations(env Env, round *view.Round) *Records { return &Records{env: env, round: round} }
 
 // Of returns the record of a guest, which is zero if there is none.
 func (m *Records) Of(sid ha.SID) ha.Migration { return m.open[sid] }
@@ -38,8 +38,8 @@ func (m *Records) Of(sid ha.SID) ha.Migration { return m.open[sid] }
 // All returns a copy of the records.
 func (m *Records) All() map[ha.SID]ha.Migration { return maps.Clone(m.open) }
 
-// Recall reads the records of the last process, once.
-func (m *Records) Recall() {
+// Load reads the records of the last process, once.
+func (m *Records) Load() {
 	if m.open != nil {
 		return
 	}
@@ -47,16 +47,16 @@ func (m *Records) Recall() {
 	if err != nil && !ha.OfOneFile(err) {
 		return
 	}
-	m.open, m.still = map[ha.SID]ha.Migration{}, map[ha.SID]bool{}
+	m.open, m.seenAtRest = map[ha.SID]ha.Migration{}, map[ha.SID]bool{}
 	if err == nil {
 		maps.Copy(m.open, last.Migrations)
 	}
 }
 
-// Follow brings the records up to date, and reports whether they have changed.
-func (m *Records) Follow() (changed bool) {
+// Update brings the records up to date, and reports whether they have changed.
+func (m *Records) Update() (changed bool) {
 	here := m.round.Node
-	m.Recall()
+	m.Load()
 	if m.open == nil {
 		return false
 	}
@@ -64,16 +64,16 @@ func (m *Records) Follow() (changed bool) {
 	for sid, s := range m.round.Manager.ServiceStatus {
 		if s.State.Moves() && (s.Node == here || s.Target == here) || s.ArrivesAt(here) {
 			record, has := m.open[sid]
-			if !has && s.Node == here && m.still[sid] && m.lockedBefore(sid) {
+			if !has && s.Node == here && m.seenAtRest[sid] && m.lockedBefore(sid) {
 				continue
 			}
-			if has && s.Node == here && m.awaitsMending(sid, record) {
+			if has && s.Node == here && m.awaitsRepair(sid, record) {
 				continue
 			}
 			record.From = s.Node
 			m.open[sid], ordered[sid] = record, true
 		} else if s.Node == here {
-			m.still[sid] = true
+			m.seenAtRest[sid] = true
 		}
 	}
 	if len(m.open) == 0 {
@@ -98,9 +98,9 @@ func (m *Records) lockedBefore(sid ha.SID) bool {
 	return err == nil && lock == ha.LockMigrate
 }
 
-// awaitsMending reports whether the QEMU of a migration to this node still waits. The next move may be
+// awaitsRepair reports whether the QEMU of a migration to this node still waits. The next move may be
 // ordered at once, and must not take it for the guest.
-func (m *Records) awaitsMending(sid ha.SID, record ha.Migration) bool {
+func (m *Records) awaitsRepair(sid ha.SID, record ha.Migration) bool {
 	alive, _ := m.env.GuestAlive(sid)
 	state := ha.RunStateRunning
 	if alive && record.From != m.round.Node {

@@ -21,42 +21,42 @@ func (n *node) RunState(ha.SID) string                   { return n.state }
 
 func TestARecordLastsUntilNothingIsLeftOfTheMove(t *testing.T) {
 	n := &node{Node: lrmtest.New()}
-	m, record := migration.New(n, n.Round), ha.Migration{From: lrmtest.Here}
+	m, record := migration.NewMigrations(n, n.Round), ha.Migration{From: lrmtest.Here}
 	n.Assign("vm:100", ha.Migrate, "a").Target = lrmtest.Elsewhere
-	require.True(t, m.Follow())
+	require.True(t, m.Update())
 	require.Equal(t, record, m.Of("vm:100"))
 
 	n.lock, n.Statuses[lrmtest.Here] = ha.LockMigrate, &ha.LRMStatus{Migrations: m.All()}
 	n.Assign("vm:100", ha.Started, "b")
-	m = migration.New(n, n.Round) // in the next process
-	require.False(t, m.Follow())
+	m = migration.NewMigrations(n, n.Round) // in the next process
+	require.False(t, m.Update())
 	require.Equal(t, record, m.Of("vm:100"))
 
 	n.lock = ""
-	require.True(t, m.Follow())
+	require.True(t, m.Update())
 	require.Empty(t, m.All())
 }
 
 func TestALockFromBeforeTheOrderIsAPersons(t *testing.T) {
 	n := &node{Node: lrmtest.New(), lock: ha.LockMigrate}
-	m := migration.New(n, n.Round)
+	m := migration.NewMigrations(n, n.Round)
 	n.Assign("vm:100", ha.Started, "a")
-	m.Follow()
+	m.Update()
 	n.Assign("vm:100", ha.Migrate, "b").Target = lrmtest.Elsewhere
-	require.False(t, m.Follow())
+	require.False(t, m.Update())
 	require.Empty(t, m.All())
 }
 
 func TestAGuestThatHasComeKeepsItsRecordUntilItIsMended(t *testing.T) {
 	n := &node{Node: lrmtest.New(), state: ha.RunStateEmpty}
-	m := migration.New(n, n.Round)
+	m := migration.NewMigrations(n, n.Round)
 	s := n.Assign("vm:100", ha.Migrate, "a")
 	s.Node, s.Target, n.Runs["vm:100"] = lrmtest.Elsewhere, lrmtest.Here, true
-	m.Follow()
+	m.Update()
 	n.Assign("vm:100", ha.Migrate, "back").Target = lrmtest.Elsewhere
-	m.Follow()
+	m.Update()
 	require.Equal(t, lrmtest.Elsewhere, m.Of("vm:100").From, "the next order must not take the empty QEMU for the guest")
 	n.state = ha.RunStateRunning
-	m.Follow()
+	m.Update()
 	require.Equal(t, lrmtest.Here, m.Of("vm:100").From)
 }

@@ -9,8 +9,8 @@ import (
 	"pveha/lrm/view"
 )
 
-// recorder tells the history how orders have ended.
-type recorder struct {
+// actionRecorder tells the history how orders have ended.
+type actionRecorder struct {
 	round    *view.Round
 	sink     history.Sink              // nil: none
 	failures map[ha.SID]history.Action // of the last order of a service
@@ -19,7 +19,7 @@ type recorder struct {
 // record records the end of an order if a guest was acted on, or if the order has failed in
 // another way than the last time. So a check that finds all as it should be costs nothing, and
 // neither does an order that waits for a backup.
-func (r *recorder) record(o action.Order, out action.Outcome) {
+func (r *actionRecorder) record(o action.Command, out action.Outcome) {
 	if r.sink == nil {
 		return
 	}

@@ -7,13 +7,13 @@ import (
 	"pveha/lrm/action"
 )
 
-// Tidy forgets the tries of orders that the master has replaced, and gives it the delayed results that are due.
-func (r *Runner) Tidy() { r.retries.tidy() }
+// Prune forgets the tries of orders that the master has replaced, and gives it the delayed results that are due.
+func (r *Runner) Prune() { r.retries.prune() }
 
-// QueueOrders queues the master's orders for services of this node. If the LRM is disarmed, those
+// QueueCommands queues the master's orders for services of this node. If the LRM is disarmed, those
 // are only the ones for which the disarm waits.
-func (r *Runner) QueueOrders(disarmed bool) {
-	for _, sid := range r.ordered() {
+func (r *Runner) QueueCommands(disarmed bool) {
+	for _, sid := range r.commandedServices() {
 		s := r.round.Services[sid]
 		if disarmed && !s.State.DefersDisarm() {
 			continue // the master is about to freeze it, or an administrator has to act
@@ -26,8 +26,8 @@ func (r *Runner) QueueOrders(disarmed bool) {
 		case ha.Stopped, ha.RequestStop, ha.RequestStartBalance, ha.Started,
 			ha.Fence, ha.Migrate, ha.Relocate, ha.Error:
 		}
-		o := r.retries.orderOf(sid, s)
-		if r.parts.Turns.Held()[sid] == "" && r.isDue(o, s.Running) && !r.targets.goesDown(o) && r.targets.isReady(o) {
+		o := r.retries.prepareCommand(sid, s)
+		if r.parts.Turns.Held()[sid] == "" && r.isDue(o, s.Running) && !r.targets.failIfShuttingDown(o) && r.targets.admit(o) {
 			r.queue.Add(o)
 		}
 	}
@@ -36,14 +36,14 @@ func (r *Runner) QueueOrders(disarmed bool) {
 // QueueMoves queues the moves that the master ordered before it knew that the LRM restarts.
 // The master does not freeze a service that moves, but waits for the result.
 func (r *Runner) QueueMoves() {
-	for _, sid := range r.ordered() {
+	for _, sid := range r.commandedServices() {
 		s := r.round.Services[sid]
 		if !s.State.Moves() {
 			continue
 		}
 		// If the node goes down too, a service that could not be moved must be stopped.
-		waiting, o := r.queue.jobs[sid], r.retries.orderOf(sid, s)
-		if !r.targets.isReady(o) {
+		waiting, o := r.queue.jobs[sid], r.retries.prepareCommand(sid, s)
+		if !r.targets.admit(o) {
 			continue
 		}
 		r.queue.Add(o)
@@ -53,8 +53,8 @@ func (r *Runner) QueueMoves() {
 	}
 }
 
-// ordered returns the services that have an order for this node, sorted, so that a round repeats.
-func (r *Runner) ordered() (sids []ha.SID) {
+// commandedServices returns the services that have an order for this node, sorted, so that a round repeats.
+func (r *Runner) commandedServices() (sids []ha.SID) {
 	for sid, s := range r.round.Services {
 		if s.Node == r.round.Node && s.Node != "" && s.UID != "" {
 			sids = append(sids, sid)
@@ -68,7 +68,7 @@ func (r *Runner) ordered() (sids []ha.SID) {
 // that run or are stopped already are routine checks: the Perl stack makes them in every
 // round. Here only full rounds do, and none if the environment reports when the guest dies.
 // running tells that the master knows that the service runs.
-func (r *Runner) isDue(o action.Order, running bool) bool {
+func (r *Runner) isDue(o action.Command, running bool) bool {
 	if r.env.Monotonic() < r.retries.notBefore[attempt{o.SID, o.State}] {
 		return false
 	}

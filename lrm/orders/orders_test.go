@@ -26,13 +26,13 @@ type node struct {
 
 func (n *node) MaxWorkers() (int, error) { return 1, nil }
 
-func (n *node) StartWorker(o action.Order) error {
+func (n *node) StartWorker(o action.Command) error {
 	n.started = append(n.started, o.SID)
 	n.finished = append(n.finished, action.Finished{SID: o.SID, Result: action.Outcome{Code: n.code}})
 	return nil
 }
 
-func (n *node) FinishedWorkers() (all []action.Finished) {
+func (n *node) ReapWorkers() (all []action.Finished) {
 	if n.slow {
 		return nil
 	}
@@ -40,18 +40,18 @@ func (n *node) FinishedWorkers() (all []action.Finished) {
 	return all
 }
 
-func (n *node) Holds(due []action.Order) []orders.Hold {
+func (n *node) HoldBack(due []action.Command) []orders.Hold {
 	if n.held {
 		var holds []orders.Hold
 		for _, o := range due {
-			holds = append(holds, orders.Hold{Order: o, Wait: ha.WaitLists.UntilEvent()})
+			holds = append(holds, orders.Hold{Command: o, Wait: ha.WaitLists.UntilEvent()})
 		}
 		return holds
 	}
 	return nil
 }
 
-func (n *node) Next(until ha.Epoch) ha.Epoch {
+func (n *node) NextWakeup(until ha.Epoch) ha.Epoch {
 	if n.waits {
 		return min(until, n.Time+1)
 	}
@@ -61,9 +61,9 @@ func (n *node) Next(until ha.Epoch) ha.Epoch {
 func (*node) HoldsLock() bool                                     { return true }
 func (*node) Progress()                                           {}
 func (*node) Held() map[ha.SID]ha.SID                             { return nil }
-func (*node) Arrange([]action.Order)                              {}
-func (*node) WithoutEarlyStops(due []action.Order) []action.Order { return due }
-func (*node) StopEnded(action.Order, action.Outcome)              {}
+func (*node) Arrange([]action.Command)                            {}
+func (*node) HoldBackStops(due []action.Command) []action.Command { return due }
+func (*node) HandleStopOutcome(action.Command, action.Outcome)    {}
 func (*node) Of(ha.SID) ha.Migration                              { return ha.Migration{} }
 func (*node) Adopt(ha.SID)                                        {}
 
@@ -73,8 +73,8 @@ func newNode(t *testing.T) (*node, *orders.Queue, func(seconds ha.Epoch)) {
 	r := orders.NewRunner(n, n.Round, q, orders.Parts{Lock: n, Turns: n, Shutdown: n, Warden: n, Migrations: n})
 	return n, q, func(seconds ha.Epoch) {
 		for end := n.Time + seconds; n.Time < end; n.Time++ {
-			r.Tidy()
-			r.QueueOrders(false)
+			r.Prune()
+			r.QueueCommands(false)
 			require.NoError(t, r.Run())
 		}
 	}
@@ -130,15 +130,15 @@ func TestARunningVMMovesOnlyToANodeThatGuardsIt(t *testing.T) {
 }
 
 func TestAStopReplacesAWaitingOrderAndFollowsARunningOne(t *testing.T) {
-	running := action.Order{SID: "vm:100", UID: "a", State: ha.Started}
-	q := orders.NewQueue([]action.Order{running})
-	q.Add(action.Order{SID: "vm:101", UID: "b", State: ha.Started})
+	running := action.Command{SID: "vm:100", UID: "a", State: ha.Started}
+	q := orders.NewQueue([]action.Command{running})
+	q.Add(action.Command{SID: "vm:101", UID: "b", State: ha.Started})
 	require.False(t, q.HasStops())
 	q.Stop("vm:100")
 	q.Stop("vm:101")
 	require.Equal(t, map[ha.SID]orders.Job{
-		"vm:100": {Order: running, Running: true, ThenStop: true},
-		"vm:101": {Order: action.OwnStop("vm:101")},
+		"vm:100": {Command: running, Running: true, ThenStop: true},
+		"vm:101": {Command: action.OwnStop("vm:101")},
 	}, maps.Collect(q.All()))
 }
 

@@ -14,7 +14,7 @@ import (
 
 // Job is an order that waits or is being carried out.
 type Job struct {
-	Order    action.Order
+	Command  action.Command
 	Running  bool
 	ThenStop bool // the node goes down: stop the service after this order
 
@@ -24,7 +24,7 @@ type Job struct {
 }
 
 // Stops reports whether the job ends with a stop that the LRM has ordered itself.
-func (j Job) Stops() bool { return j.Order.UID == "" || j.ThenStop }
+func (j Job) Stops() bool { return j.Command.UID == "" || j.ThenStop }
 
 // Queue has at most one job for each service, and the results for the master.
 type Queue struct {
@@ -33,10 +33,10 @@ type Queue struct {
 }
 
 // NewQueue returns a queue with the running orders of an earlier process.
-func NewQueue(adopted []action.Order) *Queue {
+func NewQueue(adopted []action.Command) *Queue {
 	q := &Queue{jobs: map[ha.SID]*Job{}, results: map[string]ha.Result{}}
 	for _, o := range adopted {
-		q.jobs[o.SID] = &Job{Order: o, Running: true}
+		q.jobs[o.SID] = &Job{Command: o, Running: true}
 	}
 	return q
 }
@@ -90,19 +90,19 @@ func (q *Queue) Results() map[string]ha.Result { return maps.Clone(q.results) }
 // which keeps its place. An order that has a result is not carried out again, as the master
 // would ignore the second result. The exception is a stopped service: the master needs no
 // result for it, and it must stay stopped even without a master.
-func (q *Queue) Add(o action.Order) { q.AddLater(o, 0) }
+func (q *Queue) Add(o action.Command) { q.AddLater(o, 0) }
 
 // AddLater is Add for an order that must not begin before a time.
-func (q *Queue) AddLater(o action.Order, notBefore ha.Epoch) {
+func (q *Queue) AddLater(o action.Command, notBefore ha.Epoch) {
 	waiting, _ := q.Job(o.SID)
 	if !waiting.Running && (!q.answered(o) || o.UID == "" || o.State == ha.Stopped) {
-		q.jobs[o.SID] = &Job{Order: o, tries: waiting.tries, notBefore: notBefore}
+		q.jobs[o.SID] = &Job{Command: o, tries: waiting.tries, notBefore: notBefore}
 	}
 }
 
 // Fail answers the master's order for a service with a failure, without carrying it out.
 func (q *Queue) Fail(sid ha.SID, s *ha.ServiceStatus) {
-	q.answer(action.Order{SID: sid, UID: s.UID, State: s.State}, ha.ExitError)
+	q.answer(action.Command{SID: sid, UID: s.UID, State: s.State}, ha.ExitError)
 }
 
 // Stop queues a stop of a service. If an order of it is running, the stop follows that.
@@ -113,15 +113,15 @@ func (q *Queue) Stop(sid ha.SID) {
 	q.Add(action.OwnStop(sid))
 }
 
-// Hurry gives the LRM's own stops that wait a timeout, and drops those that are done.
-func (q *Queue) Hurry(timeout string, done func(ha.SID) bool) {
+// ExpediteStops gives the LRM's own stops that wait a timeout, and drops those that are done.
+func (q *Queue) ExpediteStops(timeout string, done func(ha.SID) bool) {
 	for sid, j := range q.jobs {
 		switch {
-		case j.Order.UID != "" || j.Running:
+		case j.Command.UID != "" || j.Running:
 		case done(sid):
 			delete(q.jobs, sid)
 		default:
-			j.Order.Timeout = timeout
+			j.Command.Timeout = timeout
 		}
 	}
 }
@@ -137,24 +137,24 @@ func (q *Queue) HasStops() bool {
 }
 
 // jobOf returns the job that has this very order, or nil.
-func (q *Queue) jobOf(o action.Order) *Job {
-	if j := q.jobs[o.SID]; j != nil && j.Order.UID == o.UID {
+func (q *Queue) jobOf(o action.Command) *Job {
+	if j := q.jobs[o.SID]; j != nil && j.Command.UID == o.UID {
 		return j
 	}
 	return nil
 }
 
-func (q *Queue) answered(o action.Order) bool {
+func (q *Queue) answered(o action.Command) bool {
 	_, known := q.results[o.UID]
 	return known
 }
 
-func (q *Queue) answer(o action.Order, code ha.ExitCode) {
+func (q *Queue) answer(o action.Command, code ha.ExitCode) {
 	q.results[o.UID] = ha.Result{SID: o.SID, State: o.State, ExitCode: code}
 }
 
 // due returns the orders that can begin, the longest waiting first.
-func (q *Queue) due(now ha.Epoch) []action.Order {
+func (q *Queue) due(now ha.Epoch) []action.Command {
 	var jobs []*Job
 	for _, j := range q.jobs {
 		if !j.Running && now >= j.notBefore {
@@ -162,11 +162,11 @@ func (q *Queue) due(now ha.Epoch) []action.Order {
 		}
 	}
 	slices.SortFunc(jobs, func(a, b *Job) int {
-		return cmp.Or(cmp.Compare(b.tries, a.tries), cmp.Compare(a.Order.SID, b.Order.SID))
+		return cmp.Or(cmp.Compare(b.tries, a.tries), cmp.Compare(a.Command.SID, b.Command.SID))
 	})
-	due := make([]action.Order, len(jobs))
+	due := make([]action.Command, len(jobs))
 	for i, j := range jobs {
-		due[i] = j.Order
+		due[i] = j.Command
 	}
 	return due
 }

@@ -7,9 +7,9 @@ import (
 	"pveha/lrm/action"
 )
 
-// AwaitWorkers collects results without starting orders. It returns how many workers still
+// CollectResults collects results without starting orders. It returns how many workers still
 // run.
-func (r *Runner) AwaitWorkers() int {
+func (r *Runner) CollectResults() int {
 	// Results need the restart policy from the configuration. Without it they wait for the
 	// next round.
 	if services, _, err := r.env.Services(); err == nil {
@@ -20,7 +20,7 @@ func (r *Runner) AwaitWorkers() int {
 
 // collect handles the results of workers that have ended.
 func (r *Runner) collect(services map[ha.SID]ha.ServiceConfig) {
-	finished := r.env.FinishedWorkers()
+	finished := r.env.ReapWorkers()
 	for _, f := range finished {
 		if j := r.queue.jobs[f.SID]; j != nil && j.Running {
 			r.finish(j, f.Result, services)
@@ -33,7 +33,7 @@ func (r *Runner) collect(services map[ha.SID]ha.ServiceConfig) {
 
 // finish handles the outcome of a job.
 func (r *Runner) finish(j *Job, out action.Outcome, services map[ha.SID]ha.ServiceConfig) {
-	o := j.Order
+	o := j.Command
 	delete(r.queue.jobs, o.SID)
 	switch {
 	case out.Err != nil:
@@ -47,16 +47,16 @@ func (r *Runner) finish(j *Job, out action.Outcome, services map[ha.SID]ha.Servi
 		r.queue.Stop(o.SID)
 	}
 	if o.DeadLife != "" {
-		r.parts.Health.Ended(o.SID, out)
+		r.parts.Health.HandleOutcome(o.SID, out)
 		return
 	}
 	r.recorder.record(o, out)
 	if o.UID == "" {
-		r.parts.Shutdown.StopEnded(o, out)
+		r.parts.Shutdown.HandleStopOutcome(o, out)
 		return
 	}
-	r.retries.ended(o, out, services[o.SID].MaxRestart)
-	if o.Ended && out.Acted && out.Code == ha.ExitSuccess && r.parts.Health.Restarted(o.SID) {
+	r.retries.handleOutcome(o, out, services[o.SID].MaxRestart)
+	if o.Ended && out.Acted && out.Code == ha.ExitSuccess && r.parts.Health.RecordCrash(o.SID) {
 		r.queue.answer(o, ha.ExitError)
 	}
 }

@@ -57,11 +57,11 @@ type retries struct {
 	queue      *Queue
 	migrations Migrations
 
-	failedStarts map[ha.SID]int               // in a row
-	notBefore    map[attempt]ha.Epoch         // end of the pause after a failure
-	held         map[ha.SID]pausedOrder       // the reason of the last pause
-	unfinished   map[attempt]*unfinishedOrder // orders that have no result yet
-	delayed      map[string]delayedResult     // by UID
+	failedStarts map[ha.SID]int                 // in a row
+	notBefore    map[attempt]ha.Epoch           // end of the pause after a failure
+	held         map[ha.SID]pausedCommand       // the reason of the last pause
+	unfinished   map[attempt]*unfinishedCommand // orders that have no result yet
+	delayed      map[string]delayedResult       // by UID
 }
 
 // attempt identifies what is tried with a service.
@@ -70,8 +70,8 @@ type attempt struct {
 	state ha.ServiceState
 }
 
-// unfinishedOrder is the state of an order that is tried again until it has a result.
-type unfinishedOrder struct {
+// unfinishedCommand is the state of an order that is tried again until it has a result.
+type unfinishedCommand struct {
 	lostWorkers int      // workers in a row that ended without a result
 	lock        string   // the lock of the guest
 	since       ha.Epoch // when this lock was first seen
@@ -87,13 +87,13 @@ type delayedResult struct {
 	due    ha.Epoch
 }
 
-// orderOf returns the master's order for a service. It tells the worker about earlier
+// prepareCommand returns the master's order for a service. It tells the worker about earlier
 // tries.
-func (r *retries) orderOf(sid ha.SID, s *ha.ServiceStatus) action.Order {
-	o := action.Order{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
+func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command {
+	o := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
 	o.Ended, o.Migration = s.State == ha.Started && s.Running, r.migrations.Of(sid)
 	if w := r.unfinished[attempt{sid, s.State}]; w != nil {
-		if r.round.Runs(sid) && s.State == ha.Started {
+		if r.round.IsRunning(sid) && s.State == ha.Started {
 			w.lostWorkers, w.noAPI = 0, false // whatever became of its worker
 		}
 		o.Lost, o.Lock = w.lostWorkers > 0, w.lock
@@ -101,12 +101,12 @@ func (r *retries) orderOf(sid ha.SID, s *ha.ServiceStatus) action.Order {
 	return o
 }
 
-// ended handles the outcome of an order, and decides whether to try it again.
-func (r *retries) ended(o action.Order, out action.Outcome, maxRestart int) {
+// handleOutcome handles the outcome of an order, and decides whether to try it again.
+func (r *retries) handleOutcome(o action.Command, out action.Outcome, maxRestart int) {
 	key := attempt{o.SID, o.State}
 	w := r.unfinished[key]
 	if w == nil {
-		w = &unfinishedOrder{}
+		w = &unfinishedCommand{}
 		r.unfinished[key] = w
 	}
 	now := r.env.Monotonic()
@@ -137,7 +137,7 @@ func (r *retries) ended(o action.Order, out action.Outcome, maxRestart int) {
 		return
 	}
 	if w.noAPI && o.State == ha.Started {
-		*w = unfinishedOrder{noAPI: true, noAPISince: w.noAPISince} // a restart does not wait again
+		*w = unfinishedCommand{noAPI: true, noAPISince: w.noAPISince} // a restart does not wait again
 	} else {
 		delete(r.unfinished, key)
 	}
@@ -180,7 +180,7 @@ func (r *retries) applyRestartPolicy(sid ha.SID, code ha.ExitCode, maxRestart in
 
 // awaitAPI reports whether to try again because the API could not be loaded. Nothing was done
 // to the guest, so such a try counts for nothing.
-func (r *retries) awaitAPI(o action.Order, w *unfinishedOrder, out action.Outcome) bool {
+func (r *retries) awaitAPI(o action.Command, w *unfinishedCommand, out action.Outcome) bool {
 	now, first := r.env.Monotonic(), !w.noAPI
 	w.noAPI = errors.Is(out.Err, ha.ErrNoAPI)
 	if !w.noAPI {
@@ -199,10 +199,10 @@ func (r *retries) awaitAPI(o action.Order, w *unfinishedOrder, out action.Outcom
 
 // awaitLock reports whether to try again with a locked guest. It logs the lock at once, and
 // then less and less often.
-func (r *retries) awaitLock(o action.Order, w *unfinishedOrder, lock string) bool {
+func (r *retries) awaitLock(o action.Command, w *unfinishedCommand, lock string) bool {
 	now := r.env.Monotonic()
 	if w.lock != lock {
-		*w = unfinishedOrder{lock: lock, since: now}
+		*w = unfinishedCommand{lock: lock, since: now}
 	}
 	waited, limit := now-w.since, lockLimit(o.State)
 	if waited >= limit {
@@ -217,9 +217,9 @@ func (r *retries) awaitLock(o action.Order, w *unfinishedOrder, lock string) boo
 	return true
 }
 
-// tidy reports delayed results that are due, and forgets orders that the master
+// prune reports delayed results that are due, and forgets orders that the master
 // has replaced.
-func (r *retries) tidy() {
+func (r *retries) prune() {
 	now := r.env.Monotonic()
 	maps.DeleteFunc(r.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
 	maps.DeleteFunc(r.failedStarts, func(sid ha.SID, _ int) bool { return r.round.Services[sid] == nil })
@@ -231,7 +231,7 @@ func (r *retries) tidy() {
 		}
 		return stale || now >= v.due
 	})
-	maps.DeleteFunc(r.unfinished, func(key attempt, _ *unfinishedOrder) bool {
+	maps.DeleteFunc(r.unfinished, func(key attempt, _ *unfinishedCommand) bool {
 		s := r.round.Services[key.sid]
 		return s == nil || s.State != key.state
 	})

@@ -23,8 +23,8 @@ type Env interface {
 	EnsureGuestLists() bool
 	GuestAlive(sid ha.SID) (alive, known bool)
 	MaxWorkers() (int, error)
-	StartWorker(o action.Order) error
-	FinishedWorkers() []action.Finished
+	StartWorker(o action.Command) error
+	ReapWorkers() []action.Finished
 }
 
 // Parts are the other parts of the LRM that have a say in an order.
@@ -38,24 +38,24 @@ type Parts struct {
 	// Turns is the start order, see package startorder.
 	Turns interface {
 		Held() map[ha.SID]ha.SID
-		Arrange(due []action.Order)
-		Next(until ha.Epoch) ha.Epoch
+		Arrange(due []action.Command)
+		NextWakeup(until ha.Epoch) ha.Epoch
 	}
 	// Shutdown has the stops that the LRM orders itself.
 	Shutdown interface {
-		WithoutEarlyStops(due []action.Order) []action.Order
-		StopEnded(o action.Order, out action.Outcome)
+		HoldBackStops(due []action.Command) []action.Command
+		HandleStopOutcome(o action.Command, out action.Outcome)
 	}
 	// Warden returns the orders that must not begin, see package census.
 	Warden interface {
-		Holds(due []action.Order) []Hold
+		HoldBack(due []action.Command) []Hold
 		Evidence(sid ha.SID) *stray.Evidence
 	}
 	// Health takes the outcome of an order that was to end a dead guest.
 	Health interface {
-		Ended(sid ha.SID, out action.Outcome)
-		// Restarted counts a crash, and reports whether the master is to move the service on.
-		Restarted(sid ha.SID) bool
+		HandleOutcome(sid ha.SID, out action.Outcome)
+		// RecordCrash counts a crash, and reports whether the master is to move the service on.
+		RecordCrash(sid ha.SID) bool
 	}
 	Migrations Migrations
 	// Agent carries out orders within the round.
@@ -79,20 +79,20 @@ type Runner struct {
 
 	retries  *retries
 	targets  targets
-	recorder recorder
+	recorder actionRecorder
 }
 
 // NewRunner returns a runner that has tried nothing yet.
 func NewRunner(env Env, round *view.Round, queue *Queue, parts Parts) *Runner {
 	retries := &retries{
 		env: env, round: round, queue: queue, migrations: parts.Migrations,
-		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{}, held: map[ha.SID]pausedOrder{},
-		unfinished: map[attempt]*unfinishedOrder{}, delayed: map[string]delayedResult{},
+		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{}, held: map[ha.SID]pausedCommand{},
+		unfinished: map[attempt]*unfinishedCommand{}, delayed: map[string]delayedResult{},
 	}
 	return &Runner{
 		env: env, round: round, queue: queue, parts: parts, retries: retries,
 		targets:  targets{env: env, round: round, queue: queue, retries: retries, moves: map[string]pendingMove{}},
-		recorder: recorder{round: round, sink: parts.Record, failures: map[ha.SID]history.Action{}},
+		recorder: actionRecorder{round: round, sink: parts.Record, failures: map[ha.SID]history.Action{}},
 	}
 }
 
@@ -126,8 +126,8 @@ func (r *Runner) Run() error {
 	}
 }
 
-// Next returns until, or the end of a pause or the turn of a guest that comes before that.
-func (r *Runner) Next(now, until ha.Epoch) ha.Epoch {
+// NextWakeup returns until, or the end of a pause or the turn of a guest that comes before that.
+func (r *Runner) NextWakeup(now, until ha.Epoch) ha.Epoch {
 	for _, end := range r.retries.notBefore {
 		if end > now {
 			until = min(until, end)
@@ -145,18 +145,18 @@ func (r *Runner) nextTurn(until ha.Epoch) ha.Epoch {
 	if !r.parts.Lock.HoldsLock() {
 		return until
 	}
-	return r.parts.Turns.Next(until)
+	return r.parts.Turns.NextWakeup(until)
 }
 
 // holdBack takes the orders out of the queue that the warden does not let begin. The next round queues
 // them again. A start that has no configuration here fails without a worker, which might find one.
 func (r *Runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
-	due := r.waiting()
+	due := r.prepareDue()
 	for _, o := range due {
 		delete(r.retries.held, o.SID)
 	}
-	for _, hold := range r.parts.Warden.Holds(due) {
-		o := hold.Order
+	for _, hold := range r.parts.Warden.HoldBack(due) {
+		o := hold.Command
 		j := r.queue.jobs[o.SID]
 		if owner := services[o.SID].Node; o.State == ha.Started && owner != "" && owner != r.round.Node {
 			r.finish(j, action.Outcome{Code: ha.ExitWrongNode}, services)
@@ -170,12 +170,12 @@ func (r *Runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
 	}
 }
 
-// waiting returns the orders that can begin, in the sequence in which they do. A stop keeps the timeout that it gets.
-func (r *Runner) waiting() []action.Order {
-	due := r.parts.Shutdown.WithoutEarlyStops(r.queue.due(r.env.Monotonic()))
+// prepareDue returns the orders that can begin, in the sequence in which they do. A stop keeps the timeout that it gets.
+func (r *Runner) prepareDue() []action.Command {
+	due := r.parts.Shutdown.HoldBackStops(r.queue.due(r.env.Monotonic()))
 	r.parts.Turns.Arrange(due)
 	for i, o := range due {
-		r.queue.jobs[o.SID].Order = o
+		r.queue.jobs[o.SID].Command = o
 		due[i].Evidence = r.parts.Warden.Evidence(o.SID)
 	}
 	return due
@@ -184,7 +184,7 @@ func (r *Runner) waiting() []action.Order {
 // startWorkers starts waiting jobs up to the limit, and returns how many run.
 func (r *Runner) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) int {
 	running := r.queue.Running()
-	for _, o := range r.waiting() {
+	for _, o := range r.prepareDue() {
 		j := r.queue.jobs[o.SID]
 		j.tries++
 		if running >= limit {
@@ -206,10 +206,10 @@ func (r *Runner) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) i
 	return running
 }
 
-func (r *Runner) startWorker(o action.Order) error {
+func (r *Runner) startWorker(o action.Command) error {
 	err := r.env.StartWorker(o)
 	if err != nil {
-		r.round.Complain(ha.LevelErr, o.SID, "forking worker failed - %v", err)
+		r.round.LogProblem(ha.LevelErr, o.SID, "forking worker failed - %v", err)
 	}
 	return err
 }
@@ -218,7 +218,7 @@ func (r *Runner) startWorker(o action.Order) error {
 // so for a move, and for the start of a guest that is known not to run. A stop is tried until it
 // succeeds: the master would answer a failure with the state error, in which the guest runs
 // without a watchdog.
-func (r *Runner) failsWithoutWorker(o action.Order, cfg ha.ServiceConfig, err error) bool {
+func (r *Runner) failsWithoutWorker(o action.Command, cfg ha.ServiceConfig, err error) bool {
 	var none *action.NoWorkerError
 	if !errors.As(err, &none) || cfg.Node != r.round.Node {
 		return false
@@ -226,12 +226,12 @@ func (r *Runner) failsWithoutWorker(o action.Order, cfg ha.ServiceConfig, err er
 	if o.State != ha.Started {
 		return o.State.Moves()
 	}
-	return r.round.Rests(o.SID)
+	return r.round.IsStopped(o.SID)
 }
 
 // runAllInline carries out all waiting orders within the round.
 func (r *Runner) runAllInline(services map[ha.SID]ha.ServiceConfig) {
-	due := r.waiting()
+	due := r.prepareDue()
 	for _, o := range due {
 		cfg, ok := services[o.SID]
 		out := action.Execute(r.env, r.parts.Agent, o, cfg, ok)
@@ -246,8 +246,8 @@ func (r *Runner) runAllInline(services map[ha.SID]ha.ServiceConfig) {
 	}
 }
 
-// Vacancy reports whether an order for a service could begin at once, and whether it would run within the round.
-func (r *Runner) Vacancy(sid ha.SID) (free, inline bool) {
+// FreeSlot reports whether an order for a service could begin at once, and whether it would run within the round.
+func (r *Runner) FreeSlot(sid ha.SID) (free, inline bool) {
 	if r.queue.Has(sid) {
 		return false, false
 	}
@@ -257,11 +257,11 @@ func (r *Runner) Vacancy(sid ha.SID) (free, inline bool) {
 
 // Begin begins an order for which there is a vacancy, and reports whether it could. For one that runs within
 // the round, RunInline has to follow.
-func (r *Runner) Begin(o action.Order, inline bool) bool {
+func (r *Runner) Begin(o action.Command, inline bool) bool {
 	if !inline && r.startWorker(o) != nil {
 		return false
 	}
-	r.queue.jobs[o.SID] = &Job{Order: o, Running: true}
+	r.queue.jobs[o.SID] = &Job{Command: o, Running: true}
 	return true
 }
 
@@ -279,5 +279,5 @@ func (r *Runner) Fail(sid ha.SID) bool {
 // RunInline carries out the order that Begin has taken for a service.
 func (r *Runner) RunInline(sid ha.SID, services map[ha.SID]ha.ServiceConfig) {
 	j := r.queue.jobs[sid]
-	r.finish(j, action.Execute(r.env, r.parts.Agent, j.Order, services[sid], true), services)
+	r.finish(j, action.Execute(r.env, r.parts.Agent, j.Command, services[sid], true), services)
 }

@@ -17,10 +17,10 @@ type targets struct {
 	moves   map[string]pendingMove // that wait for their target, by UID
 }
 
-// goesDown reports whether an order moves a guest to a node that shuts down, and fails it then.
+// failIfShuttingDown reports whether an order moves a guest to a node that shuts down, and fails it then.
 // The guest would be stopped for the move, and stay down until that node is fenced. Our master
 // gives no such order, but may have given it just before.
-func (t *targets) goesDown(o action.Order) bool {
+func (t *targets) failIfShuttingDown(o action.Command) bool {
 	if t.queue.answered(o) || !o.State.Moves() || o.Target == "" {
 		return false
 	}
@@ -64,7 +64,7 @@ type pendingMove struct {
 	changedAt   ha.Epoch // when that was first seen
 }
 
-// isReady reports whether a live migration may start: the LRM of the target must hold
+// admit reports whether a live migration may start: the LRM of the target must hold
 // lock and watchdog. Otherwise the VM would run twice if the target is cut off. The LRM
 // takes them when it reads of the order, unless it is dead, hangs, or another node holds
 // its lock. After targetTimeout the move has failed.
@@ -72,7 +72,7 @@ type pendingMove struct {
 // A status may be from before a reset of the node. It counts if it is new, or has changed, as clocks
 // differ. An LRM that writes guards has to name the order, and to have written since it last joined. An LRM
 // that is about to end does not protect the VM, but see restartTimeout.
-func (t *targets) isReady(o action.Order) (ready bool) {
+func (t *targets) admit(o action.Command) (ready bool) {
 	if t.queue.answered(o) || o.State != ha.Migrate {
 		return true
 	}
@@ -90,7 +90,7 @@ func (t *targets) isReady(o action.Order) (ready bool) {
 	if o.Target == "" || o.Target == t.round.Node {
 		return true // it is not a move
 	}
-	if t.round.Rests(o.SID) {
+	if t.round.IsStopped(o.SID) {
 		return true // the LRM of the target starts it, which needs the lock
 	}
 	now := t.env.Monotonic()

@@ -9,12 +9,12 @@ import (
 
 // Hold is an order that must not begin yet, with the reason.
 type Hold struct {
-	Order action.Order
-	Wait  ha.Wait
+	Command action.Command
+	Wait    ha.Wait
 }
 
-// pausedOrder is a hold with the end of its pause.
-type pausedOrder struct {
+// pausedCommand is a hold with the end of its pause.
+type pausedCommand struct {
 	Hold
 	until ha.Epoch
 }
@@ -25,18 +25,18 @@ const renewalTime = 15
 
 // pause lets nothing like the order begin before a time, when it is considered again. This is the only way
 // to put off an order of the master, so each delay has a reason. The reason stands until the order is due.
-func (r *retries) pause(o action.Order, until ha.Epoch, reason ha.Wait) {
+func (r *retries) pause(o action.Command, until ha.Epoch, reason ha.Wait) {
 	r.notBefore[attempt{o.SID, o.State}] = until
-	r.held[o.SID] = pausedOrder{Hold{o, reason}, until}
+	r.held[o.SID] = pausedCommand{Hold{o, reason}, until}
 }
 
 // pauseAfterFailure is pause for an order that is tried again at that time.
-func (r *retries) pauseAfterFailure(o action.Order, until ha.Epoch) {
+func (r *retries) pauseAfterFailure(o action.Command, until ha.Epoch) {
 	r.pause(o, until, ha.WaitNextTry.Until(until))
 }
 
 // obstacle returns what the last try of an order has run into, if that was a lock or the API.
-func (w *unfinishedOrder) obstacle(state ha.ServiceState) ha.Wait {
+func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 	switch {
 	case w.noAPI:
 		return ha.WaitAPI.Until(w.noAPISince + apiLimit)
@@ -49,21 +49,21 @@ func (w *unfinishedOrder) obstacle(state ha.ServiceState) ha.Wait {
 // checkTime is how many seconds a worker may need to find a lock. One that takes longer has got past it.
 const checkTime = 10
 
-// Waits returns why orders of the master have no result yet.
-func (r *Runner) Waits() map[ha.SID]ha.Wait {
-	maps.DeleteFunc(r.retries.held, func(sid ha.SID, hold pausedOrder) bool {
+// CollectWaits returns why orders of the master have no result yet.
+func (r *Runner) CollectWaits() map[ha.SID]ha.Wait {
+	maps.DeleteFunc(r.retries.held, func(sid ha.SID, hold pausedCommand) bool {
 		if !hold.Wait.For.PerGuest() && r.env.Monotonic() > hold.until+renewalTime {
 			return true
 		}
 		s := r.round.Services[sid]
-		return s == nil || s.Node != r.round.Node || s.UID != hold.Order.UID || r.queue.answered(hold.Order)
+		return s == nil || s.Node != r.round.Node || s.UID != hold.Command.UID || r.queue.answered(hold.Command)
 	})
 	all := map[ha.SID]ha.Wait{}
 	for sid, j := range r.queue.jobs {
 		switch {
-		case j.Order.UID == "":
+		case j.Command.UID == "":
 		case j.Running:
-			all[sid] = ha.WaitTask.UntilEvent(taskName(j.Order.State))
+			all[sid] = ha.WaitTask.UntilEvent(taskName(j.Command.State))
 		default:
 			all[sid] = ha.WaitWorker.UntilEvent()
 		}

@@ -10,13 +10,13 @@ import (
 	"pveha/lrm/health"
 )
 
-// awaitTime is for how long after a call of AgentAnswers the agent is waited for: longer than two
+// awaitTime is for how long after a call of PollAgent the agent is waited for: longer than two
 // rounds of the daemon.
 const awaitTime = 30 * time.Second
 
-// AgentAnswers reports whether the agent of a VM has answered since the VM's start. If not, it is asked
+// PollAgent reports whether the agent of a VM has answered since the VM's start. If not, it is asked
 // in the background for a while, and its answer makes Changed readable.
-func (p *Probe) AgentAnswers(sid ha.SID) bool {
+func (p *Probe) PollAgent(sid ha.SID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.answered[sid] != "" {

@@ -80,9 +80,9 @@ func BenchmarkHundredVMs(b *testing.B) {
 		h.Examine(requests)
 		for seen := 0; seen < benchGuests; {
 			time.Sleep(100 * time.Millisecond)
-			for _, o := range h.Observations() {
+			for _, o := range h.TakeObservations() {
 				require.Equal(b, health.Answered, o.Answer)
-				watches[o.SID].See(o, now)
+				watches[o.SID].Observe(o, now)
 				seen++
 			}
 		}

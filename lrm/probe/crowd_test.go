@@ -56,7 +56,7 @@ func (c *crowd) play(limit ha.Epoch) {
 		}
 		for _, o := range waiting {
 			if w := c.watches[o.SID]; w != nil {
-				w.See(o, c.now())
+				w.Observe(o, c.now())
 			}
 		}
 		waiting = nil

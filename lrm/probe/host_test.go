@@ -81,7 +81,7 @@ func (h *host) observe(r health.Request) health.Observation {
 	h.Examine([]health.Request{r})
 	var all []health.Observation
 	await.True(h.t, "an observation", func() bool {
-		all = h.Observations()
+		all = h.TakeObservations()
 		return len(all) > 0
 	})
 	require.Len(h.t, all, 1)

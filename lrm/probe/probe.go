@@ -124,7 +124,7 @@ func (p *Probe) Examine(requests []health.Request) {
 }
 
 // Observations returns those that were made since the last call.
-func (p *Probe) Observations() []health.Observation {
+func (p *Probe) TakeObservations() []health.Observation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := p.observations

@@ -196,7 +196,7 @@ func TestSilenceOnASerialPortSaysNothing(t *testing.T) {
 	vm, _ := h.addVM(theVM, isaPort)
 	require.Equal(t, health.NoAgent, h.observe(ask).Answer)
 	require.Zero(t, vm.asked())
-	await.True(t, "but an answer does", func() bool { return h.AgentAnswers(theVM) })
+	await.True(t, "but an answer does", func() bool { return h.PollAgent(theVM) })
 }
 
 func TestWhatCannotBeSeenIsUnknown(t *testing.T) {
@@ -224,17 +224,17 @@ func TestNoCallWaitsForAFileSystemThatHangs(t *testing.T) {
 	resume := h.files.Hang()
 	for range 3 {
 		h.Examine([]health.Request{ask})
-		require.False(t, h.AgentAnswers(theVM))
-		require.Empty(t, h.Observations())
+		require.False(t, h.PollAgent(theVM))
+		require.Empty(t, h.TakeObservations())
 	}
 	resume()
 	seen := 0
 	await.True(t, "the observation", func() bool {
-		seen += len(h.Observations())
+		seen += len(h.TakeObservations())
 		return seen > 0
 	})
 	h.Close()
-	require.Equal(t, 1, seen+len(h.Observations()), "requests do not pile up")
+	require.Equal(t, 1, seen+len(h.TakeObservations()), "requests do not pile up")
 }
 
 func TestAnAgentIsWaitedFor(t *testing.T) {
@@ -242,20 +242,20 @@ func TestAnAgentIsWaitedFor(t *testing.T) {
 	vm, process := h.addVM(theVM, virtioPort)
 	vm.change(func() { vm.closed = true })
 	await.True(t, "some looks", func() bool {
-		require.False(t, h.AgentAnswers(theVM))
+		require.False(t, h.PollAgent(theVM))
 		return look(vm, func() int { return len(vm.commands) }) > 9
 	})
 	require.Zero(t, look(vm, func() int { return vm.connects }), "no agent has the port open")
 
 	vm.change(func() { vm.closed = false })
-	await.True(t, "the answer", func() bool { return h.AgentAnswers(theVM) })
+	await.True(t, "the answer", func() bool { return h.PollAgent(theVM) })
 	await.Receive(t, "the wake-up", h.Changed())
 
 	vm.change(func() { vm.closed = true })
 	require.NoError(t, process.Process.Kill())
 	h.addProcess(theVM, virtioPort)
-	await.True(t, "the next start has not answered", func() bool { return !h.AgentAnswers(theVM) })
-	require.False(t, h.AgentAnswers("ct:100"))
+	await.True(t, "the next start has not answered", func() bool { return !h.PollAgent(theVM) })
+	require.False(t, h.PollAgent("ct:100"))
 }
 
 func TestFewQuestionsGoToASilentAgentThatIsWaitedFor(t *testing.T) {
@@ -264,7 +264,7 @@ func TestFewQuestionsGoToASilentAgentThatIsWaitedFor(t *testing.T) {
 	vm.change(func() { vm.stuck = true })
 	const looks = 100
 	await.True(t, "many looks", func() bool {
-		require.False(t, h.AgentAnswers(theVM))
+		require.False(t, h.PollAgent(theVM))
 		return look(vm, func() int { return len(vm.commands) }) > 3*looks
 	})
 	require.Less(t, vm.asked(), looks/5)

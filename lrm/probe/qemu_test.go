@@ -89,9 +89,9 @@ func (m *machine) start() {
 		require.False(m.t, m.round(), "it is restarted while it boots")
 		return strings.Contains(m.text(), "READY")
 	})
-	require.False(m.t, m.AgentAnswers(theVM))
+	require.False(m.t, m.PollAgent(theVM))
 	m.do("agent")
-	await.True(m.t, "the agent", func() bool { return m.AgentAnswers(theVM) })
+	await.True(m.t, "the agent", func() bool { return m.PollAgent(theVM) })
 	m.until(ha.VerdictWell)
 }
 
@@ -120,7 +120,7 @@ func (m *machine) do(command string) {
 func (m *machine) round() bool {
 	m.now += roundTime
 	r, _ := m.watch.Request(m.now)
-	m.watch.See(m.observe(r), m.now)
+	m.watch.Observe(m.observe(r), m.now)
 	time.Sleep(200 * time.Millisecond) // the guest has to run, too
 	_, due := m.watch.Due(m.now)
 	return due
@@ -162,7 +162,7 @@ func TestQemuKernelPanicIsRestarted(t *testing.T) {
 			require.GreaterOrEqual(t, m.now-began, c.least)
 			require.Equal(t, health.Finding{Verdict: ha.VerdictDead, Reason: c.reason}, m.watch.Finding(m.now))
 
-			m.watch.Tried(m.now)
+			m.watch.RecordAttempt(m.now)
 			m.stop()
 			m.start()
 		})

@@ -21,39 +21,39 @@ import (
 const RunDir = "/run/pve-ha-lrm"
 
 const (
-	name = "pve-ha-lrm"
+	programName = "pve-ha-lrm"
 	// stopWait is that of the Perl stack. A stop waits for guests that shut down or move away.
 	stopWait = time.Hour
 	// workerVerb is the command that carries out an order in its own process.
 	workerVerb = "worker"
 )
 
-// Config is what differs between the stores and their services.
-type Config struct {
+// ProgramConfig is what differs between the stores and their services.
+type ProgramConfig struct {
 	Store func() (launch.Cluster, error) // see [launch.Program]
 	// Open completes the configuration of the daemon's environment, which has the node and the workers.
 	Open func(*pve.Config) (Services, error)
 	// Agent returns the agent of a worker, for its one order.
-	Agent func(c launch.Cluster, o action.Order, log func(ha.Entry)) action.Agent
+	Agent func(c launch.Cluster, o action.Command, log func(ha.Entry)) action.Agent
 }
 
 // Services is what the daemon has for its kind of services.
 type Services struct {
 	Agent    action.Agent
-	Silencer pve.Silencer // nil: a node that is cut off is always reset
+	Quiescer pve.Quiescer // nil: a node that is cut off is always reset
 	Start    func()       // is called before the first round
 	Reload   func()       // nil: nothing
 	Close    func()
 }
 
-// LRM returns the program.
-func LRM(c Config) launch.Program {
-	p := launch.Program{Name: name, StopWait: stopWait, Store: c.Store, Open: c.open}
-	p.Verbs = map[string]func([]string) int{workerVerb: func(args []string) int { return c.carryOut(p.OpenStore, args) }}
+// Program returns the program.
+func Program(c ProgramConfig) launch.Program {
+	p := launch.Program{Name: programName, StopWait: stopWait, Store: c.Store, Open: c.open}
+	p.Verbs = map[string]func([]string) int{workerVerb: func(args []string) int { return c.runWorker(p.OpenStore, args) }}
 	return p
 }
 
-func (c Config) open(cfg node.Config) (launch.Parts, error) {
+func (c ProgramConfig) open(cfg node.Config) (launch.Parts, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return launch.Parts{}, fmt.Errorf("cannot start workers: %w", err)
@@ -77,8 +77,8 @@ func (c Config) open(cfg node.Config) (launch.Parts, error) {
 		Start: func() launch.Rounds {
 			services.Start()
 			own := lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: cfg.Boot}
-			if services.Silencer != nil {
-				own.Isolation = pve.Isolation{LRM: env, Silencer: services.Silencer, File: ha.IsolationFile}
+			if services.Quiescer != nil {
+				own.Isolation = pve.Isolation{LRM: env, Quiescer: services.Quiescer, File: ha.IsolationFile}
 			}
 			return lrm.New(env, services.Agent, own)
 		},
@@ -91,4 +91,4 @@ func (c Config) open(cfg node.Config) (launch.Parts, error) {
 }
 
 // calledBy returns the path of the program with the name of the daemon.
-func calledBy(program string) string { return filepath.Join(filepath.Dir(program), name) }
+func calledBy(program string) string { return filepath.Join(filepath.Dir(program), programName) }

@@ -11,36 +11,36 @@ import (
 	"pveha/lrm/worker"
 )
 
-// lastWords is how long a worker that has ended waits for the journal.
-const lastWords = 5 * time.Second
+// journalFlushTimeout is how long a worker that has ended waits for the journal.
+const journalFlushTimeout = 5 * time.Second
 
-// carryOut is the main function of a worker. It carries out the order in the record that the
+// runWorker is the main function of a worker. It carries out the order in the record that the
 // daemon names on the command line.
-func (c Config) carryOut(openStore func() (launch.Cluster, error), args []string) int {
+func (c ProgramConfig) runWorker(openStore func() (launch.Cluster, error), args []string) int {
 	if len(args) != 1 {
-		fmt.Fprintf(os.Stderr, "usage: %s %s RECORD (the daemon calls it)\n", name, workerVerb)
+		fmt.Fprintf(os.Stderr, "usage: %s %s RECORD (the daemon calls it)\n", programName, workerVerb)
 		return 2
 	}
-	log := launch.OpenJournal(name, false)
-	defer log.Close(lastWords)
+	log := launch.OpenJournal(programName, false)
+	defer log.Close(journalFlushTimeout)
 	return worker.Child(args[0], func(job worker.Job) action.Outcome {
 		cluster, err := openStore()
 		if err != nil {
 			return action.Outcome{Code: ha.ExitNotRun, Err: err}
 		}
 		defer cluster.Close()
-		return action.Execute(surroundings{cluster.Node, log.Log}, c.Agent(cluster, job.Order, log.Log), job.Order, job.Service, job.Configured)
+		return action.Execute(workerEnv{cluster.Node, log.Log}, c.Agent(cluster, job.Order, log.Log), job.Order, job.Service, job.Configured)
 	}, log.Log)
 }
 
-// surroundings is the environment for [action.Execute].
-type surroundings struct {
+// workerEnv is the environment for [action.Execute].
+type workerEnv struct {
 	node string
 	log  func(ha.Entry)
 }
 
 // Log writes to the journal.
-func (s surroundings) Log(e ha.Entry) { s.log(e) }
+func (s workerEnv) Log(e ha.Entry) { s.log(e) }
 
 // NodeName returns the name of the local node.
-func (s surroundings) NodeName() string { return s.node }
+func (s workerEnv) NodeName() string { return s.node }

@@ -11,7 +11,7 @@ import (
 // Alarm is the time at which the guests are stopped in place of a reset, with what package isolation needs of the
 // watchdog and its door for that.
 type Alarm struct {
-	p   *Protection
+	p   *Lock
 	at  ha.Epoch // 0: none
 	fed func()
 }
@@ -25,14 +25,14 @@ func (a *Alarm) OnFeed(fed func()) { a.fed = fed }
 // SetAlarm sets a time beyond which the LRM neither sleeps nor tries for its lock. 0: none.
 func (a *Alarm) SetAlarm(t ha.Epoch) { a.at = t }
 
-func (a *Alarm) rings() bool { return a.at != 0 && a.p.env.Monotonic() >= a.at }
+func (a *Alarm) alarmDue() bool { return a.at != 0 && a.p.env.Monotonic() >= a.at }
 
-// Confirm is [Protection.Confirm].
+// Confirm is [Lock.Confirm].
 func (a *Alarm) Confirm() bool { return a.p.Confirm() }
 
 // Managed returns the services that a master may have in its status, and those that a worker acts on.
 func (a *Alarm) Managed() []ha.SID {
-	sids := slices.Collect(maps.Keys(a.p.door.managed))
+	sids := slices.Collect(maps.Keys(a.p.disarm.managed))
 	for sid := range a.p.queue.All() {
 		sids = append(sids, sid)
 	}
@@ -40,16 +40,16 @@ func (a *Alarm) Managed() []ha.SID {
 }
 
 // Expected returns the guests that a migration may bring here at any moment.
-func (a *Alarm) Expected() []ha.SID { return a.p.door.expected(a.p.round.Manager) }
+func (a *Alarm) Incoming() []ha.SID { return a.p.disarm.incoming(a.p.round.Manager) }
 
 // ForgetUnmanaged makes Managed leave out the guests that run here and have left the status, once enough other
 // nodes are known to have that status.
 func (a *Alarm) ForgetUnmanaged() {
-	d := &a.p.door
+	d := &a.p.disarm
 	status := d.round.Manager
 	left := func(sid ha.SID) bool { return d.managed[sid] && status.ServiceStatus[sid] == nil }
 	switch {
-	case d.round.Unread || status.MasterNode == "" || len(d.managed) == len(status.ServiceStatus):
+	case d.round.ReadFailed || status.MasterNode == "" || len(d.managed) == len(status.ServiceStatus):
 	case len(d.leaving) == 0:
 		d.leaving = d.round.Processes(left, maps.Keys(d.managed))
 		if len(d.leaving) > 0 {
@@ -63,11 +63,11 @@ func (a *Alarm) ForgetUnmanaged() {
 	}
 }
 
-// CloseOverQuiet closes the watchdog if the door lets it, with the proof that these guests are quiet. They
+// CloseAfterQuiesce closes the watchdog if the door lets it, with the proof that these guests are quiet. They
 // are sorted.
-func (a *Alarm) CloseOverQuiet(guests []ha.SID) error {
-	a.p.door.quiet = guests
-	defer func() { a.p.door.quiet = nil }()
+func (a *Alarm) CloseAfterQuiesce(guests []ha.SID) error {
+	a.p.disarm.quiesced = guests
+	defer func() { a.p.disarm.quiesced = nil }()
 	closed, err := a.p.CloseWatchdog()
 	if !closed {
 		return platform.NewError("another {guest} may still run")
@@ -75,5 +75,5 @@ func (a *Alarm) CloseOverQuiet(guests []ha.SID) error {
 	return err
 }
 
-// RunOut opens the watchdog of an LRM without a lock. It resets the node unless the cluster answers in time.
-func (a *Alarm) RunOut() error { return a.p.lease.Arm() }
+// ArmForReset opens the watchdog of an LRM without a lock. It resets the node unless the cluster answers in time.
+func (a *Alarm) ArmForReset() error { return a.p.lease.Arm() }

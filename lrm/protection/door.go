@@ -10,11 +10,11 @@ import (
 	"pveha/lrm/view"
 )
 
-// door decides whether the watchdog may be closed. Every way to close it leads through opens.
+// disarmCheck decides whether the watchdog may be closed. Every way to close it leads through opens.
 //
 // The master takes a free lock for the death of a guarded guest. So the watchdog stays open over a guest
 // until every master that can follow has a status in which that guest is not guarded.
-type door struct {
+type disarmCheck struct {
 	env     Env
 	round   *view.Round
 	queue   *orders.Queue
@@ -24,35 +24,35 @@ type door struct {
 	// from the status of this node may still be in that of the others.
 	managed map[ha.SID]bool
 	leaving []ha.SID // those of them that were gone when the roll was called for them
-	// quiet has the guests that were ended with all that works on them, and write no more, sorted.
-	quiet []ha.SID
+	// quiesced has the guests that were ended with all that works on them, and write no more, sorted.
+	quiesced []ha.SID
 	// running has the guests that the last call of opens has found.
 	running []ha.SID
-	// answers has the guards that the master may have: those written last, and since then in vain.
-	answers []string
-	asked   bool // the roll was called after a status that allows it was read
+	// acknowledged has the guards that the master may have: those written last, and since then in vain.
+	acknowledged   []string
+	barrierStarted bool // the roll was called after a status that allows it was read
 
-	refused, tried ha.Epoch // since when it has refused, and when last
-	told           string   // the reason that the log has
+	refusedSince, lastRun ha.Epoch // since when it has refused, and when last
+	loggedReason          string   // the reason that the log has
 }
 
-// refusalDelay is after how many seconds the log tells why the door does not open.
-const refusalDelay = 30
+// refusalLogDelay is after how many seconds the log tells why the door does not open.
+const refusalLogDelay = 30
 
-// note is called with each status that is read.
-func (d *door) note(status *ha.ManagerStatus) {
+// observe is called with each status that is read.
+func (d *disarmCheck) observe(status *ha.ManagerStatus) {
 	for sid := range status.ServiceStatus {
 		d.managed[sid] = true
 	}
 	d.leaving = slices.DeleteFunc(d.leaving, func(sid ha.SID) bool { return status.ServiceStatus[sid] != nil })
 }
 
-// opens reports whether the watchdog may be closed now: no managed guest has a process here, or other nodes
+// run reports whether the watchdog may be closed now: no managed guest has a process here, or other nodes
 // are known to have the status that allows it. A guest counts as
 // having a process while a worker starts it, and as having none if stopped says so or it is quiet.
-func (d *door) opens() bool {
+func (d *disarmCheck) run() bool {
 	status := d.round.Manager
-	if d.round.Unread {
+	if d.round.ReadFailed {
 		status = nil
 	}
 	managed := func(sid ha.SID) bool { return d.managed[sid] }
@@ -67,36 +67,36 @@ func (d *door) opens() bool {
 	}
 	guests := slices.DeleteFunc(d.round.Processes(managed, all), d.stopped)
 	for sid, j := range d.queue.All() {
-		if j.Running && j.Order.State == ha.Started {
+		if j.Running && j.Command.State == ha.Started {
 			guests = append(guests, sid)
 		}
 	}
 	guests = slices.DeleteFunc(guests, func(sid ha.SID) bool {
-		_, quiet := slices.BinarySearch(d.quiet, sid)
+		_, quiet := slices.BinarySearch(d.quiesced, sid)
 		return quiet
 	})
-	guests = append(guests, d.expected(status)...)
+	guests = append(guests, d.incoming(status)...)
 	d.running = guests
-	why := d.refusal(status, guests)
+	why := d.evaluate(status, guests)
 	switch now := d.env.Monotonic(); {
-	case why == "" || now-d.tried > refusalDelay:
-		d.refused, d.told = now, ""
-	case now-d.refused >= refusalDelay && why != d.told:
-		d.told = why
+	case why == "" || now-d.lastRun > refusalLogDelay:
+		d.refusedSince, d.loggedReason = now, ""
+	case now-d.refusedSince >= refusalLogDelay && why != d.loggedReason:
+		d.loggedReason = why
 		d.round.Logf(ha.LevelWarning, "", "the watchdog stays open while %s runs here: %s", guests[0], why)
 	}
-	d.tried = d.env.Monotonic()
+	d.lastRun = d.env.Monotonic()
 	return why == ""
 }
 
-// expected returns the guests whose migration to this node has an answer. They may come at any moment, and
+// incoming returns the guests whose migration to this node has an answer. They may come at any moment, and
 // the master then counts on the watchdog.
-func (d *door) expected(status *ha.ManagerStatus) (guests []ha.SID) {
-	if status == nil || len(d.answers) == 0 {
+func (d *disarmCheck) incoming(status *ha.ManagerStatus) (guests []ha.SID) {
+	if status == nil || len(d.acknowledged) == 0 {
 		return nil
 	}
 	for sid, s := range status.ServiceStatus {
-		if s.ArrivesAt(d.round.Node) && slices.Contains(d.answers, s.UID) {
+		if s.ArrivesAt(d.round.Node) && slices.Contains(d.acknowledged, s.UID) {
 			guests = append(guests, sid)
 		}
 	}
@@ -104,10 +104,10 @@ func (d *door) expected(status *ha.ManagerStatus) (guests []ha.SID) {
 	return guests
 }
 
-// refusal returns why the watchdog must stay open over some guests, or "".
-func (d *door) refusal(status *ha.ManagerStatus, guests []ha.SID) string {
-	asked := d.asked
-	d.asked = false
+// evaluate returns why the watchdog must stay open over some guests, or "".
+func (d *disarmCheck) evaluate(status *ha.ManagerStatus, guests []ha.SID) string {
+	asked := d.barrierStarted
+	d.barrierStarted = false
 	switch {
 	case len(guests) == 0:
 		return ""
@@ -115,36 +115,36 @@ func (d *door) refusal(status *ha.ManagerStatus, guests []ha.SID) string {
 		return "the manager status is missing or cannot be read"
 	case slices.ContainsFunc(guests, func(sid ha.SID) bool { return needsWatchdog(status, sid, d.round.Node) }):
 		return "the master counts on it"
-	case d.astray(status, guests):
+	case d.hasStray(status, guests):
 		return platform.Text("a {guest} may run without its configuration")
 	case !asked:
 		d.env.RestartBarrier()
 	}
-	d.asked = true
+	d.barrierStarted = true
 	if !d.env.EnsureReplicated() {
 		return "too few other nodes are known to have the manager status"
 	}
 	return ""
 }
 
-// astray reports whether one of the guests may run where the files do not have it. Other nodes start it
+// hasStray reports whether one of the guests may run where the files do not have it. Other nodes start it
 // when this one has been silent for the time to die.
-func (d *door) astray(status *ha.ManagerStatus, guests []ha.SID) bool {
+func (d *disarmCheck) hasStray(status *ha.ManagerStatus, guests []ha.SID) bool {
 	configured, _, err := d.env.Services()
 	return err != nil || slices.ContainsFunc(guests, func(sid ha.SID) bool {
 		cfg, is := configured[sid]
 		s, here := status.ServiceStatus[sid], d.round.Node
 		elsewhere := is && cfg.Node != here || s != nil && s.Node != here
-		return elsewhere && !d.round.ByHand(cfg) && !ha.Presence{State: d.env.RunState(sid)}.Hollow()
+		return elsewhere && !d.round.ManuallyControlled(cfg) && !ha.Presence{State: d.env.RunState(sid)}.Hollow()
 	})
 }
 
-// closed is called when the watchdog has been closed.
-func (d *door) closed() {
-	d.asked = false
+// reset is called when the watchdog has been closed.
+func (d *disarmCheck) reset() {
+	d.barrierStarted = false
 	if d.round.Manager.MasterNode != "" {
 		clear(d.managed)
-		d.note(d.round.Manager)
+		d.observe(d.round.Manager)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 //
 // The answer stays true because an LRM that has read the state fence takes no lock, starts no guest and does
 // not update its watchdog until that state is over.
-func (p *Protection) AcknowledgeFence(vacant bool) ha.FenceAck {
-	order := p.fenceOrder()
+func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
+	order := p.fenceCommand()
 	if order == "" || p.HoldsLock() {
 		return ha.FenceAck{}
 	}
@@ -28,8 +28,8 @@ func (p *Protection) AcknowledgeFence(vacant bool) ha.FenceAck {
 	return p.fenceAck
 }
 
-// fenceOrder returns the lowest UID of the services of this node that are in state fence, or "".
-func (p *Protection) fenceOrder() (uid string) {
+// fenceCommand returns the lowest UID of the services of this node that are in state fence, or "".
+func (p *Lock) fenceCommand() (uid string) {
 	if p.round.NodeState != ha.NodeFence {
 		return ""
 	}
@@ -43,11 +43,11 @@ func (p *Protection) fenceOrder() (uid string) {
 
 // standDownIfVacant closes the watchdog of a node that has rejoined, is to be fenced, and has no guest. A reset
 // would end nothing, and its acknowledgement lets the master recover the services at once.
-func (p *Protection) standDownIfVacant() error {
+func (p *Lock) standDownIfVacant() error {
 	if !p.env.Quorate() || !p.env.JoinedLately() || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
 		return nil
 	}
-	if !p.MayClose() || len(p.door.running) > 0 {
+	if !p.PrepareClose() || len(p.disarm.running) > 0 {
 		return nil
 	}
 	closed, err := p.CloseWatchdog()

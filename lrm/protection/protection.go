@@ -2,7 +2,7 @@
 // master can take the lock, this node must be dead. So the watchdog is open while a guest may run that the master
 // counts on, and is updated only while the lock is refreshed.
 //
-// Nothing outside this package can reach the watchdog. [Protection.CloseWatchdog] is the one way to close it,
+// Nothing outside this package can reach the watchdog. [Lock.CloseWatchdog] is the one way to close it,
 // and asks the door first.
 package protection
 
@@ -32,26 +32,26 @@ type Env interface {
 	ReportUnprotected(guests []ha.SID) (version int64)
 }
 
-// Ending tells whether and how the LRM ends, see package shutdown.
-type Ending interface {
+// Shutdown tells whether and how the LRM ends, see package shutdown.
+type Shutdown interface {
 	Requested() bool
 	Mode() ha.LRMMode
 	HasStopped(sid ha.SID) bool
 }
 
-// Protection is the lock of a node and its watchdog.
-type Protection struct {
+// Lock is the lock of a node and its watchdog.
+type Lock struct {
 	Alarm Alarm
 
-	env    Env
-	round  *view.Round
-	queue  *orders.Queue
-	ending Ending
+	env      Env
+	round    *view.Round
+	queue    *orders.Queue
+	shutdown Shutdown
 
 	state       ha.LRMState
 	since       ha.Epoch // when it was entered
 	lease       *lease.Lease
-	door        door
+	disarm      disarmCheck
 	refusedWith statusID    // the manager status when the lock was first refused
 	published   *published  // nil: the last write of the status has failed, or there was none
 	unprotected []ha.SID    // the guests in the last report
@@ -62,49 +62,49 @@ type Protection struct {
 }
 
 // New returns the protection of an LRM that waits for its lock.
-func New(env Env, round *view.Round, queue *orders.Queue, ending Ending) *Protection {
-	p := &Protection{env: env, round: round, queue: queue, ending: ending, state: ha.LRMStartup}
+func New(env Env, round *view.Round, queue *orders.Queue, ending Shutdown) *Lock {
+	p := &Lock{env: env, round: round, queue: queue, shutdown: ending, state: ha.LRMStartup}
 	p.Alarm = Alarm{p: p, fed: func() {}}
-	p.door = door{env: env, round: round, queue: queue, stopped: ending.HasStopped, managed: map[ha.SID]bool{}}
-	round.OnRead(p.door.note)
+	p.disarm = disarmCheck{env: env, round: round, queue: queue, stopped: ending.HasStopped, managed: map[ha.SID]bool{}}
+	round.OnRead(p.disarm.observe)
 	p.lease = lease.New(env, lease.Config{
 		Refresh:  env.TakeAgentLock,
-		Hopeless: func() bool { return p.Alarm.rings() || p.canTakeOver() }, // acquire then takes the lock over
+		Hopeless: func() bool { return p.Alarm.alarmDue() || p.pollTakeOver() }, // acquire then takes the lock over
 		Fed:      func() { p.Alarm.fed() },
 		Grace:    ha.DefaultTimeouts.Grace,
 		// A node that shuts down has orders in the queue to stop services.
 		InUse:    func() bool { return round.ActiveServices() > 0 || queue.Len() > 0 },
-		Complain: func(format string, args ...any) { round.Complain(ha.LevelErr, "", format, args...) },
+		Complain: func(format string, args ...any) { round.LogProblem(ha.LevelErr, "", format, args...) },
 	})
 	p.enter(ha.LRMWaitForAgentLock)
 	return p
 }
 
 // State returns the state of the LRM.
-func (p *Protection) State() ha.LRMState { return p.state }
+func (p *Lock) State() ha.LRMState { return p.state }
 
 // Since returns when it has entered that, by the monotonic clock.
-func (p *Protection) Since() ha.Epoch { return p.since }
+func (p *Lock) Since() ha.Epoch { return p.since }
 
 // Armed reports whether the watchdog is open.
-func (p *Protection) Armed() bool { return p.lease.Armed() }
+func (p *Lock) Armed() bool { return p.lease.Armed() }
 
 // HoldsLock reports whether the LRM held the agent lock at the last refresh.
-func (p *Protection) HoldsLock() bool {
+func (p *Lock) HoldsLock() bool {
 	return p.state == ha.LRMActive || p.state == ha.LRMMaintenance && p.lease.Armed()
 }
 
 // Steady reports whether the LRM is active, and nothing asks it to give up its guests.
-func (p *Protection) Steady() bool {
-	return p.state == ha.LRMActive && p.ending.Mode() == ha.ModeActive && !p.ending.Requested()
+func (p *Lock) Steady() bool {
+	return p.state == ha.LRMActive && p.shutdown.Mode() == ha.ModeActive && !p.shutdown.Requested()
 }
 
-// takeLock takes or refreshes the agent lock, and opens or updates its watchdog. It returns
+// Take takes or refreshes the agent lock, and opens or updates its watchdog. It returns
 // true only if both succeed.
 //
 // On files that may be old it does so only for a watchdog that is open already. This node has not been
 // dead since, so no guest was taken from it, and without the lock it would be reset for nothing.
-func (p *Protection) takeLock() bool {
+func (p *Lock) Take() bool {
 	if !p.lease.Armed() && !p.env.EnsureCurrent() {
 		return false
 	}
@@ -116,55 +116,55 @@ func (p *Protection) takeLock() bool {
 }
 
 // Progress refreshes lock and watchdog within a long round. It is called after each step.
-func (p *Protection) Progress() {
+func (p *Lock) Progress() {
 	if p.HoldsLock() && p.lease.Armed() {
 		p.lease.Progress()
 	}
 }
 
 // SleepUntil waits until a time or an event, and keeps a lock that the LRM holds fresh. The alarm is an event.
-func (p *Protection) SleepUntil(t ha.Epoch) (woken bool) {
+func (p *Lock) SleepUntil(t ha.Epoch) (woken bool) {
 	if p.Alarm.at != 0 {
 		t = min(t, p.Alarm.at)
 	}
 	if p.HoldsLock() && !p.round.FenceRequested() {
-		return p.lease.SleepUntil(t) || p.Alarm.rings()
+		return p.lease.SleepUntil(t) || p.Alarm.alarmDue()
 	}
-	return p.env.SleepUntil(t) || p.Alarm.rings()
+	return p.env.SleepUntil(t) || p.Alarm.alarmDue()
 }
 
 // UpdateInGrace updates the watchdog in the grace period if the cluster file system does
 // not answer. It comes first in a round, as the next call may hang until the watchdog
 // expires.
-func (p *Protection) UpdateInGrace() {
+func (p *Lock) UpdateInGrace() {
 	if !p.round.Consistent && p.HoldsLock() && !p.round.FenceRequested() {
 		p.lease.UpdateInGrace()
 	}
 }
 
 // Confirm refreshes lock and watchdog at once. It reports whether the node has both, and is not to be fenced.
-func (p *Protection) Confirm() bool {
+func (p *Lock) Confirm() bool {
 	return !p.round.FenceRequested() && p.lease.Armed() && p.lease.Confirm()
 }
 
-// MayClose asks the door whether the watchdog may be closed.
-func (p *Protection) MayClose() bool { return !p.lease.Armed() || p.door.opens() }
+// PrepareClose asks the door whether the watchdog may be closed.
+func (p *Lock) PrepareClose() bool { return !p.lease.Armed() || p.disarm.run() }
 
 // CloseWatchdog ends the self-fencing of the node if the door lets it. It is closed even after an error.
-func (p *Protection) CloseWatchdog() (closed bool, err error) {
-	if !p.MayClose() {
+func (p *Lock) CloseWatchdog() (closed bool, err error) {
+	if !p.PrepareClose() {
 		return false, nil
 	}
-	if p.lease.Armed() && len(p.door.running) > 0 {
-		p.report(p.door.running)
+	if p.lease.Armed() && len(p.disarm.running) > 0 {
+		p.report(p.disarm.running)
 	}
 	p.listedArmed = false
-	p.door.closed()
+	p.disarm.reset()
 	return true, p.lease.Disarm()
 }
 
 // CloseAndRelease closes the watchdog if the door lets it, and then releases the lock.
-func (p *Protection) CloseAndRelease() (closed bool, err error) {
+func (p *Lock) CloseAndRelease() (closed bool, err error) {
 	if closed, err = p.CloseWatchdog(); closed && err == nil {
 		p.env.ReleaseAgentLock()
 	}

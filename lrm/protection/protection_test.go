@@ -36,12 +36,12 @@ func (n *node) Mode() ha.LRMMode       { return n.Round.Mode }
 func (n *node) HasStopped(ha.SID) bool { return false }
 
 // active returns the protection of a node on which vm:100 runs.
-func active(t *testing.T) (*node, *protection.Protection) {
+func active(t *testing.T) (*node, *protection.Lock) {
 	n := &node{Node: lrmtest.New()}
 	p := protection.New(n, n.Round, orders.NewQueue(nil), n)
 	n.Assign("vm:100", ha.Started, "a")
-	require.Empty(t, p.Guards(), "without the watchdog")
-	require.Zero(t, p.Promise())
+	require.Empty(t, p.ProtectedCommands(), "without the watchdog")
+	require.Zero(t, p.SelfFenceTimeouts())
 	_, err := p.ChangeState(false)
 	require.NoError(t, err)
 	require.Equal(t, ha.LRMActive, p.State())
@@ -52,12 +52,12 @@ func active(t *testing.T) (*node, *protection.Protection) {
 
 func TestAGuardIsNewUntilItIsWritten(t *testing.T) {
 	_, p := active(t)
-	require.Equal(t, ha.DefaultTimeouts, p.Promise())
-	require.Equal(t, []string{"a"}, p.Guards())
-	require.Error(t, p.Publish(p.Guards(), func() error { return errors.New("away") }))
-	require.True(t, p.HasNewGuards())
-	require.NoError(t, p.Publish(p.Guards(), func() error { return nil }))
-	require.False(t, p.HasNewGuards())
+	require.Equal(t, ha.DefaultTimeouts, p.SelfFenceTimeouts())
+	require.Equal(t, []string{"a"}, p.ProtectedCommands())
+	require.Error(t, p.Publish(p.ProtectedCommands(), func() error { return errors.New("away") }))
+	require.True(t, p.HasUnpublishedProtection())
+	require.NoError(t, p.Publish(p.ProtectedCommands(), func() error { return nil }))
+	require.False(t, p.HasUnpublishedProtection())
 }
 
 func TestTheDoorOpensOnlyByAStatusThatOtherNodesHave(t *testing.T) {
@@ -84,7 +84,7 @@ func TestAGuestStaysManagedUntilOthersKnow(t *testing.T) {
 		p.Alarm.ForgetUnmanaged()
 	}
 	require.Equal(t, []ha.SID{"vm:100"}, p.Alarm.Managed())
-	require.Error(t, p.Alarm.CloseOverQuiet(nil))
+	require.Error(t, p.Alarm.CloseAfterQuiesce(nil))
 	require.True(t, n.open)
 	n.unspread = false
 	p.Alarm.ForgetUnmanaged()
@@ -102,7 +102,7 @@ func TestALostLockEndsTheUpdatesAfterTheGracePeriod(t *testing.T) {
 	require.Equal(t, ha.LRMLostAgentLock, p.State())
 	require.Equal(t, refreshed+ha.DefaultGrace-1, n.fed)
 	require.True(t, n.open)
-	require.Zero(t, p.Promise())
+	require.Zero(t, p.SelfFenceTimeouts())
 }
 
 func TestANodeThatIsToBeFencedUpdatesNothing(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 // ChangeState takes or refreshes the lock, and changes the state if necessary. strays tells that guests run here
 // without their configuration. If kept is set, the LRM stays active or in maintenance, and has to see whether it
 // still needs the lock.
-func (p *Protection) ChangeState(strays bool) (kept bool, err error) {
+func (p *Lock) ChangeState(strays bool) (kept bool, err error) {
 	switch fenced := p.round.FenceRequested(); {
 	case p.state == ha.LRMWaitForAgentLock && (fenced || !p.env.Quorate()):
 		p.ArmForGuests() // an open watchdog is not updated, so it resets the node in time
@@ -19,7 +19,7 @@ func (p *Protection) ChangeState(strays bool) (kept bool, err error) {
 		p.lease.UpdateInGrace()
 	case p.state == ha.LRMLostAgentLock:
 		p.Activate()
-		if p.state == ha.LRMLostAgentLock && p.takeBackAfterJoin() {
+		if p.state == ha.LRMLostAgentLock && p.TakeBackAfterJoin() {
 			p.Activate()
 		}
 	case p.state == ha.LRMMaintenance && fenced:
@@ -31,9 +31,9 @@ func (p *Protection) ChangeState(strays bool) (kept bool, err error) {
 	case fenced:
 		p.round.Logf(ha.LevelErr, "", "node needs to be fenced - releasing agent_lock")
 		p.enter(ha.LRMLostAgentLock)
-	case p.round.Full && !p.takeLock(): // an extra round needs no refresh: the last is 10 s old at most
+	case p.round.Full && !p.Take(): // an extra round needs no refresh: the last is 10 s old at most
 		p.enter(ha.LRMLostAgentLock)
-	case p.ending.Mode() == ha.ModeMaintenance:
+	case p.shutdown.Mode() == ha.ModeMaintenance:
 		p.enter(ha.LRMMaintenance)
 	default:
 		return true, nil
@@ -42,18 +42,18 @@ func (p *Protection) ChangeState(strays bool) (kept bool, err error) {
 }
 
 // acquire takes the lock if it is needed, or if the watchdog cannot be closed.
-func (p *Protection) acquire(strays bool) error {
+func (p *Lock) acquire(strays bool) error {
 	if !p.NeedsLock(strays) {
 		p.refusedWith = statusID{}
-		if p.viewMayBeOld() {
+		if p.ViewMayBeStale() {
 			return nil // a guest may have come here unnoticed, see ArmForGuests
 		}
 		if closed, err := p.CloseWatchdog(); closed {
 			return err
 		}
 	}
-	p.protectGuests()
-	if p.takeLock() || p.takeOverLock() {
+	p.ProtectGuests()
+	if p.Take() || p.takeOver() {
 		p.refusedWith = statusID{}
 		p.enter(ha.LRMActive)
 	}
@@ -62,16 +62,16 @@ func (p *Protection) acquire(strays bool) error {
 
 // NeedsLock reports whether the master's status has a service for which this node must hold
 // lock and watchdog.
-func (p *Protection) NeedsLock(strays bool) bool {
-	if p.ending.Mode() == ha.ModeDisarm && !p.round.DefersDisarm() {
+func (p *Lock) NeedsLock(strays bool) bool {
+	if p.shutdown.Mode() == ha.ModeDisarm && !p.round.DefersDisarm() {
 		return false
 	}
 	return p.round.ActiveServices() > 0 || p.FrozenWithoutLock() || strays
 }
 
 // Activate makes the LRM active if it gets the lock.
-func (p *Protection) Activate() {
-	if p.takeLock() {
+func (p *Lock) Activate() {
+	if p.Take() {
 		p.enter(ha.LRMActive)
 	} else {
 		p.loseLock()
@@ -81,7 +81,7 @@ func (p *Protection) Activate() {
 // loseLock enters the state of an LRM that cannot have its lock. State lost_agent_lock
 // relies on the open watchdog. An LRM that has closed it for maintenance waits for the lock
 // instead, because that state protects guests that come meanwhile.
-func (p *Protection) loseLock() {
+func (p *Lock) loseLock() {
 	if !p.releasedForMaintenance() {
 		p.enter(ha.LRMLostAgentLock)
 		return
@@ -91,20 +91,20 @@ func (p *Protection) loseLock() {
 }
 
 // KeepLock refreshes the lock of a node in maintenance, or takes it again.
-func (p *Protection) KeepLock() {
-	if (p.round.Full || !p.lease.Armed()) && !p.takeLock() {
+func (p *Lock) KeepLock() {
+	if (p.round.Full || !p.lease.Armed()) && !p.Take() {
 		p.loseLock()
 	}
 }
 
 // EndMaintenance makes an LRM in maintenance active with the lock as it has it.
-func (p *Protection) EndMaintenance() { p.enter(ha.LRMActive) }
+func (p *Lock) EndMaintenance() { p.enter(ha.LRMActive) }
 
 // Release releases lock and watchdog. Nothing may run here that they protect.
 //
 // The writes that lead here can be slow, and the master may arm the stack again or send a service meanwhile.
 // So needed is asked when the lock is gone. If it says yes, the watchdog stays open, and the next round takes the lock.
-func (p *Protection) Release(needed func() bool) error {
+func (p *Lock) Release(needed func() bool) error {
 	released := p.env.ReleaseAgentLock()
 	closed := false
 	if !needed() {
@@ -114,14 +114,14 @@ func (p *Protection) Release(needed func() bool) error {
 		}
 	}
 	if !closed && released && !p.round.FenceRequested() { // the cluster has just answered
-		p.protectGuests()
+		p.ProtectGuests()
 	}
 	p.enter(ha.LRMWaitForAgentLock)
 	return nil
 }
 
 // enter changes the daemon's state.
-func (p *Protection) enter(state ha.LRMState) {
+func (p *Lock) enter(state ha.LRMState) {
 	if state == p.state {
 		return
 	}

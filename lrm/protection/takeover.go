@@ -9,16 +9,16 @@ import (
 // Guests may come to the node meanwhile. Without lock and watchdog they would run twice if
 // the node is cut off again.
 
-// takeOverLock takes the agent lock from the master if it does not need it any more.
-func (p *Protection) takeOverLock() bool {
-	if !p.canTakeOver() {
+// takeOver takes the agent lock from the master if it does not need it any more.
+func (p *Lock) takeOver() bool {
+	if !p.pollTakeOver() {
 		return false
 	}
 	p.refusedWith = statusID{}
-	return p.env.TakeOverAgentLock() && p.takeLock()
+	return p.env.TakeOverAgentLock() && p.Take()
 }
 
-// canTakeOver reports whether the master that holds the lock of this node does not need it
+// pollTakeOver reports whether the master that holds the lock of this node does not need it
 // any more. The lock is the master's proof that this node was dead, so that it may recover
 // its services. It has done so once it writes a new status after this node was refused the
 // lock.
@@ -28,7 +28,7 @@ func (p *Protection) takeOverLock() bool {
 // takes the lock that it still holds as the proof, before a watchdog can have reset the
 // node. So in this case it is enough that the status says that this node is online. No
 // master takes the lock before it has written that the node is away.
-func (p *Protection) canTakeOver() bool {
+func (p *Lock) pollTakeOver() bool {
 	if p.state != ha.LRMWaitForAgentLock || !p.env.EnsureCurrent() {
 		return false
 	}
@@ -40,23 +40,23 @@ func (p *Protection) canTakeOver() bool {
 	if p.refusedWith == (statusID{}) {
 		p.refusedWith = written
 	}
-	if !p.round.Read() || p.round.FenceRequested() {
+	if !p.round.Reload() || p.round.FenceRequested() {
 		return false
 	}
 	return p.refusedWith != written || p.round.NodeState == ha.NodeOnline && p.round.ExpectsRunningVM()
 }
 
-// takeBackAfterJoin takes the lock from another node, for an LRM that has lost it with its watchdog open.
+// TakeBackAfterJoin takes the lock from another node, for an LRM that has lost it with its watchdog open.
 //
 // A master gets the lock only after this node has died, and it has not. So a join has brought back the
 // lock of an earlier fencing. Our CRM returns such a lock. The Perl CRM does not, and the node would be
 // reset before the lock expires. If the files still ask for fencing or recovery, the master relies on that
 // reset, and the lock stays where it is.
-func (p *Protection) takeBackAfterJoin() bool {
+func (p *Lock) TakeBackAfterJoin() bool {
 	if !p.lease.Armed() || !p.round.Consistent || !p.env.EnsureCurrent() || !p.env.JoinedLately() {
 		return false
 	}
-	if !p.round.Read() || p.round.FenceRequested() {
+	if !p.round.Reload() || p.round.FenceRequested() {
 		return false
 	}
 	for _, s := range p.round.Services {

@@ -9,29 +9,29 @@ import (
 
 // This file lists the network bridges of this node, which pmxcfs does not know.
 
-// SysDir has an entry for each network interface.
-const SysDir = "/sys/class/net"
+// SysClassNet has an entry for each network interface.
+const SysClassNet = "/sys/class/net"
 
-// Max is the most bridges that a node lists, so that its status stays small.
-const Max = 512
+// MaxBridges is the most bridges that a node lists, so that its status stays small.
+const MaxBridges = 512
 
-// ofGuests are the interfaces that Proxmox VE makes for a guest, and removes with it.
-var ofGuests = regexp.MustCompile(`^(tap|veth|fwbr|fwln|fwpr)[0-9]+[iop][0-9]+p?$`)
+// guestInterfaces are the interfaces that Proxmox VE makes for a guest, and removes with it.
+var guestInterfaces = regexp.MustCompile(`^(tap|veth|fwbr|fwln|fwpr)[0-9]+[iop][0-9]+p?$`)
 
-// List returns the interfaces to which a guest may be connected, sorted. Proxmox VE takes any that
+// ListBridges returns the interfaces to which a guest may be connected, sorted. Proxmox VE takes any that
 // is no Linux bridge for one of Open vSwitch, so only those that are known to be something else are
-// left out. It returns nil if dir cannot be read, or there are more than [Max].
-func List(dir string) []string {
+// left out. It returns nil if dir cannot be read, or there are more than [MaxBridges].
+func ListBridges(dir string) []string {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil
 	}
 	names := []string{}
 	for _, e := range entries {
-		if name := e.Name(); name != "lo" && !e.Type().IsRegular() && !ofGuests.MatchString(name) && mayBeBridge(filepath.Join(dir, name)) {
+		if name := e.Name(); name != "lo" && !e.Type().IsRegular() && !guestInterfaces.MatchString(name) && mayBeBridge(filepath.Join(dir, name)) {
 			names = append(names, name)
 		}
-		if len(names) > Max {
+		if len(names) > MaxBridges {
 			return nil
 		}
 	}

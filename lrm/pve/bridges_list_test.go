@@ -29,7 +29,7 @@ func add(t *testing.T, dir, name, kind string) {
 
 func TestList(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
-	require.Nil(t, pve.List(dir), "not known")
+	require.Nil(t, pve.ListBridges(dir), "not known")
 	for name, kind := range map[string]string{
 		"lo": "", "eno1": "hardware", "bond0": "bond", "bond0.5": "vlan",
 		"tap100i0": "", "veth200i1": "", "fwbr100i0": "bridge", "fwln100i0": "", "fwln100o0": "", "fwpr100p0": "",
@@ -37,15 +37,15 @@ func TestList(t *testing.T) {
 		add(t, dir, name, kind)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "bonding_masters"), []byte("bond0\n"), 0o644))
-	require.Equal(t, []string{}, pve.List(dir), "known to be none")
+	require.Equal(t, []string{}, pve.ListBridges(dir), "known to be none")
 
 	for name, kind := range map[string]string{"vmbr0": "bridge", "vnet7": "bridge", "ovs0": "", "tapestry": "bridge"} {
 		add(t, dir, name, kind)
 	}
-	require.Equal(t, []string{"ovs0", "tapestry", "vmbr0", "vnet7"}, pve.List(dir))
+	require.Equal(t, []string{"ovs0", "tapestry", "vmbr0", "vnet7"}, pve.ListBridges(dir))
 
-	for i := range pve.Max - 3 {
+	for i := range pve.MaxBridges - 3 {
 		add(t, dir, fmt.Sprint("v", i), "bridge")
 	}
-	require.Nil(t, pve.List(dir), "a part of them would make the others seem missing")
+	require.Nil(t, pve.ListBridges(dir), "a part of them would make the others seem missing")
 }

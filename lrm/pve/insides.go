@@ -8,30 +8,30 @@ import (
 
 // Probe looks into the guests of the local node, in the background. *probe.Probe does.
 type Probe interface {
-	// AgentAnswers, Examine and Observations are those of [lrm.Insides].
-	AgentAnswers(sid ha.SID) bool
+	// PollAgent, Examine and Observations are those of [lrm.HealthProber].
+	PollAgent(sid ha.SID) bool
 	Examine(requests []health.Request)
-	Observations() []health.Observation
+	TakeObservations() []health.Observation
 	// Changed is readable when an agent that was waited for has answered, or an observation is urgent.
 	Changed() <-chan struct{}
 }
 
-// AgentAnswers implements [lrm.Insides].
-func (l *LRM) AgentAnswers(sid ha.SID) bool { return l.probe != nil && l.probe.AgentAnswers(sid) }
+// PollAgent implements [lrm.HealthProber].
+func (l *LRM) PollAgent(sid ha.SID) bool { return l.probe != nil && l.probe.PollAgent(sid) }
 
-// Examine implements [lrm.Insides].
+// Examine implements [lrm.HealthProber].
 func (l *LRM) Examine(requests []health.Request) {
 	if l.probe != nil {
 		l.probe.Examine(requests)
 	}
 }
 
-// Observations implements [lrm.Insides].
-func (l *LRM) Observations() []health.Observation {
+// Observations implements [lrm.HealthProber].
+func (l *LRM) TakeObservations() []health.Observation {
 	if l.probe == nil {
 		return nil
 	}
-	return l.probe.Observations()
+	return l.probe.TakeObservations()
 }
 
 // PublishedHealth implements [lrm.HealthReports].
@@ -56,8 +56,8 @@ type alert struct {
 // Alert implements [lrm.HealthReports]. It also writes to the cluster log. A failure is logged.
 func (l *LRM) Alert(subject, text string) { l.alert("ha-health", subject, text) }
 
-// CallForHelp implements [lrm.HealthReports].
-func (l *LRM) CallForHelp(subject, text string) { l.alert("fencing", subject, text) }
+// AlertFencing implements [lrm.HealthReports].
+func (l *LRM) AlertFencing(subject, text string) { l.alert("fencing", subject, text) }
 
 func (l *LRM) alert(kind, subject, text string) {
 	node := l.NodeName()

@@ -16,17 +16,17 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Silencer ends the services of the node without the cluster store. *quiet.Silencer does.
-type Silencer interface {
+// Quiescer ends the services of the node without the cluster store. *quiet.Quiescer does.
+type Quiescer interface {
 	// Killed and Silence are those of [isolation.Env].
 	Killed(sid ha.SID) bool
-	Silence(ctx context.Context, services []ha.SID) (ended []ha.SID, err error)
+	Quiesce(ctx context.Context, services []ha.SID) (ended []ha.SID, err error)
 }
 
 // Isolation implements [isolation.Env].
 type Isolation struct {
 	*LRM
-	Silencer Silencer
+	Quiescer Quiescer
 	File     string // [ha.IsolationFile]
 }
 
@@ -44,17 +44,17 @@ func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch,
 }
 
 // Killed implements [isolation.Env].
-func (i Isolation) Killed(sid ha.SID) bool { return i.Silencer.Killed(sid) }
+func (i Isolation) Killed(sid ha.SID) bool { return i.Quiescer.Killed(sid) }
 
 // Silence implements [isolation.Env]. It returns a little early, so that the reason of a reset is recorded.
-func (i Isolation) Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error) {
+func (i Isolation) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error) {
 	const early = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(by)*time.Second-i.Boot()-early)
 	defer cancel()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		ended, err = i.Silencer.Silence(ctx, guests)
+		ended, err = i.Quiescer.Quiesce(ctx, guests)
 	}()
 	for {
 		select {
@@ -70,13 +70,13 @@ func (i Isolation) Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) (en
 
 // Rejoin implements [isolation.Env].
 func (i Isolation) Rejoin() {
-	i.FinishedWorkers()
+	i.ReapWorkers()
 	i.Invalidate()
 	i.hadLock = false
 }
 
 // Isolated implements [isolation.Env].
-func (i Isolation) Isolated() *ha.Isolation {
+func (i Isolation) LoadIsolation() *ha.Isolation {
 	text, err := ownfile.Read(i.File)
 	var record *ha.Isolation
 	if err == nil {
@@ -86,8 +86,8 @@ func (i Isolation) Isolated() *ha.Isolation {
 	return record
 }
 
-// KeepIsolated implements [isolation.Env].
-func (i Isolation) KeepIsolated(record *ha.Isolation) {
+// SaveIsolation implements [isolation.Env].
+func (i Isolation) SaveIsolation(record *ha.Isolation) {
 	if record == nil {
 		i.warnOfFile(os.Remove(i.File))
 		return
@@ -111,5 +111,5 @@ func (i Isolation) RemoveLock(sid ha.SID, locks []string) (string, error) {
 	return guest.RemoveLocks(i.Context(), i.Files, sid, locks, i.NodeName())
 }
 
-// TellOfIsolation implements [isolation.Env].
-func (i Isolation) TellOfIsolation(subject, text string) { i.alert("fencing", subject, text) }
+// AlertIsolation implements [isolation.Env].
+func (i Isolation) AlertIsolation(subject, text string) { i.alert("fencing", subject, text) }

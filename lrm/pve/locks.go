@@ -15,7 +15,7 @@ import (
 // that cannot send does not get the token again.
 func (l *LRM) TakeAgentLock() bool {
 	got := l.agent.Take()
-	if got && !l.hadLock && l.besidePerl() {
+	if got && !l.hadLock && l.mayHavePerlDaemons() {
 		l.Sleep(1)
 		got = l.agent.Take()
 	}
@@ -23,14 +23,14 @@ func (l *LRM) TakeAgentLock() bool {
 	return got
 }
 
-// besidePerl is true if BesidePerl is, or fails.
-func (l *LRM) besidePerl() bool {
-	perl, err := l.BesidePerl()
+// mayHavePerlDaemons is true if HasPerlDaemons is, or fails.
+func (l *LRM) mayHavePerlDaemons() bool {
+	perl, err := l.HasPerlDaemons()
 	return perl || err != nil
 }
 
-// BesidePerl reports whether the last master or an LRM was of the Perl stack.
-func (l *LRM) BesidePerl() (bool, error) {
+// HasPerlDaemons reports whether the last master or an LRM was of the Perl stack.
+func (l *LRM) HasPerlDaemons() (bool, error) {
 	status, err := l.ReadManagerStatus()
 	if err != nil {
 		return false, err

@@ -15,7 +15,7 @@ func (l *LRM) NodeShutdown() (shutdown, reboot bool, err error) {
 }
 
 // StartWorker starts a worker for an order. It outlives the daemon.
-func (l *LRM) StartWorker(o action.Order) error {
+func (l *LRM) StartWorker(o action.Command) error {
 	if l.workers == nil {
 		return errors.New("there are no workers")
 	}
@@ -31,8 +31,8 @@ func (l *LRM) StartWorker(o action.Order) error {
 	return l.workers.Start(o, services)
 }
 
-// FinishedWorkers returns the orders that ended since the last call.
-func (l *LRM) FinishedWorkers() []action.Finished {
+// ReapWorkers returns the orders that ended since the last call.
+func (l *LRM) ReapWorkers() []action.Finished {
 	if l.workers == nil {
 		return nil
 	}
@@ -47,7 +47,7 @@ type PoolWorkers struct{ *worker.Pool }
 var _ Workers = PoolWorkers{}
 
 // Start starts an order and passes the configuration of the service to its child.
-func (p PoolWorkers) Start(o action.Order, services map[ha.SID]ha.ServiceConfig) error {
+func (p PoolWorkers) Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	service, configured := services[o.SID]
 	return p.Pool.Start(worker.Job{Order: o, Service: service, Configured: configured})
 }

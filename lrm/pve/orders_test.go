@@ -14,14 +14,14 @@ import (
 
 // fakeWorkers carries out nothing.
 type fakeWorkers struct {
-	started  []action.Order
+	started  []action.Command
 	services map[ha.SID]ha.ServiceConfig
 	finished []action.Finished
 	unsaved  int
 	changed  chan struct{}
 }
 
-func (f *fakeWorkers) Start(o action.Order, services map[ha.SID]ha.ServiceConfig) error {
+func (f *fakeWorkers) Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	f.started, f.services = append(f.started, o), services
 	return nil
 }
@@ -44,7 +44,7 @@ func TestResultsAreForgottenWhenTheyAreWritten(t *testing.T) {
 	env := w.NewLRM("node1", workers, nil)
 	status := &ha.LRMStatus{State: ha.LRMActive}
 	require.NoError(t, env.WriteLRMStatus(status))
-	require.Len(t, env.FinishedWorkers(), 1)
+	require.Len(t, env.ReapWorkers(), 1)
 	require.NoError(t, w.Cluster.Partition("node1"))
 	require.Error(t, env.WriteLRMStatus(status))
 	require.Equal(t, 1, workers.unsaved)
@@ -60,15 +60,15 @@ func TestOrdersAreStartedWithoutFiles(t *testing.T) {
 		Members: nodes.ThreeMembers, Guests: nodes.GuestList("100 qemu node1"), Files: map[string]string{"ha/resources.cfg": "vm: 100\n\n"},
 	}
 	l, _ := answering(t, ipc, nil)
-	require.ErrorContains(t, l.StartWorker(action.Order{SID: "vm:100"}), "there are no workers")
+	require.ErrorContains(t, l.StartWorker(action.Command{SID: "vm:100"}), "there are no workers")
 	workers := &fakeWorkers{}
 	l, _ = answering(t, ipc, workers)
 	ipc.Fail = map[string]syscall.Errno{"file ha/resources.cfg": syscall.EIO}
-	require.ErrorIs(t, l.StartWorker(action.Order{SID: "vm:100"}), syscall.EIO, "nothing is known of any service yet")
+	require.ErrorIs(t, l.StartWorker(action.Command{SID: "vm:100"}), syscall.EIO, "nothing is known of any service yet")
 	ipc.Fail = nil
-	require.NoError(t, l.StartWorker(action.Order{SID: "vm:100"}))
+	require.NoError(t, l.StartWorker(action.Command{SID: "vm:100"}))
 	ipc.Fail = map[string]syscall.Errno{"file ha/resources.cfg": syscall.EIO}
-	require.NoError(t, l.StartWorker(action.Order{SID: "vm:100", State: ha.RequestStop}))
+	require.NoError(t, l.StartWorker(action.Command{SID: "vm:100", State: ha.RequestStop}))
 	require.Contains(t, workers.services, ha.SID("vm:100"))
 	require.Len(t, workers.started, 2)
 }

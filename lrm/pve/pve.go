@@ -34,7 +34,7 @@ type Config struct {
 // Workers carries out orders in processes that outlive the daemon. [PoolWorkers] implements
 // it.
 type Workers interface {
-	Start(o action.Order, services map[ha.SID]ha.ServiceConfig) error
+	Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error
 	Finished() []action.Finished
 	// Acknowledge deletes the results that Finished has returned. The daemon calls it when
 	// they are in the status file.

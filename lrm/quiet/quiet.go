@@ -43,8 +43,8 @@ type Guests interface {
 	Recheck(sid ha.SID)
 }
 
-// Silencer ends guests.
-type Silencer struct {
+// Quiescer ends guests.
+type Quiescer struct {
 	Guests
 	// Action is the path of the program through which workers call the API.
 	Action string
@@ -56,8 +56,8 @@ type Silencer struct {
 
 // Silence ends the guests, and returns those that had a process. A nil error is the proof. It returns when the
 // context ends, even if a system call hangs. A VM that was told to stop is still ended then, as it would stay paused.
-func (s Silencer) Silence(ctx context.Context, guests []ha.SID) ([]ha.SID, error) {
-	r := &run{Silencer: s, guests: slices.Sorted(slices.Values(guests)), members: map[identity]*member{}, quits: map[ha.SID]*quit{}}
+func (s Quiescer) Quiesce(ctx context.Context, guests []ha.SID) ([]ha.SID, error) {
+	r := &run{Quiescer: s, guests: slices.Sorted(slices.Values(guests)), members: map[identity]*member{}, quits: map[ha.SID]*quit{}}
 	r.awaits("the processes could not be listed")
 	done := make(chan error, 1)
 	go func() {
@@ -80,7 +80,7 @@ func (s Silencer) Silence(ctx context.Context, guests []ha.SID) ([]ha.SID, error
 
 // run is one call of Silence.
 type run struct {
-	Silencer
+	Quiescer
 	guests []ha.SID // sorted
 
 	members  map[identity]*member // all that were found

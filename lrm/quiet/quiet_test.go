@@ -97,7 +97,7 @@ func (n *node) Disown(context.Context, ha.SID) (bool, error) {
 }
 
 func (n *node) silence(ctx context.Context) ([]ha.SID, error) {
-	return Silencer{Guests: n, Action: action, Proc: n.proc, Sync: n.synced}.Silence(ctx, []ha.SID{"vm:100", "ct:200", "vm:101", "vm:102"})
+	return Quiescer{Guests: n, Action: action, Proc: n.proc, Sync: n.synced}.Quiesce(ctx, []ha.SID{"vm:100", "ct:200", "vm:101", "vm:102"})
 }
 
 // refusal returns why there is no proof.

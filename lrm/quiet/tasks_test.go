@@ -148,7 +148,7 @@ func TestTheVolumesThatATaskHasMountedMustBeFree(t *testing.T) {
 		dev := t.TempDir()
 		require.NoError(t, os.Mkdir(filepath.Join(dev, "block"), 0o755))
 		require.NoError(t, os.Symlink("252:0", filepath.Join(dev, "block", "252:0"))) // such a link cannot be opened
-		_, err := Silencer{Guests: n, Proc: n.proc, Dev: dev, Sync: n.synced}.Silence(t.Context(), []ha.SID{"ct:200"})
+		_, err := Quiescer{Guests: n, Proc: n.proc, Dev: dev, Sync: n.synced}.Quiesce(t.Context(), []ha.SID{"ct:200"})
 		if c.checked {
 			require.ErrorContains(t, err, "252:0", c)
 		} else {

@@ -33,10 +33,10 @@ func (s *Shutdown) blockedBy(sid ha.SID) string {
 	d, now, try := s.node, s.env.Monotonic(), s.node.stops[sid]
 	j, queued := s.queue.Job(sid)
 	switch {
-	case j.Running && j.Order.Target != "":
-		return "it is moving to node " + j.Order.Target
-	case j.Order.UID != "":
-		return fmt.Sprintf("an order has not ended (%s)", j.Order.State)
+	case j.Running && j.Command.Target != "":
+		return "it is moving to node " + j.Command.Target
+	case j.Command.UID != "":
+		return fmt.Sprintf("an order has not ended (%s)", j.Command.State)
 	case d.held[sid].For != "":
 		return fmt.Sprintf("it stops after %s", d.held[sid].For)
 	case queued && try != nil && try.lock != "":

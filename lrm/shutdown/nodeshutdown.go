@@ -71,8 +71,8 @@ func (s *Shutdown) HasStopped(sid ha.SID) bool {
 	return s.node != nil && s.node.stops[sid] != nil && s.node.stops[sid].done
 }
 
-// Farewell returns how the node goes down, once all its guests are stopped and are not to stay on it.
-func (s *Shutdown) Farewell() ha.Farewell {
+// CleanMarker returns how the node goes down, once all its guests are stopped and are not to stay on it.
+func (s *Shutdown) CleanMarker() ha.Farewell {
 	switch {
 	case s.node == nil || s.mode != ha.ModeShutdown || s.queue.Len() > 0 || s.Failed():
 		return ""
@@ -101,9 +101,9 @@ func (s *Shutdown) ownServices() []ha.SID {
 	return own
 }
 
-// StopEnded handles the outcome of a stop that the LRM has ordered itself. If the node goes
+// HandleStopOutcome handles the outcome of a stop that the LRM has ordered itself. If the node goes
 // down, it tries a failed stop again, at last by force.
-func (s *Shutdown) StopEnded(o action.Order, out action.Outcome) {
+func (s *Shutdown) HandleStopOutcome(o action.Command, out action.Outcome) {
 	if s.node == nil {
 		if out.Code != ha.ExitSuccess {
 			s.failedStops++
@@ -134,8 +134,8 @@ func (s *Shutdown) StopEnded(o action.Order, out action.Outcome) {
 	s.queue.AddLater(o, now+stopPause)
 }
 
-// MoveTimedOut reports whether the node goes down, guests are still here, and none has left for moveTimeout.
-func (s *Shutdown) MoveTimedOut() bool {
+// TickMoveTimeout reports whether the node goes down, guests are still here, and none has left for moveTimeout.
+func (s *Shutdown) TickMoveTimeout() bool {
 	if s.node == nil {
 		return false
 	}
@@ -185,12 +185,12 @@ func (s *Shutdown) StopWithoutLock() {
 	s.node.lockLost = true
 	s.round.Logf(ha.LevelWarning, "", "the node goes down and has lost its lock, stopping all services here")
 	s.stopAll()
-	s.queue.Hurry(urgentStopTimeout, s.HasStopped)
+	s.queue.ExpediteStops(urgentStopTimeout, s.HasStopped)
 }
 
-// WithoutEarlyStops leaves out the stops of a node that goes down which have to wait for others of the
+// HoldBackStops leaves out the stops of a node that goes down which have to wait for others of the
 // node. None waits once the watchdog is running out.
-func (s *Shutdown) WithoutEarlyStops(due []action.Order) []action.Order {
+func (s *Shutdown) HoldBackStops(due []action.Command) []action.Command {
 	d, plan := s.node, s.plans.Plan()
 	if d == nil || d.lockLost || len(plan.SIDs()) == 0 {
 		return due
@@ -212,12 +212,12 @@ func (s *Shutdown) WithoutEarlyStops(due []action.Order) []action.Order {
 	})
 	maps.DeleteFunc(verdicts, func(_ ha.SID, v order.Verdict) bool { return v.For == "" })
 	d.held = verdicts
-	return slices.DeleteFunc(due, func(o action.Order) bool { return verdicts[o.SID].For != "" })
+	return slices.DeleteFunc(due, func(o action.Command) bool { return verdicts[o.SID].For != "" })
 }
 
-// FreezeTimedOut reports whether the master has not frozen the stopped services for
+// TickFreezeTimeout reports whether the master has not frozen the stopped services for
 // freezeTimeout.
-func (s *Shutdown) FreezeTimedOut() bool {
+func (s *Shutdown) TickFreezeTimeout() bool {
 	d, now := s.node, s.env.Monotonic()
 	if d == nil {
 		return false

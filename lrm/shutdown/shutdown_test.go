@@ -62,21 +62,21 @@ func TestAFailedStopIsForcedThreeTimes(t *testing.T) {
 	for try := range 4 {
 		require.False(t, s.Failed())
 		j, _ := q.Job("vm:100")
-		require.Equal(t, try > 0, j.Order.Force)
-		s.StopEnded(j.Order, action.Outcome{Code: ha.ExitError})
+		require.Equal(t, try > 0, j.Command.Force)
+		s.HandleStopOutcome(j.Command, action.Outcome{Code: ha.ExitError})
 	}
 	require.True(t, s.Failed())
 	require.False(t, s.HasStopped("vm:100"))
-	require.Empty(t, s.Farewell())
+	require.Empty(t, s.CleanMarker())
 }
 
 func TestGuestsThatFindNoOtherNodeAreStopped(t *testing.T) {
 	n := &node{down: true, reboot: true, policy: ha.PolicyMigrate}
 	s, q := n.begin(t)
 	n.Time += 299
-	require.False(t, s.MoveTimedOut())
+	require.False(t, s.TickMoveTimeout())
 	n.Time++
-	require.True(t, s.MoveTimedOut())
+	require.True(t, s.TickMoveTimeout())
 	s.StopRemaining()
 	require.True(t, q.HasStops())
 	require.Equal(t, ha.ModeRestart, s.Mode())

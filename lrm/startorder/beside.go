@@ -28,18 +28,18 @@ func (v stages) missing(sid ha.SID, since ha.Epoch) ha.SID {
 }
 
 // leftBehind returns a service that needs one which is to move, and has failed to go ahead of it; "" for none.
-func (t *Turns) leftBehind(sid ha.SID, target string) ha.SID {
+func (t *Sequencer) leftBehind(sid ha.SID, target string) ha.SID {
 	for _, other := range t.plan.Neighbours(sid) {
 		s := t.round.Services[other]
-		if s != nil && s.Node == t.round.Node && s.State == ha.Started && s.FailedMoves[target].Count > 0 && !t.round.Rests(other) {
+		if s != nil && s.Node == t.round.Node && s.State == ha.Started && s.FailedMoves[target].Count > 0 && !t.round.IsStopped(other) {
 			return other
 		}
 	}
 	return ""
 }
 
-// staysFor fails the move of a service that one which stays behind needs, and reports whether it has.
-func (t *Turns) staysFor(sid ha.SID, s *ha.ServiceStatus) bool {
+// failMoveIfNeeded fails the move of a service that one which stays behind needs, and reports whether it has.
+func (t *Sequencer) failMoveIfNeeded(sid ha.SID, s *ha.ServiceStatus) bool {
 	other := t.leftBehind(sid, s.Target)
 	if other != "" {
 		t.round.Logf(ha.LevelErr, sid, "service '%s' not moved: %s needs it, and could not be moved", sid, other)

@@ -17,7 +17,7 @@ import (
 // pair is a node with two services, of which the second starts after the first.
 type pair struct {
 	*node
-	turns       *startorder.Turns
+	turns       *startorder.Sequencer
 	queue       *orders.Queue
 	first, next *ha.ServiceStatus
 }
@@ -41,7 +41,7 @@ func newPair(t *testing.T, first, next ha.SID, state ha.ServiceState, together b
 }
 
 func (p pair) held() map[ha.SID]ha.SID {
-	p.turns.Take()
+	p.turns.Update()
 	return p.turns.Held()
 }
 
@@ -96,6 +96,6 @@ func TestNoneLeavesOneBehindThatNeedsIt(t *testing.T) {
 	p.Runs["unit:a.mount"], p.Runs["unit:b.service"], p.first.Target = true, true, lrmtest.Elsewhere
 	require.NotEmpty(t, p.held())
 	p.next.State, p.next.FailedMoves = ha.Started, map[string]ha.FailedMove{lrmtest.Elsewhere: {Count: 1}}
-	p.turns.Take()
+	p.turns.Update()
 	require.Equal(t, map[string]ha.Result{"a": {SID: "unit:a.mount", State: ha.Relocate, ExitCode: ha.ExitError}}, p.queue.Results())
 }

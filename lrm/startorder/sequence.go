@@ -10,23 +10,23 @@ import (
 )
 
 // Arrange puts orders that can begin into the start order of their guests, and gives each stop its timeout.
-func (t *Turns) Arrange(due []action.Order) {
-	t.sortAmong(due, 1, func(o action.Order) bool {
+func (t *Sequencer) Arrange(due []action.Command) {
+	t.sortAmong(due, 1, func(o action.Command) bool {
 		s := t.round.Services[o.SID]
 		return o.State == ha.Started && s != nil && t.isDown(o.SID, s.Running)
 	})
-	t.sortAmong(due, -1, func(o action.Order) bool { return o.State == ha.RequestStop })
+	t.sortAmong(due, -1, func(o action.Command) bool { return o.State == ha.RequestStop })
 	for i := range due {
 		if due[i].State == ha.RequestStop {
-			t.timeStop(&due[i])
+			t.setStopTimeout(&due[i])
 		}
 	}
 }
 
 // sortAmong sorts some of the orders by rank, ascending or descending. All others keep their places.
-func (t *Turns) sortAmong(due []action.Order, direction int, chosen func(action.Order) bool) {
+func (t *Sequencer) sortAmong(due []action.Command, direction int, chosen func(action.Command) bool) {
 	var places []int
-	var some []action.Order
+	var some []action.Command
 	for i, o := range due {
 		if chosen(o) {
 			places, some = append(places, i), append(some, o)
@@ -43,15 +43,15 @@ func (t *Turns) sortAmong(due []action.Order, direction int, chosen func(action.
 			ranks[o.SID] = t.env.Traits(o.SID).Startup.Rank()
 		}
 	}
-	slices.SortStableFunc(some, func(a, b action.Order) int { return direction * cmp.Compare(ranks[a.SID], ranks[b.SID]) })
+	slices.SortStableFunc(some, func(a, b action.Command) int { return direction * cmp.Compare(ranks[a.SID], ranks[b.SID]) })
 	for i, place := range places {
 		due[place] = some[i]
 	}
 }
 
-// timeStop gives a stop without a timeout the "down" of its guest, if that has an order policy. In a shutdown
+// setStopTimeout gives a stop without a timeout the "down" of its guest, if that has an order policy. In a shutdown
 // of the cluster, a stop that has waited for a worker gets only the time that is left.
-func (t *Turns) timeStop(o *action.Order) {
+func (t *Sequencer) setStopTimeout(o *action.Command) {
 	if g, _ := t.plan.Guest(o.SID); o.Timeout == "" && g.Ranked && g.Down != nil {
 		o.Timeout = strconv.FormatInt(int64(max(*g.Down, 1)), 10) // "0" is a hard stop here, and not in Proxmox VE
 	}

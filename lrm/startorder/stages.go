@@ -6,7 +6,7 @@ import (
 
 // stages tells how far the guests of all nodes are.
 type stages struct {
-	*Turns
+	*Sequencer
 	statuses map[string]*ha.LRMStatus // nil: not to be trusted
 }
 
@@ -67,7 +67,7 @@ func (v stages) down(sid ha.SID) ha.Stage {
 	if s == nil || !stops(sid, s) || v.round.Manager.NodeStatus[s.Node] != ha.NodeOnline && v.round.Manager.NodeStatus[s.Node] != ha.NodeMaintenance {
 		return ""
 	}
-	if j, _ := v.queue.Job(sid); s.Node == v.round.Node && v.round.Rests(sid) && j.Order.State != ha.Started {
+	if j, _ := v.queue.Job(sid); s.Node == v.round.Node && v.round.IsStopped(sid) && j.Command.State != ha.Started {
 		return "" // the master learns that later
 	}
 	if turn, _ := v.published(sid, s.Node); turn.Stage == ha.StageWaiting {

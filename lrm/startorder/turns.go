@@ -25,11 +25,11 @@ type Env interface {
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	GuestAlive(sid ha.SID) (alive, known bool)
-	AgentAnswers(sid ha.SID) bool
+	PollAgent(sid ha.SID) bool
 }
 
-// Turns is what the LRM knows about the order of its guests.
-type Turns struct {
+// Sequencer is what the LRM knows about the order of its guests.
+type Sequencer struct {
 	env    Env
 	round  *view.Round
 	queue  *orders.Queue
@@ -42,28 +42,28 @@ type Turns struct {
 	held     map[ha.SID]ha.SID    // for whom a guest waits
 	waits    map[ha.SID]ha.Wait   // the same for starts, with the deadline
 	since    map[ha.SID]ha.Epoch  // from when a start has waited
-	went     map[ha.SID]string    // the UID of the last order that had its turn: it does not wait again if it is repeated
-	rising   map[ha.SID]*ha.Epoch // guests that are not ready, and since when they run; nil: they do not
+	released map[ha.SID]string    // the UID of the last order that had its turn: it does not wait again if it is repeated
+	starting map[ha.SID]*ha.Epoch // guests that are not ready, and since when they run; nil: they do not
 	own      map[ha.SID]ha.Turn   // as published
 	wanted   map[ha.SID]ha.ServiceConfig
 }
 
 // New returns turns without a plan.
-func New(env Env, round *view.Round, queue *orders.Queue, record history.Sink) *Turns {
-	return &Turns{env: env, round: round, queue: queue, record: record, began: env.Now(), plan: &order.Plan{}, went: map[ha.SID]string{}}
+func New(env Env, round *view.Round, queue *orders.Queue, record history.Sink) *Sequencer {
+	return &Sequencer{env: env, round: round, queue: queue, record: record, began: env.Now(), plan: &order.Plan{}, released: map[ha.SID]string{}}
 }
 
 // Plan returns the order as it was read last.
-func (t *Turns) Plan() *order.Plan { return t.plan }
+func (t *Sequencer) Plan() *order.Plan { return t.plan }
 
 // Held returns for whom guests wait. The caller must not change the map.
-func (t *Turns) Held() map[ha.SID]ha.SID { return t.held }
+func (t *Sequencer) Held() map[ha.SID]ha.SID { return t.held }
 
 // Unready returns what the status publishes: the guests of this node that others have to wait for.
-func (t *Turns) Unready() map[ha.SID]ha.Turn { return t.own }
+func (t *Sequencer) Unready() map[ha.SID]ha.Turn { return t.own }
 
 // ReadPlan reads the policies. They go by the services that were read last, which matters only if there are any.
-func (t *Turns) ReadPlan() {
+func (t *Sequencer) ReadPlan() {
 	applied := t.env.Policies()
 	if len(applied.Members) > 0 {
 		if services, _, err := t.env.Services(); err == nil {
@@ -74,14 +74,14 @@ func (t *Turns) ReadPlan() {
 	t.plan, t.policies = &applied.Plan, applied.Order
 }
 
-// Take decides which orders of the master have to wait in this round, and how far the guests are.
+// Update decides which orders of the master have to wait in this round, and how far the guests are.
 // It reports whether there is news for other nodes.
-func (t *Turns) Take() (news bool) {
+func (t *Sequencer) Update() (news bool) {
 	t.ReadPlan()
 	before := t.own
 	t.waits = nil
 	if len(t.plan.SIDs()) == 0 {
-		t.queues, t.held, t.rising, t.own = [2]order.Queue{}, nil, nil, nil
+		t.queues, t.held, t.starting, t.own = [2]order.Queue{}, nil, nil, nil
 		return len(before) > 0
 	}
 	var want [2][]ha.SID
@@ -93,25 +93,25 @@ func (t *Turns) Take() (news bool) {
 			continue
 		}
 		_, answered := t.queue.Result(s.UID)
-		open := !answered && t.went[sid] != s.UID && !t.queue.Has(sid)
-		if stops(sid, s) && open && t.stopMayWait(sid, s) && (!s.State.Moves() || !t.staysFor(sid, s)) {
+		open := !answered && t.released[sid] != s.UID && !t.queue.Has(sid)
+		if stops(sid, s) && open && t.stopMayWait(sid, s) && (!s.State.Moves() || !t.failMoveIfNeeded(sid, s)) {
 			want[order.Down] = append(want[order.Down], sid)
 		}
-		if since, unready := t.rising[sid]; s.State == ha.Migrate && unready && since == nil { // as after a failed start
+		if since, unready := t.starting[sid]; s.State == ha.Migrate && unready && since == nil { // as after a failed start
 			rising[sid], t.own[sid] = nil, ha.Turn{Stage: ha.StageStarting}
 		}
 		if s.State != ha.Started {
 			continue
 		}
-		if stage := t.rise(sid, s, rising); stage != "" {
+		if stage := t.trackStartup(sid, s, rising); stage != "" {
 			t.own[sid] = ha.Turn{Stage: stage}
 		}
 		if open && t.isDown(sid, s.Running) {
 			want[order.Up] = append(want[order.Up], sid)
 		}
 	}
-	t.rising = rising
-	maps.DeleteFunc(t.went, func(sid ha.SID, uid string) bool {
+	t.starting = rising
+	maps.DeleteFunc(t.released, func(sid ha.SID, uid string) bool {
 		return t.round.Services[sid] == nil || t.round.Services[sid].UID != uid
 	})
 	t.hold(want)
@@ -125,12 +125,12 @@ func stops(sid ha.SID, s *ha.ServiceStatus) bool {
 
 // stopMayWait reports whether the stop of a guest can be held back. A hard stop is meant to be at once,
 // and in a shutdown of the cluster the master keeps the order.
-func (t *Turns) stopMayWait(sid ha.SID, s *ha.ServiceStatus) bool {
-	return !t.round.Rests(sid) && s.Timeout != "0" && !t.round.Cluster.Stopping()
+func (t *Sequencer) stopMayWait(sid ha.SID, s *ha.ServiceStatus) bool {
+	return !t.round.IsStopped(sid) && s.Timeout != "0" && !t.round.Cluster.Stopping()
 }
 
 // isDown reports whether a guest that is to run does not. running tells that the master knows that it ran.
-func (t *Turns) isDown(sid ha.SID, running bool) bool {
+func (t *Sequencer) isDown(sid ha.SID, running bool) bool {
 	if alive, known := t.env.GuestAlive(sid); known {
 		return !alive
 	}
@@ -138,11 +138,11 @@ func (t *Turns) isDown(sid ha.SID, running bool) bool {
 	return !running && (!answered || result.ExitCode != ha.ExitSuccess)
 }
 
-// rise returns how far a local guest is that is to run, and notes it in rising unless it is ready. One that
+// trackStartup returns how far a local guest is that is to run, and notes it in rising unless it is ready. One that
 // this LRM has never seen down is ready.
-func (t *Turns) rise(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoch) ha.Stage {
+func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoch) ha.Stage {
 	now := t.env.Monotonic()
-	since, unready := t.rising[sid]
+	since, unready := t.starting[sid]
 	if j, _ := t.queue.Job(sid); t.isDown(sid, s.Running) || unready && since == nil && j.Running {
 		rising[sid] = nil
 		return ha.StageStarting
@@ -158,7 +158,7 @@ func (t *Turns) rise(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoc
 	case now-*since < g.Up:
 		rising[sid] = since
 		return ha.StagePause
-	case now-*since < g.Up+t.plan.AgentWait(sid) && t.plan.AgentWait(sid) > 0 && !t.env.AgentAnswers(sid):
+	case now-*since < g.Up+t.plan.AgentWait(sid) && t.plan.AgentWait(sid) > 0 && !t.env.PollAgent(sid):
 		rising[sid] = since
 		return ha.StageAgent
 	}
@@ -166,9 +166,9 @@ func (t *Turns) rise(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoc
 }
 
 // hold asks the queues about the guests that want to go, and says what has changed.
-func (t *Turns) hold(want [2][]ha.SID) {
+func (t *Sequencer) hold(want [2][]ha.SID) {
 	held, since := map[ha.SID]ha.SID{}, map[ha.SID]ha.Epoch{}
-	all := stages{Turns: t, statuses: map[string]*ha.LRMStatus{}}
+	all := stages{Sequencer: t, statuses: map[string]*ha.LRMStatus{}}
 	for way, stage := range []func(ha.SID) ha.Stage{order.Up: all.up, order.Down: all.down} {
 		verdicts := t.queues[way].Decide(t.plan, order.Way(way), t.env.Monotonic(), want[way], stage)
 		for _, sid := range want[way] {
@@ -183,9 +183,9 @@ func (t *Turns) hold(want [2][]ha.SID) {
 			if v.For != "" {
 				held[sid] = v.For
 			} else {
-				t.went[sid] = t.round.Services[sid].UID
+				t.released[sid] = t.round.Services[sid].UID
 			}
-			t.tellTurn(sid, order.Way(way), v)
+			t.reportWait(sid, order.Way(way), v)
 		}
 	}
 	for sid, other := range held {
@@ -200,8 +200,8 @@ func (t *Turns) hold(want [2][]ha.SID) {
 	}
 }
 
-// tellTurn logs and records when a guest begins to wait, and when it gives up.
-func (t *Turns) tellTurn(sid ha.SID, way order.Way, v order.Verdict) {
+// reportWait logs and records when a guest begins to wait, and when it gives up.
+func (t *Sequencer) reportWait(sid ha.SID, way order.Way, v order.Verdict) {
 	goes, through := "starts", "is ready"
 	if way == order.Down {
 		goes, through = "stops", "has stopped"
@@ -223,9 +223,9 @@ func (t *Turns) tellTurn(sid ha.SID, way order.Way, v order.Verdict) {
 	t.record.Remark(sid, remark)
 }
 
-// Next returns until, or when the LRM has to look again before that because a guest waits or is not ready.
+// NextWakeup returns until, or when the LRM has to look again before that because a guest waits or is not ready.
 // No event tells that a pause is over, or what another LRM has published.
-func (t *Turns) Next(until ha.Epoch) ha.Epoch {
+func (t *Sequencer) NextWakeup(until ha.Epoch) ha.Epoch {
 	for sid, turn := range t.own {
 		if s := t.round.Services[sid]; turn.Stage != ha.StageStarting || s != nil && !t.queue.Has(sid) && !t.isDown(sid, s.Running) {
 			return min(until, t.env.Monotonic()+1)

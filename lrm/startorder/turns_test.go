@@ -22,9 +22,9 @@ type node struct {
 
 func (n *node) Policies() *policy.Applied { return n.applied }
 func (*node) Traits(ha.SID) guest.Traits  { return guest.Traits{} }
-func (*node) AgentAnswers(ha.SID) bool    { return false }
+func (*node) PollAgent(ha.SID) bool       { return false }
 
-func newNode(t *testing.T) (*node, *startorder.Turns) {
+func newNode(t *testing.T) (*node, *startorder.Sequencer) {
 	n := &node{Node: lrmtest.New()}
 	n.Assign("vm:100", ha.Started, "a")
 	n.Assign("vm:101", ha.Started, "b")
@@ -36,13 +36,13 @@ func newNode(t *testing.T) (*node, *startorder.Turns) {
 
 func TestAStartWaitsUntilTheGuestBeforeItRuns(t *testing.T) {
 	n, turns := newNode(t)
-	require.True(t, turns.Take(), "other nodes have to know")
+	require.True(t, turns.Update(), "other nodes have to know")
 	require.Equal(t, map[ha.SID]ha.SID{"vm:100": "vm:101"}, turns.Held())
-	require.Equal(t, n.Time+1, turns.Next(n.Time+10))
-	require.False(t, turns.Take())
+	require.Equal(t, n.Time+1, turns.NextWakeup(n.Time+10))
+	require.False(t, turns.Update())
 
 	n.Runs["vm:101"] = true
-	require.True(t, turns.Take())
+	require.True(t, turns.Update())
 	require.Empty(t, turns.Held())
 	require.Equal(t, []string{"order: vm:100 waits until vm:101 is ready"}, n.Lines)
 }
@@ -52,9 +52,9 @@ func TestOnlyAStatusThatIsNewerThanThisLRMCounts(t *testing.T) {
 	other := n.Manager.ServiceStatus["vm:101"]
 	other.Node, other.Running = lrmtest.Elsewhere, true
 	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time - 1}
-	turns.Take()
+	turns.Update()
 	require.NotEmpty(t, turns.Held())
 	n.Statuses[lrmtest.Elsewhere].Timestamp++
-	turns.Take()
+	turns.Update()
 	require.Empty(t, turns.Held())
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // Waits returns why starts are held back. The caller must not change the map.
-func (t *Turns) Waits() map[ha.SID]ha.Wait { return t.waits }
+func (t *Sequencer) Waits() map[ha.SID]ha.Wait { return t.waits }
 
 // waitFor returns the wait of a start for another guest. It has a deadline while the timeout of the policy
 // runs, which is not so as long as the other guest waits itself or has its pause.

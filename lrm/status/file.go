@@ -9,12 +9,12 @@ import (
 	"pveha/lrm/view"
 )
 
-// maxAge is the greatest age of an unchanged status, in seconds. It is written again
+// maxUnchangedAge is the greatest age of an unchanged status, in seconds. It is written again
 // in the last full round before. The status commands of both stacks show an LRM as dead if
 // its status is older than 30 seconds by their own clock. So the clocks of two nodes may
 // differ by 8. (From 3 on the node that is behind logs "detected time drift!".) The Perl
 // stack writes the status in every round, which wears out disks.
-const maxAge = 22
+const maxUnchangedAge = 22
 
 // Env is the part of lrm.Env that the [File] needs.
 type Env interface {
@@ -50,9 +50,9 @@ func NewFile(env Env, round *view.Round, lock Protection) *File {
 	return &File{env: env, round: round, lock: lock}
 }
 
-// ReadRollCall finds the answer of this LRM in the roll call, and reports whether it could. For a new
+// UpdateAnswer finds the answer of this LRM in the roll call, and reports whether it could. For a new
 // question it calls reread: the manager status decides which guests are listed, so it must not be older.
-func (f *File) ReadRollCall(reread func() bool) bool {
+func (f *File) UpdateAnswer(reread func() bool) bool {
 	answer, known := f.env.PrepareAnswer()
 	if !known {
 		return false
@@ -93,17 +93,17 @@ func (f *File) SetNodeWait(wait ha.Wait) { f.wait = wait }
 func (f *File) Outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
 	now := f.env.Monotonic()
 	step := f.env.Now() - now - f.ahead
-	changed := f.content == nil || !bytes.Equal(f.content, f.essence(current())) ||
+	changed := f.content == nil || !bytes.Equal(f.content, f.fingerprint(current())) ||
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
 	// Each write of a node that waits for newer files brings its own closer to winning over them.
-	return changed || f.round.Full && now+roundTime-f.at > maxAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
+	return changed || f.round.Full && now+roundTime-f.at > maxUnchangedAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
 }
 
-// essence encodes those parts of a status whose change is a reason to write it.
+// fingerprint encodes those parts of a status whose change is a reason to write it.
 //
 // Deadlines, and the waits that may affect a whole node, go out with the next write that is due anyway. They
 // are most common around a join, when each further write would help a stale copy of the files to win.
-func (f *File) essence(s *ha.LRMStatus) []byte {
+func (f *File) fingerprint(s *ha.LRMStatus) []byte {
 	reduced := *s
 	reduced.NodeWait = ha.Wait{}
 	reduced.Waits = map[ha.SID]ha.Wait{}
@@ -121,11 +121,11 @@ func (f *File) Write(s *ha.LRMStatus) bool {
 		return false
 	}
 	f.content = nil
-	now, content := f.env.Monotonic(), f.essence(s)
+	now, content := f.env.Monotonic(), f.fingerprint(s)
 	s.Timestamp = f.env.Now()
 	ahead := s.Timestamp - now
 	if err := f.lock.Publish(s.Guards, func() error { return f.env.WriteLRMStatus(s) }); err != nil {
-		f.complain(err)
+		f.logWriteError(err)
 		return false
 	}
 	f.content, f.at, f.ahead = content, now, ahead
@@ -144,7 +144,7 @@ func (f *File) Amend(guests map[ha.SID]ha.Presence) bool {
 		err = f.env.WriteLRMStatus(s)
 	}
 	if err != nil && !ha.OfOneFile(err) { // then the master cannot read a promise either
-		f.complain(err)
+		f.logWriteError(err)
 		return false
 	}
 	return true
@@ -167,7 +167,7 @@ func (f *File) WriteAnswer(guests map[ha.SID]ha.Presence) bool {
 	s.Farewell = "" // a join may have brought back the status of an earlier boot
 	f.content = nil
 	if err := f.env.WriteLRMStatus(s); err != nil {
-		f.complain(err)
+		f.logWriteError(err)
 		return false
 	}
 	return true
@@ -178,6 +178,6 @@ func (f *File) answeredIn(s *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
 	return s.Answer.Equal(f.answer) && (s.Guests == nil || maps.Equal(s.Guests, guests))
 }
 
-func (f *File) complain(err error) {
-	f.round.Complain(ha.LevelErr, "", "unable to write lrm status file - %v", err)
+func (f *File) logWriteError(err error) {
+	f.round.LogProblem(ha.LevelErr, "", "unable to write lrm status file - %v", err)
 }

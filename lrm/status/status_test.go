@@ -16,7 +16,7 @@ type node struct{ *lrmtest.Node }
 func (node) PrepareAnswer() (ha.Answer, bool)             { return ha.Answer{}, true }
 func (node) HoldsLock() bool                              { return false }
 func (node) Publish(_ []string, write func() error) error { return write() }
-func (n node) CallForHelp(subject, text string)           { n.Alert(subject, text) }
+func (n node) AlertFencing(subject, text string)          { n.Alert(subject, text) }
 
 func (n node) WriteLRMStatus(s *ha.LRMStatus) error {
 	n.Statuses[lrmtest.Here] = s

@@ -32,7 +32,7 @@ type Alerts interface {
 	Monotonic() ha.Epoch
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 	Alert(subject, text string)
-	CallForHelp(subject, text string)
+	AlertFencing(subject, text string)
 }
 
 // NewWaits returns the waits of a node where nothing waits.
@@ -73,9 +73,9 @@ func (w *Waits) matters(sid ha.SID, wait ha.Wait) bool {
 	case wait.For == ha.WaitTarget || wait.For == ha.WaitMigration:
 		return true
 	case s.State == ha.Started && (wait.For.PerGuest() || !s.Running):
-		return !w.round.Runs(sid)
+		return !w.round.IsRunning(sid)
 	}
-	return s.State.KeepsWatchdog() && w.round.Rests(sid)
+	return s.State.KeepsWatchdog() && w.round.IsStopped(sid)
 }
 
 // notify sends one message about all starts whose wait has become long.
@@ -112,7 +112,7 @@ func (w *Waits) AlertOfAbsent(a ha.Answer) {
 		}
 		w.alerted = true
 		node := w.round.Node
-		w.env.CallForHelp(platform.Sprintf("HA needs a person: node '%s' starts no {guest} while '%s' is away", node, a.Awaits[0]),
+		w.env.AlertFencing(platform.Sprintf("HA needs a person: node '%s' starts no {guest} while '%s' is away", node, a.Awaits[0]),
 			fmt.Sprintf("On node '%s' %s.", node, a.Wait()))
 	}
 }

@@ -3,7 +3,7 @@
 //
 // Each LRM lists the managed guests that are on its node ([ha.LRMStatus.Guests]). No LRM starts a guest
 // that another lists. One that runs without its configuration gets it back if it is the only copy, and is
-// killed if not. [Judge] decides that, and also what becomes of the processes that a migration has left.
+// killed if not. [JudgeCopy] decides that, and also what becomes of the processes that a migration has left.
 // The package does nothing itself.
 package stray
 
@@ -30,11 +30,11 @@ type Listing struct {
 	Claimed, Unprotected bool
 }
 
-// holds reports whether the guest may run on that node, although its configuration is not there.
+// mayRun reports whether the guest may run on that node, although its configuration is not there.
 //
 // A node that is offline had the configuration of its own guests. If that has left it, the node was
 // proven dead, or has moved the guest itself.
-func (l Listing) holds() bool {
+func (l Listing) mayRun() bool {
 	own := l.Role == ha.RoleOwn || l.Role == ha.RoleStarting
 	return l.Claimed || !l.Silent && (l.Online || !own) && (l.Role == ha.RoleIncoming || !l.Hollow())
 }
@@ -42,7 +42,9 @@ func (l Listing) holds() bool {
 // Holder returns a node because of which a guest must not be started, or "". The start is wanted since a
 // time. An empty QEMU that has not been listed after that may have got the guest meanwhile.
 func Holder(others []Listing, wanted ha.Epoch) string {
-	holds := func(l Listing) bool { return l.holds() || !l.Silent && l.State == ha.RunStateEmpty && l.Seen <= wanted }
+	holds := func(l Listing) bool {
+		return l.mayRun() || !l.Silent && l.State == ha.RunStateEmpty && l.Seen <= wanted
+	}
 	if i := slices.IndexFunc(others, holds); i >= 0 {
 		return others[i].Node
 	}

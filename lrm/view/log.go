@@ -13,8 +13,8 @@ func (r *Round) Logf(level ha.Level, sid ha.SID, format string, args ...any) {
 	r.env.Log(ha.Entry{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
 }
 
-// Complain logs an error of the environment. An extra round logs it only if it is new.
-func (r *Round) Complain(level ha.Level, sid ha.SID, format string, args ...any) {
+// LogProblem logs an error of the environment. An extra round logs it only if it is new.
+func (r *Round) LogProblem(level ha.Level, sid ha.SID, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if r.Full || !r.logged[text] {
 		r.Logf(level, sid, "%s", text)
@@ -22,8 +22,8 @@ func (r *Round) Complain(level ha.Level, sid ha.SID, format string, args ...any)
 	r.logged[text] = true
 }
 
-// ForgetComplaints makes every error a new one.
-func (r *Round) ForgetComplaints() { clear(r.logged) }
+// ResetLoggedProblems makes every error a new one.
+func (r *Round) ResetLoggedProblems() { clear(r.logged) }
 
 // Duration formats a time as 24h, 4m15s or 55s.
 func Duration(seconds ha.Epoch) string {

@@ -26,12 +26,12 @@ type Round struct {
 	Full       bool   // not an extra round, which an event has started before its time
 	Consistent bool   // the view of the cluster file system is consistent
 
-	Manager   *ha.ManagerStatus            // as it was read last
-	Unread    bool                         // the last try has failed
-	Services  map[ha.SID]*ha.ServiceStatus // its entries, with stand-ins; nil before the first read
-	NodeState ha.NodeState                 // of the local node
-	Mode      ha.LRMMode                   // that the master asks of this node
-	Cluster   *ha.Cluster                  // its shutdown; nil: none
+	Manager    *ha.ManagerStatus            // as it was read last
+	ReadFailed bool                         // the last try has failed
+	Services   map[ha.SID]*ha.ServiceStatus // its entries, with stand-ins; nil before the first read
+	NodeState  ha.NodeState                 // of the local node
+	Mode       ha.LRMMode                   // that the master asks of this node
+	Cluster    *ha.Cluster                  // its shutdown; nil: none
 
 	env         Env
 	onRead      []func(*ha.ManagerStatus)
@@ -53,26 +53,26 @@ func New(env Env) *Round {
 func (r *Round) Begin(full, consistent bool) {
 	r.Full, r.Consistent = full, consistent
 	if full {
-		r.ForgetComplaints()
+		r.ResetLoggedProblems()
 	}
 }
 
 // OnRead adds a function that sees every status that is read.
 func (r *Round) OnRead(see func(*ha.ManagerStatus)) { r.onRead = append(r.onRead, see) }
 
-// Read reads the status of the master, and reports whether it could.
-func (r *Round) Read() bool {
+// Reload reads the status of the master, and reports whether it could.
+func (r *Round) Reload() bool {
 	ms, err := r.env.ReadManagerStatus()
-	r.Unread = err != nil
-	if r.Unread {
-		r.complainAboutStatus(err)
+	r.ReadFailed = err != nil
+	if r.ReadFailed {
+		r.logStatusError(err)
 		return false
 	}
 	r.statusError = ""
 	for _, see := range r.onRead {
 		see(ms)
 	}
-	r.Manager, r.Services = ms, r.withOwnGuests(ms.ServiceStatus)
+	r.Manager, r.Services = ms, r.withPlaceholders(ms.ServiceStatus)
 	r.NodeState, r.Cluster = ms.NodeStatus[r.Node], ms.Cluster()
 	if ms.Timestamp != r.stamp {
 		r.stamp, r.stampRead = ms.Timestamp, r.env.Monotonic()
@@ -88,9 +88,9 @@ func (r *Round) Read() bool {
 	return true
 }
 
-// complainAboutStatus logs why there are no orders. If the file is damaged, an
+// logStatusError logs why there are no orders. If the file is damaged, an
 // administrator has to restore it, so that is logged only once.
-func (r *Round) complainAboutStatus(err error) {
+func (r *Round) logStatusError(err error) {
 	var file *ha.StatusError
 	if errors.As(err, &file) {
 		if r.statusError == err.Error() {
@@ -98,13 +98,13 @@ func (r *Round) complainAboutStatus(err error) {
 		}
 		r.statusError = err.Error()
 	}
-	r.Complain(ha.LevelErr, "", "updating service status from manager failed: %v", err)
+	r.LogProblem(ha.LevelErr, "", "updating service status from manager failed: %v", err)
 }
 
-// withOwnGuests returns the entries of the master, with a stand-in for each that may be about this
+// withPlaceholders returns the entries of the master, with a stand-in for each that may be about this
 // node but does not say so in a known form, if its guest is here. The stand-in has no order. Like
 // every entry in an unknown state, it makes the LRM hold lock and watchdog.
-func (r *Round) withOwnGuests(entries map[ha.SID]*ha.ServiceStatus) map[ha.SID]*ha.ServiceStatus {
+func (r *Round) withPlaceholders(entries map[ha.SID]*ha.ServiceStatus) map[ha.SID]*ha.ServiceStatus {
 	var unclear []ha.SID
 	for sid, s := range entries {
 		if s.Node == "" && s.State != ha.Stopped || s.Node != r.Node && s.Extra["target"] != nil {

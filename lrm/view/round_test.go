@@ -15,15 +15,15 @@ func TestTheModeFollowsTheStatusThatWasReadLast(t *testing.T) {
 	n := lrmtest.New()
 	require.Equal(t, ha.ModeActive, n.Round.Mode)
 	n.Manager.NodeRequest = map[string]ha.NodeRequest{lrmtest.Here: {Maintenance: true}}
-	require.True(t, n.Round.Read())
+	require.True(t, n.Round.Reload())
 	require.Equal(t, ha.ModeMaintenance, n.Round.Mode)
 
 	n.Manager.Disarm, n.ReadErr = &ha.Disarm{}, errors.New("away")
-	require.False(t, n.Round.Read())
-	require.True(t, n.Round.Unread)
+	require.False(t, n.Round.Reload())
+	require.True(t, n.Round.ReadFailed)
 	require.Equal(t, ha.ModeMaintenance, n.Round.Mode)
 	n.ReadErr = nil
-	require.True(t, n.Round.Read())
+	require.True(t, n.Round.Reload())
 	require.Equal(t, ha.ModeDisarm, n.Round.Mode, "a disarm comes first")
 }
 
@@ -31,7 +31,7 @@ func TestOnlyAFullRoundRepeatsAComplaint(t *testing.T) {
 	n := lrmtest.New()
 	for _, full := range []bool{true, false, false, true} {
 		n.Round.Begin(full, true)
-		n.Round.Complain(ha.LevelErr, "", "broken")
+		n.Round.LogProblem(ha.LevelErr, "", "broken")
 	}
 	require.Equal(t, []string{"broken", "broken"}, n.Lines)
 }

@@ -59,14 +59,14 @@ func (r *Round) Guests(unknown bool) []ha.SID {
 	})
 }
 
-// Runs reports whether a guest is known to run here.
-func (r *Round) Runs(sid ha.SID) bool {
+// IsRunning reports whether a guest is known to run here.
+func (r *Round) IsRunning(sid ha.SID) bool {
 	alive, known := r.env.GuestAlive(sid)
 	return known && alive
 }
 
-// Rests reports whether a guest is known not to run here.
-func (r *Round) Rests(sid ha.SID) bool {
+// IsStopped reports whether a guest is known not to run here.
+func (r *Round) IsStopped(sid ha.SID) bool {
 	alive, known := r.env.GuestAlive(sid)
 	return known && !alive
 }
@@ -78,10 +78,10 @@ func (r *Round) Processes(managed func(ha.SID) bool, all iter.Seq[ha.SID]) []ha.
 	if err != nil {
 		sids = slices.Sorted(all)
 	}
-	return slices.DeleteFunc(sids, func(sid ha.SID) bool { return !managed(sid) || r.Rests(sid) })
+	return slices.DeleteFunc(sids, func(sid ha.SID) bool { return !managed(sid) || r.IsStopped(sid) })
 }
 
-// ByHand reports whether people may start a guest where they like.
-func (r *Round) ByHand(cfg ha.ServiceConfig) bool {
+// ManuallyControlled reports whether people may start a guest where they like.
+func (r *Round) ManuallyControlled(cfg ha.ServiceConfig) bool {
 	return cfg.State == ha.RequestIgnored || r.Manager.Disarm != nil && r.Manager.Disarm.Mode == ha.DisarmIgnore
 }

@@ -43,7 +43,7 @@ func TestRunningWorkerIsAdopted(t *testing.T) {
 	killedDaemon(t, dir, j)
 
 	p, _ := open(t, dir)
-	require.Equal(t, []action.Order{j.Order}, p.Adopted())
+	require.Equal(t, []action.Command{j.Order}, p.Adopted())
 	require.Empty(t, p.Adopted(), "asked for once")
 	require.Equal(t, 1, p.Running())
 	require.ErrorIs(t, p.Start(job("vm:100", "u2", "succeed")), ErrBusy)
@@ -86,7 +86,7 @@ func TestResultOutlivesTheDaemon(t *testing.T) {
 			for range 2 {
 				p, err := Open(config(dir, nil))
 				require.NoError(t, err)
-				require.Equal(t, []action.Order{j.Order}, p.Adopted())
+				require.Equal(t, []action.Command{j.Order}, p.Adopted())
 				require.Equal(t, []action.Finished{{SID: "vm:100", Result: c.want}}, finished(t, p))
 				require.NoError(t, p.Close())
 			}

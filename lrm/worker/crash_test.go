@@ -113,7 +113,7 @@ func TestDaemonKilledAgainAndAgain(t *testing.T) {
 		}
 	}
 	p, _ := open(t, dir)
-	left := map[ha.SID]action.Order{}
+	left := map[ha.SID]action.Command{}
 	for _, o := range p.Adopted() {
 		left[o.SID] = o
 	}

@@ -31,7 +31,7 @@ type Config struct {
 
 // Job is an order and the configuration of its service.
 type Job struct {
-	Order      action.Order
+	Order      action.Command
 	Service    ha.ServiceConfig
 	Configured bool // whether the service has a configuration
 }
@@ -88,10 +88,10 @@ func Open(cfg Config) (*Pool, error) {
 // Adopted returns the orders of an earlier daemon that still run or whose results were not
 // reported, oldest first and at most one per guest. Finished will return their results. A
 // daemon calls it once, when it starts.
-func (p *Pool) Adopted() []action.Order {
+func (p *Pool) Adopted() []action.Command {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var adopted []action.Order
+	var adopted []action.Command
 	for _, o := range p.sorted() {
 		if !o.claimed {
 			p.claim(o)

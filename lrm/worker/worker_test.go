@@ -124,7 +124,7 @@ func open(t *testing.T, dir string) (*Pool, journal) {
 
 func job(sid ha.SID, uid, play string) Job {
 	return Job{
-		Order:      action.Order{SID: sid, UID: uid, State: ha.Started},
+		Order:      action.Command{SID: sid, UID: uid, State: ha.Started},
 		Service:    ha.ServiceConfig{Node: "node1", State: ha.RequestStarted, Group: play},
 		Configured: true,
 	}

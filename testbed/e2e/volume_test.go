@@ -33,7 +33,7 @@ func (idleUnits) Recheck(ha.SID)                               {}
 type volume struct {
 	t            *testing.T
 	loop, number string
-	silencer     quiet.Silencer // it sees no other process of this machine
+	silencer     quiet.Quiescer // it sees no other process of this machine
 }
 
 func newVolume(t *testing.T) *volume {
@@ -49,7 +49,7 @@ func newVolume(t *testing.T) *volume {
 	require.NoError(t, os.Symlink(loop, filepath.Join(dir, "dev", "block", number))) // as udev does
 	proc := t.TempDir()
 	require.NoError(t, os.Symlink("/proc/1", filepath.Join(proc, "1")))
-	return &volume{t, loop, number, quiet.Silencer{Guests: idleUnits{}, Proc: proc, Dev: filepath.Join(dir, "dev"), Sync: func() {}}}
+	return &volume{t, loop, number, quiet.Quiescer{Guests: idleUnits{}, Proc: proc, Dev: filepath.Join(dir, "dev"), Sync: func() {}}}
 }
 
 // start runs a script in a mount namespace of its own, and returns the ID of its process, which stays.
@@ -90,7 +90,7 @@ func (v *volume) showBackup(pid string) {
 func (v *volume) requireProof() {
 	ctx, cancel := context.WithDeadline(v.t.Context(), await.Deadline())
 	defer cancel()
-	_, err := v.silencer.Silence(ctx, []ha.SID{"ct:200"})
+	_, err := v.silencer.Quiesce(ctx, []ha.SID{"ct:200"})
 	require.NoError(v.t, err)
 	require.NoDirExists(v.t, "/proc/fs/ext4/"+filepath.Base(v.loop))
 }
@@ -98,7 +98,7 @@ func (v *volume) requireProof() {
 func (v *volume) requireRefusal(owner string) {
 	ctx, cancel := context.WithTimeout(v.t.Context(), 10*time.Second)
 	defer cancel()
-	_, err := v.silencer.Silence(ctx, []ha.SID{"ct:200"})
+	_, err := v.silencer.Quiesce(ctx, []ha.SID{"ct:200"})
 	require.EqualError(v.t, err, "a volume of "+owner+", device "+v.number+", is still mounted")
 	require.DirExists(v.t, "/proc/fs/ext4/"+filepath.Base(v.loop))
 }

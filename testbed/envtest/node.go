@@ -147,9 +147,9 @@ var nodeClauses = []Clause{
 			limit, err := env.MaxWorkers()
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, limit, 0)
-			require.Empty(t, env.FinishedWorkers())
+			require.Empty(t, env.ReapWorkers())
 			if limit == 0 { // orders are executed within the round
-				require.Error(t, env.StartWorker(action.Order{SID: "vm:101", UID: "x"}))
+				require.Error(t, env.StartWorker(action.Command{SID: "vm:101", UID: "x"}))
 			}
 		}
 	}},

@@ -31,7 +31,7 @@ var valuesOfEnvironments = map[string][]string{
 	"crm":           {"ServiceChange"},
 	"crm/placement": {"Scheduling"},
 	"crm/nodestate": {"Member", "FenceNotification", "NodeEntry", "ServiceEntry"},
-	"lrm/action":    {"Order", "Outcome", "Finished"},
+	"lrm/action":    {"Command", "Outcome", "Finished"},
 }
 
 // ban forbids imports, both direct and through other packages of the module.

@@ -79,8 +79,8 @@ type prober struct {
 
 var _ lrmpve.Probe = (*prober)(nil)
 
-// AgentAnswers implements [lrmpve.Probe].
-func (p *prober) AgentAnswers(sid ha.SID) bool {
+// PollAgent implements [lrmpve.Probe].
+func (p *prober) PollAgent(sid ha.SID) bool {
 	n := p.lrm.node
 	m := n.guests[sid]
 	if m == nil || sid.Type() != "vm" {
@@ -115,7 +115,7 @@ func (p *prober) Examine(requests []lrmhealth.Request) {
 }
 
 // Observations implements [lrmpve.Probe].
-func (p *prober) Observations() []lrmhealth.Observation {
+func (p *prober) TakeObservations() []lrmhealth.Observation {
 	all := p.observations
 	p.observations = nil
 	return all
@@ -145,8 +145,8 @@ func (e lrmEnv) PublishedHealth(node string) (published map[ha.SID]ha.GuestHealt
 // Alert implements [lrm.HealthReports].
 func (e lrmEnv) Alert(subject, _ string) { e.log("email %s", subject) }
 
-// CallForHelp implements [lrm.HealthReports].
-func (e lrmEnv) CallForHelp(subject, text string) {
+// AlertFencing implements [lrm.HealthReports].
+func (e lrmEnv) AlertFencing(subject, text string) {
 	e.Alert(subject, text)
 	e.node.c.noteCallForHelp(e.node, text)
 }

@@ -67,14 +67,14 @@ func (d *daemon) isolation(env *lrmpve.LRM) isolation.Env {
 
 func (e isolatedEnv) Killed(sid ha.SID) bool { return e.lrm.node.disks.killed[sid] }
 
-func (e isolatedEnv) Isolated() *ha.Isolation { return e.lrm.node.alone }
+func (e isolatedEnv) LoadIsolation() *ha.Isolation { return e.lrm.node.alone }
 
-func (e isolatedEnv) KeepIsolated(record *ha.Isolation) { e.lrm.node.alone = record }
+func (e isolatedEnv) SaveIsolation(record *ha.Isolation) { e.lrm.node.alone = record }
 
-func (e isolatedEnv) TellOfIsolation(subject, _ string) { e.lrm.log("email %s", subject) }
+func (e isolatedEnv) AlertIsolation(subject, _ string) { e.lrm.log("email %s", subject) }
 
 // Silence stands in for package lrm/quiet.
-func (e isolatedEnv) Silence(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
+func (e isolatedEnv) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
 	p, n := e.lrm.process, e.lrm.node
 	n.c.audit.stops.stopBegins(n)
 	s := &silence{process: p, err: errors.New("the time is over")}

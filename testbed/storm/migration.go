@@ -190,9 +190,9 @@ func (n *node) resume(m *machine) {
 	n.runAs(m)
 }
 
-var _ action.Mender = agent{}
+var _ action.Repairer = agent{}
 
-// RunState implements [action.Mender].
+// RunState implements [action.Repairer].
 func (a agent) RunState(sid ha.SID) (string, error) {
 	a.Pause(a.upTo(lookTime))
 	if !a.node.hasProcess(sid) {
@@ -201,7 +201,7 @@ func (a agent) RunState(sid ha.SID) (string, error) {
 	return a.node.runState(sid), nil
 }
 
-// Resume implements [action.Mender].
+// Resume implements [action.Repairer].
 func (a agent) Resume(sid ha.SID) error {
 	a.take(lookTime)
 	n := a.node
@@ -222,10 +222,10 @@ func (a agent) Resume(sid ha.SID) error {
 	return nil
 }
 
-// Kill implements [action.Mender].
+// Kill implements [action.Repairer].
 func (a agent) Kill(sid ha.SID) error { return watcher{a.node}.Kill(sid) }
 
-// Unlock implements [action.Mender].
+// Unlock implements [action.Repairer].
 func (a agent) Unlock(sid ha.SID) error { return a.writeLock(sid, "") }
 
 // notePart notes whether a person or an LRM of the Perl stack has a part in a migration.

@@ -19,7 +19,7 @@ type orders struct {
 }
 
 type order struct {
-	action.Order
+	action.Command
 	worker  *process // nil when it has ended
 	outcome action.Outcome
 	claimed bool // the daemon is waiting for the result
@@ -31,11 +31,11 @@ var _ lrmpve.Workers = (*orders)(nil)
 func newOrders(n *node) *orders { return &orders{node: n} }
 
 // adopted returns the orders of an earlier daemon that have no result yet.
-func (o *orders) adopted() []action.Order {
-	var adopted []action.Order
+func (o *orders) adopted() []action.Command {
+	var adopted []action.Command
 	for _, x := range o.all {
 		x.claimed, x.told = true, false
-		adopted = append(adopted, x.Order)
+		adopted = append(adopted, x.Command)
 	}
 	return adopted
 }
@@ -43,7 +43,7 @@ func (o *orders) adopted() []action.Order {
 var errBusy = errors.New("another action on the guest still runs")
 
 // Start implements [lrmpve.Workers].
-func (o *orders) Start(wanted action.Order, services map[ha.SID]ha.ServiceConfig) error {
+func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	for i, x := range o.all {
 		switch {
 		case x.SID != wanted.SID:
@@ -55,7 +55,7 @@ func (o *orders) Start(wanted action.Order, services map[ha.SID]ha.ServiceConfig
 		break
 	}
 	cfg, configured := services[wanted.SID]
-	x := &order{Order: wanted, claimed: true, outcome: action.Outcome{Code: ha.ExitNotRun, Signal: int(syscall.SIGKILL)}}
+	x := &order{Command: wanted, claimed: true, outcome: action.Outcome{Code: ha.ExitNotRun, Signal: int(syscall.SIGKILL)}}
 	o.all = append(o.all, x)
 	perl := o.node.stacks[nameLRM] == Perl
 	x.worker = o.node.start("worker", func(p *process) {

@@ -66,6 +66,6 @@ var isolationDamages = []damage{
 	{
 		name: "stop spares guests beside Perl", history: "perl-master-recovers-a-guest-added-on-a-spared-node",
 		rule: "Beside the Perl stack, a node with a guest outside HA is reset.",
-		edit: edit{"lrm/isolation/perlmaster.go", "if k.onlyOurs {", "if true {"},
+		edit: edit{"lrm/isolation/perlmaster.go", "if k.noPerl {", "if true {"},
 	},
 }

@@ -40,14 +40,14 @@ var lrmDamages = []damage{
 	{
 		name: "restart does not wait for the master", test: "./lrm TestARestartCarriesOutTheMovesThatTheMasterWaitsFor",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
-		edit: edit{lrmEnd, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.FreezeTimedOut() {", "if err != nil || working > 0 {"},
+		edit: edit{lrmEnd, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {", "if err != nil || working > 0 {"},
 	},
 	{
 		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{
 			"lrm/protection/states.go", "\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
-			"\tcase p.state == ha.LRMLostAgentLock && p.ending.Requested():\n\t\treturn false, p.lease.Disarm()\n\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
+			"\tcase p.state == ha.LRMLostAgentLock && p.shutdown.Requested():\n\t\treturn false, p.lease.Disarm()\n\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
 		},
 	},
 	{
@@ -58,12 +58,12 @@ var lrmDamages = []damage{
 	{
 		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed",
 		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
-		edit: edit{lrmGuards, "p.round.Rests(sid) &&", "(p.round.Rests(sid) || p.round.Runs(sid)) &&"},
+		edit: edit{lrmGuards, "p.round.IsStopped(sid) &&", "(p.round.IsStopped(sid) || p.round.IsRunning(sid)) &&"},
 	},
 	{
 		name: "LRM acts before it answers", history: "dies-with-lock-before-status",
 		rule: "An LRM says that it protects a guest before it acts on it.",
-		edit: edit{lrmWork, "if l.lock.HasNewGuards() {", "if false {"},
+		edit: edit{lrmWork, "if l.lock.HasUnpublishedProtection() {", "if false {"},
 	},
 	{
 		name: "stopped guest with an order is vouched for", test: "./lrm TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder",

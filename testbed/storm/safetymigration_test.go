@@ -20,7 +20,7 @@ var migrationDamages = []damage{
 	{
 		name: "source is not resumed", history: "source-loses-pmxcfs-at-the-switchover",
 		rule: "A source whose guest has not run on the target is resumed.",
-		edit: edit{lrmJudge, "return Resume, target", "return Kill, target"},
+		edit: edit{lrmJudge, "return VerdictResume, target", "return VerdictKill, target"},
 	},
 	{
 		name: "leftover needs no answer", history: "vm-is-added-during-a-migration",

@@ -11,7 +11,7 @@ import (
 
 // The values that the environments of the product take and return.
 type (
-	order    = action.Order
+	order    = action.Command
 	outcome  = action.Outcome
 	finished = action.Finished
 )
@@ -35,7 +35,7 @@ type Env interface {
 
 	MaxWorkers() (int, error)
 	StartWorker(o order) error
-	FinishedWorkers() []finished
+	ReapWorkers() []finished
 }
 
 // ExecEnv is the environment of [Execute].

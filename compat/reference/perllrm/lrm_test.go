@@ -62,7 +62,7 @@ func (n *node) StartWorker(o order) error {
 	return nil
 }
 
-func (n *node) FinishedWorkers() (ended []finished) {
+func (n *node) ReapWorkers() (ended []finished) {
 	ended, n.ended = n.ended, nil
 	return ended
 }

@@ -194,7 +194,7 @@ func (q *queue) awaitWorkers() int {
 
 // collect handles the results of workers that have ended.
 func (q *queue) collect(services configs) {
-	ended := q.env.FinishedWorkers()
+	ended := q.env.ReapWorkers()
 	for _, f := range ended {
 		if j := q.jobs[f.SID]; j != nil && j.running {
 			q.finish(j, f.Result, services[f.SID])

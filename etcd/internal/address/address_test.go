@@ -151,7 +151,7 @@ func (m *machine) has() bool {
 	return n > 0
 }
 
-func (m *machine) expect(code ha.ExitCode, o action.Order) {
+func (m *machine) expect(code ha.ExitCode, o action.Command) {
 	m.t.Helper()
 	o.SID, o.UID = sid, "uid"
 	out := action.Execute(m, address.Agent{Config: m.cfg, Order: o}, o, ha.ServiceConfig{Node: "n1"}, true)
@@ -196,7 +196,7 @@ func TestTheLifeOfAnAddress(t *testing.T) {
 	require.NoError(t, n1.cfg.Files.Write(ctx, pmxcfsio.UnitFile("n1", name), nil))
 	require.NoError(t, n1.cfg.Files.Write(ctx, pmxcfsio.ResourcesFile, []byte("ip: "+name+"\n")))
 	require.Error(t, n2.cfg.Files.Write(ctx, pmxcfsio.UnitFile("n2", name), nil), "a second owner")
-	start, move := action.Order{State: ha.Started}, action.Order{State: ha.Relocate, Target: "n2"}
+	start, move := action.Command{State: ha.Started}, action.Command{State: ha.Relocate, Target: "n2"}
 
 	n1.expect(ha.ExitNotRun, start)
 	require.False(t, n1.has(), "without the lock")

@@ -13,7 +13,7 @@ import (
 // Agent carries out one order for an address.
 type Agent struct {
 	Config
-	Order action.Order
+	Order action.Command
 }
 
 var _ action.Agent = Agent{}

@@ -16,7 +16,7 @@ type agent map[string]interface {
 
 var _ action.Agent = agent{}
 
-func newAgent(units unit.Config, o action.Order) agent {
+func newAgent(units unit.Config, o action.Command) agent {
 	return agent{ha.UnitType: unit.NewAgent(units, o), ha.AddressType: address.Agent{Config: addressesOf(units), Order: o}}
 }
 

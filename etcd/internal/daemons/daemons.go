@@ -30,9 +30,9 @@ func CRM() { launch.Main(crmprogram.CRM(crmprogram.Config{Store: openStore, Noti
 
 // LRM is the program pve-ha-lrm. It ends the process.
 func LRM() {
-	launch.Main(lrmprogram.LRM(lrmprogram.Config{
+	launch.Main(lrmprogram.Program(lrmprogram.ProgramConfig{
 		Store: openStore, Open: openUnits,
-		Agent: func(c launch.Cluster, o action.Order, log func(ha.Entry)) action.Agent {
+		Agent: func(c launch.Cluster, o action.Command, log func(ha.Entry)) action.Agent {
 			return newAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
 		},
 	}))
@@ -60,8 +60,8 @@ func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
 	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.NewProbe(ctx, watcher), hook
 	var loops sync.WaitGroup
 	return lrmprogram.Services{
-		Agent: newAgent(units, action.Order{}),
-		Silencer: silencer{workersIn(lrmprogram.RunDir).end, func(sid ha.SID) (stopper, func()) {
+		Agent: newAgent(units, action.Command{}),
+		Quiescer: silencer{workersIn(lrmprogram.RunDir).end, func(sid ha.SID) (stopper, func()) {
 			if sid.Type() == ha.AddressType {
 				return address.Agent{Config: addressesOf(units), Order: action.OwnStop(sid)}, func() {}
 			}

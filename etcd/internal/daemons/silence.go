@@ -28,7 +28,7 @@ type silencer struct {
 	stopper func(sid ha.SID) (s stopper, done func())
 }
 
-var _ pve.Silencer = silencer{}
+var _ pve.Quiescer = silencer{}
 
 // Killed is never so: whether a unit has left something is a part of its clean stop.
 func (silencer) Killed(ha.SID) bool { return false }
@@ -36,8 +36,8 @@ func (silencer) Killed(ha.SID) bool { return false }
 // stopPause is the time between two tries to stop a service, such as a mount that another still uses.
 const stopPause = 100 * time.Millisecond
 
-// Silence implements [pve.Silencer].
-func (s silencer) Silence(ctx context.Context, services []ha.SID) ([]ha.SID, error) {
+// Silence implements [pve.Quiescer].
+func (s silencer) Quiesce(ctx context.Context, services []ha.SID) ([]ha.SID, error) {
 	ended, err := s.workers(ctx, services, false)
 	if err != nil {
 		return ended, err
@@ -110,9 +110,9 @@ func (dir workersIn) HeldLocks(sid ha.SID) ([]string, error) {
 }
 
 func (dir workersIn) end(ctx context.Context, services []ha.SID, flush bool) ([]ha.SID, error) {
-	s := quiet.Silencer{Guests: dir}
+	s := quiet.Quiescer{Guests: dir}
 	if !flush {
 		s.Sync = func() {}
 	}
-	return s.Silence(ctx, services)
+	return s.Quiesce(ctx, services)
 }

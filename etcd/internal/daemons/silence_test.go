@@ -52,7 +52,7 @@ func (m *machine) silence(t *testing.T) ([]ha.SID, error) {
 			m.flushed = flush && len(m.up) == 0
 			return nil, nil
 		},
-	}.Silence(ctx, []ha.SID{"unit:db.service", "unit:data.mount", "unit:elsewhere.service"})
+	}.Quiesce(ctx, []ha.SID{"unit:db.service", "unit:data.mount", "unit:elsewhere.service"})
 }
 
 func TestSilenceTriesUntilAllUnitsAreDownAndThenFlushes(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 type Agent struct {
 	*driver
 	owners  func() (pmxcfsio.Guests, error) // as of the first call
-	order   action.Order
+	order   action.Command
 	started bool // Start has succeeded
 }
 
@@ -26,7 +26,7 @@ var _ action.Agent = (*Agent)(nil)
 
 // NewAgent returns the agent for an order. The order decides how [Agent.Look] counts a unit that is neither
 // up nor down. With the zero order it counts as running.
-func NewAgent(cfg Config, o action.Order) *Agent {
+func NewAgent(cfg Config, o action.Command) *Agent {
 	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })
 	isService := func(name string) bool {
 		guests, _ := owners() // without them a stop takes more parts with it, and there is no start

@@ -150,7 +150,7 @@ func TestStartsAndStops(t *testing.T) {
 			report, err := n1.cfg.Inspect(t.Context(), web, nil)
 			require.NoError(t, err)
 			require.True(t, report.Active)
-			n1.expect(ha.ExitSuccess, action.Order{State: ha.RequestStop, Timeout: "100000"})
+			n1.expect(ha.ExitSuccess, action.Command{State: ha.RequestStop, Timeout: "100000"})
 			n1.expect(ha.ExitTryAgain, start)
 			require.Zero(t, n1.Calls("StartUnit"))
 		},

@@ -16,13 +16,13 @@ import (
 )
 
 func (m *machine) stopped() error {
-	agent := unit.NewAgent(m.cfg, action.Order{})
+	agent := unit.NewAgent(m.cfg, action.Command{})
 	defer agent.Close()
 	return agent.Stopped(webSID)
 }
 
 // begin carries out an order in the background, and returns when the worker has looked at the unit often.
-func (m *machine) begin(o action.Order, looks int) <-chan action.Outcome {
+func (m *machine) begin(o action.Command, looks int) <-chan action.Outcome {
 	done, before := make(chan action.Outcome, 1), m.Calls("GetAll")
 	go func() { done <- m.do(o) }()
 	await.True(m.t, "the looks", func() bool { return m.Calls("GetAll") > before+looks })
@@ -62,7 +62,7 @@ func TestNoProcessIsNotStopped(t *testing.T) {
 			n1, _ := cluster(t, etcd, spec{ExecStop: succeeds, Remains: true, Slow: true})
 			n1.cfg.Second *= 50
 			n1.Activate(web)
-			done := n1.begin(action.Order{State: ha.RequestStop}, 6)
+			done := n1.begin(action.Command{State: ha.RequestStop}, 6)
 			require.Zero(t, n1.Calls("StopUnit"))
 			n1.Install(web, spec{ExecStop: succeeds, Remains: true})
 			require.Equal(t, ha.ExitSuccess, await.Receive(t, "the stop", done).Code)
@@ -109,7 +109,7 @@ func TestWhatSystemdRelates(t *testing.T) {
 			n1.Install("idle.service", spec{})
 			n1.write(pmxcfsio.UnitFile("n1", site.Name()), "")
 			do := func() action.Outcome {
-				o := action.Order{SID: site, UID: "uid", State: ha.Started}
+				o := action.Command{SID: site, UID: "uid", State: ha.Started}
 				agent := unit.NewAgent(n1.cfg, o)
 				defer agent.Close()
 				return action.Execute(n1, agent, o, ha.ServiceConfig{Node: "n1"}, true)

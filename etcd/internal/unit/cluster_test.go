@@ -80,7 +80,7 @@ func (m *machine) owner() string {
 }
 
 // do carries out an order for web as a worker does.
-func (m *machine) do(o action.Order) action.Outcome {
+func (m *machine) do(o action.Command) action.Outcome {
 	o.SID, o.UID = webSID, "uid"
 	agent := unit.NewAgent(m.cfg, o)
 	defer agent.Close()
@@ -88,12 +88,12 @@ func (m *machine) do(o action.Order) action.Outcome {
 }
 
 var (
-	start = action.Order{State: ha.Started}
-	stop  = action.Order{State: ha.RequestStop, Timeout: "2"}
-	move  = action.Order{State: ha.Migrate, Target: "n2"}
+	start = action.Command{State: ha.Started}
+	stop  = action.Command{State: ha.RequestStop, Timeout: "2"}
+	move  = action.Command{State: ha.Migrate, Target: "n2"}
 )
 
-func (m *machine) expect(code ha.ExitCode, o action.Order) {
+func (m *machine) expect(code ha.ExitCode, o action.Command) {
 	m.t.Helper()
 	out := m.do(o)
 	require.Equal(m.t, code, out.Code, "%v\n%q", out.Err, m.Texts())

@@ -50,8 +50,8 @@ func NewProbe(ctx context.Context, w *Watcher) *Probe {
 	return &Probe{watcher: w, ctx: ctx, failed: make(chan struct{}, 1), requests: map[ha.SID]request{}}
 }
 
-// AgentAnswers implements [pve.Probe]. A unit that is up is ready.
-func (p *Probe) AgentAnswers(sid ha.SID) bool {
+// PollAgent implements [pve.Probe]. A unit that is up is ready.
+func (p *Probe) PollAgent(sid ha.SID) bool {
 	alive, _ := p.watcher.Alive(sid)
 	return alive
 }
@@ -60,7 +60,7 @@ func (p *Probe) AgentAnswers(sid ha.SID) bool {
 func (p *Probe) Changed() <-chan struct{} { return p.failed }
 
 // Observations implements [pve.Probe]. They include the restarts by Restart=, of any unit.
-func (p *Probe) Observations() (all []health.Observation) {
+func (p *Probe) TakeObservations() (all []health.Observation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all, p.made = p.made, nil

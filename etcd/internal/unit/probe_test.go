@@ -36,7 +36,7 @@ func TestTheChecksOfAUnit(t *testing.T) {
 		r.SID = webSID
 		await.True(t, "an observation", func() bool {
 			probe.Examine([]health.Request{r})
-			for _, o = range probe.Observations() {
+			for _, o = range probe.TakeObservations() {
 				if o.Command+o.TCP+o.HTTP == r.Command+r.TCP+r.HTTP {
 					return true
 				}
@@ -68,7 +68,7 @@ func TestTheChecksOfAUnit(t *testing.T) {
 
 	n1.Bounce(web)
 	await.True(t, "the restart by systemd", func() bool {
-		for _, o := range probe.Observations() {
+		for _, o := range probe.TakeObservations() {
 			if o.Crashes == 1 {
 				return true
 			}
@@ -87,7 +87,7 @@ func TestAUnitIsDeadWithinSeconds(t *testing.T) {
 	deadAt := func(from ha.Epoch, answer health.Answer) ha.Epoch {
 		for now := from; now < from+100; now++ {
 			r, _ := watch.Request(now)
-			watch.See(health.Observation{Request: r, Life: "1", State: health.Running, Answer: answer}, now)
+			watch.Observe(health.Observation{Request: r, Life: "1", State: health.Running, Answer: answer}, now)
 			if _, due := watch.Due(now); due {
 				return now - from
 			}

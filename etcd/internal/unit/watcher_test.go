@@ -35,7 +35,7 @@ func TestTheWatcher(t *testing.T) {
 				await.True(t, "silence", func() bool { return n1.idleSince(n1.Calls("GetAll")) })
 				n1.Run(web)
 				sees(t, w, true, true)
-				require.True(t, unit.NewProbe(t.Context(), w).AgentAnswers(webSID))
+				require.True(t, unit.NewProbe(t.Context(), w).PollAgent(webSID))
 				await.True(t, "silence", func() bool { return n1.idleSince(n1.Calls("GetAll")) })
 				await.Receive(t, "the news of the start", w.Changed())
 				n1.Crash(web)

@@ -16,7 +16,7 @@ type announced struct {
 }
 
 // Start starts an order.
-func (a announced) Start(o action.Order, services map[ha.SID]ha.ServiceConfig) error {
+func (a announced) Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	if !a.assigned[o.SID] || a.acts(o) {
 		a.assigned[o.SID] = true
 		a.announce()
@@ -26,7 +26,7 @@ func (a announced) Start(o action.Order, services map[ha.SID]ha.ServiceConfig) e
 
 // acts reports whether an order will probably change its guest. Most guests are in the requested
 // state already.
-func (a announced) acts(o action.Order) bool {
+func (a announced) acts(o action.Command) bool {
 	switch o.State {
 	case ha.Started:
 		alive, known := a.guests.Alive(o.SID)

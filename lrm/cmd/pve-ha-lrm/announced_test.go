@@ -17,7 +17,7 @@ type workers struct {
 	err error
 }
 
-func (w workers) Start(action.Order, map[ha.SID]ha.ServiceConfig) error { return w.err }
+func (w workers) Start(action.Command, map[ha.SID]ha.ServiceConfig) error { return w.err }
 
 type guests struct {
 	pve.Guests
@@ -51,10 +51,10 @@ func TestOrdersThatActAreAnnounced(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			told := false
 			a := announced{workers{err: c.err}, c.guests, func() { told = true }, map[ha.SID]bool{}}
-			require.Equal(t, c.err, a.Start(action.Order{SID: "vm:100", State: c.state}, nil))
+			require.Equal(t, c.err, a.Start(action.Command{SID: "vm:100", State: c.state}, nil))
 			require.True(t, told, "it is the first")
 			told = false
-			require.Equal(t, c.err, a.Start(action.Order{SID: "vm:100", State: c.state}, nil))
+			require.Equal(t, c.err, a.Start(action.Command{SID: "vm:100", State: c.state}, nil))
 			require.Equal(t, c.want, told)
 		})
 	}

@@ -23,9 +23,9 @@ import (
 const actionProgram = "/usr/libexec/pveha/guest-action"
 
 func main() {
-	launch.Main(program.LRM(program.Config{
+	launch.Main(program.Program(program.ProgramConfig{
 		Open: open,
-		Agent: func(c launch.Cluster, _ action.Order, log func(ha.Entry)) action.Agent {
+		Agent: func(c launch.Cluster, _ action.Command, log func(ha.Entry)) action.Agent {
 			return agent.New(agentConfig(c.Node, c.Files, log))
 		},
 	}))
@@ -43,10 +43,10 @@ func open(cfg *pve.Config) (program.Services, error) {
 	insides := probe.New(probe.Config{Node: cfg.Node, Files: configs})
 	cfg.Workers = announced{cfg.Workers, guests, forks.Announce, map[ha.SID]bool{}}
 	cfg.Guests, cfg.Probe = guests, insides
-	cfg.Bridges = func() []string { return pve.List(pve.SysDir) }
+	cfg.Bridges = func() []string { return pve.ListBridges(pve.SysClassNet) }
 	return program.Services{
 		Agent:    agent.New(agents),
-		Silencer: quiet.Silencer{Guests: guests, Action: actionProgram},
+		Quiescer: quiet.Quiescer{Guests: guests, Action: actionProgram},
 		Start:    forks.Retire, // that of an LRM that has died, or of an earlier release
 		Reload:   forks.Retire,
 		Close: func() {

@@ -42,7 +42,7 @@ func New() *Node {
 	}
 	n.Round = view.New(n)
 	n.Round.Begin(true, true)
-	n.Round.Read()
+	n.Round.Reload()
 	return n
 }
 
@@ -51,7 +51,7 @@ func (n *Node) Assign(sid ha.SID, state ha.ServiceState, uid string) *ha.Service
 	s := &ha.ServiceStatus{State: state, Node: Here, UID: uid}
 	n.Manager.ServiceStatus[sid] = s
 	n.Configs[sid] = ha.ServiceConfig{Node: Here, State: ha.RequestStarted, MaxRestart: ha.DefaultMaxRestart}
-	n.Round.Read()
+	n.Round.Reload()
 	return s
 }
 
