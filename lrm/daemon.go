@@ -6,16 +6,15 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/lrm/action"
-	"pveha/lrm/census"
-	"pveha/lrm/healthcheck"
+	"pveha/lrm/health"
+	"pveha/lrm/internal/inventory"
+	"pveha/lrm/internal/queue"
+	"pveha/lrm/internal/selffence"
+	"pveha/lrm/internal/shutdown"
+	"pveha/lrm/internal/startorder"
+	"pveha/lrm/internal/view"
 	"pveha/lrm/isolation"
-	"pveha/lrm/migration"
-	"pveha/lrm/orders"
-	"pveha/lrm/protection"
-	"pveha/lrm/shutdown"
-	"pveha/lrm/startorder"
 	"pveha/lrm/status"
-	"pveha/lrm/view"
 )
 
 const (
@@ -48,14 +47,14 @@ type LRM struct {
 	anew func() *LRM // returns the LRM as it would be after a boot
 
 	round      *view.Round
-	lock       *protection.Lock
-	queue      *orders.Queue
-	runner     *orders.Runner
+	lock       *selffence.Lock
+	queue      *queue.Queue
+	runner     *queue.Runner
 	shutdown   *shutdown.Shutdown
 	startOrder *startorder.Sequencer
-	health     *healthcheck.Checker
-	inventory  *census.Inventory
-	migrations *migration.Records
+	health     *health.Checker
+	inventory  *inventory.Inventory
+	migrations *inventory.Migrations
 	file       *status.File
 	waits      *status.Waits
 	isolation  *isolation.Handler
@@ -71,19 +70,19 @@ type LRM struct {
 
 // New returns an LRM that waits for its agent lock.
 func New(env Env, agent action.Agent, cfg Config) *LRM {
-	round, queue := view.New(env), orders.NewQueue(cfg.Adopted)
-	l := &LRM{env: env, boot: cfg.Boot, round: round, queue: queue}
-	l.startOrder = startorder.New(env, round, queue, cfg.Record)
-	l.shutdown = shutdown.New(env, round, queue, l.startOrder, cfg.Record)
-	l.lock = protection.New(env, round, queue, l.shutdown)
+	round, jobs := view.New(env), queue.NewQueue(cfg.Adopted)
+	l := &LRM{env: env, boot: cfg.Boot, round: round, queue: jobs}
+	l.startOrder = startorder.New(env, round, jobs, cfg.Record)
+	l.shutdown = shutdown.New(env, round, jobs, l.startOrder, cfg.Record)
+	l.lock = selffence.New(env, round, jobs, l.shutdown)
 	l.isolation = isolation.New(cfg.Isolation, round, &l.lock.Alarm, cfg.Record)
 	cfg.Adopted = nil
 	l.anew = func() *LRM { return New(env, agent, cfg) }
-	l.health = healthcheck.NewChecker(env, round, l.lock, cfg.Record)
-	l.migrations = migration.NewMigrations(env, round)
-	l.inventory = census.New(env, round, queue, l.migrations, cfg.Record)
+	l.health = health.NewChecker(env, round, l.lock, cfg.Record)
+	l.migrations = inventory.NewMigrations(env, round)
+	l.inventory = inventory.New(env, round, jobs, l.migrations, cfg.Record)
 	l.file, l.waits = status.NewFile(env, round, l.lock), status.NewWaits(env, round)
-	l.runner = orders.NewRunner(env, round, queue, orders.Parts{
+	l.runner = queue.NewRunner(env, round, jobs, queue.Parts{
 		Lock: l.lock, Turns: l.startOrder, Shutdown: l.shutdown, Warden: l.inventory, Health: l.health,
 		Migrations: l.migrations, Agent: agent, Record: cfg.Record,
 	})

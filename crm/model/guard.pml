@@ -138,7 +138,7 @@ inline recoverAlone() {
   assert(config == B && mem.node == B) /* a guarded guest of a dead node is recovered */
 }
 
-/* ---- The LRM of A. It has none of the rules in lrm/protection/perlmaster.go. */
+/* ---- The LRM of A. It has none of the rules in lrm/internal/selffence/perlmaster.go. */
 
 inline lrmReads() {
   view = (file.node == A -> file.state : (arrives(file) -> ARRIVING : (file.state == RELOCATE -> AWAITED : NONE)));

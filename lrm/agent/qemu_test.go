@@ -70,7 +70,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 		require.NoError(t, err)
 		require.NoError(t, guest.Steal(t.Context(), b.files, theVM, sourceNode, b.NodeName()))
 	}
-	// As review in lrm/migration/migrations.go: void if the source is gone and the configuration has not come with its lock.
+	// As review in lrm/internal/inventory/migrations.go: void if the source is gone and the configuration has not come with its lock.
 	return target, ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
 }
 

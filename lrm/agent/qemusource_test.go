@@ -13,7 +13,6 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm/action"
-	"pveha/lrm/stray"
 	"pveha/testbed/kit/await"
 )
 
@@ -102,7 +101,7 @@ func (s *switchOver) endTarget() {
 }
 
 // work lets a worker on the source carry out the order to migrate once more, as the LRM does when the task has died.
-func (s *switchOver) work(evidence *stray.Evidence) ha.ExitCode {
+func (s *switchOver) work(evidence *action.Evidence) ha.ExitCode {
 	o := action.Command{SID: theVM, UID: "uid", State: ha.Migrate, Target: "node2", Migration: ha.Migration{From: s.NodeName()}, Evidence: evidence}
 	out := action.Execute(s.bed, s.agent, o, ha.ServiceConfig{Node: s.NodeName()}, true)
 	require.NoError(s.t, out.Err)
@@ -110,15 +109,15 @@ func (s *switchOver) work(evidence *stray.Evidence) ha.ExitCode {
 }
 
 // answerOf returns the current answer of a node, with the state that its QEMU is in. The test stands in for the roll call.
-func (s *switchOver) answerOf(node string, role ha.Role, q *qemu) stray.Evidence {
-	l := stray.Listing{Presence: ha.Presence{Role: role, State: s.state(q)}, Node: node, Online: true, Current: true, Void: q == s.target}
-	return stray.Evidence{Listings: []stray.Listing{l}, OwnerAnswered: true, Complete: true}
+func (s *switchOver) answerOf(node string, role ha.Role, q *qemu) action.Evidence {
+	l := action.Listing{Presence: ha.Presence{Role: role, State: s.state(q)}, Node: node, Online: true, Current: true, Void: q == s.target}
+	return action.Evidence{Listings: []action.Listing{l}, OwnerAnswered: true, Complete: true}
 }
 
 // judgeTarget returns the verdict of the target's LRM on its QEMU.
-func (s *switchOver) judgeTarget() stray.Verdict {
-	c := stray.GuestCopy{Here: "node2", Owner: s.NodeName(), State: s.state(s.target), Leftover: true}
-	verdict, _ := stray.JudgeCopy(c, s.answerOf(s.NodeName(), ha.RoleOwn, s.source))
+func (s *switchOver) judgeTarget() action.Verdict {
+	c := action.GuestCopy{Here: "node2", Owner: s.NodeName(), State: s.state(s.target), Leftover: true}
+	verdict, _ := action.JudgeCopy(c, s.answerOf(s.NodeName(), ha.RoleOwn, s.source))
 	return verdict
 }
 
@@ -138,12 +137,12 @@ func TestQemuSourceKeepsMemory(t *testing.T) {
 				s := newSwitchOver(t, attach, disk)
 				before := s.wipeDisk()
 				require.Equal(t, ha.ExitTryAgain, s.work(nil))
-				require.Equal(t, stray.VerdictWait, s.judgeTarget())
+				require.Equal(t, action.VerdictWait, s.judgeTarget())
 				require.Zero(t, s.counters(), "neither QEMU has run since the transfer")
 
 				answer := s.answerOf("node2", ha.RoleIncoming, s.target)
 				require.Equal(t, ha.ExitError, s.work(&answer), "the migration has failed")
-				require.Equal(t, stray.VerdictKill, s.judgeTarget())
+				require.Equal(t, action.VerdictKill, s.judgeTarget())
 				s.endTarget()
 
 				await.True(t, "the guest counts on", func() bool { return s.counters().Steps > before.Steps })

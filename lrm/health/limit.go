@@ -1,10 +1,116 @@
 package health
 
 import (
+	"errors"
+	"maps"
 	"slices"
 
 	"pveha/internal/ha"
+	"pveha/lrm/internal/view"
 )
+
+// restarts are those of dead guests by this node in the last hour. The status keeps them for the next
+// process and for other nodes. Each node has only its own, so none is counted twice.
+type restarts struct {
+	of         map[ha.SID][]ha.Epoch // on the wall clock; nil until the old status was read
+	ahead      ha.Epoch              // wall clock minus monotonic clock
+	blindUntil ha.Epoch              // on the monotonic clock, if the old status was lost
+}
+
+// refreshRestarts returns the restarts that still count. The first call comes before the first write of
+// the status.
+func (c *Checker) refreshRestarts() map[ha.SID][]ha.Epoch {
+	r := &c.restarts
+	if r.of == nil {
+		c.loadRestarts()
+	}
+	if len(r.of) == 0 {
+		return nil
+	}
+	now := c.env.Now()
+	step := now - c.env.Monotonic() - r.ahead
+	if max(step, -step) <= view.ClockSlack {
+		step = 0
+	}
+	r.ahead += step
+	for sid, times := range r.of {
+		for i := range times {
+			times[i] += step // to set the clock does not make a restart older
+		}
+		r.of[sid] = (ha.GuestHealth{Restarts: times}).RecentRestarts(now)
+		if r.of[sid] == nil {
+			delete(r.of, sid)
+		}
+	}
+	return r.of
+}
+
+// loadRestarts reads the restarts of the process before. If its status is overwritten unread, all
+// that the limit allows may have been used.
+func (c *Checker) loadRestarts() {
+	r := &c.restarts
+	if c.lock.Published() {
+		r.of, r.blindUntil = map[ha.SID][]ha.Epoch{}, c.env.Monotonic()+ha.RestartWindow
+		return
+	}
+	published, err := c.publishedHealth(c.round.Node)
+	if err != nil {
+		return
+	}
+	r.of, r.ahead = map[ha.SID][]ha.Epoch{}, c.env.Now()-c.env.Monotonic()
+	for sid, h := range published {
+		r.of[sid] = slices.Clone(h.Restarts)
+	}
+}
+
+// publishedHealth takes a damaged status for an empty one: it will never say more.
+func (c *Checker) publishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
+	published, err := c.env.PublishedHealth(node)
+	if damaged := (*ha.StatusError)(nil); errors.As(err, &damaged) {
+		return nil, nil
+	}
+	return published, err
+}
+
+// restartWait returns for how many seconds the limit forbids to restart a guest.
+func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
+	times := slices.Clone(c.refreshRestarts()[sid])
+	ms, err := c.env.ReadManagerStatus()
+	if err != nil {
+		return 0, err
+	}
+	if c.restarts.of == nil {
+		return 0, errors.New("the status of this node cannot be read")
+	}
+	for _, node := range slices.Sorted(maps.Keys(ms.NodeStatus)) {
+		if node == c.round.Node {
+			continue
+		}
+		published, err := c.publishedHealth(node)
+		if err != nil {
+			return 0, err
+		}
+		times = append(times, published[sid].Restarts...)
+		c.lock.Progress()
+	}
+	now := c.env.Now()
+	return max(AllowedFrom(times, limit, now)-now, c.restarts.blindUntil-c.env.Monotonic()), nil
+}
+
+// countRestart counts a restart, and returns a function that takes it back.
+func (c *Checker) countRestart(sid ha.SID) (undo func()) {
+	r := &c.restarts
+	now := c.env.Now()
+	if len(c.refreshRestarts()) == 0 {
+		r.ahead = now - c.env.Monotonic()
+	}
+	r.of[sid] = append(r.of[sid], now)
+	return func() {
+		if n := len(r.of[sid]); n > 0 {
+			r.of[sid] = r.of[sid][:n-1]
+		}
+	}
+}
 
 // AllowedFrom returns from when a guest may be restarted, if at most limit restarts are allowed within
 // [ha.RestartWindow]. restarts are the earlier ones on all nodes. The result is now, or later.

@@ -12,8 +12,8 @@ import (
 
 const silence = 120
 
-// guest is a watched guest, with a round every ten seconds.
-type guest struct {
+// watched is a watched guest, with a round every ten seconds.
+type watched struct {
 	*health.Watch
 	now       ha.Epoch
 	is        health.Observation // what the probe would see if it asked
@@ -22,8 +22,8 @@ type guest struct {
 }
 
 // newGuest returns one that has answered, and is silent and idle from now on.
-func newGuest(sid ha.SID) *guest {
-	g := &guest{Watch: health.NewWatch(sid, 1000), now: 1000}
+func newGuest(sid ha.SID) *watched {
+	g := &watched{Watch: health.NewWatch(sid, 1000), now: 1000}
 	g.Apply(health.Rule{Silence: silence, Command: "check"})
 	g.is = health.Observation{Life: "1", State: health.Running, Answer: health.Answered, DiskRequests: 5}
 	g.play(10)
@@ -32,7 +32,7 @@ func newGuest(sid ha.SID) *guest {
 }
 
 // play returns after how many seconds a restart is due, or 0 if it is not within the given ones.
-func (g *guest) play(seconds ha.Epoch) ha.Epoch {
+func (g *watched) play(seconds ha.Epoch) ha.Epoch {
 	for passed := ha.Epoch(10); passed <= seconds; passed += 10 {
 		g.now += 10
 		if g.busy {
@@ -57,14 +57,14 @@ func (g *guest) play(seconds ha.Epoch) ha.Epoch {
 }
 
 // once plays one round in which the guest is different.
-func (g *guest) once(edit func(*health.Observation)) {
+func (g *watched) once(edit func(*health.Observation)) {
 	was := g.is
 	edit(&g.is)
 	g.play(10)
 	g.is = was
 }
 
-func (g *guest) verdict() ha.Verdict { return g.Finding(g.now).Verdict }
+func (g *watched) verdict() ha.Verdict { return g.Finding(g.now).Verdict }
 
 const day = 24 * 3600
 
@@ -106,22 +106,22 @@ func TestTheStatesOfQemu(t *testing.T) {
 func TestSilenceThatIsNoProof(t *testing.T) {
 	type o = health.Observation
 	for name, c := range map[string]struct {
-		begin func(*guest)
+		begin func(*watched)
 		want  ha.Verdict
 	}{
-		"it is busy":             {func(g *guest) { g.busy = true }, ha.VerdictSilent},
-		"no counters":            {func(g *guest) { g.is.DiskRequests = 0 }, ha.VerdictSilent},
-		"its agent is slow":      {func(g *guest) { g.is.Answer = health.Late }, ha.VerdictWell},
-		"its agent was ended":    {func(g *guest) { g.is.Answer = health.NoAgent }, ha.VerdictUnproven},
-		"it reboots":             {func(g *guest) { g.once(func(o *o) { o.Answer = health.NoAgent }) }, ha.VerdictUnproven},
-		"it has slept":           {func(g *guest) { g.once(func(o *o) { o.State = "suspended" }) }, ha.VerdictUnproven},
-		"it was started again":   {func(g *guest) { g.is.Life = "2" }, ha.VerdictUnproven},
-		"it is locked":           {func(g *guest) { g.is.Hold = "it is locked (backup)" }, ha.VerdictHeld},
-		"a freeze runs":          {func(g *guest) { g.is.Answer = health.Occupied }, ha.VerdictHeld},
-		"it was frozen":          {func(g *guest) { g.once(func(o *o) { o.Answer = health.Frozen }) }, ha.VerdictUnsure},
-		"a freeze was given up":  {func(g *guest) { g.once(func(o *o) { o.Answer = health.Occupied }) }, ha.VerdictUnsure},
-		"we have missed so much": {func(g *guest) { g.now += 600 }, ha.VerdictUnsure},
-		"QEMU does not answer":   {func(g *guest) { g.is.State = "" }, ha.VerdictUnknown},
+		"it is busy":             {func(g *watched) { g.busy = true }, ha.VerdictSilent},
+		"no counters":            {func(g *watched) { g.is.DiskRequests = 0 }, ha.VerdictSilent},
+		"its agent is slow":      {func(g *watched) { g.is.Answer = health.Late }, ha.VerdictWell},
+		"its agent was ended":    {func(g *watched) { g.is.Answer = health.NoAgent }, ha.VerdictUnproven},
+		"it reboots":             {func(g *watched) { g.once(func(o *o) { o.Answer = health.NoAgent }) }, ha.VerdictUnproven},
+		"it has slept":           {func(g *watched) { g.once(func(o *o) { o.State = "suspended" }) }, ha.VerdictUnproven},
+		"it was started again":   {func(g *watched) { g.is.Life = "2" }, ha.VerdictUnproven},
+		"it is locked":           {func(g *watched) { g.is.Hold = "it is locked (backup)" }, ha.VerdictHeld},
+		"a freeze runs":          {func(g *watched) { g.is.Answer = health.Occupied }, ha.VerdictHeld},
+		"it was frozen":          {func(g *watched) { g.once(func(o *o) { o.Answer = health.Frozen }) }, ha.VerdictUnsure},
+		"a freeze was given up":  {func(g *watched) { g.once(func(o *o) { o.Answer = health.Occupied }) }, ha.VerdictUnsure},
+		"we have missed so much": {func(g *watched) { g.now += 600 }, ha.VerdictUnsure},
+		"QEMU does not answer":   {func(g *watched) { g.is.State = "" }, ha.VerdictUnknown},
 	} {
 		g := newGuest("vm:100")
 		c.begin(g)
@@ -138,13 +138,13 @@ func TestSilenceThatIsNoProof(t *testing.T) {
 
 func TestTheCountBeginsAnew(t *testing.T) {
 	type o = health.Observation
-	for name, interrupt := range map[string]func(*guest){
-		"disk I/O":         func(g *guest) { g.is.DiskRequests++ },
-		"a replication":    func(g *guest) { g.once(func(o *o) { o.Hold = "it is replicated" }) },
-		"another client":   func(g *guest) { g.once(func(o *o) { o.Answer = health.Occupied }) },
-		"unknown counters": func(g *guest) { g.once(func(o *o) { o.DiskRequests = 0 }) },
-		"nothing is known": func(g *guest) { g.once(func(o *o) { o.State = "" }) },
-		"we stall":         func(g *guest) { g.now += health.MaxGap },
+	for name, interrupt := range map[string]func(*watched){
+		"disk I/O":         func(g *watched) { g.is.DiskRequests++ },
+		"a replication":    func(g *watched) { g.once(func(o *o) { o.Hold = "it is replicated" }) },
+		"another client":   func(g *watched) { g.once(func(o *o) { o.Answer = health.Occupied }) },
+		"unknown counters": func(g *watched) { g.once(func(o *o) { o.DiskRequests = 0 }) },
+		"nothing is known": func(g *watched) { g.once(func(o *o) { o.State = "" }) },
+		"we stall":         func(g *watched) { g.now += health.MaxGap },
 	} {
 		g := newGuest("vm:100")
 		require.Zero(t, g.play(silence-10))

@@ -13,7 +13,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/history"
-	"pveha/lrm/view"
+	"pveha/lrm/internal/view"
 )
 
 // Env is what it takes to stop guests in place of a reset.

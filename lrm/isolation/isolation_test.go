@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/lrm/internal/lrmtest"
 	"pveha/lrm/isolation"
-	"pveha/testbed/kit/lrmtest"
 )
 
 // node has the shortest timeout, and last updated its watchdog at the time 1000. The storm tests the rest.

@@ -8,9 +8,9 @@ import (
 	"pveha/internal/ha"
 	"pveha/internal/node"
 	"pveha/internal/node/notify"
-	"pveha/internal/node/systemd"
 	"pveha/lrm"
 	"pveha/lrm/action"
+	"pveha/lrm/internal/systemd"
 	"pveha/pmxcfsio"
 )
 

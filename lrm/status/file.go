@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"pveha/internal/ha"
-	"pveha/lrm/view"
+	"pveha/lrm/internal/view"
 )
 
 // maxUnchangedAge is the greatest age of an unchanged status, in seconds. It is written again

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/internal/ha"
+	"pveha/lrm/internal/lrmtest"
 	"pveha/lrm/status"
-	"pveha/testbed/kit/lrmtest"
 )
 
 // node has a status file, and a lock that it does not hold.

@@ -9,7 +9,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/lrm/view"
+	"pveha/lrm/internal/view"
 )
 
 // Waits tells people of what waits for long: guests that are down although their services are started, and

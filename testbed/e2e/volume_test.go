@@ -18,12 +18,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"pveha/internal/ha"
-	"pveha/lrm/quiet"
+	"pveha/lrm/quiesce"
 	"pveha/testbed/kit/await"
 )
 
 // idleUnits is a node on which no task holds a lock, and no unit is busy.
-type idleUnits struct{ quiet.Guests }
+type idleUnits struct{ quiesce.Guests }
 
 func (idleUnits) HeldLocks(ha.SID) ([]string, error)           { return nil, nil }
 func (idleUnits) Disown(context.Context, ha.SID) (bool, error) { return false, nil }
@@ -33,7 +33,7 @@ func (idleUnits) Recheck(ha.SID)                               {}
 type volume struct {
 	t            *testing.T
 	loop, number string
-	silencer     quiet.Quiescer // it sees no other process of this machine
+	silencer     quiesce.Quiescer // it sees no other process of this machine
 }
 
 func newVolume(t *testing.T) *volume {
@@ -49,7 +49,7 @@ func newVolume(t *testing.T) *volume {
 	require.NoError(t, os.Symlink(loop, filepath.Join(dir, "dev", "block", number))) // as udev does
 	proc := t.TempDir()
 	require.NoError(t, os.Symlink("/proc/1", filepath.Join(proc, "1")))
-	return &volume{t, loop, number, quiet.Quiescer{Guests: idleUnits{}, Proc: proc, Dev: filepath.Join(dir, "dev"), Sync: func() {}}}
+	return &volume{t, loop, number, quiesce.Quiescer{Guests: idleUnits{}, Proc: proc, Dev: filepath.Join(dir, "dev"), Sync: func() {}}}
 }
 
 // start runs a script in a mount namespace of its own, and returns the ID of its process, which stays.

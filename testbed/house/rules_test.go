@@ -46,10 +46,10 @@ type ban struct {
 var commands = []pattern{"*/cmd/..."}
 
 // onTheNode are the packages of the daemons that access the machine and the cluster.
-var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/program", "lrm/pve", "lrm/worker"}, commands...)
+var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lrm/pve", "lrm/worker"}, commands...)
 
 var testKits = []pattern{
-	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "testbed/kit/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
+	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "lrm/internal/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
 	"testbed/kit/truthtable", "testbed/envtest", "testbed/nodes", "etcd/internal/etcdtest",
 }
 
@@ -72,7 +72,7 @@ var bans = []ban{
 		why: "the daemons see the cluster file system and the watchdog through the environment they declare, so that the simulator runs the same code",
 	},
 	{
-		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiet"}, onTheNode...),
+		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiesce", "lrm/internal/systemd"}, onTheNode...),
 		to:  []pattern{"os/...", "net/...", "syscall/...", "golang.org/x/sys/..."},
 		why: "the daemons touch the machine through the environment they declare, so that a run can be replayed; the guests themselves are the agent's, under injected roots",
 	},
@@ -105,7 +105,7 @@ var bans = []ban{
 	},
 	{
 		from: []pattern{"observer/..."},
-		to:   []pattern{"lrm/...", "crm/program", "internal/node/launch", "internal/node/systemd", "watchdogmux", "watchdogmux/watchdog"},
+		to:   []pattern{"lrm/...", "crm/program", "internal/node/launch", "watchdogmux", "watchdogmux/watchdog"},
 		why:  "the observer links nothing that runs a master, opens the socket of a guest or the device of the watchdog, or starts a unit",
 	},
 	{
@@ -149,7 +149,7 @@ var homes = []home{
 	{
 		module: "golang.org/x/sys", packages: []pattern{
 			"watchdogmux", "watchdogmux/watchdog", "pmxcfsio/...", "internal/clock", "internal/daemon", "internal/journal", "internal/node/linkwatch",
-			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiet", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
+			"internal/process", "internal/sdnotify", "crm/fenceagent", "lrm/agent", "lrm/quiesce", "lrm/worker", "testbed/cfsemu/...", "testbed/e2e/...", "testbed/nodes",
 		},
 		why: "system calls stay behind the packages named for what they do",
 	},
@@ -158,7 +158,7 @@ var homes = []home{
 		why: "only what draws on a terminal asks about it",
 	},
 	{
-		module: "github.com/godbus/dbus/v5", packages: []pattern{"internal/node/systemd", "etcd/internal/unit", "testbed/kit/systemdtest"},
+		module: "github.com/godbus/dbus/v5", packages: []pattern{"lrm/internal/systemd", "etcd/internal/unit", "testbed/kit/systemdtest"},
 		why: "only systemd is called over D-Bus",
 	},
 	{

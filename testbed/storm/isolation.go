@@ -9,11 +9,11 @@ import (
 	"pveha/internal/ha"
 	"pveha/lrm/isolation"
 	lrmpve "pveha/lrm/pve"
-	"pveha/lrm/quiet"
+	"pveha/lrm/quiesce"
 )
 
 // disks is the storage as a node reaches it. QEMU's `stop` answers only when all requests are done (do_vm_stop),
-// and those of a process that is killed go on without it (io_uring, the page cache). lrm/quiet has tests that show
+// and those of a process that is killed go on without it (io_uring, the page cache). lrm/quiesce has tests that show
 // both with a real QEMU. A reset ends them.
 type disks struct {
 	n          *node
@@ -73,7 +73,7 @@ func (e isolatedEnv) SaveIsolation(record *ha.Isolation) { e.lrm.node.alone = re
 
 func (e isolatedEnv) AlertIsolation(subject, _ string) { e.lrm.log("email %s", subject) }
 
-// Silence stands in for package lrm/quiet.
+// Silence stands in for package lrm/quiesce.
 func (e isolatedEnv) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) ([]ha.SID, error) {
 	p, n := e.lrm.process, e.lrm.node
 	n.c.audit.stops.stopBegins(n)
@@ -109,7 +109,7 @@ func (s *silence) run(guests []ha.SID) {
 			other.kill()
 		}
 	}
-	if job := n.backupJob(); job != nil && !s.over && quiet.MustEndTask(job.title, guests) {
+	if job := n.backupJob(); job != nil && !s.over && quiesce.MustEndTask(job.title, guests) {
 		if slices.Contains(guests, job.backsUp) && !n.hasProcess(job.backsUp) {
 			s.ended = append(s.ended, job.backsUp)
 		}

@@ -47,12 +47,12 @@ var copyDamages = []damage{
 	{
 		name: "paused VM is a leftover", history: "paused-vm-loses-its-configuration",
 		rule: "A paused VM is a leftover only if a migration has brought it.",
-		edit: edit{"lrm/census/census.go", " && from == received", ""},
+		edit: edit{"lrm/internal/inventory/scan.go", " && from == received", ""},
 	},
 	{
 		name: "lock stays lost after a join", history: "old-copy-of-a-perl-node-wins",
 		rule: "An LRM takes back a lock that a join has given to another node.",
-		edit: edit{"lrm/protection/states.go", "p.TakeBackAfterJoin()", "false"},
+		edit: edit{"lrm/internal/selffence/states.go", "p.TakeBackAfterJoin()", "false"},
 	},
 	{
 		name: "ending LRM ignores arm", history: "node-shuts-down-while-ha-is-armed-again",

@@ -2,7 +2,7 @@ package storm
 
 const (
 	lrmIsolation = "lrm/isolation/isolation.go"
-	lrmQuiet     = "lrm/quiet/quiet.go"
+	lrmQuiet     = "lrm/quiesce/quiesce.go"
 	noProof      = "./testbed/storm TestIsolationWithoutProofEndsInTheSameReset"
 )
 
@@ -34,34 +34,34 @@ var isolationDamages = []damage{
 		edit: edit{lrmIsolation, "\t\tk.watchdog.Confirm()\n", ""},
 	},
 	{
-		name: "guest is forgotten before others know", test: "./lrm/protection TestAGuestStaysManagedUntilOthersKnow",
+		name: "guest is forgotten before others know", test: "./lrm/internal/selffence TestAGuestStaysManagedUntilOthersKnow",
 		rule: "A guest that has left the status is stopped too, until enough nodes have that status.",
-		edit: edit{"lrm/protection/alarm.go", "case d.env.EnsureReplicated():", "default:"},
+		edit: edit{"lrm/internal/selffence/alarm.go", "case d.env.EnsureReplicated():", "default:"},
 	},
 	{
-		name: "tasks outlive the stop", test: "./lrm/quiet TestEndsAllThatBelongsToTheGuestsAndNothingElse",
+		name: "tasks outlive the stop", test: "./lrm/quiesce TestEndsAllThatBelongsToTheGuestsAndNothingElse",
 		rule: "Workers and tasks end with their guests.",
-		edit: edit{"lrm/quiet/members.go", "m.role == 0 || m.role == roleSpared ||", "m.role == 0 || m.role >= roleActor ||"},
+		edit: edit{"lrm/quiesce/members.go", "m.role == 0 || m.role == roleSpared ||", "m.role == 0 || m.role >= roleActor ||"},
 	},
 	{
-		name: "end of a QEMU counts as its flush", test: "./lrm/quiet TestAVMThatDiesInItsStopIsNotQuiet",
+		name: "end of a QEMU counts as its flush", test: "./lrm/quiesce TestAVMThatDiesInItsStopIsNotQuiet",
 		rule: "A QEMU has to flush its disks before it ends.",
 		edit: edit{lrmQuiet, "r.quits[sid].err != nil {", "false {"},
 	},
 	{
-		name: "page cache is not written", test: "./lrm/quiet TestACacheThatIsNotWrittenIsNoProof",
+		name: "page cache is not written", test: "./lrm/quiesce TestACacheThatIsNotWrittenIsNoProof",
 		rule: "The kernel has to write its cache before the watchdog is closed.",
 		edit: edit{lrmQuiet, "\tr.Sync()\n", ""},
 	},
 	{
-		name: "mounted volume counts as quiet", test: "./lrm/quiet TestAContainerThatIsMountedByHandIsNotQuiet",
+		name: "mounted volume counts as quiet", test: "./lrm/quiesce TestAContainerThatIsMountedByHandIsNotQuiet",
 		rule: "No volume of a container may be mounted.",
 		edit: edit{lrmQuiet, "return r.volumes.mounted(r.proc(), r.Dev, r.guests)", `return "", nil`},
 	},
 	{
 		name: "backup job survives the stop", history: "backup-job-on-an-isolated-node",
 		rule: "A task that names no guest may work on any, and is ended.",
-		edit: edit{"lrm/quiet/tasks.go", " || scope == namedGuests && len(ids) == 0", ""},
+		edit: edit{"lrm/quiesce/tasks.go", " || scope == namedGuests && len(ids) == 0", ""},
 	},
 	{
 		name: "stop spares guests beside Perl", history: "perl-master-recovers-a-guest-added-on-a-spared-node",

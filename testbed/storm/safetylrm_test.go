@@ -4,12 +4,12 @@ package storm
 const (
 	lrmEnd      = "lrm/end.go"
 	lrmWork     = "lrm/work.go"
-	lrmServices = "lrm/view/services.go"
-	lrmDoor     = "lrm/protection/door.go"
-	lrmGuards   = "lrm/protection/guards.go"
-	lrmSettle   = "lrm/census/settle.go"
-	lrmJudge    = "lrm/stray/judge.go"
-	lrmWarden   = "lrm/census/warden.go"
+	lrmServices = "lrm/internal/view/services.go"
+	lrmDoor     = "lrm/internal/selffence/disarm.go"
+	lrmGuards   = "lrm/internal/selffence/protected.go"
+	lrmSettle   = "lrm/internal/inventory/conflicts.go"
+	lrmJudge    = "lrm/action/verdict.go"
+	lrmWarden   = "lrm/internal/inventory/inventory.go"
 )
 
 // lrmDamages are the safety rules of the LRM.
@@ -28,7 +28,7 @@ var lrmDamages = []damage{
 		name: "guest moves to a node without protection", history: "status-from-before-the-reset",
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
 		edit: edit{
-			"lrm/orders/targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
+			"lrm/internal/queue/targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
 			`case runs || status.State != "",`,
 		},
 	},
@@ -46,7 +46,7 @@ var lrmDamages = []damage{
 		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{
-			"lrm/protection/states.go", "\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
+			"lrm/internal/selffence/states.go", "\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
 			"\tcase p.state == ha.LRMLostAgentLock && p.shutdown.Requested():\n\t\treturn false, p.lease.Disarm()\n\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
 		},
 	},
@@ -83,7 +83,7 @@ var lrmDamages = []damage{
 	{
 		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node",
 		rule: "Each LRM lists the managed guests that have a process on its node.",
-		edit: edit{"lrm/census/census.go", "range sids {", "range sids[:0] {"},
+		edit: edit{"lrm/internal/inventory/scan.go", "range sids {", "range sids[:0] {"},
 	},
 	{
 		name: "guest that another node lists is started", test: "./lrm TestAStartIsHeldBack",
@@ -103,11 +103,11 @@ var lrmDamages = []damage{
 	{
 		name: "nothing is mended", history: "source-boots-in-a-migration",
 		rule: "The next order does what the task of a migration has left.",
-		edit: edit{"lrm/action/mend.go", "can && err == nil {", "can && false {"},
+		edit: edit{"lrm/action/repair.go", "can && err == nil {", "can && false {"},
 	},
 	{
-		name: "empty QEMU is migrated", test: "./lrm/migration TestAGuestThatHasComeKeepsItsRecordUntilItIsMended",
+		name: "empty QEMU is migrated", test: "./lrm/internal/inventory TestAGuestThatHasComeKeepsItsRecordUntilItIsMended",
 		rule: "What has come by a migration is mended before it moves on.",
-		edit: edit{"lrm/migration/migrations.go", "if has && s.Node == here &&", "if false &&"},
+		edit: edit{"lrm/internal/inventory/migrations.go", "if has && s.Node == here &&", "if false &&"},
 	},
 }

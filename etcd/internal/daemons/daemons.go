@@ -16,21 +16,20 @@ import (
 	"pveha/internal/node/launch"
 	"pveha/internal/node/notify"
 	"pveha/lrm/action"
-	lrmprogram "pveha/lrm/program"
 	"pveha/lrm/pve"
 )
 
 // hook is a program that the administrator may install. It gets each notification as JSON on its standard input.
 var hook = notify.Config{Program: []string{filepath.Join(settings.Local.Config(), "notify")}, Optional: true}
 
-var lockDir = filepath.Join(lrmprogram.RunDir, "units")
+var lockDir = filepath.Join(pve.RunDir, "units")
 
 // CRM is the program pve-ha-crm. It ends the process.
 func CRM() { launch.Main(crmprogram.CRM(crmprogram.Config{Store: openStore, Notify: hook})) }
 
 // LRM is the program pve-ha-lrm. It ends the process.
 func LRM() {
-	launch.Main(lrmprogram.Program(lrmprogram.ProgramConfig{
+	launch.Main(pve.Program(pve.ProgramConfig{
 		Store: openStore, Open: openUnits,
 		Agent: func(c launch.Cluster, o action.Command, log func(ha.Entry)) action.Agent {
 			return newAgent(unit.Config{Node: c.Node, Files: c.Files, Log: log, LockDir: lockDir}, o)
@@ -50,7 +49,7 @@ func openStore() (launch.Cluster, error) {
 	return launch.Cluster{Node: name, Files: files, Close: files.Close}, nil
 }
 
-func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
+func openUnits(cfg *pve.Config) (pve.Services, error) {
 	units := unit.Config{Node: cfg.Node, Files: cfg.Files, Log: cfg.Log, LockDir: lockDir}
 	watcher := unit.NewWatcher(units)
 	warden := unit.NewWarden(watcher)
@@ -59,9 +58,9 @@ func openUnits(cfg *pve.Config) (lrmprogram.Services, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.NewProbe(ctx, watcher), hook
 	var loops sync.WaitGroup
-	return lrmprogram.Services{
+	return pve.Services{
 		Agent: newAgent(units, action.Command{}),
-		Quiescer: silencer{workersIn(lrmprogram.RunDir).end, func(sid ha.SID) (stopper, func()) {
+		Quiescer: silencer{workersIn(pve.RunDir).end, func(sid ha.SID) (stopper, func()) {
 			if sid.Type() == ha.AddressType {
 				return address.Agent{Config: addressesOf(units), Order: action.OwnStop(sid)}, func() {}
 			}

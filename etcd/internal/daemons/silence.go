@@ -10,7 +10,7 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm/pve"
-	"pveha/lrm/quiet"
+	"pveha/lrm/quiesce"
 	"pveha/lrm/worker"
 )
 
@@ -97,7 +97,7 @@ func (s silencer) stop(ctx context.Context, sid ha.SID, report func(why error)) 
 	}
 }
 
-// workersIn is [quiet.Guests] for the workers of a folder. A unit has none of the other parts of a guest.
+// workersIn is [quiesce.Guests] for the workers of a folder. A unit has none of the other parts of a guest.
 type workersIn string
 
 func (workersIn) Killed(ha.SID) bool                           { return false }
@@ -110,7 +110,7 @@ func (dir workersIn) HeldLocks(sid ha.SID) ([]string, error) {
 }
 
 func (dir workersIn) end(ctx context.Context, services []ha.SID, flush bool) ([]ha.SID, error) {
-	s := quiet.Quiescer{Guests: dir}
+	s := quiesce.Quiescer{Guests: dir}
 	if !flush {
 		s.Sync = func() {}
 	}

@@ -1,0 +1,160 @@
+package action
+
+import "pveha/internal/ha"
+
+// GuestCopy is a process of a guest on the local node.
+type GuestCopy struct {
+	Here  string // the local node
+	Owner string // the node that has the configuration
+	State string // the run state, as QEMU names it
+	// Migration is the record of the move that has left the process, if there is one.
+	Migration ha.Migration
+	// Leftover marks a process without its configuration that a finished migration has left, and in
+	// which the guest has not run since.
+	Leftover bool
+	// Stopping means that the guest is to be stopped anyway, by an order or because the node shuts down.
+	// With Forced, the time for a clean stop is over.
+	Stopping, Forced bool
+	// ResumeFailed means that the verdict [VerdictResume] could not be carried out.
+	ResumeFailed bool
+}
+
+// Evidence is what the other nodes say about a guest, in a roll call that began after this node had
+// published its copy. The zero value means that nothing is known yet.
+type Evidence struct {
+	Listings []Listing `json:",omitempty"`
+	// OwnerAnswered means that the node with the configuration has a current answer.
+	OwnerAnswered bool `json:",omitempty"`
+	// Complete is [ha.Replies.Complete].
+	Complete bool `json:",omitempty"`
+}
+
+// Verdict is what is to be done with a copy.
+type Verdict int
+
+// The verdicts.
+const (
+	VerdictWait    Verdict = iota // for more evidence
+	VerdictKeep                   // it stays as it is
+	VerdictReclaim                // it is the only copy: its configuration comes here
+	VerdictResume                 // it is intact, and no other copy has run since it was paused
+	VerdictKill
+)
+
+// JudgeCopy decides what happens to a copy, and names the other node on which that rests. It is the only
+// source of a kill: the LRM and its workers signal a guest process only on the verdict [VerdictKill].
+//
+// A wrong kill destroys the memory of a healthy guest. So a list that a join may have brought back,
+// the absence of a node and the master's intentions are never a reason. There are three:
+//
+//   - another node's current answer;
+//   - the arrival of the configuration at the target of a migration. It comes only from the source
+//     itself, or from a master that has fenced the source;
+//   - a request to stop the guest.
+func JudgeCopy(c GuestCopy, e Evidence) (verdict Verdict, other string) {
+	switch {
+	case c.Stopping && (c.Forced || ha.Presence{State: c.State}.Hollow()):
+		return VerdictKill, ""
+	case c.Owner != c.Here && c.Leftover:
+		return judgeLeftover(c, e)
+	case c.Owner != c.Here:
+		return judgeStray(c, e)
+	case c.Migration.From == c.Here && c.State == ha.RunStateHanded:
+		return judgeSource(c, e)
+	default:
+		return judgeTarget(c), c.Migration.From
+	}
+}
+
+// judgeStray is for a guest that runs without its configuration. Of two copies that both lack it,
+// the one on the node with the first name stays.
+func judgeStray(c GuestCopy, e Evidence) (Verdict, string) {
+	awaited := ""
+	for _, l := range e.Listings {
+		onOwner := l.Node == c.Owner && !l.Hollow()
+		takesPrecedence := onOwner && l.Role == ha.RoleOwn || l.Role == ha.RoleStray && l.Node < c.Here
+		if takesPrecedence && l.Current {
+			return VerdictKill, l.Node
+		}
+		if onOwner || l.mayRun() {
+			awaited = l.Node
+		}
+	}
+	if awaited != "" || !e.Complete {
+		return VerdictWait, awaited
+	}
+	return VerdictReclaim, ""
+}
+
+// judgeLeftover is for a QEMU whose migration seems to be over. Only the owner knows whether it is.
+// If the owner is fenced, the node that gets the configuration answers in its place.
+func judgeLeftover(c GuestCopy, e Evidence) (Verdict, string) {
+	if !e.OwnerAnswered {
+		return VerdictWait, c.Owner
+	}
+	if c.State != ha.RunStatePaused {
+		return VerdictKill, c.Owner
+	}
+	for _, l := range e.Listings {
+		if l.Node != c.Owner || l.Role != ha.RoleOwn {
+			continue
+		}
+		if l.State == ha.RunStateHanded && !c.Migration.Paused {
+			return VerdictWait, c.Owner // the source needs this copy as evidence, see judgeSource
+		}
+		return VerdictKill, c.Owner
+	}
+	if c.Migration.Paused {
+		return judgeStray(c, e) // the source has not run it since, so the memory matches the disks
+	}
+	return VerdictKill, c.Owner
+}
+
+// judgeSource is for a VM that has sent all its memory, and whose task has died before it moved the
+// configuration.
+//
+// Its memory is intact unless the guest has run on the target. The configuration cannot show that,
+// because a join may have undone its move. The target can: it still has the paused copy, and has
+// recorded that it will never resume it.
+func judgeSource(c GuestCopy, e Evidence) (Verdict, string) {
+	switch {
+	case c.Migration.Paused:
+		return VerdictKeep, "" // QEMU cannot go back to paused; the administrator resumes it
+	case c.ResumeFailed:
+		return VerdictKill, ""
+	}
+	target := ""
+	for _, l := range e.Listings {
+		switch {
+		case l.Current && l.Void && l.State == ha.RunStatePaused && l.Role != ha.RoleStray:
+			target = l.Node
+		case l.Current && l.State == ha.RunStateRunning:
+			return VerdictKill, l.Node
+		case l.mayRun() && (!l.Current || l.Void && l.State == ""):
+			return VerdictWait, l.Node
+		}
+	}
+	switch {
+	case target != "":
+		return VerdictResume, target
+	case e.Complete:
+		return VerdictKill, ""
+	default:
+		return VerdictWait, ""
+	}
+}
+
+// judgeTarget is for a QEMU whose configuration has come to this node.
+func judgeTarget(c GuestCopy) Verdict {
+	arrived := c.State == ha.RunStatePaused && c.Migration.From != c.Here && !c.Migration.Paused
+	switch {
+	case ha.Presence{State: c.State}.Hollow():
+		return VerdictKill
+	case !arrived:
+		return VerdictKeep
+	case c.Migration.Void || c.ResumeFailed:
+		return VerdictKill
+	default:
+		return VerdictResume
+	}
+}

@@ -1,0 +1,65 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+)
+
+// A service that keeps crashing is started again all the same, and then its order is answered with a failure. Any master
+// takes that for a start that has failed, and moves it on within max_relocate.
+
+// crashes has the times at which services were started again on this node, by the monotonic clock.
+type crashes map[ha.SID][]ha.Epoch
+
+func (all crashes) add(sid ha.SID, n int, now ha.Epoch) {
+	all[sid] = append(all.recent(sid, now), slices.Repeat([]ha.Epoch{now}, min(n, 100))...)
+}
+
+func (all crashes) recent(sid ha.SID, now ha.Epoch) []ha.Epoch {
+	return slices.DeleteFunc(slices.Clone(all[sid]), func(at ha.Epoch) bool { return now-at >= ha.RestartWindow })
+}
+
+// RecordCrash counts the start of a service that had ended, and reports whether it is to move on.
+func (c *Checker) RecordCrash(sid ha.SID) (movesOn bool) {
+	c.crashes.add(sid, 1, c.env.Monotonic())
+	movesOn = c.keepsCrashing(sid)
+	if movesOn {
+		c.reportCrashes(sid)
+		c.sendAlerts()
+	}
+	return movesOn
+}
+
+// relocateCrashing is the same for services that have restarted without the LRM.
+func (c *Checker) relocateCrashing(workers Workers) {
+	maps.DeleteFunc(c.crashes, func(sid ha.SID, _ []ha.Epoch) bool {
+		s := c.round.Services[sid]
+		return s == nil || s.Node != c.round.Node || s.State != ha.Started
+	})
+	for _, sid := range slices.Sorted(maps.Keys(c.crashes)) {
+		if c.keepsCrashing(sid) && workers.Fail(sid) {
+			c.reportCrashes(sid)
+		}
+	}
+}
+
+func (c *Checker) keepsCrashing(sid ha.SID) bool {
+	limit := c.env.Policies().Health[sid].CrashLimit(sid)
+	if limit == 0 || len(c.crashes.recent(sid, c.env.Monotonic())) < limit || !c.isChecked(sid) {
+		return false
+	}
+	services, _, err := c.env.Services()
+	return err == nil && services[sid].MaxRelocate > len(c.round.Services[sid].FailedNodes) // else it would get the state error
+}
+
+func (c *Checker) reportCrashes(sid ha.SID) {
+	policy := ""
+	if p := c.env.Policies().Health[sid]; p != nil {
+		policy = p.ID
+	}
+	c.report(sid, policy, "keeps crashing", fmt.Sprintf("has crashed %d times within an hour, and moves on if another node can take it", len(c.crashes[sid])))
+	delete(c.crashes, sid)
+}

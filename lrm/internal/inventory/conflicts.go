@@ -1,0 +1,107 @@
+package inventory
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/internal/platform"
+	"pveha/lrm/action"
+)
+
+// ResolveConflicts deals with the local processes that are in doubt. It is called when they have been published.
+//
+// Each new doubt starts a roll call. A node that answers it has read this node's list, so it begins no
+// start of the guest, and its own list is newer than the doubt.
+func (w *Inventory) ResolveConflicts() {
+	w.forgetFinished()
+	clear(w.evidence)
+	for sid, d := range w.conflicts {
+		if w.announced[sid] != d {
+			w.env.RestartBarrier()
+			break
+		}
+	}
+	w.announced = maps.Clone(w.conflicts)
+	if len(w.conflicts) == 0 || !w.env.EnsureCurrent() {
+		return
+	}
+	replies := w.env.CollectReplies()
+	if !w.Scan() { // with the files as they are after the answers
+		return
+	}
+	others, err := w.collectListings(replies.Current)
+	if err != nil {
+		return
+	}
+	for _, sid := range slices.Sorted(maps.Keys(w.conflicts)) {
+		d := w.conflicts[sid]
+		if w.announced[sid] != d {
+			continue
+		}
+		evidence := action.Evidence{Listings: others[sid], OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
+		if d.kind != abandonedSource {
+			w.resolve(sid, d, evidence)
+		} else if w.env.EnsureGuestLists() { // a resume needs what a start needs
+			w.evidence[sid] = &evidence
+		}
+	}
+}
+
+// Evidence returns what a worker needs to judge the source of a migration that has broken off, or nil.
+// That is left to a worker, because a resume calls the API.
+func (w *Inventory) Evidence(sid ha.SID) *action.Evidence { return w.evidence[sid] }
+
+// resolve judges a process whose configuration is on another node.
+func (w *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) {
+	c := action.GuestCopy{Here: w.round.Node, Owner: d.owner, State: w.guests[sid].State, Migration: w.migrations.Of(sid), Leftover: d.kind == leftover}
+	verdict, other := action.JudgeCopy(c, evidence)
+	var err error
+	switch verdict {
+	case action.VerdictKill:
+		err = w.env.Kill(sid)
+	case action.VerdictReclaim:
+		err = w.env.Reclaim(sid, c.Owner)
+	case action.VerdictWait, action.VerdictKeep, action.VerdictResume:
+		if c.Leftover || !evidence.Complete {
+			return
+		}
+	}
+	failure := ""
+	if err != nil {
+		failure = fmt.Sprintf(" has failed - %v", err)
+	}
+	if c.Leftover && verdict == action.VerdictKill {
+		if text := fmt.Sprintf(action.LeftoverText, sid, c.State) + failure; w.markLogged(sid, text) {
+			w.round.Logf(ha.LevelWarning, sid, "%s", text)
+		}
+		return
+	}
+	step, explanation := describe(sid, verdict, other)
+	subject := fmt.Sprintf("%s runs on node '%s' but belongs to node '%s': %s%s", sid, c.Here, c.Owner, step, failure)
+	if w.markLogged(sid, subject) {
+		w.round.Logf(ha.LevelErr, sid, "%s", subject)
+		w.record.Remark(sid, history.Remark{Subject: history.SubjectPlacement, Text: subject})
+		w.env.Alert(subject, subject+".\n"+explanation)
+	}
+}
+
+// describe returns what is done about a guest without its configuration, and why.
+func describe(sid ha.SID, verdict action.Verdict, other string) (step, explanation string) {
+	switch verdict {
+	case action.VerdictReclaim:
+		return "moving its configuration here",
+			platform.Text("It ran without its configuration, and no other node runs it. {The cluster file system|The cluster store} may have lost other changes of that time too.")
+	case action.VerdictKill:
+		explanation = fmt.Sprintf("It runs on node '%s' too.", other)
+		if sid.Type() != ha.AddressType {
+			explanation += " Check its disks: both copies may have written to them."
+		}
+		return "stopping it here", explanation
+	case action.VerdictWait, action.VerdictKeep, action.VerdictResume:
+	}
+	return fmt.Sprintf("waiting for node '%s'", other),
+		fmt.Sprintf("It runs without its configuration. No node starts it meanwhile, and it is left alone until it is clear whether it runs on node '%s' too.", other)
+}

@@ -1,0 +1,57 @@
+package inventory_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+	"pveha/lrm/internal/inventory"
+	"pveha/lrm/internal/lrmtest"
+	"pveha/lrm/internal/queue"
+)
+
+// node records what the warden does to guests.
+type node struct {
+	*lrmtest.Node
+	done []string
+}
+
+func (*node) GuestLock(ha.SID, string) (string, error) { return "", nil }
+func (n *node) Reclaim(ha.SID, string) error           { n.done = append(n.done, "reclaim"); return nil }
+
+func (n *node) Kill(ha.SID) error { n.done = append(n.done, "kill"); return nil }
+
+func (*node) AlertFencing(_, _ string) {}
+
+// newNode returns a node that is to start vm:100, and another that lists some guests.
+func newNode(listed map[ha.SID]ha.Presence) (*node, *inventory.Inventory) {
+	n := &node{Node: lrmtest.New()}
+	n.Assign("vm:100", ha.Started, "a")
+	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time, Guests: listed}
+	return n, inventory.New(n, n.Round, queue.NewQueue(nil), inventory.NewMigrations(n, n.Round), nil)
+}
+
+func TestAStartIsHeldWhileAnotherNodeListsTheGuest(t *testing.T) {
+	start := action.Command{SID: "vm:100", UID: "a", State: ha.Started}
+	listed := map[ha.SID]ha.Presence{"vm:100": {}}
+	_, w := newNode(listed)
+	hold := queue.Hold{Command: start, Wait: ha.WaitNode.UntilEvent(lrmtest.Elsewhere)}
+	require.Equal(t, []queue.Hold{hold}, w.HoldBack([]action.Command{start, action.OwnStop("vm:101")}))
+	clear(listed)
+	require.Empty(t, w.HoldBack([]action.Command{start}))
+}
+
+func TestAStrayIsReclaimedUnlessItIsTheSecondCopy(t *testing.T) {
+	for want, listed := range map[string]map[ha.SID]ha.Presence{"reclaim": {}, "kill": {"vm:100": {}}} {
+		n, w := newNode(listed)
+		n.Runs["vm:100"], n.Configs["vm:100"] = true, ha.ServiceConfig{Node: lrmtest.Elsewhere}
+		w.Scan()
+		require.Equal(t, ha.RoleStray, w.Guests()["vm:100"].Role)
+		require.Empty(t, n.done, "it is published first")
+		w.ResolveConflicts()
+		require.True(t, w.HasStrays())
+		require.Equal(t, []string{want}, n.done)
+	}
+}

@@ -1,0 +1,131 @@
+package inventory
+
+import (
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+)
+
+// seenStatus identifies a status of another LRM, and says since when this node has seen it, by its
+// monotonic clock. An LRM without its lock answers roll calls and leaves the timestamp as it is.
+type seenStatus struct {
+	written ha.Epoch
+	echo    string
+	since   ha.Epoch
+}
+
+// observeStatus reads the status of another LRM, and returns for how long this node has seen it unchanged.
+func (c *census) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error) {
+	lrm, err := c.env.ReadLRMStatus(node)
+	if ha.OfOneFile(err) {
+		lrm = &ha.LRMStatus{} // the master says that it is damaged
+	} else if err != nil {
+		return nil, 0, err
+	}
+	now := c.env.Monotonic()
+	if last, known := c.statuses[node]; !known || last.written != lrm.Timestamp || last.echo != lrm.Answer.Echo {
+		c.statuses[node] = seenStatus{lrm.Timestamp, lrm.Answer.Echo, now}
+	}
+	return lrm, now - c.statuses[node].since, nil
+}
+
+// listingsByGuest is what the other nodes say, by guest.
+type listingsByGuest map[ha.SID][]action.Listing
+
+// collectListings reads what the other nodes say about their guests, in the files and in their guest reports.
+// current has the nodes with a current answer.
+func (c *census) collectListings(current map[string]bool) (listingsByGuest, error) {
+	nodes, err := c.env.Online()
+	if err != nil {
+		return nil, err
+	}
+	claims, err := c.env.CollectClaims()
+	if err != nil {
+		return nil, err
+	}
+	all := listingsByGuest{}
+	for _, claim := range claims {
+		if claim.Node != c.round.Node && (claim.Unprotected || nodes[claim.Node] || !c.fencedSinceItsList(claim.Node)) {
+			l := action.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
+			all[claim.SID] = append(all[claim.SID], l)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(nodes)) {
+		if node == c.round.Node {
+			continue
+		}
+		if err := c.addList(all, action.Listing{Node: node, Online: nodes[node], Current: current[node]}); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// addList adds the guests in the status of one node. base has what its listings have in common.
+func (c *census) addList(all listingsByGuest, base action.Listing) error {
+	lrm, age, err := c.observeStatus(base.Node)
+	if err != nil {
+		return err
+	}
+	base.Seen = c.statuses[base.Node].since
+	if lrm.Guests == nil {
+		c.addInferred(all, base, lrm)
+		return nil
+	}
+	if c.env.ListIsVoid(base.Node, lrm) {
+		return nil
+	}
+	// An LRM that ends for a restart may not get to write that it has closed its watchdog.
+	unprotected := lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart
+	dead := !base.Online && (c.env.IsDown(base.Node) || c.fencedSinceItsList(base.Node))
+	for sid, p := range lrm.Guests {
+		l := base
+		l.Presence = p
+		onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
+		l.Silent = dead || age > ha.LockLifetime && (!l.Online || !unprotected || onlyExpected)
+		l.Void = lrm.Migrations[sid].Void && lrm.Migrations[sid].From == c.round.Node
+		all[sid] = append(all[sid], l)
+	}
+	return nil
+}
+
+// fencedSinceItsList reports whether the master has fenced a node after its LRM wrote its last list. A join
+// can bring back the record of an earlier fencing, so the times are compared. Fencing proves nothing about
+// guests without a watchdog.
+func (c *census) fencedSinceItsList(node string) bool {
+	fenced := c.round.Manager.Fenced[node]
+	if !fenced.Away || len(fenced.Times) == 0 {
+		return false
+	}
+	lrm, err := c.env.ReadLRMStatus(node)
+	if err != nil || lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart {
+		return false
+	}
+	return lrm.Timestamp < fenced.Times[len(fenced.Times)-1]
+}
+
+// addInferred adds what can be told of an LRM that publishes no list, such as the Perl one, about the
+// guests that are here while that node has their configuration. It runs one if its current status has
+// the result of a successful start, which it renews in each round. It starts nothing while it waits for
+// its lock. In any other case the guest may be about to run there.
+func (c *census) addInferred(all listingsByGuest, base action.Listing, lrm *ha.LRMStatus) {
+	if base.Current && lrm.State == ha.LRMWaitForAgentLock {
+		return
+	}
+	for sid, owner := range c.owners {
+		s := c.round.Manager.ServiceStatus[sid]
+		if owner != base.Node || s == nil || s.Node != owner || s.State == ha.Stopped {
+			continue
+		}
+		l := base
+		l.Role = ha.RoleStarting
+		for _, result := range lrm.Results {
+			if result.SID == sid && s.State == ha.Started && result.State == ha.Started && result.ExitCode == ha.ExitSuccess {
+				l.Role = ha.RoleOwn
+			}
+		}
+		all[sid] = append(all[sid], l)
+	}
+}

@@ -1,0 +1,238 @@
+package queue
+
+import (
+	"errors"
+	"maps"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+	"pveha/lrm/internal/view"
+)
+
+const (
+	// retryPause is the pause before the same is tried again with a service after a failure, in
+	// seconds. The Perl stack tries again in its next round, two to ten seconds later, when a
+	// temporary cause may have passed.
+	retryPause = 5
+	// startPause is the pause after a failed start, in seconds. After the last one, the
+	// result is delayed for as long. It equals the time between rounds of the Perl stack,
+	// so that a temporary cause, such as a storage that is away, has as much time to pass.
+	startPause = 10
+	// lostWorkerPause is the pause after a worker that ended without a result, in seconds.
+	// lostWorkerTries is how often that may happen in a row.
+	lostWorkerPause = 1
+	lostWorkerTries = 5
+	// lockPause is the first pause for a locked guest, in seconds. It doubles up to
+	// maxLockPause.
+	lockPause    = 5
+	maxLockPause = 60
+	// apiLimit is how long an order waits for an API that cannot be loaded, in seconds, as
+	// happens while its packages are upgraded. apiPause is the time between the tries.
+	apiLimit = 300
+	apiPause = 10
+)
+
+// lockLimit returns how long an order waits for a locked guest, in seconds. A stop may wait
+// for a backup, which can take most of a day, while the guest runs. A start waits for a
+// rollback or a restore, which take less. A move fails soon: the guest runs, and the master
+// decides again.
+func lockLimit(state ha.ServiceState) ha.Epoch {
+	const minute, hour = 60, 3600
+	switch state {
+	case ha.RequestStop, ha.Stopped:
+		return 24 * hour
+	case ha.Started:
+		return hour
+	case ha.Migrate, ha.Relocate:
+		return 2 * minute
+	case ha.RequestStartBalance, ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error:
+	}
+	return 0
+}
+
+// retries decides what is tried again and when. Only final results reach the queue.
+type retries struct {
+	env        Env
+	round      *view.Round
+	queue      *Queue
+	migrations Migrations
+
+	failedStarts map[ha.SID]int                 // in a row
+	notBefore    map[attempt]ha.Epoch           // end of the pause after a failure
+	held         map[ha.SID]pausedCommand       // the reason of the last pause
+	unfinished   map[attempt]*unfinishedCommand // orders that have no result yet
+	delayed      map[string]delayedResult       // by UID
+}
+
+// attempt identifies what is tried with a service.
+type attempt struct {
+	sid   ha.SID
+	state ha.ServiceState
+}
+
+// unfinishedCommand is the state of an order that is tried again until it has a result.
+type unfinishedCommand struct {
+	lostWorkers int      // workers in a row that ended without a result
+	lock        string   // the lock of the guest
+	since       ha.Epoch // when this lock was first seen
+	pause       ha.Epoch // before the next try
+	loggedAt    ha.Epoch // when the lock was last logged
+	noAPI       bool     // the last try could not load the API
+	noAPISince  ha.Epoch // the first such try in a row
+}
+
+// delayedResult is a result that is reported to the master later.
+type delayedResult struct {
+	result ha.Result
+	due    ha.Epoch
+}
+
+// prepareCommand returns the master's order for a service. It tells the worker about earlier
+// tries.
+func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command {
+	o := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
+	o.Ended, o.Migration = s.State == ha.Started && s.Running, r.migrations.Of(sid)
+	if w := r.unfinished[attempt{sid, s.State}]; w != nil {
+		if r.round.IsRunning(sid) && s.State == ha.Started {
+			w.lostWorkers, w.noAPI = 0, false // whatever became of its worker
+		}
+		o.Lost, o.Lock = w.lostWorkers > 0, w.lock
+	}
+	return o
+}
+
+// handleOutcome handles the outcome of an order, and decides whether to try it again.
+func (r *retries) handleOutcome(o action.Command, out action.Outcome, maxRestart int) {
+	key := attempt{o.SID, o.State}
+	w := r.unfinished[key]
+	if w == nil {
+		w = &unfinishedCommand{}
+		r.unfinished[key] = w
+	}
+	now := r.env.Monotonic()
+	if r.awaitAPI(o, w, out) {
+		r.pause(o, now+apiPause, w.obstacle(o.State))
+		return
+	}
+	if out.Unknown() && !w.noAPI && w.lostWorkers < lostWorkerTries {
+		w.lostWorkers++
+		r.pauseAfterFailure(o, now+lostWorkerPause)
+		return
+	}
+	w.lostWorkers = 0
+	switch {
+	case out.Unknown():
+		out = action.Outcome{Code: ha.ExitError}
+	case out.Lock != "":
+		if out.Lock == ha.LockMigrate && !o.State.Moves() {
+			r.migrations.Adopt(o.SID)
+		}
+		if r.awaitLock(o, w, out.Lock) {
+			r.pause(o, now+w.pause, w.obstacle(o.State))
+			return
+		}
+		out = action.Outcome{Code: ha.ExitError}
+	case out.Code == ha.ExitTryAgain:
+		r.pauseAfterFailure(o, now+lostWorkerPause)
+		return
+	}
+	if w.noAPI && o.State == ha.Started {
+		*w = unfinishedCommand{noAPI: true, noAPISince: w.noAPISince} // a restart does not wait again
+	} else {
+		delete(r.unfinished, key)
+	}
+	delete(r.notBefore, key)
+	if out.Code != ha.ExitSuccess {
+		r.pauseAfterFailure(o, r.env.Monotonic()+retryPause)
+	}
+	result := ha.Result{SID: o.SID, State: o.State, ExitCode: out.Code}
+	if o.State == ha.Started && out.Code != ha.ExitWrongNode {
+		result.ExitCode = r.applyRestartPolicy(o.SID, out.Code, maxRestart)
+	}
+	if o.State != ha.Started || result.ExitCode == ha.ExitSuccess {
+		r.queue.results[o.UID] = result
+		return
+	}
+	r.pauseAfterFailure(o, now+startPause)
+	if result.ExitCode != ha.ExitTryAgain {
+		r.delayed[o.UID] = delayedResult{result, now + startPause}
+	}
+}
+
+// applyRestartPolicy returns the result of a start after the restart policy:
+// [ha.ExitTryAgain] if it allows another try.
+func (r *retries) applyRestartPolicy(sid ha.SID, code ha.ExitCode, maxRestart int) ha.ExitCode {
+	if code == ha.ExitSuccess {
+		r.failedStarts[sid] = 0
+	}
+	if code != ha.ExitError {
+		return code
+	}
+	if r.failedStarts[sid] >= maxRestart {
+		r.round.Logf(ha.LevelErr, sid, "unable to start service %s on local node after %d retries", sid, r.failedStarts[sid])
+		r.failedStarts[sid] = 0
+		return ha.ExitError
+	}
+	r.failedStarts[sid]++
+	r.round.Logf(ha.LevelWarning, sid, "restart policy: retry number %d for service '%s'", r.failedStarts[sid], sid)
+	return ha.ExitTryAgain
+}
+
+// awaitAPI reports whether to try again because the API could not be loaded. Nothing was done
+// to the guest, so such a try counts for nothing.
+func (r *retries) awaitAPI(o action.Command, w *unfinishedCommand, out action.Outcome) bool {
+	now, first := r.env.Monotonic(), !w.noAPI
+	w.noAPI = errors.Is(out.Err, ha.ErrNoAPI)
+	if !w.noAPI {
+		return false
+	}
+	if first {
+		w.noAPISince = now
+		r.round.Logf(ha.LevelWarning, o.SID, "service '%s' waits for the API of Proxmox VE to load, trying again for up to %s (%s)", o.SID, view.Duration(apiLimit), o.State)
+	}
+	if waited := now - w.noAPISince; waited >= apiLimit {
+		r.round.Logf(ha.LevelErr, o.SID, "service '%s' has waited %s for the API of Proxmox VE to load, giving up (%s)", o.SID, view.Duration(waited), o.State)
+		return false
+	}
+	return true
+}
+
+// awaitLock reports whether to try again with a locked guest. It logs the lock at once, and
+// then less and less often.
+func (r *retries) awaitLock(o action.Command, w *unfinishedCommand, lock string) bool {
+	now := r.env.Monotonic()
+	if w.lock != lock {
+		*w = unfinishedCommand{lock: lock, since: now}
+	}
+	waited, limit := now-w.since, lockLimit(o.State)
+	if waited >= limit {
+		r.round.Logf(ha.LevelErr, o.SID, "service '%s' is locked (%s) for %s, giving up (%s)", o.SID, lock, view.Duration(waited), o.State)
+		return false
+	}
+	w.pause = min(max(2*w.pause, lockPause), maxLockPause)
+	if w.loggedAt == 0 || now-w.loggedAt >= w.loggedAt-w.since+lockPause {
+		w.loggedAt = now
+		r.round.Logf(ha.LevelWarning, o.SID, "service '%s' is locked (%s), trying again for up to %s (%s)", o.SID, lock, view.Duration(limit-waited), o.State)
+	}
+	return true
+}
+
+// prune reports delayed results that are due, and forgets orders that the master
+// has replaced.
+func (r *retries) prune() {
+	now := r.env.Monotonic()
+	maps.DeleteFunc(r.notBefore, func(_ attempt, end ha.Epoch) bool { return now >= end })
+	maps.DeleteFunc(r.failedStarts, func(sid ha.SID, _ int) bool { return r.round.Services[sid] == nil })
+	maps.DeleteFunc(r.delayed, func(uid string, v delayedResult) bool {
+		s := r.round.Services[v.result.SID]
+		stale := s == nil || s.UID != uid
+		if !stale && now >= v.due {
+			r.queue.results[uid] = v.result
+		}
+		return stale || now >= v.due
+	})
+	maps.DeleteFunc(r.unfinished, func(key attempt, _ *unfinishedCommand) bool {
+		s := r.round.Services[key.sid]
+		return s == nil || s.State != key.state
+	})
+}

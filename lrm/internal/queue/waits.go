@@ -1,0 +1,97 @@
+package queue
+
+import (
+	"maps"
+
+	"pveha/internal/ha"
+	"pveha/lrm/action"
+)
+
+// Hold is an order that must not begin yet, with the reason.
+type Hold struct {
+	Command action.Command
+	Wait    ha.Wait
+}
+
+// pausedCommand is a hold with the end of its pause.
+type pausedCommand struct {
+	Hold
+	until ha.Epoch
+}
+
+// renewalTime is how many seconds after its pause an order is considered again at the latest, unless the LRM
+// has stopped taking orders. The state of the other nodes is then no longer its reason.
+const renewalTime = 15
+
+// pause lets nothing like the order begin before a time, when it is considered again. This is the only way
+// to put off an order of the master, so each delay has a reason. The reason stands until the order is due.
+func (r *retries) pause(o action.Command, until ha.Epoch, reason ha.Wait) {
+	r.notBefore[attempt{o.SID, o.State}] = until
+	r.held[o.SID] = pausedCommand{Hold{o, reason}, until}
+}
+
+// pauseAfterFailure is pause for an order that is tried again at that time.
+func (r *retries) pauseAfterFailure(o action.Command, until ha.Epoch) {
+	r.pause(o, until, ha.WaitNextTry.Until(until))
+}
+
+// obstacle returns what the last try of an order has run into, if that was a lock or the API.
+func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
+	switch {
+	case w.noAPI:
+		return ha.WaitAPI.Until(w.noAPISince + apiLimit)
+	case w.lock != "":
+		return ha.WaitLock.Until(w.since+lockLimit(state), w.lock)
+	}
+	return ha.Wait{}
+}
+
+// checkTime is how many seconds a worker may need to find a lock. One that takes longer has got past it.
+const checkTime = 10
+
+// CollectWaits returns why orders of the master have no result yet.
+func (r *Runner) CollectWaits() map[ha.SID]ha.Wait {
+	maps.DeleteFunc(r.retries.held, func(sid ha.SID, hold pausedCommand) bool {
+		if !hold.Wait.For.PerGuest() && r.env.Monotonic() > hold.until+renewalTime {
+			return true
+		}
+		s := r.round.Services[sid]
+		return s == nil || s.Node != r.round.Node || s.UID != hold.Command.UID || r.queue.answered(hold.Command)
+	})
+	all := map[ha.SID]ha.Wait{}
+	for sid, j := range r.queue.jobs {
+		switch {
+		case j.Command.UID == "":
+		case j.Running:
+			all[sid] = ha.WaitTask.UntilEvent(taskName(j.Command.State))
+		default:
+			all[sid] = ha.WaitWorker.UntilEvent()
+		}
+	}
+	// A lock remains the reason while a worker checks whether it is still there.
+	for key, try := range r.retries.unfinished {
+		if j, _ := r.queue.Job(key.sid); j.Running && r.env.Monotonic()-j.began > checkTime {
+			continue
+		}
+		s, wait := r.round.Services[key.sid], try.obstacle(key.state)
+		if s != nil && s.State == key.state && wait.Holds() {
+			all[key.sid] = wait
+		}
+	}
+	for sid, hold := range r.retries.held {
+		if hold.Wait.For != ha.WaitNextTry || !all[sid].Holds() {
+			all[sid] = hold.Wait
+		}
+	}
+	return all
+}
+
+func taskName(state ha.ServiceState) string {
+	switch {
+	case state == ha.Started:
+		return "start"
+	case state.Moves():
+		return "move"
+	}
+	return "stop"
+}

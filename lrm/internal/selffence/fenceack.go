@@ -1,0 +1,58 @@
+package selffence
+
+import (
+	"pveha/internal/ha"
+)
+
+// AcknowledgeFence returns the answer to a master that wants this node fenced, or the zero value if there is
+// none to give. vacant means that no managed guest has a process here, and that nothing is left of earlier ones.
+//
+// The answer stays true because an LRM that has read the state fence takes no lock, starts no guest and does
+// not update its watchdog until that state is over.
+func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
+	order := p.fenceCommand()
+	if order == "" || p.HoldsLock() {
+		return ha.FenceAck{}
+	}
+	if !p.lease.Armed() {
+		if !vacant {
+			return ha.FenceAck{}
+		}
+		return ha.FenceAck{Order: order}
+	}
+	// The time is not counted down, as each change would be another write.
+	if resetBy := p.lease.ResetBy(); order != p.fenceAck.Order || resetBy != p.resetBy {
+		p.resetBy = resetBy
+		p.fenceAck = ha.FenceAck{Order: order, ResetIn: max(resetBy-p.env.Monotonic(), 1)}
+	}
+	return p.fenceAck
+}
+
+// fenceCommand returns the lowest UID of the services of this node that are in state fence, or "".
+func (p *Lock) fenceCommand() (uid string) {
+	if p.round.NodeState != ha.NodeFence {
+		return ""
+	}
+	for _, s := range p.round.Services {
+		if s.Node == p.round.Node && s.State == ha.Fence && (uid == "" || s.UID < uid) {
+			uid = s.UID
+		}
+	}
+	return uid
+}
+
+// standDownIfVacant closes the watchdog of a node that has rejoined, is to be fenced, and has no guest. A reset
+// would end nothing, and its acknowledgement lets the master recover the services at once.
+func (p *Lock) standDownIfVacant() error {
+	if !p.env.Quorate() || !p.env.JoinedLately() || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
+		return nil
+	}
+	if !p.PrepareClose() || len(p.disarm.running) > 0 {
+		return nil
+	}
+	closed, err := p.CloseWatchdog()
+	if closed {
+		p.enter(ha.LRMWaitForAgentLock)
+	}
+	return err
+}

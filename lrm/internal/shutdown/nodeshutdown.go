@@ -1,0 +1,229 @@
+package shutdown
+
+import (
+	"maps"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/order"
+	"pveha/lrm/action"
+	"pveha/lrm/internal/view"
+)
+
+// Times of a node that goes down, in seconds.
+const (
+	// blockerLogInterval is the time between log messages that name the guests for which
+	// the shutdown waits.
+	blockerLogInterval = 30
+	// moveTimeout is how long a node in maintenance waits while no guest leaves it. Another
+	// node that was just rebooted can return in this time.
+	moveTimeout = 300
+	// quickMoveTimeout is the same for a node without guests. On etcd the policy migrate is the default, so it
+	// must not hold up the reboot of the last node, or of all.
+	quickMoveTimeout = 30
+	// lockedStopDelay is how long a locked guest is left alone before it is stopped by
+	// force. The task that has locked it ends with the node anyway.
+	lockedStopDelay = 120
+	// stopPause is the time between two tries to stop a guest. stopTries is the number of
+	// tries by force.
+	stopPause = 5
+	stopTries = 3
+	// freezeTimeout is how long the LRM waits for the master to freeze stopped services.
+	// Without that the master starts them on another node, or here again.
+	freezeTimeout = 120
+	// urgentStopTimeout is the timeout of a stop after the lock was lost. The watchdog
+	// resets the node 60 seconds after its last update.
+	urgentStopTimeout = "30"
+)
+
+// nodeShutdown is the state of a shutdown or reboot of the node.
+type nodeShutdown struct {
+	reboot     bool
+	loggedAt   ha.Epoch // last log message of logBlockers
+	lastMove   ha.Epoch // when a guest last left, or a job last ran
+	guests     int      // that were still here then
+	lockLost   bool     // so all guests are stopped here
+	stopsEnded ha.Epoch // when all stops had ended; 0: not yet
+	stops      map[ha.SID]*stop
+	queue      order.Queue
+	held       map[ha.SID]order.Verdict // stops that wait for another
+}
+
+// stop is a stop of a guest that the LRM has ordered itself.
+type stop struct {
+	lock   string   // of the guest; "" for none
+	since  ha.Epoch // end of the first try
+	forced int      // tries by force
+	done   bool
+}
+
+// name returns how the log calls it.
+func (d *nodeShutdown) name() string {
+	if d.reboot {
+		return "reboot"
+	}
+	return "shutdown"
+}
+
+// HasStopped reports whether a worker has found a guest stopped for this shutdown. A QEMU that was made for
+// a backup may be left.
+func (s *Shutdown) HasStopped(sid ha.SID) bool {
+	return s.node != nil && s.node.stops[sid] != nil && s.node.stops[sid].done
+}
+
+// CleanMarker returns how the node goes down, once all its guests are stopped and are not to stay on it.
+func (s *Shutdown) CleanMarker() ha.Farewell {
+	switch {
+	case s.node == nil || s.mode != ha.ModeShutdown || s.queue.Len() > 0 || s.Failed():
+		return ""
+	case s.node.reboot:
+		return ha.FarewellReboot
+	}
+	return ha.FarewellOff
+}
+
+// beginNodeShutdown records that the node goes down.
+func (s *Shutdown) beginNodeShutdown(reboot bool) {
+	s.plans.ReadPlan()
+	now := s.env.Monotonic()
+	s.node = &nodeShutdown{reboot: reboot, loggedAt: now, lastMove: now, guests: len(s.ownServices()), stops: map[ha.SID]*stop{}}
+}
+
+// ownServices returns the services of this node that are not frozen or otherwise inactive.
+func (s *Shutdown) ownServices() []ha.SID {
+	var own []ha.SID
+	for sid, entry := range s.round.Services {
+		if entry.Node == s.round.Node && entry.State.Active() {
+			own = append(own, sid)
+		}
+	}
+	slices.Sort(own)
+	return own
+}
+
+// HandleStopOutcome handles the outcome of a stop that the LRM has ordered itself. If the node goes
+// down, it tries a failed stop again, at last by force.
+func (s *Shutdown) HandleStopOutcome(o action.Command, out action.Outcome) {
+	if s.node == nil {
+		if out.Code != ha.ExitSuccess {
+			s.failedStops++
+		}
+		return
+	}
+	now := s.env.Monotonic()
+	try := s.node.stops[o.SID]
+	if try == nil {
+		try = &stop{since: now}
+		s.node.stops[o.SID] = try
+	}
+	try.done, try.lock = out.Code == ha.ExitSuccess, out.Lock
+	if try.done {
+		return
+	}
+	later := out.Unknown() || out.Code == ha.ExitTryAgain
+	if !later || now-try.since >= lockedStopDelay {
+		if try.forced == stopTries {
+			s.round.Logf(ha.LevelErr, o.SID, "service '%s' cannot be stopped: the watchdog of this node stays open", o.SID)
+			s.failedStops++
+			return
+		}
+		try.forced++
+		o.Force = true
+	}
+	o.Lock = out.Lock
+	s.queue.AddLater(o, now+stopPause)
+}
+
+// TickMoveTimeout reports whether the node goes down, guests are still here, and none has left for moveTimeout.
+func (s *Shutdown) TickMoveTimeout() bool {
+	if s.node == nil {
+		return false
+	}
+	d, now := s.node, s.env.Monotonic()
+	guests := len(s.ownServices())
+	if guests < d.guests || s.queue.Running() > 0 {
+		d.lastMove = now
+	}
+	d.guests = guests
+	return guests > 0 && now-d.lastMove >= s.moveTimeout()
+}
+
+func (s *Shutdown) moveTimeout() ha.Epoch {
+	if slices.ContainsFunc(s.ownServices(), func(sid ha.SID) bool { return sid.Type() == "vm" || sid.Type() == "ct" }) {
+		return moveTimeout
+	}
+	return quickMoveTimeout
+}
+
+// StopRemaining stops the guests that could not be moved. The master then handles them as
+// without maintenance: those of a node that reboots stay on it.
+func (s *Shutdown) StopRemaining() {
+	for _, sid := range s.ownServices() {
+		s.round.Logf(ha.LevelWarning, sid, "service '%s' found no other node for %s, stopping it here", sid, view.Duration(s.moveTimeout()))
+	}
+	s.stopAll()
+}
+
+// stopAll stops all guests of this node, regardless of the shutdown policy.
+func (s *Shutdown) stopAll() {
+	s.queueStops()
+	if s.mode != ha.ModeMaintenance {
+		return
+	}
+	s.mode = ha.ModeShutdown
+	if s.node.reboot {
+		s.mode = ha.ModeRestart
+	}
+}
+
+// StopWithoutLock stops the guests of a node that goes down and has lost its lock. That needs no quorum, and
+// is better for the guests than a reset by the watchdog. Only the first call has an effect.
+func (s *Shutdown) StopWithoutLock() {
+	if s.node.lockLost {
+		return
+	}
+	s.node.lockLost = true
+	s.round.Logf(ha.LevelWarning, "", "the node goes down and has lost its lock, stopping all services here")
+	s.stopAll()
+	s.queue.ExpediteStops(urgentStopTimeout, s.HasStopped)
+}
+
+// HoldBackStops leaves out the stops of a node that goes down which have to wait for others of the
+// node. None waits once the watchdog is running out.
+func (s *Shutdown) HoldBackStops(due []action.Command) []action.Command {
+	d, plan := s.node, s.plans.Plan()
+	if d == nil || d.lockLost || len(plan.SIDs()) == 0 {
+		return due
+	}
+	var want []ha.SID
+	for _, o := range due {
+		if o.UID == "" && d.stops[o.SID] == nil {
+			want = append(want, o.SID)
+		}
+	}
+	verdicts := d.queue.Decide(plan, order.Down, s.env.Monotonic(), want, func(sid ha.SID) ha.Stage {
+		switch j, queued := s.queue.Job(sid); {
+		case !queued || !j.Stops():
+			return ""
+		case d.held[sid].For != "":
+			return ha.StageWaiting
+		}
+		return ha.StageStopping
+	})
+	maps.DeleteFunc(verdicts, func(_ ha.SID, v order.Verdict) bool { return v.For == "" })
+	d.held = verdicts
+	return slices.DeleteFunc(due, func(o action.Command) bool { return verdicts[o.SID].For != "" })
+}
+
+// TickFreezeTimeout reports whether the master has not frozen the stopped services for
+// freezeTimeout.
+func (s *Shutdown) TickFreezeTimeout() bool {
+	d, now := s.node, s.env.Monotonic()
+	if d == nil {
+		return false
+	}
+	if d.stopsEnded == 0 {
+		d.stopsEnded = now
+	}
+	return now-d.stopsEnded >= freezeTimeout
+}

@@ -1,0 +1,66 @@
+package isolation
+
+import (
+	"fmt"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/lrm/internal/view"
+)
+
+// removableLocks are the locks of tasks that leave the disks of a guest as they were if they are killed. That of a
+// migration is mended with the rest of it, see package migration.
+var removableLocks = []string{"backup", "clone", "disk", "snapshot", "snapshot-delete"}
+
+// recordStop records that guests were stopped.
+func (k *Handler) recordStop(stopped []ha.SID) {
+	now := &ha.Isolation{Since: k.env.Now(), Uptime: k.env.Monotonic(), Stopped: stopped}
+	if k.policy.ResetAfter > 0 {
+		now.ResetAt = now.Since + k.policy.ResetAfter
+	}
+	if k.isolated == nil {
+		k.isolated = now
+	}
+	k.isolated.Stopped = slices.Compact(slices.Sorted(slices.Values(slices.Concat(k.isolated.Stopped, stopped))))
+	k.env.SaveIsolation(k.isolated)
+}
+
+// resetDue reports whether the node has been alone for so long that it is to be reset.
+func (k *Handler) resetDue() bool {
+	return k.isolated != nil && k.isolated.ResetAt != 0 && k.env.Monotonic()-k.isolated.Uptime >= k.isolated.ResetAt-k.isolated.Since
+}
+
+// resetIfDue lets the watchdog of an overdue node run out. A node that gets quorum in time closes it again.
+func (k *Handler) resetIfDue() {
+	if _, _, armed := k.watchdog.Fed(); armed || !k.resetDue() {
+		return
+	}
+	if err := k.watchdog.ArmForReset(); err != nil {
+		k.round.LogProblem(ha.LevelErr, "", "%v", err)
+		return
+	}
+	k.report(ha.LevelErr, "%s is still without quorum after %s, and lets its watchdog reset it", k.round.Node, k.duration())
+}
+
+// finishIsolation removes the locks that the stop has left, and tells of it. The files are current.
+func (k *Handler) finishIsolation() {
+	for _, sid := range k.isolated.Stopped {
+		lock, err := k.env.RemoveLock(sid, removableLocks)
+		if err != nil {
+			k.round.LogProblem(ha.LevelErr, sid, "unable to unlock service '%s' - %v", sid, err)
+			return
+		}
+		if lock != "" {
+			k.round.Logf(ha.LevelWarning, sid, "removed leftover lock '%s' from service '%s', whose task was ended with it", lock, sid)
+		}
+	}
+	node, guests := k.round.Node, k.isolated.Guests()
+	k.report(ha.LevelNotice, "%s is back in the cluster, %s after it has stopped its services", node, k.duration())
+	k.env.AlertIsolation(fmt.Sprintf("node '%s' had lost the cluster and stopped %s, and is back after %s", node, guests, k.duration()),
+		fmt.Sprintf("Node '%s' could not refresh its lock. With 'on-isolation: stop' it has stopped %s, and was not reset.\n"+
+			"It is back after %s. Services that were recovered on other nodes stay there, and the others start again.", node, guests, k.duration()))
+	k.isolated = nil
+	k.env.SaveIsolation(nil)
+}
+
+func (k *Handler) duration() string { return view.Duration(k.env.Monotonic() - k.isolated.Uptime) }

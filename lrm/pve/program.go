@@ -1,0 +1,91 @@
+package pve
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/node"
+	"pveha/internal/node/launch"
+	"pveha/lrm"
+	"pveha/lrm/action"
+	"pveha/lrm/worker"
+)
+
+// RunDir is the folder for results of workers. It is empty after a boot.
+const RunDir = "/run/pve-ha-lrm"
+
+const (
+	programName = "pve-ha-lrm"
+	// stopWait is that of the Perl stack. A stop waits for guests that shut down or move away.
+	stopWait = time.Hour
+	// workerVerb is the command that carries out an order in its own process.
+	workerVerb = "worker"
+)
+
+// ProgramConfig is what differs between the stores and their services.
+type ProgramConfig struct {
+	Store func() (launch.Cluster, error) // see [launch.Program]
+	// Open completes the configuration of the daemon's environment, which has the node and the workers.
+	Open func(*Config) (Services, error)
+	// Agent returns the agent of a worker, for its one order.
+	Agent func(c launch.Cluster, o action.Command, log func(ha.Entry)) action.Agent
+}
+
+// Services is what the daemon has for its kind of services.
+type Services struct {
+	Agent    action.Agent
+	Quiescer Quiescer // nil: a node that is cut off is always reset
+	Start    func()   // is called before the first round
+	Reload   func()   // nil: nothing
+	Close    func()
+}
+
+// Program returns the program.
+func Program(c ProgramConfig) launch.Program {
+	p := launch.Program{Name: programName, StopWait: stopWait, Store: c.Store, Open: c.open}
+	p.Verbs = map[string]func([]string) int{workerVerb: func(args []string) int { return c.runWorker(p.OpenStore, args) }}
+	return p
+}
+
+func (c ProgramConfig) open(cfg node.Config) (launch.Parts, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return launch.Parts{}, fmt.Errorf("cannot start workers: %w", err)
+	}
+	// The file may have another name, and act by the one that it is called with.
+	pool, err := worker.Open(worker.Config{Dir: RunDir, Command: []string{program, workerVerb}, Name: calledBy(program), Log: cfg.Log})
+	if err != nil {
+		return launch.Parts{}, err
+	}
+	environment := Config{Config: cfg, Workers: PoolWorkers{Pool: pool}}
+	services, err := c.Open(&environment)
+	if err != nil {
+		return launch.Parts{}, err
+	}
+	env, err := New(environment)
+	if err != nil {
+		return launch.Parts{}, err
+	}
+	return launch.Parts{
+		Environment: env,
+		Start: func() launch.Rounds {
+			services.Start()
+			own := lrm.Config{Adopted: pool.Adopted(), Record: cfg.Record, Boot: cfg.Boot}
+			if services.Quiescer != nil {
+				own.Isolation = Isolation{LRM: env, Quiescer: services.Quiescer, File: ha.IsolationFile}
+			}
+			return lrm.New(env, services.Agent, own)
+		},
+		Reload: services.Reload,
+		Close: func() { // workers go on
+			services.Close()
+			_ = pool.Close()
+		},
+	}, nil
+}
+
+// calledBy returns the path of the program with the name of the daemon.
+func calledBy(program string) string { return filepath.Join(filepath.Dir(program), programName) }

@@ -1,0 +1,46 @@
+package pve
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"pveha/internal/ha"
+	"pveha/internal/node/launch"
+	"pveha/lrm/action"
+	"pveha/lrm/worker"
+)
+
+// journalFlushTimeout is how long a worker that has ended waits for the journal.
+const journalFlushTimeout = 5 * time.Second
+
+// runWorker is the main function of a worker. It carries out the order in the record that the
+// daemon names on the command line.
+func (c ProgramConfig) runWorker(openStore func() (launch.Cluster, error), args []string) int {
+	if len(args) != 1 {
+		fmt.Fprintf(os.Stderr, "usage: %s %s RECORD (the daemon calls it)\n", programName, workerVerb)
+		return 2
+	}
+	log := launch.OpenJournal(programName, false)
+	defer log.Close(journalFlushTimeout)
+	return worker.Child(args[0], func(job worker.Job) action.Outcome {
+		cluster, err := openStore()
+		if err != nil {
+			return action.Outcome{Code: ha.ExitNotRun, Err: err}
+		}
+		defer cluster.Close()
+		return action.Execute(workerEnv{cluster.Node, log.Log}, c.Agent(cluster, job.Order, log.Log), job.Order, job.Service, job.Configured)
+	}, log.Log)
+}
+
+// workerEnv is the environment for [action.Execute].
+type workerEnv struct {
+	node string
+	log  func(ha.Entry)
+}
+
+// Log writes to the journal.
+func (s workerEnv) Log(e ha.Entry) { s.log(e) }
+
+// NodeName returns the name of the local node.
+func (s workerEnv) NodeName() string { return s.node }

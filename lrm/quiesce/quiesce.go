@@ -1,0 +1,226 @@
+// Package quiesce ends guests without the API and without the cluster file system, and proves that they write no more.
+// The LRM needs that to close its watchdog in place of a reset, see package isolation.
+//
+// An ended process is not the end of its writes, and a pause is no proof. So the proof has these parts:
+//
+//   - Every process that belongs to a guest has ended: its workers and tasks, and the container with its monitor.
+//   - So has every task that could start a guest or mount its volumes, see [MustEndTask].
+//   - Each QEMU has finished the requests of its disks before it ended. Those of io_uring would outlive it.
+//   - systemd is not about to start a container.
+//   - No volume of a container is mounted, in any namespace.
+//   - After all that, the kernel has written its page cache.
+package quiesce
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"pveha/internal/ha"
+	"pveha/internal/process"
+)
+
+// lookPause is the time between two looks at the processes.
+const lookPause = 50 * time.Millisecond
+
+// Guests is what is known of guests elsewhere; package agent has it.
+type Guests interface {
+	// Killed reports whether the last QEMU of a VM has ended without its own clean-up. The LRM asks that.
+	Killed(sid ha.SID) bool
+	// Quit stops a VM, waits until its disks are drained and flushed, and tells it to end.
+	Quit(sid ha.SID) error
+	// HeldLocks returns the lock files of a guest that a process holds.
+	HeldLocks(sid ha.SID) ([]string, error)
+	// Disown keeps a container from starting again by itself, and reports whether systemd still works on it.
+	Disown(ctx context.Context, sid ha.SID) (busy bool, err error)
+	// Recheck makes the end of a guest known at once. An LRM that still took it for running would open its watchdog again.
+	Recheck(sid ha.SID)
+}
+
+// Quiescer ends guests.
+type Quiescer struct {
+	Guests
+	// Action is the path of the program through which workers call the API.
+	Action string
+	// Proc and Dev are the folders of that name; "" is the real one.
+	Proc, Dev string
+	// Sync waits until the page cache is written; nil is sync(2).
+	Sync func()
+}
+
+// Silence ends the guests, and returns those that had a process. A nil error is the proof. It returns when the
+// context ends, even if a system call hangs. A VM that was told to stop is still ended then, as it would stay paused.
+func (s Quiescer) Quiesce(ctx context.Context, guests []ha.SID) ([]ha.SID, error) {
+	r := &run{Quiescer: s, guests: slices.Sorted(slices.Values(guests)), members: map[identity]*member{}, quits: map[ha.SID]*quit{}}
+	r.awaits("the processes could not be listed")
+	done := make(chan error, 1)
+	go func() {
+		done <- r.silence(ctx)
+		for _, q := range r.quits {
+			<-q.done
+		}
+		for _, m := range r.members {
+			_ = m.handle.Close() // nothing was written to it
+		}
+	}()
+	select {
+	case err := <-done:
+		return r.progress.Load().found, err
+	case <-ctx.Done():
+		last := r.progress.Load()
+		return last.found, errors.New(last.missing)
+	}
+}
+
+// run is one call of Silence.
+type run struct {
+	Quiescer
+	guests []ha.SID // sorted
+
+	members  map[identity]*member // all that were found
+	quits    map[ha.SID]*quit
+	volumes  volumes
+	progress atomic.Pointer[progress]
+}
+
+// progress is how far a run is.
+type progress struct {
+	found   []ha.SID
+	missing string // for the proof
+}
+
+// quit is the stop of a QEMU by its monitor.
+type quit struct {
+	done chan struct{}
+	err  error
+}
+
+func (r *run) awaits(missing string) { r.progress.Store(&progress{r.found(), missing}) }
+
+func (r *run) silence(ctx context.Context) error {
+	for ; ; time.Sleep(lookPause) {
+		missing, err := r.step(ctx)
+		if err != nil {
+			return err
+		}
+		if missing == "" {
+			break
+		}
+		r.awaits(missing)
+		if ctx.Err() != nil {
+			return errors.New(missing)
+		}
+	}
+	for _, sid := range r.found() {
+		r.Recheck(sid)
+	}
+	r.awaits("the kernel has not written its cache to the storage")
+	if r.Sync == nil {
+		r.Sync = unix.Sync
+	}
+	r.Sync()
+	return nil
+}
+
+// step ends what it finds, and returns what is still missing for the proof. After an error there can be none.
+func (r *run) step(ctx context.Context) (missing string, err error) {
+	settled := len(r.alive()) == 0 // else one that ends during the look may have left a child that is not seen
+	known := len(r.members)
+	if err := r.look(); err != nil || ctx.Err() != nil {
+		return r.progress.Load().missing, err
+	}
+	alive := r.alive()
+	for _, m := range alive {
+		if m.role == roleActor || m.role == roleContainer {
+			_ = m.handle.Signal(unix.SIGKILL) // it may have just ended
+		}
+	}
+	for _, m := range alive {
+		if m.role == roleQEMU {
+			r.quit(m)
+		} else if m.role == roleHelper && !slices.ContainsFunc(alive, func(o *member) bool { return o.role == roleQEMU && o.sid == m.sid }) {
+			_ = m.handle.Signal(unix.SIGTERM) // it finishes its writes
+		}
+	}
+	switch {
+	case len(alive) > 0:
+		return alive[0].describe(r.quits[alive[0].sid]), nil
+	case !settled || len(r.members) > known:
+		return "processes have just ended", nil
+	}
+	for _, sid := range slices.Sorted(maps.Keys(r.quits)) {
+		<-r.quits[sid].done
+		if r.quits[sid].err != nil {
+			return "", fmt.Errorf("%s has ended before its disks were flushed - %w", sid, r.quits[sid].err)
+		}
+	}
+	return r.containersAtRest(ctx)
+}
+
+func (r *run) containersAtRest(ctx context.Context) (missing string, err error) {
+	for _, sid := range r.found() {
+		if sid.Type() != "ct" {
+			continue
+		}
+		if busy, err := r.Disown(ctx, sid); err != nil || busy {
+			return fmt.Sprintf("systemd may start %s again", sid), err
+		}
+	}
+	return r.volumes.mounted(r.proc(), r.Dev, r.guests)
+}
+
+// quit begins to stop a VM, unless that is under way or done.
+func (r *run) quit(m *member) {
+	if q := r.quits[m.sid]; q != nil && q.failure() == nil {
+		return
+	}
+	q := &quit{done: make(chan struct{})}
+	r.quits[m.sid] = q
+	sid, handle := m.sid, m.handle // each look writes to the member again
+	go func() {
+		defer close(q.done)
+		for q.err = r.Quit(sid); q.err != nil; q.err = r.Quit(sid) {
+			time.Sleep(lookPause)
+			if handle.Ended() {
+				return
+			}
+		}
+	}()
+}
+
+// failure returns the error if the QEMU has ended without an answer.
+func (q *quit) failure() error {
+	select {
+	case <-q.done:
+		return q.err
+	default:
+		return nil
+	}
+}
+
+// alive returns the members that have not ended, with all their threads. QEMUs come first.
+func (r *run) alive() []*member {
+	all := slices.DeleteFunc(slices.Collect(maps.Values(r.members)), func(m *member) bool { return m.handle.Ended() })
+	slices.SortFunc(all, (*member).compare)
+	return all
+}
+
+// found returns the guests that had a member, sorted.
+func (r *run) found() []ha.SID {
+	var sids []ha.SID
+	for _, m := range r.members {
+		if m.sid != "" {
+			sids = append(sids, m.sid)
+		}
+	}
+	slices.Sort(sids)
+	return slices.Compact(sids)
+}
+
+func (r *run) proc() process.Table { return process.Table{Root: r.Proc} }
