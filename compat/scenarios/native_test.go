@@ -207,12 +207,12 @@ func changes(diff string) string {
 	return b.String()
 }
 
-// The table in docs/reference/differences.md is generated from the kinds; -update writes it.
+// The list in docs/reference/differences.md is generated from the kinds; -update writes it.
 func TestNativeKindsAreDocumented(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("| case | here | because |\n|---|---|---|\n")
 	for _, k := range nativeKinds {
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", k.name, k.ours, k.why)
+		title := strings.ToUpper(k.name[:1]) + k.name[1:]
+		fmt.Fprintf(&b, "- **%s.**\n  %s\n  %s\n", title, k.ours, k.why)
 	}
 	golden.Section(t, "../../docs/reference/differences.md", "native", b.String())
 }

@@ -180,7 +180,7 @@ func TestSecondsToTheProof(t *testing.T) {
 			}
 		}
 	}
-	table := "| devices in use | promise of the node | seconds, proof |\n|---|---|---|\n"
+	table := "| Devices in use | Self-fencing timeout | Seconds, and `proof` |\n|---|---|---|\n"
 	for _, name := range cases {
 		table += "| " + name + " | " + cells[name] + " |\n"
 	}

@@ -12,7 +12,7 @@ import (
 // Table returns comparisons as a Markdown table.
 func Table(comparisons []*Comparison) string {
 	var b strings.Builder
-	b.WriteString("| event | down: Perl | ours | running after: Perl | ours | resets: Perl | ours | calls | exception |\n")
+	b.WriteString("| Event | Down: Perl | pve-ha-go | Running after: Perl | pve-ha-go | Resets: Perl | pve-ha-go | Calls | Exception |\n")
 	b.WriteString("|---|---|---|---|---|---|---|---|---|\n")
 	for _, c := range comparisons {
 		hazard := ""
