@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/commands"
+	"pveha/hactl/internal/snapshot"
 	"pveha/pmxcfsio"
 )
 
@@ -75,7 +75,7 @@ func TestValueOfAnUnknownShapeCostsOnlyItsField(t *testing.T) {
 			for _, form := range []string{"--verbose", "--json"} {
 				require.Zero(t, m.call("status", form).exit, key)
 			}
-			require.Contains(t, m.call("lint").stdout, cli.Path(file)+": "+problem(key, test.of))
+			require.Contains(t, m.call("lint").stdout, snapshot.Path(file)+": "+problem(key, test.of))
 		}
 	}
 }

@@ -138,9 +138,9 @@ func (f *Facts) Stranger(subject string) string {
 
 // unknownResource returns why no finding can have this ID, or "". The type is part of the ID.
 func (f *Facts) unknownResource(sid ha.SID) string {
-	guestType := f.guests[sid.Name()]
+	guestType := f.guestType(sid.Name())
 	isGuest := guestType != "" && guestType == sid.Type()
-	if isGuest || f.resources.ByID[sid] != nil || !f.read(pmxcfsio.ResourcesFile, guestList) {
+	if isGuest || f.Resources.ByID[sid] != nil || !f.read(pmxcfsio.ResourcesFile, guestList) {
 		return ""
 	}
 	return platform.Text("there is no {guest or |}resource '") + string(sid) + "'" + f.suggestGuest(sid.Name())
@@ -148,10 +148,10 @@ func (f *Facts) unknownResource(sid ha.SID) string {
 
 // suggestGuest returns a question for the resource ID of a guest, or "" if there is no such guest.
 func (f *Facts) suggestGuest(name string) string {
-	if f.guests[name] == "" {
+	if f.guestType(name) == "" {
 		return ""
 	}
-	return " (did you mean '" + f.guests[name] + ":" + name + "'?)"
+	return " (did you mean '" + f.guestType(name) + ":" + name + "'?)"
 }
 
 // WarnsOf reports whether "doctor" has a warning now that this risk is about, accepted or not.

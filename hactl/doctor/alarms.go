@@ -1,11 +1,6 @@
 package doctor
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-	"time"
-
 	"pveha/hactl/delay"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
@@ -13,109 +8,6 @@ import (
 
 // The checks of what follows from a copy of the files on each node: a wait for nodes that may have newer
 // ones, and guests that run where they do not belong.
-
-// Survey is the cluster as one node sees it.
-type Survey struct {
-	Now     time.Time
-	Quorate bool
-	Online  map[string]bool // of all members
-	Manager *ha.ManagerStatus
-	LRMs    map[string]*ha.LRMStatus
-	Home    func(ha.SID) string // the node that has the configuration of a guest
-	Wanted  []ha.SID            // the services whose requested state is started
-}
-
-// Alarms is what the LRMs of the online nodes report. All commands go by it.
-type Alarms struct {
-	// Waiting has the nodes that start no guest, sorted. Their status gets old, and they make no master.
-	Waiting []string
-	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
-	Answer    ha.Answer
-	Misplaced []Misplaced // sorted
-	Delays    map[ha.SID]delay.Delay
-	Ailing    map[ha.SID]Ailing
-}
-
-// Misplaced is a guest that runs twice, or without its configuration. Scripts read its JSON form.
-type Misplaced struct {
-	SID     ha.SID   `json:"sid" doc:"ID of the service."`
-	Nodes   []string `json:"nodes" doc:"The online nodes on which it runs."`
-	StrayOn []string `json:"stray_on,omitempty" doc:"Those of them that report that they do not have its configuration; absent if none does."`
-	Twice   bool     `json:"twice" doc:"Whether it runs on more than one node."`
-}
-
-// Where returns the guest and its nodes.
-func (m Misplaced) Where() string { return fmt.Sprintf("%s on %s", m.SID, m.nodes()) }
-
-func (m Misplaced) nodes() string { return strings.Join(m.Nodes, " and ") }
-
-func (m Misplaced) String() string {
-	if m.Twice {
-		return fmt.Sprintf("%s runs twice, on %s, which destroys its disks", m.SID, m.nodes())
-	}
-	return fmt.Sprintf("%s runs on %s, but its configuration is on another node", m.SID, m.nodes())
-}
-
-// Alarms sums up the statuses of the LRMs.
-func (s Survey) Alarms() (a Alarms) {
-	runs, strays := map[ha.SID][]string{}, map[ha.SID][]string{}
-	for _, node := range sorted(s.LRMs) {
-		lrm := s.LRMs[node]
-		if !s.Online[node] {
-			continue
-		}
-		awaits := slices.DeleteFunc(slices.Clone(lrm.Answer.Awaits), func(other string) bool {
-			online, member := s.Online[other]
-			return online || !member
-		})
-		if s.Quorate && len(awaits) > 0 {
-			a.Answer.Timed = lrm.Answer.Timed && (a.Waiting == nil || a.Answer.Timed)
-			a.Waiting, a.Answer.Awaits = append(a.Waiting, node), append(a.Answer.Awaits, awaits...)
-		}
-		for sid, p := range lrm.Guests {
-			if p.Role == ha.RoleStray {
-				strays[sid] = append(strays[sid], node)
-			}
-			if p.Role == ha.RoleStray || p.Role == ha.RoleOwn && !s.hasLeft(sid, node) {
-				runs[sid] = append(runs[sid], node)
-			}
-		}
-	}
-	a.Answer.Awaits = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits)))
-	a.Delays = s.delays()
-	a.Ailing = s.ailing()
-	for _, sid := range sorted(runs) {
-		if twice := len(runs[sid]) > 1; twice || strays[sid] != nil {
-			a.Misplaced = append(a.Misplaced, Misplaced{sid, runs[sid], strays[sid], twice})
-		}
-	}
-	return a
-}
-
-// hasLeft reports whether a node still lists a guest as its own that has been migrated or recovered since.
-// A node that was fenced is online again before its LRM writes. If the guest does run there, that LRM
-// lists it as a stray.
-func (s Survey) hasLeft(sid ha.SID, node string) bool {
-	entry, disarm := s.Manager.ServiceStatus[sid], s.Manager.Disarm
-	moves := entry != nil && entry.Target != "" || disarm != nil && disarm.Mode == ha.DisarmIgnore
-	return s.Home(sid) != node && (moves || s.silent(node))
-}
-
-func (f *Facts) survey() Survey {
-	s := Survey{
-		Now: f.Now, Quorate: f.Quorate, Online: map[string]bool{}, Manager: f.Manager, LRMs: f.LRMs,
-		Home: func(sid ha.SID) string { return f.places[sid.Name()] },
-	}
-	for sid, resource := range f.resources.ByID {
-		if resource.Service().State == ha.RequestStarted {
-			s.Wanted = append(s.Wanted, sid)
-		}
-	}
-	for node, m := range f.members {
-		s.Online[node] = m.Online
-	}
-	return s
-}
 
 func waitingNodes(timed bool) func(*exam) {
 	return func(x *exam) {
@@ -133,4 +25,42 @@ func misplacedGuests(twice bool) func(*exam) {
 			}
 		}
 	}
+}
+
+func unhealthyServices(x *exam) {
+	for _, sid := range sorted(x.Alarms.Unhealthy) {
+		a := x.Alarms.Unhealthy[sid]
+		x.say("%s on %s fails its health check. It is %s", sid, a.Node, a.Describe(x.LRMs[a.Node].Timestamp)).on(a.Node).about([]ha.SID{sid})
+	}
+}
+
+// The checks of services that are to run and are delayed.
+
+func waitingGuests(long bool) func(*exam) {
+	return func(x *exam) {
+		for _, g := range delay.Groups(x.Alarms.Delays, func(d delay.Delay) bool { return d.Down }) {
+			if g.Long() == long {
+				sayDelay(x, g, "down")
+			}
+		}
+	}
+}
+
+func delayedServices(x *exam) {
+	for _, g := range delay.Groups(x.Alarms.Delays, func(d delay.Delay) bool { return !d.Down && d.NeedsLine() }) {
+		sayDelay(x, g, "delayed")
+	}
+}
+
+func sayDelay(x *exam, g delay.Group, condition string) {
+	is, waits := "is", "waits"
+	if len(g.SIDs) > 1 {
+		is, waits = "are", "each waits"
+	}
+	lasted := ""
+	if g.Since != 0 {
+		lasted = "; the wait has lasted " + span(g.Seconds)
+	}
+	x.say("%s %s %s on %s, and %s %s%s (%s)", whatif.SomeOf(g.SIDs), is, condition, g.Node, waits, g.Wait, lasted, g.Outlook(x.Now)).
+		on(g.Node).about(g.SIDs).do(g.Remedy(g.Node))
 }

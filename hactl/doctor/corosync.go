@@ -52,7 +52,7 @@ func (f *Facts) countable() bool {
 }
 
 func minority(x *exam) {
-	if doubt := x.fencing.SplitBrainRisk(x.members); x.countable() && doubt != "" {
+	if doubt := x.fencing.SplitBrainRisk(x.without("")); x.countable() && doubt != "" {
 		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so only a person can have their {guests} recovered", doubt)
 	}
 }

@@ -3,6 +3,7 @@ package doctor
 import (
 	"slices"
 
+	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
@@ -10,11 +11,8 @@ import (
 
 // The checks of the nodes, the master and the LRMs, by their status files.
 
-// The age of a valid status, in seconds.
-const (
-	MaxStatusAge   = 30 // older: the daemon is dead or hangs
-	MaxStatusDrift = 2  // newer: the clocks of the nodes differ
-)
+// MaxStatusAge is the age in seconds beyond which a status means that its daemon is dead or hangs.
+const MaxStatusAge = snapshot.MaxStatusAge
 
 func offlineNodes(x *exam) {
 	for _, node := range x.Nodes {
@@ -39,7 +37,7 @@ func (f *Facts) masterSilent() bool {
 
 func noMaster(x *exam) {
 	switch m := x.Manager; {
-	case len(x.resources.ByID)+len(x.sids) == 0 || x.Fault(pmxcfsio.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
+	case len(x.Resources.ByID)+len(x.sids) == 0 || x.Fault(pmxcfsio.ManagerStatusFile) != nil || m.Extra["timestamp"] != nil:
 	case x.Alarms.Waiting != nil: // that is the cause
 	case m.Timestamp == 0:
 		x.say("there has been no master yet, so no resource is started or recovered")
@@ -50,7 +48,7 @@ func noMaster(x *exam) {
 }
 
 func idleMaster(x *exam) {
-	if len(x.resources.ByID)+len(x.sids) == 0 && x.masterSilent() {
+	if len(x.Resources.ByID)+len(x.sids) == 0 && x.masterSilent() {
 		x.say("the master rests, as there are no resources").on(x.Manager.MasterNode)
 	}
 }
@@ -102,7 +100,7 @@ func clocks(x *exam) {
 		ahead[node] = -x.age(lrm.Timestamp)
 	}
 	ahead[x.Manager.MasterNode] = max(ahead[x.Manager.MasterNode], -x.age(x.Manager.Timestamp))
-	nodes := slices.DeleteFunc(sorted(ahead), func(node string) bool { return !x.online(node) || ahead[node] <= MaxStatusDrift })
+	nodes := slices.DeleteFunc(sorted(ahead), func(node string) bool { return !x.online(node) || ahead[node] <= snapshot.MaxStatusDrift })
 	if len(nodes) > 0 {
 		most := int64(0)
 		for _, node := range nodes {

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"slices"
-	"time"
 
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
@@ -10,6 +9,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
 	"pveha/crm/nodestate"
+	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/release"
@@ -20,21 +20,16 @@ import (
 
 // Facts is what the checks know. It is made by [Gather], and does not change.
 type Facts struct {
-	Node      string    // this one
-	Now       time.Time // just after the status files were read
-	Quorate   bool
+	// Unlike [snapshot.Take], Gather continues after an error, and reads the LRM of every member. A missing or
+	// damaged status leaves Manager empty, or has no entry in LRMs.
+	snapshot.Snapshot
+
 	QuorumErr error
-	Nodes     []string                 // sorted, with this one
-	Manager   *ha.ManagerStatus        // empty if it is missing or damaged
-	LRMs      map[string]*ha.LRMStatus // without those that are missing or damaged
+	Nodes     []string // sorted, with this one
 	// Unread has what could not be read, in that order. It counts as empty.
 	Unread   []Unread
 	Policies Policies
-	Alarms   Alarms
 
-	members  fence.Members
-	guests   map[string]string // "vm" or "ct", by ID
-	places   map[string]string // the node of each guest, by its ID
 	releases release.Cluster
 	sids     []ha.SID // in the manager status, sorted
 
@@ -45,15 +40,13 @@ type Facts struct {
 	trees    map[string]*cfgparse.Tree
 	sections map[string]map[string]int // the line of each header, by the ID of its section
 
-	resources  *hacfg.Resources
-	groups     *hacfg.Groups
-	rules      *hacfg.Rules
-	datacenter *hacfg.Datacenter
-	fencing    fence.Config // with the unusable devices
-	fenceErr   error
-	agents     map[string]description
-	review     fenceagent.Review
-	accepted   *risks.File
+	groups   *hacfg.Groups
+	rules    *hacfg.Rules
+	fencing  fence.Config // with the unusable devices
+	fenceErr error
+	agents   map[string]description
+	review   fenceagent.Review
+	accepted *risks.File
 
 	watchdog  watchdogFacts
 	local     localFacts
@@ -103,21 +96,24 @@ func (f *Facts) Fault(name string) error {
 	return f.damaged[name]
 }
 
-// MembersErr returns why the nodes are not known, or nil.
-func (f *Facts) MembersErr() error { return f.Fault(memberList) }
+// guestType returns the resource type of the guest with an ID, or "".
+func (f *Facts) guestType(id string) string { return ResourceTypes[f.Guests[id].Type] }
 
-func (f *Facts) online(node string) bool { return f.members[node].Online }
+// home returns the node that has the configuration of a guest, or "".
+func (f *Facts) home(sid ha.SID) string { return f.Guests[sid.Name()].Node }
+
+func (f *Facts) online(node string) bool { return f.Online[node] }
 
 // stranger reports whether a node is known not to be in the cluster.
 func (f *Facts) stranger(node string) bool {
-	_, member := f.members[node]
+	_, member := f.Online[node]
 	return !member && f.read(memberList)
 }
 
 // without returns the members after the loss of a node.
 func (f *Facts) without(lost string) fence.Members {
 	members := fence.Members{}
-	for node := range f.members {
+	for node := range f.Online {
 		members[node] = nodestate.Member{Online: f.online(node) && node != lost}
 	}
 	return members
@@ -135,7 +131,7 @@ func (f *Facts) nodesWith(has func(*ha.LRMStatus) bool) (nodes []string) {
 
 // hasResources reports whether HA has something to do, or may have.
 func (f *Facts) hasResources() bool {
-	return len(f.resources.ByID) > 0 || len(f.sids) > 0 || !f.read(pmxcfsio.ResourcesFile)
+	return len(f.Resources.ByID) > 0 || len(f.sids) > 0 || !f.read(pmxcfsio.ResourcesFile)
 }
 
 // age returns the seconds since a time of the wall clock.

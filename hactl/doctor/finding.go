@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/pmxcfsio"
@@ -99,7 +100,7 @@ func path(file string) string {
 	if file == "" || strings.HasPrefix(file, "/") {
 		return file
 	}
-	return platform.Text("{/etc/pve/}") + file
+	return snapshot.Path(file)
 }
 
 // Run runs the checks of a command. The findings are sorted by file, in the order of the checks,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"strings"
 	"time"
@@ -12,26 +13,18 @@ import (
 	"pveha/cfgparse"
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/risks"
-	"pveha/crm/fence"
 	"pveha/crm/fenceagent"
-	"pveha/crm/nodestate"
+	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
-	"pveha/internal/platform"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
 	"pveha/watchdogmux/drill"
 	"pveha/watchdogmux/wdconfig"
 )
 
-// Cluster reads the cluster file system. *[pmxcfsio.FS] implements it.
-type Cluster interface {
-	Quorate(ctx context.Context) (bool, error)
-	Read(ctx context.Context, name string) ([]byte, error)
-	Members(ctx context.Context) (pmxcfsio.Members, error)
-	Guests(ctx context.Context) (pmxcfsio.Guests, error)
-	KV(ctx context.Context, node, key string) ([]byte, error)
-}
+// Cluster reads the cluster file system.
+type Cluster = snapshot.Source
 
 // Agents describe fence agents. No check runs one against a device.
 type Agents interface {
@@ -65,8 +58,8 @@ type Sources struct {
 // Gather reads the facts.
 func Gather(ctx context.Context, src Sources) *Facts {
 	g := gatherer{src, &Facts{
-		Node: src.Node, Manager: &ha.ManagerStatus{}, LRMs: map[string]*ha.LRMStatus{},
-		members: fence.Members{}, guests: map[string]string{}, places: map[string]string{}, releases: release.Cluster{}, agents: map[string]description{},
+		Snapshot: snapshot.Snapshot{Node: src.Node, Manager: &ha.ManagerStatus{}, LRMs: map[string]*ha.LRMStatus{}},
+		releases: release.Cluster{}, agents: map[string]description{},
 		files: map[string][]byte{}, damaged: map[string]error{}, problems: map[string][]hacfg.Problem{},
 		trees: map[string]*cfgparse.Tree{}, sections: map[string]map[string]int{},
 	}}
@@ -75,7 +68,7 @@ func Gather(ctx context.Context, src Sources) *Facts {
 	g.configuration(ctx)
 	g.statuses(ctx)
 	f.Now = src.Now()
-	f.Alarms = f.survey().Alarms()
+	f.Alarms = f.FindAlarms(f.home)
 	g.policies(ctx)
 	g.devices(ctx)
 	if src.Settings != nil {
@@ -133,30 +126,31 @@ func (g gatherer) read(ctx context.Context, name string) []byte {
 var ResourceTypes = map[pmxcfsio.GuestType]string{pmxcfsio.GuestQemu: "vm", pmxcfsio.GuestLXC: "ct", pmxcfsio.GuestUnit: ha.UnitType, pmxcfsio.GuestIP: ha.AddressType}
 
 func (g gatherer) lists(ctx context.Context) {
-	f := g.facts
+	f, lists := g.facts, snapshot.NewFiles(g.Cluster, io.Discard)
 	f.Quorate, f.QuorumErr = g.Cluster.Quorate(ctx)
-	guests, err := g.Cluster.Guests(ctx)
-	g.fail(guestList, platform.Text("list the {guests}"), err)
-	for name, guest := range guests.All() {
-		f.guests[name], f.places[name] = ResourceTypes[guest.Type], guest.Node
+	var err error
+	if f.Guests, err = lists.Guests(ctx); err != nil {
+		f.Unread = append(f.Unread, Unread{guestList, err})
 	}
-	members, err := g.Cluster.Members(ctx)
-	g.fail(memberList, "list the nodes", err)
-	for node, m := range members.Nodes {
-		f.members[node], f.releases[node] = nodestate.Member{Online: m.Online}, release.Node{}
+	f.ReadMembers(ctx, lists)
+	if f.MembersErr != nil {
+		f.Unread = append(f.Unread, Unread{memberList, f.MembersErr})
 	}
-	f.members[f.Node] = nodestate.Member{Online: true} // also without a cluster
-	f.Nodes = sorted(f.members)
+	for node := range f.Members {
+		f.releases[node] = release.Node{}
+	}
+	f.Nodes = sorted(f.Online)
 }
 
 func (g gatherer) configuration(ctx context.Context) {
 	f := g.facts
-	f.resources = config(ctx, g, pmxcfsio.ResourcesFile, hacfg.ParseResources)
+	f.Resources = config(ctx, g, pmxcfsio.ResourcesFile, hacfg.ParseResources)
+	f.Services = snapshot.ServicesOf(f.Resources, f.Guests)
 	f.groups = config(ctx, g, pmxcfsio.GroupsFile, hacfg.ParseGroups)
 	f.rules = config(ctx, g, pmxcfsio.RulesFile, hacfg.ParseRules)
 	f.fencing.Devices, f.fenceErr = hacfg.ParseFenceStrictly(path(pmxcfsio.FenceFile), g.read(ctx, pmxcfsio.FenceFile))
-	f.datacenter = config(ctx, g, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
-	f.fencing.Mode = cmp.Or(f.datacenter.Fencing, hacfg.FencingWatchdog)
+	f.Datacenter = config(ctx, g, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	f.fencing.Mode = cmp.Or(f.Datacenter.Fencing, hacfg.FencingWatchdog)
 	f.fencing.FenceOptions = config(ctx, g, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions)
 	f.fencing.Corosync = hacfg.ParseCorosync(g.read(ctx, pmxcfsio.CorosyncFile))
 	f.Policies.File = config(ctx, g, pmxcfsio.PoliciesFile, hacfg.ParsePolicies)

@@ -37,9 +37,9 @@ const replicationState = "/var/lib/pve-manager/pve-replication-state.json"
 
 func (g gatherer) guests(ctx context.Context) {
 	f, homes := g.facts, map[ha.SID]string{}
-	for sid, resource := range f.resources.ByID {
-		if resource.State != ha.RequestIgnored && !sid.Guestless() && f.guests[sid.Name()] == sid.Type() {
-			homes[sid] = f.places[sid.Name()]
+	for sid, resource := range f.Resources.ByID {
+		if resource.State != ha.RequestIgnored && !sid.Guestless() && f.guestType(sid.Name()) == sid.Type() {
+			homes[sid] = f.home(sid)
 		}
 	}
 	if len(homes) == 0 {

@@ -21,7 +21,7 @@ func largeFiles(x *exam) {
 // capacity returns how much of the manager status all resources take.
 func (f *Facts) capacity() *ha.Capacity {
 	capacity := ha.NewCapacity(ha.MaxStatusSize, f.Nodes)
-	for sid, r := range f.resources.ByID {
+	for sid, r := range f.Resources.ByID {
 		if r.State != ha.RequestIgnored {
 			capacity.Add(sid)
 		}

@@ -139,8 +139,8 @@ func (x *exam) misleadingSettings(file string, properties cfgparse.PropertyStrin
 
 func (x *exam) failbackOfGroups() {
 	const file = pmxcfsio.ResourcesFile
-	for _, sid := range sorted(x.resources.ByID) {
-		r := x.resources.ByID[sid]
+	for _, sid := range sorted(x.Resources.ByID) {
+		r := x.Resources.ByID[sid]
 		if g := x.groups.ByID[r.Group]; g != nil && r.Failback != nil && *r.Failback == (g.NoFailback != nil && *g.NoFailback) {
 			line, _ := x.property(file, x.sections[file][string(sid)], "failback", nil)
 			why := "' is overruled by 'nofailback' of group '" + r.Group + "', which is the opposite"
@@ -178,7 +178,7 @@ func (x *exam) repeatedNodes(file, id string) {
 func noEffect(x *exam) {
 	const file = pmxcfsio.DatacenterFile
 	zero := func(limit *float64) bool { return limit != nil && *limit == 0 }
-	switch crs := x.datacenter.CRS; {
+	switch crs := x.Datacenter.CRS; {
 	case crs == nil || crs.AutoRebalance == nil || !*crs.AutoRebalance:
 	case crs.Mode != hacfg.SchedulerStatic && crs.Mode != hacfg.SchedulerDynamic:
 		x.at(file, 0, "'ha-auto-rebalance' has no effect with the basic scheduler").do("Add 'ha=static' or 'ha=dynamic' to the line 'crs'")

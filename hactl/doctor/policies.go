@@ -37,10 +37,8 @@ func (g gatherer) policies(ctx context.Context) {
 			return
 		}
 	}
-	c := policy.Cluster{Services: map[ha.SID]ha.ServiceConfig{}, RegisteredTags: f.datacenter.RegisteredTags}
-	for sid, resource := range f.resources.ByID {
-		service := resource.Service()
-		service.Node = f.places[sid.Name()]
+	c := policy.Cluster{Services: map[ha.SID]ha.ServiceConfig{}, RegisteredTags: f.Datacenter.RegisteredTags}
+	for sid, service := range f.Services {
 		if service.Node != "" {
 			c.Services[sid] = service
 		}
@@ -50,7 +48,7 @@ func (g gatherer) policies(ctx context.Context) {
 		t, asked := known[sid]
 		if !asked {
 			t.Unread = true // also if the guest has just moved
-			if name, err := guest.ConfigName(ha.SID(f.guests[sid.Name()]+":"+sid.Name()), f.places[sid.Name()]); err == nil {
+			if name, err := guest.ConfigName(ha.SID(f.guestType(sid.Name())+":"+sid.Name()), f.home(sid)); err == nil {
 				if raw := g.read(ctx, name); raw != nil {
 					t = guest.ParseTraits(raw)
 				}
@@ -97,7 +95,7 @@ func (f *Facts) Rests(typ hacfg.PolicyType, sid ha.SID) string {
 	if typ == hacfg.RetryPolicy {
 		return f.otherMaster()
 	}
-	node := f.places[sid.Name()]
+	node := f.home(sid)
 	if stack := f.otherStack(node); stack != "" {
 		return node + " runs " + stack
 	}

@@ -21,8 +21,8 @@ func oldNodeSettings(x *exam) {
 		}
 		return x.at(file, x.sections[file][id], "%s", nodes.Warning(f))
 	}
-	for _, sid := range sorted(x.resources.ByID) {
-		if r := x.resources.ByID[sid]; r.AutoRebalance != nil && !*r.AutoRebalance {
+	for _, sid := range sorted(x.Resources.ByID) {
+		if r := x.Resources.ByID[sid]; r.AutoRebalance != nil && !*r.AutoRebalance {
 			note(pmxcfsio.ResourcesFile, string(sid), release.Exemption).of(sid, "", ": "+nodes.Warning(release.Exemption))
 		}
 	}
@@ -36,7 +36,7 @@ func oldNodeSettings(x *exam) {
 	}
 	// The unit of these depends on the release, so they are a problem even if a
 	// release is unknown.
-	if crs := x.datacenter.CRS; crs != nil && (crs.Threshold != nil || crs.Margin != nil) {
+	if crs := x.Datacenter.CRS; crs != nil && (crs.Threshold != nil || crs.Margin != nil) {
 		if warning := nodes.Warning(release.Percent); warning != "" {
 			x.at(pmxcfsio.DatacenterFile, 0, "%s", warning)
 		}

@@ -35,7 +35,7 @@ type Report struct {
 func (f *Facts) Report(skip []string) *Report {
 	r := &Report{
 		Version: ReportVersion, Node: f.Node, Time: f.Now.Unix(), Result: Healthy,
-		Nodes: len(f.Nodes), Resources: len(f.resources.ByID), Skipped: skip,
+		Nodes: len(f.Nodes), Resources: len(f.Resources.ByID), Skipped: skip,
 	}
 	r.Findings = sumUp(slices.DeleteFunc(f.Run(Doctor), func(f Finding) bool { return slices.Contains(skip, f.Check) }))
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {

@@ -18,9 +18,10 @@ func missingGuests(x *exam) {
 	if !x.read(guestList) {
 		return
 	}
-	for _, sid := range sorted(x.resources.ByID) {
+	for _, sid := range sorted(x.Resources.ByID) {
 		line := x.sections[file][string(sid)]
-		switch typ, ok := x.guests[sid.Name()]; {
+		_, ok := x.Guests[sid.Name()]
+		switch typ := x.guestType(sid.Name()); {
 		case !ok:
 			x.at(file, line, "resource '%s' has no {guest}", sid).of(sid, "", platform.Text(" have no {guest}"))
 		case typ != sid.Type():
@@ -38,8 +39,8 @@ func groupNames(x *exam) {
 			}
 		}
 	}
-	for _, sid := range sorted(x.resources.ByID) {
-		group, why := x.resources.ByID[sid].Group, "which does not exist"
+	for _, sid := range sorted(x.Resources.ByID) {
+		group, why := x.Resources.ByID[sid].Group, "which does not exist"
 		if group == "" || x.groups.ByID[group] != nil || !x.read(file) {
 			continue
 		}
@@ -56,7 +57,7 @@ func ruleNames(x *exam) {
 	for _, id := range sorted(x.rules.ByID) {
 		rule, line := x.rules.ByID[id], x.sections[file][id]
 		for _, sid := range sorted(rule.Resources) {
-			if x.resources.ByID[sid] == nil && x.read(pmxcfsio.ResourcesFile) {
+			if x.Resources.ByID[sid] == nil && x.read(pmxcfsio.ResourcesFile) {
 				x.at(file, line, "rule '%s' names resource '%s', which is not managed by HA", id, sid).
 					of(sid, "rules name ", ", which are not managed by HA")
 			}
@@ -81,8 +82,8 @@ func ruleNotUnderstood(x *exam) {
 
 // ruleConflicts reports rules that contradict each other.
 func ruleConflicts(x *exam) {
-	services := make(map[ha.SID]ha.ServiceConfig, len(x.resources.ByID))
-	for sid, resource := range x.resources.ByID {
+	services := make(map[ha.SID]ha.ServiceConfig, len(x.Resources.ByID))
+	for sid, resource := range x.Resources.ByID {
 		services[sid] = resource.Service()
 	}
 	all := *x.rules

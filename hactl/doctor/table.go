@@ -116,7 +116,7 @@ var Checks = []Check{
 	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
 	{"delayed", Note, Doctor, Quorum, delayedServices, "a start, a move or a recovery waits for another reason, such as the fencing of a node", ""},
 	{
-		risks.HealthFails, Warning, Doctor, Quorum, ailingServices, "a unit fails the check of its health policy, or a {guest} is dead inside",
+		risks.HealthFails, Warning, Doctor, Quorum, unhealthyServices, "a unit fails the check of its health policy, or a {guest} is dead inside",
 		"'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
 	},
 	{"stranded", Critical, Doctor, Quorum, strandedServices, "{guests} of a fenced node have no new one", ""},

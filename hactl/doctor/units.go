@@ -7,8 +7,8 @@ import (
 // gatherUnits asks why this node would not start the units among the services.
 func (m *Machine) gatherUnits(f *Facts) {
 	f.local.refusals = map[ha.SID]string{}
-	for _, sid := range sorted(f.resources.ByID) {
-		if m.Refusal == nil || !sid.Guestless() || f.resources.ByID[sid].State == ha.RequestIgnored {
+	for _, sid := range sorted(f.Resources.ByID) {
+		if m.Refusal == nil || !sid.Guestless() || f.Resources.ByID[sid].State == ha.RequestIgnored {
 			continue
 		}
 		why, err := m.Refusal(sid.Name())

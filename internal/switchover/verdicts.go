@@ -111,7 +111,7 @@ var nodeVerdicts = map[string]verdict{
 
 func (e examination) nodes() (all []finding) {
 	const subject = "nodes"
-	if err := e.MembersErr(); err != nil {
+	if err := e.MembersErr; err != nil {
 		return []finding{found(harmful, subject, "%v", err)}
 	}
 	for _, f := range e.findings {

@@ -80,7 +80,7 @@ func TestReleasedSettings(t *testing.T) {
 
 // A token that was made before an upgrade lets a machine join after it, with the stored certificates.
 func TestReleasedToken(t *testing.T) {
-	released.Folders(t, "etcd/internal/member", func(t *testing.T, dir string) {
+	released.Folders(t, "etcd/member", func(t *testing.T, dir string) {
 		s, err := settings.Place(dir).Joined("node1")
 		require.NoError(t, err)
 		_, err = s.TLS()

@@ -95,7 +95,7 @@ func Change[T interface{ Write() ([]byte, error) }](
 // Draft returns an environment whose changes stay in memory, where only it reads them.
 func (q *Query) Draft() *Edit {
 	d, changed := draft{q.Cluster, map[string][]byte{}}, *q
-	changed.Cluster = d
+	changed.Cluster, changed.Source = d, d
 	return &Edit{Query: &changed, Editor: d}
 }
 

@@ -9,6 +9,7 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/historyquery"
 	"pveha/hactl/internal/metrics"
+	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/counters"
 	"pveha/internal/ha"
@@ -79,7 +80,7 @@ type Agents interface {
 // Cluster reads the cluster file system. File names are relative to its root:
 // "ha/resources.cfg".
 type Cluster interface {
-	doctor.Cluster
+	snapshot.Source
 	// Access checks that the file system can be read. The error wraps
 	// [ErrUnreachable] if pmxcfs does not answer, and [ErrNotMounted] if it
 	// answers but is not mounted.

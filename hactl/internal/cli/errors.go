@@ -89,11 +89,3 @@ func (e downError) Error() string {
 	}
 	return platform.Text("{pmxcfs} does not answer")
 }
-
-// cannot adds to an error what has failed. It returns nil for nil.
-func cannot(what string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("cannot %s: %w", what, err)
-}

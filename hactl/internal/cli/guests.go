@@ -8,6 +8,7 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/doctor"
+	"pveha/hactl/internal/snapshot"
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -62,7 +63,7 @@ func (q *Query) Traits(ctx context.Context, sid ha.SID, g pmxcfsio.Guest) (guest
 	}
 	raw, err := q.Cluster.Read(ctx, name)
 	if err != nil {
-		return guest.Traits{}, fmt.Errorf("cannot read %s: %w", Path(name), err)
+		return guest.Traits{}, fmt.Errorf("cannot read %s: %w", snapshot.Path(name), err)
 	}
 	return guest.ParseTraits(raw), nil
 }

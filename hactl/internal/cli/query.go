@@ -17,10 +17,10 @@ import (
 
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
+	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
-	"pveha/internal/platform"
+	"pveha/internal/ha"
 	"pveha/internal/release"
-	"pveha/pmxcfsio"
 )
 
 // Reader is the action of a command that changes nothing.
@@ -32,16 +32,20 @@ type Writer func(ctx context.Context, e *Edit, p cmdline.Params) error
 // Query is the environment of a command that only reads.
 type Query struct {
 	ReadEnv
+	snapshot.Files
 	Stdio  cmdline.Stdio
 	Answer *Answer
-
-	warned map[string]bool // files whose problems have been printed
 }
 
 // NewQuery begins a call.
 func NewQuery(env ReadEnv, stdio cmdline.Stdio) *Query {
 	env.Cluster = readOnly{env.Cluster}
-	return &Query{env, stdio, &Answer{Format: cmdline.Text, out: stdio.Out}, map[string]bool{}}
+	return &Query{
+		ReadEnv: env,
+		Files:   snapshot.NewFiles(env.Cluster, stdio.Err),
+		Stdio:   stdio,
+		Answer:  &Answer{Format: cmdline.Text, out: stdio.Out},
+	}
 }
 
 // readOnly hides all other methods of the file system.
@@ -50,41 +54,13 @@ type readOnly struct{ Cluster }
 // Quietly returns a query that prints no warnings.
 func (q *Query) Quietly() *Query {
 	quiet := *q
-	quiet.Stdio.Err = io.Discard
+	quiet.Stdio.Err, quiet.Warnings = io.Discard, io.Discard
 	return &quiet
 }
 
 // Reach returns nil if pmxcfs can be read, and otherwise one line that says so, with the next step.
 // Only a standalone command has to ask: no other is run without pmxcfs.
 func (q *Query) Reach(ctx context.Context) error { return WithNextStep(q.Cluster.Access(ctx)) }
-
-// Members tells for each node of the cluster whether it is in this node's partition.
-func (q *Query) Members(ctx context.Context) (map[string]bool, error) {
-	members, err := q.Cluster.Members(ctx)
-	online := map[string]bool{}
-	for node, m := range members.Nodes {
-		online[node] = m.Online
-	}
-	return online, cannot("list the nodes", err)
-}
-
-// Nodes returns the names of the cluster's nodes, sorted.
-func (q *Query) Nodes(ctx context.Context) ([]string, error) {
-	members, err := q.Members(ctx)
-	return slices.Sorted(maps.Keys(members)), err
-}
-
-// Guests returns all guests of the cluster by ID.
-func (q *Query) Guests(ctx context.Context) (map[string]pmxcfsio.Guest, error) {
-	guests, err := q.Cluster.Guests(ctx)
-	return maps.Collect(guests.All()), cannot(platform.Text("list the {guests}"), err)
-}
-
-// Quorate tells whether this node is in the quorate partition.
-func (q *Query) Quorate(ctx context.Context) (bool, error) {
-	quorate, err := q.Cluster.Quorate(ctx)
-	return quorate, cannot("ask for quorum", err)
-}
 
 // RequireQuorum fails without quorum.
 func (q *Query) RequireQuorum(ctx context.Context) error {
@@ -108,6 +84,30 @@ func (q *Query) CheckNode(ctx context.Context, node string) error {
 		return fmt.Errorf("no such cluster node '%s'", node)
 	}
 	return nil
+}
+
+// Snapshot reads the state of the cluster. See [snapshot.Take].
+func (q *Query) Snapshot(ctx context.Context) (*snapshot.Snapshot, error) {
+	s, err := snapshot.Take(ctx, q.Files, q.Host.Node(), q.Clock.Now)
+	if err != nil {
+		return nil, err
+	}
+	if q.Machine != nil {
+		s.Isolation = q.Machine(ctx).Isolation()
+	}
+	return s, nil
+}
+
+// IntactSnapshot is for a command that acts on the state. It also fails if a status file cannot be parsed.
+func (q *Query) IntactSnapshot(ctx context.Context) (*snapshot.Snapshot, error) {
+	s, err := q.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(s.Damaged) > 0 {
+		return nil, s.Damaged[0]
+	}
+	return s, nil
 }
 
 var errNoSnapshot = errors.New("not possible here: there is no snapshot of the cluster")
@@ -219,4 +219,21 @@ func (q *Query) Columns() int {
 	}
 	columns, _ := q.Stdio.Terminal.Size()
 	return cmp.Or(columns, cmdline.Columns)
+}
+
+// WholeConfig reads the rules, the groups, and the resources that have a guest.
+func (q *Query) WholeConfig(ctx context.Context) (c whatif.Config, err error) {
+	resources, err := q.Resources(ctx)
+	if err != nil {
+		return c, err
+	}
+	if c.Services, err = q.Services(ctx, resources); err != nil {
+		return c, err
+	}
+	maps.DeleteFunc(c.Services, func(_ ha.SID, s ha.ServiceConfig) bool { return s.Node == "" })
+	if c.Rules, err = q.Rules(ctx); err != nil {
+		return c, err
+	}
+	c.Groups, err = q.Groups(ctx)
+	return c, err
 }

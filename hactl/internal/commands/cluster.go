@@ -82,7 +82,7 @@ func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if command.AtBoot {
 		command.Wait = secondsOf(p, "node-wait", defaultNodeWait)
 	}
-	s, err := snapshot.ReadIntact(ctx, e.Quietly())
+	s, err := e.Quietly().IntactSnapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		}
 	}
 	left := time.Unix(int64(command.Deadline), 0).Sub(e.Clock.Now())
-	err = AtMost(ctx, e.Query, &left, func(now *snapshot.State, waited time.Duration) Progress {
+	err = AtMost(ctx, e.Query, &left, func(now *snapshot.Snapshot, waited time.Duration) Progress {
 		s = now
 		return watch.shutdown(ctx, s, waited)
 	})
@@ -135,7 +135,7 @@ func covers(c *ha.Cluster, command ha.Command) bool {
 }
 
 // shutdownRefusal returns why the cluster cannot be shut down, or nil.
-func shutdownRefusal(s *snapshot.State) error {
+func shutdownRefusal(s *snapshot.Snapshot) error {
 	switch {
 	case !s.Quorate:
 		return errors.New(s.NoManager())
@@ -149,7 +149,7 @@ func shutdownRefusal(s *snapshot.State) error {
 }
 
 // complainOf names the services that are not as they should be, and fails if there are any.
-func complainOf(q *cli.Query, what string, s *snapshot.State, wrong func(snapshot.Service) bool) (err error) {
+func complainOf(q *cli.Query, what string, s *snapshot.Snapshot, wrong func(snapshot.Service) bool) (err error) {
 	for _, l := range s.ServiceList() {
 		if wrong(l) {
 			fmt.Fprintf(q.Stdio.Err, "%s (%s, %s) %s\n", l.SID, l.Place(), l.State, what)
@@ -161,9 +161,9 @@ func complainOf(q *cli.Query, what string, s *snapshot.State, wrong func(snapsho
 
 func clusterStart(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	watch := clusterWatch{Query: e.Query, command: ha.Command{Kind: ha.CommandClusterStart, Wait: secondsOf(p, "node-wait", defaultNodeWait)}}
-	var s *snapshot.State
+	var s *snapshot.Snapshot
 	// Until there is a master, this node may have old files.
-	err := AtMost(ctx, e.Query, nil, func(now *snapshot.State, _ time.Duration) Progress {
+	err := AtMost(ctx, e.Query, nil, func(now *snapshot.Snapshot, _ time.Duration) Progress {
 		s = now
 		if s.Quorate && (s.IsManaged() || len(s.Services) == 0) {
 			return Progress{Done: true}
@@ -185,7 +185,7 @@ func clusterStart(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.Queue(ctx, watch.command); err != nil {
 		return err
 	}
-	if err := AtMost(ctx, e.Query, nil, func(now *snapshot.State, waited time.Duration) Progress {
+	if err := AtMost(ctx, e.Query, nil, func(now *snapshot.Snapshot, waited time.Duration) Progress {
 		s = now
 		return watch.start(ctx, s, waited)
 	}); err != nil {

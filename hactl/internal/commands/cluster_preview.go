@@ -36,7 +36,7 @@ type PlannedStop struct {
 }
 
 // previewShutdown works out what the master would do with a command.
-func previewShutdown(ctx context.Context, q *cli.Query, s *snapshot.State, command ha.Command, limit ha.Epoch) (*ShutdownPreview, error) {
+func previewShutdown(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, command ha.Command, limit ha.Epoch) (*ShutdownPreview, error) {
 	guests, err := q.Guests(ctx)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ type clusterWatch struct {
 
 // accepted reports whether the master has carried out the command, which shows tells. If not, it returns
 // the verdict.
-func (w *clusterWatch) accepted(ctx context.Context, s *snapshot.State, waited time.Duration, shows bool) (v Progress, accepted bool) {
+func (w *clusterWatch) accepted(ctx context.Context, s *snapshot.Snapshot, waited time.Duration, shows bool) (v Progress, accepted bool) {
 	switch {
 	case w.seen:
 	case Pending(ctx, w.Query, w.command):
@@ -39,7 +39,7 @@ func (w *clusterWatch) accepted(ctx context.Context, s *snapshot.State, waited t
 	return v, w.seen
 }
 
-func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.State, waited time.Duration) Progress {
+func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waited time.Duration) Progress {
 	c := s.Manager.Cluster()
 	down := c.GoingDown()
 	v, accepted := w.accepted(ctx, s, waited, down && c.AtBoot == w.command.AtBoot)
@@ -64,9 +64,9 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.State, waited t
 }
 
 // armedNodes returns the nodes that would be reset if they lost quorum.
-func (w *clusterWatch) armedNodes(ctx context.Context, s *snapshot.State) (nodes []string) {
+func (w *clusterWatch) armedNodes(ctx context.Context, s *snapshot.Snapshot) (nodes []string) {
 	members, err := w.Members(ctx)
-	for _, node := range s.Nodes() {
+	for _, node := range s.ManagedNodes() {
 		lrm := s.LRMs[node]
 		// An LRM names its mode before it closes its watchdog.
 		closed := lrm.State == "" || lrm.State == ha.LRMWaitForAgentLock || lrm.State == ha.LRMMaintenance && s.ActiveServices(node) == 0
@@ -80,7 +80,7 @@ func (w *clusterWatch) armedNodes(ctx context.Context, s *snapshot.State) (nodes
 	return nodes
 }
 
-func (w *clusterWatch) start(ctx context.Context, s *snapshot.State, waited time.Duration) Progress {
+func (w *clusterWatch) start(ctx context.Context, s *snapshot.Snapshot, waited time.Duration) Progress {
 	c := s.Manager.Cluster()
 	down := c.GoingDown()
 	v, accepted := w.accepted(ctx, s, waited, !down)
@@ -99,7 +99,7 @@ func (w *clusterWatch) start(ctx context.Context, s *snapshot.State, waited time
 }
 
 // clusterProgress counts the guests that are to run and are through, and names those that are in one of some states.
-func clusterProgress(s *snapshot.State, through string, isThrough func(snapshot.Service) bool, doing string, states ...ha.ServiceState) []string {
+func clusterProgress(s *snapshot.Snapshot, through string, isThrough func(snapshot.Service) bool, doing string, states ...ha.ServiceState) []string {
 	var busy []string
 	wanted, done := 0, 0
 	for _, l := range slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool { return !isWanted(l) }) {

@@ -110,7 +110,7 @@ func requestArm(ctx context.Context, e *cli.Edit, _ cmdline.Params) error {
 }
 
 // stillQueued returns the lines about a command that the CRM has not read yet, or nil.
-func stillQueued(ctx context.Context, q *cli.Query, s *snapshot.State, command ha.Command) []string {
+func stillQueued(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, command ha.Command) []string {
 	if !Pending(ctx, q, command) {
 		return nil
 	}
@@ -118,4 +118,14 @@ func stillQueued(ctx context.Context, q *cli.Query, s *snapshot.State, command h
 		return []string{NotTaken, reason}
 	}
 	return []string{NotTaken}
+}
+
+// parseCommands returns the commands of the lines that can be read.
+func parseCommands(lines []string) (commands []ha.Command) {
+	for _, line := range lines {
+		if c, err := ha.ParseCommand(line); err == nil {
+			commands = append(commands, c)
+		}
+	}
+	return commands
 }

@@ -72,7 +72,7 @@ func maintenanceRefusal(ctx context.Context, q *cli.Query, node string) string {
 		return ""
 	}
 	requested := m.NodeRequest[node].Maintenance
-	for _, c := range cli.ParseCommands(queue) {
+	for _, c := range parseCommands(queue) {
 		switch {
 		case c.Kind == ha.CommandArm:
 			m.Disarm = nil
@@ -109,7 +109,7 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 	command := ha.Command{Kind: ha.CommandEnableMaintenance, Node: node}
 	quiet := time.Duration(0)
 	last := -1
-	return Until(ctx, e.Query, p, func(s *snapshot.State, waited time.Duration) Progress {
+	return Until(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		v := Progress{Lines: stillQueued(ctx, e.Query, s, command)}
 		left := servicesOn(s, node)
 		if len(left) != last {
@@ -138,7 +138,7 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 }
 
 // servicesOn returns the services that keep a node busy.
-func servicesOn(s *snapshot.State, node string) []snapshot.Service {
+func servicesOn(s *snapshot.Snapshot, node string) []snapshot.Service {
 	var left []snapshot.Service
 	for _, line := range s.ServiceList() {
 		status := &ha.ServiceStatus{State: line.Status.State, Node: line.Status.Node}
@@ -151,7 +151,7 @@ func servicesOn(s *snapshot.State, node string) []snapshot.Service {
 
 // unmovable returns a line for each service that stays on a node because it is
 // failed or frozen.
-func unmovable(s *snapshot.State, node string) []string {
+func unmovable(s *snapshot.Snapshot, node string) []string {
 	var lines []string
 	for _, line := range s.ServiceList() {
 		state := line.Status.State
@@ -163,7 +163,7 @@ func unmovable(s *snapshot.State, node string) []string {
 }
 
 // whyStays returns why a service is still on its node.
-func whyStays(ctx context.Context, q *cli.Query, s *snapshot.State, line snapshot.Service) string {
+func whyStays(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, line snapshot.Service) string {
 	what := fmt.Sprintf("%s: %s", line.SID, line.State)
 	switch line.Status.State {
 	case ha.Migrate, ha.Relocate:
@@ -176,7 +176,7 @@ func whyStays(ctx context.Context, q *cli.Query, s *snapshot.State, line snapsho
 }
 
 // whyNoNode returns for each other node why a service cannot move there.
-func whyNoNode(ctx context.Context, q *cli.Query, s *snapshot.State, line snapshot.Service) string {
+func whyNoNode(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, line snapshot.Service) string {
 	online := onlineNodes(s.Manager)
 	if len(online) == 0 {
 		return "no other node is online"

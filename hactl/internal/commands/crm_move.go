@@ -125,7 +125,7 @@ func waitForMove(ctx context.Context, e *cli.Edit, command ha.Command, sids []ha
 	for i, sid := range sids {
 		moves[i].sid = sid
 	}
-	return Until(ctx, e.Query, p, func(s *snapshot.State, waited time.Duration) Progress {
+	return Until(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		queued := stillQueued(ctx, e.Query, s, command)
 		v := Progress{Done: true, Lines: queued, Blockers: slices.Clone(queued)}
 		for i := range moves {
@@ -136,7 +136,7 @@ func waitForMove(ctx context.Context, e *cli.Edit, command ha.Command, sids []ha
 }
 
 // check adds the progress of one service to the result.
-func (m *requestedMove) check(s *snapshot.State, node string, taken bool, waited time.Duration, v *Progress) {
+func (m *requestedMove) check(s *snapshot.Snapshot, node string, taken bool, waited time.Duration, v *Progress) {
 	if taken && !m.isTaken {
 		m.isTaken, m.taken = true, waited
 	}
@@ -171,7 +171,7 @@ func (m *requestedMove) check(s *snapshot.State, node string, taken bool, waited
 
 // whyNotMoved returns the likely reason why the CRM dropped a command to move a
 // service.
-func whyNotMoved(s *snapshot.State, line snapshot.Service, node string) string {
+func whyNotMoved(s *snapshot.Snapshot, line snapshot.Service, node string) string {
 	state := s.Manager.NodeStatus[node]
 	switch {
 	case state == "":

@@ -54,7 +54,7 @@ func runExplain(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range cli.ParseCommands(commands) {
+	for _, c := range parseCommands(commands) {
 		if c.SID == id.SID {
 			e.Notes = append(e.Notes, fmt.Sprintf("the command '%s' is queued: no master has read it yet", c.Name()))
 		}
@@ -188,7 +188,7 @@ func addVerdict(p *cmdline.Page, v rationale.Verdict) {
 
 // explainAlarms adds to an explanation what the LRMs report.
 func explainAlarms(ctx context.Context, q *cli.Query, e *ExplainReport) {
-	s, err := snapshot.Read(ctx, q.Quietly())
+	s, err := q.Quietly().Snapshot(ctx)
 	if err != nil {
 		return // the explanation stands without them
 	}

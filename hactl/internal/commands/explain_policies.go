@@ -64,7 +64,7 @@ type awaitedResource struct {
 func explainPolicies(ctx context.Context, q *cli.Query, base *rationale.Explanation) *ExplainReport {
 	e := &ExplainReport{Explanation: base, now: ha.Epoch(q.Clock.Now().Unix())}
 	if manager, err := q.Quietly().ManagerStatus(ctx); err == nil && manager.Cluster() != nil {
-		e.Notes = append(e.Notes, "the cluster "+(&snapshot.State{Now: q.Clock.Now(), Manager: manager}).ClusterText())
+		e.Notes = append(e.Notes, "the cluster "+(&snapshot.Snapshot{Now: q.Clock.Now(), Manager: manager}).ClusterText())
 	}
 	if guests, err := q.Guests(ctx); err == nil {
 		traits, _ := q.Traits(ctx, e.SID, guests[e.SID.Name()]) // then nothing is said about it
@@ -85,7 +85,7 @@ func explainPolicies(ctx context.Context, q *cli.Query, base *rationale.Explanat
 	}
 	e.addPolicies(facts)
 	e.addWaits(facts.Policies.Applied)
-	if lrm := facts.LRMs[e.Node]; lrm != nil && facts.Now.Unix()-int64(lrm.Timestamp) <= doctor.MaxStatusAge {
+	if lrm := facts.LRMs[e.Node]; lrm != nil && facts.Now.Unix()-int64(lrm.Timestamp) <= snapshot.MaxStatusAge {
 		e.addPublished(lrm)
 	}
 	return e

@@ -51,10 +51,10 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 }
 
 // takesConfirmations is false if the current or last master does not know the command.
-func takesConfirmations(s *snapshot.State) bool { return s.Manager.Proofs != nil || !s.HasMaster() }
+func takesConfirmations(s *snapshot.Snapshot) bool { return s.Manager.Proofs != nil || !s.HasMaster() }
 
 // passOn gives a confirmation to the nodes that may wait for it, and then to the master.
-func passOn(ctx context.Context, e *cli.Edit, s *snapshot.State, command ha.Command) error {
+func passOn(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot, command ha.Command) error {
 	node, given := command.Node, command.Confirmation
 	asked, err := e.Read(ctx, pmxcfsio.RollCallFile)
 	switch {
@@ -62,7 +62,7 @@ func passOn(ctx context.Context, e *cli.Edit, s *snapshot.State, command ha.Comm
 	case asked != nil:
 		err = releaseBarrier(ctx, e, command, asked)
 	case !takesConfirmations(s):
-		err = fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", cli.Path(pmxcfsio.RollCallFile))
+		err = fmt.Errorf("cannot confirm now: the nodes that wait have not written %s; see 'journalctl -u pve-ha-lrm' there", snapshot.Path(pmxcfsio.RollCallFile))
 	}
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func releaseBarrier(ctx context.Context, e *cli.Edit, command ha.Command, asked 
 }
 
 // otherAbsentNodes names the offline nodes that need no confirmation, but may still delay the start.
-func otherAbsentNodes(s *snapshot.State, confirmed string) string {
+func otherAbsentNodes(s *snapshot.Snapshot, confirmed string) string {
 	var b strings.Builder
 	for _, node := range slices.Sorted(maps.Keys(s.Online)) {
 		if node != confirmed && !s.Online[node] && !s.Awaited(node) && !s.Manager.Confirmed(node) {
@@ -116,8 +116,8 @@ func otherAbsentNodes(s *snapshot.State, confirmed string) string {
 }
 
 // confirmable returns the state of the cluster, or why a confirmation for a node is refused.
-func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.State, error) {
-	s, err := snapshot.ReadIntact(ctx, q.Quietly())
+func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snapshot, error) {
+	s, err := q.Quietly().IntactSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Stat
 
 // crmMayWait reports whether a CRM has called the roll on a node whose LRM is stopped or being replaced,
 // so that nothing publishes its wait.
-func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.State) bool {
+func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) bool {
 	asked, err := q.Read(ctx, pmxcfsio.RollCallFile)
 	if err != nil {
 		return false
@@ -161,7 +161,7 @@ func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.State) bool {
 }
 
 // heldBy returns the services that an LRM does not start because their guests may run on a node.
-func heldBy(s *snapshot.State, node string) []snapshot.Service {
+func heldBy(s *snapshot.Snapshot, node string) []snapshot.Service {
 	return slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool {
 		wait, _ := s.LRMs[l.Status.Node].WaitOf(l.SID, &l.Status)
 		return wait.For != ha.WaitNode || wait.What != node
@@ -169,12 +169,12 @@ func heldBy(s *snapshot.State, node string) []snapshot.Service {
 }
 
 // stuckOn returns the services that the master has on a node.
-func stuckOn(s *snapshot.State, node string) []snapshot.Service {
+func stuckOn(s *snapshot.Snapshot, node string) []snapshot.Service {
 	return slices.DeleteFunc(s.ServiceList(), func(l snapshot.Service) bool { return l.Status.Node != node })
 }
 
 // staysOnLostNode returns why the master does not recover a service, or "".
-func staysOnLostNode(s *snapshot.State, l snapshot.Service) string {
+func staysOnLostNode(s *snapshot.Snapshot, l snapshot.Service) string {
 	switch {
 	case l.Status.State == ha.Error:
 		return "in state error, until it is disabled and started"
@@ -189,7 +189,7 @@ func staysOnLostNode(s *snapshot.State, l snapshot.Service) string {
 }
 
 // confirmationWarning says what a confirmation recovers, and what a false one does.
-func confirmationWarning(s *snapshot.State, node string, c hacfg.Corosync) string {
+func confirmationWarning(s *snapshot.Snapshot, node string, c hacfg.Corosync) string {
 	var recovered, left []string
 	for _, l := range stuckOn(s, node) {
 		if why := staysOnLostNode(s, l); why != "" {
@@ -230,7 +230,7 @@ func confirmationWarning(s *snapshot.State, node string, c hacfg.Corosync) strin
 }
 
 // othersMayGoOn reports whether the offline nodes can have quorum by themselves. A QDevice may vote for them.
-func othersMayGoOn(s *snapshot.State, c hacfg.Corosync) bool {
+func othersMayGoOn(s *snapshot.Snapshot, c hacfg.Corosync) bool {
 	votes, needed := c.Quorum(func(node string) bool { return !s.Online[node] }, slices.Collect(maps.Keys(s.Online)))
 	split, _ := c.Split()
 	return !c.Agreed() && (votes >= needed || split != "")
@@ -240,7 +240,7 @@ func othersMayGoOn(s *snapshot.State, c hacfg.Corosync) bool {
 // confirmation, and the services have left the node.
 func waitForRecovery(ctx context.Context, e *cli.Edit, command ha.Command, queued bool, p cmdline.Params) error {
 	node, accepted, unread := command.Node, false, time.Duration(0)
-	return Until(ctx, e.Query, p, func(s *snapshot.State, waited time.Duration) Progress {
+	return Until(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		var v Progress
 		switch {
 		case s.Manager.Proofs != nil && s.Manager.Proofs.Confirmed[node] == command.Confirmation:

@@ -52,12 +52,12 @@ func (r DeviceReview) unusable(node string) (devices []unusableDevice) {
 // ReadConfig reads the fencing configuration. If fence.cfg is unusable, it returns the rest
 // together with a *hacfg.FenceError.
 func ReadConfig(ctx context.Context, q *cli.Query) (c fence.Config, err error) {
-	dc, err := cli.ReadConfig(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	dc, err := snapshot.ReadConfig(ctx, q.Files, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {
 		return c, err
 	}
 	c.Mode = cmp.Or(dc.Fencing, hacfg.FencingWatchdog)
-	if c.FenceOptions, err = cli.ReadConfig(ctx, q, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions); err != nil {
+	if c.FenceOptions, err = snapshot.ReadConfig(ctx, q.Files, pmxcfsio.FenceOptionsFile, hacfg.ParseFenceOptions); err != nil {
 		return c, err
 	}
 	data, err := q.Read(ctx, pmxcfsio.CorosyncFile)
@@ -68,7 +68,7 @@ func ReadConfig(ctx context.Context, q *cli.Query) (c fence.Config, err error) {
 	if data, err = q.Read(ctx, pmxcfsio.FenceFile); err != nil {
 		return c, err
 	}
-	c.Devices, err = hacfg.ParseFenceStrictly(cli.Path(pmxcfsio.FenceFile), data)
+	c.Devices, err = hacfg.ParseFenceStrictly(snapshot.Path(pmxcfsio.FenceFile), data)
 	return c, err
 }
 
@@ -101,7 +101,7 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		fmt.Fprintln(out, u)
 	}
 	if len(levels)+len(unusable) == 0 {
-		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, cli.Path(pmxcfsio.FenceFile))
+		fmt.Fprintf(q.Stdio.Err, "node '%s' has no device in %s\n", node, snapshot.Path(pmxcfsio.FenceFile))
 	}
 	for _, level := range levels {
 		for _, command := range level.Commands {

@@ -48,7 +48,7 @@ type FenceNodeReport struct {
 
 // fenceStatus is the command "fence status".
 func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
-	s, err := snapshot.Read(ctx, q)
+	s, err := q.Snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,14 +68,14 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		n.Unusable = review.unusable(node)
 		r.Nodes = append(r.Nodes, n)
 	}
-	if s.Doubt == "" && slices.ContainsFunc(r.Nodes, func(n FenceNodeReport) bool { return n.Method == fence.ByAdministrator }) {
+	if s.SplitBrainRisk == "" && slices.ContainsFunc(r.Nodes, func(n FenceNodeReport) bool { return n.Method == fence.ByAdministrator }) {
 		r.Notes = append(r.Notes, "'fence confirm' is needed where the nodes that would remain are no majority")
 	}
-	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), snapshot.FailIfDamaged(q, s))
+	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), failIfDamaged(q, s))
 }
 
 // OfNode returns what would prove the death of a node, and how far its fencing is.
-func OfNode(s *snapshot.State, c fence.Config, node string) FenceNodeReport {
+func OfNode(s *snapshot.Snapshot, c fence.Config, node string) FenceNodeReport {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
 	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Step: s.FenceStep(node)}
 	if s.ManagerDamaged() || s.LRMDamaged(node) {
@@ -98,12 +98,12 @@ func OfNode(s *snapshot.State, c fence.Config, node string) FenceNodeReport {
 	if record, ok := s.Manager.Fencing[node]; ok {
 		n.Last = &record
 	}
-	n.Unguarded, n.Waiting, n.Confirmed = s.Unguarded(node), s.WaitingByNode()[node], s.Confirmation(node)
+	n.Unguarded, n.Waiting, n.Confirmed = s.Unprotected(node), s.WaitingByNode()[node], s.Confirmation(node)
 	return n
 }
 
 // fenceNotes returns what limits fencing in the whole cluster.
-func fenceNotes(s *snapshot.State, c fence.Config) []string {
+func fenceNotes(s *snapshot.Snapshot, c fence.Config) []string {
 	var notes []string
 	switch {
 	case s.ManagerDamaged(): // nothing is known of the master
@@ -113,7 +113,7 @@ func fenceNotes(s *snapshot.State, c fence.Config) []string {
 		notes = append(notes, "there is no active master")
 	case s.Manager.Promise == 0:
 		notes = append(notes, fmt.Sprintf("the master on %s fences a node only by waiting for its lock", s.Manager.MasterNode))
-	case len(s.Nodes()) > 1 && !slices.ContainsFunc(s.Nodes(), func(node string) bool {
+	case len(s.ManagedNodes()) > 1 && !slices.ContainsFunc(s.ManagedNodes(), func(node string) bool {
 		return node != s.Manager.MasterNode && (runsGoStack(s, node) || s.LRMDamaged(node))
 	}):
 		notes = append(notes, fmt.Sprintf("if %s is lost, a master of the Perl stack follows: that takes up to 180 s", s.Manager.MasterNode))
@@ -122,8 +122,8 @@ func fenceNotes(s *snapshot.State, c fence.Config) []string {
 	if c.StartAlone && !c.Corosync.Agreed() {
 		notes = append(notes, fmt.Sprintf("with 'start-alone: 1', a node that boots alone goes on after %d s, although its files may be old", ha.LockLifetime))
 	}
-	if s.Doubt != "" {
-		notes = append(notes, "recovery is "+s.DoubtNote())
+	if s.SplitBrainRisk != "" {
+		notes = append(notes, "recovery is "+s.SplitBrainNote())
 	}
 	switch {
 	case c.Devices == nil:
@@ -137,10 +137,10 @@ func fenceNotes(s *snapshot.State, c fence.Config) []string {
 }
 
 // timeoutNotes says why nodes have longer timeouts than the fast profile begins with.
-func timeoutNotes(s *snapshot.State, c fence.Config) (notes []string) {
+func timeoutNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 	hang := c.Corosync.Hang(0)
 	least := ha.LeastClientTimeout(hang)
-	if slices.ContainsFunc(s.Nodes(), func(node string) bool {
+	if slices.ContainsFunc(s.ManagedNodes(), func(node string) bool {
 		t := s.LRMs[node].Promised()
 		return t.Client == least && t.Grace < ha.DefaultGrace
 	}) {
@@ -150,12 +150,12 @@ func timeoutNotes(s *snapshot.State, c fence.Config) (notes []string) {
 }
 
 // isolationNotes says what `on-isolation: stop` does on the nodes.
-func isolationNotes(s *snapshot.State, c fence.Config) (notes []string) {
+func isolationNotes(s *snapshot.Snapshot, c fence.Config) (notes []string) {
 	if !c.Isolation.Stop {
 		return nil
 	}
 	nodes := map[string][]string{}
-	for _, node := range s.Nodes() {
+	for _, node := range s.ManagedNodes() {
 		text := "the LRM does not know it, so the node is reset"
 		if lrm := s.LRMs[node]; doctor.StopsOnIsolation(lrm) {
 			survived, stopped := c.Isolation.Outage(cmp.Or(lrm.Promised(), ha.DefaultTimeouts))
@@ -170,7 +170,7 @@ func isolationNotes(s *snapshot.State, c fence.Config) (notes []string) {
 }
 
 // runsGoStack reports whether the LRM of a node writes any key that the Perl stack does not have.
-func runsGoStack(s *snapshot.State, node string) bool {
+func runsGoStack(s *snapshot.Snapshot, node string) bool {
 	lrm := s.LRMs[node]
 	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
 }
@@ -191,7 +191,7 @@ var ways = map[fence.Method]way{
 const fallbackColumn = "if devices fail"
 
 // fenceText formats a report for people.
-func fenceText(s *snapshot.State, r FenceStatusReport, o cmdline.TableOptions) string {
+func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions) string {
 	var rows []cmdline.Row
 	var steps, results, exposed, unusable []string
 	legend := []string{
@@ -256,9 +256,9 @@ func secondsOrManual(seconds ha.Epoch) string {
 }
 
 // hardwareMasters says which nodes could fence by hardware. Those with the Perl stack cannot.
-func hardwareMasters(s *snapshot.State) string {
+func hardwareMasters(s *snapshot.Snapshot) string {
 	var able, unable []string
-	for _, node := range s.Nodes() {
+	for _, node := range s.ManagedNodes() {
 		if s.LRMs[node].HardwareFencing {
 			able = append(able, node)
 		} else if !s.LRMDamaged(node) {
@@ -268,7 +268,7 @@ func hardwareMasters(s *snapshot.State) string {
 	switch {
 	case len(able) == 0:
 		return "no node has reported yet that it can use devices"
-	case len(unable) == 0 && len(able) < len(s.Nodes()):
+	case len(unable) == 0 && len(able) < len(s.ManagedNodes()):
 		return "as master, " + strings.Join(able, " and ") + " can use devices"
 	case len(unable) == 0:
 		return "every node can use devices as master"

@@ -14,7 +14,7 @@ func TestStatusSaysWhichOutageTheGuestsSurvive(t *testing.T) {
 	ours := func(t ha.Timeouts) *ha.LRMStatus {
 		return &ha.LRMStatus{Guests: map[ha.SID]ha.Presence{}, Watchdog: t, Promise: ha.PromiseKey(t)}
 	}
-	s := &snapshot.State{
+	s := &snapshot.Snapshot{
 		Manager: &ha.ManagerStatus{NodeStatus: map[string]ha.NodeState{"n1": ha.NodeOnline, "n2": ha.NodeOnline, "n3": ha.NodeOnline}},
 		LRMs:    map[string]*ha.LRMStatus{"n1": ours(ha.DefaultTimeouts), "n2": ours(ha.Timeouts{Client: 29, Device: 5}), "n3": {}},
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -99,11 +100,12 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 		return r, err
 	}
 	quiet := q.Quietly() // the same warnings would fill the journal
-	s, cluster, err := Monitored(ctx, quiet)
+	cluster, err := readMonitored(ctx, quiet)
 	if err != nil {
 		return r, err
 	}
 	r.Cluster = cluster
+	s := cluster.Snapshot
 	for _, damage := range s.Damaged {
 		note(metrics.PartStatus, damage)
 	}
@@ -115,20 +117,15 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 }
 
 // readFencing adds the votes, and what "fence status" tells of each node.
-func readFencing(ctx context.Context, q *cli.Query, s *snapshot.State, r *metrics.Reading) error {
+func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
 	c, err := ReadConfig(ctx, q)
 	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
 		return err
 	}
-	members, err := q.Nodes(ctx)
-	if err != nil {
-		return err
-	}
+	members := slices.Sorted(maps.Keys(s.Members))
 	if len(members) > 0 {
 		r.Votes = &metrics.Votes{}
-		r.Votes.Present, r.Votes.Needed = c.Corosync.Quorum(func(node string) bool {
-			return slices.ContainsFunc(r.Cluster.Nodes, func(n metrics.Node) bool { return n.Name == node && n.Online })
-		}, members)
+		r.Votes.Present, r.Votes.Needed = c.Corosync.Quorum(func(node string) bool { return s.Online[node] }, members)
 	}
 	if !s.IsManaged() || s.IsDisarmed() {
 		return nil // nobody would be fenced
@@ -136,17 +133,17 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.State, r *metric
 	if c.Mode.UsesDevices() {
 		ReviewDevices(ctx, q, &c)
 	}
-	for _, node := range s.Nodes() {
+	for _, node := range s.ManagedNodes() {
 		if !s.LRMDamaged(node) {
 			n := OfNode(s, c, node)
-			r.Proofs = append(r.Proofs, metrics.Proof{Estimate: n.Estimate, Promise: n.Promise})
+			r.Estimates = append(r.Estimates, metrics.FenceEstimate{Estimate: n.Estimate, SelfFenceTimeout: n.Promise})
 		}
 	}
 	return nil
 }
 
 // readLosses adds what "simulate --each" tells.
-func readLosses(ctx context.Context, q *cli.Query, s *snapshot.State, r *metrics.Reading) error {
+func readLosses(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
 	predictor, err := q.Predictor(ctx)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/pmxcfsio"
@@ -124,7 +125,7 @@ func editedPolicies(ctx context.Context, q *cli.Query, p cmdline.Params, edit fu
 	text, err := file.Write()
 	if len(text) > pmxcfsio.MaxFileSize {
 		return nil, platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: use a tag in place of long lists",
-			cli.Path(pmxcfsio.PoliciesFile), len(text), pmxcfsio.MaxFileSize)
+			snapshot.Path(pmxcfsio.PoliciesFile), len(text), pmxcfsio.MaxFileSize)
 	}
 	return text, err
 }

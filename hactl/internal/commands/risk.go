@@ -11,6 +11,7 @@ import (
 	"pveha/hactl/cmdline"
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
 	"pveha/internal/platform"
 	"pveha/pmxcfsio"
 )
@@ -152,7 +153,7 @@ func editRisks(ctx context.Context, e *cli.Edit, change func(*risks.File) ([]byt
 			return err
 		}
 		if len(text) > pmxcfsio.MaxFileSize {
-			return platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: give a shorter reason", cli.Path(pmxcfsio.RisksFile), len(text), pmxcfsio.MaxFileSize)
+			return platform.Errorf("%s would have %d bytes, and {pmxcfs} allows %d: give a shorter reason", snapshot.Path(pmxcfsio.RisksFile), len(text), pmxcfsio.MaxFileSize)
 		}
 		return e.Editor.Write(ctx, pmxcfsio.RisksFile, text)
 	})

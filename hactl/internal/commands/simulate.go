@@ -12,6 +12,7 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
+	"pveha/hactl/internal/snapshot"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -74,7 +75,7 @@ func predict(ctx context.Context, q *cli.Query, option string, nodes []string) (
 	case option == "maintenance":
 		return predictor.Maintain(nodes[0])
 	}
-	dc, err := cli.ReadConfig(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
+	dc, err := snapshot.ReadConfig(ctx, q.Files, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,7 @@ func runStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	case json:
 		return statusJSON(ctx, q)
 	}
-	s, err := snapshot.Read(ctx, q)
+	s, err := q.Snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -90,10 +90,10 @@ func runStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		b.WriteString(line.kind + " " + inert.Line(line.text) + "\n")
 	}
 	fmt.Fprint(q.Stdio.Out, b.String())
-	for _, rule := range s.Ignored {
+	for _, rule := range s.IgnoredRules {
 		fmt.Fprintln(q.Stdio.Err, rule) // not on standard output, whose format scripts know
 	}
-	if err := snapshot.FailIfDamaged(q, s); err != nil || !p.Flag("verbose") {
+	if err := failIfDamaged(q, s); err != nil || !p.Flag("verbose") {
 		return err
 	}
 	return printState(ctx, q)
@@ -159,7 +159,7 @@ func parseObject(data []byte) (object, error) {
 type statusLine struct{ kind, text string }
 
 // statusLines returns the status as text.
-func statusLines(s *snapshot.State) []statusLine {
+func statusLines(s *snapshot.Snapshot) []statusLine {
 	quorum := "OK"
 	if !s.Quorate {
 		quorum = fmt.Sprintf("No quorum on node '%s'!", s.Node)
@@ -178,7 +178,7 @@ func statusLines(s *snapshot.State) []statusLine {
 		lines = append(lines, statusLine{"cluster", text})
 	}
 	lines = slices.Concat(lines, alarmLines(s), fenceLines(s))
-	for _, node := range s.Nodes() {
+	for _, node := range s.ManagedNodes() {
 		lines = append(lines, statusLine{"lrm", lrmText(s, node)})
 	}
 	for _, service := range s.ServiceList() {
@@ -188,7 +188,7 @@ func statusLines(s *snapshot.State) []statusLine {
 }
 
 // fencingText returns the text about fencing.
-func fencingText(s *snapshot.State) string {
+func fencingText(s *snapshot.Snapshot) string {
 	r := fencingReport(s)
 	mode := ""
 	if r.ResourceMode != "" {
@@ -198,7 +198,7 @@ func fencingText(s *snapshot.State) string {
 }
 
 // lrmText returns the text about the LRM of a node.
-func lrmText(s *snapshot.State, node string) string {
+func lrmText(s *snapshot.Snapshot, node string) string {
 	lrm := s.LRMs[node]
 	if lrm.Timestamp == 0 {
 		return node + " (unable to read lrm status)"
@@ -208,7 +208,7 @@ func lrmText(s *snapshot.State, node string) string {
 }
 
 // alarmLines returns the lines of "status" about the wait, and about guests that are misplaced or delayed.
-func alarmLines(s *snapshot.State) (lines []statusLine) {
+func alarmLines(s *snapshot.Snapshot) (lines []statusLine) {
 	if s.Isolation != nil {
 		lines = append(lines, statusLine{"isolated", s.Node + " (" + doctor.IsolationText(s.Isolation, s.Now) + ")"})
 	}
@@ -232,11 +232,11 @@ func alarmLines(s *snapshot.State) (lines []statusLine) {
 
 // fenceLines returns the lines of "status" about nodes that are lost. Scripts search the status for
 // words, so a healthy cluster has none, however it is configured.
-func fenceLines(s *snapshot.State) (lines []statusLine) {
-	devices := s.Settings != nil && s.Settings.Fencing.UsesDevices()
-	nodes := s.WithWaiting(s.Nodes())
-	if s.Doubt != "" && slices.ContainsFunc(nodes, func(node string) bool { return lost(s, node) }) {
-		lines = append(lines, statusLine{"fence", s.DoubtNote()})
+func fenceLines(s *snapshot.Snapshot) (lines []statusLine) {
+	devices := s.Datacenter != nil && s.Datacenter.Fencing.UsesDevices()
+	nodes := s.WithWaiting(s.ManagedNodes())
+	if s.SplitBrainRisk != "" && slices.ContainsFunc(nodes, func(node string) bool { return lost(s, node) }) {
+		lines = append(lines, statusLine{"fence", s.SplitBrainNote()})
 	}
 	for _, node := range nodes {
 		if step := s.FenceStep(node); step != "" && (devices || s.Manager.Promise != 0 || s.WaitStep(node) != "") {
@@ -247,7 +247,7 @@ func fenceLines(s *snapshot.State) (lines []statusLine) {
 }
 
 // lost reports whether the master misses a node, or waits for proof that it is off.
-func lost(s *snapshot.State, node string) bool {
+func lost(s *snapshot.Snapshot, node string) bool {
 	state := s.Manager.NodeStatus[node]
 	return state == ha.NodeUnknown || state == ha.NodeFence || s.WaitStep(node) != ""
 }
@@ -257,4 +257,15 @@ func maintenanceQueued(commands []ha.Command, node string) bool {
 	return slices.ContainsFunc(commands, func(c ha.Command) bool {
 		return c.Node == node && (c.Kind == ha.CommandEnableMaintenance || c.Kind == ha.CommandDisableMaintenance)
 	})
+}
+
+// failIfDamaged ends a command that has shown what the other files say.
+func failIfDamaged(q *cli.Query, s *snapshot.Snapshot) error {
+	if len(s.Damaged) == 0 {
+		return nil
+	}
+	for _, e := range s.Damaged {
+		fmt.Fprint(q.Stdio.Err, cli.ErrorText(e))
+	}
+	return cli.ExitError(cli.ExitFailed)
 }

@@ -7,7 +7,6 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/hactl/delay"
-	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
@@ -27,13 +26,13 @@ type StatusReport struct {
 	Fencing         FencingReport          `json:"fencing" doc:"The fencing of nodes."`
 	Nodes           []NodeReport           `json:"nodes" doc:"The nodes that the manager knows, sorted by name."`
 	Services        []ServiceReport        `json:"services" doc:"The services, sorted by ID."`
-	IgnoredRules    []cli.IgnoredRule      `json:"ignored_rules" doc:"Rules that are not applied because a part of them is not understood, in the order of the file."`
+	IgnoredRules    []snapshot.IgnoredRule `json:"ignored_rules" doc:"Rules that are not applied because a part of them is not understood, in the order of the file."`
 	PendingCommands []string               `json:"pending_commands" doc:"Commands that the CRM has not read yet, in order."`
 	DamagedFiles    []snapshot.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
 	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"There from 'cluster shutdown' until the {guests} run again."`
 	Wait            *WaitReport            `json:"wait,omitempty" doc:"There while nodes start no {guest}, because offline nodes may have gone on alone and have newer files."`
 	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} in place of a reset, and is not back in the cluster."`
-	Misplaced       []doctor.Misplaced     `json:"misplaced,omitempty" doc:"{Guests} that run twice, or on a node that does not have their configuration; absent if there are none."`
+	Misplaced       []snapshot.Misplaced   `json:"misplaced,omitempty" doc:"{Guests} that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
 // WaitReport describes a wait for offline nodes.
@@ -115,20 +114,16 @@ func statusJSON(ctx context.Context, q *cli.Query) error {
 	if err := q.Answer.Print(report); err != nil {
 		return err
 	}
-	return snapshot.FailIfDamaged(q, s)
+	return failIfDamaged(q, s)
 }
 
 // statusReport reads the status for programs.
-func statusReport(ctx context.Context, q *cli.Query) (*snapshot.State, *StatusReport, error) {
-	s, err := snapshot.Read(ctx, q)
+func statusReport(ctx context.Context, q *cli.Query) (*snapshot.Snapshot, *StatusReport, error) {
+	s, err := q.Snapshot(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	resources, err := q.Resources(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	report := newStatusReport(s, resources)
+	report := newStatusReport(s)
 	if c := s.Manager.Cluster(); c != nil {
 		report.Cluster = &ClusterReport{Phase: c.Phase, StartAtBoot: c.AtBoot, WaitingFor: c.Awaits}
 	}
@@ -137,7 +132,7 @@ func statusReport(ctx context.Context, q *cli.Query) (*snapshot.State, *StatusRe
 		return nil, nil, err
 	}
 	report.PendingCommands = commands
-	queued := cli.ParseCommands(commands)
+	queued := parseCommands(commands)
 	for i := range report.Nodes {
 		report.Nodes[i].MaintenanceQueued = maintenanceQueued(queued, report.Nodes[i].Node)
 	}
@@ -145,9 +140,9 @@ func statusReport(ctx context.Context, q *cli.Query) (*snapshot.State, *StatusRe
 }
 
 // newStatusReport returns the status for programs.
-func newStatusReport(s *snapshot.State, resources *hacfg.Resources) *StatusReport {
+func newStatusReport(s *snapshot.Snapshot) *StatusReport {
 	r := &StatusReport{
-		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.Ignored,
+		Version: StatusVersion, Node: s.Node, Time: s.Now.Unix(), Quorate: s.Quorate, IgnoredRules: s.IgnoredRules,
 		Fencing:      fencingReport(s),
 		DamagedFiles: s.DamagedFiles(), Misplaced: s.Alarms.Misplaced, Isolation: s.Isolation,
 	}
@@ -164,15 +159,15 @@ func newStatusReport(s *snapshot.State, resources *hacfg.Resources) *StatusRepor
 			Node: s.Manager.MasterNode, State: s.MasterState(),
 			Timestamp: int64(s.Manager.Timestamp), CRS: string(hacfg.SchedulerBasic),
 		}
-		if crs := s.Settings.CRS; crs != nil && crs.Mode != "" {
+		if crs := s.Datacenter.CRS; crs != nil && crs.Mode != "" {
 			r.Master.CRS = string(crs.Mode)
 		}
 	}
-	for _, node := range s.Nodes() {
+	for _, node := range s.ManagedNodes() {
 		r.Nodes = append(r.Nodes, nodeReport(s, node))
 	}
 	for _, line := range s.ServiceList() {
-		service := serviceReport(line, resources.ByID[line.SID])
+		service := serviceReport(line, s.Resources.ByID[line.SID])
 		if s.Manager.Proofs != nil {
 			service.Guarded = new(s.Manager.Guarded(line.SID))
 		}
@@ -182,28 +177,23 @@ func newStatusReport(s *snapshot.State, resources *hacfg.Resources) *StatusRepor
 	return r
 }
 
-func fencingReport(s *snapshot.State) FencingReport {
+func fencingReport(s *snapshot.Snapshot) FencingReport {
+	r := FencingReport{State: s.FencingState(), CRMWatchdog: "active"}
 	switch disarm := s.Manager.Disarm; {
 	case s.ManagerDamaged():
-		return FencingReport{State: snapshot.Unknown, CRMWatchdog: snapshot.Unknown}
+		r.CRMWatchdog = snapshot.Unknown
 	case disarm != nil:
-		r := FencingReport{
-			State: cmp.Or(string(disarm.State), "unknown"), ResourceMode: cmp.Or(string(disarm.Mode), "unknown"),
-			CRMWatchdog: "active",
-		}
-		if r.State == string(ha.Disarmed) {
+		r.ResourceMode = cmp.Or(string(disarm.Mode), snapshot.Unknown)
+		if disarm.State == ha.Disarmed {
 			r.CRMWatchdog = "released"
 		}
-		return r
-	case s.Manager.Extra["disarm"] != nil: // in an unknown shape
-		return FencingReport{State: "unknown", CRMWatchdog: "active"}
-	case s.IsManaged():
-		return FencingReport{State: "armed", CRMWatchdog: "active"}
+	case r.State == "standby":
+		r.CRMWatchdog = "standby"
 	}
-	return FencingReport{State: "standby", CRMWatchdog: "standby"}
+	return r
 }
 
-func nodeReport(s *snapshot.State, node string) NodeReport {
+func nodeReport(s *snapshot.Snapshot, node string) NodeReport {
 	lrm := s.LRMs[node]
 	r := NodeReport{
 		Node: node, State: string(s.Manager.NodeStatus[node]),

@@ -147,7 +147,7 @@ func ended(ctx context.Context) error {
 // watchLines returns the lines of the status without timestamps, which change all the
 // time. An error is returned as a line, too.
 func watchLines(ctx context.Context, q *cli.Query) []string {
-	s, err := snapshot.Read(ctx, q.Quietly())
+	s, err := q.Quietly().Snapshot(ctx)
 	if err != nil {
 		return []string{"error " + strings.TrimSpace(cli.ErrorText(err))}
 	}
@@ -155,7 +155,7 @@ func watchLines(ctx context.Context, q *cli.Query) []string {
 	for _, line := range statusLines(s) {
 		lines = append(lines, line.kind+" "+withoutTime(line))
 	}
-	for _, rule := range s.Ignored {
+	for _, rule := range s.IgnoredRules {
 		lines = append(lines, rule.String())
 	}
 	return lines
@@ -188,7 +188,7 @@ const (
 func screen(ctx context.Context, q *cli.Query) string {
 	columns, rows := q.Stdio.Terminal.Size()
 	var lines []string
-	s, err := snapshot.Read(ctx, q.Quietly())
+	s, err := q.Quietly().Snapshot(ctx)
 	if err != nil {
 		lines = []string{"", "The cluster cannot be read: " + strings.TrimSpace(cli.ErrorText(err))}
 	} else {
@@ -214,18 +214,18 @@ func screen(ctx context.Context, q *cli.Query) string {
 }
 
 // display returns the status as tables, line by line.
-func display(s *snapshot.State, o cmdline.TableOptions) []string {
+func display(s *snapshot.Snapshot, o cmdline.TableOptions) []string {
 	var lines []string
 	for _, line := range statusLines(s) {
 		if slices.Contains([]string{"quorum", "damaged", "master", "fencing", "waiting", "misplaced", "down"}, line.kind) {
 			lines = append(lines, line.kind+": "+line.text)
 		}
 	}
-	for _, rule := range s.Ignored {
+	for _, rule := range s.IgnoredRules {
 		lines = append(lines, rule.String())
 	}
 	var nodes, services []cmdline.Row
-	for _, node := range s.Nodes() {
+	for _, node := range s.ManagedNodes() {
 		r := nodeReport(s, node)
 		nodes = append(nodes, cmdline.Row{
 			"node": r.Node, "state": r.State, "lrm": r.LRM, "watchdog": r.Watchdog, "services": r.ActiveServices,

@@ -34,7 +34,7 @@ type Progress struct {
 // Until calls check once a second until the request is done or has failed, or until the
 // timeout. It prints the progress with the seconds passed. It keeps trying if the
 // cluster cannot be read for a while.
-func Until(ctx context.Context, q *cli.Query, p cmdline.Params, check func(s *snapshot.State, waited time.Duration) Progress) error {
+func Until(ctx context.Context, q *cli.Query, p cmdline.Params, check func(s *snapshot.Snapshot, waited time.Duration) Progress) error {
 	if !p.Has("timeout") {
 		return AtMost(ctx, q, nil, check)
 	}
@@ -43,7 +43,7 @@ func Until(ctx context.Context, q *cli.Query, p cmdline.Params, check func(s *sn
 }
 
 // AtMost is Until with a limit; nil for none.
-func AtMost(ctx context.Context, q *cli.Query, limit *time.Duration, check func(s *snapshot.State, waited time.Duration) Progress) error {
+func AtMost(ctx context.Context, q *cli.Query, limit *time.Duration, check func(s *snapshot.Snapshot, waited time.Duration) Progress) error {
 	start := q.Clock.Now()
 	var told []string
 	for {
@@ -66,8 +66,8 @@ func AtMost(ctx context.Context, q *cli.Query, limit *time.Duration, check func(
 	}
 }
 
-func checkOnce(ctx context.Context, q *cli.Query, waited time.Duration, check func(*snapshot.State, time.Duration) Progress) Progress {
-	s, err := snapshot.ReadIntact(ctx, q.Quietly())
+func checkOnce(ctx context.Context, q *cli.Query, waited time.Duration, check func(*snapshot.Snapshot, time.Duration) Progress) Progress {
+	s, err := q.Quietly().IntactSnapshot(ctx)
 	if err != nil {
 		return Progress{Lines: []string{"the cluster cannot be read: " + strings.TrimSpace(cli.ErrorText(err))}}
 	}
@@ -105,6 +105,6 @@ var Options = []cmdline.Option{
 const NotTaken = "the CRM has not taken the command yet"
 
 // Refused is the error for a command that the master has taken, and that has had no effect.
-func Refused(s *snapshot.State) error {
+func Refused(s *snapshot.Snapshot) error {
 	return fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.Manager.MasterNode)
 }

@@ -10,7 +10,6 @@ import (
 	"pveha/crm/nodestate"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
-	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
 	"pveha/watchdogmux/drill"
@@ -106,7 +105,7 @@ func readyForDrill(ctx context.Context, q *cli.Query) (drill.Armed, error) {
 
 // canSpareNode returns why HA needs this node, or nil.
 func canSpareNode(ctx context.Context, q *cli.Query) error {
-	s, err := snapshot.ReadIntact(ctx, q)
+	s, err := q.IntactSnapshot(ctx)
 	if err != nil || len(s.Services) == 0 && len(s.Manager.ServiceStatus) == 0 {
 		return err // without services no node has an active watchdog
 	}

@@ -15,13 +15,13 @@ func (c *Cluster) accepts(check string, subjects ...string) bool {
 }
 
 // acceptsOffline reports whether a node may be offline. It may not while services depend on it.
-func (c *Cluster) acceptsOffline(n Node) bool {
+func (c *Cluster) acceptsOffline(n node) bool {
 	return !c.dependsOn(n) && c.accepts(risks.NodeOffline, n.Name)
 }
 
 // acceptsTimedWait reports whether the wait for offline nodes is accepted for every node that waits.
 func (c *Cluster) acceptsTimedWait() bool {
-	return !slices.ContainsFunc(c.Waiting, func(node string) bool { return !c.accepts(risks.TimedWait, node) })
+	return !slices.ContainsFunc(c.Alarms.Waiting, func(node string) bool { return !c.accepts(risks.TimedWait, node) })
 }
 
 // acceptsIgnoredRules reports whether rules may be ignored. For a rule whose header is not understood, "doctor"
@@ -48,7 +48,7 @@ func acceptedRisks(r *Reading, out *samples) {
 	if c.acceptsIgnoredRules() {
 		out.add(1, risks.RuleNotUnderstood, "cluster/"+r.Name)
 	}
-	for _, n := range c.Nodes {
+	for _, n := range c.nodes {
 		if c.acceptsOffline(n) {
 			out.add(1, risks.NodeOffline, nodeID(n.Name))
 		}
@@ -56,7 +56,7 @@ func acceptedRisks(r *Reading, out *samples) {
 			out.add(1, risks.Clocks, nodeID(n.Name))
 		}
 	}
-	for _, s := range c.Services {
+	for _, s := range c.services {
 		if s.State == notFound && c.accepts(risks.NoGuest, string(s.SID)) {
 			out.add(1, risks.NoGuest, guestID(s.SID))
 		}

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"pveha/cfgparse/risks"
+	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 )
 
@@ -94,8 +95,8 @@ func (c *Cluster) Check() Verdict {
 	} else { // the files are those of the last quorum
 		list.add(Critical, "no quorum on "+c.Node)
 	}
-	if len(c.Damaged) > 0 {
-		list.add(Unknown, "damaged", c.Damaged...)
+	for _, file := range c.DamagedFiles() {
+		list.add(Unknown, "damaged", file.String())
 	}
 	slices.SortStableFunc(list, func(a, b finding) int { return cmp.Compare(b.level.weight(), a.level.weight()) })
 	v := Verdict{data: c.performanceData()}
@@ -113,47 +114,48 @@ func (c *Cluster) Check() Verdict {
 }
 
 func (c *Cluster) checkAlarms(list *findings) {
-	if c.Outage != "" {
-		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.Outage)
+	if c.ClusterText() != "" {
+		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "the cluster "+c.ClusterText())
 	}
-	for _, guest := range c.Twice {
+	twice, strays := c.misplaced()
+	for _, guest := range twice {
 		list.add(Critical, "runs twice", guest)
 	}
-	for _, guest := range c.Strays {
+	for _, guest := range strays {
 		list.add(Critical, "runs without its configuration", guest)
 	}
 	switch {
-	case c.Waiting == nil || !c.inUse():
-	case c.Answer.Timed:
-		list.warn(c.acceptsTimedWait(), c.Answer.Wait())
+	case c.Alarms.Waiting == nil || !c.inUse():
+	case c.Alarms.Answer.Timed:
+		list.warn(c.acceptsTimedWait(), c.Alarms.Answer.Wait())
 	default:
-		list.add(Critical, c.Answer.Wait())
+		list.add(Critical, c.Alarms.Answer.Wait())
 	}
 }
 
 func (c *Cluster) checkMaster(list *findings) {
 	switch {
-	case c.ManagerDamaged:
-	case c.Fencing == "unknown":
+	case c.ManagerDamaged():
+	case c.FencingState() == "unknown":
 		list.add(Unknown, "the state of fencing is not understood")
 	case c.disarmed():
-		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "HA is "+c.Fencing)
-	case !c.inUse(), c.Waiting != nil: // nodes that wait make no master
-	case c.Master == "":
+		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "HA is "+c.FencingState())
+	case !c.inUse(), c.Alarms.Waiting != nil: // nodes that wait make no master
+	case c.masterNode() == "":
 		list.add(Critical, "no master")
-	case c.MasterSign.Old:
-		list.add(Critical, fmt.Sprintf("master %s is silent for %d s", c.Master, c.MasterSign.Age))
-	case c.MasterSign.Early:
-		list.warn(c.accepts(risks.Clocks, c.Master), "clock is ahead", c.Master)
+	case c.masterHeartbeat().Old:
+		list.add(Critical, fmt.Sprintf("master %s is silent for %d s", c.masterNode(), c.masterHeartbeat().Age))
+	case c.masterHeartbeat().Early:
+		list.warn(c.accepts(risks.Clocks, c.masterNode()), "clock is ahead", c.masterNode())
 	}
-	if c.IgnoredRules > 0 {
-		list.warn(c.acceptsIgnoredRules(), fmt.Sprintf("rules that are not applied: %d", c.IgnoredRules))
+	if len(c.IgnoredRules) > 0 {
+		list.warn(c.acceptsIgnoredRules(), fmt.Sprintf("rules that are not applied: %d", len(c.IgnoredRules)))
 	}
 }
 
 func (c *Cluster) checkNodes(list *findings) {
 	inUse := c.inUse()
-	for _, n := range c.Nodes {
+	for _, n := range c.nodes {
 		level := Warning
 		if c.dependsOn(n) {
 			level = Critical
@@ -161,17 +163,17 @@ func (c *Cluster) checkNodes(list *findings) {
 		switch lrm := n.LRM; {
 		case n.State == ha.NodeFence:
 			list.add(Critical, "being fenced", n.Name)
-		case inUse && slices.Contains(c.Answer.Awaits, n.Name): // told with the wait
+		case inUse && slices.Contains(c.Alarms.Answer.Awaits, n.Name): // told with the wait
 		case !n.Online && c.dependsOn(n):
 			list.add(Critical, "offline", n.Name)
 		case !n.Online:
 			list.warn(c.acceptsOffline(n), "offline", n.Name)
 		case lrm == nil || lrm.Damaged || !inUse:
-		case !lrm.Sign.alive() && !slices.Contains(c.Waiting, n.Name):
+		case !lrm.heartbeat.alive() && !slices.Contains(c.Alarms.Waiting, n.Name):
 			list.add(level, "LRM is silent", n.Name)
 		case lrm.State == ha.LRMLostAgentLock:
 			list.add(Critical, "LRM has lost its lock", n.Name)
-		case lrm.Sign.Early && (n.Name != c.Master || !c.MasterSign.Early):
+		case lrm.heartbeat.Early && (n.Name != c.masterNode() || !c.masterHeartbeat().Early):
 			list.warn(c.accepts(risks.Clocks, n.Name), "clock is ahead", n.Name)
 		case n.State == ha.NodeMaintenance:
 			list.add(OK, "in maintenance", n.Name)
@@ -180,16 +182,16 @@ func (c *Cluster) checkNodes(list *findings) {
 }
 
 func (c *Cluster) checkServices(list *findings) {
-	for _, s := range c.Services {
+	for _, s := range c.services {
 		switch level, known := serviceStates[s.State]; {
-		case c.ManagerDamaged && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // told with their cause
+		case c.ManagerDamaged() && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // told with their cause
 		case !known || level == Unknown:
 			list.add(Unknown, "state not understood", string(s.SID))
 		case s.State == notFound:
 			list.warn(c.accepts(risks.NoGuest, string(s.SID)), s.State, string(s.SID))
 		case level != OK:
 			list.add(level, s.State, string(s.SID))
-		case s.Waited >= ha.LongWait:
+		case s.Delay.Down && s.Delay.Seconds >= ha.LongWait:
 			list.add(Critical, "down and waiting", string(s.SID))
 		default:
 			c.checkRunning(list, s)
@@ -198,27 +200,27 @@ func (c *Cluster) checkServices(list *findings) {
 }
 
 // checkRunning adds each warning about a service in a good state, so that an accepted one hides no other.
-func (c *Cluster) checkRunning(list *findings, s Service) {
+func (c *Cluster) checkRunning(list *findings, s snapshot.Service) {
 	sid := string(s.SID)
-	if s.Ailing {
+	if _, unhealthy := c.Alarms.Unhealthy[s.SID]; unhealthy {
 		list.warn(c.accepts(risks.HealthFails, sid, s.Node), "health check fails", sid)
 	}
-	if c.exposed(s) {
+	if c.runsUnprotected(s) {
 		list.warn(c.accepts(risks.Unguarded, sid, s.Node), "not guarded by the watchdog", sid)
 	}
 }
 
 func (c *Cluster) summary() string {
-	text := fmt.Sprintf("%d of %d nodes online", c.online(), len(c.Nodes))
+	text := fmt.Sprintf("%d of %d nodes online", c.online(), len(c.nodes))
 	if !c.inUse() {
 		return text + ", no resources to manage"
 	}
-	started := c.count(func(s Service) bool { return s.State == "started" })
-	return fmt.Sprintf("%s, master %s, %d of %d services started", text, c.Master, started, len(c.Services))
+	started := c.count(func(s snapshot.Service) bool { return s.State == "started" })
+	return fmt.Sprintf("%s, master %s, %d of %d services started", text, c.masterNode(), started, len(c.services))
 }
 
 func (c *Cluster) online() (online int) {
-	for _, n := range c.Nodes {
+	for _, n := range c.nodes {
 		if n.Online {
 			online++
 		}
@@ -226,8 +228,8 @@ func (c *Cluster) online() (online int) {
 	return online
 }
 
-func (c *Cluster) count(is func(Service) bool) (n int) {
-	for _, s := range c.Services {
+func (c *Cluster) count(is func(snapshot.Service) bool) (n int) {
+	for _, s := range c.services {
 		if is(s) {
 			n++
 		}
@@ -238,23 +240,23 @@ func (c *Cluster) count(is func(Service) bool) (n int) {
 // performanceData always has the same labels in the same order, as graphing tools need it. U is a
 // value that is not known.
 func (c *Cluster) performanceData() []string {
-	current := c.Quorate && !c.ManagerDamaged
-	services := func(label string, known bool, is func(Service) bool) string {
+	current := c.Quorate && !c.ManagerDamaged()
+	services := func(label string, known bool, is func(snapshot.Service) bool) string {
 		if !known {
 			return label + "=U"
 		}
-		return fmt.Sprintf("%s=%d;;;0;%d", label, c.count(is), len(c.Services))
+		return fmt.Sprintf("%s=%d;;;0;%d", label, c.count(is), len(c.services))
 	}
 	age := "master_age=U"
-	if current && c.MasterSign.Given && c.inUse() {
-		age = fmt.Sprintf("master_age=%ds", c.MasterSign.Age)
+	if current && c.masterHeartbeat().Given && c.inUse() {
+		age = fmt.Sprintf("master_age=%ds", c.masterHeartbeat().Age)
 	}
 	return []string{
-		fmt.Sprintf("nodes_online=%d;;;0;%d", c.online(), len(c.Nodes)),
-		services("started", current, func(s Service) bool { return s.State == "started" }),
-		services("error", current, func(s Service) bool { return s.State == "error" }),
-		services("recovering", current, func(s Service) bool { return serviceStates[s.State] == Critical && s.State != "error" }),
-		services("unguarded", current && c.KeepsGuards, c.exposed),
+		fmt.Sprintf("nodes_online=%d;;;0;%d", c.online(), len(c.nodes)),
+		services("started", current, func(s snapshot.Service) bool { return s.State == "started" }),
+		services("error", current, func(s snapshot.Service) bool { return s.State == "error" }),
+		services("recovering", current, func(s snapshot.Service) bool { return serviceStates[s.State] == Critical && s.State != "error" }),
+		services("unguarded", current && c.tracksProtection(), c.runsUnprotected),
 		age,
 	}
 }

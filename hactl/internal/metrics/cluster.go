@@ -3,80 +3,106 @@
 package metrics
 
 import (
+	"maps"
 	"slices"
 
 	"pveha/cfgparse/risks"
-	"pveha/hactl/delay"
+	"pveha/hactl/internal/snapshot"
 	"pveha/internal/ha"
 )
 
-// Cluster is the status as one node sees it.
+// Cluster evaluates a snapshot for monitoring.
 type Cluster struct {
-	Node    string // that sees it
-	Quorate bool
-	// Damaged describes each status file that cannot be parsed. With ManagerDamaged nothing is known
-	// of the master, of fencing, and of the states of nodes and services.
-	Damaged        []string
-	ManagerDamaged bool
-	Master         string // the current or the last one; "": there has been none
-	MasterSign     Sign
-	Fencing        string // armed, standby, disarming, disarmed, unknown
-	Outage         string // how far a shutdown of the whole cluster is, or the start after it; "": there is none
-	KeepsGuards    bool   // the master says which services are guarded
-	IgnoredRules   int
-	Nodes          []Node
-	Services       []Service
-	// Waiting has the nodes that start no guest while those in Answer are offline.
-	Waiting []string
-	Answer  ha.Answer
-	// Twice and Strays describe the guests that run on two nodes, and on one that lacks their configuration.
-	Twice, Strays []string
-	Risks         *risks.File // the accepted warnings; nil: none
+	*snapshot.Snapshot
+	Risks *risks.File // the accepted warnings
+
+	nodes    []node
+	services []snapshot.Service
 }
 
-// Sign is the last sign of life of a daemon: the time in its status.
-type Sign struct {
+// NewCluster evaluates the members of the cluster, and the nodes that only the master still knows.
+func NewCluster(s *snapshot.Snapshot, accepted *risks.File) *Cluster {
+	c := &Cluster{Snapshot: s, Risks: accepted, services: s.ServiceList()}
+	for _, name := range s.WithWaiting(slices.AppendSeq(s.ManagedNodes(), maps.Keys(s.Online))) {
+		n := node{Name: name, Online: s.Online[name], State: s.Manager.NodeStatus[name], Services: s.ActiveServices(name)}
+		if _, listed := s.Members[name]; len(s.Members) > 0 && !listed && n.Services == 0 {
+			continue // the node was deleted, but an idle master never removes it from its status
+		}
+		if lrm := s.LRMs[name]; lrm != nil {
+			n.LRM = &lrmStatus{LRMStatus: lrm, heartbeat: c.heartbeatAt(lrm.Timestamp), Damaged: s.LRMDamaged(name)}
+		}
+		c.nodes = append(c.nodes, n)
+	}
+	return c
+}
+
+func (c *Cluster) heartbeatAt(written ha.Epoch) heartbeat {
+	if written == 0 {
+		return heartbeat{}
+	}
+	age := snapshot.Freshness(c.Now, written)
+	return heartbeat{Given: true, Age: c.Now.Unix() - int64(written), Old: age == snapshot.OldStatus, Early: age == snapshot.DriftStatus}
+}
+
+// masterNode returns the current or the last master, or "" if there has been none.
+func (c *Cluster) masterNode() string {
+	if !c.HasMaster() {
+		return ""
+	}
+	return c.Manager.MasterNode
+}
+
+func (c *Cluster) masterHeartbeat() heartbeat {
+	if !c.HasMaster() {
+		return heartbeat{}
+	}
+	return c.heartbeatAt(c.Manager.Timestamp)
+}
+
+// tracksProtection reports whether the master records which services are watchdog-protected.
+func (c *Cluster) tracksProtection() bool { return c.Manager.Proofs != nil }
+
+// misplaced describes the guests that run twice, and those that run once on a node without their configuration.
+func (c *Cluster) misplaced() (twice, strays []string) {
+	for _, m := range c.Alarms.Misplaced {
+		if m.Twice {
+			twice = append(twice, m.Where())
+		} else {
+			strays = append(strays, m.Where())
+		}
+	}
+	return twice, strays
+}
+
+// heartbeat is the last sign of life of a daemon: the time in its status.
+type heartbeat struct {
 	Given bool
 	Age   int64 // seconds
 	Old   bool  // the daemon is dead or hangs
 	Early bool  // the clocks of the nodes differ
 }
 
-func (s Sign) alive() bool { return s.Given && !s.Old }
+func (s heartbeat) alive() bool { return s.Given && !s.Old }
 
-// Node is a node of the cluster.
-type Node struct {
+// node is a node of the cluster.
+type node struct {
 	Name     string
 	Online   bool         // it is a member now
 	State    ha.NodeState // as the master sees it; "": not known
 	Services int          // that keep it busy
-	LRM      *LRM         // nil: the master does not know the node yet
+	LRM      *lrmStatus   // nil: the master does not know the node yet
 }
 
-// LRM is the status of a node's LRM.
-type LRM struct {
-	State   ha.LRMState
-	Mode    ha.LRMMode
-	Sign    Sign
-	Damaged bool
+// lrmStatus is the status of a node's LRM.
+type lrmStatus struct {
+	*ha.LRMStatus
+	heartbeat heartbeat
+	Damaged   bool
 }
 
 // holdsWatchdog is true also if the clock of the node is ahead, for which "status" says "standby".
-func (l *LRM) holdsWatchdog() bool {
-	return l.Sign.alive() && (l.State == ha.LRMActive || l.State == ha.LRMMaintenance)
-}
-
-// Service is a resource, or an entry of the master.
-type Service struct {
-	SID       ha.SID
-	Node      string // "": not known
-	State     string // as "status" shows it
-	Unguarded bool
-	// WaitsFor is set while its guest is down and waits, which it has done for Waited seconds.
-	WaitsFor ha.WaitKind
-	Waited   int64
-	Delay    delay.Delay // for any reason
-	Ailing   bool        // its health check fails
+func (l *lrmStatus) holdsWatchdog() bool {
+	return l.heartbeat.alive() && (l.State == ha.LRMActive || l.State == ha.LRMMaintenance)
 }
 
 // notFound is the state of a resource that has no guest.
@@ -95,18 +121,18 @@ var serviceStates = map[string]Level{
 
 // inUse reports whether there is a service that needs a master. Without one the daemons may rest.
 func (c *Cluster) inUse() bool {
-	return slices.ContainsFunc(c.Services, func(s Service) bool { return s.State != "ignored" && s.State != notFound })
+	return slices.ContainsFunc(c.services, func(s snapshot.Service) bool { return s.State != "ignored" && s.State != notFound })
 }
 
 func (c *Cluster) disarmed() bool {
-	return c.Fencing == string(ha.Disarming) || c.Fencing == string(ha.Disarmed)
+	return c.FencingState() == string(ha.Disarming) || c.FencingState() == string(ha.Disarmed)
 }
 
 // dependsOn reports whether a node has services that HA is to keep running.
-func (c *Cluster) dependsOn(n Node) bool { return n.Services > 0 && !c.disarmed() }
+func (c *Cluster) dependsOn(n node) bool { return n.Services > 0 && !c.disarmed() }
 
-// exposed reports whether a service runs and would not be recovered without a device or a person.
+// runsUnprotected reports whether a service runs and would not be recovered without a device or a person.
 // On its way up each service is unguarded for a moment, and all are while the stack is disarmed.
-func (c *Cluster) exposed(s Service) bool {
-	return s.Unguarded && s.State == "started" && !c.disarmed()
+func (c *Cluster) runsUnprotected(s snapshot.Service) bool {
+	return c.tracksProtection() && s.Status.State != "" && !s.Status.Guarded && s.State == "started" && !c.disarmed()
 }

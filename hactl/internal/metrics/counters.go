@@ -64,7 +64,7 @@ func withKeys[K ~string, V any](expected []K, m map[K]V) []K {
 func collectFences(r *Reading, c *counters.Counts, out *samples) {
 	var nodes []string
 	if r.Cluster != nil {
-		for _, n := range r.Cluster.Nodes {
+		for _, n := range r.Cluster.nodes {
 			nodes = append(nodes, n.Name)
 		}
 	}
@@ -79,7 +79,7 @@ func collectFences(r *Reading, c *counters.Counts, out *samples) {
 func (r *Reading) byGuest(counts map[ha.SID]uint64, out *samples) {
 	var here []ha.SID
 	if r.Cluster != nil {
-		for _, s := range r.Cluster.Services {
+		for _, s := range r.Cluster.services {
 			if s.Node == r.Node {
 				here = append(here, s.SID)
 			}

@@ -9,8 +9,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// metrics is the table of all metrics. Their names and labels are interface.
-var metrics = slices.Concat(ownMetrics, clusterMetrics, nodeMetrics, serviceMetrics, daemonMetrics)
+// allMetrics is the table of all metrics. Their names and labels are interface.
+var allMetrics = slices.Concat(ownMetrics, clusterMetrics, nodeMetrics, serviceMetrics, daemonMetrics)
 
 // ownMetrics are about the node that exports them.
 var ownMetrics = []metric{
@@ -51,24 +51,26 @@ var clusterMetrics = []metric{
 		out.flag(r.Cluster.inUse())
 	}},
 	{"master_up", Gauge, "", manager, "1 if a master has written its status within 30 s.", func(r *Reading, out *samples) {
-		out.flag(r.Cluster.MasterSign.alive())
+		out.flag(r.Cluster.masterHeartbeat().alive())
 	}},
 	{"master_age_seconds", Gauge, "id", manager, "Age of the status of the current or last master.", func(r *Reading, out *samples) {
-		if c := r.Cluster; c.MasterSign.Given {
-			out.add(float64(c.MasterSign.Age), nodeID(c.Master))
+		if c := r.Cluster; c.masterHeartbeat().Given {
+			out.add(float64(c.masterHeartbeat().Age), nodeID(c.masterNode()))
 		}
 	}},
 	{"fencing_state", Gauge, "state", manager, "1 for the state of fencing: armed, standby, disarming, disarmed.", func(r *Reading, out *samples) {
-		out.add(1, r.Cluster.Fencing)
+		out.add(1, r.Cluster.FencingState())
 	}},
 	{"ignored_rules", Gauge, "", quorum, "Rules that are not applied, as they are not understood.", func(r *Reading, out *samples) {
-		out.add(float64(r.Cluster.IgnoredRules))
+		out.add(float64(len(r.Cluster.IgnoredRules)))
 	}},
 	{"guests_running_twice", Gauge, "", quorum, "{Guests} that run on more than one online node.", func(r *Reading, out *samples) {
-		out.add(float64(len(r.Cluster.Twice)))
+		twice, _ := r.Cluster.misplaced()
+		out.add(float64(len(twice)))
 	}},
 	{"stray_guests", Gauge, "", quorum, "{Guests} that run once, on a node that does not have their configuration.", func(r *Reading, out *samples) {
-		out.add(float64(len(r.Cluster.Strays)))
+		_, strays := r.Cluster.misplaced()
+		out.add(float64(len(strays)))
 	}},
 	{"imbalance_ratio", Gauge, "", manager, "How unevenly the nodes are loaded, from 0 to 1.", func(r *Reading, out *samples) {
 		if r.Imbalance != nil {
@@ -91,45 +93,45 @@ var clusterMetrics = []metric{
 }
 
 var nodeMetrics = []metric{
-	{"node_online", Gauge, "id", quorum, "1 if the node is a member of the quorate partition.", eachNode(func(n Node, id string, out *samples) {
+	{"node_online", Gauge, "id", quorum, "1 if the node is a member of the quorate partition.", eachNode(func(n node, id string, out *samples) {
 		out.flag(n.Online, id)
 	})},
 	{"node_awaited", Gauge, "id", quorum, "1 if no {guest} is started while this node is offline, as it may have newer files.", func(r *Reading, out *samples) {
-		for _, n := range r.Cluster.Nodes {
-			out.flag(slices.Contains(r.Cluster.Answer.Awaits, n.Name), nodeID(n.Name))
+		for _, n := range r.Cluster.nodes {
+			out.flag(slices.Contains(r.Cluster.Alarms.Answer.Awaits, n.Name), nodeID(n.Name))
 		}
 	}},
-	{"node_state", Gauge, "id state", manager, "1 for the state of the node, as the master sees it.", eachNode(func(n Node, id string, out *samples) {
+	{"node_state", Gauge, "id state", manager, "1 for the state of the node, as the master sees it.", eachNode(func(n node, id string, out *samples) {
 		if n.State != "" {
 			out.add(1, id, string(n.State))
 		}
 	})},
-	{"node_services", Gauge, "id", manager, "Services that keep the node busy.", eachNode(func(n Node, id string, out *samples) {
+	{"node_services", Gauge, "id", manager, "Services that keep the node busy.", eachNode(func(n node, id string, out *samples) {
 		out.add(float64(n.Services), id)
 	})},
-	{"lrm_up", Gauge, "id", quorum, "1 if the LRM has written its status within 30 s.", eachLRM(func(l *LRM, id string, out *samples) {
-		out.flag(l.Sign.alive(), id)
+	{"lrm_up", Gauge, "id", quorum, "1 if the LRM has written its status within 30 s.", eachLRM(func(l *lrmStatus, id string, out *samples) {
+		out.flag(l.heartbeat.alive(), id)
 	})},
-	{"lrm_age_seconds", Gauge, "id", quorum, "Age of that status. It is negative if the node's clock is ahead.", eachLRM(func(l *LRM, id string, out *samples) {
-		if l.Sign.Given {
-			out.add(float64(l.Sign.Age), id)
+	{"lrm_age_seconds", Gauge, "id", quorum, "Age of that status. It is negative if the node's clock is ahead.", eachLRM(func(l *lrmStatus, id string, out *samples) {
+		if l.heartbeat.Given {
+			out.add(float64(l.heartbeat.Age), id)
 		}
 	})},
-	{"lrm_state", Gauge, "id state mode", quorum, "1 for the state and the mode that the LRM has written.", eachLRM(func(l *LRM, id string, out *samples) {
+	{"lrm_state", Gauge, "id state mode", quorum, "1 for the state and the mode that the LRM has written.", eachLRM(func(l *lrmStatus, id string, out *samples) {
 		out.add(1, id, cmp.Or(string(l.State), "unknown"), cmp.Or(string(l.Mode), "unknown"))
 	})},
-	{"watchdog_active", Gauge, "id", quorum, "1 if the LRM holds a watchdog.", eachLRM(func(l *LRM, id string, out *samples) {
+	{"watchdog_active", Gauge, "id", quorum, "1 if the LRM holds a watchdog.", eachLRM(func(l *lrmStatus, id string, out *samples) {
 		out.flag(l.holdsWatchdog(), id)
 	})},
-	{"watchdog_promise_seconds", Gauge, "id", manager, "How soon the node promises to be dead once it is cut off.", eachProof(func(p Proof, id string, out *samples) {
-		if p.Promise != 0 {
-			out.add(float64(p.Promise), id)
+	{"watchdog_promise_seconds", Gauge, "id", manager, "How soon the node promises to be dead once it is cut off.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
+		if p.SelfFenceTimeout != 0 {
+			out.add(float64(p.SelfFenceTimeout), id)
 		}
 	})},
-	{"proof_seconds", Gauge, "id proof", manager, "From a failure of the node to the proof of its death; +Inf: by a person.", eachProof(func(p Proof, id string, out *samples) {
+	{"proof_seconds", Gauge, "id proof", manager, "From a failure of the node to the proof of its death; +Inf: by a person.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
 		out.add(secondsOrNever(p.Seconds), id, word(string(p.Method)))
 	})},
-	{"proof_fallback_seconds", Gauge, "id", manager, "The same if all fence devices fail.", eachProof(func(p Proof, id string, out *samples) {
+	{"proof_fallback_seconds", Gauge, "id", manager, "The same if all fence devices fail.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
 		out.add(secondsOrNever(p.Fallback), id)
 	})},
 }
@@ -140,7 +142,7 @@ var serviceMetrics = []metric{
 		for state := range serviceStates {
 			counts[word(state)] = 0
 		}
-		for _, s := range r.Cluster.Services {
+		for _, s := range r.Cluster.services {
 			counts[word(s.State)]++
 		}
 		for _, state := range slices.Sorted(maps.Keys(counts)) {
@@ -148,35 +150,35 @@ var serviceMetrics = []metric{
 		}
 	}},
 	{"service_state", Gauge, "id node state", manager, "1 for the node of the service and its state, as status shows it.", func(r *Reading, out *samples) {
-		for _, s := range r.Cluster.Services {
+		for _, s := range r.Cluster.services {
 			out.add(1, guestID(s.SID), s.Node, word(s.State))
 		}
 	}},
 	{"service_wait_seconds", Gauge, "id reason", manager, "How long a started {guest} that is down has waited for an obstacle that its LRM reports.", func(r *Reading, out *samples) {
-		for _, s := range r.Cluster.Services {
-			if s.WaitsFor != "" {
-				out.add(float64(s.Waited), guestID(s.SID), word(string(s.WaitsFor)))
+		for _, s := range r.Cluster.services {
+			if s.Delay.Down && s.Delay.For != "" {
+				out.add(float64(s.Delay.Seconds), guestID(s.SID), word(string(s.Delay.For)))
 			}
 		}
 	}},
 	{"service_delay_seconds", Gauge, "id reason ends", manager, "How long its start, move or recovery has been delayed; 0 if that is unknown.", func(r *Reading, out *samples) {
-		for _, s := range r.Cluster.Services {
+		for _, s := range r.Cluster.services {
 			if s.Delay.Holds() {
 				out.add(float64(s.Delay.Seconds), guestID(s.SID), word(string(s.Delay.For)), s.Delay.Ends())
 			}
 		}
 	}},
 	{"service_deadline_timestamp_seconds", Gauge, "id", manager, "By when that delay is expected to end, if it has a deadline.", func(r *Reading, out *samples) {
-		for _, s := range r.Cluster.Services {
+		for _, s := range r.Cluster.services {
 			if s.Delay.Deadline != 0 {
 				out.add(float64(s.Delay.Deadline), guestID(s.SID))
 			}
 		}
 	}},
 	{"service_unguarded", Gauge, "id", manager, "1 if it runs, and only a fence device or a person would be proof for it.", func(r *Reading, out *samples) {
-		for _, s := range r.Cluster.Services {
-			if r.Cluster.KeepsGuards {
-				out.flag(r.Cluster.exposed(s), guestID(s.SID))
+		for _, s := range r.Cluster.services {
+			if r.Cluster.tracksProtection() {
+				out.flag(r.Cluster.runsUnprotected(s), guestID(s.SID))
 			}
 		}
 	}},
@@ -184,25 +186,25 @@ var serviceMetrics = []metric{
 
 type collector = func(r *Reading, out *samples)
 
-func eachNode(f func(n Node, id string, out *samples)) collector {
+func eachNode(f func(n node, id string, out *samples)) collector {
 	return func(r *Reading, out *samples) {
-		for _, n := range r.Cluster.Nodes {
+		for _, n := range r.Cluster.nodes {
 			f(n, nodeID(n.Name), out)
 		}
 	}
 }
 
-func eachLRM(f func(l *LRM, id string, out *samples)) collector {
-	return eachNode(func(n Node, id string, out *samples) {
+func eachLRM(f func(l *lrmStatus, id string, out *samples)) collector {
+	return eachNode(func(n node, id string, out *samples) {
 		if n.LRM != nil && !n.LRM.Damaged {
 			f(n.LRM, id, out)
 		}
 	})
 }
 
-func eachProof(f func(p Proof, id string, out *samples)) collector {
+func eachEstimate(f func(p FenceEstimate, id string, out *samples)) collector {
 	return func(r *Reading, out *samples) {
-		for _, p := range r.Proofs {
+		for _, p := range r.Estimates {
 			f(p, nodeID(p.Node), out)
 		}
 	}

@@ -25,7 +25,7 @@ type Reading struct {
 	Cluster   *Cluster // nil: it cannot be read
 	Down      bool     // that is because its file system does not answer
 	Votes     *Votes
-	Proofs    []Proof
+	Estimates []FenceEstimate
 	Losses    []Loss
 	Imbalance *float64
 }
@@ -46,10 +46,10 @@ var parts = []Part{PartStatus, PartFencing, PartSimulation, PartCounts}
 // Votes are those of this node's partition.
 type Votes struct{ Present, Needed int }
 
-// Proof is how the death of a node would be proven.
-type Proof struct {
+// FenceEstimate is how the death of a node would be proven.
+type FenceEstimate struct {
 	fence.Estimate
-	Promise ha.Epoch // 0: none
+	SelfFenceTimeout ha.Epoch // 0: none
 }
 
 // Loss says whether the cluster would survive the loss of a node.
@@ -61,7 +61,7 @@ type Loss struct {
 
 // Families returns the metrics that have a sample.
 func (r *Reading) Families() (families []Family) {
-	for _, m := range metrics {
+	for _, m := range allMetrics {
 		if !r.knows(m.needs) {
 			continue
 		}
@@ -78,7 +78,7 @@ func (r *Reading) Families() (families []Family) {
 
 // Described returns all metrics that there are, without samples.
 func Described() (families []Family) {
-	for _, m := range metrics {
+	for _, m := range allMetrics {
 		families = append(families, m.family())
 	}
 	return families
@@ -101,7 +101,7 @@ func (r *Reading) knows(n need) bool {
 		return n < files
 	case !c.Quorate:
 		return n < quorum
-	case c.ManagerDamaged:
+	case c.ManagerDamaged():
 		return n < manager
 	}
 	return true

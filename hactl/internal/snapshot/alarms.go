@@ -1,55 +1,151 @@
 package snapshot
 
 import (
-	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
-	"pveha/hactl/doctor"
-	"pveha/hactl/internal/cli"
+	"pveha/hactl/delay"
 	"pveha/internal/ha"
 )
 
 // waitingForNodes is shown in place of the state of an LRM that waits for nodes with newer files.
 const waitingForNodes = "waiting for offline nodes"
 
-// readAlarms finds out what the LRMs report, also those that no master has seen yet. It leaves out what
-// cannot be read: the Perl command needs none of it, so it must not make "status" fail.
-func readAlarms(ctx context.Context, q *cli.Query, s *State) {
-	lrms := maps.Clone(s.LRMs)
-	s.Online, _ = q.Members(ctx)
-	s.Online[s.Node] = true // also without a cluster
-	for node, online := range s.Online {
-		if online && lrms[node] == nil {
-			if lrm, err := q.Quietly().LRMStatus(ctx, node); err == nil {
-				lrms[node] = lrm
-			}
-		}
-	}
-	var wanted []ha.SID
-	for sid, config := range s.Services {
-		if config.State == ha.RequestStarted {
-			wanted = append(wanted, sid)
-		}
-	}
-	s.Alarms = doctor.Survey{
-		Now: s.Now, Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: lrms, Wanted: wanted,
-		Home: func(sid ha.SID) string { return s.Services[sid].Node },
-	}.Alarms()
-}
-
 // Awaited reports whether online nodes wait for an offline one.
-func (s *State) Awaited(node string) bool {
+func (s *Snapshot) Awaited(node string) bool {
 	return slices.Contains(s.Alarms.Answer.Awaits, node)
 }
 
 // waits reports whether the LRM of a node waits for offline nodes.
-func (s *State) waits(node string) bool { return slices.Contains(s.Alarms.Waiting, node) }
+func (s *Snapshot) waits(node string) bool { return slices.Contains(s.Alarms.Waiting, node) }
 
 // WithWait adds the sentence about that wait to lines, if there is one.
-func (s *State) WithWait(lines ...string) []string {
+func (s *Snapshot) WithWait(lines ...string) []string {
 	if s.Alarms.Waiting == nil {
 		return lines
 	}
 	return append(lines, s.Alarms.Answer.Wait())
+}
+
+// Alarms is what the LRMs of the online nodes report. All commands go by it.
+type Alarms struct {
+	// Waiting has the nodes that start no guest, sorted. Their status gets old, and they make no master.
+	Waiting []string
+	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
+	Answer    ha.Answer
+	Misplaced []Misplaced // sorted
+	Delays    map[ha.SID]delay.Delay
+	Unhealthy map[ha.SID]Unhealthy
+}
+
+// Misplaced is a guest that runs twice, or without its configuration. Scripts read its JSON form.
+type Misplaced struct {
+	SID     ha.SID   `json:"sid" doc:"ID of the service."`
+	Nodes   []string `json:"nodes" doc:"The online nodes on which it runs."`
+	StrayOn []string `json:"stray_on,omitempty" doc:"Those of them that report that they do not have its configuration; absent if none does."`
+	Twice   bool     `json:"twice" doc:"Whether it runs on more than one node."`
+}
+
+// Where returns the guest and its nodes.
+func (m Misplaced) Where() string { return fmt.Sprintf("%s on %s", m.SID, m.nodes()) }
+
+func (m Misplaced) nodes() string { return strings.Join(m.Nodes, " and ") }
+
+func (m Misplaced) String() string {
+	if m.Twice {
+		return fmt.Sprintf("%s runs twice, on %s, which destroys its disks", m.SID, m.nodes())
+	}
+	return fmt.Sprintf("%s runs on %s, but its configuration is on another node", m.SID, m.nodes())
+}
+
+// FindAlarms summarizes the statuses of the LRMs. home returns the node that has the configuration of a guest.
+func (s *Snapshot) FindAlarms(home func(ha.SID) string) (a Alarms) {
+	runs, strays := map[ha.SID][]string{}, map[ha.SID][]string{}
+	for _, node := range slices.Sorted(maps.Keys(s.LRMs)) {
+		lrm := s.LRMs[node]
+		if !s.Online[node] {
+			continue
+		}
+		awaits := slices.DeleteFunc(slices.Clone(lrm.Answer.Awaits), func(other string) bool {
+			online, member := s.Online[other]
+			return online || !member
+		})
+		if s.Quorate && len(awaits) > 0 {
+			a.Answer.Timed = lrm.Answer.Timed && (a.Waiting == nil || a.Answer.Timed)
+			a.Waiting, a.Answer.Awaits = append(a.Waiting, node), append(a.Answer.Awaits, awaits...)
+		}
+		for sid, p := range lrm.Guests {
+			if p.Role == ha.RoleStray {
+				strays[sid] = append(strays[sid], node)
+			}
+			if p.Role == ha.RoleStray || p.Role == ha.RoleOwn && !s.hasLeft(sid, node, home(sid)) {
+				runs[sid] = append(runs[sid], node)
+			}
+		}
+	}
+	a.Answer.Awaits = slices.Compact(slices.Sorted(slices.Values(a.Answer.Awaits)))
+	a.Delays = s.delays()
+	a.Unhealthy = s.unhealthy()
+	for _, sid := range slices.Sorted(maps.Keys(runs)) {
+		if twice := len(runs[sid]) > 1; twice || strays[sid] != nil {
+			a.Misplaced = append(a.Misplaced, Misplaced{sid, runs[sid], strays[sid], twice})
+		}
+	}
+	return a
+}
+
+// hasLeft reports whether a node still lists a guest as its own that has been migrated or recovered since.
+// A node that was fenced is online again before its LRM writes. If the guest does run there, that LRM
+// lists it as a stray.
+func (s *Snapshot) hasLeft(sid ha.SID, node, home string) bool {
+	entry, disarm := s.Manager.ServiceStatus[sid], s.Manager.Disarm
+	moves := entry != nil && entry.Target != "" || disarm != nil && disarm.Mode == ha.DisarmIgnore
+	return home != node && (moves || s.silent(node))
+}
+
+// Unhealthy is a started service whose health check fails.
+type Unhealthy struct {
+	ha.GuestHealth
+	Node string
+}
+
+// unhealthy returns what the LRMs say that are believed, see [Survey.down].
+func (s *Snapshot) unhealthy() map[ha.SID]Unhealthy {
+	if !s.Quorate {
+		return nil
+	}
+	all := map[ha.SID]Unhealthy{}
+	for node, lrm := range s.LRMs {
+		for sid, h := range lrm.Health {
+			entry := s.Manager.ServiceStatus[sid]
+			// A VM may work although its agent is silent.
+			fails := slices.Contains([]ha.Verdict{ha.VerdictDead, ha.VerdictLimit}, h.Verdict) ||
+				sid.Guestless() && (h.Verdict == ha.VerdictSilent || h.Verdict == ha.VerdictUnproven)
+			if fails && s.Online[node] && !s.silent(node) && entry != nil && entry.Node == node && entry.State == ha.Started {
+				all[sid] = Unhealthy{h, node}
+			}
+		}
+	}
+	return all
+}
+
+// delays returns the delay of each wanted service that has one.
+func (s *Snapshot) delays() map[ha.SID]delay.Delay {
+	cluster := delay.Cluster{Now: ha.Epoch(s.Now.Unix()), Quorate: s.Quorate, Online: s.Online, Manager: s.Manager, LRMs: s.LRMs}
+	all := map[ha.SID]delay.Delay{}
+	for sid, config := range s.Services {
+		if config.State != ha.RequestStarted {
+			continue
+		}
+		if d, delayed := cluster.Of(sid, config.Node); delayed {
+			all[sid] = d
+		}
+	}
+	return all
+}
+
+func (s *Snapshot) silent(node string) bool {
+	return s.Now.Unix()-int64(s.LRMs[node].Timestamp) > MaxStatusAge
 }

@@ -29,7 +29,7 @@ func (l Service) Place() string {
 
 // ServiceList returns all services: first those in the status of the manager, then
 // those that are only configured. Both are sorted.
-func (s *State) ServiceList() []Service {
+func (s *Snapshot) ServiceList() []Service {
 	known := s.Manager.ServiceStatus
 	var list []Service
 	for _, sid := range slices.Sorted(maps.Keys(known)) {
@@ -44,7 +44,7 @@ func (s *State) ServiceList() []Service {
 }
 
 // Service returns the status of one service.
-func (s *State) Service(sid ha.SID) Service {
+func (s *Snapshot) Service(sid ha.SID) Service {
 	line := Service{SID: sid}
 	if config, ok := s.Services[sid]; ok {
 		line.Config = &config

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,7 +10,6 @@ import (
 	"pveha/cfgparse/hacfg"
 	"pveha/crm/fence"
 	"pveha/crm/nodestate"
-	"pveha/hactl/internal/cli"
 	"pveha/hactl/whatif"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
@@ -20,9 +20,9 @@ import (
 // node is lost.
 const WaitingForProof = "waiting for proof"
 
-// Unguarded returns the services of a node for which its lock is no proof, sorted. It returns
+// Unprotected returns the services of a node for which its lock is no proof, sorted. It returns
 // none if the master does not keep that.
-func (s *State) Unguarded(node string) (sids []ha.SID) {
+func (s *Snapshot) Unprotected(node string) (sids []ha.SID) {
 	if s.Manager.Proofs == nil {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (s *State) Unguarded(node string) (sids []ha.SID) {
 }
 
 // WaitingByNode returns the services that wait for proof.
-func (s *State) WaitingByNode() map[string][]ha.SID {
+func (s *Snapshot) WaitingByNode() map[string][]ha.SID {
 	waiting := map[string][]ha.SID{}
 	if s.Manager.Proofs == nil {
 		return waiting
@@ -49,14 +49,14 @@ func (s *State) WaitingByNode() map[string][]ha.SID {
 }
 
 // WithWaiting adds the nodes on which services wait. They may have been deleted from the cluster.
-func (s *State) WithWaiting(nodes []string) []string {
+func (s *Snapshot) WithWaiting(nodes []string) []string {
 	all := slices.AppendSeq(slices.Clone(nodes), maps.Keys(s.WaitingByNode()))
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
 // Confirmation returns the statement of a person that a node is off, or nil.
-func (s *State) Confirmation(node string) *ha.Confirmation {
+func (s *Snapshot) Confirmation(node string) *ha.Confirmation {
 	if s.Manager.Proofs == nil {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (s *State) Confirmation(node string) *ha.Confirmation {
 }
 
 // WaitStep says that services of a node wait for proof, or that a person has given it; else "".
-func (s *State) WaitStep(node string) string {
+func (s *Snapshot) WaitStep(node string) string {
 	if c := s.Confirmation(node); c != nil {
 		return fmt.Sprintf("confirmed off by %q, %s", c.By, s.Time(c.Time))
 	}
@@ -77,9 +77,9 @@ func (s *State) WaitStep(node string) string {
 	return ""
 }
 
-// readDoubt finds out whether lost nodes may have quorum, as the master would.
-func readDoubt(ctx context.Context, q *cli.Query, s *State) error {
-	data, err := q.Read(ctx, pmxcfsio.CorosyncFile)
+// readSplitBrainRisk finds out whether lost nodes may have quorum, as the master would.
+func readSplitBrainRisk(ctx context.Context, files Files, s *Snapshot) error {
+	data, err := files.Read(ctx, pmxcfsio.CorosyncFile)
 	members := fence.Members{}
 	for node, state := range s.Manager.NodeStatus {
 		members[node] = nodestate.Member{Online: state == ha.NodeOnline || state == ha.NodeMaintenance}
@@ -87,20 +87,20 @@ func readDoubt(ctx context.Context, q *cli.Query, s *State) error {
 	if s.Manager.Proofs == nil || len(s.Manager.Proofs.Waiting) == 0 {
 		clear(members) // the states may be old, or list deleted nodes
 	}
-	s.Doubt = fence.Config{Corosync: hacfg.ParseCorosync(data)}.SplitBrainRisk(members)
+	s.SplitBrainRisk = fence.Config{Corosync: hacfg.ParseCorosync(data)}.SplitBrainRisk(members)
 	return err
 }
 
-// DoubtNote says what follows if lost nodes may have quorum.
-func (s *State) DoubtNote() string {
+// SplitBrainNote says what follows if lost nodes may have quorum.
+func (s *Snapshot) SplitBrainNote() string {
 	if s.Manager.Proofs == nil {
-		return "unsafe (" + s.Doubt + platform.Text(", and this master would run {guests} twice)")
+		return "unsafe (" + s.SplitBrainRisk + platform.Text(", and this master would run {guests} twice)")
 	}
-	return "only by a device or a person (" + s.Doubt + ")"
+	return "only by a device or a person (" + s.SplitBrainRisk + ")"
 }
 
 // FenceStep returns what the master is doing to fence a node, or "".
-func (s *State) FenceStep(node string) string {
+func (s *Snapshot) FenceStep(node string) string {
 	switch record := s.Manager.Fencing[node]; {
 	case record.Step.UnderWay():
 		return fmt.Sprintf("device '%s': %s", record.Device, record.Step)
@@ -112,4 +112,19 @@ func (s *State) FenceStep(node string) string {
 		return fmt.Sprintf("device '%s': %s, waiting for its lock", record.Device, record.Step)
 	}
 	return "waiting for its lock"
+}
+
+// FencingState returns "armed", "standby", "disarming", "disarmed" or [Unknown].
+func (s *Snapshot) FencingState() string {
+	switch disarm := s.Manager.Disarm; {
+	case s.ManagerDamaged():
+		return Unknown
+	case disarm != nil:
+		return cmp.Or(string(disarm.State), Unknown)
+	case s.Manager.Extra["disarm"] != nil: // written in a format that this release does not know
+		return Unknown
+	case s.IsManaged():
+		return "armed"
+	}
+	return "standby"
 }

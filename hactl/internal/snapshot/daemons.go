@@ -1,10 +1,7 @@
-// Package snapshot reads the status files of the master and the LRMs, and tells what they mean for each
-// node and service. Commands that show the cluster, or wait for it, all go by this.
 package snapshot
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,90 +9,15 @@ import (
 	"time"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/hactl/doctor"
-	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
 	"pveha/internal/platform"
-	"pveha/pmxcfsio"
 )
 
-// State has the content of all files that the status uses.
-type State struct {
-	Node      string
-	Now       time.Time
-	Quorate   bool
-	Manager   *ha.ManagerStatus
-	Services  map[ha.SID]ha.ServiceConfig
-	Settings  *hacfg.Datacenter        // nil if not needed
-	LRMs      map[string]*ha.LRMStatus // by node, for all nodes in the manager status
-	Ignored   []cli.IgnoredRule        // rules that are not applied
-	Doubt     string                   // why lost nodes may have quorum; "": they have none
-	Online    map[string]bool          // of the members
-	Alarms    doctor.Alarms
-	Isolation *ha.Isolation // of this node; nil: it has not stopped its guests in place of a reset
-	// Damaged are the status files that cannot be parsed. An empty status stands in for each.
-	Damaged []*ha.StatusError
-}
-
-// ReadIntact is Read for a command that decides by them. It fails if one
-// is damaged.
-func ReadIntact(ctx context.Context, q *cli.Query) (*State, error) {
-	s, err := Read(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	if len(s.Damaged) > 0 {
-		return nil, s.Damaged[0]
-	}
-	return s, nil
-}
-
-// Read reads the files that the status uses. A damaged status file is noted, and the rest
-// is read.
-func Read(ctx context.Context, q *cli.Query) (*State, error) {
-	s := &State{Node: q.Host.Node(), LRMs: map[string]*ha.LRMStatus{}}
-	var err error
-	if s.Quorate, err = q.Quorate(ctx); err != nil {
-		return nil, err
-	}
-	if s.Manager, err = q.ManagerStatus(ctx); s.noteDamage(err) {
-		s.Manager, err = nodesAlone(ctx, q)
-	}
-	if err != nil {
-		return nil, err
-	}
-	resources, err := q.Resources(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if s.Services, err = q.Services(ctx, resources); err != nil {
-		return nil, err
-	}
-	if s.Ignored, err = q.IgnoredRules(ctx); err != nil {
-		return nil, err
-	}
-	s.Now = q.Clock.Now()
-	if s.HasMaster() {
-		if s.Settings, err = cli.ReadConfig(ctx, q, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter); err != nil {
-			return nil, err
-		}
-		if err := readDoubt(ctx, q, s); err != nil {
-			return nil, err
-		}
-	}
-	for _, node := range s.Nodes() {
-		if s.LRMs[node], err = q.LRMStatus(ctx, node); s.noteDamage(err) {
-			s.LRMs[node] = &ha.LRMStatus{}
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	readAlarms(ctx, q, s)
-	if q.Machine != nil {
-		s.Isolation = q.Machine(ctx).Isolation()
-	}
-	return s, nil
-}
+// The age of a valid status, in seconds.
+const (
+	MaxStatusAge   = 30 // older: the daemon is dead or hangs
+	MaxStatusDrift = 2  // newer: the clocks of the nodes differ
+)
 
 // The results of [Freshness].
 const (
@@ -107,21 +29,21 @@ const (
 // Freshness says what the age of a status means.
 func Freshness(now time.Time, written ha.Epoch) string {
 	switch age := now.Unix() - int64(written); {
-	case age > doctor.MaxStatusAge:
+	case age > MaxStatusAge:
 		return OldStatus
-	case age < -doctor.MaxStatusDrift:
+	case age < -MaxStatusDrift:
 		return DriftStatus
 	}
 	return FreshStatus
 }
 
-// Nodes returns the nodes in the status of the manager, sorted.
-func (s *State) Nodes() []string {
+// ManagedNodes returns the nodes in the status of the manager, sorted.
+func (s *Snapshot) ManagedNodes() []string {
 	return slices.Sorted(maps.Keys(s.Manager.NodeStatus))
 }
 
 // HasMaster reports whether there is a master, or has been one.
-func (s *State) HasMaster() bool {
+func (s *Snapshot) HasMaster() bool {
 	return s.Manager.MasterNode != "" && s.Manager.Timestamp != 0
 }
 
@@ -129,20 +51,20 @@ func (s *State) HasMaster() bool {
 const TimeLayout = "Mon Jan _2 15:04:05 2006"
 
 // Time formats the time of a status, in the zone of this node.
-func (s *State) Time(written ha.Epoch) string {
+func (s *Snapshot) Time(written ha.Epoch) string {
 	return time.Unix(int64(written), 0).In(s.Now.Location()).Format(TimeLayout)
 }
 
 // IsDisarmed reports whether HA is disarmed, or is being disarmed.
-func (s *State) IsDisarmed() bool { return s.Manager.Disarm != nil }
+func (s *Snapshot) IsDisarmed() bool { return s.Manager.Disarm != nil }
 
 // Master returns the text about the master.
-func (s *State) Master() string {
+func (s *Snapshot) Master() string {
 	out := fmt.Sprintf("%s (%s, %s)", s.Manager.MasterNode, s.MasterState(), s.Time(s.Manager.Timestamp))
 	if disarm := s.Manager.Disarm; disarm != nil {
 		out += fmt.Sprintf(" - %s, resource mode: %s", disarm.State, disarm.Mode)
 	}
-	if crs := s.Settings.CRS; crs != nil && crs.Mode != "" && crs.Mode != hacfg.SchedulerBasic {
+	if crs := s.Datacenter.CRS; crs != nil && crs.Mode != "" && crs.Mode != hacfg.SchedulerBasic {
 		out += fmt.Sprintf(" - %s load CRS", crs.Mode)
 	}
 	return out
@@ -150,7 +72,7 @@ func (s *State) Master() string {
 
 // MasterState returns the state of the master. A master without services does not
 // update its status, so an old one means "idle".
-func (s *State) MasterState() string {
+func (s *Snapshot) MasterState() string {
 	state := Freshness(s.Now, s.Manager.Timestamp)
 	if s.Quorate && state != FreshStatus && len(s.Services) == 0 {
 		return "idle"
@@ -159,12 +81,12 @@ func (s *State) MasterState() string {
 }
 
 // IsManaged tells whether there is an active master. It holds a watchdog.
-func (s *State) IsManaged() bool {
+func (s *Snapshot) IsManaged() bool {
 	return s.HasMaster() && Freshness(s.Now, s.Manager.Timestamp) == FreshStatus
 }
 
 // LRMState returns the states of a node's LRM and of its watchdog.
-func (s *State) LRMState(node string) (state, watchdog string) {
+func (s *Snapshot) LRMState(node string) (state, watchdog string) {
 	lrm := s.LRMs[node]
 	if lrm.Timestamp == 0 {
 		return Unknown, ""
@@ -196,12 +118,12 @@ func (s *State) LRMState(node string) (state, watchdog string) {
 }
 
 // ActiveServices counts the services that keep a node busy.
-func (s *State) ActiveServices(node string) int {
+func (s *Snapshot) ActiveServices(node string) int {
 	return ha.CountActiveServices(s.Manager.ServiceStatus, node)
 }
 
 // NoManager returns the reason why no CRM will execute a command, or "".
-func (s *State) NoManager() string {
+func (s *Snapshot) NoManager() string {
 	switch {
 	case !s.Quorate:
 		return fmt.Sprintf("there is no quorum on node '%s'", s.Node)
@@ -212,13 +134,13 @@ func (s *State) NoManager() string {
 	case !s.IsManaged():
 		return fmt.Sprintf("no CRM is at work: master %s", s.Master())
 	case s.IsDisarmed():
-		return "the HA stack is disarmed: arm it with '" + cli.Program + " crm-command arm-ha'"
+		return "the HA stack is disarmed: arm it with 'ha-manager crm-command arm-ha'"
 	}
 	return ""
 }
 
 // ClusterText says how far the shutdown of the cluster is, or its start; "" if there is none.
-func (s *State) ClusterText() string {
+func (s *Snapshot) ClusterText() string {
 	c := s.Manager.Cluster()
 	if c == nil {
 		return ""
@@ -230,7 +152,7 @@ func (s *State) ClusterText() string {
 		if c.AtBoot {
 			return "is shut down, and starts after the next boot"
 		}
-		return "is shut down: '" + cli.Program + " cluster start' starts it"
+		return "is shut down: 'ha-manager cluster start' starts it"
 	case ha.ClusterWaiting:
 		return fmt.Sprintf("is to start, and waits for %s until %s", strings.Join(c.Awaits, ", "), s.Time(c.Since+c.Wait))
 	case ha.ClusterStarting:
