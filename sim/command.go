@@ -239,7 +239,7 @@ func checkServiceAction(c Command) error {
 		_, err := statValues(c, "cpu", "mem")
 		return err
 	case actionSet:
-		_, err := serviceSettings(c)
+		_, err := withSettings(ha.ServiceConfig{}, c)
 		return err
 	case actionFail:
 		return checkFail(c)

@@ -100,6 +100,9 @@ type GuestDetail struct {
 	Mem           float64         `json:"mem"`
 	MaxMem        float64         `json:"maxmem"`
 	WaitsForProof bool            `json:"waitsForProof,omitempty"` // that its lost node is off
+	// Options has those of [hacfg.ResourceOptions] that differ from their defaults, by name. The four
+	// that also have a field above keep it for existing clients.
+	Options map[string]int `json:"options,omitempty"`
 }
 
 // Detail returns the state of the cluster.
@@ -187,13 +190,27 @@ func valueOr(v *float64, without float64) float64 {
 	return *v
 }
 
+// changedOptions returns the options that differ from their defaults, or nil.
+func changedOptions(config *ha.ServiceConfig) (changed map[string]int) {
+	for option := range hacfg.ResourceOptions() {
+		if value := option.Get(config); value != option.Default {
+			if changed == nil {
+				changed = map[string]int{}
+			}
+			changed[option.Name] = value
+		}
+	}
+	return changed
+}
+
 func (c *Cluster) guestDetail(sid ha.SID) GuestDetail {
 	g := c.cfs.guests[sid]
 	limit, used := c.cfs.staticStats[sid], c.cfs.dynamicStats[sid]
 	d := GuestDetail{
 		SID: sid, Wanted: g.State, Node: g.Node, Lock: g.lock, Fail: g.failures, Group: g.Group,
 		Failback: g.Failback, AutoRebalance: g.AutoRebalance, MaxRestart: g.MaxRestart, MaxRelocate: g.MaxRelocate,
-		CPU: valueOr(used.cpu, 0), MaxCPU: valueOr(limit.cpu, 0),
+		Options: changedOptions(&g.ServiceConfig),
+		CPU:     valueOr(used.cpu, 0), MaxCPU: valueOr(limit.cpu, 0),
 		Mem: valueOr(used.mem, 0), MaxMem: valueOr(limit.mem, 0),
 	}
 	if s := c.cfs.manager.ServiceStatus[sid]; s != nil {

@@ -6,73 +6,53 @@ import (
 	"maps"
 	"slices"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 )
 
-// serviceEdit is a change of a service's configuration. Fields that are nil stay the
-// same.
-type serviceEdit struct {
-	group                   *string
-	failback, autoRebalance *bool
-	maxRestart, maxRelocate *int
-}
-
-// serviceSettings parses the words of "service SID set KEY=VALUE...".
-func serviceSettings(c Command) (serviceEdit, error) {
-	var e serviceEdit
-	s, err := parseSettings(c.Args)
+// withSettings returns a configuration as "service SID set KEY=VALUE..." changes it.
+func withSettings(config ha.ServiceConfig, c Command) (ha.ServiceConfig, error) {
+	values, err := parseSettings(c.Args)
 	if err != nil {
-		return e, err
+		return config, err
 	}
-	for _, key := range slices.Sorted(maps.Keys(s)) {
-		value := s[key]
-		switch key {
-		case "group":
-			e.group = &value
-		case "failback":
-			on := value != "0"
-			e.failback, err = &on, oneOf("value", value, "", "0", "1")
-		case "auto-rebalance":
-			on := value != "0"
-			e.autoRebalance, err = &on, oneOf("value", value, "", "0", "1")
-		case "max_restart":
-			var n int
-			n, err = parseWhole(value, ha.DefaultMaxRestart)
-			e.maxRestart = &n
-		case "max_relocate":
-			var n int
-			n, err = parseWhole(value, ha.DefaultMaxRelocate)
-			e.maxRelocate = &n
-		default:
-			err = errors.New("no such property of a service")
-		}
-		if err != nil {
-			return e, fmt.Errorf("%s: %w", key, err)
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if err := setProperty(&config, key, values[key]); err != nil {
+			return config, fmt.Errorf("%s: %w", key, err)
 		}
 	}
-	return e, nil
+	return config, nil
 }
 
-func (g *guest) set(cmd Command) error {
-	e, err := serviceSettings(cmd)
+// setProperty sets the group or an option. An empty value restores the default.
+func setProperty(config *ha.ServiceConfig, key, value string) error {
+	if key == "group" {
+		config.Group = value
+		return nil
+	}
+	option, found := hacfg.FindResourceOption(key)
+	if !found {
+		return errors.New("no such property of a service")
+	}
+	if option.IsBoolean() {
+		if err := oneOf("value", value, "", "0", "1"); err != nil {
+			return err
+		}
+	}
+	number, err := parseWhole(value, option.Default)
 	if err != nil {
 		return err
 	}
-	if e.group != nil {
-		g.Group = *e.group
+	option.Set(config, number)
+	return nil
+}
+
+func (g *guest) set(cmd Command) error {
+	config, err := withSettings(g.ServiceConfig, cmd)
+	if err != nil {
+		return err
 	}
-	if e.failback != nil {
-		g.Failback = *e.failback
-	}
-	if e.autoRebalance != nil {
-		g.AutoRebalance = *e.autoRebalance
-	}
-	if e.maxRestart != nil {
-		g.MaxRestart = *e.maxRestart
-	}
-	if e.maxRelocate != nil {
-		g.MaxRelocate = *e.maxRelocate
-	}
+	g.ServiceConfig = config
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 )
 
@@ -16,19 +17,19 @@ var simulatedSID = regexp.MustCompile(`^(vm|ct|fa):[0-9]+$`)
 func (p *parser) services() error {
 	p.s.services = map[ha.SID]*guest{}
 	type entry struct {
-		Node          string          `json:"node"`
-		State         ha.RequestState `json:"state"`
-		Group         string          `json:"group"`
-		Failback      lenient         `json:"failback"`
-		AutoRebalance lenient         `json:"auto-rebalance"`
-		MaxRestart    lenient         `json:"max_restart"`
-		MaxRelocate   lenient         `json:"max_relocate"`
-		Lock          string          `json:"lock"`
-		Config        settings        `json:"config"`
+		Node   string          `json:"node"`
+		State  ha.RequestState `json:"state"`
+		Group  string          `json:"group"`
+		Lock   string          `json:"lock"`
+		Config settings        `json:"config"`
 	}
 	raw := map[ha.SID]entry{}
+	var options map[ha.SID]map[string]lenient // the same entries, by key
 	if _, ok := p.files[fileServices]; ok {
 		if err := p.json(fileServices, &raw); err != nil {
+			return err
+		}
+		if err := p.json(fileServices, &options); err != nil {
 			return err
 		}
 	} else {
@@ -37,17 +38,28 @@ func (p *parser) services() error {
 		}
 	}
 	for _, sid := range slices.Sorted(maps.Keys(raw)) {
-		e, of := raw[sid], string(sid)+": "
+		e := raw[sid]
 		p.check(fileServices, checkService(sid, e.Node))
 		g := newGuest(e.Node, e.State)
 		g.Group, g.lock, g.lines = e.Group, e.Lock, e.Config
-		g.Failback = p.truth(fileServices, of+"failback", e.Failback, g.Failback)
-		g.AutoRebalance = p.truth(fileServices, of+"auto-rebalance", e.AutoRebalance, g.AutoRebalance)
-		g.MaxRestart = p.count(fileServices, of+"max_restart", e.MaxRestart, g.MaxRestart)
-		g.MaxRelocate = p.count(fileServices, of+"max_relocate", e.MaxRelocate, g.MaxRelocate)
+		for option := range hacfg.ResourceOptions() {
+			option.Set(&g.ServiceConfig, p.option(sid, option, options[sid][option.Name]))
+		}
 		p.s.services[sid] = g
 	}
 	return nil
+}
+
+// option reads the value of an option of a service.
+func (p *parser) option(sid ha.SID, option hacfg.ResourceOption, value lenient) int {
+	what := string(sid) + ": " + option.Name
+	switch {
+	case !option.IsBoolean():
+		return p.count(fileServices, what, value, option.Default)
+	case p.truth(fileServices, what, value, option.Default != 0):
+		return 1
+	}
+	return 0
 }
 
 // checkService checks the ID and node of a service. The node need not be in the
@@ -72,10 +84,9 @@ func newGuest(node string, state ha.RequestState) *guest {
 		state = ha.RequestStarted
 	case ha.RequestStarted, ha.RequestStopped, ha.RequestDisabled, ha.RequestIgnored:
 	}
-	return &guest{ServiceConfig: ha.ServiceConfig{
-		Node: node, State: state, Failback: true, AutoRebalance: true,
-		MaxRestart: ha.DefaultMaxRestart, MaxRelocate: ha.DefaultMaxRelocate,
-	}}
+	config := hacfg.DefaultService()
+	config.Node, config.State = node, state
+	return &guest{ServiceConfig: config}
 }
 
 // commands reads the list of steps and checks the names in them, so that mistakes are

@@ -31,26 +31,65 @@ type Resource struct {
 	huge map[string]string // text of counts that do not fit into an int, by property
 }
 
+// resourceOptions is the table of the boolean and numeric options of a resource. The parser, ha-manager,
+// doctor and the simulator all derive their handling from it. A new option needs an entry here, and a
+// field in [Resource], in [ha.ServiceConfig] and in the ServiceReport of "ha-manager status --json".
+var resourceOptions = []ResourceOption{
+	{
+		Name:    "failback",
+		Default: 1,
+		Label:   "Go back to a preferred node when it returns",
+		Help: "Automatically migrate HA resource to the node with the highest priority according to their" +
+			" node affinity  rules, if a node with a higher priority than the current node comes online.",
+		flag: &optionFields[bool]{
+			inFile:    func(r *Resource) **bool { return &r.Failback },
+			inService: func(s *ha.ServiceConfig) *bool { return &s.Failback },
+		},
+	},
+	{
+		Name:    "auto-rebalance",
+		Default: 1,
+		Label:   "May be moved by automatic rebalancing",
+		Help:    "HA resource may be migrated during automatic rebalancing.",
+		flag: &optionFields[bool]{
+			inFile:    func(r *Resource) **bool { return &r.AutoRebalance },
+			inService: func(s *ha.ServiceConfig) *bool { return &s.AutoRebalance },
+		},
+	},
+	{
+		Name:    "max_restart",
+		Default: ha.DefaultMaxRestart,
+		Label:   "Restarts on a node",
+		Help: "Maximal number of tries to restart the resource on a node after its start failed." +
+			" When reached, the HA manager will try to relocate the resource to an eligible node.",
+		count: &optionFields[int]{
+			inFile:    func(r *Resource) **int { return &r.MaxRestart },
+			inService: func(s *ha.ServiceConfig) *int { return &s.MaxRestart },
+		},
+	},
+	{
+		Name:    "max_relocate",
+		Default: ha.DefaultMaxRelocate,
+		Label:   "Tries elsewhere",
+		Help:    "Maximal number of resource relocate tries when a resource fails to start.",
+		count: &optionFields[int]{
+			inFile:    func(r *Resource) **int { return &r.MaxRelocate },
+			inService: func(s *ha.ServiceConfig) *int { return &s.MaxRelocate },
+		},
+	},
+}
+
 // Service returns the resource in the form that the daemons use, with the defaults
 // filled in and the old name of the state started replaced. Node stays empty, because
 // the file does not contain it.
 func (r *Resource) Service() ha.ServiceConfig {
-	service := ha.ServiceConfig{
-		State:         r.State,
-		Group:         r.Group,
-		Failback:      r.Failback == nil || *r.Failback,
-		AutoRebalance: r.AutoRebalance == nil || *r.AutoRebalance,
-		MaxRestart:    ha.DefaultMaxRestart,
-		MaxRelocate:   ha.DefaultMaxRelocate,
-	}
+	service := ha.ServiceConfig{State: r.State, Group: r.Group}
 	if service.State == "" || service.State == ha.RequestEnabled {
 		service.State = ha.RequestStarted
 	}
-	if r.MaxRestart != nil {
-		service.MaxRestart = *r.MaxRestart
-	}
-	if r.MaxRelocate != nil {
-		service.MaxRelocate = *r.MaxRelocate
+	for _, option := range resourceOptions {
+		value, _ := option.Lookup(r)
+		option.Set(&service, value)
 	}
 	return service
 }
@@ -71,18 +110,14 @@ type resourceTypeError string
 func (e resourceTypeError) Error() string { return "no such resource type '" + string(e) + "'" }
 
 // guestProperties are the properties of both resource types.
-var guestProperties = []cfgparse.Property{
+var guestProperties = append([]cfgparse.Property{
 	{Name: "state", Type: cfgparse.String, Enum: []string{
 		string(ha.RequestStarted), string(ha.RequestStopped), string(ha.RequestEnabled),
 		string(ha.RequestDisabled), string(ha.RequestIgnored),
 	}},
 	{Name: "group", Type: cfgparse.String, Format: checkConfigID},
 	{Name: "comment", Type: cfgparse.String, MaxLength: maxComment},
-	{Name: "failback", Type: cfgparse.Boolean},
-	{Name: "auto-rebalance", Type: cfgparse.Boolean},
-	{Name: "max_restart", Type: cfgparse.Integer, Minimum: bound(0)},
-	{Name: "max_relocate", Type: cfgparse.Integer, Minimum: bound(0)},
-}
+}, optionProperties()...)
 
 var resourcesSchema = cfgparse.NewSchema(cfgparse.Schema{
 	Types: []cfgparse.SectionType{
@@ -118,17 +153,14 @@ func ParseResources(file string, raw []byte) (*Resources, []Problem) {
 }
 
 func newResource(entry *cfgparse.Entry) *Resource {
-	r := &Resource{
-		SID: ha.SID(entry.ID), Ordinal: entry.Ordinal,
-		Failback: flag(entry, "failback"), AutoRebalance: flag(entry, "auto-rebalance"),
-		Unknown: entry.Unknown,
-	}
+	r := &Resource{SID: ha.SID(entry.ID), Ordinal: entry.Ordinal, Unknown: entry.Unknown}
 	state, _ := entry.Get("state")
 	r.State = ha.RequestState(state)
 	r.Group, _ = entry.Get("group")
 	r.Comment, _ = entry.Get("comment")
-	r.MaxRestart = r.count(entry, "max_restart")
-	r.MaxRelocate = r.count(entry, "max_relocate")
+	for _, option := range resourceOptions {
+		option.read(r, entry)
+	}
 	return r
 }
 
@@ -174,10 +206,9 @@ func (r *Resource) entry(sid ha.SID) *cfgparse.Entry {
 	setText(entry, "state", string(r.State))
 	setText(entry, "group", r.Group)
 	setText(entry, "comment", r.Comment)
-	setFlag(entry, "failback", r.Failback)
-	setFlag(entry, "auto-rebalance", r.AutoRebalance)
-	r.setCount(entry, "max_restart", r.MaxRestart)
-	r.setCount(entry, "max_relocate", r.MaxRelocate)
+	for _, option := range resourceOptions {
+		option.write(r, entry)
+	}
 	return entry
 }
 

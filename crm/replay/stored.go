@@ -83,17 +83,18 @@ type guest struct {
 	Load    *load           `json:"load,omitempty"`
 }
 
+// service is the stored form of an [ha.ServiceConfig].
+type service ha.ServiceConfig
+
+// UnmarshalJSON gives an option its default if the round was recorded before the option existed.
+func (s *service) UnmarshalJSON(data []byte) error {
+	*s = service(hacfg.DefaultService())
+	s.State, s.Failback, s.AutoRebalance = "", false, false // for these, a missing key means the zero value
+	return json.Unmarshal(data, (*ha.ServiceConfig)(s))
+}
+
 // These types are converted from those of the core. So a field that is added there has to be stored.
 type (
-	service struct {
-		Node          string          `json:"node"`
-		State         ha.RequestState `json:"state"`
-		Group         string          `json:"group,omitempty"`
-		Failback      bool            `json:"failback,omitempty"`
-		AutoRebalance bool            `json:"auto_rebalance,omitempty"`
-		MaxRestart    int             `json:"max_restart"`
-		MaxRelocate   int             `json:"max_relocate"`
-	}
 	load struct {
 		CPU    float64 `json:"cpu,omitempty"`
 		MaxCPU float64 `json:"maxcpu,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pveha/cfgparse"
@@ -16,8 +17,7 @@ import (
 // defaults are the values that apply in place of a line that is ignored, by its key. A rule with
 // such a line is not applied at all.
 var defaults = map[string]string{
-	"state": "started", "failback": "1", "auto-rebalance": "1", "max_restart": "1", "max_relocate": "1",
-	"restricted": "0", "nofailback": "0",
+	"state": "started", "restricted": "0", "nofailback": "0",
 	"fencing": "watchdog", "crs": "ha=basic", "max_workers": "4",
 	"promises": "1", "power-on": "1", "start-alone": "0", "on-isolation": "reset",
 }
@@ -25,6 +25,9 @@ var defaults = map[string]string{
 func defaultOf(key string) string {
 	if key == "ha" {
 		return "shutdown_policy=" + string(hacfg.DefaultShutdownPolicy)
+	}
+	if option, found := hacfg.FindResourceOption(key); found {
+		return strconv.Itoa(option.Default)
 	}
 	return defaults[key]
 }

@@ -2,7 +2,9 @@ package commands
 
 import (
 	"slices"
+	"strconv"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/hactl/cmdline"
 	"pveha/hactl/internal/cli"
 )
@@ -11,10 +13,8 @@ import (
 const (
 	sidsHelp = "List of HA resource IDs. This consists of a list of resource types followed" +
 		" by a resource specific name separated with a colon (example: {vm:100,ct:101)|unit:db.service,unit:web.service)}."
-	nodesHelp    = "List of cluster node names with optional priority."
-	nodesText    = "<node>[:<pri>]{,<node>[:<pri>]}*"
-	failbackHelp = "Automatically migrate HA resource to the node with the highest priority according to their" +
-		" node affinity  rules, if a node with a higher priority than the current node comes online."
+	nodesHelp  = "List of cluster node names with optional priority."
+	nodesText  = "<node>[:<pri>]{,<node>[:<pri>]}*"
 	maxComment = 4096
 )
 
@@ -24,18 +24,24 @@ var ruleTypes = []string{"node-affinity", "resource-affinity"}
 var configCommands = withDryRun(slices.Concat(resourceCommands, groupCommands, ruleCommands, togetherCommands))
 
 // resourceSettings are the settings of a resource.
-var resourceSettings = []cmdline.Option{
+var resourceSettings = slices.Concat([]cmdline.Option{
 	{
 		Name: "state", Kind: cmdline.String, Help: "Requested resource state.", Default: "started",
 		Enum: []string{"started", "stopped", "enabled", "disabled", "ignored"},
 	},
 	groupOption(false),
-	cli.BoolOption("failback", failbackHelp, "1"),
-	cli.BoolOption("auto-rebalance", "HA resource may be migrated during automatic rebalancing.", "1"),
-	countOption("max_restart", "Maximal number of tries to restart the resource on a node after its start failed."+
-		" When reached, the HA manager will try to relocate the resource to an eligible node."),
-	countOption("max_relocate", "Maximal number of resource relocate tries when a resource fails to start."),
-	commentOption("Description."),
+}, resourceOptions(), []cmdline.Option{commentOption("Description.")})
+
+// resourceOptions returns a command-line option for each of [hacfg.ResourceOptions].
+func resourceOptions() (options []cmdline.Option) {
+	for o := range hacfg.ResourceOptions() {
+		option := cmdline.Option{Name: o.Name, Kind: cmdline.Boolean, Help: o.Help, Default: strconv.Itoa(o.Default), New: o.Extension}
+		if !o.IsBoolean() {
+			option.Kind, option.Natural = cmdline.Integer, true
+		}
+		options = append(options, option)
+	}
+	return options
 }
 
 var resourceCommands = []cmdline.Command{
@@ -185,8 +191,4 @@ func groupOption(required bool) cmdline.Option {
 
 func commentOption(help string) cmdline.Option {
 	return cmdline.Option{Name: "comment", Kind: cmdline.String, Help: help, MaxChars: maxComment}
-}
-
-func countOption(name, help string) cmdline.Option {
-	return cmdline.Option{Name: name, Kind: cmdline.Integer, Help: help, Natural: true, Default: "1"}
 }

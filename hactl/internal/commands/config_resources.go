@@ -14,7 +14,6 @@ import (
 	"pveha/hactl/doctor"
 	"pveha/hactl/internal/cli"
 	"pveha/internal/ha"
-	"pveha/internal/perljson"
 	"pveha/internal/platform"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
@@ -65,27 +64,21 @@ func addSettings(b *strings.Builder, row cmdline.Row, lines []string) cmdline.Ro
 func resourceLines(r *hacfg.Resource, withGroup bool) []string {
 	var lines []string
 	add := func(key, value string) { lines = append(lines, key+" "+value) }
-	if r.AutoRebalance != nil {
-		add("auto-rebalance", perljson.Digit(*r.AutoRebalance))
-	}
 	if r.Comment != "" {
 		add("comment", r.Comment)
-	}
-	if r.Failback != nil {
-		add("failback", perljson.Digit(*r.Failback))
 	}
 	if r.Group != "" && withGroup {
 		add("group", r.Group)
 	}
-	if r.MaxRelocate != nil {
-		add("max_relocate", strconv.Itoa(*r.MaxRelocate))
-	}
-	if r.MaxRestart != nil {
-		add("max_restart", strconv.Itoa(*r.MaxRestart))
-	}
 	if r.State != "" {
 		add("state", string(r.State))
 	}
+	for option := range hacfg.ResourceOptions() {
+		if value, set := option.Lookup(r); set {
+			add(option.Name, strconv.Itoa(value))
+		}
+	}
+	slices.Sort(lines)
 	return lines
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/compat/scenarios"
 	"pveha/sim"
 	"pveha/testbed/kit/released"
@@ -105,7 +106,7 @@ func TestPersonPlays(t *testing.T) {
 	require.Contains(t, sheet, "it is requested to be started, and is on 'node1'.")
 	require.Contains(t, sheet, "rule 'web-apart' is not applied")
 	p.picture("5-explained")
-	p.click("#autorebalance")
+	p.click("#option-auto-rebalance")
 	p.keys("\x1b")
 	p.waitFor(`!document.querySelector('#sheet').open`)
 
@@ -266,4 +267,26 @@ func TestThePageNamesASessionOfAnEarlierRelease(t *testing.T) {
 		require.NoError(t, s.Back(1))
 		p.waitFor(`document.querySelector('#notes').hidden`)
 	})
+}
+
+func TestTheDialogChangesEveryResourceOption(t *testing.T) {
+	p := newBrowser(t).visit(t, serve(t, t.TempDir()).address, 1400, 900)
+	p.waitFor(`!!document.querySelector('#guestrows tr')`)
+	for option := range hacfg.ResourceOptions() {
+		input, property, changed := "document.querySelector('#option-"+option.Name+"')", "value", option.Default+7
+		if option.IsBoolean() {
+			property, changed = "checked", 1-option.Default
+		}
+		p.press("#guestrows tr:first-child", "vm:101")
+		p.waitFor(fmt.Sprintf("Number(%s?.%s) === %d", input, property, option.Default))
+		value[bool](p, fmt.Sprintf("(%[1]s.%s = %d, %[1]s.dispatchEvent(new Event('change')))", input, property, changed))
+		p.keys("\x1b")
+		p.waitFor(`!document.querySelector('#sheet').open`)
+
+		// A new dialog can have the value only from the server.
+		p.press("#guestrows tr:first-child", "vm:101")
+		p.waitFor(fmt.Sprintf("Number(%s?.%s) === %d", input, property, changed))
+		p.keys("\x1b")
+		p.waitFor(`!document.querySelector('#sheet').open`)
+	}
 }

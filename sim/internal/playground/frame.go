@@ -3,6 +3,7 @@ package playground
 import (
 	"strings"
 
+	"pveha/cfgparse/hacfg"
 	"pveha/internal/ha"
 	"pveha/sim"
 )
@@ -34,10 +35,19 @@ type ClusterView struct {
 	Groups   []GroupView  `json:"groups"`
 	Policies []PolicyView `json:"policies,omitempty"`
 	// GuestLines has the own configuration of the guests that have one.
-	GuestLines map[ha.SID]map[string]string `json:"guestLines,omitempty"`
-	Problems   []string                     `json:"problems"` // in the files of rules, groups and policies
-	Script     int                          `json:"script"`   // remaining steps of the scenario at the start
-	Halted     string                       `json:"halted"`   // why the simulation cannot continue
+	GuestLines      map[ha.SID]map[string]string `json:"guestLines,omitempty"`
+	Problems        []string                     `json:"problems"` // in the files of rules, groups and policies
+	Script          int                          `json:"script"`   // remaining steps of the scenario at the start
+	Halted          string                       `json:"halted"`   // why the simulation cannot continue
+	ResourceOptions []optionView                 `json:"resourceOptions,omitempty"`
+}
+
+// optionView describes the input field for an option in the dialog of a guest.
+type optionView struct {
+	Name    string `json:"name"`
+	Label   string `json:"label"`
+	Boolean bool   `json:"boolean"`
+	Default int    `json:"default"`
 }
 
 // MarkKind is a kind of event in the timeline.
@@ -119,6 +129,9 @@ func nodeNames(nodes []sim.NodeDetail) []string {
 
 func (p *play) clusterView(d sim.ClusterDetail, nodes []string) *ClusterView {
 	v := &ClusterView{ClusterDetail: d, Script: p.cluster.StepsLeft(), Halted: p.halted}
+	for o := range hacfg.ResourceOptions() {
+		v.ResourceOptions = append(v.ResourceOptions, optionView{Name: o.Name, Label: o.Label, Boolean: o.IsBoolean(), Default: o.Default})
+	}
 	rules, groups := p.cluster.Config()
 	v.Rules, v.Groups, v.Problems = viewConfig(rules, groups, nodes)
 	p.policies.update(p.cluster)

@@ -230,9 +230,13 @@ func (im *importer) services() {
 			node = first
 			im.note("where %s is was not given: it is put on %s", sid, first)
 		}
-		services[sid] = map[string]any{
-			"node": node, "state": cfg.State, "failback": cfg.Failback, "auto-rebalance": cfg.AutoRebalance,
-			"max_restart": cfg.MaxRestart, "max_relocate": cfg.MaxRelocate,
+		services[sid] = map[string]any{"node": node, "state": cfg.State}
+		for option := range hacfg.ResourceOptions() {
+			if value := option.Get(&cfg); option.IsBoolean() {
+				services[sid][option.Name] = value != 0
+			} else {
+				services[sid][option.Name] = value
+			}
 		}
 		if cfg.Group != "" {
 			services[sid]["group"] = cfg.Group

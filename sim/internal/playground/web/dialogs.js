@@ -87,14 +87,18 @@ export function guestSheet(app, sid, toActions) {
     const i = h('input', { type: 'number', min: 0, ...props, onchange: () => act(key(i.value)) });
     return [h('label', {}, label, i), i];
   };
-  const [restartL, restart] = number('Restarts on a node', (v) => `set max_restart=${v}`);
-  const [relocateL, relocate] = number('Tries elsewhere', (v) => `set max_relocate=${v}`);
+  const checkbox = (label, key, props) => {
+    const i = h('input', { type: 'checkbox', ...props, onchange: () => act(key(i.checked ? 1 : 0)) });
+    return [h('label', { class: 'row' }, i, label), i];
+  };
+  const options = app.view.cluster.resourceOptions.map((o) => {
+    const [field, input] = (o.boolean ? checkbox : number)(o.label, (v) => `set ${o.name}=${v}`, { id: 'option-' + o.name });
+    return { ...o, field, input };
+  });
   const [cpuL, cpu] = number('Cores it may use', (v) => `set-static-stats maxcpu ${v}`, { step: 0.5 });
   const [memL, mem] = number('Memory it may use (MiB)', (v) => `set-static-stats maxmem ${v}`, { step: 256 });
   const [usedL, used] = number('Cores it uses', (v) => `set-dynamic-stats cpu ${v}`, { step: 0.5 });
   const [usedMemL, usedMem] = number('Memory it uses (MiB)', (v) => `set-dynamic-stats mem ${v}`, { step: 256 });
-  const failback = h('input', { type: 'checkbox', onchange: () => act(`set failback=${failback.checked ? 1 : 0}`) });
-  const balance = h('input', { type: 'checkbox', id: 'autorebalance', onchange: () => act(`set auto-rebalance=${balance.checked ? 1 : 0}`) });
   const group = h('select', { onchange: () => act(`set group=${group.value}`) });
   const names = sortedNodes(app.view).map((n) => n.name);
   const migrate = button('Migrate', () => act('migrate ' + target.value), { class: 'primary', id: 'migrate' });
@@ -109,9 +113,8 @@ export function guestSheet(app, sid, toActions) {
     h('div', { class: 'pick', id: 'ailments' }, ails.map((box) => h('label', {}, box, 'It ' + ailments[box.value]))),
     guestSettings(app, sid),
     h('div', { class: 'cap' }, 'Resource'),
-    h('div', { class: 'grid2' }, restartL, relocateL, h('label', {}, 'Group', group)),
-    h('label', { class: 'row' }, failback, 'Go back to a preferred node when it returns'),
-    h('label', { class: 'row' }, balance, 'May be moved by automatic rebalancing'),
+    h('div', { class: 'grid2' }, options.filter((o) => !o.boolean).map((o) => o.field), h('label', {}, 'Group', group)),
+    options.filter((o) => o.boolean).map((o) => o.field),
     h('div', { class: 'cap' }, 'Load'),
     h('div', { class: 'grid2' }, cpuL, memL, usedL, usedMemL));
   const set = (el, v) => { if (document.activeElement !== el) el.value = v; };
@@ -128,7 +131,11 @@ export function guestSheet(app, sid, toActions) {
       set(s, v);
     }
     for (const box of ails) box.checked = !!g.fail?.[box.value];
-    set(restart, g.maxRestart); set(relocate, g.maxRelocate); failback.checked = g.failback; balance.checked = g.autoRebalance;
+    for (const o of options) {
+      const value = g.options?.[o.name] ?? o.default;
+      if (o.boolean) o.input.checked = value !== 0;
+      else set(o.input, value);
+    }
     set(cpu, g.maxcpu); set(mem, g.maxmem / 2 ** 20); set(used, g.cpu); set(usedMem, g.mem / 2 ** 20);
     group.replaceChildren(h('option', { value: '' }, 'none'), ...app.view.cluster.groups.map((x) => h('option', { value: x.id }, x.id)));
     group.value = g.group;
