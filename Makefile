@@ -272,7 +272,7 @@ ifeq ($(wildcard $(SHARED)/golden/upstream),)
 	@echo "Not run: Proxmox's test data is optional, and is not in $(SHARED)/golden. See docs/development/testing.md."
 else
 	PVEHA_SHARED=$(SHARED) $(GO) test -trimpath -vet=off -count=1 -tags upstream -run Published $(SHORT) $(TESTFLAGS) \
-		./compat/scenarios ./compat/formats ./compat/drift
+		./compat/scenarios ./compat/internal/formats ./compat/internal/drift
 endif
 
 .PHONY: drift

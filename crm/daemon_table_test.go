@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/internal/truthtable"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
-	"pveha/testbed/kit/truthtable"
 )
 
 // daemonFacts make each fact true that a round of the daemon depends on. All

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 
-	"pveha/crm/capacity"
 	"pveha/crm/decide"
 	"pveha/crm/fence"
 	"pveha/crm/gather"
+	"pveha/crm/internal/capacity"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/internal/ha"

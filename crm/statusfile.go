@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"pveha/crm/capacity"
+	"pveha/crm/internal/capacity"
 	"pveha/crm/nodestate"
 	"pveha/internal/ha"
 	"pveha/internal/lease"

@@ -43,7 +43,7 @@ func TestReleasedOptionsOnEtcd(t *testing.T) {
 	released.Offered(t, "ha-manager-etcd-options.txt", released.Options(&program))
 }
 
-// The JSON of the commands that the Perl stack has too is in the recordings of compat/cli.
+// The JSON of the commands that the Perl stack has too is in the recordings of compat/internal/cli.
 func TestReleasedJSONKeys(t *testing.T) {
 	released.Offered(t, "ha-manager-json.txt", slices.Concat(
 		released.Keys[commands.StatusReport]("status"),

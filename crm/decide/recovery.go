@@ -3,8 +3,8 @@ package decide
 import (
 	"fmt"
 
-	"pveha/crm/capacity"
 	"pveha/crm/fence"
+	"pveha/crm/internal/capacity"
 	"pveha/crm/placement"
 	"pveha/internal/ha"
 	"pveha/internal/history"

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"pveha/crm/capacity"
 	"pveha/crm/fence"
+	"pveha/crm/internal/capacity"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/internal/ha"

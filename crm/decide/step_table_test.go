@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pveha/crm/internal/truthtable"
 	"pveha/internal/ha"
 	"pveha/testbed/kit/golden"
-	"pveha/testbed/kit/truthtable"
 )
 
 // stepFacts are the facts that one step of a service depends on, apart from its

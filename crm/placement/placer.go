@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/crm/capacity"
 	"pveha/crm/feasible"
+	"pveha/crm/internal/capacity"
 	"pveha/crm/nodestate"
 	"pveha/crm/rules"
 	"pveha/crm/usage"

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pveha/cfgparse/hacfg"
-	"pveha/crm/capacity"
 	"pveha/crm/feasible"
+	"pveha/crm/internal/capacity"
 	"pveha/crm/rules"
 	"pveha/crm/usage"
 	"pveha/internal/ha"

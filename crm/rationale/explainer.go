@@ -9,11 +9,11 @@ import (
 
 	"pveha/cfgparse/hacfg"
 	"pveha/cfgparse/policy"
-	"pveha/crm/capacity"
 	"pveha/crm/decide"
 	"pveha/crm/feasible"
 	"pveha/crm/fence"
 	"pveha/crm/gather"
+	"pveha/crm/internal/capacity"
 	"pveha/crm/nodestate"
 	"pveha/crm/placement"
 	"pveha/crm/rules"

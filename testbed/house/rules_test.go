@@ -50,11 +50,11 @@ var onTheNode = append([]pattern{"crm/pve", "crm/fenceagent", "crm/program", "lr
 
 var testKits = []pattern{
 	"testbed/kit/await", "testbed/kit/golden", "testbed/kit/fake", "lrm/internal/lrmtest", "testbed/kit/released", "testbed/kit/sample", "testbed/kit/systemdtest",
-	"testbed/kit/truthtable", "testbed/envtest", "testbed/nodes", "etcd/internal/etcdtest",
+	"crm/internal/truthtable", "testbed/envtest", "testbed/nodes", "etcd/internal/etcdtest",
 }
 
 // deciding are the packages in which the master decides.
-var deciding = []pattern{"crm/decide", "crm/fence", "crm/nodestate", "crm/placement", "crm/capacity"}
+var deciding = []pattern{"crm/decide", "crm/fence", "crm/nodestate", "crm/placement", "crm/internal/capacity"}
 
 var bans = []ban{
 	{

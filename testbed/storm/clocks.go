@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/testbed/storm/vtime"
+	"pveha/testbed/storm/internal/vtime"
 )
 
 // clocks are the uptime and the wall clock of a machine.

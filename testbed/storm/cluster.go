@@ -10,7 +10,7 @@ import (
 	"pveha/crm/fence"
 	"pveha/internal/ha"
 	"pveha/testbed/cfsemu"
-	"pveha/testbed/storm/vtime"
+	"pveha/testbed/storm/internal/vtime"
 )
 
 // Cluster is a simulated cluster that runs a history.

@@ -15,7 +15,7 @@ import (
 	"pveha/internal/ha"
 	"pveha/pmxcfsio"
 	"pveha/testbed/kit/golden"
-	"pveha/testbed/storm/vtime"
+	"pveha/testbed/storm/internal/vtime"
 )
 
 // fenceBed is a cluster of four nodes that a test drives by hand.

@@ -10,7 +10,7 @@ import (
 	"pveha/internal/guest"
 	"pveha/internal/ha"
 	"pveha/lrm/action"
-	"pveha/testbed/storm/vtime"
+	"pveha/testbed/storm/internal/vtime"
 )
 
 // Migrations go as with qemu-server 9.2.6 on three real nodes, and as its QemuMigrate.pm has them for

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pveha/internal/ha"
-	"pveha/testbed/storm/vtime"
+	"pveha/testbed/storm/internal/vtime"
 )
 
 // process is a process of a node. At every call to its environment time may pass, and

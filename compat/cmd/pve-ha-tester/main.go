@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/compat/cli"
-	"pveha/compat/drift"
-	"pveha/compat/formats"
+	"pveha/compat/internal/cli"
+	"pveha/compat/internal/drift"
+	"pveha/compat/internal/formats"
 	"pveha/compat/scenarios"
 	"pveha/internal/version"
 	"pveha/sim"
@@ -39,7 +39,7 @@ check scenarios also counts the logs that are the same with the daemons of a nod
 drift plays the tests that pve-ha-manager is published with, and prints what is new or
 differs since the release that ours equals. Of qemu-server, pve-container and
 pve-manager it prints the calls of ha-manager that are new. --index prints the list
-that is kept of a release, for compat/drift/known.txt.
+that is kept of a release, for compat/internal/drift/known.txt.
 
 replay takes a file from 'ha-manager history --export'. It plays each round in which
 a master has decided something, and prints what this release decides differently.

@@ -115,7 +115,7 @@ func keepsCommands(t *testing.T, s state) {
 }
 
 func TestRecordedStatusFilesKeepTheirMeaning(t *testing.T) {
-	states := recordedStates(t, "../testdata/status/*.jsonl")
+	states := recordedStates(t, "../../testdata/status/*.jsonl")
 	require.Len(t, states, 38)
 	for _, s := range states {
 		keepsStatus(t, s)
@@ -124,7 +124,7 @@ func TestRecordedStatusFilesKeepTheirMeaning(t *testing.T) {
 
 func TestRecordedFilesOfLiveClustersKeepTheirMeaning(t *testing.T) {
 	seen := map[string]int{}
-	for _, s := range recordedStates(t, "../testdata/live/*.jsonl") {
+	for _, s := range recordedStates(t, "../../testdata/live/*.jsonl") {
 		kind := filepath.Base(s.File)
 		seen[kind]++
 		switch kind {

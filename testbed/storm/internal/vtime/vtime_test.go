@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/testbed/storm/vtime"
+	"pveha/testbed/storm/internal/vtime"
 )
 
 func never() bool { return false }

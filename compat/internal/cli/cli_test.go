@@ -15,7 +15,7 @@ import (
 
 // recordedFiles returns the files with recordings and the number of calls in each.
 func recordedFiles() map[string]int {
-	own := func(name string) string { return filepath.Join("..", "testdata", "cli", name) }
+	own := func(name string) string { return filepath.Join("..", "..", "testdata", "cli", name) }
 	return map[string]int{
 		own("real-cluster.jsonl"): 300, // on a real cluster
 		own("commands.jsonl"):     438, // all commands and options

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/compat/formats"
+	"pveha/compat/internal/formats"
 	"pveha/hactl/cmdline"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pveha/compat/callers"
+	"pveha/compat/internal/callers"
 )
 
 // heading matches the first line of the changelog of any package.

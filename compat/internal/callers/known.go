@@ -1,5 +1,5 @@
 // Package callers knows how other packages of Proxmox VE run ha-manager, and finds such calls in
-// their sources. The tests of compat/cli run every known call.
+// their sources. The tests of compat/internal/cli run every known call.
 package callers
 
 import (

@@ -37,7 +37,7 @@ func writeScenario(t *testing.T, dir, name string, edit func(log string) string)
 
 func recording(t *testing.T) corpus.Case {
 	t.Helper()
-	all, err := filepath.Glob("../testdata/replay/*.txtar")
+	all, err := filepath.Glob("../../testdata/replay/*.txtar")
 	require.NoError(t, err)
 	require.NotEmpty(t, all)
 	c, err := corpus.Load(all[0])

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"pveha/compat/formats"
+	"pveha/compat/internal/formats"
 	"pveha/compat/scenarios"
 	"pveha/internal/release"
 	"pveha/sim"

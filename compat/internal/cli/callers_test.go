@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pveha/compat/callers"
+	"pveha/compat/internal/callers"
 	"pveha/hactl"
 	"pveha/internal/release"
 	"pveha/pmxcfsio"
