@@ -69,7 +69,7 @@ test: ## run every test that needs only Go; FULL=1 with all their cases, TESTFLA
 # Packages in which goroutines share nothing, or take turns on a virtual clock.
 SEQUENTIAL := cfgparse.* compat/.* fuzz internal/switchover sim sim/(demo|internal/recording) \
 	crm crm/(decide|feasible|fence|nodestate|placement|rationale|replay|rules|usage) \
-	lrm lrm/(action|health|isolation|status) lrm/internal/(inventory|queue|selffence|shutdown|startorder|view) \
+	lrm lrm/(action|health|isolation) lrm/internal/(inventory|queue|selffence|shutdown|startorder|view) \
 	hactl/(doctor|timeline|whatif) testbed/(house|storm|storm/availability) testbed/kit/(corpus|golden|released|sample) \
 	internal/(budget|errno|guest|ha|history|order|ownfile|perljson|release|sdnotify)
 

@@ -1,8 +1,6 @@
 package lrm
 
 import (
-	"fmt"
-
 	"pveha/internal/ha"
 	"pveha/internal/history"
 	"pveha/lrm/action"
@@ -14,7 +12,6 @@ import (
 	"pveha/lrm/internal/startorder"
 	"pveha/lrm/internal/view"
 	"pveha/lrm/isolation"
-	"pveha/lrm/status"
 )
 
 const (
@@ -42,21 +39,24 @@ type Config struct {
 
 // LRM is the local resource manager of one node. It runs the rounds, and leaves the rest to its parts.
 type LRM struct {
-	env  Env
-	boot string
-	anew func() *LRM // returns the LRM as it would be after a boot
+	env   Env
+	agent action.Agent
+	cfg   Config
+
+	state      ha.LRMState // changed only by enter
+	stateSince ha.Epoch    // on the monotonic clock
 
 	round      *view.Round
 	lock       *selffence.Lock
 	queue      *queue.Queue
-	runner     *queue.Runner
+	runner     *runner
 	shutdown   *shutdown.Shutdown
 	startOrder *startorder.Sequencer
 	health     *health.Checker
 	inventory  *inventory.Inventory
 	migrations *inventory.Migrations
-	file       *status.File
-	waits      *status.Waits
+	file       *statusFile
+	waits      *waitReporter
 	isolation  *isolation.Handler
 
 	announced bool // this process has written its status
@@ -70,27 +70,31 @@ type LRM struct {
 
 // New returns an LRM that waits for its agent lock.
 func New(env Env, agent action.Agent, cfg Config) *LRM {
-	round, jobs := view.New(env), queue.NewQueue(cfg.Adopted)
-	l := &LRM{env: env, boot: cfg.Boot, round: round, queue: jobs}
-	l.startOrder = startorder.New(env, round, jobs, cfg.Record)
-	l.shutdown = shutdown.New(env, round, jobs, l.startOrder, cfg.Record)
-	l.lock = selffence.New(env, round, jobs, l.shutdown)
-	l.isolation = isolation.New(cfg.Isolation, round, &l.lock.Alarm, cfg.Record)
-	cfg.Adopted = nil
-	l.anew = func() *LRM { return New(env, agent, cfg) }
-	l.health = health.NewChecker(env, round, l.lock, cfg.Record)
-	l.migrations = inventory.NewMigrations(env, round)
-	l.inventory = inventory.New(env, round, jobs, l.migrations, cfg.Record)
-	l.file, l.waits = status.NewFile(env, round, l.lock), status.NewWaits(env, round)
-	l.runner = queue.NewRunner(env, round, jobs, queue.Parts{
-		Lock: l.lock, Turns: l.startOrder, Shutdown: l.shutdown, Warden: l.inventory, Health: l.health,
-		Migrations: l.migrations, Agent: agent, Record: cfg.Record,
-	})
+	l := &LRM{}
+	l.reset(env, agent, cfg)
 	return l
 }
 
+// reset discards all state and builds the components anew.
+func (l *LRM) reset(env Env, agent action.Agent, cfg Config) {
+	round, jobs := view.New(env), queue.New(cfg.Adopted)
+	cfg.Adopted = nil // the next reset must not adopt them again
+	*l = LRM{env: env, agent: agent, cfg: cfg, state: ha.LRMStartup, round: round, queue: jobs}
+	l.startOrder = startorder.New(env, round, jobs, cfg.Record)
+	l.shutdown = shutdown.New(env, round, jobs, l.startOrder, cfg.Record)
+	l.lock = selffence.New(env, round, jobs, l.State, l.shutdown)
+	l.enter(ha.LRMWaitForAgentLock)
+	l.isolation = isolation.New(cfg.Isolation, round, l.lock, cfg.Record)
+	l.health = health.NewChecker(env, round, l.lock, cfg.Record)
+	l.migrations = inventory.NewMigrations(env, round)
+	l.inventory = inventory.New(env, round, jobs, l.migrations, cfg.Record)
+	l.file = newStatusFile(env, round, l.lock)
+	l.waits = newWaitReporter(env, round)
+	l.runner = newRunner(l)
+}
+
 // State returns the daemon's state.
-func (l *LRM) State() ha.LRMState { return l.lock.State() }
+func (l *LRM) State() ha.LRMState { return l.state }
 
 // Mode returns the daemon's mode.
 func (l *LRM) Mode() ha.LRMMode { return l.shutdown.Mode() }
@@ -103,18 +107,14 @@ func (l *LRM) Mode() ha.LRMMode { return l.shutdown.Mode() }
 // not refresh the lock, count as idle, or make routine checks of guests.
 func (l *LRM) Iterate() (alive bool, err error) {
 	if l.isolation.StopDueWithin(0) {
-		if ends := l.shutdown.Requested(); l.isolation.StopGuests() {
-			*l = *l.anew()
-			l.cleanStart = true
-			if ends {
-				l.RequestShutdown()
-			}
-		}
+		l.stopIsolatedGuests()
 		return true, nil
 	}
 	consistent := l.env.Refresh()
 	l.round.Begin(l.pace.Full(l.env.Monotonic(), l.roundTime()), consistent)
-	if l.round.Full {
+	// If the cluster file system does not answer, the next call may hang until the watchdog expires. The update
+	// that the grace period allows therefore comes first.
+	if l.round.Full && !consistent && l.lock.HoldsLock() && !l.round.FenceRequested() {
 		l.lock.UpdateInGrace()
 	}
 	l.isolation.Update()
@@ -126,41 +126,6 @@ func (l *LRM) Iterate() (alive bool, err error) {
 		return l.endRound()
 	}
 	return alive, err
-}
-
-func (l *LRM) runRound() (alive bool, err error) {
-	if !l.announced && !l.announce() {
-		l.lock.ArmForGuests()
-		if l.shutdown.Requested() {
-			return l.exitWithoutLock() // guests may run here
-		}
-		return l.endRound()
-	}
-	l.lock.ArmIfCutOff() // first, as the calls below may hang
-	if !l.readManager() {
-		l.lock.ArmIfCutOff() // a guest may have come while the read hung
-	}
-	if !l.round.Full && l.lock.HoldsLock() && (!l.round.Consistent || !l.env.Quorate()) {
-		// Only a full round may decide that the lock is lost. An event must not make the
-		// node give up earlier.
-		return l.endRound()
-	}
-	l.inventory.NoteWatchdog(l.lock.Armed())
-	if err := l.changeState(); err != nil {
-		return true, err
-	}
-	switch l.State() {
-	case ha.LRMWaitForAgentLock:
-		return l.workWaiting()
-	case ha.LRMActive:
-		return l.workActive()
-	case ha.LRMLostAgentLock:
-		return l.workLost()
-	case ha.LRMMaintenance:
-		return l.workMaintenance()
-	case ha.LRMStartup:
-	}
-	return true, fmt.Errorf("got unexpected status '%s'", l.State())
 }
 
 // readManager reads the status of the master: the orders, and the requested mode of this node.
@@ -200,6 +165,30 @@ func (l *LRM) endRound() (alive bool, err error) {
 	if l.inventory.HasConflicts() {
 		until = min(until, now+1) // other nodes have their part in it, and no event tells of that
 	}
-	l.lock.SleepUntil(l.runner.NextWakeup(now, until))
+	l.lock.SleepUntil(l.runner.nextWakeup(now, until))
 	return true, nil
+}
+
+// manageServices queues the master's orders for services of this node, and runs them.
+func (l *LRM) manageServices() error {
+	l.runner.prune()
+	if len(l.startOrder.Held()) > 0 {
+		l.runner.collectResults() // the end of one may be what another waits for
+	}
+	orderChanged := l.startOrder.Update()
+	migrationsChanged := l.migrations.Update()
+	if orderChanged || migrationsChanged {
+		l.writeStatus()
+	}
+	if l.lock.HasUnpublishedProtection() {
+		l.writeStatus()
+	}
+	l.runner.queueCommands(l.Mode() == ha.ModeDisarm)
+	return l.runner.run()
+}
+
+// runQueue runs the orders in the queue, and returns how many are not finished.
+func (l *LRM) runQueue() (working int, err error) {
+	err = l.runner.run()
+	return l.queue.Len(), err
 }

@@ -78,7 +78,7 @@ type Workers interface {
 	// round.
 	MaxWorkers() (int, error)
 	// StartWorker starts an order, which continues even if the daemon dies.
-	StartWorker(o action.Command) error
+	StartWorker(cmd action.Command) error
 	// ReapWorkers returns the results of orders that ended since the last call. The end
 	// of an order wakes the daemon.
 	ReapWorkers() []action.Finished

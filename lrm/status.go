@@ -17,7 +17,7 @@ func (l *LRM) announce() bool {
 		l.inventory.Scan()
 	}
 	if l.lock.FrozenWithoutLock() {
-		return l.file.Amend(l.inventory.Guests())
+		return l.file.amend(l.inventory.Guests())
 	}
 	if l.env.Quorate() { // else the time for which a guest waits for others would run out in vain
 		l.startOrder.Update() // other nodes trust this status
@@ -31,9 +31,9 @@ func (l *LRM) inherit() {
 	if l.inherited {
 		return
 	}
-	if last := l.file.Inherit(); last != nil {
+	if last := l.file.inherit(); last != nil {
 		l.inherited = true
-		l.cleanStart = l.cleanStart || last.Boot != l.boot || last.WatchdogClosed
+		l.cleanStart = l.cleanStart || last.Boot != l.cfg.Boot || last.WatchdogClosed
 	}
 }
 
@@ -42,8 +42,8 @@ func (l *LRM) inherit() {
 func (l *LRM) writeStatus() {
 	l.prepareStatus()
 	if l.lock.FrozenWithoutLock() {
-		l.file.Amend(l.inventory.Guests())
-	} else if !l.file.Outdated(l.collectStatus, l.roundTime()) || l.publish() {
+		l.file.amend(l.inventory.Guests())
+	} else if !l.file.outdated(l.collectStatus, l.roundTime()) || l.publish() {
 		l.inventory.ResolveConflicts()
 	}
 }
@@ -51,31 +51,31 @@ func (l *LRM) writeStatus() {
 // prepareStatus finds out what the status has to say to the other LRMs, and reports whether it could. The guests are
 // listed after the questions were read, so that an answer stands for a list that is as new.
 func (l *LRM) prepareStatus() bool {
-	if !l.round.Consistent || !l.file.UpdateAnswer(l.readManager) {
+	if !l.round.Consistent || !l.file.updateAnswer(l.readManager) {
 		return false
 	}
 	l.migrations.Update()
 	l.updateWaits()
 	listed := l.inventory.Scan()
 	vacant := listed && l.cleanStart && len(l.inventory.Guests()) == 0 && l.queue.Len() == 0
-	l.file.SetFence(l.lock.AcknowledgeFence(vacant))
-	l.file.SetReport(l.lock.ReportUnprotected(l.inventory.Guests()))
-	l.waits.AlertOfAbsent(l.file.Answer())
+	l.file.setFence(l.lock.AcknowledgeFence(vacant))
+	l.file.setReport(l.lock.ReportUnprotected(l.inventory.Guests()))
+	l.waits.alertOfAbsent(l.file.answer)
 	return true
 }
 
 // publish writes the status. It returns false if that failed.
-func (l *LRM) publish() bool { return l.file.Write(l.collectStatus()) }
+func (l *LRM) publish() bool { return l.file.write(l.collectStatus()) }
 
 // collectStatus gathers what each part has to tell.
 func (l *LRM) collectStatus() *ha.LRMStatus {
 	promise := l.lock.SelfFenceTimeouts()
 	s := &ha.LRMStatus{
-		State: l.State(), Mode: l.Mode(), Boot: l.boot,
+		State: l.State(), Mode: l.Mode(), Boot: l.cfg.Boot,
 		Release: release.Equal, // the packages of the node may be older or newer
 		Promise: ha.PromiseKey(promise), Watchdog: promise, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
-		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.Answer(), Migrations: l.migrations.All(),
-		Waits: l.waits.Guests(), NodeWait: l.waits.Node(), Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
+		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
+		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
 	}
 	if s.WatchdogClosed && len(s.Guests) == 0 {
 		s.Farewell = l.shutdown.CleanMarker()

@@ -19,49 +19,49 @@ type Env interface {
 // The outcome depends only on the state of the guest before and after the action, see
 // judge. Errors of the API are only logged: a start that was refused because the guest runs
 // has succeeded.
-func Execute(env Env, agent Agent, o Command, cfg ha.ServiceConfig, configured bool) Outcome {
-	x := execution{env: env, agent: agent, Command: o}
+func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured bool) Outcome {
+	x := execution{env: env, agent: agent, Command: cmd}
 	// The LRM itself orders a stop when the node goes down. The guest must end even if it
 	// was removed from the configuration.
-	own := o.UID == "" && o.State == ha.RequestStop
+	own := cmd.UID == "" && cmd.State == ha.RequestStop
 	if code, refused := x.precheck(configured || own); refused {
 		return Outcome{Code: code}
 	}
-	if o.DeadLife != "" {
+	if cmd.DeadLife != "" {
 		return x.stopDead()
 	}
 	before, ended := x.inspectAndRepair()
 	if ended != nil {
 		return *ended
 	}
-	out := outcomeOf(o, env.NodeName(), cfg.Node, before)
+	out := outcomeOf(cmd, env.NodeName(), cfg.Node, before)
 	switch {
 	case out.Code != ha.ExitError && out.Lock == "":
 		x.logSkipped(out.Code)
 		return out
-	case out.Lock != "" && out.Lock == o.Lock && !o.Force:
+	case out.Lock != "" && out.Lock == cmd.Lock && !cmd.Force:
 		return out // the API has already refused it because of this lock
-	case o.Lost && o.State == ha.Started:
-		x.log(ha.LevelWarning, "unable to start service %s", o.SID)
+	case cmd.Lost && cmd.State == ha.Started:
+		x.log(ha.LevelWarning, "unable to start service %s", cmd.SID)
 		return out // the lost worker has tried a start, so the restart policy decides about the next
 	}
 	switch err := x.checkTarget(); {
 	case errors.Is(err, ha.ErrNoResult):
 		return Outcome{Code: ha.ExitNotRun, Err: err}
 	case err != nil:
-		x.log(ha.LevelErr, "service %s not moved - %v", o.SID, err)
+		x.log(ha.LevelErr, "service %s not moved - %v", cmd.SID, err)
 		return Outcome{Code: ha.ExitError}
 	}
 	apiErr := x.act()
-	after, err := agent.Look(o.SID)
+	after, err := agent.Look(cmd.SID)
 	if err != nil {
 		return Outcome{Code: ha.ExitNotRun, Err: err}
 	}
 	listed := cfg.Node
 	if !after.Here {
-		listed = o.Target // the list of guests may be older than the move
+		listed = cmd.Target // the list of guests may be older than the move
 	}
-	out = outcomeOf(o, env.NodeName(), listed, after)
+	out = outcomeOf(cmd, env.NodeName(), listed, after)
 	if errors.Is(apiErr, ha.ErrNoResult) && out.Code == ha.ExitError {
 		return Outcome{Code: ha.ExitNotRun, Err: apiErr} // the action may never have begun
 	}
@@ -174,5 +174,44 @@ func (x *execution) report(apiErr error, out Outcome) {
 		x.log(ha.LevelWarning, "unable to start service %s", x.SID)
 	default:
 		x.log(ha.LevelInfo, "unable to stop service %s (still running)", x.SID)
+	}
+}
+
+// stopDead ends a guest that was found dead, unless it is not the same any more or must be left alone.
+// A container may shut down first, as its kernel works.
+func (x *execution) stopDead() Outcome {
+	timeouts := []string{x.Timeout}
+	if x.SID.Type() == "ct" {
+		timeouts = []string{"", x.Timeout}
+	}
+	for try := 0; ; try++ {
+		g, err := x.agent.Look(x.SID)
+		if err != nil {
+			return Outcome{Code: ha.ExitNotRun, Err: err}
+		}
+		life, task, err := x.agent.Life(x.SID)
+		if err != nil {
+			return Outcome{Code: ha.ExitNotRun, Err: err}
+		}
+		acted := try > 0
+		switch {
+		case !g.Runs || acted && life != x.DeadLife:
+			return Outcome{Code: ha.ExitSuccess, Acted: acted}
+		case try == len(timeouts):
+			x.log(ha.LevelErr, "unable to stop service %s (still running)", x.SID)
+			return Outcome{Code: ha.ExitError, Acted: true}
+		case !g.Here || life != x.DeadLife:
+			task = "it was moved or started again"
+		case g.Lock != "":
+			task = fmt.Sprintf("it is locked (%s)", g.Lock)
+		}
+		if task != "" {
+			x.log(ha.LevelInfo, "health: %s is left alone: %s", x.SID, task)
+			return Outcome{Code: ha.ExitIgnored, Acted: acted}
+		}
+		x.log(ha.LevelInfo, "stopping service %s (dead)", x.SID)
+		if err := x.agent.Shutdown(x.SID, timeouts[try]); err != nil {
+			x.log(ha.LevelWarning, "%v", err)
+		}
 	}
 }

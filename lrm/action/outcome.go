@@ -5,8 +5,8 @@ import "pveha/internal/ha"
 // outcomeOf returns the outcome of an order from the state g of the guest on node. All exit
 // codes for guests come from here. listed is the node of the guest in the guest list, which
 // may be slightly out of date.
-func outcomeOf(o Command, node, listed string, g ha.Guest) Outcome {
-	switch o.State {
+func outcomeOf(cmd Command, node, listed string, g ha.Guest) Outcome {
+	switch cmd.State {
 	case ha.Started:
 		if g.Here && g.Runs {
 			return Outcome{Code: ha.ExitSuccess}
@@ -19,10 +19,10 @@ func outcomeOf(o Command, node, listed string, g ha.Guest) Outcome {
 			return Outcome{Code: ha.ExitTryAgain} // a move is about to end it here
 		}
 	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
-		if o.Target != "" && (!g.Here && listed == o.Target || g.Here && node == o.Target) {
+		if cmd.Target != "" && (!g.Here && listed == cmd.Target || g.Here && node == cmd.Target) {
 			return Outcome{Code: ha.ExitSuccess}
 		}
-		if o.State == ha.RequestStartBalance && g.Here && g.Runs {
+		if cmd.State == ha.RequestStartBalance && g.Here && g.Runs {
 			return Outcome{Code: ha.ExitIgnored} // this move is only for a guest that does not run yet
 		}
 	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error:

@@ -48,7 +48,7 @@ func (w *Watcher) Recheck(sid ha.SID) {
 // Quit stops a VM, and tells it to end. QEMU answers `stop` when all requests of its disks are done and they are
 // flushed (do_vm_stop). It serves one connection at a time, so nobody can resume the VM in between.
 func (w *Watcher) Quit(sid ha.SID) error {
-	_, err := w.agent.cfg.Paths.monitor(sid).ask("stop", "quit")
+	_, err := w.agent.cfg.Paths.monitor(sid).execute("stop", "quit")
 	return err
 }
 

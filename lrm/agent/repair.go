@@ -18,8 +18,8 @@ import (
 
 // This file has what it takes to clean up after a migration whose source has died.
 
-func (p Paths) monitor(sid ha.SID) qmp {
-	return qmp{vmid: sid.Name(), socket: p.vmFile(sid, "qmp"), wait: qmpWait}
+func (p Paths) monitor(sid ha.SID) vmMonitor {
+	return vmMonitor{vmid: sid.Name(), socket: p.vmFile(sid, "qmp"), wait: qmpWait}
 }
 
 // RunState returns the run state of a guest that has a process, as QEMU names it.

@@ -42,7 +42,7 @@ func (a *Agent) Resume(sid ha.SID) error {
 		return nil
 	case ha.RunStatePaused:
 		// As qemu-server does in QemuMigrate.pm, phase3_cleanup. There is a server only if local disks were copied.
-		_, _ = a.cfg.Paths.monitor(sid).ask("nbd-server-stop")
+		_, _ = a.cfg.Paths.monitor(sid).execute("nbd-server-stop")
 		return a.resumeFrom(sid, state)
 	case ha.RunStateHanded:
 		return a.resumeSource(sid)
@@ -85,7 +85,7 @@ func (a *Agent) resumeSource(sid ha.SID) error {
 	}
 	// The next migration would fail to add the bitmap of a replicated disk. Other disks have none.
 	for drive := range images {
-		_, _ = monitor.askWith("block-dirty-bitmap-remove", map[string]string{"node": "drive-" + drive, "name": "repl_" + drive})
+		_, _ = monitor.executeWith("block-dirty-bitmap-remove", map[string]string{"node": "drive-" + drive, "name": "repl_" + drive})
 	}
 	return nil
 }
@@ -112,8 +112,8 @@ func (a *Agent) localConfig(sid ha.SID) (string, error) {
 // checkNoBlockJob refuses a VM whose local disks are still mirrored to the target. Such a mirror makes each write of
 // the guest wait for the target (BlockJob.pm, qemu_drive_mirror_switch_to_active_mode). The task cancels it after the
 // transfer, which leaves the source on its own, complete disks.
-func checkNoBlockJob(monitor qmp) error {
-	answer, err := monitor.ask("query-block-jobs")
+func checkNoBlockJob(monitor vmMonitor) error {
+	answer, err := monitor.execute("query-block-jobs")
 	if err != nil {
 		return err
 	}
@@ -131,8 +131,8 @@ func checkNoBlockJob(monitor qmp) error {
 
 // openImages returns the image that QEMU has open for each drive, such as "scsi0". qemu-server gives the name of the
 // drive to the device with -drive, and to the top block node with -blockdev.
-func openImages(monitor qmp) (map[string]string, error) {
-	answer, err := monitor.ask("query-block")
+func openImages(monitor vmMonitor) (map[string]string, error) {
+	answer, err := monitor.execute("query-block")
 	if err != nil {
 		return nil, err
 	}

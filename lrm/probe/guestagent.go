@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"time"
 
@@ -67,4 +68,14 @@ func askAgent(socket string, id int, limit time.Duration) (health.Answer, error)
 			return health.Frozen, nil
 		}
 	}
+}
+
+// dial connects to a socket of QEMU. That fails at once if its queue is full.
+func dial(socket string, deadline time.Time) (net.Conn, error) {
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Net: "unix", Name: socket})
+	if err != nil {
+		return nil, errno.Plain(err)
+	}
+	_ = conn.SetDeadline(deadline) // it fails only on a closed connection
+	return conn, nil
 }

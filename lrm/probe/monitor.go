@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"time"
 
 	"pveha/internal/errno"
 	"pveha/lrm/health"
+	"pveha/lrm/internal/qmp"
 )
 
 // agentPort is the label that Proxmox VE gives to the character device of the agent.
@@ -27,16 +27,6 @@ type vmFacts struct {
 	diskRequests uint64
 }
 
-// dial connects to a socket of QEMU. That fails at once if its queue is full.
-func dial(socket string, deadline time.Time) (net.Conn, error) {
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Net: "unix", Name: socket})
-	if err != nil {
-		return nil, errno.Plain(err)
-	}
-	_ = conn.SetDeadline(deadline) // it fails only on a closed connection
-	return conn, nil
-}
-
 // askMonitor asks all in one write. It waits for the greeting first, so that no command is left behind
 // if another client has the monitor.
 func askMonitor(socket string, counters bool, limit time.Duration) (vm vmFacts, err error) {
@@ -47,46 +37,22 @@ func askMonitor(socket string, counters bool, limit time.Duration) (vm vmFacts, 
 			err = fmt.Errorf("cannot ask QEMU: %w", errno.Plain(err))
 		}
 	}()
-	conn, err := dial(socket, time.Now().Add(limit))
+	deadline := time.Now().Add(limit)
+	conn, err := qmp.Dial(socket, maxBytes)
 	if err != nil {
-		return vm, err
+		return vm, errno.Plain(err)
 	}
 	defer conn.Close()
-	in := json.NewDecoder(io.LimitReader(conn, maxBytes))
-	if err := in.Decode(&struct{}{}); err != nil {
+	_ = conn.SetDeadline(deadline) // it fails only on a closed connection
+	if err := conn.AwaitGreeting(); err != nil {
 		return vm, err
 	}
 	commands := []string{"qmp_capabilities", "query-status", "query-chardev"}
 	if counters {
 		commands = append(commands, "query-blockstats")
 	}
-	var text []byte
-	for _, name := range commands {
-		text = fmt.Appendf(text, `{"execute":%q,"id":%q}`, name, name)
-	}
-	if _, err := conn.Write(text); err != nil {
-		return vm, err
-	}
-	for len(commands) > 0 {
-		var m struct {
-			ID     json.RawMessage `json:"id"`
-			Return json.RawMessage `json:"return"`
-		}
-		if err := in.Decode(&m); err != nil {
-			return vm, err
-		}
-		if strings.Trim(string(m.ID), `"`) != commands[0] {
-			continue // an event, or an answer for a client that has left
-		}
-		if m.Return == nil {
-			return vm, fmt.Errorf("%s is refused", commands[0])
-		}
-		if err := vm.read(commands[0], m.Return); err != nil {
-			return vm, fmt.Errorf("%s: %w", commands[0], err)
-		}
-		commands = commands[1:]
-	}
-	return vm, nil
+	err = conn.Pipeline(commands, vm.read)
+	return vm, err
 }
 
 // read takes the answer to a command.

@@ -72,7 +72,7 @@ var bans = []ban{
 		why: "the daemons see the cluster file system and the watchdog through the environment they declare, so that the simulator runs the same code",
 	},
 	{
-		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiesce", "lrm/internal/systemd"}, onTheNode...),
+		from: []pattern{"crm/...", "lrm/...", "observer/compare"}, except: append([]pattern{"lrm/agent", "lrm/probe", "lrm/quiesce", "lrm/internal/qmp", "lrm/internal/systemd"}, onTheNode...),
 		to:  []pattern{"os/...", "net/...", "syscall/...", "golang.org/x/sys/..."},
 		why: "the daemons touch the machine through the environment they declare, so that a run can be replayed; the guests themselves are the agent's, under injected roots",
 	},

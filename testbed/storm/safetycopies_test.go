@@ -52,7 +52,7 @@ var copyDamages = []damage{
 	{
 		name: "lock stays lost after a join", history: "old-copy-of-a-perl-node-wins",
 		rule: "An LRM takes back a lock that a join has given to another node.",
-		edit: edit{"lrm/internal/selffence/states.go", "p.TakeBackAfterJoin()", "false"},
+		edit: edit{lrmStates, "l.lock.TakeBackAfterJoin()", "false"},
 	},
 	{
 		name: "ending LRM ignores arm", history: "node-shuts-down-while-ha-is-armed-again",

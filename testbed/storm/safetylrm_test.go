@@ -2,8 +2,7 @@ package storm
 
 // Files of the LRM with several rules.
 const (
-	lrmEnd      = "lrm/end.go"
-	lrmWork     = "lrm/work.go"
+	lrmStates   = "lrm/statemachine.go"
 	lrmServices = "lrm/internal/view/services.go"
 	lrmDoor     = "lrm/internal/selffence/disarm.go"
 	lrmGuards   = "lrm/internal/selffence/protected.go"
@@ -22,13 +21,13 @@ var lrmDamages = []damage{
 	{
 		name: "maintenance does not wait for guests", test: "./lrm TestMaintenanceKeepsTheLockForAGuestThatIsDown",
 		rule: "In maintenance an LRM keeps lock and watchdog until its last guest has left.",
-		edit: edit{lrmWork, "\tdone := false\n\tif l.round.ActiveServices() == 0 {", "\tdone := false\n\tif true {"},
+		edit: edit{lrmStates, "\tdone := false\n\tif l.round.ActiveServices() == 0 {", "\tdone := false\n\tif true {"},
 	},
 	{
 		name: "guest moves to a node without protection", history: "status-from-before-the-reset",
 		rule: "A running guest moves only to a node whose LRM has lock and watchdog.",
 		edit: edit{
-			"lrm/internal/queue/targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
+			"lrm/runner_targets.go", "case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),",
 			`case runs || status.State != "",`,
 		},
 	},
@@ -40,14 +39,14 @@ var lrmDamages = []damage{
 	{
 		name: "restart does not wait for the master", test: "./lrm TestARestartCarriesOutTheMovesThatTheMasterWaitsFor",
 		rule: "An LRM that restarts keeps lock and watchdog until the master has frozen its services.",
-		edit: edit{lrmEnd, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {", "if err != nil || working > 0 {"},
+		edit: edit{lrmStates, "if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {", "if err != nil || working > 0 {"},
 	},
 	{
 		name: "watchdog is closed when the lock is lost", history: "restart-without-the-lock",
 		rule: "An LRM that has lost its lock does not close the watchdog while guests run.",
 		edit: edit{
-			"lrm/internal/selffence/states.go", "\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
-			"\tcase p.state == ha.LRMLostAgentLock && p.shutdown.Requested():\n\t\treturn false, p.lease.Disarm()\n\tcase p.state == ha.LRMLostAgentLock && fenced:\n",
+			"lrm/internal/selffence/lock.go", "UpdateInGrace() { p.lease.UpdateInGrace() }",
+			"UpdateInGrace() {\n\tif p.state() == ha.LRMLostAgentLock && p.shutdown.Requested() {\n\t\t_ = p.lease.Disarm()\n\t}\n\tp.lease.UpdateInGrace()\n}",
 		},
 	},
 	{
@@ -63,7 +62,7 @@ var lrmDamages = []damage{
 	{
 		name: "LRM acts before it answers", history: "dies-with-lock-before-status",
 		rule: "An LRM says that it protects a guest before it acts on it.",
-		edit: edit{lrmWork, "if l.lock.HasUnpublishedProtection() {", "if false {"},
+		edit: edit{"lrm/daemon.go", "if l.lock.HasUnpublishedProtection() {", "if false {"},
 	},
 	{
 		name: "stopped guest with an order is vouched for", test: "./lrm TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder",
@@ -93,12 +92,12 @@ var lrmDamages = []damage{
 	{
 		name: "stray keeps no configuration", test: "./lrm TestTheOnlyCopyGetsItsConfigurationBack",
 		rule: "The only copy of a guest gets its configuration back.",
-		edit: edit{lrmSettle, "err = w.env.Reclaim(sid, c.Owner)", ""},
+		edit: edit{lrmSettle, "err = inv.env.Reclaim(sid, c.Owner)", ""},
 	},
 	{
 		name: "second copy runs on", test: "./lrm TestTheSecondCopyIsStopped",
 		rule: "Of two copies of a guest, that without the configuration is stopped.",
-		edit: edit{lrmSettle, "err = w.env.Kill(sid)", ""},
+		edit: edit{lrmSettle, "err = inv.env.Kill(sid)", ""},
 	},
 	{
 		name: "nothing is mended", history: "source-boots-in-a-migration",

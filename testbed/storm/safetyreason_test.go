@@ -5,7 +5,7 @@ var reasonDamages = []damage{
 	{
 		name: "LRM waits silently", profile: severe, seed: 1,
 		rule: "An LRM publishes why it delays a start.",
-		edit: edit{"lrm/status/waits.go", "{ return w.of }", "{ return nil }"},
+		edit: edit{"lrm/waits.go", "{ return w.of }", "{ return nil }"},
 	},
 	{
 		name: "fencing has no deadline", profile: severe, seed: 1,

@@ -15,55 +15,55 @@ import (
 //
 // Each new doubt starts a roll call. A node that answers it has read this node's list, so it begins no
 // start of the guest, and its own list is newer than the doubt.
-func (w *Inventory) ResolveConflicts() {
-	w.forgetFinished()
-	clear(w.evidence)
-	for sid, d := range w.conflicts {
-		if w.announced[sid] != d {
-			w.env.RestartBarrier()
+func (inv *Inventory) ResolveConflicts() {
+	inv.forgetFinished()
+	clear(inv.evidence)
+	for sid, d := range inv.conflicts {
+		if inv.announced[sid] != d {
+			inv.env.RestartBarrier()
 			break
 		}
 	}
-	w.announced = maps.Clone(w.conflicts)
-	if len(w.conflicts) == 0 || !w.env.EnsureCurrent() {
+	inv.announced = maps.Clone(inv.conflicts)
+	if len(inv.conflicts) == 0 || !inv.env.EnsureCurrent() {
 		return
 	}
-	replies := w.env.CollectReplies()
-	if !w.Scan() { // with the files as they are after the answers
+	replies := inv.env.CollectReplies()
+	if !inv.Scan() { // with the files as they are after the answers
 		return
 	}
-	others, err := w.collectListings(replies.Current)
+	others, err := inv.collectListings(replies.Current)
 	if err != nil {
 		return
 	}
-	for _, sid := range slices.Sorted(maps.Keys(w.conflicts)) {
-		d := w.conflicts[sid]
-		if w.announced[sid] != d {
+	for _, sid := range slices.Sorted(maps.Keys(inv.conflicts)) {
+		d := inv.conflicts[sid]
+		if inv.announced[sid] != d {
 			continue
 		}
 		evidence := action.Evidence{Listings: others[sid], OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
 		if d.kind != abandonedSource {
-			w.resolve(sid, d, evidence)
-		} else if w.env.EnsureGuestLists() { // a resume needs what a start needs
-			w.evidence[sid] = &evidence
+			inv.resolve(sid, d, evidence)
+		} else if inv.env.EnsureGuestLists() { // a resume needs what a start needs
+			inv.evidence[sid] = &evidence
 		}
 	}
 }
 
 // Evidence returns what a worker needs to judge the source of a migration that has broken off, or nil.
 // That is left to a worker, because a resume calls the API.
-func (w *Inventory) Evidence(sid ha.SID) *action.Evidence { return w.evidence[sid] }
+func (inv *Inventory) Evidence(sid ha.SID) *action.Evidence { return inv.evidence[sid] }
 
 // resolve judges a process whose configuration is on another node.
-func (w *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) {
-	c := action.GuestCopy{Here: w.round.Node, Owner: d.owner, State: w.guests[sid].State, Migration: w.migrations.Of(sid), Leftover: d.kind == leftover}
+func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) {
+	c := action.GuestCopy{Here: inv.round.Node, Owner: d.owner, State: inv.guests[sid].State, Migration: inv.migrations.Of(sid), Leftover: d.kind == leftover}
 	verdict, other := action.JudgeCopy(c, evidence)
 	var err error
 	switch verdict {
 	case action.VerdictKill:
-		err = w.env.Kill(sid)
+		err = inv.env.Kill(sid)
 	case action.VerdictReclaim:
-		err = w.env.Reclaim(sid, c.Owner)
+		err = inv.env.Reclaim(sid, c.Owner)
 	case action.VerdictWait, action.VerdictKeep, action.VerdictResume:
 		if c.Leftover || !evidence.Complete {
 			return
@@ -74,17 +74,17 @@ func (w *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) {
 		failure = fmt.Sprintf(" has failed - %v", err)
 	}
 	if c.Leftover && verdict == action.VerdictKill {
-		if text := fmt.Sprintf(action.LeftoverText, sid, c.State) + failure; w.markLogged(sid, text) {
-			w.round.Logf(ha.LevelWarning, sid, "%s", text)
+		if text := fmt.Sprintf(action.LeftoverText, sid, c.State) + failure; inv.markLogged(sid, text) {
+			inv.round.Logf(ha.LevelWarning, sid, "%s", text)
 		}
 		return
 	}
 	step, explanation := describe(sid, verdict, other)
 	subject := fmt.Sprintf("%s runs on node '%s' but belongs to node '%s': %s%s", sid, c.Here, c.Owner, step, failure)
-	if w.markLogged(sid, subject) {
-		w.round.Logf(ha.LevelErr, sid, "%s", subject)
-		w.record.Remark(sid, history.Remark{Subject: history.SubjectPlacement, Text: subject})
-		w.env.Alert(subject, subject+".\n"+explanation)
+	if inv.markLogged(sid, subject) {
+		inv.round.Logf(ha.LevelErr, sid, "%s", subject)
+		inv.record.Remark(sid, history.Remark{Subject: history.SubjectPlacement, Text: subject})
+		inv.env.Alert(subject, subject+".\n"+explanation)
 	}
 }
 

@@ -12,46 +12,46 @@ import (
 // other nodes, whatever a join has done to the files.
 
 // NoteWatchdog is called in each round, with whether the watchdog has been open since the last.
-func (c *census) NoteWatchdog(protected bool) {
-	c.protected = protected
+func (inv *Inventory) NoteWatchdog(protected bool) {
+	inv.protected = protected
 	if !protected {
-		clear(c.exclusive)
+		clear(inv.exclusive)
 	}
 }
 
 // dropExclusive is called with each manager status that is read.
-func (c *census) dropExclusive(status *ha.ManagerStatus) {
-	maps.DeleteFunc(c.exclusive, func(sid ha.SID, _ bool) bool { return !c.startedHere(status.ServiceStatus[sid]) })
+func (inv *Inventory) dropExclusive(status *ha.ManagerStatus) {
+	maps.DeleteFunc(inv.exclusive, func(sid ha.SID, _ bool) bool { return !inv.startedHere(status.ServiceStatus[sid]) })
 }
 
 // updateExclusive is called with each new list.
-func (c *census) updateExclusive() {
-	for sid, p := range c.guests {
+func (inv *Inventory) updateExclusive() {
+	for sid, p := range inv.guests {
 		if p.Role == ha.RoleStarting {
 			continue
 		}
-		if c.protected && p == (ha.Presence{}) && c.startedHere(c.round.Manager.ServiceStatus[sid]) {
-			c.exclusive[sid] = true
+		if inv.protected && p == (ha.Presence{}) && inv.startedHere(inv.round.Manager.ServiceStatus[sid]) {
+			inv.exclusive[sid] = true
 		} else {
-			delete(c.exclusive, sid)
+			delete(inv.exclusive, sid)
 		}
 	}
 }
 
-func (c *census) startedHere(s *ha.ServiceStatus) bool {
-	return s != nil && s.State == ha.Started && s.Node == c.round.Node
+func (inv *Inventory) startedHere(s *ha.ServiceStatus) bool {
+	return s != nil && s.State == ha.Started && s.Node == inv.round.Node
 }
 
 // reportGuests tells the roll call which guests are here, or may be started here.
-func (c *census) reportGuests() {
-	guests := make(map[ha.SID]bool, len(c.guests))
-	for sid := range c.guests {
+func (inv *Inventory) reportGuests() {
+	guests := make(map[ha.SID]bool, len(inv.guests))
+	for sid := range inv.guests {
 		guests[sid] = true
 	}
-	for sid, s := range c.round.Manager.ServiceStatus {
-		if c.startedHere(s) {
+	for sid, s := range inv.round.Manager.ServiceStatus {
+		if inv.startedHere(s) {
 			guests[sid] = true
 		}
 	}
-	c.env.ReportGuests(guests)
+	inv.env.ReportGuests(guests)
 }

@@ -1,3 +1,4 @@
+// Package inventory x
 package inventory
 
 import (
@@ -13,10 +14,47 @@ import (
 	"pveha/lrm/internal/view"
 )
 
+// Env is the part of lrm.Env that census and warden need.
+type Env interface {
+	Monotonic() ha.Epoch
+	EnsureCurrent() bool
+	RestartBarrier()
+	EnsureGuestLists() bool
+	ExplainNotCurrent() ha.Wait
+	ExplainNotListed() ha.Wait
+	CollectReplies() ha.Replies
+	CollectClaims() ([]ha.Claim, error)
+	ListIsVoid(node string, status *ha.LRMStatus) bool
+	ReportGuests(guests map[ha.SID]bool)
+	IsDown(node string) bool
+	Online() (map[string]bool, error)
+	ReadLRMStatus(node string) (*ha.LRMStatus, error)
+	Services() (map[ha.SID]ha.ServiceConfig, string, error)
+	GuestAlive(sid ha.SID) (alive, known bool)
+	GuestLock(sid ha.SID, owner string) (string, error)
+	RunState(sid ha.SID) string
+	Reclaim(sid ha.SID, from string) error
+	Kill(sid ha.SID) error
+	Alert(subject, text string)
+	AlertFencing(subject, text string)
+}
+
 // Inventory holds back what could make a guest run twice, and deals with guests that run without their configuration.
 type Inventory struct {
-	census
-	record history.Sink
+	env        Env
+	round      *view.Round
+	queue      *queue.Queue
+	migrations *Migrations
+	record     history.Sink
+
+	guests    map[ha.SID]ha.Presence // as they are published
+	owners    map[ha.SID]string      // of those whose configuration is elsewhere
+	origins   map[ha.SID]origin      // of those that have a process
+	conflicts map[ha.SID]conflict
+	statuses  map[string]seenStatus // of the other LRMs
+
+	exclusive map[ha.SID]bool // see kept.go
+	protected bool            // the watchdog is open
 
 	announced map[ha.SID]conflict // the doubts that were published before the last roll call
 	evidence  map[ha.SID]*action.Evidence
@@ -33,21 +71,21 @@ type pendingStart struct {
 
 // New returns a warden that has taken no census yet.
 func New(env Env, round *view.Round, queue *queue.Queue, migrations *Migrations, record history.Sink) *Inventory {
-	w := &Inventory{
-		census: census{env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]seenStatus{}},
-		record: record, evidence: map[ha.SID]*action.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
+	inv := &Inventory{
+		env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]seenStatus{},
+		exclusive: map[ha.SID]bool{},
+		record:    record, evidence: map[ha.SID]*action.Evidence{}, starts: map[ha.SID]pendingStart{}, logged: map[ha.SID]string{}, holders: map[ha.SID]ha.Wait{},
 	}
-	w.exclusive = map[ha.SID]bool{}
-	round.OnRead(w.dropExclusive)
-	return w
+	round.OnRead(inv.dropExclusive)
+	return inv
 }
 
 // Guests returns the list that the status publishes. The caller must not change it.
-func (w *Inventory) Guests() map[ha.SID]ha.Presence { return w.guests }
+func (inv *Inventory) Guests() map[ha.SID]ha.Presence { return inv.guests }
 
 // HasStrays reports whether the warden deals with a guest that runs here without its configuration.
-func (w *Inventory) HasStrays() bool {
-	for _, d := range w.announced {
+func (inv *Inventory) HasStrays() bool {
+	for _, d := range inv.announced {
 		if d.kind == strayGuest {
 			return true
 		}
@@ -56,44 +94,44 @@ func (w *Inventory) HasStrays() bool {
 }
 
 // HasConflicts reports whether any process waits for a verdict.
-func (w *Inventory) HasConflicts() bool { return len(w.announced) > 0 }
+func (inv *Inventory) HasConflicts() bool { return len(inv.announced) > 0 }
 
 // HoldBack returns which of the orders must wait, and why. On old files no order is carried out, except for the
 // check of a guest that runs here. It changes the list.
-func (w *Inventory) HoldBack(held []action.Command) []queue.Hold {
-	held = slices.DeleteFunc(held, func(o action.Command) bool {
-		if o.State != ha.Started {
-			return o.UID == ""
+func (inv *Inventory) HoldBack(held []action.Command) []queue.Hold {
+	held = slices.DeleteFunc(held, func(cmd action.Command) bool {
+		if cmd.State != ha.Started {
+			return cmd.UID == ""
 		}
-		return w.round.IsRunning(o.SID) && o.Migration.From == "" // else it may be resumed
+		return inv.round.IsRunning(cmd.SID) && cmd.Migration.From == "" // else it may be resumed
 	})
 	if len(held) == 0 {
 		return nil
 	}
-	if !w.env.EnsureCurrent() {
-		return w.holdAll(held, w.env.ExplainNotCurrent())
+	if !inv.env.EnsureCurrent() {
+		return inv.holdAll(held, inv.env.ExplainNotCurrent())
 	}
-	held = slices.DeleteFunc(held, func(o action.Command) bool { return o.State != ha.Started || w.round.IsRunning(o.SID) })
+	held = slices.DeleteFunc(held, func(cmd action.Command) bool { return cmd.State != ha.Started || inv.round.IsRunning(cmd.SID) })
 	if len(held) == 0 {
 		return nil
 	}
-	w.reportGuests()
+	inv.reportGuests()
 	var holds []queue.Hold
-	if !w.env.EnsureGuestLists() {
-		inDoubt := slices.DeleteFunc(slices.Clone(held), func(o action.Command) bool { return w.exclusive[o.SID] })
-		holds = w.holdAll(inDoubt, w.env.ExplainNotListed())
-		held = slices.DeleteFunc(held, func(o action.Command) bool { return !w.exclusive[o.SID] })
+	if !inv.env.EnsureGuestLists() {
+		inDoubt := slices.DeleteFunc(slices.Clone(held), func(cmd action.Command) bool { return inv.exclusive[cmd.SID] })
+		holds = inv.holdAll(inDoubt, inv.env.ExplainNotListed())
+		held = slices.DeleteFunc(held, func(cmd action.Command) bool { return !inv.exclusive[cmd.SID] })
 	}
 	if len(held) == 0 {
 		return holds
 	}
-	others, err := w.collectListings(nil)
+	others, err := inv.collectListings(nil)
 	if err != nil {
-		return append(holds, w.holdAll(held, ha.WaitStore.UntilEvent())...)
+		return append(holds, inv.holdAll(held, ha.WaitStore.UntilEvent())...)
 	}
-	for _, o := range held {
-		if wait := w.awaitHolder(o, others[o.SID]); wait.Holds() {
-			holds = append(holds, queue.Hold{Command: o, Wait: wait})
+	for _, cmd := range held {
+		if wait := inv.awaitHolder(cmd, others[cmd.SID]); wait.Holds() {
+			holds = append(holds, queue.Hold{Command: cmd, Wait: wait})
 		}
 	}
 	return holds
@@ -101,11 +139,11 @@ func (w *Inventory) HoldBack(held []action.Command) []queue.Hold {
 
 // holdAll holds orders for one reason. A start that is known to need the administrator keeps that reason,
 // which will outlast the other.
-func (w *Inventory) holdAll(held []action.Command, wait ha.Wait) []queue.Hold {
+func (inv *Inventory) holdAll(held []action.Command, wait ha.Wait) []queue.Hold {
 	holds := make([]queue.Hold, len(held))
-	for i, o := range held {
-		holds[i] = queue.Hold{Command: o, Wait: wait}
-		if known := w.holders[o.SID]; known.Admin {
+	for i, cmd := range held {
+		holds[i] = queue.Hold{Command: cmd, Wait: wait}
+		if known := inv.holders[cmd.SID]; known.Admin {
 			holds[i].Wait = known
 		}
 	}
@@ -113,23 +151,23 @@ func (w *Inventory) holdAll(held []action.Command, wait ha.Wait) []queue.Hold {
 }
 
 // awaitHolder returns the wait of a start for another node that may have its guest, if there is one.
-func (w *Inventory) awaitHolder(o action.Command, listings []action.Listing) ha.Wait {
-	sid := o.SID
-	if w.starts[sid].uid != o.UID {
-		w.starts[sid] = pendingStart{o.UID, w.env.Monotonic()}
+func (inv *Inventory) awaitHolder(cmd action.Command, listings []action.Listing) ha.Wait {
+	sid := cmd.SID
+	if inv.starts[sid].uid != cmd.UID {
+		inv.starts[sid] = pendingStart{cmd.UID, inv.env.Monotonic()}
 	}
-	holder := action.Holder(listings, w.starts[sid].since)
+	holder := action.Holder(listings, inv.starts[sid].since)
 	if holder == "" {
-		delete(w.holders, sid)
-		delete(w.logged, sid)
+		delete(inv.holders, sid)
+		delete(inv.logged, sid)
 		return ha.Wait{}
 	}
 	wait := waitForHolder(holder, listings)
-	w.holders[sid] = wait
-	if _, hasProcess := w.origins[sid]; hasProcess { // the order is only a check
-		delete(w.logged, sid)
+	inv.holders[sid] = wait
+	if _, hasProcess := inv.origins[sid]; hasProcess { // the order is only a check
+		delete(inv.logged, sid)
 	} else {
-		w.reportHold(sid, wait)
+		inv.reportHold(sid, wait)
 	}
 	return wait
 }
@@ -150,40 +188,40 @@ func waitForHolder(holder string, listings []action.Listing) ha.Wait {
 	return wait
 }
 
-func (w *Inventory) markLogged(sid ha.SID, text string) bool {
-	last := w.logged[sid]
-	w.logged[sid] = text
+func (inv *Inventory) markLogged(sid ha.SID, text string) bool {
+	last := inv.logged[sid]
+	inv.logged[sid] = text
 	return last != text
 }
 
 // forgetFinished drops what is remembered of starts and doubts that are over.
-func (w *Inventory) forgetFinished() {
-	services := w.round.Manager.ServiceStatus
-	maps.DeleteFunc(w.holders, func(sid ha.SID, _ ha.Wait) bool {
+func (inv *Inventory) forgetFinished() {
+	services := inv.round.Manager.ServiceStatus
+	maps.DeleteFunc(inv.holders, func(sid ha.SID, _ ha.Wait) bool {
 		s := services[sid]
-		return s == nil || s.State != ha.Started || s.Node != w.round.Node
+		return s == nil || s.State != ha.Started || s.Node != inv.round.Node
 	})
-	maps.DeleteFunc(w.starts, func(sid ha.SID, _ pendingStart) bool { return services[sid] == nil })
-	maps.DeleteFunc(w.logged, func(sid ha.SID, _ string) bool {
-		_, doubted := w.conflicts[sid]
-		return !doubted && !w.holders[sid].Holds()
+	maps.DeleteFunc(inv.starts, func(sid ha.SID, _ pendingStart) bool { return services[sid] == nil })
+	maps.DeleteFunc(inv.logged, func(sid ha.SID, _ string) bool {
+		_, doubted := inv.conflicts[sid]
+		return !doubted && !inv.holders[sid].Holds()
 	})
 }
 
 // reportHold logs once why a start is held back, and notifies the administrator if the wait does not end
 // by itself.
-func (w *Inventory) reportHold(sid ha.SID, wait ha.Wait) {
+func (inv *Inventory) reportHold(sid ha.SID, wait ha.Wait) {
 	holder := wait.What
 	text := platform.Sprintf("service '%s' is not started while node '%s' says that its {guest} may be there", sid, holder)
 	if wait.Admin {
 		text = platform.Sprintf("service '%s' is not started: node '%s' is lost, and has reported that the {guest} runs there without a watchdog. "+
 			"Bring the node back, or switch it off and run '%s'", sid, holder, ha.ConfirmCommand(holder))
 	}
-	if !w.markLogged(sid, text) {
+	if !inv.markLogged(sid, text) {
 		return
 	}
-	w.round.Logf(ha.LevelWarning, sid, "%s", text)
+	inv.round.Logf(ha.LevelWarning, sid, "%s", text)
 	if wait.Admin {
-		w.env.AlertFencing(fmt.Sprintf("HA needs a person: %s may still run on lost node '%s'", sid, holder), text+".")
+		inv.env.AlertFencing(fmt.Sprintf("HA needs a person: %s may still run on lost node '%s'", sid, holder), text+".")
 	}
 }

@@ -30,7 +30,7 @@ func newNode(listed map[ha.SID]ha.Presence) (*node, *inventory.Inventory) {
 	n := &node{Node: lrmtest.New()}
 	n.Assign("vm:100", ha.Started, "a")
 	n.Statuses[lrmtest.Elsewhere] = &ha.LRMStatus{Timestamp: n.Time, Guests: listed}
-	return n, inventory.New(n, n.Round, queue.NewQueue(nil), inventory.NewMigrations(n, n.Round), nil)
+	return n, inventory.New(n, n.Round, queue.New(nil), inventory.NewMigrations(n, n.Round), nil)
 }
 
 func TestAStartIsHeldWhileAnotherNodeListsTheGuest(t *testing.T) {

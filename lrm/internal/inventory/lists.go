@@ -17,18 +17,18 @@ type seenStatus struct {
 }
 
 // observeStatus reads the status of another LRM, and returns for how long this node has seen it unchanged.
-func (c *census) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error) {
-	lrm, err := c.env.ReadLRMStatus(node)
+func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error) {
+	lrm, err := inv.env.ReadLRMStatus(node)
 	if ha.OfOneFile(err) {
 		lrm = &ha.LRMStatus{} // the master says that it is damaged
 	} else if err != nil {
 		return nil, 0, err
 	}
-	now := c.env.Monotonic()
-	if last, known := c.statuses[node]; !known || last.written != lrm.Timestamp || last.echo != lrm.Answer.Echo {
-		c.statuses[node] = seenStatus{lrm.Timestamp, lrm.Answer.Echo, now}
+	now := inv.env.Monotonic()
+	if last, known := inv.statuses[node]; !known || last.written != lrm.Timestamp || last.echo != lrm.Answer.Echo {
+		inv.statuses[node] = seenStatus{lrm.Timestamp, lrm.Answer.Echo, now}
 	}
-	return lrm, now - c.statuses[node].since, nil
+	return lrm, now - inv.statuses[node].since, nil
 }
 
 // listingsByGuest is what the other nodes say, by guest.
@@ -36,27 +36,27 @@ type listingsByGuest map[ha.SID][]action.Listing
 
 // collectListings reads what the other nodes say about their guests, in the files and in their guest reports.
 // current has the nodes with a current answer.
-func (c *census) collectListings(current map[string]bool) (listingsByGuest, error) {
-	nodes, err := c.env.Online()
+func (inv *Inventory) collectListings(current map[string]bool) (listingsByGuest, error) {
+	nodes, err := inv.env.Online()
 	if err != nil {
 		return nil, err
 	}
-	claims, err := c.env.CollectClaims()
+	claims, err := inv.env.CollectClaims()
 	if err != nil {
 		return nil, err
 	}
 	all := listingsByGuest{}
 	for _, claim := range claims {
-		if claim.Node != c.round.Node && (claim.Unprotected || nodes[claim.Node] || !c.fencedSinceItsList(claim.Node)) {
+		if claim.Node != inv.round.Node && (claim.Unprotected || nodes[claim.Node] || !inv.fencedSinceItsList(claim.Node)) {
 			l := action.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
 			all[claim.SID] = append(all[claim.SID], l)
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(nodes)) {
-		if node == c.round.Node {
+		if node == inv.round.Node {
 			continue
 		}
-		if err := c.addList(all, action.Listing{Node: node, Online: nodes[node], Current: current[node]}); err != nil {
+		if err := inv.addList(all, action.Listing{Node: node, Online: nodes[node], Current: current[node]}); err != nil {
 			return nil, err
 		}
 	}
@@ -64,28 +64,28 @@ func (c *census) collectListings(current map[string]bool) (listingsByGuest, erro
 }
 
 // addList adds the guests in the status of one node. base has what its listings have in common.
-func (c *census) addList(all listingsByGuest, base action.Listing) error {
-	lrm, age, err := c.observeStatus(base.Node)
+func (inv *Inventory) addList(all listingsByGuest, base action.Listing) error {
+	lrm, age, err := inv.observeStatus(base.Node)
 	if err != nil {
 		return err
 	}
-	base.Seen = c.statuses[base.Node].since
+	base.Seen = inv.statuses[base.Node].since
 	if lrm.Guests == nil {
-		c.addInferred(all, base, lrm)
+		inv.addInferred(all, base, lrm)
 		return nil
 	}
-	if c.env.ListIsVoid(base.Node, lrm) {
+	if inv.env.ListIsVoid(base.Node, lrm) {
 		return nil
 	}
 	// An LRM that ends for a restart may not get to write that it has closed its watchdog.
 	unprotected := lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart
-	dead := !base.Online && (c.env.IsDown(base.Node) || c.fencedSinceItsList(base.Node))
+	dead := !base.Online && (inv.env.IsDown(base.Node) || inv.fencedSinceItsList(base.Node))
 	for sid, p := range lrm.Guests {
 		l := base
 		l.Presence = p
 		onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
 		l.Silent = dead || age > ha.LockLifetime && (!l.Online || !unprotected || onlyExpected)
-		l.Void = lrm.Migrations[sid].Void && lrm.Migrations[sid].From == c.round.Node
+		l.Void = lrm.Migrations[sid].Void && lrm.Migrations[sid].From == inv.round.Node
 		all[sid] = append(all[sid], l)
 	}
 	return nil
@@ -94,12 +94,12 @@ func (c *census) addList(all listingsByGuest, base action.Listing) error {
 // fencedSinceItsList reports whether the master has fenced a node after its LRM wrote its last list. A join
 // can bring back the record of an earlier fencing, so the times are compared. Fencing proves nothing about
 // guests without a watchdog.
-func (c *census) fencedSinceItsList(node string) bool {
-	fenced := c.round.Manager.Fenced[node]
+func (inv *Inventory) fencedSinceItsList(node string) bool {
+	fenced := inv.round.Manager.Fenced[node]
 	if !fenced.Away || len(fenced.Times) == 0 {
 		return false
 	}
-	lrm, err := c.env.ReadLRMStatus(node)
+	lrm, err := inv.env.ReadLRMStatus(node)
 	if err != nil || lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart {
 		return false
 	}
@@ -110,12 +110,12 @@ func (c *census) fencedSinceItsList(node string) bool {
 // guests that are here while that node has their configuration. It runs one if its current status has
 // the result of a successful start, which it renews in each round. It starts nothing while it waits for
 // its lock. In any other case the guest may be about to run there.
-func (c *census) addInferred(all listingsByGuest, base action.Listing, lrm *ha.LRMStatus) {
+func (inv *Inventory) addInferred(all listingsByGuest, base action.Listing, lrm *ha.LRMStatus) {
 	if base.Current && lrm.State == ha.LRMWaitForAgentLock {
 		return
 	}
-	for sid, owner := range c.owners {
-		s := c.round.Manager.ServiceStatus[sid]
+	for sid, owner := range inv.owners {
+		s := inv.round.Manager.ServiceStatus[sid]
 		if owner != base.Node || s == nil || s.Node != owner || s.State == ha.Stopped {
 			continue
 		}

@@ -18,9 +18,9 @@ type Job struct {
 	Running  bool
 	ThenStop bool // the node goes down: stop the service after this order
 
-	began     ha.Epoch // when it got its worker
-	tries     int      // times the service was considered for a worker
-	notBefore ha.Epoch // end of the pause after a failure
+	Began     ha.Epoch // when it got its worker
+	Tries     int      // times the service was considered for a worker
+	NotBefore ha.Epoch // end of the pause after a failure
 }
 
 // Stops reports whether the job ends with a stop that the LRM has ordered itself.
@@ -32,11 +32,11 @@ type Queue struct {
 	results map[string]ha.Result // by the UID of their order
 }
 
-// NewQueue returns a queue with the running orders of an earlier process.
-func NewQueue(adopted []action.Command) *Queue {
+// New returns a queue with the running orders of an earlier process.
+func New(adopted []action.Command) *Queue {
 	q := &Queue{jobs: map[ha.SID]*Job{}, results: map[string]ha.Result{}}
-	for _, o := range adopted {
-		q.jobs[o.SID] = &Job{Command: o, Running: true}
+	for _, cmd := range adopted {
+		q.jobs[cmd.SID] = &Job{Command: cmd, Running: true}
 	}
 	return q
 }
@@ -90,19 +90,19 @@ func (q *Queue) Results() map[string]ha.Result { return maps.Clone(q.results) }
 // which keeps its place. An order that has a result is not carried out again, as the master
 // would ignore the second result. The exception is a stopped service: the master needs no
 // result for it, and it must stay stopped even without a master.
-func (q *Queue) Add(o action.Command) { q.AddLater(o, 0) }
+func (q *Queue) Add(cmd action.Command) { q.AddLater(cmd, 0) }
 
 // AddLater is Add for an order that must not begin before a time.
-func (q *Queue) AddLater(o action.Command, notBefore ha.Epoch) {
-	waiting, _ := q.Job(o.SID)
-	if !waiting.Running && (!q.answered(o) || o.UID == "" || o.State == ha.Stopped) {
-		q.jobs[o.SID] = &Job{Command: o, tries: waiting.tries, notBefore: notBefore}
+func (q *Queue) AddLater(cmd action.Command, notBefore ha.Epoch) {
+	waiting, _ := q.Job(cmd.SID)
+	if !waiting.Running && (!q.HasResult(cmd) || cmd.UID == "" || cmd.State == ha.Stopped) {
+		q.jobs[cmd.SID] = &Job{Command: cmd, Tries: waiting.Tries, NotBefore: notBefore}
 	}
 }
 
 // Fail answers the master's order for a service with a failure, without carrying it out.
 func (q *Queue) Fail(sid ha.SID, s *ha.ServiceStatus) {
-	q.answer(action.Command{SID: sid, UID: s.UID, State: s.State}, ha.ExitError)
+	q.Complete(action.Command{SID: sid, UID: s.UID, State: s.State}, ha.ExitError)
 }
 
 // Stop queues a stop of a service. If an order of it is running, the stop follows that.
@@ -136,37 +136,62 @@ func (q *Queue) HasStops() bool {
 	return false
 }
 
-// jobOf returns the job that has this very order, or nil.
-func (q *Queue) jobOf(o action.Command) *Job {
-	if j := q.jobs[o.SID]; j != nil && j.Command.UID == o.UID {
+// JobOf returns the job that has this very order, or nil.
+func (q *Queue) JobOf(cmd action.Command) *Job {
+	if j := q.jobs[cmd.SID]; j != nil && j.Command.UID == cmd.UID {
 		return j
 	}
 	return nil
 }
 
-func (q *Queue) answered(o action.Command) bool {
-	_, known := q.results[o.UID]
+// HasResult reports whether a command has a result.
+func (q *Queue) HasResult(cmd action.Command) bool {
+	_, known := q.results[cmd.UID]
 	return known
 }
 
-func (q *Queue) answer(o action.Command, code ha.ExitCode) {
-	q.results[o.UID] = ha.Result{SID: o.SID, State: o.State, ExitCode: code}
+// Complete records an exit code as the result of a command.
+func (q *Queue) Complete(cmd action.Command, code ha.ExitCode) {
+	q.results[cmd.UID] = ha.Result{SID: cmd.SID, State: cmd.State, ExitCode: code}
 }
 
-// due returns the orders that can begin, the longest waiting first.
-func (q *Queue) due(now ha.Epoch) []action.Command {
+// Due returns the orders that can begin, the longest waiting first.
+func (q *Queue) Due(now ha.Epoch) []action.Command {
 	var jobs []*Job
 	for _, j := range q.jobs {
-		if !j.Running && now >= j.notBefore {
+		if !j.Running && now >= j.NotBefore {
 			jobs = append(jobs, j)
 		}
 	}
 	slices.SortFunc(jobs, func(a, b *Job) int {
-		return cmp.Or(cmp.Compare(b.tries, a.tries), cmp.Compare(a.Command.SID, b.Command.SID))
+		return cmp.Or(cmp.Compare(b.Tries, a.Tries), cmp.Compare(a.Command.SID, b.Command.SID))
 	})
 	due := make([]action.Command, len(jobs))
 	for i, j := range jobs {
 		due[i] = j.Command
 	}
 	return due
+}
+
+// Get returns the job of a service so that the caller can update it, or nil.
+func (q *Queue) Get(sid ha.SID) *Job { return q.jobs[sid] }
+
+// Put inserts a job unconditionally, replacing any other job of its service.
+func (q *Queue) Put(j *Job) { q.jobs[j.Command.SID] = j }
+
+// Remove drops the job of a service.
+func (q *Queue) Remove(sid ha.SID) { delete(q.jobs, sid) }
+
+// SetResult records the result of the command with the given UID.
+func (q *Queue) SetResult(uid string, result ha.Result) { q.results[uid] = result }
+
+// KeepResults drops all results except those of the given UIDs.
+func (q *Queue) KeepResults(uids map[string]bool) {
+	maps.DeleteFunc(q.results, func(uid string, _ ha.Result) bool { return !uids[uid] })
+}
+
+// Hold is an order that must not begin yet, with the reason.
+type Hold struct {
+	Command action.Command
+	Wait    ha.Wait
 }

@@ -41,18 +41,14 @@ func (p *Lock) fenceCommand() (uid string) {
 	return uid
 }
 
-// standDownIfVacant closes the watchdog of a node that has rejoined, is to be fenced, and has no guest. A reset
+// CloseIfVacant closes the watchdog of a node that has rejoined, is to be fenced, and has no guest. A reset
 // would end nothing, and its acknowledgement lets the master recover the services at once.
-func (p *Lock) standDownIfVacant() error {
+func (p *Lock) CloseIfVacant() (closed bool, err error) {
 	if !p.env.Quorate() || !p.env.JoinedLately() || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
-		return nil
+		return false, nil
 	}
 	if !p.PrepareClose() || len(p.disarm.running) > 0 {
-		return nil
+		return false, nil
 	}
-	closed, err := p.CloseWatchdog()
-	if closed {
-		p.enter(ha.LRMWaitForAgentLock)
-	}
-	return err
+	return p.CloseWatchdog()
 }

@@ -41,15 +41,12 @@ type Shutdown interface {
 
 // Lock is the lock of a node and its watchdog.
 type Lock struct {
-	Alarm Alarm
-
 	env      Env
 	round    *view.Round
 	queue    *queue.Queue
 	shutdown Shutdown
+	state    func() ha.LRMState // returns the state of the LRM
 
-	state       ha.LRMState
-	since       ha.Epoch // when it was entered
 	lease       *lease.Lease
 	disarm      disarmCheck
 	refusedWith statusID    // the manager status when the lock was first refused
@@ -59,44 +56,39 @@ type Lock struct {
 	listedArmed bool        // a status was written since the watchdog was opened
 	fenceAck    ha.FenceAck // the last one that has announced a reset
 	resetBy     ha.Epoch    // when that reset is due
+
+	alarm  ha.Epoch // see SetAlarm
+	onFeed func()   // see OnFeed
 }
 
 // New returns the protection of an LRM that waits for its lock.
-func New(env Env, round *view.Round, queue *queue.Queue, ending Shutdown) *Lock {
-	p := &Lock{env: env, round: round, queue: queue, shutdown: ending, state: ha.LRMStartup}
-	p.Alarm = Alarm{p: p, fed: func() {}}
-	p.disarm = disarmCheck{env: env, round: round, queue: queue, stopped: ending.HasStopped, managed: map[ha.SID]bool{}}
+func New(env Env, round *view.Round, queue *queue.Queue, state func() ha.LRMState, shutdown Shutdown) *Lock {
+	p := &Lock{env: env, round: round, queue: queue, shutdown: shutdown, state: state, onFeed: func() {}}
+	p.disarm = disarmCheck{env: env, round: round, queue: queue, stopped: shutdown.HasStopped, managed: map[ha.SID]bool{}}
 	round.OnRead(p.disarm.observe)
 	p.lease = lease.New(env, lease.Config{
 		Refresh:  env.TakeAgentLock,
-		Hopeless: func() bool { return p.Alarm.alarmDue() || p.pollTakeOver() }, // acquire then takes the lock over
-		Fed:      func() { p.Alarm.fed() },
+		Hopeless: func() bool { return p.alarmDue() || p.pollTakeOver() }, // acquire then takes the lock over
+		Fed:      func() { p.onFeed() },
 		Grace:    ha.DefaultTimeouts.Grace,
 		// A node that shuts down has orders in the queue to stop services.
 		InUse:    func() bool { return round.ActiveServices() > 0 || queue.Len() > 0 },
 		Complain: func(format string, args ...any) { round.LogProblem(ha.LevelErr, "", format, args...) },
 	})
-	p.enter(ha.LRMWaitForAgentLock)
 	return p
 }
-
-// State returns the state of the LRM.
-func (p *Lock) State() ha.LRMState { return p.state }
-
-// Since returns when it has entered that, by the monotonic clock.
-func (p *Lock) Since() ha.Epoch { return p.since }
 
 // Armed reports whether the watchdog is open.
 func (p *Lock) Armed() bool { return p.lease.Armed() }
 
 // HoldsLock reports whether the LRM held the agent lock at the last refresh.
 func (p *Lock) HoldsLock() bool {
-	return p.state == ha.LRMActive || p.state == ha.LRMMaintenance && p.lease.Armed()
+	return p.state() == ha.LRMActive || p.state() == ha.LRMMaintenance && p.lease.Armed()
 }
 
 // Steady reports whether the LRM is active, and nothing asks it to give up its guests.
 func (p *Lock) Steady() bool {
-	return p.state == ha.LRMActive && p.shutdown.Mode() == ha.ModeActive && !p.shutdown.Requested()
+	return p.state() == ha.LRMActive && p.shutdown.Mode() == ha.ModeActive && !p.shutdown.Requested()
 }
 
 // Take takes or refreshes the agent lock, and opens or updates its watchdog. It returns
@@ -124,23 +116,19 @@ func (p *Lock) Progress() {
 
 // SleepUntil waits until a time or an event, and keeps a lock that the LRM holds fresh. The alarm is an event.
 func (p *Lock) SleepUntil(t ha.Epoch) (woken bool) {
-	if p.Alarm.at != 0 {
-		t = min(t, p.Alarm.at)
+	if p.alarm != 0 {
+		t = min(t, p.alarm)
 	}
 	if p.HoldsLock() && !p.round.FenceRequested() {
-		return p.lease.SleepUntil(t) || p.Alarm.alarmDue()
+		return p.lease.SleepUntil(t) || p.alarmDue()
 	}
-	return p.env.SleepUntil(t) || p.Alarm.alarmDue()
+	return p.env.SleepUntil(t) || p.alarmDue()
 }
 
 // UpdateInGrace updates the watchdog in the grace period if the cluster file system does
 // not answer. It comes first in a round, as the next call may hang until the watchdog
 // expires.
-func (p *Lock) UpdateInGrace() {
-	if !p.round.Consistent && p.HoldsLock() && !p.round.FenceRequested() {
-		p.lease.UpdateInGrace()
-	}
-}
+func (p *Lock) UpdateInGrace() { p.lease.UpdateInGrace() }
 
 // Confirm refreshes lock and watchdog at once. It reports whether the node has both, and is not to be fenced.
 func (p *Lock) Confirm() bool {

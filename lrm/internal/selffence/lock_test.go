@@ -15,18 +15,17 @@ import (
 // node has a lock and a watchdog, and an LRM that does not end.
 type node struct {
 	*lrmtest.Node
-	refused, unspread bool
-	open              bool     // the watchdog
-	fed               ha.Epoch // its last update
+	unreplicated bool
+	open         bool // the watchdog
 }
 
-func (n *node) TakeAgentLock() bool     { return !n.refused }
+func (n *node) TakeAgentLock() bool     { return true }
 func (n *node) TakeOverAgentLock() bool { return false }
 func (n *node) ReleaseAgentLock() bool  { return true }
-func (n *node) EnsureReplicated() bool  { return !n.unspread }
+func (n *node) EnsureReplicated() bool  { return !n.unreplicated }
 
 func (n *node) OpenWatchdog() (ha.Watchdog, error) { n.open = true; return n, nil }
-func (n *node) Update() error                      { n.fed = n.Time; return nil }
+func (n *node) Update() error                      { return nil }
 func (n *node) Close() error                       { n.open = false; return nil }
 func (n *node) Negotiate() (ha.Timeouts, bool)     { return ha.DefaultTimeouts, true }
 func (*node) Fed() ha.Epoch                        { return 0 }
@@ -38,19 +37,19 @@ func (n *node) HasStopped(ha.SID) bool { return false }
 // active returns the protection of a node on which vm:100 runs.
 func active(t *testing.T) (*node, *selffence.Lock) {
 	n := &node{Node: lrmtest.New()}
-	p := selffence.New(n, n.Round, queue.NewQueue(nil), n)
+	state := ha.LRMWaitForAgentLock
+	p := selffence.New(n, n.Round, queue.New(nil), func() ha.LRMState { return state }, n)
 	n.Assign("vm:100", ha.Started, "a")
 	require.Empty(t, p.ProtectedCommands(), "without the watchdog")
 	require.Zero(t, p.SelfFenceTimeouts())
-	_, err := p.ChangeState(false)
-	require.NoError(t, err)
-	require.Equal(t, ha.LRMActive, p.State())
+	require.True(t, p.Acquire())
+	state = ha.LRMActive
 	require.True(t, n.open)
 	n.Runs["vm:100"] = true
 	return n, p
 }
 
-func TestAGuardIsNewUntilItIsWritten(t *testing.T) {
+func TestProtectionIsUnpublishedUntilItIsWritten(t *testing.T) {
 	_, p := active(t)
 	require.Equal(t, ha.DefaultTimeouts, p.SelfFenceTimeouts())
 	require.Equal(t, []string{"a"}, p.ProtectedCommands())
@@ -60,7 +59,7 @@ func TestAGuardIsNewUntilItIsWritten(t *testing.T) {
 	require.False(t, p.HasUnpublishedProtection())
 }
 
-func TestTheDoorOpensOnlyByAStatusThatOtherNodesHave(t *testing.T) {
+func TestTheWatchdogClosesOnlyOnAStatusThatOtherNodesHave(t *testing.T) {
 	n, p := active(t)
 	closes := func() bool {
 		closed, err := p.CloseWatchdog()
@@ -70,50 +69,23 @@ func TestTheDoorOpensOnlyByAStatusThatOtherNodesHave(t *testing.T) {
 	}
 	require.False(t, closes(), "the master counts on the watchdog")
 	n.Assign("vm:100", ha.Freeze, "b")
-	n.unspread = true
+	n.unreplicated = true
 	require.False(t, closes())
-	n.unspread = false
+	n.unreplicated = false
 	require.True(t, closes())
 }
 
 func TestAGuestStaysManagedUntilOthersKnow(t *testing.T) {
 	n, p := active(t)
 	delete(n.Round.Manager.ServiceStatus, "vm:100")
-	n.unspread = true
+	n.unreplicated = true
 	for range 3 {
-		p.Alarm.ForgetUnmanaged()
+		p.ForgetUnmanaged()
 	}
-	require.Equal(t, []ha.SID{"vm:100"}, p.Alarm.Managed())
-	require.Error(t, p.Alarm.CloseAfterQuiesce(nil))
+	require.Equal(t, []ha.SID{"vm:100"}, p.Managed())
+	require.Error(t, p.CloseAfterQuiesce(nil))
 	require.True(t, n.open)
-	n.unspread = false
-	p.Alarm.ForgetUnmanaged()
-	require.Empty(t, p.Alarm.Managed())
-}
-
-func TestALostLockEndsTheUpdatesAfterTheGracePeriod(t *testing.T) {
-	n, p := active(t)
-	refreshed := n.Time
-	for n.refused = true; n.Time < refreshed+100; n.Time++ {
-		kept, err := p.ChangeState(false)
-		require.NoError(t, err)
-		require.False(t, kept)
-	}
-	require.Equal(t, ha.LRMLostAgentLock, p.State())
-	require.Equal(t, refreshed+ha.DefaultGrace-1, n.fed)
-	require.True(t, n.open)
-	require.Zero(t, p.SelfFenceTimeouts())
-}
-
-func TestANodeThatIsToBeFencedUpdatesNothing(t *testing.T) {
-	n, p := active(t)
-	n.Assign("vm:100", ha.Fence, "b")
-	for range 3 {
-		n.Time++
-		_, err := p.ChangeState(false)
-		require.NoError(t, err)
-		require.False(t, p.Confirm())
-	}
-	require.Equal(t, ha.LRMLostAgentLock, p.State())
-	require.Zero(t, n.fed)
+	n.unreplicated = false
+	p.ForgetUnmanaged()
+	require.Empty(t, p.Managed())
 }

@@ -25,13 +25,6 @@ func (p *Lock) MayBeUnfrozen() bool {
 	return p.round.HasFrozen() && (p.published == nil || p.published.mode != p.shutdown.Mode())
 }
 
-// releasedForMaintenance reports whether an LRM in maintenance has released lock and
-// watchdog. A VM may still come: a master of the Perl stack takes a node that returns for
-// online until its next round, and sends the node's services back.
-func (p *Lock) releasedForMaintenance() bool {
-	return p.state == ha.LRMMaintenance && !p.lease.Armed()
-}
-
 // ProtectGuests opens or updates the watchdog if guests run here without the lock, or a
 // live migration may bring one: LRMs of the Perl stack start it even if the target does not
 // hold its lock. It comes before the try to take the lock, which may take long. If there
@@ -55,20 +48,6 @@ func (p *Lock) ProtectGuests() {
 // ViewMayBeStale reports whether this node may not see yet what others have written: its view
 // of the cluster file system is not consistent, or the last write of its own has failed.
 func (p *Lock) ViewMayBeStale() bool { return !p.round.Consistent || p.published == nil }
-
-// ArmIfCutOff calls ArmForGuests if the LRM has no lock and may have missed a move to this
-// node.
-func (p *Lock) ArmIfCutOff() {
-	switch {
-	case p.state == ha.LRMWaitForAgentLock && p.ViewMayBeStale():
-		p.ArmForGuests()
-	case p.releasedForMaintenance() && (p.ViewMayBeStale() || !p.env.Quorate()):
-		p.ArmForGuests()
-		if p.lease.Armed() {
-			p.enter(ha.LRMWaitForAgentLock) // in maintenance, an open watchdog stands for the lock
-		}
-	}
-}
 
 // ArmForGuests arms the watchdog if guests run here and the cluster cannot be asked for the
 // lock. A live migration from an LRM of the Perl stack may have brought them. As with the

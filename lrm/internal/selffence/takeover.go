@@ -9,6 +9,20 @@ import (
 // Guests may come to the node meanwhile. Without lock and watchdog they would run twice if
 // the node is cut off again.
 
+// Acquire tries to get the lock for an LRM in state wait_for_agent_lock, if necessary by taking it over from a
+// master. Guests that already run here get the watchdog first, because the attempt may take long.
+func (p *Lock) Acquire() bool {
+	p.ProtectGuests()
+	if !p.Take() && !p.takeOver() {
+		return false
+	}
+	p.refusedWith = statusID{}
+	return true
+}
+
+// CancelAcquire forgets earlier refusals of the lock, so that they cannot justify a later takeover.
+func (p *Lock) CancelAcquire() { p.refusedWith = statusID{} }
+
 // takeOver takes the agent lock from the master if it does not need it any more.
 func (p *Lock) takeOver() bool {
 	if !p.pollTakeOver() {
@@ -29,7 +43,7 @@ func (p *Lock) takeOver() bool {
 // node. So in this case it is enough that the status says that this node is online. No
 // master takes the lock before it has written that the node is away.
 func (p *Lock) pollTakeOver() bool {
-	if p.state != ha.LRMWaitForAgentLock || !p.env.EnsureCurrent() {
+	if p.state() != ha.LRMWaitForAgentLock || !p.env.EnsureCurrent() {
 		return false
 	}
 	status, err := p.env.ReadManagerStatus()

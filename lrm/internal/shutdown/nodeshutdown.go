@@ -103,7 +103,7 @@ func (s *Shutdown) ownServices() []ha.SID {
 
 // HandleStopOutcome handles the outcome of a stop that the LRM has ordered itself. If the node goes
 // down, it tries a failed stop again, at last by force.
-func (s *Shutdown) HandleStopOutcome(o action.Command, out action.Outcome) {
+func (s *Shutdown) HandleStopOutcome(cmd action.Command, out action.Outcome) {
 	if s.node == nil {
 		if out.Code != ha.ExitSuccess {
 			s.failedStops++
@@ -111,10 +111,10 @@ func (s *Shutdown) HandleStopOutcome(o action.Command, out action.Outcome) {
 		return
 	}
 	now := s.env.Monotonic()
-	try := s.node.stops[o.SID]
+	try := s.node.stops[cmd.SID]
 	if try == nil {
 		try = &stop{since: now}
-		s.node.stops[o.SID] = try
+		s.node.stops[cmd.SID] = try
 	}
 	try.done, try.lock = out.Code == ha.ExitSuccess, out.Lock
 	if try.done {
@@ -123,15 +123,15 @@ func (s *Shutdown) HandleStopOutcome(o action.Command, out action.Outcome) {
 	later := out.Unknown() || out.Code == ha.ExitTryAgain
 	if !later || now-try.since >= lockedStopDelay {
 		if try.forced == stopTries {
-			s.round.Logf(ha.LevelErr, o.SID, "service '%s' cannot be stopped: the watchdog of this node stays open", o.SID)
+			s.round.Logf(ha.LevelErr, cmd.SID, "service '%s' cannot be stopped: the watchdog of this node stays open", cmd.SID)
 			s.failedStops++
 			return
 		}
 		try.forced++
-		o.Force = true
+		cmd.Force = true
 	}
-	o.Lock = out.Lock
-	s.queue.AddLater(o, now+stopPause)
+	cmd.Lock = out.Lock
+	s.queue.AddLater(cmd, now+stopPause)
 }
 
 // TickMoveTimeout reports whether the node goes down, guests are still here, and none has left for moveTimeout.
@@ -196,9 +196,9 @@ func (s *Shutdown) HoldBackStops(due []action.Command) []action.Command {
 		return due
 	}
 	var want []ha.SID
-	for _, o := range due {
-		if o.UID == "" && d.stops[o.SID] == nil {
-			want = append(want, o.SID)
+	for _, cmd := range due {
+		if cmd.UID == "" && d.stops[cmd.SID] == nil {
+			want = append(want, cmd.SID)
 		}
 	}
 	verdicts := d.queue.Decide(plan, order.Down, s.env.Monotonic(), want, func(sid ha.SID) ha.Stage {
@@ -212,7 +212,7 @@ func (s *Shutdown) HoldBackStops(due []action.Command) []action.Command {
 	})
 	maps.DeleteFunc(verdicts, func(_ ha.SID, v order.Verdict) bool { return v.For == "" })
 	d.held = verdicts
-	return slices.DeleteFunc(due, func(o action.Command) bool { return verdicts[o.SID].For != "" })
+	return slices.DeleteFunc(due, func(cmd action.Command) bool { return verdicts[cmd.SID].For != "" })
 }
 
 // TickFreezeTimeout reports whether the master has not frozen the stopped services for

@@ -29,7 +29,7 @@ func (*node) Plan() *order.Plan                              { return &order.Pla
 func (n *node) begin(t *testing.T) (*shutdown.Shutdown, *queue.Queue) {
 	n.Node = lrmtest.New()
 	n.Assign("vm:100", ha.Started, "a")
-	q := queue.NewQueue(nil)
+	q := queue.New(nil)
 	s := shutdown.New(n, n.Round, q, n, nil)
 	require.Equal(t, ha.ModeActive, s.Mode())
 	require.True(t, s.Begin())

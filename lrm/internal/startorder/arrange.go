@@ -11,11 +11,11 @@ import (
 
 // Arrange puts orders that can begin into the start order of their guests, and gives each stop its timeout.
 func (t *Sequencer) Arrange(due []action.Command) {
-	t.sortAmong(due, 1, func(o action.Command) bool {
-		s := t.round.Services[o.SID]
-		return o.State == ha.Started && s != nil && t.isDown(o.SID, s.Running)
+	t.sortAmong(due, 1, func(cmd action.Command) bool {
+		s := t.round.Services[cmd.SID]
+		return cmd.State == ha.Started && s != nil && t.isDown(cmd.SID, s.Running)
 	})
-	t.sortAmong(due, -1, func(o action.Command) bool { return o.State == ha.RequestStop })
+	t.sortAmong(due, -1, func(cmd action.Command) bool { return cmd.State == ha.RequestStop })
 	for i := range due {
 		if due[i].State == ha.RequestStop {
 			t.setStopTimeout(&due[i])
@@ -27,20 +27,20 @@ func (t *Sequencer) Arrange(due []action.Command) {
 func (t *Sequencer) sortAmong(due []action.Command, direction int, chosen func(action.Command) bool) {
 	var places []int
 	var some []action.Command
-	for i, o := range due {
-		if chosen(o) {
-			places, some = append(places, i), append(some, o)
+	for i, cmd := range due {
+		if chosen(cmd) {
+			places, some = append(places, i), append(some, cmd)
 		}
 	}
 	if len(some) < 2 {
 		return
 	}
 	ranks := make(map[ha.SID]int, len(some))
-	for _, o := range some {
-		if _, planned := t.plan.Guest(o.SID); planned {
-			ranks[o.SID] = t.plan.Rank(o.SID)
+	for _, cmd := range some {
+		if _, planned := t.plan.Guest(cmd.SID); planned {
+			ranks[cmd.SID] = t.plan.Rank(cmd.SID)
 		} else {
-			ranks[o.SID] = t.env.Traits(o.SID).Startup.Rank()
+			ranks[cmd.SID] = t.env.Traits(cmd.SID).Startup.Rank()
 		}
 	}
 	slices.SortStableFunc(some, func(a, b action.Command) int { return direction * cmp.Compare(ranks[a.SID], ranks[b.SID]) })
@@ -51,19 +51,19 @@ func (t *Sequencer) sortAmong(due []action.Command, direction int, chosen func(a
 
 // setStopTimeout gives a stop without a timeout the "down" of its guest, if that has an order policy. In a shutdown
 // of the cluster, a stop that has waited for a worker gets only the time that is left.
-func (t *Sequencer) setStopTimeout(o *action.Command) {
-	if g, _ := t.plan.Guest(o.SID); o.Timeout == "" && g.Ranked && g.Down != nil {
-		o.Timeout = strconv.FormatInt(int64(max(*g.Down, 1)), 10) // "0" is a hard stop here, and not in Proxmox VE
+func (t *Sequencer) setStopTimeout(cmd *action.Command) {
+	if g, _ := t.plan.Guest(cmd.SID); cmd.Timeout == "" && g.Ranked && g.Down != nil {
+		cmd.Timeout = strconv.FormatInt(int64(max(*g.Down, 1)), 10) // "0" is a hard stop here, and not in Proxmox VE
 	}
 	if !t.round.Cluster.Stopping() {
 		return
 	}
 	left := max(t.round.Cluster.GentleUntil()-t.round.MasterTime(), 0)
-	seconds, err := strconv.ParseInt(o.Timeout, 10, 64)
+	seconds, err := strconv.ParseInt(cmd.Timeout, 10, 64)
 	if err != nil {
 		seconds = ha.DefaultStopTimeout
 	}
-	o.Timeout = strconv.FormatInt(min(seconds, int64(left)), 10)
+	cmd.Timeout = strconv.FormatInt(min(seconds, int64(left)), 10)
 	// A backup would end with the node anyway. A stop by force has the default timeout.
-	o.Force = o.Force || o.Lock == "backup" && left >= ha.DefaultStopTimeout
+	cmd.Force = cmd.Force || cmd.Lock == "backup" && left >= ha.DefaultStopTimeout
 }

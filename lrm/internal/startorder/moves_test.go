@@ -36,7 +36,7 @@ func newPair(t *testing.T, first, next ha.SID, state ha.ServiceState, together b
 		require.Empty(t, problems)
 	}
 	n.applied = policy.Apply(file, cluster)
-	queue := queue.NewQueue(nil)
+	queue := queue.New(nil)
 	return pair{n, startorder.New(n, n.Round, queue, nil), queue, n.Manager.ServiceStatus[first], n.Manager.ServiceStatus[next]}
 }
 

@@ -31,7 +31,7 @@ func newNode(t *testing.T) (*node, *startorder.Sequencer) {
 	file, problems := hacfg.ParsePolicies("policies", []byte("order: app\n\tservices vm:100\n\tafter vm:101\n"))
 	require.Empty(t, problems)
 	n.applied = policy.Apply(file, policy.Cluster{Services: n.Configs, Traits: n.Traits})
-	return n, startorder.New(n, n.Round, queue.NewQueue(nil), nil)
+	return n, startorder.New(n, n.Round, queue.New(nil), nil)
 }
 
 func TestAStartWaitsUntilTheGuestBeforeItRuns(t *testing.T) {

@@ -91,7 +91,7 @@ func TestMonitorTellsTheState(t *testing.T) {
 			if strings.Contains(c.fail, "timeout") {
 				wait = 100 * time.Millisecond
 			}
-			status, err := qmp{vmid: "100", socket: socket, wait: wait}.status()
+			status, err := vmMonitor{vmid: "100", socket: socket, wait: wait}.status()
 			if c.fail == "" {
 				require.NoError(t, err)
 				require.Equal(t, []string{`{"execute":"qmp_capabilities","id":"qmp_capabilities"}`, `{"execute":"query-status","id":"query-status"}`}, <-asked)
@@ -106,7 +106,7 @@ func TestMonitorTellsTheState(t *testing.T) {
 
 func TestMonitorThatIsNotThere(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "100.qmp")
-	q := qmp{vmid: "100", socket: socket, wait: time.Minute}
+	q := vmMonitor{vmid: "100", socket: socket, wait: time.Minute}
 	_, err := q.status()
 	require.EqualError(t, err, "unable to open monitor socket")
 
@@ -134,7 +134,7 @@ func TestMonitorInUseIsWaitedFor(t *testing.T) {
 		}
 		t.Cleanup(func() { conn.Close() })
 	}
-	q := qmp{vmid: "100", socket: socket, wait: 50 * time.Millisecond}
+	q := vmMonitor{vmid: "100", socket: socket, wait: 50 * time.Millisecond}
 	_, err = q.status()
 	require.ErrorContains(t, err, "unable to connect to VM 100 qmp socket - timeout after ")
 }

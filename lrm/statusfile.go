@@ -1,11 +1,11 @@
-// Package status writes the status of the LRM when that is necessary, and keeps the waits that it lists.
-package status
+package lrm
 
 import (
 	"bytes"
 	"maps"
 
 	"pveha/internal/ha"
+	"pveha/lrm/internal/selffence"
 	"pveha/lrm/internal/view"
 )
 
@@ -16,27 +16,11 @@ import (
 // stack writes the status in every round, which wears out disks.
 const maxUnchangedAge = 22
 
-// Env is the part of lrm.Env that the [File] needs.
-type Env interface {
-	Now() ha.Epoch
-	Monotonic() ha.Epoch
-	Quorate() bool
-	PrepareAnswer() (ha.Answer, bool)
-	ReadLRMStatus(node string) (*ha.LRMStatus, error)
-	WriteLRMStatus(s *ha.LRMStatus) error
-}
-
-// Protection has to know which guards the master may have.
-type Protection interface {
-	HoldsLock() bool
-	Publish(guards []string, write func() error) error
-}
-
-// File is the status file of this node.
-type File struct {
+// statusFile is the status file of this node.
+type statusFile struct {
 	env   Env
 	round *view.Round
-	lock  Protection
+	lock  *selffence.Lock
 
 	answer  ha.Answer // in the roll call
 	wait    ha.Wait   // of the node, which goes with the answer
@@ -45,14 +29,14 @@ type File struct {
 	ahead   ha.Epoch  // wall clock minus monotonic clock then
 }
 
-// NewFile returns a file whose content is unknown.
-func NewFile(env Env, round *view.Round, lock Protection) *File {
-	return &File{env: env, round: round, lock: lock}
+// newStatusFile returns a file whose content is unknown.
+func newStatusFile(env Env, round *view.Round, lock *selffence.Lock) *statusFile {
+	return &statusFile{env: env, round: round, lock: lock}
 }
 
-// UpdateAnswer finds the answer of this LRM in the roll call, and reports whether it could. For a new
+// updateAnswer finds the answer of this LRM in the roll call, and reports whether it could. For a new
 // question it calls reread: the manager status decides which guests are listed, so it must not be older.
-func (f *File) UpdateAnswer(reread func() bool) bool {
+func (f *statusFile) updateAnswer(reread func() bool) bool {
 	answer, known := f.env.PrepareAnswer()
 	if !known {
 		return false
@@ -65,15 +49,15 @@ func (f *File) UpdateAnswer(reread func() bool) bool {
 	return true
 }
 
-// SetReport sets [ha.Answer.Report].
-func (f *File) SetReport(version int64) { f.answer.Report = version }
+// setReport sets [ha.Answer.Report].
+func (f *statusFile) setReport(version int64) { f.answer.Report = version }
 
-// SetFence sets [ha.Answer.Fence].
-func (f *File) SetFence(ack ha.FenceAck) { f.answer.Fence = ack }
+// setFence sets [ha.Answer.Fence].
+func (f *statusFile) setFence(ack ha.FenceAck) { f.answer.Fence = ack }
 
-// Inherit reads the status of the last process, before this one writes its first. It returns nil if that
+// inherit reads the status of the last process, before this one writes its first. It returns nil if that
 // cannot be read. The record of a survivor is kept until the roll call has an answer.
-func (f *File) Inherit() *ha.LRMStatus {
+func (f *statusFile) inherit() *ha.LRMStatus {
 	last, err := f.env.ReadLRMStatus(f.round.Node)
 	if err != nil {
 		return nil
@@ -82,28 +66,25 @@ func (f *File) Inherit() *ha.LRMStatus {
 	return last
 }
 
-// Answer returns the last one that was found.
-func (f *File) Answer() ha.Answer { return f.answer }
+// setNodeWait sets [ha.LRMStatus.NodeWait] for the writes that leave the rest of the status as it is.
+func (f *statusFile) setNodeWait(wait ha.Wait) { f.wait = wait }
 
-// SetNodeWait sets [ha.LRMStatus.NodeWait] for the writes that leave the rest of the status as it is.
-func (f *File) SetNodeWait(wait ha.Wait) { f.wait = wait }
-
-// Outdated reports whether the current status differs from the file, or the file would be too old in the next
+// outdated reports whether the current status differs from the file, or the file would be too old in the next
 // full round, which is due after roundTime.
-func (f *File) Outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
+func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
 	now := f.env.Monotonic()
 	step := f.env.Now() - now - f.ahead
-	changed := f.content == nil || !bytes.Equal(f.content, f.fingerprint(current())) ||
+	changed := f.content == nil || !bytes.Equal(f.content, f.significant(current())) ||
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
 	// Each write of a node that waits for newer files brings its own closer to winning over them.
 	return changed || f.round.Full && now+roundTime-f.at > maxUnchangedAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
 }
 
-// fingerprint encodes those parts of a status whose change is a reason to write it.
+// significant encodes those parts of a status whose change is a reason to write it.
 //
 // Deadlines, and the waits that may affect a whole node, go out with the next write that is due anyway. They
 // are most common around a join, when each further write would help a stale copy of the files to win.
-func (f *File) fingerprint(s *ha.LRMStatus) []byte {
+func (f *statusFile) significant(s *ha.LRMStatus) []byte {
 	reduced := *s
 	reduced.NodeWait = ha.Wait{}
 	reduced.Waits = map[ha.SID]ha.Wait{}
@@ -115,13 +96,13 @@ func (f *File) fingerprint(s *ha.LRMStatus) []byte {
 	return reduced.Encode()
 }
 
-// Write writes a status, and reports whether it could.
-func (f *File) Write(s *ha.LRMStatus) bool {
+// write writes a status, and reports whether it could.
+func (f *statusFile) write(s *ha.LRMStatus) bool {
 	if !f.env.Quorate() {
 		return false
 	}
 	f.content = nil
-	now, content := f.env.Monotonic(), f.fingerprint(s)
+	now, content := f.env.Monotonic(), f.significant(s)
 	s.Timestamp = f.env.Now()
 	ahead := s.Timestamp - now
 	if err := f.lock.Publish(s.Guards, func() error { return f.env.WriteLRMStatus(s) }); err != nil {
@@ -132,10 +113,10 @@ func (f *File) Write(s *ha.LRMStatus) bool {
 	return true
 }
 
-// Amend is for an LRM that must not write its own status yet. It takes part in the roll call, and
+// amend is for an LRM that must not write its own status yet. It takes part in the roll call, and
 // leaves the rest as an earlier process wrote it, but for the promise: the node may have longer timeouts
 // now, so the LRM must not take its lock before that is gone. It returns false if it may still be there.
-func (f *File) Amend(guests map[ha.SID]ha.Presence) bool {
+func (f *statusFile) amend(guests map[ha.SID]ha.Presence) bool {
 	old, err := f.env.ReadLRMStatus(f.round.Node)
 	if err == nil && (old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)) {
 		s := old.Clone()
@@ -150,9 +131,9 @@ func (f *File) Amend(guests map[ha.SID]ha.Presence) bool {
 	return true
 }
 
-// WriteAnswer is for an LRM that has lost its lock. It answers a new question, and leaves the rest of the
+// writeAnswer is for an LRM that has lost its lock. It answers a new question, and leaves the rest of the
 // status as it is: the master times the fencing of this node by the timestamp and the timeouts there.
-func (f *File) WriteAnswer(guests map[ha.SID]ha.Presence) bool {
+func (f *statusFile) writeAnswer(guests map[ha.SID]ha.Presence) bool {
 	old, err := f.env.ReadLRMStatus(f.round.Node)
 	if err != nil {
 		return false
@@ -174,10 +155,10 @@ func (f *File) WriteAnswer(guests map[ha.SID]ha.Presence) bool {
 }
 
 // answeredIn reports whether a status has the current answer, and no outdated list.
-func (f *File) answeredIn(s *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
+func (f *statusFile) answeredIn(s *ha.LRMStatus, guests map[ha.SID]ha.Presence) bool {
 	return s.Answer.Equal(f.answer) && (s.Guests == nil || maps.Equal(s.Guests, guests))
 }
 
-func (f *File) logWriteError(err error) {
+func (f *statusFile) logWriteError(err error) {
 	f.round.LogProblem(ha.LevelErr, "", "unable to write lrm status file - %v", err)
 }

@@ -1,21 +1,16 @@
-package queue
+package lrm
 
 import (
 	"maps"
 
 	"pveha/internal/ha"
 	"pveha/lrm/action"
+	"pveha/lrm/internal/queue"
 )
-
-// Hold is an order that must not begin yet, with the reason.
-type Hold struct {
-	Command action.Command
-	Wait    ha.Wait
-}
 
 // pausedCommand is a hold with the end of its pause.
 type pausedCommand struct {
-	Hold
+	queue.Hold
 	until ha.Epoch
 }
 
@@ -25,14 +20,14 @@ const renewalTime = 15
 
 // pause lets nothing like the order begin before a time, when it is considered again. This is the only way
 // to put off an order of the master, so each delay has a reason. The reason stands until the order is due.
-func (r *retries) pause(o action.Command, until ha.Epoch, reason ha.Wait) {
-	r.notBefore[attempt{o.SID, o.State}] = until
-	r.held[o.SID] = pausedCommand{Hold{o, reason}, until}
+func (r *retries) pause(cmd action.Command, until ha.Epoch, reason ha.Wait) {
+	r.notBefore[attempt{cmd.SID, cmd.State}] = until
+	r.held[cmd.SID] = pausedCommand{queue.Hold{Command: cmd, Wait: reason}, until}
 }
 
 // pauseAfterFailure is pause for an order that is tried again at that time.
-func (r *retries) pauseAfterFailure(o action.Command, until ha.Epoch) {
-	r.pause(o, until, ha.WaitNextTry.Until(until))
+func (r *retries) pauseAfterFailure(cmd action.Command, until ha.Epoch) {
+	r.pause(cmd, until, ha.WaitNextTry.Until(until))
 }
 
 // obstacle returns what the last try of an order has run into, if that was a lock or the API.
@@ -49,17 +44,17 @@ func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 // checkTime is how many seconds a worker may need to find a lock. One that takes longer has got past it.
 const checkTime = 10
 
-// CollectWaits returns why orders of the master have no result yet.
-func (r *Runner) CollectWaits() map[ha.SID]ha.Wait {
+// collectWaits returns why orders of the master have no result yet.
+func (r *runner) collectWaits() map[ha.SID]ha.Wait {
 	maps.DeleteFunc(r.retries.held, func(sid ha.SID, hold pausedCommand) bool {
 		if !hold.Wait.For.PerGuest() && r.env.Monotonic() > hold.until+renewalTime {
 			return true
 		}
 		s := r.round.Services[sid]
-		return s == nil || s.Node != r.round.Node || s.UID != hold.Command.UID || r.queue.answered(hold.Command)
+		return s == nil || s.Node != r.round.Node || s.UID != hold.Command.UID || r.queue.HasResult(hold.Command)
 	})
 	all := map[ha.SID]ha.Wait{}
-	for sid, j := range r.queue.jobs {
+	for sid, j := range r.queue.All() {
 		switch {
 		case j.Command.UID == "":
 		case j.Running:
@@ -70,7 +65,7 @@ func (r *Runner) CollectWaits() map[ha.SID]ha.Wait {
 	}
 	// A lock remains the reason while a worker checks whether it is still there.
 	for key, try := range r.retries.unfinished {
-		if j, _ := r.queue.Job(key.sid); j.Running && r.env.Monotonic()-j.began > checkTime {
+		if j, _ := r.queue.Job(key.sid); j.Running && r.env.Monotonic()-j.Began > checkTime {
 			continue
 		}
 		s, wait := r.round.Services[key.sid], try.obstacle(key.state)

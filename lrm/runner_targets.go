@@ -1,10 +1,11 @@
-package queue
+package lrm
 
 import (
 	"slices"
 
 	"pveha/internal/ha"
 	"pveha/lrm/action"
+	"pveha/lrm/internal/queue"
 	"pveha/lrm/internal/view"
 )
 
@@ -12,7 +13,7 @@ import (
 type targets struct {
 	env     Env
 	round   *view.Round
-	queue   *Queue
+	queue   *queue.Queue
 	retries *retries
 	moves   map[string]pendingMove // that wait for their target, by UID
 }
@@ -20,22 +21,22 @@ type targets struct {
 // failIfShuttingDown reports whether an order moves a guest to a node that shuts down, and fails it then.
 // The guest would be stopped for the move, and stay down until that node is fenced. Our master
 // gives no such order, but may have given it just before.
-func (t *targets) failIfShuttingDown(o action.Command) bool {
-	if t.queue.answered(o) || !o.State.Moves() || o.Target == "" {
+func (t *targets) failIfShuttingDown(cmd action.Command) bool {
+	if t.queue.HasResult(cmd) || !cmd.State.Moves() || cmd.Target == "" {
 		return false
 	}
-	if t.queue.jobOf(o) != nil || t.retries.unfinished[attempt{o.SID, o.State}] != nil {
+	if t.queue.JobOf(cmd) != nil || t.retries.unfinished[attempt{cmd.SID, cmd.State}] != nil {
 		return false // it has begun, and only a look at the guest tells how it ends
 	}
-	status, err := t.env.ReadLRMStatus(o.Target)
+	status, err := t.env.ReadLRMStatus(cmd.Target)
 	if err != nil || status.Mode != ha.ModeShutdown {
 		return false
 	}
-	if services, _, err := t.env.Services(); err != nil || services[o.SID].Node != t.round.Node {
+	if services, _, err := t.env.Services(); err != nil || services[cmd.SID].Node != t.round.Node {
 		return false // an earlier process may have moved it
 	}
-	t.round.Logf(ha.LevelErr, o.SID, "service '%s' not moved: node '%s' shuts down", o.SID, o.Target)
-	t.queue.answer(o, ha.ExitError)
+	t.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: node '%s' shuts down", cmd.SID, cmd.Target)
+	t.queue.Complete(cmd, ha.ExitError)
 	return true
 }
 
@@ -72,33 +73,33 @@ type pendingMove struct {
 // A status may be from before a reset of the node. It counts if it is new, or has changed, as clocks
 // differ. An LRM that writes guards has to name the order, and to have written since it last joined. An LRM
 // that is about to end does not protect the VM, but see restartTimeout.
-func (t *targets) admit(o action.Command) (ready bool) {
-	if t.queue.answered(o) || o.State != ha.Migrate {
+func (t *targets) admit(cmd action.Command) (ready bool) {
+	if t.queue.HasResult(cmd) || cmd.State != ha.Migrate {
 		return true
 	}
-	if j := t.queue.jobOf(o); j != nil {
+	if j := t.queue.JobOf(cmd); j != nil {
 		if j.Running || j.ThenStop {
 			return true
 		}
-		delete(t.queue.jobs, o.SID) // the target may have been reset while the order waited for a worker
+		t.queue.Remove(cmd.SID) // the target may have been reset while the order waited for a worker
 		defer func() {
 			if ready {
-				t.queue.jobs[o.SID] = j
+				t.queue.Put(j)
 			}
 		}()
 	}
-	if o.Target == "" || o.Target == t.round.Node {
+	if cmd.Target == "" || cmd.Target == t.round.Node {
 		return true // it is not a move
 	}
-	if t.round.IsStopped(o.SID) {
+	if t.round.IsStopped(cmd.SID) {
 		return true // the LRM of the target starts it, which needs the lock
 	}
 	now := t.env.Monotonic()
-	status, err := t.env.ReadLRMStatus(o.Target)
+	status, err := t.env.ReadLRMStatus(cmd.Target)
 	if err != nil {
 		status = &ha.LRMStatus{}
 	}
-	move, known := t.moves[o.UID]
+	move, known := t.moves[cmd.UID]
 	if !known {
 		move.since = now
 	}
@@ -108,29 +109,29 @@ func (t *targets) admit(o action.Command) (ready bool) {
 	if move.lastStatus != status.Timestamp {
 		move.lastStatus, move.changedAt = status.Timestamp, now
 	}
-	t.moves[o.UID] = move
+	t.moves[cmd.UID] = move
 	age := t.env.Now() - status.Timestamp
 	stays := status.Mode != ha.ModeShutdown && status.Mode != ha.ModeRestart
 	runs := stays && (max(age, -age) <= maxStatusAge || status.Timestamp != move.firstStatus)
 	if status.Guards != nil {
-		runs = runs && slices.Contains(status.Guards, o.UID) && t.env.EnsureGuestLists()
+		runs = runs && slices.Contains(status.Guards, cmd.UID) && t.env.EnsureGuestLists()
 	}
 	restarts := status.Mode == ha.ModeRestart && status.State == ha.LRMActive && now-move.changedAt <= maxStatusAge
 	switch {
 	case runs && (status.State == ha.LRMActive || status.State == ha.LRMMaintenance),
 		restarts && now-move.since >= restartTimeout && move.changedAt == now:
-		delete(t.moves, o.UID)
+		delete(t.moves, cmd.UID)
 		return true
 	case now-move.since >= targetTimeout && !restarts:
-		delete(t.moves, o.UID)
-		t.round.Logf(ha.LevelErr, o.SID, "service '%s' not moved: the LRM of node '%s' has no lock to protect it there", o.SID, o.Target)
-		t.queue.answer(o, ha.ExitError)
+		delete(t.moves, cmd.UID)
+		t.round.Logf(ha.LevelErr, cmd.SID, "service '%s' not moved: the LRM of node '%s' has no lock to protect it there", cmd.SID, cmd.Target)
+		t.queue.Complete(cmd, ha.ExitError)
 		return false
 	}
 	deadline := move.since + targetTimeout
 	if restarts {
 		deadline = move.since + restartTimeout
 	}
-	t.retries.pause(o, now+targetPollInterval, ha.WaitTarget.Until(deadline, o.Target))
+	t.retries.pause(cmd, now+targetPollInterval, ha.WaitTarget.Until(deadline, cmd.Target))
 	return false
 }

@@ -1,4 +1,4 @@
-package queue
+package lrm
 
 import (
 	"errors"
@@ -6,6 +6,8 @@ import (
 
 	"pveha/internal/ha"
 	"pveha/lrm/action"
+	"pveha/lrm/internal/inventory"
+	"pveha/lrm/internal/queue"
 	"pveha/lrm/internal/view"
 )
 
@@ -54,8 +56,8 @@ func lockLimit(state ha.ServiceState) ha.Epoch {
 type retries struct {
 	env        Env
 	round      *view.Round
-	queue      *Queue
-	migrations Migrations
+	queue      *queue.Queue
+	migrations *inventory.Migrations
 
 	failedStarts map[ha.SID]int                 // in a row
 	notBefore    map[attempt]ha.Epoch           // end of the pause after a failure
@@ -90,33 +92,33 @@ type delayedResult struct {
 // prepareCommand returns the master's order for a service. It tells the worker about earlier
 // tries.
 func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command {
-	o := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
-	o.Ended, o.Migration = s.State == ha.Started && s.Running, r.migrations.Of(sid)
+	cmd := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
+	cmd.Ended, cmd.Migration = s.State == ha.Started && s.Running, r.migrations.Of(sid)
 	if w := r.unfinished[attempt{sid, s.State}]; w != nil {
 		if r.round.IsRunning(sid) && s.State == ha.Started {
 			w.lostWorkers, w.noAPI = 0, false // whatever became of its worker
 		}
-		o.Lost, o.Lock = w.lostWorkers > 0, w.lock
+		cmd.Lost, cmd.Lock = w.lostWorkers > 0, w.lock
 	}
-	return o
+	return cmd
 }
 
 // handleOutcome handles the outcome of an order, and decides whether to try it again.
-func (r *retries) handleOutcome(o action.Command, out action.Outcome, maxRestart int) {
-	key := attempt{o.SID, o.State}
+func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxRestart int) {
+	key := attempt{cmd.SID, cmd.State}
 	w := r.unfinished[key]
 	if w == nil {
 		w = &unfinishedCommand{}
 		r.unfinished[key] = w
 	}
 	now := r.env.Monotonic()
-	if r.awaitAPI(o, w, out) {
-		r.pause(o, now+apiPause, w.obstacle(o.State))
+	if r.awaitAPI(cmd, w, out) {
+		r.pause(cmd, now+apiPause, w.obstacle(cmd.State))
 		return
 	}
 	if out.Unknown() && !w.noAPI && w.lostWorkers < lostWorkerTries {
 		w.lostWorkers++
-		r.pauseAfterFailure(o, now+lostWorkerPause)
+		r.pauseAfterFailure(cmd, now+lostWorkerPause)
 		return
 	}
 	w.lostWorkers = 0
@@ -124,38 +126,38 @@ func (r *retries) handleOutcome(o action.Command, out action.Outcome, maxRestart
 	case out.Unknown():
 		out = action.Outcome{Code: ha.ExitError}
 	case out.Lock != "":
-		if out.Lock == ha.LockMigrate && !o.State.Moves() {
-			r.migrations.Adopt(o.SID)
+		if out.Lock == ha.LockMigrate && !cmd.State.Moves() {
+			r.migrations.Adopt(cmd.SID)
 		}
-		if r.awaitLock(o, w, out.Lock) {
-			r.pause(o, now+w.pause, w.obstacle(o.State))
+		if r.awaitLock(cmd, w, out.Lock) {
+			r.pause(cmd, now+w.pause, w.obstacle(cmd.State))
 			return
 		}
 		out = action.Outcome{Code: ha.ExitError}
 	case out.Code == ha.ExitTryAgain:
-		r.pauseAfterFailure(o, now+lostWorkerPause)
+		r.pauseAfterFailure(cmd, now+lostWorkerPause)
 		return
 	}
-	if w.noAPI && o.State == ha.Started {
+	if w.noAPI && cmd.State == ha.Started {
 		*w = unfinishedCommand{noAPI: true, noAPISince: w.noAPISince} // a restart does not wait again
 	} else {
 		delete(r.unfinished, key)
 	}
 	delete(r.notBefore, key)
 	if out.Code != ha.ExitSuccess {
-		r.pauseAfterFailure(o, r.env.Monotonic()+retryPause)
+		r.pauseAfterFailure(cmd, r.env.Monotonic()+retryPause)
 	}
-	result := ha.Result{SID: o.SID, State: o.State, ExitCode: out.Code}
-	if o.State == ha.Started && out.Code != ha.ExitWrongNode {
-		result.ExitCode = r.applyRestartPolicy(o.SID, out.Code, maxRestart)
+	result := ha.Result{SID: cmd.SID, State: cmd.State, ExitCode: out.Code}
+	if cmd.State == ha.Started && out.Code != ha.ExitWrongNode {
+		result.ExitCode = r.applyRestartPolicy(cmd.SID, out.Code, maxRestart)
 	}
-	if o.State != ha.Started || result.ExitCode == ha.ExitSuccess {
-		r.queue.results[o.UID] = result
+	if cmd.State != ha.Started || result.ExitCode == ha.ExitSuccess {
+		r.queue.SetResult(cmd.UID, result)
 		return
 	}
-	r.pauseAfterFailure(o, now+startPause)
+	r.pauseAfterFailure(cmd, now+startPause)
 	if result.ExitCode != ha.ExitTryAgain {
-		r.delayed[o.UID] = delayedResult{result, now + startPause}
+		r.delayed[cmd.UID] = delayedResult{result, now + startPause}
 	}
 }
 
@@ -180,7 +182,7 @@ func (r *retries) applyRestartPolicy(sid ha.SID, code ha.ExitCode, maxRestart in
 
 // awaitAPI reports whether to try again because the API could not be loaded. Nothing was done
 // to the guest, so such a try counts for nothing.
-func (r *retries) awaitAPI(o action.Command, w *unfinishedCommand, out action.Outcome) bool {
+func (r *retries) awaitAPI(cmd action.Command, w *unfinishedCommand, out action.Outcome) bool {
 	now, first := r.env.Monotonic(), !w.noAPI
 	w.noAPI = errors.Is(out.Err, ha.ErrNoAPI)
 	if !w.noAPI {
@@ -188,10 +190,10 @@ func (r *retries) awaitAPI(o action.Command, w *unfinishedCommand, out action.Ou
 	}
 	if first {
 		w.noAPISince = now
-		r.round.Logf(ha.LevelWarning, o.SID, "service '%s' waits for the API of Proxmox VE to load, trying again for up to %s (%s)", o.SID, view.Duration(apiLimit), o.State)
+		r.round.Logf(ha.LevelWarning, cmd.SID, "service '%s' waits for the API of Proxmox VE to load, trying again for up to %s (%s)", cmd.SID, view.Duration(apiLimit), cmd.State)
 	}
 	if waited := now - w.noAPISince; waited >= apiLimit {
-		r.round.Logf(ha.LevelErr, o.SID, "service '%s' has waited %s for the API of Proxmox VE to load, giving up (%s)", o.SID, view.Duration(waited), o.State)
+		r.round.Logf(ha.LevelErr, cmd.SID, "service '%s' has waited %s for the API of Proxmox VE to load, giving up (%s)", cmd.SID, view.Duration(waited), cmd.State)
 		return false
 	}
 	return true
@@ -199,20 +201,20 @@ func (r *retries) awaitAPI(o action.Command, w *unfinishedCommand, out action.Ou
 
 // awaitLock reports whether to try again with a locked guest. It logs the lock at once, and
 // then less and less often.
-func (r *retries) awaitLock(o action.Command, w *unfinishedCommand, lock string) bool {
+func (r *retries) awaitLock(cmd action.Command, w *unfinishedCommand, lock string) bool {
 	now := r.env.Monotonic()
 	if w.lock != lock {
 		*w = unfinishedCommand{lock: lock, since: now}
 	}
-	waited, limit := now-w.since, lockLimit(o.State)
+	waited, limit := now-w.since, lockLimit(cmd.State)
 	if waited >= limit {
-		r.round.Logf(ha.LevelErr, o.SID, "service '%s' is locked (%s) for %s, giving up (%s)", o.SID, lock, view.Duration(waited), o.State)
+		r.round.Logf(ha.LevelErr, cmd.SID, "service '%s' is locked (%s) for %s, giving up (%s)", cmd.SID, lock, view.Duration(waited), cmd.State)
 		return false
 	}
 	w.pause = min(max(2*w.pause, lockPause), maxLockPause)
 	if w.loggedAt == 0 || now-w.loggedAt >= w.loggedAt-w.since+lockPause {
 		w.loggedAt = now
-		r.round.Logf(ha.LevelWarning, o.SID, "service '%s' is locked (%s), trying again for up to %s (%s)", o.SID, lock, view.Duration(limit-waited), o.State)
+		r.round.Logf(ha.LevelWarning, cmd.SID, "service '%s' is locked (%s), trying again for up to %s (%s)", cmd.SID, lock, view.Duration(limit-waited), cmd.State)
 	}
 	return true
 }
@@ -227,7 +229,7 @@ func (r *retries) prune() {
 		s := r.round.Services[v.result.SID]
 		stale := s == nil || s.UID != uid
 		if !stale && now >= v.due {
-			r.queue.results[uid] = v.result
+			r.queue.SetResult(uid, v.result)
 		}
 		return stale || now >= v.due
 	})

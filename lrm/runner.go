@@ -1,0 +1,320 @@
+package lrm
+
+import (
+	"errors"
+	"slices"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/lrm/action"
+	"pveha/lrm/health"
+	"pveha/lrm/internal/inventory"
+	"pveha/lrm/internal/queue"
+	"pveha/lrm/internal/selffence"
+	"pveha/lrm/internal/shutdown"
+	"pveha/lrm/internal/startorder"
+	"pveha/lrm/internal/view"
+)
+
+// workSlice is how long a round may wait for workers, in seconds.
+const workSlice = 8
+
+// runner queues the master's commands, hands them to workers and turns their outcomes into results.
+type runner struct {
+	env   Env
+	agent action.Agent // executes commands within the round if no workers are allowed
+	round *view.Round
+	queue *queue.Queue
+
+	lock       *selffence.Lock       // is kept refreshed while the runner works and waits
+	startOrder *startorder.Sequencer // delays and sorts starts and stops
+	shutdown   *shutdown.Shutdown    // owns the stops that the LRM issues itself
+	inventory  *inventory.Inventory  // holds back commands that could run a guest twice
+	health     *health.Checker       // owns the stops of dead guests, and counts crashes
+
+	retries  *retries
+	targets  targets
+	recorder actionRecorder
+}
+
+// newRunner returns the runner for an LRM whose other components exist already.
+func newRunner(l *LRM) *runner {
+	retries := &retries{
+		env: l.env, round: l.round, queue: l.queue, migrations: l.migrations,
+		failedStarts: map[ha.SID]int{}, notBefore: map[attempt]ha.Epoch{}, held: map[ha.SID]pausedCommand{},
+		unfinished: map[attempt]*unfinishedCommand{}, delayed: map[string]delayedResult{},
+	}
+	return &runner{
+		env: l.env, agent: l.agent, round: l.round, queue: l.queue,
+		lock: l.lock, startOrder: l.startOrder, shutdown: l.shutdown, inventory: l.inventory, health: l.health,
+		retries:  retries,
+		targets:  targets{env: l.env, round: l.round, queue: l.queue, retries: retries, moves: map[string]pendingMove{}},
+		recorder: actionRecorder{round: l.round, sink: l.cfg.Record, failures: map[ha.SID]history.Action{}},
+	}
+}
+
+// prune forgets the tries of orders that the master has replaced, and gives it the delayed results that are due.
+func (r *runner) prune() { r.retries.prune() }
+
+// queueCommands queues the master's orders for services of this node. If the LRM is disarmed, those
+// are only the ones for which the disarm waits.
+func (r *runner) queueCommands(disarmed bool) {
+	for _, sid := range r.commandedServices() {
+		s := r.round.Services[sid]
+		if disarmed && !s.State.DefersDisarm() {
+			continue // the master is about to freeze it, or an administrator has to act
+		}
+		switch s.State {
+		case ha.Recovery, ha.Freeze, ha.RequestStart, "":
+			// A service in recovery may stay on this node, but the master has to decide
+			// first. One in request_start has no node yet.
+			continue
+		case ha.Stopped, ha.RequestStop, ha.RequestStartBalance, ha.Started,
+			ha.Fence, ha.Migrate, ha.Relocate, ha.Error:
+		}
+		cmd := r.retries.prepareCommand(sid, s)
+		if r.startOrder.Held()[sid] == "" && r.isDue(cmd, s.Running) && !r.targets.failIfShuttingDown(cmd) && r.targets.admit(cmd) {
+			r.queue.Add(cmd)
+		}
+	}
+}
+
+// queueMoves queues the moves that the master ordered before it knew that the LRM restarts.
+// The master does not freeze a service that moves, but waits for the result.
+func (r *runner) queueMoves() {
+	for _, sid := range r.commandedServices() {
+		s := r.round.Services[sid]
+		if !s.State.Moves() {
+			continue
+		}
+		// If the node goes down too, a service that could not be moved must be stopped.
+		waiting, cmd := r.queue.Get(sid), r.retries.prepareCommand(sid, s)
+		if !r.targets.admit(cmd) {
+			continue
+		}
+		r.queue.Add(cmd)
+		if now := r.queue.Get(sid); waiting != nil && now != waiting {
+			now.ThenStop = waiting.Stops()
+		}
+	}
+}
+
+// commandedServices returns the services that have an order for this node, sorted, so that a round repeats.
+func (r *runner) commandedServices() (sids []ha.SID) {
+	for sid, s := range r.round.Services {
+		if s.Node == r.round.Node && s.Node != "" && s.UID != "" {
+			sids = append(sids, sid)
+		}
+	}
+	slices.Sort(sids)
+	return sids
+}
+
+// isDue reports whether an order is to be carried out in this round. Orders for services
+// that run or are stopped already are routine checks: the Perl stack makes them in every
+// round. Here only full rounds do, and none if the environment reports when the guest dies.
+// running tells that the master knows that the service runs.
+func (r *runner) isDue(cmd action.Command, running bool) bool {
+	if r.env.Monotonic() < r.retries.notBefore[attempt{cmd.SID, cmd.State}] {
+		return false
+	}
+	if cmd.State != ha.Started && cmd.State != ha.Stopped {
+		return true
+	}
+	routine := cmd.State == ha.Started && running || cmd.State == ha.Stopped && r.queue.HasResult(cmd)
+	alive, known := r.env.GuestAlive(cmd.SID)
+	switch {
+	case !known:
+		return r.round.Full || !routine
+	case cmd.State == ha.Stopped:
+		return alive && (r.round.Full || !routine)
+	default:
+		return !alive || !routine
+	}
+}
+
+// run starts orders and collects results until the time slice of the round is over.
+func (r *runner) run() error {
+	start := r.env.Monotonic()
+	limit, err := r.env.MaxWorkers()
+	if err != nil {
+		return err
+	}
+	services, _, err := r.env.Services()
+	if err != nil {
+		return err
+	}
+	for woken := false; ; {
+		r.collect(services)
+		r.holdBack(services)
+		if limit <= 0 {
+			r.runAllInline(services)
+			return nil
+		}
+		if r.startWorkers(limit, services) == 0 || woken {
+			return nil // the next round handles the event
+		}
+		now := r.env.Monotonic()
+		turn := r.nextTurn(now+2) < now+2 // asked first, because the answer counts from the time of the question
+		woken = r.lock.SleepUntil(now+1) || turn
+		if !woken && r.env.Monotonic()-start > workSlice {
+			return nil
+		}
+	}
+}
+
+// nextWakeup returns until, or the end of a pause or the turn of a guest that comes before that.
+func (r *runner) nextWakeup(now, until ha.Epoch) ha.Epoch {
+	for _, end := range r.retries.notBefore {
+		if end > now {
+			until = min(until, end)
+		}
+	}
+	for _, j := range r.queue.All() {
+		if j.NotBefore > now {
+			until = min(until, j.NotBefore)
+		}
+	}
+	return r.nextTurn(until)
+}
+
+func (r *runner) nextTurn(until ha.Epoch) ha.Epoch {
+	if !r.lock.HoldsLock() {
+		return until
+	}
+	return r.startOrder.NextWakeup(until)
+}
+
+// holdBack takes the orders out of the queue that the warden does not let begin. The next round queues
+// them again. A start that has no configuration here fails without a worker, which might find one.
+func (r *runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
+	due := r.prepareDue()
+	for _, cmd := range due {
+		delete(r.retries.held, cmd.SID)
+	}
+	for _, hold := range r.inventory.HoldBack(due) {
+		cmd := hold.Command
+		j := r.queue.Get(cmd.SID)
+		if owner := services[cmd.SID].Node; cmd.State == ha.Started && owner != "" && owner != r.round.Node {
+			r.finish(j, action.Outcome{Code: ha.ExitWrongNode}, services)
+			continue
+		}
+		r.queue.Remove(cmd.SID)
+		r.retries.pause(cmd, r.env.Monotonic()+1, hold.Wait)
+		if j.ThenStop {
+			r.queue.Stop(cmd.SID)
+		}
+	}
+}
+
+// prepareDue returns the orders that can begin, in the sequence in which they do. A stop keeps the timeout that it gets.
+func (r *runner) prepareDue() []action.Command {
+	due := r.shutdown.HoldBackStops(r.queue.Due(r.env.Monotonic()))
+	r.startOrder.Arrange(due)
+	for i, cmd := range due {
+		r.queue.Get(cmd.SID).Command = cmd
+		due[i].Evidence = r.inventory.Evidence(cmd.SID)
+	}
+	return due
+}
+
+// startWorkers starts waiting jobs up to the limit, and returns how many run.
+func (r *runner) startWorkers(limit int, services map[ha.SID]ha.ServiceConfig) int {
+	running := r.queue.Running()
+	for _, cmd := range r.prepareDue() {
+		j := r.queue.Get(cmd.SID)
+		j.Tries++
+		if running >= limit {
+			continue
+		}
+		if err := r.startWorker(cmd); err != nil {
+			if r.failsWithoutWorker(cmd, services[cmd.SID], err) {
+				r.finish(j, action.Outcome{Code: ha.ExitError}, services)
+				continue
+			}
+			j.Tries = -1 // perhaps only this guest fails, so start the others first
+			return 0
+		}
+		j.Running = true
+		j.Began = r.env.Monotonic()
+		running++
+		r.lock.Progress()
+	}
+	return running
+}
+
+func (r *runner) startWorker(cmd action.Command) error {
+	err := r.env.StartWorker(cmd)
+	if err != nil {
+		r.round.LogProblem(ha.LevelErr, cmd.SID, "forking worker failed - %v", err)
+	}
+	return err
+}
+
+// failsWithoutWorker reports whether an order has failed because no worker can be started. That is
+// so for a move, and for the start of a guest that is known not to run. A stop is tried until it
+// succeeds: the master would answer a failure with the state error, in which the guest runs
+// without a watchdog.
+func (r *runner) failsWithoutWorker(cmd action.Command, cfg ha.ServiceConfig, err error) bool {
+	var none *action.NoWorkerError
+	if !errors.As(err, &none) || cfg.Node != r.round.Node {
+		return false
+	}
+	if cmd.State != ha.Started {
+		return cmd.State.Moves()
+	}
+	return r.round.IsStopped(cmd.SID)
+}
+
+// runAllInline carries out all waiting orders within the round.
+func (r *runner) runAllInline(services map[ha.SID]ha.ServiceConfig) {
+	due := r.prepareDue()
+	for _, cmd := range due {
+		cfg, ok := services[cmd.SID]
+		out := action.Execute(r.env, r.agent, cmd, cfg, ok)
+		if out.Err != nil {
+			r.round.Logf(ha.LevelErr, cmd.SID, "%v", out.Err)
+		}
+		r.finish(r.queue.Get(cmd.SID), out, services)
+		r.lock.Progress()
+	}
+	if len(due) > 0 {
+		r.forgetOldResults()
+	}
+}
+
+// FreeSlot reports whether an order for a service could begin at once, and whether it would run within the round.
+func (r *runner) FreeSlot(sid ha.SID) (free, inline bool) {
+	if r.queue.Has(sid) {
+		return false, false
+	}
+	limit, err := r.env.MaxWorkers()
+	return err == nil && (limit <= 0 || r.queue.Running() < limit), limit <= 0
+}
+
+// Begin begins an order for which there is a vacancy, and reports whether it could. For one that runs within
+// the round, RunInline has to follow.
+func (r *runner) Begin(cmd action.Command, inline bool) bool {
+	if !inline && r.startWorker(cmd) != nil {
+		return false
+	}
+	r.queue.Put(&queue.Job{Command: cmd, Running: true})
+	return true
+}
+
+// Fail answers the order of a service with a failure, unless it has a job or an answer. It reports whether it has.
+func (r *runner) Fail(sid ha.SID) bool {
+	s := r.round.Services[sid]
+	_, answered := r.queue.Result(s.UID)
+	open := !answered && !r.queue.Has(sid)
+	if open {
+		r.queue.Fail(sid, s)
+	}
+	return open
+}
+
+// RunInline carries out the order that Begin has taken for a service.
+func (r *runner) RunInline(sid ha.SID, services map[ha.SID]ha.ServiceConfig) {
+	j := r.queue.Get(sid)
+	r.finish(j, action.Execute(r.env, r.agent, j.Command, services[sid], true), services)
+}

@@ -1,0 +1,105 @@
+package lrm
+
+import (
+	"maps"
+
+	"pveha/internal/ha"
+	"pveha/internal/history"
+	"pveha/lrm/action"
+	"pveha/lrm/internal/queue"
+	"pveha/lrm/internal/view"
+)
+
+// collectResults collects results without starting orders. It returns how many workers still
+// run.
+func (r *runner) collectResults() int {
+	// Results need the restart policy from the configuration. Without it they wait for the
+	// next round.
+	if services, _, err := r.env.Services(); err == nil {
+		r.collect(services)
+	}
+	return r.queue.Running()
+}
+
+// collect handles the results of workers that have ended.
+func (r *runner) collect(services map[ha.SID]ha.ServiceConfig) {
+	finished := r.env.ReapWorkers()
+	for _, f := range finished {
+		if j := r.queue.Get(f.SID); j != nil && j.Running {
+			r.finish(j, f.Result, services)
+		}
+	}
+	if len(finished) > 0 {
+		r.forgetOldResults()
+	}
+}
+
+// finish handles the outcome of a job.
+func (r *runner) finish(j *queue.Job, out action.Outcome, services map[ha.SID]ha.ServiceConfig) {
+	cmd := j.Command
+	r.queue.Remove(cmd.SID)
+	switch {
+	case out.Err != nil:
+		r.round.Logf(ha.LevelErr, cmd.SID, "resource agent %s finished - failed to execute", cmd.SID)
+		out.Code = ha.ExitNotRun
+	case out.Signal != 0:
+		r.round.Logf(ha.LevelErr, cmd.SID, "resource agent %s finished - got signal %d", cmd.SID, out.Signal)
+		out.Code = ha.ExitNotRun
+	}
+	if moved := cmd.Target != "" && out.Code == ha.ExitSuccess; j.ThenStop && !moved {
+		r.queue.Stop(cmd.SID)
+	}
+	if cmd.DeadLife != "" {
+		r.health.HandleOutcome(cmd.SID, out)
+		return
+	}
+	r.recorder.record(cmd, out)
+	if cmd.UID == "" {
+		r.shutdown.HandleStopOutcome(cmd, out)
+		return
+	}
+	r.retries.handleOutcome(cmd, out, services[cmd.SID].MaxRestart)
+	if cmd.Ended && out.Acted && out.Code == ha.ExitSuccess && r.health.RecordCrash(cmd.SID) {
+		r.queue.Complete(cmd, ha.ExitError)
+	}
+}
+
+// forgetOldResults removes the results of orders that the master has replaced.
+func (r *runner) forgetOldResults() {
+	valid := make(map[string]bool, len(r.round.Services))
+	for _, s := range r.round.Services {
+		valid[s.UID] = true
+	}
+	r.queue.KeepResults(valid)
+	maps.DeleteFunc(r.targets.moves, func(uid string, _ pendingMove) bool { return !valid[uid] })
+}
+
+// actionRecorder tells the history how orders have ended.
+type actionRecorder struct {
+	round    *view.Round
+	sink     history.Sink              // nil: none
+	failures map[ha.SID]history.Action // of the last order of a service
+}
+
+// record records the end of an order if a guest was acted on, or if the order has failed in
+// another way than the last time. So a check that finds all as it should be costs nothing, and
+// neither does an order that waits for a backup.
+func (r *actionRecorder) record(cmd action.Command, out action.Outcome) {
+	if r.sink == nil {
+		return
+	}
+	act := history.Action{Order: cmd.State, Target: cmd.Target, Code: out.Code, Lock: out.Lock, Again: cmd.Ended, Own: cmd.UID == ""}
+	last, failed := r.failures[cmd.SID]
+	delete(r.failures, cmd.SID)
+	if out.Code != ha.ExitSuccess {
+		if len(r.failures) > len(r.round.Services) {
+			maps.DeleteFunc(r.failures, func(sid ha.SID, _ history.Action) bool { return r.round.Services[sid] == nil })
+		}
+		r.failures[cmd.SID] = act
+	}
+	// Each try of an order counts, but for a stopped service, whose stop is tried for ever.
+	repeated := failed && last == act && (!out.Acted || cmd.State == ha.Stopped)
+	if (out.Acted || out.Code != ha.ExitSuccess) && !repeated {
+		r.sink(history.Event{Kind: history.KindAction, SID: cmd.SID, Action: &act})
+	}
+}

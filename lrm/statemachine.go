@@ -1,0 +1,595 @@
+package lrm
+
+import (
+	"fmt"
+
+	"pveha/internal/ha"
+)
+
+// This file is the state machine of the LRM. Every change of state and every exit of the daemon is here.
+//
+// # States
+//
+//	wait_for_agent_lock  The LRM holds no lock and starts no guest. The watchdog is normally closed. It is
+//	                     open if guests are found running here, or a live migration may bring one.
+//	active               The LRM holds the agent lock, updates the watchdog and executes commands.
+//	maintenance          The services are being moved away. The LRM keeps the lock and the watchdog until
+//	                     the last one has left, and then releases both without leaving the state.
+//	lost_agent_lock      The lock could not be refreshed, or the master wants the node fenced. The watchdog
+//	                     is open, and resets the node unless the lock comes back in time.
+//
+// The mode ([LRM.Mode]) is an input: what the master asks of the node (active, maintenance, disarm) or, after
+// [LRM.RequestShutdown], how the daemon is going to exit.
+//
+// # Transitions
+//
+//	from                 to                   when
+//	wait_for_agent_lock  active               the lock is needed and was taken
+//	active               lost_agent_lock      the refresh failed, or fencing is requested
+//	active               maintenance          the mode is maintenance
+//	active               wait_for_agent_lock  HA is disarmed, or the node had no service for idleRounds
+//	maintenance          active               the mode has changed, or a shutdown gave up moving guests
+//	maintenance          lost_agent_lock      the refresh failed or fencing is requested, watchdog open
+//	maintenance          wait_for_agent_lock  the same with the watchdog closed; or HA is disarmed; or a
+//	                                          guest turned up while the cluster does not answer
+//	lost_agent_lock      active               the lock was taken again
+//	lost_agent_lock      wait_for_agent_lock  fencing is requested, and the node has rejoined without guests
+//	any                  wait_for_agent_lock  the guests were stopped in place of a reset (on-isolation: stop)
+//
+// A round first makes the transition that is due (changeState), and then does the work of the resulting state
+// (workWaiting, workActive, workMaintenance, workLost). The work decides whether the daemon exits.
+//
+// # Invariants
+//
+// The master takes the agent lock of a node as confirmation that the node's protected guests have stopped, and
+// then starts them elsewhere. These rules make that conclusion true:
+//
+//  1. A guest is started only with the watchdog open. Taking the lock succeeds only together with the watchdog.
+//  2. After a failed refresh, the watchdog is updated only for the grace period. The node is therefore reset
+//     before its lock expires.
+//  3. Once a transition has seen a request for fencing, the LRM neither takes the lock nor updates the
+//     watchdog until the request is gone.
+//  4. The watchdog is closed only through [selffence.Lock.CloseWatchdog], which refuses while a master may rely
+//     on it. Every path in this file must cope with that refusal.
+//  5. If the daemon has to exit while a protected guest may still run, it leaves the watchdog open, and the
+//     multiplexer resets the node.
+//
+// One more rule avoids needless resets: an active LRM refreshes its lock only as often as the full rounds and its
+// timeouts require, so an event cannot make it give the lock up earlier.
+
+// idleRounds is after how many full rounds without a service an active LRM releases
+// lock and watchdog: ten minutes.
+const idleRounds = 60
+
+// lostLockTimeout is how long a restart waits for a lost lock, in seconds. The watchdog
+// should have reset the node before.
+const lostLockTimeout = 90
+
+func (l *LRM) runRound() (alive bool, err error) {
+	if !l.announced && !l.announce() {
+		l.lock.ArmForGuests()
+		if l.shutdown.Requested() {
+			return l.exitWithoutLock() // guests may run here
+		}
+		return l.endRound()
+	}
+	l.armIfCutOff() // first, as the calls below may hang
+	if !l.readManager() {
+		l.armIfCutOff() // a guest may have come while the read hung
+	}
+	if !l.round.Full && l.lock.HoldsLock() && (!l.round.Consistent || !l.env.Quorate()) {
+		// Only a full round may decide that the lock is lost. An event must not make the
+		// node give up earlier.
+		return l.endRound()
+	}
+	l.inventory.NoteWatchdog(l.lock.Armed())
+	if err := l.changeState(); err != nil {
+		return true, err
+	}
+	switch l.state {
+	case ha.LRMWaitForAgentLock:
+		return l.workWaiting()
+	case ha.LRMActive:
+		return l.workActive()
+	case ha.LRMLostAgentLock:
+		return l.workLost()
+	case ha.LRMMaintenance:
+		return l.workMaintenance()
+	case ha.LRMStartup:
+	}
+	return true, fmt.Errorf("got unexpected status '%s'", l.state)
+}
+
+// Transitions.
+
+// enter changes the state and logs the change.
+func (l *LRM) enter(state ha.LRMState) {
+	if state == l.state {
+		return
+	}
+	l.round.Logf(ha.LevelInfo, "", "status change %s => %s", l.state, state)
+	l.state = state
+	l.stateSince = l.env.Monotonic()
+}
+
+// changeState takes, refreshes or releases the lock, and makes the transition that follows from the result.
+func (l *LRM) changeState() error {
+	switch l.state {
+	case ha.LRMWaitForAgentLock:
+		return l.stepWaiting()
+	case ha.LRMActive:
+		return l.stepActive()
+	case ha.LRMMaintenance:
+		return l.stepMaintenance()
+	case ha.LRMLostAgentLock:
+		return l.stepLost()
+	case ha.LRMStartup:
+	}
+	return nil
+}
+
+// stepWaiting takes the lock if a service needs it. It also does so if an open watchdog cannot be closed,
+// because that watchdog would otherwise reset the node.
+func (l *LRM) stepWaiting() error {
+	if l.round.FenceRequested() || !l.env.Quorate() {
+		l.lock.ArmForGuests() // the watchdog is not updated here, so it resets the node in time
+		return nil
+	}
+	if !l.needsLock() {
+		l.lock.CancelAcquire()
+		if l.lock.ViewMayBeStale() {
+			return nil // a guest may have arrived unnoticed, so an open watchdog must stay open
+		}
+		if closed, err := l.lock.CloseWatchdog(); closed {
+			return err
+		}
+	}
+	if l.lock.Acquire() {
+		l.enter(ha.LRMActive)
+	}
+	return nil
+}
+
+// stepActive refreshes the lock, and releases it if nothing needs it any more.
+func (l *LRM) stepActive() error {
+	if l.round.FenceRequested() {
+		l.round.Logf(ha.LevelErr, "", "node needs to be fenced - releasing agent_lock")
+		l.enter(ha.LRMLostAgentLock)
+		return nil
+	}
+	// An extra round needs no refresh, because the last one is at most ten seconds old.
+	if l.round.Full && !l.lock.Take() {
+		l.enter(ha.LRMLostAgentLock)
+		return nil
+	}
+	if l.Mode() == ha.ModeMaintenance {
+		l.enter(ha.LRMMaintenance)
+		return nil
+	}
+	if l.Mode() == ha.ModeDisarm {
+		return l.releaseForDisarm()
+	}
+	return l.countIdle()
+}
+
+// releaseForDisarm releases the lock of an active LRM as soon as no command and no service delays the disarm.
+func (l *LRM) releaseForDisarm() error {
+	working, err := l.runQueue()
+	if err != nil {
+		return err
+	}
+	if l.round.DefersDisarm() && !l.shutdown.Requested() {
+		return nil // these services need the lock
+	}
+	// The status has to be written first. Otherwise the master could not distinguish a disarmed node
+	// without its lock from a dead one.
+	if working == 0 && l.lock.PrepareClose() && l.publish() {
+		l.round.Logf(ha.LevelInfo, "", "HA disarm requested, releasing agent lock and watchdog")
+		return l.releaseLock()
+	}
+	return l.countIdle()
+}
+
+// countIdle releases the lock after idleRounds without a service.
+func (l *LRM) countIdle() error {
+	if l.round.HasServices() {
+		l.idle = 0
+		return nil
+	}
+	working, err := l.runQueue()
+	if err != nil {
+		return err
+	}
+	if working > 0 {
+		l.idle = 0
+		return nil
+	}
+	if !l.round.Full {
+		return nil
+	}
+	l.idle++
+	if l.idle <= idleRounds || !l.lock.PrepareClose() || !l.announceIdle() {
+		return nil
+	}
+	l.idle = 0
+	l.round.Logf(ha.LevelInfo, "", "node had no service configured for %d rounds, going idle.", idleRounds)
+	return l.releaseLock()
+}
+
+// announceIdle writes the status of an LRM without a lock, and reports whether no service has
+// come meanwhile. Other LRMs send a running VM as long as they read that this one is active.
+// Messages of the cluster arrive in order, so after the write this node sees all such moves.
+func (l *LRM) announceIdle() bool {
+	s := l.collectStatus()
+	s.State, s.Promise, s.Watchdog = ha.LRMWaitForAgentLock, 0, ha.Timeouts{}
+	return l.file.write(s) && l.readManager() && !l.round.HasServices()
+}
+
+// stepMaintenance keeps lock and watchdog until the last service has left, or the
+// maintenance is over.
+func (l *LRM) stepMaintenance() error {
+	if l.round.FenceRequested() {
+		l.round.Logf(ha.LevelErr, "", "node needs to be fenced during maintenance mode - releasing agent_lock")
+		l.loseLock()
+		return nil
+	}
+	busy := l.round.ActiveServices() > 0
+	if !busy {
+		working, err := l.runQueue()
+		if err != nil {
+			if l.lock.Armed() {
+				l.keepLock() // workers may still run
+			}
+			return err
+		}
+		busy = working > 0 || !l.lock.PrepareClose()
+	}
+	switch {
+	case l.Mode() == ha.ModeDisarm && !busy:
+		l.round.Logf(ha.LevelInfo, "", "HA disarm requested during maintenance, releasing agent lock and watchdog")
+		return l.releaseLock()
+	case l.Mode() != ha.ModeMaintenance:
+		l.activate()
+	case busy:
+		l.keepLock()
+	}
+	return nil
+}
+
+// stepLost tries to get the lock back, unless the node is to be fenced or has no quorum.
+func (l *LRM) stepLost() error {
+	if l.round.FenceRequested() {
+		closed, err := l.lock.CloseIfVacant()
+		if closed {
+			l.enter(ha.LRMWaitForAgentLock)
+		}
+		return err
+	}
+	if !l.env.Quorate() {
+		l.lock.UpdateInGrace()
+		return nil
+	}
+	l.activate()
+	if l.state == ha.LRMLostAgentLock && l.lock.TakeBackAfterJoin() {
+		l.activate()
+	}
+	return nil
+}
+
+// activate makes the LRM active if it gets the lock.
+func (l *LRM) activate() {
+	if l.lock.Take() {
+		l.enter(ha.LRMActive)
+	} else {
+		l.loseLock()
+	}
+}
+
+// keepLock refreshes the lock of a node in maintenance, or takes it again if it was released.
+func (l *LRM) keepLock() {
+	if (l.round.Full || !l.lock.Armed()) && !l.lock.Take() {
+		l.loseLock()
+	}
+}
+
+// loseLock makes the transition of an LRM that cannot have its lock. State lost_agent_lock relies on an open
+// watchdog. An LRM that has closed it for maintenance goes to wait_for_agent_lock instead, because that state
+// opens the watchdog for guests that arrive in the meantime.
+func (l *LRM) loseLock() {
+	if !l.releasedForMaintenance() {
+		l.enter(ha.LRMLostAgentLock)
+		return
+	}
+	l.enter(ha.LRMWaitForAgentLock)
+	l.lock.ArmForGuests()
+}
+
+// releaseLock releases the lock, closes the watchdog and enters wait_for_agent_lock. The caller has made sure
+// that nothing runs here that they protect.
+//
+// The writes that lead here can be slow, and the master may arm HA again or send a service in the meantime. The
+// manager status is therefore read again after the release. If it needs the lock, the watchdog stays open, and
+// the next round takes the lock back.
+func (l *LRM) releaseLock() error {
+	released := l.env.ReleaseAgentLock()
+	neededAgain := l.readManager() && l.needsLock()
+	closed := false
+	if !neededAgain {
+		var err error
+		if closed, err = l.lock.CloseWatchdog(); err != nil {
+			return err
+		}
+	}
+	// A successful release shows that the cluster answers, so the watchdog may be updated.
+	if !closed && released && !l.round.FenceRequested() {
+		l.lock.ProtectGuests()
+	}
+	l.enter(ha.LRMWaitForAgentLock)
+	return nil
+}
+
+// stopIsolatedGuests stops the guests in place of a watchdog reset, see package isolation. If that succeeds,
+// the LRM starts over as it would after a boot. Only a pending shutdown request is carried over.
+func (l *LRM) stopIsolatedGuests() {
+	exiting := l.shutdown.Requested()
+	if !l.isolation.StopGuests() {
+		return
+	}
+	l.reset(l.env, l.agent, l.cfg)
+	l.cleanStart = true
+	if exiting {
+		l.RequestShutdown()
+	}
+}
+
+// armIfCutOff opens the watchdog for running guests if the LRM has no lock and may have missed a migration to
+// this node.
+func (l *LRM) armIfCutOff() {
+	switch {
+	case l.state == ha.LRMWaitForAgentLock && l.lock.ViewMayBeStale():
+		l.lock.ArmForGuests()
+	case l.releasedForMaintenance() && (l.lock.ViewMayBeStale() || !l.env.Quorate()):
+		l.lock.ArmForGuests()
+		if l.lock.Armed() {
+			l.enter(ha.LRMWaitForAgentLock) // in maintenance, an open watchdog would imply that the lock is held
+		}
+	}
+}
+
+// releasedForMaintenance reports whether an LRM in maintenance has released its lock and closed its watchdog.
+// A VM may still arrive: a Perl master considers a returning node online until its next round, and sends the
+// node's services back.
+func (l *LRM) releasedForMaintenance() bool {
+	return l.state == ha.LRMMaintenance && !l.lock.Armed()
+}
+
+// needsLock reports whether the node must hold the lock and the watchdog, either for its services or for a guest
+// that runs here without its configuration.
+func (l *LRM) needsLock() bool {
+	return l.servicesNeedLock() || !l.disarmed() && l.inventory.HasStrays()
+}
+
+// servicesNeedLock reports whether the manager status has a service for which this node must hold the lock.
+func (l *LRM) servicesNeedLock() bool {
+	return !l.disarmed() && (l.round.ActiveServices() > 0 || l.lock.FrozenWithoutLock())
+}
+
+// disarmed reports whether HA is disarmed and no service of this node delays that.
+func (l *LRM) disarmed() bool { return l.Mode() == ha.ModeDisarm && !l.round.DefersDisarm() }
+
+// The work of each state. These methods return alive == false to make the daemon exit.
+
+// workWaiting is the round of an LRM that has no lock.
+func (l *LRM) workWaiting() (alive bool, err error) {
+	if l.shutdown.Requested() {
+		if l.Mode() == ha.ModeDisarm {
+			l.writeStatus() // the master waits for the word that the watchdog is closed
+		}
+		return l.exitWithoutLock()
+	}
+	if len(l.startOrder.Unready()) > 0 {
+		l.startOrder.Update() // its guests may have left
+	}
+	l.writeStatus()
+	if !l.round.Consistent {
+		l.lock.ArmForGuests() // one may have come while the calls hung
+	}
+	return l.endRound()
+}
+
+// workActive carries out the master's orders, or ends the daemon.
+func (l *LRM) workActive() (alive bool, err error) {
+	done, err := l.activeRound()
+	if err != nil {
+		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
+	}
+	l.writeStatus()
+	if done {
+		return false, nil
+	}
+	return l.endRound()
+}
+
+func (l *LRM) activeRound() (done bool, err error) {
+	if !l.readManager() {
+		return false, nil // there are no orders
+	}
+	if l.shutdown.Requested() {
+		switch l.Mode() {
+		case ha.ModeRestart:
+			return l.finishRestart()
+		case ha.ModeMaintenance:
+			return false, nil // the next round moves the services first
+		case ha.ModeDisarm:
+			return false, nil // the next round releases the lock
+		case ha.ModeShutdown, ha.ModeActive, ha.ModeUnknown:
+		}
+		return l.finishShutdown()
+	}
+	if !l.round.Consistent {
+		// The lock was refreshed, so there is time to wait for the file system.
+		l.round.Logf(ha.LevelNotice, "", "temporary inconsistent cluster state (cfs restart?), skip round")
+		return false, nil
+	}
+	if err = l.manageServices(); err == nil {
+		l.health.Check(l.runner, l.publish)
+	}
+	return false, err
+}
+
+// workMaintenance carries out the moves of services until the node has none.
+func (l *LRM) workMaintenance() (alive bool, err error) {
+	if !l.readManager() {
+		// The file system may come back soon.
+		return l.endRound()
+	}
+	if l.shutdown.TickMoveTimeout() {
+		l.shutdown.StopRemaining()
+		l.enter(ha.LRMActive)
+		l.writeStatus()
+		return true, nil
+	}
+	done := false
+	if l.round.ActiveServices() == 0 {
+		working, err := l.runQueue()
+		if err != nil {
+			return true, err
+		}
+		if working == 0 {
+			closed, err := l.lock.CloseAndRelease()
+			if err != nil {
+				return true, err
+			}
+			done = closed && l.shutdown.Requested()
+		}
+	}
+	// A service that came after the lock was released has to wait for the lock.
+	if !done && (l.lock.Armed() || l.round.ActiveServices() == 0) {
+		if err := l.manageServices(); err != nil {
+			return true, err
+		}
+	}
+	l.writeStatus()
+	if done {
+		return false, nil
+	}
+	return l.endRound()
+}
+
+// workLost waits until the lock can be taken again, or the watchdog resets the node.
+func (l *LRM) workLost() (alive bool, err error) {
+	// Other nodes wait for the answer, and one of them may have to give the lock back.
+	if l.round.Consistent && l.env.Quorate() && l.prepareStatus() && l.file.writeAnswer(l.inventory.Guests()) {
+		l.inventory.ResolveConflicts()
+	}
+	if l.shutdown.OfNode() {
+		return l.shutDownAfterLoss()
+	}
+	if l.shutdown.Requested() {
+		n := l.round.ActiveServices()
+		if n == 0 && l.runner.collectResults() == 0 && (!l.lock.MayBeUnfrozen() || l.publish()) {
+			if closed, err := l.lock.CloseWatchdog(); closed {
+				return false, err
+			}
+		}
+		if n > 0 && l.round.Full {
+			l.round.Logf(ha.LevelErr, "", "got shutdown request in state 'lost_agent_lock' - detected %d running services", n)
+		}
+		if l.Mode() == ha.ModeRestart && l.env.Monotonic()-l.stateSince > lostLockTimeout {
+			// The watchdog has not reset the node. The LRM does not touch services any
+			// more, so it may as well end.
+			l.round.Logf(ha.LevelErr, "", "lost agent lock and restart request for over %d seconds - giving up!", lostLockTimeout)
+			return false, nil
+		}
+	}
+	return l.endRound()
+}
+
+// The exit paths.
+
+// RequestShutdown makes the daemon end. Without services it ends at once. Otherwise that
+// depends on whether the node goes down, and on the shutdown policy. Only the first call
+// has an effect.
+func (l *LRM) RequestShutdown() {
+	if l.shutdown.Requested() {
+		return
+	}
+	l.round.ResetLoggedProblems() // this is not a part of a round
+	if l.round.Services == nil {
+		l.readManager() // there was no round yet
+	}
+	l.beginShutdown()
+}
+
+// beginShutdown decides how the LRM ends, and tells the master.
+func (l *LRM) beginShutdown() {
+	if l.shutdown.Begin() && !l.publish() {
+		l.round.Logf(ha.LevelErr, "", "unable to update lrm status file - not quorate?")
+	}
+}
+
+// finishRestart ends the daemon once the master has frozen all services.
+func (l *LRM) finishRestart() (done bool, err error) {
+	l.runner.queueMoves()
+	working, err := l.runQueue()
+	if err != nil || working > 0 || l.round.ActiveServices() > 0 && !l.shutdown.TickFreezeTimeout() {
+		return false, err
+	}
+	closed, err := l.lock.CloseAndRelease()
+	return closed || l.shutdown.TickFreezeTimeout(), err
+}
+
+// finishShutdown ends the daemon once all guests are stopped. If a stop has failed, the
+// guest may still run, so lock and watchdog are not released.
+func (l *LRM) finishShutdown() (done bool, err error) {
+	working, err := l.runQueue()
+	if err != nil || working > 0 {
+		return false, err
+	}
+	if l.shutdown.Failed() {
+		return true, nil
+	}
+	if l.shutdown.StopArrived() {
+		return false, nil
+	}
+	closed, err := l.lock.CloseAndRelease()
+	return closed || l.shutdown.TickFreezeTimeout(), err
+}
+
+// shutDownAfterLoss ends the daemon of a node that goes down and has lost its lock, once no guest runs any more.
+func (l *LRM) shutDownAfterLoss() (alive bool, err error) {
+	l.shutdown.StopWithoutLock()
+	working, err := l.runQueue()
+	if err != nil {
+		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
+	}
+	if err == nil && working == 0 && !l.shutdown.Failed() && !l.shutdown.StopArrived() {
+		if closed, err := l.lock.CloseWatchdog(); closed {
+			return false, err
+		}
+	}
+	return l.endRound()
+}
+
+// exitWithoutLock ends an LRM that waits for its lock. If the watchdog protects guests and
+// the node goes down, it stops them first. If only the LRM ends, it first waits for the
+// lock, so that the master can freeze these guests.
+func (l *LRM) exitWithoutLock() (alive bool, err error) {
+	if l.queue.HasStops() { // the node goes down, perhaps while the stack is disarmed
+		if err := l.runner.run(); err != nil {
+			l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
+		}
+		if l.queue.HasStops() {
+			return l.endRound()
+		}
+	}
+	if !l.lock.Armed() || l.shutdown.Failed() {
+		return false, nil // an open watchdog stays so, as guests may still run
+	}
+	if !l.shutdown.OfNode() && len(l.round.Guests(true)) == 0 || l.shutdown.OfNode() && !l.shutdown.StopArrived() {
+		if closed, err := l.lock.CloseWatchdog(); closed {
+			return false, err
+		}
+	}
+	return l.endRound()
+}
