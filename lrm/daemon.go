@@ -20,24 +20,24 @@ const (
 	activeRoundTime = 10
 	// idleRoundTime is the same for an LRM that is not active, in seconds.
 	idleRoundTime = 5
-	// emptyRoundTime is the same for an LRM without services, in seconds. An event wakes it
-	// for its first one. The Perl stack has no events, and no such time.
+	// emptyRoundTime is the same for an LRM without services, in seconds. It can be longer than in the Perl stack,
+	// because an event wakes the LRM when it gets a service.
 	emptyRoundTime = 10
 )
 
 // Config configures an LRM.
 type Config struct {
-	// Adopted are running orders of an earlier process of this daemon.
+	// Adopted are the commands that workers of an earlier daemon process are still executing.
 	Adopted []action.Command
-	// Record takes the results of actions and the shutdown of the node, for the history. Nil: none.
+	// Record receives events for the history. It may be nil.
 	Record history.Sink
 	// Boot is published as [ha.LRMStatus.Boot].
 	Boot string
-	// Isolation stops guests in place of a reset, if that is asked for. Nil: the node is always reset.
+	// Isolation is the environment for `on-isolation: stop`. If it is nil, an isolated node is always reset.
 	Isolation isolation.Env
 }
 
-// LRM is the local resource manager of one node. It runs the rounds, and leaves the rest to its parts.
+// LRM is the local resource manager of one node.
 type LRM struct {
 	env   Env
 	agent action.Agent
@@ -60,9 +60,9 @@ type LRM struct {
 	isolation  *isolation.Handler
 
 	announced bool // this process has written its status
-	inherited bool // it has read that of the last one
+	inherited bool // this process has read the status of its predecessor
 	// cleanStart means that no task of an earlier process can still start a guest: the node has booted, the
-	// watchdog was closed in order, or the guests were stopped in place of a reset.
+	// watchdog was closed cleanly, or the guests were stopped in place of a reset.
 	cleanStart bool
 	pace       ha.Pace
 	idle       int // full rounds without work
@@ -99,12 +99,12 @@ func (l *LRM) State() ha.LRMState { return l.state }
 // Mode returns the daemon's mode.
 func (l *LRM) Mode() ha.LRMMode { return l.shutdown.Mode() }
 
-// Iterate runs one round of the daemon: it changes the state if necessary, does the work of
-// that state, and sleeps. It returns false when the daemon has to end. After an error the
-// round was aborted without a sleep. The caller must wait before the next one.
+// Iterate runs one round: it changes the state if necessary, does the work of that state, and sleeps. It returns
+// false when the daemon has to exit. An error means that the round was aborted before its sleep, so the caller must
+// pause before the next one.
 //
-// A round that an event started before the next full one was due is an extra round. It does
-// not refresh the lock, count as idle, or make routine checks of guests.
+// A round that an event starts before the next full round is due is an extra round. It does not refresh the lock,
+// count as idle or make routine checks of guests.
 func (l *LRM) Iterate() (alive bool, err error) {
 	if l.isolation.StopDueWithin(0) {
 		l.stopIsolatedGuests()
@@ -121,20 +121,20 @@ func (l *LRM) Iterate() (alive bool, err error) {
 	if alive, err = l.runRound(); err != nil {
 		l.pace.Reset() // so that the next round is a full one
 	}
-	if err != nil && l.isolation.StopDueWithin(activeRoundTime) { // the pause of the caller would not end in time
+	if err != nil && l.isolation.StopDueWithin(activeRoundTime) { // the caller's pause would last beyond the alarm
 		l.round.LogProblem(ha.LevelErr, "", "got unexpected error - %v", err)
 		return l.endRound()
 	}
 	return alive, err
 }
 
-// readManager reads the status of the master: the orders, and the requested mode of this node.
+// readManager reads the manager status, which has the commands and the requested mode of this node.
 func (l *LRM) readManager() bool {
 	if !l.round.Reload() {
 		return false
 	}
 	if l.Mode() == ha.ModeDisarm && l.round.Mode != ha.ModeDisarm && (l.lock.HoldsLock() || l.queue.HasStops()) {
-		l.beginShutdown() // the LRM was to end while disarmed, and its services are active again
+		l.beginShutdown() // HA was armed again while the LRM was exiting, so decide anew how to exit
 	}
 	return true
 }
@@ -151,19 +151,19 @@ func (l *LRM) roundTime() ha.Epoch {
 	}
 }
 
-// endRound sleeps until the next full round, the end of a pause, or an event. The daemon goes on.
+// endRound sleeps until the next full round, the next retry or an event. It always returns true and no error.
 func (l *LRM) endRound() (alive bool, err error) {
 	l.shutdown.LogBlockers()
 	until := l.pace.Next(l.roundTime())
 	now := l.env.Monotonic()
 	if l.round.Full && !l.lock.HoldsLock() && l.State() != ha.LRMMaintenance {
-		until = now + l.roundTime() // tries to take the lock may have taken that long already
+		until = now + l.roundTime() // the attempts to take the lock may have used up the interval
 	}
 	if l.State() == ha.LRMLostAgentLock && (!l.round.FenceRequested() || l.env.JoinedLately()) {
-		until = min(until, now+1) // its watchdog is running out, and a master may wait for its answer
+		until = min(until, now+1) // the watchdog is about to expire, and a master may be waiting for a reply
 	}
 	if l.inventory.HasConflicts() {
-		until = min(until, now+1) // other nodes have their part in it, and no event tells of that
+		until = min(until, now+1) // poll, because no event announces the replies of other nodes
 	}
 	l.lock.SleepUntil(l.runner.nextWakeup(now, until))
 	return true, nil
@@ -173,7 +173,7 @@ func (l *LRM) endRound() (alive bool, err error) {
 func (l *LRM) manageServices() error {
 	l.runner.prune()
 	if len(l.startOrder.Held()) > 0 {
-		l.runner.collectResults() // the end of one may be what another waits for
+		l.runner.collectResults() // a finished command may unblock a guest that waits for it
 	}
 	orderChanged := l.startOrder.Update()
 	migrationsChanged := l.migrations.Update()

@@ -1,27 +1,29 @@
-// Package lrm is the local resource manager, a daemon on every node that carries out the
-// orders of the master. It holds the agent lock of its node and a watchdog while it has
-// services to protect.
+// Package lrm is the local resource manager, the daemon on every node that executes the master's commands. It holds
+// the node's agent lock and a watchdog for as long as it has services to protect.
 //
-// [LRM] runs the rounds. Each of its parts is a package below this one, and owns its state:
+// Start reading at statemachine.go, which has the states, transitions, exit paths and invariants. The runner
+// (runner*.go) dispatches commands to workers and retries them, and status.go publishes the results. The other
+// components are packages:
 //
-//	view         what a round knows of the master's status
-//	protection   the lock, the watchdog, and the one door by which that is closed
-//	orders       the queue, the results, and what is tried again; package action carries one out
-//	shutdown     how the LRM ends, and the stops of a node that goes down
-//	startorder   which starts and stops wait for others
-//	healthcheck  the restart of guests that are dead
-//	census       which guests are here, and that none runs twice
-//	migration    the moves that may have left something
-//	isolation    the stop of all guests in place of a reset
-//	status       when the status is written
+//	internal/view        the manager status as seen in the current round
+//	internal/selffence   the agent lock, the watchdog and the disarm check
+//	internal/queue       pending commands and their results
+//	internal/inventory   the local guests, duplicate detection and migration records
+//	internal/shutdown    the shutdown policy, and the stops of a node that goes down
+//	internal/startorder  the start and stop order of guests
+//	health               health checks and the restart of dead guests
+//	isolation            stopping the guests in place of a reset
+//	action               the execution of one command
 //
-// None of them uses a clock, goroutines or files. [Env] provides all of them, and [action.Agent]
-// the guests. The daemon, the simulator and the tests all call [LRM.Iterate].
+// None of them uses a clock, goroutines or files directly. They reach the cluster through [Env] and the guests
+// through [action.Agent], so the daemon, the simulator and the tests all run the same [LRM.Iterate]. On a real
+// node, the packages pve, agent, worker, probe and quiesce provide the environment.
 //
-// Full rounds come every ten seconds, or every five while the LRM is not active, as in the
-// Perl stack. Events cause extra rounds in between. Only full rounds refresh the lock and
-// the watchdog, count idle rounds, check services that run or are stopped, and repeat
-// errors in the log. A guest whose death is reported by an event needs no checks, and is
-// started again at once. After a failure a service is left alone for five seconds. A long
-// round refreshes lock and watchdog after each step.
+// # Rounds
+//
+// A full round runs every ten seconds, or every five while an LRM with services is not active, as in the Perl
+// stack. Events cause extra rounds in between. Only full rounds make the regular refresh of the lock and the
+// watchdog, count idle time, check services that are already running or stopped, and repeat errors in the log. A
+// long round also refreshes the lock between its steps. A guest whose exit is reported by an event needs no routine
+// check and is restarted at once. After a failure, a service is left alone for at least five seconds.
 package lrm

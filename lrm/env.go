@@ -46,7 +46,7 @@ type Resources interface {
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
 }
 
-// AgentLock is the lock of the local node. If the master can take it, this node is dead.
+// AgentLock is the cluster-wide lock of the local node. A master that obtains it considers the node fenced.
 type AgentLock interface {
 	// TakeAgentLock takes the lock of the local node, or refreshes it.
 	TakeAgentLock() bool
@@ -63,7 +63,7 @@ type WatchdogOpener interface {
 	OpenWatchdog() (ha.Watchdog, error)
 }
 
-// ShutdownPending tells whether the node goes down.
+// ShutdownPending reports whether the node is shutting down.
 type ShutdownPending interface {
 	// NodeShutdown reports whether the node goes down, and whether that is for a reboot.
 	NodeShutdown() (shutdown, reboot bool, err error)
@@ -84,7 +84,7 @@ type Workers interface {
 	ReapWorkers() []action.Finished
 }
 
-// Guests tells which guests run on the local node.
+// Guests reports which guests run on the local node.
 type Guests interface {
 	// GuestAlive reports whether the guest runs on this node, and whether that is known. It
 	// is called for every running service in every round, so it must not block. While it
@@ -97,22 +97,25 @@ type Guests interface {
 	Processes() ([]ha.SID, error)
 }
 
-// SyncBarrier proves what the other nodes have of the files, see package internal/barrier. After an answer
-// that is missing, the daemon is woken to ask again.
+// SyncBarrier establishes what the replicas of the other nodes contain, see package internal/barrier. No method
+// waits for other nodes. While an answer is missing, the environment wakes the daemon to try again.
 type SyncBarrier interface {
-	// PrepareAnswer returns what the status of this LRM has to say in it, or false if that is not known.
+	// PrepareAnswer returns the answer to the current barrier requests that this LRM must publish in its status. It
+	// returns false if the answer cannot be determined.
 	PrepareAnswer() (ha.Answer, bool)
-	// RestartBarrier calls the roll anew.
+	// RestartBarrier starts a new barrier, so that earlier answers no longer count.
 	RestartBarrier()
-	// EnsureReplicated reports whether no other nodes can go on without the manager status as it was at Ask.
+	// EnsureReplicated advances the barrier, and reports whether every possible quorum has the manager status as of
+	// the last RestartBarrier.
 	EnsureReplicated() bool
-	// CollectReplies returns how the other nodes have answered since Ask.
+	// CollectReplies returns the answers of the other nodes since the last RestartBarrier.
 	CollectReplies() ha.Replies
-	// EnsureGuestLists reports whether the other LRMs have listed their guests since a node last joined.
+	// EnsureGuestLists advances the barrier, and reports whether the other LRMs have published their guest lists
+	// since a node last joined.
 	EnsureGuestLists() bool
-	// ExplainNotCurrent says why Current has just returned false.
+	// ExplainNotCurrent returns why EnsureCurrent has just returned false.
 	ExplainNotCurrent() ha.Wait
-	// ExplainNotListed says why Listed has just returned false.
+	// ExplainNotListed returns why EnsureGuestLists has just returned false.
 	ExplainNotListed() ha.Wait
 	// JoinedLately reports whether a join may have replaced the files within the lifetime of a lock.
 	JoinedLately() bool
@@ -123,7 +126,7 @@ type GuestReports interface {
 	// ReportUnprotected publishes the guests that run here without a watchdog, and returns the version of
 	// that report.
 	ReportUnprotected(guests []ha.SID) (version int64)
-	// ReportGuests takes the guests that are on this node or may be started here, and keeps the map.
+	// ReportGuests publishes the guests that are on this node or may be started here. It retains the map.
 	ReportGuests(guests map[ha.SID]bool)
 	// IsDown reports whether a node is confirmed off, or has been offline for long enough to fence itself.
 	IsDown(node string) bool
@@ -133,37 +136,40 @@ type GuestReports interface {
 	ListIsVoid(node string, status *ha.LRMStatus) bool
 }
 
-// Strays is what it takes to deal with a guest that runs here while its configuration is elsewhere.
+// Strays has the operations for handling a stray: a guest that runs here while its configuration is on another
+// node.
 type Strays interface {
 	// Online returns the nodes of the cluster, and whether they are online.
 	Online() (map[string]bool, error)
 	// RunState returns [ha.Presence.State] of a guest that has a process. It must not block.
 	RunState(sid ha.SID) string
-	// GuestLock returns the lock in the configuration of a guest, which a node has, or "".
+	// GuestLock returns the lock in a guest's configuration on the node owner, or "".
 	GuestLock(sid ha.SID, owner string) (string, error)
 	// Reclaim moves the configuration of a guest to this node.
 	Reclaim(sid ha.SID, from string) error
-	// Kill begins to end a guest at once.
+	// Kill kills a guest without waiting for it to exit.
 	Kill(sid ha.SID) error
 }
 
-// HealthProber tells how local guests are inside. No call blocks.
+// HealthProber runs health checks on local guests. No method blocks.
 type HealthProber interface {
 	// PollAgent reports whether the agent of a VM has answered since the VM's start. If not, it
 	// is asked in the background, and its answer wakes the daemon. It needs no health policy.
 	PollAgent(sid ha.SID) bool
-	// Examine begins to look at guests. A request is dropped while the last for its guest is not done.
+	// Examine starts health checks. It drops a request if the previous check of that guest is still running.
 	Examine(requests []health.Request)
-	// Observations returns those that were made since the last call. An urgent one wakes the daemon.
+	// TakeObservations returns the results of the checks that have finished since the last call. An urgent result
+	// wakes the daemon.
 	TakeObservations() []health.Observation
 }
 
-// HealthReports is where the health of guests is told.
+// HealthReports reads the published health of guests and sends notifications.
 type HealthReports interface {
 	// PublishedHealth returns [ha.LRMStatus.Health] of any node. The caller must not change it.
 	PublishedHealth(node string) (map[ha.SID]ha.GuestHealth, error)
 	// Alert notifies the administrators. It does not wait.
 	Alert(subject, text string)
-	// AlertFencing is the same for a node that a person has to confirm as off. It counts as about fencing.
+	// AlertFencing is like Alert, but has the notification type of fencing. It is used when the administrator has
+	// to confirm that a node is off.
 	AlertFencing(subject, text string)
 }

@@ -53,11 +53,12 @@ func newRunner(l *LRM) *runner {
 	}
 }
 
-// prune forgets the tries of orders that the master has replaced, and gives it the delayed results that are due.
+// prune drops the retry state of commands that the master has replaced, and releases the delayed results that are
+// due.
 func (r *runner) prune() { r.retries.prune() }
 
-// queueCommands queues the master's orders for services of this node. If the LRM is disarmed, those
-// are only the ones for which the disarm waits.
+// queueCommands queues the master's commands for the services of this node. During a disarm it queues only the
+// commands that the disarm is waiting for.
 func (r *runner) queueCommands(disarmed bool) {
 	for _, sid := range r.commandedServices() {
 		s := r.round.Services[sid]
@@ -79,8 +80,8 @@ func (r *runner) queueCommands(disarmed bool) {
 	}
 }
 
-// queueMoves queues the moves that the master ordered before it knew that the LRM restarts.
-// The master does not freeze a service that moves, but waits for the result.
+// queueMoves queues the migrations that the master requested before it learned that the LRM is restarting. The
+// master does not freeze a moving service, but waits for the result.
 func (r *runner) queueMoves() {
 	for _, sid := range r.commandedServices() {
 		s := r.round.Services[sid]
@@ -99,7 +100,8 @@ func (r *runner) queueMoves() {
 	}
 }
 
-// commandedServices returns the services that have an order for this node, sorted, so that a round repeats.
+// commandedServices returns the services that have a command for this node. They are sorted to make rounds
+// deterministic.
 func (r *runner) commandedServices() (sids []ha.SID) {
 	for sid, s := range r.round.Services {
 		if s.Node == r.round.Node && s.Node != "" && s.UID != "" {
@@ -110,10 +112,11 @@ func (r *runner) commandedServices() (sids []ha.SID) {
 	return sids
 }
 
-// isDue reports whether an order is to be carried out in this round. Orders for services
-// that run or are stopped already are routine checks: the Perl stack makes them in every
-// round. Here only full rounds do, and none if the environment reports when the guest dies.
-// running tells that the master knows that the service runs.
+// isDue reports whether a command should be executed in this round. running means that the master already knows
+// that the service runs.
+//
+// A command for a service that is already in the requested state is a routine check, which the Perl stack makes in
+// every round. Here only full rounds make it, and only if the environment does not watch the guest itself.
 func (r *runner) isDue(cmd action.Command, running bool) bool {
 	if r.env.Monotonic() < r.retries.notBefore[attempt{cmd.SID, cmd.State}] {
 		return false
@@ -155,7 +158,7 @@ func (r *runner) run() error {
 			return nil // the next round handles the event
 		}
 		now := r.env.Monotonic()
-		turn := r.nextTurn(now+2) < now+2 // asked first, because the answer counts from the time of the question
+		turn := r.nextTurn(now+2) < now+2 // before the sleep, because the result is relative to the current time
 		woken = r.lock.SleepUntil(now+1) || turn
 		if !woken && r.env.Monotonic()-start > workSlice {
 			return nil
@@ -163,7 +166,7 @@ func (r *runner) run() error {
 	}
 }
 
-// nextWakeup returns until, or the end of a pause or the turn of a guest that comes before that.
+// nextWakeup returns the earliest of until, the next retry and the next check of the start order.
 func (r *runner) nextWakeup(now, until ha.Epoch) ha.Epoch {
 	for _, end := range r.retries.notBefore {
 		if end > now {
@@ -185,8 +188,9 @@ func (r *runner) nextTurn(until ha.Epoch) ha.Epoch {
 	return r.startOrder.NextWakeup(until)
 }
 
-// holdBack takes the orders out of the queue that the warden does not let begin. The next round queues
-// them again. A start that has no configuration here fails without a worker, which might find one.
+// holdBack removes the commands from the queue that the inventory does not allow yet. A later round queues them
+// again. A held start whose configuration is on another node fails right here: a worker might find that the
+// configuration has arrived, and start the guest unchecked.
 func (r *runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
 	due := r.prepareDue()
 	for _, cmd := range due {
@@ -207,7 +211,8 @@ func (r *runner) holdBack(services map[ha.SID]ha.ServiceConfig) {
 	}
 }
 
-// prepareDue returns the orders that can begin, in the sequence in which they do. A stop keeps the timeout that it gets.
+// prepareDue returns the commands that can begin, in execution order and with their evidence. The timeout that the
+// start order gives to a stop is saved in its job.
 func (r *runner) prepareDue() []action.Command {
 	due := r.shutdown.HoldBackStops(r.queue.Due(r.env.Monotonic()))
 	r.startOrder.Arrange(due)
@@ -251,10 +256,9 @@ func (r *runner) startWorker(cmd action.Command) error {
 	return err
 }
 
-// failsWithoutWorker reports whether an order has failed because no worker can be started. That is
-// so for a move, and for the start of a guest that is known not to run. A stop is tried until it
-// succeeds: the master would answer a failure with the state error, in which the guest runs
-// without a watchdog.
+// failsWithoutWorker reports whether a command should fail because no worker can be started. That applies to a
+// migration, and to the start of a guest that is known to be stopped. A stop is retried until it succeeds: after a
+// failure the master would set the state error, in which the guest runs without a watchdog.
 func (r *runner) failsWithoutWorker(cmd action.Command, cfg ha.ServiceConfig, err error) bool {
 	var none *action.NoWorkerError
 	if !errors.As(err, &none) || cfg.Node != r.round.Node {
@@ -283,7 +287,7 @@ func (r *runner) runAllInline(services map[ha.SID]ha.ServiceConfig) {
 	}
 }
 
-// FreeSlot reports whether an order for a service could begin at once, and whether it would run within the round.
+// FreeSlot implements [health.Workers].
 func (r *runner) FreeSlot(sid ha.SID) (free, inline bool) {
 	if r.queue.Has(sid) {
 		return false, false
@@ -292,8 +296,7 @@ func (r *runner) FreeSlot(sid ha.SID) (free, inline bool) {
 	return err == nil && (limit <= 0 || r.queue.Running() < limit), limit <= 0
 }
 
-// Begin begins an order for which there is a vacancy, and reports whether it could. For one that runs within
-// the round, RunInline has to follow.
+// Begin implements [health.Workers].
 func (r *runner) Begin(cmd action.Command, inline bool) bool {
 	if !inline && r.startWorker(cmd) != nil {
 		return false
@@ -302,7 +305,7 @@ func (r *runner) Begin(cmd action.Command, inline bool) bool {
 	return true
 }
 
-// Fail answers the order of a service with a failure, unless it has a job or an answer. It reports whether it has.
+// Fail implements [health.Workers].
 func (r *runner) Fail(sid ha.SID) bool {
 	s := r.round.Services[sid]
 	_, answered := r.queue.Result(s.UID)
@@ -313,7 +316,7 @@ func (r *runner) Fail(sid ha.SID) bool {
 	return open
 }
 
-// RunInline carries out the order that Begin has taken for a service.
+// RunInline implements [health.Workers].
 func (r *runner) RunInline(sid ha.SID, services map[ha.SID]ha.ServiceConfig) {
 	j := r.queue.Get(sid)
 	r.finish(j, action.Execute(r.env, r.agent, j.Command, services[sid], true), services)

@@ -74,16 +74,15 @@ func (r *runner) forgetOldResults() {
 	maps.DeleteFunc(r.targets.moves, func(uid string, _ pendingMove) bool { return !valid[uid] })
 }
 
-// actionRecorder tells the history how orders have ended.
+// actionRecorder records the outcomes of commands in the history.
 type actionRecorder struct {
 	round    *view.Round
 	sink     history.Sink              // nil: none
-	failures map[ha.SID]history.Action // of the last order of a service
+	failures map[ha.SID]history.Action // the last outcome of each service, if it was a failure
 }
 
-// record records the end of an order if a guest was acted on, or if the order has failed in
-// another way than the last time. So a check that finds all as it should be costs nothing, and
-// neither does an order that waits for a backup.
+// record records an outcome if the command acted on the guest, or failed differently than last time. Routine checks
+// and retries during a backup therefore add nothing to the history.
 func (r *actionRecorder) record(cmd action.Command, out action.Outcome) {
 	if r.sink == nil {
 		return
@@ -97,7 +96,7 @@ func (r *actionRecorder) record(cmd action.Command, out action.Outcome) {
 		}
 		r.failures[cmd.SID] = act
 	}
-	// Each try of an order counts, but for a stopped service, whose stop is tried for ever.
+	// Every attempt that acted is recorded, except for a stopped service, whose stop is retried indefinitely.
 	repeated := failed && last == act && (!out.Acted || cmd.State == ha.Stopped)
 	if (out.Acted || out.Code != ha.ExitSuccess) && !repeated {
 		r.sink(history.Event{Kind: history.KindAction, SID: cmd.SID, Action: &act})

@@ -12,9 +12,8 @@ import (
 )
 
 const (
-	// retryPause is the pause before the same is tried again with a service after a failure, in
-	// seconds. The Perl stack tries again in its next round, two to ten seconds later, when a
-	// temporary cause may have passed.
+	// retryPause is how many seconds a failed command waits before it is retried. The Perl stack retries in its
+	// next round, two to ten seconds later, which gives a temporary cause time to pass.
 	retryPause = 5
 	// startPause is the pause after a failed start, in seconds. After the last one, the
 	// result is delayed for as long. It equals the time between rounds of the Perl stack,
@@ -52,21 +51,21 @@ func lockLimit(state ha.ServiceState) ha.Epoch {
 	return 0
 }
 
-// retries decides what is tried again and when. Only final results reach the queue.
+// retries decides which commands are retried and when. Only final results reach the queue.
 type retries struct {
 	env        Env
 	round      *view.Round
 	queue      *queue.Queue
 	migrations *inventory.Migrations
 
-	failedStarts map[ha.SID]int                 // in a row
+	failedStarts map[ha.SID]int                 // consecutive failures
 	notBefore    map[attempt]ha.Epoch           // end of the pause after a failure
 	held         map[ha.SID]pausedCommand       // the reason of the last pause
 	unfinished   map[attempt]*unfinishedCommand // orders that have no result yet
 	delayed      map[string]delayedResult       // by UID
 }
 
-// attempt identifies what is tried with a service.
+// attempt identifies a kind of command for a service, regardless of its UID.
 type attempt struct {
 	sid   ha.SID
 	state ha.ServiceState
@@ -89,14 +88,14 @@ type delayedResult struct {
 	due    ha.Epoch
 }
 
-// prepareCommand returns the master's order for a service. It tells the worker about earlier
-// tries.
+// prepareCommand builds the command for a service entry, including what the worker must know about earlier
+// attempts.
 func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command {
 	cmd := action.Command{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions}
 	cmd.Ended, cmd.Migration = s.State == ha.Started && s.Running, r.migrations.Of(sid)
 	if w := r.unfinished[attempt{sid, s.State}]; w != nil {
 		if r.round.IsRunning(sid) && s.State == ha.Started {
-			w.lostWorkers, w.noAPI = 0, false // whatever became of its worker
+			w.lostWorkers, w.noAPI = 0, false // the start has succeeded, even if its worker was lost
 		}
 		cmd.Lost, cmd.Lock = w.lostWorkers > 0, w.lock
 	}
@@ -180,8 +179,8 @@ func (r *retries) applyRestartPolicy(sid ha.SID, code ha.ExitCode, maxRestart in
 	return ha.ExitTryAgain
 }
 
-// awaitAPI reports whether to try again because the API could not be loaded. Nothing was done
-// to the guest, so such a try counts for nothing.
+// awaitAPI reports whether to retry because the Proxmox VE API could not be loaded. Nothing was done to the guest,
+// so the attempt does not count as a failure.
 func (r *retries) awaitAPI(cmd action.Command, w *unfinishedCommand, out action.Outcome) bool {
 	now, first := r.env.Monotonic(), !w.noAPI
 	w.noAPI = errors.Is(out.Err, ha.ErrNoAPI)

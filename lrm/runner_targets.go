@@ -9,24 +9,24 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// targets lets a move begin only if its target can take the guest.
+// targets delays or fails a migration whose target cannot take the guest.
 type targets struct {
 	env     Env
 	round   *view.Round
 	queue   *queue.Queue
 	retries *retries
-	moves   map[string]pendingMove // that wait for their target, by UID
+	moves   map[string]pendingMove // migrations that wait for their target, by UID
 }
 
-// failIfShuttingDown reports whether an order moves a guest to a node that shuts down, and fails it then.
-// The guest would be stopped for the move, and stay down until that node is fenced. Our master
-// gives no such order, but may have given it just before.
+// failIfShuttingDown fails a command that would move a guest to a node that is shutting down, and reports whether
+// it did. The guest would be stopped for the move and stay down until that node is fenced. A pve-ha-go master
+// avoids such targets, but the shutdown may have begun just after its decision.
 func (t *targets) failIfShuttingDown(cmd action.Command) bool {
 	if t.queue.HasResult(cmd) || !cmd.State.Moves() || cmd.Target == "" {
 		return false
 	}
 	if t.queue.JobOf(cmd) != nil || t.retries.unfinished[attempt{cmd.SID, cmd.State}] != nil {
-		return false // it has begun, and only a look at the guest tells how it ends
+		return false // the move has begun, so a worker has to determine its outcome
 	}
 	status, err := t.env.ReadLRMStatus(cmd.Target)
 	if err != nil || status.Mode != ha.ModeShutdown {
@@ -40,39 +40,40 @@ func (t *targets) failIfShuttingDown(cmd action.Command) bool {
 	return true
 }
 
-// targetTimeout is how long a move waits for the LRM of its target, in seconds: until a
-// lock of that node that another one holds has expired, and for a round.
+// targetTimeout is how many seconds a migration waits for the LRM of its target. If another node holds the target's
+// lock, this is long enough for the lock to expire and for one more round.
 const targetTimeout = 150
 
-// restartTimeout is how long a move waits for a target that restarts its LRM, in seconds.
-// That LRM waits for the move too, and the master would order a failed one again at once. So
-// after this time the VM is moved, and the master freezes it there. A node that reboots has
-// usually given up by then, see package shutdown.
+// restartTimeout is how many seconds a migration waits for a target whose LRM is restarting. That LRM in turn waits
+// for the migration, and the master would repeat a failed migration at once. To break the deadlock, the VM is moved
+// after this time, and the master freezes it on the target. A rebooting node has usually given up by then, see
+// package shutdown.
 const restartTimeout = 300
 
 // targetPollInterval is the time between two checks of the target, in seconds.
 const targetPollInterval = 1
 
-// maxStatusAge is how old the status of an LRM that runs may be, in seconds. An LRM without
-// work writes it about every 20.
+// maxStatusAge is how many seconds old the status of a live LRM may be. An idle LRM writes it about every 20
+// seconds.
 const maxStatusAge = 60
 
 // pendingMove is a move that waits for its target.
 type pendingMove struct {
 	since       ha.Epoch
-	firstStatus ha.Epoch // the first status of the target, by its wall clock
-	lastStatus  ha.Epoch // the same for the last one
+	firstStatus ha.Epoch // the first timestamp seen in the target's status
+	lastStatus  ha.Epoch // the latest one
 	changedAt   ha.Epoch // when that was first seen
 }
 
-// admit reports whether a live migration may start: the LRM of the target must hold
-// lock and watchdog. Otherwise the VM would run twice if the target is cut off. The LRM
-// takes them when it reads of the order, unless it is dead, hangs, or another node holds
-// its lock. After targetTimeout the move has failed.
+// admit reports whether a command may be queued. It pauses a live migration until the LRM of the target holds its
+// lock and its watchdog, because the VM could otherwise run twice if the target is cut off. That LRM takes both
+// when it reads the command, unless it is dead or hung, or another node holds its lock. After targetTimeout, admit
+// fails the command.
 //
-// A status may be from before a reset of the node. It counts if it is new, or has changed, as clocks
-// differ. An LRM that writes guards has to name the order, and to have written since it last joined. An LRM
-// that is about to end does not protect the VM, but see restartTimeout.
+// The target's status may predate a reset of that node. It counts only if it is recent or, to allow for clock skew,
+// has changed during the wait. An LRM that publishes protected commands must also list this one, and must have
+// written its status since the last join. An LRM that is about to exit does not protect the VM, but see
+// restartTimeout.
 func (t *targets) admit(cmd action.Command) (ready bool) {
 	if t.queue.HasResult(cmd) || cmd.State != ha.Migrate {
 		return true

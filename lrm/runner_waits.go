@@ -8,18 +8,19 @@ import (
 	"pveha/lrm/internal/queue"
 )
 
-// pausedCommand is a hold with the end of its pause.
+// pausedCommand is a delayed command with the reason and the end of the delay.
 type pausedCommand struct {
 	queue.Hold
 	until ha.Epoch
 }
 
-// renewalTime is how many seconds after its pause an order is considered again at the latest, unless the LRM
-// has stopped taking orders. The state of the other nodes is then no longer its reason.
+// renewalTime is the maximum number of seconds from the end of a pause until the command is considered again. If
+// more time passes, the LRM has stopped taking commands, and a reason that concerns other nodes is out of date.
 const renewalTime = 15
 
-// pause lets nothing like the order begin before a time, when it is considered again. This is the only way
-// to put off an order of the master, so each delay has a reason. The reason stands until the order is due.
+// pause delays this kind of command for its service until the given time. It is the runner's only way to delay a
+// command of the master, which ensures that every delay has a published reason. The reason remains until the
+// command is due.
 func (r *retries) pause(cmd action.Command, until ha.Epoch, reason ha.Wait) {
 	r.notBefore[attempt{cmd.SID, cmd.State}] = until
 	r.held[cmd.SID] = pausedCommand{queue.Hold{Command: cmd, Wait: reason}, until}
@@ -41,7 +42,8 @@ func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 	return ha.Wait{}
 }
 
-// checkTime is how many seconds a worker may need to find a lock. One that takes longer has got past it.
+// checkTime is how many seconds a worker may need to find that a guest is locked. A worker that runs longer is
+// assumed to be past that check.
 const checkTime = 10
 
 // collectWaits returns why orders of the master have no result yet.

@@ -45,8 +45,8 @@ import (
 // then starts them elsewhere. These rules make that conclusion true:
 //
 //  1. A guest is started only with the watchdog open. Taking the lock succeeds only together with the watchdog.
-//  2. After a failed refresh, the watchdog is updated only for the grace period. The node is therefore reset
-//     before its lock expires.
+//  2. An LRM that cannot refresh the lock it holds updates the watchdog only for the grace period. The node is
+//     therefore reset before its lock expires.
 //  3. Once a transition has seen a request for fencing, the LRM neither takes the lock nor updates the
 //     watchdog until the request is gone.
 //  4. The watchdog is closed only through [selffence.Lock.CloseWatchdog], which refuses while a master may rely
@@ -54,17 +54,18 @@ import (
 //  5. If the daemon has to exit while a protected guest may still run, it leaves the watchdog open, and the
 //     multiplexer resets the node.
 //
-// One more rule avoids needless resets: an active LRM refreshes its lock only as often as the full rounds and its
-// timeouts require, so an event cannot make it give the lock up earlier.
+// One more rule avoids needless resets: an extra round does nothing if the LRM holds its lock and the cluster is
+// unavailable, so an event cannot make the LRM give the lock up earlier than a full round would.
 
-// idleRounds is after how many full rounds without a service an active LRM releases
-// lock and watchdog: ten minutes.
+// idleRounds is the number of full rounds without a service after which an active LRM releases the lock and the
+// watchdog. It amounts to ten minutes.
 const idleRounds = 60
 
-// lostLockTimeout is how long a restart waits for a lost lock, in seconds. The watchdog
-// should have reset the node before.
+// lostLockTimeout is how many seconds a restarting LRM waits for a lost lock. The watchdog should have reset the
+// node by then.
 const lostLockTimeout = 90
 
+// runRound reads the manager status, makes the transition that is due and does the work of the new state.
 func (l *LRM) runRound() (alive bool, err error) {
 	if !l.announced && !l.announce() {
 		l.lock.ArmForGuests()
@@ -190,7 +191,7 @@ func (l *LRM) releaseForDisarm() error {
 	return l.countIdle()
 }
 
-// countIdle releases the lock after idleRounds without a service.
+// countIdle counts the full rounds without a service, and releases the lock after idleRounds of them.
 func (l *LRM) countIdle() error {
 	if l.round.HasServices() {
 		l.idle = 0
@@ -216,17 +217,16 @@ func (l *LRM) countIdle() error {
 	return l.releaseLock()
 }
 
-// announceIdle writes the status of an LRM without a lock, and reports whether no service has
-// come meanwhile. Other LRMs send a running VM as long as they read that this one is active.
-// Messages of the cluster arrive in order, so after the write this node sees all such moves.
+// announceIdle publishes the state wait_for_agent_lock ahead of the release, and reports whether the node still has
+// no service. Other LRMs migrate running VMs here for as long as they read that this LRM is active. Cluster writes
+// are delivered in order, so the manager status that is read after the write shows all such migrations.
 func (l *LRM) announceIdle() bool {
 	s := l.collectStatus()
 	s.State, s.Promise, s.Watchdog = ha.LRMWaitForAgentLock, 0, ha.Timeouts{}
 	return l.file.write(s) && l.readManager() && !l.round.HasServices()
 }
 
-// stepMaintenance keeps lock and watchdog until the last service has left, or the
-// maintenance is over.
+// stepMaintenance keeps the lock and the watchdog until the last service has left or the maintenance is over.
 func (l *LRM) stepMaintenance() error {
 	if l.round.FenceRequested() {
 		l.round.Logf(ha.LevelErr, "", "node needs to be fenced during maintenance mode - releasing agent_lock")
@@ -379,25 +379,25 @@ func (l *LRM) disarmed() bool { return l.Mode() == ha.ModeDisarm && !l.round.Def
 
 // The work of each state. These methods return alive == false to make the daemon exit.
 
-// workWaiting is the round of an LRM that has no lock.
+// workWaiting keeps the status of an LRM without a lock up to date, or exits if that is requested.
 func (l *LRM) workWaiting() (alive bool, err error) {
 	if l.shutdown.Requested() {
 		if l.Mode() == ha.ModeDisarm {
-			l.writeStatus() // the master waits for the word that the watchdog is closed
+			l.writeStatus() // the master waits for confirmation that the watchdog is closed
 		}
 		return l.exitWithoutLock()
 	}
 	if len(l.startOrder.Unready()) > 0 {
-		l.startOrder.Update() // its guests may have left
+		l.startOrder.Update() // the guests that were not ready may have left
 	}
 	l.writeStatus()
 	if !l.round.Consistent {
-		l.lock.ArmForGuests() // one may have come while the calls hung
+		l.lock.ArmForGuests() // a guest may have arrived while the calls hung
 	}
 	return l.endRound()
 }
 
-// workActive carries out the master's orders, or ends the daemon.
+// workActive executes the master's commands, or works towards a requested exit.
 func (l *LRM) workActive() (alive bool, err error) {
 	done, err := l.activeRound()
 	if err != nil {
@@ -410,6 +410,7 @@ func (l *LRM) workActive() (alive bool, err error) {
 	return l.endRound()
 }
 
+// activeRound does the work of workActive up to the status write. done means that the daemon exits.
 func (l *LRM) activeRound() (done bool, err error) {
 	if !l.readManager() {
 		return false, nil // there are no orders
@@ -437,7 +438,7 @@ func (l *LRM) activeRound() (done bool, err error) {
 	return false, err
 }
 
-// workMaintenance carries out the moves of services until the node has none.
+// workMaintenance migrates services away, and releases the lock and the watchdog when none is left.
 func (l *LRM) workMaintenance() (alive bool, err error) {
 	if !l.readManager() {
 		// The file system may come back soon.
@@ -478,7 +479,7 @@ func (l *LRM) workMaintenance() (alive bool, err error) {
 
 // workLost waits until the lock can be taken again, or the watchdog resets the node.
 func (l *LRM) workLost() (alive bool, err error) {
-	// Other nodes wait for the answer, and one of them may have to give the lock back.
+	// Keep answering sync barriers. Other nodes wait for the answer, and one of them may have to release the lock.
 	if l.round.Consistent && l.env.Quorate() && l.prepareStatus() && l.file.writeAnswer(l.inventory.Guests()) {
 		l.inventory.ResolveConflicts()
 	}
@@ -496,8 +497,8 @@ func (l *LRM) workLost() (alive bool, err error) {
 			l.round.Logf(ha.LevelErr, "", "got shutdown request in state 'lost_agent_lock' - detected %d running services", n)
 		}
 		if l.Mode() == ha.ModeRestart && l.env.Monotonic()-l.stateSince > lostLockTimeout {
-			// The watchdog has not reset the node. The LRM does not touch services any
-			// more, so it may as well end.
+			// The watchdog has not reset the node. The LRM no longer touches any service, so it can exit. The
+			// watchdog stays open.
 			l.round.Logf(ha.LevelErr, "", "lost agent lock and restart request for over %d seconds - giving up!", lostLockTimeout)
 			return false, nil
 		}
@@ -507,9 +508,8 @@ func (l *LRM) workLost() (alive bool, err error) {
 
 // The exit paths.
 
-// RequestShutdown makes the daemon end. Without services it ends at once. Otherwise that
-// depends on whether the node goes down, and on the shutdown policy. Only the first call
-// has an effect.
+// RequestShutdown asks the daemon to exit. Without services it exits at once. Otherwise the procedure depends on
+// whether the node is shutting down, and on the shutdown policy. Only the first call has an effect.
 func (l *LRM) RequestShutdown() {
 	if l.shutdown.Requested() {
 		return
@@ -521,14 +521,15 @@ func (l *LRM) RequestShutdown() {
 	l.beginShutdown()
 }
 
-// beginShutdown decides how the LRM ends, and tells the master.
+// beginShutdown chooses the mode in which the LRM exits, and publishes it for the master.
 func (l *LRM) beginShutdown() {
 	if l.shutdown.Begin() && !l.publish() {
 		l.round.Logf(ha.LevelErr, "", "unable to update lrm status file - not quorate?")
 	}
 }
 
-// finishRestart ends the daemon once the master has frozen all services.
+// finishRestart lets the daemon exit once the master has frozen all services. Frozen services are not recovered, so
+// their guests may keep running without the watchdog. A node that is going down waits only for a limited time.
 func (l *LRM) finishRestart() (done bool, err error) {
 	l.runner.queueMoves()
 	working, err := l.runQueue()
@@ -539,8 +540,8 @@ func (l *LRM) finishRestart() (done bool, err error) {
 	return closed || l.shutdown.TickFreezeTimeout(), err
 }
 
-// finishShutdown ends the daemon once all guests are stopped. If a stop has failed, the
-// guest may still run, so lock and watchdog are not released.
+// finishShutdown lets the daemon exit once all guests are stopped. If a stop has failed, the guest may still be
+// running, so the daemon exits without releasing the lock or closing the watchdog.
 func (l *LRM) finishShutdown() (done bool, err error) {
 	working, err := l.runQueue()
 	if err != nil || working > 0 {
@@ -556,7 +557,8 @@ func (l *LRM) finishShutdown() (done bool, err error) {
 	return closed || l.shutdown.TickFreezeTimeout(), err
 }
 
-// shutDownAfterLoss ends the daemon of a node that goes down and has lost its lock, once no guest runs any more.
+// shutDownAfterLoss stops the guests of a node that is going down and has lost its lock. If all of them stop before
+// the watchdog expires, the daemon closes it and exits.
 func (l *LRM) shutDownAfterLoss() (alive bool, err error) {
 	l.shutdown.StopWithoutLock()
 	working, err := l.runQueue()
@@ -571,9 +573,9 @@ func (l *LRM) shutDownAfterLoss() (alive bool, err error) {
 	return l.endRound()
 }
 
-// exitWithoutLock ends an LRM that waits for its lock. If the watchdog protects guests and
-// the node goes down, it stops them first. If only the LRM ends, it first waits for the
-// lock, so that the master can freeze these guests.
+// exitWithoutLock is the exit path of an LRM in state wait_for_agent_lock. The watchdog may be open for guests that
+// run here. If the node is going down, they are stopped first. If only the daemon is exiting, it waits for the
+// lock, so that the master can freeze them.
 func (l *LRM) exitWithoutLock() (alive bool, err error) {
 	if l.queue.HasStops() { // the node goes down, perhaps while the stack is disarmed
 		if err := l.runner.run(); err != nil {
@@ -584,7 +586,7 @@ func (l *LRM) exitWithoutLock() (alive bool, err error) {
 		}
 	}
 	if !l.lock.Armed() || l.shutdown.Failed() {
-		return false, nil // an open watchdog stays so, as guests may still run
+		return false, nil // an open watchdog stays open, because guests may still be running
 	}
 	if !l.shutdown.OfNode() && len(l.round.Guests(true)) == 0 || l.shutdown.OfNode() && !l.shutdown.StopArrived() {
 		if closed, err := l.lock.CloseWatchdog(); closed {

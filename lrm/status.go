@@ -5,8 +5,8 @@ import (
 	"pveha/internal/release"
 )
 
-// announce writes the first status of the process. If the lock must be taken before, the
-// status is written later.
+// announce writes the first status of this process, and reports whether the round may continue. With frozen
+// services the lock must be taken first, so until then it only amends the old status.
 func (l *LRM) announce() bool {
 	if !l.readManager() {
 		return false
@@ -19,14 +19,14 @@ func (l *LRM) announce() bool {
 	if l.lock.FrozenWithoutLock() {
 		return l.file.amend(l.inventory.Guests())
 	}
-	if l.env.Quorate() { // else the time for which a guest waits for others would run out in vain
+	if l.env.Quorate() { // without quorum the start order timeouts would run out for nothing
 		l.startOrder.Update() // other nodes trust this status
 	}
 	l.announced = l.publish()
 	return l.announced
 }
 
-// inherit finds out how the last process has ended.
+// inherit reads the status of the previous process to find out whether it exited cleanly.
 func (l *LRM) inherit() {
 	if l.inherited {
 		return
@@ -48,8 +48,9 @@ func (l *LRM) writeStatus() {
 	}
 }
 
-// prepareStatus finds out what the status has to say to the other LRMs, and reports whether it could. The guests are
-// listed after the questions were read, so that an answer stands for a list that is as new.
+// prepareStatus updates the barrier answer, the guest list and the reports for other nodes. It returns false if the
+// cluster cannot be read. The guests are scanned after the barrier requests are read, so that an answer never
+// accompanies a list that is older than the request.
 func (l *LRM) prepareStatus() bool {
 	if !l.round.Consistent || !l.file.updateAnswer(l.readManager) {
 		return false
@@ -67,7 +68,7 @@ func (l *LRM) prepareStatus() bool {
 // publish writes the status. It returns false if that failed.
 func (l *LRM) publish() bool { return l.file.write(l.collectStatus()) }
 
-// collectStatus gathers what each part has to tell.
+// collectStatus assembles the status from all components.
 func (l *LRM) collectStatus() *ha.LRMStatus {
 	promise := l.lock.SelfFenceTimeouts()
 	s := &ha.LRMStatus{
@@ -81,7 +82,7 @@ func (l *LRM) collectStatus() *ha.LRMStatus {
 		s.Farewell = l.shutdown.CleanMarker()
 	}
 	if s.Mode == ha.ModeDisarm && l.round.Manager.NodeRequest[l.round.Node].Maintenance {
-		// Any master takes another mode for the end of the maintenance, and sends the guests back.
+		// Every master would interpret another mode as the end of the maintenance, and send the guests back.
 		s.Mode = ha.ModeMaintenance
 		if s.State == ha.LRMActive {
 			s.State = ha.LRMMaintenance

@@ -9,24 +9,25 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// maxUnchangedAge is the greatest age of an unchanged status, in seconds. It is written again
-// in the last full round before. The status commands of both stacks show an LRM as dead if
-// its status is older than 30 seconds by their own clock. So the clocks of two nodes may
-// differ by 8. (From 3 on the node that is behind logs "detected time drift!".) The Perl
-// stack writes the status in every round, which wears out disks.
+// maxUnchangedAge is the maximum age of an unchanged status, in seconds. The status is rewritten in the last full
+// round before it reaches that age. The Perl stack writes it in every round, which wears out disks.
+//
+// The status commands of both stacks show an LRM as dead if its status is more than 30 seconds old by their own
+// clock, so this value allows for 8 seconds of clock skew. From 3 seconds on, the node that is behind logs
+// "detected time drift!".
 const maxUnchangedAge = 22
 
-// statusFile is the status file of this node.
+// statusFile writes the status file of this node, and avoids writes that are not needed.
 type statusFile struct {
 	env   Env
 	round *view.Round
 	lock  *selffence.Lock
 
-	answer  ha.Answer // in the roll call
-	wait    ha.Wait   // of the node, which goes with the answer
-	content []byte    // the essence of what was written last; nil: unknown
-	at      ha.Epoch  // when, on the monotonic clock
-	ahead   ha.Epoch  // wall clock minus monotonic clock then
+	answer  ha.Answer // the answer to the sync barrier
+	wait    ha.Wait   // the node-wide wait, which is written with the answer
+	content []byte    // the significant part of the last write; nil if unknown
+	at      ha.Epoch  // the time of that write on the monotonic clock
+	ahead   ha.Epoch  // wall clock minus monotonic clock at that time
 }
 
 // newStatusFile returns a file whose content is unknown.
@@ -34,8 +35,8 @@ func newStatusFile(env Env, round *view.Round, lock *selffence.Lock) *statusFile
 	return &statusFile{env: env, round: round, lock: lock}
 }
 
-// updateAnswer finds the answer of this LRM in the roll call, and reports whether it could. For a new
-// question it calls reread: the manager status decides which guests are listed, so it must not be older.
+// updateAnswer computes this LRM's answer to the sync barrier, and reports whether it could. For a new request it
+// calls reread: the manager status determines which guests are listed, so it must not be older than the request.
 func (f *statusFile) updateAnswer(reread func() bool) bool {
 	answer, known := f.env.PrepareAnswer()
 	if !known {
@@ -55,8 +56,8 @@ func (f *statusFile) setReport(version int64) { f.answer.Report = version }
 // setFence sets [ha.Answer.Fence].
 func (f *statusFile) setFence(ack ha.FenceAck) { f.answer.Fence = ack }
 
-// inherit reads the status of the last process, before this one writes its first. It returns nil if that
-// cannot be read. The record of a survivor is kept until the roll call has an answer.
+// inherit returns the status of the previous process, or nil if it cannot be read. It must be called before the
+// first write. It keeps the barrier's last-survivor record until there is a new answer.
 func (f *statusFile) inherit() *ha.LRMStatus {
 	last, err := f.env.ReadLRMStatus(f.round.Node)
 	if err != nil {
@@ -76,7 +77,8 @@ func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) 
 	step := f.env.Now() - now - f.ahead
 	changed := f.content == nil || !bytes.Equal(f.content, f.significant(current())) ||
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
-	// Each write of a node that waits for newer files brings its own closer to winning over them.
+	// A node that is waiting for a newer replica skips the periodic write. In a join the replica with the most
+	// writes wins, so each write would favour its stale one.
 	return changed || f.round.Full && now+roundTime-f.at > maxUnchangedAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
 }
 
@@ -113,9 +115,11 @@ func (f *statusFile) write(s *ha.LRMStatus) bool {
 	return true
 }
 
-// amend is for an LRM that must not write its own status yet. It takes part in the roll call, and
-// leaves the rest as an earlier process wrote it, but for the promise: the node may have longer timeouts
-// now, so the LRM must not take its lock before that is gone. It returns false if it may still be there.
+// amend updates the status of the previous process, for an LRM that must not publish its own yet. It answers the
+// sync barrier, and withdraws the old self-fencing timeouts and the clean-shutdown marker.
+//
+// The node may have longer timeouts now, so the LRM must not take its lock while a master can still read the old
+// ones. amend returns false if they may still be there.
 func (f *statusFile) amend(guests map[ha.SID]ha.Presence) bool {
 	old, err := f.env.ReadLRMStatus(f.round.Node)
 	if err == nil && (old.Promise != 0 || old.Farewell != "" || !f.answeredIn(old, guests)) {
@@ -124,15 +128,15 @@ func (f *statusFile) amend(guests map[ha.SID]ha.Presence) bool {
 		s.NodeWait = f.wait
 		err = f.env.WriteLRMStatus(s)
 	}
-	if err != nil && !ha.OfOneFile(err) { // then the master cannot read a promise either
+	if err != nil && !ha.OfOneFile(err) { // the master cannot read timeouts from a corrupt file either
 		f.logWriteError(err)
 		return false
 	}
 	return true
 }
 
-// writeAnswer is for an LRM that has lost its lock. It answers a new question, and leaves the rest of the
-// status as it is: the master times the fencing of this node by the timestamp and the timeouts there.
+// writeAnswer answers the sync barrier for an LRM that has lost its lock. It leaves the timestamp and the timeouts
+// unchanged, because the master times the fencing of this node by them.
 func (f *statusFile) writeAnswer(guests map[ha.SID]ha.Presence) bool {
 	old, err := f.env.ReadLRMStatus(f.round.Node)
 	if err != nil {

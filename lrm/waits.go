@@ -12,7 +12,7 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// updateWaits collects from all parts why services of this node are delayed.
+// updateWaits collects from all components why services of this node are delayed.
 func (l *LRM) updateWaits() {
 	waits := l.runner.collectWaits()
 	maps.Copy(waits, l.startOrder.Waits())
@@ -33,7 +33,7 @@ func (l *LRM) updateWaits() {
 	l.file.setNodeWait(l.waits.node)
 }
 
-// nodeWait returns why this LRM carries out no order at all, if that is so.
+// nodeWait returns why this LRM executes no commands at all, or the zero value.
 func (l *LRM) nodeWait() ha.Wait {
 	answer := l.file.answer
 	switch {
@@ -47,8 +47,7 @@ func (l *LRM) nodeWait() ha.Wait {
 	return ha.WaitAgentLock.UntilEvent()
 }
 
-// awaitsRepair reports whether a migration has left a service with a process in which the guest
-// does not run.
+// awaitsRepair reports whether an interrupted migration has left a QEMU process that does not run its guest.
 func (l *LRM) awaitsRepair(sid ha.SID) bool {
 	s := l.round.Services[sid]
 	if s == nil || !s.State.KeepsWatchdog() || s.Node != l.round.Node || !l.round.IsRunning(sid) || l.migrations.Of(sid).Paused {
@@ -58,30 +57,30 @@ func (l *LRM) awaitsRepair(sid ha.SID) bool {
 	return state != "" && state != ha.RunStateRunning
 }
 
-// waitReporter tells people of what waits for long: guests that are down although their services are started, and
-// this node, if it needs others that are away.
+// waitReporter publishes why guests that should run are down, and why this node is waiting for absent nodes. It
+// notifies the administrator of long waits.
 type waitReporter struct {
 	env   Env
 	round *view.Round
 
-	of      map[ha.SID]ha.Wait // as they are published
-	node    ha.Wait            // the same
+	of      map[ha.SID]ha.Wait // the published waits of guests
+	node    ha.Wait            // the published wait of the node
 	tracker ha.WaitTracker
 
-	waiting ha.Epoch // since when this node waits for a person; 0: it does not
-	alerted bool     // of that wait
+	waiting ha.Epoch // since when the node has needed the administrator, or 0
+	alerted bool     // the administrator has been notified of that
 }
 
-// newWaitReporter returns the waits of a node where nothing waits.
+// newWaitReporter returns a reporter without any waits.
 func newWaitReporter(env Env, round *view.Round) *waitReporter {
 	return &waitReporter{env: env, round: round}
 }
 
-// guests returns what the status publishes.
+// guests returns the value for [ha.LRMStatus.Waits].
 func (w *waitReporter) guests() map[ha.SID]ha.Wait { return w.of }
 
-// update takes the current waits of the node and of its services, with deadlines by the monotonic clock, and
-// changes the map. It logs and notifies what is due.
+// update records the current waits of the node and its services, and logs and notifies as necessary. The deadlines
+// are on the monotonic clock. It modifies current.
 func (w *waitReporter) update(node ha.Wait, current map[ha.SID]ha.Wait) {
 	maps.DeleteFunc(current, func(sid ha.SID, wait ha.Wait) bool { return !w.matters(sid, wait) })
 	wall, now := w.env.Now(), w.env.Monotonic()
@@ -127,11 +126,12 @@ func (w *waitReporter) notify() {
 	w.env.Alert(subject, strings.Join(lines, "\n"))
 }
 
-// alertDelay is after how many seconds people are notified that this node waits for others. Those of a
-// cluster that boots have come by then.
+// alertDelay is how many seconds this node waits for absent nodes before it notifies the administrator. It leaves
+// the other nodes time to come up when the whole cluster boots.
 const alertDelay = 90
 
-// alertOfAbsent notifies people once if this node has waited for long for one of them.
+// alertOfAbsent sends one notification if this node has spent alertDelay in a wait for absent nodes that has no
+// deadline.
 func (w *waitReporter) alertOfAbsent(a ha.Answer) {
 	now := w.env.Monotonic()
 	switch {

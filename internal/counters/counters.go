@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// roundsEvery is how often the file is written while only rounds are counted. That needs no timer:
-	// an idle daemon wakes up no more often for it.
+	// roundsEvery is how often the file is written if only the round histogram changes. The rounds themselves
+	// trigger the write, so an idle daemon has no extra wake-ups.
 	roundsEvery = time.Minute
 	// pause is the least time between two writes.
 	pause = time.Second
-	// closeWait is how long the end of a daemon waits for a write that hangs.
+	// closeWait is how long Close waits for a hung write.
 	closeWait = time.Second
 )
 
@@ -63,7 +63,7 @@ func (t *Counters) Round(took time.Duration) {
 	}
 }
 
-// Close removes the file: the next daemon may be one that keeps none.
+// Close removes the file, because the next daemon may not maintain it.
 func (t *Counters) Close() {
 	close(t.stop)
 	select {
@@ -101,8 +101,8 @@ func (t *Counters) keep() {
 	}
 }
 
-// write replaces the file. If that fails there is none until the next try, as old counts would say that
-// nothing happens.
+// write replaces the file. If that fails it removes the file, because stale counts would suggest that nothing is
+// happening.
 func (t *Counters) write() {
 	t.mu.Lock()
 	data, err := json.Marshal(t.counter.Counts)

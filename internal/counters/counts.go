@@ -1,8 +1,8 @@
-// Package counters counts what a daemon does, for "ha-manager metrics". It is fed with the events of the
-// history and the duration of rounds, and keeps the counts in a file below /run. They begin at zero
-// with each start of the daemon. No decision depends on them, and no call waits for the file.
+// Package counters counts what a daemon does, for "ha-manager metrics". It receives the events of the history and
+// the durations of rounds, and keeps the counts in a file below /run. They start at zero with each start of the
+// daemon. No decision depends on them, and counting never waits for the file.
 //
-// Each thing is counted by one node of a cluster, so that the counts of all nodes add up.
+// Each event is counted by only one node, so the counts of all nodes can be summed.
 package counters
 
 import (
@@ -22,21 +22,22 @@ import (
 // DefaultDir is the folder of the files.
 const DefaultDir = "/run"
 
-// Counts are those of one daemon. Another release may read their JSON form: add, do not change.
+// Counts holds the counters of one daemon. Other releases read the JSON form, so fields may only be added.
 type Counts struct {
 	Rounds Histogram `json:"rounds"` // from the start of a round to its first wait
 
 	// What a CRM has done as master.
 
-	Fences map[string]map[string]uint64 `json:"fences,omitempty"` // by node and proof
-	Moves  map[history.Cause]uint64     `json:"moves,omitempty"`  // that it has ordered
+	Fences map[string]map[string]uint64 `json:"fences,omitempty"` // by node and fencing method
+	Moves  map[history.Cause]uint64     `json:"moves,omitempty"`  // the moves that it has requested
 
 	// What an LRM has done on its node, under any master.
 
 	Restarts     map[ha.SID]uint64 `json:"restarts,omitempty"` // of guests that had ended by themselves
 	FailedStarts map[ha.SID]uint64 `json:"failed_starts,omitempty"`
 	Recoveries   uint64            `json:"recoveries,omitempty"` // services of a lost node that run here again
-	// RecoveryTimes count from when the node was seen to leave. Without that a recovery has no time.
+	// RecoveryTimes are measured from when the failed node left the membership. A recovery is left out if this node
+	// did not see that.
 	RecoveryTimes Histogram `json:"recovery_times"`
 }
 
@@ -53,7 +54,7 @@ func NewCounts() *Counts {
 // Histogram counts durations.
 type Histogram struct {
 	Bounds []float64 `json:"bounds"` // in seconds, rising
-	// Counts has the durations up to each bound and above the one before, and then those above all.
+	// Counts has one non-cumulative bucket for each bound, and a last one for longer durations.
 	Counts []uint64 `json:"counts"`
 	Sum    float64  `json:"sum"`
 }
@@ -83,8 +84,8 @@ func fileOf(dir string, daemon history.Program) string {
 	return filepath.Join(dir, "pve-ha-"+string(daemon)+".counts")
 }
 
-// Read returns the counts of a daemon. They are nil if it keeps none: it does not run, or is one of the
-// Perl stack or of an earlier release.
+// Read returns the counts of a daemon. It returns nil if the daemon is not running, belongs to the Perl stack or is
+// too old to keep counts.
 func Read(dir string, daemon history.Program) (*Counts, error) {
 	name := fileOf(dir, daemon)
 	data, err := ownfile.Read(name)

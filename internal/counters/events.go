@@ -7,7 +7,7 @@ import (
 	"pveha/internal/history"
 )
 
-// maxGuests is for how many guests each count is kept, so that the file stays small.
+// maxGuests limits the number of guests per counter, so that the file stays small.
 const maxGuests = 10_000
 
 // counter turns events into counts.
@@ -17,7 +17,7 @@ type counter struct {
 
 	online map[string]bool          // in the last view with quorum
 	left   map[string]time.Duration // when a node was last seen to leave
-	// lost has the services of lost nodes that do not run yet, with the time of left; unseen: there is none.
+	// lost maps each service that awaits recovery to the time at which its node left, or to unseen.
 	lost map[ha.SID]time.Duration
 }
 
@@ -61,7 +61,8 @@ func countGuest(counts map[ha.SID]uint64, sid ha.SID) bool {
 	return true
 }
 
-// see notes which nodes have left. Without quorum this node cannot tell who has left whom.
+// see records which nodes have left. Without quorum it forgets them, because this node may be the one that has
+// left.
 func (c *counter) see(view *history.View, now time.Duration) {
 	if !view.Quorate {
 		clear(c.online)
@@ -76,8 +77,9 @@ func (c *counter) see(view *history.View, now time.Duration) {
 	}
 }
 
-// follow follows a service from the loss of its node until it runs again. Every node does, and the one
-// on which it then runs counts. The master may take all steps between two of its writes.
+// follow tracks a service from the loss of its node until it runs again. Every node tracks it, but only its new
+// node counts the recovery. The intermediate states may never be visible, because the master can pass through all
+// of them between two writes.
 func (c *counter) follow(sid ha.SID, change *history.ServiceChange, now time.Duration) bool {
 	from, to := change.From, change.To
 	stranded := func(e history.Entry) bool { return e.State == ha.Fence || e.State == ha.Recovery }

@@ -10,7 +10,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// EnsureReplicated is [barrier.Barrier.EnsureReplicated] for the manager status. It is false for one that is missing or damaged.
+// EnsureReplicated is [barrier.Barrier.EnsureReplicated] for the manager status. It returns false if that status is
+// missing or corrupt.
 func (n *Node) EnsureReplicated() bool {
 	raw, err := n.readStatus(pmxcfsio.ManagerStatusFile)
 	if err != nil {
@@ -20,7 +21,7 @@ func (n *Node) EnsureReplicated() bool {
 	return err == nil && status.MasterNode != "" && n.Barrier.EnsureReplicated(status.MasterNode)
 }
 
-// rollEnv is a node as the roll call uses it.
+// rollEnv adapts a node to [barrier.Env].
 type rollEnv struct {
 	*Node
 	LocalFiles

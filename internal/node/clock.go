@@ -15,22 +15,21 @@ import (
 // takes effect well within a second.
 const minRound = 250 * time.Millisecond
 
-// When events never stop, only the first roundBurst rounds follow each other that soon.
-// After them the time between two rounds is a multiple of what the last round took (see
-// [Daemon]), at most maxRound.
+// Under a continuous stream of events, only the first roundBurst rounds follow each other that quickly. After that
+// the interval is a multiple of the duration of the last round (see [Daemon]), up to maxRound.
 const (
 	roundBurst = 4
 	maxRound   = time.Second
 )
 
-// The first rounds of a daemon with [Config.Brisk] are more, and follow each other sooner.
+// With [Config.Brisk], these replace roundBurst and minRound for the initial burst.
 const (
 	briskBurst = 24
 	briskRound = 20 * time.Millisecond
 )
 
-// maxPoll is the longest pause between two rounds that look for an answer of another node. The first come
-// sooner.
+// maxPoll is the longest interval between rounds that poll for another node's answer. Polling starts faster and
+// slows down.
 const maxPoll = 2 * time.Second
 
 // Daemon describes the differences between the two daemons in this package.
@@ -39,8 +38,8 @@ type Daemon struct {
 	// RoundSpacing is the time between two rounds as a multiple of what the first one
 	// took, when events never stop.
 	RoundSpacing int
-	// Witness means that it records what changes in the cluster. The other daemon records only the
-	// members that it sees.
+	// Witness means that the daemon records all changes of the cluster in the history. Otherwise it records only
+	// the membership.
 	Witness bool
 }
 
@@ -112,8 +111,8 @@ type timekeeper struct {
 	round time.Duration // start of this round, by Boot
 	soon  time.Duration // the shortest time to the start of the next
 
-	polls   bool          // this round has missed an answer, so the next comes soon
-	polling time.Duration // since when each round has, by Boot
+	polls   bool          // this round is missing a barrier answer, so the next one comes early
+	polling time.Duration // when the polling began, by Boot
 
 	measure  func(took time.Duration) // see [Config]
 	unwaited bool                     // this round has not waited yet

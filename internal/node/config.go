@@ -25,10 +25,10 @@ type Config struct {
 	Log func(ha.Entry)
 	// Record takes the events for the flight recorder. Nil: none.
 	Record history.Sink
-	// Round takes the time from the start of each round to its first wait. Nil: nobody.
+	// Round receives the time from the start of each round to its first wait. It may be nil.
 	Round func(took time.Duration)
-	// Brisk shortens the pause between rounds that events begin, for services that start and stop within
-	// milliseconds. A steady stream of events gets no more time.
+	// Brisk shortens the pause between event-driven rounds, for services that start and stop within milliseconds.
+	// The rate limit for a continuous stream of events stays the same.
 	Brisk bool
 	// Clock is the machine's clock if nil. It must be the same as that of Files.
 	Clock clock.Clock

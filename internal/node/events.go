@@ -106,12 +106,11 @@ var figures = []struct {
 	{regexp.MustCompile(`"imbalance":"?[0-9.e-]+"?`), []byte(`"imbalance":0`)},
 }
 
-// IsNews reports whether a status has changed since the last call for the same file,
-// apart from these figures. A file that cannot be read counts as changed.
+// IsNews reads a status and reports whether it has changed since the last call for the same file, apart from those
+// figures. A file that cannot be read counts as changed.
 //
-// The Perl stack writes keys in a different order every time. To ignore the order, the
-// status must be parsed, which is slow for a large one, so cheaper comparisons come
-// first.
+// The Perl stack writes the keys in a different sequence every time. Ignoring that requires parsing, which is slow
+// for a large status, so cheaper comparisons come first.
 func (f *StatusFilter) IsNews(name string) bool {
 	raw, err := f.read(name)
 	if err != nil {
@@ -149,8 +148,7 @@ func sameBytes(a, b string) bool {
 	return more == [256]int{}
 }
 
-// canonical returns a status as this stack writes it, or unchanged when it cannot be
-// parsed.
+// canonical returns a status as pve-ha-go would write it, or unchanged if it cannot be parsed.
 func canonical(name, text string) string {
 	if name == pmxcfsio.ManagerStatusFile {
 		if s, err := ha.ParseManagerStatus(name, []byte(text)); err == nil {

@@ -8,13 +8,14 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// limit is a context that ends at a time.
+// limit is a context with a deadline.
 type limit struct {
 	context.Context
-	cancel context.CancelFunc // not called: calls of other goroutines may outlast a newer limit
+	cancel context.CancelFunc // never called, because other goroutines may still use a replaced limit
 }
 
-// Limit makes the calls of the store fail from a time of Monotonic on, also those that hang then. 0: never.
+// Limit sets a deadline, on the Monotonic clock, for calls to the store that use [Node.Context]. A call that hangs
+// fails at that time. Zero removes the deadline.
 func (n *Node) Limit(t ha.Epoch) {
 	if t == 0 {
 		n.limit.Store(nil)

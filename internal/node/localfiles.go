@@ -21,7 +21,7 @@ type LocalFiles interface {
 	SaveLocal(name string, text []byte)
 }
 
-// LocalFiles returns those of this node.
+// LocalFiles returns the local files of this node.
 func (n *Node) LocalFiles() LocalFiles {
 	if n.cfg.Local != nil {
 		return n.cfg.Local
@@ -71,7 +71,7 @@ func (d *stateDirectory) writePending() {
 	}
 }
 
-// takePending returns the next files to write. With nil it ends the writer.
+// takePending returns the next files to write. If there are none, it marks the writer as finished and returns nil.
 func (d *stateDirectory) takePending() map[string][]byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -12,11 +12,11 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// membersAge is how old the cached membership may be within a round. An older answer
-// would do no harm, because only locks prove that a node is dead.
+// membersAge is how long the membership is cached within a round. A stale value is harmless here, because the
+// membership alone never confirms that a node is dead.
 const membersAge = time.Second
 
-// cachedMembers is the last answer about the membership. A round asks several times.
+// cachedMembers caches the membership, which a round needs several times.
 type cachedMembers struct {
 	mu      sync.Mutex
 	known   bool
@@ -46,7 +46,8 @@ func (n *Node) ClusterMembers() (pmxcfsio.Members, error) {
 	return members, err
 }
 
-// Quorate reports whether the local node is in the quorate partition.
+// Quorate reports whether the local node is in the quorate partition. If it is not, or that is unknown, the sync
+// barrier is invalidated, because the other nodes may continue without this one.
 func (n *Node) Quorate() bool {
 	members, err := n.ClusterMembers()
 	quorate := members.Quorate()

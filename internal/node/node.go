@@ -99,8 +99,8 @@ func New(cfg Config, d Daemon) (*Node, error) {
 // A daemon calls it once, before anything else.
 func (n *Node) ReportReset() { n.resets.Report() }
 
-// MayHang announces a write to the cluster file system, so that it is named if the node is
-// reset because it hangs. done ends it.
+// MayHang registers a write to the cluster file system, so that the reset log can name it if it hangs until the
+// node is reset. The caller calls done afterwards.
 func (n *Node) MayHang(what string) (done func()) { return n.resets.Call(what) }
 
 // Wake makes the next round of the daemon begin soon. Any goroutine may call it.
@@ -167,7 +167,7 @@ func (n *Node) Packages(node, daemons string) (release.Node, error) {
 	return release.Of(raw, daemons), nil
 }
 
-// WhileWaiting sets what ChangeConfig calls about once a second while another holds the lock.
+// WhileWaiting sets a function that ChangeConfig calls about once a second while it waits for the lock.
 func (n *Node) WhileWaiting(do func()) { n.meanwhile = do }
 
 // ChangeConfig runs change while it holds the lock that every writer of the HA

@@ -12,14 +12,15 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// observer reads for the witness. It skips a file that cannot be read, which the rounds log.
+// observer reads the cluster files for the change recorder. It silently skips a file that cannot be read, because
+// the daemon's rounds log that error.
 type observer struct {
 	*Node
 	nodes  []string
-	paused atomic.Pointer[time.Time] // since when the watch stood still, until the witness knows
+	paused atomic.Pointer[time.Time] // the start of a stall of the watch that is not recorded yet
 }
 
-// observer returns nil if this daemon is no witness.
+// observer returns nil if this daemon does not record changes of files.
 func (n *Node) observer() *observer {
 	if n.witness == nil || !n.seesFiles {
 		return nil
@@ -33,9 +34,9 @@ func (o *observer) late(by time.Duration) {
 	}
 }
 
-// see tells the witness about a batch of changes. It runs in the goroutine of the watch after the daemon
-// was woken, and reads only the policy file for a status that was only written again: woken says whether
-// the batch had any news for the daemon.
+// see passes a batch of changes to the change recorder. It runs in the goroutine of the watch, after the daemon was
+// woken. woken says whether the batch mattered to the daemon. If the manager status was merely rewritten, only the
+// policy file is read.
 func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 	if o == nil {
 		return
@@ -65,7 +66,7 @@ func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 	all = all || o.witness.Behind()
 	for _, name := range recorder.WatchedFiles {
 		sign := name
-		if name == recorder.PoliciesFile { // also an idle LRM, which asks for no policies, has to see a change in time
+		if name == recorder.PoliciesFile { // pmxcfs has no event for this file, so check it with each manager status
 			sign = pmxcfsio.ManagerStatusFile
 		}
 		if !all && !has(pmxcfsio.FileChanged, sign) {
@@ -74,7 +75,7 @@ func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 		switch raw, err := o.Read(name); {
 		case err == nil:
 			o.witness.File(name, raw)
-		case errors.Is(err, pmxcfsio.ErrTimeout): // each further read would keep the daemon from being woken
+		case errors.Is(err, pmxcfsio.ErrTimeout): // further reads would hang too, and delay waking the daemon
 			o.witness.View(history.View{})
 			return
 		}
@@ -94,7 +95,7 @@ func (o *observer) seeStatus() (changed bool) {
 	raw, err := o.readStatus(pmxcfsio.ManagerStatusFile)
 	status := &ha.ManagerStatus{}
 	if err == nil && raw != nil {
-		status, err = o.managerStatus.parsed(raw, parseManagerStatus) // the round needs the same
+		status, err = o.managerStatus.parsed(raw, parseManagerStatus) // the round reuses the cached result
 	}
 	return err == nil && o.witness.Status(status)
 }
@@ -108,8 +109,8 @@ func (o *observer) seeGuests() {
 	}
 }
 
-// seeLRMs reads the status of each LRM. pmxcfs does not count their changes, and to poll them would cost
-// time while nothing happens. So a new mode is seen when the master acts on it.
+// seeLRMs reads the status of each LRM. pmxcfs has no version counter for these files, and polling them would cost
+// CPU time in an idle cluster. A new mode is therefore recorded only when the master acts on it.
 func (o *observer) seeLRMs() {
 	for _, node := range o.nodes {
 		raw, err := o.Read(pmxcfsio.LRMStatusFile(node))
@@ -120,7 +121,8 @@ func (o *observer) seeLRMs() {
 	}
 }
 
-// seeMembers is for the daemon that is no witness of the files. last is when it has asked before, by Boot.
+// seeMembers records the membership for the daemon that does not record changes of files. last is the time of the
+// previous query, by Boot.
 func (n *Node) seeMembers(last time.Duration, members pmxcfsio.Members, err error) {
 	if n.witness == nil || n.seesFiles || n.ctx.Err() != nil {
 		return
@@ -131,7 +133,7 @@ func (n *Node) seeMembers(last time.Duration, members pmxcfsio.Members, err erro
 	n.witness.View(viewOf(members, err))
 }
 
-// viewOf returns an answer about the members as the history has it.
+// viewOf converts the result of a membership query for the history.
 func viewOf(members pmxcfsio.Members, err error) history.View {
 	if err != nil {
 		return history.View{}

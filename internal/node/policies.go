@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// traitsAge is for how long the traits of a guest are kept, in seconds. They are read again when
-	// the version of its configuration changes, but a restart of pmxcfs counts versions anew.
+	// traitsAge is how many seconds the traits of a guest are cached. They are also read again when the version of
+	// its configuration changes, but that alone is not enough, because a restart of pmxcfs resets the versions.
 	traitsAge = 600
-	// traitsPause is for how long no guest is read after an error, in seconds, so that a file system
-	// that hangs costs one timeout and not one for each guest.
+	// traitsPause is how many seconds no guest configuration is read after an error. A hung file system then costs
+	// one timeout instead of one per guest.
 	traitsPause = 10
 )
 
-// policyEnv has the files that policies go by.
+// policyEnv provides the files on which policies depend.
 type policyEnv interface {
 	reader
 	Services() (map[ha.SID]ha.ServiceConfig, string, error)
@@ -43,7 +43,7 @@ type cachedPolicies struct {
 	from    policyInputs
 
 	traits     map[uint32]readTraits
-	period     ha.Epoch // in which the guests that are gone were last taken out of it
+	period     ha.Epoch // the period in which deleted guests were last removed from traits
 	pausedTill ha.Epoch
 	misses     int // calls of Traits that could not read
 }
@@ -103,7 +103,7 @@ func (c *cachedPolicies) apply() *policy.Applied {
 	return applied
 }
 
-// inputs reads no more than the policy file if that is empty.
+// inputs reads everything on which the policies depend. If there are no policies, it reads only their file.
 func (c *cachedPolicies) inputs() (from policyInputs, services map[ha.SID]ha.ServiceConfig, err error) {
 	from.file, err = c.file.Read(c.env, pmxcfsio.PoliciesFile, func(raw []byte) *hacfg.Policies {
 		file, problems := hacfg.ParsePolicies(pmxcfsio.PoliciesFile, raw)

@@ -18,7 +18,7 @@ type cachedResources struct {
 	joined   *hacfg.Resources // the file that services were made from
 	guests   pmxcfsio.Guests
 	services map[ha.SID]ha.ServiceConfig
-	latest   pmxcfsio.Guests // has newer versions than guests
+	latest   pmxcfsio.Guests // like guests, but with current version numbers
 }
 
 // Services returns every configured service whose guest exists, and the digest of the

@@ -60,9 +60,9 @@ func (n *Node) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	return n.known.status(n, status, err)
 }
 
-// lastKnown is the last manager status that was read. If the file is damaged, for
-// example by a full disk or a person, a new master must still know where the guests
-// are, and an LRM its orders. The master writes the file again in its next round.
+// lastKnown is the last manager status that was read successfully. If the file is corrupted, for example by a full
+// disk or a manual edit, a new master must still know where the guests are, and an LRM must know its commands. The
+// master rewrites the file in its next round.
 type lastKnown struct {
 	mu      sync.Mutex
 	value   *ha.ManagerStatus
@@ -70,9 +70,8 @@ type lastKnown struct {
 	damaged bool          // the file is damaged, and this was logged
 }
 
-// lastKnownFor is how old the last status may be when a damaged one is found. Daemons
-// read it every ten seconds. A daemon that was suspended for longer does not know what
-// was written meanwhile.
+// lastKnownFor is the maximum age of a status that may stand in for a corrupt one. Daemons read the status every
+// ten seconds. One that was suspended for longer may have missed newer versions.
 const lastKnownFor = 30 * time.Second
 
 // status returns the status that was read, or else the last known one.
@@ -94,7 +93,7 @@ func (k *lastKnown) status(n *Node, read *ha.ManagerStatus, err error) (*ha.Mana
 	k.at = now // no daemon writes such a file, so no newer status was written since
 	if !k.damaged {
 		k.damaged, k.value = true, k.value.Clone()
-		k.value.Proofs = nil // a later status may have ended a guard, so the flags do not count
+		k.value.Proofs = nil // a lost later status may have revoked a protection, so the flags must not count
 		n.Logf(ha.LevelErr, "%v - using the previous status until the master writes a new one", err)
 	}
 	return k.value, nil

@@ -12,8 +12,8 @@ import (
 type watchdog struct {
 	client *wdclient.Client
 	node   *Node
-	hang   time.Duration // of writes, by corosync.conf; 0: not read yet
-	logged ha.Timeouts   // the last ones that the log has
+	hang   time.Duration // how long writes can stall according to corosync.conf; 0 if not read yet
+	logged ha.Timeouts   // the timeouts that were logged last
 }
 
 // OpenWatchdog connects to the multiplexer. From then on the node is reset unless the
@@ -39,17 +39,18 @@ func (n *Node) Watchdog(client *wdclient.Client) ha.Watchdog {
 	return &watchdog{client: client, node: n}
 }
 
-// Update restarts the time after which the node is reset.
+// Update feeds the watchdog.
 func (w *watchdog) Update() error {
 	err := w.client.Update()
 	w.node.resets.Watchdog(err)
 	return err
 }
 
-// Fed returns when the multiplexer last heard of this client.
+// Fed returns when the last update was sent to the multiplexer.
 func (w *watchdog) Fed() ha.Epoch { return wholeSeconds(w.client.Sent()) }
 
-// Negotiate asks for the timeouts of the node, lengthened to what corosync.conf needs.
+// Negotiate obtains the node's timeouts from the multiplexer. They are raised if necessary to outlast the stall
+// that corosync.conf allows after a membership change, so that the failure of another node does not reset this one.
 func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 	if corosync, err := w.node.Corosync(); err == nil {
 		w.hang = corosync.Hang(0)
@@ -72,8 +73,8 @@ func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 	return t, true
 }
 
-// fitGrace applies [ha.Timeouts.FitGrace] for the corosync.conf with which this daemon first learnt its
-// timeouts. Other nodes may rely on the grace period from then on, even if the watchdog is opened anew.
+// fitGrace applies [ha.Timeouts.FitGrace] with the stall time from this daemon's first negotiation. It keeps that
+// value even if the watchdog is reopened, because other nodes may rely on the published grace period.
 func (n *Node) fitGrace(t ha.Timeouts, hang time.Duration) ha.Timeouts {
 	if n.firstHang == 0 {
 		n.firstHang = hang

@@ -1,9 +1,9 @@
-// Package store says what the daemons and ha-manager need of a cluster store: files, locks,
-// members, quorum, changes, and the owner of a service. The comments are its guarantees, and
-// envtest.RunFS tests them.
+// Package store defines the interface between the cluster store and the daemons and ha-manager: files, locks,
+// membership, quorum, change events and the ownership of services. The comments state the guarantees that every
+// implementation must give, and envtest.RunFS tests them.
 //
-// All stores share the names of files and locks, the kinds of errors and the events of package
-// pmxcfsio. [Pmxcfs] is the store of Proxmox VE. The one on etcd is in the module of that name.
+// All stores use the file names, lock names, errors and events of package pmxcfsio. [Pmxcfs] is the store of
+// Proxmox VE. The etcd module has the other implementation.
 package store
 
 import (
@@ -13,26 +13,24 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Store is a cluster store as one process of one node uses it. Any goroutine may call it, and
-// every call has a time limit.
+// Store is one process's client of the cluster store. It is safe for concurrent use, and every call has a timeout.
 //
-// All nodes get all changes in one order. When a change or the refresh of a lock has succeeded,
-// this node has every earlier change. Otherwise a read may be old. A node without quorum reads
-// what it had, and changes nothing. A change that ends with ErrTimeout or ErrBusy may have
-// been made.
+// All nodes receive all changes in the same order. After a successful write or lock refresh, this node has every
+// earlier change. At other times a read may be stale. A node without quorum can read its last state but cannot
+// write. A write that fails with ErrTimeout or ErrBusy may still have taken effect.
 type Store interface {
 	Files
 	Locks
 	Membership
 	Owners
 	Figures
-	// Watch reports changes until ctx ends. An event comes after its change can be read. Several
-	// changes may give one event.
+	// Watch reports changes until ctx is done. An event is delivered only after its change can be read. Several
+	// changes may be coalesced into one event.
 	Watch(ctx context.Context, cfg pmxcfsio.WatchConfig) Watcher
 }
 
-// Files are named from the root, as "ha/manager_status". A missing one is ErrAbsent, and no
-// other failure is.
+// Files gives access to the cluster files. Names are relative to the root, such as "ha/manager_status". ErrAbsent
+// is returned for a missing file, and for no other failure.
 type Files interface {
 	// Answers returns nil if files can be read, with or without quorum.
 	Answers(ctx context.Context) error
@@ -43,28 +41,27 @@ type Files interface {
 	// Write replaces a file as a whole. It takes up to MaxFileSize bytes.
 	Write(ctx context.Context, name string, data []byte) error
 	Remove(ctx context.Context, name string) error
-	// Rename moves a file in one step.
+	// Rename moves a file atomically.
 	Rename(ctx context.Context, from, to string) error
-	// Mkdir makes a folder. It is ErrExists if there is one.
+	// Mkdir creates a directory, or returns ErrExists.
 	Mkdir(ctx context.Context, name string) error
 }
 
 // Locks are cluster-wide.
 type Locks interface {
-	// NodeLock returns the lock of this name. All that it returns for one name are the same lock.
+	// NodeLock returns the lock with this name. All results for one name refer to the same lock.
 	NodeLock(name string) Lock
-	// Domain runs body while no other process of any node runs one for this name, see
-	// [pmxcfsio.FS.Domain].
+	// Domain runs body under a cluster-wide mutex with this name, see [pmxcfsio.FS.Domain].
 	Domain(ctx context.Context, name string, waiting func(msg string), body func(ctx context.Context) error) error
-	// Under returns the store for the holder of a NodeLock. If the store can, it refuses each change
-	// through it with ErrHeld unless this node holds the lock at that moment. pmxcfs cannot, so no proof
-	// may rest on that.
+	// Under returns a view of the store for the holder of a NodeLock. If the store supports conditional writes,
+	// each write through the view fails with ErrHeld unless this node holds the lock at that moment. pmxcfs does
+	// not support them, so no safety argument may depend on this.
 	Under(lock string) Store
 }
 
-// Lock belongs to a node, and one process of the node uses it. No other node gets it from Take
-// until LockLifetime after the holder began its last successful Take. [pmxcfsio.Lock] describes
-// the methods.
+// Lock is a lease that a node holds and one of its processes uses. Fencing relies on this guarantee: unless the
+// lock is released, Take fails on all other nodes until LockLifetime after the holder began its last successful
+// Take. [pmxcfsio.Lock] describes the methods.
 type Lock interface {
 	Take(ctx context.Context) error
 	TakeOver(ctx context.Context) error
@@ -72,29 +69,31 @@ type Lock interface {
 	Return(ctx context.Context) error
 	Left() time.Duration
 	HeldElsewhere() bool
-	// Stamp is the holder's wall clock at its last refresh, and grows with each. It is 0 for a free lock.
+	// Stamp returns the holder's wall clock at its last refresh, or 0 for a free lock. It increases with each
+	// refresh.
 	Stamp(ctx context.Context) (int64, error)
 	Break(ctx context.Context, stamp int64) error
 }
 
-// Membership tells who is there. A node that the others see as offline has no quorum, or loses
-// it within seconds, and a refresh that it begins then does not succeed. The file corosync.conf
-// has the votes and the times, see hacfg.Corosync.
+// Membership reports which nodes are online. A node that the others see as offline has no quorum or loses it within
+// seconds, and a lock refresh that it begins then fails. The file corosync.conf describes the votes and the
+// timeouts, see hacfg.Corosync.
 type Membership interface {
 	Members(ctx context.Context) (pmxcfsio.Members, error)
 	Quorate(ctx context.Context) (bool, error)
-	// Versions counts changes. That of the members counts a return, however short.
+	// Versions returns change counters. The membership counter increases whenever a node rejoins, however briefly.
 	Versions(ctx context.Context) (pmxcfsio.Versions, error)
 }
 
-// Owners tells to which node each service belongs: to the one whose folder has its file. So Rename
-// changes the owner. No change succeeds that gives a service a second one.
+// Owners reports which node owns each service. The owner is the node whose directory has the service's file, so
+// Rename transfers ownership. A write that would give a service a second owner fails.
 type Owners interface {
 	// Guests returns the owners. Callers must not change them.
 	Guests(ctx context.Context) (pmxcfsio.Guests, error)
 }
 
-// Figures are for the schedulers and for people. A store that is no [Publisher] may have none.
+// Figures has statistics for the schedulers and information for the administrator. A store that is not a
+// [Publisher] may have none.
 type Figures interface {
 	// KV returns what a node has published under a key, or ErrAbsent.
 	KV(ctx context.Context, node, key string) ([]byte, error)
@@ -104,8 +103,8 @@ type Figures interface {
 	LogError(ctx context.Context, tag, text string) error
 }
 
-// Publisher is what a store needs in addition if a join can roll its files back. Each node owns its
-// values, so no join replaces them by older ones. They are read with [Figures.KV].
+// Publisher must be implemented by a store whose files can be rolled back by a join. Each node owns the values that
+// it publishes, so a join never replaces them with older ones. They are read with [Figures.KV].
 type Publisher interface {
 	SetKV(ctx context.Context, key string, value []byte) error
 }

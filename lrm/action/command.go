@@ -1,40 +1,44 @@
-// Package action carries out one order for one guest, and judges how it has ended. It has no state, and
-// knows nothing of locks or of other orders. Worker processes run it.
+// Package action executes one command for one guest and determines its outcome, usually in a worker process. It
+// keeps no state, and knows nothing of the agent lock or of other commands.
+//
+// It also has [JudgeCopy], the rule for duplicate guests and for the remains of migrations, which the workers share
+// with the daemon.
 package action
 
 import (
 	"pveha/internal/ha"
 )
 
-// Command is an order for one service.
+// Command asks for one service to be brought into a state. It is stored in the records of workers, so its field
+// names must not change.
 type Command struct {
 	SID     ha.SID
-	UID     string          // from the master; "" for a stop that the LRM orders itself
+	UID     string          // from the master; "" for a stop that the LRM issues itself
 	State   ha.ServiceState // the requested state
 	Target  string          // node to move to; "" for none
 	Timeout string          // seconds for a stop; "" for the default
-	// Options belong to a move.
+	// Options are the options of a migration.
 	Options ha.MigrateOptions `json:",omitempty"`
 
 	// Only [Execute] uses the fields below.
 
-	Ended bool   // the guest to start has ended just now
+	Ended bool   // the guest to start has only just exited
 	Lost  bool   // the last worker for this order ended without a result
 	Lock  string // the lock of the guest that prevented the last try
 	Force bool   // stop the guest even if it is locked
-	// DeadLife is the life in which the guest to stop was found dead, see [Agent.Life]. To a release
-	// before 0.17 the order is a plain stop.
+	// DeadLife identifies the run of the guest that a health check found dead, see [Agent.Life]. Releases before
+	// 0.17 treat the command as a plain stop.
 	DeadLife string `json:",omitempty"`
-	// Migration is a move of the guest of which something may be left.
+	// Migration is the record of a migration that may have left a lock or a process behind.
 	Migration ha.Migration `json:",omitzero"`
-	// Evidence is what other nodes say about the guest of that move; nil: nothing yet.
+	// Evidence is what the other nodes have published about the migrated guest, or nil if that is not known yet.
 	Evidence *Evidence `json:",omitempty"`
 }
 
-// OwnStop returns a stop that the LRM orders itself.
+// OwnStop returns a stop that the LRM issues itself.
 func OwnStop(sid ha.SID) Command { return Command{SID: sid, State: ha.RequestStop} }
 
-// Finished is an order that has ended.
+// Finished is the outcome of a worker's command.
 type Finished struct {
 	SID    ha.SID
 	Result Outcome
@@ -47,7 +51,7 @@ type Outcome struct {
 	Lock   string // the lock of the guest that prevented the order, with [ha.ExitTryAgain]
 	Err    error
 	Signal int  // number of the signal that killed the worker; 0 for none
-	Acted  bool // the guest was not as ordered, and the API was called
+	Acted  bool // the guest was not in the requested state, and the API was called
 }
 
 // Unknown reports whether the result of the order is unknown.
@@ -57,8 +61,8 @@ func (o Outcome) Unknown() bool { return o.Err != nil || o.Signal != 0 }
 type Agent interface {
 	// Handles reports whether the agent knows a type of service.
 	Handles(serviceType string) bool
-	// Start starts the guest. If it has just ended, it first waits for the clean-up. ended
-	// tells that this is so.
+	// Start starts the guest. If the guest has only just exited, which ended indicates, it first waits for the
+	// clean-up.
 	Start(sid ha.SID, ended bool) error
 	// Shutdown stops the guest, by force after timeout seconds; "" is the
 	// agent's default.
@@ -74,8 +78,9 @@ type Agent interface {
 	// Look returns the state of the guest on this node. It first waits for other tasks of
 	// the guest, and for a guest that restarts by itself, as after a reboot.
 	Look(sid ha.SID) (ha.Guest, error)
-	// Life names the time from the start of the guest to its end, as [health.Observation] does. task
-	// says what works on the guest without a lock in its configuration, or is "".
+	// Life returns an identifier of the guest's current run, which changes with every start. Health observations
+	// carry the same identifier. task describes a task that works on the guest without locking its configuration,
+	// or is "".
 	Life(sid ha.SID) (life, task string, err error)
 }
 

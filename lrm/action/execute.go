@@ -13,16 +13,15 @@ type Env interface {
 	NodeName() string
 }
 
-// Execute carries out an order and waits for its end. Worker processes call it. cfg is the
-// configuration of the service, if configured is set.
+// Execute executes a command and waits for it to finish. cfg is the configuration of the service, and is valid only
+// if configured is set.
 //
-// The outcome depends only on the state of the guest before and after the action, see
-// judge. Errors of the API are only logged: a start that was refused because the guest runs
-// has succeeded.
+// The outcome depends only on the state of the guest before and after the action, see outcomeOf. API errors are
+// only logged: a start that was refused because the guest already runs has succeeded.
 func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured bool) Outcome {
 	x := execution{env: env, agent: agent, Command: cmd}
-	// The LRM itself orders a stop when the node goes down. The guest must end even if it
-	// was removed from the configuration.
+	// The LRM issues stops itself when the node goes down. Such a guest must stop even if it was removed from the
+	// HA configuration.
 	own := cmd.UID == "" && cmd.State == ha.RequestStop
 	if code, refused := x.precheck(configured || own); refused {
 		return Outcome{Code: code}
@@ -70,7 +69,7 @@ func Execute(env Env, agent Agent, cmd Command, cfg ha.ServiceConfig, configured
 	return out
 }
 
-// execution is an order that is carried out.
+// execution is a command in progress.
 type execution struct {
 	env   Env
 	agent Agent
@@ -81,7 +80,8 @@ func (x *execution) log(level ha.Level, format string, args ...any) {
 	x.env.Log(ha.Entry{Level: level, SID: x.SID, Text: fmt.Sprintf(format, args...)})
 }
 
-// precheck returns the exit code of orders that fail without a look at the guest.
+// precheck handles the commands that are answered without inspecting the guest. It logs the reason and returns the
+// exit code.
 func (x *execution) precheck(configured bool) (code ha.ExitCode, refused bool) {
 	switch {
 	case !x.agent.Handles(x.SID.Type()):
@@ -139,7 +139,7 @@ func (x *execution) act() error {
 		}
 		_, err := x.agent.Migrate(x.SID, x.Target, x.State == ha.Migrate, x.Options)
 		return err
-	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error: // judge has refused them
+	case ha.RequestStart, ha.Fence, ha.Recovery, ha.Freeze, ha.Error: // outcomeOf has rejected these
 	}
 	return nil
 }
@@ -177,8 +177,8 @@ func (x *execution) report(apiErr error, out Outcome) {
 	}
 }
 
-// stopDead ends a guest that was found dead, unless it is not the same any more or must be left alone.
-// A container may shut down first, as its kernel works.
+// stopDead stops a guest that a health check found dead, unless it has been restarted, moved or locked since. A
+// container first gets a clean shutdown, because its kernel still works.
 func (x *execution) stopDead() Outcome {
 	timeouts := []string{x.Timeout}
 	if x.SID.Type() == "ct" {

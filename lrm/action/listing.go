@@ -6,34 +6,36 @@ import (
 	"pveha/internal/ha"
 )
 
-// Listing is what another node says about a guest.
+// Listing is what another node has published about a guest.
 type Listing struct {
 	ha.Presence
 	Node   string
 	Online bool
-	// Silent means that its LRM has not written for so long that an open watchdog has reset the node.
+	// Silent means that the node is known to be down, or has not written its status for so long that an open
+	// watchdog has reset it.
 	Silent bool
-	// Seen is since when this node has seen the listing, by its monotonic clock.
+	// Seen is when this node first saw the listing, on its monotonic clock.
 	Seen ha.Epoch
-	// Current means that the node has a current answer to the latest roll call.
+	// Current means that the node has answered the latest sync barrier.
 	Current bool
-	// Void means that it has a QEMU of a migration from this node, and will never resume it.
+	// Void means that the node has the target process of a migration from this node, and will never resume it.
 	Void bool
-	// Claimed marks a listing that comes from a [ha.Claim], and Unprotected is that of the claim.
+	// Claimed marks a listing that comes from a [ha.Claim]. Unprotected is copied from the claim.
 	Claimed, Unprotected bool
 }
 
-// mayRun reports whether the guest may run on that node, although its configuration is not there.
+// mayRun reports whether the guest may be running on the listing node although its configuration is not there.
 //
-// A node that is offline had the configuration of its own guests. If that has left it, the node was
-// proven dead, or has moved the guest itself.
+// The listing of an offline node does not count if that node had the configuration at the time. The configuration
+// can only have left because the node was fenced or moved the guest itself.
 func (l Listing) mayRun() bool {
 	own := l.Role == ha.RoleOwn || l.Role == ha.RoleStarting
 	return l.Claimed || !l.Silent && (l.Online || !own) && (l.Role == ha.RoleIncoming || !l.Hollow())
 }
 
-// Holder returns a node because of which a guest must not be started, or "". The start is wanted since a
-// time. An empty QEMU that has not been listed after that may have got the guest meanwhile.
+// Holder returns a node whose listing forbids starting the guest, or "". wanted is when the start was first
+// considered. An empty migration target counts too unless it was listed again after that time, because it may have
+// received the guest in the meantime.
 func Holder(others []Listing, wanted ha.Epoch) string {
 	holds := func(l Listing) bool {
 		return l.mayRun() || !l.Silent && l.State == ha.RunStateEmpty && l.Seen <= wanted

@@ -16,7 +16,7 @@ func outcomeOf(cmd Command, node, listed string, g ha.Guest) Outcome {
 			return Outcome{Code: ha.ExitSuccess} // also if it has left the node
 		}
 		if !g.Here {
-			return Outcome{Code: ha.ExitTryAgain} // a move is about to end it here
+			return Outcome{Code: ha.ExitTryAgain} // a migration is about to stop the local process
 		}
 	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
 		if cmd.Target != "" && (!g.Here && listed == cmd.Target || g.Here && node == cmd.Target) {

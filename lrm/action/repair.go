@@ -7,24 +7,25 @@ import (
 	"pveha/internal/platform"
 )
 
-// Only the task on the source cleans up after a migration, on both nodes. If that has died, a lock stays,
-// and a QEMU that looks like the guest and does not run it. A master gives an order to the node that has
-// the configuration only when the move is over, so the worker for that order does what the task has left.
+// Proxmox VE relies on the migration task on the source to clean up on both nodes. If that task dies, it leaves a
+// lock behind, and a QEMU process that looks like the guest but does not run it. The master sends its next command
+// to the node with the configuration only when the migration is over, so the worker for that command can safely
+// finish the clean-up.
 
-// Repairer is an [Agent] whose guests can be migrated while they run.
+// Repairer is implemented by an [Agent] that supports live migration. It cleans up after an interrupted one.
 type Repairer interface {
 	// RunState returns [ha.Presence.State] of a guest that has a process.
 	RunState(sid ha.SID) (string, error)
-	// Resume lets a VM go on at either end of a migration, although it is locked.
+	// Resume resumes a VM on the source or the target of a migration, even though it is locked.
 	Resume(sid ha.SID) error
-	// Kill ends the process of a guest at once, and waits for that. It needs no configuration.
+	// Kill kills the process of a guest and waits for it to exit. It needs no configuration.
 	Kill(sid ha.SID) error
 	// Unlock removes [ha.LockMigrate] from a configuration on this node.
 	Unlock(sid ha.SID) error
 }
 
-// inspectAndRepair returns the state of the guest after it has mended what a migration has left. The order must not go
-// on if out is set.
+// inspectAndRepair repairs an interrupted migration if there is one, and returns the state of the guest. If out is
+// not nil, the command ends with that outcome.
 func (x *execution) inspectAndRepair() (g ha.Guest, out *Outcome) {
 	g, err := x.agent.Look(x.SID)
 	if repairer, can := x.agent.(Repairer); can && err == nil {
@@ -73,12 +74,12 @@ func (x *execution) repair(repairer Repairer, g ha.Guest) (after ha.Guest, out *
 	case x.State == ha.Migrate && x.Migration.From == here && (ha.Presence{State: state}.Hollow() || !g.Runs):
 		out = &Outcome{Code: ha.ExitError} // the target may still have a QEMU, which a Perl LRM would take for the guest
 	case verdict == VerdictKill:
-		out = &Outcome{Code: ha.ExitTryAgain} // the order was let through as a check, and a start has to pass the warden
+		out = &Outcome{Code: ha.ExitTryAgain} // the command was admitted as a check, but a start must pass duplicate detection
 	}
 	return g, out, nil
 }
 
-// applyVerdict carries out the verdict on a process that has its configuration, and returns it.
+// applyVerdict obtains, executes and returns the verdict on a process whose configuration is here.
 func (x *execution) applyVerdict(repairer Repairer, c GuestCopy) (Verdict, error) {
 	var evidence Evidence
 	if x.Evidence != nil {
@@ -101,7 +102,7 @@ func (x *execution) applyVerdict(repairer Repairer, c GuestCopy) (Verdict, error
 	return verdict, nil
 }
 
-// resume lets a copy go on. If that fails, the copy is judged again in the state that it then has.
+// resume resumes a copy. If that fails, the copy is judged again in its new state.
 func (x *execution) resume(repairer Repairer, c GuestCopy) (Verdict, error) {
 	err := repairer.Resume(x.SID)
 	if err == nil || errors.Is(err, ha.ErrNoResult) { // the order is repeated if the API has not answered
@@ -128,7 +129,8 @@ func (x *execution) stateAfterTask(repairer Repairer, g ha.Guest) (state string,
 	return state, err == nil && task == ""
 }
 
-// rejectIncoming ends a QEMU that waits for a guest on a node that goes down. The guest goes on at its source.
+// rejectIncoming kills the target process of a migration on a node that is going down. The guest keeps running on
+// the source.
 func (x *execution) rejectIncoming(repairer Repairer, g ha.Guest) (ha.Guest, error) {
 	state, _ := repairer.RunState(x.SID) // after an error it is tried again
 	c := GuestCopy{Here: x.env.NodeName(), State: state, Stopping: true, Forced: x.Force}

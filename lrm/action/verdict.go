@@ -19,8 +19,8 @@ type GuestCopy struct {
 	ResumeFailed bool
 }
 
-// Evidence is what the other nodes say about a guest, in a roll call that began after this node had
-// published its copy. The zero value means that nothing is known yet.
+// Evidence is what the other nodes have published about a guest, in a sync barrier that began after this node had
+// published its own copy. The zero value means that nothing is known yet.
 type Evidence struct {
 	Listings []Listing `json:",omitempty"`
 	// OwnerAnswered means that the node with the configuration has a current answer.
@@ -34,22 +34,22 @@ type Verdict int
 
 // The verdicts.
 const (
-	VerdictWait    Verdict = iota // for more evidence
-	VerdictKeep                   // it stays as it is
-	VerdictReclaim                // it is the only copy: its configuration comes here
+	VerdictWait    Verdict = iota // more evidence is needed
+	VerdictKeep                   // leave the copy as it is
+	VerdictReclaim                // it is the only copy, so move the configuration here
 	VerdictResume                 // it is intact, and no other copy has run since it was paused
 	VerdictKill
 )
 
-// JudgeCopy decides what happens to a copy, and names the other node on which that rests. It is the only
-// source of a kill: the LRM and its workers signal a guest process only on the verdict [VerdictKill].
+// JudgeCopy decides what happens to a copy, and returns the other node on whose evidence the decision rests. The
+// LRM and its workers kill a duplicate or the remains of a migration only on [VerdictKill].
 //
-// A wrong kill destroys the memory of a healthy guest. So a list that a join may have brought back,
-// the absence of a node and the master's intentions are never a reason. There are three:
+// A wrong kill destroys the memory of a healthy guest. A list that a join may have rolled back, the mere absence of
+// a node and the master's intentions are therefore never sufficient. A kill needs one of these:
 //
-//   - another node's current answer;
-//   - the arrival of the configuration at the target of a migration. It comes only from the source
-//     itself, or from a master that has fenced the source;
+//   - another node's answer to the current sync barrier;
+//   - the arrival of the configuration at the target of a migration, which only the source itself or a master that
+//     has fenced the source can cause;
 //   - a request to stop the guest.
 func JudgeCopy(c GuestCopy, e Evidence) (verdict Verdict, other string) {
 	switch {
@@ -66,8 +66,9 @@ func JudgeCopy(c GuestCopy, e Evidence) (verdict Verdict, other string) {
 	}
 }
 
-// judgeStray is for a guest that runs without its configuration. Of two copies that both lack it,
-// the one on the node with the first name stays.
+// judgeStray judges a guest that runs without its configuration. A copy that has the configuration takes
+// precedence. Of two copies without it, the one on the node whose name sorts first survives, so both nodes reach
+// the same decision.
 func judgeStray(c GuestCopy, e Evidence) (Verdict, string) {
 	awaited := ""
 	for _, l := range e.Listings {
@@ -86,8 +87,8 @@ func judgeStray(c GuestCopy, e Evidence) (Verdict, string) {
 	return VerdictReclaim, ""
 }
 
-// judgeLeftover is for a QEMU whose migration seems to be over. Only the owner knows whether it is.
-// If the owner is fenced, the node that gets the configuration answers in its place.
+// judgeLeftover judges a QEMU process whose migration seems to be over. Only the node with the configuration can
+// confirm that. If that node is fenced, the node that receives the configuration answers instead.
 func judgeLeftover(c GuestCopy, e Evidence) (Verdict, string) {
 	if !e.OwnerAnswered {
 		return VerdictWait, c.Owner
@@ -110,12 +111,12 @@ func judgeLeftover(c GuestCopy, e Evidence) (Verdict, string) {
 	return VerdictKill, c.Owner
 }
 
-// judgeSource is for a VM that has sent all its memory, and whose task has died before it moved the
+// judgeSource judges a VM that has sent all its memory, and whose migration task died before it moved the
 // configuration.
 //
-// Its memory is intact unless the guest has run on the target. The configuration cannot show that,
-// because a join may have undone its move. The target can: it still has the paused copy, and has
-// recorded that it will never resume it.
+// The memory still matches the disks unless the guest has run on the target. The location of the configuration
+// cannot rule that out, because a join may have rolled its move back. Only the target can: it must still have the
+// paused copy, and have recorded that it will never resume it.
 func judgeSource(c GuestCopy, e Evidence) (Verdict, string) {
 	switch {
 	case c.Migration.Paused:
@@ -144,7 +145,7 @@ func judgeSource(c GuestCopy, e Evidence) (Verdict, string) {
 	}
 }
 
-// judgeTarget is for a QEMU whose configuration has come to this node.
+// judgeTarget judges a QEMU process whose configuration has arrived on this node.
 func judgeTarget(c GuestCopy) Verdict {
 	arrived := c.State == ha.RunStatePaused && c.Migration.From != c.Here && !c.Migration.Paused
 	switch {

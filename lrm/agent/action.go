@@ -132,8 +132,7 @@ func (x *invocation) wait() error {
 	return x.judge(<-x.ended, silent)
 }
 
-// signal ends a silent program and its children. The task continues, as it has its own
-// process group.
+// signal terminates a silent program and its children. The task continues, because it has its own process group.
 func (x *invocation) signal(again bool) {
 	signal := syscall.SIGTERM
 	if again {
@@ -232,8 +231,8 @@ func (x *invocation) judge(err error, silent bool) error {
 	if x.task == "" {
 		return noResult{err}
 	}
-	// The task still acts on the guest, and no other action may begin before it has ended.
-	// The state of the guest then tells more than the death of the program.
+	// The task is still acting on the guest, and no other action may begin until it has finished. The state of the
+	// guest then determines the outcome.
 	x.agent.log(ha.LevelErr, x.sid, "%v", err)
 	return x.agent.followTask(x.sid, x.task)
 }

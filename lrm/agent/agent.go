@@ -11,9 +11,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// DefaultSilence is how long the action program may be silent. While a task runs, it
-// reports every 5 seconds. Before, it checks parameters and storages. 10 minutes are far
-// more than the cluster file system or a storage needs to recover, if it does.
+// DefaultSilence is how long the action program may go without output. While a task runs, it reports every 5
+// seconds, but before that it silently checks parameters and storages. Ten minutes is far more than the cluster
+// file system or a storage needs if it recovers at all.
 const DefaultSilence = 10 * time.Minute
 
 // Paths are the folders with information on guests. An empty field is the default.
@@ -47,8 +47,8 @@ type Config struct {
 	Units func(ctx context.Context, names ...string) (busy bool, err error)
 	// Action is the command line of the action program, without its parameters.
 	Action []string
-	// ForkServer is the socket of a [ForkServer], which makes most of an action's cost
-	// unnecessary. If it is "" or does not answer, the program is executed.
+	// ForkServer is the socket of a [ForkServer], which saves loading the API for each action. If it is "" or does
+	// not answer, the program is executed directly.
 	ForkServer string
 	// LockDir is a folder for locks. They prevent a second action on a guest while the
 	// first still runs, even if the process that started it has died.
@@ -64,7 +64,7 @@ type Agent struct {
 	loading, patience time.Duration // timeouts for the fork server
 
 	mu      sync.Mutex
-	givenUp map[ha.SID]time.Time // when the last wait for the end of a guest was given up
+	givenUp map[ha.SID]time.Time // when the wait for a guest's clean-up last timed out
 }
 
 // New returns an agent.
@@ -88,9 +88,8 @@ func (a *Agent) Handles(serviceType string) bool {
 	return guest.CheckType(serviceType) == nil
 }
 
-// Start starts a guest and waits until the task has ended, which does not prove that the
-// guest runs. If the guest has just stopped, it first waits for the clean-up. ended tells
-// that this is so.
+// Start starts a guest and waits for the task, whose completion does not guarantee that the guest runs. If the
+// guest has only just exited, which ended indicates, it first waits for the clean-up.
 func (a *Agent) Start(sid ha.SID, ended bool) error {
 	first := time.Duration(0)
 	if ended && sid.Type() == "vm" {

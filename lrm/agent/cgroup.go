@@ -58,7 +58,7 @@ func watchGroups(paths Paths, ended, lost func(ha.SID)) (*groups, error) {
 	return g, nil
 }
 
-// eventsFile returns the file that tells whether a container's control group has processes.
+// eventsFile returns the file that shows whether a container's control group has processes.
 func (g *groups) eventsFile(sid ha.SID) string {
 	return filepath.Join(g.paths.Cgroup, "lxc", sid.Name(), "cgroup.events")
 }

@@ -1,8 +1,7 @@
-// Package agent handles the guests of a node, which are virtual machines and containers. It
-// reports whether a guest runs, where its configuration is, and what locks it. It starts,
-// stops and moves guests.
+// Package agent is the resource agent for virtual machines and containers. It reports whether a guest runs, where
+// its configuration is and what locks it, and it starts, stops and migrates guests.
 //
-// It reads all information itself. To change a guest it uses the same API methods as the
-// web interface. They are written in Perl, so a small Perl program calls them:
-// action/guest-action. Its first lines describe the protocol between it and this package.
+// It reads all information directly. To change a guest it uses the same API methods as the web interface. They are
+// written in Perl, so the small Perl program action/guest-action calls them. action/README.md describes the
+// protocol between that program and this package.
 package agent

@@ -17,39 +17,38 @@ import (
 	"pveha/internal/process"
 )
 
-// After the end of a guest the API reboots it or cleans up. For a VM, Proxmox VE runs `qm
-// cleanup`, which takes about a second to load. If the VM runs again by then, it keeps the
-// configuration locked for 30 seconds and gives up. Volumes and devices are then not
-// released, and the hook script is not run. A container that reboots starts again by
-// itself.
+// After a guest exits, Proxmox VE reboots it or cleans up, and a start must wait for that. For a VM it runs `qm
+// cleanup`, which takes about a second to load. If the VM is running again by then, `qm cleanup` keeps the
+// configuration locked for 30 seconds and gives up, without releasing volumes and devices or running the hook
+// script. A rebooting container starts again by itself.
 
 const (
 	// workWait is how long a start waits while a process cleans up: as long as `qm cleanup`
 	// waits for the lock of the configuration.
 	workWait = time.Minute
-	// flagWait is how long it waits if only a file says so. The file is stale if the
-	// process that removes it has died.
+	// flagWait is how long a start waits if only a flag file indicates a clean-up. The file is stale if the process
+	// that should remove it has died.
 	flagWait = 10 * time.Second
 	// firstSign is how long after the end of a VM the first sign of its clean-up may
 	// appear. Proxmox VE 9.2 shows one at once. Older releases show none until qmeventd has
 	// started the program.
 	firstSign = 250 * time.Millisecond
-	// justNow is how long a wait that was given up is not begun again. One order looks at its
-	// guest several times.
+	// justNow is how long a wait that has timed out is not repeated. A single command inspects its guest several
+	// times.
 	justNow = 5 * time.Second
 	// systemdWait is the timeout for systemd.
 	systemdWait = 10 * time.Second
 )
 
-// ending is what still happens to a guest that has ended.
+// ending describes the clean-up or reboot that is in progress for a guest that has exited.
 type ending struct {
 	what    string // "" for nothing
 	working bool   // a process is known to work on it
-	files   string // if only files say so: their names and times
+	files   string // the names and times of the flag files, if they are the only indication
 }
 
-// settle waits until the clean-up or reboot of a guest is finished, but not too long, and
-// reports whether it runs then. first is how long to wait for the first sign.
+// settle waits a limited time for the clean-up or reboot of a guest, and reports whether the guest runs afterwards.
+// first is how long to wait for a clean-up to show up.
 func (a *Agent) settle(sid ha.SID, first time.Duration) (runs bool, err error) {
 	for began := time.Now(); ; time.Sleep(lookPause) {
 		if runs, err = a.Running(sid); runs || err != nil {
@@ -63,7 +62,7 @@ func (a *Agent) settle(sid ha.SID, first time.Duration) (runs bool, err error) {
 		case e.what != "":
 			first = 0 // this was the first sign
 		case waited >= first:
-			return a.Running(sid) // a reboot may have ended between the two looks
+			return a.Running(sid) // a reboot may have completed between the two checks
 		}
 		if e.what != "" && a.wasGivenUp(sid, e) {
 			return false, nil
@@ -76,12 +75,12 @@ func (a *Agent) settle(sid ha.SID, first time.Duration) (runs bool, err error) {
 	}
 }
 
-// staleList returns the file that tells later workers which files of a guest are stale.
+// staleList returns the file in which stale flag files of a guest are recorded for later workers.
 func (a *Agent) staleList(sid ha.SID) string {
 	return filepath.Join(a.cfg.LockDir, sid.Type()+"-"+sid.Name()+".stale")
 }
 
-// giveUp records that the wait for an ending was in vain.
+// giveUp records that the wait for a clean-up has timed out.
 func (a *Agent) giveUp(sid ha.SID, e ending) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -93,8 +92,8 @@ func (a *Agent) giveUp(sid ha.SID, e ending) {
 	}
 }
 
-// wasGivenUp reports whether the wait for an ending was in vain before: for the same files, or
-// just now for a process.
+// wasGivenUp reports whether the same wait has timed out before: for the same flag files, or very recently for a
+// process.
 func (a *Agent) wasGivenUp(sid ha.SID, e ending) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -130,8 +129,8 @@ func (a *Agent) ending(sid ha.SID) (ending, error) {
 	return e, err
 }
 
-// containerEnding is the same for a container. While it reboots, either its unit is busy or
-// a task has locked the configuration.
+// containerEnding looks for a clean-up or reboot of a container. During a reboot, either its unit is busy or a task
+// has locked the configuration.
 func (a *Agent) containerEnding(sid ha.SID) (ending, error) {
 	if a.cfg.Units != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), systemdWait)
@@ -158,7 +157,7 @@ func containerUnits(sid ha.SID) []string {
 	return []string{"pve-container@" + sid.Name() + ".service", "pve-container-debug@" + sid.Name() + ".service"}
 }
 
-// add takes a file for a sign of what still happens, if it exists.
+// add records a flag file, if it exists, as an indication of what.
 func (e *ending) add(file, what string) error {
 	info, err := os.Stat(file)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -56,7 +56,7 @@ func (a *Agent) fork(args []string, out, aside *os.File) (*forked, error) {
 		f.close()
 		return nil, err
 	}
-	// From here on it may act. It ignores an incomplete word.
+	// From here on the process may act. It ignores an incomplete line.
 	if _, err := conn.Write([]byte("go\n")); err != nil {
 		f.close()
 		return nil, err

@@ -24,10 +24,10 @@ const (
 	// lookAgain is the time between checks of the socket. Each makes the server fork a
 	// process.
 	lookAgain = 10 * time.Second
-	// maxPause is the longest pause after a server has failed. The first is lookAgain, as an
-	// upgrade of packages ends soon.
+	// maxPause is the longest back-off after a server has failed. The first one is short, because the cause may be
+	// a package upgrade that ends soon.
 	maxPause = 10 * time.Minute
-	// lastWait is how long the daemon waits at its own end for that of the server.
+	// lastWait is how long an exiting daemon waits for the server to exit.
 	lastWait = 5 * time.Second
 	// maxComplaint is how much of the standard error of a failed server is logged, in
 	// bytes.
@@ -46,10 +46,9 @@ type ForkServerConfig struct {
 	Now func() time.Time
 }
 
-// ForkServer starts a copy of the action program, which loads the API once and then forks a
-// process for each action. To load the API costs several times as much as an action. The
-// copy ends by itself after ten minutes without an action, and starts its own successor when
-// modules have changed.
+// ForkServer manages an instance of the action program that loads the API once and then forks for each action.
+// Loading the API costs several times as much as an action. The server exits after ten idle minutes, and starts its
+// own successor when Perl modules have changed.
 type ForkServer struct {
 	cfg      ForkServerConfig
 	patience time.Duration // timeout for a server that may still load the API
@@ -57,7 +56,7 @@ type ForkServer struct {
 
 	mu      sync.Mutex
 	notTill time.Time     // do not check or start the server before
-	busy    bool          // a server of ours runs, or another is being checked
+	busy    bool          // a server that this process started is running, or another one is being checked
 	pause   time.Duration // after the last failure; 0 if there was none
 	closed  bool
 }
@@ -73,9 +72,8 @@ func NewForkServer(cfg ForkServerConfig) *ForkServer {
 	return &ForkServer{cfg: cfg, patience: loading, lastWait: lastWait}
 }
 
-// Announce starts a server if none listens, as an action on a guest is about to begin. The
-// server then still loads the API. An action waits for that, which takes as long as to load
-// the API itself, and costs less.
+// Announce is called when an action is about to begin, and starts a server if none is listening. The action then
+// waits for the server to load the API, which takes no longer than loading it itself.
 func (s *ForkServer) Announce() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,8 +89,8 @@ func (s *ForkServer) Announce() {
 	s.start()
 }
 
-// Retire ends the server, whoever has started it, so that the next action loads the API anew.
-// What the server has forked goes on. Retire does not block.
+// Retire makes the server exit, whoever has started it, so that the next action loads the API again. Running
+// actions continue. Retire does not block.
 func (s *ForkServer) Retire() {
 	if conn := s.retire(); conn != nil {
 		_ = conn.Close() // nothing was written to it
@@ -112,9 +110,9 @@ func (s *ForkServer) Close() {
 	}
 }
 
-// retire takes the socket from the server, and returns a connection to it, if any. A server of
-// any release ends when it finds its socket gone, and it looks for that when somebody calls.
-// Callers that still wait execute the program.
+// retire removes the server's socket and returns a connection to the server, or nil. A server of any release exits
+// when it finds its socket gone, and the connection triggers that check. Clients that are still waiting fall back
+// on executing the program.
 func (s *ForkServer) retire() net.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,7 +124,7 @@ func (s *ForkServer) retire() net.Conn {
 	defer func() { _ = os.Remove(taken) }() // the next one replaces it otherwise
 	conn, err := net.DialTimeout("unix", taken, s.patience)
 	if err != nil {
-		return nil // it has ended, or does so at its next look
+		return nil // it has exited, or will at its next periodic check
 	}
 	return conn
 }

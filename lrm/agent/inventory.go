@@ -8,14 +8,14 @@ import (
 	"pveha/internal/ha"
 )
 
-// Census tells which guests run and which of them a task works on. It reads the list of containers
-// once, so it is for one moment and for many guests. It is safe for concurrent use.
+// Census reports which guests run and which have a task. It reads the list of containers only once, so it suits
+// many queries within a short time. It is safe for concurrent use.
 type Census struct {
 	paths      Paths
 	containers func() (map[string]string, error)
 }
 
-// NewCensus returns a census that has read nothing yet.
+// NewCensus returns a snapshot that has read nothing yet.
 func NewCensus(p Paths) *Census {
 	p = p.withDefaults()
 	return &Census{paths: p, containers: sync.OnceValues(p.containers)}
@@ -27,8 +27,7 @@ func (c *Census) Paths() Paths { return c.paths }
 // Socket returns the socket of a VM for its monitor ("qmp") or its agent ("qga").
 func (c *Census) Socket(sid ha.SID, kind string) string { return c.paths.vmFile(sid, kind) }
 
-// Life names the time from the start of a guest to its end. For a VM that is the ID of its process. It
-// is "" if the guest does not run.
+// Life returns an identifier of the guest's current run, or "" if it does not run. For a VM it is the PID.
 func (c *Census) Life(sid ha.SID) (string, error) {
 	if sid.Type() == "ct" {
 		running, err := c.containers()
@@ -41,9 +40,11 @@ func (c *Census) Life(sid ha.SID) (string, error) {
 	return strconv.Itoa(pid), nil
 }
 
-// Task returns as a clause what works on a guest without a lock in its configuration, or "". A
-// replication freezes the guest so. It tries the two flocks, since any container can make /proc/locks long.
-// A task that comes in that moment waits (pve-common, lock_file_full).
+// Task describes a task that works on a guest without a lock in its configuration, or returns "". A replication,
+// for example, freezes the guest that way.
+//
+// It probes the two flocks instead of reading /proc/locks, which any container can make very long. A task that
+// wants a lock at that moment simply waits (pve-common, lock_file_full).
 func (c *Census) Task(sid ha.SID) (string, error) {
 	for _, f := range []struct{ name, task string }{
 		{c.paths.migrationLock(sid), "it is replicated or migrated"},

@@ -21,8 +21,8 @@ const (
 	actionNews = 30 * time.Second
 )
 
-// Look returns the state of a guest on this node. It first waits for an earlier action of
-// this stack on the guest, and for a container that reboots.
+// Look returns the state of a guest on this node. It first waits for any earlier action of the LRM on the guest,
+// and for a rebooting container.
 func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	err := guest.CheckType(sid.Type())
 	if err != nil {
@@ -99,6 +99,6 @@ func locked(name string) (bool, error) {
 		case err != nil:
 			return false, fmt.Errorf("flock %s: %w", name, err)
 		}
-		return false, unix.Flock(int(f.Fd()), unix.LOCK_UN) // a child that is just being started shares the file
+		return false, unix.Flock(int(f.Fd()), unix.LOCK_UN) // unlock explicitly, because a child that is being forked shares the descriptor
 	}
 }

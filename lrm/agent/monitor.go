@@ -20,8 +20,8 @@ const qmpWait = 5 * time.Second
 // errQMPTimeout has the text of the Perl stack for a monitor that does not answer.
 var errQMPTimeout = errors.New("got timeout")
 
-// vmMonitor asks the monitor of a VM. It connects for each question, as QEMU serves one
-// connection at a time.
+// vmMonitor runs QMP commands with the timeouts and error texts of the Perl stack. It connects for each call,
+// because QEMU serves one connection at a time.
 type vmMonitor struct {
 	vmid   string
 	socket string
@@ -46,12 +46,13 @@ func (q vmMonitor) status() (string, error) {
 	return result.Status, nil
 }
 
-// execute returns the result of a command. If that has succeeded, it sends the next ones, whose answers do not count.
+// execute runs a command and returns its result. If it succeeds, the commands in next follow on the same
+// connection, and their results are ignored.
 func (q vmMonitor) execute(command string, next ...string) (json.RawMessage, error) {
 	return q.executeWith(command, nil, next...)
 }
 
-// executeWith is ask for a command with arguments.
+// executeWith is like execute, for a command with arguments.
 func (q vmMonitor) executeWith(command string, arguments map[string]string, next ...string) (json.RawMessage, error) {
 	conn, err := q.dial()
 	if err != nil {
@@ -87,7 +88,7 @@ func (q vmMonitor) dial() (*qmp.Conn, error) {
 	}
 }
 
-// command runs a command and returns its result. It skips the greeting and events.
+// command runs one command with a fresh deadline.
 func (q vmMonitor) command(conn *qmp.Conn, name string, arguments map[string]string) (json.RawMessage, error) {
 	if err := conn.SetDeadline(time.Now().Add(q.wait)); err != nil {
 		return nil, err

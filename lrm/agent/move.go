@@ -52,8 +52,8 @@ func (a *Agent) migrate(sid ha.SID, options string, params ...string) error {
 	return a.act(sid, "migrate", params...)
 }
 
-// encode returns options like the query of a URL, so that no name or value can mean anything
-// to a command line, the fork server or a log.
+// encode encodes the options as a URL query, so that no name or value has a special meaning on a command line, to
+// the fork server or in a log.
 func (a *Agent) encode(sid ha.SID, options ha.MigrateOptions) string {
 	var encoded []string
 	size := 0

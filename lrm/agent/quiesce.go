@@ -11,7 +11,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// This file has what package quiet needs to know of guests. Nothing here uses the cluster file system.
+// This file implements quiesce.Guests. Nothing in it may use the cluster file system, which can be hung at that
+// point.
 
 // Killed reports whether the last QEMU of a VM that was watched has ended without removing its pid file.
 func (w *Watcher) Killed(sid ha.SID) bool {
@@ -45,8 +46,8 @@ func (w *Watcher) Recheck(sid ha.SID) {
 	}
 }
 
-// Quit stops a VM, and tells it to end. QEMU answers `stop` when all requests of its disks are done and they are
-// flushed (do_vm_stop). It serves one connection at a time, so nobody can resume the VM in between.
+// Quit pauses a VM and makes QEMU exit. QEMU answers `stop` only when all disk requests are complete and flushed
+// (do_vm_stop). It serves one connection at a time, so nobody can resume the VM between the two commands.
 func (w *Watcher) Quit(sid ha.SID) error {
 	_, err := w.agent.cfg.Paths.monitor(sid).execute("stop", "quit")
 	return err

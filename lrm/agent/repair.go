@@ -16,7 +16,7 @@ import (
 	"pveha/internal/process"
 )
 
-// This file has what it takes to clean up after a migration whose source has died.
+// This file and resume.go implement action.Repairer, which cleans up after an interrupted migration.
 
 func (p Paths) monitor(sid ha.SID) vmMonitor {
 	return vmMonitor{vmid: sid.Name(), socket: p.vmFile(sid, "qmp"), wait: qmpWait}
@@ -33,11 +33,11 @@ func (a *Agent) RunState(sid ha.SID) (string, error) {
 // killWait is how long a process may take to end after SIGKILL. It frees its memory, and waits for its disks.
 const killWait = time.Minute
 
-// Kill ends a guest at once, and waits for that.
+// Kill kills a guest and waits for it to exit.
 func (a *Agent) Kill(sid ha.SID) error {
 	ended := func() bool { return a.cfg.Paths.life(sid) == "" }
 	if pid, _ := a.cfg.Paths.vmProcess(sid); pid != 0 && sid.Type() == "vm" {
-		// A QEMU that ends loses its command line first, and the locks on its images last.
+		// Wait on a process handle, because a dying QEMU loses its command line before it releases its images.
 		if vm, err := process.Open(pid); err == nil {
 			defer vm.Close()
 			var over atomic.Bool
@@ -56,7 +56,7 @@ func (a *Agent) Kill(sid ha.SID) error {
 	return nil
 }
 
-// kill ends a guest at once, so that it writes nothing more. It does not wait.
+// kill sends SIGKILL to the processes of a guest. It does not wait.
 func (p Paths) kill(sid ha.SID) error {
 	if sid.Type() == "ct" {
 		// Its monitor is outside of this group, and cleans up. See cgroup-v2.rst of Linux.

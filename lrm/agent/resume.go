@@ -52,8 +52,8 @@ func (a *Agent) Resume(sid ha.SID) error {
 	}
 }
 
-// resumeFrom calls the API, which also tells the bridges of the VM's addresses. The API does not report the failure
-// of its task, so the state afterwards decides.
+// resumeFrom resumes through the API, which also registers the VM's addresses with the bridges. The API does not
+// report a failure of its task, so the run state afterwards determines the result.
 func (a *Agent) resumeFrom(sid ha.SID, before string) error {
 	refused := a.act(sid, "resume", "skiplock=1")
 	state, err := a.RunState(sid)
@@ -160,9 +160,9 @@ func openImages(monitor vmMonitor) (map[string]string, error) {
 // allocatedName matches the name that a storage gives to a new volume.
 var allocatedName = regexp.MustCompile(`vm-\d+-disk-\d+`)
 
-// checkVolumes refuses a VM whose configuration names other volumes than QEMU has open. Just before the task moves
-// the configuration, it enters the copies of local disks on the target, which may have other names (phase3_cleanup).
-// A guest that went on would write to volumes that its next start does not use.
+// checkVolumes refuses a VM whose configuration names other volumes than QEMU has open. Just before the migration
+// task moves the configuration, it writes the names of the disk copies on the target into it, which may differ
+// (phase3_cleanup). A resumed guest would then write to volumes that its next start does not use.
 func checkVolumes(config string, images map[string]string) error {
 	for line := range strings.Lines(config) {
 		drive, value, _ := strings.Cut(line, ":")

@@ -18,10 +18,10 @@ import (
 // "/var" before it, and plans to omit that in the next major version.
 const pidFile = "/run/qemu-server/%s.pid"
 
-// Running reports whether a guest runs on this node. It does not count a VM that was only
-// made for a backup.
+// Running reports whether a guest runs on this node. A QEMU process that was started only for a backup does not
+// count.
 //
-// It checks only processes. The configuration may be on another node already, or still.
+// It checks only processes, so the configuration may be on another node.
 func (a *Agent) Running(sid ha.SID) (bool, error) {
 	if err := guest.CheckType(sid.Type()); err != nil {
 		return false, err
@@ -40,7 +40,7 @@ func (a *Agent) Running(sid ha.SID) (bool, error) {
 	return a.vmRuns(sid, lock)
 }
 
-// vmRuns is the same for a VM with the given lock.
+// vmRuns is like Running, for a VM whose lock is known.
 func (a *Agent) vmRuns(sid ha.SID, lock string) (bool, error) {
 	pid, err := a.cfg.Paths.vmProcess(sid)
 	if err != nil || pid == 0 {
@@ -121,8 +121,8 @@ func (p Paths) containerRuns(sid ha.SID) (bool, error) {
 	return running[sid.Name()] != "", nil
 }
 
-// containers returns all containers that have a monitor, by ID. It finds them by the command
-// sockets of the monitors, and gives the inode of the one that listens.
+// containers maps the ID of each container that has a monitor to the inode of the monitor's listening command
+// socket.
 func (p Paths) containers() (map[string]string, error) {
 	data, err := os.ReadFile(filepath.Join(p.Proc, "net", "unix"))
 	if err != nil {
@@ -143,8 +143,7 @@ func (p Paths) containers() (map[string]string, error) {
 	return running, nil
 }
 
-// life names the time from the start of a guest to its end: each start gives another name. It
-// is "" if the guest does not run, or if that cannot be told.
+// life returns an identifier of the guest's current run, or "" if it does not run or that cannot be determined.
 func (p Paths) life(sid ha.SID) string {
 	life, _ := NewCensus(p).Life(sid)
 	return life

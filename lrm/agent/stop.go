@@ -14,7 +14,7 @@ import (
 // force, in seconds. It is that of the Perl stack.
 var defaultShutdown = strconv.Itoa(ha.DefaultStopTimeout)
 
-// stopTries is how often a guest is told to stop if a reboot gets in the way each time.
+// stopTries is the maximum number of stop attempts if a reboot interferes each time.
 const stopTries = 3
 
 // Shutdown shuts a guest down. A VM is stopped by force after timeout seconds, and any
@@ -39,7 +39,7 @@ func (a *Agent) Halt(sid ha.SID) error {
 	return a.stop(sid, "stop", "skiplock=1")
 }
 
-// stop carries out an action that stops a guest, and repeats it if it has met a reboot.
+// stop executes an action that stops a guest, and repeats it if it has collided with a reboot.
 func (a *Agent) stop(sid ha.SID, name string, params ...string) error {
 	if err := guest.CheckType(sid.Type()); err != nil {
 		return err
@@ -54,12 +54,12 @@ func (a *Agent) stop(sid ha.SID, name string, params ...string) error {
 	}
 }
 
-// metReboot reports whether a guest runs after a stop because it was being rebooted. told is
-// the life that was to end.
+// metReboot reports whether a guest still runs after a stop because it was being rebooted. life identifies the run
+// that was to be stopped.
 //
-// A container that reboots from inside ends as it was told to, and begins a new life. `qm
-// reboot` and `pct reboot` keep the configuration locked while the guest goes down, and the
-// task of a stop waits only ten seconds for that. Errors are left to the next look at the guest.
+// A container that reboots from inside stops as requested and then starts again. `qm reboot` and `pct reboot` keep
+// the configuration locked while the guest goes down, and a stop task waits only ten seconds for that lock. Errors
+// are ignored, because the caller inspects the guest afterwards.
 func (a *Agent) metReboot(sid ha.SID, told string) bool {
 	busy := false
 	for began := time.Now(); time.Since(began) < workWait; time.Sleep(lookPause) {

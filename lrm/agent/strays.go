@@ -12,7 +12,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// What is done here needs no configuration of a guest, and so no API of Proxmox VE.
+// The operations in this file must work for a guest whose configuration is on another node, so they cannot use the
+// Proxmox VE API.
 
 // Processes returns the guests that may have a process on this node, sorted: the VMs that have a pid file,
 // and the containers that have a monitor. It reads no file that can hang.
@@ -40,21 +41,21 @@ func (w *Watcher) Processes() ([]ha.SID, error) {
 }
 
 const (
-	// runStateAge is after how long QEMU is asked again. A migration needs its monitor too.
+	// runStateAge is the minimum time between two queries to QEMU, which leaves the monitor free for a migration.
 	runStateAge = 2 * time.Second
-	// runStateLife is for how long its answer counts: longer than a round of the LRM.
+	// runStateLife is how long an answer stays valid. It is longer than a round of the LRM.
 	runStateLife = 30 * time.Second
 )
 
-// runState is what QEMU has said of a VM.
+// runState is the cached run state of a VM.
 type runState struct {
 	state  string
 	at     time.Time
 	asking bool
 }
 
-// RunState returns the run state of a guest that has a process, or "" if QEMU has not said it just now. It
-// is then asked in the background, and Changed becomes readable.
+// RunState returns the cached run state of a guest that has a process, or "" if there is no recent one. It
+// refreshes the cache in the background, and a new state makes Changed readable.
 func (w *Watcher) RunState(sid ha.SID) string {
 	if sid.Type() != "vm" {
 		return ha.RunStateRunning
@@ -93,7 +94,7 @@ func (w *Watcher) askRunState(sid ha.SID, g *watched) {
 	g.run = runState{state: state, at: time.Now()}
 }
 
-// Kill ends a guest whose configuration is elsewhere, so that it writes nothing more. It does not wait.
+// Kill kills a guest whose configuration is on another node. It does not wait.
 func (w *Watcher) Kill(sid ha.SID) error {
 	paths := w.agent.cfg.Paths
 	if err := paths.kill(sid); err != nil || sid.Type() != "vm" {

@@ -49,7 +49,7 @@ type Watcher struct {
 
 // watched is the state of a guest.
 type watched struct {
-	armed   bool            // it runs, and its end counts
+	armed   bool            // it runs, and its exit will be recorded
 	arming  bool            // of an armed container: its control group is not watched yet
 	absent  bool            // it did not run at the last check
 	killed  bool            // see Killed
@@ -227,7 +227,7 @@ func (w *Watcher) report(sid ha.SID, absent bool, err error) {
 	g.trouble = trouble
 }
 
-// takeUp arms a guest if it runs, and reports if it does not.
+// takeUp starts watching a guest if it runs. absent means that it is known not to run.
 func (w *Watcher) takeUp(sid ha.SID) (absent bool, err error) {
 	if sid.Type() == "ct" {
 		return w.takeUpContainer(sid)
@@ -296,7 +296,7 @@ func (w *Watcher) end(sid ha.SID, vm *process.Handle) {
 	}
 	if vm != nil {
 		_ = vm.Close()                                          // nothing was written to it
-		_, err := os.Stat(w.agent.cfg.Paths.vmFile(sid, "pid")) // `qm cleanup` takes a second to load
+		_, err := os.Stat(w.agent.cfg.Paths.vmFile(sid, "pid")) // still there after a crash, because `qm cleanup` takes a second to load
 		g.killed = err == nil
 	}
 	g.armed, g.absent, g.vm, g.run = false, true, nil, runState{}

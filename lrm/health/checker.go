@@ -14,7 +14,7 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// alertPause is the least time between two notifications of one verdict on a guest, in seconds.
+// alertPause is the minimum number of seconds between two notifications of the same verdict on a guest.
 const alertPause = 600
 
 // Env is the part of lrm.Env that the checks need.
@@ -32,24 +32,24 @@ type Env interface {
 
 // Lock is the lock of the node and its watchdog.
 type Lock interface {
-	// Steady reports whether the LRM is active, and nothing asks it to give up its guests.
+	// Steady reports whether the LRM is active, with no maintenance, disarm or shutdown requested.
 	Steady() bool
 	// Confirm refreshes lock and watchdog, and reports whether the node has both and is not to be fenced.
 	Confirm() bool
-	// Progress keeps them fresh in a long round.
+	// Progress refreshes the lock and the watchdog during a long round.
 	Progress()
 	// Published reports whether the last write of the LRM's status has succeeded.
 	Published() bool
 }
 
-// Checker is the state of the health checks.
+// Checker applies the health policies to the guests of this node.
 type Checker struct {
 	env    Env
 	round  *view.Round
 	lock   Lock
 	record history.Sink
 
-	guests   map[ha.SID]*checked // of this node, with a health policy
+	guests   map[ha.SID]*checked // the local guests that have a health policy
 	restarts restarts
 	crashes  crashes
 	alerts   []alert // to be sent at the end of the round
@@ -70,7 +70,7 @@ type checked struct {
 	limitedUntil ha.Epoch // on the monotonic clock
 	until        ha.Epoch // the same on the wall clock
 
-	reported   ha.Verdict // people know of this trouble, and the guest has not been well since
+	reported   ha.Verdict // the problem last reported, until the guest is healthy again
 	reportedAt map[ha.Verdict]ha.Epoch
 }
 
@@ -86,8 +86,8 @@ func (c *Checker) isChecked(sid ha.SID) bool {
 	return c.enabled() && s != nil && s.Node == c.round.Node && s.State == ha.Started && s.Running
 }
 
-// Check takes what the probe has seen, asks it again in a full round, and ends guests that are
-// dead. The next round starts them, like any guest that has ended. publish writes the LRM's status.
+// Check processes new observations, requests more in a full round, and stops dead guests. The next round starts
+// them again like any guest that has exited. publish writes the LRM's status.
 func (c *Checker) Check(workers Workers, publish func() bool) {
 	if !c.enabled() {
 		return
@@ -117,7 +117,7 @@ func (c *Checker) Check(workers Workers, publish func() bool) {
 	c.sendAlerts()
 }
 
-// applyPolicies begins and ends the watches of guests.
+// applyPolicies creates, updates and removes watches to match the policies.
 func (c *Checker) applyPolicies() {
 	policies, here := c.env.Policies().Health, c.round.Node
 	maps.DeleteFunc(c.guests, func(sid ha.SID, _ *checked) bool {
@@ -152,7 +152,7 @@ func (c *Checker) takeObservations() {
 	}
 }
 
-// noteFinding keeps the verdict for the status, and tells people of one that leaves the guest in trouble.
+// noteFinding saves the verdict for the status, and reports a problem that no restart is going to fix.
 func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 	now := c.env.Monotonic()
 	f := g.watch.Finding(now)
@@ -183,8 +183,8 @@ func (c *Checker) noteFinding(sid ha.SID, g *checked) {
 	}
 }
 
-// report tells the log, the history and the administrators. subject and text go on after the name
-// of the guest.
+// report writes to the log and the history, and queues a notification. subject and text are appended to the name of
+// the guest.
 func (c *Checker) report(sid ha.SID, policy, subject, text string) {
 	name := fmt.Sprintf("%s on %s ", sid, c.round.Node)
 	c.round.Logf(ha.LevelWarning, sid, "health: %s%s", name, text)
@@ -192,7 +192,7 @@ func (c *Checker) report(sid ha.SID, policy, subject, text string) {
 	c.alerts = append(c.alerts, alert{name + subject, name + text + "."})
 }
 
-// sendAlerts sends one notification for all guests of a round, as a storage takes many with it.
+// sendAlerts sends the queued alerts as one notification, because a storage failure affects many guests at once.
 func (c *Checker) sendAlerts() {
 	alerts := c.alerts
 	if len(alerts) == 0 {
@@ -209,7 +209,7 @@ func (c *Checker) sendAlerts() {
 	c.env.Alert(subject, strings.Join(lines, "\n"))
 }
 
-// CollectStatus returns the key of the status.
+// CollectStatus expires old restarts and returns the value for [ha.LRMStatus.Health].
 func (c *Checker) CollectStatus() map[ha.SID]ha.GuestHealth {
 	all := map[ha.SID]ha.GuestHealth{}
 	for sid, times := range c.refreshRestarts() {

@@ -8,8 +8,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// A service that keeps crashing is started again all the same, and then its order is answered with a failure. Any master
-// takes that for a start that has failed, and moves it on within max_relocate.
+// A service that keeps crashing is still restarted, but its command is then reported as failed. Every master treats
+// that as a failed start and relocates the service, within the limit of max_relocate.
 
 // crashes has the times at which services were started again on this node, by the monotonic clock.
 type crashes map[ha.SID][]ha.Epoch
@@ -22,7 +22,7 @@ func (all crashes) recent(sid ha.SID, now ha.Epoch) []ha.Epoch {
 	return slices.DeleteFunc(slices.Clone(all[sid]), func(at ha.Epoch) bool { return now-at >= ha.RestartWindow })
 }
 
-// RecordCrash counts the start of a service that had ended, and reports whether it is to move on.
+// RecordCrash counts a restart after a crash, and reports whether the service should be relocated.
 func (c *Checker) RecordCrash(sid ha.SID) (movesOn bool) {
 	c.crashes.add(sid, 1, c.env.Monotonic())
 	movesOn = c.keepsCrashing(sid)
@@ -33,7 +33,8 @@ func (c *Checker) RecordCrash(sid ha.SID) (movesOn bool) {
 	return movesOn
 }
 
-// relocateCrashing is the same for services that have restarted without the LRM.
+// relocateCrashing fails the commands of services that keep crashing and are restarted by something other than the
+// LRM.
 func (c *Checker) relocateCrashing(workers Workers) {
 	maps.DeleteFunc(c.crashes, func(sid ha.SID, _ []ha.Epoch) bool {
 		s := c.round.Services[sid]

@@ -9,16 +9,16 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// restarts are those of dead guests by this node in the last hour. The status keeps them for the next
-// process and for other nodes. Each node has only its own, so none is counted twice.
+// restarts records when this node has restarted dead guests in the last hour. The status preserves the times for
+// the next process and for other nodes. Each node publishes only its own restarts, so none is counted twice.
 type restarts struct {
 	of         map[ha.SID][]ha.Epoch // on the wall clock; nil until the old status was read
 	ahead      ha.Epoch              // wall clock minus monotonic clock
-	blindUntil ha.Epoch              // on the monotonic clock, if the old status was lost
+	blindUntil ha.Epoch              // if the old status was lost, no restart is allowed before this monotonic time
 }
 
-// refreshRestarts returns the restarts that still count. The first call comes before the first write of
-// the status.
+// refreshRestarts drops expired restarts and returns the rest. It must first be called before the status is first
+// written.
 func (c *Checker) refreshRestarts() map[ha.SID][]ha.Epoch {
 	r := &c.restarts
 	if r.of == nil {
@@ -35,7 +35,7 @@ func (c *Checker) refreshRestarts() map[ha.SID][]ha.Epoch {
 	r.ahead += step
 	for sid, times := range r.of {
 		for i := range times {
-			times[i] += step // to set the clock does not make a restart older
+			times[i] += step // setting the clock must not change the age of a restart
 		}
 		r.of[sid] = (ha.GuestHealth{Restarts: times}).RecentRestarts(now)
 		if r.of[sid] == nil {
@@ -45,8 +45,8 @@ func (c *Checker) refreshRestarts() map[ha.SID][]ha.Epoch {
 	return r.of
 }
 
-// loadRestarts reads the restarts of the process before. If its status is overwritten unread, all
-// that the limit allows may have been used.
+// loadRestarts reads the restarts of the previous process. If its status was overwritten before it could be read,
+// the limit is assumed to be used up.
 func (c *Checker) loadRestarts() {
 	r := &c.restarts
 	if c.lock.Published() {
@@ -63,7 +63,8 @@ func (c *Checker) loadRestarts() {
 	}
 }
 
-// publishedHealth takes a damaged status for an empty one: it will never say more.
+// publishedHealth returns the health entries of a node. It treats a corrupt status as empty, because retrying would
+// not help.
 func (c *Checker) publishedHealth(node string) (map[ha.SID]ha.GuestHealth, error) {
 	published, err := c.env.PublishedHealth(node)
 	if damaged := (*ha.StatusError)(nil); errors.As(err, &damaged) {
@@ -72,7 +73,7 @@ func (c *Checker) publishedHealth(node string) (map[ha.SID]ha.GuestHealth, error
 	return published, err
 }
 
-// restartWait returns for how many seconds the limit forbids to restart a guest.
+// restartWait returns how many seconds remain until the limit allows another restart of a guest.
 func (c *Checker) restartWait(sid ha.SID, limit int) (ha.Epoch, error) {
 	times := slices.Clone(c.refreshRestarts()[sid])
 	ms, err := c.env.ReadManagerStatus()
@@ -112,8 +113,8 @@ func (c *Checker) countRestart(sid ha.SID) (undo func()) {
 	}
 }
 
-// AllowedFrom returns from when a guest may be restarted, if at most limit restarts are allowed within
-// [ha.RestartWindow]. restarts are the earlier ones on all nodes. The result is now, or later.
+// AllowedFrom returns the earliest time, not before now, at which a guest may be restarted if limit restarts are
+// allowed per [ha.RestartWindow]. restarts are the earlier restarts on all nodes.
 func AllowedFrom(restarts []ha.Epoch, limit int, now ha.Epoch) ha.Epoch {
 	recent := ha.GuestHealth{Restarts: restarts}.RecentRestarts(now)
 	if len(recent) < max(limit, 1) {

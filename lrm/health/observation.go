@@ -2,14 +2,14 @@ package health
 
 import "pveha/internal/ha"
 
-// Request asks for one look at a guest.
+// Request asks for one health check of a guest.
 type Request struct {
 	SID       ha.SID
-	At        ha.Epoch // when it was made, on the monotonic clock; in an observation, when the look began
+	At        ha.Epoch // when it was made, on the monotonic clock; in an observation, when the check began
 	Command   string   // to run in a container, or for a unit on its node
 	TCP, HTTP string   // to connect to, for a unit
-	// Ask allows a question to the agent of a VM. One that is not answered stays in the guest, and
-	// is in the way of other clients when the agent is back.
+	// Ask allows a query to the guest agent of a VM. Queries are rationed, because an unanswered one stays queued
+	// in the guest and disturbs other clients when the agent is back.
 	Ask bool
 	// Counters asks for the count of disk requests. It also comes with every [Silent] of a VM.
 	Counters bool
@@ -29,8 +29,8 @@ const (
 	IOError       RunState = "io-error"
 )
 
-// Dead reports whether a guest in this state cannot go on. That is also so in the state "watchdog",
-// but somebody has chosen that it stays paused then.
+// Dead reports whether a guest in this state cannot continue. The state "watchdog" is excluded, because the
+// administrator has configured the guest to stay paused in that case.
 func (s RunState) Dead() bool { return s == InternalError || s == Panicked }
 
 // Answer is what came from the agent of a VM, or from the command in a container.
@@ -50,16 +50,17 @@ const (
 // Observation is the result of a request.
 type Observation struct {
 	Request
-	// Life names the time from the start of the guest to its end.
+	// Life identifies the current run of the guest. It changes with every start.
 	Life   string
 	State  RunState // "": nothing is known
 	Hold   string   // why the guest must be left alone, as a clause; "": it need not
 	Answer Answer
 	// Trouble is why nothing is known, or how the command has failed.
 	Trouble string
-	// DiskRequests is how many the guest has completed since its start. Zero: unknown.
+	// DiskRequests is the number of disk requests that the guest has completed since its start, or zero if unknown.
 	DiskRequests uint64
-	// Crashes is how often it was restarted without the LRM. An observation with any says nothing else.
+	// Crashes is how often the service was restarted without the LRM. If it is not zero, the other results are not
+	// set.
 	Crashes int
 }
 

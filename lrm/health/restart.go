@@ -5,22 +5,24 @@ import (
 	"pveha/lrm/action"
 )
 
-// A dead guest is only ended here. The order of the master then starts it again, with all that guards
-// a start. So the master sees no failure, and the restart policy counts none.
+// The checker only stops a dead guest. The master's standing command then starts it again, subject to all the
+// safety checks of a start. The master sees no failure, and the restart policy counts none.
 
-// Workers carry out an order at once, past the queue.
+// Workers executes a command immediately, without waiting in the queue.
 type Workers interface {
 	// FreeSlot reports whether an order for a service could begin now, and whether it would run within the round.
 	FreeSlot(sid ha.SID) (free, inline bool)
-	// Begin begins it. One that runs within the round only gets its place, and RunInline carries it out.
+	// Begin starts a command for which there is a free slot, and reports whether it could. With inline it only
+	// reserves the slot, and RunInline must follow.
 	Begin(o action.Command, inline bool) bool
 	RunInline(sid ha.SID, services map[ha.SID]ha.ServiceConfig)
-	// Fail answers the order of a service with a failure, and reports whether it was open and at rest.
+	// Fail records a failure for the master's command, unless the service has a job or a result. It reports whether
+	// it did.
 	Fail(sid ha.SID) bool
 }
 
-// stopIfDead starts the worker that ends a guest, if that has just been shown to be dead. The order
-// never waits in the queue, where its proof would grow old: a later round tries again.
+// stopIfDead starts a worker to stop a guest that has just been found dead. The command never waits in the queue,
+// where the finding would go out of date. If no worker is free, a later round tries again.
 func (c *Checker) stopIfDead(sid ha.SID, g *checked, workers Workers, publish func() bool) {
 	life, due := g.watch.Due(c.env.Monotonic())
 	if !due {
@@ -44,7 +46,7 @@ func (c *Checker) stopIfDead(sid ha.SID, g *checked, workers Workers, publish fu
 		g.watch.Postpone(g.limitedUntil)
 		return
 	}
-	// The restart is published first, so that it counts whatever becomes of this node.
+	// Publish the restart first, so that it counts against the limit even if this node fails.
 	undo := c.countRestart(sid)
 	stop := action.Command{SID: sid, State: ha.RequestStop, Timeout: "0", DeadLife: life}
 	if !publish() || !c.reconfirm(sid, g) || !workers.Begin(stop, inline) {
@@ -60,7 +62,8 @@ func (c *Checker) stopIfDead(sid ha.SID, g *checked, workers Workers, publish fu
 	}
 }
 
-// reconfirm checks all again that may have changed while the calls before took their time.
+// reconfirm rereads the manager status, refreshes the lock and checks that the restart is still due. The preceding
+// calls may have been slow.
 func (c *Checker) reconfirm(sid ha.SID, g *checked) bool {
 	if !c.round.Reload() || !c.isChecked(sid) || !c.lock.Confirm() {
 		return false
@@ -69,7 +72,7 @@ func (c *Checker) reconfirm(sid ha.SID, g *checked) bool {
 	return due
 }
 
-// HandleOutcome handles the outcome of an order that was to end a dead guest.
+// HandleOutcome reports if the stop of a dead guest was skipped or has failed.
 func (c *Checker) HandleOutcome(sid ha.SID, out action.Outcome) {
 	policy := ""
 	if g := c.guests[sid]; g != nil {

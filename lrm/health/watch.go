@@ -10,10 +10,10 @@ import (
 const (
 	// MaxGap is the longest time between two observations that counts as watched.
 	MaxGap = 45
-	// maxAge is how old the observation may be on which a guest is restarted.
+	// maxAge is the maximum age of an observation that justifies a restart.
 	maxAge = 15
-	// firstPause is the time from the first question without an answer to the next. It doubles each
-	// time, up to maxPause. A little less than a round, so that the next round asks.
+	// firstPause is the time from the first unanswered query to the next. It doubles each time, up to maxPause. It
+	// is slightly shorter than a round, so that the next round sends a query.
 	firstPause = 9
 	maxPause   = 24 * 3600
 	// retryPause is the least time between two attempts to restart a guest.
@@ -21,9 +21,10 @@ const (
 )
 
 const (
-	// deadMisses is how many questions must stay unanswered within the time without disk I/O.
+	// deadMisses is how many queries must go unanswered during the period without disk I/O.
 	deadMisses = 3
-	// sureMisses is after how many an agent is known to be silent. No freeze can begin then.
+	// sureMisses is the number of unanswered queries after which an agent counts as silent. A silent agent cannot
+	// start a file system freeze.
 	sureMisses = 2
 )
 
@@ -50,7 +51,7 @@ type Watch struct {
 	rule Rule
 
 	life          string
-	seen          ha.Epoch // the last request about which something is known; at first the begin of the watch
+	seen          ha.Epoch // the time of the last conclusive observation, or of the creation of the watch
 	finding       Finding
 	trouble       string   // why the last observation is unknown
 	confirmedDead bool     // the last observation shows that the guest is dead
@@ -97,10 +98,11 @@ func (w *Watch) Apply(rule Rule) {
 	w.rule = rule
 }
 
-// container reports whether it is checked by what the rule says, and not by QEMU. So is a unit.
+// container reports whether the service is checked by the rule's commands instead of through QEMU. That applies to
+// containers and units.
 func (w *Watch) container() bool { return w.sid.Type() == "ct" || w.sid.Type() == ha.UnitType }
 
-// Request returns what is to be found out now, or false if the rule checks nothing.
+// Request returns the next check to run, or false if the rule checks nothing.
 func (w *Watch) Request(now ha.Epoch) (Request, bool) {
 	a, q := w.agent, w.agent.silence
 	r := Request{SID: w.sid, At: now, Command: w.rule.Command, TCP: w.rule.TCP, HTTP: w.rule.HTTP, Counters: a.answered && a.misses > 0}
@@ -111,14 +113,14 @@ func (w *Watch) Request(now ha.Epoch) (Request, bool) {
 	return r, w.sid.Type() != ha.AddressType && (!w.container() || !w.rule.empty())
 }
 
-// Pause returns the time from the last of some unanswered questions to the next. It doubles, so that
-// only few pile up in the guest.
+// Pause returns the delay before the next query, after a number of unanswered ones. It doubles each time, so that
+// few queries pile up in the guest.
 func Pause(misses int, first ha.Epoch) ha.Epoch {
 	const enough = 20 // doublings
 	return min(first<<min(max(misses-1, 0), enough), maxPause)
 }
 
-// Observe takes an observation. They must come in the order of their requests.
+// Observe processes an observation. Observations must arrive in the sequence of their requests.
 func (w *Watch) Observe(o Observation, now ha.Epoch) {
 	w.confirmedDead, w.trouble = false, o.Trouble
 	if o.State == "" || [...]string{o.Command, o.TCP, o.HTTP} != w.rule.checks() || now-o.At > MaxGap {
@@ -153,8 +155,8 @@ func (w *Watch) Observe(o Observation, now ha.Epoch) {
 	}
 }
 
-// suspectFreeze notes that somebody may have begun a freeze. The agent does one command at a time, so
-// it is silent until that has ended, also if its client has left.
+// suspectFreeze records that another client may have started a file system freeze. The agent executes one command
+// at a time, so it is silent until the freeze completes, even if that client has disconnected.
 func (a *agent) suspectFreeze() {
 	a.maybeFrozen, a.silence = a.maybeFrozen || a.misses < sureMisses, nil
 }
@@ -207,14 +209,14 @@ func (w *Watch) judgeRunning(o Observation, now ha.Epoch) Finding {
 		return Finding{ha.VerdictDead, fmt.Sprintf(words.dead, w.rule.Silence)}
 	case a.frozen:
 		return Finding{ha.VerdictHeld, "its file systems are frozen"}
-	case a.misses >= sureMisses: // one is not worth a write of the status
+	case a.misses >= sureMisses: // a single miss does not justify a status write
 		return Finding{ha.VerdictSilent, words.silent}
 	}
 	return Finding{ha.VerdictWell, words.well}
 }
 
-// count counts the time without answers and disk I/O. It begins when the observation has come and ends
-// when the last was requested, so it is never longer than what was seen.
+// count measures the period without answers and disk I/O. The period runs from the arrival of the first observation
+// to the request of the last one, so it is never overestimated.
 func (w *Watch) count(o Observation, now ha.Epoch) {
 	a := &w.agent
 	if o.DiskRequests == 0 && !w.container() {
@@ -257,13 +259,16 @@ func (w *Watch) Finding(now ha.Epoch) Finding {
 	return w.finding
 }
 
-// Due reports whether the guest has just been shown to be dead, and in which life.
+// Due reports whether the guest has just been found dead and may be restarted. life identifies the run that was
+// found dead.
 func (w *Watch) Due(now ha.Epoch) (life string, due bool) {
 	return w.life, w.confirmedDead && now-w.seen <= maxAge && now >= w.notBefore
 }
 
-// RecordAttempt notes an attempt to restart the guest. If it lives on, the next needs a new proof and a pause.
+// RecordAttempt records an attempt to restart the guest. If the guest survives it, the next attempt needs a pause
+// and a new finding.
 func (w *Watch) RecordAttempt(now ha.Epoch) { w.Postpone(now + retryPause) }
 
-// Postpone makes the guest not due before a time. Its agent is spared the questions for a proof until then.
+// Postpone prevents a restart before the given time. Until then the agent gets no extra queries to confirm that it
+// is dead.
 func (w *Watch) Postpone(until ha.Epoch) { w.notBefore, w.confirmedDead = until, false }

@@ -8,8 +8,8 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// removableLocks are the locks of tasks that leave the disks of a guest as they were if they are killed. That of a
-// migration is mended with the rest of it, see package migration.
+// removableLocks are the guest locks of tasks that leave the disks intact when they are killed. The lock of a
+// migration is not among them, because package action removes it when it repairs the migration.
 var removableLocks = []string{"backup", "clone", "disk", "snapshot", "snapshot-delete"}
 
 // recordStop records that guests were stopped.
@@ -25,12 +25,13 @@ func (k *Handler) recordStop(stopped []ha.SID) {
 	k.env.SaveIsolation(k.isolated)
 }
 
-// resetDue reports whether the node has been alone for so long that it is to be reset.
+// resetDue reports whether the node has been isolated for longer than the policy allows.
 func (k *Handler) resetDue() bool {
 	return k.isolated != nil && k.isolated.ResetAt != 0 && k.env.Monotonic()-k.isolated.Uptime >= k.isolated.ResetAt-k.isolated.Since
 }
 
-// resetIfDue lets the watchdog of an overdue node run out. A node that gets quorum in time closes it again.
+// resetIfDue opens the watchdog and lets it expire if the node has been isolated for too long. A node that regains
+// quorum in time closes it again.
 func (k *Handler) resetIfDue() {
 	if _, _, armed := k.watchdog.Fed(); armed || !k.resetDue() {
 		return
@@ -42,7 +43,8 @@ func (k *Handler) resetIfDue() {
 	k.report(ha.LevelErr, "%s is still without quorum after %s, and lets its watchdog reset it", k.round.Node, k.duration())
 }
 
-// finishIsolation removes the locks that the stop has left, and tells of it. The files are current.
+// finishIsolation removes the guest locks that the stop has left behind, and reports that the node is back. The
+// local replica must be current.
 func (k *Handler) finishIsolation() {
 	for _, sid := range k.isolated.Stopped {
 		lock, err := k.env.RemoveLock(sid, removableLocks)

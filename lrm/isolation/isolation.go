@@ -1,9 +1,12 @@
-// Package isolation spares a node the reset, with `on-isolation: stop`. Fencing needs only that the managed guests
-// are gone. So shortly before the watchdog runs out, for whatever reason, the LRM stops them. With the proof that
-// they are quiet the door lets it close the watchdog, and it begins anew as after a boot.
+// Package isolation implements `on-isolation: stop`, which stops the managed guests instead of resetting the node.
 //
-// The watchdog is not updated for any of this, only after a refresh of the lock. So without the proof the node is
-// reset if and when it would have been, and the master need not know of the setting.
+// Fencing only requires that those guests are gone. So shortly before the watchdog expires, for whatever reason,
+// the LRM quiesces them: it stops them and confirms that they cannot write any more. The disarm check then allows
+// closing the watchdog, and the LRM starts over as after a boot.
+//
+// The invariant is that none of this delays the reset. The watchdog is never updated to gain time for the stop,
+// only after a refresh of the lock. If the stop fails or is too slow, the node is reset exactly when it would have
+// been without the setting. The master therefore does not need to know about it.
 package isolation
 
 import (
@@ -16,12 +19,13 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// Env is what it takes to stop guests in place of a reset.
+// Env is the environment that is needed to stop guests in place of a reset.
 type Env interface {
 	ha.Clock
 	Quorate() bool
 	EnsureCurrent() bool
-	// IsolationPolicy returns the setting, and the shortest client timeout that outlasts the failure of other nodes.
+	// IsolationPolicy returns the policy, and the shortest watchdog timeout that outlasts the stall which the
+	// failure of other nodes can cause.
 	IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch, err error)
 	// HasPerlDaemons reports whether a CRM of the Perl stack is master or may become so.
 	HasPerlDaemons() (bool, error)
@@ -29,19 +33,21 @@ type Env interface {
 	Processes() ([]ha.SID, error)
 	// LastServices returns the services as they were read last. It does not block.
 	LastServices() map[ha.SID]ha.ServiceConfig
-	// Limit makes all calls of the cluster store fail from a time on, also those that hang then. 0: never.
+	// Limit sets a deadline for all calls to the cluster store, including those in progress. Zero removes it.
 	Limit(t ha.Epoch)
-	// Killed reports whether the last life of a guest on this node has ended without finishing its writes.
+	// Killed reports whether the last run of a guest on this node ended without flushing its writes.
 	Killed(sid ha.SID) bool
-	// Silence ends the guests and all that works on them, and returns those of which it has found something. Without
-	// an error that is the proof: none of them runs, none will write, and nothing is left that could start one. It
-	// needs no cluster store, and returns by the given time, or when giveUp says so, which it asks once a second.
+	// Quiesce stops the guests and every task that works on them, and returns the guests for which it found a
+	// process. A nil error confirms that none of them runs, none will write, and nothing is left that could start
+	// one. It does not use the cluster store. It returns by the given time, or as soon as giveUp returns true,
+	// which it calls once a second.
 	Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error)
-	// Rejoin forgets what a boot would: the results of workers, and the proof that the files are current.
+	// Rejoin discards what a boot would discard: the results of workers, and the knowledge that the local replica
+	// is current.
 	Rejoin()
-	// Isolated returns the record that was kept last, also by an earlier process; nil: none.
+	// LoadIsolation returns the record that this or an earlier process saved last, or nil.
 	LoadIsolation() *ha.Isolation
-	// SaveIsolation keeps a record, or drops it.
+	// SaveIsolation saves a record. Nil deletes it.
 	SaveIsolation(record *ha.Isolation)
 	// RemoveLock removes one of these locks from a guest whose configuration is on this node, and returns it.
 	RemoveLock(sid ha.SID, locks []string) (string, error)
@@ -49,7 +55,7 @@ type Env interface {
 	AlertIsolation(subject, text string)
 }
 
-// Watchdog is the part of package protection that is needed here.
+// Watchdog is the part of selffence.Lock that the handler uses. The methods are documented there.
 type Watchdog interface {
 	Fed() (at, timeout ha.Epoch, armed bool)
 	OnFeed(fed func())
@@ -62,24 +68,24 @@ type Watchdog interface {
 	ArmForReset() error
 }
 
-// Handler has the setting, and the record of a node that is alone.
+// Handler applies the isolation policy of the local node.
 type Handler struct {
 	env      Env // nil: the node is always reset
 	round    *view.Round
 	watchdog Watchdog
 	record   history.Sink
 
-	policyRead bool // the setting is known
+	policyRead bool // the policy has been read at least once
 	policy     ha.IsolationPolicy
 	minTimeout ha.Epoch
 	noPerl     bool     // no CRM of the Perl stack can become master
 	alarm      ha.Epoch // when the guests are stopped; 0: never
-	postponed  ha.Epoch // they are not stopped before
-	stopping   bool     // that has begun, and there is no proof yet
+	postponed  ha.Epoch // the earliest time for the alarm
+	stopping   bool     // the stop has begun and is not confirmed yet
 	isolated   *ha.Isolation
 }
 
-// New returns a keeper that has not read the setting yet.
+// New returns a handler that has not read the policy yet.
 func New(env Env, round *view.Round, watchdog Watchdog, record history.Sink) *Handler {
 	k := &Handler{env: env, round: round, watchdog: watchdog, record: record}
 	if env != nil {
@@ -89,7 +95,8 @@ func New(env Env, round *view.Round, watchdog Watchdog, record history.Sink) *Ha
 	return k
 }
 
-// Update is called when a round has begun.
+// Update reads the policy, follows up on an earlier stop and sets the alarm. It is called at the start of each
+// round.
 func (k *Handler) Update() {
 	if k.env == nil {
 		return
@@ -115,7 +122,8 @@ func (k *Handler) Update() {
 	k.setAlarm()
 }
 
-// setAlarm works out when the guests have to be stopped.
+// setAlarm computes when the guests have to be stopped, and makes sure that no sleep and no call to the store lasts
+// beyond that time.
 func (k *Handler) setAlarm() {
 	fed, timeout, armed := k.watchdog.Fed()
 	alarm := max(fed+timeout-k.policy.Lead(timeout), k.postponed)
@@ -129,14 +137,15 @@ func (k *Handler) setAlarm() {
 	}
 }
 
-// postpone lets the LRM go on until a time.
+// postpone delays the alarm until the given time.
 func (k *Handler) postpone(until ha.Epoch) {
 	k.postponed = until
 	k.setAlarm()
 }
 
-// postponeIfQuorate reports whether this node is a member whose calls may hang only because other nodes have failed.
-// A short timeout is just long enough for that.
+// postponeIfQuorate delays the alarm briefly to check for quorum, and reports whether the stop should wait. The
+// calls of a quorate node may be stalled only because other nodes have failed. A short watchdog timeout barely
+// outlasts such a stall, so the alarm can fall within it.
 func (k *Handler) postponeIfQuorate(fed ha.Epoch) bool {
 	now := k.env.Monotonic()
 	if now >= fed+k.minTimeout || k.round.FenceRequested() {
@@ -146,16 +155,16 @@ func (k *Handler) postponeIfQuorate(fed ha.Epoch) bool {
 	return k.env.Quorate()
 }
 
-// clusterCheckTime is how many seconds a look at the cluster may take once the guests are due to be stopped.
+// clusterCheckTime is how many seconds a call to the cluster may take once the stop is due.
 const clusterCheckTime = 2
 
-// StopDueWithin reports whether the guests have to be stopped in so many seconds, or sooner.
+// StopDueWithin reports whether the stop has begun or is due within the given number of seconds.
 func (k *Handler) StopDueWithin(seconds ha.Epoch) bool {
 	return k.stopping || k.alarm != 0 && k.env.Monotonic()+seconds >= k.alarm
 }
 
-// StopGuests stops the guests, and reports whether the watchdog was closed. The LRM must then begin anew. If not, it
-// must do nothing else as long as Within(0) holds.
+// StopGuests tries to quiesce the guests and close the watchdog. If it returns true, the LRM must start over.
+// Otherwise the LRM must do nothing but call it again for as long as StopDueWithin(0) is true.
 func (k *Handler) StopGuests() (closed bool) {
 	if k.stopping {
 		if !k.tryRegainLock(0) {
@@ -176,7 +185,7 @@ func (k *Handler) StopGuests() (closed bool) {
 	k.round.Logf(ha.LevelWarning, "", "the watchdog runs out in %d seconds: stopping all services of this node", fed+timeout-k.env.Monotonic())
 	k.stopping = true
 	ended, err := k.env.Quiesce(guests, fed+timeout, func() bool {
-		return k.tryRegainLock(min(k.env.Monotonic()+clusterCheckTime, fed+timeout)) // the proof may come meanwhile
+		return k.tryRegainLock(min(k.env.Monotonic()+clusterCheckTime, fed+timeout)) // keep it short, as the stop may finish meanwhile
 	})
 	if k.stopping || ended != nil {
 		k.recordStop(ended)
@@ -199,8 +208,8 @@ func (k *Handler) StopGuests() (closed bool) {
 	return true
 }
 
-// tryRegainLock tries for the lock during a stop, and reports whether that has updated the watchdog. The stop is then
-// given up: a node that is back in time is not reset, whatever its guests do.
+// tryRegainLock tries to refresh the lock during a stop, and reports whether that has updated the watchdog. If so,
+// the stop is abandoned: a node that is back in time must not be reset because a guest is slow to stop.
 func (k *Handler) tryRegainLock(limit ha.Epoch) bool {
 	fed, _, _ := k.watchdog.Fed()
 	k.env.Limit(limit)
@@ -216,7 +225,7 @@ func (k *Handler) tryRegainLock(limit ha.Epoch) bool {
 	return true
 }
 
-// guests returns those that a master may count on, or soon will.
+// guests returns the sorted guests that a master may consider managed, now or soon.
 func (k *Handler) guests() []ha.SID {
 	guests := k.watchdog.Managed()
 	for sid, cfg := range k.env.LastServices() {
@@ -228,7 +237,7 @@ func (k *Handler) guests() []ha.SID {
 	return slices.Compact(guests)
 }
 
-// obstacle returns why it cannot be known that the guests are quiet before the watchdog runs out.
+// obstacle returns why the guests cannot be confirmed as quiesced before the watchdog expires at end, or nil.
 func (k *Handler) obstacle(guests []ha.SID, end ha.Epoch) error {
 	if coming := k.watchdog.Incoming(); len(coming) > 0 {
 		return fmt.Errorf("a migration may bring %s here at any moment", coming[0])

@@ -8,16 +8,16 @@ import (
 	"pveha/internal/platform"
 )
 
-// detectPerl notes whether the cluster has daemons of the Perl stack. After an error the last answer stays.
+// detectPerl records whether the cluster has Perl daemons. After an error it keeps the previous result.
 func (k *Handler) detectPerl() {
 	if perl, err := k.env.HasPerlDaemons(); err == nil {
 		k.noPerl = !perl
 	}
 }
 
-// perlObstacle returns why a stop would be less safe than a reset in a cluster with Perl daemons.
+// perlObstacle returns why a stop would be less safe than a reset in a cluster with Perl daemons, or nil.
 //
-// A Perl master takes the free lock of a node as proof that nothing runs there, even for a guest that is
+// A Perl master takes the free lock of a node as confirmation that nothing runs there, even for a guest that is
 // added to HA later. That is true after a reset. After a stop it is true only if no guest is left running.
 func (k *Handler) perlObstacle(managed []ha.SID) error {
 	if k.noPerl {

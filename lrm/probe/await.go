@@ -10,8 +10,8 @@ import (
 	"pveha/lrm/health"
 )
 
-// awaitTime is for how long after a call of PollAgent the agent is waited for: longer than two
-// rounds of the daemon.
+// awaitTime is how long the probe keeps polling an agent after a call of PollAgent. It is longer than two rounds of
+// the daemon.
 const awaitTime = 30 * time.Second
 
 // PollAgent reports whether the agent of a VM has answered since the VM's start. If not, it is asked
@@ -32,7 +32,7 @@ func (p *Probe) PollAgent(sid ha.SID) bool {
 	return false
 }
 
-// await looks at a VM after each pause, until its agent has answered or nobody waits any more.
+// await polls a VM until its agent has answered or the daemon has stopped asking.
 func (p *Probe) await(sid ha.SID) {
 	var life string
 	var misses int
@@ -56,7 +56,7 @@ func (p *Probe) await(sid ha.SID) {
 	}
 }
 
-// isAwaited reports whether the wait for an agent goes on, and forgets it if not.
+// isAwaited reports whether polling an agent should continue, and ends the wait if not.
 func (p *Probe) isAwaited(sid ha.SID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

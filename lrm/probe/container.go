@@ -16,9 +16,9 @@ import (
 	"pveha/lrm/health"
 )
 
-// launcher runs the command that is its first argument. lxc-attach ends with 1 both if the command does
-// and if it cannot attach, so the launcher first shows that it is inside. What the command prints is
-// dropped there. But the container chooses what its shell does, see [sign].
+// launcher is a shell script that runs its first argument and discards the output. lxc-attach exits with 1 both if
+// the command does and if it cannot attach, so the script first prints a line to show that it is inside. The
+// container controls its shell and may print anything, see [sign].
 const launcher = `echo; exec /bin/sh -c "$0" >/dev/null 2>&1`
 
 // examineContainer runs the command, unless the container is to be left alone.
@@ -61,8 +61,8 @@ func (p *Probe) lookAtContainer(o *health.Observation) (err error) {
 	return err
 }
 
-// runInside runs a command as `pct exec` does. It returns how it has failed, or "". After an error it is
-// not known to have run.
+// runInside runs a command as `pct exec` does, and returns how it has failed, or "". An error means that the
+// command is not known to have run.
 func (p *Probe) runInside(id, command string) (failure string, err error) {
 	limit := p.cfg.Times.Command
 	ctx, cancel := context.WithTimeout(p.ctx, limit)

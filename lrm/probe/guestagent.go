@@ -22,12 +22,12 @@ const delimiter = 0xFF
 // maxAgentBytes limits what is read from a guest, which may send anything.
 const maxAgentBytes = 256 << 10
 
-// askAgent asks whether the guest is frozen, which a frozen agent answers too. Unlike a ping it leaves
-// no line in the guest's log.
+// askAgent queries whether the guest's file systems are frozen. A frozen agent still answers this query, and unlike
+// a ping it leaves no line in the guest's log.
 //
-// The question is one short write, so the agent never has half of it. Like one of Proxmox VE it is a
-// sync and one command: if we leave before the answer, the next client can skip that. With an error,
-// [health.Silent] means only that the question was sent.
+// The request is one short write, so the agent never receives only part of it. Like those of Proxmox VE it consists
+// of a sync and one command, so the next client can skip the answer if the probe disconnects early. Together with
+// an error, [health.Silent] means only that the request was sent.
 func askAgent(socket string, id int, limit time.Duration) (health.Answer, error) {
 	deadline := time.Now().Add(limit)
 	conn, err := dial(socket, deadline)
@@ -59,7 +59,7 @@ func askAgent(socket string, id int, limit time.Duration) (health.Answer, error)
 		var answer struct{ Return, Error json.RawMessage }
 		valid := json.Unmarshal(line[at+1:], &answer) == nil
 		switch {
-		case at >= 0: // all before our own ID is for earlier clients
+		case at >= 0: // everything before our own ID was meant for earlier clients
 			synced = valid && string(answer.Return) == fmt.Sprint(id)
 		case !synced || !valid:
 		case string(answer.Return) == `"thawed"` || answer.Error != nil: // an agent that cannot freeze refuses it
@@ -70,7 +70,7 @@ func askAgent(socket string, id int, limit time.Duration) (health.Answer, error)
 	}
 }
 
-// dial connects to a socket of QEMU. That fails at once if its queue is full.
+// dial connects to the socket of a guest agent. It fails at once if the listen queue is full.
 func dial(socket string, deadline time.Time) (net.Conn, error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Net: "unix", Name: socket})
 	if err != nil {

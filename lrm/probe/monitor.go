@@ -19,16 +19,16 @@ const agentPort = "qga0"
 // maxBytes is more than a monitor sends about the disks of any VM, with their chains of snapshots.
 const maxBytes = 16 << 20
 
-// vmFacts is what QEMU says of a VM.
+// vmFacts is what QEMU reports about a VM.
 type vmFacts struct {
 	state        health.RunState
-	portOpen     bool // by a program in the guest; it stays so after a panic
+	portOpen     bool // a program in the guest has the agent's port open; still true after a panic
 	connected    bool // a client has the agent's socket
 	diskRequests uint64
 }
 
-// askMonitor asks all in one write. It waits for the greeting first, so that no command is left behind
-// if another client has the monitor.
+// askMonitor queries QEMU within one overall time limit. It waits for the greeting first, so that no command is
+// left behind if another client has the monitor.
 func askMonitor(socket string, counters bool, limit time.Duration) (vm vmFacts, err error) {
 	defer func() {
 		if timeout := net.Error(nil); errors.As(err, &timeout) && timeout.Timeout() {
@@ -55,7 +55,7 @@ func askMonitor(socket string, counters bool, limit time.Duration) (vm vmFacts, 
 	return vm, err
 }
 
-// read takes the answer to a command.
+// read parses the result of a command into vm.
 func (vm *vmFacts) read(command string, answer json.RawMessage) (err error) {
 	switch command {
 	case "query-status":

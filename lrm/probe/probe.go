@@ -16,26 +16,27 @@ const (
 	// maxVMs and maxContainers are how many are examined at once.
 	maxVMs        = 8
 	maxContainers = 16
-	// slotTime is after how long an examination no longer counts for that. It then only waits for its
-	// guest, and many that hang would keep all from being seen often enough for a verdict.
+	// slotTime is how long a check counts against those limits. After that it is only waiting for its guest. If
+	// hung checks kept their slots, no guest would be observed often enough for a verdict.
 	slotTime = time.Second
 	// censusAge is for how long the kernel's list of containers is used.
 	censusAge = 100 * time.Millisecond
 )
 
-// Times are those of the probe. A zero field is the default.
+// Times are the timeouts and intervals of the probe. A zero field means the default.
 type Times struct {
 	Monitor time.Duration // for all questions to QEMU; 2 s
 	Agent   time.Duration // for how long the agent's socket is held; 1 s
 	Command time.Duration // in a container; 10 s
-	// Pause is the time between two looks at an agent that is in use, or is waited for; 2 s.
+	// Pause is the polling interval for an agent that is in use or is being waited for; 2 s.
 	Pause time.Duration
 }
 
 // Config configures a probe.
 type Config struct {
 	Node string // the local node
-	// Files has the configurations of the guests. A read that hangs must take nothing from the daemon.
+	// Files has the configurations of the guests. It must be a separate client, so that a hung read does not affect
+	// the daemon.
 	Files guest.Files
 	Paths agent.Paths
 	// Attach is the command line of lxc-attach, without its parameters; nil is that program.
@@ -43,8 +44,7 @@ type Config struct {
 	Times  Times
 }
 
-// Probe looks into the guests of the local node. It is safe for concurrent use, and no method but Close
-// waits.
+// Probe checks the health of the local guests. It is safe for concurrent use, and only Close blocks.
 type Probe struct {
 	cfg     Config
 	ctx     context.Context
@@ -59,7 +59,7 @@ type Probe struct {
 	asking       map[ha.SID]bool // those to whose agent the probe is connected
 	observations []health.Observation
 	awaited      map[ha.SID]time.Time // agents that are asked in the background, until when
-	answered     map[ha.SID]string    // the life in which the agent of a VM has answered
+	answered     map[ha.SID]string    // the run of each VM in which its agent has answered
 	syncID       int
 	census       *agent.Census
 	censusAt     time.Time
@@ -101,7 +101,7 @@ func (p *Probe) wake() {
 	}
 }
 
-// Examine begins to look at guests. A request is dropped while the last for its guest is not done.
+// Examine starts health checks. It drops a request if the previous check of that guest is still running.
 func (p *Probe) Examine(requests []health.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,7 +123,7 @@ func (p *Probe) Examine(requests []health.Request) {
 	}
 }
 
-// Observations returns those that were made since the last call.
+// TakeObservations returns the results of the checks that have finished since the last call.
 func (p *Probe) TakeObservations() []health.Observation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -132,8 +132,9 @@ func (p *Probe) TakeObservations() []health.Observation {
 	return all
 }
 
-// occupiedLooks is how often in a row another client has to be seen at an agent. With the default pause
-// that takes six seconds. Proxmox VE stays for five at most, except to freeze, thaw, trim or shut down.
+// occupiedLooks is how many consecutive checks must find another client before an agent counts as occupied. With
+// the default pause that takes six seconds. Proxmox VE stays connected for at most five, except to freeze, thaw,
+// trim or shut down.
 const occupiedLooks = 4
 
 func (p *Probe) examine(r health.Request) health.Observation {
@@ -151,7 +152,8 @@ func (p *Probe) examine(r health.Request) health.Observation {
 	}
 }
 
-// within makes an observation as soon as there is a slot, and dates it from then. After an error nothing is known.
+// within runs a check as soon as a slot is free, and dates the observation from that moment. An error yields an
+// inconclusive observation.
 func (p *Probe) within(slots chan struct{}, r health.Request, look func(*health.Observation) error) health.Observation {
 	asked := time.Now()
 	if !p.take(slots) {
@@ -193,7 +195,7 @@ func (p *Probe) pause() bool {
 	}
 }
 
-// now returns a census that is shared by the guests of a moment.
+// now returns a recent snapshot, which concurrent checks share.
 func (p *Probe) now() *agent.Census {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 
 var errNotRunning = errors.New("it does not run")
 
-// examineVM asks QEMU, and then the agent if that disturbs nobody. anyPort allows a question on a port
-// of which QEMU cannot tell whether an agent has it open.
+// examineVM queries QEMU, and then the guest agent if that disturbs no other client. anyPort allows the query even
+// on a port for which QEMU cannot report whether an agent has it open.
 func (p *Probe) examineVM(o *health.Observation, anyPort bool) (err error) {
 	census := p.now()
 	if o.Life, err = census.Life(o.SID); err != nil {
@@ -52,14 +52,15 @@ func (p *Probe) examineVM(o *health.Observation, anyPort bool) (err error) {
 		if err == nil {
 			err = p.confirmSilence(o, monitor)
 		}
-		if err != nil { // The question stays in the guest, so it counts, but it is no proof.
+		if err != nil { // The query counts as unanswered, but cannot show that the guest is dead.
 			o.DiskRequests, o.Trouble = 0, err.Error()
 		}
 	}
 	return nil
 }
 
-// confirmSilence looks again, since much else explains silence that may have begun after the first look.
+// confirmSilence checks the VM again, because a pause, a task or a stop of the agent since the first check would
+// also explain the silence.
 func (p *Probe) confirmSilence(o *health.Observation, monitor string) error {
 	vm, err := askMonitor(monitor, true, p.cfg.Times.Monitor)
 	if err == nil {
@@ -89,8 +90,8 @@ func (p *Probe) hasSerialPort(life string) bool {
 // and fails at a higher one or at zero.
 const maxSyncID = 99
 
-// ask asks an agent, unless another task of the probe does just now. Together they would keep a third
-// client waiting for too long.
+// ask queries an agent, unless another goroutine of the probe is already doing so. Two queries in a row would keep
+// a third client waiting for too long.
 func (p *Probe) ask(sid ha.SID, socket string) (health.Answer, error) {
 	p.mu.Lock()
 	p.syncID = p.syncID%maxSyncID + 1

@@ -12,15 +12,15 @@ import (
 // SysClassNet has an entry for each network interface.
 const SysClassNet = "/sys/class/net"
 
-// MaxBridges is the most bridges that a node lists, so that its status stays small.
+// MaxBridges limits the number of bridges that a node lists, so that its status stays small.
 const MaxBridges = 512
 
 // guestInterfaces are the interfaces that Proxmox VE makes for a guest, and removes with it.
 var guestInterfaces = regexp.MustCompile(`^(tap|veth|fwbr|fwln|fwpr)[0-9]+[iop][0-9]+p?$`)
 
-// ListBridges returns the interfaces to which a guest may be connected, sorted. Proxmox VE takes any that
-// is no Linux bridge for one of Open vSwitch, so only those that are known to be something else are
-// left out. It returns nil if dir cannot be read, or there are more than [MaxBridges].
+// ListBridges returns the sorted interfaces to which a guest may be connected. Proxmox VE treats every interface
+// that is not a Linux bridge as an Open vSwitch bridge, so only interfaces that are known to be something else are
+// left out. It returns nil if dir cannot be read or has more than [MaxBridges].
 func ListBridges(dir string) []string {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

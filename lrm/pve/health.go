@@ -6,9 +6,9 @@ import (
 	"pveha/lrm/health"
 )
 
-// Probe looks into the guests of the local node, in the background. *probe.Probe does.
+// Probe checks the health of local guests in the background. *probe.Probe implements it.
 type Probe interface {
-	// PollAgent, Examine and Observations are those of [lrm.HealthProber].
+	// PollAgent, Examine and TakeObservations are described at [lrm.HealthProber].
 	PollAgent(sid ha.SID) bool
 	Examine(requests []health.Request)
 	TakeObservations() []health.Observation
@@ -72,7 +72,7 @@ func (l *LRM) alert(kind, subject, text string) {
 	})
 }
 
-// Close ends all waits and calls, and then the notifications.
+// Close cancels all waits and calls, and then closes the notification queue.
 func (l *LRM) Close() {
 	l.Node.Close()
 	l.logging.Wait()

@@ -16,9 +16,9 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Quiescer ends the services of the node without the cluster store. *quiet.Quiescer does.
+// Quiescer stops the services of the node without using the cluster store. quiesce.Quiescer implements it.
 type Quiescer interface {
-	// Killed and Silence are those of [isolation.Env].
+	// Killed and Quiesce are described at [isolation.Env].
 	Killed(sid ha.SID) bool
 	Quiesce(ctx context.Context, services []ha.SID) (ended []ha.SID, err error)
 }
@@ -46,7 +46,8 @@ func (i Isolation) IsolationPolicy() (policy ha.IsolationPolicy, least ha.Epoch,
 // Killed implements [isolation.Env].
 func (i Isolation) Killed(sid ha.SID) bool { return i.Quiescer.Killed(sid) }
 
-// Silence implements [isolation.Env]. It returns a little early, so that the reason of a reset is recorded.
+// Quiesce implements [isolation.Env]. It returns slightly early, so that the reason for a reset can still be
+// recorded.
 func (i Isolation) Quiesce(guests []ha.SID, by ha.Epoch, giveUp func() bool) (ended []ha.SID, err error) {
 	const early = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(by)*time.Second-i.Boot()-early)

@@ -8,11 +8,12 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// TakeAgentLock takes the lock of the local node, or refreshes it.
+// TakeAgentLock takes or refreshes the lock of the local node.
 //
-// After a reset it takes over the old lock, for whose expiry the Perl LRM waits. If no other node sees
-// that, a Perl master gets the lock too early. So where there may be one, the first time is repeated: a node
-// that cannot send does not get the token again.
+// After a reset it takes over the node's old lock, whereas the Perl LRM waits for it to expire. If that refresh
+// reached no other node, a Perl master would obtain the lock too early. In a cluster that may have Perl daemons,
+// the first refresh is therefore repeated. The second one can only succeed if the first was sent, because a node
+// that cannot send does not get the corosync token again.
 func (l *LRM) TakeAgentLock() bool {
 	got := l.agent.Take()
 	if got && !l.hadLock && l.mayHavePerlDaemons() {
@@ -23,7 +24,7 @@ func (l *LRM) TakeAgentLock() bool {
 	return got
 }
 
-// mayHavePerlDaemons is true if HasPerlDaemons is, or fails.
+// mayHavePerlDaemons is like HasPerlDaemons, but returns true after an error.
 func (l *LRM) mayHavePerlDaemons() bool {
 	perl, err := l.HasPerlDaemons()
 	return perl || err != nil

@@ -19,13 +19,14 @@ const RunDir = "/run/pve-ha-lrm"
 
 const (
 	programName = "pve-ha-lrm"
-	// stopWait is that of the Perl stack. A stop waits for guests that shut down or move away.
+	// stopWait is the stop timeout of the daemon, as in the Perl stack. It allows for guests that shut down or
+	// migrate.
 	stopWait = time.Hour
-	// workerVerb is the command that carries out an order in its own process.
+	// workerVerb is the subcommand that runs a worker.
 	workerVerb = "worker"
 )
 
-// ProgramConfig is what differs between the stores and their services.
+// ProgramConfig holds what differs between the LRM for Proxmox VE and the LRM for etcd.
 type ProgramConfig struct {
 	Store func() (launch.Cluster, error) // see [launch.Program]
 	// Open completes the configuration of the daemon's environment, which has the node and the workers.
@@ -34,16 +35,16 @@ type ProgramConfig struct {
 	Agent func(c launch.Cluster, o action.Command, log func(ha.Entry)) action.Agent
 }
 
-// Services is what the daemon has for its kind of services.
+// Services holds the daemon's components that depend on the kind of service.
 type Services struct {
 	Agent    action.Agent
 	Quiescer Quiescer // nil: a node that is cut off is always reset
 	Start    func()   // is called before the first round
-	Reload   func()   // nil: nothing
+	Reload   func()   // may be nil
 	Close    func()
 }
 
-// Program returns the program.
+// Program assembles the program pve-ha-lrm: the daemon and its worker subcommand.
 func Program(c ProgramConfig) launch.Program {
 	p := launch.Program{Name: programName, StopWait: stopWait, Store: c.Store, Open: c.open}
 	p.Verbs = map[string]func([]string) int{workerVerb: func(args []string) int { return c.runWorker(p.OpenStore, args) }}
@@ -55,7 +56,7 @@ func (c ProgramConfig) open(cfg node.Config) (launch.Parts, error) {
 	if err != nil {
 		return launch.Parts{}, fmt.Errorf("cannot start workers: %w", err)
 	}
-	// The file may have another name, and act by the one that it is called with.
+	// The executable may be a multi-call binary with another name, which chooses its role by argv[0].
 	pool, err := worker.Open(worker.Config{Dir: RunDir, Command: []string{program, workerVerb}, Name: calledBy(program), Log: cfg.Log})
 	if err != nil {
 		return launch.Parts{}, err
@@ -80,7 +81,7 @@ func (c ProgramConfig) open(cfg node.Config) (launch.Parts, error) {
 			return lrm.New(env, services.Agent, own)
 		},
 		Reload: services.Reload,
-		Close: func() { // workers go on
+		Close: func() { // workers keep running
 			services.Close()
 			_ = pool.Close()
 		},

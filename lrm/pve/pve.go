@@ -1,5 +1,5 @@
-// Package pve is the environment of the LRM on a node of a Proxmox VE cluster. It
-// implements lrm.Env over package node.
+// Package pve implements lrm.Env for a real node on top of package node, and assembles the daemon and its workers
+// into a program ([Program]). The LRM for etcd uses it too, with another store and other services.
 package pve
 
 import (
@@ -22,11 +22,11 @@ type Config struct {
 	Workers Workers
 	// Guests watches running guests. Nil: it is not known whether a guest runs.
 	Guests Guests
-	// Probe looks into guests. Nil: nothing is known of their insides.
+	// Probe runs health checks. If it is nil, the health of guests is unknown.
 	Probe Probe
-	// Notify says how people are notified of dead guests.
+	// Notify configures notifications to the administrator.
 	Notify notify.Config
-	// Bridges returns those of the node, for its status. Nil: they are not known.
+	// Bridges lists the node's network bridges for its status. It may be nil.
 	Bridges func() []string
 	// SystemBus is the address of systemd's D-Bus; "" is the default.
 	SystemBus string
@@ -44,7 +44,7 @@ type Workers interface {
 	Changed() <-chan struct{}
 }
 
-// Guests watches guests of the local node; *agent.Watcher does.
+// Guests watches the guests of the local node. *agent.Watcher implements it.
 type Guests interface {
 	// Alive reports whether a guest runs, and whether that is known.
 	Alive(sid ha.SID) (alive, known bool)
@@ -67,7 +67,7 @@ type LRM struct {
 	probe          Probe
 	bridges        func() []string
 	systemd        *systemd.Manager
-	hadLock        bool // at any time since the start of this process
+	hadLock        bool // this process has held the lock before
 	unacknowledged bool // results of workers are not in the status file yet
 
 	notifications *notify.Queue

@@ -8,18 +8,18 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// WriteLRMStatus replaces the status of the local LRM. It contains the results of the
-// workers, which may delete them now.
+// WriteLRMStatus replaces the status of the local LRM. Once the results of workers are written, their records are
+// deleted.
 func (l *LRM) WriteLRMStatus(s *ha.LRMStatus) error {
 	full := *s
-	if dc, err := l.Datacenter(); err == nil { // the key is only shown to people
+	if dc, err := l.Datacenter(); err == nil { // the key is only informational
 		full.HardwareFencing = dc.Fencing.UsesDevices()
 	}
 	if l.bridges != nil {
 		full.Bridges = l.bridges()
 	}
 	text := full.Encode()
-	if len(text) > ha.MaxStatusSize { // the results come first
+	if len(text) > ha.MaxStatusSize { // drop the optional keys rather than results
 		text = s.Encode()
 	}
 	defer l.MayHang("the write of the LRM's status")()

@@ -11,7 +11,7 @@ import (
 	"pveha/lrm/worker"
 )
 
-// journalFlushTimeout is how long a worker that has ended waits for the journal.
+// journalFlushTimeout is how long a finished worker waits for its log messages to be written.
 const journalFlushTimeout = 5 * time.Second
 
 // runWorker is the main function of a worker. It carries out the order in the record that the

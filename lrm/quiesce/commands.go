@@ -18,8 +18,8 @@ import (
 // The rest needs no handling. pvescheduler, vzdump and qmrestore do their backups and restores in tasks. `qm mtunnel`
 // can only resume a QEMU that exists. `qm cleanup` restarts a VM only through the API, which checks for quorum.
 
-// harmlessCommands are those of qm and pct that only read, or need a guest that runs. Monitoring scripts call them in
-// loops, and each new process that had to be ended would delay the proof.
+// harmlessCommands are the subcommands of qm and pct that only read, or that need a running guest. Monitoring
+// scripts call them in loops, and having to kill each new process would delay the confirmation.
 var harmlessCommands = []string{
 	"status", "config", "pending", "listsnapshot", "showcmd", "wait",
 	"agent", "guest", "monitor", "terminal", "vncproxy", "console", "enter", "exec",

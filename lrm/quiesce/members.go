@@ -15,19 +15,19 @@ import (
 	"pveha/internal/process"
 )
 
-// role is what a process is to its guest, and so how it is ended.
+// role is the relation of a process to a guest. It determines how the process is stopped.
 type role int
 
 const (
-	roleQEMU      role = iota + 1 // by its monitor
-	roleHelper                    // of a VM, such as swtpm and virtiofsd: by SIGTERM, after the QEMU
-	roleContainer                 // of a container, its monitor or its unit: by SIGKILL
-	roleActor                     // a worker, a task, or a child of one: by SIGKILL
-	roleSpared                    // cleans up after a VM, and starts none: not at all
-	roleUnrelated                 // a task that leaves the managed guests alone, or a child of one: not at all
+	roleQEMU      role = iota + 1 // the QEMU of a VM, stopped through its monitor
+	roleHelper                    // a helper such as swtpm or virtiofsd, which gets SIGTERM after QEMU has exited
+	roleContainer                 // a process of a container, its monitor or its unit, which gets SIGKILL
+	roleActor                     // a worker, a task or a child of one, which gets SIGKILL
+	roleSpared                    // cleans up after a VM and starts none, so it is left alone
+	roleUnrelated                 // a task that does not touch managed guests, or a child of one; left alone
 )
 
-// identity names a process even after its ID was used again.
+// identity identifies a process even if its PID is reused.
 type identity struct {
 	pid   int
 	start uint64
@@ -47,7 +47,7 @@ func (m *member) compare(o *member) int {
 	return cmp.Or(cmp.Compare(m.role, o.role), cmp.Compare(m.sid, o.sid), cmp.Compare(m.pid, o.pid))
 }
 
-// describe says why a member that is alive prevents the proof.
+// describe returns the message for a member that has not exited.
 func (m *member) describe(q *quit) string {
 	if m.role == roleQEMU && q != nil {
 		return fmt.Sprintf("%s has not flushed its disks and ended; its storage may hang", m.sid)
@@ -66,8 +66,8 @@ var (
 	backupLog      = regexp.MustCompile(`/vzdump/(?:qemu|lxc)-(\d+)\.log$`)
 )
 
-// classify sets the guest and the role of a process, as far as the process itself tells them. The control group of a
-// container comes first, since its processes can call themselves what they like.
+// classify derives the guest and the role of a process from its control group and command line. It checks for a
+// container's control group first, because processes in a container can choose any command line.
 func (r *run) classify(m *member, group string, args []string) {
 	id := func(pattern *regexp.Regexp, text string) string {
 		if match := pattern.FindStringSubmatch(text); match != nil {
@@ -128,7 +128,7 @@ func (r *run) manages(sid ha.SID) bool {
 	return found
 }
 
-// look adds the processes that belong to the guests to the members.
+// look scans all processes and adds those that belong to the guests to the members.
 func (r *run) look() error {
 	all, err := r.processes()
 	if err == nil {
@@ -155,7 +155,7 @@ func (r *run) look() error {
 	return nil
 }
 
-// processes returns all of them but this one.
+// processes classifies all processes except the calling one.
 func (r *run) processes() (map[int]*member, error) {
 	pids, err := r.proc().List()
 	if err != nil {
@@ -177,7 +177,7 @@ func (r *run) processes() (map[int]*member, error) {
 	return all, nil
 }
 
-// addLockHolders makes each process an actor that has a lock of a guest, or waits for it.
+// addLockHolders marks every process that holds or waits for a lock file of a guest as an actor.
 func (r *run) addLockHolders(all map[int]*member) error {
 	held := map[string]ha.SID{}
 	for _, sid := range r.guests {
@@ -205,9 +205,9 @@ func (r *run) addLockHolders(all map[int]*member) error {
 	return nil
 }
 
-// addOrphans makes each process an actor that is in the process group or session of one. Every task leads one of the
-// two (fork_worker). This finds the children that have lost their parent: one that a hook script has left in the
-// background, and one that the task has forked between the last look and its kill.
+// addOrphans marks every process in the process group or session of an actor as an actor too. Each task leads one
+// of the two (see fork_worker). This finds children that have lost their parent, such as one that a hook script has
+// left in the background, or one that a task forked between the last scan and its kill.
 func (r *run) addOrphans(all map[int]*member) {
 	actors := map[int]*member{}
 	for _, m := range r.members {
@@ -237,7 +237,7 @@ func inherit(all map[int]*member, m *member) {
 	}
 }
 
-// add makes a process a member. One that was a member may have become a QEMU since.
+// add makes a process a member. An existing member is updated if it has since executed QEMU.
 func (r *run) add(m *member) error {
 	if m.role == roleContainer {
 		if err := r.volumes.note(r.proc(), m.pid, m.sid); err != nil {
@@ -256,7 +256,7 @@ func (r *run) add(m *member) error {
 	} else if err != nil {
 		return err
 	}
-	if now, err := r.proc().State(m.pid); err != nil || now.Start != m.start { // the ID was used again
+	if now, err := r.proc().State(m.pid); err != nil || now.Start != m.start { // the PID was reused
 		return errors.Join(err, m.handle.Close())
 	}
 	r.members[m.identity] = m

@@ -1,14 +1,18 @@
-// Package quiesce ends guests without the API and without the cluster file system, and proves that they write no more.
-// The LRM needs that to close its watchdog in place of a reset, see package isolation.
+// Package quiesce stops guests without the Proxmox VE API and without the cluster file system, and confirms that
+// they can no longer write. The LRM needs that confirmation to close its watchdog instead of being reset, see
+// package isolation.
 //
-// An ended process is not the end of its writes, and a pause is no proof. So the proof has these parts:
+// The master will start these guests elsewhere, so a single late write could corrupt their disks. Writes can
+// outlive the process that issued them, and no fixed delay is long enough if the storage hangs. The guests
+// therefore count as quiesced only if all of the following holds:
 //
-//   - Every process that belongs to a guest has ended: its workers and tasks, and the container with its monitor.
-//   - So has every task that could start a guest or mount its volumes, see [MustEndTask].
-//   - Each QEMU has finished the requests of its disks before it ended. Those of io_uring would outlive it.
+//   - Every process that belongs to a guest has exited, including workers, tasks and the monitor of a container.
+//   - Every task that could start a guest or mount its volumes has exited, see [MustEndTask].
+//   - Each QEMU has completed its disk requests before exiting. Requests submitted through io_uring would otherwise
+//     outlive it.
 //   - systemd is not about to start a container.
-//   - No volume of a container is mounted, in any namespace.
-//   - After all that, the kernel has written its page cache.
+//   - No volume of a container is mounted in any namespace.
+//   - After all that, the kernel has flushed its page cache.
 package quiesce
 
 import (
@@ -26,36 +30,39 @@ import (
 	"pveha/internal/process"
 )
 
-// lookPause is the time between two looks at the processes.
+// lookPause is the time between two scans of the processes.
 const lookPause = 50 * time.Millisecond
 
-// Guests is what is known of guests elsewhere; package agent has it.
+// Guests has the operations on single guests. agent.Watcher implements it.
 type Guests interface {
-	// Killed reports whether the last QEMU of a VM has ended without its own clean-up. The LRM asks that.
+	// Killed reports whether the last QEMU process of a VM exited without cleaning up. It is passed through to the
+	// LRM.
 	Killed(sid ha.SID) bool
-	// Quit stops a VM, waits until its disks are drained and flushed, and tells it to end.
+	// Quit pauses a VM, waits until its disks are drained and flushed, and makes QEMU exit.
 	Quit(sid ha.SID) error
 	// HeldLocks returns the lock files of a guest that a process holds.
 	HeldLocks(sid ha.SID) ([]string, error)
 	// Disown keeps a container from starting again by itself, and reports whether systemd still works on it.
 	Disown(ctx context.Context, sid ha.SID) (busy bool, err error)
-	// Recheck makes the end of a guest known at once. An LRM that still took it for running would open its watchdog again.
+	// Recheck makes the LRM see at once that a guest has stopped. If it still considered the guest running, it
+	// would open its watchdog again.
 	Recheck(sid ha.SID)
 }
 
-// Quiescer ends guests.
+// Quiescer stops guests and confirms that they no longer write.
 type Quiescer struct {
 	Guests
 	// Action is the path of the program through which workers call the API.
 	Action string
-	// Proc and Dev are the folders of that name; "" is the real one.
+	// Proc and Dev replace /proc and /dev unless they are empty.
 	Proc, Dev string
 	// Sync waits until the page cache is written; nil is sync(2).
 	Sync func()
 }
 
-// Silence ends the guests, and returns those that had a process. A nil error is the proof. It returns when the
-// context ends, even if a system call hangs. A VM that was told to stop is still ended then, as it would stay paused.
+// Quiesce stops the guests and returns those that had a process. A nil error confirms that they are quiesced. It
+// returns when the context is done, even if a system call hangs. A VM whose stop has begun is still terminated
+// after that, because it would otherwise stay paused.
 func (s Quiescer) Quiesce(ctx context.Context, guests []ha.SID) ([]ha.SID, error) {
 	r := &run{Quiescer: s, guests: slices.Sorted(slices.Values(guests)), members: map[identity]*member{}, quits: map[ha.SID]*quit{}}
 	r.awaits("the processes could not be listed")
@@ -78,7 +85,7 @@ func (s Quiescer) Quiesce(ctx context.Context, guests []ha.SID) ([]ha.SID, error
 	}
 }
 
-// run is one call of Silence.
+// run is the state of one call of Quiesce.
 type run struct {
 	Quiescer
 	guests []ha.SID // sorted
@@ -89,13 +96,13 @@ type run struct {
 	progress atomic.Pointer[progress]
 }
 
-// progress is how far a run is.
+// progress is what Quiesce returns if it is interrupted.
 type progress struct {
 	found   []ha.SID
-	missing string // for the proof
+	missing string // the condition that is not met yet
 }
 
-// quit is the stop of a QEMU by its monitor.
+// quit is an attempt to stop a QEMU process through its monitor.
 type quit struct {
 	done chan struct{}
 	err  error
@@ -128,9 +135,10 @@ func (r *run) silence(ctx context.Context) error {
 	return nil
 }
 
-// step ends what it finds, and returns what is still missing for the proof. After an error there can be none.
+// step stops the processes that it finds, and returns a condition that is not met yet, or "". An error means that
+// the guests cannot be confirmed as quiesced at all.
 func (r *run) step(ctx context.Context) (missing string, err error) {
-	settled := len(r.alive()) == 0 // else one that ends during the look may have left a child that is not seen
+	settled := len(r.alive()) == 0 // a process that exits during the scan may leave an unseen child
 	known := len(r.members)
 	if err := r.look(); err != nil || ctx.Err() != nil {
 		return r.progress.Load().missing, err
@@ -182,7 +190,7 @@ func (r *run) quit(m *member) {
 	}
 	q := &quit{done: make(chan struct{})}
 	r.quits[m.sid] = q
-	sid, handle := m.sid, m.handle // each look writes to the member again
+	sid, handle := m.sid, m.handle // copied, because later scans modify the member
 	go func() {
 		defer close(q.done)
 		for q.err = r.Quit(sid); q.err != nil; q.err = r.Quit(sid) {
@@ -204,7 +212,7 @@ func (q *quit) failure() error {
 	}
 }
 
-// alive returns the members that have not ended, with all their threads. QEMUs come first.
+// alive returns the members that still have a thread, QEMU processes first.
 func (r *run) alive() []*member {
 	all := slices.DeleteFunc(slices.Collect(maps.Values(r.members)), func(m *member) bool { return m.handle.Ended() })
 	slices.SortFunc(all, (*member).compare)

@@ -8,18 +8,18 @@ import (
 	"pveha/internal/ha"
 )
 
-// Proxmox VE checks for quorum when a task begins, or when it writes a lock into a guest's configuration. It does not
-// check again. A task that is past that point can start the guest or mount its volumes at any later time, even
-// after the master has recovered the guest on another node. A reset would have ended the task, so the stop has to.
+// Proxmox VE checks for quorum when a task begins, or when it writes a lock into a guest's configuration, and never
+// again. A task that is past that point can start the guest or mount its volumes at any later time, even after the
+// master has recovered the guest on another node. A reset would have killed the task, so the stop must do the same.
 //
-// The rule is that a task is ended unless it is known to leave the managed guests alone. A type that a later
-// release or another package adds is therefore ended too.
+// A task is killed unless it is known not to touch the managed guests. That includes any type of task that a later
+// release or another package adds.
 
 // taskScope says which guests the tasks of one type can start or write to.
 type taskScope int
 
 const (
-	anyGuest    taskScope = iota // the title does not tell; this is also the scope of unknown types
+	anyGuest    taskScope = iota // the title does not show which; also the scope of unknown types
 	namedGuests                  // only those in the ID of the task; any, if the ID names none
 	volumeOwner                  // the ID is GUEST@STORAGE, or else the volume belongs to no guest
 	noGuest
@@ -92,8 +92,9 @@ var (
 	reassignment = regexp.MustCompile(`^(\d+)-\w+>(\d+)-\w+$`)
 )
 
-// MustEndTask reports whether the process with this title is a task of Proxmox VE that has to end before the watchdog
-// is closed over the managed guests. A title has the form "task UPID:node1:0000A1B2:0001C3D4:6950AA00:vzdump::root@pam:".
+// MustEndTask reports whether the process with this title is a Proxmox VE task that must be killed before the
+// managed guests count as quiesced. A title has the form "task
+// UPID:node1:0000A1B2:0001C3D4:6950AA00:vzdump::root@pam:".
 func MustEndTask(title string, managed []ha.SID) bool {
 	_, end := judgeTask(title, managed)
 	return end
@@ -103,11 +104,11 @@ func MustEndTask(title string, managed []ha.SID) bool {
 func judgeTask(title string, managed []ha.SID) (sid ha.SID, end bool) {
 	match := taskTitle.FindStringSubmatch(title)
 	if match == nil {
-		return "", strings.HasPrefix(title, taskPrefix) // Perl truncates a title for which it has no room
+		return "", strings.HasPrefix(title, taskPrefix) // Perl truncates a title that is too long
 	}
 	scope, known := scopeOf(match[1])
 	if !known {
-		return "", true // its ID may be a number and yet no guest
+		return "", true // a numeric ID of an unknown type need not be a guest
 	}
 	ids := guestIDs(scope, match[2])
 	if sid := firstManaged(ids, managed); sid != "" {

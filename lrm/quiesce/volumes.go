@@ -18,8 +18,8 @@ import (
 	"pveha/internal/process"
 )
 
-// volumes has the devices that containers had mounted, as MAJOR:MINOR. A file system goes on writing to its device
-// without any process, as long as it is mounted anywhere.
+// volumes records the block devices that containers had mounted, as MAJOR:MINOR. A file system can keep writing to
+// its device without any process, for as long as it is mounted anywhere.
 type volumes struct {
 	devices    map[string]ha.SID // "" if it is not known whose volume a task had mounted
 	namespaces map[string]bool   // whose mounts were read
@@ -28,7 +28,7 @@ type volumes struct {
 // mount is a line of proc_pid_mountinfo(5).
 type mount struct{ device, point string }
 
-// mounts returns those of a process that have a block device.
+// mounts returns the mounts of block devices that a process sees.
 func mounts(proc process.Table, pid int) ([]mount, error) {
 	text, err := proc.Read(pid, "mountinfo")
 	if errors.Is(err, unix.EINVAL) { // it is ending, and has left its namespace
@@ -63,9 +63,9 @@ func (v *volumes) note(proc process.Table, pid int, sid ha.SID) error {
 	return err
 }
 
-// noteTaskMounts adds the devices that were mounted for a backup or a copy. The container may be stopped, and then no
-// process of it shows them. A task mounts them in a namespace of its own, which normally ends with the task. Any other
-// process in that namespace keeps it, so all are searched but those of the tasks that go on.
+// noteTaskMounts adds the devices that were mounted for a backup or a copy. If the container is stopped, none of
+// its processes shows them. A task mounts them in its own namespace, which normally disappears with the task. Any
+// other process in that namespace keeps it alive, so all namespaces are searched except those of unrelated tasks.
 func (v *volumes) noteTaskMounts(proc process.Table, all map[int]*member) error {
 	v.init()
 	skip := map[string]bool{}
@@ -104,7 +104,7 @@ var (
 	mountedByTask = regexp.MustCompile(`^(?:/mnt/vzsnap0|/var/lib/lxc/\d+/\.copy-volume-\d)(?:/|$)`)
 )
 
-// mounted says which volume is still mounted, or returns "". The node's own file systems may stay.
+// mounted describes a volume that is still mounted, or returns "". The node's own file systems do not count.
 func (v *volumes) mounted(proc process.Table, dev string, guests []ha.SID) (string, error) {
 	own, err := mounts(proc, 1)
 	if err != nil {
@@ -126,7 +126,7 @@ func (v *volumes) mounted(proc process.Table, dev string, guests []ha.SID) (stri
 	return "", nil
 }
 
-// claimed reports whether a file system has a block device. The kernel then refuses O_EXCL, see open(2).
+// claimed reports whether a block device is in use by a file system. The kernel then refuses O_EXCL, see open(2).
 func claimed(dev, device string) (bool, error) {
 	f, err := os.OpenFile(filepath.Join(dev, "block", device), os.O_RDONLY|os.O_EXCL, 0)
 	switch {
@@ -135,7 +135,7 @@ func claimed(dev, device string) (bool, error) {
 	case errors.Is(err, unix.EBUSY):
 		return true, nil
 	case errors.Is(err, unix.ENXIO), errors.Is(err, fs.ErrNotExist):
-		_, err := os.Stat("/sys/dev/block/" + device) // without its link, a device must be gone
+		_, err := os.Stat("/sys/dev/block/" + device) // a device that cannot be opened counts as free only if it is gone
 		return err == nil, nil
 	}
 	return false, err

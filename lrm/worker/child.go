@@ -18,11 +18,9 @@ import (
 // after the standard ones.
 const lockDescriptor = 3
 
-// Child is the main function of a child. It carries out the order in the record that its
-// command line names, and writes the result there. It returns the exit code of the process:
-// 0 if the result was written.
-//
-// run carries out the order, and log logs its error.
+// Child is the main function of a worker process. It passes the job in recordFile to run, and writes the result
+// back into the record. Errors of the job go to log. It returns the exit code of the process, which is 0 if the
+// result was written.
 func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) int {
 	spare := inheritSpare()
 	r, lock, err := begin(recordFile, spare)
@@ -41,7 +39,7 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 
 	job := r.Job
 	if r.Unfiled != "" && job.Order.State == ha.Started {
-		// A guest has its own files there. One that runs without them could be taken for stopped.
+		// Do not start a guest while /run is full. Without its PID file, a running guest would look stopped.
 		job.Order.Lost = true
 	}
 	outcome := run(job)
@@ -60,7 +58,7 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 	return 0
 }
 
-// begin reads a record and enters this process as the one that carries out its order.
+// begin reads a record and registers this process as its worker.
 func begin(recordFile string, spare *os.File) (r record, lock *os.File, err error) {
 	if spare != nil {
 		r, err = readSpare(spare)
@@ -88,7 +86,8 @@ func begin(recordFile string, spare *os.File) (r record, lock *os.File, err erro
 	return r, lock, err
 }
 
-// store writes the record. Once the folder has been full, it writes the spare one, if there is one.
+// store writes the record. Once the file system has been found full, it writes the spare record instead, if there
+// is one.
 func (r *record) store(file string, spare *os.File) error {
 	if r.Unfiled == "" {
 		err := r.write(file)

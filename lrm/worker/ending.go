@@ -154,7 +154,8 @@ func hold(r record) *process.Handle {
 	return child
 }
 
-// know records the child of an adopted order, so that Close can end the waiting for it.
+// know stores the handle of an adopted child, so that Close can interrupt the wait for it. It closes the handle and
+// returns false if the pool is closed or already has one.
 func (p *Pool) know(o *order, child *process.Handle) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -190,8 +191,7 @@ func (p *Pool) finish(o *order, waited error) {
 	p.notify()
 }
 
-// outcome returns the result that the child has written, or else an error that tells how
-// the child ended.
+// outcome returns the result that the child has written. If there is none, it logs and returns how the child died.
 func (p *Pool) outcome(o *order, waited error) action.Outcome {
 	if r := o.record.Result; r != nil {
 		return r.outcome()

@@ -41,7 +41,7 @@ func tryLock(f *os.File) error {
 	}
 }
 
-// acted reports whether a child acts on a guest.
+// acted reports whether a child holds the lock of a guest.
 func acted(dir string, sid ha.SID) (bool, error) {
 	f, err := lockGuest(dir, sid)
 	if errors.Is(err, ErrBusy) {

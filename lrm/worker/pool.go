@@ -23,9 +23,9 @@ var ErrBusy = platform.NewError("another action on the {guest} still runs")
 
 // Config configures a pool.
 type Config struct {
-	Dir     string         // folder of the state, /run/pve-ha-lrm
+	Dir     string         // the state directory, /run/pve-ha-lrm
 	Command []string       // starts a child; the name of its record is appended
-	Name    string         // what a child is called by, its argv[0]; "": the path of its program
+	Name    string         // argv[0] of a child; "" means the path of its program
 	Log     func(ha.Entry) // logs errors of children and of files in the folder
 }
 
@@ -50,7 +50,7 @@ type Pool struct {
 	told   []int             // numbers of orders whose results Finished has returned
 }
 
-// order is an order that runs, or whose result Finished has not returned yet.
+// order is a job that is running, or whose result Finished has not returned yet.
 type order struct {
 	number  int
 	record  record

@@ -22,7 +22,7 @@ type record struct {
 	PID    int     `json:",omitempty"` // of the child, once it has begun
 	Start  uint64  `json:",omitempty"` // of that process, see process.State
 	Result *result `json:",omitempty"` // once it has ended
-	// Unfiled is why the order has only a spare record, and no file.
+	// Unfiled is the error that prevented writing the file. If it is set, only the spare record is valid.
 	Unfiled string `json:",omitempty"`
 }
 
@@ -126,8 +126,8 @@ func (r record) writePending(file string) error {
 	return err
 }
 
-// create makes the record of a new order. It returns its number: the lowest free one,
-// starting at number, also with an error.
+// create writes the record of a new command under the lowest free number, starting at number. It returns that
+// number even after an error.
 func (r record) create(dir string, number int) (int, error) {
 	for ; ; number++ {
 		file := recordFile(dir, number)

@@ -13,18 +13,19 @@ import (
 	"pveha/internal/ownfile"
 )
 
-// The folder of the records may be full. Guests must still be stopped and moved away then, and a
-// result must not be lost. So daemon and child share a spare record in memory. It does not outlive
-// the daemon: the next one finds only the lock of the guest, and looks at the guest again.
+// The file system of the records may be full. Guests must still be stopped and migrated then, and no result may be
+// lost. The daemon and the child therefore share a spare record in memory. It does not survive a restart of the
+// daemon: the next one finds only the lock of the guest, and checks the guest again.
 
 const (
 	// spareDescriptor is the descriptor with which a child gets the spare record.
 	spareDescriptor = lockDescriptor + 1
-	// spareVariable tells a child that it has one. A daemon of an earlier release gives none.
+	// spareVariable is set in a child's environment if it has a spare record. Daemons of earlier releases provide
+	// none.
 	spareVariable = "PVE_HA_SPARE_RECORD"
 )
 
-// isFull reports whether an error means that a file system has no room.
+// isFull reports whether an error means that a file system is out of space.
 func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // newSpare returns a file in memory with a record.
@@ -50,7 +51,8 @@ func inheritSpare() *os.File {
 	return os.NewFile(spareDescriptor, "spare record")
 }
 
-// writeSpare replaces a spare record. That is not atomic, so it is read only after the end of its writer.
+// writeSpare replaces a spare record. The write is not atomic, so the record must not be read while its writer is
+// at work.
 func (r record) writeSpare(f *os.File) error {
 	data, err := json.Marshal(r)
 	if err == nil {

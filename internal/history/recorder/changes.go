@@ -11,9 +11,8 @@ import (
 	"pveha/internal/history"
 )
 
-// This file turns what a node reads of the cluster into events for the history. It is told
-// the content of files, compares it with the last, and does no I/O. What is written again without a
-// change gives no event.
+// This file turns the cluster files into history events by comparing each version with the previous one. It does no
+// I/O. A file that is rewritten without a change produces no event.
 
 // The files of the cluster file system that have a meaning here.
 const (
@@ -21,14 +20,15 @@ const (
 	commandsFile      = "ha/crm_commands"
 )
 
-// consecutive is the longest time between two statuses of a master that is well, in seconds.
+// consecutive is the maximum number of seconds between two statuses of a healthy master.
 const consecutive = 12
 
-// ChangeRecorder remembers what it was told last. Only one goroutine may use it at a time.
+// ChangeRecorder records the changes between successive observations of the cluster. It is not safe for concurrent
+// use.
 type ChangeRecorder struct {
 	sink   history.Sink
 	view   *history.View
-	behind bool // it has not seen the cluster, and no new status since
+	behind bool // it may have missed changes, and has not seen a new status since
 
 	status *ha.ManagerStatus
 	lrms   map[string]lrm
@@ -46,12 +46,12 @@ type lrm struct {
 	mode  ha.LRMMode
 }
 
-// NewChangeRecorder returns a witness that has seen nothing.
+// NewChangeRecorder returns a recorder that has observed nothing yet.
 func NewChangeRecorder(sink history.Sink) *ChangeRecorder {
 	return &ChangeRecorder{sink: sink, behind: true, lrms: map[string]lrm{}, files: map[string]configFile{}}
 }
 
-// View is told the members and the quorum. It reports whether they have changed.
+// View records the membership and the quorum if they have changed, and reports whether they have.
 func (w *ChangeRecorder) View(v history.View) (changed bool) {
 	if old := w.view; old != nil && old.Files == v.Files && old.Quorate == v.Quorate && maps.Equal(old.Nodes, v.Nodes) {
 		return false
@@ -61,23 +61,23 @@ func (w *ChangeRecorder) View(v history.View) (changed bool) {
 	return true
 }
 
-// ObservationGap is how long a daemon must have stood still until it has a gap.
+// ObservationGap is how long a daemon must have stalled for the history to show a gap.
 const ObservationGap = 25 * time.Second
 
-// Paused is told that the daemon has not looked at the cluster since a time.
+// Paused records that the daemon has not observed the cluster since the given time.
 func (w *ChangeRecorder) Paused(since time.Time) {
 	w.view, w.behind = nil, true
 	w.sink(history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossPaused, Since: history.At(since)}})
 }
 
-// Behind reports whether the witness needs the next status, even if that only has another time.
+// Behind reports whether the recorder needs the next manager status even if only its timestamp has changed.
 func (w *ChangeRecorder) Behind() bool { return w.behind }
 
-// Status is told the manager status, which must not change afterwards. It reports whether it has
-// found a change.
+// Status records the changes in a manager status, and reports whether there were any. It retains the status, which
+// the caller must not modify.
 //
-// A node that boots or comes back reads its own old status until pmxcfs has caught up. Anything may have
-// happened between that and the next one, so then only the places of the services are recorded.
+// A node that boots or rejoins reads its own stale status until pmxcfs has synchronized. Anything may have happened
+// between that status and the next, so in that case only the locations of the services are recorded.
 func (w *ChangeRecorder) Status(status *ha.ManagerStatus) (changed bool) {
 	var events []history.Event
 	var age ha.Epoch
@@ -102,8 +102,8 @@ func (w *ChangeRecorder) Status(status *ha.ManagerStatus) (changed bool) {
 	return len(events) > 0
 }
 
-// LRM is told the status file of an LRM. It is large and changes all the time, so it is parsed only if it
-// lacks the last state or mode.
+// LRM records the state and the mode from the status file of an LRM. The file is large and changes often, so it is
+// parsed only if a text search does not find the previous values.
 func (w *ChangeRecorder) LRM(node string, raw []byte) {
 	last, known := w.lrms[node]
 	if known && bytes.Contains(raw, []byte(`"state":"`+last.state+`"`)) && bytes.Contains(raw, []byte(`"mode":"`+last.mode+`"`)) {
@@ -125,7 +125,7 @@ func (w *ChangeRecorder) LRM(node string, raw []byte) {
 	w.text(name, string((&ha.LRMStatus{State: now.state, Mode: now.mode}).Encode()))
 }
 
-// Guests is told which node has the configuration of each guest, by its VMID.
+// Guests records the guests whose configuration has moved. nodeOf returns the current node for a VMID.
 func (w *ChangeRecorder) Guests(nodeOf func(vmid string) string) {
 	if w.status == nil {
 		return

@@ -20,7 +20,8 @@ const (
 	datacenterFile = "datacenter.cfg"
 )
 
-// datacenterKeys are the keys of datacenter.cfg that concern HA. Another has the password of a proxy.
+// datacenterKeys are the keys of datacenter.cfg that concern HA. The others are not recorded, because one may hold
+// a proxy password.
 var datacenterKeys = []string{"crs", "fencing", "ha", "max_workers"}
 
 // configFile is the last content of a configuration file.
@@ -33,7 +34,7 @@ type configFile struct {
 // sections are the properties of a file by the ID of their section, "" in a file without sections.
 type sections map[string]map[string]string
 
-// File is told the content of one of [WatchedFiles], nil if it is missing. Of a file that may hold
+// File records the changes in one of [WatchedFiles]. raw is nil for a missing file. For a file that may hold
 // passwords, only the fact that it has changed is recorded.
 func (w *ChangeRecorder) File(name string, raw []byte) {
 	if name == commandsFile {
@@ -80,11 +81,12 @@ func (w *ChangeRecorder) File(name string, raw []byte) {
 	}
 }
 
-// rulesLast is for how long recorded rules serve further moves, in seconds. So a stretch of the record
-// has its own.
+// rulesLast is how many seconds recorded rules are reused for further moves. Recording them again lets an excerpt
+// of the history stand on its own.
 const rulesLast = 300
 
-// addRules records what shows whether a rule is the reason for a move. A master of the Perl stack does not say.
+// addRules records the rules and the resource settings with a move, so that its cause can be inferred later. A Perl
+// master does not record its reasons.
 func (w *ChangeRecorder) addRules(move *history.Event) {
 	now := history.Rules{Rules: w.files[rulesFile].text, Groups: w.files[groupsFile].text, Nodes: w.status.NodeStatus}
 	if now.Rules == "" && now.Groups == "" && w.rules.Nodes == nil {
@@ -99,7 +101,7 @@ func (w *ChangeRecorder) addRules(move *history.Event) {
 	maps.Copy(move.ServiceChange.Resource, w.files[resourcesFile].sections[string(move.SID)])
 }
 
-// sectionsOf reads a file without any check. typed means that the type is a part of the ID.
+// sectionsOf parses a file without validating it. typed means that the type is part of a section's ID.
 func sectionsOf(text string, typed bool) sections {
 	tree, all := cfgparse.Parse([]byte(text)), sections{}
 	for _, s := range tree.Sections {

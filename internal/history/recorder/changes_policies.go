@@ -7,11 +7,11 @@ import (
 	"pveha/internal/history"
 )
 
-// PoliciesFile is the one of [WatchedFiles] whose changes pmxcfs does not count.
+// PoliciesFile is the only one of [WatchedFiles] for which pmxcfs has no version counter.
 const PoliciesFile = "ha/go-policies.cfg"
 
-// policiesOf returns the policies by their values, without marks, and a text of those that are applied.
-// Neither has anything that is not understood, which may be a misspelt command. The text has no command.
+// policiesOf returns the settings of all policies, and the text of those that are in effect. The text omits
+// commands, which may contain passwords. Both omit unknown lines, which could be misspelt commands.
 func policiesOf(raw []byte) (text string, all sections) {
 	file, _ := hacfg.ParsePolicies(PoliciesFile, raw) // the rounds log the problems
 	all = sections{}

@@ -18,7 +18,7 @@ import (
 	"pveha/internal/ownfile"
 )
 
-// DefaultDir is the folder of the record on a node.
+// DefaultDir is the directory of the history on a node.
 const DefaultDir = "/var/lib/pve-ha/history"
 
 const (
@@ -39,7 +39,7 @@ func segmentName(p history.Program, first uint64) string {
 	return fmt.Sprintf("%s-%012d%s", p, first, segmentSuffix)
 }
 
-// folder is what a folder has of a record. Other files are left alone.
+// folder lists the history files in a directory. Other files are ignored.
 type folder struct {
 	segments []segment // each stream in its order
 	programs []history.Program
@@ -77,12 +77,12 @@ func (f folder) of(p history.Program) []segment {
 	return slices.DeleteFunc(slices.Clone(f.segments), func(s segment) bool { return s.program != p })
 }
 
-// prune deletes the oldest segments until the folder has at most limit bytes. The last segment of a
-// stream goes only if nothing else is left.
+// prune deletes the oldest segments until the directory has at most limit bytes. The last segment of a stream is
+// deleted only if nothing else is left.
 func prune(dir string, limit int64) error {
 	f, err := list(dir)
 	for err == nil && f.size > limit && len(f.segments) > 0 {
-		var oldest, last []segment // only the first of a stream may go, whatever the clock did
+		var oldest, last []segment // only the first segment of a stream is a candidate, even if the clock was set back
 		for _, p := range f.programs {
 			if stream := f.of(p); len(stream) > 1 {
 				oldest = append(oldest, stream[0])
@@ -118,7 +118,7 @@ func Stamp(dir string) string {
 	return stamp.String()
 }
 
-// openFile opens a regular file, and does not wait for a pipe in its place.
+// openFile opens a file without following a symbolic link or blocking on a named pipe.
 func openFile(path string, flags int) (*os.File, error) {
 	if flags&os.O_CREATE != 0 {
 		ownfile.Clear(path)
@@ -146,7 +146,7 @@ func readLock(dir string, p history.Program) lockState {
 	defer file.Close()
 	lock := syscall.Flock_t{Type: syscall.F_RDLCK}
 	state := lockState{held: syscall.FcntlFlock(file.Fd(), askLock, &lock) == nil && lock.Type != syscall.F_UNLCK}
-	_ = scan(io.LimitReader(file, 4096), func(f *frame) bool { // the segments tell nearly as much
+	_ = scan(io.LimitReader(file, 4096), func(f *frame) bool { // after an error the segments provide nearly the same information
 		if f.label != nil {
 			state.label = *f.label
 		}
@@ -176,7 +176,7 @@ func takeLock(dir string, p history.Program) (*os.File, error) {
 	return file, nil
 }
 
-// deleted reports whether an open file has lost its name.
+// deleted reports whether an open file has been unlinked.
 func deleted(file *os.File) bool {
 	var info syscall.Stat_t
 	return syscall.Fstat(int(file.Fd()), &info) != nil || info.Nlink == 0

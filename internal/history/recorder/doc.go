@@ -1,11 +1,12 @@
-// Package recorder stores the events of the flight recorder on the disk of a node, and reads them.
+// Package recorder stores history events on the local disk and reads them back. Its [ChangeRecorder] derives events
+// from changes of the cluster files.
 //
-// Each program has a stream of its own, in segments that are named after their first event:
-// lrm-000000000001.rec. A segment, like an export, is a sequence of frames: the byte 0x1e, the CRC-32 of
-// the JSON in hex, a space, JSON, and a newline. Neither delimiter occurs in JSON, so damage ends at the
-// next frame. The first frame names the format, and the others are events. Every segment begins with all
-// files whole, so the oldest can be deleted.
+// Each program has its own stream, split into segments that are named after their first event, such as
+// lrm-000000000001.rec. A segment, like an export, is a sequence of frames. A frame consists of the byte 0x1e, the
+// CRC-32 of the JSON in hex, a space, the JSON and a newline. Neither delimiter occurs in the JSON, so a reader can
+// resynchronize after corruption. The first frame names the format, and the others are events. Every segment begins
+// with the full text of all recorded files, so the oldest segments can be deleted.
 //
-// The writer of a stream holds a lock on lrm.lock, and notes its last event there. That shows events
-// that are missing at the end.
+// The writer of a stream holds a lock on a file such as lrm.lock, and notes its last event there. That lets a
+// reader detect events that are missing at the end.
 package recorder

@@ -13,7 +13,7 @@ import (
 	"pveha/internal/history"
 )
 
-// Export writes events as one file. Its last frame counts them, so that a cut is noticed.
+// Export writes events as one file. The last frame has their number, so that truncation can be detected.
 func Export(w io.Writer, events []history.Event) error {
 	var out bytes.Buffer
 	_ = appendFrame(&out, &label{Format: history.Format}) // it is plain and small
@@ -32,12 +32,12 @@ func Export(w io.Writer, events []history.Event) error {
 	return err
 }
 
-// ErrNoExport means that a file has nothing of a record.
+// ErrNoExport means that a file contains no valid frame.
 var ErrNoExport = errors.New("not a file from 'ha-manager history --export'")
 
-// Decode returns the events of an export, one source after the other. It may have been compressed with
-// gzip, or saved with other line ends or as UTF-16. Damage is no error, as in [Read]. An export that needs
-// more memory than the process may have, or than one of its size from any release, gives [ErrTooLarge].
+// Decode returns the events of an export, grouped by source. The file may have been compressed with gzip, or saved
+// with other line endings or as UTF-16. As in [Read], corruption is not an error. Decode returns [ErrTooLarge] if
+// the export needs more memory than the process may use, or more than any genuine export of its size would.
 func Decode(r io.Reader, filter Filter) ([]history.Event, error) {
 	return decodeIn(roomOfProcess(), r, filter)
 }
@@ -66,7 +66,8 @@ func decodeIn(memory room, r io.Reader, filter Filter) ([]history.Event, error) 
 	return events, nil
 }
 
-// failure keeps the error of a reader, to tell it from damage to what was read, and counts its bytes.
+// failure counts the bytes of a reader and keeps its error, so that a read error can be distinguished from corrupt
+// content.
 type failure struct {
 	io.Reader
 	count *int64
@@ -82,7 +83,8 @@ func (f *failure) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// plain undoes what happens to a file on its way to a bug report.
+// plain undoes gzip compression, a byte order mark and UTF-16 encoding, which a file may acquire on its way into a
+// bug report.
 func plain(r io.Reader) io.Reader {
 	in := bufio.NewReader(r)
 	if start, _ := in.Peek(2); string(start) == "\x1f\x8b" {
@@ -106,7 +108,7 @@ func plain(r io.Reader) io.Reader {
 	return &utf16Reader{in: in, order: order}
 }
 
-// utf16Reader gives UTF-8.
+// utf16Reader converts UTF-16 to UTF-8.
 type utf16Reader struct {
 	in    *bufio.Reader
 	order binary.ByteOrder
@@ -132,7 +134,7 @@ func (u *utf16Reader) Read(p []byte) (int, error) {
 	return u.text.Read(p)
 }
 
-// decoder reads an export. Seq says nothing there, because a filter may have left events out.
+// decoder reads an export. Gaps in Seq do not indicate a loss there, because a filter may have left events out.
 type decoder struct {
 	filter Filter
 	sieves map[history.Source]*sieve
@@ -141,7 +143,7 @@ type decoder struct {
 
 	valid, ended bool
 	count        uint64         // events since the first label
-	told         bool           // of a loss since then
+	told         bool           // a loss was reported since then
 	by           history.Source // of the last event
 	time         history.Time
 	loss         *history.Loss // found after it
@@ -150,7 +152,7 @@ type decoder struct {
 func (d *decoder) frame(f *frame) bool {
 	switch {
 	case f.json == nil:
-		// Text around an export is no damage: the greeting of a shell, or the rest of a mail.
+		// Text around an export, such as a login banner or the rest of a mail, is not corruption.
 		if d.valid && !d.ended && d.loss == nil {
 			d.lose(history.LossDamaged, fmt.Sprintf("byte %d of the export", f.offset))
 		}
@@ -180,7 +182,7 @@ func (d *decoder) frame(f *frame) bool {
 
 func (d *decoder) event(f *frame) {
 	by := f.source()
-	if by != d.by && d.by != "" && d.loss != nil { // it may have hit either
+	if by != d.by && d.by != "" && d.loss != nil { // the loss may affect either source
 		loss := *d.loss
 		d.report(d.time)
 		d.loss, loss.Since = &loss, 0

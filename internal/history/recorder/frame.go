@@ -21,7 +21,7 @@ const (
 	maxFrame  = 32 << 20 // bytes
 )
 
-// label is the content of a frame that is no event.
+// label is the content of a frame that holds metadata instead of an event.
 type label struct {
 	Format int            `json:"history"`
 	By     history.Source `json:"by,omitempty"` // of a segment or a lock file
@@ -89,7 +89,8 @@ func scan(r io.Reader, take func(*frame) bool) error {
 	return scanner.Err()
 }
 
-// splitter remembers how much of a piece has no end, since a long one is offered again after each read.
+// splitter remembers how far it has searched for a delimiter, because the scanner offers a long frame again after
+// each read.
 type splitter struct{ searched int }
 
 // split ends a piece after a newline and before a separator.

@@ -11,8 +11,8 @@ import (
 	"pveha/internal/history"
 )
 
-// Read returns the record in a folder, one source after the other. A folder that does not exist is
-// empty. Damage is no error: an event [history.KindLoss] stands in the place of what is missing.
+// Read returns the history in a directory, grouped by source. A missing directory counts as empty. Corruption is
+// not an error: a [history.KindLoss] event takes the place of what is missing.
 func Read(dir string, filter Filter) ([]history.Event, error) {
 	found, err := list(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -42,7 +42,7 @@ type stream struct {
 }
 
 func (s *stream) read() error {
-	lock := readLock(s.dir, s.program) // first, so that the segments have all that it names
+	lock := readLock(s.dir, s.program) // first, so that the segments contain every event that it mentions
 	found, err := list(s.dir)
 	if err != nil {
 		return err
@@ -129,14 +129,15 @@ func (s *stream) event(f *frame, seg segment) {
 	s.last = entry{seq: e.seq, time: e.time, kind: e.kind}
 }
 
-// lose notes a loss. Several in a row are one, but damage is not hidden by what has expired.
+// lose notes a loss. Consecutive losses are merged into the first, except that a newer format takes precedence over
+// expiry.
 func (s *stream) lose(kind history.LossKind, detail string) {
 	if s.loss == nil || s.loss.Kind == history.LossExpired && kind == history.LossNewer {
 		s.loss = &history.Loss{Kind: kind, Since: s.last.time, Detail: detail}
 	}
 }
 
-// reach reports what is missing before an event.
+// reach emits a loss event for anything that is missing before the event seq.
 func (s *stream) reach(seq uint64, at history.Time) {
 	if seq > s.last.seq+1 {
 		s.lose(history.LossDamaged, s.place+" has lost events")

@@ -29,11 +29,11 @@ type Config struct {
 	// Patience is how long Close waits for the disk. Zero: a second.
 	Patience time.Duration
 
-	write func(*os.File, []byte) error // tests have other disks
+	write func(*os.File, []byte) error // replaced in tests
 }
 
-// The queue has at most maxQueue bytes. An event counts with its texts and eventCost, which also
-// bounds their number.
+// The queue holds at most maxQueue bytes. Each event counts as the size of its texts plus eventCost, which also
+// limits the number of events.
 const (
 	maxQueue  = 32 << 20
 	eventCost = 512
@@ -44,14 +44,14 @@ type Recorder struct {
 	cfg    Config
 	wake   chan struct{}
 	done   chan struct{}
-	warned atomic.Bool // of the loss that is going on
+	warned atomic.Bool // the current loss of events has been logged
 
 	mu     sync.Mutex
 	queue  batch
 	closed bool
 }
 
-// batch is what waits for the writer: events, and then what did not fit.
+// batch holds the events that wait for the writer, and a summary of later ones that did not fit.
 type batch struct {
 	events  []history.Event
 	bytes   int
@@ -93,7 +93,7 @@ func Open(cfg Config) *Recorder {
 
 func isDaemon(p history.Program) bool { return p != history.Manager }
 
-// Record is a [history.Sink]. If too much waits for the disk, the event is dropped, and the record says so.
+// Record is a [history.Sink]. If the queue is full, the event is dropped and the history records the loss.
 func (r *Recorder) Record(e history.Event) {
 	if !r.enqueue(e, false) {
 		r.warn(tooSlow)
@@ -137,7 +137,7 @@ func (r *Recorder) wakeWriter() {
 	}
 }
 
-// Close writes what waits, for a daemon with [history.KindStop]. It gives up on a disk that hangs.
+// Close flushes the queue, after adding [history.KindStop] for a daemon. It gives up if the disk hangs.
 func (r *Recorder) Close() {
 	if isDaemon(r.cfg.Source.Program()) {
 		r.enqueue(history.Event{Kind: history.KindStop}, true)
@@ -174,7 +174,7 @@ func (r *Recorder) run() {
 	}
 }
 
-// limit returns the size of the record in bytes.
+// limit returns the configured maximum size of the history in bytes.
 func (r *Recorder) limit() int64 {
 	settings, err := wdconfig.Read(func(string) string { return "" }, r.cfg.Settings)
 	if err != nil {
@@ -185,7 +185,7 @@ func (r *Recorder) limit() int64 {
 			r.logf("%s:%d: %s", r.cfg.Settings, problem.Line, problem.Text)
 		}
 	}
-	size, _ := settings.HistoryBytes() // one of the problems
+	size, _ := settings.HistoryBytes() // the error was logged above
 	return size
 }
 

@@ -14,9 +14,9 @@ import (
 
 // Filter selects events. The zero value selects all.
 type Filter struct {
-	// Since and Until bound the stretch; zero is no bound. The stretch of a source has no holes, even if
-	// its clock was set back. It begins with what it needs from before Since: the last start, stop and
-	// view, all files whole, and the places, which are up to date or left out.
+	// Since and Until limit the time range. Zero means no limit. The result for each source is contiguous, even if
+	// its clock was set back. It begins with the context from before Since: the last start, stop and view, the full
+	// text of all files, and the locations of the services if they are known.
 	Since, Until history.Time
 	// NoReplay leaves out [history.KindFile] and [history.KindRound].
 	NoReplay bool
@@ -73,7 +73,7 @@ type sieve struct {
 	by   history.Source
 	kept []entry
 
-	// What came before the stretch.
+	// The context from before the time range.
 	base    map[history.Kind]entry
 	moves   []entry // changes of services since the places in base
 	files   []entry
@@ -93,7 +93,7 @@ func (s *sieve) take(e entry) {
 	if s.base == nil {
 		s.base = map[history.Kind]entry{}
 	}
-	switch e.kind { //nolint:exhaustive // the others are no base of anything
+	switch e.kind { //nolint:exhaustive // other kinds are not needed as context
 	case history.KindStart, history.KindStop:
 		s.base[e.kind] = e.copied()
 	case history.KindView:
@@ -107,7 +107,7 @@ func (s *sieve) take(e entry) {
 		s.files = append(s.files, e.copied())
 	case history.KindLoss:
 		if event := s.decoded(e.copied()); event.Loss != nil && event.Loss.Kind == history.LossEnded {
-			s.kept = append(s.kept, entryOf(event)) // it lasts
+			s.kept = append(s.kept, entryOf(event)) // this loss extends into the range
 		} else {
 			delete(s.base, history.KindPlaces)
 			s.moves = nil
@@ -120,7 +120,8 @@ func (s *sieve) decoded(e entry) (event history.Event) {
 	return event
 }
 
-// updatePlaces brings the places up to date if the stretch has others to compare them with.
+// updatePlaces applies the skipped moves to the locations of the services, if the range has later locations to
+// compare them with.
 func (s *sieve) updatePlaces() {
 	old, known := s.base[history.KindPlaces]
 	delete(s.base, history.KindPlaces)
@@ -143,7 +144,7 @@ func (s *sieve) updatePlaces() {
 	s.base[history.KindPlaces] = entryOf(places)
 }
 
-// begin puts the base before the stretch.
+// begin inserts the context before the first event of the range.
 func (s *sieve) begin() {
 	if s.moves != nil {
 		s.updatePlaces()
@@ -161,7 +162,7 @@ func (s *sieve) begin() {
 	s.kept = slices.Insert(s.kept, 0, base...)
 }
 
-// end ends the stretch after its last event, or after a hole that begins in it.
+// end drops the events after Until, but keeps a loss that began within the range.
 func (s *sieve) end() {
 	for s.Until != 0 && len(s.kept) > 0 {
 		last := s.kept[len(s.kept)-1]

@@ -14,8 +14,8 @@ import (
 	"pveha/internal/history"
 )
 
-// What a program needs for the parts of an export at worst, in bytes of memory: with its copies, and with the
-// garbage between two collections. The size of the file says little, as "{}," becomes a struct.
+// The worst-case memory cost of the parts of an export, in bytes, including copies and garbage between two
+// collections. The file size alone is a poor measure, because "{}," decodes into a whole struct.
 const (
 	perByte   = 7
 	perItem   = 128 // of a list or an object, and a line of a file
@@ -23,8 +23,9 @@ const (
 	perSource = 16 << 10
 )
 
-// An export may always take leastRoom. A release writes much larger ones, so the room grows with the file: by more
-// than its smallest events need, and than gzip can save on their checksums.
+// An export may always use leastRoom bytes. Genuine exports can need much more, so the budget grows with the file.
+// The factors exceed what the smallest genuine events need, even if gzip has compressed everything but their
+// checksums.
 const (
 	leastRoom    = 1 << 30
 	perFrameByte = 64
@@ -34,18 +35,18 @@ const (
 // ErrTooLarge means that an export needs more memory than it may have.
 var ErrTooLarge = errors.New("the export is too large")
 
-// room is the memory for an export, in bytes.
+// room is the memory budget for decoding an export, in bytes.
 type room struct {
 	least, most  int64
-	file, frames int64 // bytes so far: as they are read, and of valid frames
+	file, frames int64 // the bytes read from the file so far, and the bytes of valid frames
 	used         int64
 	full         bool
 }
 
-// roomOfProcess lets GOMEMLIMIT raise both bounds.
+// roomOfProcess returns the budget for this process. GOMEMLIMIT can raise both of its bounds.
 func roomOfProcess() room {
 	r := room{least: leastRoom, most: memoryCap(os.DirFS("/"))}
-	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // that only asks
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // a negative value only queries the limit
 		r.least, r.most = max(r.least, limit), max(r.most, limit)
 	}
 	return r
@@ -55,13 +56,13 @@ func (r *room) size() int64 {
 	return min(r.most, max(r.least, min(perFrameByte*r.frames, perFileByte*r.file)))
 }
 
-// take reports whether there was so much, now and before.
+// take charges size bytes, and reports whether the budget has never been exceeded.
 func (r *room) take(size int) bool {
 	r.used += int64(size)
 	return r.has(0)
 }
 
-// takeFrame takes what a frame needs besides its bytes.
+// takeFrame charges what a frame needs in addition to its bytes.
 func (r *room) takeFrame(text []byte) bool {
 	r.frames += int64(len(text))
 	if !utf8.Valid(text) { // each wrong byte becomes three
@@ -84,8 +85,8 @@ func (r *room) refusal() error {
 		ErrTooLarge, r.size()>>20, advice, 4*(r.size()>>20))
 }
 
-// holdsFiles reports whether there is room for the texts that the edits among the events give: to keep those
-// of all sources, and to parse those of one. An edit of a few bytes can double a text.
+// holdsFiles charges the file texts that result from the edits among the events, and reports whether the budget
+// suffices to keep those of all sources and parse those of one. An edit of a few bytes can double a text.
 func (r *room) holdsFiles(events []history.Event) bool {
 	var by history.Source
 	var files history.Files
@@ -114,7 +115,7 @@ func (r *room) holdsFiles(events []history.Event) bool {
 	return true
 }
 
-// metered takes room for all that is read, and fails when there is none.
+// metered charges the budget for everything that is read, and fails when it is exhausted.
 type metered struct {
 	io.Reader
 	room *room

@@ -10,7 +10,8 @@ import (
 	"pveha/internal/history"
 )
 
-// A segment has a sixteenth of the record, beside the files at its start, and at most maxSegment bytes.
+// A segment holds a sixteenth of the history's size limit, and at most maxSegment bytes. The file texts at its
+// start do not count.
 const (
 	segments   = 16
 	maxSegment = 4 << 20
@@ -42,7 +43,7 @@ func writeSynced(file *os.File, data []byte) error {
 	return file.Sync()
 }
 
-// store writes a batch. What it cannot write is noted in the record with the next one.
+// store writes a batch. Events that cannot be written are recorded as a loss with the next batch.
 func (w *writer) store(b batch) error {
 	w.taken, w.safe = 0, 0
 	err := w.write(b.events)
@@ -79,7 +80,7 @@ func (w *writer) lose(e history.Event, cause error) {
 
 func (w *writer) write(events []history.Event) (err error) {
 	defer func() {
-		if defect := recover(); defect != nil { // the end of a daemon would reset the node
+		if defect := recover(); defect != nil { // a crash of the daemon would reset the node
 			err = fmt.Errorf("a defect: %v", defect)
 		}
 	}()
@@ -106,7 +107,7 @@ func (w *writer) write(events []history.Event) (err error) {
 	return w.flush()
 }
 
-// writeLoss notes the events that were lost. Changes of files may be among them.
+// writeLoss records the lost events. It then writes all files in full, because edits may have been lost.
 func (w *writer) writeLoss() error {
 	if w.lost.events == 0 {
 		return nil
@@ -188,7 +189,7 @@ func (w *writer) makeRoom(at history.Time) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// open takes the lock of the stream and finds its end, at the start and after any trouble.
+// open takes the lock of the stream and finds its end. That is needed at the start and after an error.
 func (w *writer) open() (err error) {
 	if w.lock != nil && deleted(w.lock) {
 		w.close()
@@ -214,13 +215,13 @@ func (w *writer) open() (err error) {
 	return nil
 }
 
-// resume continues the last segment, if this release can read it and it has something.
+// resume continues the last segment if it is not empty and this release knows its format.
 func (w *writer) resume(last segment) {
 	w.seq = max(w.seq, last.first-1)
 	if last.size == 0 {
 		return
 	}
-	w.seq = max(w.seq, last.first) // no new segment takes its name
+	w.seq = max(w.seq, last.first) // so that no new segment overwrites it
 	file, err := openFile(filepath.Join(w.cfg.Dir, last.name), os.O_RDWR|os.O_APPEND)
 	if err != nil {
 		return

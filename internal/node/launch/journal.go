@@ -17,9 +17,8 @@ type Journal struct {
 	node string
 }
 
-// OpenJournal opens the journal of a program. If neither journald nor syslog accepts an
-// entry, it goes to the standard error. If a person watches the standard error, every
-// entry goes there as well.
+// OpenJournal opens the journal of a program. An entry that neither journald nor syslog accepts goes to standard
+// error. If watched is set, every entry is copied there.
 func OpenJournal(program string, watched bool) *Journal {
 	cfg := journal.Config{Outputs: []journal.Output{
 		journal.Journald(journal.DefaultSocket, program), journal.Syslog(journal.DefaultSyslogSocket, program),

@@ -21,7 +21,7 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-// Program describes the differences between the two.
+// Program describes the differences between the two daemons.
 type Program struct {
 	Name     string        // "pve-ha-crm"
 	StopWait time.Duration // how long a stop waits for the daemon
@@ -38,7 +38,7 @@ type Parts struct {
 	Environment Environment
 	Start       func() Rounds // creates the daemon, which may log
 	Reload      func()        // see [daemon.Loop]; nil: nothing
-	Close       func()        // ends what else belongs to it; nil: nothing
+	Close       func()        // releases other resources; may be nil
 }
 
 // Environment is the environment of the daemon; crm/pve and lrm/pve have one each.
@@ -68,8 +68,8 @@ func Main(p Program) {
 	os.Exit(program.Main(daemon.ThisMachine(), os.Args[1:]))
 }
 
-// recordWait is how long the end of a daemon waits for a busy disk. Without its last event, the history
-// says that it has died.
+// recordWait is how long an exiting daemon waits for its last event to reach the disk. Without that event, the
+// history reports a crash.
 const recordWait = 3 * time.Second
 
 // launched is a running daemon.
@@ -114,7 +114,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	return l, nil
 }
 
-// Reload drops what the daemon keeps of other packages.
+// Reload makes the daemon drop what it has loaded from other Debian packages.
 func (l *launched) Reload() {
 	if l.parts.Reload != nil {
 		l.parts.Reload()
@@ -137,7 +137,7 @@ func (l *launched) Close() {
 	l.leave()
 }
 
-// boot returns the first digits of the ID that the kernel has made up for this boot, "" if there is none.
+// boot returns the first eight digits of the kernel's boot ID, or "" if it is unavailable.
 func boot() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return fmt.Sprintf("%.8s", id)

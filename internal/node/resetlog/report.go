@@ -17,17 +17,17 @@ import (
 	"pveha/watchdogmux/expiry"
 )
 
-// Report logs and records what is known of the end of an earlier boot, and renames the files.
+// Report logs and records why an earlier boot ended, and renames the files so that it is reported only once.
 //
-// Each daemon tells its own record together with that of the multiplexer. Records that belong to
-// no daemon are told by the LRM.
+// Each daemon reports its own record together with that of the multiplexer. The LRM also reports the records that
+// belong to no daemon.
 func (l *Log) Report() {
 	muxPath, lrm := filepath.Join(l.config.Dir, expiry.File), l.config.Daemon == "lrm"
 	mux, err := expiry.Read(muxPath)
 	untold := lrm && err == nil && mux.Boot != l.record.Boot
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		mux, _ = expiry.Read(aside(muxPath)) // the LRM was first, or it is about another boot
+		mux, _ = expiry.Read(aside(muxPath)) // the LRM has already renamed it, or it is about another boot
 	case err != nil && lrm:
 		l.unreadable(err)
 		l.putAside(muxPath)
@@ -53,7 +53,7 @@ func (l *Log) Report() {
 	}
 }
 
-// take returns the record of an earlier boot, once.
+// take reads the record of an earlier boot and renames its file.
 func (l *Log) take(path string) (old record, found bool) {
 	raw, err := ownfile.Read(path)
 	if err != nil {
@@ -73,7 +73,7 @@ func (l *Log) take(path string) (old record, found bool) {
 
 func (l *Log) unreadable(err error) { l.warn("the reason for the last reset cannot be read - %v", err) }
 
-// aside returns the name of a file that has been told.
+// aside returns the name that a file gets once it has been reported.
 func aside(path string) string { return strings.TrimSuffix(path, ".json") + "-last.json" }
 
 func (l *Log) putAside(path string) {
@@ -88,7 +88,7 @@ const (
 	before  = "; seen before: "
 )
 
-// tell reports one end of the node. mux is zero if the multiplexer has left no record of it.
+// tell logs and records one reset or power loss. mux is zero if the multiplexer has left no record of it.
 func (l *Log) tell(r *record, mux expiry.Record) {
 	reset := r.reset(mux)
 	l.config.Record.Record(history.Event{Kind: history.KindReset, Reset: reset})
@@ -106,7 +106,7 @@ func (l *Log) tell(r *record, mux expiry.Record) {
 	l.warn("this node went down while its watchdog was active: %s", text)
 }
 
-// reset returns the two records as the flight recorder has them.
+// reset combines the two records into an event for the history.
 func (r *record) reset(mux expiry.Record) *history.Reset {
 	reset := &history.Reset{
 		Boot: r.Boot, Armed: moment(r.Armed), Drill: moment(r.Drill),

@@ -1,7 +1,6 @@
-// Package resetlog tells after a reboot what is known of why the node went down. A reset leaves
-// no time to log anything, so a daemon keeps the current problems in a file while its
-// watchdog is active, and reads the file when it starts. Whether the watchdog had expired
-// is in the record of the multiplexer.
+// Package resetlog reports after a reboot why the node went down. A reset leaves no time for logging, so each
+// daemon keeps its current problems in a file while its watchdog is open, and reads that file at its next start.
+// The multiplexer's own record shows whether the watchdog had expired.
 package resetlog
 
 import (
@@ -56,12 +55,11 @@ type Config struct {
 	LinksDown func() map[string]time.Time
 }
 
-// Log keeps the record of one daemon. It writes in the background, so that no round
-// waits for the disk. The watchdog takes 15 seconds or more to expire, which is long enough
-// for a write.
+// Log maintains the record of one daemon. It writes in the background, so that no round waits for the disk. The
+// watchdog takes at least 15 seconds to expire, which is enough for a write.
 //
-// A problem that is over stays in the record until the watchdog has been updated in time,
-// because the watchdog may expire, or have expired, all the same.
+// A resolved problem stays in the record until the watchdog has been updated in time, because it may still cause a
+// reset.
 type Log struct {
 	config Config
 	path   string
@@ -78,7 +76,7 @@ type Log struct {
 	failure string // error of the last write, so that the same error is logged only once
 }
 
-// lasting says which problems are not over.
+// lasting records which problems persist.
 type lasting struct {
 	quorum, files, lock, fence bool
 	links                      map[string]time.Time
@@ -96,7 +94,8 @@ func New(config Config) *Log {
 // drillFile has the record of a drill, during which no daemon has a watchdog.
 const drillFile = "drill-fence.json"
 
-// Drill records that a drill is about to reset the node. forget is for one that did not.
+// Drill records that a watchdog drill is about to reset the node. The caller calls forget if the reset does not
+// happen.
 func Drill(dir string, now time.Time) (forget func() error, err error) {
 	l := &Log{path: filepath.Join(dir, drillFile)}
 	return func() error { return l.put(record{}, false) }, l.put(record{Boot: expiry.BootID(), Armed: now, Drill: now}, true)
@@ -118,9 +117,8 @@ func (l *Log) Armed(on bool) {
 	l.store()
 }
 
-// Lock is called after every attempt to take or refresh the lock that the watchdog
-// protects. held tells whether the daemon had the lock before the attempt, got whether
-// it has it now.
+// Lock records an attempt to take or refresh the lock that the watchdog protects. held is whether the daemon had
+// the lock before, and got whether it has it now.
 func (l *Log) Lock(name string, held, got bool) {
 	l.update(func(r *record) {
 		if got || held {

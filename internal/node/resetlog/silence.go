@@ -8,8 +8,8 @@ import (
 
 const (
 	defaultTimeout = ha.DefaultClientTimeout * time.Second
-	// outlived is how long after a late update the node is known to have escaped the reset.
-	// The multiplexer accepts no device that takes so long, and tells its clients nothing.
+	// outlived is how long after a late update the node is known to have escaped the reset. The multiplexer does
+	// not notify clients of an expiry, but it accepts no device with a timeout this long.
 	outlived = time.Minute
 	// hang is how long a call has to take to be a problem.
 	hang = 2 * time.Second
@@ -30,7 +30,7 @@ type silence struct {
 // update, so the multiplexer may have waited for longer.
 func (s *silence) limit() time.Duration { return s.timeout * 5 / 6 }
 
-// Timeout is called with the client timeout that the multiplexer has told, or with 0.
+// Timeout sets the client timeout that the multiplexer has confirmed. Zero means the default.
 func (l *Log) Timeout(seconds ha.Epoch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -58,7 +58,7 @@ func (l *Log) updated() {
 	l.awaitUpdate(now)
 }
 
-// awaitUpdate sets the timer, because a daemon that hangs calls nothing.
+// awaitUpdate sets a timer for the next update, so that a hung daemon is recorded too.
 func (l *Log) awaitUpdate(now time.Time) {
 	s := &l.silence
 	switch left := s.limit() - now.Sub(s.last); {
@@ -90,7 +90,7 @@ func (l *Log) overdue() {
 	})
 }
 
-// Call is called before a call of the cluster file system that may hang, and done after it.
+// Call registers a call to the cluster file system that may hang. The caller calls done afterwards.
 func (l *Log) Call(what string) (done func()) {
 	l.update(func(*record) { l.silence.call, l.silence.began = what, l.config.Now() })
 	return func() {

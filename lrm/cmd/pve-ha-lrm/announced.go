@@ -6,8 +6,8 @@ import (
 	"pveha/lrm/pve"
 )
 
-// announced starts workers, and announces before that an action on a guest is likely: the order
-// acts on it, or is its first one. So the fork server for actions can start earlier.
+// announced wraps the workers and gives the fork server advance notice, so that it can load the API early. It does
+// so if a command will probably act on its guest, or is the first one for that guest.
 type announced struct {
 	pve.Workers
 	guests   pve.Guests

@@ -34,7 +34,7 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	agents := agentConfig(cfg.Node, cfg.Files, cfg.Log)
 	guests := agent.NewWatcher(agents)
 	forks := agent.NewForkServer(agent.ForkServerConfig{Action: agents.Action, Socket: agents.ForkServer, Log: cfg.Log})
-	// With a client of its own, a read of the probe that hangs takes no slot from the daemon.
+	// The probe has its own client, so that a hung read does not use up one of the daemon's slots.
 	configs, err := pmxcfsio.New(pmxcfsio.Config{})
 	if err != nil {
 		return pve.Services{}, err
@@ -46,7 +46,7 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	return pve.Services{
 		Agent:    agent.New(agents),
 		Quiescer: quiesce.Quiescer{Guests: guests, Action: actionProgram},
-		Start:    forks.Retire, // that of an LRM that has died, or of an earlier release
+		Start:    forks.Retire, // replace the server of a crashed LRM or of an earlier release
 		Reload:   forks.Retire,
 		Close: func() {
 			forks.Close()

@@ -11,10 +11,11 @@ import (
 	"pveha/lrm/action"
 )
 
-// ResolveConflicts deals with the local processes that are in doubt. It is called when they have been published.
+// ResolveConflicts decides what happens to the local processes that conflict with the cluster files. It must be
+// called only after the guest list has been published.
 //
-// Each new doubt starts a roll call. A node that answers it has read this node's list, so it begins no
-// start of the guest, and its own list is newer than the doubt.
+// Each new conflict restarts the sync barrier. A node that answers the barrier has this node's list, so it will not
+// begin to start the guest, and its own list is newer than the conflict. Only such answers can justify a kill.
 func (inv *Inventory) ResolveConflicts() {
 	inv.forgetFinished()
 	clear(inv.evidence)
@@ -29,7 +30,7 @@ func (inv *Inventory) ResolveConflicts() {
 		return
 	}
 	replies := inv.env.CollectReplies()
-	if !inv.Scan() { // with the files as they are after the answers
+	if !inv.Scan() { // scan again, because the files may have changed before the answers came
 		return
 	}
 	others, err := inv.collectListings(replies.Current)
@@ -44,17 +45,17 @@ func (inv *Inventory) ResolveConflicts() {
 		evidence := action.Evidence{Listings: others[sid], OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
 		if d.kind != abandonedSource {
 			inv.resolve(sid, d, evidence)
-		} else if inv.env.EnsureGuestLists() { // a resume needs what a start needs
+		} else if inv.env.EnsureGuestLists() { // a resume has the same precondition as a start
 			inv.evidence[sid] = &evidence
 		}
 	}
 }
 
-// Evidence returns what a worker needs to judge the source of a migration that has broken off, or nil.
-// That is left to a worker, because a resume calls the API.
+// Evidence returns what a worker needs to decide about the source of an interrupted migration, or nil. The decision
+// is left to a worker because a resume calls the API.
 func (inv *Inventory) Evidence(sid ha.SID) *action.Evidence { return inv.evidence[sid] }
 
-// resolve judges a process whose configuration is on another node.
+// resolve obtains and executes the verdict on a process whose configuration is on another node.
 func (inv *Inventory) resolve(sid ha.SID, d conflict, evidence action.Evidence) {
 	c := action.GuestCopy{Here: inv.round.Node, Owner: d.owner, State: inv.guests[sid].State, Migration: inv.migrations.Of(sid), Leftover: d.kind == leftover}
 	verdict, other := action.JudgeCopy(c, evidence)

@@ -6,12 +6,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// A guest is kept if it has run here with its configuration, and since then its watchdog has stayed open and
-// every status has ordered the guest to run here. No master can have given it to another node meanwhile:
-// that takes either an order to this LRM or a reset. So after a crash it restarts without the lists of the
-// other nodes, whatever a join has done to the files.
+// A guest is exclusive to this node if it has run here with its configuration, the watchdog has stayed open since
+// then, and every manager status since then has had it started here. No master can have given such a guest to
+// another node, because that requires either a command to this LRM or a reset. After a crash it can therefore be
+// restarted without waiting for fresh guest lists, whatever a join has done to the files.
 
-// NoteWatchdog is called in each round, with whether the watchdog has been open since the last.
+// NoteWatchdog records whether the watchdog has stayed open since the previous round. It is called in every round.
 func (inv *Inventory) NoteWatchdog(protected bool) {
 	inv.protected = protected
 	if !protected {
@@ -19,12 +19,13 @@ func (inv *Inventory) NoteWatchdog(protected bool) {
 	}
 }
 
-// dropExclusive is called with each manager status that is read.
+// dropExclusive ends the exclusivity of guests that a manager status no longer has started here. It must see every
+// status that is read.
 func (inv *Inventory) dropExclusive(status *ha.ManagerStatus) {
 	maps.DeleteFunc(inv.exclusive, func(sid ha.SID, _ bool) bool { return !inv.startedHere(status.ServiceStatus[sid]) })
 }
 
-// updateExclusive is called with each new list.
+// updateExclusive updates the exclusive guests after a scan.
 func (inv *Inventory) updateExclusive() {
 	for sid, p := range inv.guests {
 		if p.Role == ha.RoleStarting {
@@ -42,7 +43,7 @@ func (inv *Inventory) startedHere(s *ha.ServiceStatus) bool {
 	return s != nil && s.State == ha.Started && s.Node == inv.round.Node
 }
 
-// reportGuests tells the roll call which guests are here, or may be started here.
+// reportGuests passes the guests that are here, or may be started here, to the sync barrier.
 func (inv *Inventory) reportGuests() {
 	guests := make(map[ha.SID]bool, len(inv.guests))
 	for sid := range inv.guests {

@@ -1,4 +1,14 @@
-// Package inventory x
+// Package inventory tracks which managed guests are on this node, and detects duplicates on other nodes.
+//
+// The location of a guest's configuration normally says where the guest runs. That can be wrong: pmxcfs can roll
+// back the move of a configuration, and the administrator can start a systemd unit on any node. As a second
+// safeguard, each LRM publishes the guests that it actually has ([ha.LRMStatus.Guests]), and follows two rules:
+//
+//   - It does not start a guest that another node lists ([Inventory.HoldBack]).
+//   - A stray, which is a guest that runs without its configuration, gets the configuration back if it is the only
+//     copy, and is killed otherwise ([Inventory.ResolveConflicts]). [action.JudgeCopy] makes that decision.
+//
+// [Migrations] records the migrations of this node, so that the remains of an interrupted one can be recognized.
 package inventory
 
 import (
@@ -14,7 +24,7 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// Env is the part of lrm.Env that census and warden need.
+// Env is the part of lrm.Env that the inventory needs.
 type Env interface {
 	Monotonic() ha.Epoch
 	EnsureCurrent() bool
@@ -39,7 +49,7 @@ type Env interface {
 	AlertFencing(subject, text string)
 }
 
-// Inventory holds back what could make a guest run twice, and deals with guests that run without their configuration.
+// Inventory lists the local guests, holds back commands that could run a guest twice, and handles strays.
 type Inventory struct {
 	env        Env
 	round      *view.Round
@@ -47,29 +57,29 @@ type Inventory struct {
 	migrations *Migrations
 	record     history.Sink
 
-	guests    map[ha.SID]ha.Presence // as they are published
-	owners    map[ha.SID]string      // of those whose configuration is elsewhere
-	origins   map[ha.SID]origin      // of those that have a process
+	guests    map[ha.SID]ha.Presence // the published list
+	owners    map[ha.SID]string      // the node with the configuration, if it is another one
+	origins   map[ha.SID]origin      // for each guest that has a process
 	conflicts map[ha.SID]conflict
 	statuses  map[string]seenStatus // of the other LRMs
 
-	exclusive map[ha.SID]bool // see kept.go
+	exclusive map[ha.SID]bool // see exclusive.go
 	protected bool            // the watchdog is open
 
-	announced map[ha.SID]conflict // the doubts that were published before the last roll call
+	announced map[ha.SID]conflict // the conflicts that were published before the last barrier
 	evidence  map[ha.SID]*action.Evidence
 	starts    map[ha.SID]pendingStart // starts for which the lists were read
-	logged    map[ha.SID]string       // what the log has about a stray, or about a start that is held back
-	holders   map[ha.SID]ha.Wait      // of the starts that are held back because of another node
+	logged    map[ha.SID]string       // the last message about a stray or a delayed start
+	holders   map[ha.SID]ha.Wait      // why starts are waiting for another node
 }
 
-// pendingStart is the order of a start, and when the lists were first read for it.
+// pendingStart identifies a start command, and records when the guest lists were first read for it.
 type pendingStart struct {
 	uid   string
 	since ha.Epoch
 }
 
-// New returns a warden that has taken no census yet.
+// New returns an inventory that has not scanned the node yet.
 func New(env Env, round *view.Round, queue *queue.Queue, migrations *Migrations, record history.Sink) *Inventory {
 	inv := &Inventory{
 		env: env, round: round, queue: queue, migrations: migrations, guests: map[ha.SID]ha.Presence{}, statuses: map[string]seenStatus{},
@@ -83,7 +93,7 @@ func New(env Env, round *view.Round, queue *queue.Queue, migrations *Migrations,
 // Guests returns the list that the status publishes. The caller must not change it.
 func (inv *Inventory) Guests() map[ha.SID]ha.Presence { return inv.guests }
 
-// HasStrays reports whether the warden deals with a guest that runs here without its configuration.
+// HasStrays reports whether a guest has been published as running here without its configuration.
 func (inv *Inventory) HasStrays() bool {
 	for _, d := range inv.announced {
 		if d.kind == strayGuest {
@@ -96,14 +106,17 @@ func (inv *Inventory) HasStrays() bool {
 // HasConflicts reports whether any process waits for a verdict.
 func (inv *Inventory) HasConflicts() bool { return len(inv.announced) > 0 }
 
-// HoldBack returns which of the orders must wait, and why. On old files no order is carried out, except for the
-// check of a guest that runs here. It changes the list.
+// HoldBack returns the commands that must wait, each with its reason. It modifies its argument.
+//
+// While the local replica may be stale, no command of the master is executed except the check of a guest that
+// already runs here. A start additionally requires fresh guest lists, unless the guest is exclusive to this node,
+// and it requires that no other node lists the guest.
 func (inv *Inventory) HoldBack(held []action.Command) []queue.Hold {
 	held = slices.DeleteFunc(held, func(cmd action.Command) bool {
 		if cmd.State != ha.Started {
 			return cmd.UID == ""
 		}
-		return inv.round.IsRunning(cmd.SID) && cmd.Migration.From == "" // else it may be resumed
+		return inv.round.IsRunning(cmd.SID) && cmd.Migration.From == "" // after a migration the command may resume the guest
 	})
 	if len(held) == 0 {
 		return nil
@@ -137,8 +150,8 @@ func (inv *Inventory) HoldBack(held []action.Command) []queue.Hold {
 	return holds
 }
 
-// holdAll holds orders for one reason. A start that is known to need the administrator keeps that reason,
-// which will outlast the other.
+// holdAll holds all commands for the same reason. A start that is known to need the administrator keeps that
+// reason, because it will last longer.
 func (inv *Inventory) holdAll(held []action.Command, wait ha.Wait) []queue.Hold {
 	holds := make([]queue.Hold, len(held))
 	for i, cmd := range held {
@@ -150,7 +163,8 @@ func (inv *Inventory) holdAll(held []action.Command, wait ha.Wait) []queue.Hold 
 	return holds
 }
 
-// awaitHolder returns the wait of a start for another node that may have its guest, if there is one.
+// awaitHolder returns why a start must wait for another node that may have the guest, or the zero value. It logs a
+// new reason.
 func (inv *Inventory) awaitHolder(cmd action.Command, listings []action.Listing) ha.Wait {
 	sid := cmd.SID
 	if inv.starts[sid].uid != cmd.UID {
@@ -172,8 +186,8 @@ func (inv *Inventory) awaitHolder(cmd action.Command, listings []action.Listing)
 	return wait
 }
 
-// waitForHolder says how the wait for a node ends. The list of an offline node expires, but its report of
-// a guest without a watchdog does not. An online node has to withdraw what it has said.
+// waitForHolder describes how the wait for a node will end. The guest list of an offline node expires, because that
+// node fences itself. Its report of an unprotected guest does not expire. An online node has to withdraw its entry.
 func waitForHolder(holder string, listings []action.Listing) ha.Wait {
 	wait := ha.WaitNode.UntilEvent(holder)
 	for _, l := range listings {
@@ -194,7 +208,7 @@ func (inv *Inventory) markLogged(sid ha.SID, text string) bool {
 	return last != text
 }
 
-// forgetFinished drops what is remembered of starts and doubts that are over.
+// forgetFinished drops the state of finished starts and resolved conflicts.
 func (inv *Inventory) forgetFinished() {
 	services := inv.round.Manager.ServiceStatus
 	maps.DeleteFunc(inv.holders, func(sid ha.SID, _ ha.Wait) bool {

@@ -8,8 +8,9 @@ import (
 	"pveha/lrm/action"
 )
 
-// seenStatus identifies a status of another LRM, and says since when this node has seen it, by its
-// monotonic clock. An LRM without its lock answers roll calls and leaves the timestamp as it is.
+// seenStatus identifies a version of another LRM's status, and records when this node first saw it, on the
+// monotonic clock. It includes the barrier answer, because an LRM without its lock answers without changing the
+// timestamp.
 type seenStatus struct {
 	written ha.Epoch
 	echo    string
@@ -20,7 +21,7 @@ type seenStatus struct {
 func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error) {
 	lrm, err := inv.env.ReadLRMStatus(node)
 	if ha.OfOneFile(err) {
-		lrm = &ha.LRMStatus{} // the master says that it is damaged
+		lrm = &ha.LRMStatus{} // the master reports the corrupt file
 	} else if err != nil {
 		return nil, 0, err
 	}
@@ -31,11 +32,11 @@ func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error
 	return lrm, now - inv.statuses[node].since, nil
 }
 
-// listingsByGuest is what the other nodes say, by guest.
+// listingsByGuest holds what the other nodes have published about each guest.
 type listingsByGuest map[ha.SID][]action.Listing
 
-// collectListings reads what the other nodes say about their guests, in the files and in their guest reports.
-// current has the nodes with a current answer.
+// collectListings reads the guest lists and the guest reports of the other nodes. current holds the nodes that have
+// answered the latest barrier.
 func (inv *Inventory) collectListings(current map[string]bool) (listingsByGuest, error) {
 	nodes, err := inv.env.Online()
 	if err != nil {
@@ -63,7 +64,7 @@ func (inv *Inventory) collectListings(current map[string]bool) (listingsByGuest,
 	return all, nil
 }
 
-// addList adds the guests in the status of one node. base has what its listings have in common.
+// addList adds the guests from the status of one node. base has the fields that all its listings share.
 func (inv *Inventory) addList(all listingsByGuest, base action.Listing) error {
 	lrm, age, err := inv.observeStatus(base.Node)
 	if err != nil {
@@ -77,7 +78,7 @@ func (inv *Inventory) addList(all listingsByGuest, base action.Listing) error {
 	if inv.env.ListIsVoid(base.Node, lrm) {
 		return nil
 	}
-	// An LRM that ends for a restart may not get to write that it has closed its watchdog.
+	// A restarting LRM may exit before it has published that its watchdog is closed.
 	unprotected := lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart
 	dead := !base.Online && (inv.env.IsDown(base.Node) || inv.fencedSinceItsList(base.Node))
 	for sid, p := range lrm.Guests {
@@ -106,10 +107,11 @@ func (inv *Inventory) fencedSinceItsList(node string) bool {
 	return lrm.Timestamp < fenced.Times[len(fenced.Times)-1]
 }
 
-// addInferred adds what can be told of an LRM that publishes no list, such as the Perl one, about the
-// guests that are here while that node has their configuration. It runs one if its current status has
-// the result of a successful start, which it renews in each round. It starts nothing while it waits for
-// its lock. In any other case the guest may be about to run there.
+// addInferred infers listings for an LRM that publishes no guest list, such as the Perl LRM. It covers the guests
+// that have a process here while that node has their configuration.
+//
+// The node runs such a guest if its status has a successful start result, which it renews in every round. It starts
+// nothing while it waits for its lock. In all other cases the guest may be about to run there.
 func (inv *Inventory) addInferred(all listingsByGuest, base action.Listing, lrm *ha.LRMStatus) {
 	if base.Current && lrm.State == ha.LRMWaitForAgentLock {
 		return

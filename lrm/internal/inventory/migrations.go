@@ -8,16 +8,19 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// Migrations are the open migrations of a node.
+// Migrations records the migrations from and to this node until no lock or process is left of them. If one is
+// interrupted, the next command for the guest repairs it, see package action. A "migrate" lock without a record
+// belongs to the administrator and is left alone.
 type Migrations struct {
 	env   Env
 	round *view.Round
-	open  map[ha.SID]ha.Migration // nil until those of the last process were read
-	// seenAtRest has the services that this process has seen without an order to move. Of others it may have lost a record.
+	open  map[ha.SID]ha.Migration // nil until the records of the previous process are loaded
+	// seenAtRest holds the services that this process has seen without a command to move. For any other service, a
+	// missing record may have been lost with the previous process.
 	seenAtRest map[ha.SID]bool
 }
 
-// NewMigrations returns records that are not read yet.
+// NewMigrations returns records that have not been loaded yet.
 func NewMigrations(env Env, round *view.Round) *Migrations {
 	return &Migrations{env: env, round: round}
 }
@@ -28,7 +31,7 @@ func (m *Migrations) Of(sid ha.SID) ha.Migration { return m.open[sid] }
 // All returns a copy of the records.
 func (m *Migrations) All() map[ha.SID]ha.Migration { return maps.Clone(m.open) }
 
-// Load reads the records of the last process, once.
+// Load reads the records of the previous process from the status, unless it has already done so.
 func (m *Migrations) Load() {
 	if m.open != nil {
 		return
@@ -69,7 +72,8 @@ func (m *Migrations) Update() (changed bool) {
 	if len(m.open) == 0 {
 		return false
 	}
-	// The members come first: a source that has left has moved no configuration since.
+	// Read the membership before the configuration: a source that was offline then cannot have moved the
+	// configuration since.
 	online, err := m.env.Online()
 	if err != nil {
 		return !maps.Equal(before, m.open)
@@ -82,14 +86,15 @@ func (m *Migrations) Update() (changed bool) {
 	return !maps.Equal(before, m.open)
 }
 
-// lockedBefore reports whether a guest has the lock although this node has not begun to move it.
+// lockedBefore reports whether a guest already has the "migrate" lock although this node has not begun to move it.
 func (m *Migrations) lockedBefore(sid ha.SID) bool {
 	lock, err := m.env.GuestLock(sid, m.round.Node)
 	return err == nil && lock == ha.LockMigrate
 }
 
-// awaitsRepair reports whether the QEMU of a migration to this node still waits. The next move may be
-// ordered at once, and must not take it for the guest.
+// awaitsRepair reports whether the QEMU process of a migration to this node is still waiting to be resumed or
+// killed. The master may request the next migration at once, which must not mistake that process for the running
+// guest.
 func (m *Migrations) awaitsRepair(sid ha.SID, record ha.Migration) bool {
 	alive, _ := m.env.GuestAlive(sid)
 	state := ha.RunStateRunning
@@ -99,7 +104,7 @@ func (m *Migrations) awaitsRepair(sid ha.SID, record ha.Migration) bool {
 	return ha.Presence{State: state}.Hollow() || state == ha.RunStatePaused && !record.Paused
 }
 
-// review updates or drops one record. owner has the configuration, and is "" if the service is gone.
+// review updates or drops one record. owner is the node with the configuration, or "" if the service is gone.
 func (m *Migrations) review(sid ha.SID, owner string, ordered, sourceOnline bool) {
 	if owner == "" {
 		delete(m.open, sid)
@@ -120,12 +125,13 @@ func (m *Migrations) review(sid ha.SID, owner string, ordered, sourceOnline bool
 	case record.From == here:
 		record.Paused = record.Paused || state == ha.RunStatePaused || state == ha.RunStateUnstarted
 	default:
-		// Only a source hands the configuration over with its lock. A master takes the lock out first.
+		// Only the source moves the configuration with the lock in it. A master that recovers the guest removes the
+		// lock first.
 		handedOver := owner == here && lock == ha.LockMigrate
 		record.Void = record.Void || !sourceOnline && !handedOver || !ordered && owner != here
 		if source, err := m.env.ReadLRMStatus(record.From); err == nil && source.Migrations[sid].From != "" {
 			record.Paused = source.Migrations[sid].Paused
-			// The source has given the migration up, and resumes its own copy once this one is void.
+			// If the source has abandoned the migration, it resumes its own copy once this one is marked as void.
 			abandoned := owner == record.From && lock != ha.LockMigrate && source.Guests[sid].State == ha.RunStateHanded
 			record.Void = record.Void || abandoned
 		}
@@ -138,7 +144,8 @@ func (m *Migrations) review(sid ha.SID, owner string, ordered, sourceOnline bool
 	}
 }
 
-// Adopt looks for the record of another node, as this one may have been off while a guest was moved here.
+// Adopt copies the record of a guest from another node, because this node may have been off while the guest was
+// moved here.
 func (m *Migrations) Adopt(sid ha.SID) {
 	for _, node := range slices.Sorted(maps.Keys(m.round.Manager.NodeStatus)) {
 		if _, has := m.open[sid]; has || m.open == nil {

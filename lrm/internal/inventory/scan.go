@@ -8,8 +8,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// origin is what this LRM has seen of a process. QEMU calls a VM "paused" both when an administrator has
-// paused it and when it has just arrived, so the run state alone cannot tell the two apart.
+// origin is what this LRM knows about the past of a process. QEMU reports a VM as "paused" both when the
+// administrator has paused it and when it has just arrived, so the run state alone cannot distinguish the two.
 type origin int
 
 const (
@@ -18,7 +18,7 @@ const (
 	resident             // the guest has run in it
 )
 
-// conflict is why a process needs a verdict of [action.JudgeCopy].
+// conflict is the reason why a process needs a verdict from [action.JudgeCopy].
 type conflict struct {
 	kind  conflictKind
 	owner string // the node that has the configuration
@@ -32,15 +32,16 @@ const (
 	abandonedSource                         // it has sent the guest, and the task has ended without moving the configuration
 )
 
-// Scan looks at the processes, and then at the configuration. So the target of a migration is never found
-// running without the configuration, which has moved before. If that cannot be read, the last list stays,
-// and Take returns false.
+// Scan rebuilds the guest list. If the configuration cannot be read, it keeps the previous list and returns false.
+//
+// It reads the processes first and the configuration second. A migration moves the configuration before it resumes
+// the guest, so this sequence never mistakes its target for a stray.
 func (inv *Inventory) Scan() bool {
 	status := inv.round.Manager
 	here, entries := inv.round.Node, status.ServiceStatus
 	for _, node := range slices.Sorted(maps.Keys(status.NodeStatus)) {
 		if node != here && status.NodeStatus[node] == ha.NodeUnknown {
-			_, _, _ = inv.observeStatus(node) // the time to die begins now, and not when its guests are recovered
+			_, _, _ = inv.observeStatus(node) // start timing its silence now, not when its guests are recovered
 		}
 	}
 	sids, configured, err := inv.processes()
@@ -74,12 +75,12 @@ func (inv *Inventory) Scan() bool {
 	return true
 }
 
-// processes returns the guests to be listed that have a process here, and the configuration as it is afterwards.
-// Beside the managed ones, those are ignored guests that have lost their configuration: HA leaves them alone, but
-// must not start them a second time when they are handed back to it.
+// processes returns the guests with a local process that belong in the list, and the configuration as read
+// afterwards. In addition to managed guests, it includes ignored guests whose configuration is elsewhere. HA leaves
+// those alone, but must not start them a second time when they become managed again.
 func (inv *Inventory) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error) {
 	entries := inv.round.Manager.ServiceStatus
-	if len(entries) == 0 && len(inv.guests) == 0 { // to list the containers costs as much as the rest of an idle round
+	if len(entries) == 0 && len(inv.guests) == 0 { // listing the containers would double the cost of an idle round
 		return nil, nil, nil
 	}
 	services := sync.OnceValues(func() (map[ha.SID]ha.ServiceConfig, error) {
@@ -90,7 +91,7 @@ func (inv *Inventory) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error)
 		if entries[sid] != nil {
 			return true
 		}
-		configured, _ := services() // without them the guest is left out
+		configured, _ := services() // after an error the guest is left out
 		return configured[sid].Node != "" && configured[sid].Node != inv.round.Node
 	}, maps.Keys(entries))
 	if len(sids) == 0 {
@@ -100,7 +101,7 @@ func (inv *Inventory) processes() ([]ha.SID, map[ha.SID]ha.ServiceConfig, error)
 	return sids, configured, err
 }
 
-// classifyOwn looks at a process whose configuration is here.
+// classifyOwn classifies a process whose configuration is on this node, and records any conflict.
 func (inv *Inventory) classifyOwn(sid ha.SID) (ha.Presence, origin) {
 	here, record := inv.round.Node, inv.migrations.Of(sid)
 	if record.From == "" {
@@ -120,7 +121,7 @@ func (inv *Inventory) classifyOwn(sid ha.SID) (ha.Presence, origin) {
 	return ha.Presence{State: state}, received
 }
 
-// classifyForeign looks at a process whose configuration is on another node.
+// classifyForeign classifies a process whose configuration is on another node, and records any conflict.
 func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.ServiceStatus) (ha.Presence, origin) {
 	here := inv.round.Node
 	inv.owners[sid] = cfg.Node
@@ -154,7 +155,7 @@ func (inv *Inventory) classifyForeign(sid ha.SID, cfg ha.ServiceConfig, s *ha.Se
 	return p, from
 }
 
-// originOf returns the origin of a process that is now in a run state.
+// originOf returns the origin of a process, given its current run state.
 func (inv *Inventory) originOf(sid ha.SID, state string) origin {
 	source := inv.migrations.Of(sid).From
 	switch {
@@ -175,6 +176,6 @@ func (inv *Inventory) migrates(sid ha.SID, owner string) bool {
 	if err != nil || lrm.Guests == nil {
 		return true
 	}
-	p, listed := lrm.Guests[sid] // the lock outlasts a boot
+	p, listed := lrm.Guests[sid] // the lock alone is not enough, because it survives a reboot
 	return listed && p.Role != ha.RoleStarting
 }

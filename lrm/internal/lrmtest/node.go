@@ -1,5 +1,5 @@
-// Package lrmtest has a node in memory for the tests of single parts of the LRM. It has what most of them read.
-// A test adds what only its part needs.
+// Package lrmtest provides an in-memory node for tests of single LRM components. It implements the methods that
+// most components need, and each test adds the rest.
 package lrmtest
 
 import (
@@ -58,13 +58,13 @@ func (n *Node) Assign(sid ha.SID, state ha.ServiceState, uid string) *ha.Service
 // Now is the wall clock.
 func (n *Node) Now() ha.Epoch { return n.Time }
 
-// Monotonic is the same.
+// Monotonic returns the same time as Now.
 func (n *Node) Monotonic() ha.Epoch { return n.Time }
 
 // Sleep lets the time pass.
 func (n *Node) Sleep(seconds int64) { n.Time += ha.Epoch(seconds) }
 
-// SleepUntil does so too, without any event.
+// SleepUntil advances the time to t. No event interrupts it.
 func (n *Node) SleepUntil(t ha.Epoch) (woken bool) {
 	n.Time = max(n.Time, t)
 	return false
@@ -139,7 +139,7 @@ func (*Node) RunState(ha.SID) string { return ha.RunStateRunning }
 // ExplainNotCurrent names no node, as there is no roll call.
 func (*Node) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
 
-// ExplainNotListed returns no wait, as Listed is always true.
+// ExplainNotListed returns no wait, because EnsureGuestLists always succeeds.
 func (*Node) ExplainNotListed() ha.Wait { return ha.Wait{} }
 
 // ReportGuests issues no report.

@@ -1,5 +1,6 @@
-// Package queue has the orders for the guests of this node and their results. The [Queue] holds them. The
-// [Runner] takes the master's orders into it, has workers carry them out, and decides what is tried again and when.
+// Package queue holds the pending commands for the guests of this node, and their results. The LRM's runner
+// executes them. The other components consult the queue because a guest with a pending command may start or stop at
+// any moment.
 package queue
 
 import (
@@ -23,7 +24,7 @@ type Job struct {
 	NotBefore ha.Epoch // end of the pause after a failure
 }
 
-// Stops reports whether the job ends with a stop that the LRM has ordered itself.
+// Stops reports whether the job includes a stop that the LRM has issued itself.
 func (j Job) Stops() bool { return j.Command.UID == "" || j.ThenStop }
 
 // Queue has at most one job for each service, and the results for the master.
@@ -47,7 +48,7 @@ func (q *Queue) Len() int { return len(q.jobs) }
 // Has reports whether a service has a job.
 func (q *Queue) Has(sid ha.SID) bool { return q.jobs[sid] != nil }
 
-// Job returns the job of a service, if it has one.
+// Job returns a copy of the job of a service, if it has one.
 func (q *Queue) Job(sid ha.SID) (Job, bool) {
 	if j := q.jobs[sid]; j != nil {
 		return *j, true
@@ -55,7 +56,7 @@ func (q *Queue) Job(sid ha.SID) (Job, bool) {
 	return Job{}, false
 }
 
-// All yields the jobs in no order.
+// All yields copies of the jobs in an unspecified sequence.
 func (q *Queue) All() iter.Seq2[ha.SID, Job] {
 	return func(yield func(ha.SID, Job) bool) {
 		for sid, j := range q.jobs {
@@ -86,10 +87,12 @@ func (q *Queue) Result(uid string) (ha.Result, bool) {
 // Results returns a copy of all results.
 func (q *Queue) Results() map[string]ha.Result { return maps.Clone(q.results) }
 
-// Add puts an order into the queue. It replaces a waiting one of the same service,
-// which keeps its place. An order that has a result is not carried out again, as the master
-// would ignore the second result. The exception is a stopped service: the master needs no
-// result for it, and it must stay stopped even without a master.
+// Add queues a command, unless the service has a running job. It replaces a waiting command of the same service and
+// inherits its place.
+//
+// A command that already has a result is not executed again, because the master would ignore the second result. The
+// exception is a stopped service: the master needs no result for it, and it must stay stopped even without a
+// master.
 func (q *Queue) Add(cmd action.Command) { q.AddLater(cmd, 0) }
 
 // AddLater is Add for an order that must not begin before a time.
@@ -100,12 +103,12 @@ func (q *Queue) AddLater(cmd action.Command, notBefore ha.Epoch) {
 	}
 }
 
-// Fail answers the master's order for a service with a failure, without carrying it out.
+// Fail records a failure for the master's command without executing it.
 func (q *Queue) Fail(sid ha.SID, s *ha.ServiceStatus) {
 	q.Complete(action.Command{SID: sid, UID: s.UID, State: s.State}, ha.ExitError)
 }
 
-// Stop queues a stop of a service. If an order of it is running, the stop follows that.
+// Stop queues a stop of a service. If the service has a running job, the stop follows it.
 func (q *Queue) Stop(sid ha.SID) {
 	if j := q.jobs[sid]; j != nil && j.Running {
 		j.ThenStop = true
@@ -113,7 +116,7 @@ func (q *Queue) Stop(sid ha.SID) {
 	q.Add(action.OwnStop(sid))
 }
 
-// ExpediteStops gives the LRM's own stops that wait a timeout, and drops those that are done.
+// ExpediteStops sets the timeout of the LRM's own waiting stops, and drops those for which done returns true.
 func (q *Queue) ExpediteStops(timeout string, done func(ha.SID) bool) {
 	for sid, j := range q.jobs {
 		switch {
@@ -126,7 +129,7 @@ func (q *Queue) ExpediteStops(timeout string, done func(ha.SID) bool) {
 	}
 }
 
-// HasStops reports whether a service is still to be stopped by an order of the LRM itself.
+// HasStops reports whether a stop that the LRM has issued itself is still pending.
 func (q *Queue) HasStops() bool {
 	for _, j := range q.jobs {
 		if j.Stops() {
@@ -136,7 +139,7 @@ func (q *Queue) HasStops() bool {
 	return false
 }
 
-// JobOf returns the job that has this very order, or nil.
+// JobOf returns the job with the service and the UID of cmd, or nil.
 func (q *Queue) JobOf(cmd action.Command) *Job {
 	if j := q.jobs[cmd.SID]; j != nil && j.Command.UID == cmd.UID {
 		return j

@@ -10,18 +10,19 @@ import (
 
 // This file has what package isolation needs to stop the guests in place of a watchdog reset.
 
-// Fed returns when the watchdog was last updated, and after how many seconds from then it runs out.
+// Fed returns when the watchdog was last updated, and how many seconds after that it expires.
 func (p *Lock) Fed() (at, timeout ha.Epoch, armed bool) { return p.lease.Fed() }
 
-// OnFeed sets the one function that is called when the watchdog was opened, updated or closed.
+// OnFeed registers the function that is called whenever the watchdog is opened, updated or closed. Updates also
+// happen in the middle of a sleep or a long round, and the alarm has to move with each of them.
 func (p *Lock) OnFeed(fed func()) { p.onFeed = fed }
 
-// SetAlarm sets a time beyond which the LRM neither sleeps nor tries for its lock. 0: none.
+// SetAlarm sets a time after which the LRM stops sleeping and stops retrying its lock. Zero clears the alarm.
 func (p *Lock) SetAlarm(t ha.Epoch) { p.alarm = t }
 
 func (p *Lock) alarmDue() bool { return p.alarm != 0 && p.env.Monotonic() >= p.alarm }
 
-// Managed returns the services that a master may have in its status, and those that a worker acts on.
+// Managed returns the services that any master may have in its status, and those that have a job in the queue.
 func (p *Lock) Managed() []ha.SID {
 	sids := slices.Collect(maps.Keys(p.disarm.managed))
 	for sid := range p.queue.All() {
@@ -30,11 +31,12 @@ func (p *Lock) Managed() []ha.SID {
 	return sids
 }
 
-// Expected returns the guests that a migration may bring here at any moment.
+// Incoming returns the guests that a live migration may bring here at any moment.
 func (p *Lock) Incoming() []ha.SID { return p.disarm.incoming(p.round.Manager) }
 
-// ForgetUnmanaged makes Managed leave out the guests that run here and have left the status, once enough other
-// nodes are known to have that status.
+// ForgetUnmanaged removes guests from [Lock.Managed] that run here but have left the manager status. It first
+// confirms through the sync barrier that this status is replicated, which takes several calls. Until then, a master
+// with an older replica could still recover them.
 func (p *Lock) ForgetUnmanaged() {
 	d := &p.disarm
 	status := d.round.Manager
@@ -54,8 +56,8 @@ func (p *Lock) ForgetUnmanaged() {
 	}
 }
 
-// CloseAfterQuiesce closes the watchdog if the door lets it, with the proof that these guests are quiet. They
-// are sorted.
+// CloseAfterQuiesce is [Lock.CloseWatchdog] for a caller that has quiesced the given guests, so that the disarm
+// check can disregard them. The list must be sorted.
 func (p *Lock) CloseAfterQuiesce(guests []ha.SID) error {
 	p.disarm.quiesced = guests
 	defer func() { p.disarm.quiesced = nil }()
@@ -66,5 +68,6 @@ func (p *Lock) CloseAfterQuiesce(guests []ha.SID) error {
 	return err
 }
 
-// ArmForReset opens the watchdog of an LRM without a lock. It resets the node unless the cluster answers in time.
+// ArmForReset opens the watchdog of an LRM without a lock, so that the node is reset unless the cluster answers in
+// time.
 func (p *Lock) ArmForReset() error { return p.lease.Arm() }

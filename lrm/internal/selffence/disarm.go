@@ -10,36 +10,42 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// disarmCheck decides whether the watchdog may be closed. Every way to close it leads through opens.
+// disarmCheck decides whether the watchdog may be closed.
 //
-// The master takes a free lock for the death of a guarded guest. So the watchdog stays open over a guest
-// until every master that can follow has a status in which that guest is not guarded.
+// A master that obtains the agent lock concludes that all watchdog-protected guests of this node have stopped, and
+// starts them elsewhere. The watchdog must therefore stay open while a guest runs here that any present or future
+// master may consider protected.
+//
+// It is not enough that the local manager status releases the guest, for example by freezing it. That write may
+// have reached only a minority of the nodes, and the others could elect a master that has never seen it. So the
+// check also requires the sync barrier to confirm that every possible quorum has this status.
 type disarmCheck struct {
 	env     Env
 	round   *view.Round
 	queue   *queue.Queue
 	stopped func(ha.SID) bool
 
-	// managed has the services that a status has had since the watchdog was last closed. One that is gone
-	// from the status of this node may still be in that of the others.
+	// managed holds every service that has appeared in a manager status since the watchdog was last closed. A
+	// service that is gone from the local replica may still be in the replicas of other nodes.
 	managed map[ha.SID]bool
-	leaving []ha.SID // those of them that were gone when the roll was called for them
-	// quiesced has the guests that were ended with all that works on them, and write no more, sorted.
+	leaving []ha.SID // managed services that had left the status when ForgetUnmanaged started its barrier
+	// quiesced holds the guests that are confirmed to have stopped, with all their tasks and writes. It is sorted.
 	quiesced []ha.SID
-	// running has the guests that the last call of opens has found.
+	// running holds the guests that the last call of run found.
 	running []ha.SID
-	// acknowledged has the guards that the master may have: those written last, and since then in vain.
+	// acknowledged holds the UIDs of protected commands that the master may have read: those of the last successful
+	// status write, and of all failed writes since then.
 	acknowledged   []string
-	barrierStarted bool // the roll was called after a status that allows it was read
+	barrierStarted bool // a barrier was started after reading a status that allows the close
 
-	refusedSince, lastRun ha.Epoch // since when it has refused, and when last
-	loggedReason          string   // the reason that the log has
+	refusedSince, lastRun ha.Epoch // the start of the current series of refusals, and the last call of run
+	loggedReason          string   // the last reason for a refusal that was logged
 }
 
-// refusalLogDelay is after how many seconds the log tells why the door does not open.
+// refusalLogDelay is how many seconds the check must keep refusing before the reason is logged.
 const refusalLogDelay = 30
 
-// observe is called with each status that is read.
+// observe records the services of a manager status. It must see every status that the LRM reads.
 func (d *disarmCheck) observe(status *ha.ManagerStatus) {
 	for sid := range status.ServiceStatus {
 		d.managed[sid] = true
@@ -47,9 +53,12 @@ func (d *disarmCheck) observe(status *ha.ManagerStatus) {
 	d.leaving = slices.DeleteFunc(d.leaving, func(sid ha.SID) bool { return status.ServiceStatus[sid] != nil })
 }
 
-// run reports whether the watchdog may be closed now: no managed guest has a process here, or other nodes
-// are known to have the status that allows it. A guest counts as
-// having a process while a worker starts it, and as having none if stopped says so or it is quiet.
+// run performs the check and reports whether the watchdog may be closed now. That is the case if no managed guest
+// has a process here, or if a replicated manager status releases all that have one. It may start a sync barrier, in
+// which case a later call can succeed.
+//
+// A guest that a worker is starting or that a migration is bringing counts as having a process. A guest that was
+// stopped for a node shutdown or was quiesced does not.
 func (d *disarmCheck) run() bool {
 	status := d.round.Manager
 	if d.round.ReadFailed {
@@ -57,7 +66,7 @@ func (d *disarmCheck) run() bool {
 	}
 	managed := func(sid ha.SID) bool { return d.managed[sid] }
 	all := maps.Keys(d.managed)
-	if len(d.managed) == 0 { // there has never been a status to tell
+	if len(d.managed) == 0 { // no status has listed a service, so fall back on the configuration
 		configured, _, err := d.env.Services()
 		all = maps.Keys(configured)
 		managed = func(sid ha.SID) bool {
@@ -89,8 +98,8 @@ func (d *disarmCheck) run() bool {
 	return why == ""
 }
 
-// incoming returns the guests whose migration to this node has an answer. They may come at any moment, and
-// the master then counts on the watchdog.
+// incoming returns the guests whose migration to this node the LRM has acknowledged. They may arrive at any moment,
+// and the master then relies on the watchdog.
 func (d *disarmCheck) incoming(status *ha.ManagerStatus) (guests []ha.SID) {
 	if status == nil || len(d.acknowledged) == 0 {
 		return nil
@@ -104,7 +113,10 @@ func (d *disarmCheck) incoming(status *ha.ManagerStatus) (guests []ha.SID) {
 	return guests
 }
 
-// evaluate returns why the watchdog must stay open over some guests, or "".
+// evaluate returns why the watchdog must stay open while the given guests run, or "" if it need not.
+//
+// Once the status releases all of them, it starts a sync barrier and polls it. Any other refusal discards that
+// barrier, because a barrier only covers what was read before it started.
 func (d *disarmCheck) evaluate(status *ha.ManagerStatus, guests []ha.SID) string {
 	asked := d.barrierStarted
 	d.barrierStarted = false
@@ -127,8 +139,9 @@ func (d *disarmCheck) evaluate(status *ha.ManagerStatus, guests []ha.SID) string
 	return ""
 }
 
-// hasStray reports whether one of the guests may run where the files do not have it. Other nodes start it
-// when this one has been silent for the time to die.
+// hasStray reports whether one of the guests may be running here although the cluster files place it elsewhere.
+// Such a guest needs the watchdog: other nodes start it once this node has been silent for the self-fencing
+// timeout.
 func (d *disarmCheck) hasStray(status *ha.ManagerStatus, guests []ha.SID) bool {
 	configured, _, err := d.env.Services()
 	return err != nil || slices.ContainsFunc(guests, func(sid ha.SID) bool {
@@ -139,7 +152,8 @@ func (d *disarmCheck) hasStray(status *ha.ManagerStatus, guests []ha.SID) bool {
 	})
 }
 
-// reset is called when the watchdog has been closed.
+// reset is called when the watchdog is closed. From then on only the services of the current status count as
+// managed.
 func (d *disarmCheck) reset() {
 	d.barrierStarted = false
 	if d.round.Manager.MasterNode != "" {
@@ -148,7 +162,7 @@ func (d *disarmCheck) reset() {
 	}
 }
 
-// needsWatchdog reports whether a status counts on the watchdog of a node for a guest that runs there.
+// needsWatchdog reports whether a manager status relies on the watchdog of node for a guest that runs there.
 func needsWatchdog(status *ha.ManagerStatus, sid ha.SID, node string) bool {
 	switch s := status.ServiceStatus[sid]; {
 	case s == nil:

@@ -4,11 +4,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// AcknowledgeFence returns the answer to a master that wants this node fenced, or the zero value if there is
-// none to give. vacant means that no managed guest has a process here, and that nothing is left of earlier ones.
+// AcknowledgeFence returns the reply to a master that wants this node fenced, or the zero value if there is none.
+// The reply says either that no guest is left, or when the watchdog will have reset the node. vacant means that no
+// managed guest has a process here and that no earlier task can still start one.
 //
-// The answer stays true because an LRM that has read the state fence takes no lock, starts no guest and does
-// not update its watchdog until that state is over.
+// The reply remains true after it is written, because an LRM that has read the state fence takes no lock, starts no
+// guest and does not update its watchdog until that state is over.
 func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
 	order := p.fenceCommand()
 	if order == "" || p.HoldsLock() {
@@ -20,7 +21,7 @@ func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
 		}
 		return ha.FenceAck{Order: order}
 	}
-	// The time is not counted down, as each change would be another write.
+	// The remaining time is not counted down, because each change would cause another status write.
 	if resetBy := p.lease.ResetBy(); order != p.fenceAck.Order || resetBy != p.resetBy {
 		p.resetBy = resetBy
 		p.fenceAck = ha.FenceAck{Order: order, ResetIn: max(resetBy-p.env.Monotonic(), 1)}
@@ -41,8 +42,8 @@ func (p *Lock) fenceCommand() (uid string) {
 	return uid
 }
 
-// CloseIfVacant closes the watchdog of a node that has rejoined, is to be fenced, and has no guest. A reset
-// would end nothing, and its acknowledgement lets the master recover the services at once.
+// CloseIfVacant closes the watchdog of a node that has rejoined, is to be fenced and has no guests. A reset would
+// stop nothing there, and the acknowledgement lets the master recover the services at once.
 func (p *Lock) CloseIfVacant() (closed bool, err error) {
 	if !p.env.Quorate() || !p.env.JoinedLately() || p.queue.Len() > 0 || len(p.round.Guests(true)) > 0 {
 		return false, nil

@@ -1,9 +1,12 @@
-// Package selffence has the agent lock of this node and its watchdog, and with them the state of the LRM. If the
-// master can take the lock, this node must be dead. So the watchdog is open while a guest may run that the master
-// counts on, and is updated only while the lock is refreshed.
+// Package selffence implements self-fencing for the LRM: it owns the node's agent lock and its watchdog.
 //
-// Nothing outside this package can reach the watchdog. [Lock.CloseWatchdog] is the one way to close it,
-// and asks the door first.
+// The invariant is that no watchdog-protected guest runs here by the time a master can take the agent lock. Two
+// rules maintain it. The watchdog is open whenever such a guest may run. And when the lock cannot be refreshed, the
+// updates of the watchdog stop early enough for the reset to precede the expiry of the lock; package lease
+// implements that timing.
+//
+// The open watchdog is private to this package. [Lock.CloseWatchdog] is the only way for the LRM to close it, and
+// always runs the disarm check (disarm.go) first. The state machine in package lrm decides when to try.
 package selffence
 
 import (
@@ -15,7 +18,7 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// Env is the part of lrm.Env that protection needs.
+// Env is the part of lrm.Env that self-fencing needs.
 type Env interface {
 	lease.Env
 	Quorate() bool
@@ -32,14 +35,14 @@ type Env interface {
 	ReportUnprotected(guests []ha.SID) (version int64)
 }
 
-// Shutdown tells whether and how the LRM ends, see package shutdown.
+// Shutdown reports whether and how the LRM is going to exit, see package shutdown.
 type Shutdown interface {
 	Requested() bool
 	Mode() ha.LRMMode
 	HasStopped(sid ha.SID) bool
 }
 
-// Lock is the lock of a node and its watchdog.
+// Lock is the agent lock of the local node together with its watchdog.
 type Lock struct {
 	env      Env
 	round    *view.Round
@@ -50,28 +53,28 @@ type Lock struct {
 	lease       *lease.Lease
 	disarm      disarmCheck
 	refusedWith statusID    // the manager status when the lock was first refused
-	published   *published  // nil: the last write of the status has failed, or there was none
+	published   *published  // nil if the last status write failed or none was made
 	unprotected []ha.SID    // the guests in the last report
-	reported    bool        // this process has made one
+	reported    bool        // this process has made a report
 	listedArmed bool        // a status was written since the watchdog was opened
-	fenceAck    ha.FenceAck // the last one that has announced a reset
+	fenceAck    ha.FenceAck // the last acknowledgement that announced a reset
 	resetBy     ha.Epoch    // when that reset is due
 
 	alarm  ha.Epoch // see SetAlarm
 	onFeed func()   // see OnFeed
 }
 
-// New returns the protection of an LRM that waits for its lock.
+// New returns a Lock that is not held and whose watchdog is closed.
 func New(env Env, round *view.Round, queue *queue.Queue, state func() ha.LRMState, shutdown Shutdown) *Lock {
 	p := &Lock{env: env, round: round, queue: queue, shutdown: shutdown, state: state, onFeed: func() {}}
 	p.disarm = disarmCheck{env: env, round: round, queue: queue, stopped: shutdown.HasStopped, managed: map[ha.SID]bool{}}
 	round.OnRead(p.disarm.observe)
 	p.lease = lease.New(env, lease.Config{
 		Refresh:  env.TakeAgentLock,
-		Hopeless: func() bool { return p.alarmDue() || p.pollTakeOver() }, // acquire then takes the lock over
+		Hopeless: func() bool { return p.alarmDue() || p.pollTakeOver() }, // Acquire then takes the lock over
 		Fed:      func() { p.onFeed() },
 		Grace:    ha.DefaultTimeouts.Grace,
-		// A node that shuts down has orders in the queue to stop services.
+		// The queue counts too, because it holds the stops of a node that shuts down.
 		InUse:    func() bool { return round.ActiveServices() > 0 || queue.Len() > 0 },
 		Complain: func(format string, args ...any) { round.LogProblem(ha.LevelErr, "", format, args...) },
 	})
@@ -86,16 +89,16 @@ func (p *Lock) HoldsLock() bool {
 	return p.state() == ha.LRMActive || p.state() == ha.LRMMaintenance && p.lease.Armed()
 }
 
-// Steady reports whether the LRM is active, and nothing asks it to give up its guests.
+// Steady reports whether the LRM is active, with no maintenance, disarm or shutdown requested.
 func (p *Lock) Steady() bool {
 	return p.state() == ha.LRMActive && p.shutdown.Mode() == ha.ModeActive && !p.shutdown.Requested()
 }
 
-// Take takes or refreshes the agent lock, and opens or updates its watchdog. It returns
-// true only if both succeed.
+// Take takes or refreshes the agent lock, and opens or updates the watchdog. It returns true only if both succeed.
 //
-// On files that may be old it does so only for a watchdog that is open already. This node has not been
-// dead since, so no guest was taken from it, and without the lock it would be reset for nothing.
+// With a closed watchdog it first requires the local replica to be current, because the guests may have been
+// recovered elsewhere. An open watchdog shows that the node has not been fenced in the meantime, so no guest was
+// taken from it, and waiting for the barrier would risk a needless reset.
 func (p *Lock) Take() bool {
 	if !p.lease.Armed() && !p.env.EnsureCurrent() {
 		return false
@@ -107,14 +110,15 @@ func (p *Lock) Take() bool {
 	return err == nil
 }
 
-// Progress refreshes lock and watchdog within a long round. It is called after each step.
+// Progress refreshes the lock and the watchdog if that is due. A long round calls it after each step.
 func (p *Lock) Progress() {
 	if p.HoldsLock() && p.lease.Armed() {
 		p.lease.Progress()
 	}
 }
 
-// SleepUntil waits until a time or an event, and keeps a lock that the LRM holds fresh. The alarm is an event.
+// SleepUntil sleeps until t, an event or the alarm, and reports whether an event or the alarm ended the sleep. It
+// keeps refreshing a lock that the LRM holds.
 func (p *Lock) SleepUntil(t ha.Epoch) (woken bool) {
 	if p.alarm != 0 {
 		t = min(t, p.alarm)
@@ -125,20 +129,22 @@ func (p *Lock) SleepUntil(t ha.Epoch) (woken bool) {
 	return p.env.SleepUntil(t) || p.alarmDue()
 }
 
-// UpdateInGrace updates the watchdog in the grace period if the cluster file system does
-// not answer. It comes first in a round, as the next call may hang until the watchdog
-// expires.
+// UpdateInGrace updates the watchdog if the grace period after the last refresh is still running. It must not be
+// called while the master wants this node fenced.
 func (p *Lock) UpdateInGrace() { p.lease.UpdateInGrace() }
 
-// Confirm refreshes lock and watchdog at once. It reports whether the node has both, and is not to be fenced.
+// Confirm refreshes the lock and the watchdog immediately. It reports whether the node has both and is not to be
+// fenced.
 func (p *Lock) Confirm() bool {
 	return !p.round.FenceRequested() && p.lease.Armed() && p.lease.Confirm()
 }
 
-// PrepareClose asks the door whether the watchdog may be closed.
+// PrepareClose runs the disarm check and reports whether the watchdog may be closed now. The check may start a sync
+// barrier, which writes to the cluster, so a caller that is refused tries again in a later round.
 func (p *Lock) PrepareClose() bool { return !p.lease.Armed() || p.disarm.run() }
 
-// CloseWatchdog ends the self-fencing of the node if the door lets it. It is closed even after an error.
+// CloseWatchdog closes the watchdog if the disarm check allows it. Guests that keep running are first reported to
+// the other nodes as unprotected. If closed is true, the LRM no longer has a watchdog, even if err is not nil.
 func (p *Lock) CloseWatchdog() (closed bool, err error) {
 	if !p.PrepareClose() {
 		return false, nil
@@ -151,7 +157,7 @@ func (p *Lock) CloseWatchdog() (closed bool, err error) {
 	return true, p.lease.Disarm()
 }
 
-// CloseAndRelease closes the watchdog if the door lets it, and then releases the lock.
+// CloseAndRelease closes the watchdog if the disarm check allows it, and then releases the lock.
 func (p *Lock) CloseAndRelease() (closed bool, err error) {
 	if closed, err = p.CloseWatchdog(); closed && err == nil {
 		p.env.ReleaseAgentLock()

@@ -7,28 +7,30 @@ import (
 	"pveha/internal/ha"
 )
 
-// A master of the Perl stack takes every free lock for the death of its node, and a master of a
-// release before 0.17 nearly every one. The rules in this file keep the time short in which a
-// guest runs here without a watchdog. They cannot close it. Under our master no guest runs
-// twice without them, but they always apply, as the next master may be another.
+// A Perl master takes every free agent lock as confirmation that the node is dead, and pve-ha-go before 0.17 does
+// so in nearly all cases. The rules in this file shorten the window in which a guest runs here without a watchdog,
+// but cannot eliminate it. A current pve-ha-go master is safe without them. They always apply nevertheless, because
+// the next master may be of another kind.
 
-// FrozenWithoutLock reports whether frozen services are here and the LRM does not hold its
-// lock. Its status must not be written then: the master would unfreeze them, and they would
-// run without protection.
+// FrozenWithoutLock reports whether this node has frozen services while the LRM does not hold its lock. The LRM
+// must not write a new status in that situation: the master would unfreeze the services, and they would run
+// unprotected.
 func (p *Lock) FrozenWithoutLock() bool {
 	return p.shutdown.Mode() == ha.ModeActive && !p.HoldsLock() && p.round.HasFrozen()
 }
 
-// MayBeUnfrozen reports whether services are frozen, and the status does not say yet that this LRM ends or is disarmed.
-// As long as it says "active", the master may have thawed the services of an LRM that has lost its lock.
+// MayBeUnfrozen reports whether the master may have unfrozen services that this node still sees as frozen. That is
+// possible until the LRM has published its current mode: as long as its status says "active", the master unfreezes
+// services even if the LRM has lost its lock.
 func (p *Lock) MayBeUnfrozen() bool {
 	return p.round.HasFrozen() && (p.published == nil || p.published.mode != p.shutdown.Mode())
 }
 
-// ProtectGuests opens or updates the watchdog if guests run here without the lock, or a
-// live migration may bring one: LRMs of the Perl stack start it even if the target does not
-// hold its lock. It comes before the try to take the lock, which may take long. If there
-// are no such guests, it closes the watchdog, which would not be updated any more.
+// ProtectGuests opens or updates the watchdog if guests run here without the lock, or if a live migration may bring
+// one. A Perl LRM starts a migration even if the target does not hold its lock. If there are no such guests,
+// ProtectGuests tries to close the watchdog, which would otherwise expire.
+//
+// It must only be called while the node has quorum and is not to be fenced.
 func (p *Lock) ProtectGuests() {
 	expects := p.round.ExpectsRunningVM() && (p.lease.Armed() || p.env.EnsureCurrent())
 	if !expects && len(p.round.Guests(p.lease.Armed())) == 0 {
@@ -45,13 +47,13 @@ func (p *Lock) ProtectGuests() {
 	}
 }
 
-// ViewMayBeStale reports whether this node may not see yet what others have written: its view
-// of the cluster file system is not consistent, or the last write of its own has failed.
+// ViewMayBeStale reports whether this node may have missed writes of other nodes, because its view of the cluster
+// file system is inconsistent or its own last write has failed.
 func (p *Lock) ViewMayBeStale() bool { return !p.round.Consistent || p.published == nil }
 
-// ArmForGuests arms the watchdog if guests run here and the cluster cannot be asked for the
-// lock. A live migration from an LRM of the Perl stack may have brought them. As with the
-// lock, the node is reset unless the cluster answers in time.
+// ArmForGuests opens the watchdog if managed guests run here while the lock cannot be requested. A live migration
+// from a Perl LRM may have brought them. It never updates the watchdog, so the node is reset unless the cluster
+// answers in time.
 func (p *Lock) ArmForGuests() {
 	if p.shutdown.Mode() == ha.ModeDisarm || p.lease.Armed() {
 		return

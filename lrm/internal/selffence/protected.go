@@ -7,9 +7,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// SelfFenceTimeouts returns what the status tells the master: the timeouts by which this node is reset
-// if it cannot refresh its lock. An LRM that ends or disarms promises nothing, because it may
-// close its watchdog while guests run.
+// SelfFenceTimeouts returns the timeouts within which this node resets itself if it cannot refresh its lock. The
+// LRM publishes them, and the master may break the lock once they have passed. They are zero for an LRM that is
+// exiting or disarming, because it may close its watchdog while guests run.
 func (p *Lock) SelfFenceTimeouts() ha.Timeouts {
 	if !p.HoldsLock() || p.shutdown.Mode() != ha.ModeActive && p.shutdown.Mode() != ha.ModeMaintenance {
 		return ha.Timeouts{}
@@ -17,8 +17,9 @@ func (p *Lock) SelfFenceTimeouts() ha.Timeouts {
 	return p.lease.Promise()
 }
 
-// ProtectedCommands returns the UIDs of the orders for which this LRM tells the master that the guest is
-// stopped or under the watchdog of this node, see [ha.LRMStatus.Guards].
+// ProtectedCommands returns the sorted UIDs of the commands whose guest is either stopped or protected by the
+// watchdog of this node. The LRM publishes them as [ha.LRMStatus.Guards], and the master then marks the services as
+// protected.
 func (p *Lock) ProtectedCommands() []string {
 	uids := []string{}
 	for sid, s := range p.round.Services {
@@ -30,7 +31,7 @@ func (p *Lock) ProtectedCommands() []string {
 	return uids
 }
 
-// protects reports whether the order of a service belongs among the guards.
+// protects reports whether the command of a service belongs in ProtectedCommands.
 func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 	here, protects := p.round.Node, p.HoldsLock() && p.lease.Armed()
 	switch {
@@ -38,14 +39,15 @@ func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 		return protects && !p.shutdown.Requested() // the LRM of the source waits for this
 	case s.Node != here || s.Guarded || p.shutdown.Mode() == ha.ModeDisarm || p.shutdown.Requested():
 		return false
-	case (s.State == ha.Stopped || s.State == ha.Error) && p.round.Manager.Proofs != nil: // for any other master the look would be wasted
+	case (s.State == ha.Stopped || s.State == ha.Error) && p.round.Manager.Proofs != nil: // other masters would ignore the result
 		return p.round.IsStopped(sid) && !p.queue.Has(sid)
 	}
 	return protects && s.State.KeepsWatchdog()
 }
 
-// HasUnpublishedProtection reports whether there is a guard that the master has not been told. The status has to be written
-// before any order is carried out: if the node dies meanwhile, the master knows that the lock is proof.
+// HasUnpublishedProtection reports whether ProtectedCommands has an entry that the last status lacked. If so, the
+// status must be written before any command is executed. Should the node die during the command, the master then
+// knows that the lock confirms the fencing, and can recover the guest without the administrator.
 func (p *Lock) HasUnpublishedProtection() bool {
 	var told []string
 	if p.published != nil {
@@ -57,13 +59,14 @@ func (p *Lock) HasUnpublishedProtection() bool {
 	})
 }
 
-// published is what the last status has told the master.
+// published is the content of the last status that matters for self-fencing.
 type published struct {
 	mode      ha.LRMMode
 	protected []string
 }
 
-// Publish writes a status with these guards by calling write. The master may have them even after an error.
+// Publish calls write, which must write a status with the given protected commands. It records them beforehand,
+// because a write that returns an error may still have reached the master.
 func (p *Lock) Publish(guards []string, write func() error) error {
 	p.published = nil
 	p.disarm.acknowledged = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.disarm.acknowledged, guards))))
@@ -78,14 +81,14 @@ func (p *Lock) Publish(guards []string, write func() error) error {
 // Published reports whether the last write of the status has succeeded.
 func (p *Lock) Published() bool { return p.published != nil }
 
-// ReportUnprotected tells the other nodes which guests run here while the watchdog is closed, and returns the
+// ReportUnprotected reports to the other nodes which guests run here while the watchdog is closed, and returns the
 // version of that report. listed is the current guest list.
 //
-// A guest stays in the report for as long as it runs, even if it has left HA: a join may bring back
-// files in which it is still managed.
+// A guest stays in the report for as long as it runs, even if it has left HA, because a join may bring back a
+// replica in which it is still managed.
 //
-// Opening the watchdog does not end the report at once. After a rollback it may be all that keeps another
-// node from starting a guest, so the list in the files has to take over first.
+// Opening the watchdog does not withdraw the report at once. After a rollback the report may be all that keeps
+// another node from starting the guest, so it stays until the guest list has been written to the status again.
 func (p *Lock) ReportUnprotected(listed map[ha.SID]ha.Presence) (version int64) {
 	armed := p.lease.Armed()
 	if armed && p.listedArmed {

@@ -4,10 +4,10 @@ import (
 	"pveha/internal/ha"
 )
 
-// When a fenced node returns, the master still holds its agent lock. Our masters give it
-// back. A master of the Perl stack keeps it for 120 seconds, and so does one that has died.
-// Guests may come to the node meanwhile. Without lock and watchdog they would run twice if
-// the node is cut off again.
+// When a fenced node returns, the master still holds its agent lock. A pve-ha-go master releases it. If the master
+// runs the Perl stack or has died, the lock stays until it expires after 120 seconds. Guests may be moved to the
+// node in that time, and without the lock and the watchdog they would run twice if the node were cut off again. The
+// LRM therefore takes the lock over as soon as that is safe.
 
 // Acquire tries to get the lock for an LRM in state wait_for_agent_lock, if necessary by taking it over from a
 // master. Guests that already run here get the watchdog first, because the attempt may take long.
@@ -23,7 +23,7 @@ func (p *Lock) Acquire() bool {
 // CancelAcquire forgets earlier refusals of the lock, so that they cannot justify a later takeover.
 func (p *Lock) CancelAcquire() { p.refusedWith = statusID{} }
 
-// takeOver takes the agent lock from the master if it does not need it any more.
+// takeOver takes the agent lock from the master if the master no longer needs it.
 func (p *Lock) takeOver() bool {
 	if !p.pollTakeOver() {
 		return false
@@ -32,16 +32,15 @@ func (p *Lock) takeOver() bool {
 	return p.env.TakeOverAgentLock() && p.Take()
 }
 
-// pollTakeOver reports whether the master that holds the lock of this node does not need it
-// any more. The lock is the master's proof that this node was dead, so that it may recover
-// its services. It has done so once it writes a new status after this node was refused the
-// lock.
+// pollTakeOver rereads the manager status, and reports whether the master no longer needs the lock of this node.
+// The master holds the lock as fencing confirmation while it recovers the node's services. It has finished once it
+// has written a new status, without a request for fencing, after this node was first refused the lock. The first
+// call records the status to compare with.
 //
-// For a live migration to this node that may be too late. A master of the Perl stack starts
-// it as soon as the node is online. If the node fails again within a minute, this master
-// takes the lock that it still holds as the proof, before a watchdog can have reset the
-// node. So in this case it is enough that the status says that this node is online. No
-// master takes the lock before it has written that the node is away.
+// Waiting for a new status can be too slow for a live migration to this node, which a Perl master starts as soon as
+// the node is online. If the node failed again within a minute, that master would accept the lock that it still
+// holds as confirmation, before a watchdog could have reset the node. In this case it is enough that the status
+// shows the node as online, because no master takes the lock before it has written that the node is away.
 func (p *Lock) pollTakeOver() bool {
 	if p.state() != ha.LRMWaitForAgentLock || !p.env.EnsureCurrent() {
 		return false
@@ -60,12 +59,12 @@ func (p *Lock) pollTakeOver() bool {
 	return p.refusedWith != written || p.round.NodeState == ha.NodeOnline && p.round.ExpectsRunningVM()
 }
 
-// TakeBackAfterJoin takes the lock from another node, for an LRM that has lost it with its watchdog open.
+// TakeBackAfterJoin takes the lock from another node, for an LRM that has lost it while its watchdog stayed open.
 //
-// A master gets the lock only after this node has died, and it has not. So a join has brought back the
-// lock of an earlier fencing. Our CRM returns such a lock. The Perl CRM does not, and the node would be
-// reset before the lock expires. If the files still ask for fencing or recovery, the master relies on that
-// reset, and the lock stays where it is.
+// A master can only obtain the lock after this node has died, which has not happened. So a join must have rolled
+// the files back to the lock of an earlier fencing. A pve-ha-go CRM releases such a lock. The Perl CRM does not,
+// and the node would be reset before the lock expires. If the files still ask for fencing or recovery, the master
+// relies on that reset, and the lock is left alone.
 func (p *Lock) TakeBackAfterJoin() bool {
 	if !p.lease.Armed() || !p.round.Consistent || !p.env.EnsureCurrent() || !p.env.JoinedLately() {
 		return false

@@ -10,22 +10,21 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// Times of a node that goes down, in seconds.
+// Timeouts and intervals of a node shutdown, in seconds.
 const (
 	// blockerLogInterval is the time between log messages that name the guests for which
 	// the shutdown waits.
 	blockerLogInterval = 30
-	// moveTimeout is how long a node in maintenance waits while no guest leaves it. Another
-	// node that was just rebooted can return in this time.
+	// moveTimeout is how long a shutdown waits without any guest leaving the node. It gives another node that has
+	// just been rebooted time to return.
 	moveTimeout = 300
-	// quickMoveTimeout is the same for a node without guests. On etcd the policy migrate is the default, so it
-	// must not hold up the reboot of the last node, or of all.
+	// quickMoveTimeout replaces moveTimeout on a node without VMs or containers. On etcd the default policy is
+	// migrate, which must not hold up a reboot of the last node or of the whole cluster.
 	quickMoveTimeout = 30
 	// lockedStopDelay is how long a locked guest is left alone before it is stopped by
 	// force. The task that has locked it ends with the node anyway.
 	lockedStopDelay = 120
-	// stopPause is the time between two tries to stop a guest. stopTries is the number of
-	// tries by force.
+	// stopPause is the time between two attempts to stop a guest. stopTries is the number of forced attempts.
 	stopPause = 5
 	stopTries = 3
 	// freezeTimeout is how long the LRM waits for the master to freeze stopped services.
@@ -39,25 +38,25 @@ const (
 // nodeShutdown is the state of a shutdown or reboot of the node.
 type nodeShutdown struct {
 	reboot     bool
-	loggedAt   ha.Epoch // last log message of logBlockers
+	loggedAt   ha.Epoch // when LogBlockers last logged
 	lastMove   ha.Epoch // when a guest last left, or a job last ran
-	guests     int      // that were still here then
-	lockLost   bool     // so all guests are stopped here
+	guests     int      // the number of guests at the last check
+	lockLost   bool     // StopWithoutLock was called
 	stopsEnded ha.Epoch // when all stops had ended; 0: not yet
 	stops      map[ha.SID]*stop
 	queue      order.Queue
 	held       map[ha.SID]order.Verdict // stops that wait for another
 }
 
-// stop is a stop of a guest that the LRM has ordered itself.
+// stop tracks the attempts to stop one guest for the shutdown.
 type stop struct {
 	lock   string   // of the guest; "" for none
 	since  ha.Epoch // end of the first try
-	forced int      // tries by force
+	forced int      // the number of forced attempts
 	done   bool
 }
 
-// name returns how the log calls it.
+// name returns the word for this shutdown in log messages.
 func (d *nodeShutdown) name() string {
 	if d.reboot {
 		return "reboot"
@@ -65,13 +64,14 @@ func (d *nodeShutdown) name() string {
 	return "shutdown"
 }
 
-// HasStopped reports whether a worker has found a guest stopped for this shutdown. A QEMU that was made for
-// a backup may be left.
+// HasStopped reports whether a worker has confirmed that a guest is stopped for this shutdown. A QEMU process that
+// was started only for a backup may remain.
 func (s *Shutdown) HasStopped(sid ha.SID) bool {
 	return s.node != nil && s.node.stops[sid] != nil && s.node.stops[sid].done
 }
 
-// CleanMarker returns how the node goes down, once all its guests are stopped and are not to stay on it.
+// CleanMarker returns the clean-shutdown marker for the status. It is empty until all guests are stopped, and if
+// the services are to stay on this node.
 func (s *Shutdown) CleanMarker() ha.Farewell {
 	switch {
 	case s.node == nil || s.mode != ha.ModeShutdown || s.queue.Len() > 0 || s.Failed():
@@ -101,8 +101,8 @@ func (s *Shutdown) ownServices() []ha.SID {
 	return own
 }
 
-// HandleStopOutcome handles the outcome of a stop that the LRM has ordered itself. If the node goes
-// down, it tries a failed stop again, at last by force.
+// HandleStopOutcome handles the outcome of a stop that the LRM has issued itself. During a node shutdown it retries
+// a failed stop, eventually by force.
 func (s *Shutdown) HandleStopOutcome(cmd action.Command, out action.Outcome) {
 	if s.node == nil {
 		if out.Code != ha.ExitSuccess {
@@ -134,7 +134,8 @@ func (s *Shutdown) HandleStopOutcome(cmd action.Command, out action.Outcome) {
 	s.queue.AddLater(cmd, now+stopPause)
 }
 
-// TickMoveTimeout reports whether the node goes down, guests are still here, and none has left for moveTimeout.
+// TickMoveTimeout records the progress of the migrations during a node shutdown. It reports whether guests remain
+// and none has left for moveTimeout.
 func (s *Shutdown) TickMoveTimeout() bool {
 	if s.node == nil {
 		return false
@@ -188,8 +189,8 @@ func (s *Shutdown) StopWithoutLock() {
 	s.queue.ExpediteStops(urgentStopTimeout, s.HasStopped)
 }
 
-// HoldBackStops leaves out the stops of a node that goes down which have to wait for others of the
-// node. None waits once the watchdog is running out.
+// HoldBackStops removes the stops from due that must wait for other guests of this node, according to the stop
+// order. After the lock is lost nothing waits, because the watchdog is about to expire.
 func (s *Shutdown) HoldBackStops(due []action.Command) []action.Command {
 	d, plan := s.node, s.plans.Plan()
 	if d == nil || d.lockLost || len(plan.SIDs()) == 0 {
@@ -215,8 +216,8 @@ func (s *Shutdown) HoldBackStops(due []action.Command) []action.Command {
 	return slices.DeleteFunc(due, func(cmd action.Command) bool { return verdicts[cmd.SID].For != "" })
 }
 
-// TickFreezeTimeout reports whether the master has not frozen the stopped services for
-// freezeTimeout.
+// TickFreezeTimeout reports whether a node shutdown has waited freezeTimeout for the master to freeze the stopped
+// services. The first call starts the timer.
 func (s *Shutdown) TickFreezeTimeout() bool {
 	d, now := s.node, s.env.Monotonic()
 	if d == nil {

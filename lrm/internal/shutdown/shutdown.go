@@ -1,5 +1,6 @@
-// Package shutdown decides how the LRM ends: by a restart of the daemon, or with its node, by the shutdown
-// policy. For a node that goes down it orders the stops of the guests, tries them again, and says what it waits for.
+// Package shutdown applies the shutdown policy. It distinguishes a restart of the daemon from a shutdown of the
+// node, and chooses the mode that the LRM publishes. During a node shutdown it queues and retries the stops of the
+// guests, and logs what it is waiting for. The state machine in package lrm decides when the daemon exits.
 package shutdown
 
 import (
@@ -21,13 +22,13 @@ type Env interface {
 	ShutdownPolicy() (ha.ShutdownPolicy, error)
 }
 
-// Plans has the start order of the guests, see package startorder.
+// Plans provides the start order of the guests, see package startorder.
 type Plans interface {
 	ReadPlan()
 	Plan() *order.Plan
 }
 
-// Shutdown is how the LRM ends.
+// Shutdown tracks a request for the LRM to exit.
 type Shutdown struct {
 	env    Env
 	round  *view.Round
@@ -36,27 +37,27 @@ type Shutdown struct {
 	record history.Sink
 
 	requested   bool
-	mode        ha.LRMMode    // since the request
-	failedStops int           // stops that the LRM ordered itself and that failed
+	mode        ha.LRMMode    // valid once requested is set
+	failedStops int           // the LRM's own stops that have failed permanently
 	node        *nodeShutdown // nil unless the node goes down
 }
 
-// New returns a shutdown that nobody has requested.
+// New returns the state of an LRM that has not been asked to exit.
 func New(env Env, round *view.Round, queue *queue.Queue, plans Plans, record history.Sink) *Shutdown {
 	return &Shutdown{env: env, round: round, queue: queue, plans: plans, record: record}
 }
 
-// Requested reports whether the LRM is to end.
+// Requested reports whether the LRM has been asked to exit.
 func (s *Shutdown) Requested() bool { return s.requested }
 
-// OfNode reports whether it ends because the node goes down.
+// OfNode reports whether the LRM is exiting because the node is going down.
 func (s *Shutdown) OfNode() bool { return s.node != nil }
 
 // Failed reports whether a stop has failed for good, so that its guest may still run.
 func (s *Shutdown) Failed() bool { return s.failedStops > 0 }
 
-// Mode returns the mode of the LRM. That is the one that the master asks for until the LRM is to end. From
-// then on it tells the master how.
+// Mode returns the mode of the LRM. Until an exit is requested, that is the mode that the master asks for.
+// Afterwards it shows the master what to do with the services.
 func (s *Shutdown) Mode() ha.LRMMode {
 	if s.requested {
 		return s.mode
@@ -64,8 +65,8 @@ func (s *Shutdown) Mode() ha.LRMMode {
 	return s.round.Mode
 }
 
-// Begin decides how the LRM ends, and reports whether the master has to be told. It is called again if the
-// stack was disarmed then, and is armed before the LRM has ended.
+// Begin chooses the mode in which the LRM exits, and reports whether the status must be published. It is called a
+// second time if HA was disarmed at the first call and is armed again before the LRM has exited.
 func (s *Shutdown) Begin() (tell bool) {
 	if !s.requested {
 		s.requested, s.failedStops = true, 0
@@ -79,9 +80,9 @@ func (s *Shutdown) Begin() (tell bool) {
 	return true
 }
 
-// beginDisarmed makes the LRM end while the stack is disarmed. It has no lock and no
-// watchdog, or is about to release them. It does not announce a restart. That would only
-// make the next LRM wait for the master to freeze services that are frozen already.
+// beginDisarmed prepares an exit while HA is disarmed. The LRM has no lock and no watchdog, or is about to release
+// them. It does not announce a restart, which would only make the next LRM wait for the master to freeze services
+// that are already frozen.
 func (s *Shutdown) beginDisarmed() {
 	s.round.Logf(ha.LevelInfo, "", "got shutdown request while HA stack is disarmed - safely exiting")
 	if !s.round.HasFrozen() {

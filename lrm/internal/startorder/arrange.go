@@ -9,7 +9,7 @@ import (
 	"pveha/lrm/action"
 )
 
-// Arrange puts orders that can begin into the start order of their guests, and gives each stop its timeout.
+// Arrange sorts due commands by the start order of their guests, and sets the timeout of each stop.
 func (t *Sequencer) Arrange(due []action.Command) {
 	t.sortAmong(due, 1, func(cmd action.Command) bool {
 		s := t.round.Services[cmd.SID]
@@ -49,11 +49,11 @@ func (t *Sequencer) sortAmong(due []action.Command, direction int, chosen func(a
 	}
 }
 
-// setStopTimeout gives a stop without a timeout the "down" of its guest, if that has an order policy. In a shutdown
-// of the cluster, a stop that has waited for a worker gets only the time that is left.
+// setStopTimeout gives a stop without a timeout the "down" value of its guest, if the guest has an order policy.
+// During a cluster shutdown the timeout is capped at the time that remains.
 func (t *Sequencer) setStopTimeout(cmd *action.Command) {
 	if g, _ := t.plan.Guest(cmd.SID); cmd.Timeout == "" && g.Ranked && g.Down != nil {
-		cmd.Timeout = strconv.FormatInt(int64(max(*g.Down, 1)), 10) // "0" is a hard stop here, and not in Proxmox VE
+		cmd.Timeout = strconv.FormatInt(int64(max(*g.Down, 1)), 10) // unlike in Proxmox VE, "0" would be a hard stop
 	}
 	if !t.round.Cluster.Stopping() {
 		return

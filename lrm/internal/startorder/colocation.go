@@ -4,12 +4,13 @@ import (
 	"pveha/internal/ha"
 )
 
-// Services that name each other and stay together need each other on their own node. For them it is not enough that
-// the other runs somewhere, or that it has been waited for.
+// If a service starts after another one and an affinity rule keeps the two together, it needs the other on its own
+// node. It is then not enough that the dependency runs somewhere in the cluster, or that the usual wait has timed
+// out.
 
-// missing returns a service that one which is to start needs on this node, and that is not ready here; "" for none.
-// A guest waits for it as long as its timeout, if it is to run. A unit or an address never starts without it: a
-// database would write to the folder below its disk.
+// missing returns a colocated dependency of sid that is not ready on this node, or "". A guest waits up to its
+// timeout for a dependency that is meant to run. A unit or an address never starts without it: a database, for
+// example, would write into the empty mount point of its disk.
 func (v stages) missing(sid ha.SID, since ha.Epoch) ha.SID {
 	g, _ := v.plan.Guest(sid)
 	for _, n := range g.After {
@@ -27,7 +28,7 @@ func (v stages) missing(sid ha.SID, since ha.Epoch) ha.SID {
 	return ""
 }
 
-// leftBehind returns a service that needs one which is to move, and has failed to go ahead of it; "" for none.
+// leftBehind returns a service that depends on sid and has failed to move to target ahead of it, or "".
 func (t *Sequencer) leftBehind(sid ha.SID, target string) ha.SID {
 	for _, other := range t.plan.Neighbours(sid) {
 		s := t.round.Services[other]
@@ -38,7 +39,8 @@ func (t *Sequencer) leftBehind(sid ha.SID, target string) ha.SID {
 	return ""
 }
 
-// failMoveIfNeeded fails the move of a service that one which stays behind needs, and reports whether it has.
+// failMoveIfNeeded fails the move of a service if a dependent service has to stay on this node. It reports whether
+// it did.
 func (t *Sequencer) failMoveIfNeeded(sid ha.SID, s *ha.ServiceStatus) bool {
 	other := t.leftBehind(sid, s.Target)
 	if other != "" {

@@ -1,6 +1,6 @@
-// Package startorder holds back starts and stops that an order policy asks to wait, and sorts the others. The
-// master knows nothing of it: to the master it is an order that takes long. So it works under any master, and
-// touches no rule of fencing.
+// Package startorder applies the order policies: it delays starts and stops that must wait for other guests, and
+// sorts the rest. To the master, a delayed command simply takes longer. The feature therefore works under any
+// master and does not affect fencing.
 package startorder
 
 import (
@@ -17,7 +17,7 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// Env is the part of lrm.Env that the order of guests needs.
+// Env is the part of lrm.Env that the sequencer needs.
 type Env interface {
 	policy.Source
 	Now() ha.Epoch
@@ -28,41 +28,42 @@ type Env interface {
 	PollAgent(sid ha.SID) bool
 }
 
-// Sequencer is what the LRM knows about the order of its guests.
+// Sequencer tracks the readiness of the local guests, and decides which commands must wait.
 type Sequencer struct {
 	env    Env
 	round  *view.Round
 	queue  *queue.Queue
 	record history.Sink
 
-	began    ha.Epoch // when this LRM did, by the wall clock
+	began    ha.Epoch // the start of this LRM on the wall clock
 	plan     *order.Plan
 	policies map[ha.SID]*hacfg.Policy
-	queues   [2]order.Queue       // by way
-	held     map[ha.SID]ha.SID    // for whom a guest waits
+	queues   [2]order.Queue       // indexed by order.Up and order.Down
+	held     map[ha.SID]ha.SID    // the guest that each delayed guest waits for
 	waits    map[ha.SID]ha.Wait   // the same for starts, with the deadline
-	since    map[ha.SID]ha.Epoch  // from when a start has waited
-	released map[ha.SID]string    // the UID of the last order that had its turn: it does not wait again if it is repeated
-	starting map[ha.SID]*ha.Epoch // guests that are not ready, and since when they run; nil: they do not
+	since    map[ha.SID]ha.Epoch  // when each start began to wait
+	released map[ha.SID]string    // the UID of the last command that was let through; its retries do not wait again
+	starting map[ha.SID]*ha.Epoch // guests that are not ready, with their start time, or nil if they are down
 	own      map[ha.SID]ha.Turn   // as published
 	wanted   map[ha.SID]ha.ServiceConfig
 }
 
-// New returns turns without a plan.
+// New returns a sequencer with an empty plan.
 func New(env Env, round *view.Round, queue *queue.Queue, record history.Sink) *Sequencer {
 	return &Sequencer{env: env, round: round, queue: queue, record: record, began: env.Now(), plan: &order.Plan{}, released: map[ha.SID]string{}}
 }
 
-// Plan returns the order as it was read last.
+// Plan returns the start order as last read.
 func (t *Sequencer) Plan() *order.Plan { return t.plan }
 
-// Held returns for whom guests wait. The caller must not change the map.
+// Held maps each delayed guest to the guest that it waits for. The caller must not change the map.
 func (t *Sequencer) Held() map[ha.SID]ha.SID { return t.held }
 
 // Unready returns what the status publishes: the guests of this node that others have to wait for.
 func (t *Sequencer) Unready() map[ha.SID]ha.Turn { return t.own }
 
-// ReadPlan reads the policies. They go by the services that were read last, which matters only if there are any.
+// ReadPlan reads the policies. The environment applies them to the services that it read last, so if any policy has
+// members, the services are refreshed and the policies are read again.
 func (t *Sequencer) ReadPlan() {
 	applied := t.env.Policies()
 	if len(applied.Members) > 0 {
@@ -74,8 +75,8 @@ func (t *Sequencer) ReadPlan() {
 	t.plan, t.policies = &applied.Plan, applied.Order
 }
 
-// Update decides which orders of the master have to wait in this round, and how far the guests are.
-// It reports whether there is news for other nodes.
+// Update determines the readiness of the local guests and which commands must wait in this round. It reports
+// whether [Sequencer.Unready] has changed, which other nodes need to know.
 func (t *Sequencer) Update() (news bool) {
 	t.ReadPlan()
 	before := t.own
@@ -123,13 +124,13 @@ func stops(sid ha.SID, s *ha.ServiceStatus) bool {
 	return s.State == ha.RequestStop || s.State == ha.Relocate || s.State == ha.Migrate && sid.Type() != "vm"
 }
 
-// stopMayWait reports whether the stop of a guest can be held back. A hard stop is meant to be at once,
-// and in a shutdown of the cluster the master keeps the order.
+// stopMayWait reports whether the stop of a guest may be delayed. A hard stop must be immediate, and during a
+// cluster shutdown the master enforces the stop order itself.
 func (t *Sequencer) stopMayWait(sid ha.SID, s *ha.ServiceStatus) bool {
 	return !t.round.IsStopped(sid) && s.Timeout != "0" && !t.round.Cluster.Stopping()
 }
 
-// isDown reports whether a guest that is to run does not. running tells that the master knows that it ran.
+// isDown reports whether a guest that should run is not running. running means that the master has seen it run.
 func (t *Sequencer) isDown(sid ha.SID, running bool) bool {
 	if alive, known := t.env.GuestAlive(sid); known {
 		return !alive
@@ -138,8 +139,8 @@ func (t *Sequencer) isDown(sid ha.SID, running bool) bool {
 	return !running && (!answered || result.ExitCode != ha.ExitSuccess)
 }
 
-// trackStartup returns how far a local guest is that is to run, and notes it in rising unless it is ready. One that
-// this LRM has never seen down is ready.
+// trackStartup returns the startup stage of a local guest, and adds it to rising unless it is ready. A guest that
+// this LRM has never seen down counts as ready.
 func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoch) ha.Stage {
 	now := t.env.Monotonic()
 	since, unready := t.starting[sid]
@@ -165,7 +166,7 @@ func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, rising map[ha.
 	return ""
 }
 
-// hold asks the queues about the guests that want to go, and says what has changed.
+// hold decides which of the wanted starts and stops must wait, and logs the changes.
 func (t *Sequencer) hold(want [2][]ha.SID) {
 	held, since := map[ha.SID]ha.SID{}, map[ha.SID]ha.Epoch{}
 	all := stages{Sequencer: t, statuses: map[string]*ha.LRMStatus{}}
@@ -223,8 +224,8 @@ func (t *Sequencer) reportWait(sid ha.SID, way order.Way, v order.Verdict) {
 	t.record.Remark(sid, remark)
 }
 
-// NextWakeup returns until, or when the LRM has to look again before that because a guest waits or is not ready.
-// No event tells that a pause is over, or what another LRM has published.
+// NextWakeup returns until, or an earlier time if a guest is waiting or not ready. The LRM has to poll then,
+// because no event signals the end of a start delay or a new status of another LRM.
 func (t *Sequencer) NextWakeup(until ha.Epoch) ha.Epoch {
 	for sid, turn := range t.own {
 		if s := t.round.Services[sid]; turn.Stage != ha.StageStarting || s != nil && !t.queue.Has(sid) && !t.isDown(sid, s.Running) {

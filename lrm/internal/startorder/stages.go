@@ -5,10 +5,10 @@ import (
 	"pveha/internal/order"
 )
 
-// stages tells how far the guests of all nodes are.
+// stages looks up the start or stop stage of guests on any node.
 type stages struct {
 	*Sequencer
-	statuses map[string]*ha.LRMStatus // nil: not to be trusted
+	statuses map[string]*ha.LRMStatus // a cache; nil for a status that cannot be trusted
 }
 
 // published returns what the LRM of a node says about a guest, and whether it can be trusted. After a
@@ -34,7 +34,8 @@ func (v stages) published(sid ha.SID, node string) (turn ha.Turn, trusted bool) 
 	return status.Order[sid], true
 }
 
-// up returns how far a guest is on its way up. Nobody waits for one that is not to run, or has failed.
+// up returns the startup stage of a guest, or "" if there is no need to wait for it because it is ready, has failed
+// or is not meant to run.
 func (v stages) up(sid ha.SID) ha.Stage {
 	s := v.round.Services[sid]
 	if s == nil {
@@ -62,7 +63,7 @@ func (v stages) up(sid ha.SID) ha.Stage {
 	return ""
 }
 
-// down returns how far a guest is on its way down. Nobody waits for one that is not told to stop, or to move by a stop.
+// down returns the stop stage of a guest, or "" if it has no command that stops it.
 func (v stages) down(sid ha.SID) ha.Stage {
 	s := v.round.Services[sid]
 	if s == nil || !stops(sid, s) || v.round.Manager.NodeStatus[s.Node] != ha.NodeOnline && v.round.Manager.NodeStatus[s.Node] != ha.NodeMaintenance {
@@ -80,8 +81,8 @@ func (v stages) down(sid ha.SID) ha.Stage {
 // Waits returns why starts are held back. The caller must not change the map.
 func (t *Sequencer) Waits() map[ha.SID]ha.Wait { return t.waits }
 
-// waitFor returns the wait of a start for another guest. It has a deadline while the timeout of the policy
-// runs, which is not so as long as the other guest waits itself or has its pause.
+// waitFor describes the wait of a start for another guest. The wait has a deadline only while the policy's timeout
+// is counting, which it is not while the other guest is itself waiting or in its start delay.
 func (v stages) waitFor(sid, other ha.SID) ha.Wait {
 	g, _ := v.plan.Guest(sid)
 	left := g.Timeout - v.queues[order.Up].Waited(other)

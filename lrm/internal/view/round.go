@@ -1,5 +1,5 @@
-// Package view has what all parts of the LRM know in a round: the status of the master as it was read last,
-// and what that says about this node. Only the methods of [Round] change it.
+// Package view holds the LRM's view of the cluster in the current round: the manager status as last read, and what
+// it means for this node. All components share one [Round], and only its methods modify it.
 package view
 
 import (
@@ -23,25 +23,25 @@ type Env interface {
 	Processes() ([]ha.SID, error)
 }
 
-// Round is what is known in the current round.
+// Round is the state that all components see in the current round.
 type Round struct {
-	Node       string // the local one
-	Full       bool   // not an extra round, which an event has started before its time
+	Node       string // the name of the local node
+	Full       bool   // false in an extra round, which an event has started early
 	Consistent bool   // the view of the cluster file system is consistent
 
 	Manager    *ha.ManagerStatus            // as it was read last
-	ReadFailed bool                         // the last try has failed
-	Services   map[ha.SID]*ha.ServiceStatus // its entries, with stand-ins; nil before the first read
+	ReadFailed bool                         // the last read failed, so Manager may be out of date
+	Services   map[ha.SID]*ha.ServiceStatus // its entries, see withPlaceholders; nil before the first read
 	NodeState  ha.NodeState                 // of the local node
-	Mode       ha.LRMMode                   // that the master asks of this node
-	Cluster    *ha.Cluster                  // its shutdown; nil: none
+	Mode       ha.LRMMode                   // the mode that the master requests for this node
+	Cluster    *ha.Cluster                  // the cluster shutdown in progress, or nil
 
 	env         Env
 	onRead      []func(*ha.ManagerStatus)
 	stamp       ha.Epoch        // the time in the manager status
 	stampRead   ha.Epoch        // when that was first read, by the monotonic clock
 	statusError string          // the last error of the manager status that was logged
-	logged      map[string]bool // complaints since the last full round began
+	logged      map[string]bool // problems logged since the last full round began
 }
 
 // New returns the view of an LRM that has read nothing yet.
@@ -52,7 +52,7 @@ func New(env Env) *Round {
 	}
 }
 
-// Begin begins a round.
+// Begin starts a new round.
 func (r *Round) Begin(full, consistent bool) {
 	r.Full, r.Consistent = full, consistent
 	if full {
@@ -60,10 +60,12 @@ func (r *Round) Begin(full, consistent bool) {
 	}
 }
 
-// OnRead adds a function that sees every status that is read.
+// OnRead registers a function that is called with every manager status that Reload reads. It is for safety rules
+// that must not miss a status, whichever component has caused the read.
 func (r *Round) OnRead(see func(*ha.ManagerStatus)) { r.onRead = append(r.onRead, see) }
 
-// Reload reads the status of the master, and reports whether it could.
+// Reload reads the manager status and reports whether that succeeded. After a failure the previous status stays in
+// place.
 func (r *Round) Reload() bool {
 	ms, err := r.env.ReadManagerStatus()
 	r.ReadFailed = err != nil
@@ -91,8 +93,8 @@ func (r *Round) Reload() bool {
 	return true
 }
 
-// logStatusError logs why there are no orders. If the file is damaged, an
-// administrator has to restore it, so that is logged only once.
+// logStatusError logs a failed read of the manager status. A corrupt file is logged only once, because it stays
+// corrupt until the administrator restores it.
 func (r *Round) logStatusError(err error) {
 	var file *ha.StatusError
 	if errors.As(err, &file) {
@@ -104,9 +106,9 @@ func (r *Round) logStatusError(err error) {
 	r.LogProblem(ha.LevelErr, "", "updating service status from manager failed: %v", err)
 }
 
-// withPlaceholders returns the entries of the master, with a stand-in for each that may be about this
-// node but does not say so in a known form, if its guest is here. The stand-in has no order. Like
-// every entry in an unknown state, it makes the LRM hold lock and watchdog.
+// withPlaceholders returns the service entries of the manager status. If the node or target of an entry cannot be
+// interpreted and the guest is configured here, the entry is replaced by a placeholder for this node. A placeholder
+// has no command, but like every entry in an unknown state it makes the LRM hold the lock and the watchdog.
 func (r *Round) withPlaceholders(entries map[ha.SID]*ha.ServiceStatus) map[ha.SID]*ha.ServiceStatus {
 	var unclear []ha.SID
 	for sid, s := range entries {
@@ -128,11 +130,11 @@ func (r *Round) withPlaceholders(entries map[ha.SID]*ha.ServiceStatus) map[ha.SI
 	return entries
 }
 
-// MasterTime returns the time by the clock of the master.
+// MasterTime estimates the current time on the master's clock.
 func (r *Round) MasterTime() ha.Epoch { return r.stamp + r.env.Monotonic() - r.stampRead }
 
-// ClockSlack is how much the difference of the wall clock and the monotonic one may change by rounding, in
-// seconds. If it changes more, the wall clock was set.
+// ClockSlack is how many seconds the offset between the wall clock and the monotonic clock may change through
+// rounding. A larger change means that the wall clock was set.
 const ClockSlack = 2
 
 // Logf writes a line to the journal. sid may be "".
@@ -140,7 +142,8 @@ func (r *Round) Logf(level ha.Level, sid ha.SID, format string, args ...any) {
 	r.env.Log(ha.Entry{Level: level, SID: sid, Text: fmt.Sprintf(format, args...)})
 }
 
-// LogProblem logs an error of the environment. An extra round logs it only if it is new.
+// LogProblem logs an error that is likely to recur. Extra rounds do not repeat a text that was logged since the
+// last full round began.
 func (r *Round) LogProblem(level ha.Level, sid ha.SID, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if r.Full || !r.logged[text] {
@@ -149,7 +152,7 @@ func (r *Round) LogProblem(level ha.Level, sid ha.SID, format string, args ...an
 	r.logged[text] = true
 }
 
-// ResetLoggedProblems makes every error a new one.
+// ResetLoggedProblems makes LogProblem log every text again.
 func (r *Round) ResetLoggedProblems() { clear(r.logged) }
 
 // Duration formats a time as 24h, 4m15s or 55s.

@@ -16,8 +16,8 @@ func (r *Round) FenceRequested() bool {
 // ActiveServices returns how many services keep this node busy.
 func (r *Round) ActiveServices() int { return ha.CountActiveServices(r.Services, r.Node) }
 
-// HasServices reports whether a service in any state is on this node, or is moved here. It
-// may run here already.
+// HasServices reports whether a service in any state is on this node or is being moved here. The latter may already
+// be running here.
 func (r *Round) HasServices() bool { return r.has(r.concerns) }
 
 // HasFrozen reports whether a service of this node is frozen.
@@ -47,8 +47,8 @@ func (r *Round) has(such func(*ha.ServiceStatus) bool) bool {
 	return false
 }
 
-// Guests returns the guests that run here and whose services are on this node or are moved here. With
-// unknown it includes those of which that is not known.
+// Guests returns the guests that run here and whose services are on this node or are being moved here. If unknown
+// is set, it includes guests whose state cannot be determined.
 func (r *Round) Guests(unknown bool) []ha.SID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Services)), func(sid ha.SID) bool {
 		if !r.concerns(r.Services[sid]) {
@@ -71,8 +71,8 @@ func (r *Round) IsStopped(sid ha.SID) bool {
 	return known && !alive
 }
 
-// Processes returns those of the managed guests that have a process here, or of which that is not known.
-// all are the candidates if processes cannot be listed. It needs no cluster file system.
+// Processes returns the managed guests that have or may have a process here. If processes cannot be listed, it
+// checks the guests in all instead. It does not need the cluster file system.
 func (r *Round) Processes(managed func(ha.SID) bool, all iter.Seq[ha.SID]) []ha.SID {
 	sids, err := r.env.Processes()
 	if err != nil {
@@ -81,7 +81,7 @@ func (r *Round) Processes(managed func(ha.SID) bool, all iter.Seq[ha.SID]) []ha.
 	return slices.DeleteFunc(sids, func(sid ha.SID) bool { return !managed(sid) || r.IsStopped(sid) })
 }
 
-// ManuallyControlled reports whether people may start a guest where they like.
+// ManuallyControlled reports whether HA ignores a guest, so that the administrator may start it on any node.
 func (r *Round) ManuallyControlled(cfg ha.ServiceConfig) bool {
 	return cfg.State == ha.RequestIgnored || r.Manager.Disarm != nil && r.Manager.Disarm.Mode == ha.DisarmIgnore
 }
