@@ -9,7 +9,7 @@ import (
 	"pveha/lrm"
 )
 
-// moving returns a node with an order to migrate a running VM to a node whose LRM has no
+// moving returns a node with a command to migrate a running VM to a node whose LRM has no
 // lock.
 func moving(t *testing.T) (*world, *lrm.LRM) {
 	w := newWorld(t)

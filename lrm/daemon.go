@@ -169,7 +169,7 @@ func (l *LRM) endRound() (alive bool, err error) {
 	return true, nil
 }
 
-// manageServices queues the master's orders for services of this node, and runs them.
+// manageServices queues the master's commands for services of this node, and runs them.
 func (l *LRM) manageServices() error {
 	l.runner.prune()
 	if len(l.startOrder.Held()) > 0 {
@@ -187,7 +187,7 @@ func (l *LRM) manageServices() error {
 	return l.runner.run()
 }
 
-// runQueue runs the orders in the queue, and returns how many are not finished.
+// runQueue runs the commands in the queue, and returns how many are not finished.
 func (l *LRM) runQueue() (working int, err error) {
 	err = l.runner.run()
 	return l.queue.Len(), err

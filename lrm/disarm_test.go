@@ -163,7 +163,7 @@ func disarmed(t *testing.T) (*world, *lrm.LRM) {
 	return w, l
 }
 
-// The LRM must finish orders for which a disarm waits, even if it was idle. It leaves other
+// The LRM must finish commands for which a disarm waits, even if it was idle. It leaves other
 // services alone: they are about to be frozen, or need an administrator.
 func TestADisarmedNodeDoesWhatTheDisarmWaitsFor(t *testing.T) {
 	w, l := disarmed(t)

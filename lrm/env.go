@@ -72,15 +72,15 @@ type ShutdownPending interface {
 	ShutdownPolicy() (ha.ShutdownPolicy, error)
 }
 
-// Workers carry out orders outside of the daemon.
+// Workers execute commands outside of the daemon.
 type Workers interface {
-	// MaxWorkers returns how many orders may run at once. With zero, each runs within the
+	// MaxWorkers returns how many commands may run at once. With zero, each runs within the
 	// round.
 	MaxWorkers() (int, error)
-	// StartWorker starts an order, which continues even if the daemon dies.
+	// StartWorker starts a command, which continues even if the daemon dies.
 	StartWorker(cmd action.Command) error
-	// ReapWorkers returns the results of orders that ended since the last call. The end
-	// of an order wakes the daemon.
+	// ReapWorkers returns the results of commands that ended since the last call. The end
+	// of a command wakes the daemon.
 	ReapWorkers() []action.Finished
 }
 

@@ -97,7 +97,7 @@ func TestAGuestThatIsNotWatchedIsLookedAfterEveryTenSeconds(t *testing.T) {
 		w.onStart = func(o action.Command) {
 			looked++
 			w.end(o.SID, ha.ExitSuccess)
-			// The master renews the order as soon as it reads the result.
+			// The master renews the command as soon as it reads the result.
 			w.assign("vm:100", ha.Started, fmt.Sprint("armed ", looked)).Running = true
 		}
 		for end := w.now + 100; w.now < end; {
@@ -138,8 +138,8 @@ func TestAStoppedServiceIsStoppedAgainInFullRoundsOnly(t *testing.T) {
 	}
 }
 
-// After a failure, an order is not tried again for five seconds, and a start not for ten,
-// even if the master gives a new order. Otherwise a try that fails at once would be
+// After a failure, a command is not tried again for five seconds, and a start not for ten,
+// even if the master gives a new command. Otherwise a try that fails at once would be
 // repeated many times per second.
 func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 	for state, pause := range map[ha.ServiceState]ha.Epoch{ha.Started: 10, ha.Migrate: 5, ha.Relocate: 5} {
@@ -149,7 +149,7 @@ func TestWhatFailedIsLeftAloneForAWhile(t *testing.T) {
 		w.onStart = func(o action.Command) {
 			tries = append(tries, w.now)
 			w.end(o.SID, ha.ExitError)
-			// The master gives a new order as soon as it reads of the failure.
+			// The master gives a new command as soon as it reads of the failure.
 			w.assign("vm:101", state, fmt.Sprint("order ", len(tries))).Target = elsewhere
 		}
 		w.assign("vm:101", state, "first").Target = elsewhere

@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// fakeRoll is the roll call of a world, and what is known there of guests without their configuration. With
+// fakeRoll is the sync barrier of a world, and what is known there of guests without their configuration. With
 // its zero values all nodes have answered.
 type fakeRoll struct {
 	w *world

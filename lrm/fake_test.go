@@ -62,7 +62,7 @@ type world struct {
 	policy                 ha.ShutdownPolicy
 	shutdownErr, policyErr error
 
-	workers    int // how many may run; 0: orders are carried out within the round
+	workers    int // how many may run; 0: commands are executed within the round
 	workersErr error
 	startErr   error
 	busy       ha.SID // a guest on which another action still runs
@@ -95,7 +95,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// assign gives an order for a service of this node, like the master.
+// assign gives a command for a service of this node, like the master.
 func (w *world) assign(sid ha.SID, state ha.ServiceState, uid string) *ha.ServiceStatus {
 	w.services[sid] = ha.ServiceConfig{Node: here, MaxRestart: ha.DefaultMaxRestart}
 	s := &ha.ServiceStatus{State: state, Node: here, UID: uid}
@@ -124,7 +124,7 @@ func (w *world) lrm() *lrm.LRM {
 }
 
 // active returns an LRM that is active because of the service vm:100, which is
-// running and whose order was carried out. The record starts after that.
+// running and whose command was executed. The record starts after that.
 func (w *world) active() *lrm.LRM {
 	w.t.Helper()
 	w.assign("vm:100", ha.Started, "uid100")

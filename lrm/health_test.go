@@ -28,7 +28,7 @@ func checking(t *testing.T) (*world, *lrm.LRM) {
 	return w, l
 }
 
-// assignAgain gives the next order for the guest that runs, as both masters do after a result.
+// assignAgain gives the next command for the guest that runs, as both masters do after a result.
 func (w *world) assignAgain() {
 	s := w.manager.ServiceStatus["vm:100"]
 	s.UID, s.Running = s.UID+"+", true

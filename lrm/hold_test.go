@@ -94,7 +94,7 @@ func TestANodeThatCannotTellThatItIsDisarmedKeepsItsLock(t *testing.T) {
 }
 
 // The node may have booted with longer timeouts.
-func TestAnOldPromiseIsWithdrawnBeforeTheLockIsTaken(t *testing.T) {
+func TestOldTimeoutsAreWithdrawnBeforeTheLockIsTaken(t *testing.T) {
 	w, l := frozen(t)
 	w.target = &ha.LRMStatus{State: ha.LRMActive, Mode: ha.ModeRestart, Promise: 25}
 	w.writeErr = errors.New("no quorum")

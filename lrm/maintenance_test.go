@@ -116,7 +116,7 @@ func TestMaintenanceTakesTheLockBackForWhatComes(t *testing.T) {
 	require.Equal(t, []string{"lock", "watchdog open", "agent start vm:101"}, w.only("lock", "watchdog", "agent"))
 }
 
-// The LRM reads the master's orders twice in a round, and may release the lock
+// The LRM reads the master's commands twice in a round, and may release the lock
 // between the two. The Perl stack would start the service.
 func TestMaintenanceDoesNotTouchWhatCameWhileItHadNoLock(t *testing.T) {
 	w := newWorld(t)

@@ -200,7 +200,7 @@ func (h *modelRun) ReapWorkers() []action.Finished {
 	return ended
 }
 
-// The agent. An order that is carried out within the round takes time.
+// The agent. A command that is executed within the round takes time.
 
 func (h *modelRun) Handles(string) bool { return true }
 
@@ -314,7 +314,7 @@ func (h *modelRun) CollectClaims() ([]ha.Claim, error)    { return nil, nil }
 func (h *modelRun) ListIsVoid(string, *ha.LRMStatus) bool { return false }
 func (h *modelRun) JoinedLately() bool                    { return false }
 
-// ExplainNotCurrent names no node, as there is no roll call.
+// ExplainNotCurrent names no node, as there is no sync barrier.
 func (h *modelRun) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
 
 // ExplainNotListed returns no wait, as Listed is always true.

@@ -43,7 +43,7 @@ const historyBatches = 8
 //   - An active LRM has a watchdog.
 //   - A service is not recovered while its guest runs here.
 //   - No more workers run than allowed, and only one per service.
-//   - An order is not carried out again after its result was reported.
+//   - A command is not executed again after its result was reported.
 //
 // After the last fault, services that are active here have an active LRM, and
 // run.

@@ -29,7 +29,7 @@ func (w *world) masterWrites(entry string) {
 func (w *world) requireProtected(l *lrm.LRM, entry string) {
 	w.t.Helper()
 	for range 65 {
-		for end := w.now + 10; w.now < end; { // a failed order brings extra rounds
+		for end := w.now + 10; w.now < end; { // a failed command brings extra rounds
 			w.round(l)
 		}
 		did := w.take()
@@ -62,7 +62,7 @@ func TestARunningGuestIsProtectedWhateverAFieldHolds(t *testing.T) {
 	}
 }
 
-// The states that we know are orders, and some need no lock. But none makes an LRM give up the one it
+// The states that we know are commands, and some need no lock. But none makes an LRM give up the one it
 // has, except fence, which asks for the reset of the node.
 func TestNoKnownStateButFenceTakesTheWatchdogAway(t *testing.T) {
 	for _, state := range ha.ServiceStates {

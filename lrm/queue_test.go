@@ -149,7 +149,7 @@ func TestWhoWaitedLongestIsFirst(t *testing.T) {
 }
 
 // In the Perl stack, a waiting service goes to the end of the queue whenever
-// the master's orders are read again. If there are many stopped services with
+// the master's commands are read again. If there are many stopped services with
 // lower IDs, it waits forever.
 func TestNoServiceStarvesBehindOthersThatAreStoppedAgainAndAgain(t *testing.T) {
 	w := newWorld(t)
@@ -380,7 +380,7 @@ func testResultIsKept(t *testing.T, workers int) {
 	w.round(l)
 	require.Contains(t, w.written.Results, "b")
 
-	// Other orders end in the meantime, and the service moves to another node.
+	// Other commands end in the meantime, and the service moves to another node.
 	w.manager.ServiceStatus["vm:101"].Node = elsewhere
 	w.assign("vm:102", ha.Started, "d")
 	w.round(l)

@@ -88,7 +88,7 @@ func TestTriesAreCountedAnew(t *testing.T) {
 	}
 }
 
-// Tries are counted per service, not per order.
+// Tries are counted per service, not per command.
 func TestTriesAreCountedOnAcrossOrders(t *testing.T) {
 	code := ha.ExitError
 	w, l := starting(t, 2, &code)

@@ -14,7 +14,7 @@ import (
 )
 
 // heeding returns an active LRM with a service vm:101, for which the master
-// orders the given state.
+// requests the given state.
 func heeding(t *testing.T, state ha.ServiceState) (*world, *lrm.LRM) {
 	t.Helper()
 	w := newWorld(t)

@@ -136,7 +136,7 @@ func (r *runner) isDue(cmd action.Command, running bool) bool {
 	}
 }
 
-// run starts orders and collects results until the time slice of the round is over.
+// run starts commands and collects results until the time slice of the round is over.
 func (r *runner) run() error {
 	start := r.env.Monotonic()
 	limit, err := r.env.MaxWorkers()
@@ -270,7 +270,7 @@ func (r *runner) failsWithoutWorker(cmd action.Command, cfg ha.ServiceConfig, er
 	return r.round.IsStopped(cmd.SID)
 }
 
-// runAllInline carries out all waiting orders within the round.
+// runAllInline executes all waiting commands within the round.
 func (r *runner) runAllInline(services map[ha.SID]ha.ServiceConfig) {
 	due := r.prepareDue()
 	for _, cmd := range due {

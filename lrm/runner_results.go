@@ -10,7 +10,7 @@ import (
 	"pveha/lrm/internal/view"
 )
 
-// collectResults collects results without starting orders. It returns how many workers still
+// collectResults collects results without starting commands. It returns how many workers still
 // run.
 func (r *runner) collectResults() int {
 	// Results need the restart policy from the configuration. Without it they wait for the
@@ -64,7 +64,7 @@ func (r *runner) finish(j *queue.Job, out action.Outcome, services map[ha.SID]ha
 	}
 }
 
-// forgetOldResults removes the results of orders that the master has replaced.
+// forgetOldResults removes the results of commands that the master has replaced.
 func (r *runner) forgetOldResults() {
 	valid := make(map[string]bool, len(r.round.Services))
 	for _, s := range r.round.Services {

@@ -27,13 +27,13 @@ const (
 	// maxLockPause.
 	lockPause    = 5
 	maxLockPause = 60
-	// apiLimit is how long an order waits for an API that cannot be loaded, in seconds, as
+	// apiLimit is how long a command waits for an API that cannot be loaded, in seconds, as
 	// happens while its packages are upgraded. apiPause is the time between the tries.
 	apiLimit = 300
 	apiPause = 10
 )
 
-// lockLimit returns how long an order waits for a locked guest, in seconds. A stop may wait
+// lockLimit returns how long a command waits for a locked guest, in seconds. A stop may wait
 // for a backup, which can take most of a day, while the guest runs. A start waits for a
 // rollback or a restore, which take less. A move fails soon: the guest runs, and the master
 // decides again.
@@ -61,7 +61,7 @@ type retries struct {
 	failedStarts map[ha.SID]int                 // consecutive failures
 	notBefore    map[attempt]ha.Epoch           // end of the pause after a failure
 	held         map[ha.SID]pausedCommand       // the reason of the last pause
-	unfinished   map[attempt]*unfinishedCommand // orders that have no result yet
+	unfinished   map[attempt]*unfinishedCommand // commands that have no result yet
 	delayed      map[string]delayedResult       // by UID
 }
 
@@ -71,7 +71,7 @@ type attempt struct {
 	state ha.ServiceState
 }
 
-// unfinishedCommand is the state of an order that is tried again until it has a result.
+// unfinishedCommand is the state of a command that is tried again until it has a result.
 type unfinishedCommand struct {
 	lostWorkers int      // workers in a row that ended without a result
 	lock        string   // the lock of the guest
@@ -102,7 +102,7 @@ func (r *retries) prepareCommand(sid ha.SID, s *ha.ServiceStatus) action.Command
 	return cmd
 }
 
-// handleOutcome handles the outcome of an order, and decides whether to try it again.
+// handleOutcome handles the outcome of a command, and decides whether to try it again.
 func (r *retries) handleOutcome(cmd action.Command, out action.Outcome, maxRestart int) {
 	key := attempt{cmd.SID, cmd.State}
 	w := r.unfinished[key]
@@ -218,7 +218,7 @@ func (r *retries) awaitLock(cmd action.Command, w *unfinishedCommand, lock strin
 	return true
 }
 
-// prune reports delayed results that are due, and forgets orders that the master
+// prune reports delayed results that are due, and forgets commands that the master
 // has replaced.
 func (r *retries) prune() {
 	now := r.env.Monotonic()

@@ -82,7 +82,7 @@ func (t *targets) admit(cmd action.Command) (ready bool) {
 		if j.Running || j.ThenStop {
 			return true
 		}
-		t.queue.Remove(cmd.SID) // the target may have been reset while the order waited for a worker
+		t.queue.Remove(cmd.SID) // the target may have been reset while the command waited for a worker
 		defer func() {
 			if ready {
 				t.queue.Put(j)

@@ -26,12 +26,12 @@ func (r *retries) pause(cmd action.Command, until ha.Epoch, reason ha.Wait) {
 	r.held[cmd.SID] = pausedCommand{queue.Hold{Command: cmd, Wait: reason}, until}
 }
 
-// pauseAfterFailure is pause for an order that is tried again at that time.
+// pauseAfterFailure is pause for a command that is tried again at that time.
 func (r *retries) pauseAfterFailure(cmd action.Command, until ha.Epoch) {
 	r.pause(cmd, until, ha.WaitNextTry.Until(until))
 }
 
-// obstacle returns what the last try of an order has run into, if that was a lock or the API.
+// obstacle returns what the last try of a command has run into, if that was a lock or the API.
 func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 	switch {
 	case w.noAPI:
@@ -46,7 +46,7 @@ func (w *unfinishedCommand) obstacle(state ha.ServiceState) ha.Wait {
 // assumed to be past that check.
 const checkTime = 10
 
-// collectWaits returns why orders of the master have no result yet.
+// collectWaits returns why commands of the master have no result yet.
 func (r *runner) collectWaits() map[ha.SID]ha.Wait {
 	maps.DeleteFunc(r.retries.held, func(sid ha.SID, hold pausedCommand) bool {
 		if !hold.Wait.For.PerGuest() && r.env.Monotonic() > hold.until+renewalTime {

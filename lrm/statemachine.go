@@ -413,7 +413,7 @@ func (l *LRM) workActive() (alive bool, err error) {
 // activeRound does the work of workActive up to the status write. done means that the daemon exits.
 func (l *LRM) activeRound() (done bool, err error) {
 	if !l.readManager() {
-		return false, nil // there are no orders
+		return false, nil // there are no commands
 	}
 	if l.shutdown.Requested() {
 		switch l.Mode() {

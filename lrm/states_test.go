@@ -194,7 +194,7 @@ func TestEndsWithoutAWatchdog(t *testing.T) {
 }
 
 // As in the Perl stack, a failed update is only logged. The node will be reset, and until
-// then the LRM continues to carry out orders.
+// then the LRM continues to execute commands.
 func TestGoesOnWhenTheWatchdogFails(t *testing.T) {
 	w := newWorld(t)
 	l := w.active()

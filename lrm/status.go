@@ -70,11 +70,11 @@ func (l *LRM) publish() bool { return l.file.write(l.collectStatus()) }
 
 // collectStatus assembles the status from all components.
 func (l *LRM) collectStatus() *ha.LRMStatus {
-	promise := l.lock.SelfFenceTimeouts()
+	timeouts := l.lock.SelfFenceTimeouts()
 	s := &ha.LRMStatus{
 		State: l.State(), Mode: l.Mode(), Boot: l.cfg.Boot,
 		Release: release.Equal, // the packages of the node may be older or newer
-		Promise: ha.PromiseKey(promise), Watchdog: promise, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
+		Promise: ha.PromiseKey(timeouts), Watchdog: timeouts, Guards: l.lock.ProtectedCommands(), WatchdogClosed: !l.lock.Armed(),
 		Results: l.queue.Results(), Guests: l.inventory.Guests(), Answer: l.file.answer, Migrations: l.migrations.All(),
 		Waits: l.waits.guests(), NodeWait: l.waits.node, Order: l.startOrder.Unready(), Health: l.health.CollectStatus(),
 	}

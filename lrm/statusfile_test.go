@@ -22,7 +22,7 @@ func TestAStatusIsWrittenWhenItChangesOrGrowsOld(t *testing.T) {
 	require.True(t, f.outdated(current, 10))
 }
 
-func TestAnAmendedStatusLosesOnlyItsPromise(t *testing.T) {
+func TestAnAmendedStatusLosesOnlyItsTimeouts(t *testing.T) {
 	n, l := newTestNode()
 	n.Statuses[lrmtest.Here] = &ha.LRMStatus{Mode: ha.ModeRestart, Timestamp: 1, Promise: ha.LockLifetime, Watchdog: ha.FastTimeouts}
 	require.True(t, l.file.amend(nil))

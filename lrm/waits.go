@@ -96,7 +96,7 @@ func (w *waitReporter) update(node ha.Wait, current map[ha.SID]ha.Wait) {
 	w.notify()
 }
 
-// matters reports whether a wait keeps a guest down or a migration from beginning. An order for a guest
+// matters reports whether a wait keeps a guest down or a migration from beginning. A command for a guest
 // that runs is only a check.
 func (w *waitReporter) matters(sid ha.SID, wait ha.Wait) bool {
 	s := w.round.Services[sid]

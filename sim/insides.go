@@ -108,7 +108,7 @@ func (in *insides) Examine(requests []health.Request) {
 	}
 }
 
-// Observations implements [lrm.HealthProber].
+// TakeObservations implements [lrm.HealthProber].
 func (in *insides) TakeObservations() []health.Observation {
 	all := in.observations
 	in.observations = nil

@@ -39,7 +39,7 @@ func (i isolator) Limit(ha.Epoch) {}
 // Killed is never so, as no write outlives its guest.
 func (i isolator) Killed(ha.SID) bool { return false }
 
-// Silence implements [isolation.Env].
+// Quiesce implements [isolation.Env].
 func (i isolator) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
 	ended := slices.DeleteFunc(slices.Clone(guests), func(sid ha.SID) bool { return !i.node.hasProcess(sid) })
 	for _, sid := range ended {
@@ -52,7 +52,7 @@ func (i isolator) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID,
 // Rejoin implements [isolation.Env].
 func (i isolator) Rejoin() { i.node.workers = nil }
 
-// Isolated implements [isolation.Env].
+// LoadIsolation implements [isolation.Env].
 func (i isolator) LoadIsolation() *ha.Isolation { return i.node.isolated }
 
 // SaveIsolation implements [isolation.Env].

@@ -39,7 +39,7 @@ func (c *CRM) Run(ctx context.Context) {
 		case pmxcfsio.LockPath(pmxcfsio.ManagerLock), pmxcfsio.ResourcesFile, pmxcfsio.RulesFile, pmxcfsio.GroupsFile, pmxcfsio.DatacenterFile:
 			return true
 		}
-		return isLRMStatus.MatchString(e.File) && statuses.IsNews(e.File)
+		return isLRMStatus.MatchString(e.File) && statuses.Update(e.File)
 	})
 }
 

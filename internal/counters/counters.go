@@ -39,8 +39,8 @@ func Open(dir string, daemon history.Source) *Counters {
 		file: fileOf(dir, daemon.Program()), start: time.Now(), counter: newCounter(daemon.Node()),
 		due: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}),
 	}
-	t.changed()
-	go t.keep()
+	t.scheduleWrite()
+	go t.writeLoop()
 	return t
 }
 
@@ -49,7 +49,7 @@ func (t *Counters) Record(e history.Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.counter.count(e, time.Since(t.start)) {
-		t.changed()
+		t.scheduleWrite()
 	}
 }
 
@@ -59,7 +59,7 @@ func (t *Counters) Round(took time.Duration) {
 	defer t.mu.Unlock()
 	t.counter.Rounds.observe(took)
 	if time.Since(t.start)-t.written >= roundsEvery {
-		t.changed()
+		t.scheduleWrite()
 	}
 }
 
@@ -72,14 +72,14 @@ func (t *Counters) Close() {
 	}
 }
 
-func (t *Counters) changed() {
+func (t *Counters) scheduleWrite() {
 	select {
 	case t.due <- struct{}{}:
 	default:
 	}
 }
 
-func (t *Counters) keep() {
+func (t *Counters) writeLoop() {
 	defer close(t.ended)
 	defer func() { _ = os.Remove(t.file) }() // there may be none
 	var last time.Time

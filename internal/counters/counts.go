@@ -19,7 +19,7 @@ import (
 	"pveha/internal/ownfile"
 )
 
-// DefaultDir is the folder of the files.
+// DefaultDir is the directory of the files.
 const DefaultDir = "/run"
 
 // Counts holds the counters of one daemon. Other releases read the JSON form, so fields may only be added.

@@ -46,7 +46,7 @@ func (c *counter) count(e history.Event, now time.Duration) bool {
 	case e.Kind == history.KindService && e.ServiceChange != nil:
 		return c.follow(e.SID, e.ServiceChange, now)
 	case e.Kind == history.KindView && e.View != nil:
-		c.see(e.View, now)
+		c.observeView(e.View, now)
 	case e.Kind == history.KindPlaces: // changes were missed
 		clear(c.lost)
 	}
@@ -61,9 +61,9 @@ func countGuest(counts map[ha.SID]uint64, sid ha.SID) bool {
 	return true
 }
 
-// see records which nodes have left. Without quorum it forgets them, because this node may be the one that has
+// observeView records which nodes have left. Without quorum it forgets them, because this node may be the one that has
 // left.
-func (c *counter) see(view *history.View, now time.Duration) {
+func (c *counter) observeView(view *history.View, now time.Duration) {
 	if !view.Quorate {
 		clear(c.online)
 		clear(c.left)

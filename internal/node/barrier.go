@@ -21,17 +21,17 @@ func (n *Node) EnsureReplicated() bool {
 	return err == nil && status.MasterNode != "" && n.Barrier.EnsureReplicated(status.MasterNode)
 }
 
-// rollEnv adapts a node to [barrier.Env].
-type rollEnv struct {
+// barrierEnv adapts a node to [barrier.Env].
+type barrierEnv struct {
 	*Node
 	LocalFiles
 }
 
-func (e rollEnv) NewWord() string {
+func (e barrierEnv) NewWord() string {
 	return strconv.FormatInt(e.clock.Now().UnixNano(), 36) + "-" + strconv.FormatInt(int64(e.clock.Boot()), 36)
 }
 
-func (e rollEnv) Write(name string, text []byte) error {
+func (e barrierEnv) Write(name string, text []byte) error {
 	defer e.MayHang("the write of " + name)()
 	err := e.Files.Write(e.Context(), name, text)
 	if errors.Is(err, pmxcfsio.ErrAbsent) && e.Files.Mkdir(e.Context(), path.Dir(name)) == nil { // HA has never been used
@@ -40,13 +40,13 @@ func (e rollEnv) Write(name string, text []byte) error {
 	return err
 }
 
-func (e rollEnv) AgentLockStamp(node string) (ha.Epoch, error) {
+func (e barrierEnv) AgentLockStamp(node string) (ha.Epoch, error) {
 	return e.Lock(pmxcfsio.AgentLock(node), false).Stamp()
 }
 
-func (e rollEnv) Poll() { e.polls = true }
+func (e barrierEnv) Poll() { e.polls = true }
 
-func (e rollEnv) ReadValue(node, key string) ([]byte, error) {
+func (e barrierEnv) ReadValue(node, key string) ([]byte, error) {
 	value, err := e.Files.KV(e.Context(), node, key)
 	if errors.Is(err, pmxcfsio.ErrAbsent) {
 		return nil, nil
@@ -54,7 +54,7 @@ func (e rollEnv) ReadValue(node, key string) ([]byte, error) {
 	return value, err
 }
 
-func (e rollEnv) SetValue(key string, value []byte) error {
+func (e barrierEnv) SetValue(key string, value []byte) error {
 	publisher, ok := e.Files.(store.Publisher)
 	if !ok {
 		return errors.ErrUnsupported

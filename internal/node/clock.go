@@ -38,17 +38,17 @@ type Daemon struct {
 	// RoundSpacing is the time between two rounds as a multiple of what the first one
 	// took, when events never stop.
 	RoundSpacing int
-	// Witness means that the daemon records all changes of the cluster in the history. Otherwise it records only
+	// RecordsChanges means that the daemon records all changes of the cluster in the history. Otherwise it records only
 	// the membership.
-	Witness bool
+	RecordsChanges bool
 }
 
-// The two daemons. The LRMs need many rounds to carry out what the master decides in
+// The two daemons. The LRMs need many rounds to execute what the master decides in
 // one, so the master can wait longer. An LRM that has just started a guest can take the
-// next order at once.
+// next command at once.
 var (
 	CRM = Daemon{Name: "crm", RoundSpacing: 200}
-	LRM = Daemon{Name: "lrm", RoundSpacing: 10, Witness: true}
+	LRM = Daemon{Name: "lrm", RoundSpacing: 10, RecordsChanges: true}
 )
 
 // Waker ends the wait of a daemon between two rounds. Any goroutine may use it.

@@ -11,7 +11,7 @@ import (
 	"pveha/internal/store"
 )
 
-// DefaultStateDir is the folder for state that must survive a reset of the machine.
+// DefaultStateDir is the directory for state that must survive a reset of the machine.
 const DefaultStateDir = "/var/lib/pve-ha"
 
 // Config is what the environments of both daemons need. Everything but Node
@@ -23,7 +23,7 @@ type Config struct {
 	Boot string
 	// Log takes every line for the journal. Nil: none.
 	Log func(ha.Entry)
-	// Record takes the events for the flight recorder. Nil: none.
+	// Record takes the events for the history. Nil: none.
 	Record history.Sink
 	// Round receives the time from the start of each round to its first wait. It may be nil.
 	Round func(took time.Duration)
@@ -37,7 +37,7 @@ type Config struct {
 	Waker *Waker
 	// WatchdogSocket is where the multiplexer listens; "" is its default.
 	WatchdogSocket string
-	// StateDir is a folder on the local disk; "" is [DefaultStateDir].
+	// StateDir is a directory on the local disk; "" is [DefaultStateDir].
 	StateDir string
 	// Local keeps the guest reports across a reset. Nil: they are files in StateDir.
 	Local LocalFiles

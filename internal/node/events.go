@@ -56,7 +56,7 @@ func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters
 	}
 	watcher := n.Files.Watch(ctx, cfg)
 	defer watcher.Close()
-	o.see([]pmxcfsio.Event{{Change: pmxcfsio.MountBack}}, true)
+	o.observe([]pmxcfsio.Event{{Change: pmxcfsio.MountBack}}, true)
 	for batch := range watcher.Events() {
 		wake := false
 		for _, e := range batch {
@@ -67,7 +67,7 @@ func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters
 		if wake {
 			n.waker.Wake()
 		}
-		o.see(batch, wake)
+		o.observe(batch, wake)
 	}
 }
 
@@ -75,9 +75,9 @@ func (n *Node) watchFiles(ctx context.Context, cfg pmxcfsio.WatchConfig, matters
 func (n *Node) record(e pmxcfsio.Event) {
 	switch e.Change {
 	case pmxcfsio.MountLost:
-		n.resets.Files(false)
+		n.resets.RecordFiles(false)
 	case pmxcfsio.MountBack:
-		n.resets.Files(true)
+		n.resets.RecordFiles(true)
 	case pmxcfsio.QuorumChanged:
 		n.members.forget()
 		n.Quorate()
@@ -106,12 +106,12 @@ var figures = []struct {
 	{regexp.MustCompile(`"imbalance":"?[0-9.e-]+"?`), []byte(`"imbalance":0`)},
 }
 
-// IsNews reads a status and reports whether it has changed since the last call for the same file, apart from those
+// Update reads a status and reports whether it has changed since the last call for the same file, apart from those
 // figures. A file that cannot be read counts as changed.
 //
 // The Perl stack writes the keys in a different sequence every time. Ignoring that requires parsing, which is slow
 // for a large status, so cheaper comparisons come first.
-func (f *StatusFilter) IsNews(name string) bool {
+func (f *StatusFilter) Update(name string) bool {
 	raw, err := f.read(name)
 	if err != nil {
 		return true

@@ -65,7 +65,7 @@ func TestServicesAreThoseWithAGuest(t *testing.T) {
 	}
 }
 
-// If the manager status is damaged, a daemon uses the last status that it has read,
+// If the manager status is corrupt, a daemon uses the last status that it has read,
 // unless that is too old.
 func TestADamagedManagerStatusDoesNotMakeADaemonForget(t *testing.T) {
 	const file, good = "ha/manager_status", `{"master_node":"node2","node_status":{}}`
@@ -138,7 +138,7 @@ func TestAStatusThatDidNotChangeIsNotParsedAgain(t *testing.T) {
 	require.Same(t, one, two)
 }
 
-// The status that was damaged may have ended a guard.
+// The status that was corrupt may have ended a guard.
 func TestTheGuardsOfAPreviousStatusDoNotCount(t *testing.T) {
 	const file, good = "ha/manager_status", `{"proofs":{},"service_status":{"vm:1":{"guarded":1,"node":"node2"}}}`
 	ipc := &nodes.Answers{Members: nodes.ThreeMembers, Files: map[string]string{}}

@@ -39,8 +39,8 @@ func TestAStatusIsNewsWhenMoreThanItsFiguresHaveChanged(t *testing.T) {
 		{lrm, ``, false},
 	} {
 		text = step.text
-		require.Equal(t, step.news, f.IsNews(step.file), step.text)
+		require.Equal(t, step.news, f.Update(step.file), step.text)
 	}
 	fail = errors.New("no file system")
-	require.True(t, f.IsNews(lrm))
+	require.True(t, f.Update(lrm))
 }

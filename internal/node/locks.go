@@ -14,15 +14,15 @@ type Lock struct {
 	name string
 	lock store.Lock
 	held bool
-	// guarded means that the watchdog protects this lock, so its loss may explain a
+	// protected means that the watchdog protects this lock, so its loss may explain a
 	// reset.
-	guarded bool
+	protected bool
 }
 
-// Lock returns the lock with this name. guarded means that the watchdog of the daemon
+// Lock returns the lock with this name. protected means that the watchdog of the daemon
 // protects it.
-func (n *Node) Lock(name string, guarded bool) *Lock {
-	return &Lock{node: n, name: name, lock: n.Files.NodeLock(name), guarded: guarded}
+func (n *Node) Lock(name string, protected bool) *Lock {
+	return &Lock{node: n, name: name, lock: n.Files.NodeLock(name), protected: protected}
 }
 
 // Take takes the lock or refreshes it.
@@ -37,8 +37,8 @@ func (l *Lock) Take() bool {
 	case !got && l.held:
 		l.node.Logf(ha.LevelErr, "lost lock '%s - %v", l.name, err) // the closing quote is missing in the Perl stack, too
 	}
-	if l.guarded {
-		l.node.resets.Lock(l.name, l.held, got)
+	if l.protected {
+		l.node.resets.RecordLock(l.name, l.held, got)
 	}
 	l.held = got
 	return got

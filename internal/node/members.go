@@ -41,7 +41,7 @@ func (n *Node) ClusterMembers() (pmxcfsio.Members, error) {
 		return v.members, nil
 	}
 	members, err := n.Files.Members(n.Context())
-	n.seeMembers(v.at, members, err)
+	n.observeMembers(v.at, members, err)
 	v.known, v.at, v.members = err == nil, now, members
 	return members, err
 }
@@ -55,7 +55,7 @@ func (n *Node) Quorate() bool {
 		quorate, err = n.Files.Quorate(n.Context())
 	}
 	if err != nil {
-		n.resets.Files(false) // the quorum is unknown
+		n.resets.RecordFiles(false) // the quorum is unknown
 		quorate = false
 	} else {
 		n.logQuorum(quorate)
@@ -72,8 +72,8 @@ type lastQuorum struct {
 	known, has bool
 }
 
-// changed stores an answer and reports whether it has to be logged.
-func (q *lastQuorum) changed(has bool) bool {
+// update stores an answer and reports whether it has to be logged.
+func (q *lastQuorum) update(has bool) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	news := q.known && q.has != has || !q.known && !has
@@ -84,8 +84,8 @@ func (q *lastQuorum) changed(has bool) bool {
 // logQuorum logs when quorum is lost, together with network links that may be the
 // reason, and when it is back.
 func (n *Node) logQuorum(has bool) {
-	n.resets.Quorum(has)
-	if !n.quorum.changed(has) {
+	n.resets.RecordQuorum(has)
+	if !n.quorum.update(has) {
 		return
 	}
 	if has {
@@ -105,7 +105,7 @@ func (n *Node) Refresh() bool {
 	n.begin()
 	n.members.forget()
 	err := n.Files.Answers(n.Context())
-	n.resets.Files(err == nil)
+	n.resets.RecordFiles(err == nil)
 	if err != nil {
 		n.Logf(ha.LevelWarning, platform.Text("{cluster file system update|reading from etcd has} failed - %v"), err)
 		return false

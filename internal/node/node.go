@@ -50,8 +50,8 @@ type Node struct {
 	firstHang time.Duration // see fitGrace
 	state     *stateDirectory
 
-	witness   *recorder.ChangeRecorder // nil: nothing is recorded
-	seesFiles bool                     // see [Daemon.Witness]
+	changes      *recorder.ChangeRecorder // nil: nothing is recorded
+	recordsFiles bool                     // see [Daemon.RecordsChanges]
 
 	meanwhile func() // see WhileWaiting
 }
@@ -77,9 +77,9 @@ func New(cfg Config, d Daemon) (*Node, error) {
 	if cfg.Local == nil {
 		cfg.Local = n.state
 	}
-	n.Barrier = barrier.New(rollEnv{n, cfg.Local}, cfg.Node, d.Name, cfg.Boot)
+	n.Barrier = barrier.New(barrierEnv{n, cfg.Local}, cfg.Node, d.Name, cfg.Boot)
 	if cfg.Record != nil {
-		n.witness, n.seesFiles = recorder.NewChangeRecorder(cfg.Record), d.Witness
+		n.changes, n.recordsFiles = recorder.NewChangeRecorder(cfg.Record), d.RecordsChanges
 	}
 	links := cfg.Links
 	links.Record = cfg.Record
@@ -101,7 +101,7 @@ func (n *Node) ReportReset() { n.resets.Report() }
 
 // MayHang registers a write to the cluster file system, so that the reset log can name it if it hangs until the
 // node is reset. The caller calls done afterwards.
-func (n *Node) MayHang(what string) (done func()) { return n.resets.Call(what) }
+func (n *Node) MayHang(what string) (done func()) { return n.resets.BeginCall(what) }
 
 // Wake makes the next round of the daemon begin soon. Any goroutine may call it.
 func (n *Node) Wake() { n.waker.Wake() }
@@ -109,7 +109,7 @@ func (n *Node) Wake() { n.waker.Wake() }
 // Log writes to the journal.
 func (n *Node) Log(e ha.Entry) { n.cfg.Log(e) }
 
-// Record hands an event to the flight recorder.
+// Record hands an event to the history.
 func (n *Node) Record(e history.Event) { n.cfg.Record.Record(e) }
 
 // Logf writes a line about no particular service or node.

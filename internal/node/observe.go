@@ -22,7 +22,7 @@ type observer struct {
 
 // observer returns nil if this daemon does not record changes of files.
 func (n *Node) observer() *observer {
-	if n.witness == nil || !n.seesFiles {
+	if n.changes == nil || !n.recordsFiles {
 		return nil
 	}
 	return &observer{Node: n}
@@ -34,26 +34,26 @@ func (o *observer) late(by time.Duration) {
 	}
 }
 
-// see passes a batch of changes to the change recorder. It runs in the goroutine of the watch, after the daemon was
+// observe passes a batch of changes to the change recorder. It runs in the goroutine of the watch, after the daemon was
 // woken. woken says whether the batch mattered to the daemon. If the manager status was merely rewritten, only the
 // policy file is read.
-func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
+func (o *observer) observe(batch []pmxcfsio.Event, woken bool) {
 	if o == nil {
 		return
 	}
 	if since := o.paused.Swap(nil); since != nil {
-		o.witness.Paused(*since)
+		o.changes.RecordPause(*since)
 	}
 	has := func(change pmxcfsio.Change, file string) bool {
 		return slices.Contains(batch, pmxcfsio.Event{Change: change, File: file})
 	}
 	all, news := has(pmxcfsio.MountBack, "") || has(pmxcfsio.QuorumChanged, ""), false
-	if all || has(pmxcfsio.MembersChanged, "") || has(pmxcfsio.MountLost, "") || o.witness.Behind() {
+	if all || has(pmxcfsio.MembersChanged, "") || has(pmxcfsio.MountLost, "") || o.changes.Behind() {
 		members, err := o.Files.Members(o.ctx)
 		if o.ctx.Err() != nil {
 			return // the daemon ends
 		}
-		news = o.witness.View(viewOf(members, err))
+		news = o.changes.ObserveView(viewOf(members, err))
 		if err != nil {
 			return
 		}
@@ -63,7 +63,7 @@ func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 		}
 		slices.Sort(o.nodes)
 	}
-	all = all || o.witness.Behind()
+	all = all || o.changes.Behind()
 	for _, name := range recorder.WatchedFiles {
 		sign := name
 		if name == recorder.PoliciesFile { // pmxcfs has no event for this file, so check it with each manager status
@@ -74,63 +74,63 @@ func (o *observer) see(batch []pmxcfsio.Event, woken bool) {
 		}
 		switch raw, err := o.Read(name); {
 		case err == nil:
-			o.witness.File(name, raw)
+			o.changes.ObserveFile(name, raw)
 		case errors.Is(err, pmxcfsio.ErrTimeout): // further reads would hang too, and delay waking the daemon
-			o.witness.View(history.View{})
+			o.changes.ObserveView(history.View{})
 			return
 		}
 	}
 	if all || woken && has(pmxcfsio.FileChanged, pmxcfsio.ManagerStatusFile) {
-		news = o.seeStatus() || news
+		news = o.observeStatus() || news
 	}
 	if news || has(pmxcfsio.GuestsChanged, "") {
-		o.seeGuests()
+		o.observeGuests()
 	}
 	if news {
-		o.seeLRMs()
+		o.observeLRMs()
 	}
 }
 
-func (o *observer) seeStatus() (changed bool) {
+func (o *observer) observeStatus() (changed bool) {
 	raw, err := o.readStatus(pmxcfsio.ManagerStatusFile)
 	status := &ha.ManagerStatus{}
 	if err == nil && raw != nil {
 		status, err = o.managerStatus.parsed(raw, parseManagerStatus) // the round reuses the cached result
 	}
-	return err == nil && o.witness.Status(status)
+	return err == nil && o.changes.ObserveStatus(status)
 }
 
-func (o *observer) seeGuests() {
+func (o *observer) observeGuests() {
 	if guests, err := o.Files.Guests(o.ctx); err == nil {
-		o.witness.Guests(func(vmid string) string {
+		o.changes.ObserveGuests(func(vmid string) string {
 			guest, _ := guests.Named(vmid)
 			return guest.Node
 		})
 	}
 }
 
-// seeLRMs reads the status of each LRM. pmxcfs has no version counter for these files, and polling them would cost
+// observeLRMs reads the status of each LRM. pmxcfs has no version counter for these files, and polling them would cost
 // CPU time in an idle cluster. A new mode is therefore recorded only when the master acts on it.
-func (o *observer) seeLRMs() {
+func (o *observer) observeLRMs() {
 	for _, node := range o.nodes {
 		raw, err := o.Read(pmxcfsio.LRMStatusFile(node))
 		if errors.Is(err, pmxcfsio.ErrTimeout) {
 			return
 		}
-		o.witness.LRM(node, raw)
+		o.changes.ObserveLRM(node, raw)
 	}
 }
 
-// seeMembers records the membership for the daemon that does not record changes of files. last is the time of the
+// observeMembers records the membership for the daemon that does not record changes of files. last is the time of the
 // previous query, by Boot.
-func (n *Node) seeMembers(last time.Duration, members pmxcfsio.Members, err error) {
-	if n.witness == nil || n.seesFiles || n.ctx.Err() != nil {
+func (n *Node) observeMembers(last time.Duration, members pmxcfsio.Members, err error) {
+	if n.changes == nil || n.recordsFiles || n.ctx.Err() != nil {
 		return
 	}
 	if pause := n.clock.Boot() - last; last != 0 && pause > 2*recorder.ObservationGap { // a round may wait for a write
-		n.witness.Paused(n.clock.Now().Add(-pause))
+		n.changes.RecordPause(n.clock.Now().Add(-pause))
 	}
-	n.witness.View(viewOf(members, err))
+	n.changes.ObserveView(viewOf(members, err))
 }
 
 // viewOf converts the result of a membership query for the history.

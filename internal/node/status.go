@@ -44,7 +44,7 @@ func (n *Node) readStatus(name string) ([]byte, error) {
 }
 
 // ReadManagerStatus returns an empty status if none has been written yet. If the file
-// is damaged, it returns the last status that was read.
+// is corrupt, it returns the last status that was read.
 func (n *Node) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	raw, err := n.readStatus(pmxcfsio.ManagerStatusFile)
 	switch {
@@ -55,9 +55,9 @@ func (n *Node) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	}
 	status, err := n.managerStatus.parsed(raw, parseManagerStatus)
 	if err == nil {
-		n.resets.Fence(status.NodeStatus[n.cfg.Node] == ha.NodeFence || ha.CountFencedServices(status.ServiceStatus, n.cfg.Node) > 0)
+		n.resets.RecordFence(status.NodeStatus[n.cfg.Node] == ha.NodeFence || ha.CountFencedServices(status.ServiceStatus, n.cfg.Node) > 0)
 	}
-	return n.known.status(n, status, err)
+	return n.known.update(n, status, err)
 }
 
 // lastKnown is the last manager status that was read successfully. If the file is corrupted, for example by a full
@@ -67,20 +67,20 @@ type lastKnown struct {
 	mu      sync.Mutex
 	value   *ha.ManagerStatus
 	at      time.Duration // when it was read, by Boot
-	damaged bool          // the file is damaged, and this was logged
+	corrupt bool          // the file is corrupt, and this was logged
 }
 
 // lastKnownFor is the maximum age of a status that may stand in for a corrupt one. Daemons read the status every
 // ten seconds. One that was suspended for longer may have missed newer versions.
 const lastKnownFor = 30 * time.Second
 
-// status returns the status that was read, or else the last known one.
-func (k *lastKnown) status(n *Node, read *ha.ManagerStatus, err error) (*ha.ManagerStatus, error) {
+// update returns the status that was read, or else the last known one.
+func (k *lastKnown) update(n *Node, read *ha.ManagerStatus, err error) (*ha.ManagerStatus, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := n.clock.Boot()
 	if err == nil {
-		k.value, k.at, k.damaged = read, now, false
+		k.value, k.at, k.corrupt = read, now, false
 		return read, nil
 	}
 	var why *ha.StatusError
@@ -91,8 +91,8 @@ func (k *lastKnown) status(n *Node, read *ha.ManagerStatus, err error) (*ha.Mana
 		return nil, err
 	}
 	k.at = now // no daemon writes such a file, so no newer status was written since
-	if !k.damaged {
-		k.damaged, k.value = true, k.value.Clone()
+	if !k.corrupt {
+		k.corrupt, k.value = true, k.value.Clone()
 		k.value.Proofs = nil // a lost later status may have revoked a protection, so the flags must not count
 		n.Logf(ha.LevelErr, "%v - using the previous status until the master writes a new one", err)
 	}

@@ -30,7 +30,7 @@ func (n *Node) OpenWatchdog() (ha.Watchdog, error) {
 		return nil, err
 	}
 	n.Logf(ha.LevelInfo, "watchdog active")
-	n.resets.Armed(true)
+	n.resets.SetArmed(true)
 	return n.Watchdog(client), nil
 }
 
@@ -42,7 +42,7 @@ func (n *Node) Watchdog(client *wdclient.Client) ha.Watchdog {
 // Update feeds the watchdog.
 func (w *watchdog) Update() error {
 	err := w.client.Update()
-	w.node.resets.Watchdog(err)
+	w.node.resets.RecordUpdate(err)
 	return err
 }
 
@@ -59,7 +59,7 @@ func (w *watchdog) Negotiate() (ha.Timeouts, bool) {
 	}
 	least := ha.LeastClientTimeout(w.hang)
 	t, answered := w.client.Negotiate(least)
-	w.node.resets.Timeout(t.Client)
+	w.node.resets.SetTimeout(t.Client)
 	if !answered {
 		return t, false
 	}
@@ -88,6 +88,6 @@ func (w *watchdog) Close() error {
 		return err
 	}
 	w.node.Logf(ha.LevelInfo, "watchdog closed (disabled)")
-	w.node.resets.Armed(false)
+	w.node.resets.SetArmed(false)
 	return nil
 }

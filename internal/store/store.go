@@ -36,7 +36,7 @@ type Files interface {
 	Answers(ctx context.Context) error
 	Read(ctx context.Context, name string) ([]byte, error)
 	Exists(ctx context.Context, name string) (bool, error)
-	// List returns the sorted names in a folder.
+	// List returns the sorted names in a directory.
 	List(ctx context.Context, name string) ([]string, error)
 	// Write replaces a file as a whole. It takes up to MaxFileSize bytes.
 	Write(ctx context.Context, name string, data []byte) error

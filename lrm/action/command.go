@@ -23,7 +23,7 @@ type Command struct {
 	// Only [Execute] uses the fields below.
 
 	Ended bool   // the guest to start has only just exited
-	Lost  bool   // the last worker for this order ended without a result
+	Lost  bool   // the last worker for this command ended without a result
 	Lock  string // the lock of the guest that prevented the last try
 	Force bool   // stop the guest even if it is locked
 	// DeadLife identifies the run of the guest that a health check found dead, see [Agent.Life]. Releases before
@@ -44,17 +44,17 @@ type Finished struct {
 	Result Outcome
 }
 
-// Outcome is the result of an order. It is unknown if Err or Signal is set, and Code is
+// Outcome is the result of a command. It is unknown if Err or Signal is set, and Code is
 // then [ha.ExitNotRun].
 type Outcome struct {
 	Code   ha.ExitCode
-	Lock   string // the lock of the guest that prevented the order, with [ha.ExitTryAgain]
+	Lock   string // the lock of the guest that prevented the command, with [ha.ExitTryAgain]
 	Err    error
 	Signal int  // number of the signal that killed the worker; 0 for none
 	Acted  bool // the guest was not in the requested state, and the API was called
 }
 
-// Unknown reports whether the result of the order is unknown.
+// Unknown reports whether the result of the command is unknown.
 func (o Outcome) Unknown() bool { return o.Err != nil || o.Signal != 0 }
 
 // Agent handles the guests of the local node.

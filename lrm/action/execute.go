@@ -112,7 +112,7 @@ func (x *execution) logSkipped(code ha.ExitCode) {
 	}
 }
 
-// checkTarget returns the reason if the order is a move to a node that must not get the guest.
+// checkTarget returns the reason if the command is a move to a node that must not get the guest.
 // It comes before the guest is stopped.
 func (x *execution) checkTarget() error {
 	if !x.State.Moves() || x.Target == "" {

@@ -12,7 +12,7 @@ import (
 	"pveha/lrm/action"
 )
 
-// For each order: what the LRM does, what it logs, and the result.
+// For each command: what the LRM does, what it logs, and the result.
 func TestExecute(t *testing.T) {
 	const sid = ha.SID("vm:100")
 	start, stop := action.Command{State: ha.Started}, action.Command{State: ha.RequestStop}
@@ -171,7 +171,7 @@ func TestExecute(t *testing.T) {
 	}
 }
 
-// The guest is not on the node that the order names.
+// The guest is not on the node that the command names.
 func TestExecuteElsewhere(t *testing.T) {
 	for state, want := range map[ha.ServiceState]struct {
 		code ha.ExitCode

@@ -2,7 +2,7 @@ package action
 
 import "pveha/internal/ha"
 
-// outcomeOf returns the outcome of an order from the state g of the guest on node. All exit
+// outcomeOf returns the outcome of a command from the state g of the guest on node. All exit
 // codes for guests come from here. listed is the node of the guest in the guest list, which
 // may be slightly out of date.
 func outcomeOf(cmd Command, node, listed string, g ha.Guest) Outcome {

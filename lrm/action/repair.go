@@ -105,7 +105,7 @@ func (x *execution) applyVerdict(repairer Repairer, c GuestCopy) (Verdict, error
 // resume resumes a copy. If that fails, the copy is judged again in its new state.
 func (x *execution) resume(repairer Repairer, c GuestCopy) (Verdict, error) {
 	err := repairer.Resume(x.SID)
-	if err == nil || errors.Is(err, ha.ErrNoResult) { // the order is repeated if the API has not answered
+	if err == nil || errors.Is(err, ha.ErrNoResult) { // the command is repeated if the API has not answered
 		return VerdictResume, err
 	}
 	x.log(ha.LevelErr, "unable to resume service %s - %v", x.SID, err)

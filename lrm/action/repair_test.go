@@ -35,7 +35,7 @@ func (m *repairer) Unlock(sid ha.SID) error {
 	return m.act("unlock vm:100", nil, func() {})
 }
 
-func TestAnOrderMendsWhatAMigrationHasLeft(t *testing.T) {
+func TestACommandRepairsWhatAMigrationHasLeft(t *testing.T) {
 	const sid, done, again = ha.SID("vm:100"), ha.ExitSuccess, ha.ExitTryAgain
 	came, void := ha.Migration{From: elsewhere}, ha.Migration{From: elsewhere, Void: true}
 	for name, c := range map[string]struct {

@@ -12,10 +12,10 @@ type GuestCopy struct {
 	// Leftover marks a process without its configuration that a finished migration has left, and in
 	// which the guest has not run since.
 	Leftover bool
-	// Stopping means that the guest is to be stopped anyway, by an order or because the node shuts down.
+	// Stopping means that the guest is to be stopped anyway, by a command or because the node shuts down.
 	// With Forced, the time for a clean stop is over.
 	Stopping, Forced bool
-	// ResumeFailed means that the verdict [VerdictResume] could not be carried out.
+	// ResumeFailed means that the verdict [VerdictResume] could not be executed.
 	ResumeFailed bool
 }
 

@@ -24,27 +24,27 @@ const (
 	maxLine = 1 << 20
 )
 
-// said is a line from the action program.
-type said struct {
-	text  string
-	aside bool // from standard error
+// outputLine is a line from the action program.
+type outputLine struct {
+	text   string
+	stderr bool // from standard error
 }
 
 // invocation is one run of the action program for a guest.
 type invocation struct {
 	agent *Agent
 	sid   ha.SID
-	what  string     // for messages
-	run   run        // of the action program
-	lines chan said  // closed after the last line
-	ended chan error // gets the program's exit error, once
+	what  string          // for messages
+	run   run             // of the action program
+	lines chan outputLine // closed after the last line
+	ended chan error      // gets the program's exit error, once
 
 	task    string // UPID of the task it waits for, "" before it has started
 	done    bool   // the program reported the end of the task
 	failure string // the error of the API
 }
 
-// act carries out one action on a guest, and waits until its task has ended.
+// act executes one action on a guest, and waits until its task has ended.
 func (a *Agent) act(sid ha.SID, name string, params ...string) error {
 	if err := guest.CheckType(sid.Type()); err != nil {
 		return err
@@ -58,7 +58,7 @@ func (a *Agent) act(sid ha.SID, name string, params ...string) error {
 	}
 	x := &invocation{
 		agent: a, sid: sid, what: fmt.Sprintf("%s %s %s", filepath.Base(a.cfg.Action[0]), name, sid),
-		lines: make(chan said), ended: make(chan error, 1),
+		lines: make(chan outputLine), ended: make(chan error, 1),
 	}
 	if err := x.start(args); err != nil {
 		return noAPI{fmt.Errorf("%s: %w", x.what, err)}
@@ -73,22 +73,22 @@ func (x *invocation) start(args []string) error {
 		return err
 	}
 	defer outEnd.Close()
-	aside, asideEnd, err := os.Pipe()
+	stderr, stderrEnd, err := os.Pipe()
 	if err != nil {
 		return errors.Join(err, out.Close())
 	}
-	defer asideEnd.Close()
-	if x.run, err = x.agent.begin(args, outEnd, asideEnd); err != nil {
-		return errors.Join(err, out.Close(), aside.Close())
+	defer stderrEnd.Close()
+	if x.run, err = x.agent.begin(args, outEnd, stderrEnd); err != nil {
+		return errors.Join(err, out.Close(), stderr.Close())
 	}
 	var listeners sync.WaitGroup
 	listeners.Go(func() { x.listen(out, false) })
-	listeners.Go(func() { x.listen(aside, true) })
+	listeners.Go(func() { x.listen(stderr, true) })
 	go func() {
 		err := x.run.wait()
 		// All output of the program is in the pipes now. A deadline cannot fail on a pipe.
 		_ = out.SetReadDeadline(time.Now())
-		_ = aside.SetReadDeadline(time.Now())
+		_ = stderr.SetReadDeadline(time.Now())
 		listeners.Wait()
 		close(x.lines)
 		x.ended <- err
@@ -97,13 +97,13 @@ func (x *invocation) start(args []string) error {
 }
 
 // listen sends the lines of a pipe to x.lines, until its end.
-func (x *invocation) listen(pipe *os.File, aside bool) {
+func (x *invocation) listen(pipe *os.File, stderr bool) {
 	defer pipe.Close()
 	all := &drain{stream: pipe}
 	lines := bufio.NewScanner(all)
 	lines.Buffer(nil, maxLine)
 	for lines.Scan() {
-		x.lines <- said{lines.Text(), aside}
+		x.lines <- outputLine{lines.Text(), stderr}
 	}
 	// After an overlong line, read the rest, so that the program does not block.
 	_, _ = io.Copy(io.Discard, all)
@@ -121,7 +121,7 @@ func (x *invocation) wait() error {
 				lines = nil
 				break
 			}
-			x.hear(line)
+			x.handleLine(line)
 			silence.Reset(x.agent.cfg.Silence)
 		case <-silence.C:
 			x.signal(silent)
@@ -129,7 +129,7 @@ func (x *invocation) wait() error {
 			silence.Reset(min(grace, x.agent.cfg.Silence))
 		}
 	}
-	return x.judge(<-x.ended, silent)
+	return x.finish(<-x.ended, silent)
 }
 
 // signal terminates a silent program and its children. The task continues, because it has its own process group.
@@ -144,12 +144,12 @@ func (x *invocation) signal(again bool) {
 	_ = syscall.Kill(-x.run.group(), signal)
 }
 
-// hear handles a line of the program.
-func (x *invocation) hear(line said) {
+// handleLine handles a line of the program.
+func (x *invocation) handleLine(line outputLine) {
 	word, text, _ := strings.Cut(line.text, " ")
 	text = unescape.Replace(text)
-	if line.aside {
-		if lockTalk.MatchString(line.text) {
+	if line.stderr {
+		if lockMessages.MatchString(line.text) {
 			return
 		}
 		x.agent.log(ha.LevelWarning, x.sid, "%s", line.text)
@@ -171,9 +171,9 @@ func (x *invocation) hear(line said) {
 	}
 }
 
-// lockTalk matches the messages of the API about waiting for a lock. The Perl daemon does
+// lockMessages matches the messages of the API about waiting for a lock. The Perl daemon does
 // not log them either.
-var lockTalk = regexp.MustCompile(`^(trying to acquire lock\.\.\.)?( OK)?$`)
+var lockMessages = regexp.MustCompile(`^(trying to acquire lock\.\.\.)?( OK)?$`)
 
 // noResult is the error of a program that ended without reporting what it did.
 type noResult struct{ error }
@@ -209,8 +209,8 @@ func exitCode(err error) int {
 // unescape restores the newlines of a text that was sent in one line.
 var unescape = strings.NewReplacer(`\n`, "\n", `\\`, `\`)
 
-// judge returns the result of the action after the end of the program.
-func (x *invocation) judge(err error, silent bool) error {
+// finish returns the result of the action after the end of the program.
+func (x *invocation) finish(err error, silent bool) error {
 	switch code := exitCode(err); {
 	case x.done && err == nil:
 		return nil

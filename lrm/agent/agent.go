@@ -16,7 +16,7 @@ import (
 // file system or a storage needs if it recovers at all.
 const DefaultSilence = 10 * time.Minute
 
-// Paths are the folders with information on guests. An empty field is the default.
+// Paths are the directories with information on guests. An empty field is the default.
 type Paths struct {
 	Proc       string // /proc
 	Run        string // /run: with qemu-server/ID.pid, ID.qmp, ID.cleanup and ID.reboot
@@ -50,7 +50,7 @@ type Config struct {
 	// ForkServer is the socket of a [ForkServer], which saves loading the API for each action. If it is "" or does
 	// not answer, the program is executed directly.
 	ForkServer string
-	// LockDir is a folder for locks. They prevent a second action on a guest while the
+	// LockDir is a directory for locks. They prevent a second action on a guest while the
 	// first still runs, even if the process that started it has died.
 	LockDir string
 	// Silence is how long the action program may be silent; zero is [DefaultSilence].
@@ -76,7 +76,7 @@ func New(cfg Config) *Agent {
 	if cfg.Log == nil {
 		cfg.Log = func(ha.Entry) {}
 	}
-	return &Agent{cfg: cfg, loading: loading, patience: patience, givenUp: map[ha.SID]time.Time{}}
+	return &Agent{cfg: cfg, loading: loadTimeout, patience: forkTimeout, givenUp: map[ha.SID]time.Time{}}
 }
 
 func (a *Agent) log(level ha.Level, sid ha.SID, format string, args ...any) {
@@ -95,7 +95,7 @@ func (a *Agent) Start(sid ha.SID, ended bool) error {
 	if ended && sid.Type() == "vm" {
 		first = firstSign
 	}
-	if runs, err := a.settle(sid, first); runs || err != nil {
+	if runs, err := a.awaitCleanup(sid, first); runs || err != nil {
 		return err
 	}
 	return a.act(sid, "start")

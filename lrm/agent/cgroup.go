@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// emptyLook is the time between checks of a container whose control group is empty. It
+	// emptyPollInterval is the time between checks of a container whose control group is empty. It
 	// cannot be started again while its monitor still cleans up.
-	emptyLook = 100 * time.Millisecond
+	emptyPollInterval = 100 * time.Millisecond
 	// emptyWait is how long these checks continue. If the monitor hangs for longer, only
 	// routine checks notice the end of the container.
 	emptyWait = time.Minute
@@ -51,7 +51,7 @@ func watchGroups(paths Paths, ended, lost func(ha.SID)) (*groups, error) {
 	g := &groups{
 		paths: paths, ended: ended, lost: lost, files: files,
 		guests: map[string]ha.SID{}, emptying: map[ha.SID]time.Time{},
-		tick: time.NewTicker(emptyLook),
+		tick: time.NewTicker(emptyPollInterval),
 	}
 	g.tick.Stop()
 	g.loops.Go(g.loop)
@@ -76,7 +76,7 @@ func (g *groups) Add(sid ha.SID) error {
 		}
 		return fmt.Errorf("%s: %w", file, err)
 	}
-	g.look(file) // it may have ended before the watch
+	g.check(file) // it may have ended before the watch
 	return nil
 }
 
@@ -106,20 +106,20 @@ func (g *groups) loop() {
 			if !open {
 				return
 			}
-			g.look(event.Name)
+			g.check(event.Name)
 		case _, open := <-g.files.Errors:
 			if !open {
 				return
 			}
-			g.lookAtAll() // events may be lost
+			g.checkAll() // events may be lost
 		case <-g.tick.C:
-			g.lookAtEmptying()
+			g.checkEmptying()
 		}
 	}
 }
 
-// look checks a control group, and records if it is empty or removed.
-func (g *groups) look(file string) {
+// check checks a control group, and records if it is empty or removed.
+func (g *groups) check(file string) {
 	populated, err := populated(file)
 	if populated || err != nil && !errors.Is(err, os.ErrNotExist) {
 		return
@@ -132,21 +132,21 @@ func (g *groups) look(file string) {
 	}
 	if _, known := g.emptying[sid]; !known {
 		g.emptying[sid] = time.Now()
-		g.tick.Reset(emptyLook)
+		g.tick.Reset(emptyPollInterval)
 	}
 }
 
-func (g *groups) lookAtAll() {
+func (g *groups) checkAll() {
 	g.mu.Lock()
 	files := slices.Collect(maps.Keys(g.guests))
 	g.mu.Unlock()
 	for _, file := range files {
-		g.look(file)
+		g.check(file)
 	}
 }
 
-// lookAtEmptying checks whether containers with empty control groups have ended.
-func (g *groups) lookAtEmptying() {
+// checkEmptying checks whether containers with empty control groups have ended.
+func (g *groups) checkEmptying() {
 	g.mu.Lock()
 	emptying := maps.Clone(g.emptying)
 	g.mu.Unlock()
@@ -159,7 +159,7 @@ func (g *groups) lookAtEmptying() {
 			g.Remove(sid)
 			g.lost(sid)
 		case err == nil:
-			g.lookAgain(sid)
+			g.checkRestarted(sid)
 		}
 	}
 	g.mu.Lock()
@@ -169,9 +169,9 @@ func (g *groups) lookAtEmptying() {
 	}
 }
 
-// lookAgain checks whether the monitor of a container has started it again, in the same or
+// checkRestarted checks whether the monitor of a container has started it again, in the same or
 // a new control group.
-func (g *groups) lookAgain(sid ha.SID) {
+func (g *groups) checkRestarted(sid ha.SID) {
 	file := g.eventsFile(sid)
 	if again, err := populated(file); err != nil || !again || g.files.Add(file) != nil {
 		return

@@ -43,7 +43,7 @@ func (j *journal) text() []string {
 	return append([]string(nil), j.lines...)
 }
 
-// machine is a machine under a folder, and an agent on it.
+// machine is a machine under a directory, and an agent on it.
 type machine struct {
 	paths Paths
 	files *fake.Files

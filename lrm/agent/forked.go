@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// patience is how long the fork server may take to prepare a process for an action. On
+	// forkTimeout is how long the fork server may take to prepare a process for an action. On
 	// an idle node it takes a few milliseconds.
-	patience = 2 * time.Second
-	// loading is how long it may take to load the API before that. On an idle processor it
+	forkTimeout = 2 * time.Second
+	// loadTimeout is how long it may take to load the API before that. On an idle processor it
 	// takes one or two seconds. If it fails, it closes the connection.
-	loading = time.Minute
+	loadTimeout = time.Minute
 )
 
 // errVanished means that a process was killed.
@@ -44,15 +44,15 @@ type forked struct {
 }
 
 // fork starts an action through the fork server. After an error the action was not and will
-// not be carried out: the process waits for the word "go", which is sent last.
-func (a *Agent) fork(args []string, out, aside *os.File) (*forked, error) {
+// not be executed: the process waits for the word "go", which is sent last.
+func (a *Agent) fork(args []string, out, stderr *os.File) (*forked, error) {
 	// This does not block: it fails if the queue of connections is full.
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: a.cfg.ForkServer, Net: "unix"})
 	if err != nil {
 		return nil, err
 	}
 	f := &forked{conn: conn, words: bufio.NewReader(&drain{stream: conn})}
-	if err := f.prepare(args, out, aside, a.loading, a.patience); err != nil {
+	if err := f.prepare(args, out, stderr, a.loading, a.patience); err != nil {
 		f.close()
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (a *Agent) fork(args []string, out, aside *os.File) (*forked, error) {
 }
 
 // prepare sends the process everything that it needs.
-func (f *forked) prepare(args []string, out, aside *os.File, loading, patience time.Duration) error {
+func (f *forked) prepare(args []string, out, stderr *os.File, loading, patience time.Duration) error {
 	if err := f.conn.SetDeadline(time.Now().Add(loading)); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (f *forked) prepare(args []string, out, aside *os.File, loading, patience t
 	if f.child, err = process.Open(pid); err != nil {
 		return err
 	}
-	if _, err := f.conn.Write(request(args, out, aside)); err != nil {
+	if _, err := f.conn.Write(request(args, out, stderr)); err != nil {
 		return err
 	}
 	line, err := f.words.ReadString('\n')
@@ -98,11 +98,11 @@ func (f *forked) prepare(args []string, out, aside *os.File, loading, patience t
 }
 
 // request encodes the arguments, the environment and the descriptors for the process.
-func request(args []string, out, aside *os.File) []byte {
+func request(args []string, out, stderr *os.File) []byte {
 	var b bytes.Buffer
 	add := func(key, value string) { b.WriteString(key + "=" + value + "\x00") }
 	add("out", strconv.Itoa(int(out.Fd())))
-	add("err", strconv.Itoa(int(aside.Fd())))
+	add("err", strconv.Itoa(int(stderr.Fd())))
 	for _, variable := range environment() {
 		add("env", variable)
 	}

@@ -61,7 +61,7 @@ func serve(t testing.TB, program []string, settings ...string) *server {
 	return s
 }
 
-// left is what is in the folder of the socket.
+// left is what is in the directory of the socket.
 func (s *server) left(t testing.TB) []string {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Dir(s.socket))

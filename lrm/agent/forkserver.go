@@ -21,17 +21,17 @@ import (
 )
 
 const (
-	// lookAgain is the time between checks of the socket. Each makes the server fork a
+	// serverCheckInterval is the time between checks of the socket. Each makes the server fork a
 	// process.
-	lookAgain = 10 * time.Second
+	serverCheckInterval = 10 * time.Second
 	// maxPause is the longest back-off after a server has failed. The first one is short, because the cause may be
 	// a package upgrade that ends soon.
 	maxPause = 10 * time.Minute
 	// lastWait is how long an exiting daemon waits for the server to exit.
 	lastWait = 5 * time.Second
-	// maxComplaint is how much of the standard error of a failed server is logged, in
+	// maxStderr is how much of the standard error of a failed server is logged, in
 	// bytes.
-	maxComplaint = 1024
+	maxStderr = 1024
 	// largePages makes the C library use large pages, so that loading the API takes only
 	// three quarters of the time. Actions get the environment of their caller.
 	largePages = "GLIBC_TUNABLES=glibc.malloc.hugetlb=1"
@@ -40,7 +40,7 @@ const (
 // ForkServerConfig configures a fork server.
 type ForkServerConfig struct {
 	Action []string // as in [Config]
-	Socket string   // in a folder that only root can access
+	Socket string   // in a directory that only root can access
 	Log    func(ha.Entry)
 	// Now returns the time; nil is [time.Now].
 	Now func() time.Time
@@ -69,7 +69,7 @@ func NewForkServer(cfg ForkServerConfig) *ForkServer {
 	if cfg.Log == nil {
 		cfg.Log = func(ha.Entry) {}
 	}
-	return &ForkServer{cfg: cfg, patience: loading, lastWait: lastWait}
+	return &ForkServer{cfg: cfg, patience: loadTimeout, lastWait: lastWait}
 }
 
 // Announce is called when an action is about to begin, and starts a server if none is listening. The action then
@@ -81,7 +81,7 @@ func (s *ForkServer) Announce() {
 	if s.busy || s.closed || now.Before(s.notTill) {
 		return
 	}
-	s.busy, s.notTill = true, now.Add(lookAgain)
+	s.busy, s.notTill = true, now.Add(serverCheckInterval)
 	if conn, err := net.DialTimeout("unix", s.cfg.Socket, s.patience); err == nil {
 		go s.inspect(conn)
 		return
@@ -146,25 +146,25 @@ func (s *ForkServer) inspect(conn net.Conn) {
 func (s *ForkServer) start() {
 	life, err := s.launch()
 	if err != nil {
-		s.ended(err)
+		s.recordExit(err)
 		return
 	}
 	go func() {
 		err := life()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.ended(err)
+		s.recordExit(err)
 	}()
 }
 
-// ended records that the server has ended. The caller holds s.mu.
-func (s *ForkServer) ended(err error) {
+// recordExit records that the server has ended. The caller holds s.mu.
+func (s *ForkServer) recordExit(err error) {
 	s.busy = false
 	if err == nil {
 		s.pause = 0
 		return
 	}
-	s.pause = min(max(2*s.pause, lookAgain), maxPause)
+	s.pause = min(max(2*s.pause, serverCheckInterval), maxPause)
 	s.notTill = s.cfg.Now().Add(s.pause)
 	s.cfg.Log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("actions take longer, %v", err)})
 }
@@ -207,7 +207,7 @@ func (s *ForkServer) launch() (life func() error, err error) {
 	// From here on only the server has it open.
 	defer listener.Close()
 	args := slices.Concat(s.cfg.Action[1:], []string{"serve", s.cfg.Socket})
-	var said complaint
+	var said stderrHead
 	cmd := exec.Command(s.cfg.Action[0], args...)
 	cmd.Env, cmd.Dir, cmd.Stdin, cmd.Stderr = append(environment(), largePages), "/", listener, &said
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -223,13 +223,13 @@ func (s *ForkServer) launch() (life func() error, err error) {
 	}, nil
 }
 
-// complaint is the beginning of a program's standard error.
-type complaint struct{ said bytes.Buffer }
+// stderrHead is the beginning of a program's standard error.
+type stderrHead struct{ kept bytes.Buffer }
 
-// Write keeps up to maxComplaint bytes, and ignores the rest.
-func (c *complaint) Write(p []byte) (int, error) {
-	c.said.Write(p[:min(len(p), maxComplaint-c.said.Len())])
+// Write keeps up to maxStderr bytes, and ignores the rest.
+func (c *stderrHead) Write(p []byte) (int, error) {
+	c.kept.Write(p[:min(len(p), maxStderr-c.kept.Len())])
 	return len(p), nil
 }
 
-func (c *complaint) text() string { return strings.TrimSpace(c.said.String()) }
+func (c *stderrHead) text() string { return strings.TrimSpace(c.kept.String()) }

@@ -140,7 +140,7 @@ func TestAnActionIsExecutedWhenTheForkServerFailsToLoad(t *testing.T) {
 func TestForkServerWithALotToSay(t *testing.T) {
 	b := newBursts(t, "head -c 3000000 /dev/zero | tr '\\0' x >&2; exit 3")
 	b.announce(t, 0)
-	require.Equal(t, []string{"info actions take longer, sh serve: " + strings.Repeat("x", maxComplaint) + " (exit status 3)"}, b.log.text())
+	require.Equal(t, []string{"info actions take longer, sh serve: " + strings.Repeat("x", maxStderr) + " (exit status 3)"}, b.log.text())
 }
 
 // The successor of a server is no child of the daemon.

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// lookPause is the time between checks whether an action on a guest has ended.
-	lookPause = 50 * time.Millisecond
-	// actionNews is the time between log messages about that.
-	actionNews = 30 * time.Second
+	// pollInterval is the time between checks whether an action on a guest has ended.
+	pollInterval = 50 * time.Millisecond
+	// actionLogInterval is the time between log messages about that.
+	actionLogInterval = 30 * time.Second
 )
 
 // Look returns the state of a guest on this node. It first waits for any earlier action of the LRM on the guest,
@@ -34,7 +34,7 @@ func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	var g ha.Guest
 	if sid.Type() == "ct" {
 		// A VM does not come back by itself.
-		if g.Runs, err = a.settle(sid, 0); err != nil {
+		if g.Runs, err = a.awaitCleanup(sid, 0); err != nil {
 			return ha.Guest{}, err
 		}
 	}
@@ -65,13 +65,13 @@ func (a *Agent) awaitAction(sid ha.SID) error {
 	if a.cfg.LockDir == "" {
 		return nil
 	}
-	said := time.Now().Add(-actionNews)
-	for ; ; time.Sleep(lookPause) {
+	said := time.Now().Add(-actionLogInterval)
+	for ; ; time.Sleep(pollInterval) {
 		held, err := locked(a.actionLock(sid))
 		if err != nil || !held {
 			return err
 		}
-		if time.Since(said) >= actionNews {
+		if time.Since(said) >= actionLogInterval {
 			said = time.Now()
 			a.log(ha.LevelInfo, sid, "an action on service %s has not ended yet, waiting", sid)
 		}

@@ -74,7 +74,7 @@ func (b *bed) breakOff(when moment, paused bool) (*qemu, ha.Migration) {
 	return target, ha.Migration{From: sourceNode, Paused: paused, Void: when < afterHandover}
 }
 
-// order carries out the master's order to start the service, and repeats it as the LRM does.
+// order executes the master's command to start the service, and repeats it as the LRM does.
 func (b *bed) order(record ha.Migration) {
 	o := action.Command{SID: theVM, UID: "uid", State: ha.Started, Migration: record}
 	await.True(b.t, "the end of the order", func() bool {

@@ -220,7 +220,7 @@ func (b *bed) start(run string, more ...string) (*qemu, error) {
 		close(q.ended)
 		_ = os.Remove(flag) // as `qm cleanup` does
 	}()
-	for end := await.Deadline(); !q.over(); time.Sleep(lookPause) {
+	for end := await.Deadline(); !q.over(); time.Sleep(pollInterval) {
 		if _, err := q.ask("query-status", "{}"); err == nil || time.Now().After(end) {
 			return q, err
 		}

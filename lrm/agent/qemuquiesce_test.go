@@ -32,7 +32,7 @@ type lonely struct {
 	server   *os.Process
 	export   string // the address of the disk on that server
 	watcher  *Watcher
-	silencer quiesce.Quiescer
+	quiescer quiesce.Quiescer
 	limit    time.Duration // of the stop
 
 	closedAt *counters // of the disk, when the watchdog was closed
@@ -63,7 +63,7 @@ func (l *lonely) boot() {
 	l.watcher = NewWatcher(l.agent.cfg)
 	t.Cleanup(func() { _ = l.watcher.Close() })
 	await.True(t, "the watch", func() bool { alive, _ := l.watcher.Alive(theVM); return alive })
-	l.silencer = quiesce.Quiescer{Guests: l.watcher, Proc: t.TempDir()}
+	l.quiescer = quiesce.Quiescer{Guests: l.watcher, Proc: t.TempDir()}
 	l.show(1)
 	l.show(l.vm.cmd.Process.Pid)
 	l.progress()
@@ -72,7 +72,7 @@ func (l *lonely) boot() {
 // show makes a process one of the node. The stop sees no other process of this machine.
 func (l *lonely) show(pid int) {
 	name := strconv.Itoa(pid)
-	require.NoError(l.t, os.Symlink("/proc/"+name, filepath.Join(l.silencer.Proc, name)))
+	require.NoError(l.t, os.Symlink("/proc/"+name, filepath.Join(l.quiescer.Proc, name)))
 }
 
 func (l *lonely) Now() ha.Epoch                             { return 0 }
@@ -92,7 +92,7 @@ func (l *lonely) Incoming() []ha.SID                        { return nil }
 func (l *lonely) Quiesce(guests []ha.SID, _ ha.Epoch, _ func() bool) ([]ha.SID, error) {
 	ctx, cancel := context.WithTimeout(l.t.Context(), l.limit)
 	defer cancel()
-	return l.silencer.Quiesce(ctx, guests)
+	return l.quiescer.Quiesce(ctx, guests)
 }
 
 func (l *lonely) CloseAfterQuiesce([]ha.SID) error {

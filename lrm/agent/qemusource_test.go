@@ -100,7 +100,7 @@ func (s *switchOver) endTarget() {
 	await.True(s.t, "the end of the target", s.target.over)
 }
 
-// work lets a worker on the source carry out the order to migrate once more, as the LRM does when the task has died.
+// work lets a worker on the source execute the command to migrate once more, as the LRM does when the task has died.
 func (s *switchOver) work(evidence *action.Evidence) ha.ExitCode {
 	o := action.Command{SID: theVM, UID: "uid", State: ha.Migrate, Target: "node2", Migration: ha.Migration{From: s.NodeName()}, Evidence: evidence}
 	out := action.Execute(s.bed, s.agent, o, ha.ServiceConfig{Node: s.NodeName()}, true)
@@ -108,7 +108,7 @@ func (s *switchOver) work(evidence *action.Evidence) ha.ExitCode {
 	return out.Code
 }
 
-// answerOf returns the current answer of a node, with the state that its QEMU is in. The test stands in for the roll call.
+// answerOf returns the current answer of a node, with the state that its QEMU is in. The test stands in for the sync barrier.
 func (s *switchOver) answerOf(node string, role ha.Role, q *qemu) action.Evidence {
 	l := action.Listing{Presence: ha.Presence{Role: role, State: s.state(q)}, Node: node, Online: true, Current: true, Void: q == s.target}
 	return action.Evidence{Listings: []action.Listing{l}, OwnerAnswered: true, Complete: true}

@@ -22,7 +22,7 @@ func (w *Watcher) Killed(sid ha.SID) bool {
 }
 
 // Recheck records at once that a guest has ended, if it has. The watcher would notice that by itself, but for a
-// container only after [emptyLook].
+// container only after [emptyPollInterval].
 func (w *Watcher) Recheck(sid ha.SID) {
 	w.mu.Lock()
 	w.containersAt = time.Time{}

@@ -48,7 +48,7 @@ func (a *Agent) Kill(sid ha.SID) error {
 	if err := a.cfg.Paths.kill(sid); err != nil {
 		return err
 	}
-	for began := time.Now(); !ended(); time.Sleep(lookPause) {
+	for began := time.Now(); !ended(); time.Sleep(pollInterval) {
 		if time.Since(began) > killWait {
 			return fmt.Errorf("service %s was killed, and has not ended for %v", sid, killWait)
 		}

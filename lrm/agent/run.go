@@ -26,17 +26,17 @@ type run interface {
 	group() int
 }
 
-// begin starts the action program with out as standard output and aside as standard error.
+// begin starts the action program with out as standard output and stderr as standard error.
 // The caller closes both.
-func (a *Agent) begin(args []string, out, aside *os.File) (run, error) {
+func (a *Agent) begin(args []string, out, stderr *os.File) (run, error) {
 	if a.cfg.ForkServer != "" {
-		if r, err := a.fork(args, out, aside); err == nil {
+		if r, err := a.fork(args, out, stderr); err == nil {
 			return r, nil
 		}
-		// The forked process never got the word "go", so the action is not carried out
+		// The forked process never got the word "go", so the action is not executed
 		// twice.
 	}
-	return execute(slices.Concat(a.cfg.Action, args), out, aside)
+	return execute(slices.Concat(a.cfg.Action, args), out, stderr)
 }
 
 // environment returns the environment of the action program.
@@ -51,14 +51,14 @@ type executed struct {
 	life *os.File // the program ends when this is closed
 }
 
-func execute(command []string, out, aside *os.File) (run, error) {
+func execute(command []string, out, stderr *os.File) (run, error) {
 	theirs, life, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer theirs.Close()
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Env, cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment(), "/", theirs, out, aside
+	cmd.Env, cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment(), "/", theirs, out, stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, life.Close())

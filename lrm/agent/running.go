@@ -145,6 +145,6 @@ func (p Paths) containers() (map[string]string, error) {
 
 // life returns an identifier of the guest's current run, or "" if it does not run or that cannot be determined.
 func (p Paths) life(sid ha.SID) string {
-	life, _ := NewCensus(p).Life(sid)
+	life, _ := NewSnapshot(p).Life(sid)
 	return life
 }

@@ -45,9 +45,9 @@ func (a *Agent) stop(sid ha.SID, name string, params ...string) error {
 		return err
 	}
 	for try := 1; ; try++ {
-		told := a.cfg.Paths.life(sid)
+		life := a.cfg.Paths.life(sid)
 		err := a.act(sid, name, params...)
-		if errors.Is(err, ha.ErrNoResult) || try == stopTries || !a.metReboot(sid, told) {
+		if errors.Is(err, ha.ErrNoResult) || try == stopTries || !a.metReboot(sid, life) {
 			return err
 		}
 		a.log(ha.LevelInfo, sid, "service %s was rebooted or busy while it was told to stop, stopping it again", sid)
@@ -60,24 +60,24 @@ func (a *Agent) stop(sid ha.SID, name string, params ...string) error {
 // A container that reboots from inside stops as requested and then starts again. `qm reboot` and `pct reboot` keep
 // the configuration locked while the guest goes down, and a stop task waits only ten seconds for that lock. Errors
 // are ignored, because the caller inspects the guest afterwards.
-func (a *Agent) metReboot(sid ha.SID, told string) bool {
+func (a *Agent) metReboot(sid ha.SID, life string) bool {
 	busy := false
-	for began := time.Now(); time.Since(began) < workWait; time.Sleep(lookPause) {
+	for began := time.Now(); time.Since(began) < workWait; time.Sleep(pollInterval) {
 		held, _ := locked(a.cfg.Paths.configLock(sid))
-		if !held || told == "" || a.cfg.Paths.life(sid) != told {
+		if !held || life == "" || a.cfg.Paths.life(sid) != life {
 			break
 		}
 		busy = true
 	}
 	runs, _ := a.runsOn(sid)
-	return runs && (busy || a.cfg.Paths.life(sid) != told)
+	return runs && (busy || a.cfg.Paths.life(sid) != life)
 }
 
 // runsOn reports whether a guest runs. It waits for a container that reboots. A VM does not
 // come back by itself.
 func (a *Agent) runsOn(sid ha.SID) (bool, error) {
 	if sid.Type() == "ct" {
-		return a.settle(sid, 0)
+		return a.awaitCleanup(sid, 0)
 	}
 	return a.Running(sid)
 }

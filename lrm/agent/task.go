@@ -10,9 +10,9 @@ import (
 	"pveha/internal/process"
 )
 
-// taskNews is the time between log messages about a task that still runs. It is that of the
+// taskLogInterval is the time between log messages about a task that still runs. It is that of the
 // Perl stack.
-const taskNews = 5 * time.Second
+const taskLogInterval = 5 * time.Second
 
 // upid matches the unique ID of a task. It contains the process ID and the start time of
 // the process.
@@ -33,9 +33,9 @@ func (a *Agent) followTask(sid ha.SID, task string) error {
 		return fmt.Errorf("unable to parse worker upid '%s': %w", task, err)
 	}
 	processes := process.Table{Root: a.cfg.Paths.Proc}
-	news := time.NewTicker(taskNews)
+	news := time.NewTicker(taskLogInterval)
 	defer news.Stop()
-	look := time.NewTicker(taskNews / 50)
+	look := time.NewTicker(taskLogInterval / 50)
 	defer look.Stop()
 	for {
 		state, err := processes.State(int(pid))

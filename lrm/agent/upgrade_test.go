@@ -19,7 +19,7 @@ type installed struct {
 	lib string
 }
 
-// install makes the copy, with an empty folder for storage plugins if custom is set.
+// install makes the copy, with an empty directory for storage plugins if custom is set.
 func install(t *testing.T, custom bool) installed {
 	t.Helper()
 	in := installed{newAPI(t, executing, nil), t.TempDir()}

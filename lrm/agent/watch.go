@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// lookWait is how long Alive may wait for a check. That takes microseconds, unless the
+	// checkWait is how long Alive may wait for a check. That takes microseconds, unless the
 	// cluster file system or a process hangs.
-	lookWait = 50 * time.Millisecond
+	checkWait = 50 * time.Millisecond
 	// socketsFresh is how long the list of running containers is valid, so that a round
 	// reads it once for all containers.
 	socketsFresh = 20 * time.Millisecond
@@ -41,7 +41,7 @@ type Watcher struct {
 
 	pending map[ha.SID]bool // guests to check
 	pass    chan struct{}   // closed when all of pending have been checked
-	slow    bool            // a check takes longer than lookWait
+	slow    bool            // a check takes longer than checkWait
 
 	containers   map[string]string // running ones
 	containersAt time.Time         // when the list was read
@@ -78,7 +78,7 @@ func NewWatcher(cfg Config) *Watcher {
 // Alive reports whether a guest runs, and whether that is known. If it runs, its end will
 // be noticed. If not, that was checked just now. The guest is watched from now on.
 //
-// If a check hangs, Alive waits for it once for [lookWait], and then not again until the
+// If a check hangs, Alive waits for it once for [checkWait], and then not again until the
 // check has ended. A QEMU that exists only for a backup is unknown, and so is any other VM
 // with that lock until its monitor has been asked.
 func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
@@ -95,11 +95,11 @@ func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
 	return g.alive(), g.alive() || g.absent && !w.slow
 }
 
-// await waits until all pending guests have been checked, at most for lookWait. The caller
+// await waits until all pending guests have been checked, at most for checkWait. The caller
 // holds w.mu, which await releases meanwhile.
 func (w *Watcher) await(pass <-chan struct{}) {
 	w.mu.Unlock()
-	late := time.NewTimer(lookWait)
+	late := time.NewTimer(checkWait)
 	defer late.Stop()
 	slow := false
 	select {
@@ -192,7 +192,7 @@ func (w *Watcher) loop() {
 		w.pass = make(chan struct{})
 		w.mu.Unlock()
 		for _, sid := range pending {
-			absent, err := w.takeUp(sid)
+			absent, err := w.startWatching(sid)
 			w.report(sid, absent, err)
 		}
 		w.mu.Lock()
@@ -227,10 +227,10 @@ func (w *Watcher) report(sid ha.SID, absent bool, err error) {
 	g.trouble = trouble
 }
 
-// takeUp starts watching a guest if it runs. absent means that it is known not to run.
-func (w *Watcher) takeUp(sid ha.SID) (absent bool, err error) {
+// startWatching starts watching a guest if it runs. absent means that it is known not to run.
+func (w *Watcher) startWatching(sid ha.SID) (absent bool, err error) {
 	if sid.Type() == "ct" {
-		return w.takeUpContainer(sid)
+		return w.startWatchingContainer(sid)
 	}
 	pid, err := w.agent.cfg.Paths.vmProcess(sid)
 	if err != nil || pid == 0 {
@@ -314,8 +314,8 @@ func (w *Watcher) lose(sid ha.SID) {
 	}
 }
 
-// takeUpContainer arms a container if it runs.
-func (w *Watcher) takeUpContainer(sid ha.SID) (absent bool, err error) {
+// startWatchingContainer arms a container if it runs.
+func (w *Watcher) startWatchingContainer(sid ha.SID) (absent bool, err error) {
 	runs, err := w.containerRuns(sid)
 	if err != nil || !runs {
 		return err == nil, err

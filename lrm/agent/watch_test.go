@@ -153,7 +153,7 @@ func TestRecheckDoesNotWaitForTheControlGroup(t *testing.T) {
 	require.Equal(t, []ha.SID{"ct:200"}, w.Ended())
 }
 
-// The first call waits for lookWait, and the others do not. The second may wait if an earlier
+// The first call waits for checkWait, and the others do not. The second may wait if an earlier
 // check was just about to end.
 func TestOnlyTheFirstQuestionWaitsForAFileSystemThatHangs(t *testing.T) {
 	m, w := newWatcher(t, nil)

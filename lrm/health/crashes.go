@@ -23,14 +23,14 @@ func (all crashes) recent(sid ha.SID, now ha.Epoch) []ha.Epoch {
 }
 
 // RecordCrash counts a restart after a crash, and reports whether the service should be relocated.
-func (c *Checker) RecordCrash(sid ha.SID) (movesOn bool) {
+func (c *Checker) RecordCrash(sid ha.SID) (relocate bool) {
 	c.crashes.add(sid, 1, c.env.Monotonic())
-	movesOn = c.keepsCrashing(sid)
-	if movesOn {
+	relocate = c.keepsCrashing(sid)
+	if relocate {
 		c.reportCrashes(sid)
 		c.sendAlerts()
 	}
-	return movesOn
+	return relocate
 }
 
 // relocateCrashing fails the commands of services that keep crashing and are restarted by something other than the

@@ -10,7 +10,7 @@ import (
 
 // Workers executes a command immediately, without waiting in the queue.
 type Workers interface {
-	// FreeSlot reports whether an order for a service could begin now, and whether it would run within the round.
+	// FreeSlot reports whether a command for a service could begin now, and whether it would run within the round.
 	FreeSlot(sid ha.SID) (free, inline bool)
 	// Begin starts a command for which there is a free slot, and reports whether it could. With inline it only
 	// reserves the slot, and RunInline must follow.

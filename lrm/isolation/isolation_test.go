@@ -10,7 +10,7 @@ import (
 	"pveha/lrm/isolation"
 )
 
-// node has the shortest timeout, and last updated its watchdog at the time 1000. The storm tests the rest.
+// node has the shortest timeout, and last updated its watchdog at the time 1000. The fault-injection simulation tests the rest.
 type node struct {
 	isolation.Env
 	isolation.Watchdog

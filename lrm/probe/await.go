@@ -37,8 +37,8 @@ func (p *Probe) await(sid ha.SID) {
 	var life string
 	var misses int
 	var rest ha.Epoch // pauses until the next question
-	for p.isAwaited(sid) {
-		o := p.within(p.vms, health.Request{SID: sid, Ask: rest <= 0}, func(o *health.Observation) error { return p.examineVM(o, true) })
+	for p.continueWait(sid) {
+		o := p.runInSlot(p.vms, health.Request{SID: sid, Ask: rest <= 0}, func(o *health.Observation) error { return p.examineVM(o, true) })
 		rest--
 		switch {
 		case o.Answer == health.NoAgent || o.Life != "" && life != "" && o.Life != life:
@@ -50,14 +50,14 @@ func (p *Probe) await(sid ha.SID) {
 		if o.Life != "" {
 			life = o.Life
 		}
-		if !p.isAwaited(sid) || !p.pause() {
+		if !p.continueWait(sid) || !p.pause() {
 			return
 		}
 	}
 }
 
-// isAwaited reports whether polling an agent should continue, and ends the wait if not.
-func (p *Probe) isAwaited(sid ha.SID) bool {
+// continueWait reports whether polling an agent should continue, and ends the wait if not.
+func (p *Probe) continueWait(sid ha.SID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.answered[sid] != "" || time.Now().After(p.awaited[sid]) {
@@ -74,7 +74,7 @@ func (p *Probe) noteAnswer(sid ha.SID, life string) {
 	if p.answered[sid] == life {
 		return
 	}
-	pid, _ := strconv.Atoi(life) // see agent.Census.Life
+	pid, _ := strconv.Atoi(life) // see agent.Snapshot.Life
 	vm, err := process.Open(pid)
 	if err != nil {
 		return

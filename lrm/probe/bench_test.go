@@ -18,7 +18,7 @@ import (
 	"pveha/lrm/probe"
 )
 
-// standInsVariable makes this program serve the sockets of VMs in a folder, so that their CPU time is
+// standInsVariable makes this program serve the sockets of VMs in a directory, so that their CPU time is
 // not that of the probe.
 const standInsVariable = "PVEHA_PROBE_STAND_INS"
 

@@ -18,12 +18,12 @@ import (
 
 // launcher is a shell script that runs its first argument and discards the output. lxc-attach exits with 1 both if
 // the command does and if it cannot attach, so the script first prints a line to show that it is inside. The
-// container controls its shell and may print anything, see [sign].
+// container controls its shell and may print anything, see [outputCounter].
 const launcher = `echo; exec /bin/sh -c "$0" >/dev/null 2>&1`
 
 // examineContainer runs the command, unless the container is to be left alone.
 func (p *Probe) examineContainer(o *health.Observation) error {
-	if err := p.lookAtContainer(o); err != nil || o.Hold != "" || o.State != health.Running {
+	if err := p.inspectContainer(o); err != nil || o.Hold != "" || o.State != health.Running {
 		return err
 	}
 	failure, err := p.runInside(o.SID.Name(), o.Command)
@@ -35,21 +35,21 @@ func (p *Probe) examineContainer(o *health.Observation) error {
 		return nil
 	}
 	life := o.Life
-	if err := p.lookAtContainer(o); err != nil || o.Life != life {
+	if err := p.inspectContainer(o); err != nil || o.Life != life {
 		return err
 	}
 	o.Answer, o.Trouble = health.Silent, failure
 	return nil
 }
 
-func (p *Probe) lookAtContainer(o *health.Observation) (err error) {
-	census := p.now()
-	if o.Life, err = census.Life(o.SID); err != nil {
+func (p *Probe) inspectContainer(o *health.Observation) (err error) {
+	snapshot := p.recentSnapshot()
+	if o.Life, err = snapshot.Life(o.SID); err != nil {
 		return err
 	} else if o.Life == "" {
 		return errNotRunning
 	}
-	events, err := os.ReadFile(filepath.Join(census.Paths().Cgroup, "lxc", o.SID.Name(), "cgroup.events"))
+	events, err := os.ReadFile(filepath.Join(snapshot.Paths().Cgroup, "lxc", o.SID.Name(), "cgroup.events"))
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (p *Probe) lookAtContainer(o *health.Observation) (err error) {
 	if strings.Contains(string(events), "frozen 1") {
 		o.State = health.Paused
 	}
-	o.Hold, err = p.hold(o.SID)
+	o.Hold, err = p.holdReason(o.SID)
 	return err
 }
 
@@ -69,7 +69,7 @@ func (p *Probe) runInside(id, command string) (failure string, err error) {
 	defer cancel()
 	args := slices.Concat(p.cfg.Attach[1:], []string{"-n", id, "--clear-env", "--", "/bin/sh", "-c", launcher, command})
 	cmd := exec.CommandContext(ctx, p.cfg.Attach[0], args...)
-	var inside sign
+	var inside outputCounter
 	cmd.Dir, cmd.Stdout, cmd.Env = "/", &inside, []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	// A timeout ends the command together with its children. Without a terminal they stay in this group.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -92,15 +92,15 @@ func (p *Probe) runInside(id, command string) (failure string, err error) {
 	return "", err
 }
 
-// sign counts what is written to it. After maxOutput it fails, upon which package exec closes the pipe.
-type sign int
+// outputCounter counts what is written to it. After maxOutput it fails, upon which package exec closes the pipe.
+type outputCounter int
 
 const maxOutput = 4096 // bytes
 
 var errEnough = errors.New("it prints too much")
 
-func (s *sign) Write(p []byte) (int, error) {
-	*s += sign(len(p))
+func (s *outputCounter) Write(p []byte) (int, error) {
+	*s += outputCounter(len(p))
 	if *s > maxOutput {
 		return 0, errEnough
 	}

@@ -68,7 +68,7 @@ func (c *crowd) play(limit ha.Epoch) {
 			} else if full && !c.looking[sid] {
 				r, _ := c.watches[sid].Request(c.now())
 				c.looking[sid] = true
-				c.tasks.Go(func() { c.seen <- c.within(c.containers, r, c.look) })
+				c.tasks.Go(func() { c.seen <- c.runInSlot(c.containers, r, c.look) })
 			}
 		}
 	}

@@ -25,7 +25,7 @@ import (
 	"pveha/testbed/kit/fake"
 )
 
-// host is a node below a folder, with a probe.
+// host is a node below a directory, with a probe.
 type host struct {
 	t     testing.TB
 	paths agent.Paths

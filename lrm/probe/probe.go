@@ -19,8 +19,8 @@ const (
 	// slotTime is how long a check counts against those limits. After that it is only waiting for its guest. If
 	// hung checks kept their slots, no guest would be observed often enough for a verdict.
 	slotTime = time.Second
-	// censusAge is for how long the kernel's list of containers is used.
-	censusAge = 100 * time.Millisecond
+	// snapshotAge is for how long the kernel's list of containers is used.
+	snapshotAge = 100 * time.Millisecond
 )
 
 // Times are the timeouts and intervals of the probe. A zero field means the default.
@@ -61,8 +61,8 @@ type Probe struct {
 	awaited      map[ha.SID]time.Time // agents that are asked in the background, until when
 	answered     map[ha.SID]string    // the run of each VM in which its agent has answered
 	syncID       int
-	census       *agent.Census
-	censusAt     time.Time
+	snapshot     *agent.Snapshot
+	snapshotAt   time.Time
 }
 
 // New returns a probe that does nothing yet.
@@ -132,18 +132,18 @@ func (p *Probe) TakeObservations() []health.Observation {
 	return all
 }
 
-// occupiedLooks is how many consecutive checks must find another client before an agent counts as occupied. With
+// occupiedChecks is how many consecutive checks must find another client before an agent counts as occupied. With
 // the default pause that takes six seconds. Proxmox VE stays connected for at most five, except to freeze, thaw,
 // trim or shut down.
-const occupiedLooks = 4
+const occupiedChecks = 4
 
 func (p *Probe) examine(r health.Request) health.Observation {
 	if r.SID.Type() == "ct" {
-		return p.within(p.containers, r, p.examineContainer)
+		return p.runInSlot(p.containers, r, p.examineContainer)
 	}
 	for look := 1; ; look++ {
-		o := p.within(p.vms, r, func(o *health.Observation) error { return p.examineVM(o, false) })
-		if o.Answer != health.Occupied || look == occupiedLooks {
+		o := p.runInSlot(p.vms, r, func(o *health.Observation) error { return p.examineVM(o, false) })
+		if o.Answer != health.Occupied || look == occupiedChecks {
 			return o
 		}
 		if !p.pause() {
@@ -152,9 +152,9 @@ func (p *Probe) examine(r health.Request) health.Observation {
 	}
 }
 
-// within runs a check as soon as a slot is free, and dates the observation from that moment. An error yields an
+// runInSlot runs a check as soon as a slot is free, and dates the observation from that moment. An error yields an
 // inconclusive observation.
-func (p *Probe) within(slots chan struct{}, r health.Request, look func(*health.Observation) error) health.Observation {
+func (p *Probe) runInSlot(slots chan struct{}, r health.Request, look func(*health.Observation) error) health.Observation {
 	asked := time.Now()
 	if !p.take(slots) {
 		return health.Observation{Request: r}
@@ -195,18 +195,18 @@ func (p *Probe) pause() bool {
 	}
 }
 
-// now returns a recent snapshot, which concurrent checks share.
-func (p *Probe) now() *agent.Census {
+// recentSnapshot returns a recent snapshot, which concurrent checks share.
+func (p *Probe) recentSnapshot() *agent.Snapshot {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.censusAt) > censusAge {
-		p.census, p.censusAt = agent.NewCensus(p.cfg.Paths), time.Now()
+	if time.Since(p.snapshotAt) > snapshotAge {
+		p.snapshot, p.snapshotAt = agent.NewSnapshot(p.cfg.Paths), time.Now()
 	}
-	return p.census
+	return p.snapshot
 }
 
-// hold returns why a guest must be left alone, or "".
-func (p *Probe) hold(sid ha.SID) (string, error) {
+// holdReason returns why a guest must be left alone, or "".
+func (p *Probe) holdReason(sid ha.SID) (string, error) {
 	if !p.take(p.reads) {
 		return "", p.ctx.Err()
 	}
@@ -218,5 +218,5 @@ func (p *Probe) hold(sid ha.SID) (string, error) {
 	case lock != "":
 		return "it is locked (" + lock[:min(len(lock), 40)] + ")", nil
 	}
-	return p.now().Task(sid)
+	return p.recentSnapshot().Task(sid)
 }

@@ -18,7 +18,7 @@ import (
 // standIn is QEMU with an agent, as seen with QEMU 7.2 and qemu-ga 7.2 (see also qemu_test.go):
 //   - each socket serves one client, and two more can wait;
 //   - the agent's socket is served whether or not there is an agent, and its port stays open after a panic;
-//   - the commands of a client that has left are carried out later, and the next client gets the answers;
+//   - the commands of a client that has left are executed later, and the next client gets the answers;
 //   - half a command spoils the next, unless 0xFF comes between them, which is answered with an error;
 //   - events come between the answers of the monitor.
 type standIn struct {

@@ -16,16 +16,16 @@ var errNotRunning = errors.New("it does not run")
 // examineVM queries QEMU, and then the guest agent if that disturbs no other client. anyPort allows the query even
 // on a port for which QEMU cannot report whether an agent has it open.
 func (p *Probe) examineVM(o *health.Observation, anyPort bool) (err error) {
-	census := p.now()
-	if o.Life, err = census.Life(o.SID); err != nil {
+	snapshot := p.recentSnapshot()
+	if o.Life, err = snapshot.Life(o.SID); err != nil {
 		return err
 	} else if o.Life == "" {
 		return errNotRunning
 	}
-	if o.Hold, err = p.hold(o.SID); err != nil {
+	if o.Hold, err = p.holdReason(o.SID); err != nil {
 		return err
 	}
-	monitor := census.Socket(o.SID, "qmp")
+	monitor := snapshot.Socket(o.SID, "qmp")
 	vm, err := askMonitor(monitor, o.Counters, p.cfg.Times.Monitor)
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func (p *Probe) examineVM(o *health.Observation, anyPort bool) (err error) {
 	case !o.Ask || o.Hold != "":
 		return nil
 	}
-	switch o.Answer, err = p.ask(o.SID, census.Socket(o.SID, "qga")); o.Answer {
+	switch o.Answer, err = p.ask(o.SID, snapshot.Socket(o.SID, "qga")); o.Answer {
 	case health.NotAsked, health.NoAgent, health.Occupied:
 		return err
 	case health.Answered, health.Frozen, health.Late:
@@ -64,7 +64,7 @@ func (p *Probe) examineVM(o *health.Observation, anyPort bool) (err error) {
 func (p *Probe) confirmSilence(o *health.Observation, monitor string) error {
 	vm, err := askMonitor(monitor, true, p.cfg.Times.Monitor)
 	if err == nil {
-		o.Hold, err = p.hold(o.SID)
+		o.Hold, err = p.holdReason(o.SID)
 	}
 	if err != nil {
 		return err
@@ -79,8 +79,8 @@ func (p *Probe) confirmSilence(o *health.Observation, monitor string) error {
 // hasSerialPort reports whether the agent of a VM may be of the type "isa". That port is always open,
 // so an agent that was stopped looks like a dead guest.
 func (p *Probe) hasSerialPort(life string) bool {
-	pid, _ := strconv.Atoi(life) // see agent.Census.Life
-	args, err := process.Table{Root: p.now().Paths().Proc}.Arguments(pid)
+	pid, _ := strconv.Atoi(life) // see agent.Snapshot.Life
+	args, err := process.Table{Root: p.recentSnapshot().Paths().Proc}.Arguments(pid)
 	return err != nil || !slices.ContainsFunc(args, func(arg string) bool {
 		return strings.Contains(arg, "virtserialport") && strings.Contains(arg, agentPort)
 	})

@@ -11,7 +11,7 @@ import (
 	"pveha/lrm/pve"
 )
 
-// add makes an interface as sysfs has it: a link to a folder with the file uevent.
+// add makes an interface as sysfs has it: a link to a directory with the file uevent.
 func add(t *testing.T, dir, name, kind string) {
 	t.Helper()
 	device := filepath.Join(dir, "..", "devices", name)

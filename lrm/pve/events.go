@@ -26,7 +26,7 @@ func (l *LRM) Run(ctx context.Context) {
 		case pmxcfsio.QuorumChanged, pmxcfsio.MountBack, pmxcfsio.MembersChanged:
 			return true
 		case pmxcfsio.FileChanged:
-			return e.File == pmxcfsio.RollCallFile || e.File == pmxcfsio.ManagerStatusFile && statuses.IsNews(e.File)
+			return e.File == pmxcfsio.RollCallFile || e.File == pmxcfsio.ManagerStatusFile && statuses.Update(e.File)
 		case pmxcfsio.MountLost, pmxcfsio.GuestsChanged:
 		}
 		return false

@@ -26,7 +26,7 @@ func (l *LRM) Examine(requests []health.Request) {
 	}
 }
 
-// Observations implements [lrm.HealthProber].
+// TakeObservations implements [lrm.HealthProber].
 func (l *LRM) TakeObservations() []health.Observation {
 	if l.probe == nil {
 		return nil

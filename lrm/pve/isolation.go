@@ -76,7 +76,7 @@ func (i Isolation) Rejoin() {
 	i.hadLock = false
 }
 
-// Isolated implements [isolation.Env].
+// LoadIsolation implements [isolation.Env].
 func (i Isolation) LoadIsolation() *ha.Isolation {
 	text, err := ownfile.Read(i.File)
 	var record *ha.Isolation

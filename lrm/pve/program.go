@@ -14,7 +14,7 @@ import (
 	"pveha/lrm/worker"
 )
 
-// RunDir is the folder for results of workers. It is empty after a boot.
+// RunDir is the directory for results of workers. It is empty after a boot.
 const RunDir = "/run/pve-ha-lrm"
 
 const (
@@ -31,7 +31,7 @@ type ProgramConfig struct {
 	Store func() (launch.Cluster, error) // see [launch.Program]
 	// Open completes the configuration of the daemon's environment, which has the node and the workers.
 	Open func(*Config) (Services, error)
-	// Agent returns the agent of a worker, for its one order.
+	// Agent returns the agent of a worker, for its one command.
 	Agent func(c launch.Cluster, o action.Command, log func(ha.Entry)) action.Agent
 }
 

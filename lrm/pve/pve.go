@@ -18,7 +18,7 @@ import (
 // Config configures the environment.
 type Config struct {
 	node.Config
-	// Workers carry out orders. Nil: no order can be started.
+	// Workers execute commands. Nil: no command can be started.
 	Workers Workers
 	// Guests watches running guests. Nil: it is not known whether a guest runs.
 	Guests Guests
@@ -32,7 +32,7 @@ type Config struct {
 	SystemBus string
 }
 
-// Workers carries out orders in processes that outlive the daemon. [PoolWorkers] implements
+// Workers executes commands in processes that outlive the daemon. [PoolWorkers] implements
 // it.
 type Workers interface {
 	Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error
@@ -107,7 +107,7 @@ func (l *LRM) ShutdownPolicy() (ha.ShutdownPolicy, error) {
 	return dc.HA.ShutdownPolicy, nil
 }
 
-// MaxWorkers returns how many orders may run at once.
+// MaxWorkers returns how many commands may run at once.
 func (l *LRM) MaxWorkers() (int, error) {
 	dc, err := l.Datacenter()
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // journalFlushTimeout is how long a finished worker waits for its log messages to be written.
 const journalFlushTimeout = 5 * time.Second
 
-// runWorker is the main function of a worker. It carries out the order in the record that the
+// runWorker is the main function of a worker. It executes the command in the record that the
 // daemon names on the command line.
 func (c ProgramConfig) runWorker(openStore func() (launch.Cluster, error), args []string) int {
 	if len(args) != 1 {

@@ -14,7 +14,7 @@ func (l *LRM) NodeShutdown() (shutdown, reboot bool, err error) {
 	return l.systemd.Shutdown(l.Context())
 }
 
-// StartWorker starts a worker for an order. It outlives the daemon.
+// StartWorker starts a worker for a command. It outlives the daemon.
 func (l *LRM) StartWorker(o action.Command) error {
 	if l.workers == nil {
 		return errors.New("there are no workers")
@@ -31,7 +31,7 @@ func (l *LRM) StartWorker(o action.Command) error {
 	return l.workers.Start(o, services)
 }
 
-// ReapWorkers returns the orders that ended since the last call.
+// ReapWorkers returns the commands that ended since the last call.
 func (l *LRM) ReapWorkers() []action.Finished {
 	if l.workers == nil {
 		return nil
@@ -46,7 +46,7 @@ type PoolWorkers struct{ *worker.Pool }
 
 var _ Workers = PoolWorkers{}
 
-// Start starts an order and passes the configuration of the service to its child.
+// Start starts a command and passes the configuration of the service to its child.
 func (p PoolWorkers) Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	service, configured := services[o.SID]
 	return p.Pool.Start(worker.Job{Order: o, Service: service, Configured: configured})

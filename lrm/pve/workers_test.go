@@ -12,7 +12,7 @@ import (
 	"pveha/testbed/nodes"
 )
 
-// fakeWorkers carries out nothing.
+// fakeWorkers executes nothing.
 type fakeWorkers struct {
 	started  []action.Command
 	services map[ha.SID]ha.ServiceConfig
@@ -54,7 +54,7 @@ func TestResultsAreForgottenWhenTheyAreWritten(t *testing.T) {
 	require.True(t, w.Log.Has("unable to clear results of workers - no space left"), "which is no error of the status")
 }
 
-// An order to stop a guest must not wait for the cluster file system.
+// A command to stop a guest must not wait for the cluster file system.
 func TestOrdersAreStartedWithoutFiles(t *testing.T) {
 	ipc := &nodes.Answers{
 		Members: nodes.ThreeMembers, Guests: nodes.GuestList("100 qemu node1"), Files: map[string]string{"ha/resources.cfg": "vm: 100\n\n"},

@@ -128,8 +128,8 @@ func (r *run) manages(sid ha.SID) bool {
 	return found
 }
 
-// look scans all processes and adds those that belong to the guests to the members.
-func (r *run) look() error {
+// scan scans all processes and adds those that belong to the guests to the members.
+func (r *run) scan() error {
 	all, err := r.processes()
 	if err == nil {
 		err = r.addLockHolders(all)

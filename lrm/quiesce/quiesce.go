@@ -30,8 +30,8 @@ import (
 	"pveha/internal/process"
 )
 
-// lookPause is the time between two scans of the processes.
-const lookPause = 50 * time.Millisecond
+// scanInterval is the time between two scans of the processes.
+const scanInterval = 50 * time.Millisecond
 
 // Guests has the operations on single guests. agent.Watcher implements it.
 type Guests interface {
@@ -65,10 +65,10 @@ type Quiescer struct {
 // after that, because it would otherwise stay paused.
 func (s Quiescer) Quiesce(ctx context.Context, guests []ha.SID) ([]ha.SID, error) {
 	r := &run{Quiescer: s, guests: slices.Sorted(slices.Values(guests)), members: map[identity]*member{}, quits: map[ha.SID]*quit{}}
-	r.awaits("the processes could not be listed")
+	r.setProgress("the processes could not be listed")
 	done := make(chan error, 1)
 	go func() {
-		done <- r.silence(ctx)
+		done <- r.quiesce(ctx)
 		for _, q := range r.quits {
 			<-q.done
 		}
@@ -108,10 +108,10 @@ type quit struct {
 	err  error
 }
 
-func (r *run) awaits(missing string) { r.progress.Store(&progress{r.found(), missing}) }
+func (r *run) setProgress(missing string) { r.progress.Store(&progress{r.found(), missing}) }
 
-func (r *run) silence(ctx context.Context) error {
-	for ; ; time.Sleep(lookPause) {
+func (r *run) quiesce(ctx context.Context) error {
+	for ; ; time.Sleep(scanInterval) {
 		missing, err := r.step(ctx)
 		if err != nil {
 			return err
@@ -119,7 +119,7 @@ func (r *run) silence(ctx context.Context) error {
 		if missing == "" {
 			break
 		}
-		r.awaits(missing)
+		r.setProgress(missing)
 		if ctx.Err() != nil {
 			return errors.New(missing)
 		}
@@ -127,7 +127,7 @@ func (r *run) silence(ctx context.Context) error {
 	for _, sid := range r.found() {
 		r.Recheck(sid)
 	}
-	r.awaits("the kernel has not written its cache to the storage")
+	r.setProgress("the kernel has not written its cache to the storage")
 	if r.Sync == nil {
 		r.Sync = unix.Sync
 	}
@@ -140,7 +140,7 @@ func (r *run) silence(ctx context.Context) error {
 func (r *run) step(ctx context.Context) (missing string, err error) {
 	settled := len(r.alive()) == 0 // a process that exits during the scan may leave an unseen child
 	known := len(r.members)
-	if err := r.look(); err != nil || ctx.Err() != nil {
+	if err := r.scan(); err != nil || ctx.Err() != nil {
 		return r.progress.Load().missing, err
 	}
 	alive := r.alive()
@@ -168,10 +168,10 @@ func (r *run) step(ctx context.Context) (missing string, err error) {
 			return "", fmt.Errorf("%s has ended before its disks were flushed - %w", sid, r.quits[sid].err)
 		}
 	}
-	return r.containersAtRest(ctx)
+	return r.settleContainers(ctx)
 }
 
-func (r *run) containersAtRest(ctx context.Context) (missing string, err error) {
+func (r *run) settleContainers(ctx context.Context) (missing string, err error) {
 	for _, sid := range r.found() {
 		if sid.Type() != "ct" {
 			continue
@@ -194,7 +194,7 @@ func (r *run) quit(m *member) {
 	go func() {
 		defer close(q.done)
 		for q.err = r.Quit(sid); q.err != nil; q.err = r.Quit(sid) {
-			time.Sleep(lookPause)
+			time.Sleep(scanInterval)
 			if handle.Ended() {
 				return
 			}

@@ -20,7 +20,7 @@ import (
 	"pveha/internal/process"
 )
 
-// node has real processes. Its proc folder shows only these, with the command lines, control groups and mounts that
+// node has real processes. Its proc directory shows only these, with the command lines, control groups and mounts that
 // they would have on Proxmox VE.
 type node struct {
 	t    *testing.T
@@ -156,7 +156,7 @@ func TestEndsAllThatBelongsToTheGuestsAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestAVMThatDoesNotFlushIsNeitherKilledNorQuiet(t *testing.T) {
+func TestAVMThatDoesNotFlushIsNeitherKilledNorQuiesced(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	vm, tpm := n.startVM("100"), n.start("/qemu.slice/100.scope", "swtpm")
@@ -165,7 +165,7 @@ func TestAVMThatDoesNotFlushIsNeitherKilledNorQuiet(t *testing.T) {
 	require.True(t, lives(t, vm) && lives(t, tpm))
 }
 
-func TestAVMThatDiesInItsStopIsNotQuiet(t *testing.T) {
+func TestAVMThatDiesInItsStopIsNotQuiesced(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	n.startVM("100")
@@ -184,7 +184,7 @@ func TestACacheThatIsNotWrittenIsNoProof(t *testing.T) {
 	require.Equal(t, "the kernel has not written its cache to the storage", n.refusal())
 }
 
-func TestAContainerThatIsMountedByHandIsNotQuiet(t *testing.T) {
+func TestAContainerThatIsMountedByHandIsNotQuiesced(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	n.put(1, "mountinfo", ownMount+"90 25 252:0 / /var/lib/lxc/200/rootfs rw - ext4 /dev/rbd0 rw\n")

@@ -137,7 +137,7 @@ func TestResultThatNobodyWantsIsDropped(t *testing.T) {
 	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p), "and it is the new one's result")
 }
 
-func TestFolderOfManyShapes(t *testing.T) {
+func TestDirectoryOfManyShapes(t *testing.T) {
 	dir := t.TempDir()
 	p, _ := open(t, dir)
 	require.NoError(t, p.Close())
@@ -149,7 +149,7 @@ func TestFolderOfManyShapes(t *testing.T) {
 	put(5, record{Job: job("vm:102", "died", ""), PID: os.Getpid(), Start: 1})
 	require.NoError(t, os.WriteFile(recordFile(dir, 6), []byte("{"), 0o600))
 	require.NoError(t, os.WriteFile(recordFile(dir, 7), []byte("{}"), 0o600))
-	require.NoError(t, os.WriteFile(ordersDir(dir)+"/note.txt", nil, 0o600))
+	require.NoError(t, os.WriteFile(recordsDir(dir)+"/note.txt", nil, 0o600))
 
 	p, log := open(t, dir)
 	adopted := p.Adopted()
@@ -166,7 +166,7 @@ func TestFolderOfManyShapes(t *testing.T) {
 	finished(t, p)
 }
 
-// Whatever lies in the folder, the LRM starts and names it.
+// Whatever lies in the directory, the LRM starts and names it.
 func TestWhatIsNoRecordStopsNobody(t *testing.T) {
 	dir := t.TempDir()
 	p, _ := open(t, dir)

@@ -30,7 +30,7 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 	}
 	// This keeps the garbage collector from closing the lock earlier.
 	defer lock.Close()
-	// The order has to be finished even if the daemon is stopped, which sends a signal to
+	// The command has to be finished even if the daemon is stopped, which sends a signal to
 	// the whole control group. The signals are caught and not ignored, as programs that the
 	// child starts would inherit that.
 	ignored := make(chan os.Signal, 1)

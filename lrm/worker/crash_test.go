@@ -46,7 +46,7 @@ func alone(j Job, place string) error {
 	return os.Remove(mark)
 }
 
-// lifelong is a daemon that gives orders to three guests for as long as it
+// lifelong is a daemon that gives commands to three guests for as long as it
 // lives, and writes each result down before it acknowledges it.
 func lifelong(dir, place string) int {
 	p, err := Open(config(dir, nil))
@@ -87,7 +87,7 @@ func lines(t *testing.T, file string) []string {
 	return strings.FieldsFunc(string(data), func(r rune) bool { return r == '\n' })
 }
 
-// However often the daemon is killed, and in whatever moment: no two orders act
+// However often the daemon is killed, and in whatever moment: no two commands act
 // on one guest at the same time, none runs twice, and none that ran is without
 // a result.
 func TestDaemonKilledAgainAndAgain(t *testing.T) {
@@ -105,7 +105,7 @@ func TestDaemonKilledAgainAndAgain(t *testing.T) {
 		time.Sleep(10*time.Millisecond + rand.N(life))
 		require.NoError(t, cmd.Process.Kill())
 		require.Error(t, cmd.Wait())
-		// A slow machine needs longer lives for an order to be given in one.
+		// A slow machine needs longer lives for a command to be given in one.
 		if now := len(ran()); now == before {
 			life = life * 3 / 2
 		} else {

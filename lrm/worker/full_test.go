@@ -15,7 +15,7 @@ import (
 	"pveha/lrm/action"
 )
 
-// tmpfsVariable names the folder on which a test that runs in namespaces of its own mounts its tmpfs.
+// tmpfsVariable names the directory on which a test that runs in namespaces of its own mounts its tmpfs.
 const tmpfsVariable = "PVEHA_TEST_TMPFS"
 
 // onTmpfs runs a test on a small tmpfs, as /run is one. To mount it, the test runs itself again in a
@@ -52,7 +52,7 @@ func fill(t *testing.T, dir string, pagesLeft int) string {
 }
 
 // Without a page there is no record. With one there is no room for the child to enter itself.
-func TestOrdersInAFullFolder(t *testing.T) {
+func TestCommandsInAFullDirectory(t *testing.T) {
 	onTmpfs(t, func(dir string) {
 		p, log := open(t, dir)
 		for _, pagesLeft := range []int{0, 1} {
@@ -73,14 +73,14 @@ func TestOrdersInAFullFolder(t *testing.T) {
 		require.NoError(t, p.Start(job("vm:100", "b", "act")))
 		require.Equal(t, action.Outcome{Acted: true}, finished(t, p)[0].Result)
 		require.NoError(t, p.Acknowledge())
-		left, err := os.ReadDir(ordersDir(dir))
+		left, err := os.ReadDir(recordsDir(dir))
 		require.NoError(t, err)
 		require.Empty(t, left)
 		require.Empty(t, log.all())
 	})
 }
 
-func TestResultOutlivesAFolderThatFillsUp(t *testing.T) {
+func TestResultOutlivesADirectoryThatFillsUp(t *testing.T) {
 	onTmpfs(t, func(dir string) {
 		p, _ := open(t, dir)
 		g := gate(t)

@@ -41,8 +41,8 @@ func tryLock(f *os.File) error {
 	}
 }
 
-// acted reports whether a child holds the lock of a guest.
-func acted(dir string, sid ha.SID) (bool, error) {
+// isLocked reports whether a child holds the lock of a guest.
+func isLocked(dir string, sid ha.SID) (bool, error) {
 	f, err := lockGuest(dir, sid)
 	if errors.Is(err, ErrBusy) {
 		return true, nil

@@ -26,10 +26,10 @@ type Config struct {
 	Dir     string         // the state directory, /run/pve-ha-lrm
 	Command []string       // starts a child; the name of its record is appended
 	Name    string         // argv[0] of a child; "" means the path of its program
-	Log     func(ha.Entry) // logs errors of children and of files in the folder
+	Log     func(ha.Entry) // logs errors of children and of files in the directory
 }
 
-// Job is an order and the configuration of its service.
+// Job is a command and the configuration of its service.
 type Job struct {
 	Order      action.Command
 	Service    ha.ServiceConfig
@@ -43,25 +43,25 @@ type Pool struct {
 	closing chan struct{}
 	loops   sync.WaitGroup
 
-	mu     sync.Mutex
-	closed bool
-	next   int               // lowest number that may be free
-	orders map[ha.SID]*order // the newest of each guest, until Finished returns its result
-	told   []int             // numbers of orders whose results Finished has returned
+	mu       sync.Mutex
+	closed   bool
+	next     int               // lowest number that may be free
+	entries  map[ha.SID]*entry // the newest of each guest, until Finished returns its result
+	returned []int             // numbers of commands whose results Finished has returned
 }
 
-// order is a job that is running, or whose result Finished has not returned yet.
-type order struct {
+// entry is a job that is running, or whose result Finished has not returned yet.
+type entry struct {
 	number  int
 	record  record
 	running bool
 	claimed bool // by Start or Adopted: the daemon waits for its result
 	outcome action.Outcome
-	child   *process.Handle // of a running order, once it is known
-	spare   *os.File        // of a running order that this daemon has started
+	child   *process.Handle // of a running command, once it is known
+	spare   *os.File        // of a running command that this daemon has started
 }
 
-// Open opens the folder, or makes it. It takes over the children of an earlier daemon that
+// Open opens the directory, or makes it. It takes over the children of an earlier daemon that
 // still run, and results that were not reported.
 func Open(cfg Config) (*Pool, error) {
 	if len(cfg.Command) == 0 {
@@ -70,14 +70,14 @@ func Open(cfg Config) (*Pool, error) {
 	if cfg.Log == nil {
 		cfg.Log = func(ha.Entry) {}
 	}
-	for _, dir := range []string{cfg.Dir, ordersDir(cfg.Dir), LockDir(cfg.Dir)} {
+	for _, dir := range []string{cfg.Dir, recordsDir(cfg.Dir), LockDir(cfg.Dir)} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return nil, fmt.Errorf("folder of the workers: %w", err)
 		}
 	}
 	p := &Pool{
 		cfg: cfg, changed: make(chan struct{}, 1), closing: make(chan struct{}),
-		next: 1, orders: map[ha.SID]*order{},
+		next: 1, entries: map[ha.SID]*entry{},
 	}
 	if err := p.adopt(); err != nil {
 		return nil, errors.Join(fmt.Errorf("folder of the workers: %w", err), p.Close())
@@ -85,7 +85,7 @@ func Open(cfg Config) (*Pool, error) {
 	return p, nil
 }
 
-// Adopted returns the orders of an earlier daemon that still run or whose results were not
+// Adopted returns the commands of an earlier daemon that still run or whose results were not
 // reported, oldest first and at most one per guest. Finished will return their results. A
 // daemon calls it once, when it starts.
 func (p *Pool) Adopted() []action.Command {
@@ -102,7 +102,7 @@ func (p *Pool) Adopted() []action.Command {
 }
 
 // Start starts a child for a job. If one already runs for the guest, it returns [ErrBusy].
-// But if that is the child of an earlier daemon with the same order, Start adopts it. If
+// But if that is the child of an earlier daemon with the same command, Start adopts it. If
 // the machine cannot start one, the error is a [*action.NoWorkerError].
 func (p *Pool) Start(j Job) error {
 	p.mu.Lock()
@@ -110,7 +110,7 @@ func (p *Pool) Start(j Job) error {
 	if p.closed {
 		return errors.New("closed")
 	}
-	if o := p.orders[j.Order.SID]; o != nil {
+	if o := p.entries[j.Order.SID]; o != nil {
 		switch {
 		case !o.claimed && o.record.Order == j.Order:
 			p.claim(o)
@@ -135,7 +135,7 @@ func (p *Pool) launch(j Job) error {
 	}
 	// From here on only the child holds the lock.
 	defer lock.Close()
-	o := &order{record: record{Job: j}, running: true, claimed: true}
+	o := &entry{record: record{Job: j}, running: true, claimed: true}
 	o.number, err = o.record.create(p.cfg.Dir, p.next)
 	if isFull(err) {
 		o.record.Unfiled = err.Error()
@@ -144,18 +144,18 @@ func (p *Pool) launch(j Job) error {
 	}
 	p.next = o.number + 1
 	if o.spare, err = newSpare(o.record); err != nil {
-		return errors.Join(err, forget(p.cfg.Dir, o.number))
+		return errors.Join(err, removeRecord(p.cfg.Dir, o.number))
 	}
 	if err := p.spawn(o, lock); err != nil {
-		return errors.Join(err, o.spare.Close(), forget(p.cfg.Dir, o.number))
+		return errors.Join(err, o.spare.Close(), removeRecord(p.cfg.Dir, o.number))
 	}
-	p.orders[j.Order.SID] = o
+	p.entries[j.Order.SID] = o
 	return nil
 }
 
-// spawn starts the child of an order in a new session, and waits for its end in the
+// spawn starts the child of a command in a new session, and waits for its end in the
 // background. The caller holds p.mu.
-func (p *Pool) spawn(o *order, lock *os.File) error {
+func (p *Pool) spawn(o *entry, lock *os.File) error {
 	file := recordFile(p.cfg.Dir, o.number)
 	ownfile.Clear(sibling(file, crashExt))
 	out, err := os.OpenFile(sibling(file, crashExt), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600)
@@ -196,8 +196,8 @@ func meantForDaemon(variable string) bool {
 		strings.HasPrefix(variable, "LISTEN_")
 }
 
-// Finished returns the orders that ended since the last call, oldest first.
-// Their results stay in the folder until Acknowledge.
+// Finished returns the commands that ended since the last call, oldest first.
+// Their results stay in the directory until Acknowledge.
 func (p *Pool) Finished() []action.Finished {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -207,8 +207,8 @@ func (p *Pool) Finished() []action.Finished {
 			continue
 		}
 		finished = append(finished, action.Finished{SID: o.record.Order.SID, Result: o.outcome})
-		p.told = append(p.told, o.number)
-		delete(p.orders, o.record.Order.SID)
+		p.returned = append(p.returned, o.number)
+		delete(p.entries, o.record.Order.SID)
 	}
 	return finished
 }
@@ -219,8 +219,8 @@ func (p *Pool) Acknowledge() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var errs []error
-	p.told = slices.DeleteFunc(p.told, func(number int) bool {
-		err := forget(p.cfg.Dir, number)
+	p.returned = slices.DeleteFunc(p.returned, func(number int) bool {
+		err := removeRecord(p.cfg.Dir, number)
 		errs = append(errs, err)
 		return err == nil
 	})
@@ -232,7 +232,7 @@ func (p *Pool) Running() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := 0
-	for _, o := range p.orders {
+	for _, o := range p.entries {
 		if o.running {
 			n++
 		}
@@ -252,7 +252,7 @@ func (p *Pool) Close() error {
 	}
 	p.closed = true
 	close(p.closing)
-	for _, o := range p.orders {
+	for _, o := range p.entries {
 		if o.child != nil {
 			_ = o.child.Close() // nothing was written to it
 		}
@@ -262,18 +262,18 @@ func (p *Pool) Close() error {
 	return nil
 }
 
-// sorted returns the orders, oldest first. The caller holds p.mu.
-func (p *Pool) sorted() []*order {
-	var sorted []*order
-	for _, o := range p.orders {
+// sorted returns the commands, oldest first. The caller holds p.mu.
+func (p *Pool) sorted() []*entry {
+	var sorted []*entry
+	for _, o := range p.entries {
 		sorted = append(sorted, o)
 	}
-	slices.SortFunc(sorted, func(a, b *order) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(sorted, func(a, b *entry) int { return cmp.Compare(a.number, b.number) })
 	return sorted
 }
 
-// claim records that the daemon waits for the result of an order. The caller holds p.mu.
-func (p *Pool) claim(o *order) {
+// claim records that the daemon waits for the result of a command. The caller holds p.mu.
+func (p *Pool) claim(o *entry) {
 	o.claimed = true
 	if !o.running {
 		p.notify()

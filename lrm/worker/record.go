@@ -15,7 +15,7 @@ import (
 	"pveha/lrm/action"
 )
 
-// record is the file of an order. Fields may only be added: a child that runs during an
+// record is the file of a command. Fields may only be added: a child that runs during an
 // update of the package is older than the daemon that reads its record.
 type record struct {
 	Job
@@ -26,7 +26,7 @@ type record struct {
 	Unfiled string `json:",omitempty"`
 }
 
-// result is the result of an order.
+// result is the result of a command.
 type result struct {
 	Code  ha.ExitCode
 	Lock  string `json:",omitempty"` // see action.Outcome
@@ -41,8 +41,8 @@ type noAPI string
 func (e noAPI) Error() string { return string(e) }
 func (e noAPI) Unwrap() error { return ha.ErrNoAPI }
 
-// diedLong is the code with which children of an earlier version reported an error.
-const diedLong ha.ExitCode = 255
+// legacyErrorCode is the code with which children of an earlier version reported an error.
+const legacyErrorCode ha.ExitCode = 255
 
 // outcome returns the result for the LRM.
 func (r result) outcome() action.Outcome {
@@ -51,27 +51,27 @@ func (r result) outcome() action.Outcome {
 		return action.Outcome{Code: ha.ExitNotRun, Err: noAPI(r.Error)}
 	case r.Error != "":
 		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New(r.Error)}
-	case r.Code == diedLong:
+	case r.Code == legacyErrorCode:
 		return action.Outcome{Code: ha.ExitNotRun, Err: errors.New("an error that its worker has logged")}
 	}
 	return action.Outcome{Code: r.Code, Lock: r.Lock, Acted: r.Acted}
 }
 
-// Folders and file name extensions below a pool's folder.
+// Directories and file name extensions below a pool's directory.
 const (
-	ordersFolder = "orders"
-	guestsFolder = "guests"
+	recordsSubdir = "orders"
+	guestsSubdir  = "guests"
 
 	recordExt  = ".json"
 	crashExt   = ".err"
 	pendingExt = ".new"
 )
 
-// LockDir returns the folder for locks of guests below a pool's folder. The agent uses it
+// LockDir returns the directory for locks of guests below a pool's directory. The agent uses it
 // too.
-func LockDir(dir string) string { return filepath.Join(dir, guestsFolder) }
+func LockDir(dir string) string { return filepath.Join(dir, guestsSubdir) }
 
-func ordersDir(dir string) string { return filepath.Join(dir, ordersFolder) }
+func recordsDir(dir string) string { return filepath.Join(dir, recordsSubdir) }
 
 // LockFile returns the file that a child locks while it acts on a guest.
 func LockFile(dir string, sid ha.SID) string {
@@ -79,10 +79,10 @@ func LockFile(dir string, sid ha.SID) string {
 }
 
 func recordFile(dir string, number int) string {
-	return filepath.Join(ordersDir(dir), strconv.Itoa(number)+recordExt)
+	return filepath.Join(recordsDir(dir), strconv.Itoa(number)+recordExt)
 }
 
-// sibling returns the file of the same order with another extension.
+// sibling returns the file of the same command with another extension.
 func sibling(record, ext string) string {
 	return strings.TrimSuffix(record, recordExt) + ext
 }
@@ -145,9 +145,9 @@ func (r record) create(dir string, number int) (int, error) {
 	}
 }
 
-// forget removes all files of an order. It removes the record first, as the others are
+// removeRecord removes all files of a command. It removes the record first, as the others are
 // ignored without it.
-func forget(dir string, number int) error {
+func removeRecord(dir string, number int) error {
 	file := recordFile(dir, number)
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -162,7 +162,7 @@ func forget(dir string, number int) error {
 
 // numbers returns the unsorted numbers of all records.
 func numbers(dir string) ([]int, error) {
-	entries, err := os.ReadDir(ordersDir(dir))
+	entries, err := os.ReadDir(recordsDir(dir))
 	if err != nil {
 		return nil, err
 	}

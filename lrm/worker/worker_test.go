@@ -130,7 +130,7 @@ func job(sid ha.SID, uid, play string) Job {
 	}
 }
 
-// finished waits until an order has ended.
+// finished waits until a command has ended.
 func finished(t *testing.T, p *Pool) []action.Finished {
 	t.Helper()
 	for {
@@ -167,7 +167,7 @@ func begun(t *testing.T, dir string, number int) (r record) {
 	return r
 }
 
-// records are the numbers of the orders in a folder.
+// records are the numbers of the commands in a directory.
 func records(t *testing.T, dir string) []int {
 	t.Helper()
 	found, err := numbers(dir)
@@ -215,7 +215,7 @@ func TestEveryEndOfAWorkerGivesAResult(t *testing.T) {
 			}
 			require.Empty(t, p.Finished())
 			require.NoError(t, p.Acknowledge())
-			left, err := os.ReadDir(ordersDir(dir))
+			left, err := os.ReadDir(recordsDir(dir))
 			require.NoError(t, err)
 			require.Empty(t, left)
 		})

@@ -114,7 +114,7 @@ func (p *prober) Examine(requests []lrmhealth.Request) {
 	})
 }
 
-// Observations implements [lrmpve.Probe].
+// TakeObservations implements [lrmpve.Probe].
 func (p *prober) TakeObservations() []lrmhealth.Observation {
 	all := p.observations
 	p.observations = nil

@@ -82,33 +82,33 @@ func (d *daemon) observe() {
 	}
 	now := n.c.loop.Now()
 	if pause := now - d.looked; d.looked != 0 && pause > recorder.ObservationGap {
-		d.witness.Paused(n.clocks.wall().Add(-pause))
+		d.witness.RecordPause(n.clocks.wall().Add(-pause))
 	}
 	d.looked = now
 	if n.emu.State() != cfsemu.StateRunning || now < n.stalledUntil {
-		d.witness.View(history.View{})
+		d.witness.ObserveView(history.View{})
 		return
 	}
 	view, online := history.View{Files: true, Quorate: n.emu.Quorate(), Nodes: map[string]history.Member{}}, n.emu.Online()
 	for _, other := range n.c.nodes {
 		view.Nodes[other.name] = history.Member{Online: slices.Contains(online, other.name)}
 	}
-	news := d.witness.View(view)
+	news := d.witness.ObserveView(view)
 	for _, name := range recorder.WatchedFiles {
 		raw, _ := n.emu.IPC().Config(name) // it may be missing
-		d.witness.File(name, raw)
+		d.witness.ObserveFile(name, raw)
 	}
 	if status := n.c.records.status(n); status != nil && (status != d.status || d.witness.Behind()) {
 		n.c.audit.truth.read(n, status)
-		d.status, news = status, d.witness.Status(status) || news
+		d.status, news = status, d.witness.ObserveStatus(status) || news
 	}
-	d.witness.Guests(n.placeOf)
+	d.witness.ObserveGuests(n.placeOf)
 	if !news {
 		return
 	}
 	for _, other := range n.c.nodes {
 		raw, _ := n.emu.IPC().Config(pmxcfsio.LRMStatusFile(other.name))
-		d.witness.LRM(other.name, raw)
+		d.witness.ObserveLRM(other.name, raw)
 	}
 }
 

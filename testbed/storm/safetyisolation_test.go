@@ -44,7 +44,7 @@ var isolationDamages = []damage{
 		edit: edit{"lrm/quiesce/members.go", "m.role == 0 || m.role == roleSpared ||", "m.role == 0 || m.role >= roleActor ||"},
 	},
 	{
-		name: "end of a QEMU counts as its flush", test: "./lrm/quiesce TestAVMThatDiesInItsStopIsNotQuiet",
+		name: "end of a QEMU counts as its flush", test: "./lrm/quiesce TestAVMThatDiesInItsStopIsNotQuiesced",
 		rule: "A QEMU has to flush its disks before it ends.",
 		edit: edit{lrmQuiet, "r.quits[sid].err != nil {", "false {"},
 	},
@@ -54,7 +54,7 @@ var isolationDamages = []damage{
 		edit: edit{lrmQuiet, "\tr.Sync()\n", ""},
 	},
 	{
-		name: "mounted volume counts as quiet", test: "./lrm/quiesce TestAContainerThatIsMountedByHandIsNotQuiet",
+		name: "mounted volume counts as quiet", test: "./lrm/quiesce TestAContainerThatIsMountedByHandIsNotQuiesced",
 		rule: "No volume of a container may be mounted.",
 		edit: edit{lrmQuiet, "return r.volumes.mounted(r.proc(), r.Dev, r.guests)", `return "", nil`},
 	},

@@ -105,7 +105,7 @@ var lrmDamages = []damage{
 		edit: edit{"lrm/action/repair.go", "can && err == nil {", "can && false {"},
 	},
 	{
-		name: "empty QEMU is migrated", test: "./lrm/internal/inventory TestAGuestThatHasComeKeepsItsRecordUntilItIsMended",
+		name: "empty QEMU is migrated", test: "./lrm/internal/inventory TestAGuestThatHasComeKeepsItsRecordUntilItIsRepaired",
 		rule: "What has come by a migration is mended before it moves on.",
 		edit: edit{"lrm/internal/inventory/migrations.go", "if has && s.Node == here &&", "if false &&"},
 	},

@@ -36,7 +36,7 @@ func (silencer) Killed(ha.SID) bool { return false }
 // stopPause is the time between two tries to stop a service, such as a mount that another still uses.
 const stopPause = 100 * time.Millisecond
 
-// Silence implements [pve.Quiescer].
+// Quiesce implements [pve.Quiescer].
 func (s silencer) Quiesce(ctx context.Context, services []ha.SID) ([]ha.SID, error) {
 	ended, err := s.workers(ctx, services, false)
 	if err != nil {

@@ -59,7 +59,7 @@ func (p *Probe) PollAgent(sid ha.SID) bool {
 // Changed implements [pve.Probe].
 func (p *Probe) Changed() <-chan struct{} { return p.failed }
 
-// Observations implements [pve.Probe]. They include the restarts by Restart=, of any unit.
+// TakeObservations implements [pve.Probe]. They include the restarts by Restart=, of any unit.
 func (p *Probe) TakeObservations() (all []health.Observation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -51,8 +51,8 @@ func NewChangeRecorder(sink history.Sink) *ChangeRecorder {
 	return &ChangeRecorder{sink: sink, behind: true, lrms: map[string]lrm{}, files: map[string]configFile{}}
 }
 
-// View records the membership and the quorum if they have changed, and reports whether they have.
-func (w *ChangeRecorder) View(v history.View) (changed bool) {
+// ObserveView records the membership and the quorum if they have changed, and reports whether they have.
+func (w *ChangeRecorder) ObserveView(v history.View) (changed bool) {
 	if old := w.view; old != nil && old.Files == v.Files && old.Quorate == v.Quorate && maps.Equal(old.Nodes, v.Nodes) {
 		return false
 	}
@@ -64,8 +64,8 @@ func (w *ChangeRecorder) View(v history.View) (changed bool) {
 // ObservationGap is how long a daemon must have stalled for the history to show a gap.
 const ObservationGap = 25 * time.Second
 
-// Paused records that the daemon has not observed the cluster since the given time.
-func (w *ChangeRecorder) Paused(since time.Time) {
+// RecordPause records that the daemon has not observed the cluster since the given time.
+func (w *ChangeRecorder) RecordPause(since time.Time) {
 	w.view, w.behind = nil, true
 	w.sink(history.Event{Kind: history.KindLoss, Loss: &history.Loss{Kind: history.LossPaused, Since: history.At(since)}})
 }
@@ -73,12 +73,12 @@ func (w *ChangeRecorder) Paused(since time.Time) {
 // Behind reports whether the recorder needs the next manager status even if only its timestamp has changed.
 func (w *ChangeRecorder) Behind() bool { return w.behind }
 
-// Status records the changes in a manager status, and reports whether there were any. It retains the status, which
+// ObserveStatus records the changes in a manager status, and reports whether there were any. It retains the status, which
 // the caller must not modify.
 //
 // A node that boots or rejoins reads its own stale status until pmxcfs has synchronized. Anything may have happened
 // between that status and the next, so in that case only the locations of the services are recorded.
-func (w *ChangeRecorder) Status(status *ha.ManagerStatus) (changed bool) {
+func (w *ChangeRecorder) ObserveStatus(status *ha.ManagerStatus) (changed bool) {
 	var events []history.Event
 	var age ha.Epoch
 	if w.status != nil {
@@ -97,14 +97,14 @@ func (w *ChangeRecorder) Status(status *ha.ManagerStatus) (changed bool) {
 		w.sink(e)
 	}
 	if len(events) > 0 {
-		w.text(managerStatusFile, history.StatusText(status))
+		w.recordText(managerStatusFile, history.StatusText(status))
 	}
 	return len(events) > 0
 }
 
-// LRM records the state and the mode from the status file of an LRM. The file is large and changes often, so it is
+// ObserveLRM records the state and the mode from the status file of an LRM. The file is large and changes often, so it is
 // parsed only if a text search does not find the previous values.
-func (w *ChangeRecorder) LRM(node string, raw []byte) {
+func (w *ChangeRecorder) ObserveLRM(node string, raw []byte) {
 	last, known := w.lrms[node]
 	if known && bytes.Contains(raw, []byte(`"state":"`+last.state+`"`)) && bytes.Contains(raw, []byte(`"mode":"`+last.mode+`"`)) {
 		return
@@ -112,7 +112,7 @@ func (w *ChangeRecorder) LRM(node string, raw []byte) {
 	name := "nodes/" + node + "/lrm_status"
 	status, err := ha.ParseLRMStatus(name, raw)
 	if err != nil || status.Mode == "" {
-		return // it is missing or damaged, which the master logs
+		return // it is missing or corrupt, which the master logs
 	}
 	now := lrm{status.State, status.Mode}
 	if known && last == now {
@@ -122,11 +122,11 @@ func (w *ChangeRecorder) LRM(node string, raw []byte) {
 	if known && last.mode != now.mode {
 		w.sink(history.Event{Kind: history.KindMode, Node: node, Mode: now.mode, Late: w.behind})
 	}
-	w.text(name, string((&ha.LRMStatus{State: now.state, Mode: now.mode}).Encode()))
+	w.recordText(name, string((&ha.LRMStatus{State: now.state, Mode: now.mode}).Encode()))
 }
 
-// Guests records the guests whose configuration has moved. nodeOf returns the current node for a VMID.
-func (w *ChangeRecorder) Guests(nodeOf func(vmid string) string) {
+// ObserveGuests records the guests whose configuration has moved. nodeOf returns the current node for a VMID.
+func (w *ChangeRecorder) ObserveGuests(nodeOf func(vmid string) string) {
 	if w.status == nil {
 		return
 	}
@@ -146,8 +146,8 @@ func (w *ChangeRecorder) Guests(nodeOf func(vmid string) string) {
 	}
 }
 
-// commands records the lines that were added to the queue.
-func (w *ChangeRecorder) commands(queue string) {
+// recordCommands records the lines that were added to the queue.
+func (w *ChangeRecorder) recordCommands(queue string) {
 	added := strings.TrimPrefix(queue, w.queue)
 	w.queue = queue
 	for _, line := range ha.CommandLines(added) {
@@ -157,6 +157,6 @@ func (w *ChangeRecorder) commands(queue string) {
 	}
 }
 
-func (w *ChangeRecorder) text(name, text string) {
+func (w *ChangeRecorder) recordText(name, text string) {
 	w.sink(history.Event{Kind: history.KindFile, File: &history.File{Name: name, Text: text}})
 }

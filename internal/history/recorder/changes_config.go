@@ -10,7 +10,7 @@ import (
 	"pveha/internal/history"
 )
 
-// WatchedFiles are the files that [ChangeRecorder.File] takes.
+// WatchedFiles are the files that [ChangeRecorder.ObserveFile] takes.
 var WatchedFiles = []string{resourcesFile, rulesFile, groupsFile, datacenterFile, "ha/fence.cfg", PoliciesFile, commandsFile}
 
 const (
@@ -34,11 +34,11 @@ type configFile struct {
 // sections are the properties of a file by the ID of their section, "" in a file without sections.
 type sections map[string]map[string]string
 
-// File records the changes in one of [WatchedFiles]. raw is nil for a missing file. For a file that may hold
+// ObserveFile records the changes in one of [WatchedFiles]. raw is nil for a missing file. For a file that may hold
 // passwords, only the fact that it has changed is recorded.
-func (w *ChangeRecorder) File(name string, raw []byte) {
+func (w *ChangeRecorder) ObserveFile(name string, raw []byte) {
 	if name == commandsFile {
-		w.commands(string(raw))
+		w.recordCommands(string(raw))
 		return
 	}
 	last, known := w.files[name]
@@ -59,7 +59,7 @@ func (w *ChangeRecorder) File(name string, raw []byte) {
 	now.text = text
 	w.files[name] = now
 	if now.sections != nil && (name != PoliciesFile || text != last.text) { // most clusters have no policies
-		w.text(name, text)
+		w.recordText(name, text)
 	}
 	if !known {
 		return

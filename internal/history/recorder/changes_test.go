@@ -11,7 +11,7 @@ import (
 	"pveha/internal/history"
 )
 
-// changesBed is a witness that has seen a cluster with quorum and a master.
+// changesBed is a change recorder that has seen a cluster with quorum and a master.
 type changesBed struct {
 	*ChangeRecorder
 	events []history.Event
@@ -20,11 +20,11 @@ type changesBed struct {
 func newChangesBed() *changesBed {
 	b := &changesBed{}
 	b.ChangeRecorder = NewChangeRecorder(func(e history.Event) { b.events = append(b.events, e) })
-	b.View(history.View{Files: true, Quorate: true})
-	b.Status(status(100, "n1"))
-	b.Status(status(110, "n1"))
+	b.ObserveView(history.View{Files: true, Quorate: true})
+	b.ObserveStatus(status(100, "n1"))
+	b.ObserveStatus(status(110, "n1"))
 	for _, name := range WatchedFiles {
-		b.File(name, nil)
+		b.ObserveFile(name, nil)
 	}
 	b.events = nil
 	return b
@@ -51,13 +51,13 @@ func TestAfterAGapOnlyThePlacesAreRecorded(t *testing.T) {
 		want history.Kind
 	}{"the next status": {130, history.KindService}, "a later one": {400, history.KindPlaces}} {
 		b := newChangesBed()
-		b.View(history.View{Files: true})
-		b.Status(status(120, "n1"))
-		b.View(history.View{Files: true, Quorate: true})
-		b.Status(status(120, "n1")) // pmxcfs has not caught up
+		b.ObserveView(history.View{Files: true})
+		b.ObserveStatus(status(120, "n1"))
+		b.ObserveView(history.View{Files: true, Quorate: true})
+		b.ObserveStatus(status(120, "n1")) // pmxcfs has not caught up
 		require.Len(t, b.take(), 2, name)
 		require.True(t, b.Behind(), name)
-		require.True(t, b.Status(status(test.next, "n2")), name)
+		require.True(t, b.ObserveStatus(status(test.next, "n2")), name)
 		require.Equal(t, test.want, b.take()[0].Kind, name)
 		require.False(t, b.Behind(), name)
 	}
@@ -65,11 +65,11 @@ func TestAfterAGapOnlyThePlacesAreRecorded(t *testing.T) {
 
 func TestChangesOfTheConfiguration(t *testing.T) {
 	b := newChangesBed()
-	b.File(resourcesFile, []byte("vm: 100\n\tstate started\n\tgroup a\n\nct: 200\n"))
+	b.ObserveFile(resourcesFile, []byte("vm: 100\n\tstate started\n\tgroup a\n\nct: 200\n"))
 	require.Len(t, b.take(), 2)
-	b.File(resourcesFile, []byte("# mine\r\nvm: 100\r\n\tgroup a\r\n\tstate started\r\n\tcomment new\r\n\nct: 200\r\n"))
+	b.ObserveFile(resourcesFile, []byte("# mine\r\nvm: 100\r\n\tgroup a\r\n\tstate started\r\n\tcomment new\r\n\nct: 200\r\n"))
 	require.Empty(t, b.take(), "the same, as a person has saved it")
-	b.File(resourcesFile, []byte("vm: 100\n\tstate stopped\n"))
+	b.ObserveFile(resourcesFile, []byte("vm: 100\n\tstate stopped\n"))
 	require.Equal(t, []history.Event{
 		{Kind: history.KindConfig, SID: "ct:200", Config: &history.Config{File: resourcesFile, Section: "ct:200", Removed: true}},
 		{Kind: history.KindConfig, SID: "vm:100", Config: &history.Config{
@@ -80,10 +80,10 @@ func TestChangesOfTheConfiguration(t *testing.T) {
 
 func TestNoPasswordIsRecorded(t *testing.T) {
 	b := newChangesBed()
-	b.File("ha/fence.cfg", []byte("device bmc fence_ipmilan password=hunter2\n"))
-	b.File(datacenterFile, []byte("# hunter2\nhttp_proxy: http://me:hunter2@proxy\ncrs: ha=static\n"))
+	b.ObserveFile("ha/fence.cfg", []byte("device bmc fence_ipmilan password=hunter2\n"))
+	b.ObserveFile(datacenterFile, []byte("# hunter2\nhttp_proxy: http://me:hunter2@proxy\ncrs: ha=static\n"))
 	for _, name := range []string{resourcesFile, rulesFile, groupsFile} {
-		b.File(name, []byte("# hunter2\nhunter2 \nvm: 100\n\tcomment hunter2\n  # hunter2\nhunter2 again\n\tstate started\n"))
+		b.ObserveFile(name, []byte("# hunter2\nhunter2 \nvm: 100\n\tcomment hunter2\n  # hunter2\nhunter2 again\n\tstate started\n"))
 	}
 	text, err := json.Marshal(b.events)
 	require.NoError(t, err)
@@ -95,7 +95,7 @@ func TestNoPasswordIsRecorded(t *testing.T) {
 func TestACommandIsRecordedOnce(t *testing.T) {
 	b := newChangesBed()
 	for _, queue := range []string{"arm-ha\n", "arm-ha\n", "arm-ha\nmigrate vm:100 n2\n", "", "arm-ha\n"} {
-		b.File(commandsFile, []byte(queue))
+		b.ObserveFile(commandsFile, []byte(queue))
 	}
 	var lines []string
 	for _, e := range b.take() {
@@ -110,10 +110,10 @@ func TestModesAndGuests(t *testing.T) {
 		`{"state":"active","mode":"active","timestamp":1}`, `{"mode":"active","timestamp":2,"state":"active"}`, `{"mo`, ``,
 		`{"state":"active","mode":"shutdown"}`,
 	} {
-		b.LRM("n2", []byte(raw))
+		b.ObserveLRM("n2", []byte(raw))
 	}
 	for _, node := range []string{"n1", "n1", "n3"} {
-		b.Guests(func(string) string { return node })
+		b.ObserveGuests(func(string) string { return node })
 	}
 	require.Equal(t, []history.Event{{Kind: history.KindMode, Node: "n2", Mode: ha.ModeShutdown}, {Kind: history.KindGuest, SID: "vm:100", Node: "n3"}}, b.take())
 }
@@ -128,7 +128,7 @@ func TestChangesOfPoliciesAreRecordedWithoutCommands(t *testing.T) {
 		"health: alive\n\tall\n\tcomand check hunter2\n\nprobe: future\n\tpassword hunter2\n",
 		"",
 	} {
-		b.File(PoliciesFile, []byte(text))
+		b.ObserveFile(PoliciesFile, []byte(text))
 	}
 	all, err := json.Marshal(b.events)
 	require.NoError(t, err)

@@ -39,30 +39,30 @@ func segmentName(p history.Program, first uint64) string {
 	return fmt.Sprintf("%s-%012d%s", p, first, segmentSuffix)
 }
 
-// folder lists the history files in a directory. Other files are ignored.
-type folder struct {
+// listing lists the history files in a directory. Other files are ignored.
+type listing struct {
 	segments []segment // each stream in its order
 	programs []history.Program
 	size     int64
 }
 
-func list(dir string) (folder, error) {
-	var f folder
+func list(dir string) (listing, error) {
+	var f listing
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		info, err := entry.Info()
 		if err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		program, ours := strings.CutSuffix(entry.Name(), lockSuffix)
+		program, recognized := strings.CutSuffix(entry.Name(), lockSuffix)
 		if stem, ok := strings.CutSuffix(entry.Name(), segmentSuffix); ok {
 			dash := strings.LastIndexByte(stem, '-')
 			if first, err := strconv.ParseUint(stem[dash+1:], 10, 63); err == nil && dash > 0 && first > 0 {
-				program, ours = stem[:dash], true
+				program, recognized = stem[:dash], true
 				f.segments = append(f.segments, segment{entry.Name(), history.Program(program), first, info.Size(), info.ModTime()})
 			}
 		}
-		if ours {
+		if recognized {
 			f.programs = append(f.programs, history.Program(program))
 			f.size += info.Size()
 		}
@@ -73,7 +73,7 @@ func list(dir string) (folder, error) {
 	return f, err
 }
 
-func (f folder) of(p history.Program) []segment {
+func (f listing) of(p history.Program) []segment {
 	return slices.DeleteFunc(slices.Clone(f.segments), func(s segment) bool { return s.program != p })
 }
 
@@ -105,7 +105,7 @@ func prune(dir string, limit int64) error {
 	return err
 }
 
-// Stamp returns a text that changes whenever the record in a folder does.
+// Stamp returns a text that changes whenever the record in a directory does.
 func Stamp(dir string) string {
 	f, _ := list(dir) // Read reports the error
 	var stamp strings.Builder

@@ -39,20 +39,20 @@ var ErrNoExport = errors.New("not a file from 'ha-manager history --export'")
 // with other line endings or as UTF-16. As in [Read], corruption is not an error. Decode returns [ErrTooLarge] if
 // the export needs more memory than the process may use, or more than any genuine export of its size would.
 func Decode(r io.Reader, filter Filter) ([]history.Event, error) {
-	return decodeIn(roomOfProcess(), r, filter)
+	return decodeIn(processBudget(), r, filter)
 }
 
-func decodeIn(memory room, r io.Reader, filter Filter) ([]history.Event, error) {
-	d := decoder{filter: filter, sieves: map[history.Source]*sieve{}, room: memory}
-	in := &failure{Reader: r, count: &d.room.file}
-	err := scan(&metered{plain(in), &d.room}, d.frame)
+func decodeIn(memory memoryBudget, r io.Reader, filter Filter) ([]history.Event, error) {
+	d := decoder{filter: filter, sieves: map[history.Source]*sieve{}, budget: memory}
+	in := &failure{Reader: r, count: &d.budget.file}
+	err := scan(&metered{plain(in), &d.budget}, d.frame)
 	switch {
 	case in.err != nil:
 		return nil, in.err
 	case !d.valid:
 		return nil, ErrNoExport
-	case d.room.full:
-		return nil, d.room.refusal()
+	case d.budget.full:
+		return nil, d.budget.refusal()
 	case err != nil:
 		d.lose(history.LossDamaged, "the export cannot be unpacked: "+err.Error())
 	case !d.ended:
@@ -60,8 +60,8 @@ func decodeIn(memory room, r io.Reader, filter Filter) ([]history.Event, error) 
 	}
 	d.report(d.time)
 	events := collect(d.order)
-	if !d.room.holdsFiles(events) {
-		return nil, d.room.refusal()
+	if !d.budget.takeFiles(events) {
+		return nil, d.budget.refusal()
 	}
 	return events, nil
 }
@@ -139,11 +139,11 @@ type decoder struct {
 	filter Filter
 	sieves map[history.Source]*sieve
 	order  []*sieve
-	room   room
+	budget memoryBudget
 
 	valid, ended bool
 	count        uint64         // events since the first label
-	told         bool           // a loss was reported since then
+	lossReported bool           // a loss was reported since then
 	by           history.Source // of the last event
 	time         history.Time
 	loss         *history.Loss // found after it
@@ -157,7 +157,7 @@ func (d *decoder) frame(f *frame) bool {
 			d.lose(history.LossDamaged, fmt.Sprintf("byte %d of the export", f.offset))
 		}
 		return true
-	case !d.room.takeFrame(f.json):
+	case !d.budget.takeFrame(f.json):
 		d.valid = true
 		return false
 	case f.label == nil:
@@ -167,12 +167,12 @@ func (d *decoder) frame(f *frame) bool {
 		d.valid, d.ended = true, true
 		return false
 	case f.label.End:
-		if f.label.Events > d.count && !d.told {
+		if f.label.Events > d.count && !d.lossReported {
 			d.lose(history.LossDamaged, "lines of the export are missing")
 			d.loss.Since, d.loss.Events = 0, f.label.Events-d.count
 		}
 		d.report(d.time)
-		d.count, d.told = 0, false
+		d.count, d.lossReported = 0, false
 	case d.valid && !d.ended:
 		d.lose(history.LossDamaged, "the export is cut off") // and another follows
 	}
@@ -197,7 +197,7 @@ func (d *decoder) event(f *frame) {
 func (d *decoder) sieve() *sieve {
 	s := d.sieves[d.by]
 	if s == nil {
-		d.room.take(perSource)
+		d.budget.take(perSource)
 		s = &sieve{Filter: d.filter, by: d.by}
 		d.sieves[d.by], d.order = s, append(d.order, s)
 	}
@@ -205,7 +205,7 @@ func (d *decoder) sieve() *sieve {
 }
 
 func (d *decoder) lose(kind history.LossKind, detail string) {
-	d.told = true
+	d.lossReported = true
 	if d.loss == nil {
 		d.loss = &history.Loss{Kind: kind, Since: d.time, Detail: detail}
 	}
@@ -213,7 +213,7 @@ func (d *decoder) lose(kind history.LossKind, detail string) {
 
 func (d *decoder) report(at history.Time) {
 	if d.loss != nil {
-		d.room.take(perEvent)
+		d.budget.take(perEvent)
 		d.sieve().take(entryOf(history.Event{Time: at, Kind: history.KindLoss, Loss: d.loss}))
 		d.loss = nil
 	}

@@ -52,12 +52,12 @@ func appendFrame[T label | history.Event](out *bytes.Buffer, content *T) error {
 	return nil
 }
 
-// frame is a piece of a file: an event, a label, or damage.
+// frame is a piece of a file: an event, a label, or corruption.
 type frame struct {
 	offset int64
 	open   bool   // the file ends in it
 	label  *label // nil for an event
-	json   []byte // nil for damage; valid until the next frame
+	json   []byte // nil for corruption; valid until the next frame
 	seq    uint64
 	time   history.Time
 	kind   history.Kind

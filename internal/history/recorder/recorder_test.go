@@ -20,7 +20,7 @@ import (
 	"pveha/testbed/kit/await"
 )
 
-// bed is a folder with a clock that advances by a second for each event.
+// bed is a directory with a clock that advances by a second for each event.
 type bed struct {
 	t     testing.TB
 	dir   string
@@ -197,7 +197,7 @@ func TestFullDisk(t *testing.T) {
 	require.Equal(t, []string{"the history loses events - no space left on device"}, b.logged())
 }
 
-func TestFolderThatCannotBeMade(t *testing.T) {
+func TestDirectoryThatCannotBeMade(t *testing.T) {
 	b := newBed(t)
 	require.NoError(t, os.WriteFile(filepath.Dir(b.dir), nil, 0o644))
 	r := b.open(history.CRM)
@@ -250,7 +250,7 @@ func TestDefectDoesNotEndTheDaemon(t *testing.T) {
 	require.Equal(t, []string{"the history loses events - a defect: oops"}, b.logged())
 }
 
-func TestFolderIsDeletedUnderTheWriter(t *testing.T) {
+func TestDirectoryIsDeletedUnderTheWriter(t *testing.T) {
 	b := newBed(t)
 	r := b.open(history.LRM)
 	r.Record(file("f", "1\n"))

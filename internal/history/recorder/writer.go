@@ -91,7 +91,7 @@ func (w *writer) write(events []history.Event) (err error) {
 		return err
 	}
 	for _, e := range events {
-		if err := w.makeRoom(e.Time); err != nil {
+		if err := w.rotate(e.Time); err != nil {
 			return err
 		}
 		w.taken++
@@ -112,7 +112,7 @@ func (w *writer) writeLoss() error {
 	if w.lost.events == 0 {
 		return nil
 	}
-	if err := w.makeRoom(w.lost.since); err != nil {
+	if err := w.rotate(w.lost.since); err != nil {
 		return err
 	}
 	if w.start != nil {
@@ -146,7 +146,7 @@ func (w *writer) addFiles(at history.Time) {
 func (w *writer) flush() error {
 	if w.out.Len() > 0 {
 		if err := w.cfg.write(w.segment, w.out.Bytes()); err != nil {
-			_ = w.segment.Truncate(w.stored) // otherwise the reader finds damage there
+			_ = w.segment.Truncate(w.stored) // otherwise the reader finds corruption there
 			return err
 		}
 		w.stored += int64(w.out.Len())
@@ -162,8 +162,8 @@ func (w *writer) flush() error {
 
 func (w *writer) segmentSize() int64 { return min(w.limit/segments, maxSegment) }
 
-// makeRoom begins a segment if there is none or it is full.
-func (w *writer) makeRoom(at history.Time) error {
+// rotate begins a segment if there is none or it is full.
+func (w *writer) rotate(at history.Time) error {
 	if w.segment != nil && w.stored+int64(w.out.Len()) < w.full {
 		return nil
 	}
@@ -226,10 +226,10 @@ func (w *writer) resume(last segment) {
 	if err != nil {
 		return
 	}
-	ours := true
+	readable := true
 	err = scan(file, func(f *frame) bool {
 		if f.label != nil {
-			ours = f.label.Format <= history.Format
+			readable = f.label.Format <= history.Format
 		} else if f.json != nil {
 			w.seq = max(w.seq, f.seq)
 		}
@@ -237,7 +237,7 @@ func (w *writer) resume(last segment) {
 	})
 	w.segment, w.stored, w.full = file, last.size, w.segmentSize()
 	// Edits must have their base in the same segment. After a loss the files are written anyway.
-	if err != nil || !ours || len(w.files) > 0 && w.lost.events == 0 {
+	if err != nil || !readable || len(w.files) > 0 && w.lost.events == 0 {
 		w.closeSegment()
 	}
 }

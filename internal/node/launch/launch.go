@@ -1,5 +1,5 @@
 // Package launch is the common main function of the CRM and the LRM. It sets up the
-// journal, the flight recorder, the cluster file system and the watch for events, and runs the rounds.
+// journal, the history, the cluster file system and the watch for events, and runs the rounds.
 package launch
 
 import (
@@ -75,13 +75,13 @@ const recordWait = 3 * time.Second
 // launched is a running daemon.
 type launched struct {
 	Rounds
-	parts  Parts
-	waker  *node.Waker
-	leave  func() // closes the store
-	stop   context.CancelFunc
-	watch  sync.WaitGroup
-	record *recorder.Recorder
-	tally  *counters.Counters
+	parts      Parts
+	waker      *node.Waker
+	closeStore func() // closes the store
+	stop       context.CancelFunc
+	watch      sync.WaitGroup
+	record     *recorder.Recorder
+	counters   *counters.Counters
 }
 
 func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
@@ -92,18 +92,18 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 	if err := process.RelaxTimers(); err != nil {
 		log(ha.Entry{Level: ha.LevelInfo, Text: fmt.Sprintf("cannot relax the timers, which costs CPU time - %v", err)})
 	}
-	l := &launched{waker: node.NewWaker(), leave: cluster.Close}
+	l := &launched{waker: node.NewWaker(), closeStore: cluster.Close}
 	source := history.SourceOf(cluster.Node, history.Program(strings.TrimPrefix(p.Name, "pve-ha-")))
 	l.record = recorder.Open(recorder.Config{Dir: recorder.DefaultDir, Source: source, Settings: wdconfig.File, Log: log, Patience: recordWait})
-	l.tally = counters.Open(counters.DefaultDir, source)
+	l.counters = counters.Open(counters.DefaultDir, source)
 	record := func(e history.Event) {
-		l.tally.Record(e)
+		l.counters.Record(e)
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.tally.Round, Waker: l.waker}); err != nil {
-		l.tally.Close()
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.counters.Round, Waker: l.waker}); err != nil {
+		l.counters.Close()
 		l.record.Close()
-		l.leave()
+		l.closeStore()
 		return nil, err
 	}
 	l.parts.Environment.ReportReset()
@@ -133,8 +133,8 @@ func (l *launched) Close() {
 		l.parts.Close()
 	}
 	l.record.Close()
-	l.tally.Close()
-	l.leave()
+	l.counters.Close()
+	l.closeStore()
 }
 
 // boot returns the first eight digits of the kernel's boot ID, or "" if it is unavailable.

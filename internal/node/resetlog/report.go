@@ -24,7 +24,7 @@ import (
 func (l *Log) Report() {
 	muxPath, lrm := filepath.Join(l.config.Dir, expiry.File), l.config.Daemon == "lrm"
 	mux, err := expiry.Read(muxPath)
-	untold := lrm && err == nil && mux.Boot != l.record.Boot
+	unreported := lrm && err == nil && mux.Boot != l.record.Boot
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		mux, _ = expiry.Read(aside(muxPath)) // the LRM has already renamed it, or it is about another boot
@@ -36,18 +36,18 @@ func (l *Log) Report() {
 	if lrm {
 		paths = append(paths, filepath.Join(l.config.Dir, drillFile))
 	}
-	told := false
+	reported := false
 	for _, path := range paths {
 		if old, found := l.take(path); found && old.Boot == mux.Boot {
-			l.tell(&old, mux)
-			told = true
+			l.reportReset(&old, mux)
+			reported = true
 		} else if found {
-			l.tell(&old, expiry.Record{})
+			l.reportReset(&old, expiry.Record{})
 		}
 	}
-	if untold {
-		if !told {
-			l.tell(&record{Boot: mux.Boot}, mux)
+	if unreported {
+		if !reported {
+			l.reportReset(&record{Boot: mux.Boot}, mux)
 		}
 		l.putAside(muxPath)
 	}
@@ -88,8 +88,8 @@ const (
 	before  = "; seen before: "
 )
 
-// tell logs and records one reset or power loss. mux is zero if the multiplexer has left no record of it.
-func (l *Log) tell(r *record, mux expiry.Record) {
+// reportReset logs and records one reset or power loss. mux is zero if the multiplexer has left no record of it.
+func (l *Log) reportReset(r *record, mux expiry.Record) {
 	reset := r.reset(mux)
 	l.config.Record.Record(history.Event{Kind: history.KindReset, Reset: reset})
 	if !r.Drill.IsZero() {

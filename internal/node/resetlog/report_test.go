@@ -41,7 +41,7 @@ func loseLink(dir, daemon, boot string) {
 		LinksDown: func() map[string]time.Time { return map[string]time.Time{"eno1": at("10:00:00")} },
 	})
 	l.record.Boot = boot
-	l.Armed(true)
+	l.SetArmed(true)
 	l.Wait(await.Limit)
 	l.Stop()
 }

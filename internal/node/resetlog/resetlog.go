@@ -101,25 +101,25 @@ func Drill(dir string, now time.Time) (forget func() error, err error) {
 	return func() error { return l.put(record{}, false) }, l.put(record{Boot: expiry.BootID(), Armed: now, Drill: now}, true)
 }
 
-// Armed is called when the watchdog was opened, and when it was closed.
-func (l *Log) Armed(on bool) {
+// SetArmed is called when the watchdog was opened, and when it was closed.
+func (l *Log) SetArmed(on bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.active = on
 	if on {
 		l.record.Armed = l.config.Now()
 		l.still.links = nil // they are asked for at the next write
-		l.silence.last, l.silence.doubt = l.record.Armed, time.Time{}
-		l.updated() // connecting counts as an update
+		l.silence.last, l.silence.lateAt = l.record.Armed, time.Time{}
+		l.noteUpdate() // connecting counts as an update
 	} else {
 		l.silence.stop()
 	}
 	l.store()
 }
 
-// Lock records an attempt to take or refresh the lock that the watchdog protects. held is whether the daemon had
+// RecordLock records an attempt to take or refresh the lock that the watchdog protects. held is whether the daemon had
 // the lock before, and got whether it has it now.
-func (l *Log) Lock(name string, held, got bool) {
+func (l *Log) RecordLock(name string, held, got bool) {
 	l.update(func(r *record) {
 		if got || held {
 			l.note(&r.LockLost, &l.still.lock, !got)
@@ -130,29 +130,29 @@ func (l *Log) Lock(name string, held, got bool) {
 	})
 }
 
-// Quorum is called whenever the quorum was checked.
-func (l *Log) Quorum(has bool) {
+// RecordQuorum is called whenever the quorum was checked.
+func (l *Log) RecordQuorum(has bool) {
 	l.update(func(r *record) { l.note(&r.QuorumLost, &l.still.quorum, !has) })
 }
 
-// Files is called whenever the cluster file system was checked.
-func (l *Log) Files(there bool) {
+// RecordFiles is called whenever the cluster file system was checked.
+func (l *Log) RecordFiles(there bool) {
 	l.update(func(r *record) { l.note(&r.FilesLost, &l.still.files, !there) })
 }
 
-// Fence is called whenever the status of the master was read.
-func (l *Log) Fence(requested bool) {
+// RecordFence is called whenever the status of the master was read.
+func (l *Log) RecordFence(requested bool) {
 	l.update(func(r *record) { l.note(&r.Fence, &l.still.fence, requested) })
 }
 
-// Watchdog is called with the error of every update of the watchdog, or nil.
-func (l *Log) Watchdog(err error) {
+// RecordUpdate is called with the error of every update of the watchdog, or nil.
+func (l *Log) RecordUpdate(err error) {
 	l.update(func(r *record) {
 		if err != nil {
 			// The multiplexer gives up on a broken connection, even if a new one succeeds.
-			r.Watchdog, l.silence.doubt = err.Error(), l.config.Now()
+			r.Watchdog, l.silence.lateAt = err.Error(), l.config.Now()
 		} else {
-			l.updated()
+			l.noteUpdate()
 		}
 	})
 }

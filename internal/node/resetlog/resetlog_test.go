@@ -43,19 +43,19 @@ func TestTheReasonOfAResetIsToldAtTheNextStart(t *testing.T) {
 	dir := t.TempDir()
 	links := map[string]time.Time{}
 	l, _ := start(t, dir, "first", links)
-	l.Armed(true)
+	l.SetArmed(true)
 	l.Wait(await.Limit)
 	l.config.Now = func() time.Time { return at("09:59:57") }
-	l.Watchdog(nil)
+	l.RecordUpdate(nil)
 	l.config.Now = func() time.Time { return at("10:00:01") }
 	links["eno2"], links["eno1"] = at("10:00:00"), time.Time{}
 	l.LinksChanged()
-	l.Quorum(false)
+	l.RecordQuorum(false)
 	l.config.Now = func() time.Time { return at("10:00:07") }
-	l.Quorum(false) // still
-	l.Lock("ha_agent_node1_lock", true, false)
-	l.Files(false)
-	l.Watchdog(os.ErrClosed)
+	l.RecordQuorum(false) // still
+	l.RecordLock("ha_agent_node1_lock", true, false)
+	l.RecordFiles(false)
+	l.RecordUpdate(os.ErrClosed)
 	l.Wait(await.Limit)
 
 	_, lines := start(t, dir, "second", nil)
@@ -74,12 +74,12 @@ func TestTheReasonOfAResetIsToldAtTheNextStart(t *testing.T) {
 func TestAResetOutOfTheBlueIsToldAsSuch(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, "first", nil)
-	l.Armed(true)
-	l.Quorum(false)
-	l.Lock("x", true, false)
-	l.Quorum(true) // no problem any more
-	l.Lock("x", false, true)
-	l.Watchdog(nil)
+	l.SetArmed(true)
+	l.RecordQuorum(false)
+	l.RecordLock("x", true, false)
+	l.RecordQuorum(true) // no problem any more
+	l.RecordLock("x", false, true)
+	l.RecordUpdate(nil)
 	l.Wait(await.Limit)
 	_, lines := start(t, dir, "second", nil)
 	require.Equal(t, []string{
@@ -91,11 +91,11 @@ func TestAResetOutOfTheBlueIsToldAsSuch(t *testing.T) {
 func TestNothingIsToldAfterAGoodbyeOrARestartOfTheDaemon(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, "first", nil)
-	l.Armed(true)
+	l.SetArmed(true)
 	l.Wait(await.Limit)
 	_, lines := start(t, dir, "first", nil)
 	require.Empty(t, lines.Texts(), "the daemon alone was restarted")
-	l.Armed(false)
+	l.SetArmed(false)
 	l.Wait(await.Limit)
 	_, lines = start(t, dir, "second", nil)
 	require.Empty(t, lines.Texts())
@@ -105,15 +105,15 @@ func TestNothingIsToldAfterAGoodbyeOrARestartOfTheDaemon(t *testing.T) {
 func TestNothingIsWrittenWithoutAWatchdog(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, "first", nil)
-	l.Quorum(false)
-	l.Lock("x", true, false)
+	l.RecordQuorum(false)
+	l.RecordLock("x", true, false)
 	l.LinksChanged()
-	l.Armed(false)
+	l.SetArmed(false)
 	l.Wait(await.Limit)
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Empty(t, entries)
-	l.Armed(true)
+	l.SetArmed(true)
 	l.Wait(await.Limit)
 	var r record
 	raw, err := os.ReadFile(filepath.Join(dir, "lrm-fence.json"))
@@ -127,18 +127,18 @@ func TestNothingIsWrittenWithoutAWatchdog(t *testing.T) {
 func TestRoundsDoNotWriteToTheDisk(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, "first", nil)
-	l.Armed(true)
+	l.SetArmed(true)
 	l.Wait(await.Limit)
 	require.NoError(t, os.Remove(l.path))
 	for range 100 {
-		l.Quorum(true)
-		l.Files(true)
-		l.Lock("x", true, true)
-		l.Watchdog(nil)
+		l.RecordQuorum(true)
+		l.RecordFiles(true)
+		l.RecordLock("x", true, true)
+		l.RecordUpdate(nil)
 	}
 	l.Wait(await.Limit)
 	require.NoFileExists(t, l.path)
-	l.Quorum(false)
+	l.RecordQuorum(false)
 	l.Wait(await.Limit)
 	require.FileExists(t, l.path)
 }
@@ -147,9 +147,9 @@ func TestADiskThatFailsIsAWarningOnce(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	l, lines := start(t, filepath.Join(file, "no-folder"), "first", nil)
-	l.Armed(true)
+	l.SetArmed(true)
 	l.Wait(await.Limit)
-	l.Quorum(false)
+	l.RecordQuorum(false)
 	l.Wait(await.Limit)
 	var said []string
 	for _, text := range lines.Texts() {
@@ -179,7 +179,7 @@ func TestARecordThatIsNoFileHoldsNothingUp(t *testing.T) {
 	l, lines := start(t, dir, "second", nil)
 	require.Len(t, lines.Texts(), 1)
 	require.Contains(t, lines.Texts()[0], "lrm-fence.json")
-	l.Armed(true)
+	l.SetArmed(true)
 	l.Wait(await.Limit)
 	require.False(t, l.timeout)
 	raw, err := ownfile.Read(filepath.Join(dir, "lrm-fence.json"))

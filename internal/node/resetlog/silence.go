@@ -19,7 +19,7 @@ const (
 type silence struct {
 	timeout time.Duration // of the client
 	last    time.Time     // the last update
-	doubt   time.Time     // the last update that may have come too late, or has failed
+	lateAt  time.Time     // the last update that may have come too late, or has failed
 	timer   *time.Timer   // runs out when an update is overdue
 
 	call  string // under way
@@ -30,8 +30,8 @@ type silence struct {
 // update, so the multiplexer may have waited for longer.
 func (s *silence) limit() time.Duration { return s.timeout * 5 / 6 }
 
-// Timeout sets the client timeout that the multiplexer has confirmed. Zero means the default.
-func (l *Log) Timeout(seconds ha.Epoch) {
+// SetTimeout sets the client timeout that the multiplexer has confirmed. Zero means the default.
+func (l *Log) SetTimeout(seconds ha.Epoch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s, timeout := &l.silence, time.Duration(seconds)*time.Second
@@ -44,14 +44,14 @@ func (l *Log) Timeout(seconds ha.Epoch) {
 	}
 }
 
-// updated notes an update of the watchdog. The caller holds mu.
-func (l *Log) updated() {
+// noteUpdate notes an update of the watchdog. The caller holds mu.
+func (l *Log) noteUpdate() {
 	s, now := &l.silence, l.config.Now()
 	if l.active && now.Sub(s.last) >= s.limit() {
-		s.doubt, l.record.Overdue = now, true
+		s.lateAt, l.record.Overdue = now, true
 	}
 	s.last = now
-	if now.Sub(s.doubt) >= outlived {
+	if now.Sub(s.lateAt) >= outlived {
 		l.record.Fed = now
 		l.forget()
 	}
@@ -64,7 +64,7 @@ func (l *Log) awaitUpdate(now time.Time) {
 	switch left := s.limit() - now.Sub(s.last); {
 	case !l.active:
 	case s.timer == nil:
-		s.timer = time.AfterFunc(left, l.overdue)
+		s.timer = time.AfterFunc(left, l.noteOverdue)
 	default:
 		s.timer.Reset(left)
 	}
@@ -83,15 +83,15 @@ func (s *silence) stop() {
 	}
 }
 
-func (l *Log) overdue() {
+func (l *Log) noteOverdue() {
 	l.update(func(r *record) {
 		r.Overdue = true
 		l.noteHang()
 	})
 }
 
-// Call registers a call to the cluster file system that may hang. The caller calls done afterwards.
-func (l *Log) Call(what string) (done func()) {
+// BeginCall registers a call to the cluster file system that may hang. The caller calls done afterwards.
+func (l *Log) BeginCall(what string) (done func()) {
 	l.update(func(*record) { l.silence.call, l.silence.began = what, l.config.Now() })
 	return func() {
 		l.update(func(*record) {

@@ -24,8 +24,8 @@ func reason(t *testing.T, timeout ha.Epoch, story func(*Log)) (text string) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := start(t, dir, "first", nil)
 		l.config.Now = func() time.Time { return time.Now().UTC() }
-		l.Armed(true)
-		l.Timeout(timeout)
+		l.SetArmed(true)
+		l.SetTimeout(timeout)
 		story(l)
 		synctest.Wait()
 		_, lines := start(t, dir, "second", nil)
@@ -44,7 +44,7 @@ func pass(seconds int) {
 // healthy updates the watchdog every two seconds.
 func healthy(l *Log, seconds int) {
 	for range seconds / 2 {
-		l.Watchdog(nil)
+		l.RecordUpdate(nil)
 		pass(2)
 	}
 }
@@ -52,10 +52,10 @@ func healthy(l *Log, seconds int) {
 func TestAProblemThatIsOverIsKeptWhileItMayResetTheNode(t *testing.T) {
 	var linkDown atomic.Bool
 	for want, problem := range map[string]func(l *Log, wrong bool){
-		"quorum lost":              func(l *Log, wrong bool) { l.Quorum(!wrong) },
-		"cluster file system lost": func(l *Log, wrong bool) { l.Files(!wrong) },
-		"lock 'x' lost":            func(l *Log, wrong bool) { l.Lock("x", wrong, !wrong) },
-		"the master asked for this node to be fenced": (*Log).Fence,
+		"quorum lost":              func(l *Log, wrong bool) { l.RecordQuorum(!wrong) },
+		"cluster file system lost": func(l *Log, wrong bool) { l.RecordFiles(!wrong) },
+		"lock 'x' lost":            func(l *Log, wrong bool) { l.RecordLock("x", wrong, !wrong) },
+		"the master asked for this node to be fenced": (*Log).RecordFence,
 		"network link 'eno1' down": func(l *Log, wrong bool) {
 			linkDown.Store(wrong)
 			l.LinksChanged()
@@ -90,10 +90,10 @@ func TestACallThatHangsIsNamed(t *testing.T) {
 	hangs := func(seconds int, then func(l *Log, done func())) string {
 		return reason(t, 15, func(l *Log) {
 			pass(2)
-			l.Call("a quick write")()
-			l.Watchdog(nil)
+			l.BeginCall("a quick write")()
+			l.RecordUpdate(nil)
 			pass(1)
-			done := l.Call("a write")
+			done := l.BeginCall("a write")
 			pass(seconds)
 			then(l, done)
 		})
@@ -114,7 +114,7 @@ func TestADaemonThatHangsIsToldFromAPowerCut(t *testing.T) {
 
 func TestABrokenConnectionIsKeptAlthoughANewOneWorks(t *testing.T) {
 	require.Contains(t, reason(t, 0, func(l *Log) {
-		l.Watchdog(os.ErrClosed)
+		l.RecordUpdate(os.ErrClosed)
 		healthy(l, 8)
 	}), os.ErrClosed.Error())
 }

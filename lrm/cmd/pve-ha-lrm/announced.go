@@ -12,10 +12,10 @@ type announced struct {
 	pve.Workers
 	guests   pve.Guests
 	announce func()
-	assigned map[ha.SID]bool // guests that had an order
+	assigned map[ha.SID]bool // guests that had a command
 }
 
-// Start starts an order.
+// Start starts a command.
 func (a announced) Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error {
 	if !a.assigned[o.SID] || a.acts(o) {
 		a.assigned[o.SID] = true
@@ -24,7 +24,7 @@ func (a announced) Start(o action.Command, services map[ha.SID]ha.ServiceConfig)
 	return a.Workers.Start(o, services)
 }
 
-// acts reports whether an order will probably change its guest. Most guests are in the requested
+// acts reports whether a command will probably change its guest. Most guests are in the requested
 // state already.
 func (a announced) acts(o action.Command) bool {
 	switch o.State {

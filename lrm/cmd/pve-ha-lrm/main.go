@@ -1,5 +1,5 @@
-// Command pve-ha-lrm is the local resource manager: a daemon on every node that carries out the
-// orders of the cluster resource manager.
+// Command pve-ha-lrm is the local resource manager: a daemon on every node that executes the
+// commands of the cluster resource manager.
 package main
 
 import (
@@ -39,9 +39,9 @@ func open(cfg *pve.Config) (pve.Services, error) {
 	if err != nil {
 		return pve.Services{}, err
 	}
-	insides := probe.New(probe.Config{Node: cfg.Node, Files: configs})
+	prober := probe.New(probe.Config{Node: cfg.Node, Files: configs})
 	cfg.Workers = announced{cfg.Workers, guests, forks.Announce, map[ha.SID]bool{}}
-	cfg.Guests, cfg.Probe = guests, insides
+	cfg.Guests, cfg.Probe = guests, prober
 	cfg.Bridges = func() []string { return pve.ListBridges(pve.SysClassNet) }
 	return pve.Services{
 		Agent:    agent.New(agents),
@@ -50,7 +50,7 @@ func open(cfg *pve.Config) (pve.Services, error) {
 		Reload:   forks.Retire,
 		Close: func() {
 			forks.Close()
-			insides.Close()
+			prober.Close()
 			_ = guests.Close()
 		},
 	}, nil

@@ -131,8 +131,8 @@ func (inv *Inventory) HoldBack(held []action.Command) []queue.Hold {
 	inv.reportGuests()
 	var holds []queue.Hold
 	if !inv.env.EnsureGuestLists() {
-		inDoubt := slices.DeleteFunc(slices.Clone(held), func(cmd action.Command) bool { return inv.exclusive[cmd.SID] })
-		holds = inv.holdAll(inDoubt, inv.env.ExplainNotListed())
+		unverified := slices.DeleteFunc(slices.Clone(held), func(cmd action.Command) bool { return inv.exclusive[cmd.SID] })
+		holds = inv.holdAll(unverified, inv.env.ExplainNotListed())
 		held = slices.DeleteFunc(held, func(cmd action.Command) bool { return !inv.exclusive[cmd.SID] })
 	}
 	if len(held) == 0 {
@@ -178,7 +178,7 @@ func (inv *Inventory) awaitHolder(cmd action.Command, listings []action.Listing)
 	}
 	wait := waitForHolder(holder, listings)
 	inv.holders[sid] = wait
-	if _, hasProcess := inv.origins[sid]; hasProcess { // the order is only a check
+	if _, hasProcess := inv.origins[sid]; hasProcess { // the command is only a check
 		delete(inv.logged, sid)
 	} else {
 		inv.reportHold(sid, wait)
@@ -217,8 +217,8 @@ func (inv *Inventory) forgetFinished() {
 	})
 	maps.DeleteFunc(inv.starts, func(sid ha.SID, _ pendingStart) bool { return services[sid] == nil })
 	maps.DeleteFunc(inv.logged, func(sid ha.SID, _ string) bool {
-		_, doubted := inv.conflicts[sid]
-		return !doubted && !inv.holders[sid].Holds()
+		_, inConflict := inv.conflicts[sid]
+		return !inConflict && !inv.holders[sid].Holds()
 	})
 }
 

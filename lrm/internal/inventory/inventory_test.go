@@ -12,7 +12,7 @@ import (
 	"pveha/lrm/internal/queue"
 )
 
-// node records what the warden does to guests.
+// node records what the inventory does to guests.
 type node struct {
 	*lrmtest.Node
 	done []string

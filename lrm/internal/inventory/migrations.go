@@ -53,7 +53,7 @@ func (m *Migrations) Update() (changed bool) {
 	if m.open == nil {
 		return false
 	}
-	before, ordered := maps.Clone(m.open), map[ha.SID]bool{}
+	before, commanded := maps.Clone(m.open), map[ha.SID]bool{}
 	for sid, s := range m.round.Manager.ServiceStatus {
 		if s.State.Moves() && (s.Node == here || s.Target == here) || s.ArrivesAt(here) {
 			record, has := m.open[sid]
@@ -64,7 +64,7 @@ func (m *Migrations) Update() (changed bool) {
 				continue
 			}
 			record.From = s.Node
-			m.open[sid], ordered[sid] = record, true
+			m.open[sid], commanded[sid] = record, true
 		} else if s.Node == here {
 			m.seenAtRest[sid] = true
 		}
@@ -80,7 +80,7 @@ func (m *Migrations) Update() (changed bool) {
 	}
 	if configured, _, err := m.env.Services(); err == nil {
 		for _, sid := range slices.Sorted(maps.Keys(m.open)) {
-			m.review(sid, configured[sid].Node, ordered[sid], online[m.open[sid].From])
+			m.review(sid, configured[sid].Node, commanded[sid], online[m.open[sid].From])
 		}
 	}
 	return !maps.Equal(before, m.open)
@@ -105,7 +105,7 @@ func (m *Migrations) awaitsRepair(sid ha.SID, record ha.Migration) bool {
 }
 
 // review updates or drops one record. owner is the node with the configuration, or "" if the service is gone.
-func (m *Migrations) review(sid ha.SID, owner string, ordered, sourceOnline bool) {
+func (m *Migrations) review(sid ha.SID, owner string, commanded, sourceOnline bool) {
 	if owner == "" {
 		delete(m.open, sid)
 		return
@@ -128,7 +128,7 @@ func (m *Migrations) review(sid ha.SID, owner string, ordered, sourceOnline bool
 		// Only the source moves the configuration with the lock in it. A master that recovers the guest removes the
 		// lock first.
 		handedOver := owner == here && lock == ha.LockMigrate
-		record.Void = record.Void || !sourceOnline && !handedOver || !ordered && owner != here
+		record.Void = record.Void || !sourceOnline && !handedOver || !commanded && owner != here
 		if source, err := m.env.ReadLRMStatus(record.From); err == nil && source.Migrations[sid].From != "" {
 			record.Paused = source.Migrations[sid].Paused
 			// If the source has abandoned the migration, it resumes its own copy once this one is marked as void.
@@ -139,7 +139,7 @@ func (m *Migrations) review(sid ha.SID, owner string, ordered, sourceOnline bool
 	m.open[sid] = record
 	waits := !record.Paused && (record.Void || state == ha.RunStatePaused) // the source may unlock after a resume that was lost
 	unclear := alive && (state == "" || ha.Presence{State: state}.Hollow() || waits)
-	if !ordered && lock != ha.LockMigrate && !unclear {
+	if !commanded && lock != ha.LockMigrate && !unclear {
 		delete(m.open, sid)
 	}
 }

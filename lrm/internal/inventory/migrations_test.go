@@ -37,7 +37,7 @@ func TestARecordLastsUntilNothingIsLeftOfTheMove(t *testing.T) {
 	require.Empty(t, m.All())
 }
 
-func TestALockFromBeforeTheOrderIsAPersons(t *testing.T) {
+func TestALockFromBeforeTheCommandIsLeftAlone(t *testing.T) {
 	n := &migratingNode{node: node{Node: lrmtest.New()}, lock: ha.LockMigrate}
 	m := inventory.NewMigrations(n, n.Round)
 	n.Assign("vm:100", ha.Started, "a")
@@ -47,7 +47,7 @@ func TestALockFromBeforeTheOrderIsAPersons(t *testing.T) {
 	require.Empty(t, m.All())
 }
 
-func TestAGuestThatHasComeKeepsItsRecordUntilItIsMended(t *testing.T) {
+func TestAGuestThatHasComeKeepsItsRecordUntilItIsRepaired(t *testing.T) {
 	n := &migratingNode{node: node{Node: lrmtest.New()}, state: ha.RunStateEmpty}
 	m := inventory.NewMigrations(n, n.Round)
 	s := n.Assign("vm:100", ha.Migrate, "a")

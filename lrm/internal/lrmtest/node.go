@@ -46,7 +46,7 @@ func New() *Node {
 	return n
 }
 
-// Assign gives an order for a service of this node, and lets the round read it.
+// Assign gives a command for a service of this node, and lets the round read it.
 func (n *Node) Assign(sid ha.SID, state ha.ServiceState, uid string) *ha.ServiceStatus {
 	s := &ha.ServiceStatus{State: state, Node: Here, UID: uid}
 	n.Manager.ServiceStatus[sid] = s
@@ -136,7 +136,7 @@ func (n *Node) Processes() ([]ha.SID, error) { return slices.Sorted(maps.Keys(n.
 // RunState says that a guest runs.
 func (*Node) RunState(ha.SID) string { return ha.RunStateRunning }
 
-// ExplainNotCurrent names no node, as there is no roll call.
+// ExplainNotCurrent names no node, as there is no sync barrier.
 func (*Node) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
 
 // ExplainNotListed returns no wait, because EnsureGuestLists always succeeds.

@@ -13,11 +13,11 @@ import (
 	"pveha/lrm/action"
 )
 
-// Job is an order that waits or is being carried out.
+// Job is a command that waits or is being executed.
 type Job struct {
 	Command  action.Command
 	Running  bool
-	ThenStop bool // the node goes down: stop the service after this order
+	ThenStop bool // the node goes down: stop the service after this command
 
 	Began     ha.Epoch // when it got its worker
 	Tries     int      // times the service was considered for a worker
@@ -30,10 +30,10 @@ func (j Job) Stops() bool { return j.Command.UID == "" || j.ThenStop }
 // Queue has at most one job for each service, and the results for the master.
 type Queue struct {
 	jobs    map[ha.SID]*Job
-	results map[string]ha.Result // by the UID of their order
+	results map[string]ha.Result // by the UID of their command
 }
 
-// New returns a queue with the running orders of an earlier process.
+// New returns a queue with the running commands of an earlier process.
 func New(adopted []action.Command) *Queue {
 	q := &Queue{jobs: map[ha.SID]*Job{}, results: map[string]ha.Result{}}
 	for _, cmd := range adopted {
@@ -42,7 +42,7 @@ func New(adopted []action.Command) *Queue {
 	return q
 }
 
-// Len returns how many orders are not finished.
+// Len returns how many commands are not finished.
 func (q *Queue) Len() int { return len(q.jobs) }
 
 // Has reports whether a service has a job.
@@ -67,7 +67,7 @@ func (q *Queue) All() iter.Seq2[ha.SID, Job] {
 	}
 }
 
-// Running returns how many jobs are being carried out.
+// Running returns how many jobs are being executed.
 func (q *Queue) Running() int {
 	n := 0
 	for _, j := range q.jobs {
@@ -78,7 +78,7 @@ func (q *Queue) Running() int {
 	return n
 }
 
-// Result returns the result of an order, if it has one.
+// Result returns the result of a command, if it has one.
 func (q *Queue) Result(uid string) (ha.Result, bool) {
 	result, known := q.results[uid]
 	return result, known
@@ -95,7 +95,7 @@ func (q *Queue) Results() map[string]ha.Result { return maps.Clone(q.results) }
 // master.
 func (q *Queue) Add(cmd action.Command) { q.AddLater(cmd, 0) }
 
-// AddLater is Add for an order that must not begin before a time.
+// AddLater is Add for a command that must not begin before a time.
 func (q *Queue) AddLater(cmd action.Command, notBefore ha.Epoch) {
 	waiting, _ := q.Job(cmd.SID)
 	if !waiting.Running && (!q.HasResult(cmd) || cmd.UID == "" || cmd.State == ha.Stopped) {
@@ -158,7 +158,7 @@ func (q *Queue) Complete(cmd action.Command, code ha.ExitCode) {
 	q.results[cmd.UID] = ha.Result{SID: cmd.SID, State: cmd.State, ExitCode: code}
 }
 
-// Due returns the orders that can begin, the longest waiting first.
+// Due returns the commands that can begin, the longest waiting first.
 func (q *Queue) Due(now ha.Epoch) []action.Command {
 	var jobs []*Job
 	for _, j := range q.jobs {
@@ -193,7 +193,7 @@ func (q *Queue) KeepResults(uids map[string]bool) {
 	maps.DeleteFunc(q.results, func(uid string, _ ha.Result) bool { return !uids[uid] })
 }
 
-// Hold is an order that must not begin yet, with the reason.
+// Hold is a command that must not begin yet, with the reason.
 type Hold struct {
 	Command action.Command
 	Wait    ha.Wait

@@ -81,8 +81,8 @@ func (d *disarmCheck) run() bool {
 		}
 	}
 	guests = slices.DeleteFunc(guests, func(sid ha.SID) bool {
-		_, quiet := slices.BinarySearch(d.quiesced, sid)
-		return quiet
+		_, quiesced := slices.BinarySearch(d.quiesced, sid)
+		return quiesced
 	})
 	guests = append(guests, d.incoming(status)...)
 	d.running = guests
@@ -118,7 +118,7 @@ func (d *disarmCheck) incoming(status *ha.ManagerStatus) (guests []ha.SID) {
 // Once the status releases all of them, it starts a sync barrier and polls it. Any other refusal discards that
 // barrier, because a barrier only covers what was read before it started.
 func (d *disarmCheck) evaluate(status *ha.ManagerStatus, guests []ha.SID) string {
-	asked := d.barrierStarted
+	started := d.barrierStarted
 	d.barrierStarted = false
 	switch {
 	case len(guests) == 0:
@@ -129,7 +129,7 @@ func (d *disarmCheck) evaluate(status *ha.ManagerStatus, guests []ha.SID) string
 		return "the master counts on it"
 	case d.hasStray(status, guests):
 		return platform.Text("a {guest} may run without its configuration")
-	case !asked:
+	case !started:
 		d.env.RestartBarrier()
 	}
 	d.barrierStarted = true

@@ -11,20 +11,20 @@ import (
 // The reply remains true after it is written, because an LRM that has read the state fence takes no lock, starts no
 // guest and does not update its watchdog until that state is over.
 func (p *Lock) AcknowledgeFence(vacant bool) ha.FenceAck {
-	order := p.fenceCommand()
-	if order == "" || p.HoldsLock() {
+	uid := p.fenceCommand()
+	if uid == "" || p.HoldsLock() {
 		return ha.FenceAck{}
 	}
 	if !p.lease.Armed() {
 		if !vacant {
 			return ha.FenceAck{}
 		}
-		return ha.FenceAck{Order: order}
+		return ha.FenceAck{Order: uid}
 	}
 	// The remaining time is not counted down, because each change would cause another status write.
-	if resetBy := p.lease.ResetBy(); order != p.fenceAck.Order || resetBy != p.resetBy {
+	if resetBy := p.lease.ResetBy(); uid != p.fenceAck.Order || resetBy != p.resetBy {
 		p.resetBy = resetBy
-		p.fenceAck = ha.FenceAck{Order: order, ResetIn: max(resetBy-p.env.Monotonic(), 1)}
+		p.fenceAck = ha.FenceAck{Order: uid, ResetIn: max(resetBy-p.env.Monotonic(), 1)}
 	}
 	return p.fenceAck
 }

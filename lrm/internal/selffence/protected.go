@@ -49,12 +49,12 @@ func (p *Lock) protects(sid ha.SID, s *ha.ServiceStatus) bool {
 // status must be written before any command is executed. Should the node die during the command, the master then
 // knows that the lock confirms the fencing, and can recover the guest without the administrator.
 func (p *Lock) HasUnpublishedProtection() bool {
-	var told []string
+	var lastWritten []string
 	if p.published != nil {
-		told = p.published.protected
+		lastWritten = p.published.protected
 	}
 	return slices.ContainsFunc(p.ProtectedCommands(), func(uid string) bool {
-		_, written := slices.BinarySearch(told, uid)
+		_, written := slices.BinarySearch(lastWritten, uid)
 		return !written
 	})
 }
@@ -67,13 +67,13 @@ type published struct {
 
 // Publish calls write, which must write a status with the given protected commands. It records them beforehand,
 // because a write that returns an error may still have reached the master.
-func (p *Lock) Publish(guards []string, write func() error) error {
+func (p *Lock) Publish(protected []string, write func() error) error {
 	p.published = nil
-	p.disarm.acknowledged = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.disarm.acknowledged, guards))))
+	p.disarm.acknowledged = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.disarm.acknowledged, protected))))
 	if err := write(); err != nil {
 		return err
 	}
-	p.disarm.acknowledged, p.published = guards, &published{p.shutdown.Mode(), guards}
+	p.disarm.acknowledged, p.published = protected, &published{p.shutdown.Mode(), protected}
 	p.listedArmed = p.lease.Armed()
 	return nil
 }

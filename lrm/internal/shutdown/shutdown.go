@@ -67,7 +67,7 @@ func (s *Shutdown) Mode() ha.LRMMode {
 
 // Begin chooses the mode in which the LRM exits, and reports whether the status must be published. It is called a
 // second time if HA was disarmed at the first call and is armed again before the LRM has exited.
-func (s *Shutdown) Begin() (tell bool) {
+func (s *Shutdown) Begin() (publish bool) {
 	if !s.requested {
 		s.requested, s.failedStops = true, 0
 	}

@@ -23,7 +23,7 @@ func (t *Sequencer) Arrange(due []action.Command) {
 	}
 }
 
-// sortAmong sorts some of the orders by rank, ascending or descending. All others keep their places.
+// sortAmong sorts some of the commands by rank, ascending or descending. All others keep their places.
 func (t *Sequencer) sortAmong(due []action.Command, direction int, chosen func(action.Command) bool) {
 	var places []int
 	var some []action.Command

@@ -77,7 +77,7 @@ func (t *Sequencer) ReadPlan() {
 
 // Update determines the readiness of the local guests and which commands must wait in this round. It reports
 // whether [Sequencer.Unready] has changed, which other nodes need to know.
-func (t *Sequencer) Update() (news bool) {
+func (t *Sequencer) Update() (changed bool) {
 	t.ReadPlan()
 	before := t.own
 	t.waits = nil
@@ -86,7 +86,7 @@ func (t *Sequencer) Update() (news bool) {
 		return len(before) > 0
 	}
 	var want [2][]ha.SID
-	rising := map[ha.SID]*ha.Epoch{}
+	starting := map[ha.SID]*ha.Epoch{}
 	t.own = map[ha.SID]ha.Turn{}
 	for _, sid := range t.plan.SIDs() {
 		s := t.round.Services[sid]
@@ -99,19 +99,19 @@ func (t *Sequencer) Update() (news bool) {
 			want[order.Down] = append(want[order.Down], sid)
 		}
 		if since, unready := t.starting[sid]; s.State == ha.Migrate && unready && since == nil { // as after a failed start
-			rising[sid], t.own[sid] = nil, ha.Turn{Stage: ha.StageStarting}
+			starting[sid], t.own[sid] = nil, ha.Turn{Stage: ha.StageStarting}
 		}
 		if s.State != ha.Started {
 			continue
 		}
-		if stage := t.trackStartup(sid, s, rising); stage != "" {
+		if stage := t.trackStartup(sid, s, starting); stage != "" {
 			t.own[sid] = ha.Turn{Stage: stage}
 		}
 		if open && t.isDown(sid, s.Running) {
 			want[order.Up] = append(want[order.Up], sid)
 		}
 	}
-	t.starting = rising
+	t.starting = starting
 	maps.DeleteFunc(t.released, func(sid ha.SID, uid string) bool {
 		return t.round.Services[sid] == nil || t.round.Services[sid].UID != uid
 	})
@@ -119,7 +119,7 @@ func (t *Sequencer) Update() (news bool) {
 	return !maps.Equal(before, t.own)
 }
 
-// stops reports whether the order of a service stops its guest. Only a VM can move while it runs.
+// stops reports whether the command of a service stops its guest. Only a VM can move while it runs.
 func stops(sid ha.SID, s *ha.ServiceStatus) bool {
 	return s.State == ha.RequestStop || s.State == ha.Relocate || s.State == ha.Migrate && sid.Type() != "vm"
 }
@@ -139,13 +139,13 @@ func (t *Sequencer) isDown(sid ha.SID, running bool) bool {
 	return !running && (!answered || result.ExitCode != ha.ExitSuccess)
 }
 
-// trackStartup returns the startup stage of a local guest, and adds it to rising unless it is ready. A guest that
+// trackStartup returns the startup stage of a local guest, and adds it to starting unless it is ready. A guest that
 // this LRM has never seen down counts as ready.
-func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, rising map[ha.SID]*ha.Epoch) ha.Stage {
+func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, starting map[ha.SID]*ha.Epoch) ha.Stage {
 	now := t.env.Monotonic()
 	since, unready := t.starting[sid]
 	if j, _ := t.queue.Job(sid); t.isDown(sid, s.Running) || unready && since == nil && j.Running {
-		rising[sid] = nil
+		starting[sid] = nil
 		return ha.StageStarting
 	}
 	if !unready {
@@ -157,10 +157,10 @@ func (t *Sequencer) trackStartup(sid ha.SID, s *ha.ServiceStatus, rising map[ha.
 	g, _ := t.plan.Guest(sid)
 	switch {
 	case now-*since < g.Up:
-		rising[sid] = since
+		starting[sid] = since
 		return ha.StagePause
 	case now-*since < g.Up+t.plan.AgentWait(sid) && t.plan.AgentWait(sid) > 0 && !t.env.PollAgent(sid):
-		rising[sid] = since
+		starting[sid] = since
 		return ha.StageAgent
 	}
 	return ""

@@ -23,11 +23,11 @@ const (
 	perSource = 16 << 10
 )
 
-// An export may always use leastRoom bytes. Genuine exports can need much more, so the budget grows with the file.
+// An export may always use minBudget bytes. Genuine exports can need much more, so the budget grows with the file.
 // The factors exceed what the smallest genuine events need, even if gzip has compressed everything but their
 // checksums.
 const (
-	leastRoom    = 1 << 30
+	minBudget    = 1 << 30
 	perFrameByte = 64
 	perFileByte  = 512
 )
@@ -35,35 +35,35 @@ const (
 // ErrTooLarge means that an export needs more memory than it may have.
 var ErrTooLarge = errors.New("the export is too large")
 
-// room is the memory budget for decoding an export, in bytes.
-type room struct {
+// memoryBudget is the memory budget for decoding an export, in bytes.
+type memoryBudget struct {
 	least, most  int64
 	file, frames int64 // the bytes read from the file so far, and the bytes of valid frames
 	used         int64
 	full         bool
 }
 
-// roomOfProcess returns the budget for this process. GOMEMLIMIT can raise both of its bounds.
-func roomOfProcess() room {
-	r := room{least: leastRoom, most: memoryCap(os.DirFS("/"))}
+// processBudget returns the budget for this process. GOMEMLIMIT can raise both of its bounds.
+func processBudget() memoryBudget {
+	r := memoryBudget{least: minBudget, most: memoryCap(os.DirFS("/"))}
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // a negative value only queries the limit
 		r.least, r.most = max(r.least, limit), max(r.most, limit)
 	}
 	return r
 }
 
-func (r *room) size() int64 {
+func (r *memoryBudget) size() int64 {
 	return min(r.most, max(r.least, min(perFrameByte*r.frames, perFileByte*r.file)))
 }
 
 // take charges size bytes, and reports whether the budget has never been exceeded.
-func (r *room) take(size int) bool {
+func (r *memoryBudget) take(size int) bool {
 	r.used += int64(size)
-	return r.has(0)
+	return r.enforce(0)
 }
 
 // takeFrame charges what a frame needs in addition to its bytes.
-func (r *room) takeFrame(text []byte) bool {
+func (r *memoryBudget) takeFrame(text []byte) bool {
 	r.frames += int64(len(text))
 	if !utf8.Valid(text) { // each wrong byte becomes three
 		r.take(2 * perByte * len(text))
@@ -71,12 +71,12 @@ func (r *room) takeFrame(text []byte) bool {
 	return r.take(perEvent + perItem*bytes.Count(text, []byte(",")))
 }
 
-func (r *room) has(size int64) bool {
+func (r *memoryBudget) enforce(size int64) bool {
 	r.full = r.full || r.used+size > r.size()
 	return !r.full
 }
 
-func (r *room) refusal() error {
+func (r *memoryBudget) refusal() error {
 	advice := "export a shorter time with --since and --until"
 	if r.size() < r.most && perFileByte*r.file < r.used && r.used < perFrameByte*r.frames {
 		advice = "unpack it first"
@@ -85,9 +85,9 @@ func (r *room) refusal() error {
 		ErrTooLarge, r.size()>>20, advice, 4*(r.size()>>20))
 }
 
-// holdsFiles charges the file texts that result from the edits among the events, and reports whether the budget
+// takeFiles charges the file texts that result from the edits among the events, and reports whether the budget
 // suffices to keep those of all sources and parse those of one. An edit of a few bytes can double a text.
-func (r *room) holdsFiles(events []history.Event) bool {
+func (r *memoryBudget) takeFiles(events []history.Event) bool {
 	var by history.Source
 	var files history.Files
 	var size, items, largest int
@@ -108,7 +108,7 @@ func (r *room) holdsFiles(events []history.Event) bool {
 		count(e.File.Name, 1)
 		r.take(perByte * max(size-largest, 0))
 		largest = max(largest, size)
-		if !r.has(4 * perItem * int64(items)) {
+		if !r.enforce(4 * perItem * int64(items)) {
 			return false
 		}
 	}
@@ -118,12 +118,12 @@ func (r *room) holdsFiles(events []history.Event) bool {
 // metered charges the budget for everything that is read, and fails when it is exhausted.
 type metered struct {
 	io.Reader
-	room *room
+	budget *memoryBudget
 }
 
 func (m *metered) Read(p []byte) (int, error) {
 	n, err := m.Reader.Read(p)
-	if !m.room.take(perByte * n) {
+	if !m.budget.take(perByte * n) {
 		return 0, ErrTooLarge
 	}
 	return n, err

@@ -104,7 +104,7 @@ func TestAGuestMayFinishDying(t *testing.T) {
 				end := s.begin(t, m)
 				began := time.Now()
 				time.AfterFunc(7*time.Second-time.Millisecond, end)
-				runs, err := m.agent.settle(s.sid, 0)
+				runs, err := m.agent.awaitCleanup(s.sid, 0)
 				require.NoError(t, err)
 				require.False(t, runs)
 				require.Equal(t, 7*time.Second, time.Since(began), "it goes on at once")
@@ -121,7 +121,7 @@ func TestASignThatStaysIsGivenUp(t *testing.T) {
 				m := resting(t)
 				s.begin(t, m)
 				began := time.Now()
-				runs, err := m.agent.settle(s.sid, 0)
+				runs, err := m.agent.awaitCleanup(s.sid, 0)
 				require.NoError(t, err)
 				require.False(t, runs)
 				require.Equal(t, s.given, time.Since(began))
@@ -139,7 +139,7 @@ func TestASignOfAnotherGuestIsNone(t *testing.T) {
 			s.begin(t, m)
 			m.files.Set("nodes/node1/qemu-server/1001.conf", "")
 			m.files.Set("nodes/node1/lxc/2001.conf", "")
-			e, err := m.agent.ending(s.sid + "1")
+			e, err := m.agent.findCleanup(s.sid + "1")
 			require.NoError(t, err)
 			require.Empty(t, e)
 		})
@@ -152,16 +152,16 @@ func TestTheFirstSignMayBeLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := resting(t)
 		began := time.Now()
-		time.AfterFunc(firstSign-lookPause, func() {
+		time.AfterFunc(firstSign-pollInterval, func() {
 			release := hold(t, m.paths.Lock, "qemu-server", "lock-100.conf")
 			time.AfterFunc(3*time.Second-time.Millisecond, release)
 		})
-		_, err := m.agent.settle("vm:100", firstSign)
+		_, err := m.agent.awaitCleanup("vm:100", firstSign)
 		require.NoError(t, err)
-		require.Equal(t, 3*time.Second+firstSign-lookPause, time.Since(began))
+		require.Equal(t, 3*time.Second+firstSign-pollInterval, time.Since(began))
 
 		began = time.Now()
-		_, err = m.agent.settle("vm:100", firstSign)
+		_, err = m.agent.awaitCleanup("vm:100", firstSign)
 		require.NoError(t, err)
 		require.Equal(t, firstSign, time.Since(began), "there may be none")
 	})
@@ -235,12 +235,12 @@ func TestTheFlagOfAVMThatExistsIsNoSign(t *testing.T) {
 	m.process(t, 77, "S", "kvm", "-pidfile", "/var/run/qemu-server/100.pid")
 	put(t, "77\n", m.paths.Run, "qemu-server", "100.pid")
 	put(t, "1", m.paths.Run, "qemu-server", "100.cleanup")
-	e, err := m.agent.ending("vm:100")
+	e, err := m.agent.findCleanup("vm:100")
 	require.NoError(t, err)
 	require.Empty(t, e)
 
 	require.NoError(t, os.RemoveAll(filepath.Join(m.paths.Proc, "77")))
-	e, err = m.agent.ending("vm:100")
+	e, err = m.agent.findCleanup("vm:100")
 	require.NoError(t, err)
 	require.Equal(t, "its clean-up", e.what)
 }
@@ -253,7 +253,7 @@ func TestAStaleFileIsWaitedForOnce(t *testing.T) {
 			m.agent.cfg.LockDir = t.TempDir()
 			waits := func() time.Duration {
 				began := time.Now()
-				_, err := New(m.agent.cfg).settle(sid, 0)
+				_, err := New(m.agent.cfg).awaitCleanup(sid, 0)
 				require.NoError(t, err)
 				return time.Since(began)
 			}

@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// beginLook is the time between checks whether a new child has written its process ID.
+	// startPollInterval is the time between checks whether a new child has written its process ID.
 	// That takes it milliseconds.
-	beginLook = 20 * time.Millisecond
+	startPollInterval = 20 * time.Millisecond
 	// maxCrash is how much of the standard error of a crashed child is logged, in bytes.
 	maxCrash = 4096
 )
 
-func (o *order) describe() string {
+func (o *entry) describe() string {
 	return fmt.Sprintf("%s of '%s'", o.record.Order.State, o.record.Order.SID)
 }
 
-// adopt takes over the records in the folder.
+// adopt takes over the records in the directory.
 func (p *Pool) adopt() error {
 	found, err := numbers(p.cfg.Dir)
 	if err != nil {
@@ -39,12 +39,12 @@ func (p *Pool) adopt() error {
 		r, err := readRecord(recordFile(p.cfg.Dir, number))
 		if err != nil {
 			p.log("", "removing what is no order of a worker: %v", err)
-			if err := forget(p.cfg.Dir, number); err != nil {
+			if err := removeRecord(p.cfg.Dir, number); err != nil {
 				p.log("", "%v", err) // the file does no harm
 			}
 			continue
 		}
-		p.adoptOne(&order{number: number, record: r})
+		p.adoptOne(&entry{number: number, record: r})
 	}
 	for _, o := range p.sorted() {
 		if err := p.takeOver(o); err != nil {
@@ -55,36 +55,36 @@ func (p *Pool) adopt() error {
 	return nil
 }
 
-// adoptOne keeps an order if it is the newest of its guest. Older ones have ended or are
+// adoptOne keeps a command if it is the newest of its guest. Older ones have ended or are
 // obsolete.
-func (p *Pool) adoptOne(o *order) {
-	other := p.orders[o.record.Order.SID]
+func (p *Pool) adoptOne(o *entry) {
+	other := p.entries[o.record.Order.SID]
 	switch {
 	case other == nil:
-		p.orders[o.record.Order.SID] = o
+		p.entries[o.record.Order.SID] = o
 	case other.number < o.number:
 		p.drop(other)
-		p.orders[o.record.Order.SID] = o
+		p.entries[o.record.Order.SID] = o
 	default:
 		p.drop(o)
 	}
 }
 
-// drop forgets an order whose result is not needed. If its record cannot be removed, it
+// drop forgets a command whose result is not needed. If its record cannot be removed, it
 // does no harm.
-func (p *Pool) drop(o *order) {
-	if err := forget(p.cfg.Dir, o.number); err != nil {
+func (p *Pool) drop(o *entry) {
+	if err := removeRecord(p.cfg.Dir, o.number); err != nil {
 		p.log(o.record.Order.SID, "%v", err)
 	}
-	if p.orders[o.record.Order.SID] == o {
-		delete(p.orders, o.record.Order.SID)
+	if p.entries[o.record.Order.SID] == o {
+		delete(p.entries, o.record.Order.SID)
 	}
 }
 
-// takeOver finds out whether the child of an adopted order still runs, and how it has
+// takeOver finds out whether the child of an adopted command still runs, and how it has
 // ended.
-func (p *Pool) takeOver(o *order) error {
-	running, err := acted(p.cfg.Dir, o.record.Order.SID)
+func (p *Pool) takeOver(o *entry) error {
+	running, err := isLocked(p.cfg.Dir, o.record.Order.SID)
 	if err != nil {
 		return err
 	}
@@ -108,11 +108,11 @@ func (p *Pool) takeOver(o *order) error {
 	return nil
 }
 
-// follow waits until the child of an adopted order has ended.
-func (p *Pool) follow(o *order) {
+// follow waits until the child of an adopted command has ended.
+func (p *Pool) follow(o *entry) {
 	for {
 		// Check the lock before the record: a child writes its result before it ends.
-		running, err := acted(p.cfg.Dir, o.record.Order.SID)
+		running, err := isLocked(p.cfg.Dir, o.record.Order.SID)
 		if err == nil && !running {
 			p.finish(o, nil)
 			return
@@ -123,25 +123,25 @@ func (p *Pool) follow(o *order) {
 	}
 }
 
-// await waits until the child of an adopted order has ended, or for beginLook if the child
+// await waits until the child of an adopted command has ended, or for startPollInterval if the child
 // is not known yet. It returns false when the pool is closed.
-func (p *Pool) await(o *order) bool {
+func (p *Pool) await(o *entry) bool {
 	r, err := readRecord(recordFile(p.cfg.Dir, o.number))
 	if err == nil && r.PID != 0 {
-		if child := hold(r); child != nil && p.know(o, child) {
+		if child := openChild(r); child != nil && p.setChild(o, child) {
 			return child.Wait() == nil
 		}
 	}
 	select {
 	case <-p.closing:
 		return false
-	case <-time.After(beginLook):
+	case <-time.After(startPollInterval):
 		return true
 	}
 }
 
-// hold returns a handle of the child of an order, or nil if it has ended.
-func hold(r record) *process.Handle {
+// openChild returns a handle of the child of a command, or nil if it has ended.
+func openChild(r record) *process.Handle {
 	child, err := process.Open(r.PID)
 	if err != nil {
 		return nil
@@ -154,9 +154,9 @@ func hold(r record) *process.Handle {
 	return child
 }
 
-// know stores the handle of an adopted child, so that Close can interrupt the wait for it. It closes the handle and
+// setChild stores the handle of an adopted child, so that Close can interrupt the wait for it. It closes the handle and
 // returns false if the pool is closed or already has one.
-func (p *Pool) know(o *order, child *process.Handle) bool {
+func (p *Pool) setChild(o *entry, child *process.Handle) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || o.child != nil {
@@ -167,9 +167,9 @@ func (p *Pool) know(o *order, child *process.Handle) bool {
 	return true
 }
 
-// finish records that the child of an order has ended. waited is the error of
+// finish records that the child of a command has ended. waited is the error of
 // [exec.Cmd.Wait], or nil for the child of an earlier daemon.
-func (p *Pool) finish(o *order, waited error) {
+func (p *Pool) finish(o *entry, waited error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r, err := readRecord(recordFile(p.cfg.Dir, o.number)); err == nil {
@@ -192,7 +192,7 @@ func (p *Pool) finish(o *order, waited error) {
 }
 
 // outcome returns the result that the child has written. If there is none, it logs and returns how the child died.
-func (p *Pool) outcome(o *order, waited error) action.Outcome {
+func (p *Pool) outcome(o *entry, waited error) action.Outcome {
 	if r := o.record.Result; r != nil {
 		return r.outcome()
 	}
@@ -212,7 +212,7 @@ func (p *Pool) outcome(o *order, waited error) action.Outcome {
 }
 
 // logCrash logs the end of the standard error of a child.
-func (p *Pool) logCrash(o *order) {
+func (p *Pool) logCrash(o *entry) {
 	name := sibling(recordFile(p.cfg.Dir, o.number), crashExt)
 	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() {
 		return // there is none

@@ -33,29 +33,29 @@ const (
 	// appear. Proxmox VE 9.2 shows one at once. Older releases show none until qmeventd has
 	// started the program.
 	firstSign = 250 * time.Millisecond
-	// justNow is how long a wait that has timed out is not repeated. A single command inspects its guest several
+	// giveUpMemory is how long a wait that has timed out is not repeated. A single command inspects its guest several
 	// times.
-	justNow = 5 * time.Second
+	giveUpMemory = 5 * time.Second
 	// systemdWait is the timeout for systemd.
 	systemdWait = 10 * time.Second
 )
 
-// ending describes the clean-up or reboot that is in progress for a guest that has exited.
-type ending struct {
+// cleanup describes the clean-up or reboot that is in progress for a guest that has exited.
+type cleanup struct {
 	what    string // "" for nothing
 	working bool   // a process is known to work on it
 	files   string // the names and times of the flag files, if they are the only indication
 }
 
-// settle waits a limited time for the clean-up or reboot of a guest, and reports whether the guest runs afterwards.
+// awaitCleanup waits a limited time for the clean-up or reboot of a guest, and reports whether the guest runs afterwards.
 // first is how long to wait for a clean-up to show up.
-func (a *Agent) settle(sid ha.SID, first time.Duration) (runs bool, err error) {
-	for began := time.Now(); ; time.Sleep(lookPause) {
+func (a *Agent) awaitCleanup(sid ha.SID, first time.Duration) (runs bool, err error) {
+	for began := time.Now(); ; time.Sleep(pollInterval) {
 		if runs, err = a.Running(sid); runs || err != nil {
 			return runs, err
 		}
-		waited := time.Since(began).Truncate(lookPause)
-		e, err := a.ending(sid)
+		waited := time.Since(began).Truncate(pollInterval)
+		e, err := a.findCleanup(sid)
 		switch {
 		case err != nil:
 			return false, err
@@ -81,7 +81,7 @@ func (a *Agent) staleList(sid ha.SID) string {
 }
 
 // giveUp records that the wait for a clean-up has timed out.
-func (a *Agent) giveUp(sid ha.SID, e ending) {
+func (a *Agent) giveUp(sid ha.SID, e cleanup) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if e.working {
@@ -94,11 +94,11 @@ func (a *Agent) giveUp(sid ha.SID, e ending) {
 
 // wasGivenUp reports whether the same wait has timed out before: for the same flag files, or very recently for a
 // process.
-func (a *Agent) wasGivenUp(sid ha.SID, e ending) bool {
+func (a *Agent) wasGivenUp(sid ha.SID, e cleanup) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if e.working {
-		return time.Since(a.givenUp[sid]) < justNow
+		return time.Since(a.givenUp[sid]) < giveUpMemory
 	}
 	if a.cfg.LockDir == "" {
 		return false
@@ -107,31 +107,31 @@ func (a *Agent) wasGivenUp(sid ha.SID, e ending) bool {
 	return err == nil && string(stale) == e.files
 }
 
-// ending looks for signs of a clean-up or reboot of a guest that does not run.
-func (a *Agent) ending(sid ha.SID) (ending, error) {
+// findCleanup looks for signs of a clean-up or reboot of a guest that does not run.
+func (a *Agent) findCleanup(sid ha.SID) (cleanup, error) {
 	if sid.Type() == "ct" {
-		return a.containerEnding(sid)
+		return a.findContainerCleanup(sid)
 	}
 	cleaning, err := a.cfg.Paths.cleansUp(sid)
 	if err != nil || cleaning {
-		return ending{what: "its clean-up", working: true}, err
+		return cleanup{what: "its clean-up", working: true}, err
 	}
 	held, err := locked(a.cfg.Paths.configLock(sid))
 	if err != nil || held {
-		return ending{what: "a task that has its configuration locked", working: true}, err
+		return cleanup{what: "a task that has its configuration locked", working: true}, err
 	}
 	// The flag for the clean-up is made when QEMU starts, also if that is only for a backup.
 	if pid, err := a.cfg.Paths.vmProcess(sid); err != nil || pid != 0 {
-		return ending{}, err
+		return cleanup{}, err
 	}
-	var e ending
+	var e cleanup
 	err = errors.Join(e.add(a.cfg.Paths.vmFile(sid, "cleanup"), "its clean-up"), e.add(a.cfg.Paths.vmFile(sid, "reboot"), "its reboot"))
 	return e, err
 }
 
-// containerEnding looks for a clean-up or reboot of a container. During a reboot, either its unit is busy or a task
+// findContainerCleanup looks for a clean-up or reboot of a container. During a reboot, either its unit is busy or a task
 // has locked the configuration.
-func (a *Agent) containerEnding(sid ha.SID) (ending, error) {
+func (a *Agent) findContainerCleanup(sid ha.SID) (cleanup, error) {
 	if a.cfg.Units != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), systemdWait)
 		defer cancel()
@@ -140,14 +140,14 @@ func (a *Agent) containerEnding(sid ha.SID) (ending, error) {
 			a.log(ha.LevelWarning, sid, "is service %s just being restarted? %v", sid, err)
 		}
 		if busy {
-			return ending{what: "its systemd unit", working: true}, nil
+			return cleanup{what: "its systemd unit", working: true}, nil
 		}
 	}
 	held, err := locked(a.cfg.Paths.configLock(sid))
 	if err != nil || held {
-		return ending{what: "a task that has its configuration locked", working: true}, err
+		return cleanup{what: "a task that has its configuration locked", working: true}, err
 	}
-	var e ending
+	var e cleanup
 	err = e.add(filepath.Join(a.cfg.Paths.Containers, sid.Name(), "reboot"), "its reboot")
 	return e, err
 }
@@ -158,7 +158,7 @@ func containerUnits(sid ha.SID) []string {
 }
 
 // add records a flag file, if it exists, as an indication of what.
-func (e *ending) add(file, what string) error {
+func (e *cleanup) add(file, what string) error {
 	info, err := os.Stat(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

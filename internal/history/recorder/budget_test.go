@@ -85,7 +85,7 @@ func (p *pieces) Read(into []byte) (int, error) {
 // most returns the largest count of pieces that is taken, to an eighth.
 func most(t testing.TB, piece func(int) string, memory int64) int {
 	refused := func(count int) bool {
-		_, err := decodeIn(room{least: memory, most: memory}, exportOf(piece, count), Filter{})
+		_, err := decodeIn(memoryBudget{least: memory, most: memory}, exportOf(piece, count), Filter{})
 		require.True(t, err == nil || errors.Is(err, ErrTooLarge), err)
 		return err != nil
 	}
@@ -107,7 +107,7 @@ func TestAnExportTakesNoMoreMemoryThanItMay(t *testing.T) {
 	for name, piece := range bulky {
 		count := most(t, piece, memory)
 		before := heap()
-		events, _ := decodeIn(room{least: memory, most: memory}, exportOf(piece, count), Filter{})
+		events, _ := decodeIn(memoryBudget{least: memory, most: memory}, exportOf(piece, count), Filter{})
 		files := map[history.Source]history.Files{}
 		for _, e := range events {
 			if e.File != nil {
@@ -124,12 +124,12 @@ func TestAnExportTakesNoMoreMemoryThanItMay(t *testing.T) {
 }
 
 func TestAnEndlessExportIsRefusedWithAdvice(t *testing.T) {
-	_, err := decodeIn(room{least: 8 << 20, most: math.MaxInt64}, exportOf(bulky["one line"], 1<<40), Filter{})
+	_, err := decodeIn(memoryBudget{least: 8 << 20, most: math.MaxInt64}, exportOf(bulky["one line"], 1<<40), Filter{})
 	require.EqualError(t, err, "the export is too large for 8 MiB of memory: export a shorter time with --since and --until, "+
 		"or allow more with GOMEMLIMIT=32MiB in the environment")
 
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(3 << 30))
-	require.EqualValues(t, 3<<30, roomOfProcess().least)
+	require.EqualValues(t, 3<<30, processBudget().least)
 }
 
 func packed(t testing.TB, export io.Reader) *bytes.Buffer {
@@ -143,7 +143,7 @@ func packed(t testing.TB, export io.Reader) *bytes.Buffer {
 // 0.17.0 exports up to 1 GiB of its node and 256 MiB of each other. So these have to open by their size alone:
 // the room that every export has is made small here.
 func TestAReleasedExportOpensAtAnySize(t *testing.T) {
-	memory := room{least: leastRoom >> 8, most: math.MaxInt64}
+	memory := memoryBudget{least: minBudget >> 8, most: math.MaxInt64}
 	night, err := os.Open("../../../testbed/e2e/testdata/failover.history")
 	require.NoError(t, err)
 	defer night.Close()
@@ -156,7 +156,7 @@ func TestAReleasedExportOpensAtAnySize(t *testing.T) {
 		}
 		var export bytes.Buffer
 		require.NoError(t, Export(&export, events))
-		_, err := decodeIn(room{most: memory.least, least: memory.least}, bytes.NewReader(export.Bytes()), Filter{})
+		_, err := decodeIn(memoryBudget{most: memory.least, least: memory.least}, bytes.NewReader(export.Bytes()), Filter{})
 		require.ErrorIs(t, err, ErrTooLarge, "%s under a cap", name)
 		for _, file := range []io.Reader{packed(t, bytes.NewReader(export.Bytes())), &export} {
 			read, err := decodeIn(memory, file, Filter{})
@@ -169,7 +169,7 @@ func TestAReleasedExportOpensAtAnySize(t *testing.T) {
 func TestAnExportThatSwellsGetsNoMoreRoom(t *testing.T) {
 	const least = 4 << 20
 	for name, piece := range bulky {
-		_, err := decodeIn(room{least: least, most: math.MaxInt64}, packed(t, exportOf(piece, 4*most(t, piece, least))), Filter{})
+		_, err := decodeIn(memoryBudget{least: least, most: math.MaxInt64}, packed(t, exportOf(piece, 4*most(t, piece, least))), Filter{})
 		require.ErrorIs(t, err, ErrTooLarge, name)
 	}
 }

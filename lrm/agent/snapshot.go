@@ -8,27 +8,27 @@ import (
 	"pveha/internal/ha"
 )
 
-// Census reports which guests run and which have a task. It reads the list of containers only once, so it suits
+// Snapshot reports which guests run and which have a task. It reads the list of containers only once, so it suits
 // many queries within a short time. It is safe for concurrent use.
-type Census struct {
+type Snapshot struct {
 	paths      Paths
 	containers func() (map[string]string, error)
 }
 
-// NewCensus returns a snapshot that has read nothing yet.
-func NewCensus(p Paths) *Census {
+// NewSnapshot returns a snapshot that has read nothing yet.
+func NewSnapshot(p Paths) *Snapshot {
 	p = p.withDefaults()
-	return &Census{paths: p, containers: sync.OnceValues(p.containers)}
+	return &Snapshot{paths: p, containers: sync.OnceValues(p.containers)}
 }
 
-// Paths returns the folders, with their defaults.
-func (c *Census) Paths() Paths { return c.paths }
+// Paths returns the directories, with their defaults.
+func (c *Snapshot) Paths() Paths { return c.paths }
 
 // Socket returns the socket of a VM for its monitor ("qmp") or its agent ("qga").
-func (c *Census) Socket(sid ha.SID, kind string) string { return c.paths.vmFile(sid, kind) }
+func (c *Snapshot) Socket(sid ha.SID, kind string) string { return c.paths.vmFile(sid, kind) }
 
 // Life returns an identifier of the guest's current run, or "" if it does not run. For a VM it is the PID.
-func (c *Census) Life(sid ha.SID) (string, error) {
+func (c *Snapshot) Life(sid ha.SID) (string, error) {
 	if sid.Type() == "ct" {
 		running, err := c.containers()
 		return running[sid.Name()], err
@@ -45,7 +45,7 @@ func (c *Census) Life(sid ha.SID) (string, error) {
 //
 // It probes the two flocks instead of reading /proc/locks, which any container can make very long. A task that
 // wants a lock at that moment simply waits (pve-common, lock_file_full).
-func (c *Census) Task(sid ha.SID) (string, error) {
+func (c *Snapshot) Task(sid ha.SID) (string, error) {
 	for _, f := range []struct{ name, task string }{
 		{c.paths.migrationLock(sid), "it is replicated or migrated"},
 		{c.paths.configLock(sid), "a task works on it"},
@@ -64,9 +64,9 @@ func (p Paths) migrationLock(sid ha.SID) string {
 	return filepath.Join(p.Lock, "pve-manager", "pve-migrate-"+sid.Name())
 }
 
-// Life returns what [Census.Life] and [Census.Task] say now.
+// Life returns what [Snapshot.Life] and [Snapshot.Task] say now.
 func (a *Agent) Life(sid ha.SID) (life, task string, err error) {
-	c := NewCensus(a.cfg.Paths)
+	c := NewSnapshot(a.cfg.Paths)
 	if life, err = c.Life(sid); err == nil {
 		task, err = c.Task(sid)
 	}
