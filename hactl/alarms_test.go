@@ -236,7 +236,7 @@ func TestConfirmAnswersTheQuestionsAfterTheYes(t *testing.T) {
 
 func TestConfirmWithoutAMasterIsForAwaitedNodesOnly(t *testing.T) {
 	m := aloneLab(func(c watched) { c.NodeNames, c.Offline = append(c.NodeNames, "node3"), []string{"node2", "node3"} })
-	require.Equal(t, "cannot confirm now: no CRM is at work, and "+waitText+"\n", m.call("fence", "confirm", "node3", "--yes").stderr)
+	require.Equal(t, "cannot confirm now: no CRM is active, and "+waitText+"\n", m.call("fence", "confirm", "node3", "--yes").stderr)
 	require.NotContains(t, m.Files, pmxcfsio.ConfirmedFile("node3"))
 }
 

@@ -293,7 +293,7 @@ func TestExplainKnowsWhatIsNotManaged(t *testing.T) {
 func TestExplainSaysWhatWaitsAndSinceWhen(t *testing.T) {
 	s := newSite(t)
 	entry := s.service("vm:100", "node3", "lock: backup")
-	s.says(0, "explain vm:100", "the history on this node does not tell since when")
+	s.says(0, "explain vm:100", "the history on this node does not show since when")
 
 	record := func(minutes int, e history.Event) {
 		then := func() time.Time { return s.now.Add(-time.Duration(minutes) * time.Minute) }
@@ -313,7 +313,7 @@ func TestExplainSaysWhatWaitsAndSinceWhen(t *testing.T) {
 
 	entry.State, entry.Running = ha.RequestStop, false
 	s.files["ha/crm_commands"] = "migrate vm:100 node2\nmigrate vm:1000 node2\n"
-	s.says(0, "explain vm:100", "the history on this node does not tell since when", "its guest is locked (backup)", "Notes - the command 'migrate vm:100 node2' is queued")
+	s.says(0, "explain vm:100", "the history on this node does not show since when", "its guest is locked (backup)", "Notes - the command 'migrate vm:100 node2' is queued")
 	require.NotContains(t, s.call(0, "explain vm:100"), "vm:1000")
 
 	entry.State, entry.Guarded, s.status.Proofs.Waiting, s.offline = ha.Started, false, []ha.SID{"vm:100"}, "node3"

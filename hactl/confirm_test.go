@@ -95,7 +95,7 @@ func TestConfirmIsRefused(t *testing.T) {
 		"is a member of the cluster": {waitingLab(nil), "node3"},
 		"no such cluster node":       {waitingLab(nil), "node9"},
 		"there is no quorum":         {noQuorum, "node2"},
-		"no CRM is at work":          {waitingLab(func(s *ha.ManagerStatus) { s.Timestamp -= 100 }), "node2"},
+		"no CRM is active":           {waitingLab(func(s *ha.ManagerStatus) { s.Timestamp -= 100 }), "node2"},
 		"has no effect":              {waitingLab(func(s *ha.ManagerStatus) { s.Proofs = nil }), "node2"},
 	} {
 		a := c.m.call("fence", "confirm", c.node, "--yes")

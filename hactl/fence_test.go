@@ -118,7 +118,7 @@ func TestTwoQuorumsAreNamedEverywhere(t *testing.T) {
 		m.Files["ha/resources.cfg"] = "vm: 100\n"
 		m.Files["corosync.conf"] = "nodelist {\n node {\n name: node1\n }\n node {\n name: node2\n }\n}\nquorum {\n " + setting + "\n}\n"
 		require.Contains(t, m.call("lint").stdout, "/etc/pve/corosync.conf:10: with '"+setting+"'")
-		require.Contains(t, m.call("status").stdout, "fence only by a device or a person (with '"+setting+"'")
+		require.Contains(t, m.call("status").stdout, "fence only by a device or the administrator (with '"+setting+"'")
 		require.Regexp(t, `node3 .* hand .* by hand`, m.call("fence", "status").stdout)
 
 		m.Files["ha/manager_status"] = strings.Replace(m.Files["ha/manager_status"], `"proofs":{},`, "", 1)

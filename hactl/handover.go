@@ -21,7 +21,7 @@ type PerlCommand interface {
 	Exec(args []string) error
 }
 
-// HandOver gives a call that ours does not know to the Perl command of a newer release, and then
+// HandOver gives a call that pve-ha-go does not know to the Perl command of a newer release, and then
 // does not return. It comes before [Run], and prints and changes nothing. For a known call it asks
 // nothing of original.
 //
@@ -46,8 +46,8 @@ func HandOver(original PerlCommand, args []string) (note string) {
 	return ""
 }
 
-// unknownCall reports whether a call may be one of a newer release. ours is a part of it that only
-// our command has, or "".
+// unknownCall reports whether a call may be one of a newer release. extension is a part of it that only
+// pve-ha-go has, or "".
 func unknownCall(args []string) (unknown bool, ours string) {
 	if len(args) > 0 && (args[0] == "bashcomplete" || args[0] == "verifyapi") {
 		return false, ""
@@ -66,7 +66,7 @@ func unknownCall(args []string) (unknown bool, ours string) {
 }
 
 // unknownValue reports whether a call that fits the table names a type of resource or a property
-// that ours does not have, or an option that it does not have for this type.
+// that pve-ha-go does not have, or an option that it does not have for this type.
 func unknownValue(c *cmdline.Command, p cmdline.Params) bool {
 	for _, sid := range append(cfgparse.SplitList(p.Get("resources")), p.Get("sid")) {
 		if typ, _, typed := strings.Cut(sid, ":"); typed && (!slices.Contains(cli.ResourceTypes, typ) || len(commands.UnfitOptions(ha.SID(sid), p)) > 0) {

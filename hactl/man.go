@@ -19,7 +19,7 @@ var examples = []example{
 	{"Keep two {guests} on different nodes:", "ha-manager rules add resource-affinity apart --resources {vm:100},{vm:101} --affinity negative"},
 	{"See what a rule would do, before you add it:", "ha-manager rules add node-affinity pin --resources {vm:100} --nodes node2 --dry-run"},
 	{"Start two applications {only when the guest agent of their database answers|after their database}:", "ha-manager policy add order shop --resources {vm:101},{vm:102} --after {vm:100}{ --ready agent|}"},
-	{"Restart {VMs} with a registered tag when they are dead inside, and retry failed starts of all resources:", "ha-manager policy add health alive --tag prod\nha-manager policy add retry again --all\nha-manager policy list"},
+	{"Restart {VMs} with a registered tag when they stop responding, and retry failed starts of all resources:", "ha-manager policy add health alive --tag prod\nha-manager policy add retry again --all\nha-manager policy list"},
 	{"Find out whether the cluster survives the loss of any one node:", "ha-manager simulate --each"},
 	{"Migrate a running {VM}, and wait until it has moved:", "ha-manager migrate {vm:100} node2 --wait"},
 	{"Check whether the other nodes can take the load of node2, and then empty it:", "ha-manager simulate --maintenance node2\nha-manager crm-command node-maintenance enable node2 --wait"},
@@ -61,21 +61,21 @@ ha\-manager \- {Proxmox VE |}HA manager command line
 .B ha\-manager \-\-version
 .SH DESCRIPTION
 .B ha\-manager
-shows and changes the resources that the HA stack looks after, the rules that say where they run, and sends commands
+shows and changes the resources that the HA stack manages and the rules for their placement, and sends commands
 to the cluster resource manager.
 It has to be run by root.
 .PP
 Commands and options can be shortened as long as they stay unique; those marked as new have to be written out.
-Options may stand anywhere, with one or two dashes, and with their value behind a space or an equals sign.
+Options may appear anywhere, with one or two dashes, and with their value after a space or an equals sign.
 A boolean option without a value is on; its values are 1, on, yes, true and 0, off, no, false.
-An argument that begins with a dash goes behind
+An argument that begins with a dash must follow
 .BR \-\- .
 .PP
 Every command answers \-\-help.
 Every command that prints, except help, takes \-\-json and \-\-output\-format; a list is then never null.
 The terms that the manual of Proxmox VE does not have are explained in docs/reference/glossary.md of the source of pve\-ha\-go.
 .PP
-If the installed pve\-ha\-manager is newer than the release that this command equals, a call that it does not know is handed to
+If the installed pve\-ha\-manager is newer than the release that this command is compatible with, a call that it does not know is handed to
 .BR /usr/sbin/ha\-manager.pve\-perl ,
 unless it has a command or an option that is marked as new.
 `))
@@ -92,15 +92,15 @@ const manEnd = `.SH "EXIT STATUS"
 Success.
 .TP
 .B 1
-New commands only: there is something to look at, such as a problem that
+New commands only: something needs attention, such as a problem that
 .B lint
-found, or a wait that was given up.
+found, or a wait that timed out.
 .TP
 .B 255
 Failure; the reason is on standard error.
 .PP
 .B status \-\-check
-has those of a Nagios plugin instead: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
+uses the exit statuses of a Nagios plugin instead: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
 .SH FILES
 .TP
 .I {/etc/pve/}ha/resources.cfg
@@ -113,37 +113,37 @@ Rules.
 Policies.
 .TP
 .I {/etc/pve/}ha/groups.cfg
-Groups, of clusters that have not become users of rules yet.
+Groups, of clusters that have not been migrated to rules yet.
 .TP
 .I {/etc/pve/}ha/fence.cfg
 Fence devices.
 .TP
 .I {/etc/pve/}ha/fence\-options.cfg
-When and how they are used.
+When and how fence devices are used.
 With
 .B start\-alone: 1
 a node that boots alone waits only 120 seconds for nodes that may have newer files;
 .B doctor \-\-all
-tells the price.
+explains the risk.
 .TP
 .I {/etc/pve/}ha/manager_status
 The status of the manager.
 .TP
 .I {/etc/pve/}ha/crm_commands
-Commands that the manager has not taken yet.
+Commands that the manager has not read yet.
 .TP
 .I {/etc/pve/}ha/go\-confirmed\-NODE
-What
+The confirmation that
 .B fence confirm
-tells the nodes that wait for NODE.
+writes for the nodes that wait for NODE.
 .TP
 .I /var/lib/pve\-ha/history
 The record of this node, which
 .B history
-tells.
+shows.
 .TP
 .I /etc/default/pve\-ha\-manager
-Its size:
+The size limit of the history:
 .B HISTORY_MAX_SIZE=64M
 by default, from 1M to 1G; 0 switches it off.
 .SH "SEE ALSO"

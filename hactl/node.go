@@ -35,7 +35,7 @@ type NodeConfig struct {
 	Root bool   // run by root
 	// Clock is the clock of the machine if nil.
 	Clock cli.Clock
-	// HistoryDir is the folder of the record, and Settings the file with its size. "": there is none.
+	// HistoryDir is the directory of the record, and Settings the file with its size. "": there is none.
 	HistoryDir, Settings string
 	// Fetch asks other nodes for their record. Nil: only ssh does.
 	Fetch historyquery.Fetch
@@ -67,7 +67,7 @@ func (l *localNode) Node() string { return l.cfg.Node }
 func (l *localNode) IsRoot() bool { return l.cfg.Root }
 
 func (l *localNode) WatchdogSettings() (wdconfig.Settings, error) {
-	return wdconfig.Read(func(string) string { return "" }, wdconfig.File) // our environment is not that of the unit
+	return wdconfig.Read(func(string) string { return "" }, wdconfig.File) // this process does not have the environment of the unit
 }
 
 func (l *localNode) Access(ctx context.Context) error {

@@ -9,11 +9,11 @@ import (
 	"pveha/internal/release"
 )
 
-// DivertedPerlProgram is where the program is while ours has its name.
+// DivertedPerlProgram is where the program is while pve-ha-go has its name.
 const DivertedPerlProgram = "/usr/sbin/ha-manager.pve-perl"
 
-// handedOver is set in the environment of the program. If its path leads back to ours, by a link,
-// a copy or a script, ours finds this variable and answers the call itself.
+// handedOver is set in the environment of the program. If its path leads back to pve-ha-go, by a link,
+// a copy or a script, pve-ha-go finds this variable and answers the call itself.
 const handedOver = "PVEHA_HANDED_OVER"
 
 // PerlProgram is the Perl command at a path.
@@ -21,8 +21,8 @@ type PerlProgram struct{ Path string }
 
 func (p PerlProgram) String() string { return p.Path }
 
-// Newer returns the version of the installed pve-ha-manager if it is newer than [release.Equal] and
-// the program is there to take a call. Otherwise, and if dpkg cannot tell, it returns "".
+// Newer returns the version of the installed pve-ha-manager if it is newer than [release.Equal] and the
+// program is there to take a call. Otherwise, and if dpkg fails, it returns "".
 func (p PerlProgram) Newer() string {
 	_, again := os.LookupEnv(handedOver)
 	if _, err := os.Stat(p.Path); err != nil || again {

@@ -160,10 +160,10 @@ func execute(ctx context.Context, q *cli.Query, edit *cli.Edit, m cmdline.Match)
 	return err
 }
 
-// showHelp is the command "help".
+// showHelp implements "help".
 func showHelp(q *cli.Query, p cmdline.Params) error {
 	if len(p.Extra) == 1 && p.Extra[0] == "new" {
-		fmt.Fprint(q.Stdio.Out, platform.Text("{What the Perl command does not have. It is|These commands are} written out in full, never shortened.\n\n"), program.NewHelp())
+		fmt.Fprint(q.Stdio.Out, platform.Text("{The Perl command lacks these commands. They are|These commands are} never abbreviated.\n\n"), program.NewHelp())
 		return nil
 	}
 	m := program.Match(p.Extra)

@@ -111,7 +111,7 @@ func TestWaitReportsThatNoMasterExecutesCommands(t *testing.T) {
 	m.Files["ha/manager_status"] = managerJSON(testTime.Add(-time.Hour), vm100Started)
 	a := m.call("migrate", "vm:100", "node2", "--wait", "--timeout", "0")
 	require.Equal(t, cli.ExitProblem, a.exit)
-	require.Contains(t, a.stdout, "no CRM is at work: master node1 (old timestamp - dead?, Sat Nov 21 20:29:09 2026)")
+	require.Contains(t, a.stdout, "no CRM is active: master node1 (old timestamp - dead?, Sat Nov 21 20:29:09 2026)")
 	require.Equal(t, "migrate vm:100 node2\n", m.Files["ha/crm_commands"], "the request stays")
 }
 

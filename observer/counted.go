@@ -9,8 +9,9 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// counted reads a file whose changes pmxcfs counts only if its counter had changed at the last call of Versions.
-// Each request through the mount costs as much as a round of the master. It is for one goroutine.
+// counted caches the files for which pmxcfs has a version counter, and reads one again only if the last
+// call of Versions showed a change. Each request through the mount costs as much as a round of the master.
+// It is not safe for concurrent use.
 type counted struct {
 	store.Store
 	versions pmxcfsio.Versions

@@ -33,19 +33,19 @@ type Report struct {
 	Checks    []string `json:"checks"` // those of pve-ha-switch that are not "ok"
 }
 
-// Difference is one with its time.
+// Difference is a differing decision with its time.
 type Difference struct {
 	Time time.Time `json:"time"`
 	history.Difference
 }
 
-// Recovery is one with its time.
+// Recovery is an observed recovery with its time.
 type Recovery struct {
 	Time time.Time `json:"time"`
 	history.Recovery
 }
 
-// NewReport sums up the record of an observer. It leaves out the switch.
+// NewReport summarizes the record of an observer. [Report.SetSwitch] adds the result of the switch check.
 func NewReport(node string, events []history.Event, now time.Time) *Report {
 	r := &Report{Node: node, NotCompared: map[string]int{}, Listed: []Difference{}, Findings: []Difference{}, Recoveries: []Recovery{}, Checks: []string{}}
 	r.Interventions = []Intervention{}
@@ -92,7 +92,7 @@ func (r *Report) add(at time.Time, c *history.Compared) {
 	}
 }
 
-// Text returns the report for people.
+// Text returns the report for display.
 func (r *Report) Text() string {
 	var p cmdline.Page
 	switch {

@@ -11,7 +11,7 @@ import (
 	"pveha/internal/history"
 )
 
-// Intervention is one with its time.
+// Intervention is a recovery that would have needed the administrator, with its time.
 type Intervention struct {
 	Time time.Time `json:"time"`
 	history.Intervention

@@ -17,7 +17,7 @@ var _ compare.Source = source{}
 
 var errNoQuorum = errors.New("this node has no quorum")
 
-// Members reads anew: the master may have seen a node leave a moment ago.
+// Members reads again: the master may have seen a node leave a moment ago.
 func (s source) Members() (map[string]nodestate.Member, error) {
 	all, err := s.Files.Members(s.Context())
 	if err == nil && !all.Quorate() {
@@ -47,7 +47,7 @@ func (s source) StaticNodes() (map[string]usage.NodeStats, error) {
 		nodes[name] = usage.NodeStats{MaxCPU: n.MaxCPU, MaxMem: n.MaxMem}
 	}
 	if err == nil && len(nodes) == 0 {
-		err = errors.New("no node tells its size")
+		err = errors.New("no node reports its size")
 	}
 	return nodes, err
 }

@@ -17,7 +17,7 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-// Dir is the folder of the observer's record. pve-ha-go moves that to [recorder.DefaultDir].
+// Dir is the directory of the observer's record. pve-ha-go moves that to [recorder.DefaultDir].
 const Dir = "/var/lib/pve-ha-observer/history"
 
 // WatchConfig is what the daemon needs.
@@ -31,8 +31,8 @@ type WatchConfig struct {
 	Program string
 }
 
-// Linger is for how long the daemon outlives its package. dpkg removes that before it unpacks pve-ha-go, which
-// ends the daemon when its own LRM records.
+// Linger is how long the daemon keeps running after its package was removed. dpkg removes the package
+// before it unpacks pve-ha-go, which stops the daemon once its own LRM records the history.
 const Linger = 10 * time.Minute
 
 // Watch watches until the context ends.

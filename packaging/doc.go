@@ -1,6 +1,6 @@
-// Package packaging has the Debian packages pve-ha-go and pve-ha-go-simulator. build.sh
-// builds them with nfpm from programs, units, manual pages and maintainer scripts. The work
-// of the scripts is done by package handover.
+// Package packaging has the Debian packages pve-ha-go, pve-ha-go-observer and pve-ha-go-simulator.
+// build.sh builds them with nfpm from programs, units, manual pages and maintainer scripts. The
+// scripts leave the switch between the stacks to package switchover.
 //
 // Most tests have the build tag deb, because they need root, containers and the tools
 // of build.sh: make package-test. They install the package on nodes with real systemd,

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// Page is an answer for people, in 80 columns.
+// Page is an answer for display, in 80 columns.
 type Page struct{ strings.Builder }
 
 // Say adds a paragraph.
@@ -48,10 +48,10 @@ func (p *Page) Columns(rows [][]string) {
 	_ = w.Flush() // a builder does not fail
 }
 
-// MaxListed is how many services a list for people names.
+// MaxListed is how many services a list for display names.
 const MaxListed = 20
 
-// Columns is the width of text for people.
+// Columns is the width of text for display.
 const Columns = 80
 
 // unbroken is a word. A short command in quotes counts as one, so that it can be copied.

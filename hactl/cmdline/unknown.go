@@ -11,8 +11,8 @@ type Reading struct {
 	// Unknown means that the table refuses a word, an option, a value or the number of arguments.
 	// The name of a group alone is not unknown.
 	Unknown bool
-	// New is a word or an option of the call that the Perl command does not have, or "". An option
-	// that needs another one does not count: alone it is not ours.
+	// New is a word or an option of the call that the Perl command does not have, or "". An option that
+	// needs another one does not count: alone it is not an extension.
 	New string
 	// Standalone means that the command or one of the options that are on is standalone.
 	Standalone bool

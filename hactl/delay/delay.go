@@ -15,7 +15,7 @@ import (
 
 // Times, in seconds.
 const (
-	// maxStatusAge is for how long a published wait is believed. "status" then shows its daemon as dead.
+	// maxStatusAge is how long a published wait is believed. "status" then shows its daemon as dead.
 	maxStatusAge = 30
 	// lateAfter is the age from which a status is late: an LRM writes at least every 22 seconds.
 	lateAfter = 25
@@ -34,7 +34,7 @@ type Cluster struct {
 	LRMs    map[string]*ha.LRMStatus
 }
 
-// isOnline goes by the master for a node that is not listed, as when the members could not be read.
+// isOnline relies on the master for a node that is not listed, as when the members could not be read.
 func (c *Cluster) isOnline(node string) bool {
 	if online, listed := c.Online[node]; listed {
 		return online
@@ -43,7 +43,7 @@ func (c *Cluster) isOnline(node string) bool {
 	return state == ha.NodeOnline || state == ha.NodeMaintenance
 }
 
-// isRecent reports whether the time of a status shows that its daemon is at work. One in the future does not.
+// isRecent reports whether the time of a status shows that its daemon is active. One in the future does not.
 func (c *Cluster) isRecent(written ha.Epoch) bool {
 	return c.Now-written <= lateAfter && written-c.Now <= moment
 }
@@ -88,7 +88,7 @@ func (c *Cluster) Of(sid ha.SID, home string) (Delay, bool) {
 	return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), IfDown: s.mayRun()}, wait.Holds()
 }
 
-// isOurs reports whether the files show that a daemon of ours deals with the service, or will do so.
+// isOurs reports whether the files show that a pve-ha-go daemon handles the service, or will do so.
 func (s service) isOurs() bool {
 	if s.Manager.Proofs != nil || s.lrm.Guests != nil {
 		return true
@@ -187,7 +187,7 @@ func (c *Cluster) staleFiles(node string) ha.Wait {
 		wait.Since, wait.Deadline = lrm.NodeWait.Since, lrm.NodeWait.Deadline
 	}
 	if wait.Deadline != 0 && c.Now-wait.Deadline > lateAfter {
-		return ha.Wait{} // an LRM that is at work would have written by now
+		return ha.Wait{} // an LRM that is active would have written by now
 	}
 	return wait
 }
@@ -231,7 +231,7 @@ func (c *Cluster) absentMaster() ha.Wait {
 		}
 	}
 	wait := ha.WaitMaster.UntilEvent()
-	if age := c.Now - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not tell when the lock expires
+	if age := c.Now - m.Timestamp; age >= -moment && age <= takeoverTime { // otherwise the files do not show when the lock expires
 		wait = ha.WaitMaster.Until(m.Timestamp + takeoverTime)
 	}
 	wait.Since = m.Timestamp

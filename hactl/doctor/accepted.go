@@ -11,8 +11,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Risks returns what has to be accepted so that a warning goes: one risk for each of its resources, or
-// else for each of its nodes.
+// Risks returns what has to be accepted to silence a warning: one risk for each of its resources, or else
+// for each of its nodes.
 func (f Finding) Risks() (all []risks.Risk) {
 	for _, sid := range f.SIDs {
 		all = append(all, risks.Risk{Check: f.Check, Subject: string(sid)})
@@ -50,7 +50,8 @@ func (f *Facts) accept(found *Finding) {
 	}
 }
 
-// reason returns why a risk is accepted, or "". That of a guest or node that does not exist never is.
+// reason returns the reason for which a risk was accepted, or "". A risk of a guest or node that does not
+// exist is never accepted.
 func (f *Facts) reason(r risks.Risk) string {
 	if reason := f.accepted.Reason(r); reason != "" && f.Stranger(r.Subject) == "" {
 		return reason
@@ -116,7 +117,8 @@ func Acceptable(name string) (whyNot string) {
 	return ""
 }
 
-// severities has the severity of each check. A check cannot refer to the table in which it stands.
+// severities maps each check to its severity. It exists because a check that referred to [Checks] would
+// cause an initialization cycle.
 var severities = map[string]Severity{}
 
 func init() {
@@ -125,7 +127,8 @@ func init() {
 	}
 }
 
-// Stranger returns why there is no such subject of a risk, or "".
+// Stranger returns a message if the subject of a risk is neither a known resource nor a known node, and
+// otherwise "".
 func (f *Facts) Stranger(subject string) string {
 	if strings.Contains(subject, ":") {
 		return f.unknownResource(ha.SID(subject))

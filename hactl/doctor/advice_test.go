@@ -75,7 +75,7 @@ var deeds = []deed{
 	{"Bring the offline nodes back", does(offline())},
 	{"add a node or a QDevice|needs three nodes", does(addsVotes)},
 	{"fence confirm", does(func(w *world) { w.manager.Proofs.Waiting = nil })},
-	{"end that process", does(func(w *world) { delete(w.lrms["node3"].Guests, "vm:102") })},
+	{"kill that process", does(func(w *world) { delete(w.lrms["node3"].Guests, "vm:102") })},
 	{"node-maintenance disable|Wait until that is over", does(func(w *world) { w.lrms["node2"].Mode = ha.ModeActive })},
 	{"arm-ha", does(func(w *world) { w.manager.Disarm = nil })},
 	{"qm unlock|raise max_workers|The wait ends with the timeout", does(func(w *world) { w.lrms["node2"].Waits = nil })},
@@ -83,7 +83,7 @@ var deeds = []deed{
 	{"corosync-qdevice", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
 	{"pvecm qdevice remove", does(nodes(3, ""))},
 	{"Remove 'start-alone'|remove 'delay'", does(options(""))},
-	{"A QDevice decides", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
+	{"A QDevice breaks", does(func(w *world) { w.qdevice(len(w.online), "ffsplit") })},
 	{"ring1_addr|corosync-cmapctl", does(nodes(3, ""))},
 	{"Lower 'token'", does(token(3000))},
 	{"'ha-manager remove'", does(file(pmxcfsio.ResourcesFile, "vm: 101\n\nvm: 103\n"))},
@@ -97,7 +97,7 @@ var deeds = []deed{
 		w.node = "node2"
 		w.write(replicationState, `{"102":{"local/node3":{"last_sync":1795296500}}}`)
 	})},
-	{"Give the list anew", does(func(w *world) { policies("retry: again\n\tservices vm:101@" + mark)(w) })},
+	{"Set the list again", does(func(w *world) { policies("retry: again\n\tservices vm:101@" + mark)(w) })},
 	{"give the command again", does(file(pmxcfsio.CommandsFile, ""))},
 	{"(?i)upgrade|pve-ha-switch go", does(upgrades)},
 	{"WATCHDOG_MODULE|next boot changes|It applies from the next boot|watchdog status'$", does(reboots)},
@@ -105,7 +105,7 @@ var deeds = []deed{
 	{"systemctl (start|enable|status)|journalctl|pvecm status|chronyc|corosync-cfgtool|Remove the cause|fence status' shows how far|explain vm", does(repairs)},
 	{"need no HA", does(share(50))},
 	{"comments that you do not need", does(resource(""))},
-	{"make room", does(func(w *world) { w.runFree = 1 << 30 })},
+	{"free some space", does(func(w *world) { w.runFree = 1 << 30 })},
 	{"on a node that has it", does(func(w *world) { require.NoError(w.t, os.MkdirAll(w.root+"/run/systemd/system", 0o755)) })},
 	{"Correct|Take one of them out|Set its start order|'ha=static'|Raise one|Set 'fencing|They apply from|fence test|shows how each node", corrects},
 }

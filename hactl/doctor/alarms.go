@@ -6,8 +6,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// The checks of what follows from a copy of the files on each node: a wait for nodes that may have newer
-// ones, and guests that run where they do not belong.
+// These checks cover the consequences of a stale replica of the cluster files: waits for nodes that may
+// have newer files, and guests that run on the wrong node.
 
 func waitingNodes(timed bool) func(*exam) {
 	return func(x *exam) {

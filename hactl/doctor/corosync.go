@@ -53,7 +53,8 @@ func (f *Facts) countable() bool {
 
 func minority(x *exam) {
 	if doubt := x.fencing.SplitBrainRisk(x.without("")); x.countable() && doubt != "" {
-		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so only a person can have their {guests} recovered", doubt)
+		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so their {guests} are"+
+			" recovered only after the administrator has confirmed the fencing", doubt)
 	}
 }
 

@@ -17,7 +17,7 @@ const MaxStatusAge = snapshot.MaxStatusAge
 func offlineNodes(x *exam) {
 	for _, node := range x.Nodes {
 		if !x.online(node) {
-			x.say("%s is offline", node).on(node).do("Bring it back; 'ha-manager history " + node + "' tells what happened")
+			x.say("%s is offline", node).on(node).do("Bring it back; 'ha-manager history " + node + "' shows what happened")
 		}
 	}
 }
@@ -92,8 +92,8 @@ func maintenance(x *exam) {
 	}
 }
 
-// clocks finds those that are ahead. One that is behind looks like a daemon that is silent, but
-// that node finds all others ahead.
+// clocks finds nodes whose clock is ahead. A clock that is behind looks like a silent daemon from here,
+// but doctor on that node reports all others as ahead.
 func clocks(x *exam) {
 	ahead := map[string]int64{}
 	for node, lrm := range x.LRMs {

@@ -26,7 +26,7 @@ type Facts struct {
 
 	QuorumErr error
 	Nodes     []string // sorted, with this one
-	// Unread has what could not be read, in that order. It counts as empty.
+	// Unread lists what could not be read, in the order of the attempts. The checks treat it as empty.
 	Unread   []Unread
 	Policies Policies
 
@@ -76,7 +76,7 @@ type watchdogFacts struct {
 	settings    wdconfig.Settings
 	settingsErr error
 	problems    []wdconfig.Problem
-	armed       drill.Armed // zero unless our multiplexer runs
+	armed       drill.Armed // zero unless the pve-ha-go multiplexer runs
 	drills      []drill.Result
 	drillsErr   error
 }
@@ -119,7 +119,7 @@ func (f *Facts) without(lost string) fence.Members {
 	return members
 }
 
-// nodesWith returns the online nodes whose LRM has a status, and that has a property.
+// nodesWith returns the online nodes whose LRM status satisfies a predicate.
 func (f *Facts) nodesWith(has func(*ha.LRMStatus) bool) (nodes []string) {
 	for _, node := range f.Nodes {
 		if lrm := f.LRMs[node]; lrm != nil && f.online(node) && has(lrm) {

@@ -55,7 +55,7 @@ func fenceCoverage(x *exam) {
 	}
 }
 
-// commonVeto returns why the votes let no node be switched off, or "".
+// commonVeto returns the reason why the vote distribution inhibits powering off any node, or "".
 func (x *exam) commonVeto() (veto string) {
 	for _, node := range x.Nodes {
 		veto = x.fencing.QuorumInhibit(fence.Without(slices.Values(x.Nodes), node))

@@ -143,7 +143,7 @@ func (f *Facts) Run(command Command) []Finding {
 
 func sorted[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// span returns a number of seconds for people.
+// span returns a number of seconds for display.
 func span(seconds int64) string {
 	const minute, hour, day = 60, 3600, 86400
 	switch {

@@ -49,7 +49,7 @@ type Sources struct {
 	Settings func() (wdconfig.Settings, error)
 	Watchdog Watchdog
 	Machine  *Machine
-	// Losses tells what the loss and the maintenance of each node would bring: [Predict].
+	// Losses reports what the loss and the maintenance of each node would bring: [Predict].
 	Losses func() ([]*whatif.Report, error)
 	// Guests says to read the configuration of every HA guest, and the files of Proxmox VE that it names.
 	Guests bool

@@ -84,7 +84,7 @@ func (m *Machine) replication(f *Facts) {
 	}
 }
 
-// mountPatience is for how long a storage may take to answer.
+// mountPatience is the timeout for an answer of a storage.
 const mountPatience = 5 * time.Second
 
 // sharedFiles looks for the ISO images and snippets on the shared storages, as far as this node has mounted them.

@@ -13,7 +13,7 @@ import (
 
 // The checks of `on-isolation`.
 
-// Isolation returns the record of this node if it has stopped its guests in place of a reset, and is not back.
+// Isolation returns the record of this node if it has stopped its guests instead of a reset, and is not back.
 func (m *Machine) Isolation() *ha.Isolation {
 	text, err := os.ReadFile(m.Root + ha.IsolationFile)
 	if err != nil {

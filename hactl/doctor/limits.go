@@ -7,7 +7,7 @@ import (
 
 // The checks of limits that are near.
 
-// nearPercent is from which share on a limit is near.
+// nearPercent is the usage, in percent, from which a limit is reported.
 const nearPercent = 80
 
 func largeFiles(x *exam) {

@@ -33,7 +33,7 @@ func (f *Facts) outdated(name string) string {
 	case u.Ours && u.Replaced:
 		return "of a build that was replaced"
 	case !u.Ours && f.local.switched[name]:
-		return "of the Perl stack, although ours is installed"
+		return "of the Perl stack, although pve-ha-go is installed"
 	}
 	return ""
 }

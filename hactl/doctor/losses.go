@@ -39,7 +39,8 @@ func (x *exam) loss(counts func(whatif.Problem) bool) {
 	}
 }
 
-// tell reports problems of one report. All services are in one finding, with the reason of the first.
+// tell adds one finding for the problems of a prediction. It lists all affected services, with the reason
+// of the first.
 func (x *exam) tell(event string, r *whatif.Report, counts func(whatif.Problem) bool) {
 	node := r.Failed[0]
 	var sids []ha.SID

@@ -20,7 +20,7 @@ import (
 	"pveha/internal/platform"
 )
 
-// Programs is the folder of our programs.
+// Programs is the directory of the pve-ha-go programs.
 const Programs = "/usr/libexec/pveha/"
 
 // The daemons. Their units have the same names.
@@ -89,7 +89,7 @@ type Unit struct {
 	Active  string // "active", "inactive", "failed", ...
 	Enabled string
 	PID     int // of its main process, 0 for none
-	// Ours means that the main process is one of our programs, and Replaced that its file has been
+	// Ours means that the main process is a program of pve-ha-go, and Replaced that its file has been
 	// replaced since it was started.
 	Ours, Replaced bool
 }
@@ -115,7 +115,7 @@ func (m *Machine) Unit(name string) (Unit, error) {
 			u.PID, _ = strconv.Atoi(value) // 0 if it is not a number
 		}
 	}
-	exe, _ := os.Readlink(fmt.Sprintf("%s/proc/%d/exe", m.Root, u.PID)) // a process that has ended is nobody's
+	exe, _ := os.Readlink(fmt.Sprintf("%s/proc/%d/exe", m.Root, u.PID)) // fails if the process has exited
 	u.Ours, u.Replaced = strings.HasPrefix(exe, Programs), strings.HasSuffix(exe, " (deleted)")
 	return u, nil
 }
@@ -129,7 +129,7 @@ func (m *Machine) Driver() string {
 // localFacts are those of the machine.
 type localFacts struct {
 	units         map[string]Unit
-	switched      map[string]bool // by daemon: its file in /usr/sbin is ours
+	switched      map[string]bool // by daemon: its file in /usr/sbin belongs to pve-ha-go
 	driver        string
 	perlPackage   string // its version
 	downLinks     []link
@@ -160,7 +160,7 @@ func (l *localFacts) ask(what string, err error) {
 func (m *Machine) gather(c hacfg.Corosync) localFacts {
 	l := localFacts{units: map[string]Unit{}, switched: map[string]bool{}, driver: m.Driver(), isolation: m.Isolation()}
 	l.ask("which daemons run", m.units(&l))
-	// Without the package, no setting is newer than ours.
+	// Without the package, no setting is newer than pve-ha-go.
 	if out, err := m.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "pve-ha-manager"); err == nil {
 		_, l.perlPackage, _ = strings.Cut(strings.TrimSpace(out), " ")
 	}
@@ -189,7 +189,7 @@ func (m *Machine) qdevice() (silent bool, err error) {
 	return false, cmp.Or(err, errors.New("the answer of corosync-quorumtool is not understood"))
 }
 
-// QDeviceSilent reports whether that is known.
+// QDeviceSilent reports whether the QDevice is known to give this node no vote.
 func (m *Machine) QDeviceSilent() bool {
 	silent, _ := m.qdevice()
 	return silent

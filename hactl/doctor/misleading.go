@@ -12,7 +12,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// The checks of lines that do something else than they say, or nothing.
+// These checks find lines that have no effect, or a different one than they appear to have.
 
 // defaults are the values that apply in place of a line that is ignored, by its key. A rule with
 // such a line is not applied at all.
@@ -37,7 +37,7 @@ var looseLine = regexp.MustCompile(`^[\s\x{feff}]*([\w-]+)\s*[:=]?\s*["'“”]?
 
 var booleans = map[string]string{"yes": "1", "on": "1", "true": "1", "no": "0", "off": "0", "false": "0"}
 
-// meaning returns what a person would read in a line, if that is a valid setting with a default.
+// meaning returns the setting that a line appears to make, if that is a valid setting with a default.
 func meaning(line string, properties []cfgparse.Property) (key, value string) {
 	m := looseLine.FindStringSubmatch(strings.ToLower(line))
 	if len(m) == 0 || defaultOf(m[1]) == "" {

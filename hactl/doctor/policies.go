@@ -19,7 +19,8 @@ type Policies struct {
 	*policy.Applied
 	// Findings has the notes of Applied, those of its review, and those of the kind [Resting].
 	Findings []policy.Note
-	// Err is why it is not known to whom the policies apply. Then they apply to nobody here.
+	// Err is the reason why the resources of the policies are unknown. The policies are then treated as
+	// applying to none.
 	Err error
 }
 
@@ -62,8 +63,8 @@ func (g gatherer) policies(ctx context.Context) {
 	slices.SortStableFunc(p.Findings, func(a, b policy.Note) int { return a.Line - b.Line })
 }
 
-// otherStack returns what runs on a node whose daemons know no policies. It is "" if they do, or if
-// there is no status to tell.
+// otherStack names the stack of a node whose daemons do not support policies. It returns "" if they do, or
+// if the node has no status.
 func (f *Facts) otherStack(node string) string {
 	switch lrm := f.LRMs[node]; {
 	case lrm == nil:
@@ -138,8 +139,8 @@ var policyAdvice = map[policy.NoteKind]string{
 	policy.Circle:       "Take one of them out of 'after'",
 }
 
-// masterWithoutPolicies is about what needs no policy. It is silent in a cluster without any, where
-// "other-stack" says enough.
+// masterWithoutPolicies reports the features that such a master lacks even for resources without a policy.
+// In a cluster without any policy, the check "other-stack" covers this.
 func masterWithoutPolicies(x *exam) {
 	if why := x.otherMaster(); why != "" && len(x.Policies.Members) > 0 {
 		x.say("nodes are chosen without a look at what a {guest} needs, and 'ha-manager cluster shutdown' does not work, while %s", why).on(x.Manager.MasterNode)

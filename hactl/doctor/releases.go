@@ -44,7 +44,7 @@ func oldNodeSettings(x *exam) {
 }
 
 // oldestNode is the oldest supported release of Proxmox VE on other nodes. Release 8
-// uses groups, which our stack still supports.
+// uses groups, which pve-ha-go still supports.
 const oldestNode = 8
 
 // major returns the release of Proxmox VE that a node has published, 0 if there is none.
@@ -70,7 +70,7 @@ func unknownRelease(x *exam) {
 	}
 }
 
-// perlNodes returns the online nodes whose LRM writes nothing that only ours does.
+// perlNodes returns the online nodes whose LRM status has none of the keys of pve-ha-go.
 func (f *Facts) perlNodes() []string {
 	return f.nodesWith(func(lrm *ha.LRMStatus) bool { return lrm.Daemons() == "" })
 }
@@ -93,7 +93,7 @@ func otherStacks(x *exam) {
 
 func newerPackage(x *exam) {
 	if v := x.local.perlPackage; v != "" && !release.AtLeast(release.Equal, v) {
-		x.say("pve-ha-manager %s is newer than %s, which this package was compared with: its new settings have no effect in our daemons",
+		x.say("pve-ha-manager %s is newer than %s, which this package was compared with: its new settings have no effect in the daemons of pve-ha-go",
 			v, release.Equal).on(x.Node)
 	}
 }

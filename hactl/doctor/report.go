@@ -47,8 +47,8 @@ func (f *Facts) Report(skip []string) *Report {
 	return r
 }
 
-// sumUp makes one finding of those about resources with the same trouble. Of a misleading line it
-// keeps only the finding that says what applies.
+// sumUp merges the findings about resources that have the same problem. For a misleading line, it keeps
+// only the finding that names the effective value.
 func sumUp(all []Finding) []Finding {
 	type place struct {
 		file string

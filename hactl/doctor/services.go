@@ -53,7 +53,8 @@ func strandedServices(x *exam) {
 	})
 }
 
-// unguarded leaves out the states in which that is usual and soon over, and error.
+// unguarded finds services without watchdog protection. It skips the state error, and the transient states
+// in which that is normal.
 func unguarded(x *exam) {
 	if x.Manager.Proofs == nil || x.Manager.Disarm != nil {
 		return
@@ -61,7 +62,7 @@ func unguarded(x *exam) {
 	x.byNode(func(_ ha.SID, s *ha.ServiceStatus) bool {
 		return !s.Guarded && x.online(s.Node) && (s.State == ha.Started || s.State == ha.Freeze)
 	}, func(node string, sids []ha.SID) {
-		x.say("on %s, %s may run without an active watchdog: if the node fails now, only a fence device or a person can start the recovery", node, whatif.SomeOf(sids)).
+		x.say("on %s, %s may run without an active watchdog: if the node fails now, only a fence device or the administrator can start the recovery", node, whatif.SomeOf(sids)).
 			on(node).about(sids)
 	})
 }

@@ -52,7 +52,7 @@ func (f *Facts) eitherPartMayHaveQuorum() bool {
 
 func unsafeStartAlone(x *exam) {
 	if split, _ := x.fencing.Corosync.Split(); split != "" && x.fencing.StartAlone {
-		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone goes on after %d s, but with '%s' the other node keeps its quorum and"+
+		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that is alone continues after %d s, but with '%s' the other node keeps its quorum and"+
 			" is not reset: both may run the same {guest}, and the changes of one are lost", ha.LockLifetime, split)
 	}
 }

@@ -28,7 +28,7 @@ const (
 
 // Check is a row of the table.
 type Check struct {
-	Name     string // never changes: scripts go by it
+	Name     string // never changes: scripts rely on it
 	Severity Severity
 	By       Command
 	Needs    Need
@@ -37,7 +37,7 @@ type Check struct {
 	Advice   string // unless a finding has its own; "" if each has, or says it in its text
 }
 
-// The names of the checks that other code goes by.
+// The names of the checks that other code relies on.
 const (
 	NoQuorum       = "quorum"
 	RunsTwice      = "runs-twice"
@@ -72,204 +72,554 @@ const (
 	editLine  = "Correct or remove it"
 	simulate  = "'ha-manager simulate --each' has the details"
 	fewer     = "Remove those that need no HA, or set them to 'ignored'"
-	listAnew  = "Give the list anew with 'ha-manager policy set'"
+	listAnew  = "Set the list again with 'ha-manager policy set'"
 	otherData = "If a node has a newer release, upgrade {pve-ha-go}"
 )
 
-// Checks is the table. The order of those of Lint is that of its output.
+// Checks lists all checks. Their order determines the order of the output of lint.
 var Checks = []Check{
-	{"unreadable", Critical, Doctor, 0, unreadable, "a file or list of {pmxcfs} cannot be read", "See 'journalctl {-u pve-cluster}'"},
-	{NoQuorum, Critical, shared, 0, quorum, "this node has no quorum", "See '{pvecm status}', and ask a node that has quorum"},
 	{
-		"isolated", Critical, Doctor, 0, isolated, "this node has stopped its {guests} in place of a reset, and is not back in the cluster",
-		"Repair the network of the cluster; see '{pvecm status}'. The node then comes back by itself",
+		Name: "unreadable", Severity: Critical, By: Doctor, run: unreadable,
+		Finds:  "a file or list of {pmxcfs} cannot be read",
+		Advice: "See 'journalctl {-u pve-cluster}'",
 	},
 	{
-		RunsTwice, Critical, shared, Quorum, misplacedGuests(true), "two online nodes run the same {guest}",
-		"The LRM stops the copy that lacks the configuration; if it does not, end that process yourself now. Then check the {disks} of the {guest}",
+		Name: NoQuorum, Severity: Critical, By: shared, run: quorum,
+		Finds:  "this node has no quorum",
+		Advice: "See '{pvecm status}', and ask a node that has quorum",
 	},
 	{
-		StrayGuest, Critical, shared, Quorum, misplacedGuests(false), "a {guest} runs on a node that does not have its configuration",
-		"Do not start or migrate it. The LRM there takes the configuration once no other node can run the {guest}; if this stays, see 'journalctl -u pve-ha-lrm' there",
+		Name: "isolated", Severity: Critical, By: Doctor, run: isolated,
+		Finds:  "this node has stopped its {guests} instead of being reset, and has not rejoined the cluster",
+		Advice: "Repair the network of the cluster; see '{pvecm status}'. The node then comes back by itself",
 	},
-	{NodeAwaited, Critical, shared, Quorum | Resources, waitingNodes(false), "no {guest} is started while a node is away that may have newer files", ""},
-	{TimedWait, Warning, shared, Quorum | Resources, waitingNodes(true), "the same, but the wait ends by itself", ""},
-	{"minority", Critical, Doctor, Quorum | Resources, minority, "a minority has quorum", "Bring the offline nodes back, or remove them from the cluster"},
 	{
-		NoMaster, Critical, shared, Quorum, noMaster, "there are resources, and no master has written for 30 s",
-		"Unless another takes over within two minutes, see 'journalctl -u pve-ha-crm' and compare the clocks",
+		Name: RunsTwice, Severity: Critical, By: shared, Needs: Quorum, run: misplacedGuests(true),
+		Finds: "two online nodes run the same {guest}",
+		Advice: "The LRM stops the copy that lacks the configuration; if it does not, kill that process yourself now. Then check the" +
+			" {disks} of the {guest}",
 	},
-	{IdleMaster, Note, Switch, Quorum, idleMaster, "the same without resources", ""},
-	{NodeFenced, Critical, shared, Quorum, fencedNodes, "a node is being fenced", "'ha-manager fence status' shows how far that is"},
-	{NodeOffline, Warning, shared, 0, offlineNodes, "a node is offline", ""},
 	{
-		"lrm", Critical, Doctor, Quorum | Resources, silentLRMs, "the LRM of an online node has not written for 30 s",
-		"See 'systemctl status pve-ha-lrm' there, and compare the clocks",
+		Name: StrayGuest, Severity: Critical, By: shared, Needs: Quorum, run: misplacedGuests(false),
+		Finds: "a {guest} runs on a node that does not have its configuration",
+		Advice: "Do not start or migrate it. The LRM there takes the configuration once no other node can run the {guest}; if this" +
+			" persists, see 'journalctl -u pve-ha-lrm' there",
 	},
-	{LostLock, Critical, shared, Quorum, lostLocks, "an LRM has lost its lock", "See 'journalctl -u pve-ha-lrm {-u pve-cluster}' there"},
-	{"lrm-leaving", Note, Doctor, Quorum, leavingLRMs, "an LRM restarts, or its node shuts down", "Wait until that is over"},
-	{"maintenance", Note, Doctor, Quorum, maintenance, "a node is in maintenance", ""},
-	{risks.Disarmed, Warning, Doctor, 0, disarmed, "HA is disarmed", "When the work is done, run 'ha-manager crm-command arm-ha'"},
-	{risks.Clocks, Warning, Doctor, 0, clocks, "a status is dated more than 2 s ahead", "Compare 'chronyc tracking' on the nodes"},
-	{"waiting-for-proof", Critical, Doctor, Quorum, waitingForProof, "{guests} of a lost node wait for a device or a person", ""},
-	{"guest-down", Critical, Doctor, Quorum, waitingGuests(true), "a started {guest} is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes", ""},
-	{"guest-waits", Warning, Doctor, Quorum, waitingGuests(false), "the same for a shorter time", ""},
-	{"delayed", Note, Doctor, Quorum, delayedServices, "a start, a move or a recovery waits for another reason, such as the fencing of a node", ""},
 	{
-		risks.HealthFails, Warning, Doctor, Quorum, unhealthyServices, "a unit fails the check of its health policy, or a {guest} is dead inside",
-		"'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
+		Name: NodeAwaited, Severity: Critical, By: shared, Needs: Quorum | Resources, run: waitingNodes(false),
+		Finds: "no {guest} is started, because an offline node may have newer cluster files (stale replica)",
 	},
-	{"stranded", Critical, Doctor, Quorum, strandedServices, "{guests} of a fenced node have no new one", ""},
 	{
-		risks.Unguarded, Warning, Doctor, Quorum, unguarded, "started or frozen {guests} are not known to run under an active watchdog",
-		"This is usual for some seconds after a change; if it stays, see 'journalctl -u pve-ha-lrm' there",
+		Name: TimedWait, Severity: Warning, By: shared, Needs: Quorum | Resources, run: waitingNodes(true),
+		Finds: "starts are delayed by a possibly stale replica, but the wait has a timeout",
+	},
+	{
+		Name: "minority", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: minority,
+		Finds:  "a minority has quorum, which is a split-brain risk",
+		Advice: "Bring the offline nodes back, or remove them from the cluster",
+	},
+	{
+		Name: NoMaster, Severity: Critical, By: shared, Needs: Quorum, run: noMaster,
+		Finds:  "there are resources, and no master has written its status for 30 s",
+		Advice: "Unless another takes over within two minutes, see 'journalctl -u pve-ha-crm' and compare the clocks",
+	},
+	{
+		Name: IdleMaster, Severity: Note, By: Switch, Needs: Quorum, run: idleMaster,
+		Finds: "the master's status is outdated, but there are no resources",
+	},
+	{
+		Name: NodeFenced, Severity: Critical, By: shared, Needs: Quorum, run: fencedNodes,
+		Finds:  "a node is being fenced",
+		Advice: "'ha-manager fence status' shows how far that is",
+	},
+	{
+		Name: NodeOffline, Severity: Warning, By: shared, run: offlineNodes,
+		Finds: "a node is offline",
+	},
+	{
+		Name: "lrm", Severity: Critical, By: Doctor, Needs: Quorum | Resources, run: silentLRMs,
+		Finds:  "the LRM of an online node has not written its status for 30 s",
+		Advice: "See 'systemctl status pve-ha-lrm' there, and compare the clocks",
+	},
+	{
+		Name: LostLock, Severity: Critical, By: shared, Needs: Quorum, run: lostLocks,
+		Finds:  "an LRM has lost its lock",
+		Advice: "See 'journalctl -u pve-ha-lrm {-u pve-cluster}' there",
+	},
+	{
+		Name: "lrm-leaving", Severity: Note, By: Doctor, Needs: Quorum, run: leavingLRMs,
+		Finds:  "an LRM restarts, or its node shuts down",
+		Advice: "Wait until that is over",
+	},
+	{
+		Name: "maintenance", Severity: Note, By: Doctor, Needs: Quorum, run: maintenance,
+		Finds: "a node is in maintenance",
+	},
+	{
+		Name: risks.Disarmed, Severity: Warning, By: Doctor, run: disarmed,
+		Finds:  "HA is disarmed",
+		Advice: "When the work is done, run 'ha-manager crm-command arm-ha'",
+	},
+	{
+		Name: risks.Clocks, Severity: Warning, By: Doctor, run: clocks,
+		Finds:  "a status is dated more than 2 s ahead",
+		Advice: "Compare 'chronyc tracking' on the nodes",
+	},
+	{
+		Name: "waiting-for-proof", Severity: Critical, By: Doctor, Needs: Quorum, run: waitingForProof,
+		Finds: "{guests} of a lost node wait for a fencing confirmation from a fence device or the administrator",
+	},
+	{
+		Name: "guest-down", Severity: Critical, By: Doctor, Needs: Quorum, run: waitingGuests(true),
+		Finds: "a started {guest} is [down, and has waited](../tasks/troubleshooting.md#a-guest-is-down-and-waits) for five minutes",
+	},
+	{
+		Name: "guest-waits", Severity: Warning, By: Doctor, Needs: Quorum, run: waitingGuests(false),
+		Finds: "a started {guest} is down, and has waited for less than five minutes",
+	},
+	{
+		Name: "delayed", Severity: Note, By: Doctor, Needs: Quorum, run: delayedServices,
+		Finds: "a start, a move or a recovery waits for another reason, such as the fencing of a node",
+	},
+	{
+		Name: risks.HealthFails, Severity: Warning, By: Doctor, Needs: Quorum, run: unhealthyServices,
+		Finds:  "a unit or a {guest} fails the check of its health policy",
+		Advice: "'ha-manager explain' shows the policy, and 'journalctl -u pve-ha-lrm' on that node what the LRM does",
+	},
+	{
+		Name: "stranded", Severity: Critical, By: Doctor, Needs: Quorum, run: strandedServices,
+		Finds: "{guests} of a fenced node have no recovery node",
+	},
+	{
+		Name: risks.Unguarded, Severity: Warning, By: Doctor, Needs: Quorum, run: unguarded,
+		Finds:  "started or frozen {guests} are not known to run under an active watchdog",
+		Advice: "This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there",
 	},
 
-	{"corosync-file", Warning, Doctor, 0, damagedCorosync, "{corosync.conf} does not list a member", "Compare it with 'corosync-cmapctl nodelist' before {corosync} restarts"},
 	{
-		checkQuorumMargin, Warning, Doctor, Quorum | Resources, quorumMargin, "the loss of one node would end the quorum",
-		"Bring back what is offline, or add a node or a {QDevice}",
+		Name: "corosync-file", Severity: Warning, By: Doctor, run: damagedCorosync,
+		Finds:  "{corosync.conf} does not list a member",
+		Advice: "Compare it with 'corosync-cmapctl nodelist' before {corosync} restarts",
 	},
 	{
-		"qdevice-silent", Warning, Doctor, Quorum | Resources, qdeviceSilent, "the QDevice does not vote",
-		"See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server",
-	},
-	{"qdevice-odd", Warning, Doctor, Resources, qdeviceOdd, "a QDevice joins an odd number of votes", "Run 'pvecm qdevice remove'"},
-	{"start-alone", Note, shared, 0, startAlone, "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes. With a QDevice it is always shown until [you have chosen](../tasks/switch.md#two-nodes-with-a-qdevice)", ""},
-	{
-		"start-alone-unsafe", Warning, Doctor, Resources, unsafeStartAlone, "`start-alone` is set with `two_node` or a low `expected_votes`",
-		"Remove 'start-alone', or use a QDevice",
-	},
-	{"even-votes", Note, Doctor, 0, evenVotes, "the votes can split into equal halves", "A {QDevice} decides such a tie"},
-	{"one-link", Warning, Doctor, Resources, oneLink, "{corosync} has one link", "Add a ring1_addr on another switch for each node"},
-	{
-		"isolation-reset", Note, Doctor, 0, resetsOnIsolation, "the failure of that link would reset every node",
-		"To stop only the HA resources, set 'on-isolation: stop' in fence-options.cfg",
+		Name: checkQuorumMargin, Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: quorumMargin,
+		Finds:  "the loss of one node would end the quorum",
+		Advice: "Bring back what is offline, or add a node or a {QDevice}",
 	},
 	{
-		"isolation-ignored", Warning, Doctor, Quorum | Resources, isolationIgnored, "an LRM does not know `on-isolation: stop`",
-		"Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+		Name: "qdevice-silent", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: qdeviceSilent,
+		Finds:  "the QDevice does not vote",
+		Advice: "See 'systemctl status corosync-qdevice' here, and corosync-qnetd on its server",
 	},
 	{
-		"isolation-limit", Note, Doctor, 0, isolationLimits, "what limits that setting: {guests} on shared storage, fence devices, a master of the Perl stack",
-		"Give the storage and {corosync} different switches",
+		Name: "qdevice-odd", Severity: Warning, By: Doctor, Needs: Resources, run: qdeviceOdd,
+		Finds:  "a cluster with an odd number of votes has a QDevice",
+		Advice: "Run 'pvecm qdevice remove'",
 	},
-	{LinkDown, Warning, shared, 0, linksDown, "a link to an online node is down", "Repair it before the next one fails; see 'corosync-cfgtool -s'"},
+	{
+		Name: "start-alone", Severity: Note, By: shared, run: startAlone,
+		Finds: "a node that boots alone can have quorum: whether it waits, and what `start-alone` changes. With a QDevice it is always shown until [you have chosen](../tasks/switch.md#two-nodes-with-a-qdevice)",
+	},
+	{
+		Name: "start-alone-unsafe", Severity: Warning, By: Doctor, Needs: Resources, run: unsafeStartAlone,
+		Finds:  "`start-alone` is set with `two_node` or a low `expected_votes`",
+		Advice: "Remove 'start-alone', or use a QDevice",
+	},
+	{
+		Name: "even-votes", Severity: Note, By: Doctor, run: evenVotes,
+		Finds:  "the votes can split into equal halves",
+		Advice: "A {QDevice} breaks such a tie",
+	},
+	{
+		Name: "one-link", Severity: Warning, By: Doctor, Needs: Resources, run: oneLink,
+		Finds:  "{corosync} has one link",
+		Advice: "Add a ring1_addr on another switch for each node",
+	},
+	{
+		Name: "isolation-reset", Severity: Note, By: Doctor, run: resetsOnIsolation,
+		Finds:  "the failure of the only link would reset every node",
+		Advice: "To stop only the HA resources, set 'on-isolation: stop' in fence-options.cfg",
+	},
+	{
+		Name: "isolation-ignored", Severity: Warning, By: Doctor, Needs: Quorum | Resources, run: isolationIgnored,
+		Finds:  "an LRM does not support `on-isolation: stop`",
+		Advice: "Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+	},
+	{
+		Name: "isolation-limit", Severity: Note, By: Doctor, run: isolationLimits,
+		Finds:  "`on-isolation: stop` is limited by {guests} on shared storage, fence devices or a master of the Perl stack",
+		Advice: "Give the storage and {corosync} different switches",
+	},
+	{
+		Name: LinkDown, Severity: Warning, By: shared, run: linksDown,
+		Finds:  "a link to an online node is down",
+		Advice: "Repair it before the next one fails; see 'corosync-cfgtool -s'",
+	},
 
 	{
-		checkCannotStart, Warning, Doctor, 0, lossWith(whatif.CannotStart), "a {guest} could not start where it would be recovered",
-		"Give the other nodes what it needs, or bind it to those that have it with a strict rule",
+		Name: checkCannotStart, Severity: Warning, By: Doctor, run: lossWith(whatif.CannotStart),
+		Finds:  "a {guest} could not start where it would be recovered",
+		Advice: "Give the other nodes what it needs, or bind it to those that have it with a strict rule",
 	},
 	{
-		"start-detour", Warning, Doctor, 0, lossWith(whatif.Detour), "the same, but it would start on the next node",
-		"Bind it to the nodes that have what it needs with a strict rule",
+		Name: "start-detour", Severity: Warning, By: Doctor, run: lossWith(whatif.Detour),
+		Finds:  "a {guest} could not start on its first recovery node, but would on the next",
+		Advice: "Bind it to the nodes that have what it needs with a strict rule",
 	},
 	{
-		checkStartAtRisk, Warning, Doctor, 0, lossWith(whatif.AtRisk), "the files speak against its start there, or its replication cannot run",
-		"Correct what is named; " + simulate,
+		Name: checkStartAtRisk, Severity: Warning, By: Doctor, run: lossWith(whatif.AtRisk),
+		Finds:  "the configuration suggests that a {guest} would not start on its recovery node, or its replication cannot run",
+		Advice: "Correct what is named; " + simulate,
 	},
 	{
-		checkStorageLost, Warning, Doctor, 0, lossWith(whatif.NoStorage), "a shared storage would fail with a node that serves it",
-		"Serve the storage from outside the cluster, or move the disks to another; give Ceph three monitors",
+		Name: checkStorageLost, Severity: Warning, By: Doctor, run: lossWith(whatif.NoStorage),
+		Finds:  "a shared storage would fail with a node that serves it",
+		Advice: "Serve the storage from outside the cluster, or move the disks to another; give Ceph three monitors",
 	},
 	{
-		"cannot-move", Warning, Doctor, 0, notEmptied, "a {guest} could not leave its node for maintenance",
-		"Remove what is named, such as the CD image or the snapshot; 'ha-manager simulate --maintenance NODE' has the details",
+		Name: "cannot-move", Severity: Warning, By: Doctor, run: notEmptied,
+		Finds:  "a {guest} could not leave its node for maintenance",
+		Advice: "Remove what is named, such as the CD image or the snapshot; 'ha-manager simulate --maintenance NODE' has the details",
 	},
-	{"replication", Warning, Doctor, 0, failingJobs, "a replication job of this node fails, has never run, or is overdue", ""},
-	{"file-missing", Warning, Doctor, 0, missingFiles, "an ISO image or a snippet of a {guest} is missing on shared storage", "Restore the file, or take it out of the {guest}'s configuration"},
-	{checkNoMemory, Warning, Doctor, 0, lossWith(whatif.Memory), "the recovered {guests} would not fit", "Add memory or a node, or give the {guests} less; " + simulate},
-	{checkNotSurvived, Warning, Doctor, 0, notSurvived, "a {guest} would not be recovered for another reason, such as a strict rule", "If a rule forbids the other nodes, allow one more in it; 'ha-manager explain SID' shows the rules of a {guest}"},
 	{
-		"bound", Note, Doctor, 0, boundGuests, "a strict rule binds a {guest} to the only node on which it can start",
-		"It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule",
+		Name: "replication", Severity: Warning, By: Doctor, run: failingJobs,
+		Finds: "a replication job of this node fails, has never run, or is overdue",
 	},
-	{checkUnsure, Note, Doctor, 0, lossWith(whatif.Unsure), "the files do not tell whether a {guest} could start or fit there", ""},
-	{"replica", Note, Doctor, 0, lossWith(whatif.Replica), "a {guest} would start from a replica", "To lose nothing, move its disks to shared storage"},
+	{
+		Name: "file-missing", Severity: Warning, By: Doctor, run: missingFiles,
+		Finds:  "an ISO image or a snippet of a {guest} is missing on shared storage",
+		Advice: "Restore the file, or take it out of the {guest}'s configuration",
+	},
+	{
+		Name: checkNoMemory, Severity: Warning, By: Doctor, run: lossWith(whatif.Memory),
+		Finds:  "the recovered {guests} would not fit",
+		Advice: "Add memory or a node, or give the {guests} less; " + simulate,
+	},
+	{
+		Name: checkNotSurvived, Severity: Warning, By: Doctor, run: notSurvived,
+		Finds:  "a {guest} would not be recovered for another reason, such as a strict rule",
+		Advice: "If a rule forbids the other nodes, allow one more in it; 'ha-manager explain SID' shows the rules of a {guest}",
+	},
+	{
+		Name: "bound", Severity: Note, By: Doctor, run: boundGuests,
+		Finds:  "a strict rule binds a {guest} to the only node on which it can start",
+		Advice: "It can start only on that node. To have it recovered, give another node what it needs, and allow that in the rule",
+	},
+	{
+		Name: checkUnsure, Severity: Note, By: Doctor, run: lossWith(whatif.Unsure),
+		Finds: "the files do not show whether a {guest} could start or fit on its recovery node",
+	},
+	{
+		Name: "replica", Severity: Note, By: Doctor, run: lossWith(whatif.Replica),
+		Finds:  "a {guest} would start from a replica",
+		Advice: "To lose nothing, move its disks to shared storage",
+	},
 
-	{"resources-file", Warning, files, 0, syntax(pmxcfsio.ResourcesFile), "a line of resources.cfg is not understood", editLine},
-	{risks.NoGuest, Warning, files, 0, missingGuests, "a resource has no {guest} of its type", "Restore the {guest}, or run 'ha-manager remove' for the resource"},
-	{"groups-file", Warning, files, 0, syntax(pmxcfsio.GroupsFile), "a line of groups.cfg is not understood", editLine},
-	{"group-names", Warning, files, 0, groupNames, "a group or its node does not exist", "Correct or remove the name"},
-	{risks.RulesFile, Warning, files, 0, syntax(pmxcfsio.RulesFile), "a line of rules.cfg is not understood", editLine},
-	{"rule-names", Warning, files, 0, ruleNames, "a resource or node of a rule does not exist", "Correct the rule with 'ha-manager rules set'"},
-	{risks.RuleNotUnderstood, Warning, files, 0, ruleNotUnderstood, "a rule is not applied because of such a line", "Correct that line"},
-	{"rule-conflict", Warning, files, 0, ruleConflicts, "a rule is not applied because it cannot be met", "Change or disable one of the rules"},
-	{"policies-file", Warning, files, 0, syntax(pmxcfsio.PoliciesFile), "a line of go-policies.cfg is not understood", editLine},
 	{
-		"policy-not-applied", Warning, files, 0, policyNotes(policy.Unusable, policy.Unregistered, policy.Circle),
-		"a policy is not applied because of such a line, a tag that is not registered, or a circle", "",
+		Name: "resources-file", Severity: Warning, By: files, run: syntax(pmxcfsio.ResourcesFile),
+		Finds:  "a line of resources.cfg is not understood",
+		Advice: editLine,
 	},
-	{"policy-names", Warning, files, 0, policyNotes(policy.Missing, policy.Replaced), "a service of a policy does not exist, or is another {guest} now", listAnew},
-	{"policy-unmarked", Note, files, 0, policyNotes(policy.Unmarked), "a policy names a service by its ID alone, so that a later {guest} with that ID would get it", listAnew},
-	{"policy-startup", Warning, files, 0, policyNotes(policy.BadStartup), "a {guest} with an order policy has an invalid `startup`", "Set its start order anew"},
-	{"policy-spelling", Warning, files, 0, policyNotes(policy.Misspelled), "a tag differs from that of a policy in its capitals, or a `command` is in quotes", "Correct it"},
-	{"policy-idle", Note, Doctor, 0, policyNotes(policy.Idle, policy.Futile, policy.Markless), "a policy does less than it says, as for a {VM} without an agent", ""},
 	{
-		"policy-rests", Warning, Doctor, Quorum, restingPolicies, "an LRM or the master knows no policies",
-		"Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+		Name: risks.NoGuest, Severity: Warning, By: files, run: missingGuests,
+		Finds:  "a resource has no {guest} of its type",
+		Advice: "Restore the {guest}, or run 'ha-manager remove' for the resource",
 	},
-	{"guest-files", Warning, files, 0, oddLines(false), "Proxmox VE does not read a line of storage.cfg, replication.cfg, a mapping or an HA {guest} as it was meant", editLine},
 	{
-		checkForeign, Note, files, 0, oddLines(true), "such a line has a word that is not known, so that an answer is unknown",
-		"Correct a typing error, or mark a storage that all nodes reach with 'shared 1'; otherwise upgrade {pve-ha-go}",
+		Name: "groups-file", Severity: Warning, By: files, run: syntax(pmxcfsio.GroupsFile),
+		Finds:  "a line of groups.cfg is not understood",
+		Advice: editLine,
 	},
-	{"line-ends", Note, files, 0, harmlessLineEnds, "a file without sections has Windows line ends, which do no harm there", ""},
-	{"two-quorums", Critical, files, 0, twoQuorums, "`two_node` or a low `expected_votes`, with resources", ""},
-	{"fence-delay", Warning, files, 0, fenceDelay, "`delay` is shorter than a restart of {corosync}", "Raise or remove 'delay'"},
-	{"watchdog-timeouts", Warning, files, 0, refusedTimeouts, "the timeouts of the watchdog are refused", "Correct them before the next boot"},
-	{"token-timeout", Warning, files, 0, tokenTimeout, "{corosync} is too slow for this node's watchdog", ""},
 	{
-		"token-timeout-others", Warning, Doctor, Resources, tokenTimeoutElsewhere, "the same for another node{, or one with the Perl stack|}",
-		"{Lower 'token' or 'token_coefficient' in corosync.conf|Raise WATCHDOG_CLIENT_TIMEOUT there}",
+		Name: "group-names", Severity: Warning, By: files, run: groupNames,
+		Finds:  "a group or its node does not exist",
+		Advice: "Correct or remove the name",
 	},
-	{"fence-file", Warning, files, 0, fenceLines, "a line of fence.cfg is not understood", editLine},
-	{"fence-coverage", Warning, files, 0, fenceCoverage, "the devices do not fit the fencing mode, the votes or the nodes", "'ha-manager fence status' shows how each node would be fenced"},
-	{"fence-unusable", Warning, files, 0, unusableDevices, "a fence device cannot be used", "Correct it, then run 'ha-manager fence test'"},
-	{"fence-device", Warning, files, 0, oddDevices, "a usable device has an odd argument or node", "Correct it, then run 'ha-manager fence test'"},
-	{"fence-failed", Note, Doctor, 0, failedDevices, "a device failed when it was last used", ""},
-	{"fence-options-file", Warning, files, 0, syntax(pmxcfsio.FenceOptionsFile), "a line of fence-options.cfg is not understood", editLine},
-	{"datacenter-file", Warning, files, 0, syntax(pmxcfsio.DatacenterFile), "a line of datacenter.cfg is not understood", editLine},
-	{"risks-file", Warning, files, 0, acceptedRisks, "a line of go-risks.cfg is not understood, or its {guest} or node is gone", editLine},
-	{"old-node-setting", Warning, files, 0, oldNodeSettings, "a node is too old for a setting", "Upgrade the node, or remove the setting"},
-	{misleadingLine, Warning, files, 0, misleading, "a line [does something else than it says](#misleading-lines)", ""},
-	{"no-effect", Warning, Doctor, 0, noEffect, "balancing or options of devices are set, and cannot work", ""},
+	{
+		Name: risks.RulesFile, Severity: Warning, By: files, run: syntax(pmxcfsio.RulesFile),
+		Finds:  "a line of rules.cfg is not understood",
+		Advice: editLine,
+	},
+	{
+		Name: "rule-names", Severity: Warning, By: files, run: ruleNames,
+		Finds:  "a resource or node of a rule does not exist",
+		Advice: "Correct the rule with 'ha-manager rules set'",
+	},
+	{
+		Name: risks.RuleNotUnderstood, Severity: Warning, By: files, run: ruleNotUnderstood,
+		Finds:  "a rule is not applied because of a line that is not understood",
+		Advice: "Correct that line",
+	},
+	{
+		Name: "rule-conflict", Severity: Warning, By: files, run: ruleConflicts,
+		Finds:  "a rule is not applied because it cannot be met",
+		Advice: "Change or disable one of the rules",
+	},
+	{
+		Name: "policies-file", Severity: Warning, By: files, run: syntax(pmxcfsio.PoliciesFile),
+		Finds:  "a line of go-policies.cfg is not understood",
+		Advice: editLine,
+	},
+	{
+		Name: "policy-not-applied", Severity: Warning, By: files, run: policyNotes(policy.Unusable, policy.Unregistered, policy.Circle),
+		Finds: "a policy is not applied because of an invalid line, a tag that is not registered, or a dependency cycle",
+	},
+	{
+		Name: "policy-names", Severity: Warning, By: files, run: policyNotes(policy.Missing, policy.Replaced),
+		Finds:  "a service of a policy does not exist, or is another {guest} now",
+		Advice: listAnew,
+	},
+	{
+		Name: "policy-unmarked", Severity: Note, By: files, run: policyNotes(policy.Unmarked),
+		Finds:  "a policy names a service by its ID alone, so that a later {guest} with that ID would get it",
+		Advice: listAnew,
+	},
+	{
+		Name: "policy-startup", Severity: Warning, By: files, run: policyNotes(policy.BadStartup),
+		Finds:  "a {guest} with an order policy has an invalid `startup`",
+		Advice: "Set its start order again",
+	},
+	{
+		Name: "policy-spelling", Severity: Warning, By: files, run: policyNotes(policy.Misspelled),
+		Finds:  "a tag differs from that of a policy only in case, or a `command` is in quotes",
+		Advice: "Correct it",
+	},
+	{
+		Name: "policy-idle", Severity: Note, By: Doctor, run: policyNotes(policy.Idle, policy.Futile, policy.Markless),
+		Finds: "a policy has only a partial effect, for example for a {VM} without an agent",
+	},
+	{
+		Name: "policy-rests", Severity: Warning, By: Doctor, Needs: Quorum, run: restingPolicies,
+		Finds:  "an LRM or the master does not support policies",
+		Advice: "Upgrade pve-ha-go there, or run 'pve-ha-switch go'",
+	},
+	{
+		Name: "guest-files", Severity: Warning, By: files, run: oddLines(false),
+		Finds:  "Proxmox VE does not read a line of storage.cfg, replication.cfg, a mapping or an HA {guest} as it was meant",
+		Advice: editLine,
+	},
+	{
+		Name: checkForeign, Severity: Note, By: files, run: oddLines(true),
+		Finds:  "one of those files has an unknown keyword, which makes a prediction uncertain",
+		Advice: "Correct a typing error, or mark a storage that all nodes reach with 'shared 1'; otherwise upgrade {pve-ha-go}",
+	},
+	{
+		Name: "line-ends", Severity: Note, By: files, run: harmlessLineEnds,
+		Finds: "a file without sections has Windows line ends, which do no harm there",
+	},
+	{
+		Name: "two-quorums", Severity: Critical, By: files, run: twoQuorums,
+		Finds: "there are resources, and `two_node` or a low `expected_votes` allows a split-brain",
+	},
+	{
+		Name: "fence-delay", Severity: Warning, By: files, run: fenceDelay,
+		Finds:  "`delay` is shorter than a restart of {corosync}",
+		Advice: "Raise or remove 'delay'",
+	},
+	{
+		Name: "watchdog-timeouts", Severity: Warning, By: files, run: refusedTimeouts,
+		Finds:  "the timeouts of the watchdog are refused",
+		Advice: "Correct them before the next boot",
+	},
+	{
+		Name: "token-timeout", Severity: Warning, By: files, run: tokenTimeout,
+		Finds: "{corosync} is too slow for this node's watchdog",
+	},
+	{
+		Name: "token-timeout-others", Severity: Warning, By: Doctor, Needs: Resources, run: tokenTimeoutElsewhere,
+		Finds:  "{corosync} is too slow for the watchdog of another node{, or one with the Perl stack|}",
+		Advice: "{Lower 'token' or 'token_coefficient' in corosync.conf|Raise WATCHDOG_CLIENT_TIMEOUT there}",
+	},
+	{
+		Name: "fence-file", Severity: Warning, By: files, run: fenceLines,
+		Finds:  "a line of fence.cfg is not understood",
+		Advice: editLine,
+	},
+	{
+		Name: "fence-coverage", Severity: Warning, By: files, run: fenceCoverage,
+		Finds:  "the devices do not fit the fencing mode, the votes or the nodes",
+		Advice: "'ha-manager fence status' shows how each node would be fenced",
+	},
+	{
+		Name: "fence-unusable", Severity: Warning, By: files, run: unusableDevices,
+		Finds:  "a fence device cannot be used",
+		Advice: "Correct it, then run 'ha-manager fence test'",
+	},
+	{
+		Name: "fence-device", Severity: Warning, By: files, run: oddDevices,
+		Finds:  "a usable device has a suspicious argument or node",
+		Advice: "Correct it, then run 'ha-manager fence test'",
+	},
+	{
+		Name: "fence-failed", Severity: Note, By: Doctor, run: failedDevices,
+		Finds: "a device failed when it was last used",
+	},
+	{
+		Name: "fence-options-file", Severity: Warning, By: files, run: syntax(pmxcfsio.FenceOptionsFile),
+		Finds:  "a line of fence-options.cfg is not understood",
+		Advice: editLine,
+	},
+	{
+		Name: "datacenter-file", Severity: Warning, By: files, run: syntax(pmxcfsio.DatacenterFile),
+		Finds:  "a line of datacenter.cfg is not understood",
+		Advice: editLine,
+	},
+	{
+		Name: "risks-file", Severity: Warning, By: files, run: acceptedRisks,
+		Finds:  "a line of go-risks.cfg is not understood, or its {guest} or node is gone",
+		Advice: editLine,
+	},
+	{
+		Name: "old-node-setting", Severity: Warning, By: files, run: oldNodeSettings,
+		Finds:  "a node is too old for a setting",
+		Advice: "Upgrade the node, or remove the setting",
+	},
+	{
+		Name: misleadingLine, Severity: Warning, By: files, run: misleading,
+		Finds: "a line [does not do what it appears to](#misleading-lines)",
+	},
+	{
+		Name: "no-effect", Severity: Warning, By: Doctor, run: noEffect,
+		Finds: "balancing or options of devices are set, and cannot work",
+	},
 
-	{"manager-damaged", Critical, files, 0, damagedManager, "manager_status cannot be parsed", "See 'journalctl -u pve-ha-crm', and keep a copy of the file"},
-	{NewerStack, Critical, files | Switch, 0, newerStack, "a state in manager_status is not known", otherData},
-	{"manager-values", Warning, files, 0, managerValues, "another value there is not understood", otherData},
 	{
-		"service-error", Critical, files, 0, failedServices, "a service is in the state `error`",
-		"Run 'ha-manager set SID --state disabled', repair the cause, and set it to 'started'",
+		Name: "manager-damaged", Severity: Critical, By: files, run: damagedManager,
+		Finds:  "manager_status cannot be parsed",
+		Advice: "See 'journalctl -u pve-ha-crm', and keep a copy of the file",
 	},
-	{"commands-file", Warning, files, 0, queuedCommands, "a queued command is not understood", "The master drops it: give the command again"},
-	{"lrm-file", Warning, files, 0, lrmFiles, "an lrm_status is damaged or not understood", "An LRM that runs writes it anew: see 'systemctl status pve-ha-lrm' there"},
-
-	{"watchdog-file", Warning, files, 0, watchdogLines, "a line of /etc/default/pve-ha-manager is not read", "Correct it before the next boot"},
-	{"watchdog-promise", Warning, files, 0, watchdogPromise, "this node's watchdog cannot be relied on", "See 'ha-manager watchdog status'"},
-	{"watchdog-drill", Critical, Doctor, 0, failedDrill, "it has not reset the node in `ha-manager watchdog drill`", "Choose another WATCHDOG_MODULE, and reboot before {guests} run here"},
 	{
-		"watchdog-module", Warning, Doctor, Resources, watchdogModule, "softdog runs although another module is set",
-		"It applies from the next boot on, unless something loads softdog first",
+		Name: NewerStack, Severity: Critical, By: files | Switch, run: newerStack,
+		Finds:  "a state in manager_status is not known",
+		Advice: otherData,
 	},
-	{"watchdog-pending", Note, Doctor, 0, pendingTimeouts, "changed timeouts wait for a boot", "They apply from the next boot on"},
-	{"softdog", Note, Doctor, 0, softdog, "this node has softdog", "If the mainboard has a watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager"},
-	{"no-promise", Note, Doctor, Quorum, noPromise, "an active LRM of ours does not tell how soon its watchdog resets the node", "See 'ha-manager watchdog status' there"},
+	{
+		Name: "manager-values", Severity: Warning, By: files, run: managerValues,
+		Finds:  "another value in manager_status is not understood",
+		Advice: otherData,
+	},
+	{
+		Name: "service-error", Severity: Critical, By: files, run: failedServices,
+		Finds:  "a service is in the state `error`",
+		Advice: "Run 'ha-manager set SID --state disabled', repair the cause, and set it to 'started'",
+	},
+	{
+		Name: "commands-file", Severity: Warning, By: files, run: queuedCommands,
+		Finds:  "a queued command is not understood",
+		Advice: "The master drops it: give the command again",
+	},
+	{
+		Name: "lrm-file", Severity: Warning, By: files, run: lrmFiles,
+		Finds:  "an lrm_status is damaged or not understood",
+		Advice: "A running LRM rewrites it: see 'systemctl status pve-ha-lrm' there",
+	},
 
-	{"daemon-down", Critical, Doctor, Resources, daemonsDown, "a daemon of this node does not run", ""},
-	{"daemon-disabled", Warning, Doctor, Resources, daemonsDisabled, "it would not start at boot", ""},
-	{"unit-refused", Warning, Doctor, 0, refusedUnits, "[on etcd](../etcd.md#units), a unit is enabled at boot on this node, or cannot be started here", ""},
-	{"old-daemon", Warning, Doctor, 0, oldDaemons, "the running CRM or LRM is not the installed one", "{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl}; {guests} keep running"},
-	{"old-multiplexer", Note, Doctor, 0, oldMultiplexer, "the same for watchdog-mux", "The next boot changes that. Never restart it: the node would be reset"},
-	{"other-stack", Note, Doctor, 0, otherStacks, "nodes run {the Perl stack, or an older release of ours|an older release}", "{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there}"},
-	{"newer-package", Warning, Doctor, 0, newerPackage, "pve-ha-manager is newer than we know", "Upgrade pve-ha-go; 'pve-ha-switch status' has the details"},
-	{OldNode, Critical, shared, Resources, oldNode, "a node is older than Proxmox VE 8", "Upgrade it"},
-	{UnknownRelease, Note, Switch, 0, unknownRelease, "a node has not published its release", ""},
+	{
+		Name: "watchdog-file", Severity: Warning, By: files, run: watchdogLines,
+		Finds:  "a line of /etc/default/pve-ha-manager is not read",
+		Advice: "Correct it before the next boot",
+	},
+	{
+		Name: "watchdog-promise", Severity: Warning, By: files, run: watchdogPromise,
+		Finds:  "this node's watchdog cannot be relied on",
+		Advice: "See 'ha-manager watchdog status'",
+	},
+	{
+		Name: "watchdog-drill", Severity: Critical, By: Doctor, run: failedDrill,
+		Finds:  "the watchdog did not reset the node in `ha-manager watchdog drill`",
+		Advice: "Choose another WATCHDOG_MODULE, and reboot before {guests} run here",
+	},
+	{
+		Name: "watchdog-module", Severity: Warning, By: Doctor, Needs: Resources, run: watchdogModule,
+		Finds:  "softdog runs although another module is set",
+		Advice: "It applies from the next boot on, unless something loads softdog first",
+	},
+	{
+		Name: "watchdog-pending", Severity: Note, By: Doctor, run: pendingTimeouts,
+		Finds:  "changed timeouts take effect only after a reboot",
+		Advice: "They apply from the next boot on",
+	},
+	{
+		Name: "softdog", Severity: Note, By: Doctor, run: softdog,
+		Finds:  "this node has softdog",
+		Advice: "If the mainboard has a watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager",
+	},
+	{
+		Name: "no-promise", Severity: Note, By: Doctor, Needs: Quorum, run: noPromise,
+		Finds:  "an active pve-ha-go LRM publishes no self-fencing timeout",
+		Advice: "See 'ha-manager watchdog status' there",
+	},
 
-	{"status-full", Critical, Doctor, 0, fullStatus, "manager_status cannot hold all resources", fewer},
-	{"status-crowded", Warning, Doctor, 0, crowdedStatus, "the resources take 80 % of its room", fewer},
-	{"file-size", Warning, Doctor, 0, largeFiles, "a file has 80 % of the size that {pmxcfs} allows", "Remove resources, rules or comments that you do not need"},
-	{"run-full", Warning, Doctor, 0, fullRun, "/run has less than a tenth and less than 64 MiB free", "See 'du -xh /run | sort -h', and make room"},
-	{"no-answer", Unknown, Doctor, 0, unknown, "systemd, {corosync} or the simulation gave no answer", "Remove the cause, and ask again"},
-	{checkNotChecked, Note, Doctor, 0, notChecked, "the machine lacks systemd, a tool of {corosync} or a mount, or only another node has the answer", "Run 'ha-manager doctor' on a node that has it"},
+	{
+		Name: "daemon-down", Severity: Critical, By: Doctor, Needs: Resources, run: daemonsDown,
+		Finds: "a daemon of this node does not run",
+	},
+	{
+		Name: "daemon-disabled", Severity: Warning, By: Doctor, Needs: Resources, run: daemonsDisabled,
+		Finds: "a daemon of this node would not start at boot",
+	},
+	{
+		Name: "unit-refused", Severity: Warning, By: Doctor, run: refusedUnits,
+		Finds: "[on etcd](../etcd.md#units), a unit is enabled at boot on this node, or cannot be started here",
+	},
+	{
+		Name: "old-daemon", Severity: Warning, By: Doctor, run: oldDaemons,
+		Finds:  "the running CRM or LRM is not the installed one",
+		Advice: "{Run 'pve-ha-switch go', which restarts it|Restart it with systemctl}; {guests} keep running",
+	},
+	{
+		Name: "old-multiplexer", Severity: Note, By: Doctor, run: oldMultiplexer,
+		Finds:  "the running watchdog-mux is not the installed one",
+		Advice: "The next boot changes that. Never restart it: the node would be reset",
+	},
+	{
+		Name: "other-stack", Severity: Note, By: Doctor, run: otherStacks,
+		Finds:  "nodes run {the Perl stack, or an older release of pve-ha-go|an older release}",
+		Advice: "{'pve-ha-switch go' switches a node|Upgrade pve-ha-go-etcd there}",
+	},
+	{
+		Name: "newer-package", Severity: Warning, By: Doctor, run: newerPackage,
+		Finds:  "pve-ha-manager is newer than the release that pve-ha-go is compatible with",
+		Advice: "Upgrade pve-ha-go; 'pve-ha-switch status' has the details",
+	},
+	{
+		Name: OldNode, Severity: Critical, By: shared, Needs: Resources, run: oldNode,
+		Finds:  "a node is older than Proxmox VE 8",
+		Advice: "Upgrade it",
+	},
+	{
+		Name: UnknownRelease, Severity: Note, By: Switch, run: unknownRelease,
+		Finds: "a node has not published its release",
+	},
+
+	{
+		Name: "status-full", Severity: Critical, By: Doctor, run: fullStatus,
+		Finds:  "manager_status cannot hold all resources",
+		Advice: fewer,
+	},
+	{
+		Name: "status-crowded", Severity: Warning, By: Doctor, run: crowdedStatus,
+		Finds:  "the resources take 80 % of the capacity of manager_status",
+		Advice: fewer,
+	},
+	{
+		Name: "file-size", Severity: Warning, By: Doctor, run: largeFiles,
+		Finds:  "a file has 80 % of the size that {pmxcfs} allows",
+		Advice: "Remove resources, rules or comments that you do not need",
+	},
+	{
+		Name: "run-full", Severity: Warning, By: Doctor, run: fullRun,
+		Finds:  "/run has less than a tenth and less than 64 MiB free",
+		Advice: "See 'du -xh /run | sort -h', and free some space",
+	},
+	{
+		Name: "no-answer", Severity: Unknown, By: Doctor, run: unknown,
+		Finds:  "systemd, {corosync} or the simulation gave no answer",
+		Advice: "Remove the cause, and run the command again",
+	},
+	{
+		Name: checkNotChecked, Severity: Note, By: Doctor, run: notChecked,
+		Finds:  "the machine lacks systemd, a tool of {corosync} or a mount, or only another node has the answer",
+		Advice: "Run 'ha-manager doctor' on a node that has it",
+	},
 }

@@ -19,7 +19,7 @@ const (
 // notKnown begins the text of a question that has got no answer. A colon ends the question.
 const notKnown = "it is not known "
 
-// unchecked returns what the findings leave open, as a part of the last line; "" if nothing.
+// unchecked describes what could not be checked, for the summary line, or returns "".
 func unchecked(findings []Finding) string {
 	var open, nodes []string
 	var sids []ha.SID

@@ -108,8 +108,8 @@ func failedDrill(x *exam) {
 	}
 }
 
-// pendingTimeouts looks only at what the daemons never make of the settings by themselves: they
-// shorten the grace period and lengthen the client timeout.
+// pendingTimeouts finds settings that take effect only after a reboot. It ignores a shorter grace period
+// and a longer client timeout, because the daemons make those adjustments automatically.
 func pendingTimeouts(x *exam) {
 	set, err := x.watchdog.settings.Timeouts()
 	lrm := x.LRMs[x.Node]

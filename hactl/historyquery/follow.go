@@ -71,7 +71,7 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 	}
 }
 
-// thing is what stays the same when a line is told again with more events.
+// thing identifies a line, even if further events change its text.
 type thing struct {
 	what timeline.What
 	sid  ha.SID
@@ -79,11 +79,11 @@ type thing struct {
 	by   history.Source // of a gap
 }
 
-// printed has the lines that were printed, as they were last told.
+// printed has the lines that were printed, as they were last reported.
 type printed map[thing][]timeline.Line
 
-// add returns the lines that are new. Each printed line stands for one of those that are told now, so
-// what happens twice is printed twice.
+// add returns the lines that have not been printed yet. Each printed line matches at most one current
+// line, so an event that happens twice is printed twice.
 func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
 	free := printed{}
 	for t, old := range p {

@@ -62,7 +62,7 @@ func (g *gatherer) gather(ctx context.Context, filter recorder.Filter) ([]histor
 			unasked = append(unasked, Unasked{peer.Name, failures[i].Error()})
 			continue
 		}
-		// A node that was cloned has the past of another, which would be told twice.
+		// A cloned node also has the history of its source, which would appear twice.
 		g.answers[peer.Name] = slices.DeleteFunc(answers[i], func(e history.Event) bool {
 			by := e.By.Node()
 			return by != peer.Name && (by == g.Node || slices.ContainsFunc(peers, func(p Peer) bool { return p.Name == by }))

@@ -1,5 +1,5 @@
-// Package historyquery is the command "ha-manager history". It gathers the records of the nodes, has
-// package story tell them, and prints or exports a stretch. It also records who gives a command.
+// Package historyquery implements "ha-manager history". It collects the records of the nodes, merges them
+// with package timeline, and prints or exports a time range. It also records who issues a command.
 package historyquery
 
 import (
@@ -39,7 +39,7 @@ type Machine struct {
 // [errors.ErrUnsupported] for a node that can be asked only over ssh.
 type Fetch func(ctx context.Context, p Peer, options []string) (io.ReadCloser, error)
 
-// Stretch is the time that is asked for.
+// Stretch is the requested time range.
 type Stretch when.Stretch
 
 // Request is a call of the command.
@@ -94,7 +94,7 @@ const (
 	after  = 5 * time.Minute
 )
 
-// around returns the filter for the events that tell a stretch.
+// around returns the filter for the events that are needed to explain a time range.
 func (s Stretch) around() recorder.Filter {
 	f := s.filter(before, after)
 	f.NoReplay = true
@@ -118,7 +118,7 @@ func (s Stretch) beginsAfter(l timeline.Line) bool {
 	return l.Time.Before(s.Since) && (l.What != timeline.Gap || !l.Until.IsZero() && l.Until.Before(s.Since))
 }
 
-// pick returns the lines that were asked for, and a sentence if they are no answer.
+// pick returns the requested lines, and a notice if they do not answer the request.
 func (r *Request) pick(lines []timeline.Line) (picked []timeline.Line, nothing string) {
 	lines = slices.DeleteFunc(lines, r.endsBefore)
 	subject := resolve(lines, r.Subject)
@@ -146,7 +146,7 @@ func (r *Request) pick(lines []timeline.Line) (picked []timeline.Line, nothing s
 	return slices.DeleteFunc(picked, r.beginsAfter), ""
 }
 
-// resolve returns the service for the number of a guest. It goes by the record, because the guest may be
+// resolve returns the service for the number of a guest. It relies on the record, because the guest may be
 // gone, and pmxcfs down.
 func resolve(lines []timeline.Line, subject string) string {
 	if subject == "" || strings.Trim(subject, "0123456789") != "" {

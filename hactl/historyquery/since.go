@@ -15,7 +15,7 @@ func (m *Machine) Since(sid ha.SID, state ha.ServiceState, node string) ha.Epoch
 	})
 }
 
-// WaitsSince returns the same for the wait for proof that a node is off.
+// WaitsSince returns when a service began to wait for a fencing confirmation.
 func (m *Machine) WaitsSince(sid ha.SID, node string) ha.Epoch {
 	return m.last(history.KindWaiting, sid, func(e history.Event) (counts, fits bool) { return true, e.Node == node })
 }

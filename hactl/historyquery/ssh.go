@@ -177,7 +177,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// unknownCommand goes by the text, because ha-manager fails with 255 as ssh does. Only a ha-manager
+// unknownCommand relies on the text, because ha-manager fails with 255 as ssh does. Only a ha-manager
 // without this command asks pmxcfs first.
 func (t *tail) unknownCommand() bool {
 	return strings.Contains(string(*t), "unknown command 'ha-manager history'") || strings.Contains(string(*t), "ipcc_send_rec")

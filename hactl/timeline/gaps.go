@@ -130,7 +130,7 @@ func (c *coverage) covers(g gap) bool {
 	return c.by.Program().IsWitness() && c.first.Time <= g.from && !slices.ContainsFunc(c.gaps, overlaps)
 }
 
-// shortGap is the longest gap that is not told, such as the restart of a daemon. A move in it shows
+// shortGap is the longest gap that is not reported, such as the restart of a daemon. A move in it shows
 // all the same, see comparePlaces.
 const shortGap = 10 * second
 
@@ -177,7 +177,7 @@ func observerOf(lrm *reader, sources []*reader) *reader {
 	return nil
 }
 
-// takesOver reports whether an LRM goes on with a record that an observer has begun.
+// takesOver reports whether an LRM continues with a record that an observer has begun.
 func takesOver(s *reader, sources []*reader) bool {
 	o := observerOf(s, sources)
 	return o != nil && o.first.Time < s.first.Time

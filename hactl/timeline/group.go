@@ -10,7 +10,7 @@ import (
 // group is the accounts of one thing.
 type group struct {
 	accounts []*account
-	best     *account // the one that is told
+	best     *account // the one that is reported
 	order    string   // the first [Line.Order] that an account has
 	// dated means that an account says between which two statuses the thing has happened.
 	dated bool
@@ -39,8 +39,9 @@ func (a *account) inSync() bool {
 
 // accepts reports whether another group with the same key may be about the same thing.
 //
-// An order to move is identified by its UID, however often a source has seen it appear. Each recovery that a master
-// has recorded is a separate one. Everything else is paired one to one, so what a voice tells twice stays twice.
+// A move command is identified by its UID, however often a source has seen it appear. Each recovery that a
+// master has recorded is a separate one. Everything else is paired one to one, so an event that one source
+// reports twice appears twice.
 func (g *group) accepts(other *group) bool {
 	switch {
 	case g == other:
@@ -75,8 +76,9 @@ func (g *group) absorb(other *group) {
 	}
 }
 
-// takesPlaceOf is called with the accounts of the group in the order of their times, and is true for the one at whose
-// time the thing is told. That is the first, but for those of nodes whose clock contradicts the master's timestamp.
+// takesPlaceOf is called with the accounts of a group in chronological order, and reports whether an
+// account provides the time of the event. The earliest account does, except for those of nodes whose clock
+// contradicts the master's timestamp.
 func (g *group) takesPlaceOf(a *account) bool {
 	contradicts := func(b *account) bool { return b.By.Node() == a.By.Node() && b.event.Stamp != 0 && !b.inSync() }
 	if g.placed || g.inSync && !a.inSync() && slices.ContainsFunc(g.accounts, contradicts) {
@@ -86,7 +88,7 @@ func (g *group) takesPlaceOf(a *account) bool {
 	return true
 }
 
-// summary returns the account that is told for the group.
+// summary returns the account that is reported for the group.
 func (g *group) summary(at history.Time) *account {
 	told := g.best
 	told.at = at

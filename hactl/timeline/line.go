@@ -1,5 +1,5 @@
-// Package timeline tells what the flight recorders of a cluster have recorded: in order, each thing once,
-// and with its cause where that is known. It does no I/O.
+// Package timeline merges the history records of all nodes into one chronological list. Each event appears
+// once, with its cause where that is known. The package does no I/O.
 package timeline
 
 import (
@@ -9,7 +9,7 @@ import (
 	"pveha/internal/history"
 )
 
-// What is the kind of thing that a line tells.
+// What is the kind of event that a line describes.
 type What string
 
 // Things that happen to the record, and to the cluster.
@@ -57,11 +57,11 @@ const (
 	StartFailed What = "start-failed"
 	StopFailed  What = "stop-failed"
 	Error       What = "error"
-	Waiting     What = "waiting" // for proof, or for a node that can take it
+	Waiting     What = "waiting" // for a fencing confirmation, or for a node that can take it
 )
 
-// The causes of a line [Down], beside "unknown". Those of a move are the values of [history.Cause],
-// and those of [Fenced] and [Takeover] are the proofs.
+// The causes of a line [Down], beside "unknown". Those of a move are the values of [history.Cause], and
+// those of [Fenced] and [Takeover] are the fencing methods.
 const (
 	CauseWatchdog history.Cause = "watchdog"
 	CauseDevice   history.Cause = "device"

@@ -19,7 +19,7 @@ const (
 	stolen = 5 * second
 )
 
-// shutdownTime is for how long the announcement of a shutdown holds. A stop waits an hour for the LRM.
+// shutdownTime is how long the announcement of a shutdown holds. A stop waits an hour for the LRM.
 const shutdownTime = 3900 * second
 
 // linker joins causes and effects that different events have. It goes through the accounts in order.
@@ -77,7 +77,7 @@ func (l *linker) follow(a *account) {
 	case what == Config && a.event.Config.File != "ha/fence.cfg" && a.event.Config.File != "ha/go-policies.cfg":
 		l.change = a
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
-		a.Text = "" // a mode may be seen long after the node has told it
+		a.Text = "" // a mode may be seen long after the node has reported it
 	case what == Shutdown && a.certainty != done && l.lost[a.Node] != nil && a.at-l.lost[a.Node].at <= apart:
 		a.Text = "" // its mode was read only when it had left
 		left(l.lost[a.Node], a)
@@ -109,7 +109,7 @@ func (l *linker) follow(a *account) {
 	}
 }
 
-// left tells the loss of a node as what it is if the node has announced a shutdown.
+// left reports the loss of a node as a shutdown if the node had announced one.
 func left(lost, announcement *account) {
 	if announcement != nil && announcement.Cause == CauseShutdown {
 		lost.Text, lost.Cause = lost.Node+" has left, as it announced", CauseShutdown
@@ -221,7 +221,7 @@ func (l *linker) ends(a *account) {
 		return
 	}
 	if a.certainty != done {
-		// A person may have moved the guest, or it had left before its node died.
+		// The administrator may have moved the guest, or it had left before its node died.
 		early := between(l.guests[a.SID], a.at-waited, a.at-stolen)
 		if n := len(early); n > 0 && early[n-1].Node == a.Node {
 			a.infer(history.CauseUnknown)

@@ -56,8 +56,8 @@ func newOrder(a *account) string {
 	return a.event.ServiceChange.ToUID
 }
 
-// endedOrder returns the UID that a service had before it arrived or failed to, or "". It is weaker evidence than
-// the new UID: old files may bring an order back, which then ends a second time.
+// endedOrder returns the UID that a service had before it arrived or failed to, or "". It is weaker
+// evidence than the new UID: a stale replica may bring a command back, which then ends a second time.
 func endedOrder(a *account) string {
 	if a.event.ServiceChange == nil || a.What != Moved && a.What != MoveFailed {
 		return ""
@@ -133,7 +133,7 @@ func pairBySequence(accounts []*account) {
 		if b == nil || b.key() != a.key() || b.From != a.From || !b.group.accepts(a.group) {
 			continue
 		}
-		// A master may die between a recovery and its status, and the next may come only when a person helps.
+		// A master may die between a recovery and its status, and the next may come only when the administrator helps.
 		if b.unwritten || a.at-b.at <= heldUp && (!a.group.dated || !b.group.dated) {
 			b.group.absorb(a.group)
 		}
@@ -152,7 +152,7 @@ func pairWithFirst(a *account, candidates []*account, fits func(*account) bool) 
 	return false
 }
 
-// withoutKnown drops what a source has noticed after a gap, if another has told it meanwhile.
+// withoutKnown drops what a source has noticed after a gap, if another has reported it meanwhile.
 func withoutKnown(accounts []*account) []*account {
 	times := map[key][]history.Time{}
 	about := func(a *account) key {

@@ -12,7 +12,7 @@ import (
 	"pveha/internal/platform"
 )
 
-// viewChanged tells who has left or joined. Only a node with quorum can say that of others.
+// viewChanged reports who has left or joined. Only a node with quorum can say that of others.
 func (r *reader) viewChanged(e *history.Event) {
 	old, now, self := r.view, e.View, r.by.Node()
 	r.view = now
@@ -53,7 +53,7 @@ func (r *reader) viewChanged(e *history.Event) {
 // stretch is a time from one event to another.
 type stretch struct{ from, until history.Time }
 
-// explainRestarts tells the loss of a node as what it is if only its pmxcfs was away, and for a moment.
+// explainRestarts reports the brief loss of a node as a restart of pmxcfs if only pmxcfs was down.
 func explainRestarts(accounts []*account, sources []*reader) {
 	restarts := map[string][]stretch{}
 	for _, r := range sources {
@@ -75,7 +75,7 @@ func (r *reader) nodeChanged(e *history.Event) {
 		a := r.tell(e, Fenced, "%s fenced %s", e.Node, proofs[fence.ByLock])
 		a.Cause, a.certainty = history.Cause(fence.ByLock), inferred
 	case c.From == ha.NodeFence:
-		r.tell(e, Fenced, "%s fenced; the proof is not known", e.Node).Cause = history.CauseUnknown
+		r.tell(e, Fenced, "%s fenced; the fencing method is not known", e.Node).Cause = history.CauseUnknown
 	case c.From == ha.NodeMaintenance && c.To == ha.NodeOnline:
 		r.tell(e, Maintenance, "%s is back from maintenance", e.Node).detail = "over"
 	}
@@ -104,7 +104,7 @@ func (r *reader) proven(e *history.Event) {
 	proof, known := proofs[fence.Method(e.Fence.Proof)]
 	proof = platform.Text(proof)
 	if !known {
-		proof = fmt.Sprintf("by the proof %.40q", e.Fence.Proof)
+		proof = fmt.Sprintf("by the fencing method %.40q", e.Fence.Proof)
 	}
 	var a *account
 	if e.Kind == history.KindTakeover {
@@ -128,7 +128,7 @@ func (r *reader) deviceStep(e *history.Event) {
 	a.detail = fmt.Sprint(d.Device, d.Step, d.Time)
 }
 
-// modeChanged tells what an LRM has announced. The mode "restart" is that of a reboot too.
+// modeChanged reports what an LRM has announced. The mode "restart" is that of a reboot too.
 func (r *reader) modeChanged(e *history.Event) {
 	switch e.Mode {
 	case ha.ModeShutdown:
@@ -150,7 +150,7 @@ func (r *reader) endedUnawares(e *history.Event) {
 	}
 }
 
-// fencedUnseen tells of a fencing that no status shows. If the lock is free at once, a master of the Perl stack
+// fencedUnseen reports a fencing that no status shows. If the lock is free at once, a master of the Perl stack
 // takes it and recovers the services within one round.
 func (r *reader) fencedUnseen(e *history.Event) {
 	c := e.ServiceChange
@@ -164,10 +164,10 @@ func (r *reader) fencedUnseen(e *history.Event) {
 	a.infer(history.Cause(fence.ByLock))
 }
 
-// wrongClock is how far a clock may differ from that of the master until it is told.
+// wrongClock is how far a clock may differ from that of the master until it is reported.
 const wrongClock = 60 * second
 
-// compareClock tells that the times of a node do not fit those of the others.
+// compareClock reports that the times of a node do not fit those of the others.
 func (r *reader) compareClock(e *history.Event) {
 	ahead := e.Time - history.Time(e.Stamp)*second
 	if e.Stamp == 0 || !r.by.Program().IsWitness() || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {

@@ -19,7 +19,7 @@ type reader struct {
 
 	view      *history.View
 	tookOver  ha.Epoch                  // the stamp of the first status of the last master
-	ahead     history.Time              // of the master's clock, as it was told last
+	ahead     history.Time              // of the master's clock, as it was reported last
 	places    map[ha.SID]history.Entry  // after a gap, all count as started
 	placesAt  history.Time              // until when places were up to date
 	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
@@ -42,7 +42,7 @@ func newReader(first *history.Event, accounts *[]*account) *reader {
 	}
 }
 
-// catchUp is for how long after a gap an event may be about something within it.
+// catchUp is how long after a gap an event may be about something within it.
 const catchUp = 60 * second
 
 // tell adds an account of an event, about its service and node.
@@ -95,7 +95,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindConfirm && e.Confirmation != nil:
 		r.tell(e, Confirmed, "%s confirms that %s is off", e.Confirmation.By, e.Node).Issuer = e.Confirmation.By
 	case k == history.KindWaiting:
-		r.tell(e, Waiting, platform.Text("%s waits for proof that %s is off: its {guest} may run there without a watchdog"), e.SID, e.Node).detail = "proof"
+		r.tell(e, Waiting, platform.Text("%s waits for confirmation that %s is off: its {guest} may run there without a watchdog"), e.SID, e.Node).detail = "proof"
 	case k == history.KindDisarm && e.Disarm != nil:
 		r.disarmed(e)
 	case k == history.KindMode:
@@ -128,7 +128,7 @@ func (r *reader) read(e *history.Event) {
 	}
 }
 
-// remark tells what a daemon says in its own words. The subject is the kind of the line.
+// remark reports what a daemon says in its own words. The subject is the kind of the line.
 func (r *reader) remark(e *history.Event) {
 	text := e.Remark.Text
 	if e.Remark.Policy != "" {

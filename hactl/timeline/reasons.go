@@ -62,7 +62,7 @@ func choiceText(why *history.Reason) string {
 	case history.ChoiceFewest:
 		return platform.Text(", which had the fewest {guests}")
 	case history.ChoiceLoad:
-		return ", which had the most room"
+		return ", which had the most free capacity"
 	case history.ChoiceTarget:
 		return ", to which it was being migrated"
 	case history.ChoiceReturn:

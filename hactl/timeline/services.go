@@ -11,8 +11,9 @@ import (
 	"pveha/internal/platform"
 )
 
-// decided keeps a decision until the status shows it. One that was never written is never told, but for
-// a recovery: that is recorded when the guest's configuration has moved.
+// decided holds a decision back until the status shows it. A decision that was never written is not
+// reported. Recoveries are the exception, because they are recorded only after the guest's configuration
+// has moved.
 func (r *reader) decided(e *history.Event) {
 	switch cause := e.Reason.Cause; {
 	case cause == history.CauseFound:
@@ -53,7 +54,7 @@ func (r *reader) service(e *history.Event, what What, node, format string, args 
 	return a
 }
 
-// serviceChanged tells all that lies between two entries. The texts of moves are left to link.
+// serviceChanged reports all that lies between two entries. The texts of moves are left to link.
 func (r *reader) serviceChanged(e *history.Event) {
 	from, to := e.ServiceChange.From, e.ServiceChange.To
 	if to.State == "" {
@@ -110,7 +111,7 @@ func errorText(from, to history.Entry) string {
 	return ""
 }
 
-// arrived tells that a service has another node.
+// arrived reports that a service has another node.
 func (r *reader) arrived(e *history.Event) {
 	c := e.ServiceChange
 	found, recovery := r.found[e.SID] == c.To.Node, r.recovered[e.SID]
@@ -143,7 +144,7 @@ func (r *reader) inOneRound(e *history.Event) bool {
 	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver
 }
 
-// leaves tells of an order to move.
+// leaves reports a move command.
 func (r *reader) leaves(e *history.Event) {
 	c := e.ServiceChange
 	a := r.service(e, Moving, c.To.Target, "moves")
@@ -189,7 +190,7 @@ func apparentCause(c *history.ServiceChange) history.Cause {
 	return history.CauseUnknown
 }
 
-// comparePlaces tells of services that have another node than before a gap.
+// comparePlaces reports services that have another node than before a gap.
 func (r *reader) comparePlaces(e *history.Event) {
 	since := r.placesAt
 	if gap := r.lastGap(); gap != nil {
@@ -207,7 +208,7 @@ func (r *reader) comparePlaces(e *history.Event) {
 	}
 }
 
-// acted tells what an LRM has done to a guest. The status shows a move that has succeeded.
+// acted reports what an LRM has done to a guest. The status shows a move that has succeeded.
 func (r *reader) acted(e *history.Event) {
 	act, node := e.Action, r.by.Node()
 	ok, move := act.Code == ha.ExitSuccess, history.Entry{State: act.Order}.Moving()

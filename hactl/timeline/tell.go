@@ -15,7 +15,7 @@ const second history.Time = 1000
 // ten seconds later than another, and their clocks differ.
 const apart = 30 * second
 
-// certainty says which of several accounts of one thing is told.
+// certainty says which of several accounts of one thing is reported.
 type certainty int
 
 const (
@@ -31,7 +31,7 @@ type account struct {
 	event     *history.Event
 	certainty certainty
 	group     *group // while accounts are merged; nil if since is set
-	// detail tells it from other things with the same What, SID and Node.
+	// detail distinguishes it from other events with the same What, SID and Node.
 	detail string
 	// since is set if it happened at some time between then and at, while its source saw nothing.
 	since history.Time
@@ -83,7 +83,7 @@ func (a *account) endsMove() bool {
 	return from.Moving() && from.Target == a.Node
 }
 
-// voice is a source with one kind of event. It tells no thing twice.
+// voice is a source combined with one kind of event. It never reports the same event twice.
 type voice struct {
 	by   history.Source
 	kind history.Kind

@@ -66,7 +66,7 @@ func TestANodeFencedTwiceWithinAMinuteShowsTwice(t *testing.T) {
 	require.Equal(t, []string{"n2 fenced by its fence device", "n2 fenced by its fence device"}, texts(tellAll(
 		on("n3/lrm", 1, over), on("n3/lrm", 21, over), on("n1/crm", 0, proof, over), on("n1/crm", 20, proof, over), on("n1/lrm", 2, over), on("n1/lrm", 22, over),
 	)))
-	require.Equal(t, []string{"n2 fenced; the proof is not known"}, texts(tellAll(on("n3/lrm", 1, over), on("n1/lrm", 2, over))))
+	require.Equal(t, []string{"n2 fenced; the fencing method is not known"}, texts(tellAll(on("n3/lrm", 1, over), on("n1/lrm", 2, over))))
 }
 
 func TestAWrongClockTellsNothingTwice(t *testing.T) {

@@ -80,7 +80,7 @@ func (s *Snapshot) report(event Event, nodes ...string) (*Report, error) {
 	}
 	r.Quorate = r.Votes >= r.VotesNeeded
 	if event == Maintenance || event == Edit {
-		r.Quorate = s.quorate // a person may have lowered the expected votes
+		r.Quorate = s.quorate // the administrator may have lowered the expected votes
 	}
 	if !r.Quorate {
 		r.note(NoQuorum, "", "", platform.Sprintf("%d of the %d votes for a quorum are left%s: nothing is recovered, and nodes with HA {guests} are reset", r.Votes, r.VotesNeeded, why))

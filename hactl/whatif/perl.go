@@ -10,7 +10,7 @@ import (
 )
 
 // WithPerlMasters returns a snapshot in which a master of the Perl stack is followed by another, unless some
-// node runs our daemons. Its reports of a failure say what ours would do better.
+// node runs the pve-ha-go daemons. Its reports of a failure say what pve-ha-go would do better.
 func (s *Snapshot) WithPerlMasters() *Snapshot {
 	perl := *s
 	perl.fenceConfig.OnlyPerl = s.plainMaster != ""
@@ -23,7 +23,7 @@ func (s *Snapshot) WithPerlMasters() *Snapshot {
 // staysPlain reports whether the master of a world knows nothing of guests.
 func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.plainMaster) }
 
-// switched returns the snapshot after all nodes have switched to our stack.
+// switched returns the snapshot after all nodes have switched to pve-ha-go.
 func (s *Snapshot) switched() *Snapshot {
 	ours, key := *s, ha.PromiseKey(ha.DefaultTimeouts)
 	ours.plainMaster, ours.fenceConfig.OnlyPerl, ours.status, ours.lrms = "", false, s.status.Clone(), map[string]*ha.LRMStatus{}
@@ -36,7 +36,7 @@ func (s *Snapshot) switched() *Snapshot {
 	return &ours
 }
 
-// byPerl gives the report of a failure the time of a Perl master, and notes where ours would do better.
+// byPerl gives the report of a failure the time of a Perl master, and notes where pve-ha-go would do better.
 func (s *Snapshot) byPerl(r *Report) error {
 	ours, err := s.switched().Fail(r.Failed...)
 	if err != nil || len(r.Services) == 0 {

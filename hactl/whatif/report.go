@@ -31,8 +31,8 @@ type Report struct {
 	Seconds  int64      `json:"seconds"`
 	Services []Change   `json:"services"`
 	Nodes    []NodeLoad `json:"nodes"` // all remaining nodes
-	// Fencing says how the death of each failed node would be proven. It is empty without
-	// quorum, and while the stack is disarmed.
+	// Fencing says how each failed node would be fenced. It is empty without quorum, and while the stack
+	// is disarmed.
 	Fencing  []fence.Estimate `json:"fencing"`
 	Problems []Problem        `json:"problems"`
 }
@@ -70,7 +70,7 @@ const (
 	NoMaster    Kind = "no-master"
 	Disarmed    Kind = "disarmed"
 	NoNode      Kind = "no-node"      // rules and node states leave none for the service
-	NoProof     Kind = "no-proof"     // only a person can tell that its guest does not run
+	NoProof     Kind = "no-proof"     // only the administrator can confirm that its guest does not run
 	CannotStart Kind = "cannot-start" // it lacks something on the node that the master chooses
 	CannotMove  Kind = "cannot-move"  // the same, so that it stays where it is
 	NoStorage   Kind = "no-storage"   // its storage goes with the node
@@ -89,7 +89,7 @@ const (
 	Held    Kind = "held"       // it does not follow a new rule to a node without its replica, or one that keeps failing
 	Replica Kind = "replica"    // it starts, and loses data
 	Unsure  Kind = "unknown"    // whether it would start
-	Better  Kind = "better"     // under a master of the Perl stack: what ours would do
+	Better  Kind = "better"     // under a master of the Perl stack: what pve-ha-go would do
 )
 
 // Fatal reports whether a problem of this kind means that the cluster does not survive the event.

@@ -16,15 +16,15 @@ const (
 	maxRounds = 60
 	// fullRound is the time between two full rounds, in seconds.
 	fullRound = 10
-	// fencingRound is after how many seconds a master that waits for a proof notices it.
+	// fencingRound is the number of seconds that a master takes to notice a fencing confirmation.
 	fencingRound = 2
 )
 
 // master runs the rounds of a master in a world.
 //
-// A snapshot has no past in which a master could have watched the locks. So this one waits for their expiry,
-// and the report has the time that promises and fence devices would take. It does not rebalance: that depends
-// on the load over several rounds, and on what guests will use on other nodes.
+// A snapshot has no past in which a master could have watched the locks. So this one waits for their
+// expiry, and the report has the time that self-fencing timeouts and fence devices would take. It does not
+// rebalance: that depends on the load over several rounds, and on what guests will use on other nodes.
 type master struct {
 	*world
 	term     *fence.Term
@@ -41,7 +41,7 @@ type master struct {
 // run runs a master until nothing changes any more, and returns after how many seconds that is.
 // The wait for lost nodes, in which nothing happens, is skipped and counts as proven seconds.
 func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
-	if w.status.Extra["disarm"] != nil { // no master of ours would take over
+	if w.status.Extra["disarm"] != nil { // no pve-ha-go master would take over
 		return 0, nil
 	}
 	w.running = true
@@ -146,8 +146,9 @@ func (w *world) longestPromise() (longest ha.Timeouts) {
 	return longest
 }
 
-// proveOff gives the proof that services wait for, where it would come without a person: from a
-// fence device, or from a master that takes any lock for proof. It reports whether there is one.
+// proveOff supplies the fencing confirmation that services wait for, if it would arrive without the
+// administrator: from a fence device, or from a master that treats every free lock as a confirmation. It
+// reports whether it has supplied one.
 func (m *master) proveOff() bool {
 	if m.status.Proofs == nil {
 		return false

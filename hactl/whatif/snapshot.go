@@ -155,7 +155,7 @@ func (s *Snapshot) configure(c Config) {
 	s.compiled = placement.Compile(cloneRules(c.Rules), groups, s.services, nodes)
 }
 
-// WithQDevice returns a snapshot that counts the votes of a QDevice only if it gives them. No file tells that, so
+// WithQDevice returns a snapshot that counts the votes of a QDevice only if it gives them. No file reports that, so
 // silent is asked if there is one.
 func (s *Snapshot) WithQDevice(silent func() bool) *Snapshot {
 	asked := *s

@@ -58,7 +58,7 @@ func (w *world) remaining() map[string]nodestate.Member {
 	return members
 }
 
-// lrm returns the status of an LRM, nil if it is damaged. Those of the remaining nodes go on writing,
+// lrm returns the status of an LRM, nil if it is damaged. Those of the remaining nodes continue writing,
 // unless they were silent in the snapshot.
 func (w *world) lrm(node string) *ha.LRMStatus {
 	lrm := w.lrms[node]

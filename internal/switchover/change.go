@@ -173,8 +173,8 @@ func (n *Node) needed(to Stack) (bool, error) {
 	return false, nil
 }
 
-// swap installs the files of a stack. The systemd drop-ins exist only while the
-// programs are ours.
+// swap installs the files of a stack. The systemd drop-ins exist only while the programs are those of
+// pve-ha-go.
 func (n *Node) swap(to Stack) error {
 	if to == Perl {
 		if err := n.removeDropIns(); err != nil {
@@ -228,7 +228,7 @@ func needsLock(ms *ha.ManagerStatus, node string) bool {
 }
 
 // countFrozen counts the services of a node that wait for its LRM. While the stack is
-// disarmed, services are frozen until a person arms it, so they do not count.
+// disarmed, services are frozen until the administrator arms it, so they do not count.
 func countFrozen(ms *ha.ManagerStatus, node string) int {
 	count := 0
 	if ms == nil || ms.Disarm != nil {

@@ -28,7 +28,7 @@ func found(v verdict, subject, format string, args ...any) finding {
 	return finding{v, subject, fmt.Sprintf(format, args...)}
 }
 
-// Check checks whether the node may switch to our stack, and prints the findings. It
+// Check checks whether the node may switch to pve-ha-go, and prints the findings. It
 // returns false if the node must not switch.
 func (n *Node) Check(ctx context.Context) bool {
 	all := []finding{n.checkPackage(), n.checkFiles()}

@@ -134,9 +134,9 @@ func TestNewerPerlPackage(t *testing.T) {
 	w.out.Reset()
 	require.NoError(t, w.node.Compare())
 	require.Equal(t, "pve-ha-go: "+told+
-		"pve-ha-go: commands and options that our ha-manager does not know go to the Perl program\n"+
-		"pve-ha-go: unknown settings and status fields are passed on, but have no effect in our daemons\n"+
-		"pve-ha-go: a master of ours reports a command that it cannot read, and does not carry it out\n", w.out.String())
+		"pve-ha-go: commands and options that the ha-manager of pve-ha-go does not know go to the Perl program\n"+
+		"pve-ha-go: unknown settings and status fields are passed on, but have no effect in the daemons of pve-ha-go\n"+
+		"pve-ha-go: a pve-ha-go master reports a command that it cannot read, and does not carry it out\n", w.out.String())
 	whole, err := w.node.Status()
 	require.NoError(t, err)
 	require.True(t, whole)

@@ -2,7 +2,7 @@
 // Perl package pve-ha-manager, in both directions. The command pve-ha-switch uses it.
 //
 // The files of the Perl package are diverted (dpkg-divert) and replaced by links to
-// ours; no file is ever missing. The daemons are replaced only after a normal restart
+// pve-ha-go; no file is ever missing. The daemons are replaced only after a normal restart
 // of the LRM: the LRM tells the master, the master freezes the services of the node,
 // and only then does the LRM exit. Guests keep running, and neither stack starts, stops
 // or moves them in the meantime.
@@ -13,7 +13,7 @@
 //
 //   - a file is always one of both, replaced by one rename;
 //   - a drop-in that makes systemd wait for the readiness of a daemon is there
-//     only while the daemon's file is ours, as the Perl daemons would never
+//     only while the daemon's file belongs to pve-ha-go, as the Perl daemons would never
 //     tell it;
 //   - the units to start again are written down before the first is stopped.
 //

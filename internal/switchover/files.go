@@ -17,13 +17,13 @@ const packageName = "pve-ha-go"
 // perlPackage is the package whose files are diverted.
 const perlPackage = "pve-ha-manager"
 
-// The folders of our package.
+// The directories of pve-ha-go.
 const (
 	programs = doctor.Programs
 	shared   = "/usr/share/pve-ha-go/"
 )
 
-// replacement is a file of the Perl package that is replaced by a link to one of ours.
+// replacement is a file of the Perl package that is replaced by a link to a file of pve-ha-go.
 type replacement struct {
 	path  string // of the Perl package
 	ours  string
@@ -45,8 +45,8 @@ func program(name string) replacement {
 	return replacement{path: path, ours: programs + name, aside: path + ".pve-perl"}
 }
 
-// document is a file that other programs find by listing its folder. So the file of the
-// Perl package is moved to a different folder.
+// document is a file that other programs find by listing its directory. So the file of the
+// Perl package is moved to a different directory.
 func document(folder, name, ours string) replacement {
 	return replacement{path: folder + name, ours: shared + "docs/" + ours, aside: shared + "perl/" + name}
 }
@@ -61,7 +61,8 @@ const (
 	stateForeign fileState = "diverted by another package"
 )
 
-// diversions exchanges the files of the Perl package for links to ours, and tells dpkg.
+// diversions exchanges the files of the Perl package for links to those of pve-ha-go, and registers that
+// with dpkg.
 type diversions struct {
 	Root
 	run func(name string, args ...string) (string, error)
@@ -96,7 +97,7 @@ func (d diversions) diverted(r replacement) (string, error) {
 	return strings.TrimSpace(out), nil
 }
 
-// replace replaces a file with ours. It works in any state.
+// replace replaces a file with that of pve-ha-go. It works in any state.
 func (d diversions) replace(r replacement) error {
 	state, err := d.inspect(r)
 	switch {

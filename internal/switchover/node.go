@@ -24,7 +24,7 @@ type Node struct {
 	// Force allows the switch even if the Perl package is newer than the release we are
 	// compared with and has new files.
 	Force bool
-	// Ahead means that [Node.Check] is asked before our package is installed.
+	// Ahead means that [Node.Check] is asked before pve-ha-go is installed.
 	Ahead bool
 
 	// Run runs a program and returns its standard output. The error includes what the

@@ -9,7 +9,7 @@ import (
 	"pveha/internal/release"
 )
 
-// The supported releases of the Perl package. The dependencies of our package are the
+// The supported releases of the Perl package. The dependencies of pve-ha-go are the
 // same.
 const (
 	// oldestPerl is the last release for Proxmox VE 8. Older ones have a different
@@ -22,7 +22,7 @@ const (
 // complete: dpkg only has to tell it about other changes.
 var configured = []string{"installed", "triggers-awaited", "triggers-pending"}
 
-// checkPackage checks whether ours can replace this release of the Perl package.
+// checkPackage checks whether pve-ha-go can replace this release of the Perl package.
 func (n *Node) checkPackage() finding {
 	const subject = "package"
 	out, err := n.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", perlPackage)
@@ -70,14 +70,14 @@ func (n *Node) isVersion(version, relation, other string) bool {
 	return err == nil
 }
 
-// meanwhile says what our programs do with the news of a newer release.
+// meanwhile says what the pve-ha-go programs do with the news of a newer release.
 var meanwhile = []string{
-	"commands and options that our ha-manager does not know go to the Perl program",
-	"unknown settings and status fields are passed on, but have no effect in our daemons",
-	"a master of ours reports a command that it cannot read, and does not carry it out",
+	"commands and options that the ha-manager of pve-ha-go does not know go to the Perl program",
+	"unknown settings and status fields are passed on, but have no effect in the daemons of pve-ha-go",
+	"a pve-ha-go master reports a command that it cannot read, and does not carry it out",
 }
 
-// outgrown returns the lines of a warning about the Perl package while our daemons run,
+// outgrown returns the lines of a warning about the Perl package while the pve-ha-go daemons run,
 // or nil. No other check runs when the Perl package is upgraded.
 func (n *Node) outgrown() []string {
 	as := *n
@@ -92,7 +92,7 @@ func (n *Node) outgrown() []string {
 	return nil
 }
 
-// Compare prints a warning if the Perl package may have something that ours does not
+// Compare prints a warning if the Perl package may have something that pve-ha-go does not
 // support, unless the daemons of the Perl package run.
 func (n *Node) Compare() error {
 	have, err := n.Installed()

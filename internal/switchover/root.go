@@ -41,7 +41,7 @@ func (r Root) link(target, path string) error {
 	return os.Rename(fresh, r.at(path))
 }
 
-// unlink removes a link to the target, and its folder if that is then empty.
+// unlink removes a link to the target, and its directory if that is then empty.
 func (r Root) unlink(target, path string) error {
 	if !r.linked(target, path) {
 		return nil
@@ -49,7 +49,7 @@ func (r Root) unlink(target, path string) error {
 	return r.remove(path)
 }
 
-// remove removes a file if it exists, and its folder if that is then empty.
+// remove removes a file if it exists, and its directory if that is then empty.
 func (r Root) remove(path string) error {
 	if err := os.Remove(r.at(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

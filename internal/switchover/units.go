@@ -113,7 +113,7 @@ func (n *Node) Recover() error {
 	return n.remove(waiting)
 }
 
-// addDropIns installs drop-ins that tell systemd how our daemons report their
+// addDropIns installs drop-ins that tell systemd how the pve-ha-go daemons report their
 // readiness.
 func (n *Node) addDropIns() error {
 	for _, name := range units {

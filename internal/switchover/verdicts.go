@@ -58,7 +58,7 @@ func (e examination) quorum() finding {
 	case e.QuorumErr != nil:
 		return found(harmful, subject, "%v", e.QuorumErr)
 	case e.here(doctor.NoQuorum):
-		return found(harmful, subject, "there is none: the LRM cannot tell the master that it restarts")
+		return found(harmful, subject, "there is none: the LRM cannot notify the master that it restarts")
 	}
 	return found(fine, subject, "there")
 }
@@ -175,7 +175,7 @@ func (e examination) choices() (all []finding) {
 	return all
 }
 
-// formats checks that our stack can read the files.
+// formats checks that pve-ha-go can read the files.
 func (e examination) formats() finding {
 	const subject = "formats"
 	if err := e.statusErr(); err != nil {

@@ -6,7 +6,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// absences knows since when nodes are away, by the monotonic clock. It lacks those that were not seen to go.
+// absences tracks since when each node is offline, on the monotonic clock. It omits nodes whose departure
+// was not observed.
 type absences struct {
 	counted map[string]ha.Epoch // the last round in which the master had the node as a member
 
@@ -35,7 +36,7 @@ func (a *absences) continues(l *look) bool {
 const slack = 15
 
 // lost stands for [decide.Reader.NodeLost]. Near the end of the fence delay, and for a master that is too new to have waited
-// that long, the answer is that of the Perl master. Package forecast tells when ours would fence.
+// that long, the answer is that of the Perl master. Package forecast reports when pve-ha-go would fence.
 func (a *absences) lost(node string, now *look, fenced bool) bool {
 	counted, seen := a.counted[node]
 	if away := now.at - counted; seen && away < nodestate.FenceDelay-slack {

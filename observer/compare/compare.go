@@ -20,7 +20,7 @@ const (
 	unseenChange  = "the cluster changed while the master decided"
 	unseenCommand = "a command came and went between two looks"
 	unseenLoad    = "the load that the master went by is not known"
-	unseenBalance = "only the master knows since when the load was uneven; ours would have chosen the same move"
+	unseenBalance = "only the master knows since when the load was uneven; pve-ha-go would have chosen the same move"
 	unseenLoss    = "the node was not seen to leave"
 )
 
@@ -52,7 +52,7 @@ func (c *Comparer) compare(now *look, late bool) {
 	}
 }
 
-// verdicts are those on the decisions of a round.
+// verdicts holds the result of the comparison for each decision of a round.
 type verdicts struct {
 	*round
 	history.Compared
@@ -63,7 +63,7 @@ type verdicts struct {
 	lasting      map[history.Difference]bool
 }
 
-// changed returns the subjects about which another differs from the last status, sorted.
+// changed returns the subjects in which a status differs from the last one, sorted.
 func (v *verdicts) changed(others ...map[string]string) (subjects []string) {
 	for _, other := range others {
 		for _, side := range []map[string]string{v.before, other} {
@@ -115,7 +115,7 @@ func (v *verdicts) judge() {
 	}
 }
 
-// balances reports whether the Perl master has moved the guest that ours would move to even out the load.
+// balances reports whether the Perl master has moved the guest that pve-ha-go would move to even out the load.
 func (v *verdicts) balances(l *look) bool {
 	for _, e := range v.decide(v.inputs(l, true)).effects {
 		if r, ok := e.(decide.Record); ok && r.Reason != nil && r.Reason.Cause == history.CauseBalance {
@@ -167,7 +167,7 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	return false
 }
 
-// byLoad reports whether the Perl master may have chosen a node by other figures than ours.
+// byLoad reports whether the Perl master may have chosen a node by other figures than pve-ha-go.
 func (v *verdicts) byLoad(sid ha.SID) bool {
 	s := v.now.in.Scheduling
 	if s.Mode != placement.SchedulerDynamic && v.load.Err == nil {

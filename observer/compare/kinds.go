@@ -11,12 +11,14 @@ import (
 	"pveha/internal/ha"
 )
 
-// Kind is an intended difference. A decision is of that kind only if ours is exactly the same once it lacks
-// what the kind is about, or that and one more.
+// Kind is an intended difference between the stacks. A decision is classified as this kind only if
+// pve-ha-go makes exactly the decision of the Perl master once the corresponding behaviour is disabled,
+// alone or together with one other kind.
 type Kind struct {
 	Name, Why string
-	// without changes the inputs of our master, and undo an entry that it has decided, with that of the Perl
-	// master beside it, and its entries for the services that stay together with this one. Either may be nil.
+	// without disables the behaviour by changing the inputs of the round. undo reverts its effect on a
+	// decided entry, given the Perl master's entries for that service and for those with positive affinity
+	// to it. Either may be nil.
 	without func(in *inputs)
 	undo    func(in *inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus)
 }
@@ -24,11 +26,11 @@ type Kind struct {
 // Kinds are all intended differences that one round can show.
 var Kinds = []Kind{
 	{
-		Name: "two quorums", Why: "corosync.conf lets the lost node have quorum too, so ours waits for a fence device or a person",
+		Name: "two quorums", Why: "corosync.conf lets the lost node have quorum too, so pve-ha-go waits for a fence device or the administrator",
 		without: func(in *inputs) { in.SplitBrainRisk = "" },
 	},
 	{
-		Name: "guest that is not guarded", Why: "the guest may run without a watchdog, so ours waits for a fence device or a person",
+		Name: "guest that is not guarded", Why: "the guest may run without a watchdog, so pve-ha-go waits for a fence device or the administrator",
 		without: func(in *inputs) {
 			for node := range in.facts.Lost {
 				decide.Set(&in.Results.Off, node, fence.Confirmed)
@@ -36,29 +38,29 @@ var Kinds = []Kind{
 		},
 	},
 	{
-		Name: "silent LRM", Why: "ours sends no service to a node whose LRM has not written its status for 60 seconds",
+		Name: "silent LRM", Why: "pve-ha-go sends no service to a node whose LRM has not written its status for 60 seconds",
 		without: func(in *inputs) {
 			for node := range in.Nodes.Members {
 				in.Nodes.Heard[node] = true
 			}
 		},
 	},
-	{Name: "node that goes down", Why: "ours sends no service to a node whose LRM shuts down or restarts", without: staysUp},
+	{Name: "node that goes down", Why: "pve-ha-go sends no service to a node whose LRM shuts down or restarts", without: staysUp},
 	{
-		Name: "restart comes first", Why: "while an LRM restarts, ours freezes its services before it decides anything else about them",
+		Name: "restart comes first", Why: "while an LRM restarts, pve-ha-go freezes its services before it decides anything else about them",
 		without: func(in *inputs) { replace(in.Nodes.Modes, ha.ModeRestart, ha.ModeActive) },
 	},
 	{
-		Name: "node that does not suit", Why: "ours prefers a node that has the storage, the devices and the network of the guest",
+		Name: "node that does not suit", Why: "pve-ha-go prefers a node that has the storage, the devices and the network of the guest",
 		without: func(in *inputs) { in.advisor = nil },
 	},
-	{Name: "move that keeps failing", Why: "after a failed move ours pauses, and the guest runs on its node meanwhile", without: forgetFailedMoves},
+	{Name: "move that keeps failing", Why: "after a failed move pve-ha-go pauses, and the guest runs on its node meanwhile", without: forgetFailedMoves},
 	{
-		Name: "service that is elsewhere", Why: "ours goes by the node that has the configuration of the guest",
+		Name: "service that is elsewhere", Why: "pve-ha-go uses the node that has the configuration of the guest",
 		without: stayPut,
 	},
 	{
-		Name: "migration whose source dies", Why: "the guest may have reached its target, so ours recovers it there, and stops it first",
+		Name: "migration whose source dies", Why: "the guest may have reached its target, so pve-ha-go recovers it there, and stops it first",
 		without: func(in *inputs) {
 			for sid := range in.Services {
 				for node := range in.Nodes.Members {
@@ -67,7 +69,7 @@ var Kinds = []Kind{
 			}
 		},
 	},
-	{Name: "answer from before a disarm", Why: "when HA is armed again, ours asks the LRMs anew whether the guests run", without: armedAlready},
+	{Name: "answer from before a disarm", Why: "when HA is armed again, pve-ha-go asks the LRMs again whether the guests run", without: armedAlready},
 	{
 		Name: "stopped service in a disarm", Why: "a service that runs nowhere stays stopped, so that it does not hold up the disarm and can be recovered",
 		undo: func(in *inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
@@ -78,14 +80,14 @@ var Kinds = []Kind{
 		},
 	},
 	{
-		Name: "move without a target", Why: "ours starts the guest where it is, and the Perl stack first orders a move to no node",
+		Name: "move without a target", Why: "pve-ha-go starts the guest where it is, and the Perl stack first orders a move to no node",
 		undo: func(_ *inputs, ours, perl *ha.ServiceStatus, _ []*ha.ServiceStatus) {
 			if ours.State == ha.Started && perl.State == ha.RequestStartBalance && perl.Target == "" {
 				ours.State = perl.State
 			}
 		},
 	},
-	{Name: "failed start", Why: "ours sends the services that stay together with it to its next node too", undo: leaveBehind},
+	{Name: "failed start", Why: "pve-ha-go also moves the services that have positive affinity with it to its next node", undo: leaveBehind},
 }
 
 // leaveBehind ends a move that only follows a service whose start has failed.
@@ -121,7 +123,7 @@ func freezes(s *ha.ServiceStatus) bool {
 	return s.State == ha.Started || s.State == ha.Stopped || s.State == ha.RequestStop
 }
 
-// become gives an entry a new order, which has no result.
+// become gives an entry a new command, which has no result yet.
 func become(s *ha.ServiceStatus, state ha.ServiceState) {
 	*s = ha.ServiceStatus{State: state, Node: s.Node, FailedNodes: s.FailedNodes, MaintenanceNode: s.MaintenanceNode, Guarded: s.Guarded}
 }
@@ -140,8 +142,8 @@ func forgetFailedMoves(in *inputs) {
 	}
 }
 
-// stayPut has guests where the status has them. A start that has missed its guest has failed, and a move is
-// an error, unless its node is to be fenced.
+// stayPut assumes that each guest is on the node that the status names. A start that did not find its
+// guest counts as failed, and such a move as an error, unless the node is about to be fenced.
 func stayPut(in *inputs) {
 	for sid, s := range in.Status.ServiceStatus {
 		result := in.Nodes.Results[s.UID]
@@ -177,7 +179,7 @@ func armedAlready(in *inputs) {
 	in.Status.Disarm = nil
 }
 
-// trial is our decision without one or two kinds.
+// trial is the pve-ha-go decision without one or two kinds.
 type trial struct {
 	kind  *Kind
 	words func() map[string]string

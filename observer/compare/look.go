@@ -1,9 +1,9 @@
-// Package compare asks [decide.Round] what it would have done in the place of a master of the Perl stack.
+// Package compare determines what [decide.Round] would have decided in the place of a Perl master.
 //
-// Nobody sees the moment at which that master reads the cluster. So a [Comparer] looks shortly before each
-// status is due, and again when it has come, and decides with each look. The locks cannot be seen at all: when
-// a node is dead is taken from the master. Each comparison begins with the master's last status, so one
-// difference does not cause others.
+// The moment at which that master reads the cluster cannot be observed. A [Comparer] therefore samples the
+// cluster shortly before each status is due and again when it arrives, and decides with each sample. Locks
+// cannot be observed at all, so the time of a fencing is taken from the Perl master. Each comparison
+// starts from that master's last status, so one difference does not cause further ones.
 package compare
 
 import (
@@ -38,12 +38,12 @@ type Source interface {
 	Queue() (commands string, writes int64, err error)
 }
 
-// Comparer remembers what it has seen since the last status. It is for one goroutine.
+// Comparer remembers what it has seen since the last status. It is not safe for concurrent use.
 type Comparer struct {
 	src    Source
 	record history.Sink
 
-	newest *look   // of all
+	newest *look   // the most recent sample
 	last   *look   // the one that found the last status
 	looks  []*look // since then, as far as the master may have read the same
 	blind  bool    // a status may have been missed since
@@ -164,7 +164,7 @@ func (withoutLoad) BasicServices() (map[ha.SID]usage.Service, error) {
 type queue struct {
 	waiting, taken string
 	writes         int64 // of the file, ever
-	known          bool  // writes is
+	known          bool  // writes is valid
 	unexplained    int   // writes that were not seen to add a command
 }
 

@@ -16,7 +16,7 @@ import (
 	"pveha/internal/history"
 )
 
-// round is one round of the Perl master, which ours decides again.
+// round is one round of the Perl master, which pve-ha-go decides again.
 type round struct {
 	*Comparer
 	now           *look
@@ -26,7 +26,7 @@ type round struct {
 	advisor       feasible.Advisor
 }
 
-// inputs are everything that one of our rounds depends on. The Perl master has already fenced, so the results
+// inputs are everything that one of the pve-ha-go rounds depends on. The Perl master has already fenced, so the results
 // of fencing are known in advance.
 type inputs struct {
 	decide.Inputs
@@ -42,9 +42,9 @@ type advisedReader struct {
 
 func (r advisedReader) GuestFit(q feasible.Question) placement.Fit { return gather.Fit(r.advisor, q) }
 
-// outcome is what our master makes of a round.
+// outcome is what the pve-ha-go master makes of a round.
 type outcome struct {
-	inputs  func() *inputs // anew
+	inputs  func() *inputs // returns a fresh copy
 	trace   *decide.Trace
 	status  *ha.ManagerStatus
 	words   map[string]string
@@ -63,7 +63,7 @@ func (r *round) inputs(l *look, balance bool) *inputs {
 		s.Guarded = s.Guarded || s.State == ha.Fence || s.State == ha.Recovery
 	}
 	in.SplitBrainRisk, in.Services = r.fencing.SplitBrainRisk(in.Nodes.Members), maps.Clone(in.Services)
-	// Since when the load has been uneven, only the master knows.
+	// Only the master knows how long the load has been uneven.
 	in.Scheduling.AutoRebalance.Enabled, in.Memory.ImbalancedRounds = in.Scheduling.AutoRebalance.Enabled && balance, in.Scheduling.AutoRebalance.Hold
 	for sid, cfg := range in.Services {
 		if r.takenAway(sid) {
@@ -134,7 +134,7 @@ func (r *round) completedFencing(node string) bool {
 	return r.before.NodeStatus[node] == ha.NodeFence || r.after.NodeStatus[node] != ha.NodeOnline && r.fenced(node)
 }
 
-// words leaves out the target that only our master keeps while it fences.
+// words leaves out the target that only the pve-ha-go master keeps while it fences.
 func words(status *ha.ManagerStatus) map[string]string {
 	for _, s := range status.ServiceStatus {
 		if s.State == ha.Fence || s.State == ha.Recovery {
@@ -151,7 +151,7 @@ func (r *round) decide(in *inputs) outcome {
 		reader = advisedReader{Facts: &in.facts, advisor: in.advisor}
 	}
 	d, trace, err := decide.Run(&in.Inputs, reader, func(*decide.Plan) decide.Results { return decide.Results{} })
-	if err != nil { // a bug of ours, which has to show
+	if err != nil { // a bug in pve-ha-go, which must be reported
 		d.Status.NodeStatus["of our master"] = ha.NodeState("fails: " + err.Error())
 	}
 	return outcome{trace: trace, status: d.Status, effects: d.Effects}
@@ -176,7 +176,7 @@ func (r *round) readGuests() {
 	if files, ok := r.advisor.(*feasible.Cluster); ok {
 		for sid := range r.before.ServiceStatus {
 			if r.takenAway(sid) {
-				files.Load(sid, r.now.in.Services[sid].Node) // ours asks about it where it was
+				files.Load(sid, r.now.in.Services[sid].Node) // pve-ha-go asks about it where it was
 			}
 		}
 	}

@@ -242,7 +242,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} guests of {{ $labels.cluster }} would not be recovered without a fence device or a person"
+          summary: "{{ $value }} guests of {{ $labels.cluster }} would not be recovered without a fence device or the administrator"
           description: "'ha-manager fence status' names them."
 
       - alert: PveHaGuestKeepsEnding

@@ -1,9 +1,10 @@
-// Package address makes floating IP addresses services of the cluster: "ip:192.0.2.10/24", or with an interface
-// "ip:2001:db8::10/64%eth1".
+// Package address makes floating IP addresses services of the cluster: "ip:192.0.2.10/24", or with an
+// interface "ip:2001:db8::10/64%eth1".
 //
-// An [Agent] adds, removes and moves them. A [Watcher] tells the LRM which are here, removes one from a node that
-// does not own it, and keeps the neighbours informed. An address runs if any interface has it, with any length of prefix.
-// Nothing is kept about it but that, so no crash can make a node forget one.
+// An [Agent] adds, removes and moves them. A [Watcher] tells the LRM which are here, removes one from a
+// node that does not own it, and keeps the neighbours informed. An address runs if any interface has it,
+// with any length of prefix. The kernel holds the only state, so a crash cannot make a node forget an
+// address.
 package address
 
 import (

@@ -10,7 +10,7 @@ import (
 	"pveha/lrm/action"
 )
 
-// Agent carries out one order for an address.
+// Agent executes one command of the master for an address.
 type Agent struct {
 	Config
 	Order action.Command
@@ -56,7 +56,7 @@ func (g Agent) Start(sid ha.SID, _ bool) error {
 	}
 	defer release()
 	if err := g.Give(ctx, sid.Name(), g.Name); err != nil {
-		return owner.NoResult(fmt.Errorf("%s is not started without proof that this node owns it - %w", sid, err))
+		return owner.NoResult(fmt.Errorf("%s is not started without confirmation that this node owns it - %w", sid, err))
 	}
 	if err := g.Network.Add(link, a.Prefix); err != nil {
 		return fmt.Errorf("cannot add %s to %s: %w", a.Prefix, link.Name, err)

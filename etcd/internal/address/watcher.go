@@ -17,12 +17,12 @@ import (
 const (
 	// firstPause is the time from the arrival of an address to its second announcement, and the pause after a failure.
 	firstPause = 1
-	// lastPause is that up to which it doubles. The owner never stops: a neighbour may have been away, or misled by a
-	// node that had the address wrongly.
+	// lastPause is the limit up to which the pause doubles. The owner keeps announcing the address,
+	// because a neighbour may have been offline, or misled by a node that wrongly had the address.
 	lastPause = 16
 )
 
-// Watcher tells which addresses are on this node, whoever owns them.
+// Watcher reports which addresses are on this node, whoever owns them.
 type Watcher struct {
 	Config
 	second time.Duration
@@ -75,7 +75,7 @@ func (w *Watcher) Ended() (ended []ha.SID) {
 // Kill begins to remove an address that belongs to another node.
 func (w *Watcher) Kill(sid ha.SID) { w.note(func() { w.kills[sid] = true }) }
 
-// note makes a change, and then Run look again.
+// note applies a change and wakes Run.
 func (w *Watcher) note(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -149,7 +149,7 @@ func (w *Watcher) complain(ctx context.Context, err error) {
 	}
 }
 
-// tend looks at all addresses, and reports whether that has changed what the LRM is told.
+// tend checks all addresses, and reports whether the state that the LRM sees has changed.
 func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce bool) (news bool, failure error) {
 	if owners == nil {
 		return false, nil

@@ -28,7 +28,8 @@ func addresses() (found []netip.Addr) {
 	return found
 }
 
-// chooseAddress does not guess for a member, which keeps its address for life.
+// chooseAddress selects the address of this machine. It does not guess for a member, whose address can
+// never change.
 func chooseAddress(found []netip.Addr, embedded bool) (netip.Addr, error) {
 	switch {
 	case len(found) == 0:

@@ -59,7 +59,7 @@ func (m *Machine) backup(ctx context.Context, p cmdline.Params) error {
 func describe(s *settings.Settings, contents etcdstore.Contents) (b Backup, err error) {
 	b = Backup{Made: time.Now().UTC(), Contents: contents}
 	if s.Embedded() {
-		authority, _ := trust.LoadAuthority(s.Place) // a witness has no key, and so makes no will
+		authority, _ := trust.LoadAuthority(s.Place) // a witness has no key, so it cannot sign a revocation
 		b.Endpoints, b.Authority = s.Endpoints(), authority.Cert
 		b.Wills, err = authority.Wills()
 	}

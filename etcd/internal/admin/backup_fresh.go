@@ -20,18 +20,19 @@ type Fresh struct {
 	Disarmed  bool
 }
 
-// Fresh returns the files for a cluster whose first node is founder, once a person has stated that all other
-// machines are off.
+// Fresh returns the files for a new cluster whose first node is founder. The administrator must have
+// confirmed that all other machines are off.
 //
-// It keeps the configuration and the owners. No lock, promise, guard, order, command or result of the old
-// cluster is carried over. The services of the other nodes are in the state in which a fencing leaves them, so
-// the master places them by the rules. A disarmed cluster stays so: people may have started its services anywhere.
+// The configuration and the owners are kept. Locks, self-fencing timeouts, protection flags, commands and
+// results of the old cluster are discarded. The services of the other nodes get the state that they would
+// have after a fencing, so the master places them by the rules. A disarmed cluster stays disarmed, because
+// its services may have been started manually on any node.
 func (b Backup) Fresh(founder string) (Fresh, error) {
 	old := &ha.ManagerStatus{}
 	if raw := b.Files[pmxcfsio.ManagerStatusFile]; len(raw) > 0 {
 		var err error
 		if old, err = ha.ParseManagerStatus(pmxcfsio.ManagerStatusFile, raw); err != nil {
-			return Fresh{}, fmt.Errorf("cannot tell whether HA was disarmed: %w", err)
+			return Fresh{}, fmt.Errorf("cannot determine whether HA was disarmed: %w", err)
 		}
 	}
 	status := &ha.ManagerStatus{Proofs: &ha.Proofs{}, NodeStatus: map[string]ha.NodeState{}, ServiceStatus: map[ha.SID]*ha.ServiceStatus{}}
@@ -61,7 +62,7 @@ func (b Backup) Fresh(founder string) (Fresh, error) {
 	return fresh, nil
 }
 
-// passing reports whether a file holds only for the daemons that have written it.
+// passing reports whether a file is valid only for the daemons that wrote it.
 func passing(file string) bool {
 	return strings.HasPrefix(file, "nodes/") || strings.HasPrefix(file, pmxcfsio.ConfirmedFile("")) ||
 		file == pmxcfsio.CommandsFile || file == pmxcfsio.RollCallFile

@@ -58,16 +58,16 @@ type action func(m *Machine, ctx context.Context, p cmdline.Params) error
 type command struct {
 	cmdline.Command
 	run       action
-	exclusive bool // with others that are
+	exclusive bool // it must not run concurrently with other exclusive commands
 }
 
 var commands = []command{
 	{cmdline.Command{
-		Words: "init", Help: "Found a cluster with this machine as its first node. It enables and starts the units.",
+		Words: "init", Help: "Create a cluster with this machine as its first node, and enable and start the systemd units.",
 		Options: append([]cmdline.Option{text("name", "<name>", "The name of the cluster: ha.")}, nodeOptions...),
 	}, (*Machine).init, true},
 	{cmdline.Command{
-		Words: "token", Help: "Print a word with which one machine can join. It is good for 30 minutes, and gives full access to the cluster.",
+		Words: "token", Help: "Print a token with which one machine can join. It is valid for 30 minutes and gives full access to the cluster.",
 	}, (*Machine).token, false},
 	{cmdline.Command{
 		Words: "join", Help: "Make this machine a node of a cluster. It enables and starts the units, and can be repeated if it fails.", Args: []string{"token"},
@@ -83,19 +83,21 @@ var commands = []command{
 		Options: []cmdline.Option{text("node", "<name>", "Another node, which is offline.")},
 	}, (*Machine).leave, true},
 	{cmdline.Command{
-		Words: "backup", Args: []string{"file"}, Help: "Write all files of the cluster to one. It has no keys, but the passwords of fence devices.",
+		Words: "backup", Args: []string{"file"}, Help: "Write all files of the cluster to an archive. The archive contains no keys, but it does contain the passwords of fence devices.",
 		Options: []cmdline.Option{
 			backupFile("It is replaced. - is the standard output."), flag("local", "Read the database of this machine, which needs no quorum and may be old."),
 		},
 	}, (*Machine).backup, false},
 	{cmdline.Command{
 		Words: "restore", Args: []string{"file"},
-		Help:    "Found the cluster again from a backup. Run it on one machine, and join the others. All old machines have to be off, or services run twice.",
+		Help: "Recreate the cluster from a backup. Run it on one machine, and join the others. All old machines have to be off, or" +
+			" services run twice.",
 		Options: append([]cmdline.Option{backupFile("What 'backup' has written. - is the standard input, and needs --yes."), yes}, memberOptions...),
 	}, repairing((*repair).restore), true},
 	{cmdline.Command{
 		Words: "recover", Options: []cmdline.Option{yes},
-		Help: "Go on with this node alone, when the majority is gone for good. All other machines have to be off, or services run twice. They have to join again.",
+		Help: "Continue with this node alone after the permanent loss of the majority. All other machines must be powered off, or" +
+			" services will run twice. They have to join again afterwards.",
 	}, repairing((*repair).recover), true},
 	{cmdline.Command{Words: "status", Help: "Show the nodes, the members of etcd and the size of the database."}, (*Machine).status, false},
 	{cmdline.Command{Words: "ls", Help: "List the files of the cluster."}, (*Machine).ls, false},
@@ -103,14 +105,14 @@ var commands = []command{
 	{cmdline.Command{
 		Words: "put", Args: []string{"file"},
 		Options: append(slices.Clone(fileArgument), flag("merge", "Keep the settings that the input does not name. Not for ha/fence.cfg.")),
-		Help: "Replace a file of the cluster by the standard input. It takes datacenter.cfg, ha/fence.cfg and ha/fence-options.cfg, if every line is understood." +
-			" It names each setting that it drops or changes.",
+		Help: "Replace a file of the cluster with the standard input. Only datacenter.cfg, ha/fence.cfg and ha/fence-options.cfg" +
+			" are accepted, and only if every line is valid. Each removed or changed setting is reported.",
 	}, (*Machine).put, false},
-	{cmdline.Command{Words: "member", Help: "Be the member of etcd, for pve-ha-member.service."}, (*Machine).member, false},
+	{cmdline.Command{Words: "member", Help: "Run the etcd member, for pve-ha-member.service."}, (*Machine).member, false},
 	{cmdline.Command{Words: "attend", Help: "Keep this node online, for pve-ha-node.service."}, (*Machine).attend, false},
 }
 
-// Program describes the commands. All are new to the kit, so that none can be abbreviated.
+// Program describes the commands. All are marked as new, so that none can be abbreviated.
 func Program() *cmdline.Program {
 	p := &cmdline.Program{Name: name}
 	for _, c := range commands {
@@ -126,7 +128,7 @@ func overview() string {
 		first, _, _ := strings.Cut(c.Help, ". ")
 		out += fmt.Sprintf("  %-7s %s\n", c.Words, strings.TrimSuffix(first, "."))
 	}
-	return out + "\n'" + name + " help <command>' tells more. Services are managed with ha-manager.\n"
+	return out + "\n'" + name + " help <command>' shows the details. Services are managed with ha-manager.\n"
 }
 
 // Exit codes.
@@ -183,7 +185,7 @@ func (m Machine) Run(ctx context.Context, args []string) int {
 
 func (m *Machine) run(ctx context.Context, c *command, args []string) error {
 	args = slices.Clone(args)
-	for i, arg := range args { // or the kit would take the token or the file behind a flag for its value
+	for i, arg := range args { // otherwise the parser would take the token or the file behind a flag for its value
 		if o := c.Option(strings.TrimPrefix(arg, "--")); o != nil && o.Kind == cmdline.Boolean && arg != o.Name {
 			args[i] += "=1"
 		}

@@ -17,7 +17,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// wanted returns the settings that the options ask for. door is that of the token, if there is one.
+// wanted returns the settings that the options ask for. joinAddr is the address in the token, if there is
+// one.
 func (m *Machine) wanted(p cmdline.Params, door netip.AddrPort) (s *settings.Settings, err error) {
 	s = settings.New(m.Place)
 	if err := s.Set("node", m.Host); err != nil {
@@ -85,7 +86,8 @@ func (m *Machine) init(ctx context.Context, p cmdline.Params) error {
 	return m.found(ctx, s, cluster, nil, nil)
 }
 
-// found makes a cluster with this machine as its first node. It begins with these files, and shows these wills.
+// found creates a cluster with this machine as its first node and the given initial files. Its
+// certificates carry the given revocations.
 func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcdstore.Cluster, files map[string][]byte, wills []trust.Will) error {
 	err := m.startAlone(ctx, s, cluster.Name, wills)
 	if err == nil {
@@ -153,7 +155,7 @@ func (m *Machine) startMember(ctx context.Context, s *settings.Settings, members
 	return m.Systemctl(ctx, "enable", "--now", memberUnit)
 }
 
-// useOutside is init, or without a cluster join, on an existing etcd.
+// useOutside implements init on an external etcd, or join if no cluster is given.
 func (m *Machine) useOutside(ctx context.Context, old, s *settings.Settings, cluster *etcdstore.Cluster) error {
 	if old != nil && old.Embedded() {
 		return errOtherJoin
@@ -174,8 +176,8 @@ func (m *Machine) useOutside(ctx context.Context, old, s *settings.Settings, clu
 	return m.finish(ctx, s)
 }
 
-// enroll makes the node, and before it the cluster if one is given. again means that an earlier try may
-// have made them.
+// enroll registers the node, after creating the cluster if one is given. again means that an earlier
+// attempt may already have done so.
 func (m *Machine) enroll(ctx context.Context, s *settings.Settings, cluster *etcdstore.Cluster, again bool) error {
 	store, err := s.Open()
 	if err != nil {

@@ -172,7 +172,7 @@ func (m *Machine) addLearner(ctx context.Context, s *settings.Settings) (id uint
 		}
 		list := []string{member.Alone(s)}
 		for _, other := range slices.DeleteFunc(added.Members, isOf(s)) {
-			list = append(list, fmt.Sprintf("id-%x=%s", other.ID, other.PeerURLs[0])) // etcd goes by the URLs
+			list = append(list, fmt.Sprintf("id-%x=%s", other.ID, other.PeerURLs[0])) // etcd relies on the URLs
 		}
 		id, members = added.Member.ID, strings.Join(list, ",")
 		return nil
@@ -180,7 +180,8 @@ func (m *Machine) addLearner(ctx context.Context, s *settings.Settings) (id uint
 	return id, members, err
 }
 
-// promote waits until the learner has told its name, which proves that it reaches the leader and the leader it.
+// promote gives the learner a vote. It waits until the learner has published its name, which shows that it
+// and the leader can reach each other.
 func (m *Machine) promote(ctx context.Context, s *settings.Settings, id uint64) error {
 	return m.retry(ctx, func(ctx context.Context) error {
 		roster, err := others(ctx, s)
@@ -204,7 +205,7 @@ func (m *Machine) promote(ctx context.Context, s *settings.Settings, id uint64) 
 	})
 }
 
-// complete makes a node of a machine whose member votes.
+// complete registers the machine as a node once its member has a vote.
 func (m *Machine) complete(ctx context.Context, s *settings.Settings) error {
 	if err := m.enroll(ctx, s, nil, true); errors.As(err, new(final)) {
 		return errors.Join(err, m.withdraw(ctx, s))

@@ -91,7 +91,7 @@ func (m *Machine) leaveSelf(ctx context.Context, s *settings.Settings, store *et
 	return nil
 }
 
-// leaveAlone is for a machine that has proof that it is in no cluster any more.
+// leaveAlone cleans up a machine that is known to belong to no cluster any more.
 func (m *Machine) leaveAlone(ctx context.Context, s *settings.Settings) error {
 	if err := m.erase(context.WithoutCancel(ctx), s); err != nil {
 		return err
@@ -120,7 +120,7 @@ func (m *Machine) removeDead(ctx context.Context, s *settings.Settings, store *e
 	its := roster.Find(named)
 	switch {
 	case !members.Quorate():
-		return errors.New("this node is not online, and cannot tell who is: use another")
+		return errors.New("this node is not online, so it does not know which nodes are: run the command on another node")
 	case found.Online:
 		return fmt.Errorf("node '%s' is online: run 'pve-ha-etcd leave' there", node)
 	}

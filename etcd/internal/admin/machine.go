@@ -1,5 +1,5 @@
-// Package admin has the commands of pve-ha-etcd: a machine founds, joins, leaves and repairs a cluster, and shows
-// and changes what ha-manager has no command for.
+// Package admin implements the commands of pve-ha-etcd. They create, join, leave, back up and repair a
+// cluster, and show and change the files for which ha-manager has no command.
 package admin
 
 import (
@@ -41,7 +41,7 @@ type Machine struct {
 	Getenv   func(string) string
 }
 
-// Patience is that of the program.
+// Patience is the default timeout for each wait for the cluster.
 const Patience = 30 * time.Second
 
 // Systemctl runs the real command.
@@ -53,12 +53,12 @@ func Systemctl(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// final is an error that another try would get too.
+// final marks an error that a retry cannot fix.
 type final struct{ error }
 
 func (f final) Unwrap() error { return f.error }
 
-// retry calls try until it succeeds, its error is final, or the patience is over.
+// retry calls try until it succeeds, its error is final, or the timeout expires.
 func (m *Machine) retry(ctx context.Context, try func(ctx context.Context) error) error {
 	const pause, limit = 100 * time.Millisecond, 10 * time.Second
 	for end := time.Now().Add(m.Patience); ; time.Sleep(pause) {

@@ -21,16 +21,16 @@ import (
 	"pveha/internal/ha"
 )
 
-// restore and recover are the same: they found a new cluster, with a new authority, from the files of the old one.
-// They differ in where those come from.
+// restore and recover both create a new cluster, with a new certificate authority, from the files of the
+// old one. restore reads them from a backup, and recover from the local database.
 
 // lookLimit is how long the old members have to show that they run.
 const lookLimit = 3 * time.Second
 
-// repair is one run of either.
+// repair is one run of restore or recover.
 type repair struct {
 	m   *Machine
-	yes bool // the statement is made already
+	yes bool // the administrator has already confirmed
 
 	s *settings.Settings // of the first node
 	b Backup
@@ -124,8 +124,8 @@ func (r *repair) read(ctx context.Context) error {
 	return err
 }
 
-// rescue stops all units, and stores the backup and then the settings. An LRM that guards a service does not
-// end without quorum: then its watchdog resets the node.
+// rescue stops all units, and stores the backup and then the settings. An LRM with a watchdog-protected
+// service cannot exit without quorum; in that case its watchdog resets the node.
 func (r *repair) rescue(ctx context.Context) error {
 	fmt.Fprint(r.m.Out, "Stopping the daemons. If the watchdog resets this node, run the command again.\n")
 	if err := r.m.stop(ctx, lrmUnit, crmUnit, nodeUnit, memberUnit); err != nil {
@@ -146,7 +146,8 @@ func (r *repair) rescue(ctx context.Context) error {
 	return kept.Save()
 }
 
-// confirmOff asks for the statement of 'ha-manager fence confirm', and refuses it if a member shows that it is false.
+// confirmOff asks the administrator to confirm that the other machines are off. It refuses the
+// confirmation if one of their members answers.
 func (r *repair) confirmOff(ctx context.Context, machines []string) error {
 	m, s, b := r.m, r.s, r.b
 	fresh, err := b.Fresh(s.Node)
@@ -171,7 +172,7 @@ func (r *repair) confirmOff(ctx context.Context, machines []string) error {
 	if err := asking.Confirm(ctx, fmt.Sprintf("Have you made sure that the old '%s' are off?", strings.Join(machines, "', '"))); err != nil {
 		return err
 	}
-	return checkGone(ctx, s, b) // the answer may have taken long
+	return checkGone(ctx, s, b) // a member may have started during the prompt
 }
 
 func checkGone(ctx context.Context, s *settings.Settings, b Backup) error {

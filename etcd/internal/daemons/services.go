@@ -10,7 +10,8 @@ import (
 	"pveha/lrm/pve"
 )
 
-// services is what the LRM sees of both kinds. The addresses wake it through the units.
+// services combines units and addresses for the LRM. A change of an address wakes the LRM through the
+// watcher of the units.
 type services struct {
 	*unit.Warden
 	addresses *address.Watcher

@@ -21,16 +21,18 @@ type stopper interface {
 	Stopped(sid ha.SID) error
 }
 
-// silencer stops all services of the node in place of a reset, see package lrm/isolation.
+// silencer stops all services of the node instead of a reset, see package lrm/isolation.
 type silencer struct {
-	// workers ends those of the services. With flush it then waits until the kernel has written its cache.
+	// workers kills the workers of the services. With flush, it then waits until the kernel has written
+	// its cache.
 	workers func(ctx context.Context, services []ha.SID, flush bool) ([]ha.SID, error)
 	stopper func(sid ha.SID) (s stopper, done func())
 }
 
 var _ pve.Quiescer = silencer{}
 
-// Killed is never so: whether a unit has left something is a part of its clean stop.
+// Killed always reports false, because the check for a clean stop already covers what a unit leaves
+// behind.
 func (silencer) Killed(ha.SID) bool { return false }
 
 // stopPause is the time between two tries to stop a service, such as a mount that another still uses.
@@ -97,7 +99,7 @@ func (s silencer) stop(ctx context.Context, sid ha.SID, report func(why error)) 
 	}
 }
 
-// workersIn is [quiesce.Guests] for the workers of a folder. A unit has none of the other parts of a guest.
+// workersIn is [quiesce.Guests] for the workers of a directory. A unit has none of the other parts of a guest.
 type workersIn string
 
 func (workersIn) Killed(ha.SID) bool                           { return false }

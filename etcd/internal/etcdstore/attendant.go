@@ -13,19 +13,22 @@ import (
 )
 
 const (
-	// BeatPeriod is the time between two beats of a node.
+	// BeatPeriod is the interval between the heartbeats of a node.
 	BeatPeriod = time.Second
-	// maxSilence is after how long without a beat a node is offline. Only time counts in which the node that
-	// judges has made its own: during an election nobody can.
+	// maxSilence is the time without a heartbeat after which a node is marked offline. Time counts only
+	// while the observing node can write its own heartbeats, because no node can write during an election.
 	maxSilence = 2500 * time.Millisecond
-	// maxGap is the longest time between two of these.
+	// maxGap is the longest interval between the observing node's own heartbeats that still counts as
+	// uninterrupted.
 	maxGap = 2 * BeatPeriod
 )
 
-// Attendant keeps its node online, marks silent nodes as offline, and keeps the database small. Each node
-// runs one, in a process that is not its member of etcd: the node outlives a member that is frozen.
+// Attendant sends the heartbeats of its node, marks silent nodes as offline, and compacts the database.
+// Each node runs one in a separate process from its etcd member, so the node stays online if that member
+// freezes.
 //
-// No proof rests on its times. A node that is marked by mistake is back with its next beat.
+// Safety does not depend on its timing. A node that is marked offline by mistake returns with its next
+// heartbeat.
 type Attendant struct {
 	s         *Store
 	published string
@@ -66,7 +69,7 @@ func (a *Attendant) Run(ctx context.Context) {
 	}
 }
 
-// Step beats once, and tends the database.
+// Step sends one heartbeat and maintains the database.
 func (a *Attendant) Step(ctx context.Context) error {
 	first, err := a.beat(ctx)
 	switch {
@@ -78,7 +81,8 @@ func (a *Attendant) Step(ctx context.Context) error {
 	return err
 }
 
-// turn returns how many online nodes come before this one, but at most two: the watchdogs are running.
+// turn returns how many online nodes precede this one. The result is capped at two, because the watchdogs
+// keep running while a node waits for its turn.
 func (a *Attendant) turn() int {
 	a.s.mu.Lock()
 	defer a.s.mu.Unlock()

@@ -12,13 +12,13 @@ import (
 )
 
 // firstTry is how long the first try of a call may take. A member passes a write on to its leader, and
-// waits seven seconds if that is gone. A beat that needs a second try must still come in time.
+// waits seven seconds if that is gone. A heartbeat that needs a second try must still come in time.
 const firstTry = maxSilence - BeatPeriod - headStart - 300*time.Millisecond
 
 // errWentBack means that etcd has an older revision than the replica: it was restored from a snapshot.
 var errWentBack = errors.New("the revisions went back")
 
-// call repeats a request until it succeeds or the patience is over, with a new session each time. If no
+// call repeats a request until it succeeds or the timeout expires, with a new session each time. If no
 // member had a leader by then, further calls fail at once until one has.
 func (s *shared) call(caller context.Context, request func(ctx context.Context, client *clientv3.Client) error) error {
 	patience := time.Duration(s.patience.Load())
@@ -105,7 +105,8 @@ func (s *shared) reach(ctx context.Context, head int64) error {
 	return s.await(ctx, func() bool { return s.replica.head() >= head })
 }
 
-// catchUp does so for a head that was read. before is that of the replica when the read was sent.
+// catchUp waits until the replica has reached a head revision that was read from etcd. before is the
+// revision of the replica when that read was sent.
 func (s *shared) catchUp(ctx context.Context, before int64, read []*mvccpb.KeyValue) error {
 	var head int64
 	if len(read) > 0 {

@@ -28,7 +28,7 @@ func (r *replica) contents() Contents {
 	return c
 }
 
-// Contents returns them as a majority has confirmed them.
+// Contents returns the contents as confirmed by a majority.
 func (s *Store) Contents(ctx context.Context) (c Contents, err error) {
 	err = s.read(ctx, func(r *replica, current bool) error {
 		if !current {
@@ -40,7 +40,7 @@ func (s *Store) Contents(ctx context.Context) (c Contents, err error) {
 	return c, err
 }
 
-// ContentsOf returns them for the keys of an embedded member.
+// ContentsOf extracts the contents from the keys of an embedded member.
 func ContentsOf(keys []*mvccpb.KeyValue) Contents {
 	r := replica{keys: map[string]entry{}}
 	for _, kv := range keys {
@@ -51,7 +51,7 @@ func ContentsOf(keys []*mvccpb.KeyValue) Contents {
 	return r.contents()
 }
 
-// Furnish stores a file in a cluster that has no node yet, also one in the folder of a node.
+// Furnish stores a file in a cluster that has no node yet, also one in the directory of a node.
 func (s *Store) Furnish(ctx context.Context, name string, data []byte) error {
 	return about("write", name, s.transact(ctx, func(t *txn) error {
 		if t.get(onlineKey).exists() {

@@ -18,9 +18,9 @@ const (
 	lastDomainPause  = 250 * time.Millisecond
 )
 
-// domain is one use of a domain lock. Every change of its holder depends on it, so it can be taken away
-// without a proof: the attendants do that when the holder's node is offline, after DomainHold, and after the
-// database was full, when no holder could give it back.
+// domain is one acquisition of a domain lock. Every write of the holder is conditional on the lock, so the
+// lock can safely be revoked without fencing the holder. The attendants revoke it when the holder's node
+// is offline, after DomainHold, and after the database was full, when the holder could not release it.
 type domain struct{ name, holder string }
 
 // inDomain is the key of a domain in the context of its body.

@@ -9,7 +9,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// failure is one of the kinds of errors of package pmxcfsio, in other words.
+// failure wraps an error kind of package pmxcfsio with a message for etcd.
 type failure struct {
 	kind error
 	text string
@@ -36,7 +36,7 @@ func about(op, name string, err error) error {
 	return fmt.Errorf("%s '%s': %w", op, name, err)
 }
 
-// refusal returns an answer of etcd that another try would get too, or else nil.
+// refusal converts an error of etcd that a retry cannot fix. It returns nil for all other errors.
 func refusal(err error) error {
 	switch {
 	case errors.Is(err, rpctypes.ErrNoSpace):

@@ -42,7 +42,7 @@ func (s *Store) Exists(ctx context.Context, name string) (found bool, err error)
 	return found, about("look for", name, err)
 }
 
-// List implements [store.Files]. It leaves out folders without files.
+// List implements [store.Files]. It leaves out directories without files.
 func (s *Store) List(ctx context.Context, name string) (names []string, err error) {
 	err = s.read(ctx, func(r *replica, _ bool) error {
 		found := map[string]bool{}
@@ -59,7 +59,7 @@ func (s *Store) List(ctx context.Context, name string) (names []string, err erro
 	return names, about("list", name, err)
 }
 
-// isFolder reports whether files can be made in a folder. They are always the same ones.
+// isFolder reports whether files can be made in a directory. They are always the same ones.
 func (r *replica) isFolder(name string) bool {
 	parts := strings.Split(name, "/")
 	if parts[0] != "nodes" || len(parts) == 1 {
@@ -68,13 +68,13 @@ func (r *replica) isFolder(name string) bool {
 	return r.keys[nodeKeys+parts[1]].exists() && (len(parts) == 2 || len(parts) == 3 && serviceFolders[parts[2]] != "")
 }
 
-// Mkdir implements [store.Files]. It makes no new folder.
+// Mkdir implements [store.Files]. It makes no new directory.
 func (s *Store) Mkdir(ctx context.Context, name string) error {
 	return about("mkdir", name, s.read(ctx, func(r *replica, _ bool) error {
 		if r.isFolder(name) {
 			return fail(pmxcfsio.ErrExists, "File exists")
 		}
-		return fail(pmxcfsio.ErrDenied, "the folders are fixed")
+		return fail(pmxcfsio.ErrDenied, "the directories are fixed")
 	}))
 }
 
@@ -124,7 +124,7 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 }
 
 // Rename implements [store.Files]. With two equal names it changes nothing, and proves that the file
-// exists and the locks are held. It stores the file anew, so that an earlier move that got no answer can no
+// exists and the locks are held. It stores the file again, so that an earlier move that got no answer can no
 // longer happen.
 func (s *Store) Rename(ctx context.Context, from, to string) error {
 	return about("rename", from, s.change(ctx, func(t *txn) error {

@@ -12,13 +12,14 @@ import (
 	"pveha/internal/ha"
 )
 
-// Every refresh is a revision, and etcd keeps all until they are compacted. At its quota it refuses
-// every write until a client has made room and cleared the alarm, and that would reset every node.
+// Every refresh is a revision, and etcd keeps all until they are compacted. At its quota it refuses every
+// write until a client has freed space and cleared the alarm, and that would reset every node.
 
 const (
-	// history is for how long a revision is kept at least. At most it is twice that.
+	// history is how long a revision is kept at least. At most it is twice that.
 	history = time.Minute
-	// roomPause is the time between two tries to make room, and roomLimit that for a step of it.
+	// roomPause is the interval between attempts to free space, and roomLimit is the timeout for each
+	// step.
 	roomPause = 3 * time.Second
 	roomLimit = 3 * time.Second
 	// roomTurn is how long a node waits for each that comes before it.
@@ -62,12 +63,13 @@ func compactTo(ctx context.Context, client *clientv3.Client, revision int64, opt
 	return err
 }
 
-// makeRoom drops all old revisions, shrinks the file of each member that answers, and clears the alarm.
-// No lock can be taken in a full database. So each node waits for its turn, by which the first has mostly finished.
+// makeRoom drops all old revisions, shrinks the file of each member that answers, and clears the alarm. No
+// lock can be taken in a full database. The nodes therefore start at staggered times, so that the first
+// has usually finished before the next begins.
 func (k *keeper) makeRoom(ctx context.Context, turn int) {
 	clock := k.s.cfg.Clock
 	now := clock.Boot()
-	if now-k.full > roomPause+maxGap { // it is full anew
+	if now-k.full > roomPause+maxGap { // it is full again
 		k.nextRoom = now + time.Duration(turn)*roomTurn
 	}
 	k.full = now
@@ -87,7 +89,7 @@ func (k *keeper) makeRoom(ctx context.Context, turn int) {
 		err = k.s.call(ctx, disarm)
 	}
 	if err != nil {
-		k.logf(ha.LevelErr, "the database of etcd is full, and no room can be made - %v", err)
+		k.logf(ha.LevelErr, "the database of etcd is full, and no space can be freed - %v", err)
 		return
 	}
 	k.logf(ha.LevelWarning, "the database of etcd was full: dropped its history and cleared the alarm")
@@ -104,7 +106,7 @@ func (k *keeper) defragment(ctx context.Context) {
 	}
 }
 
-// shrink waits only a moment for one that is dead.
+// shrink defragments one member. It gives up quickly if the member is down.
 func shrink(ctx context.Context, client *clientv3.Client, endpoint string) {
 	ctx, cancel := context.WithTimeout(ctx, roomLimit)
 	defer cancel()

@@ -11,9 +11,11 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// lock is two keys: the holder, and a stamp that each refresh puts. The holder counts the lifetime from
-// before it sends a refresh, and every other process from when it has seen one, so that always ends
-// later. A process that has just started counts from then.
+// lock consists of two keys: the holder, and a stamp that each refresh rewrites.
+//
+// The holder must consider the lock expired before any other process does. It therefore measures the
+// lifetime from before it sends a refresh, whereas every other process measures from the moment it sees
+// that refresh, which is always later. A process that has just started measures from its start.
 type lock struct {
 	s     *shared
 	name  string
@@ -24,7 +26,7 @@ type lock struct {
 
 	mu    sync.Mutex
 	until time.Duration // this process holds it until then, by Boot
-	kept  time.Duration // another node does
+	kept  time.Duration // another node holds it until then
 }
 
 // NodeLock implements [store.Locks].

@@ -11,8 +11,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Who is online is a key, which every change depends on. So all nodes agree on it, and a node that is
-// offline can neither write nor refresh a lock.
+// The set of online nodes is stored in one key, and every write is conditional on that key. All nodes
+// therefore agree on the membership, and an offline node can neither write nor refresh a lock.
 
 func onlineNodes(list entry) map[string]bool {
 	online := map[string]bool{}
@@ -71,8 +71,9 @@ func (s *Store) Quorate(ctx context.Context) (bool, error) {
 	return err == nil && members.Quorate(), err
 }
 
-// Versions implements [store.Membership]. It fails for a replica that may be old, as time in which the
-// counter seems to stand still counts towards a proof.
+// Versions implements [store.Membership]. It fails if the replica may be stale. Time without a membership
+// change counts towards the self-fencing timeout of a lost node, so a stale counter could confirm a
+// fencing too early.
 func (s *Store) Versions(ctx context.Context) (v pmxcfsio.Versions, err error) {
 	err = s.read(ctx, func(r *replica, current bool) error {
 		if !current {
@@ -139,7 +140,7 @@ func (r *replica) records(keys string) map[string]nodeRecord {
 	nodes := map[string]nodeRecord{}
 	for name, e := range r.below(keys) {
 		var n nodeRecord
-		_ = json.Unmarshal(e.value, &n) // the key makes it a node, and the rest is for people
+		_ = json.Unmarshal(e.value, &n) // the key alone makes it a node; the value is informational
 		nodes[name] = n
 	}
 	return nodes

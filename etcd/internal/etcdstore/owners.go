@@ -9,7 +9,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// serviceFolders are the folders of a node that have files of services.
+// serviceFolders are the directories of a node that have files of services.
 var serviceFolders = map[string]pmxcfsio.GuestType{
 	pmxcfsio.UnitFolder: pmxcfsio.GuestUnit, "qemu-server": pmxcfsio.GuestQemu, "lxc": pmxcfsio.GuestLXC,
 }

@@ -12,7 +12,8 @@ type entry struct {
 	value    []byte
 	revision int64 // of its last change
 	version  int64 // how often it was put
-	// seen is when this process learned of that change, by Boot. Whoever made it had begun before.
+	// seen is when this process learned of that change, by Boot. The writer sent the change before that
+	// time.
 	seen time.Duration
 }
 

@@ -13,17 +13,19 @@ import (
 	"go.uber.org/zap"
 )
 
-// A client that has several endpoints may keep talking to one that is frozen or cut off. So each of
-// ours has one, and at the first doubt all members are tried again, and all keys read again. That also
-// covers a watch whose revision was compacted.
+// A client with several endpoints may keep using one that is frozen or isolated. Each client here
+// therefore has a single endpoint. On any sign of failure, all members are tried again and all keys are
+// reloaded. This also handles a watch whose revision was compacted.
 
 const (
 	headStart    = 200 * time.Millisecond // of the preferred member
 	connectLimit = 3 * time.Second
 	connectPause = 250 * time.Millisecond
-	// awayLimit is after how long a session with another member ends, to try the preferred one again.
+	// awayLimit is how long a session with another member lasts before the preferred member is tried
+	// again.
 	awayLimit = 30 * time.Second
-	// silenceLimit is after how long without an event the connection is checked. Each node beats every second.
+	// silenceLimit is the time without an event after which the connection is checked. Heartbeats normally
+	// cause an event every second.
 	silenceLimit = 2 * time.Second
 )
 

@@ -25,7 +25,7 @@ const DefaultPrefix = "/pveha/"
 
 // The keys, after the prefix.
 const (
-	headKey     = "head"     // empty, and put by every change: its revision tells whether a replica is current
+	headKey     = "head"     // empty, and put by every change: its revision reports whether a replica is current
 	clusterKey  = "cluster"  // [Cluster] as JSON
 	onlineKey   = "online"   // the names of the online nodes, one on each line
 	guestsKey   = "guests"   // empty, and put with every change of a service's file
@@ -78,10 +78,10 @@ type shared struct {
 	mu      sync.Mutex
 	replica replica
 	session *session // nil: no member with a leader is connected
-	stalled bool     // and a call has run out of patience since
+	stalled bool     // a call has timed out since the session was lost
 	trouble error    // why the last try to connect has failed
 	moved   signal   // the replica or the session has changed
-	news    signal   // the same, but not for a beat or a refresh
+	news    signal   // the same, but not for a heartbeat or a refresh
 	locks   map[string]*lock
 	guests  pmxcfsio.Guests // as of its version
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A survey is a question that every online node answers. Its keys begin with a random word, which tells
-// the answers from those to an earlier one.
+// A survey is a request that every online node answers. Its keys begin with a nonce, which distinguishes
+// the answers from those to an earlier survey.
 
 // Ask returns the answers of the online nodes, when all have answered or ctx has ended. The caller must
 // hold a domain lock, as there is only one question at a time.

@@ -27,7 +27,8 @@ func (t *txn) get(key string) entry {
 	return e
 }
 
-// put and remove depend on their key too: once a later change is made, this one can no longer be.
+// put and remove also make the transaction conditional on their key, so a delayed request cannot overwrite
+// a later change.
 func (t *txn) put(key, value string) {
 	t.get(key)
 	t.ops = append(t.ops, clientv3.OpPut(t.prefix+key, value))
@@ -38,9 +39,9 @@ func (t *txn) remove(key string) {
 	t.ops = append(t.ops, clientv3.OpDelete(t.prefix+key))
 }
 
-// transact makes the change that plan computes, and waits until the replica has it. If plan returns an
-// error, nothing is changed. Both count only once etcd has confirmed what plan has read. Otherwise it is
-// called again. It runs with the mutex held.
+// transact applies the change that plan computes, and waits until the replica has it. If plan returns an
+// error, nothing is changed. Either result is accepted only after etcd has confirmed that the keys which
+// plan read are unchanged; otherwise plan is called again. plan runs with the mutex held.
 func (s *shared) transact(ctx context.Context, plan func(t *txn) error) error {
 	var verdict error
 	unsure := false

@@ -24,7 +24,8 @@ import (
 
 // A node reads the history of another node over the peer port of the members, which needs neither ssh nor quorum.
 
-// Route is where a member serves the record of its node. URLKey is where a node publishes the URL of that member.
+// HistoryRoute is where a member serves the record of its node. HistoryURLKey is where a node publishes
+// the URL of that member.
 const (
 	HistoryRoute  = "/pve-ha/history"
 	HistoryURLKey = "peer-url"

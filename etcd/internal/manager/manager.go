@@ -1,5 +1,6 @@
 // Package manager is ha-manager on etcd. The commands are those of package hactl. This package gives them
-// their environment, and finds the owner of a unit that comes under HA.
+// their environment, finds the owner of a unit that comes under HA, and exchanges the history with other
+// nodes.
 package manager
 
 import (

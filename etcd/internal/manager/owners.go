@@ -18,7 +18,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// answerLimit is how long the nodes have to say how a unit is. The master may wait meanwhile.
+// answerLimit is how long the nodes have to report the state of a unit. The master may wait meanwhile.
 const answerLimit = 5 * time.Second
 
 // finding is what a node answers about a unit or an address.
@@ -54,7 +54,7 @@ func look(ctx context.Context, files *etcdstore.Store, name string) finding {
 	return finding{Exists: report.Exists, Runs: report.Runs, Refusal: report.Refusal}
 }
 
-// Answer tells other nodes how a unit is on this one, until ctx ends.
+// Answer responds to the queries of other nodes about the local state of a unit, until ctx ends.
 func Answer(ctx context.Context, files *etcdstore.Store) {
 	files.Answer(ctx, func(ctx context.Context, name string) string {
 		ctx, cancel := context.WithTimeout(ctx, answerLimit)

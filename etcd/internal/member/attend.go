@@ -39,7 +39,7 @@ func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error
 	return nil
 }
 
-// published has what a node of Proxmox VE tells about itself. The release is the one that has all features
+// published has what a node of Proxmox VE reports about itself. The release is the one that has all features
 // of these daemons.
 func published(s *settings.Settings) map[string]string {
 	values := map[string]string{"version-info": fmt.Sprintf(`{"version":%q}`, release.EqualManager)}

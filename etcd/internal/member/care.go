@@ -21,7 +21,8 @@ const (
 	carePeriod = time.Second
 	// lookLimit is how long a member waits for the port of another. It delays a start while one is dead.
 	lookLimit = time.Second
-	// lookPeriod is the longest time between two looks for an heir. The first come sooner, as a network may be late.
+	// lookPeriod is the longest interval between checks for a successor cluster. The first checks come
+	// sooner, because the network may come up late.
 	lookPeriod = 30 * time.Second
 )
 
@@ -38,7 +39,7 @@ func Barred(s *settings.Settings) string {
 	return strings.TrimSpace(string(why))
 }
 
-// Replaced reports whether the node has found that its cluster is no more.
+// Replaced reports whether the node has found that its cluster was replaced by a restored one.
 func Replaced(s *settings.Settings) bool { return strings.HasPrefix(Barred(s), replaced) }
 
 func look(ctx context.Context, s *settings.Settings, endpoints []string) map[string]trust.Sight {
@@ -55,7 +56,7 @@ func barIfReplaced(ctx context.Context, s *settings.Settings) error {
 	return nil
 }
 
-// caretaker does what a running member has to do by itself.
+// caretaker performs the periodic maintenance of a running member.
 type caretaker struct {
 	s      *settings.Settings
 	server *etcdserver.EtcdServer
@@ -93,8 +94,9 @@ func (c *caretaker) run(ctx context.Context) error {
 	}
 }
 
-// heedAlarms lets the others go on without a member that is corrupt. While that alarm stands, etcd refuses
-// every write, which would reset every node. It stays if no majority agrees on the data: then it names no member.
+// heedAlarms lets the cluster continue without a corrupt member. While the corruption alarm is raised,
+// etcd refuses every write, which would reset every node. If no majority agrees on the data, the alarm
+// names no member and is left in place.
 func (c *caretaker) heedAlarms(ctx context.Context) error {
 	for _, alarm := range c.server.Alarms() {
 		id := types.ID(alarm.MemberID)
@@ -116,7 +118,7 @@ func (c *caretaker) heedAlarms(ctx context.Context) error {
 		}
 		request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_DEACTIVATE, MemberID: alarm.MemberID, Alarm: alarm.Alarm}
 		if _, err := c.server.Alarm(ctx, request); err == nil { // or else with the next tick
-			c.log(ha.Entry{Level: ha.LevelErr, Text: fmt.Sprintf("the database of the member on '%s' is corrupt: the cluster goes on without its vote", name)})
+			c.log(ha.Entry{Level: ha.LevelErr, Text: fmt.Sprintf("the database of the member on '%s' is corrupt: the cluster continues without its vote", name)})
 		}
 	}
 	return nil

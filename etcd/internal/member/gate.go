@@ -35,9 +35,10 @@ import (
 	"pveha/etcd/internal/settings"
 )
 
-// A signature of the authority is not enough to be let in, since every node has had its key. Each member
-// records its certificate under its ID, and that counts for as long as etcd has this member. So a node loses
-// its access by being removed, whichever release removes it.
+// A certificate signed by the authority is not sufficient for access, because every node has had the
+// authority's key. Each member therefore records its certificate under its member ID, and the certificate
+// is valid only while etcd lists that member. Removing a node thus revokes its access, whichever release
+// removes it.
 
 // The keys lie beside those of the store, so no replica has them.
 const (
@@ -48,18 +49,18 @@ const (
 const (
 	// verdictLimit is how long a member may take to learn what the majority has.
 	verdictLimit = time.Second
-	// verdictLife is for how long a certificate that is not on record is let in without a new look.
+	// verdictLife is how long the admission of an unrecorded certificate is cached.
 	verdictLife = 2 * time.Second
 )
 
-// ErrLeft is the answer to a machine whose certificate counts no more.
+// ErrLeft is the answer to a machine whose certificate is no longer valid.
 var ErrLeft = errors.New("this node was removed from the cluster: run 'pve-ha-etcd leave'")
 
 var errUnsure = errors.New("this member has no quorum, and does not know the certificate")
 
 type digest = [sha256.Size]byte
 
-// gate decides on each request, on both ports.
+// gate authorizes each request on the client port and the peer port.
 type gate struct {
 	s      *settings.Settings
 	server *etcdserver.EtcdServer
@@ -118,7 +119,7 @@ func (g *gate) check(ctx context.Context, cert *x509.Certificate) error {
 	return err
 }
 
-// judge goes by the database of this member. It also returns the member that has recorded the certificate, or 0.
+// judge relies on the database of this member. It also returns the member that has recorded the certificate, or 0.
 func (g *gate) judge(ctx context.Context, cert *x509.Certificate) (types.ID, error) {
 	certs, err := below(ctx, g.server, certKeys)
 	invited, errInvited := below(ctx, g.server, inviteKeys)
@@ -215,8 +216,8 @@ func (g *gate) interceptors() []grpc.ServerOption {
 	}
 }
 
-// peerServer serves other members as etcd does. A member that was away may know nothing of the leader, so
-// one without quorum lets in whom it does not know to have left.
+// peerServer serves the other members as etcd does. A member that was offline may not know the current
+// leader, so without quorum it admits every peer that is not known to have left.
 func (g *gate) peerServer(etcd *embed.Etcd) *http.Server {
 	routes := http.NewServeMux()
 	routes.Handle("/", etcdhttp.NewPeerHandler(etcd.GetLogger(), etcd.Server))

@@ -151,8 +151,8 @@ func (r *Roster) States(ctx context.Context, s *settings.Settings) map[uint64]*c
 	return states
 }
 
-// Relieve makes the member that has answered the leader, if the given one is that now. If it fails, there
-// is an election.
+// Relieve transfers the leadership from the given member, if it is the leader, to the member that
+// answered. If the transfer fails, etcd holds an election.
 func (r *Roster) Relieve(ctx context.Context, s *settings.Settings, m *etcdserverpb.Member) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()

@@ -1,5 +1,5 @@
 // Package owner has what units and addresses have in common: which node owns one, how it is handed over, and how a
-// node tells that it would not start one.
+// node reports that it would not start one.
 package owner
 
 import (
@@ -22,7 +22,7 @@ import (
 type Node struct {
 	Name  string
 	Files store.Store
-	// LockDir is a folder below /run for [Node.Exclude].
+	// LockDir is a directory below /run for [Node.Exclude].
 	LockDir string
 }
 
@@ -31,8 +31,8 @@ func (n Node) Owns(ctx context.Context, name string) (bool, error) {
 	return n.Files.Exists(ctx, pmxcfsio.UnitFile(n.Name, name))
 }
 
-// Give makes a node the owner, if this one is and holds its lock. To give a service to itself is the proof that a
-// node needs for a start.
+// Give transfers a service to a node, provided that this node owns it and holds its agent lock. Before a
+// start, a node gives the service to itself, which makes the store confirm both conditions.
 func (n Node) Give(ctx context.Context, name, to string) error {
 	return n.Files.Under(pmxcfsio.AgentLock(n.Name)).Rename(ctx, pmxcfsio.UnitFile(n.Name, name), pmxcfsio.UnitFile(to, name))
 }

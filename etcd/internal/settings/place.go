@@ -18,10 +18,10 @@ type Place string
 // Local is the place of this machine.
 const Local Place = "/"
 
-// Config is the folder of the settings and the certificates.
+// Config is the directory of the settings and the certificates.
 func (p Place) Config() string { return filepath.Join(string(p), "etc", "pve-ha-etcd") }
 
-// Data is the folder of what the programs write while they run.
+// Data is the directory of what the programs write while they run.
 func (p Place) Data() string { return filepath.Join(string(p), "var", "lib", "pve-ha-etcd") }
 
 // File has the settings. The units do not start without it.
@@ -39,10 +39,10 @@ func (p Place) Cert() string { return filepath.Join(p.Config(), "node.crt") }
 // Key is the key of the node.
 func (p Place) Key() string { return filepath.Join(p.Config(), "node.key") }
 
-// Database is the folder of the member.
+// Database is the directory of the member.
 func (p Place) Database() string { return filepath.Join(p.Data(), "etcd") }
 
-// Tokens is the folder of the tokens that can still be used.
+// Tokens is the directory of the tokens that can still be used.
 func (p Place) Tokens() string { return filepath.Join(p.Data(), "tokens") }
 
 // Members has the client URLs of the members that were last seen, one on each line.
@@ -88,7 +88,8 @@ func (p Place) Joined(host string) (*Settings, error) {
 	return s, err
 }
 
-// Write replaces a file that only its owner may read. After a power cut it is whole: old or new.
+// Write replaces a file that only its owner may read. After a power cut, the file has either the old or
+// the new content.
 func Write(name string, data []byte) error {
 	folder := filepath.Dir(name)
 	if err := os.MkdirAll(folder, 0o700); err != nil {
@@ -109,7 +110,7 @@ func Write(name string, data []byte) error {
 	return syncFolder(folder)
 }
 
-// Remove removes a file, also for the time after a power cut.
+// Remove removes a file durably, so that it does not reappear after a power cut.
 func Remove(name string) error {
 	if err := os.Remove(name); err != nil {
 		return err

@@ -21,8 +21,8 @@ import (
 	"pveha/etcd/internal/settings"
 )
 
-// A certificate that is not valid would reset every node. So all are valid at any time that a clock can
-// show. The end is the one that RFC 5280 has for "never".
+// An expired certificate would reset every node, so all certificates are valid at any time that a clock
+// can show. The end date is the one that RFC 5280 reserves for certificates without expiry.
 var (
 	notBefore = time.Date(1969, time.December, 1, 0, 0, 0, 0, time.UTC)
 	notAfter  = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
@@ -38,7 +38,8 @@ type Authority struct {
 // Pin identifies an authority.
 type Pin [sha256.Size]byte
 
-// NewAuthority makes that of a new cluster, which replaces those of the wills.
+// NewAuthority creates the authority of a new cluster, which replaces the clusters that signed the
+// revocations.
 func NewAuthority(cluster string, wills ...Will) (a Authority, err error) {
 	private, key, err := newKey()
 	if err != nil {
@@ -104,7 +105,7 @@ func Certified(s *settings.Settings) bool {
 	return err == nil && own.Leaf.Subject.CommonName == s.Node && own.Leaf.VerifyHostname(s.Address.String()) == nil
 }
 
-// certify returns the certificate of a node. It passes the wills of the authority on.
+// certify returns the certificate of a node. It passes the revocations of the authority on.
 func (a Authority) certify(node string, address netip.Addr, public crypto.PublicKey) ([]byte, error) {
 	signer, err := tls.X509KeyPair(a.Cert, a.Key)
 	if err != nil {

@@ -25,7 +25,8 @@ const (
 	maxAnswer     = 64 << 10
 	maxVisitors   = 16
 	exchangeLimit = 5 * time.Second
-	// doorPeriod is how often a member looks for tokens, and doorWait how long a machine waits for that.
+	// doorPeriod is how often a member checks for tokens, and joinWait is how long a machine waits for the
+	// port to open.
 	doorPeriod = time.Second
 	doorWait   = 3 * doorPeriod
 )
@@ -54,8 +55,8 @@ type answer struct {
 	Refusal string `json:"refusal,omitempty"`
 }
 
-// Door is the only port that answers without a client certificate. It is open only while a token of this
-// node can be used.
+// Door serves the only port that accepts connections without a client certificate. The port is open only
+// while this node has a valid token.
 type Door struct {
 	Settings *settings.Settings
 	// Admit returns the client URLs of the members, or why a node cannot join. Then its token stays good.
@@ -64,7 +65,7 @@ type Door struct {
 	Log   func(ha.Entry)
 }
 
-// Run opens and closes the door until ctx ends.
+// Run opens and closes the port until ctx ends.
 func (d *Door) Run(ctx context.Context) {
 	var visits sync.WaitGroup
 	defer visits.Wait()

@@ -18,7 +18,7 @@ import (
 	"pveha/etcd/internal/settings"
 )
 
-// Lifetime is for how long a token can be used.
+// Lifetime is how long a token can be used.
 const Lifetime = 30 * time.Minute
 
 // Token lets one machine join. The node that has made it keeps only a digest, as the name of a file.
@@ -58,7 +58,8 @@ func (t Token) String() string {
 	return tokenPrefix + tokenLetters.EncodeToString(binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw)))
 }
 
-// ParseToken reads such a word. Its checksum tells a word that was copied badly from one that is refused.
+// ParseToken parses the result of [Token.String]. A checksum distinguishes a copying mistake from a token
+// that the cluster refuses.
 func ParseToken(word string) (t Token, err error) {
 	letters, ours := strings.CutPrefix(strings.Trim(word, "\ufeff \t\r\n"), tokenPrefix)
 	raw, err := tokenLetters.DecodeString(letters)

@@ -19,11 +19,12 @@ import (
 	"pveha/etcd/internal/settings"
 )
 
-// A cluster that is restored has a new authority, so no old machine can reach it. But old machines that come
-// back could have a quorum among themselves. So a backup has a will, and the certificates of the new cluster
-// show it to whoever connects. An old member that sees one never runs again.
+// A restored cluster has a new authority, so no old machine can connect to it. However, old machines that
+// return could form a quorum among themselves and run the services a second time. To prevent this
+// split-brain, each backup contains a revocation signed by the old authority, and the certificates of the
+// new cluster present it to every client. An old member that sees the revocation never runs again.
 
-// Will is the signature of an authority under the statement that its cluster is replaced.
+// Will is an authority's signature of the statement that its cluster has been replaced.
 type Will []byte
 
 const (
@@ -33,7 +34,8 @@ const (
 
 var statement = sha256.Sum256([]byte("pve-ha-etcd: this cluster is replaced"))
 
-// Wills returns that of the authority if it has its key, and those that it shows itself.
+// Wills returns the authority's own revocation, if its key is available, and the revocations that its
+// certificate carries.
 func (a Authority) Wills() ([]Will, error) {
 	cert, err := x509.ParseCertificate(a.der())
 	if err != nil {
@@ -65,10 +67,10 @@ func willsOf(cert *x509.Certificate) (wills []Will) {
 	return wills
 }
 
-// Sight is what is found at the client port of a member.
+// Sight is the result of probing the client port of a member.
 type Sight int
 
-// The sights.
+// The results of a probe.
 const (
 	Nothing Sight = iota // no connection, or a server of another kind
 	Mute                 // a connection and no answer, as from a member that has had no quorum since its start

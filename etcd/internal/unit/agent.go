@@ -14,7 +14,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Agent carries out one order for a unit.
+// Agent executes one command of the master for a unit.
 type Agent struct {
 	*driver
 	owners  func() (pmxcfsio.Guests, error) // as of the first call
@@ -24,8 +24,8 @@ type Agent struct {
 
 var _ action.Agent = (*Agent)(nil)
 
-// NewAgent returns the agent for an order. The order decides how [Agent.Look] counts a unit that is neither
-// up nor down. With the zero order it counts as running.
+// NewAgent returns the agent for a command. The command determines how [Agent.Look] treats a unit that is
+// neither up nor down. With the zero command, such a unit counts as running.
 func NewAgent(cfg Config, o action.Command) *Agent {
 	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })
 	isService := func(name string) bool {
@@ -66,8 +66,8 @@ func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	return g, err
 }
 
-// obstacle returns what a start has to wait for, or "". To the LRM that is a lock, and no failure. pulled are the
-// services that the start brings up too.
+// obstacle returns what a start has to wait for, or "". The LRM treats an obstacle like a guest lock, not
+// as a failure. pulled are the services that the start brings up too.
 func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled []string, err error) {
 	if ends, err := a.bus.lrmEnds(ctx); err != nil || ends {
 		return "the LRM ends", nil, err
@@ -132,7 +132,7 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 	}
 	for _, one := range all {
 		if err := a.local().Give(ctx, one, a.Node); err != nil {
-			return owner.NoResult(fmt.Errorf("%s is not started without proof that this node owns %s - %w", sidOf(name), one, err))
+			return owner.NoResult(fmt.Errorf("%s is not started without confirmation that this node owns %s - %w", sidOf(name), one, err))
 		}
 	}
 	a.bus.marks.sweep(s)

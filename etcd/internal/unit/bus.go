@@ -88,7 +88,7 @@ func (b *bus) manage(ctx context.Context, method string, args ...any) error {
 	return err
 }
 
-// call calls a method, again if the connection ends meanwhile. So it must do no harm twice.
+// call invokes a method, and retries if the connection is lost. The method must therefore be idempotent.
 func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, args ...any) ([]any, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.limit)
 	defer cancel()
@@ -183,7 +183,7 @@ func nudge(ctx context.Context, conn *dbus.Conn) error {
 	}
 }
 
-// listen makes the changes of a unit heard, and returns its object.
+// listen subscribes to the changes of a unit, and returns its object path.
 func (b *bus) listen(name string) dbus.ObjectPath {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -215,8 +215,8 @@ func objectOf(name string) dbus.ObjectPath {
 	return dbus.ObjectPath(managerPath + "/unit/" + label.String())
 }
 
-// DeliverSignal implements [dbus.SignalHandler]. A question about an unused unit makes systemd load it and
-// drop it, with signals. They are no news, or each answer would cause the next question.
+// DeliverSignal implements [dbus.SignalHandler]. Querying an unused unit makes systemd load and unload it,
+// which emits signals. They are ignored, because each answer would otherwise trigger another query.
 func (b *bus) DeliverSignal(_, member string, s *dbus.Signal) {
 	switch member {
 	case "Reloading", "UnitFilesChanged":
@@ -259,7 +259,7 @@ func property[T any](all map[string]dbus.Variant, name string) T {
 	return value
 }
 
-// poke makes a channel with room for one readable.
+// poke signals a channel of capacity one without blocking.
 func poke(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -12,12 +12,13 @@ import (
 	"github.com/godbus/dbus/v5"
 )
 
-// A unit may hold what no process shows: an address, a container of another daemon. Only its ExecStop= and
-// ExecStopPost= give that up. So one whose stop has failed or was skipped is unclean, and counts as running for as long
-// as it is in the state "failed".
+// A unit may hold resources that none of its processes represents, such as an address or a container of
+// another daemon. Only its ExecStop= and ExecStopPost= commands release them. A unit whose stop has failed
+// or was skipped is therefore unclean, and counts as running for as long as it is in the state "failed".
 //
-// Not so after a crash, when most of these commands fail because there is nothing to stop. systemd does not tell
-// the two apart, and forgets the results at a daemon-reload. So a stop leaves a mark in a file until it is proven clean.
+// This does not apply after a crash, when most of these commands fail because there is nothing to stop.
+// systemd does not distinguish the two cases, and forgets the results at a daemon-reload. Each stop
+// therefore writes a marker file, which remains until the stop is known to have been clean.
 
 // service has the properties of a unit of that type.
 type service struct {
@@ -50,7 +51,7 @@ func (p properties) stopTooEarly() bool {
 	return p.active == "activating" && !strings.HasPrefix(p.sub, "auto-restart") && len(p.stops) > 0
 }
 
-// marks is the folder of the marks; "" for none. Each has the time at which its unit had last become active.
+// marks is the directory of the marks; "" for none. Each has the time at which its unit had last become active.
 type marks string
 
 func (m marks) file(p properties) string { return filepath.Join(string(m), p.id+".stopping") }

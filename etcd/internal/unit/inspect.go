@@ -19,7 +19,7 @@ type Report struct {
 	Refusal string
 }
 
-// Inspect asks systemd about a unit. It needs root. isService tells which other units are services of the
+// Inspect asks systemd about a unit. It needs root. isService reports which other units are services of the
 // cluster; nil: none.
 func Inspect(ctx context.Context, name string, isService func(unit string) bool) (Report, error) {
 	return Config{}.Inspect(ctx, name, isService)
@@ -118,7 +118,7 @@ func (s causes) of(ctx context.Context, name string) (cause, error) {
 	if s.isService(name) {
 		return cause{byService: true}, nil
 	}
-	s.seen[name] = cause{} // dependencies may form a circle
+	s.seen[name] = cause{} // dependencies may form a cycle
 	p, err := s.bus.properties(ctx, name)
 	if err != nil || p.enabled() {
 		return cause{unit: name, enabled: true}, err

@@ -34,7 +34,7 @@ const stopTries = 3
 // kills before it gives up.
 const lastLooks = 10
 
-// driver gives jobs to systemd and waits for them. It goes by the state of the unit: a signal only ends a
+// driver gives jobs to systemd and waits for them. It relies on the state of the unit: a signal only ends a
 // wait early, and may be lost in a daemon-reexec.
 type driver struct {
 	*Config
@@ -53,7 +53,7 @@ func (d *driver) state(ctx context.Context, name string) (state, error) {
 	return d.bus.state(ctx, name, d.isService)
 }
 
-// pause waits for news. The end of a process that was left behind brings none.
+// pause waits for a signal or a timeout. The exit of a leftover process causes no signal.
 func (d *driver) pause(ctx context.Context) {
 	select {
 	case <-d.news:
@@ -99,7 +99,8 @@ func (d *driver) start(ctx context.Context, name string, calledOff func() bool) 
 		if !p.ended() {
 			continue
 		}
-		// Its job still waits. Behind that of the LRM it would run when the watchdog is closed.
+		// Its job is still queued. If it were ordered after the LRM's own job, it would run once the
+		// watchdog is closed.
 		if ends, err := d.bus.lrmEnds(ctx); err != nil || ends {
 			return cmp.Or(err, fmt.Errorf("%s is not started while the LRM ends", name))
 		}
@@ -202,7 +203,8 @@ func victims(p properties, overdue, grace time.Duration) string {
 	return ""
 }
 
-// kill says so once for each unit. It fails if there is no such process, and the state tells the rest.
+// kill kills the processes of a unit, and logs that once. The call fails if no such process exists, so the
+// caller relies on the state of the unit instead.
 func (d *driver) kill(ctx context.Context, p properties, whom string, killed map[string]bool) {
 	if d.bus.manage(ctx, "KillUnit", p.id, whom, int32(syscall.SIGKILL)) != nil || killed[p.id] {
 		return

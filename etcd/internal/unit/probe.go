@@ -23,7 +23,7 @@ const (
 	commandSeconds = 10
 	// repeatSeconds is the pause after a check that has failed. The LRM itself asks only every ten seconds.
 	repeatSeconds = 1
-	// requestSeconds is for how long a request is repeated.
+	// requestSeconds is how long a request is repeated.
 	requestSeconds = 12
 )
 

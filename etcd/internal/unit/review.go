@@ -14,17 +14,17 @@ import (
 )
 
 // afterLRM are units that start after the LRM. One that comes after them cannot be before it too: systemd would
-// break that circle by dropping a job.
+// break that cycle by dropping a job.
 var afterLRM = []string{lrmUnit, "multi-user.target", "graphical.target"}
 
-// lateness has for units whether they come after one of afterLRM, also by way of others.
+// lateness records for each unit whether it is ordered after one of afterLRM, directly or indirectly.
 type lateness map[string]bool
 
 func (known lateness) of(ctx context.Context, b *bus, name string) (bool, error) {
 	if late, seen := known[name]; seen || slices.Contains(afterLRM, name) {
 		return late || !seen, nil
 	}
-	known[name] = false // the order may have a circle
+	known[name] = false // the order may have a cycle
 	p, err := b.properties(ctx, name)
 	if err != nil || name == "basic.target" || name == "sysinit.target" { // the LRM is after all that these are
 		return false, err

@@ -99,7 +99,7 @@ func (s state) starts(part string) bool {
 	})
 }
 
-// life names the time from the start of the unit to its end.
+// life identifies one activation of the unit, from its start to its end.
 func (s state) life() string { return strconv.FormatUint(s[0].since, 10) }
 
 func (s state) has(name string) bool {

@@ -30,9 +30,9 @@ type Config struct {
 	Node  string
 	Files store.Store
 	Log   func(ha.Entry)
-	// LockDir is a folder below /run for the locks by which starts, moves and the warden exclude each other.
+	// LockDir is a directory below /run for the locks by which starts, moves and the supervisor exclude each other.
 	LockDir string
-	// Socket is that of systemd, and UnitDir its folder for units of this boot; "" for the machine's.
+	// Socket is that of systemd, and UnitDir its directory for units of this boot; "" for the machine's.
 	Socket, UnitDir string
 	// Patience limits a call of systemd with all its tries. Zero is 20 s, which outlasts a daemon-reexec.
 	Patience time.Duration

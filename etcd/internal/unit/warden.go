@@ -13,20 +13,20 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Times of the warden, in seconds.
+// Times of the supervisor, in seconds.
 const (
 	// straySeconds is how long a unit on the wrong node may take to stop before it is killed.
 	straySeconds = 10
 	// retrySeconds is the pause after a failure.
 	retrySeconds = 2
-	// reviewSeconds is the time between two reviews while a unit is refused. No signal tells that a missing
+	// reviewSeconds is the time between two reviews while a unit is refused. No signal reports that a missing
 	// file has come, or that another unit has ended.
 	reviewSeconds = 10
 )
 
-// Warden looks after the units of all services on this node, whoever owns them. It tells which could not
-// be started here, and keeps systemd from stopping them ahead of the LRM. It stops a unit that runs twice
-// when the LRM says so, by the rule of package stray.
+// Warden supervises the units of all services on this node, regardless of their owner. It publishes which
+// units could not be started here, and keeps systemd from stopping them before the LRM. It also stops a
+// duplicate instance when the LRM requests that.
 type Warden struct {
 	*Config
 	*Watcher
@@ -43,7 +43,7 @@ type Warden struct {
 
 var _ pve.Guests = (*Warden)(nil)
 
-// NewWarden returns the warden for the units of a watcher.
+// NewWarden returns the supervisor for the units of a watcher.
 func NewWarden(w *Watcher) *Warden {
 	return &Warden{Config: w.cfg, Watcher: w, kills: make(chan string, 64)}
 }
@@ -105,8 +105,8 @@ func (w *Warden) Run(ctx context.Context) {
 	}
 }
 
-// tend reads the services, and reviews their units if they are others now or if that is due. It returns when
-// it wants to be called again.
+// tend reads the services, and reviews their units if the set has changed or a review is due. It returns
+// the timer for its next call.
 func (w *Warden) tend(ctx context.Context, due bool) <-chan time.Time {
 	owners, err := w.local().Services(ctx, ha.UnitType)
 	if err != nil {

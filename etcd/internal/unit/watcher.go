@@ -10,17 +10,17 @@ import (
 	"pveha/internal/ha"
 )
 
-// Watcher tells which units are up or down. It learns of changes by the signals of systemd.
+// Watcher reports which units are up or down. It learns of changes by the signals of systemd.
 type Watcher struct {
 	cfg     *Config
 	bus     *bus
 	work    chan struct{}
 	changed chan struct{} // for the LRM
-	reloads chan struct{} // for the warden, when files of units may have changed
+	reloads chan struct{} // for the supervisor, when files of units may have changed
 
 	mu       sync.Mutex
 	states   map[string]state // nil: not known
-	told     bool             // which units are services
+	told     bool             // the set of services is known
 	stale    map[string]bool
 	ended    map[ha.SID]bool
 	restarts map[ha.SID]int
@@ -37,7 +37,7 @@ func NewWatcher(cfg Config) *Watcher {
 	return w
 }
 
-// Alive is that of pve.Guests. It is not known of a unit that is neither up nor down.
+// Alive implements [pve.Guests]. It is not known of a unit that is neither up nor down.
 func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
 	if sid.Type() != ha.UnitType {
 		return false, false
@@ -52,13 +52,13 @@ func (s state) alive() (alive, known bool) {
 	return s != nil && s.up(), s != nil && (s.up() || !s.runs())
 }
 
-// Changed is that of pve.Guests. It is also readable when a unit has come up.
+// Changed implements [pve.Guests]. It is also readable when a unit has come up.
 func (w *Watcher) Changed() <-chan struct{} { return w.changed }
 
 // Wake makes Changed readable.
 func (w *Watcher) Wake() { poke(w.changed) }
 
-// Ended is that of pve.Guests.
+// Ended implements [pve.Guests].
 func (w *Watcher) Ended() []ha.SID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -116,8 +116,8 @@ func (w *Watcher) watches(name string) bool {
 	return watched
 }
 
-// Processes is that of pve.Guests. It has the units of which anything was seen to run, and fails while
-// the services are not known, or systemd has not told of all.
+// Processes implements [pve.Guests]. It has the units of which anything was seen to run, and fails while the
+// services are not known, or systemd has not reported on all of them.
 func (w *Watcher) Processes() (sids []ha.SID, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -176,7 +176,7 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 // refresh asks about the units that may have changed. Those that are neither up nor down stay among them, as
-// no signal tells that the last process is gone.
+// no signal reports that the last process is gone.
 func (w *Watcher) refresh(ctx context.Context) (unsettled bool, failure error) {
 	w.mu.Lock()
 	names := slices.Sorted(maps.Keys(w.stale))

@@ -1,5 +1,5 @@
 // Command ha-manager-docs writes the manual page and the completion files of
-// ha-manager into a folder, for packages.
+// ha-manager into a directory, for packages.
 package main
 
 import (
@@ -18,7 +18,7 @@ func main() {
 	if len(os.Args) == 3 && os.Args[2] == "etcd" {
 		hactl.UseEtcd()
 	} else if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: ha-manager-docs FOLDER [etcd]")
+		fmt.Fprintln(os.Stderr, "usage: ha-manager-docs DIRECTORY [etcd]")
 		os.Exit(2)
 	}
 	if err := write(os.Args[1]); err != nil {

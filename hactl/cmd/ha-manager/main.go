@@ -22,7 +22,7 @@ import (
 // root is the mount point of the cluster file system. Test builds set a different one.
 var root = pmxcfsio.DefaultRoot
 
-// historyDir is the folder of the flight recorder. Test builds set a different one.
+// historyDir is the directory of the flight recorder. Test builds set a different one.
 var historyDir = recorder.DefaultDir
 
 // perlProgram is the command of the Perl package. Test builds set a different one.
@@ -34,7 +34,8 @@ func run() int {
 	if version.Answer("ha-manager", os.Args[1:], os.Stdout) {
 		return 0
 	}
-	// This comes first, so that the Perl program inherits no signal settings or limits of ours.
+	// This comes first, so that the Perl program inherits none of the signal settings or limits of this
+	// process.
 	if note := hactl.HandOver(hactl.PerlProgram{Path: perlProgram}, os.Args[1:]); note != "" {
 		defer fmt.Fprintln(os.Stderr, note)
 	}

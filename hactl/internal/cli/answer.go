@@ -32,7 +32,7 @@ func (a *Answer) printAs(format cmdline.Format, answer any) error {
 	return err
 }
 
-// Print prints an answer in the format of the call. text is its form for people.
+// Print prints an answer in the format of the call. text is its form for display.
 func (q *Query) Print(answer any, text string) error {
 	if q.Answer.Format != cmdline.Text {
 		return q.Answer.Print(answer)
@@ -48,14 +48,15 @@ func (q *Query) PrintRows(columns []string, rows []cmdline.Row, p cmdline.Params
 	return stdio.PrintRows(columns, rows, p)
 }
 
-// Outcome is the answer for programs of a command that changes something, and has no other.
+// Outcome is the machine-readable result of a modifying command that has no result type of its own.
 type Outcome struct {
 	Done     bool     `json:"done"`     // the exit status is 0
-	Messages []string `json:"messages"` // the lines that it prints for people
+	Messages []string `json:"messages"` // the lines that it prints for display
 }
 
-// Narrated runs a command that tells people what it does. For a program these lines go to the standard error as
-// they come, and the answer is an [Outcome], unless the command has printed another or has failed.
+// Narrated runs a command that prints progress messages. With a machine-readable output format, the
+// messages go to standard error and the result is an [Outcome], unless the command fails or prints its own
+// result.
 func (q *Query) Narrated(run func() error) error {
 	if q.Answer.Format == cmdline.Text {
 		return run()

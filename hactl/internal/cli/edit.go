@@ -36,12 +36,12 @@ func (e *Edit) Queue(ctx context.Context, command ha.Command) error {
 // haFolder is where the files of the HA stack are.
 const haFolder = "ha"
 
-// Begin checks for quorum and creates the folder of the HA files.
+// Begin checks for quorum and creates the directory of the HA files.
 func (e *Edit) Begin(ctx context.Context) error {
 	if err := e.RequireQuorum(ctx); err != nil {
 		return err
 	}
-	// If this fails, writing a file to the folder fails too.
+	// If this fails, writing a file to the directory fails too.
 	_ = e.Editor.MakeFolder(ctx, haFolder)
 	return nil
 }

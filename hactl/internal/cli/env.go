@@ -28,7 +28,7 @@ type Env struct {
 	Record func(line, user string)
 }
 
-// ReadEnv is the part of it that cannot change a file.
+// ReadEnv is the part of [Env] that cannot change a file.
 type ReadEnv struct {
 	Clock   Clock
 	Host    Host
@@ -48,7 +48,7 @@ type ReadEnv struct {
 	Exporter Exporter
 }
 
-// Predictor is the state of a cluster at one moment: a *whatif.Snapshot.
+// Predictor runs the master's decision code on a copy of the cluster. *whatif.Snapshot implements it.
 type Predictor interface {
 	Explain(sid ha.SID) (*rationale.Explanation, error)
 	Fail(nodes ...string) (*whatif.Report, error)
@@ -89,7 +89,7 @@ type Cluster interface {
 
 // Editor changes files of the cluster file system.
 type Editor interface {
-	// MakeFolder creates a folder, unless it exists.
+	// MakeFolder creates a directory, unless it exists.
 	MakeFolder(ctx context.Context, name string) error
 	// Write replaces a file atomically: it has the old or the new content, even if
 	// this process dies.
@@ -121,7 +121,7 @@ type Exporter interface {
 // Units gives systemd units their owners. A guest of Proxmox VE has one before it comes under HA.
 type Units interface {
 	// Adopt makes the node on which a unit runs its owner, or some node if it runs nowhere. It returns an
-	// error if HA could not keep it from running twice. warn gets what a person should know.
+	// error if HA could not keep it from running twice. warn receives warnings for the administrator.
 	Adopt(ctx context.Context, unit string, warn func(text string)) error
 	// Drop removes the owner.
 	Drop(ctx context.Context, unit string) error

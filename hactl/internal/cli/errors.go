@@ -63,14 +63,16 @@ func ErrorText(err error) string {
 	return text
 }
 
-// StoreError is why a store other than pmxcfs does not answer. It says itself what helps.
+// StoreError is the reason why a store other than pmxcfs does not answer. Its text already includes
+// advice.
 type StoreError struct{ Cause error }
 
 func (e StoreError) Error() string { return e.Cause.Error() }
 
 func (e StoreError) Unwrap() error { return e.Cause }
 
-// WithNextStep words a result of [Cluster.Access] for calls that the Perl command does not have.
+// WithNextStep adds advice to an error of [Cluster.Access]. It is for calls that need not match the output
+// of the Perl command.
 func WithNextStep(err error) error {
 	if err == nil || errors.As(err, &StoreError{}) {
 		return err

@@ -1,8 +1,8 @@
-// Package cli has what all subcommands of ha-manager share: their environment, the readers of the
-// cluster's files, common options, errors and output.
+// Package cli has what all subcommands of ha-manager share: their environment, common options, errors and
+// output.
 //
-// A subcommand is a [Reader] or a [Writer]. A reader gets a [Query], which cannot change files; a
-// writer gets an [Edit].
+// A subcommand is a [Reader] or a [Writer]. A reader gets a [Query], which cannot change files; a writer
+// gets an [Edit].
 package cli
 
 import (
@@ -112,7 +112,7 @@ func (q *Query) IntactSnapshot(ctx context.Context) (*snapshot.Snapshot, error) 
 
 var errNoSnapshot = errors.New("not possible here: there is no snapshot of the cluster")
 
-// Predictor returns the state of the cluster for a prediction.
+// Predictor reads the inputs of a master, for a prediction.
 func (q *Query) Predictor(ctx context.Context) (Predictor, error) {
 	if q.NewPredictor == nil {
 		return nil, errNoSnapshot
@@ -158,7 +158,7 @@ func (q *Query) Sources() doctor.Sources {
 	}
 }
 
-// ExamineAll returns all facts that "doctor" goes by.
+// ExamineAll returns all facts that "doctor" relies on.
 func (q *Query) ExamineAll(ctx context.Context) *doctor.Facts {
 	src := q.Sources()
 	if q.Machine != nil {

@@ -44,33 +44,35 @@ func secondsOf(p cmdline.Params, name string, absent ha.Epoch) ha.Epoch {
 }
 
 func nodeWaitOption(needs string) cmdline.Option {
-	o := secondsOption("node-wait", 0, defaultNodeWait, "How long the start waits for all nodes and their storage. Then it goes on without them.")
+	o := secondsOption("node-wait", 0, defaultNodeWait, "How long the start waits for all nodes and their storage before it continues without them.")
 	o.Needs = needs
 	return o
 }
 
-// shutdownCommand is the command "cluster shutdown".
+// shutdownCommand describes "cluster shutdown".
 var shutdownCommand = cmdline.Command{
 	Words: "cluster shutdown", Family: cli.FamilyOwn, New: true, Action: cli.Writer(clusterShutdown),
 	Brief: "stop all HA {guests}, for a power cut",
-	Help: "Stop all HA {guests}, the last in the start order first, and disarm HA. Then the nodes can be switched off in any order." +
-		" It does not switch them off. The master goes on if the command is interrupted." +
-		" Exit status 1: a {guest} may still run, or the time was not enough.",
+	Help: "Stop all HA {guests} in reverse start order, and disarm HA. The nodes stay up, and can then be powered off in any" +
+		" order. The master continues if the command is interrupted. Exit status 1 means that a {guest} may still run, or" +
+		" that the timeout has expired.",
 	Options: []cmdline.Option{
 		secondsOption("timeout", leastShutdownLimit, defaultShutdownLimit, "When the nodes have to be safe to switch off. {Guests} that are too slow are stopped by force."),
-		{Name: "start-at-boot", Kind: cmdline.Boolean, Help: "Start the cluster by itself once most nodes have booted again."},
+		{Name: "start-at-boot", Kind: cmdline.Boolean, Help: "Start the cluster automatically once most nodes have booted again."},
 		nodeWaitOption("start-at-boot"),
 		{Name: "dry-run", Kind: cmdline.Boolean, Help: "Change nothing, but make all checks and list the {guests} in the order in which they would be stopped."},
-		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin at once. Otherwise a call from a terminal can be called off for 10 seconds, unless --timeout is below its default."},
+		{Name: "yes", Kind: cmdline.Boolean, Help: "Begin immediately. Otherwise a call from a terminal waits 10 seconds so that it can be canceled, unless --timeout" +
+			" is below its default."},
 	},
 }
 
-// startCommand is the command "cluster start".
+// startCommand describes "cluster start".
 var startCommand = cmdline.Command{
 	Words: "cluster start", Family: cli.FamilyOwn, New: true, Action: cli.Writer(clusterStart), Options: []cmdline.Option{nodeWaitOption("")},
 	Brief: "start them again, in their order",
-	Help: "Undo 'cluster shutdown': wait for quorum, nodes and storage, arm HA, and start the {guests} in their order." +
-		" Once it has the command, the master goes on if this is interrupted. Exit status 1: a {guest} does not run.",
+	Help: "Undo 'cluster shutdown': wait for quorum, nodes and storage, arm HA, and start the {guests} in their order. Once" +
+		" the master has received the request, it continues even if the command is interrupted. Exit status 1 means that a" +
+		" {guest} does not run.",
 }
 
 var errCalledOff = errors.New("called off: nothing was changed")
@@ -90,7 +92,8 @@ func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		fmt.Fprintln(e.Stdio.Out, platform.Text("HA has no {guests} and no master: the nodes can be switched off"))
 		return nil
 	}
-	// A UPS calls this on every node. The last may find the master gone, and the quorum too.
+	// A UPS runs this command on every node. By the time the last node runs it, the master and the quorum
+	// may be gone.
 	watch := clusterWatch{Query: e.Query, command: command, seen: covers(s.Manager.Cluster(), command)}
 	if !watch.seen {
 		if err := cmp.Or(shutdownRefusal(s), e.RequireFeature(ctx, release.Disarm)); err != nil {
@@ -129,7 +132,7 @@ func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// covers reports whether a shutdown is under way, or over, that does all that a command asks for.
+// covers reports whether a running or completed shutdown already satisfies a command.
 func covers(c *ha.Cluster, command ha.Command) bool {
 	return c.GoingDown() && c.AtBoot == command.AtBoot && c.Wait == command.Wait && (!c.Stopping() || c.Deadline <= command.Deadline)
 }
@@ -148,7 +151,7 @@ func shutdownRefusal(s *snapshot.Snapshot) error {
 	return nil
 }
 
-// complainOf names the services that are not as they should be, and fails if there are any.
+// complainOf lists the services that have not reached the expected state, and fails if there are any.
 func complainOf(q *cli.Query, what string, s *snapshot.Snapshot, wrong func(snapshot.Service) bool) (err error) {
 	for _, l := range s.ServiceList() {
 		if wrong(l) {
@@ -162,7 +165,7 @@ func complainOf(q *cli.Query, what string, s *snapshot.Snapshot, wrong func(snap
 func clusterStart(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	watch := clusterWatch{Query: e.Query, command: ha.Command{Kind: ha.CommandClusterStart, Wait: secondsOf(p, "node-wait", defaultNodeWait)}}
 	var s *snapshot.Snapshot
-	// Until there is a master, this node may have old files.
+	// Until there is a master, this node's replica of the cluster files may be stale.
 	err := AtMost(ctx, e.Query, nil, func(now *snapshot.Snapshot, _ time.Duration) Progress {
 		s = now
 		if s.Quorate && (s.IsManaged() || len(s.Services) == 0) {

@@ -53,7 +53,7 @@ func previewShutdown(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, co
 	}
 	planned := map[ha.SID]order.Guest{}
 	for sid := range s.Manager.ServiceStatus {
-		traits, _ := q.Traits(ctx, sid, guests[sid.Name()]) // the master too takes what it cannot read for absent
+		traits, _ := q.Traits(ctx, sid, guests[sid.Name()]) // like the master, treat an unreadable configuration as empty
 		g, _ := policies.Plan.Guest(sid)
 		planned[sid] = order.Guest{Startup: traits.Startup, After: g.After, Timeout: g.Timeout}
 	}
@@ -112,8 +112,9 @@ func comeback(atBoot bool) string {
 	return "'" + cli.Program + platform.Text(" cluster start' brings the {guests} back")
 }
 
-// lastChance is how long a person at a terminal can call a shutdown off. It is no question, as a script that
-// happens to have a terminal must not wait for an answer while the battery runs down.
+// lastChance is how long the administrator can cancel a shutdown from a terminal. It is a countdown rather
+// than a prompt, because a script that happens to have a terminal must not block while the battery runs
+// down.
 const lastChance = 10 * time.Second
 
 func giveLastChance(ctx context.Context, q *cli.Query) error {

@@ -19,12 +19,12 @@ type clusterWatch struct {
 	*cli.Query
 	command ha.Command
 	unread  time.Duration // when the command was last seen in the queue
-	seen    bool          // its record
-	safe    bool          // at the last look
+	seen    bool          // the shutdown or start has appeared in the manager status
+	safe    bool          // the result of the last check
 }
 
-// accepted reports whether the master has carried out the command, which shows tells. If not, it returns
-// the verdict.
+// accepted reports whether the master has executed the command, as indicated by shows. If it has not,
+// accepted also returns the progress to report.
 func (w *clusterWatch) accepted(ctx context.Context, s *snapshot.Snapshot, waited time.Duration, shows bool) (v Progress, accepted bool) {
 	switch {
 	case w.seen:
@@ -56,7 +56,7 @@ func (w *clusterWatch) shutdown(ctx context.Context, s *snapshot.Snapshot, waite
 		if armed != nil {
 			v.Lines = append(v.Lines, "the watchdog is still open on "+whatif.SomeOf(armed))
 		}
-		// The master closes its own after it has written the status.
+		// The master closes its own watchdog after it has written the status.
 		v.Done, w.safe = w.safe && armed == nil, armed == nil
 	}
 	v.Blockers = v.Lines
@@ -68,7 +68,7 @@ func (w *clusterWatch) armedNodes(ctx context.Context, s *snapshot.Snapshot) (no
 	members, err := w.Members(ctx)
 	for _, node := range s.ManagedNodes() {
 		lrm := s.LRMs[node]
-		// An LRM names its mode before it closes its watchdog.
+		// An LRM publishes its mode before it closes its watchdog.
 		closed := lrm.State == "" || lrm.State == ha.LRMWaitForAgentLock || lrm.State == ha.LRMMaintenance && s.ActiveServices(node) == 0
 		if node == s.Manager.MasterNode && (!s.IsDisarmed() || s.Manager.Disarm.State != ha.Disarmed) {
 			closed = false
@@ -98,7 +98,8 @@ func (w *clusterWatch) start(ctx context.Context, s *snapshot.Snapshot, waited t
 	return v
 }
 
-// clusterProgress counts the guests that are to run and are through, and names those that are in one of some states.
+// clusterProgress counts how many of the guests that should run are done, and lists those that are in one
+// of the given states.
 func clusterProgress(s *snapshot.Snapshot, through string, isThrough func(snapshot.Service) bool, doing string, states ...ha.ServiceState) []string {
 	var busy []string
 	wanted, done := 0, 0

@@ -17,7 +17,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// listGroups is the command "groupconfig".
+// listGroups implements "groupconfig".
 func listGroups(ctx context.Context, q *cli.Query, _ cmdline.Params) error {
 	groups, err := q.Groups(ctx)
 	if err != nil {
@@ -62,7 +62,7 @@ func requireGroups(ctx context.Context, q *cli.Query, what string) error {
 	return errors.New(what + ": ha groups have been migrated to rules")
 }
 
-// addGroup is the command "groupadd".
+// addGroup implements "groupadd".
 func addGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := requireGroups(ctx, e.Query, "cannot create group"); err != nil {
 		return err
@@ -79,7 +79,7 @@ func addGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// setGroup is the command "groupset".
+// setGroup implements "groupset".
 func setGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := requireGroups(ctx, e.Query, "cannot update group"); err != nil {
 		return err
@@ -95,7 +95,7 @@ func setGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// removeGroup is the command "groupremove".
+// removeGroup implements "groupremove".
 func removeGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := requireGroups(ctx, e.Query, "cannot delete group"); err != nil {
 		return err
@@ -115,10 +115,10 @@ func removeGroup(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// groupsMigrated tells whether all groups have been migrated to rules.
+// groupsMigrated reports whether all groups have been migrated to rules.
 func groupsMigrated(g *hacfg.Groups) bool { return len(g.ByID) == 0 && len(g.Broken) == 0 }
 
-// hasManagedGroups tells whether groups are still in use.
+// hasManagedGroups reports whether groups are still in use.
 func hasManagedGroups(ctx context.Context, q *cli.Query) (bool, error) {
 	g, err := q.Groups(ctx)
 	if err != nil {

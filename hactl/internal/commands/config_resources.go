@@ -19,7 +19,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// listResources is the command "config".
+// listResources implements "config".
 func listResources(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	resources, err := q.Resources(ctx)
 	if err != nil {
@@ -46,7 +46,8 @@ func listResources(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return q.Print(rows, b.String())
 }
 
-// addSettings adds the lines of a section to its text and to its row for programs, which it returns.
+// addSettings appends the lines of a section to the text output, and returns the machine-readable row with
+// the same settings.
 func addSettings(b *strings.Builder, row cmdline.Row, lines []string) cmdline.Row {
 	for _, line := range lines {
 		b.WriteString("\t" + line + "\n")
@@ -82,7 +83,7 @@ func resourceLines(r *hacfg.Resource, withGroup bool) []string {
 	return lines
 }
 
-// addResource is the command "add".
+// addResource implements "add".
 func addResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.Begin(ctx); err != nil {
 		return err
@@ -119,7 +120,7 @@ func addResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err := adoptUnit(ctx, e, id.SID); err != nil {
 			return err
 		}
-		Drop(ctx, e, id.SID) // first, so that no daemon sees the new resource with them
+		Drop(ctx, e, id.SID) // first, so that no daemon applies old policies to the new resource
 		return nil
 	})
 }
@@ -150,7 +151,7 @@ func checkGuest(ctx context.Context, q *cli.Query, id cli.ServiceID) error {
 	return nil
 }
 
-// setResource is the command "set".
+// setResource implements "set".
 func setResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	id, err := e.ServiceID(ctx, p.Get("sid"))
 	if err != nil {
@@ -208,7 +209,7 @@ func checkGroup(ctx context.Context, q *cli.Query, group string) error {
 	return nil
 }
 
-// removeResource is the command "remove".
+// removeResource implements "remove".
 func removeResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	id, err := e.ServiceID(ctx, p.Get("sid"))
 	if err != nil {
@@ -323,7 +324,8 @@ func requireResourceKept(ctx context.Context, q *cli.Query, p cmdline.Params) er
 	return q.RequireFeature(ctx, release.Exemption)
 }
 
-// adoptUnit is called before HA takes a service over: until then people may have started it anywhere.
+// adoptUnit is called before HA takes a service over: until then the administrator may have started it
+// anywhere.
 func adoptUnit(ctx context.Context, e *cli.Edit, sid ha.SID) error {
 	if e.Units == nil || !sid.Guestless() {
 		return nil

@@ -161,7 +161,7 @@ func joinNodes(nodes map[string]int) string {
 	return strings.Join(list, ",")
 }
 
-// listRules is the command "rules list".
+// listRules implements "rules list".
 func listRules(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	list, err := listedRules(ctx, q, p)
 	if err != nil {
@@ -170,7 +170,7 @@ func listRules(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return q.PrintRows([]string{"rule"}, rowsOf(list), p)
 }
 
-// showRules is the command "rules config".
+// showRules implements "rules config".
 func showRules(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	list, err := listedRules(ctx, q, p)
 	if err != nil {
@@ -220,7 +220,7 @@ func ruleValues(p cmdline.Params) map[string]string {
 	return values
 }
 
-// addRule is the command "rules add".
+// addRule implements "rules add".
 func addRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.Begin(ctx); err != nil {
 		return err
@@ -248,7 +248,7 @@ func addRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// setRule is the command "rules set".
+// setRule implements "rules set".
 func setRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := requireRules(ctx, e.Query, "update"); err != nil {
 		return err
@@ -275,7 +275,7 @@ func setRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// removeRule is the command "rules remove".
+// removeRule implements "rules remove".
 func removeRule(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return cli.Change(ctx, e, "delete ha rule failed", pmxcfsio.RulesFile, e.Rules, func(_ context.Context, r *hacfg.Rules) error {
 		r.Remove(p.Get("rule"))

@@ -28,8 +28,9 @@ var togetherCommands = []cmdline.Command{
 	{
 		Words: "together add", Family: cli.FamilyOwn, New: true, Action: cli.Writer(addTogether), Args: []string{"rule"},
 		Brief: "keep resources on one node, and in order",
-		Help: "Keep resources on one node. They start in the given order, stop in reverse, and move as a whole. Those that are no HA resources yet are added." +
-			" This creates a resource affinity rule, and an order policy for each resource but the first.",
+		Help: "Keep resources on one node. They start in the given order, stop in reverse, and move as a whole. Those that are not" +
+			" HA resources yet are added. This creates a resource affinity rule, and an order policy for each resource but the" +
+			" first.",
 		Options: []cmdline.Option{togetherName, {
 			Name: "resources", Kind: cmdline.String, TypeText: "<sid>{,<sid>}*", Help: "The resources, in the order in which they start.",
 			Required: true, List: true, Check: cli.CheckSIDOrVMID, Complete: cli.CompleteSID,
@@ -44,12 +45,12 @@ var togetherCommands = []cmdline.Command{
 	},
 	{
 		Words: "together remove", Family: cli.FamilyOwn, New: true, Action: cli.Writer(removeTogether), Args: []string{"rule"},
-		Brief: "let them go their own ways", Help: "Delete the rule and the policies of 'together add'. The resources stay.",
+		Brief: "stop keeping them together", Help: "Delete the rule and the policies of 'together add'. The resources stay.",
 		Options: []cmdline.Option{togetherName},
 	},
 }
 
-// addTogether is the command "together add".
+// addTogether implements "together add".
 func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.Begin(ctx); err != nil {
 		return err
@@ -89,7 +90,7 @@ func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 				err = e.Write(ctx, name, func() ([]byte, error) { return planned.Read(ctx, name) })
 			}
 		}
-		if err != nil && !errors.Is(err, pmxcfsio.ErrTimeout) { // after that the resources may be written
+		if err != nil && !errors.Is(err, pmxcfsio.ErrTimeout) { // after this error, the write may still succeed
 			for _, sid := range added {
 				dropUnit(ctx, e, sid)
 			}
@@ -98,7 +99,8 @@ func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// planResources adds to a draft those that are no resources yet, and returns the ones that it has given an owner.
+// planResources adds the missing resources to a draft, and returns those to which it has assigned an
+// owner.
 func planResources(ctx context.Context, e, planned *cli.Edit, sids []ha.SID) (added []ha.SID, err error) {
 	resources, err := e.Resources(ctx)
 	if err != nil {
@@ -150,7 +152,7 @@ func togetherRule(ctx context.Context, q *cli.Query, id string) (*hacfg.Rules, [
 	return rules, slices.Sorted(maps.Keys(rule.Resources)), nil
 }
 
-// setTogether is the command "together set".
+// setTogether implements "together set".
 func setTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return cli.Change(ctx, e, "", pmxcfsio.ResourcesFile, e.Resources, func(ctx context.Context, resources *hacfg.Resources) error {
 		_, sids, err := togetherRule(ctx, e.Query, p.Get("rule"))
@@ -169,7 +171,7 @@ func setTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// removeTogether is the command "together remove".
+// removeTogether implements "together remove".
 func removeTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return e.Locked(ctx, "", func(ctx context.Context) error {
 		id := p.Get("rule")

@@ -87,7 +87,7 @@ func serviceForCommand(ctx context.Context, e *cli.Edit, p cmdline.Params) (ha.S
 	return id.SID, err
 }
 
-// requestStop is the command "crm-command stop".
+// requestStop implements "crm-command stop".
 func requestStop(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	sid, err := serviceForCommand(ctx, e, p)
 	if err != nil {
@@ -96,7 +96,7 @@ func requestStop(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return e.Queue(ctx, ha.Command{Kind: ha.CommandStop, SID: sid, Timeout: p.Get("timeout")})
 }
 
-// requestDisarm is the command "crm-command disarm-ha".
+// requestDisarm implements "crm-command disarm-ha".
 func requestDisarm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.RequireFeature(ctx, release.Disarm); err != nil {
 		return fmt.Errorf("cannot disarm: %w", err)
@@ -104,7 +104,7 @@ func requestDisarm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return e.Queue(ctx, ha.Command{Kind: ha.CommandDisarm, Mode: ha.DisarmMode(p.Get("resource-mode"))})
 }
 
-// requestArm is the command "crm-command arm-ha".
+// requestArm implements "crm-command arm-ha".
 func requestArm(ctx context.Context, e *cli.Edit, _ cmdline.Params) error {
 	return e.Queue(ctx, ha.Command{Kind: ha.CommandArm})
 }

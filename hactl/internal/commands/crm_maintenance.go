@@ -13,7 +13,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// enableMaintenance is the command "crm-command node-maintenance enable".
+// enableMaintenance implements "crm-command node-maintenance enable".
 func enableMaintenance(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	node := p.Get("node")
 	if err := e.CheckNode(ctx, node); err != nil {
@@ -31,7 +31,7 @@ func enableMaintenance(ctx context.Context, e *cli.Edit, p cmdline.Params) error
 	return nil
 }
 
-// disableMaintenance is the command "crm-command node-maintenance disable".
+// disableMaintenance implements "crm-command node-maintenance disable".
 func disableMaintenance(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.CheckNode(ctx, p.Get("node")); err != nil {
 		return err
@@ -39,9 +39,9 @@ func disableMaintenance(ctx context.Context, e *cli.Edit, p cmdline.Params) erro
 	return e.Queue(ctx, ha.Command{Kind: ha.CommandDisableMaintenance, Node: p.Get("node")})
 }
 
-// checkMaintenance fails if the master would ignore a request for the maintenance of a node. It
-// looks twice before it does: a command such as arm-ha, which the master has just taken, is for a
-// moment neither in the queue nor in the status.
+// checkMaintenance fails if the master would ignore a request for the maintenance of a node. It checks
+// twice before failing, because a command such as arm-ha, which the master has just taken, is for a moment
+// neither in the queue nor in the status.
 func checkMaintenance(ctx context.Context, q *cli.Query, node string) error {
 	if maintenanceRefusal(ctx, q, node) == "" {
 		return nil
@@ -58,9 +58,9 @@ func checkMaintenance(ctx context.Context, q *cli.Query, node string) error {
 // refusalUntracked is for a node that the active master does not list.
 const refusalUntracked = "node is not tracked by HA"
 
-// maintenanceRefusal returns why the master would ignore a request once it has taken the commands
-// that are queued. It returns "" if the request would be in force then, and if that cannot be told:
-// without quorum, or with a file that cannot be read.
+// maintenanceRefusal returns why the master would ignore a request once it has taken the commands that are
+// queued. It returns "" if the request would be in force then, and if that cannot be determined: without
+// quorum, or with a file that cannot be read.
 func maintenanceRefusal(ctx context.Context, q *cli.Query, node string) string {
 	if q.RequireQuorum(ctx) != nil {
 		return ""

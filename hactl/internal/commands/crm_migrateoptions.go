@@ -94,7 +94,7 @@ func masterCompatibility(ctx context.Context, q *cli.Query, f release.Feature) s
 	case ours:
 		return ""
 	case node.Manager != "" && !release.AtLeast(node.Manager, f.Manager):
-		// Its LRM may be ours already, in the middle of a switch.
+		// Its LRM may be from pve-ha-go already, in the middle of a switch.
 		return fmt.Sprintf("%s has pve-manager %s, and %s came with %s", master, node.Manager, f.Name, f.Manager)
 	case node == release.Node{}:
 		return fmt.Sprintf("the release of %s is not known", master)
@@ -102,10 +102,12 @@ func masterCompatibility(ctx context.Context, q *cli.Query, f release.Feature) s
 	return ""
 }
 
-// writtenByGoStack reports whether a master of ours wrote a status, of which data is the text. Our
-// first release has no key of its own without promises. But it sorts all keys, and the Perl stack
-// writes them in the random order of its hashes (encode_json, in json_writer of PVE::HA::Config).
-// If that order is sorted by chance, the caller only takes the careful way.
+// writtenByGoStack reports whether a pve-ha-go master wrote the status whose text is data.
+//
+// Without self-fencing timeouts, the first release of pve-ha-go writes no key that identifies it. However,
+// it sorts all keys, whereas the Perl stack writes them in random hash order (encode_json, in json_writer
+// of PVE::HA::Config). If that order happens to be sorted, the caller merely chooses the more conservative
+// command format.
 func writtenByGoStack(m *ha.ManagerStatus, data []byte) bool {
 	if m.Promise != 0 || m.Proofs != nil {
 		return true

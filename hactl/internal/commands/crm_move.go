@@ -17,12 +17,12 @@ import (
 	"pveha/internal/ha"
 )
 
-// migrate is the command "crm-command migrate".
+// migrate implements "crm-command migrate".
 func migrate(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return requestMove(ctx, e, ha.CommandMigrate, p)
 }
 
-// relocate is the command "crm-command relocate".
+// relocate implements "crm-command relocate".
 func relocate(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return requestMove(ctx, e, ha.CommandRelocate, p)
 }

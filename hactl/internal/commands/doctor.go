@@ -14,17 +14,17 @@ import (
 	"pveha/internal/platform"
 )
 
-// doctorCommand is the command "doctor".
+// doctorCommand describes "doctor".
 var doctorCommand = cmdline.Command{
 	Words: "doctor", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runDoctor),
 	Brief: "what is wrong, and what to do about it",
-	Help: "Check the cluster and this node, and print a line for each finding, the worst first, with what to do. Nothing is changed." +
-		" Exit status: 0 healthy, 1 warning, 2 critical, 3 something is not known.",
+	Help: "Check the cluster and this node, and print a line for each finding, the most severe first, with advice. Nothing is" +
+		" changed. Exit status: 0 healthy, 1 warning, 2 critical, 3 unknown.",
 	Options: []cmdline.Option{
 		{Name: "all", Kind: cmdline.Boolean, Help: "Also print the notes, and every finding of a check that has many."},
 		{
 			Name: "skip", Kind: cmdline.String, TypeText: "<check>{,<check>}*", List: true, Check: validateCheckName,
-			Help: "Leave out these checks in this call. 'risk accept' accepts one warning for good.",
+			Help: "Skip these checks in this call. 'risk accept' accepts a warning permanently.",
 		},
 	},
 }
@@ -113,10 +113,10 @@ type LintReport struct {
 	Findings []doctor.Finding `json:"findings"`
 }
 
-// lintCommand is the command "lint".
+// lintCommand describes "lint".
 var lintCommand = cmdline.Command{
 	Words: "lint", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runLint),
 	Brief: "mistakes in the HA files, with their lines",
-	Help: "Check all files of the HA stack and list every problem with its file and line." +
-		" Exit status 1: there are problems. Notes and accepted warnings are listed too, and do not count.",
+	Help: "Check all files of the HA stack and list every problem with its file and line. Exit status 1 means that there are" +
+		" problems. Notes and accepted warnings are listed too, but they do not affect the exit status of the command.",
 }

@@ -20,11 +20,11 @@ import (
 	"pveha/internal/platform"
 )
 
-// explainCommand is the command "explain".
+// explainCommand describes "explain".
 var explainCommand = cmdline.Command{
 	Words: "explain", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runExplain), Args: []string{"sid"},
 	Brief:   "why a resource is on its node",
-	Help:    "Explain why a resource is on its node and since when, what speaks for and against every node, and what would move it.",
+	Help:    "Explain why a resource is on its node and since when, why each node is or is not eligible, and what would move it.",
 	Options: []cmdline.Option{cli.SIDArg(cli.CompleteSID)},
 }
 
@@ -97,7 +97,7 @@ func explainUnmanaged(ctx context.Context, q *cli.Query, id cli.ServiceID, cause
 	}, nil
 }
 
-// text formats an explanation for people.
+// text formats an explanation for display.
 func (e *ExplainReport) text(now time.Time) string {
 	var p cmdline.Page
 	state, began := string(e.State), e.Since
@@ -113,7 +113,7 @@ func (e *ExplainReport) text(now time.Time) string {
 	if since := time.Unix(int64(began), 0).In(now.Location()); began != 0 {
 		p.Say("since %s (%s)", since.Format(time.DateTime), ago(now.Sub(since)))
 	} else if len(e.Nodes) > 0 {
-		p.Say("the history on this node does not tell since when")
+		p.Say("the history on this node does not show since when")
 	}
 	if e.Target != "" {
 		p.Say("on its way to %s", e.Target)
@@ -124,7 +124,7 @@ func (e *ExplainReport) text(now time.Time) string {
 	if e.Fencing != nil {
 		p.Say("if %s fails: fenced %s", e.Node, e.Fencing)
 		if e.Unguarded {
-			p.Say("it is not guarded by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
+			p.Say("it is not protected by the watchdog: its recovery would wait for a fence device, or for 'fence confirm'")
 		}
 	}
 	p.List("Why", e.Because)
@@ -140,8 +140,8 @@ func (e *ExplainReport) text(now time.Time) string {
 	return p.String()
 }
 
-// bestFirst returns the master's choice, and then the other nodes by their rank, but those last on which the
-// guest cannot start.
+// bestFirst returns the master's choice, followed by the other nodes in order of rank. Nodes on which the
+// guest cannot start come last.
 func (e *ExplainReport) bestFirst() []rationale.Verdict {
 	place := func(v rationale.Verdict) int {
 		return slices.Index([]bool{v.Node == e.Choice, v.Usable && (v.Start == nil || v.Start.Verdict != feasible.No), v.Usable, true}, true)
@@ -149,7 +149,7 @@ func (e *ExplainReport) bestFirst() []rationale.Verdict {
 	return slices.SortedStableFunc(slices.Values(e.Nodes), func(a, b rationale.Verdict) int { return place(a) - place(b) })
 }
 
-// ago returns an age in its largest unit that leaves at least two.
+// ago formats an age in the largest unit that gives a value of at least two.
 func ago(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {

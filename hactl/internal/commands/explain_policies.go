@@ -20,18 +20,19 @@ import (
 	"pveha/internal/platform"
 )
 
-// ExplainReport is the answer of "explain". What it adds is left out of the JSON if there is none of it.
+// ExplainReport is the output of "explain". Its additional fields are omitted from the JSON when they are
+// empty.
 type ExplainReport struct {
 	*rationale.Explanation
 	RequestState ha.RequestState   `json:"request_state"` // "request", under the name that "status" has for it
 	Policies     []explainedPolicy `json:"policies,omitempty"`
 	Startup      *explainedStartup `json:"startup,omitempty"`
-	// After has the services that its order policies name, without those in a circle.
+	// After has the services that its order policies name, without those in a cycle.
 	After []awaitedResource `json:"after,omitempty"`
 	// Earlier has the other services that it waits for, since they or what needs them have a lower startup order.
 	Earlier []ha.SID             `json:"earlier,omitempty"`
 	Turn    *ha.Turn             `json:"turn,omitempty"`   // as its LRM has published it
-	Health  *ha.GuestHealth      `json:"health,omitempty"` // the same
+	Health  *ha.GuestHealth      `json:"health,omitempty"` // as its LRM has published it
 	Down    *snapshot.DownReport `json:"down,omitempty"`
 	Delay   *delay.Report        `json:"delay,omitempty"`
 
@@ -43,7 +44,7 @@ type explainedPolicy struct {
 	ID       string            `json:"policy"`
 	Type     hacfg.PolicyType  `json:"type"`
 	Settings map[string]string `json:"settings"`        // with the defaults
-	Rests    string            `json:"rests,omitempty"` // why it does nothing now
+	Rests    string            `json:"rests,omitempty"` // why the policy currently has no effect
 
 	settings []hacfg.Setting
 }
@@ -147,7 +148,7 @@ func (e *ExplainReport) addPublished(lrm *ha.LRMStatus) {
 	}
 }
 
-// policyLines returns the additions for people.
+// policyLines returns the additions for display.
 func (e *ExplainReport) policyLines() (lines []string) {
 	for _, p := range e.Policies {
 		settings := make([]string, len(p.settings))

@@ -16,32 +16,35 @@ var fenceCommands = []cmdline.Command{
 	},
 	{
 		Words: "fence test", Family: cli.FamilyOwn, New: true, Action: cli.Reader(fenceTest), Args: []string{"node"},
-		Brief:   "ask the fence devices of a node",
+		Brief:   "query the fence devices of a node",
 		Options: []cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)},
 		Help: "Ask every fence device of a node for its power state. Nothing is switched." +
 			" Exit status 1 means that a device has failed or gave a wrong answer, or that there is none.",
 	},
 	{
 		Words: "fence confirm", Family: cli.FamilyOwn, New: true, Action: cli.Writer(fenceConfirm), Args: []string{"node"},
-		Brief: "state that a lost node is off",
+		Brief: "confirm that a lost node is off",
 		Options: slices.Concat([]cmdline.Option{
 			cli.NodeArg(cli.NodeHelp, cli.CompleteNode),
-			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."},
+			{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask for confirmation."},
 		}, Options),
-		Help: "State that a lost node is off, so that its resources are recovered at once, also those that wait for proof that it is off." +
-			" If it is not off, {guests} run twice and destroy their {disks}. It holds until the node is seen again." +
-			" It also ends the wait of nodes that start no {guest} because the lost node may have newer files, and needs no master for that.",
+		Help: "Confirm that a lost node is powered off. Its resources are then recovered immediately, including those that wait" +
+			" for a fencing confirmation. If the node is not off, {guests} run twice and destroy their {disks}. The confirmation" +
+			" is valid until the node is seen again. It also releases nodes that start no {guest} because their replica of the" +
+			" cluster files may be stale; that works without a master.",
 	},
 	{
 		Words: "watchdog status", Family: cli.FamilyOwn, New: true, Action: cli.Reader(watchdogStatus),
 		Brief: "the watchdog of this node",
-		Help:  "Show the watchdog of this node, how soon it is believed to reset the node and why, and the results of 'watchdog drill'.",
+		Help: "Show the watchdog of this node, the time in which it is expected to reset the node, the basis of that figure, and" +
+			" the results of 'watchdog drill'.",
 	},
 	{
 		Words: "watchdog drill", Family: cli.FamilyOwn, New: true, Action: cli.Writer(watchdogDrill),
 		Brief:   "let the watchdog reset this node, as a test",
-		Options: []cmdline.Option{{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask."}},
+		Options: []cmdline.Option{{Name: "yes", Kind: cmdline.Boolean, Help: "Do not ask for confirmation."}},
 		Help: "Let the watchdog reset this node, without a shutdown, and measure how long that takes. No {guest} may run here." +
-			" After the boot 'watchdog status' shows the result. If it is slower than expected, the node goes by it.",
+			" After the boot 'watchdog status' shows the result. If the reset took longer than expected, the node uses the" +
+			" measured time from then on.",
 	},
 }

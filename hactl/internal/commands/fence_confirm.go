@@ -19,7 +19,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// fenceConfirm is the command "fence confirm".
+// fenceConfirm implements "fence confirm".
 func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	node := p.Get("node")
 	s, err := confirmable(ctx, e.Query, node)
@@ -35,7 +35,7 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err := e.Stdio.Confirm(ctx, fmt.Sprintf("Have you made sure that node '%s' is off?", node)); err != nil {
 			return err
 		}
-		if s, err = confirmable(ctx, e.Query, node); err != nil { // the answer may have taken long
+		if s, err = confirmable(ctx, e.Query, node); err != nil { // the cluster may have changed during the prompt
 			return err
 		}
 	}
@@ -90,7 +90,7 @@ func passOn(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot, command ha.C
 	return nil
 }
 
-// releaseBarrier writes a confirmation for the questions that were asked.
+// releaseBarrier writes a fencing confirmation for the pending requests of the sync barrier.
 func releaseBarrier(ctx context.Context, e *cli.Edit, command ha.Command, asked []byte) error {
 	name := pmxcfsio.LRMStatusFile(command.Node)
 	text, err := e.Read(ctx, name)
@@ -138,14 +138,14 @@ func confirmable(ctx context.Context, q *cli.Query, node string) (*snapshot.Snap
 	case !s.Quorate || !s.IsManaged():
 		return nil, fmt.Errorf("cannot confirm now: %s", s.NoManager())
 	case s.Manager.Proofs == nil:
-		return nil, platform.Errorf("a confirmation has no effect: the master on %s runs {the Perl stack or an older pve-ha-go|an older release}, "+
-			"and goes by the lock of node '%s'", s.Manager.MasterNode, node)
+		return nil, platform.Errorf("a confirmation has no effect: the master on %s runs {the Perl stack or an older pve-ha-go|an older release}, and"+
+			" relies on the lock of node '%s'", s.Manager.MasterNode, node)
 	}
 	return s, nil
 }
 
-// crmMayWait reports whether a CRM has called the roll on a node whose LRM is stopped or being replaced,
-// so that nothing publishes its wait.
+// crmMayWait reports whether a CRM has started a sync barrier on a node whose LRM is stopped or being
+// replaced. No status file shows the wait in that case.
 func crmMayWait(ctx context.Context, q *cli.Query, s *snapshot.Snapshot) bool {
 	asked, err := q.Read(ctx, pmxcfsio.RollCallFile)
 	if err != nil {
@@ -188,7 +188,8 @@ func staysOnLostNode(s *snapshot.Snapshot, l snapshot.Service) string {
 	return ""
 }
 
-// confirmationWarning says what a confirmation recovers, and what a false one does.
+// confirmationWarning describes which services a confirmation recovers, and the consequences of a false
+// confirmation.
 func confirmationWarning(s *snapshot.Snapshot, node string, c hacfg.Corosync) string {
 	var recovered, left []string
 	for _, l := range stuckOn(s, node) {
@@ -214,9 +215,8 @@ func confirmationWarning(s *snapshot.Snapshot, node string, c hacfg.Corosync) st
 	cmdline.Section(&b, "These stay", left, 0)
 	b.WriteString(platform.Text("\nIf the node still runs one of these {guests}, the {guest} will run twice and destroy\nits {disks}. Cut the power of the node first, or see for yourself that it is off.\n\n"))
 	if s.Awaited(node) {
-		fmt.Fprintf(&b, "Node '%s' may have gone on alone and have newer files. The cluster will go on\n"+
-			"by the files of this side. What that node did alone may be lost, or may come\n"+
-			"back and replace the changes of this side when it returns.\n\n", node)
+		fmt.Fprintf(&b, "Node '%s' may have continued alone and have newer files. The cluster will\nuse the files of this side. What that"+
+			" node did alone may be lost, or may come\nback and replace the changes of this side when it returns.\n\n", node)
 		b.WriteString(platform.Text("That includes {guests} that were created, removed or moved, disks and snapshots\n" +
 			"in their configurations, and HA settings. A {guest} on replicated storage starts\n" +
 			"from the last replica that this side has received. If that node was the last\n" +

@@ -80,7 +80,7 @@ func partName(level hacfg.FenceLevel, command hacfg.FenceCommand) string {
 	return level.Device + ":" + command.Part
 }
 
-// fenceTest is the command "fence test".
+// fenceTest implements "fence test".
 func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	node := p.Get("node")
 	if err := q.CheckNode(ctx, node); err != nil {
@@ -93,7 +93,7 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	unusable := ReviewDevices(ctx, q, &c).unusable(node)
 	levels, alive := c.Levels(node), seemsAlive(ctx, q, node)
 	r := FenceTestReport{Node: node, OK: len(levels) > 0 && len(unusable) == 0, Unusable: unusable}
-	out := q.Stdio.Out // a device may take long, so people get each line at once
+	out := q.Stdio.Out // a device may be slow, so print each line immediately
 	if p.Flag("json") {
 		out = io.Discard
 	}
@@ -114,7 +114,7 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 			case answer.Off:
 				d.Answer = "off"
 			case answer.SeemsOff:
-				d.Answer = "off (no proof: this agent also says it for other states)"
+				d.Answer = "off (not conclusive: this agent also reports it for other states)"
 			}
 			fmt.Fprintf(out, "%s: %s\n", d.Device, d.Answer)
 			r.Devices, r.OK = append(r.Devices, d), r.OK && d.OK

@@ -31,22 +31,22 @@ type FenceStatusReport struct {
 // FenceNodeReport is one node of a [FenceStatusReport].
 type FenceNodeReport struct {
 	fence.Estimate
-	Promise  ha.Epoch `json:"promise"`            // seconds; 0: none
-	Timeouts string   `json:"timeouts,omitempty"` // of the watchdog, from which the promise follows
+	Promise  ha.Epoch `json:"promise"`            // the self-fencing timeout in seconds, or 0
+	Timeouts string   `json:"timeouts,omitempty"` // the watchdog timeouts that determine it
 	// Survives is the longest outage, in seconds, that stops no guest with `on-isolation: stop`.
 	Survives *ha.Epoch        `json:"outage_survived,omitempty"`
 	Devices  []string         `json:"devices"` // by priority
 	Unusable []unusableDevice `json:"unusable_devices,omitempty"`
 	Step     string           `json:"step,omitempty"`
 	Last     *ha.FenceRecord  `json:"last,omitempty"`
-	// Unguarded are the services for which only a device or a person is proof. Waiting are those
-	// of them whose node is lost.
+	// Unguarded lists the services that are not watchdog-protected, so that their recovery needs a fence
+	// device or the administrator. Waiting lists those of them whose node is lost.
 	Unguarded []ha.SID         `json:"unguarded,omitempty"`
 	Waiting   []ha.SID         `json:"waiting_for_proof,omitempty"`
 	Confirmed *ha.Confirmation `json:"confirmed,omitempty"`
 }
 
-// fenceStatus is the command "fence status".
+// fenceStatus implements "fence status".
 func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	s, err := q.Snapshot(ctx)
 	if err != nil {
@@ -74,7 +74,7 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), failIfDamaged(q, s))
 }
 
-// OfNode returns what would prove the death of a node, and how far its fencing is.
+// OfNode returns the method by which a node would be fenced, and the progress of its fencing.
 func OfNode(s *snapshot.Snapshot, c fence.Config, node string) FenceNodeReport {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
 	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Step: s.FenceStep(node)}
@@ -120,7 +120,7 @@ func fenceNotes(s *snapshot.Snapshot, c fence.Config) []string {
 	}
 	notes = s.WithWait(notes...)
 	if c.StartAlone && !c.Corosync.Agreed() {
-		notes = append(notes, fmt.Sprintf("with 'start-alone: 1', a node that boots alone goes on after %d s, although its files may be old", ha.LockLifetime))
+		notes = append(notes, fmt.Sprintf("with 'start-alone: 1', a node that boots alone continues after %d s, although its files may be stale", ha.LockLifetime))
 	}
 	if s.SplitBrainRisk != "" {
 		notes = append(notes, "recovery is "+s.SplitBrainNote())
@@ -175,7 +175,7 @@ func runsGoStack(s *snapshot.Snapshot, node string) bool {
 	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
 }
 
-// way is a proof as the table calls it, with its line of the legend.
+// way is the name of a fencing method in the table, with its line in the legend.
 type way struct{ word, meaning string }
 
 func (w way) String() string { return "fenced by " + w.word + ": " + w.meaning }
@@ -190,7 +190,7 @@ var ways = map[fence.Method]way{
 
 const fallbackColumn = "if devices fail"
 
-// fenceText formats a report for people.
+// fenceText formats a report for display.
 func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions) string {
 	var rows []cmdline.Row
 	var steps, results, exposed, unusable []string
@@ -241,7 +241,7 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 	cmdline.Section(&b, "Legend", legend, o.Width)
 	cmdline.Section(&b, "Devices that are not used", unusable, o.Width)
 	cmdline.Section(&b, "Under way", steps, o.Width)
-	cmdline.Section(&b, "Not guarded by the watchdog: recovery needs a fence device or 'fence confirm'", exposed, o.Width)
+	cmdline.Section(&b, "Not watchdog-protected: recovery needs a fence device or 'fence confirm'", exposed, o.Width)
 	cmdline.Section(&b, "Last results of devices", results, o.Width)
 	cmdline.Section(&b, "Notes", r.Notes, o.Width)
 	return b.String()

@@ -15,24 +15,24 @@ import (
 const timeHelp = " A time is 03:00 or 3am (the last such time), today, yesterday, 'yesterday 03:00', an age such as 90m, 2h or 3d," +
 	" a date such as 2026-11-21 or 21.11.2026, a date with a time, or any time as ha-manager and the journal print it. UTC or an offset may follow."
 
-// historyCommand is the command "history".
+// historyCommand describes "history".
 var historyCommand = cmdline.Command{
 	Words: "history", Family: cli.FamilyOwn, New: true, Standalone: true, Action: cli.Reader(showHistory), Args: []string{"subject"},
 	Brief: "what has happened, and why",
-	Help: "Tell what has happened in the cluster, in order and with the cause of each move. It reads the record of this node," +
+	Help: "Show what has happened in the cluster, in order and with the cause of each move. It reads the record of this node," +
 		" also without quorum{ or pmxcfs|}, and asks the other nodes for theirs{ over ssh|}.",
 	Options: []cmdline.Option{
 		{
 			Name: "subject", Kind: cmdline.String, TypeText: "<sid>|<node>", Check: checkSubject, Complete: cli.CompleteSubject,
-			Help: "Only what concerns this resource or node.{ The number of a guest will do.|}",
+			Help: "Show only the events of this resource or node.{ The VMID of a guest is also accepted.|}",
 		},
 		{Name: "since", Kind: cmdline.String, TypeText: "<time>", Help: "Begin at this time." + timeHelp},
 		{Name: "until", Kind: cmdline.String, TypeText: "<time>", Help: "End after this day, minute or second."},
 		{
 			Name: "why", Kind: cmdline.String, TypeText: "<sid>", Check: cli.CheckSIDOrVMID, Complete: cli.CompleteSID,
-			Help: "Only the last move of this resource, with what led to it.",
+			Help: "Show only the last move of this resource, and the events that led to it.",
 		},
-		{Name: "follow", Kind: cmdline.Boolean, Help: "Begin with the last hour, and go on printing what happens. Quit with ^C. With --json: one object on each line."},
+		{Name: "follow", Kind: cmdline.Boolean, Help: "Show the last hour, then print new events as they happen. Quit with ^C. With --json, each line is one object."},
 		{Name: "local", Kind: cmdline.Boolean, Help: "Do not ask the other nodes."},
 		{
 			Name: "export", Kind: cmdline.String, TypeText: "<file>", Path: true,

@@ -21,7 +21,7 @@ import (
 	"pveha/internal/version"
 )
 
-// metricsCommand is the command "metrics".
+// metricsCommand describes "metrics".
 var metricsCommand = cmdline.Command{
 	Words: "metrics", Family: cli.FamilyOwn, New: true, Standalone: true, Action: cli.Reader(runMetrics),
 	Brief: "metrics for Prometheus",
@@ -35,7 +35,7 @@ var metricsCommand = cmdline.Command{
 		},
 		{
 			Name: "output", Kind: cmdline.String, TypeText: "<file>", Path: true,
-			Help: "Replace this file in one step, and print nothing. If that fails, the old file is removed.",
+			Help: "Replace this file atomically, and print nothing. If that fails, the old file is removed.",
 		},
 		cli.BoolOption("simulate", "Find out whether the loss of each node would be survived, and export that with the imbalance."+
 			" In a large cluster this takes most of the time.", "1"),
@@ -75,8 +75,8 @@ func runMetrics(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return errors.Join(unread, err)
 }
 
-// gatherMetrics gathers all that can be had. The error says why that does not include the cluster; what else is
-// missing is printed.
+// gatherMetrics collects everything that is available. It returns an error if the cluster cannot be read,
+// and prints all other errors.
 func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.Reading, error) {
 	r := &metrics.Reading{
 		Time: q.Clock.Now(), Name: q.Exporter.ClusterName(ctx), Node: q.Host.Node(), Version: version.Number,
@@ -116,7 +116,7 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 	return r, nil
 }
 
-// readFencing adds the votes, and what "fence status" tells of each node.
+// readFencing adds the votes, and what "fence status" reports each node.
 func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
 	c, err := ReadConfig(ctx, q)
 	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
@@ -142,7 +142,7 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 	return nil
 }
 
-// readLosses adds what "simulate --each" tells.
+// readLosses adds what "simulate --each" reports.
 func readLosses(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
 	predictor, err := q.Predictor(ctx)
 	if err != nil {
@@ -159,8 +159,8 @@ func readLosses(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metr
 	return err
 }
 
-// publishMetrics replaces a file with the text, which failure may have prevented. If it cannot, it removes the
-// file, as a collector would go on serving old metrics as new ones.
+// publishMetrics replaces a file with the text. If the text could not be produced (failure) or written, it
+// removes the file, because a collector would keep serving the old metrics as current.
 func publishMetrics(name string, text []byte, failure error) error {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
@@ -174,7 +174,7 @@ func publishMetrics(name string, text []byte, failure error) error {
 		}
 	}
 	if failure != nil {
-		_ = os.Remove(name) // if it stays, its time tells
+		_ = os.Remove(name) // if this fails, the timestamp still shows that it is old
 	}
 	return failure
 }

@@ -13,13 +13,13 @@ import (
 
 const (
 	resourcesHelp  = "The resources to which it applies{, bound to the guests that have these IDs now (example: vm:100,101)| (example: unit:db.service,unit:web.service)}."
-	policyTypeHelp = "order: {guests} start and stop one after the other. health: a {guest} that is dead inside is restarted." +
-		" retry: a resource whose starts failed leaves the state error by itself."
+	policyTypeHelp = "order: {guests} start and stop one after the other. health: a {guest} that fails its health check is restarted." +
+		" retry: a resource whose starts failed leaves the state error automatically."
 )
 
 // policyHelp has the help and the default of each property of a policy.
 var policyHelp = map[string]struct{ text, preset string }{
-	"services": {text: "Another name of --resources, which the file has."},
+	"services": {text: "An alias of --resources. The policy file uses this name."},
 	"tag":      {text: "It applies to the resources whose {guests} have this tag, which has to be a registered one."},
 	"all":      {text: "It applies to all resources."},
 	"disable":  {text: "The policy is kept, and not applied."},
@@ -27,11 +27,11 @@ var policyHelp = map[string]struct{ text, preset string }{
 
 	"after":   {text: "The resources that have to be ready first. They stop last."},
 	"ready":   {"When a {VM} in --after is ready: when it runs, or when its {guest |}agent answers.", "running"},
-	"timeout": {"How long one {guest} is waited for.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
+	"timeout": {"How long to wait for one {guest}.", strconv.Itoa(hacfg.DefaultOrderTimeout)},
 
-	"silence":      {"How long a {guest} has to give no sign of life until it is restarted: at least 120 seconds. In a policy for units the default is 15.", strconv.Itoa(hacfg.DefaultSilence)},
+	"silence":      {"How long a {guest} must be unresponsive before it is restarted: at least 120 seconds. In a policy for units the default is 15.", strconv.Itoa(hacfg.DefaultSilence)},
 	"max-restarts": {"How often a {guest} is restarted within an hour.", strconv.Itoa(hacfg.DefaultMaxRestarts)},
-	"command":      {text: "One line that is run in a container to check it, or for a unit on its node.{ The web server can read it, so it is no place for a password.|}"},
+	"command":      {text: "One line that is run in a container to check it, or for a unit on its node.{ The web server can read it, so do not put a password in it.|}"},
 	"tcp":          {text: "A port or HOST:PORT at which a unit has to accept connections. The default host is localhost."},
 	"http":         {text: "An address at which a unit has to answer with a status below 400."},
 	"max-crashes":  {text: "After so many crashes within an hour a resource moves to another node; 0: never. The default is 3 for a unit, and else 0."},
@@ -101,7 +101,7 @@ func policyCommands() []cmdline.Command {
 	ownType.New = true
 	list := cmdline.Command{
 		Words: "policy list", Family: cli.FamilyOwn, New: true, Tabular: true, Action: cli.Reader(listPolicies),
-		Brief: "the policies, and to whom they apply",
+		Brief: "the policies and their resources",
 		Help:  "List the policies, the resources to which each applies now, and what has no effect.",
 		Options: []cmdline.Option{
 			cli.TypeOption("Only the policies of this type.", types, false),

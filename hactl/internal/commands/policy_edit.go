@@ -22,7 +22,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// addPolicy is the command "policy add".
+// addPolicy implements "policy add".
 func addPolicy(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return editPolicies(ctx, e, "create policy failed", p, func(ctx context.Context, file *hacfg.Policies) error {
 		values, err := policyValues(ctx, e.Query, p)
@@ -33,7 +33,7 @@ func addPolicy(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// setPolicy is the command "policy set".
+// setPolicy implements "policy set".
 func setPolicy(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return editPolicies(ctx, e, "update policy failed", p, func(ctx context.Context, file *hacfg.Policies) error {
 		old, err := file.Find(p.Get("policy"))
@@ -55,7 +55,7 @@ func setPolicy(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	})
 }
 
-// removePolicy is the command "policy remove".
+// removePolicy implements "policy remove".
 func removePolicy(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	return editPolicies(ctx, e, "delete policy failed", p, func(_ context.Context, file *hacfg.Policies) error {
 		_, err := file.Find(p.Get("policy"))
@@ -130,8 +130,8 @@ func editedPolicies(ctx context.Context, q *cli.Query, p cmdline.Params, edit fu
 	return text, err
 }
 
-// refuseCycles fails for a circle that the file does not have yet. One that it has, from an editor or a
-// new tag, must not stand in the way of the changes that undo it.
+// refuseCycles fails if a change introduces a dependency cycle. An existing cycle, caused by a manual edit
+// or a new tag, is tolerated so that it cannot block the changes that remove it.
 func refuseCycles(ctx context.Context, q *cli.Query, circles [][]ha.SID) error {
 	if len(circles) == 0 {
 		return nil
@@ -233,9 +233,12 @@ func markedList(ctx context.Context, q *cli.Query, list string) (string, error) 
 	return strings.Join(items, ","), nil
 }
 
-// Drop takes a service out of the policies, so that a new guest with its ID inherits nothing
-// even if it has no mark. It is a part of "add" and "remove", which other packages run and which must
-// not depend on this file. So it is silent: what stays behind has its mark, or is reported by "lint".
+// Drop removes a service from the policies, so that a new guest with the same ID inherits nothing even if
+// the entry has no identity mark.
+//
+// It is part of "add" and "remove", which other Proxmox VE packages run and which must not fail because of
+// the policy file. Errors are therefore ignored: an entry that remains either has an identity mark or is
+// reported by "lint".
 func Drop(ctx context.Context, e *cli.Edit, sid ha.SID) {
 	if file, err := e.Quietly().Policies(ctx); err == nil && file.Purge(sid) {
 		_ = e.Write(ctx, pmxcfsio.PoliciesFile, file.Write)

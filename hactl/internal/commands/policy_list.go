@@ -32,7 +32,7 @@ type listedPolicy struct {
 	notes  []string
 }
 
-// listPolicies is the command "policy list", and "policy config".
+// listPolicies implements "policy list", and "policy config".
 func listPolicies(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if _, err := q.Policies(ctx); err != nil { // it prints the problems, and so the sections that are no policies
 		return err
@@ -89,7 +89,7 @@ func newListedPolicy(p *hacfg.Policy, served []ha.SID, findings []policy.Note) l
 	return l
 }
 
-// cells returns the row for people.
+// cells returns the row for display.
 func (l listedPolicy) cells() cmdline.Row {
 	var settings strings.Builder
 	all := slices.Concat(l.Scope(), l.Settings())
@@ -109,7 +109,7 @@ func (l listedPolicy) cells() cmdline.Row {
 	return cmdline.Row{"policy": l.ID, "type": string(l.Type), "settings": settings.String(), "applies to": cmdline.Fill("", "", applies, cellWidth)}
 }
 
-// SettingText returns a setting for people.
+// SettingText returns a setting for display.
 func SettingText(s hacfg.Setting) string {
 	switch s.Key {
 	case "all":

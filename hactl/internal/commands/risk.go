@@ -31,8 +31,8 @@ var (
 var riskCommands = []cmdline.Command{
 	{
 		Words: "risk accept", Family: cli.FamilyOwn, New: true, Action: cli.Writer(acceptRisk), Args: []string{"check", "subject"},
-		Help: "Accept a warning of 'doctor' for one resource or node, so that it counts as a note on all nodes." +
-			" Without a subject it is accepted for those that 'doctor' names now, and for no later one.",
+		Help: "Accept a warning of 'doctor' for one resource or node, so that it counts as a note on all nodes. Without a subject" +
+			" it is accepted only for the resources and nodes that 'doctor' currently reports.",
 		Options: []cmdline.Option{
 			checkArg, subjectArg,
 			{Name: "reason", Kind: cmdline.String, Required: true, MaxChars: maxReason, Help: "Why it is accepted, for the next administrator."},
@@ -44,7 +44,7 @@ var riskCommands = []cmdline.Command{
 	},
 	{
 		Words: "risk remove", Family: cli.FamilyOwn, New: true, Action: cli.Writer(removeRisk), Args: []string{"check", "subject"},
-		Help:    "Let 'doctor' warn again. Without a subject that applies to all for which the check was accepted.",
+		Help:    "Withdraw the acceptance of a warning. Without a subject, this applies to all resources and nodes for which the check was accepted.",
 		Options: []cmdline.Option{checkArg, subjectArg},
 	},
 }

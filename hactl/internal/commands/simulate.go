@@ -19,7 +19,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// simulateCommand is the command "simulate".
+// simulateCommand describes "simulate".
 var simulateCommand = cmdline.Command{
 	Words: "simulate", Family: cli.FamilyOwn, New: true, Action: cli.Reader(runSimulate),
 	Brief: "what would happen if a node failed",
@@ -30,7 +30,7 @@ var simulateCommand = cmdline.Command{
 			Name: "fail", Kind: cmdline.String, TypeText: "<node>{,<node>}*",
 			Help: "The nodes that fail at the same time.", Check: cli.CheckNode, List: true, Complete: cli.CompleteNode,
 		},
-		{Name: "each", Kind: cmdline.Boolean, Help: "Let each node fail in turn: does the cluster survive the loss of any one? This is the default."},
+		{Name: "each", Kind: cmdline.Boolean, Help: "Simulate the failure of each node in turn, to check that the cluster survives the loss of any single node. This is the default."},
 		{
 			Name: "reboot", Kind: cmdline.String, TypeText: "<node>", Check: cli.CheckNode, Complete: cli.CompleteNode,
 			Help: "The node that reboots, under the shutdown policy of datacenter.cfg.",
@@ -95,7 +95,7 @@ func PrintReport(q *cli.Query, r *whatif.Report, p cmdline.Params) (err error) {
 	return err
 }
 
-// reportText formats a report for people.
+// reportText formats a report for display.
 func reportText(r *whatif.Report) string {
 	var p cmdline.Page
 	p.Say("%s", headline(r))
@@ -142,7 +142,7 @@ func reportText(r *whatif.Report) string {
 	return p.String()
 }
 
-// unchecked returns what the notes of some reports leave open, "" if nothing.
+// unchecked describes what the predictions could not verify, or returns "".
 func unchecked(reports ...*whatif.Report) string {
 	var sids, replicated []ha.SID
 	var nodes, open []string

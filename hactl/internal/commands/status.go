@@ -27,7 +27,7 @@ var checkOption = cmdline.Option{
 	Help: "Work as a plugin of Nagios, Icinga and the like: print one line, and exit with 0 (OK), 1 (WARNING), 2 (CRITICAL) or 3 (UNKNOWN).",
 }
 
-// statusCommand is the command "status".
+// statusCommand describes "status".
 var statusCommand = cmdline.Command{
 	Words: "status", Family: cli.FamilyOwn, Help: "Display HA manager status.", Action: cli.Reader(runStatus),
 	Options: []cmdline.Option{
@@ -36,7 +36,7 @@ var statusCommand = cmdline.Command{
 		checkOption,
 		cli.InSeconds(cmdline.Option{
 			Name: "timeout", Kind: cmdline.Integer, Natural: true, New: true, Needs: "check", Default: strconv.Itoa(checkTimeout),
-			Help: "With --check: say CRITICAL if {the cluster file system} has not answered after this time.",
+			Help: "With --check: report CRITICAL if {the cluster file system} has not answered after this time.",
 		}),
 	},
 }
@@ -246,7 +246,7 @@ func fenceLines(s *snapshot.Snapshot) (lines []statusLine) {
 	return lines
 }
 
-// lost reports whether the master misses a node, or waits for proof that it is off.
+// lost reports whether the master misses a node, or waits for a fencing confirmation that it is off.
 func lost(s *snapshot.Snapshot, node string) bool {
 	state := s.Manager.NodeStatus[node]
 	return state == ha.NodeUnknown || state == ha.NodeFence || s.WaitStep(node) != ""
@@ -259,7 +259,8 @@ func maintenanceQueued(commands []ha.Command, node string) bool {
 	})
 }
 
-// failIfDamaged ends a command that has shown what the other files say.
+// failIfDamaged reports the status files that cannot be parsed. A command calls it after it has shown the
+// remaining information.
 func failIfDamaged(q *cli.Query, s *snapshot.Snapshot) error {
 	if len(s.Damaged) == 0 {
 		return nil

@@ -29,9 +29,9 @@ type StatusReport struct {
 	IgnoredRules    []snapshot.IgnoredRule `json:"ignored_rules" doc:"Rules that are not applied because a part of them is not understood, in the order of the file."`
 	PendingCommands []string               `json:"pending_commands" doc:"Commands that the CRM has not read yet, in order."`
 	DamagedFiles    []snapshot.DamagedFile `json:"damaged_files,omitempty" doc:"Status files that cannot be parsed; absent if there are none. The exit status is then 255. If manager_status is among them, the states of master, fencing and services are unknown, and the other keys from it are empty."`
-	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"There from 'cluster shutdown' until the {guests} run again."`
-	Wait            *WaitReport            `json:"wait,omitempty" doc:"There while nodes start no {guest}, because offline nodes may have gone on alone and have newer files."`
-	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} in place of a reset, and is not back in the cluster."`
+	Cluster         *ClusterReport         `json:"cluster,omitempty" doc:"Present from 'cluster shutdown' until the {guests} run again."`
+	Wait            *WaitReport            `json:"wait,omitempty" doc:"Present while nodes start no {guest} because their replica of the cluster files may be stale: offline nodes may have continued alone."`
+	Isolation       *ha.Isolation          `json:"isolation,omitempty" doc:"Present if this node has stopped its {guests} instead of being reset, and has not rejoined the cluster."`
 	Misplaced       []snapshot.Misplaced   `json:"misplaced,omitempty" doc:"{Guests} that run twice, or on a node that does not have their configuration; absent if there are none."`
 }
 
@@ -47,7 +47,7 @@ type WaitReport struct {
 type ClusterReport struct {
 	Phase       ha.ClusterPhase `json:"phase" doc:"stopping, off, waiting (for nodes and storage) or starting."`
 	StartAtBoot bool            `json:"start_at_boot" doc:"Whether the cluster is to start after its next boot."`
-	WaitingFor  []string        `json:"waiting_for,omitempty" doc:"In the phase waiting: up to five things that are not there yet, in words."`
+	WaitingFor  []string        `json:"waiting_for,omitempty" doc:"In the phase waiting: descriptions of up to five things that are still missing."`
 }
 
 // MasterReport describes the current master, or the last one.
@@ -98,11 +98,11 @@ type ServiceReport struct {
 	MaxRestart      int                  `json:"max_restart" doc:"Number of tries to start it again on a node."`
 	MaxRelocate     int                  `json:"max_relocate" doc:"Number of other nodes to try after that."`
 	Comment         string               `json:"comment,omitempty" doc:"Its comment."`
-	Guarded         *bool                `json:"guarded,omitempty" doc:"Whether it would be recovered without a fence device or a person; absent under a master that does not keep this."`
-	WaitingForProof bool                 `json:"waiting_for_proof,omitempty" doc:"True if it is not guarded and its node is lost; otherwise absent."`
+	Guarded         *bool                `json:"guarded,omitempty" doc:"Whether it is watchdog-protected, so that its recovery needs neither a fence device nor the administrator; absent if the master does not track this."`
+	WaitingForProof bool                 `json:"waiting_for_proof,omitempty" doc:"True if it is not watchdog-protected and its node is lost; otherwise absent."`
 	ConfirmCommand  string               `json:"confirm_command,omitempty" doc:"The command that ends this wait, to be run once the node is off."`
-	Down            *snapshot.DownReport `json:"down,omitempty" doc:"There while the service is started and its LRM says that the {guest} is down and waits. The state is then starting."`
-	Delay           *delay.Report        `json:"delay,omitempty" doc:"There while its start, move or recovery is delayed, for any reason."`
+	Down            *snapshot.DownReport `json:"down,omitempty" doc:"Present while the service is started and its LRM reports that the {guest} is down and waits. The state is then starting."`
+	Delay           *delay.Report        `json:"delay,omitempty" doc:"Present while its start, move or recovery is delayed, for any reason."`
 }
 
 // statusJSON is "status --json".

@@ -25,8 +25,8 @@ func All() []cmdline.Command {
 	))
 }
 
-// uniform gives commands what all have in common. Each that prints gets --json and --output-format; a Perl
-// command that changes something prints only with --dry-run or --wait.
+// uniform adds the behaviour that all commands share. Every command with output gets --json and
+// --output-format. A Perl command that changes something has output only with --dry-run or --wait.
 func uniform(commands []cmdline.Command) []cmdline.Command {
 	for i, c := range commands {
 		if c.New {

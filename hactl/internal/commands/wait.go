@@ -26,7 +26,7 @@ const (
 type Progress struct {
 	Lines []string // progress, printed when it changes
 	Done  bool
-	Err   error // the request has failed for good
+	Err   error // the request has failed permanently
 	// Blockers are the reasons for a timeout.
 	Blockers []string
 }

@@ -20,11 +20,11 @@ var errNoWatchdog = errors.New("there is no watchdog here")
 
 // WatchdogReport is the output of "watchdog status --json".
 type WatchdogReport struct {
-	Device *drill.Armed   `json:"device,omitempty"` // absent if the multiplexer does not tell
+	Device *drill.Armed   `json:"device,omitempty"` // absent if the multiplexer does not report it
 	Drills []drill.Result `json:"drills"`           // the oldest first
 }
 
-// watchdogStatus is the command "watchdog status".
+// watchdogStatus implements "watchdog status".
 func watchdogStatus(_ context.Context, q *cli.Query, _ cmdline.Params) error {
 	if q.Watchdog == nil {
 		return errNoWatchdog
@@ -58,7 +58,7 @@ func describeWatchdog(a drill.Armed) string {
 	return text
 }
 
-// watchdogDrill is the command "watchdog drill".
+// watchdogDrill implements "watchdog drill".
 func watchdogDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if e.Watchdog == nil {
 		return errNoWatchdog
@@ -74,7 +74,7 @@ func watchdogDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err := e.Stdio.Confirm(ctx, fmt.Sprintf("Reset node '%s' now?", node)); err != nil {
 			return err
 		}
-		if _, err := readyForDrill(ctx, e.Query); err != nil { // the answer may have taken long
+		if _, err := readyForDrill(ctx, e.Query); err != nil { // the cluster may have changed during the prompt
 			return err
 		}
 	}
@@ -91,7 +91,7 @@ func watchdogDrill(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		" choose another module in %s, and reboot before {guests} run here", result.Alive, wdconfig.File), err)
 }
 
-// readyForDrill returns the device, or what a reset of this node would harm.
+// readyForDrill returns the device, or the reason why this node must not be reset.
 func readyForDrill(ctx context.Context, q *cli.Query) (drill.Armed, error) {
 	armed, err := q.Watchdog.Ready()
 	if err == nil {
@@ -110,7 +110,7 @@ func canSpareNode(ctx context.Context, q *cli.Query) error {
 		return err // without services no node has an active watchdog
 	}
 	if !s.Quorate {
-		return errors.New("this node has no quorum, so it cannot tell what its reset would harm")
+		return errors.New("this node has no quorum, so it cannot determine whether a reset is safe")
 	}
 	if n := ha.CountActiveServices(s.Manager.ServiceStatus, s.Node); n > 0 {
 		return fmt.Errorf("HA services are on this node or on their way (%d): run 'ha-manager crm-command node-maintenance enable %s --wait'",

@@ -25,7 +25,7 @@ const (
 
 func (l Level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
 
-// weight orders the levels. What is unknown may be worse than a warning, and hides nothing critical.
+// weight orders the levels by severity. Unknown ranks above Warning, but must not hide a critical finding.
 func (l Level) weight() int { return slices.Index([]Level{OK, Warning, Unknown, Critical}, l) }
 
 // Verdict is the result of a check.
@@ -44,7 +44,8 @@ func Down(reason string) Verdict { return Verdict{Level: Critical, text: reason}
 // maxText is the length of the text in bytes. With it the line fits the 1,024 bytes of older NRPE.
 const maxText = 700
 
-// String returns the line of a plugin. No text can end it, or begin its performance data.
+// String returns the output line of a Nagios plugin. It removes the characters that would end the line or
+// start the performance data.
 func (v Verdict) String() string {
 	text := strings.Join(strings.FieldsFunc(v.text, func(r rune) bool { return r == '|' || r == ' ' || !unicode.IsPrint(r) }), " ")
 	if len(text) > maxText {
@@ -57,7 +58,7 @@ func (v Verdict) String() string {
 	return line
 }
 
-// finding is something that a check tells, with the nodes or services of which it is true.
+// finding is one result of the check, with the nodes or services to which it applies.
 type finding struct {
 	level    Level
 	text     string
@@ -84,7 +85,7 @@ func (list *findings) add(level Level, text string, subjects ...string) {
 	(*list)[i].subjects = append((*list)[i].subjects, subjects...)
 }
 
-// Check judges the cluster. The line tells the worst first.
+// Check evaluates the cluster. The most severe finding comes first in the output.
 func (c *Cluster) Check() Verdict {
 	var list findings
 	if c.Quorate {
@@ -92,7 +93,7 @@ func (c *Cluster) Check() Verdict {
 		c.checkMaster(&list)
 		c.checkNodes(&list)
 		c.checkServices(&list)
-	} else { // the files are those of the last quorum
+	} else { // without quorum the files may be stale
 		list.add(Critical, "no quorum on "+c.Node)
 	}
 	for _, file := range c.DamagedFiles() {
@@ -140,7 +141,7 @@ func (c *Cluster) checkMaster(list *findings) {
 		list.add(Unknown, "the state of fencing is not understood")
 	case c.disarmed():
 		list.warn(c.accepts(risks.Disarmed, risks.NoSubject), "HA is "+c.FencingState())
-	case !c.inUse(), c.Alarms.Waiting != nil: // nodes that wait make no master
+	case !c.inUse(), c.Alarms.Waiting != nil: // waiting nodes do not elect a master
 	case c.masterNode() == "":
 		list.add(Critical, "no master")
 	case c.masterHeartbeat().Old:
@@ -163,7 +164,7 @@ func (c *Cluster) checkNodes(list *findings) {
 		switch lrm := n.LRM; {
 		case n.State == ha.NodeFence:
 			list.add(Critical, "being fenced", n.Name)
-		case inUse && slices.Contains(c.Alarms.Answer.Awaits, n.Name): // told with the wait
+		case inUse && slices.Contains(c.Alarms.Answer.Awaits, n.Name): // reported with the wait
 		case !n.Online && c.dependsOn(n):
 			list.add(Critical, "offline", n.Name)
 		case !n.Online:
@@ -184,7 +185,7 @@ func (c *Cluster) checkNodes(list *findings) {
 func (c *Cluster) checkServices(list *findings) {
 	for _, s := range c.services {
 		switch level, known := serviceStates[s.State]; {
-		case c.ManagerDamaged() && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // told with their cause
+		case c.ManagerDamaged() && level == Unknown, c.disarmed() && s.State == string(ha.Freeze): // reported with their cause
 		case !known || level == Unknown:
 			list.add(Unknown, "state not understood", string(s.SID))
 		case s.State == notFound:
@@ -206,7 +207,7 @@ func (c *Cluster) checkRunning(list *findings, s snapshot.Service) {
 		list.warn(c.accepts(risks.HealthFails, sid, s.Node), "health check fails", sid)
 	}
 	if c.runsUnprotected(s) {
-		list.warn(c.accepts(risks.Unguarded, sid, s.Node), "not guarded by the watchdog", sid)
+		list.warn(c.accepts(risks.Unguarded, sid, s.Node), "not protected by the watchdog", sid)
 	}
 }
 

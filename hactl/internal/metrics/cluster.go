@@ -1,5 +1,5 @@
-// Package metrics has what a monitoring system learns about a cluster: the verdict of
-// "ha-manager status --check", and the metrics. It reads nothing itself.
+// Package metrics derives the data for monitoring systems from a snapshot: the result of "ha-manager
+// status --check", and the metrics. It does no I/O.
 package metrics
 
 import (
@@ -108,8 +108,7 @@ func (l *lrmStatus) holdsWatchdog() bool {
 // notFound is the state of a resource that has no guest.
 const notFound = "not found"
 
-// serviceStates are the states that "status" shows, each with what it means for a check. Those that
-// pass by themselves are OK.
+// serviceStates maps each state that "status" shows to its check level. Transient states are OK.
 var serviceStates = map[string]Level{
 	"started": OK, "stopped": OK, "disabled": OK, "ignored": OK, "ignore": OK,
 	"queued": OK, "starting": OK, "stopping": OK, "deleting": OK, "clearing error flag": OK,
@@ -119,7 +118,7 @@ var serviceStates = map[string]Level{
 	"unknown": Unknown,
 }
 
-// inUse reports whether there is a service that needs a master. Without one the daemons may rest.
+// inUse reports whether there is a service that needs a master. Without one the daemons may be idle.
 func (c *Cluster) inUse() bool {
 	return slices.ContainsFunc(c.services, func(s snapshot.Service) bool { return s.State != "ignored" && s.State != notFound })
 }
@@ -131,8 +130,9 @@ func (c *Cluster) disarmed() bool {
 // dependsOn reports whether a node has services that HA is to keep running.
 func (c *Cluster) dependsOn(n node) bool { return n.Services > 0 && !c.disarmed() }
 
-// runsUnprotected reports whether a service runs and would not be recovered without a device or a person.
-// On its way up each service is unguarded for a moment, and all are while the stack is disarmed.
+// runsUnprotected reports whether a service runs without watchdog protection, so that its recovery would
+// need a fence device or the administrator. It excludes the expected cases: a service that is still
+// starting, and a disarmed stack.
 func (c *Cluster) runsUnprotected(s snapshot.Service) bool {
 	return c.tracksProtection() && s.Status.State != "" && !s.Status.Guarded && s.State == "started" && !c.disarmed()
 }

@@ -10,28 +10,28 @@ import (
 	"pveha/internal/history"
 )
 
-// daemonMetrics are what the daemons of this node have counted. A series is there with 0 before its first
-// event, or Prometheus would see no increase.
+// daemonMetrics are the counters of this node's daemons. Each series is exported as 0 before its first
+// event, because Prometheus would otherwise miss the first increase.
 var daemonMetrics = []metric{
-	{"fences_total", Counter, "id proof", nothing, "Nodes whose death this node has proven as master.", counted(history.CRM, collectFences)},
-	{"moves_total", Counter, "cause", nothing, "Moves that this node has ordered as master.", counted(history.CRM, func(_ *Reading, c *counters.Counts, out *samples) {
+	{"fences_total", Counter, "id proof", nothing, "Nodes that this node has fenced as master.", counted(history.CRM, collectFences)},
+	{"moves_total", Counter, "cause", nothing, "Moves that this node has initiated as master.", counted(history.CRM, func(_ *Reading, c *counters.Counts, out *samples) {
 		for _, cause := range withKeys(causes, c.Moves) {
 			out.add(float64(c.Moves[cause]), string(cause))
 		}
 	})},
-	{"restarts_total", Counter, "id", nothing, "Starts on this node of a {guest} that had ended by itself.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
+	{"restarts_total", Counter, "id", nothing, "Restarts on this node of a {guest} that had stopped unexpectedly.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
 		r.byGuest(c.Restarts, out)
 	})},
 	{"failed_starts_total", Counter, "id", nothing, "Starts on this node that have failed.", counted(history.LRM, func(r *Reading, c *counters.Counts, out *samples) {
 		r.byGuest(c.FailedStarts, out)
 	})},
-	{"recoveries_total", Counter, "", nothing, "Services of a lost node that came to run on this one.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
+	{"recoveries_total", Counter, "", nothing, "Services of a lost node that were recovered on this one.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
 		out.add(float64(c.Recoveries))
 	})},
-	{"recovery_duration_seconds", Histogram, "", nothing, "From when their node left the cluster until they ran.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
+	{"recovery_duration_seconds", Histogram, "", nothing, "Time from the loss of a node until its recovered services ran on this node.", counted(history.LRM, func(_ *Reading, c *counters.Counts, out *samples) {
 		out.histogram(c.RecoveryTimes)
 	})},
-	{"round_duration_seconds", Histogram, "daemon", nothing, "From the start of a round of the crm or lrm to its first wait.", func(r *Reading, out *samples) {
+	{"round_duration_seconds", Histogram, "daemon", nothing, "Time from the start of a round of the crm or lrm to its first wait.", func(r *Reading, out *samples) {
 		for _, daemon := range slices.Sorted(maps.Keys(r.Counts)) {
 			out.histogram(r.Counts[daemon].Rounds, string(daemon))
 		}

@@ -2,8 +2,8 @@ package metrics
 
 import "strconv"
 
-// Format is a text format of metrics. They differ in how a counter is declared, and readers of each take
-// the declaration of the other for a fault.
+// Format is a text format for metrics. The formats declare counters differently, and the parser of each
+// rejects the declaration of the other.
 type Format string
 
 // The formats.
@@ -37,7 +37,7 @@ type Family struct {
 type Sample struct {
 	Labels []string `json:"labels"` // the values
 	Value  Number   `json:"value"`  // of a histogram: the sum
-	// Bounds and Counts are as in a tally.Histogram.
+	// Bounds and Counts are as in a counters.Histogram.
 	Bounds []float64 `json:"bounds,omitempty"`
 	Counts []uint64  `json:"counts,omitempty"`
 }

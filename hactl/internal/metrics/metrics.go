@@ -9,13 +9,13 @@ import (
 	"pveha/internal/ha"
 )
 
-// allMetrics is the table of all metrics. Their names and labels are interface.
+// allMetrics is the table of all metrics. Their names and labels must not change.
 var allMetrics = slices.Concat(ownMetrics, clusterMetrics, nodeMetrics, serviceMetrics, daemonMetrics)
 
 // ownMetrics are about the node that exports them.
 var ownMetrics = []metric{
 	{"up", Gauge, "", nothing, "1 if this node could read the cluster.", func(r *Reading, out *samples) { out.flag(r.Cluster != nil) }},
-	{"timestamp_seconds", Gauge, "", nothing, "When these metrics were made.", func(r *Reading, out *samples) { out.add(float64(r.Time.Unix())) }},
+	{"timestamp_seconds", Gauge, "", nothing, "Time at which these metrics were collected.", func(r *Reading, out *samples) { out.add(float64(r.Time.Unix())) }},
 	{"exporter_info", Gauge, "id version", nothing, "This node, and the release of its ha-manager.", func(r *Reading, out *samples) {
 		out.add(1, nodeID(r.Node), r.Version)
 	}},
@@ -34,7 +34,7 @@ var ownMetrics = []metric{
 		out.add(float64(level))
 	}},
 	{"quorate", Gauge, "", files, "1 if this node has quorum.", func(r *Reading, out *samples) { out.flag(r.Cluster.Quorate) }},
-	{"votes", Gauge, "", files, "Votes of this node's partition.{ A QDevice is taken to answer.|}", func(r *Reading, out *samples) {
+	{"votes", Gauge, "", files, "Votes of this node's partition.{ A QDevice is assumed to vote.|}", func(r *Reading, out *samples) {
 		if r.Votes != nil {
 			out.add(float64(r.Votes.Present))
 		}
@@ -106,13 +106,13 @@ var nodeMetrics = []metric{
 			out.add(1, id, string(n.State))
 		}
 	})},
-	{"node_services", Gauge, "id", manager, "Services that keep the node busy.", eachNode(func(n node, id string, out *samples) {
+	{"node_services", Gauge, "id", manager, "Number of active services on the node.", eachNode(func(n node, id string, out *samples) {
 		out.add(float64(n.Services), id)
 	})},
 	{"lrm_up", Gauge, "id", quorum, "1 if the LRM has written its status within 30 s.", eachLRM(func(l *lrmStatus, id string, out *samples) {
 		out.flag(l.heartbeat.alive(), id)
 	})},
-	{"lrm_age_seconds", Gauge, "id", quorum, "Age of that status. It is negative if the node's clock is ahead.", eachLRM(func(l *lrmStatus, id string, out *samples) {
+	{"lrm_age_seconds", Gauge, "id", quorum, "Age of the LRM's status. It is negative if the node's clock is ahead.", eachLRM(func(l *lrmStatus, id string, out *samples) {
 		if l.heartbeat.Given {
 			out.add(float64(l.heartbeat.Age), id)
 		}
@@ -123,15 +123,15 @@ var nodeMetrics = []metric{
 	{"watchdog_active", Gauge, "id", quorum, "1 if the LRM holds a watchdog.", eachLRM(func(l *lrmStatus, id string, out *samples) {
 		out.flag(l.holdsWatchdog(), id)
 	})},
-	{"watchdog_promise_seconds", Gauge, "id", manager, "How soon the node promises to be dead once it is cut off.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
+	{"watchdog_promise_seconds", Gauge, "id", manager, "Self-fencing timeout: the time within which the watchdog resets the node once it is isolated.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
 		if p.SelfFenceTimeout != 0 {
 			out.add(float64(p.SelfFenceTimeout), id)
 		}
 	})},
-	{"proof_seconds", Gauge, "id proof", manager, "From a failure of the node to the proof of its death; +Inf: by a person.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
+	{"proof_seconds", Gauge, "id proof", manager, "Time from a failure of the node until its fencing is confirmed; +Inf if the administrator has to confirm it.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
 		out.add(secondsOrNever(p.Seconds), id, word(string(p.Method)))
 	})},
-	{"proof_fallback_seconds", Gauge, "id", manager, "The same if all fence devices fail.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
+	{"proof_fallback_seconds", Gauge, "id", manager, "Time from a failure of the node until its fencing is confirmed, if all fence devices fail.", eachEstimate(func(p FenceEstimate, id string, out *samples) {
 		out.add(secondsOrNever(p.Fallback), id)
 	})},
 }
@@ -161,21 +161,21 @@ var serviceMetrics = []metric{
 			}
 		}
 	}},
-	{"service_delay_seconds", Gauge, "id reason ends", manager, "How long its start, move or recovery has been delayed; 0 if that is unknown.", func(r *Reading, out *samples) {
+	{"service_delay_seconds", Gauge, "id reason ends", manager, "How long the start, move or recovery of the service has been delayed; 0 if that is unknown.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.services {
 			if s.Delay.Holds() {
 				out.add(float64(s.Delay.Seconds), guestID(s.SID), word(string(s.Delay.For)), s.Delay.Ends())
 			}
 		}
 	}},
-	{"service_deadline_timestamp_seconds", Gauge, "id", manager, "By when that delay is expected to end, if it has a deadline.", func(r *Reading, out *samples) {
+	{"service_deadline_timestamp_seconds", Gauge, "id", manager, "Time by which the delay of the service is expected to end, if it has a deadline.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.services {
 			if s.Delay.Deadline != 0 {
 				out.add(float64(s.Delay.Deadline), guestID(s.SID))
 			}
 		}
 	}},
-	{"service_unguarded", Gauge, "id", manager, "1 if it runs, and only a fence device or a person would be proof for it.", func(r *Reading, out *samples) {
+	{"service_unguarded", Gauge, "id", manager, "1 if the service runs without watchdog protection, so that its recovery needs a fence device or the administrator.", func(r *Reading, out *samples) {
 		for _, s := range r.Cluster.services {
 			if r.Cluster.tracksProtection() {
 				out.flag(r.Cluster.runsUnprotected(s), guestID(s.SID))

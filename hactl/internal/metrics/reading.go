@@ -13,7 +13,7 @@ import (
 	"pveha/internal/platform"
 )
 
-// Reading is all that the metrics are made of. What is nil or missing is not known, and gives no sample.
+// Reading is the input of the metrics. A nil or missing value is unknown and produces no sample.
 type Reading struct {
 	Time    time.Time
 	Name    string // of the cluster
@@ -36,7 +36,7 @@ type Part string
 // The parts.
 const (
 	PartStatus     Part = "status"     // a status file is damaged
-	PartFencing    Part = "fencing"    // Votes and Proofs
+	PartFencing    Part = "fencing"    // Votes and Estimates
 	PartSimulation Part = "simulation" // Losses and Imbalance
 	PartCounts     Part = "counts"
 )
@@ -46,7 +46,7 @@ var parts = []Part{PartStatus, PartFencing, PartSimulation, PartCounts}
 // Votes are those of this node's partition.
 type Votes struct{ Present, Needed int }
 
-// FenceEstimate is how the death of a node would be proven.
+// FenceEstimate describes how and how soon a node would be fenced.
 type FenceEstimate struct {
 	fence.Estimate
 	SelfFenceTimeout ha.Epoch // 0: none
@@ -131,7 +131,7 @@ type samples struct {
 	seen    map[string]bool
 }
 
-// put leaves out a series that is there already, as a reader would refuse all of them for it.
+// put skips a duplicate series, because a parser would reject the whole output.
 func (s *samples) put(sample Sample, labels []string) {
 	sample.Labels = append(make([]string, 0, 1+len(labels)), s.cluster)
 	for _, value := range labels {

@@ -29,9 +29,10 @@ func (s *Snapshot) WithWait(lines ...string) []string {
 	return append(lines, s.Alarms.Answer.Wait())
 }
 
-// Alarms is what the LRMs of the online nodes report. All commands go by it.
+// Alarms summarizes the problems that the LRMs of the online nodes report.
 type Alarms struct {
-	// Waiting has the nodes that start no guest, sorted. Their status gets old, and they make no master.
+	// Waiting lists the nodes that start no guest because their replica may be stale, sorted. They do not
+	// update their status or elect a master.
 	Waiting []string
 	// Answer has the nodes that any of them awaits, and is timed if all their waits are.
 	Answer    ha.Answer
@@ -111,7 +112,7 @@ type Unhealthy struct {
 	Node string
 }
 
-// unhealthy returns what the LRMs say that are believed, see [Survey.down].
+// unhealthy returns the failed health checks. It trusts only online LRMs with a recent status.
 func (s *Snapshot) unhealthy() map[ha.SID]Unhealthy {
 	if !s.Quorate {
 		return nil

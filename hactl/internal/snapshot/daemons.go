@@ -80,7 +80,7 @@ func (s *Snapshot) MasterState() string {
 	return state
 }
 
-// IsManaged tells whether there is an active master. It holds a watchdog.
+// IsManaged reports whether there is an active master. It holds a watchdog.
 func (s *Snapshot) IsManaged() bool {
 	return s.HasMaster() && Freshness(s.Now, s.Manager.Timestamp) == FreshStatus
 }
@@ -128,11 +128,11 @@ func (s *Snapshot) NoManager() string {
 	case !s.Quorate:
 		return fmt.Sprintf("there is no quorum on node '%s'", s.Node)
 	case !s.IsManaged() && s.Alarms.Waiting != nil:
-		return "no CRM is at work, and " + s.Alarms.Answer.Wait()
+		return "no CRM is active, and " + s.Alarms.Answer.Wait()
 	case !s.HasMaster():
 		return "there is no CRM master yet"
 	case !s.IsManaged():
-		return fmt.Sprintf("no CRM is at work: master %s", s.Master())
+		return fmt.Sprintf("no CRM is active: master %s", s.Master())
 	case s.IsDisarmed():
 		return "the HA stack is disarmed: arm it with 'ha-manager crm-command arm-ha'"
 	}

@@ -16,12 +16,12 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// WaitingForProof is shown in place of the state of a service that is not guarded, and whose
+// WaitingForProof is shown in place of the state of a service that is not watchdog-protected, and whose
 // node is lost.
 const WaitingForProof = "waiting for proof"
 
-// Unprotected returns the services of a node for which its lock is no proof, sorted. It returns
-// none if the master does not keep that.
+// Unprotected returns the services of a node that are not watchdog-protected, sorted. It returns nil if
+// the master does not track protection.
 func (s *Snapshot) Unprotected(node string) (sids []ha.SID) {
 	if s.Manager.Proofs == nil {
 		return nil
@@ -34,7 +34,7 @@ func (s *Snapshot) Unprotected(node string) (sids []ha.SID) {
 	return sids
 }
 
-// WaitingByNode returns the services that wait for proof.
+// WaitingByNode returns the services that wait for a fencing confirmation.
 func (s *Snapshot) WaitingByNode() map[string][]ha.SID {
 	waiting := map[string][]ha.SID{}
 	if s.Manager.Proofs == nil {
@@ -55,7 +55,7 @@ func (s *Snapshot) WithWaiting(nodes []string) []string {
 	return slices.Compact(all)
 }
 
-// Confirmation returns the statement of a person that a node is off, or nil.
+// Confirmation returns the administrator's confirmation that a node is off, or nil.
 func (s *Snapshot) Confirmation(node string) *ha.Confirmation {
 	if s.Manager.Proofs == nil {
 		return nil
@@ -66,7 +66,8 @@ func (s *Snapshot) Confirmation(node string) *ha.Confirmation {
 	return nil
 }
 
-// WaitStep says that services of a node wait for proof, or that a person has given it; else "".
+// WaitStep describes a pending or given fencing confirmation for a node. It returns "" if there is
+// neither.
 func (s *Snapshot) WaitStep(node string) string {
 	if c := s.Confirmation(node); c != nil {
 		return fmt.Sprintf("confirmed off by %q, %s", c.By, s.Time(c.Time))
@@ -96,7 +97,7 @@ func (s *Snapshot) SplitBrainNote() string {
 	if s.Manager.Proofs == nil {
 		return "unsafe (" + s.SplitBrainRisk + platform.Text(", and this master would run {guests} twice)")
 	}
-	return "only by a device or a person (" + s.SplitBrainRisk + ")"
+	return "only by a device or the administrator (" + s.SplitBrainRisk + ")"
 }
 
 // FenceStep returns what the master is doing to fence a node, or "".

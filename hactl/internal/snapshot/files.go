@@ -172,8 +172,8 @@ func orEmpty[T any](status *T, err error) (*T, error) {
 	return status, err
 }
 
-// LRMStatus reads the status of a node's LRM. If it is missing, lrmStatus prints a
-// message and returns the mode "unknown".
+// LRMStatus reads the status of a node's LRM. If it is missing, it prints a message and returns the mode
+// "unknown".
 func (files Files) LRMStatus(ctx context.Context, node string) (*ha.LRMStatus, error) {
 	data, err := files.ReadLRM(ctx, node)
 	switch {
@@ -187,8 +187,7 @@ func (files Files) LRMStatus(ctx context.Context, node string) (*ha.LRMStatus, e
 	return orEmpty(ha.ParseLRMStatus(Path(pmxcfsio.LRMStatusFile(node)), data))
 }
 
-// ReadLRM reads the status file of a node's LRM. If it is missing, readLRM prints a
-// message and returns nil.
+// ReadLRM reads the status file of a node's LRM. If it is missing, it prints a message and returns nil.
 func (files Files) ReadLRM(ctx context.Context, node string) ([]byte, error) {
 	name := pmxcfsio.LRMStatusFile(node)
 	data, err := files.Source.Read(ctx, name)
@@ -208,7 +207,7 @@ func (files Files) PendingCommands(ctx context.Context) ([]string, error) {
 	return ha.CommandLines(string(data)), err
 }
 
-// Members tells for each node of the cluster whether it is in this node's partition.
+// Members reports for each node of the cluster whether it is in this node's partition.
 func (files Files) Members(ctx context.Context) (map[string]bool, error) {
 	members, err := files.Source.Members(ctx)
 	online := map[string]bool{}
@@ -230,7 +229,7 @@ func (files Files) Guests(ctx context.Context) (map[string]pmxcfsio.Guest, error
 	return maps.Collect(guests.All()), cannot(platform.Text("list the {guests}"), err)
 }
 
-// Quorate tells whether this node is in the quorate partition.
+// Quorate reports whether this node is in the quorate partition.
 func (files Files) Quorate(ctx context.Context) (bool, error) {
 	quorate, err := files.Source.Quorate(ctx)
 	return quorate, cannot("ask for quorum", err)

@@ -13,7 +13,7 @@ type Service struct {
 	SID    ha.SID
 	Node   string // "" if unknown
 	State  string
-	Waits  bool             // for proof that its node is off
+	Waits  bool             // it waits for a fencing confirmation
 	Delay  delay.Delay      // zero unless it is known to be delayed
 	Status ha.ServiceStatus // record of the manager, empty if there is none; not running while it is down
 	Config *ha.ServiceConfig
@@ -77,7 +77,7 @@ func (s *Snapshot) Service(sid ha.SID) Service {
 	return line
 }
 
-// VerboseState returns the state of a service for people, which depends on the
+// VerboseState returns the state of a service for display, which depends on the
 // requested state.
 func VerboseState(status ha.ServiceStatus, config *ha.ServiceConfig) string {
 	switch {
@@ -110,10 +110,10 @@ func VerboseState(status ha.ServiceStatus, config *ha.ServiceConfig) string {
 
 // DownReport says what a guest waits for.
 type DownReport struct {
-	Reason ha.WaitKind `json:"reason" doc:"What it waits for: lock, api, {guest}, node, guest-lists, agent-lock or store. A later release may add others."`
+	Reason ha.WaitKind `json:"reason" doc:"What it waits for: lock/api/guest/node/guest-lists/agent-lock/store. A later release may add others."`
 	What   string      `json:"what,omitempty" doc:"The name of that lock, {guest} or node."`
 	Since  int64       `json:"since" doc:"When it began to wait, in seconds since 1970, by the clock of its node."`
-	Text   string      `json:"text" doc:"The same in words."`
+	Text   string      `json:"text" doc:"The reason in words."`
 }
 
 // DownReport returns what its guest waits for, or nil.

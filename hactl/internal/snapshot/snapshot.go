@@ -129,7 +129,7 @@ type DamagedFile struct {
 
 func (d DamagedFile) String() string { return fmt.Sprintf("%s line %d (%s)", d.File, d.Line, d.Cause) }
 
-// noteDamage keeps an error that is about the content of a status file, and reports whether it is.
+// noteDamage records err if it is a parse error of a status file, and reports whether it was.
 func (s *Snapshot) noteDamage(err error) bool {
 	damage, is := errors.AsType[*ha.StatusError](err)
 	if is {

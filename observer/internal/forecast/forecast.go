@@ -1,9 +1,10 @@
-// Package forecast computes how our daemons would have handled the outages of a cluster that runs the Perl stack.
+// Package forecast computes how pve-ha-go would have handled the outages of a cluster that runs the Perl
+// stack.
 //
-// It has no rules of its own for when a node is fenced or may start guests. It feeds what the observer sees into
-// the code of the daemons: packages fence and guard in master.go, and package rollcall in roll.go. What it adds is
-// the part that cannot be observed: the locks, and what an LRM of ours would have published. It assumes that all
-// nodes have switched, with the default timeouts and without fence devices.
+// It has no rules of its own for when a node is fenced or may start guests. It feeds the observations into
+// the code of the daemons: package fence in master.go, and package barrier in barrier.go. It adds only
+// what cannot be observed, namely the locks and what a pve-ha-go LRM would have published. It assumes that
+// all nodes have switched, with the default timeouts and without fence devices.
 package forecast
 
 import (
@@ -70,11 +71,11 @@ const (
 	maxGap = 40
 	// recentStatus is the age up to which a status shows that its master is running.
 	recentStatus = 15
-	// eagerTime is for how long after a change of the membership an LRM is expected to start.
+	// eagerTime is how long after a change of the membership an LRM is expected to start.
 	eagerTime = 300
 )
 
-// Forecaster follows the outages of nodes. It is for one goroutine.
+// Forecaster follows the outages of nodes. It is not safe for concurrent use.
 type Forecaster struct {
 	node   string
 	record history.Sink
@@ -86,8 +87,8 @@ type Forecaster struct {
 	// hadNoQuorum is set from a boot or a loss of quorum until the next sample.
 	hadNoQuorum bool
 	outages     map[string]*outage // by node
-	// The observer cannot tell a node that has crashed from one that was cut off and has fenced itself. Ours
-	// would do that later than a Perl node, so there is a master for each case.
+	// The observer cannot distinguish a node that crashed from one that was isolated and fenced itself. A
+	// pve-ha-go node would self-fence later than a Perl node, so each case has its own simulated master.
 	ifCrashed, ifCutOff *master
 }
 
@@ -105,7 +106,8 @@ func (f *Forecaster) NoQuorum() {
 	f.roll.calls.Invalidate()
 }
 
-// AwaitsLRM reports whether the LRM of a node is expected to start. No event tells of that, so samples should be frequent.
+// AwaitsLRM reports whether the LRM of a node is expected to start. No event signals that, so samples
+// should be frequent.
 func (f *Forecaster) AwaitsLRM() bool {
 	if f.last == nil || f.last.At-f.changed > eagerTime {
 		return false
@@ -190,7 +192,7 @@ func (f *Forecaster) conclude(s *Sample) {
 		case soonest.done && latest.done:
 			result.Recoveries = append(result.Recoveries, o.recovery(soonest, latest))
 		default:
-			continue // ours is slower
+			continue // pve-ha-go is slower
 		}
 		delete(f.outages, node)
 	}
@@ -199,7 +201,7 @@ func (f *Forecaster) conclude(s *Sample) {
 	}
 }
 
-// noteWaitForAbsent marks the outages if the Perl stack has started guests while ours would still wait for an
+// noteWaitForAbsent marks the outages if the Perl stack has started guests while pve-ha-go would still wait for an
 // administrator. From then on the forecast assumes that confirmation, as it does for a cluster that was running
 // already when the observer started.
 func (f *Forecaster) noteWaitForAbsent() {

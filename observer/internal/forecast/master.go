@@ -11,14 +11,14 @@ import (
 	"pveha/internal/history"
 )
 
-// timeouts are those that every node is assumed to promise.
+// timeouts are the watchdog timeouts that every node is assumed to publish.
 var timeouts = ha.DefaultTimeouts
 
-// master stands for our CRMs. It runs their fencing state machine, but takes no real lock. One term
+// master stands for the pve-ha-go CRMs. It runs their fencing state machine, but takes no real lock. One term
 // serves for all masters, because a new one inherits what its CRM has seen.
 type master struct {
 	term *fence.Term
-	// resetDelay is how much later than the Perl node a node of ours would have gone down.
+	// resetDelay is how much later than the Perl node a pve-ha-go node would have gone down.
 	resetDelay ha.Epoch
 	// lost is the last status of a master that was lost with its lock, until another has taken over.
 	lost       *ha.ManagerStatus
@@ -26,7 +26,7 @@ type master struct {
 	recoveries map[*outage]*recovery
 }
 
-// recovery is how far our daemons have got with an outage.
+// recovery is how far the pve-ha-go daemons have got with an outage.
 type recovery struct {
 	status   *ha.ManagerStatus         // with the services of that node
 	order    string                    // the UID of a service in state fence; "": the node is not being fenced
@@ -67,8 +67,9 @@ func (m *master) step(s *Sample, outages map[string]*outage, allowed permission)
 	}
 }
 
-// observe tells the term what a CRM would have seen, and returns the inputs of the round. A daemon refreshes its lock
-// in the round in which it writes its status, so the time of the status stands for the stamp of the lock.
+// observe passes the observations of a CRM to the term, and returns the inputs of the round. A daemon
+// refreshes its lock in the round in which it writes its status, so the time of the status stands for the
+// stamp of the lock.
 func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 	config := s.Fencing
 	config.Mode = hacfg.FencingWatchdog
@@ -91,7 +92,7 @@ func (m *master) observe(s *Sample, outages map[string]*outage) *decide.Inputs {
 	return in
 }
 
-// ourStatus returns what an LRM of ours would have written in place of a Perl LRM.
+// ourStatus returns what a pve-ha-go LRM would have written in place of a Perl LRM.
 func ourStatus(perl *ha.LRMStatus, policy ha.ShutdownPolicy) *ha.LRMStatus {
 	ours := &ha.LRMStatus{State: perl.State, Mode: perl.Mode, Timestamp: perl.Timestamp, Promise: ha.PromiseKey(timeouts), Watchdog: timeouts}
 	switch {
@@ -107,7 +108,7 @@ func ourStatus(perl *ha.LRMStatus, policy ha.ShutdownPolicy) *ha.LRMStatus {
 // keptLock reports whether an LRM has left its lock behind.
 func keptLock(lrm *ha.LRMStatus) bool { return lrm.State != ha.LRMWaitForAgentLock && !hasEnded(lrm) }
 
-// hasManagerLock reports whether one of our CRMs would hold the manager lock.
+// hasManagerLock reports whether one of the pve-ha-go CRMs would hold the manager lock.
 func (m *master) hasManagerLock(s *Sample) bool {
 	node, written := s.Status.MasterNode, s.Status.Timestamp
 	if m.lost == nil && !s.online(node) && !hasEnded(s.lrm(node)) && written != m.replaced {
@@ -126,7 +127,7 @@ func (m *master) hasManagerLock(s *Sample) bool {
 	return true
 }
 
-// track returns the recovery of an outage, with the guards that our master would have now.
+// track returns the recovery of an outage, with the protection flags that the pve-ha-go master would have now.
 func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 	r := m.recoveries[o]
 	isNew := r == nil
@@ -138,7 +139,7 @@ func (m *master) track(o *outage, s *Sample, view *nodestate.View) *recovery {
 	for sid, entry := range o.services {
 		if r.status.ServiceStatus[sid] == nil {
 			ours := entry.Clone()
-			ours.Running = true // the Perl master takes two rounds to learn what our LRM tells before it acts
+			ours.Running = true // the Perl master takes two rounds to learn what the pve-ha-go LRM reports before it acts
 			r.status.ServiceStatus[sid] = ours
 		}
 	}
@@ -170,8 +171,8 @@ func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
 	r.proof = verdict.Method
 }
 
-// markForFencing puts the services of a lost node into state fence, as far as its lock is proof for them. Those that
-// are frozen for a reboot stay on their node in both stacks.
+// markForFencing puts the services of a lost node into state fence, if they are watchdog-protected. Those
+// that are frozen for a reboot stay on their node in both stacks.
 func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 	for _, entry := range r.status.ServiceStatus {
 		switch {
@@ -187,7 +188,7 @@ func (r *recovery) markForFencing(o *outage, in *decide.Inputs) {
 	}
 }
 
-// acknowledge returns the answer of an LRM of ours whose node is back in state fence: its guests are gone if it has
+// acknowledge returns the answer of a pve-ha-go LRM whose node is back in state fence: its guests are gone if it has
 // booted, and otherwise its watchdog is running out.
 func (m *master) acknowledge(o *outage, r *recovery, s *Sample) ha.FenceAck {
 	if o.booted && s.At >= o.bootedAt+m.resetDelay {

@@ -10,13 +10,14 @@ import (
 // filePrefix begins the names of all files of the forecast.
 const filePrefix = "forecast-"
 
-// statusFile keeps the status that an LRM of ours would have written on this node. It has the record of a survivor.
+// statusFile keeps the status that a pve-ha-go LRM would have written on this node. It has the record of a survivor.
 const statusFile = filePrefix + "lrm-status.json"
 
 // savePeriod is how often that file is renewed while this node is a survivor, in seconds.
 const savePeriod = 30
 
-// roll runs the roll call of an LRM of ours on the observer's node. Its verdict stands for all online nodes.
+// roll runs the sync barrier of a pve-ha-go LRM on the observer's node. Its result is applied to all
+// online nodes.
 type roll struct {
 	calls *barrier.Barrier
 	env   *rollEnv
@@ -25,7 +26,7 @@ type roll struct {
 	saved *ha.LRMStatus
 }
 
-// permission is what the roll call allows.
+// permission is what the sync barrier allows.
 type permission struct {
 	lock  bool // to take a lock
 	start bool // to start guests
@@ -35,7 +36,8 @@ type permission struct {
 func newRoll(node, boot string, perl *ha.LRMStatus, disk Disk) *roll {
 	saved := loadStatus(disk)
 	own := *saved
-	// That tells better when the last boot has ended, unless the next LRM has replaced it already.
+	// The Perl status gives a better estimate of when the last boot ended, unless the next LRM has already
+	// replaced it.
 	if perl != nil && !isStarting(perl) && perl.Timestamp >= own.Timestamp {
 		own.Mode = perl.Mode
 		own.Timestamp = perl.Timestamp

@@ -10,7 +10,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// rollEnv shows a roll call the observed cluster as if all nodes ran our daemons. What the roll call writes
+// rollEnv shows a sync barrier the observed cluster as if all nodes ran the pve-ha-go daemons. What the sync barrier writes
 // to the cluster stays in memory.
 type rollEnv struct {
 	node   string
@@ -62,7 +62,7 @@ func (e *rollEnv) Write(name string, text []byte) error {
 
 func (e *rollEnv) ReadManagerStatus() (*ha.ManagerStatus, error) { return e.sample.Status, nil }
 
-// ReadLRMStatus lets another node answer the roll call whenever its Perl LRM is running. A node that returns to be
+// ReadLRMStatus lets another node answer the sync barrier whenever its Perl LRM is running. A node that returns to be
 // fenced answers too, although its Perl LRM is silent.
 func (e *rollEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	if node == e.node {

@@ -1,4 +1,4 @@
-// Package needs stands in for Proxmox VE where that refuses to start or move a guest. It goes by the lines that a
+// Package needs stands in for Proxmox VE where that refuses to start or move a guest. It relies on the lines that a
 // scenario gives, and shares nothing with crm/feasible, so that a wrong answer of that shows in a simulation.
 //
 // The refusals and their texts are those of pve-storage 9.1.7 (Storage.pm storage_check_enabled, Storage/Plugin.pm

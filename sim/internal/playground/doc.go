@@ -1,7 +1,7 @@
 // Package playground runs a simulated cluster that is controlled in the browser. It has
 // the session and the web server with the page. A session runs a [sim.Cluster] in real
 // time or faster, executes commands, sends all changes to the open pages, and saves
-// everything in a folder, so nothing is lost when it is closed.
+// everything in a directory, so nothing is lost when it is closed.
 //
 // A session consists of a start, which is the files of a scenario, and of the actions
 // since then with their times. Together they are a scenario again: the recording, which

@@ -6,7 +6,7 @@ import (
 	"pveha/internal/version"
 )
 
-// A folder has the commands of a session and not their results, so a release that opens
+// A directory has the commands of a session and not their results, so a release that opens
 // it makes its own decisions. If another release has written it, a node may now be up
 // that was down: then a round takes another second, or a command is not possible.
 

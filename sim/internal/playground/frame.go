@@ -55,7 +55,7 @@ type MarkKind string
 
 // The kinds of events.
 const (
-	MarkCommand  MarkKind = "command"  // a person gave a command
+	MarkCommand  MarkKind = "command"  // the user gave a command
 	MarkState    MarkKind = "state"    // the state of a service changed
 	MarkWatchdog MarkKind = "watchdog" // a node was reset by its watchdog
 )

@@ -93,5 +93,5 @@ func encodeFiles(values map[string]any) (Files, error) {
 	return files, nil
 }
 
-// errNoCluster means that a folder has files, but none of a simulated cluster.
+// errNoCluster means that a directory has files, but none of a simulated cluster.
 var errNoCluster = errors.New("none of its files belongs to a simulated cluster")

@@ -78,8 +78,8 @@ func (g *guard) knows(hostport string) bool {
 	return host == "localhost" || slices.Contains(g.names, host)
 }
 
-// sameOrigin reports whether, according to the browser, the request comes from the page
-// itself, or a person opened the address.
+// sameOrigin reports whether, according to the browser, the request comes from the page itself, or the
+// user opened the address.
 func (g *guard) sameOrigin(r *http.Request) bool {
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "same-origin":

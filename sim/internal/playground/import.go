@@ -163,7 +163,7 @@ func (im *importer) lrmStatus(name, node string, data []byte) error {
 	}
 	im.nodes[node] = true
 	if status.Mode != ha.ModeActive && status.Mode != "" {
-		im.note("the LRM of %s was in mode '%s'; here it starts anew", node, status.Mode)
+		im.note("the LRM of %s was in mode '%s'; here it is restarted", node, status.Mode)
 	}
 	return nil
 }
@@ -307,8 +307,8 @@ func (im *importer) hardware() {
 	}
 }
 
-// assumeGuards sets the flags of a status whose master has not kept them. Our master would go by
-// the status of the LRMs, which start anew here. A node that stays off runs no guest.
+// assumeGuards sets the flags of a status whose master has not kept them. A pve-ha-go master would rely on
+// the status of the LRMs, which start again here. A node that stays off runs no guest.
 func (im *importer) assumeGuards() {
 	if im.manager.Proofs != nil {
 		return

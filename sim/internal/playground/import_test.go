@@ -26,7 +26,7 @@ func TestImport(t *testing.T) {
 	files, notes, err := Import(live())
 	require.NoError(t, err)
 	require.Equal(t, []string{
-		"the LRM of pve2 was in mode 'maintenance'; here it starts anew",
+		"the LRM of pve2 was in mode 'maintenance'; here it is restarted",
 		"etc/pve/storage.cfg is not a file of HA and was left out",
 		"pve3 was in state 'unknown': it stays off",
 	}, notes)

@@ -218,7 +218,7 @@ func parseCommands(texts []string) ([]sim.Command, error) {
 // can be replayed.
 func (p *play) recording(now ha.Epoch) (Files, error) {
 	if p.halted != "" {
-		return nil, fmt.Errorf("the simulation cannot go on (%s): go back before recording it", p.halted)
+		return nil, fmt.Errorf("the simulation cannot continue (%s): go back before recording it", p.halted)
 	}
 	files, err := p.scenario(now)
 	if err != nil {
@@ -238,7 +238,7 @@ func (p *play) recording(now ha.Epoch) (Files, error) {
 	}
 	ours := log.Bytes()[:bytes.LastIndexByte(bytes.TrimSuffix(log.Bytes(), []byte("\n")), '\n')+1]
 	if sum := sha256.Sum256(ours); !bytes.Equal(sum[:], p.log.Sum(nil)) {
-		return nil, errors.New("the recording does not repeat what happened; please report this with the session's folder")
+		return nil, errors.New("the recording does not repeat what happened; please report this with the session's directory")
 	}
 	files[fileLog] = log.Bytes()
 	return files, nil

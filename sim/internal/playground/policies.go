@@ -58,7 +58,7 @@ func (v *policiesView) update(c *sim.Cluster) {
 	}
 }
 
-// policyLines returns the lines of a guest's configuration that policies go by.
+// policyLines returns the lines of a guest's configuration that policies rely on.
 func policyLines(config []byte) map[string]string {
 	lines := map[string]string{}
 	for line := range strings.Lines(string(config)) {

@@ -63,10 +63,10 @@ func OpenRecord(path string) (*Record, error) {
 		if more := len(n.Damage) - maxDamage; more > 0 {
 			places += fmt.Sprintf("; %d more", more)
 		}
-		v.Notes = append(v.Notes, fmt.Sprintf("Parts are missing (%s). The story names the gaps.", places))
+		v.Notes = append(v.Notes, fmt.Sprintf("Parts are missing (%s). The timeline shows the gaps.", places))
 	}
 	if !seen {
-		v.Notes = append(v.Notes, "It has no status that a node with quorum has recorded, so there is only the story.")
+		v.Notes = append(v.Notes, "It has no status that a node with quorum has recorded, so there is only the timeline.")
 	}
 	r.view = encode(v)
 	return r, nil
@@ -208,7 +208,7 @@ func (s *Session) branch(r *Record, at recorded.Time, up []string) error {
 	if err := s.begin(files, nil, 2); err != nil { // the nodes boot in the second round
 		return err
 	}
-	s.notes = []string{fmt.Sprintf("Simulated from %s of %s, with %d of %d nodes up. Their daemons start anew; %s.",
+	s.notes = []string{fmt.Sprintf("Simulated from %s of %s, with %d of %d nodes up. Their daemons are restarted; %s.",
 		at.Time().Format(timeLayout), r.name, len(slices.Compact(slices.Sorted(slices.Values(up)))), len(m.View.Nodes), strings.Join(notes, "; "))}
 	s.clock.Paused = false
 	s.restart()

@@ -34,11 +34,11 @@ type Clock struct {
 	Paused bool    `json:"paused"`
 	Speed  float64 `json:"speed"`
 	Time   float64 `json:"time"`   // simulated seconds at the time of this message
-	Over   string  `json:"over"`   // why time has stopped for good; "" if it has not
+	Over   string  `json:"over"`   // why time has stopped permanently; "" if it has not
 	Unkept string  `json:"unkept"` // why the last change was not saved; "" if it was
 }
 
-// Session is a simulated cluster that runs in real time and is saved in a folder. Its
+// Session is a simulated cluster that runs in real time and is saved in a directory. Its
 // methods may be called from several goroutines.
 type Session struct {
 	now    func() time.Time
@@ -54,13 +54,13 @@ type Session struct {
 	pages map[*page]bool
 }
 
-// Open opens the session saved in a folder, or begins a new one from its content: a
-// scenario, a working folder of the Perl stack's simulator, or nothing. A folder with
+// Open opens the session saved in a directory, or begins a new one from its content: a
+// scenario, a working directory of the Perl stack's simulator, or nothing. A directory with
 // other content is not changed. A saved session is paused at first; a new one runs.
 func Open(dir string) (*Session, error) {
 	st, err := openStore(dir)
 	if err != nil {
-		return nil, fmt.Errorf("cannot open the folder: %w", err)
+		return nil, fmt.Errorf("cannot open the directory: %w", err)
 	}
 	s := &Session{
 		now: time.Now, store: st, wake: make(chan struct{}, 1), pages: map[*page]bool{},
@@ -230,7 +230,7 @@ func (s *Session) round() {
 	}
 }
 
-// endTime returns the reason why time has stopped for good.
+// endTime returns the reason why time has stopped permanently.
 func (s *Session) endTime() {
 	s.clock.Paused = true
 	switch {
@@ -301,7 +301,7 @@ func (s *Session) poke() {
 func (s *Session) keepRound() {
 	unkept := ""
 	if err := s.keepClock(); err != nil {
-		unkept = "the session cannot be kept in its folder: " + err.Error()
+		unkept = "the session cannot be kept in its directory: " + err.Error()
 	}
 	if s.clock.Unkept != unkept {
 		s.clock.Unkept = unkept
@@ -477,7 +477,7 @@ func (s *Session) Try(text string) (*ClusterView, error) {
 	return v, nil
 }
 
-// MakeFolder creates a folder for a new session below parent and returns its path.
+// MakeFolder creates a directory for a new session below parent and returns its path.
 func MakeFolder(parent string, now time.Time) (string, error) {
 	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return "", err

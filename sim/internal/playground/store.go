@@ -15,7 +15,7 @@ import (
 	"pveha/sim"
 )
 
-// Names in the folder of a session. Nothing else in the folder is ever written.
+// Names in the directory of a session. Nothing else in the directory is ever written.
 const (
 	folderSession    = "session"
 	folderNew        = "session.new" // complete, and about to be renamed to folderSession
@@ -37,14 +37,14 @@ type saved struct {
 	Speed   float64 `json:"speed"`
 }
 
-// store saves a session in a folder, and changes nothing outside it.
+// store saves a session in a directory, and changes nothing outside it.
 type store struct {
 	root    *os.Root
 	dir     *os.File // locked while the store is open
 	journal *os.File
 }
 
-// openStore opens and locks an existing folder.
+// openStore opens and locks an existing directory.
 func openStore(path string) (*store, error) {
 	root, err := os.OpenRoot(path)
 	if err != nil {
@@ -65,7 +65,7 @@ func openStore(path string) (*store, error) {
 	return &store{root: root, dir: dir}, nil
 }
 
-// Close unlocks the folder.
+// Close unlocks the directory.
 func (s *store) Close() error {
 	var err error
 	if s.journal != nil {
@@ -74,7 +74,7 @@ func (s *store) Close() error {
 	return errors.Join(err, s.dir.Close(), s.root.Close())
 }
 
-// kept is the saved session in a folder.
+// kept is the saved session in a directory.
 type kept struct {
 	start   Files // nil: none
 	actions []Action
@@ -83,7 +83,7 @@ type kept struct {
 	journal int64  // length of the journal up to its last complete line
 }
 
-// read reads the session in the folder.
+// read reads the session in the directory.
 func (s *store) read() (k kept, err error) {
 	folder := folderSession
 	if _, err := s.root.Stat(folder); errors.Is(err, fs.ErrNotExist) {
@@ -288,9 +288,8 @@ func (s *store) keep(data []byte) (string, error) {
 	}
 }
 
-// scenario reads the files of a scenario, or of a working folder of the original
-// simulator, which has no command list. It returns nil for an empty folder, and an
-// error if the folder has only other files.
+// scenario reads the files of a scenario, or of a working directory of the Perl simulator, which has no
+// command list. It returns nil for an empty directory, and an error if the directory has only other files.
 func (s *store) scenario() (Files, error) {
 	entries, err := fs.ReadDir(s.root.FS(), ".")
 	if err != nil {

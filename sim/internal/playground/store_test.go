@@ -132,7 +132,7 @@ func TestFullDiskIsSaid(t *testing.T) {
 	l := openLab(t, dir)
 	require.NoError(t, os.Rename(dir+"/session", dir+"/elsewhere"))
 	require.NoError(t, l.Step(1))
-	require.Contains(t, l.clock.Unkept, "the session cannot be kept in its folder")
+	require.Contains(t, l.clock.Unkept, "the session cannot be kept in its directory")
 	require.NoError(t, os.Rename(dir+"/elsewhere", dir+"/session"))
 	require.NoError(t, l.Step(1))
 	require.Empty(t, l.clock.Unkept)

@@ -68,7 +68,8 @@ func (m Moment) Config() (rules, groups []byte) {
 }
 
 // Detail returns the moment in the form of a simulated cluster. A node that is not in the membership has
-// neither power nor network there, as nobody can tell which it lacks. In a gap it has no guests.
+// neither power nor network there, because the record does not show which of them failed. In a gap it has
+// no guests.
 func (m Moment) Detail() sim.Detail {
 	d := sim.Detail{Now: ha.Epoch(m.Time.Time().Unix()), Cluster: sim.ClusterDetail{Queue: []string{}}}
 	status, err := m.Status()

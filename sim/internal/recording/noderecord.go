@@ -69,7 +69,7 @@ func (w *nodeRecord) moment(t history.Time) Moment {
 	return Moment{Time: t, By: w.record[0].By.Node(), View: w.view, Files: maps.Clone(w.files)}
 }
 
-// shift is a time for which the night goes by one record. That is nil in a gap.
+// shift is an interval in which the recording uses the record of one node. The record is nil in a gap.
 type shift struct {
 	record      []history.Event
 	from, until history.Time
@@ -104,8 +104,8 @@ func watchesOf(record []history.Event) (watches []watch) {
 	return watches
 }
 
-// shiftsOf covers a night with as few changes of the witness as it can, because two nodes never see a
-// change at quite the same time.
+// shiftsOf covers the recording while switching between nodes as rarely as possible, because two nodes
+// never see a change at exactly the same time.
 func shiftsOf(watches []watch, from, until history.Time) (shifts []shift) {
 	for t := from; t <= until; t = shifts[len(shifts)-1].until {
 		var best *watch

@@ -1,6 +1,6 @@
-// Package recording is a stretch of a real cluster's history, read from an export of its flight recorders.
-// It has the state of the cluster at any moment as one of its nodes saw it, and knows the moments that
-// no node has seen. It simulates nothing.
+// Package recording loads an exported history of a real cluster. It reconstructs the state of the cluster
+// at any moment as one of the nodes saw it, and identifies the gaps that no node has recorded. It
+// simulates nothing.
 package recording
 
 import (
@@ -16,7 +16,7 @@ import (
 	"pveha/internal/history/recorder"
 )
 
-// Recording is what an export has.
+// Recording is the content of an export.
 type Recording struct {
 	From, Until history.Time
 	Lines       []timeline.Line
@@ -43,7 +43,7 @@ func Read(r io.Reader) (*Recording, error) {
 	return New(events)
 }
 
-// New returns the night of some events. Those of each source must be in their order.
+// New builds a recording from events. The events of each source must be in order.
 func New(events []history.Event) (*Recording, error) {
 	n := &Recording{}
 	possible := slices.DeleteFunc(slices.Clone(events), func(e history.Event) bool { return e.Time < 0 || e.Time > lastTime })
@@ -93,7 +93,7 @@ func New(events []history.Event) (*Recording, error) {
 	return n, nil
 }
 
-// Moments returns the first moment of the night, and each one at which something may have changed.
+// Moments returns the first moment of the recording, and each one at which something may have changed.
 func (n *Recording) Moments() iter.Seq[Moment] {
 	return func(yield func(Moment) bool) {
 		witnesses := map[history.Source]*nodeRecord{}
@@ -118,7 +118,7 @@ func (n *Recording) Moments() iter.Seq[Moment] {
 	}
 }
 
-// At returns the moment at a time. Outside the night it is a gap.
+// At returns the moment at a time. Outside the recording it is a gap.
 func (n *Recording) At(t history.Time) Moment {
 	for _, s := range n.shifts {
 		if s.from <= t && t < s.until && s.record != nil {

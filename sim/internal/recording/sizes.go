@@ -7,8 +7,8 @@ import (
 	"pveha/internal/history"
 )
 
-// Sizes are the figures with which a master has decided. Only one of ours records them, and only those
-// that its scheduler uses: none with the basic one, and no loads with the static one.
+// Sizes are the figures with which a master has decided. Only a pve-ha-go master records them, and only
+// those that its scheduler uses: none with the basic one, and no loads with the static one.
 type Sizes struct {
 	Time   history.Time
 	Loads  bool // CPU and Mem are set too

@@ -203,7 +203,7 @@ export function nodeSheet(app, name) {
       check('Its state cannot be brought up to date', !n.cfsUpdate, (on) => `cfs ${name} update ${on ? 'fail' : 'work'}`)),
     h('fieldset', { disabled: app.past }, h('legend', {}, 'Power board'),
       h('div', { class: 'row' }, board), h('p', { class: 'hint' }, 'The master uses it if the setting Fencing is hardware or both.')),
-    h('fieldset', { disabled: app.past }, h('legend', {}, 'Proof by a person'),
+    h('fieldset', { disabled: app.past }, h('legend', {}, 'Manual fencing confirmation'),
       h('div', { class: 'row' }, button('Confirm that it is off', () => again(`crm ${name} fence-confirm`), { id: 'confirmoff', disabled: n.power && n.network })),
       h('p', { class: 'hint' }, `As ha-manager fence confirm ${name}: its guests are recovered at once. If it is only cut off, they run twice.`)),
     h('fieldset', { disabled: app.past }, h('legend', {}, 'Daemons'),
@@ -329,7 +329,7 @@ export function newSession() {
     if (await run(post('fresh', { nodes: Number(nodes.value), guests: Number(guests.value) }))) { dialog.close(); toast('A fresh cluster boots.'); }
   } }, title('formtitle', 'A new cluster', dialog),
   h('div', { class: 'grid2' }, h('label', {}, 'Nodes', nodes), h('label', {}, 'Guests', guests)),
-  h('p', { class: 'hint' }, 'What you did until now is put aside as a recording in the session’s folder.'),
+  h('p', { class: 'hint' }, 'What you did until now is put aside as a recording in the session’s directory.'),
   h('div', { class: 'buttons' }, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, 'Begin'))));
   nodes.select();
 }

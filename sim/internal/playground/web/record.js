@@ -100,6 +100,6 @@ function branchForm(app) {
   h('p', {}, 'A simulated cluster begins with the guests, rules and settings of this moment. Sizes and loads are assumed, unless the master has recorded them.'),
   h('fieldset', {}, h('legend', {}, 'Nodes that are up'), h('div', { class: 'pick' }, boxes.map((b) => h('label', {}, b, b.value, b.checked ? '' : ' (was lost)')))),
   h('p', { class: 'hint' }, 'A lost node that you choose still runs the guests that were not recovered yet. A node that you leave out has just failed.'),
-  h('p', { class: 'hint' }, 'The history stays open. What you have simulated until now is put aside as a recording in the session’s folder.'),
+  h('p', { class: 'hint' }, 'The history stays open. What you have simulated until now is put aside as a recording in the session’s directory.'),
   h('div', { class: 'buttons' }, button('Cancel', () => dialog.close()), h('button', { class: 'primary', type: 'submit' }, icon('play'), 'Simulate'))));
 }
