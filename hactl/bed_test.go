@@ -61,7 +61,7 @@ func (m *Memory) callIn(ctx context.Context, stdio Stdio, args ...string) answer
 // noWriter fails the test if a command changes anything.
 type noWriter struct{ t *testing.T }
 
-func (w noWriter) MakeFolder(context.Context, string) error {
+func (w noWriter) MakeDir(context.Context, string) error {
 	w.t.Error("a folder was made")
 	return nil
 }

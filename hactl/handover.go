@@ -23,32 +23,32 @@ type PerlCommand interface {
 
 // HandOver gives a call that pve-ha-go does not know to the Perl command of a newer release, and then
 // does not return. It comes before [Run], and prints and changes nothing. For a known call it asks
-// nothing of original.
+// nothing of perl.
 //
 // If it returns, the call is for Run. note is then "" or a line for standard error, to follow the
 // refusal of Run.
-func HandOver(original PerlCommand, args []string) (note string) {
-	unknown, ours := unknownCall(program.AsHelp(args))
+func HandOver(perl PerlCommand, args []string) (note string) {
+	unknown, extension := unknownCall(program.AsHelp(args))
 	if !unknown {
 		return ""
 	}
-	version := original.Newer()
+	version := perl.Newer()
 	if version == "" {
 		return ""
 	}
 	note = "pve-ha-manager " + version + " is installed and may know more, but "
-	if ours != "" {
-		return fmt.Sprintf("%sa call with '%s' is not handed to it; its command is %s", note, ours, original)
+	if extension != "" {
+		return fmt.Sprintf("%sa call with '%s' is not handed to it; its command is %s", note, extension, perl)
 	}
-	if err := original.Exec(args); err != nil {
-		return fmt.Sprintf("%s%s cannot be run: %v", note, original, err)
+	if err := perl.Exec(args); err != nil {
+		return fmt.Sprintf("%s%s cannot be run: %v", note, perl, err)
 	}
 	return ""
 }
 
 // unknownCall reports whether a call may be one of a newer release. extension is a part of it that only
 // pve-ha-go has, or "".
-func unknownCall(args []string) (unknown bool, ours string) {
+func unknownCall(args []string) (unknown bool, extension string) {
 	if len(args) > 0 && (args[0] == "bashcomplete" || args[0] == "verifyapi") {
 		return false, ""
 	}

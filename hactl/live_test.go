@@ -37,8 +37,8 @@ func TestLiveEnvironment(t *testing.T) {
 	guests, err := q.Guests(ctx)
 	require.NoError(t, err)
 	require.Equal(t, map[string]pmxcfsio.Guest{"100": {Node: "node1", Type: "qemu", Version: guests["100"].Version}}, guests)
-	require.NoError(t, env.Editor.MakeFolder(ctx, "ha"))
-	require.NoError(t, env.Editor.MakeFolder(ctx, "ha"), "it is there already")
+	require.NoError(t, env.Editor.MakeDir(ctx, "ha"))
+	require.NoError(t, env.Editor.MakeDir(ctx, "ha"), "it is there already")
 }
 
 func TestTheFirstFileOfHAMayBeThePolicies(t *testing.T) {

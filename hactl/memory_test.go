@@ -109,8 +109,8 @@ func (m *Memory) KV(_ context.Context, node, key string) ([]byte, error) {
 	return []byte(`{"release":"x","version":"` + m.Versions[node] + `","repoid":"abc"}`), nil
 }
 
-// MakeFolder implements Editor.
-func (m *Memory) MakeFolder(context.Context, string) error { return m.WriteErr }
+// MakeDir implements Editor.
+func (m *Memory) MakeDir(context.Context, string) error { return m.WriteErr }
 
 // Write implements Editor.
 func (m *Memory) Write(_ context.Context, name string, data []byte) error {

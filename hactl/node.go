@@ -97,7 +97,7 @@ func (l *localNode) Access(ctx context.Context) error {
 	return &cli.AccessError{Kind: cli.ErrUnreachable, Cause: cause}
 }
 
-func (l *localNode) MakeFolder(ctx context.Context, name string) error {
+func (l *localNode) MakeDir(ctx context.Context, name string) error {
 	err := l.cfg.FS.Mkdir(ctx, name)
 	if errors.Is(err, pmxcfsio.ErrExists) {
 		return nil

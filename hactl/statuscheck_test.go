@@ -233,7 +233,7 @@ func TestNothingIsDecidedByADamagedStatus(t *testing.T) {
 
 		var out strings.Builder
 		q := cli.NewQuery(m.Env().ReadEnv, Stdio{Out: &out, Err: io.Discard})
-		require.Error(t, commands.AtMost(t.Context(), q, new(time.Duration(0)), func(*snapshot.Snapshot, time.Duration) commands.Progress { panic("--wait has judged it") }))
+		require.Error(t, commands.WaitAtMost(t.Context(), q, new(time.Duration(0)), func(*snapshot.Snapshot, time.Duration) commands.Progress { panic("--wait has judged it") }))
 		require.Contains(t, out.String(), "_status line")
 	}
 }

@@ -83,7 +83,7 @@ func newStage(t *testing.T) *stage {
 	s.apply(change{File: "member", Data: new("node3 1")})
 	fs, err := pmxcfsio.NewReadOnly(s.root, nil)
 	require.NoError(t, err)
-	s.master, err = pve.New(pve.Config{Config: node.Config{Node: "node3", Files: &counted{Store: store.Pmxcfs{FS: fs}}, Clock: s, StateDir: t.TempDir()}})
+	s.master, err = pve.New(pve.Config{Config: node.Config{Node: "node3", Files: &versionCache{Store: store.Pmxcfs{FS: fs}}, Clock: s, StateDir: t.TempDir()}})
 	require.NoError(t, err)
 	t.Cleanup(s.master.Close)
 	return s

@@ -18,14 +18,14 @@ var sentences = strings.NewReplacer(
 
 var (
 	// observerCommands matches the commands that the observer has and the Perl command lacks.
-	ours = regexp.MustCompile(`\bha-manager (doctor|simulate|explain|lint|history|metrics|status --(?:check|json|watch))\b`)
+	observerCommands = regexp.MustCompile(`\bha-manager (doctor|simulate|explain|lint|history|metrics|status --(?:check|json|watch))\b`)
 	// elsewhere are those that neither has.
 	elsewhere = regexp.MustCompile(`'(?:ha-manager (?:fence|watchdog|policy|risk|cluster)|pve-ha-switch)\b[^'\n]*'`)
 )
 
 // Reword returns a text of ha-manager with the commands that a node with the observer has.
 func Reword(text string) string {
-	text = ours.ReplaceAllString(sentences.Replace(text), "pve-ha-observer $1")
+	text = observerCommands.ReplaceAllString(sentences.Replace(text), "pve-ha-observer $1")
 	return elsewhere.ReplaceAllString(text, "$0 (on a node with pve-ha-go)")
 }
 

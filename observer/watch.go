@@ -45,7 +45,7 @@ func Watch(ctx context.Context, cfg WatchConfig) error {
 	defer record.Close()
 	quiet := node.Config{Node: cfg.Node, Files: store.Pmxcfs{FS: fs}, Links: linkwatch.Config{Off: true}, WatchdogSocket: os.DevNull, StateDir: cfg.Dir}
 	thrifty := quiet
-	thrifty.Files = &counted{Store: quiet.Files}
+	thrifty.Files = &versionCache{Store: quiet.Files}
 	master, err := pve.New(pve.Config{Config: thrifty}) // the Perl daemons log what is wrong with the files
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ func (c *Cluster) Of(sid ha.SID, home string) (Delay, bool) {
 		seconds := max(0, s.lrm.Timestamp-cmp.Or(wait.Since, s.lrm.Timestamp))
 		return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), Down: s.State == ha.Started && wait.For.Alerts()}, true
 	}
-	if s.Node == "" || !s.isOurs() {
+	if s.Node == "" || !s.handledByGoStack() {
 		return Delay{}, false
 	}
 	wait := s.derive()
@@ -88,8 +88,8 @@ func (c *Cluster) Of(sid ha.SID, home string) (Delay, bool) {
 	return Delay{Wait: wait, Node: s.Node, Seconds: int64(seconds), IfDown: s.mayRun()}, wait.Holds()
 }
 
-// isOurs reports whether the files show that a pve-ha-go daemon handles the service, or will do so.
-func (s service) isOurs() bool {
+// handledByGoStack reports whether the files show that a pve-ha-go daemon handles the service, or will do so.
+func (s service) handledByGoStack() bool {
 	if s.Manager.Proofs != nil || s.lrm.Guests != nil {
 		return true
 	}

@@ -53,7 +53,7 @@ func (f *Facts) accept(found *Finding) {
 // reason returns the reason for which a risk was accepted, or "". A risk of a guest or node that does not
 // exist is never accepted.
 func (f *Facts) reason(r risks.Risk) string {
-	if reason := f.accepted.Reason(r); reason != "" && f.Stranger(r.Subject) == "" {
+	if reason := f.accepted.Reason(r); reason != "" && f.UnknownSubject(r.Subject) == "" {
 		return reason
 	}
 	return ""
@@ -90,7 +90,7 @@ func warningOf(p whatif.Problem, manager *ha.ManagerStatus) string {
 	switch {
 	case p.Kind == whatif.NoProof && manager.Proofs != nil && !manager.Guarded(p.SID):
 		return risks.Unguarded
-	case slices.Contains(toldElsewhere, p.Kind):
+	case slices.Contains(reportedElsewhere, p.Kind):
 		return lossWarnings[p.Kind]
 	}
 	return checkNotSurvived
@@ -127,13 +127,13 @@ func init() {
 	}
 }
 
-// Stranger returns a message if the subject of a risk is neither a known resource nor a known node, and
+// UnknownSubject returns a message if the subject of a risk is neither a known resource nor a known node, and
 // otherwise "".
-func (f *Facts) Stranger(subject string) string {
+func (f *Facts) UnknownSubject(subject string) string {
 	if strings.Contains(subject, ":") {
 		return f.unknownResource(ha.SID(subject))
 	}
-	if subject == risks.NoSubject || !f.stranger(subject) {
+	if subject == risks.NoSubject || !f.unknownNode(subject) {
 		return ""
 	}
 	return "there is no node '" + subject + "'" + f.suggestGuest(subject)
@@ -173,7 +173,7 @@ func acceptedRisks(x *exam) {
 			why = "the check has to be followed by a resource or a node, and by a reason"
 		}
 		if why == "" {
-			why = x.Stranger(e.Subject)
+			why = x.UnknownSubject(e.Subject)
 		}
 		if why != "" {
 			x.at(pmxcfsio.RisksFile, e.Line, "the line accepts nothing: %s", why)

@@ -52,9 +52,9 @@ func (f *Facts) countable() bool {
 }
 
 func minority(x *exam) {
-	if doubt := x.fencing.SplitBrainRisk(x.without("")); x.countable() && doubt != "" {
+	if risk := x.fencing.SplitBrainRisk(x.without("")); x.countable() && risk != "" {
 		x.say("this node has quorum although %s, as after 'pvecm expected': they may have quorum too, so their {guests} are"+
-			" recovered only after the administrator has confirmed the fencing", doubt)
+			" recovered only after the administrator has confirmed the fencing", risk)
 	}
 }
 

@@ -104,8 +104,8 @@ func (f *Facts) home(sid ha.SID) string { return f.Guests[sid.Name()].Node }
 
 func (f *Facts) online(node string) bool { return f.Online[node] }
 
-// stranger reports whether a node is known not to be in the cluster.
-func (f *Facts) stranger(node string) bool {
+// unknownNode reports whether a node is known not to be in the cluster.
+func (f *Facts) unknownNode(node string) bool {
 	_, member := f.Online[node]
 	return !member && f.read(memberList)
 }

@@ -102,7 +102,7 @@ func (x *exam) advisePart(device string, part *hacfg.FencePart) {
 		report("", "no node is connected to it")
 	}
 	for _, node := range nodes {
-		if x.stranger(node) {
+		if x.unknownNode(node) {
 			report(node, "node '"+node+"' is not in the cluster")
 		}
 	}

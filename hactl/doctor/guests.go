@@ -84,8 +84,8 @@ func (m *Machine) replication(f *Facts) {
 	}
 }
 
-// mountPatience is the timeout for an answer of a storage.
-const mountPatience = 5 * time.Second
+// mountTimeout is the timeout for an answer of a storage.
+const mountTimeout = 5 * time.Second
 
 // sharedFiles looks for the ISO images and snippets on the shared storages, as far as this node has mounted them.
 func (m *Machine) sharedFiles(f *Facts) {
@@ -112,7 +112,7 @@ func (m *Machine) sharedFiles(f *Facts) {
 	case r := <-done:
 		f.needs.missing = r.missing
 		f.local.ask(what, r.err)
-	case <-time.After(mountPatience):
+	case <-time.After(mountTimeout):
 		f.local.ask(what, errors.New("a storage does not answer"))
 	}
 }

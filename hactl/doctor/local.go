@@ -30,9 +30,9 @@ func daemonsDisabled(x *exam) {
 func (f *Facts) outdated(name string) string {
 	switch u := f.local.units[name]; {
 	case !u.Running():
-	case u.Ours && u.Replaced:
+	case u.GoStack && u.Replaced:
 		return "of a build that was replaced"
-	case !u.Ours && f.local.switched[name]:
+	case !u.GoStack && f.local.switched[name]:
 		return "of the Perl stack, although pve-ha-go is installed"
 	}
 	return ""

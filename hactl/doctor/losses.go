@@ -34,14 +34,14 @@ func Predict(p Predictor) ([]*whatif.Report, error) {
 func (x *exam) loss(counts func(whatif.Problem) bool) {
 	for _, r := range x.losses {
 		if r.Event != whatif.Maintenance {
-			x.tell("if "+r.Failed[0]+" fails", r, counts)
+			x.reportProblems("if "+r.Failed[0]+" fails", r, counts)
 		}
 	}
 }
 
-// tell adds one finding for the problems of a prediction. It lists all affected services, with the reason
+// reportProblems adds one finding for the problems of a prediction. It lists all affected services, with the reason
 // of the first.
-func (x *exam) tell(event string, r *whatif.Report, counts func(whatif.Problem) bool) {
+func (x *exam) reportProblems(event string, r *whatif.Report, counts func(whatif.Problem) bool) {
 	node := r.Failed[0]
 	var sids []ha.SID
 	why := map[ha.SID]string{}
@@ -76,7 +76,7 @@ func notEmptied(x *exam) {
 				}
 			}
 		} else if lrm := x.LRMs[node]; lrm != nil && x.age(lrm.Timestamp) <= int64(nodestate.SilentAfter) {
-			x.tell("maintenance would not empty "+node, r, func(p whatif.Problem) bool {
+			x.reportProblems("maintenance would not empty "+node, r, func(p whatif.Problem) bool {
 				return (p.Kind == whatif.CannotMove || p.Kind == whatif.CannotStart) && !told[whatif.Problem{SID: p.SID, Node: node}]
 			})
 		}
@@ -88,15 +88,15 @@ func lossWith(kind whatif.Kind) func(*exam) {
 	return func(x *exam) { x.loss(func(p whatif.Problem) bool { return p.Kind == kind }) }
 }
 
-// toldElsewhere are the fatal kinds that have a check of their own.
-var toldElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory}
+// reportedElsewhere are the fatal kinds that have a check of their own.
+var reportedElsewhere = []whatif.Kind{whatif.NoQuorum, whatif.NoMaster, whatif.Disarmed, whatif.CannotStart, whatif.NoStorage, whatif.AtRisk, whatif.Memory}
 
 func notSurvived(x *exam) {
 	x.loss(func(p whatif.Problem) bool {
 		if split, _ := x.fencing.Corosync.Split(); p.Kind == whatif.NoProof && (split != "" || x.Manager.Proofs != nil && !x.Manager.Guarded(p.SID)) {
 			return false // see twoQuorums and unguarded
 		}
-		return p.Kind.Fatal() && !p.Bound && !slices.Contains(toldElsewhere, p.Kind)
+		return p.Kind.Fatal() && !p.Bound && !slices.Contains(reportedElsewhere, p.Kind)
 	})
 }
 

@@ -89,9 +89,9 @@ type Unit struct {
 	Active  string // "active", "inactive", "failed", ...
 	Enabled string
 	PID     int // of its main process, 0 for none
-	// Ours means that the main process is a program of pve-ha-go, and Replaced that its file has been
+	// GoStack means that the main process is a program of pve-ha-go, and Replaced that its file has been
 	// replaced since it was started.
-	Ours, Replaced bool
+	GoStack, Replaced bool
 }
 
 // Running reports whether the unit has started, and not begun to stop.
@@ -116,7 +116,7 @@ func (m *Machine) Unit(name string) (Unit, error) {
 		}
 	}
 	exe, _ := os.Readlink(fmt.Sprintf("%s/proc/%d/exe", m.Root, u.PID)) // fails if the process has exited
-	u.Ours, u.Replaced = strings.HasPrefix(exe, Programs), strings.HasSuffix(exe, " (deleted)")
+	u.GoStack, u.Replaced = strings.HasPrefix(exe, Programs), strings.HasSuffix(exe, " (deleted)")
 	return u, nil
 }
 

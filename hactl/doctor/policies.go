@@ -90,9 +90,9 @@ func (f *Facts) otherMaster() string {
 	return fmt.Sprintf("%s is the master with %s", ms.MasterNode, stack)
 }
 
-// Rests returns why a type of policy does nothing for a service now, or "". The master carries out
+// InactiveReason returns why a type of policy does nothing for a service now, or "". The master carries out
 // retry policies, and the LRM of the service's node the others.
-func (f *Facts) Rests(typ hacfg.PolicyType, sid ha.SID) string {
+func (f *Facts) InactiveReason(typ hacfg.PolicyType, sid ha.SID) string {
 	if typ == hacfg.RetryPolicy {
 		return f.otherMaster()
 	}
@@ -107,7 +107,7 @@ func (f *Facts) resting() (notes []policy.Note) {
 	for _, p := range f.Policies.File.List {
 		byCause := map[string][]ha.SID{}
 		for _, sid := range f.Policies.Served(p) {
-			if why := f.Rests(p.Type, sid); why != "" {
+			if why := f.InactiveReason(p.Type, sid); why != "" {
 				byCause[why] = append(byCause[why], sid)
 			}
 		}

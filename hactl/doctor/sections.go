@@ -34,7 +34,7 @@ func groupNames(x *exam) {
 	const file = pmxcfsio.GroupsFile
 	for _, id := range sorted(x.groups.ByID) {
 		for _, entry := range x.groups.ByID[id].Nodes {
-			if node, _, err := hacfg.ParseNodePriority(entry); err == nil && x.stranger(node) {
+			if node, _, err := hacfg.ParseNodePriority(entry); err == nil && x.unknownNode(node) {
 				x.at(file, x.sections[file][id], "group '%s' names node '%s', which is not in the cluster", id, node)
 			}
 		}
@@ -63,7 +63,7 @@ func ruleNames(x *exam) {
 			}
 		}
 		for _, node := range sorted(rule.Nodes) {
-			if x.stranger(node) {
+			if x.unknownNode(node) {
 				x.at(file, line, "rule '%s' names node '%s', which is not in the cluster", id, node)
 			}
 		}

@@ -32,7 +32,7 @@ func (f *Facts) byNode(has func(ha.SID, *ha.ServiceStatus) bool, report func(nod
 	}
 }
 
-func waitingForProof(x *exam) {
+func awaitingConfirmation(x *exam) {
 	if x.Manager.Proofs == nil {
 		return
 	}
@@ -53,9 +53,9 @@ func strandedServices(x *exam) {
 	})
 }
 
-// unguarded finds services without watchdog protection. It skips the state error, and the transient states
+// unprotectedServices finds services without watchdog protection. It skips the state error, and the transient states
 // in which that is normal.
-func unguarded(x *exam) {
+func unprotectedServices(x *exam) {
 	if x.Manager.Proofs == nil || x.Manager.Disarm != nil {
 		return
 	}

@@ -10,8 +10,8 @@ import (
 
 // The checks of the setting start-alone.
 
-// startAlonePrice is what a node risks that continues without the other.
-const startAlonePrice = "it may use stale files, lose changes, and start a {guest} that the other node still runs without a watchdog"
+// startAloneRisk is what a node risks that continues without the other.
+const startAloneRisk = "it may use stale files, lose changes, and start a {guest} that the other node still runs without a watchdog"
 
 // startAlone explains the setting wherever a node can have quorum when it has booted alone. Where both values are
 // reasonable, it asks for the choice until the file has one.
@@ -23,14 +23,14 @@ func startAlone(x *exam) {
 	case c.Agreed() || x.fencing.StartAlone && split != "":
 	case x.fencing.StartAlone:
 		x.at(pmxcfsio.FenceOptionsFile, 0, "with 'start-alone: 1', a node that boots alone continues after %d s, as the Perl stack does: %s."+
-			" With 0 it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, platform.Text(startAlonePrice))
+			" With 0 it waits for the other node, a fence device or 'ha-manager fence confirm'", ha.LockLifetime, platform.Text(startAloneRisk))
 	case c.WaitForAll() || split == "" && !x.eitherPartMayHaveQuorum():
 	case split != "" || x.fencing.StartAloneGiven || !x.read(pmxcfsio.FenceOptionsFile):
 		x.say("%s", waits)
 	default:
 		found := x.say("a choice is open. With pve-ha-go, %s. To keep that, write 'start-alone: 0' in %s."+
 			" With 'start-alone: 1' the node continues after %d s, as the Perl stack does, but then %s",
-			waits, path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, platform.Text(startAlonePrice))
+			waits, path(pmxcfsio.FenceOptionsFile), ha.LockLifetime, platform.Text(startAloneRisk))
 		found.Undecided = true
 	}
 }

@@ -166,7 +166,7 @@ var Checks = []Check{
 		Advice: "Compare 'chronyc tracking' on the nodes",
 	},
 	{
-		Name: "waiting-for-proof", Severity: Critical, By: Doctor, Needs: Quorum, run: waitingForProof,
+		Name: "waiting-for-proof", Severity: Critical, By: Doctor, Needs: Quorum, run: awaitingConfirmation,
 		Finds: "{guests} of a lost node wait for a fencing confirmation from a fence device or the administrator",
 	},
 	{
@@ -191,7 +191,7 @@ var Checks = []Check{
 		Finds: "{guests} of a fenced node have no recovery node",
 	},
 	{
-		Name: risks.Unguarded, Severity: Warning, By: Doctor, Needs: Quorum, run: unguarded,
+		Name: risks.Unguarded, Severity: Warning, By: Doctor, Needs: Quorum, run: unprotectedServices,
 		Finds:  "started or frozen {guests} are not known to run under an active watchdog",
 		Advice: "This is normal for a few seconds after a change; if it persists, see 'journalctl -u pve-ha-lrm' there",
 	},
@@ -520,7 +520,7 @@ var Checks = []Check{
 		Advice: "Correct it before the next boot",
 	},
 	{
-		Name: "watchdog-promise", Severity: Warning, By: files, run: watchdogPromise,
+		Name: "watchdog-promise", Severity: Warning, By: files, run: unreliableWatchdog,
 		Finds:  "this node's watchdog cannot be relied on",
 		Advice: "See 'ha-manager watchdog status'",
 	},
@@ -545,7 +545,7 @@ var Checks = []Check{
 		Advice: "If the mainboard has a watchdog, set WATCHDOG_MODULE in /etc/default/pve-ha-manager",
 	},
 	{
-		Name: "no-promise", Severity: Note, By: Doctor, Needs: Quorum, run: noPromise,
+		Name: "no-promise", Severity: Note, By: Doctor, Needs: Quorum, run: noSelfFenceTimeout,
 		Finds:  "an active pve-ha-go LRM publishes no self-fencing timeout",
 		Advice: "See 'ha-manager watchdog status' there",
 	},

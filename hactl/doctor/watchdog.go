@@ -68,7 +68,7 @@ func watchdogLines(x *exam) {
 	}
 }
 
-func watchdogPromise(x *exam) {
+func unreliableWatchdog(x *exam) {
 	if w := x.watchdog; w.drillsErr != nil {
 		x.at(drill.DefaultFiles.Record, 0, "%v", w.drillsErr)
 	} else if w.armed.NoPromise != "" {
@@ -122,7 +122,7 @@ func pendingTimeouts(x *exam) {
 	}
 }
 
-func noPromise(x *exam) {
+func noSelfFenceTimeout(x *exam) {
 	nodes := x.nodesWith(func(lrm *ha.LRMStatus) bool {
 		return lrm.Daemons() != "" && lrm.State == ha.LRMActive && lrm.Mode == ha.ModeActive && lrm.Promised() == ha.Timeouts{}
 	})

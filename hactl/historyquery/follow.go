@@ -62,7 +62,7 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 			}
 			if start := now.Add(-window); start.After(r.Since) {
 				r.Since = start
-				told.forget(Stretch{Since: start.Add(-shift)})
+				told.forget(TimeRange{Since: start.Add(-shift)})
 			}
 		}
 		if m.Clock.Sleep(ctx, look) != nil {
@@ -71,8 +71,8 @@ func (m *Machine) follow(ctx context.Context, r Request) error {
 	}
 }
 
-// thing identifies a line, even if further events change its text.
-type thing struct {
+// lineKey identifies a line, even if further events change its text.
+type lineKey struct {
 	what timeline.What
 	sid  ha.SID
 	node string
@@ -80,7 +80,7 @@ type thing struct {
 }
 
 // printed has the lines that were printed, as they were last reported.
-type printed map[thing][]timeline.Line
+type printed map[lineKey][]timeline.Line
 
 // add returns the lines that have not been printed yet. Each printed line matches at most one current
 // line, so an event that happens twice is printed twice.
@@ -111,11 +111,11 @@ func (p printed) add(lines []timeline.Line) (fresh []timeline.Line) {
 	return fresh
 }
 
-func thingOf(l *timeline.Line) thing {
+func thingOf(l *timeline.Line) lineKey {
 	if l.What == timeline.Gap {
-		return thing{what: l.What, by: l.By}
+		return lineKey{what: l.What, by: l.By}
 	}
-	return thing{what: l.What, sid: l.SID, node: l.Node}
+	return lineKey{what: l.What, sid: l.SID, node: l.Node}
 }
 
 func identical(old, l *timeline.Line) bool { return old.Time.Equal(l.Time) && old.Text == l.Text }
@@ -127,7 +127,7 @@ func alike(old, l *timeline.Line) bool {
 	return old.Time.Sub(l.Time).Abs() <= shift
 }
 
-func (p printed) forget(before Stretch) {
+func (p printed) forget(before TimeRange) {
 	for t := range p {
 		p[t] = slices.DeleteFunc(p[t], before.beginsAfter)
 		if len(p[t]) == 0 {

@@ -39,14 +39,14 @@ type Machine struct {
 // [errors.ErrUnsupported] for a node that can be asked only over ssh.
 type Fetch func(ctx context.Context, p Peer, options []string) (io.ReadCloser, error)
 
-// Stretch is the requested time range.
-type Stretch when.Stretch
+// TimeRange is the requested time range.
+type TimeRange when.Stretch
 
 // Request is a call of the command.
 type Request struct {
 	Subject string // a service, the number of a guest, a node, or ""
 	Why     bool   // only the last move of the subject
-	Stretch
+	TimeRange
 	JSON, Follow bool
 	Format       cmdline.Format // with JSON
 	Local        bool           // the other nodes are not asked
@@ -95,13 +95,13 @@ const (
 )
 
 // around returns the filter for the events that are needed to explain a time range.
-func (s Stretch) around() recorder.Filter {
+func (s TimeRange) around() recorder.Filter {
 	f := s.filter(before, after)
 	f.NoReplay = true
 	return f
 }
 
-func (s Stretch) filter(before, after time.Duration) (f recorder.Filter) {
+func (s TimeRange) filter(before, after time.Duration) (f recorder.Filter) {
 	if !s.Since.IsZero() {
 		f.Since = max(history.At(s.Since.Add(-before)), 0)
 	}
@@ -111,10 +111,12 @@ func (s Stretch) filter(before, after time.Duration) (f recorder.Filter) {
 	return f
 }
 
-func (s Stretch) endsBefore(l timeline.Line) bool { return !s.Until.IsZero() && l.Time.After(s.Until) }
+func (s TimeRange) endsBefore(l timeline.Line) bool {
+	return !s.Until.IsZero() && l.Time.After(s.Until)
+}
 
 // beginsAfter is false for a gap that reaches into the stretch.
-func (s Stretch) beginsAfter(l timeline.Line) bool {
+func (s TimeRange) beginsAfter(l timeline.Line) bool {
 	return l.Time.Before(s.Since) && (l.What != timeline.Gap || !l.Until.IsZero() && l.Until.Before(s.Since))
 }
 

@@ -136,10 +136,10 @@ func (b *bed) whats(r Request) string {
 	return strings.Join(words, " ")
 }
 
-func (b *bed) stretch(since, until string) Stretch {
+func (b *bed) stretch(since, until string) TimeRange {
 	s, err := when.ParseStretch(since, until, b.now)
 	require.NoError(b.t, err)
-	return Stretch(s)
+	return TimeRange(s)
 }
 
 func peer(number int) Peer {
@@ -200,17 +200,17 @@ Thu 2026-07-02 CEST
 func TestSelection(t *testing.T) {
 	b := night(t)
 	require.Equal(t, "begin lost moved moved master", b.whats(Request{}))
-	require.Equal(t, "lost moved moved", b.whats(Request{Stretch: b.stretch("03:00", "03:13")}))
+	require.Equal(t, "lost moved moved", b.whats(Request{TimeRange: b.stretch("03:00", "03:13")}))
 	require.Equal(t, "lost moved", b.whats(Request{Subject: "vm:100"}))
 	require.Equal(t, b.report(Request{Subject: "vm:100"}), b.report(Request{Subject: "100"}))
-	require.Equal(t, "moved", b.whats(Request{Subject: "100", Stretch: b.stretch("03:13", "")}))
-	require.Equal(t, "lost moved", b.whats(Request{Subject: "1100", Why: true, Stretch: b.stretch("03:13", "")}))
+	require.Equal(t, "moved", b.whats(Request{Subject: "100", TimeRange: b.stretch("03:13", "")}))
+	require.Equal(t, "lost moved", b.whats(Request{Subject: "1100", Why: true, TimeRange: b.stretch("03:13", "")}))
 	require.Equal(t, "master", b.whats(Request{Subject: "node3"}))
 	for want, r := range map[string]Request{
 		"nothing is recorded about a resource or node 'vm:10'\n":              {Subject: "vm:10"},
-		"nothing is recorded about a resource or node 'node2' in that time\n": {Subject: "node2", Stretch: b.stretch("03:30", "")},
-		"no move of vm:100 is recorded in that time\n":                        {Subject: "vm:100", Why: true, Stretch: b.stretch("", "03:12")},
-		"nothing is recorded in that time\n":                                  {Stretch: b.stretch("10m", "")},
+		"nothing is recorded about a resource or node 'node2' in that time\n": {Subject: "node2", TimeRange: b.stretch("03:30", "")},
+		"no move of vm:100 is recorded in that time\n":                        {Subject: "vm:100", Why: true, TimeRange: b.stretch("", "03:12")},
+		"nothing is recorded in that time\n":                                  {TimeRange: b.stretch("10m", "")},
 	} {
 		out, notes := b.run(r)
 		require.Empty(t, out)
@@ -219,7 +219,7 @@ func TestSelection(t *testing.T) {
 
 	b.lrm.Close()
 	b.at("05 09:00:00")
-	require.Equal(t, "gap", b.whats(Request{Stretch: b.stretch("1h", "")}), "it reaches into the stretch")
+	require.Equal(t, "gap", b.whats(Request{TimeRange: b.stretch("1h", "")}), "it reaches into the stretch")
 	require.Equal(t, "gap", b.whats(Request{Subject: "vm:10"}), "it may hide the answer")
 }
 
@@ -243,9 +243,9 @@ func TestOtherNodes(t *testing.T) {
 	defer func(old int64) { answerBytes = old }(answerBytes)
 	answerBytes = 1 << 20
 
-	require.Equal(t, "master", b.whats(Request{Local: true, Stretch: b.stretch("2h", "")}))
+	require.Equal(t, "master", b.whats(Request{Local: true, TimeRange: b.stretch("2h", "")}))
 	require.Empty(t, b.asked(2))
-	require.Equal(t, "master link", b.whats(Request{Stretch: b.stretch("2h", "now")}))
+	require.Equal(t, "master link", b.whats(Request{TimeRange: b.stretch("2h", "now")}))
 	require.Equal(t, "-e none -T -o BatchMode=yes -o HostKeyAlias=node2 -o ConnectTimeout=3"+
 		" -o UserKnownHostsFile=/etc/pve/nodes/node2/ssh_known_hosts -o GlobalKnownHostsFile=none"+
 		" -- root@192.0.2.2 ha-manager history --local --export - --brief --since 2026-07-02T04:00:00.000Z --until 2026-07-02T07:05:00.000Z", b.asked(2))
@@ -271,7 +271,7 @@ func TestNodesAreAskedAtOnce(t *testing.T) {
 		b.has(number, link("eno1"))
 		b.answers(number, fmt.Sprintf(`until [ -e $here/192.0.2.%d.call ]; do sleep 0.01; done; cat $here/export%d`, other, number))
 	}
-	require.Equal(t, "link link", b.whats(Request{Stretch: b.stretch("1m", "")}))
+	require.Equal(t, "link link", b.whats(Request{TimeRange: b.stretch("1m", "")}))
 }
 
 func TestNodeThatHangs(t *testing.T) {
@@ -293,7 +293,7 @@ func TestPmxcfsHangs(t *testing.T) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	require.Contains(t, b.whats(Request{Stretch: b.stretch("1m", "")}), "link")
+	require.Contains(t, b.whats(Request{TimeRange: b.stretch("1m", "")}), "link")
 }
 
 func TestExport(t *testing.T) {
@@ -311,14 +311,14 @@ func TestExport(t *testing.T) {
 		return kinds
 	}
 	for _, done := range []string{"wrote", "replaced"} {
-		_, notes := b.run(Request{Export: path, Stretch: b.stretch("2h", "")})
+		_, notes := b.run(Request{Export: path, TimeRange: b.stretch("2h", "")})
 		require.Equal(t, "the record of node3 is missing: its address is not known\n"+done+" "+path+": 5 events\n", notes)
 	}
 	require.NotContains(t, b.asked(2), "--brief")
 	saved, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, []history.Kind{"start", "view", "file", "master", "link"}, kinds(saved))
-	out, _ := b.run(Request{Export: "-", Local: true, Brief: true, Stretch: b.stretch("2h", "")})
+	out, _ := b.run(Request{Export: "-", Local: true, Brief: true, TimeRange: b.stretch("2h", "")})
 	require.Equal(t, []history.Kind{"start", "view", "master"}, kinds([]byte(out)))
 
 	fails := func(r Request) error {
@@ -327,7 +327,7 @@ func TestExport(t *testing.T) {
 	}
 	require.EqualError(t, fails(Request{Export: path + "/x"}), "cannot write "+path+"/x: Not a directory")
 	require.EqualError(t, fails(Request{Export: dir}), "cannot write "+dir+": Is a directory")
-	require.EqualError(t, fails(Request{Export: path, Stretch: b.stretch("", "9d")}), "nothing is recorded, so "+path+" was not written")
+	require.EqualError(t, fails(Request{Export: path, TimeRange: b.stretch("", "9d")}), "nothing is recorded, so "+path+" was not written")
 	require.Error(t, save(path, []history.Event{{Round: []byte("{")}}))
 	kept, err := os.ReadFile(path)
 	require.NoError(t, err)

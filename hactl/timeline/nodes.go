@@ -26,9 +26,9 @@ func (r *reader) viewChanged(e *history.Event) {
 			continue
 		}
 		if online {
-			r.tell(e, Joined, "%s joins", node).Node = node
+			r.report(e, Joined, "%s joins", node).Node = node
 		} else {
-			a := r.tell(e, Lost, "%s lost", node)
+			a := r.report(e, Lost, "%s lost", node)
 			a.Node, a.Cause = node, history.CauseUnknown
 		}
 	}
@@ -72,25 +72,25 @@ func (r *reader) nodeChanged(e *history.Event) {
 	c := e.NodeChange
 	switch {
 	case c.From == ha.NodeFence && c.ByLock:
-		a := r.tell(e, Fenced, "%s fenced %s", e.Node, proofs[fence.ByLock])
+		a := r.report(e, Fenced, "%s fenced %s", e.Node, fencingMethods[fence.ByLock])
 		a.Cause, a.certainty = history.Cause(fence.ByLock), inferred
 	case c.From == ha.NodeFence:
-		r.tell(e, Fenced, "%s fenced; the fencing method is not known", e.Node).Cause = history.CauseUnknown
+		r.report(e, Fenced, "%s fenced; the fencing method is not known", e.Node).Cause = history.CauseUnknown
 	case c.From == ha.NodeMaintenance && c.To == ha.NodeOnline:
-		r.tell(e, Maintenance, "%s is back from maintenance", e.Node).detail = "over"
+		r.report(e, Maintenance, "%s is back from maintenance", e.Node).detail = "over"
 	}
 	switch c.To {
 	case ha.NodeFence:
-		r.tell(e, Fencing, "%s is to be fenced", e.Node)
+		r.report(e, Fencing, "%s is to be fenced", e.Node)
 	case ha.NodeMaintenance:
-		r.tell(e, Maintenance, "%s is in maintenance", e.Node)
+		r.report(e, Maintenance, "%s is in maintenance", e.Node)
 	case ha.NodeGone:
-		r.tell(e, Removed, "%s was removed from the cluster", e.Node)
+		r.report(e, Removed, "%s was removed from the cluster", e.Node)
 	case ha.NodeOnline, ha.NodeUnknown: // the members have shown that sooner
 	}
 }
 
-var proofs = map[fence.Method]string{
+var fencingMethods = map[fence.Method]string{
 	fence.ByLock:          "by its lock, which was free",
 	fence.BySelfFencing:   "by its watchdog, whose time has run out",
 	fence.ByDevice:        "by its fence device",
@@ -101,16 +101,16 @@ var proofs = map[fence.Method]string{
 }
 
 func (r *reader) proven(e *history.Event) {
-	proof, known := proofs[fence.Method(e.Fence.Proof)]
+	proof, known := fencingMethods[fence.Method(e.Fence.Proof)]
 	proof = platform.Text(proof)
 	if !known {
 		proof = fmt.Sprintf("by the fencing method %.40q", e.Fence.Proof)
 	}
 	var a *account
 	if e.Kind == history.KindTakeover {
-		a = r.tell(e, Takeover, "%s replaces the lost master %s, which is dead %s", r.by.Node(), e.Node, proof)
+		a = r.report(e, Takeover, "%s replaces the lost master %s, which is dead %s", r.by.Node(), e.Node, proof)
 	} else {
-		a = r.tell(e, Fenced, "%s fenced %s", e.Node, proof)
+		a = r.report(e, Fenced, "%s fenced %s", e.Node, proof)
 	}
 	a.Cause, a.certainty = history.Cause(e.Fence.Proof), done
 }
@@ -124,7 +124,7 @@ func (r *reader) deviceStep(e *history.Event) {
 	if d.Step == ha.FenceAsking || d.Step == ha.FenceConfirming || d.Step == ha.FenceSwitchingOn {
 		return // the next step says how that went
 	}
-	a := r.tell(e, Device, "fence device '%s' of %s: %s%s", d.Device, e.Node, d.Step, either(d.Error != "", " (last error: "+d.Error+")", ""))
+	a := r.report(e, Device, "fence device '%s' of %s: %s%s", d.Device, e.Node, d.Step, either(d.Error != "", " (last error: "+d.Error+")", ""))
 	a.detail = fmt.Sprint(d.Device, d.Step, d.Time)
 }
 
@@ -132,9 +132,9 @@ func (r *reader) deviceStep(e *history.Event) {
 func (r *reader) modeChanged(e *history.Event) {
 	switch e.Mode {
 	case ha.ModeShutdown:
-		r.tell(e, Shutdown, "%s shuts down", e.Node).Cause = CauseShutdown
+		r.report(e, Shutdown, "%s shuts down", e.Node).Cause = CauseShutdown
 	case ha.ModeRestart:
-		r.tell(e, Shutdown, "%s restarts its LRM, or reboots", e.Node).Cause = history.CauseUnknown
+		r.report(e, Shutdown, "%s restarts its LRM, or reboots", e.Node).Cause = history.CauseUnknown
 	case ha.ModeActive, ha.ModeMaintenance, ha.ModeDisarm, ha.ModeUnknown: // the manager status shows these
 	}
 }
@@ -159,7 +159,7 @@ func (r *reader) fencedUnseen(e *history.Event) {
 		return
 	}
 	r.fenced[node] = e.Stamp
-	a := r.tell(e, Fenced, "%s was probably fenced %s", node, proofs[fence.ByLock])
+	a := r.report(e, Fenced, "%s was probably fenced %s", node, fencingMethods[fence.ByLock])
 	a.SID, a.Node = "", node
 	a.infer(history.Cause(fence.ByLock))
 }

@@ -45,8 +45,8 @@ func newReader(first *history.Event, accounts *[]*account) *reader {
 // catchUp is how long after a gap an event may be about something within it.
 const catchUp = 60 * second
 
-// tell adds an account of an event, about its service and node.
-func (r *reader) tell(e *history.Event, what What, format string, args ...any) *account {
+// report adds an account of an event, about its service and node.
+func (r *reader) report(e *history.Event, what What, format string, args ...any) *account {
 	a := &account{Line: Line{What: what, SID: e.SID, Node: e.Node, By: e.By, Text: fmt.Sprintf(format, args...)}, at: e.Time, event: e}
 	if gap := r.lastGap(); e.Late && gap != nil && (gap.until == 0 || e.Time-gap.until <= catchUp) {
 		a.since, a.Text = gap.from, a.Text+", noticed after a gap"
@@ -57,7 +57,7 @@ func (r *reader) tell(e *history.Event, what What, format string, args ...any) *
 
 // own is the same for an event about the recording node.
 func (r *reader) own(e *history.Event, what What, format string, args ...any) *account {
-	a := r.tell(e, what, format, args...)
+	a := r.report(e, what, format, args...)
 	a.Node, a.certainty = r.by.Node(), done
 	return a
 }
@@ -85,7 +85,7 @@ func (r *reader) read(e *history.Event) {
 		r.comparePlaces(e)
 	case k == history.KindMaster:
 		r.tookOver = e.Stamp
-		r.tell(e, Master, "%s is the master", e.Node)
+		r.report(e, Master, "%s is the master", e.Node)
 	case k == history.KindNode && e.NodeChange != nil:
 		r.nodeChanged(e)
 	case k == history.KindService && e.ServiceChange != nil:
@@ -93,9 +93,9 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindDevice && e.Device != nil:
 		r.deviceStep(e)
 	case k == history.KindConfirm && e.Confirmation != nil:
-		r.tell(e, Confirmed, "%s confirms that %s is off", e.Confirmation.By, e.Node).Issuer = e.Confirmation.By
+		r.report(e, Confirmed, "%s confirms that %s is off", e.Confirmation.By, e.Node).Issuer = e.Confirmation.By
 	case k == history.KindWaiting:
-		r.tell(e, Waiting, platform.Text("%s waits for confirmation that %s is off: its {guest} may run there without a watchdog"), e.SID, e.Node).detail = "proof"
+		r.report(e, Waiting, platform.Text("%s waits for confirmation that %s is off: its {guest} may run there without a watchdog"), e.SID, e.Node).detail = "proof"
 	case k == history.KindDisarm && e.Disarm != nil:
 		r.disarmed(e)
 	case k == history.KindMode:
@@ -103,7 +103,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindConfig && e.Config != nil:
 		text := configText(e.Config)
 		r.ruling.changed(e)
-		r.tell(e, Config, "%s", text).detail = text
+		r.report(e, Config, "%s", text).detail = text
 	case k == history.KindCommand && e.Command != nil:
 		r.command(e)
 	case k == history.KindRules && e.Rules != nil:
@@ -121,7 +121,7 @@ func (r *reader) read(e *history.Event) {
 	case k == history.KindRemark && e.Remark != nil:
 		r.remark(e)
 	case !slices.Contains(history.Kinds, k):
-		r.tell(e, Newer, "%s has recorded an event that only a newer release knows: %.40q", r.by.Node(), k).detail = string(k) + string(e.By)
+		r.report(e, Newer, "%s has recorded an event that only a newer release knows: %.40q", r.by.Node(), k).detail = string(k) + string(e.By)
 	}
 	if r.sees() && r.by.Program().IsWitness() {
 		r.placesAt = e.Time
@@ -134,7 +134,7 @@ func (r *reader) remark(e *history.Event) {
 	if e.Remark.Policy != "" {
 		text += " (policy '" + e.Remark.Policy + "')"
 	}
-	r.tell(e, What(e.Remark.Subject), "%s", text).detail = text + string(e.By)
+	r.report(e, What(e.Remark.Subject), "%s", text).detail = text + string(e.By)
 }
 
 func (r *reader) disarmed(e *history.Event) {
@@ -148,16 +148,16 @@ func (r *reader) disarmed(e *history.Event) {
 	default:
 		text = fmt.Sprintf("HA is in the state '%s'", d.State)
 	}
-	r.tell(e, Disarm, "%s", text).detail = text
+	r.report(e, Disarm, "%s", text).detail = text
 }
 
 func (r *reader) command(e *history.Event) {
 	c := e.Command
 	if c.Refusal != "" {
-		r.tell(e, Refused, "the master refuses: %s", c.Refusal).detail = c.Refusal
+		r.report(e, Refused, "the master refuses: %s", c.Refusal).detail = c.Refusal
 		return
 	}
-	a := r.tell(e, Command, "command '%s'", c.Line)
+	a := r.report(e, Command, "command '%s'", c.Line)
 	a.detail = c.Line
 	if c.Issuer != "" {
 		a.Issuer, a.Text, a.certainty = c.Issuer, a.Text+" from "+c.Issuer, done

@@ -49,7 +49,7 @@ func (r *reader) reasonFor(e *history.Event) *history.Reason {
 
 // service adds an account about a service on a node.
 func (r *reader) service(e *history.Event, what What, node, format string, args ...any) *account {
-	a := r.tell(e, what, "%s %s", e.SID, fmt.Sprintf(format, args...))
+	a := r.report(e, what, "%s %s", e.SID, fmt.Sprintf(format, args...))
 	a.Node = node
 	return a
 }
@@ -198,7 +198,7 @@ func (r *reader) comparePlaces(e *history.Event) {
 	}
 	for _, sid := range slices.Sorted(maps.Keys(e.Places)) {
 		if last, now := r.places[sid].Node, e.Places[sid]; last != "" && now != "" && last != now {
-			a := r.tell(e, Moved, "%s is on %s, and was on %s before the gap; cause unknown", sid, now, last)
+			a := r.report(e, Moved, "%s is on %s, and was on %s before the gap; cause unknown", sid, now, last)
 			a.SID, a.Node, a.From, a.Cause, a.since = sid, now, last, history.CauseUnknown, max(since, 1)
 		}
 	}

@@ -60,13 +60,13 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 		return max(m.changed-w.now, 0), err
 	}
 	before := m.changed
-	w.clock += max(ha.LockLifetime, fence.ResetBound(w.longestPromise()))
+	w.clock += max(ha.LockLifetime, fence.ResetBound(w.longestSelfFenceTimeout()))
 	resumed := w.clock
 	if err := m.settle(1); err != nil {
 		return 0, err
 	}
 	took := m.changed - resumed
-	if m.proveOff() {
+	if m.confirmFencing() {
 		resumed = w.clock
 		if err := m.settle(1); err != nil {
 			return 0, err
@@ -137,7 +137,7 @@ func (w *world) waitsForLostNode() bool {
 	return false
 }
 
-func (w *world) longestPromise() (longest ha.Timeouts) {
+func (w *world) longestSelfFenceTimeout() (longest ha.Timeouts) {
 	for _, lrm := range w.lrms {
 		if t := lrm.Promised(); t.Promise() > longest.Promise() {
 			longest = t
@@ -146,10 +146,10 @@ func (w *world) longestPromise() (longest ha.Timeouts) {
 	return longest
 }
 
-// proveOff supplies the fencing confirmation that services wait for, if it would arrive without the
+// confirmFencing supplies the fencing confirmation that services wait for, if it would arrive without the
 // administrator: from a fence device, or from a master that treats every free lock as a confirmation. It
 // reports whether it has supplied one.
-func (m *master) proveOff() bool {
+func (m *master) confirmFencing() bool {
 	if m.status.Proofs == nil {
 		return false
 	}

@@ -166,7 +166,7 @@ func (n *Node) needed(to Stack) (bool, error) {
 		if err != nil {
 			return true, err
 		}
-		if u.Running() && (u.Ours != (to == Go) || u.Ours && u.Replaced) {
+		if u.Running() && (u.GoStack != (to == Go) || u.GoStack && u.Replaced) {
 			return true, nil
 		}
 	}

@@ -52,12 +52,12 @@ func (n *Node) describe(name string, u doctor.Unit, have Stack) (text string, sa
 		return u.Active, true
 	}
 	stack := Perl
-	if u.Ours {
+	if u.GoStack {
 		stack = Go
 	}
 	text = fmt.Sprintf("%s, %s (PID %d)", u.Active, stack, u.PID)
 	switch {
-	case u.Ours && u.Replaced:
+	case u.GoStack && u.Replaced:
 		return text + ", of a version that was replaced", name == unitMux
 	case stack != have && name == unitMux:
 		return text + fmt.Sprintf(", %s after the next boot", have), true

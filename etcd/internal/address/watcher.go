@@ -191,7 +191,7 @@ func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce b
 			failure = err
 		}
 	}
-	w.Tell(w.Log, ha.AddressType, names, w.refusals, refusals)
+	w.LogRefusals(w.Log, ha.AddressType, names, w.refusals, refusals)
 	w.refusals = refusals
 	if err := w.Publish(ctx, ha.AddressType, refusals); err != nil {
 		return news, err

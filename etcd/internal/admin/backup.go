@@ -61,7 +61,7 @@ func describe(s *settings.Settings, contents etcdstore.Contents) (b Backup, err 
 	if s.Embedded() {
 		authority, _ := trust.LoadAuthority(s.Place) // a witness has no key, so it cannot sign a revocation
 		b.Endpoints, b.Authority = s.Endpoints(), authority.Cert
-		b.Wills, err = authority.Wills()
+		b.Revocations, err = authority.Revocations()
 	}
 	return b, err
 }

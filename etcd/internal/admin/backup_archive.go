@@ -25,9 +25,9 @@ type Backup struct {
 	Made   time.Time `json:"made"`
 	etcdstore.Contents
 	// With these, a machine finds out whether the cluster still runs. An existing etcd has none.
-	Endpoints []string     `json:"endpoints"`
-	Authority []byte       `json:"authority"` // only its certificate
-	Wills     []trust.Will `json:"wills"`
+	Endpoints   []string           `json:"endpoints"`
+	Authority   []byte             `json:"authority"` // only its certificate
+	Revocations []trust.Revocation `json:"wills"`
 }
 
 // The file is a tar archive with gzip, whose checksum finds damage.

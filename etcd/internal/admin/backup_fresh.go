@@ -48,7 +48,7 @@ func (b Backup) Fresh(founder string) (Fresh, error) {
 	for file, data := range b.Files {
 		node, name, isOwner := etcdstore.Owner(file)
 		switch sid := managed[name]; {
-		case !isOwner && passing(file):
+		case !isOwner && isTransient(file):
 			continue
 		case !isOwner:
 		case sid == "": // no master moves it, and its node may never return
@@ -62,8 +62,8 @@ func (b Backup) Fresh(founder string) (Fresh, error) {
 	return fresh, nil
 }
 
-// passing reports whether a file is valid only for the daemons that wrote it.
-func passing(file string) bool {
+// isTransient reports whether a file is valid only for the daemons that wrote it.
+func isTransient(file string) bool {
 	return strings.HasPrefix(file, "nodes/") || strings.HasPrefix(file, pmxcfsio.ConfirmedFile("")) ||
 		file == pmxcfsio.CommandsFile || file == pmxcfsio.RollCallFile
 }

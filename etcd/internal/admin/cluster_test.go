@@ -119,7 +119,7 @@ func TestTokens(t *testing.T) {
 	a, b, twin := newMachine(t, "a"), newMachine(t, "b"), newMachine(t, "a")
 	a.must("init")
 	closed := func() bool {
-		conn, err := net.Dial("tcp", a.settings().Door().String())
+		conn, err := net.Dial("tcp", a.settings().JoinAddr().String())
 		return err != nil || conn.Close() != nil
 	}
 	assert.True(t, closed())

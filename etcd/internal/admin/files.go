@@ -122,7 +122,7 @@ func (m *Machine) put(ctx context.Context, p cmdline.Params) error {
 			if err := store.Write(ctx, name, data); err != nil || !hasSettings {
 				return err
 			}
-			tellLosses(m.Err, name, old, data)
+			reportDroppedSettings(m.Err, name, old, data)
 			return nil
 		})
 	})
@@ -159,7 +159,7 @@ func merge(old, data []byte) (merged []byte) {
 	return append(merged, data...)
 }
 
-func tellLosses(to io.Writer, name string, old, data []byte) {
+func reportDroppedSettings(to io.Writer, name string, old, data []byte) {
 	before, now := settingsOf(old), settingsOf(data)
 	for _, key := range slices.Sorted(maps.Keys(before)) {
 		if now[key] == "" {

@@ -19,7 +19,7 @@ import (
 
 // wanted returns the settings that the options ask for. joinAddr is the address in the token, if there is
 // one.
-func (m *Machine) wanted(p cmdline.Params, door netip.AddrPort) (s *settings.Settings, err error) {
+func (m *Machine) wanted(p cmdline.Params, joinAddr netip.AddrPort) (s *settings.Settings, err error) {
 	s = settings.New(m.Place)
 	if err := s.Set("node", m.Host); err != nil {
 		return nil, fmt.Errorf("change the host name: %w", err)
@@ -40,8 +40,8 @@ func (m *Machine) wanted(p cmdline.Params, door netip.AddrPort) (s *settings.Set
 	s.Witness = p.Flag("witness")
 	switch {
 	case s.Address.IsValid():
-	case door.IsValid():
-		s.Address, err = addressTowards(door)
+	case joinAddr.IsValid():
+		s.Address, err = addressTowards(joinAddr)
 	default:
 		s.Address, err = chooseAddress(addresses(), s.Embedded())
 	}
@@ -88,8 +88,8 @@ func (m *Machine) init(ctx context.Context, p cmdline.Params) error {
 
 // found creates a cluster with this machine as its first node and the given initial files. Its
 // certificates carry the given revocations.
-func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcdstore.Cluster, files map[string][]byte, wills []trust.Will) error {
-	err := m.startAlone(ctx, s, cluster.Name, wills)
+func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcdstore.Cluster, files map[string][]byte, revocations []trust.Revocation) error {
+	err := m.startAlone(ctx, s, cluster.Name, revocations)
 	if err == nil {
 		if err = m.furnish(ctx, s, files); err == nil {
 			err = m.enroll(ctx, s, &cluster, false)
@@ -109,8 +109,8 @@ func (m *Machine) found(ctx context.Context, s *settings.Settings, cluster etcds
 }
 
 // startAlone starts the first member.
-func (m *Machine) startAlone(ctx context.Context, s *settings.Settings, cluster string, wills []trust.Will) error {
-	authority, err := trust.NewAuthority(cluster, wills...)
+func (m *Machine) startAlone(ctx context.Context, s *settings.Settings, cluster string, revocations []trust.Revocation) error {
+	authority, err := trust.NewAuthority(cluster, revocations...)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (m *Machine) join(ctx context.Context, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	s, err := m.wanted(p, token.Door)
+	s, err := m.wanted(p, token.JoinAddr)
 	if err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ func TestReleasedToken(t *testing.T) {
 		require.NoError(t, err)
 		token, err := trust.ParseToken(string(readFile(t, filepath.Join(dir, "token"))))
 		require.NoError(t, err)
-		require.Equal(t, s.Door(), token.Door)
+		require.Equal(t, s.JoinAddr(), token.JoinAddr)
 		digests, err := filepath.Glob(s.Place.Tokens() + "/*")
 		require.NoError(t, err)
 		require.Len(t, digests, 1)
@@ -95,15 +95,15 @@ func TestReleasedToken(t *testing.T) {
 		require.NoError(t, err)
 
 		require.NoError(t, s.Set("join-port", freePort()))
-		token.Door = s.Door()
-		door := &trust.Door{
+		token.JoinAddr = s.JoinAddr()
+		joinAddr := &trust.JoinServer{
 			Settings: s, Admit: func(string) ([]string, error) { return s.Endpoints(), nil }, Now: func() time.Time { return made }, Log: func(ha.Entry) {},
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		defer running.Wait()
 		defer cancel()
-		running.Go(func() { door.Run(ctx) })
+		running.Go(func() { joinAddr.Run(ctx) })
 		var welcome trust.Welcome
 		await.True(t, "the token is taken", func() bool {
 			welcome, err = token.Redeem(ctx, "node3")
@@ -123,7 +123,7 @@ func TestReleasedBackupIsRestored(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []string{"node1", "node2", "node3"}, b.Machines)
 		require.Len(t, b.Endpoints, 3)
-		require.Len(t, b.Wills, 1)
+		require.Len(t, b.Revocations, 1)
 
 		// A restore connects to the old members, and other programs may have their ports by now.
 		b.Endpoints = []string{"https://127.0.0.1:" + freePort()}

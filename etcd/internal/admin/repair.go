@@ -176,12 +176,12 @@ func (r *repair) confirmOff(ctx context.Context, machines []string) error {
 }
 
 func checkGone(ctx context.Context, s *settings.Settings, b Backup) error {
-	sights := trust.Authority{Cert: b.Authority}.Look(ctx, s, b.Endpoints, lookLimit)
+	sights := trust.Authority{Cert: b.Authority}.Probe(ctx, s, b.Endpoints, lookLimit)
 	for _, endpoint := range slices.Sorted(maps.Keys(sights)) {
 		switch sights[endpoint] {
-		case trust.Heir:
+		case trust.Successor:
 			return fmt.Errorf("the cluster goes on at %s already: run 'pve-ha-etcd token' there, and 'join' here", endpoint)
-		case trust.Fellow, trust.Mute:
+		case trust.SameCluster, trust.Unresponsive:
 			return fmt.Errorf("the member at %s runs, so its machine is not off", endpoint)
 		case trust.Nothing:
 		}
@@ -196,7 +196,7 @@ func (r *repair) found(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := m.found(ctx, s, etcdstore.Cluster{Name: b.Cluster}, fresh.Files, b.Wills); err != nil {
+	if err := m.found(ctx, s, etcdstore.Cluster{Name: b.Cluster}, fresh.Files, b.Revocations); err != nil {
 		return err
 	}
 	if fresh.Disarmed {

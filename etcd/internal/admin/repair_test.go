@@ -185,7 +185,7 @@ func TestOneSurvivorGoesOn(t *testing.T) {
 	c.powerOn()
 	for _, m := range []*machine{b, c} {
 		await.True(t, "the old member is barred", func() bool { return member.Replaced(m.settings()) })
-		sights := trust.Authority{}.Look(t.Context(), a.settings(), []string{m.settings().ClientURL()}, await.Limit)
+		sights := trust.Authority{}.Probe(t.Context(), a.settings(), []string{m.settings().ClientURL()}, await.Limit)
 		assert.Equal(t, trust.Nothing, sights[m.settings().ClientURL()])
 	}
 	c.refuses("was replaced", "recover", "--yes")

@@ -52,11 +52,11 @@ func openStore() (launch.Cluster, error) {
 func openUnits(cfg *pve.Config) (pve.Services, error) {
 	units := unit.Config{Node: cfg.Node, Files: cfg.Files, Log: cfg.Log, LockDir: lockDir}
 	watcher := unit.NewWatcher(units)
-	warden := unit.NewWarden(watcher)
+	supervisor := unit.NewSupervisor(watcher)
 	addresses := address.NewWatcher(addressesOf(units), time.Second, watcher.Wake)
 	cfg.Brisk = true
 	ctx, stop := context.WithCancel(context.Background())
-	cfg.Guests, cfg.Probe, cfg.Notify = services{warden, addresses}, unit.NewProbe(ctx, watcher), hook
+	cfg.Guests, cfg.Probe, cfg.Notify = services{supervisor, addresses}, unit.NewProbe(ctx, watcher), hook
 	var loops sync.WaitGroup
 	return pve.Services{
 		Agent: newAgent(units, action.Command{}),
@@ -69,7 +69,7 @@ func openUnits(cfg *pve.Config) (pve.Services, error) {
 		}},
 		Start: func() {
 			loops.Go(func() { watcher.Run(ctx) })
-			loops.Go(func() { warden.Run(ctx) })
+			loops.Go(func() { supervisor.Run(ctx) })
 			loops.Go(func() { addresses.Run(ctx) })
 		},
 		Close: func() {

@@ -13,7 +13,7 @@ import (
 // services combines units and addresses for the LRM. A change of an address wakes the LRM through the
 // watcher of the units.
 type services struct {
-	*unit.Warden
+	*unit.Supervisor
 	addresses *address.Watcher
 }
 
@@ -23,12 +23,12 @@ func (s services) Alive(sid ha.SID) (alive, known bool) {
 	if sid.Type() == ha.AddressType {
 		return s.addresses.Alive(sid)
 	}
-	return s.Warden.Alive(sid)
+	return s.Supervisor.Alive(sid)
 }
 
 func (s services) Processes() ([]ha.SID, error) {
 	addresses, failure := s.addresses.Processes()
-	units, err := s.Warden.Processes()
+	units, err := s.Supervisor.Processes()
 	return append(addresses, units...), errors.Join(failure, err)
 }
 
@@ -36,7 +36,7 @@ func (s services) RunState(sid ha.SID) string {
 	if alive, _ := s.addresses.Alive(sid); alive {
 		return ha.RunStateRunning
 	}
-	return s.Warden.RunState(sid)
+	return s.Supervisor.RunState(sid)
 }
 
 func (s services) Kill(sid ha.SID) error {
@@ -44,7 +44,7 @@ func (s services) Kill(sid ha.SID) error {
 		s.addresses.Kill(sid)
 		return nil
 	}
-	return s.Warden.Kill(sid)
+	return s.Supervisor.Kill(sid)
 }
 
-func (s services) Ended() []ha.SID { return slices.Concat(s.addresses.Ended(), s.Warden.Ended()) }
+func (s services) Ended() []ha.SID { return slices.Concat(s.addresses.Ended(), s.Supervisor.Ended()) }

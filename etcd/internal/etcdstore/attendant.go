@@ -74,7 +74,7 @@ func (a *Attendant) Step(ctx context.Context) error {
 	first, err := a.beat(ctx)
 	switch {
 	case isFull(err):
-		a.keeper.makeRoom(ctx, a.turn())
+		a.keeper.freeSpace(ctx, a.turn())
 	case err == nil && first:
 		a.keeper.compact(ctx)
 	}

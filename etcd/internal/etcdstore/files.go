@@ -36,7 +36,7 @@ func (s *Store) Read(ctx context.Context, name string) (data []byte, err error) 
 // Exists implements [store.Files].
 func (s *Store) Exists(ctx context.Context, name string) (found bool, err error) {
 	err = s.read(ctx, func(r *replica, _ bool) error {
-		found = r.keys[fileKeys+name].exists() || name == pmxcfsio.CorosyncFile || r.isFolder(name)
+		found = r.keys[fileKeys+name].exists() || name == pmxcfsio.CorosyncFile || r.isDir(name)
 		return nil
 	})
 	return found, about("look for", name, err)
@@ -50,7 +50,7 @@ func (s *Store) List(ctx context.Context, name string) (names []string, err erro
 			first, _, _ := strings.Cut(below, "/")
 			found[first] = true
 		}
-		if len(found) == 0 && !r.isFolder(name) {
+		if len(found) == 0 && !r.isDir(name) {
 			return errAbsent
 		}
 		names = slices.Sorted(maps.Keys(found))
@@ -59,19 +59,19 @@ func (s *Store) List(ctx context.Context, name string) (names []string, err erro
 	return names, about("list", name, err)
 }
 
-// isFolder reports whether files can be made in a directory. They are always the same ones.
-func (r *replica) isFolder(name string) bool {
+// isDir reports whether files can be made in a directory. They are always the same ones.
+func (r *replica) isDir(name string) bool {
 	parts := strings.Split(name, "/")
 	if parts[0] != "nodes" || len(parts) == 1 {
 		return name == "." || name == "ha" || name == "nodes"
 	}
-	return r.keys[nodeKeys+parts[1]].exists() && (len(parts) == 2 || len(parts) == 3 && serviceFolders[parts[2]] != "")
+	return r.keys[nodeKeys+parts[1]].exists() && (len(parts) == 2 || len(parts) == 3 && serviceDirs[parts[2]] != "")
 }
 
 // Mkdir implements [store.Files]. It makes no new directory.
 func (s *Store) Mkdir(ctx context.Context, name string) error {
 	return about("mkdir", name, s.read(ctx, func(r *replica, _ bool) error {
-		if r.isFolder(name) {
+		if r.isDir(name) {
 			return fail(pmxcfsio.ErrExists, "File exists")
 		}
 		return fail(pmxcfsio.ErrDenied, "the directories are fixed")
@@ -95,11 +95,11 @@ func (s *Store) Write(ctx context.Context, name string, data []byte) error {
 // create puts a file. from is the file that it is moved from, or "".
 func (t *txn) create(name, from string, data []byte) error {
 	switch {
-	case !fs.ValidPath(name) || t.isFolder(name):
+	case !fs.ValidPath(name) || t.isDir(name):
 		return fail(pmxcfsio.ErrBadName, "not the name of a file")
 	case name == pmxcfsio.CorosyncFile:
 		return fail(pmxcfsio.ErrDenied, "it is made from the list of nodes")
-	case !t.isFolder(path.Dir(name)):
+	case !t.isDir(path.Dir(name)):
 		return errAbsent
 	}
 	if other := t.otherFile(name); other != "" && other != from {

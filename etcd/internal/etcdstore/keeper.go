@@ -18,12 +18,12 @@ import (
 const (
 	// history is how long a revision is kept at least. At most it is twice that.
 	history = time.Minute
-	// roomPause is the interval between attempts to free space, and roomLimit is the timeout for each
+	// reclaimPause is the interval between attempts to free space, and reclaimLimit is the timeout for each
 	// step.
-	roomPause = 3 * time.Second
-	roomLimit = 3 * time.Second
-	// roomTurn is how long a node waits for each that comes before it.
-	roomTurn = 2 * time.Second
+	reclaimPause = 3 * time.Second
+	reclaimLimit = 3 * time.Second
+	// reclaimTurn is how long a node waits for each that comes before it.
+	reclaimTurn = 2 * time.Second
 )
 
 // keeper keeps the database small.
@@ -63,20 +63,20 @@ func compactTo(ctx context.Context, client *clientv3.Client, revision int64, opt
 	return err
 }
 
-// makeRoom drops all old revisions, shrinks the file of each member that answers, and clears the alarm. No
+// freeSpace drops all old revisions, shrinks the file of each member that answers, and clears the alarm. No
 // lock can be taken in a full database. The nodes therefore start at staggered times, so that the first
 // has usually finished before the next begins.
-func (k *keeper) makeRoom(ctx context.Context, turn int) {
+func (k *keeper) freeSpace(ctx context.Context, turn int) {
 	clock := k.s.cfg.Clock
 	now := clock.Boot()
-	if now-k.full > roomPause+maxGap { // it is full again
-		k.nextRoom = now + time.Duration(turn)*roomTurn
+	if now-k.full > reclaimPause+maxGap { // it is full again
+		k.nextRoom = now + time.Duration(turn)*reclaimTurn
 	}
 	k.full = now
 	if now < k.nextRoom {
 		return
 	}
-	defer func() { k.full, k.nextRoom = clock.Boot(), clock.Boot()+roomPause }()
+	defer func() { k.full, k.nextRoom = clock.Boot(), clock.Boot()+reclaimPause }()
 	err := k.s.call(ctx, func(ctx context.Context, client *clientv3.Client) error {
 		last, err := client.Get(ctx, k.s.cfg.Prefix+headKey)
 		if err != nil {
@@ -108,9 +108,9 @@ func (k *keeper) defragment(ctx context.Context) {
 
 // shrink defragments one member. It gives up quickly if the member is down.
 func shrink(ctx context.Context, client *clientv3.Client, endpoint string) {
-	ctx, cancel := context.WithTimeout(ctx, roomLimit)
+	ctx, cancel := context.WithTimeout(ctx, reclaimLimit)
 	defer cancel()
-	asking, stop := context.WithTimeout(ctx, roomLimit/3)
+	asking, stop := context.WithTimeout(ctx, reclaimLimit/3)
 	defer stop()
 	if _, err := client.Status(asking, endpoint); err == nil {
 		_, _ = client.Defragment(ctx, endpoint)

@@ -9,8 +9,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// serviceFolders are the directories of a node that have files of services.
-var serviceFolders = map[string]pmxcfsio.GuestType{
+// serviceDirs are the directories of a node that have files of services.
+var serviceDirs = map[string]pmxcfsio.GuestType{
 	pmxcfsio.UnitFolder: pmxcfsio.GuestUnit, "qemu-server": pmxcfsio.GuestQemu, "lxc": pmxcfsio.GuestLXC,
 }
 
@@ -26,7 +26,7 @@ func serviceOf(name string) (s service, place pmxcfsio.Guest, ok bool) {
 	if len(parts) != 4 || parts[0] != "nodes" {
 		return s, place, false
 	}
-	place = pmxcfsio.Guest{Node: parts[1], Type: serviceFolders[parts[2]]}
+	place = pmxcfsio.Guest{Node: parts[1], Type: serviceDirs[parts[2]]}
 	base, ok := strings.CutSuffix(parts[3], ".conf")
 	if place.Type == pmxcfsio.GuestUnit {
 		base = strings.ReplaceAll(base, "+", "/")

@@ -42,14 +42,14 @@ func Barred(s *settings.Settings) string {
 // Replaced reports whether the node has found that its cluster was replaced by a restored one.
 func Replaced(s *settings.Settings) bool { return strings.HasPrefix(Barred(s), replaced) }
 
-func look(ctx context.Context, s *settings.Settings, endpoints []string) map[string]trust.Sight {
+func look(ctx context.Context, s *settings.Settings, endpoints []string) map[string]trust.ProbeResult {
 	authority, _ := trust.LoadAuthority(s.Place) // it needs no key
-	return authority.Look(ctx, s, endpoints, lookLimit)
+	return authority.Probe(ctx, s, endpoints, lookLimit)
 }
 
 func barIfReplaced(ctx context.Context, s *settings.Settings) error {
 	for endpoint, sight := range look(ctx, s, s.Endpoints()) {
-		if sight == trust.Heir {
+		if sight == trust.Successor {
 			return settings.Write(s.Place.Barred(), fmt.Appendf(nil, "%s, and goes on at %s%s\n", replaced, endpoint, rejoin))
 		}
 	}
@@ -109,7 +109,7 @@ func (c *caretaker) heedAlarms(ctx context.Context) error {
 		name, runs := id.String(), false
 		if m := c.server.Cluster().Member(id); m != nil {
 			for _, sight := range look(ctx, c.s, m.ClientURLs) {
-				runs = runs || sight == trust.Fellow
+				runs = runs || sight == trust.SameCluster
 			}
 			name = m.Name
 		}

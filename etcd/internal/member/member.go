@@ -77,7 +77,7 @@ func serve(ctx context.Context, s *settings.Settings, cfg *embed.Config, log fun
 		case <-ready:
 			log(ha.Entry{Level: ha.LevelInfo, Text: "the member of etcd serves at " + s.ClientURL()})
 			admit := func(node string) ([]string, error) { return admit(ctx, etcd, node) }
-			beside.Go(func() { (&trust.Door{Settings: s, Admit: admit, Now: time.Now, Log: log}).Run(ctx) })
+			beside.Go(func() { (&trust.JoinServer{Settings: s, Admit: admit, Now: time.Now, Log: log}).Run(ctx) })
 		case <-ctx.Done():
 			return nil
 		case err := <-failed:

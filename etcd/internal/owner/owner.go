@@ -131,8 +131,8 @@ func (n Node) Publish(ctx context.Context, typ string, refusals ha.Refusals) err
 	return n.Files.Write(ctx, file, refusals.Encode())
 }
 
-// Tell logs how the refusals for some services have changed.
-func (n Node) Tell(log func(ha.Entry), typ string, names []string, before, now ha.Refusals) {
+// LogRefusals logs how the refusals for some services have changed.
+func (n Node) LogRefusals(log func(ha.Entry), typ string, names []string, before, now ha.Refusals) {
 	for _, name := range names {
 		switch sid, text := ha.SID(typ+":"+name), now[name]; text {
 		case before[name]:

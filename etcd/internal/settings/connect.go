@@ -23,8 +23,8 @@ func (s *Settings) PeerURL() string {
 	return "https://" + netip.AddrPortFrom(s.Address, s.PeerPort).String()
 }
 
-// Door is the address at which it accepts join tokens.
-func (s *Settings) Door() netip.AddrPort { return netip.AddrPortFrom(s.Address, s.JoinPort) }
+// JoinAddr is the address at which it accepts join tokens.
+func (s *Settings) JoinAddr() netip.AddrPort { return netip.AddrPortFrom(s.Address, s.JoinPort) }
 
 // Endpoints returns the client URLs of all members, that of this node first. It reads them again each time.
 func (s *Settings) Endpoints() []string {

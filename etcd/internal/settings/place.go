@@ -107,7 +107,7 @@ func Write(name string, data []byte) error {
 		_ = os.Remove(f.Name()) // the first error counts
 		return fmt.Errorf("cannot write %s: %w", name, err)
 	}
-	return syncFolder(folder)
+	return syncDir(folder)
 }
 
 // Remove removes a file durably, so that it does not reappear after a power cut.
@@ -115,10 +115,10 @@ func Remove(name string) error {
 	if err := os.Remove(name); err != nil {
 		return err
 	}
-	return syncFolder(filepath.Dir(name))
+	return syncDir(filepath.Dir(name))
 }
 
-func syncFolder(name string) error {
+func syncDir(name string) error {
 	folder, err := os.Open(name)
 	if err != nil {
 		return err

@@ -40,14 +40,14 @@ type Pin [sha256.Size]byte
 
 // NewAuthority creates the authority of a new cluster, which replaces the clusters that signed the
 // revocations.
-func NewAuthority(cluster string, wills ...Will) (a Authority, err error) {
+func NewAuthority(cluster string, revocations ...Revocation) (a Authority, err error) {
 	private, key, err := newKey()
 	if err != nil {
 		return a, err
 	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{Organization: []string{"pve-ha-etcd"}, CommonName: cluster},
-		IsCA:    true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign, URIs: asURIs(wills),
+		IsCA:    true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign, URIs: asURIs(revocations),
 	}
 	cert, err := sign(template, template, private.Public(), private)
 	return Authority{cert, key}, err

@@ -23,9 +23,9 @@ const Lifetime = 30 * time.Minute
 
 // Token lets one machine join. The node that has made it keeps only a digest, as the name of a file.
 type Token struct {
-	Secret Secret
-	Pin    Pin
-	Door   netip.AddrPort
+	Secret   Secret
+	Pin      Pin
+	JoinAddr netip.AddrPort
 }
 
 // Secret is the part of a token that cannot be guessed.
@@ -41,7 +41,7 @@ func NewToken(s *settings.Settings, now time.Time) (Token, error) {
 	if err != nil {
 		return Token{}, err
 	}
-	t := Token{Pin: authority.Pin(), Door: s.Door()}
+	t := Token{Pin: authority.Pin(), JoinAddr: s.JoinAddr()}
 	_, _ = rand.Read(t.Secret[:]) // it never fails
 	return t, settings.Write(t.Secret.file(s.Place), []byte(now.UTC().Format(time.RFC3339)))
 }
@@ -53,8 +53,8 @@ func (s Secret) file(p settings.Place) string {
 
 // String returns one word of letters and digits.
 func (t Token) String() string {
-	door, _ := t.Door.MarshalBinary() // it never fails
-	raw := slices.Concat(t.Secret[:], t.Pin[:], door)
+	joinAddr, _ := t.JoinAddr.MarshalBinary() // it never fails
+	raw := slices.Concat(t.Secret[:], t.Pin[:], joinAddr)
 	return tokenPrefix + tokenLetters.EncodeToString(binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw)))
 }
 
@@ -63,9 +63,9 @@ func (t Token) String() string {
 func ParseToken(word string) (t Token, err error) {
 	letters, ours := strings.CutPrefix(strings.Trim(word, "\ufeff \t\r\n"), tokenPrefix)
 	raw, err := tokenLetters.DecodeString(letters)
-	door, end := len(t.Secret)+len(t.Pin), len(raw)-crc32.Size
-	if !ours || err != nil || end < door || binary.BigEndian.Uint32(raw[end:]) != crc32.ChecksumIEEE(raw[:end]) ||
-		t.Door.UnmarshalBinary(raw[door:end]) != nil {
+	joinAddr, end := len(t.Secret)+len(t.Pin), len(raw)-crc32.Size
+	if !ours || err != nil || end < joinAddr || binary.BigEndian.Uint32(raw[end:]) != crc32.ChecksumIEEE(raw[:end]) ||
+		t.JoinAddr.UnmarshalBinary(raw[joinAddr:end]) != nil {
 		return t, errors.New("this is not a whole token: copy the word that 'pve-ha-etcd token' prints")
 	}
 	copy(t.Secret[:], raw)

@@ -24,7 +24,7 @@ type Agent struct {
 
 var _ action.Agent = (*Agent)(nil)
 
-// NewAgent returns the agent for a command. The command determines how [Agent.Look] treats a unit that is
+// NewAgent returns the agent for a command. The command determines how [Agent.Probe] treats a unit that is
 // neither up nor down. With the zero command, such a unit counts as running.
 func NewAgent(cfg Config, o action.Command) *Agent {
 	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })

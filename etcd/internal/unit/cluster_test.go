@@ -105,8 +105,8 @@ func (m *machine) said(part string) {
 }
 
 // daemon runs the watcher and the warden, and returns when they know web.
-func (m *machine) daemon() *unit.Warden {
-	w := unit.NewWarden(unit.NewWatcher(m.cfg))
+func (m *machine) daemon() *unit.Supervisor {
+	w := unit.NewSupervisor(unit.NewWatcher(m.cfg))
 	ctx, cancel := context.WithCancel(m.t.Context())
 	var loops sync.WaitGroup
 	loops.Go(func() { w.Watcher.Run(ctx) })

@@ -38,7 +38,7 @@ func (known lateness) of(ctx context.Context, b *bus, name string) (bool, error)
 }
 
 // review looks at the files of all units that are services.
-func (w *Warden) review(ctx context.Context, names []string) error {
+func (w *Supervisor) review(ctx context.Context, names []string) error {
 	b, isService := w.bus, w.watches
 	refusals, order := map[string]string{}, lateness{}
 	var early []string
@@ -63,7 +63,7 @@ func (w *Warden) review(ctx context.Context, names []string) error {
 		}
 	}
 	maps.DeleteFunc(refusals, func(_, text string) bool { return text == "" })
-	w.local().Tell(w.Log, ha.UnitType, names, w.refusals, refusals)
+	w.local().LogRefusals(w.Log, ha.UnitType, names, w.refusals, refusals)
 	w.refusals = refusals
 	return errors.Join(w.order(ctx, early), w.local().Publish(ctx, ha.UnitType, refusals))
 }
@@ -71,7 +71,7 @@ func (w *Warden) review(ctx context.Context, names []string) error {
 // order makes the LRM start after these units, by a drop-in that lasts until the next boot. The point is the
 // reverse: at a shutdown systemd leaves them running until the LRM has ended, which stops or moves them as
 // the shutdown policy says.
-func (w *Warden) order(ctx context.Context, units []string) error {
+func (w *Supervisor) order(ctx context.Context, units []string) error {
 	slices.Sort(units)
 	text := "# Written by pve-ha-lrm: at a shutdown it stops these units itself.\n[Unit]\n"
 	if len(units) > 0 {

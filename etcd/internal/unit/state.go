@@ -171,7 +171,7 @@ func (b *bus) hasProcesses(ctx context.Context, name string) (bool, error) {
 func isNoSuchUnit(err error) bool { return errorName(err) == "org.freedesktop.systemd1.NoSuchUnit" }
 
 // lrmEnds reports whether systemd is to stop or restart the LRM, as at a shutdown. The jobs of all services
-// then wait for its end, see [Warden.order].
+// then wait for its end, see [Supervisor.order].
 func (b *bus) lrmEnds(ctx context.Context) (bool, error) {
 	p, err := b.properties(ctx, lrmUnit)
 	return p.job != 0 && (p.active == "active" || p.active == "deactivating"), err

@@ -1,6 +1,6 @@
 // Package unit makes systemd units services of the cluster: "unit:postgresql.service".
 //
-// An [Agent] starts, stops and moves them, a [Watcher] tells the LRM which run, and a [Warden] stops one that
+// An [Agent] starts, stops and moves them, a [Watcher] tells the LRM which run, and a [Supervisor] stops one that
 // runs twice. All of them talk D-Bus to systemd, see org.freedesktop.systemd1(5).
 //
 // A unit is up if it is active, a target with its parts. It is down if it is inactive or has failed, has no job and no process, has stopped cleanly, and

@@ -18,12 +18,12 @@ type Watcher struct {
 	changed chan struct{} // for the LRM
 	reloads chan struct{} // for the supervisor, when files of units may have changed
 
-	mu       sync.Mutex
-	states   map[string]state // nil: not known
-	told     bool             // the set of services is known
-	stale    map[string]bool
-	ended    map[ha.SID]bool
-	restarts map[ha.SID]int
+	mu            sync.Mutex
+	states        map[string]state // nil: not known
+	servicesKnown bool             // the set of services is known
+	stale         map[string]bool
+	ended         map[ha.SID]bool
+	restarts      map[ha.SID]int
 }
 
 // NewWatcher returns a watcher, which knows nothing until it runs.
@@ -97,7 +97,7 @@ func (w *Watcher) add(name string) {
 func (w *Watcher) watch(names []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.told = true
+	w.servicesKnown = true
 	if slices.Equal(names, slices.Sorted(maps.Keys(w.states))) {
 		return
 	}
@@ -121,7 +121,7 @@ func (w *Watcher) watches(name string) bool {
 func (w *Watcher) Processes() (sids []ha.SID, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.told {
+	if !w.servicesKnown {
 		return nil, errSilent
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.states)) {

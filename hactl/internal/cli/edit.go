@@ -33,8 +33,8 @@ func (e *Edit) Queue(ctx context.Context, command ha.Command) error {
 	return err
 }
 
-// haFolder is where the files of the HA stack are.
-const haFolder = "ha"
+// haDir is where the files of the HA stack are.
+const haDir = "ha"
 
 // Begin checks for quorum and creates the directory of the HA files.
 func (e *Edit) Begin(ctx context.Context) error {
@@ -42,7 +42,7 @@ func (e *Edit) Begin(ctx context.Context) error {
 		return err
 	}
 	// If this fails, writing a file to the directory fails too.
-	_ = e.Editor.MakeFolder(ctx, haFolder)
+	_ = e.Editor.MakeDir(ctx, haDir)
 	return nil
 }
 
@@ -117,7 +117,7 @@ func (d draft) Write(_ context.Context, name string, data []byte) error {
 	return nil
 }
 
-func (draft) MakeFolder(context.Context, string) error { return nil }
+func (draft) MakeDir(context.Context, string) error { return nil }
 
 func (draft) Locked(ctx context.Context, _ func(string), body func(context.Context) error) error {
 	return body(ctx)

@@ -89,8 +89,8 @@ type Cluster interface {
 
 // Editor changes files of the cluster file system.
 type Editor interface {
-	// MakeFolder creates a directory, unless it exists.
-	MakeFolder(ctx context.Context, name string) error
+	// MakeDir creates a directory, unless it exists.
+	MakeDir(ctx context.Context, name string) error
 	// Write replaces a file atomically: it has the old or the new content, even if
 	// this process dies.
 	Write(ctx context.Context, name string, data []byte) error

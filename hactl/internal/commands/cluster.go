@@ -109,7 +109,7 @@ func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	}
 	if !watch.seen {
 		if e.Stdio.Terminal != nil && !p.Flag("yes") && limit >= defaultShutdownLimit {
-			err = giveLastChance(ctx, e.Query)
+			err = offerCancel(ctx, e.Query)
 		}
 		if err == nil {
 			err = e.Queue(ctx, command)
@@ -119,15 +119,15 @@ func clusterShutdown(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		}
 	}
 	left := time.Unix(int64(command.Deadline), 0).Sub(e.Clock.Now())
-	err = AtMost(ctx, e.Query, &left, func(now *snapshot.Snapshot, waited time.Duration) Progress {
+	err = WaitAtMost(ctx, e.Query, &left, func(now *snapshot.Snapshot, waited time.Duration) Progress {
 		s = now
 		return watch.shutdown(ctx, s, waited)
 	})
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(e.Stdio.Out, "The nodes can be switched off in any order;\n%s.\n", comeback(command.AtBoot))
-	return complainOf(e.Query, "may still run, and is left to the shutdown of its node", s, func(l snapshot.Service) bool {
+	fmt.Fprintf(e.Stdio.Out, "The nodes can be switched off in any order;\n%s.\n", restartHint(command.AtBoot))
+	return failOnUnfinished(e.Query, "may still run, and is left to the shutdown of its node", s, func(l snapshot.Service) bool {
 		return l.Status.State != "" && l.Status.State != ha.Stopped
 	})
 }
@@ -151,8 +151,8 @@ func shutdownRefusal(s *snapshot.Snapshot) error {
 	return nil
 }
 
-// complainOf lists the services that have not reached the expected state, and fails if there are any.
-func complainOf(q *cli.Query, what string, s *snapshot.Snapshot, wrong func(snapshot.Service) bool) (err error) {
+// failOnUnfinished lists the services that have not reached the expected state, and fails if there are any.
+func failOnUnfinished(q *cli.Query, what string, s *snapshot.Snapshot, wrong func(snapshot.Service) bool) (err error) {
 	for _, l := range s.ServiceList() {
 		if wrong(l) {
 			fmt.Fprintf(q.Stdio.Err, "%s (%s, %s) %s\n", l.SID, l.Place(), l.State, what)
@@ -166,7 +166,7 @@ func clusterStart(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	watch := clusterWatch{Query: e.Query, command: ha.Command{Kind: ha.CommandClusterStart, Wait: secondsOf(p, "node-wait", defaultNodeWait)}}
 	var s *snapshot.Snapshot
 	// Until there is a master, this node's replica of the cluster files may be stale.
-	err := AtMost(ctx, e.Query, nil, func(now *snapshot.Snapshot, _ time.Duration) Progress {
+	err := WaitAtMost(ctx, e.Query, nil, func(now *snapshot.Snapshot, _ time.Duration) Progress {
 		s = now
 		if s.Quorate && (s.IsManaged() || len(s.Services) == 0) {
 			return Progress{Done: true}
@@ -188,13 +188,13 @@ func clusterStart(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := e.Queue(ctx, watch.command); err != nil {
 		return err
 	}
-	if err := AtMost(ctx, e.Query, nil, func(now *snapshot.Snapshot, waited time.Duration) Progress {
+	if err := WaitAtMost(ctx, e.Query, nil, func(now *snapshot.Snapshot, waited time.Duration) Progress {
 		s = now
 		return watch.start(ctx, s, waited)
 	}); err != nil {
 		return err
 	}
-	return complainOf(e.Query, "does not run: see '"+cli.Program+" explain'", s, func(l snapshot.Service) bool { return isWanted(l) && !isRunning(l) })
+	return failOnUnfinished(e.Query, "does not run: see '"+cli.Program+" explain'", s, func(l snapshot.Service) bool { return isWanted(l) && !isRunning(l) })
 }
 
 func isWanted(l snapshot.Service) bool {

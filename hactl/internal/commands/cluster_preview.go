@@ -100,27 +100,27 @@ func (r *ShutdownPreview) text() string {
 	if r.Outside != nil {
 		notes = append(notes, platform.Text("{guests} that HA does not manage are left to the shutdown of their nodes: ")+ha.Some(r.Outside, cmdline.MaxListed))
 	}
-	p.List("Notes", append(notes, "no node would be switched off; afterwards "+comeback(r.StartAtBoot)))
+	p.List("Notes", append(notes, "no node would be switched off; afterwards "+restartHint(r.StartAtBoot)))
 	return p.String()
 }
 
-// comeback says how the guests are started again.
-func comeback(atBoot bool) string {
+// restartHint says how the guests are started again.
+func restartHint(atBoot bool) string {
 	if atBoot {
 		return platform.Text("the {guests} come back after the next boot")
 	}
 	return "'" + cli.Program + platform.Text(" cluster start' brings the {guests} back")
 }
 
-// lastChance is how long the administrator can cancel a shutdown from a terminal. It is a countdown rather
+// cancelWindow is how long the administrator can cancel a shutdown from a terminal. It is a countdown rather
 // than a prompt, because a script that happens to have a terminal must not block while the battery runs
 // down.
-const lastChance = 10 * time.Second
+const cancelWindow = 10 * time.Second
 
-func giveLastChance(ctx context.Context, q *cli.Query) error {
+func offerCancel(ctx context.Context, q *cli.Query) error {
 	fmt.Fprintf(q.Stdio.Err, platform.Text("ALL HA {guests} of the cluster will be stopped in %.0f s. Press ^C to call it off.\n"+
-		"(--dry-run lists them, and --yes begins at once.)\n"), lastChance.Seconds())
-	if err := q.Clock.Sleep(ctx, lastChance); err != nil {
+		"(--dry-run lists them, and --yes begins at once.)\n"), cancelWindow.Seconds())
+	if err := q.Clock.Sleep(ctx, cancelWindow); err != nil {
 		return errCalledOff
 	}
 	return nil

@@ -28,12 +28,12 @@ type clusterWatch struct {
 func (w *clusterWatch) accepted(ctx context.Context, s *snapshot.Snapshot, waited time.Duration, shows bool) (v Progress, accepted bool) {
 	switch {
 	case w.seen:
-	case Pending(ctx, w.Query, w.command):
-		w.unread, v.Lines = waited, s.WithWait(NotTaken)
+	case isPending(ctx, w.Query, w.command):
+		w.unread, v.Lines = waited, s.WithWait(commandPending)
 	case shows:
 		w.seen = true
-	case waited-w.unread >= Grace:
-		v.Err = Refused(s)
+	case waited-w.unread >= commandGrace:
+		v.Err = refusedError(s)
 	}
 	v.Blockers = v.Lines
 	return v, w.seen

@@ -33,7 +33,7 @@ func withDryRun(commands []cmdline.Command) []cmdline.Command {
 			if err != nil {
 				return err
 			}
-			return PrintReport(e.Query, report, p)
+			return printPrediction(e.Query, report, p)
 		})
 	}
 	return commands

@@ -120,7 +120,7 @@ func addResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err := adoptUnit(ctx, e, id.SID); err != nil {
 			return err
 		}
-		Drop(ctx, e, id.SID) // first, so that no daemon applies old policies to the new resource
+		dropFromPolicies(ctx, e, id.SID) // first, so that no daemon applies old policies to the new resource
 		return nil
 	})
 }
@@ -160,7 +160,7 @@ func setResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	if err := checkGroup(ctx, e.Query, p.Get("group")); err != nil {
 		return err
 	}
-	if _, err := CheckServiceState(ctx, e.Query, id.SID, p.Get("state")); err != nil {
+	if _, err := checkServiceState(ctx, e.Query, id.SID, p.Get("state")); err != nil {
 		return err
 	}
 	if err := requireResourceKept(ctx, e.Query, p); err != nil {
@@ -242,7 +242,7 @@ func removeResource(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		if err := e.Editor.Write(ctx, pmxcfsio.ResourcesFile, kept); err != nil {
 			return err
 		}
-		defer Drop(ctx, e, id.SID)
+		defer dropFromPolicies(ctx, e, id.SID)
 		defer dropUnit(ctx, e, id.SID)
 		if rules == nil {
 			return nil
@@ -298,10 +298,10 @@ func checkCapacity(ctx context.Context, q *cli.Query, resources *hacfg.Resources
 	return fmt.Errorf("HA has %d resources, and room for %d", capacity.Services, capacity.Limit())
 }
 
-// CheckServiceState reports whether the HA stack manages a resource: it is configured and not ignored, and
+// checkServiceState reports whether the HA stack manages a resource: it is configured and not ignored, and
 // the stack is not disarmed with resource mode "ignore". If so, it rejects every request for a service in
 // state error, except to disable it.
-func CheckServiceState(ctx context.Context, q *cli.Query, sid ha.SID, asked string) (managed bool, err error) {
+func checkServiceState(ctx context.Context, q *cli.Query, sid ha.SID, asked string) (managed bool, err error) {
 	resources, err := q.Resources(ctx)
 	if err != nil || resources.ByID[sid] == nil || resources.ByID[sid].State == ha.RequestIgnored {
 		return false, err

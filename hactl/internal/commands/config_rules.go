@@ -21,9 +21,9 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// WithGroups returns the rules, and if there are still groups, also the rules that will
+// rulesWithGroups returns the rules, and if there are still groups, also the rules that will
 // replace them.
-func WithGroups(ctx context.Context, q *cli.Query, r *hacfg.Rules) (*hacfg.Rules, error) {
+func rulesWithGroups(ctx context.Context, q *cli.Query, r *hacfg.Rules) (*hacfg.Rules, error) {
 	groups, err := q.Groups(ctx)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func listedRules(ctx context.Context, q *cli.Query, p cmdline.Params) ([]listedR
 	if err != nil {
 		return nil, err
 	}
-	if r, err = WithGroups(ctx, q, r); err != nil {
+	if r, err = rulesWithGroups(ctx, q, r); err != nil {
 		return nil, err
 	}
 	conflicts, err := findConflicts(ctx, q, r)
@@ -340,7 +340,7 @@ func checkMembers(ctx context.Context, q *cli.Query, list string) error {
 
 // checkFeasible refuses a rule that conflicts with the others.
 func checkFeasible(ctx context.Context, q *cli.Query, r *hacfg.Rules, id string) error {
-	all, err := WithGroups(ctx, q, r)
+	all, err := rulesWithGroups(ctx, q, r)
 	if err != nil {
 		return err
 	}

@@ -82,7 +82,7 @@ func addTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 			err = planRule(ctx, planned, p.Get("rule"), sids)
 		}
 		if err == nil {
-			err = Chain(ctx, planned, p.Get("rule"), sids)
+			err = addOrderChain(ctx, planned, p.Get("rule"), sids)
 		}
 		// The resources come last, so that no daemon sees one of them without its order.
 		for _, name := range []string{pmxcfsio.PoliciesFile, pmxcfsio.RulesFile, pmxcfsio.ResourcesFile} {
@@ -120,7 +120,7 @@ func planResources(ctx context.Context, e, planned *cli.Edit, sids []ha.SID) (ad
 			return added, err
 		}
 		added = append(added, sid)
-		Drop(ctx, planned, sid)
+		dropFromPolicies(ctx, planned, sid)
 	}
 	return added, planned.Write(ctx, pmxcfsio.ResourcesFile, resources.Write)
 }
@@ -160,7 +160,7 @@ func setTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 			return err
 		}
 		for _, sid := range sids {
-			if _, err := CheckServiceState(ctx, e.Query, sid, p.Get("state")); err != nil {
+			if _, err := checkServiceState(ctx, e.Query, sid, p.Get("state")); err != nil {
 				return err
 			}
 			if err := changeResource(ctx, e, resources, sid, hacfg.Change{Set: map[string]string{"state": p.Get("state")}}); err != nil {
@@ -182,7 +182,7 @@ func removeTogether(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 		rules.Remove(id)
 		text, err := rules.Write()
 		if err == nil {
-			err = Unchain(ctx, e, id, sids)
+			err = removeOrderChain(ctx, e, id, sids)
 		}
 		if err != nil {
 			return err

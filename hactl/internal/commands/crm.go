@@ -37,7 +37,7 @@ var crmCommands = []cmdline.Command{
 		Words: "crm-command node-maintenance enable", Family: cli.FamilyOwn,
 		Help: "Change the node-maintenance request state.",
 		Args: []string{"node"}, Action: cli.Writer(enableMaintenance),
-		Options: slices.Concat([]cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, Options),
+		Options: slices.Concat([]cmdline.Option{cli.NodeArg(cli.NodeHelp, cli.CompleteNode)}, waitOptions),
 	},
 	{
 		Words: "crm-command node-maintenance disable", Family: cli.FamilyOwn,
@@ -63,7 +63,7 @@ var crmCommands = []cmdline.Command{
 	},
 }
 
-var motionOptions = slices.Concat([]cmdline.Option{cli.SIDArg(cli.CompleteSID), cli.NodeArg("Target node.", cli.CompleteOtherNode)}, Options)
+var motionOptions = slices.Concat([]cmdline.Option{cli.SIDArg(cli.CompleteSID), cli.NodeArg("Target node.", cli.CompleteOtherNode)}, waitOptions)
 
 // migrateOptions are those that "migrate" has and "relocate" has not.
 var migrateOptions = []cmdline.Option{
@@ -80,7 +80,7 @@ func serviceForCommand(ctx context.Context, e *cli.Edit, p cmdline.Params) (ha.S
 	if err != nil {
 		return "", err
 	}
-	managed, err := CheckServiceState(ctx, e.Query, id.SID, "")
+	managed, err := checkServiceState(ctx, e.Query, id.SID, "")
 	if err == nil && !managed {
 		err = fmt.Errorf("resource '%s' is not HA managed", id.SID)
 	}
@@ -111,13 +111,13 @@ func requestArm(ctx context.Context, e *cli.Edit, _ cmdline.Params) error {
 
 // stillQueued returns the lines about a command that the CRM has not read yet, or nil.
 func stillQueued(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, command ha.Command) []string {
-	if !Pending(ctx, q, command) {
+	if !isPending(ctx, q, command) {
 		return nil
 	}
 	if reason := s.NoManager(); reason != "" {
-		return []string{NotTaken, reason}
+		return []string{commandPending, reason}
 	}
-	return []string{NotTaken}
+	return []string{commandPending}
 }
 
 // parseCommands returns the commands of the lines that can be read.

@@ -46,7 +46,7 @@ func checkMaintenance(ctx context.Context, q *cli.Query, node string) error {
 	if maintenanceRefusal(ctx, q, node) == "" {
 		return nil
 	}
-	if err := q.Clock.Sleep(ctx, Pause); err != nil {
+	if err := q.Clock.Sleep(ctx, pollInterval); err != nil {
 		return err
 	}
 	if reason := maintenanceRefusal(ctx, q, node); reason != "" {
@@ -109,7 +109,7 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 	command := ha.Command{Kind: ha.CommandEnableMaintenance, Node: node}
 	quiet := time.Duration(0)
 	last := -1
-	return Until(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
+	return waitUntil(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		v := Progress{Lines: stillQueued(ctx, e.Query, s, command)}
 		left := servicesOn(s, node)
 		if len(left) != last {
@@ -130,7 +130,7 @@ func waitForMaintenance(ctx context.Context, e *cli.Edit, node string, p cmdline
 		for _, line := range left {
 			v.Blockers = append(v.Blockers, whyStays(ctx, e.Query, s, line))
 		}
-		if waited-quiet >= Grace {
+		if waited-quiet >= commandGrace {
 			v.Lines = v.Blockers
 		}
 		return v

@@ -88,7 +88,7 @@ func readPlacement(ctx context.Context, q *cli.Query) (p placementRules, err err
 	if err != nil {
 		return p, err
 	}
-	if r, err = WithGroups(ctx, q, r); err != nil {
+	if r, err = rulesWithGroups(ctx, q, r); err != nil {
 		return p, err
 	}
 	nodes := slices.Sorted(maps.Keys(p.manager.NodeStatus))
@@ -125,7 +125,7 @@ func waitForMove(ctx context.Context, e *cli.Edit, command ha.Command, sids []ha
 	for i, sid := range sids {
 		moves[i].sid = sid
 	}
-	return Until(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
+	return waitUntil(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		queued := stillQueued(ctx, e.Query, s, command)
 		v := Progress{Done: true, Lines: queued, Blockers: slices.Clone(queued)}
 		for i := range moves {
@@ -161,7 +161,7 @@ func (m *requestedMove) check(s *snapshot.Snapshot, node string, taken bool, wai
 		v.Err = fmt.Errorf("%s is in error state on %s", m.sid, line.Place())
 	case m.started:
 		v.Err = fmt.Errorf("%s was not moved: it is %s on %s", m.sid, line.State, line.Place())
-	case m.isTaken && waited-m.taken >= Grace:
+	case m.isTaken && waited-m.taken >= commandGrace:
 		v.Err = fmt.Errorf("%s is not being moved: %s", m.sid, whyNotMoved(s, line, node))
 	default:
 		v.Done = false

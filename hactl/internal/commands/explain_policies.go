@@ -101,7 +101,7 @@ func (e *ExplainReport) addPolicies(facts *doctor.Facts) {
 		if !counts[p.ID] {
 			continue
 		}
-		one := explainedPolicy{ID: p.ID, Type: p.Type, Settings: map[string]string{}, Rests: facts.Rests(p.Type, e.SID), settings: p.Settings()}
+		one := explainedPolicy{ID: p.ID, Type: p.Type, Settings: map[string]string{}, Rests: facts.InactiveReason(p.Type, e.SID), settings: p.Settings()}
 		if all.Of(p.Type)[e.SID] != p { // the timeout is that of the other
 			one.settings = slices.DeleteFunc(one.settings, func(s hacfg.Setting) bool { return s.Key == "timeout" })
 		}
@@ -131,7 +131,7 @@ func (e *ExplainReport) addWaits(applied *policy.Applied) {
 		e.After = append(e.After, awaitedResource{sid, named[sid]})
 	}
 	for sid := range applied.Order {
-		if _, told := named[sid]; !told && plan.Rank(sid) < plan.Rank(e.SID) {
+		if _, printed := named[sid]; !printed && plan.Rank(sid) < plan.Rank(e.SID) {
 			e.Earlier = append(e.Earlier, sid)
 		}
 	}
@@ -153,7 +153,7 @@ func (e *ExplainReport) policyLines() (lines []string) {
 	for _, p := range e.Policies {
 		settings := make([]string, len(p.settings))
 		for i, s := range p.settings {
-			settings[i] = SettingText(s)
+			settings[i] = settingText(s)
 		}
 		line := fmt.Sprintf("%s policy '%s': %s", p.Type, p.ID, strings.Join(settings, "; "))
 		if p.Rests != "" {

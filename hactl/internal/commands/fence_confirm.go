@@ -41,7 +41,7 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 	}
 	given := ha.Confirmation{By: e.User() + "@" + e.Host.Node(), Time: ha.Epoch(e.Clock.Now().Unix())}
 	command := ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: given}
-	if err := passOn(ctx, e, s, command); err != nil {
+	if err := deliverConfirmation(ctx, e, s, command); err != nil {
 		return err
 	}
 	if p.Flag("wait") {
@@ -53,8 +53,8 @@ func fenceConfirm(ctx context.Context, e *cli.Edit, p cmdline.Params) error {
 // takesConfirmations is false if the current or last master does not know the command.
 func takesConfirmations(s *snapshot.Snapshot) bool { return s.Manager.Proofs != nil || !s.HasMaster() }
 
-// passOn gives a confirmation to the nodes that may wait for it, and then to the master.
-func passOn(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot, command ha.Command) error {
+// deliverConfirmation gives a confirmation to the nodes that may wait for it, and then to the master.
+func deliverConfirmation(ctx context.Context, e *cli.Edit, s *snapshot.Snapshot, command ha.Command) error {
 	node, given := command.Node, command.Confirmation
 	asked, err := e.Read(ctx, pmxcfsio.RollCallFile)
 	switch {
@@ -222,15 +222,15 @@ func confirmationWarning(s *snapshot.Snapshot, node string, c hacfg.Corosync) st
 			"from the last replica that this side has received. If that node was the last\n" +
 			"one to run, it is better to start it instead.\n\n"))
 	}
-	if s.Awaited(node) || othersMayGoOn(s, c) {
+	if s.Awaited(node) || othersMayHaveQuorum(s, c) {
 		fmt.Fprintf(&b, platform.Text("Keep node '%s' off until it can reach this node again. If it boots while the\n"+
 			"network between them is down, it can get quorum and run the same {guests}.\n\n"), node)
 	}
 	return b.String()
 }
 
-// othersMayGoOn reports whether the offline nodes can have quorum by themselves. A QDevice may vote for them.
-func othersMayGoOn(s *snapshot.Snapshot, c hacfg.Corosync) bool {
+// othersMayHaveQuorum reports whether the offline nodes can have quorum by themselves. A QDevice may vote for them.
+func othersMayHaveQuorum(s *snapshot.Snapshot, c hacfg.Corosync) bool {
 	votes, needed := c.Quorum(func(node string) bool { return !s.Online[node] }, slices.Collect(maps.Keys(s.Online)))
 	split, _ := c.Split()
 	return !c.Agreed() && (votes >= needed || split != "")
@@ -240,7 +240,7 @@ func othersMayGoOn(s *snapshot.Snapshot, c hacfg.Corosync) bool {
 // confirmation, and the services have left the node.
 func waitForRecovery(ctx context.Context, e *cli.Edit, command ha.Command, queued bool, p cmdline.Params) error {
 	node, accepted, unread := command.Node, false, time.Duration(0)
-	return Until(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
+	return waitUntil(ctx, e.Query, p, func(s *snapshot.Snapshot, waited time.Duration) Progress {
 		var v Progress
 		switch {
 		case s.Manager.Proofs != nil && s.Manager.Proofs.Confirmed[node] == command.Confirmation:
@@ -249,7 +249,7 @@ func waitForRecovery(ctx context.Context, e *cli.Edit, command ha.Command, queue
 			accepted = true
 		}
 		switch {
-		case s.Awaited(node) && waited >= Grace:
+		case s.Awaited(node) && waited >= commandGrace:
 			v.Err = fmt.Errorf("the wait for node '%s' has not ended: see 'journalctl -u pve-ha-lrm' on %s, and confirm again", node, s.Alarms.Waiting[0])
 		case s.Awaited(node):
 			v.Lines, unread = []string{"the nodes that wait have not read the confirmation yet"}, waited
@@ -261,14 +261,14 @@ func waitForRecovery(ctx context.Context, e *cli.Edit, command ha.Command, queue
 					v.Lines = append(v.Lines, fmt.Sprintf("%s: %s on %s", l.SID, l.State, node))
 				}
 			}
-		case !s.IsManaged() && (!queued || Pending(ctx, e.Query, command)):
+		case !s.IsManaged() && (!queued || isPending(ctx, e.Query, command)):
 			v.Lines, unread = s.WithWait("waiting for a master, which may need two minutes to get the manager lock"), waited
-		case Pending(ctx, e.Query, command):
-			v.Lines, unread = []string{NotTaken}, waited
-		case waited-unread < Grace:
+		case isPending(ctx, e.Query, command):
+			v.Lines, unread = []string{commandPending}, waited
+		case waited-unread < commandGrace:
 			v.Lines = []string{"the CRM has taken the command"}
 		default:
-			v.Err = Refused(s)
+			v.Err = refusedError(s)
 		}
 		v.Blockers = v.Lines
 		if accepted && v.Lines == nil && v.Err == nil {

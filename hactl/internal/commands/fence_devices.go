@@ -15,16 +15,16 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// DeviceReview is the configured devices, and which of them can be used with the agents of this node.
-type DeviceReview struct {
+// deviceReview is the configured devices, and which of them can be used with the agents of this node.
+type deviceReview struct {
 	fenceagent.Review
 	all fence.Config
 }
 
-// ReviewDevices removes the unusable devices from c.
-func ReviewDevices(ctx context.Context, q *cli.Query, c *fence.Config) DeviceReview {
+// reviewDevices removes the unusable devices from c.
+func reviewDevices(ctx context.Context, q *cli.Query, c *fence.Config) deviceReview {
 	describe := func(agent string) (*fenceagent.Metadata, error) { return q.Agents.Describe(ctx, agent) }
-	r := DeviceReview{fenceagent.Check(c.Devices, describe), *c}
+	r := deviceReview{fenceagent.Check(c.Devices, describe), *c}
 	c.Devices = r.Usable
 	return r
 }
@@ -40,7 +40,7 @@ func (u unusableDevice) String() string {
 	return fmt.Sprintf("%s: UNUSABLE: line %d: %s", u.Device, u.Line, u.Reason)
 }
 
-func (r DeviceReview) unusable(node string) (devices []unusableDevice) {
+func (r deviceReview) unusable(node string) (devices []unusableDevice) {
 	for _, level := range r.all.Levels(node) {
 		if fault := r.Fault(level.Device, node); fault != nil {
 			devices = append(devices, unusableDevice{level.Device, fault.Line, fault.Err.Error()})
@@ -49,9 +49,9 @@ func (r DeviceReview) unusable(node string) (devices []unusableDevice) {
 	return devices
 }
 
-// ReadConfig reads the fencing configuration. If fence.cfg is unusable, it returns the rest
+// readFenceConfig reads the fencing configuration. If fence.cfg is unusable, it returns the rest
 // together with a *hacfg.FenceError.
-func ReadConfig(ctx context.Context, q *cli.Query) (c fence.Config, err error) {
+func readFenceConfig(ctx context.Context, q *cli.Query) (c fence.Config, err error) {
 	dc, err := snapshot.ReadConfig(ctx, q.Files, pmxcfsio.DatacenterFile, hacfg.ParseDatacenter)
 	if err != nil {
 		return c, err
@@ -86,11 +86,11 @@ func fenceTest(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if err := q.CheckNode(ctx, node); err != nil {
 		return err
 	}
-	c, err := ReadConfig(ctx, q)
+	c, err := readFenceConfig(ctx, q)
 	if err != nil {
 		return err
 	}
-	unusable := ReviewDevices(ctx, q, &c).unusable(node)
+	unusable := reviewDevices(ctx, q, &c).unusable(node)
 	levels, alive := c.Levels(node), seemsAlive(ctx, q, node)
 	r := FenceTestReport{Node: node, OK: len(levels) > 0 && len(unusable) == 0, Unusable: unusable}
 	out := q.Stdio.Out // a device may be slow, so print each line immediately

@@ -56,15 +56,15 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	c, err := ReadConfig(ctx, q)
+	c, err := readFenceConfig(ctx, q)
 	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
 		return err
 	}
 	r := FenceStatusReport{Mode: c.Mode, Notes: slices.Concat(fenceNotes(s, c), timeoutNotes(s, c), isolationNotes(s, c))}
 	r.DamagedFiles = s.DamagedFiles()
-	review := ReviewDevices(ctx, q, &c)
+	review := reviewDevices(ctx, q, &c)
 	for _, node := range s.WithWaiting(nodes) {
-		n := OfNode(s, c, node)
+		n := fenceNodeReport(s, c, node)
 		n.Unusable = review.unusable(node)
 		r.Nodes = append(r.Nodes, n)
 	}
@@ -74,8 +74,8 @@ func fenceStatus(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	return cmp.Or(q.Print(r, fenceText(s, r, q.Stdio.TableOptions(p))), failIfDamaged(q, s))
 }
 
-// OfNode returns the method by which a node would be fenced, and the progress of its fencing.
-func OfNode(s *snapshot.Snapshot, c fence.Config, node string) FenceNodeReport {
+// fenceNodeReport returns the method by which a node would be fenced, and the progress of its fencing.
+func fenceNodeReport(s *snapshot.Snapshot, c fence.Config, node string) FenceNodeReport {
 	lrm := cmp.Or(s.LRMs[node], &ha.LRMStatus{})
 	n := FenceNodeReport{Estimate: c.Estimate(node, s.Manager, lrm), Promise: lrm.Promise, Step: s.FenceStep(node)}
 	if s.ManagerDamaged() || s.LRMDamaged(node) {
@@ -175,12 +175,12 @@ func runsGoStack(s *snapshot.Snapshot, node string) bool {
 	return lrm.Guards != nil || lrm.Promise != 0 || lrm.HardwareFencing
 }
 
-// way is the name of a fencing method in the table, with its line in the legend.
-type way struct{ word, meaning string }
+// methodLabel is the name of a fencing method in the table, with its line in the legend.
+type methodLabel struct{ word, meaning string }
 
-func (w way) String() string { return "fenced by " + w.word + ": " + w.meaning }
+func (w methodLabel) String() string { return "fenced by " + w.word + ": " + w.meaning }
 
-var ways = map[fence.Method]way{
+var methodLabels = map[fence.Method]methodLabel{
 	fence.BySelfFencing:   {"watchdog", "the master waits until it must have reset the node"},
 	fence.ByLock:          {"lock", "the master waits until the lock of the node has expired"},
 	fence.ByDevice:        {"device", "a fence device switches the node off"},
@@ -201,9 +201,9 @@ func fenceText(s *snapshot.Snapshot, r FenceStatusReport, o cmdline.TableOptions
 	for _, n := range r.Nodes {
 		row := cmdline.Row{
 			"node": n.Node, "watchdog": "-", "devices": cmp.Or(strings.Join(n.Devices, "\n"), "none"),
-			"fenced by": cmp.Or(ways[n.Method].word, string(n.Method)), "after": secondsOrManual(n.Seconds), fallbackColumn: secondsOrManual(n.Fallback),
+			"fenced by": cmp.Or(methodLabels[n.Method].word, string(n.Method)), "after": secondsOrManual(n.Seconds), fallbackColumn: secondsOrManual(n.Fallback),
 		}
-		if way, known := ways[n.Method]; known && !slices.Contains(legend, way.String()) {
+		if way, known := methodLabels[n.Method]; known && !slices.Contains(legend, way.String()) {
 			legend = append(legend, way.String())
 		}
 		if n.Method == snapshot.Unknown {

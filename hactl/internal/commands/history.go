@@ -89,7 +89,7 @@ func showHistory(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 		out = q.Stdio.Raw()
 	}
 	return q.History.Run(ctx, historyquery.Request{
-		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), Stretch: historyquery.Stretch(stretch),
+		Subject: strings.TrimSuffix(p.Get("subject")+p.Get("why"), "\n"), Why: p.Has("why"), TimeRange: historyquery.TimeRange(stretch),
 		JSON: p.Flag("json"), Format: p.Format(), Follow: p.Flag("follow"), Local: p.Flag("local"), Export: p.Get("export"), Brief: p.Flag("brief"),
 		Out: out, Err: q.Stdio.Err, Columns: q.Columns(),
 	})

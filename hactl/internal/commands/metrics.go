@@ -118,7 +118,7 @@ func gatherMetrics(ctx context.Context, q *cli.Query, simulate bool) (*metrics.R
 
 // readFencing adds the votes, and what "fence status" reports each node.
 func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *metrics.Reading) error {
-	c, err := ReadConfig(ctx, q)
+	c, err := readFenceConfig(ctx, q)
 	if _, unusable := errors.AsType[*hacfg.FenceError](err); err != nil && !unusable {
 		return err
 	}
@@ -131,11 +131,11 @@ func readFencing(ctx context.Context, q *cli.Query, s *snapshot.Snapshot, r *met
 		return nil // nobody would be fenced
 	}
 	if c.Mode.UsesDevices() {
-		ReviewDevices(ctx, q, &c)
+		reviewDevices(ctx, q, &c)
 	}
 	for _, node := range s.ManagedNodes() {
 		if !s.LRMDamaged(node) {
-			n := OfNode(s, c, node)
+			n := fenceNodeReport(s, c, node)
 			r.Estimates = append(r.Estimates, metrics.FenceEstimate{Estimate: n.Estimate, SelfFenceTimeout: n.Promise})
 		}
 	}

@@ -233,21 +233,21 @@ func markedList(ctx context.Context, q *cli.Query, list string) (string, error) 
 	return strings.Join(items, ","), nil
 }
 
-// Drop removes a service from the policies, so that a new guest with the same ID inherits nothing even if
+// dropFromPolicies removes a service from the policies, so that a new guest with the same ID inherits nothing even if
 // the entry has no identity mark.
 //
 // It is part of "add" and "remove", which other Proxmox VE packages run and which must not fail because of
 // the policy file. Errors are therefore ignored: an entry that remains either has an identity mark or is
 // reported by "lint".
-func Drop(ctx context.Context, e *cli.Edit, sid ha.SID) {
+func dropFromPolicies(ctx context.Context, e *cli.Edit, sid ha.SID) {
 	if file, err := e.Quietly().Policies(ctx); err == nil && file.Purge(sid) {
 		_ = e.Write(ctx, pmxcfsio.PoliciesFile, file.Write)
 	}
 }
 
-// Chain adds to a draft the order policies NAME-2, NAME-3 and so on, by which resources start one after the other. Each
+// addOrderChain adds to a draft the order policies NAME-2, NAME-3 and so on, by which resources start one after the other. Each
 // names all before it, so that the order holds when one of them is removed.
-func Chain(ctx context.Context, planned *cli.Edit, name string, sids []ha.SID) error {
+func addOrderChain(ctx context.Context, planned *cli.Edit, name string, sids []ha.SID) error {
 	file, err := planned.Policies(ctx)
 	if err != nil {
 		return err
@@ -277,8 +277,8 @@ func Chain(ctx context.Context, planned *cli.Edit, name string, sids []ha.SID) e
 	return planned.Write(ctx, pmxcfsio.PoliciesFile, file.Write)
 }
 
-// Unchain removes the policies of [Chain].
-func Unchain(ctx context.Context, e *cli.Edit, name string, sids []ha.SID) error {
+// removeOrderChain removes the policies of [addOrderChain].
+func removeOrderChain(ctx context.Context, e *cli.Edit, name string, sids []ha.SID) error {
 	file, err := e.Policies(ctx)
 	if err != nil {
 		return err

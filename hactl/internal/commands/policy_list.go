@@ -97,7 +97,7 @@ func (l listedPolicy) cells() cmdline.Row {
 		all = append(all, hacfg.Setting{Key: "comment", Value: l.Comment})
 	}
 	for _, s := range all {
-		settings.WriteString(cmdline.Fill("", "  ", SettingText(s), cellWidth))
+		settings.WriteString(cmdline.Fill("", "  ", settingText(s), cellWidth))
 	}
 	applies := ha.Some(l.served, cmdline.MaxListed)
 	switch {
@@ -109,8 +109,8 @@ func (l listedPolicy) cells() cmdline.Row {
 	return cmdline.Row{"policy": l.ID, "type": string(l.Type), "settings": settings.String(), "applies to": cmdline.Fill("", "", applies, cellWidth)}
 }
 
-// SettingText returns a setting for display.
-func SettingText(s hacfg.Setting) string {
+// settingText returns a setting for display.
+func settingText(s hacfg.Setting) string {
 	switch s.Key {
 	case "all":
 		return s.Key

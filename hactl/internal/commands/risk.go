@@ -83,7 +83,7 @@ func chooseRisks(ctx context.Context, q *cli.Query, p cmdline.Params) (chosen []
 		}
 	}
 	for _, r := range chosen {
-		if why := facts.Stranger(r.Subject); why != "" {
+		if why := facts.UnknownSubject(r.Subject); why != "" {
 			return nil, errors.New(why)
 		}
 	}

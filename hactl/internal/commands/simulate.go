@@ -62,7 +62,7 @@ func runSimulate(ctx context.Context, q *cli.Query, p cmdline.Params) error {
 	if err != nil {
 		return err
 	}
-	return PrintReport(q, report, p)
+	return printPrediction(q, report, p)
 }
 
 func predict(ctx context.Context, q *cli.Query, option string, nodes []string) (*whatif.Report, error) {
@@ -82,8 +82,8 @@ func predict(ctx context.Context, q *cli.Query, option string, nodes []string) (
 	return predictor.Reboot(nodes[0], cmp.Or(dc.HA.ShutdownPolicy, hacfg.DefaultShutdownPolicy))
 }
 
-// PrintReport prints a report, and returns its exit status.
-func PrintReport(q *cli.Query, r *whatif.Report, p cmdline.Params) (err error) {
+// printPrediction prints a report, and returns its exit status.
+func printPrediction(q *cli.Query, r *whatif.Report, p cmdline.Params) (err error) {
 	if p.Flag("json") {
 		err = q.Answer.Print(r)
 	} else {

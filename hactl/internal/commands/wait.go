@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// Pause is the time between two checks.
-	Pause = time.Second
-	// Grace is how long a CRM may take to start the requested action: three of its
+	// pollInterval is the time between two checks.
+	pollInterval = time.Second
+	// commandGrace is how long a CRM may take to start the requested action: three of its
 	// rounds, which are 10 s apart.
-	Grace = 30 * time.Second
+	commandGrace = 30 * time.Second
 )
 
 // Progress is the result of one check.
@@ -31,36 +31,36 @@ type Progress struct {
 	Blockers []string
 }
 
-// Until calls check once a second until the request is done or has failed, or until the
+// waitUntil calls check once a second until the request is done or has failed, or until the
 // timeout. It prints the progress with the seconds passed. It keeps trying if the
 // cluster cannot be read for a while.
-func Until(ctx context.Context, q *cli.Query, p cmdline.Params, check func(s *snapshot.Snapshot, waited time.Duration) Progress) error {
+func waitUntil(ctx context.Context, q *cli.Query, p cmdline.Params, check func(s *snapshot.Snapshot, waited time.Duration) Progress) error {
 	if !p.Has("timeout") {
-		return AtMost(ctx, q, nil, check)
+		return WaitAtMost(ctx, q, nil, check)
 	}
 	n, _ := strconv.ParseInt(p.Get("timeout"), 10, 32) // too many digits give the largest
-	return AtMost(ctx, q, new(time.Duration(n)*time.Second), check)
+	return WaitAtMost(ctx, q, new(time.Duration(n)*time.Second), check)
 }
 
-// AtMost is Until with a limit; nil for none.
-func AtMost(ctx context.Context, q *cli.Query, limit *time.Duration, check func(s *snapshot.Snapshot, waited time.Duration) Progress) error {
+// WaitAtMost is waitUntil with a limit; nil for none.
+func WaitAtMost(ctx context.Context, q *cli.Query, limit *time.Duration, check func(s *snapshot.Snapshot, waited time.Duration) Progress) error {
 	start := q.Clock.Now()
-	var told []string
+	var printed []string
 	for {
 		waited := q.Clock.Now().Sub(start)
 		v := checkOnce(ctx, q, waited, check)
 		for _, line := range v.Lines {
-			if !slices.Contains(told, line) {
+			if !slices.Contains(printed, line) {
 				fmt.Fprintf(q.Stdio.Out, "[%4d s] %s\n", int(waited.Seconds()), line)
 			}
 		}
-		told = v.Lines
+		printed = v.Lines
 		switch {
 		case v.Err != nil:
 			return v.Err
 		case v.Done:
 			return nil
-		case limit != nil && waited >= *limit, q.Clock.Sleep(ctx, Pause) != nil:
+		case limit != nil && waited >= *limit, q.Clock.Sleep(ctx, pollInterval) != nil:
 			return giveUp(q, int(waited.Seconds()), v.Blockers)
 		}
 	}
@@ -83,14 +83,14 @@ func giveUp(q *cli.Query, waited int, blockers []string) error {
 	return cli.ExitError(cli.ExitProblem)
 }
 
-// Pending reports whether the CRM has not read a command yet.
-func Pending(ctx context.Context, q *cli.Query, command ha.Command) bool {
+// isPending reports whether the CRM has not read a command yet.
+func isPending(ctx context.Context, q *cli.Query, command ha.Command) bool {
 	lines, err := q.PendingCommands(ctx)
 	return err == nil && slices.Contains(lines, command.String())
 }
 
-// Options belong to the commands that can wait for their result.
-var Options = []cmdline.Option{
+// waitOptions belong to the commands that can wait for their result.
+var waitOptions = []cmdline.Option{
 	{
 		Name: "wait", Kind: cmdline.Boolean, New: true,
 		Help: "Wait until the request is done, and show the progress and what it is waiting for.",
@@ -101,10 +101,10 @@ var Options = []cmdline.Option{
 	}),
 }
 
-// NotTaken is the progress of a command that is pending.
-const NotTaken = "the CRM has not taken the command yet"
+// commandPending is the progress of a command that is pending.
+const commandPending = "the CRM has not taken the command yet"
 
-// Refused is the error for a command that the master has taken, and that has had no effect.
-func Refused(s *snapshot.Snapshot) error {
+// refusedError is the error for a command that the master has taken, and that has had no effect.
+func refusedError(s *snapshot.Snapshot) error {
 	return fmt.Errorf("the master has not accepted it: the journal of pve-ha-crm on %s says why", s.Manager.MasterNode)
 }

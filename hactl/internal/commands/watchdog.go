@@ -128,7 +128,7 @@ func canSpareNode(ctx context.Context, q *cli.Query) error {
 			missing++
 		}
 	}
-	c, _ := ReadConfig(ctx, q) // an error is about the devices, or leaves a QDevice uncounted
+	c, _ := readFenceConfig(ctx, q) // an error is about the devices, or leaves a QDevice uncounted
 	if len(members) > 1 && !c.Majority(members) {
 		return fmt.Errorf("%d of %d nodes would be missing, so the others could lose quorum and be reset too", missing, len(members))
 	}

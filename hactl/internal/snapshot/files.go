@@ -96,9 +96,9 @@ func (files Files) Groups(ctx context.Context) (*hacfg.Groups, error) {
 // Rules reads the rules. It prints a warning for each rule that is not applied because
 // a part of it is not understood.
 func (files Files) Rules(ctx context.Context) (*hacfg.Rules, error) {
-	told := files.warned[pmxcfsio.RulesFile]
+	warned := files.warned[pmxcfsio.RulesFile]
 	r, err := ReadConfig(ctx, files, pmxcfsio.RulesFile, hacfg.ParseRules)
-	if err != nil || told {
+	if err != nil || warned {
 		return r, err
 	}
 	for _, p := range r.NotUnderstood() {

@@ -77,9 +77,9 @@ const (
 
 // Forecaster follows the outages of nodes. It is not safe for concurrent use.
 type Forecaster struct {
-	node   string
-	record history.Sink
-	roll   *roll
+	node    string
+	record  history.Sink
+	barrier *syncBarrier
 
 	last    *Sample // nil: there was no quorum, or a gap
 	began   ha.Epoch
@@ -95,15 +95,15 @@ type Forecaster struct {
 // New returns the forecaster of a node. boot differs for each boot. own is the status of the node's LRM at the start of
 // the observer, or nil. record gets an event of kind [history.KindCompared] for each outage that the Perl stack ends.
 func New(node, boot string, own *ha.LRMStatus, disk Disk, record history.Sink) *Forecaster {
-	r := newRoll(node, boot, own, disk)
-	return &Forecaster{node: node, record: record, roll: r, hadNoQuorum: r.hasBooted()}
+	r := newSyncBarrier(node, boot, own, disk)
+	return &Forecaster{node: node, record: record, barrier: r, hadNoQuorum: r.hasBooted()}
 }
 
 // NoQuorum notes that the node has no quorum.
 func (f *Forecaster) NoQuorum() {
 	f.last = nil
 	f.hadNoQuorum = true
-	f.roll.calls.Invalidate()
+	f.barrier.calls.Invalidate()
 }
 
 // AwaitsLRM reports whether the LRM of a node is expected to start. No event signals that, so samples
@@ -168,7 +168,7 @@ func (f *Forecaster) catchUp(until ha.Epoch) {
 }
 
 func (f *Forecaster) step(s *Sample) {
-	allowed := f.roll.step(s)
+	allowed := f.barrier.step(s)
 	f.ifCrashed.step(s, f.outages, allowed)
 	f.ifCutOff.step(s, f.outages, allowed)
 }
@@ -205,7 +205,7 @@ func (f *Forecaster) conclude(s *Sample) {
 // administrator. From then on the forecast assumes that confirmation, as it does for a cluster that was running
 // already when the observer started.
 func (f *Forecaster) noteWaitForAbsent() {
-	absent := f.roll.calls.Awaited()
+	absent := f.barrier.calls.Awaited()
 	continued := len(f.outages) == 0
 	for _, o := range f.outages {
 		continued = continued || o.end == moved || o.end == restarted
@@ -216,5 +216,5 @@ func (f *Forecaster) noteWaitForAbsent() {
 	for _, o := range f.outages {
 		o.absent = slices.Clone(absent)
 	}
-	f.roll.confirm(absent)
+	f.barrier.confirm(absent)
 }

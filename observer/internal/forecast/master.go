@@ -33,9 +33,9 @@ type recovery struct {
 	ack      ha.FenceAck               // the reset that its LRM has announced
 	unproven history.InterventionCause // why some of its services wait for an administrator
 
-	proof fence.Method // "": the node is not fenced
-	done  bool         // the guests may start
-	at    ha.Epoch
+	method fence.Method // "": the node is not fenced
+	done   bool         // the guests may start
+	at     ha.Epoch
 }
 
 func newMaster(node string, s *Sample, resetDelay ha.Epoch) *master {
@@ -56,11 +56,11 @@ func (m *master) step(s *Sample, outages map[string]*outage, allowed permission)
 		if !s.online(o.node) {
 			m.term.Nodes.CheckFenceDelay(o.node, s.At) // a CRM counts the absence before it is the master
 		}
-		if hasMaster && r.proof == "" {
+		if hasMaster && r.method == "" {
 			m.fence(o, r, s, in)
 		}
 		restarts := r.order == "" && o.booted && s.online(o.node)
-		if (restarts || r.proof != "") && allowed.start {
+		if (restarts || r.method != "") && allowed.start {
 			r.done = true
 			r.at = s.At
 		}
@@ -168,7 +168,7 @@ func (m *master) fence(o *outage, r *recovery, s *Sample, in *decide.Inputs) {
 	verdict := m.term.Start(request, cluster, s.At).Run(func(action fence.Action) fence.Observation {
 		return fence.Observation{At: s.At, Version: s.version(), OK: action.Kind != fence.TakeAgentLock || lockIsFree}
 	})
-	r.proof = verdict.Method
+	r.method = verdict.Method
 }
 
 // markForFencing puts the services of a lost node into state fence, if they are watchdog-protected. Those

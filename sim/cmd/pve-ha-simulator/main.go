@@ -132,7 +132,7 @@ func folder(opts options) (string, error) {
 		}
 		parent = filepath.Join(home, ".local", "state")
 	}
-	return playground.MakeFolder(filepath.Join(parent, "pve-ha-simulator"), time.Now())
+	return playground.MakeDir(filepath.Join(parent, "pve-ha-simulator"), time.Now())
 }
 
 // open opens the session. The history comes first, so that a wrong file leaves no new folder.

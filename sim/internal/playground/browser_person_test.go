@@ -191,7 +191,7 @@ func TestPersonScrubs(t *testing.T) {
 	p.press("#past", "Go on from here")
 	p.waitFor(`document.querySelector('#past').hidden && document.querySelector('#scrub').max < ` + fmt.Sprint(frames))
 	require.Contains(t, p.text("#card-node3"), "online")
-	kept, err := os.ReadDir(filepath.Join(other.dir, folderRecordings))
+	kept, err := os.ReadDir(filepath.Join(other.dir, dirRecordings))
 	require.NoError(t, err)
 	require.NotEmpty(t, kept, "what came later was put aside")
 }

@@ -299,7 +299,7 @@ func (im *importer) hardware() {
 	im.out[fileCommands] = [][]string{power}
 	if im.manager != nil {
 		im.manager.Timestamp = 0
-		im.assumeGuards()
+		im.assumeProtection()
 		im.raw[fileManager] = im.manager.Encode()
 	}
 	if im.out[fileDatacenter] == nil {
@@ -307,9 +307,9 @@ func (im *importer) hardware() {
 	}
 }
 
-// assumeGuards sets the flags of a status whose master has not kept them. A pve-ha-go master would rely on
+// assumeProtection sets the flags of a status whose master has not kept them. A pve-ha-go master would rely on
 // the status of the LRMs, which start again here. A node that stays off runs no guest.
-func (im *importer) assumeGuards() {
+func (im *importer) assumeProtection() {
 	if im.manager.Proofs != nil {
 		return
 	}

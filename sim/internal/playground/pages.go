@@ -71,9 +71,9 @@ func encode(v any) []byte {
 	return data
 }
 
-// tell sends an event to every page. A page that is too slow is disconnected; it
+// broadcast sends an event to every page. A page that is too slow is disconnected; it
 // reconnects and receives everything again.
-func (s *Session) tell(e event) {
+func (s *Session) broadcast(e event) {
 	for p := range s.pages {
 		select {
 		case p.events <- e:
@@ -94,15 +94,15 @@ type framed struct {
 func (s *Session) publish() {
 	h := s.play.history
 	cuts := h.cuts
-	s.tell(event{eventFrame, encode(framed{h.add(s.play.frame()), s.clock})})
+	s.broadcast(event{eventFrame, encode(framed{h.add(s.play.frame()), s.clock})})
 	if h.cuts != cuts && len(s.pages) > 0 {
 		rest := s.whole()
 		rest.Shortened = true
-		s.tell(event{eventStart, encode(rest)})
+		s.broadcast(event{eventStart, encode(rest)})
 	}
 }
 
-func (s *Session) publishClock() { s.tell(event{eventClock, encode(s.clock)}) }
+func (s *Session) publishClock() { s.broadcast(event{eventClock, encode(s.clock)}) }
 
 // restart sends the complete state to every page.
-func (s *Session) restart() { s.tell(s.beginning()) }
+func (s *Session) restart() { s.broadcast(s.beginning()) }

@@ -21,9 +21,9 @@ import (
 
 // Record is the history of a real cluster, which the page shows beside the session.
 type Record struct {
-	name  string
-	night *recording.Recording
-	view  []byte // a recordView
+	name      string
+	recording *recording.Recording
+	view      []byte // a recordView
 }
 
 // recordView is all of a record that a page gets.
@@ -54,7 +54,7 @@ func OpenRecord(path string) (*Record, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	r := &Record{name: filepath.Base(path), night: n}
+	r := &Record{name: filepath.Base(path), recording: n}
 	// A time that JSON cannot have is none that a clock had.
 	v := recordView{Name: r.name, Lines: slices.DeleteFunc(slices.Clone(n.Lines), func(l timeline.Line) bool { return !possible(l) })}
 	seen := v.addFrames(n)
@@ -110,7 +110,7 @@ func (r *Record) startOf(m recording.Moment) (Files, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	sizes := r.night.SizesAt(m.Time)
+	sizes := r.recording.SizesAt(m.Time)
 	figures, then := assumed, sizes.Time.Time().Format(timeLayout)
 	switch {
 	case sizes.Loads:
@@ -136,7 +136,7 @@ type pastExplanation struct {
 
 // explain explains why a service was where it was, from the view of a new master of this release.
 func (r *Record) explain(at recorded.Time, sid ha.SID) (*pastExplanation, error) {
-	m := r.night.At(at)
+	m := r.recording.At(at)
 	files, notes, err := r.startOf(m)
 	if err != nil {
 		return nil, err
@@ -158,7 +158,7 @@ func (r *Record) explain(at recorded.Time, sid ha.SID) (*pastExplanation, error)
 		return nil, err
 	}
 	e.Fencing = nil // neither devices nor timeouts are recorded
-	told := slices.DeleteFunc(slices.Clone(r.night.Lines), func(l timeline.Line) bool { return recorded.At(l.Time) > at || !possible(l) })
+	told := slices.DeleteFunc(slices.Clone(r.recording.Lines), func(l timeline.Line) bool { return recorded.At(l.Time) > at || !possible(l) })
 	return &pastExplanation{e, notes, timeline.Why(told, sid)}, nil
 }
 
@@ -194,7 +194,7 @@ func (s *Session) Show(r *Record) {
 
 // branch replaces the session with one that begins at a recorded moment, with these nodes up.
 func (s *Session) branch(r *Record, at recorded.Time, up []string) error {
-	m, err := r.night.At(at).With(up)
+	m, err := r.recording.At(at).With(up)
 	if err != nil {
 		return err
 	}

@@ -49,9 +49,9 @@ func changedRecord(t testing.TB, change func([]recorded.Event) []recorded.Event)
 // after returns a time shortly after the first such line.
 func (r *Record) after(t testing.TB, what timeline.What) recorded.Time {
 	t.Helper()
-	i := slices.IndexFunc(r.night.Lines, func(l timeline.Line) bool { return l.What == what })
+	i := slices.IndexFunc(r.recording.Lines, func(l timeline.Line) bool { return l.What == what })
 	require.GreaterOrEqual(t, i, 0, what)
-	return recorded.At(r.night.Lines[i].Time) + 5000
+	return recorded.At(r.recording.Lines[i].Time) + 5000
 }
 
 // underPerl leaves what LRMs record, with a status that has none of our keys.

@@ -49,8 +49,8 @@ func TestReleasedJSONKeys(t *testing.T) {
 func TestReleasedExports(t *testing.T) {
 	released.Files(t, "history*.export", func(t *testing.T, stored []byte) {
 		r := openRecord(t, write(t, t.TempDir(), map[string]string{"export": string(stored)})+"/export")
-		require.NotEmpty(t, r.night.Lines)
-		require.Empty(t, r.night.Damage)
+		require.NotEmpty(t, r.recording.Lines)
+		require.Empty(t, r.recording.Damage)
 	})
 }
 

@@ -89,7 +89,7 @@ func (s *Session) open() error {
 	}
 	p, err := newPlay(k.start)
 	if err != nil {
-		return fmt.Errorf("%s/%s: %w", folderSession, nameStart, err)
+		return fmt.Errorf("%s/%s: %w", dirSession, nameStart, err)
 	}
 	if n := len(k.actions); n > 0 { // it may have been saved before the clock was
 		k.at.Rounds = max(k.at.Rounds, k.actions[n-1].Rounds)
@@ -100,7 +100,7 @@ func (s *Session) open() error {
 		s.notes, err = p.replayOfAnother(k.release, k.actions, k.at.Rounds)
 	}
 	if err != nil {
-		return fmt.Errorf("%s/%s: %w", folderSession, nameJournal, err)
+		return fmt.Errorf("%s/%s: %w", dirSession, nameJournal, err)
 	}
 	if err := s.store.resume(k.journal); err != nil {
 		return err
@@ -477,8 +477,8 @@ func (s *Session) Try(text string) (*ClusterView, error) {
 	return v, nil
 }
 
-// MakeFolder creates a directory for a new session below parent and returns its path.
-func MakeFolder(parent string, now time.Time) (string, error) {
+// MakeDir creates a directory for a new session below parent and returns its path.
+func MakeDir(parent string, now time.Time) (string, error) {
 	if err := os.MkdirAll(parent, 0o755); err != nil {
 		return "", err
 	}

@@ -17,13 +17,13 @@ import (
 
 // Names in the directory of a session. Nothing else in the directory is ever written.
 const (
-	folderSession    = "session"
-	folderNew        = "session.new" // complete, and about to be renamed to folderSession
-	folderRecordings = "recordings"
-	nameStart        = "start.txtar"
-	nameJournal      = "journal"
-	nameClock        = "clock"
-	nameRelease      = "release" // the version that began the session; 0.9.0 did not write it
+	dirSession    = "session"
+	dirNew        = "session.new" // complete, and about to be renamed to dirSession
+	dirRecordings = "recordings"
+	nameStart     = "start.txtar"
+	nameJournal   = "journal"
+	nameClock     = "clock"
+	nameRelease   = "release" // the version that began the session; 0.9.0 did not write it
 )
 
 // storeVersion is the format version of a saved session.
@@ -85,9 +85,9 @@ type kept struct {
 
 // read reads the session in the directory.
 func (s *store) read() (k kept, err error) {
-	folder := folderSession
+	folder := dirSession
 	if _, err := s.root.Stat(folder); errors.Is(err, fs.ErrNotExist) {
-		folder = folderNew // a new session was about to be renamed
+		folder = dirNew // a new session was about to be renamed
 	}
 	data, err := s.root.ReadFile(folder + "/" + nameStart)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -175,23 +175,23 @@ func (s *store) begin(start Files, actions []Action, at saved) error {
 	for _, a := range actions {
 		journal.Write(journalLine(a))
 	}
-	if err := s.root.RemoveAll(folderNew + ".tmp"); err != nil {
+	if err := s.root.RemoveAll(dirNew + ".tmp"); err != nil {
 		return err
 	}
-	if err := s.root.Mkdir(folderNew+".tmp", 0o755); err != nil {
+	if err := s.root.Mkdir(dirNew+".tmp", 0o755); err != nil {
 		return err
 	}
 	for name, data := range map[string][]byte{
 		nameStart: archive, nameJournal: journal.Bytes(), nameClock: at.encode(), nameRelease: []byte(version.Number + "\n"),
 	} {
-		if err := s.writeSynced(folderNew+".tmp/"+name, data); err != nil {
+		if err := s.writeSynced(dirNew+".tmp/"+name, data); err != nil {
 			return err
 		}
 	}
-	if err := s.root.RemoveAll(folderNew); err != nil {
+	if err := s.root.RemoveAll(dirNew); err != nil {
 		return err
 	}
-	if err := s.root.Rename(folderNew+".tmp", folderNew); err != nil {
+	if err := s.root.Rename(dirNew+".tmp", dirNew); err != nil {
 		return err
 	}
 	if s.journal != nil {
@@ -200,10 +200,10 @@ func (s *store) begin(start Files, actions []Action, at saved) error {
 		}
 		s.journal = nil
 	}
-	if err := s.root.RemoveAll(folderSession); err != nil {
+	if err := s.root.RemoveAll(dirSession); err != nil {
 		return err
 	}
-	if err := s.root.Rename(folderNew, folderSession); err != nil {
+	if err := s.root.Rename(dirNew, dirSession); err != nil {
 		return err
 	}
 	return s.resume(int64(journal.Len()))
@@ -211,12 +211,12 @@ func (s *store) begin(start Files, actions []Action, at saved) error {
 
 // resume opens the journal for appending after its last complete line.
 func (s *store) resume(length int64) error {
-	if _, err := s.root.Stat(folderSession); errors.Is(err, fs.ErrNotExist) {
-		if err := s.root.Rename(folderNew, folderSession); err != nil {
+	if _, err := s.root.Stat(dirSession); errors.Is(err, fs.ErrNotExist) {
+		if err := s.root.Rename(dirNew, dirSession); err != nil {
 			return err
 		}
 	}
-	f, err := s.root.OpenFile(folderSession+"/"+nameJournal, os.O_WRONLY|os.O_APPEND, 0)
+	f, err := s.root.OpenFile(dirSession+"/"+nameJournal, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return err
 	}
@@ -254,11 +254,11 @@ func (at saved) encode() []byte {
 
 // save saves the position.
 func (s *store) save(at saved) error {
-	const temporary = folderSession + "/" + nameClock + ".tmp"
+	const temporary = dirSession + "/" + nameClock + ".tmp"
 	if err := s.root.WriteFile(temporary, at.encode(), 0o644); err != nil {
 		return err
 	}
-	return s.root.Rename(temporary, folderSession+"/"+nameClock)
+	return s.root.Rename(temporary, dirSession+"/"+nameClock)
 }
 
 func (s *store) writeSynced(name string, data []byte) error {
@@ -275,11 +275,11 @@ func (s *store) writeSynced(name string, data []byte) error {
 
 // keep saves a recording under an unused name, and returns the name.
 func (s *store) keep(data []byte) (string, error) {
-	if err := s.root.Mkdir(folderRecordings, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := s.root.Mkdir(dirRecordings, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", err
 	}
 	for n := 1; ; n++ {
-		name := fmt.Sprintf("%s/%d.txtar", folderRecordings, n)
+		name := fmt.Sprintf("%s/%d.txtar", dirRecordings, n)
 		if _, err := s.root.Lstat(name); errors.Is(err, fs.ErrNotExist) {
 			return name, s.writeSynced(name, data)
 		} else if err != nil {
@@ -301,7 +301,7 @@ func (s *store) scenario() (Files, error) {
 		switch name {
 		case fileCommands, fileHardware, fileServices, fileManager, fileRules, fileGroups, filePolicies, fileFence, fileStorage, fileReplication,
 			fileDatacenter, fileStatic, fileDynamic, sim.FileDaemons:
-		case folderSession, folderNew, folderNew + ".tmp", folderRecordings:
+		case dirSession, dirNew, dirNew + ".tmp", dirRecordings:
 			continue
 		default:
 			if !strings.HasPrefix(name, prefixStatus) {

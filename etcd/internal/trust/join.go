@@ -25,10 +25,10 @@ const (
 	maxAnswer     = 64 << 10
 	maxVisitors   = 16
 	exchangeLimit = 5 * time.Second
-	// doorPeriod is how often a member checks for tokens, and joinWait is how long a machine waits for the
+	// tokenPollPeriod is how often a member checks for tokens, and joinWait is how long a machine waits for the
 	// port to open.
-	doorPeriod = time.Second
-	doorWait   = 3 * doorPeriod
+	tokenPollPeriod = time.Second
+	joinWait        = 3 * tokenPollPeriod
 )
 
 type request struct {
@@ -55,9 +55,9 @@ type answer struct {
 	Refusal string `json:"refusal,omitempty"`
 }
 
-// Door serves the only port that accepts connections without a client certificate. The port is open only
+// JoinServer serves the only port that accepts connections without a client certificate. The port is open only
 // while this node has a valid token.
-type Door struct {
+type JoinServer struct {
 	Settings *settings.Settings
 	// Admit returns the client URLs of the members, or why a node cannot join. Then its token stays good.
 	Admit func(node string) ([]string, error)
@@ -66,11 +66,11 @@ type Door struct {
 }
 
 // Run opens and closes the port until ctx ends.
-func (d *Door) Run(ctx context.Context) {
+func (d *JoinServer) Run(ctx context.Context) {
 	var visits sync.WaitGroup
 	defer visits.Wait()
 	var listener net.Listener
-	tick := time.NewTicker(doorPeriod)
+	tick := time.NewTicker(tokenPollPeriod)
 	defer tick.Stop()
 	for complained := false; ; {
 		switch wanted := ctx.Err() == nil && expected(d.Settings.Place, d.Now()); {
@@ -97,7 +97,7 @@ func (d *Door) Run(ctx context.Context) {
 	}
 }
 
-func (d *Door) open(ctx context.Context) (net.Listener, error) {
+func (d *JoinServer) open(ctx context.Context) (net.Listener, error) {
 	p := d.Settings.Place
 	authority, err := LoadAuthority(p)
 	if err != nil {
@@ -108,14 +108,14 @@ func (d *Door) open(ctx context.Context) (net.Listener, error) {
 		return nil, err
 	}
 	own.Certificate = append(own.Certificate, authority.der())
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", d.Settings.Door().String())
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", d.Settings.JoinAddr().String())
 	if err != nil {
 		return nil, err
 	}
 	return tls.NewListener(listener, &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}}), nil
 }
 
-func (d *Door) accept(listener net.Listener, visits *sync.WaitGroup) {
+func (d *JoinServer) accept(listener net.Listener, visits *sync.WaitGroup) {
 	seats := make(chan struct{}, maxVisitors)
 	for {
 		seats <- struct{}{}
@@ -126,7 +126,7 @@ func (d *Door) accept(listener net.Listener, visits *sync.WaitGroup) {
 		visits.Go(func() {
 			defer func() { <-seats }()
 			if err != nil { // as without a free descriptor
-				time.Sleep(doorPeriod)
+				time.Sleep(tokenPollPeriod)
 				return
 			}
 			defer conn.Close()
@@ -138,7 +138,7 @@ func (d *Door) accept(listener net.Listener, visits *sync.WaitGroup) {
 	}
 }
 
-func (d *Door) answer(r request, from net.Addr) answer {
+func (d *JoinServer) answer(r request, from net.Addr) answer {
 	refused := answer{Refusal: "the token is used, too old, or not of this node: get a new one with 'pve-ha-etcd token'"}
 	file := r.Secret.file(d.Settings.Place)
 	if !fresh(file, d.Now()) {
@@ -221,17 +221,17 @@ func (t Token) exchange(ctx context.Context, r request) (Welcome, error) {
 	}
 	switch {
 	case err != nil:
-		return Welcome{}, fmt.Errorf("cannot join through %s: %w", t.Door, err)
+		return Welcome{}, fmt.Errorf("cannot join through %s: %w", t.JoinAddr, err)
 	case a.Refusal != "":
-		return Welcome{}, fmt.Errorf("%s refuses: %s", t.Door.Addr(), a.Refusal)
+		return Welcome{}, fmt.Errorf("%s refuses: %s", t.JoinAddr.Addr(), a.Refusal)
 	}
 	return a.Welcome, nil
 }
 
 func (t Token) knock(ctx context.Context) (net.Conn, error) {
 	const pause = 100 * time.Millisecond
-	for end := time.Now().Add(doorWait); ; time.Sleep(pause) {
-		conn, err := (&net.Dialer{Timeout: exchangeLimit}).DialContext(ctx, "tcp", t.Door.String())
+	for end := time.Now().Add(joinWait); ; time.Sleep(pause) {
+		conn, err := (&net.Dialer{Timeout: exchangeLimit}).DialContext(ctx, "tcp", t.JoinAddr.String())
 		if err == nil || ctx.Err() != nil || time.Now().After(end) {
 			return conn, err
 		}
@@ -246,7 +246,7 @@ func (t Token) verify(state tls.ConnectionState) error {
 			roots.AddCert(cert)
 		}
 	}
-	if _, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: t.Door.Addr().String()}); err != nil {
+	if _, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: t.JoinAddr.Addr().String()}); err != nil {
 		return fmt.Errorf("it is not of the cluster that has made the token: %w", err)
 	}
 	return nil

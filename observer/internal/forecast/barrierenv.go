@@ -10,9 +10,9 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// rollEnv shows a sync barrier the observed cluster as if all nodes ran the pve-ha-go daemons. What the sync barrier writes
+// barrierEnv shows a sync barrier the observed cluster as if all nodes ran the pve-ha-go daemons. What the sync barrier writes
 // to the cluster stays in memory.
-type rollEnv struct {
+type barrierEnv struct {
 	node   string
 	sample *Sample
 	own    *ha.LRMStatus
@@ -22,7 +22,7 @@ type rollEnv struct {
 	words  int
 }
 
-var _ barrier.Env = (*rollEnv)(nil)
+var _ barrier.Env = (*barrierEnv)(nil)
 
 // reportVersion is that of the guest report of every other node. It never changes, so no join seems to roll back a list.
 const reportVersion = 1
@@ -30,15 +30,15 @@ const reportVersion = 1
 // noGuests marks a status as that of an LRM that lists its guests.
 var noGuests = map[ha.SID]ha.Presence{}
 
-func (e *rollEnv) Now() ha.Epoch       { return e.sample.Wall }
-func (e *rollEnv) Monotonic() ha.Epoch { return e.sample.At }
+func (e *barrierEnv) Now() ha.Epoch       { return e.sample.Wall }
+func (e *barrierEnv) Monotonic() ha.Epoch { return e.sample.At }
 
-func (e *rollEnv) NewWord() string {
+func (e *barrierEnv) NewWord() string {
 	e.words++
 	return strconv.Itoa(e.words)
 }
 
-func (e *rollEnv) ClusterMembers() (pmxcfsio.Members, error) {
+func (e *barrierEnv) ClusterMembers() (pmxcfsio.Members, error) {
 	members := pmxcfsio.Members{Node: e.node, Version: e.sample.Version.Changes, Nodes: map[string]pmxcfsio.Member{}}
 	for node, member := range e.sample.Members {
 		members.Nodes[node] = pmxcfsio.Member{Online: member.Online}
@@ -46,25 +46,25 @@ func (e *rollEnv) ClusterMembers() (pmxcfsio.Members, error) {
 	return members, nil
 }
 
-func (e *rollEnv) Corosync() (hacfg.Corosync, error) { return e.sample.Fencing.Corosync, nil }
+func (e *barrierEnv) Corosync() (hacfg.Corosync, error) { return e.sample.Fencing.Corosync, nil }
 
-func (e *rollEnv) Read(name string) ([]byte, error) {
+func (e *barrierEnv) Read(name string) ([]byte, error) {
 	if name == pmxcfsio.FenceOptionsFile && e.sample.Fencing.StartAlone {
 		return []byte("start-alone: 1\n"), nil
 	}
 	return e.files[name], nil
 }
 
-func (e *rollEnv) Write(name string, text []byte) error {
+func (e *barrierEnv) Write(name string, text []byte) error {
 	e.files[name] = text
 	return nil
 }
 
-func (e *rollEnv) ReadManagerStatus() (*ha.ManagerStatus, error) { return e.sample.Status, nil }
+func (e *barrierEnv) ReadManagerStatus() (*ha.ManagerStatus, error) { return e.sample.Status, nil }
 
 // ReadLRMStatus lets another node answer the sync barrier whenever its Perl LRM is running. A node that returns to be
 // fenced answers too, although its Perl LRM is silent.
-func (e *rollEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
+func (e *barrierEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	if node == e.node {
 		return e.own, nil
 	}
@@ -82,7 +82,7 @@ func (e *rollEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 }
 
 // addAbsences adds what a node knows of the offline ones if the cluster has kept running without the observer's node.
-func (e *rollEnv) addAbsences(answer *ha.Answer) {
+func (e *barrierEnv) addAbsences(answer *ha.Answer) {
 	s := e.sample
 	if !s.runsWithout(e.node) {
 		return
@@ -100,23 +100,25 @@ func (e *rollEnv) addAbsences(answer *ha.Answer) {
 }
 
 // ReadValue returns the guest report of a node, in the form of the protocol.
-func (e *rollEnv) ReadValue(node, key string) ([]byte, error) {
+func (e *barrierEnv) ReadValue(node, key string) ([]byte, error) {
 	if node == e.node {
 		return e.values[key], nil
 	}
 	return fmt.Appendf(nil, `{"reports":{%q:{"version":%d}}}`, node, reportVersion), nil
 }
 
-func (e *rollEnv) SetValue(key string, value []byte) error {
+func (e *barrierEnv) SetValue(key string, value []byte) error {
 	e.values[key] = value
 	return nil
 }
 
-func (e *rollEnv) LoadLocal(name string) ([]byte, error) { return e.disk.LoadLocal(filePrefix + name) }
-func (e *rollEnv) SaveLocal(name string, text []byte)    { e.disk.SaveLocal(filePrefix+name, text) }
+func (e *barrierEnv) LoadLocal(name string) ([]byte, error) {
+	return e.disk.LoadLocal(filePrefix + name)
+}
+func (e *barrierEnv) SaveLocal(name string, text []byte) { e.disk.SaveLocal(filePrefix+name, text) }
 
 // The observer sees no lock, and logs nothing for a daemon that does not exist.
 
-func (*rollEnv) AgentLockStamp(string) (ha.Epoch, error) { return 0, nil }
-func (*rollEnv) Log(ha.Entry)                            {}
-func (*rollEnv) Poll()                                   {}
+func (*barrierEnv) AgentLockStamp(string) (ha.Epoch, error) { return 0, nil }
+func (*barrierEnv) Log(ha.Entry)                            {}
+func (*barrierEnv) Poll()                                   {}

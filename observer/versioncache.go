@@ -9,10 +9,10 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// counted caches the files for which pmxcfs has a version counter, and reads one again only if the last
+// versionCache caches the files for which pmxcfs has a version counter, and reads one again only if the last
 // call of Versions showed a change. Each request through the mount costs as much as a round of the master.
 // It is not safe for concurrent use.
-type counted struct {
+type versionCache struct {
 	store.Store
 	versions pmxcfsio.Versions
 	files    map[string]content
@@ -24,9 +24,9 @@ type content struct {
 	err  error
 }
 
-func (c *counted) Under(string) store.Store { return c }
+func (c *versionCache) Under(string) store.Store { return c }
 
-func (c *counted) Versions(ctx context.Context) (pmxcfsio.Versions, error) {
+func (c *versionCache) Versions(ctx context.Context) (pmxcfsio.Versions, error) {
 	v, err := c.Store.Versions(ctx)
 	if err != nil || v.StartTime != c.versions.StartTime {
 		c.files, c.guests = map[string]content{}, nil
@@ -39,7 +39,7 @@ func (c *counted) Versions(ctx context.Context) (pmxcfsio.Versions, error) {
 	return v, err
 }
 
-func (c *counted) Read(ctx context.Context, name string) ([]byte, error) {
+func (c *versionCache) Read(ctx context.Context, name string) ([]byte, error) {
 	if kept, ok := c.files[name]; ok {
 		return kept.data, kept.err
 	}
@@ -50,7 +50,7 @@ func (c *counted) Read(ctx context.Context, name string) ([]byte, error) {
 	return data, err
 }
 
-func (c *counted) Guests(ctx context.Context) (pmxcfsio.Guests, error) {
+func (c *versionCache) Guests(ctx context.Context) (pmxcfsio.Guests, error) {
 	if c.guests != nil {
 		return *c.guests, nil
 	}

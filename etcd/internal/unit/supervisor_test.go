@@ -13,7 +13,7 @@ import (
 )
 
 // lists waits until the warden says whether web runs.
-func (m *machine) lists(w *unit.Warden, runs bool) {
+func (m *machine) lists(w *unit.Supervisor, runs bool) {
 	m.t.Helper()
 	await.True(m.t, "the list of units", func() bool {
 		sids, err := w.Processes()
@@ -22,14 +22,14 @@ func (m *machine) lists(w *unit.Warden, runs bool) {
 }
 
 // kill asks for the stop again and again, as the LRM does, until something has happened.
-func (m *machine) kill(w *unit.Warden, until func() bool) {
+func (m *machine) kill(w *unit.Supervisor, until func() bool) {
 	m.t.Helper()
 	await.True(m.t, "the end of the stops", func() bool { return w.Kill(webSID) == nil && until() })
 }
 
 // listsAndStops checks that web is listed until it is stopped. Use it once for each warden: a stop that is
 // still in progress afterwards would end a new start of the unit before the test has seen it in the list.
-func (m *machine) listsAndStops(w *unit.Warden) {
+func (m *machine) listsAndStops(w *unit.Supervisor) {
 	m.t.Helper()
 	m.lists(w, true)
 	require.Equal(m.t, ha.RunStateRunning, w.RunState(webSID))
@@ -43,7 +43,7 @@ func TestAUnitOnTheWrongNodeIsListedAndStoppedWhenTheLRMSaysSo(t *testing.T) {
 		"at the start": func(t *testing.T, etcd string) {
 			_, n2 := cluster(t, etcd, spec{Ignores: true})
 			n2.Run(web)
-			_, err := unit.NewWarden(unit.NewWatcher(n2.cfg)).Processes()
+			_, err := unit.NewSupervisor(unit.NewWatcher(n2.cfg)).Processes()
 			require.Error(t, err, "a warden that has not read the services knows nothing")
 			n2.listsAndStops(n2.daemon())
 		},

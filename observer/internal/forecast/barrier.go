@@ -16,11 +16,11 @@ const statusFile = filePrefix + "lrm-status.json"
 // savePeriod is how often that file is renewed while this node is a survivor, in seconds.
 const savePeriod = 30
 
-// roll runs the sync barrier of a pve-ha-go LRM on the observer's node. Its result is applied to all
+// syncBarrier runs the sync barrier of a pve-ha-go LRM on the observer's node. Its result is applied to all
 // online nodes.
-type roll struct {
+type syncBarrier struct {
 	calls *barrier.Barrier
-	env   *rollEnv
+	env   *barrierEnv
 	boot  string
 	disk  Disk
 	saved *ha.LRMStatus
@@ -32,8 +32,8 @@ type permission struct {
 	start bool // to start guests
 }
 
-// newRoll continues with the saved status. perl is the last status of the node's Perl LRM, or nil.
-func newRoll(node, boot string, perl *ha.LRMStatus, disk Disk) *roll {
+// newSyncBarrier continues with the saved status. perl is the last status of the node's Perl LRM, or nil.
+func newSyncBarrier(node, boot string, perl *ha.LRMStatus, disk Disk) *syncBarrier {
 	saved := loadStatus(disk)
 	own := *saved
 	// The Perl status gives a better estimate of when the last boot ended, unless the next LRM has already
@@ -42,8 +42,8 @@ func newRoll(node, boot string, perl *ha.LRMStatus, disk Disk) *roll {
 		own.Mode = perl.Mode
 		own.Timestamp = perl.Timestamp
 	}
-	env := &rollEnv{node: node, own: &own, disk: disk, files: map[string][]byte{}, values: map[string][]byte{}}
-	return &roll{calls: barrier.New(env, node, "lrm", boot), env: env, boot: boot, disk: disk, saved: saved}
+	env := &barrierEnv{node: node, own: &own, disk: disk, files: map[string][]byte{}, values: map[string][]byte{}}
+	return &syncBarrier{calls: barrier.New(env, node, "lrm", boot), env: env, boot: boot, disk: disk, saved: saved}
 }
 
 // loadStatus returns an empty status if there is none, or it is damaged.
@@ -60,10 +60,10 @@ func loadStatus(disk Disk) *ha.LRMStatus {
 }
 
 // hasBooted reports whether the observer last ran in an earlier boot.
-func (r *roll) hasBooted() bool { return r.saved.Boot != "" && r.saved.Boot != r.boot }
+func (r *syncBarrier) hasBooted() bool { return r.saved.Boot != "" && r.saved.Boot != r.boot }
 
 // step plays one round of the LRM.
-func (r *roll) step(s *Sample) permission {
+func (r *syncBarrier) step(s *Sample) permission {
 	r.env.sample = s
 	if answer, known := r.calls.PrepareAnswer(); known {
 		perl := s.lrm(r.env.node)
@@ -75,7 +75,7 @@ func (r *roll) step(s *Sample) permission {
 }
 
 // save writes once for each boot, unless this node is a survivor.
-func (r *roll) save() {
+func (r *syncBarrier) save() {
 	own := r.env.own
 	isDue := len(own.Answer.Left) > 0 && own.Timestamp-r.saved.Timestamp >= savePeriod
 	if isDue || own.Boot != r.saved.Boot || !slices.Equal(own.Answer.Left, r.saved.Answer.Left) {
@@ -85,7 +85,7 @@ func (r *roll) save() {
 }
 
 // confirm states that nodes are off, as an administrator would.
-func (r *roll) confirm(nodes []string) {
+func (r *syncBarrier) confirm(nodes []string) {
 	for _, node := range nodes {
 		_ = r.calls.Confirm(node, ha.Confirmation{By: "the forecast", Time: r.env.Now()}) // the files are in memory
 	}

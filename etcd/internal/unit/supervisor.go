@@ -24,10 +24,10 @@ const (
 	reviewSeconds = 10
 )
 
-// Warden supervises the units of all services on this node, regardless of their owner. It publishes which
+// Supervisor supervises the units of all services on this node, regardless of their owner. It publishes which
 // units could not be started here, and keeps systemd from stopping them before the LRM. It also stops a
 // duplicate instance when the LRM requests that.
-type Warden struct {
+type Supervisor struct {
 	*Config
 	*Watcher
 	kills chan string
@@ -41,15 +41,15 @@ type Warden struct {
 	stopping sync.Map // the units that are being stopped
 }
 
-var _ pve.Guests = (*Warden)(nil)
+var _ pve.Guests = (*Supervisor)(nil)
 
-// NewWarden returns the supervisor for the units of a watcher.
-func NewWarden(w *Watcher) *Warden {
-	return &Warden{Config: w.cfg, Watcher: w, kills: make(chan string, 64)}
+// NewSupervisor returns the supervisor for the units of a watcher.
+func NewSupervisor(w *Watcher) *Supervisor {
+	return &Supervisor{Config: w.cfg, Watcher: w, kills: make(chan string, 64)}
 }
 
 // RunState implements [pve.Guests].
-func (w *Warden) RunState(sid ha.SID) string {
+func (w *Supervisor) RunState(sid ha.SID) string {
 	if sids, _ := w.Processes(); slices.Contains(sids, sid) { // after an error nothing is known
 		return ha.RunStateRunning
 	}
@@ -57,7 +57,7 @@ func (w *Warden) RunState(sid ha.SID) string {
 }
 
 // Kill implements [pve.Guests]. The LRM calls it again for as long as the unit runs.
-func (w *Warden) Kill(sid ha.SID) error {
+func (w *Supervisor) Kill(sid ha.SID) error {
 	select {
 	case w.kills <- sid.Name():
 	default:
@@ -66,7 +66,7 @@ func (w *Warden) Kill(sid ha.SID) error {
 }
 
 // expel stops a unit, unless it has been given to this node meanwhile.
-func (w *Warden) expel(ctx context.Context, name string) {
+func (w *Supervisor) expel(ctx context.Context, name string) {
 	d := newDriver(w.Config, w.watches)
 	defer d.bus.close()
 	if err := w.local().Expel(ctx, sidOf(name), func() error { return d.stop(ctx, name, straySeconds) }); err != nil && ctx.Err() == nil {
@@ -75,7 +75,7 @@ func (w *Warden) expel(ctx context.Context, name string) {
 }
 
 // Run works until ctx ends.
-func (w *Warden) Run(ctx context.Context) {
+func (w *Supervisor) Run(ctx context.Context) {
 	var stops sync.WaitGroup
 	defer stops.Wait()
 	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
@@ -107,7 +107,7 @@ func (w *Warden) Run(ctx context.Context) {
 
 // tend reads the services, and reviews their units if the set has changed or a review is due. It returns
 // the timer for its next call.
-func (w *Warden) tend(ctx context.Context, due bool) <-chan time.Time {
+func (w *Supervisor) tend(ctx context.Context, due bool) <-chan time.Time {
 	owners, err := w.local().Services(ctx, ha.UnitType)
 	if err != nil {
 		return time.After(w.seconds(retrySeconds)) // the LRM says that the store fails
