@@ -194,7 +194,7 @@ func (c *cluster) checkNight() {
 // checkAnswers runs each command under strace. Like every command of Proxmox VE, they map the rings of pmxcfs's IPC.
 func (c *cluster) checkAnswers(node string) {
 	for call, want := range map[string]string{
-		"report": "could switch", "doctor --all": "'pve-ha-observer report' tells", "lint": "", "status --check": "OK", "explain vm:103": "east",
+		"report": "could switch", "doctor --all": "'pve-ha-observer report' shows", "lint": "", "status --check": "OK", "explain vm:103": "east",
 		"simulate --fail n1": "with pve-ha-go on all nodes", "history --local --why vm:103": "vm:103 migrate", "metrics": "pveha_up{",
 	} {
 		log := c.t.TempDir() + "/trace"

@@ -189,7 +189,7 @@ func TestWhatARecordLacksIsSaid(t *testing.T) {
 	require.Contains(t, notesOf(changedRecord(t, func(events []recorded.Event) []recorded.Event {
 		events[len(events)-1].Time = 1 << 60
 		return slices.DeleteFunc(events, func(e recorded.Event) bool { return e.Kind == recorded.KindFile })
-	})), "only the story")
+	})), "only the timeline")
 }
 
 func TestRequestsAboutARecordAreChecked(t *testing.T) {
