@@ -99,7 +99,7 @@ func TestALockedGuestIsStoppedInTheEnd(t *testing.T) {
 	require.Contains(t, w.record, "agent halt vm:100")
 	said := w.named()
 	require.GreaterOrEqual(t, len(said), 3)
-	require.Regexp(t, `^'vm:100': it is locked \(backup\), and is stopped all the same in 1m`, said[0])
+	require.Regexp(t, `^'vm:100': it is locked \(backup\), and is stopped by force in 1m`, said[0])
 
 	w, l = goingDown(t, ha.PolicyFailover, poweroff, func(w *world) { w.guests.locks["vm:100"] = "backup" })
 	w.round(l)

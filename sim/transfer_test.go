@@ -96,7 +96,7 @@ func TestALiveMigrationTakesItsSteps(t *testing.T) {
 	l.pass(60)
 	l.requireOneVM()
 	l.requireNotInLog("starting service")
-	l.requireNotInLog("broken off")
+	l.requireNotInLog("was interrupted")
 
 	l = migrating(t, "node2", "node3")
 	l.pass(100)
@@ -109,8 +109,8 @@ func TestAPowerCutInAMigrationEndsWithOneVM(t *testing.T) {
 		at, node string
 		log      []string // without restart, the guest goes on
 	}{
-		{inTransfer, "node2", []string{"ending the QEMU that it has left here (inmigrate)", restart}},
-		{transferred, "node2", []string{"ending the QEMU that it has left here (paused)", restart}},
+		{inTransfer, "node2", []string{"killing the QEMU that it has left here (inmigrate)", restart}},
+		{transferred, "node2", []string{"killing the QEMU that it has left here (paused)", restart}},
 		{configMoved, "node2", []string{"resuming it", "removed leftover lock 'migrate'"}},
 		{resumed, "node2", []string{"removed leftover lock 'migrate'"}},
 		{inTransfer, "node3", []string{"not moved (migration error)"}},

@@ -62,7 +62,7 @@ func (x *execution) repair(repairer Repairer, g ha.Guest) (after ha.Guest, out *
 		if err := repairer.Unlock(x.SID); err != nil {
 			return g, &Outcome{Code: ha.ExitTryAgain, Lock: g.Lock}, nil //nolint:nilerr // the files cannot be written now
 		}
-		x.log(ha.LevelWarning, "removed leftover lock '%s' from service '%s', whose migration has broken off", g.Lock, x.SID)
+		x.log(ha.LevelWarning, "removed leftover lock '%s' from service '%s', whose migration was interrupted", g.Lock, x.SID)
 		g.Lock = ""
 	}
 	switch {
@@ -92,9 +92,9 @@ func (x *execution) applyVerdict(repairer Repairer, c GuestCopy) (Verdict, error
 		return verdict, repairer.Kill(x.SID)
 	case VerdictResume:
 		if c.State == ha.RunStateHanded {
-			x.log(ha.LevelWarning, platform.Text("the migration of service %s has broken off, and the {guest} has not run on node '%s': resuming it here"), x.SID, other)
+			x.log(ha.LevelWarning, platform.Text("the migration of service %s was interrupted, and the {guest} has not run on node '%s': resuming it here"), x.SID, other)
 		} else {
-			x.log(ha.LevelWarning, platform.Text("the migration of service %s has broken off after the {guest} had arrived: resuming it"), x.SID)
+			x.log(ha.LevelWarning, platform.Text("the migration of service %s was interrupted after the {guest} had arrived: resuming it"), x.SID)
 		}
 		return x.resume(repairer, c)
 	case VerdictWait, VerdictKeep, VerdictReclaim:
@@ -118,7 +118,7 @@ func (x *execution) resume(repairer Repairer, c GuestCopy) (Verdict, error) {
 }
 
 // LeftoverText is the log line for a QEMU that a migration has left. It takes the service and the run state.
-const LeftoverText = "the migration of service %s has broken off: ending the QEMU that it has left here (%s)"
+const LeftoverText = "the migration of service %s was interrupted: killing the QEMU that it has left here (%s)"
 
 // stateAfterTask returns the run state of the guest, or false while a task works on it or QEMU is busy.
 func (x *execution) stateAfterTask(repairer Repairer, g ha.Guest) (state string, known bool) {
@@ -137,7 +137,7 @@ func (x *execution) rejectIncoming(repairer Repairer, g ha.Guest) (ha.Guest, err
 	if verdict, _ := JudgeCopy(c, Evidence{}); verdict != VerdictKill {
 		return g, nil
 	}
-	x.log(ha.LevelInfo, "ending the QEMU of service %s, whose configuration is on another node", x.SID)
+	x.log(ha.LevelInfo, "killing the QEMU of service %s, whose configuration is on another node", x.SID)
 	if err := repairer.Kill(x.SID); err != nil {
 		return g, err
 	}

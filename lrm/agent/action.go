@@ -138,7 +138,7 @@ func (x *invocation) signal(again bool) {
 	if again {
 		signal = syscall.SIGKILL
 	} else {
-		x.agent.log(ha.LevelErr, x.sid, "%s: no sign of life for %v, ending it", x.what, x.agent.cfg.Silence)
+		x.agent.log(ha.LevelErr, x.sid, "%s: no sign of life for %v, terminating it", x.what, x.agent.cfg.Silence)
 	}
 	// An error means that it has ended just now.
 	_ = syscall.Kill(-x.run.group(), signal)

@@ -306,7 +306,7 @@ func (m *machine) impatient(line string, mild bool) {
 		switch {
 		case e.Text == line:
 			m.agent.cfg.Silence = 10 * time.Millisecond
-		case mild && strings.HasSuffix(e.Text, ", ending it"):
+		case mild && strings.HasSuffix(e.Text, ", terminating it"):
 			m.agent.cfg.Silence = time.Hour
 		}
 	}
@@ -318,7 +318,7 @@ func TestSilentProgramIsAskedToEnd(t *testing.T) {
 		a.impatient("the API hangs", true)
 		require.EqualError(t, a.agent.Start("vm:100", false), "perl start vm:100: no sign of life for 1h0m0s ("+a.ended+")")
 		require.Equal(t, []string{
-			"warning the API hangs", "err perl start vm:100: no sign of life for 10ms, ending it",
+			"warning the API hangs", "err perl start vm:100: no sign of life for 10ms, terminating it",
 		}, a.log.text())
 	})
 }
@@ -349,7 +349,7 @@ func TestTaskOfASilentProgramIsFollowed(t *testing.T) {
 	result := make(chan error, 1)
 	go func() { result <- m.agent.Start("vm:100", false) }()
 	require.Equal(t, "info begun", <-m.log.seen)
-	require.Equal(t, "err sh start vm:100: no sign of life for 10ms, ending it", <-m.log.seen)
+	require.Equal(t, "err sh start vm:100: no sign of life for 10ms, terminating it", <-m.log.seen)
 	require.Equal(t, "err sh start vm:100: no sign of life for 1h0m0s (signal: terminated)", <-m.log.seen)
 	require.Empty(t, result)
 	require.NoError(t, task.Process.Kill())

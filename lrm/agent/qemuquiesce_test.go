@@ -168,7 +168,7 @@ func TestQemuWithAStalledDiskKeepsTheWatchdogOpen(t *testing.T) {
 	l.limit = qmpWait + time.Second // for a second try
 	require.False(t, l.stop())
 	require.Nil(t, l.closedAt)
-	require.Contains(t, strings.Join(l.log.text(), "\n"), "is reset if its watchdog runs out: vm:100 has not flushed its disks and ended; its storage may hang")
+	require.Contains(t, strings.Join(l.log.text(), "\n"), "is reset if its watchdog runs out: vm:100 has not flushed its disks and exited; its storage may hang")
 }
 
 // This is why the end of a process is no proof.

@@ -61,6 +61,6 @@ func (c *Checker) reportCrashes(sid ha.SID) {
 	if p := c.env.Policies().Health[sid]; p != nil {
 		policy = p.ID
 	}
-	c.report(sid, policy, "keeps crashing", fmt.Sprintf("has crashed %d times within an hour, and moves on if another node can take it", len(c.crashes[sid])))
+	c.report(sid, policy, "keeps crashing", fmt.Sprintf("has crashed %d times within an hour, and is relocated if another node can take it", len(c.crashes[sid])))
 	delete(c.crashes, sid)
 }

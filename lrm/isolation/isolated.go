@@ -53,7 +53,7 @@ func (k *Handler) finishIsolation() {
 			return
 		}
 		if lock != "" {
-			k.round.Logf(ha.LevelWarning, sid, "removed leftover lock '%s' from service '%s', whose task was ended with it", lock, sid)
+			k.round.Logf(ha.LevelWarning, sid, "removed leftover lock '%s' from service '%s', whose task was killed with it", lock, sid)
 		}
 	}
 	node, guests := k.round.Node, k.isolated.Guests()

@@ -85,7 +85,7 @@ func (p *Probe) runInside(id, command string) (failure string, err error) {
 	case inside == 0 || p.ctx.Err() != nil:
 		return "", fmt.Errorf("cannot run the command with %s: %w", filepath.Base(p.cfg.Attach[0]), err)
 	case ctx.Err() != nil:
-		return fmt.Sprintf("no end within %v", limit), nil
+		return fmt.Sprintf("timed out after %v", limit), nil
 	case errors.As(err, &exit):
 		return exit.Error(), nil
 	}

@@ -320,7 +320,7 @@ func TestACommandThatHangsIsEndedWithItsChildren(t *testing.T) {
 	await.True(t, "a timeout", func() bool {
 		o := h.observe(inContainer("sleep 600 & echo $! >child; wait"))
 		pid, _ = os.ReadFile(dir + "/child")
-		return o.Answer == health.Silent && o.Trouble == "no end within 200ms" && len(pid) > 0
+		return o.Answer == health.Silent && o.Trouble == "timed out after 200ms" && len(pid) > 0
 	})
 	await.True(t, "the end of the child", func() bool {
 		arguments, _ := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/cmdline")

@@ -50,9 +50,9 @@ func (m *member) compare(o *member) int {
 // describe returns the message for a member that has not exited.
 func (m *member) describe(q *quit) string {
 	if m.role == roleQEMU && q != nil {
-		return fmt.Sprintf("%s has not flushed its disks and ended; its storage may hang", m.sid)
+		return fmt.Sprintf("%s has not flushed its disks and exited; its storage may hang", m.sid)
 	}
-	return fmt.Sprintf("process %d of %s does not end; its storage may hang", m.pid, cmp.Or(string(m.sid), "a task or worker"))
+	return fmt.Sprintf("process %d of %s does not exit; its storage may hang", m.pid, cmp.Or(string(m.sid), "a task or worker"))
 }
 
 // How Proxmox VE marks the processes of a guest: QemuServer.pm, vm_start_nolock; lxc-pve-prestart-hook and

@@ -161,7 +161,7 @@ func TestAVMThatDoesNotFlushIsNeitherKilledNorQuiesced(t *testing.T) {
 	n := newNode(t)
 	vm, tpm := n.startVM("100"), n.start("/qemu.slice/100.scope", "swtpm")
 	n.quit = func(int) error { return errors.New("got timeout") }
-	require.Equal(t, "vm:100 has not flushed its disks and ended; its storage may hang", n.refusal())
+	require.Equal(t, "vm:100 has not flushed its disks and exited; its storage may hang", n.refusal())
 	require.True(t, lives(t, vm) && lives(t, tpm))
 }
 

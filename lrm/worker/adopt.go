@@ -38,7 +38,7 @@ func (p *Pool) adopt() error {
 		p.next = max(p.next, number+1)
 		r, err := readRecord(recordFile(p.cfg.Dir, number))
 		if err != nil {
-			p.log("", "removing what is no order of a worker: %v", err)
+			p.log("", "removing an invalid worker record: %v", err)
 			if err := removeRecord(p.cfg.Dir, number); err != nil {
 				p.log("", "%v", err) // the file does no harm
 			}

@@ -44,7 +44,7 @@ func Child(recordFile string, run func(Job) action.Outcome, log func(ha.Entry)) 
 	}
 	outcome := run(job)
 	if r.Unfiled != "" && (outcome.Acted || outcome.Code != ha.ExitSuccess) {
-		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: platform.Text("no {guest} is started on this node while its run folder is full - ") + r.Unfiled})
+		log(ha.Entry{Level: ha.LevelErr, SID: r.Order.SID, Text: platform.Text("no {guest} is started on this node while its run directory is full - ") + r.Unfiled})
 	}
 	r.Result = &result{Code: outcome.Code, Lock: outcome.Lock, Acted: outcome.Acted}
 	if outcome.Err != nil {
@@ -75,7 +75,7 @@ func begin(recordFile string, spare *os.File) (r record, lock *os.File, err erro
 		return record{}, nil, fmt.Errorf("'%s': %w", r.Order.SID, err)
 	}
 	if r.PID != 0 || r.Result != nil {
-		return record{}, nil, fmt.Errorf("%s: process %d has taken this order", recordFile, r.PID)
+		return record{}, nil, fmt.Errorf("%s: process %d has taken this command", recordFile, r.PID)
 	}
 	state, err := process.Table{}.State(os.Getpid())
 	if err != nil {

@@ -72,7 +72,7 @@ func Open(cfg Config) (*Pool, error) {
 	}
 	for _, dir := range []string{cfg.Dir, recordsDir(cfg.Dir), LockDir(cfg.Dir)} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return nil, fmt.Errorf("folder of the workers: %w", err)
+			return nil, fmt.Errorf("worker directory: %w", err)
 		}
 	}
 	p := &Pool{
@@ -80,7 +80,7 @@ func Open(cfg Config) (*Pool, error) {
 		next: 1, entries: map[ha.SID]*entry{},
 	}
 	if err := p.adopt(); err != nil {
-		return nil, errors.Join(fmt.Errorf("folder of the workers: %w", err), p.Close())
+		return nil, errors.Join(fmt.Errorf("worker directory: %w", err), p.Close())
 	}
 	return p, nil
 }

@@ -307,7 +307,7 @@ func TestChildRefusesWhatIsNotItsOrder(t *testing.T) {
 	own, err := lockGuest(dir, "vm:100")
 	require.NoError(t, err)
 	defer own.Close()
-	require.Contains(t, run(own), "has taken this order")
+	require.Contains(t, run(own), "has taken this command")
 	again, err := os.Open(own.Name())
 	require.NoError(t, err)
 	defer again.Close()

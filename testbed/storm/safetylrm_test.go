@@ -77,7 +77,7 @@ var lrmDamages = []damage{
 	{
 		name: "watchdog is closed although a stop has failed", test: "./lrm TestTheWatchdogStaysOpenOverAGuestWhoseStopHasFailed",
 		rule: "The watchdog stays open over a guest that the master counts as guarded.",
-		edit: edit{lrmDoor, `return "the master counts on it"`, `return ""`},
+		edit: edit{lrmDoor, `return "the master relies on the watchdog"`, `return ""`},
 	},
 	{
 		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node",

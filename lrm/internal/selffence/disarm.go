@@ -126,7 +126,7 @@ func (d *disarmCheck) evaluate(status *ha.ManagerStatus, guests []ha.SID) string
 	case status == nil || status.MasterNode == "":
 		return "the manager status is missing or cannot be read"
 	case slices.ContainsFunc(guests, func(sid ha.SID) bool { return needsWatchdog(status, sid, d.round.Node) }):
-		return "the master counts on it"
+		return "the master relies on the watchdog"
 	case d.hasStray(status, guests):
 		return platform.Text("a {guest} may run without its configuration")
 	case !started:

@@ -36,11 +36,11 @@ func (s *Shutdown) blockedBy(sid ha.SID) string {
 	case j.Running && j.Command.Target != "":
 		return "it is moving to node " + j.Command.Target
 	case j.Command.UID != "":
-		return fmt.Sprintf("an order has not ended (%s)", j.Command.State)
+		return fmt.Sprintf("a command has not finished (%s)", j.Command.State)
 	case d.held[sid].For != "":
 		return fmt.Sprintf("it stops after %s", d.held[sid].For)
 	case queued && try != nil && try.lock != "":
-		return fmt.Sprintf("it is locked (%s), and is stopped all the same in %s", try.lock, view.Duration(max(try.since+lockedStopDelay-now, 0)))
+		return fmt.Sprintf("it is locked (%s), and is stopped by force in %s", try.lock, view.Duration(max(try.since+lockedStopDelay-now, 0)))
 	case queued:
 		return "it has not stopped yet"
 	case s.mode == ha.ModeMaintenance:
