@@ -53,8 +53,8 @@ func (t *Counters) Record(e history.Event) {
 	}
 }
 
-// Round counts a round of the daemon.
-func (t *Counters) Round(took time.Duration) {
+// ObserveRound counts a round of the daemon.
+func (t *Counters) ObserveRound(took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.counter.Rounds.observe(took)

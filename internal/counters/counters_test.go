@@ -91,11 +91,11 @@ func TestFileFollowsEventsAtOnceAndRoundsRarely(t *testing.T) {
 		require.Equal(t, want.Rounds, read(t, dir).Rounds)
 		for range 5 {
 			time.Sleep(10 * time.Second)
-			tally.Round(time.Millisecond)
+			tally.ObserveRound(time.Millisecond)
 		}
 		require.Zero(t, read(t, dir).Rounds.Sum, "idle rounds cost no write")
 		time.Sleep(10 * time.Second)
-		tally.Round(time.Minute)
+		tally.ObserveRound(time.Minute)
 		want.Rounds.Counts[0], want.Rounds.Counts[11], want.Rounds.Sum = 5, 1, 60.005
 		require.Equal(t, want.Rounds, read(t, dir).Rounds)
 
@@ -140,7 +140,7 @@ func TestFailedWriteLeavesNoOldCountsAndLosesNone(t *testing.T) {
 		require.NoError(t, os.RemoveAll(tmp))
 		require.NoError(t, syscall.Mkfifo(tmp, 0o644))
 		time.Sleep(roundsEvery)
-		tally.Round(0)
+		tally.ObserveRound(0)
 		require.Equal(t, uint64(1), read(t, dir).Fences["node3"]["lock"])
 	})
 }
@@ -159,7 +159,7 @@ func BenchmarkIdle(b *testing.B) {
 	t := &Counters{file: fileOf(b.TempDir(), history.CRM), start: time.Now(), counter: newCounter("node1")}
 	b.Run("round", func(b *testing.B) {
 		for b.Loop() {
-			t.Round(time.Millisecond)
+			t.ObserveRound(time.Millisecond)
 		}
 	})
 	b.Run("write", func(b *testing.B) {

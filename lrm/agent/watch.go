@@ -36,7 +36,7 @@ type Watcher struct {
 	mu     sync.Mutex
 	closed bool
 	guests map[ha.SID]*watched
-	ended  map[ha.SID]bool // for the next call of Ended
+	ended  map[ha.SID]bool // for the next call of TakeEnded
 	groups *groups         // nil before the first container
 
 	pending map[ha.SID]bool // guests to check
@@ -116,11 +116,11 @@ func (w *Watcher) await(pass <-chan struct{}) {
 	}
 }
 
-// Changed is readable when a guest has ended since the last call of Ended.
+// Changed is readable when a guest has ended since the last call of TakeEnded.
 func (w *Watcher) Changed() <-chan struct{} { return w.changed }
 
-// Ended returns the guests that ended since the last call, sorted.
-func (w *Watcher) Ended() []ha.SID {
+// TakeEnded returns the guests that ended since the last call, sorted.
+func (w *Watcher) TakeEnded() []ha.SID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	ended := slices.Sorted(maps.Keys(w.ended))

@@ -79,12 +79,12 @@ func TestEndOfAVMIsToldUnasked(t *testing.T) {
 	one, two := m.vmProcess(t, "vm:100"), m.vmProcess(t, "vm:101")
 	await.True(t, "taken up", isAlive(w, "vm:100"))
 	await.True(t, "taken up", isAlive(w, "vm:101"))
-	require.Empty(t, w.Ended())
+	require.Empty(t, w.TakeEnded())
 
 	require.NoError(t, one.Process.Kill()) // it becomes a zombie
 	changed(t, w)
-	require.Equal(t, []ha.SID{"vm:100"}, w.Ended())
-	require.Empty(t, w.Ended(), "told once")
+	require.Equal(t, []ha.SID{"vm:100"}, w.TakeEnded())
+	require.Empty(t, w.TakeEnded(), "told once")
 	requireGone(t, w, "vm:100")
 
 	// Started again, it is taken up again with the first question.
@@ -95,7 +95,7 @@ func TestEndOfAVMIsToldUnasked(t *testing.T) {
 	var ended []ha.SID
 	for len(ended) < 2 {
 		changed(t, w)
-		ended = append(ended, w.Ended()...)
+		ended = append(ended, w.TakeEnded()...)
 	}
 	require.ElementsMatch(t, []ha.SID{"vm:100", "vm:101"}, ended)
 }
@@ -150,7 +150,7 @@ func TestRecheckDoesNotWaitForTheControlGroup(t *testing.T) {
 	put(t, "", m.paths.Proc, "net", "unix")
 	w.Recheck("ct:200")
 	requireGone(t, w, "ct:200")
-	require.Equal(t, []ha.SID{"ct:200"}, w.Ended())
+	require.Equal(t, []ha.SID{"ct:200"}, w.TakeEnded())
 }
 
 // The first call waits for checkWait, and the others do not. The second may wait if an earlier
@@ -250,7 +250,7 @@ func TestEndOfAContainerIsToldUnasked(t *testing.T) {
 	// Gone.
 	put(t, "", m.paths.Proc, "net", "unix")
 	changed(t, w)
-	require.Equal(t, []ha.SID{"ct:200"}, w.Ended())
+	require.Equal(t, []ha.SID{"ct:200"}, w.TakeEnded())
 	requireGone(t, w, "ct:200")
 
 	put(t, sockets, m.paths.Proc, "net", "unix")
@@ -259,7 +259,7 @@ func TestEndOfAContainerIsToldUnasked(t *testing.T) {
 	require.NoError(t, os.RemoveAll(filepath.Join(m.paths.Cgroup, "lxc", "200")))
 	put(t, "", m.paths.Proc, "net", "unix")
 	changed(t, w)
-	require.Equal(t, []ha.SID{"ct:200"}, w.Ended())
+	require.Equal(t, []ha.SID{"ct:200"}, w.TakeEnded())
 }
 
 func TestContainerThatReboots(t *testing.T) {
@@ -274,13 +274,13 @@ func TestContainerThatReboots(t *testing.T) {
 	await.True(t, "noticed", func() bool { return emptying() == 1 })
 	m.container(t, 1)
 	await.True(t, "and that it is back", func() bool { return emptying() == 0 })
-	require.Empty(t, w.Ended())
+	require.Empty(t, w.TakeEnded())
 	require.True(t, isAlive(w, "ct:200")())
 
 	put(t, "", m.paths.Proc, "net", "unix")
 	m.container(t, 0)
 	changed(t, w)
-	require.Equal(t, []ha.SID{"ct:200"}, w.Ended(), "watched in its new control group")
+	require.Equal(t, []ha.SID{"ct:200"}, w.TakeEnded(), "watched in its new control group")
 }
 
 func TestContainerWithoutControlGroupIsReportedOnce(t *testing.T) {
@@ -348,7 +348,7 @@ func TestEndOfAContainerIsToldByItsControlGroup(t *testing.T) {
 	put(t, "", m.paths.Proc, "net", "unix")
 	require.NoError(t, cmd.Process.Kill())
 	changed(t, w)
-	require.Equal(t, []ha.SID{"ct:200"}, w.Ended())
+	require.Equal(t, []ha.SID{"ct:200"}, w.TakeEnded())
 }
 
 // One round of an LRM with stopped VMs and containers.

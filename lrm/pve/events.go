@@ -16,7 +16,7 @@ func (l *LRM) Run(ctx context.Context) {
 		sources = append(sources, node.Source{Changed: l.workers.Changed()})
 	}
 	if l.guests != nil {
-		sources = append(sources, node.Source{Changed: l.guests.Changed(), Reset: func() { l.guests.Ended() }})
+		sources = append(sources, node.Source{Changed: l.guests.Changed(), Reset: func() { l.guests.TakeEnded() }})
 	}
 	if l.probe != nil {
 		sources = append(sources, node.Source{Changed: l.probe.Changed()})

@@ -55,4 +55,4 @@ func (g *fakeGuests) Changed() <-chan struct{}         { return g.changed }
 func (g *fakeGuests) Processes() ([]ha.SID, error)     { return nil, nil }
 func (g *fakeGuests) RunState(ha.SID) string           { return ha.RunStateRunning }
 func (g *fakeGuests) Kill(ha.SID) error                { return nil }
-func (g *fakeGuests) Ended() []ha.SID                  { return nil }
+func (g *fakeGuests) TakeEnded() []ha.SID              { return nil }

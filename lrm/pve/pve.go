@@ -36,11 +36,11 @@ type Config struct {
 // it.
 type Workers interface {
 	Start(o action.Command, services map[ha.SID]ha.ServiceConfig) error
-	Finished() []action.Finished
-	// Acknowledge deletes the results that Finished has returned. The daemon calls it when
+	TakeFinished() []action.Finished
+	// Acknowledge deletes the results that TakeFinished has returned. The daemon calls it when
 	// they are in the status file.
 	Acknowledge() error
-	// Changed is readable when Finished has new results.
+	// Changed is readable when TakeFinished has new results.
 	Changed() <-chan struct{}
 }
 
@@ -52,10 +52,10 @@ type Guests interface {
 	Processes() ([]ha.SID, error)
 	RunState(sid ha.SID) string
 	Kill(sid ha.SID) error
-	// Changed is readable when a guest has ended since the last call of Ended.
+	// Changed is readable when a guest has ended since the last call of TakeEnded.
 	Changed() <-chan struct{}
-	// Ended returns the guests that have ended since its last call.
-	Ended() []ha.SID
+	// TakeEnded returns the guests that have ended since its last call.
+	TakeEnded() []ha.SID
 }
 
 // LRM is the environment of a local resource manager.

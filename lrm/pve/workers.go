@@ -36,7 +36,7 @@ func (l *LRM) ReapWorkers() []action.Finished {
 	if l.workers == nil {
 		return nil
 	}
-	finished := l.workers.Finished()
+	finished := l.workers.TakeFinished()
 	l.unacknowledged = l.unacknowledged || len(finished) > 0
 	return finished
 }

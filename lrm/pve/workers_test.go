@@ -26,7 +26,7 @@ func (f *fakeWorkers) Start(o action.Command, services map[ha.SID]ha.ServiceConf
 	return nil
 }
 
-func (f *fakeWorkers) Finished() []action.Finished {
+func (f *fakeWorkers) TakeFinished() []action.Finished {
 	finished := f.finished
 	f.finished = nil
 	f.unsaved += len(finished)

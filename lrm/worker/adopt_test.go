@@ -43,11 +43,11 @@ func TestRunningWorkerIsAdopted(t *testing.T) {
 	killedDaemon(t, dir, j)
 
 	p, _ := open(t, dir)
-	require.Equal(t, []action.Command{j.Order}, p.Adopted())
-	require.Empty(t, p.Adopted(), "asked for once")
+	require.Equal(t, []action.Command{j.Order}, p.ClaimAdopted())
+	require.Empty(t, p.ClaimAdopted(), "asked for once")
 	require.Equal(t, 1, p.Running())
 	require.ErrorIs(t, p.Start(job("vm:100", "u2", "succeed")), ErrBusy)
-	require.Empty(t, p.Finished())
+	require.Empty(t, p.TakeFinished())
 	pass(t, gate)
 	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
 	require.NoError(t, p.Acknowledge())
@@ -58,7 +58,7 @@ func TestAdoptedWorkerThatDies(t *testing.T) {
 	dir := t.TempDir()
 	killedDaemon(t, dir, job("vm:100", "u1", "wait "+gate(t)))
 	p, log := open(t, dir)
-	require.Len(t, p.Adopted(), 1)
+	require.Len(t, p.ClaimAdopted(), 1)
 	require.NoError(t, syscall.Kill(begun(t, dir, 1).PID, syscall.SIGKILL))
 	got := finished(t, p)
 	require.Len(t, got, 1)
@@ -86,16 +86,16 @@ func TestResultOutlivesTheDaemon(t *testing.T) {
 			for range 2 {
 				p, err := Open(config(dir, nil))
 				require.NoError(t, err)
-				require.Equal(t, []action.Command{j.Order}, p.Adopted())
+				require.Equal(t, []action.Command{j.Order}, p.ClaimAdopted())
 				require.Equal(t, []action.Finished{{SID: "vm:100", Result: c.want}}, finished(t, p))
 				require.NoError(t, p.Close())
 			}
 			p, _ := open(t, dir)
-			require.Len(t, p.Adopted(), 1)
+			require.Len(t, p.ClaimAdopted(), 1)
 			finished(t, p)
 			require.NoError(t, p.Acknowledge())
 			again, _ := open(t, dir)
-			require.Empty(t, again.Adopted())
+			require.Empty(t, again.ClaimAdopted())
 		})
 	}
 }
@@ -131,7 +131,7 @@ func TestResultThatNobodyWantsIsDropped(t *testing.T) {
 	killedDaemon(t, dir, job("vm:100", "u1", "code"))
 	require.NoError(t, waitForLock(t, dir, "vm:100").Close())
 	p, _ := open(t, dir)
-	require.Empty(t, p.Finished(), "nobody asked for it")
+	require.Empty(t, p.TakeFinished(), "nobody asked for it")
 	require.NoError(t, p.Start(job("vm:100", "u2", "succeed")))
 	require.Equal(t, []int{2}, records(t, dir))
 	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p), "and it is the new one's result")
@@ -152,7 +152,7 @@ func TestDirectoryOfManyShapes(t *testing.T) {
 	require.NoError(t, os.WriteFile(recordsDir(dir)+"/note.txt", nil, 0o600))
 
 	p, log := open(t, dir)
-	adopted := p.Adopted()
+	adopted := p.ClaimAdopted()
 	require.Equal(t, []string{"died", "new"}, []string{adopted[0].UID, adopted[1].UID})
 	require.Len(t, adopted, 2)
 	require.ElementsMatch(t, []int{5, 12}, records(t, dir))
@@ -190,7 +190,7 @@ func TestWhatIsNoRecordStopsNobody(t *testing.T) {
 	for _, name := range []string{"1.json", "2.json", "3.json"} {
 		require.Contains(t, said, name)
 	}
-	require.Len(t, p.Adopted(), 1)
+	require.Len(t, p.ClaimAdopted(), 1)
 	require.Error(t, finished(t, p)[0].Result.Err, "nobody knows what became of it")
 	require.NoError(t, p.Start(job("vm:100", "next", "succeed")))
 	require.Equal(t, []action.Finished{{SID: "vm:100"}}, finished(t, p))
@@ -212,7 +212,7 @@ func TestCloseLeavesNothingAndChildrenGoOn(t *testing.T) {
 	require.NoError(t, syscall.Kill(second.PID, 0))
 
 	p, _ = open(t, dir)
-	require.Len(t, p.Adopted(), 2)
+	require.Len(t, p.ClaimAdopted(), 2)
 	pass(t, one)
 	pass(t, two)
 	n := 0

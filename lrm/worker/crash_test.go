@@ -55,7 +55,7 @@ func lifelong(dir, place string) int {
 		return 1
 	}
 	busy := map[ha.SID]string{}
-	for _, o := range p.Adopted() {
+	for _, o := range p.ClaimAdopted() {
 		busy[o.SID] = o.UID
 	}
 	for n := 0; ; n++ {
@@ -66,7 +66,7 @@ func lifelong(dir, place string) int {
 			}
 		}
 		<-p.Changed()
-		for _, f := range p.Finished() {
+		for _, f := range p.TakeFinished() {
 			if err := appendLine(filepath.Join(place, "results"), fmt.Sprint(busy[f.SID], " ", f.Result)); err != nil {
 				return 1
 			}
@@ -114,7 +114,7 @@ func TestDaemonKilledAgainAndAgain(t *testing.T) {
 	}
 	p, _ := open(t, dir)
 	left := map[ha.SID]action.Command{}
-	for _, o := range p.Adopted() {
+	for _, o := range p.ClaimAdopted() {
 		left[o.SID] = o
 	}
 	for len(left) > 0 {

@@ -46,16 +46,16 @@ type Pool struct {
 	mu       sync.Mutex
 	closed   bool
 	next     int               // lowest number that may be free
-	entries  map[ha.SID]*entry // the newest of each guest, until Finished returns its result
-	returned []int             // numbers of commands whose results Finished has returned
+	entries  map[ha.SID]*entry // the newest of each guest, until TakeFinished returns its result
+	returned []int             // numbers of commands whose results TakeFinished has returned
 }
 
-// entry is a job that is running, or whose result Finished has not returned yet.
+// entry is a job that is running, or whose result TakeFinished has not returned yet.
 type entry struct {
 	number  int
 	record  record
 	running bool
-	claimed bool // by Start or Adopted: the daemon waits for its result
+	claimed bool // by Start or ClaimAdopted: the daemon waits for its result
 	outcome action.Outcome
 	child   *process.Handle // of a running command, once it is known
 	spare   *os.File        // of a running command that this daemon has started
@@ -85,10 +85,10 @@ func Open(cfg Config) (*Pool, error) {
 	return p, nil
 }
 
-// Adopted returns the commands of an earlier daemon that still run or whose results were not
-// reported, oldest first and at most one per guest. Finished will return their results. A
+// ClaimAdopted returns the commands of an earlier daemon that still run or whose results were not
+// reported, oldest first and at most one per guest. TakeFinished will return their results. A
 // daemon calls it once, when it starts.
-func (p *Pool) Adopted() []action.Command {
+func (p *Pool) ClaimAdopted() []action.Command {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var adopted []action.Command
@@ -196,9 +196,9 @@ func meantForDaemon(variable string) bool {
 		strings.HasPrefix(variable, "LISTEN_")
 }
 
-// Finished returns the commands that ended since the last call, oldest first.
+// TakeFinished returns the commands that ended since the last call, oldest first.
 // Their results stay in the directory until Acknowledge.
-func (p *Pool) Finished() []action.Finished {
+func (p *Pool) TakeFinished() []action.Finished {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var finished []action.Finished
@@ -213,7 +213,7 @@ func (p *Pool) Finished() []action.Finished {
 	return finished
 }
 
-// Acknowledge removes the results that Finished has returned. The daemon calls it when they
+// Acknowledge removes the results that TakeFinished has returned. The daemon calls it when they
 // are in its status file.
 func (p *Pool) Acknowledge() error {
 	p.mu.Lock()
@@ -240,7 +240,7 @@ func (p *Pool) Running() int {
 	return n
 }
 
-// Changed is readable when a child has ended since the last call of Finished.
+// Changed is readable when a child has ended since the last call of TakeFinished.
 func (p *Pool) Changed() <-chan struct{} { return p.changed }
 
 // Close stops watching the children. They continue to run.

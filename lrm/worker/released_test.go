@@ -27,9 +27,9 @@ func TestReleasedRecords(t *testing.T) {
 		}
 
 		p, log := open(t, dir)
-		require.Len(t, p.Adopted(), len(stored))
+		require.Len(t, p.ClaimAdopted(), len(stored))
 		results := map[ha.SID]action.Outcome{}
-		for _, f := range p.Finished() {
+		for _, f := range p.TakeFinished() {
 			results[f.SID] = f.Result
 		}
 		require.Len(t, results, len(stored))

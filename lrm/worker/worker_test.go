@@ -135,7 +135,7 @@ func finished(t *testing.T, p *Pool) []action.Finished {
 	t.Helper()
 	for {
 		await.Receive(t, "a worker has ended", p.Changed())
-		if f := p.Finished(); len(f) > 0 {
+		if f := p.TakeFinished(); len(f) > 0 {
 			return f
 		}
 	}
@@ -213,7 +213,7 @@ func TestEveryEndOfAWorkerGivesAResult(t *testing.T) {
 			for i, part := range c.log {
 				require.Contains(t, lines[i], part)
 			}
-			require.Empty(t, p.Finished())
+			require.Empty(t, p.TakeFinished())
 			require.NoError(t, p.Acknowledge())
 			left, err := os.ReadDir(recordsDir(dir))
 			require.NoError(t, err)

@@ -107,8 +107,8 @@ func (w watcher) Kill(sid ha.SID) error {
 // directly.
 func (w watcher) Changed() <-chan struct{} { return nil }
 
-// Ended implements [lrmpve.Guests].
-func (w watcher) Ended() []ha.SID { return nil }
+// TakeEnded implements [lrmpve.Guests].
+func (w watcher) TakeEnded() []ha.SID { return nil }
 
 // agent acts on the guests of a node, in the process of a worker.
 type agent struct{ *process }

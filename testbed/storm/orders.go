@@ -82,8 +82,8 @@ func (o *orders) Start(wanted action.Command, services map[ha.SID]ha.ServiceConf
 	return nil
 }
 
-// Finished implements [lrmpve.Workers].
-func (o *orders) Finished() []action.Finished {
+// TakeFinished implements [lrmpve.Workers].
+func (o *orders) TakeFinished() []action.Finished {
 	var finished []action.Finished
 	for _, x := range o.all {
 		if x.worker == nil && x.claimed && !x.told {

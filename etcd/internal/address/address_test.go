@@ -224,7 +224,7 @@ func TestTheLifeOfAnAddress(t *testing.T) {
 
 	require.NoError(t, n1.Remove(n1.eth, netip.MustParsePrefix(name)))
 	n1.lists(w1, false)
-	require.Equal(t, []ha.SID{sid}, w1.Ended())
+	require.Equal(t, []ha.SID{sid}, w1.TakeEnded())
 	n1.expect(ha.ExitSuccess, start)
 
 	refused := func(want bool) {

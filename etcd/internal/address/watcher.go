@@ -64,8 +64,8 @@ func (w *Watcher) Processes() ([]ha.SID, error) {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.runs)), func(sid ha.SID) bool { return !w.runs[sid] }), nil
 }
 
-// Ended returns the addresses that have gone since its last call.
-func (w *Watcher) Ended() (ended []ha.SID) {
+// TakeEnded returns the addresses that have gone since its last call.
+func (w *Watcher) TakeEnded() (ended []ha.SID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	ended, w.ended = w.ended, nil

@@ -47,4 +47,6 @@ func (s services) Kill(sid ha.SID) error {
 	return s.Supervisor.Kill(sid)
 }
 
-func (s services) Ended() []ha.SID { return slices.Concat(s.addresses.Ended(), s.Supervisor.Ended()) }
+func (s services) TakeEnded() []ha.SID {
+	return slices.Concat(s.addresses.TakeEnded(), s.Supervisor.TakeEnded())
+}

@@ -58,8 +58,8 @@ func (w *Watcher) Changed() <-chan struct{} { return w.changed }
 // Wake makes Changed readable.
 func (w *Watcher) Wake() { poke(w.changed) }
 
-// Ended implements [pve.Guests].
-func (w *Watcher) Ended() []ha.SID {
+// TakeEnded implements [pve.Guests].
+func (w *Watcher) TakeEnded() []ha.SID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	ended := slices.Sorted(maps.Keys(w.ended))

@@ -40,7 +40,7 @@ func TestTheWatcher(t *testing.T) {
 				await.Receive(t, "the news of the start", w.Changed())
 				n1.Crash(web)
 				await.Receive(t, "the news of the death", w.Changed())
-				require.Equal(t, []ha.SID{webSID}, w.Ended())
+				require.Equal(t, []ha.SID{webSID}, w.TakeEnded())
 				n1.Reexec()
 			}
 		},

@@ -100,7 +100,7 @@ func (p *Program) open(log func(ha.Entry)) (daemon.Loop, error) {
 		l.counters.Record(e)
 		l.record.Record(e)
 	}
-	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.counters.Round, Waker: l.waker}); err != nil {
+	if l.parts, err = p.Open(node.Config{Node: cluster.Node, Files: cluster.Files, Boot: boot(), Log: log, Record: record, Round: l.counters.ObserveRound, Waker: l.waker}); err != nil {
 		l.counters.Close()
 		l.record.Close()
 		l.closeStore()

@@ -130,7 +130,7 @@ func openPerlLRM() (perlDaemon, error) {
 	if err != nil {
 		return perlDaemon{}, err
 	}
-	d := perllrm.New(env, perlAgent(cfg, fs), perllrm.Config{Adopted: pool.Adopted()})
+	d := perllrm.New(env, perlAgent(cfg, fs), perllrm.Config{Adopted: pool.ClaimAdopted()})
 	return perlDaemon{d.Iterate, d.RequestShutdown, cfg.Waker}, nil
 }
 
