@@ -26,6 +26,51 @@ type record struct {
 	Unfiled string `json:",omitempty"`
 }
 
+// storedRecord is the JSON form of a record. Its Service hides that of the job, because records
+// use other keys than the JSON form of [ha.ServiceConfig].
+type storedRecord struct {
+	recordFields
+	Service storedService
+}
+
+// recordFields is a record without its JSON methods.
+type recordFields record
+
+// storedService has the options that reach a worker. A new option belongs here only if a worker needs it.
+type storedService struct {
+	Node          string
+	State         ha.RequestState
+	Group         string
+	Failback      bool
+	AutoRebalance bool
+	MaxRestart    int
+	MaxRelocate   int
+}
+
+// MarshalJSON encodes the record as a storedRecord.
+func (r record) MarshalJSON() ([]byte, error) {
+	s := r.Service
+	return json.Marshal(storedRecord{recordFields(r), storedService{
+		Node: s.Node, State: s.State, Group: s.Group, Failback: s.Failback, AutoRebalance: s.AutoRebalance,
+		MaxRestart: s.MaxRestart, MaxRelocate: s.MaxRelocate,
+	}})
+}
+
+// UnmarshalJSON decodes a storedRecord.
+func (r *record) UnmarshalJSON(data []byte) error {
+	var stored storedRecord
+	if err := json.Unmarshal(data, &stored); err != nil {
+		return err
+	}
+	s := stored.Service
+	*r = record(stored.recordFields)
+	r.Service = ha.ServiceConfig{
+		Node: s.Node, State: s.State, Group: s.Group, Failback: s.Failback, AutoRebalance: s.AutoRebalance,
+		MaxRestart: s.MaxRestart, MaxRelocate: s.MaxRelocate,
+	}
+	return nil
+}
+
 // result is the result of a command.
 type result struct {
 	Code  ha.ExitCode
