@@ -47,6 +47,9 @@ const historyBatches = 8
 //
 // After the last fault, services that are active here have an active LRM, and
 // run.
+//
+// The fault-injection simulation in testbed/storm has no audit for the rules about workers and repeated
+// commands, so it does not replace this test.
 func TestRandomHistories(t *testing.T) {
 	each := sample.Size(250)
 	seen := make([]map[string]int, historyBatches)

@@ -2,7 +2,7 @@ package storm
 
 const (
 	lrmIsolation = "lrm/isolation/isolation.go"
-	lrmQuiet     = "lrm/quiesce/quiesce.go"
+	lrmQuiesce   = "lrm/quiesce/quiesce.go"
 	noProof      = "./testbed/storm TestIsolationWithoutProofEndsInTheSameReset"
 )
 
@@ -46,17 +46,17 @@ var isolationDamages = []damage{
 	{
 		name: "end of a QEMU counts as its flush", test: "./lrm/quiesce TestAVMThatDiesInItsStopIsNotQuiesced",
 		rule: "A QEMU has to flush its disks before it ends.",
-		edit: edit{lrmQuiet, "r.quits[sid].err != nil {", "false {"},
+		edit: edit{lrmQuiesce, "r.quits[sid].err != nil {", "false {"},
 	},
 	{
 		name: "page cache is not written", test: "./lrm/quiesce TestACacheThatIsNotWrittenIsNoProof",
 		rule: "The kernel has to write its cache before the watchdog is closed.",
-		edit: edit{lrmQuiet, "\tr.Sync()\n", ""},
+		edit: edit{lrmQuiesce, "\tr.Sync()\n", ""},
 	},
 	{
 		name: "mounted volume counts as quiet", test: "./lrm/quiesce TestAContainerThatIsMountedByHandIsNotQuiesced",
 		rule: "No volume of a container may be mounted.",
-		edit: edit{lrmQuiet, "return r.volumes.mounted(r.proc(), r.Dev, r.guests)", `return "", nil`},
+		edit: edit{lrmQuiesce, "return r.volumes.mounted(r.proc(), r.Dev, r.guests)", `return "", nil`},
 	},
 	{
 		name: "backup job survives the stop", history: "backup-job-on-an-isolated-node",

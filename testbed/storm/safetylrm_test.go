@@ -2,13 +2,13 @@ package storm
 
 // Files of the LRM with several rules.
 const (
-	lrmStates   = "lrm/statemachine.go"
-	lrmServices = "lrm/internal/view/services.go"
-	lrmDoor     = "lrm/internal/selffence/disarm.go"
-	lrmGuards   = "lrm/internal/selffence/protected.go"
-	lrmSettle   = "lrm/internal/inventory/conflicts.go"
-	lrmJudge    = "lrm/action/verdict.go"
-	lrmWarden   = "lrm/internal/inventory/inventory.go"
+	lrmStates    = "lrm/statemachine.go"
+	lrmServices  = "lrm/internal/view/services.go"
+	lrmDisarm    = "lrm/internal/selffence/disarm.go"
+	lrmProtected = "lrm/internal/selffence/protected.go"
+	lrmConflicts = "lrm/internal/inventory/conflicts.go"
+	lrmJudge     = "lrm/action/verdict.go"
+	lrmInventory = "lrm/internal/inventory/inventory.go"
 )
 
 // lrmDamages are the safety rules of the LRM.
@@ -52,12 +52,12 @@ var lrmDamages = []damage{
 	{
 		name: "LRM answers without its watchdog", test: "./lrm TestWithoutALockOnlyStoppedGuestsAreVouchedFor",
 		rule: "An LRM answers only with its watchdog open.",
-		edit: edit{lrmGuards, "return protects && s.State.KeepsWatchdog()", "return s.State.KeepsWatchdog()"},
+		edit: edit{lrmProtected, "return protects && s.State.KeepsWatchdog()", "return s.State.KeepsWatchdog()"},
 	},
 	{
 		name: "LRM calls a running guest stopped", history: "started-by-hand-while-disarmed",
 		rule: "Without its watchdog, an LRM answers only for a guest that it has found stopped.",
-		edit: edit{lrmGuards, "p.round.IsStopped(sid) &&", "(p.round.IsStopped(sid) || p.round.IsRunning(sid)) &&"},
+		edit: edit{lrmProtected, "p.round.IsStopped(sid) &&", "(p.round.IsStopped(sid) || p.round.IsRunning(sid)) &&"},
 	},
 	{
 		name: "LRM acts before it answers", history: "dies-with-lock-before-status",
@@ -67,17 +67,17 @@ var lrmDamages = []damage{
 	{
 		name: "stopped guest with an order is vouched for", test: "./lrm TestAStoppedGuestIsNotVouchedForWhileItHasAnOrder",
 		rule: "A guest does not count as stopped while an order for it waits or runs.",
-		edit: edit{lrmGuards, " && !p.queue.Has(sid)", ""},
+		edit: edit{lrmProtected, " && !p.queue.Has(sid)", ""},
 	},
 	{
 		name: "watchdog is closed by a status that no other node has", history: "freeze-that-no-other-node-has",
 		rule: "The watchdog is closed over a guest only when other nodes are known to have the status that allows it.",
-		edit: edit{lrmDoor, "!d.env.EnsureReplicated()", "false"},
+		edit: edit{lrmDisarm, "!d.env.EnsureReplicated()", "false"},
 	},
 	{
 		name: "watchdog is closed although a stop has failed", test: "./lrm TestTheWatchdogStaysOpenOverAGuestWhoseStopHasFailed",
 		rule: "The watchdog stays open over a guest that the master counts as guarded.",
-		edit: edit{lrmDoor, `return "the master relies on the watchdog"`, `return ""`},
+		edit: edit{lrmDisarm, `return "the master relies on the watchdog"`, `return ""`},
 	},
 	{
 		name: "guests that run are not listed", history: "qdevice-device-answers-for-the-absent-node",
@@ -87,17 +87,17 @@ var lrmDamages = []damage{
 	{
 		name: "guest that another node lists is started", test: "./lrm TestAStartIsHeldBack",
 		rule: "No LRM starts a guest that another lists.",
-		edit: edit{lrmWarden, `if holder == "" {`, "if true {"},
+		edit: edit{lrmInventory, `if holder == "" {`, "if true {"},
 	},
 	{
 		name: "stray keeps no configuration", test: "./lrm TestTheOnlyCopyGetsItsConfigurationBack",
 		rule: "The only copy of a guest gets its configuration back.",
-		edit: edit{lrmSettle, "err = inv.env.Reclaim(sid, c.Owner)", ""},
+		edit: edit{lrmConflicts, "err = inv.env.Reclaim(sid, c.Owner)", ""},
 	},
 	{
 		name: "second copy runs on", test: "./lrm TestTheSecondCopyIsStopped",
 		rule: "Of two copies of a guest, that without the configuration is stopped.",
-		edit: edit{lrmSettle, "err = inv.env.Kill(sid)", ""},
+		edit: edit{lrmConflicts, "err = inv.env.Kill(sid)", ""},
 	},
 	{
 		name: "nothing is mended", history: "source-boots-in-a-migration",
@@ -108,5 +108,26 @@ var lrmDamages = []damage{
 		name: "empty QEMU is migrated", test: "./lrm/internal/inventory TestAGuestThatHasComeKeepsItsRecordUntilItIsRepaired",
 		rule: "What has come by a migration is mended before it moves on.",
 		edit: edit{"lrm/internal/inventory/migrations.go", "if has && s.Node == here &&", "if false &&"},
+	},
+	// The simulation has no audit for the following rules. The random tester of the LRM checks them.
+	{
+		name: "worker limit is ignored", test: "./lrm TestRandomHistories",
+		rule: "No more workers run than max_workers allows.",
+		edit: edit{"lrm/runner.go", "if running >= limit {", "if false {"},
+	},
+	{
+		name: "service gets a second worker", test: "./lrm TestRandomHistories",
+		rule: "A command does not replace one that is running.",
+		edit: edit{"lrm/internal/queue/queue.go", "!waiting.Running && ", ""},
+	},
+	{
+		name: "finished command is repeated", test: "./lrm TestRandomHistories",
+		rule: "A command that has a result is not executed again.",
+		edit: edit{"lrm/internal/queue/queue.go", "!q.HasResult(cmd) ||", "true ||"},
+	},
+	{
+		name: "watchdog is closed while a worker runs", test: "./lrm TestRandomHistories",
+		rule: "The LRM keeps its watchdog until all workers have finished.",
+		edit: edit{"lrm/daemon.go", "return l.queue.Len(), err", "return 0, err"},
 	},
 }
