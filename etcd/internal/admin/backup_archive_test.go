@@ -53,7 +53,7 @@ func TestADisarmedClusterRecoversNothing(t *testing.T) {
 	require.Empty(t, fresh.Recovered)
 	require.Contains(t, string(fresh.Files["ha/manager_status"]), `"disarm":{"mode":"ignore"`)
 	_, err = sample("{").Fresh("a")
-	require.ErrorContains(t, err, "cannot tell whether HA was disarmed")
+	require.ErrorContains(t, err, "cannot determine whether HA was disarmed")
 }
 
 func TestAFileIsReadWholeOrNotAtAll(t *testing.T) {

@@ -63,7 +63,7 @@ type command struct {
 
 var commands = []command{
 	{cmdline.Command{
-		Words: "init", Help: "Create a cluster with this machine as its first node, and enable and start the systemd units.",
+		Words: "init", Help: "Create a cluster with this machine as its first node. It enables and starts the systemd units.",
 		Options: append([]cmdline.Option{text("name", "<name>", "The name of the cluster: ha.")}, nodeOptions...),
 	}, (*Machine).init, true},
 	{cmdline.Command{
@@ -128,7 +128,7 @@ func overview() string {
 		first, _, _ := strings.Cut(c.Help, ". ")
 		out += fmt.Sprintf("  %-7s %s\n", c.Words, strings.TrimSuffix(first, "."))
 	}
-	return out + "\n'" + name + " help <command>' shows the details. Services are managed with ha-manager.\n"
+	return out + "\n'" + name + " help <command>' has details. Services are managed with ha-manager.\n"
 }
 
 // Exit codes.
