@@ -30,7 +30,7 @@ type Env interface {
 // StatusStore holds the status files.
 type StatusStore interface {
 	// ReadManagerStatus returns the status of the master, or an empty one if none was
-	// written yet. The caller must not change it.
+	// written yet. Neither the caller nor the store may change it afterwards.
 	ReadManagerStatus() (*ha.ManagerStatus, error)
 	// WriteLRMStatus replaces the status of the local LRM.
 	WriteLRMStatus(s *ha.LRMStatus) error

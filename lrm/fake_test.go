@@ -232,7 +232,7 @@ func (w *world) ReadManagerStatus() (*ha.ManagerStatus, error) {
 	if w.onRead != nil {
 		w.onRead()
 	}
-	return &w.manager, w.readErr
+	return new(w.manager), w.readErr
 }
 
 // ReadLRMStatus returns the status of an active LRM for all other nodes, unless

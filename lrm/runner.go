@@ -103,7 +103,7 @@ func (r *runner) queueMoves() {
 // commandedServices returns the services that have a command for this node. They are sorted to make rounds
 // deterministic.
 func (r *runner) commandedServices() (sids []ha.SID) {
-	for sid, s := range r.round.Services {
+	for sid, s := range r.round.LocalServices {
 		if s.Node == r.round.Node && s.Node != "" && s.UID != "" {
 			sids = append(sids, sid)
 		}

@@ -66,12 +66,25 @@ func (r *runner) finish(j *queue.Job, out action.Outcome, services map[ha.SID]ha
 
 // forgetOldResults removes the results of commands that the master has replaced.
 func (r *runner) forgetOldResults() {
-	valid := make(map[string]bool, len(r.round.Services))
-	for _, s := range r.round.Services {
-		valid[s.UID] = true
+	replaced := make(map[string]bool, len(r.round.LocalServices))
+	for uid, result := range r.queue.AllResults() {
+		if s := r.round.Services[result.SID]; s == nil || s.UID != uid {
+			replaced[uid] = true
+		}
 	}
-	r.queue.KeepResults(valid)
-	maps.DeleteFunc(r.targets.moves, func(uid string, _ pendingMove) bool { return !valid[uid] })
+	for uid := range r.targets.moves {
+		replaced[uid] = true
+	}
+	for _, s := range r.round.Services {
+		if len(replaced) == 0 {
+			return
+		}
+		delete(replaced, s.UID)
+	}
+	for uid := range replaced {
+		r.queue.DropResult(uid)
+		delete(r.targets.moves, uid)
+	}
 }
 
 // actionRecorder records the outcomes of commands in the history.

@@ -283,6 +283,7 @@ func TestARebootStopsWhatCouldNotBeMoved(t *testing.T) {
 	} {
 		w := newWorld(t)
 		w.workers = 1
+		w.assign("vm:101", ha.Started, "a")
 		l := w.active()
 		w.assign("vm:101", ha.Migrate, "b").Target = elsewhere
 		w.request(l, reboot)

@@ -23,11 +23,11 @@ type statusFile struct {
 	round *view.Round
 	lock  *selffence.Lock
 
-	answer  ha.Answer // the answer to the sync barrier
-	wait    ha.Wait   // the node-wide wait, which is written with the answer
-	content []byte    // the significant part of the last write; nil if unknown
-	at      ha.Epoch  // the time of that write on the monotonic clock
-	ahead   ha.Epoch  // wall clock minus monotonic clock at that time
+	answer  ha.Answer          // the answer to the sync barrier
+	wait    ha.Wait            // the node-wide wait, which is written with the answer
+	content *significantStatus // the significant part of the last write; nil if unknown
+	at      ha.Epoch           // the time of that write on the monotonic clock
+	ahead   ha.Epoch           // wall clock minus monotonic clock at that time
 }
 
 // newStatusFile returns a file whose content is unknown.
@@ -75,18 +75,18 @@ func (f *statusFile) setNodeWait(wait ha.Wait) { f.wait = wait }
 func (f *statusFile) outdated(current func() *ha.LRMStatus, roundTime ha.Epoch) bool {
 	now := f.env.Monotonic()
 	step := f.env.Now() - now - f.ahead
-	changed := f.content == nil || !bytes.Equal(f.content, f.significant(current())) ||
+	changed := f.content == nil || !f.content.equal(f.significant(current())) ||
 		max(step, -step) > view.ClockSlack // with the old timestamp the LRM would seem dead
 	// A node that is waiting for a newer replica skips the periodic write. In a join the replica with the most
 	// writes wins, so each write would favour its stale one.
 	return changed || f.round.Full && now+roundTime-f.at > maxUnchangedAge && (f.answer.Awaits == nil || f.lock.HoldsLock())
 }
 
-// significant encodes those parts of a status whose change is a reason to write it.
+// significant returns those parts of a status whose change is a reason to write it.
 //
 // Deadlines, and the waits that may affect a whole node, go out with the next write that is due anyway. They
 // are most common around a join, when each further write would help a stale copy of the files to win.
-func (f *statusFile) significant(s *ha.LRMStatus) []byte {
+func (f *statusFile) significant(s *ha.LRMStatus) *significantStatus {
 	reduced := *s
 	reduced.NodeWait = ha.Wait{}
 	reduced.Waits = map[ha.SID]ha.Wait{}
@@ -95,7 +95,25 @@ func (f *statusFile) significant(s *ha.LRMStatus) []byte {
 			reduced.Waits[sid] = ha.Wait{For: wait.For, What: wait.What}
 		}
 	}
-	return reduced.Encode()
+	reduced.Results = nil
+	reduced.Guests = nil
+	return &significantStatus{results: s.Results, guests: s.Guests, rest: reduced.Encode()}
+}
+
+// significantStatus is a status in a form that is cheap to compare. The two large maps are not encoded. They need
+// no copy, because the queue and the inventory never modify a map that they have returned.
+type significantStatus struct {
+	results map[string]ha.Result
+	guests  map[ha.SID]ha.Presence // nil means that there is no list, which differs from an empty one
+	rest    []byte
+}
+
+func (s *significantStatus) equal(other *significantStatus) bool {
+	sameResult := func(a, b ha.Result) bool {
+		return a.SID == b.SID && a.State == b.State && a.ExitCode == b.ExitCode
+	}
+	return bytes.Equal(s.rest, other.rest) && maps.EqualFunc(s.results, other.results, sameResult) &&
+		(s.guests == nil) == (other.guests == nil) && maps.Equal(s.guests, other.guests)
 }
 
 // write writes a status, and reports whether it could.

@@ -18,7 +18,7 @@ func (l *LRM) updateWaits() {
 	maps.Copy(waits, l.startOrder.Waits())
 	node := l.nodeWait()
 	if node.Holds() {
-		for sid, s := range l.round.Services {
+		for sid, s := range l.round.LocalServices {
 			if s.Node == l.round.Node && !waits[sid].For.PerGuest() {
 				waits[sid] = node
 			}

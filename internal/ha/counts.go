@@ -4,7 +4,7 @@ package ha
 func CountFencedServices(services map[SID]*ServiceStatus, node string) int {
 	n := 0
 	for _, s := range services {
-		if s.Node == node && s.State == Fence {
+		if s.State == Fence && s.Node == node {
 			n++
 		}
 	}

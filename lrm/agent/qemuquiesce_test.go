@@ -113,6 +113,7 @@ func (j onlyLog) Log(e ha.Entry)   { j.bed.Log(e) }
 func (l *lonely) stop() (closed bool) {
 	round := view.New(onlyLog{bed: l.bed})
 	round.Services = map[ha.SID]*ha.ServiceStatus{theVM: {Node: round.Node, State: ha.Started}}
+	round.LocalServices = round.Services
 	return isolation.New(l, round, l, nil).StopGuests()
 }
 

@@ -16,7 +16,7 @@ var lrmDamages = []damage{
 	{
 		name: "fence is not obeyed", profile: severe, seed: 3,
 		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",
-		edit: edit{lrmServices, "return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.Services, r.Node) > 0", "return false"},
+		edit: edit{lrmServices, "return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.LocalServices, r.Node) > 0", "return false"},
 	},
 	{
 		name: "maintenance does not wait for guests", test: "./lrm TestMaintenanceKeepsTheLockForAGuestThatIsDown",
@@ -34,7 +34,7 @@ var lrmDamages = []damage{
 	{
 		name: "node with services rests", test: "./lrm TestCountsTheRoundsWithoutAServiceAnew",
 		rule: "An LRM gives lock and watchdog back for want of work only when no service is on its node.",
-		edit: edit{lrmServices, "return r.has(r.concerns)", "return false"},
+		edit: edit{lrmServices, "return len(r.LocalServices) > 0", "return false"},
 	},
 	{
 		name: "restart does not wait for the master", test: "./lrm TestARestartCarriesOutTheMovesThatTheMasterWaitsFor",

@@ -42,7 +42,7 @@ func (inv *Inventory) ResolveConflicts() {
 		if inv.announced[sid] != d {
 			continue
 		}
-		evidence := action.Evidence{Listings: others[sid], OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
+		evidence := action.Evidence{Listings: others.of(sid), OwnerAnswered: replies.Current[d.owner], Complete: replies.Complete}
 		if d.kind != abandonedSource {
 			inv.resolve(sid, d, evidence)
 		} else if inv.env.EnsureGuestLists() { // a resume has the same precondition as a start

@@ -49,7 +49,7 @@ func (inv *Inventory) reportGuests() {
 	for sid := range inv.guests {
 		guests[sid] = true
 	}
-	for sid, s := range inv.round.Manager.ServiceStatus {
+	for sid, s := range inv.round.LocalEntries {
 		if inv.startedHere(s) {
 			guests[sid] = true
 		}

@@ -143,7 +143,7 @@ func (inv *Inventory) HoldBack(held []action.Command) []queue.Hold {
 		return append(holds, inv.holdAll(held, ha.WaitStore.UntilEvent())...)
 	}
 	for _, cmd := range held {
-		if wait := inv.awaitHolder(cmd, others[cmd.SID]); wait.Holds() {
+		if wait := inv.awaitHolder(cmd, others.of(cmd.SID)); wait.Holds() {
 			holds = append(holds, queue.Hold{Command: cmd, Wait: wait})
 		}
 	}

@@ -32,12 +32,45 @@ func (inv *Inventory) observeStatus(node string) (*ha.LRMStatus, ha.Epoch, error
 	return lrm, now - inv.statuses[node].since, nil
 }
 
-// listingsByGuest holds what the other nodes have published about each guest.
-type listingsByGuest map[ha.SID][]action.Listing
+// listings holds what the other nodes have published about their guests. It is evaluated guest by guest, because a
+// round asks about only a few of them.
+type listings struct {
+	here   string
+	claims map[ha.SID][]action.Listing // from the guest reports
+	lists  []guestList                 // sorted by node
+}
+
+// guestList is the guest list of one other node.
+type guestList struct {
+	base        action.Listing // the fields that all its listings share
+	guests      map[ha.SID]ha.Presence
+	migrations  map[ha.SID]ha.Migration
+	dead        bool // the node is fenced, or has had the time to fence itself
+	expired     bool // its status has not changed for the lifetime of a lock
+	unprotected bool // its watchdog may be closed
+}
+
+// of returns what the other nodes have published about one guest.
+func (all *listings) of(sid ha.SID) []action.Listing {
+	found := slices.Clone(all.claims[sid])
+	for _, list := range all.lists {
+		p, listed := list.guests[sid]
+		if !listed {
+			continue
+		}
+		l := list.base
+		l.Presence = p
+		onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
+		l.Silent = list.dead || list.expired && (!l.Online || !list.unprotected || onlyExpected)
+		l.Void = list.migrations[sid].Void && list.migrations[sid].From == all.here
+		found = append(found, l)
+	}
+	return found
+}
 
 // collectListings reads the guest lists and the guest reports of the other nodes. current holds the nodes that have
 // answered the latest barrier.
-func (inv *Inventory) collectListings(current map[string]bool) (listingsByGuest, error) {
+func (inv *Inventory) collectListings(current map[string]bool) (*listings, error) {
 	nodes, err := inv.env.Online()
 	if err != nil {
 		return nil, err
@@ -46,11 +79,11 @@ func (inv *Inventory) collectListings(current map[string]bool) (listingsByGuest,
 	if err != nil {
 		return nil, err
 	}
-	all := listingsByGuest{}
+	all := &listings{here: inv.round.Node, claims: map[ha.SID][]action.Listing{}}
 	for _, claim := range claims {
 		if claim.Node != inv.round.Node && (claim.Unprotected || nodes[claim.Node] || !inv.fencedSinceItsList(claim.Node)) {
 			l := action.Listing{Node: claim.Node, Online: nodes[claim.Node], Claimed: true, Unprotected: claim.Unprotected}
-			all[claim.SID] = append(all[claim.SID], l)
+			all.claims[claim.SID] = append(all.claims[claim.SID], l)
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(nodes)) {
@@ -65,7 +98,7 @@ func (inv *Inventory) collectListings(current map[string]bool) (listingsByGuest,
 }
 
 // addList adds the guests from the status of one node. base has the fields that all its listings share.
-func (inv *Inventory) addList(all listingsByGuest, base action.Listing) error {
+func (inv *Inventory) addList(all *listings, base action.Listing) error {
 	lrm, age, err := inv.observeStatus(base.Node)
 	if err != nil {
 		return err
@@ -78,17 +111,15 @@ func (inv *Inventory) addList(all listingsByGuest, base action.Listing) error {
 	if inv.env.ListIsVoid(base.Node, lrm) {
 		return nil
 	}
-	// A restarting LRM may exit before it has published that its watchdog is closed.
-	unprotected := lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart
-	dead := !base.Online && (inv.env.IsDown(base.Node) || inv.fencedSinceItsList(base.Node))
-	for sid, p := range lrm.Guests {
-		l := base
-		l.Presence = p
-		onlyExpected := p.Role == ha.RoleIncoming && p.State == ""
-		l.Silent = dead || age > ha.LockLifetime && (!l.Online || !unprotected || onlyExpected)
-		l.Void = lrm.Migrations[sid].Void && lrm.Migrations[sid].From == inv.round.Node
-		all[sid] = append(all[sid], l)
-	}
+	all.lists = append(all.lists, guestList{
+		base:       base,
+		guests:     lrm.Guests,
+		migrations: lrm.Migrations,
+		dead:       !base.Online && (inv.env.IsDown(base.Node) || inv.fencedSinceItsList(base.Node)),
+		expired:    age > ha.LockLifetime,
+		// A restarting LRM may exit before it has published that its watchdog is closed.
+		unprotected: lrm.WatchdogClosed || lrm.Mode == ha.ModeRestart,
+	})
 	return nil
 }
 
@@ -112,22 +143,22 @@ func (inv *Inventory) fencedSinceItsList(node string) bool {
 //
 // The node runs such a guest if its status has a successful start result, which it renews in every round. It starts
 // nothing while it waits for its lock. In all other cases the guest may be about to run there.
-func (inv *Inventory) addInferred(all listingsByGuest, base action.Listing, lrm *ha.LRMStatus) {
+func (inv *Inventory) addInferred(all *listings, base action.Listing, lrm *ha.LRMStatus) {
 	if base.Current && lrm.State == ha.LRMWaitForAgentLock {
 		return
 	}
+	guests := map[ha.SID]ha.Presence{}
 	for sid, owner := range inv.owners {
 		s := inv.round.Manager.ServiceStatus[sid]
 		if owner != base.Node || s == nil || s.Node != owner || s.State == ha.Stopped {
 			continue
 		}
-		l := base
-		l.Role = ha.RoleStarting
+		guests[sid] = ha.Presence{Role: ha.RoleStarting}
 		for _, result := range lrm.Results {
 			if result.SID == sid && s.State == ha.Started && result.State == ha.Started && result.ExitCode == ha.ExitSuccess {
-				l.Role = ha.RoleOwn
+				guests[sid] = ha.Presence{Role: ha.RoleOwn}
 			}
 		}
-		all[sid] = append(all[sid], l)
 	}
+	all.lists = append(all.lists, guestList{base: base, guests: guests})
 }

@@ -54,7 +54,7 @@ func (m *Migrations) Update() (changed bool) {
 		return false
 	}
 	before, commanded := maps.Clone(m.open), map[ha.SID]bool{}
-	for sid, s := range m.round.Manager.ServiceStatus {
+	for sid, s := range m.round.LocalEntries {
 		if s.State.Moves() && (s.Node == here || s.Target == here) || s.ArrivesAt(here) {
 			record, has := m.open[sid]
 			if !has && s.Node == here && m.seenAtRest[sid] && m.lockedBefore(sid) {

@@ -48,13 +48,13 @@ func (inv *Inventory) Scan() bool {
 	if err != nil {
 		return false
 	}
-	guests := map[ha.SID]ha.Presence{}
+	guests := make(map[ha.SID]ha.Presence, len(inv.guests))
 	for sid, j := range inv.queue.All() {
 		if j.Command.State == ha.Started {
 			guests[sid] = ha.Presence{Role: ha.RoleStarting}
 		}
 	}
-	for sid, s := range entries {
+	for sid, s := range inv.round.LocalEntries {
 		if s.ArrivesAt(here) {
 			guests[sid] = ha.Presence{Role: ha.RoleIncoming}
 		}

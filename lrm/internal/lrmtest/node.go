@@ -113,8 +113,9 @@ func (*Node) Online() (map[string]bool, error) {
 	return map[string]bool{Here: true, Elsewhere: true}, nil
 }
 
-// ReadManagerStatus returns Manager.
-func (n *Node) ReadManagerStatus() (*ha.ManagerStatus, error) { return &n.Manager, n.ReadErr }
+// ReadManagerStatus returns a shallow copy of Manager, so that tests can edit an entry after Assign.
+// A change of its node or target takes full effect with the next Reload.
+func (n *Node) ReadManagerStatus() (*ha.ManagerStatus, error) { return new(n.Manager), n.ReadErr }
 
 // ReadLRMStatus returns one of Statuses, or an empty one.
 func (n *Node) ReadLRMStatus(node string) (*ha.LRMStatus, error) {

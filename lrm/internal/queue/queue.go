@@ -160,7 +160,7 @@ func (q *Queue) Complete(cmd action.Command, code ha.ExitCode) {
 
 // Due returns the commands that can begin, the longest waiting first.
 func (q *Queue) Due(now ha.Epoch) []action.Command {
-	var jobs []*Job
+	jobs := make([]*Job, 0, len(q.jobs))
 	for _, j := range q.jobs {
 		if !j.Running && now >= j.NotBefore {
 			jobs = append(jobs, j)
@@ -188,10 +188,11 @@ func (q *Queue) Remove(sid ha.SID) { delete(q.jobs, sid) }
 // SetResult records the result of the command with the given UID.
 func (q *Queue) SetResult(uid string, result ha.Result) { q.results[uid] = result }
 
-// KeepResults drops all results except those of the given UIDs.
-func (q *Queue) KeepResults(uids map[string]bool) {
-	maps.DeleteFunc(q.results, func(uid string, _ ha.Result) bool { return !uids[uid] })
-}
+// AllResults iterates over the results by UID.
+func (q *Queue) AllResults() iter.Seq2[string, ha.Result] { return maps.All(q.results) }
+
+// DropResult removes the result of the command with the given UID.
+func (q *Queue) DropResult(uid string) { delete(q.results, uid) }
 
 // Hold is a command that must not begin yet, with the reason.
 type Hold struct {

@@ -27,8 +27,9 @@ type disarmCheck struct {
 
 	// managed holds every service that has appeared in a manager status since the watchdog was last closed. A
 	// service that is gone from the local replica may still be in the replicas of other nodes.
-	managed map[ha.SID]bool
-	leaving []ha.SID // managed services that had left the status when ForgetUnmanaged started its barrier
+	managed  map[ha.SID]bool
+	observed *ha.ManagerStatus // the last status whose services were added to managed
+	leaving  []ha.SID          // managed services that had left the status when ForgetUnmanaged started its barrier
 	// quiesced holds the guests that are confirmed to have stopped, with all their tasks and writes. It is sorted.
 	quiesced []ha.SID
 	// running holds the guests that the last call of run found.
@@ -47,6 +48,10 @@ const refusalLogDelay = 30
 
 // observe records the services of a manager status. It must see every status that the LRM reads.
 func (d *disarmCheck) observe(status *ha.ManagerStatus) {
+	if status == d.observed {
+		return
+	}
+	d.observed = status
 	for sid := range status.ServiceStatus {
 		d.managed[sid] = true
 	}
@@ -158,6 +163,7 @@ func (d *disarmCheck) reset() {
 	d.barrierStarted = false
 	if d.round.Manager.MasterNode != "" {
 		clear(d.managed)
+		d.observed = nil
 		d.observe(d.round.Manager)
 	}
 }

@@ -34,7 +34,7 @@ func (p *Lock) fenceCommand() (uid string) {
 	if p.round.NodeState != ha.NodeFence {
 		return ""
 	}
-	for _, s := range p.round.Services {
+	for _, s := range p.round.LocalServices {
 		if s.Node == p.round.Node && s.State == ha.Fence && (uid == "" || s.UID < uid) {
 			uid = s.UID
 		}

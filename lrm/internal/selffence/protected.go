@@ -22,7 +22,7 @@ func (p *Lock) SelfFenceTimeouts() ha.Timeouts {
 // protected.
 func (p *Lock) ProtectedCommands() []string {
 	uids := []string{}
-	for sid, s := range p.round.Services {
+	for sid, s := range p.round.LocalServices {
 		if s.UID != "" && p.protects(sid, s) {
 			uids = append(uids, s.UID)
 		}

@@ -72,7 +72,7 @@ func (p *Lock) TakeBackAfterJoin() bool {
 	if !p.round.Reload() || p.round.FenceRequested() {
 		return false
 	}
-	for _, s := range p.round.Services {
+	for _, s := range p.round.LocalServices {
 		if s.Node == p.round.Node && s.State == ha.Recovery {
 			return false
 		}

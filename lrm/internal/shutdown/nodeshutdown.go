@@ -92,7 +92,7 @@ func (s *Shutdown) beginNodeShutdown(reboot bool) {
 // ownServices returns the services of this node that are not frozen or otherwise inactive.
 func (s *Shutdown) ownServices() []ha.SID {
 	var own []ha.SID
-	for sid, entry := range s.round.Services {
+	for sid, entry := range s.round.LocalServices {
 		if entry.Node == s.round.Node && entry.State.Active() {
 			own = append(own, sid)
 		}

@@ -161,7 +161,7 @@ func (s *Shutdown) shutdownMode(policy ha.ShutdownPolicy, reboot bool) ha.LRMMod
 
 // queueStops queues a stop of every service of this node.
 func (s *Shutdown) queueStops() {
-	for sid, entry := range s.round.Services {
+	for sid, entry := range s.round.LocalServices {
 		if entry.Node == s.round.Node {
 			s.queue.Stop(sid)
 		}

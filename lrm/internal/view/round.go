@@ -31,11 +31,16 @@ type Round struct {
 
 	Manager    *ha.ManagerStatus            // as it was read last
 	ReadFailed bool                         // the last read failed, so Manager may be out of date
-	Services   map[ha.SID]*ha.ServiceStatus // its entries, see withPlaceholders; nil before the first read
+	Services   map[ha.SID]*ha.ServiceStatus // its entries, see updateServices; nil before the first read
 	NodeState  ha.NodeState                 // of the local node
 	Mode       ha.LRMMode                   // the mode that the master requests for this node
 	Cluster    *ha.Cluster                  // the cluster shutdown in progress, or nil
 
+	// LocalEntries and LocalServices are the parts of Manager.ServiceStatus and of Services whose node or target
+	// is the local node. They keep most of a round's work proportional to the size of the node, not of the cluster.
+	LocalEntries, LocalServices map[ha.SID]*ha.ServiceStatus
+
+	unclear     []ha.SID // the entries whose node or target cannot be interpreted
 	env         Env
 	onRead      []func(*ha.ManagerStatus)
 	stamp       ha.Epoch        // the time in the manager status
@@ -77,7 +82,11 @@ func (r *Round) Reload() bool {
 	for _, see := range r.onRead {
 		see(ms)
 	}
-	r.Manager, r.Services = ms, r.withPlaceholders(ms.ServiceStatus)
+	if ms != r.Manager { // a status is immutable, so the index of the same one is still valid
+		r.Manager = ms
+		r.indexEntries()
+	}
+	r.updateServices()
 	r.NodeState, r.Cluster = ms.NodeStatus[r.Node], ms.Cluster()
 	if ms.Timestamp != r.stamp {
 		r.stamp, r.stampRead = ms.Timestamp, r.env.Monotonic()
@@ -106,28 +115,41 @@ func (r *Round) logStatusError(err error) {
 	r.LogProblem(ha.LevelErr, "", "updating service status from manager failed: %v", err)
 }
 
-// withPlaceholders returns the service entries of the manager status. If the node or target of an entry cannot be
+// indexEntries finds the entries of a new manager status that concern this node, or may concern it.
+func (r *Round) indexEntries() {
+	r.LocalEntries = make(map[ha.SID]*ha.ServiceStatus, len(r.LocalEntries))
+	r.unclear = nil
+	for sid, s := range r.Manager.ServiceStatus {
+		if r.concerns(s) {
+			r.LocalEntries[sid] = s
+		}
+		if s.Node == "" && s.State != ha.Stopped || s.Extra["target"] != nil && s.Node != r.Node {
+			r.unclear = append(r.unclear, sid)
+		}
+	}
+}
+
+// updateServices derives Services from the manager status. If the node or target of an entry cannot be
 // interpreted and the guest is configured here, the entry is replaced by a placeholder for this node. A placeholder
 // has no command, but like every entry in an unknown state it makes the LRM hold the lock and the watchdog.
-func (r *Round) withPlaceholders(entries map[ha.SID]*ha.ServiceStatus) map[ha.SID]*ha.ServiceStatus {
-	var unclear []ha.SID
-	for sid, s := range entries {
-		if s.Node == "" && s.State != ha.Stopped || s.Node != r.Node && s.Extra["target"] != nil {
-			unclear = append(unclear, sid)
-		}
-	}
-	if unclear == nil {
-		return entries
+func (r *Round) updateServices() {
+	previous := r.Services
+	r.Services = r.Manager.ServiceStatus
+	r.LocalServices = r.LocalEntries
+	if r.unclear == nil {
+		return
 	}
 	configured, _, err := r.env.Services()
-	entries = maps.Clone(entries)
-	for _, sid := range unclear {
-		last := r.Services[sid]
+	r.Services = maps.Clone(r.Services)
+	r.LocalServices = maps.Clone(r.LocalServices)
+	for _, sid := range r.unclear {
+		last := previous[sid]
 		if configured[sid].Node == r.Node || err != nil && last != nil && last.Node == r.Node {
-			entries[sid] = &ha.ServiceStatus{Node: r.Node}
+			placeholder := &ha.ServiceStatus{Node: r.Node}
+			r.Services[sid] = placeholder
+			r.LocalServices[sid] = placeholder
 		}
 	}
-	return entries
 }
 
 // MasterTime estimates the current time on the master's clock.

@@ -40,8 +40,10 @@ func TestAServiceOnItsWayConcernsItsTarget(t *testing.T) {
 	n := lrmtest.New()
 	s := n.Assign("vm:100", ha.Migrate, "a")
 	s.Node = lrmtest.Elsewhere
+	n.Round.Reload()
 	require.False(t, n.Round.HasServices())
 	s.Target = lrmtest.Here
+	n.Round.Reload()
 	require.True(t, n.Round.HasServices() && n.Round.ExpectsRunningVM() && n.Round.DefersDisarm())
 	require.Empty(t, n.Round.Guests(true))
 	n.Runs["vm:100"] = true

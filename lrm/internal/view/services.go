@@ -10,15 +10,15 @@ import (
 
 // FenceRequested reports whether the master wants this node fenced.
 func (r *Round) FenceRequested() bool {
-	return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.Services, r.Node) > 0
+	return r.NodeState == ha.NodeFence || ha.CountFencedServices(r.LocalServices, r.Node) > 0
 }
 
 // ActiveServices returns how many services keep this node busy.
-func (r *Round) ActiveServices() int { return ha.CountActiveServices(r.Services, r.Node) }
+func (r *Round) ActiveServices() int { return ha.CountActiveServices(r.LocalServices, r.Node) }
 
 // HasServices reports whether a service in any state is on this node or is being moved here. The latter may already
 // be running here.
-func (r *Round) HasServices() bool { return r.has(r.concerns) }
+func (r *Round) HasServices() bool { return len(r.LocalServices) > 0 }
 
 // HasFrozen reports whether a service of this node is frozen.
 func (r *Round) HasFrozen() bool {
@@ -28,7 +28,7 @@ func (r *Round) HasFrozen() bool {
 // DefersDisarm reports whether a disarm waits for a service of this node, or for one that
 // is moved here. A move here needs the lock.
 func (r *Round) DefersDisarm() bool {
-	return r.has(func(s *ha.ServiceStatus) bool { return r.concerns(s) && s.State.DefersDisarm() })
+	return r.has(func(s *ha.ServiceStatus) bool { return s.State.DefersDisarm() })
 }
 
 // ExpectsRunningVM reports whether a live migration to this node may be under way.
@@ -39,7 +39,7 @@ func (r *Round) ExpectsRunningVM() bool {
 func (r *Round) concerns(s *ha.ServiceStatus) bool { return s.Node == r.Node || s.Target == r.Node }
 
 func (r *Round) has(such func(*ha.ServiceStatus) bool) bool {
-	for _, s := range r.Services {
+	for _, s := range r.LocalServices {
 		if such(s) {
 			return true
 		}
@@ -50,10 +50,7 @@ func (r *Round) has(such func(*ha.ServiceStatus) bool) bool {
 // Guests returns the guests that run here and whose services are on this node or are being moved here. If unknown
 // is set, it includes guests whose state cannot be determined.
 func (r *Round) Guests(unknown bool) []ha.SID {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Services)), func(sid ha.SID) bool {
-		if !r.concerns(r.Services[sid]) {
-			return true
-		}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.LocalServices)), func(sid ha.SID) bool {
 		alive, known := r.env.GuestAlive(sid)
 		return known && !alive || !known && !unknown
 	})
