@@ -2,7 +2,7 @@
 version: "2"
 
 run:
-  build-tags: [vm, browser, e2e, deb, damage, upstream, model, real] # the tests that take more than Go, or longer
+  build-tags: [vm, browser, e2e, deb, mutation, upstream, model, real] # the tests that take more than Go, or longer
 
 linters:
   default: none

@@ -9,7 +9,7 @@ SHARED   ?= $(or $(PVEHA_SHARED),../shared)
 
 COMMANDS     := $(filter-out etcd/%,$(wildcard */cmd/*))
 TESTER       := bin/pve-ha-tester
-TAGS         := vm browser e2e deb damage upstream model real
+TAGS         := vm browser e2e deb mutation upstream model real
 LINT_VERSION := v2.15.0
 LINT         := bin/tools/golangci-lint-$(LINT_VERSION)
 NFPM_VERSION := v2.45.2
@@ -295,7 +295,7 @@ model: ## check the models of the safety rules, and that each clause is needed (
 
 .PHONY: mutation
 mutation: ## remove each safety rule from the daemons, and check that the fault injection notices; SEED=1 searches for a seed
-	$(GO) test -trimpath -count=1 -timeout 120m -tags damage -run Damage $(TESTFLAGS) ./testbed/storm $(if $(SEED),-seed $(SEED))
+	$(GO) test -trimpath -count=1 -timeout 120m -tags mutation -run Mutation $(TESTFLAGS) ./testbed/storm $(if $(SEED),-seed $(SEED))
 
 ##@ Other
 

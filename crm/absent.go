@@ -40,7 +40,7 @@ func (c *CRM) notifyOfAbsent() {
 	c.env.Announce(Notice{
 		Master:  node,
 		Type:    "fencing",
-		Subject: fmt.Sprintf("HA needs a person: node '%s' cannot become master while '%s' is away", node, wait.Awaits[0]),
+		Subject: fmt.Sprintf("HA needs the administrator: node '%s' cannot become master while '%s' is away", node, wait.Awaits[0]),
 		Text:    fmt.Sprintf("On node '%s' %s.", node, wait.Wait()),
 	})
 }

@@ -21,7 +21,7 @@ import (
 const (
 	rollCall  = "node1 crm a\nnode1 lrm b\n"
 	qdevice   = "quorum {\n device {\n model: net\n }\n}\n"
-	awayText  = "no guest is started while node 'node2' is away, which may have gone on alone and have newer files. "
+	awayText  = "no guest is started while node 'node2' is away, which may have continued alone and have newer files. "
 	waitText  = awayText + "Bring it back. If it stays off, run 'ha-manager fence confirm node2'"
 	keepItOff = "Keep node 'node2' off until it can reach this node again."
 )

@@ -63,7 +63,7 @@ func TestAClaimHoldsOnlyItsGuestAndCallsTheAdministratorOnce(t *testing.T) {
 	w.rounds(l, 200)
 	require.False(t, w.guests.running["vm:101"])
 	require.True(t, w.guests.running["vm:102"])
-	require.Equal(t, []string{"HA needs a person: vm:101 may still run on lost node 'node2'"}, w.alerts)
+	require.Equal(t, []string{"HA needs the administrator: vm:101 may still run on lost node 'node2'"}, w.alerts)
 	require.Equal(t, elsewhere, w.written.Waits["vm:101"].What)
 	w.claims = nil
 	w.round(l)

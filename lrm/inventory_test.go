@@ -40,7 +40,7 @@ func TestWithoutProofNoLockIsTakenAndPeopleAreToldOnce(t *testing.T) {
 	w.rounds(l, 200)
 	require.Empty(t, w.only("lock", "watchdog", "agent"))
 	require.Equal(t, []string{elsewhere}, w.written.Answer.Awaits)
-	require.Equal(t, []string{"HA needs a person: node 'node1' starts no guest while 'node2' is away"}, w.alerts)
+	require.Equal(t, []string{"HA needs the administrator: node 'node1' starts no guest while 'node2' is away"}, w.alerts)
 	w.awaits = nil
 	w.round(l)
 	require.True(t, w.guests.running["vm:100"])

@@ -146,7 +146,7 @@ func (w *waitReporter) alertOfAbsent(a ha.Answer) {
 		}
 		w.alerted = true
 		node := w.round.Node
-		w.env.AlertFencing(platform.Sprintf("HA needs a person: node '%s' starts no {guest} while '%s' is away", node, a.Awaits[0]),
+		w.env.AlertFencing(platform.Sprintf("HA needs the administrator: node '%s' starts no {guest} while '%s' is away", node, a.Awaits[0]),
 			fmt.Sprintf("On node '%s' %s.", node, a.Wait()))
 	}
 }

@@ -4,7 +4,7 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 VERSION=${VERSION:-$(sed -n 's/^var Number = "\(.*\)"$/\1/p' internal/version/version.go)}
 address='^[^][<>@,[:cntrl:]]*[^][<>@,[:cntrl:][:space:]] <[^<>@,[:cntrl:][:space:]]+@[^<>@,[:cntrl:][:space:]]+\.[^<>@,[:cntrl:][:space:]]+>$'
 if [ -z "${MAINTAINER:-}" ]; then
-    MAINTAINER='The pveha developers <nobody@pveha.invalid>'
+    MAINTAINER='The pve-ha-go developers <nobody@pveha.invalid>'
 elif ! [[ $MAINTAINER =~ $address ]]; then
     echo "MAINTAINER is '$MAINTAINER', and has to be a name and an address: 'Jane Doe <jane@example.org>'" >&2
     exit 1

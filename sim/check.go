@@ -89,7 +89,7 @@ func (h *hardware) checkTarget(node string) error {
 	return nil
 }
 
-// checkManualMigrate allows a person to move a guest only while the HA stack does not
+// checkManualMigrate allows the administrator to move a guest only while the HA stack does not
 // manage it.
 func (c *Cluster) checkManualMigrate(cmd Command, g *guest) error {
 	if to := cmd.arg(0); c.nodes[to] == nil && !c.scenario.hasService(to) {

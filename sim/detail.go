@@ -66,7 +66,7 @@ type NodeDetail struct {
 	LRM         ha.LRMState  `json:"lrm"`         // "" if the daemon is not running
 	Mode        ha.LRMMode   `json:"mode"`        // of the LRM
 	State       ha.NodeState `json:"state"`       // as the master sees it
-	Maintenance bool         `json:"maintenance"` // requested by a person
+	Maintenance bool         `json:"maintenance"` // requested by the administrator
 	Lock        *LockDetail  `json:"lock"`        // of its LRM
 	Watchdog    *ha.Epoch    `json:"watchdog"`    // last update of the oldest client of its watchdog; nil: none
 	Running     int          `json:"running"`     // guests

@@ -208,7 +208,7 @@ func setFigures(all map[ha.SID]serviceFigures, cmd Command, cpu, mem string) err
 	return nil
 }
 
-// manualMigrate moves a guest like a person would. This is possible only while the HA
+// manualMigrate moves a guest like the administrator would. This is possible only while the HA
 // stack does not manage it.
 func (c *Cluster) manualMigrate(cmd Command, g *guest) error {
 	if to := cmd.arg(0); c.nodes[to] == nil && !c.scenario.hasService(to) {

@@ -262,7 +262,7 @@ func TestExplainIsQuiet(t *testing.T) {
 	require.ErrorIs(t, err, rationale.ErrNotManaged)
 }
 
-// A guest that is added on a lost node waits, and says so, until a person confirms.
+// A guest that is added on a lost node waits, and says so, until the administrator confirms.
 func TestAConfirmationEndsTheWaitForProof(t *testing.T) {
 	s, err := folder{fileCommands: `[
 		["at 0", "power node1 on", "power node2 on", "power node3 on"],

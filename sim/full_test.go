@@ -45,7 +45,7 @@ func crowd(t *testing.T, guests int, managerStatus string) *lab {
 	return l
 }
 
-// requireProtected checks that so many services are managed and guarded, and that each runs on one
+// requireProtected checks that so many services are managed and protected, and that each runs on one
 // node, which is not the lost one.
 func (l *lab) requireProtected(managed int, lost string) {
 	l.t.Helper()

@@ -178,7 +178,7 @@ func (g *generator) command() []string {
 	}
 }
 
-// order returns a random command of a person.
+// order returns a random command of the administrator.
 func (g *generator) order(node string) []string {
 	if g.chance(12) {
 		return []string{fmt.Sprintf("crm %s %s-node-maintenance", node, pick(g, "enable", "disable"))}

@@ -128,7 +128,7 @@ func (h *hardware) imageLocked(sid ha.SID) bool {
 	})
 }
 
-// carry makes a guest run only on the node to which a person has moved it. If that node
+// carry makes a guest run only on the node to which the administrator has moved it. If that node
 // has no power, it does not run.
 func (h *hardware) carry(sid ha.SID, to string) {
 	runs := false

@@ -265,7 +265,7 @@ func TestNoTryWhereTheGuestMayRun(t *testing.T) {
 		return l, l.guest("vm:102").Node
 	}
 	l, node := failed()
-	l.nodes[node].running["vm:102"] = true // a person has started it
+	l.nodes[node].running["vm:102"] = true // the administrator has started it
 	l.loops(20)
 	l.requireLog(`service 'vm:102' is not tried again while pvestatd reports its guest as "running"`)
 	require.Empty(t, l.pauses())

@@ -4,7 +4,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// All simulated nodes share one copy of the files, so the roll call has nothing to prove. The storms have
+// All simulated nodes share one copy of the files, so the sync barrier has nothing to prove. The storms have
 // a copy on each node.
 
 // EnsureCurrent reports whether the node has quorum.
@@ -63,7 +63,7 @@ func (m membership) ListIsVoid(string, *ha.LRMStatus) bool { return false }
 // JoinedLately is false, as no join replaces the files.
 func (m membership) JoinedLately() bool { return false }
 
-// ExplainNotCurrent names no node, as there is no roll call.
+// ExplainNotCurrent names no node, as there is no sync barrier.
 func (m membership) ExplainNotCurrent() ha.Wait { return ha.WaitCurrent.UntilEvent() }
 
 // ExplainNotListed returns no wait, as Listed is always true.

@@ -11,7 +11,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// The files of a scenario folder. Only cmdlist is required.
+// The files of a scenario directory. Only cmdlist is required.
 const (
 	fileCommands      = "cmdlist"
 	fileHardware      = "hardware_status"
@@ -87,7 +87,7 @@ const (
 	mebi = 1 << 20
 )
 
-// Parse parses the files of a scenario folder, given by name.
+// Parse parses the files of a scenario directory, given by name.
 func Parse(name string, files map[string][]byte) (*Scenario, error) {
 	s := &Scenario{
 		Name:           name,

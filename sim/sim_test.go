@@ -10,7 +10,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// folder is a short form of a scenario folder. If it has no cmdlist, there are no
+// directory is a short form of a scenario directory. If it has no cmdlist, there are no
 // commands.
 type folder map[string]string
 
@@ -32,7 +32,7 @@ type lab struct {
 	log []string
 }
 
-// newLab returns the cluster of a folder before its first round.
+// newLab returns the cluster of a directory before its first round.
 func newLab(t testing.TB, f folder) *lab {
 	t.Helper()
 	return newLabOf(t, nil, f)

@@ -107,7 +107,7 @@ func TestAPowerCutInAMigrationEndsWithOneVM(t *testing.T) {
 	const restart = "starting service vm:101"
 	for _, test := range []struct {
 		at, node string
-		log      []string // without restart, the guest goes on
+		log      []string // without restart, the guest continues
 	}{
 		{inTransfer, "node2", []string{"killing the QEMU that it has left here (inmigrate)", restart}},
 		{transferred, "node2", []string{"killing the QEMU that it has left here (paused)", restart}},

@@ -39,7 +39,7 @@ func callForHelp(n nodestate.FenceNotification) helpWanted {
 	const named = 20
 	return helpWanted{
 		FenceNotification: n,
-		Title:             fmt.Sprintf("HA needs a person: confirm that node '%s' is off", n.FailedNode),
+		Title:             fmt.Sprintf("HA needs the administrator: confirm that node '%s' is off", n.FailedNode),
 		Text:              platform.Sprintf("These {guests} are not recovered: %s. Their %s.", ha.Some(n.Waiting, named), n.Subject),
 	}
 }

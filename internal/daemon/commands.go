@@ -20,7 +20,7 @@ type Machine struct {
 	Stdout, Stderr io.Writer
 	Getenv         func(string) string
 	// StartedByInit is true if systemd, or another init, started this process. Commands
-	// that a person runs are passed to systemd, which then starts this program.
+	// that the administrator runs are passed to systemd, which then starts this program.
 	StartedByInit bool
 	Root          bool
 	// Systemctl runs systemctl.
@@ -119,7 +119,7 @@ func (c *command) delegate(verb string) int {
 	return exitOK
 }
 
-// start starts the daemon. It runs in the foreground for a person with --debug, and for
+// start starts the daemon. It runs in the foreground for the administrator with --debug, and for
 // a systemd that waits for a readiness message; otherwise in the background.
 func (c *command) start(debug bool) int {
 	if !debug && !c.StartedByInit {

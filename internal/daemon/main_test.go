@@ -18,7 +18,7 @@ import (
 	"pveha/testbed/kit/await"
 )
 
-// If this variable is set, the test binary runs as the daemon, in the folder that it
+// If this variable is set, the test binary runs as the daemon, in the directory that it
 // names.
 const testFolder = "PVE_HA_TEST_FOLDER"
 
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// testProgram is a daemon whose behaviour is controlled by files in its folder.
+// testProgram is a daemon whose behaviour is controlled by files in its directory.
 func testProgram(dir string) *Program {
 	return &Program{
 		Name:        "test-daemon",
@@ -151,7 +151,7 @@ func (l *testLoop) Wake() {
 
 func (l *testLoop) Close() { l.log(ha.Entry{Level: ha.LevelInfo, Text: "closed"}) }
 
-// lab is a folder for a daemon.
+// lab is a directory for a daemon.
 type lab struct {
 	t   *testing.T
 	dir string

@@ -16,7 +16,7 @@ type Program struct {
 	// it.
 	StopWait time.Duration
 	// OpenJournal opens the log, in the process that becomes the daemon. watched is
-	// true if a person reads the standard error.
+	// true if the administrator reads the standard error.
 	OpenJournal func(watched bool) Journal
 	// Open creates the daemon, in its own process. An error is reported to the process
 	// that started it.

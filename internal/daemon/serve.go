@@ -16,7 +16,7 @@ import (
 
 // serving is how the daemon is run.
 type serving struct {
-	debug  bool   // a person reads the output
+	debug  bool   // the administrator reads the output
 	notify string // socket of systemd, "" for none
 	// ready is called once: with nil when the daemon runs, or with the error.
 	ready func(error)

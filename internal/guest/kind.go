@@ -1,5 +1,5 @@
 // Package guest works with the configuration files of guests in the cluster file
-// system. A guest belongs to the node whose folder has its file.
+// system. A guest belongs to the node whose directory has its file.
 package guest
 
 import (

@@ -93,10 +93,10 @@ func (a Answer) Wait() string {
 	for _, node := range a.Awaits {
 		commands = append(commands, "'"+ConfirmCommand(node)+"'")
 	}
-	text := platform.Sprintf("no {guest} is started while node '%s' is away, which may have gone on alone and have newer files", a.Awaits[0])
+	text := platform.Sprintf("no {guest} is started while node '%s' is away, which may have continued alone and have newer files", a.Awaits[0])
 	then := "Bring it back. If it stays off, run "
 	if len(a.Awaits) > 1 {
-		text = platform.Sprintf("no {guest} is started while nodes '%s' are away, which may have gone on alone and have newer files", strings.Join(a.Awaits, "', '"))
+		text = platform.Sprintf("no {guest} is started while nodes '%s' are away, which may have continued alone and have newer files", strings.Join(a.Awaits, "', '"))
 		then = "Bring them back. If they stay off, run "
 	}
 	if a.Timed {

@@ -46,7 +46,7 @@ type Field struct{ Name, Value string }
 type Config struct {
 	// Outputs are tried in this order until one takes the entry.
 	Outputs []Output
-	// Copy gets the text of every entry as well, for a person who watches the
+	// Copy gets the text of every entry as well, for the administrator who watches the
 	// daemon in the foreground. Nil: no copy.
 	Copy io.Writer
 	// Sync makes the journal write to disk. It may be slow. Nil: [Journal.Sync] does

@@ -54,7 +54,7 @@ func check(name string, info fs.FileInfo) error {
 }
 
 // Clear removes whatever is there if it is not a regular file, before a new file is
-// written. A folder is kept: then the write fails, but does not block.
+// written. A directory is kept: then the write fails, but does not block.
 func Clear(name string) {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		_ = os.Remove(name) // if this fails, so will the write

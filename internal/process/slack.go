@@ -19,7 +19,7 @@ import (
 // relaxedSlack is the timer slack of a daemon whose delays are whole seconds.
 const relaxedSlack = 2 * time.Millisecond
 
-// proc has a folder for every thread, but does not list them.
+// proc has a directory for every thread, but does not list them.
 const proc = "/proc"
 
 // precise is the timer slack of this process before RelaxTimers, in nanoseconds. Zero:

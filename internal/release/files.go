@@ -49,7 +49,7 @@ var Files = []string{
 	"/usr/share/perl5/PVE/Service/pve_ha_lrm.pm",
 }
 
-// texts are folders with documentation: new files there do not change what a daemon
+// texts are directories with documentation: new files there do not change what a daemon
 // does.
 var texts = []string{
 	"/usr/share/bash-completion/", "/usr/share/doc/", "/usr/share/lintian/", "/usr/share/man/",
@@ -58,7 +58,7 @@ var texts = []string{
 
 // UnknownFiles returns, sorted, the files of a pve-ha-manager package that were added
 // after [Equal]. A new module may be a new kind of rule or resource that our daemons
-// would ignore. The paths are those that dpkg lists, including folders. Documentation
+// would ignore. The paths are those that dpkg lists, including directories. Documentation
 // does not count.
 func UnknownFiles(paths []string) []string {
 	var all []string
@@ -85,7 +85,7 @@ func isText(path string) bool {
 	return slices.ContainsFunc(texts, func(folder string) bool { return strings.HasPrefix(path+"/", folder) })
 }
 
-// isFolder reports whether path contains any of the others; a package lists its folders
+// isFolder reports whether path contains any of the others; a package lists its directories
 // too.
 func isFolder(path string, all []string) bool {
 	return slices.ContainsFunc(all, func(other string) bool { return strings.HasPrefix(other, path+"/") })

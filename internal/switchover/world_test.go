@@ -20,7 +20,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// world is a node with simulated dpkg-divert and systemctl on a real folder. At any
+// world is a node with simulated dpkg-divert and systemctl on a real directory. At any
 // call, the call can fail or the whole run can be killed.
 type world struct {
 	t     *testing.T

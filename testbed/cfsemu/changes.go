@@ -98,7 +98,7 @@ func (n *Node) Replace(name string, data []byte) error {
 	return n.Rename(temporary, name)
 }
 
-// Mkdir creates a folder. Directly below priv/lock this takes a lock.
+// Mkdir creates a directory. Directly below priv/lock this takes a lock.
 func (n *Node) Mkdir(name string) error {
 	return n.do(OpMkdir, name, func(name string, _ faultHit) syscall.Errno {
 		if _, there := n.pmxcfs.vfs.exists(name); there {
@@ -108,7 +108,7 @@ func (n *Node) Mkdir(name string) error {
 	})
 }
 
-// Rmdir removes an empty folder. Any node can remove a lock, not only its owner.
+// Rmdir removes an empty directory. Any node can remove a lock, not only its owner.
 func (n *Node) Rmdir(name string) error {
 	return n.do(OpRmdir, name, func(name string, _ faultHit) syscall.Errno {
 		a, there := n.pmxcfs.vfs.exists(name)
@@ -140,7 +140,7 @@ func (n *Node) Unlink(name string) error {
 	})
 }
 
-// Rename moves a file or an empty folder.
+// Rename moves a file or an empty directory.
 func (n *Node) Rename(from, to string) error {
 	return n.do(OpRename, to, func(to string, _ faultHit) syscall.Errno {
 		from := n.pmxcfs.vfs.resolve(from)
@@ -166,7 +166,7 @@ func (n *Node) Rename(from, to string) error {
 	})
 }
 
-// Utime sets the time of a file or folder, in seconds with 32 bits. For a lock this is
+// Utime sets the time of a file or directory, in seconds with 32 bits. For a lock this is
 // the refresh; the time 0 requests that an expired lock is removed.
 func (n *Node) Utime(name string, mtime time.Time) error {
 	return n.do(OpUtime, name, func(name string, _ faultHit) syscall.Errno {

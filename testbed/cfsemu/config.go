@@ -8,7 +8,7 @@ import (
 
 // Limits and lifetimes in pmxcfs.
 const (
-	LockLifetime  = 120 * time.Second // of a lock folder that is not refreshed; in whole seconds, and exceeded when the lock expires
+	LockLifetime  = 120 * time.Second // of a lock directory that is not refreshed; in whole seconds, and exceeded when the lock expires
 	MaxFileSize   = 1 << 20           // bytes of one file
 	MaxStatusSize = 32 << 10          // bytes of one value of a node's status
 	WriteSize     = 128 << 10         // bytes of one write message: longer writes are not atomic
@@ -41,7 +41,7 @@ type Config struct {
 	// Local makes every node stand alone, like pmxcfs -l: it has quorum and its own
 	// files.
 	Local bool
-	// Bare omits the folders that Proxmox VE creates in a new cluster:
+	// Bare omits the directories that Proxmox VE creates in a new cluster:
 	// nodes/NAME/{qemu-server,lxc,openvz,priv}, priv and ha.
 	Bare bool
 }
@@ -119,7 +119,7 @@ func (cfg *Config) complete() error {
 	return cfg.Quorum.check(cfg.Nodes)
 }
 
-// validNodeName reports whether pmxcfs treats a folder with this name as that of a
+// validNodeName reports whether pmxcfs treats a directory with this name as that of a
 // node.
 func validNodeName(name string) bool {
 	for i, c := range []byte(name) {

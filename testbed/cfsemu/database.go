@@ -94,7 +94,7 @@ func (db *database) applyWrite(m *message, writer int) syscall.Errno {
 }
 
 // applyDelete removes a guest from the list by the name of the deleted entry, even if
-// that is a folder, because pmxcfs does the same.
+// that is a directory, because pmxcfs does the same.
 func (db *database) applyDelete(name string, writer int, mtime uint32) syscall.Errno {
 	e, errno := db.tree.remove(name, writer, mtime)
 	if errno != 0 {

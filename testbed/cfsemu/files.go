@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Attr are the attributes of a file, folder or link. The owner is 0, the group is
+// Attr are the attributes of a file, directory or link. The owner is 0, the group is
 // [GroupID].
 type Attr struct {
 	Mode  uint32 // st_mode: type and permissions
@@ -18,7 +18,7 @@ type Attr struct {
 	Mtime time.Time // also atime and ctime; whole seconds
 }
 
-// IsDir reports whether this is a folder.
+// IsDir reports whether this is a directory.
 func (a Attr) IsDir() bool { return a.Mode&syscall.S_IFMT == syscall.S_IFDIR }
 
 // Writable reports whether the owner's write bit is set. For the link "local" this
@@ -89,13 +89,13 @@ func (v *vfs) noLink(name string) syscall.Errno {
 	return syscall.EINVAL
 }
 
-// An Entry is a name in a folder.
+// An Entry is a name in a directory.
 type Entry struct {
 	Name string
 	Mode uint32 // the type bits of st_mode; 0 if pmxcfs does not return a type
 }
 
-// Entries returns the entries of a folder, sorted by name.
+// Entries returns the entries of a directory, sorted by name.
 func (n *Node) Entries(name string) ([]Entry, error) {
 	var found []Entry
 	err := n.do(OpList, name, func(name string, _ faultHit) syscall.Errno {
@@ -137,7 +137,7 @@ func (e *entry) list(top bool) []Entry {
 	return found
 }
 
-// List returns the names in a folder, sorted.
+// List returns the names in a directory, sorted.
 func (n *Node) List(name string) ([]string, error) {
 	found, err := n.Entries(name)
 	names := make([]string, len(found))

@@ -118,7 +118,7 @@ func TestFileSystemSize(t *testing.T) {
 	require.Negative(t, s.Bfree)
 }
 
-// Facts 6.1 and 6.2: names and the top folder.
+// Facts 6.1 and 6.2: names and the top directory.
 func TestFileNames(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	for _, name := range []string{"ascii", "with space", "new\nline", "ünï", strings.Repeat("x", 300), ".dot", "ha/.fuse"} {
@@ -184,7 +184,7 @@ func TestFileOperations(t *testing.T) {
 	}
 }
 
-// Facts 6.2: times are seconds with 32 bits, and that of a folder does not change.
+// Facts 6.2: times are seconds with 32 bits, and that of a directory does not change.
 func TestFileTimes(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	mtime := func(name string) int64 {
@@ -318,7 +318,7 @@ func TestGuestNames(t *testing.T) {
 	}
 }
 
-// Facts 6.4: the bug with a folder that has the name of a guest.
+// Facts 6.4: the bug with a directory that has the name of a guest.
 func TestGuestVanishesWithAFolderOfItsName(t *testing.T) {
 	b := newBed(t, cfsemu.Timing{})
 	require.NoError(t, b.n1.Create("nodes/node1/qemu-server/100.conf"))

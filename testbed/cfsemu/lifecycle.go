@@ -13,7 +13,7 @@ type State string
 const (
 	StateRunning  State = "running"
 	StateStarting State = "starting" // mounted, but calls hang until it runs
-	StateStopped  State = "stopped"  // the mount point is an ordinary folder
+	StateStopped  State = "stopped"  // the mount point is an ordinary directory
 	StateCrashed  State = "crashed"  // the mount still exists but is dead
 )
 
@@ -84,7 +84,7 @@ func (c *Cluster) Start(name string) error {
 }
 
 // Stop stops pmxcfs on a node, like systemctl. After that the mount point is an
-// ordinary folder; pending calls fail.
+// ordinary directory; pending calls fail.
 func (c *Cluster) Stop(name string) error { return c.end(name, StateStopped) }
 
 // Crash kills pmxcfs on a node. The dead mount stays until the next start.

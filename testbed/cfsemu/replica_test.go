@@ -67,7 +67,7 @@ func someCall(r *rand.Rand, c *Cluster, clock *ManualClock) {
 
 // Whatever calls are made on any node, connected nodes have the same files and the same
 // list of guests. A newly created list has the same IDs, except for those removed by
-// the bug with folders.
+// the bug with directories.
 func TestReplicasAgree(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 1))

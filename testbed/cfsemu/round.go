@@ -34,7 +34,7 @@ type corosync struct {
 type formation struct {
 	at        time.Time
 	broke     time.Time // zero: no ring is broken, they only merge
-	tokenLost time.Time // until then a broken ring can go on as if nothing had happened
+	tokenLost time.Time // until then a broken ring can continue as if nothing had happened
 	links     []int     // as they were last seen, see network.links
 	// apart has the pairs of nodes of one ring that can no longer stay in it, even if they reach
 	// each other again.
@@ -166,7 +166,7 @@ func (net *network) beginRound(f *formation) time.Time {
 	return net.awaitVote(f, f.tokenLost.Add(consensus))
 }
 
-// awaitVote returns when changes go on after a consensus. Corosync holds them until a QDevice
+// awaitVote returns when changes continue after a consensus. Corosync holds them until a QDevice
 // has voted (votequorum_sync_process in exec/votequorum.c).
 func (net *network) awaitVote(f *formation, consensus time.Time) time.Time {
 	if !net.cfg.Quorum.QDevice {
@@ -195,7 +195,7 @@ func (net *network) formAt(f *formation, at time.Time) {
 	})
 }
 
-// goOn lets the rings go on as they are. What a muted node has sent is sent again.
+// goOn lets the rings continue as they are. What a muted node has sent is sent again.
 func (net *network) goOn() {
 	for _, n := range net.nodes {
 		unseen := n.pmxcfs.unseen

@@ -7,12 +7,12 @@ import (
 	"syscall"
 )
 
-// entry is a file or folder in one copy of the tree. The data of a file is never
+// entry is a file or directory in one copy of the tree. The data of a file is never
 // changed in place, so copies share it.
 type entry struct {
 	name    string
 	folder  bool
-	entries map[string]*entry // for a folder
+	entries map[string]*entry // for a directory
 	inode   uint64            // version of the tree when the entry was created
 	version uint64            // version of the tree at the last change
 	writer  int               // ID of the node that made the last change
@@ -23,7 +23,7 @@ type entry struct {
 	data []byte
 }
 
-// stamp identifies a state of a lock folder, like the checksum in pmxcfs.
+// stamp identifies a state of a lock directory, like the checksum in pmxcfs.
 type stamp struct {
 	inode, version uint64
 	writer         int
@@ -97,7 +97,7 @@ func splitPath(name string) (folder, base string) {
 	return "", name
 }
 
-// parent returns the folder for name, whether or not name exists.
+// parent returns the directory for name, whether or not name exists.
 func (t *tree) parent(name string) (folder *entry, base string, errno syscall.Errno) {
 	dir, base := splitPath(name)
 	folder = t.lookup(dir)
@@ -270,15 +270,15 @@ func (t *tree) usage() (files int, bytes int64) {
 
 const lockFolder = "priv/lock"
 
-// isLock reports whether e, at name, is a lock: a folder directly inside the folder for
+// isLock reports whether e, at name, is a lock: a directory directly inside the directory for
 // locks.
 func isLock(name string, e *entry) bool {
 	dir, _ := splitPath(name)
 	return dir == lockFolder && e.folder
 }
 
-// mayBeLock reports whether renames and unlock requests treat the folder at name as a
-// lock. This includes deeper folders.
+// mayBeLock reports whether renames and unlock requests treat the directory at name as a
+// lock. This includes deeper directories.
 func mayBeLock(name string) bool {
 	return strings.HasPrefix(name, lockFolder+"/") && len(name) > len(lockFolder)+1
 }

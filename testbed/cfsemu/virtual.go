@@ -28,7 +28,7 @@ var virtualModes = map[string]uint32{
 	DebugFile:      0o640,
 }
 
-// links are the symbolic links at the top; each points to a folder of the local node.
+// links are the symbolic links at the top; each points to a directory of the local node.
 var links = map[string]string{
 	"local":       "",
 	"qemu-server": "/qemu-server",

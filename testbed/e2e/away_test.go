@@ -40,7 +40,7 @@ func (c *cluster) returns(guest, node string, since time.Time) time.Time {
 
 // cutAgain disconnects a node to which a guest has just returned. The guest must not
 // run on another node before that node is dead. If the cut comes before the LRM has answered,
-// the guest is not guarded yet, and our master waits for a person.
+// the guest is not protected yet, and our master waits for the administrator.
 func (c *cluster) cutAgain(guest, node string) {
 	c.t.Helper()
 	cut := time.Now()
@@ -59,7 +59,7 @@ func (c *cluster) cutAgain(guest, node string) {
 	c.settle()
 }
 
-// guarded returns the first time after since at which the LRM of a node had both its
+// protected returns the first time after since at which the LRM of a node had both its
 // lock and its watchdog.
 func (c *cluster) guarded(node string, since time.Time) (at time.Time) {
 	c.t.Helper()

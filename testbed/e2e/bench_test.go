@@ -98,7 +98,7 @@ func (c *cluster) sets(b *testing.B) {
 			s, err := c.state("vm:102")
 			return string(s) == state, err
 		})
-		time.Sleep(1500 * time.Millisecond) // a person does not type faster
+		time.Sleep(1500 * time.Millisecond) // the administrator does not type faster
 	}
 	report(b, took)
 	c.settle()

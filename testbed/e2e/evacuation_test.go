@@ -41,7 +41,7 @@ var flights = map[string]inFlight{
 }
 
 // A node with ten VMs is emptied, and it or the target loses its power in the middle. All ten run
-// again, once, with no command from a person.
+// again, once, with no command from the administrator.
 func TestEvacuationLosesANode(t *testing.T) {
 	t.Parallel()
 	for name, e := range map[string]struct{ victim, master string }{

@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// Only the folder of the orders is full, as the stand-ins of the guests need the rest of /run.
+// Only the directory of the orders is full, as the stand-ins of the guests need the rest of /run.
 func TestFullRunFolder(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, map[string]string{"vm:100": "n1", "vm:101": "n1", "vm:102": "n2"})

@@ -17,7 +17,7 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// beforeVariable is the environment variable with a folder that has pve-ha-crm and pve-ha-lrm of
+// beforeVariable is the environment variable with a directory that has pve-ha-crm and pve-ha-lrm of
 // another commit. Without it the daemons are compared with themselves, which shows the noise.
 const beforeVariable = "PVEHA_E2E_BEFORE"
 

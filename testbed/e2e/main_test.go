@@ -10,7 +10,7 @@ import (
 	"pveha/testbed/e2e/bed"
 )
 
-// binVariable is the environment variable with the folder of the product's commands.
+// binVariable is the environment variable with the directory of the product's commands.
 // The Makefile sets it.
 const binVariable = "PVEHA_E2E_BIN"
 

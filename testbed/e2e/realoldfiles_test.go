@@ -37,7 +37,7 @@ const (
 // pmxcfsAndDaemons are pmxcfs and the services that wait for it.
 var pmxcfsAndDaemons = append([]string{"pve-cluster"}, daemons...)
 
-// outdated is a cluster that has gone on without one of its nodes.
+// outdated is a cluster that has continued without one of its nodes.
 type outdated struct {
 	*cluster
 	old    *bed.Node // has missed that
@@ -98,7 +98,7 @@ func (c *outdated) unexposed() error {
 }
 
 // expose leaves the old node with quorum, old files and a running LRM for a while. It must
-// neither start a guest nor act as master. If it does, the test goes on to show the harm.
+// neither start a guest nor act as master. If it does, the test continues to show the harm.
 func (c *outdated) expose(length time.Duration) {
 	c.eventually("quorum of "+c.old.Name, func() (bool, error) { return c.old.Files().Quorate(), nil })
 	began, lrm := time.Now(), c.pid(c.old.Name, "pve-ha-lrm")
@@ -163,7 +163,7 @@ func TestRealOldFilesAloneUntilTheOtherBoots(t *testing.T) {
 	})
 }
 
-// If the other node stays off, no expired lock lets the old one go on, but a person does.
+// If the other node stays off, no expired lock lets the old one continue, but the administrator does.
 func TestRealOldFilesAloneUntilConfirmed(t *testing.T) {
 	withOldFiles(t, twoWithQDevice, func(c *outdated) {
 		c.alone(pmxcfsio.LockLifetime + 10*time.Second)

@@ -21,7 +21,7 @@ import (
 // These tests measure how long the daemons take to go to work. make real runs them only if
 // they are named.
 
-// fromVariable is the environment variable with the folder of an earlier release's commands.
+// fromVariable is the environment variable with the directory of an earlier release's commands.
 const fromVariable = "PVEHA_E2E_FROM"
 
 // TestTimeToBoot measures from the power-on of a whole cluster until its last guest runs.
@@ -121,7 +121,7 @@ func TestTimeToUpgrade(t *testing.T) {
 
 // upgrade gives a node the commands under test, and restarts its daemons as the package does:
 // internal/switchover, halt and Recover. The multiplexer runs on. It returns the time from the
-// first stop until the services of the node are started and guarded again.
+// first stop until the services of the node are started and protected again.
 func (c *cluster) upgrade(n *bed.Node) time.Duration {
 	guests := c.guestsOn(n.Name)
 	require.NoError(c.t, n.Install(os.Getenv(binVariable)))

@@ -22,7 +22,7 @@ func (c *cluster) awaitStatus(what string, wanted func(*ha.ManagerStatus) bool) 
 	})
 }
 
-// awaitsProof waits until a guest waits for proof, and checks that the commands say so.
+// awaitsProof waits until a guest waits for a fencing confirmation, and checks that the commands say so.
 func (c *cluster) awaitsProof(guest, node string) {
 	c.t.Helper()
 	c.awaitStatus(guest+" waits for proof", func(s *ha.ManagerStatus) bool { return s.WaitsForProof(ha.SID(guest)) })
@@ -34,7 +34,7 @@ func (c *cluster) awaitsProof(guest, node string) {
 }
 
 // The administrator restarts the LRM of a node that is cut off, to avoid the reset. Its guest is
-// guarded, so the watchdog has to stay open.
+// protected, so the watchdog has to stay open.
 func TestLRMRestartOnANodeThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, spread)

@@ -170,7 +170,7 @@ func TestOneUPSForEachNode(t *testing.T) {
 		c.installNUT(t, node, node, nutLines(t, "One UPS for each node")[0], 0)
 	}
 
-	// One battery is low: its guest goes on elsewhere, and the others are left alone.
+	// One battery is low: its guest continues elsewhere, and the others are left alone.
 	c.setUPS("n3", batteryLow)
 	c.switchOff("n3", "n3")
 	c.settle()

@@ -78,7 +78,7 @@ type FSNames struct {
 	Locks [2]string
 	// Domain is a free domain lock.
 	Domain string
-	// File does not exist, but its folder does. It must accept status files.
+	// File does not exist, but its directory does. It must accept status files.
 	File string
 	// Counted is a file that does not exist and whose changes are counted.
 	Counted string

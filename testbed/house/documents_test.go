@@ -40,7 +40,7 @@ func TestDocuments(t *testing.T) {
 // reference has everything that documents may mention.
 type reference struct {
 	documents map[string]string // text by path
-	files     map[string]bool   // including folders
+	files     map[string]bool   // including directories
 	functions map[string][]string
 	targets   map[string]bool
 	manual    map[string]string // for ha-manager: the section of each command
@@ -316,7 +316,7 @@ func (r *reference) checkGoTest(words []string) string {
 }
 
 // exists reports whether a path is in the repository. Paths that do not begin with one
-// of its folders are on a node, and those in bin are built.
+// of its directories are on a node, and those in bin are built.
 func (r *reference) exists(name string) bool {
 	name = strings.TrimSuffix(strings.TrimPrefix(name, "./"), "/...")
 	first, rest, found := strings.Cut(name, "/")

@@ -20,7 +20,7 @@ import (
 	"pveha/testbed/kit/golden"
 )
 
-// root is the checkout, seen from this folder.
+// root is the checkout, seen from this directory.
 const root = "../.."
 
 func TestForbiddenImports(t *testing.T) {
@@ -114,7 +114,7 @@ func ignored(patterns []string, name string) bool {
 }
 
 // goSources parses every Go file of the module, whatever its build constraints, except
-// those in testdata folders.
+// those in testdata directories.
 func goSources(t *testing.T) []source {
 	t.Helper()
 	var sources []source

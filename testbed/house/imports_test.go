@@ -32,7 +32,7 @@ func matchesAny(patterns []pattern, pkg string) bool {
 	return slices.ContainsFunc(patterns, func(p pattern) bool { return p.matches(pkg) })
 }
 
-// own returns the folder of a package of this module.
+// own returns the directory of a package of this module.
 func own(importPath string) (folder string, ok bool) {
 	if importPath == modulePath {
 		return ".", true

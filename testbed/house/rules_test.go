@@ -1,11 +1,11 @@
 package house_test
 
-// A pattern matches packages by their folder in this repository, or by the import path
+// A pattern matches packages by their directory in this repository, or by the import path
 // of other packages. "*" stands for one element, "/..." at the end for everything below
 // as well, and "..." alone for every package.
 type pattern string
 
-// layers are the top folders, from the lowest up. A package must not import packages of
+// layers are the top directories, from the lowest up. A package must not import packages of
 // a higher layer, or of another layer in the same row: the CRM and the LRM communicate
 // only through status files, even between nodes with different versions.
 var layers = [][]string{
@@ -19,7 +19,7 @@ var layerMembers = map[string][]pattern{
 	"reference": {referenceFolder + "/..."},
 }
 
-// referenceFolder is the folder of the daemons that decide as the Perl stack does. It is a layer of its own.
+// referenceFolder is the directory of the daemons that decide as the Perl stack does. It is a layer of its own.
 const referenceFolder = "compat/reference"
 
 // sharedWithReference are the packages that the reference may use as a whole: formats, rules and scores.

@@ -186,7 +186,7 @@ func (w *World) Boot(open func(node string) store.Store) {
 // ProcessClock returns the clock of the world as a process has it.
 func (w *World) ProcessClock() clock.Clock { return processClock{w.Clock} }
 
-// shortDir returns a folder for sockets and mounts, because the path of t.TempDir may
+// shortDir returns a directory for sockets and mounts, because the path of t.TempDir may
 // be too long.
 func shortDir(t testing.TB) string {
 	t.Helper()

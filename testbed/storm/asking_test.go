@@ -18,7 +18,7 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-// asked is a history in which a person calls ha-manager.
+// asked is a history in which the administrator calls ha-manager.
 type asked struct {
 	*Cluster
 	t *testing.T

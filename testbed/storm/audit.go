@@ -207,7 +207,7 @@ func (a *audit) written(p *process, name string, data []byte) {
 	a.adopt(statusCopy{data, status})
 }
 
-// adopt makes a status the one that the cluster goes by.
+// adopt makes a status the one that the cluster depends on.
 func (a *audit) adopt(latest statusCopy) {
 	status := latest.status
 	if a.status != nil && a.status.Disarm != nil && status.Disarm == nil {
@@ -273,7 +273,7 @@ func (a *audit) look() {
 				a.lookForExposure(n.guests[sid])
 				continue
 			}
-			rearmed := min(since, n.guests[sid].since) <= a.armed // an order to move does not change that
+			rearmed := min(since, n.guests[sid].since) <= a.armed // a command to move does not change that
 			if late > 0 || rearmed && n.vitals.trouble.begin < a.armed+rearmDelay {
 				since = max(since, n.vitals.trouble.end) // it could not take the lock, or read that the stack is armed again
 			}
@@ -352,7 +352,7 @@ func (a *audit) expiryBegan() time.Duration {
 	return 0
 }
 
-// guarded reports whether a node has its watchdog although it does not have its lock.
+// protected reports whether a node has its watchdog although it does not have its lock.
 // This happens when a master of the Perl stack has taken the lock to fence the node,
 // and keeps it until it expires (get_ha_agent_lock in fence_node of its NodeStatus.pm
 // has no counterpart).

@@ -70,7 +70,7 @@ type rollback struct {
 	since      time.Duration // when the members were first found without it; 0: they have it
 }
 
-// lookForRollback notes when the cluster goes on with files from before a node closed its watchdog. Its LRM
+// lookForRollback notes when the cluster continues with files from before a node closed its watchdog. Its LRM
 // cannot protect the guests before it has read those files, and the master must not count on that.
 func (a *audit) lookForRollback(n *node) {
 	member := a.c.quorate()

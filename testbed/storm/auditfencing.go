@@ -23,7 +23,7 @@ func (a *audit) notePromise(p *process, data []byte) {
 	}
 }
 
-// lookForBrokenPromise checks a promise by the true time of the cluster, without any margin,
+// lookForBrokenPromise checks a self-fencing timeout by the true time of the cluster, without any margin,
 // and whether or not a master relies on it.
 func (a *audit) lookForBrokenPromise(n *node) {
 	refreshed, held := a.c.locks.agentLock(n)
@@ -50,12 +50,12 @@ func (a *audit) removesLock(p *process, path string, lock *held) {
 	}
 }
 
-// margin is what must be left between a death and the use of its promise: 5 seconds, less the
+// margin is what must be left between a death and the use of its self-fencing timeout: 5 seconds, less the
 // drift of two clocks.
 const margin = 5*time.Second - time.Duration(2*maxRateError*float64(pmxcfsio.LockLifetime))
 
-// lookAtMargin checks the removal of a lock of another node. Unless a device or a person has said
-// that the node is off, that rests on its promise.
+// lookAtMargin checks the removal of a lock of another node. Unless a device or the administrator has said
+// that the node is off, that rests on its self-fencing timeout.
 func (a *audit) lookAtMargin(p *process, path string, lock *held) {
 	n := lock.owner
 	if n == p.node || path != n.lockOf(lock.by.name) || n.confirmed || n.devices.saidOff > lock.fresh || !p.node.emu.Writable() {

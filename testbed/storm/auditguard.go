@@ -31,7 +31,7 @@ func (a *audit) lookForFalseGuard(n *node) {
 }
 
 // lookForExposure is called for a guest that the LRM need not protect now. Unless HA has frozen it
-// for a restart, or is fencing its node, a person is responsible for that.
+// for a restart, or is fencing its node, the administrator is responsible for that.
 func (a *audit) lookForExposure(m *machine) {
 	if a.status == nil {
 		return

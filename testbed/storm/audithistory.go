@@ -12,7 +12,7 @@ import (
 
 // Told counts the moves that the history of a cluster tells.
 type Told struct {
-	// Causes counts the orders to move and the recoveries. Inferred causes count as inferredRight or inferredWrong.
+	// Causes counts the commands to move and the recoveries. Inferred causes count as inferredRight or inferredWrong.
 	Causes map[history.Cause]int
 	Moves  int // that there were
 }
@@ -34,10 +34,10 @@ const (
 
 // historyCheck compares the lines of a history with the truth:
 //
-//   - Every line about a move is about one that happened, and an order has only one line.
-//   - A cause that is stated as a fact is the true one, and a master of ours has decided on that move.
+//   - Every line about a move is about one that happened, and a command has only one line.
+//   - A cause that is stated as a fact is the true one, and a pve-ha-go master has decided on that move.
 //   - A cause with "probably" is the true one, or one whose condition really held as well when the move was ordered.
-//   - Every move that a master of ours has decided on and has lived to record is told, with its cause as a fact.
+//   - Every move that a pve-ha-go master has decided on and has lived to record is told, with its cause as a fact.
 type historyCheck struct {
 	*truth
 	told Told
@@ -169,7 +169,7 @@ func (h *historyCheck) count(line timeline.Line, right bool) {
 	}
 }
 
-// omissionOf returns what the history lacks of a move that a master of ours has recorded, or "". It is called once
+// omissionOf returns what the history lacks of a move that a pve-ha-go master has recorded, or "". It is called once
 // for each move, after all lines.
 func (h *historyCheck) omissionOf(m *trueMove) string {
 	if !m.isRecorded() {

@@ -7,14 +7,14 @@ import (
 	"pveha/internal/ha"
 )
 
-// JustifiedKill is checked whenever an LRM of ours or one of its workers kills a process of a guest.
+// JustifiedKill is checked whenever a pve-ha-go LRM or one of its workers kills a process of a guest.
 const JustifiedKill = "I22 no kill hits the only copy of a guest, a migration in progress, or a VM that could be resumed"
 
 // newsTime is how long it may take until a node learns that the copy on another has ended: that node may
 // have lost power, and corosync has to notice.
 const newsTime = 30 * time.Second
 
-// kills is called before the kill. It goes by the processes that exist, and by nothing that a daemon has written.
+// kills is called before the kill. It depends on the processes that exist, and by nothing that a daemon has written.
 func (a *audit) kills(n *node, sid ha.SID) {
 	if why := a.objection(n, sid); why != "" {
 		a.violated(JustifiedKill, "%s is killed on %s, %s", sid, n.name, why)
@@ -51,7 +51,7 @@ func (m *migration) canSucceed() bool {
 }
 
 // canResume reports whether a migration has broken off with both QEMUs intact, the guest is wanted, and
-// two LRMs of ours are able to find that out.
+// two pve-ha-go LRMs are able to find that out.
 func (m *migration) canResume() bool {
 	source, c := m.node.husks[m.sid], m.node.c
 	if source == nil || source.migration != m || source.stale || source.refused || m.to.husks[m.sid] != m.receiver || c.othersHadPart[m.sid] {

@@ -59,7 +59,7 @@ func (n *node) hasArmed() bool {
 	return status != nil && status.Disarm == nil
 }
 
-// wantsGuests reports whether a node has a service that is not both guarded and at rest for good.
+// wantsGuests reports whether a node has a service that is not both protected and at rest for good.
 func (a *audit) wantsGuests(n *node) bool {
 	for sid, s := range a.status.ServiceStatus {
 		switch {
@@ -101,11 +101,11 @@ func (a *audit) needsPowerOff(by, target *node) {
 	}
 }
 
-// vouchers follows which nodes have vouched for a service, and why a service is not guarded.
+// vouchers follows which nodes have vouched for a service, and why a service is not protected.
 type vouchers struct {
 	a         *audit
 	vouched   map[ha.SID]map[*node]bool // see [NoWait]
-	unguarded map[ha.SID]string         // why a service is not guarded
+	unguarded map[ha.SID]string         // why a service is not protected
 	// disarmedBy is a master that has taken a disarm since the last status. It may arm again in that round.
 	disarmedBy string
 }
@@ -132,7 +132,7 @@ func (v *vouchers) vouch(sid ha.SID, n *node, does bool) {
 	v.vouched[sid][n] = does
 }
 
-// noteGuards is called with a new manager status. It follows why each service is not guarded.
+// noteGuards is called with a new manager status. It follows why each service is not protected.
 func (v *vouchers) noteGuards(status *ha.ManagerStatus) {
 	maps.DeleteFunc(v.vouched, func(sid ha.SID, _ map[*node]bool) bool { return status.ServiceStatus[sid] == nil })
 	for _, sid := range slices.Sorted(maps.Keys(status.ServiceStatus)) {
@@ -160,7 +160,7 @@ func (v *vouchers) noteGuards(status *ha.ManagerStatus) {
 	v.disarmedBy = ""
 }
 
-// whyUnguarded returns the cause for a service that is not guarded, and whether that lets its node close the
+// whyUnguarded returns the cause for a service that is not protected, and whether that lets its node close the
 // watchdog over it, or is a master that keeps no record of answers.
 func (v *vouchers) whyUnguarded(sid ha.SID, s *ha.ServiceStatus, status *ha.ManagerStatus) (why string, rightly bool) {
 	n := v.a.c.byName[s.Node]

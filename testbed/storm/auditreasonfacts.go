@@ -34,7 +34,7 @@ func newReasonFacts(viewer *node, sid ha.SID) reasonFacts {
 	return f
 }
 
-// beyondDaemons reports whether no daemon of ours could have the reason shown.
+// beyondDaemons reports whether no pve-ha-go daemon could have the reason shown.
 //
 // Perl daemons publish no reasons, which is no fault and so is not counted. A node that has never written its
 // status cannot be told from a Perl node. While pmxcfs delivers no writes, nothing can be published. And a

@@ -45,7 +45,7 @@ func (c *Cluster) fenceConfig() fence.Config {
 	return config
 }
 
-// hasDevices reports whether a master of ours uses devices to fence a node.
+// hasDevices reports whether a pve-ha-go master uses devices to fence a node.
 func (n *node) hasDevices() bool { return len(n.c.fencing.Plan(n.name, ha.Timeouts{}).Levels) > 0 }
 
 // expectRecovery is called when a node of a settled cluster is about to fail. Its guests must
@@ -61,7 +61,7 @@ func (r *recovery) expectRecovery(n *node) {
 	if slices.ContainsFunc(slices.Collect(maps.Values(n.devices.faults)), func(fault string) bool { return fault != deviceWorks }) {
 		estimate.Seconds = estimate.Fallback
 	}
-	// After a step back of its clock, its stamps may be ahead of its status, and no promise counts.
+	// After a step back of its clock, its stamps may be ahead of its status, and no self-fencing timeout counts.
 	if r.a.c.history.corosync().TwoNode && estimate.Method == fence.ByDevice && n.clocks.setBack {
 		estimate.Seconds += fence.LongDelay
 		if n == r.a.c.master() { // nor is its manager lock broken
@@ -100,7 +100,7 @@ func (r *recovery) expectRecovery(n *node) {
 }
 
 // expectWait is for a guest of a node whose lock is no proof, as with two_node. Unless a device
-// has given one, the guest must stay, and the status must say that it waits for a person. With
+// has given one, the guest must stay, and the status must say that it waits for the administrator. With
 // "fencing: both", a device that finds the node off already gives none.
 func (r *recovery) expectWait(n *node, sid ha.SID) {
 	failed := r.a.c.loop.Now()
@@ -130,7 +130,7 @@ func (r *recovery) slack(n *node) time.Duration {
 	return slack
 }
 
-// recovered checks that no guarded guest is left on a node that has been away for long. Nobody
+// recovered checks that no protected guest is left on a node that has been away for long. Nobody
 // has helped so far.
 func (r *recovery) recovered() {
 	if r.a.status == nil || r.a.status.Disarm != nil {

@@ -7,7 +7,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// A node rightly starts nothing while others may have gone on without it. The storm knows that without the
+// A node rightly starts nothing while others may have continued without it. The storm knows that without the
 // files: from what has happened to the node, and from the votes.
 
 // doubt is the last time in which a node may have had to wait for absent ones.

@@ -75,11 +75,11 @@ func (n *node) revive() {
 	n.switchOn()
 }
 
-// walkTime is how long a person takes from the power switch to the keyboard. The cluster has
+// walkTime is how long the administrator takes from the power switch to the keyboard. The cluster has
 // dropped the node by then.
 const walkTime = 20 * time.Second
 
-// confirm is a person who cuts the power of a node, and runs "ha-manager fence confirm" on the
+// confirm is the administrator who cuts the power of a node, and runs "ha-manager fence confirm" on the
 // master, or on any member if there is none.
 func (n *node) confirm() {
 	n.leave(powerLoss)
@@ -103,7 +103,7 @@ func (n *node) confirm() {
 			if err != nil {
 				return err
 			}
-			status, _ := ha.ParseLRMStatus("lrm_status", text) // the command does without one that is damaged
+			status, _ := ha.ParseLRMStatus("lrm_status", text) // the command does without one that is corrupt
 			err = fs.Write(ctx, pmxcfsio.ConfirmedFile(n.name), barrier.Confirmation(given, n.name, questions, status))
 			if err != nil {
 				return err

@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// The Perl daemons have faults of their own, which no daemon of ours can prevent. So each violation is
+// The Perl daemons have faults of their own, which no pve-ha-go daemon can prevent. So each violation is
 // blamed on the daemon whose decision has caused it. One of ours fails the run. One of a Perl daemon is
 // counted, the history continues, and compare.go checks that our daemons have not made it more likely.
 // Whatever has no rule in this file is ours.
@@ -77,7 +77,7 @@ func (a *audit) blameForUnsettled(sid ha.SID) Stack {
 }
 
 // blameForOutage returns who is to blame for guests that stay down. It is the Perl stack if no member runs a
-// daemon of ours. A Perl CRM also does not manage the cluster while its node is in state fence, which matters
+// pve-ha-go daemon. A Perl CRM also does not manage the cluster while its node is in state fence, which matters
 // if it holds the manager lock or if there is no other.
 func (a *audit) blameForOutage() Stack {
 	members, onlyPerl, stuck := 0, 0, 0

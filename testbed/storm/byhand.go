@@ -25,7 +25,7 @@ func (n *node) view() *ha.ManagerStatus {
 	return status
 }
 
-// byHand lets a person act on a guest that HA leaves alone, on the node that has it. qm and pct
+// byHand lets the administrator act on a guest that HA leaves alone, on the node that has it. qm and pct
 // pass any other guest on to ha-manager (vm_is_ha_managed), and need quorum.
 func (c *Cluster) byHand(sid ha.SID, do func(p *process)) {
 	if c.quorate() == nil || c.inHand[sid] {

@@ -29,8 +29,8 @@ type Cluster struct {
 	renames int             // under way, so that the audit has not heard of them yet
 	isCalm  bool            // there are no faults, and an administrator repairs the cluster
 	mayFail map[ha.SID]bool // services that may end in state error, see clearErrors
-	inHand  map[ha.SID]bool // guests on which a person acts
-	paused  map[ha.SID]bool // by a person
+	inHand  map[ha.SID]bool // guests on which the administrator acts
+	paused  map[ha.SID]bool // by the administrator
 	// othersHadPart has the guests that were migrated by hand, or beside an LRM of the Perl stack.
 	othersHadPart map[ha.SID]bool
 	startsFail    map[ha.SID]time.Duration // until when

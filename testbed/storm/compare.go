@@ -18,7 +18,7 @@ const NoWorse = "I23 a fault of the Perl stack is not clearly more frequent besi
 const (
 	comparedSeeds = 8
 	clearMargin   = 6
-	// comparedAftermath is how long a replay goes on after the time of the fault. The Perl stack is slower.
+	// comparedAftermath is how long a replay continues after the time of the fault. The Perl stack is slower.
 	comparedAftermath = 5 * time.Minute
 )
 

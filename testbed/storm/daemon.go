@@ -30,13 +30,13 @@ type daemon struct {
 	stopping bool          // SIGTERM was sent at some time
 	state    func() string
 
-	read *ha.ManagerStatus // by an LRM of ours, last
+	read *ha.ManagerStatus // by a pve-ha-go LRM, last
 
 	recording bool
-	witness   *recorder.ChangeRecorder // of an LRM of ours
+	witness   *recorder.ChangeRecorder // of a pve-ha-go LRM
 	status    *ha.ManagerStatus        // that it was told last
 	looked    time.Duration            // when that was
-	wrote     []time.Duration          // when a CRM of ours has learnt that its status was written
+	wrote     []time.Duration          // when a pve-ha-go CRM has learnt that its status was written
 	diedAt    time.Duration
 }
 
@@ -113,7 +113,7 @@ func (d *daemon) environment() hanode.Config {
 	}
 }
 
-// uid returns the ID of an order. It looks like a random one.
+// uid returns the ID of a command. It looks like a random one.
 func (d *daemon) uid(ha.ServiceState) string {
 	var b [10]byte
 	for i := range b {

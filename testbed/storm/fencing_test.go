@@ -113,7 +113,7 @@ func (b fenceBed) awaitRefresh(n *node) {
 }
 
 // requirePromiseProvesInTime cuts the power of a node. It must be fenced when corosync has dropped
-// it and its promise has run out, and at most one look later. The second on top is for the calls
+// it and its self-fencing timeout has run out, and at most one look later. The second on top is for the calls
 // of the master.
 func (b fenceBed) requirePromiseProvesInTime(n *node, why string, args ...any) {
 	b.t.Helper()

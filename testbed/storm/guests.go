@@ -29,7 +29,7 @@ type machine struct {
 	unmanaged bool
 	// culprit is the stack to blame for a double run of this copy, or "". See blame.go.
 	culprit Stack
-	paused  bool    // by a person
+	paused  bool    // by the administrator
 	ailment ailment // "": it is well
 }
 
@@ -149,7 +149,7 @@ func (a agent) Handles(serviceType string) bool { return serviceType == "vm" || 
 // Running implements [action.Agent].
 func (a agent) Running(sid ha.SID) (bool, error) {
 	a.Pause(a.upTo(lookTime))
-	for a.node.c.inHand[sid] && a.name != namePerson { // the task of a person has locked it
+	for a.node.c.inHand[sid] && a.name != namePerson { // the task of the administrator has locked it
 		a.Pause(time.Second)
 	}
 	return a.node.hasProcess(sid), nil

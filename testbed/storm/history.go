@@ -68,7 +68,7 @@ type File struct {
 	Name, Text string
 }
 
-// Event is something that happens to the cluster: a fault, or an action of a person.
+// Event is something that happens to the cluster: a fault, or an action of the administrator.
 type Event struct {
 	At   time.Duration
 	Verb string

@@ -13,7 +13,7 @@ import (
 )
 
 // disks is the storage as a node reaches it. QEMU's `stop` answers only when all requests are done (do_vm_stop),
-// and those of a process that is killed go on without it (io_uring, the page cache). lrm/quiesce has tests that show
+// and those of a process that is killed continue without it (io_uring, the page cache). lrm/quiesce has tests that show
 // both with a real QEMU. A reset ends them.
 type disks struct {
 	n          *node

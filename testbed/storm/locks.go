@@ -27,7 +27,7 @@ type held struct {
 	quiet bool          // its guests were stopped in place of that
 }
 
-// taken is called when a process has created a folder.
+// taken is called when a process has created a directory.
 func (l *locks) taken(p *process, path string) {
 	if !strings.HasPrefix(path, pmxcfsio.LockPath("ha_")) {
 		return
@@ -44,7 +44,7 @@ func (l *locks) taken(p *process, path string) {
 	l.c.audit.lockTaken(p, path)
 }
 
-// refreshed is called when a process has set the time of a folder.
+// refreshed is called when a process has set the time of a directory.
 func (l *locks) refreshed(p *process, path string) {
 	h := l.held[path]
 	if h == nil {
@@ -86,7 +86,7 @@ func (l *locks) silenced(n *node) {
 	}
 }
 
-// removed is called when a process has removed a folder. lock is what was there when it
+// removed is called when a process has removed a directory. lock is what was there when it
 // sent the call: if the answer is delayed, another node may have taken the lock since.
 func (l *locks) removed(p *process, path string, lock *held) {
 	if lock == nil {

@@ -13,8 +13,8 @@ import (
 // Losses counts how often a node with services was away for long.
 type Losses struct {
 	Nodes   int
-	Waiting int // of them, for which a daemon has asked a person to confirm that the node is off
-	// Causes counts those by the first cause: why a service was not guarded, or "quorum" if no lock was proof or
+	Waiting int // of them, for which a daemon has asked the administrator to confirm that the node is off
+	// Causes counts those by the first cause: why a service was not protected, or "quorum" if no lock was proof or
 	// the node may have had newer files.
 	Causes map[string]int
 }
@@ -46,7 +46,7 @@ type loss struct {
 	since    time.Duration // when it was last a member
 	services bool          // it had some then
 	cause    string        // of that
-	asked    bool          // a daemon has asked a person to confirm that it is off
+	asked    bool          // a daemon has asked the administrator to confirm that it is off
 	asker    *node
 }
 
@@ -72,7 +72,7 @@ func (a *audit) hasServices(n *node) bool {
 	return slices.ContainsFunc(a.c.history.Guests, func(g Guest) bool { return a.serviceOn(g.SID, n) != nil })
 }
 
-// noteCallForHelp is a person who reads a notification.
+// noteCallForHelp is the administrator who reads a notification.
 func (c *Cluster) noteCallForHelp(from *node, line string) {
 	if !strings.Contains(line, ha.ConfirmCommand("")) {
 		return

@@ -40,7 +40,7 @@ type migration struct {
 	boots int // of the target
 	// ownNetwork means that it does not use the links of corosync.
 	ownNetwork bool
-	paused     bool     // the VM is, by a person
+	paused     bool     // the VM is, by the administrator
 	over       bool     // the task has ended, or has given up
 	source     *machine // nil if the guest does not run
 	receiver   *husk    // nil if the guest does not run
@@ -104,7 +104,7 @@ func (m *migration) run(online bool) (moved bool) {
 		m.log("err could not move the configuration of %s: %v", m.sid, err)
 		return false
 	}
-	// From here on it goes on whatever the target does.
+	// From here on it continues whatever the target does.
 	m.step("its configuration has moved")
 	if online {
 		m.Pause(resumeDelay)
@@ -170,7 +170,7 @@ func (m *migration) abort() {
 	}
 }
 
-// goOn makes the guest go on at the target. A VM that was paused needs no word for that.
+// goOn makes the guest continue at the target. A VM that was paused needs no word for that.
 func (m *migration) goOn() {
 	if m.to.husks[m.sid] != m.receiver || !m.connected() && !m.paused {
 		return
@@ -228,14 +228,14 @@ func (a agent) Kill(sid ha.SID) error { return watcher{a.node}.Kill(sid) }
 // Unlock implements [action.Repairer].
 func (a agent) Unlock(sid ha.SID) error { return a.writeLock(sid, "") }
 
-// notePart notes whether a person or an LRM of the Perl stack has a part in a migration.
+// notePart notes whether the administrator or an LRM of the Perl stack has a part in a migration.
 func (c *Cluster) notePart(sid ha.SID, byHand bool, ends ...*node) {
 	perl := slices.ContainsFunc(ends, func(n *node) bool { return n.stacks[nameLRM] == Perl })
 	c.othersHadPart[sid] = c.othersHadPart[sid] || byHand || perl
 }
 
 // clearRemains simulates an administrator who ends the QEMUs and removes the locks that migrations have left.
-// That is allowed only where a person or an LRM of the Perl stack had a part, which mends nothing.
+// That is allowed only where the administrator or an LRM of the Perl stack had a part, which mends nothing.
 func (c *Cluster) clearRemains() {
 	for _, sid := range slices.Sorted(maps.Keys(c.othersHadPart)) {
 		if !c.othersHadPart[sid] || c.migrates(sid) {

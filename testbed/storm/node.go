@@ -25,7 +25,7 @@ type node struct {
 	rollback rollback
 	local    localDisk
 	copy     statusCopy    // see ownStatus
-	alone    *ha.Isolation // in its run folder
+	alone    *ha.Isolation // in its run directory
 
 	power     bool
 	boots     int           // number of times it was switched on
@@ -39,7 +39,7 @@ type node struct {
 	stacks map[string]Stack // by daemon: of the one that runs, or ran last
 
 	dead, isolated                  bool // its power or its network stays away
-	confirmed                       bool // a person has stated that it is off
+	confirmed                       bool // the administrator has stated that it is off
 	stopsFailUntil, writesFailUntil time.Duration
 
 	leavesAsTarget time.Duration // see the event "leave-as-target"

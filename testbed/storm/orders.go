@@ -11,7 +11,7 @@ import (
 	lrmpve "pveha/lrm/pve"
 )
 
-// orders are the workers of a node's LRM and the results in their folder. Like those of
+// orders are the workers of a node's LRM and the results in their directory. Like those of
 // the real package worker, they survive the daemon but not the machine.
 type orders struct {
 	node *node
@@ -30,7 +30,7 @@ var _ lrmpve.Workers = (*orders)(nil)
 
 func newOrders(n *node) *orders { return &orders{node: n} }
 
-// adopted returns the orders of an earlier daemon that have no result yet.
+// adopted returns the commands of an earlier daemon that have no result yet.
 func (o *orders) adopted() []action.Command {
 	var adopted []action.Command
 	for _, x := range o.all {
@@ -104,7 +104,7 @@ func (o *orders) Acknowledge() error {
 // directly.
 func (o *orders) Changed() <-chan struct{} { return nil }
 
-// execEnv is the environment in which an order is executed.
+// execEnv is the environment in which a command is executed.
 type execEnv struct{ *process }
 
 // Log implements [ha.Journal].

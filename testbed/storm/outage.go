@@ -16,7 +16,7 @@ const (
 // startWait is how long such a start waits for nodes, in seconds.
 const startWait = 60
 
-// shutDown is a person, or a UPS, that runs "ha-manager cluster shutdown".
+// shutDown is the administrator, or a UPS, that runs "ha-manager cluster shutdown".
 func (c *Cluster) shutDown(limit time.Duration, how string) {
 	if n := c.master(); n != nil { // its clock counts
 		command := ha.Command{Kind: ha.CommandClusterShutdown, Deadline: ha.Epoch(n.clocks.wall().Add(limit).Unix())}

@@ -13,13 +13,13 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// How long a person keeps trying, and the time between two tries.
+// How long the administrator keeps trying, and the time between two tries.
 const (
 	patience   = 3 * time.Minute
 	retryDelay = 10 * time.Second
 )
 
-// person makes a person use the cluster on a working node.
+// person makes the administrator use the cluster on a working node.
 func (c *Cluster) person(words []string, do func(ctx context.Context, fs *pmxcfsio.FS, words []string) error) {
 	n := c.quorate()
 	if n == nil {

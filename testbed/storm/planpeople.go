@@ -53,7 +53,7 @@ func (p *planner) strike(at time.Duration) {
 	}
 }
 
-// meddle is a person who tries to save a node that is cut off from its reset.
+// meddle is the administrator who tries to save a node that is cut off from its reset.
 func (p *planner) meddle() { p.cutAndMeddle(p.at) }
 
 // cutAndMeddle cuts a node off, and restarts or stops a daemon there.
@@ -76,7 +76,7 @@ const failureTime = 9 * time.Minute
 // settle ends a period of faults. Sometimes a node stays away through it, or fails afterwards.
 func (p *planner) settle() {
 	node, how, leaves := p.node(), pick(p, powerLoss, networkLoss), p.one(3)
-	if s := p.h.Corosync; s.TwoNode { // a node that is cut off goes on, and one that boots may wait for the other
+	if s := p.h.Corosync; s.TwoNode { // a node that is cut off continues, and one that boots may wait for the other
 		how, leaves = powerLoss, leaves && !s.WaitForAll
 	}
 	if leaves {

@@ -95,7 +95,7 @@ func (p *process) point() {
 	}
 }
 
-// enter is point at the begin of a call.
+// enter is point at the start of a call.
 func (p *process) enter() { p.begin(false) }
 
 // begin is enter for a call of which it is known whether it only reads.

@@ -78,7 +78,7 @@ func (a *asked) pvestatd() {
 	}
 }
 
-// recordOf stores what the daemons of a node have recorded so far, and returns the folder.
+// recordOf stores what the daemons of a node have recorded so far, and returns the directory.
 func (a *asked) recordOf(node string) string {
 	dir := a.t.TempDir()
 	count := 0

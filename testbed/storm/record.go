@@ -47,7 +47,7 @@ func (d *daemon) record(e history.Event) {
 	r.events, r.at = append(r.events, e), append(r.at, d.node.c.loop.Now())
 }
 
-// beginRecord is called when a daemon of ours starts.
+// beginRecord is called when a pve-ha-go daemon starts.
 func (d *daemon) beginRecord() history.Sink {
 	d.recording = true
 	d.record(history.Event{Kind: history.KindStart, Start: &history.Start{Release: version.Number, Boot: strconv.Itoa(d.node.boots)}})

@@ -48,7 +48,7 @@ func TestEveryRecordedRoundReplays(t *testing.T) {
 	require.Greater(t, played, 20*skipped)
 }
 
-// night is three nodes, of which one is cut off for a while. Then a person moves a guest, and puts a
+// night is three nodes, of which one is cut off for a while. Then the administrator moves a guest, and puts a
 // node into maintenance.
 func night(master Stack) *History {
 	h := &History{Seed: 1, End: 22 * time.Minute, Watchdogs: map[string]ha.Timeouts{}}

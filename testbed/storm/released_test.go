@@ -9,7 +9,7 @@ import (
 	"pveha/testbed/kit/released"
 )
 
-// Whether a history breaks an invariant depends on today's daemons, and is no promise.
+// Whether a history breaks an invariant depends on today's daemons, and is no self-fencing timeout.
 func TestReleasedHistories(t *testing.T) {
 	released.Files(t, "storm/*.storm", func(t *testing.T, stored []byte) {
 		h, err := Decode(bytes.NewReader(stored))

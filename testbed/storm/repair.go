@@ -13,7 +13,7 @@ import (
 const (
 	repairDelay = 2 * time.Minute
 	repairTimes = 5
-	helpTimes   = 2 // the last ones, in which a person also sees to nodes that stay away
+	helpTimes   = 2 // the last ones, in which the administrator also sees to nodes that stay away
 )
 
 // resume simulates an administrator who ends every maintenance and arms HA. That needs quorum.

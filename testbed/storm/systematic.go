@@ -14,7 +14,7 @@ import (
 // Chance rarely hits the moment in which a guest is handed from one party to another. So the
 // systematic storm plays each operation once for every call that it makes, with a fault there.
 
-// operation is something that a person does. Its events are lines of a history without their
+// operation is something that the administrator does. Its events are lines of a history without their
 // time. NODE is the node that will be lost, and OTHER one that stays. vm:101 runs on NODE,
 // vm:102 on OTHER, and vm:103 is stopped on NODE.
 type operation struct {
@@ -135,7 +135,7 @@ func (s scene) calls() ([]int, error) {
 }
 
 // history returns the operation with a fault at a call. The node stays away. After the check
-// that guarded guests have left it, a person confirms that it is off, and then all must run.
+// that protected guests have left it, the administrator confirms that it is off, and then all must run.
 func (s scene) history(call, how, then string) *History {
 	node, other, stacks := s.node, s.other, slices.Repeat([]Stack{Native}, s.shape.nodes)
 	h := &History{

@@ -21,7 +21,7 @@ type truth struct {
 	moves          []*trueMove
 	orders         map[string]*trueMove // by UID
 	recoveries     map[route]int
-	ourRecoveries  map[route]int    // those of masters of ours
+	ourRecoveries  map[route]int    // those of pve-ha-go masters
 	found          map[location]int // how often a master has found a guest there instead of on its node
 	foundAfterLoss map[route]int    // the same, when that node was lost
 }
@@ -39,7 +39,7 @@ func newTruth(c *Cluster) truth {
 	}
 }
 
-// trueMove is an order to move a service, or its recovery.
+// trueMove is a command to move a service, or its recovery.
 type trueMove struct {
 	route
 	at       time.Duration
@@ -50,7 +50,7 @@ type trueMove struct {
 	ours      bool      // the master that has decided on it
 	inherited bool      // the master has carried out a command that an earlier one had left in the status
 	renews    *trueMove // the move was under way with that order
-	// recorder is the master of ours that has learnt at recordedAt that its write or rename has succeeded.
+	// recorder is the pve-ha-go master that has learnt at recordedAt that its write or rename has succeeded.
 	recorder   *daemon
 	recordedAt time.Duration
 }
@@ -60,7 +60,7 @@ func (m *trueMove) String() string {
 	return fmt.Sprintf("%.2f %s>%s %s", m.at.Seconds(), m.from, m.to, m.cause)
 }
 
-// isRecorded reports whether a master of ours has written a status with the move, and has lived to record it.
+// isRecorded reports whether a pve-ha-go master has written a status with the move, and has lived to record it.
 func (m *trueMove) isRecorded() bool {
 	return m.recorder != nil && m.recorder.wroteAfter(m.recordedAt)
 }
@@ -120,7 +120,7 @@ func (t *truth) written(p *process, status *ha.ManagerStatus) {
 	}
 }
 
-// acknowledged is called when a master of ours learns that its status was written.
+// acknowledged is called when a pve-ha-go master learns that its status was written.
 func (t *truth) acknowledged(master *daemon, status *ha.ManagerStatus) {
 	t.written(master.process, status)
 	for _, s := range status.ServiceStatus {
@@ -139,7 +139,7 @@ func (t *truth) noteOrders(writer *term, status *ha.ManagerStatus) {
 			continue
 		}
 		if s.Target == "" && status.Disarm != nil && status.Disarm.Mode == ha.DisarmIgnore {
-			continue // suspended, and no order
+			continue // suspended, and no command
 		}
 		m := writer.order(route{sid, s.Node, s.Target})
 		t.orders[s.UID] = m
@@ -170,7 +170,7 @@ func (t *truth) movesOf(sid ha.SID) string {
 	return strings.Join(moves, ", ")
 }
 
-// wroteAfter reports whether a master of ours has learnt that a status was written after a time, and has
+// wroteAfter reports whether a pve-ha-go master has learnt that a status was written after a time, and has
 // lived to record it.
 func (d *daemon) wroteAfter(at time.Duration) bool {
 	i, _ := slices.BinarySearch(d.wrote, at)

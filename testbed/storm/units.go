@@ -10,7 +10,7 @@ import (
 type units struct {
 	n            *node
 	installed    map[string]Stack         // by daemon: of the one that starts next
-	stoppedUntil map[string]time.Duration // by a person
+	stoppedUntil map[string]time.Duration // by the administrator
 	shutdown     string                   // "reboot" or "shutdown" while the machine shuts down
 	leftOpen     bool                     // the Perl stack's LRM has exited and left its watchdog open
 }

@@ -30,14 +30,14 @@ const usage = `usage: pve-ha-tester PATH                      play a scenario an
        pve-ha-tester replay FILE               play an exported history through the core
        pve-ha-tester --version
 
-PATH is the folder of a scenario or a .txtar archive of one; check scenarios
-also takes folders full of them, and of scenarios with the same name those from
-the last folder. It plays as the Perl stack decides, mistakes included. A scenario
+PATH is the directory of a scenario or a .txtar archive of one; check scenarios
+also takes directories full of them, and of scenarios with the same name those from
+the last directory. It plays as the Perl stack decides, mistakes included. A scenario
 that is played alone and the demo show what a node does, and the two may differ:
 check scenarios also counts the logs that are the same with the daemons of a node.
 
 drift plays the tests that pve-ha-manager is published with, and prints what is new or
-differs since the release that ours equals. Of qemu-server, pve-container and
+differs since the release that pve-ha-go follows. Of qemu-server, pve-container and
 pve-manager it prints the calls of ha-manager that are new. --index prints the list
 that is kept of a release, for compat/internal/drift/known.txt.
 
@@ -118,14 +118,14 @@ func play(path string, stdout, stderr io.Writer) int {
 	}
 }
 
-// runDrift compares checkouts with the release we are equal to. It returns the worst status.
+// runDrift compares checkouts with the compatible release. It returns the worst status.
 func runDrift(args []string, stdout, stderr io.Writer) int {
 	index := len(args) > 0 && args[0] == "--index"
 	if index {
 		args = args[1:]
 	}
 	if len(args) == 0 || index && len(args) > 1 || slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
-		return misuse(stderr, "drift wants the folders of checkouts, with --index only one")
+		return misuse(stderr, "drift wants the directories of checkouts, with --index only one")
 	}
 	status := exitOK
 	for i, dir := range args {

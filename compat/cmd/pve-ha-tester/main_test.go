@@ -26,7 +26,7 @@ func invoke(args ...string) (status int, stdout, stderr string) {
 	return status, out.String(), errs.String()
 }
 
-// write writes a file of a scenario folder and returns the folder.
+// write writes a file of a scenario directory and returns the directory.
 func write(t *testing.T, dir string, files map[string]string) string {
 	t.Helper()
 	require.NoError(t, os.MkdirAll(dir, 0o755))
@@ -89,9 +89,9 @@ func TestMisuse(t *testing.T) {
 		"check where":      {[]string{"check", "scenarios"}, "check wants to know what to check, scenarios, formats or cli, and where it is" + help},
 		"check the engine": {[]string{"check", "oil", "x"}, `cannot check "oil", only scenarios, formats and cli` + help},
 
-		"drift: no checkout": {[]string{"drift"}, "drift wants the folders of checkouts, with --index only one" + help},
-		"drift: two of them": {[]string{"drift", "--index", "a", "b"}, "drift wants the folders of checkouts, with --index only one" + help},
-		"drift: bad option":  {[]string{"drift", "--fast", "a"}, "drift wants the folders of checkouts, with --index only one" + help},
+		"drift: no checkout": {[]string{"drift"}, "drift wants the directories of checkouts, with --index only one" + help},
+		"drift: two of them": {[]string{"drift", "--index", "a", "b"}, "drift wants the directories of checkouts, with --index only one" + help},
+		"drift: bad option":  {[]string{"drift", "--fast", "a"}, "drift wants the directories of checkouts, with --index only one" + help},
 		"drift: none there":  {[]string{"drift", dir + "/gone"}, "cannot read DIR/gone: cannot look for scenarios: stat DIR/gone: no such file or directory"},
 
 		"demo: seed is no number":       {[]string{"demo", "--seed", "x"}, `demo: invalid value "x" for flag -seed: parse error` + help},

@@ -51,7 +51,7 @@ func runReplay(args []string, stdout, stderr io.Writer) int {
 		}
 	}
 	if played == 0 {
-		complain(stderr, fmt.Errorf("%s has no round that can be played: only a master of ours records them, when it decides something", args[0]))
+		complain(stderr, fmt.Errorf("%s has no round that can be played: only a pve-ha-go master records them, when it decides something", args[0]))
 		return exitUsage
 	}
 	fmt.Fprintf(stdout, "rounds played: %d, not played: %d; decisions: %d, different: %d\n", played, skipped, decisions, different)

@@ -15,7 +15,7 @@ type Call struct {
 	Args []string // * stands for a value that the source does not show, and ... for a list of them
 }
 
-// withoutCode are the folders and files that name the command and do not run it on a node.
+// withoutCode are the directories and files that name the command and do not run it on a node.
 var withoutCode = []string{".git", "test", "tests", "changelog", "changelog.Debian", "control", "copyright"}
 
 // Find returns the calls in the sources of a package, in the order of files and lines. It reads

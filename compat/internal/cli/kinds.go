@@ -110,7 +110,7 @@ func withoutDamageReport(r *recording, o outcome) outcome {
 	o.stderr = damagePrefix.ReplaceAllString(o.stderr, "")
 	if r.Stdout == "" && strings.Contains(o.stdout, "\ndamaged /etc/pve/") {
 		o.stdout = ""
-		// Ours has gone on to read files to which the Perl command did not get.
+		// Ours has continued to read files to which the Perl command did not get.
 		o.stderr = o.stderr[max(0, strings.LastIndex(o.stderr, r.Stderr)):]
 	}
 	return o

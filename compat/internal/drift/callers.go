@@ -15,7 +15,7 @@ import (
 // heading matches the first line of the changelog of any package.
 var heading = regexp.MustCompile(`^(\S+) \((\S+)\)`)
 
-// callerIn returns the package and its version if a folder is the checkout of one that runs
+// callerIn returns the package and its version if a directory is the checkout of one that runs
 // ha-manager, else "".
 func callerIn(dir string) (name, version string) {
 	changelog, _ := os.ReadFile(filepath.Join(dir, "debian", "changelog")) // read reports its errors

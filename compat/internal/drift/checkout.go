@@ -23,12 +23,12 @@ import (
 // test is a published test, with its result here.
 type test struct {
 	item
-	difference string // difference from the output of the original, "" if there is none
+	difference string // difference from the output of the Perl stack, "" if there is none
 }
 
-// checkout is the content of a folder.
+// checkout is the content of a directory.
 type checkout struct {
-	version   string // "" if there is no changelog, because the folder is not a complete checkout
+	version   string // "" if there is no changelog, because the directory is not a complete checkout
 	changelog string // entries since [release.Equal]
 	packaged  []string
 	items     index
@@ -121,14 +121,14 @@ func digestScenario(files map[string][]byte) string {
 	var parts [][]byte
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if name == "README" || strings.HasPrefix(name, "log") && name != scenarios.Expectation {
-			continue // documentation, or output of an earlier run of the original
+			continue // documentation, or output of an earlier run of the Perl stack
 		}
 		parts = append(parts, []byte(name), files[name])
 	}
 	return digest(parts...)
 }
 
-// published are the folders with configuration files and the results of the original
+// published are the directories with configuration files and the results of the Perl stack
 // for them.
 var published = map[string]struct {
 	kind  kind

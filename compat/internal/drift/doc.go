@@ -1,5 +1,5 @@
 // Package drift compares a checkout of pve-ha-manager with the release that this
-// project is equal to. It runs the tests published with the original, and lists what is
+// project is equal to. It runs the tests published with the Perl stack, and lists what is
 // new, what differs, and which files have changed. For a checkout of a package that runs
 // ha-manager, it lists the calls that compat/internal/callers does not know.
 //

@@ -17,13 +17,13 @@ type kind string
 
 const (
 	kindFile     kind = "file"     // of the sources
-	kindScenario kind = "scenario" // a folder of the simulator, with a log
+	kindScenario kind = "scenario" // a directory of the simulator, with a log
 	kindRules    kind = "rules"    // a rules.cfg, with the resulting rules
 	kindFence    kind = "fence"    // a fence.cfg, with the resulting commands
 )
 
-// item is a file or a test of the original. Tests are identified by name only, so that
-// they are found in any folder.
+// item is a file or a test of the Perl stack. Tests are identified by name only, so that
+// they are found in any directory.
 type item struct {
 	kind kind
 	name string

@@ -11,9 +11,9 @@ import (
 	"pveha/internal/release"
 )
 
-// Check compares the checkout in a folder with the release that this project is equal
+// Check compares the checkout in a directory with the release that this project is equal
 // to, and writes what is new and what differs. It returns false if there is anything to
-// report. The folder may also contain only published tests. In the checkout of a package
+// report. The directory may also contain only published tests. In the checkout of a package
 // that runs ha-manager, Check looks for calls that are new.
 func Check(dir string, out io.Writer) (same bool, err error) {
 	if name, version := callerIn(dir); name != "" {

@@ -53,7 +53,7 @@ func (m *manager) arm() {
 }
 
 // disarm continues to suspend the stack. It returns the services that are being fenced, recovered or moved,
-// which go on until that is done. All others are suspended at once.
+// which continue until that is done. All others are suspended at once.
 func (m *manager) disarm() (busy []ha.SID) {
 	if nodes, err := m.nodes.releases(); err == nil && len(nodes.Lack(release.Disarm)) > 0 {
 		m.log(ha.LevelWarning, "HA stack is disarmed, which an old node does not know: it must not become master - %s", nodes.Unsupported(release.Disarm))

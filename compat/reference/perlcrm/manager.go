@@ -56,7 +56,7 @@ func newManager(env Env, cfg Config, lock *perllock.Lock) (*manager, error) {
 	return m, nil
 }
 
-// round reads, decides and writes the status. After an error the next round goes on from memory.
+// round reads, decides and writes the status. After an error the next round continues from memory.
 func (m *manager) round() error {
 	members, err := m.env.Members()
 	if err != nil {

@@ -104,7 +104,7 @@ func (p *placer) rebuildUsage() (err error) {
 	return nil
 }
 
-// weigh sets up a scheduler that goes by the CPU and memory of guests and nodes, and returns all guests.
+// weigh sets up a scheduler that depends on the CPU and memory of guests and nodes, and returns all guests.
 func (p *placer) weigh(services func() (map[ha.SID]usage.Service, error), nodes func() (map[string]usage.NodeStats, error),
 	create func([]string, map[string]usage.NodeStats, map[ha.SID]usage.Service) (*usage.Weighted, error),
 ) (map[ha.SID]usage.Service, error) {

@@ -88,7 +88,7 @@ func (s *service) step() {
 		s.stepRequestStart()
 	case ha.Migrate, ha.Relocate, ha.RequestStartBalance:
 		s.stepMoving()
-	case ha.Fence: // the manager goes on from here
+	case ha.Fence: // the manager continues from here
 	case ha.Recovery:
 		s.stepRecovery()
 	case ha.RequestStop:

@@ -12,7 +12,7 @@ import (
 // the LRM, and finds the best node.
 func (s *service) stepStarted() {
 	if nodes := s.m.nodes; !nodes.online(s.Node) {
-		// On a node that died in maintenance, the service goes on from state fence as if it were started.
+		// On a node that died in maintenance, the service continues from state fence as if it were started.
 		s.fenceIfLost()
 		if nodes.state(s.Node) != ha.NodeMaintenance {
 			return

@@ -65,7 +65,7 @@ func (q *queue) follow(mode ha.LRMMode) error {
 		_, pauses := q.notBefore[attempt{sid, s.State}]
 		switch {
 		case s.UID == "" || pauses || mode == ha.ModeDisarm && !reference.DefersDisarm(s.State):
-		case slices.Contains([]ha.ServiceState{ha.Recovery, ha.Freeze, ha.RequestStart, ""}, s.State): // the master goes on
+		case slices.Contains([]ha.ServiceState{ha.Recovery, ha.Freeze, ha.RequestStart, ""}, s.State): // the master continues
 		case !q.round.full && (s.State == ha.Started && s.Running || s.State == ha.Stopped && answered): // a routine check
 		case !answered || s.State == ha.Stopped: // a stopped service must stay so even without a master
 			q.enqueue(order{SID: sid, UID: s.UID, State: s.State, Target: s.Target, Timeout: s.Timeout, Options: s.MigrateOptions})

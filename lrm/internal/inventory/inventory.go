@@ -236,6 +236,6 @@ func (inv *Inventory) reportHold(sid ha.SID, wait ha.Wait) {
 	}
 	inv.round.Logf(ha.LevelWarning, sid, "%s", text)
 	if wait.Admin {
-		inv.env.AlertFencing(fmt.Sprintf("HA needs a person: %s may still run on lost node '%s'", sid, holder), text+".")
+		inv.env.AlertFencing(fmt.Sprintf("HA needs the administrator: %s may still run on lost node '%s'", sid, holder), text+".")
 	}
 }

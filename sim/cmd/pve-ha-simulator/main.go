@@ -95,7 +95,7 @@ func parse(args []string) (options, error) {
 		return nil
 	})
 	quiet := flags.Bool("no-browser", false, "")
-	// Options may also follow the folder.
+	// Options may also follow the directory.
 	var folders []string
 	for len(args) > 0 {
 		if err := flags.Parse(args); err != nil {
@@ -119,7 +119,7 @@ func parse(args []string) (options, error) {
 	return opts, nil
 }
 
-// folder returns the folder of the session, and creates it if necessary.
+// directory returns the directory of the session, and creates it if necessary.
 func folder(opts options) (string, error) {
 	if opts.dir != "" {
 		return opts.dir, os.MkdirAll(opts.dir, 0o755)
@@ -135,7 +135,7 @@ func folder(opts options) (string, error) {
 	return playground.MakeDir(filepath.Join(parent, "pve-ha-simulator"), time.Now())
 }
 
-// open opens the session. The history comes first, so that a wrong file leaves no new folder.
+// open opens the session. The history comes first, so that a wrong file leaves no new directory.
 func open(opts options) (session *playground.Session, dir string, err error) {
 	var record *playground.Record
 	if opts.history != "" {

@@ -29,7 +29,7 @@ func (p *person) read(text string) {
 	value[bool](p, `new Promise(done => requestAnimationFrame(() => done(true)))`)
 }
 
-// A person reads how a node was lost, asks why a guest went where it did, and tries the night with that node up.
+// The administrator reads how a node was lost, asks why a guest went where it did, and tries the night with that node up.
 func TestPersonReadsARecord(t *testing.T) {
 	s, p := visitRecord(t, failover)
 	const row = `#guestrows [data-sid="vm:100"]`

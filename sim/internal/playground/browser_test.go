@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pictures is the folder for screenshots.
+// pictures is the directory for screenshots.
 const pictures = "../../../bin/screenshots"
 
 // chromium returns the path of the browser. Without one the tests are skipped, but in
@@ -67,7 +67,7 @@ type served struct {
 	dir, address string
 }
 
-// serve serves the session of a folder until the test ends, with a record if one is given.
+// serve serves the session of a directory until the test ends, with a record if one is given.
 func serve(t testing.TB, dir string, record ...*Record) *served {
 	t.Helper()
 	s, err := Open(dir)

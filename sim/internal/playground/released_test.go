@@ -54,7 +54,7 @@ func TestReleasedExports(t *testing.T) {
 	})
 }
 
-// In the folder decided-otherwise, today's rounds do not end when those of its release did.
+// In the directory decided-otherwise, today's rounds do not end when those of its release did.
 func TestReleasedFolders(t *testing.T) {
 	released.Folders(t, "simulator/*", func(t *testing.T, dir string) {
 		before := tree(t, dir)

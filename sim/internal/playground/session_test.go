@@ -211,7 +211,7 @@ func TestSessionsComeBack(t *testing.T) {
 	l.checkRecording()
 }
 
-// die releases the folder as if the process had ended, without saving anything.
+// die releases the directory as if the process had ended, without saving anything.
 func die(t *testing.T, l *lab) {
 	t.Helper()
 	require.NoError(t, l.store.Close())

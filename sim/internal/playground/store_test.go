@@ -11,7 +11,7 @@ import (
 	"pveha/testbed/kit/golden"
 )
 
-// tree reads all files in a folder.
+// tree reads all files in a directory.
 func tree(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
@@ -56,7 +56,7 @@ func good(t *testing.T) map[string]string {
 	return files
 }
 
-// An invalid folder is rejected with a message that says what is wrong and where, and
+// An invalid directory is rejected with a message that says what is wrong and where, and
 // is not changed.
 func TestBrokenFoldersAreRefusedAndLeft(t *testing.T) {
 	const start, journal, clock = "session/start.txtar", "session/journal", "session/clock"
@@ -126,7 +126,7 @@ func TestNewSessionHalfInPlace(t *testing.T) {
 	require.NotContains(t, tree(t, dir), "session.new")
 }
 
-// If the folder can no longer be written, the page shows this at once.
+// If the directory can no longer be written, the page shows this at once.
 func TestFullDiskIsSaid(t *testing.T) {
 	dir := t.TempDir()
 	l := openLab(t, dir)
@@ -165,7 +165,7 @@ func TestNothingOutsideIsTouched(t *testing.T) {
 	require.Equal(t, map[string]string{".": "folder", "secret": "{}"}, tree(t, outside))
 }
 
-// The commands of a scenario are executed at their times; a folder of the original
+// The commands of a scenario are executed at their times; a directory of the Perl stack
 // simulator has no commands. The existing files do not change.
 func TestScenarioFolder(t *testing.T) {
 	dir := write(t, t.TempDir(), map[string]string{

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// detached creates a FUSE mount that is not attached to a folder yet. connection is a
+// detached creates a FUSE mount that is not attached to a directory yet. connection is a
 // file descriptor of /dev/fuse, through which it is served. Closing the file unmounts
 // it, unless it was attached before.
 func detached(connection int) (*os.File, error) {

@@ -14,7 +14,7 @@ import (
 type Place struct {
 	Namespace string   // such as /proc/PID/ns/mnt of a container's first process
 	Target    string   // the mount point there, such as /etc/pve
-	Folders   []string // folders that are also mounted there, under the same path; they are created if missing
+	Folders   []string // directories that are also mounted there, under the same path; they are created if missing
 }
 
 // exposure is a Place with its open namespace.
@@ -24,7 +24,7 @@ type exposure struct {
 }
 
 // Expose also mounts the file system of a node in another place. It follows stops,
-// crashes and starts: there too, the target is an ordinary folder after a stop and a
+// crashes and starts: there too, the target is an ordinary directory after a stop and a
 // dead mount after a crash. An earlier place of the same node is dropped, because its
 // namespace may no longer exist.
 func (m *Mounts) Expose(node string, place Place) error {
@@ -74,7 +74,7 @@ func (m *nodeMount) withdraw() {
 	m.exposed = nil
 }
 
-// showFolders mounts the additional folders.
+// showFolders mounts the additional directories.
 func (e *exposure) showFolders() error {
 	for _, folder := range e.Folders {
 		err := e.inside(func() error { return os.MkdirAll(folder, 0o755) })
@@ -88,7 +88,7 @@ func (e *exposure) showFolders() error {
 	return nil
 }
 
-// show mounts a copy of the mount at dir, or of the folder, at target.
+// show mounts a copy of the mount at dir, or of the directory, at target.
 func (e *exposure) show(dir, target string) error {
 	tree, err := unix.OpenTree(unix.AT_FDCWD, dir, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
 	if err != nil {

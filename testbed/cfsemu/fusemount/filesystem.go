@@ -24,7 +24,7 @@ type filesystem struct {
 	paths *paths
 
 	mu      sync.Mutex
-	folders map[uint64][]cfsemu.Entry // open folders, by handle
+	folders map[uint64][]cfsemu.Entry // open directories, by handle
 	handles uint64
 }
 

@@ -21,7 +21,7 @@ const MeasuredCache = time.Second
 
 // Config configures the mounts.
 type Config struct {
-	// Dir is the folder with the mount points: Dir/NAME for each node.
+	// Dir is the directory with the mount points: Dir/NAME for each node.
 	Dir string
 	// Cache is how long the kernel caches names and attributes. For pmxcfs this is
 	// MeasuredCache. With zero, every lookup and stat reaches the emulation.

@@ -57,7 +57,7 @@ func (b *bed) path(node int, name string) string {
 func nothingLeft(t *testing.T) {
 	t.Helper()
 	goroutines, descriptors := runtime.NumGoroutine(), openDescriptors(t)
-	dir := filepath.Dir(t.TempDir()) // contains all other folders of the test
+	dir := filepath.Dir(t.TempDir()) // contains all other directories of the test
 	t.Cleanup(func() {
 		await.True(t, "no goroutine is left", func() bool { return runtime.NumGoroutine() <= goroutines })
 		await.True(t, "no descriptor is left", func() bool { return len(openDescriptors(t)) <= len(descriptors) })

@@ -7,7 +7,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// below runs an operation on the path of a name in a folder.
+// below runs an operation on the path of a name in a directory.
 func (f *filesystem) below(parent uint64, name string, operation func(path string) error) fuse.Status {
 	path, ok := f.paths.child(parent, name)
 	if !ok {
@@ -147,7 +147,7 @@ func (f *filesystem) Rename(_ <-chan struct{}, in *fuse.RenameIn, oldName, newNa
 	return code
 }
 
-// hide renames an open file to a hidden name in the same folder.
+// hide renames an open file to a hidden name in the same directory.
 func (f *filesystem) hide(parent uint64, name string, target *inode) fuse.Status {
 	from, ok := f.paths.child(parent, name)
 	if !ok {

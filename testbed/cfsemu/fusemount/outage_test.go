@@ -103,7 +103,7 @@ func TestDeadMountThatSomebodyHolds(t *testing.T) {
 	})
 }
 
-// Facts 7.3 and 1.13: after a clean stop the mount point is an ordinary folder. Files
+// Facts 7.3 and 1.13: after a clean stop the mount point is an ordinary directory. Files
 // that were open can never be used again.
 func TestStopLeavesAnOrdinaryFolder(t *testing.T) {
 	b := newBed(t, 0, cfsemu.MeasuredTiming())

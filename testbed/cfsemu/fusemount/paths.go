@@ -53,7 +53,7 @@ func (p *paths) path(id uint64) (string, bool) {
 	return pathOf(n)
 }
 
-// child returns the path of a name in a folder.
+// child returns the path of a name in a directory.
 func (p *paths) child(parent uint64, name string) (string, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

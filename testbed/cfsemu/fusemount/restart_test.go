@@ -100,7 +100,7 @@ func TestStartSoonAfterACrash(t *testing.T) {
 	require.Empty(t, mountsAt(t, top))
 }
 
-// A mount also appears in namespaces that share the parent folder, like containers, and
+// A mount also appears in namespaces that share the parent directory, like containers, and
 // disappears there after a clean stop.
 func TestMountPropagates(t *testing.T) {
 	for _, tool := range []string{"nsenter", "unshare"} {

@@ -1,5 +1,5 @@
 // Package ipcserve serves pmxcfs's IPC for an emulated cluster: one abstract socket for
-// each node, with the same requests, permissions and errors as the original.
+// each node, with the same requests, permissions and errors as the Perl stack.
 package ipcserve
 
 import (
@@ -26,7 +26,7 @@ type Config struct {
 	// Name is the pattern for the names of the abstract sockets, such as "pve2-{node}".
 	// It can be without the mark if each node has its own network namespace.
 	Name string
-	// ShmDir is the folder for the shared memory. Clients must see the same files under
+	// ShmDir is the directory for the shared memory. Clients must see the same files under
 	// the same path. The default is /dev/shm.
 	ShmDir string
 	// RestartFlag is the pattern for the path of a file that tells clients that pmxcfs

@@ -34,7 +34,7 @@ func enter(fd int, kind Kind) error {
 	if kind == Network {
 		return unix.Setns(fd, unix.CLONE_NEWNET)
 	}
-	// Threads share their root and working folder. The kernel does not allow this
+	// Threads share their root and working directory. The kernel does not allow this
 	// across mount namespaces.
 	if err := unix.Unshare(unix.CLONE_FS); err != nil {
 		return err

@@ -38,7 +38,7 @@ type board struct {
 	dead  bool // until the next power cycle
 }
 
-// newBoard listens in a folder that is visible inside the node. cut is called when the
+// newBoard listens in a directory that is visible inside the node. cut is called when the
 // watchdog expires.
 func newBoard(dir string, cut func()) (*board, error) {
 	path := filepath.Join(dir, boardSocket)

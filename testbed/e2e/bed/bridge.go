@@ -1,7 +1,7 @@
 package bed
 
 // AddBridge makes a network bridge on the node. systemd-nspawn has mounted /sys before it entered the
-// node's network, so the folders of the interfaces are mounted anew.
+// node's network, so the directories of the interfaces are mounted anew.
 func (n *Node) AddBridge(name string) error {
 	if err := ip("-n " + n.scope() + " link add " + name + " type bridge"); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 )
 
 // Cluster is a set of nodes with the network switch between them, their cluster file
-// system and a shared folder.
+// system and a shared directory.
 type Cluster struct {
 	lab    *Lab
 	dir    string // contains all files of the cluster

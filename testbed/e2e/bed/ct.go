@@ -18,7 +18,7 @@ import (
 // A container is a systemd service. Its monitor, lxc-start, runs the processes of the
 // container in a separate control group, and runs the hooks of LXC.
 
-// The unit of a container, with the same directives as the original.
+// The unit of a container, with the same directives as the Perl stack.
 const containerUnit = `[Unit]
 Description=Container %i
 DefaultDependencies=No

@@ -18,7 +18,7 @@ import (
 )
 
 // pveInside is the path of the mounts of all nodes inside a node. /etc/pve is a link to
-// the node's own mount, because a later mount appears inside a mounted folder but not
+// the node's own mount, because a later mount appears inside a mounted directory but not
 // on top of it.
 const pveInside = "/srv/pve"
 
@@ -32,7 +32,7 @@ type emulated struct {
 }
 
 // create starts the cluster file system, with a mount and a socket for each node. The
-// folder is a mount itself, so that later mounts in it also appear and disappear inside
+// directory is a mount itself, so that later mounts in it also appear and disappear inside
 // the nodes.
 func (e *emulated) create(c *Cluster) error {
 	e.c, e.databases = c, map[string]*os.File{}

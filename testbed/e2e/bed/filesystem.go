@@ -28,7 +28,7 @@ type fileSystem interface {
 	close() error
 }
 
-// Files is /etc/pve as one node sees it. Names are relative to that folder.
+// Files is /etc/pve as one node sees it. Names are relative to that directory.
 type Files interface {
 	// Quorate reports whether pmxcfs runs and has quorum.
 	Quorate() bool

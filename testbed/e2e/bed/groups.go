@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// controllers returns the folders in which a container gets its own control group.
+// controllers returns the directories in which a container gets its own control group.
 // Without one, the systemds of two containers would use the same group.
 func controllers() []string {
 	var found []string
@@ -92,7 +92,7 @@ func removeGroups(dir string) error {
 // controlGroup is the name of a node's control group.
 type controlGroup string
 
-// folders returns its folder in each hierarchy.
+// directories returns its directory in each hierarchy.
 func (g controlGroup) folders() (dirs []string) {
 	for _, dir := range controllers() {
 		dirs = append(dirs, filepath.Join(dir, string(g)))

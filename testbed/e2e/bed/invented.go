@@ -39,7 +39,7 @@ const (
 type jsonObject map[string]json.RawMessage
 
 // encode writes the keys in reverse order. Perl writes them in a random one (HA/Config.pm,
-// json_writer), and a sorted status is taken for that of an early master of ours.
+// json_writer), and a sorted status is taken for that of an early pve-ha-go master.
 func (o jsonObject) encode() json.RawMessage {
 	var members []string
 	for _, key := range slices.Backward(slices.Sorted(maps.Keys(o))) {

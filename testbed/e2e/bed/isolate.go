@@ -28,7 +28,7 @@ const leftoverPrefix = "pveha-bed-"
 // isolate runs this program again in new PID, mount, network and IPC namespaces, and
 // returns the exit code. When the first process of a run ends, even by a signal, the
 // kernel ends all its processes, mounts, networks and shared memory. Only an empty
-// folder and control groups remain. They are removed here, or by the next run if this
+// directory and control groups remain. They are removed here, or by the next run if this
 // process was killed.
 func isolate() int {
 	removeLeftovers()
@@ -119,7 +119,7 @@ func catchesInterrupt(file string) bool {
 	return err == nil && set&(1<<(unix.SIGINT-1)) != 0
 }
 
-// enter prepares the namespaces of a run from inside. It returns a folder in memory
+// enter prepares the namespaces of a run from inside. It returns a directory in memory
 // that is removed with them.
 func enter(run string) (folder string, err error) {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
@@ -163,12 +163,12 @@ func removeLeftovers() {
 	for _, folder := range folders {
 		if lock, err := lockFolder(folder); err == nil {
 			removeRun(strings.TrimPrefix(filepath.Base(folder), leftoverPrefix))
-			_ = lock.Close() // the folder no longer exists
+			_ = lock.Close() // the directory no longer exists
 		}
 	}
 }
 
-// removeRun removes the control groups of a finished run, and then its empty folder,
+// removeRun removes the control groups of a finished run, and then its empty directory,
 // which the next run needs to find the rest.
 func removeRun(run string) {
 	for _, dir := range controllers() {

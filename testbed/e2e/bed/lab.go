@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// rootVariable is the environment variable with the folder that root.sh created. The
+// rootVariable is the environment variable with the directory that root.sh created. The
 // Makefile sets it.
 const rootVariable = "PVEHA_E2E_ROOT"
 
@@ -106,7 +106,7 @@ func (l *Lab) prepare() (err error) {
 
 func (l *Lab) layer() string { return filepath.Join(l.dir, "layer") }
 
-// root returns the path of a file or folder that root.sh created.
+// root returns the path of a file or directory that root.sh created.
 func (l *Lab) root(name string) string { return filepath.Join(os.Getenv(rootVariable), name) }
 
 // Boot creates the cluster of a test and boots its nodes, as soon as the machine has

@@ -13,7 +13,7 @@ const standInProgram = "usr/lib/standin"
 // ActionProgram is the path where the LRM looks for the program that acts on guests.
 const ActionProgram = "/usr/libexec/pveha/guest-action"
 
-// Layer is a folder that is laid over the root of every node. It has everything that is
+// Layer is a directory that is laid over the root of every node. It has everything that is
 // not in Debian.
 type Layer struct{ dir string }
 
@@ -25,7 +25,7 @@ func NewLayer(dir string) (*Layer, error) {
 	return &Layer{dir: dir}, os.MkdirAll(dir, 0o755)
 }
 
-// Dir returns the folder.
+// Dir returns the directory.
 func (l *Layer) Dir() string { return l.dir }
 
 // Write adds a file.
@@ -109,7 +109,7 @@ var needless = []string{
 // programs are the product's commands on a node.
 var programs = []string{"pve-ha-crm", "pve-ha-lrm", "ha-manager", "pve-ha-exposition"}
 
-// Install replaces the product's commands by those of a folder. As with dpkg, a running
+// Install replaces the product's commands by those of a directory. As with dpkg, a running
 // daemon keeps its old program.
 func (n *Node) Install(bin string) error {
 	disk := &Layer{dir: n.Disk("usr/sbin")}
@@ -125,7 +125,7 @@ func (n *Node) Install(bin string) error {
 	return nil
 }
 
-// Daemons adds the product's commands from a folder, and units with the same directives
+// Daemons adds the product's commands from a directory, and units with the same directives
 // as in the Perl package.
 func (l *Layer) Daemons(bin string) error {
 	var problems []error

@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// sharedInside is the path of the shared folder inside the nodes.
+// sharedInside is the path of the shared directory inside the nodes.
 const sharedInside = "/srv/shared"
 
-// Ledger is the shared folder of a cluster, in which guests record what happens to
+// Ledger is the shared directory of a cluster, in which guests record what happens to
 // them. A process that executes a guest holds the lock of its file there, so a guest that
 // runs twice detects it.
 type Ledger struct{ dir string }
 
-// NewLedger creates an empty ledger in a folder.
+// NewLedger creates an empty ledger in a directory.
 func NewLedger(dir string) (*Ledger, error) {
 	for _, sub := range []string{"guests", "orders", "settings"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {

@@ -18,7 +18,7 @@ const (
 	// noAPI is the exit code of the program if the modules do not load.
 	noAPI = 3
 	// loadedStorage is an environment variable with the storage plugin that was installed when
-	// the modules were loaded. PVE/Storage.pm reads its folder Custom only then.
+	// the modules were loaded. PVE/Storage.pm reads its directory Custom only then.
 	loadedStorage = "GUEST_ACTION_STORAGE"
 )
 

@@ -28,7 +28,7 @@ import (
 // The daemons of the Perl stack are simulated by the reference, which makes the same
 // decisions. They have the same timing, do not react to events, and do not use systemd.
 const (
-	// PerlDir is the folder with these daemons and their programs inside a node.
+	// PerlDir is the directory with these daemons and their programs inside a node.
 	PerlDir = "/usr/lib/perl-standin"
 
 	standInPerlCRM = "perl-crm"

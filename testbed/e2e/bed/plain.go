@@ -17,7 +17,7 @@ import (
 
 const (
 	standInWeb = "web-standin"
-	// StandIns is a folder of the node for further names of the test binary.
+	// StandIns is a directory of the node for further names of the test binary.
 	StandIns = "/usr/lib/standins/"
 )
 

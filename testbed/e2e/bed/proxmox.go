@@ -28,7 +28,7 @@ func (g guestName) config(node string) string {
 
 // here reports whether the configuration of the guest is on this node.
 func (g guestName) here() bool {
-	host, _ := os.Hostname() // without a name there is no such folder
+	host, _ := os.Hostname() // without a name there is no such directory
 	_, err := os.Stat(g.config(host))
 	return err == nil
 }

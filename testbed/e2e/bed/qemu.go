@@ -193,7 +193,7 @@ func askSocket(socket string, c monitorCommand) (monitorValues, error) {
 	return a.Return, err
 }
 
-// QEMUs returns the run state of every process of a VM on the node, by its guest. It goes by
+// QEMUs returns the run state of every process of a VM on the node, by its guest. It depends on
 // the processes, because a pid file may be gone.
 func (n *Node) QEMUs() (map[string]string, error) {
 	states := map[string]string{}

@@ -23,7 +23,7 @@ type Real struct {
 	Double bool
 	// QDevice gives the cluster one more vote, from a host that stays on.
 	QDevice bool
-	// Programs is a folder with the product's commands, if they are not those of the lab.
+	// Programs is a directory with the product's commands, if they are not those of the lab.
 	Programs string
 }
 
@@ -155,7 +155,7 @@ func (n *Node) Release(services ...string) error {
 	return err
 }
 
-// mounted is the folder of a real pmxcfs.
+// mounted is the directory of a real pmxcfs.
 type mounted string
 
 // Quorate asks as PVE/Cluster.pm does in check_cfs_quorum.

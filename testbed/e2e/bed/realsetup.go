@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// pmxcfsLibraries is the folder, inside a node, of the libraries that only pmxcfs needs.
+// pmxcfsLibraries is the directory, inside a node, of the libraries that only pmxcfs needs.
 const pmxcfsLibraries = "/opt/pmxcfs"
 
-// withheld is the folder, inside a node, with a file for each service that must not start.
+// withheld is the directory, inside a node, with a file for each service that must not start.
 const withheld = "/etc/withheld"
 
 // The order, and how it is stopped and restarted, are those of the package pve-cluster.

@@ -22,7 +22,7 @@ systemctl -q enable --now /etc/ssh/node-sshd.service`
 
 // ConnectSSH starts Debian's sshd on every node, also after a boot, and lets root of each node log in
 // on the others. As in Proxmox VE 8.2 and later, the key of a node is only known under its name, in
-// the file ssh_known_hosts of its folder.
+// the file ssh_known_hosts of its directory.
 func (c *Cluster) ConnectSSH() error {
 	var users []byte
 	for _, n := range c.nodes {

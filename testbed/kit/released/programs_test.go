@@ -16,7 +16,7 @@ import (
 
 const root = "../../.."
 
-// buildPrograms builds every command into a folder. It looks for them in all folders,
+// buildPrograms builds every command into a directory. It looks for them in all directories,
 // because then Go notices when its cached result of the test is outdated.
 func buildPrograms(t *testing.T) (dir string, names []string) {
 	t.Helper()

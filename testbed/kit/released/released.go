@@ -1,10 +1,10 @@
 // Package released is the test kit for the two promises to users: a program that was
 // written against a release keeps working, and what a release stored opens whole.
 //
-// testdata has a folder for each format version: v1 for commit 07a80df, v2 for
+// testdata has a directory for each format version: v1 for commit 07a80df, v2 for
 // b2b34f8, which is 0.9.0, v3 for fe02eea, which is 0.17.0, and v4 for a7c4c995, which
 // is 0.18.0. Records are as the code of that
-// release writes them; settings, calls and requests were accepted by it. Nothing in these folders is
+// release writes them; settings, calls and requests were accepted by it. Nothing in these directories is
 // ever changed, and -update does not touch them. The tests are in the packages that read the
 // data, in files named released_test.go.
 //
@@ -28,7 +28,7 @@ import (
 //go:embed testdata
 var data embed.FS
 
-// each runs a subtest for every file, or every folder, that matches the pattern in any version.
+// each runs a subtest for every file, or every directory, that matches the pattern in any version.
 func each(t *testing.T, pattern string, folders bool, test func(t *testing.T, name string)) {
 	t.Helper()
 	names, err := fs.Glob(data, path.Join("testdata", "*", pattern))
@@ -53,7 +53,7 @@ func Files(t *testing.T, pattern string, test func(t *testing.T, stored []byte))
 	})
 }
 
-// Folders runs a subtest with a copy of each folder that matches the pattern.
+// Folders runs a subtest with a copy of each directory that matches the pattern.
 func Folders(t *testing.T, pattern string, test func(t *testing.T, dir string)) {
 	t.Helper()
 	each(t, pattern, true, func(t *testing.T, name string) {
@@ -70,7 +70,7 @@ func Lines(text []byte) []string {
 	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
 }
 
-// recordVariable is the environment variable with the absolute path of the folder of a new
+// recordVariable is the environment variable with the absolute path of the directory of a new
 // release. Offered writes today's lists there.
 const recordVariable = "PVEHA_RELEASE"
 

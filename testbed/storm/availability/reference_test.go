@@ -44,7 +44,7 @@ var measuredPerl = []struct {
 	{event: "death-during-reboot", guests: []ha.SID{"vm:102"}, from: 21, to: 21, fromSwitch: true},
 }
 
-// A reference that is slower than the original would let slow daemons of ours pass.
+// A reference that is slower than the original would let slow pve-ha-go daemons pass.
 func TestReferenceReproducesTheMeasuredTimes(t *testing.T) {
 	for _, measured := range measuredPerl {
 		t.Run(measured.event, func(t *testing.T) {

@@ -11,8 +11,8 @@ const (
 	lrmInventory = "lrm/internal/inventory/inventory.go"
 )
 
-// lrmDamages are the safety rules of the LRM.
-var lrmDamages = []damage{
+// lrmMutations are the safety rules of the LRM.
+var lrmMutations = []mutation{
 	{
 		name: "fence is not obeyed", profile: severe, seed: 3,
 		rule: "An LRM whose node is to be fenced refreshes neither lock nor watchdog.",

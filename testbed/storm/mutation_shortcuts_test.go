@@ -5,8 +5,8 @@ const (
 	barrierSurvivor = "internal/barrier/survivor.go"
 )
 
-// shortcutDamages are the conditions under which a wait may be left out.
-var shortcutDamages = []damage{
+// shortcutMutations are the conditions under which a wait may be left out.
+var shortcutMutations = []mutation{
 	{
 		name: "every list is intact", history: "stale-copy-wins-beside-a-witness",
 		rule: "A silent node is waited for unless its list is known to be intact.",

@@ -2,8 +2,8 @@ package storm
 
 const barrierCore = "internal/barrier/barrier.go"
 
-// copyDamages are the rules for files that are a copy on each node.
-var copyDamages = []damage{
+// replicaMutations are the rules for files that are a copy on each node.
+var replicaMutations = []mutation{
 	{
 		name: "files need no proof", history: "confirmed-node-boots-with-quorum-of-its-own",
 		rule: "After a start or a loss of quorum no daemon acts until it has proof that its files are current.",

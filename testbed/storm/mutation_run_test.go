@@ -1,4 +1,4 @@
-//go:build damage
+//go:build mutation
 
 package storm
 
@@ -20,29 +20,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var first = flag.Uint64("seed", 0, "search from this seed on, and not from the one that found a damage last")
+var first = flag.Uint64("seed", 0, "search from this seed on, and not from the one that found a mutation last")
 
-// damageHours is the maximum simulated time until the damage must be found.
-const damageHours = "1000"
+// mutationHours is the maximum simulated time until the mutation must be found.
+const mutationHours = "1000"
 
 // If a safety rule is removed from the daemons, the storm must find a violation. With
 // the rule, the same histories must have none.
-func TestStormFindsDamage(t *testing.T) {
+func TestStormFindsMutation(t *testing.T) {
 	played := histories{}
 	t.Run("with", func(t *testing.T) {
-		for _, d := range allDamages() {
-			t.Run(d.name, func(t *testing.T) {
+		for _, m := range allMutations() {
+			t.Run(m.name, func(t *testing.T) {
 				t.Parallel()
-				if d.history != "" || d.test != "" {
-					t.Logf("%s\n%s", d.rule, d.aim(t))
+				if m.history != "" || m.test != "" {
+					t.Logf("%s\n%s", m.rule, m.runTargeted(t))
 					return
 				}
-				from := d.seed
+				from := m.seed
 				if *first > 0 {
 					from = *first
 				}
-				found, violation := d.find(t, from)
-				t.Logf("%s\n%s, seed %d, after %.1f hours: %s", d.rule, d.profile, found, played.add(d.profile, from, found), violation)
+				found, violation := m.find(t, from)
+				t.Logf("%s\n%s, seed %d, after %.1f hours: %s", m.rule, m.profile, found, played.add(m.profile, from, found), violation)
 			})
 		}
 	})
@@ -75,16 +75,16 @@ func (p *histories) add(w Profile, first, last uint64) (hours float64) {
 	return hours
 }
 
-// aim runs the saved history or the test of a damage, and returns what it found. That both pass
+// runTargeted runs the saved history or the test of a mutation, and returns what it found. That both pass
 // with the rule is checked by "make test".
-func (d damage) aim(t *testing.T) string {
+func (m mutation) runTargeted(t *testing.T) string {
 	t.Helper()
 	cmd, finding := (*exec.Cmd)(nil), regexp.MustCompile(`\.storm: at [0-9.]+: I[1-9].*`)
-	if pkg, name, isTest := strings.Cut(d.test, " "); isTest {
-		cmd = exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", d.overlay(t), "-run", "^"+name+"$", pkg)
+	if pkg, name, isTest := strings.Cut(m.test, " "); isTest {
+		cmd = exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-vet=off", "-overlay", m.overlay(t), "-run", "^"+name+"$", pkg)
 		cmd.Dir, finding = root, regexp.MustCompile(`--- FAIL: `+name)
 	} else {
-		cmd = exec.CommandContext(t.Context(), d.build(t), "replay", d.historyFile())
+		cmd = exec.CommandContext(t.Context(), m.build(t), "replay", m.historyFile())
 	}
 	said, err := cmd.CombinedOutput()
 	require.Error(t, err, "%s", said)
@@ -93,24 +93,24 @@ func (d damage) aim(t *testing.T) string {
 }
 
 // overlay returns the file that makes the go command use the code without the safety rule.
-func (d damage) overlay(t *testing.T) string {
+func (m mutation) overlay(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	original, err := filepath.Abs(filepath.Join(root, d.edit.file))
+	original, err := filepath.Abs(filepath.Join(root, m.edit.file))
 	require.NoError(t, err)
-	damaged, overlay := filepath.Join(dir, "damaged.go"), filepath.Join(dir, "overlay.json")
-	require.NoError(t, os.WriteFile(damaged, []byte(d.edit.apply(t)), 0o600))
-	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: damaged}})
+	mutated, overlay := filepath.Join(dir, "mutated.go"), filepath.Join(dir, "overlay.json")
+	require.NoError(t, os.WriteFile(mutated, []byte(m.edit.apply(t)), 0o600))
+	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: mutated}})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(overlay, list, 0o600))
 	return overlay
 }
 
 // build builds the storm command without the safety rule, and returns its path.
-func (d damage) build(t *testing.T) string {
+func (m mutation) build(t *testing.T) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "storm")
-	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-overlay", d.overlay(t), "-o", binary, "./testbed/cmd/pve-ha-storm")
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-overlay", m.overlay(t), "-o", binary, "./testbed/cmd/pve-ha-storm")
 	build.Dir = root
 	said, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", said)
@@ -121,15 +121,15 @@ func (d damage) build(t *testing.T) string {
 var broken = regexp.MustCompile(`^[^:]* seed (\d+): (.*)`)
 
 // find runs histories without the rule until one breaks.
-func (d damage) find(t *testing.T, from uint64) (seed uint64, violation string) {
+func (m mutation) find(t *testing.T, from uint64) (seed uint64, violation string) {
 	t.Helper()
 	kind := "--severe"
-	if d.profile.Benign {
+	if m.profile.Benign {
 		kind = "--benign"
 	}
-	storm := exec.CommandContext(t.Context(), d.build(t), "--mode", string(d.profile.Mode), kind,
-		"--seed", strconv.FormatUint(from, 10), "--hours", damageHours, "--keep", t.TempDir())
-	if !slices.ContainsFunc(reasonDamages, func(other damage) bool { return other.name == d.name }) {
+	storm := exec.CommandContext(t.Context(), m.build(t), "--mode", string(m.profile.Mode), kind,
+		"--seed", strconv.FormatUint(from, 10), "--hours", mutationHours, "--keep", t.TempDir())
+	if !slices.ContainsFunc(reasonMutations, func(other mutation) bool { return other.name == m.name }) {
 		// A silent wait does not show that the storm finds the harm that a safety rule prevents.
 		storm.Args = append(storm.Args, "--ignore", number(Explained))
 	}
@@ -144,7 +144,7 @@ func (d damage) find(t *testing.T, from uint64) (seed uint64, violation string) 
 	require.NoError(t, err)
 	match := broken.FindStringSubmatch(line)
 	require.NotNil(t, match, "the storm has not found it:\n%s", line)
-	require.NotContains(t, match[2], NoDefect, "such a damage proves nothing")
+	require.NotContains(t, match[2], NoDefect, "such a mutation proves nothing")
 	seed, err = strconv.ParseUint(match[1], 10, 64)
 	require.NoError(t, err)
 	return seed, match[2]

@@ -6,9 +6,9 @@ const (
 	crmService = "crm/decide/service.go"
 )
 
-// guardDamages are the clauses of the rule for guarded services, as in crm/model, and what it
+// protectionMutations are the clauses of the rule for protected services, as in crm/model, and what it
 // takes to recover at all.
-var guardDamages = []damage{
+var protectionMutations = []mutation{
 	{
 		name: "master never fences", history: "fast-node-fails",
 		rule: "The guests of a lost node are recovered.",

@@ -1,7 +1,7 @@
 package storm
 
-// corosyncDamages are the rules that real corosync, pmxcfs and watchdog devices made necessary.
-var corosyncDamages = []damage{
+// corosyncMutations are the rules that real corosync, pmxcfs and watchdog devices made necessary.
+var corosyncMutations = []mutation{
 	{
 		name: "promise counts from the last stamp", history: "unseen-refresh",
 		rule: "A promise counts from when the node left the membership.",

@@ -2,8 +2,8 @@ package storm
 
 const fenceAttempt = "crm/fence/attempt.go"
 
-// proofDamages are the rules that keep a proof from outliving what it has shown.
-var proofDamages = []damage{
+// fencingMutations are the rules that keep a proof from outliving what it has shown.
+var fencingMutations = []mutation{
 	{
 		name: "lock is broken after a change of the membership", test: "./crm TestAReturnDuringTheAnnouncementBeginsThePromiseAnew",
 		rule: "The master checks the membership again after it has written the state fence.",

@@ -6,8 +6,8 @@ const (
 	noProof      = "./testbed/storm TestIsolationWithoutProofEndsInTheSameReset"
 )
 
-// isolationDamages are the rules for a stop in place of a reset.
-var isolationDamages = []damage{
+// isolationMutations are the rules for a stop in place of a reset.
+var isolationMutations = []mutation{
 	{
 		name: "watchdog is closed without the proof of quiet", history: "isolation-with-storage-that-hangs",
 		rule: "The watchdog is closed in place of a reset only with the proof that the guests are quiet.",

@@ -1,7 +1,7 @@
 package storm
 
-// reasonDamages make waits silent, or their reasons untrue.
-var reasonDamages = []damage{
+// reasonMutations make waits silent, or their reasons untrue.
+var reasonMutations = []mutation{
 	{
 		name: "LRM waits silently", profile: severe, seed: 1,
 		rule: "An LRM publishes why it delays a start.",

@@ -1,7 +1,7 @@
 package storm
 
-// migrationDamages are the rules for migrations that break off.
-var migrationDamages = []damage{
+// migrationMutations are the rules for migrations that break off.
+var migrationMutations = []mutation{
 	{
 		name: "target of a lost source is forgotten", test: "./crm TestAVMWhoseSourceIsLostGoesToItsTarget",
 		rule: "A VM whose source is lost goes to its target.",

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// root is the folder of the repository.
+// root is the directory of the repository.
 const root = "../.."
 
-// damage removes a safety rule from the daemons. The storm must find a violation.
-type damage struct {
+// mutation removes a safety rule from the daemons. The storm must find a violation.
+type mutation struct {
 	name string
 	rule string
 	edit edit // removes the rule
@@ -26,10 +26,10 @@ type damage struct {
 	history, test string
 }
 
-func (d damage) historyFile() string { return filepath.Join("testdata", d.history+".storm") }
+func (m mutation) historyFile() string { return filepath.Join("testdata", m.history+".storm") }
 
-func allDamages() []damage {
-	return slices.Concat(damages, guardDamages, corosyncDamages, proofDamages, copyDamages, shortcutDamages, migrationDamages, lrmDamages, isolationDamages, reasonDamages)
+func allMutations() []mutation {
+	return slices.Concat(mutations, protectionMutations, corosyncMutations, fencingMutations, replicaMutations, shortcutMutations, migrationMutations, lrmMutations, isolationMutations, reasonMutations)
 }
 
 // edit replaces a text that occurs exactly once in a file.
@@ -44,18 +44,18 @@ func (e edit) apply(t *testing.T) string {
 	return strings.Replace(string(data), e.old, e.new, 1)
 }
 
-// If a safety rule is changed, its damage must be changed too.
-func TestDamagesFitTheCode(t *testing.T) {
+// If a safety rule is changed, its mutation must be changed too.
+func TestMutationsFitTheCode(t *testing.T) {
 	names := map[string]bool{}
-	for _, d := range allDamages() {
-		t.Run(d.name, func(t *testing.T) {
-			require.False(t, names[d.name])
-			names[d.name] = true
-			require.NotEmpty(t, d.rule)
-			if d.history != "" {
-				require.FileExists(t, d.historyFile())
+	for _, m := range allMutations() {
+		t.Run(m.name, func(t *testing.T) {
+			require.False(t, names[m.name])
+			names[m.name] = true
+			require.NotEmpty(t, m.rule)
+			if m.history != "" {
+				require.FileExists(t, m.historyFile())
 			}
-			require.NotEmpty(t, d.edit.apply(t))
+			require.NotEmpty(t, m.edit.apply(t))
 		})
 	}
 }
@@ -76,8 +76,8 @@ var (
 	benign = Profile{Mode: AllNative, Benign: true}
 )
 
-// damages are the safety rules of the daemons, and how to remove each.
-var damages = []damage{
+// mutations are the safety rules of the daemons, and how to remove each.
+var mutations = []mutation{
 	{
 		name: "watchdog is not armed", history: "fast-node-fails",
 		rule: "A lock counts only with an armed watchdog.",
