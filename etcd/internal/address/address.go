@@ -1,10 +1,10 @@
-// Package address makes floating IP addresses services of the cluster: "ip:192.0.2.10/24", or with an
-// interface "ip:2001:db8::10/64%eth1".
+// Package address manages floating IP addresses as HA services, such as "ip:192.0.2.10/24" or, with
+// an interface, "ip:2001:db8::10/64%eth1".
 //
-// An [Agent] adds, removes and moves them. A [Watcher] tells the LRM which are here, removes one from a
-// node that does not own it, and keeps the neighbours informed. An address runs if any interface has it,
-// with any length of prefix. The kernel holds the only state, so a crash cannot make a node forget an
-// address.
+// An [Agent] adds, removes and moves addresses. A [Watcher] reports to the LRM which are present,
+// removes an address from a node that does not own it, and repeats the ARP and NDP announcements.
+// An address counts as running if any interface has it, whatever the prefix length. The kernel
+// holds the only state, so a crash cannot make a node forget an address.
 package address
 
 import (
@@ -18,10 +18,10 @@ import (
 	"pveha/internal/ha"
 )
 
-// Address is the name of a service.
+// Address is the parsed name of an address service.
 type Address struct {
 	netip.Prefix
-	Interface string // "": the one that has another address in its network
+	Interface string // "" selects the interface that has another address in the same network
 }
 
 func (a Address) String() string {
@@ -32,7 +32,7 @@ func (a Address) sid() ha.SID { return ha.SID(ha.AddressType + ":" + a.String())
 
 var interfaceName = regexp.MustCompile(`^[a-zA-Z0-9_.-]{1,15}$`)
 
-// Parse takes each address in one spelling only.
+// Parse parses the name of an address service. It accepts only the canonical spelling.
 func Parse(name string) (Address, error) {
 	text, link, named := strings.Cut(name, "%")
 	prefix, err := netip.ParsePrefix(text)
@@ -52,22 +52,23 @@ func Parse(name string) (Address, error) {
 	return a, nil
 }
 
-// Config says on which node addresses are handled.
+// Config holds the settings for managing addresses on the local node.
 type Config struct {
 	owner.Node
 	Log     func(ha.Entry)
 	Network Network
 }
 
-// Network is that of a machine. [Kernel] is the real one.
+// Network gives access to the network configuration of a machine. [Kernel] is the real
+// implementation.
 type Network interface {
 	Links() (Links, error)
 	Add(l Link, p netip.Prefix) error
 	Remove(l Link, p netip.Prefix) error
 	// Announce tells the neighbours where an address is.
 	Announce(l Link, ip netip.Addr) error
-	// Watch calls changed once it listens, and then whenever addresses may have changed. It returns when done is
-	// closed, or when a change may have been missed.
+	// Watch calls changed as soon as it has subscribed, and then whenever addresses may have
+	// changed. It returns when done is closed, or when a change may have been missed.
 	Watch(done <-chan struct{}, changed func()) error
 }
 
@@ -97,10 +98,11 @@ func (links Links) holding(ip netip.Addr) (all []held) {
 	return all
 }
 
-// Has reports whether an address runs.
+// Has reports whether any interface has the address.
 func (links Links) Has(a Address) bool { return links.holding(a.Addr()) != nil }
 
-// Place returns the interface for an address, or why there is none, as one of [ha.Refusals].
+// Place returns the interface on which an address belongs. If none is usable, refusal gives the
+// reason for [ha.Refusals].
 func (links Links) Place(a Address) (place Link, refusal string) {
 	longest := -1
 	for _, l := range links {
@@ -124,7 +126,7 @@ func (links Links) Place(a Address) (place Link, refusal string) {
 	return place, ""
 }
 
-// remove returns nil when no interface has the address.
+// remove removes the address from every interface that has it.
 func (c Config) remove(a Address) error {
 	links, err := c.Network.Links()
 	if err != nil {

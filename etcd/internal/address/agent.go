@@ -61,7 +61,7 @@ func (g Agent) Start(sid ha.SID, _ bool) error {
 	if err := g.Network.Add(link, a.Prefix); err != nil {
 		return fmt.Errorf("cannot add %s to %s: %w", a.Prefix, link.Name, err)
 	}
-	return g.Network.Announce(link, a.Addr()) // it runs in any case
+	return g.Network.Announce(link, a.Addr()) // the address stays even if this fails
 }
 
 // Shutdown implements [action.Agent].

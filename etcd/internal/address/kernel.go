@@ -12,12 +12,13 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// Kernel is the network of this machine. To change it takes root.
+// Kernel is the [Network] of this machine. Changes require root.
 type Kernel struct{}
 
 var _ Network = Kernel{}
 
-// dumpTries is how often the addresses are listed if they change meanwhile.
+// dumpTries limits the attempts to list the addresses. A concurrent change interrupts a netlink
+// dump.
 const dumpTries = 10
 
 // Links implements [Network].
@@ -31,7 +32,7 @@ func (Kernel) Links() (Links, error) {
 	}
 	byIndex := map[int][]netip.Prefix{}
 	for _, a := range addresses {
-		ip, _ := netip.AddrFromSlice(a.IP) // the kernel's
+		ip, _ := netip.AddrFromSlice(a.IP) // the kernel returns only valid addresses
 		bits, _ := a.Mask.Size()
 		byIndex[a.LinkIndex] = append(byIndex[a.LinkIndex], netip.PrefixFrom(ip.Unmap(), bits))
 	}
@@ -48,8 +49,9 @@ func request(l Link, p netip.Prefix) (netlink.Link, *netlink.Addr) {
 		&netlink.Addr{IPNet: &net.IPNet{IP: p.Addr().AsSlice(), Mask: net.CIDRMask(p.Bits(), p.Addr().BitLen())}}
 }
 
-// Add implements [Network]. An IPv6 address can be used at once, without the search for a duplicate. It is
-// deprecated, so that the node does not choose it for connections of its own, which would break in a move.
+// Add implements [Network]. An IPv6 address skips duplicate address detection, so it is usable at
+// once. It is also marked deprecated, so that the node does not choose it as the source of outgoing
+// connections, which would break when the address moves.
 func (Kernel) Add(l Link, p netip.Prefix) error {
 	link, address := request(l, p)
 	if p.Addr().Is6() {
@@ -71,7 +73,7 @@ var everybody = net.HardwareAddr{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
 // Announce implements [Network], by RFC 5227, section 2.3, and RFC 4861, section 7.2.6.
 func (Kernel) Announce(l Link, ip netip.Addr) error {
 	if len(l.HardwareAddr) != len(everybody) {
-		return nil // it is no Ethernet
+		return nil // not an Ethernet interface
 	}
 	if ip.Is6() {
 		conn, _, err := ndp.Listen(&l.Interface, ndp.Addr(ip.String()))
@@ -102,7 +104,7 @@ func (Kernel) Watch(done <-chan struct{}, changed func()) error {
 	defer func() {
 		close(over)
 		go func() {
-			for range updates { // the library ends only when it can send
+			for range updates { // drain the channel so that the library's goroutine can exit
 			}
 		}()
 	}()

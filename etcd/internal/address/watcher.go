@@ -31,7 +31,7 @@ type Watcher struct {
 
 	mu        sync.Mutex
 	listening bool
-	runs      map[ha.SID]bool // of all services; nil: not known
+	runs      map[ha.SID]bool // has an entry for every service; nil if the state is unknown
 	ended     []ha.SID
 	kills     map[ha.SID]bool
 
@@ -40,8 +40,8 @@ type Watcher struct {
 	complaint string
 }
 
-// NewWatcher returns a watcher, which knows nothing until it runs. It calls wake when an address has come or
-// gone. second is the length of one, for tests.
+// NewWatcher returns a watcher, which knows nothing until it runs. It calls wake when an address
+// appears or disappears. second is the unit of all delays, which tests shorten.
 func NewWatcher(cfg Config, second time.Duration, wake func()) *Watcher {
 	return &Watcher{Config: cfg, second: second, wake: wake, work: make(chan struct{}, 1), kills: map[ha.SID]bool{}}
 }
@@ -88,7 +88,7 @@ func (w *Watcher) note(change func()) {
 
 func (w *Watcher) listen(ctx context.Context) {
 	for ctx.Err() == nil {
-		_ = w.Network.Watch(ctx.Done(), func() { w.note(func() { w.listening = true }) }) // meanwhile workers check the addresses
+		_ = w.Network.Watch(ctx.Done(), func() { w.note(func() { w.listening = true }) }) // while the watch is down, workers check the addresses
 		w.note(func() { w.listening = false })
 		select {
 		case <-time.After(firstPause * w.second):
@@ -104,7 +104,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	listener.Go(func() { w.listen(ctx) })
 	changes := w.Files.Watch(ctx, pmxcfsio.WatchConfig{})
 	defer changes.Close()
-	var owners map[string]string // perhaps old
+	var owners map[string]string // may be stale
 	pause := firstPause * w.second
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -121,7 +121,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if now, err := w.Services(ctx, ha.AddressType); err == nil { // the LRM says that the store fails
+		if now, err := w.Services(ctx, ha.AddressType); err == nil { // the LRM logs store failures
 			owners = now
 		}
 		news, err := w.tend(ctx, owners, due)
@@ -167,7 +167,7 @@ func (w *Watcher) tend(ctx context.Context, owners map[string]string, announce b
 	for _, name := range names {
 		a, err := Parse(name)
 		if err != nil {
-			continue // it is never added
+			continue // an invalid address is never added
 		}
 		if _, refusal := links.Place(a); refusal != "" {
 			refusals[name] = refusal

@@ -35,13 +35,14 @@ type Attendant struct {
 	log       func(ha.Entry)
 	keeper    keeper
 
-	since, last time.Duration // the first and the last beat without a gap, by Boot
+	since, last time.Duration // the first and last heartbeat of the current uninterrupted series, on the boot clock
 	complaint   string
 }
 
-// Attendant returns that of the store's node. published has what [Store.KV] returns for the node.
+// Attendant returns the attendant for the store's node. published holds the values that [Store.KV]
+// returns for that node.
 func (s *Store) Attendant(published map[string]string, log func(ha.Entry)) *Attendant {
-	value, _ := json.Marshal(published) // only strings
+	value, _ := json.Marshal(published) // cannot fail for strings
 	a := &Attendant{s: s, published: string(value), log: log}
 	a.keeper = keeper{s: s.shared, logf: a.logf}
 	return a
@@ -65,7 +66,7 @@ func (a *Attendant) Run(ctx context.Context) {
 			a.logf(ha.LevelNotice, "this node reports to the cluster again")
 		}
 		a.complaint = complaint
-		_ = a.s.cfg.Clock.Sleep(ctx, pause) // the loop asks ctx
+		_ = a.s.cfg.Clock.Sleep(ctx, pause) // the loop condition checks ctx
 	}
 }
 
@@ -90,7 +91,8 @@ func (a *Attendant) turn() int {
 	return min(before, 2)
 }
 
-// beat also reports whether this node is the first of those that are online.
+// beat writes a heartbeat, marks silent nodes as offline and revokes abandoned domain locks. It
+// reports whether this node's name sorts first among the online nodes.
 func (a *Attendant) beat(ctx context.Context) (first bool, err error) {
 	clock, local := a.s.cfg.Clock, a.s.cfg.Node
 	var before, online map[string]bool

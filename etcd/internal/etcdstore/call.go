@@ -11,8 +11,9 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// firstTry is how long the first try of a call may take. A member passes a write on to its leader, and
-// waits seven seconds if that is gone. A heartbeat that needs a second try must still come in time.
+// firstTry is the timeout of the first attempt of a call. A member forwards writes to its leader,
+// and would wait seven seconds if the leader is gone. The timeout is short enough for a retried
+// heartbeat to arrive within maxSilence.
 const firstTry = maxSilence - BeatPeriod - headStart - 300*time.Millisecond
 
 // errWentBack means that etcd has an older revision than the replica: it was restored from a snapshot.
@@ -83,7 +84,7 @@ func (s *shared) unreachable(kind error, text string) error {
 	return fail(kind, "%s (%v)", text, s.trouble)
 }
 
-// await waits until done, which is called with the mutex held.
+// await waits until done returns true or ctx ends. done is called with the mutex held.
 func (s *shared) await(ctx context.Context, done func() bool) error {
 	for {
 		s.mu.Lock()
@@ -100,7 +101,7 @@ func (s *shared) await(ctx context.Context, done func() bool) error {
 	}
 }
 
-// reach waits until the replica has every change up to a revision of the head.
+// reach waits until the replica has every change up to the given revision of the head key.
 func (s *shared) reach(ctx context.Context, head int64) error {
 	return s.await(ctx, func() bool { return s.replica.head() >= head })
 }
@@ -118,7 +119,8 @@ func (s *shared) catchUp(ctx context.Context, before int64, read []*mvccpb.KeyVa
 	return s.reach(ctx, head)
 }
 
-// sync gives the replica every change that was made before the call. It needs a leader with a majority.
+// sync waits until the replica has every change that was committed before the call. It needs a
+// leader with a majority.
 func (s *shared) sync(ctx context.Context) error {
 	return s.call(ctx, func(ctx context.Context, client *clientv3.Client) error {
 		s.mu.Lock()
@@ -132,8 +134,8 @@ func (s *shared) sync(ctx context.Context) error {
 	})
 }
 
-// read calls look with the replica and the mutex held. If the replica is not current, it is the best
-// that can be had.
+// read synchronizes the replica and calls look with the mutex held. If synchronization fails, look
+// gets the possibly stale replica, and current is false.
 func (s *shared) read(ctx context.Context, look func(r *replica, current bool) error) error {
 	err := s.sync(ctx)
 	switch {

@@ -11,7 +11,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Contents is what a cluster has at one revision, without its locks and without who is online.
+// Contents is the data of a cluster at one revision, excluding the locks and the set of online
+// nodes.
 type Contents struct {
 	Cluster  string            `json:"cluster"`
 	Machines []string          `json:"machines"` // nodes and witnesses, sorted
@@ -51,7 +52,8 @@ func ContentsOf(keys []*mvccpb.KeyValue) Contents {
 	return r.contents()
 }
 
-// Furnish stores a file in a cluster that has no node yet, also one in the directory of a node.
+// Furnish stores a file in a cluster that has no nodes yet. Unlike Write, it accepts a file in the
+// directory of a node that is not enrolled.
 func (s *Store) Furnish(ctx context.Context, name string, data []byte) error {
 	return about("write", name, s.transact(ctx, func(t *txn) error {
 		if t.get(onlineKey).exists() {

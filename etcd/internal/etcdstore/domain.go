@@ -11,8 +11,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// The pause between two tries for a domain lock doubles from the first to the last. Most holders need
-// a few milliseconds.
+// The delay between attempts to take a domain lock doubles from firstDomainPause up to
+// lastDomainPause. Most holders need only a few milliseconds.
 const (
 	firstDomainPause = 5 * time.Millisecond
 	lastDomainPause  = 250 * time.Millisecond
@@ -23,7 +23,7 @@ const (
 // is offline, after DomainHold, and after the database was full, when the holder could not release it.
 type domain struct{ name, holder string }
 
-// inDomain is the key of a domain in the context of its body.
+// inDomain is the context key under which [Store.Domain] passes the held lock to its body.
 type inDomain struct{}
 
 func (d domain) held(t *txn) bool { return string(t.get(domainKeys+d.name).value) == d.holder }
@@ -32,7 +32,7 @@ func (d domain) held(t *txn) bool { return string(t.get(domainKeys+d.name).value
 func (s *Store) Domain(ctx context.Context, name string, waiting func(string), body func(context.Context) error) error {
 	d := domain{name, s.cfg.Node + " " + rand.Text()}
 	err := s.enter(ctx, d, waiting)
-	if err == nil || errors.Is(err, pmxcfsio.ErrTimeout) { // it may have been taken all the same
+	if err == nil || errors.Is(err, pmxcfsio.ErrTimeout) { // the lock may have been taken despite the timeout
 		defer s.leave(context.WithoutCancel(ctx), d)
 	}
 	switch {
@@ -74,7 +74,7 @@ func (s *Store) enter(ctx context.Context, d domain, waiting func(string)) error
 }
 
 func (s *Store) leave(ctx context.Context, d domain) {
-	_ = s.transact(ctx, func(t *txn) error { // otherwise an attendant removes it
+	_ = s.transact(ctx, func(t *txn) error { // if this fails, an attendant revokes the lock
 		if d.held(t) {
 			t.remove(domainKeys + d.name)
 		}
@@ -82,7 +82,8 @@ func (s *Store) leave(ctx context.Context, d domain) {
 	})
 }
 
-// sweepDomains removes the domain locks that were taken until some time, or by a node that is not online.
+// sweepDomains removes the domain locks that were first seen no later than until, or whose holder
+// is offline.
 func (t *txn) sweepDomains(until time.Duration, online map[string]bool) {
 	for name, e := range t.below(domainKeys) {
 		if node, _, _ := strings.Cut(string(e.value), " "); !online[node] || e.seen <= until {

@@ -9,10 +9,11 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// Cluster is what is fixed when a cluster is founded.
+// Cluster holds the settings that are fixed when a cluster is created.
 type Cluster struct {
 	Name string `json:"name"`
-	// Outside means that the members of etcd are not the nodes.
+	// Outside means that the cluster uses an external etcd instead of members embedded in the
+	// nodes.
 	Outside bool `json:"outside"`
 }
 
@@ -26,12 +27,13 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Found makes a cluster without nodes. It is ErrExists if there is one under this prefix.
+// Found creates a cluster without nodes. It returns ErrExists if a cluster exists under this
+// prefix.
 func (s *Store) Found(ctx context.Context, c Cluster) error {
 	if err := CheckName(c.Name); err != nil {
 		return err
 	}
-	value, _ := json.Marshal(c) // a string and a bool
+	value, _ := json.Marshal(c) // cannot fail for a string and a bool
 	return s.transact(ctx, func(t *txn) error {
 		if t.get(clusterKey).exists() && !t.unsure {
 			return fail(pmxcfsio.ErrExists, "etcd has the cluster '%s' already", t.cluster().Name)
@@ -41,8 +43,8 @@ func (s *Store) Found(ctx context.Context, c Cluster) error {
 	})
 }
 
-// Enroll adds a node, which is offline until it attends. It is ErrExists if the name is taken: two machines
-// of one name would share their locks.
+// Enroll adds a node, which is offline until its first heartbeat. It returns ErrExists if the name
+// is taken, because two machines with the same name would share their locks.
 func (s *Store) Enroll(ctx context.Context, node string, address netip.Addr) error {
 	return s.enroll(ctx, nodeKeys, node, address)
 }
@@ -73,15 +75,15 @@ func (s *Store) enroll(ctx context.Context, keys, node string, address netip.Add
 		for _, n := range nodes {
 			record.ID = max(record.ID, n.ID+1)
 		}
-		value, _ := json.Marshal(record) // a number and a string
+		value, _ := json.Marshal(record) // cannot fail for a number and a string
 		t.put(keys+node, string(value))
-		t.putOnline(onlineNodes(t.get(onlineKey))) // counts as a change of the members
+		t.putOnline(onlineNodes(t.get(onlineKey))) // increments the membership version
 		return nil
 	})
 }
 
-// Dismiss removes a node or a witness, which then has no quorum. Its files and locks stay. It is ErrExists while the
-// node owns a service, and ErrAbsent if there is no such node.
+// Dismiss removes a node or a witness, which thereby loses quorum. Its files and locks are kept.
+// Dismiss returns ErrExists while the node owns a service, and ErrAbsent if there is no such node.
 func (s *Store) Dismiss(ctx context.Context, node string) error {
 	return s.transact(ctx, func(t *txn) error {
 		if !t.enrolled(node) && !t.unsure {

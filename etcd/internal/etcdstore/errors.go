@@ -28,7 +28,7 @@ var (
 	errOffline = fail(pmxcfsio.ErrNoQuorum, "no quorum: this node is not an online member of the cluster")
 )
 
-// about names the call that has failed, if it has.
+// about adds the operation and the name to an error. It returns nil if err is nil.
 func about(op, name string, err error) error {
 	if err == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 func (s *Store) KV(ctx context.Context, node, key string) (value []byte, err error) {
 	err = s.read(ctx, func(r *replica, _ bool) error {
 		var published map[string]string
-		_ = json.Unmarshal(r.keys[publishedKeys+node].value, &published) // then there is nothing
+		_ = json.Unmarshal(r.keys[publishedKeys+node].value, &published) // on error, the key is reported as absent
 		text, found := published[key]
 		if !found {
 			return errAbsent
@@ -30,5 +30,6 @@ func (*Store) GuestProperties(context.Context, []string) (map[uint32]map[string]
 	return nil, nil
 }
 
-// LogError implements [store.Figures]. There is no log of the cluster: the journal has the line.
+// LogError implements [store.Figures]. It does nothing, because there is no cluster log on etcd and
+// the message is already in the journal.
 func (*Store) LogError(context.Context, string, string) error { return nil }

@@ -59,7 +59,8 @@ func (s *Store) List(ctx context.Context, name string) (names []string, err erro
 	return names, about("list", name, err)
 }
 
-// isDir reports whether files can be made in a directory. They are always the same ones.
+// isDir reports whether name is a directory. The directory layout is fixed, and depends only on the
+// enrolled nodes.
 func (r *replica) isDir(name string) bool {
 	parts := strings.Split(name, "/")
 	if parts[0] != "nodes" || len(parts) == 1 {
@@ -68,7 +69,7 @@ func (r *replica) isDir(name string) bool {
 	return r.keys[nodeKeys+parts[1]].exists() && (len(parts) == 2 || len(parts) == 3 && serviceDirs[parts[2]] != "")
 }
 
-// Mkdir implements [store.Files]. It makes no new directory.
+// Mkdir implements [store.Files]. It always fails, because the directory layout is fixed.
 func (s *Store) Mkdir(ctx context.Context, name string) error {
 	return about("mkdir", name, s.read(ctx, func(r *replica, _ bool) error {
 		if r.isDir(name) {
@@ -92,7 +93,7 @@ func (s *Store) Write(ctx context.Context, name string, data []byte) error {
 	}))
 }
 
-// create puts a file. from is the file that it is moved from, or "".
+// create stores a file. from is the old name if the file is being renamed, and otherwise "".
 func (t *txn) create(name, from string, data []byte) error {
 	switch {
 	case !fs.ValidPath(name) || t.isDir(name):
@@ -123,9 +124,9 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 	}))
 }
 
-// Rename implements [store.Files]. With two equal names it changes nothing, and proves that the file
-// exists and the locks are held. It stores the file again, so that an earlier move that got no answer can no
-// longer happen.
+// Rename implements [store.Files]. Renaming a file to itself confirms that the file exists and that
+// the locks are held. It also gives the file a new revision, so that an earlier rename that timed
+// out can no longer be committed.
 func (s *Store) Rename(ctx context.Context, from, to string) error {
 	return about("rename", from, s.change(ctx, func(t *txn) error {
 		source := t.get(fileKeys + from)

@@ -12,17 +12,18 @@ import (
 	"pveha/internal/ha"
 )
 
-// Every refresh is a revision, and etcd keeps all until they are compacted. At its quota it refuses every
-// write until a client has freed space and cleared the alarm, and that would reset every node.
+// Every heartbeat and lock refresh creates a revision, which etcd keeps until it is compacted. Once
+// the database reaches its quota, etcd refuses all writes until a client has freed space and
+// cleared the alarm. No lock can be refreshed meanwhile, so the watchdogs would reset every node.
 
 const (
-	// history is how long a revision is kept at least. At most it is twice that.
+	// history is the minimum time for which a revision is kept. The maximum is twice as long.
 	history = time.Minute
 	// reclaimPause is the interval between attempts to free space, and reclaimLimit is the timeout for each
 	// step.
 	reclaimPause = 3 * time.Second
 	reclaimLimit = 3 * time.Second
-	// reclaimTurn is how long a node waits for each that comes before it.
+	// reclaimTurn is how long a node delays freeing space for each online node that precedes it.
 	reclaimTurn = 2 * time.Second
 )
 
@@ -31,8 +32,8 @@ type keeper struct {
 	s    *shared
 	logf func(level ha.Level, format string, args ...any)
 
-	mark     int64         // a revision
-	marked   time.Duration // when it was the last one, by Boot
+	mark     int64         // the revision up to which the next compaction goes
+	marked   time.Duration // when mark was the newest revision, on the boot clock
 	full     time.Duration // when the database was last found full
 	nextRoom time.Duration
 }
@@ -54,7 +55,8 @@ func (k *keeper) compact(ctx context.Context) {
 	k.mark, k.marked = k.s.replica.head(), now
 }
 
-// compactTo succeeds too if somebody else was faster, or etcd was restored.
+// compactTo compacts the database up to a revision. It is not an error if another client has
+// already done so, or if the revision no longer exists after a restore.
 func compactTo(ctx context.Context, client *clientv3.Client, revision int64, options ...clientv3.CompactOption) error {
 	_, err := client.Compact(ctx, revision, options...)
 	if errors.Is(err, rpctypes.ErrCompacted) || errors.Is(err, rpctypes.ErrFutureRev) {
@@ -69,7 +71,7 @@ func compactTo(ctx context.Context, client *clientv3.Client, revision int64, opt
 func (k *keeper) freeSpace(ctx context.Context, turn int) {
 	clock := k.s.cfg.Clock
 	now := clock.Boot()
-	if now-k.full > reclaimPause+maxGap { // it is full again
+	if now-k.full > reclaimPause+maxGap { // the database has newly become full
 		k.nextRoom = now + time.Duration(turn)*reclaimTurn
 	}
 	k.full = now
@@ -95,8 +97,8 @@ func (k *keeper) freeSpace(ctx context.Context, turn int) {
 	k.logf(ha.LevelWarning, "the database of etcd was full: dropped its history and cleared the alarm")
 }
 
-// defragment takes one member after the other, as each stands still meanwhile. It ignores errors: a member
-// that is still too large raises the alarm again.
+// defragment defragments the members one at a time, because a member blocks while it is
+// defragmented. Errors are ignored: a member that is still too large raises the alarm again.
 func (k *keeper) defragment(ctx context.Context) {
 	for _, endpoint := range k.s.cfg.Endpoints() {
 		if client, err := k.s.dial(endpoint); err == nil {

@@ -19,14 +19,15 @@ import (
 type lock struct {
 	s     *shared
 	name  string
-	calls sync.Mutex // one call at a time; it guards the next three fields
-	// sighted is the stamp when Stamp first returned its value, and refused the one at the last try.
+	calls sync.Mutex // serializes calls, and guards the next three fields
+	// sighted is the stamp entry from when Stamp first returned its current value. refused is the
+	// stamp entry seen by the last attempt that found the lock held.
 	sighted, refused entry
-	refreshed        bool // by another node, between two tries
+	refreshed        bool // another node refreshed the lock between two attempts
 
 	mu    sync.Mutex
-	until time.Duration // this process holds it until then, by Boot
-	kept  time.Duration // another node holds it until then
+	until time.Duration // when this process's hold expires, on the boot clock
+	kept  time.Duration // when another node's hold expires
 }
 
 // NodeLock implements [store.Locks].
@@ -71,15 +72,17 @@ func (l *lock) seenRefreshed(stamp entry) bool {
 	return l.refused.exists() && (l.refreshed || stamp.revision != l.refused.revision)
 }
 
-// Break also refuses a stamp that has come to the same value again, after a release.
+// Break takes the lock from its holder if the stamp still has the value want. It also compares the
+// revision, because a lock that was released and taken again can have the same value.
 func (l *lock) Break(ctx context.Context, want int64) error {
 	return l.take(ctx, func(stamp entry) bool {
 		return seconds(stamp) == want && (seconds(l.sighted) != want || l.sighted.revision == stamp.revision)
 	})
 }
 
-// take refreshes the lock, or takes it if it is free or if mayTake says so. A holder that has lost it
-// learns that first, even if it is free again.
+// take refreshes the lock, or acquires it if it is free or mayTake allows a takeover. If this
+// process believes that it holds the lock but has lost it, take returns ErrHeld even if the lock is
+// free again, so that the loss is not hidden.
 func (l *lock) take(ctx context.Context, mayTake func(stamp entry) bool) error {
 	l.calls.Lock()
 	defer l.calls.Unlock()
@@ -102,7 +105,7 @@ func (l *lock) take(ctx context.Context, mayTake func(stamp entry) bool) error {
 		l.refused = entry{}
 		l.note(began+pmxcfsio.LockLifetime, 0)
 		if l.Left() == 0 {
-			err = errTimeout // this process was stopped meanwhile
+			err = errTimeout // this process was stalled for the whole lock lifetime
 		}
 	case !errors.Is(err, pmxcfsio.ErrHeld):
 	case holder.exists():
@@ -143,7 +146,7 @@ func (l *lock) Release(ctx context.Context) error {
 
 func (l *lock) Return(ctx context.Context) error { return l.release(ctx, nil) }
 
-// release frees the lock if this node holds it. ifFree is the result if none does.
+// release frees the lock if this node holds it. It returns ifFree if no node holds the lock.
 func (l *lock) release(ctx context.Context, ifFree error) error {
 	l.calls.Lock()
 	defer l.calls.Unlock()
@@ -160,7 +163,7 @@ func (l *lock) release(ctx context.Context, ifFree error) error {
 		}
 		return ifFree
 	})
-	if !errors.Is(err, pmxcfsio.ErrNoQuorum) { // after a timeout it may be free
+	if !errors.Is(err, pmxcfsio.ErrNoQuorum) { // after a timeout the release may have succeeded, so the lock no longer counts as held
 		l.note(0, 0)
 	}
 	return about("release", l.name, err)

@@ -37,7 +37,7 @@ func (s *Store) Members(ctx context.Context) (members pmxcfsio.Members, err erro
 	return members, err
 }
 
-// Machines is [Store.Members] with the witnesses, and their names.
+// Machines is like [Store.Members], but includes the witnesses and also returns their names.
 func (s *Store) Machines(ctx context.Context) (all pmxcfsio.Members, witnesses map[string]bool, err error) {
 	err = s.read(ctx, func(r *replica, current bool) error {
 		all, witnesses = r.members(s.cfg.Node, current), map[string]bool{}
@@ -85,8 +85,9 @@ func (s *Store) Versions(ctx context.Context) (v pmxcfsio.Versions, err error) {
 	return v, err
 }
 
-// description is corosync.conf without its nodes. Its times say that a lost node is offline after 2.5 s,
-// and that writes can hang for 11: for two elections, and the calls that wait for them.
+// description is the template of the synthetic corosync.conf. Its timeouts express that a lost node
+// is offline after 2.5 s, and that writes can block for 11 s, which covers two elections and the
+// calls that wait for them.
 const description = `# This cluster runs on etcd. The file gives its votes and times in the terms of corosync.
 totem {
   cluster_name: %s
@@ -124,7 +125,7 @@ func (r *replica) describe() []byte {
 }
 
 func (r *replica) cluster() (c Cluster) {
-	_ = json.Unmarshal(r.keys[clusterKey].value, &c) // until it is founded, it has no name
+	_ = json.Unmarshal(r.keys[clusterKey].value, &c) // the key is absent until the cluster is created
 	return c
 }
 

@@ -39,7 +39,8 @@ func serviceOf(name string) (s service, place pmxcfsio.Guest, ok bool) {
 	return service{id: uint32(id)}, place, ok && err == nil && place.Type != ""
 }
 
-// touchOwners makes a change of these files depend on the files of all services, if one is such a file.
+// touchOwners updates guestsKey if any of the names is the file of a service. The transaction then
+// conflicts with every concurrent change of ownership, so a service cannot end up with two owners.
 func (t *txn) touchOwners(names ...string) {
 	if slices.ContainsFunc(names, func(name string) bool {
 		_, _, ok := serviceOf(name)
@@ -49,7 +50,7 @@ func (t *txn) touchOwners(names ...string) {
 	}
 }
 
-// otherFile returns the file that the service of a file has elsewhere, or "".
+// otherFile returns another file that belongs to the same service as the named file, or "".
 func (r *replica) otherFile(name string) string {
 	wanted, _, ok := serviceOf(name)
 	if !ok {

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// entry is a key. The zero value is one that does not exist.
+// entry is the state of one key. The zero value stands for a key that does not exist.
 type entry struct {
 	value    []byte
 	revision int64 // of its last change
 	version  int64 // how often it was put
-	// seen is when this process learned of that change, by Boot. The writer sent the change before that
-	// time.
+	// seen is when this process learned of the last change, on the boot clock. The writer sent the
+	// change before that time.
 	seen time.Duration
 }
 
@@ -41,7 +41,7 @@ func (r *replica) load(keys map[string]entry) {
 
 func (r *replica) head() int64 { return r.keys[headKey].revision }
 
-// below returns the keys with a prefix, without it, in any order.
+// below iterates in no particular order over the keys that have a prefix, with the prefix removed.
 func (r *replica) below(prefix string) iter.Seq2[string, entry] {
 	return func(yield func(string, entry) bool) {
 		for key, e := range r.keys {
@@ -52,7 +52,8 @@ func (r *replica) below(prefix string) iter.Seq2[string, entry] {
 	}
 }
 
-// routine reports whether a key changes all the time, and is no event.
+// routine reports whether a key changes with every heartbeat or lock refresh. Such changes do not
+// wake watchers.
 func routine(key string) bool {
 	return key == headKey || strings.HasPrefix(key, beatKeys) || strings.HasPrefix(key, stampKeys)
 }

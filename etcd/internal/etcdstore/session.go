@@ -18,7 +18,7 @@ import (
 // reloaded. This also handles a watch whose revision was compacted.
 
 const (
-	headStart    = 200 * time.Millisecond // of the preferred member
+	headStart    = 200 * time.Millisecond // how long only the preferred member is tried
 	connectLimit = 3 * time.Second
 	connectPause = 250 * time.Millisecond
 	// awayLimit is how long a session with another member lasts before the preferred member is tried
@@ -29,7 +29,7 @@ const (
 	silenceLimit = 2 * time.Second
 )
 
-// session is a connection to one member, and what it had at the start.
+// session is a connection to one member, together with the keys that were read on connecting.
 type session struct {
 	client    *clientv3.Client
 	preferred bool
@@ -48,7 +48,7 @@ func (s *shared) follow() {
 		s.mirror(session)
 		s.drop(session)
 		_ = session.client.Close() // nothing is left to send
-		pause(s.ctx, headStart/4)  // a watch may be refused at once
+		pause(s.ctx, headStart/4)  // avoids a busy loop if the watch is refused at once
 	}
 }
 
@@ -69,7 +69,7 @@ func (s *shared) connect() *session {
 					case won <- session:
 						cancel()
 					default:
-						_ = session.client.Close() // it has only read
+						_ = session.client.Close() // the client has no pending writes
 					}
 				}
 			})
@@ -88,8 +88,9 @@ func (s *shared) dial(endpoint string) (*clientv3.Client, error) {
 	return clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: s.cfg.TLS, Logger: zap.NewNop(), MaxUnaryRetries: 1})
 }
 
-// try reads all keys from one member until it succeeds or ctx ends. A process that has none yet takes
-// the old ones of a member without a leader meanwhile.
+// try reads all keys from one member, retrying until it succeeds or ctx ends. If the member has no
+// leader and this process has no replica yet, the member's possibly stale keys are loaded in the
+// meantime.
 func (s *shared) try(ctx context.Context, endpoint string, preferred bool) *session {
 	if ctx.Err() != nil {
 		return nil
@@ -109,7 +110,7 @@ func (s *shared) try(ctx context.Context, endpoint string, preferred bool) *sess
 			s.loadOld(ctx, client)
 		}
 	}
-	_ = client.Close() // it has only read
+	_ = client.Close() // the client has no pending writes
 	return nil
 }
 
@@ -176,7 +177,7 @@ func (s *shared) mirror(session *session) {
 	}
 }
 
-// apply takes the events of whole revisions.
+// apply applies watch events to the replica. The events must cover whole revisions.
 func (s *shared) apply(events []*clientv3.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -211,7 +212,7 @@ func (s *shared) probe() {
 		head := s.replica.head()
 		s.mu.Unlock()
 		if head == last {
-			_ = s.sync(s.ctx) // it drops the session, or reports the loss of quorum
+			_ = s.sync(s.ctx) // on failure, sync itself drops the session or signals the loss of quorum
 		}
 		last = head
 	}

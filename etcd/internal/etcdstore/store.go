@@ -1,10 +1,13 @@
-// Package etcdstore is the cluster store on etcd. It implements store.Store with the official client.
+// Package etcdstore is the cluster store on etcd. It implements store.Store with the official
+// client.
 //
-// Each process keeps a replica of all keys, which a watch updates. A change is computed from the replica
-// and sent as a transaction that succeeds only if every key that it has read is unchanged. So a request
-// that arrives late cannot undo a later one. No lease is used: a new leader starts all leases again, and
-// a frozen one revokes those that were kept alive (etcd-io/etcd#9395, #15247). Locks and nodes age by
-// the clock of the process that looks at them.
+// Each process keeps a replica of all keys, which a watch updates. A change is computed from the
+// replica and sent as a transaction that succeeds only if every key that it has read is unchanged.
+// A delayed request therefore cannot undo a later one.
+//
+// etcd leases are not used, because a new leader renews all leases, and a leader that was frozen
+// revokes leases that were kept alive (etcd-io/etcd#9395, #15247). Instead, each process measures
+// the age of locks and heartbeats on its own clock.
 package etcdstore
 
 import (
@@ -25,16 +28,16 @@ const DefaultPrefix = "/pveha/"
 
 // The keys, after the prefix.
 const (
-	headKey     = "head"     // empty, and put by every change: its revision reports whether a replica is current
+	headKey     = "head"     // empty; written by every change, so its revision shows whether a replica is current
 	clusterKey  = "cluster"  // [Cluster] as JSON
 	onlineKey   = "online"   // the names of the online nodes, one on each line
 	guestsKey   = "guests"   // empty, and put with every change of a service's file
 	questionKey = "question" // see [Store.Ask]
 
 	nodeKeys      = "node/"      // by node: its ID and address, as JSON
-	witnessKeys   = "witness/"   // the same for a machine that only votes. It beats, and is no node to the daemons
+	witnessKeys   = "witness/"   // the same for a witness, which sends heartbeats but is hidden from the daemons
 	beatKeys      = "beat/"      // by node: empty, and put every second
-	publishedKeys = "published/" // by node: its figures, as JSON
+	publishedKeys = "published/" // by node: the values for [Store.KV], as JSON
 	answerKeys    = "answer/"    // by node: its answer to the question
 	holderKeys    = "holder/"    // by lock: the name of a node
 	stampKeys     = "stamp/"     // by lock: seconds since 1970
@@ -42,7 +45,8 @@ const (
 	fileKeys      = "file/"      // by file: its content
 )
 
-// defaultPatience outlasts an election. It must stay below the five spare seconds of fence.Margin.
+// defaultPatience is the default timeout of a call, and outlasts an election. It must stay below
+// the five seconds of slack in fence.Margin.
 const defaultPatience = 4 * time.Second
 
 // Config says which etcd is used, and by which node.
@@ -53,13 +57,13 @@ type Config struct {
 	Endpoints func() []string
 	TLS       *tls.Config
 	Prefix    string      // "": [DefaultPrefix]
-	Clock     clock.Clock // for the age of locks and nodes; nil: the machine's
-	// Patience limits a call, in real time. A process that has reached no leader for so long has no
-	// quorum. Zero is 4 s.
+	Clock     clock.Clock // measures the age of locks and heartbeats; nil selects the system clock
+	// Patience is the timeout of a call, in real time. A process that reaches no leader within this
+	// time considers quorum lost. Zero means 4 s.
 	Patience time.Duration
 }
 
-// Store is etcd as one process uses it.
+// Store is one process's handle on the cluster store in etcd.
 type Store struct {
 	*shared
 	under string // the lock that each change needs; "" for none
@@ -73,7 +77,7 @@ type shared struct {
 	ctx      context.Context
 	close    context.CancelFunc
 	loops    sync.WaitGroup
-	patience atomic.Int64 // that of cfg; tests change it
+	patience atomic.Int64 // cfg.Patience, unless a test changes it
 
 	mu      sync.Mutex
 	replica replica
@@ -81,9 +85,9 @@ type shared struct {
 	stalled bool     // a call has timed out since the session was lost
 	trouble error    // why the last try to connect has failed
 	moved   signal   // the replica or the session has changed
-	news    signal   // the same, but not for a heartbeat or a refresh
+	news    signal   // like moved, but not raised for heartbeats and lock refreshes
 	locks   map[string]*lock
-	guests  pmxcfsio.Guests // as of its version
+	guests  pmxcfsio.Guests // the cached result of Guests
 }
 
 // Open returns the store, and connects in the background.
@@ -100,7 +104,7 @@ func Open(cfg Config) *Store {
 	return &Store{shared: s}
 }
 
-// Unusable returns a store whose calls all fail for a reason.
+// Unusable returns a store whose calls all fail with the given reason.
 func Unusable(reason error) *Store {
 	s := &shared{cfg: Config{Clock: clock.System{}}, close: func() {}, stalled: true, trouble: reason, locks: map[string]*lock{}}
 	return &Store{shared: s}

@@ -20,7 +20,7 @@ func (s *Store) Ask(ctx context.Context, question string) (map[string]string, er
 		return nil, about("ask the nodes about", question, err)
 	}
 	answers := map[string]string{}
-	_ = s.await(ctx, func() (all bool) { // the caller sees who is missing
+	_ = s.await(ctx, func() (all bool) { // after a timeout, the caller gets the answers received so far
 		all = true
 		for node := range onlineNodes(s.replica.keys[onlineKey]) {
 			answer, given := strings.CutPrefix(string(s.replica.keys[answerKeys+node].value), id)
@@ -44,7 +44,7 @@ func (s *Store) Answer(ctx context.Context, answer func(ctx context.Context, que
 		s.mu.Unlock()
 		if open {
 			text := id + " " + answer(ctx, question)
-			_ = s.asMember(ctx, func(t *txn) error { // it is tried again with the next news
+			_ = s.asMember(ctx, func(t *txn) error { // a failure is retried at the next change
 				t.put(answerKeys+s.cfg.Node, text)
 				return nil
 			})

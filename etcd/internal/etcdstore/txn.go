@@ -9,7 +9,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// txn is a change that is being computed from the replica.
+// txn is a transaction that is being built from the replica.
 type txn struct {
 	*replica
 	prefix string
@@ -75,7 +75,7 @@ func (s *shared) transact(ctx context.Context, plan func(t *txn) error) error {
 	switch {
 	case err == nil:
 		return verdict
-	case unsure && isFull(err): // etcd applies the request that crosses its quota, and then reports that
+	case unsure && isFull(err): // etcd applies the request that exceeds its quota, but still returns an error
 		return fail(errors.Join(err, pmxcfsio.ErrBusy), "%v", err)
 	case unsure && errors.Is(err, pmxcfsio.ErrNoQuorum):
 		return errTimeout
@@ -83,7 +83,7 @@ func (s *shared) transact(ctx context.Context, plan func(t *txn) error) error {
 	return err
 }
 
-// asMember is transact for a node that is online.
+// asMember is like transact, but succeeds only if this node is online.
 func (s *shared) asMember(ctx context.Context, plan func(t *txn) error) error {
 	return s.transact(ctx, func(t *txn) error {
 		if !isOnline(t.get(onlineKey), s.cfg.Node) {
@@ -93,7 +93,8 @@ func (s *shared) asMember(ctx context.Context, plan func(t *txn) error) error {
 	})
 }
 
-// change is asMember under the locks of the caller: that of [Store.Under], and that of [Store.Domain].
+// change is like asMember, but also requires that the caller still holds its locks from
+// [Store.Under] and [Store.Domain].
 func (s *Store) change(ctx context.Context, plan func(t *txn) error) error {
 	return s.asMember(ctx, func(t *txn) error {
 		if s.under != "" && string(t.get(holderKeys+s.under).value) != s.cfg.Node {

@@ -10,7 +10,7 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// picture is what a watcher compares.
+// picture is a snapshot of the store. A watcher derives events by comparing two of them.
 type picture struct {
 	loaded, quorate bool
 	members, guests int64
@@ -66,7 +66,8 @@ func (p picture) since(old picture, cfg pmxcfsio.WatchConfig) (events []pmxcfsio
 	return events
 }
 
-// wanted leaves out the status of a node that the caller does not watch.
+// wanted reports whether changes of a file are delivered. Only the LRM status files of unwatched
+// nodes are filtered out.
 func wanted(name string, cfg pmxcfsio.WatchConfig) bool {
 	node := path.Base(path.Dir(name))
 	return name != pmxcfsio.LRMStatusFile(node) || cfg.Nodes != nil && slices.Contains(cfg.Nodes(), node)

@@ -16,7 +16,8 @@ import (
 	"pveha/pmxcfsio"
 )
 
-// The list of members is read again when the nodes change, and otherwise after these times.
+// The list of members is read again when the membership changes, every rosterPeriod, and
+// rosterRetry after a failure.
 const (
 	rosterPeriod = 5 * time.Minute
 	rosterRetry  = 5 * time.Second
@@ -39,8 +40,8 @@ func Attend(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error
 	return nil
 }
 
-// published has what a node of Proxmox VE reports about itself. The release is the one that has all features
-// of these daemons.
+// published returns the values that a Proxmox VE node would publish about itself. The version is
+// the Proxmox VE release that supports all features of these daemons.
 func published(s *settings.Settings) map[string]string {
 	values := map[string]string{"version-info": fmt.Sprintf(`{"version":%q}`, release.EqualManager)}
 	if s.Embedded() {
@@ -72,9 +73,9 @@ func followRoster(ctx context.Context, s *settings.Settings, store *etcdstore.St
 			due.Reset(rosterRetry)
 			roster, err := Ask(ctx, s, s.Endpoints())
 			if err != nil {
-				continue // the attendant reports that
+				continue // the attendant logs that etcd is unreachable
 			}
-			_ = roster.Close() // it has only read
+			_ = roster.Close() // the client has no pending writes
 			if err := s.Remember(roster.Endpoints()); err != nil {
 				log(ha.Entry{Level: ha.LevelWarning, Text: fmt.Sprintf("cannot store the list of members - %v", err)})
 				continue

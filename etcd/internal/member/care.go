@@ -19,7 +19,8 @@ import (
 
 const (
 	carePeriod = time.Second
-	// lookLimit is how long a member waits for the port of another. It delays a start while one is dead.
+	// lookLimit is the timeout for probing another member. Startup is delayed by this long while a
+	// member is down.
 	lookLimit = time.Second
 	// lookPeriod is the longest interval between checks for a successor cluster. The first checks come
 	// sooner, because the network may come up late.
@@ -33,9 +34,9 @@ const (
 	rejoin   = ": run 'pve-ha-etcd leave' here, and join again"
 )
 
-// Barred returns why the member of a node must not run, and what helps, or "".
+// Barred returns why this node's etcd member must not run and how to fix that, or "" if it may run.
 func Barred(s *settings.Settings) string {
-	why, _ := os.ReadFile(s.Place.Barred()) // then it is not
+	why, _ := os.ReadFile(s.Place.Barred()) // without the file, the member is not barred
 	return strings.TrimSpace(string(why))
 }
 
@@ -43,7 +44,7 @@ func Barred(s *settings.Settings) string {
 func Replaced(s *settings.Settings) bool { return strings.HasPrefix(Barred(s), replaced) }
 
 func look(ctx context.Context, s *settings.Settings, endpoints []string) map[string]trust.ProbeResult {
-	authority, _ := trust.LoadAuthority(s.Place) // it needs no key
+	authority, _ := trust.LoadAuthority(s.Place) // probing does not need the authority's private key
 	return authority.Probe(ctx, s, endpoints, lookLimit)
 }
 
@@ -63,9 +64,9 @@ type caretaker struct {
 	log    func(ha.Entry)
 }
 
-// run returns an error when the member has to end, or else nil when ctx has.
+// run returns an error when the member must stop, and nil when ctx ends.
 func (c *caretaker) run(ctx context.Context) error {
-	tick := time.NewTicker(carePeriod / 4) // until it is on record
+	tick := time.NewTicker(carePeriod / 4) // tick faster until the certificate is recorded
 	defer tick.Stop()
 	for recorded, pause, due := false, carePeriod, time.Now(); ; {
 		select {
@@ -82,7 +83,8 @@ func (c *caretaker) run(ctx context.Context) error {
 		if why := Barred(c.s); err == nil && why != "" {
 			err = errors.New(why)
 		}
-		// A join that is taken back may be repeated, so its certificate is not recorded yet.
+		// The certificate is not recorded during an unfinished join, which may still be rolled back
+		// and repeated.
 		if err == nil && !recorded && !c.s.Place.Unfinished() && record(step, c.s, c.server) == nil {
 			recorded = true
 			tick.Reset(carePeriod)
@@ -117,7 +119,7 @@ func (c *caretaker) heedAlarms(ctx context.Context) error {
 			continue
 		}
 		request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_DEACTIVATE, MemberID: alarm.MemberID, Alarm: alarm.Alarm}
-		if _, err := c.server.Alarm(ctx, request); err == nil { // or else with the next tick
+		if _, err := c.server.Alarm(ctx, request); err == nil { // a failure is retried at the next tick
 			c.log(ha.Entry{Level: ha.LevelErr, Text: fmt.Sprintf("the database of the member on '%s' is corrupt: the cluster continues without its vote", name)})
 		}
 	}

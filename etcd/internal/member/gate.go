@@ -40,14 +40,15 @@ import (
 // is valid only while etcd lists that member. Removing a node thus revokes its access, whichever release
 // removes it.
 
-// The keys lie beside those of the store, so no replica has them.
+// These keys are outside the prefix of the store, so the replicas do not contain them.
 const (
 	certKeys   = "/pveha-gate/cert/"    // by the ID of a member: the digest of its certificate
 	inviteKeys = "/pveha-gate/invited/" // by name: empty, from the use of a token until the machine has joined
 )
 
 const (
-	// verdictLimit is how long a member may take to learn what the majority has.
+	// verdictLimit is how long a member may take to catch up with the majority when it checks a
+	// certificate.
 	verdictLimit = time.Second
 	// verdictLife is how long the admission of an unrecorded certificate is cached.
 	verdictLife = 2 * time.Second
@@ -64,7 +65,7 @@ type digest = [sha256.Size]byte
 type gate struct {
 	s      *settings.Settings
 	server *etcdserver.EtcdServer
-	opened chan struct{} // then there is a server
+	opened chan struct{} // closed once server is set
 
 	mu       sync.Mutex
 	recorded map[digest]types.ID
@@ -85,7 +86,8 @@ func (g *gate) open(server *etcdserver.EtcdServer) {
 	close(g.opened)
 }
 
-// check returns nil, [ErrLeft] or errUnsure.
+// check returns nil if the certificate grants access, [ErrLeft] if it does not, and errUnsure if
+// this member cannot decide.
 func (g *gate) check(ctx context.Context, cert *x509.Certificate) error {
 	<-g.opened
 	sum := sha256.Sum256(cert.Raw)
@@ -119,7 +121,8 @@ func (g *gate) check(ctx context.Context, cert *x509.Certificate) error {
 	return err
 }
 
-// judge relies on the database of this member. It also returns the member that has recorded the certificate, or 0.
+// judge checks a certificate against this member's local database, which may be stale. It also
+// returns the member that recorded the certificate, or 0.
 func (g *gate) judge(ctx context.Context, cert *x509.Certificate) (types.ID, error) {
 	certs, err := below(ctx, g.server, certKeys)
 	invited, errInvited := below(ctx, g.server, inviteKeys)
@@ -135,7 +138,9 @@ func (g *gate) judge(ctx context.Context, cert *x509.Certificate) (types.ID, err
 			return types.ID(id), nil
 		}
 	}
-	// A member without a record is joining, or has an older release, which records no invitation either.
+	// An unrecorded certificate is admitted if no recorded member has its name, and either the name
+	// was invited or some voter has no record. Such a voter is still joining, or runs an older
+	// release that records neither certificates nor invitations.
 	unrecorded := func(m *membership.Member) bool { return !m.IsLearner && certs[m.ID.String()] == "" }
 	taken := func(m *membership.Member) bool { return m.Name == name && certs[m.ID.String()] != "" }
 	if _, expected := invited[name]; !slices.ContainsFunc(members, taken) && (expected || slices.ContainsFunc(members, unrecorded)) {
@@ -146,7 +151,8 @@ func (g *gate) judge(ctx context.Context, cert *x509.Certificate) (types.ID, err
 
 func fingerprint(cert *x509.Certificate) string { return fmt.Sprintf("%x", sha256.Sum256(cert.Raw)) }
 
-// below returns the keys with a prefix that ends in a slash, without it.
+// below returns the keys that have a prefix, with the prefix removed. The prefix must end in a
+// slash.
 func below(ctx context.Context, server *etcdserver.EtcdServer, prefix string) (map[string]string, error) {
 	found, err := server.KV().Range(ctx, []byte(prefix), []byte(strings.TrimSuffix(prefix, "/")+"0"), mvcc.RangeOptions{})
 	if err != nil {
@@ -166,7 +172,8 @@ func invite(ctx context.Context, server *etcdserver.EtcdServer, node string) err
 	return err
 }
 
-// Disinvite ends the access of a machine that has used a token, and reports whether it had any.
+// Disinvite revokes the access that a machine obtained with a join token, and reports whether it
+// had such access.
 func (r *Roster) Disinvite(ctx context.Context, node string) (bool, error) {
 	answer, err := r.Delete(ctx, inviteKeys+node)
 	return err == nil && answer.Deleted > 0, err
@@ -186,7 +193,7 @@ func record(ctx context.Context, s *settings.Settings, server *etcdserver.EtcdSe
 	return err
 }
 
-// interceptors guard the port for clients.
+// interceptors returns the gRPC options that authorize requests on the client port.
 func (g *gate) interceptors() []grpc.ServerOption {
 	check := func(ctx context.Context) error {
 		err := ErrLeft
@@ -226,7 +233,7 @@ func (g *gate) peerServer(etcd *embed.Etcd) *http.Server {
 		ReadTimeout: 5 * time.Minute, ErrorLog: log.New(io.Discard, "", 0),
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if err := g.check(r.Context(), r.TLS.PeerCertificates[0]); errors.Is(err, ErrLeft) {
-				http.Error(w, err.Error(), http.StatusUnauthorized) // at 403 and 410 a member would stop
+				http.Error(w, err.Error(), http.StatusUnauthorized) // status 403 or 410 would make the peer shut down
 				return
 			}
 			routes.ServeHTTP(w, r)

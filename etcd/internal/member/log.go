@@ -11,8 +11,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// logger passes on the warnings and errors of etcd. It repeats those about a dead member many times a
-// second, so each is let through twice a minute. What ends the process is written at once.
+// logger forwards the warnings and errors of etcd. Each message is limited to two per minute,
+// because etcd reports a dead member many times a second. Panics and fatal errors go directly to
+// standard error.
 func logger(log func(ha.Entry)) *zap.Logger {
 	core := func(out zapcore.WriteSyncer, from, to zapcore.Level) zapcore.Core {
 		encoder := zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "text", ConsoleSeparator: " ", EncodeDuration: zapcore.StringDurationEncoder})

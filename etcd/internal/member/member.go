@@ -1,4 +1,5 @@
-// Package member has the two processes that make a machine a node: its member of etcd, and its attendant.
+// Package member implements the two processes that make a machine a node: the embedded etcd member,
+// and the attendant, which sends the node's heartbeats.
 package member
 
 import (
@@ -25,7 +26,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// Run is the member of etcd until ctx ends.
+// Run runs the embedded etcd member until ctx ends.
 func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	cfg, err := config(s)
 	if err != nil {
@@ -34,7 +35,7 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 	if err := barIfReplaced(ctx, s); err != nil {
 		return err
 	}
-	if why := Barred(s); why != "" { // it stays, or systemd would start it twice a second
+	if why := Barred(s); why != "" { // idle instead of exiting, or systemd would restart the process twice a second
 		log(ha.Entry{Level: ha.LevelErr, Text: why})
 		<-ctx.Done()
 		return nil
@@ -45,7 +46,8 @@ func Run(ctx context.Context, s *settings.Settings, log func(ha.Entry)) error {
 func serve(ctx context.Context, s *settings.Settings, cfg *embed.Config, log func(ha.Entry)) error {
 	gate := newGate(s)
 	cfg.GRPCAdditionalServerOptions = gate.interceptors()
-	// Close would wait seven seconds for the watches of the clients, which never end.
+	// Clients are disconnected explicitly, because etcd.Close would wait seven seconds for their
+	// watches, which never end.
 	closing, disconnect := context.WithCancel(context.Background())
 	defer disconnect()
 	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(logger(func(e ha.Entry) {
@@ -65,8 +67,8 @@ func serve(ctx context.Context, s *settings.Settings, cfg *embed.Config, log fun
 	defer func() {
 		stop()
 		disconnect()       // first, or the clients would wait for a member that no longer answers
-		etcd.Server.Stop() // a leader hands over
-		_ = peers.Close()  // nothing is left to say
+		etcd.Server.Stop() // transfers the leadership if this member is the leader
+		_ = peers.Close()  // the server has stopped, so nothing is left to send
 		etcd.Close()
 		beside.Wait()
 	}()
@@ -103,7 +105,7 @@ func admit(ctx context.Context, etcd *embed.Etcd, node string) (endpoints []stri
 	return endpoints, invite(ctx, etcd.Server, node)
 }
 
-// Taken is the error about a name that another node has.
+// Taken returns the error for a node name that is already in use.
 func Taken(node string) error {
 	return fmt.Errorf("the cluster has a node '%s' already: give this machine another name, or run 'pve-ha-etcd leave %[1]s' on another node", node)
 }
@@ -123,7 +125,7 @@ func config(s *settings.Settings) (*embed.Config, error) {
 	if !Founds(s) {
 		cfg.ClusterState = embed.ClusterStateFlagExisting
 	}
-	// The identity of a cluster is a digest of this and its first address.
+	// etcd derives the cluster ID from this token and the address of the first member.
 	authority, err := os.ReadFile(p.CACert())
 	if err != nil {
 		return nil, err
@@ -136,20 +138,24 @@ func config(s *settings.Settings) (*embed.Config, error) {
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = at(s.ClientURL()), at(s.ClientURL())
 	// The port for other members is served by the gate.
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = nil, at(s.PeerURL())
-	// With a socket for HTTP, which cannot be turned off, the client port has only gRPC.
+	// HTTP cannot be turned off, so it is moved to a Unix socket. The client port then serves only
+	// gRPC.
 	cfg.ListenClientHttpUrls = []url.URL{{Scheme: "unixs", Path: filepath.Join(p.Data(), "http")}}
 	cfg.EnableGRPCGateway, cfg.TlsMinVersion = false, "TLS1.3"
-	// A machine with several addresses may connect from another one than that of its certificate.
+	// A machine with several addresses may connect from one that its certificate does not list.
 	cfg.PeerTLSInfo = transport.TLSInfo{CertFile: p.Cert(), KeyFile: p.Key(), TrustedCAFile: p.CACert(), ClientCertAuth: true, SkipClientSANVerify: true}
 	cfg.ClientTLSInfo = cfg.PeerTLSInfo
 
-	// An election begins one to two seconds after the last heartbeat. A member that comes back starts none.
+	// An election begins one to two seconds after the last heartbeat. PreVote keeps a returning
+	// member from forcing an election.
 	cfg.TickMs, cfg.ElectionMs, cfg.PreVote = 200, 1000, true
-	// The log has each write before it is answered. The database follows it, so it need not be synced ten times a second.
+	// Each write is in the write-ahead log before it is acknowledged, so the backend database need
+	// not be synced ten times a second.
 	cfg.BackendBatchInterval = 5 * time.Second
-	// The attendants compact sooner.
+	// Automatic compaction is only a fallback; the attendants compact more often.
 	cfg.QuotaBackendBytes, cfg.AutoCompactionMode, cfg.AutoCompactionRetention = s.Quota, embed.CompactorModePeriodic, "10m"
-	// The entries for a slow member are in memory, and the whole database is hardly larger.
+	// Few log entries are kept for slow members, because they occupy memory and a full snapshot is
+	// hardly larger.
 	cfg.SnapshotCount, cfg.SnapshotCatchUpEntries, cfg.MaxSnapFiles, cfg.MaxWalFiles = 2000, 500, 2, 2
 	cfg.WarningApplyDuration, cfg.WarningUnaryRequestDuration = time.Second, time.Second
 	// A member compares its database with the others when it starts, and the leader compares all after each compaction.

@@ -17,8 +17,8 @@ import (
 	"pveha/etcd/internal/settings"
 )
 
-// Stored returns what the database on this machine has, from a copy. It needs no member: one that has had
-// no quorum since its start serves no client.
+// Stored reads the contents of the cluster from a copy of the local database file. It bypasses the
+// etcd member, because a member that has had no quorum since its start does not serve clients.
 func Stored(ctx context.Context, s *settings.Settings) (c etcdstore.Contents, err error) {
 	file := datadir.ToBackendFileName(s.Place.Database())
 	data, err := os.ReadFile(file)
@@ -29,11 +29,11 @@ func Stored(ctx context.Context, s *settings.Settings) (c etcdstore.Contents, er
 	if err != nil {
 		return c, err
 	}
-	defer func() { _ = os.RemoveAll(folder) }() // or else it goes with the database
+	defer func() { _ = os.RemoveAll(folder) }() // a leftover copy is removed together with the database
 	if err := os.WriteFile(filepath.Join(folder, "db"), data, 0o600); err != nil {
 		return c, err
 	}
-	defer func() { // that is how etcd reports a damaged file
+	defer func() { // etcd panics on a corrupt file
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("%s is damaged: %v", file, cause)
 		}

@@ -16,10 +16,11 @@ import (
 	"pveha/etcd/internal/settings"
 )
 
-// answerLimit outlasts an election.
+// answerLimit is the timeout of a request to etcd. It outlasts an election.
 const answerLimit = 4 * time.Second
 
-// Roster is the members of etcd as a majority has confirmed them, and a client of one that had a leader.
+// Roster holds the list of etcd members as confirmed by a majority, and a client of the member that
+// returned it.
 type Roster struct {
 	*clientv3.Client
 	Members []*etcdserverpb.Member
@@ -50,7 +51,7 @@ func Ask(ctx context.Context, s *settings.Settings, endpoints []string) (*Roster
 			first = r.roster
 			cancel()
 		default:
-			_ = r.roster.Close() // it has only read
+			_ = r.roster.Close() // the client has no pending writes
 		}
 	}
 	if first != nil {
@@ -70,7 +71,7 @@ func askOne(ctx context.Context, s *settings.Settings, endpoint string) (*Roster
 	}
 	list, err := client.MemberList(ctx)
 	if err != nil {
-		_ = client.Close() // it has only read
+		_ = client.Close() // the client has no pending writes
 		if status.Convert(err).Message() == ErrLeft.Error() {
 			err = ErrLeft
 		} else if cause != nil {
@@ -81,8 +82,8 @@ func askOne(ctx context.Context, s *settings.Settings, endpoint string) (*Roster
 	return &Roster{client, list.Members}, nil
 }
 
-// dial returns a client for one goroutine. If a call runs out of time the client says only that, so cause
-// gets the reason, such as a certificate that is refused.
+// dial returns a client for use by a single goroutine. The client reports a timeout without the
+// underlying error, such as a rejected certificate, so that error is stored in cause.
 func dial(s *settings.Settings, endpoint string, cause *error) (*clientv3.Client, error) {
 	secure, err := s.TLS()
 	if err != nil {
@@ -100,7 +101,7 @@ func dial(s *settings.Settings, endpoint string, cause *error) (*clientv3.Client
 	})
 }
 
-// Voters returns the members that are no learners.
+// Voters returns the members that are not learners.
 func (r *Roster) Voters() []*etcdserverpb.Member {
 	return slices.DeleteFunc(slices.Clone(r.Members), (*etcdserverpb.Member).GetIsLearner)
 }
@@ -125,7 +126,7 @@ func (r *Roster) Find(matches func(*etcdserverpb.Member) bool) *etcdserverpb.Mem
 func (r *Roster) States(ctx context.Context, s *settings.Settings) map[uint64]*clientv3.StatusResponse {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit/2)
 	defer cancel()
-	endpoints := s.Outside // what these members advertise may be plain http
+	endpoints := s.Outside // the URLs that external members advertise may be plain HTTP
 	if s.Embedded() {
 		for _, m := range r.Members {
 			endpoints = append(endpoints, m.ClientURLs...)
@@ -136,7 +137,7 @@ func (r *Roster) States(ctx context.Context, s *settings.Settings) map[uint64]*c
 		go func() {
 			var state *clientv3.StatusResponse
 			if client, err := dial(s, endpoint, new(error)); err == nil {
-				state, _ = client.Status(ctx, endpoint) // then it does not answer
+				state, _ = client.Status(ctx, endpoint) // a member that fails to answer is omitted
 				_ = client.Close()
 			}
 			answers <- state

@@ -1,5 +1,5 @@
-// Package owner has what units and addresses have in common: which node owns one, how it is handed over, and how a
-// node reports that it would not start one.
+// Package owner implements what unit and address services have in common: which node owns a
+// service, how ownership is transferred, and how a node publishes that it cannot start a service.
 package owner
 
 import (
@@ -26,7 +26,8 @@ type Node struct {
 	LockDir string
 }
 
-// Owns reports whether the service of this name belongs to the node, as far as it has learnt.
+// Owns reports whether the named service belongs to this node. Without quorum, the answer may be
+// stale.
 func (n Node) Owns(ctx context.Context, name string) (bool, error) {
 	return n.Files.Exists(ctx, pmxcfsio.UnitFile(n.Name, name))
 }
@@ -37,7 +38,8 @@ func (n Node) Give(ctx context.Context, name, to string) error {
 	return n.Files.Under(pmxcfsio.AgentLock(n.Name)).Rename(ctx, pmxcfsio.UnitFile(n.Name, name), pmxcfsio.UnitFile(to, name))
 }
 
-// HandOver is Give as the end of a move.
+// HandOver completes a move with [Node.Give]. After a timeout the owner is unknown, and the error
+// wraps [ha.ErrNoResult].
 func (n Node) HandOver(ctx context.Context, name, to string) (moved bool, err error) {
 	if err = n.Give(ctx, name, to); errors.Is(err, pmxcfsio.ErrTimeout) {
 		return false, NoResult(err)
@@ -78,7 +80,8 @@ func Changed(events []pmxcfsio.Event) bool {
 // lockPause is the time between two tries of [Node.Exclude].
 const lockPause = 20 * time.Millisecond
 
-// Exclude waits until no other process of this node starts the service, moves it, or stops it as a stray one.
+// Exclude takes the node-local lock of a service, waiting if necessary. The lock serializes the
+// processes that start the service, move it, or stop it as a duplicate.
 func (n Node) Exclude(ctx context.Context, name string) (release func(), err error) {
 	if err := os.MkdirAll(n.LockDir, 0o700); err != nil {
 		return nil, err
@@ -101,23 +104,24 @@ func (n Node) Exclude(ctx context.Context, name string) (release func(), err err
 
 // Expel calls stop for a service that runs here, unless it has been given to this node meanwhile.
 func (n Node) Expel(ctx context.Context, sid ha.SID, stop func() error) error {
-	// While this is held, the service may be given to this node, but is not started here. If /run is full, it
-	// is not started either.
+	// The lock keeps the service from being started here between the ownership check and the stop,
+	// so a legitimate instance is not stopped. If the lock cannot be created because /run is full,
+	// a start fails too.
 	if release, err := n.Exclude(ctx, sid.Name()); err == nil {
 		defer release()
 	}
-	owners, _ := n.Services(ctx, sid.Type()) // the LRM says that the store fails, and asks again
+	owners, _ := n.Services(ctx, sid.Type()) // on error nothing is stopped; the LRM logs store failures and retries
 	if node := owners[sid.Name()]; node == "" || node == n.Name {
 		return nil
 	}
 	return stop()
 }
 
-// Refusal returns why a node has said that it would not start a service, or "".
+// Refusal returns the reason that a node has published for not starting a service, or "".
 func (n Node) Refusal(ctx context.Context, sid ha.SID, node string) string {
 	raw, err := n.Files.Read(ctx, ha.RefusalsFile(sid.Type(), node))
 	if err != nil && !errors.Is(err, pmxcfsio.ErrAbsent) {
-		return "" // the node itself looks again before a start
+		return "" // the target node checks again before a start
 	}
 	return ha.RefusalOf(sid, raw)
 }
@@ -144,7 +148,8 @@ func (n Node) LogRefusals(log func(ha.Entry), typ string, names []string, before
 	}
 }
 
-// NoResult marks an error after which nothing is known.
+// NoResult wraps err with [ha.ErrNoResult], which means that the outcome of the operation is
+// unknown.
 func NoResult(err error) error { return unknownError{err} }
 
 type unknownError struct{ error }

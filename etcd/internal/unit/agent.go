@@ -17,19 +17,19 @@ import (
 // Agent executes one command of the master for a unit.
 type Agent struct {
 	*driver
-	owners  func() (pmxcfsio.Guests, error) // as of the first call
+	owners  func() (pmxcfsio.Guests, error) // read once, at the first call
 	order   action.Command
 	started bool // Start has succeeded
 }
 
 var _ action.Agent = (*Agent)(nil)
 
-// NewAgent returns the agent for a command. The command determines how [Agent.Probe] treats a unit that is
-// neither up nor down. With the zero command, such a unit counts as running.
+// NewAgent returns the agent for a command. The command determines how [Agent.Look] treats a unit
+// that is neither up nor down. With the zero command, such a unit counts as running.
 func NewAgent(cfg Config, o action.Command) *Agent {
 	owners := sync.OnceValues(func() (pmxcfsio.Guests, error) { return cfg.Files.Guests(context.Background()) })
 	isService := func(name string) bool {
-		guests, _ := owners() // without them a stop takes more parts with it, and there is no start
+		guests, _ := owners() // on error, a stop includes all parts of the unit, and a start is refused
 		return guests.Units[name].Node != ""
 	}
 	return &Agent{driver: newDriver(&cfg, isService), owners: owners, order: o}
@@ -50,24 +50,25 @@ func (a *Agent) Look(sid ha.SID) (ha.Guest, error) {
 	}
 	g := ha.Guest{Runs: s.runs(), Here: true}
 	if a.order.State == ha.RequestStop || a.order.State == ha.Stopped {
-		return g, nil // whoever owns it, and without quorum too
+		return g, nil // a stop needs neither ownership nor quorum
 	}
 	if g.Here, err = a.local().Owns(ctx, name); err != nil || a.order.State != ha.Started || s.up() {
 		return g, err
 	}
-	if a.started { // and it has ended since
+	if a.started { // the unit was started and is no longer up, so clean up
 		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
 			return g, err
 		}
 	}
-	// No start follows that of a lost worker, and so nothing would clear up after it.
+	// A partly running unit is reported as stopped, so that Start either brings it up or cleans up.
+	// After a lost worker no Start follows, so the unit must then count as running.
 	g.Runs = g.Runs && a.order.Lost
 	g.Lock, _, err = a.obstacle(ctx, name)
 	return g, err
 }
 
-// obstacle returns what a start has to wait for, or "". The LRM treats an obstacle like a guest lock, not
-// as a failure. pulled are the services that the start brings up too.
+// obstacle returns what a start has to wait for, or "". The LRM treats an obstacle like a guest
+// lock, not as a failure. pulled lists the HA services that systemd would start as dependencies.
 func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled []string, err error) {
 	if ends, err := a.bus.lrmEnds(ctx); err != nil || ends {
 		return "the LRM ends", nil, err
@@ -84,8 +85,9 @@ func (a *Agent) obstacle(ctx context.Context, name string) (lock string, pulled 
 	return "", pulled, err
 }
 
-// Start implements [action.Agent]. After a start that has failed, the unit is down: it may get the state error,
-// in which no watchdog protects it.
+// Start implements [action.Agent]. It reports a failed start only once the unit is down, because
+// the service may then enter the error state, in which the watchdog does not protect it. If that
+// cannot be confirmed, the error wraps [ha.ErrNoResult].
 func (a *Agent) Start(sid ha.SID, _ bool) error {
 	ctx, name := context.Background(), sid.Name()
 	err := a.tryStart(ctx, name)
@@ -125,7 +127,7 @@ func (a *Agent) tryStart(ctx context.Context, name string) error {
 		}
 		defer release() //nolint:gocritic // all are held until the start has ended
 	}
-	if s[0].left { // of a crash
+	if s[0].left { // processes are left over from a crash
 		if err := a.stop(ctx, name, ha.DefaultStopTimeout); err != nil {
 			return err
 		}
@@ -156,8 +158,9 @@ func (a *Agent) calledOff(ctx context.Context, sid ha.SID) bool {
 // deadSeconds is how long a unit that was found dead may take to stop before it is killed.
 const deadSeconds = 5
 
-// Stopped returns nil if a unit has stopped cleanly, so that another node may start it, and else why not. That takes more
-// than the end of its processes, see [marks]. It needs neither the store nor quorum.
+// Stopped returns nil if a unit has stopped cleanly, so that another node may start it. Otherwise
+// it returns the reason. A clean stop also requires that the stop commands succeeded; see [marks].
+// Stopped needs neither the store nor quorum.
 func (a *Agent) Stopped(sid ha.SID) error {
 	s, err := a.state(context.Background(), sid.Name())
 	if err != nil {
@@ -166,7 +169,7 @@ func (a *Agent) Stopped(sid ha.SID) error {
 	return s.stopped()
 }
 
-// Shutdown implements [action.Agent]. Without a timeout, TimeoutStopSec= of the unit counts.
+// Shutdown implements [action.Agent]. Without a timeout, the unit's TimeoutStopSec= applies.
 func (a *Agent) Shutdown(sid ha.SID, timeout string) error {
 	seconds, err := strconv.ParseInt(timeout, 10, 32)
 	if err != nil || seconds < 0 {
@@ -205,7 +208,8 @@ func (a *Agent) CheckTarget(sid ha.SID, target string, _ bool) error {
 // Migrate implements [action.Agent]. It stops the unit, and the LRM of the target starts it.
 func (a *Agent) Migrate(sid ha.SID, target string, _ bool, _ ha.MigrateOptions) (moved bool, err error) {
 	a.logf(ha.LevelInfo, sid.Name(), "stopping service %s to move it to node '%s'", sid, target)
-	// No start of another service brings it back before it has left. If /run is full, there is none either.
+	// The lock keeps the start of another service from pulling this unit in again between the stop
+	// and the handover. If the lock cannot be created because /run is full, such a start fails too.
 	if release, err := a.local().Exclude(context.Background(), sid.Name()); err == nil {
 		defer release()
 	}

@@ -14,9 +14,10 @@ import (
 	"github.com/godbus/dbus/v5"
 )
 
-// privateSocket is where root reaches systemd without a bus. A machine may have none, and at a shutdown
-// it ends before the LRM. systemd sends all its signals to each client of this socket. systemctl uses it, but it is no
-// public interface. So where it does not answer, the system bus is taken.
+// privateSocket lets root reach systemd directly. It is preferred because a machine may have no
+// system bus, and because the bus stops before the LRM during a shutdown. systemd sends all its
+// signals to every client of this socket. Although systemctl uses the socket, it is not a public
+// interface, so the system bus (publicSocket) serves as the fallback.
 const (
 	privateSocket = "/run/systemd/private"
 	publicSocket  = "/run/dbus/system_bus_socket"
@@ -29,25 +30,26 @@ const (
 	serviceInterface = "org.freedesktop.systemd1.Service"
 )
 
-// nudgePause is the first pause between two pings of a new connection, and between two tries to make one.
+// nudgePause is the initial delay between connection attempts, and between the pings on a new
+// connection.
 const nudgePause = 5 * time.Millisecond
 
-// News that is not about one unit.
+// These values are passed to bus.heard in place of a unit name.
 const (
-	anyUnit = "*" // files of units may have changed
+	anyUnit = "*" // unit files may have changed
 	hungUp  = "!" // the connection has ended
 )
 
-// errSilent is in each error that is not an answer of systemd.
+// errSilent is wrapped by the error of a call that systemd did not answer.
 var errSilent = errors.New("systemd does not answer")
 
-// bus is the connection to systemd. It is made when it is needed, and again when it has ended.
+// bus is the connection to systemd. It connects on demand, and reconnects after a disconnect.
 type bus struct {
 	socket, public string
 	marks          marks
 	limit          time.Duration
-	// heard is called with a unit that was asked about and has changed, or with anyUnit or hungUp. It
-	// must not block.
+	// heard is called with the name of a previously queried unit when that unit changes, or with
+	// anyUnit or hungUp. It must not block.
 	heard func(name string)
 
 	dialing sync.Mutex
@@ -57,10 +59,10 @@ type bus struct {
 	known map[dbus.ObjectPath]*heardOf
 }
 
-// heardOf is what signals have said of a unit.
+// heardOf holds the state of a unit as reported by signals.
 type heardOf struct {
 	name, state string
-	result      string // of its last job
+	result      string // the result of the unit's last job
 }
 
 func newBus(cfg *Config, heard func(name string)) *bus {
@@ -95,7 +97,8 @@ func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, a
 	for pause := nudgePause; ; pause = min(2*pause, time.Second) {
 		conn, err := b.connect(ctx)
 		if err == nil {
-			// Only this ends a write to a socket that is full.
+			// Closing the connection is the only way to interrupt a write that blocks on a full
+			// socket.
 			keep := context.AfterFunc(ctx, func() { _ = conn.Close() })
 			answer := conn.Object("org.freedesktop.systemd1", object).CallWithContext(ctx, method, 0, args...)
 			keep()
@@ -112,7 +115,7 @@ func (b *bus) call(ctx context.Context, object dbus.ObjectPath, method string, a
 	}
 }
 
-// absent are the answers of the bus for a systemd that is not there.
+// absent matches the errors that the bus itself returns when systemd is unreachable.
 var absent = regexp.MustCompile(`^org\.freedesktop\.DBus\.Error\.(NoReply|ServiceUnknown|NameHasNoOwner|Disconnected|Time[dD]?[oO]ut|Spawn\..*)$`)
 
 // errorName returns the name of an error that systemd has answered with, or "".
@@ -167,8 +170,8 @@ func subscribe(ctx context.Context, conn *dbus.Conn) error {
 	return conn.Object("org.freedesktop.systemd1", managerPath).CallWithContext(ctx, managerInterface+".Subscribe", 0).Err
 }
 
-// nudge pings until systemd answers. If it reads the first call together with the end of the handshake, it
-// may leave it in its buffer until more arrives.
+// nudge pings until systemd answers. If systemd reads the first call together with the end of the
+// handshake, it may leave that call unprocessed in its buffer until more data arrives.
 func nudge(ctx context.Context, conn *dbus.Conn) error {
 	for pause := nudgePause; ; pause *= 2 {
 		try, cancel := context.WithTimeout(ctx, pause)
@@ -194,7 +197,7 @@ func (b *bus) listen(name string) dbus.ObjectPath {
 	return object
 }
 
-// lastResult returns how the last job of a unit has ended, or "" if that was not heard.
+// lastResult returns the result of a unit's last job, or "" if no signal has reported one.
 func (b *bus) lastResult(name string) string {
 	object := b.listen(name)
 	b.mu.Lock()
@@ -246,7 +249,8 @@ func (b *bus) note(object dbus.ObjectPath, isNews func(*heardOf) bool) {
 	}
 }
 
-// at returns a value of a message or a structure, or zero if there is none of this type.
+// at returns element i of a D-Bus message or structure, or the zero value if the element is missing
+// or has another type.
 func at[T any](values []any, i int) (value T) {
 	if i < len(values) {
 		value, _ = values[i].(T)

@@ -20,14 +20,14 @@ import (
 // systemd does not distinguish the two cases, and forgets the results at a daemon-reload. Each stop
 // therefore writes a marker file, which remains until the stop is known to have been clean.
 
-// service has the properties of a unit of that type.
+// service holds the properties that are specific to .service units.
 type service struct {
 	oneshot, remains bool   // Type=oneshot, RemainAfterExit=
-	restarts         uint32 // by Restart=, since its last start by a call
+	restarts         uint32 // automatic restarts (Restart=) since the last explicit start
 	stops            []command
 }
 
-// command is one of ExecStop= or ExecStopPost=.
+// command is the outcome of one ExecStop= or ExecStopPost= command.
 type command struct{ ran, failed bool }
 
 func (b *bus) service(ctx context.Context, name string) (service, error) {
@@ -37,7 +37,8 @@ func (b *bus) service(ctx context.Context, name string) (service, error) {
 	}
 	all := at[map[string]dbus.Variant](body, 0)
 	s := service{oneshot: property[string](all, "Type") == "oneshot", remains: property[bool](all, "RemainAfterExit"), restarts: property[uint32](all, "NRestarts")}
-	// The fields are: path, arguments, a leading "-", two times of the start and two of the end, process, si_code, status.
+	// The fields are: path, arguments, whether failure is ignored (a leading "-"), two start
+	// timestamps, two exit timestamps, PID, si_code and exit status.
 	for _, c := range slices.Concat(property[[][]any](all, "ExecStop"), property[[][]any](all, "ExecStopPost")) {
 		const exited = 1
 		ran, succeeded := at[uint64](c, 4) != 0, at[int32](c, 8) == exited && at[int32](c, 9) == 0
@@ -51,12 +52,14 @@ func (p properties) stopTooEarly() bool {
 	return p.active == "activating" && !strings.HasPrefix(p.sub, "auto-restart") && len(p.stops) > 0
 }
 
-// marks is the directory of the marks; "" for none. Each has the time at which its unit had last become active.
+// marks is the directory of the stop marker files, or "" if none are kept. Each file contains the
+// time at which its unit last became active.
 type marks string
 
 func (m marks) file(p properties) string { return filepath.Join(string(m), p.id+".stopping") }
 
-// set is called before a stop. If /run is full, no worker gets that far.
+// set writes the marker before a stop. Errors are ignored, because a worker fails earlier if /run
+// is full.
 func (m marks) set(p properties) {
 	if len(p.stops) > 0 && (p.up() || p.remains && p.stopTooEarly()) && os.MkdirAll(string(m), 0o700) == nil {
 		_ = os.WriteFile(m.file(p), []byte(strconv.FormatUint(p.since, 10)), 0o600)
@@ -67,7 +70,7 @@ func (m marks) set(p properties) {
 func (m marks) sweep(s state) {
 	for _, p := range s {
 		if m != "" && !p.runs() {
-			_ = os.Remove(m.file(p)) // mostly there is none
+			_ = os.Remove(m.file(p)) // the marker usually does not exist
 		}
 	}
 }
@@ -77,15 +80,15 @@ func (m marks) unclean(p properties) bool {
 		return false
 	}
 	if m != "" {
-		text, _ := os.ReadFile(m.file(p)) // then it is no number
+		text, _ := os.ReadFile(m.file(p)) // on error, parsing fails below
 		if since, err := strconv.ParseUint(string(text), 10, 64); err == nil && p.since <= since {
 			return slices.ContainsFunc(p.stops, func(c command) bool { return c.failed || !c.ran })
 		}
 	}
-	return p.oneshot && p.remains && p.since != 0 && slices.ContainsFunc(p.stops, func(c command) bool { return c.failed }) // it cannot crash
+	return p.oneshot && p.remains && p.since != 0 && slices.ContainsFunc(p.stops, func(c command) bool { return c.failed }) // a finished oneshot unit cannot crash, so no marker is needed
 }
 
-// stopped returns nil if a unit is down, and else why not.
+// stopped returns nil if the unit is down, and otherwise an error that gives the reason.
 func (s state) stopped() error {
 	if i := slices.IndexFunc(s, func(p properties) bool { return p.unclean }); i >= 0 {
 		return fmt.Errorf("%s has not stopped cleanly, as its ExecStop= has failed or did not run: see 'journalctl -u %s',"+

@@ -10,17 +10,17 @@ import (
 
 // Report is what systemd says about a unit on this machine.
 type Report struct {
-	Name   string // its own name, if it was asked for by an alias
+	Name   string // the canonical name, even if an alias was queried
 	Exists bool
 	Active bool
-	Runs   bool // anything of it may run, or is about to
-	// Refusal says why it would not be started here, and what helps. It begins with the name that was asked
-	// for. It is "" if there is no reason.
+	Runs   bool // some part of the unit may be running or about to start
+	// Refusal explains why the unit would not be started on this machine and how to fix that. It
+	// begins with the queried name, and is "" if the unit can be started.
 	Refusal string
 }
 
-// Inspect asks systemd about a unit. It needs root. isService reports which other units are services of the
-// cluster; nil: none.
+// Inspect queries systemd about a unit, which requires root. isService reports which other units
+// are HA services; nil means that none are.
 func Inspect(ctx context.Context, name string, isService func(unit string) bool) (Report, error) {
 	return Config{}.Inspect(ctx, name, isService)
 }
@@ -89,7 +89,8 @@ func (b *bus) refusal(ctx context.Context, name string, p properties, isService 
 
 var postgresql = regexp.MustCompile(`^postgresql@([0-9.]+)-(.+)\.service$`)
 
-// runtimeAdvice is for a unit that is enabled below /run. Mostly a generator has done that, which no command of systemctl undoes.
+// runtimeAdvice explains how to disable a unit that is enabled below /run. Such a unit was usually
+// enabled by a generator, which systemctl cannot undo.
 func runtimeAdvice(name string) string {
 	if m := postgresql.FindStringSubmatch(name); m != nil {
 		return fmt.Sprintf("run 'echo manual >/etc/postgresql/%s/%s/start.conf; systemctl daemon-reload'", m[1], m[2])
@@ -99,12 +100,12 @@ func runtimeAdvice(name string) string {
 
 // cause is why systemd would start a unit.
 type cause struct {
-	unit      string // that is enabled, or runs without the cluster's doing; "" for none
+	unit      string // a unit that is enabled or runs outside the cluster's control; "" for none
 	enabled   bool
 	byService bool // a service of the cluster starts it
 }
 
-// causes follows the units that start others.
+// causes searches the reverse dependencies of a unit for anything that would start it.
 type causes struct {
 	bus       *bus
 	isService func(string) bool

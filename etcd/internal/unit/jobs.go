@@ -15,33 +15,37 @@ import (
 
 // Limits, in seconds.
 const (
-	// riseSeconds is how long a stop waits for the end of a start, so that systemd runs ExecStop=.
+	// riseSeconds is how long a stop waits for a start in progress to finish. systemd skips
+	// ExecStop= if the start is interrupted.
 	riseSeconds = 10
-	// queueSeconds is how long the job of a stop without a timeout may wait for those of other units.
+	// queueSeconds is how long a stop job may be queued behind the jobs of other units if the stop
+	// has no timeout.
 	queueSeconds = 600
-	// killSeconds is for ExecStop= and ExecStopPost= after the main process was killed, and then again for
-	// the end of all processes.
+	// killSeconds is the time that ExecStop= and ExecStopPost= get after the main process was
+	// killed. All remaining processes are then killed, and get the same time to exit.
 	killSeconds = 10
-	// trialSeconds is how long a service has to stay up for its start to count. One of Type=simple is active even
-	// if its program is missing, and would be started again and again instead of on another node.
+	// trialSeconds is how long a service must stay up for its start to count as successful. A
+	// Type=simple service becomes active even if its program is missing. Without this wait, it
+	// would be restarted forever instead of being relocated.
 	trialSeconds = 1
 )
 
-// stopTries is how many stop jobs may fail, as for a mount that is in use, or be replaced by a start.
+// stopTries limits the attempts to stop a unit. A stop job can fail, for example on a busy mount,
+// or be replaced by a start job.
 const stopTries = 3
 
-// lastLooks is how often a stop looks again when its time is over. So a process that was held up itself still
-// kills before it gives up.
+// lastLooks is how many more times a stop polls the unit after its final deadline. This ensures
+// that a worker which was itself stalled past the deadline still kills the unit before giving up.
 const lastLooks = 10
 
-// driver gives jobs to systemd and waits for them. It relies on the state of the unit: a signal only ends a
-// wait early, and may be lost in a daemon-reexec.
+// driver submits jobs to systemd and waits for them. It polls the state of the unit and uses
+// signals only to wake up early, because signals can be lost during a daemon-reexec.
 type driver struct {
 	*Config
 	bus       *bus
 	news      chan struct{}
 	isService func(string) bool
-	crashed   bool // a stop clears up after a failure, and leaves no mark
+	crashed   bool // the stop cleans up after a failure, and writes no marker
 }
 
 func newDriver(cfg *Config, isService func(string) bool) *driver {
@@ -62,17 +66,18 @@ func (d *driver) pause(ctx context.Context) {
 	}
 }
 
-// start returns when the unit is up, or its start has failed. Only the unit's own timeouts limit that, and
-// calledOff, which is asked every second.
+// start starts a unit and waits until it is up or has failed. The wait is limited only by the
+// unit's own timeouts and by calledOff, which is polled every second.
 func (d *driver) start(ctx context.Context, name string, calledOff func() bool) error {
-	// This also resets the count for StartLimitBurst=: the restart policy of the service decides.
+	// This also resets the counter for StartLimitBurst=, so that only the HA restart policy limits
+	// the attempts.
 	if err := d.bus.manage(ctx, "ResetFailedUnit", name); err != nil && !isNoSuchUnit(err) {
 		return err
 	}
 	if err := d.bus.manage(ctx, "StartUnit", name, "replace"); err != nil {
 		return fmt.Errorf("%s was not started: %w", name, err)
 	}
-	jobs := map[string]uint32{} // as they were first seen
+	jobs := map[string]uint32{} // the first job ID seen for each unit
 	for asked := time.Now(); ; d.pause(ctx) {
 		s, err := d.state(ctx, name)
 		if err != nil {
@@ -88,7 +93,7 @@ func (d *driver) start(ctx context.Context, name string, calledOff func() bool) 
 			return fmt.Errorf("%s is inactive after its start: a condition is not met, or it has ended and lacks RemainAfterExit=yes", p.id)
 		case p.job == 0:
 			return fmt.Errorf("%s is %s after its start (job: %s): see 'journalctl -u %s'", p.id, p.active, cmp.Or(d.bus.lastResult(p.id), "unknown"), word(p.id))
-		case p.job != jobs[p.id]: // as by the stop at a shutdown
+		case p.job != jobs[p.id]: // for example, by the stop job of a shutdown
 			return fmt.Errorf("the start of %s was replaced by another job", p.id)
 		case time.Since(asked) >= d.seconds(1):
 			asked = time.Now()
@@ -99,15 +104,16 @@ func (d *driver) start(ctx context.Context, name string, calledOff func() bool) 
 		if !p.ended() {
 			continue
 		}
-		// Its job is still queued. If it were ordered after the LRM's own job, it would run once the
-		// watchdog is closed.
+		// The start job is still queued. Give up if the LRM is stopping: a job that is ordered
+		// after the LRM's stop job would start the unit after the watchdog has been closed.
 		if ends, err := d.bus.lrmEnds(ctx); err != nil || ends {
 			return cmp.Or(err, fmt.Errorf("%s is not started while the LRM ends", name))
 		}
 	}
 }
 
-// lasts returns an error if a unit that has come up ends within trialSeconds. Only a program can.
+// lasts returns an error if a newly started unit ends within trialSeconds. It waits only if the
+// unit or one of its parts is a long-running .service unit.
 func (d *driver) lasts(ctx context.Context, first state) error {
 	if !slices.ContainsFunc(first, func(p properties) bool { return path.Ext(p.id) == ".service" && !p.oneshot }) {
 		return nil
@@ -126,10 +132,10 @@ func (d *driver) lasts(ctx context.Context, first state) error {
 	return nil
 }
 
-// ownTimeouts is the timeout of a stop that only those of the unit limit.
+// ownTimeouts is the timeout value that leaves a stop to the unit's own timeouts.
 const ownTimeouts = -1
 
-// stop returns nil when the unit is down. After timeout seconds it kills it.
+// stop stops a unit, and kills it after timeout seconds. It returns nil only if the unit is down.
 func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 	begun, tries, lateLooks := time.Now(), 1, 0
 	patient := timeout == ownTimeouts
@@ -172,9 +178,9 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 		}
 		mode := "replace"
 		if ends || overdue > 0 && len(told) > 0 {
-			mode = "ignore-dependencies" // a job that is queued already takes this on, and waits for no other
+			mode = "ignore-dependencies" // also applies to an already queued job, which then waits for no other job
 		}
-		for _, p := range s { // first, as the stop of one takes its parts with it
+		for _, p := range s { // write all markers first, because stopping a unit also stops its parts
 			if !d.crashed && told[p.id] == "" {
 				d.bus.marks.set(p)
 			}
@@ -191,8 +197,9 @@ func (d *driver) stop(ctx context.Context, name string, timeout int) error {
 	}
 }
 
-// victims returns which processes of a unit that is to stop are killed now; "" for none. The main process
-// comes first: ExecStop= may still have to give up an address.
+// victims returns which processes of a stopping unit must be killed now, or "" for none. At first
+// only the main process is killed, so that ExecStop= can still release resources such as an
+// address.
 func victims(p properties, overdue, grace time.Duration) string {
 	switch {
 	case p.left || p.busy() && overdue > grace:

@@ -17,24 +17,25 @@ import (
 	"pveha/lrm/pve"
 )
 
-// Times of the checks, in seconds.
+// Timeouts and intervals of the health checks, in seconds.
 const (
 	networkSeconds = 5
 	commandSeconds = 10
-	// repeatSeconds is the pause after a check that has failed. The LRM itself asks only every ten seconds.
+	// repeatSeconds is the delay before a failed check is repeated. The LRM itself requests a check
+	// only every ten seconds.
 	repeatSeconds = 1
-	// requestSeconds is how long a request is repeated.
+	// requestSeconds is how long after the LRM's last request a failing check is still repeated.
 	requestSeconds = 12
 )
 
-// Probe makes the checks of health policies for the units of a watcher.
+// Probe runs the health checks for the units of a watcher.
 type Probe struct {
 	watcher *Watcher
 	ctx     context.Context //nolint:containedctx // the LRM asks without one
 	failed  chan struct{}
 
 	mu       sync.Mutex
-	requests map[ha.SID]request // the last for each unit that is being checked
+	requests map[ha.SID]request // the latest request for each unit that is being checked
 	made     []health.Observation
 }
 
@@ -59,7 +60,8 @@ func (p *Probe) PollAgent(sid ha.SID) bool {
 // Changed implements [pve.Probe].
 func (p *Probe) Changed() <-chan struct{} { return p.failed }
 
-// TakeObservations implements [pve.Probe]. They include the restarts by Restart=, of any unit.
+// TakeObservations implements [pve.Probe]. The result includes the automatic restarts (Restart=) of
+// all watched units.
 func (p *Probe) TakeObservations() (all []health.Observation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -83,7 +85,7 @@ func (p *Probe) Examine(requests []health.Request) {
 	}
 }
 
-// follow checks a unit until that succeeds, or the LRM asks no longer.
+// follow repeats the check of a unit for as long as it fails and the LRM keeps requesting it.
 func (p *Probe) follow(sid ha.SID) {
 	second := p.watcher.cfg.seconds(1)
 	for again := true; again; {
@@ -155,7 +157,8 @@ func (p *Probe) check(r health.Request) error {
 	return nil
 }
 
-// rootOf leaves out what the policy says already.
+// rootOf returns the innermost error. The wrapping errors only repeat the target, which the health
+// policy already names.
 func rootOf(err error) error {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
@@ -169,12 +172,13 @@ func connect(ctx context.Context, address string) error {
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err == nil {
-		_ = conn.Close() // it was accepted
+		_ = conn.Close() // the check has already succeeded
 	}
 	return err
 }
 
-// transport uses no proxy, and follows no redirection. It takes any certificate: to restart a server does not renew one.
+// transport uses no proxy and follows no redirects. It accepts any certificate, because restarting
+// the server would not fix an invalid one.
 var transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 
 func get(ctx context.Context, url string) error {
@@ -203,7 +207,7 @@ func run(ctx context.Context, line string) error {
 	select {
 	case err := <-ended:
 		return err
-	case <-ctx.Done(): // one that waits for a disk cannot be killed
+	case <-ctx.Done(): // do not wait for the exit: a process blocked in disk I/O cannot be killed
 		return ctx.Err()
 	}
 }

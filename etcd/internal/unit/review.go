@@ -13,8 +13,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// afterLRM are units that start after the LRM. One that comes after them cannot be before it too: systemd would
-// break that cycle by dropping a job.
+// afterLRM lists the LRM and the targets that start after it. A unit that is ordered after one of
+// them must not also be ordered before the LRM, because systemd would break the cycle by dropping a
+// job.
 var afterLRM = []string{lrmUnit, "multi-user.target", "graphical.target"}
 
 // lateness records for each unit whether it is ordered after one of afterLRM, directly or indirectly.
@@ -26,7 +27,7 @@ func (known lateness) of(ctx context.Context, b *bus, name string) (bool, error)
 	}
 	known[name] = false // the order may have a cycle
 	p, err := b.properties(ctx, name)
-	if err != nil || name == "basic.target" || name == "sysinit.target" { // the LRM is after all that these are
+	if err != nil || name == "basic.target" || name == "sysinit.target" { // the LRM starts after these targets, and thus after their dependencies
 		return false, err
 	}
 	for _, other := range p.after {
@@ -37,7 +38,8 @@ func (known lateness) of(ctx context.Context, b *bus, name string) (bool, error)
 	return known[name], err
 }
 
-// review looks at the files of all units that are services.
+// review inspects the units of all HA services, publishes which of them cannot be started here, and
+// updates their ordering relative to the LRM.
 func (w *Supervisor) review(ctx context.Context, names []string) error {
 	b, isService := w.bus, w.watches
 	refusals, order := map[string]string{}, lateness{}
@@ -68,9 +70,9 @@ func (w *Supervisor) review(ctx context.Context, names []string) error {
 	return errors.Join(w.order(ctx, early), w.local().Publish(ctx, ha.UnitType, refusals))
 }
 
-// order makes the LRM start after these units, by a drop-in that lasts until the next boot. The point is the
-// reverse: at a shutdown systemd leaves them running until the LRM has ended, which stops or moves them as
-// the shutdown policy says.
+// order orders the LRM after the given units, using a drop-in that lasts until the next boot.
+// systemd stops units in reverse order, so during a shutdown it leaves them running until the LRM
+// has exited. The LRM can thus stop or move them according to the shutdown policy.
 func (w *Supervisor) order(ctx context.Context, units []string) error {
 	slices.Sort(units)
 	text := "# Written by pve-ha-lrm: at a shutdown it stops these units itself.\n[Unit]\n"

@@ -10,12 +10,12 @@ import (
 	"github.com/godbus/dbus/v5"
 )
 
-// properties are those of one unit, all from one moment.
+// properties is a snapshot of the systemd properties of one unit.
 type properties struct {
 	id, load, active, sub, fileState string
-	job                              uint32 // 0: none
+	job                              uint32 // the ID of the pending job; 0 for none
 	since                            uint64 // when it last became active
-	byHand                           bool   // it may be started and stopped by a call
+	byHand                           bool   // neither RefuseManualStart= nor RefuseManualStop= is set
 	after, wants, triggers           []string
 	parts                            []string // units that are PartOf= it, or that it triggers
 	pullers                          []string // units that start it
@@ -33,17 +33,18 @@ func (p properties) up() bool {
 
 func (p properties) ended() bool { return p.active == "inactive" || p.active == "failed" }
 
-// busy reports whether systemd has anything of it, or is about to.
+// busy reports whether the unit has not ended, has a pending job, or has leftover processes.
 func (p properties) busy() bool { return !p.ended() || p.job != 0 || p.left }
 
-// runs reports whether anything of it may run.
+// runs reports whether the unit may still be running or holding resources.
 func (p properties) runs() bool { return p.busy() || p.unclean }
 
 func (p properties) enabled() bool {
 	return p.fileState == "enabled" || p.fileState == "enabled-runtime"
 }
 
-// properties asks about a unit by any of its names. systemd answers for one that does not exist too.
+// properties queries a unit by its name or an alias. systemd also answers for a unit that does not
+// exist.
 func (b *bus) properties(ctx context.Context, name string) (properties, error) {
 	body, err := b.call(ctx, b.listen(name), "org.freedesktop.DBus.Properties.GetAll", unitInterface)
 	if err != nil {
@@ -70,19 +71,21 @@ func (b *bus) properties(ctx context.Context, name string) (properties, error) {
 	if p.id == "" {
 		return properties{}, fmt.Errorf("cannot tell the state of %s: the answer of systemd has no Id", name)
 	}
-	b.listen(p.id) // signals have only this name
+	b.listen(p.id) // signals use only the canonical name
 	return p, nil
 }
 
-// state is a unit, and then its parts. On Debian, postgresql.service is inactive long before the servers
-// that are PartOf= it have stopped.
+// state holds the properties of a unit, followed by those of its parts. The parts matter because
+// they can outlive the unit: on Debian, postgresql.service is inactive long before the servers that
+// are PartOf= it have stopped.
 type state []properties
 
 func (s state) up() bool   { return s.lacks() == nil }
 func (s state) runs() bool { return slices.ContainsFunc(s, properties.runs) }
 
-// lacks returns the unit unless it is up. A target is up only with all the parts that it starts, except for
-// those that are meant to end, or not to begin.
+// lacks returns the first unit or part that should be up but is not, or nil. A target is up only if
+// all parts that it starts are up, except for finished oneshot units and units skipped by a
+// condition.
 func (s state) lacks() *properties {
 	for i, p := range s {
 		needed := i == 0 || s.starts(p.id) && (p.active != "inactive" || p.job != 0 || !p.skipped && (!p.oneshot || p.remains))
@@ -106,7 +109,8 @@ func (s state) has(name string) bool {
 	return slices.ContainsFunc(s, func(p properties) bool { return p.id == name })
 }
 
-// state asks about a unit. A unit that is a service itself is no part of another.
+// state queries a unit and, recursively, its parts. A unit that is an HA service itself does not
+// count as a part of another unit.
 func (b *bus) state(ctx context.Context, name string, isService func(string) bool) (state, error) {
 	if CheckName(name) != nil {
 		return state{{id: name, active: "inactive"}}, nil //nolint:nilerr // never started, and so never stopped
@@ -134,8 +138,9 @@ func (b *bus) state(ctx context.Context, name string, isService func(string) boo
 	return s, nil
 }
 
-// pulled returns the services that systemd would start together with a unit. It does not look behind other
-// units that run: a service that one of those wants is refused.
+// pulled returns the HA services that systemd would start together with a unit. It does not follow
+// the dependencies of running units that are not HA services, because [bus.refusal] rejects a
+// service that such a unit wants.
 func (b *bus) pulled(ctx context.Context, name string, isService func(string) bool) (services []string, err error) {
 	for names, i := []string{name}, 0; i < len(names); i++ {
 		p, err := b.properties(ctx, names[i])
@@ -170,8 +175,8 @@ func (b *bus) hasProcesses(ctx context.Context, name string) (bool, error) {
 
 func isNoSuchUnit(err error) bool { return errorName(err) == "org.freedesktop.systemd1.NoSuchUnit" }
 
-// lrmEnds reports whether systemd is to stop or restart the LRM, as at a shutdown. The jobs of all services
-// then wait for its end, see [Supervisor.order].
+// lrmEnds reports whether systemd has a job to stop or restart the LRM, as during a shutdown. The
+// jobs of the HA services then wait for the LRM to exit; see [Supervisor.order].
 func (b *bus) lrmEnds(ctx context.Context) (bool, error) {
 	p, err := b.properties(ctx, lrmUnit)
 	return p.job != 0 && (p.active == "active" || p.active == "deactivating"), err

@@ -19,8 +19,9 @@ const (
 	straySeconds = 10
 	// retrySeconds is the pause after a failure.
 	retrySeconds = 2
-	// reviewSeconds is the time between two reviews while a unit is refused. No signal reports that a missing
-	// file has come, or that another unit has ended.
+	// reviewSeconds is the interval between reviews while a unit is refused. Polling is needed
+	// because no signal reports that a missing unit file was installed or that another unit has
+	// stopped.
 	reviewSeconds = 10
 )
 
@@ -33,8 +34,8 @@ type Supervisor struct {
 	kills chan string
 
 	// These belong to the goroutine of Run.
-	owners    map[string]string // of the services, by unit; perhaps old
-	refusals  map[string]string // as they were logged
+	owners    map[string]string // the owning node by unit name; may be stale
+	refusals  map[string]string // the refusals that were last logged
 	ordered   string            // the drop-in that systemd has loaded
 	complaint string
 
@@ -105,12 +106,12 @@ func (w *Supervisor) Run(ctx context.Context) {
 	}
 }
 
-// tend reads the services, and reviews their units if the set has changed or a review is due. It returns
-// the timer for its next call.
+// tend reads the services, and reviews their units if the set has changed or a review is due. It
+// returns the timer for the next call, or nil if none is needed.
 func (w *Supervisor) tend(ctx context.Context, due bool) <-chan time.Time {
 	owners, err := w.local().Services(ctx, ha.UnitType)
 	if err != nil {
-		return time.After(w.seconds(retrySeconds)) // the LRM says that the store fails
+		return time.After(w.seconds(retrySeconds)) // the LRM logs store failures
 	}
 	maps.DeleteFunc(owners, func(name, _ string) bool { return CheckName(name) != nil })
 	names := slices.Sorted(maps.Keys(owners))

@@ -1,11 +1,16 @@
-// Package unit makes systemd units services of the cluster: "unit:postgresql.service".
+// Package unit manages systemd units as HA services, such as "unit:postgresql.service".
 //
-// An [Agent] starts, stops and moves them, a [Watcher] tells the LRM which run, and a [Supervisor] stops one that
-// runs twice. All of them talk D-Bus to systemd, see org.freedesktop.systemd1(5).
+// An [Agent] starts, stops and moves units, a [Watcher] reports to the LRM which are running, and a
+// [Supervisor] stops duplicate instances. All of them talk to systemd over D-Bus; see
+// org.freedesktop.systemd1(5).
 //
-// A unit is up if it is active, a target with its parts. It is down if it is inactive or has failed, has no job and no process, has stopped cleanly, and
-// the same is so for its parts. In between, and while systemd does not answer, it is neither: it counts as
-// running where a second copy is the danger, and as not running where somebody waits for it.
+// The parts of a unit are the units that are PartOf= it or that it triggers. A unit is up if it is
+// active; for a target, the parts that it starts must be active too. A unit is down if it and all
+// its parts are inactive or failed, have no job and no process, and have stopped cleanly.
+//
+// In any other state, and while systemd does not answer, a unit is neither up nor down. It then
+// counts as running wherever a second instance must be prevented, and as not running wherever
+// something waits for it to start.
 package unit
 
 import (
@@ -25,18 +30,21 @@ import (
 // lrmUnit is the unit of the LRM.
 const lrmUnit = "pve-ha-lrm.service"
 
-// Config says on which node units are handled.
+// Config holds the settings for managing units on the local node.
 type Config struct {
 	Node  string
 	Files store.Store
 	Log   func(ha.Entry)
-	// LockDir is a directory below /run for the locks by which starts, moves and the supervisor exclude each other.
+	// LockDir is a directory below /run for the lock files that serialize starts, moves and the
+	// stops by the supervisor.
 	LockDir string
-	// Socket is that of systemd, and UnitDir its directory for units of this boot; "" for the machine's.
+	// Socket is the path of systemd's socket, and UnitDir its runtime unit directory. Empty values
+	// select the system defaults.
 	Socket, UnitDir string
-	// Patience limits a call of systemd with all its tries. Zero is 20 s, which outlasts a daemon-reexec.
+	// Patience is the timeout of a call to systemd, including retries. Zero means 20 s, which
+	// outlasts a daemon-reexec.
 	Patience time.Duration
-	// Second is the length of a second in all other limits and pauses, for tests. Zero is a real one.
+	// Second lets tests scale all other timeouts and delays. Zero means a real second.
 	Second time.Duration
 }
 
@@ -78,7 +86,7 @@ func CheckName(name string) error {
 	return nil
 }
 
-// word returns the name of a unit for a command line.
+// word quotes the name of a unit for use in a shell command.
 func word(name string) string {
 	switch {
 	case strings.HasPrefix(name, "-"):

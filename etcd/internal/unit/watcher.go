@@ -16,7 +16,7 @@ type Watcher struct {
 	bus     *bus
 	work    chan struct{}
 	changed chan struct{} // for the LRM
-	reloads chan struct{} // for the supervisor, when files of units may have changed
+	reloads chan struct{} // signals the supervisor that unit files may have changed
 
 	mu            sync.Mutex
 	states        map[string]state // nil: not known
@@ -37,7 +37,7 @@ func NewWatcher(cfg Config) *Watcher {
 	return w
 }
 
-// Alive implements [pve.Guests]. It is not known of a unit that is neither up nor down.
+// Alive implements [pve.Guests]. known is false for a unit that is neither up nor down.
 func (w *Watcher) Alive(sid ha.SID) (alive, known bool) {
 	if sid.Type() != ha.UnitType {
 		return false, false
@@ -67,7 +67,7 @@ func (w *Watcher) TakeEnded() []ha.SID {
 	return ended
 }
 
-// life returns that of a unit which is up, or "".
+// life identifies the current activation of a unit. It returns "" if the unit is not up.
 func (w *Watcher) life(sid ha.SID) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -85,7 +85,7 @@ func (w *Watcher) restarted() (counts map[ha.SID]int) {
 	return counts
 }
 
-// add needs the mutex.
+// add starts watching a unit. The caller must hold the mutex.
 func (w *Watcher) add(name string) {
 	if _, watched := w.states[name]; !watched {
 		w.states[name], w.stale[name] = nil, true
@@ -116,8 +116,8 @@ func (w *Watcher) watches(name string) bool {
 	return watched
 }
 
-// Processes implements [pve.Guests]. It has the units of which anything was seen to run, and fails while the
-// services are not known, or systemd has not reported on all of them.
+// Processes implements [pve.Guests]. It returns the units of which any part may be running. It
+// fails unless the set of services and the state of each one are known.
 func (w *Watcher) Processes() (sids []ha.SID, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -175,8 +175,8 @@ func (w *Watcher) Run(ctx context.Context) {
 	}
 }
 
-// refresh asks about the units that may have changed. Those that are neither up nor down stay among them, as
-// no signal reports that the last process is gone.
+// refresh queries the units that are marked stale. A unit that is neither up nor down stays stale
+// and is polled, because no signal reports the exit of its last process.
 func (w *Watcher) refresh(ctx context.Context) (unsettled bool, failure error) {
 	w.mu.Lock()
 	names := slices.Sorted(maps.Keys(w.stale))
@@ -196,7 +196,8 @@ func (w *Watcher) refresh(ctx context.Context) (unsettled bool, failure error) {
 	return unsettled, failure
 }
 
-// set notes the state of a unit, and reports whether it is settled.
+// set records the state of a unit, and reports whether the unit is settled, that is, either up or
+// down.
 func (w *Watcher) set(name string, s state) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
