@@ -2,8 +2,8 @@ package feasible
 
 import "pveha/internal/ha"
 
-// Advisor knows the guests themselves. No safety rule depends on it. A [*Cluster] is one, and
-// has the meaning of the methods.
+// Advisor answers questions about the requirements and the state of guests. No safety rule depends
+// on the answers. [*Cluster] implements Advisor and documents its methods.
 type Advisor interface {
 	Ask(q Question) Answer
 	Unrest(sid ha.SID, node string, since ha.Epoch) string
@@ -11,8 +11,8 @@ type Advisor interface {
 	Spent() bool
 }
 
-// Advisors is the part of an environment that gives advice.
+// Advisors is the part of the master's environment that provides an [Advisor].
 type Advisors interface {
-	// Advisor returns one for a round. It reads nothing until it is asked.
+	// Advisor returns an advisor for one round. The advisor reads its data on demand.
 	Advisor() Advisor
 }

@@ -1,7 +1,10 @@
-// Package feasible answers whether a guest can run on a node, and why not: by its storage,
-// devices, networks and CPUs. It depends on the files and the status of pmxcfs, and knows nothing of
-// rules or load. The answer is yes, no or unknown. Only a rule of [Refusals] gives a no, or
-// the word of a node about a unit or an address. What is not understood is unknown.
+// Package feasible determines whether a node has the storage, devices, networks and CPUs that a
+// guest needs. It uses the files and the status data of pmxcfs, and does not consider HA rules or
+// load.
+//
+// The answer is yes, no or unknown. It is no only if a rule in [Refusals] applies, or if the node
+// itself has refused a systemd unit or an address. Configuration that the package does not
+// understand yields unknown.
 package feasible
 
 import (
@@ -45,7 +48,8 @@ const (
 	Recovery Way = iota
 	// Relocation stops the guest, and copies its local disks.
 	Relocation
-	// Migration does the same while a VM runs. For a container it is a relocation.
+	// Migration moves a running VM together with its local disks. For a container it is the same as
+	// Relocation.
 	Migration
 )
 
@@ -53,11 +57,12 @@ const (
 type Answer struct {
 	Verdict Verdict  `json:"verdict"`
 	Reasons []Reason `json:"reasons,omitempty"` // the worst first
-	// NoReplica means that a job replicates disks of the guest, and none to this node.
+	// NoReplica means that the guest has replication jobs, but none that targets this node.
 	NoReplica bool `json:"no_replica,omitempty"`
 }
 
-// Reason is one thing that a guest needs. One with the verdict [Yes] is a reservation.
+// Reason is the finding about one requirement of a guest. A Reason with the verdict [Yes] is a
+// caveat.
 type Reason struct {
 	Verdict Verdict `json:"verdict"`
 	Subject Subject `json:"subject"`
@@ -66,12 +71,12 @@ type Reason struct {
 	Text string `json:"text"`
 	// Rule is the name of the [Refusal] of a [No].
 	Rule string `json:"rule,omitempty"`
-	// Risk marks an [Unknown] that the files speak against. The master does not go by it, and a prediction
-	// does not call the guest safe.
+	// Risk marks an [Unknown] for which the configuration suggests that the start would fail. The
+	// master ignores the flag, but a prediction does not report such a guest as safe.
 	Risk bool `json:"risk,omitempty"`
 }
 
-// Why returns the texts of the reasons that decide.
+// Why returns the texts of the reasons that determined the verdict.
 func (a Answer) Why() (texts []string) {
 	for _, r := range a.Reasons {
 		if r.Verdict == a.Verdict {
@@ -86,7 +91,8 @@ func (a Answer) Lacks(subject Subject) bool {
 	return slices.ContainsFunc(a.Reasons, func(r Reason) bool { return r.Verdict == No && r.Subject == subject })
 }
 
-// Question is a guest, the node that has its configuration and its local disks, and a node to run it.
+// Question asks whether a guest can run on the node To. From is the node that has the guest's
+// configuration and local disks.
 type Question struct {
 	SID      ha.SID
 	From, To string
@@ -103,11 +109,11 @@ type check struct {
 	noReplica bool
 	// inactive has the storages that are enabled, and not known to be active.
 	inactive []string
-	// replicated is made by [check.replicates].
+	// replicated caches the results of [check.replicates].
 	replicated map[string]bool
 }
 
-// Ask answers a question. If To is From, the guest has what is local to that node.
+// Ask answers a question. If To equals From, the guest's node-local resources are assumed to exist.
 func (c *Cluster) Ask(q Question) Answer {
 	if q.SID.Guestless() {
 		return c.askNode(q)
@@ -145,7 +151,8 @@ func (k *check) answer() Answer {
 	return Answer{Verdict: k.reasons[0].Verdict, Reasons: k.reasons, NoReplica: k.noReplica}
 }
 
-// Load reads the configuration of a guest from a node, for later questions that pretend it is on another.
+// Load reads and caches a guest's configuration from its actual node, so that later questions can
+// assume that the guest is on another node.
 func (c *Cluster) Load(sid ha.SID, node string) { c.config(sid, node) }
 
 // Lock returns the lock in the configuration of a guest, such as "backup"; "" if there is none
@@ -156,7 +163,8 @@ func (q Question) isVM() bool { return q.SID.Type() == "vm" }
 
 func (q Question) atHome() bool { return q.From == q.To }
 
-// moves reports whether the API moves the guest, and not the master alone.
+// moves reports whether the guest is moved by a migration task, as opposed to a recovery, in which
+// the master moves only the configuration file.
 func (q Question) moves() bool { return q.Way != Recovery && !q.atHome() }
 
 // live reports whether the guest moves while it runs.
@@ -168,17 +176,19 @@ func (k *check) add(r Reason) {
 	}
 }
 
-// doubt notes something that the files do not tell.
+// doubt adds an [Unknown] reason for something that cannot be determined from the files.
 func (k *check) doubt(subject Subject, format string, args ...any) {
 	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// risk notes something that they speak against, without a certain refusal.
+// risk adds an [Unknown] reason for something that is likely, but not certain, to prevent the
+// start.
 func (k *check) risk(subject Subject, format string, args ...any) {
 	k.add(Reason{Verdict: Unknown, Subject: subject, Text: fmt.Sprintf(format, args...), Risk: true})
 }
 
-// local notes something that only the guest's own node is known to have.
+// local adds an [Unknown] reason for a resource that only the guest's current node is known to
+// have.
 func (k *check) local(subject Subject, format string, args ...any) {
 	if !k.atHome() {
 		k.doubt(subject, format, args...)

@@ -10,8 +10,9 @@ var guestRow = rowKind{[2]string{"pve-vm-9.0/", "pve2.3-vm/"}, 4}
 // guestStatus is the column of a guest's line with "stopped", "running" or another state of QEMU.
 const guestStatus = 2
 
-// Unrest returns why a guest is not known to be stopped and left alone, "" if it is. That takes a
-// recent report of pvestatd from after a given time, and a configuration on the node without a lock.
+// Unrest returns "" if a guest is known to be stopped with no task working on it, and otherwise the
+// reason for doubt. It requires a recent pvestatd report that is newer than since, and an unlocked
+// configuration on the node.
 func (c *Cluster) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 	if sid.Guestless() {
 		return c.unrestByLRM(sid, node, since)

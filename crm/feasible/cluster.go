@@ -11,7 +11,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// Source is pmxcfs. It can only be read.
+// Source provides read-only access to pmxcfs.
 type Source interface {
 	Now() ha.Epoch
 	// Read returns a file, nil if there is none.
@@ -23,8 +23,8 @@ type Source interface {
 	ReadLRMStatus(node string) (*ha.LRMStatus, error)
 }
 
-// Cluster answers questions. It reads each thing once, when it is first needed, so it should not
-// be kept for long. It is for one goroutine.
+// Cluster answers feasibility questions. It reads each input on first use and never refreshes it,
+// so a Cluster should be short-lived. It is not safe for concurrent use.
 type Cluster struct {
 	src     Source
 	read    func(name string) ([]byte, error)
@@ -48,14 +48,14 @@ func New(src Source) *Cluster {
 	return c
 }
 
-// ofFiles returns a Cluster that knows only files.
+// ofFiles returns a Cluster that can read files but has no status data.
 func ofFiles(read func(name string) ([]byte, error)) *Cluster {
 	c := &Cluster{read: read, files: map[string]*sectionFile{}, configs: map[ha.SID]*config{}, hosts: map[string]*host{}}
 	c.jobs, c.sdn = sync.OnceValue(c.readJobs), sync.OnceValues(c.readSDN)
 	return c
 }
 
-// host is what a node has published. What it has not is zero.
+// host holds the data that a node has published. Missing values are zero.
 type host struct {
 	cpus    int
 	arch    string   // "" for x86_64 too
@@ -64,8 +64,9 @@ type host struct {
 	zones   map[string]struct{ Status string }
 	noKVM   bool   // it has published flags for emulation, and none for KVM
 	release string // of Proxmox VE: "9.2"
-	// reported is the time of pvestatd's last pass over the storages, of which "local" is always active. It
-	// is zero unless the node's own line of usage data is recent.
+	// reported is the time of pvestatd's last pass over the storages. Every pass is visible,
+	// because the storage "local" is always active. The time is zero unless the node's own usage
+	// data is recent.
 	reported ha.Epoch
 }
 
@@ -104,7 +105,8 @@ func (c *Cluster) host(node string) *host {
 	return h
 }
 
-// recent is the age, in seconds, up to which something that is sent every 10 to 20 counts.
+// recent is the maximum age, in seconds, of usable status data. Nodes send it every 10 to 20
+// seconds.
 const recent = 60
 
 func (c *Cluster) isRecent(sent ha.Epoch) bool {
@@ -112,8 +114,8 @@ func (c *Cluster) isRecent(sent ha.Epoch) bool {
 	return max(age, -age) <= recent
 }
 
-// rowKind is a kind of line in the usage data: the keys of Proxmox VE 9 and 8, which can both be
-// there, and the column with the time of sending.
+// rowKind describes one kind of line in the usage data. keys holds the key prefixes of Proxmox VE 9
+// and 8, which may both be present. time is the index of the timestamp column.
 type rowKind struct {
 	keys [2]string
 	time int
@@ -134,7 +136,7 @@ func (c *Cluster) row(kind rowKind, name string) (newest []string, sent ha.Epoch
 	return newest, sent
 }
 
-// column returns a number of a line, 0 if it has none there.
+// column returns the number in column i, or 0 if there is none.
 func column(row []string, i int) uint64 {
 	if i >= len(row) {
 		return 0

@@ -18,11 +18,11 @@ type config struct {
 	current map[string]string // what it runs with
 	next    map[string]string // with the pending changes, which a start applies
 	lines   []setting         // of all sections that describe the guest
-	odd     []int             // the lines outside of snapshots that are no setting
+	odd     []int             // the numbers of unparsable lines outside snapshots
 	err     error
 }
 
-// setting is a line of it.
+// setting is one line of a guest's configuration.
 type setting struct {
 	key, value string
 	line       int
@@ -94,7 +94,7 @@ func parseConfig(text string) *config {
 // need checks what one setting needs of a node.
 type need func(k *check, key, value string)
 
-// needs are by the type of the guest, and by the name of the setting without its number.
+// needs maps a guest type and a setting name (without its number) to the check for that setting.
 var needs = map[string]map[string]need{
 	"vm": {
 		"hookscript": (*check).hookScript, "cicustom": (*check).snippets, "net": (*check).network,
@@ -109,7 +109,7 @@ var volumeKeys = map[string][]string{
 	"ct": strings.Fields("mp rootfs unused"),
 }
 
-// opaque are the settings of which no file tells whether a node can serve them.
+// opaque lists the settings for which the cluster files do not show whether a node supports them.
 var opaque = strings.Fields("affinity amd-sev args hugepages intel-tdx ivshmem lxc.*")
 
 // portable are the settings that need nothing of a node, or that [check.processor] looks at.

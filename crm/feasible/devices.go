@@ -47,9 +47,10 @@ func (k *check) port(key, value string) {
 // deviceNode checks a device of a container.
 func (k *check) deviceNode(key, value string) { k.raw(key, parts(value, "path")["path"]) }
 
-// raw checks a device that is named by its address. On another node that may be another device. HA migrates
-// with "force", so qemu-server lets it pass. That holds while the VM runs too: QemuMigrate.pm prepare asks for
-// $self->{running}, which is set only after it.
+// raw checks a device that is passed through by its host address. On another node, the same address
+// may belong to a different device. qemu-server permits the migration because HA passes "force".
+// This also applies to a running VM: prepare in QemuMigrate.pm tests $self->{running}, which is
+// only set afterwards.
 func (k *check) raw(key, address string) {
 	k.local(Device, "%s (%s) is a device of its own node, without a mapping", key, address)
 }
@@ -80,9 +81,10 @@ func (k *check) mapped(key, kind, name string) {
 	}
 }
 
-// Free answers whether the VMs that run on a node leave a VM the devices of its PCI mappings. running has
-// those VMs, each with the node from which its configuration is read. It is used only for a VM with such
-// devices. The master does not ask this, as it would have to read every guest.
+// Free answers whether the target node has enough unused devices for a VM's PCI mappings. running
+// yields the VMs that run on the target, each with the node that has its configuration, and is
+// iterated only if the VM has mapped PCI devices. The master does not call Free, because it would
+// have to read every guest's configuration.
 func (c *Cluster) Free(q Question, running iter.Seq2[ha.SID, string]) Answer {
 	k := c.check(q)
 	wanted := map[string]int{}
@@ -118,7 +120,8 @@ func pciDevices(values map[string]string) (devices []map[string]string) {
 	return devices
 }
 
-// sameDevice compares PCI addresses, which may lack the domain, and without a function mean all.
+// sameDevice returns a function that compares PCI addresses. The domain is optional, and an address
+// without a function number matches all functions of the device.
 func sameDevice(address string) func(path string) bool {
 	short := func(text string) string { return strings.TrimPrefix(text, "0000:") + "." }
 	return func(path string) bool {

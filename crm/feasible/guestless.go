@@ -9,7 +9,8 @@ import (
 // byItsNode is the rule of a [No] for a unit or an address.
 const byItsNode = "refused-by-node"
 
-// askNode answers for a unit or an address. Each node looks at those itself, and says which it would not start.
+// askNode answers for a systemd unit or an address. Each node checks these services itself and
+// publishes those that it would not start.
 func (c *Cluster) askNode(q Question) Answer {
 	raw, err := c.read(ha.RefusalsFile(q.SID.Type(), q.To))
 	r := Reason{Verdict: No, Subject: Setting, Rule: byItsNode, Text: fmt.Sprintf("%.400s", ha.RefusalOf(q.SID, raw))}

@@ -5,22 +5,23 @@ import (
 	"pveha/internal/platform"
 )
 
-// Patience is for how many seconds in all a Cluster from [NewHurried] waits for its source.
+// Patience is the total number of seconds that a Cluster from [NewHurried] waits for its source.
 const Patience = 3
 
 var errNoTime = platform.NewError("{the cluster file system} is too slow")
 
-// NewHurried returns a Cluster for a round of the master. It reads nothing more once it has used up its
-// patience, so that a file system that hangs costs one timeout.
+// NewHurried returns a Cluster for one round of the master. It stops reading once its calls have
+// taken [Patience] seconds, so a hanging file system delays the round by only one timeout.
 func NewHurried(src Source) *Cluster { return New(&hurried{Source: src}) }
 
-// Spent reports whether the cluster has stopped reading. Its answers may be unknown only for that.
+// Spent reports whether the Cluster has used up its time and stopped reading. An unknown answer may
+// then be due only to data that was not read.
 func (c *Cluster) Spent() bool {
 	h, ok := c.src.(*hurried)
 	return ok && h.waited >= Patience
 }
 
-// hurried counts the seconds that begin during its calls.
+// hurried is a Source that adds up the time spent in its calls, by a clock with whole seconds.
 type hurried struct {
 	Source
 	waited ha.Epoch

@@ -2,15 +2,15 @@ package feasible
 
 import "pveha/internal/ha"
 
-// The columns of the usage data that tell of memory, in bytes.
+// The memory columns of the usage data. Their values are in bytes.
 const (
 	guestMemory     = 8
-	guestHostMemory = 15 // what the process of a VM takes, with the cache of its guest
+	guestHostMemory = 15 // the memory of the VM's process, including the guest's page cache
 	nodeMemory      = 8
-	nodeARC         = 16 // the cache of ZFS, which gives way
+	nodeARC         = 16 // the ZFS cache, which shrinks under memory pressure
 )
 
-// GuestMemory returns how much memory a guest that runs takes, 0 if pvestatd has not told lately.
+// GuestMemory returns the memory usage of a running guest, or 0 without a recent pvestatd report.
 func (c *Cluster) GuestMemory(sid ha.SID) uint64 {
 	row, sent := c.row(guestRow, sid.Name())
 	if !c.isRecent(sent) || row[guestStatus] == "stopped" {
@@ -19,7 +19,8 @@ func (c *Cluster) GuestMemory(sid ha.SID) uint64 {
 	return max(column(row, guestMemory), column(row, guestHostMemory))
 }
 
-// NodeMemory returns the same for a node with its guests.
+// NodeMemory returns the memory usage of a node, including its guests but not the ZFS cache, or 0
+// without a recent pvestatd report.
 func (c *Cluster) NodeMemory(node string) uint64 {
 	row, sent := c.row(nodeRow, node)
 	if !c.isRecent(sent) {

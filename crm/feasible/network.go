@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// sdnFile has what was applied. The files beside it may be ahead.
+// sdnFile holds the applied SDN configuration. The other SDN files may contain pending changes.
 const sdnFile = "sdn/.running-config"
 
 type runningSDN struct {

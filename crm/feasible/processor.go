@@ -36,7 +36,8 @@ func (k *check) processor() {
 		k.refuse(tooManyCPUs, cpus, to.cpus)
 	}
 
-	// Which flags a type needs is known only to QEMU. A node with all flags of the old one will do.
+	// Only QEMU knows which flags a CPU type needs. A target that has every flag of the source node
+	// is sufficient.
 	cpu := parts(values["cpu"], "cputype")
 	model := cmp.Or(cpu["cputype"], "kvm64")
 	adapts := (model == "host" || model == "max") && k.Way != Migration
@@ -49,8 +50,9 @@ func (k *check) processor() {
 // pinnedMachine matches a machine type with a version of QEMU, such as pc-q35-9.2+pve1.
 var pinnedMachine = regexp.MustCompile(`-\d+\.\d+`)
 
-// emulator checks what a VM needs of QEMU. No node publishes the version of that, or whether it has KVM. Flags
-// for KVM are also missing if the question for them has failed (qemu-server, query_supported_cpu_flags).
+// emulator checks a VM's requirements on QEMU. Nodes publish neither their QEMU version nor whether
+// they have KVM, so both are inferred. Missing KVM flags are not conclusive, because the query for
+// them may have failed (qemu-server, query_supported_cpu_flags).
 func (k *check) emulator(from, to *host) {
 	if to.noKVM && k.values["kvm"] != "0" && k.values["arch"] == "" && !k.atHome() {
 		k.risk(CPU, "it needs KVM, and that node reports CPU flags only for emulation")

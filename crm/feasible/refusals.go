@@ -4,8 +4,8 @@ import (
 	"pveha/internal/platform"
 )
 
-// Refusal is a rule by which Proxmox VE is certain to refuse a start or a move. Nothing else gives a guest the
-// verdict [No], by which the master holds it back.
+// Refusal is a condition under which Proxmox VE is certain to refuse a start or a move. Only these
+// conditions give a guest the verdict [No], which makes the master avoid the node.
 type Refusal struct {
 	Name    string // in the JSON form of a reason
 	Subject Subject

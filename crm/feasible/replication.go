@@ -31,8 +31,8 @@ func (k *check) knowsJobs() bool {
 // runs reports whether a job is meant to run.
 func (s *section) runs() bool { return !s.flag("disable") && s.get("remove_job") == "" }
 
-// feeds reports whether a job is between the two nodes of the question. After a recovery it still points
-// from the old node to the new one.
+// feeds reports whether a replication job connects the two nodes of the question, in either
+// direction. After a recovery, the job still points from the old node to the new one.
 func (q Question) feeds(job *section) bool {
 	return job.get("target") == q.To || job.get("source") == q.To && job.get("target") == q.From
 }
@@ -80,8 +80,8 @@ func (k *check) replicates(v volume) bool {
 	return k.replicated[v.id]
 }
 
-// unreplicable returns why no job of the guest can run, or "". Each fails at a volume that it would have to
-// replicate and cannot: see jobFails.
+// unreplicable returns why the guest's replication jobs cannot run, or "". A single volume that
+// should be replicated but cannot be makes every job fail (see jobFails).
 func (k *check) unreplicable() string {
 	for _, v := range k.volumes() {
 		switch s := k.storage(v.storage); {

@@ -17,7 +17,7 @@ type Problem struct {
 	Line int    // 0: the whole file
 	SID  ha.SID // of a guest's configuration
 	Text string
-	// Foreign means that the line may be right, and only has a word that is not known here.
+	// Foreign means that the line may be valid, but uses a word that this package does not know.
 	Foreign bool
 }
 
@@ -37,16 +37,17 @@ type SharedFile struct {
 	Folder, Path string // on every node; the directory is there while the storage is mounted
 }
 
-// Review is what the files say of some guests, and leave to a look at a node.
+// Review holds the problems found in the configuration of some guests, and the jobs, files and
+// storages that can be verified only on a node.
 type Review struct {
 	Problems []Problem
 	Jobs     []Job
 	Files    []SharedFile
-	Shared   map[string][]ha.SID // the guests that have a disk on each shared storage, once for each
+	Shared   map[string][]ha.SID // the guests on each shared storage, listed once per disk
 }
 
-// Examine reads the files on which the answers for some guests rest. homes has the node of each. What cannot be
-// read is left out.
+// Examine reviews the files that determine where the given guests can run. homes maps each guest to
+// its node. Unreadable files are skipped.
 func Examine(read func(name string) ([]byte, error), homes map[ha.SID]string) (r Review) {
 	c := ofFiles(read)
 	for _, name := range []string{storageFile, replicationFile, mappingFile("pci"), mappingFile("usb"), mappingFile("directory")} {
@@ -109,7 +110,7 @@ func (k *check) oddLines() (problems []Problem) {
 // contentFolders are where a storage keeps files, unless it has "content-dirs" (pve-storage, Storage/Plugin.pm).
 var contentFolders = map[string]string{"iso": "template/iso", "snippets": "snippets"}
 
-// startVolumes returns what a start needs of storages.
+// startVolumes returns the storage volumes that the guest needs in order to start.
 func (k *check) startVolumes() []volume {
 	all := slices.DeleteFunc(k.volumes(), func(v volume) bool { return v.snapshot != "" || v.name() == "unused" })
 	ids := []string{k.values["hookscript"]}

@@ -24,8 +24,8 @@ type section struct {
 	kind   string              // "" in a file of mappings
 	line   int                 // of its header
 	values map[string][]string // only "map" is repeated
-	odd    int                 // a line of it that is not understood: then nothing in the section is a "no"
-	unseen bool                // Proxmox VE does not see it: then nothing in it is a "yes"
+	odd    int                 // the number of an unparsable line; if set, the section never yields a "no"
+	unseen bool                // Proxmox VE overlooks the section, so it never yields a "yes"
 }
 
 func (s *section) get(key string) string {
@@ -54,8 +54,9 @@ func (c *Cluster) file(name string) *sectionFile {
 	return c.files[name]
 }
 
-// known notes what is wrong with a section, and reports whether a "no" may follow from it. If s is nil, that
-// follows from its absence, unless a line outside of the sections has its name.
+// known reports whether a section is understood well enough to justify a "no", and adds a reason
+// for any problem. If s is nil, the absence of the section justifies a "no", unless a stray line
+// contains name and may thus be a malformed header.
 func (k *check) known(subject Subject, f *sectionFile, s *section, name string) bool {
 	odd := 0
 	switch {
@@ -78,7 +79,7 @@ func (k *check) known(subject Subject, f *sectionFile, s *section, name string) 
 	return odd == 0
 }
 
-// stray is a line outside of the sections that is no header.
+// stray is a line that is neither part of a section nor a valid header.
 type stray struct {
 	line int
 	text string
@@ -90,8 +91,9 @@ func (f *sectionFile) fault(line int, format string, args ...any) int {
 	return line
 }
 
-// parseSections reads a file as it was meant, and notes where Proxmox VE reads it otherwise (pve-common,
-// SectionConfig.pm parse_config). There only an empty line ends a section.
+// parseSections parses a file as its author presumably intended, and records a problem wherever
+// Proxmox VE parses it differently (pve-common, SectionConfig.pm parse_config). In Proxmox VE, only
+// an empty line ends a section.
 func parseSections(name, text string) *sectionFile {
 	f := &sectionFile{name: name, byID: map[string]*section{}}
 	var current *section
@@ -173,8 +175,8 @@ func (f *sectionFile) property(s *section, line int, key, value string, given bo
 	}
 }
 
-// parts splits "VALUE,key=value". The part without a key gets the first of the given names, and so
-// do those with any other of them.
+// parts parses a property string of the form "VALUE,key=value". names[0] is the default key, which
+// receives the value without a key. The remaining names are aliases of the default key.
 func parts(text string, names ...string) map[string]string {
 	found := map[string]string{}
 	for part := range strings.SplitSeq(text, ",") {

@@ -14,12 +14,13 @@ type Served struct {
 	Storage string
 	// Servers has the names and addresses of each machine.
 	Servers [][]string
-	// Monitors means that they are those of Ceph, of which more than half must be up. Otherwise one will do.
+	// Monitors means that the servers are Ceph monitors, of which a majority must be up. Otherwise
+	// one server is enough.
 	Monitors bool
 }
 
-// Servers returns the storages whose machines the files name, sorted. One that is based on another has the
-// machines of that.
+// Servers returns the storages whose servers are named in the configuration, sorted by ID. A
+// storage with a base storage has the servers of its base.
 func (c *Cluster) Servers() (all []Served) {
 	storages := c.file(storageFile).byID
 	for _, id := range slices.Sorted(maps.Keys(storages)) {
@@ -57,8 +58,9 @@ func hostsOf(list string) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// monitors returns those of the cluster's own Ceph. pveceph adds each to mon_host, and gives it a section with
-// its name, which is that of its node unless another was chosen (pve-manager, API2/Ceph/MON.pm).
+// monitors returns the address and name of each monitor of the cluster's own Ceph. pveceph adds
+// each monitor to mon_host and creates a section with the monitor's name, which defaults to the
+// node name (pve-manager, API2/Ceph/MON.pm).
 func (c *Cluster) monitors() (monitors [][]string) {
 	raw, _ := c.read("ceph.conf") // then no monitor is known
 	var listed []string
@@ -87,7 +89,8 @@ func (c *Cluster) monitors() (monitors [][]string) {
 	return monitors
 }
 
-// Storages returns those that a guest needs: to continue running, or else to start.
+// Storages returns the storages that a guest needs to keep running or, if running is false, to
+// start.
 func (c *Cluster) Storages(sid ha.SID, node string, running bool) (ids []string) {
 	for _, v := range c.check(Question{SID: sid, From: node, To: node}).startVolumes() {
 		if !running || v.key != "" && v.isDisk() {

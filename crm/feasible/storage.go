@@ -30,8 +30,8 @@ func unknownContent(list string) string {
 	return ""
 }
 
-// holds checks that a storage allows a volume, and reports whether it is known to. Since 9.3 a storage may
-// name a part of "images" or "rootdir".
+// holds checks that a storage's content types allow a volume, and returns false only if they
+// certainly do not. Since Proxmox VE 9.3, a storage may list subtypes of "images" and "rootdir".
 func (k *check) holds(s *section, v volume) bool {
 	wanted := []string{"images", "vm-vol"}
 	switch {
@@ -78,7 +78,7 @@ func (c *Cluster) storage(id string) *section {
 	return s
 }
 
-// usable checks that the node can activate a storage, and the one that this is based on.
+// usable checks that the target node can activate a storage and its base storage, if any.
 func (k *check) usable(id string) (s *section, usable bool) {
 	s, enabled := k.enabled(id)
 	if !enabled || !k.active(s) {
@@ -91,7 +91,7 @@ func (k *check) usable(id string) (s *section, usable bool) {
 	return s, true
 }
 
-// enabled checks that storage.cfg gives the node a storage.
+// enabled checks that storage.cfg enables a storage on the target node.
 func (k *check) enabled(id string) (s *section, enabled bool) {
 	f, s := k.file(storageFile), k.storage(id)
 	switch {
@@ -108,8 +108,9 @@ func (k *check) enabled(id string) (s *section, enabled bool) {
 	return s, false
 }
 
-// active checks that pvestatd has not found a storage inactive on the node. No line says so: the last one
-// stays for 300 s.
+// active checks that a storage is active on the target node. pvestatd does not report inactive
+// storages, and the last report stays visible for 300 s. A storage therefore counts as inactive if
+// its report is much older than pvestatd's last pass.
 func (k *check) active(s *section) bool {
 	_, sent := k.row(storageRow, k.To+"/"+s.id)
 	switch reported := k.host(k.To).reported; {
@@ -124,8 +125,8 @@ func (k *check) active(s *section) bool {
 	return true
 }
 
-// Inactive returns the storages that a guest needs on its own node, and that are enabled there but not known to
-// be active. After a boot they may still come.
+// Inactive returns the storages that a guest needs and that are enabled on its node, but not known
+// to be active. Shortly after a boot, they may still become active.
 func (c *Cluster) Inactive(sid ha.SID, node string) []string {
 	k := c.check(Question{SID: sid, From: node, To: node})
 	k.settings()

@@ -12,7 +12,7 @@ type volume struct {
 	id            string // "" if the setting is not understood
 	storage, file string // "" for a path, and for an empty drive
 	cd            bool
-	shared        bool // the claim that all nodes have the path
+	shared        bool // the path is declared to exist on all nodes
 	replicate     bool
 }
 
@@ -32,16 +32,17 @@ func volumeOf(s setting) volume {
 	return v
 }
 
-// isPath reports whether it is a device or directory of the node, or its CD drive.
+// isPath reports whether the volume is a device or directory of the node, or the node's CD drive.
 func (v volume) isPath() bool { return v.id == "cdrom" || strings.HasPrefix(v.id, "/") }
 
-// isCloudInit reports whether it is made anew where it is missing.
+// isCloudInit reports whether the volume is a cloud-init drive, which is regenerated if it is
+// missing.
 func (v volume) isCloudInit() bool {
 	base, _, _ := strings.Cut(v.file, ".")
 	return strings.HasSuffix(base, "cloudinit")
 }
 
-// isDisk reports whether it has data of the guest on a storage.
+// isDisk reports whether the volume is a disk with guest data on a storage.
 func (v volume) isDisk() bool { return v.storage != "" && !v.cd && !v.isCloudInit() }
 
 // place names the setting.
@@ -52,7 +53,8 @@ func (v volume) place() string {
 	return v.key
 }
 
-// The names that the storages of pve-storage give. That of a linked clone begins with its base.
+// Patterns for the volume names that pve-storage assigns. The name of a linked clone begins with
+// the name of its base volume.
 var (
 	ownerPattern = regexp.MustCompile(`(?:^|/)(\d+)/[^/]+$|(?:^|/)(?:vm|base|subvol|basevol)-(\d+)-[^/]+$`)
 	clonePattern = regexp.MustCompile(`(?:^|/)base(?:vol)?-\d+-[^/]+/`)
@@ -66,7 +68,8 @@ func (q Question) otherOwner(v volume) string {
 	return ""
 }
 
-// volumes returns all that the configuration names, also in snapshots. A stop has applied the pending changes.
+// volumes returns all volumes in the configuration, including those of snapshots. Unless the guest
+// migrates live, pending changes count as applied, because a stop applies them.
 func (k *check) volumes() (all []volume) {
 	for _, s := range k.guest.lines {
 		if slices.Contains(volumeKeys[k.SID.Type()], s.name()) && (s.snapshot != "" || k.live() || k.values[s.key] == s.value) {
@@ -157,7 +160,8 @@ func (k *check) snippet(key, id string) {
 	}
 }
 
-// transfer checks what a move looks at beyond a start: every volume, also unused ones and those of snapshots.
+// transfer makes the additional checks of a migration. Unlike a start, a migration examines every
+// volume, including unused volumes and those of snapshots.
 func (k *check) transfer() {
 	all, claimed := k.volumes(), map[string]bool{}
 	for _, v := range all {

@@ -10,7 +10,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// Advice returns what has no effect among the arguments of one line. It leaves a device usable.
+// Advice returns warnings about the arguments in one line of fence.cfg that have no effect. Such
+// arguments do not make a device unusable.
 func (m *Metadata) Advice(args []string) (texts []string) {
 	given := map[*Parameter]string{}
 	for _, arg := range args {
@@ -36,9 +37,10 @@ func (m *Metadata) Advice(args []string) (texts []string) {
 	return texts
 }
 
-// Slowness says if the arguments allow an "off" more time than it gets, or returns "". The agents
-// sleep for "delay", log in, switch, sleep for "power_wait", and then ask "power_timeout" times,
-// at least a second apart (lib/fencing.py.py, async_set_multi_power_fn).
+// Slowness returns a warning if the arguments let an "off" take longer than the timeout, or "". The
+// agents sleep for "delay", log in, switch the power, sleep for "power_wait", and then poll the
+// state "power_timeout" times, at least a second apart (lib/fencing.py.py,
+// async_set_multi_power_fn).
 func (m *Metadata) Slowness(args []string, timeout ha.Epoch) string {
 	options, _ := m.options(args)
 	var sum, usual float64

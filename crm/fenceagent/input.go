@@ -12,7 +12,7 @@ import (
 	"pveha/crm/fence"
 )
 
-// input is what an agent gets.
+// input holds the options and files that are passed to one run of an agent.
 type input struct {
 	meta    *Metadata
 	options map[string]string // by their name on standard input
@@ -21,7 +21,7 @@ type input struct {
 	// See hideSecrets.
 	files    []*os.File
 	wrappers map[helper]int // the descriptors of the scripts
-	folder   string         // to remove in the end; "" for none
+	folder   string         // a temporary directory that close removes; "" for none
 }
 
 var (
@@ -47,8 +47,9 @@ var (
 	errSpaces = errors.New("there must be no space before or after '='")
 )
 
-// Option translates one argument of fence.cfg. An unknown one is an error: the agent would
-// skip it, and might then switch another outlet. So is a secret that cannot be hidden.
+// Option translates one argument of fence.cfg. An unknown argument is an error, because the agent
+// would ignore it and might then switch the wrong outlet. A secret that cannot be hidden from other
+// users is an error too.
 func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 	key, value, hasValue := strings.Cut(arg, "=")
 	p = m.Parameter(key)
@@ -59,7 +60,7 @@ func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 		return nil, "", errSpaces
 	case p == nil && hasValue:
 		return nil, "", &UnknownParameterError{key, m.Names()}
-	case p == nil: // it is not quoted, as it may be the rest of a password
+	case p == nil: // the error omits the word, which may be part of a password
 		return nil, "", errors.New("a word without '=' is not a known flag: a value with spaces needs quotes")
 	case strings.ContainsAny(value, "\r\n\x00"):
 		return nil, "", fmt.Errorf("the value of '%s' has a line break or a null byte", p.Name)
@@ -75,14 +76,15 @@ func (m *Metadata) Option(arg string) (p *Parameter, value string, err error) {
 	return p, value, err
 }
 
-// options translates arguments. Of two the later counts, so a connection overrides its device.
-// A flag that is not on is left out, because most agents only look whether it is there.
+// options translates the arguments of fence.cfg into agent options. The last occurrence wins, so a
+// connection overrides its device. A disabled flag is omitted, because most agents only test
+// whether a flag is present.
 func (m *Metadata) options(args []string) (options map[string]string, errs []error) {
 	options = map[string]string{}
 	for _, arg := range args {
 		switch p, value, err := m.Option(arg); {
 		case errors.Is(err, errDashes), errors.Is(err, errSpaces):
-			return options, []error{err} // the words around it are no further mistakes
+			return options, []error{err} // errors in the neighbouring words would only follow from this one
 		case err != nil:
 			errs = append(errs, err)
 		case p.Withheld(), p.Content.Type == "boolean" && !isOn(value) && !isOn(p.Content.Default):

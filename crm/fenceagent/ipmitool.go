@@ -15,8 +15,8 @@ const (
 	bmcKey       = "hexadecimal_kg"
 )
 
-// wrapIPMITool gives ipmitool the password in a file. It takes the key of a BMC from no file,
-// but from its environment, which only root can read.
+// wrapIPMITool passes the password to ipmitool in a file. ipmitool cannot read the BMC key from a
+// file, so the key is passed in the environment, which only root can read.
 func (in *input) wrapIPMITool(ctx context.Context) error {
 	password, err := in.takeSecret(ctx, "password")
 	if err != nil {

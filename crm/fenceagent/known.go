@@ -11,16 +11,18 @@ import (
 // patience is how long [Runner.Known] waits for agents that it has not seen before.
 const patience = 2 * time.Second
 
-// Known reviews devices as far as their agents have described themselves. It asks each version
-// of an agent once, in the background until ctx ends, and waits only briefly. The devices of an
-// agent that is not known stay: [Runner.Start] judges them before it runs anything.
+// Known reviews the devices whose agent metadata is available. It requests the metadata once per
+// agent version, in the background until ctx is done, and waits only briefly for it. Devices
+// without metadata remain usable for now, because [Runner.Start] checks a device again before
+// running its agent.
 func (r *Runner) Known(ctx context.Context, f *hacfg.Fence) Review {
 	wait, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return Check(f, func(agent string) (*Metadata, error) { return r.soon(ctx, agent, wait.Done()), nil })
 }
 
-// soon returns the metadata of an agent, or nil. It waits for a new one until over is closed.
+// soon returns the metadata of an agent, or nil. On the first request for an agent version, it
+// waits until the metadata arrives or over is closed.
 func (r *Runner) soon(ctx context.Context, agent string, over <-chan struct{}) *Metadata {
 	version, err := r.find(agent)
 	if err != nil {
@@ -56,7 +58,7 @@ func (r *Runner) permit(ctx context.Context, f *hacfg.Fence, call fence.Call) er
 	if err != nil {
 		return err
 	}
-	// Of other agents, what is known is enough: the description of one that hangs is not awaited.
+	// Use only cached metadata for the other agents, so that a hanging one cannot delay this call.
 	review := Check(f, func(agent string) (*Metadata, error) {
 		if agent == call.Agent {
 			return own, nil

@@ -52,8 +52,8 @@ type installed struct {
 	modified time.Time
 }
 
-// Describe returns the metadata of an agent. It returns an error if the agent is not
-// installed, or cannot both switch a node off and tell its state.
+// Describe returns the metadata of an agent. It returns an error if the agent is not installed, or
+// lacks the action "off" or "status".
 func (r *Runner) Describe(ctx context.Context, agent string) (*Metadata, error) {
 	version, err := r.find(agent)
 	if err != nil {
@@ -102,7 +102,8 @@ func (r *Runner) find(agent string) (installed, error) {
 	return installed{}, fmt.Errorf("%s is not installed on this node: see the package %s (before Debian 13: fence-agents)", agent, debianPackage(agent))
 }
 
-// debianPackage returns the package of an agent. Some agents are other names of one program.
+// debianPackage returns the Debian package that contains an agent. Several agents are aliases of
+// one program.
 func debianPackage(agent string) string {
 	name := strings.TrimPrefix(agent, "fence_")
 	switch name {

@@ -29,8 +29,8 @@ type result struct {
 	stdout, stderr string
 }
 
-// environment is all that an agent inherits. Debian's agents would begin every error with a
-// warning of Python.
+// environment is the complete environment of an agent. Without PYTHONWARNINGS, Debian's agents
+// would print a Python warning before every error.
 var environment = []string{
 	"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "PYTHONWARNINGS=ignore",
 }
@@ -39,7 +39,7 @@ var environment = []string{
 // process dies, the kernel kills the program: it must not switch off a node for a master
 // that is gone.
 func (p program) run(ctx context.Context) (result, error) {
-	runtime.LockOSThread() // the kernel does that when the thread ends, not the process
+	runtime.LockOSThread() // Pdeathsig fires when the parent thread exits, not the process
 	defer runtime.UnlockOSThread()
 	var stdout, stderr capped
 	cmd := exec.CommandContext(ctx, p.path, p.args...)

@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// quirk is what the metadata of an agent does not tell.
+// quirk describes behaviour of an agent that its metadata does not reveal.
 type quirk struct {
 	agents []string // without "fence_"
-	// useless says why no "off" of the agent is proof.
+	// useless is the reason why an "off" from the agent never confirms fencing.
 	useless string
-	// vague means that it also says "off" for states that are not off. Its "off" is proof only
-	// after it has said "on" and has switched, see [fence.Answer].
+	// vague means that the agent also reports "off" for other states. Its "off" confirms fencing
+	// only if it reported "on" before and then switched the power; see [fence.Answer].
 	vague bool
-	// usesPlug means that it uses "plug" although it has "port_as_ip".
+	// usesPlug means that the agent honours "plug" although it has the parameter "port_as_ip".
 	usesPlug bool
 }
 
@@ -54,11 +54,12 @@ const (
 	portAsIP     = "port_as_ip"
 )
 
-// ignoresPlug reports whether the agent has one machine for each address. It then takes "plug"
-// only as the address, and only with "port_as_ip" (lib/fencing.py.py, process_input).
+// ignoresPlug reports whether the agent controls a single machine per address. Such an agent
+// ignores "plug" unless "port_as_ip" is set, in which case "plug" is the address
+// (lib/fencing.py.py, process_input).
 func (m *Metadata) ignoresPlug() bool { return m.Parameter(portAsIP) != nil && !m.quirk().usesPlug }
 
-// useless returns why the agent proves nothing with any options, or nil.
+// useless returns an error if the agent cannot confirm that a node is off, whatever its options.
 func (m *Metadata) useless() error {
 	why := m.quirk().useless
 	if p := m.Parameter(missingAsOff); p != nil && isOn(p.Content.Default) { // zvm/fence_zvmip.py; a 0 does not help
@@ -70,7 +71,8 @@ func (m *Metadata) useless() error {
 	return fmt.Errorf("%s cannot prove that a node is off: %s", m.Name, why)
 }
 
-// misleading returns why the answers of the agent prove nothing with these options, or nil.
+// misleading returns an error if these options could make the agent report "off" for a running
+// node.
 func (m *Metadata) misleading(options map[string]string) error {
 	switch {
 	case isOn(options[missingAsOff]):

@@ -9,9 +9,11 @@ import (
 	"pveha/cfgparse/hacfg"
 )
 
-// Review says which devices of fence.cfg may be used. The CRM and all commands go by it.
+// Review determines which devices of fence.cfg may be used. The CRM and all commands rely on the
+// same review.
 type Review struct {
-	// Usable is the file without the connections of a node to a device that has a fault for it.
+	// Usable is the configuration without the connections between a node and a device that Faults
+	// rules out.
 	Usable *hacfg.Fence
 	Faults []Fault // by line
 }
@@ -21,14 +23,14 @@ type Fault struct {
 	Line   int
 	Device string
 	Nodes  []string
-	Err    error // its text quotes no value
+	Err    error // never contains a value, which could be a password
 }
 
-// Describer returns the metadata of an agent. If it returns neither that nor an error, the
-// devices of the agent are not judged, but others are still compared with them.
+// Describer returns the metadata of an agent. If it returns nil without an error, the agent's
+// devices are not checked themselves, but other devices are still checked for conflicts with them.
 type Describer func(agent string) (*Metadata, error)
 
-// connection is a line "connect".
+// connection is a "connect" line of fence.cfg.
 type connection struct {
 	device, node string
 	part         *hacfg.FencePart
@@ -73,7 +75,7 @@ func (r *Review) checkPart(device string, part *hacfg.FencePart, describe Descri
 	nodes := slices.Sorted(maps.Keys(part.Nodes))
 	meta, err := describe(part.Agent)
 	known := meta != nil
-	// add adds faults of the connection of a node, or for "" those of the part.
+	// add records faults of one node's connection or, if node is "", of the whole part.
 	add := func(node string, errs ...error) {
 		affected := nodes
 		if node != "" {
@@ -103,7 +105,7 @@ func (r *Review) checkPart(device string, part *hacfg.FencePart, describe Descri
 		if understood {
 			add(node, meta.misleading(options))
 			for _, name := range meta.Missing(args) {
-				if name == "ip" || name == "plug" { // of others, the metadata requires more than the agent does
+				if name == "ip" || name == "plug" { // other "required" parameters may be optional in practice
 					add(node, fmt.Errorf("%s needs the parameter '%s'", part.Agent, name))
 				}
 			}
@@ -113,8 +115,8 @@ func (r *Review) checkPart(device string, part *hacfg.FencePart, describe Descri
 	return connections
 }
 
-// shared returns an error if another node, or another part for this node, has the same target.
-// Which of the two lines is wrong, nobody can tell.
+// shared returns an error if another node, or another part for this node, has the same target. Both
+// lines are rejected, because it is impossible to tell which one is wrong.
 func (c connection) shared(all []connection) error {
 	for _, other := range all {
 		switch line := other.part.Line(other.node); {
@@ -128,7 +130,8 @@ func (c connection) shared(all []connection) error {
 	return nil
 }
 
-// byStorage reports whether the target has no address. Parts may then differ in their disks.
+// byStorage reports whether the target has no network address, as with storage-based fencing. Two
+// parts with the same target may then still use different disks.
 func (c connection) byStorage() bool { return c.target.host == c.part.Agent }
 
 // refuses returns an error unless a command is one of those that are usable for a node.

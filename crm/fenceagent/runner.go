@@ -28,8 +28,8 @@ type Runner struct {
 	running   sync.WaitGroup
 }
 
-// statusOff is the exit status of the action "status" for a node that is off. It is also
-// that for wrong arguments, and for a Python script that cannot be read.
+// statusOff is the exit status of the action "status" for a node that is off. Invalid arguments and
+// an unreadable Python script produce the same exit status.
 const statusOff = 2
 
 // Run runs an agent and waits for its answer.
@@ -78,14 +78,14 @@ func act(ctx context.Context, meta *Metadata, call fence.Call) (off bool, err er
 	return false, result.failure(in.secrets)
 }
 
-// meansOff tells "off" from the errors with the same exit status: the agent has to say so,
-// or to say nothing at all.
+// meansOff distinguishes "off" from errors with the same exit status. The agent must either print
+// that the status is off, or print nothing at all.
 func (r result) meansOff() bool {
 	return strings.Contains(strings.ToUpper(r.stdout), "STATUS: OFF") || r.stdout+r.stderr == ""
 }
 
-// Start runs an agent in the background, and calls ended when its answer is there. It
-// runs nothing for a device that is unusable among those of f.
+// Start runs an agent in the background, and calls ended when the answer is available. If the
+// review of f finds the device unusable, the agent is not run and the answer is an error.
 func (r *Runner) Start(ctx context.Context, f *hacfg.Fence, call fence.Call, ended func()) fence.AgentRun {
 	ctx, cancel := context.WithCancel(ctx)
 	b := &background{cancel: cancel}
@@ -101,7 +101,7 @@ func (r *Runner) Start(ctx context.Context, f *hacfg.Fence, call fence.Call, end
 	return b
 }
 
-// Wait waits until all started agents have ended. The end of their context kills them.
+// Wait waits until all started agents have exited. Cancelling their context kills them.
 func (r *Runner) Wait() { r.running.Wait() }
 
 type background struct {

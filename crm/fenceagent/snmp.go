@@ -20,8 +20,9 @@ var snmpSecrets = []struct{ parameter, directive string }{
 var snmpEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 const (
-	// snmpPrologue drops the options with a placeholder. It adds a directory to those in which
-	// the tools look for snmp.conf. There, that is a link to descriptor 9.
+	// snmpPrologue removes the options whose value is the placeholder. It then adds a directory to
+	// the search path for snmp.conf. In that directory, snmp.conf is a symbolic link to descriptor
+	// 9, which holds the secrets.
 	snmpPrologue = `
 for arg; do
 	shift

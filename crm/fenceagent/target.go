@@ -8,11 +8,12 @@ import (
 	"strings"
 )
 
-// target is what a call of an agent switches, spelled so that two calls can be compared.
+// target identifies the machine or outlets that an agent call switches, normalized so that two
+// calls can be compared.
 type target struct {
 	host  string            // or the name of an agent that has no address
 	port  string            // "" for the usual one
-	plugs []string          // none: all that the host has
+	plugs []string          // nil means all plugs of the host
 	scope map[string]string // other parameters that select something
 }
 
@@ -23,7 +24,8 @@ var (
 		"target", "systems_uri", "switch", "managed", "suborg", "vmware_datacenter", "session_url", "auth_url", "crosscableip",
 		"cloud", "region", "zone", "project", "project_name", "namespace", "kubeconfig", "instance", "resourceGroup", "subscriptionId",
 	}
-	// selectsNothing matches the others, for an agent of another make that has no "plug".
+	// selectsNothing matches parameters that do not select a machine. For a third-party agent
+	// without "plug", any other parameter except a flag or a secret is assumed to select one.
 	selectsNothing = regexp.MustCompile(`^(action|ip|ipport|user.*|login|delay|retry.*|.*_(timeout|wait|sleep|path))$`)
 	// usualPorts are those at which one BMC or switch answers: SSH, Telnet, HTTP, SNMP, HTTPS, IPMI.
 	usualPorts = []string{"22", "23", "80", "161", "443", "623"}
@@ -60,7 +62,7 @@ func (m *Metadata) target(options map[string]string) target {
 	if p := m.Parameter("ipport"); p != nil && t.port == p.Content.Default || slices.Contains(usualPorts, t.port) {
 		t.port = ""
 	}
-	if m.Parameter("plug") != nil && !m.ignoresPlug() && !isOn(options[portAsIP]) { // a plug that is missing is no other
+	if m.Parameter("plug") != nil && !m.ignoresPlug() && !isOn(options[portAsIP]) { // a missing plug becomes "", which matches no named plug
 		for one := range strings.SplitSeq(plug, cmp.Or(value("plug_separator"), ",")) {
 			t.plugs = append(t.plugs, plain(one))
 		}
@@ -76,7 +78,7 @@ func (m *Metadata) target(options map[string]string) target {
 
 var leadingZeros = regexp.MustCompile(`\b0+([0-9])`)
 
-// plain removes what makes no difference to a name or a number.
+// plain normalizes a name or a number: letter case, surrounding space and leading zeros.
 func plain(text string) string {
 	return leadingZeros.ReplaceAllString(strings.ToLower(strings.TrimSpace(text)), "$1")
 }
@@ -89,8 +91,8 @@ func plainHost(host string) string {
 	return host
 }
 
-// overlaps reports whether two calls may switch the same thing. What one of them leaves open
-// may be what the other names.
+// overlaps reports whether two calls may switch the same machine. A selector that one call leaves
+// unset is assumed to match any value in the other.
 func (t target) overlaps(other target) bool {
 	for name, value := range t.scope {
 		if value != "" && other.scope[name] != "" && value != other.scope[name] {

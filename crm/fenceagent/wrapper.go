@@ -59,9 +59,9 @@ func (in *input) takeSecret(ctx context.Context, name string) (string, error) {
 
 // helper is a program that an agent runs.
 type helper struct {
-	parameter string // of the agent, with the path of the program
-	pkg       string // of Debian
-	prefix    string // of the wrapper's path in that parameter
+	parameter string // the agent parameter that holds the program's path
+	pkg       string // the Debian package that contains the program
+	prefix    string // prepended to the wrapper's path in the parameter
 }
 
 // wrap replaces a helper with a shell script. In it, $helper is the real program, and

@@ -24,13 +24,13 @@ func (s LastSeen) Update(members map[string]Member, now ha.Epoch) {
 	})
 }
 
-// usualPause is the longest time between two updates if all is well, in seconds: a round of
-// the master, and a write that hangs until corosync has dropped a node.
+// usualPause is the longest normal interval between two updates, in seconds: one round of the
+// master, plus a write that hangs until corosync has dropped a node.
 const usualPause = 20
 
-// DiscountPause is called before an update, with the time of the one before. Nodes that were
-// online then may have left only just now. So however long the process was held up, they
-// count as online until usualPause ago.
+// DiscountPause keeps a stall of this process from counting as offline time of other nodes. Call it
+// before an update, with the time of the previous update. Nodes that were online then may have left
+// only just now, so they count as online until at least usualPause ago.
 func (s LastSeen) DiscountPause(updated, now ha.Epoch) {
 	for node, at := range s {
 		if at == updated {

@@ -66,15 +66,15 @@ func (s States) OnlineNodes() []string {
 	return slices.DeleteFunc(s.Nodes(), func(node string) bool { return !s.Online(node) })
 }
 
-// Move sets the state of a node, and returns the line for the log. All changes use it.
+// Move sets the state of a node and returns the log entry. Every state change goes through Move.
 func (s States) Move(node string, to ha.NodeState) ha.Entry {
 	text := fmt.Sprintf("node '%s': state changed from '%s' => '%s'", node, s.Of(node), to)
 	s[node] = to
 	return ha.Entry{Level: ha.LevelInfo, Node: node, Text: text}
 }
 
-// Next returns the states that follow from a view, and the lines for the log. The error names the nodes
-// whose state is invalid. They keep it.
+// Next returns the node states that follow from a view, and the log entries for the changes. A node
+// with an invalid state keeps that state and is named in the error.
 func (s States) Next(v *View) (next States, log []ha.Entry, err error) {
 	next = States{}
 	maps.Copy(next, s)

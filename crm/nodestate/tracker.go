@@ -37,7 +37,8 @@ func NewTracker(seen LastSeen) *Tracker {
 	return t
 }
 
-// Reading is the status of an LRM, and when it was read: a round may take longer than [SilentAfter].
+// Reading is the status of an LRM with the monotonic and wall-clock time at which it was read. Each
+// reading has its own times because a round may take longer than [SilentAfter].
 type Reading struct {
 	Status   *ha.LRMStatus // nil if it is corrupt
 	At, Wall ha.Epoch
@@ -104,8 +105,9 @@ func (t *Tracker) see(states States, members map[string]Member, now ha.Epoch) {
 	}
 }
 
-// note notes a status. The clock of its node may differ from ours, so only a time stamp that changes
-// proves that the LRM is alive. The first one is compared with our wall clock.
+// note records a status. The clocks of the nodes may differ, so only a change of the timestamp
+// shows that the LRM is alive. The first timestamp has no predecessor and is compared with the
+// local wall clock.
 func (l *lrm) note(r Reading) {
 	switch written := r.Status.Timestamp; {
 	case !l.known:

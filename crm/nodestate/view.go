@@ -7,19 +7,20 @@ import (
 	"pveha/internal/ha"
 )
 
-// View is what a master knows of the nodes in one round. Nobody changes it.
+// View is what a master knows about the nodes in one round. It must not be modified.
 type View struct {
 	Members map[string]Member
 	LRMs    map[string]*ha.LRMStatus // those that could be read
 	Results map[string]ha.Result     // of all of them, see [Results]
 	Modes   map[string]ha.LRMMode    // of the LRMs; the last known one where the status cannot be read
 	Away    map[string]ha.Epoch      // for how long a node has not been seen online; 0 if that is not known
-	// Joined has the LRMs of nodes that had no state before this round, in place of LRMs. They may take
-	// services, but what they say counts only from the next round on.
+	// Joined holds the LRM status of nodes that had no state before this round. These nodes are
+	// absent from LRMs. They may receive services, but their reports count only from the next round
+	// on.
 	Joined map[string]*ha.LRMStatus
 	// Heard has the nodes whose LRM has written its status lately, see [View.Silent].
 	Heard map[string]bool
-	// Booting has the nodes that have joined so lately that their LRM may not have started yet.
+	// Booting contains the nodes that joined so recently that their LRM may not have started yet.
 	Booting map[string]bool
 }
 
@@ -57,8 +58,8 @@ func (v *View) SelfFencingTimeouts(node string) ha.Timeouts {
 	return ha.Timeouts{}
 }
 
-// Results returns the results of LRMs by the UID of their command. Of two with one UID, that of the first
-// node counts.
+// Results merges the results of all LRMs by command UID. If two nodes report the same UID, the node
+// whose name sorts first wins.
 func Results(lrms map[string]*ha.LRMStatus) map[string]ha.Result {
 	count := 0
 	for _, lrm := range lrms {
@@ -68,6 +69,6 @@ func Results(lrms map[string]*ha.LRMStatus) map[string]ha.Result {
 	for _, node := range slices.Backward(slices.Sorted(maps.Keys(lrms))) {
 		maps.Copy(all, lrms[node].Results)
 	}
-	delete(all, "") // that of no command
+	delete(all, "") // an empty UID identifies no command
 	return all
 }

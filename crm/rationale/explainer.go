@@ -1,5 +1,5 @@
-// Package rationale says why a service is on its node, and what speaks for and against every other. It asks
-// the [placement.Placer] of the master's rounds, and can only read.
+// Package rationale explains why a service is on its node, and how suitable every other node is. It
+// uses the same [placement.Placer] as the master, and changes nothing in the cluster.
 package rationale
 
 import (
@@ -39,7 +39,7 @@ type Explainer struct {
 
 	notes   []string // with the warnings and errors of the scheduler
 	rules   map[ha.SID][]*hacfg.Rule
-	dropped map[ha.SID][]string // why rules are not applied; under "" those that may be about any service
+	dropped map[ha.SID][]string // why rules are not applied; the key "" applies to all services
 }
 
 // New returns the explainer of a cluster.
@@ -125,8 +125,8 @@ func (x *Explainer) Explain(sid ha.SID) (*Explanation, error) {
 	return e, nil
 }
 
-// Says returns what speaks for and against a node, as [Verdict.Says] does, for a service that has
-// an entry in the manager status.
+// Says returns the arguments for and against a node, as in [Verdict.Says]. The service must have an
+// entry in the manager status.
 func (x *Explainer) Says(sid ha.SID, node string) []string {
 	one := x.service(sid)
 	_, one.preferred = x.Rules.NodeAffinity(sid, x.Targets(one.Node))
@@ -151,8 +151,8 @@ func (x *Explainer) notTakenUp(sid ha.SID, cfg ha.ServiceConfig) string {
 	return fmt.Sprintf("the master on '%s' does so in its next round", status.MasterNode)
 }
 
-// EstimateFencing returns how the death of a node would be proven if it failed now. It returns nil if the
-// configuration or the status of its LRM is nil, or the stack is disarmed.
+// EstimateFencing returns how a node would be fenced if it failed now. It returns nil if config or
+// lrm is nil, or if the stack is disarmed.
 func EstimateFencing(config *fence.Config, status *ha.ManagerStatus, lrm *ha.LRMStatus, node string) *fence.Estimate {
 	if config == nil || lrm == nil || status.Disarm != nil {
 		return nil

@@ -15,27 +15,27 @@ var ErrNotManaged = errors.New("not managed by HA")
 // ErrNotTakenUp means that no master manages a configured service yet.
 var ErrNotTakenUp = errors.New("configured, and not taken up by a master yet")
 
-// Explanation says why a service is on its node, and what speaks for and against every
-// node. Texts are whole sentences without full stop.
+// Explanation describes why a service is on its node, with the arguments for and against every
+// node. Its texts are complete sentences without a full stop.
 type Explanation struct {
 	SID     ha.SID          `json:"sid"`
 	State   ha.ServiceState `json:"state"`
 	Request ha.RequestState `json:"request"`
 	Node    string          `json:"node"`
 	Target  string          `json:"target,omitempty"` // of a move that is under way
-	// Choice is the node that the master would choose now: Node itself when nothing
-	// speaks for a move, "" when no node is allowed.
+	// Choice is the node that the master would choose now. It equals Node if there is no reason to
+	// move, and is "" if no node is allowed.
 	Choice    string                  `json:"choice"`
 	Scheduler placement.SchedulerMode `json:"scheduler"`
 	Because   []string                `json:"because"` // why it is on Node, the main reason first
 	Nodes     []Verdict               `json:"nodes"`   // usable nodes first, best first
 	Moves     []string                `json:"moves"`   // what would move it away
 	Notes     []string                `json:"notes"`   // warnings of the scheduler, and rules in conflict
-	// Fencing is how the death of Node would be proven; nil if that is not known, or the
-	// stack is disarmed.
+	// Fencing is how Node would be fenced. It is nil if that is unknown or the stack is disarmed.
 	Fencing *fence.Estimate `json:"fencing"`
-	// Unguarded means that only a device or the administrator would be proof for the service. It is
-	// WaitingForProof if Node is lost.
+	// Unguarded means that the service is not watchdog-protected, so its recovery needs a fencing
+	// confirmation from a device or the administrator. WaitingForProof means that Node is lost and
+	// the service is waiting for that confirmation.
 	Unguarded       bool `json:"unguarded,omitempty"`
 	WaitingForProof bool `json:"waiting_for_proof,omitempty"`
 	// Since is when the service got this state on this node, in seconds since 1970. Only the
@@ -45,7 +45,7 @@ type Explanation struct {
 	NextTry ha.Epoch `json:"next_try,omitempty"`
 }
 
-// Verdict is what speaks for and against one node.
+// Verdict is the assessment of one node for the service.
 type Verdict struct {
 	Node   string       `json:"node"`
 	State  ha.NodeState `json:"state"`
@@ -56,6 +56,6 @@ type Verdict struct {
 	// Refused is why the master would refuse a command to move the service there, "" if it
 	// would not.
 	Refused string `json:"refused,omitempty"`
-	// Start is whether the guest has there what it needs, after a recovery. It is for the caller to fill in.
+	// Start is whether the guest could start on this node after a recovery. The caller fills it in.
 	Start *feasible.Answer `json:"start,omitempty"`
 }

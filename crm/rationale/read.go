@@ -9,7 +9,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// Source is a cluster that can only be read.
+// Source provides read-only access to a cluster.
 type Source interface {
 	gather.StatusReader
 	gather.LRMReader

@@ -19,7 +19,8 @@ func passedClauses(passed []placement.SkippedNode) (clauses []string) {
 	return clauses
 }
 
-// Held returns the started services that stay where they are only because their guest cannot run on a node.
+// Held returns the started services that would move to a preferred node if their guest could run
+// there, each with the first such node.
 func (x *Explainer) Held() map[ha.SID]placement.SkippedNode {
 	held := map[ha.SID]placement.SkippedNode{}
 	for sid, s := range x.Status.ServiceStatus {

@@ -97,7 +97,7 @@ func (v Verdict) order() int {
 	}
 }
 
-// says returns what speaks for and against a node.
+// says returns the arguments for and against a node.
 func (x *service) says(node string) []string {
 	var says []string
 	add := func(format string, args ...any) { says = append(says, fmt.Sprintf(format, args...)) }
@@ -131,7 +131,7 @@ func (x *service) says(node string) []string {
 	return says
 }
 
-// refusal returns what [Verdict.Refused] is for a node.
+// refusal returns why the master would refuse to move the service to a node, or "".
 func (x *service) refusal(node string) string {
 	if node == x.Node || !x.states.Online(node) {
 		return ""
@@ -249,7 +249,7 @@ func (x *service) because(e *Explanation) []string {
 	return append(because, passedClauses(x.passed)...)
 }
 
-// stateReasons are formats with node and target.
+// stateReasons holds a format string for each state. The arguments are the node and the target.
 var stateReasons = map[ha.ServiceState]string{
 	ha.Stopped:             "it is stopped on '%[1]s'",
 	ha.RequestStop:         "it is being stopped on '%[1]s'",

@@ -15,14 +15,14 @@ import (
 // fileAdvice has what a round has learnt of guests and their policies. Most rounds have none.
 const fileAdvice = "round/advice"
 
-// advice is that about one guest.
+// advice is the entry of one guest in fileAdvice.
 type advice struct {
 	Flaws  map[string]string `json:"flaws,omitempty"` // by "WAY/FROM/TO"
 	Retry  *retryPolicy      `json:"retry,omitempty"`
 	AtRest bool              `json:"at_rest,omitempty"`
 }
 
-// retryPolicy is converted from the type of the core.
+// retryPolicy is the stored form of [decide.RetryPolicy].
 type retryPolicy struct {
 	ID       string   `json:"id"`
 	Pause    ha.Epoch `json:"pause"`

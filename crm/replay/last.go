@@ -5,8 +5,8 @@ import (
 	"pveha/internal/history"
 )
 
-// LastInputs returns the inputs of the last round that was recorded until a time, and its time. They are
-// nil if there is none, or if a part of them is missing.
+// LastInputs returns the inputs and the time of the last round recorded at or before until. The
+// inputs are nil if there is no such round or its record is incomplete.
 func LastInputs(events []history.Event, until history.Time) (*decide.Inputs, history.Time) {
 	last := -1
 	for i := range events {

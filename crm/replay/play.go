@@ -23,7 +23,7 @@ type Round struct {
 	Differences []Difference
 }
 
-// Difference is something about which the core decides otherwise than the master did.
+// Difference is a subject on which the replay decides differently from the recorded master.
 type Difference struct {
 	Subject                    string // a service, a node, or "the stack"
 	Before, Recorded, Replayed string
@@ -109,7 +109,8 @@ func states(status *ha.ManagerStatus) map[string]string {
 	return all
 }
 
-// Describe returns in words what any master decides about, by the subject of a [Difference].
+// Describe returns a text for each service, each node and the disarm state, keyed by
+// [Difference.Subject]. It covers the fields that masters of both stacks maintain.
 func Describe(status *ha.ManagerStatus) map[string]string {
 	const stack = "the stack"
 	all := map[string]string{stack: "armed"}

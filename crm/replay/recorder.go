@@ -20,7 +20,7 @@ type Recorder struct {
 	before  *ha.ManagerStatus // when the round began
 	written *ha.ManagerStatus
 	changed bool // in this round
-	ahead   bool // the master may know more than before has
+	ahead   bool // the last round failed, so the master's state may be newer than before
 	reasons reasons
 }
 

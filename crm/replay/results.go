@@ -10,9 +10,10 @@ import (
 
 // results is the stored form of [decide.Results].
 //
-// A stored round has the sum of its results, which is all that formats 3 and 4 have. The masters that wrote those
-// formats knew each result as soon as they needed it, so their rounds replay with the sum as an input. A round that
-// had follow-ups also lists the results plan by plan, and replays from that list.
+// Every stored round contains its merged results, and formats 3 and 4 contain no others. The
+// masters that wrote those formats obtained each result as soon as they needed it, so their rounds
+// are replayed with the merged results as an input. A round with follow-ups also lists the results
+// of each plan, and is replayed from that list.
 type results struct {
 	Lost   map[string]bool   `json:"lost,omitempty"`
 	Dead   map[string]bool   `json:"dead,omitempty"`
@@ -46,7 +47,7 @@ func (r results) restore(fencings int) decide.Results {
 	return restored
 }
 
-// setResults stores the results of a trace, and the nodes that its reader has called lost.
+// setResults stores the results of a trace, including the nodes that its facts report as lost.
 func (r *round) setResults(trace *decide.Trace) {
 	read := decide.Results{Lost: only(trace.Facts.Lost, func(lost bool) bool { return lost })}
 	r.results = storeResults(decide.Merged(read, trace.Inputs.Results, decide.Merged(trace.FollowUps...)))

@@ -32,7 +32,8 @@ const (
 type round struct {
 	// Unplayable is why nothing else was stored.
 	Unplayable string `json:"unplayable,omitempty"`
-	// Sum is that of all files, as a lost event may have left an older text of one.
+	// Sum is the checksum of all files of the round. It detects a file that is outdated because an
+	// event was lost.
 	Sum uint32 `json:"sum,omitempty"`
 
 	Now         ha.Epoch                   `json:"now,omitempty"`
@@ -51,7 +52,7 @@ type round struct {
 	FollowUps []results `json:"follow_ups,omitempty"`
 }
 
-// settings is the part that seldom changes.
+// settings is the part of the inputs that seldom changes.
 type settings struct {
 	Master           string                  `json:"master"`
 	Nodes            map[string]member       `json:"nodes"`
@@ -67,7 +68,7 @@ type settings struct {
 // member is what is known of a node.
 type member struct {
 	Online  *bool        `json:"online,omitempty"` // nil: it is not in the cluster
-	Read    bool         `json:"read,omitempty"`   // the status of its LRM
+	Read    bool         `json:"read,omitempty"`   // the status of its LRM could be read
 	Mode    ha.LRMMode   `json:"mode,omitempty"`
 	Silent  bool         `json:"silent,omitempty"`
 	Load    *load        `json:"load,omitempty"`
@@ -93,7 +94,8 @@ func (s *service) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*ha.ServiceConfig)(s))
 }
 
-// These types are converted from those of the core. So a field that is added there has to be stored.
+// These types are converted directly from the types that the master uses. A field that is added
+// there fails to compile until it is added here too, and is thus stored.
 type (
 	load struct {
 		CPU    float64 `json:"cpu,omitempty"`
@@ -125,7 +127,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 	in := trace.Inputs
 	book, advice := in.Rules.Book, adviceText(&trace.Facts)
 	rules, rulesErr := bare(book.Rules.Source, book.Rules.Write)
-	configured := *book.Groups // without those that only a service names
+	configured := *book.Groups // omit the groups that a service names but groups.cfg does not define
 	configured.ByID = maps.Clone(configured.ByID)
 	maps.DeleteFunc(configured.ByID, func(_ string, g *hacfg.Group) bool { return len(g.Nodes) == 0 })
 	groups, groupsErr := bare(configured.Source, configured.Write)
@@ -161,7 +163,7 @@ func Store(before, after *ha.ManagerStatus, trace *decide.Trace) []history.Event
 	r.setResults(trace)
 	maps.DeleteFunc(r.Away, func(node string, _ ha.Epoch) bool { return in.Nodes.Members[node].Online })
 	for _, line := range ha.CommandLines(in.Commands) {
-		if _, err := ha.ParseCommand(line); err == nil { // another decides nothing, and may hold anything
+		if _, err := ha.ParseCommand(line); err == nil { // an invalid line has no effect and may contain anything
 			r.Commands = append(r.Commands, line)
 		}
 	}
@@ -203,8 +205,8 @@ func settingsOf(in *decide.Inputs, facts *decide.Facts) settings {
 	return s
 }
 
-// lrmText returns the status of an LRM without its time, and with the UIDs of [history.StatusText].
-// Answers to orders that are over are left out.
+// lrmText returns the status of an LRM with a constant timestamp and with the UIDs that
+// [history.StatusText] uses. Answers to superseded commands are omitted.
 func lrmText(status *ha.LRMStatus, orders map[string]string) string {
 	s := status.Clone()
 	s.Timestamp, s.Results, s.Guards = min(s.Timestamp, 1), map[string]ha.Result{}, s.Guards[:0]

@@ -10,30 +10,33 @@ import (
 // MaxStatusSize is the size that pmxcfs allows a file, and so each status, in bytes.
 const MaxStatusSize = 1 << 20
 
-// ShortUIDSize is the length of the UID of a command in a crowded status. Others have 22 characters.
+// ShortUIDSize is the length of a command's UID when the manager status is nearly full. A UID
+// normally has 22 characters.
 const ShortUIDSize = 8
 
 const (
-	// What the manager status needs apart from its services, at most: for the master, and for each
-	// node with its request, confirmation and fence record. They have its name up to five times.
+	// headSize and nodeSize are upper bounds for the parts of the manager status other than the
+	// services. headSize covers the master's fields. nodeSize covers one node with its request,
+	// confirmation and fence record, excluding the node's name, which appears up to five times.
 	headSize = 320
 	nodeSize = 320
-	// moveShare is the part of the status that is not given to services: one in so many bytes. It is
-	// for the targets of moves, and for what the master notes about services.
+	// One byte in moveShare is reserved for the targets of moves and for the master's other
+	// optional fields in service entries.
 	moveShare = 8
 )
 
-// Capacity is the account of how many services the manager status holds. Each is counted as protected and
-// running on the node with the longest name, so that it fits wherever it is recovered.
+// Capacity calculates how many services fit into the manager status. Each service is counted as
+// protected and running on the node with the longest name, so that its entry still fits after a
+// recovery to any node.
 type Capacity struct {
-	Services int // that were counted
+	Services int // the number of services added so far
 
 	size, taken int // in bytes
 	entry       int // the size of an entry without its ID
 }
 
-// StatusCapacity returns the room in the manager status of a cluster with these nodes and services.
-// Services that are requested to be ignored take none, and must be left out.
+// StatusCapacity returns the capacity of the manager status for a cluster with these nodes and
+// services. The caller must omit ignored services, which have no entry in the status.
 func StatusCapacity(nodes []string, services iter.Seq[SID]) *Capacity {
 	r := NewCapacity(MaxStatusSize, nodes)
 	for sid := range services {
@@ -42,7 +45,7 @@ func StatusCapacity(nodes []string, services iter.Seq[SID]) *Capacity {
 	return r
 }
 
-// NewCapacity returns the room in an empty manager status that may have size bytes.
+// NewCapacity returns the capacity of an empty manager status that is limited to size bytes.
 func NewCapacity(size int, nodes []string) *Capacity {
 	largest := ServiceStatus{State: Started, Running: true, Guarded: true, UID: shortUID}
 	for _, node := range nodes {
@@ -62,7 +65,7 @@ func (r *Capacity) Add(sid SID) {
 // Fits reports whether there is room for one more service.
 func (r *Capacity) Fits(sid SID) bool { return r.taken+r.entry+len(sid) <= r.size }
 
-// Fill returns how full the status is. From 1 on the master takes up no more services.
+// Fill returns the used fraction of the capacity. At 1 or more, the master accepts no new services.
 func (r *Capacity) Fill() float64 { return float64(r.taken) / float64(r.size) }
 
 // Limit returns how many services fit, if their IDs are as long as those that were counted.
@@ -96,14 +99,15 @@ func (s *ServiceStatus) Size(sid SID) int {
 	return len(`"":,`) + len(sid) + len(w.Out)
 }
 
-// Stand-ins for the two kinds of UID.
+// Placeholders with the two lengths of a UID, for size calculations.
 const (
 	longUID  = "0123456789012345678901"
 	shortUID = "01234567"
 )
 
-// LeastSize returns the bytes that the entry needs whatever the master leaves out for room, as it is
-// and in any state that does not move it. Both include the flag Guarded.
+// LeastSize returns the size of the entry without the optional fields that the master can drop to
+// save space. now is the size in the current state, and atRest the size in any state other than a
+// move. Both include the Guarded flag.
 func (s *ServiceStatus) LeastSize(sid SID) (now, atRest int) {
 	least := ServiceStatus{State: RequestStart, Node: s.Node, UID: shortUID, Guarded: true, Extra: s.Extra, Raw: s.Raw}
 	atRest = least.Size(sid)
@@ -117,11 +121,11 @@ func (s *ServiceStatus) LeastSize(sid SID) (now, atRest int) {
 	return max(least.Size(sid), atRest), atRest
 }
 
-// Shrink makes the status fit into size bytes, if it does not. It leaves out what the results say
-// about their commands, which a master knows by the UID. Then it is smaller than the manager status
-// with these commands.
+// Shrink reduces a status that exceeds size bytes by keeping only the exit code of each result. The
+// master identifies the command by its UID and needs no more. The LRM status is then smaller than
+// the manager status that contains these commands.
 func (l *LRMStatus) Shrink(size int) {
-	const largest = 256 // bytes of a result or a guard, by far
+	const largest = 256 // a generous upper bound for one entry, in bytes
 	if largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)) <= size || len(l.Encode())+len(`"timestamp":12345678901,`) <= size {
 		return
 	}

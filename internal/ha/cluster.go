@@ -1,14 +1,15 @@
 package ha
 
-// DefaultStopTimeout is how long a guest may take to shut down unless its order says otherwise, in seconds.
+// DefaultStopTimeout is how many seconds a guest may take to shut down if no other timeout is
+// given.
 const DefaultStopTimeout = 60
 
-// ClusterPhase is how far the shutdown of the whole cluster is, or the start after it.
+// ClusterPhase is the progress of a shutdown of the whole cluster, or of the subsequent start.
 type ClusterPhase string
 
 // The phases, in their order.
 const (
-	ClusterStopping ClusterPhase = "stopping" // the guests are stopped, the last first
+	ClusterStopping ClusterPhase = "stopping" // the guests are being stopped in reverse start order
 	ClusterOff      ClusterPhase = "off"      // the stack is disarmed, or about to be
 	ClusterWaiting  ClusterPhase = "waiting"  // for nodes and storage
 	ClusterStarting ClusterPhase = "starting" // the stack is armed, and the guests are started
@@ -17,9 +18,9 @@ const (
 // Cluster is the master's record of a shutdown of the whole cluster, until all guests run again. Times are
 // by the wall clock. The fields are sorted by their keys.
 type Cluster struct {
-	AtBoot   bool              `json:"at_boot,omitempty"`  // it starts by itself after the next boot
-	Awaits   []string          `json:"awaits,omitempty"`   // what it waits for, in words; a few at most
-	Boots    map[string]string `json:"boots,omitempty"`    // with AtBoot: [LRMStatus.Boot] by node, from before
+	AtBoot   bool              `json:"at_boot,omitempty"`  // the cluster starts automatically after the next boot
+	Awaits   []string          `json:"awaits,omitempty"`   // descriptions of a few things that the master waits for
+	Boots    map[string]string `json:"boots,omitempty"`    // with AtBoot: each node's [LRMStatus.Boot] before the shutdown
 	Deadline Epoch             `json:"deadline,omitempty"` // when the nodes have to be safe to switch off
 	Next     int               `json:"next,omitempty"`     // the first wave of guests that may not start yet
 	Phase    ClusterPhase      `json:"phase"`
@@ -42,8 +43,8 @@ func (c *Cluster) Stopping() bool { return c != nil && c.Phase == ClusterStoppin
 // GoingDown reports whether there is a record, and no start has been asked for.
 func (c *Cluster) GoingDown() bool { return c.Stopping() || c != nil && c.Phase == ClusterOff }
 
-// margin is the time for the hard stops, and again for the disarm, in seconds. An LRM of the Perl stack
-// needs up to two of its rounds for each.
+// margin returns the seconds reserved for forced stops. The same time is reserved again for
+// disarming. An LRM of the Perl stack needs up to two rounds for each step.
 func (c *Cluster) margin() Epoch { return min(20, (c.Deadline-c.Since)/6) }
 
 // GentleUntil returns when guests that still run are stopped by force.

@@ -11,16 +11,16 @@ type CommandKind string
 
 // The commands for the CRM.
 const (
-	CommandMigrate            CommandKind = "migrate"                  // move a service, running
+	CommandMigrate            CommandKind = "migrate"                  // move a service while it runs
 	CommandRelocate           CommandKind = "relocate"                 // stop a service and move it
 	CommandStop               CommandKind = "stop"                     // stop a service within a time
 	CommandEnableMaintenance  CommandKind = "enable-node-maintenance"  // empty a node of services
 	CommandDisableMaintenance CommandKind = "disable-node-maintenance" // take a node back into use
 	CommandDisarm             CommandKind = "disarm-ha"                // suspend the HA stack
 	CommandArm                CommandKind = "arm-ha"                   // resume the HA stack
-	CommandConfirm            CommandKind = "fence-confirm"            // state that a node is off; the Perl stack does not know it
-	CommandClusterShutdown    CommandKind = "cluster-shutdown"         // stop all guests and disarm; the same
-	CommandClusterStart       CommandKind = "cluster-start"            // undo that; the same
+	CommandConfirm            CommandKind = "fence-confirm"            // confirm that a node is off (pve-ha-go only)
+	CommandClusterShutdown    CommandKind = "cluster-shutdown"         // stop all guests and disarm (pve-ha-go only)
+	CommandClusterStart       CommandKind = "cluster-start"            // arm and start the guests again (pve-ha-go only)
 )
 
 // Command is one line of ha/crm_commands. Kind says which of the other fields
@@ -28,14 +28,14 @@ const (
 type Command struct {
 	Kind    CommandKind
 	SID     SID        // of Migrate, Relocate and Stop
-	Node    string     // of Migrate and Relocate: where to; of the maintenance commands and Confirm
+	Node    string     // the target of Migrate and Relocate, or the subject of maintenance and Confirm
 	Timeout string     // of Stop: seconds, as given
 	Mode    DisarmMode // of Disarm
 
 	Options      MigrateOptions // of Migrate
 	Confirmation Confirmation   // of Confirm
 
-	// Of ClusterShutdown, and Wait of ClusterStart too: see [Cluster].
+	// The parameters of ClusterShutdown, described at [Cluster]. ClusterStart uses only Wait.
 	Deadline, Wait Epoch
 	AtBoot         bool
 }

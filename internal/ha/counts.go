@@ -23,9 +23,9 @@ func CountActiveServices(services map[SID]*ServiceStatus, node string) int {
 	return n
 }
 
-// Active reports whether a service in this state keeps its LRM busy, which has to act on it or keep it running.
-// Stopped, frozen and failed services need no work, and one in RequestStart has no node yet. To be safe, a state
-// of a newer stack counts, and so does one that cannot be read.
+// Active reports whether the LRM has to act on a service in this state or keep it running. Stopped,
+// frozen and failed services need no work, and a service in RequestStart has not been placed yet.
+// To be safe, unknown and unreadable states count as active.
 func (s ServiceState) Active() bool {
 	return s != Stopped && s != Freeze && s != Error && s != RequestStart
 }

@@ -1,11 +1,14 @@
 package ha
 
-// FenceAck is the answer of an LRM whose node has rejoined while the master is fencing it. Without it the
-// master has to assume that the LRM has updated its watchdog once more.
+// FenceAck is the acknowledgement of an LRM whose node has rejoined while the master is fencing the
+// node. Without an acknowledgement, the master must assume that the LRM has updated its watchdog
+// again.
 type FenceAck struct {
-	// Order is the UID of a service in state fence. It ties the answer to one fencing.
+	// Order is the UID of a service in state fence. It ties the acknowledgement to one fencing
+	// operation.
 	Order string `json:"order"`
-	// ResetIn is the number of seconds within which the watchdog resets the node. With 0 its guests are gone
-	// already: it has booted, or has stopped them in place of a reset.
+	// ResetIn is the number of seconds within which the watchdog resets the node. Zero means that
+	// the guests are already gone, because the node has rebooted or has stopped them to avoid a
+	// reset.
 	ResetIn Epoch `json:"reset_in,omitempty"`
 }

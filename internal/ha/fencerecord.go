@@ -6,7 +6,7 @@ package ha
 type FenceRecord struct {
 	By     string    `json:"by"` // node that runs the fence agents
 	Device string    `json:"device"`
-	Error  string    `json:"error,omitempty"` // the last one, without passwords
+	Error  string    `json:"error,omitempty"` // the last error, with passwords removed
 	Step   FenceStep `json:"step"`
 	Time   Epoch     `json:"time"` // begin of the step, by the wall clock
 }

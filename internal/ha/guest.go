@@ -8,8 +8,8 @@ import (
 // ErrNoResult is returned when an action on a guest ended without a result.
 var ErrNoResult = errors.New("no result")
 
-// ErrNoAPI is the [ErrNoResult] of an action that was not begun, because the API of Proxmox VE
-// could not be loaded. That passes if its packages are just being upgraded.
+// ErrNoAPI is the [ErrNoResult] of an action that never started because the Proxmox VE API could
+// not be loaded. The error is temporary if a package upgrade is in progress.
 var ErrNoAPI = fmt.Errorf("%w: the API is not available", ErrNoResult)
 
 // Guest is the actual state of a service's guest on one node, independent of what was

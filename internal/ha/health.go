@@ -7,13 +7,13 @@ import (
 	"pveha/internal/inert"
 )
 
-// Verdict is how a guest with a health policy is.
+// Verdict is the result of checking a guest that has a health policy.
 type Verdict string
 
 // The verdicts. Only [VerdictDead] leads to a restart.
 const (
 	VerdictWell     Verdict = "well"     // its agent answers, or its command succeeds
-	VerdictUnproven Verdict = "unproven" // it runs, and has not answered yet, so silence says nothing
+	VerdictUnproven Verdict = "unproven" // it runs but has never answered, so silence is not a failure
 	VerdictHeld     Verdict = "held"     // it is paused, locked, frozen or replicated
 	VerdictSilent   Verdict = "silent"   // it had answered, and does not now
 	VerdictUnsure   Verdict = "unsure"   // it seems dead, but may be frozen
@@ -24,10 +24,11 @@ const (
 )
 
 // GuestHealth is what an LRM publishes about a guest with a health policy. It changes only when the
-// guest does. Times are those of the wall clock. The fields are sorted by their keys.
+// guest's condition changes. Times are wall-clock times. The fields are sorted by their JSON keys.
 type GuestHealth struct {
 	Reason string `json:"reason,omitempty"` // for the verdict, as a clause
-	// Restarts are those by this node in the last hour. They stay when the guest leaves the node.
+	// Restarts holds the times at which this node restarted the guest in the last hour. They are
+	// kept when the guest leaves the node.
 	Restarts []Epoch `json:"restarts,omitempty"`
 	Since    Epoch   `json:"since,omitempty"`   // when the verdict was reached
 	Until    Epoch   `json:"until,omitempty"`   // with VerdictLimit: when a restart is allowed again
@@ -37,7 +38,8 @@ type GuestHealth struct {
 // RestartWindow is the time within which restarts of a dead guest are counted, in seconds.
 const RestartWindow = 3600
 
-// RecentRestarts returns the restarts that count at this time. The clock of their node may be ahead.
+// RecentRestarts returns the restarts within [RestartWindow] of now. It includes times in the
+// future, because the clock of the node that recorded them may be ahead.
 func (h GuestHealth) RecentRestarts(now Epoch) (recent []Epoch) {
 	for _, at := range h.Restarts {
 		if at > now-RestartWindow && at < now+RestartWindow {
@@ -47,7 +49,7 @@ func (h GuestHealth) RecentRestarts(now Epoch) (recent []Epoch) {
 	return recent
 }
 
-// Describe says in one line how the guest is, without a full stop.
+// Describe returns a one-line description of the guest's health, without a full stop.
 func (h GuestHealth) Describe(now Epoch) string {
 	span := func(seconds Epoch) time.Duration { return time.Duration(max(seconds, 0)) * time.Second }
 	var text string
@@ -87,10 +89,11 @@ func (h GuestHealth) Describe(now Epoch) string {
 	return inert.Line(text)
 }
 
-// DropAdvice leaves out what policies have added to the status, as far as it does not fit into size
-// bytes otherwise: the waits, the order, then the verdicts, then the restarts. It comes before [LRMStatus.Shrink].
+// DropAdvice removes optional information until the status fits into size bytes: first the waits,
+// then the start order and the migration records, then the health verdicts, and finally the restart
+// times. Call it before [LRMStatus.Shrink].
 func (l *LRMStatus) DropAdvice(size int) {
-	const largest = 512 // bytes of an entry, by far
+	const largest = 512 // a generous upper bound for one entry, in bytes
 	fits := func() bool {
 		advice := len(l.Order) + len(l.Health) + len(l.Waits) + len(l.Migrations)
 		return advice == 0 || largest*(4+len(l.Results)+len(l.Guards)+len(l.Guests)+advice) <= size ||

@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// IsolationPolicy says what a node does whose watchdog is about to run out. The zero value lets it be reset.
+// IsolationPolicy determines what a node does when its watchdog is about to expire. With the zero
+// value, the node is reset.
 type IsolationPolicy struct {
-	Stop       bool  // it stops its guests, and stays up
-	StopTime   Epoch // the seconds that it has for that
-	ResetAfter Epoch // it is reset all the same if it is still without quorum after these seconds; 0: never
+	Stop       bool  // stop the guests and stay up
+	StopTime   Epoch // the seconds allowed for stopping the guests
+	ResetAfter Epoch // reset anyway if still without quorum after this many seconds; 0 means never
 }
 
-// DefaultStopTime is that of [IsolationPolicy].
+// DefaultStopTime is the default of [IsolationPolicy.StopTime], in seconds.
 const DefaultStopTime = 10
 
-// Lead returns how many seconds before the end of a client timeout the guests are stopped. Most of a short
-// timeout is left for the cluster to come back.
+// Lead returns how many seconds before the client timeout expires the node begins to stop its
+// guests. It is at most a third of the timeout, which leaves most of the time for regaining quorum.
 func (p IsolationPolicy) Lead(client Epoch) Epoch {
 	if !p.Stop {
 		return 0
@@ -25,16 +26,19 @@ func (p IsolationPolicy) Lead(client Epoch) Epoch {
 	return min(p.StopTime, client/3)
 }
 
-// Outage returns about how many seconds a node with these timeouts can be cut off without a stop of its guests, and
-// after how many it stops them at the latest. A refresh that hangs uses up the grace period. Without one, the last
-// update is up to a period before the cut. And it takes some seconds to join again.
+// Outage estimates the longest network outage that a node with these timeouts survives without
+// stopping its guests, and the time after which it stops them at the latest, both in seconds.
+//
+// The first estimate assumes that a hanging refresh uses up the grace period. Without a grace
+// period, the last watchdog update may precede the outage by one refresh period. Rejoining the
+// cluster takes a few more seconds.
 func (p IsolationPolicy) Outage(t Timeouts) (survived, stopped Epoch) {
 	const join = 5
 	left := t.Client - p.Lead(t.Client)
 	return max(left+min(t.Grace-t.Period(), 0)-join, 0), t.Grace + left
 }
 
-// IsolationFile has the [Isolation] of the local node. It ends with the boot.
+// IsolationFile holds the [Isolation] record of the local node. It does not survive a reboot.
 const IsolationFile = "/run/pve-ha-lrm/isolation.json"
 
 // Isolation is the record of a node that has stopped its guests in place of a reset, and is not back in the

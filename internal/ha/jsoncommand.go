@@ -19,8 +19,8 @@ func (c Command) jsonLine() string {
 	return string(w.Out)
 }
 
-// parseJSONCommand reads a line that begins with a brace. The errors have the texts of the Perl
-// stack. Like that, it ignores further keys.
+// parseJSONCommand parses a line that begins with a brace. It returns the same error texts as the
+// Perl stack, and likewise ignores unknown keys.
 func parseJSONCommand(line string) (Command, error) {
 	var c Command
 	shaped := true

@@ -7,9 +7,9 @@ const (
 	RefusalOffline   = "node is not online"
 )
 
-// MaintenanceRefusalIn returns why the master ignores a request for the maintenance of a node in a state, or ""
-// if it records the request. A node
-// is also in maintenance while it shuts down. A request is recorded then, and outlasts the boot.
+// MaintenanceRefusalIn returns why the master ignores a maintenance request for a node in the given
+// state, or "" if the master records the request. A node can also be in maintenance because it is
+// shutting down. A request made at that time is recorded and remains in force after the reboot.
 func (m *ManagerStatus) MaintenanceRefusalIn(node string, state NodeState) string {
 	switch {
 	case m.Disarm != nil:

@@ -14,8 +14,8 @@ import (
 // resource plugin on the node of the guest knows which ones exist.
 type MigrateOptions string
 
-// GuestOptions has the options of a migration that each type of guest knows in the release that we
-// are equal to. All are booleans.
+// GuestOptions lists the migration options of each guest type, as of the release of the Perl stack
+// that pve-ha-go matches. All options are booleans.
 var GuestOptions = map[string][]string{
 	"vm": {"skip-config-check", "with-conntrack-state"},
 	"ct": {"skip-config-check"},

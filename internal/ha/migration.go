@@ -4,8 +4,9 @@ package ha
 // configuration, and only the task on the source removes it.
 const LockMigrate = "migrate"
 
-// Migration is what an LRM knows of a move in which its node has a part. It keeps that in its status,
-// and so over a boot, until nothing is left of the move. The fields are sorted by their keys.
+// Migration is an LRM's record of a migration to or from its node. The record is stored in the LRM
+// status, so it survives a reboot, and is kept until the migration has been cleaned up. The fields
+// are sorted by their JSON keys.
 type Migration struct {
 	From string `json:"from"`
 	// Paused means that the VM was paused on its source, and so is to stay paused.

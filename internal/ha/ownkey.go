@@ -6,8 +6,8 @@ import (
 	"pveha/internal/perljson"
 )
 
-// ownKey reads the value of a key that only our stack writes. In an unknown form it counts as missing,
-// and the rest of the status is still valid.
+// ownKey reads the value of a key that only pve-ha-go writes. A value of an unknown form is treated
+// as missing, and the rest of the status remains valid.
 func ownKey[T any](p *statusParser, key string) T {
 	var raw map[string]json.RawMessage
 	var value, none T
@@ -18,7 +18,7 @@ func ownKey[T any](p *statusParser, key string) T {
 	return value
 }
 
-// writeOwnKey writes such a key.
+// writeOwnKey writes a key that is specific to pve-ha-go.
 func writeOwnKey[T any](w *perljson.Writer, key string, value T) {
 	if text, err := json.Marshal(value); err == nil {
 		w.Key(key)

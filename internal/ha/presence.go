@@ -27,17 +27,19 @@ type Answer struct {
 	Fence FenceAck `json:"fence,omitzero"`
 	// Fingerprint identifies the last writes of the nodes in Left. If they have written since, Left is void.
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// Left has the nodes that have not been back since this one went on without them. It is empty
-	// unless they could have quorum by themselves.
+	// Left lists the nodes that have not returned since this node continued without them. It is
+	// empty unless they could form a quorum on their own.
 	Left []string `json:"left,omitempty"`
 	// Lost has the offline nodes that this one has seen within the self-fencing timeout.
 	Lost []string `json:"lost,omitempty"`
 	// Report is the version of the node's latest guest report, or 0 if its LRM issues none. A reader who
 	// knows a later one can tell that this status was rolled back.
 	Report int64 `json:"report,omitempty"`
-	// Timed means that the wait for Awaits ends by itself, once they have had the self-fencing timeout.
+	// Timed means that the wait for the nodes in Awaits ends automatically once their self-fencing
+	// timeout has passed.
 	Timed bool `json:"timed,omitempty"`
-	// Watched has the version of the last guest report of nodes in Lost, where this node is sure to have it.
+	// Watched maps nodes in Lost to the version of their last guest report. A node is included only
+	// if this node is certain to have received that report.
 	Watched map[string]int64 `json:"watched,omitempty"`
 }
 
@@ -49,8 +51,8 @@ func (a Answer) Equal(b Answer) bool {
 		slices.Equal(a.Awaits, b.Awaits) && slices.Equal(a.Left, b.Left) && slices.Equal(a.Lost, b.Lost)
 }
 
-// Presence is what an LRM says about a managed guest that is on its node. It is zero for one that
-// has both a process and its configuration there.
+// Presence is what an LRM reports about a managed guest on its node. The zero value is the normal
+// case: both the guest's process and its configuration are on the node.
 type Presence struct {
 	Role Role `json:"role,omitempty"`
 	// State is the run state of a guest whose configuration is elsewhere, as QEMU names it. It is ""
@@ -67,21 +69,22 @@ const (
 	RoleOwn      Role = ""
 	RoleStarting Role = "starting" // its start is under way
 	RoleIncoming Role = "incoming" // the master has ordered its live migration to this node
-	RoleMoving   Role = "moving"   // its process is one end of another migration, or is left of one
+	RoleMoving   Role = "moving"   // its process belongs to another migration, or was left behind by one
 	RoleStray    Role = "stray"    // it runs without its configuration
 )
 
-// The run states that matter. A guest that is no VM has the first.
+// The relevant QEMU run states. A guest that is not a VM always has RunStateRunning.
 const (
 	RunStateRunning   = "running"
 	RunStateUnknown   = "unknown" // QEMU does not answer
 	RunStatePaused    = "paused"  // by the administrator, or it has arrived and was not resumed
 	RunStateUnstarted = "prelaunch"
 	RunStateEmpty     = "inmigrate"   // the guest has not arrived
-	RunStateHanded    = "postmigrate" // it has left
+	RunStateHanded    = "postmigrate" // the guest has been sent to the target
 )
 
-// Hollow reports whether the process is known to have no guest in it.
+// Hollow reports whether the QEMU process is known not to hold the guest, because the migrating
+// guest has not arrived yet or has already left.
 func (p Presence) Hollow() bool { return p.State == RunStateEmpty || p.State == RunStateHanded }
 
 // Wait describes what the node waits for, or returns "" if it does not wait.

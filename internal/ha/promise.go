@@ -32,8 +32,8 @@ func promised(key Epoch, t Timeouts) Timeouts {
 	return t
 }
 
-// watchdog reads the key of that name. In an unknown form, which includes a further timeout,
-// it counts as missing.
+// watchdog reads the key "watchdog". A value of an unknown form, such as one with an additional
+// timeout, is treated as missing.
 func (p *statusParser) watchdog() Timeouts {
 	var raw map[string]json.RawMessage
 	p.Extra(&raw, "watchdog")

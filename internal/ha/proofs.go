@@ -5,14 +5,16 @@ import "slices"
 // Proofs is the part of the manager status about lost nodes for which self-fencing is not enough. A
 // master that maintains [ServiceStatus.Guarded] always writes it, and any other master drops it.
 type Proofs struct {
-	// Cluster is the record of a shutdown of the whole cluster. It stands here because a master that
-	// does not know it must drop it: that master arms and starts guests, and the record is then wrong.
+	// Cluster is the record of a shutdown of the whole cluster. It is stored inside Proofs so that
+	// a master without this feature drops it. Such a master arms the stack and starts guests, which
+	// would make the record wrong.
 	Cluster *Cluster `json:"cluster,omitempty"`
 	// Confirmed has the lost nodes that the administrator has declared to be off.
 	Confirmed map[string]Confirmation `json:"confirmed"`
 	// Waiting has the services that are on a lost node and not protected, sorted.
 	Waiting []SID `json:"waiting"`
-	// Waits says why the master delays services. It stands here so that any other master drops it.
+	// Waits holds the reasons for which the master delays services. It is stored inside Proofs so
+	// that a master that does not maintain it drops it.
 	Waits GroupedWaits `json:"wait_groups,omitempty"`
 }
 

@@ -25,8 +25,9 @@ func (r Refusals) Encode() []byte {
 	return text
 }
 
-// RefusalOf returns why a node would not start a service, or "". raw is its file, nil if it has none: every LRM
-// that knows addresses writes that for them when it starts.
+// RefusalOf returns why a node would not start a service, or "". raw is the content of the node's
+// [RefusalsFile], or nil if the file is missing. Every LRM that supports addresses writes their
+// file at startup, so a missing file indicates an older LRM.
 func RefusalOf(sid SID, raw []byte) string {
 	if raw == nil && sid.Type() == AddressType {
 		return sid.Name() + " is an address, and the LRM does not know those: upgrade pve-ha-go-etcd"

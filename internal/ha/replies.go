@@ -2,7 +2,8 @@ package ha
 
 // Replies is how the other nodes have answered the latest sync barrier of a daemon.
 type Replies struct {
-	// Current has the online nodes whose LRM status was written after the question, and recently.
+	// Current contains the online nodes whose LRM status is recent and was written after the
+	// barrier request.
 	Current map[string]bool
 	// Complete means that no further answer has to be waited for: each other node has answered, is
 	// confirmed off, or has been silent for long enough for an open watchdog to reset it.

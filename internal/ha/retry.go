@@ -1,8 +1,8 @@
 package ha
 
-// Retry is the record of a service with a retry policy whose starts have failed. Times are by the wall
-// clock of the master. The Perl stack and our older releases drop it with the next change of the
-// state, so that it never outlives the error that it is about.
+// Retry records the failed starts of a service with a retry policy. Times are by the master's wall
+// clock. The Perl stack and older releases of pve-ha-go drop the record at the next state change,
+// so it never outlives the error that it describes.
 type Retry struct {
 	// Failed is when the service entered the state error because its starts had failed. It is zero in
 	// any other state.

@@ -2,8 +2,9 @@ package ha
 
 import "encoding/json"
 
-// field reads the value of a known key. A value of an unknown shape, as a newer release may write
-// it, costs only this field: it is zero then, and the value is kept in extra.
+// field reads the value of a known key. If the value has an unknown shape, as a newer release may
+// write, only this field is affected: field returns the zero value and preserves the raw JSON in
+// extra.
 func field[T any](p *statusParser, extra *map[string]json.RawMessage, key, what string, read func(what string) T) (value T) {
 	raw := p.Attempt(func() { value = read(what) })
 	if raw == nil {
@@ -39,7 +40,8 @@ func (p *statusParser) serviceStatuses() map[SID]*ServiceStatus {
 // serviceBlock is how many services are allocated at once, at most.
 const serviceBlock = 128
 
-// service reads an entry. It fails only if that is no object, or if its node cannot be read.
+// service reads a service entry. It fails only if the entry is not an object or its node is
+// unreadable.
 func (p *statusParser) service() *ServiceStatus {
 	if len(p.services) == 0 {
 		p.services = make([]ServiceStatus, min(serviceBlock, 1+p.Left()/60))
@@ -63,7 +65,7 @@ func (p *statusParser) service() *ServiceStatus {
 			s.MigrateOptions = field(p, &s.Extra, key, "options", func(string) MigrateOptions { return readMigrateOptions(p.Reader) })
 		case "running":
 			s.Running = field(p, &s.Extra, key, "a truth value", p.Bool)
-		case "guarded": // only the value that we write counts, and no other is passed on
+		case "guarded": // only 1 counts as true, and other values are not preserved
 			var value string
 			s.Guarded = p.Attempt(func() { value = p.Scalar("a truth value") }) == nil && value == "1"
 		case "failed_nodes":

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Some names the first few of some services or nodes, and counts the rest.
+// Some formats a list of services or nodes. If there are more than most, the rest appear as "and N
+// more".
 func Some[S ~string](all []S, most int) string {
 	var names []string
 	for _, name := range all[:min(len(all), most)] {

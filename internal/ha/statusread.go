@@ -44,7 +44,8 @@ func (e *StatusError) Error() string {
 
 func (e *StatusError) Unwrap() error { return e.Err }
 
-// OfOneFile reports whether an error is a [*StatusError], so that other files can be read.
+// OfOneFile reports whether err is a [*StatusError]. Such an error concerns a single file, so the
+// caller can go on to read others.
 func OfOneFile(err error) bool {
 	_, is := errors.AsType[*StatusError](err)
 	return is
@@ -87,8 +88,8 @@ type statusParser struct {
 	services []ServiceStatus // allocated but not yet used
 }
 
-// parseStatus reads a status file. read consumes the value of a key, keeps it in
-// extra if it is unknown, and tells whether only this kind of status has it.
+// parseStatus parses a status file. The read callback consumes the value of one key, stores it in
+// extra if the key is unknown, and reports whether the key is specific to this kind of status.
 func parseStatus(file string, data []byte, extra *map[string]json.RawMessage, kind string, read func(*statusParser, string) bool) error {
 	p := &statusParser{Reader: perljson.NewReader(data)}
 	known := false
@@ -107,8 +108,8 @@ func parseStatus(file string, data []byte, extra *map[string]json.RawMessage, ki
 	return nil
 }
 
-// managerKey reads the value of one key. It reports whether only this file has such a
-// key.
+// managerKey reads the value of one key, and reports whether the key identifies the file as a
+// manager status.
 func (p *statusParser) managerKey(m *ManagerStatus, key string) bool {
 	switch key {
 	case "master_node":
@@ -180,7 +181,7 @@ func (p *statusParser) fenceRecords() (records map[string]FenceRecord) {
 	return records
 }
 
-// proofs reads the key of that name. In an unknown form it counts as missing.
+// proofs reads the key "proofs". A value of an unknown form is treated as missing.
 func (p *statusParser) proofs() (proofs *Proofs) {
 	var raw map[string]json.RawMessage
 	p.Extra(&raw, "proofs")
@@ -258,7 +259,8 @@ func (p *statusParser) disarm(what string) *Disarm {
 	return d
 }
 
-// lrmKey reads the value of one key. It reports whether only this file has such a key.
+// lrmKey reads the value of one key, and reports whether the key identifies the file as an LRM
+// status.
 func (p *statusParser) lrmKey(l *LRMStatus, key string) bool {
 	switch key {
 	case "state":

@@ -30,7 +30,7 @@ const (
 
 // The profiles.
 var (
-	// DefaultTimeouts let a node survive a cut of about 50 seconds.
+	// DefaultTimeouts let a node survive a network outage of about 50 seconds.
 	DefaultTimeouts = Timeouts{Grace: DefaultGrace, Client: DefaultClientTimeout, Device: DefaultDeviceTimeout}
 	// FastTimeouts are the shortest. Most clusters need a longer client timeout, see
 	// [LeastClientTimeout].
@@ -52,8 +52,8 @@ const (
 	lockBudget = LockLifetime - 5
 )
 
-// FeedLimit returns the age of the last refresh from which on the watchdog must not be
-// updated. The age counts from before the call that refreshed the lock.
+// FeedLimit returns for how long after a lock refresh the watchdog may be updated. The time counts
+// from before the call that refreshed the lock, because that call may have been slow.
 func (t Timeouts) FeedLimit() Epoch { return max(t.Grace, minFeedLimit) }
 
 // Period returns the time between two refreshes of a lock.
@@ -69,8 +69,9 @@ func (t Timeouts) Outlasts(hang time.Duration) bool {
 	return time.Duration(t.Grace+t.Client-t.Period()-hangReserve)*time.Second >= hang
 }
 
-// LeastClientTimeout returns the shortest client timeout that outlasts a hang, or else the
-// longest there is. It does not count on a grace period, in which a call may hang too.
+// LeastClientTimeout returns the shortest client timeout with which a node survives writes that
+// hang for the given time, or the maximum timeout if none is enough. It ignores the grace period,
+// because a daemon that is blocked in a call cannot use it.
 func LeastClientTimeout(hang time.Duration) Epoch {
 	t := FastTimeouts
 	for t.Client < DefaultClientTimeout && !t.Outlasts(hang) {
@@ -79,11 +80,12 @@ func LeastClientTimeout(hang time.Duration) Epoch {
 	return t.Client
 }
 
-// Fit returns the timeouts that a running daemon takes when writes can hang for so long.
+// Fit returns the timeouts that a running daemon adopts when writes can hang for the given time.
 //
-// The node may be lost before it has published them, so the master applies Fit to the published
-// timeouts too. That master may be of an earlier release. Fit must therefore never return more than
-// it did there, or the master would recover guests that still run.
+// The node may be lost before it has published the new timeouts, so the master applies Fit to the
+// published ones too. That master may run an earlier release. Fit must therefore never return
+// longer timeouts than it did in earlier releases, or the master would recover guests that still
+// run.
 func (t Timeouts) Fit(hang time.Duration) Timeouts {
 	t.Client = max(t.Client, LeastClientTimeout(hang))
 	return t
@@ -102,14 +104,15 @@ func (t Timeouts) FitGrace(hang time.Duration) Timeouts {
 	return t.FitLock()
 }
 
-// LockOverrun returns by how many seconds the reset may come too late for the lock, or 0. One more
-// refresh may have succeeded on this node alone, and any client may have the longest timeout.
+// LockOverrun returns by how many seconds the reset can exceed lockBudget, or 0. It assumes the
+// worst case: the last refresh succeeded only on this node, and the client has the longest timeout.
 func (t Timeouts) LockOverrun() Epoch {
 	t.Client = DefaultClientTimeout
 	return max(0, t.Period()+t.Promise()-lockBudget)
 }
 
-// FitLock shortens the grace period by as much as the device is too slow for the lock.
+// FitLock shortens the grace period by [Timeouts.LockOverrun], to compensate for a slow watchdog
+// device that might otherwise reset the node after its lock has expired.
 func (t Timeouts) FitLock() Timeouts {
 	t.Grace = max(0, t.Grace-t.LockOverrun())
 	return t

@@ -1,14 +1,14 @@
 package ha
 
-// Stage is how far a guest with an order policy is on its way up or down.
+// Stage is the progress of starting or stopping a guest that has an order policy.
 type Stage string
 
 // The stages.
 const (
 	StageWaiting  Stage = "waiting"  // its start or its stop waits for another guest
-	StageStarting Stage = "starting" // it is to run, and does not
-	StageStopping Stage = "stopping" // it is to stop, and has not; no LRM publishes that
-	StagePause    Stage = "pause"    // it runs, and its "up" is not over
+	StageStarting Stage = "starting" // it should run but is not running yet
+	StageStopping Stage = "stopping" // it should stop but still runs; never published by an LRM
+	StagePause    Stage = "pause"    // it runs, and its "up" delay has not elapsed
 	StageAgent    Stage = "agent"    // it runs, and its agent has not answered yet
 )
 

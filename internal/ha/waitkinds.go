@@ -14,27 +14,27 @@ type WaitKind string
 
 // The reasons for which an LRM delays a command.
 const (
-	WaitLock      WaitKind = "lock"        // in the guest's configuration
-	WaitAPI       WaitKind = "api"         // of Proxmox VE, which does not load
-	WaitGuest     WaitKind = "guest"       // that an order policy starts first
-	WaitNode      WaitKind = "node"        // that lists or reports the guest
+	WaitLock      WaitKind = "lock"        // the guest's configuration is locked
+	WaitAPI       WaitKind = "api"         // the Proxmox VE API cannot be loaded
+	WaitGuest     WaitKind = "guest"       // an order policy starts another guest first
+	WaitNode      WaitKind = "node"        // another node lists or reports the guest
 	WaitCurrent   WaitKind = "stale-files" // the node does not know yet that its files are current
-	WaitLists     WaitKind = "guest-lists" // of other nodes, after a join
+	WaitLists     WaitKind = "guest-lists" // the guest lists of other nodes are missing after a join
 	WaitStore     WaitKind = "store"       // the cluster files cannot be read
 	WaitAgentLock WaitKind = "agent-lock"  // the LRM does not have its lock
-	WaitWorker    WaitKind = "worker"      // all are busy
+	WaitWorker    WaitKind = "worker"      // all workers are busy
 	WaitTask      WaitKind = "task"        // a worker is carrying out the command
 	WaitNextTry   WaitKind = "next-try"    // the pause after a failure
-	WaitTarget    WaitKind = "target"      // of a migration, which has to arm its watchdog
-	WaitMigration WaitKind = "migration"   // it was interrupted, and has left a paused process
+	WaitTarget    WaitKind = "target"      // the migration target has yet to arm its watchdog
+	WaitMigration WaitKind = "migration"   // an interrupted migration has left a paused process
 )
 
 // The reasons for which the master delays a service.
 const (
 	WaitFencing       WaitKind = "fencing"        // its node is lost
-	WaitFenceLock     WaitKind = "fence-lock"     // the same, and its lock outlasts the forecast
-	WaitFenceDevice   WaitKind = "fence-device"   // the same, and so does a fence agent
-	WaitProof         WaitKind = "proof"          // the same, but no watchdog covers the guest
+	WaitFenceLock     WaitKind = "fence-lock"     // the lost node's lock takes longer to expire than expected
+	WaitFenceDevice   WaitKind = "fence-device"   // the lost node's fence agent takes longer than expected
+	WaitProof         WaitKind = "proof"          // its node is lost, and the guest is not watchdog-protected
 	WaitRecoveryNode  WaitKind = "recovery-node"  // no node can take it
 	WaitRecoveryError WaitKind = "recovery-error" // its configuration could not be moved
 	WaitClusterStart  WaitKind = "cluster-start"  // for nodes, storage or earlier guests
@@ -44,12 +44,12 @@ const (
 
 // The reasons that follow from the files, without a daemon that publishes them.
 const (
-	WaitQuorum     WaitKind = "quorum"      // the local node has none
-	WaitMaster     WaitKind = "master"      // no CRM is at work
-	WaitLRM        WaitKind = "lrm"         // it is stopped, hangs, or has lost its lock
+	WaitQuorum     WaitKind = "quorum"      // the local node has no quorum
+	WaitMaster     WaitKind = "master"      // no CRM is active
+	WaitLRM        WaitKind = "lrm"         // the LRM is stopped, hangs, or has lost its lock
 	WaitShutdown   WaitKind = "shutdown"    // its node goes down
 	WaitFrozen     WaitKind = "frozen"      // for a reboot, or a restart of the LRM
-	WaitDisarmed   WaitKind = "disarmed"    // the stack is
+	WaitDisarmed   WaitKind = "disarmed"    // the HA stack is disarmed
 	WaitClusterOff WaitKind = "cluster-off" // the cluster is shut down
 )
 
@@ -221,7 +221,7 @@ func (w Wait) String() string {
 	return w.expand(text.reason, "")
 }
 
-// Remedy says what the administrator can do, without a full stop. node is that of the service.
+// Remedy returns what the administrator can do, without a full stop. node is the service's node.
 func (w Wait) Remedy(node string) string {
 	text, known := waitTexts[w.For]
 	switch {

@@ -21,7 +21,7 @@ type trackedWait struct {
 }
 
 const (
-	// waitLogDelay is after how many seconds a wait is logged. Most holds last only a moment.
+	// waitLogDelay is the number of seconds after which a wait is logged. Most waits end sooner.
 	waitLogDelay = 15
 	// deadlineSlack is how much a deadline may change by rounding, in seconds.
 	deadlineSlack = 2

@@ -2,8 +2,9 @@ package history
 
 import "pveha/internal/ha"
 
-// Compared is how the decisions in one status of a Perl master compare with ours. A decision is a change of a
-// service, of a node or of the disarm, by either master.
+// Compared is the result of comparing the decisions in one status of a Perl master with those of
+// pve-ha-go. A decision is a change that either master makes to a service, a node or the disarm
+// state.
 type Compared struct {
 	Same int `json:"same,omitempty"`
 	// Unseen counts the decisions that were not compared, by the reason.
@@ -13,7 +14,7 @@ type Compared struct {
 	Interventions []Intervention `json:"interventions,omitempty"`
 }
 
-// Difference is a decision that our master would have taken otherwise.
+// Difference is a decision that a pve-ha-go master would have made differently.
 type Difference struct {
 	Subject string `json:"subject"`
 	Before  string `json:"before"`
@@ -29,11 +30,13 @@ type Recovery struct {
 	Node string   `json:"node"`
 	SIDs []ha.SID `json:"resources"`
 	Perl ha.Epoch `json:"perl_seconds"`
-	// Ours is for a cluster in which all nodes have switched.
+	// Ours is the estimated recovery time if all nodes ran pve-ha-go.
 	Ours ha.Epoch `json:"our_seconds"`
-	// OursAtMost applies if a node that has booted again had not crashed, but was cut off. Records of 0.18 lack it.
+	// OursAtMost is the estimate for the case that a node that rebooted had been cut off rather
+	// than crashed. Release 0.18 does not record it.
 	OursAtMost ha.Epoch `json:"our_seconds_at_most,omitempty"`
-	// Proof is how our master would have fenced the node. It is "" if the node would have started the guests itself.
+	// Proof is the fencing method that a pve-ha-go master would have used. It is "" if the node
+	// would have restarted the guests itself.
 	Proof string `json:"our_proof,omitempty"`
 	// Restarted means that the Perl stack has started the guests on the same node again.
 	Restarted bool `json:"restarted,omitempty"`
@@ -41,7 +44,8 @@ type Recovery struct {
 	SinceQuorum bool `json:"since_quorum,omitempty"`
 }
 
-// Intervention is a [Recovery] of the Perl stack for which ours would have needed an administrator.
+// Intervention is a [Recovery] by the Perl stack for which pve-ha-go would have needed an
+// administrator.
 type Intervention struct {
 	Node        string            `json:"node"`
 	SIDs        []ha.SID          `json:"resources"`

@@ -14,7 +14,7 @@ const (
 	CauseStart       Cause = "start"        // another node was better when it was to start
 	CauseFailedStart Cause = "failed-start" // it did not start on its node
 	CauseMaintenance Cause = "maintenance"  // its node went into maintenance
-	CauseReturn      Cause = "return"       // the node that it had left for that is back
+	CauseReturn      Cause = "return"       // its previous node is back from maintenance
 	CauseRule        Cause = "rule"         // a rule forbids its node, or a new one prefers another
 	CauseFailback    Cause = "failback"     // a node with a higher priority can take it
 	CauseFound       Cause = "found"        // the master did not move it, and found its guest there
@@ -26,11 +26,11 @@ type Choice string
 // The choices.
 const (
 	ChoiceOnly      Choice = "only"      // no other node could take it
-	ChoicePreferred Choice = "preferred" // a rule for nodes prefers it
-	ChoiceTogether  Choice = "together"  // a service is there with which it has to stay
-	ChoiceApart     Choice = "apart"     // the others have services from which it is kept apart
-	ChoiceFewest    Choice = "fewest"    // it had the fewest guests
-	ChoiceLoad      Choice = "load"      // it had the best score for its load
+	ChoicePreferred Choice = "preferred" // a node affinity rule prefers the node
+	ChoiceTogether  Choice = "together"  // the node has a service with positive affinity to this one
+	ChoiceApart     Choice = "apart"     // the other nodes have services with negative affinity to this one
+	ChoiceFewest    Choice = "fewest"    // the node had the fewest guests
+	ChoiceLoad      Choice = "load"      // the node had the best load score
 	ChoiceTarget    Choice = "target"    // the service was being migrated there
 	ChoiceReturn    Choice = "return"    // the service had left it for its maintenance
 )
@@ -42,11 +42,13 @@ type Reason struct {
 	Choice Choice `json:"choice,omitempty"` // "": the cause names the node
 	// Rules are the IDs of the rules behind the cause or the choice.
 	Rules []string `json:"rules,omitempty"`
-	// Leader is the service for which the command or the balance was, if this one only follows it.
+	// Leader is set if this service only follows another one. It is the service that the command or
+	// the load balancer moved.
 	Leader ha.SID `json:"leader,omitempty"`
-	// Imbalance is that of the nodes before the move, and as expected after it, from 0 to 1.
+	// Imbalance holds the load imbalance before the move and the expected imbalance after it, each
+	// from 0 to 1.
 	Imbalance []float64 `json:"imbalance,omitempty"`
-	// Passed has the first of the nodes that rules and load would have taken before this one.
+	// Passed lists the first few nodes that ranked higher by rules and load, but were unsuitable.
 	Passed []Passed `json:"passed,omitempty"`
 }
 
@@ -61,17 +63,17 @@ type Fence struct {
 	Proof string `json:"proof"` // a fence.Method
 }
 
-// Action is the end of a command for a guest.
+// Action is the result of a command that an LRM executed for a guest.
 type Action struct {
 	Order  ha.ServiceState `json:"order"`
 	Target string          `json:"target,omitempty"`
 	Code   ha.ExitCode     `json:"code"`
 	Lock   string          `json:"lock,omitempty"`  // of the guest, if that prevented the command
-	Again  bool            `json:"again,omitempty"` // the guest to start had been running, and had ended
-	Own    bool            `json:"own,omitempty"`   // the LRM has ordered it itself, as its node goes down
+	Again  bool            `json:"again,omitempty"` // a restart of a guest that had been running
+	Own    bool            `json:"own,omitempty"`   // issued by the LRM itself because its node is shutting down
 }
 
-// Shutdown is the end of a node that was asked for.
+// Shutdown describes a requested shutdown or reboot of a node.
 type Shutdown struct {
 	Reboot bool              `json:"reboot,omitempty"`
 	Policy ha.ShutdownPolicy `json:"policy,omitempty"`

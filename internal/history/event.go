@@ -59,7 +59,7 @@ type Kind string
 // Events about the record itself.
 const (
 	KindStart Kind = "start" // Start: a daemon begins to record
-	KindStop  Kind = "stop"  // a daemon ends in good order
+	KindStop  Kind = "stop"  // a daemon exits cleanly
 	KindLoss  Kind = "loss"  // Loss: events are missing here
 )
 
@@ -68,7 +68,7 @@ const (
 	KindView    Kind = "view"    // View: the membership or the quorum has changed
 	KindLink    Kind = "link"    // Link: a network link of the cluster went down or came back
 	KindPlaces  Kind = "places"  // Places: the nodes of the services in the first status after a start or a time without quorum
-	KindMaster  Kind = "master"  // Node has written the status, and another before
+	KindMaster  Kind = "master"  // Node: this node has become the master
 	KindNode    Kind = "node"    // Node, NodeChange
 	KindService Kind = "service" // SID, ServiceChange
 	KindGuest   Kind = "guest"   // SID, Node: the configuration of the guest is on another node
@@ -79,20 +79,20 @@ const (
 	KindMode    Kind = "mode"    // Node, Mode: the mode of its LRM has changed
 	KindConfig  Kind = "config"  // Config; SID for a section of resources.cfg
 	KindCommand Kind = "command" // Command; SID or Node if it names one
-	KindRules   Kind = "rules"   // Rules: before the moves that a master begins without recording why
+	KindRules   Kind = "rules"   // Rules: recorded ahead of moves for which the master records no reason
 	KindFile    Kind = "file"    // File: a new text, for a replay
 )
 
 // Events about what a node does.
 const (
 	KindDecision Kind = "decision" // SID, Reason: the master sends the service to Node, or finds it there
-	KindFence    Kind = "fence"    // Node, Fence: the master has proof that it is dead
+	KindFence    Kind = "fence"    // Node, Fence: the fencing of the node is confirmed
 	KindTakeover Kind = "takeover" // Node, Fence: a CRM took the manager lock from this lost master
 	KindRound    Kind = "round"    // Round: the master has decided something, see crm/replay
 	KindAction   Kind = "action"   // SID, Action: a command of the LRM has ended
 	KindShutdown Kind = "shutdown" // Shutdown: the LRM learns that its node goes down
 	KindRemark   Kind = "remark"   // Remark; SID if it is about one
-	KindReset    Kind = "reset"    // Reset: at a boot, what is known of the end of the last one
+	KindReset    Kind = "reset"    // Reset: recorded at boot, describes how the previous boot ended
 	KindCompared Kind = "compared" // Compared: the observer has compared a status of the Perl master
 )
 
@@ -105,7 +105,7 @@ var Kinds = []Kind{
 
 // Event is one entry of the record. The recorder sets Seq, Time and By.
 type Event struct {
-	Seq  uint64 `json:"seq"` // counts the events of By
+	Seq  uint64 `json:"seq"` // the sequence number within the source By
 	Time Time   `json:"time"`
 	Kind Kind   `json:"kind"`
 	By   Source `json:"by"`
@@ -118,7 +118,7 @@ type Event struct {
 	// between the two, so another source may have the same change with a Stamp in that interval.
 	// Releases before 0.19 do not record it.
 	Previous ha.Epoch `json:"previous,omitempty"`
-	// Late means that it happened while the node could not see the cluster.
+	// Late means that the change happened while the recording node could not see the cluster.
 	Late bool `json:"late,omitempty"`
 
 	Start         *Start            `json:"start,omitempty"`
@@ -146,8 +146,8 @@ type Event struct {
 	Compared      *Compared         `json:"compared,omitempty"`
 }
 
-// Sink takes events. It returns at once, any goroutine may call it, and it may keep what an
-// event points to.
+// Sink receives events. It must not block and must be safe for concurrent use. It may retain the
+// data that an event points to.
 type Sink func(Event)
 
 // Record hands an event to the sink, if there is one.
@@ -163,7 +163,7 @@ type Start struct {
 	Boot    string `json:"boot,omitempty"` // ID of the boot of the machine
 }
 
-// Loss is a hole in the record of a source, between Since and the time of its event.
+// Loss is a gap in the history of a source, from Since to the time of the loss event.
 type Loss struct {
 	Since  Time     `json:"since,omitempty"`  // 0: not known
 	Events uint64   `json:"events,omitempty"` // 0: not known
@@ -180,6 +180,6 @@ const (
 	LossDamaged   LossKind = "damaged"   // they cannot be read
 	LossExpired   LossKind = "expired"   // the record has reached its size, and older events were deleted
 	LossEnded     LossKind = "ended"     // the record ends here without KindStop, and its daemon does not run
-	LossPaused    LossKind = "paused"    // the daemon stood still, and did not look
+	LossPaused    LossKind = "paused"    // the daemon was stalled and observed nothing
 	LossNewer     LossKind = "newer"     // a file has a later Format
 )

@@ -23,21 +23,22 @@ type File struct {
 	Sum   uint32 `json:"sum,omitempty"` // CRC-32 of the text that Edits give
 }
 
-// Edit is a piece of a new text: Lines lines of the previous one, the first of which has the index
-// From, and then Text.
+// Edit produces one piece of the new text: copy Lines lines of the previous text, starting at index
+// From, and then append Text.
 type Edit struct {
 	From  int    `json:"from,omitempty"`
 	Lines int    `json:"lines,omitempty"`
 	Text  string `json:"text,omitempty"`
 }
 
-// maxText is the size of a text that edits may give. pmxcfs has no file of more than 1 MiB.
+// maxText limits the size of a text that is built from edits. Files in pmxcfs have at most 1 MiB.
 const maxText = 16 << 20
 
 // Files are the texts of one source at some point of its record, by name.
 type Files map[string]string
 
-// ValidText returns a text as the record gives it back, because JSON has only UTF-8. Edits and sums are made from that.
+// ValidText replaces invalid UTF-8, which JSON cannot store. Edits and checksums are computed from
+// the result, so that they match the text that is read back.
 func ValidText(text string) string { return strings.ToValidUTF8(text, "\ufffd") }
 
 // Update stores a new text. It returns how to record it, or false if it has not changed.
@@ -65,7 +66,7 @@ func (f Files) Apply(change File) error {
 		return nil
 	}
 	old := f[change.Name]
-	starts := make([]int32, 1, strings.Count(old, "\n")+2) // of the lines, and the end
+	starts := make([]int32, 1, strings.Count(old, "\n")+2) // the offset of each line and of the end
 	for line := range strings.Lines(old) {
 		starts = append(starts, starts[len(starts)-1]+int32(len(line)))
 	}

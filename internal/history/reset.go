@@ -2,27 +2,29 @@ package history
 
 import "cmp"
 
-// Reset is what a node knows of why it went down while a watchdog was active. Each daemon that had
-// one reports for itself. A time of zero means that this was not seen.
+// Reset is what a node knows about why it went down while a watchdog was active. Each daemon that
+// had a watchdog open writes its own report. A zero time means that the event was not observed.
 type Reset struct {
-	// Boot is the ID of the boot that has ended. Reports with the same one are about the same end.
+	// Boot is the ID of the boot that ended. Reports with the same ID describe the same reset.
 	Boot string `json:"boot,omitempty"`
-	// Armed is since when the daemon had a watchdog.
+	// Armed is when the daemon opened its watchdog.
 	Armed Time `json:"armed,omitempty"`
 	// Expired is when the multiplexer stopped updating the watchdog device. Nothing else shows that
 	// it was the watchdog that reset the node.
 	Expired Time `json:"expired,omitempty"`
-	// Due is when the device then reset the node at the latest, unless something else ended it before.
+	// Due is the latest time at which the device reset the node, unless the node went down earlier
+	// for another reason.
 	Due Time `json:"due,omitempty"`
-	// Client is the program for which it stopped, if that is known, and Died says that its process had
-	// ended. Terminated says that the multiplexer itself was told to stop.
+	// Client is the program whose watchdog expired, if known. Died means that its process had
+	// exited. Terminated means that the multiplexer itself was asked to stop.
 	Client     string `json:"client,omitempty"`
 	Died       bool   `json:"died,omitempty"`
 	Terminated bool   `json:"terminated,omitempty"`
 	// Drill is when a drill of the watchdog began.
 	Drill Time `json:"drill,omitempty"`
 
-	// What was wrong as the daemon saw it, and since when. None of it need be the cause.
+	// The problems that the daemon observed, and when each began. They did not necessarily cause
+	// the reset.
 
 	LinksDown  map[string]Time `json:"links_down,omitempty"` // 0: since before the daemon started
 	QuorumLost Time            `json:"quorum_lost,omitempty"`
@@ -30,7 +32,8 @@ type Reset struct {
 	LockLost   Time            `json:"lock_lost,omitempty"`
 	Hung       Time            `json:"hung,omitempty"`  // a call of the cluster file system
 	Fence      Time            `json:"fence,omitempty"` // the master asked for the node to be fenced
-	// MuxLost says that the multiplexer could not be reached. One that is killed leaves no record.
+	// MuxLost means that the multiplexer was unreachable. A multiplexer that is killed leaves no
+	// record of its own.
 	MuxLost bool `json:"mux_lost,omitempty"`
 }
 
@@ -46,5 +49,5 @@ func (r *Reset) Culprit() string {
 	return client + " had stopped updating it"
 }
 
-// Explained reports whether the culprit is the whole reason, whatever else was wrong.
+// Explained reports whether [Reset.Culprit] fully explains the reset, regardless of other problems.
 func (r *Reset) Explained() bool { return r.Died || r.Terminated }

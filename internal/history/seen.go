@@ -2,7 +2,7 @@ package history
 
 import "pveha/internal/ha"
 
-// View is the cluster as a node sees it. Without Files nothing else is known.
+// View is the cluster as a node sees it. If Files is false, the other fields are unknown.
 type View struct {
 	Files   bool              `json:"files,omitempty"` // the cluster file system answers
 	Quorate bool              `json:"quorate,omitempty"`
@@ -25,7 +25,8 @@ type Link struct {
 type NodeChange struct {
 	From ha.NodeState `json:"from,omitempty"`
 	To   ha.NodeState `json:"to,omitempty"`
-	// ByLock means that the master knows no other fencing confirmation than the lock, as that of the Perl stack.
+	// ByLock means that the master can confirm fencing only by acquiring the node's lock, like a
+	// master of the Perl stack.
 	ByLock bool `json:"by_lock,omitempty"`
 }
 
@@ -55,14 +56,14 @@ type ServiceChange struct {
 // OrdersMove reports whether To is a move with a UID that From does not have.
 func (c *ServiceChange) OrdersMove() bool { return c.To.Moving() && c.ToUID != c.FromUID }
 
-// Rules is what says on which nodes services have to be.
+// Rules holds the placement rules and the node states to which they were applied.
 type Rules struct {
 	Rules  string                  `json:"rules,omitempty"`  // the text of rules.cfg, without comments
 	Groups string                  `json:"groups,omitempty"` // that of groups.cfg
 	Nodes  map[string]ha.NodeState `json:"nodes"`
 }
 
-// Entry is what matters of a [ha.ServiceStatus].
+// Entry holds the fields of a [ha.ServiceStatus] that the history records.
 type Entry struct {
 	State           ha.ServiceState `json:"state"`
 	Node            string          `json:"node"`
@@ -84,8 +85,8 @@ type Disarm struct {
 	Mode  ha.DisarmMode  `json:"mode,omitempty"`
 }
 
-// Config is a change of one section of a configuration file. It has no comments, and nothing but the
-// name of a file that may hold passwords.
+// Config is a change to one section of a configuration file. Comments are not recorded. For a file
+// that may contain passwords, only the file name is recorded.
 type Config struct {
 	File    string            `json:"file"`
 	Section string            `json:"section,omitempty"` // its ID; "" for a file without sections
@@ -95,8 +96,8 @@ type Config struct {
 	Unset   []string          `json:"unset,omitempty"`
 }
 
-// Command is a line of the queue of CRM commands. Each source that meets it has an event: ha-manager
-// when it has queued it, an LRM when it sees it in the queue, and the master when it takes it.
+// Command is a line in the CRM command queue. Several sources record the same command: ha-manager
+// when queuing it, an LRM on seeing it in the queue, and the master when dequeuing it.
 type Command struct {
 	Line string `json:"line,omitempty"` // as [ha.Command.Name] gives it
 	// Issuer is who gave it, as in "alice@pve on node1". Only ha-manager knows.
@@ -105,7 +106,7 @@ type Command struct {
 	Refusal string `json:"refusal,omitempty"`
 }
 
-// maxLine is how much of a command is kept that is not understood, in bytes.
+// maxLine is the number of bytes that are recorded of a command that cannot be parsed.
 const maxLine = 200
 
 // CommandEvent returns the event for a line of the queue.

@@ -8,7 +8,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// EntryOf returns what matters of an entry of the manager status. It is zero for none.
+// EntryOf returns the recorded fields of a service entry, or the zero Entry if s is nil.
 func EntryOf(s *ha.ServiceStatus) Entry {
 	if s == nil {
 		return Entry{}
@@ -120,7 +120,8 @@ func orderedAgain(was, is *ha.ServiceStatus) bool {
 	return was != nil && is != nil && is.UID != was.UID && Entry{State: was.State}.Moving() && Entry{State: is.State}.Moving()
 }
 
-// changedServices counts a new command for the same move.
+// changedServices returns the services that were added, removed or changed, sorted. A new command
+// for the same move counts as a change.
 func changedServices(before, after map[ha.SID]*ha.ServiceStatus) []ha.SID {
 	var sids []ha.SID
 	kept := 0

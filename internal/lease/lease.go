@@ -37,24 +37,26 @@ type Env interface {
 type Config struct {
 	// Refresh takes the lock, or refreshes it.
 	Refresh func() bool
-	// Grace is the grace period in seconds: if the lock cannot be refreshed, the watchdog
-	// is still updated for this time after the last refresh. The cluster file system may be
-	// away for so much longer. The node's own grace period limits it. Zero: the watchdog
-	// is updated only after a refresh.
+	// Grace is the grace period in seconds. If the lock cannot be refreshed, the watchdog is still
+	// updated for this long after the last refresh, so the node survives a correspondingly longer
+	// outage of the cluster file system. The node's configured grace period is the upper limit. If
+	// Grace is zero, the watchdog is updated only after a successful refresh.
 	Grace ha.Epoch
 	// Patience limits how long a refresh may take, in seconds, if the watchdog is to be updated
 	// after it. That shortens the self-fencing timeout. Zero: the node's grace period is the limit.
 	Patience ha.Epoch
-	// Hopeless reports that this round need not try again to take the lock. Nil: never.
+	// Hopeless reports whether further attempts to take the lock in this round are pointless. A nil
+	// function counts as false, here and for Exempt and InUse.
 	Hopeless func() bool
-	// Exempt reports whether the lock needs no watchdog. It is called while none is open.
-	// Nil: never.
+	// Exempt reports whether the lock may be held without a watchdog. It is called only while no
+	// watchdog is open.
 	Exempt func() bool
-	// InUse reports whether anything runs that the watchdog protects. If so, a watchdog
-	// that cannot be updated stays open, and the node will be reset. Otherwise it is
-	// replaced by a new one. Nil: never.
+	// InUse reports whether the watchdog protects anything that is running. If so, a watchdog that
+	// cannot be updated stays open, and the node will be reset. Otherwise the watchdog is replaced
+	// by a new one.
 	InUse func() bool
-	// Fed is called when the watchdog was opened, updated or closed, or has got other timeouts. Nil: nothing.
+	// Fed, if not nil, is called when the watchdog is opened, updated or closed, and when its
+	// timeouts have been negotiated.
 	Fed func()
 	// Complain logs what is wrong with the watchdog.
 	Complain func(format string, args ...any)
@@ -66,16 +68,16 @@ type Lease struct {
 	cfg Config
 
 	watchdog  ha.Watchdog // nil: none is open
-	updated   ha.Epoch    // the last update, or when it was opened
-	updateErr error       // of that update
-	tried     ha.Epoch    // the last try
+	updated   ha.Epoch    // when the watchdog was last updated or opened
+	updateErr error       // the result of that update
+	tried     ha.Epoch    // the time of the last attempt to refresh the lock
 	refreshed ha.Epoch    // the start of the last refresh that succeeded
-	kept      bool        // there was one since the last watchdog was closed
-	lapsed    bool        // the last try in a long round failed
+	kept      bool        // a refresh has succeeded since a watchdog was last closed
+	lapsed    bool        // the last attempt to refresh the lock failed
 
 	timeouts   ha.Timeouts
 	negotiated bool     // the multiplexer has confirmed the timeouts
-	answerBy   ha.Epoch // until when a late answer is looked for; 0: not asked yet
+	answerBy   ha.Epoch // when to stop polling for the multiplexer's answer; 0 before the request
 }
 
 // New returns a lease without lock and watchdog.
@@ -139,11 +141,11 @@ func (l *Lease) Promise() ha.Timeouts {
 // time.
 func (l *Lease) fresh(begin ha.Epoch) bool { return l.env.Monotonic()-begin < l.timeouts.FeedLimit() }
 
-// Take takes or refreshes the lock, and opens or updates its watchdog. It returns
-// [ErrRefused] if it does not get the lock. After any other error the lock is held without
-// a watchdog. It then protects nothing, and the caller must give it back or try again.
+// Take acquires or refreshes the lock, and opens or updates its watchdog. It returns [ErrRefused]
+// if it does not get the lock. After any other error the lock is held without a watchdog, so the
+// node would not fence itself. The caller must then release the lock or try again.
 func (l *Lease) Take() error {
-	l.UpdateInGrace() // a try may hang
+	l.UpdateInGrace() // the refresh below may hang
 	start := l.env.Monotonic()
 	for try := 1; ; try++ {
 		switch begin := l.env.Monotonic(); {
@@ -154,7 +156,7 @@ func (l *Lease) Take() error {
 			l.negotiate()
 			return err
 		case try < MaxTries:
-			continue // the refresh took too long to update the watchdog, the next may not
+			continue // the refresh was too slow to permit a watchdog update, so try again
 		}
 		l.UpdateInGrace()
 		if try == MaxTries || l.env.Monotonic()-start > maxSeconds || l.cfg.Hopeless() {
@@ -164,8 +166,9 @@ func (l *Lease) Take() error {
 	}
 }
 
-// negotiate learns the timeouts of the node. It is called only with the lock: a daemon that
-// still waits for it updates its watchdog too rarely for short ones.
+// negotiate asks the multiplexer for the node's timeouts. It is called only while the lock is held,
+// because a daemon that is still waiting for the lock updates its watchdog too rarely for short
+// timeouts.
 func (l *Lease) negotiate() {
 	if l.watchdog == nil {
 		return
@@ -194,7 +197,7 @@ func (l *Lease) lookForAnswer() {
 func (l *Lease) refresh(begin ha.Epoch) bool {
 	got := !l.expired() && l.cfg.Refresh()
 	if got && l.mustBeSeen(begin) {
-		l.env.Sleep(1) // longer than a node holds the token
+		l.env.Sleep(1) // longer than a node holds the corosync token
 		got = l.cfg.Refresh()
 	}
 	l.tried, l.lapsed = begin, !got
@@ -204,9 +207,13 @@ func (l *Lease) refresh(begin ha.Epoch) bool {
 	return got
 }
 
-// mustBeSeen reports whether the node would outlive its lock if a refresh reached no other node.
-// That can happen when it returns for a moment, and a master of the Perl stack would not notice.
-// Such a refresh is repeated: a node that cannot send does not get the token again.
+// mustBeSeen reports whether safety depends on the other nodes seeing the refresh that starts at
+// begin. If they missed it, they would count the lock's lifetime from the previous refresh, and the
+// lock could expire before this node is reset.
+//
+// A refresh can succeed only locally when a node rejoins for a moment, and a master of the Perl
+// stack would not notice. The caller therefore repeats such a refresh. A node that cannot send does
+// not get the corosync token again, so its second refresh fails.
 func (l *Lease) mustBeSeen(begin ha.Epoch) bool {
 	return l.cfg.Grace > 0 && l.kept && l.Armed() && begin+l.timeouts.Promise() > l.refreshed+ha.LockLifetime
 }
@@ -221,7 +228,7 @@ func (l *Lease) Progress() {
 	}
 }
 
-// short reports whether one refresh in each full round is too few.
+// short reports whether the timeouts require more than one refresh per full round.
 func (l *Lease) short() bool { return l.timeouts.Period() < ha.DefaultTimeouts.Period() }
 
 // period returns the time from one try to the next. Short timeouts leave no time to pause
@@ -233,8 +240,8 @@ func (l *Lease) period() ha.Epoch {
 	return l.timeouts.Period()
 }
 
-// Confirm tries once to refresh the lock now, and reports whether that succeeded. If not,
-// the next full round tries harder, or gives up.
+// Confirm makes one immediate attempt to refresh the lock, and reports whether it succeeded. After
+// a failure, the next full round retries with [Lease.Take].
 func (l *Lease) Confirm() bool {
 	begin := l.env.Monotonic()
 	l.UpdateInGrace()
@@ -302,8 +309,8 @@ func (l *Lease) protect() error {
 	return l.Arm()
 }
 
-// Arm opens the watchdog if there is none. It protects what runs here even without the
-// lock.
+// Arm opens the watchdog unless it is open already. An open watchdog protects the local guests even
+// if the lock is not held.
 func (l *Lease) Arm() error {
 	if l.watchdog != nil {
 		return nil
@@ -316,9 +323,9 @@ func (l *Lease) Arm() error {
 	return err
 }
 
-// UpdateWithoutLock opens or updates the watchdog while this node does not get the lock. It
-// is for guests that run here already, and only for a node with quorum: when the node is
-// cut off, only the watchdog prevents that they run twice.
+// UpdateWithoutLock opens or updates the watchdog while this node cannot get the lock, to protect
+// guests that already run here. It must be called only while the node has quorum: once the node is
+// cut off, only the watchdog's reset prevents these guests from running on two nodes.
 func (l *Lease) UpdateWithoutLock() error {
 	if l.watchdog == nil {
 		return l.Arm()
