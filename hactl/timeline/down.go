@@ -12,27 +12,29 @@ import (
 	"pveha/internal/platform"
 )
 
-// bootedUnawares is for the first start of a daemon after a boot, if it had not recorded its end. The
-// detail of an account Down is the boot that has ended. Its text is left to explainDowns.
+// bootedUnawares handles the first start of a daemon after a boot if the daemon had not recorded
+// its exit. It adds a [Down] account whose detail is the ID of the boot that ended. explainDowns
+// fills in the text.
 func (r *reader) bootedUnawares(e *history.Event) { r.own(e, Down, "down").detail = r.boot }
 
-// wentDown is for what a daemon knows of the end of an earlier boot.
+// wentDown handles a daemon's report of how an earlier boot ended.
 func (r *reader) wentDown(e *history.Event) { r.own(e, Down, "down").detail = e.Reset.Boot }
 
 // bootOf names a boot of a node.
 type bootOf struct{ node, id string }
 
-// life is what is known of a boot.
+// life is what the records show about one boot of a node.
 type life struct {
-	first, last history.Time // of its events
+	first, last history.Time // the times of the first and last event
 	shutsDown   bool         // its LRM has learned of a shutdown
-	shutDown    bool         // and has then ended in good order
+	shutDown    bool         // the LRM then exited cleanly
 
-	account *account // the first that says that it went down
+	account *account // the first Down account for this boot
 	reset   *history.Reset
 }
 
-// explainDowns leaves one account for each boot that ended without a shutdown, and gives it its cause.
+// explainDowns keeps one [Down] account for each boot that ended without a shutdown, and determines
+// its cause.
 func explainDowns(accounts []*account, events []history.Event) []*account {
 	if !slices.ContainsFunc(accounts, func(a *account) bool { return a.What == Down }) {
 		return accounts
@@ -82,7 +84,7 @@ func livesOf(events []history.Event) (map[bootOf]*life, map[string][]ha.FenceRec
 			current[e.By] = lives[boot]
 		}
 		l := current[e.By]
-		if e.Kind == history.KindLoss { // a start may be among what is lost
+		if e.Kind == history.KindLoss { // the lost events may include a start in another boot
 			delete(current, e.By)
 		} else if l != nil {
 			l.first, l.last = min(l.first, e.Time), max(l.last, e.Time)
@@ -93,7 +95,7 @@ func livesOf(events []history.Event) (map[bootOf]*life, map[string][]ha.FenceRec
 	return lives, steps
 }
 
-// joined returns what two reports of the same end say together. a may be nil.
+// joined merges two reports of the same reset. a may be nil.
 func joined(a, b *history.Reset) *history.Reset {
 	if a == nil {
 		return b
@@ -110,14 +112,15 @@ func joined(a, b *history.Reset) *history.Reset {
 	return &r
 }
 
-// explain returns why the boot has ended, and the words for that behind "it had".
+// explain returns why the boot ended, and a phrase that completes "it had ...".
 func (l *life) explain(steps []ha.FenceRecord) (history.Cause, string) {
 	r, booted := cmp.Or(l.reset, &history.Reset{}), l.account.at
 	if r.Drill != 0 {
 		return CauseDrill, "been reset in a drill of its watchdog"
 	}
 	off, switched := firstSwitchOff(steps, cmp.Or(l.first, r.Armed), max(l.last, r.Armed, r.Expired), booted)
-	// A device that is only assumed to count double resets after half the time.
+	// Due may assume that the watchdog device resets after twice its timeout. If that is wrong, the
+	// reset comes after half the time.
 	soonest := r.Expired + (r.Due-r.Expired)/2 - second
 	switch {
 	case switched && (r.Expired == 0 || off.confirmed < soonest):
@@ -131,7 +134,7 @@ func (l *life) explain(steps []ha.FenceRecord) (history.Cause, string) {
 	return history.CauseUnknown, "gone down without a shutdown, cause unknown" + problems(r)
 }
 
-// switchOff is an attempt of a fence device that found a node on, and left it off.
+// switchOff is a successful attempt of a fence device to switch off a running node.
 type switchOff struct {
 	device           string
 	began, confirmed history.Time
@@ -140,8 +143,9 @@ type switchOff struct {
 // skew is how far the clocks of two nodes may differ for a fence device to be matched with a boot.
 const skew = 5 * second
 
-// firstSwitchOff returns the first one that may have ended a boot which lasted at least from first
-// until last, and was over before next. A node that lived on was only cut off from its storage.
+// firstSwitchOff returns the earliest switch-off that may have ended a boot. The boot lasted at
+// least from first until last, and ended before next. A switch-off after which the node kept
+// recording is ignored, because it only cut the node off from its storage.
 func firstSwitchOff(steps []ha.FenceRecord, first, last, next history.Time) (found switchOff, ok bool) {
 	for _, begin := range steps {
 		began := history.Time(begin.Time) * second
@@ -168,8 +172,9 @@ func endOf(begin ha.FenceRecord, steps []ha.FenceRecord) (end ha.FenceRecord) {
 	return end
 }
 
-// problems returns a clause with what was wrong before the end, unless that has nothing to do with it.
-// A link counts only if the cluster was out of reach: there may be another.
+// problems returns a clause that lists the problems seen before a reset, or "" if the reset has
+// another explanation. A failed link is listed only if the cluster was unreachable, because the
+// node may have redundant links.
 func problems(r *history.Reset) string {
 	var parts []string
 	add := func(was bool, text string) {
@@ -192,7 +197,8 @@ func problems(r *history.Reset) string {
 	return "; seen before: " + strings.Join(parts, ", ")
 }
 
-// clock returns a time for the text of a line, with the date if the line has another.
+// clock formats t for the text of a line. It includes the date if that differs from the date of the
+// line.
 func clock(t, line history.Time) string {
 	if t.Time().Format(time.DateOnly) == line.Time().Format(time.DateOnly) {
 		return t.Time().Format(time.TimeOnly)

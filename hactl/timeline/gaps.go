@@ -9,28 +9,28 @@ import (
 	"pveha/internal/history"
 )
 
-// gap is a time for which a source may lack events.
+// gap is a period for which the record of a source may lack events.
 type gap struct {
-	from, until history.Time // until is 0 while it lasts
+	from, until history.Time // until is 0 if the gap has not ended
 	why         string
-	vague       bool // it began at some time after from
-	loss        bool // events were lost, however short it is
+	vague       bool // the gap began at an unknown time after from
+	loss        bool // events were lost, so even a short gap is reported
 }
 
-// coverage follows when a source has recorded. A node that does not see the cluster has a gap in the
-// record of its LRM, which is the witness.
+// coverage tracks the periods in which a source was recording. The LRM is the change recorder of
+// its node, so a period in which the node cannot see the cluster is a gap in the LRM's record.
 type coverage struct {
 	by    history.Source
 	first *history.Event
 	last  history.Time
 	gaps  []gap
 
-	running bool // its daemon has started, and not recorded its end
+	running bool // the daemon has recorded a start, but no exit yet
 	boot    string
 	starts  []history.Time
 }
 
-// name is that of the program in a sentence.
+// name returns the name of the source's program for use in a message.
 func (c *coverage) name() string {
 	if p := c.by.Program(); p == history.Manager || p == history.Observer {
 		return string(p)
@@ -117,12 +117,12 @@ func (c *coverage) lose(e *history.Event) {
 	}
 	at := len(c.gaps)
 	if !c.sees() {
-		at-- // the open one stays the last
+		at-- // keep the open gap last
 	}
 	c.gaps = slices.Insert(c.gaps, at, g)
 }
 
-// covers reports whether the source has recorded the cluster during all of a gap of another.
+// covers reports whether this source recorded the cluster throughout a gap of another source.
 func (c *coverage) covers(g gap) bool {
 	overlaps := func(own gap) bool {
 		return (g.until == 0 || own.from < g.until) && (own.until == 0 || own.until > g.from) && own.counts()
@@ -130,8 +130,8 @@ func (c *coverage) covers(g gap) bool {
 	return c.by.Program().IsWitness() && c.first.Time <= g.from && !slices.ContainsFunc(c.gaps, overlaps)
 }
 
-// shortGap is the longest gap that is not reported, such as the restart of a daemon. A move in it shows
-// all the same, see comparePlaces.
+// shortGap is the longest gap that is not reported, such as the restart of a daemon. comparePlaces
+// still detects a move during such a gap.
 const shortGap = 10 * second
 
 func (g gap) counts() bool { return g.loss || g.until == 0 || g.until-g.from > shortGap }
@@ -146,7 +146,8 @@ func gaps(sources []*reader, accounts []*account) (told []*account) {
 	}
 	for _, s := range sources {
 		for i := range s.gaps {
-			// A node that has nothing to record is silent, so only the others know when it went.
+			// An idle node records nothing, so its last event may be long before its failure. Use
+			// the time at which the other nodes lost it.
 			g, times := &s.gaps[i], lost[s.by.Node()]
 			if n, _ := slices.BinarySearch(times, g.from); g.vague && n < len(times) && (g.until == 0 || times[n] < g.until) {
 				g.from, g.vague = times[n], false
@@ -167,7 +168,7 @@ func gaps(sources []*reader, accounts []*account) (told []*account) {
 	return told
 }
 
-// observerOf returns the observer that the node of an LRM has had, or nil.
+// observerOf returns the source of the observer on the same node as an LRM, or nil.
 func observerOf(lrm *reader, sources []*reader) *reader {
 	for _, s := range sources {
 		if lrm.by.Program() == history.LRM && s.by == history.SourceOf(lrm.by.Node(), history.Observer) {

@@ -7,12 +7,13 @@ import (
 	"pveha/internal/history"
 )
 
-// group is the accounts of one thing.
+// group collects the accounts that describe the same occurrence.
 type group struct {
 	accounts []*account
-	best     *account // the one that is reported
-	order    string   // the first [Line.Order] that an account has
-	// dated means that an account says between which two statuses the thing has happened.
+	best     *account // the account that is reported
+	order    string   // the first non-empty [Line.Order] among the accounts
+	// dated means that some account identifies the two manager statuses between which the
+	// occurrence lies.
 	dated bool
 	// inSync means that the time of an account agrees with the master's timestamp.
 	inSync bool
@@ -31,17 +32,18 @@ func newGroup(a *account) *group {
 
 func (a *account) voice() voice { return voice{a.By, a.event.Kind} }
 
-// inSync reports whether the account was recorded at about the time that is in its status.
+// inSync reports whether the account's time roughly agrees with the timestamp of the manager status
+// it came from.
 func (a *account) inSync() bool {
 	ahead := a.at - history.Time(a.event.Stamp)*second
 	return -apart <= ahead && ahead <= apart
 }
 
-// accepts reports whether another group with the same key may be about the same thing.
+// accepts reports whether another group with the same key may describe the same occurrence.
 //
-// A move command is identified by its UID, however often a source has seen it appear. Each recovery that a
-// master has recorded is a separate one. Everything else is paired one to one, so an event that one source
-// reports twice appears twice.
+// A move command is identified by its UID, however often a source has seen it appear. Each recovery
+// that a master has recorded is a separate occurrence. Everything else is paired one to one, so an
+// event that one source reports twice appears twice.
 func (g *group) accepts(other *group) bool {
 	switch {
 	case g == other:

@@ -12,11 +12,11 @@ import (
 // What is the kind of event that a line describes.
 type What string
 
-// Things that happen to the record, and to the cluster.
+// Events that concern the record itself or the whole cluster.
 const (
 	Gap      What = "gap"     // events may be missing
-	Begin    What = "begin"   // of the record of a node
-	Refused  What = "refused" // a command
+	Begin    What = "begin"   // the record of a node begins
+	Refused  What = "refused" // the master refused a command
 	Master   What = "master"
 	Disarm   What = "disarm"
 	Config   What = "config"
@@ -34,7 +34,7 @@ const (
 	Link        What = "link"
 	Shutdown    What = "shutdown"
 	Maintenance What = "maintenance"
-	Daemon      What = "daemon" // one ended without a word, or restarts
+	Daemon      What = "daemon" // a daemon ended without recording its exit, or restarts
 	Fencing     What = "fencing"
 	Device      What = "device"
 	Confirmed   What = "confirmed"
@@ -60,40 +60,41 @@ const (
 	Waiting     What = "waiting" // for a fencing confirmation, or for a node that can take it
 )
 
-// The causes of a line [Down], beside "unknown". Those of a move are the values of [history.Cause], and
-// those of [Fenced] and [Takeover] are the fencing methods.
+// The causes of a [Down] line, besides "unknown". Moves use the values of [history.Cause], and
+// [Fenced] and [Takeover] use the fencing methods.
 const (
 	CauseWatchdog history.Cause = "watchdog"
 	CauseDevice   history.Cause = "device"
 	CauseDrill    history.Cause = "drill"
 )
 
-// The causes of a line [Lost], beside "unknown".
+// The causes of a [Lost] line, besides "unknown".
 const (
-	CauseShutdown history.Cause = "shutdown" // the node had announced that it goes down
-	CauseRestart  history.Cause = "restart"  // of its pmxcfs
+	CauseShutdown history.Cause = "shutdown" // the node had announced its shutdown
+	CauseRestart  history.Cause = "restart"  // the node's pmxcfs was restarted
 )
 
-// Line is one thing that happened. Scripts read its JSON form.
+// Line is one entry of the timeline. Scripts read its JSON form.
 type Line struct {
 	Time time.Time `json:"time"`
 	What What      `json:"what"`
 	SID  ha.SID    `json:"sid,omitempty"`
-	// Node is the node that it is about; of a move, the target.
+	// Node is the node that the line concerns. For a move, it is the target.
 	Node string `json:"node,omitempty"`
 	From string `json:"from,omitempty"` // the node that a service leaves
 	// Cause is set for moves, fences and nodes that went down.
 	Cause history.Cause `json:"cause,omitempty"`
 	// Probably means that the cause was inferred, because no record states it.
 	Probably bool   `json:"probably,omitempty"`
-	Issuer   string `json:"issuer,omitempty"` // of the command, if that is known
-	// Order is the UID of the order to move that the line begins or ends, if that was recorded.
+	Issuer   string `json:"issuer,omitempty"` // who issued the command, if known
+	// Order is the UID of the move command that the line begins or ends, if it was recorded.
 	Order string `json:"order,omitempty"`
-	// Text says it all, without the time. It may have any character of a file or a command.
+	// Text is the full description without the time. It is not sanitized, and may contain any
+	// character from a file or a command.
 	Text string `json:"text"`
-	// Until is the end of a gap; zero if it lasts.
+	// Until is the end of a gap, or zero if the gap has not ended.
 	Until time.Time `json:"until,omitzero"`
-	// FilledBy has the nodes that have recorded during all of a gap.
+	// FilledBy lists the other nodes that were recording throughout a gap.
 	FilledBy []string       `json:"filled_by,omitempty"`
-	By       history.Source `json:"by"` // whose record it is from
+	By       history.Source `json:"by"` // the source that recorded the event
 }

@@ -9,36 +9,41 @@ import (
 	"pveha/internal/history"
 )
 
-// How long before a move its causes may lie.
+// The maximum times between a cause and the move that is attributed to it.
 const (
-	// queued is for a command that a master has yet to take. One of the Perl stack does so every ten seconds.
+	// queued applies to a command in the master's queue. A Perl master reads the queue every ten
+	// seconds.
 	queued = 30 * second
-	// waited is for a command that is known to have waited, in the queue or in the entry of a busy service.
+	// waited applies to a command that is known to have been delayed, in the queue or in the status
+	// entry of a busy service.
 	waited = 3600 * second
-	// stolen is for the move of a guest's configuration by the master that then writes the status.
+	// stolen is the time between a master moving a guest's configuration and writing the status.
 	stolen = 5 * second
 )
 
-// shutdownTime is how long the announcement of a shutdown holds. A stop waits an hour for the LRM.
+// shutdownTime is how long the announcement of a shutdown stays valid. A shutdown waits up to an
+// hour for the LRM.
 const shutdownTime = 3900 * second
 
-// linker joins causes and effects that different events have. It goes through the accounts in order.
+// linker connects causes and effects that were recorded in different events. It processes the
+// accounts in chronological order.
 type linker struct {
 	decisions map[ha.SID][]*history.Event
 	guests    map[ha.SID][]*history.Event
 
 	commands  map[ha.SID]*account     // the last move that was asked for
-	began     map[ha.SID]history.Time // its last move, which has ended all commands before it
-	ended     map[ha.SID]history.Time // when it last arrived
-	moves     map[ha.SID]*account     // under way
-	running   map[ha.SID]bool         // the guest has not stopped, so it is no news that it runs
+	began     map[ha.SID]history.Time // when the last move began, which voids all earlier commands
+	ended     map[ha.SID]history.Time // when the last move ended
+	moves     map[ha.SID]*account     // the moves in progress
+	running   map[ha.SID]bool         // the guest kept running, so an apparent start is not reported
 	announced map[string]*account     // nodes that shut down
-	lost      map[string]*account     // nodes that have not joined since
-	joined    map[string]history.Time // when a node last did
-	change    *account                // the last one that may make rules move a service
+	lost      map[string]*account     // lost nodes that have not rejoined
+	joined    map[string]history.Time // when each node last joined
+	change    *account                // the last configuration change or join, after which rules may move a service
 }
 
-// link completes the accounts. Those that say nothing new lose their text.
+// link adds causes and texts to the accounts. It clears the text of redundant accounts, which
+// [Build] then drops.
 func link(accounts []*account, events []history.Event) {
 	l := linker{
 		decisions: map[ha.SID][]*history.Event{}, guests: map[ha.SID][]*history.Event{}, commands: map[ha.SID]*account{},
@@ -79,7 +84,7 @@ func (l *linker) follow(a *account) {
 	case what == Shutdown && a.certainty != done && l.announced[a.Node] != nil && l.announced[a.Node].certainty == done:
 		a.Text = "" // a mode may be seen long after the node has reported it
 	case what == Shutdown && a.certainty != done && l.lost[a.Node] != nil && a.at-l.lost[a.Node].at <= apart:
-		a.Text = "" // its mode was read only when it had left
+		a.Text = "" // the LRM's mode was read only after the node had left
 		left(l.lost[a.Node], a)
 	case what == Shutdown:
 		l.announced[a.Node] = a
@@ -116,7 +121,7 @@ func left(lost, announcement *account) {
 	}
 }
 
-// between returns the events of a sorted list that lie in a stretch of time.
+// between returns the events of a sorted list whose time is between from and until, inclusive.
 func between(list []*history.Event, from, until history.Time) []*history.Event {
 	at := func(t history.Time) int {
 		i, _ := slices.BinarySearchFunc(list, t, func(e *history.Event, t history.Time) int { return cmp.Compare(e.Time, t) })
@@ -134,16 +139,17 @@ func commandWaited(c *history.ServiceChange) bool {
 	return takesCommands(c.From.State) && c.From.Cmd == string(c.To.State)+" "+c.To.Target
 }
 
-// borrowReason looks for the decision behind a change whose master has not recorded it too. It may have
-// died in between, or an earlier one has accepted the command. Only the times connect the two, so the cause
-// counts as inferred.
+// borrowReason looks for the recorded decision behind a status change that the deciding master did
+// not record. That master may have died after deciding, or an earlier master may have accepted the
+// command. Decision and change are matched by time rather than by UID, so the cause counts as
+// inferred.
 func (l *linker) borrowReason(a *account, fits func(history.Cause) bool) {
 	c := a.event.ServiceChange
 	age, waits := apart, commandWaited(c)
 	if waits {
 		age = waited
 	}
-	written := history.Time(a.event.Stamp) * second // by the clock of the master, as the time of a decision
+	written := history.Time(a.event.Stamp) * second // on the master's clock, like the time of a decision
 	for _, d := range between(l.decisions[a.SID], written-age, written+2*second) {
 		accepted := waits && d.Reason.Cause == history.CauseCommand
 		justNow := d.By.Node() == c.Master && written-d.Time <= apart
@@ -169,8 +175,9 @@ func (l *linker) begins(a *account) {
 	l.moves[a.SID], l.began[a.SID] = a, a.at
 }
 
-// findCommand looks for the command behind a move. A master may refuse or drop a command without a trace in the
-// files. So one that was only seen in the queue is taken for the cause only if nothing else explains the move.
+// findCommand looks for the command behind a move. A master may refuse or drop a command without
+// leaving a trace in the files. A command that was merely seen in the queue is therefore taken as
+// the cause only if nothing else explains the move.
 func (l *linker) findCommand(a *account) {
 	asked, age := append([]ha.SID{a.SID}, a.partners...), queued
 	if a.reason != nil || commandWaited(a.event.ServiceChange) {
@@ -198,8 +205,9 @@ func (l *linker) findCommand(a *account) {
 	}
 }
 
-// mayObey reports whether a command could still be carried out when a move began. Only a service at rest obeys, and
-// another move drops the command. The master also refuses it while the target is away.
+// mayObey reports whether a command could still be carried out when a move began. The service must
+// be started or stopped, and must not have moved since the command. The target must not have joined
+// since then either, because the master refuses a move to an offline node.
 func (l *linker) mayObey(move, cmd *account) bool {
 	if !takesCommands(move.event.ServiceChange.From.State) {
 		return false
@@ -214,7 +222,8 @@ func (l *linker) ends(a *account) {
 	l.running[a.SID] = from.State == ha.Migrate && from.Target == a.Node
 	if a.endsMove() {
 		a.Text = fmt.Sprintf("%s has moved from %s to %s; cause unknown", a.SID, a.From, a.Node)
-		// Without UIDs, only the sequence of the lines says which move has ended. With them, linkOrders does.
+		// Without UIDs, the arrival is matched with the last move that began. With UIDs, linkOrders
+		// matches them.
 		if begin != nil && (begin.Order == "" || a.Order == "") && begin.Node == a.Node && begin.From == a.From {
 			completeArrival(a, begin)
 		}

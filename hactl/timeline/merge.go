@@ -8,21 +8,25 @@ import (
 	"pveha/internal/history"
 )
 
-// stampsApart is how far the stamps of a thing may always differ, in seconds. It covers a small step of the
-// master's clock, and the statuses that a source has missed if its record has no [history.Event.Previous].
+// stampsApart is the difference, in seconds, that is always tolerated between the status timestamps
+// of one occurrence. It covers a small step of the master's clock, and the statuses that a source
+// has missed if its record has no [history.Event.Previous].
 const stampsApart = 30
 
-// moveSteps are what begins or ends a move. A service cannot take the same twice in a row.
+// moveSteps are the events that begin or end a move. The same step cannot happen to a service twice
+// in a row.
 var moveSteps = []What{Moving, Moved, MoveFailed, Error, Removed}
 
 // heldUp is how much later than others a master may record a step, if its write has hung or failed.
 const heldUp = 600 * second
 
-// merge leaves one account of each thing. Both its argument and its result are sorted by time.
+// merge reduces the accounts to one for each occurrence. Both its argument and its result are
+// sorted by time.
 //
-// It pairs accounts by what is the same on all nodes: the UIDs of orders and the master's timestamps. The
-// clocks of the nodes only pair what has neither. The strongest evidence comes first, because a voice that is
-// paired is not available for weaker evidence, see [group.accepts].
+// It pairs accounts by values that are the same on all nodes: the UIDs of commands and the master's
+// timestamps. The nodes' clocks are used only for accounts that have neither. The strongest
+// evidence is used first, because a group normally takes only one account per [voice], so a wrong
+// match would block the right one; see [group.accepts].
 func merge(accounts []*account) []*account {
 	timely := slices.DeleteFunc(slices.Clone(accounts), func(a *account) bool { return a.since != 0 })
 	for _, a := range timely {
@@ -56,8 +60,9 @@ func newOrder(a *account) string {
 	return a.event.ServiceChange.ToUID
 }
 
-// endedOrder returns the UID that a service had before it arrived or failed to, or "". It is weaker
-// evidence than the new UID: a stale replica may bring a command back, which then ends a second time.
+// endedOrder returns the UID that a service had before its move succeeded or failed, or "". This is
+// weaker evidence than the new UID: a stale replica may bring a command back, which then ends a
+// second time.
 func endedOrder(a *account) string {
 	if a.event.ServiceChange == nil || a.What != Moved && a.What != MoveFailed {
 		return ""
@@ -106,8 +111,9 @@ func pairByStamp(accounts []*account) {
 	}
 }
 
-// pairByTime pairs accounts that were recorded at about the same time, unless the stamps have kept them apart. A
-// node records both what it does and the status that shows it, so one clock is enough to pair these.
+// pairByTime pairs accounts that were recorded at about the same time, unless their status
+// timestamps show them to be distinct. A node records both its own action and the status that
+// reflects it, so these two are paired on a single clock.
 func pairByTime(accounts []*account) {
 	recent := map[key][]*account{}
 	for _, a := range accounts {
@@ -120,8 +126,8 @@ func pairByTime(accounts []*account) {
 	}
 }
 
-// pairBySequence pairs a step of a move with the step before it if that is the same, unless the stamps have kept
-// them apart.
+// pairBySequence pairs consecutive identical move steps of a service, unless their status
+// timestamps show them to be distinct.
 func pairBySequence(accounts []*account) {
 	last := map[ha.SID]*account{}
 	for _, a := range accounts {
@@ -133,7 +139,8 @@ func pairBySequence(accounts []*account) {
 		if b == nil || b.key() != a.key() || b.From != a.From || !b.group.accepts(a.group) {
 			continue
 		}
-		// A master may die between a recovery and its status, and the next may come only when the administrator helps.
+		// An unwritten recovery has no time limit. The master may have died before writing the
+		// status, and its successor may have had to wait for the administrator.
 		if b.unwritten || a.at-b.at <= heldUp && (!a.group.dated || !b.group.dated) {
 			b.group.absorb(a.group)
 		}
@@ -152,7 +159,8 @@ func pairWithFirst(a *account, candidates []*account, fits func(*account) bool) 
 	return false
 }
 
-// withoutKnown drops what a source has noticed after a gap, if another has reported it meanwhile.
+// withoutKnown drops the changes that a source noticed only after a gap if another source has
+// already reported them.
 func withoutKnown(accounts []*account) []*account {
 	times := map[key][]history.Time{}
 	about := func(a *account) key {

@@ -12,7 +12,8 @@ import (
 	"pveha/internal/platform"
 )
 
-// viewChanged reports who has left or joined. Only a node with quorum can say that of others.
+// viewChanged reports changes of quorum, and the nodes that have left or joined. Only the view of a
+// quorate node is trusted for the latter.
 func (r *reader) viewChanged(e *history.Event) {
 	old, now, self := r.view, e.View, r.by.Node()
 	r.view = now
@@ -50,7 +51,7 @@ func (r *reader) viewChanged(e *history.Event) {
 	}
 }
 
-// stretch is a time from one event to another.
+// stretch is the period between two events.
 type stretch struct{ from, until history.Time }
 
 // explainRestarts reports the brief loss of a node as a restart of pmxcfs if only pmxcfs was down.
@@ -86,7 +87,7 @@ func (r *reader) nodeChanged(e *history.Event) {
 		r.report(e, Maintenance, "%s is in maintenance", e.Node)
 	case ha.NodeGone:
 		r.report(e, Removed, "%s was removed from the cluster", e.Node)
-	case ha.NodeOnline, ha.NodeUnknown: // the members have shown that sooner
+	case ha.NodeOnline, ha.NodeUnknown: // already reported as a membership change
 	}
 }
 
@@ -122,13 +123,14 @@ func (r *reader) deviceStep(e *history.Event) {
 	}
 	r.steps[e.Node] = *d
 	if d.Step == ha.FenceAsking || d.Step == ha.FenceConfirming || d.Step == ha.FenceSwitchingOn {
-		return // the next step says how that went
+		return // the next step reports the outcome
 	}
 	a := r.report(e, Device, "fence device '%s' of %s: %s%s", d.Device, e.Node, d.Step, either(d.Error != "", " (last error: "+d.Error+")", ""))
 	a.detail = fmt.Sprint(d.Device, d.Step, d.Time)
 }
 
-// modeChanged reports what an LRM has announced. The mode "restart" is that of a reboot too.
+// modeChanged reports the mode that an LRM has announced. An LRM also uses the mode "restart" for a
+// reboot.
 func (r *reader) modeChanged(e *history.Event) {
 	switch e.Mode {
 	case ha.ModeShutdown:
@@ -139,7 +141,7 @@ func (r *reader) modeChanged(e *history.Event) {
 	}
 }
 
-// endedUnawares is for the start of a daemon that had not recorded its end.
+// endedUnawares handles the start of a daemon whose previous run did not record its exit.
 func (r *reader) endedUnawares(e *history.Event) {
 	switch {
 	case r.boot == "" || e.Start.Boot == "":
@@ -164,10 +166,10 @@ func (r *reader) fencedUnseen(e *history.Event) {
 	a.infer(history.Cause(fence.ByLock))
 }
 
-// wrongClock is how far a clock may differ from that of the master until it is reported.
+// wrongClock is the largest offset from the master's clock that is not reported.
 const wrongClock = 60 * second
 
-// compareClock reports that the times of a node do not fit those of the others.
+// compareClock reports a node whose clock differs from the master's by more than wrongClock.
 func (r *reader) compareClock(e *history.Event) {
 	ahead := e.Time - history.Time(e.Stamp)*second
 	if e.Stamp == 0 || !r.by.Program().IsWitness() || max(ahead-r.ahead, r.ahead-ahead) <= wrongClock {

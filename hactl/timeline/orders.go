@@ -6,7 +6,7 @@ import (
 	"pveha/internal/ha"
 )
 
-// orders has the accounts [Moving] by their service and UID.
+// orders indexes the [Moving] accounts by service and command UID.
 type orders map[orderID]*account
 
 type orderID struct {
@@ -14,8 +14,9 @@ type orderID struct {
 	uid string
 }
 
-// linkOrders hands the cause of each move on to the renewals of its order and to its arrival. It goes only by
-// UIDs, so it also works where a wrong clock has put the end of a move before its beginning.
+// linkOrders copies the cause of each move to the renewals of its command and to its arrival. It
+// matches only by UID, so it also works if a wrong clock has placed the end of a move before its
+// beginning.
 func linkOrders(accounts []*account) {
 	all, renewed := orders{}, map[orderID]bool{}
 	for _, a := range accounts {
@@ -37,16 +38,18 @@ func linkOrders(accounts []*account) {
 		case a.endsMove() && all[id] != nil:
 			completeArrival(a, all[id])
 		case a.What == MoveFailed && a.certainty != done && renewed[id]:
-			a.Text = "" // a witness has taken the new UID for another attempt
+			a.Text = "" // a change recorder mistook the renewed UID for a new attempt
 		}
 	}
 }
 
-// maxRenewals bounds the search for the first order of a move, because the UIDs of an export may form a cycle.
+// maxRenewals bounds the search for the first command of a move, because the UIDs in an export may
+// form a cycle.
 const maxRenewals = 20
 
-// inherit gives a renewed order the cause of the first order of its move. Only the master knows for certain that a
-// new UID is a renewal, so the cause is a fact only if each renewal is from the master's record.
+// inherit gives a renewed command the cause of the first command of its move. Only the master knows
+// for certain that a new UID is a renewal, so the cause is marked as inferred unless every renewal
+// comes from the master's record.
 func (o orders) inherit(renewal *account) {
 	first, recorded := renewal, true
 	for steps := 0; first.renews != ""; steps++ {
@@ -63,7 +66,7 @@ func (o orders) inherit(renewal *account) {
 	}
 }
 
-// orderText returns the text of an account [Moving].
+// orderText returns the text of a [Moving] account.
 func orderText(a *account) string {
 	if a.Node == "" {
 		return fmt.Sprintf("%s is to start on the best node, and no node can take it", a.SID)
@@ -75,7 +78,8 @@ func orderText(a *account) string {
 	return fmt.Sprintf("%s %s from %s to %s%s", a.SID, verb, a.From, a.Node, because(a)+passedText(a.reason))
 }
 
-// completeArrival gives the end of a move what is known of its order.
+// completeArrival copies the cause and issuer of a move command to the arrival, and sets the
+// arrival's text.
 func completeArrival(end, order *account) {
 	end.Cause, end.Probably, end.Issuer = order.Cause, order.Probably, order.Issuer
 	end.Text = fmt.Sprintf("%s has moved to %s", end.SID, end.Node)

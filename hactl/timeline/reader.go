@@ -18,19 +18,20 @@ type reader struct {
 	ruling   ruling
 
 	view      *history.View
-	tookOver  ha.Epoch                  // the stamp of the first status of the last master
-	ahead     history.Time              // of the master's clock, as it was reported last
-	places    map[ha.SID]history.Entry  // after a gap, all count as started
-	placesAt  history.Time              // until when places were up to date
-	decisions map[ha.SID]*history.Event // of moves that the status does not show yet
+	tookOver  ha.Epoch                  // the timestamp of the latest master's first status
+	ahead     history.Time              // the last noted offset from the master's clock
+	places    map[ha.SID]history.Entry  // the last known entry of each service; after a gap, all count as started
+	placesAt  history.Time              // the last time at which places was current
+	decisions map[ha.SID]*history.Event // move decisions that the status does not show yet
 	recovered map[ha.SID]*account       // recoveries that the status does not show yet
 	found     map[ha.SID]string         // where the master has found a guest
 	fenced    map[string]ha.Epoch       // the stamp of the last fencing that was inferred, by node
-	steps     map[string]ha.FenceRecord // the last of the fence devices, by node
+	steps     map[string]ha.FenceRecord // the last fence device step, by node
 
-	filesEnded history.Time // when pmxcfs ceased to answer, until there is quorum again
-	restarts   []stretch    // of pmxcfs
-	// ran has the guests that may have run on this node since its boot; nil if that is not in the record.
+	filesEnded history.Time // when pmxcfs stopped answering; cleared when quorum returns
+	restarts   []stretch    // the periods in which pmxcfs was restarting
+	// ran holds the guests that may have run on this node since it booted. It is nil if the record
+	// does not cover that whole period.
 	ran map[ha.SID]bool
 }
 
@@ -42,7 +43,8 @@ func newReader(first *history.Event, accounts *[]*account) *reader {
 	}
 }
 
-// catchUp is how long after a gap an event may be about something within it.
+// catchUp is how long after a gap an event may still describe a change that happened during the
+// gap.
 const catchUp = 60 * second
 
 // report adds an account of an event, about its service and node.
@@ -55,27 +57,28 @@ func (r *reader) report(e *history.Event, what What, format string, args ...any)
 	return a
 }
 
-// own is the same for an event about the recording node.
+// own is like report, for an event that concerns the recording node itself.
 func (r *reader) own(e *history.Event, what What, format string, args ...any) *account {
 	a := r.report(e, what, format, args...)
 	a.Node, a.certainty = r.by.Node(), done
 	return a
 }
 
-// read skips an event that lacks the part which its kind needs.
+// read processes the next event of the source. It skips an event that lacks the payload for its
+// kind.
 func (r *reader) read(e *history.Event) {
 	if e.Kind == history.KindStart && e.Start != nil && r.running {
 		r.endedUnawares(e)
 	}
 	if e.Kind == history.KindStart && e.Start != nil && e.Start.Boot != r.boot {
-		r.view = nil // the first one of a boot is no change
+		r.view = nil // the first view after a boot is not a change
 	}
 	r.followGuests(e)
 	r.follow(e)
 	r.compareClock(e)
 	switch k := e.Kind; {
 	case k == history.KindLoss && e.Loss != nil && e.Loss.Kind == history.LossPaused:
-		r.view = nil // who has left meanwhile has not left now
+		r.view = nil // changes during the pause must not be dated to its end
 	case k == history.KindView && e.View != nil:
 		r.viewChanged(e)
 	case k == history.KindLink && e.Link != nil:
@@ -128,7 +131,8 @@ func (r *reader) read(e *history.Event) {
 	}
 }
 
-// remark reports what a daemon says in its own words. The subject is the kind of the line.
+// remark reports a free-text message of a daemon. The subject of the remark becomes the kind of the
+// line.
 func (r *reader) remark(e *history.Event) {
 	text := e.Remark.Text
 	if e.Remark.Policy != "" {

@@ -9,7 +9,7 @@ import (
 	"pveha/internal/platform"
 )
 
-// because returns the end of the sentence about a move that begins.
+// because returns the clause that gives the cause of a [Moving] account.
 func because(a *account) string {
 	why := history.Reason{Rules: a.rules}
 	if a.reason != nil {

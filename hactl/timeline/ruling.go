@@ -11,15 +11,15 @@ import (
 	"pveha/internal/history"
 )
 
-// ruling asks the rules about the moves of a master that records no reasons. If they take a service off
-// its node and allow the target, that master had to move it.
+// ruling evaluates the HA rules to explain the moves of a master that records no reasons. If the
+// rules require a service to leave its node and allow the target, they are taken as the cause.
 type ruling struct {
 	recorded  *history.Rules
 	changedAt history.Time
-	shared    *applied // for the services without a group
+	shared    *applied // cached rules for the services without a group
 }
 
-// applied are rules as a master applies them.
+// applied holds the rules in the compiled form that a master uses.
 type applied struct {
 	*rules.Compiled
 	book *rules.Book
@@ -62,7 +62,7 @@ func (r *ruling) apply(sid ha.SID, section map[string]string) (*applied, ha.Serv
 	return a, services[sid]
 }
 
-// judge adds what the rules say to the account of a move that begins.
+// judge infers the cause of a [Moving] account from the rules, if they explain the move.
 func (r *ruling) judge(a *account, entries map[ha.SID]history.Entry) {
 	if r.recorded == nil {
 		return
@@ -79,7 +79,7 @@ func (r *ruling) judge(a *account, entries map[ha.SID]history.Entry) {
 	_, preferred := applied.NodeAffinity(a.SID, online)
 	stays := !cfg.Failback && (priority || kind == rules.Together)
 	if kind == rules.Together && slices.ContainsFunc(a.partners, func(other ha.SID) bool { return entries[other].Moving() }) {
-		return // it goes for the same reason as its partner, which may be a command that was not seen
+		return // the service follows its partner, whose move may be due to an unrecorded command
 	}
 	if a.Cause != history.CauseUnknown || cfg.State != ha.RequestStarted || !objects || stays || !isOnline(a.From) || !slices.Contains(preferred, a.Node) {
 		return

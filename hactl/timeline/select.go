@@ -7,8 +7,8 @@ import (
 	"pveha/internal/history"
 )
 
-// About returns the lines about a service or a node, with those that led to its moves, and the gaps
-// that may hide others. It returns nothing if no line is about the subject.
+// About returns the lines about a service or a node, the lines that led to the service's moves, and
+// the gaps that may hide further events. It returns nil if no line concerns the subject.
 func About(lines []Line, subject string) []Line {
 	keep := make([]bool, len(lines))
 	for i := range lines {
@@ -43,7 +43,8 @@ func Why(lines []Line, sid ha.SID) []Line {
 	return nil
 }
 
-// kept returns the marked lines, and the gaps that no node has filled from the line first on.
+// kept returns the marked lines, together with the gaps that no other node covers and that had not
+// ended before lines[first].
 func kept(lines []Line, keep []bool, first int) (found []Line) {
 	for i := range lines {
 		l := &lines[i]
@@ -54,7 +55,8 @@ func kept(lines []Line, keep []bool, first int) (found []Line) {
 	return found
 }
 
-// markCauses marks the lines that led to the move in line i. None is older than the move before it.
+// markCauses marks the lines that led to the move in lines[i]. It searches back no further than the
+// service's previous move.
 func markCauses(lines []Line, i int, keep []bool) {
 	move := &lines[i]
 	for j := i - 1; j >= 0; j-- {

@@ -38,7 +38,7 @@ func (r *reader) reasonFor(e *history.Event) *history.Reason {
 	if c.ToUID != "" {
 		return c.Reason
 	}
-	// Releases before 0.19 have the reason only in the decision that precedes the change.
+	// Releases before 0.19 record the reason only in the decision that precedes the change.
 	d := r.decisions[e.SID]
 	if d == nil || d.Node != c.To.Target {
 		return nil
@@ -54,7 +54,8 @@ func (r *reader) service(e *history.Event, what What, node, format string, args 
 	return a
 }
 
-// serviceChanged reports all that lies between two entries. The texts of moves are left to link.
+// serviceChanged reports the differences between two status entries of a service. link fills in the
+// texts of moves.
 func (r *reader) serviceChanged(e *history.Event) {
 	from, to := e.ServiceChange.From, e.ServiceChange.To
 	if to.State == "" {
@@ -65,7 +66,7 @@ func (r *reader) serviceChanged(e *history.Event) {
 	r.places[e.SID] = to
 	arrived := from.Node != "" && to.Node != "" && from.Node != to.Node
 	if from.Moving() && from.State == to.State && from.Target != "" && to.Target == "" && !arrived {
-		return // a disarm has suspended the order, and the move may still succeed
+		return // a disarm has suspended the command, and the move may still succeed
 	}
 	goesOn := !e.ServiceChange.Again && to.Moving() && from.State == to.State && from.Target == to.Target && !arrived
 	switch {
@@ -79,7 +80,7 @@ func (r *reader) serviceChanged(e *history.Event) {
 		a.Order = e.ServiceChange.FromUID
 	}
 	switch {
-	case to.Moving() && to.Target == to.Node: // the master has found it at its target
+	case to.Moving() && to.Target == to.Node: // the master found the guest already on the target
 	case to.Moving() && !goesOn, e.ServiceChange.OrdersMove():
 		r.leaves(e)
 	case to.State == from.State && !arrived:
@@ -111,14 +112,14 @@ func errorText(from, to history.Entry) string {
 	return ""
 }
 
-// arrived reports that a service has another node.
+// arrived reports that the node of a service has changed.
 func (r *reader) arrived(e *history.Event) {
 	c := e.ServiceChange
 	found, recovery := r.found[e.SID] == c.To.Node, r.recovered[e.SID]
 	delete(r.found, e.SID)
 	delete(r.recovered, e.SID)
 	if recovery != nil && recovery.Node == c.To.Node {
-		recovery.event = e // it has the stamp and the UIDs that other sources have too
+		recovery.event = e // this event has the timestamp and UIDs by which other sources are matched
 		recovery.unwritten = false
 		return
 	}
@@ -128,7 +129,7 @@ func (r *reader) arrived(e *history.Event) {
 	switch {
 	case a.endsMove():
 		a.Order = c.FromUID
-		a.certainty = inferred // it has the cause of its begin
+		a.certainty = inferred // the cause is copied from the beginning of the move
 	case found:
 		a.state(&history.Reason{Cause: history.CauseFound})
 	case c.From.State == ha.Fence || c.From.State == ha.Recovery || r.inOneRound(e):
@@ -137,8 +138,9 @@ func (r *reader) arrived(e *history.Event) {
 	}
 }
 
-// inOneRound reports whether a master has fenced the node of a service and recovered it between two statuses. A new
-// master waits before it fences, and may have begun from another status than the one that this source has seen.
+// inOneRound reports whether a master fenced the node of a service and recovered the service
+// between two statuses. The first status of a new master is excluded: a new master waits before it
+// fences, and may have started from a different status than this source last saw.
 func (r *reader) inOneRound(e *history.Event) bool {
 	c := e.ServiceChange
 	return (c.Host == ha.NodeUnknown || c.Host == ha.NodeGone) && e.Stamp != r.tookOver
@@ -156,7 +158,7 @@ func (r *reader) leaves(e *history.Event) {
 	}
 	if c.OrdersMove() && !c.Again && c.From.State == c.To.State && c.From.Target == c.To.Target {
 		a.renews = c.FromUID
-		a.Cause = history.CauseUnknown // until it is linked with that order
+		a.Cause = history.CauseUnknown // until linkOrders finds the first command
 		if r.by.Program() == history.CRM {
 			a.certainty = done
 		}
@@ -177,11 +179,11 @@ func apparentCause(c *history.ServiceChange) history.Cause {
 	case to.State == ha.RequestStartBalance:
 		return history.CauseStart
 	case commandWaited(c):
-		return history.CauseCommand // it has waited, which a move for balance does not
+		return history.CauseCommand // the command was pending in the entry, which a rebalancing move never is
 	case len(to.FailedNodes) > len(from.FailedNodes):
 		return history.CauseFailedStart
 	case from.State == ha.Stopped && from.MaintenanceNode == from.Node:
-		return history.CauseUnknown // it rested in spite of the maintenance, so there may be a command
+		return history.CauseUnknown // the stopped service had stayed despite the maintenance, so a command may be the cause
 	case from.Cmd == "" && to.MaintenanceNode == to.Node && to.Node == from.Node && c.Host == ha.NodeMaintenance:
 		return history.CauseMaintenance
 	case from.MaintenanceNode == to.Target && to.MaintenanceNode == "":
@@ -190,7 +192,7 @@ func apparentCause(c *history.ServiceChange) history.Cause {
 	return history.CauseUnknown
 }
 
-// comparePlaces reports services that have another node than before a gap.
+// comparePlaces reports the services whose node changed during a gap.
 func (r *reader) comparePlaces(e *history.Event) {
 	since := r.placesAt
 	if gap := r.lastGap(); gap != nil {
@@ -208,7 +210,8 @@ func (r *reader) comparePlaces(e *history.Event) {
 	}
 }
 
-// acted reports what an LRM has done to a guest. The status shows a move that has succeeded.
+// acted reports what an LRM has done to a guest. Successful moves are omitted, because the manager
+// status shows them.
 func (r *reader) acted(e *history.Event) {
 	act, node := e.Action, r.by.Node()
 	ok, move := act.Code == ha.ExitSuccess, history.Entry{State: act.Order}.Moving()
@@ -244,8 +247,9 @@ func (r *reader) acted(e *history.Event) {
 	}
 }
 
-// followGuests keeps [reader.ran]. After a short blackout the master's status still has the guests as running,
-// so to the LRM each has ended by itself.
+// followGuests maintains [reader.ran], which distinguishes a start after a boot from a restart.
+// After a short power outage the manager status still lists the guests as running, so the LRM
+// records each start as if the guest had ended by itself.
 func (r *reader) followGuests(e *history.Event) {
 	switch k, c := e.Kind, e.ServiceChange; {
 	case k == history.KindStart && e.Start != nil && e.Start.Boot != "" && r.boot != "" && e.Start.Boot != r.boot,

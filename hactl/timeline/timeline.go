@@ -8,45 +8,49 @@ import (
 	"pveha/internal/history"
 )
 
-// second is the unit of [history.Time].
+// second is one second in [history.Time], which counts milliseconds.
 const second history.Time = 1000
 
-// apart is how far the times may differ at which two sources record the same thing. A node may look
-// ten seconds later than another, and their clocks differ.
+// apart is the maximum difference between the times at which two sources record the same
+// occurrence. One node may poll ten seconds later than another, and their clocks differ.
 const apart = 30 * second
 
-// certainty says which of several accounts of one thing is reported.
+// certainty ranks the accounts of one occurrence. The account with the highest certainty is
+// reported.
 type certainty int
 
 const (
-	seen     certainty = iota // it shows in the files
-	inferred                  // so does its cause
-	done                      // the source has done it
+	seen     certainty = iota // the source saw the change in the cluster's files
+	inferred                  // the files also suggest the cause
+	done                      // the source performed the action itself
 )
 
-// account is a thing that happened, as one source has it.
+// account is one source's description of an occurrence. A source is one program on one node.
+// Several sources usually describe the same occurrence, and [merge] reduces their accounts to one.
 type account struct {
 	Line
 	at        history.Time
 	event     *history.Event
 	certainty certainty
 	group     *group // while accounts are merged; nil if since is set
-	// detail distinguishes it from other events with the same What, SID and Node.
+	// detail distinguishes occurrences that have the same What, SID and Node.
 	detail string
-	// since is set if it happened at some time between then and at, while its source saw nothing.
+	// since is set if the occurrence fell into a gap of the source, at an unknown time between
+	// since and at.
 	since history.Time
 
-	renews string // of a move that continues with a new order: the UID of the order before it
-	// unwritten marks a recovery that the master has carried out, and that is in no status which it has recorded.
+	renews string // the UID of the previous command, if a move continues under a new one
+	// unwritten marks a recovery that the master carried out, but that appears in no status in its
+	// record.
 	unwritten bool
 
-	reason *history.Reason // of a move, if a master has recorded it
-	// Without that, what the rules say.
-	rules    []string // that object to the node which it leaves
-	partners []ha.SID // with which it stays together
+	reason *history.Reason // the reason for a move, if a master has recorded it
+	// Without a recorded reason, these fields are derived from the rules.
+	rules    []string // the rules that require the service to leave its node
+	partners []ha.SID // the services that must be on the same node
 }
 
-// key is the same for all accounts of a thing.
+// key is the same for all accounts of one occurrence.
 type key struct {
 	what         What
 	sid          ha.SID
@@ -74,7 +78,7 @@ func (a *account) isRecordedRecovery() bool {
 	return a.certainty == done && a.Cause == history.CauseRecovery
 }
 
-// endsMove reports whether a service has arrived at the target of its order.
+// endsMove reports whether a service has arrived at the target of its move command.
 func (a *account) endsMove() bool {
 	if a.What != Moved || a.certainty == done || a.event.ServiceChange == nil {
 		return false
@@ -89,8 +93,8 @@ type voice struct {
 	kind history.Kind
 }
 
-// Build returns what has happened according to the events of any number of sources. The events of
-// each source must be in their order.
+// Build merges the events of any number of sources into a timeline. The events of each source must
+// be in the order in which they were recorded.
 func Build(events []history.Event) []Line {
 	readers := map[history.Source]*reader{}
 	var sources []*reader

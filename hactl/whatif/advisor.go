@@ -15,18 +15,19 @@ import (
 // Advisor implements [feasible.Advisors].
 func (w *world) Advisor() feasible.Advisor { return advisor{w} }
 
-// advisor answers the master of a world as the cluster would answer the real one.
+// advisor answers the feasibility questions of the simulated master from the real cluster's data.
 type advisor struct{ *world }
 
 func (a advisor) Ask(q feasible.Question) feasible.Answer {
 	if a.needs == nil || a.staysPlain() {
 		return feasible.Answer{Verdict: feasible.Yes}
 	}
-	a.needs.Load(q.SID, cmp.Or(a.homes[q.SID].Node, q.From)) // it has moved only in the world
+	a.needs.Load(q.SID, cmp.Or(a.homes[q.SID].Node, q.From)) // read the guest's configuration on its real node, not the simulated one
 	return a.needs.Ask(q)
 }
 
-// Unrest lets no service leave the state error in a prediction: its next try would fail as well.
+// Unrest returns why a service must stay in the error state. During a simulation it always returns
+// a reason, because another start attempt would fail as well.
 func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 	if a.staysPlain() {
 		return "the master is one of the Perl stack"
@@ -37,12 +38,13 @@ func (a advisor) Unrest(sid ha.SID, node string, since ha.Epoch) string {
 	return a.needs.Unrest(sid, node, since)
 }
 
-// Inactive makes no prediction wait for a storage.
+// Inactive reports no inactive storage, so that a simulation never waits for one.
 func (advisor) Inactive(ha.SID, string) []string { return nil }
 
 func (advisor) Spent() bool { return false }
 
-// noteHeld notes the services that do not follow a change of the rules, but for those that were held before.
+// noteHeld reports the services that cannot follow a change of the rules, except those that were
+// already held back for the same reason.
 func (w *world) noteHeld(r *Report, before map[ha.SID]placement.SkippedNode) {
 	held := w.explainer().Held()
 	for _, sid := range slices.Sorted(maps.Keys(held)) {

@@ -9,11 +9,11 @@ import (
 	"pveha/internal/ha"
 )
 
-// Most services have no part in what is asked: they run where their rules want them most, on a node that
-// stays. To the master of a world they are guests outside of HA, which only add load. So its rounds take time
-// for the services that may change, and not for all.
+// Most services are bystanders to a simulated event: they run on a preferred node that stays
+// online. The simulated master sees them as guests outside of HA, which only add load. The cost of
+// a round thus depends on the services that may change, not on all services.
 
-// isBystander reports whether no round can change a service, but for renewing its order.
+// isBystander reports whether no round can change a service, apart from renewing its command.
 func (w *world) isBystander(sid ha.SID, s *ha.ServiceStatus, cfg ha.ServiceConfig, nodes []string) bool {
 	lrm := w.lrms[s.Node]
 	if s.State != ha.Started || !s.Running || !s.Guarded || s.Cmd != nil || s.Extra != nil || s.MaintenanceNode != "" ||
@@ -28,7 +28,8 @@ func (w *world) isBystander(sid ha.SID, s *ha.ServiceStatus, cfg ha.ServiceConfi
 	return slices.Contains(preferred, s.Node)
 }
 
-// withoutBystanders takes them out of the world, and returns the load with them. restore puts them back.
+// withoutBystanders removes the bystanders from the world, and returns a load that still includes
+// them. restore puts them back.
 func (w *world) withoutBystanders() (load placement.Load, restore func()) {
 	status, services, nodes := w.status, w.services, w.nodes()
 	load = w.load
@@ -59,7 +60,7 @@ func (w *world) withoutBystanders() (load placement.Load, restore func()) {
 	}
 }
 
-// hasSpaceForAll reports whether the size of the manager status cannot keep a service from being taken up.
+// hasSpaceForAll reports whether all services fit within the size limit of the manager status.
 func (w *world) hasSpaceForAll() bool {
 	return ha.StatusCapacity(w.nodes(), maps.Keys(w.services)).Fill() <= 1
 }

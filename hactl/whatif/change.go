@@ -13,7 +13,7 @@ import (
 
 // Config is a configuration of the HA stack.
 type Config struct {
-	Services map[ha.SID]ha.ServiceConfig // those whose guest exists
+	Services map[ha.SID]ha.ServiceConfig // only services whose guest exists
 	Rules    *hacfg.Rules
 	Groups   *hacfg.Groups
 }
@@ -70,7 +70,8 @@ func (w *world) snapshot() *Snapshot {
 	return &s
 }
 
-// differences returns the services that have another node or state. judged has more about some of them.
+// differences returns the services whose node or state has changed. It uses the more detailed entry
+// from judged where there is one.
 func differences(before, after *ha.ManagerStatus, judged []Change) (changes []Change) {
 	known := map[ha.SID]Change{}
 	for _, c := range judged {
@@ -105,7 +106,8 @@ func (s *Snapshot) conflicts() (texts []string) {
 	return slices.Compact(texts)
 }
 
-// exposed notes what the loss of one node would do only after a change.
+// exposed reports the fatal problems that the loss of a single node would cause after a change, but
+// not before it.
 func exposed(r *Report, before, after *Snapshot) error {
 	old, err := before.Each()
 	if err != nil {

@@ -33,7 +33,7 @@ func (s *Snapshot) Explain(sid ha.SID) (*rationale.Explanation, error) {
 	return e, nil
 }
 
-// awaitsLRM reports whether the master waits for the result of an order.
+// awaitsLRM reports whether the master waits for the result of a command.
 func awaitsLRM(s *ha.ServiceStatus) bool {
 	return s.State == ha.Started && !s.Running || s.State == ha.RequestStop || s.Target != ""
 }

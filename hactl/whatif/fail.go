@@ -33,7 +33,7 @@ func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
 		return nil, err
 	}
 	w := newWorld(s)
-	var proven ha.Epoch // the last of the failed nodes is known to be dead
+	var proven ha.Epoch // seconds until fencing is confirmed for all failed nodes
 	for _, node := range r.Failed {
 		if e := rationale.EstimateFencing(&s.fenceConfig, s.status, s.lrms[node], node); e != nil && r.Quorate {
 			r.Fencing, proven = append(r.Fencing, *e), max(proven, cmp.Or(e.Seconds, ha.LockLifetime))
@@ -56,7 +56,7 @@ func (s *Snapshot) Fail(nodes ...string) (*Report, error) {
 	return r, nil
 }
 
-// report begins a report with the votes that are left.
+// report creates a report, and determines whether the remaining nodes have quorum.
 func (s *Snapshot) report(event Event, nodes ...string) (*Report, error) {
 	r := &Report{Event: event, Failed: append([]string{}, slices.Compact(slices.Sorted(slices.Values(nodes)))...), Problems: []Problem{}}
 	for _, node := range r.Failed {

@@ -21,7 +21,8 @@ type NodeLoad struct {
 	CPUBefore float64 `json:"cpu_before"`
 	CPUAfter  float64 `json:"cpu_after"`
 	CPUSize   float64 `json:"cpu_size"` // cores, 0: unknown
-	// UsedBefore and UsedAfter count what each guest uses, or else what it may use, and what the node needs itself.
+	// UsedBefore and UsedAfter are the memory used by the guests and by the node itself. A guest
+	// whose usage is unknown counts with its configured maximum.
 	UsedBefore uint64 `json:"mem_used_before"`
 	UsedAfter  uint64 `json:"mem_used_after"`
 }
@@ -31,7 +32,8 @@ func (l NodeLoad) MemFits() bool {
 	return l.MemSize == 0 || l.UsedAfter <= l.MemSize || l.UsedAfter <= l.UsedBefore
 }
 
-// Overcommitted reports whether the additional guests fit only while the guests use less than they may.
+// Overcommitted reports whether the additional guests fit only while the guests use less than their
+// configured memory.
 func (l NodeLoad) Overcommitted() bool {
 	return l.MemFits() && l.MemSize > 0 && l.MemAfter > max(l.MemSize, l.MemBefore)
 }
@@ -44,7 +46,7 @@ func (l NodeLoad) CPUFits() bool {
 // Gibibytes formats an amount of memory.
 func Gibibytes(n uint64) string { return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30)) }
 
-// weigh adds the load of the nodes to a report, and the memory that does not fit.
+// weigh adds the load of the nodes to a report, and a problem for each node that would lack memory.
 func (w *world) weigh(r *Report) {
 	r.Nodes = w.loads()
 	for _, l := range r.Nodes {

@@ -54,7 +54,7 @@ func (w *world) wanted(sid ha.SID) bool { return w.Snapshot.services[sid].State 
 
 func (j *judgement) leaves(node string) bool { return slices.Contains(j.Failed, node) }
 
-// service judges a configured service.
+// service adds the change and the problems of one configured service to the report.
 func (j *judgement) service(sid ha.SID) {
 	cfg := j.Snapshot.services[sid]
 	if cfg.State == ha.RequestIgnored {
@@ -92,14 +92,14 @@ func (j *judgement) downAlready(s *ha.ServiceStatus) string {
 	return ""
 }
 
-// problems notes those of a service that should run, and does so now.
+// problems reports the problems of a service that should run and is not already down.
 func (j *judgement) problems(c Change, after *ha.ServiceStatus, stays bool) {
 	o, hindered := j.obstacles[c.SID]
 	why := strings.Join(o.answer.Why(), ", and ")
 	j.stranded = j.stranded || c.To == "" || stays
 	switch {
-	case (c.To == "" || stays) && (!j.Quorate || j.Snapshot.status.Disarm != nil): // noted once for all
-	case c.To == "" && !j.hasMaster() && j.Snapshot.status.ServiceStatus[c.SID] == nil: // the same
+	case (c.To == "" || stays) && (!j.Quorate || j.Snapshot.status.Disarm != nil): // reported once for the whole cluster
+	case c.To == "" && !j.hasMaster() && j.Snapshot.status.ServiceStatus[c.SID] == nil: // also reported once for the whole cluster
 	case c.To == "" && after.State == ha.Recovery:
 		text := "cannot be recovered: no other node is allowed" + byReason(c.Blocked)
 		j.Problems = append(j.Problems, Problem{Kind: NoNode, SID: c.SID, Text: text, Bound: j.isBound(c)})
@@ -130,7 +130,7 @@ func (j *judgement) isBound(c Change) bool {
 	})
 }
 
-// reservations notes what is not certain about a start on a new node.
+// reservations reports the risks and uncertainties of starting a guest on its new node.
 func (j *judgement) reservations(c Change) {
 	for _, reason := range j.ask(c.SID, c.To, feasible.Migration).Reasons {
 		switch reason.Verdict {
@@ -142,7 +142,7 @@ func (j *judgement) reservations(c Change) {
 			}
 		case feasible.Yes:
 			j.note(Replica, c.SID, c.To, fmt.Sprintf("on %s %s", c.To, reason.Text))
-		case feasible.No: // it got there in another way
+		case feasible.No: // the guest got there by other means than a migration
 		}
 	}
 }
@@ -153,7 +153,8 @@ func (w *world) nowhere(s *ha.ServiceStatus) bool {
 	return s.State == ha.Recovery || !w.isUp(s.Node) && s.State != ha.Stopped && s.State != ha.Error
 }
 
-// blocked returns why a service does not leave its node: the reason for each remaining node, if it may.
+// blocked returns why a service cannot leave its node: either one general reason, or the reasons
+// that exclude each remaining node.
 func (j *judgement) blocked(sid ha.SID, s *ha.ServiceStatus) (blocked []string) {
 	switch {
 	case j.Snapshot.status.Disarm != nil:

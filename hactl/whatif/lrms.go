@@ -16,14 +16,15 @@ type obstacle struct {
 	answer feasible.Answer
 }
 
-// work makes every remaining LRM execute its orders. It reports whether a guest moved, or failed.
+// work makes every remaining LRM execute its commands. It reports whether a move was attempted or
+// an action failed.
 func (w *world) work() (busy bool) {
 	for node, lrm := range w.lrms {
 		if w.isUp(node) {
 			lrm.Results, lrm.Guards = map[string]ha.Result{}, nil
 		}
 	}
-	for _, sid := range slices.Sorted(maps.Keys(w.status.ServiceStatus)) { // the first gets a device that two want
+	for _, sid := range slices.Sorted(maps.Keys(w.status.ServiceStatus)) { // sorted, because the first guest gets a contested device
 		s := w.status.ServiceStatus[sid]
 		lrm := w.lrms[s.Node]
 		if lrm == nil || !w.isUp(s.Node) || s.UID == "" || w.now-lrm.Timestamp > nodestate.SilentAfter {
@@ -55,8 +56,8 @@ func (w *world) work() (busy bool) {
 	return busy
 }
 
-// ask answers whether a guest would start on a node. It gets there by way, unless it was recovered:
-// then its local disks have stayed behind.
+// ask reports whether a guest would start on a node after being moved in the given way. A recovered
+// guest is always checked as a recovery, because its local disks have stayed behind.
 func (w *world) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
 	home := w.Snapshot.services[sid].Node
 	if before := w.Snapshot.status.ServiceStatus[sid]; w.needs == nil || node == home && before != nil && before.Running {
@@ -75,7 +76,8 @@ func (w *world) ask(sid ha.SID, node string, way feasible.Way) feasible.Answer {
 	return answer
 }
 
-// runningOn returns the VMs that run on a node, each with the node that has its configuration in the cluster.
+// runningOn returns the VMs that run on a node in the simulation, each with the node that holds its
+// configuration in the real cluster.
 func (w *world) runningOn(node string) iter.Seq2[ha.SID, string] {
 	return func(yield func(ha.SID, string) bool) {
 		for sid, guest := range w.load.Guests {
@@ -98,13 +100,14 @@ func (w *world) start(sid ha.SID, node string) bool {
 	return true
 }
 
-// move moves a guest. The API refuses that if a storage or a mapping is missing at either end. A VM
-// that runs is started at the target first.
+// move simulates the move of a guest, and reports whether it succeeded. Like the Proxmox VE API, it
+// refuses if a storage is missing on either node or a device mapping on the target. A live
+// migration also requires that the VM can start on the target.
 func (w *world) move(sid ha.SID, s *ha.ServiceStatus) bool {
-	if s.Target == "" { // a start that is balanced, with no node allowed
+	if s.Target == "" { // rebalancing on start found no allowed node
 		return false
 	}
-	if !w.isUp(s.Target) && w.services[sid].Node != s.Target { // the move breaks off, and the guest stays
+	if !w.isUp(s.Target) && w.services[sid].Node != s.Target { // the move is aborted, and the guest stays
 		return false
 	}
 	way := feasible.Relocation
@@ -126,7 +129,7 @@ func (w *world) move(sid ha.SID, s *ha.ServiceStatus) bool {
 	return true
 }
 
-// fail notes an obstacle, and returns false.
+// fail records the first obstacle of a guest, and returns false.
 func (w *world) fail(sid ha.SID, node string, answer feasible.Answer) bool {
 	if _, met := w.obstacles[sid]; !met {
 		w.obstacles[sid] = obstacle{node, answer}

@@ -9,8 +9,9 @@ import (
 	"pveha/internal/ha"
 )
 
-// WithPerlMasters returns a snapshot in which a master of the Perl stack is followed by another, unless some
-// node runs the pve-ha-go daemons. Its reports of a failure say what pve-ha-go would do better.
+// WithPerlMasters returns a snapshot that assumes that a Perl master is succeeded by another Perl
+// master, unless some node runs the pve-ha-go daemons. Its failure reports also say what pve-ha-go
+// would do better.
 func (s *Snapshot) WithPerlMasters() *Snapshot {
 	perl := *s
 	perl.fenceConfig.OnlyPerl = s.plainMaster != ""
@@ -20,7 +21,8 @@ func (s *Snapshot) WithPerlMasters() *Snapshot {
 	return &perl
 }
 
-// staysPlain reports whether the master of a world knows nothing of guests.
+// staysPlain reports whether the simulated master is a Perl master, which does not check whether a
+// guest can start on a node.
 func (w *world) staysPlain() bool { return w.fenceConfig.OnlyPerl || w.isUp(w.plainMaster) }
 
 // switched returns the snapshot after all nodes have switched to pve-ha-go.
@@ -36,13 +38,14 @@ func (s *Snapshot) switched() *Snapshot {
 	return &ours
 }
 
-// byPerl gives the report of a failure the time of a Perl master, and notes where pve-ha-go would do better.
+// byPerl adjusts the duration in a failure report for a Perl master, and notes where pve-ha-go
+// would do better.
 func (s *Snapshot) byPerl(r *Report) error {
 	ours, err := s.switched().Fail(r.Failed...)
 	if err != nil || len(r.Services) == 0 {
 		return err
 	}
-	r.Seconds += fullRound - fencingRound // it looks at the lock only in its rounds
+	r.Seconds += fullRound - fencingRound // a Perl master checks the lock only once per full round
 	troubled := func(r *Report, sid ha.SID) bool {
 		return slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.SID == sid && (p.Kind.Fatal() || p.Kind == Detour) })
 	}

@@ -12,7 +12,7 @@ import (
 // Maintain computes what would happen if a node went into maintenance now.
 func (s *Snapshot) Maintain(node string) (*Report, error) { return s.evacuate(Maintenance, node) }
 
-// evacuate lets the LRM of a node ask for maintenance.
+// evacuate simulates the LRM of a node requesting maintenance mode.
 func (s *Snapshot) evacuate(event Event, node string) (*Report, error) {
 	r, err := s.report(event, node)
 	if err != nil {

@@ -27,7 +27,8 @@ type Report struct {
 	Quorate     bool `json:"quorate"`
 	Votes       int  `json:"votes"`
 	VotesNeeded int  `json:"votes_needed"`
-	// Seconds count from a failure until nothing changes any more, without the time that guests take.
+	// Seconds is the time from the failure until the cluster has settled, excluding the time that
+	// guests take to start or move.
 	Seconds  int64      `json:"seconds"`
 	Services []Change   `json:"services"`
 	Nodes    []NodeLoad `json:"nodes"` // all remaining nodes
@@ -50,45 +51,46 @@ type Change struct {
 	Blocked []string `json:"blocked,omitempty"`
 }
 
-// Problem is something that goes wrong, or may.
+// Problem is something that would or might go wrong.
 type Problem struct {
 	Kind Kind   `json:"kind"`
 	SID  ha.SID `json:"sid,omitempty"`
-	Node string `json:"node,omitempty"` // where
-	// Text does not name the service, so that problems with the same text can be summed up.
+	Node string `json:"node,omitempty"` // the node on which the problem occurs
+	// Text does not name the service, so that problems with the same text can be grouped.
 	Text string `json:"text"`
-	// Bound marks a [NoNode] that is meant: a strict rule binds the guest to the only node on which it can start.
+	// Bound marks a [NoNode] problem as intended: a strict rule binds the guest to the only node on
+	// which it can start.
 	Bound bool `json:"bound,omitempty"`
 }
 
 // Kind is a kind of problem.
 type Kind string
 
-// The kinds with which the cluster does not survive an event.
+// The fatal kinds, which mean that the cluster does not survive the event.
 const (
 	NoQuorum    Kind = "no-quorum"
 	NoMaster    Kind = "no-master"
 	Disarmed    Kind = "disarmed"
-	NoNode      Kind = "no-node"      // rules and node states leave none for the service
-	NoProof     Kind = "no-proof"     // only the administrator can confirm that its guest does not run
-	CannotStart Kind = "cannot-start" // it lacks something on the node that the master chooses
-	CannotMove  Kind = "cannot-move"  // the same, so that it stays where it is
-	NoStorage   Kind = "no-storage"   // its storage goes with the node
-	AtRisk      Kind = "at-risk"      // the files speak against its start on the new node, or against its data there
-	Interrupted Kind = "interrupted"  // it is down while its node reboots
+	NoNode      Kind = "no-node"      // rules and node states leave no node for the service
+	NoProof     Kind = "no-proof"     // only the administrator can confirm that the guest has stopped
+	CannotStart Kind = "cannot-start" // the chosen node lacks something that the guest needs
+	CannotMove  Kind = "cannot-move"  // the move would fail, so the guest stays where it is
+	NoStorage   Kind = "no-storage"   // the guest's storage fails together with the node
+	AtRisk      Kind = "at-risk"      // the configuration suggests that the start or the data is at risk on the new node
+	Interrupted Kind = "interrupted"  // the guest is down while its node reboots
 	Memory      Kind = "memory"
-	Conflict    Kind = "conflict" // a change puts a rule out of force
+	Conflict    Kind = "conflict" // a rule would no longer be applied after the change
 	Exposed     Kind = "exposed"  // after a change, the loss of a node is worse than before
 )
 
 // The other kinds.
 const (
-	Down    Kind = "down"       // the service does not run now, whatever happens
-	Outside Kind = "outside-ha" // a guest that goes down with its node, as nobody asked for more
-	Detour  Kind = "detour"     // it starts, after it has failed on another node
-	Held    Kind = "held"       // it does not follow a new rule to a node without its replica, or one that keeps failing
-	Replica Kind = "replica"    // it starts, and loses data
-	Unsure  Kind = "unknown"    // whether it would start
+	Down    Kind = "down"       // the service is already down, regardless of the event
+	Outside Kind = "outside-ha" // a guest on the node is not managed by HA
+	Detour  Kind = "detour"     // the guest starts only after failing on another node
+	Held    Kind = "held"       // a new rule is not followed, because the target lacks a replica or keeps failing
+	Replica Kind = "replica"    // the guest starts from a replica, and loses recent data
+	Unsure  Kind = "unknown"    // the outcome cannot be predicted
 	Better  Kind = "better"     // under a master of the Perl stack: what pve-ha-go would do
 )
 
@@ -103,7 +105,7 @@ func (r *Report) Survived() bool {
 	return r.Quorate && !slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.Kind.Fatal() })
 }
 
-// AllRun reports whether, beyond that, no service is down already.
+// AllRun is like [Report.Survived], but also requires that no service is already down.
 func (r *Report) AllRun() bool {
 	return r.Survived() &&
 		!slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.Kind == Down }) &&

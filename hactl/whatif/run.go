@@ -20,11 +20,12 @@ const (
 	fencingRound = 2
 )
 
-// master runs the rounds of a master in a world.
+// master simulates the rounds of a master in a world.
 //
-// A snapshot has no past in which a master could have watched the locks. So this one waits for their
-// expiry, and the report has the time that self-fencing timeouts and fence devices would take. It does not
-// rebalance: that depends on the load over several rounds, and on what guests will use on other nodes.
+// A snapshot has no history in which a master could have observed the locks. The simulated master
+// therefore waits for them to expire, and the report substitutes the time that self-fencing
+// timeouts and fence devices would take. Automatic rebalancing is not simulated, because it depends
+// on the load over several rounds and on what guests will use on other nodes.
 type master struct {
 	*world
 	term     *fence.Term
@@ -34,12 +35,13 @@ type master struct {
 	pace     ha.Pace
 	memory   decide.Memory
 	commands string   // for the next round
-	orders   int      // how many it has given
+	orders   int      // the number of commands issued, for generating UIDs
 	changed  ha.Epoch // when the last round began in which a service changed its state; 0: never
 }
 
-// run runs a master until nothing changes any more, and returns after how many seconds that is.
-// The wait for lost nodes, in which nothing happens, is skipped and counts as proven seconds.
+// run simulates a master until nothing changes any more, and returns how many seconds that takes.
+// The wait for the fencing of lost nodes is skipped; the argument proven gives its duration in
+// seconds.
 func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 	if w.status.Extra["disarm"] != nil { // no pve-ha-go master would take over
 		return 0, nil
@@ -55,7 +57,8 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 	load, restore := w.withoutBystanders()
 	defer restore()
 	m := &master{world: w, load: load, term: fence.NewTerm(detector, w.status, seen, w.clock), guests: gather.Guests{Source: w}}
-	// Two rounds, as a master takes a gap after its first sight of a loss for a pause of its own.
+	// Run at least two rounds before advancing the clock. A master interprets a time jump right
+	// after it first sees a node loss as a stall of its own process.
 	if err := m.settle(2); err != nil || !w.waitsForLostNode() {
 		return max(m.changed-w.now, 0), err
 	}
@@ -79,7 +82,8 @@ func (w *world) run(proven ha.Epoch) (ha.Epoch, error) {
 	return proven + fencingRound + max(took, 0), nil
 }
 
-// settle runs some rounds, and more until one has nothing to do.
+// settle runs at least the given number of rounds, and continues until a round changes nothing or
+// maxRounds is reached.
 func (m *master) settle(least int) error {
 	for round := 1; round <= maxRounds; round++ {
 		before := m.changed
@@ -93,7 +97,7 @@ func (m *master) settle(least int) error {
 	return nil
 }
 
-// round runs one round, and waits for the next.
+// round runs one round, and advances the clock to the next.
 func (m *master) round() error {
 	in := m.inputs(m.term.Nodes)
 	in.Status.NodeStatus, _, _ = nodestate.States(in.Status.NodeStatus).Next(in.Nodes) // an invalid state stays
@@ -127,7 +131,7 @@ func (w *world) survivor() string {
 	return w.node
 }
 
-// waitsForLostNode reports whether any service is on a node that is away.
+// waitsForLostNode reports whether any service is on an offline or failed node.
 func (w *world) waitsForLostNode() bool {
 	for _, s := range w.status.ServiceStatus {
 		if !w.isUp(s.Node) {
@@ -165,7 +169,7 @@ func (m *master) confirmFencing() bool {
 		node := s.Node
 		asked[node] = true
 		switches := now.Proofs != nil && now.Promise != 0 && c.Plan(node, ha.Timeouts{}).OffSuffices && c.QuorumInhibit(members) == ""
-		if m.down[node] && (trusts || switches) { // on a node that is lost already, they have failed
+		if m.down[node] && (trusts || switches) { // for a node that was already lost in the snapshot, these methods have evidently failed
 			m.commands += ha.Command{Kind: ha.CommandConfirm, Node: node, Confirmation: ha.Confirmation{By: "whatif", Time: m.clock}}.String() + "\n"
 		}
 	}

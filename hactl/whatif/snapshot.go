@@ -48,12 +48,12 @@ type Snapshot struct {
 
 	status *ha.ManagerStatus
 	lrms   map[string]*ha.LRMStatus
-	unread map[string]error // why the status of an LRM cannot be read; then it is not in lrms
+	unread map[string]error // the errors for unreadable LRM statuses, which are missing from lrms
 
 	services    map[ha.SID]ha.ServiceConfig
 	rules       *hacfg.Rules
 	groups      *hacfg.Groups
-	compiled    *placement.Rules // of the three
+	compiled    *placement.Rules // compiled from services, rules and groups
 	scheduling  placement.Scheduling
 	fenceConfig fence.Config
 
@@ -62,20 +62,20 @@ type Snapshot struct {
 	nodeSizes  map[string]usage.NodeStats
 
 	needs *feasible.Cluster           // nil: every guest can start on every node
-	homes map[ha.SID]ha.ServiceConfig // services as they were read: where needs finds their guests
+	homes map[ha.SID]ha.ServiceConfig // the services as read, with the nodes that really hold their configurations
 
-	served func() []served // the storages that need a node
+	served func() []served // the storages that cluster nodes serve
 
-	silentQDevice bool // it gives no vote
+	silentQDevice bool // the QDevice does not vote
 
-	plainMaster string // the node of a master that knows nothing of guests, "" for none
+	plainMaster string // the master's node if it runs the Perl stack, otherwise ""
 
-	policies func() *policy.Applied // read when they are needed, as needs are
+	policies func() *policy.Applied // read on demand
 	traits   func(sid ha.SID) guest.Traits
 }
 
-// Take takes a snapshot. If src is a [feasible.Source] too, the snapshot knows what guests need of a
-// node. That is read when a question needs it, so src must stay usable.
+// Take takes a snapshot. If src is also a [feasible.Source], predictions take into account what
+// guests require of a node. Those requirements are read on demand, so src must stay usable.
 func Take(src Source) (*Snapshot, error) {
 	s := &Snapshot{now: src.Now(), node: src.NodeName(), quorate: src.Quorate(), releases: release.Cluster{}, lrms: map[string]*ha.LRMStatus{}, unread: map[string]error{}}
 	members, err := src.Members()
@@ -102,7 +102,8 @@ func Take(src Source) (*Snapshot, error) {
 		default:
 			s.lrms[node] = lrm.Clone()
 		}
-		// If a release is unknown, the master only does not replace groups.
+		// The error is ignored: an unknown release only keeps the master from migrating groups to
+		// rules.
 		s.releases[node], _ = src.NodeRelease(node)
 	}
 	if err := s.takeConfig(src); err != nil {
@@ -155,8 +156,8 @@ func (s *Snapshot) configure(c Config) {
 	s.compiled = placement.Compile(cloneRules(c.Rules), groups, s.services, nodes)
 }
 
-// WithQDevice returns a snapshot that counts the votes of a QDevice only if it gives them. No file reports that, so
-// silent is asked if there is one.
+// WithQDevice returns a snapshot that counts the votes of a QDevice only if it is actually voting.
+// No file shows that, so silent is called if a QDevice is configured.
 func (s *Snapshot) WithQDevice(silent func() bool) *Snapshot {
 	asked := *s
 	asked.silentQDevice = s.fenceConfig.Corosync.QDevice && silent()
@@ -194,7 +195,7 @@ func (s *Snapshot) hasMaster() bool {
 	return s.status.MasterNode != "" && s.now-s.status.Timestamp <= nodestate.SilentAfter
 }
 
-// The result is copied because callers may change it.
+// cloneRules returns a copy of the rules that the caller may modify.
 func cloneRules(r *hacfg.Rules) *hacfg.Rules {
 	c := *r
 	c.ByID = make(map[string]*hacfg.Rule, len(r.ByID))

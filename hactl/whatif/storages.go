@@ -15,11 +15,11 @@ type Addresser interface {
 	Addresses() map[string]string
 }
 
-// served is a storage of which nodes of the cluster are servers.
+// served is a storage whose servers include nodes of the cluster.
 type served struct {
 	storage  string
 	nodes    []string
-	others   int // servers outside of the cluster, which are taken to stay
+	others   int // the number of servers outside the cluster, which are assumed to stay up
 	monitors bool
 }
 
@@ -34,7 +34,7 @@ func (s served) works(isUp func(node string) bool) bool {
 	return up > 0 && (!s.monitors || 2*up > s.others+len(s.nodes))
 }
 
-// nodeOf returns the node that has a name or an address, or "". No name is resolved.
+// nodeOf returns the node with the given host name or address, or "". It does not use DNS.
 func (s *Snapshot) nodeOf(host string, joined map[string]string) string {
 	address, err := netip.ParseAddr(host)
 	name, _, _ := strings.Cut(host, ".")
@@ -42,7 +42,7 @@ func (s *Snapshot) nodeOf(host string, joined map[string]string) string {
 		own, _ := netip.ParseAddr(joined[node])
 		switch {
 		case err != nil && strings.EqualFold(name, node):
-		case err != nil, host == "127.0.0.1", host == "::1": // each node serves itself
+		case err != nil, host == "127.0.0.1", host == "::1": // a loopback address identifies no particular node
 			continue
 		case address.Unmap() != own.Unmap() && !slices.Contains(s.fenceConfig.Corosync.Addresses[node], address.Unmap()):
 			continue
@@ -52,7 +52,7 @@ func (s *Snapshot) nodeOf(host string, joined map[string]string) string {
 	return ""
 }
 
-// findServed returns the storages that need a node.
+// findServed returns the storages that depend on a node of the cluster.
 func (s *Snapshot) findServed(src Source) (all []served) {
 	var joined map[string]string
 	storages := s.needs.Servers()
@@ -77,7 +77,8 @@ func (s *Snapshot) findServed(src Source) (all []served) {
 	return all
 }
 
-// lostStorages returns why, for each storage that works now and would not without some nodes.
+// lostStorages returns the storages that work now but would not without the failed nodes, each with
+// the reason.
 func (s *Snapshot) lostStorages(failed []string) map[string]string {
 	lost := map[string]string{}
 	online := func(node string) bool { return s.members[node].Online }
@@ -93,7 +94,8 @@ func (s *Snapshot) lostStorages(failed []string) map[string]string {
 	return lost
 }
 
-// noteStorages notes the services whose storage goes with the nodes of a report, wherever they are.
+// noteStorages reports the services, on any node, whose storage fails together with the report's
+// failed nodes.
 func (w *world) noteStorages(r *Report) {
 	lost := w.lostStorages(r.Failed)
 	if len(lost) == 0 {

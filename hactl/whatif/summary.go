@@ -12,7 +12,8 @@ const maxNamed = 5
 // SomeOf returns "vm:1, vm:2 and 7 more" and the like.
 func SomeOf[S ~string](sids []S) string { return ha.Some(sids, maxNamed) }
 
-// Summarize returns a line for each different text of the problems of some kinds, with their services.
+// Summarize groups the problems that keep selects by their text, and returns one line per text with
+// the affected services.
 func Summarize(problems []Problem, keep func(Kind) bool) (lines []string) {
 	services := map[string][]ha.SID{}
 	for _, p := range problems {

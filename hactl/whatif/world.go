@@ -11,8 +11,8 @@ import (
 	"pveha/internal/ha"
 )
 
-// world is what becomes of a snapshot. The LRMs of its nodes execute orders at once, and an action fails
-// only if the guest lacks something.
+// world is the mutable state of a simulation that starts from a snapshot. Its LRMs execute commands
+// instantly, and an action fails only if something that the guest requires is missing.
 type world struct {
 	*Snapshot
 	clock ha.Epoch
@@ -21,10 +21,10 @@ type world struct {
 	services map[ha.SID]ha.ServiceConfig
 	lrms     map[string]*ha.LRMStatus
 	down     map[string]bool // failed nodes
-	running  bool            // a master acts, and does not only explain
+	running  bool            // a simulation is running, as opposed to an explanation
 
 	stolen    map[ha.SID]bool     // guests whose configuration the master has moved
-	obstacles map[ha.SID]obstacle // the first that each guest met
+	obstacles map[ha.SID]obstacle // the first obstacle of each guest
 	runs      map[ha.SID]string   // the node of each guest that was started, moved or stopped; "": it does not run
 }
 
@@ -42,7 +42,7 @@ func newWorld(s *Snapshot) *world {
 		runs:      map[ha.SID]string{},
 	}
 	for node, lrm := range s.lrms {
-		w.lrms[node] = new(*lrm) // what changes in it is replaced as a whole
+		w.lrms[node] = new(*lrm) // a shallow copy suffices, because fields are replaced and never modified in place
 	}
 	return w
 }
@@ -58,8 +58,8 @@ func (w *world) remaining() map[string]nodestate.Member {
 	return members
 }
 
-// lrm returns the status of an LRM, nil if it is damaged. Those of the remaining nodes continue writing,
-// unless they were silent in the snapshot.
+// lrm returns the status of an LRM, or nil if it is unreadable. The timestamp of a remaining node
+// advances with the simulated clock, unless its LRM was already silent in the snapshot.
 func (w *world) lrm(node string) *ha.LRMStatus {
 	lrm := w.lrms[node]
 	if lrm == nil || !w.isUp(node) || w.now-lrm.Timestamp > nodestate.SilentAfter {
@@ -82,7 +82,7 @@ func (w *world) inputs(t *nodestate.Tracker) *decide.Inputs {
 	}
 }
 
-// explainer returns one that sees the world as it is now.
+// explainer returns an explainer for the current state of the world.
 func (w *world) explainer() *rationale.Explainer {
 	c := rationale.Cluster{
 		Inputs: w.inputs(nodestate.NewTracker(nil)), Quorate: w.quorate, Fencing: &w.fenceConfig, Advisor: w.Advisor(), Policies: w.policies,

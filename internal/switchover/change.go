@@ -16,7 +16,7 @@ import (
 // Stack is one of the two HA stacks.
 type Stack string
 
-// The stacks, and a node that has files of both.
+// The two stacks. Mixed describes a node that has files of both.
 const (
 	Go    Stack = "go"
 	Perl  Stack = "perl"
@@ -117,8 +117,8 @@ func (n *Node) Switch(ctx context.Context, to Stack, choice bool) error {
 	return nil
 }
 
-// checkFor checks whether the switch may start. To complete an interrupted one, it is
-// enough that the LRM can stop safely, because there is no other way.
+// checkFor reports whether the switch may start. Completing an interrupted switch requires only
+// that the LRM can stop safely, because the node would otherwise be stuck between the stacks.
 func (n *Node) checkFor(ctx context.Context, to Stack) bool {
 	have, err := n.Installed()
 	if err != nil {

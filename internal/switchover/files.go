@@ -45,8 +45,8 @@ func program(name string) replacement {
 	return replacement{path: path, ours: programs + name, aside: path + ".pve-perl"}
 }
 
-// document is a file that other programs find by listing its directory. So the file of the
-// Perl package is moved to a different directory.
+// document returns the replacement for a file that other programs find by listing its directory.
+// The Perl package's file must therefore be moved to a different directory.
 func document(folder, name, ours string) replacement {
 	return replacement{path: folder + name, ours: shared + "docs/" + ours, aside: shared + "perl/" + name}
 }

@@ -21,10 +21,10 @@ type Node struct {
 	Root
 	Cluster Cluster
 	Out     io.Writer // receives one line for each step and finding
-	// Force allows the switch even if the Perl package is newer than the release we are
-	// compared with and has new files.
+	// Force allows the switch even if the Perl package is newer than the release that pve-ha-go was
+	// compared with, and has new files.
 	Force bool
-	// Ahead means that [Node.Check] is asked before pve-ha-go is installed.
+	// Ahead means that [Node.Check] runs before pve-ha-go is installed.
 	Ahead bool
 
 	// Run runs a program and returns its standard output. The error includes what the

@@ -9,8 +9,8 @@ import (
 	"pveha/internal/release"
 )
 
-// The supported releases of the Perl package. The dependencies of pve-ha-go are the
-// same.
+// The range of supported releases of the Perl package. The package dependencies of pve-ha-go state
+// the same range.
 const (
 	// oldestPerl is the last release for Proxmox VE 8. Older ones have a different
 	// template for the notification about a fenced node.
@@ -18,15 +18,15 @@ const (
 	beyondPerl = "6~"
 )
 
-// configured are the dpkg(1) states of an installed package. A package with triggers is
-// complete: dpkg only has to tell it about other changes.
+// configured are the dpkg(1) states of an installed package. A package with outstanding triggers
+// counts as fully installed.
 var configured = []string{"installed", "triggers-awaited", "triggers-pending"}
 
 // checkPackage checks whether pve-ha-go can replace this release of the Perl package.
 func (n *Node) checkPackage() finding {
 	const subject = "package"
 	out, err := n.Run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", perlPackage)
-	if err != nil || strings.HasPrefix(out, "not-installed") { // dpkg also lists a package that another only names
+	if err != nil || strings.HasPrefix(out, "not-installed") { // dpkg also lists packages that are merely referenced by others
 		return found(harmful, subject, "%s is not installed: the web interface and the guests need its modules", perlPackage)
 	}
 	status, version, _ := strings.Cut(strings.TrimSpace(out), " ")
@@ -46,8 +46,8 @@ func (n *Node) checkPackage() finding {
 // maxFiles is how many new files a finding names.
 const maxFiles = 3
 
-// checkNewer checks a release that is newer than the one we are compared with, by its
-// files.
+// checkNewer checks a Perl package that is newer than the release that pve-ha-go was compared with,
+// by looking for unknown files.
 func (n *Node) checkNewer(subject, version string) finding {
 	news := fmt.Sprintf("%s %s is newer than %s, which this package was compared with", perlPackage, version, release.Equal)
 	out, err := n.Run("dpkg-query", "--listfiles", perlPackage)
@@ -70,7 +70,7 @@ func (n *Node) isVersion(version, relation, other string) bool {
 	return err == nil
 }
 
-// meanwhile says what the pve-ha-go programs do with the news of a newer release.
+// meanwhile describes how the pve-ha-go programs handle the additions of a newer Perl release.
 var meanwhile = []string{
 	"commands and options that the ha-manager of pve-ha-go does not know go to the Perl program",
 	"unknown settings and status fields are passed on, but have no effect in the daemons of pve-ha-go",
@@ -81,9 +81,9 @@ var meanwhile = []string{
 // or nil. No other check runs when the Perl package is upgraded.
 func (n *Node) outgrown() []string {
 	as := *n
-	as.Force = true // they are already running
+	as.Force = true // the pve-ha-go daemons are already running
 	switch f := as.checkPackage(); f.verdict {
-	case careful: // only a newer release is
+	case careful: // only a newer release gets this verdict
 		return append([]string{f.text}, meanwhile...)
 	case harmful:
 		return []string{f.text}

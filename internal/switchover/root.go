@@ -23,7 +23,7 @@ func (r Root) linked(target, path string) bool {
 	return err == nil && got == target
 }
 
-// link creates a link at path in one step.
+// link atomically creates or replaces the symbolic link at path.
 func (r Root) link(target, path string) error {
 	if r.linked(target, path) {
 		return nil

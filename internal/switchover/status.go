@@ -42,7 +42,7 @@ func (n *Node) Status() (bool, error) {
 }
 
 func (n *Node) describe(name string, u doctor.Unit, have Stack) (text string, same bool) {
-	if name == unitMux { // the one that its file will be
+	if name == unitMux { // compare with the multiplexer that is installed for the next boot
 		have = Perl
 		if n.linked(programs+"watchdog-mux", "/usr/sbin/watchdog-mux") {
 			have = Go

@@ -34,7 +34,7 @@ func (n *Node) unit(name string) (doctor.Unit, error) { return n.machine().Unit(
 // waiting is the file that lists the units to start again.
 const waiting = "/run/pve-ha-switch/start"
 
-// remember adds units to that file.
+// remember records units that must be started again.
 func (n *Node) remember(names []string) error {
 	all, err := n.remembered()
 	if err != nil {

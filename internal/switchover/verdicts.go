@@ -15,7 +15,8 @@ import (
 	"pveha/watchdogmux/wdconfig"
 )
 
-// examination has the findings of package doctor. Its methods say what they mean for a switch.
+// examination holds the findings of package doctor. Its methods turn them into verdicts on a
+// switch.
 type examination struct {
 	*doctor.Facts
 	findings []doctor.Finding
@@ -75,7 +76,7 @@ func (e examination) master() finding {
 	const subject = "master"
 	ms := e.Manager
 	age := e.Now.Unix() - int64(ms.Timestamp)
-	explained := e.Alarms.Waiting != nil && age > doctor.MaxStatusAge // doctor names the wait instead
+	explained := e.Alarms.Waiting != nil && age > doctor.MaxStatusAge // doctor then reports the wait instead of a missing master
 	switch silent := len(e.of(doctor.NoMaster))+len(e.of(doctor.IdleMaster)) > 0 || ms.Timestamp == 0 || explained; {
 	case ms.Timestamp == 0 && ms.MasterNode == "" && len(ms.ServiceStatus)+len(ms.NodeStatus) == 0:
 		return found(fine, subject, "there is none yet, and nothing to freeze")
@@ -103,7 +104,7 @@ func (e examination) lrm() finding {
 	return found(fine, subject, "%s, mode %s", lrm.State, lrm.Mode)
 }
 
-// nodeVerdicts are those of the checks of other nodes.
+// nodeVerdicts maps doctor's checks of the nodes to verdicts.
 var nodeVerdicts = map[string]verdict{
 	doctor.NodeOffline: careful, doctor.UnknownRelease: careful, doctor.OldNode: harmful,
 	doctor.NodeAwaited: careful, doctor.TimedWait: careful, doctor.RunsTwice: careful, doctor.StrayGuest: careful,
@@ -143,8 +144,9 @@ func (e examination) links() finding {
 	return found(fine, subject, "all connected")
 }
 
-// policies names those that the Perl stack will not carry out. Guests may come to this node, and it may
-// become the master, so all that apply to some service count.
+// policies warns about the policies that the Perl stack will not carry out. Every policy that
+// applies to some service counts, because guests may move to this node and the node may become the
+// master.
 func (e examination) policies() (all []finding) {
 	var byLRM, byMaster []string
 	for _, p := range e.Policies.File.List {
