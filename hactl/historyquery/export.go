@@ -61,7 +61,7 @@ func save(path string, events []history.Event) error {
 		err = os.Rename(file.Name(), path)
 	}
 	if err != nil {
-		_ = os.Remove(file.Name()) // the first error counts
+		_ = os.Remove(file.Name()) // the original error is the one to report
 	}
 	return err
 }

@@ -12,15 +12,19 @@ import (
 )
 
 const (
-	// look is how often the own record is checked for changes.
+	// look is the interval at which the local record is checked for changes.
 	look = time.Second
-	// ripe is how old a line is before it is printed, because its cause may be recorded a little later.
+	// ripe is the age that a line must reach before it is printed, because its cause may be
+	// recorded a little later.
 	ripe = 5 * time.Second
-	// askAgain is how often the other nodes are asked while the own record does not change.
+	// askAgain is the interval at which the other nodes are queried while the local record does not
+	// change.
 	askAgain = time.Minute
-	// window is how far back lines are printed, at the start without --since, and when they come late.
+	// window is the maximum age of a printed line. It applies to the initial output without
+	// --since, and to lines that arrive late.
 	window = time.Hour
-	// shift is how far a line may move when another node's account of it arrives.
+	// shift is how much the time of a line may change when another node's record of the same event
+	// arrives.
 	shift = 30 * time.Second
 )
 
@@ -76,10 +80,10 @@ type lineKey struct {
 	what timeline.What
 	sid  ha.SID
 	node string
-	by   history.Source // of a gap
+	by   history.Source // set only for a gap
 }
 
-// printed has the lines that were printed, as they were last reported.
+// printed holds the latest version of each line that has been printed.
 type printed map[lineKey][]timeline.Line
 
 // add returns the lines that have not been printed yet. Each printed line matches at most one current

@@ -17,7 +17,7 @@ import (
 type Peer struct {
 	Name    string
 	Address string // "": not known
-	// KnownHosts is the file with its host key, or "" for the files that ssh has by default.
+	// KnownHosts is the file with the node's host key, or "" for the default files of ssh.
 	KnownHosts string
 }
 
@@ -31,7 +31,8 @@ type Unasked struct {
 type gatherer struct {
 	*Machine
 	local bool
-	// answers has the last answer of each other node, which still counts when the node is lost.
+	// answers caches the last answer of each other node, which is used while that node is
+	// unreachable.
 	answers map[string][]history.Event
 }
 
@@ -62,7 +63,8 @@ func (g *gatherer) gather(ctx context.Context, filter recorder.Filter) ([]histor
 			unasked = append(unasked, Unasked{peer.Name, failures[i].Error()})
 			continue
 		}
-		// A cloned node also has the history of its source, which would appear twice.
+		// A cloned node also has the history of the node it was cloned from, which would appear
+		// twice.
 		g.answers[peer.Name] = slices.DeleteFunc(answers[i], func(e history.Event) bool {
 			by := e.By.Node()
 			return by != peer.Name && (by == g.Node || slices.ContainsFunc(peers, func(p Peer) bool { return p.Name == by }))
@@ -74,16 +76,17 @@ func (g *gatherer) gather(ctx context.Context, filter recorder.Filter) ([]histor
 	return events, unasked, nil
 }
 
-// membersLimit is how long pmxcfs may take to name the nodes.
+// membersLimit is the timeout for reading the list of nodes from pmxcfs.
 var membersLimit = 2 * time.Second
 
-// peers returns the other nodes, sorted. What pmxcfs does not say comes from the record.
+// peers returns the other nodes, sorted by name. Names and addresses that pmxcfs cannot provide are
+// taken from the local record.
 func (g *gatherer) peers(ctx context.Context) []Peer {
 	ctx, cancel := context.WithTimeout(ctx, membersLimit)
 	defer cancel()
 	peers, err := g.Peers(ctx)
 	if err != nil || slices.ContainsFunc(peers, func(p Peer) bool { return p.Address == "" && p.Name != g.Node }) {
-		views, _ := recorder.Read(g.Dir, recorder.Filter{Only: history.KindView}) // it has just been read
+		views, _ := recorder.Read(g.Dir, recorder.Filter{Only: history.KindView}) // gather has just read the record successfully
 		last, addresses := members(views)
 		if err != nil {
 			peers = last

@@ -12,9 +12,9 @@ import (
 	"pveha/internal/history/recorder"
 )
 
-// RecordCommand records a line that this process has put into the queue of CRM commands. user is who
-// runs it, unless it belongs to a task of Proxmox VE. It waits for the disk for a second at most, and
-// does not fail.
+// RecordCommand records a line that this process has added to the CRM command queue. The issuer is
+// the user of the enclosing Proxmox VE task if there is one, and otherwise user. RecordCommand
+// waits at most a second for the disk, and ignores errors.
 func RecordCommand(cfg recorder.Config, line, user string) {
 	e := history.CommandEvent(line)
 	e.Command.Issuer = cmp.Or(taskUser("/proc", os.Getppid()), user) + " on " + cfg.Source.Node()
@@ -23,8 +23,8 @@ func RecordCommand(cfg recorder.Config, line, user string) {
 	r.Close()
 }
 
-// taskTitle is what fork_worker in PVE/RESTEnvironment.pm calls a task. The fields are the node, three
-// numbers, the type, the ID and the user.
+// taskTitle matches the process title that fork_worker in PVE/RESTEnvironment.pm gives a task. The
+// fields are the node, three numbers, the type, the ID and the user.
 var taskTitle = regexp.MustCompile(`^task UPID:[^:]+(?::[0-9A-Fa-f]{8,9}){3}:[^:]+:[^:]*:([^:\s]+):`)
 
 // taskUser returns the user of the nearest task among a process and its ancestors, or "".

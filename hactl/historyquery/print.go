@@ -38,7 +38,7 @@ func (p *printer) inZone(l timeline.Line) timeline.Line {
 	return l
 }
 
-// lines prints lines as text, or each as an object.
+// lines prints the lines as text, or as one JSON object each.
 func (p *printer) lines(lines []timeline.Line) error {
 	var out bytes.Buffer
 	for _, l := range lines {
@@ -51,7 +51,8 @@ func (p *printer) lines(lines []timeline.Line) error {
 			out.WriteString(inert.Text(string(data)))
 			continue
 		}
-		// With the zone in it, a heading also shows where the clocks were changed.
+		// The heading includes the time zone, so a daylight saving change also starts a new
+		// heading.
 		if day := l.Time.Format("Mon 2006-01-02 MST"); day != p.day {
 			if p.day != "" {
 				fmt.Fprintln(&out)

@@ -27,7 +27,7 @@ type Clock interface {
 // Machine is the node on which the command runs.
 type Machine struct {
 	Node  string
-	Dir   string // of its record
+	Dir   string // the directory of the node's record
 	Clock Clock
 	// Peers returns the nodes of the cluster. It may fail or hang, as pmxcfs does.
 	Peers func(ctx context.Context) ([]Peer, error)
@@ -35,8 +35,8 @@ type Machine struct {
 	Fetch Fetch
 }
 
-// Fetch returns what "ha-manager history --local --export -" prints on another node with further options. It is
-// [errors.ErrUnsupported] for a node that can be asked only over ssh.
+// Fetch returns the output of "ha-manager history --local --export -" with the given options on
+// another node. It returns [errors.ErrUnsupported] for a node that can be queried only over ssh.
 type Fetch func(ctx context.Context, p Peer, options []string) (io.ReadCloser, error)
 
 // TimeRange is the requested time range.
@@ -51,10 +51,10 @@ type Request struct {
 	Format       cmdline.Format // with JSON
 	Local        bool           // the other nodes are not asked
 	Export       string         // a file, or "-"
-	Brief        bool           // the export has no files and rounds
+	Brief        bool           // omit the recorded files and rounds from the export
 
 	Out, Err io.Writer
-	Columns  int // of a terminal, at which lines are broken; 0: they are not
+	Columns  int // the terminal width for wrapping; 0 disables wrapping
 }
 
 // Run carries out a request.
@@ -88,7 +88,8 @@ func (m *Machine) Run(ctx context.Context, r Request) error {
 	return nil
 }
 
-// How much is read before and after a stretch, so that its lines have their causes.
+// The margins that are read before and after a time range, so that the causes of its lines can be
+// found.
 const (
 	before = time.Hour
 	after  = 5 * time.Minute
@@ -115,7 +116,8 @@ func (s TimeRange) endsBefore(l timeline.Line) bool {
 	return !s.Until.IsZero() && l.Time.After(s.Until)
 }
 
-// beginsAfter is false for a gap that reaches into the stretch.
+// beginsAfter reports whether the range begins after a line. It is false for a gap that extends
+// into the range.
 func (s TimeRange) beginsAfter(l timeline.Line) bool {
 	return l.Time.Before(s.Since) && (l.What != timeline.Gap || !l.Until.IsZero() && l.Until.Before(s.Since))
 }
@@ -139,17 +141,17 @@ func (r *Request) pick(lines []timeline.Line) (picked []timeline.Line, nothing s
 		if !r.Since.IsZero() || !r.Until.IsZero() {
 			nothing += " in that time"
 		}
-		// It may have happened in a gap.
+		// Show the gaps, because the requested event may have happened in one of them.
 		return slices.DeleteFunc(lines, func(l timeline.Line) bool { return l.What != timeline.Gap || l.FilledBy != nil || r.beginsAfter(l) }), nothing
 	}
 	if r.Why {
-		return picked, "" // with all its causes
+		return picked, "" // include the causes from before the time range
 	}
 	return slices.DeleteFunc(picked, r.beginsAfter), ""
 }
 
-// resolve returns the service for the number of a guest. It relies on the record, because the guest may be
-// gone, and pmxcfs down.
+// resolve returns the service ID for the number of a guest. It uses the record, because the guest
+// may have been deleted or pmxcfs may be down.
 func resolve(lines []timeline.Line, subject string) string {
 	if subject == "" || strings.Trim(subject, "0123456789") != "" {
 		return subject

@@ -6,8 +6,9 @@ import (
 	"pveha/internal/history/recorder"
 )
 
-// Since returns when a service got its present state and node, by the record of this node. It is 0
-// if the last change that is recorded led to something else, or happened while this node was away.
+// Since returns when a service reached its current state and node, according to the local record.
+// It returns 0 if the last recorded change led to another state or node, or happened while this
+// node was not recording.
 func (m *Machine) Since(sid ha.SID, state ha.ServiceState, node string) ha.Epoch {
 	return m.last(history.KindService, sid, func(e history.Event) (counts, fits bool) {
 		c := e.ServiceChange
@@ -20,7 +21,8 @@ func (m *Machine) WaitsSince(sid ha.SID, node string) ha.Epoch {
 	return m.last(history.KindWaiting, sid, func(e history.Event) (counts, fits bool) { return true, e.Node == node })
 }
 
-// last returns the time of the last event about a service that counts, if that one fits.
+// last finds the newest event of a service for which judge returns counts. It returns the time of
+// that event if judge also returns fits and the event was not recorded late, and otherwise 0.
 func (m *Machine) last(kind history.Kind, sid ha.SID, judge func(history.Event) (counts, fits bool)) (since ha.Epoch) {
 	events, _ := recorder.Read(m.Dir, recorder.Filter{Only: kind}) // without a record the time is not known
 	var newest history.Time

@@ -16,7 +16,8 @@ import (
 	"pveha/internal/platform"
 )
 
-// Limits for the answer of a node. One with files and rounds may take four times as long.
+// Limits for the answer of a node. An answer that includes files and rounds may take four times as
+// long.
 var (
 	answerTime        = 30 * time.Second
 	answerBytes int64 = 256 << 20
@@ -41,7 +42,7 @@ func sshArguments(p Peer, program string, f recorder.Filter) ([]string, error) {
 	if p.KnownHosts != "" {
 		args = append(args, "-o", "UserKnownHostsFile="+p.KnownHosts, "-o", "GlobalKnownHostsFile=none")
 	}
-	// A shell reads the words after the host.
+	// The remote shell interprets the arguments after the host.
 	args = append(args, "--", "root@"+address.String(), program, "history", "--local", "--export", "-")
 	return append(args, exportOptions(f)...), nil
 }
@@ -101,7 +102,7 @@ func askProgram(ctx context.Context, p Peer, program string, f recorder.Filter, 
 		if a.err == nil || ctx.Err() == nil {
 			return a.events, a.err
 		}
-	case <-ctx.Done(): // ssh may not end, if it reads from a pmxcfs that hangs
+	case <-ctx.Done(): // do not wait for ssh, which may be blocked on a hung pmxcfs
 	}
 	return nil, fmt.Errorf("it has not answered within %s: ask for a shorter time with --since", limit)
 }
@@ -143,8 +144,8 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 	}
 	limited := &io.LimitedReader{R: out, N: answerBytes}
 	events, undecoded := recorder.Decode(limited, recorder.Filter{})
-	_, _ = io.Copy(io.Discard, limited) // after a later format
-	_ = out.Close()                     // ends a ssh that has more
+	_, _ = io.Copy(io.Discard, limited) // Decode stops early at a newer format
+	_ = out.Close()                     // ends ssh if it has more output
 	if limited.N == 0 {
 		_ = cmd.Process.Kill() // it may have ended
 	}
@@ -167,18 +168,19 @@ func runSSH(ctx context.Context, args []string) ([]history.Event, error) {
 	return nil, errors.New(strings.TrimSpace(said[strings.LastIndexByte(said, '\n')+1:]))
 }
 
-// tail keeps the end of what ssh and the other command complain of.
+// tail keeps the end of the standard error of ssh and the remote command.
 type tail []byte
 
 func (t *tail) Write(p []byte) (int, error) {
-	const size = 16 << 10 // more than the usage of ha-manager
+	const size = 16 << 10 // longer than the usage text of ha-manager
 	all := append(*t, p...)
 	*t = all[max(0, len(all)-size):]
 	return len(p), nil
 }
 
-// unknownCommand relies on the text, because ha-manager fails with 255 as ssh does. Only a ha-manager
-// without this command asks pmxcfs first.
+// unknownCommand reports whether the remote ha-manager lacks the history command. It inspects the
+// error text, because ha-manager and ssh both exit with 255. An IPC error counts too, because only
+// an ha-manager without this command contacts pmxcfs first.
 func (t *tail) unknownCommand() bool {
 	return strings.Contains(string(*t), "unknown command 'ha-manager history'") || strings.Contains(string(*t), "ipcc_send_rec")
 }

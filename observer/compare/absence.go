@@ -9,10 +9,10 @@ import (
 // absences tracks since when each node is offline, on the monotonic clock. It omits nodes whose departure
 // was not observed.
 type absences struct {
-	counted map[string]ha.Epoch // the last round in which the master had the node as a member
+	counted map[string]ha.Epoch // by node: the time of the last status at which the node was online
 
 	master      string
-	since, last ha.Epoch // the first and the last of its statuses in a row, while HA was armed
+	since, last ha.Epoch // the first and last status of the master's current uninterrupted series with HA armed
 }
 
 func (a *absences) noteStatus(l *look) {
@@ -27,16 +27,19 @@ func (a *absences) noteStatus(l *look) {
 	a.master, a.last = l.status.MasterNode, l.at
 }
 
-// continues reports whether a status is from the same term of a master as the last.
+// continues reports whether a status comes from the same master as the previous one, without an
+// interruption.
 func (a *absences) continues(l *look) bool {
 	return a.master == l.status.MasterNode && l.at-a.last <= 2*slack
 }
 
-// slack is how much the fence delay may seem to be off, in seconds: a round of the master.
+// slack is the tolerance, in seconds, with which the fence delay can be observed. It covers one
+// round of the master.
 const slack = 15
 
-// lost stands for [decide.Reader.NodeLost]. Near the end of the fence delay, and for a master that is too new to have waited
-// that long, the answer is that of the Perl master. Package forecast reports when pve-ha-go would fence.
+// lost provides the answer for [decide.Reader.NodeLost]. Near the end of the fence delay, and if
+// the master is too new to have waited that long, it adopts the Perl master's decision, given as
+// fenced. Package forecast reports when pve-ha-go would fence.
 func (a *absences) lost(node string, now *look, fenced bool) bool {
 	counted, seen := a.counted[node]
 	if away := now.at - counted; seen && away < nodestate.FenceDelay-slack {

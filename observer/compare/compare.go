@@ -12,7 +12,8 @@ import (
 	"pveha/internal/history"
 )
 
-// The reasons for which a decision is not compared. They are stored, and follow "because".
+// The reasons why a decision is not compared. These texts are stored in the history, and are
+// printed after "because".
 const (
 	unseenStatus  = "a status of the master may have been missed"
 	unseenLate    = "the status was found too late, or the clocks of the nodes differ"
@@ -24,7 +25,8 @@ const (
 	unseenLoss    = "the node was not seen to leave"
 )
 
-// consecutive is the longest time between two statuses that leaves no room for a third, in seconds.
+// consecutive is the longest interval between two statuses, in seconds, in which no other status
+// can have been missed.
 const consecutive = 12
 
 // compare compares a new status, and records the result.
@@ -57,13 +59,14 @@ type verdicts struct {
 	*round
 	history.Compared
 	before, perl map[string]string
-	ours         []outcome // one for each look
-	balanced     bool      // in one of them
+	ours         []outcome // the decision of pve-ha-go for each sample
+	balanced     bool      // rebalancing was enabled for at least one sample
 	trials       []trial
 	lasting      map[history.Difference]bool
 }
 
-// changed returns the subjects in which a status differs from the last one, sorted.
+// changed returns the sorted subjects in which any of the given statuses differs from the previous
+// status.
 func (v *verdicts) changed(others ...map[string]string) (subjects []string) {
 	for _, other := range others {
 		for _, side := range []map[string]string{v.before, other} {
@@ -104,7 +107,7 @@ func (v *verdicts) judge() {
 	if found {
 		before := new(*v.ours[0].trace.Inputs.Status)
 		before.NodeStatus = v.round.before.NodeStatus
-		after := v.after.Clone() // a replay is to differ in nothing that the Perl master does not decide
+		after := v.after.Clone() // add the fields that only pve-ha-go sets, so that a replay shows no difference in them
 		after.Proofs = &ha.Proofs{}
 		for sid, s := range after.ServiceStatus {
 			s.Guarded = v.ours[0].status.Guarded(sid)
@@ -126,7 +129,8 @@ func (v *verdicts) balances(l *look) bool {
 	return false
 }
 
-// judgeOne adds the verdict on one subject, and reports whether it is a finding.
+// judgeOne adds the verdict on one subject, and reports whether it is a finding, that is, an
+// unexplained difference.
 func (v *verdicts) judgeOne(subject string) (found bool) {
 	perl, ours := v.perl[subject], v.ours[0].words[subject]
 	agrees := func(o outcome) bool { return o.words[subject] == perl }
@@ -134,7 +138,7 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	_, timed := v.nodes.counted[v.source(sid)]
 	switch same := slices.ContainsFunc(v.ours, agrees); {
 	case same && perl == v.before[subject]:
-		return false // the next round decides
+		return false // neither stack needed to act yet; a later round decides
 	case same && !timed && v.takenAway(sid), v.before[subject] == string(ha.NodeGone) && !same:
 		v.unseen(unseenLoss)
 		return false
@@ -152,7 +156,7 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	}
 	v.lasting[d] = true
 	switch {
-	case v.Comparer.lasting[d]: // the Perl master still does nothing
+	case v.Comparer.lasting[d]: // the same difference was already counted for the previous status
 	case d.Kind == "" && v.queue.missed():
 		v.unseen(unseenCommand)
 	case d.Kind == "" && slices.ContainsFunc(v.ours, func(o outcome) bool { return o.words[subject] != ours }),
@@ -167,7 +171,8 @@ func (v *verdicts) judgeOne(subject string) (found bool) {
 	return false
 }
 
-// byLoad reports whether the Perl master may have chosen a node by other figures than pve-ha-go.
+// byLoad reports whether the Perl master may have chosen a node from different load data than
+// pve-ha-go.
 func (v *verdicts) byLoad(sid ha.SID) bool {
 	s := v.now.in.Scheduling
 	if s.Mode != placement.SchedulerDynamic && v.load.Err == nil {

@@ -90,7 +90,7 @@ var Kinds = []Kind{
 	{Name: "failed start", Why: "pve-ha-go also moves the services that have positive affinity with it to its next node", undo: leaveBehind},
 }
 
-// leaveBehind ends a move that only follows a service whose start has failed.
+// leaveBehind cancels the move of a service that merely follows a partner whose start has failed.
 func leaveBehind(_ *inputs, ours, perl *ha.ServiceStatus, partners []*ha.ServiceStatus) {
 	leads := func(s *ha.ServiceStatus) bool {
 		return s != nil && moving(s) && s.Target == ours.Target && slices.Contains(s.FailedNodes, s.Node)
@@ -100,7 +100,8 @@ func leaveBehind(_ *inputs, ours, perl *ha.ServiceStatus, partners []*ha.Service
 	}
 }
 
-// staysUp hides that LRMs are about to end. The services of one that restarts are frozen all the same.
+// staysUp hides from the round that LRMs are shutting down or restarting. The services of a
+// restarting LRM are still frozen.
 func staysUp(in *inputs) {
 	for _, s := range in.Status.ServiceStatus {
 		if in.Nodes.Modes[s.Node] == ha.ModeRestart && freezes(s) {
@@ -132,7 +133,8 @@ func moving(s *ha.ServiceStatus) bool {
 	return s.State == ha.Migrate || s.State == ha.Relocate || s.State == ha.RequestStartBalance
 }
 
-// forgetFailedMoves gives them the result of a move that was not needed, which ends it without a pause.
+// forgetFailedMoves replaces the results of failed moves with ExitIgnored, which ends a move
+// without a backoff.
 func forgetFailedMoves(in *inputs) {
 	for _, s := range in.Status.ServiceStatus {
 		if result := in.Nodes.Results[s.UID]; moving(s) && result.ExitCode != ha.ExitSuccess && result.ExitCode != ha.ExitWrongNode {
@@ -142,8 +144,9 @@ func forgetFailedMoves(in *inputs) {
 	}
 }
 
-// stayPut assumes that each guest is on the node that the status names. A start that did not find its
-// guest counts as failed, and such a move as an error, unless the node is about to be fenced.
+// stayPut assumes that each guest is on the node that the status names. A start that did not find
+// its guest counts as failed. A move that did not find its guest leads to the error state, unless
+// the node is about to be fenced.
 func stayPut(in *inputs) {
 	for sid, s := range in.Status.ServiceStatus {
 		result := in.Nodes.Results[s.UID]
@@ -179,13 +182,13 @@ func armedAlready(in *inputs) {
 	in.Status.Disarm = nil
 }
 
-// trial is the pve-ha-go decision without one or two kinds.
+// trial is the decision of pve-ha-go with one or two kinds of intended difference disabled.
 type trial struct {
 	kind  *Kind
 	words func() map[string]string
 }
 
-// without decides again without some kinds.
+// without decides the round again with the given kinds of intended difference disabled.
 func (r *round) without(in *inputs, kinds ...*Kind) *ha.ManagerStatus {
 	seen, view := in.Nodes, *in.Nodes
 	view.Heard, view.Modes, view.Results = maps.Clone(view.Heard), maps.Clone(view.Modes), maps.Clone(view.Results)
@@ -198,7 +201,7 @@ func (r *round) without(in *inputs, kinds ...*Kind) *ha.ManagerStatus {
 	status := r.decide(in).status
 	for sid, s := range status.ServiceStatus {
 		if seen.Modes[s.Node] != view.Modes[s.Node] && seen.Modes[s.Node] == ha.ModeRestart && freezes(s) {
-			become(s, ha.Freeze) // the Perl master does that last
+			become(s, ha.Freeze) // the Perl master freezes after its other decisions
 		}
 		for _, k := range kinds {
 			if perl := r.after.ServiceStatus[sid]; k.undo != nil && perl != nil {
@@ -209,7 +212,7 @@ func (r *round) without(in *inputs, kinds ...*Kind) *ha.ManagerStatus {
 	return status
 }
 
-// partners returns the entries of the Perl master for the services that stay together with one.
+// partners returns the Perl master's entries for the services that have positive affinity with sid.
 func (r *round) partners(in *inputs, sid ha.SID) (entries []*ha.ServiceStatus) {
 	for _, other := range in.Rules.Together(sid) {
 		entries = append(entries, r.after.ServiceStatus[other])
@@ -217,10 +220,10 @@ func (r *round) partners(in *inputs, sid ha.SID) (entries []*ha.ServiceStatus) {
 	return entries
 }
 
-// kindOf returns the kind of a difference, or nil.
+// kindOf returns the kind of intended difference that explains a subject, or nil.
 func (v *verdicts) kindOf(subject string) *Kind {
 	if v.trials == nil {
-		for distance := range Kinds { // first each by itself
+		for distance := range Kinds { // distance 0 tries each kind alone; the others try pairs
 			for i := range Kinds[distance:] {
 				for _, o := range v.ours {
 					v.trials = append(v.trials, trial{&Kinds[i], sync.OnceValue(func() map[string]string {

@@ -33,8 +33,8 @@ type Source interface {
 	Members() (map[string]nodestate.Member, error)
 	Scheduling() (placement.Scheduling, error)
 	Fencing() (fence.Config, error)
-	// Queue returns the commands that wait for the master, and how often their file has been written. Each
-	// look begins with it.
+	// Queue returns the commands that wait for the master, and how often their file has been
+	// written. It is the first call of each sample.
 	Queue() (commands string, writes int64, err error)
 }
 
@@ -44,39 +44,41 @@ type Comparer struct {
 	record history.Sink
 
 	newest *look   // the most recent sample
-	last   *look   // the one that found the last status
-	looks  []*look // since then, as far as the master may have read the same
-	blind  bool    // a status may have been missed since
+	last   *look   // the sample that found the last status
+	looks  []*look // the recent samples that may match what the master read
+	blind  bool    // a status may have been missed since the last one
 	queue  queue
 
 	config  gather.Config
 	lrms    *nodestate.Tracker
 	nodes   absences
-	lasting map[history.Difference]bool // those of the last status
+	lasting map[history.Difference]bool // the differences found in the last status
 }
 
-// New returns a Comparer that has seen nothing. record gets an event of kind [history.KindCompared] for each
-// status with a decision, and the round of each finding, for package replay.
+// New returns a Comparer without any samples. record receives a [history.KindCompared] event for
+// each status that contains a decision. For each unexplained difference, it also receives the round
+// in the format of package replay.
 func New(src Source, record history.Sink) *Comparer {
 	return &Comparer{src: src, record: record, lrms: nodestate.NewTracker(nil)}
 }
 
-// look is the cluster at one moment. The inputs lack commands, load and answers.
+// look is a sample of the cluster at one moment. Its inputs do not include the commands, the load
+// or the results of fencing.
 type look struct {
 	at     ha.Epoch // by the monotonic clock
 	status *ha.ManagerStatus
 	in     decide.Inputs
 }
 
-// The times between two looks, in seconds. A round of the Perl master takes ten.
+// Intervals between samples, in seconds. A round of the Perl master takes ten seconds.
 const (
 	afterStatus = 8
 	meanwhile   = 3
 	longestGap  = 9
 )
 
-// Look reads the cluster, and compares its status if that is a new one. The caller looks again when the status or
-// the members have changed, and at the latest after the seconds that are returned.
+// Look samples the cluster, and compares the manager status if it is new. The caller must call Look
+// again when the status or the membership changes, and after next seconds at the latest.
 func (c *Comparer) Look() (next ha.Epoch, err error) {
 	now, err := c.read()
 	if err != nil {
@@ -90,10 +92,11 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 		}
 	}
 	c.newest = now
-	if now.status.MasterNode == "" { // also for a moment while the file is replaced
+	if now.status.MasterNode == "" { // this also happens briefly while the file is being replaced
 		return afterStatus, nil
 	}
-	// The master has read the cluster in the last second or two.
+	// Keep only recent samples, because the master reads the cluster a second or two before it
+	// writes its status.
 	for c.looks = append(c.looks, now); len(c.looks) > 1 && c.looks[1].at < now.at-1; {
 		c.looks = c.looks[1:]
 	}
@@ -113,12 +116,14 @@ func (c *Comparer) Look() (next ha.Epoch, err error) {
 	return afterStatus, nil
 }
 
-// Seen returns what the last successful look has read, and its time by the monotonic clock. Nobody may change it.
+// Seen returns the last successful sample, and its time on the monotonic clock. The caller must not
+// modify the results.
 func (c *Comparer) Seen() (status *ha.ManagerStatus, in *decide.Inputs, at ha.Epoch) {
 	return c.newest.status, &c.newest.in, c.newest.at
 }
 
-// maxAge is how old a status may be when it is found, in seconds. Later the LRMs have dropped the results that it rests on.
+// maxAge is the maximum age, in seconds, at which a new status can be compared. After that, the
+// LRMs may have dropped the results on which it is based.
 const maxAge = 5
 
 func (c *Comparer) read() (*look, error) {
@@ -142,7 +147,7 @@ func (c *Comparer) read() (*look, error) {
 	l := &look{at: c.src.Monotonic(), status: status}
 	in := &l.in
 	in.Now, in.Status, in.Nodes = c.src.Now(), &ha.ManagerStatus{}, c.lrms.View(states, members, readings, l.at)
-	in.Status.NodeStatus, _, _ = nodestate.States(states).Next(in.Nodes) // for the rules
+	in.Status.NodeStatus, _, _ = nodestate.States(states).Next(in.Nodes) // compiling the rules needs the node states
 	if last.MasterNode != status.MasterNode || !maps.EqualFunc(states, members, func(ha.NodeState, nodestate.Member) bool { return true }) {
 		c.config.Expire() // as a master does
 	}
@@ -153,22 +158,23 @@ func (c *Comparer) read() (*look, error) {
 	return l, err
 }
 
-// withoutLoad leaves out what is costly to read, and matters only when a guest moves.
+// withoutLoad skips the load of the guests, which is expensive to read and matters only when a
+// guest moves.
 type withoutLoad struct{ gather.ConfigReader }
 
 func (withoutLoad) BasicServices() (map[ha.SID]usage.Service, error) {
 	return map[ha.SID]usage.Service{}, nil
 }
 
-// queue is what has become of the commands since the last status.
+// queue tracks the CRM commands that were queued and consumed since the last status.
 type queue struct {
 	waiting, taken string
-	writes         int64 // of the file, ever
+	writes         int64 // the total number of writes to the queue file
 	known          bool  // writes is valid
 	unexplained    int   // writes that were not seen to add a command
 }
 
-// LookAtQueue is the part of a look that is needed whenever the queue of commands has changed.
+// LookAtQueue samples only the command queue. It must be called whenever the queue has changed.
 func (c *Comparer) LookAtQueue() error {
 	commands, writes, err := c.src.Queue()
 	if err != nil {
@@ -186,7 +192,8 @@ func (c *Comparer) LookAtQueue() error {
 	return nil
 }
 
-// missed reports whether a command may have come and gone between two looks. One write is the master's.
+// missed reports whether a command may have been queued and consumed between two samples. One
+// unexplained write is expected, because the master clears the queue.
 func (q *queue) missed() bool { return q.unexplained > 1 }
 
 // stops reports whether the master has taken a command to stop a service.

@@ -42,7 +42,7 @@ type advisedReader struct {
 
 func (r advisedReader) GuestFit(q feasible.Question) placement.Fit { return gather.Fit(r.advisor, q) }
 
-// outcome is what the pve-ha-go master makes of a round.
+// outcome is the pve-ha-go master's decision for a round.
 type outcome struct {
 	inputs  func() *inputs // returns a fresh copy
 	trace   *decide.Trace
@@ -51,7 +51,8 @@ type outcome struct {
 	effects []decide.Effect
 }
 
-// inputs returns those of a look, as they were before the master acted on them.
+// inputs reconstructs the inputs of the round from a sample, as they were before the Perl master
+// acted on them.
 func (r *round) inputs(l *look, balance bool) *inputs {
 	in := inputs{Inputs: l.in}
 	in.facts = decide.Facts{Releases: &decide.Releases{}, LRMs: in.Nodes.LRMs}
@@ -59,7 +60,7 @@ func (r *round) inputs(l *look, balance bool) *inputs {
 	in.Status, in.Commands, in.Load = r.before.Clone(), r.queue.taken, r.load
 	in.Status.MasterNode, in.Memory.Established = r.after.MasterNode, true
 	fence.AdoptProtection(in.Status, in.Nodes)
-	for _, s := range in.Status.ServiceStatus { // if it was not, the round that began the fencing has said so
+	for _, s := range in.Status.ServiceStatus { // missing protection was already reported when the fencing began
 		s.Guarded = s.Guarded || s.State == ha.Fence || s.State == ha.Recovery
 	}
 	in.SplitBrainRisk, in.Services = r.fencing.SplitBrainRisk(in.Nodes.Members), maps.Clone(in.Services)
@@ -104,12 +105,13 @@ func (r *round) home(sid ha.SID) string {
 	return cmp.Or(r.arrival(sid), r.last.in.Services[sid].Node, r.looks[0].in.Services[sid].Node)
 }
 
-// source returns the node on which the round has found a service, also a new one.
+// source returns the node of a service at the start of the round, even if the service was not yet
+// in the status.
 func (r *round) source(sid ha.SID) string {
 	return cmp.Or(r.arrival(sid), history.EntryOf(r.before.ServiceStatus[sid]).Node, r.home(sid))
 }
 
-// takenAway reports whether the master has taken a service from a node that it has lost.
+// takenAway reports whether the Perl master recovered a service from a lost node in this round.
 func (r *round) takenAway(sid ha.SID) bool {
 	was, is, from := history.EntryOf(r.before.ServiceStatus[sid]), r.after.ServiceStatus[sid], r.source(sid)
 	return is != nil && from != "" && is.Node != from && (was.State == ha.Fence || was.State == ha.Recovery || !r.now.in.Nodes.Members[from].Online)
@@ -134,7 +136,8 @@ func (r *round) completedFencing(node string) bool {
 	return r.before.NodeStatus[node] == ha.NodeFence || r.after.NodeStatus[node] != ha.NodeOnline && r.fenced(node)
 }
 
-// words leaves out the target that only the pve-ha-go master keeps while it fences.
+// words describes a status for comparison. It first clears the targets of services in fence or
+// recovery, which only the pve-ha-go master keeps.
 func words(status *ha.ManagerStatus) map[string]string {
 	for _, s := range status.ServiceStatus {
 		if s.State == ha.Fence || s.State == ha.Recovery {
@@ -176,7 +179,7 @@ func (r *round) readGuests() {
 	if files, ok := r.advisor.(*feasible.Cluster); ok {
 		for sid := range r.before.ServiceStatus {
 			if r.takenAway(sid) {
-				files.Load(sid, r.now.in.Services[sid].Node) // pve-ha-go asks about it where it was
+				files.Load(sid, r.now.in.Services[sid].Node) // preload from the new node, because the round asks about the old one
 			}
 		}
 	}

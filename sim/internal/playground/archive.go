@@ -66,7 +66,7 @@ func FormatArchive(comment string, files Files) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// ParseArchive reads a .txtar archive. Errors begin with the line.
+// ParseArchive reads a .txtar archive. An error about a line begins with the line number.
 func ParseArchive(data []byte) (Files, error) {
 	files := Files{}
 	name, number := "", 0

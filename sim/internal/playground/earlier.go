@@ -6,16 +6,17 @@ import (
 	"pveha/internal/version"
 )
 
-// A directory has the commands of a session and not their results, so a release that opens
-// it makes its own decisions. If another release has written it, a node may now be up
-// that was down: then a round takes another second, or a command is not possible.
+// A session directory stores commands but not their results, so the release that opens it makes its
+// own decisions. If another release wrote the directory, the replay can diverge. For example, a
+// node that was down may now be up, which makes a round take a second longer or makes a command
+// impossible.
 
-// maxLeftOut is how many commands that were left out the page names.
+// maxLeftOut is the maximum number of skipped commands that the page lists.
 const maxLeftOut = 5
 
-// replayOfAnother is replay for the actions of another release, "" for one that did not
-// record itself. Each command runs as close to its time as it can, or is left out. It
-// returns what the page has to say about that.
+// replayOfAnother is like replay, for actions saved by another release. release is "" if the
+// version was not saved. Each command runs as close to its original time as possible, or is
+// skipped. The returned notes tell the user about this.
 func (p *play) replayOfAnother(release string, actions []Action, rounds int) (notes []string, err error) {
 	by := "an earlier release"
 	if release != "" {

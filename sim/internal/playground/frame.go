@@ -34,10 +34,10 @@ type ClusterView struct {
 	Rules    []RuleView   `json:"rules"`
 	Groups   []GroupView  `json:"groups"`
 	Policies []PolicyView `json:"policies,omitempty"`
-	// GuestLines has the own configuration of the guests that have one.
+	// GuestLines holds the configuration lines of each guest that has any.
 	GuestLines      map[ha.SID]map[string]string `json:"guestLines,omitempty"`
 	Problems        []string                     `json:"problems"` // in the files of rules, groups and policies
-	Script          int                          `json:"script"`   // remaining steps of the scenario at the start
+	Script          int                          `json:"script"`   // the remaining steps of the initial scenario
 	Halted          string                       `json:"halted"`   // why the simulation cannot continue
 	ResourceOptions []optionView                 `json:"resourceOptions,omitempty"`
 }

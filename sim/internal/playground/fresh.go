@@ -72,7 +72,7 @@ func Fresh(nodes, guests int) (Files, error) {
 	return byEvents(files), err
 }
 
-// byEvents makes the daemons of a start react to events, as those of a node do.
+// byEvents configures a scenario so that its daemons react to events, as they do on a real node.
 func byEvents(start Files) Files {
 	if start != nil {
 		start[sim.FileDaemons] = []byte(sim.ByEvents + "\n")

@@ -41,7 +41,7 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 		http.SetCookie(w, &http.Cookie{
 			Name: g.cookie(r), Value: g.token, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		})
-		return true // no redirect: coming from another site, it would arrive without the cookie
+		return true // no redirect: after a link from another site, the browser would omit the cookie
 	}
 	if c, err := r.Cookie(g.cookie(r)); err == nil && g.matches(c.Value) {
 		return true
@@ -65,7 +65,8 @@ func (g *guard) cookie(r *http.Request) string {
 	return "pve-ha-simulator-" + port
 }
 
-// knows rejects host names that somebody else may have pointed to this machine.
+// knows reports whether the host of a request is accepted. Rejecting unknown names prevents DNS
+// rebinding.
 func (g *guard) knows(hostport string) bool {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {

@@ -34,13 +34,13 @@ const staysOff = "it stays off"
 type importer struct {
 	notes      []string
 	sizes      recording.Sizes
-	manager    *ha.ManagerStatus // nil: missing
+	manager    *ha.ManagerStatus // nil if the file was not given
 	resources  *hacfg.Resources
 	nodes      map[string]bool
-	places     map[ha.SID]string // of guests whose configuration is present
+	places     map[ha.SID]string // the node of each guest whose configuration was given
 	static     map[ha.SID]map[string]float64
-	configs    map[ha.SID][]byte // of the same guests
-	registered []string          // tags
+	configs    map[ha.SID][]byte // the configurations of those guests
+	registered []string          // the registered tags from datacenter.cfg
 	out        map[string]any    // files that still have to be encoded
 	raw        Files             // files to copy unchanged
 }
@@ -52,7 +52,7 @@ type importer struct {
 // boot, and the guests on them are already running.
 func Import(files Files) (Files, []string, error) { return importSized(files, recording.Sizes{}) }
 
-// importSized is Import with the figures of some nodes and guests.
+// importSized is like Import, but uses the given sizes for nodes and guests.
 func importSized(files Files, sizes recording.Sizes) (Files, []string, error) {
 	im := &importer{
 		sizes: sizes,
@@ -307,8 +307,9 @@ func (im *importer) hardware() {
 	}
 }
 
-// assumeProtection sets the flags of a status whose master has not kept them. A pve-ha-go master would rely on
-// the status of the LRMs, which start again here. A node that stays off runs no guest.
+// assumeProtection sets the watchdog protection flags in a status whose master did not maintain
+// them. A pve-ha-go master would derive them from the LRM statuses, but the simulated LRMs start
+// afresh. Services on a node that stays off count as protected, because no guest runs there.
 func (im *importer) assumeProtection() {
 	if im.manager.Proofs != nil {
 		return

@@ -22,7 +22,7 @@ const (
 	eventClock = "clock"
 )
 
-// maxBehind is how many events a page may be behind before it has to start again.
+// maxBehind is how many events a page may fall behind before it is disconnected.
 const maxBehind = 256
 
 // beginning is the first event for a page.
@@ -31,9 +31,10 @@ type beginning struct {
 	Frames []*Frame `json:"frames"`
 	Clock  Clock    `json:"clock"`
 	Notes  []string `json:"notes,omitempty"` // about the whole session
-	// Shortened means that it is the session that the page has, with less of its past.
+	// Shortened means that this is the session that the page already shows, with old frames
+	// removed.
 	Shortened bool `json:"shortened,omitempty"`
-	History   bool `json:"history,omitempty"` // there is a record
+	History   bool `json:"history,omitempty"` // the record of a real cluster is loaded
 }
 
 // watch adds a page. Its first event has the complete history.
@@ -90,7 +91,8 @@ type framed struct {
 	Clock Clock           `json:"clock"`
 }
 
-// publish sends the changes to every page. A page keeps no more of the past than the session does.
+// publish sends the changes to every page. If the history was shortened, it is sent again so that
+// the pages drop old frames too.
 func (s *Session) publish() {
 	h := s.play.history
 	cuts := h.cuts

@@ -10,7 +10,7 @@ import (
 	"pveha/sim"
 )
 
-// How much of its past a session shows. The rest is still in the recording.
+// Limits on the history that a session shows. Older events remain in the recording.
 const (
 	maxHistory = 24 << 20 // bytes of its frames in JSON
 	maxFrames  = 1000
@@ -75,7 +75,8 @@ func (s *state) whole() *Frame {
 	return &f
 }
 
-// reduce leaves of a frame with the complete state only the changes, and applies them.
+// reduce strips a complete frame down to its differences from the state, and applies them to the
+// state.
 func (s *state) reduce(f *Frame) {
 	seen := make(map[ha.SID]bool, len(f.Guests))
 	for _, g := range f.Guests {
@@ -99,7 +100,7 @@ func (s *state) reduce(f *Frame) {
 	if maps.Equal(s.last.Pulse, f.Pulse) {
 		f.Pulse = nil
 	}
-	// What is left of the lists must not keep the memory of the whole.
+	// Copy the shortened lists so that the full backing arrays can be freed.
 	f.Guests, f.Nodes = append([]sim.GuestDetail(nil), f.Guests...), append([]sim.NodeDetail(nil), f.Nodes...)
 	s.apply(f)
 }
@@ -116,8 +117,8 @@ func (h *history) add(f *Frame) []byte {
 	return data
 }
 
-// shorten frees a quarter of the history or more. First go the old frames in which nothing happened,
-// then the oldest.
+// shorten reduces the history to at most three quarters of its limits. It first drops old frames in
+// which nothing happened, and then the oldest frames.
 func (h *history) shorten() {
 	h.cuts++
 	var frames []*Frame

@@ -34,8 +34,8 @@ type play struct {
 	actions []Action
 	history *history
 	log     hash.Hash // hash of the log so far
-	script  bool      // the command list of the start is not finished
-	ends    bool      // that list says when it ends
+	script  bool      // the command list of the initial scenario is not finished
+	ends    bool      // that command list has an explicit end
 	limit   ha.Epoch  // end of the session
 	halted  string    // why the simulation cannot continue; "" if it can
 
@@ -81,8 +81,8 @@ func (p *play) begin() {
 	}
 }
 
-// next ends the round, executes the planned commands of the start, and begins the next
-// round. It returns true if the plan ends here.
+// next ends the round, executes the due commands of the initial scenario, and begins the next
+// round. It returns true if the scenario ends here or the simulation cannot continue.
 func (p *play) next() (over bool) {
 	if p.halted != "" || p.cluster.Now() >= p.limit {
 		return true

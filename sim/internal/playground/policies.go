@@ -16,15 +16,15 @@ import (
 // filePolicies has the same name in a scenario and on a cluster.
 const filePolicies = "go-policies.cfg"
 
-// PolicyView is one policy with what it does now.
+// PolicyView is one policy with its current effect.
 type PolicyView struct {
 	ID       string            `json:"id"`
 	Type     hacfg.PolicyType  `json:"type"`
-	Settings map[string]string `json:"settings"` // with the defaults
+	Settings map[string]string `json:"settings"` // including default values
 	Disabled bool              `json:"disabled"`
 	Comment  string            `json:"comment"`
 	Applies  []ha.SID          `json:"applies"`
-	Notes    []string          `json:"notes"` // what has no effect
+	Notes    []string          `json:"notes"` // notes about parts that have no effect
 }
 
 // policiesView is the part of a [ClusterView] that follows from a [sim.PolicyView].
@@ -34,7 +34,7 @@ type policiesView struct {
 	problems []string
 }
 
-// update works the view out again if the policies or the guests have changed.
+// update recomputes the view if the policies or the guests have changed.
 func (v *policiesView) update(c *sim.Cluster) {
 	now := c.Policies(v.of)
 	if now == v.of {
@@ -50,7 +50,7 @@ func (v *policiesView) update(c *sim.Cluster) {
 			one.Settings[s.Key] = s.Value
 		}
 		for _, n := range slices.Concat(now.Notes, now.Review) {
-			if n.Policy == p.ID && n.Kind != applying.Markless { // no simulated guest has a mark
+			if n.Policy == p.ID && n.Kind != applying.Markless { // simulated guests have no identity mark
 				one.Notes = append(one.Notes, n.Text)
 			}
 		}
@@ -72,14 +72,15 @@ func policyLines(config []byte) map[string]string {
 	return lines
 }
 
-// policies takes the marks out of the policy file, since no simulated guest has one. The mark of a
-// guest that is known to be another one stays, and so still has no effect.
+// policies removes the guests' identity marks from the policy file, because simulated guests have
+// none. A mark that does not match the imported guest is kept, so that the entry remains
+// ineffective, as on the real cluster.
 func (im *importer) policies() {
 	raw := im.raw[filePolicies]
 	if raw == nil {
 		return
 	}
-	file, _ := hacfg.ParsePolicies(filePolicies, raw) // its problems are noted
+	file, _ := hacfg.ParsePolicies(filePolicies, raw) // importer.file has already reported the problems
 	unknown := map[ha.SID]bool{}
 	for sid := range im.resources.ByID {
 		if im.configs[sid] == nil {

@@ -23,10 +23,10 @@ import (
 type Record struct {
 	name      string
 	recording *recording.Recording
-	view      []byte // a recordView
+	view      []byte // a recordView encoded as JSON
 }
 
-// recordView is all of a record that a page gets.
+// recordView is the form in which a record is sent to a page.
 type recordView struct {
 	Name   string          `json:"name"`
 	Frames []*Frame        `json:"frames"`
@@ -35,7 +35,7 @@ type recordView struct {
 	Notes  []string        `json:"notes"`
 }
 
-// maxDamage is how many places of damage the page names.
+// maxDamage is the maximum number of unreadable parts that the page lists.
 const maxDamage = 3
 
 const (
@@ -55,7 +55,7 @@ func OpenRecord(path string) (*Record, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	r := &Record{name: filepath.Base(path), recording: n}
-	// A time that JSON cannot have is none that a clock had.
+	// Drop the lines whose time cannot be encoded as JSON. No real clock produced such a time.
 	v := recordView{Name: r.name, Lines: slices.DeleteFunc(slices.Clone(n.Lines), func(l timeline.Line) bool { return !possible(l) })}
 	seen := v.addFrames(n)
 	if len(n.Damage) > 0 {
@@ -78,7 +78,8 @@ func possible(l timeline.Line) bool {
 	return timeErr == nil && untilErr == nil
 }
 
-// addFrames adds a frame for each change and one for the end. It reports whether any is no gap.
+// addFrames adds a frame for each change and one for the end. It reports whether any frame lies
+// outside a gap.
 func (v *recordView) addFrames(n *recording.Recording) (seen bool) {
 	now := state{last: &Frame{}, nodes: map[string]sim.NodeDetail{}, guests: map[ha.SID]sim.GuestDetail{}}
 	for m := range n.Moments() {
@@ -104,7 +105,8 @@ func (v *recordView) addFrames(n *recording.Recording) (seen bool) {
 	return seen
 }
 
-// startOf returns the start of a session with the files of a moment, and what had to be assumed.
+// startOf returns the initial scenario for a session that begins at a moment, and notes on what had
+// to be assumed.
 func (r *Record) startOf(m recording.Moment) (Files, []string, error) {
 	copies, notes, err := m.Copies()
 	if err != nil {
@@ -122,7 +124,8 @@ func (r *Record) startOf(m recording.Moment) (Files, []string, error) {
 		notes = append(notes, "every node is assumed to have a fence device that works")
 	}
 	files, more, err := importSized(copies, sizes)
-	// Which nodes are off was chosen, or is plain to see.
+	// Omit the notes about nodes that stay off. The user has chosen those nodes or can see them on
+	// the page.
 	more = slices.DeleteFunc(more, func(note string) bool { return strings.HasSuffix(note, staysOff) })
 	return files, slices.Concat([]string{figures}, notes, more), err
 }
@@ -131,7 +134,7 @@ func (r *Record) startOf(m recording.Moment) (Files, []string, error) {
 type pastExplanation struct {
 	*rationale.Explanation
 	Assumed  []string        `json:"assumed"`
-	LastMove []timeline.Line `json:"last_move"` // until then, with what led to it
+	LastMove []timeline.Line `json:"last_move"` // the last move up to that moment, with its causes
 }
 
 // explain explains why a service was where it was, from the view of a new master of this release.
@@ -178,7 +181,8 @@ func (e pastEnv) Members() (map[string]nodestate.Member, error) {
 	return members, nil
 }
 
-// ReadLRMStatus gives the status a time, as none is recorded. Otherwise every LRM would be silent.
+// ReadLRMStatus returns the recorded status with a current timestamp. Timestamps are not recorded,
+// so every LRM would otherwise count as silent.
 func (e pastEnv) ReadLRMStatus(node string) (*ha.LRMStatus, error) {
 	status := e.moment.LRM(node)
 	status.Timestamp = e.Now() + 1

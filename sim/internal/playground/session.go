@@ -47,9 +47,9 @@ type Session struct {
 	mu    sync.Mutex
 	store *store
 	play  *play
-	notes []string // about a session that another release began, or that has branched off
+	notes []string // shown for a session from another release, or one branched from a record
 	clock Clock
-	since time.Time // real time at which clock.Time was
+	since time.Time // the real time at which clock.Time was last updated
 	wake  chan struct{}
 	pages map[*page]bool
 }
@@ -91,7 +91,7 @@ func (s *Session) open() error {
 	if err != nil {
 		return fmt.Errorf("%s/%s: %w", dirSession, nameStart, err)
 	}
-	if n := len(k.actions); n > 0 { // it may have been saved before the clock was
+	if n := len(k.actions); n > 0 { // the journal may be ahead of the saved clock
 		k.at.Rounds = max(k.at.Rounds, k.actions[n-1].Rounds)
 	}
 	if k.release == version.Number {
@@ -131,8 +131,8 @@ func (s *Session) begin(start Files, actions []Action, rounds int) error {
 	return nil
 }
 
-// keepOld saves a recording of the session that is about to be replaced. It saves
-// nothing if there were no actions. Of a simulation that has failed there is no log.
+// keepOld saves a recording of the session that is about to be replaced. It saves nothing if there
+// were no actions. A failed simulation is saved without its log.
 func (s *Session) keepOld() error {
 	if s.play == nil || len(s.play.actions) == 0 {
 		return nil
@@ -230,7 +230,7 @@ func (s *Session) round() {
 	}
 }
 
-// endTime returns the reason why time has stopped permanently.
+// endTime pauses the session. If the simulation cannot continue, it also publishes the reason.
 func (s *Session) endTime() {
 	s.clock.Paused = true
 	switch {
@@ -242,8 +242,8 @@ func (s *Session) endTime() {
 	s.publishClock()
 }
 
-// Do executes commands now, either all or none. If the session is running, the daemons
-// have their turns at once.
+// Do executes commands now. They are checked in advance as far as possible, and none is executed if
+// that check fails. If the session is running, the daemons run a round at once.
 func (s *Session) Do(texts []string) error {
 	commands, err := parseCommands(texts)
 	if err != nil {

@@ -79,7 +79,7 @@ type kept struct {
 	start   Files // nil: none
 	actions []Action
 	at      saved
-	release string // that began it; "": not known
+	release string // the release that began the session; "" if unknown
 	journal int64  // length of the journal up to its last complete line
 }
 
@@ -318,7 +318,7 @@ func (s *store) scenario() (Files, error) {
 		return nil, nil
 	case len(files) == 0:
 		return nil, errNoCluster
-	case files[fileCommands] == nil: // a command list was written for daemons that take turns
+	case files[fileCommands] == nil: // a scenario with a command list keeps the turn-based daemons it was written for
 		return byEvents(files), nil
 	}
 	return files, nil

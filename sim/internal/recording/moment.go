@@ -20,7 +20,7 @@ const (
 	fileRules      = "ha/rules.cfg"
 	fileGroups     = "ha/groups.cfg"
 	fileDatacenter = "datacenter.cfg"
-	filePolicies   = "ha/go-policies.cfg" // only if there are any
+	filePolicies   = "ha/go-policies.cfg" // recorded only if policies exist
 )
 
 // Unrecorded is the state of nodes and services in a gap.
@@ -32,11 +32,11 @@ var ErrGap = errors.New("no node with quorum has recorded this moment")
 // Moment is the cluster at one time.
 type Moment struct {
 	Time  history.Time
-	By    string // the node that saw it so; "" in a gap
+	By    string // the node whose record is used; "" in a gap
 	View  history.View
 	Files history.Files
 
-	nodes []string // in a gap
+	nodes []string // the nodes to show in a gap
 }
 
 // Status returns the manager status.
@@ -67,9 +67,9 @@ func (m Moment) Config() (rules, groups []byte) {
 	return []byte(m.Files[fileRules]), []byte(m.Files[fileGroups])
 }
 
-// Detail returns the moment in the form of a simulated cluster. A node that is not in the membership has
-// neither power nor network there, because the record does not show which of them failed. In a gap it has
-// no guests.
+// Detail returns the moment in the form of a simulated cluster. An offline node is shown with
+// neither power nor network, because the record does not show which of them failed. In a gap, the
+// result has no guests.
 func (m Moment) Detail() sim.Detail {
 	d := sim.Detail{Now: ha.Epoch(m.Time.Time().Unix()), Cluster: sim.ClusterDetail{Queue: []string{}}}
 	status, err := m.Status()
@@ -147,13 +147,14 @@ func (m Moment) Copies() (files map[string][]byte, notes []string, err error) {
 		notes = append(notes, "the record has the policies, but not their commands, nor the tags, startup order and agents of the guests")
 	}
 	for node := range m.View.Nodes {
-		files[lrmFile(node)] = []byte("{}") // it only names the node
+		files[lrmFile(node)] = []byte("{}") // the file only tells the importer that the node exists
 	}
 	return files, notes, nil
 }
 
-// With returns the moment as it would be with exactly these nodes up. A lost node among them was never
-// lost, and has the services that were not recovered yet. One that is left out has just failed.
+// With returns the moment as it would be with exactly the given nodes up. A listed node that was
+// lost is treated as if it had never failed, and keeps the services that were not yet recovered. An
+// online node that is not listed is treated as having just failed.
 func (m Moment) With(up []string) (Moment, error) {
 	status, err := m.Status()
 	if err != nil {

@@ -13,8 +13,8 @@ type nodeRecord struct {
 
 	view  history.View
 	files history.Files
-	// behind: it had no quorum, and may still read its own old status.
-	// unsure: events are missing, and the status has not been recorded since.
+	// behind means that the node lost quorum and may still be reading a stale status. unsure means
+	// that events are missing and the status has not been recorded since.
 	behind, unsure bool
 }
 
@@ -22,7 +22,7 @@ func newNodeRecord(record []history.Event) *nodeRecord {
 	return &nodeRecord{record: record, files: history.Files{}}
 }
 
-// sees reports whether its files are those of the cluster.
+// sees reports whether the node's recorded files reflect the current state of the cluster.
 func (w *nodeRecord) sees() bool {
 	_, known := w.files[fileStatus]
 	return w.view.Quorate && known && !w.behind && !w.unsure
@@ -36,7 +36,8 @@ func (w *nodeRecord) nextTime(limit history.Time) history.Time {
 	return min(limit, w.record[w.next].Time)
 }
 
-// advance takes the events up to a time, and reports whether one has changed the view or a file.
+// advance applies the events up to time t, and reports whether any of them changed the view or a
+// file.
 func (w *nodeRecord) advance(t history.Time) (changed bool) {
 	for w.next < len(w.record) && w.record[w.next].Time <= t {
 		changed = w.take() || changed
@@ -52,7 +53,7 @@ func (w *nodeRecord) take() (changed bool) {
 		w.view, w.behind = *e.View, w.behind || !e.View.Quorate
 		return true
 	case k == history.KindFile && e.File != nil:
-		err := w.files.Apply(*e.File) // after an error the file is not there
+		err := w.files.Apply(*e.File) // after an error, the file counts as unknown
 		w.unsure = w.unsure && (err != nil || e.File.Name != fileStatus)
 		return true
 	case k == history.KindPlaces, k == history.KindService, k == history.KindNode:
@@ -75,14 +76,14 @@ type shift struct {
 	from, until history.Time
 }
 
-// watch is a time in which an LRM saw the cluster.
+// watch is an interval in which an LRM had a current view of the cluster.
 type watch struct {
 	shift
-	lasts bool // its record ends here only because nothing more has happened
+	lasts bool // the interval is open-ended: the record simply has no later event
 }
 
-// watchesOf returns when an LRM saw the cluster. If it has died or its events are lost, that is known only
-// up to its last event before.
+// watchesOf returns the intervals in which an LRM had a current view of the cluster. If the LRM
+// died or events were lost, the interval ends at the last preceding event.
 func watchesOf(record []history.Event) (watches []watch) {
 	w, seeing := newNodeRecord(record), false
 	for i, e := range record {
@@ -92,7 +93,7 @@ func watchesOf(record []history.Event) (watches []watch) {
 			watches = append(watches, watch{shift{record, e.Time, e.Time + 1}, true})
 		case sees:
 			watches[last].until = e.Time + 1
-		case seeing && e.Loss != nil && e.Loss.Kind != history.LossEnded: // what is missing may be of the same time
+		case seeing && e.Loss != nil && e.Loss.Kind != history.LossEnded: // lost events may have the same time as the last one
 			watches[last].until, watches[last].lasts = record[i-1].Time, false
 		case seeing && (e.Kind == history.KindStart || e.Kind == history.KindLoss):
 			watches[last].until, watches[last].lasts = record[i-1].Time+1, false

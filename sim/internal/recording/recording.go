@@ -20,21 +20,22 @@ import (
 type Recording struct {
 	From, Until history.Time
 	Lines       []timeline.Line
-	// Damage says what of the export or the records cannot be read, each thing once.
+	// Damage describes the unreadable parts of the export or the records, without duplicates.
 	Damage []string
 
-	nodes  []string // all that a node has seen, or that have recorded
+	nodes  []string // every node that appears in a view or has a record
 	shifts []shift
-	rounds []history.Event // of the masters, with their files
+	rounds []history.Event // the round and file events of the masters
 }
 
-// lastTime is in the year 9000. JSON has no time after 9999.
+// lastTime is the latest accepted event time, around the year 9000. Times after the year 9999
+// cannot be encoded as JSON.
 const lastTime = 222e12
 
 // ErrEmpty means that an export has no event that can be read.
 var ErrEmpty = errors.New("the export has no events that can be read")
 
-// Read reads an export. Damage is no error, unless it has left nothing.
+// Read reads an export. Corrupt parts cause an error only if no readable event remains.
 func Read(r io.Reader) (*Recording, error) {
 	events, err := recorder.Decode(r, recorder.Filter{})
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"pveha/internal/history"
 )
 
-// Sizes are the figures with which a master has decided. Only a pve-ha-go master records them, and only
-// those that its scheduler uses: none with the basic one, and no loads with the static one.
+// Sizes are the CPU and memory figures on which a master based its decisions. Only a pve-ha-go
+// master records them, and only those that its scheduler uses: the basic scheduler uses none, and
+// the static scheduler uses no loads.
 type Sizes struct {
 	Time   history.Time
 	Loads  bool // CPU and Mem are set too
@@ -16,7 +17,8 @@ type Sizes struct {
 	Guests map[ha.SID]usage.ServiceStats
 }
 
-// SizesAt returns the figures of the last round until a time. Its maps are empty if there are none.
+// SizesAt returns the figures of the last round at or before t. The maps are empty if none were
+// recorded.
 func (n *Recording) SizesAt(t history.Time) Sizes {
 	in, at := replay.LastInputs(n.rounds, t)
 	if in == nil {
